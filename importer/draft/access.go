@@ -49,13 +49,16 @@ func RefusesAll(lists conf.IPLists) bool {
 // Restrict makes a route admit only those of its addresses that rules admit, too. An address that no rule has is
 // admitted. The route's lists name the admitted networks or the refused ones, whichever are fewer.
 func Restrict(r *conf.Route, rules []AccessRule) {
-	var before, b netipx.IPSetBuilder // refused so far, and from now on
+	var earlier netipx.IPSetBuilder // what the route's lists deny already
 	for _, p := range r.IP.Deny {
-		before.AddPrefix(p.Prefix)
+		earlier.AddPrefix(p.Prefix)
 	}
 	for _, p := range r.IP.Allow {
-		before.RemovePrefix(p.Prefix)
+		earlier.RemovePrefix(p.Prefix)
 	}
+	deniedEarlier, _ := earlier.IPSet() // the networks are valid
+
+	var b netipx.IPSetBuilder
 	for _, rule := range slices.Backward(rules) {
 		if rule.Allow {
 			b.RemovePrefix(rule.Network)
@@ -63,13 +66,13 @@ func Restrict(r *conf.Route, rules []AccessRule) {
 			b.AddPrefix(rule.Network)
 		}
 	}
-	refused, _ := before.IPSet() // the networks are valid
-	b.AddSet(refused)
-	refused, _ = b.IPSet()
+	b.AddSet(deniedEarlier)
+	denied, _ := b.IPSet()
 	b.Complement()
-	admitted, _ := b.IPSet()
-	r.IP = conf.IPLists{Deny: prefixes(refused.Prefixes())}
-	if allow := admitted.Prefixes(); len(allow) < len(r.IP.Deny) {
+	allowed, _ := b.IPSet()
+
+	r.IP = conf.IPLists{Deny: prefixes(denied.Prefixes())}
+	if allow := allowed.Prefixes(); len(allow) < len(r.IP.Deny) {
 		r.IP = conf.IPLists{Deny: prefixes(Everybody), Allow: prefixes(allow)}
 	}
 }

@@ -10,8 +10,9 @@ import (
 	"sluice/internal/fieldname"
 )
 
-// Ask makes a route ask an authorizer, and adds that unless there is the same one. why says why it cannot.
-func (d *Draft) Ask(r *conf.Route, a conf.Authorizer) (why string) {
+// UseAuthorizer gives a route an authorizer, and adds that to the draft unless an equal one is there. why says why it
+// cannot.
+func (d *Draft) UseAuthorizer(r *conf.Route, a conf.Authorizer) (why string) {
 	for _, name := range a.CopyHeaders {
 		if Identity(name) || Framing(name) || fieldname.Patterns(conf.GatewayFields).Has(name) {
 			return "sluice writes " + name + " itself, and takes it from no authorizer"
@@ -37,14 +38,14 @@ func (d *Draft) Ask(r *conf.Route, a conf.Authorizer) (why string) {
 	return ""
 }
 
-// CopyHeader lets the service get a header of an authorizer's answer.
+// CopyHeader lets the service get a header of an authorizer's response.
 func CopyHeader(a *conf.Authorizer, name string) {
 	if !slices.ContainsFunc(a.CopyHeaders, func(other string) bool { return strings.EqualFold(other, name) }) {
 		a.CopyHeaders = append(a.CopyHeaders, name)
 	}
 }
 
-// dropAuthorizers removes those that no route asks.
+// dropAuthorizers removes those that no route uses.
 func (d *Draft) dropAuthorizers() {
 	maps.DeleteFunc(d.Settings.Authorizers, func(name string, _ conf.Authorizer) bool {
 		return !slices.ContainsFunc(d.Routes, func(e *Route) bool { return e.Value.Authorizer == name })

@@ -51,8 +51,10 @@ func ChangeTo(pattern, to string) Change {
 	// The rest of the path may stand at the end only; a group may stand anywhere.
 	parts := strings.Split(strings.TrimSuffix(pattern, "/*"), "/")
 	for i, part := range parts {
-		if parts[i] = regexp.QuoteMeta(part); strings.HasPrefix(part, "{") {
+		if strings.HasPrefix(part, "{") {
 			parts[i] = "[^/]+"
+		} else {
+			parts[i] = regexp.QuoteMeta(part)
 		}
 	}
 	match := strings.Join(parts, "/") + "/?(.*)"
@@ -90,7 +92,8 @@ func Template(from string, convert func(path string) (string, bool)) (template s
 		if !matched || strings.ContainsAny(result, "{}$") {
 			return "", false
 		}
-		if result = strings.NewReplacer(back...).Replace(result); round > 0 && result != template {
+		result = strings.NewReplacer(back...).Replace(result)
+		if round > 0 && result != template {
 			return "", false
 		}
 		template = result
@@ -105,18 +108,22 @@ func move(pattern, to string) (strip, base string, ok bool) {
 		return "", "", true
 	}
 	strip, base = from, to
-	for strip != "" && base != "" && path.Base(strip) == path.Base(base) && strip != "/" && base != "/" {
+	for hasSegment(strip) && hasSegment(base) && path.Base(strip) == path.Base(base) {
 		strip, base = parent(strip), parent(base)
 	}
-	if strings.ContainsAny(strip+base, "{}") || strings.HasSuffix(strip, "/") ||
-		strip == from && strip != "" && to != "/" {
-		return "", "", false // a move always keeps what follows strip, which would be a closing slash
+	if strings.ContainsAny(strip+base, "{}") || strings.HasSuffix(strip, "/") {
+		return "", "", false
+	}
+	if strip == from && strip != "" && to != "/" {
+		return "", "", false // a move always keeps what follows strip, which would be a trailing slash
 	}
 	if base != "" {
 		base = strings.TrimRight(path.Clean("/"+base), "/")
 	}
 	return strip, base, true
 }
+
+func hasSegment(path string) bool { return path != "" && path != "/" }
 
 // parent returns path without its last segment.
 func parent(path string) string { return path[:max(strings.LastIndexByte(path, '/'), 0)] }
@@ -142,8 +149,7 @@ func Rewrite(expression, replacement string) (r *conf.Rewrite, ok bool) {
 		return nil, false
 	}
 	for _, found := range group.FindAllStringSubmatch(replacement, -1) {
-		if n, err := strconv.Atoi(found[1]); err == nil && n > compiled.NumSubexp() ||
-			err != nil && compiled.SubexpIndex(found[1]) < 0 {
+		if !hasGroup(compiled, found[1]) {
 			return nil, false
 		}
 	}
@@ -157,4 +163,12 @@ func Rewrite(expression, replacement string) (r *conf.Rewrite, ok bool) {
 	}
 	to := group.ReplaceAllString(replacement, "{match.$1}")
 	return &conf.Rewrite{Match: match, To: to}, true
+}
+
+// hasGroup reports whether an expression has a group with this number or name.
+func hasGroup(expression *regexp.Regexp, name string) bool {
+	if n, err := strconv.Atoi(name); err == nil {
+		return n <= expression.NumSubexp()
+	}
+	return expression.SubexpIndex(name) >= 0
 }

@@ -18,7 +18,8 @@ func CORS(e *Route, from Source, c conf.CORS) *conf.CORS {
 			found = nil
 		case strings.ContainsAny(origin, `^$()\[|+?`):
 			var ok bool
-			if found, ok = Origins(origin); !ok {
+			found, ok = Origins(origin)
+			if !ok {
 				e.Note(from, "write the origins of "+origin+" one by one, or as https://*.example.com")
 			}
 		case origin != "*" && !strings.Contains(origin, "://"):

@@ -11,7 +11,7 @@
 //     says what is wrong.
 //  2. Whatever could not be carried over is a remark with its file and line. A remark about a limit, a refusal or a
 //     credential is marked, and the command lists it.
-//  3. Each route answers the requests that it answered in the source, although sluice takes the most specific route
+//  3. Each route handles the requests that it handled in the source, although sluice takes the most specific route
 //     and others the first: see [Arrange].
 //  4. What may protect a route and is not understood closes it: see [Close] and [Draft.Guard]. A route that is left
 //     out does not leave its requests to another one.
@@ -64,7 +64,7 @@ type Element[T any] struct {
 	Vague bool
 	// Closed is set when a route requires a credential in place of a protection that is not carried over.
 	Closed bool
-	// Absent is set when a route answers 404 because nothing is there, and not to refuse callers.
+	// Absent is set when a route returns 404 because nothing is there, and not to refuse callers.
 	Absent bool
 
 	From Source // what it was made from
@@ -80,7 +80,7 @@ type Element[T any] struct {
 	Fit     Fit
 	Matches func(path string) bool
 
-	// Except are conditions of requests that a route does not answer although it matches them.
+	// Except are conditions of requests that a route does not handle although it matches them.
 	Except []conf.Route
 
 	line, end int // its first line in the text, and the one after its last
@@ -221,19 +221,29 @@ func (d *Draft) Count() (services, routes int, remarks []Remark) {
 		}
 	}
 	remarks = append(remarks, d.Remarks...)
-	said := map[string]bool{}
-	return services, routes, slices.DeleteFunc(remarks, func(r Remark) bool {
+	seen := map[string]bool{}
+	remarks = slices.DeleteFunc(remarks, func(r Remark) bool {
 		text := r.String()
-		again := r.Line > 0 && said[text]
-		said[text] = true
-		return again
+		duplicate := r.Line > 0 && seen[text]
+		seen[text] = true
+		return duplicate
 	})
+	return services, routes, remarks
 }
 
-// AnswerAlone removes from a route without a service what only matters to one.
-func AnswerAlone(r *conf.Route) {
-	r.Service, r.Strip, r.Rewrites, r.Split, r.Timeout, r.Retry = "", "", nil, nil, 0, nil
-	r.SetHeaders, r.Request, r.Response, r.TokenFrom, r.Mirror = nil, nil, nil, nil, nil
+// DropService removes a route's service, and the settings that only matter to a route with one.
+func DropService(r *conf.Route) {
+	r.Service = ""
+	r.Split = nil
+	r.Mirror = nil
+	r.Strip = ""
+	r.Rewrites = nil
+	r.Timeout = 0
+	r.Retry = nil
+	r.SetHeaders = nil
+	r.Request = nil
+	r.Response = nil
+	r.TokenFrom = nil
 }
 
 // Ensure returns the section that p points to, and makes it if there is none.
@@ -272,7 +282,8 @@ func Groups[T any](items []T, key func(T) string) (groups [][]T) {
 	for _, item := range items {
 		i, known := places[key(item)]
 		if !known {
-			i, places[key(item)] = len(groups), len(groups)
+			i = len(groups)
+			places[key(item)] = i
 			groups = append(groups, nil)
 		}
 		groups[i] = append(groups[i], item)

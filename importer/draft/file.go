@@ -68,7 +68,8 @@ func EachObject(file string, text []byte, kinds string, add func(*yaml.Node)) er
 			node, problems := conf.ParseTree(file, []byte(document))
 			if node == nil && template.MatchString(document) {
 				return errors.New(file + " is a template; import the output of: helm template")
-			} else if node == nil {
+			}
+			if node == nil {
 				problems[0].Position.Line += before
 				return problems[0]
 			}

@@ -60,28 +60,34 @@ func (d *Draft) joinHosts() {
 	})
 }
 
-// shareSettings says once at the top what all routes with a service say: how answers are compressed, and the rules for
-// browsers.
+// shareSettings says once at the top what all routes with a service say: how responses are compressed, and
+// CORS.
 func (d *Draft) shareSettings() {
 	d.Settings.Compress = share(d.Routes, func(r *conf.Route) **conf.Compress { return &r.Compress })
 	d.Settings.CORS = share(d.Routes, func(r *conf.Route) **conf.CORS { return &r.CORS })
 }
 
 // share removes a section from the routes and returns it, if all with a service have the same.
-func share[T any](routes []*Route, section func(*conf.Route) **T) (same *T) {
+func share[T any](routes []*Route, section func(*conf.Route) **T) *T {
+	var common *T
 	for _, e := range routes {
-		switch own := *section(&e.Value); {
-		case e.Off || e.Value.Service == "":
-		case own == nil || same != nil && !Same(own, same):
+		if e.Off || e.Value.Service == "" {
+			continue
+		}
+		own := *section(&e.Value)
+		if own == nil {
 			return nil
-		default:
-			same = own
 		}
+		if common != nil && !Same(own, common) {
+			return nil
+		}
+		common = own
+	}
+	if common == nil {
+		return nil
 	}
 	for _, e := range routes {
-		if same != nil {
-			*section(&e.Value) = nil
-		}
+		*section(&e.Value) = nil
 	}
-	return same
+	return common
 }

@@ -41,8 +41,13 @@ var formats = []Format{
 }
 
 func format(name, command, advice, words, marks string) Format {
-	return Format{name, command, advice, regexp.MustCompile(`(?i)^(?:` + words + `)$`),
-		regexp.MustCompile("(?m)" + marks)}
+	return Format{
+		Name:    name,
+		Command: command,
+		Advice:  advice,
+		words:   regexp.MustCompile(`(?i)^(?:` + words + `)$`),
+		marks:   regexp.MustCompile("(?m)" + marks),
+	}
 }
 
 // FormatOf returns the format that a word names, or else that of the file with this name.

@@ -17,7 +17,10 @@ func Plain(text string) string { return strings.ReplaceAll(text, "{", "{{") }
 // Framing reports whether a header of a request belongs to its connection, so that each side writes its own.
 func Framing(name string) bool {
 	name = canonical(name)
-	return conf.IsFraming(name) && name != "Host" || strings.HasPrefix(name, "Sec-Websocket-")
+	if name == "Host" {
+		return false
+	}
+	return conf.IsFraming(name) || strings.HasPrefix(name, "Sec-Websocket-")
 }
 
 // Identity reports whether a header tells services who calls. sluice sets these from the credential alone.
@@ -55,11 +58,14 @@ func SetRequest(r *conf.Route, name, value string) (why string) {
 		return ""
 	case Identity(name) && value != "":
 		return FromCredential
-	case Identity(name), Framing(name), value != "" && gatewayValues[textproto.CanonicalMIMEHeaderKey(name)] == value:
+	case Identity(name), Framing(name):
 		return ""
+	case value != "" && gatewayValues[textproto.CanonicalMIMEHeaderKey(name)] == value:
+		return "" // sluice sends the same by itself
 	}
 	if strings.Contains(value, "{") {
-		set(Ensure(&Ensure(&r.Request).Headers), name, value)
+		request := Ensure(&r.Request)
+		set(Ensure(&request.Headers), name, value)
 	} else {
 		Put(&r.SetHeaders, name, value)
 	}
@@ -71,10 +77,11 @@ const FromCredential = "sluice sets this header from the credential alone; see a
 
 // SetParameter makes a route set a parameter in the query for its service. value may have placeholders.
 func SetParameter(r *conf.Route, name, value string) {
-	set(Ensure(&Ensure(&r.Request).Query), name, value)
+	request := Ensure(&r.Request)
+	set(Ensure(&request.Query), name, value)
 }
 
-// SetResponse makes a route set a header of the answers of its service, or remove it if value is empty. value may have
+// SetResponse makes a route set a header of its service's responses, or remove it if value is empty. value may have
 // placeholders. why is what is different.
 func SetResponse(r *conf.Route, name, value string) (why string) {
 	changes, why := responseOf(r, name)
@@ -103,7 +110,8 @@ func responseOf(r *conf.Route, name string) (_ *conf.FieldChanges, why string) {
 	case strings.HasPrefix(name, "X-Ratelimit-"), strings.HasPrefix(name, "Ratelimit"):
 		return nil, "sluice writes this header itself"
 	}
-	return Ensure(&Ensure(&r.Response).Headers), ""
+	response := Ensure(&r.Response)
+	return Ensure(&response.Headers), ""
 }
 
 func set(changes *conf.FieldChanges, name, value string) {

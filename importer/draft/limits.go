@@ -21,21 +21,24 @@ func (d *Draft) withoutQuotas() {
 	}
 }
 
-// Burst returns a limit that only bounds the rate: its window admits whatever the rate does. It keeps the bound of
-// requests at once of the limit before, which may be nil. ok is false when that has more, or counts other callers.
+// Burst returns a limit that only bounds the rate: its window admits whatever the rate does. It keeps the concurrency
+// limit of before, which may be nil. ok is false when before also has a burst, or counts other callers.
 func Burst(before *conf.RouteLimit, rate conf.Rate, size int64, by string) (l *conf.RouteLimit, ok bool) {
 	l = &conf.RouteLimit{By: by, Limit: conf.Limit{
 		Requests: int64(math.Ceil(rate.PerSecond()*3600)) + size,
 		Burst:    &conf.Burst{Rate: rate, Size: size},
 	}}
-	if ok = before == nil || before.Burst == nil && before.By == by; ok && before != nil {
-		l.Concurrent = before.Concurrent
+	if before == nil {
+		return l, true
 	}
-	return l, ok
+	if before.Burst != nil || before.By != by {
+		return l, false
+	}
+	l.Concurrent = before.Concurrent
+	return l, true
 }
 
-// Concurrent adds a bound of requests at once to a limit, which may be nil. ok is false when the limit counts other
-// callers.
+// Concurrent adds a concurrency limit to l, which may be nil. ok is false when l has one, or counts other callers.
 func Concurrent(l *conf.RouteLimit, most int64, by string) (_ *conf.RouteLimit, ok bool) {
 	if l == nil {
 		l = &conf.RouteLimit{By: by, Limit: conf.Limit{Requests: Unlimited}}
@@ -51,12 +54,12 @@ func Concurrent(l *conf.RouteLimit, most int64, by string) (_ *conf.RouteLimit, 
 // becomes limits.address. Of others it says that each route counts by itself.
 func (d *Draft) shareLimits() {
 	var limited []*Route
-	answering := 0
+	proxied := 0
 	for _, e := range d.Routes {
 		if e.Off || e.Value.Service == "" {
 			continue
 		}
-		answering++
+		proxied++
 		if l := e.Value.Limit; l != nil && l.By == "" && e.Value.Auth == "none" {
 			l.By = "address" // there is no tenant
 		}
@@ -68,7 +71,7 @@ func (d *Draft) shareLimits() {
 		name, first := routes[0].Counter, routes[0].Value.Limit
 		switch {
 		case len(routes) == 1:
-		case len(routes) == answering && first.By == "address":
+		case len(routes) == proxied && first.By == "address":
 			d.Settings.Limits.Address = &first.Limit
 			for _, e := range d.Routes {
 				if e.Counter == name {

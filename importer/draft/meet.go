@@ -12,54 +12,96 @@ import (
 // covers reports whether a matches every request that b does.
 func covers(a, b *conf.Route) bool {
 	both, ok := meet(a, b)
-	return ok && slices.Equal(both.Hosts, b.Hosts) && conf.PathShape(both.Path) == conf.PathShape(b.Path) &&
-		maps.Equal(both.Headers, b.Headers) &&
-		len(both.Methods) == len(b.Methods)
+	return ok && sameExceptMethods(&both, b) && len(both.Methods) == len(b.Methods)
+}
+
+// sameExceptMethods reports whether two routes match the same hosts, paths and headers.
+func sameExceptMethods(a, b *conf.Route) bool {
+	return slices.Equal(a.Hosts, b.Hosts) &&
+		conf.PathShape(a.Path) == conf.PathShape(b.Path) &&
+		maps.Equal(a.Headers, b.Headers)
+}
+
+// equivalent reports whether two routes match the same requests.
+func equivalent(a, b *conf.Route) bool { return covers(a, b) && covers(b, a) }
+
+// overlap reports whether some request matches both routes.
+func overlap(a, b *conf.Route) bool {
+	_, ok := meet(a, b)
+	return ok
 }
 
 // meet returns first with the conditions of both routes. ok is false when no request meets them.
 func meet(first, second *conf.Route) (both conf.Route, ok bool) {
 	both = *first
 	host, ok := MeetHosts(first.Hosts.First(), second.Hosts.First())
-	if both.Hosts = conf.OneHost(host); !ok {
+	both.Hosts = conf.OneHost(host)
+	if !ok {
 		return both, false
 	}
-	if both.Path, ok = MeetPaths(first.Path, second.Path); !ok {
+	both.Path, ok = MeetPaths(first.Path, second.Path)
+	if !ok {
 		return both, false
 	}
-	if len(second.Methods) > 0 {
-		both.Methods = second.Methods
-		if len(first.Methods) > 0 {
-			both.Methods = slices.DeleteFunc(slices.Clone(first.Methods), func(m string) bool {
-				return !slices.Contains(second.Methods, m)
-			})
-			if len(both.Methods) == 0 {
-				return both, false
-			}
-		}
+	both.Methods, ok = meetMethods(first.Methods, second.Methods)
+	if !ok {
+		return both, false
 	}
-	if len(second.Headers) > 0 {
-		both.Headers = maps.Clone(second.Headers)
-		for name, value := range first.Headers {
-			if other, named := second.Headers[name]; named && other != value && other != "*" && value != "*" {
-				return both, false
-			} else if !named || value != "*" {
-				both.Headers[name] = value
-			}
-		}
+	both.Headers, ok = meetHeaders(first.Headers, second.Headers)
+	if !ok {
+		return both, false
 	}
-	if both.Redirect != nil && both.Path != first.Path {
-		redirect := *both.Redirect
-		redirect.To = Renamed(redirect.To, first.Path, both.Path)
-		both.Redirect = &redirect
-	}
-	if both.Request != nil && both.Request.Path != nil && both.Path != first.Path {
-		request, path := *both.Request, *both.Request.Path
-		path.To = Renamed(path.To, first.Path, both.Path)
-		request.Path = &path
-		both.Request = &request
+	if both.Path != first.Path {
+		renamePlaceholders(&both, first.Path)
 	}
 	return both, true
+}
+
+// meetMethods returns the methods that both lists admit. An empty list admits all.
+func meetMethods(a, b []string) (both []string, ok bool) {
+	if len(b) == 0 {
+		return a, true
+	}
+	if len(a) == 0 {
+		return b, true
+	}
+	both = slices.DeleteFunc(slices.Clone(a), func(method string) bool { return !slices.Contains(b, method) })
+	return both, len(both) > 0
+}
+
+// meetHeaders returns the header conditions of both tables, in which * stands for any value.
+func meetHeaders(a, b map[string]string) (both map[string]string, ok bool) {
+	if len(b) == 0 {
+		return a, true
+	}
+	both = maps.Clone(b)
+	for name, value := range a {
+		other, named := b[name]
+		switch {
+		case !named || other == "*":
+			both[name] = value
+		case value != "*" && value != other:
+			return both, false
+		}
+	}
+	return both, true
+}
+
+// renamePlaceholders adapts a route's redirect and path rewrite, which were written for a wider pattern, to its path.
+// It changes copies, because other routes share the originals.
+func renamePlaceholders(r *conf.Route, wider string) {
+	if r.Redirect != nil {
+		redirect := *r.Redirect
+		redirect.To = Renamed(redirect.To, wider, r.Path)
+		r.Redirect = &redirect
+	}
+	if r.Request != nil && r.Request.Path != nil {
+		path := *r.Request.Path
+		path.To = Renamed(path.To, wider, r.Path)
+		request := *r.Request
+		request.Path = &path
+		r.Request = &request
+	}
 }
 
 // Renamed replaces the placeholders for parts of a path by what they are in a narrower one.
@@ -68,11 +110,11 @@ func Renamed(template, from, to string) string {
 	for i, part := range parts {
 		switch {
 		case part == "*":
-			template = strings.ReplaceAll(template, "{path.*}",
-				PathTemplate("/" + strings.Join(narrow[min(i, len(narrow)):], "/"))[1:])
-		case strings.HasPrefix(part, "{") && i < len(narrow) && narrow[i] != part:
-			template = strings.ReplaceAll(template, "{path."+strings.Trim(part, "{}")+"}",
-				PathTemplate("/" + narrow[i])[1:])
+			tail := strings.Join(narrow[min(i, len(narrow)):], "/")
+			template = strings.ReplaceAll(template, "{path.*}", PathTemplate("/" + tail)[1:])
+		case isParameter(part) && i < len(narrow) && narrow[i] != part:
+			placeholder := "{path." + strings.Trim(part, "{}") + "}"
+			template = strings.ReplaceAll(template, placeholder, PathTemplate("/" + narrow[i])[1:])
 		}
 	}
 	return template
@@ -103,15 +145,18 @@ func MeetPaths(a, b string) (string, bool) {
 			return strings.Join(append(both, as[i:]...), "/"), true
 		case i == len(as) || i == len(bs):
 			return "", false
-		case strings.HasPrefix(as[i], "{") && bs[i] != "" && !strings.HasPrefix(bs[i], "{"):
+		case isParameter(as[i]) && bs[i] != "" && !isParameter(bs[i]):
 			both = append(both, bs[i])
-		case as[i] == bs[i] || strings.HasPrefix(bs[i], "{") && as[i] != "":
+		case as[i] == bs[i], isParameter(bs[i]) && as[i] != "":
 			both = append(both, as[i])
 		default:
 			return "", false
 		}
 	}
 }
+
+// isParameter reports whether a segment of a pattern is one such as {id}.
+func isParameter(segment string) bool { return strings.HasPrefix(segment, "{") }
 
 // specific compares two routes that match the same requests: it is negative when sluice takes a.
 func specific(a, b *conf.Route) int {

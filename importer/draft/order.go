@@ -2,7 +2,6 @@ package draft
 
 import (
 	"cmp"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,82 +17,122 @@ const (
 // ranked is a route with its place in the source's order.
 type ranked struct {
 	*Route
-	rank  int
-	added bool
+	rank  int  // or replaced
+	added bool // it is for the overlap of two others
 }
 
-// Arrange returns routes for sluice, where the most specific one answers, that do what elements do where the first one
-// that matches a request answers. It leaves out those that could never answer, and returns remarks about them. Where
-// two routes match the same requests and sluice would take the later one, it adds a route for these requests that does
-// what the earlier one does. When that would take many, the earlier one gets a remark instead.
+// replaced is the rank of a route all of whose requests go to an added one.
+const replaced = -1
+
+// Arrange turns elements, of which the first match wins, into routes for sluice, where the most specific match wins. It
+// leaves out those that no request could reach, and returns remarks about them. Where two routes overlap and sluice
+// would take the later one, it adds a route for the overlap that does what the earlier one does. When that would take
+// many, the earlier one gets a remark instead.
 func Arrange(elements []*Route) (arranged []*Route, remarks []Remark) {
 	elements = withoutExceptions(elements)
-	var all []ranked
-	for rank, e := range elements {
-		by := slices.IndexFunc(all, func(earlier ranked) bool {
-			return !e.Off && !earlier.Off && covers(&earlier.Value, &e.Value) && earlier.answers(e.Value.Path)
-		})
-		if by >= 0 {
-			if remarks = append(remarks, e.Remarks...); e.From.Line > 0 && e.From != all[by].From {
-				remarks = append(remarks, Remark{Source: e.From,
-					Why: "never used for " + e.Value.Path + ", because " + cmp.Or(all[by].From.String(),
-						all[by].Value.Path) + " comes first"})
-			}
-			continue
-		}
-		all = append(all, ranked{e, rank, false})
-	}
-	added := make([]int, len(elements)) // by rank
-	tooMany := func(r ranked) bool {
-		return r.rank >= 0 && !guarded(r.Route) &&
-			(added[r.rank] > maxAdded || added[r.rank] > 0 && len(all) > maxArranged)
-	}
-	for i := 0; i < len(all); i++ {
+	a := arrangement{added: make([]int, len(elements))}
+	a.routes, remarks = reachable(elements)
+	for i := 0; i < len(a.routes); i++ { // the list grows
 		for j := range i {
-			first, second := all[i], all[j]
-			if first.rank > second.rank {
-				first, second = second, first
-			}
-			if first.rank == second.rank || first.Off || second.Off || first.rank < 0 || tooMany(first) ||
-				second.added && tooMany(second) {
-				continue
-			}
-			both, ok := meet(&first.Value, &second.Value)
-			if !ok || specific(&first.Value, &second.Value) <= 0 || !first.answers(both.Path) {
-				continue // sluice takes the first one, too, or the first one does not match
-			}
-			same := slices.IndexFunc(all, func(r ranked) bool {
-				return !r.Off && covers(&r.Value, &both) && covers(&both, &r.Value)
-			})
-			if same >= 0 && all[same].rank <= first.rank {
-				continue
-			}
-			if added[first.rank]++; tooMany(first) {
-				continue
-			}
-			if same >= 0 {
-				all[same].rank = -1 // nothing is left of it
-			}
-			e := within(first.Route, &second.Value)
-			e.Heading = "before " + second.Value.Path + ", as in the source"
-			all = append(all, ranked{e, first.rank, true})
+			a.keepOrder(a.routes[i], a.routes[j])
 		}
 	}
-	slices.SortStableFunc(all, func(a, b ranked) int { return cmp.Compare(a.rank, b.rank) })
-	for _, r := range all {
-		switch {
-		case r.rank < 0 || r.added && tooMany(r):
+	return a.result(), remarks
+}
+
+// reachable returns the elements that no earlier one shadows, and remarks about the others.
+func reachable(elements []*Route) (routes []ranked, remarks []Remark) {
+	for rank, e := range elements {
+		i := slices.IndexFunc(routes, func(earlier ranked) bool { return shadows(earlier.Route, e) })
+		if i < 0 {
+			routes = append(routes, ranked{Route: e, rank: rank})
 			continue
-		case tooMany(r):
-			const why = "in the source, this comes before the routes with longer paths; here, these answer first"
-			r.Note(r.From, why)
+		}
+		remarks = append(remarks, e.Remarks...)
+		if earlier := routes[i]; e.From.Line > 0 && e.From != earlier.From {
+			name := cmp.Or(earlier.From.String(), earlier.Value.Path)
+			why := "never used for " + e.Value.Path + ", because " + name + " comes first"
+			remarks = append(remarks, Remark{Source: e.From, Why: why})
+		}
+	}
+	return routes, remarks
+}
+
+// shadows reports whether an earlier route takes all requests of a later one.
+func shadows(earlier, later *Route) bool {
+	if earlier.Off || later.Off {
+		return false
+	}
+	return covers(&earlier.Value, &later.Value) && earlier.answers(later.Value.Path)
+}
+
+// arrangement is the state of [Arrange].
+type arrangement struct {
+	routes []ranked
+	added  []int // by rank, the number of routes that are needed for overlaps
+}
+
+// tooMany reports whether the overlaps of a route need more routes than they are worth.
+func (a *arrangement) tooMany(r ranked) bool {
+	if r.rank == replaced || guarded(r.Route) {
+		return false
+	}
+	if len(a.routes) > maxArranged {
+		return a.added[r.rank] > 0
+	}
+	return a.added[r.rank] > maxAdded
+}
+
+// keepOrder adds a route for the overlap of two, if sluice would take the one that is later in the source.
+func (a *arrangement) keepOrder(first, second ranked) {
+	if first.rank > second.rank {
+		first, second = second, first
+	}
+	if first.rank == second.rank || first.rank == replaced || first.Off || second.Off {
+		return
+	}
+	if a.tooMany(first) || (second.added && a.tooMany(second)) {
+		return
+	}
+	both, ok := meet(&first.Value, &second.Value)
+	if !ok || specific(&first.Value, &second.Value) <= 0 || !first.answers(both.Path) {
+		return // sluice takes the first one, too, or the first one does not match
+	}
+	same := slices.IndexFunc(a.routes, func(r ranked) bool { return !r.Off && equivalent(&r.Value, &both) })
+	if same >= 0 && a.routes[same].rank <= first.rank {
+		return
+	}
+	a.added[first.rank]++
+	if a.tooMany(first) {
+		return
+	}
+	if same >= 0 {
+		a.routes[same].rank = replaced
+	}
+	e := within(first.Route, &second.Value)
+	e.Heading = "before " + second.Value.Path + ", as in the source"
+	a.routes = append(a.routes, ranked{Route: e, rank: first.rank, added: true})
+}
+
+// result returns the routes that remain, in the order of the source's text.
+func (a *arrangement) result() (arranged []*Route) {
+	slices.SortStableFunc(a.routes, func(x, y ranked) int { return cmp.Compare(x.rank, y.rank) })
+	for _, r := range a.routes {
+		if r.rank == replaced {
+			continue
+		}
+		if a.tooMany(r) {
+			if r.added {
+				continue
+			}
+			r.Note(r.From, "in the source, this comes before the routes with longer paths; here, these answer first")
 		}
 		if withOwnMethods(r.Route, arranged) {
 			arranged = append(arranged, r.Route)
 		}
 	}
-	slices.SortStableFunc(arranged, func(a, b *Route) int { return cmp.Compare(a.Order, b.Order) })
-	return arranged, remarks
+	slices.SortStableFunc(arranged, func(x, y *Route) int { return cmp.Compare(x.Order, y.Order) })
+	return arranged
 }
 
 // withOwnMethods removes from a route the methods that earlier ones with the same other conditions name, because sluice
@@ -104,18 +143,18 @@ func withOwnMethods(e *Route, earlier []*Route) bool {
 		return true
 	}
 	for _, other := range earlier {
-		if o := &other.Value; !other.Off && slices.Equal(o.Hosts, r.Hosts) &&
-			conf.PathShape(o.Path) == conf.PathShape(r.Path) && maps.Equal(o.Headers, r.Headers) {
-			r.Methods = slices.DeleteFunc(slices.Clone(r.Methods), func(m string) bool {
-				return slices.Contains(o.Methods, m)
+		if !other.Off && sameExceptMethods(&other.Value, r) {
+			r.Methods = slices.DeleteFunc(slices.Clone(r.Methods), func(method string) bool {
+				return slices.Contains(other.Value.Methods, method)
 			})
 		}
 	}
 	return len(r.Methods) > 0
 }
 
-// withoutExceptions puts before each route with exceptions those that answer these requests in its place.
+// withoutExceptions puts before each route with exceptions the routes that handle these requests in its place.
 func withoutExceptions(elements []*Route) (all []*Route) {
+	const heading = "not by the next one, as in the source"
 	for i, e := range elements {
 		for _, except := range e.Except {
 			hole, ok := meet(&except, &e.Value)
@@ -123,27 +162,40 @@ func withoutExceptions(elements []*Route) (all []*Route) {
 				continue
 			}
 			for _, later := range elements[i+1:] {
-				if _, ok := meet(&later.Value, &hole); ok && !later.Off && len(all) < maxArranged {
+				if overlap(&later.Value, &hole) && !later.Off && len(all) < maxArranged {
 					other := within(later, &hole)
-					other.Order, other.Heading = e.Order, "not by the next one, as in the source"
+					other.Order = e.Order
+					other.Heading = heading
 					all = append(all, other)
 				}
 			}
-			nobody := conf.Route{Hosts: hole.Hosts, Path: hole.Path, Methods: hole.Methods, Headers: hole.Headers,
-				HTTPSOnly: e.Value.HTTPSOnly, Respond: &conf.Respond{Status: 404}}
-			all = append(all, &Route{Value: nobody, Absent: true, Order: e.Order,
-				Heading: "not by the next one, as in the source"})
+			notFound := respondTo(&hole, 404)
+			notFound.HTTPSOnly = e.Value.HTTPSOnly
+			all = append(all, &Route{Value: notFound, Absent: true, Order: e.Order, Heading: heading})
 		}
 		all = append(all, e)
 	}
 	return all
 }
 
+// respondTo returns a route that returns a status for the requests that r matches.
+func respondTo(r *conf.Route, status int) conf.Route {
+	return conf.Route{
+		Hosts:   r.Hosts,
+		Path:    r.Path,
+		Methods: r.Methods,
+		Headers: r.Headers,
+		Respond: &conf.Respond{Status: status},
+	}
+}
+
 // within returns a route without remarks that does what e does for those of its requests that r matches.
 func within(e *Route, r *conf.Route) *Route {
 	part := *e
 	part.Value, _ = meet(&e.Value, r)
-	part.Heading, part.Remarks, part.Except = "", nil, nil
+	part.Heading = ""
+	part.Remarks = nil
+	part.Except = nil
 	return &part
 }
 
@@ -151,33 +203,50 @@ func within(e *Route, r *conf.Route) *Route {
 func alike(a, b *Route) bool {
 	both, _ := meet(&a.Value, &b.Value)
 	both.Methods = b.Value.Methods // in the same order
-	return reflect.DeepEqual(both, b.Value) && a.Closed == b.Closed && a.Incomplete == b.Incomplete && a.Off == b.Off
+	sameState := a.Closed == b.Closed && a.Incomplete == b.Incomplete && a.Off == b.Off
+	return sameState && reflect.DeepEqual(both, b.Value)
 }
 
 // SameRoutes reports whether two lists of routes do the same.
 func SameRoutes(a, b []*Route) bool {
 	return slices.EqualFunc(a, b, func(x, y *Route) bool {
-		return covers(&x.Value, &y.Value) && covers(&y.Value, &x.Value) && alike(x, y)
+		return equivalent(&x.Value, &y.Value) && alike(x, y)
 	})
 }
 
-// Before returns first and then others, of which the first route that matches a request answers. It leaves out those of
-// first whose requests others answer in the same way.
+// Before returns first and then others, as a list in which the first match wins. It leaves out those of first whose
+// requests others handle in the same way.
 func Before(first, others []*Route) []*Route {
 	var kept []*Route
 	for i, e := range slices.Backward(first) {
-		then := behind(&e.Value, others)
-		last := len(then) - 1
-		if last < 0 || !covers(&then[last].Value, &e.Value) || !alike(then[last], e) ||
-			len(behind(&e.Value, kept)) > 0 ||
-			slices.ContainsFunc(then[:last], func(o *Route) bool { return !covered(within(o, &e.Value), first[:i]) }) {
+		same := substitute(e, first[:i], others)
+		if same == nil || len(behind(&e.Value, kept)) > 0 {
 			kept = append(kept, e)
 			continue
 		}
-		then[last].Remark(e.Remarks...)
+		same.Remark(e.Remarks...)
 	}
 	slices.Reverse(kept)
 	return append(kept, others...)
+}
+
+// substitute returns the route among later that would get all requests of e and do the same with them, or nil. The
+// requests that earlier takes do not count.
+func substitute(e *Route, earlier, later []*Route) *Route {
+	candidates := behind(&e.Value, later)
+	if len(candidates) == 0 {
+		return nil
+	}
+	last := candidates[len(candidates)-1]
+	if !covers(&last.Value, &e.Value) || !alike(last, e) {
+		return nil
+	}
+	for _, other := range candidates[:len(candidates)-1] {
+		if !covered(within(other, &e.Value), earlier) {
+			return nil
+		}
+	}
+	return last
 }
 
 // answers reports whether the source's expression matches some of the paths of a pattern.
@@ -192,7 +261,7 @@ func MayMatch(matches func(path string) bool, pattern string) bool {
 	return slices.ContainsFunc(samples, func(sample string) bool {
 		parts := strings.Split(pattern, "/")
 		for i := range parts {
-			if parts[i] == "*" || strings.HasPrefix(parts[i], "{") {
+			if parts[i] == "*" || isParameter(parts[i]) {
 				parts[i] = sample
 			}
 		}

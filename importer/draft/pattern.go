@@ -20,7 +20,11 @@ type Fit struct {
 
 // And returns the differences of both.
 func (f Fit) And(other Fit) Fit {
-	return Fit{f.Wider || other.Wider, f.Narrower || other.Narrower, f.Anywhere || other.Anywhere}
+	return Fit{
+		Wider:    f.Wider || other.Wider,
+		Narrower: f.Narrower || other.Narrower,
+		Anywhere: f.Anywhere || other.Anywhere,
+	}
 }
 
 // Difference says in what patterns differ from their expression, or returns "".
@@ -56,18 +60,27 @@ func Paths(expression string) (patterns []string, fit Fit, ok bool) {
 	ok = !e.lost
 	var bounds []string
 	for _, text := range texts {
-		if _, after, _ := strings.Cut(text, end); strings.HasPrefix(text, begin+end) ||
-			strings.Trim(after, end+rest) != "" { // no path is so
+		if !canBePath(text) {
 			continue
 		}
 		pattern, bound, own := pathPattern(text)
-		ok, fit = ok && pattern != "", fit.And(own)
-		patterns, bounds = append(patterns, pattern), append(bounds, bound)
+		if pattern == "" {
+			ok = false
+		}
+		fit = fit.And(own)
+		patterns = append(patterns, pattern)
+		bounds = append(bounds, bound)
 	}
 	if !ok {
 		return distinct(bounds), Fit{}, false
 	}
 	return distinct(patterns), fit.And(e.Fit), true
+}
+
+// canBePath reports whether a text with stand-ins is neither empty nor goes on after its end.
+func canBePath(text string) bool {
+	_, after, _ := strings.Cut(text, end)
+	return !strings.HasPrefix(text, begin+end) && strings.Trim(after, end+rest) == ""
 }
 
 // plainBeginning matches the whole segments with which an expression begins.
@@ -139,8 +152,11 @@ func Origins(expression string) (origins []string, ok bool) {
 // hostPattern returns the pattern for a text with stand-ins.
 func hostPattern(text string) (pattern string, ok bool) {
 	host := standIns.ReplaceAllString(text, "*")
-	below, _ := strings.CutPrefix(host, "*.")
-	return host, host == "*" || below != "" && !strings.ContainsAny(below, "*"+begin+end)
+	if host == "*" {
+		return host, true
+	}
+	domain := strings.TrimPrefix(host, "*.")
+	return host, domain != "" && !strings.ContainsAny(domain, "*"+begin+end)
 }
 
 // Stand-ins for parts of an expression that are no plain text.
@@ -192,7 +208,8 @@ func (e *expansion) texts(tree *syntax.Regexp) (texts []string) {
 		e.Narrower = true
 		return []string{"."} // people forget to escape it, as in openapi.json
 	case syntax.OpCapture:
-		if texts = e.texts(tree.Sub[0]); tree.Name != "" && slices.Equal(texts, []string{segment}) {
+		texts = e.texts(tree.Sub[0])
+		if tree.Name != "" && slices.Equal(texts, []string{segment}) {
 			texts[0] += named + tree.Name + named
 		}
 		return texts
@@ -206,16 +223,16 @@ func (e *expansion) texts(tree *syntax.Regexp) (texts []string) {
 	case syntax.OpQuest:
 		return append([]string{""}, e.texts(tree.Sub[0])...)
 	case syntax.OpCharClass:
-		if texts = letters(tree); texts != nil {
-			return texts
+		if few := letters(tree); few != nil {
+			return few
 		}
 		if excludesSlash(tree) {
 			e.Wider = true
 			return []string{segment}
 		}
 	case syntax.OpStar, syntax.OpPlus, syntax.OpRepeat:
-		if texts = e.repeated(tree); texts != nil {
-			return texts
+		if repeated := e.repeated(tree); repeated != nil {
+			return repeated
 		}
 	}
 	e.lost = true
@@ -228,7 +245,8 @@ func (e *expansion) sequence(parts []*syntax.Regexp) []string {
 	for _, part := range parts {
 		ends := e.texts(part)
 		if len(texts)*len(ends) > maxAlternatives {
-			e.lost, ends = true, []string{rest}
+			e.lost = true
+			ends = []string{rest}
 		}
 		texts = Pairs(texts, ends, func(text, next string) string { return text + next })
 	}
@@ -237,12 +255,15 @@ func (e *expansion) sequence(parts []*syntax.Regexp) []string {
 
 // repeated returns the texts of a repetition, or nil.
 func (e *expansion) repeated(tree *syntax.Regexp) []string {
-	switch part := tree.Sub[0]; {
+	part := tree.Sub[0]
+	counted := tree.Op == syntax.OpRepeat // as in .{3}
+	switch {
 	case part.Op == syntax.OpAnyChar || part.Op == syntax.OpAnyCharNotNL:
-		e.Wider = e.Wider || tree.Op == syntax.OpRepeat
+		e.Wider = e.Wider || counted
 		return []string{rest}
 	case part.Op == syntax.OpCharClass && excludesSlash(part):
-		e.Wider = e.Wider || tree.Op == syntax.OpRepeat || len(part.Rune) != 4 || part.Rune[0] != 0 // it is not [^/]
+		allButSlash := len(part.Rune) == 4 && part.Rune[0] == 0 // [^/]
+		e.Wider = e.Wider || counted || !allButSlash
 		return []string{segment}
 	case part.Op == syntax.OpCharClass:
 		e.Wider = true
@@ -260,7 +281,8 @@ func letters(class *syntax.Regexp) (all []string) {
 	const few = 8
 	for i := 0; i+1 < len(class.Rune); i += 2 {
 		for c := class.Rune[i]; c <= class.Rune[i+1]; c++ {
-			if all = append(all, string(c)); len(all) > few {
+			all = append(all, string(c))
+			if len(all) > few {
 				return nil
 			}
 		}
@@ -282,9 +304,10 @@ func pathPattern(text string) (pattern, bound string, fit Fit) {
 	text, anchored := strings.CutPrefix(text, begin)
 	text, _, ended := strings.Cut(text, end)
 	if strings.HasSuffix(text, rest) {
-		text, ended = strings.TrimRight(text, rest), false
+		text = strings.TrimRight(text, rest)
+		ended = false
 	}
-	if text == "" || text == "/" && !ended {
+	if text == "" || (text == "/" && !ended) {
 		return "/*", "/*", fit
 	}
 	if !strings.HasPrefix(text, "/") {
@@ -293,27 +316,29 @@ func pathPattern(text string) (pattern, bound string, fit Fit) {
 	fit = Fit{Anywhere: !anchored}
 	parts := strings.Split(text, "/")
 	for i := 1; i < len(parts); i++ {
-		part, last := parts[i], i == len(parts)-1
-		name := fmt.Sprintf("{part%d}", i)
-		switch found := standIns.FindString(part); {
-		case strings.ContainsAny(part, rest+begin+"{}*?#\\") || part == "." || part == ".." || part == "" && !last,
-			// Something like v\d+ needs a later segment that tells its paths from others.
-			found != "" && found != part && !slices.ContainsFunc(parts[i+1:], isLiteral):
-			if bound = Below(strings.Join(parts[:i], "/")); !anchored {
-				bound = "/*"
+		part := parts[i]
+		if !fitsPattern(part, parts[i+1:]) {
+			if !anchored {
+				return "", "/*", fit
 			}
-			return "", bound, fit
-		case found == "":
+			return "", Below(strings.Join(parts[:i], "/")), fit
+		}
+		found := standIns.FindString(part)
+		if found == "" {
+			last := i == len(parts)-1
 			fit.Narrower = last && !ended && part != "" // /api matches /apis, too
 			continue
+		}
+		parts[i] = fmt.Sprintf("{part%d}", i)
+		switch {
 		case found != part:
 			fit.Wider = true
-		case strings.Count(part, segment) == 1 && part != segment:
-			name = "{" + strings.Trim(part, segment+named) + "}"
+		case strings.Count(part, segment) == 1 && part != segment: // a named group
+			parts[i] = "{" + strings.Trim(part, segment+named) + "}"
 		}
-		parts[i] = name
 	}
-	if pattern = strings.Join(parts, "/"); !ended {
+	pattern = strings.Join(parts, "/")
+	if !ended {
 		pattern = Below(pattern)
 	}
 	switch {
@@ -323,6 +348,21 @@ func pathPattern(text string) (pattern, bound string, fit Fit) {
 		return pattern, Below(strings.Join(parts[:len(parts)-1], "/")), fit
 	}
 	return pattern, pattern, fit
+}
+
+// fitsPattern reports whether a segment with stand-ins, followed by later ones, can be a segment of a pattern.
+func fitsPattern(part string, later []string) bool {
+	if part == "" {
+		return len(later) == 0
+	}
+	if part == "." || part == ".." || strings.ContainsAny(part, rest+begin+"{}*?#\\") {
+		return false
+	}
+	if found := standIns.FindString(part); found != "" && found != part {
+		// Something like v\d+ needs a later segment that tells its paths from others.
+		return slices.ContainsFunc(later, isLiteral)
+	}
+	return true
 }
 
 func isLiteral(part string) bool { return part != "" && !standIns.MatchString(part) }
@@ -342,28 +382,33 @@ func Loosened(expression *regexp.Regexp) *regexp.Regexp {
 	if err != nil {
 		return expression
 	}
-	var loosen func(tree *syntax.Regexp)
-	loosen = func(tree *syntax.Regexp) {
-		if tree.Op != syntax.OpCharClass && (len(tree.Sub) != 1 || tree.Sub[0].Op != syntax.OpCharClass ||
-			tree.Op == syntax.OpCapture) {
-			for _, part := range tree.Sub {
-				loosen(part)
-			}
-			return
-		}
-		class := tree
-		if len(tree.Sub) == 1 {
-			class = tree.Sub[0]
-		}
-		if letters(class) == nil {
-			text := map[bool]string{true: "[^/]*", false: ".*"}[excludesSlash(class)]
-			loose, _ := syntax.Parse(text, syntax.Perl) // both are valid
-			*tree = *loose
-		}
-	}
 	loosen(tree)
-	if loose, err := regexp.Compile(tree.String()); err == nil {
-		return loose
+	loose, err := regexp.Compile(tree.String())
+	if err != nil {
+		return expression
 	}
-	return expression
+	return loose
+}
+
+// loosen replaces the large character classes in a tree, each with its repetition, by [^/]* or .*.
+func loosen(tree *syntax.Regexp) {
+	class := tree
+	if len(tree.Sub) == 1 && tree.Op != syntax.OpCapture {
+		class = tree.Sub[0]
+	}
+	if class.Op != syntax.OpCharClass {
+		for _, part := range tree.Sub {
+			loosen(part)
+		}
+		return
+	}
+	if letters(class) != nil {
+		return
+	}
+	text := ".*"
+	if excludesSlash(class) {
+		text = "[^/]*"
+	}
+	loose, _ := syntax.Parse(text, syntax.Perl) // both are valid
+	*tree = *loose
 }

@@ -41,9 +41,8 @@ func (f *file) comment(indent, text string) {
 		text = strings.ReplaceAll(text, f.folder+"/", "")
 	}
 	line := indent + "#"
-	for _, word := range strings.FieldsFunc(text, func(c rune) bool {
-		return unicode.IsSpace(c) || !unicode.IsPrint(c)
-	}) {
+	separates := func(c rune) bool { return unicode.IsSpace(c) || !unicode.IsPrint(c) }
+	for _, word := range strings.FieldsFunc(text, separates) {
 		if len(line)+1+len(word) > width && len(line) > len(indent)+3 {
 			f.write(line + "\n")
 			line = indent + "#  "
@@ -60,9 +59,13 @@ func (d *Draft) render() []byte {
 	}
 	f.folder = d.Folder
 	section(f, "listeners", d.Listeners, nil)
+	firstQuotas := "tiers"
+	if d.Settings.Tiers == nil {
+		firstQuotas = "limits"
+	}
 	for _, e := range d.settings {
 		f.gap()
-		if d.Quotas != "" && (e.Name == "tiers" || e.Name == "limits" && d.Settings.Tiers == nil) {
+		if d.Quotas != "" && e.Name == firstQuotas {
 			f.comment("", d.Quotas)
 		}
 		text := strings.Join(block(&yaml.Node{Kind: yaml.MappingNode, Content: e.Value}, width), "\n")
@@ -130,7 +133,8 @@ func section[T any](f *file, key string, elements []*Element[T], standIn func(*E
 		}
 		text := e.text()
 		if !e.inForce() {
-			text = "  # " + strings.ReplaceAll(strings.TrimSuffix(text[2:], "\n"), "\n  ", "\n  # ") + "\n"
+			lines := strings.TrimSuffix(text[len("  "):], "\n")
+			text = "  # " + strings.ReplaceAll(lines, "\n  ", "\n  # ") + "\n"
 		}
 		if e.Incomplete && !e.Off {
 			text += standIn(e)
@@ -198,6 +202,8 @@ func oneLine(n *yaml.Node) string {
 	}
 	// Within brackets more characters need quotes than outside.
 	list := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle, Content: []*yaml.Node{&flat}}
-	text := must.Get(yaml.Marshal(list))
-	return strings.TrimSuffix(strings.TrimPrefix(strings.TrimSuffix(string(text), "\n"), "["), "]")
+	text := string(must.Get(yaml.Marshal(list)))
+	text = strings.TrimSuffix(text, "\n")
+	text = strings.TrimPrefix(text, "[")
+	return strings.TrimSuffix(text, "]")
 }

@@ -6,76 +6,116 @@ import (
 	"sluice/conf"
 )
 
-// Schemes returns the routes for all listeners from those that answer with TLS and those that answer without. In each
-// list, the first route that matches a request answers. A plain route with HTTPSOnly stands for a redirect to HTTPS.
-// What plain requests did not reach is for HTTPS only; what only they reached is there for both.
-func (d *Draft) Schemes(secure, plain []*Route) (all []*Route) {
-	place := map[*Route]*Route{} // the route of the result that does the same as a plain one
-	for _, original := range secure {
-		e := *original
-		e.Value.HTTPSOnly = true
-		var holes []*Route
-		for _, p := range behind(&e.Value, plain) {
-			switch {
-			case !covers(&p.Value, &e.Value):
-				if declines(p) && !p.Absent {
-					holes = append(holes, within(&e, &p.Value))
-				}
-			case !p.Value.HTTPSOnly && alike(p, original):
-				e.Value.HTTPSOnly = false
-				all = append(all, holes...)
-				if e.Remark(p.Remarks...); covers(&e.Value, &p.Value) {
-					place[p] = &e
-				}
-			case !declines(p) && covers(&e.Value, &p.Value):
-				place[p] = &e
-				e.Note(p.From, "HTTP and HTTPS have one route for "+p.Value.Path+
-					"; this is that of HTTPS, to which plain requests are redirected")
-			}
-		}
-		all = append(all, &e)
+// Schemes merges the routes for requests with TLS and those for plain ones into routes for all listeners. In each
+// list, the first match wins. A plain route with HTTPSOnly stands for a redirect to HTTPS. What plain requests did not
+// reach is for HTTPS only; what only they reached is there for both.
+func (d *Draft) Schemes(secure, plain []*Route) []*Route {
+	m := schemeMerger{plain: plain, merged: map[*Route]*Route{}}
+	for _, e := range secure {
+		m.addSecure(e)
 	}
 	for i, p := range plain {
-		if place[p] != nil {
-			continue
-		}
-		if declines(p) && len(behind(&p.Value, secure)) > 0 && (!p.Absent || covered(p, secure)) {
+		switch {
+		case m.merged[p] != nil:
+		case yieldsToSecure(p, secure):
 			d.Remark(p.Remarks...)
-			continue
+		default:
+			m.addPlain(p, plain[:i], plain[i+1:])
 		}
-		own := *p
-		if slices.ContainsFunc(plain[:i], func(q *Route) bool {
-			return q.Value.HTTPSOnly && covers(&q.Value, &p.Value)
-		}) {
-			own.Value.HTTPSOnly = true
-		} else if own.Value.Redirect != nil {
-			own.Value.HTTPSOnly = false // it redirects by itself
-		}
-		// It goes before the routes that would take its requests, but behind the plain ones that came first.
-		after := 0
-		for _, q := range plain[:i] {
-			if _, meets := meet(&q.Value, &p.Value); meets {
-				after = max(after, slices.Index(all, place[q])+1)
-			}
-		}
-		at := slices.IndexFunc(all[after:], func(e *Route) bool {
-			return !e.Off && covers(&e.Value, &p.Value) ||
-				slices.ContainsFunc(plain[i+1:], func(q *Route) bool { return place[q] == e })
-		})
-		if at += after; at < after {
-			at = len(all)
-		} else if all[at].Value.HTTPSOnly && covers(&all[at].Value, &p.Value) && !p.Off {
-			own.Note(p.From, "this was for plain requests only; here it answers those with "+
-				"TLS, too")
-		}
-		all, place[p] = slices.Insert(all, at, &own), &own
 	}
-	return all
+	return m.routes
 }
 
-// declines reports whether a plain route sends its requests to HTTPS, or answers them with an error.
+// schemeMerger is the state of [Draft.Schemes].
+type schemeMerger struct {
+	plain  []*Route
+	routes []*Route          // the result
+	merged map[*Route]*Route // by plain route, the route of the result that stands for it
+}
+
+// addSecure adds a route of HTTPS. It takes plain requests, too, if a plain route does the same with them.
+func (m *schemeMerger) addSecure(original *Route) {
+	e := *original
+	e.Value.HTTPSOnly = true
+	var holes []*Route // the parts of e that stay for HTTPS only
+	for _, p := range behind(&e.Value, m.plain) {
+		switch {
+		case !covers(&p.Value, &e.Value):
+			if declines(p) && !p.Absent {
+				holes = append(holes, within(&e, &p.Value))
+			}
+		case !p.Value.HTTPSOnly && alike(p, original):
+			e.Value.HTTPSOnly = false
+			e.Remark(p.Remarks...)
+			m.routes = append(m.routes, holes...)
+			if covers(&e.Value, &p.Value) {
+				m.merged[p] = &e
+			}
+		case !declines(p) && covers(&e.Value, &p.Value):
+			m.merged[p] = &e
+			e.Note(p.From, "HTTP and HTTPS have one route for "+p.Value.Path+
+				"; this is that of HTTPS, to which plain requests are redirected")
+		}
+	}
+	m.routes = append(m.routes, &e)
+}
+
+// addPlain adds a plain route for which no route of HTTPS stands. earlier and later are the other plain routes.
+func (m *schemeMerger) addPlain(p *Route, earlier, later []*Route) {
+	e := *p
+	upgraded := slices.ContainsFunc(earlier, func(other *Route) bool {
+		return other.Value.HTTPSOnly && covers(&other.Value, &p.Value)
+	})
+	if upgraded {
+		e.Value.HTTPSOnly = true
+	} else if e.Value.Redirect != nil {
+		e.Value.HTTPSOnly = false // it redirects by itself
+	}
+	at := m.position(p, earlier, later)
+	if at < len(m.routes) && !p.Off {
+		next := &m.routes[at].Value
+		if next.HTTPSOnly && covers(next, &p.Value) {
+			e.Note(p.From, "this was for plain requests only; here it answers those with TLS, too")
+		}
+	}
+	m.routes = slices.Insert(m.routes, at, &e)
+	m.merged[p] = &e
+}
+
+// position returns the index for a plain route: before the routes that would take its requests, but behind the plain
+// ones that came first.
+func (m *schemeMerger) position(p *Route, earlier, later []*Route) int {
+	start := 0
+	for _, other := range earlier {
+		if overlap(&other.Value, &p.Value) {
+			start = max(start, slices.Index(m.routes, m.merged[other])+1)
+		}
+	}
+	for i := start; i < len(m.routes); i++ {
+		e := m.routes[i]
+		if !e.Off && covers(&e.Value, &p.Value) {
+			return i
+		}
+		if slices.ContainsFunc(later, func(other *Route) bool { return m.merged[other] == e }) {
+			return i
+		}
+	}
+	return len(m.routes)
+}
+
+// yieldsToSecure reports whether a plain route is left out, because it only declines requests that routes of HTTPS
+// handle.
+func yieldsToSecure(p *Route, secure []*Route) bool {
+	if !declines(p) || len(behind(&p.Value, secure)) == 0 {
+		return false
+	}
+	return !p.Absent || covered(p, secure)
+}
+
+// declines reports whether a plain route redirects its requests to HTTPS, or rejects them.
 func declines(p *Route) bool {
-	return p.Value.HTTPSOnly || p.Value.Respond != nil && p.Value.Respond.Status >= 400
+	rejects := p.Value.Respond != nil && p.Value.Respond.Status >= 400
+	return p.Value.HTTPSOnly || rejects
 }
 
 // covered reports whether one of the routes matches all requests of e.

@@ -47,8 +47,11 @@ func (d *Draft) turnOff(problems conf.Problems) bool {
 		if p.Severity != conf.SeverityError {
 			continue
 		}
-		line, why := p.Position.Line, "left out: "+p.Message+p.Advice()
-		if turnOff(d.Listeners, line, why) || turnOff(d.Services, line, why) || d.turnOffRoute(line, why) ||
+		line := p.Position.Line
+		why := "left out: " + p.Message + p.Advice()
+		if turnOff(d.Listeners, line, why) ||
+			turnOff(d.Services, line, why) ||
+			d.turnOffRoute(line, why) ||
 			turnOff(d.settings, line, why) {
 			found = true
 		}
@@ -68,11 +71,12 @@ func at[T any](elements []*Element[T], line int) *Element[T] {
 
 func turnOff[T any](elements []*Element[T], line int, why string) bool {
 	e := at(elements, line)
-	if e != nil {
-		e.Off = true
-		e.Note(e.From, why)
+	if e == nil {
+		return false
 	}
-	return e != nil
+	e.Off = true
+	e.Note(e.From, why)
+	return true
 }
 
 // turnOffRoute makes a route with an error incomplete. When it is that already, the error is in its conditions.
@@ -85,7 +89,8 @@ func (d *Draft) turnOffRoute(line int, why string) bool {
 		e.Off = true
 		d.closeAround(e)
 	}
-	e.Incomplete, e.end = true, 0 // further errors in these lines are no news
+	e.Incomplete = true
+	e.end = 0 // further errors in these lines are no news
 	e.Remark(Remark{Source: e.From, Why: why, Protects: guarded(e)})
 	return true
 }
@@ -93,16 +98,14 @@ func (d *Draft) turnOffRoute(line int, why string) bool {
 // standIn returns a line that keeps the requests of an incomplete route from the other routes, or "" if none would get
 // them.
 func (d *Draft) standIn(e *Route) string {
-	r := &e.Value
-	if !slices.ContainsFunc(d.Routes, func(other *Route) bool {
-		_, meets := MeetPaths(r.Path, other.Value.Path)
+	overlaps := slices.ContainsFunc(d.Routes, func(other *Route) bool {
+		_, meets := MeetPaths(e.Value.Path, other.Value.Path)
 		return meets && other.inForce()
-	}) {
+	})
+	if !overlaps {
 		return ""
 	}
-	unavailable := Route{Value: conf.Route{
-		Path: r.Path, Hosts: r.Hosts, Methods: r.Methods, Headers: r.Headers, Respond: &conf.Respond{Status: 503},
-	}}
+	unavailable := Route{Value: respondTo(&e.Value, 503)}
 	return strings.TrimSuffix(unavailable.text(), "\n") + " # until the route above is complete\n"
 }
 

@@ -44,7 +44,8 @@ func parseTOML(text []byte) (*yaml.Node, error) {
 func descend(p *unstable.Parser, n *yaml.Node, key unstable.Iterator) (_ *yaml.Node, line int) {
 	for key.Next() {
 		name := string(key.Node().Data)
-		if line = p.Shape(key.Node().Raw).Start.Line; n.Kind == yaml.SequenceNode {
+		line = p.Shape(key.Node().Raw).Start.Line
+		if n.Kind == yaml.SequenceNode {
 			n = n.Content[len(n.Content)-1]
 		}
 		at := 0

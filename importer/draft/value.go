@@ -74,9 +74,8 @@ func Merge(parts []Value) (all Value, ignored []Value) {
 	merge = func(to *yaml.Node, from Value) {
 		for _, m := range from.members() {
 			others := all.child(to, "", 0).members()
-			switch i := slices.IndexFunc(others, func(other Value) bool {
-				return strings.EqualFold(other.key, m.key)
-			}); {
+			i := slices.IndexFunc(others, func(other Value) bool { return strings.EqualFold(other.key, m.key) })
+			switch {
 			case i < 0:
 				to.Content = append(to.Content, Scalar(m.line, m.key), m.node)
 				all.tree.files[m.node] = m.file
@@ -177,13 +176,14 @@ const ListTag = "!list"
 
 // Texts returns the scalars of a list, or a single one.
 func (v Value) Texts() (texts []string) {
-	if text := v.Text(); text != "" && v.node.Tag == ListTag {
+	if text := v.Text(); text != "" {
+		if v.node.Tag != ListTag {
+			return []string{text}
+		}
 		for part := range strings.SplitSeq(text, ",") {
 			texts = append(texts, strings.TrimSpace(part))
 		}
 		return texts
-	} else if text != "" {
-		return []string{text}
 	}
 	for _, e := range v.List() {
 		texts = append(texts, e.Text())
@@ -221,14 +221,19 @@ func Duration(text string) conf.Duration {
 
 // Bool returns whether the value is true, or otherwise when there is none.
 func (v Value) Bool(otherwise bool) bool {
-	text := strings.ToLower(v.Text())
-	return text == "true" || otherwise && text != "false"
+	switch strings.ToLower(v.Text()) {
+	case "true":
+		return true
+	case "false":
+		return false
+	}
+	return otherwise
 }
 
 // Unused returns a remark for every member of v that was not read.
 func (v Value) Unused(why string) (remarks []Remark) {
 	for _, m := range v.members() {
-		if !v.tree.read[m.node] {
+		if !m.wasRead() {
 			remarks = append(remarks, m.Lost(why)...)
 		}
 	}
@@ -252,10 +257,11 @@ func (v Value) Source() Source {
 		return Source{}
 	}
 	text := v.key
-	if values := strings.Join(v.Texts(), ", "); strings.Trim(values, ", ") != "" && !Secret(v.key) {
+	values := strings.Join(v.Texts(), ", ")
+	if strings.Trim(values, ", ") != "" && !Secret(v.key) {
 		text += ": " + values
 	}
-	return Source{v.file, v.line, text, v.node.Column}
+	return Source{File: v.file, Line: v.line, Text: text, column: v.node.Column}
 }
 
 // Secret reports whether a setting of this name holds a credential, which must not be in a comment.
@@ -276,23 +282,29 @@ func (v Value) Lost(why string) []Remark {
 // an empty reason means that nothing is lost. The names are in lower case.
 func (v Value) Unread(reasons map[string]string) (remarks []Remark) {
 	for _, m := range v.members() {
-		if v.tree.read[m.node] {
+		why, known := reasons[strings.ToLower(m.key)]
+		switch {
+		case m.wasRead():
 			remarks = append(remarks, m.Unread(reasons)...)
-		} else if why, known := reasons[strings.ToLower(m.key)]; why != "" || !known {
-			remarks = append(remarks, m.Lost(cmp.Or(why, "sluice has nothing like it"))...)
+		case !known:
+			remarks = append(remarks, m.Lost("sluice has nothing like it")...)
+		case why != "":
+			remarks = append(remarks, m.Lost(why)...)
 		}
 	}
 	for _, e := range v.List() {
-		if untouched := !slices.ContainsFunc(e.members(), func(m Value) bool {
-			return v.tree.read[m.node]
-		}); untouched && e.node.Kind == yaml.MappingNode {
-			remarks = append(remarks, Remark{Source: Source{File: v.file, Line: e.line,
-				Text: strings.TrimSpace(v.key + " " + e.Get("name").Text())},
-				Why: cmp.Or(reasons[strings.ToLower(v.key)], "not used here")})
-			e.Done()
+		if e.node.Kind != yaml.MappingNode || slices.ContainsFunc(e.members(), Value.wasRead) {
+			remarks = append(remarks, e.Unread(reasons)...)
 			continue
 		}
-		remarks = append(remarks, e.Unread(reasons)...)
+		title := strings.TrimSpace(v.key + " " + e.Get("name").Text())
+		remarks = append(remarks, Remark{
+			Source: Source{File: v.file, Line: e.line, Text: title},
+			Why:    cmp.Or(reasons[strings.ToLower(v.key)], "not used here"),
+		})
+		e.Done()
 	}
 	return remarks
 }
+
+func (v Value) wasRead() bool { return v.tree.read[v.node] }

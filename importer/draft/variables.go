@@ -29,7 +29,8 @@ func NewVariables(file string, reference *regexp.Regexp) *Variables {
 		return v // there need not be one
 	}
 	for line := range strings.Lines(string(text)) {
-		name, value, found := strings.Cut(strings.TrimPrefix(strings.TrimSpace(line), "export "), "=")
+		line = strings.TrimPrefix(strings.TrimSpace(line), "export ")
+		name, value, found := strings.Cut(line, "=")
 		if found && !strings.HasPrefix(name, "#") {
 			v.file[strings.TrimSpace(name)] = strings.Trim(strings.TrimSpace(value), `"'`)
 		}
@@ -42,25 +43,29 @@ var noPort = regexp.MustCompile(`(://[^/:\s]+):[a-z0-9-]+\.invalid`)
 
 // Expand replaces the variables in text.
 func (v *Variables) Expand(text string) string {
-	return noPort.ReplaceAllString(v.reference.ReplaceAllStringFunc(text, func(found string) string {
-		name, otherwise := "", ""
-		for i, part := range v.reference.FindStringSubmatch(found) {
-			switch group := v.reference.SubexpNames()[i]; {
-			case strings.HasPrefix(group, "name"):
-				name += part
-			case group == "otherwise":
-				otherwise = part
-			}
+	text = v.reference.ReplaceAllStringFunc(text, v.valueOf)
+	return noPort.ReplaceAllString(text, "$1")
+}
+
+// valueOf returns the text that replaces a reference to a variable.
+func (v *Variables) valueOf(reference string) string {
+	var name, otherwise string
+	for i, part := range v.reference.FindStringSubmatch(reference) {
+		switch group := v.reference.SubexpNames()[i]; {
+		case strings.HasPrefix(group, "name"):
+			name += part
+		case group == "otherwise":
+			otherwise = part
 		}
-		if name == "" {
-			return found[:1]
-		}
-		if value := cmp.Or(os.Getenv(name), v.file[name], otherwise); value != "" {
-			return value
-		}
-		Add(&v.unset, name)
-		return strings.ToLower(strings.ReplaceAll(name, "_", "-")) + ".invalid"
-	}), "$1")
+	}
+	if name == "" {
+		return reference[:1]
+	}
+	if value := cmp.Or(os.Getenv(name), v.file[name], otherwise); value != "" {
+		return value
+	}
+	Add(&v.unset, name)
+	return strings.ToLower(strings.ReplaceAll(name, "_", "-")) + ".invalid"
 }
 
 // ExpandAll replaces the variables in all texts of a value.
@@ -80,6 +85,7 @@ func (v *Variables) Remarks() []Remark {
 	if len(v.unset) == 0 {
 		return nil
 	}
-	return []Remark{{Source: Source{File: v.source}, Why: "the result has names that end with .invalid in place of " +
-		strings.Join(v.unset, ", ") + ": set these variables, here or in .env, and import the file again"}}
+	why := "the result has names that end with .invalid in place of " + strings.Join(v.unset, ", ") +
+		": set these variables, here or in .env, and import the file again"
+	return []Remark{{Source: Source{File: v.source}, Why: why}}
 }

@@ -20,7 +20,7 @@ func (m *migration) amend(d *draft.Draft, e *draft.Route, l *location) {
 	}
 }
 
-// cors carries over the rules for browsers, with the defaults of ingress-nginx.
+// cors carries over CORS, with the defaults of ingress-nginx.
 func cors(e *draft.Route, in *ingress) {
 	value := func(name string, otherwise ...string) []string {
 		if list := in.list("cors-" + name); len(list) > 0 {
@@ -30,7 +30,8 @@ func cors(e *draft.Route, in *ingress) {
 	}
 	origins := value("allow-origin", "*")
 	e.Value.CORS = draft.CORS(e, in.get("enable-cors").Source(), conf.CORS{
-		Origins: origins, Expose: value("expose-headers"),
+		Origins: origins,
+		Expose:  value("expose-headers"),
 		Methods: value("allow-methods", "GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS"),
 		Headers: value("allow-headers", "DNT", "Keep-Alive", "User-Agent", "X-Requested-With", "If-Modified-Since",
 			"Cache-Control", "Content-Type", "Range", "Authorization"),
@@ -60,8 +61,10 @@ func (m *migration) canary(d *draft.Draft, e *draft.Route, l *location) {
 			m.remark(in.get(name), lost[name])
 		}
 	}
-	header, value := in.text("canary-by-header"), in.text("canary-by-header-value")
-	if header != "" && (value != "" || in.text("canary-by-header-pattern") == "") {
+	header := in.text("canary-by-header")
+	value := in.text("canary-by-header-value")
+	byPattern := value == "" && in.text("canary-by-header-pattern") != ""
+	if header != "" && !byPattern {
 		split.Headers = map[string]string{header: cmp.Or(value, "always")}
 		if value == "" && split.Weight > 0 {
 			m.remark(in.get("canary-by-header"), "the value never does not keep a caller from the canary")
@@ -70,7 +73,8 @@ func (m *migration) canary(d *draft.Draft, e *draft.Route, l *location) {
 	if split.Weight == 0 && split.Headers == nil {
 		return
 	}
-	if split.Service = d.Service(upstream.Hostname(), main); split.Service != e.Value.Service {
+	split.Service = d.Service(upstream.Hostname(), main)
+	if split.Service != e.Value.Service {
 		e.Value.Split = append(slices.Clip(e.Value.Split), split)
 	}
 }

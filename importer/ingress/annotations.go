@@ -16,11 +16,17 @@ import (
 
 // plain has the annotations whose words are the arguments of a directive.
 var plain = map[string]string{
-	"proxy-body-size": "client_max_body_size", "proxy-connect-timeout": "proxy_connect_timeout",
-	"proxy-read-timeout": "proxy_read_timeout", "proxy-next-upstream": "proxy_next_upstream",
-	"proxy-next-upstream-tries": "proxy_next_upstream_tries", "proxy-cookie-domain": "proxy_cookie_domain",
-	"proxy-cookie-path": "proxy_cookie_path", "proxy-ssl-name": "proxy_ssl_name", "satisfy": "satisfy",
-	"proxy-ssl-verify": "proxy_ssl_verify", "limit-rate": "limit_rate",
+	"limit-rate":                "limit_rate",
+	"proxy-body-size":           "client_max_body_size",
+	"proxy-connect-timeout":     "proxy_connect_timeout",
+	"proxy-cookie-domain":       "proxy_cookie_domain",
+	"proxy-cookie-path":         "proxy_cookie_path",
+	"proxy-next-upstream":       "proxy_next_upstream",
+	"proxy-next-upstream-tries": "proxy_next_upstream_tries",
+	"proxy-read-timeout":        "proxy_read_timeout",
+	"proxy-ssl-name":            "proxy_ssl_name",
+	"proxy-ssl-verify":          "proxy_ssl_verify",
+	"satisfy":                   "satisfy",
 }
 
 // lost says why annotations that refuse nobody are not carried over.
@@ -78,7 +84,8 @@ func (b *block) when(from draft.Value, condition string, name string, args ...st
 func (b *block) snippet(annotation string) {
 	from := b.in.get(annotation).Source()
 	directives, err := nginx.Snippet(b.in.get(annotation).Text(), from.File, from.Line)
-	if b.list = append(b.list, directives...); err != nil {
+	b.list = append(b.list, directives...)
+	if err != nil {
 		d := directive(b.in.get(annotation), unknown)
 		d.Comment = &annotation // the text may have secrets
 		b.list = append(b.list, d)
@@ -106,8 +113,10 @@ func (m *migration) forServer(in *ingress) crossplane.Directives {
 
 // forLocation returns the directives of a location.
 func (m *migration) forLocation(h *host, l *location) crossplane.Directives {
-	in, b := l.in, block{in: l.in}
-	if in.is("force-ssl-redirect", false) || h.certificate != "" && in.is("ssl-redirect", true) {
+	in := l.in
+	b := block{in: in}
+	hasTLS := h.certificate != ""
+	if in.is("force-ssl-redirect", false) || (hasTLS && in.is("ssl-redirect", true)) {
 		b.when(l.from, "$scheme = http", "return", "308", "https://$host$request_uri")
 	}
 	for _, name := range slices.Sorted(maps.Keys(in.annotations)) {
@@ -174,14 +183,22 @@ func (b *block) authorizer() {
 			"$upstream_http_"+strings.ReplaceAll(name, "-", "_"))
 		b.add("auth-response-headers", "proxy_set_header", name, variable)
 	}
-	to := strings.NewReplacer("$escaped_request_uri", "$request_uri", "$pass_access_scheme", "$scheme").
-		Replace(in.text("auth-signin"))
-	if back := cmp.Or(in.text("auth-signin-redirect-param"), "rd") + "="; !strings.Contains(to, "?") {
-		to += "?" + back + "$scheme://$host$request_uri"
-	} else if !strings.Contains(to, "?"+back) && !strings.Contains(to, "&"+back) {
-		to += "&" + back + "$scheme://$host$request_uri"
+	b.add("auth-signin", "error_page", "401", signInURL(in))
+}
+
+// signInURL returns the address in auth-signin, with the parameter that leads back to the request.
+func signInURL(in *ingress) string {
+	standardVariables := strings.NewReplacer("$escaped_request_uri", "$request_uri", "$pass_access_scheme", "$scheme")
+	to := standardVariables.Replace(in.text("auth-signin"))
+	parameter := cmp.Or(in.text("auth-signin-redirect-param"), "rd") + "="
+	const back = "$scheme://$host$request_uri"
+	switch {
+	case !strings.Contains(to, "?"):
+		return to + "?" + parameter + back
+	case strings.Contains(to, "?"+parameter), strings.Contains(to, "&"+parameter):
+		return to
 	}
-	b.add("auth-signin", "error_page", "401", to)
+	return to + "&" + parameter + back
 }
 
 // limits adds the limits, which count each address for all paths of an Ingress.
@@ -192,7 +209,8 @@ func (m *migration) limits(b *block) {
 		if err != nil || most <= 0 {
 			continue
 		}
-		zone, from := strings.TrimPrefix(in.namespace+"/"+in.name, "/")+"/"+annotation, in.get(annotation)
+		zone := in.fullName() + "/" + annotation
+		from := in.get(annotation)
 		if annotation == "limit-connections" {
 			m.http = append(m.http, directive(from, "limit_conn_zone", "$binary_remote_addr", "zone="+zone))
 			b.add(annotation, "limit_conn", zone, strconv.Itoa(most))
@@ -240,11 +258,15 @@ func (m *migration) forward(b *block, l *location) {
 
 // balance writes an upstream block where clients stay at one pod. It returns its name, or else the address.
 func (m *migration) balance(l *location, address string) string {
-	in, b := l.in, block{in: l.in}
-	cookie := []string{"cookie", cmp.Or(in.text("session-cookie-name"), "INGRESSCOOKIE"),
-		"path=" + in.text("session-cookie-path"), "domain=" + in.text("session-cookie-domain"),
+	in := l.in
+	b := block{in: in}
+	cookie := []string{
+		"cookie", cmp.Or(in.text("session-cookie-name"), "INGRESSCOOKIE"),
+		"path=" + in.text("session-cookie-path"),
+		"domain=" + in.text("session-cookie-domain"),
 		"samesite=" + in.text("session-cookie-samesite"),
-		"expires=" + cmp.Or(in.text("session-cookie-max-age"), in.text("session-cookie-expires"))}
+		"expires=" + cmp.Or(in.text("session-cookie-max-age"), in.text("session-cookie-expires")),
+	}
 	if in.is("session-cookie-secure", false) {
 		cookie = append(cookie, "secure")
 	}
@@ -261,7 +283,8 @@ func (m *migration) balance(l *location, address string) string {
 	m.remark(in.get(annotation), "clients stay at one pod only if the upstream is a headless Service, with the "+
 		"port of its pods")
 	name, _, _ := strings.Cut(address, ":")
-	if m.upstreams[name]++; m.upstreams[name] > 1 {
+	m.upstreams[name]++
+	if m.upstreams[name] > 1 {
 		name += "-" + strconv.Itoa(m.upstreams[name])
 	}
 	upstream := directive(in.get(annotation), "upstream", name)

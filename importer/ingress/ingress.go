@@ -67,8 +67,14 @@ func Read(file string, classes []string) (*draft.Draft, error) {
 	if err := all.choose(classes); err != nil {
 		return nil, err
 	}
-	m := &migration{objects: all, hosts: map[string]*host{}, locations: map[string]*location{},
-		upstreams: map[string]int{}, secrets: map[string]bool{}, namespaces: map[string]string{}}
+	m := &migration{
+		objects:    all,
+		hosts:      map[string]*host{},
+		locations:  map[string]*location{},
+		upstreams:  map[string]int{},
+		secrets:    map[string]bool{},
+		namespaces: map[string]string{},
+	}
 	everywhere := m.settings()
 	m.host("", all.ingresses[0].Value)
 	for _, canaries := range []bool{false, true} {
@@ -91,7 +97,8 @@ func Read(file string, classes []string) (*draft.Draft, error) {
 		}
 	}
 	m.withoutTLS(d)
-	d.Remarks, d.NotHere = append(d.Remarks, m.remarks...), secretsFolder
+	d.Remark(m.remarks...)
+	d.NotHere = secretsFolder
 	if len(m.secrets) > 0 {
 		d.Remark(draft.Remark{Why: "copy these Secrets into sluice's namespace, and name them " +
 			"in the chart's value tlsSecrets; sluice check finds their files only in a pod: " +
@@ -113,7 +120,8 @@ func (m *migration) withoutTLS(d *draft.Draft) {
 }
 
 func (m *migration) host(name string, from draft.Value) *host {
-	if name = strings.ToLower(name); m.hosts[name] == nil {
+	name = strings.ToLower(name)
+	if m.hosts[name] == nil {
 		m.hosts[name] = &host{name: name, from: from}
 	}
 	return m.hosts[name]
@@ -129,8 +137,13 @@ func (m *migration) collect(in *ingress) {
 	for _, rule := range spec.Get("rules").List() {
 		h := m.host(rule.Get("host").Text(), rule)
 		for _, p := range rule.Get("http").Get("paths").List() {
-			m.place(h, &location{in: in, from: p, backend: p.Get("backend"),
-				path: cmp.Or(p.Get("path").Text(), "/"), kind: p.Get("pathType").Text()})
+			m.place(h, &location{
+				in:      in,
+				from:    p,
+				backend: p.Get("backend"),
+				path:    cmp.Or(p.Get("path").Text(), "/"),
+				kind:    p.Get("pathType").Text(),
+			})
 		}
 		if in.is("canary", false) {
 			continue
@@ -150,11 +163,7 @@ const fallbackKind = "default"
 
 // place adds a location to a host, unless an older Ingress has its path. A canary goes to the location that it shares.
 func (m *migration) place(h *host, l *location) {
-	i := slices.IndexFunc(h.locations, func(other *location) bool {
-		same := other.path == l.path || l.kind == "Prefix" && path.Clean(other.path) == path.Clean(l.path)
-		return same && (other.kind == "Exact") == (l.kind == "Exact") &&
-			(other.kind == l.kind || l.path == "/" || l.in.is("canary", false))
-	})
+	i := slices.IndexFunc(h.locations, l.samePath)
 	switch canary := l.in.is("canary", false); {
 	case canary && i >= 0 && h.locations[i].canary == nil:
 		h.locations[i].canary = l
@@ -166,9 +175,22 @@ func (m *migration) place(h *host, l *location) {
 	case h.locations[i].kind == fallbackKind:
 		h.locations[i] = l
 	default:
-		m.remarks = append(m.remarks, draft.Remark{Source: l.from.Source(), Protects: true, Why: "the Ingress " +
-			h.locations[i].in.name + " has the same path; it is older or comes first, so only its annotations count"})
+		why := "the Ingress " + h.locations[i].in.name +
+			" has the same path; it is older or comes first, so only its annotations count"
+		m.remarks = append(m.remarks, draft.Remark{Source: l.from.Source(), Why: why, Protects: true})
 	}
+}
+
+// samePath reports whether a location that is already there takes the path of l.
+func (l *location) samePath(other *location) bool {
+	equal := other.path == l.path
+	if l.kind == "Prefix" {
+		equal = path.Clean(other.path) == path.Clean(l.path)
+	}
+	if !equal || (other.kind == "Exact") != (l.kind == "Exact") {
+		return false
+	}
+	return other.kind == l.kind || l.path == "/" || l.in.is("canary", false)
 }
 
 // certificate returns the folder of the Secret that an Ingress has for a host, or "".
@@ -225,8 +247,8 @@ func (m *migration) server(h *host) {
 	sockets := slices.Clone(s.Block)
 	for _, in := range h.ingresses {
 		s.Block = append(s.Block, m.forServer(in)...)
-		if to := in.get("from-to-www-redirect"); in.is("from-to-www-redirect", false) {
-			m.www(h, to, sockets)
+		if in.is("from-to-www-redirect", false) {
+			m.www(h, in.get("from-to-www-redirect"), sockets)
 		}
 	}
 	h.expressions = slices.ContainsFunc(h.locations, func(l *location) bool {
@@ -234,13 +256,14 @@ func (m *migration) server(h *host) {
 	})
 	slices.SortStableFunc(h.locations, func(a, b *location) int { return len(b.path) - len(a.path) })
 	for _, l := range h.locations {
-		title := fmt.Sprintf("Ingress %s, %s%s", strings.TrimPrefix(l.in.namespace+"/"+l.in.name, "/"), h.name, l.path)
+		title := fmt.Sprintf("Ingress %s, %s%s", l.in.fullName(), h.name, l.path)
 		for m.locations[title] != nil {
 			title += " " + l.kind
 		}
 		m.locations[title] = l
 		d := directive(l.from, "location", l.pattern(h)...)
-		d.Comment, d.Block = &title, m.forLocation(h, l)
+		d.Comment = &title
+		d.Block = m.forLocation(h, l)
 		s.Block = append(s.Block, d)
 	}
 	m.http = append(m.http, s)
@@ -252,15 +275,17 @@ func (m *migration) www(h *host, from draft.Value, sockets crossplane.Directives
 	if !found {
 		other = "www." + h.name
 	}
-	if m.hosts[other] == nil && h.name != "" {
-		s, scheme := directive(from, "server"), "https://"
-		if h.certificate == "" {
-			scheme = "http://"
-		}
-		s.Block = append(slices.Clone(sockets), directive(from, "return", "308", scheme+h.name+"$request_uri"))
-		s.Block[0] = directive(from, "server_name", other)
-		m.http = append(m.http, s)
+	if m.hosts[other] != nil || h.name == "" {
+		return
 	}
+	scheme := "https://"
+	if h.certificate == "" {
+		scheme = "http://"
+	}
+	s := directive(from, "server")
+	s.Block = append(slices.Clone(sockets), directive(from, "return", "308", scheme+h.name+"$request_uri"))
+	s.Block[0] = directive(from, "server_name", other)
+	m.http = append(m.http, s)
 }
 
 func (l *location) rewrites() bool {

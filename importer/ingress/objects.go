@@ -43,13 +43,15 @@ var otherControllers = regexp.MustCompile(`^[^/]*(?:ingress|nginx|haproxy|kong|t
 
 // readObjects reads a file, or the files of a folder and of those in it.
 func readObjects(path string) (*objects, error) {
-	all, files := &objects{services: map[string]draft.Value{}}, 0
+	all := &objects{services: map[string]draft.Value{}}
 	root, err := filepath.EvalSymlinks(path)
 	if err != nil || !conf.IsFolder(root) { // reading says what is wrong
 		return all, all.readFile(path)
 	}
+	files := 0
 	return all, draft.EachFile(root, []string{".yaml", ".yml", ".json"}, func(file string) error {
-		if files++; files > maxFiles {
+		files++
+		if files > maxFiles {
 			return fmt.Errorf("%s has more than %d files", path, maxFiles)
 		}
 		return all.readFile(file)
@@ -81,8 +83,13 @@ func (o *objects) add(v draft.Value) {
 			o.controller = v
 		}
 	case "Ingress":
-		in := &ingress{Value: v, name: name, namespace: namespace, annotations: map[string]draft.Value{},
-			class: v.Get("spec").Get("ingressClassName").Text()}
+		in := &ingress{
+			Value:       v,
+			name:        name,
+			namespace:   namespace,
+			class:       v.Get("spec").Get("ingressClassName").Text(),
+			annotations: map[string]draft.Value{},
+		}
 		for _, a := range meta.Get("annotations").Members() {
 			if key, own := strings.CutPrefix(a.Key(), prefix); own {
 				in.annotations[key] = a
@@ -138,6 +145,9 @@ func (o *objects) address(in *ingress, backend draft.Value) (address string, ok 
 	}
 	return name + ":" + port, ok
 }
+
+// fullName returns namespace/name, or the name alone.
+func (i *ingress) fullName() string { return strings.TrimPrefix(i.namespace+"/"+i.name, "/") }
 
 // get returns an annotation.
 func (i *ingress) get(name string) draft.Value { return i.annotations[name] }

@@ -19,15 +19,17 @@ func parseExpression(text string) (c conditions, ok bool) {
 		if found == nil || strings.Contains(part, "||") {
 			return conditions{}, false
 		}
-		to, value := &c.paths, found[3]+found[4]
+		to := &c.paths
+		value := found[3] + found[4]
 		switch found[1] + found[2] {
 		case "path==":
 			value = "~" + regexp.QuoteMeta(value) + "$"
 		case "path^=":
 		case "path~":
-			if value = "~" + value; !strings.HasPrefix(value, "~^") {
+			if !strings.HasPrefix(value, "^") {
 				return conditions{}, false
 			}
+			value = "~" + value
 		case "host==":
 			to = &c.hosts
 		case "method==":
@@ -35,9 +37,10 @@ func parseExpression(text string) (c conditions, ok bool) {
 		default:
 			return conditions{}, false
 		}
-		if *to = append(*to, value); len(*to) > 1 {
+		if len(*to) > 0 {
 			return conditions{}, false
 		}
+		*to = []string{value}
 	}
 	return c, true
 }

@@ -26,10 +26,10 @@ type migration struct {
 	used      map[draft.Source]bool // plugins that a route has, and upstreams that a service has
 }
 
-// candidate is a route with what decides when several match a request: the greatest list wins.
+// candidate is a route with what decides when several match a request.
 type candidate struct {
 	*draft.Route
-	priority []int64
+	priority priority
 }
 
 // Read returns a draft for the services and routes in the file.
@@ -50,26 +50,39 @@ func Read(file string) (*draft.Draft, error) {
 		return nil, errors.New(file + " is not a declarative configuration of Kong: it has neither _format_version " +
 			"nor services")
 	}
-	m := &migration{draft: &draft.Draft{Folder: filepath.Dir(file), Remarks: variables.Remarks()}, root: root,
-		upstreams: map[string]draft.Value{}, used: map[draft.Source]bool{}}
 	version, _ := strconv.ParseFloat(root.Get("_format_version").Text(), 64) // 0 without one
-	m.regexes = version < 3
+	m := &migration{
+		draft:     &draft.Draft{Folder: filepath.Dir(file), Remarks: variables.Remarks()},
+		root:      root,
+		regexes:   version < 3,
+		upstreams: map[string]draft.Value{},
+		used:      map[draft.Source]bool{},
+	}
 	for _, u := range root.Get("upstreams").List() {
 		m.upstreams[u.Get("name").Text()] = u
 	}
-	m.draft.Listeners = []*draft.Element[conf.Listener]{{Value: conf.Listener{Address: ":8000"},
-		Heading: "Kong's default port for clients"}}
-	for _, s := range root.Get("services").List() {
+	m.draft.Listeners = []*draft.Element[conf.Listener]{
+		{Heading: "Kong's default port for clients", Value: conf.Listener{Address: ":8000"}},
+	}
+	services := root.Get("services").List()
+	for _, s := range services {
 		m.service(s, m.partsOf(s, "service", "routes"))
 	}
 	for _, r := range root.Get("routes").List() {
-		if !slices.ContainsFunc(root.Get("services").List(), func(s draft.Value) bool {
-			return refers(r.Get("service"), s)
-		}) {
+		hasService := slices.ContainsFunc(services, func(s draft.Value) bool { return refers(r.Get("service"), s) })
+		if !hasService {
 			m.route(r, draft.Value{}, "")
 		}
 	}
-	slices.SortStableFunc(m.routes, func(a, b candidate) int { return slices.Compare(b.priority, a.priority) })
+	m.arrange()
+	m.leftovers()
+	m.draft.Finish()
+	return m.draft, nil
+}
+
+// arrange gives the draft the routes, so that each request goes where Kong's priorities send it.
+func (m *migration) arrange() {
+	slices.SortStableFunc(m.routes, func(a, b candidate) int { return b.priority.compare(a.priority) })
 	ordered := make([]*draft.Route, len(m.routes))
 	for i, r := range m.routes {
 		ordered[i] = r.Route
@@ -77,11 +90,17 @@ func Read(file string) (*draft.Draft, error) {
 	ordered = m.draft.Guard(ordered)
 	for _, e := range ordered { // only now, because Guard asks which service a refusal protects
 		if e.Value.Respond != nil || e.Value.Redirect != nil {
-			draft.AnswerAlone(&e.Value)
+			draft.DropService(&e.Value)
 		}
 	}
 	routes, remarks := draft.Arrange(ordered)
-	m.draft.Routes, m.draft.Remarks = routes, append(m.draft.Remarks, remarks...)
+	m.draft.Routes = routes
+	m.draft.Remark(remarks...)
+}
+
+// leftovers adds remarks about everything that no route has carried over.
+func (m *migration) leftovers() {
+	root := m.root
 	m.lostPlugins()
 	for _, c := range append(root.Get("consumers").List(), root.Get("consumer_groups").List()...) {
 		m.consumer(c)
@@ -93,13 +112,15 @@ func Read(file string) (*draft.Draft, error) {
 		}
 	}
 	root.Get("acls").Done() // sluice key import reads them
-	if auth := m.draft.Settings.Auth; auth.APIKeys != nil && len(auth.Issuers) > 0 || len(auth.Issuers) > 1 {
-		m.draft.Remark(draft.Remark{Protects: true,
-			Why: "routes of sluice admit API keys and the tokens of all issuers alike; tell them apart by require"})
+	credentialSources := len(m.draft.Settings.Auth.Issuers)
+	if m.draft.Settings.Auth.APIKeys != nil {
+		credentialSources++
+	}
+	if credentialSources > 1 {
+		const why = "routes of sluice admit API keys and the tokens of all issuers alike; tell them apart by require"
+		m.draft.Remark(draft.Remark{Why: why, Protects: true})
 	}
 	m.draft.Remark(root.Unread(reasons)...)
-	m.draft.Finish()
-	return m.draft, nil
 }
 
 // consumer says what is lost with a consumer: its credentials, and plugins that hold for it alone.
@@ -149,15 +170,15 @@ func refers(of, object draft.Value) bool {
 // reasons says why members are not carried over; "" when nothing is lost.
 var reasons = map[string]string{
 	"_format_version": "", "_info": "", "_transform": "", "_comment": "", "_konnect": "", "_workspace": "",
-	"_plugin_configs": "", "_ignore": "",
-	"id": "", "name": "", "tags": "", "created_at": "", "updated_at": "", "path_handling": "", "request_buffering": "",
-	"response_buffering": "",
-	"enabled":            "", "protocols": "", "algorithm": "", "instance_name": "", "ordering": "", "slots": "",
-	"run_on":        "",
-	"write_timeout": "", "ws_id": "",
-	"keyauth_credentials": keys, "basicauth_credentials": newKeys, "hmacauth_credentials": newKeys,
-	"jwt_secrets":        "name the issuer of the tokens in auth.issuers",
-	"oauth2_credentials": "name the issuer of the tokens in auth.issuers",
+	"_plugin_configs": "", "_ignore": "", "id": "", "name": "", "tags": "", "created_at": "", "updated_at": "",
+	"path_handling": "", "request_buffering": "", "response_buffering": "", "enabled": "", "protocols": "",
+	"algorithm": "", "instance_name": "", "ordering": "", "slots": "", "run_on": "", "write_timeout": "", "ws_id": "",
+
+	"keyauth_credentials":   keys,
+	"basicauth_credentials": newKeys,
+	"hmacauth_credentials":  newKeys,
+	"jwt_secrets":           "name the issuer of the tokens in auth.issuers",
+	"oauth2_credentials":    "name the issuer of the tokens in auth.issuers",
 
 	"certificates":               "write the certificate and its key into files, and name them in listeners[].tls",
 	"snis":                       "a listener chooses the certificate by its names",

@@ -3,6 +3,7 @@ package kong
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"sluice/conf"
 	"sluice/importer/draft"
@@ -40,7 +41,8 @@ func rateLimiting(m *migration, config draft.Value, e *draft.Route) {
 	slices.SortFunc(windows, func(a, b window) int { return cmp.Compare(a.seconds, b.seconds) })
 	long, short := windows[len(windows)-1], windows[0]
 	l := new(conf.RouteLimit)
-	l.Requests, l.Per = min(long.requests, draft.Unlimited), conf.Period(min(long.seconds, 366*86400)*1e9)
+	l.Requests = min(long.requests, draft.Unlimited)
+	l.Per = conf.Period(time.Duration(min(long.seconds, 366*86400)) * time.Second)
 	if len(windows) > 1 {
 		l.Burst = &conf.Burst{Rate: conf.Rate(float64(short.requests) / float64(short.seconds)), Size: short.requests}
 	}
@@ -62,6 +64,12 @@ func rateLimiting(m *migration, config draft.Value, e *draft.Route) {
 
 func requestSize(_ *migration, config draft.Value, e *draft.Route) {
 	n := cmp.Or(config.Get("allowed_payload_size").Int(), 128) // Kong's default
-	unit := map[string]conf.Size{"kilobytes": 1 << 10, "bytes": 1}[config.Get("size_unit").Text()]
-	e.Value.MaxBody = conf.Size(min(n, 1<<30)) * cmp.Or(unit, 1<<20)
+	unit := conf.Size(1 << 20)
+	switch config.Get("size_unit").Text() {
+	case "kilobytes":
+		unit = 1 << 10
+	case "bytes":
+		unit = 1
+	}
+	e.Value.MaxBody = conf.Size(min(n, 1<<30)) * unit
 }

@@ -11,18 +11,29 @@ import (
 )
 
 // plugin carries over the settings of a plugin to a route.
-type plugin func(im *migration, config draft.Value, e *draft.Route)
+type plugin func(m *migration, config draft.Value, e *draft.Route)
 
 // plugins says what becomes of each plugin. Others are not carried over.
 var plugins = map[string]plugin{
-	"rate-limiting": rateLimiting, "rate-limiting-advanced": rateLimiting, "request-size-limiting": requestSize,
-	"key-auth": keyAuth, "key-auth-enc": keyAuth, "openid-connect": openID, "jwt": tokens, "jwt-signer": tokens,
-	"oauth2": tokens,
-	"cors":   cors, "ip-restriction": ipRestriction, "request-termination": termination, "redirect": redirect,
-	"canary":              canary,
-	"request-transformer": requestTransformer, "request-transformer-advanced": requestTransformer,
-	"response-transformer": responseTransformer, "response-transformer-advanced": responseTransformer,
-	"correlation-id": correlation,
+	"canary":                        canary,
+	"correlation-id":                correlation,
+	"cors":                          cors,
+	"ip-restriction":                ipRestriction,
+	"jwt":                           tokens,
+	"jwt-signer":                    tokens,
+	"key-auth":                      keyAuth,
+	"key-auth-enc":                  keyAuth,
+	"oauth2":                        tokens,
+	"openid-connect":                openID,
+	"rate-limiting":                 rateLimiting,
+	"rate-limiting-advanced":        rateLimiting,
+	"redirect":                      redirect,
+	"request-size-limiting":         requestSize,
+	"request-termination":           termination,
+	"request-transformer":           requestTransformer,
+	"request-transformer-advanced":  requestTransformer,
+	"response-transformer":          responseTransformer,
+	"response-transformer-advanced": responseTransformer,
 
 	// sluice does not check these, so the route requires a credential that it can check.
 	"basic-auth": closed, "hmac-auth": closed, "ldap-auth": closed, "ldap-auth-advanced": closed, "mtls-auth": closed,
@@ -31,21 +42,27 @@ var plugins = map[string]plugin{
 
 	// sluice does these by itself.
 	"prometheus": nil, "file-log": nil, "http-log": nil, "tcp-log": nil, "udp-log": nil, "syslog": nil,
-	"kafka-log": nil, "loggly": nil,
-	"datadog": nil, "statsd": nil, "statsd-advanced": nil, "opentelemetry": nil, "zipkin": nil, "grpc-web": nil,
+	"kafka-log": nil, "loggly": nil, "datadog": nil, "statsd": nil, "statsd-advanced": nil, "opentelemetry": nil,
+	"zipkin": nil, "grpc-web": nil,
 }
 
 // harmless says why plugins that refuse nobody are not carried over.
 var harmless = map[string]string{
-	"proxy-cache": "sluice has no cache", "proxy-cache-advanced": "sluice has no cache",
-	"graphql-proxy-cache-advanced": "sluice has no cache", "forward-proxy": "sluice connects to services itself",
-	"acme": "see listeners[].tls.acme", "route-by-header": "see split", "route-transformer-advanced": "see request",
-	"exit-transformer": "see error_pages", "upstream-timeout": "see timeout", "mocking": "see respond",
+	"acme":                         "see listeners[].tls.acme",
+	"exit-transformer":             "see error_pages",
+	"forward-proxy":                "sluice connects to services itself",
+	"graphql-proxy-cache-advanced": "sluice has no cache",
+	"mocking":                      "see respond",
+	"proxy-cache":                  "sluice has no cache",
+	"proxy-cache-advanced":         "sluice has no cache",
+	"route-by-header":              "see split",
+	"route-transformer-advanced":   "see request",
+	"upstream-timeout":             "see timeout",
+
 	"grpc-gateway": "", "degraphql": "", "aws-lambda": "", "azure-functions": "", "openwhisk": "", "kafka-upstream": "",
 	"ai-proxy": "", "ai-proxy-advanced": "", "ai-a2a-proxy": "", "ai-prompt-decorator": "", "ai-prompt-template": "",
-	"ai-semantic-cache":      "",
-	"ai-request-transformer": "", "ai-response-transformer": "", "upstream-oauth": "", "jq": "", "app-dynamics": "",
-	"moesif": "", "request-id": "", "response-compression": "", "gzip": "",
+	"ai-semantic-cache": "", "ai-request-transformer": "", "ai-response-transformer": "", "upstream-oauth": "",
+	"jq": "", "app-dynamics": "", "moesif": "", "request-id": "", "response-compression": "", "gzip": "",
 }
 
 // filters says where sluice has something like plugins that refuse some requests.
@@ -63,20 +80,22 @@ func (m *migration) plugins(route, service draft.Value, e *draft.Route) {
 		return p.Get("route").Exists() || p.Get("service").Exists()
 	})
 	seen := map[string]bool{}
-	for _, scope := range []struct {
+	scopes := []struct {
 		name    string
 		plugins []draft.Value
 	}{
 		{"", m.partsOf(route, "route", "plugins")},
 		{"service " + service.Get("name").Text(), ofService},
 		{"all routes", global},
-	} {
+	}
+	for _, scope := range scopes {
 		for _, p := range scope.plugins {
 			name := p.Get("name").Text()
 			if seen[name] || forCallers(p) {
 				continue
 			}
-			if m.used[source(p)] = true; !p.Get("enabled").Bool(true) {
+			m.used[source(p)] = true
+			if !p.Get("enabled").Bool(true) {
 				p.Done() // then that of the service counts, or the global one
 				continue
 			}
@@ -98,28 +117,39 @@ func forCallers(p draft.Value) bool {
 func (m *migration) plugin(name string, p draft.Value, e *draft.Route) {
 	defer p.Done()
 	carry, known := plugins[name]
+	if !known {
+		unsupportedPlugin(name, source(p), e)
+		return
+	}
+	if carry == nil {
+		return
+	}
+	m.source = source(p)
+	config := p.Get("config")
+	if !config.Exists() { // the file may name a common one
+		config = m.root.Get("_plugin_configs").Get(p.Get("_config").Text())
+	}
+	if !config.Exists() {
+		config = p
+	}
+	carry(m, config, e)
+	config.Done()
+}
+
+// unsupportedPlugin closes a route with a plugin that is not carried over, unless that is harmless or a limit.
+func unsupportedPlugin(name string, from draft.Source, e *draft.Route) {
+	const noCounterpart = "sluice has no plugin like it"
+	why, isHarmless := harmless[name]
+	limits := strings.Contains(name, "limit") || name == "service-protection"
 	switch {
-	case !known:
-		limits := strings.Contains(name, "limit") || name == "service-protection"
-		switch why, ok := harmless[name]; {
-		case ok || limits && !strings.Contains(name, "auth"):
-			e.Remark(draft.Remark{Source: source(p), Why: cmp.Or(why, "sluice has no plugin like it"), Protects: !ok})
-		case filters[name] != "":
-			draft.Close(e, source(p), "this is not carried over (see "+filters[name]+")")
-		default:
-			draft.Close(e, source(p), draft.NotKnown)
-		}
-	case carry != nil:
-		m.source = source(p)
-		config := p.Get("config")
-		if !config.Exists() { // the file may name a common one
-			config = m.root.Get("_plugin_configs").Get(p.Get("_config").Text())
-		}
-		if !config.Exists() {
-			config = p
-		}
-		carry(m, config, e)
-		config.Done()
+	case isHarmless:
+		e.Note(from, cmp.Or(why, noCounterpart))
+	case limits && !strings.Contains(name, "auth"):
+		e.Warn(from, noCounterpart)
+	case filters[name] != "":
+		draft.Close(e, from, "this is not carried over (see "+filters[name]+")")
+	default:
+		draft.Close(e, from, draft.NotKnown)
 	}
 }
 
@@ -135,8 +165,11 @@ func (m *migration) lostPlugins() {
 	for _, p := range m.root.Get("plugins").List() {
 		switch {
 		case forCallers(p):
-			m.draft.Remark(draft.Remark{Source: source(p), Why: "it is for single callers; see sluice tenant set",
-				Protects: protects(p.Get("name").Text())})
+			m.draft.Remark(draft.Remark{
+				Source:   source(p),
+				Why:      "it is for single callers; see sluice tenant set",
+				Protects: protects(p.Get("name").Text()),
+			})
 		case m.used[source(p)]:
 			continue
 		default:
@@ -148,11 +181,14 @@ func (m *migration) lostPlugins() {
 
 // protects reports whether a plugin limits, refuses or authenticates callers.
 func protects(name string) bool {
-	_, isHarmless := harmless[name]
+	if _, ok := harmless[name]; ok {
+		return false
+	}
+	if strings.Contains(name, "transformer") || slices.Contains([]string{"cors", "correlation-id", "canary"}, name) {
+		return false
+	}
 	carry, known := plugins[name]
-	changes := strings.Contains(name, "transformer") ||
-		slices.Contains([]string{"cors", "correlation-id", "canary"}, name)
-	return !isHarmless && !changes && (!known || carry != nil)
+	return !known || carry != nil
 }
 
 // closed requires a credential where Kong did, although sluice checks another one.
@@ -164,7 +200,8 @@ func acl(m *migration, config draft.Value, e *draft.Route) {
 	allow := config.Get("allow", "whitelist").Texts()
 	switch {
 	case len(allow) == 1:
-		e.Value.Auth, e.Value.Require = "required", append(e.Value.Require, allow[0])
+		e.Value.Auth = "required"
+		e.Value.Require = append(e.Value.Require, allow[0])
 		e.Note(m.source, "callers need this permission; imported keys have those of their groups")
 	case len(allow) > 1 && m.allIn(allow):
 		e.Value.Auth = "required"
@@ -177,30 +214,39 @@ func acl(m *migration, config draft.Value, e *draft.Route) {
 }
 
 // allIn reports whether the file has consumers with keys, and each of them is in one of the groups.
-func (m *migration) allIn(groups []string) (yes bool) {
+func (m *migration) allIn(groups []string) bool {
+	admitted := func(acl draft.Value) bool { return slices.Contains(groups, acl.Get("group").Text()) }
+	hasKeys := false
 	for _, c := range m.root.Get("consumers").List() {
 		if len(c.Get("keyauth_credentials").List()) == 0 {
 			continue
 		}
-		own := slices.DeleteFunc(m.root.Get("acls").List(), func(a draft.Value) bool {
-			return !refers(a.Get("consumer"), c) && a.Get("consumer").Text() != c.Get("username").Text()
-		})
-		if yes = slices.ContainsFunc(append(own, c.Get("acls").List()...), func(a draft.Value) bool {
-			return slices.Contains(groups, a.Get("group").Text())
-		}); !yes {
+		hasKeys = true
+		if !slices.ContainsFunc(m.aclsOf(c), admitted) {
 			return false
 		}
 	}
-	return yes && !m.root.Get("keyauth_credentials").Exists()
+	return hasKeys && !m.root.Get("keyauth_credentials").Exists()
+}
+
+// aclsOf returns the memberships of a consumer in groups: those at the top of the file, and its own.
+func (m *migration) aclsOf(consumer draft.Value) []draft.Value {
+	acls := slices.DeleteFunc(m.root.Get("acls").List(), func(acl draft.Value) bool {
+		owner := acl.Get("consumer")
+		return !refers(owner, consumer) && owner.Text() != consumer.Get("username").Text()
+	})
+	return append(acls, consumer.Get("acls").List()...)
 }
 
 // keyAuth requires a key where Kong looks for it: in a header and, unless the settings say otherwise, in the query.
 func keyAuth(m *migration, config draft.Value, e *draft.Route) {
 	e.Value.Auth = "required"
-	auth, names, name := &m.draft.Settings.Auth, config.Get("key_names").Texts(), "apikey"
+	names := config.Get("key_names").Texts()
+	name := "apikey"
 	if len(names) > 0 {
 		name = names[0]
 	}
+	auth := &m.draft.Settings.Auth
 	auth.APIKeys = cmp.Or(auth.APIKeys, &conf.APIKeys{Header: name})
 	if header := auth.APIKeys.Header; !strings.EqualFold(header, name) || len(names) > 1 {
 		e.Note(m.source, "sluice looks for keys in the headers "+header+" and Authorization only")
@@ -214,7 +260,8 @@ func keyAuth(m *migration, config draft.Value, e *draft.Route) {
 }
 
 func tokens(m *migration, _ draft.Value, e *draft.Route) {
-	e.Value.Auth, e.Closed = "required", true
+	e.Value.Auth = "required"
+	e.Closed = true
 	issuer := cmp.Or(m.issuer(), "the issuer of the tokens")
 	e.Warn(m.source, "name "+issuer+" and the audience in auth.issuers; without it, everybody gets 401")
 }
@@ -234,9 +281,8 @@ func (m *migration) issuer() string {
 }
 
 func openID(m *migration, config draft.Value, e *draft.Route) {
-	issuer, audience := config.Get("issuer").Text(), append(config.Get("audience_required").Texts(),
-		config.Get("client_id").Texts()...)
-	issuer = strings.TrimSuffix(issuer, ".well-known/openid-configuration")
+	issuer := strings.TrimSuffix(config.Get("issuer").Text(), ".well-known/openid-configuration")
+	audience := append(config.Get("audience_required").Texts(), config.Get("client_id").Texts()...)
 	if issuer == "" || len(audience) == 0 || strings.Contains(issuer+audience[0], "{vault://") {
 		tokens(m, config, e)
 		return
@@ -246,10 +292,7 @@ func openID(m *migration, config draft.Value, e *draft.Route) {
 		e.Value.Require = append(e.Value.Require, strings.Fields(scopes[0])...)
 	}
 	for _, setting := range config.Members() {
-		key := setting.Key()
-		asks := strings.HasSuffix(key, "_required") || key == "domains" || key == "consumer_claim"
-		if n := len(setting.Texts()); asks && n > 0 && (n > 1 || key != "scopes_required") &&
-			key != "audience_required" {
+		if isUnsupportedRequirement(setting) {
 			draft.Close(e, setting.Source(), draft.NotChecked+" (see require)")
 		}
 	}
@@ -259,6 +302,21 @@ func openID(m *migration, config draft.Value, e *draft.Route) {
 	})
 	if !known {
 		m.draft.Settings.Auth.Issuers = append(m.draft.Settings.Auth.Issuers, is)
+	}
+}
+
+// isUnsupportedRequirement reports whether a setting of openid-connect requires of tokens what the route does not.
+func isUnsupportedRequirement(setting draft.Value) bool {
+	values := len(setting.Texts())
+	switch key := setting.Key(); key {
+	case "audience_required":
+		return false
+	case "scopes_required":
+		return values > 1
+	case "domains", "consumer_claim":
+		return values > 0
+	default:
+		return values > 0 && strings.HasSuffix(key, "_required")
 	}
 }
 
@@ -290,10 +348,12 @@ func correlation(_ *migration, config draft.Value, e *draft.Route) {
 
 func cors(_ *migration, config draft.Value, e *draft.Route) {
 	c := conf.CORS{
-		Origins: config.Get("origins").Texts(), Methods: config.Get("methods").Texts(),
-		Headers: config.Get("headers").Texts(),
-		Expose:  config.Get("exposed_headers").Texts(), Credentials: config.Get("credentials").Bool(false),
-		MaxAge: config.Get("max_age").Duration(time.Second),
+		Origins:     config.Get("origins").Texts(),
+		Methods:     config.Get("methods").Texts(),
+		Headers:     config.Get("headers").Texts(),
+		Expose:      config.Get("exposed_headers").Texts(),
+		Credentials: config.Get("credentials").Bool(false),
+		MaxAge:      config.Get("max_age").Duration(time.Second),
 	}
 	if len(c.Origins) == 0 {
 		c.Origins = []string{"*"}

@@ -23,12 +23,16 @@ func (m *migration) service(v draft.Value, routes []draft.Value) {
 	scheme, host := v.Get("protocol").Text(), v.Get("host").Text()
 	port, path := v.Get("port").Text(), v.Get("path").Text()
 	if u, err := url.Parse(v.Get("url").Text()); err == nil && u.Host != "" {
-		scheme, host, port, path = u.Scheme, u.Hostname(), u.Port(), u.Path
+		scheme = u.Scheme
+		host = u.Hostname()
+		port = u.Port()
+		path = u.Path
 	}
 	var s conf.Service
 	switch scheme {
 	case "grpc":
-		scheme, s.Protocol = "http", "h2c"
+		scheme = "http"
+		s.Protocol = "h2c"
 	case "grpcs", "wss":
 		scheme = "https"
 	case "", "ws":
@@ -58,8 +62,8 @@ func (m *migration) service(v draft.Value, routes []draft.Value) {
 	}
 	if len(routes) == 0 {
 		v.Get("plugins").Done()
-		m.draft.Service(cmp.Or(name, host), s,
-			append(remarks, draft.Remark{Source: v.Get("name").Source(), Why: "no route uses this service"})...)
+		remarks = append(remarks, draft.Remark{Source: v.Get("name").Source(), Why: "no route uses this service"})
+		m.draft.Service(cmp.Or(name, host), s, remarks...)
 	}
 }
 
@@ -71,13 +75,14 @@ func (m *migration) host(name string, upstreams []conf.Upstream, service draft.V
 	}
 	host := ""
 	for _, up := range upstreams {
-		switch u, err := url.Parse(up.URL); {
+		u, err := url.Parse(up.URL)
+		switch {
 		case err != nil:
 		case host == "":
 			host = u.Host
 		case host != u.Host:
-			*remarks = append(*remarks, draft.Remark{Source: service.Get("host", "url").Source(),
-				Why: "every target gets the Host " + host + ", and not its own name"})
+			why := "every target gets the Host " + host + ", and not its own name"
+			*remarks = append(*remarks, draft.Remark{Source: service.Get("host", "url").Source(), Why: why})
 			return host
 		}
 	}
@@ -91,7 +96,8 @@ const usualWeight = 100
 func (m *migration) targets(scheme, host, port, base string, s *conf.Service) (remarks []draft.Remark) {
 	standard := map[string]string{"http": "80", "https": "443"}[scheme]
 	address := func(host, port string) string {
-		return scheme + "://" + strings.TrimSuffix(net.JoinHostPort(host, cmp.Or(port, standard)), ":"+standard) + base
+		hostPort := net.JoinHostPort(host, cmp.Or(port, standard))
+		return scheme + "://" + strings.TrimSuffix(hostPort, ":"+standard) + base
 	}
 	u, ok := m.upstreams[host]
 	if !ok {
@@ -111,8 +117,11 @@ func (m *migration) targets(scheme, host, port, base string, s *conf.Service) (r
 			remarks = append(remarks, t.Get("target").Lost("its weight is 0, so it gets no requests")...)
 			continue
 		}
-		s.Upstreams = append(s.Upstreams, conf.Upstream{URL: address(host, port),
-			Weight: cmp.Or(int(weight.Int()), usualWeight), Backup: t.Get("failover").Bool(false)})
+		s.Upstreams = append(s.Upstreams, conf.Upstream{
+			URL:    address(host, port),
+			Weight: cmp.Or(int(weight.Int()), usualWeight),
+			Backup: t.Get("failover").Bool(false),
+		})
 	}
 	if !slices.ContainsFunc(s.Upstreams, func(u conf.Upstream) bool { return u.Weight != usualWeight }) {
 		for i := range s.Upstreams {
@@ -129,23 +138,29 @@ func affinity(u draft.Value, s *conf.Service) {
 		s.Sticky = &conf.Sticky{Cookie: name, Path: u.Get("sticky_sessions_cookie_path").Text()}
 	}
 	for _, setting := range []string{"hash_on", "hash_fallback"} {
-		key := map[string]string{"consumer": "tenant", "ip": "address", "path": "path"}[u.Get(setting).Text()]
+		key := ""
 		switch u.Get(setting).Text() {
+		case "consumer":
+			key = "tenant"
+		case "ip":
+			key = "address"
 		case "header":
 			key = "header:" + u.Get(setting+"_header").Text()
 		case "query_arg":
 			key = "query:" + u.Get(setting+"_query_arg").Text()
-		case "uri_capture":
+		case "path", "uri_capture":
 			key = "path"
 		case "cookie": // Kong sets it when the client has none
 			name := u.Get("hash_on_cookie").Text()
-			if key = "cookie:" + name; setting == "hash_on" {
+			key = "cookie:" + name
+			if setting == "hash_on" {
 				// Under the same name, it would replace a cookie that the service may have set.
 				s.Sticky = &conf.Sticky{Cookie: name + "-upstream", Path: u.Get("hash_on_cookie_path").Text()}
 			}
 		}
 		if key != "" {
-			s.Balance, s.HashOn = "hash", append(s.HashOn, key)
+			s.Balance = "hash"
+			s.HashOn = append(s.HashOn, key)
 		}
 	}
 	u.Get("hash_on_cookie_path").Done() // dumps have it in any case
@@ -159,7 +174,8 @@ func (m *migration) health(u draft.Value, s *conf.Service) {
 	interval := max(healthy.Get("interval").Duration(time.Second), unhealthy.Get("interval").Duration(time.Second))
 	if kind := cmp.Or(active.Get("type").Text(), "http"); interval > 0 && strings.HasPrefix(kind, "http") {
 		s.Health = &conf.Health{
-			Path: cmp.Or(active.Get("http_path").Text(), "/"), Interval: interval,
+			Path:      cmp.Or(active.Get("http_path").Text(), "/"),
+			Interval:  interval,
 			Timeout:   active.Get("timeout").Duration(time.Second),
 			Healthy:   int(min(healthy.Get("successes").Int(), 255)),
 			Unhealthy: int(min(unhealthy.Get("http_failures").Int(), 255)),

@@ -37,55 +37,56 @@ func template(text string) (_ string, ok bool) {
 
 // changes returns what a transformer says about headers, parameters or members of a body. Kong's order is that of
 // sluice: remove, rename, replace, add, append.
-func changes(m *migration, config draft.Value, e *draft.Route, kind string) *conf.FieldChanges {
-	c := new(conf.FieldChanges)
-	c.Remove = config.Get("remove").Get(kind).Texts()
-	for _, action := range []struct {
+func changes(config draft.Value, e *draft.Route, kind string) *conf.FieldChanges {
+	c := &conf.FieldChanges{Remove: config.Get("remove").Get(kind).Texts()}
+	isHeader := kind == "headers"
+	actions := []struct {
 		name string
 		to   *map[string]string
-	}{{"rename", &c.Rename}, {"replace", &c.Set}, {"add", &c.Add}, {"append", &c.Append}} {
+	}{{"rename", &c.Rename}, {"replace", &c.Set}, {"add", &c.Add}, {"append", &c.Append}}
+	for _, action := range actions {
+		renames := action.name == "rename"
 		list := config.Get(action.name).Get(kind)
 		for _, line := range list.Texts() {
 			name, value, _ := strings.Cut(line, ":")
 			name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-			text, ok := template(value)
-			if action.name == "rename" {
-				text, ok = value, true
+			ok := true
+			if !renames {
+				value, ok = template(value)
 			}
-			if !ok || kind == "headers" && draft.Forgeable(name, text) {
-				e.Note(list.Source(),
-					"sluice has no such value; "+name+" is removed, so that no client can forge it")
+			namesCaller := draft.Identity(name) || (renames && draft.Identity(value))
+			switch {
+			case !ok, isHeader && draft.Forgeable(name, value):
+				e.Note(list.Source(), "sluice has no such value; "+name+" is removed, so that no client can forge it")
 				c.Remove = append(c.Remove, name)
-				continue
-			}
-			if kind == "headers" && (draft.Identity(name) || action.name == "rename" && draft.Identity(text)) {
+			case isHeader && namesCaller:
 				e.Note(list.Source(), name+": "+draft.FromCredential)
-				continue
+			case name == "", isHeader && draft.Framing(name):
+			case isHeader && !renames && isForwardingHeader(name):
+				draft.Put(&c.Set, name, value) // in place of what sluice sends
+			default:
+				draft.Put(action.to, name, value)
 			}
-			if kind == "headers" && draft.Framing(name) || name == "" {
-				continue
-			}
-			to := action.to
-			if kind == "headers" && action.name != "rename" &&
-				(draft.SentByGateway(name) || strings.HasPrefix(strings.ToLower(name), "x-forwarded-")) {
-				to = &c.Set // in place of what sluice sends
-			}
-			draft.Put(to, name, text)
 		}
 	}
 	c.Remove = slices.DeleteFunc(c.Remove, func(name string) bool {
-		return name == "" || kind == "headers" && draft.Framing(name)
+		return name == "" || (isHeader && draft.Framing(name))
 	})
 	slices.Sort(c.Remove)
-	if c.Remove = slices.Compact(c.Remove); draft.Same(*c, conf.FieldChanges{}) {
+	c.Remove = slices.Compact(c.Remove)
+	if draft.Same(*c, conf.FieldChanges{}) {
 		return nil
 	}
 	return c
 }
 
+func isForwardingHeader(name string) bool {
+	return draft.SentByGateway(name) || strings.HasPrefix(strings.ToLower(name), "x-forwarded-")
+}
+
 // body returns what a transformer says about the members of a JSON body.
 func body(m *migration, config draft.Value, e *draft.Route, kind string) *conf.BodyChanges {
-	c := changes(m, config, e, kind)
+	c := changes(config, e, kind)
 	if c == nil {
 		return nil
 	}
@@ -93,8 +94,7 @@ func body(m *migration, config draft.Value, e *draft.Route, kind string) *conf.B
 	for _, set := range []map[string]string{c.Add, c.Append, c.Set} {
 		for name, text := range set {
 			value := must.JSON(text)
-			if _, number := strconv.ParseFloat(text, 64); number == nil && json.Valid([]byte(text)) &&
-				slices.Contains(config.Get("add").Get("json_types").Texts(), "number") {
+			if isJSONNumber(text) && slices.Contains(config.Get("add").Get("json_types").Texts(), "number") {
 				value = []byte(text)
 			}
 			draft.Put(&out.Set, name, conf.JSONValue(value))
@@ -106,11 +106,17 @@ func body(m *migration, config draft.Value, e *draft.Route, kind string) *conf.B
 	return out
 }
 
+func isJSONNumber(text string) bool {
+	_, err := strconv.ParseFloat(text, 64)
+	return err == nil && json.Valid([]byte(text))
+}
+
 func requestTransformer(m *migration, config draft.Value, e *draft.Route) {
 	r := &conf.RequestChanges{
-		Method: strings.ToUpper(config.Get("http_method").Text()), Headers: changes(m, config, e, "headers"),
-		Query: changes(m, config, e, "querystring"),
-		Body:  body(m, config, e, "body"),
+		Method:  strings.ToUpper(config.Get("http_method").Text()),
+		Headers: changes(config, e, "headers"),
+		Query:   changes(config, e, "querystring"),
+		Body:    body(m, config, e, "body"),
 	}
 	if uri := config.Get("replace").Get("uri"); uri.Text() != "" {
 		to, ok := template(uri.Text())
@@ -146,7 +152,7 @@ func requestTransformer(m *migration, config draft.Value, e *draft.Route) {
 }
 
 func responseTransformer(m *migration, config draft.Value, e *draft.Route) {
-	r := &conf.ResponseChanges{Headers: changes(m, config, e, "headers"), Body: body(m, config, e, "json")}
+	r := &conf.ResponseChanges{Headers: changes(config, e, "headers"), Body: body(m, config, e, "json")}
 	if r.Headers != nil {
 		for _, set := range []map[string]string{r.Headers.Set, r.Headers.Add, r.Headers.Append} {
 			for _, name := range slices.Sorted(maps.Keys(set)) {
@@ -162,29 +168,33 @@ func responseTransformer(m *migration, config draft.Value, e *draft.Route) {
 	}
 }
 
-// termination carries over an answer that needs no service.
+// termination carries over a response that needs no service.
 func termination(m *migration, config draft.Value, e *draft.Route) {
 	if trigger := config.Get("trigger"); trigger.Text() != "" {
 		e.Warn(trigger.Source(), "write a route with this header that responds")
 		return
 	}
-	a := &conf.Respond{Text: config.Get("body").Text(), Type: config.Get("content_type").Text()}
-	a.Status = cmp.Or(int(config.Get("status_code").Int()), 503) // Kong's default
-	if message := config.Get("message").Text(); a.Text == "" && message != "" {
-		a.Text, a.Type = string(must.JSON(map[string]string{"message": message})), "application/json"
+	response := &conf.Respond{
+		Status: cmp.Or(int(config.Get("status_code").Int()), 503), // Kong's default
+		Text:   config.Get("body").Text(),
+		Type:   config.Get("content_type").Text(),
 	}
-	if a.Text == "" {
-		a.Type = ""
+	if message := config.Get("message").Text(); response.Text == "" && message != "" {
+		response.Text = string(must.JSON(map[string]string{"message": message}))
+		response.Type = "application/json"
 	}
-	e.Value.Respond = a
+	if response.Text == "" {
+		response.Type = ""
+	}
+	e.Value.Respond = response
 }
 
 func redirect(_ *migration, config draft.Value, e *draft.Route) {
-	e.Value.Redirect = &conf.Redirect{To: draft.Plain(config.Get("location").Text()),
-		Status: cmp.Or(config.Get("status_code").Text(), "301")}
+	to := draft.Plain(config.Get("location").Text())
 	if config.Get("keep_incoming_path").Bool(false) {
-		e.Value.Redirect.To = strings.TrimRight(e.Value.Redirect.To, "/") + "{path}"
+		to = strings.TrimRight(to, "/") + "{path}"
 	}
+	e.Value.Redirect = &conf.Redirect{To: to, Status: cmp.Or(config.Get("status_code").Text(), "301")}
 }
 
 // withoutPath sends the requests of a route to the same service without the path in its URL.
@@ -207,21 +217,26 @@ func canary(m *migration, config draft.Value, e *draft.Route) {
 	share := config.Get("percentage").Int()
 	next, ok := m.draft.ServiceOf(e)
 	host, port := config.Get("upstream_host").Text(), config.Get("upstream_port").Text()
-	if share <= 0 || !ok || host == "" && port == "" {
+	hasTarget := host != "" || port != ""
+	if share <= 0 || !ok || !hasTarget {
 		e.Note(m.source, "see split")
 		return
 	}
 	scheme, rest, _ := strings.Cut(next.Upstreams[0].URL, "://")
-	before, path, _ := strings.Cut(rest, "/")
-	name, standard, _ := strings.Cut(before, ":")
+	mainAddress, path, _ := strings.Cut(rest, "/")
+	mainHost, mainPort, _ := strings.Cut(mainAddress, ":")
 	if path != "" {
 		path = "/" + path
 	}
-	remarks := m.targets(scheme, cmp.Or(host, name), cmp.Or(port, standard),
-		cmp.Or(config.Get("upstream_uri").Text(), path), &next)
+	host = cmp.Or(host, mainHost)
+	port = cmp.Or(port, mainPort)
+	path = cmp.Or(config.Get("upstream_uri").Text(), path)
+	remarks := m.targets(scheme, host, port, path, &next)
 	if next.Host != "" {
-		next.Host = cmp.Or(host, name)
+		next.Host = host
 	}
-	e.Value.Split = append(e.Value.Split, conf.Split{Service: m.draft.Service(e.Value.Service+"-canary", next,
-		remarks...), Weight: conf.Percent(float64(min(share, 100)) / 100)})
+	e.Value.Split = append(e.Value.Split, conf.Split{
+		Service: m.draft.Service(e.Value.Service+"-canary", next, remarks...),
+		Weight:  conf.Percent(float64(min(share, 100)) / 100),
+	})
 }

@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,25 +17,32 @@ func (m *migration) access(r *request, e *draft.Route) {
 	for _, s := range r.scopes() {
 		rules := m.accessRules(s, e)
 		// With satisfy any, one of the checks is enough.
-		enough := s.value(m, "satisfy") == "any" && len(rules) > 0
-		everybody := enough && admitsEverybody(rules)
+		satisfyAny := s.value(m, "satisfy") == "any" && len(rules) > 0
+		credentialsOptional := satisfyAny && admitsEverybody(rules)
 		closed := false
 		for _, d := range guards(s) {
 			m.useAll(d)
-			if d == r.authRequest {
+			switch {
+			case d == r.authRequest:
 				closed = true
-			} else if !isOff(d) && (len(d.Args) == 0 || m.resolve(r, d.Args[0]) != "off") &&
-				!(everybody && credential(d.Directive)) {
+			case m.turnedOff(r, d):
+			case credentialsOptional && credential(d.Directive):
+			default:
 				draft.Close(e, source(d), guardReason(d))
 				closed = true
 			}
 		}
-		if enough && closed {
+		if satisfyAny && closed {
 			m.lose(e, s.one("satisfy"), "the credential is required from every address")
 			continue
 		}
 		draft.Restrict(&e.Value, rules)
 	}
+}
+
+// turnedOff reports whether the first argument of a directive is off for r, also by a variable.
+func (m *migration) turnedOff(r *request, d *crossplane.Directive) bool {
+	return len(d.Args) > 0 && m.resolve(r, d.Args[0]) == "off"
 }
 
 func admitsEverybody(rules []draft.AccessRule) bool {
@@ -49,7 +57,8 @@ func (m *migration) accessRules(s *scope, e *draft.Route) (rules []draft.AccessR
 		if networks[0] == "all" {
 			networks = []string{"0.0.0.0/0", "::/0"}
 		}
-		switch found, wrong := draft.AccessRules(d.Directive == "allow", networks); {
+		found, wrong := draft.AccessRules(d.Directive == "allow", networks)
+		switch {
 		case wrong == nil || wrong[0] == "unix:":
 			rules = append(rules, found...)
 		case d.Directive == "deny":
@@ -78,24 +87,12 @@ func guards(s *scope) (found crossplane.Directives) {
 	return found
 }
 
-// limits carries over limits of requests, at once and in a time. nginx counts a request in the first location that has
-// some.
+// limits carries over the rate limits and the concurrency limits of a request.
 func (m *migration) limits(r *request, e *draft.Route) {
-	var all crossplane.Directives
-	for _, name := range []string{"limit_req", "limit_conn"} {
-		for _, s := range r.scopes() {
-			if found := s.all(name); len(found) > 0 {
-				if all = append(all, found...); s.value(m, name+"_dry_run") == "on" {
-					all = all[:len(all)-len(found)]
-					m.use(found...)
-				}
-				break
-			}
-		}
-	}
-	for _, d := range all {
+	for _, d := range slices.Concat(m.enforced(r, "limit_req"), m.enforced(r, "limit_conn")) {
+		concurrency := d.Directive == "limit_conn" && len(d.Args) == 2
 		name := option(d.Args, "zone")
-		if d.Directive == "limit_conn" && len(d.Args) == 2 {
+		if concurrency {
 			name = d.Args[0]
 		}
 		zone := m.zones[name]
@@ -104,24 +101,16 @@ func (m *migration) limits(r *request, e *draft.Route) {
 			continue
 		}
 		by, exact := m.counted(zone.Args[0])
-		ok := by != ""
-		if d.Directive == "limit_conn" && len(d.Args) == 2 && ok {
-			most, err := strconv.ParseInt(d.Args[1], 10, 32)
-			var l *conf.RouteLimit
-			if l, ok = draft.Concurrent(e.Value.Limit, most, by); ok && err == nil {
-				e.Value.Limit = l
-			}
-		} else if ok {
-			rate, err := conf.ParseRate(strings.ReplaceAll(option(zone.Args, "rate"), "r/", "/"))
-			size, _ := strconv.ParseInt(option(d.Args, "burst"), 10, 32) // 0: none
-			l, fits := draft.Burst(e.Value.Limit, rate, size+1, by)
-			if ok = fits && err == nil; ok {
-				e.Value.Limit = l
-			}
+		ok := false
+		switch {
+		case by == "":
+		case concurrency:
+			ok = addConcurrencyLimit(&e.Value, d, by)
+		default:
+			ok = addRateLimit(&e.Value, d, zone, by)
 		}
 		if !ok {
-			m.lose(e, d, "a route has one limit, by address, tenant, subject or for all callers; this is "+
-				"another one")
+			m.lose(e, d, "a route has one limit, by address, tenant, subject or for all callers; this is another one")
 			continue
 		}
 		if !exact {
@@ -130,6 +119,47 @@ func (m *migration) limits(r *request, e *draft.Route) {
 		m.use(d, zone)
 		e.Counter = strings.TrimPrefix(e.Counter+" and "+name, " and ")
 	}
+}
+
+// enforced returns the limit_req or limit_conn directives that apply to a request. nginx counts a request in the first
+// location that has some.
+func (m *migration) enforced(r *request, name string) crossplane.Directives {
+	for _, s := range r.scopes() {
+		found := s.all(name)
+		if len(found) == 0 {
+			continue
+		}
+		if s.value(m, name+"_dry_run") == "on" {
+			m.use(found...)
+			return nil
+		}
+		return found
+	}
+	return nil
+}
+
+// addConcurrencyLimit adds a limit_conn to a route. It reports whether the route's limit has room for it.
+func addConcurrencyLimit(r *conf.Route, d *crossplane.Directive, by string) bool {
+	most, err := strconv.ParseInt(d.Args[1], 10, 32)
+	limit, ok := draft.Concurrent(r.Limit, most, by)
+	if ok && err == nil {
+		r.Limit = limit
+	}
+	return ok
+}
+
+// addRateLimit adds a limit_req to a route. It reports whether the route's limit has room for it.
+func addRateLimit(r *conf.Route, d, zone *crossplane.Directive, by string) bool {
+	rate, err := conf.ParseRate(strings.ReplaceAll(option(zone.Args, "rate"), "r/", "/"))
+	if err != nil {
+		return false
+	}
+	burst, _ := strconv.ParseInt(option(d.Args, "burst"), 10, 32) // 0: none
+	limit, ok := draft.Burst(r.Limit, rate, burst+1, by)
+	if ok {
+		r.Limit = limit
+	}
+	return ok
 }
 
 // counted returns by what a zone with this key counts callers, or "". exact is false when the key is empty for some.

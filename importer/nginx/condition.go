@@ -32,14 +32,21 @@ func parseCondition(args []string) (c condition) {
 	case 2: // about a file
 		c.operator, c.subject = args[0], args[1]
 	case 3:
-		c.subject, c.operator, c.value = args[0], args[1], args[2]
+		c = condition{subject: args[0], operator: args[1], value: args[2]}
 	default:
 		c.operator = "?"
 	}
-	if c.operator, c.not = strings.CutPrefix(c.operator, "!"); c.operator == "~*" {
-		c.operator, c.value = "~", "(?i)"+c.value
+	c.operator, c.not = strings.CutPrefix(c.operator, "!")
+	if c.operator == "~*" {
+		c.operator = "~"
+		c.value = "(?i)" + c.value
 	}
 	return c
+}
+
+// testsEmptiness reports whether the condition only tells an empty subject from others.
+func (c condition) testsEmptiness() bool {
+	return c.operator == "" || (c.operator == "=" && c.value == "")
 }
 
 // holds evaluates the condition, without its not, for a text. ok is false when it cannot be read.
@@ -63,43 +70,45 @@ var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS
 
 // test divides requests by a condition, without its not. ok is false when sluice has no condition like it.
 func (m *migration) test(r request, c condition) (v division, ok bool) {
-	if _, unsure := r.isUnsure(c.subject + " " + c.value); unsure {
+	if r.isTainted(c.subject + " " + c.value) {
 		return v, false
 	}
-	if strings.HasPrefix(c.operator, "-") {
-		return v, !m.asksWhoCalls(&r, c.subject, 0)
+	if strings.HasPrefix(c.operator, "-") { // about a file
+		return v, !m.dependsOnCaller(&r, c.subject, 0)
 	}
 	text := m.resolve(&r, c.subject)
 	if c.operator == "=" {
-		if c.value = m.facts(&r, m.resolve(&r, c.value)); !constant(c.value) {
+		c.value = m.facts(&r, m.resolve(&r, c.value))
+		if !constant(c.value) {
 			return v, false
 		}
 	}
-	if isHost(text) && c.operator == "~" && (r.host == "" || r.host[0] == '*') {
+	severalHosts := r.host == "" || r.host[0] == '*'
+	if isHost(text) && c.operator == "~" && severalHosts {
 		if _, exact, _ := draft.Hosts(c.value); !exact { // then the hosts that it matches have no routes of their own
-			m.askedHost = true
+			m.dependsOnHost = true
 			return v, false
 		}
 	}
-	if text = m.facts(&r, text); constant(text) {
+	text = m.facts(&r, text)
+	if constant(text) {
 		return c.holds(r, text)
 	}
-	if (c.operator == "" || c.operator == "=" && c.value == "") && strings.Contains(text, "/") {
+	if c.testsEmptiness() && strings.Contains(text, "/") {
 		return c.holds(r, text) // it is not empty, whatever its variables are
 	}
-	if m.divisions++; m.divisions > maxDivisions {
+	m.divisions++
+	if m.divisions > maxDivisions {
 		return v, false
 	}
-	switch name, isHeader := strings.CutPrefix(text, "$http_"); {
+	header, isHeader := strings.CutPrefix(text, "$http_")
+	switch {
 	case text == "$request_method":
 		return c.byMethod(r)
 	case isHeader && variable.FindString(text) == text:
-		return c.byHeader(r, headerName(name))
-	case text != r.path && (text != "$request_uri" || r.path != r.original()):
-	case c.operator == "=" && !strings.Contains(c.value, "?"):
-		return r.matching("^" + regexp.QuoteMeta(c.value) + "$")
-	case c.operator == "~" && !strings.Contains(c.value, `\?`):
-		return r.matching(c.value)
+		return c.byHeader(r, headerName(header))
+	case text == r.path, text == "$request_uri" && r.path == r.original():
+		return c.byPath(r)
 	}
 	return v, false
 }
@@ -114,7 +123,7 @@ func (m *migration) facts(r *request, text string) string {
 	return variable.ReplaceAllStringFunc(text, func(v string) string {
 		switch name := nameOf(v); {
 		case isHost("$" + name):
-			m.askedHost = true
+			m.dependsOnHost = true
 			return strings.Replace(cmp.Or(r.host, "unknown.invalid"), "*", "unknown", 1)
 		case name == "server_name" && len(r.server.names) > 0:
 			return r.server.names[0]
@@ -131,6 +140,17 @@ func (m *migration) facts(r *request, text string) string {
 		}
 		return v
 	})
+}
+
+// byPath divides requests by their path. Routes cannot match a query.
+func (c condition) byPath(r request) (v division, ok bool) {
+	switch {
+	case c.operator == "=" && !strings.Contains(c.value, "?"):
+		return r.matching("^" + regexp.QuoteMeta(c.value) + "$")
+	case c.operator == "~" && !strings.Contains(c.value, `\?`):
+		return r.matching(c.value)
+	}
+	return v, false
 }
 
 func (c condition) byMethod(r request) (v division, ok bool) {
@@ -154,7 +174,8 @@ func (c condition) byMethod(r request) (v division, ok bool) {
 	if len(meeting) == 0 {
 		return v, true
 	}
-	v.all, r.route.Methods = len(meeting) == len(r.route.Methods), meeting
+	v.all = len(meeting) == len(r.route.Methods)
+	r.route.Methods = meeting
 	v.meet = []request{r}
 	return v, true
 }
@@ -166,7 +187,8 @@ func (c condition) byHeader(r request, name string) (v division, ok bool) {
 	}
 	values := []string{cmp.Or(c.value, "*")}
 	if c.operator == "~" {
-		if values, ok = draft.Words(c.value); !ok || slices.Contains(values, "") {
+		values, ok = draft.Words(c.value)
+		if !ok || slices.Contains(values, "") {
 			return v, false
 		}
 	} else if c.operator != "" && c.value == "" {
@@ -184,7 +206,10 @@ func (c condition) byHeader(r request, name string) (v division, ok bool) {
 // there is no such map, or sluice has no conditions like its entries.
 func (m *migration) cases(r request, name string) (all []request, ok bool) {
 	d := m.variables[name]
-	if _, set := r.variables[name]; set || d == nil || d.Directive != "map" || len(d.Args) != 2 || keyHeader(d) != "" {
+	if _, set := r.variables[name]; set {
+		return nil, false
+	}
+	if d == nil || d.Directive != "map" || len(d.Args) != 2 || keyHeader(d) != "" {
 		return nil, false
 	}
 	set := func(r request, value string) request {
@@ -214,9 +239,9 @@ func entriesOf(d *crossplane.Directive) (conditions []condition, values []string
 	rank := func(e *crossplane.Directive) int {
 		return strings.IndexByte("*.~", (e.Directive + " ")[0]) // -1 for plain texts
 	}
-	for _, e := range slices.SortedStableFunc(slices.Values(d.Block), func(a, b *crossplane.Directive) int {
-		return rank(a) - rank(b)
-	}) {
+	ordered := slices.Clone(d.Block)
+	slices.SortStableFunc(ordered, func(a, b *crossplane.Directive) int { return rank(a) - rank(b) })
+	for _, e := range ordered {
 		c := condition{subject: d.Args[0], operator: "=", value: strings.TrimPrefix(e.Directive, `\`)}
 		switch key := e.Directive; {
 		case len(e.Args) != 1:
@@ -237,7 +262,8 @@ func entriesOf(d *crossplane.Directive) (conditions []condition, values []string
 		case isHost(c.subject):
 			c.value = strings.ToLower(c.value)
 		}
-		conditions, values = append(conditions, c), append(values, e.Args[0])
+		conditions = append(conditions, c)
+		values = append(values, e.Args[0])
 	}
 	return conditions, values, otherwise
 }
@@ -257,86 +283,130 @@ func (m *migration) eachCase(r request, text string, then func(request) []*draft
 	return then(r)
 }
 
-// isUnsure reports whether a text has a variable that an unknown condition may have set, and whether that asks who
-// calls.
-func (r *request) isUnsure(text string) (asks, unsure bool) {
-	for _, v := range variable.FindAllString(text, -1) {
-		who, found := r.unsure[nameOf(v)]
-		asks, unsure = asks || who, unsure || found
-	}
-	return asks, unsure
+// isTainted reports whether a text has a variable that an unknown condition may have set.
+func (r *request) isTainted(text string) bool {
+	return slices.ContainsFunc(variable.FindAllString(text, -1), func(v string) bool {
+		_, found := r.tainted[nameOf(v)]
+		return found
+	})
+}
+
+// isTaintedByCaller is isTainted for unknown conditions that depend on the caller.
+func (r *request) isTaintedByCaller(text string) bool {
+	return slices.ContainsFunc(variable.FindAllString(text, -1), func(v string) bool { return r.tainted[nameOf(v)] })
 }
 
 // aboutCaller matches the names of variables that may tell callers apart.
 var aboutCaller = regexp.MustCompile(`(?i)auth|token|key|secret|sess|jwt|sid$|user$|login|logged|passw|sign|` +
 	`remote_addr|forwarded_for|_ip$|ssl_client|secure_link|geoip|referer`)
 
-// asksWhoCalls reports whether a text may depend on a credential or on the address of the caller.
-func (m *migration) asksWhoCalls(r *request, text string, depth int) bool {
-	asks, _ := r.isUnsure(text)
-	return asks || slices.ContainsFunc(variable.FindAllString(text+" "+m.resolve(r, text), -1), func(v string) bool {
-		d := m.variables[nameOf(v)]
-		return aboutCaller.MatchString(nameOf(v)) ||
-			d != nil && (d.Directive == "geo" ||
-				d.Directive == "map" && depth < 8 && m.asksWhoCalls(r, d.Args[0], depth+1))
-	})
+// dependsOnCaller reports whether a text may depend on a credential or on the address of the caller.
+func (m *migration) dependsOnCaller(r *request, text string, depth int) bool {
+	if r.isTaintedByCaller(text) {
+		return true
+	}
+	for _, v := range variable.FindAllString(text+" "+m.resolve(r, text), -1) {
+		name := nameOf(v)
+		d := m.variables[name]
+		switch {
+		case aboutCaller.MatchString(name):
+			return true
+		case d == nil:
+		case d.Directive == "geo":
+			return true
+		case d.Directive == "map" && depth < 8 && m.dependsOnCaller(r, d.Args[0], depth+1):
+			return true
+		}
+	}
+	return false
 }
 
 // byCaller returns r without the callers that meet a condition about their address or their certificate. ok is false
 // when the condition is another one.
 func (m *migration) byCaller(r request, c condition) (_ request, ok bool) {
-	if _, unsure := r.isUnsure(c.subject); unsure {
+	if r.isTainted(c.subject) {
 		return r, false
 	}
 	subject := m.resolve(&r, c.subject)
-	if subject == "$ssl_client_verify" && c.not && c.operator == "=" && c.value == "SUCCESS" && r.scheme == "https" {
+	unverified := subject == "$ssl_client_verify" && c.not && c.operator == "=" && c.value == "SUCCESS"
+	if unverified && r.scheme == "https" {
 		r.credential = true
 		return r, true
 	}
-	networks := map[netip.Prefix]string{draft.Everybody[0]: "", draft.Everybody[1]: ""} // with the value of the subject
-	switch d := m.variables[nameOf(subject)]; {
-	case subject == "$remote_addr" && c.operator == "=":
-		p, err := conf.ParsePrefix(c.value)
-		if err != nil {
-			return r, false
-		}
-		networks[p.Prefix] = c.value
-	case d != nil && (d.Directive == "geo" && len(d.Args) == 1 ||
-		d.Args[0] == "$remote_addr" && d.Directive != "split_clients"):
-		for _, entry := range d.Block {
-			p, err := conf.ParsePrefix(entry.Directive)
-			switch {
-			case len(entry.Args) != 1 || err != nil && entry.Directive != "default":
-				return r, false
-			case err != nil:
-				networks[draft.Everybody[0]], networks[draft.Everybody[1]] = entry.Args[0], entry.Args[0]
-			default:
-				networks[p.Prefix] = entry.Args[0]
-			}
-		}
-		m.useAll(d)
-	default:
+	values, ok := m.valuesByNetwork(subject, c)
+	if !ok {
 		return r, false
 	}
 	var rules []draft.AccessRule
-	for network, value := range networks {
+	for network, value := range values {
 		v, ok := c.holds(r, value)
 		if !ok || !constant(value) {
 			return r, false
 		}
-		rules = append(rules, draft.AccessRule{Allow: v.all == c.not, Network: network})
+		rejected := v.all != c.not
+		rules = append(rules, draft.AccessRule{Allow: !rejected, Network: network})
 	}
 	slices.SortFunc(rules, func(a, b draft.AccessRule) int { return b.Network.Bits() - a.Network.Bits() })
 	draft.Restrict(&r.route, rules)
 	return r, true
 }
 
+// valuesByNetwork returns the value that the resolved subject of a condition has for the clients in each network. ok is
+// false when it depends on anything but their address.
+func (m *migration) valuesByNetwork(subject string, c condition) (values map[netip.Prefix]string, ok bool) {
+	values = map[netip.Prefix]string{}
+	setDefault := func(value string) {
+		for _, network := range draft.Everybody {
+			values[network] = value
+		}
+	}
+	setDefault("")
+	if subject == "$remote_addr" && c.operator == "=" {
+		p, err := conf.ParsePrefix(c.value)
+		if err != nil {
+			return nil, false
+		}
+		values[p.Prefix] = c.value
+		return values, true
+	}
+	d := m.variables[nameOf(subject)]
+	if d == nil || !mapsAddress(d) {
+		return nil, false
+	}
+	for _, entry := range d.Block {
+		if len(entry.Args) != 1 {
+			return nil, false
+		}
+		if entry.Directive == "default" {
+			setDefault(entry.Args[0])
+			continue
+		}
+		p, err := conf.ParsePrefix(entry.Directive)
+		if err != nil {
+			return nil, false
+		}
+		values[p.Prefix] = entry.Args[0]
+	}
+	m.useAll(d)
+	return values, true
+}
+
+// mapsAddress reports whether a directive that sets a variable looks up the address of the client.
+func mapsAddress(d *crossplane.Directive) bool {
+	if d.Directive == "geo" && len(d.Args) == 1 {
+		return true
+	}
+	return d.Directive != "split_clients" && d.Args[0] == "$remote_addr"
+}
+
 // byKey returns r for the callers with an API key, where a condition is met by those whose key a map does not have. ok
 // is false when the condition is another one, or about a second list of keys.
 func (m *migration) byKey(r request, c condition) (_ request, ok bool) {
 	d := m.variables[nameOf(m.resolve(&r, c.subject))]
-	if _, unsure := r.isUnsure(c.subject); unsure || d == nil || d.Directive != "map" || keyHeader(d) == "" ||
-		m.keys != nil && m.keys != d {
+	if r.isTainted(c.subject) || d == nil || d.Directive != "map" || keyHeader(d) == "" {
+		return r, false
+	}
+	if m.keys != nil && m.keys != d {
 		return r, false
 	}
 	refused := func(value string) bool {
@@ -344,18 +414,22 @@ func (m *migration) byKey(r request, c condition) (_ request, ok bool) {
 		return !ok || !constant(value) || v.all != c.not
 	}
 	keys, values, otherwise := entriesOf(d)
-	if !refused(otherwise) || slices.ContainsFunc(values, refused) ||
-		slices.ContainsFunc(keys, func(key condition) bool { return key.operator == "~" }) {
+	if !refused(otherwise) || slices.ContainsFunc(values, refused) {
+		return r, false
+	}
+	if slices.ContainsFunc(keys, func(key condition) bool { return key.operator == "~" }) {
 		return r, false
 	}
 	m.useAll(d)
-	m.keys, r.credential = d, true
-	if m.draft.Settings.Auth.APIKeys = new(conf.APIKeys); keyHeader(d) != "Authorization" {
-		m.draft.Settings.Auth.APIKeys.Header = keyHeader(d)
+	m.keys = d
+	m.draft.Settings.Auth.APIKeys = new(conf.APIKeys)
+	if header := keyHeader(d); header != "Authorization" {
+		m.draft.Settings.Auth.APIKeys.Header = header
 	}
-	r.remarks = append(slices.Clip(r.remarks), draft.Remark{Source: source(d), Protects: true,
-		Why: "everybody gets 401 until these keys are in a CSV file with the columns tenant and key, and you run: " +
-			"sluice key import FILE"})
+	const why = "everybody gets 401 until these keys are in a CSV file with the columns tenant and key, and you run: " +
+		"sluice key import FILE"
+	r.remarks = append(slices.Clip(r.remarks), draft.Remark{Source: source(d), Why: why, Protects: true})
+	r.credential = true
 	return r, true
 }
 

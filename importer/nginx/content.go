@@ -13,10 +13,11 @@ import (
 )
 
 // content returns the routes of a request that has found its location: nginx checks the caller, looks for files, and
-// then asks the service.
+// then proxies to the service.
 func (m *migration) content(r request) []*draft.Route {
 	checked := new(draft.Route)
-	if m.access(&r, checked); draft.RefusesAll(checked.Value.IP) {
+	m.access(&r, checked)
+	if draft.RefusesAll(checked.Value.IP) {
 		if r.scope == r.at.scope && r.at.block != r.server.block {
 			m.hidden = append(m.hidden, r.at.block)
 		}
@@ -52,20 +53,27 @@ func pass(s *scope) *crossplane.Directive {
 // withoutFile returns the routes to which a request goes when nginx finds no file for it, or nil if none of them has a
 // service or redirects.
 func (m *migration) withoutFile(r request, proxies bool) []*draft.Route {
-	d, target := (*crossplane.Directive)(nil), ""
+	var d *crossplane.Directive
+	var target string
 	if files := r.at.scope.own("try_files"); len(files) > 0 && len(files[0].Args) > 1 {
-		d, target = files[0], files[0].Args[len(files[0].Args)-1]
+		d = files[0]
+		target = lastArg(d)
 	}
-	if !proxies && handler(r.at.scope) == nil && (d == nil || target == "=404") {
+	servesFiles := !proxies && handler(r.at.scope) == nil
+	if servesFiles && (d == nil || target == "=404") {
 		d, target = errorHandler(r.scope, 404)
 	}
-	if d == nil || strings.HasPrefix(target, "=") || m.active[d] > 0 || proxies && !strings.HasPrefix(target, "@") {
+	if d == nil || strings.HasPrefix(target, "=") || m.active[d] > 0 {
+		return nil
+	}
+	if proxies && !strings.HasPrefix(target, "@") {
 		return nil
 	}
 	m.active[d]++
 	defer func() { m.active[d]-- }()
 	r.passed = r.scopes()
-	routes := m.jump(r.note(d, "sluice serves no files, so the requests for them take this way, too"), d, target)
+	r = r.note(d, "sluice serves no files, so the requests for them take this way, too")
+	routes := m.jump(r, d, target)
 	leadsOn := func(e *draft.Route) bool { return e.Value.Service != "" || e.Value.Redirect != nil }
 	if !slices.ContainsFunc(routes, leadsOn) {
 		return nil
@@ -73,19 +81,21 @@ func (m *migration) withoutFile(r request, proxies bool) []*draft.Route {
 	return routes
 }
 
-// errorHandler returns the error_page that lets another location answer in place of a status, with its target.
+// errorHandler returns the error_page that lets another location respond in place of a status, with its target.
 func errorHandler(s *scope, status int) (*crossplane.Directive, string) {
 	for _, d := range s.all("error_page") {
-		if last := len(d.Args) - 1; last > 1 && slices.Contains(d.Args, strconv.Itoa(status)) &&
-			!strings.Contains(d.Args[last], "://") &&
-			(d.Args[last-1] == "=" || d.Args[last-1] == "=200") {
-			return d, d.Args[last]
+		if len(d.Args) < 3 || !slices.Contains(d.Args, strconv.Itoa(status)) {
+			continue
+		}
+		newStatus, target := d.Args[len(d.Args)-2], lastArg(d)
+		if (newStatus == "=" || newStatus == "=200") && !strings.Contains(target, "://") {
+			return d, target
 		}
 	}
 	return nil, ""
 }
 
-// handler returns the directive by which a location answers with something else than files, or nil.
+// handler returns the directive by which a location responds with something other than files, or nil.
 func handler(s *scope) *crossplane.Directive {
 	for _, d := range s.block {
 		if strings.HasSuffix(d.Directive, "_pass") || d.Directive == "stub_status" ||
@@ -96,7 +106,7 @@ func handler(s *scope) *crossplane.Directive {
 	return nil
 }
 
-// unserved returns the answer for a location without a service. Without this route, another one could answer.
+// unserved returns a 404 for a location without a service. Without this route, another one would get its requests.
 func (m *migration) unserved(r request) *draft.Route {
 	e := &draft.Route{Value: conf.Route{Respond: &conf.Respond{Status: 404}}, Absent: true}
 	if r.at.block == r.server.block {
@@ -115,15 +125,14 @@ func (m *migration) unserved(r request) *draft.Route {
 }
 
 // renewal says what becomes of certificates that a program has renewed through nginx.
-const renewal = "certbot cannot renew certificates through it, and they will expire; write tls: {acme: {domains: " +
-	"[NAME]}} " +
-	"in the listener in place of certificates, and sluice obtains and renews them"
+const renewal = "certbot cannot renew certificates through it, and they will expire; " +
+	"write tls: {acme: {domains: [NAME]}} in the listener in place of certificates, and sluice obtains and renews them"
 
 // serve returns the route of a request that goes to a service.
 func (m *migration) serve(r request, to *crossplane.Directive) *draft.Route {
 	e := &draft.Route{Value: conf.Route{Path: r.route.Path, Auth: "none"}}
-	if asks, _ := r.isUnsure(to.Args[0]); asks {
-		r = r.doubt(to, "the service depends on who calls, by a condition that sluice has not")
+	if r.isTaintedByCaller(to.Args[0]) {
+		r = r.withUnsupportedGuard(to, "the service depends on who calls, by a condition that sluice has not")
 	}
 	m.authRequest(&r, e)
 	m.forward(&r, to, e)

@@ -53,7 +53,10 @@ func begins(text string, prefixes ...string) bool {
 // unused reports whether a directive around locations is not needed, also because none of them has it: those are
 // carried over with the locations.
 func unused(name string) bool {
-	return unneeded(name) || reasons[name] == "" && begins(name,
+	if unneeded(name) {
+		return true
+	}
+	return reasons[name] == "" && begins(name,
 		"gzip", "add_header", "expires", "client_max_body_size", "proxy_", "grpc_", "ssl_certificate", "ssl_protocols")
 }
 
@@ -89,10 +92,11 @@ var reasons = map[string]string{
 
 // credential reports whether a directive asks callers for a credential. Those that begin with its name are its
 // settings.
-func credential(name string) bool {
-	return slices.Contains([]string{"auth_basic", "auth_request", "auth_jwt", "auth_oidc", "auth_digest", "auth_ldap",
-		"auth_pam",
-		"auth_gss", "auth_require", "shib_request", "secure_link_secret"}, name)
+func credential(name string) bool { return slices.Contains(credentialNames, name) }
+
+var credentialNames = []string{
+	"auth_basic", "auth_request", "auth_jwt", "auth_oidc", "auth_digest", "auth_ldap", "auth_pam", "auth_gss",
+	"auth_require", "shib_request", "secure_link_secret",
 }
 
 // setting reports whether a directive is a setting of one for which credential holds.
@@ -120,10 +124,16 @@ func guard(d *crossplane.Directive) bool {
 	case unneeded(name), setting(name), strings.HasPrefix(name, "modsecurity_"), harmlessModules.MatchString(name):
 		return false
 	}
-	return !slices.ContainsFunc([]crossplane.MatchFunc{
+	return !documented(name)
+}
+
+// documented reports whether nginx, or one of its common modules, has a directive.
+func documented(name string) bool {
+	modules := []crossplane.MatchFunc{
 		crossplane.MatchOssLatest, crossplane.MatchNginxPlusLatest, crossplane.MatchLuaLatest,
 		crossplane.MatchNjsLatest, crossplane.MatchHeadersMoreLatest, crossplane.MatchGeoip2Latest,
-	}, func(match crossplane.MatchFunc) bool {
+	}
+	return slices.ContainsFunc(modules, func(match crossplane.MatchFunc) bool {
 		_, known := match(name)
 		return known
 	})
@@ -134,9 +144,8 @@ var serverFolders = regexp.MustCompile(`conf\.d/|sites-|servers/|vhosts?|modules
 
 // harmlessModules matches the directives of other modules than nginx's that refuse nobody.
 var harmlessModules = regexp.MustCompile(`^(?:brotli|pagespeed|passenger_|fancyindex|echo|subs_filter|` +
-	`set_(?:un)?escape|` +
-	`cache_purge|srcache_|upload_|push_stream|nchan_|rtmp|vod_|dav_ext|check$|check_(?:http|keep|shm|status)|` +
-	`stream_|datadog|opentelemetry|spdy_|upsync|` +
+	`set_(?:un)?escape|cache_purge|srcache_|upload_|push_stream|nchan_|rtmp|vod_|dav_ext|` +
+	`check$|check_(?:http|keep|shm|status)|stream_|datadog|opentelemetry|spdy_|upsync|` +
 	`proxy_|fastcgi_|ssl_|cookie_flag|set_cookie_flag|security_headers|hide_server_tokens)`)
 
 func guardReason(d *crossplane.Directive) string {

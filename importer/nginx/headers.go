@@ -14,12 +14,18 @@ import (
 
 // placeholders are what sluice has in place of nginx's variables.
 var placeholders = map[string]string{
-	"remote_addr": "client_ip", "realip_remote_addr": "client_ip", "scheme": "scheme", "host": "host",
-	"http_host": "host", "request_method": "method",
-	"request_id": "request_id", "request_uri": "uri", "proxy_add_x_forwarded_for": "client_ip",
-	"proxy_protocol_addr": "client_ip",
-	"req_id":              "request_id", // of ingress-nginx
-	wholePath:             "path",
+	"remote_addr":               "client_ip",
+	"realip_remote_addr":        "client_ip",
+	"proxy_add_x_forwarded_for": "client_ip",
+	"proxy_protocol_addr":       "client_ip",
+	"scheme":                    "scheme",
+	"host":                      "host",
+	"http_host":                 "host",
+	"request_method":            "method",
+	"request_uri":               "uri",
+	"request_id":                "request_id",
+	"req_id":                    "request_id", // of ingress-nginx
+	wholePath:                   "path",
 }
 
 // wholePath is the name of a variable for the client's path, which nginx has not.
@@ -27,97 +33,135 @@ const wholePath = "whole_path"
 
 // template replaces the variables of nginx that sluice has, too. ok is false when there are others.
 func (m *migration) template(r *request, text string) (_ string, ok bool) {
-	text = strings.NewReplacer("${{", "${", "{{path.", "{path.").Replace(draft.Plain(m.resolve(r, text)))
+	text = draft.Plain(m.resolve(r, text))
+	text = strings.NewReplacer("${{", "${", "{{path.", "{path.").Replace(text) // these braces are not literal
+	alone := variable.FindString(text) == text
 	s := r.server
 	ok = true
-	alone := variable.FindString(text) == text
 	text = variable.ReplaceAllStringFunc(text, func(v string) string {
-		name := strings.Trim(v, "${}")
-		word := placeholders[name]
-		for _, kind := range [][2]string{{"http_", "header."}, {"cookie_", "cookie."}, {"arg_", "query."}} {
-			if rest, found := strings.CutPrefix(name, kind[0]); found && word == "" {
-				if word = kind[1] + rest; kind[0] == "http_" {
-					word = kind[1] + strings.ReplaceAll(rest, "_", "-")
-				}
-				if !alone {
-					word += ":-"
-				}
-			}
-		}
+		name := nameOf(v)
 		switch {
 		case name == "server_name" && s.plainlyNamed():
 			return s.names[0]
 		case name == "server_name":
-			word = "host"
+			return "{host}"
 		case name == "server_port":
 			return cmp.Or(s.port(true), s.port(false)) // one route serves both
-		case word == "" || slices.ContainsFunc(conf.GatewayFields, func(own string) bool {
-			return strings.EqualFold("header."+own, strings.TrimSuffix(word, ":-"))
-		}):
+		case placeholders[name] != "":
+			return "{" + placeholders[name] + "}"
+		}
+		field := requestField(name)
+		switch {
+		case field == "":
 			ok = false
 			return "<" + name + ">" // for the user to replace
+		case alone:
+			return "{" + field + "}"
 		}
-		return "{" + word + "}"
+		return "{" + field + ":-}" // as in nginx, it is empty when the request lacks it
 	})
 	return text, ok
 }
 
+// requestField returns the placeholder's name for a variable with a header, a cookie or a query parameter, or "". There
+// is none for the headers that sluice writes itself.
+func requestField(name string) string {
+	if cookie, ok := strings.CutPrefix(name, "cookie_"); ok {
+		return "cookie." + cookie
+	}
+	if parameter, ok := strings.CutPrefix(name, "arg_"); ok {
+		return "query." + parameter
+	}
+	header, ok := strings.CutPrefix(name, "http_")
+	if !ok {
+		return ""
+	}
+	header = strings.ReplaceAll(header, "_", "-")
+	if slices.ContainsFunc(conf.GatewayFields, func(own string) bool { return strings.EqualFold(own, header) }) {
+		return ""
+	}
+	return "header." + header
+}
+
 // requestHeaders carries over what is set on requests to the service.
 func (m *migration) requestHeaders(r *request, e *draft.Route) {
-	within := r.scope
-	for _, d := range within.all("proxy_set_header", "grpc_set_header") {
-		if len(d.Args) != 2 || strings.EqualFold(d.Args[0], "host") {
-			continue
+	for _, d := range r.scope.all("proxy_set_header", "grpc_set_header") {
+		if len(d.Args) == 2 && !strings.EqualFold(d.Args[0], "host") {
+			m.requestHeader(r, d, e)
 		}
-		name := d.Args[0]
-		if m.resolve(r, d.Args[1]) == "$http_"+strings.ToLower(strings.ReplaceAll(name, "-", "_")) &&
-			!strings.EqualFold(name, "X-Forwarded-Port") {
-			m.use(d) // the client's own or the authorizer's, which sluice forwards
-			continue
-		}
-		text, ok := m.template(r, d.Args[1])
-		if !ok || draft.Forgeable(name, text) {
-			text = ""
-			if draft.SentByGateway(name) {
-				if m.use(d); !draft.Framing(name) && !strings.EqualFold(name, "X-Request-ID") {
-					m.lose(e, d, "the service gets what sluice finds; see listeners[].trusted_proxies")
-				}
-				continue
-			}
-			why := "sluice has no such variable; " + name + " is removed, so that no client can forge it"
-			if strings.Contains(d.Args[1], "$ssl_client") {
-				why = "the service gets the certificate in Client-Cert"
-			}
-			m.lose(e, d, why)
-		}
-		m.carry(e, d, draft.SetRequest(&e.Value, name, text))
 	}
-	if method := within.value(m, "proxy_method"); method != "" && !strings.Contains(method, "$") {
+	if method := r.scope.value(m, "proxy_method"); method != "" && !strings.Contains(method, "$") {
 		draft.Ensure(&e.Value.Request).Method = strings.ToUpper(method)
 	}
 }
 
+// requestHeader carries over one proxy_set_header or grpc_set_header.
+func (m *migration) requestHeader(r *request, d *crossplane.Directive, e *draft.Route) {
+	m.use(d)
+	name, value := d.Args[0], d.Args[1]
+	unchanged := m.resolve(r, value) == "$http_"+strings.ToLower(strings.ReplaceAll(name, "-", "_"))
+	if unchanged && !strings.EqualFold(name, "X-Forwarded-Port") {
+		return // the client's own or the authorizer's, which sluice forwards
+	}
+	if text, ok := m.template(r, value); ok && !draft.Forgeable(name, text) {
+		m.carry(e, d, draft.SetRequest(&e.Value, name, text))
+		return
+	}
+	if draft.SentByGateway(name) {
+		if !draft.Framing(name) && !strings.EqualFold(name, "X-Request-ID") {
+			m.lose(e, d, "the service gets what sluice finds; see listeners[].trusted_proxies")
+		}
+		return
+	}
+	why := "sluice has no such variable; " + name + " is removed, so that no client can forge it"
+	if strings.Contains(value, "$ssl_client") {
+		why = "the service gets the certificate in Client-Cert"
+	}
+	m.lose(e, d, why)
+	m.carry(e, d, draft.SetRequest(&e.Value, name, ""))
+}
+
 // responses carries over changes to the headers of responses, and their compression.
 func (m *migration) responses(r *request, e *draft.Route) {
-	s := r.scope
 	m.cors(r, e)
-	for _, d := range s.all("add_header") {
-		if len(d.Args) < 2 || m.done[originOf(d)] && strings.HasPrefix(strings.ToLower(d.Args[0]), "access-control-") {
+	m.addedHeaders(r, e)
+	m.hiddenHeaders(r.scope, e)
+	m.moreHeaders(r, e)
+	m.expires(r.scope, e)
+	m.gzip(r.scope, e)
+}
+
+// addedHeaders carries over add_header.
+func (m *migration) addedHeaders(r *request, e *draft.Route) {
+	for _, d := range r.scope.all("add_header") {
+		if len(d.Args) < 2 {
+			continue
+		}
+		name := d.Args[0]
+		if isCORSHeader(name) && m.done[originOf(d)] {
 			continue
 		}
 		value, ok := m.template(r, d.Args[1])
-		why := "sluice has no such variable"
-		if ok && value == "" { // nginx adds no empty header
-			why = ""
-		} else if ok {
-			why = draft.AddResponse(&e.Value, d.Args[0], value)
+		why := ""
+		if !ok {
+			why = "sluice has no such variable"
+		} else if value != "" { // nginx adds no empty header
+			why = draft.AddResponse(&e.Value, name, value)
 		}
-		if strings.EqualFold(d.Args[0], "Cache-Control") && strings.Contains(value, "max-age") &&
-			!slices.Contains(d.Args, "always") {
+		allowsCaching := strings.EqualFold(name, "Cache-Control") && strings.Contains(value, "max-age")
+		if allowsCaching && !slices.Contains(d.Args, "always") {
 			why = cmp.Or(why, cachedErrors)
 		}
 		m.carry(e, d, why)
 	}
+}
+
+func isCORSHeader(name string) bool {
+	return strings.HasPrefix(strings.ToLower(name), "access-control-")
+}
+
+// hiddenHeaders carries over which headers of the service clients do not get.
+func (m *migration) hiddenHeaders(s *scope, e *draft.Route) {
 	for _, name := range []string{"proxy_hide_header", "grpc_hide_header", "more_clear_headers"} {
 		for _, d := range s.all(name) {
 			for _, header := range d.Args {
@@ -126,16 +170,20 @@ func (m *migration) responses(r *request, e *draft.Route) {
 			m.use(d)
 		}
 	}
-	m.moreHeaders(r, e)
-	m.expires(s, e)
+}
+
+// gzip carries over which responses are compressed.
+func (m *migration) gzip(s *scope, e *draft.Route) {
 	if s.value(m, "gzip") != "on" {
 		return
 	}
 	c := &conf.Compress{Mode: "on", Types: []string{"text/html"}}
 	if types := s.one("gzip_types"); types != nil {
 		m.use(types)
-		if c.Types = append(c.Types, types.Args...); slices.Contains(types.Args, "*") {
-			c.Types = []string{"text/html", "*/*"}
+		if slices.Contains(types.Args, "*") {
+			c.Types = append(c.Types, "*/*")
+		} else {
+			c.Types = append(c.Types, types.Args...)
 		}
 		slices.Sort(c.Types)
 		c.Types = slices.Compact(c.Types)
@@ -169,36 +217,38 @@ func (m *migration) moreHeaders(r *request, e *draft.Route) {
 	}
 }
 
-// cachedErrors says what is different where nginx adds a header to successful answers only.
+// cachedErrors says what is different where nginx adds a header to successful responses only.
 const cachedErrors = "errors of the service get this, too, so clients may keep them"
 
-// expires carries over how long clients may keep answers.
+// expires carries over how long clients may cache responses.
 func (m *migration) expires(s *scope, e *draft.Route) {
 	d := s.one("expires")
 	if d == nil || len(d.Args) == 0 {
 		return
 	}
 	value := ""
-	switch wait := draft.Duration(strings.Join(d.Args, "")); {
+	lifetime := draft.Duration(strings.Join(d.Args, ""))
+	switch {
 	case d.Args[0] == "off":
 	case d.Args[0] == "epoch" || strings.HasPrefix(d.Args[0], "-"):
 		value = "no-cache"
 	case d.Args[0] == "max":
 		value = "max-age=315360000"
-	case wait > 0 || d.Args[0] == "0":
-		value = "max-age=" + strconv.Itoa(int(wait.Std().Seconds()))
-		if wait > 0 {
+	case lifetime > 0 || d.Args[0] == "0":
+		value = "max-age=" + strconv.Itoa(int(lifetime.Std().Seconds()))
+		if lifetime > 0 {
 			m.lose(e, d, cachedErrors)
 		}
 	default:
 		m.lose(e, d, "write response.headers: {set: {Cache-Control: …}}")
 	}
-	if m.use(d); value != "" {
+	m.use(d)
+	if value != "" {
 		draft.SetResponse(&e.Value, "Cache-Control", value)
 	}
 }
 
-// cors carries over the headers that tell browsers which pages may read an answer. They may also stand in an if for
+// cors carries over the headers that tell browsers which pages may read a response. They may also stand in an if for
 // preflights.
 func (m *migration) cors(r *request, e *draft.Route) {
 	s := r.scope
@@ -214,7 +264,8 @@ func (m *migration) cors(r *request, e *draft.Route) {
 			continue
 		}
 		if name, ok := strings.CutPrefix(strings.ToLower(d.Args[0]), "access-control-"); ok {
-			found[name], used = cmp.Or(found[name], d), append(used, d)
+			found[name] = cmp.Or(found[name], d)
+			used = append(used, d)
 		}
 	}
 	if found["allow-origin"] == nil {
@@ -227,13 +278,16 @@ func (m *migration) cors(r *request, e *draft.Route) {
 		return m.resolve(r, found[name].Args[1])
 	}
 	c := conf.CORS{
-		Methods: strings.Split(value("allow-methods"), ","), Headers: strings.Split(value("allow-headers"), ","),
-		Expose: strings.Split(value("expose-headers"), ","), Credentials: value("allow-credentials") == "true",
+		Methods:     strings.Split(value("allow-methods"), ","),
+		Headers:     strings.Split(value("allow-headers"), ","),
+		Expose:      strings.Split(value("expose-headers"), ","),
+		Credentials: value("allow-credentials") == "true",
+		MaxAge:      draft.Duration(value("max-age")),
+		Origins:     m.origins(value("allow-origin")),
 	}
-	c.MaxAge = draft.Duration(value("max-age"))
-	c.Origins = m.origins(value("allow-origin"))
 	origin := source(found["allow-origin"])
-	if e.Value.CORS = draft.CORS(e, origin, c); e.Value.CORS == nil {
+	e.Value.CORS = draft.CORS(e, origin, c)
+	if e.Value.CORS == nil {
 		e.Note(origin, "name the origins in cors")
 	}
 	m.use(used...)

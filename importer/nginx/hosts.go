@@ -42,7 +42,8 @@ func (m *migration) routes(servers []*server, config crossplane.Directives) {
 		seen[host] = true
 		own := m.site(secure, plain, host)
 		if around, ok := lookUp(routes, host); !ok || !draft.SameRoutes(around, own.routes) {
-			sites, routes[host] = append(sites, own), own.routes
+			sites = append(sites, own)
+			routes[host] = own.routes
 		}
 	}
 	slices.SortStableFunc(sites, func(a, b site) int { return a.server.index - b.server.index })
@@ -62,19 +63,24 @@ func inherit(s *server, tables ...table) {
 	}
 	for _, t := range tables {
 		other, _ := t.find("")
-		if other != nil && other != s && slices.ContainsFunc(services(s.block), func(to string) bool {
-			return slices.Contains(services(other.block), to)
-		}) {
-			other.doubt(s.scope.one("server_name"),
+		if other != nil && other != s && shareService(s, other) {
+			other.addUnsupportedGuard(s.scope.one("server_name"),
 				"sluice has no pattern for these names, and without it the default server gets their requests")
 		}
 	}
 }
 
+// shareService reports whether two servers proxy to the same host.
+func shareService(a, b *server) bool {
+	theirs := services(b.block)
+	return slices.ContainsFunc(services(a.block), func(host string) bool { return slices.Contains(theirs, host) })
+}
+
 // services returns the hosts in the proxy_pass directives within a block.
 func services(d *crossplane.Directive) (all []string) {
 	for _, d := range flat(d.Block) {
-		if parts := strings.Split(strings.Join(d.Args, ""), "/"); d.Directive == "proxy_pass" {
+		if d.Directive == "proxy_pass" {
+			parts := strings.Split(strings.Join(d.Args, ""), "/")
 			all = append(all, parts[min(2, len(parts)-1)])
 		}
 	}
@@ -83,13 +89,15 @@ func services(d *crossplane.Directive) (all []string) {
 
 // lookUp returns the value of the most precise pattern that has a host.
 func lookUp[T any](byPattern map[string]T, host string) (value T, ok bool) {
-	value, ok = byPattern[host]
-	for i := 0; i < len(host) && !ok; i++ {
-		value, ok = byPattern["*"+host[i:]]
+	if value, ok := byPattern[host]; ok {
+		return value, true
 	}
-	if !ok {
-		value, ok = byPattern[""]
+	for i := range len(host) {
+		if value, ok := byPattern["*"+host[i:]]; ok {
+			return value, true
+		}
 	}
+	value, ok = byPattern[""]
 	return value, ok
 }
 
@@ -97,16 +105,24 @@ func lookUp[T any](byPattern map[string]T, host string) (value T, ok bool) {
 func (m *migration) site(withTLS, without table, host string) site {
 	secure, secureNamed := withTLS.find(host)
 	plain, plainNamed := without.find(host)
-	https, http := m.routesOf(secure, host, "https"), m.routesOf(plain, host, "http")
+	https := m.routesOf(secure, host, "https")
+	http := m.routesOf(plain, host, "http")
+	plainOnly := secure == nil
 	upgrades := slices.ContainsFunc(http, func(e *draft.Route) bool { return e.Value.HTTPSOnly })
-	serves := slices.ContainsFunc(http, func(e *draft.Route) bool { return e.Value.Service != "" })
 	switch {
-	case secure == nil, !secureNamed && !upgrades && (plainNamed || serves && len(secure.hosts) > 0 && secure != plain):
-		return site{host, plain, m.draft.Schemes(nil, http)}
-	case secureNamed && !plainNamed && secure != plain && !upgrades:
-		http = nil // another site answers them
+	case plainOnly || upgrades:
+	case !secureNamed:
+		// With TLS, the host only reaches the default server, which may be meant for other hosts.
+		serves := slices.ContainsFunc(http, func(e *draft.Route) bool { return e.Value.Service != "" })
+		forOtherHosts := len(secure.hosts) > 0 && secure != plain
+		plainOnly = plainNamed || (serves && forOtherHosts)
+	case !plainNamed && secure != plain:
+		http = nil // another site gets them
 	}
-	return site{host, secure, m.draft.Schemes(https, http)}
+	if plainOnly {
+		return site{host: host, server: plain, routes: m.draft.Schemes(nil, http)}
+	}
+	return site{host: host, server: secure, routes: m.draft.Schemes(https, http)}
 }
 
 // table has the servers that listen with TLS, or those that listen without.
@@ -123,7 +139,7 @@ func newTable(servers []*server, secure bool) table {
 			continue
 		}
 		first = cmp.Or(first, s)
-		if slices.ContainsFunc(s.sockets, func(sock socket) bool { return sock.tls == secure && sock.first }) {
+		if slices.ContainsFunc(s.sockets, func(sock socket) bool { return sock.tls == secure && sock.isDefault }) {
 			t.otherwise = cmp.Or(t.otherwise, s)
 		}
 		for _, name := range s.hosts {
@@ -148,15 +164,23 @@ func (m *migration) routesOf(s *server, host, scheme string) []*draft.Route {
 	if routes, ok := s.routes[scheme]; ok {
 		return routes
 	}
-	m.askedHost, m.divisions = false, 0
+	m.dependsOnHost = false
+	m.divisions = 0
 	r := request{
-		server: s, host: host, scheme: scheme, route: conf.Route{Path: "/*"}, path: "/{path.*}",
-		scope: s.scope, from: s.block, doubts: s.doubts,
+		server:     s,
+		host:       host,
+		scheme:     scheme,
+		route:      conf.Route{Path: "/*"},
+		path:       "/{path.*}",
+		scope:      s.scope,
+		from:       s.block,
+		credential: s.scope.value(m, "ssl_verify_client") == "on",
+
+		unsupportedGuards: s.unsupportedGuards,
 	}
-	r.credential = s.scope.value(m, "ssl_verify_client") == "on"
 	routes := m.draft.Guard(m.run(r, s.block.Block))
 	m.passOver(s.block.Block)
-	if !m.askedHost {
+	if !m.dependsOnHost {
 		s.routes[scheme] = routes
 	}
 	return routes
@@ -168,9 +192,10 @@ func (m *migration) add(s site) {
 	for _, e := range s.routes {
 		one := *e
 		one.Value.Hosts = conf.OneHost(s.host)
-		if path, below := strings.CutSuffix(e.Value.Path, "/*"); below && (path == "/healthz" || path == "/readyz") &&
-			e.Value.Redirect == nil {
-			exact := one // sluice answers these itself, unless a route has exactly the path
+		path, below := strings.CutSuffix(e.Value.Path, "/*")
+		isProbe := path == "/healthz" || path == "/readyz"
+		if below && isProbe && e.Value.Redirect == nil {
+			exact := one // sluice serves these itself, unless a route has exactly the path
 			exact.Value.Path = path
 			own = append(own, &exact)
 		}
@@ -179,20 +204,24 @@ func (m *migration) add(s site) {
 	own, remarks := draft.Arrange(own)
 	m.draft.Remark(remarks...)
 	own = slices.DeleteFunc(own, func(e *draft.Route) bool {
-		nothing := s.host == "" && e.Absent && e.Value.Path == "/*" && len(e.Remarks) == 0 &&
-			len(e.Value.Methods)+len(e.Value.Headers) == 0
-		if e.Vague && e.Value.Service == "" || e.Vague && m.shown[e.From] {
+		if e.Vague && (e.Value.Service == "" || m.shown[e.From]) {
 			m.draft.Remark(e.Remarks...)
 			return true
 		}
 		m.shown[e.From] = true
-		return nothing
+		return s.host == "" && isDefault404(e)
 	})
 	if len(own) > 0 {
 		title := strings.TrimSpace("server " + strings.Join(s.server.names, " "))
 		own[0].Heading = title + ", " + source(s.server.block).String()
 	}
 	m.draft.Routes = append(m.draft.Routes, own...)
+}
+
+// isDefault404 reports whether a route only does what sluice does for requests without one.
+func isDefault404(e *draft.Route) bool {
+	catchAll := e.Value.Path == "/*" && len(e.Value.Methods) == 0 && len(e.Value.Headers) == 0
+	return catchAll && e.Absent && len(e.Remarks) == 0
 }
 
 // prepare finds the locations and the hosts of a server.
@@ -202,39 +231,51 @@ func (m *migration) prepare(s *server) {
 	s.locations = locationsOf(s.scope)
 	s.entries = entries(s.locations, "/*", nil, false)
 	s.routes = map[string][]*draft.Route{}
-	if verify := s.scope.one("ssl_verify_client"); verify != nil && s.scope.one("ssl_client_certificate") == nil &&
-		slices.Equal(verify.Args, []string{"on"}) {
-		s.doubt(verify, "sluice checks certificates of clients by ssl_client_certificate, which is not here")
+	verify := s.scope.one("ssl_verify_client")
+	verifies := verify != nil && slices.Equal(verify.Args, []string{"on"})
+	if verifies && s.scope.one("ssl_client_certificate") == nil {
+		s.addUnsupportedGuard(verify,
+			"sluice checks certificates of clients by ssl_client_certificate, which is not here")
 	}
 	for _, name := range s.names {
-		lost := ""
-		switch {
-		case name == "" || name == "_":
-		case strings.HasPrefix(name, "~"):
-			patterns, exact, ok := draft.Hosts(name[1:])
-			if s.hosts = append(s.hosts, patterns...); !ok {
-				s.hosts, s.unnamed = append(s.hosts, "name-the-host-"+strconv.Itoa(s.block.Line)+".invalid"), true
-				lost = "sluice has no regular expressions for hosts, so the default server gets these; name them " +
-					"in its place"
-			} else if !exact {
-				lost = "the routes are for " + strings.Join(patterns, " and ") + " in place of the expression"
-			}
-		case strings.HasSuffix(name, "*"):
-			lost = "sluice has * at the beginning of names only, so the default server gets these; write the " +
-				"whole names"
-		case strings.HasPrefix(name, "."):
-			s.hosts = append(s.hosts, strings.ToLower(name[1:]), "*"+strings.ToLower(name))
-		default:
-			s.hosts = append(s.hosts, strings.ToLower(name))
-		}
-		if lost != "" {
+		if lost := s.addHosts(name); lost != "" {
 			at := draft.Source{File: s.block.File, Line: s.block.Line, Text: "server_name " + name}
 			s.remarks = append(s.remarks, draft.Remark{Source: at, Why: lost})
 		}
-		if begin, ok := strings.CutSuffix(name, ".*"); ok && !strings.HasPrefix(name, "~") {
-			s.hosts, s.unnamed = append(s.hosts, begin+".invalid"), true // for the user to complete
-		}
 	}
+}
+
+// addHosts adds the host patterns for an argument of server_name. It returns what is lost.
+func (s *server) addHosts(name string) (lost string) {
+	switch {
+	case name == "" || name == "_":
+	case strings.HasPrefix(name, "~"):
+		patterns, exact, ok := draft.Hosts(name[1:])
+		s.hosts = append(s.hosts, patterns...)
+		if !ok {
+			s.addInvalidHost("name-the-host-" + strconv.Itoa(s.block.Line))
+			return "sluice has no regular expressions for hosts, so the default server gets these; name them in its place"
+		}
+		if !exact {
+			return "the routes are for " + strings.Join(patterns, " and ") + " in place of the expression"
+		}
+	case strings.HasSuffix(name, "*"):
+		if begin, ok := strings.CutSuffix(name, ".*"); ok {
+			s.addInvalidHost(begin)
+		}
+		return "sluice has * at the beginning of names only, so the default server gets these; write the whole names"
+	case strings.HasPrefix(name, "."):
+		s.hosts = append(s.hosts, strings.ToLower(name[1:]), "*"+strings.ToLower(name))
+	default:
+		s.hosts = append(s.hosts, strings.ToLower(name))
+	}
+	return ""
+}
+
+// addInvalidHost adds a host for the user to complete, in place of a name for which sluice has no pattern.
+func (s *server) addInvalidHost(name string) {
+	s.hosts = append(s.hosts, name+".invalid")
+	s.unnamed = true
 }
 
 // mentionedHosts returns the hosts that ifs and maps tell from others.

@@ -29,15 +29,20 @@ func (m *migration) listeners(servers []*server, scheme *crossplane.Directive) {
 		var hosts []string
 		for _, p := range places {
 			draft.Add(&hosts, p.host)
-			if l.ProxyProtocol = l.ProxyProtocol || p.proxy; p.tls {
+			l.ProxyProtocol = l.ProxyProtocol || p.proxy
+			if p.tls {
 				m.certificates(p.server, draft.Ensure(&l.TLS))
 			}
 		}
-		trusts := func(p place) bool { return p.server.scope.one("set_real_ip_from") != nil }
-		remarks := m.trusted(places[max(slices.IndexFunc(places, trusts), 0)].server.scope, scheme, &l)
-		if l.TLS != nil && slices.ContainsFunc(l.TLS.Certificates, func(c conf.Certificate) bool {
-			return strings.Contains(c.Cert, "letsencrypt/")
-		}) {
+		trusting := places[0]
+		for _, p := range places {
+			if p.server.scope.one("set_real_ip_from") != nil {
+				trusting = p
+				break
+			}
+		}
+		remarks := m.trusted(trusting.server.scope, scheme, &l)
+		if l.TLS != nil && slices.ContainsFunc(l.TLS.Certificates, fromCertbot) {
 			remarks = append(remarks, draft.Remark{Why: "sluice is neither nginx nor a web root, so " + renewal})
 		}
 		if slices.Contains(hosts, "") {
@@ -49,6 +54,8 @@ func (m *migration) listeners(servers []*server, scheme *crossplane.Directive) {
 		}
 	}
 }
+
+func fromCertbot(c conf.Certificate) bool { return strings.Contains(c.Cert, "letsencrypt/") }
 
 // certificates adds the certificates of a server to those of its listener.
 func (m *migration) certificates(srv *server, t *conf.TLS) {
@@ -64,11 +71,14 @@ func (m *migration) certificates(srv *server, t *conf.TLS) {
 	}
 	if verify := s.value(m, "ssl_verify_client"); verify == "on" || verify == "optional" {
 		// Other servers on the port may need no certificate, so it is the routes that require one.
-		if ca := m.file(s.value(m, "ssl_client_certificate")); ca != "" && t.Client == nil {
-			t.Client = &conf.ClientTLS{CA: ca, CRL: m.file(s.value(m, "ssl_crl")), Mode: "optional",
-				Subject: "common_name"}
-		} else if ca != "" && t.Client.CA != ca {
-			srv.doubt(s.one("ssl_client_certificate"),
+		ca := m.file(s.value(m, "ssl_client_certificate"))
+		switch {
+		case ca == "":
+		case t.Client == nil:
+			crl := m.file(s.value(m, "ssl_crl"))
+			t.Client = &conf.ClientTLS{CA: ca, CRL: crl, Mode: "optional", Subject: "common_name"}
+		case t.Client.CA != ca:
+			srv.addUnsupportedGuard(s.one("ssl_client_certificate"),
 				"a listener has one file with authorities, which is "+t.Client.CA)
 		}
 	}
@@ -83,32 +93,34 @@ func (m *migration) certificates(srv *server, t *conf.TLS) {
 // trusted carries over from which load balancers the address of the client is taken.
 func (m *migration) trusted(s *scope, scheme *crossplane.Directive, l *conf.Listener) []draft.Remark {
 	for _, d := range s.all("set_real_ip_from") {
-		if len(d.Args) == 1 {
-			if p, err := conf.ParsePrefix(d.Args[0]); err == nil {
-				l.TrustedProxies = append(l.TrustedProxies, p)
-				m.use(d)
-			}
+		if len(d.Args) != 1 {
+			continue
+		}
+		if p, err := conf.ParsePrefix(d.Args[0]); err == nil {
+			l.TrustedProxies = append(l.TrustedProxies, p)
+			m.use(d)
 		}
 	}
 	if len(l.TrustedProxies) == 0 {
 		if scheme == nil {
 			return nil
 		}
-		return []draft.Remark{{Source: source(scheme),
-			Why: "write the networks of your load balancer in trusted_proxies; from others, sluice ignores " +
-				"its headers"}}
+		const why = "write the networks of your load balancer in trusted_proxies; from others, sluice ignores its headers"
+		return []draft.Remark{{Source: source(scheme), Why: why}}
 	}
 	s.value(m, "real_ip_recursive")
 	header := cmp.Or(s.value(m, "real_ip_header"), "X-Real-IP")
+	if header == "proxy_protocol" {
+		return nil
+	}
 	i := slices.IndexFunc(addressHeaders, func(name string) bool { return strings.EqualFold(name, header) })
-	if l.TrustedHeaders = []string{addressHeaders[max(i, 0)]}; scheme != nil {
+	l.TrustedHeaders = []string{addressHeaders[max(i, 0)]}
+	if scheme != nil {
 		l.TrustedHeaders = append(l.TrustedHeaders, "X-Forwarded-Proto")
 	}
-	if header == "proxy_protocol" {
-		l.TrustedHeaders = nil
-	} else if i < 0 {
-		return []draft.Remark{{Source: source(s.one("real_ip_header")),
-			Why: "sluice does not read this header; see trusted_headers"}}
+	if i < 0 {
+		const why = "sluice does not read this header; see trusted_headers"
+		return []draft.Remark{{Source: source(s.one("real_ip_header")), Why: why}}
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"cmp"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,11 +15,19 @@ import (
 // maxJumps is how often nginx lets a request go to another location.
 const maxJumps = 10
 
+// The kinds of locations, by their modifiers.
+const (
+	prefixMatch    = ""
+	preferredMatch = "^~" // a prefix that comes before the regular expressions
+	exactMatch     = "="
+	regexpMatch    = "~"
+)
+
 // location is a location block with the paths that it stands for.
 type location struct {
 	block      *crossplane.Directive
 	scope      *scope
-	kind       string // "=", "^~", "~" for an expression, or "" for a prefix
+	kind       string // its modifier
 	path       string // what nginx compares: a path, a prefix or an expression
 	expression *regexp.Regexp
 	patterns   []string
@@ -36,48 +45,67 @@ func locationsOf(s *scope) (all []*location) {
 		if strings.HasPrefix(l.path, "@") {
 			continue // used where it is named
 		}
-		for _, kind := range []string{"=", "^~", "~*", "~"} {
-			if rest, ok := strings.CutPrefix(l.path, kind); ok {
-				l.kind, l.path = kind, rest
-				break
-			}
-		}
+		l.kind, l.path = cutModifier(l.path)
 		l.findPatterns()
 		l.nested = locationsOf(l.scope)
 		all = append(all, l)
 	}
-	rank := func(l *location) int { return cmp.Or(map[string]int{"=": -1 << 30, "~": 1}[l.kind], -len(l.path)) }
-	slices.SortStableFunc(all, func(a, b *location) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(all, func(a, b *location) int { return cmp.Compare(a.rank(), b.rank()) })
 	return all
 }
 
-func (l *location) findPatterns() {
-	if l.kind == "~*" {
-		l.kind, l.path = "~", "(?i)"+l.path
+// cutModifier splits the joined arguments of a location into its kind and its path.
+func cutModifier(args string) (kind, path string) {
+	if expression, ok := strings.CutPrefix(args, "~*"); ok {
+		return regexpMatch, "(?i)" + expression
 	}
-	switch last := l.path[strings.LastIndexByte(l.path, '/')+1:]; {
-	case l.kind == "~":
+	for _, kind := range []string{exactMatch, preferredMatch, regexpMatch} {
+		if path, ok := strings.CutPrefix(args, kind); ok {
+			return kind, path
+		}
+	}
+	return prefixMatch, args
+}
+
+// rank is lowest for the location that nginx tries first.
+func (l *location) rank() int {
+	switch l.kind {
+	case exactMatch:
+		return math.MinInt
+	case regexpMatch:
+		return 1
+	}
+	return -len(l.path)
+}
+
+func (l *location) isPrefix() bool { return l.kind == prefixMatch || l.kind == preferredMatch }
+
+func (l *location) findPatterns() {
+	endsWithinName := strings.TrimRight(l.path, "-_.~") != l.path // as /api- does
+	switch {
+	case l.kind == regexpMatch:
 		var ok bool
 		l.expression, _ = regexp.Compile(l.path) // nil when Go cannot read it
 		l.patterns, l.fit, ok = draft.Paths(l.path)
 		l.vague = !ok
 	case !strings.HasPrefix(l.path, "/"): // no request has such a path
-	case strings.ContainsAny(l.path, `{}*$?#\`), l.kind != "=" && strings.TrimRight(last, "-_.~") != last:
+	case strings.ContainsAny(l.path, `{}*$?#\`), l.isPrefix() && endsWithinName:
 		l.patterns, _, _ = draft.Paths("^" + regexp.QuoteMeta(l.path) + ".*x")
 		l.vague = true
-	case l.kind == "=":
+	case l.kind == exactMatch:
 		l.patterns = []string{l.path}
 	default:
 		pattern, fit := draft.Prefix(l.path)
-		l.patterns, l.fit = []string{pattern}, fit
+		l.patterns = []string{pattern}
+		l.fit = fit
 	}
 }
 
 func (l *location) matches(path string) bool {
 	switch l.kind {
-	case "=":
+	case exactMatch:
 		return path == l.path
-	case "~":
+	case regexpMatch:
 		return l.expression != nil && l.expression.MatchString(path)
 	}
 	return strings.HasPrefix(path, l.path)
@@ -85,18 +113,25 @@ func (l *location) matches(path string) bool {
 
 // find returns the location that nginx takes for a path, or nil.
 func find(locations []*location, path string) *location {
-	var prefix *location
-	expressions := true
+	var found *location
+	tryExpressions := true
 	for _, l := range locations {
-		if !l.matches(path) || l.kind == "~" && !expressions || l.kind != "~" && prefix != nil {
+		if !l.matches(path) {
 			continue
 		}
-		prefix, expressions = cmp.Or(find(l.nested, path), l), l.kind != "^~"
-		if prefix.kind == "=" || prefix.kind == "~" {
+		if l.kind == regexpMatch && !tryExpressions {
+			continue
+		}
+		if l.kind != regexpMatch && found != nil {
+			continue // a longer prefix has matched
+		}
+		found = cmp.Or(find(l.nested, path), l)
+		if !found.isPrefix() {
 			break
 		}
+		tryExpressions = l.kind != preferredMatch
 	}
-	return prefix
+	return found
 }
 
 // entry is a location for the paths of a pattern.
@@ -109,47 +144,61 @@ type entry struct {
 // nginx takes. outer are the expressions of the blocks around; toRoot says that the pattern leads to the root of a
 // service.
 func entries(locations []*location, within string, outer []*location, toRoot bool) (all []entry) {
-	expressions := slices.DeleteFunc(slices.Clone(locations), func(l *location) bool { return l.kind != "~" })
+	expressions := slices.DeleteFunc(slices.Clone(locations), func(l *location) bool { return l.kind != regexpMatch })
 	expressions = append(expressions, outer...)
-	add := func(l *location, patterns []string, before []*location) {
-		for _, pattern := range patterns {
-			if both, ok := draft.MeetPaths(pattern, within); ok {
-				to := pass(l.scope)
-				toRoot := l.kind != "=" && l.kind != "~" && to != nil && strings.HasSuffix(to.Args[0], "/")
-				all = append(append(all, entries(l.nested, both, before, toRoot)...), entry{l, both})
-			}
-		}
-	}
 	for _, l := range locations {
 		switch {
-		case l.kind == "=" || l.kind != "~" && l.vague:
-			add(l, l.patterns, nil)
-		case l.kind != "~" && slices.ContainsFunc(locations, func(other *location) bool {
-			return other.kind != "~" && other.kind != "=" && other.path == l.path+"/"
-		}):
-			// It is for one path, which withoutSlash finds.
-		case l.kind == "^~":
-			add(l, l.patterns, outer)
-		case l.kind == "":
-			add(l, l.patterns, expressions)
+		case l.kind == regexpMatch: // these come last
+		case l.kind == exactMatch || l.vague:
+			all = append(all, l.entries(within, nil)...)
+		case hasPrefixLocation(locations, l.path+"/"): // it is for one path, which withoutSlash finds
+		case l.kind == preferredMatch:
+			all = append(all, l.entries(within, outer)...)
+		default:
+			all = append(all, l.entries(within, expressions)...)
 		}
 	}
 	for _, l := range expressions {
-		add(l, l.patterns, nil)
+		all = append(all, l.entries(within, nil)...)
 		if l.fit.Anywhere && l.protects() {
 			elsewhere := *l
 			elsewhere.vague = true
 			all = append(all, entry{&elsewhere, within})
 		}
 		if l.hidesFiles() && (within == "/*" || toRoot) {
-			for _, pattern := range hiddenFiles {
-				pattern = strings.TrimSuffix(within, "/*") + pattern
-				if l.matches(strings.Replace(pattern, "*", "x", 1)) {
-					known := *l
-					known.vague, known.fit = false, draft.Fit{}
-					all = append(all, entry{&known, pattern})
-				}
-			}
+			all = append(all, l.hiddenFileEntries(within)...)
+		}
+	}
+	return all
+}
+
+func hasPrefixLocation(locations []*location, prefix string) bool {
+	return slices.ContainsFunc(locations, func(l *location) bool { return l.isPrefix() && l.path == prefix })
+}
+
+// entries returns those of l within a pattern, each after those of its nested locations and of the expressions that
+// nginx prefers to it.
+func (l *location) entries(within string, expressions []*location) (all []entry) {
+	to := pass(l.scope)
+	toRoot := l.isPrefix() && to != nil && strings.HasSuffix(to.Args[0], "/")
+	for _, pattern := range l.patterns {
+		if both, ok := draft.MeetPaths(pattern, within); ok {
+			all = append(all, entries(l.nested, both, expressions, toRoot)...)
+			all = append(all, entry{l, both})
+		}
+	}
+	return all
+}
+
+// hiddenFileEntries returns entries for those of the hiddenFiles within a pattern that l matches.
+func (l *location) hiddenFileEntries(within string) (all []entry) {
+	for _, file := range hiddenFiles {
+		pattern := strings.TrimSuffix(within, "/*") + file
+		if l.matches(strings.Replace(pattern, "*", "x", 1)) {
+			known := *l
+			known.vague = false
+			known.fit = draft.Fit{}
+			all = append(all, entry{&known, pattern})
 		}
 	}
 	return all
@@ -164,11 +213,19 @@ var fileNames = regexp.MustCompile(`^(?:\(\?i\))?(?:\^?\.[*+]|\(\??:?\^\|/\)|\^)
 // hidesFiles reports whether a location refuses files by their names, wherever they are. That is meant for folders
 // that nginx serves, so it closes no route.
 func (l *location) hidesFiles() bool {
-	refuses := refusal(l.block.Block) != nil ||
-		slices.ContainsFunc(l.scope.own("deny"), func(d *crossplane.Directive) bool {
-			return slices.Equal(d.Args, []string{"all"}) && len(l.scope.own("allow")) == 0
-		})
-	return l.kind == "~" && (l.vague || l.fit.Anywhere) && refuses && fileNames.MatchString(l.path)
+	anywhere := l.kind == regexpMatch && (l.vague || l.fit.Anywhere)
+	return anywhere && l.rejectsAll() && fileNames.MatchString(l.path)
+}
+
+// rejectsAll reports whether a location rejects every request, by return or by deny.
+func (l *location) rejectsAll() bool {
+	if refusal(l.block.Block) != nil {
+		return true
+	}
+	deniesAll := slices.ContainsFunc(l.scope.own("deny"), func(d *crossplane.Directive) bool {
+		return slices.Equal(d.Args, []string{"all"})
+	})
+	return deniesAll && len(l.scope.own("allow")) == 0
 }
 
 // protects reports whether the location has something that refuses callers.
@@ -176,7 +233,8 @@ func (l *location) protects() bool { return slices.ContainsFunc(l.block.Block, p
 
 // locate returns the routes of a request for which nginx looks for a location.
 func (m *migration) locate(r request) (routes []*draft.Route) {
-	if r.jumps++; r.jumps > maxJumps {
+	r.jumps++
+	if r.jumps > maxJumps {
 		return m.respond(r, 500)
 	}
 	if constant(r.path) {
@@ -192,7 +250,7 @@ func (m *migration) locate(r request) (routes []*draft.Route) {
 		seen[e] = true
 		if !whole && (both != own || e.vague) {
 			if e.protects() && !e.hidesFiles() {
-				r = r.doubt(e.block, "sluice cannot tell which of the rewritten paths lead here")
+				r = r.withUnsupportedGuard(e.block, "sluice cannot tell which of the rewritten paths lead here")
 			}
 			continue
 		}
@@ -220,8 +278,9 @@ func (m *migration) within(r request, l *location) (routes []*draft.Route) {
 	case l.expression == nil:
 		r.fit = r.fit.And(l.fit)
 	default:
-		ok := false
-		if r, ok = r.fitting(l.expression, l.fit); !ok {
+		var ok bool
+		r, ok = r.fitting(l.expression, l.fit)
+		if !ok {
 			return nil
 		}
 		if l.hidesFiles() {
@@ -245,7 +304,9 @@ func (m *migration) vaguely(r request, l *location) []*draft.Route {
 	}
 	routes := slices.DeleteFunc(m.enter(r, l), func(e *draft.Route) bool { return e.Absent })
 	for _, e := range routes {
-		e.Off, e.Vague, e.From = true, true, source(l.block)
+		e.Off = true
+		e.Vague = true
+		e.From = source(l.block)
 		e.Remarks = []draft.Remark{{Source: e.From, Why: why + "; write a path such as /files/*"}}
 	}
 	if len(routes) == 0 {
@@ -258,29 +319,28 @@ func (m *migration) vaguely(r request, l *location) []*draft.Route {
 // has that path, too.
 func (m *migration) withoutSlash(r request, l *location, own []*draft.Route) []*draft.Route {
 	path, below := strings.CutSuffix(r.route.Path, "/*")
-	if !below || path == "" || len(own) == 0 || r.path != r.original() || !constant(draft.PathTemplate(path)) ||
-		l.matches(path) {
+	if !below || path == "" || len(own) == 0 {
+		return nil
+	}
+	if r.path != r.original() || !constant(draft.PathTemplate(path)) || l.matches(path) {
 		return nil
 	}
 	other := find(r.server.locations, path)
 	named := other != nil && other.path == path
-	// For a prefix with a service, nginx redirects to /a/.
-	if other == nil || other.kind == "=" || !named && l.kind != "~" && pass(l.scope) != nil {
+	addsSlash := !named && l.kind != regexpMatch && pass(l.scope) != nil // nginx redirects to /a/
+	if addsSlash || (other != nil && other.kind == exactMatch) {
 		other = nil
 	}
-	last := own[len(own)-1].Value
-	circles := last.Redirect != nil && last.Redirect.To == path
-	if !circles && other == nil {
+	withSlash := own[len(own)-1]
+	loops := withSlash.Value.Redirect != nil && withSlash.Value.Redirect.To == path
+	if !loops && other == nil {
 		return nil
 	}
-	r.route.Path, r.path, r.fit = path, path, draft.Fit{}
+	r.route.Path = path
+	r.path = path
+	r.fit = draft.Fit{}
 	routes := m.enter(r, other)
-	absent, bare := own[len(own)-1].Absent, routes[len(routes)-1]
-	refuses := last.Respond != nil && !absent && last.Respond.Status >= 400
-	// A further route with a limit would count by itself.
-	needless := refuses || bare.Absent || absent && bare.Value.Service == "" ||
-		bare.Value.Limit != nil && (absent || other == nil || !other.protects())
-	if !circles && !named && needless {
+	if !loops && !named && !worthOwnRoute(routes[len(routes)-1], withSlash, other) {
 		return nil
 	}
 	for _, e := range routes {
@@ -289,24 +349,44 @@ func (m *migration) withoutSlash(r request, l *location, own []*draft.Route) []*
 	return routes
 }
 
+// worthOwnRoute reports whether bare, the route that the location l makes for /a, is needed beside that for /a/*.
+func worthOwnRoute(bare, withSlash *draft.Route, l *location) bool {
+	if bare.Absent {
+		return false
+	}
+	// A further route with a limit would count by itself.
+	limited := bare.Value.Limit != nil
+	if withSlash.Absent {
+		return bare.Value.Service != "" && !limited
+	}
+	if response := withSlash.Value.Respond; response != nil && response.Status >= 400 {
+		return false
+	}
+	return !limited || l.protects()
+}
+
 // enter returns the routes of a request in a location. Without one, the settings of the server hold.
 func (m *migration) enter(r request, l *location) []*draft.Route {
 	outside := r.at == nil && !r.rewritten && !r.stopped
-	r.rewritten, r.stopped = false, false
+	r.rewritten = false
+	r.stopped = false
 	if l == nil {
-		r.at, r.scope = &location{block: r.server.block, scope: r.server.scope}, r.server.scope
+		r.setLocation(&location{block: r.server.block, scope: r.server.scope})
 		return m.content(r)
 	}
 	m.use(l.block)
 	if outside {
 		r.from = l.block
 	}
-	if r.at, r.scope = l, l.scope; l.expression != nil && constant(r.path) {
+	r.setLocation(l)
+	if l.expression != nil && constant(r.path) {
 		r, _ = r.capture(l.expression, r.path)
 	}
 	if internal := l.scope.one("internal"); internal != nil && outside {
 		m.use(internal)
-		r.fit.Narrower = r.fit.Narrower && !asked(r.server, l, r.server.block.Block) // no service has such paths
+		if r.fit.Narrower && isAuthTarget(r.server, l, r.server.block.Block) {
+			r.fit.Narrower = false // no service has such paths
+		}
 		m.hidden = append(m.hidden, l.block)
 		return m.respond(r, 404)
 	}
@@ -316,11 +396,14 @@ func (m *migration) enter(r request, l *location) []*draft.Route {
 		return m.run(r, l.block.Block)
 	}
 	m.use(except[0])
-	v, _ := condition{operator: "~", value: "(?i)^(?:" + strings.Join(except[0].Args, "|") + ")$"}.byMethod(r)
-	return divide(v, func(r request) []*draft.Route { return m.run(r, l.block.Block) }, func() []*draft.Route {
+	exempt := condition{operator: "~", value: "(?i)^(?:" + strings.Join(except[0].Args, "|") + ")$"}
+	v, _ := exempt.byMethod(r)
+	unlimited := func(r request) []*draft.Route { return m.run(r, l.block.Block) }
+	limited := func() []*draft.Route {
 		r.scope = l.scope.inner(except[0]) // which has no script
 		return m.content(r)
-	})
+	}
+	return divide(v, unlimited, limited)
 }
 
 // jump returns the routes of a request that try_files or error_page send to a named location or to a path.

@@ -27,10 +27,10 @@ type migration struct {
 	keys      *crossplane.Directive // the map with API keys
 	shown     map[draft.Source]bool // locations that have a route
 
-	active    map[*crossplane.Directive]int // jumps that the present request has made, against circles
-	depth     int                           // of maps that are being resolved
-	divisions int                           // of the requests of the present server
-	askedHost bool                          // the routes of the present server depend on the host
+	active        map[*crossplane.Directive]int // jumps that the present request has made, to detect loops
+	depth         int                           // of maps that are being resolved
+	divisions     int                           // of the requests of the present server
+	dependsOnHost bool                          // the routes of the present server depend on the host
 }
 
 // origin tells directives apart. One that is included in several places counts once.
@@ -63,10 +63,13 @@ func Read(file, port string) (*draft.Draft, error) {
 // path is the file or the folder that they are from. Remarks call a directive by its comment, if it has one.
 func Convert(directives crossplane.Directives, path, port string) (*draft.Draft, error) {
 	m := &migration{
-		draft: &draft.Draft{Folder: draft.FolderOf(path)}, done: map[origin]bool{},
-		shown: map[draft.Source]bool{}, active: map[*crossplane.Directive]int{},
-		upstreams: map[string]*crossplane.Directive{}, variables: map[string]*crossplane.Directive{},
-		zones: map[string]*crossplane.Directive{},
+		draft:     &draft.Draft{Folder: draft.FolderOf(path)},
+		upstreams: map[string]*crossplane.Directive{},
+		variables: map[string]*crossplane.Directive{},
+		zones:     map[string]*crossplane.Directive{},
+		done:      map[origin]bool{},
+		shown:     map[draft.Source]bool{},
+		active:    map[*crossplane.Directive]int{},
 	}
 	m.collect(&scope{block: directives})
 	if len(m.servers) == 0 {
@@ -90,9 +93,10 @@ func Convert(directives crossplane.Directives, path, port string) (*draft.Draft,
 func (m *migration) collect(s *scope) {
 	var loose crossplane.Directives // locations without a server
 	// Each setting of each route is looked up in this scope, so it is without what there may be thousands of.
-	around := &scope{s.around, slices.DeleteFunc(slices.Clone(s.block), func(d *crossplane.Directive) bool {
+	settings := slices.DeleteFunc(slices.Clone(s.block), func(d *crossplane.Directive) bool {
 		return slices.Contains([]string{"server", "upstream", "limit_req_zone", "limit_conn_zone"}, d.Directive)
-	}), s.kind}
+	})
+	around := &scope{around: s.around, block: settings, kind: s.kind}
 	for _, d := range s.block {
 		switch d.Directive {
 		case "http":
@@ -104,7 +108,7 @@ func (m *migration) collect(s *scope) {
 			}
 		case "map", "geo", "split_clients":
 			if len(d.Args) > 0 {
-				m.variables[strings.TrimPrefix(d.Args[len(d.Args)-1], "$")] = d
+				m.variables[strings.TrimPrefix(lastArg(d), "$")] = d
 			}
 		case "limit_req_zone", "limit_conn_zone":
 			if name := option(d.Args, "zone"); name != "" {
@@ -121,7 +125,7 @@ func (m *migration) collect(s *scope) {
 	}
 	if len(loose) > 0 {
 		d := &crossplane.Directive{Directive: "server", File: loose[0].File, Line: loose[0].Line, Block: s.block}
-		m.servers = append(m.servers, newServer(m, d, &scope{s.around, s.block, "server"}))
+		m.servers = append(m.servers, newServer(m, d, &scope{around: s.around, block: s.block, kind: "server"}))
 	}
 }
 
@@ -150,18 +154,20 @@ func (m *migration) lose(to remarker, d *crossplane.Directive, why string) {
 
 // carry marks d as carried over, unless why says what is lost.
 func (m *migration) carry(e *draft.Route, d *crossplane.Directive, why string) {
-	if m.use(d); why != "" {
+	m.use(d)
+	if why != "" {
 		m.lose(e, d, why)
 	}
 }
 
 func source(d *crossplane.Directive) draft.Source {
 	text := d.String()
-	if d.Comment != nil {
+	switch {
+	case d.Comment != nil:
 		text = *d.Comment
-	} else if strings.HasSuffix(d.Directive, "_block") || d.Directive == "secure_link_secret" {
+	case strings.HasSuffix(d.Directive, "_block"), d.Directive == "secure_link_secret":
 		text = d.Directive // code may have secrets
-	} else if len(d.Args) > 1 && draft.Secret(d.Args[0]) {
+	case len(d.Args) > 1 && draft.Secret(d.Args[0]):
 		text = d.Directive + " " + d.Args[0] + " …"
 	}
 	return draft.Source{File: d.File, Line: d.Line, Text: text}

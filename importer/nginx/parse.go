@@ -29,7 +29,8 @@ const maxDirectives = 1_000_000
 // parse returns the directives of the file and of those that it includes, and remarks about variables without a value.
 // An include remains where its file cannot be read.
 func parse(file string) (crossplane.Directives, []draft.Remark, error) {
-	folder, absent := filepath.Dir(file), map[string]bool{} // patterns without a folder
+	folder := filepath.Dir(file)
+	absent := map[string]bool{} // patterns without a folder
 	payload, err := parseWith(file, crossplane.ParseOptions{
 		Open: func(path string) (io.ReadCloser, error) { return open(folder, path) },
 		Glob: func(pattern string) ([]string, error) { return glob(folder, pattern, absent) },
@@ -39,7 +40,8 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	}
 	for _, e := range payload.Errors {
 		// nginx would not start with such a file, and what the parser skips may protect something.
-		if p, ok := errors.AsType[*crossplane.ParseError](e.Error); !ok || !strings.HasPrefix(p.Statement, "include") {
+		p, ok := errors.AsType[*crossplane.ParseError](e.Error)
+		if !ok || !strings.HasPrefix(p.Statement, "include") {
 			return nil, nil, fmt.Errorf("read the configuration of nginx: %w", e.Error)
 		}
 	}
@@ -59,8 +61,11 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 
 // Snippet returns the directives in a text that stands below a line of a file. It reads no included files.
 func Snippet(text, file string, line int) (directives crossplane.Directives, err error) {
-	payload, err := parseWith(file, crossplane.ParseOptions{SingleFile: true, StopParsingOnError: true,
-		Open: func(string) (io.ReadCloser, error) { return reader(file, []byte(text)) }})
+	payload, err := parseWith(file, crossplane.ParseOptions{
+		SingleFile:         true,
+		StopParsingOnError: true,
+		Open:               func(string) (io.ReadCloser, error) { return reader(file, []byte(text)) },
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -81,11 +86,13 @@ type combiner struct {
 
 func (c *combiner) combine(block crossplane.Directives, file string) (all crossplane.Directives) {
 	for _, original := range block {
-		if c.count++; c.count > maxDirectives {
+		c.count++
+		if c.count > maxDirectives {
 			return nil
 		}
 		d := *original
-		d.File, d.Args = file, slices.Clone(d.Args)
+		d.File = file
+		d.Args = slices.Clone(d.Args)
 		for i, arg := range d.Args {
 			if !strings.HasSuffix(d.Directive, "_by_lua_block") { // its argument is code
 				d.Args[i] = escapes.Replace(arg)
@@ -106,12 +113,10 @@ func (c *combiner) combine(block crossplane.Directives, file string) (all crossp
 		if len(d.Includes) > 0 || empty || harmlessFiles.MatchString(name) {
 			continue
 		}
-		if filepath.Base(name) != "proxy_params" {
-			all = append(all, &d)
-			continue
+		if filepath.Base(name) == "proxy_params" { // Debian's file; sluice sends its other headers by itself
+			d.Directive = "proxy_set_header"
+			d.Args = []string{"Host", "$http_host"}
 		}
-		// Debian's file. sluice sends its other headers by itself.
-		d.Directive, d.Args = "proxy_set_header", []string{"Host", "$http_host"}
 		all = append(all, &d)
 	}
 	return all
@@ -126,10 +131,15 @@ var environment = regexp.MustCompile(`\$\{(?<name>[A-Z][A-Z0-9_]+)\}|\$(?<name2>
 
 // substitute replaces the variables of the environment in directives, but for those that one of them sets.
 func substitute(all crossplane.Directives, variables *draft.Variables) {
+	defined := func(v string) bool {
+		return slices.ContainsFunc(all, func(d *crossplane.Directive) bool { return defines(d, nameOf(v)) })
+	}
 	for _, d := range all {
+		if strings.HasSuffix(d.Directive, "_block") { // its argument is code
+			continue
+		}
 		for i, arg := range d.Args {
-			if v := environment.FindString(arg); v != "" && !strings.HasSuffix(d.Directive, "_block") &&
-				!slices.ContainsFunc(all, func(d *crossplane.Directive) bool { return defines(d, nameOf(v)) }) {
+			if v := environment.FindString(arg); v != "" && !defined(v) {
 				d.Args[i] = variables.Expand(arg)
 			}
 		}
@@ -138,9 +148,13 @@ func substitute(all crossplane.Directives, variables *draft.Variables) {
 
 // defines reports whether a directive gives a variable its value.
 func defines(d *crossplane.Directive, name string) bool {
-	return len(d.Args) > 0 && (strings.Contains(d.Directive, "set") && d.Args[0] == "$"+name ||
-		d.Block != nil && d.Directive != "if" && d.Args[len(d.Args)-1] == "$"+name ||
-		strings.Contains(strings.Join(d.Args, " "), "<"+name+">"))
+	if len(d.Args) == 0 {
+		return false
+	}
+	sets := strings.Contains(d.Directive, "set") && d.Args[0] == "$"+name
+	maps := d.Block != nil && d.Directive != "if" && lastArg(d) == "$"+name
+	captures := strings.Contains(strings.Join(d.Args, " "), "<"+name+">")
+	return sets || maps || captures
 }
 
 // escapes are those of nginx in arguments. The parser leaves them as they are, but for quotes.
@@ -164,7 +178,8 @@ func open(folder, name string) (io.ReadCloser, error) {
 	var text []byte
 	var err error
 	for _, place := range places(folder, name) {
-		if text, err = draft.ReadText(place); !errors.Is(err, fs.ErrNotExist) {
+		text, err = draft.ReadText(place)
+		if !errors.Is(err, fs.ErrNotExist) {
 			break
 		}
 	}
@@ -180,7 +195,8 @@ func reader(name string, text []byte) (io.ReadCloser, error) {
 	for _, c := range text {
 		switch c {
 		case '{':
-			if depth++; depth > maxDepth {
+			depth++
+			if depth > maxDepth {
 				return nil, fmt.Errorf("%s has more than %d blocks in each other", name, maxDepth)
 			}
 		case '}':
@@ -222,11 +238,12 @@ func places(folder, name string) (all []string) {
 		return []string{name, filepath.Join(folder, "..", inside)}
 	}
 	parts := strings.Split(filepath.ToSlash(name), "/")
-	for i := range parts {
+	for i := 1; i < len(parts); i++ {
 		rest := filepath.Join(parts[i:]...)
-		if i > 0 && (i < len(parts)-1 || !strings.ContainsAny(rest, "*?[")) { // *.conf would be the file itself
-			all = append(all, filepath.Join(folder, rest))
+		if i == len(parts)-1 && strings.ContainsAny(rest, "*?[") {
+			continue // *.conf would be the file itself
 		}
+		all = append(all, filepath.Join(folder, rest))
 	}
 	return append(all, name)
 }

@@ -30,7 +30,7 @@ type request struct {
 	rewritten bool              // the location is to be chosen again
 	stopped   bool              // by break after a rewrite, so that the path in proxy_pass does not count
 	variables map[string]string // of set and map, and the groups of expressions
-	unsure    map[string]bool   // variables that an unknown condition may have set; true if that asks who calls
+	tainted   map[string]bool   // variables that an unknown condition may have set; true if that depends on the caller
 
 	at     *location // nil before one is chosen
 	scope  *scope    // whose settings hold
@@ -38,9 +38,9 @@ type request struct {
 	passed []*scope // of earlier locations that have checked the caller
 	jumps  int
 
-	remarks    []draft.Remark
-	doubts     []draft.Remark // about what may refuse these requests, and is not understood
-	credential bool           // callers without a certificate or a key are refused
+	remarks           []draft.Remark
+	unsupportedGuards []draft.Remark // what may reject these requests and is not understood; it closes their routes
+	credential        bool           // callers without a certificate or a key are refused
 
 	authRequest *crossplane.Directive // that is carried over, or has closed the route
 }
@@ -66,9 +66,24 @@ func (r request) note(d *crossplane.Directive, why string) request {
 	return r
 }
 
-// doubt returns r with a directive that may refuse it.
-func (r request) doubt(d *crossplane.Directive, why string) request {
-	r.doubts = append(slices.Clip(r.doubts), draft.Remark{Source: source(d), Why: why})
+// withUnsupportedGuard returns r with a directive that may reject it in a way that sluice cannot reproduce.
+func (r request) withUnsupportedGuard(d *crossplane.Directive, why string) request {
+	r.unsupportedGuards = append(slices.Clip(r.unsupportedGuards), draft.Remark{Source: source(d), Why: why})
+	return r
+}
+
+// setLocation puts r into a location, whose settings then hold.
+func (r *request) setLocation(l *location) {
+	r.at = l
+	r.scope = l.scope
+}
+
+// subrequest returns the request that nginx makes for r to a path in another location.
+func (r request) subrequest(l *location, path string) request {
+	r.setLocation(l)
+	r.path = path
+	r.query = nil
+	r.partial = nil
 	return r
 }
 
@@ -83,8 +98,11 @@ func (r *request) original() string { return draft.PathTemplate(r.route.Path) }
 func (r *request) pattern() (pattern string, whole bool) {
 	parts := strings.Split(r.path, "/")
 	for i, part := range parts {
-		switch found := draft.PathPart.FindString(part); {
-		case variable.MatchString(part), found != part && found != "", part == "{path.*}" && i < len(parts)-1:
+		found := draft.PathPart.FindString(part)
+		partial := found != "" && found != part
+		restInMiddle := part == "{path.*}" && i < len(parts)-1
+		switch {
+		case variable.MatchString(part), partial, restInMiddle:
 			return draft.Below(strings.Join(parts[:i], "/")), false
 		case part == "{path.*}":
 			parts[i] = "*"
@@ -107,10 +125,13 @@ func (r request) below(pattern string) (_ request, ok bool) {
 		if strings.Count(both, "/") < strings.Count(own, "/") {
 			return r, false // /a/* has /a, but a rewrite to /a/$1 does not lead there
 		}
-		client = strings.NewReplacer("{path.*}", "*", "{path.", "{").Replace(draft.Renamed(r.original(), own, both))
+		template := draft.Renamed(r.original(), own, both)
+		client = strings.NewReplacer("{path.*}", "*", "{path.", "{").Replace(template)
 	}
-	r.variables, r.query = renamed(r.variables, own, both), renamed(r.query, own, both)
-	r.route.Path, r.path = client, draft.PathTemplate(both)
+	r.variables = renamed(r.variables, own, both)
+	r.query = renamed(r.query, own, both)
+	r.route.Path = client
+	r.path = draft.PathTemplate(both)
 	return r, true
 }
 
@@ -128,7 +149,10 @@ func (r request) capture(expression *regexp.Regexp, text string) (_ request, ok 
 	const separator = "\n"
 	all, ok := draft.Template(text, func(sample string) (string, bool) {
 		found := expression.FindStringSubmatch(sample)
-		return strings.Join(found[min(len(found), 1):], separator), found != nil
+		if found == nil {
+			return "", false
+		}
+		return strings.Join(found[1:], separator), true
 	})
 	if !ok || expression.NumSubexp() == 0 {
 		return r, ok
@@ -161,16 +185,21 @@ func (r request) matching(text string) (v division, ok bool) {
 	own, whole := r.pattern()
 	patterns, fit, ok := draft.Paths(text)
 	if !ok || !whole || err != nil {
-		return v, !slices.ContainsFunc(patterns, func(bound string) bool {
+		// The patterns are only bounds. The outcome is known if r is outside them all.
+		mayMatch := slices.ContainsFunc(patterns, func(bound string) bool {
 			_, meets := draft.MeetPaths(own, bound)
 			return meets
 		})
+		return v, !mayMatch
 	}
 	for _, pattern := range patterns {
-		if part, ok := r.below(pattern); ok {
-			if part, ok = part.fitting(expression, fit); ok {
-				v.meet = append(v.meet, part)
-			}
+		part, ok := r.below(pattern)
+		if !ok {
+			continue
+		}
+		part, ok = part.fitting(expression, fit)
+		if ok {
+			v.meet = append(v.meet, part)
 		}
 	}
 	v.fit = fit
@@ -184,10 +213,12 @@ func (r request) fitting(expression *regexp.Regexp, fit draft.Fit) (_ request, o
 		all.fit = all.fit.And(fit)
 		return all, true
 	}
-	if own, _ := r.pattern(); fit.Wider && !draft.MayMatch(expression.MatchString, own) && !strings.Contains(own, "{") {
+	own, _ := r.pattern()
+	if fit.Wider && !draft.MayMatch(expression.MatchString, own) && !strings.Contains(own, "{") {
 		return r, false
 	}
-	if r.fit = r.fit.And(fit); fit.Wider && r.path == r.original() {
+	r.fit = r.fit.And(fit)
+	if fit.Wider && r.path == r.original() {
 		r.matches = expression.MatchString
 	}
 	r, _ = r.capture(draft.Loosened(expression), r.path) // without groups, what uses them is incomplete
@@ -230,12 +261,20 @@ var bare = regexp.MustCompile(`\$\{(\w+)\}([^\w$]|$)`)
 
 // finish returns the route of a request with what is known about its callers.
 func (m *migration) finish(r request, e *draft.Route) *draft.Route {
-	e.Value.Path, e.Value.Methods, e.Value.Headers = r.route.Path, r.route.Methods, r.route.Headers
-	e.From, e.Fit, e.Matches = source(r.from), r.fit, r.matches
-	e.Remarks, e.Order = slices.Concat(r.remarks, e.Remarks), r.server.order[r.from]
-	if e.Value.HTTPSOnly || e.Value.Respond != nil && e.Value.Respond.Status >= 400 {
-		if !e.Absent && !e.Value.HTTPSOnly && r.at != nil {
-			e.Remark(r.doubts...)
+	e.Value.Path = r.route.Path
+	e.Value.Methods = r.route.Methods
+	e.Value.Headers = r.route.Headers
+	e.From = source(r.from)
+	e.Order = r.server.order[r.from]
+	e.Fit = r.fit
+	e.Matches = r.matches
+	e.Remarks = slices.Concat(r.remarks, e.Remarks)
+	if e.Value.HTTPSOnly {
+		return e // it stands for a redirect to HTTPS
+	}
+	if e.Value.Respond != nil && e.Value.Respond.Status >= 400 {
+		if !e.Absent && r.at != nil {
+			e.Remark(r.unsupportedGuards...)
 		}
 		return e
 	}
@@ -245,8 +284,8 @@ func (m *migration) finish(r request, e *draft.Route) *draft.Route {
 	if r.credential {
 		e.Value.Auth = "required"
 	}
-	for _, doubt := range r.doubts {
-		draft.Close(e, doubt.Source, doubt.Why)
+	for _, g := range r.unsupportedGuards {
+		draft.Close(e, g.Source, g.Why)
 	}
 	return e
 }

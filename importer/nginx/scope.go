@@ -13,7 +13,9 @@ type scope struct {
 	kind   string // the directive that has the block
 }
 
-func (s *scope) inner(d *crossplane.Directive) *scope { return &scope{s, d.Block, d.Directive} }
+func (s *scope) inner(d *crossplane.Directive) *scope {
+	return &scope{around: s, block: d.Block, kind: d.Directive}
+}
 
 // all returns the directives of a name that hold in s. As in nginx, a block that has some does not inherit others.
 func (s *scope) all(names ...string) (found crossplane.Directives) {
@@ -51,10 +53,14 @@ func (s *scope) value(m *migration, name string) string {
 	return d.Args[0]
 }
 
+// lastArg returns the last argument of a directive that has some.
+func lastArg(d *crossplane.Directive) string { return d.Args[len(d.Args)-1] }
+
 // flat returns the directives of a block and of all blocks in it, in the order of the files.
 func flat(block crossplane.Directives) (all crossplane.Directives) {
 	for _, d := range block {
-		all = append(append(all, d), flat(d.Block)...)
+		all = append(all, d)
+		all = append(all, flat(d.Block)...)
 	}
 	return all
 }

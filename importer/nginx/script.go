@@ -13,7 +13,7 @@ import (
 )
 
 // run returns the routes of a request that has the directives of a script before it: set, if, rewrite, break and
-// return, which nginx obeys in their order. The first route that matches a request answers, and one always does.
+// return, which nginx obeys in their order. Of the routes, the first match wins, and one always matches.
 func (m *migration) run(r request, script crossplane.Directives) []*draft.Route {
 	for i, d := range script {
 		switch {
@@ -24,10 +24,11 @@ func (m *migration) run(r request, script crossplane.Directives) []*draft.Route 
 		case d.Directive == "rewrite" && len(d.Args) > 1:
 			return m.rewrite(r, d, script[i+1:])
 		case d.Directive == "return" && len(d.Args) > 0:
-			return m.eachCase(r, d.Args[len(d.Args)-1], func(r request) []*draft.Route { return m.answer(r, d) })
+			return m.eachCase(r, lastArg(d), func(r request) []*draft.Route { return m.runReturn(r, d) })
 		case d.Directive == "break":
 			m.use(d)
-			r.rewritten, r.stopped = false, r.rewritten
+			r.stopped = r.rewritten
+			r.rewritten = false
 			return m.proceed(r)
 		}
 	}
@@ -42,8 +43,8 @@ func (m *migration) set(r request, d *crossplane.Directive) request {
 	m.use(d)
 	name := nameOf(d.Args[0])
 	r.variables = draft.With(r.variables, name, m.resolve(&r, d.Args[1]))
-	if asks, unsure := r.isUnsure(d.Args[1]); unsure {
-		r.unsure = draft.With(r.unsure, name, asks)
+	if r.isTainted(d.Args[1]) {
+		r.tainted = draft.With(r.tainted, name, r.isTaintedByCaller(d.Args[1]))
 	}
 	return r
 }
@@ -82,33 +83,39 @@ func (m *migration) branch(r request, d *crossplane.Directive, rest crossplane.D
 			return m.run(guarded, rest)
 		}
 	}
-	return m.eachCase(r, c.subject, func(r request) []*draft.Route {
-		c := c
-		if c.operator == "=" && c.value == "" && strings.HasPrefix(m.resolve(&r, c.subject), "$http_") {
-			c.operator, c.not = "", !c.not // routes can ask for a header, but not for its absence
+	return m.eachCase(r, c.subject, func(r request) []*draft.Route { return m.branchCase(r, d, c, rest) })
+}
+
+// branchCase is branch for requests in which the maps in the subject of the if have one value.
+func (m *migration) branchCase(r request, d *crossplane.Directive, c condition,
+	rest crossplane.Directives) []*draft.Route {
+	if c.operator == "=" && c.value == "" && strings.HasPrefix(m.resolve(&r, c.subject), "$http_") {
+		// Routes can match a header, but not its absence.
+		c.operator = ""
+		c.not = !c.not
+	}
+	v, ok := m.test(r, c)
+	missesRejections := v.fit.Anywhere && !c.not && refusal(d.Block) != nil
+	if !ok || missesRejections {
+		return m.run(m.unknown(r, d, c), rest)
+	}
+	if strings.HasPrefix(c.operator, "-") {
+		r = r.note(d, "sluice serves no files, so the route is that for when there is none")
+		v = either(r, false)
+	}
+	skip := func(r request) []*draft.Route { return m.run(r, rest) }
+	enter := func(r request) []*draft.Route {
+		if r.at != nil {
+			r.scope = r.at.scope.inner(d)
 		}
-		v, ok := m.test(r, c)
-		if !ok || v.fit.Anywhere && !c.not && refusal(d.Block) != nil {
-			return m.run(m.unknown(r, d, c), rest)
-		}
-		if strings.HasPrefix(c.operator, "-") {
-			r = r.note(d, "sluice serves no files, so the route is that for when there is none")
-			v = either(r, false)
-		}
-		skip := func(r request) []*draft.Route { return m.run(r, rest) }
-		enter := func(r request) []*draft.Route {
-			if r.at != nil {
-				r.scope = r.at.scope.inner(d)
-			}
-			routes := m.run(r, slices.Concat(d.Block, rest))
-			m.passOver(d.Block)
-			return routes
-		}
-		if c.not {
-			skip, enter = enter, skip
-		}
-		return divide(v, enter, func() []*draft.Route { return skip(r) })
-	})
+		routes := m.run(r, slices.Concat(d.Block, rest))
+		m.passOver(d.Block)
+		return routes
+	}
+	if c.not {
+		return divide(v, skip, func() []*draft.Route { return enter(r) })
+	}
+	return divide(v, enter, func() []*draft.Route { return skip(r) })
 }
 
 // passOver marks the directives of a script as carried over, because no request comes to those that are not.
@@ -138,21 +145,21 @@ func refusal(script crossplane.Directives) *crossplane.Directive {
 // unknown returns r after an if whose condition sluice has not. It goes on as if the block were not there.
 func (m *migration) unknown(r request, d *crossplane.Directive, c condition) request {
 	m.useAll(d)
-	asks := m.asksWhoCalls(&r, c.subject, 0)
+	byCaller := m.dependsOnCaller(&r, c.subject, 0)
 	refuses := false
 	for _, inner := range d.Block {
 		switch {
 		case len(inner.Args) == 0:
 		case inner.Directive == "set":
-			r.unsure = draft.With(r.unsure, nameOf(inner.Args[0]), asks)
+			r.tainted = draft.With(r.tainted, nameOf(inner.Args[0]), byCaller)
 		case inner.Directive == "return" || inner.Directive == "rewrite":
-			refuses = refuses || asks || turnsAway(r.server, inner) || strings.Contains(c.subject, "$cookie_")
+			refuses = refuses || byCaller || rejects(r.server, inner) || strings.Contains(c.subject, "$cookie_")
 		case strings.HasSuffix(inner.Directive, "_pass"):
-			refuses = refuses || asks
+			refuses = refuses || byCaller
 		}
 	}
 	if refuses {
-		return r.doubt(d, "sluice has no condition like it")
+		return r.withUnsupportedGuard(d, "sluice has no condition like it")
 	}
 	return r.note(d, reasons["if"])
 }
@@ -160,15 +167,28 @@ func (m *migration) unknown(r request, d *crossplane.Directive, c condition) req
 // signIn matches the addresses to which callers without a session are sent.
 var signIn = regexp.MustCompile(`(?i)log-?in|sign[-_]?in|auth|sso|denied|forbidden`)
 
-// turnsAway reports whether a return or a rewrite refuses requests, or leads to a place that does.
-func turnsAway(s *server, d *crossplane.Directive) bool {
-	target := d.Args[min(1, len(d.Args)-1)]
-	if page, _ := errorHandler(s.scope, statusOf(d)); statusOf(d) >= 400 {
-		return statusOf(d) != 418 || page != nil && signIn.MatchString(strings.Join(page.Args, " "))
+// rejects reports whether a return or a rewrite rejects requests, or leads to a place that does.
+func rejects(s *server, d *crossplane.Directive) bool {
+	status := statusOf(d)
+	if status == 418 { // it leads to a named location
+		page, _ := errorHandler(s.scope, status)
+		return page != nil && signIn.MatchString(strings.Join(page.Args, " "))
 	}
+	if status >= 400 {
+		return true
+	}
+	target := d.Args[min(1, len(d.Args)-1)]
+	if signIn.MatchString(target) {
+		return true
+	}
+	l := s.locationOf(target)
+	return d.Directive == "rewrite" && l != nil && l.protects()
+}
+
+// locationOf returns the location to which a target leads if its variables are ordinary words, or nil.
+func (s *server) locationOf(target string) *location {
 	path, _, _ := strings.Cut(variable.ReplaceAllString(target, "x"), "?")
-	l := find(s.locations, path)
-	return signIn.MatchString(target) || d.Directive == "rewrite" && l != nil && l.protects()
+	return find(s.locations, path)
 }
 
 // rewrite returns the routes of a request at a rewrite.
@@ -183,7 +203,7 @@ func (m *migration) rewrite(r request, d *crossplane.Directive, rest crossplane.
 	if !ok {
 		return m.run(m.unknownRewrite(r, d, flag == "break" && status == 0), rest)
 	}
-	return divide(v, func(part request) []*draft.Route {
+	matching := func(part request) []*draft.Route {
 		if why := v.fit.Difference([]string{part.route.Path}); why != "" {
 			part = part.note(d, why)
 		}
@@ -198,11 +218,13 @@ func (m *migration) rewrite(r request, d *crossplane.Directive, rest crossplane.
 		case "last":
 			return m.locate(part)
 		case "break":
-			part.rewritten, part.stopped = false, true
+			part.rewritten = false
+			part.stopped = true
 			return m.proceed(part)
 		}
 		return m.run(part, rest)
-	}, func() []*draft.Route { return m.run(r, rest) })
+	}
+	return divide(v, matching, func() []*draft.Route { return m.run(r, rest) })
 }
 
 // unknownRewrite returns r after a rewrite for paths that sluice has no pattern for. last says whether it only changes
@@ -214,18 +236,20 @@ func (m *migration) unknownRewrite(r request, d *crossplane.Directive, last bool
 			return r
 		}
 	}
-	target, _, _ := strings.Cut(variable.ReplaceAllString(d.Args[1], "x"), "?")
-	if l := find(r.server.locations, target); !last && l != nil && l != r.at && l.protects() {
-		return r.doubt(d, "sluice has no rule like it, and this one leads to a location that checks callers")
+	if l := r.server.locationOf(d.Args[1]); !last && l != nil && l != r.at && l.protects() {
+		const why = "sluice has no rule like it, and this one leads to a location that checks callers"
+		return r.withUnsupportedGuard(d, why)
 	}
 	return r.note(d, reasons["rewrite"])
 }
 
 // withoutArguments returns a target without the client's query, which sluice always keeps.
 func withoutArguments(target string) string {
-	for _, arguments := range []string{"?", "$is_args$args", "${is_args}$args", "$is_args$query_string",
-		"${is_args}$query_string",
-		"?$args", "?$query_string", "&$args", "&$query_string"} {
+	suffixes := []string{
+		"?", "$is_args$args", "${is_args}$args", "$is_args$query_string", "${is_args}$query_string",
+		"?$args", "?$query_string", "&$args", "&$query_string",
+	}
+	for _, arguments := range suffixes {
 		target = strings.TrimSuffix(target, arguments)
 	}
 	return target
@@ -233,7 +257,8 @@ func withoutArguments(target string) string {
 
 // moved returns r with the path and the parameters of a target.
 func (m *migration) moved(r request, d *crossplane.Directive, target string) request {
-	target = replaceVariable(withoutArguments(m.resolve(&r, target)), "request_uri", r.original())
+	target = withoutArguments(m.resolve(&r, target))
+	target = replaceVariable(target, "request_uri", r.original())
 	path, query, _ := strings.Cut(target, "?")
 	for parameter := range strings.SplitSeq(query, "&") {
 		name, value, _ := strings.Cut(parameter, "=")
@@ -246,6 +271,7 @@ func (m *migration) moved(r request, d *crossplane.Directive, target string) req
 	if !strings.HasPrefix(path, "/") && !strings.HasPrefix(path, "$") {
 		path = "/" + path
 	}
-	r.path, r.rewritten = strings.ReplaceAll(path, "//", "/"), true
+	r.path = strings.ReplaceAll(path, "//", "/")
+	r.rewritten = true
 	return r
 }

@@ -26,8 +26,9 @@ type server struct {
 	entries   []entry
 	routes    map[string][]*draft.Route     // by scheme, where they are the same for all hosts
 	order     map[*crossplane.Directive]int // the place of a directive's routes: that in the files
-	doubts    []draft.Remark                // about what may refuse any request
 	remarks   []draft.Remark
+
+	unsupportedGuards []draft.Remark // what may reject any request, and is not understood
 }
 
 // port returns the first port on which the server listens with TLS, or without, or "".
@@ -38,9 +39,9 @@ func (s *server) port(secure bool) string {
 	return ""
 }
 
-// doubt notes that a directive may refuse any request to the server.
-func (s *server) doubt(d *crossplane.Directive, why string) {
-	s.doubts = append(s.doubts, draft.Remark{Source: source(d), Why: why})
+// addUnsupportedGuard notes that a directive may reject any request to the server, which closes its routes.
+func (s *server) addUnsupportedGuard(d *crossplane.Directive, why string) {
+	s.unsupportedGuards = append(s.unsupportedGuards, draft.Remark{Source: source(d), Why: why})
 }
 
 // plainlyNamed reports whether the first name of the server is neither a wildcard nor an expression.
@@ -52,7 +53,7 @@ func (s *server) plainlyNamed() bool {
 type socket struct {
 	host, port string
 	tls, proxy bool
-	first      bool // default_server
+	isDefault  bool // default_server
 }
 
 func newServer(m *migration, d *crossplane.Directive, s *scope) *server {
@@ -65,10 +66,11 @@ func newServer(m *migration, d *crossplane.Directive, s *scope) *server {
 		srv.names = append(srv.names, n.Args...)
 	}
 	legacy := s.one("ssl") // ssl on; of old versions
+	allTLS := legacy != nil && slices.Contains(legacy.Args, "on")
 	for _, l := range s.own("listen") {
 		if sock, ok := parseListen(l.Args); ok {
 			m.use(l)
-			sock.tls = sock.tls || legacy != nil && slices.Contains(legacy.Args, "on")
+			sock.tls = sock.tls || allTLS
 			srv.sockets = append(srv.sockets, sock)
 		} else if slices.Contains(l.Args, "quic") {
 			m.use(l) // clients fall back to the TCP port beside it
@@ -109,7 +111,7 @@ func parseListen(args []string) (s socket, ok bool) {
 	}
 	s.tls = slices.Contains(args, "ssl")
 	s.proxy = slices.Contains(args, "proxy_protocol")
-	s.first = slices.Contains(args, "default_server") || slices.Contains(args, "default")
+	s.isDefault = slices.Contains(args, "default_server") || slices.Contains(args, "default")
 	return s, true
 }
 
@@ -169,29 +171,36 @@ func (m *migration) confine(servers []*server, groups []string) {
 	isPublic := func(sock socket) bool { return !net.ParseIP(sock.host).IsPrivate() }
 	for _, s := range servers {
 		for _, sock := range s.sockets {
-			secure[sock.port], public = secure[sock.port] || sock.tls, public || isPublic(sock)
+			secure[sock.port] = secure[sock.port] || sock.tls
+			public = public || isPublic(sock)
 		}
 	}
 	for _, s := range servers {
-		s.sockets = slices.DeleteFunc(slices.Clone(s.sockets), func(sock socket) bool {
-			shared := slices.Contains(groups, web) || slices.Contains(groups, sock.group()) ||
-				!slices.ContainsFunc(servers, func(other *server) bool { return !other.in(sock.group()) })
-			if !shared {
-				m.draft.Note(source(s.block), "other servers do not listen on port "+sock.port+
-					", and routes answer on every listener; import it with --port")
+		var kept []socket
+		for _, sock := range s.sockets {
+			if slices.Contains(groups, web) || slices.Contains(groups, sock.group()) || allIn(servers, sock.group()) {
+				kept = append(kept, sock)
+				continue
 			}
-			return !shared
-		})
+			m.draft.Note(source(s.block), "other servers do not listen on port "+sock.port+
+				", and routes answer on every listener; import it with --port")
+		}
+		s.sockets = kept
 	}
 	for _, s := range servers {
 		for i := range s.sockets { // one ssl is enough for a port
 			s.sockets[i].tls = secure[s.sockets[i].port]
 		}
 		if public && !slices.ContainsFunc(s.sockets, isPublic) {
-			s.doubt(s.scope.one("listen"),
+			s.addUnsupportedGuard(s.scope.one("listen"),
 				"this is for a private network, but routes of sluice answer on every listener")
 		}
 	}
+}
+
+// allIn reports whether all servers listen in a group.
+func allIn(servers []*server, group string) bool {
+	return !slices.ContainsFunc(servers, func(s *server) bool { return !s.in(group) })
 }
 
 func (s *server) in(groups ...string) bool {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
 
@@ -60,7 +61,8 @@ func (m *migration) targets(r *request, address string) []target {
 			continue
 		}
 		header, byHeader := strings.CutPrefix(d.Args[0], "$http_")
-		if d.Directive != "split_clients" && (d.Directive != "map" || !byHeader || keyHeader(d) != "") {
+		mapsHeader := d.Directive == "map" && byHeader && keyHeader(d) == ""
+		if d.Directive != "split_clients" && !mapsHeader {
 			continue
 		}
 		targets := []target{{}}
@@ -72,7 +74,8 @@ func (m *migration) targets(r *request, address string) []target {
 			if d.Directive == "map" {
 				t.headers = map[string]string{headerName(header): choice.Directive}
 			}
-			switch weight, err := conf.ParsePercent(choice.Directive); {
+			weight, err := conf.ParsePercent(choice.Directive)
+			switch {
 			case choice.Directive == "*" || choice.Directive == "default":
 				targets[0].address = t.address
 				continue
@@ -104,7 +107,8 @@ func (m *migration) service(r *request, pass *crossplane.Directive, address stri
 	var s conf.Service
 	switch scheme {
 	case "grpc":
-		scheme, s.Protocol = "http", "h2c"
+		scheme = "http"
+		s.Protocol = "h2c"
 	case "grpcs":
 		scheme = "https"
 	}
@@ -125,7 +129,8 @@ func (m *migration) service(r *request, pass *crossplane.Directive, address stri
 	scope := r.scope
 	s.Upstreams = m.upstreamsOf(scheme, host, c.Base, &s, e)
 	m.host(r, scheme, host, &s, e)
-	m.timeouts(scope, &s, e)
+	m.timeouts(scope, &s)
+	m.retries(scope, &s, e)
 	if scheme == "https" {
 		m.upstreamTLS(scope, &s)
 	}
@@ -140,13 +145,15 @@ func (m *migration) service(r *request, pass *crossplane.Directive, address stri
 // change returns how the path changes on the way to the service: by rewrites, and by uri, the path in proxy_pass.
 func (m *migration) change(r *request, pass *crossplane.Directive, uri string, e *draft.Route) (draft.Change, bool) {
 	path := r.path
-	switch rest, below := strings.CutPrefix(r.path, r.at.path); {
+	rest, below := strings.CutPrefix(r.path, r.at.path)
+	switch {
 	case uri == "":
 	case strings.Contains(pass.Args[0], "$"): // then it is the whole path
 		*r = m.moved(*r, pass, uri)
-		path, r.partial = r.path, nil
+		r.partial = nil
+		path = r.path
 	case r.stopped:
-	case r.at.kind == "~" || !below:
+	case r.at.kind == regexpMatch || !below:
 		return draft.Change{}, false
 	case rest == "" || strings.HasSuffix(uri, "/") || strings.HasPrefix(rest, "/"):
 		path = strings.ReplaceAll(uri+rest, "//", "/")
@@ -179,6 +186,9 @@ var beginsPath = regexp.MustCompile(`/|\$\{?(?:request_uri|[0-9])`)
 
 var usualPorts = map[string]string{"http": ":80", "https": ":443"}
 
+// clientHosts are the ways to say that the service gets the client's Host.
+var clientHosts = []string{"$server_name", "$host", "$http_host", "$host:$server_port", "$host:$http_port"}
+
 // host carries over the Host of requests to the service. Without a word about it, nginx sends the name in proxy_pass.
 func (m *migration) host(r *request, scheme, host string, service *conf.Service, e *draft.Route) {
 	service.Host = strings.TrimSuffix(host, usualPorts[scheme]) // nginx leaves them out
@@ -187,12 +197,12 @@ func (m *migration) host(r *request, scheme, host string, service *conf.Service,
 			continue
 		}
 		m.use(d)
-		switch value := m.resolve(r, d.Args[1]); {
-		case slices.Contains([]string{"$proxy_host", "$proxy_host:$proxy_port"}, value):
+		value := m.resolve(r, d.Args[1])
+		switch {
+		case value == "$proxy_host", value == "$proxy_host:$proxy_port":
 		case value == "$server_name" && r.server.plainlyNamed():
 			service.Host = r.server.names[0]
-		case value == "$server_name",
-			slices.Contains([]string{"$host", "$http_host", "$host:$server_port", "$host:$http_port"}, value):
+		case slices.Contains(clientHosts, value):
 			service.Host = ""
 		case strings.Contains(value, "$"):
 			service.Host = ""
@@ -208,27 +218,39 @@ func (m *migration) upstreamSetting(s *scope, name string) string {
 	return cmp.Or(s.value(m, "proxy_"+name), s.value(m, "grpc_"+name))
 }
 
-// defaultWait is how long nginx waits for a service.
-const defaultWait = 60 * 1e9
+// defaultTimeout is how long nginx waits for a service.
+const defaultTimeout = conf.Duration(time.Minute)
 
-func (m *migration) timeouts(s *scope, service *conf.Service, e *draft.Route) {
+func (m *migration) timeouts(s *scope, service *conf.Service) {
 	t := &service.Timeout
-	if t.Request = cmp.Or(draft.Duration(m.upstreamSetting(s, "read_timeout")), defaultWait); t.Request != defaultWait {
+	t.Request = cmp.Or(draft.Duration(m.upstreamSetting(s, "read_timeout")), defaultTimeout)
+	if t.Request != defaultTimeout {
 		t.Idle = t.Request
 	}
 	t.Connect = min(draft.Duration(m.upstreamSetting(s, "connect_timeout")), t.Request)
+}
+
+// retryConditions has the conditions of retry.on for each argument of proxy_next_upstream.
+var retryConditions = map[string][]string{
+	"error":          {"connect", "reset"},
+	"timeout":        {"timeout"},
+	"http_500":       {"500"},
+	"http_502":       {"502"},
+	"http_503":       {"503"},
+	"http_504":       {"504"},
+	"invalid_header": {},
+	"off":            {},
+}
+
+// retries carries over when a request goes to the next upstream, and how often.
+func (m *migration) retries(s *scope, service *conf.Service, e *draft.Route) {
 	for _, name := range []string{"proxy_next_upstream", "grpc_next_upstream"} {
 		d := s.one(name)
 		if d == nil {
 			continue
 		}
-		words := map[string][]string{
-			"error": {"connect", "reset"}, "timeout": {"timeout"}, "http_500": {"500"}, "http_502": {"502"},
-			"http_503": {"503"}, "http_504": {"504"},
-			"invalid_header": {}, "off": {},
-		}
 		for _, word := range d.Args {
-			on, known := words[word]
+			on, known := retryConditions[word]
 			if !known {
 				m.lose(e, d, "sluice does not retry for "+word)
 			}
@@ -263,66 +285,75 @@ func (m *migration) upstreamTLS(s *scope, service *conf.Service) {
 	}
 }
 
-// addresses carries over how the service's own addresses in its answers are changed.
+// addresses carries over how the service's own addresses in Location and Set-Cookie are rewritten.
 func (m *migration) addresses(s *scope, e *draft.Route) {
 	response := draft.Ensure(&e.Value.Response)
 	for _, d := range s.all("proxy_redirect") {
+		m.use(d)
+		rule := prefixRewrite(d.Args)
 		switch {
 		case slices.Equal(d.Args, []string{"off"}):
 			e.Value.Rewrites = []string{}
 		case slices.Equal(d.Args, []string{"default"}):
-		case len(d.Args) == 2 && response.Location == nil && m.prefix(d, &response.Location):
-		default:
+		case rule == nil || response.Location != nil:
 			m.lose(e, d, reasons["proxy_redirect"])
+		default:
+			response.Location = rule
 		}
-		m.use(d)
 	}
 	for _, d := range s.all("proxy_cookie_path") {
-		if len(d.Args) != 2 || strings.Contains(d.Args[1], ";") || response.Cookies.Path != nil ||
-			!m.prefix(d, &response.Cookies.Path) {
-			m.lose(e, d, "see response.cookies; sluice does not add attributes")
-		}
 		m.use(d)
+		rule := prefixRewrite(d.Args)
+		if rule == nil || strings.Contains(d.Args[1], ";") || response.Cookies.Path != nil {
+			m.lose(e, d, "see response.cookies; sluice does not add attributes")
+			continue
+		}
+		response.Cookies.Path = rule
 	}
 	for _, d := range s.all("proxy_cookie_domain") {
-		if len(d.Args) != 2 || variable.MatchString(d.Args[1]) || strings.HasPrefix(d.Args[0], "~") ||
-			response.Cookies.Domain != nil {
-			m.lose(e, d, "see response.cookies")
-		} else {
-			response.Cookies.Domain = &conf.Rewrite{Match: regexp.QuoteMeta(d.Args[0]), To: draft.Plain(d.Args[1])}
-		}
 		m.use(d)
+		literal := len(d.Args) == 2 && !strings.HasPrefix(d.Args[0], "~") && !variable.MatchString(d.Args[1])
+		if !literal || response.Cookies.Domain != nil {
+			m.lose(e, d, "see response.cookies")
+			continue
+		}
+		response.Cookies.Domain = &conf.Rewrite{Match: regexp.QuoteMeta(d.Args[0]), To: draft.Plain(d.Args[1])}
 	}
 	if draft.Same(*response, conf.ResponseChanges{}) {
 		e.Value.Response = nil
 	}
 }
 
-// prefix carries over a rule that replaces the beginning of an address, or what an expression matches.
-func (m *migration) prefix(d *crossplane.Directive, to **conf.Rewrite) bool {
-	from, replacement := d.Args[0], d.Args[1]
-	for _, name := range []string{"scheme", "http_host", "host"} {
-		word := map[string]string{"http_host": "host"}[name]
-		replacement = replaceVariable(replacement, name, "{"+cmp.Or(word, name)+"}")
+// prefixRewrite returns the rule for arguments that replace the beginning of an address, or what an expression matches.
+// It returns nil when sluice has no such rule.
+func prefixRewrite(args []string) *conf.Rewrite {
+	if len(args) != 2 {
+		return nil
 	}
-	match := regexp.QuoteMeta(from) + "(.*)"
-	switch expression, isExpression := strings.CutPrefix(from, "~"); {
+	from, to := args[0], args[1]
+	to = replaceVariable(to, "scheme", "{scheme}")
+	to = replaceVariable(to, "http_host", "{host}")
+	to = replaceVariable(to, "host", "{host}")
+	match, isExpression := strings.CutPrefix(from, "~")
+	switch {
 	case isExpression:
-		match = strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(expression, "*"), "^"), "$")
+		match = strings.TrimPrefix(match, "*")
+		match = strings.TrimPrefix(match, "^")
+		match = strings.TrimSuffix(match, "$")
 		if _, err := regexp.Compile(match); err != nil {
-			return false
+			return nil
 		}
-		replacement = groups.ReplaceAllString(replacement, "{match.$1}")
+		to = groups.ReplaceAllString(to, "{match.$1}")
 	case variable.MatchString(from):
-		return false
+		return nil
 	default:
-		replacement += "{match.1}"
+		match = regexp.QuoteMeta(from) + "(.*)"
+		to += "{match.1}"
 	}
-	if variable.MatchString(replacement) {
-		return false
+	if variable.MatchString(to) {
+		return nil
 	}
-	*to = &conf.Rewrite{Match: match, To: replacement}
-	return true
+	return &conf.Rewrite{Match: match, To: to}
 }
 
 var groups = regexp.MustCompile(`\$(\d)`)

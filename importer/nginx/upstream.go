@@ -56,7 +56,8 @@ func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *d
 			}
 		case "ip_hash":
 			m.use(d)
-			s.Balance, s.HashOn = "hash", conf.OneOrMore{"address"}
+			s.Balance = "hash"
+			s.HashOn = conf.OneOrMore{"address"}
 		case "hash":
 			m.hash(d, s, e)
 		case "sticky":
@@ -89,19 +90,23 @@ func (m *migration) hash(d *crossplane.Directive, s *conf.Service, e *draft.Rout
 
 // hashKey returns what hash_on has for a variable, or "".
 func hashKey(name string) string {
-	whole := map[string]string{
-		"remote_addr": "address", "binary_remote_addr": "address", "http_x_forwarded_for": "address",
-		"http_x_real_ip": "address",
-		"host":           "host", "http_host": "host", "uri": "path", "document_uri": "path", "request_uri": "uri",
+	switch name {
+	case "remote_addr", "binary_remote_addr", "http_x_forwarded_for", "http_x_real_ip":
+		return "address"
+	case "host", "http_host":
+		return "host"
+	case "uri", "document_uri":
+		return "path"
+	case "request_uri":
+		return "uri"
 	}
-	switch kind, rest, _ := strings.Cut(name, "_"); {
-	case whole[name] != "":
-		return whole[name]
-	case kind == "http":
+	kind, rest, _ := strings.Cut(name, "_")
+	switch kind {
+	case "http":
 		return "header:" + headerName(rest)
-	case kind == "cookie":
+	case "cookie":
 		return "cookie:" + rest
-	case kind == "arg":
+	case "arg":
 		return "query:" + rest
 	}
 	return ""
@@ -111,10 +116,13 @@ func hashKey(name string) string {
 func (m *migration) sticky(d *crossplane.Directive, s *conf.Service, e *draft.Route) {
 	m.use(d)
 	s.Sticky = &conf.Sticky{
-		Cookie: cmp.Or(option(d.Args, "name"), "route"), Path: option(d.Args, "path"), Domain: option(d.Args, "domain"),
-		SameSite: strings.ToLower(option(d.Args, "samesite")), Secure: slices.Contains(d.Args, "secure"),
+		Cookie:   cmp.Or(option(d.Args, "name"), "route"),
+		Path:     option(d.Args, "path"),
+		Domain:   option(d.Args, "domain"),
+		SameSite: strings.ToLower(option(d.Args, "samesite")),
+		Secure:   slices.Contains(d.Args, "secure"),
+		For:      draft.Duration(option(d.Args, "expires")),
 	}
-	s.Sticky.For = draft.Duration(option(d.Args, "expires"))
 	switch {
 	case len(d.Args) > 1 && d.Args[0] == "cookie":
 		s.Sticky.Cookie = d.Args[1]
@@ -127,27 +135,29 @@ func (m *migration) sticky(d *crossplane.Directive, s *conf.Service, e *draft.Ro
 // mirrors carries over the services that get copies of a request.
 func (m *migration) mirrors(r *request, e *draft.Route) {
 	for _, d := range r.scope.all("mirror") {
-		l := find(r.server.locations, strings.Join(d.Args, ""))
-		if m.use(d); isOff(d) {
+		m.use(d)
+		if isOff(d) {
 			continue
 		}
+		l := find(r.server.locations, strings.Join(d.Args, ""))
 		// A location with conditions copies some requests only.
 		if len(d.Args) == 0 || l == nil || pass(l.scope) == nil || len(l.scope.own("if")) > 0 {
 			m.lose(e, d, reasons["mirror"])
 			continue
 		}
-		copied, to := *r, &draft.Route{Value: conf.Route{Path: r.route.Path}}
-		copied.at, copied.scope, copied.path, copied.query, copied.partial = l, l.scope, d.Args[0], nil, nil
+		copied := r.subrequest(l, d.Args[0])
 		for _, set := range l.scope.own("set") {
 			copied = m.set(copied, set)
 		}
-		name, incomplete := m.service(&copied, pass(l.scope), m.resolve(&copied, pass(l.scope).Args[0]), to)
+		to := &draft.Route{Value: conf.Route{Path: r.route.Path}}
+		proxyPass := pass(l.scope)
+		name, incomplete := m.service(&copied, proxyPass, m.resolve(&copied, proxyPass.Args[0]), to)
 		if incomplete != "" || to.Incomplete || slices.Contains(e.Value.Services(), name) {
 			m.lose(e, d, reasons["mirror"])
 			continue
 		}
-		if to.Value.Strip != e.Value.Strip || to.Value.Request != nil ||
-			e.Value.Request != nil && e.Value.Request.Path != nil {
+		rewritesPath := e.Value.Request != nil && e.Value.Request.Path != nil
+		if rewritesPath || to.Value.Strip != e.Value.Strip || to.Value.Request != nil {
 			m.lose(e, d, "the copy has the path that the service gets")
 		}
 		e.Value.Mirror = append(e.Value.Mirror, conf.Mirror{Service: name})

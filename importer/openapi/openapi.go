@@ -51,9 +51,10 @@ func Read(from string, text []byte) (*draft.Draft, error) {
 			if len(order) > 1 {
 				e.Value.Methods = auths[auth]
 			}
-			if !slices.ContainsFunc(d.Routes, func(other *draft.Route) bool {
+			duplicate := slices.ContainsFunc(d.Routes, func(other *draft.Route) bool {
 				return other.Value.Path == e.Value.Path && slices.Equal(other.Value.Methods, e.Value.Methods)
-			}) {
+			})
+			if !duplicate {
 				d.Routes = append(d.Routes, e)
 			}
 		}
@@ -108,8 +109,9 @@ func pattern(template string) string {
 	parts := strings.Split(template, "/")
 	for i, part := range parts {
 		whole := strings.HasPrefix(part, "{") && strings.HasSuffix(part, "}") && strings.Count(part, "{") == 1
-		if strings.ContainsAny(part, "{}*") && !whole ||
-			whole && i == len(parts)-1 && strings.Contains(strings.ToLower(part), "path") {
+		partial := !whole && strings.ContainsAny(part, "{}*")
+		mayHaveSlashes := whole && i == len(parts)-1 && strings.Contains(strings.ToLower(part), "path")
+		if partial || mayHaveSlashes {
 			return draft.Below(strings.Join(parts[:i], "/"))
 		}
 		if whole {

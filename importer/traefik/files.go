@@ -38,7 +38,8 @@ func read(path string) (root draft.Value, remarks []draft.Remark, err error) {
 			return err
 		}
 		part, unset, err := readFile(file)
-		parts, remarks = append(parts, part), append(remarks, unset...)
+		parts = append(parts, part)
+		remarks = append(remarks, unset...)
 		return err
 	})
 	if err != nil {
@@ -54,14 +55,19 @@ func read(path string) (root draft.Value, remarks []draft.Remark, err error) {
 	return root, remarks, nil
 }
 
+// hasObjects reports whether the text of a file has objects of Kubernetes.
+func hasObjects(text []byte) bool {
+	has := func(word string) bool { return bytes.Contains(text, []byte(word)) }
+	return has("kind:") && (has("IngressRoute") || has("apiVersion:"))
+}
+
 // readFile returns the configuration in a file of any kind.
 func readFile(file string) (draft.Value, []draft.Remark, error) {
 	text, err := draft.ReadText(file)
 	if err != nil {
 		return draft.Value{}, nil, err
 	}
-	if bytes.Contains(text, []byte("kind:")) &&
-		(bytes.Contains(text, []byte("IngressRoute")) || bytes.Contains(text, []byte("apiVersion:"))) {
+	if hasObjects(text) {
 		root, err := fromObjects(file, text)
 		return root, nil, err
 	}

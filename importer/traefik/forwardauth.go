@@ -18,23 +18,33 @@ const forwardAuthTimeout = conf.Duration(30 * time.Second)
 
 // forwardAuth carries over the service that decides about requests, or closes the route.
 func forwardAuth(c *chain, v draft.Value) {
-	if why := c.ask(v); why != "" {
+	if why := c.useAuthorizer(v); why != "" {
 		c.close(v, why)
 	}
 }
 
-func (c *chain) ask(v draft.Value) (why string) {
+// isPlainURL reports whether a URL is one of HTTP or HTTPS, with a host and without credentials.
+func isPlainURL(u *url.URL) bool {
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	return isHTTP && u.Host != "" && u.User == nil
+}
+
+// useAuthorizer gives the route the authorizer of a forwardAuth. why says why it cannot.
+func (c *chain) useAuthorizer(v draft.Value) (why string) {
 	u, err := url.Parse(v.Get("address").Text())
 	switch {
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil:
+	case err != nil || !isPlainURL(u):
 		return "its address is not a plain URL"
 	case len(c.changes) > 0:
 		return "it decides about a path that an earlier middleware has changed, but an authorizer gets the client's"
 	}
 	a := conf.Authorizer{
-		Path: u.RequestURI(), Timeout: forwardAuthTimeout, KeepMethod: v.Get("preserveRequestMethod").Bool(false),
-		SendHeaders: v.Get("authRequestHeaders").Texts(), Cookies: v.Get("addAuthCookiesToResponse").Texts(),
-		SignIn: draft.Plain(v.Get("authSigninURL").Text()),
+		Path:        u.RequestURI(),
+		Timeout:     forwardAuthTimeout,
+		KeepMethod:  v.Get("preserveRequestMethod").Bool(false),
+		SendHeaders: v.Get("authRequestHeaders").Texts(),
+		Cookies:     v.Get("addAuthCookiesToResponse").Texts(),
+		SignIn:      draft.Plain(v.Get("authSigninURL").Text()),
 	}
 	for _, name := range v.Get("authResponseHeaders").Texts() {
 		draft.CopyHeader(&a, name)
@@ -46,8 +56,10 @@ func (c *chain) ask(v draft.Value) (why string) {
 		}
 		draft.CopyHeader(&a, found[1]+"*")
 	}
-	if size := v.Get("maxBodySize"); v.Get("forwardBody").Bool(false) {
-		if a.Body = conf.Size(size.Int()); a.Body <= 0 || a.Body > 64<<20 {
+	maxBody := v.Get("maxBodySize") // counts as read in any case
+	if v.Get("forwardBody").Bool(false) {
+		a.Body = conf.Size(maxBody.Int())
+		if a.Body <= 0 || a.Body > 64<<20 {
 			a.Body = 1 << 20
 			c.lose(v.Get("forwardBody"), "bodies above 1 MiB get 413; see body of the authorizer")
 		}
@@ -62,7 +74,9 @@ func (c *chain) ask(v draft.Value) (why string) {
 	s := conf.Service{Upstreams: []conf.Upstream{{URL: u.Scheme + "://" + u.Host}}}
 	if t := v.Get("tls"); t.Exists() && u.Scheme == "https" {
 		s.TLS = &conf.UpstreamTLS{
-			CA: t.Get("ca").Text(), Cert: t.Get("cert").Text(), Key: t.Get("key").Text(),
+			CA:                 t.Get("ca").Text(),
+			Cert:               t.Get("cert").Text(),
+			Key:                t.Get("key").Text(),
 			InsecureSkipVerify: t.Get("insecureSkipVerify").Bool(false),
 		}
 		if strings.Contains(s.TLS.CA+s.TLS.Cert+s.TLS.Key, "-----BEGIN") {
@@ -78,7 +92,7 @@ func (c *chain) ask(v draft.Value) (why string) {
 	for _, name := range []string{"trustForwardHeader", "preserveLocationHeader", "maxResponseBodySize", "tls"} {
 		v.Get(name).Done()
 	}
-	return c.draft.Ask(route, a)
+	return c.draft.UseAuthorizer(route, a)
 }
 
 // headerPrefix matches an expression for all names with one beginning.

@@ -21,7 +21,10 @@ func fromLabels(file string, root draft.Value) (draft.Value, []draft.Remark) {
 		for _, argument := range append(container.Get("command").List(), container.Get("command")) {
 			for word := range strings.FieldsSeq(argument.Text()) {
 				name, value, given := strings.Cut(strings.TrimPrefix(word, "--"), "=")
-				c.static(strings.Split(name, "."), cmp.Or(value, map[bool]string{false: "true"}[given]), argument)
+				if !given {
+					value = "true"
+				}
+				c.static(strings.Split(name, "."), value, argument)
 			}
 		}
 		for _, v := range pairs(container.Get("environment")) {
@@ -31,11 +34,9 @@ func fromLabels(file string, root draft.Value) (draft.Value, []draft.Remark) {
 		}
 	}
 	// A file in which no container is enabled adds to another one.
-	c.exposed = c.exposed || !slices.ContainsFunc(containers, func(container draft.Value) bool {
-		return slices.ContainsFunc(labelsOf(container), func(l pair) bool {
-			return strings.EqualFold(l.name, "traefik.enable")
-		})
-	})
+	if !c.exposed && !slices.ContainsFunc(containers, hasEnableLabel) {
+		c.exposed = true
+	}
 	for _, container := range containers {
 		c.labels(container)
 	}
@@ -72,6 +73,12 @@ func labelsOf(container draft.Value) []pair {
 	return append(pairs(container.Get("labels")), pairs(container.Get("deploy").Get("labels"))...)
 }
 
+func isEnableLabel(l pair) bool { return strings.EqualFold(l.name, "traefik.enable") }
+
+func hasEnableLabel(container draft.Value) bool {
+	return slices.ContainsFunc(labelsOf(container), isEnableLabel)
+}
+
 // static adds a setting of Traefik itself.
 func (c *compose) static(path []string, value string, from draft.Value) {
 	switch first := strings.ToLower(path[0]); {
@@ -86,10 +93,12 @@ func (c *compose) static(path []string, value string, from draft.Value) {
 // labels adds what the labels of a container say.
 func (c *compose) labels(container draft.Value) {
 	all := labelsOf(container)
-	enabled, said := c.exposed, false
+	enabled := c.exposed
+	explicit := false
 	for _, l := range all {
-		if strings.EqualFold(l.name, "traefik.enable") {
-			enabled, said = !strings.EqualFold(c.values.Expand(l.value), "false"), true
+		if isEnableLabel(l) {
+			enabled = !strings.EqualFold(c.values.Expand(l.value), "false")
+			explicit = true
 		}
 	}
 	var routers, services []string
@@ -99,14 +108,14 @@ func (c *compose) labels(container draft.Value) {
 			continue
 		}
 		path := strings.Split(c.values.Expand(l.name), ".")
-		switch {
-		case len(path) < 5:
+		if len(path) < 5 {
 			continue
-		case !enabled && !said:
-			c.remarks = append(c.remarks, container.Lost("Traefik ignores its labels, because it has no "+
-				"traefik.enable=true")...)
-			fallthrough
-		case !enabled:
+		}
+		if !enabled {
+			if !explicit {
+				const why = "Traefik ignores its labels, because it has no traefik.enable=true"
+				c.remarks = append(c.remarks, container.Lost(why)...)
+			}
 			return
 		}
 		switch strings.ToLower(path[1] + "." + path[2]) {
@@ -121,10 +130,10 @@ func (c *compose) labels(container draft.Value) {
 		}
 		set(c.tree, path[1:], c.values.Expand(l.value), l.from.Source().Line)
 	}
-	if len(routers) == 0 && len(services) == 0 && said && enabled &&
-		!strings.Contains(container.Get("image").Text(), "traefik") {
-		c.remarks = append(c.remarks, container.Lost("it has no router, so Traefik gave it one by its defaultRule; "+
-			"write a route")...)
+	onlyEnabled := explicit && enabled && len(routers) == 0 && len(services) == 0
+	if onlyEnabled && !strings.Contains(container.Get("image").Text(), "traefik") {
+		const why = "it has no router, so Traefik gave it one by its defaultRule; write a route"
+		c.remarks = append(c.remarks, container.Lost(why)...)
 	}
 	if len(services) == 0 && len(routers) > 0 {
 		services = []string{container.Key()}
@@ -139,9 +148,10 @@ func (c *compose) labels(container draft.Value) {
 		if address == "" {
 			port := settings[service+" port"]
 			if port == "" {
-				port = c.port(container, slices.ContainsFunc(routers, func(router string) bool {
+				used := slices.ContainsFunc(routers, func(router string) bool {
 					return text(c.tree, "http", "routers", router, "service") == service
-				}))
+				})
+				port = c.port(container, used)
 			}
 			scheme := cmp.Or(settings[service+" scheme"], "http")
 			address = c.values.Expand(scheme + "://" + container.Key() + ":" + port)
@@ -156,7 +166,9 @@ func (c *compose) port(container draft.Value, used bool) string {
 	var ports []int
 	for _, p := range append(container.Get("expose").List(), container.Get("ports").List()...) {
 		text := c.values.Expand(cmp.Or(p.Text(), p.Get("target").Text()))
-		text, _, _ = strings.Cut(strings.TrimSuffix(text[strings.LastIndexByte(text, ':')+1:], "/tcp"), "-")
+		text = text[strings.LastIndexByte(text, ':')+1:] // the container's side of 8080:80
+		text = strings.TrimSuffix(text, "/tcp")
+		text, _, _ = strings.Cut(text, "-") // the first of a range
 		if n, err := strconv.Atoi(text); err == nil {
 			ports = append(ports, n)
 		}
@@ -165,8 +177,8 @@ func (c *compose) port(container draft.Value, used bool) string {
 		return strconv.Itoa(slices.Min(ports))
 	}
 	if used {
-		c.remarks = append(c.remarks, container.Lost("Traefik took the port from the image; here it is 80, so "+
-			"correct the upstream")...)
+		const why = "Traefik took the port from the image; here it is 80, so correct the upstream"
+		c.remarks = append(c.remarks, container.Lost(why)...)
 	}
 	return "80"
 }

@@ -19,23 +19,32 @@ type match struct {
 	vague        bool // the rule has further conditions
 }
 
+// matchAll returns a match without conditions.
+func matchAll() match { return match{hosts: []string{""}, paths: []string{"/*"}} }
+
+// exclude adds a negated condition to the match. It returns what is lost.
+func (m *match) exclude(c matcher) (why string) {
+	inverse := matchAll()
+	var hole conf.Route
+	c.not = false
+	if inverse.apply(c, &hole) != "" {
+		m.vague = true
+		return "sluice has no rule for what a request must not be"
+	}
+	for _, host := range inverse.hosts {
+		for _, path := range inverse.paths {
+			hole.Hosts = conf.OneHost(host)
+			hole.Path = path
+			m.except = append(m.except, hole)
+		}
+	}
+	return ""
+}
+
 // apply adds a condition to the match, or to the route. It returns what is lost.
 func (m *match) apply(c matcher, rt *conf.Route) (why string) {
 	if c.not {
-		inverse := match{hosts: []string{""}, paths: []string{"/*"}}
-		var hole conf.Route
-		c.not = false
-		if why := inverse.apply(c, &hole); why != "" {
-			m.vague = true
-			return "sluice has no rule for what a request must not be"
-		}
-		for _, host := range inverse.hosts {
-			for _, path := range inverse.paths {
-				hole.Hosts, hole.Path = conf.OneHost(host), path
-				m.except = append(m.except, hole)
-			}
-		}
-		return ""
+		return m.exclude(c)
 	}
 	var found []string
 	switch name := strings.ToLower(c.name); name {
@@ -51,7 +60,8 @@ func (m *match) apply(c matcher, rt *conf.Route) (why string) {
 				m.vague = true
 				return "write the names of the hosts, or *.example.com"
 			}
-			if found = append(found, hosts...); !exact {
+			found = append(found, hosts...)
+			if !exact {
 				why = "in place of the expression, the route is for " + strings.Join(hosts, " and ")
 			}
 		}
@@ -59,7 +69,8 @@ func (m *match) apply(c matcher, rt *conf.Route) (why string) {
 	case "path", "pathprefix", "pathregexp":
 		for _, text := range c.args {
 			paths, lost := m.pathsOf(name, text)
-			found, why = append(found, paths...), cmp.Or(lost, why)
+			found = append(found, paths...)
+			why = cmp.Or(lost, why)
 		}
 		m.paths = both(m.paths, found, draft.MeetPaths)
 	case "method":
@@ -99,8 +110,10 @@ func both(a, b []string, meet func(a, b string) (string, bool)) (all []string) {
 func (m *match) pathsOf(condition, text string) (paths []string, why string) {
 	switch {
 	case condition == "pathregexp":
+	case condition == "path" && strings.Contains(text, "{"):
+		text = braces(text, "[^/]+", "$")
 	case strings.Contains(text, "{"):
-		text = braces(text, "[^/]+", map[string]string{"path": "$"}[condition])
+		text = braces(text, "[^/]+", "")
 	case condition == "path":
 		return []string{text}, ""
 	default:
@@ -132,7 +145,8 @@ func braces(text, usual, end string) string {
 	}
 	expression := "^"
 	for i, plain := range parameter.Split(text, -1) {
-		if expression += regexp.QuoteMeta(plain); i < len(found) {
+		expression += regexp.QuoteMeta(plain)
+		if i < len(found) {
 			expression += "(?P<" + found[i][1] + ">" + cmp.Or(found[i][2], usual) + ")"
 		}
 	}

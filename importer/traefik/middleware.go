@@ -21,7 +21,7 @@ type chain struct {
 	changes   []conversion
 	stripped  string   // the expression of the last stripPrefixRegex
 	parts     []string // patterns of the paths that middlewares change or redirect, where those are not all
-	redirects []conversion
+	redirects []redirection
 	breaker   *conf.Breaker
 
 	allowedHosts draft.Value
@@ -30,21 +30,58 @@ type chain struct {
 // conversion changes a path, or the URL of a request. ok is false when it does not apply.
 type conversion func(text string) (_ string, ok bool)
 
+// redirection is a redirectRegex.
+type redirection struct {
+	convert conversion // of the URL
+	status  string
+}
+
 // middlewares says what becomes of each middleware, apart from a chain. Others are not carried over.
 var middlewares = map[string]func(c *chain, v draft.Value){
-	"stripprefix": stripPrefix, "stripprefixregex": stripPrefixRegex, "addprefix": addPrefix,
-	"replacepath": replacePath, "replacepathregex": replacePathRegex,
-	"redirectscheme": redirectScheme, "redirectregex": redirectRegex, "headers": headers,
-	"ratelimit": rateLimit, "inflightreq": inFlight, "buffering": buffering,
-	"ipallowlist": ipAllowList, "ipwhitelist": ipAllowList,
-	"retry": retry, "circuitbreaker": circuitBreaker, "compress": compress,
-	"basicauth": credentials, "digestauth": credentials, "forwardauth": forwardAuth, "jwt": credentials,
-	"oidc": credentials, "apikey": credentials, "ldap": credentials,
+	"addprefix":        addPrefix,
+	"buffering":        buffering,
+	"circuitbreaker":   circuitBreaker,
+	"compress":         compress,
+	"forwardauth":      forwardAuth,
+	"headers":          headers,
+	"inflightreq":      inFlight,
+	"ipallowlist":      ipAllowList,
+	"ipwhitelist":      ipAllowList,
+	"ratelimit":        rateLimit,
+	"redirectregex":    redirectRegex,
+	"redirectscheme":   redirectScheme,
+	"replacepath":      replacePath,
+	"replacepathregex": replacePathRegex,
+	"retry":            retry,
+	"stripprefix":      stripPrefix,
+	"stripprefixregex": stripPrefixRegex,
+
+	// sluice does not check these, so the route requires a credential that it can check.
+	"basicauth": credentials, "digestauth": credentials, "jwt": credentials, "oidc": credentials,
+	"apikey": credentials, "ldap": credentials,
+
 	// sluice does these by itself.
 	"contenttype": handled, "grpcweb": handled, "passtlsclientcert": handled,
 }
 
 func handled(_ *chain, v draft.Value) { v.Done() }
+
+// useAll carries over the middlewares of a router's entry points, and then its own.
+func (c *chain) useAll(router draft.Value, points []*entryPoint) {
+	seen := map[string]bool{}
+	for _, p := range points {
+		for _, name := range p.middlewares.Texts() {
+			if !seen[name] && !p.redirects {
+				seen[name] = true
+				c.use(name, p.middlewares, 0)
+			}
+		}
+	}
+	own := router.Get("middlewares")
+	for _, name := range own.Texts() {
+		c.use(name, own, 0)
+	}
+}
 
 // use carries over the middleware of a name. depth counts the chains around it.
 func (c *chain) use(name string, from draft.Value, depth int) {
@@ -95,6 +132,10 @@ func retry(c *chain, v draft.Value) {
 	v.Get("initialInterval").Done()
 }
 
+// failureRatio matches the expressions of a circuitBreaker that compare the share of failures. Its group is the bound.
+var failureRatio = regexp.MustCompile(
+	`^\s*(?:NetworkErrorRatio\(\)|ResponseCodeRatio\(500, ?600, ?0, ?600\))\s*>=?\s*([0-9.]+)\s*$`)
+
 // circuitBreaker carries over when a service gets no requests for a while.
 func circuitBreaker(c *chain, v draft.Value) {
 	b := &conf.Breaker{Window: duration(v.Get("checkPeriod")), For: duration(v.Get("fallbackDuration"))}
@@ -102,9 +143,7 @@ func circuitBreaker(c *chain, v draft.Value) {
 		b.Window = 0 // sluice judges at least a second
 	}
 	expression := v.Get("expression")
-	share := regexp.MustCompile(`^\s*(?:NetworkErrorRatio\(\)|` +
-		`ResponseCodeRatio\(500, ?600, ?0, ?600\))\s*>=?\s*([0-9.]+)\s*$`).FindStringSubmatch(expression.Text())
-	if share != nil {
+	if share := failureRatio.FindStringSubmatch(expression.Text()); share != nil {
 		if n, err := strconv.ParseFloat(share[1], 64); err == nil && n > 0 && n <= 1 {
 			b.Failures = conf.Percent(n)
 		}
@@ -116,8 +155,11 @@ func circuitBreaker(c *chain, v draft.Value) {
 }
 
 func compress(c *chain, v draft.Value) {
-	rules := &conf.Compress{Mode: "on", Types: v.Get("includedContentTypes").Texts(),
-		MinSize: conf.Size(v.Get("minResponseBodyBytes").Int())}
+	rules := &conf.Compress{
+		Mode:    "on",
+		Types:   v.Get("includedContentTypes").Texts(),
+		MinSize: conf.Size(v.Get("minResponseBodyBytes").Int()),
+	}
 	if excluded := v.Get("excludedContentTypes"); len(excluded.Texts()) > 0 {
 		c.lose(excluded, "name the types that are compressed in compress.types")
 	}
@@ -150,11 +192,13 @@ func (c *chain) counted(v draft.Value, otherwise string) string {
 }
 
 func rateLimit(c *chain, v draft.Value) {
-	period, by := cmp.Or(duration(v.Get("period")).Std(), time.Second), c.counted(v, "address")
+	period := cmp.Or(duration(v.Get("period")).Std(), time.Second)
+	by := c.counted(v, "address")
 	if average := v.Get("average").Int(); average > 0 {
 		rate := conf.Rate(float64(average) / period.Seconds())
 		l, ok := draft.Burst(c.element.Value.Limit, rate, max(v.Get("burst").Int(), 1), by)
-		if c.element.Value.Limit = l; !ok {
+		c.element.Value.Limit = l
+		if !ok {
 			c.protection(v, "a route has one limit; this replaces an earlier one")
 		}
 	}
@@ -163,7 +207,8 @@ func rateLimit(c *chain, v draft.Value) {
 
 func inFlight(c *chain, v draft.Value) {
 	l, ok := draft.Concurrent(c.element.Value.Limit, v.Get("amount").Int(), c.counted(v, "route"))
-	if c.element.Value.Limit = l; !ok {
+	c.element.Value.Limit = l
+	if !ok {
 		c.protection(v, "a route has one limit, which counts other callers; see concurrent")
 	}
 	v.Done()
@@ -177,9 +222,10 @@ func ipAllowList(c *chain, v draft.Value) {
 	draft.Restrict(&c.element.Value, append(rules, draft.Nobody...))
 	if s := v.Get("ipStrategy"); s.Get("depth").Int() > 0 || len(s.Get("excludedIPs").Texts()) > 0 {
 		const why = "name the load balancer's networks in listeners[].trusted_proxies"
-		if slices.ContainsFunc(rules, func(r draft.AccessRule) bool {
+		admitsPrivate := slices.ContainsFunc(rules, func(r draft.AccessRule) bool {
 			return r.Network.Addr().IsPrivate() || r.Network.Addr().IsLoopback()
-		}) && !c.trusts() {
+		})
+		if admitsPrivate && !c.trusts() {
 			draft.Close(c.element, s.Source(), why+"; until then its own address counts, which the list may admit")
 		} else {
 			c.lose(s, why)
@@ -188,18 +234,22 @@ func ipAllowList(c *chain, v draft.Value) {
 	v.Done()
 }
 
-// securityHeaders are settings of headers that stand for a header of the answer, with its value for true.
+// securityHeaders are settings of headers that stand for a response header, with its value for true.
 var securityHeaders = []struct{ setting, header, value string }{
-	{"frameDeny", "X-Frame-Options", "DENY"}, {"customFrameOptionsValue", "X-Frame-Options", ""},
+	{"frameDeny", "X-Frame-Options", "DENY"},
+	{"customFrameOptionsValue", "X-Frame-Options", ""},
 	{"contentTypeNosniff", "X-Content-Type-Options", "nosniff"},
-	{"browserXssFilter", "X-XSS-Protection", "1; mode=block"}, {"customBrowserXSSValue", "X-XSS-Protection", ""},
+	{"browserXssFilter", "X-XSS-Protection", "1; mode=block"},
+	{"customBrowserXSSValue", "X-XSS-Protection", ""},
 	{"contentSecurityPolicy", "Content-Security-Policy", ""},
 	{"contentSecurityPolicyReportOnly", "Content-Security-Policy-Report-Only", ""},
-	{"referrerPolicy", "Referrer-Policy", ""}, {"permissionsPolicy", "Permissions-Policy", ""},
-	{"featurePolicy", "Feature-Policy", ""}, {"publicKey", "Public-Key-Pins", ""},
+	{"referrerPolicy", "Referrer-Policy", ""},
+	{"permissionsPolicy", "Permissions-Policy", ""},
+	{"featurePolicy", "Feature-Policy", ""},
+	{"publicKey", "Public-Key-Pins", ""},
 }
 
-// headers carries over headers of requests and answers, and the rules for browsers.
+// headers carries over headers of requests and responses, and CORS.
 func headers(c *chain, v draft.Value) {
 	route := &c.element.Value
 	for _, h := range v.Get("customRequestHeaders").Members() {
@@ -207,40 +257,44 @@ func headers(c *chain, v draft.Value) {
 			c.lose(h, why)
 		}
 	}
-	answer := func(from draft.Value, name, value string) {
+	setResponse := func(from draft.Value, name, value string) {
 		if why := draft.SetResponse(route, name, draft.Plain(value)); why != "" {
 			c.lose(from, why)
 		}
 	}
 	for _, h := range v.Get("customResponseHeaders").Members() {
-		answer(h, h.Key(), h.Text())
+		setResponse(h, h.Key(), h.Text())
 	}
 	for _, s := range securityHeaders {
 		if setting := v.Get(s.setting); s.value != "" && setting.Bool(false) {
-			answer(setting, s.header, s.value)
+			setResponse(setting, s.header, s.value)
 		} else if s.value == "" && setting.Text() != "" {
-			answer(setting, s.header, setting.Text())
+			setResponse(setting, s.header, setting.Text())
 		}
 	}
 	if seconds := v.Get("stsSeconds"); seconds.Int() > 0 {
 		value := fmt.Sprintf("max-age=%d", seconds.Int())
-		for _, part := range [][2]string{{"stsIncludeSubdomains", "; includeSubDomains"}, {"stsPreload", "; preload"}} {
-			if v.Get(part[0]).Bool(false) {
-				value += part[1]
-			}
+		if v.Get("stsIncludeSubdomains").Bool(false) {
+			value += "; includeSubDomains"
 		}
-		answer(seconds, "Strict-Transport-Security", value)
+		if v.Get("stsPreload").Bool(false) {
+			value += "; preload"
+		}
+		setResponse(seconds, "Strict-Transport-Security", value)
 	}
 	if hosts := v.Get("allowedHosts"); len(hosts.Texts()) > 0 {
 		c.allowedHosts = hosts
 	}
 	c.upgrades = c.upgrades || v.Get("sslRedirect").Bool(false) || v.Get("sslTemporaryRedirect").Bool(false)
+	origins := v.Get("accessControlAllowOriginList").Texts()
+	origins = append(origins, v.Get("accessControlAllowOriginListRegex").Texts()...)
 	rules := draft.CORS(c.element, v.Source(), conf.CORS{
-		Origins: append(v.Get("accessControlAllowOriginList").Texts(),
-			v.Get("accessControlAllowOriginListRegex").Texts()...),
-		Methods: v.Get("accessControlAllowMethods").Texts(), Headers: v.Get("accessControlAllowHeaders").Texts(),
+		Origins:     origins,
+		Methods:     v.Get("accessControlAllowMethods").Texts(),
+		Headers:     v.Get("accessControlAllowHeaders").Texts(),
 		Expose:      v.Get("accessControlExposeHeaders").Texts(),
-		Credentials: v.Get("accessControlAllowCredentials").Bool(false), MaxAge: duration(v.Get("accessControlMaxAge")),
+		Credentials: v.Get("accessControlAllowCredentials").Bool(false),
+		MaxAge:      duration(v.Get("accessControlMaxAge")),
 	})
 	route.CORS = cmp.Or(rules, route.CORS)
 	v.Done()

@@ -96,7 +96,11 @@ func serviceName(tree, to *yaml.Node) string {
 	if namespace := text(to, "namespace"); namespace != "" {
 		host += "." + namespace + ".svc"
 	}
-	scheme := cmp.Or(text(to, "scheme"), map[string]string{"443": "https"}[port], "http")
+	scheme := "http"
+	if port == "443" {
+		scheme = "https"
+	}
+	scheme = cmp.Or(text(to, "scheme"), scheme)
 	key := strings.TrimSuffix(name+"-"+port, "-")
 	balancer := draft.Mapping(to.Line)
 	url := strings.TrimSuffix(scheme+"://"+host+":"+port, ":")

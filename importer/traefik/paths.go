@@ -97,22 +97,22 @@ func redirectRegex(c *chain, v draft.Value) {
 		v.Done()
 		return
 	}
-	if convert, ok := c.expression(v); ok {
-		status := "302"
-		if v.Get("permanent").Bool(false) {
-			status = "301"
-		}
-		// The expression is for the whole URL.
-		expression := strings.ReplaceAll(v.Get("regex").Text(), "[^/]", `[^\x2f]`)
-		if _, address, found := strings.Cut(expression, "://"); found && strings.Contains(address, "/") {
-			if _, path, _ := strings.Cut(address, "/"); !c.only("/" + path) {
-				c.lose(v, "write a route that redirects these paths, if they are not all")
-			}
-		}
-		c.redirects = append(c.redirects, func(url string) (string, bool) {
-			to, ok := convert(url)
-			return status + to, ok
-		})
+	convert, ok := c.expression(v)
+	if !ok {
+		return
+	}
+	status := "302"
+	if v.Get("permanent").Bool(false) {
+		status = "301"
+	}
+	c.redirects = append(c.redirects, redirection{convert: convert, status: status})
+
+	// The expression is for the whole URL.
+	expression := strings.ReplaceAll(v.Get("regex").Text(), "[^/]", `[^\x2f]`)
+	_, address, _ := strings.Cut(expression, "://")
+	_, path, hasPath := strings.Cut(address, "/")
+	if hasPath && !c.only("/"+path) {
+		c.lose(v, "write a route that redirects these paths, if they are not all")
 	}
 }
 
@@ -131,25 +131,33 @@ func redirectScheme(c *chain, v draft.Value) {
 	v.Done()
 }
 
-// redirect returns the redirect that the middlewares answer to requests with a host and a path, or nil. ok is false
-// when they answer one that sluice has not.
+// redirect returns the redirect that the middlewares send for requests with a host and a path, or nil. ok is false
+// when sluice cannot send the same.
 func (c *chain) redirect(host, pattern string) (_ *conf.Redirect, ok bool) {
-	const any = "host.invalid"
-	name := cmp.Or(strings.Replace(host, "*", "any", 1), any)
-	for _, convert := range c.redirects {
+	const anyHost = "host.invalid"
+	name := cmp.Or(strings.Replace(host, "*", "any", 1), anyHost)
+	sample := strings.NewReplacer("*", "a", "{", "", "}", "").Replace(pattern)
+	for _, r := range c.redirects {
 		for _, scheme := range []string{"https://", "http://"} {
+			origin := scheme + name
 			to, ok := draft.Template(draft.PathTemplate(pattern), func(path string) (string, bool) {
-				return convert(scheme + name + path)
+				return r.convert(origin + path)
 			})
-			sample := strings.NewReplacer("*", "a", "{", "", "}", "").Replace(pattern)
-			switch _, matches := convert(scheme + name + sample); {
-			case ok && to[3:] == scheme+name+pattern:
-			case ok && !strings.Contains(to, any) &&
-				(scheme == "https://" || !strings.HasPrefix(to[3:], "https://"+name+"/")): // no circle
-				return &conf.Redirect{To: strings.Replace(to[3:], "//{path.*}", "/{path.*}", 1), Status: to[:3]}, true
-			case ok || matches:
+			if !ok {
+				if _, matches := r.convert(origin + sample); matches {
+					return nil, false
+				}
+				continue
+			}
+			if to == origin+pattern {
+				continue
+			}
+			// The route is for both schemes, so a redirect from HTTP to HTTPS on the same host would loop.
+			loops := scheme == "http://" && strings.HasPrefix(to, "https://"+name+"/")
+			if loops || strings.Contains(to, anyHost) {
 				return nil, false
 			}
+			return &conf.Redirect{To: strings.Replace(to, "//{path.*}", "/{path.*}", 1), Status: r.status}, true
 		}
 	}
 	return nil, true
@@ -171,7 +179,8 @@ func (c *chain) change(pattern string) (draft.Change, bool) {
 	change, ok := draft.ChangeOf(pattern, func(path string) (string, bool) {
 		for _, next := range c.changes {
 			var ok bool
-			if path, ok = next(path); !ok {
+			path, ok = next(path)
+			if !ok {
 				return "", false
 			}
 		}

@@ -16,6 +16,14 @@ type matcher struct {
 	not  bool
 }
 
+// redacted returns the condition for a remark: without the arguments, if they may be credentials.
+func (m matcher) redacted() string {
+	if strings.HasPrefix(m.name, "Header") || strings.HasPrefix(m.name, "Query") {
+		return m.name
+	}
+	return m.name + "(`" + strings.Join(m.args, "`, `") + "`)"
+}
+
 // maxAlternatives limits how many routes one rule can become.
 const maxAlternatives = 64
 
@@ -23,7 +31,8 @@ const maxAlternatives = 64
 func parseRule(text string) ([][]matcher, error) {
 	p := ruleParser{rest: text}
 	all := p.either(0)
-	if p.space(); p.rest != "" {
+	p.space()
+	if p.rest != "" {
 		p.fail("unexpected %q", p.rest)
 	}
 	return all, p.err
@@ -36,7 +45,8 @@ type ruleParser struct {
 }
 
 func (p *ruleParser) fail(format string, args ...any) [][]matcher {
-	p.rest, p.err = "", cmp.Or(p.err, fmt.Errorf(format, args...))
+	p.rest = ""
+	p.err = cmp.Or(p.err, fmt.Errorf(format, args...))
 	return nil
 }
 
@@ -51,10 +61,15 @@ func (p *ruleParser) take(word string) (found bool) {
 func (p *ruleParser) either(depth int) (all [][]matcher) {
 	for more := true; more; more = p.take("||") {
 		part := p.both(depth)
-		if last := len(all) - 1; last >= 0 && address(all[last]) && len(part) == 1 && address(part[0]) {
-			all[last][0].args, part = append(all[last][0].args, part[0][0].args...), nil // a route has one list
+		last := len(all) - 1
+		if last >= 0 && address(all[last]) && len(part) == 1 && address(part[0]) {
+			// A route has one list of addresses.
+			list := &all[last][0]
+			list.args = append(list.args, part[0][0].args...)
+			continue
 		}
-		if all = append(all, part...); len(all) > maxAlternatives {
+		all = append(all, part...)
+		if len(all) > maxAlternatives {
 			return p.fail("the rule has too many alternatives")
 		}
 	}
@@ -88,7 +103,7 @@ func (p *ruleParser) single(depth int) [][]matcher {
 			if len(one) != 1 {
 				return p.fail("sluice has no rule for what a request must not be")
 			}
-			not = append(not, matcher{one[0].name, one[0].args, !one[0].not})
+			not = append(not, matcher{name: one[0].name, args: one[0].args, not: !one[0].not})
 		}
 		return [][]matcher{not}
 	case p.take("("):
@@ -98,6 +113,11 @@ func (p *ruleParser) single(depth int) [][]matcher {
 		}
 		return inner
 	}
+	return p.condition()
+}
+
+// condition reads a name with its arguments in brackets.
+func (p *ruleParser) condition() [][]matcher {
 	name, rest, found := strings.Cut(p.rest, "(")
 	if !found || strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ ") != "" {
 		return p.fail("%q is not a condition", p.rest)
@@ -105,14 +125,16 @@ func (p *ruleParser) single(depth int) [][]matcher {
 	p.rest = rest
 	m := matcher{name: strings.TrimSpace(name)}
 	for more := true; more; more = p.take(",") {
-		if p.space(); strings.IndexAny(p.rest, "`\"'") != 0 {
+		p.space()
+		if strings.IndexAny(p.rest, "`\"'") != 0 {
 			return p.fail("%s has an argument without quotes", m.name)
 		}
 		value, rest, closed := strings.Cut(p.rest[1:], p.rest[:1])
 		if !closed {
 			return p.fail("%s has an argument that is not closed", m.name)
 		}
-		m.args, p.rest = append(m.args, value), rest
+		m.args = append(m.args, value)
+		p.rest = rest
 	}
 	if !p.take(")") {
 		return p.fail("%s is not closed", m.name)

@@ -38,7 +38,8 @@ func (m *migration) service(name string, share float64, depth int) (parts []part
 		p.service.Upstreams = m.balancer(v.Get("loadBalancer"), &p.service)
 		return []part{p}, true
 	}
-	list, total := weighted.Get("services").List(), 0.0
+	list := weighted.Get("services").List()
+	total := 0.0
 	weight := func(w draft.Value) float64 {
 		if n := w.Get("weight"); n.Exists() {
 			return float64(max(n.Int(), 0))
@@ -65,7 +66,8 @@ func (m *migration) mirroring(v draft.Value, share float64, depth int) ([]part, 
 	for _, mirror := range v.Get("mirrors").List() {
 		mirror.Done()
 		percent := min(mirror.Get("percent").Int(), 100)
-		switch copies, _ := m.service(mirror.Get("name").Text(), float64(percent)/100, depth+1); {
+		copies, _ := m.service(mirror.Get("name").Text(), float64(percent)/100, depth+1)
+		switch {
 		case percent <= 0: // Traefik's default
 		case ok && len(copies) > 0:
 			parts[0].mirrors = append(parts[0].mirrors, copies...)
@@ -107,9 +109,12 @@ func sticky(v draft.Value) *conf.Sticky {
 		return nil
 	}
 	return &conf.Sticky{
-		Cookie: c.Get("name").Text(), Path: c.Get("path").Text(), Domain: c.Get("domain").Text(),
-		SameSite: strings.ToLower(c.Get("sameSite").Text()), Secure: c.Get("secure").Bool(false),
-		For: duration(c.Get("maxAge")),
+		Cookie:   c.Get("name").Text(),
+		Path:     c.Get("path").Text(),
+		Domain:   c.Get("domain").Text(),
+		SameSite: strings.ToLower(c.Get("sameSite").Text()),
+		Secure:   c.Get("secure").Bool(false),
+		For:      duration(c.Get("maxAge")),
 	}
 }
 
@@ -125,7 +130,8 @@ func (m *migration) balancer(v draft.Value, s *conf.Service) (list []conf.Upstre
 			continue
 		}
 		if u.Scheme == "h2c" {
-			u.Scheme, s.Protocol = "http", "h2c"
+			u.Scheme = "http"
+			s.Protocol = "h2c"
 		}
 		if !server.Get("preservePath").Bool(v.Get("preservePath").Bool(false)) {
 			u.Path, u.RawPath = "", "" // Traefik ignores it
@@ -136,19 +142,30 @@ func (m *migration) balancer(v draft.Value, s *conf.Service) (list []conf.Upstre
 		}
 	}
 	if h := v.Get("healthCheck"); h.Exists() {
-		s.Health = &conf.Health{Path: h.Get("path").Text(), Interval: duration(h.Get("interval")),
-			Timeout: duration(h.Get("timeout"))}
+		s.Health = &conf.Health{
+			Path:     h.Get("path").Text(),
+			Interval: duration(h.Get("interval")),
+			Timeout:  duration(h.Get("timeout")),
+		}
 	}
 	s.Sticky = sticky(v.Get("sticky"))
 	transport, _, _ := strings.Cut(v.Get("serversTransport").Text(), "@")
-	t := m.http.Get("serversTransports").Get(transport)
-	tls := conf.UpstreamTLS{ServerName: t.Get("serverName").Text(),
-		InsecureSkipVerify: t.Get("insecureSkipVerify").Bool(false)}
+	serversTransport(m.http.Get("serversTransports").Get(transport), s)
+	return list
+}
+
+// serversTransport carries over the settings of connections to a service, which may be absent.
+func serversTransport(t draft.Value, s *conf.Service) {
+	tls := conf.UpstreamTLS{
+		ServerName:         t.Get("serverName").Text(),
+		InsecureSkipVerify: t.Get("insecureSkipVerify").Bool(false),
+	}
 	if ca := t.Get("rootCAs").Texts(); len(ca) > 0 {
 		tls.CA = ca[0]
 	}
 	if own := t.Get("certificates").List(); len(own) > 0 {
-		tls.Cert, tls.Key = own[0].Get("certFile").Text(), own[0].Get("keyFile").Text()
+		tls.Cert = own[0].Get("certFile").Text()
+		tls.Key = own[0].Get("keyFile").Text()
 	}
 	if tls != (conf.UpstreamTLS{}) {
 		s.TLS = &tls
@@ -156,7 +173,6 @@ func (m *migration) balancer(v draft.Value, s *conf.Service) (list []conf.Upstre
 	s.MaxIdle = int(max(t.Get("maxIdleConnsPerHost").Int(), 0))
 	s.Timeout.Request = cmp.Or(duration(t.Get("forwardingTimeouts").Get("responseHeaderTimeout")), noLimit)
 	s.Timeout.Connect = duration(t.Get("forwardingTimeouts").Get("dialTimeout"))
-	return list
 }
 
 func duration(v draft.Value) conf.Duration { return draft.Duration(v.Text()) }

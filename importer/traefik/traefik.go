@@ -17,10 +17,10 @@ type migration struct {
 	draft  *draft.Draft
 	root   draft.Value
 	http   draft.Value
-	points map[string]*point    // entry points by name
-	main   []*point             // those whose routers are carried over
-	order  map[draft.Source]int // of the routers in the files
-	// The routes that answer with TLS and without, in order of priority.
+	points map[string]*entryPoint // entry points by name
+	main   []*entryPoint          // those whose routers are carried over
+	order  map[draft.Source]int   // of the routers in the files
+	// The routes for requests with TLS and without, in order of priority.
 	secure, plain []*draft.Route
 	client        *conf.ClientTLS // the certificates that clients must show
 	// resolver is the name of Traefik's settings by which it obtains certificates, "" without any.
@@ -33,8 +33,12 @@ func Read(path string) (*draft.Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &migration{draft: &draft.Draft{Folder: draft.FolderOf(path), Remarks: remarks}, root: root,
-		http: root.Get("http"), order: map[draft.Source]int{}}
+	m := &migration{
+		draft: &draft.Draft{Folder: draft.FolderOf(path), Remarks: remarks},
+		root:  root,
+		http:  root.Get("http"),
+		order: map[draft.Source]int{},
+	}
 	routers := m.http.Get("routers").Members()
 	if len(routers) == 0 {
 		return nil, errors.New(path + " has no http.routers; name the dynamic configuration, a Compose file with " +
@@ -48,7 +52,9 @@ func Read(path string) (*draft.Draft, error) {
 	for _, r := range routers {
 		m.router(r)
 	}
-	m.draft.Routes, remarks = draft.Arrange(m.draft.Schemes(m.draft.Guard(m.secure), m.draft.Guard(m.plain)))
+	secure := m.draft.Guard(m.secure)
+	plain := m.draft.Guard(m.plain)
+	m.draft.Routes, remarks = draft.Arrange(m.draft.Schemes(secure, plain))
 	m.draft.Remark(remarks...)
 	m.listeners()
 	for _, name := range []string{"services", "middlewares", "serversTransports"} {
@@ -81,35 +87,31 @@ var reasons = map[string]string{
 // router carries over a router as one or more routes.
 func (m *migration) router(r draft.Value) {
 	defer r.Done()
-	e := draft.Route{From: r.Source(), Order: m.order[r.Source()],
-		Heading: "router " + r.Key() + ", " + r.Source().String(), Value: conf.Route{Auth: "none"}}
-	name := r.Get("service").Text()
+	e := draft.Route{
+		Value:   conf.Route{Auth: "none"},
+		Heading: "router " + r.Key() + ", " + r.Source().String(),
+		From:    r.Source(),
+		Order:   m.order[r.Source()],
+	}
 	secure, plain := m.reach(r, &e)
 	c := chain{migration: m, element: &e}
-	seen := map[string]bool{}
-	for _, p := range slices.Concat(secure, plain) {
-		for _, name := range p.middlewares.Texts() {
-			if !seen[name] && !p.redirects {
-				seen[name] = true
-				c.use(name, p.middlewares, 0)
-			}
-		}
-	}
-	for _, name := range r.Get("middlewares").Texts() {
-		c.use(name, r.Get("middlewares"), 0)
-	}
+	c.useAll(r, slices.Concat(secure, plain))
 	if parents := r.Get("parentRefs"); parents.Exists() {
 		draft.Close(&e, parents.Source(), "the rules and middlewares of other routers are not carried over to this one")
 	}
+	name := r.Get("service").Text()
 	services, ok := m.service(name, 1, 0)
-	upgrades := c.upgrades || !slices.ContainsFunc(plain, func(p *point) bool { return !p.redirects })
-	missing := !ok && !strings.HasPrefix(name+"@", "noop@") && len(c.redirects) == 0 && (len(secure) > 0 || !upgrades)
+	upgrades := c.upgrades || !slices.ContainsFunc(plain, func(p *entryPoint) bool { return !p.redirects })
+	onlyRedirects := len(c.redirects) > 0 || (upgrades && len(secure) == 0)
+	isNoop := strings.HasPrefix(name+"@", "noop@")
+	missing := !ok && !isNoop && !onlyRedirects
 	if missing && strings.HasSuffix(name, "@internal") {
 		m.draft.Remark(r.Get("service").Lost("see the web page and the metrics on the admin address")...)
 		return
 	}
 	if missing {
-		e.Value.Service, e.Incomplete = cmp.Or(name, "name-the-service"), true
+		e.Value.Service = cmp.Or(name, "name-the-service")
+		e.Incomplete = true
 		e.Note(cmp.Or(r.Get("service").Source(), r.Source()), "the service is not here"+elsewhere)
 	}
 	if len(secure) > 0 {
@@ -122,7 +124,8 @@ func (m *migration) router(r draft.Value) {
 	rule := r.Get("rule")
 	alternatives, err := parseRule(rule.Text())
 	if err != nil {
-		e.Off, e.Vague, alternatives = true, !e.Off, [][]matcher{nil}
+		loseConditions(&e)
+		alternatives = [][]matcher{nil}
 		e.Note(cmp.Or(rule.Source(), r.Source()), err.Error())
 	}
 	for _, conditions := range alternatives {
@@ -140,25 +143,35 @@ func (m *migration) router(r draft.Value) {
 	}
 }
 
+// loseConditions makes a comment of a route with conditions that sluice cannot match. One that is a comment already,
+// because of its entry points, has no requests here that it could protect.
+func loseConditions(e *draft.Route) {
+	if !e.Off {
+		e.Off = true
+		e.Vague = true
+	}
+}
+
 // elsewhere ends the remarks about parts of the configuration that are in other files.
 const elsewhere = " (import the folder with all files of Traefik)"
 
 // add returns the routes for conditions that hold together.
 func (m *migration) add(e draft.Route, conditions []matcher, rule draft.Value, services []part,
 	c *chain) (routes []*draft.Route) {
-	where := match{hosts: []string{""}, paths: []string{"/*"}}
+	where := matchAll()
 	for _, condition := range conditions {
 		if why := where.apply(condition, &e.Value); why != "" {
 			at := rule.Source()
-			if at.Text = condition.name; !strings.HasPrefix(condition.name, "Header") &&
-				!strings.HasPrefix(condition.name, "Query") {
-				at.Text += "(`" + strings.Join(condition.args, "`, `") + "`)" // those may be credentials
-			}
+			at.Text = condition.redacted()
 			e.Note(at, why)
 		}
 	}
-	e.Vague = e.Vague || where.vague && !e.Off
-	e.Off, e.Except, e.Fit, e.Matches = e.Off || where.vague, where.except, where.fit, where.matches
+	if where.vague {
+		loseConditions(&e)
+	}
+	e.Except = where.except
+	e.Fit = where.fit
+	e.Matches = where.matches
 	for _, host := range where.hosts {
 		if c.allowedHosts.Exists() && !slices.Contains(c.allowedHosts.Texts(), host) {
 			draft.Close(&e, c.allowedHosts.Source(), "the route is for other hosts, too")
@@ -166,8 +179,9 @@ func (m *migration) add(e draft.Route, conditions []matcher, rule draft.Value, s
 		for _, path := range where.paths {
 			for _, path := range c.split(path) {
 				one := e
-				one.Value.Hosts, one.Value.Path = conf.OneHost(host), path
-				m.answer(&one, services, c)
+				one.Value.Hosts = conf.OneHost(host)
+				one.Value.Path = path
+				m.setTarget(&one, services, c)
 				routes = append(routes, &one)
 				e.Heading = ""
 			}
@@ -176,18 +190,22 @@ func (m *migration) add(e draft.Route, conditions []matcher, rule draft.Value, s
 	return routes
 }
 
-// answer says where the requests of a route go.
-func (m *migration) answer(e *draft.Route, services []part, c *chain) {
+// setTarget says where the requests of a route go.
+func (m *migration) setTarget(e *draft.Route, services []part, c *chain) {
 	to, ok := c.redirect(e.Value.Hosts.First(), e.Value.Path)
 	if !ok {
 		e.Incomplete = true
 		e.Note(e.From, "sluice has no redirect like that of its redirectRegex; see redirect")
 	}
-	if to != nil || len(services) == 0 && e.Value.Service == "" {
-		draft.AnswerAlone(&e.Value)
-		if e.Value.Redirect = to; to == nil {
-			e.Value.Respond, e.Absent = &conf.Respond{Status: 404}, true
-		}
+	if to != nil {
+		draft.DropService(&e.Value)
+		e.Value.Redirect = to
+		return
+	}
+	if len(services) == 0 && e.Value.Service == "" {
+		draft.DropService(&e.Value)
+		e.Value.Respond = &conf.Respond{Status: 404}
+		e.Absent = true
 		return
 	}
 	change, ok := c.change(e.Value.Path)

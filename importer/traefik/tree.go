@@ -35,10 +35,12 @@ func set(n *yaml.Node, path []string, text string, line int) *yaml.Node {
 		if next == nil {
 			next = draft.Mapping(line)
 			if i == len(path)-1 {
-				next.Kind, next.Tag, next.Value = yaml.ScalarNode, draft.ListTag, text
+				next = &yaml.Node{Kind: yaml.ScalarNode, Tag: draft.ListTag, Value: text, Line: line}
 			}
 			if n.Kind != yaml.MappingNode { // a=x after a.b=y
-				n.Kind, n.Tag, n.Content = yaml.MappingNode, "!!map", nil
+				n.Kind = yaml.MappingNode
+				n.Tag = "!!map"
+				n.Content = nil
 			}
 			n.Content = append(n.Content, draft.Scalar(line, name), next)
 		}

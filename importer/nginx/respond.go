@@ -33,10 +33,11 @@ func statusOf(d *crossplane.Directive) int {
 	return status
 }
 
-// answer returns the routes of a request at a return. nginx answers before it checks allow, deny, passwords and limits.
-func (m *migration) answer(r request, d *crossplane.Directive) []*draft.Route {
+// runReturn returns the routes of a request at a return, which nginx obeys before it checks allow, deny, passwords and
+// limits.
+func (m *migration) runReturn(r request, d *crossplane.Directive) []*draft.Route {
 	m.use(d)
-	status, text := statusOf(d), d.Args[len(d.Args)-1]
+	status, text := statusOf(d), lastArg(d)
 	if text == strconv.Itoa(status) {
 		text = ""
 	}
@@ -54,16 +55,18 @@ func (m *migration) answer(r request, d *crossplane.Directive) []*draft.Route {
 	if status == 444 { // nginx closes the connection
 		status = 403
 	}
-	if text = m.resolve(&r, text); !constant(text) {
+	text = m.resolve(&r, text)
+	if !constant(text) {
 		r = r.note(d, "the text is the same for all requests: sluice has no variables in it")
 	}
 	if status == 204 || status == 304 {
 		text = ""
 	}
 	e := &draft.Route{Value: conf.Route{Respond: &conf.Respond{Status: status, Text: text}}}
-	e.Absent = status == 404 && r.route.Path == "/*" && len(r.route.Headers) == 0 && (r.at == nil || r.at.path == "/")
+	catchAll := r.route.Path == "/*" && len(r.route.Headers) == 0 && (r.at == nil || r.at.path == "/")
+	e.Absent = status == 404 && catchAll
 	if status < 400 || text != "" {
-		m.answerHeaders(r.scope, e.Value.Respond)
+		m.fixedHeaders(r.scope, e.Value.Respond)
 	}
 	return []*draft.Route{m.finish(r, e)}
 }
@@ -71,13 +74,13 @@ func (m *migration) answer(r request, d *crossplane.Directive) []*draft.Route {
 // errorPages carries over the pages of a server for errors of its own, when their files are here.
 func (m *migration) errorPages(s *server) {
 	for _, d := range s.scope.all("error_page") {
-		if len(d.Args) < 2 || !strings.HasPrefix(d.Args[len(d.Args)-1], "/") {
+		if len(d.Args) < 2 || !strings.HasPrefix(lastArg(d), "/") {
 			continue
 		}
-		page := d.Args[len(d.Args)-1]
+		page := lastArg(d)
 		within := s.scope
 		for _, l := range s.scope.own("location") {
-			if len(l.Args) > 0 && l.Args[len(l.Args)-1] == page && handler(s.scope.inner(l)) == nil {
+			if len(l.Args) > 0 && lastArg(l) == page && handler(s.scope.inner(l)) == nil {
 				within = s.scope.inner(l)
 				m.useAll(l) // the page itself
 			}
@@ -99,15 +102,14 @@ func (m *migration) errorPages(s *server) {
 	}
 }
 
-// answerHeaders carries over the header of a fixed answer.
-func (m *migration) answerHeaders(s *scope, r *conf.Respond) {
+// fixedHeaders carries over the headers of a fixed response.
+func (m *migration) fixedHeaders(s *scope, r *conf.Respond) {
 	if kind := s.one("default_type"); kind != nil && len(kind.Args) == 1 && r.Text != "" {
 		m.use(kind)
 		r.Type = kind.Args[0]
 	}
 	for _, d := range s.all("add_header") {
-		if len(d.Args) < 2 || variable.MatchString(d.Args[1]) ||
-			strings.HasPrefix(strings.ToLower(d.Args[0]), "access-control-") {
+		if len(d.Args) < 2 || variable.MatchString(d.Args[1]) || isCORSHeader(d.Args[0]) {
 			continue
 		}
 		m.use(d)
@@ -126,35 +128,56 @@ var upgrade = regexp.MustCompile(`^https://([^/:]+?)(?::\d+)?\{path\}$`)
 
 // redirect returns the route of a request that is sent to a target.
 func (m *migration) redirect(r request, d *crossplane.Directive, status int, target string) []*draft.Route {
-	to := withoutArguments(replaceVariable(m.resolve(&r, target), "scheme", r.scheme))
-	address, query, hasQuery := strings.Cut(to, "?")
-	if hasQuery {
-		query = "?" + query // there $request_uri has the client's query
-	}
-	to = replaceVariable(address, "request_uri", r.original()) + query
-	// Where the target has the client's whole path, it keeps /old and /old/ apart.
-	before, after, found := strings.Cut(to, r.original())
-	if found && !constant(r.original()) && strings.Count(before, "/") <= 2 && !strings.HasPrefix(before, "/") {
-		to = before + "${" + wholePath + "}" + after
-	}
-	to, ok := m.template(&r, to)
-	if path, local := strings.CutPrefix(to, r.scheme+"://{host}"); local &&
-		(strings.HasPrefix(path, "/") || strings.HasPrefix(path, "{path}")) {
-		to = path
-	}
+	to, ok := m.redirectTarget(&r, target)
 	e := &draft.Route{Value: conf.Route{Redirect: &conf.Redirect{To: to, Status: strconv.Itoa(status)}}}
 	if !ok {
 		e.Incomplete = true
 		e.Note(source(d), "sluice has no such variable; see redirect")
 	}
-	same := to
-	if constant(r.original()) {
-		same = strings.TrimSuffix(to, r.original()) + "{path}"
-	}
-	if found := upgrade.FindStringSubmatch(same); found != nil && r.scheme == "http" {
-		m.askedHost = m.askedHost || found[1] != "{host}"
-		e.Value.HTTPSOnly = found[1] == "{host}" || found[1] == r.host ||
-			r.host == "" && slices.Contains(r.server.hosts, found[1])
-	}
+	e.Value.HTTPSOnly = m.upgradesToHTTPS(&r, to)
 	return []*draft.Route{m.finish(r, e)}
+}
+
+// redirectTarget returns the target of a redirect with placeholders. ok is false when it has a variable without one.
+func (m *migration) redirectTarget(r *request, target string) (to string, ok bool) {
+	to = replaceVariable(m.resolve(r, target), "scheme", r.scheme)
+	to = withoutArguments(to)
+	address, query, hasQuery := strings.Cut(to, "?")
+	to = replaceVariable(address, "request_uri", r.original())
+	if hasQuery {
+		to += "?" + query // there $request_uri has the client's query
+	}
+
+	// Where the target has the client's whole path, it keeps /old and /old/ apart.
+	before, after, found := strings.Cut(to, r.original())
+	followsHost := strings.Count(before, "/") <= 2 && !strings.HasPrefix(before, "/")
+	if found && followsHost && !constant(r.original()) {
+		to = before + "${" + wholePath + "}" + after
+	}
+
+	to, ok = m.template(r, to)
+	if path, local := strings.CutPrefix(to, r.scheme+"://{host}"); local && begins(path, "/", "{path}") {
+		to = path
+	}
+	return to, ok
+}
+
+// upgradesToHTTPS reports whether a redirect sends plain requests to the same host and path with TLS.
+func (m *migration) upgradesToHTTPS(r *request, to string) bool {
+	if constant(r.original()) {
+		to = strings.TrimSuffix(to, r.original()) + "{path}"
+	}
+	found := upgrade.FindStringSubmatch(to)
+	if found == nil || r.scheme != "http" {
+		return false
+	}
+	host := found[1]
+	if host == "{host}" {
+		return true
+	}
+	m.dependsOnHost = true
+	if r.host == "" {
+		return slices.Contains(r.server.hosts, host)
+	}
+	return host == r.host
 }

@@ -10,15 +10,15 @@ import (
 	"sluice/importer/draft"
 )
 
-// point is an entry point: an address on which Traefik listens.
-type point struct {
+// entryPoint is an entry point: an address on which Traefik listens.
+type entryPoint struct {
 	name      string
 	address   string
 	source    draft.Value
 	tls       bool
 	redirects bool // to HTTPS, for all routers
-	usual     bool // routers that name no entry point have this one
-	used      bool // a router answers on it
+	isDefault bool // routers that name no entry point have this one
+	used      bool // a router is served on it
 
 	middlewares, options draft.Value // for all of its routers
 }
@@ -29,23 +29,13 @@ var usual = map[string]string{"web": ":80", "http": ":80", "websecure": ":443", 
 
 // entryPoints finds the entry points that routers use. Those of the web are one site; otherwise it is the first.
 func (m *migration) entryPoints(routers []draft.Value) {
-	m.points = map[string]*point{}
+	m.points = map[string]*entryPoint{}
 	static := m.root.Get("entryPoints")
 	add := func(name string) {
-		if name = strings.ToLower(name); m.points[name] != nil {
-			return
+		name = strings.ToLower(name)
+		if m.points[name] == nil {
+			m.points[name] = m.entryPoint(name, static.Get(name))
 		}
-		v := static.Get(name)
-		p := &point{name: name, address: strings.TrimSuffix(v.Get("address").Text(), "/tcp"), source: v}
-		p.address = cmp.Or(p.address, usual[name])
-		tls := v.Get("http").Get("tls")
-		p.tls = tls.Exists() && tls.Text() != "false" || strings.HasSuffix(p.address, ":443")
-		p.middlewares, p.options = v.Get("http").Get("middlewares"), tls.Get("options")
-		p.redirects = v.Get("http").Get("redirections").Get("entryPoint").Exists()
-		p.usual = v.Get("asDefault").Bool(false)
-		m.resolver = cmp.Or(m.resolver, v.Get("http").Get("tls").Get("certResolver").Text())
-		v.Get("http").Done()
-		m.points[name] = p
 	}
 	for _, entry := range static.Members() {
 		add(entry.Key())
@@ -58,7 +48,34 @@ func (m *migration) entryPoints(routers []draft.Value) {
 	if len(m.points) == 0 {
 		add("web")
 	}
+	m.main = m.pointsWhere((*entryPoint).site)
+	if len(m.main) == 0 {
+		m.main = m.pointsOf(routers[0])
+	}
 }
+
+// entryPoint returns the entry point with these static settings, which may be absent.
+func (m *migration) entryPoint(name string, v draft.Value) *entryPoint {
+	address := strings.TrimSuffix(v.Get("address").Text(), "/tcp")
+	address = cmp.Or(address, usual[name])
+	http := v.Get("http")
+	defer http.Done()
+	tls := http.Get("tls")
+	m.resolver = cmp.Or(m.resolver, tls.Get("certResolver").Text())
+	return &entryPoint{
+		name:        name,
+		address:     address,
+		source:      v,
+		tls:         enabled(tls) || strings.HasSuffix(address, ":443"),
+		redirects:   http.Get("redirections").Get("entryPoint").Exists(),
+		isDefault:   v.Get("asDefault").Bool(false),
+		middlewares: http.Get("middlewares"),
+		options:     tls.Get("options"),
+	}
+}
+
+// enabled reports whether a section is there. A label can turn it off with false.
+func enabled(section draft.Value) bool { return section.Exists() && section.Text() != "false" }
 
 // trusts reports whether an entry point names the proxies in front of it.
 func (m *migration) trusts() bool {
@@ -71,39 +88,54 @@ func (m *migration) trusts() bool {
 }
 
 // site reports whether the entry point is for browsers and API clients in general.
-func (p *point) site() bool {
+func (p *entryPoint) site() bool {
 	return strings.HasSuffix(p.address, ":80") || strings.HasSuffix(p.address, ":443")
 }
 
-// reach returns the entry points on which a router answers with TLS and without. The routes of sluice answer on every
-// listener, so a router that only answers on another port than those of the web is a comment.
-func (m *migration) reach(r draft.Value, e *draft.Route) (secure, plain []*point) {
-	var points []*point
+// pointsWhere returns the entry points that meet a condition, by name.
+func (m *migration) pointsWhere(meets func(*entryPoint) bool) (points []*entryPoint) {
+	for _, name := range slices.Sorted(maps.Keys(m.points)) {
+		if p := m.points[name]; meets(p) {
+			points = append(points, p)
+		}
+	}
+	return points
+}
+
+// pointsOf returns the entry points that a router names, or else the default ones, or else all but Traefik's own.
+func (m *migration) pointsOf(r draft.Value) (points []*entryPoint) {
 	for _, name := range r.Get("entryPoints").Texts() {
 		points = append(points, m.points[strings.ToLower(name)])
 	}
-	all := slices.SortedFunc(maps.Values(m.points), func(a, b *point) int { return cmp.Compare(a.name, b.name) })
-	if len(points) == 0 { // on the usual ones, or else on all
-		chosen := slices.ContainsFunc(all, func(p *point) bool { return p.usual })
-		points = slices.DeleteFunc(slices.Clone(all), func(p *point) bool {
-			return chosen && !p.usual || !chosen && p.name == "traefik"
-		})
+	if len(points) == 0 {
+		points = m.pointsWhere(func(p *entryPoint) bool { return p.isDefault })
 	}
-	if m.main == nil { // the entry points of the web, or else those of the first router
-		if m.main = slices.DeleteFunc(all, func(p *point) bool { return !p.site() }); len(m.main) == 0 {
-			m.main = points
-		}
+	if len(points) == 0 {
+		points = m.pointsWhere(func(p *entryPoint) bool { return p.name != "traefik" })
 	}
-	if !slices.ContainsFunc(points, func(p *point) bool { return slices.Contains(m.main, p) }) {
+	return points
+}
+
+// reach returns the entry points on which a router is served with TLS and without. The routes of sluice are served on
+// every listener, so a router that is only on another port than those of the web is a comment.
+func (m *migration) reach(r draft.Value, e *draft.Route) (secure, plain []*entryPoint) {
+	points := m.pointsOf(r)
+	if !slices.ContainsFunc(points, func(p *entryPoint) bool { return slices.Contains(m.main, p) }) {
 		e.Off = true
 		e.Note(r.Get("entryPoints").Source(),
 			"routes of sluice answer on every listener; put this one into a configuration of its own if "+
 				"others must not reach it")
 	}
-	tls := r.Get("tls").Exists() && r.Get("tls").Text() != "false"
+	tls := enabled(r.Get("tls"))
 	for _, p := range points {
-		p.used = p.used || !e.Off
-		p.tls = p.tls || tls && !e.Off && (len(points) == 1 || !p.redirects && strings.Contains(p.name, "secure"))
+		if !e.Off {
+			p.used = true
+			// The static configuration, which says whether an entry point has TLS, may be missing.
+			looksSecure := !p.redirects && strings.Contains(p.name, "secure")
+			if tls && (len(points) == 1 || looksSecure) {
+				p.tls = true
+			}
+		}
 		switch {
 		case p.tls:
 			secure = append(secure, p)
@@ -157,9 +189,7 @@ func (m *migration) acme() *conf.ACME {
 		a.Email = ""
 	}
 	for _, e := range m.draft.Routes {
-		host := e.Value.Hosts.First()
-		if !e.Off && strings.Contains(host, ".") && !strings.HasPrefix(host, "*") &&
-			!strings.HasSuffix(host, ".invalid") && !strings.HasSuffix(host, ".localhost") {
+		if host := e.Value.Hosts.First(); !e.Off && isPublicName(host) {
 			draft.Add(&a.Domains, host)
 		}
 	}
@@ -168,6 +198,14 @@ func (m *migration) acme() *conf.ACME {
 		return nil
 	}
 	return a
+}
+
+// isPublicName reports whether a host is one name for which a public CA may issue a certificate.
+func isPublicName(host string) bool {
+	if strings.HasSuffix(host, ".invalid") || strings.HasSuffix(host, ".localhost") {
+		return false
+	}
+	return strings.Contains(host, ".") && !strings.HasPrefix(host, "*")
 }
 
 func (m *migration) certificates() (list []conf.Certificate) {
@@ -187,7 +225,7 @@ func (m *migration) certificates() (list []conf.Certificate) {
 
 // certificate carries over that a router asks clients for certificates. The listener makes a credential of them, which
 // its routes require.
-func (m *migration) certificate(r draft.Value, points []*point, e *draft.Route) {
+func (m *migration) certificate(r draft.Value, points []*entryPoint, e *draft.Route) {
 	named := r.Get("tls").Get("options")
 	for _, p := range points {
 		if !named.Exists() {
@@ -205,8 +243,9 @@ func (m *migration) certificate(r draft.Value, points []*point, e *draft.Route) 
 		return
 	}
 	e.Value.Auth = "required"
-	if ca := auth.Get("caFiles").Texts(); len(ca) > 0 && kind == "RequireAndVerifyClientCert" &&
-		(m.client == nil || m.client.CA == ca[0]) {
+	ca := auth.Get("caFiles").Texts()
+	verifies := kind == "RequireAndVerifyClientCert" && len(ca) > 0
+	if verifies && (m.client == nil || m.client.CA == ca[0]) {
 		m.client = &conf.ClientTLS{CA: ca[0], Mode: "optional", Subject: "common_name"}
 		return
 	}
