@@ -18,7 +18,8 @@ import (
 
 func newAddressList() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "address-list", Short: "Lists of networks that are refused, or never refused, on every node",
+		Use:   "address-list",
+		Short: "Lists of networks that are refused, or never refused, on every node",
 		Long: `An address list is in force until it is deleted, in addition to waf.ip in the configuration.
 For entries that expire, see sluice ban and sluice allow.`,
 		Example: `  sluice address-list set scanners --deny 203.0.113.0/24,2001:db8::/32 --reason "ticket 7"
@@ -28,16 +29,22 @@ For entries that expire, see sluice ban and sluice allow.`,
 	}
 	a := view[store.AddressList]{newAPI(Group(cmd)), printAddressLists}
 	a.addListGetDelete(cmd, "address-lists", "address list")
-	cmd.AddCommand(addressListSet(a),
-		addressListChange(a, "add", "Add networks to a list", func(l *store.AddressList, p netip.Prefix) {
-			if !slices.Contains(l.Networks, p) {
-				l.Networks = append(l.Networks, p)
-			}
-		}),
-		addressListChange(a, "remove", "Remove networks from a list", func(l *store.AddressList, p netip.Prefix) {
-			l.Networks = slices.DeleteFunc(l.Networks, func(q netip.Prefix) bool { return q == p })
-		}))
+	cmd.AddCommand(
+		addressListSet(a),
+		addressListChange(a, "add", "Add networks to a list", addNetwork),
+		addressListChange(a, "remove", "Remove networks from a list", removeNetwork),
+	)
 	return cmd
+}
+
+func addNetwork(l *store.AddressList, p netip.Prefix) {
+	if !slices.Contains(l.Networks, p) {
+		l.Networks = append(l.Networks, p)
+	}
+}
+
+func removeNetwork(l *store.AddressList, p netip.Prefix) {
+	l.Networks = slices.DeleteFunc(l.Networks, func(q netip.Prefix) bool { return q == p })
 }
 
 func addressListSet(a view[store.AddressList]) *cobra.Command {
@@ -69,8 +76,11 @@ func addressListSet(a view[store.AddressList]) *cobra.Command {
 func addressListChange(
 	a view[store.AddressList], verb, short string, change func(*store.AddressList, netip.Prefix),
 ) *cobra.Command {
-	cmd := &cobra.Command{Use: verb + " NAME NETWORK…", Short: short,
-		Args: argsFrom(2, math.MaxInt, "a NAME and at least one NETWORK")}
+	cmd := &cobra.Command{
+		Use:   verb + " NAME NETWORK…",
+		Short: short,
+		Args:  argsFrom(2, math.MaxInt, "a NAME and at least one NETWORK"),
+	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var list store.AddressList
 		path := resource("address-lists", args[0])

@@ -11,7 +11,8 @@ import (
 
 func newAlertRule() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "alert-rule", Short: "Alert rules in the database, for every node",
+		Use:   "alert-rule",
+		Short: "Alert rules in the database, for every node",
 		Long: `An alert rule in the database replaces the rule of the same name in alerts.rules of the
 configuration, and the default rule, until it is deleted. The condition off disables a rule.
 sluice alerts rules lists all rules in force.`,

@@ -17,7 +17,8 @@ import (
 
 func newAlertCommands() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "alerts", Short: "See and silence alerts",
+		Use:   "alerts",
+		Short: "See and silence alerts",
 		Long: `Every node shows the alerts of the whole cluster. Receivers get no notifications of silenced
 alerts, but the alerts are still shown.`,
 		Example: `  sluice alerts list
@@ -25,12 +26,16 @@ alerts, but the alerts are still shown.`,
   sluice alerts test`,
 	}
 	a := newAPI(Group(cmd))
-	silences, rules := view[alert.Silence]{a, printSilences}, view[admin.AlertRule]{a, printAlertRules}
-	cmd.AddCommand(alertsList(view[alert.View]{a, printAlerts}), alertsSilence(silences),
+	silences := view[alert.Silence]{a, printSilences}
+	rules := view[admin.AlertRule]{a, printAlertRules}
+	cmd.AddCommand(
+		alertsList(view[alert.View]{a, printAlerts}),
+		alertsSilence(silences),
 		a.deleting(newCommand("unsilence SILENCE", "End a silence"), itemIn("silences"), saying("no longer silenced")),
 		silences.listing(newCommand("silences", "The silences in force"), "silences"),
 		rules.listing(newCommand("rules", "The rules in force and their sources"), "alerts/rules"),
-		alertsTest(view[alert.Delivery]{a, printDeliveries}))
+		alertsTest(view[alert.Delivery]{a, printDeliveries}),
+	)
 	return cmd
 }
 
@@ -67,13 +72,17 @@ func alertsSilence(a view[alert.Silence]) *cobra.Command {
 	f.String("for", "", "how long, such as 1h or 7d; at most 30d (required)")
 	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		body, labels := given(cmd, "rule", "for", "reason"), members{}
+		body := given(cmd, "rule", "for", "reason")
+		labels := members{}
 		for _, pair := range *pairs {
 			name, value, ok := strings.Cut(pair, "=")
 			if !ok {
 				return Usagef("--label is NAME=VALUE, not %q", pair)
 			}
-			body["labels"] = labels.with(name, value)
+			labels[name] = value
+		}
+		if len(labels) > 0 {
+			body["labels"] = labels
 		}
 		return a.show(cmd, http.MethodPost, "/api/v1/silences", body)
 	}
@@ -84,19 +93,21 @@ func alertsSilence(a view[alert.Silence]) *cobra.Command {
 func alertsTest(a view[alert.Delivery]) *cobra.Command {
 	cmd := newCommand("test", "Send a test to every receiver")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		var answer struct{ Deliveries []alert.Delivery }
-		if err := a.send(cmd, http.MethodPost, "/api/v1/alerts:test", nil, &answer); err != nil {
+		var result struct{ Deliveries []alert.Delivery }
+		if err := a.send(cmd, http.MethodPost, "/api/v1/alerts:test", nil, &result); err != nil {
 			return err
 		}
-		if len(answer.Deliveries) == 0 && a.out.format == "table" {
+		if len(result.Deliveries) == 0 && a.out.format == "table" {
 			fmt.Fprintln(cmd.ErrOrStderr(), "There is no receiver: add one to alerts in the configuration.")
 			return nil
 		}
-		failed := slices.ContainsFunc(answer.Deliveries, func(d alert.Delivery) bool { return d.Error != "" })
-		if err := a.printAll(cmd, answer.Deliveries); err != nil || !failed {
+		if err := a.printAll(cmd, result.Deliveries); err != nil {
 			return err
 		}
-		return ErrReported
+		if slices.ContainsFunc(result.Deliveries, func(d alert.Delivery) bool { return d.Error != "" }) {
+			return ErrReported
+		}
+		return nil
 	}
 	return cmd
 }

@@ -13,7 +13,7 @@ import (
 	"sluice/internal/must"
 )
 
-// api is what a command needs to call the admin API and print the answer.
+// api is what a command needs to call the admin API and print the response.
 type api struct {
 	*Target
 	out *outputFlag
@@ -23,8 +23,8 @@ type api struct {
 func newAPI(cmd *cobra.Command) api { return api{AddTarget(cmd), addOutputFlag(cmd)} }
 
 // send calls the API for a command, as a dry run if that has --dry-run.
-func (a api) send(cmd *cobra.Command, method, path string, body, answer any, header ...string) error {
-	return a.Call(cmd.Context(), method, dryRun(path, isSet(cmd, "dry-run")), body, answer, header...)
+func (a api) send(cmd *cobra.Command, method, path string, body, result any, header ...string) error {
+	return a.Call(cmd.Context(), method, dryRun(path, isSet(cmd, "dry-run")), body, result, header...)
 }
 
 // dryRun returns the path of a call that only checks, if dry is set.
@@ -51,7 +51,8 @@ func withQuery(path string, pairs ...string) string {
 // resource returns the API path of an object. Dots are escaped, because a tenant may be called "." or "..",
 // which servers interpret as path segments.
 func resource(collection, id string, verb ...string) string {
-	return "/api/v1/" + collection + "/" + strings.ReplaceAll(url.PathEscape(id), ".", "%2E") + strings.Join(verb, "")
+	id = strings.ReplaceAll(url.PathEscape(id), ".", "%2E")
+	return "/api/v1/" + collection + "/" + id + strings.Join(verb, "")
 }
 
 // newCommand returns a command with the one argument that use names, or with none.
@@ -69,18 +70,18 @@ type view[T any] struct {
 	table func(io.Writer, []T)
 }
 
-// oneOf returns a view for calls that answer with one object.
+// oneOf returns a view for calls that return one object.
 func oneOf[T any](a api, print func(io.Writer, *T)) view[T] {
 	return view[T]{a, func(w io.Writer, list []T) { print(w, &list[0]) }}
 }
 
 // show calls the API and prints the object in the response.
 func (v view[T]) show(cmd *cobra.Command, method, path string, body any, header ...string) error {
-	var answer T
-	if err := v.send(cmd, method, path, body, &answer, header...); err != nil {
+	var result T
+	if err := v.send(cmd, method, path, body, &result, header...); err != nil {
 		return err
 	}
-	return v.print(cmd, answer)
+	return v.print(cmd, result)
 }
 
 func (v view[T]) print(cmd *cobra.Command, one T) error {
@@ -115,11 +116,11 @@ func (v view[T]) listing(cmd *cobra.Command, collection string, filters ...strin
 // listingWhole makes cmd list a collection that has no pages.
 func (v view[T]) listingWhole(cmd *cobra.Command, collection string) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		var answer struct{ Items []T }
-		if err := v.get(cmd.Context(), "/api/v1/"+collection, &answer); err != nil {
+		var result struct{ Items []T }
+		if err := v.get(cmd.Context(), "/api/v1/"+collection, &result); err != nil {
 			return err
 		}
-		return v.printAll(cmd, answer.Items)
+		return v.printAll(cmd, result.Items)
 	}
 	return cmd
 }
@@ -152,11 +153,11 @@ func (v view[T]) posting(cmd *cobra.Command, path pathOf, flags ...string) *cobr
 func (a api) deleting(cmd *cobra.Command, path pathOf, done func(id string) string) *cobra.Command {
 	addOptionalReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		err := a.send(cmd, http.MethodDelete, withFlags(path(args), cmd, "reason"), nil, nil)
-		if err == nil {
-			fmt.Fprintln(cmd.OutOrStdout(), done(args[len(args)-1]))
+		if err := a.send(cmd, http.MethodDelete, withFlags(path(args), cmd, "reason"), nil, nil); err != nil {
+			return err
 		}
-		return err
+		fmt.Fprintln(cmd.OutOrStdout(), done(args[len(args)-1]))
+		return nil
 	}
 	return cmd
 }
@@ -188,7 +189,7 @@ func (v view[T]) put(cmd *cobra.Command, path string, body members) error {
 func (v view[T]) addListGetDelete(cmd *cobra.Command, collection, thing string) {
 	list := v.listing(newCommand("list", "List all", "ls"), collection, "query")
 	list.Flags().StringP("query", "q", "", "part of the name or content")
+	get := v.getting(newCommand("get NAME", "Show one "+thing), itemIn(collection))
 	remove := newCommand("delete NAME", "Delete it on every node", "rm")
-	cmd.AddCommand(list, v.getting(newCommand("get NAME", "Show one "+thing), itemIn(collection)),
-		v.deleting(remove, itemIn(collection), saying("%s is deleted")))
+	cmd.AddCommand(list, get, v.deleting(remove, itemIn(collection), saying("%s is deleted")))
 }

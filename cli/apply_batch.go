@@ -11,18 +11,18 @@ import (
 	"sluice/admin"
 )
 
-// tenant returns the id of the tenant that c changes; false: it changes something else.
-func (c change) tenant() (string, bool) { return strings.CutPrefix(c.name, "tenants.") }
+// tenantPrefix begins the names of tenants' changes.
+const tenantPrefix = "tenants."
+
+func (c change) isTenant() bool { return strings.HasPrefix(c.name, tenantPrefix) }
 
 // batches yields the changes in their order: those of tenants as many as one call takes, and the others one by one.
 func batches(changes []change) iter.Seq[[]change] {
 	return func(yield func([]change) bool) {
 		for len(changes) > 0 {
 			n := 0
-			for ; n < min(len(changes), admin.MaxTenantChanges); n++ {
-				if _, ok := changes[n].tenant(); !ok {
-					break
-				}
+			for n < min(len(changes), admin.MaxTenantChanges) && changes[n].isTenant() {
+				n++
 			}
 			n = max(n, 1)
 			if !yield(changes[:n]) {
@@ -41,9 +41,9 @@ func writeTenants(ctx context.Context, t *Target, batch []change, dry bool, want
 	}
 	items := make([]members, len(batch))
 	for i, c := range batch {
-		id, _ := c.tenant()
+		id := strings.TrimPrefix(c.name, tenantPrefix)
 		items[i] = members{"id": id, "tenant": c.body(dry, want)}
-		if c.is == nil {
+		if c.after == nil {
 			items[i] = members{"id": id, "delete": true}
 		}
 		if c.etag != "" {
@@ -55,7 +55,7 @@ func writeTenants(ctx context.Context, t *Target, batch []change, dry bool, want
 
 // body returns the new object. For a dry run, it leaves out a tier that an earlier change may create.
 func (c change) body(dry bool, want *policyFile) map[string]any {
-	body := c.is
+	body := c.after
 	if tier, _ := body["tier"].(string); dry && want.Tiers[tier] != nil {
 		body = maps.Clone(body)
 		delete(body, "tier")

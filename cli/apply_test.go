@@ -7,7 +7,7 @@ import (
 )
 
 func TestTheDifferenceIsWhatHasToChange(t *testing.T) {
-	now := &decisions{policyFile{
+	now := &currentPolicies{policyFile{
 		Tiers:        map[string]map[string]any{"gold": {"requests": 5.0, "per": "1h"}, "old": {"requests": 1.0, "per": "1h"}},
 		Tenants:      map[string]map[string]any{"acme": {"tier": "gold"}, "globex": {"tier": "old", "notes": "x"}, "same": {"name": "Same"}},
 		AddressLists: map[string]map[string]any{"office": {"action": "allow"}},
@@ -21,9 +21,9 @@ func TestTheDifferenceIsWhatHasToChange(t *testing.T) {
 		for _, c := range list {
 			verb := "~"
 			switch {
-			case c.was == nil:
+			case c.before == nil:
 				verb = "+"
-			case c.is == nil:
+			case c.after == nil:
 				verb = "-"
 			}
 			b.WriteString(verb + c.name + c.etag + " ")
@@ -66,7 +66,7 @@ func TestAPolicyFileSaysWhereItIsWrong(t *testing.T) {
 
 // TestAnotherSpellingIsNoDifference: a value can be written in several ways.
 func TestAnotherSpellingIsNoDifference(t *testing.T) {
-	now := &decisions{policyFile{
+	now := &currentPolicies{policyFile{
 		Tiers:   bodies{"gold": {"requests": 5.0, "per": "1d", "burst": map[string]any{"rate": "10/s"}}},
 		Tenants: bodies{"acme": {"limit": map[string]any{"requests": 7.0, "per": "1h"}}},
 	}, nil}
@@ -130,8 +130,8 @@ func FuzzParsePolicies(f *testing.F) {
 		if err != nil {
 			return
 		}
-		for _, c := range difference(&decisions{policyFile{}, nil}, p, true) {
-			if c.is == nil {
+		for _, c := range difference(&currentPolicies{policyFile{}, nil}, p, true) {
+			if c.after == nil {
 				t.Errorf("%s is deleted, but did not exist", c.name)
 			}
 			c.diff(false)

@@ -15,10 +15,13 @@ import (
 
 func newAudit() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "audit", Short: "Show who changed what, newest first", Args: NoArgs,
+		Use:     "audit",
+		Short:   "Show who changed what, newest first",
+		Args:    NoArgs,
 		Example: "  sluice audit --kind tenant --id acme -o yaml\n  sluice audit --since 24h --operator 'auth0|ann'",
 	}
-	a, f := newAPI(cmd), cmd.Flags()
+	a := newAPI(cmd)
+	f := cmd.Flags()
 	f.String("kind", "", "only changes of this kind: tenant, tier, key, ban, bypass")
 	f.String("id", "", "only changes of the object with this id")
 	f.String("operator", "", "only changes by this operator")

@@ -21,7 +21,7 @@ type banCommand struct {
 }
 
 func newBan() *cobra.Command {
-	cmd := newEntryList(banCommand{"ban", "bans", true}, printBans)
+	cmd := newEntryList(banCommand{word: "ban", collection: "bans", bans: true}, printBans)
 	cmd.Short = "Ban addresses, countries, tenants, keys, routes and more, on every node, for a time"
 	cmd.Long = `A ban is in force on every node within a second, survives restarts and expires.
 TARGET is an address or a network, or one of
@@ -40,7 +40,7 @@ An allowance has priority over every ban; see sluice allow.`
 }
 
 func newAllow() *cobra.Command {
-	cmd := newEntryList(banCommand{"allow", "allowances", false}, printAllowances)
+	cmd := newEntryList(banCommand{word: "allow", collection: "allowances"}, printAllowances)
 	cmd.Short = "Allow an address, a network, a tenant, a subject or a key in spite of all bans"
 	cmd.Long = `An allowance has priority over every ban and denylist. An allowance for an identity, such as
 tenant=acme, subject=auth0|7 or key=PUBLIC_PART, applies once the credential has been verified,
@@ -67,10 +67,14 @@ type liftedBans struct {
 }
 
 func banLift(a view[liftedBans]) *cobra.Command {
-	cmd := &cobra.Command{Use: "lift --last TIME", Short: "End the detector's recent bans", Args: NoArgs,
+	cmd := &cobra.Command{
+		Use:   "lift --last TIME",
+		Short: "End the detector's recent bans",
+		Args:  NoArgs,
 		Long: `lift ends the bans that the detector made within the given time, on every node, and resets
 the strikes. Use it when a deployment or a configuration made customers look like attackers.
-Bans made by operators stay.`}
+Bans made by operators stay.`,
+	}
 	last := cmd.Flags().String("last", "", "how far back, such as 15m or 2h")
 	addOptionalReason(cmd)
 	cmd.Flags().Bool("dry-run", false, "show which bans would end, and end none")
@@ -91,7 +95,8 @@ func (c banCommand) add(a view[admin.Ban]) *cobra.Command {
 		}
 		return exactlyOne("TARGET, such as 203.0.113.0/24 or tenant=acme")(cmd, args[:min(len(args), 1)])
 	}
-	f, names := cmd.Flags(), []string{"for", "until", "reason"}
+	f := cmd.Flags()
+	names := []string{"for", "until", "reason"}
 	addEndFlags(cmd)
 	addDryRun(cmd)
 	addReason(cmd)
@@ -121,21 +126,23 @@ func (c banCommand) addAll(cmd *cobra.Command, a view[admin.Ban], targets []stri
 	if err := a.connect(); err != nil {
 		return err
 	}
-	const check = "?dry_run=true"
 	path := "/api/v1/" + c.collection
-	rounds, entries := []string{check, ""}, make([]admin.Ban, len(targets))
-	if isSet(cmd, "dry-run") {
-		rounds = rounds[:1]
+	entries := make([]admin.Ban, len(targets))
+	post := func(i int, dry bool) error {
+		body["target"] = targets[i]
+		return a.Call(cmd.Context(), http.MethodPost, dryRun(path, dry), body, &entries[i])
 	}
-	for _, round := range rounds {
-		for i, target := range targets {
-			body["target"] = target
-			if err := a.Call(cmd.Context(), http.MethodPost, path+round, body, &entries[i]); err != nil {
-				if round == check {
-					i = 0
-				}
-				return fmt.Errorf("%s: %w (%d of %d were added)", target, err, i, len(targets))
-			}
+	for i, target := range targets {
+		if err := post(i, true); err != nil {
+			return fmt.Errorf("%s: %w (0 of %d were added)", target, err, len(targets))
+		}
+	}
+	if isSet(cmd, "dry-run") {
+		return a.printAll(cmd, entries)
+	}
+	for i, target := range targets {
+		if err := post(i, false); err != nil {
+			return fmt.Errorf("%s: %w (%d of %d were added)", target, err, i, len(targets))
 		}
 	}
 	return a.printAll(cmd, entries)

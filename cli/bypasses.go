@@ -11,7 +11,8 @@ import (
 
 func newBypass() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "bypass", Short: "In an emergency, switch limits off for a while",
+		Use:   "bypass",
+		Short: "In an emergency, switch limits off for a while",
 		Long: `A bypass is in force on every node within a second, with or without the database, and expires.
 Requests are still counted, so the limits apply afterwards as if there had been no bypass.`,
 		Example: `  sluice bypass on --tenant acme --for 30m --reason "incident 7: their retry storm is our fault"
@@ -19,9 +20,11 @@ Requests are still counted, so the limits apply afterwards as if there had been 
   sluice bypass off k3v9q2xw7d`,
 	}
 	a := view[admin.Bypass]{newAPI(Group(cmd)), printBypasses}
-	cmd.AddCommand(bypassOn(a),
+	cmd.AddCommand(
+		bypassOn(a),
 		a.deleting(newCommand("off BYPASS", "End a bypass"), itemIn("bypasses"), saying("limits hold again")),
-		a.listing(newCommand("list", "List the bypasses in force", "ls", "status"), "bypasses"))
+		a.listing(newCommand("list", "List the bypasses in force", "ls", "status"), "bypasses"),
+	)
 	return cmd
 }
 

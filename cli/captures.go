@@ -12,7 +12,8 @@ import (
 
 func newCapture() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "capture", Short: "Log redacted headers and bodies of some requests for a while",
+		Use:   "capture",
+		Short: "Log redacted headers and bodies of some requests for a while",
 		Long: `A capture is in force on every node and ends by itself, at most seven days after its start.
 The captured requests are in the payload log: sluice logs payload.`,
 		Example: `  sluice capture start acme-500s --tenant acme --status 5xx --for 15m --reason "ticket 4711"
@@ -20,10 +21,12 @@ The captured requests are in the payload log: sluice logs payload.`,
   sluice capture stop acme-500s`,
 	}
 	a := view[admin.Capture]{newAPI(Group(cmd)), printCaptures}
-	cmd.AddCommand(captureStart(a),
-		a.deleting(newCommand("stop CAPTURE", "End a capture"), itemIn("captures"),
-			saying("payloads are logged no longer")),
-		a.listing(newCommand("list", "List the captures in force, including those of the file", "ls"), "captures"))
+	stop := newCommand("stop CAPTURE", "End a capture")
+	cmd.AddCommand(
+		captureStart(a),
+		a.deleting(stop, itemIn("captures"), saying("payloads are logged no longer")),
+		a.listing(newCommand("list", "List the captures in force, including those of the file", "ls"), "captures"),
+	)
 	return cmd
 }
 

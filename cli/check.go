@@ -23,9 +23,11 @@ func newCheck(compile func(*conf.Document) conf.Problems) *cobra.Command {
 problem with its line and column and a hint how to solve it. It exits with 0 when the file can be
 applied, even with warnings, and otherwise with 1. A token or key that lets others take over the gateway is an error
 here, although serve only warns of it.`,
-		Example: "  sluice check /etc/sluice/sluice.yaml\n  sluice check --json sluice.yaml\n  sluice check --schema > sluice.schema.json",
+		Example: `  sluice check /etc/sluice/sluice.yaml
+  sluice check --json sluice.yaml
+  sluice check --schema > sluice.schema.json`,
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 1 || len(args) == 1 && path != "" {
+			if len(args) > 1 || (len(args) == 1 && path != "") {
 				return Usagef("check takes one file, not several")
 			}
 			return nil
@@ -70,28 +72,31 @@ func check(w io.Writer, path string, asJSON bool, domains int, compile func(*con
 	case asJSON:
 		enc := json.NewEncoder(w)
 		enc.SetIndent("", "  ")
-		if err := enc.Encode(checked{path, !failed, problems}); err != nil {
+		if err := enc.Encode(checked{File: path, OK: !failed, Problems: problems}); err != nil {
 			return err
 		}
 	case len(problems) > 0:
-		if err := problems.Render(w, sources.Text, w == io.Writer(os.Stdout) && IsTerminal(os.Stdout)); err != nil {
+		color := w == io.Writer(os.Stdout) && IsTerminal(os.Stdout)
+		if err := problems.Render(w, sources.Text, color); err != nil {
 			return err
 		}
 	}
 	if failed {
 		return ErrReported
 	}
-	if !asJSON {
-		files := ""
-		if n := len(sources.Files()); n > 1 {
-			files = " in " + plural(n, "file")
-		}
-		fmt.Fprintf(w, "%s: ok: %s, %s, %s%s\n", path,
-			plural(len(doc.Listeners), "listener"), plural(len(doc.Services), "service"), plural(len(doc.Routes),
-				"route"), files)
-		if domains > 0 {
-			fmt.Fprintln(w, ordersTake(conf.TenantsACME(doc.Listeners), domains))
-		}
+	if asJSON {
+		return nil
+	}
+	files := ""
+	if n := len(sources.Files()); n > 1 {
+		files = " in " + plural(n, "file")
+	}
+	listeners := plural(len(doc.Listeners), "listener")
+	services := plural(len(doc.Services), "service")
+	routes := plural(len(doc.Routes), "route")
+	fmt.Fprintf(w, "%s: ok: %s, %s, %s%s\n", path, listeners, services, routes, files)
+	if domains > 0 {
+		fmt.Fprintln(w, ordersTake(conf.TenantsACME(doc.Listeners), domains))
 	}
 	return nil
 }

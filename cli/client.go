@@ -36,7 +36,11 @@ func (e *apiError) Error() string {
 		lines = append(lines, fmt.Sprintf("%d problems:", len(e.Errors)))
 	}
 	for _, f := range e.Errors {
-		lines = append(lines, strings.TrimPrefix(memberName(f.Pointer)+f.Parameter+": ", ": ")+f.Detail)
+		line := f.Detail
+		if where := memberName(f.Pointer) + f.Parameter; where != "" {
+			line = where + ": " + line
+		}
+		lines = append(lines, line)
 	}
 	return strings.Join(lines, "\n  ")
 }
@@ -51,7 +55,8 @@ func statusOf(err error) int {
 
 // memberName converts a JSON pointer to the usual notation, such as limit.requests.
 func memberName(pointer string) string {
-	names := strings.Split(strings.TrimPrefix(strings.TrimPrefix(pointer, "#"), "/"), "/")
+	pointer = strings.TrimPrefix(pointer, "#")
+	names := strings.Split(strings.TrimPrefix(pointer, "/"), "/")
 	for i := range names {
 		names[i] = admin.Unescape(names[i])
 	}
@@ -61,16 +66,17 @@ func memberName(pointer string) string {
 // request returns a request to the API with the operator's token.
 func (t *Target) request(ctx context.Context, method, resource string, content io.Reader) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, method, t.base+resource, content)
-	if err == nil {
-		r.Header.Set("Authorization", "Bearer "+t.secret.Reveal())
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+	r.Header.Set("Authorization", "Bearer "+t.secret.Reveal())
+	return r, nil
 }
 
-// Call calls the gateway's admin API, with body as JSON unless it is nil. It decodes a successful response into answer,
-// unless that is nil. Any other response is returned as an *apiError. header has pairs of a name and a value; those
-// with an empty value are left out.
-func (t *Target) Call(ctx context.Context, method, resource string, body, answer any, header ...string) error {
+// Call calls the gateway's admin API, with body as JSON unless it is nil. It decodes a successful response into
+// result, unless that is nil. Any other response is returned as an *apiError. header has pairs of a name and a value;
+// those with an empty value are left out.
+func (t *Target) Call(ctx context.Context, method, resource string, body, result any, header ...string) error {
 	if err := t.connect(); err != nil {
 		return err
 	}
@@ -80,7 +86,8 @@ func (t *Target) Call(ctx context.Context, method, resource string, body, answer
 		if err != nil {
 			return err
 		}
-		content, header = bytes.NewReader(text), append(header, "Content-Type", "application/json")
+		content = bytes.NewReader(text)
+		header = append(header, "Content-Type", "application/json")
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(t.timeout, time.Minute))
 	defer cancel()
@@ -107,54 +114,62 @@ func (t *Target) Call(ctx context.Context, method, resource string, body, answer
 	if err != nil {
 		return fmt.Errorf("read the answer of %s: %w", t.base, err)
 	}
-	switch {
-	case resp.StatusCode == http.StatusUnauthorized:
-		e := apiError{Title: resp.Status}
-		_ = json.Unmarshal(text, &e) // otherwise the status is reported
-		return fmt.Errorf("the gateway on %s refused the operator's token; "+
-			"does it run with another admin.token or data directory? (%v)", t.base, &e)
-	case resp.StatusCode >= 300:
-		e := &apiError{Status: resp.StatusCode, Title: resp.Status}
-		if resp.Header.Get("Content-Type") == problem.ContentType {
-			_ = json.Unmarshal(text, e) // otherwise the status is reported
-		} else if json.Unmarshal(text, answer) != nil {
-			e.Detail = fmt.Sprintf("the gateway on %s answered %s: %.200s", t.base, resp.Status, text)
-		}
-		return e
-	case answer == nil || len(text) == 0:
+	if resp.StatusCode >= 300 {
+		return t.failure(resp, text, result)
+	}
+	if result == nil || len(text) == 0 {
 		return nil
 	}
-	if raw, ok := answer.(*[]byte); ok {
+	if raw, ok := result.(*[]byte); ok {
 		*raw = text
 		return nil
 	}
-	if err := json.Unmarshal(text, answer); err != nil {
+	if err := json.Unmarshal(text, result); err != nil {
 		return fmt.Errorf("%s %s: the gateway's response cannot be decoded: %w", method, resource, err)
 	}
 	return nil
 }
 
-func (t *Target) get(ctx context.Context, resource string, answer any) error {
-	return t.Call(ctx, http.MethodGet, resource, nil, answer)
+// failure returns the error for a response that reports no success. A body that is no problem document is decoded into
+// result if it fits, because some calls describe their failure in it.
+func (t *Target) failure(resp *http.Response, body []byte, result any) error {
+	e := &apiError{Status: resp.StatusCode, Title: resp.Status}
+	switch {
+	case resp.StatusCode == http.StatusUnauthorized:
+		_ = json.Unmarshal(body, e) // otherwise the status is reported
+		return fmt.Errorf("the gateway on %s refused the operator's token; "+
+			"does it run with another admin.token or data directory? (%v)", t.base, e)
+	case resp.Header.Get("Content-Type") == problem.ContentType:
+		_ = json.Unmarshal(body, e) // otherwise the status is reported
+	case json.Unmarshal(body, result) != nil:
+		e.Detail = fmt.Sprintf("the gateway on %s answered %s: %.200s", t.base, resp.Status, body)
+	}
+	return e
+}
+
+func (t *Target) get(ctx context.Context, resource string, result any) error {
+	return t.Call(ctx, http.MethodGet, resource, nil, result)
 }
 
 // listAll returns the items of all pages of a list. path may have filters.
 func listAll[T any](ctx context.Context, t *Target, path string) ([]T, error) {
 	all := []T{}
-	for after := ""; ; {
+	after := ""
+	for {
 		var page struct {
 			Items []T
 			Next  string
 		}
-		switch err := t.get(ctx, withQuery(path, "limit", "1000", "after", after), &page); {
-		case err != nil:
+		if err := t.get(ctx, withQuery(path, "limit", "1000", "after", after), &page); err != nil {
 			return nil, err
-		case page.Items == nil: // the API returns an empty list as []
+		}
+		if page.Items == nil { // the API returns an empty list as []
 			return nil, fmt.Errorf("%s is not the admin API, which listens on admin.address", t.base)
 		}
 		all = append(all, page.Items...)
-		if after = page.Next; after == "" {
+		if page.Next == "" {
 			return all, nil
 		}
+		after = page.Next
 	}
 }

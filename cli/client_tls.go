@@ -28,15 +28,17 @@ func adminURL(a *conf.Admin) string {
 
 func isThisMachine(host string) bool {
 	ip := net.ParseIP(host)
+	if host == "localhost" || ip.IsLoopback() {
+		return true
+	}
 	own, _ := net.InterfaceAddrs() // without them, TLS is used
-	return host == "localhost" || ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
+	return slices.ContainsFunc(own, func(a net.Addr) bool {
 		network, ok := a.(*net.IPNet)
 		return ok && network.IP.Equal(ip)
 	})
 }
 
-// clientTrusting returns a client that accepts only certificates of the authorities in a file, or without one those of
-// the system.
+// clientTrusting returns a client that trusts only the CAs in a file, or without one those of the system.
 func clientTrusting(file string) (*http.Client, error) {
 	if file == "" {
 		return http.DefaultClient, nil
@@ -45,11 +47,11 @@ func clientTrusting(file string) (*http.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the authority of the admin listener: %w", err)
 	}
-	authorities := x509.NewCertPool()
-	if !authorities.AppendCertsFromPEM(textfile.Decode(text)) {
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(textfile.Decode(text)) {
 		return nil, fmt.Errorf("%s has no certificate in PEM", file)
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig = &tls.Config{RootCAs: authorities}
+	transport.TLSClientConfig = &tls.Config{RootCAs: roots}
 	return &http.Client{Transport: transport}, nil
 }

@@ -26,14 +26,16 @@ func newCluster() *cobra.Command {
 	a := newAPI(cmd)
 	show := func(use, short string, table func(io.Writer, *clusterStatus)) *cobra.Command {
 		cmd := newCommand(use, short)
-		cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
+		cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 			var s clusterStatus
 			if err := a.get(cmd.Context(), "/api/v1/cluster", &s); err != nil {
 				return err
 			}
-			if s.Troubles, err = a.troubles(cmd.Context(), false); err != nil {
+			troubles, err := a.troubles(cmd.Context(), false)
+			if err != nil {
 				return err
 			}
+			s.Troubles = troubles
 			return oneOf(a, table).print(cmd, s)
 		}
 		return cmd
@@ -41,7 +43,9 @@ func newCluster() *cobra.Command {
 	cmd.AddCommand(
 		show("status", "Show members, clocks, gossip and the authority of limits, as this node sees them", printStatus),
 		show("members", "Show only the members", printMembers),
-		newKeyring(oneOf(a, printKeyring)), newQuota(oneOf(a, printQuota)))
+		newKeyring(oneOf(a, printKeyring)),
+		newQuota(oneOf(a, printQuota)),
+	)
 	return cmd
 }
 
@@ -59,7 +63,9 @@ it into every node's configuration, and remove the old one.`,
 		},
 	}
 	keyring.AddCommand(&cobra.Command{
-		Use: "install", Short: "Give every member another key, read from standard input", Args: NoArgs,
+		Use:   "install",
+		Short: "Give every member another key, read from standard input",
+		Args:  NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			// The key is not an argument, because all users of the machine can see arguments.
 			text, err := textfile.ReadFrom(cmd.InOrStdin(), 1<<10)
@@ -70,23 +76,28 @@ it into every node's configuration, and remove the old one.`,
 				members{"secret": strings.TrimSpace(string(text))})
 		},
 	})
-	for action, short := range map[string]string{
-		"use": "Make every member encrypt with an installed key", "remove": "Make every member forget a key",
-	} {
-		keyring.AddCommand(&cobra.Command{
-			Use: action + " FINGERPRINT", Short: short,
-			Args: func(_ *cobra.Command, args []string) error {
-				if len(args) != 1 {
-					return Usagef("keyring %s takes one fingerprint; sluice cluster keyring lists them", action)
-				}
-				return nil
-			},
-			RunE: func(cmd *cobra.Command, args []string) error {
-				return a.show(cmd, http.MethodPost, "/api/v1/cluster/keys:"+action, members{"fingerprint": args[0]})
-			},
-		})
-	}
+	keyring.AddCommand(
+		keyringAction(a, "use", "Make every member encrypt with an installed key"),
+		keyringAction(a, "remove", "Make every member forget a key"),
+	)
 	return keyring
+}
+
+// keyringAction returns a command that does something with an installed key.
+func keyringAction(a view[[]admin.GossipKeys], action, short string) *cobra.Command {
+	return &cobra.Command{
+		Use:   action + " FINGERPRINT",
+		Short: short,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return Usagef("keyring %s takes one fingerprint; sluice cluster keyring lists them", action)
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.show(cmd, http.MethodPost, "/api/v1/cluster/keys:"+action, members{"fingerprint": args[0]})
+		},
+	}
 }
 
 func printKeyring(w io.Writer, list *[]admin.GossipKeys) {

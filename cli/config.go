@@ -20,10 +20,13 @@ func newConfig() *cobra.Command {
 files, with the values of variables, and with every default, which a comment marks. Secrets are
 [redacted]. With --on-disk it prints in the same form what the files say now, like nginx -T, and
 needs no gateway.`,
-		Example: "  sluice config\n  sluice config -o json | jq .routes\n  diff <(sluice config) <(sluice config --on-disk)",
-		Args:    NoArgs,
+		Example: `  sluice config
+  sluice config -o json | jq .routes
+  diff <(sluice config) <(sluice config --on-disk)`,
+		Args: NoArgs,
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
+	target := AddTarget(cmd)
+	out := addOutputFlag(cmd)
 	cmd.Flags().BoolVar(&onDisk, "on-disk", false, "read the files, and do not ask the gateway")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		read := configInForce

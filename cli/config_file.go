@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -48,8 +47,10 @@ func FindConfigQuietly(named string) string {
 // system has one, too.
 func chooseConfig(named, environment string, exists func(string) bool) (path string, chosen bool) {
 	switch {
-	case named != "" || environment != "":
-		return cmp.Or(named, environment), named == ""
+	case named != "":
+		return named, false
+	case environment != "":
+		return environment, true
 	case !exists(systemConfig):
 		return localConfig, false
 	case exists(localConfig):

@@ -49,8 +49,8 @@ func (f *newFile) add(cmd *cobra.Command) {
 	must.Do(cmd.MarkFlagFilename("config", "yaml", "yml"))
 }
 
-// free returns an error when the file exists and must not be replaced.
-func (f *newFile) free() error {
+// checkOverwrite returns an error when the file exists and must not be replaced.
+func (f *newFile) checkOverwrite() error {
 	if f.path != "-" && !f.force && exists(f.path) {
 		return fmt.Errorf("%s exists; name another file with --config, or replace it with --force", f.path)
 	}
@@ -72,10 +72,13 @@ func (f *newFile) write(cmd *cobra.Command, text []byte) error {
 		_, err := cmd.OutOrStdout().Write(text)
 		return err
 	}
-	if err := f.create(text); err != nil || !f.forService() {
+	if err := f.create(text); err != nil {
 		return err
 	}
-	return f.shareWithService(cmd)
+	if f.forService() {
+		return f.shareWithService(cmd)
+	}
+	return nil
 }
 
 // serviceGroup is the group of the system's service.
@@ -84,14 +87,24 @@ const serviceGroup = "sluice"
 // shareWithService lets the system's service read the file. While its group does not exist, as during an installation,
 // everybody must be able to.
 func (f *newFile) shareWithService(cmd *cobra.Command) error {
-	if group, err := user.LookupGroup(serviceGroup); err == nil && filepath.Clean(f.path) == systemConfig {
-		if id, err := strconv.Atoi(group.Gid); err == nil && os.Chown(f.path, -1, id) == nil {
-			return os.Chmod(f.path, 0o640)
-		}
+	if filepath.Clean(f.path) == systemConfig && changeGroup(f.path, serviceGroup) == nil {
+		return os.Chmod(f.path, 0o640)
 	}
 	cmd.PrintErrf("Everybody can read %s, because the service must. Put secrets into %s.\n", f.path,
 		filepath.Join(filepath.Dir(f.path), "environment"))
 	return os.Chmod(f.path, 0o644)
+}
+
+func changeGroup(path, name string) error {
+	group, err := user.LookupGroup(name)
+	if err != nil {
+		return err
+	}
+	id, err := strconv.Atoi(group.Gid)
+	if err != nil {
+		return err
+	}
+	return os.Chown(path, -1, id)
 }
 
 // create writes a file that only its owner can read, because it may have secrets, now or later. A file that is replaced
@@ -106,7 +119,7 @@ func (f *newFile) create(text []byte) error {
 	}
 	file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, fs.ErrExist) {
-		return f.free()
+		return f.checkOverwrite()
 	}
 	if err == nil {
 		_, err = file.Write(text)
@@ -157,22 +170,22 @@ URL of an OpenAPI document; then the file has a route for each path in it.`,
 		Example: "  sluice init\n  sluice init http://127.0.0.1:8000/openapi.json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.free(); err != nil {
+			if err := f.checkOverwrite(); err != nil {
 				return err
 			}
-			if len(args) == 0 {
-				if err := f.write(cmd, startingFile); err != nil {
-					return err
-				}
-				switch {
-				case f.forService():
-					fmt.Fprintf(cmd.ErrOrStderr(), "%s: written\n", f.path)
-				case f.path != "-":
-					fmt.Fprintf(cmd.ErrOrStderr(), "%s: change it, and start the gateway with: sluice serve\n", f.path)
-				}
-				return nil
+			if len(args) == 1 {
+				return f.fromDocument(cmd, args[0], compile)
 			}
-			return f.fromDocument(cmd, args[0], compile)
+			if err := f.write(cmd, startingFile); err != nil {
+				return err
+			}
+			switch {
+			case f.forService():
+				fmt.Fprintf(cmd.ErrOrStderr(), "%s: written\n", f.path)
+			case f.path != "-":
+				fmt.Fprintf(cmd.ErrOrStderr(), "%s: change it, and start the gateway with: sluice serve\n", f.path)
+			}
+			return nil
 		},
 	}
 	f.add(cmd)

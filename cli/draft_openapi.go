@@ -52,8 +52,9 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 		d.Title[0] += " Change this file, and start the gateway with: sluice serve"
 	} else if service := d.Services[0]; filepath.IsAbs(name) {
 		service.Value.OpenAPI = nil // the service cannot read the files of users
-		service.Remark(draft.Remark{Why: fmt.Sprintf("to check requests against %s, copy it to %s, and add openapi: {file: %s}",
-			from, filepath.Dir(systemConfig), filepath.Base(from))})
+		why := fmt.Sprintf("to check requests against %s, copy it to %s, and add openapi: {file: %s}",
+			from, filepath.Dir(systemConfig), filepath.Base(from))
+		service.Remark(draft.Remark{Why: why})
 	}
 	if err := f.draft(cmd, d, compile); err != nil {
 		return err
@@ -73,9 +74,15 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 
 // nameOf returns the name of a file in the configuration: relative to it if the file lies in its folder, or below.
 func (f *newFile) nameOf(file string) string {
-	config, noConfig := filepath.Abs(f.path)
+	if f.path == "-" {
+		return file
+	}
+	config, err := filepath.Abs(f.path)
+	if err != nil {
+		return file
+	}
 	path, err := filepath.Abs(file)
-	if f.path == "-" || noConfig != nil || err != nil {
+	if err != nil {
 		return file
 	}
 	if name, err := filepath.Rel(filepath.Dir(config), path); err == nil && filepath.IsLocal(name) {
@@ -86,37 +93,53 @@ func (f *newFile) nameOf(file string) string {
 
 // readDocument returns the content of a file or, if it is served, of a URL.
 func readDocument(ctx context.Context, from string, served bool) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, documentTimeout)
+	defer cancel()
 	var source io.ReadCloser
+	var err error
 	if served {
-		ctx, cancel := context.WithTimeout(ctx, documentTimeout)
-		defer cancel()
-		r, err := http.NewRequestWithContext(ctx, http.MethodGet, from, nil)
-		if err != nil {
-			return nil, err
-		}
-		resp, err := http.DefaultClient.Do(r)
-		if err != nil {
-			return nil, fmt.Errorf("%w; start the service first, or name a file", err)
-		}
-		if resp.StatusCode != http.StatusOK {
-			resp.Body.Close()
-			return nil, fmt.Errorf("%s answered %s; name the URL of the document itself, such as FastAPI's %s", from,
-				resp.Status, usualDocument)
-		}
-		source = resp.Body
+		source, err = fetchDocument(ctx, from)
 	} else {
-		f, err := os.Open(from)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("there is no file %s; a URL begins with http:// or https://", from)
-		} else if err != nil {
-			return nil, err
-		}
-		source = f
+		source, err = openDocument(from)
+	}
+	if err != nil {
+		return nil, err
 	}
 	defer source.Close()
 	text, err := io.ReadAll(io.LimitReader(source, waf.MaxSize+1)) // its reader refuses a larger one
-	if err == nil && bytes.HasPrefix(bytes.TrimSpace(text), []byte("<")) {
-		err = fmt.Errorf("%s is a page for people; FastAPI has the document at %s", from, usualDocument)
+	if err != nil {
+		return nil, err
 	}
-	return text, err
+	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("<")) {
+		return nil, fmt.Errorf("%s is a page for people; FastAPI has the document at %s", from, usualDocument)
+	}
+	return text, nil
+}
+
+func fetchDocument(ctx context.Context, address string) (io.ReadCloser, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return nil, fmt.Errorf("%w; start the service first, or name a file", err)
+	}
+	if resp.StatusCode != http.StatusOK {
+		resp.Body.Close()
+		return nil, fmt.Errorf("%s answered %s; name the URL of the document itself, such as FastAPI's %s",
+			address, resp.Status, usualDocument)
+	}
+	return resp.Body, nil
+}
+
+func openDocument(path string) (io.ReadCloser, error) {
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("there is no file %s; a URL begins with http:// or https://", path)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
 }

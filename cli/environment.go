@@ -22,7 +22,8 @@ func addServiceVariables(config string) {
 	}
 	text, err := os.ReadFile(serviceEnvironment)
 	if err != nil {
-		if _, unseen := os.Stat(serviceEnvironment); unseen == nil { // otherwise the configuration cannot be read either
+		// If the file cannot even be seen, the configuration cannot be read either.
+		if _, statErr := os.Stat(serviceEnvironment); statErr == nil {
 			fmt.Fprintln(os.Stderr, "The variables of the service are missing:", err)
 		}
 		return
@@ -48,8 +49,7 @@ var (
 // with its number. They cannot be made to work: systemd reads the file, and the gateway's user may not.
 func mistakesInEnvironment(text []byte) (mistakes []string) {
 	decoded := textfile.Decode(text)
-	if len(text) > 0 && (len(decoded) == 0 || text[0] != decoded[0] && text[0] != '\r' ||
-		bytes.IndexByte(text, 0) >= 0) {
+	if !isPlainUTF8(text, decoded) {
 		mistakes = append(mistakes,
 			"1: warning: systemd reads neither a byte-order mark nor UTF-16; save the file as plain UTF-8")
 	}
@@ -72,6 +72,17 @@ func mistakesInEnvironment(text []byte) (mistakes []string) {
 	return mistakes
 }
 
+// isPlainUTF8 reports whether a file is neither in UTF-16 nor begins with a byte-order mark. decoded is its text.
+func isPlainUTF8(file, decoded []byte) bool {
+	if len(file) == 0 {
+		return true
+	}
+	if len(decoded) == 0 || bytes.IndexByte(file, 0) >= 0 {
+		return false
+	}
+	return file[0] == decoded[0] || file[0] == '\r' // decoding changes the ends of lines
+}
+
 // parseEnvironment returns the variables in text by the rules of EnvironmentFile in systemd.exec(5).
 func parseEnvironment(text string) map[string]string {
 	variables := map[string]string{}
@@ -92,8 +103,12 @@ func parseEnvironment(text string) map[string]string {
 // environmentValue returns the value with which text begins, and what follows its line. Only quotes before the first
 // plain character are special.
 func environmentValue(text string) (value, rest string) {
-	var b []byte
-	quote, plain, end := byte(0), false, 0 // end is that of the value without the white space behind it
+	var (
+		b     []byte
+		quote byte // the one that is open, or 0
+		plain bool // there has been a character outside quotes
+		end   int  // of the value, without the white space behind it
+	)
 	for i := 0; i < len(text); i++ {
 		c := text[i]
 		switch {
@@ -106,7 +121,8 @@ func environmentValue(text string) (value, rest string) {
 				b = append(b, '\\')
 			}
 			b = append(b, text[i])
-			plain, end = plain || quote == 0, len(b)
+			plain = plain || quote == 0
+			end = len(b)
 		case quote != 0 && c == quote:
 			quote = 0
 		case quote != 0:
@@ -122,7 +138,8 @@ func environmentValue(text string) (value, rest string) {
 			}
 		default:
 			b = append(b, c)
-			plain, end = true, len(b)
+			plain = true
+			end = len(b)
 		}
 	}
 	return string(b[:end]), ""

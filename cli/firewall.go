@@ -20,15 +20,19 @@ import (
 
 func newFirewall() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "waf", Short: "Test requests against the firewall, and exclude rules that refuse valid requests",
+		Use:   "waf",
+		Short: "Test requests against the firewall, and exclude rules that refuse valid requests",
 		Example: `  sluice waf test '/api/items?q=1%27%20OR%201=1--'
   sluice waf test /notes/1 -H 'Content-Type: application/json' -d '{"note":"select a chair"}' --tenant acme
   sluice waf allow 01JDCN3K5T8V7XQ2M4B6A9WZ0E --reason "a forum about SQL"
   sluice waf exclude 942100 --route '/notes/*' --argument json.note --reason "a forum about SQL"`,
 	}
 	a := newAPI(Group(cmd))
-	cmd.AddCommand(firewallTest(oneOf(a, printVerdict)), firewallAllow(a),
-		firewallExclude(view[store.SecurityRule]{a, printSecurityRules}))
+	cmd.AddCommand(
+		firewallTest(oneOf(a, printVerdict)),
+		firewallAllow(a),
+		firewallExclude(view[store.SecurityRule]{a, printSecurityRules}),
+	)
 	return cmd
 }
 
@@ -62,21 +66,30 @@ exits with 1 when the request would be refused. Nothing is forwarded or counted.
 		if err != nil {
 			return err
 		}
-		// The API refuses such characters in a text.
-		unprintable := func(r rune) bool { return !unicode.IsPrint(r) && !strings.ContainsRune("\t\r\n", r) }
-		if t.Body = string(body); !utf8.Valid(body) || strings.ContainsFunc(t.Body, unprintable) {
-			t.Body, t.Base64 = base64.StdEncoding.EncodeToString(body), true
+		t.Body = string(body)
+		if !isText(body) {
+			t.Body = base64.StdEncoding.EncodeToString(body)
+			t.Base64 = true
 		}
 		var v admin.FirewallVerdict
 		if err := a.send(cmd, http.MethodPost, "/api/v1/waf:test", t, &v); err != nil {
 			return err
 		}
-		if err := a.print(cmd, v); err != nil || !v.Refused {
+		if err := a.print(cmd, v); err != nil {
 			return err
 		}
-		return ErrReported
+		if v.Refused {
+			return ErrReported
+		}
+		return nil
 	}
 	return cmd
+}
+
+// isText reports whether the API takes a body as a string, without Base64.
+func isText(body []byte) bool {
+	unprintable := func(r rune) bool { return !unicode.IsPrint(r) && !strings.ContainsRune("\t\r\n", r) }
+	return utf8.Valid(body) && !strings.ContainsFunc(string(body), unprintable)
 }
 
 // dataOf returns the body for curl's option -d.
@@ -135,17 +148,16 @@ removes it. Without --name, its name is made from its conditions.`
 		} else {
 			body["tag"] = args[0]
 		}
-		return a.put(cmd, resource("security-rules", cmp.Or(*name, exclusionName(args[0], *route, *tenant, *argument))),
-			body)
+		id := cmp.Or(*name, exclusionName(args[0], *route, *tenant, *argument))
+		return a.put(cmd, resource("security-rules", id), body)
 	}
 	return cmd
 }
 
 // exclusionName makes a name from the conditions of an exclusion, such as 942100-notes-json-note.
 func exclusionName(parts ...string) string {
-	words := strings.FieldsFunc(strings.ToLower(strings.Join(parts, "-")), func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < '0' || r > '9')
-	})
+	separates := func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }
+	words := strings.FieldsFunc(strings.ToLower(strings.Join(parts, "-")), separates)
 	name := strings.Join(words, "-")
 	return strings.TrimRight(name[:min(len(name), 60)], "-")
 }

@@ -49,7 +49,8 @@ func printFalseAlarm(w io.Writer, x *admin.FalseAlarm, dry bool) {
 	case x.Tried:
 		fmt.Fprintln(w, "tried again: the request is still refused")
 	default:
-		fmt.Fprintln(w, "not tried: no node has the request any more, so the exclusions follow its line in the access log")
+		fmt.Fprintln(w,
+			"not tried: no node has the request any more, so the exclusions follow its line in the access log")
 	}
 	atLeast := ""
 	if !x.Others.Complete {

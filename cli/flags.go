@@ -19,9 +19,11 @@ type members map[string]any
 func given(cmd *cobra.Command, names ...string) members {
 	m := members{}
 	for _, name := range names {
-		f, member := cmd.Flag(name), strings.ReplaceAll(name, "-", "_")
+		f := cmd.Flag(name)
+		member := memberFor(name)
 		text := f.Value.String()
-		switch list, isList := f.Value.(pflag.SliceValue); {
+		list, isList := f.Value.(pflag.SliceValue)
+		switch {
 		case f.Value.Type() == "string":
 			if text != "" || f.Annotations[cobra.BashCompOneRequiredFlag] != nil {
 				m[member] = text
@@ -36,11 +38,15 @@ func given(cmd *cobra.Command, names ...string) members {
 	return m
 }
 
+// memberFor returns the API's name for a flag.
+func memberFor(flag string) string { return strings.ReplaceAll(flag, "-", "_") }
+
 // changed returns the named flags that were given, as members of a merge patch: an empty text removes a setting.
 func changed(cmd *cobra.Command, names ...string) members {
 	m := members{}
 	for _, name := range names {
-		if member := strings.ReplaceAll(name, "-", "_"); cmd.Flags().Changed(name) {
+		if cmd.Flags().Changed(name) {
+			member := memberFor(name)
 			m[member] = given(cmd, name)[member]
 		}
 	}
@@ -120,7 +126,8 @@ func givenLimit(cmd *cobra.Command) (members, error) {
 	if n := must.Get(cmd.Flags().GetInt64("concurrent")); n != 0 {
 		limit["concurrent"] = n
 	}
-	switch size := must.Get(cmd.Flags().GetInt64("burst-size")); {
+	size := must.Get(cmd.Flags().GetInt64("burst-size"))
+	switch {
 	case len(limit) == 0 && size == 0:
 		return nil, nil
 	case limit["requests"] == nil:
@@ -138,21 +145,27 @@ func givenLimit(cmd *cobra.Command) (members, error) {
 // requiredLimit is givenLimit for a command that needs one.
 func requiredLimit(cmd *cobra.Command) (members, error) {
 	limit, err := givenLimit(cmd)
-	if limit == nil && err == nil {
-		err = Usagef("--requests is required")
+	if err != nil {
+		return nil, err
 	}
-	return limit, err
+	if limit == nil {
+		return nil, Usagef("--requests is required")
+	}
+	return limit, nil
 }
 
 // limitChange returns the limit as a member of a merge patch, in which --no-limit is null. changes is false when the
 // limit stays as it is.
 func limitChange(cmd *cobra.Command) (limit members, changes bool, err error) {
 	limit, err = givenLimit(cmd)
+	if err != nil {
+		return nil, false, err
+	}
 	remove := isSet(cmd, "no-limit")
 	if remove && limit != nil {
-		err = Usagef("use either --no-limit or --requests")
+		return nil, false, Usagef("use either --no-limit or --requests")
 	}
-	return limit, remove || limit != nil, err
+	return limit, remove || limit != nil, nil
 }
 
 // exactlyOne requires exactly one argument, which the error calls what.

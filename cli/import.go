@@ -25,62 +25,74 @@ func newImport(compile func(*conf.Document) conf.Problems) *cobra.Command {
 sluice check. Comments in it say, with file and line, what could not be carried over.
 The exit code is 1 when that is a limit, a refusal or a credential. A route whose protection
 is not understood requires a credential.`,
-		Example: "  sluice import nginx /etc/nginx/nginx.conf\n  sluice import kong kong.yaml\n  sluice import " +
-			"traefik dynamic.yml",
+		Example: `  sluice import nginx /etc/nginx/nginx.conf
+  sluice import kong kong.yaml
+  sluice import traefik dynamic.yml`,
 	}
 	Group(cmd).Args = noProduct
-	port, classes := "", []string(nil)
-	for _, from := range []struct {
-		use, title, long string
-		read             func(file string) (*draft.Draft, error)
-	}{
-		{"nginx FILE", "nginx", "FILE is nginx.conf, or one of the files that it includes.",
-			func(file string) (*draft.Draft, error) { return nginx.Read(file, port) }},
-		{"ingress FILE", "ingress-nginx", "FILE, or a folder of files, has Ingress objects. It may also have their " +
-			"Services, and the ConfigMap of the controller.",
-			func(file string) (*draft.Draft, error) { return ingress.Read(file, classes) }},
-		{"kong FILE", "Kong", "FILE is a declarative configuration in YAML or JSON, such as decK writes.", kong.Read},
-		{"traefik FILE", "Traefik", "FILE has the dynamic configuration in YAML or TOML, the labels of a Compose " +
-			"file, or IngressRoutes of Kubernetes.\nIt may also be a folder with such files, and with the static " +
-			"configuration.", traefik.Read},
-	} {
-		var f newFile
-		one := &cobra.Command{Use: from.use, Short: "Write a configuration from that of " + from.title, Long: from.long,
-			Args: exactlyOne("FILE")}
-		one.RunE = func(cmd *cobra.Command, args []string) error {
-			if err := f.free(); err != nil {
-				return err
-			}
-			d, err := from.read(filepath.Clean(args[0]))
-			if err != nil || !slices.ContainsFunc(d.Services, func(s *draft.Element[conf.Service]) bool {
-				return len(s.Value.Upstreams) > 0
-			}) {
-				if format, known := draft.FormatOf(args[0]); known && format.Command != cmd.Name() && exists(args[0]) {
-					return otherFormat(args[0], format)
-				}
-			}
-			if err != nil {
-				return err
-			}
-			d.Title = []string{
-				"Made from " + args[0] + " by sluice import.",
-				"A comment with a file and a line says what is different, or could not be carried over.",
-				"sluice answers /healthz and /readyz itself, unless a route has exactly that path.",
-			}
-			return f.draft(cmd, d, compile)
+
+	var port string
+	fromNginx := importCommand(compile, "nginx FILE", "nginx",
+		func(file string) (*draft.Draft, error) { return nginx.Read(file, port) })
+	fromNginx.Long = "FILE is nginx.conf, or one of the files that it includes."
+	fromNginx.Flags().StringVar(&port, "port", "",
+		"take the servers that listen on this port; default: 80 and 443, or that of the first server")
+
+	var classes []string
+	fromIngress := importCommand(compile, "ingress FILE", "ingress-nginx",
+		func(file string) (*draft.Draft, error) { return ingress.Read(file, classes) })
+	fromIngress.Long = "FILE, or a folder of files, has Ingress objects. It may also have their Services, and the " +
+		"ConfigMap of the controller."
+	fromIngress.Flags().StringArrayVar(&classes, "class", nil,
+		`take the Ingresses of this class, or with "" those without one; may be repeated`)
+
+	fromKong := importCommand(compile, "kong FILE", "Kong", kong.Read)
+	fromKong.Long = "FILE is a declarative configuration in YAML or JSON, such as decK writes."
+
+	fromTraefik := importCommand(compile, "traefik FILE", "Traefik", traefik.Read)
+	fromTraefik.Long = "FILE has the dynamic configuration in YAML or TOML, the labels of a Compose file, or " +
+		"IngressRoutes of Kubernetes.\nIt may also be a folder with such files, and with the static configuration."
+
+	cmd.AddCommand(fromNginx, fromIngress, fromKong, fromTraefik)
+	return cmd
+}
+
+// importCommand returns the subcommand for a product whose files read understands.
+func importCommand(
+	compile func(*conf.Document) conf.Problems, use, product string, read func(file string) (*draft.Draft, error),
+) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: "Write a configuration from that of " + product, Args: exactlyOne("FILE")}
+	var f newFile
+	f.add(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := f.checkOverwrite(); err != nil {
+			return err
 		}
-		f.add(one)
-		if from.title == "nginx" {
-			one.Flags().StringVar(&port, "port", "",
-				"take the servers that listen on this port; default: 80 and 443, or that of the first server")
+		source := args[0]
+		d, err := read(filepath.Clean(source))
+		if err != nil || !hasUpstreams(d) { // the file may be another product's
+			format, known := draft.FormatOf(source)
+			if known && format.Command != cmd.Name() && exists(source) {
+				return otherFormat(source, format)
+			}
 		}
-		if from.title == "ingress-nginx" {
-			one.Flags().StringArrayVar(&classes, "class", nil,
-				`take the Ingresses of this class, or with "" those without one; may be repeated`)
+		if err != nil {
+			return err
 		}
-		cmd.AddCommand(one)
+		d.Title = []string{
+			"Made from " + source + " by sluice import.",
+			"A comment with a file and a line says what is different, or could not be carried over.",
+			"sluice answers /healthz and /readyz itself, unless a route has exactly that path.",
+		}
+		return f.draft(cmd, d, compile)
 	}
 	return cmd
+}
+
+func hasUpstreams(d *draft.Draft) bool {
+	return slices.ContainsFunc(d.Services, func(s *draft.Element[conf.Service]) bool {
+		return len(s.Value.Upstreams) > 0
+	})
 }
 
 // importable names what import reads.

@@ -16,7 +16,8 @@ import (
 
 func newKey() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "key", Short: "Create, import, list, change, rotate and revoke API keys",
+		Use:   "key",
+		Short: "Create, import, list, change, rotate and revoke API keys",
 		Long: `An API key is for an integration that cannot log in. It belongs to a tenant. Its text is printed
 only once, because sluice stores only a hash.`,
 		Example: `  sluice key create --tenant acme --name "nightly export" --route export --for 90d
@@ -24,22 +25,30 @@ only once, because sluice stores only a hash.`,
   sluice key revoke 7Hk2mPq9XbLs --reason "found in a repository"`,
 	}
 	a := oneOf(newAPI(Group(cmd)), printKey)
-	cmd.AddCommand(keyCreate(a), keyImport(a.Target), keySet(a), keyList(view[admin.Key]{a.api, printKeys}),
+	revoke := newCommand("revoke KEY", "Revoke a key on every node", "delete")
+	cmd.AddCommand(
+		keyCreate(a),
+		keyImport(a.Target),
+		keySet(a),
+		keyList(view[admin.Key]{a.api, printKeys}),
 		keyRotate(a),
-		a.deleting(newCommand("revoke KEY", "Revoke a key on every node", "delete"), keyPath(""),
-			func(text string) string { return "revoked " + keyID(text) }),
-		a.getting(newCommand("get KEY", "Show a key, and when it was last used"), keyPath("")))
+		a.deleting(revoke, keyPath(""), func(text string) string { return "revoked " + keyID(text) }),
+		a.getting(newCommand("get KEY", "Show a key, and when it was last used"), keyPath("")),
+	)
 	return cmd
 }
 
 // keyID returns the id in a text that may be a whole key.
 func keyID(text string) string {
 	const idLen = 12
-	prefix, rest, own := strings.Cut(text, "_live_")
-	switch {
-	case own && (len(rest) == idLen || len(rest) > idLen && prefix == "slc" || auth.ParseKey(prefix, text) != ""):
-		return rest[:idLen]
-	case len(text) > idLen:
+	if prefix, rest, found := strings.Cut(text, "_live_"); found {
+		publicPart := len(rest) == idLen
+		usualPrefix := len(rest) > idLen && prefix == "slc"
+		if publicPart || usualPrefix || auth.ParseKey(prefix, text) != "" {
+			return rest[:idLen]
+		}
+	}
+	if len(text) > idLen {
 		return auth.ImportedID(auth.HashKey(text))
 	}
 	return text
@@ -65,26 +74,34 @@ func addKeyFlags(cmd *cobra.Command) {
 
 // keySettings returns the settings that were given. An empty value removes the setting.
 func keySettings(cmd *cobra.Command) (members, error) {
-	body, lists := changed(cmd, "name", "for", "expires", "notes"), given(cmd, "permission", "route", "address")
+	body := changed(cmd, "name", "for", "expires", "notes")
 	if lasts, isGiven := body["for"]; isGiven && lasts == nil && !cmd.Flags().Changed("expires") {
-		delete(body.with("expires", nil), "for") // --for sets expires
+		// --for sets expires, so that is what an empty one removes.
+		delete(body, "for")
+		body["expires"] = nil
 	}
-	for flag, member := range map[string]string{"permission": "permissions", "route": "routes"} {
-		if lists[flag] != nil {
-			body[member] = lists[flag]
-		}
+	lists := given(cmd, "permission", "route", "address")
+	if permissions := lists["permission"]; permissions != nil {
+		body["permissions"] = permissions
+	}
+	if routes := lists["route"]; routes != nil {
+		body["routes"] = routes
 	}
 	if words, ok := lists["address"].([]string); ok {
-		var err error
-		if body["addresses"], err = readNetworks(os.Stdin, words, "allow"); err != nil {
+		networks, err := readNetworks(os.Stdin, words, "allow")
+		if err != nil {
 			return nil, err
 		}
+		body["addresses"] = networks
 	}
 	limit, changes, err := limitChange(cmd)
+	if err != nil {
+		return nil, err
+	}
 	if changes {
 		body["limit"] = limit
 	}
-	return body, err
+	return body, nil
 }
 
 func keyCreate(a view[admin.Key]) *cobra.Command {

@@ -21,7 +21,9 @@ const shortKey = 16
 
 func keyImport(target *Target) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "import FILE", Short: "Take over the keys of another gateway", Args: exactlyOne("FILE"),
+		Use:   "import FILE",
+		Short: "Take over the keys of another gateway",
+		Args:  exactlyOne("FILE"),
 		Long: `import makes existing keys valid here, so that their owners need no new ones. FILE, or - for standard
 input, is Kong's declarative configuration or its answer to GET /key-auths; APISIX's apisix.yaml or its
 answer to GET /apisix/admin/consumers; Tyk's answer to GET /tyk/keys; or CSV with the columns tenant,
@@ -73,11 +75,11 @@ func importKeys(cmd *cobra.Command, target *Target, keys []oldKey, common member
 		err := k.check(owners)
 		if err == nil && target != nil {
 			err = target.Call(cmd.Context(), http.MethodPost, "/api/v1/keys", k.body(common), &made)
-			switch answer, ok := errors.AsType[*apiError](err); {
-			case ok && answer.Status == http.StatusConflict && strings.HasPrefix(answer.Detail, admin.KeyExists):
+			if isExistingKey(err) {
 				existing++
 				continue
-			case err != nil && (!ok || answer.Status != http.StatusUnprocessableEntity):
+			}
+			if err != nil && statusOf(err) != http.StatusUnprocessableEntity {
 				return fmt.Errorf("after %d of %d keys: %w", done+existing+refused, len(keys), err)
 			}
 		}
@@ -87,7 +89,7 @@ func importKeys(cmd *cobra.Command, target *Target, keys []oldKey, common member
 			continue
 		}
 		done++
-		if k.text != "" && len(k.text) < shortKey || strings.HasPrefix(k.hash, "murmur32:") {
+		if k.guessable() {
 			weak++
 		}
 		fmt.Fprintln(out, noControls(fmt.Sprintf("%-12s  %s  %s", orDash(made.ID), k.tenant, k.name)))
@@ -107,6 +109,18 @@ func importKeys(cmd *cobra.Command, target *Target, keys []oldKey, common member
 	return nil
 }
 
+// isExistingKey reports whether an error says that the gateway has the key already.
+func isExistingKey(err error) bool {
+	e, ok := errors.AsType[*apiError](err)
+	return ok && e.Status == http.StatusConflict && strings.HasPrefix(e.Detail, admin.KeyExists)
+}
+
+// guessable reports whether the key, or its hash, is too short.
+func (k *oldKey) guessable() bool {
+	short := k.text != "" && len(k.text) < shortKey
+	return short || strings.HasPrefix(k.hash, "murmur32:")
+}
+
 // check returns why the key must not be imported. owners has the tenants of the keys before it.
 func (k *oldKey) check(owners map[string]string) error {
 	if k.problem != nil {
@@ -118,7 +132,8 @@ func (k *oldKey) check(owners map[string]string) error {
 		}
 	}
 	secret := k.text + "\x00" + k.hash
-	switch first, seen := owners[secret]; {
+	first, seen := owners[secret]
+	switch {
 	case k.text == "" && k.hash == "":
 		return errors.New("it has neither a key nor a hash")
 	case k.tenant == "":
@@ -138,11 +153,13 @@ func (k *oldKey) body(common members) members {
 		delete(body, "for")
 	}
 	maps.Copy(body, k.settings)
-	body["tenant"], body["name"] = k.tenant, k.name
-	for name, value := range map[string]string{"key": k.text, "hash": k.hash} {
-		if value != "" {
-			body[name] = value
-		}
+	body["tenant"] = k.tenant
+	body["name"] = k.name
+	if k.text != "" {
+		body["key"] = k.text
+	}
+	if k.hash != "" {
+		body["hash"] = k.hash
 	}
 	return body
 }

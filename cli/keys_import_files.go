@@ -71,7 +71,8 @@ func parseKeyTable(data []byte) (keys []oldKey, err error) {
 		row, err := r.Read()
 		if errors.Is(err, io.EOF) {
 			return keys, nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, err
 		}
 		if strings.TrimSpace(strings.Join(row, "")) != "" { // spreadsheets end with empty rows
@@ -192,7 +193,7 @@ func parseKeyExport(data []byte, algorithm string) (keys []oldKey, err error) {
 	for i, entry := range file.Keys {
 		k := oldKey{place: fmt.Sprintf("keys[%d]", i), hash: entry}
 		if algorithm == "none" {
-			k.text, k.hash = entry, ""
+			k = oldKey{place: k.place, text: entry}
 		}
 		keys = append(keys, k)
 	}

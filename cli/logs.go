@@ -51,13 +51,14 @@ no gateway runs.`,
   sluice logs --file data/access.log --request-id 01JDCN3K5T8V7XQ2M4B6A9WZ0E`,
 		ValidArgs: admin.LogNames,
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 1 || len(args) == 1 && !slices.Contains(admin.LogNames, args[0]) {
+			if len(args) > 1 || (len(args) == 1 && !slices.Contains(admin.LogNames, args[0])) {
 				return Usagef("%q is not a log; use access, security or payload", strings.Join(args, " "))
 			}
 			return nil
 		},
 	}
-	a, f := newAPI(cmd), cmd.Flags()
+	a := newAPI(cmd)
+	f := cmd.Flags()
 	follow := f.BoolP("follow", "f", false, "continue with new lines")
 	limit := f.IntP("limit", "n", 100, "number of existing lines, at most 10000")
 	node := f.Bool("node", false, "only lines of the node that is called, not of the cluster")
@@ -69,7 +70,11 @@ no gateway runs.`,
 		if a.out.format == "yaml" {
 			return Usagef("logs are printed as a table or as json")
 		}
-		q, log := url.Values{}, cmp.Or(strings.Join(args, ""), "access")
+		log := "access"
+		if len(args) == 1 {
+			log = args[0]
+		}
+		q := url.Values{}
 		for name, value := range given(cmd, slices.Collect(maps.Keys(logConditions))...) {
 			q.Set(name, value.(string))
 		}
@@ -83,8 +88,8 @@ no gateway runs.`,
 		if err != nil {
 			return err
 		}
-		return printLog(cmd.Context(), source, newLogTable(cmd.OutOrStdout(), log, a.out.format == "json", !*follow),
-			*follow)
+		table := newLogTable(cmd.OutOrStdout(), log, a.out.format == "json", !*follow)
+		return printLog(cmd.Context(), source, table, *follow)
 	}
 	return cmd
 }
@@ -115,27 +120,27 @@ func openLog(target *Target, log, file string, v url.Values) (logSource, error) 
 	return fileLog{file, q}, nil
 }
 
-func printLog(ctx context.Context, source logSource, print *logTable, follow bool) error {
+func printLog(ctx context.Context, source logSource, table *logTable, follow bool) error {
 	if follow {
 		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer stop()
-		err := source.follow(ctx, print.line)
+		err := source.follow(ctx, table.line)
 		if ctx.Err() != nil {
 			return nil // the user has ended it
 		}
-		return cmp.Or(err, print.err)
+		return cmp.Or(err, table.err)
 	}
 	lines, err := source.search(ctx)
 	if err != nil {
 		return err
 	}
-	print.hideEmptyColumns(lines)
+	table.hideEmptyColumns(lines)
 	for _, line := range slices.Backward(lines) {
-		if !print.line(line) {
+		if !table.line(line) {
 			break
 		}
 	}
-	return print.end()
+	return table.end()
 }
 
 // gatewayLog reads a log through a gateway's admin API.

@@ -107,7 +107,8 @@ func printYAML(w io.Writer, v any) error {
 func escapeUnprintable(text []byte) []byte {
 	out := make([]byte, 0, len(text))
 	for _, r := range string(text) {
-		if r >= 0x7f && r < 0xa0 || r == 0xfeff || r == 0xfffe || r == 0xffff {
+		control := r >= 0x7f && r < 0xa0
+		if control || r == 0xfeff || r == 0xfffe || r == 0xffff {
 			out = fmt.Appendf(out, `\u%04x`, r)
 		} else {
 			out = utf8.AppendRune(out, r)

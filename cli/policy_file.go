@@ -47,7 +47,8 @@ func (f *policyFile) groups() []policyKind {
 		}
 	}
 	return []policyKind{
-		{"tiers", "name", f.Tiers, normalize[admin.Tier]}, {"tenants", "id", f.Tenants, normalize[store.Tenant]},
+		{"tiers", "name", f.Tiers, normalize[admin.Tier]},
+		{"tenants", "id", f.Tenants, normalize[store.Tenant]},
 		{"address-lists", "name", f.AddressLists, normalize[store.AddressList]},
 		{"security-rules", "name", f.SecurityRules, normalize[store.SecurityRule]},
 		{"alert-rules", "name", f.AlertRules, normalize[store.AlertRule]},
@@ -142,11 +143,11 @@ func parsePolicies(path string, text []byte) (*policyFile, error) {
 	}
 	// Convert the values to JSON and back, so that they compare with the API's responses.
 	text, err := json.Marshal(values)
-	f := new(policyFile)
-	if err == nil {
-		err = json.Unmarshal(text, f)
-	}
 	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	f := new(policyFile)
+	if err := json.Unmarshal(text, f); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	f.empty = reflect.DeepEqual(f, new(policyFile))

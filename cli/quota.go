@@ -27,11 +27,19 @@ With --route it shows the limit of that route instead.`,
 }
 
 func printQuota(w io.Writer, q *admin.QuotaStatus) {
-	authority := map[string]string{
-		"local": "this node", "redis": "Redis", "home": q.Owner + ", copy at " + q.Replica, "none": "none at the moment",
-	}[q.Authority]
-	if q.Authority == "home" && q.Replica == "" {
+	var authority string
+	switch q.Authority {
+	case "local":
+		authority = "this node"
+	case "redis":
+		authority = "Redis"
+	case "home":
 		authority = q.Owner
+		if q.Replica != "" {
+			authority += ", copy at " + q.Replica
+		}
+	case "none":
+		authority = "none at the moment"
 	}
 	fmt.Fprintf(w, "tenant\t%s\nlimit\t%s\nauthority\t%s\n", q.Tenant, q.Name, authority)
 	if !q.Known {

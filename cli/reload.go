@@ -47,9 +47,10 @@ func reload(ctx context.Context, w io.Writer, target *Target) error {
 		}
 		return err
 	}
-	switch err := PrintProblems(os.Stderr, target.Config, outcome.Problems); {
-	case err != nil:
+	if err := PrintProblems(os.Stderr, target.Config, outcome.Problems); err != nil {
 		return err
+	}
+	switch {
 	case refused:
 		return ErrReported
 	case outcome.Changed:

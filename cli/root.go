@@ -34,8 +34,9 @@ func Usagef(format string, args ...any) error { return usageError{fmt.Errorf(for
 
 // Commands are the parts of the command line that need more than the admin API.
 type Commands struct {
-	Build                                 telemetry.Build
-	Compile                               func(*conf.Document) conf.Problems // finds what is wrong with a valid document
+	Build   telemetry.Build
+	Compile func(*conf.Document) conf.Problems // finds what is wrong with a valid document
+
 	Demo, Serve, Upgrade, Drain, Database *cobra.Command
 }
 
@@ -100,7 +101,8 @@ your services. It is configured in one YAML file:
 
 // Group makes cmd a command that only has subcommands, and returns it.
 func Group(cmd *cobra.Command) *cobra.Command {
-	cmd.Args, cmd.RunE = NoArgs, func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	cmd.Args = NoArgs
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	return cmd
 }
 

@@ -15,13 +15,14 @@ import (
 
 func newRoute() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "route", Short: "Show routes, and which one answers a request",
+		Use:   "route",
+		Short: "Show routes, and which one answers a request",
 		Example: `  sluice route list
   sluice route match /api/items/7 --tenant acme`,
 	}
 	a := view[admin.Route]{newAPI(Group(cmd)), printRoutes}
 	list := newCommand("list", "List the routes in order of precedence, and what they do", "ls")
-	cmd.AddCommand(a.listingWhole(list, "routes"), routeMatch(oneOf(a.api, printRouteAnswer)))
+	cmd.AddCommand(a.listingWhole(list, "routes"), routeMatch(oneOf(a.api, printRouteMatch)))
 	return cmd
 }
 
@@ -35,8 +36,8 @@ conditions of the other routes the request does not meet.`
 	f.String("tenant", "", "ask for a request of this tenant")
 	f.String("tier", "", "tier in the tenant's token")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		path := withQuery("/api/v1/routes/match?"+url.Values{"header": *headers}.Encode(), "url", args[0], "method",
-			*method)
+		path := "/api/v1/routes/match?" + url.Values{"header": *headers}.Encode()
+		path = withQuery(path, "url", args[0], "method", *method)
 		return a.show(cmd, http.MethodGet, withFlags(path, cmd, "tenant", "tier"), nil)
 	}
 	return cmd
@@ -50,13 +51,13 @@ var printRoutes = tableOf("ROUTE\tANSWERED BY\tCHANGES\tCONFIGURED AT", func(r a
 	for _, part := range r.ResponseChanges {
 		changes = append(changes, "response "+part)
 	}
-	return []any{r.Name, answeredBy(&r), orDash(strings.Join(changes, ", ")), r.Location}
+	return []any{r.Name, routeTarget(&r), orDash(strings.Join(changes, ", ")), r.Location}
 })
 
-// answeredBy returns the services of a route with their shares, or the gateway's own answer.
-func answeredBy(r *admin.Route) string {
+// routeTarget returns the services of a route with their shares, or the gateway's own response.
+func routeTarget(r *admin.Route) string {
 	if r.Answer != nil {
-		return ownAnswerText(r.Answer)
+		return ownResponseText(r.Answer)
 	}
 	text := r.Service
 	for _, s := range r.Split {
@@ -71,7 +72,7 @@ func answeredBy(r *admin.Route) string {
 	return text
 }
 
-func ownAnswerText(a *admin.OwnAnswer) string {
+func ownResponseText(a *admin.OwnAnswer) string {
 	switch a.Kind {
 	case "redirect":
 		return fmt.Sprintf("redirect %d to %s", a.Status, a.To)
@@ -81,12 +82,12 @@ func ownAnswerText(a *admin.OwnAnswer) string {
 	return fmt.Sprintf("%s, %d", a.Kind, a.Status)
 }
 
-func printRouteAnswer(w io.Writer, a *admin.RouteAnswer) {
+func printRouteMatch(w io.Writer, a *admin.RouteAnswer) {
 	printField(w, "route", a.Route)
 	printField(w, "service", a.Service)
 	printField(w, "because", a.ServiceReason)
 	if a.Answer != nil {
-		printField(w, "answer", ownAnswerText(a.Answer))
+		printField(w, "answer", ownResponseText(a.Answer))
 	}
 	printField(w, "tier", a.Tier)
 	if a.Status != 0 {

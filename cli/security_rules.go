@@ -11,7 +11,8 @@ import (
 
 func newRule() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rule", Short: "Security rules: exclusions and modes of the firewall, on every node",
+		Use:   "rule",
+		Short: "Security rules: exclusions and modes of the firewall, on every node",
 		Long: `A security rule either excludes rules of the firewall (--rule or --tag, for one --argument or
 for all), or sets how the firewall works (--mode, --threshold). It applies to one route or all,
 and to one tenant or all. It is in force until it is deleted, in addition to waf in the

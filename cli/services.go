@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,7 +14,8 @@ import (
 
 func newService() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "service", Short: "Show services and their endpoints, and drain an endpoint",
+		Use:   "service",
+		Short: "Show services and their endpoints, and drain an endpoint",
 		Example: `  sluice service list
   sluice service drain items http://10.0.0.7:8000 --for 1h --reason "a new kernel"
   sluice service undrain k3v9q2xw7d`,
@@ -23,14 +23,18 @@ func newService() *cobra.Command {
 	a := view[admin.Service]{newAPI(Group(cmd)), printServices}
 	list := newCommand("list", "List the services, and their endpoints as every node sees them", "ls")
 	undrain := newCommand("undrain DRAIN", "End the drain of an endpoint")
-	cmd.AddCommand(a.listingWhole(list, "services"), serviceDrain(view[admin.Drain]{a.api, printDrains}),
-		a.deleting(undrain, itemIn("drains"), saying("it gets requests again")))
+	cmd.AddCommand(
+		a.listingWhole(list, "services"),
+		serviceDrain(view[admin.Drain]{a.api, printDrains}),
+		a.deleting(undrain, itemIn("drains"), saying("it gets requests again")),
+	)
 	return cmd
 }
 
 func serviceDrain(a view[admin.Drain]) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "drain SERVICE ENDPOINT", Short: "Stop sending new requests to an endpoint, on every node",
+		Use:   "drain SERVICE ENDPOINT",
+		Short: "Stop sending new requests to an endpoint, on every node",
 		Long: `Requests in progress finish; list shows when none is left. With --for the drain ends by itself,
 otherwise after undrain. Reloads, restarts and upgrades do not end it.`,
 		Args: cobra.ExactArgs(2),
@@ -48,29 +52,24 @@ func printServices(w io.Writer, list []admin.Service) {
 	fmt.Fprintln(w, "SERVICE\tENDPOINT\tSTATE\tUNDER WAY\tREQUESTS\tFAILURES\tDRAIN")
 	for _, s := range list {
 		for _, e := range s.Endpoints {
-			states, drain := map[string]int{}, "-"
-			var inflight int
+			var inFlight int
 			var requests, failures uint64
+			states := map[string]int{}
 			for _, n := range e.Nodes {
 				states[n.State]++
-				inflight, requests, failures = inflight+n.Inflight, requests+n.Requests, failures+n.Failures
+				inFlight += n.Inflight
+				requests += n.Requests
+				failures += n.Failures
 			}
-			var words []string
-			for _, state := range admin.EndpointStates {
-				if n := states[state]; n == len(e.Nodes) {
-					words = append(words, state)
-				} else if n > 0 {
-					words = append(words, fmt.Sprintf("%s on %d of %d", state, n, len(e.Nodes)))
-				}
-			}
+			words := stateWords(states, len(e.Nodes))
 			if e.Backup {
 				words = append(words, "backup")
 			}
+			drain := "-"
 			if e.Drain != nil {
 				drain = e.Drain.ID
 			}
-			row(w, s.Name, e.URL, cmp.Or(strings.Join(words, ", "), "-"),
-				inflight, requests, failures, drain)
+			row(w, s.Name, e.URL, orDash(strings.Join(words, ", ")), inFlight, requests, failures, drain)
 		}
 	}
 	if !slices.ContainsFunc(list, func(s admin.Service) bool { return s.Capacity != nil }) {
@@ -82,6 +81,18 @@ func printServices(w io.Writer, list []admin.Service) {
 			row(w, s.Name, c.Node, c.Requests, c.UnderWay, c.Waiting, c.Refused)
 		}
 	}
+}
+
+// stateWords describes an endpoint by how many of the nodes see it in each state.
+func stateWords(states map[string]int, nodes int) (words []string) {
+	for _, state := range admin.EndpointStates {
+		if n := states[state]; n == nodes {
+			words = append(words, state)
+		} else if n > 0 {
+			words = append(words, fmt.Sprintf("%s on %d of %d", state, n, nodes))
+		}
+	}
+	return words
 }
 
 var printDrains = tableOf("DRAIN\tSERVICE\tENDPOINT\tENDS\tBY\tREASON", func(d admin.Drain) []any {

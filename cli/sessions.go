@@ -14,7 +14,9 @@ import (
 
 func newSession() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "session", Aliases: []string{"sessions"}, Short: "See and end the sessions of browsers",
+		Use:     "session",
+		Aliases: []string{"sessions"},
+		Short:   "See and end the sessions of browsers",
 		Long: `Users who log in at the gateway have sessions, and so do operators on the web page. A session that
 is ended is gone on every node at once, with its WebSockets. The person can log in again.`,
 		Example: `  sluice session list --tenant acme
@@ -24,8 +26,11 @@ is ended is gone on every node at once, with its WebSockets. The person can log 
 	a := oneOf(newAPI(Group(cmd)), printEndedSessions)
 	renew := newCommand("renew-secret", "Replace the secret that seals cookies, which ends every session")
 	addOptionalReason(renew)
-	cmd.AddCommand(sessionList(view[admin.BrowserSession]{a.api, printSessions}), sessionEnd(a),
-		a.posting(renew, func([]string) string { return "/api/v1/sessions:renew-secret" }, "reason"))
+	cmd.AddCommand(
+		sessionList(view[admin.BrowserSession]{a.api, printSessions}),
+		sessionEnd(a),
+		a.posting(renew, func([]string) string { return "/api/v1/sessions:renew-secret" }, "reason"),
+	)
 	return cmd
 }
 
@@ -57,12 +62,14 @@ func sessionList(a view[admin.BrowserSession]) *cobra.Command {
 
 func sessionEnd(a view[admin.EndedSessions]) *cobra.Command {
 	cmd := newCommand("end [SESSION]", "End one session, or those of a tenant, a person or everybody")
-	collection, all := addSessionFlags(cmd), cmd.Flags().Bool("all", false, "those of everybody")
+	collection := addSessionFlags(cmd)
+	all := cmd.Flags().Bool("all", false, "those of everybody")
 	one := func(args []string) string { return resource(collection(), args[0]) }
 	endOne := a.deleting(cmd, one, saying("session %s has ended")).RunE
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
-		some := *all || len(given(cmd, "tenant", "subject", "application")) > 0
-		if len(args) > 1 || some == (len(args) == 1) {
+		selects := *all || len(given(cmd, "tenant", "subject", "application")) > 0
+		names := len(args) == 1
+		if len(args) > 1 || selects == names {
 			return Usagef("name one session, or select with --tenant, --subject, --application or --all")
 		}
 		return nil
@@ -88,9 +95,9 @@ func printSessions(w io.Writer, list []admin.BrowserSession) {
 		if s.Link {
 			kind = "link"
 		}
-		row(w, s.ID, kind, cmp.Or(s.Tenant, s.Role, "-"),
-			strings.Join(strings.Fields(cmp.Or(s.Name, s.Subject)), " "), s.Address,
-			relativeTime(s.Began), relativeTime(s.LastSeen))
+		person := strings.Join(strings.Fields(cmp.Or(s.Name, s.Subject)), " ")
+		row(w, s.ID, kind, cmp.Or(s.Tenant, s.Role, "-"), person, s.Address, relativeTime(s.Began),
+			relativeTime(s.LastSeen))
 	}
 }
 

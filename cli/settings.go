@@ -45,14 +45,17 @@ func sameFile(name string, files []string) (same string) {
 		slices.Reverse(names)
 		return names
 	}
-	wanted, longest := parts(name), 0
+	wanted := parts(name)
+	longest := 0
 	for _, file := range files {
+		have := parts(file)
 		n := 0
-		for have := parts(file); n < min(len(have), len(wanted)) && have[n] == wanted[n]; {
+		for n < min(len(have), len(wanted)) && have[n] == wanted[n] {
 			n++
 		}
 		if n > longest {
-			same, longest = file, n
+			same = file
+			longest = n
 		}
 	}
 	return same
@@ -61,6 +64,9 @@ func sameFile(name string, files []string) (same string) {
 // IsTerminal reports whether w is a terminal on which colours are wanted.
 func IsTerminal(w *os.File) bool {
 	info, err := w.Stat()
-	_, plain := os.LookupEnv("NO_COLOR")
-	return err == nil && info.Mode()&os.ModeCharDevice != 0 && !plain && os.Getenv("TERM") != "dumb"
+	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
+		return false
+	}
+	_, noColor := os.LookupEnv("NO_COLOR")
+	return !noColor && os.Getenv("TERM") != "dumb"
 }

@@ -38,9 +38,9 @@ answer. For more about a cluster, see sluice cluster status.`,
 
 // nodes returns the state of every node of the cluster.
 func (t *Target) nodes(ctx context.Context) ([]admin.Node, error) {
-	var answer struct{ Nodes []admin.Node }
-	err := t.get(ctx, "/api/v1/cluster/nodes", &answer)
-	return answer.Nodes, err
+	var result struct{ Nodes []admin.Node }
+	err := t.get(ctx, "/api/v1/cluster/nodes", &result)
+	return result.Nodes, err
 }
 
 // troubles returns the problems of all nodes, or with own only those of the node that is called. Earlier
@@ -93,7 +93,8 @@ func (t *trouble) String() string {
 	text := strings.Join(t.Nodes, " ")
 	switch t.State {
 	case admin.NodeDead, admin.NodeSilent:
-		return fmt.Sprintf("%s is %s since %s: %s", text, t.State, t.Since.Local().Format(time.DateTime), t.Reason.Reason)
+		since := t.Since.Local().Format(time.DateTime)
+		return fmt.Sprintf("%s is %s since %s: %s", text, t.State, since, t.Reason.Reason)
 	case admin.NodeUnready:
 		text += " not ready"
 	}
@@ -108,7 +109,7 @@ func troublesOf(nodes []admin.Node) []trouble {
 			return t.State == state && t.Name == r.Name && t.Reason.Reason == r.Reason && state != admin.NodeDead
 		})
 		if i < 0 {
-			list = append(list, trouble{[]string{node}, state, r})
+			list = append(list, trouble{Nodes: []string{node}, State: state, Reason: r})
 			return
 		}
 		t := &list[i]

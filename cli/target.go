@@ -58,16 +58,30 @@ func (t *Target) connect() error {
 	if err != nil {
 		return err
 	}
-	// People copy the address from the browser or from a call of the API.
-	t.base, t.secret = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(address, "/"), "/api/v1"), "/ui"), token
-	if !strings.Contains(t.base, "://") {
-		t.base = "http://" + t.base
-	}
-	if u, err := url.Parse(t.base); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	base, ok := baseURL(address)
+	if !ok {
 		return Usagef("%q is not the address of an admin listener, such as 127.0.0.1:9090", address)
 	}
+	t.base = base
+	t.secret = token
 	t.http, err = clientTrusting(cmp.Or(t.ca, os.Getenv("SLUICE_ADMIN_CA")))
 	return err
+}
+
+// baseURL returns the URL of the admin listener at an address, which people also copy from the browser or from a call
+// of the API.
+func baseURL(address string) (base string, ok bool) {
+	base = strings.TrimSuffix(address, "/")
+	base = strings.TrimSuffix(base, "/api/v1")
+	base = strings.TrimSuffix(base, "/ui")
+	if !strings.Contains(base, "://") {
+		base = "http://" + base
+	}
+	u, err := url.Parse(base)
+	if err != nil || u.Host == "" {
+		return "", false
+	}
+	return base, u.Scheme == "http" || u.Scheme == "https"
 }
 
 // find returns the address and the token. It reads the configuration only for settings that the flags do not give.
@@ -103,25 +117,33 @@ func (t *Target) find() (string, conf.Secret, error) {
 		return "", "", err
 	}
 	if token == "" {
-		if token, err = ReadToken(doc); err != nil {
+		token, err = ReadToken(doc)
+		if err != nil {
 			return "", "", err
 		}
-		if token == "" {
-			return "", "", fmt.Errorf("no operator token: admin.token is not set, and the gateway has not made one in %s",
-				TokenFile(doc))
-		}
+	}
+	if token == "" {
+		return "", "", fmt.Errorf("no operator token: admin.token is not set, and the gateway has not made one in %s",
+			TokenFile(doc))
 	}
 	return cmp.Or(t.admin, adminURL(&doc.Admin)), token, nil
 }
 
+// givenToken returns the token in --token or in the environment, or "".
 func (t *Target) givenToken() (conf.Secret, error) {
-	path, inFile := strings.CutPrefix(t.token, "@")
-	if !inFile {
-		token := cmp.Or(t.token, os.Getenv("SLUICE_ADMIN_TOKEN"))
-		if path = os.Getenv("SLUICE_ADMIN_TOKEN_FILE"); token != "" || path == "" {
-			return conf.Secret(strings.TrimRight(token, "\r\n")), nil
-		}
+	if path, inFile := strings.CutPrefix(t.token, "@"); inFile {
+		return tokenInFile(path)
 	}
+	if token := cmp.Or(t.token, os.Getenv("SLUICE_ADMIN_TOKEN")); token != "" {
+		return conf.Secret(strings.TrimRight(token, "\r\n")), nil
+	}
+	if path := os.Getenv("SLUICE_ADMIN_TOKEN_FILE"); path != "" {
+		return tokenInFile(path)
+	}
+	return "", nil
+}
+
+func tokenInFile(path string) (conf.Secret, error) {
 	token, err := textfile.Value(path)
 	switch {
 	case err != nil:

@@ -17,7 +17,9 @@ import (
 
 func tenantDomain(a api) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "domain", Aliases: []string{"domains"}, Short: "Give tenants domains of their own, with certificates",
+		Use:     "domain",
+		Aliases: []string{"domains"},
+		Short:   "Give tenants domains of their own, with certificates",
 		Long: `A request to a tenant's domain is of that tenant. sluice says which DNS record the customer must set,
 watches for it, and obtains the certificate. Each domain has a message that can be forwarded.`,
 		Example: `  sluice tenant domain add acme api.acme.com
@@ -28,11 +30,14 @@ watches for it, and obtains the certificate. Each domain has a message that can 
 	of := func(name, short string, aliases ...string) *cobra.Command {
 		return &cobra.Command{Use: name + " [TENANT] DOMAIN", Short: short, Aliases: aliases, Args: domainArgs}
 	}
-	Group(cmd).AddCommand(domainAdd(one), domainList(view[store.DomainReport]{a, printDomains}),
+	Group(cmd).AddCommand(
+		domainAdd(one),
+		domainList(view[store.DomainReport]{a, printDomains}),
 		one.getting(of("get", "Show a domain, and what is still to do"), domainPath("")),
 		one.posting(of("check", "Ask DNS and the authority now, and try a failed order again"), domainPath("/check")),
 		a.deleting(of("remove", "Remove a domain", "rm", "delete"), domainPath(""), saying("%s is removed")),
-		domainQueue(a))
+		domainQueue(a),
+	)
 	return cmd
 }
 
@@ -54,8 +59,9 @@ func domainPath(verb string) pathOf {
 
 func domainAdd(a view[store.DomainReport]) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "add TENANT DOMAIN", Short: "Give a tenant a domain, and show the DNS record that it needs",
-		Args: argsFrom(2, 2, "a TENANT and a DOMAIN, such as acme api.acme.com"),
+		Use:   "add TENANT DOMAIN",
+		Short: "Give a tenant a domain, and show the DNS record that it needs",
+		Args:  argsFrom(2, 2, "a TENANT and a DOMAIN, such as acme api.acme.com"),
 	}
 	cmd.Flags().Bool("proxied", false, "it leads here through a CDN or another proxy; do not check its addresses")
 	cmd.Flags().Bool("wait", false, "show each new message until the domain is active")
@@ -65,10 +71,13 @@ func domainAdd(a view[store.DomainReport]) *cobra.Command {
 		if err := a.send(cmd, http.MethodPost, "/api/v1/domains", body, &d); err != nil {
 			return err
 		}
-		if err := a.print(cmd, d); err != nil || !isSet(cmd, "wait") {
+		if err := a.print(cmd, d); err != nil {
 			return err
 		}
-		return awaitDomain(cmd, a.api, d)
+		if isSet(cmd, "wait") {
+			return awaitDomain(cmd, a.api, d)
+		}
+		return nil
 	}
 	return cmd
 }
@@ -98,7 +107,9 @@ func awaitDomain(cmd *cobra.Command, a api, d store.DomainReport) error {
 
 func domainList(a view[store.DomainReport]) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list [TENANT]", Aliases: []string{"ls"}, Short: "List the domains of a tenant, or all",
+		Use:     "list [TENANT]",
+		Aliases: []string{"ls"},
+		Short:   "List the domains of a tenant, or all",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil
@@ -118,21 +129,26 @@ func domainList(a view[store.DomainReport]) *cobra.Command {
 func domainQueue(a api) *cobra.Command {
 	cmd := newCommand("queue", "Show how many certificates wait, and how long they take")
 	more := cmd.Flags().Int("add", 0, "count so many more new domains")
-	return oneOf(a, func(w io.Writer, q *store.DomainQueue) {
-		var counts []string
-		for _, status := range []string{
-			store.DomainActive, store.DomainQueued, store.DomainWaiting, store.DomainFailed, store.DomainGivenUp,
-		} {
-			counts = append(counts, fmt.Sprint(q.Domains[status], " ", status))
-		}
-		printField(w, "domains", strings.Join(counts, ", "))
-		printField(w, "to order", fmt.Sprintf("%s, %d new", plural(q.Renewals, "renewal"), q.New+*more))
-		printField(w, "limit", q.Limit)
-		printField(w, "paused", q.Paused)
-		if q.Seconds > 0 {
-			printField(w, "takes", humanize.About(time.Duration(q.Seconds)*time.Second))
-		}
-	}).getting(cmd, func([]string) string { return "/api/v1/domain-queue" }, "add")
+	v := oneOf(a, func(w io.Writer, q *store.DomainQueue) { printDomainQueue(w, q, *more) })
+	return v.getting(cmd, func([]string) string { return "/api/v1/domain-queue" }, "add")
+}
+
+// printDomainQueue prints the queue as it would be with more new domains.
+func printDomainQueue(w io.Writer, q *store.DomainQueue, more int) {
+	statuses := []string{
+		store.DomainActive, store.DomainQueued, store.DomainWaiting, store.DomainFailed, store.DomainGivenUp,
+	}
+	var counts []string
+	for _, status := range statuses {
+		counts = append(counts, fmt.Sprint(q.Domains[status], " ", status))
+	}
+	printField(w, "domains", strings.Join(counts, ", "))
+	printField(w, "to order", fmt.Sprintf("%s, %d new", plural(q.Renewals, "renewal"), q.New+more))
+	printField(w, "limit", q.Limit)
+	printField(w, "paused", q.Paused)
+	if q.Seconds > 0 {
+		printField(w, "takes", humanize.About(time.Duration(q.Seconds)*time.Second))
+	}
 }
 
 // ordersTake says how long the certificates for new domains take with the settings, which may be nil.

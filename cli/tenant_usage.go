@@ -27,10 +27,11 @@ route, subject, address, agent (the client's software) or node.`
 	cmd.Example = "  sluice tenant usage acme\n  sluice tenant usage acme --by key,route"
 	addTierFlag(cmd)
 	cmd.Flags().String("by", "", "break the window down, such as by key,route")
-	return oneOf(a, func(w io.Writer, l *admin.TenantLimits) {
+	v := oneOf(a, func(w io.Writer, l *admin.TenantLimits) {
 		printUsage(w, l.Items)
 		printUsageParts(w, l.UsageParts)
-	}).getting(cmd, itemIn("tenants", "/usage"), "tier", "by")
+	})
+	return v.getting(cmd, itemIn("tenants", "/usage"), "tier", "by")
 }
 
 // tenantWhole has a tenant's settings and its usage.
@@ -43,7 +44,8 @@ func tenantGet(a api) *cobra.Command {
 	cmd := newCommand("get TENANT", "Show a tenant's settings and usage")
 	addTierFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		t, path := tenantWhole{Tenant: store.Tenant{ID: args[0]}}, resource("tenants", args[0])
+		t := tenantWhole{Tenant: store.Tenant{ID: args[0]}}
+		path := resource("tenants", args[0])
 		// A tenant has limits without any settings, too.
 		if err := a.get(cmd.Context(), path, &t.Tenant); err != nil && statusOf(err) != http.StatusNotFound {
 			return err
@@ -89,13 +91,11 @@ func printUsageParts(w io.Writer, u *admin.UsageParts) {
 
 func printUsage(w io.Writer, items []admin.Usage) {
 	bounded := slices.ContainsFunc(items, func(u admin.Usage) bool { return u.Concurrent > 0 })
-	underWay := func(text string) string {
-		if !bounded {
-			return ""
-		}
-		return text + "\t"
+	head := "POLICY\tTIER\tLIMIT\tUSED\tREMAINING\tRESET"
+	if bounded {
+		head += "\tUNDER WAY"
 	}
-	fmt.Fprintln(w, "POLICY\tTIER\tLIMIT\tUSED\tREMAINING\tRESET\t"+underWay("UNDER WAY")+"VIEW\tUSED BY NODE")
+	fmt.Fprintln(w, head+"\tVIEW\tUSED BY NODE")
 	for _, u := range items {
 		number := func(n int64) string { return amount(n, u.Decimals, u.Unit) }
 		var parts []string
@@ -105,13 +105,15 @@ func printUsage(w io.Writer, items []admin.Usage) {
 		for _, name := range u.Silent {
 			parts = append(parts, name+": did not answer")
 		}
-		now := "-"
+		limit := number(u.Limit) + "/" + cmp.Or(u.Per, u.Window.String())
+		cells := []any{u.Policy, orDash(u.Tier), limit, number(u.Used), number(u.Remaining), relativeTime(u.Reset)}
 		if u.Concurrent > 0 {
-			now = fmt.Sprintf("%d of %d", u.UnderWay, u.Concurrent)
+			cells = append(cells, fmt.Sprintf("%d of %d", u.UnderWay, u.Concurrent))
+		} else if bounded {
+			cells = append(cells, "-")
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s/%s\t%s\t%s\t%s\t%s%s\t%s\n",
-			u.Policy, orDash(u.Tier), number(u.Limit), cmp.Or(u.Per, u.Window.String()), number(u.Used), number(u.Remaining),
-			relativeTime(u.Reset), underWay(now), u.Scope, orDash(strings.Join(parts, ", ")))
+		cells = append(cells, u.Scope, orDash(strings.Join(parts, ", ")))
+		row(w, cells...)
 	}
 	if len(items) > 0 && len(items[0].Silent) > 0 && items[0].Limit > 0 {
 		u := items[0]

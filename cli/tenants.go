@@ -31,11 +31,17 @@ used.`,
 	suspend := newCommand("suspend TENANT", "Refuse all requests of a tenant, with 403 and the reason")
 	addReason(suspend)
 	remove := newCommand("delete TENANT", "Delete all settings and domains of a tenant, and revoke its API keys")
-	cmd.AddCommand(tenantList(view[store.Tenant]{a.api, printTenants}), tenantSet(a),
+	cmd.AddCommand(
+		tenantList(view[store.Tenant]{a.api, printTenants}),
+		tenantSet(a),
 		a.posting(suspend, itemIn("tenants", "/suspend"), "reason"),
-		tenantRaise(a), tenantUsage(a.api), tenantGet(a.api), tenantDomain(a.api),
+		tenantRaise(a),
+		tenantUsage(a.api),
+		tenantGet(a.api),
+		tenantDomain(a.api),
 		a.posting(newCommand("resume TENANT", "End a suspension"), itemIn("tenants", "/resume")),
-		a.deleting(remove, itemIn("tenants"), saying("%s has no settings any more; its API keys are revoked")))
+		a.deleting(remove, itemIn("tenants"), saying("%s has no settings any more; its API keys are revoked")),
+	)
 	return cmd
 }
 
@@ -64,7 +70,8 @@ func tenantSet(a view[store.Tenant]) *cobra.Command {
 	addDryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		body := changed(cmd, "name", "tier", "notes", "billing-id")
-		switch limit, changes, err := limitChange(cmd); {
+		limit, changes, err := limitChange(cmd)
+		switch {
 		case err != nil:
 			return err
 		case changes && *route != "":
@@ -73,7 +80,8 @@ func tenantSet(a view[store.Tenant]) *cobra.Command {
 			body["limit"] = limit
 		}
 		if *noRaise {
-			body["raise"], body["route_raises"] = nil, nil
+			body["raise"] = nil
+			body["route_raises"] = nil
 		}
 		if len(body) == 0 {
 			return Usagef("say what to set: --tier, --requests, --name, --notes …")

@@ -10,7 +10,8 @@ import (
 
 func newTier() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "tier", Short: "Show and set tiers",
+		Use:   "tier",
+		Short: "Show and set tiers",
 		Long: `A tier that is set here replaces the tier of the same name in the configuration, on every node
 within a second, until it is deleted here.`,
 		Example: "  sluice tier list\n  sluice tier set premium --requests 8000 --per 1h",

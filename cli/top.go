@@ -61,7 +61,8 @@ s the order, and the space bar pauses the display. Otherwise, and with --once, i
 		Example: "  sluice top --window 1m\n  sluice top --once -o json",
 		Args:    NoArgs,
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
+	target := AddTarget(cmd)
+	out := addOutputFlag(cmd)
 	flags := cmd.Flags()
 	flags.DurationVar(&o.window, "window", o.window, "time span of the numbers, 1s to 24h")
 	flags.DurationVar(&o.every, "every", o.every, "how often to update")
@@ -80,7 +81,8 @@ s the order, and the space bar pauses the display. Otherwise, and with --once, i
 			return watchTop(cmd.Context(), w, target, &o, v)
 		}
 		return out.print(w, v, func(w io.Writer) {
-			fmt.Fprintln(w, strings.Join((&topScreen{width: 160, rows: 20}).lines(v), "\n"))
+			s := topScreen{width: 160, rows: 20}
+			fmt.Fprintln(w, strings.Join(s.lines(v), "\n"))
 		})
 	}
 	return cmd
@@ -106,16 +108,18 @@ func watchTop(ctx context.Context, w io.Writer, target *Target, o *topOptions, v
 	defer fmt.Fprint(w, "\x1b[?25h\x1b[?1049l") // and back
 
 	s := topScreen{colour: os.Getenv("NO_COLOR") == "", keys: keys != nil}
-	looks, looking := make(chan topResult, 1), false
-	look := func() {
-		if !looking && !s.paused {
-			looking = true
-			asked := *o
-			go func() { // ends with ctx
-				v, err := fetchTop(ctx, target, &asked)
-				looks <- topResult{v, err}
-			}()
+	results := make(chan topResult, 1)
+	fetching := false
+	refresh := func() {
+		if fetching || s.paused {
+			return
 		}
+		fetching = true
+		options := *o
+		go func() { // ends with ctx
+			v, err := fetchTop(ctx, target, &options)
+			results <- topResult{v, err}
+		}()
 	}
 	tick := time.NewTicker(o.every)
 	defer tick.Stop()
@@ -127,11 +131,12 @@ func watchTop(ctx context.Context, w io.Writer, target *Target, o *topOptions, v
 			return nil
 		case <-resized:
 		case <-tick.C:
-			look()
-		case l := <-looks:
-			looking, s.err = false, l.err
-			if l.err == nil {
-				v = l.view
+			refresh()
+		case result := <-results:
+			fetching = false
+			s.err = result.err
+			if result.err == nil {
+				v = result.view
 			}
 		case k := <-keys:
 			switch k {
@@ -143,7 +148,7 @@ func watchTop(ctx context.Context, w io.Writer, target *Target, o *topOptions, v
 				s.order = (s.order + 1) % len(topOrders)
 			case 'w':
 				o.window = nextWindow(o.window)
-				look()
+				refresh()
 			}
 		}
 	}
@@ -168,13 +173,15 @@ func readKeys() (keys <-chan byte, restore func()) {
 	}
 	now := *was
 	now.Lflag &^= unix.ICANON | unix.ECHO
-	now.Cc[unix.VMIN], now.Cc[unix.VTIME] = 1, 0
+	now.Cc[unix.VMIN] = 1
+	now.Cc[unix.VTIME] = 0
 	if unix.IoctlSetTermios(fd, unix.TCSETS, &now) != nil {
 		return nil, func() {}
 	}
 	pressed := make(chan byte)
 	go func() { // ends with the process, because a read of a terminal cannot be cancelled
-		for b := make([]byte, 1); ; {
+		b := make([]byte, 1)
+		for {
 			if _, err := os.Stdin.Read(b); err != nil {
 				return
 			}
@@ -222,15 +229,15 @@ func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, err
 			}
 		}
 	}
-	for resource, list := range map[string]any{
-		"/api/v1/bans?limit=1000":                &struct{ Items *[]topBan }{&v.Bans},
-		"/api/v1/alerts?limit=1000&state=active": &struct{ Items *[]topAlert }{&v.Alerts},
-	} {
-		if err := target.get(ctx, resource, list); err != nil && statusOf(err) != http.StatusNotFound {
-			return nil, err
-		}
+	bans := struct{ Items *[]topBan }{&v.Bans}
+	if err := target.get(ctx, "/api/v1/bans?limit=1000", &bans); err != nil && statusOf(err) != http.StatusNotFound {
+		return nil, err
 	}
-	var err error
+	alerts := struct{ Items *[]topAlert }{&v.Alerts}
+	err := target.get(ctx, "/api/v1/alerts?limit=1000&state=active", &alerts)
+	if err != nil && statusOf(err) != http.StatusNotFound {
+		return nil, err
+	}
 	v.Degraded, err = target.troubles(ctx, o.node)
 	return v, err
 }

@@ -63,7 +63,11 @@ var topColumns = []topColumn{
 
 // Text attributes, with the numbers of ECMA-48 §8.3.117.
 const (
-	bold, faint, red, yellow, cyan = "1", "2", "31", "33", "36"
+	bold   = "1"
+	faint  = "2"
+	red    = "31"
+	yellow = "33"
+	cyan   = "36"
 )
 
 func (s *topScreen) paint(how, text string) string {

@@ -17,7 +17,9 @@ const usageTimeout = 6 * time.Minute
 
 func newUsage() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "usage", Short: "Report requests, bytes and cost of any period, for invoices", Args: NoArgs,
+		Use:   "usage",
+		Short: "Report requests, bytes and cost of any period, for invoices",
+		Args:  NoArgs,
 		Long: `usage reports what was used on all nodes, from --from until just before --to. Without them it
 reports this month. Dates and times are those of usage.time_zone, and count by whole hours.
 
@@ -27,10 +29,11 @@ standard error; in JSON and YAML it is under notes.`,
   sluice usage --month 2026-11 --by tenant
   sluice usage --tenant acme --by day,endpoint`,
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd, "csv")
+	target := AddTarget(cmd)
+	out := addOutputFlag(cmd, "csv")
 	f := cmd.Flags()
 	parameters := []string{"as-closed"}
-	for name, help := range map[string]string{
+	filters := map[string]string{
 		"tenant":    "only this tenant",
 		"key":       "only the API key with this id",
 		"route":     "only the route with this name",
@@ -39,7 +42,8 @@ standard error; in JSON and YAML it is under notes.`,
 		"to":        "the end, which is not included; default: now",
 		"month":     "a whole month, such as 2026-11, in place of --from and --to",
 		"time-zone": "another time zone than usage.time_zone, such as Asia/Kolkata",
-	} {
+	}
+	for name, help := range filters {
 		f.String(name, "", help)
 		parameters = append(parameters, name)
 	}
@@ -51,7 +55,8 @@ standard error; in JSON and YAML it is under notes.`,
 			return Usagef("--tenant is empty; leave it out for the usage of all tenants")
 		}
 		target.timeout = usageTimeout
-		report, path := new(usage.Report), withQuery("/api/v1/usage/report", "by", strings.Join(*by, ","))
+		report := new(usage.Report)
+		path := withQuery("/api/v1/usage/report", "by", strings.Join(*by, ","))
 		err := target.get(cmd.Context(), withFlags(path, cmd, parameters...), report)
 		if err != nil {
 			return err
@@ -74,7 +79,8 @@ const minuteLayout = "2006-01-02 15:04"
 
 func printReport(w io.Writer, r *usage.Report) {
 	line := func(fields ...[]string) { fmt.Fprintln(w, strings.Join(slices.Concat(fields...), "\t")) }
-	line([]string{strings.ToUpper(strings.ReplaceAll(strings.Join(r.Columns(), "\t"), "_", " "))})
+	head := strings.ReplaceAll(strings.Join(r.Columns(), "\t"), "_", " ")
+	fmt.Fprintln(w, strings.ToUpper(head))
 	names := make([]string, len(r.By))
 	if len(names) > 0 {
 		for i := range r.Rows {

@@ -37,7 +37,7 @@ type demo struct {
 	issuerPort, upstreamPort int
 	rate                     float64     // generated requests per second
 	token                    string      // of the operator, for all nodes
-	begun                    atomic.Bool // all nodes have been ready
+	started                  atomic.Bool // all nodes have been ready
 	out                      io.Writer
 }
 
@@ -104,13 +104,15 @@ If a Redis answers on 127.0.0.1:6379, the nodes use it, with keys that begin wit
 			if d.rate < 0 || d.rate > 1000 {
 				return cli.Usagef("--traffic %v: must be from 0 to 1000", d.rate)
 			}
-			if d.Dir, err = filepath.Abs(d.Dir); err != nil {
+			d.Dir, err = filepath.Abs(d.Dir)
+			if err != nil {
 				return err
 			}
 			d.out = cmd.OutOrStdout()
 			d.plan(nodes, base)
 			if d.Cluster() {
-				if d.Redis, err = findRedis(redis); err != nil {
+				d.Redis, err = findRedis(redis)
+				if err != nil {
 					return err
 				}
 			}
@@ -148,7 +150,8 @@ func (d *demo) run(ctx context.Context) error {
 	mux := http.NewServeMux() // the issuer's paths
 	mux.Handle("/", tokens)
 	mux.HandleFunc("GET "+uiPath, d.openUI)
-	for port, handler := range map[int]http.Handler{d.issuerPort: mux, d.upstreamPort: http.HandlerFunc(echo)} {
+	handlers := map[int]http.Handler{d.issuerPort: mux, d.upstreamPort: http.HandlerFunc(echo)}
+	for port, handler := range handlers {
 		stop, err := serve(port, handler, fail)
 		if err != nil {
 			return err
@@ -173,7 +176,7 @@ func (d *demo) run(ctx context.Context) error {
 		d.awaitReady(ctx, n)
 	}
 	if ctx.Err() == nil {
-		d.begun.Store(true)
+		d.started.Store(true)
 		if err := d.write(tokens); err != nil {
 			return err
 		}
@@ -211,7 +214,8 @@ func (d *demo) portsFree() error {
 	var taken []string
 	ports := []int{d.issuerPort, d.upstreamPort}
 	for _, n := range d.Nodes {
-		if ports = append(ports, n.Ports.Gateway, n.Ports.Admin); d.Cluster() {
+		ports = append(ports, n.Ports.Gateway, n.Ports.Admin)
+		if d.Cluster() {
 			ports = append(ports, n.Ports.Gossip)
 		}
 	}
@@ -236,8 +240,11 @@ func serve(port int, handler http.Handler, fail func(error)) (stop func(), err e
 	if err != nil {
 		return nil, err
 	}
-	s := &http.Server{Handler: handler, ReadHeaderTimeout: 5 * time.Second,
-		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}
+	s := &http.Server{
+		Handler:           handler,
+		ReadHeaderTimeout: 5 * time.Second,
+		ErrorLog:          slog.NewLogLogger(slog.DiscardHandler, 0),
+	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -245,7 +252,10 @@ func serve(port int, handler http.Handler, fail func(error)) (stop func(), err e
 			fail(err)
 		}
 	}()
-	return func() { s.Close(); <-done }, nil
+	return func() {
+		s.Close()
+		<-done
+	}, nil
 }
 
 func (d *demo) file(name string) string { return filepath.Join(d.Dir, name) }
@@ -253,12 +263,14 @@ func (d *demo) file(name string) string { return filepath.Join(d.Dir, name) }
 // write creates the tokens and writes demo.json and tokens.env.
 func (d *demo) write(tokens *issuer.Issuer) error {
 	d.Tokens = make(map[string]string)
-	for name, c := range map[string]issuer.Claims{
-		"standard":   {Tenant: "acme", Tier: "standard", Subject: "auth0|ann", TTL: tokenTTL},
-		"premium":    {Tenant: "globex", Tier: "premium", Subject: "auth0|bob", TTL: tokenTTL},
-		"enterprise": {Tenant: "initech", Tier: "enterprise", Subject: "auth0|eve", TTL: tokenTTL},
-		"admin":      {Tenant: "platform", Subject: "auth0|root", Permissions: []string{"platform:admin"}, TTL: tokenTTL},
-	} {
+	callers := map[string]issuer.Claims{
+		"standard":   {Tenant: "acme", Tier: "standard", Subject: "auth0|ann"},
+		"premium":    {Tenant: "globex", Tier: "premium", Subject: "auth0|bob"},
+		"enterprise": {Tenant: "initech", Tier: "enterprise", Subject: "auth0|eve"},
+		"admin":      {Tenant: "platform", Subject: "auth0|root", Permissions: []string{"platform:admin"}},
+	}
+	for name, c := range callers {
+		c.TTL = tokenTTL
 		d.Tokens[name] = must.Get(tokens.Token(c))
 	}
 	d.Steps = d.steps()

@@ -41,8 +41,7 @@ func echo(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	if status, err := strconv.Atoi(r.URL.Query().Get("status")); err == nil && status >= 200 && status < 600 &&
-		status != http.StatusNoContent && status != http.StatusNotModified {
+	if status, err := strconv.Atoi(r.URL.Query().Get("status")); err == nil && allowsBody(status) {
 		w.WriteHeader(status)
 	}
 	enc := json.NewEncoder(w)
@@ -55,15 +54,23 @@ func echo(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
+// allowsBody reports whether a status is that of a final response which may have a body.
+func allowsBody(status int) bool {
+	return status >= 200 && status < 600 && status != http.StatusNoContent && status != http.StatusNotModified
+}
+
 func echoMessages(w http.ResponseWriter, r *http.Request) {
 	socket, err := websocket.Accept(w, r, nil)
 	if err != nil {
-		return // Accept has answered
+		return // Accept has responded
 	}
 	defer socket.CloseNow() //nolint:errcheck // it may be closed
 	for {
 		kind, message, err := socket.Read(r.Context())
-		if err != nil || socket.Write(r.Context(), kind, message) != nil {
+		if err != nil {
+			return
+		}
+		if err := socket.Write(r.Context(), kind, message); err != nil {
 			return
 		}
 	}

@@ -19,9 +19,12 @@ func (d *demo) steps() []demoStep {
 	as := func(who, path string) string {
 		return fmt.Sprintf(`curl -i -H "Authorization: Bearer $%s" %s%s`, who, d.Gateway, path)
 	}
-	last, atLast, applies := d.Nodes[len(d.Nodes)-1], "", "The new limit applies to the next request"
+	last := d.Nodes[len(d.Nodes)-1]
+	atLast := ""
+	applies := "The new limit applies to the next request"
 	if d.Cluster() {
-		atLast, applies = ", at another node ("+last.Name+")", "The new limit applies on every node within a second"
+		atLast = ", at another node (" + last.Name + ")"
+		applies = "The new limit applies on every node within a second"
 	}
 	var nodes []string
 	for _, n := range d.Nodes {
@@ -31,44 +34,88 @@ func (d *demo) steps() []demoStep {
 		`-H "Authorization: Bearer $ACME" $node/api/items/42 | grep -i x-ratelimit-limit; done`
 	contained := os.Getpid() == 1 // the user's shell is outside the container and has no sluice
 	steps := []demoStep{
-		{First: true, Title: "A request of the tenant acme, which may send 1,000 an hour",
+		{
+			First:   true,
+			Title:   "A request of the tenant acme, which may send 1,000 an hour",
 			Command: as("ACME", "/api/items/42"),
-			Expect:  "200; the service saw X-Tenant-ID: acme, and X-RateLimit-Remaining counts down"},
-		{First: true, Title: "Another tenant, in another tier: 5,000 an hour", Command: as("GLOBEX", "/api/items/42"),
-			Expect: "200 with X-RateLimit-Limit: 5000"},
-		{Title: "No token", Command: "curl -i " + d.Gateway + "/api/items/42",
-			Expect: "401 with WWW-Authenticate"},
-		{Title: "No token needed", Command: "curl -i " + d.Gateway + "/public/hello",
-			Expect: "200: /public/* has auth: none"},
-		{Title: "Forging a tenant", Command: as("ACME", "/api/items/42") + ` -H "X-Tenant-ID: globex"`,
-			Expect: "200; the service still saw acme"},
-		{Title: "A missing permission", Command: as("ACME", "/api/admin/users"),
-			Expect: "403: the route requires platform:admin"},
-		{Title: "The platform's admin, who is exempt from limits", Command: as("ADMIN", "/api/admin/users"),
-			Expect: "200"},
-		{First: true, Title: "Spend acme's quota",
-			Command: fmt.Sprintf(`curl -s -o /dev/null -H "Authorization: Bearer $ACME" "%s/api/items/[1-1000]"`, d.Gateway),
-			Expect:  "nothing to see, for a second or two"},
-		{First: true, Title: "Over the limit" + atLast,
+			Expect:  "200; the service saw X-Tenant-ID: acme, and X-RateLimit-Remaining counts down",
+		},
+		{
+			First:   true,
+			Title:   "Another tenant, in another tier: 5,000 an hour",
+			Command: as("GLOBEX", "/api/items/42"),
+			Expect:  "200 with X-RateLimit-Limit: 5000",
+		},
+		{
+			Title:   "No token",
+			Command: "curl -i " + d.Gateway + "/api/items/42",
+			Expect:  "401 with WWW-Authenticate",
+		},
+		{
+			Title:   "No token needed",
+			Command: "curl -i " + d.Gateway + "/public/hello",
+			Expect:  "200: /public/* has auth: none",
+		},
+		{
+			Title:   "Forging a tenant",
+			Command: as("ACME", "/api/items/42") + ` -H "X-Tenant-ID: globex"`,
+			Expect:  "200; the service still saw acme",
+		},
+		{
+			Title:   "A missing permission",
+			Command: as("ACME", "/api/admin/users"),
+			Expect:  "403: the route requires platform:admin",
+		},
+		{
+			Title:   "The platform's admin, who is exempt from limits",
+			Command: as("ADMIN", "/api/admin/users"),
+			Expect:  "200",
+		},
+		{
+			First:   true,
+			Title:   "Spend acme's quota",
+			Command: `curl -s -o /dev/null -H "Authorization: Bearer $ACME" "` + d.Gateway + `/api/items/[1-1000]"`,
+			Expect:  "nothing to see, for a second or two",
+		},
+		{
+			First:   true,
+			Title:   "Over the limit" + atLast,
 			Command: fmt.Sprintf(`curl -i -H "Authorization: Bearer $ACME" %s/api/items/42`, last.Address),
-			Expect:  "429 with Retry-After; globex is not affected"},
-		{Title: "The nodes' shares of acme's quota",
+			Expect:  "429 with Retry-After; globex is not affected",
+		},
+		{
+			Title:   "The nodes' shares of acme's quota",
 			Command: fmt.Sprintf("%s cluster key acme -c %s", d.command(), d.file("sluice.yaml")),
-			Expect:  "1000 = used + held + free, and each node's part"},
-		{First: !contained, Title: "Another limit for acme",
+			Expect:  "1000 = used + held + free, and each node's part",
+		},
+		{
+			First:   !contained,
+			Title:   "Another limit for acme",
 			Command: fmt.Sprintf("%s tenant set acme --requests 20000 -c %s", d.command(), d.file("sluice.yaml")),
-			Expect:  "20000/1h; sluice audit shows who set it"},
-		{Title: applies, Command: eachLimit,
-			Expect: "X-RateLimit-Limit: 20000 from each; what was used stays used"},
-		{First: contained, Title: "Another limit by the admin API",
+			Expect:  "20000/1h; sluice audit shows who set it",
+		},
+		{
+			Title:   applies,
+			Command: eachLimit,
+			Expect:  "X-RateLimit-Limit: 20000 from each; what was used stays used",
+		},
+		{
+			First: contained,
+			Title: "Another limit by the admin API",
 			Command: fmt.Sprintf(`curl -s -X PATCH -H "Authorization: Bearer $(cat %s)" `+
 				`-d '{"limit": {"requests": 30000, "per": "1h"}}' %s/api/v1/tenants/acme`, d.Token, d.Admin),
-			Expect: "the changed tenant; the API's reference is at " + d.Admin + "/api/v1/reference"},
-		{Title: applies, Command: eachLimit,
-			Expect: "X-RateLimit-Limit: 30000 from each"},
-		{Title: "A token for any tenant",
+			Expect: "the changed tenant; the API's reference is at " + d.Admin + "/api/v1/reference",
+		},
+		{
+			Title:   applies,
+			Command: eachLimit,
+			Expect:  "X-RateLimit-Limit: 30000 from each",
+		},
+		{
+			Title:   "A token for any tenant",
 			Command: fmt.Sprintf(`curl -s -X POST "%s/token?tenant=umbrella&tier=enterprise"`, d.Issuer),
-			Expect:  "access_token, token_type, expires_in"},
+			Expect:  "access_token, token_type, expires_in",
+		},
 	}
 	if !d.Cluster() {
 		steps = slices.DeleteFunc(steps, func(s demoStep) bool { return strings.Contains(s.Command, " cluster key ") })
@@ -92,9 +139,12 @@ func (d *demo) guide() error {
 	if err := os.WriteFile(d.file("guide.txt"), []byte(d.everything()), 0o600); err != nil {
 		return err
 	}
-	bold, dim, cyan, reset := "\x1b[1m", "\x1b[2m", "\x1b[36m", "\x1b[0m"
-	if !cli.IsTerminal(os.Stdout) {
-		bold, dim, cyan, reset = "", "", "", ""
+	var bold, dim, cyan, reset string
+	if cli.IsTerminal(os.Stdout) {
+		bold = "\x1b[1m"
+		dim = "\x1b[2m"
+		cyan = "\x1b[36m"
+		reset = "\x1b[0m"
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%sThe web page, signed in%s  %s%s%s\n", bold, reset, cyan, d.UI, reset)
@@ -139,7 +189,8 @@ func (d *demo) everything() string {
 		fmt.Fprintf(&b, "%s cluster status -c %s\n", sluice, yaml)
 	}
 	fmt.Fprintf(&b, "tail -f %s\n\n", accessLog)
-	fmt.Fprintf(&b, "Edit %s and save: it is applied at once. %s upgrade -c with it replaces the process.\n", yaml, sluice)
+	fmt.Fprintf(&b, "Edit %s and save: it is applied at once. %s upgrade -c with it replaces the process.\n",
+		yaml, sluice)
 	if d.Cluster() {
 		fmt.Fprintf(&b, "kill -9 a node ($(cat %s)): the others continue, and it is started again.\n",
 			d.Nodes[len(d.Nodes)-1].PIDFile)

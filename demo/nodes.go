@@ -30,8 +30,23 @@ type demoNode struct {
 	Log     string            `json:"log"`
 	Env     map[string]string `json:"env,omitempty"` // the variables for sluice.yaml
 
-	Ports struct{ Gateway, Admin, Gossip int } `json:"-"`
-	data  string                               // its data directory
+	Ports nodePorts `json:"-"`
+	data  string    // its data directory
+}
+
+// nodePorts are the ports of a node's listeners.
+type nodePorts struct{ Gateway, Admin, Gossip int }
+
+// portsOf returns the ports of the node with an index. base is as in plan.
+func portsOf(i, base int) nodePorts {
+	switch {
+	case base == 0:
+		return nodePorts{Gateway: 8080 + i, Admin: 9090 + i, Gossip: 7946 + i}
+	case i == 0: // the first four ports are the same with and without a cluster
+		return nodePorts{Gateway: base, Admin: base + 1, Gossip: base + 4}
+	}
+	first := base + 2 + 3*i
+	return nodePorts{Gateway: first, Admin: first + 1, Gossip: first + 2}
 }
 
 // plan gives all parts their ports and files. base is the first port; 0 means the ports in the documentation.
@@ -42,29 +57,35 @@ func (d *demo) plan(nodes, base int) {
 		d.issuerPort, d.upstreamPort = base+2, base+3
 	}
 	for i := range nodes {
-		n := &demoNode{Name: "demo", data: d.file("data"), Log: d.file("gateway.log")}
-		p := &n.Ports
-		switch {
-		case base == 0:
-			p.Gateway, p.Admin, p.Gossip = 8080+i, 9090+i, 7946+i
-		case i == 0: // the first four ports are the same with and without a cluster
-			p.Gateway, p.Admin, p.Gossip = base, base+1, base+4
-		default:
-			p.Gateway, p.Admin, p.Gossip = base+2+3*i, base+3+3*i, base+4+3*i
+		ports := portsOf(i, base)
+		n := &demoNode{
+			Name:    "demo",
+			Address: url(ports.Gateway),
+			Admin:   url(ports.Admin),
+			Log:     d.file("gateway.log"),
+			Ports:   ports,
+			data:    d.file("data"),
 		}
-		if number := strconv.Itoa(i + 1); nodes > 1 {
-			n.Name, n.data = "demo-"+number, d.file("node-"+number)
+		if nodes > 1 {
+			number := strconv.Itoa(i + 1)
+			n.Name = "demo-" + number
+			n.data = d.file("node-" + number)
 			n.Log = filepath.Join(n.data, "gateway.log")
 			n.Env = map[string]string{
-				"NODE": number, "GATEWAY_PORT": fmt.Sprint(p.Gateway), "ADMIN_PORT": fmt.Sprint(p.Admin),
-				"GOSSIP_PORT": fmt.Sprint(p.Gossip),
+				"NODE":         number,
+				"GATEWAY_PORT": strconv.Itoa(ports.Gateway),
+				"ADMIN_PORT":   strconv.Itoa(ports.Admin),
+				"GOSSIP_PORT":  strconv.Itoa(ports.Gossip),
 			}
 		}
-		n.Address, n.Admin, n.PIDFile = url(p.Gateway), url(p.Admin), filepath.Join(n.data, "sluice.pid")
+		n.PIDFile = filepath.Join(n.data, "sluice.pid")
 		d.Nodes = append(d.Nodes, n)
 	}
-	d.Issuer, d.Upstream = url(d.issuerPort), url(d.upstreamPort)
-	d.Gateway, d.Admin, d.Token = d.First().Address, d.First().Admin, filepath.Join(d.First().data, "admin.token")
+	d.Issuer = url(d.issuerPort)
+	d.Upstream = url(d.upstreamPort)
+	d.Gateway = d.First().Address
+	d.Admin = d.First().Admin
+	d.Token = filepath.Join(d.First().data, "admin.token")
 }
 
 // demoPortCount returns how many consecutive ports the demo needs.
@@ -78,10 +99,11 @@ func demoPortCount(nodes int) int {
 // restartDelay is how long a node that has ended stays down.
 const restartDelay = 5 * time.Second
 
-// supervise stops a node when ctx ends. In a cluster that has begun, it starts a node again that ends before.
-// Otherwise it returns that end as an error.
-func (d *demo) supervise(ctx context.Context, n *demoNode, p *gatewayProcess) (err error) {
-	for err == nil {
+// supervise stops a node when ctx ends. It restarts one that ends before, once a cluster has started; otherwise it
+// returns that end as an error.
+func (d *demo) supervise(ctx context.Context, n *demoNode, p *gatewayProcess) error {
+	for {
+		var err error
 		select {
 		case <-ctx.Done():
 			p.stop()
@@ -93,15 +115,18 @@ func (d *demo) supervise(ctx context.Context, n *demoNode, p *gatewayProcess) (e
 		if err != nil {
 			what = fmt.Errorf("the gateway %s ended (%w); its log is %s", n.Name, err, n.Log)
 		}
-		if !d.Cluster() || !d.begun.Load() {
+		if !d.Cluster() || !d.started.Load() {
 			return what
 		}
 		fmt.Fprintf(d.out, "%v; it is started again in %v\n", what, restartDelay)
-		if err = wait.Sleep(ctx, restartDelay); err == nil {
-			p, err = d.startNode(n)
+		if err := wait.Sleep(ctx, restartDelay); err != nil {
+			return err
+		}
+		p, err = d.startNode(n)
+		if err != nil {
+			return err
 		}
 	}
-	return err
 }
 
 // gatewayProcess is one gateway: a process and, after upgrades, its successors. They all have one end of a
@@ -144,7 +169,9 @@ func (d *demo) startNode(n *demoNode) (*gatewayProcess, error) {
 	}
 	defer childEnd.Close()
 	cmd := exec.Command(self, "serve", "--config", d.file("sluice.yaml"), "--stop-with-stdin")
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = childEnd, log, log
+	cmd.Stdin = childEnd
+	cmd.Stdout = log
+	cmd.Stderr = log
 	// In its own process group, Ctrl-C in the terminal does not reach it before the demo has told it to drain.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Env = os.Environ()
@@ -193,9 +220,12 @@ func pingRedis(address string) error {
 	if _, err := io.WriteString(c, "PING\r\n"); err != nil {
 		return err
 	}
-	answer, err := bufio.NewReader(io.LimitReader(c, 256)).ReadString('\n')
-	if err == nil && !strings.HasPrefix(answer, "+PONG") {
-		err = fmt.Errorf("not a usable Redis: it answered %q", strings.TrimSpace(answer))
+	reply, err := bufio.NewReader(io.LimitReader(c, 256)).ReadString('\n')
+	if err != nil {
+		return err
 	}
-	return err
+	if !strings.HasPrefix(reply, "+PONG") {
+		return fmt.Errorf("not a usable Redis: it answered %q", strings.TrimSpace(reply))
+	}
+	return nil
 }

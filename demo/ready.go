@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	readyPoll   = 20 * time.Millisecond
-	readyReport = 10 * time.Second // how often the demo says what it waits for
-	readyAnswer = 5 * time.Second  // how long one answer may take
+	readyPoll    = 20 * time.Millisecond
+	readyReport  = 10 * time.Second // how often the demo says what it waits for
+	readyTimeout = 5 * time.Second  // of one request
 )
 
 // awaitReady waits until a gateway reports that it is ready, or ctx ends. It has no deadline, because a busy machine
@@ -38,9 +38,10 @@ func (d *demo) awaitReady(ctx context.Context, n *demoNode) {
 
 // missing returns why a gateway is not ready, or "" when it is.
 func (n *demoNode) missing(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, readyAnswer)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	resp, err := http.DefaultClient.Do(must.Get(http.NewRequestWithContext(ctx, http.MethodGet, n.Admin+"/readyz", nil)))
+	r := must.Get(http.NewRequestWithContext(ctx, http.MethodGet, n.Admin+"/readyz", nil))
+	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return "it does not answer yet"
 	}
@@ -48,12 +49,12 @@ func (n *demoNode) missing(ctx context.Context) string {
 	if resp.StatusCode == http.StatusOK {
 		return ""
 	}
-	var answer struct{ Reasons []telemetry.Reason }
-	if err := json.NewDecoder(resp.Body).Decode(&answer); err != nil {
+	var readiness struct{ Reasons []telemetry.Reason }
+	if err := json.NewDecoder(resp.Body).Decode(&readiness); err != nil {
 		return resp.Status
 	}
 	var reasons []string
-	for _, reason := range answer.Reasons {
+	for _, reason := range readiness.Reasons {
 		reasons = append(reasons, reason.Name+": "+reason.Reason)
 	}
 	return cmp.Or(strings.Join(reasons, "; "), resp.Status)

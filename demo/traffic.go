@@ -45,12 +45,12 @@ func (d *demo) traffic(ctx context.Context, tokens *issuer.Issuer) {
 		address := d.Nodes[rand.IntN(len(d.Nodes))].Address + fmt.Sprintf(path, rand.IntN(1000))
 		r := must.Get(http.NewRequestWithContext(ctx, http.MethodGet, address, nil))
 		r.Header.Set("Authorization", "Bearer "+credentials[v.tenant])
-		answer, err := client.Do(r)
+		resp, err := client.Do(r)
 		if err != nil {
 			return // a node may be down, as users try that in the demo
 		}
-		_, _ = io.Copy(io.Discard, answer.Body)
-		answer.Body.Close()
+		_, _ = io.Copy(io.Discard, resp.Body)
+		resp.Body.Close()
 	}
 	var sending sync.WaitGroup
 	defer sending.Wait()
@@ -62,13 +62,24 @@ func (d *demo) traffic(ctx context.Context, tokens *issuer.Issuer) {
 		})
 	}
 	for range wait.Ticks(ctx, time.Duration(float64(time.Second)/d.rate)) {
-		who, left := demoTenants[0], rand.Float64()
-		for _, v := range demoTenants {
-			if who = v; left < v.share {
-				break
-			}
-			left -= v.share
-		}
-		sending.Go(func() { send(who, demoPaths[min(int(rand.ExpFloat64()*1.3), len(demoPaths)-1)]) })
+		sending.Go(func() { send(randomTenant(), randomPath()) })
 	}
+}
+
+// randomTenant draws a tenant by the shares.
+func randomTenant() demoTenant {
+	left := rand.Float64()
+	for _, v := range demoTenants {
+		if left < v.share {
+			return v
+		}
+		left -= v.share
+	}
+	return demoTenants[len(demoTenants)-1] // the shares are rounded
+}
+
+// randomPath draws a path, with a probability that falls exponentially along the list.
+func randomPath() string {
+	i := int(rand.ExpFloat64() * 1.3)
+	return demoPaths[min(i, len(demoPaths)-1)]
 }

@@ -27,8 +27,12 @@ func main() {
 
 func newRoot() *cobra.Command {
 	return cli.New(cli.Commands{
-		Build: telemetry.ReadBuild(version), Compile: node.Check,
-		Demo: demo.Command(), Serve: newServe(), Upgrade: upgrade.Command(), Drain: upgrade.DrainCommand(),
+		Build:    telemetry.ReadBuild(version),
+		Compile:  node.Check,
+		Demo:     demo.Command(),
+		Serve:    newServe(),
+		Upgrade:  upgrade.Command(),
+		Drain:    upgrade.DrainCommand(),
 		Database: policies.Command(),
 	})
 }

@@ -153,8 +153,8 @@ func commandOffers() offers {
 // required members of a response must stay.
 type schemaOffers struct {
 	offers
-	root   map[string]any
-	answer bool
+	root     map[string]any
+	response bool
 }
 
 func (s schemaOffers) walk(name string, schema map[string]any, within []string) {
@@ -180,9 +180,9 @@ func (s schemaOffers) walk(name string, schema map[string]any, within []string) 
 		s.walk(name+"."+member, object(part), within)
 		required := slices.Contains(elements(schema["required"]), any(member))
 		switch {
-		case s.answer && required:
+		case s.response && required:
 			s.add(name+"."+member, "always")
-		case !s.answer && !required:
+		case !s.response && !required:
 			s.add(name+"."+member, "optional")
 		}
 	}
@@ -238,8 +238,8 @@ var pathParameter = regexp.MustCompile(`\{\w+\}`)
 func apiOffers(t *testing.T) offers {
 	root := decodeJSON(t, admin.Document())
 	request := schemaOffers{offers: offers{}, root: root}
-	answer := request
-	answer.answer = true
+	response := request
+	response.response = true
 	follow := func(v any) map[string]any {
 		m := object(v)
 		if ref, ok := m["$ref"].(string); ok {
@@ -270,16 +270,16 @@ func apiOffers(t *testing.T) offers {
 				request.walk(name+" takes "+media+" ", object(object(content)["schema"]), nil)
 			}
 			for status, v := range object(operation["responses"]) {
-				answer.add(name + " answers " + status)
+				response.add(name + " answers " + status)
 				for media, content := range object(follow(v)["content"]) {
 					if media != "application/problem+json" { // it is the same everywhere
-						answer.walk(name+" answers "+status+" "+media+" ", object(object(content)["schema"]), nil)
+						response.walk(name+" answers "+status+" "+media+" ", object(object(content)["schema"]), nil)
 					}
 				}
 			}
 		}
 	}
-	answer.walk("problem", answer.resolve("#/components/schemas/Problem"), nil)
+	response.walk("problem", response.resolve("#/components/schemas/Problem"), nil)
 	return request.offers
 }
 

@@ -36,32 +36,35 @@ func writeDeb(w io.Writer, r *release) error {
 	if err := r.member(w, "debian-binary", []byte("2.0\n")); err != nil {
 		return err
 	}
-	for _, m := range []struct {
-		name string
-		tree []file
-	}{{"control.tar.gz", control}, {"data.tar.gz", tree}} {
-		var packed bytes.Buffer
-		z := gzip.NewWriter(&packed)
-		tree := append([]file{{name: ".", mode: fs.ModeDir | 0o755}}, m.tree...)
-		for i := range tree[1:] {
-			tree[i+1].name = "./" + tree[i+1].name
-		}
-		if err := writeTar(z, tree, "", r.time); err != nil {
-			return err
-		}
-		if err := z.Close(); err != nil {
-			return err
-		}
-		if err := r.member(w, m.name, packed.Bytes()); err != nil {
-			return err
-		}
+	if err := r.tarMember(w, "control.tar.gz", control); err != nil {
+		return err
 	}
-	return nil
+	return r.tarMember(w, "data.tar.gz", tree)
+}
+
+// tarMember writes files as a compressed tar in an ar(5) archive.
+func (r *release) tarMember(w io.Writer, name string, files []file) error {
+	tree := []file{{name: ".", mode: fs.ModeDir | 0o755}}
+	for _, f := range files {
+		f.name = "./" + f.name
+		tree = append(tree, f)
+	}
+	var compressed bytes.Buffer
+	z := gzip.NewWriter(&compressed)
+	if err := writeTar(z, tree, r.time); err != nil {
+		return err
+	}
+	if err := z.Close(); err != nil {
+		return err
+	}
+	return r.member(w, name, compressed.Bytes())
 }
 
 // member writes a file of an ar(5) archive, which is padded to an even length.
 func (r *release) member(w io.Writer, name string, body []byte) error {
-	_, err := fmt.Fprintf(w, "%-16s%-12d%-6d%-6d%-8s%-10d`\n%s%s", name, r.time.Unix(), 0, 0, "100644", len(body), body, "\n"[:len(body)%2])
+	header := fmt.Sprintf("%-16s%-12d%-6d%-6d%-8s%-10d`\n", name, r.time.Unix(), 0, 0, "100644", len(body))
+	padding := strings.Repeat("\n", len(body)%2)
+	_, err := fmt.Fprintf(w, "%s%s%s", header, body, padding)
 	return err
 }
 
@@ -89,7 +92,11 @@ Priority: optional
 Description: %s
  %s
 `, r.packageVersion(), r.arch, size/1024, summary, description)
-	control := []file{{"conffiles", 0o644, []byte(conffiles.String())}, {"control", 0o644, []byte(about)}, {"md5sums", 0o644, []byte(sums.String())}}
+	control := []file{
+		{"conffiles", 0o644, []byte(conffiles.String())},
+		{"control", 0o644, []byte(about)},
+		{"md5sums", 0o644, []byte(sums.String())},
+	}
 	for _, name := range []string{"postinst", "postrm", "prerm"} {
 		script, err := debianScripts.ReadFile("debian/" + name)
 		if err != nil {

@@ -16,8 +16,8 @@ import (
 	v1 "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
-// authorities is where Debian and others keep the certificates of authorities.
-const authorities = "etc/ssl/certs/ca-certificates.crt"
+// caBundle is where Debian and others keep the certificates of CAs.
+const caBundle = "etc/ssl/certs/ca-certificates.crt"
 
 // imageUser has no name, and owns only the data.
 const imageUser = 65532
@@ -32,22 +32,38 @@ func writeImage(w io.Writer, r *release) error {
 	image := imageTar{archive: tar.NewWriter(w), release: r}
 	layerAt := image.blob(v1.MediaTypeImageLayerGzip, layer)
 	configAt := image.jsonBlob(v1.MediaTypeImageConfig, v1.Image{
-		Created: &r.time, Platform: v1.Platform{OS: "linux", Architecture: r.arch},
-		RootFS: v1.RootFS{Type: "layers", DiffIDs: []digest.Digest{unpacked}},
+		Created:  &r.time,
+		Platform: v1.Platform{OS: "linux", Architecture: r.arch},
+		RootFS:   v1.RootFS{Type: "layers", DiffIDs: []digest.Digest{unpacked}},
 		Config: v1.ImageConfig{
-			User: "65532:65532", Entrypoint: []string{"/sluice"}, Cmd: []string{"serve", "--config", "/etc/sluice/sluice.yaml"},
-			ExposedPorts: map[string]struct{}{"8080/tcp": {}}, Volumes: map[string]struct{}{"/data": {}},
-			Labels: map[string]string{v1.AnnotationTitle: "sluice", v1.AnnotationVersion: r.version, v1.AnnotationLicenses: "Apache-2.0"},
+			User:         "65532:65532",
+			Entrypoint:   []string{"/sluice"},
+			Cmd:          []string{"serve", "--config", "/etc/sluice/sluice.yaml"},
+			ExposedPorts: map[string]struct{}{"8080/tcp": {}},
+			Volumes:      map[string]struct{}{"/data": {}},
+			Labels: map[string]string{
+				v1.AnnotationTitle:    "sluice",
+				v1.AnnotationVersion:  r.version,
+				v1.AnnotationLicenses: "Apache-2.0",
+			},
 		},
 	})
 	manifest := image.jsonBlob(v1.MediaTypeImageManifest, v1.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: v1.MediaTypeImageManifest, Config: configAt, Layers: []v1.Descriptor{layerAt},
+		Versioned: specs.Versioned{SchemaVersion: 2},
+		MediaType: v1.MediaTypeImageManifest,
+		Config:    configAt,
+		Layers:    []v1.Descriptor{layerAt},
 	})
 	manifest.Platform = &v1.Platform{OS: "linux", Architecture: r.arch}
 	name := "sluice:" + r.version
-	manifest.Annotations = map[string]string{v1.AnnotationRefName: r.version, "io.containerd.image.name": "docker.io/library/" + name}
+	manifest.Annotations = map[string]string{
+		v1.AnnotationRefName:       r.version,
+		"io.containerd.image.name": "docker.io/library/" + name,
+	}
 	image.json(v1.ImageIndexFile, v1.Index{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: v1.MediaTypeImageIndex, Manifests: []v1.Descriptor{manifest},
+		Versioned: specs.Versioned{SchemaVersion: 2},
+		MediaType: v1.MediaTypeImageIndex,
+		Manifests: []v1.Descriptor{manifest},
 	})
 	image.json(v1.ImageLayoutFile, v1.ImageLayout{Version: v1.ImageLayoutVersion})
 	image.json("manifest.json", []map[string]any{
@@ -62,14 +78,15 @@ func (r *release) layer() ([]byte, digest.Digest, error) {
 	if program < 0 {
 		return nil, "", errors.New("the tree has no usr/bin/sluice")
 	}
-	certificates, err := os.ReadFile("/" + authorities)
+	certificates, err := os.ReadFile("/" + caBundle)
 	if err != nil {
 		return nil, "", err
 	}
 	var packed bytes.Buffer
-	z, sum := gzip.NewWriter(&packed), digest.Canonical.Digester()
+	z := gzip.NewWriter(&packed)
+	sum := digest.Canonical.Digester()
 	archive := tar.NewWriter(io.MultiWriter(z, sum.Hash()))
-	for _, f := range []struct {
+	entries := []struct {
 		file
 		owner int
 	}{
@@ -77,10 +94,11 @@ func (r *release) layer() ([]byte, digest.Digest, error) {
 		{file{"etc", fs.ModeDir | 0o755, nil}, 0},
 		{file{"etc/ssl", fs.ModeDir | 0o755, nil}, 0},
 		{file{"etc/ssl/certs", fs.ModeDir | 0o755, nil}, 0},
-		{file{authorities, 0o644, certificates}, 0},
+		{file{caBundle, 0o644, certificates}, 0},
 		{file{"sluice", 0o755, r.tree[program].body}, 0},
-	} {
-		if err := writeEntry(archive, f.file, "", r.time, f.owner); err != nil {
+	}
+	for _, f := range entries {
+		if err := writeEntry(archive, f.file, r.time, f.owner); err != nil {
 			return nil, "", err
 		}
 	}
@@ -97,7 +115,7 @@ type imageTar struct {
 
 func (i *imageTar) file(name string, body []byte) {
 	if i.err == nil {
-		i.err = writeEntry(i.archive, file{name, 0o644, body}, "", i.time, 0)
+		i.err = writeEntry(i.archive, file{name, 0o644, body}, i.time, 0)
 	}
 }
 

@@ -55,7 +55,8 @@ func main() {
 }
 
 func run(r *release, tree string, files []string) (err error) {
-	if r.tree, err = readTree(tree); err != nil {
+	r.tree, err = readTree(tree)
+	if err != nil {
 		return err
 	}
 	for _, name := range files {

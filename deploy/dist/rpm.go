@@ -21,15 +21,29 @@ func writeRPM(w io.Writer, r *release) error {
 		return err
 	}
 	rpm, err := rpmpack.NewRPM(rpmpack.RPMMetaData{
-		Name: "sluice", Version: r.packageVersion(), Release: "1", Arch: cmp.Or(rpmArch[r.arch], r.arch), Epoch: rpmpack.NoEpoch,
-		Summary: summary, Description: description, Licence: "Apache-2.0", BuildTime: r.time, Requires: requires, Compressor: "gzip:6",
+		Name:        "sluice",
+		Version:     r.packageVersion(),
+		Release:     "1",
+		Arch:        cmp.Or(rpmArch[r.arch], r.arch),
+		Epoch:       rpmpack.NoEpoch,
+		Summary:     summary,
+		Description: description,
+		Licence:     "Apache-2.0",
+		BuildTime:   r.time,
+		Requires:    requires,
+		Compressor:  "gzip:6",
 	})
 	if err != nil {
 		return err
 	}
 	for _, f := range r.tree {
 		entry := rpmpack.RPMFile{
-			Name: "/" + f.name, Body: f.body, Mode: uint(f.mode.Perm()), Owner: "root", Group: "root", MTime: uint32(r.time.Unix()),
+			Name:  "/" + f.name,
+			Body:  f.body,
+			Mode:  uint(f.mode.Perm()),
+			Owner: "root",
+			Group: "root",
+			MTime: uint32(r.time.Unix()),
 		}
 		switch {
 		case f.config():

@@ -33,10 +33,11 @@ func readTree(root string) (tree []file, err error) {
 		if err != nil {
 			return err
 		}
-		f := file{mode: info.Mode()}
-		if f.name, err = filepath.Rel(root, path); err != nil {
+		name, err := filepath.Rel(root, path)
+		if err != nil {
 			return err
 		}
+		f := file{name: name, mode: info.Mode()}
 		switch {
 		case f.mode.IsRegular():
 			f.body, err = os.ReadFile(path)
@@ -49,24 +50,31 @@ func readTree(root string) (tree []file, err error) {
 	return tree, err
 }
 
-// writeTar writes files that belong to root. prefix stands before each name.
-func writeTar(w io.Writer, tree []file, prefix string, modified time.Time) error {
+// writeTar writes files that belong to root.
+func writeTar(w io.Writer, tree []file, modified time.Time) error {
 	archive := tar.NewWriter(w)
 	for _, f := range tree {
-		if err := writeEntry(archive, f, prefix, modified, 0); err != nil {
+		if err := writeEntry(archive, f, modified, 0); err != nil {
 			return err
 		}
 	}
 	return archive.Close()
 }
 
-func writeEntry(archive *tar.Writer, f file, prefix string, modified time.Time, owner int) error {
+func writeEntry(archive *tar.Writer, f file, modified time.Time, owner int) error {
 	h := &tar.Header{
-		Typeflag: tar.TypeReg, Name: prefix + f.name, Mode: int64(f.mode.Perm()), Size: int64(len(f.body)),
-		ModTime: modified, Uid: owner, Gid: owner, Format: tar.FormatGNU, // dpkg reads no PAX headers
+		Typeflag: tar.TypeReg,
+		Name:     f.name,
+		Mode:     int64(f.mode.Perm()),
+		Size:     int64(len(f.body)),
+		ModTime:  modified,
+		Uid:      owner,
+		Gid:      owner,
+		Format:   tar.FormatGNU, // dpkg reads no PAX headers
 	}
 	if f.mode.IsDir() {
-		h.Typeflag, h.Name = tar.TypeDir, h.Name+"/"
+		h.Typeflag = tar.TypeDir
+		h.Name += "/"
 	}
 	if owner == 0 {
 		h.Uname, h.Gname = "root", "root"
@@ -86,7 +94,7 @@ func writeArchive(w io.Writer, r *release) error {
 	for i := range tree {
 		tree[i].name = strings.TrimSuffix(folder+"/"+tree[i].name, "/")
 	}
-	if err := writeTar(z, tree, "", r.time); err != nil {
+	if err := writeTar(z, tree, r.time); err != nil {
 		return err
 	}
 	return z.Close()

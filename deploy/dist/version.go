@@ -15,14 +15,19 @@ func (r *release) packageVersion() string {
 	if m == nil {
 		return "0~" + r.time.Format("20060102.150405") + "." + strings.ReplaceAll(r.version, "-", ".")
 	}
-	version := m[1]
-	if m[2] != "" {
-		version += "~" + m[2]
+	version, prerelease := m[1], m[2]
+	commits, hash := m[3], m[4] // since the tag
+	dirty := m[5] != ""
+	if prerelease != "" {
+		version += "~" + prerelease
 	}
-	if m[3] != "" {
-		version += "+" + m[3] + ".g" + m[4]
-	} else if m[5] != "" {
+	if commits != "" {
+		version += "+" + commits + ".g" + hash
+	} else if dirty {
 		version += "+0"
 	}
-	return version + strings.Replace(m[5], "-", ".", 1)
+	if dirty {
+		version += ".dirty"
+	}
+	return version
 }

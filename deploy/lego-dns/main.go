@@ -1,5 +1,5 @@
-// Command lego-dns sets the TXT records of sluice's DNS challenges with a provider of the library lego. It is a module of
-// its own, so that sluice does not depend on the providers.
+// Command lego-dns sets the TXT records of sluice's DNS challenges with a provider of the library lego. It is a module
+// of its own, so that sluice does not depend on the providers.
 package main
 
 import (
@@ -28,7 +28,8 @@ func main() {
 	h := &hook{authorization: []byte("Bearer " + token)}
 	http.Handle("POST /present", h.calling(p.Present))
 	http.Handle("POST /cleanup", h.calling(p.CleanUp))
-	log.Fatal((&http.Server{Addr: *address, ReadTimeout: time.Minute}).ListenAndServe())
+	server := &http.Server{Addr: *address, ReadTimeout: time.Minute}
+	log.Fatal(server.ListenAndServe())
 }
 
 type hook struct {
