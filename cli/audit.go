@@ -57,7 +57,7 @@ func newAudit() *cobra.Command {
 	return cmd
 }
 
-// displayNames returns what to write after an operator's name: the name that the web page shows, if it is another.
+// displayNames returns what to write after an operator's name: the name that the admin UI shows, if it is another.
 func displayNames(ctx context.Context, t *Target) map[string]string {
 	var seen struct{ Items []admin.SeenOperator }
 	_ = t.get(ctx, "/api/v1/operators", &seen) // an earlier version knows none

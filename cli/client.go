@@ -102,7 +102,7 @@ func (t *Target) Call(ctx context.Context, method, resource string, body, result
 	}
 	resp, err := t.http.Do(r)
 	if unknown, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		return fmt.Errorf("%s: %w; name a PEM file with its authority in --admin-ca or $SLUICE_ADMIN_CA", t.base,
+		return fmt.Errorf("%s: %w; name a PEM file with its CA in --admin-ca or $SLUICE_ADMIN_CA", t.base,
 			unknown)
 	}
 	if err != nil {
@@ -112,7 +112,7 @@ func (t *Target) Call(ctx context.Context, method, resource string, body, result
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, 256<<20))
 	if err != nil {
-		return fmt.Errorf("read the answer of %s: %w", t.base, err)
+		return fmt.Errorf("read the response of %s: %w", t.base, err)
 	}
 	if resp.StatusCode >= 300 {
 		return t.failure(resp, text, result)

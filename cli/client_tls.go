@@ -45,7 +45,7 @@ func clientTrusting(file string) (*http.Client, error) {
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("read the authority of the admin listener: %w", err)
+		return nil, fmt.Errorf("read the CA of the admin listener: %w", err)
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(textfile.Decode(text)) {

@@ -144,7 +144,7 @@ func printLimits(w io.Writer, l *admin.LimitsStatus) {
 	case !l.Ready:
 		state = "grants nothing at the moment"
 	}
-	fmt.Fprintf(w, "\nlimits\t%s, epoch %d, %s\n", l.Authority, l.Epoch, state)
+	fmt.Fprintf(w, "\nlimits\t%s, term %d, %s\n", l.Authority, l.Epoch, state)
 	fmt.Fprintf(w, "keys here\t%d, allocation tables %d\n", l.Keys, l.Tables)
 	fmt.Fprintf(w, "asked\t%d for tokens, %d to report; %d recalls, %d reclaims\n", l.Takes, l.Reports, l.Recalls,
 		l.Reclaims)

@@ -117,7 +117,7 @@ func addLimitFlags(cmd *cobra.Command) {
 	f.String("window", "", "sliding (default) or fixed")
 	f.String("burst", "", "highest rate, such as 50/s")
 	f.Int64("burst-size", 0, "number of requests at once")
-	f.Int64("concurrent", 0, "most requests under way at once, at each node")
+	f.Int64("concurrent", 0, "most requests in flight at once, at each node")
 }
 
 // givenLimit returns the limit of these flags for the API, or nil when none was given.

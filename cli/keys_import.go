@@ -25,8 +25,8 @@ func keyImport(target *Target) *cobra.Command {
 		Short: "Take over the keys of another gateway",
 		Args:  exactlyOne("FILE"),
 		Long: `import makes existing keys valid here, so that their owners need no new ones. FILE, or - for standard
-input, is Kong's declarative configuration or its answer to GET /key-auths; APISIX's apisix.yaml or its
-answer to GET /apisix/admin/consumers; Tyk's answer to GET /tyk/keys; or CSV with the columns tenant,
+input, is Kong's declarative configuration or its response to GET /key-auths; APISIX's apisix.yaml or its
+response to GET /apisix/admin/consumers; Tyk's response to GET /tyk/keys; or CSV with the columns tenant,
 name, and key or hash. A consumer becomes a tenant. Flags apply to all keys, unless the file says
 otherwise. Keys that exist already stay as they are, so the command can be repeated.`,
 		Example: `  sluice key import kong.yaml

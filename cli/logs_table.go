@@ -64,7 +64,7 @@ var logColumns = map[string][]logColumn{
 		{"REQUEST", "request", 40},
 		{"REQUEST ID", "request_id", 26},
 		{"SENT", "request_body", 60},
-		{"ANSWERED", "response_body", 0},
+		{"RESPONSE", "response_body", 0},
 	},
 }
 

@@ -16,7 +16,7 @@ import (
 func newRoute() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "route",
-		Short: "Show routes, and which one answers a request",
+		Short: "Show routes, and which one handles a request",
 		Example: `  sluice route list
   sluice route match /api/items/7 --tenant acme`,
 	}
@@ -27,7 +27,7 @@ func newRoute() *cobra.Command {
 }
 
 func routeMatch(a view[admin.RouteAnswer]) *cobra.Command {
-	cmd := newCommand("match URL", "Show which route and service would answer a request, without sending it")
+	cmd := newCommand("match URL", "Show which route and service would handle a request, without sending it")
 	cmd.Long = `match describes a request with curl's options. URL is a URL or a path. With -o json it also says which
 conditions of the other routes the request does not meet.`
 	f := cmd.Flags()
@@ -43,7 +43,7 @@ conditions of the other routes the request does not meet.`
 	return cmd
 }
 
-var printRoutes = tableOf("ROUTE\tANSWERED BY\tCHANGES\tCONFIGURED AT", func(r admin.Route) []any {
+var printRoutes = tableOf("ROUTE\tHANDLED BY\tCHANGES\tCONFIGURED AT", func(r admin.Route) []any {
 	var changes []string
 	for _, part := range r.RequestChanges {
 		changes = append(changes, "request "+part)
@@ -87,7 +87,7 @@ func printRouteMatch(w io.Writer, a *admin.RouteAnswer) {
 	printField(w, "service", a.Service)
 	printField(w, "because", a.ServiceReason)
 	if a.Answer != nil {
-		printField(w, "answer", ownResponseText(a.Answer))
+		printField(w, "response", ownResponseText(a.Answer))
 	}
 	printField(w, "tier", a.Tier)
 	if a.Status != 0 {

@@ -49,7 +49,7 @@ otherwise after undrain. Reloads, restarts and upgrades do not end it.`,
 }
 
 func printServices(w io.Writer, list []admin.Service) {
-	fmt.Fprintln(w, "SERVICE\tENDPOINT\tSTATE\tUNDER WAY\tREQUESTS\tFAILURES\tDRAIN")
+	fmt.Fprintln(w, "SERVICE\tENDPOINT\tSTATE\tIN FLIGHT\tREQUESTS\tFAILURES\tDRAIN")
 	for _, s := range list {
 		for _, e := range s.Endpoints {
 			var inFlight int
@@ -75,7 +75,7 @@ func printServices(w io.Writer, list []admin.Service) {
 	if !slices.ContainsFunc(list, func(s admin.Service) bool { return s.Capacity != nil }) {
 		return
 	}
-	fmt.Fprintln(w, "\nSERVICE\tNODE\tCAPACITY\tUNDER WAY\tWAITING\tREFUSED")
+	fmt.Fprintln(w, "\nSERVICE\tNODE\tCAPACITY\tIN FLIGHT\tWAITING\tREFUSED")
 	for _, s := range list {
 		for _, c := range s.Capacity {
 			row(w, s.Name, c.Node, c.Requests, c.UnderWay, c.Waiting, c.Refused)

@@ -17,7 +17,7 @@ func newSession() *cobra.Command {
 		Use:     "session",
 		Aliases: []string{"sessions"},
 		Short:   "See and end the sessions of browsers",
-		Long: `Users who log in at the gateway have sessions, and so do operators on the web page. A session that
+		Long: `Users who log in at the gateway have sessions, and so do operators in the admin UI. A session that
 is ended is gone on every node at once, with its WebSockets. The person can log in again.`,
 		Example: `  sluice session list --tenant acme
   sluice session end --subject ada@acme.example --reason "laptop stolen"

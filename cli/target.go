@@ -42,7 +42,7 @@ func AddTarget(cmd *cobra.Command) *Target {
 	flags.StringVar(&f.admin, "admin", "",
 		"base URL or host:port of the admin listener; default: $SLUICE_ADMIN, then as configured")
 	flags.StringVar(&f.ca, "admin-ca", "",
-		"PEM file with the authority of the admin listener's certificate; default: $SLUICE_ADMIN_CA, then the system's")
+		"PEM file with the CA of the admin listener's certificate; default: $SLUICE_ADMIN_CA, then the system's")
 	flags.StringVar(&f.token, "token", "",
 		"operator's token, or @FILE with it; default: $SLUICE_ADMIN_TOKEN or its _FILE, then as configured")
 	must.Do(cmd.MarkPersistentFlagFilename("config", "yaml", "yml"))

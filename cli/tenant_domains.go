@@ -20,8 +20,8 @@ func tenantDomain(a api) *cobra.Command {
 		Use:     "domain",
 		Aliases: []string{"domains"},
 		Short:   "Give tenants domains of their own, with certificates",
-		Long: `A request to a tenant's domain is of that tenant. sluice says which DNS record the customer must set,
-watches for it, and obtains the certificate. Each domain has a message that can be forwarded.`,
+		Long: `A request to a tenant's domain belongs to that tenant. sluice says which DNS record the customer must
+set, watches for it, and obtains the certificate. Each domain has a message that can be forwarded.`,
 		Example: `  sluice tenant domain add acme api.acme.com
   sluice tenant domain check api.acme.com
   sluice tenant domain list --status waiting_for_dns`,
@@ -34,7 +34,7 @@ watches for it, and obtains the certificate. Each domain has a message that can 
 		domainAdd(one),
 		domainList(view[store.DomainReport]{a, printDomains}),
 		one.getting(of("get", "Show a domain, and what is still to do"), domainPath("")),
-		one.posting(of("check", "Ask DNS and the authority now, and try a failed order again"), domainPath("/check")),
+		one.posting(of("check", "Ask DNS and the CA now, and try a failed order again"), domainPath("/check")),
 		a.deleting(of("remove", "Remove a domain", "rm", "delete"), domainPath(""), saying("%s is removed")),
 		domainQueue(a),
 	)
@@ -157,7 +157,7 @@ func ordersTake(a *conf.ACME, domains int) string {
 	case a == nil:
 		return "domains of tenants get no certificates, because no listener has tls.acme"
 	case a.Limits.Orders == nil:
-		return "no limit of orders is known for this authority; if it has one, write it in acme.limits.orders"
+		return "no limit of orders is known for this CA; if it has one, write it in acme.limits.orders"
 	}
 	l := a.Limits.Orders
 	text := fmt.Sprintf("certificates for %s take %s at %d orders per %s", plural(domains, "domain"),

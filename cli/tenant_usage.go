@@ -93,7 +93,7 @@ func printUsage(w io.Writer, items []admin.Usage) {
 	bounded := slices.ContainsFunc(items, func(u admin.Usage) bool { return u.Concurrent > 0 })
 	head := "POLICY\tTIER\tLIMIT\tUSED\tREMAINING\tRESET"
 	if bounded {
-		head += "\tUNDER WAY"
+		head += "\tIN FLIGHT"
 	}
 	fmt.Fprintln(w, head+"\tVIEW\tUSED BY NODE")
 	for _, u := range items {

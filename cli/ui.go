@@ -14,8 +14,8 @@ import (
 func newUI() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ui",
-		Short: "Print a link that opens the web page, signed in",
-		Long: `ui prints the address of the gateway's web page for operators. The first visitor who opens it is
+		Short: "Print a link that opens the admin UI, signed in",
+		Long: `ui prints the address of the gateway's admin UI. The first visitor who opens it is
 signed in with the role of your token. The link works once, and not after the time in --for.`,
 		Example: "  sluice ui\n  sluice ui --admin https://sluice.example.com --token @token",
 		Args:    NoArgs,

@@ -22,7 +22,7 @@ node: {name: "demo-${NODE:-1}", data_dir: "{{.Dir}}/node-${NODE:-1}"}
 listeners:
   - address: "127.0.0.1:${GATEWAY_PORT:-{{.First.Ports.Gateway}}}"
 admin:
-  address: "127.0.0.1:${ADMIN_PORT:-{{.First.Ports.Admin}}}"        # the web page, the API, /metrics, /healthz, /readyz
+  address: "127.0.0.1:${ADMIN_PORT:-{{.First.Ports.Admin}}}"        # the admin UI, the API, /metrics, /healthz, /readyz
   oidc: {issuer: "{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
 cluster:
   bind: "127.0.0.1:${GOSSIP_PORT:-{{.First.Ports.Gossip}}}"
@@ -38,7 +38,7 @@ node: {name: demo, data_dir: "{{.Dir}}/data"}
 listeners:
   - address: "127.0.0.1:{{.First.Ports.Gateway}}"
 admin:
-  address: "127.0.0.1:{{.First.Ports.Admin}}"        # the web page, the API, /metrics, /healthz, /readyz
+  address: "127.0.0.1:{{.First.Ports.Admin}}"        # the admin UI, the API, /metrics, /healthz, /readyz
   oidc: {issuer: "{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
 {{- end}}
 store: {url: "sqlite://{{.Dir}}/sluice.db"}    # what sluice tenant, tier and key set; nodes on several machines share a PostgreSQL

@@ -49,7 +49,7 @@ func (d *demo) First() *demoNode { return d.Nodes[0] }
 
 // demoFile is demo.json: the demo's addresses and tokens, for scripts.
 type demoFile struct {
-	UI       string            `json:"ui"` // signs in to the web page
+	UI       string            `json:"ui"` // signs in to the admin UI
 	Gateway  string            `json:"gateway"`
 	Admin    string            `json:"admin"`
 	Issuer   string            `json:"issuer"`
@@ -84,7 +84,7 @@ func Command() *cobra.Command {
 		Short: "Run a cluster, a service and a token issuer on this machine to try sluice",
 		Long: `demo needs no other software. It starts a small service that returns what it received, a
 local token issuer with real keys, and three gateway nodes in front of them, which share
-quotas. It prints the address of the web page, which signs you in, and curl commands to
+quotas. It prints the address of the admin UI, which signs you in, and curl commands to
 copy. It writes its configuration, tokens and a longer guide into a directory. A node that ends
 is started again. Ctrl-C stops everything.
 
@@ -123,7 +123,7 @@ If a Redis answers on 127.0.0.1:6379, the nodes use it, with keys that begin wit
 	cmd.Flags().IntVar(&nodes, "nodes", 3, "how many gateway nodes")
 	cmd.Flags().IntVar(&base, "port-base", 0,
 		"first of the ports to use instead of 8080, 9090, 7946 (and the following ones), 9099 and 9098")
-	cmd.Flags().Float64Var(&d.rate, "traffic", 4, "generated requests per second, as data for the web page; 0: none")
+	cmd.Flags().Float64Var(&d.rate, "traffic", 4, "generated requests per second, as data for the admin UI; 0: none")
 	cmd.Flags().StringVar(&redis, "redis", "auto",
 		"host:port of a Redis, off, or auto: 127.0.0.1:6379 if a Redis answers there")
 	return cmd
@@ -195,7 +195,7 @@ func (d *demo) run(ctx context.Context) error {
 	return err
 }
 
-// openUI signs the visitor in to the web page of the first node. The address contains a random key, so that
+// openUI signs the visitor in to the admin UI of the first node. The address contains a random key, so that
 // other users of this machine do not know it.
 func (d *demo) openUI(w http.ResponseWriter, r *http.Request) {
 	address, err := cli.SignInLink(r.Context(), d.Admin, conf.Secret(d.token), time.Minute)

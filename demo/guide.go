@@ -147,7 +147,7 @@ func (d *demo) guide() error {
 		reset = "\x1b[0m"
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "\n%sThe web page, signed in%s  %s%s%s\n", bold, reset, cyan, d.UI, reset)
+	fmt.Fprintf(&b, "\n%sThe admin UI, signed in%s  %s%s%s\n", bold, reset, cyan, d.UI, reset)
 	fmt.Fprintf(&b, "\n%sIn another terminal%s\n%s. %s%s\n", bold, reset, cyan, d.file("tokens.env"), reset)
 	for _, s := range d.Steps {
 		if s.First {
@@ -162,7 +162,7 @@ func (d *demo) guide() error {
 // everything returns the addresses, all steps and where to look.
 func (d *demo) everything() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "The web page, signed in\n%s\n", d.UI)
+	fmt.Fprintf(&b, "The admin UI, signed in\n%s\n", d.UI)
 	if d.rate > 0 {
 		fmt.Fprint(&b, "The tenants hooli, stark and wayne send generated requests.\n")
 	}

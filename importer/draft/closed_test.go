@@ -132,7 +132,7 @@ func TestNothingOpensOrVanishes(t *testing.T) {
 			false, map[string]string{"x/a/1": "https http://app", "x/b": "http://app"}, nil},
 		"Kong: the expressions router": {kongApp + `  routes: [{expression: 'http.path ^= "/a/" && http.host == "a.test"', plugins: [{name: key-auth}]}, {paths: [/]}]`,
 			false, map[string]string{"a.test/a/1": "401", "b.test/a/1": "http://app"}, nil},
-		"Kong: one path with a closing slash": {kongApp + `  routes: [{expression: 'http.path == "/a/"'}]`,
+		"Kong: one path with a trailing slash": {kongApp + `  routes: [{expression: 'http.path == "/a/"'}]`,
 			false, map[string]string{"x/a/": "http://app", "x/a/b": "404"}, nil},
 		"Kong: sessions": {kongApp + "  routes: [{paths: [/]}]\nupstreams: [{name: app, hash_on: header, hash_on_header: X-U, hash_fallback: ip, targets: [{target: 'a:1'}]}]",
 			false, nil, []string{"hash_on: ['header:X-U', address]"}},

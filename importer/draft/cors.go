@@ -7,7 +7,7 @@ import (
 	"sluice/conf"
 )
 
-// CORS returns rules for browsers that sluice accepts, or nil. e gets remarks about what is different.
+// CORS returns CORS settings that sluice accepts, or nil. e gets remarks about what is different.
 func CORS(e *Route, from Source, c conf.CORS) *conf.CORS {
 	var origins []string
 	for _, origin := range c.Origins {

@@ -348,7 +348,7 @@ http {
 		"- {path: /api/store/*, service: 10.0.0.3, auth: none, max_body: 1MiB}", // its name is no number
 		`set_headers: {X-Forwarded-Port: "443"}`,
 		"request: {path: /item, query: {set: {id: '{path.*}'}}}",
-		"# nginx.conf:24: expires 1h: errors of the service get this, too, so clients may keep them",
+		"# nginx.conf:24: expires 1h: errors of the service get this, too, so clients may cache them",
 		"- {path: '/api/{part2}/*', service: 10.0.0.4, auth: none, max_body: 1MiB}",
 	)
 	want := []string{"auth_basic Staff", "if $arg_token …", "include conf.d/missing.conf", "limit_req zone=users", "location ~ /\\.git {...}"}
@@ -360,7 +360,7 @@ http {
 		t.Errorf("a credential is in\n%s", text)
 	}
 	if strings.Contains(text, "10.0.0.9") {
-		t.Errorf("a server for this machine alone would answer everybody:\n%s", text)
+		t.Errorf("a server for this machine alone would serve everybody:\n%s", text)
 	}
 	shared := write(t, "nginx.conf", `limit_req_zone $binary_remote_addr zone=all:1m rate=2r/s;
 		server { limit_req zone=all; location / { proxy_pass http://10.0.0.1; } location /a/ { proxy_pass http://10.0.0.2; } }`)

@@ -64,7 +64,7 @@ func TestIngress(t *testing.T) {
 		`- {path: /*, host: [old.example.com, older.example.com], redirect: {to: 'https://shop.example.com/', status: "301"}}`,
 	)
 	if strings.Contains(text, "- {path: /*, service:") || strings.Contains(text, "- {path: /*, redirect:") {
-		t.Errorf("a host answers for all others:\n%s", text)
+		t.Errorf("a host gets the requests of all others:\n%s", text)
 	}
 }
 

@@ -125,7 +125,7 @@ func (a *arrangement) result() (arranged []*Route) {
 			if r.added {
 				continue
 			}
-			r.Note(r.From, "in the source, this comes before the routes with longer paths; here, these answer first")
+			r.Note(r.From, "in the source, this comes before the routes with longer paths; here, these match first")
 		}
 		if withOwnMethods(r.Route, arranged) {
 			arranged = append(arranged, r.Route)

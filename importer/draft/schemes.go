@@ -75,7 +75,7 @@ func (m *schemeMerger) addPlain(p *Route, earlier, later []*Route) {
 	if at < len(m.routes) && !p.Off {
 		next := &m.routes[at].Value
 		if next.HTTPSOnly && covers(next, &p.Value) {
-			e.Note(p.From, "this was for plain requests only; here it answers those with TLS, too")
+			e.Note(p.From, "this was for plain requests only; here it serves those with TLS, too")
 		}
 	}
 	m.routes = slices.Insert(m.routes, at, &e)

@@ -75,7 +75,7 @@ func (m *migration) authorizer(r request, target string) (a conf.Authorizer, why
 		l, target = externalLocation(r.server, target), externalPath
 	}
 	if l == nil || strings.ContainsAny(target, "$?") || pass(l.scope) == nil || l.kind == regexpMatch {
-		return a, "its location passes the question to no service"
+		return a, "its location passes the subrequest to no service"
 	}
 	r = r.subrequest(l, target)
 	r.route.Path = target
@@ -85,7 +85,7 @@ func (m *migration) authorizer(r request, target string) (a conf.Authorizer, why
 		case d.Directive == "set":
 			r = m.set(r, d)
 		case scripted(d.Directive), guard(d) && !isOff(d), d.Directive == "proxy_set_body", d.Directive == "error_page":
-			return a, "sluice has nothing like " + d.Directive + " in the location of the question"
+			return a, "sluice has nothing like " + d.Directive + " in the location of the subrequest"
 		}
 	}
 	to := pass(l.scope)
@@ -99,7 +99,7 @@ func (m *migration) authorizer(r request, target string) (a conf.Authorizer, why
 		a.Path += strings.TrimPrefix(target, l.path)
 	}
 	if !constant(a.Path) || to.Directive != "proxy_pass" {
-		return a, "the path of the question has a variable"
+		return a, "the path of the subrequest has a variable"
 	}
 	a.Service, why = m.service(&r, to, scheme+"://"+host, new(draft.Route))
 	if why != "" {

@@ -82,7 +82,7 @@ var reasons = map[string]string{
 	"alias":                  "sluice serves no files",
 	"root":                   "sluice serves no files",
 	"stub_status":            "see the metrics on the admin address",
-	"return":                 "sluice cannot answer this",
+	"return":                 "sluice cannot send this response",
 	"proxy_set_body":         "see request.body",
 	"proxy_cookie_flags":     "sluice does not add attributes to cookies",
 	"set_real_ip_from":       "see listeners[].trusted_proxies",

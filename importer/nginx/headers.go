@@ -218,7 +218,7 @@ func (m *migration) moreHeaders(r *request, e *draft.Route) {
 }
 
 // cachedErrors says what is different where nginx adds a header to successful responses only.
-const cachedErrors = "errors of the service get this, too, so clients may keep them"
+const cachedErrors = "errors of the service get this, too, so clients may cache them"
 
 // expires carries over how long clients may cache responses.
 func (m *migration) expires(s *scope, e *draft.Route) {

@@ -254,7 +254,8 @@ func (s *server) addHosts(name string) (lost string) {
 		s.hosts = append(s.hosts, patterns...)
 		if !ok {
 			s.addInvalidHost("name-the-host-" + strconv.Itoa(s.block.Line))
-			return "sluice has no regular expressions for hosts, so the default server gets these; name them in its place"
+			return "sluice has no regular expressions for hosts, so the default server gets these; " +
+				"name them in its place"
 		}
 		if !exact {
 			return "the routes are for " + strings.Join(patterns, " and ") + " in place of the expression"

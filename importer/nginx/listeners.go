@@ -79,7 +79,7 @@ func (m *migration) certificates(srv *server, t *conf.TLS) {
 			t.Client = &conf.ClientTLS{CA: ca, CRL: crl, Mode: "optional", Subject: "common_name"}
 		case t.Client.CA != ca:
 			srv.addUnsupportedGuard(s.one("ssl_client_certificate"),
-				"a listener has one file with authorities, which is "+t.Client.CA)
+				"a listener has one CA file, which is "+t.Client.CA)
 		}
 	}
 	if p := s.one("ssl_protocols"); p != nil {
@@ -105,7 +105,8 @@ func (m *migration) trusted(s *scope, scheme *crossplane.Directive, l *conf.List
 		if scheme == nil {
 			return nil
 		}
-		const why = "write the networks of your load balancer in trusted_proxies; from others, sluice ignores its headers"
+		const why = "write the networks of your load balancer in trusted_proxies; " +
+			"from others, sluice ignores its headers"
 		return []draft.Remark{{Source: source(scheme), Why: why}}
 	}
 	s.value(m, "real_ip_recursive")

@@ -42,9 +42,9 @@ type origin struct {
 
 func originOf(d *crossplane.Directive) origin { return origin{d.File, d.Line, d.String()} }
 
-// Read returns a draft for the servers in the file and in those that it includes. The routes of sluice answer on every
-// listener, so it has the servers that can be reached together: those that listen on the given port, or without one on
-// 80 or 443, or else the first.
+// Read returns a draft for the servers in the file and in those that it includes. sluice serves its routes on every
+// listener, so the draft has the servers that can be reached together: those that listen on the given port, or without
+// one on 80 or 443, or else the first.
 func Read(file, port string) (*draft.Draft, error) {
 	directives, failed, err := parse(file)
 	if err != nil {

@@ -157,7 +157,7 @@ func (m *migration) together(port string) (kept []*server, err error) {
 			kept = append(kept, s)
 			continue
 		}
-		why := fmt.Sprintf("it listens on port %s only, but routes of sluice answer on every listener; "+
+		why := fmt.Sprintf("it listens on port %s only, but sluice serves its routes on every listener; "+
 			"make a configuration of its own with: sluice import nginx --port %[1]s", s.sockets[0].port)
 		m.lose(m.draft, s.block, why)
 	}
@@ -183,7 +183,7 @@ func (m *migration) confine(servers []*server, groups []string) {
 				continue
 			}
 			m.draft.Note(source(s.block), "other servers do not listen on port "+sock.port+
-				", and routes answer on every listener; import it with --port")
+				", and routes are served on every listener; import it with --port")
 		}
 		s.sockets = kept
 	}
@@ -193,7 +193,7 @@ func (m *migration) confine(servers []*server, groups []string) {
 		}
 		if public && !slices.ContainsFunc(s.sockets, isPublic) {
 			s.addUnsupportedGuard(s.scope.one("listen"),
-				"this is for a private network, but routes of sluice answer on every listener")
+				"this is for a private network, but sluice serves its routes on every listener")
 		}
 	}
 }

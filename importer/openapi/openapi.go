@@ -28,7 +28,7 @@ func Read(from string, text []byte) (*draft.Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &draft.Draft{Quotas: "For each address without a token; then the answer is 429."}
+	d := &draft.Draft{Quotas: "For each address without a token; further requests get 429."}
 	d.Listeners = []*draft.Element[conf.Listener]{
 		{Heading: `":8080" accepts requests from other machines`, Value: conf.Listener{Address: "127.0.0.1:8080"}},
 	}

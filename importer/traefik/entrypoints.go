@@ -123,7 +123,7 @@ func (m *migration) reach(r draft.Value, e *draft.Route) (secure, plain []*entry
 	if !slices.ContainsFunc(points, func(p *entryPoint) bool { return slices.Contains(m.main, p) }) {
 		e.Off = true
 		e.Note(r.Get("entryPoints").Source(),
-			"routes of sluice answer on every listener; put this one into a configuration of its own if "+
+			"sluice serves its routes on every listener; put this one into a configuration of its own if "+
 				"others must not reach it")
 	}
 	tls := enabled(r.Get("tls"))
@@ -249,5 +249,5 @@ func (m *migration) certificate(r draft.Value, points []*entryPoint, e *draft.Ro
 		m.client = &conf.ClientTLS{CA: ca[0], Mode: "optional", Subject: "common_name"}
 		return
 	}
-	draft.Close(e, auth.Source(), "sluice checks certificates of clients by one file with authorities")
+	draft.Close(e, auth.Source(), "sluice checks certificates of clients by one CA file")
 }

@@ -106,7 +106,7 @@ func (m *migration) router(r draft.Value) {
 	isNoop := strings.HasPrefix(name+"@", "noop@")
 	missing := !ok && !isNoop && !onlyRedirects
 	if missing && strings.HasSuffix(name, "@internal") {
-		m.draft.Remark(r.Get("service").Lost("see the web page and the metrics on the admin address")...)
+		m.draft.Remark(r.Get("service").Lost("see the admin UI and the metrics on the admin address")...)
 		return
 	}
 	if missing {
