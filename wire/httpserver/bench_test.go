@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"bufio"
 	"bytes"
 	"io"
 	"net"
@@ -10,6 +11,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
 )
 
 // benchServers are the two servers of each comparison.
@@ -122,6 +126,60 @@ func BenchmarkPost1KB(b *testing.B) {
 
 func BenchmarkGet100KB(b *testing.B) {
 	benchmarkServer(b, "GET /big HTTP/1.1\r\n"+benchHeader+"\r\n", 1, 100<<10, answering(100<<10))
+}
+
+// BenchmarkGetHTTP2 sends requests with a bearer token on one connection, 32 streams at a time.
+func BenchmarkGetHTTP2(b *testing.B) {
+	const streams = 32
+	check := func(err error) {
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	check(err)
+	s := &Server{Handler: answering(200), H2C: true}
+	go func() { _ = s.Serve(l) }()
+	defer s.Close()
+	c, err := net.Dial("tcp", l.Addr().String())
+	check(err)
+	defer c.Close()
+
+	var block bytes.Buffer
+	encoder := hpack.NewEncoder(&block)
+	token := "Bearer " + strings.Repeat("eyJhbGciOiJSUzI1NiIsImtpZCI6IjE", 25)
+	for _, f := range [][2]string{
+		{":method", "GET"}, {":scheme", "http"}, {":authority", "a"}, {":path", "/api/items/7"},
+		{"authorization", token},
+	} {
+		check(encoder.WriteField(hpack.HeaderField{Name: f[0], Value: f[1], Sensitive: true}))
+	}
+	out := bufio.NewWriterSize(c, 64<<10)
+	framer := http2.NewFramer(out, bufio.NewReaderSize(c, 64<<10))
+	_, err = out.WriteString(http2.ClientPreface)
+	check(err)
+	check(framer.WriteSettings())
+
+	request := http2.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true, EndStream: true}
+	b.ReportAllocs()
+	b.ResetTimer()
+	used := cpuTime()
+	for done := 0; done < b.N; done += streams {
+		check(framer.WriteWindowUpdate(0, streams*200))
+		for range streams {
+			check(framer.WriteHeaders(request))
+			request.StreamID += 2
+		}
+		check(out.Flush())
+		for ended := 0; ended < streams; {
+			frame, err := framer.ReadFrame()
+			check(err)
+			if data, ok := frame.(*http2.DataFrame); ok && data.StreamEnded() {
+				ended++
+			}
+		}
+	}
+	b.ReportMetric(float64(cpuTime()-used)/float64(b.N), "cpu-ns/op")
 }
 
 // One check of each of 10,000 idle connections, which the sweeper makes five times a second.
