@@ -31,11 +31,10 @@ const (
 // publicKey is one key of a set. While the issuer lists the same key under the same id, refreshes keep the same
 // pointer. So a cached token can check whether its key is still valid.
 type publicKey struct {
-	id        string    // kid; may be empty
-	algorithm string    // the only algorithm; empty: an RSA key for which the set names none
-	issuer    string    // the only issuer of the key in a set for several; see signsFor
-	public    any       // *rsa.PublicKey, *ecdsa.PublicKey or ed25519.PublicKey
-	rs256     *rs256Key // of an RSA key
+	id        string // kid; may be empty
+	algorithm string // the only algorithm; empty: an RSA key for which the set names none
+	issuer    string // the only issuer of the key in a set for several; see signsFor
+	public    any    // *rsa.PublicKey, *ecdsa.PublicKey or ed25519.PublicKey
 	material  [sha256.Size]byte
 
 	retired atomic.Bool // the issuer no longer lists it
@@ -192,11 +191,10 @@ func (k *publicKey) setRSA(j jwk) error {
 	if exponent.BitLen() > 31 || exponent.Int64() < 3 || exponent.Bit(0) == 0 || modulus.Bit(0) == 0 {
 		return errors.New("not an RSA key: modulus or exponent is out of range")
 	}
-	public := &rsa.PublicKey{N: modulus, E: int(exponent.Int64())}
-	k.algorithm, k.public = j.Algorithm, public
+	k.algorithm = j.Algorithm
+	k.public = &rsa.PublicKey{N: modulus, E: int(exponent.Int64())}
 	k.material = digest("RSA", modulus.Bytes(), exponent.Bytes())
-	k.rs256, err = newRS256Key(public)
-	return err
+	return nil
 }
 
 func (k *publicKey) setEC(j jwk) error {

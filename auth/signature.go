@@ -145,7 +145,7 @@ func (is *trustedIssuer) firstSigner(t *signedToken, keys []*publicKey) (*public
 			refused = cmp.Or(refused, unfit)
 			continue
 		}
-		err := key.verify(t)
+		err := t.method.Verify(t.signed, t.signature, key.public)
 		if err == nil {
 			return key, nil
 		}
