@@ -1,9 +1,7 @@
 package auth
 
 import (
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/rand"
+	"crypto/sha256"
 	"encoding/binary"
 	"math/bits"
 	"sync"
@@ -16,18 +14,9 @@ import (
 //
 // # How a token is identified
 //
-// The key is 128 bits: the GMAC (NIST SP 800-38D) of the whole token, with a random secret key of this cache.
-// Two tokens must never be confused, because that would give a caller the identity of another tenant.
-//
-//   - For two tokens of at most L blocks of 16 bytes, the probability of the same GMAC under a random key is at
-//     most (L+1)/2^128, for any choice of the tokens (GHASH is a polynomial hash; McGrew and Viega, INDOCRYPT
-//     2004). With a full cache of 100,000 tokens of the greatest length, that is 3e-31 for one attempt. A
-//     million attempts per second for a century add up to 1e-15. An attacker only learns whether a token is
-//     accepted, which reveals nothing about the key before the first success.
-//   - A 64-bit hash/maphash would be safe only together with the whole token: 1 KB of memory each, with
-//     credentials that are still valid. Two maphashes are fast, but there is no proof that their collisions are
-//     independent.
-//   - SHA-256 is as safe but takes 440 ns for 600 bytes here, against 160 ns.
+// The key is the SHA-256 of the whole token. Two tokens must never be confused, because that would give a caller the
+// identity of another tenant. A shorter hash would be safe only together with the whole token, and the cache would then
+// hold credentials that are still valid.
 //
 // # Layout
 //
@@ -42,7 +31,6 @@ import (
 type tokenCache struct {
 	capacity int64
 	maxSets  int
-	mac      cipher.AEAD
 	scratch  sync.Pool // of *scratch
 	stripes  atomic.Uint32
 
@@ -56,9 +44,11 @@ type tokenCache struct {
 
 const (
 	ways       = 7
-	tagSize    = 16
 	maxEntries = 10_000_000
 )
+
+// tokenHash identifies a token in the cache.
+type tokenHash [sha256.Size]byte
 
 // cacheSet fills one cache line of 64 bytes.
 type cacheSet struct {
@@ -85,7 +75,7 @@ func (set *cacheSet) put(i int, tag uint64, e *cacheEntry) {
 }
 
 type cacheEntry struct {
-	sum      [tagSize]byte
+	sum      tokenHash
 	until    int64      // Unix seconds: exp plus leeway, rounded down
 	key      *publicKey // the key that verified the token
 	identity *Identity
@@ -98,42 +88,33 @@ func (e *cacheEntry) live(now int64) bool {
 	return now < e.until && !e.key.retired.Load()
 }
 
-// scratch has the buffers for a hash. stripe is different for each processor, because a sync.Pool returns an
-// item to the processor that stored it.
+// scratch is a buffer in which a token is hashed without an allocation. stripe is different for each processor,
+// because a sync.Pool returns an item to the processor that stored it.
 type scratch struct {
 	token  []byte
-	nonce  [12]byte // always zero: GCM serves as a hash function here, not for encryption
-	sum    [tagSize]byte
 	stripe uint32
 }
 
 func newTokenCache(capacity int) *tokenCache {
-	var key [16]byte
-	rand.Read(key[:]) // never fails: it ends the process instead
-	block, err := aes.NewCipher(key[:])
-	if err != nil {
-		panic("BUG: AES refuses 16 bytes: " + err.Error())
-	}
 	// With at least twice as many slots as entries, at most 1 set in 37 overflows (Poisson, mean 3.5).
 	c := &tokenCache{capacity: int64(capacity), maxSets: 1 << bits.Len(uint(max(2*capacity-1, 0)/ways))}
 	c.sets.Store(&[]cacheSet{{}})
-	if c.mac, err = cipher.NewGCM(block); err != nil {
-		panic("BUG: GCM refuses AES: " + err.Error())
-	}
 	c.scratch.New = func() any {
 		return &scratch{token: make([]byte, 0, 2<<10), stripe: c.stripes.Add(1)}
 	}
 	return c
 }
 
-// hash writes the token's GMAC to s.sum.
-func (c *tokenCache) hash(s *scratch, token string) {
+// hash returns the token's hash, and this processor's stripe of a hitCounter.
+func (c *tokenCache) hash(token string) (sum tokenHash, stripe uint32) {
+	s := c.scratch.Get().(*scratch)
+	defer c.scratch.Put(s)
 	s.token = append(s.token[:0], token...)
-	c.mac.Seal(s.sum[:0], s.nonce[:], nil, s.token)
+	return sha256.Sum256(s.token), s.stripe
 }
 
 // lookup returns the entry of a hashed token, or nil. now is in Unix seconds.
-func (c *tokenCache) lookup(sum *[tagSize]byte, now int64) *cacheEntry {
+func (c *tokenCache) lookup(sum *tokenHash, now int64) *cacheEntry {
 	sets := *c.sets.Load()
 	index, tag := cachePosition(sets, sum)
 	set := &sets[index]
@@ -154,15 +135,9 @@ func (c *tokenCache) lookup(sum *[tagSize]byte, now int64) *cacheEntry {
 }
 
 // cachePosition returns the index of the set for a hash, and the tag in that set.
-//
-// GHASH is linear: if two tokens differ in few bits, the difference of their hashes follows from those bits.
-// This does not make collisions more likely, but single bits of the hash would distribute such tokens unevenly.
-// The product of its halves distributes them evenly.
-func cachePosition(sets []cacheSet, sum *[tagSize]byte) (index, tag uint64) {
-	const odd1, odd2 = 0x9e37_79b9_7f4a_7c15, 0xd1b5_4a32_d192_ed03
-	high, low := bits.Mul64(binary.LittleEndian.Uint64(sum[:8])^odd1, binary.LittleEndian.Uint64(sum[8:])^odd2)
-	mixed := high ^ low
-	return mixed & uint64(len(sets)-1), mixed >> 56
+func cachePosition(sets []cacheSet, sum *tokenHash) (index, tag uint64) {
+	word := binary.LittleEndian.Uint64(sum[:])
+	return word & uint64(len(sets)-1), word >> 56
 }
 
 // insert adds e to the cache. now is in Unix seconds. It may evict another entry or replace an older one of the

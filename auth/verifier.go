@@ -45,16 +45,12 @@ func (v *Verifier) Verify(token string, now time.Time) (*Identity, error) {
 	if len(token) > MaxToken {
 		return nil, invalidToken(ReasonTooLarge, "The token is too long", nil)
 	}
-	s := v.cache.scratch.Get().(*scratch)
-	v.cache.hash(s, token)
+	sum, stripe := v.cache.hash(token)
 	seconds := now.Unix()
-	if e := v.cache.lookup(&s.sum, seconds); e != nil {
-		e.counter.hit(s.stripe)
-		v.cache.scratch.Put(s)
+	if e := v.cache.lookup(&sum, seconds); e != nil {
+		e.counter.hit(stripe)
 		return e.identity, nil
 	}
-	sum, stripe := s.sum, s.stripe
-	v.cache.scratch.Put(s)
 
 	id, is, err := v.verify(token, now)
 	if is != nil {
