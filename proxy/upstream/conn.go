@@ -152,7 +152,6 @@ func (c *conn) doStep(fd uintptr) (done bool) {
 		if c.sender.Wait(); c.err != nil {
 			return true
 		}
-		c.response.prefetch()
 		c.in = c.response.r.Room()
 	}
 	n, err := rawsock.Recv(fd, c.in)

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"time"
 
-	"sluice/internal/prefetch"
 	"sluice/wire/h1"
 )
 
@@ -17,9 +16,6 @@ type Response struct {
 	// On1xx, if not nil, is called within Do for each interim response except 100 and 101. The header is valid
 	// only during the call. A 100 is visible only by the fact that Request.Body is read.
 	On1xx func(status int, header http.Header)
-
-	// Prefetch, if not nil, may be called within Do after the wait for the response, before that is read.
-	Prefetch func()
 
 	// Header is the caller's storage. Do clears it and fills it with the head of the final response, without
 	// fields for one hop (RFC 9110 §7.6.1). After a 101 it has Connection and Upgrade. Content-Length stays,
@@ -63,16 +59,6 @@ func (in *Response) open(e *Endpoint) {
 	in.e, in.err, in.counted, in.probe, in.accepted = e, nil, true, false, false
 	in.Status, in.BodyLength, in.Trailer = 0, 0, nil
 	in.number = e.load.Add(loadBegin) >> loadBits
-}
-
-// prefetch begins to load what the goroutine needs after its wait for the response.
-func (in *Response) prefetch() {
-	prefetch.Stack(2<<10, 1<<10)
-	prefetch.Value(in)
-	if in.Prefetch != nil {
-		in.Prefetch()
-	}
-	in.m.Prefetch()
 }
 
 // Bind makes the rest of the exchange end with ctx, which must descend from the context that Do was given. It

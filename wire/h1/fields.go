@@ -5,8 +5,6 @@ import (
 	"cmp"
 	"net/http"
 	"strings"
-
-	"sluice/internal/prefetch"
 )
 
 // Limits bound how much data a peer can make this side store. The zero value means the default.
@@ -103,14 +101,6 @@ func (f *Fields) Reset() {
 	clear(f.values)
 	f.Layout.Reset()
 	f.summary, f.values, f.spans, f.respelt = summary{}, f.values[:0], f.spans[:0], f.respelt[:0]
-}
-
-// Prefetch begins to load the storage of a usual head into the processor's cache.
-func (f *Fields) Prefetch() {
-	const usualFields = 8
-	prefetch.Slice(f.values, usualFields)
-	prefetch.Slice(f.spans, usualFields)
-	prefetch.Slice(f.Layout.lines, usualFields)
 }
 
 // Has reports whether any field of the set was present.

@@ -3,7 +3,6 @@ package h2
 import (
 	"time"
 
-	"sluice/internal/prefetch"
 	"sluice/wire/h1"
 	"sluice/wire/serving"
 )
@@ -18,14 +17,6 @@ func (r *response) RequestLayout() *h1.Layout {
 
 // Slot returns the place for what lasts as long as the client's connection.
 func (r *response) Slot() *serving.Slot { return &r.s.conn.Slot }
-
-// Prefetch begins to load the state of the request into the processor's cache.
-func (r *response) Prefetch() {
-	prefetch.Value(r.s)
-	prefetch.Value(r.s.storage)
-	prefetch.Value(r.s.Ctx)
-	r.s.Head.Prefetch()
-}
 
 // ReadBefore is like Read, but returns without an error when nothing has come before the deadline.
 func (b *requestBody) ReadBefore(p []byte, deadline time.Time) (int, error) {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"sluice/internal/prefetch"
 	"sluice/wire/h1"
 	"sluice/wire/serving"
 )
@@ -135,9 +134,6 @@ func (c *Conn) serveStreams() {
 		c.wakeWorker()
 		cancelled := s.err != nil // before it began
 		c.mu.Unlock()
-		// Under load, many other requests have run since this goroutine and this storage were used.
-		prefetch.Stack(0, 3<<10)
-		s.w.Prefetch()
 		if cancelled {
 			s.finish()
 		} else {
