@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/net/http2/hpack"
+
 	"sluice/internal/wait"
 	"sluice/wire/serving"
 )
@@ -43,12 +45,11 @@ type Conn struct {
 	// The reader owns the following.
 	in       *[inBytes]byte // nil while the connection is idle
 	from, to int            // what in holds
-	decoder  decoder
-	addField func(name, value []byte) // c.head.add, stored once to avoid allocation
+	decoder  *hpack.Decoder
 	head     headBuilder
-	block    []byte // a header block that continues in further frames
-	blockOf  frameHeader
-	opened   uint32 // the highest stream of the client
+	block    []byte      // the current header block; a copy, because decoder would keep a pooled buffer alive
+	blockOf  frameHeader // the first frame of a block that continues in further ones
+	opened   uint32      // the highest stream of the client
 	first    [1]byte
 
 	reads      atomic.Uint32  // changes when the client sends something
@@ -123,7 +124,7 @@ func newConn(base *serving.Conn, seen []byte) *Conn {
 		c.to = copy(c.in[:], seen)
 	}
 	c.work.L, c.flush.L, c.written.L = &c.mu, &c.mu, &c.mu
-	c.decoder.maxSize, c.addField = tableBytes, c.head.add
+	c.decoder = hpack.NewDecoder(tableBytes, c.addField)
 	c.LogPrefix = "http2: "
 	return c
 }

@@ -2,122 +2,94 @@ package h2
 
 import (
 	"bytes"
-	"math/rand/v2"
-	"slices"
+	"fmt"
 	"strings"
 	"testing"
 
 	"golang.org/x/net/http2/hpack"
+
+	"sluice/wire/serving"
 )
 
-// decodeBoth decodes the blocks of a connection with our decoder and that of x/net. Both return all fields, and the
-// number of blocks that they accept.
-func decodeBoth(blocks [][]byte) (ours, theirs []string, oursOK, theirsOK int) {
-	d := decoder{maxSize: tableBytes}
-	for _, b := range blocks {
-		if d.decode(b, func(name, value []byte) { ours = append(ours, string(name)+"="+string(value)) }) != nil {
-			break
-		}
-		oursOK++
-	}
-	x := hpack.NewDecoder(tableBytes, func(f hpack.HeaderField) { theirs = append(theirs, f.Name+"="+f.Value) })
-	for _, b := range blocks {
-		if _, err := x.Write(b); err != nil || x.Close() != nil {
-			break
-		}
-		theirsOK++
-	}
-	return ours, theirs, oursOK, theirsOK
+// blockEncoder encodes the header blocks of one connection.
+type blockEncoder struct {
+	buf     bytes.Buffer
+	encoder *hpack.Encoder
 }
 
-// What the encoder of x/net writes is read in the same way, whatever sizes its table takes.
-func TestDecoderReadsWhatOthersWrite(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
-	names := []string{":path", "cookie", "x-a", "x-" + strings.Repeat("long", 30), "authorization", "accept"}
-	for range 300 {
-		var blocks [][]byte
-		var want []string
-		var buf bytes.Buffer
-		var before []byte // clients repeat their token
-		e := hpack.NewEncoder(&buf)
-		for range 1 + r.IntN(20) {
-			buf.Reset()
-			if r.IntN(5) == 0 {
-				e.SetMaxDynamicTableSize(uint32(r.IntN(tableBytes + 1)))
-			}
-			for range r.IntN(10) {
-				value := make([]byte, r.IntN(1+r.IntN(900)))
-				for i := range value {
-					if value[i] = byte(r.IntN(256)); r.IntN(4) > 0 {
-						value[i] = 'a' + value[i]%26
-					}
-				}
-				if r.IntN(3) == 0 {
-					value = before
-				}
-				before = value
-				f := hpack.HeaderField{Name: names[r.IntN(len(names))], Value: string(value), Sensitive: r.IntN(3) == 0}
-				if err := e.WriteField(f); err != nil {
-					t.Fatal(err)
-				}
-				want = append(want, f.Name+"="+f.Value)
-			}
-			blocks = append(blocks, bytes.Clone(buf.Bytes()))
+// get returns the block of a GET request with further fields.
+func (e *blockEncoder) get(t *testing.T, fields ...hpack.HeaderField) []byte {
+	t.Helper()
+	if e.encoder == nil {
+		e.encoder = hpack.NewEncoder(&e.buf)
+	}
+	e.buf.Reset()
+	pseudo := []hpack.HeaderField{
+		{Name: ":method", Value: "GET"}, {Name: ":scheme", Value: "https"}, {Name: ":path", Value: "/"},
+	}
+	for _, f := range append(pseudo, fields...) {
+		if err := e.encoder.WriteField(f); err != nil {
+			t.Fatal(err)
 		}
-		ours, _, accepted, _ := decodeBoth(blocks)
-		if accepted != len(blocks) || !slices.Equal(ours, want) {
-			t.Fatalf("%d of %d blocks, %d of %d fields", accepted, len(blocks), len(ours), len(want))
-		}
+	}
+	return bytes.Clone(e.buf.Bytes())
+}
+
+// One byte of a block can stand for an entry of the dynamic table, which has up to 4 KiB.
+func TestAHeaderBombIsNotExpandedAndTheConnectionGoesOn(t *testing.T) {
+	const limit = 16 << 10
+	c := newConn(new(serving.Conn), nil)
+	var client blockEncoder
+	var bomb []hpack.HeaderField
+	for range 1000 {
+		bomb = append(bomb, hpack.HeaderField{Name: "x-bomb", Value: strings.Repeat("a", 3000)})
+	}
+	late := hpack.HeaderField{Name: "x-late", Value: "indexed after the limit"}
+	if err := c.decode(client.get(t, append(bomb, late)...), limit, nil); err != nil {
+		t.Fatal(err)
+	}
+	if !c.head.tooLarge() || len(c.head.head) > limit {
+		t.Errorf("too large: %v, with a head of %d bytes; want true, and at most %d",
+			c.head.tooLarge(), len(c.head.head), limit)
+	}
+
+	if err := c.decode(client.get(t, late), limit, nil); err != nil {
+		t.Fatal(err)
+	}
+	want := "GET / HTTP/1.1\r\nx-late: indexed after the limit\r\n\r\n"
+	if fault := c.head.finish(); fault != "" || string(c.head.head) != want {
+		t.Errorf("the next request is %q (%s), want %q", c.head.head, fault, want)
 	}
 }
 
-func FuzzDecoder(f *testing.F) {
-	r := rand.New(rand.NewPCG(3, 4))
-	for range 3000 {
-		b := make([]byte, 1+r.IntN(40))
-		for i := range b {
-			if b[i] = byte(r.IntN(256)); r.IntN(3) == 0 {
-				b[i] = []byte{0x00, 0x40, 0x82, 0xbe, 0xff, 0x3f, 0xe1, 0x1f}[r.IntN(8)]
-			}
-		}
-		f.Add(b)
+func TestFieldsBeyondTheLimitAreNotAllocated(t *testing.T) {
+	c := newConn(new(serving.Conn), nil)
+	var fields []hpack.HeaderField
+	for i := range 1000 {
+		fields = append(fields, hpack.HeaderField{Name: fmt.Sprint("x-", i), Value: "some text", Sensitive: true})
 	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		half := len(b) / 2
-		ours, theirs, oursOK, theirsOK := decodeBoth([][]byte{b[:half], b[half:]})
-		if oursOK != theirsOK || !slices.Equal(ours[:min(len(ours), len(theirs))], theirs[:min(len(ours), len(theirs))]) {
-			t.Errorf("%x: %d blocks %q, x/net %d blocks %q", b, oursOK, ours, theirsOK, theirs)
+	block := new(blockEncoder).get(t, fields...)
+	allocations := testing.AllocsPerRun(10, func() {
+		if err := c.decode(block, 200, nil); err != nil {
+			t.Fatal(err)
 		}
 	})
+	if allocations > 50 {
+		t.Errorf("%v allocations for 1000 fields of which the second is over the limit, want a few", allocations)
+	}
 }
 
-var token = "Bearer " + strings.Repeat("eyJhbGciOiJSUzI1NiIsImtpZCI6IjE", 25)
-
-// BenchmarkDecode compares with the decoder of x/net, for a request with a bearer token.
-func BenchmarkDecode(b *testing.B) {
-	var buf bytes.Buffer
-	e := hpack.NewEncoder(&buf)
-	for _, f := range [][2]string{{":method", "GET"}, {":scheme", "https"}, {":authority", "a"}, {":path", "/api/items/7"}, {"authorization", token}} {
-		if err := e.WriteField(hpack.HeaderField{Name: f[0], Value: f[1], Sensitive: true}); err != nil {
-			b.Fatal(err)
+func TestAMalformedBlockEndsTheConnection(t *testing.T) {
+	for name, block := range map[string][]byte{
+		"index 0":               {0x80},
+		"unknown index":         {0x80 | 62},
+		"truncated value":       {0x04, 5, '/'},
+		"table of 4097 bytes":   {0x3f, 0xe2, 0x1f},
+		"Huffman code of zeros": {0x04, 0x81, 0x00}, // padding must be ones (RFC 7541 §5.2)
+	} {
+		c := newConn(new(serving.Conn), nil)
+		if err := c.decode(block, 1000, nil); err != errCompression {
+			t.Errorf("%s: %v, want %v", name, err, errCompression)
 		}
 	}
-	b.Run("sluice", func(b *testing.B) {
-		d := decoder{maxSize: tableBytes}
-		b.ReportAllocs()
-		for b.Loop() {
-			if err := d.decode(buf.Bytes(), func(_, _ []byte) {}); err != nil {
-				b.Fatal(err)
-			}
-		}
-	})
-	b.Run("x-net", func(b *testing.B) {
-		d := hpack.NewDecoder(tableBytes, func(hpack.HeaderField) {})
-		b.ReportAllocs()
-		for b.Loop() {
-			if _, err := d.Write(buf.Bytes()); err != nil {
-				b.Fatal(err)
-			}
-		}
-	})
 }

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strconv"
 
+	"golang.org/x/net/http2/hpack"
+
+	"sluice/internal/must"
 	"sluice/wire/h1"
 )
 
@@ -22,13 +25,22 @@ func staticName(name string) byte {
 // staticSlot is a hash that differs for all names of the static table. name must not be empty.
 func staticSlot(name string) byte { return byte(len(name))*25 + name[0]*2 + name[len(name)-1] }
 
-var staticNames = func() (t [256]struct {
+// staticEntries is the number of fields in the static table. The first has index 1.
+const staticEntries = 61
+
+// indexedName is a canonical name with its index in the static table.
+type indexedName struct {
 	name  string
 	index byte
-}) {
-	for i, e := range staticTable {
-		if name := http.CanonicalHeaderKey(string(e.name)); name[0] != ':' {
-			t[staticSlot(name)].name, t[staticSlot(name)].index = name, byte(i+1)
+}
+
+var staticNames = func() (t [256]indexedName) {
+	decoder := hpack.NewDecoder(0, nil)
+	for index := byte(1); index <= staticEntries; index++ {
+		field := must.Get(decoder.DecodeFull([]byte{0x80 | index}))[0]
+		if !field.IsPseudo() {
+			name := http.CanonicalHeaderKey(field.Name)
+			t[staticSlot(name)] = indexedName{name, index}
 		}
 	}
 	return t

@@ -3,7 +3,6 @@ package h2
 import (
 	"encoding/binary"
 	"errors"
-	"net/http"
 	"slices"
 )
 
@@ -128,11 +127,11 @@ func (c *Conn) onHeaders(h frameHeader, p []byte) error {
 		}
 		p = p[5:]
 	}
+	c.block = append(c.block[:0], p...)
 	if h.has(flagEndHeaders) {
-		return c.onBlock(h, p)
+		return c.onBlock(h, c.block)
 	}
 	c.blockOf = h
-	c.block = append(c.block[:0], p...)
 	return nil
 }
 
@@ -227,15 +226,6 @@ func (c *Conn) onTrailer(s *stream, h frameHeader, block []byte) error {
 	return nil
 }
 
-// decode decodes a block into c.head.
-func (c *Conn) decode(block []byte, limit int, trailer http.Header) error {
-	c.head.begin(limit, trailer)
-	if c.decoder.decode(block, c.addField) != nil {
-		return &connError{codeCompression, "a header block cannot be decoded"}
-	}
-	return nil
-}
-
 func (c *Conn) onPriority(h frameHeader, p []byte) error {
 	code := codeNone
 	switch {
@@ -292,7 +282,7 @@ func (c *Conn) onSettings(h frameHeader, p []byte) error {
 func (c *Conn) set(id uint16, value uint32) error {
 	switch id {
 	case settingHeaderTableSize:
-		c.clearTable = c.clearTable || value < 4096
+		c.clearTable = c.clearTable || value < tableBytes
 	case settingEnablePush:
 		if value > 1 {
 			return violation("ENABLE_PUSH is neither 0 nor 1")

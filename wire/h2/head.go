@@ -3,17 +3,18 @@ package h2
 import (
 	"net/http"
 	"strconv"
+	"strings"
 
 	"sluice/wire/h1"
 )
 
 // headBuilder turns the fields of a header block into the head of an HTTP/1.1 request. Package h1 then checks and
-// parses it, so requests of both versions pass the same rules, with the same storage and one allocation.
+// parses it, so requests of both versions pass the same rules, with the same storage.
 type headBuilder struct {
 	head    []byte // the request line and the fields so far
 	cookies []byte // the Cookie fields, joined (RFC 9113 §8.2.3)
 
-	method, scheme, path, authority []byte
+	method, scheme, path, authority string
 
 	trailer http.Header // not nil: the block is a trailer section
 	length  int64       // Content-Length; -1: none
@@ -25,10 +26,7 @@ type headBuilder struct {
 
 // begin prepares b for a request, or for its trailer section.
 func (b *headBuilder) begin(limit int, trailer http.Header) {
-	*b = headBuilder{
-		head: b.head[:0], cookies: b.cookies[:0], limit: limit, trailer: trailer, length: -1,
-		method: b.method[:0], scheme: b.scheme[:0], path: b.path[:0], authority: b.authority[:0],
-	}
+	*b = headBuilder{head: b.head[:0], cookies: b.cookies[:0], limit: limit, trailer: trailer, length: -1}
 }
 
 func (b *headBuilder) tooLarge() bool { return b.size > b.limit }
@@ -42,37 +40,37 @@ func (b *headBuilder) malformed(reason string) {
 }
 
 // add takes the next field of the block.
-func (b *headBuilder) add(name, value []byte) {
+func (b *headBuilder) add(name, value string) {
 	b.size += len(name) + len(value) + 32
 	if b.tooLarge() || b.bad != "" {
 		return
 	}
-	if len(name) > 0 && name[0] == ':' {
+	if strings.HasPrefix(name, ":") {
 		b.addPseudo(name, value)
 		return
 	}
-	switch string(name) {
+	switch name {
 	case "connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade":
 		b.malformed("a field belongs to HTTP/1.1 connections") // RFC 9113 §8.2.2
 		return
 	case "te":
-		if string(value) != "trailers" {
+		if value != "trailers" {
 			b.malformed("te has another value than trailers")
 			return
 		}
 	}
-	for _, c := range name {
-		if 'A' <= c && c <= 'Z' {
+	for i := range len(name) {
+		if c := name[i]; 'A' <= c && c <= 'Z' {
 			b.malformed("a field name has capital letters")
 			return
 		}
 	}
 	if b.trailer != nil {
-		b.addTrailer(string(name), string(value))
+		b.addTrailer(name, value)
 		return
 	}
 	b.start()
-	switch string(name) {
+	switch name {
 	case "cookie":
 		if len(b.cookies) > 0 {
 			b.cookies = append(b.cookies, "; "...)
@@ -80,24 +78,22 @@ func (b *headBuilder) add(name, value []byte) {
 		b.cookies = append(b.cookies, value...)
 		return
 	case "host":
-		if len(b.authority) > 0 {
-			if !h1.SameAuthority(string(b.scheme), string(value), string(b.authority)) {
+		if b.authority != "" {
+			if !h1.SameAuthority(b.scheme, value, b.authority) {
 				b.malformed("host and :authority differ") // RFC 9113 §8.3.1
 			}
 			return
 		}
 	case "content-length":
-		if n, err := strconv.ParseInt(string(value), 10, 64); err == nil && n >= 0 { // h1 refuses others
+		if n, err := strconv.ParseInt(value, 10, 64); err == nil && n >= 0 { // h1 refuses others
 			b.length = n
 		}
 	}
 	b.field(name, value)
 }
 
-var hostName = []byte("host")
-
 // field writes a field line. A value that could end its line is malformed.
-func (b *headBuilder) field(name, value []byte) {
+func (b *headBuilder) field(name, value string) {
 	if !h1.IsToken(name) {
 		b.malformed("a field name is malformed")
 		return
@@ -116,9 +112,9 @@ func (b *headBuilder) endField(start int) {
 }
 
 // addPseudo takes a pseudo-header field (RFC 9113 §8.3).
-func (b *headBuilder) addPseudo(name, value []byte) {
-	var into *[]byte
-	switch string(name) {
+func (b *headBuilder) addPseudo(name, value string) {
+	var into *string
+	switch name {
 	case ":method":
 		into = &b.method
 	case ":scheme":
@@ -133,12 +129,12 @@ func (b *headBuilder) addPseudo(name, value []byte) {
 		b.malformed("a pseudo-header field is unknown")
 	case b.started || b.trailer != nil:
 		b.malformed("a pseudo-header field comes after other fields")
-	case len(*into) > 0:
+	case *into != "":
 		b.malformed("a pseudo-header field is repeated")
-	case len(value) == 0 && into != &b.authority:
+	case value == "" && into != &b.authority:
 		b.malformed("a pseudo-header field is empty")
 	default:
-		*into = append(*into, value...)
+		*into = value
 	}
 }
 
@@ -156,15 +152,15 @@ func (b *headBuilder) start() {
 	}
 	b.started = true
 	switch {
-	case len(b.method) == 0:
+	case b.method == "":
 		b.malformed("there is no :method")
-	case string(b.method) == http.MethodConnect: // has neither scheme nor path; h1 refuses it
-		b.path = append(b.path, '*')
-	case len(b.scheme) == 0:
+	case b.method == http.MethodConnect: // has neither scheme nor path; h1 refuses it
+		b.path += "*"
+	case b.scheme == "":
 		b.malformed("there is no :scheme")
-	case len(b.path) == 0:
+	case b.path == "":
 		b.malformed("there is no :path")
-	case b.path[0] != '/' && string(b.path) != "*":
+	case b.path[0] != '/' && b.path != "*":
 		b.malformed(":path does not begin with a slash")
 	}
 	b.head = append(append(append(b.head, b.method...), ' '), b.path...)
@@ -172,8 +168,8 @@ func (b *headBuilder) start() {
 		b.malformed("the method or path has a control character")
 	}
 	b.head = append(b.head, " HTTP/1.1\r\n"...)
-	if len(b.authority) > 0 {
-		b.field(hostName, b.authority)
+	if b.authority != "" {
+		b.field("host", b.authority)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/net/http2/hpack"
+
 	"sluice/wire/serving"
 )
 
@@ -37,9 +39,13 @@ func TestAnAnsweredStreamMakesRoom(t *testing.T) {
 }
 
 func TestEveryNameOfTheStaticTableIsFound(t *testing.T) {
-	for i, e := range staticTable[14:] { // after the pseudo-header fields
-		if got := staticName(http.CanonicalHeaderKey(string(e.name))); int(got) != 15+i {
-			t.Errorf("%s has the index %d, want %d", e.name, got, 15+i)
+	for index := byte(15); index <= 61; index++ { // after the pseudo-header fields
+		fields, err := hpack.NewDecoder(0, nil).DecodeFull([]byte{0x80 | index})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := staticName(http.CanonicalHeaderKey(fields[0].Name)); got != index {
+			t.Errorf("%s has the index %d, want %d", fields[0].Name, got, index)
 		}
 	}
 	if got := staticName("X-Request-Id"); got != 0 {
