@@ -58,7 +58,8 @@ func randomText(n int) string {
 			if b >= 4*62 { // 256 is not a multiple of 62, so higher values would favour some characters
 				continue
 			}
-			if out = append(out, keyAlphabet[b%62]); len(out) == n {
+			out = append(out, keyAlphabet[b%62])
+			if len(out) == n {
 				return string(out)
 			}
 		}
@@ -82,11 +83,14 @@ func keySum(body string) (out [keySumLen]byte) {
 // ParseKey returns the id in the text of a key, or "" when the text is not a valid key with this prefix.
 func ParseKey(prefix, text string) (id string) {
 	head := len(prefix) + len(keyEnvironment)
-	if len(text) != head+keyIDLen+keySecretLen+keySumLen || text[:len(prefix)] != prefix || text[len(prefix):head] != keyEnvironment {
+	if len(text) != head+keyIDLen+keySecretLen+keySumLen {
+		return ""
+	}
+	if text[:len(prefix)] != prefix || text[len(prefix):head] != keyEnvironment {
 		return ""
 	}
 	for i := head; i < len(text); i++ {
-		if c := text[i]; (c < '0' || c > '9') && (c < 'A' || c > 'Z') && (c < 'a' || c > 'z') {
+		if !inKeyAlphabet(text[i]) {
 			return ""
 		}
 	}
@@ -95,6 +99,10 @@ func ParseKey(prefix, text string) (id string) {
 		return ""
 	}
 	return text[head : head+keyIDLen]
+}
+
+func inKeyAlphabet(c byte) bool {
+	return ('0' <= c && c <= '9') || ('A' <= c && c <= 'Z') || ('a' <= c && c <= 'z')
 }
 
 // Key is one API key. It is immutable except for the time of its last use.
@@ -219,7 +227,11 @@ func (r *Keyring) Check(prefix, text string, from netip.Addr, now time.Time) (*K
 		return nil, invalidToken(ReasonMalformed, "The API key is mistyped", nil)
 	}
 	if r.pending {
-		return nil, &Error{Code: CodeUnavailable, Description: "API keys cannot be verified yet; try again", Reason: ReasonKeysUnavailable}
+		return nil, &Error{
+			Code:        CodeUnavailable,
+			Description: "API keys cannot be verified yet; try again",
+			Reason:      ReasonKeysUnavailable,
+		}
 	}
 	k, known := r.keys.Get(id)
 	given := HashKey(text)

@@ -42,7 +42,8 @@ func ImportKey(prefix, text string) (id string, hash KeyHash, err error) {
 		return "", hash, errors.New("a key has only visible ASCII characters, and no spaces at its ends")
 	}
 	hash = HashKey(text)
-	if id = ParseKey(prefix, text); id == "" { // else another sluice has made it
+	id = ParseKey(prefix, text)
+	if id == "" { // else another sluice has made it
 		id = ImportedID(hash)
 	}
 	return id, hash, nil
@@ -63,11 +64,12 @@ func ImportHash(text string) (id string, hash KeyHash, err error) {
 	if err != nil {
 		digest, err = base64.RawURLEncoding.DecodeString(urlAlphabet(encoded))
 	}
+	wellFormed := err == nil && len(digest) == size
 	switch {
-	case !known || !named && (err != nil || len(digest) != size):
+	case !known, !named && !wellFormed:
 		return "", hash, errors.New("a hash is the SHA-256 of the key, or murmur128:, murmur64: or murmur32: and " +
 			"Tyk's hash; salted hashes such as bcrypt cannot be looked up")
-	case err != nil || len(digest) != size:
+	case !wellFormed:
 		return "", hash, fmt.Errorf("a hash by %s has %d hexadecimal digits", algorithm, 2*size)
 	case algorithm == "sha256":
 		hash = KeyHash(digest)
@@ -120,7 +122,11 @@ func (r *Keyring) withHash(hash KeyHash) *Key {
 
 // isImported reports whether clients may have a text for the key that is not of the gateway's own form.
 func (k *Key) isImported() bool {
-	return k.ID == ImportedID(k.Hash) || !k.PreviousUntil.IsZero() && k.ID == ImportedID(k.Previous)
+	if k.ID == ImportedID(k.Hash) {
+		return true
+	}
+	rotated := !k.PreviousUntil.IsZero()
+	return rotated && k.ID == ImportedID(k.Previous)
 }
 
 // HasImported reports whether the keyring may have imported keys, which cannot be recognised by their form.

@@ -36,7 +36,9 @@ func FindCredential(h http.Header, header, prefix string, tokens bool) (Credenti
 		return c, nil
 	}
 	key := strings.Trim(values[0], " ")
-	if len(values) > 1 || c.Key && c.Text != key || !c.Key && tokens && strings.Count(c.Text, ".") == 2 {
+	otherKey := c.Key && c.Text != key
+	possibleToken := !c.Key && tokens && strings.Count(c.Text, ".") == 2
+	if len(values) > 1 || otherKey || possibleToken {
 		return Credential{}, invalidRequest(ReasonManyCredentials, "More than one credential")
 	}
 	return Credential{key, true}, nil
@@ -65,7 +67,7 @@ const maxBasic = 512
 // allocates only when there is a key.
 func keyOfBasic(value, prefix string) string {
 	const scheme = "basic "
-	if len(value) < len(scheme) || value[0]|' ' != 'b' || len(value) > maxBasic || !strings.EqualFold(value[:len(scheme)], scheme) {
+	if len(value) < len(scheme) || len(value) > maxBasic || !strings.EqualFold(value[:len(scheme)], scheme) {
 		return ""
 	}
 	var text, pair [maxBasic]byte
@@ -114,7 +116,7 @@ func findKey(text, prefix string) int {
 		i += from
 		from = i + len(keyEnvironment)
 		n := 0
-		for from+n < len(text) && strings.IndexByte(keyAlphabet, text[from+n]) >= 0 {
+		for from+n < len(text) && inKeyAlphabet(text[from+n]) {
 			n++
 		}
 		if n > keyIDLen && strings.HasSuffix(text[:i], prefix) {

@@ -33,8 +33,8 @@ const subprotocolField = "Sec-Websocket-Protocol"
 // Find returns the first credential in one of the allowed locations. It ignores empty ones.
 func (l *TokenLocations) Find(h http.Header, query string) (text string, at TokenLocation) {
 	if l.Subprotocol {
-		if _, text = OfferedToken(h); text != "" {
-			return text, LocationSubprotocol
+		if _, token := OfferedToken(h); token != "" {
+			return token, LocationSubprotocol
 		}
 	}
 	if len(l.Query) > 0 && query != "" {
@@ -49,7 +49,8 @@ func (l *TokenLocations) Find(h http.Header, query string) (text string, at Toke
 		for _, line := range h["Cookie"] {
 			for pair := range strings.SplitSeq(line, ";") {
 				name, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
-				if value = strings.Trim(value, `"`); value != "" && slices.Contains(l.Cookies, name) {
+				value = strings.Trim(value, `"`)
+				if value != "" && slices.Contains(l.Cookies, name) {
 					return unescaped(value), LocationCookie
 				}
 			}
@@ -78,13 +79,16 @@ func OfferedToken(h http.Header) (word, token string) {
 // WithoutOfferedToken removes that token and its word from the offer. It removes the field if nothing is left.
 func WithoutOfferedToken(h http.Header) {
 	var rest []string
-	taken := 0
+	var sawWord, sawToken bool
 	for _, line := range h[subprotocolField] {
 		for offer := range strings.SplitSeq(line, ",") {
 			offer = strings.TrimSpace(offer)
-			if taken == 1 || taken == 0 && strings.EqualFold(offer, "bearer") {
-				taken++
-			} else if offer != "" {
+			switch {
+			case !sawWord && strings.EqualFold(offer, "bearer"):
+				sawWord = true
+			case sawWord && !sawToken:
+				sawToken = true
+			case offer != "":
 				rest = append(rest, offer)
 			}
 		}

@@ -146,7 +146,11 @@ func (c *tokenCache) insert(e *cacheEntry, now int64) {
 	if c.capacity == 0 || !e.live(now) {
 		return
 	}
-	for sets := c.sets.Load(); !c.place(e, now); sets = c.sets.Load() {
+	for {
+		sets := c.sets.Load()
+		if c.place(e, now) {
+			return
+		}
 		c.grow(sets)
 	}
 }
@@ -160,7 +164,8 @@ func (c *tokenCache) place(e *cacheEntry, now int64) bool {
 		c.sweep(sets, now)
 	}
 	index, tag := cachePosition(sets, &e.sum)
-	set, lock := &sets[index], &c.locks[index%uint64(len(c.locks))]
+	set := &sets[index]
+	lock := &c.locks[index%uint64(len(c.locks))]
 	lock.Lock()
 	defer lock.Unlock()
 	i := c.slotLocked(set, e, now)
@@ -176,7 +181,10 @@ func (c *tokenCache) place(e *cacheEntry, now int64) bool {
 // slotLocked chooses the slot for e: that of its own previous entry, a free one, one with an invalid entry, or
 // one that was not looked up recently.
 func (c *tokenCache) slotLocked(set *cacheSet, e *cacheEntry, now int64) int {
-	free, dead, idle := -1, -1, -1
+	const none = -1
+	free := none
+	dead := none
+	idle := none
 	for i := range ways {
 		switch held := set.entries[i].Load(); {
 		case held == nil:
@@ -190,7 +198,7 @@ func (c *tokenCache) slotLocked(set *cacheSet, e *cacheEntry, now int64) int {
 		}
 	}
 	for _, i := range [...]int{free, dead, idle} {
-		if i >= 0 {
+		if i != none {
 			return i
 		}
 	}
@@ -209,7 +217,8 @@ func (c *tokenCache) sweep(sets []cacheSet, now int64) {
 			return
 		}
 		index := c.hand.Add(1) & uint64(len(sets)-1)
-		set, lock := &sets[index], &c.locks[index%uint64(len(c.locks))]
+		set := &sets[index]
+		lock := &c.locks[index%uint64(len(c.locks))]
 		lock.Lock()
 		for i := range ways {
 			e := set.entries[i].Load()

@@ -48,7 +48,8 @@ func (is *trustedIssuer) wrongAudience(claims map[string]any) error {
 	if aud, present := claims["aud"]; present {
 		return fmt.Errorf("%q is not in aud, which is %s", is.audience, shown(aud))
 	}
-	return fmt.Errorf("there is no aud, and %q is neither client_id %s nor azp %s", is.audience, shown(claims["client_id"]), shown(claims["azp"]))
+	return fmt.Errorf("there is no aud, and %q is neither client_id %s nor azp %s",
+		is.audience, shown(claims["client_id"]), shown(claims["azp"]))
 }
 
 func (is *trustedIssuer) unknownKey(kid any) error {

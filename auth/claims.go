@@ -16,8 +16,8 @@ import (
 // first: "https://acme.example/app.org.id" finds {"https://acme.example/app": {"org": {"id": …}}}. A null
 // counts as absent. * stands for the only member of an object: organization.*.id is the id in Keycloak's
 // {"organization": {"acme": {"id": …}}}.
-func lookupClaim(claims map[string]any, name string) (value any, found bool) {
-	if value, found = claims[name]; found {
+func lookupClaim(claims map[string]any, name string) (any, bool) {
+	if value, found := claims[name]; found {
 		return value, value != nil
 	}
 	if path, ok := strings.CutPrefix(name, "*."); ok && len(claims) == 1 {
@@ -28,7 +28,7 @@ func lookupClaim(claims map[string]any, name string) (value any, found bool) {
 	}
 	for dot := strings.LastIndexByte(name, '.'); dot > 0; dot = strings.LastIndexByte(name[:dot], '.') {
 		if inner, ok := claims[name[:dot]].(map[string]any); ok {
-			if value, found = lookupClaim(inner, name[dot+1:]); found {
+			if value, found := lookupClaim(inner, name[dot+1:]); found {
 				return value, true
 			}
 		}

@@ -151,7 +151,8 @@ func compileIssuer(c conf.Issuer, fault func(key, format string, args ...any)) *
 		is.algorithms = slices.Clone(defaultAlgorithms)
 	}
 	for i, algorithm := range is.algorithms {
-		if is.algorithms[i] = canonicalAlgorithm(algorithm); !slices.Contains(acceptable, is.algorithms[i]) {
+		is.algorithms[i] = canonicalAlgorithm(algorithm)
+		if !slices.Contains(acceptable, is.algorithms[i]) {
 			fault("algorithms", "%q is not accepted; one of %s is", algorithm, strings.Join(acceptable, ", "))
 		}
 	}
@@ -189,7 +190,8 @@ func checkKeysURL(address string) error {
 			return fmt.Errorf("%q has no host", u.Redacted())
 		}
 	case "file":
-		if u.Host != "" && u.Host != "localhost" || u.Path == "" {
+		local := u.Host == "" || u.Host == "localhost"
+		if !local || u.Path == "" {
 			return fmt.Errorf("%q is not file:///path", address)
 		}
 	default:

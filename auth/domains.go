@@ -26,14 +26,16 @@ func (d *Domains) Change(tenants map[string]string, gone []string) {
 	if now := d.byName.Load(); now != nil {
 		next = *now
 	}
-	set, visitors := make(map[string]Domain, len(tenants)), make(map[string]*Identity)
+	set := make(map[string]Domain, len(tenants))
+	visitors := make(map[string]*Identity)
 	for name, tenant := range tenants {
 		if visitors[tenant] == nil {
 			visitors[tenant] = &Identity{Tenant: tenant, TenantSource: TenantFromDomain, Method: MethodAnonymous}
 		}
 		set[name] = Domain{name, visitors[tenant]}
 	}
-	if next = next.With(set, gone...); next.Len() == 0 {
+	next = next.With(set, gone...)
+	if next.Len() == 0 {
 		d.byName.Store(nil)
 	} else {
 		d.byName.Store(&next)

@@ -71,18 +71,20 @@ func (s *keySource) fetch(ctx context.Context) (body []byte, maxAge time.Duratio
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	if s.discovered != "" && s.store.opts.Now().Before(s.discoverAt) {
-		if body, maxAge, err = s.get(ctx, s.discovered); err == nil {
+		if body, maxAge, err := s.get(ctx, s.discovered); err == nil {
 			return body, maxAge, nil
 		}
 	}
 	body, maxAge, err = s.get(ctx, s.url)
 	if err == nil {
 		var keys string
-		if keys, err = discover(u, body); err == nil && keys == "" {
+		keys, err = discover(u, body)
+		if err == nil && keys == "" {
 			return body, maxAge, nil // the address is that of the key set itself
 		}
 		if err == nil {
-			s.discovered, s.discoverAt = keys, s.store.opts.Now().Add(maxRefresh)
+			s.discovered = keys
+			s.discoverAt = s.store.opts.Now().Add(maxRefresh)
 			return s.get(ctx, keys)
 		}
 	}
@@ -109,10 +111,11 @@ func discover(from *url.URL, body []byte) (string, error) {
 	}
 	u, err := url.Parse(*document.Keys)
 	switch {
-	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
+	case err != nil, u.Host == "", u.Scheme != "https" && u.Scheme != "http":
 		return "", fmt.Errorf("%s: jwks_uri is not the URL of a web server", weburl.Public(from.String()))
 	case from.Scheme == "https" && u.Scheme != "https":
-		return "", fmt.Errorf("%s: jwks_uri %s leads away from https", weburl.Public(from.String()), weburl.Public(u.String()))
+		return "", fmt.Errorf("%s: jwks_uri %s leads away from https",
+			weburl.Public(from.String()), weburl.Public(u.String()))
 	}
 	return u.String(), nil
 }

@@ -55,10 +55,15 @@ const maxCandidates = 16
 func (s *keySet) candidates(kid, algorithm string) (keys []*publicKey, named bool) {
 	named = kid != "" && slices.ContainsFunc(s.keys, func(k *publicKey) bool { return k.id == kid })
 	for _, k := range s.keys {
-		if named && k.id == kid || !named && (kid == "" || k.id == "") && k.mayVerify(algorithm) {
-			if keys = append(keys, k); len(keys) == maxCandidates {
-				break
-			}
+		fits := k.id == kid
+		if !named {
+			fits = (kid == "" || k.id == "") && k.mayVerify(algorithm)
+		}
+		if fits {
+			keys = append(keys, k)
+		}
+		if len(keys) == maxCandidates {
+			break
 		}
 	}
 	return keys, named
@@ -66,7 +71,10 @@ func (s *keySet) candidates(kid, algorithm string) (keys []*publicKey, named boo
 
 // mayVerify reports whether the key may be used with the algorithm.
 func (k *publicKey) mayVerify(algorithm string) bool {
-	return k.algorithm == algorithm || k.algorithm == "" && slices.Contains(rsaAlgorithms, algorithm)
+	if k.algorithm == algorithm {
+		return true
+	}
+	return k.algorithm == "" && slices.Contains(rsaAlgorithms, algorithm)
 }
 
 // jwk has the relevant members of RFC 7517 §4 and RFC 7518 §6.
@@ -132,7 +140,9 @@ func parseKey(raw json.RawMessage) (*publicKey, error) {
 	if err := json.Unmarshal(raw, &j); err != nil {
 		return nil, fmt.Errorf("not a JWK: %w", err)
 	}
-	if chain, _ := j.Chain.([]any); len(chain) > 0 && j.N == "" && j.X == "" && j.KeyType != "oct" {
+	chain, _ := j.Chain.([]any)
+	onlyInCertificate := len(chain) > 0 && j.N == "" && j.X == "" && j.KeyType != "oct"
+	if onlyInCertificate {
 		text, _ := chain[0].(string)
 		der, err := decodeMember("x5c", text)
 		if err == nil {
@@ -218,10 +228,13 @@ func (k *publicKey) setEC(j jwk) error {
 	// RFC 7518 §6.2.1.2 gives a coordinate its full size. Issuers that encode a number leave out leading zeros, and
 	// those in Java add one for the sign.
 	size := (curve.Params().BitSize + 7) / 8
-	if x, y = bytes.TrimLeft(x, "\x00"), bytes.TrimLeft(y, "\x00"); len(x) > size || len(y) > size {
+	x = bytes.TrimLeft(x, "\x00")
+	y = bytes.TrimLeft(y, "\x00")
+	if len(x) > size || len(y) > size {
 		return fmt.Errorf("coordinates of %d and %d bytes, not %d", len(x), len(y), size)
 	}
-	x, y = append(make([]byte, size-len(x)), x...), append(make([]byte, size-len(y)), y...)
+	x = append(make([]byte, size-len(x)), x...)
+	y = append(make([]byte, size-len(y)), y...)
 	public, err := ecdsa.ParseUncompressedPublicKey(curve, slices.Concat([]byte{4}, x, y))
 	if err != nil {
 		return fmt.Errorf("not a point of %s: %w", j.Curve, err)

@@ -27,7 +27,8 @@ var errNoKeyList = errors.New("no list of keys")
 func listedKeys(body []byte) (list []func() (*publicKey, error), err error) {
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(textfile.Decode(body), &members); err != nil {
-		if list = keysInPEM("", body); list == nil {
+		list = keysInPEM("", body)
+		if list == nil {
 			return nil, err
 		}
 		return list, nil
@@ -63,7 +64,8 @@ func listedKeys(body []byte) (list []func() (*publicKey, error), err error) {
 // keysInPEM returns the keys in a text that begins with a PEM block. Of certificates only the first counts, because
 // those after it are its chain.
 func keysInPEM(id string, text []byte) (list []func() (*publicKey, error)) {
-	if text = textfile.Decode(text); !bytes.HasPrefix(bytes.TrimSpace(text), []byte("-----BEGIN ")) {
+	text = textfile.Decode(text)
+	if !bytes.HasPrefix(bytes.TrimSpace(text), []byte("-----BEGIN ")) {
 		return nil
 	}
 	certified := false
@@ -105,16 +107,23 @@ func (j *jwk) setDER(kind string, der []byte) (err error) {
 	encode := base64.RawURLEncoding.EncodeToString
 	switch k := public.(type) {
 	case *rsa.PublicKey:
-		j.KeyType, j.N, j.E = "RSA", encode(k.N.Bytes()), encode(big.NewInt(int64(k.E)).Bytes())
+		j.KeyType = "RSA"
+		j.N = encode(k.N.Bytes())
+		j.E = encode(big.NewInt(int64(k.E)).Bytes())
 	case ed25519.PublicKey:
-		j.KeyType, j.Curve, j.X = "OKP", "Ed25519", encode(k)
+		j.KeyType = "OKP"
+		j.Curve = "Ed25519"
+		j.X = encode(k)
 	case *ecdsa.PublicKey:
 		point, err := k.Bytes() // 4, x and y
 		if err != nil {
 			return err
 		}
 		half := 1 + len(point)/2
-		j.KeyType, j.Curve, j.X, j.Y = "EC", k.Params().Name, encode(point[1:half]), encode(point[half:])
+		j.KeyType = "EC"
+		j.Curve = k.Params().Name
+		j.X = encode(point[1:half])
+		j.Y = encode(point[half:])
 	default:
 		return fmt.Errorf("a key of type %T is not accepted", public)
 	}

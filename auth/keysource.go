@@ -10,12 +10,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/internal/wait"
 	"sluice/internal/weburl"
 	"sluice/telemetry"
 )
 
-const firstRetry = time.Second // doubles with each failure, up to minRefresh
+// fetchBackoff is the delay after failed fetches.
+var fetchBackoff = backoff.Exponential{Min: time.Second, Max: minRefresh}
 
 // keySource has the last good keys of one JWKS URL, and a goroutine that refreshes them. Requests only read
 // set, unless a key is missing.
@@ -24,8 +26,8 @@ type keySource struct {
 	name  string // url without a password, for logs
 	store *KeyStore
 
-	// The address of the keys in the discovery document, and until when to use it without another look. It
-	// saves waiting requests one fetch at a rotation. Only run uses these fields.
+	// The address of the keys in the discovery document, and until when to use it without fetching that again.
+	// It saves waiting requests one fetch at a rotation. Only run uses these fields.
 	discovered string
 	discoverAt time.Time
 
@@ -112,7 +114,9 @@ func (s *keySource) run(ctx context.Context) {
 func (s *keySource) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.running, s.fetching, s.askedFor = false, false, time.Time{}
+	s.running = false
+	s.fetching = false
+	s.askedFor = time.Time{}
 	s.endFetchLocked()
 	// If the key set is no longer in use, tokens that its keys verified must not stay valid. Otherwise the
 	// process is ending, and its last requests still need them.
@@ -157,7 +161,8 @@ func (s *keySource) begin() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.store.opts.Now()
-	if now.Before(s.due) && (s.fetchDone == nil || now.Before(s.askedFor)) {
+	requested := s.fetchDone != nil && !now.Before(s.askedFor)
+	if now.Before(s.due) && !requested {
 		return false
 	}
 	if s.fetchDone == nil {
@@ -177,8 +182,10 @@ func (s *keySource) finish(body []byte, maxAge time.Duration, err error) {
 	s.mu.Lock()
 	now := s.store.opts.Now()
 	before := s.failuresInARow
-	changed, first := false, s.set.Load() == nil
-	if s.err = err; err != nil {
+	first := s.set.Load() == nil
+	changed := false
+	s.err = err
+	if err != nil {
 		s.failures++
 		s.failuresInARow++
 		s.due = now.Add(jitter(s.backoff()))
@@ -240,7 +247,7 @@ func (s *keySource) backoff() time.Duration {
 	if s.isFile() {
 		return filePoll
 	}
-	return min(firstRetry<<min(s.failuresInARow-1, 16), minRefresh)
+	return fetchBackoff.After(int(s.failuresInARow))
 }
 
 // jitter shortens d by up to a tenth, so that nodes that started together do not keep fetching at the same

@@ -51,7 +51,8 @@ func (s *keySource) search(q *keySearch) error {
 	var timeout <-chan time.Time
 	for {
 		if set := s.set.Load(); set != q.tried {
-			if q.tried = set; q.try(set) {
+			q.tried = set
+			if q.try(set) {
 				return nil
 			}
 		}

@@ -63,7 +63,8 @@ type KeyStore struct {
 
 // NewKeyStore returns a key store. It fetches nothing before Run.
 func NewKeyStore(o KeyStoreOptions) *KeyStore {
-	o.Cooldown, o.Wait = cmp.Or(o.Cooldown, 5*time.Second), cmp.Or(o.Wait, 2*time.Second)
+	o.Cooldown = cmp.Or(o.Cooldown, 5*time.Second)
+	o.Wait = cmp.Or(o.Wait, 2*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Client == nil {
 		o.Client = newClient()

@@ -60,7 +60,8 @@ func (v *Verifier) VerifyLogout(token string, now time.Time) (Logout, error) {
 	l.Subject, _ = t.claims["sub"].(string)
 	l.Session, _ = t.claims["sid"].(string)
 	events, _ := t.claims["events"].(map[string]any)
-	if events[logoutEvent] == nil || t.claims["nonce"] != nil || l.Subject+l.Session == "" {
+	namesSessions := l.Subject != "" || l.Session != ""
+	if events[logoutEvent] == nil || t.claims["nonce"] != nil || !namesSessions {
 		return Logout{}, invalidToken(ReasonTokenType, "The token is not a logout token",
 			fmt.Errorf("it needs the event %s, sub or sid, and no nonce", logoutEvent))
 	}

@@ -106,8 +106,9 @@ func decodeObject(segment string) (map[string]any, error) {
 // signer returns the key of the issuer that has signed t. From the header it uses only alg and kid. It ignores keys and
 // addresses of keys in the token (jwk, jku, x5u, x5c; RFC 8725 §3.10).
 func (v *Verifier) signer(t *signedToken, is *trustedIssuer, now time.Time) (key *publicKey, refused *Error) {
-	kid, text := t.header.kid.(string)
-	if !text && t.header.kid != nil || len(kid) > maxKeyID {
+	kid, isText := t.header.kid.(string)
+	wrongType := !isText && t.header.kid != nil
+	if wrongType || len(kid) > maxKeyID {
 		return nil, malformed("The token's kid is not a short text")
 	}
 	source := (*v.keys.live.Load())[is.keys]
@@ -117,16 +118,20 @@ func (v *Verifier) signer(t *signedToken, is *trustedIssuer, now time.Time) (key
 	var q keySearch
 	q.try = func(set *keySet) bool {
 		keys, named := set.candidates(kid, t.method.Alg())
-		if key, refused = is.firstSigner(t, keys); key != nil {
+		key, refused = is.firstSigner(t, keys)
+		if key != nil {
 			return true
 		}
 		// Some issuers give a new key the id of the old one, but most tokens that fail with their own key are forged.
-		if q.name, q.unlikely = kid, named; kid == "" {
+		q.unlikely = named
+		q.name = kid
+		if kid == "" {
 			sum := sha256.Sum256(t.signature)
 			q.name = string(sum[:])
 		}
 		// No fresh key helps a token that names a key of another algorithm, has expired or is for another audience.
-		return named && refused.Reason != ReasonBadSignature || is.check(t.claims, now) != nil
+		namesUnfitKey := named && refused.Reason != ReasonBadSignature
+		return namesUnfitKey || is.check(t.claims, now) != nil
 	}
 	if err := source.search(&q); err != nil && !q.unlikely {
 		return nil, keysUnavailable(err)
