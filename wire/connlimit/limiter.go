@@ -73,7 +73,8 @@ func (t *Table) release(a netip.Addr) {
 	s := &t.shards[maphash.Comparable(seed, a)%uint64(len(t.shards))]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.counts[a]--; s.counts[a] <= 0 {
+	s.counts[a]--
+	if s.counts[a] <= 0 {
 		delete(s.counts, a)
 	}
 }
@@ -190,7 +191,8 @@ type conn struct {
 
 // count counts the connection for the client's address. If the address has too many, it resets the connection.
 func (c *conn) count(r *Rules, client netip.Addr) bool {
-	if r.PerAddress == 0 || !client.IsValid() || client.IsLoopback() && !r.Loopback {
+	exempt := client.IsLoopback() && !r.Loopback
+	if r.PerAddress == 0 || !client.IsValid() || exempt {
 		return true
 	}
 	key := client

@@ -69,7 +69,7 @@ func readLine(r io.Reader, begin []byte) (Header, error) {
 		return Header{}, nil
 	}
 	fields := strings.Split(text, " ")
-	if len(fields) != 6 || fields[1] != "TCP4" && fields[1] != "TCP6" {
+	if len(fields) != 6 || (fields[1] != "TCP4" && fields[1] != "TCP6") {
 		return Header{}, errors.New("a PROXY line with unexpected fields")
 	}
 	var ends [2]netip.AddrPort
@@ -126,7 +126,10 @@ func readBinary(r io.Reader) (Header, error) {
 	}
 	client, _ := netip.AddrFromSlice(body[:n]) // it has one of the two lengths
 	from, to := binary.BigEndian.Uint16(body[2*n:]), binary.BigEndian.Uint16(body[2*n+2:])
-	return Header{netip.AddrPortFrom(client.Unmap(), from), to == httpsPort || saysTLS(body[2*n+4:])}, nil
+	return Header{
+		Client: netip.AddrPortFrom(client.Unmap(), from),
+		Secure: to == httpsPort || saysTLS(body[2*n+4:]),
+	}, nil
 }
 
 // saysTLS reports whether the additional fields of a header say that the client came by TLS (§2.2.6).

@@ -85,12 +85,15 @@ func unusual(b []byte) uint64 {
 
 func validBytes(b []byte) bool {
 	for _, c := range b {
-		if c < ' ' && c != '\t' || c == 0x7f {
+		if forbiddenInValue(c) {
 			return false
 		}
 	}
 	return true
 }
+
+// forbiddenInValue reports whether c is a control character other than HTAB.
+func forbiddenInValue(c byte) bool { return (c < ' ' && c != '\t') || c == 0x7f }
 
 // TrimValue removes optional whitespace (RFC 9110 §5.6.3) from both ends.
 func TrimValue[S string | []byte](s S) S {

@@ -43,7 +43,8 @@ type chunkState struct {
 func (b *Body) readChunks(p []byte) (n int, err error) {
 	for {
 		if b.chunks.stage == stageData {
-			if n == len(p) || n > 0 && len(b.r.Buffered()) == 0 {
+			wouldDelayData := n > 0 && len(b.r.Buffered()) == 0
+			if n == len(p) || wouldDelayData {
 				return n, nil
 			}
 			k, err := b.readPart(p[n:])
@@ -110,7 +111,7 @@ func (b *Body) framing() (done bool, err error) {
 			b.chunks.stage = stageSize
 			return false, nil
 		}
-		if len(buf) > 0 && buf[0] != '\r' || len(buf) > 1 && buf[1] != '\n' {
+		if arrived := min(len(buf), len(crlf)); string(buf[:arrived]) != crlf[:arrived] {
 			return false, errChunkEnd
 		}
 		if len(buf) < 2 {

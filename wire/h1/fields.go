@@ -32,6 +32,15 @@ const (
 	ConnOther
 )
 
+// closes reports whether a message of version 1.minor with these options is the last of its connection (RFC 9112
+// §9.3).
+func (o ConnOption) closes(minor int) bool {
+	if o&ConnClose != 0 {
+		return true
+	}
+	return minor == 0 && o&ConnKeepAlive == 0
+}
+
 // Fields is the reusable storage of a header section: the map, the slices that are its values, and what the
 // parser has learnt.
 //
@@ -100,7 +109,10 @@ func (f *Fields) Reset() {
 	}
 	clear(f.values)
 	f.Layout.Reset()
-	f.summary, f.values, f.spans, f.respelt = summary{}, f.values[:0], f.spans[:0], f.respelt[:0]
+	f.summary = summary{}
+	f.values = f.values[:0]
+	f.spans = f.spans[:0]
+	f.respelt = f.respelt[:0]
 }
 
 // Has reports whether any field of the set was present.
@@ -114,7 +126,8 @@ func (f *Fields) begin(head []byte, limits Limits) (lf int, err error) {
 	if len(head) > limits.MaxHead() {
 		return 0, errHeadTooLarge
 	}
-	if lf = bytes.IndexByte(head, '\n'); lf < 0 {
+	lf = bytes.IndexByte(head, '\n')
+	if lf < 0 {
 		return 0, errIncomplete
 	}
 	return lf, nil
@@ -180,7 +193,8 @@ func (f *Fields) scan(head []byte, at int, of messagePart) error {
 			if changed {
 				known = lookup(f.respelt[from:])
 			}
-			if respelt = changed && known < 0; !respelt {
+			respelt = changed && known < 0
+			if !respelt {
 				f.respelt = f.respelt[:from]
 			}
 		}
@@ -199,8 +213,10 @@ func (f *Fields) scan(head []byte, at int, of messagePart) error {
 		}
 		f.spans = append(f.spans, span{})
 		s := &f.spans[len(f.spans)-1]
-		s.name, s.nameEnd, s.value, s.valueEnd = int32(at), int32(at+len(name)), int32(at+value), int32(at+valueEnd)
-		s.known, s.respelt = int16(known), respelt
+		s.name, s.nameEnd = int32(at), int32(at+len(name))
+		s.value, s.valueEnd = int32(at+value), int32(at+valueEnd)
+		s.known = int16(known)
+		s.respelt = respelt
 		at += end + 1
 	}
 }

@@ -100,7 +100,8 @@ func checkCoding(value string) error {
 	if equalFold(value, "chunked") {
 		return nil
 	}
-	final, chunks, n := "", 0, 0
+	var final string
+	var n, chunks int // all codings, and those that are chunked
 	for token := range Tokens(value) {
 		if !IsToken(token) {
 			return errCoding // a parameter, which chunked does not have (§7.1), or another fault

@@ -15,7 +15,8 @@ func Tokens(value string) iter.Seq[string] {
 		for value != "" {
 			var element string
 			element, value, _ = strings.Cut(value, ",")
-			if element = TrimValue(element); element != "" && !yield(element) {
+			element = TrimValue(element)
+			if element != "" && !yield(element) {
 				return
 			}
 		}
@@ -84,7 +85,8 @@ func TrailerAllowed(name string) bool {
 func AppendTrailerNames(dst, values []string) []string {
 	for _, value := range values {
 		for name := range Tokens(value) {
-			if name = http.CanonicalHeaderKey(name); TrailerAllowed(name) {
+			name = http.CanonicalHeaderKey(name)
+			if TrailerAllowed(name) {
 				dst = append(dst, name)
 			}
 		}

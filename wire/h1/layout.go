@@ -39,7 +39,8 @@ func (l *Layout) Values(h http.Header, name string) []string {
 
 // Set sets h[name], so that Values finds it. l may be nil.
 func (l *Layout) Set(h http.Header, name string, values []string) {
-	if h[name] = values; l != nil {
+	h[name] = values
+	if l != nil {
 		l.names |= NameBit(name)
 	}
 }
@@ -64,7 +65,8 @@ func (l *Layout) Arrange(h http.Header) []Line {
 		for i := range l.sent {
 			if line := &lines[i]; line.Name == name {
 				n := min(1, len(values))
-				line.Values, values, placed = values[:n], values[n:], true
+				line.Values, values = values[:n], values[n:]
+				placed = true
 				if len(values) == 0 {
 					break
 				}
@@ -92,7 +94,7 @@ func (l *Layout) Reset() {
 		l.lines = nil
 	}
 	clear(l.lines)
-	l.lines, l.sent, l.names = l.lines[:0], 0, 0
+	*l = Layout{lines: l.lines[:0]}
 }
 
 // add adds the next line of the head.

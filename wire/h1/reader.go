@@ -53,7 +53,8 @@ func (r *Reader) Release() bool {
 	if len(r.buf) == bufferBytes {
 		buffers.Put((*[bufferBytes]byte)(r.buf))
 	}
-	r.buf, r.r, r.w = nil, 0, 0
+	r.buf = nil
+	r.r, r.w = 0, 0
 	return true
 }
 

@@ -40,18 +40,22 @@ func (s *span) mayRepeat() bool {
 func repeated(b []byte) string {
 	table := recent.Load()
 	if table == nil {
-		if table = new(repeats); recent.CompareAndSwap(nil, table) {
+		table = new(repeats)
+		if recent.CompareAndSwap(nil, table) {
 			time.AfterFunc(repeatsLast, func() { recent.Store(nil) })
 		}
 	}
 	hash := maphash.Bytes(repeatSeed, b)
-	places, free := &table[hash%uint64(len(table))], -1
+	places := &table[hash%uint64(len(table))]
+	free := -1
 	for i := range places {
-		// The hash comes first, so the time does not tell how much b has in common with another client's secret.
-		if r := places[i].Load(); r == nil {
+		r := places[i].Load()
+		if r == nil {
 			free = i
 			break // places are filled in order
-		} else if r.hash == hash && r.value == string(b) {
+		}
+		// The hash comes first, so the time does not tell how much b has in common with another client's secret.
+		if r.hash == hash && r.value == string(b) {
 			return r.value
 		}
 	}

@@ -64,7 +64,7 @@ func ParseRequest(head []byte, m *Request, limits Limits) error {
 	if err := m.resolve(); err != nil {
 		return err
 	}
-	m.Close = m.Connection&ConnClose != 0 || m.Minor == 0 && m.Connection&ConnKeepAlive == 0
+	m.Close = m.Connection.closes(m.Minor)
 	return nil
 }
 

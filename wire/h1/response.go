@@ -33,7 +33,7 @@ func (r *Response) Reset() {
 // connection on after a 101.
 //
 // The parser is as lenient as other clients, and repairs what RFC 9112 allows. Unlike a client, a service gains
-// nothing from an ambiguous message. If the end of the response is in doubt, Close is set.
+// nothing from an ambiguous message. If the end of the response is ambiguous, Close is set.
 //
 // Repairs are made in head itself. Nothing in m points into it.
 func ParseResponse(head []byte, method string, m *Response, limits Limits) error {
@@ -54,18 +54,18 @@ func ParseResponse(head []byte, method string, m *Response, limits Limits) error
 	}
 	s := m.fill(head)
 	m.Reason = s[reasonAt:end]
-	doubtful := m.codings > 0 && (m.lengths > 0 || m.Minor == 0)
+	ambiguous := m.codings > 0 && (m.lengths > 0 || m.Minor == 0)
 	switch {
-	case doubtful:
+	case ambiguous:
 		delete(m.Header, "Content-Length")
 	case m.lengths > 1, m.lengths == 1 && strings.IndexByte(m.length, ',') >= 0:
 		m.mergeLengths()
 	}
-	if m.Framing, err = responseFraming(method, m.Status, m.Minor, m.codings, m.coding, m.lengths, m.length); err != nil {
+	m.Framing, err = responseFraming(method, m.Status, m.Minor, m.codings, m.coding, m.lengths, m.length)
+	if err != nil {
 		return err
 	}
-	m.Close = m.Connection&ConnClose != 0 || m.Minor == 0 && m.Connection&ConnKeepAlive == 0 ||
-		m.Framing.Kind == UntilClose || doubtful
+	m.Close = m.Connection.closes(m.Minor) || m.Framing.Kind == UntilClose || ambiguous
 	return nil
 }
 
@@ -88,7 +88,8 @@ func (r *Response) mergeLengths() {
 // HAProxy, it accepts more spaces, none before a missing reason, and a later version, as stubs and old proxies write it.
 func (r *Response) statusLine(line []byte) (reasonAt int, err error) {
 	named, rest, _ := bytes.Cut(line, []byte{' '})
-	if r.Minor, err = version(named); err == errVersionNot && string(named) > "HTTP/1.1" {
+	r.Minor, err = version(named)
+	if err == errVersionNot && string(named) > "HTTP/1.1" {
 		r.Minor = 1
 	} else if err != nil {
 		return 0, errStatusLine

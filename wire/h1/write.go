@@ -45,7 +45,7 @@ func AppendValue(dst []byte, value string) []byte {
 	dst = append(dst, value...)
 	if !ValidValue(dst[start:]) {
 		for i, c := range dst[start:] {
-			if c < ' ' && c != '\t' || c == 0x7f {
+			if forbiddenInValue(c) {
 				dst[start+i] = ' '
 			}
 		}

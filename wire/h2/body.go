@@ -32,7 +32,8 @@ func (q *queue) write(p []byte) {
 
 func (q *queue) read(p []byte) int {
 	n := copy(p, q.buf[q.from:])
-	if q.from += n; q.from == len(q.buf) {
+	q.from += n
+	if q.from == len(q.buf) {
 		q.buf, q.from = q.buf[:0], 0
 	}
 	return n
@@ -41,7 +42,8 @@ func (q *queue) read(p []byte) int {
 // returnWindow counts n bytes of a body that were read or dropped. When enough have come together, it lets the
 // client send as many again. s is nil when the stream needs no window any more.
 func (c *Conn) returnWindow(s *stream, n int) {
-	if c.returned += n; c.returned >= connSlack {
+	c.returned += n
+	if c.returned >= connSlack {
 		c.appendWindowUpdate(0, c.returned)
 		c.unread -= c.returned
 		c.returned = 0
@@ -50,7 +52,8 @@ func (c *Conn) returnWindow(s *stream, n int) {
 	if s == nil || s.complete {
 		return
 	}
-	if s.returned += n; s.returned >= streamWindow/4 {
+	s.returned += n
+	if s.returned >= streamWindow/4 {
 		if !s.wide && c.wide < maxWide && s.unread.len() == 0 { // its reader keeps up with the client
 			s.wide = true
 			c.wide++

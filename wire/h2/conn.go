@@ -122,7 +122,9 @@ func newConn(base *serving.Conn, seen []byte) *Conn {
 		c.in = inBuffers.Get().(*[inBytes]byte)
 		c.to = copy(c.in[:], seen)
 	}
-	c.work.L, c.flush.L, c.written.L = &c.mu, &c.mu, &c.mu
+	c.work.L = &c.mu
+	c.flush.L = &c.mu
+	c.written.L = &c.mu
 	c.decoder = hpack.NewDecoder(tableBytes, c.addField)
 	c.LogPrefix = "http2: "
 	return c
@@ -134,7 +136,8 @@ func (c *Conn) Serve() {
 	for err == nil {
 		var h frameHeader
 		var payload []byte
-		if h, payload, err = c.readFrame(); err == nil {
+		h, payload, err = c.readFrame()
+		if err == nil {
 			err = c.handle(h, payload)
 		}
 	}
@@ -199,7 +202,7 @@ func (c *Conn) need(n int) error {
 		c.from, c.to = 0, 0
 	}
 	for c.to-c.from < n {
-		if c.in == nil || c.to == 0 && c.isIdle() {
+		if c.in == nil || (c.to == 0 && c.isIdle()) {
 			if err := c.awaitByte(); err != nil {
 				return err
 			}

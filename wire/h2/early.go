@@ -43,7 +43,8 @@ func (c *Conn) dropBody(stream uint32, n int, last bool) (early bool) {
 		return true
 	}
 	e := &c.early[i]
-	if e.returned += n; e.returned >= streamWindow/4 {
+	e.returned += n
+	if e.returned >= streamWindow/4 {
 		c.appendWindowUpdate(stream, e.returned)
 		e.returned = 0
 		c.wakeWriter()

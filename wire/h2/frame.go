@@ -95,7 +95,8 @@ func payloadOf(h frameHeader, p []byte) ([]byte, error) {
 		return nil, wrongSize("a padded frame has no length of its padding")
 	}
 	padding := int(p[0])
-	if p = p[1:]; padding > len(p) {
+	p = p[1:]
+	if padding > len(p) {
 		return nil, violation("the padding is longer than its frame")
 	}
 	return p[:len(p)-padding], nil

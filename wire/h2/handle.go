@@ -49,7 +49,7 @@ func (c *Conn) stream(h frameHeader) (*stream, error) {
 	switch {
 	case s != nil:
 		return s, nil
-	case h.stream > c.opened || h.stream%2 == 0:
+	case c.neverOpened(h.stream):
 		return nil, violation("a frame is for a stream that was never opened")
 	}
 	for _, ended := range c.closed {
@@ -60,6 +60,9 @@ func (c *Conn) stream(h frameHeader) (*stream, error) {
 	return nil, nil
 }
 
+// neverOpened reports whether the client cannot have opened a stream. Its streams have odd, rising numbers.
+func (c *Conn) neverOpened(stream uint32) bool { return stream > c.opened || stream%2 == 0 }
+
 func (c *Conn) onData(h frameHeader, p []byte) error {
 	data, err := payloadOf(h, p)
 	if err != nil {
@@ -69,7 +72,8 @@ func (c *Conn) onData(h frameHeader, p []byte) error {
 	if err != nil {
 		return err
 	}
-	if c.unread += len(p); c.unread > connWindow {
+	c.unread += len(p)
+	if c.unread > connWindow {
 		return &connError{codeFlowControl, "more data than the connection's window"}
 	}
 	if s == nil {
@@ -139,7 +143,9 @@ func (c *Conn) onContinuation(h frameHeader, p []byte) error {
 	if c.blockOf.stream == 0 {
 		return violation("a CONTINUATION frame continues nothing")
 	}
-	if len(c.block)+len(p) > 2*c.Limits.MaxHead() || len(p) == 0 && !h.has(flagEndHeaders) {
+	tooLarge := len(c.block)+len(p) > 2*c.Limits.MaxHead()
+	noProgress := len(p) == 0 && !h.has(flagEndHeaders) // such frames could go on for ever
+	if tooLarge || noProgress {
 		return &connError{codeEnhanceYourCalm, "a header block is too large"}
 	}
 	c.block = append(c.block, p...)
@@ -179,8 +185,10 @@ func (c *Conn) onBlock(h frameHeader, block []byte) error {
 	}
 	s := getStream(c, h.stream)
 	s.raw = append(s.raw[:0], c.head.head...)
-	s.malformed, s.tooLarge = bad, c.head.tooLarge()
-	s.complete, s.headOnly = h.has(flagEndStream), h.has(flagEndStream)
+	s.malformed = bad
+	s.tooLarge = c.head.tooLarge()
+	s.headOnly = h.has(flagEndStream)
+	s.complete = s.headOnly
 	if bad == "" {
 		s.length = c.head.length
 	}
@@ -253,7 +261,7 @@ func (c *Conn) onReset(h frameHeader, p []byte) error {
 	if s := c.streams[h.stream]; s != nil {
 		c.cancel(s, errReset)
 		c.noteClosed(s.id, false)
-	} else if !c.dropBody(h.stream, 0, true) && (h.stream > c.opened || h.stream%2 == 0) {
+	} else if !c.dropBody(h.stream, 0, true) && c.neverOpened(h.stream) {
 		return violation("a RST_STREAM frame is for a stream that was never opened")
 	}
 	return nil
@@ -292,7 +300,8 @@ func (c *Conn) set(id uint16, value uint32) error {
 			return &connError{codeFlowControl, "INITIAL_WINDOW_SIZE is too large"}
 		}
 		for _, s := range c.streams {
-			if s.sendWindow += int64(value) - c.initialWindow; s.sendWindow > maxWindow {
+			s.sendWindow += int64(value) - c.initialWindow
+			if s.sendWindow > maxWindow {
 				return &connError{codeFlowControl, "a window is too large"}
 			}
 		}
@@ -309,7 +318,8 @@ func (c *Conn) set(id uint16, value uint32) error {
 // answered counts an answer to a control frame, and makes the writer send it.
 func (c *Conn) answered() error {
 	c.wakeWriter()
-	if c.pending++; c.pending > maxPending {
+	c.pending++
+	if c.pending > maxPending {
 		return &connError{codeEnhanceYourCalm, "too many control frames"}
 	}
 	return nil
@@ -335,7 +345,8 @@ func (c *Conn) onWindowUpdate(h frameHeader, p []byte) error {
 		if more == 0 {
 			return violation("a WINDOW_UPDATE frame adds nothing")
 		}
-		if c.sendWindow += more; c.sendWindow > maxWindow {
+		c.sendWindow += more
+		if c.sendWindow > maxWindow {
 			return &connError{codeFlowControl, "the connection's window is too large"}
 		}
 		c.wakeBlocked()
@@ -343,7 +354,7 @@ func (c *Conn) onWindowUpdate(h frameHeader, p []byte) error {
 	}
 	s := c.streams[h.stream]
 	switch {
-	case s == nil && (h.stream > c.opened || h.stream%2 == 0):
+	case s == nil && c.neverOpened(h.stream):
 		return violation("a WINDOW_UPDATE frame is for a stream that was never opened")
 	case s == nil:
 		return nil // sent before the client knew that the stream has ended
@@ -351,7 +362,8 @@ func (c *Conn) onWindowUpdate(h frameHeader, p []byte) error {
 		c.abort(s, codeProtocol)
 		return nil
 	}
-	if s.sendWindow += more; s.sendWindow > maxWindow {
+	s.sendWindow += more
+	if s.sendWindow > maxWindow {
 		c.abort(s, codeFlowControl)
 		return nil
 	}

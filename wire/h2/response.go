@@ -175,10 +175,13 @@ func (r *response) send(p []byte, last bool) error {
 	if last {
 		defer c.endStream(s)
 	}
-	body, end := r.body, last && trailer == nil
+	body := r.body
+	end := last && trailer == nil
 	r.body = r.body[:0]
 	if !r.headSent {
-		r.headSent, s.continues, s.started = true, false, true
+		r.headSent = true
+		s.started = true
+		s.continues = false
 		ends := end && len(body)+len(p) == 0 && r.Coding == ""
 		c.appendHeaders(s.id, r.block, ends)
 		if ends {
@@ -190,7 +193,8 @@ func (r *response) send(p []byte, last bool) error {
 			return err
 		}
 	}
-	if len(p) > 0 || end && len(body) == 0 {
+	needsEmptyEnd := end && len(body) == 0
+	if len(p) > 0 || needsEmptyEnd {
 		if err := c.appendData(s, p, end); err != nil {
 			return err
 		}
@@ -206,11 +210,13 @@ func (r *response) completeHead() {
 	length := r.Declared
 	// When the handler has returned and all of its output is buffered, the length is known. For HEAD, no output
 	// may mean that the handler left out the body. A relayed response without a body may be gRPC's status alone.
-	if r.Done && length < 0 && r.Coding == "" && h1.StatusAllowsBody(r.Status) &&
-		(len(r.body) > 0 || !r.IsHead && !r.Relayed) {
+	allowsBody := h1.StatusAllowsBody(r.Status)
+	mayOmitBody := len(r.body) == 0 && (r.IsHead || r.Relayed)
+	if r.Done && length < 0 && r.Coding == "" && allowsBody && !mayOmitBody {
 		length = int64(len(r.body))
 	}
-	if length >= 0 && (h1.StatusAllowsBody(r.Status) || r.Status == http.StatusNotModified && r.Relayed) {
+	relayed304 := r.Relayed && r.Status == http.StatusNotModified
+	if length >= 0 && (allowsBody || relayed304) {
 		var digits [20]byte
 		text := strconv.AppendInt(digits[:0], length, 10)
 		r.block = append(appendLiteral(r.block, contentLengthIndex, len(text)), text...)

@@ -70,7 +70,9 @@ const keepBytes = 16 << 10
 func getStream(c *Conn, id uint32) *stream {
 	s := streams.Get().(*stream)
 	s.conn, s.id = c, id
-	s.sendWindow, s.window, s.length = c.initialWindow, streamWindow, -1
+	s.sendWindow = c.initialWindow
+	s.window = streamWindow
+	s.length = -1
 	s.readable.L, s.writable.L = &c.mu, &c.mu
 	return s
 }
@@ -81,7 +83,8 @@ func (s *stream) reset() {
 	s.Request.Reset()
 	s.w.reset()
 	s.unread.reset()
-	if s.raw = s.raw[:0]; cap(s.raw) > keepBytes {
+	s.raw = s.raw[:0]
+	if cap(s.raw) > keepBytes {
 		s.raw = nil
 	}
 	*s = stream{storage: s.storage}
@@ -91,7 +94,8 @@ func (s *stream) reset() {
 func (c *Conn) start(s *stream) error {
 	c.idle = false
 	s.Ctx.Begin(c.Conn)
-	if c.queue = append(c.queue, s); len(c.queue) > maxQueued {
+	c.queue = append(c.queue, s)
+	if len(c.queue) > maxQueued {
 		return &connError{codeEnhanceYourCalm, "too many cancelled requests"}
 	}
 	c.wakeWorker()
@@ -105,10 +109,12 @@ func (c *Conn) wakeWorker() {
 	switch {
 	case c.waking || len(c.queue) == 0:
 	case c.parked > 0:
-		c.parked, c.waking = c.parked-1, true
+		c.parked--
+		c.waking = true
 		c.work.Signal()
 	case c.workers < maxStreams:
-		c.workers, c.waking = c.workers+1, true
+		c.workers++
+		c.waking = true
 		c.goroutines.Go(c.serveStreams)
 	}
 }

@@ -109,7 +109,9 @@ func (c *Conn) checkStream(s *stream, sweep serving.Sweep) {
 func (c *Conn) checkAlive(now time.Duration) {
 	p := &c.progress
 	if reads := c.reads.Load(); reads != p.reads || p.quietSince == 0 {
-		p.reads, p.quietSince, p.pinged = reads, now, false
+		p.reads = reads
+		p.quietSince = now
+		p.pinged = false
 		return
 	}
 	switch quiet := now - p.quietSince; {

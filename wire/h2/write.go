@@ -131,10 +131,13 @@ func (c *Conn) appendHeaders(stream uint32, block []byte, end bool) {
 		}
 		out = appendFrameHeader(out, len(resize)+n, kind, flags, stream)
 		out = append(append(out, resize...), block[:n]...)
-		if block = block[n:]; len(block) == 0 {
+		block = block[n:]
+		if len(block) == 0 {
 			break
 		}
-		kind, flags, resize = frameContinuation, 0, nil
+		kind = frameContinuation
+		flags = 0
+		resize = nil
 	}
 	c.out = out
 	c.wakeWriter()
@@ -167,7 +170,8 @@ func (c *Conn) appendData(s *stream, p []byte, end bool) error {
 		}
 		c.out = append(appendFrameHeader(c.outBuffer(), n, frameData, flags, s.id), p[:n]...)
 		c.wakeWriter()
-		if p = p[n:]; len(p) == 0 {
+		p = p[n:]
+		if len(p) == 0 {
 			return nil
 		}
 	}

@@ -45,7 +45,7 @@ func (b *requestBody) Arrived() bool {
 		return true
 	}
 	_, missing, sized := b.x.body.Direct()
-	return b.x.body.Done() || sized && missing == 0
+	return b.x.body.Done() || (sized && missing == 0)
 }
 
 // Close implements [io.Closer]. After the handler has returned, the rest of the body is read, or the connection

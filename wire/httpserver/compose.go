@@ -29,14 +29,16 @@ func (r *response) composeFields(status int) {
 // composeHead completes the head. more is the number of body bytes that are not in r.body.
 func (r *response) composeHead(more int) {
 	r.headDone = true
-	coding, identity := r.Coding != "", r.Coding == "identity"
+	coding := r.Coding != ""
+	identity := r.Coding == "identity"
 	closing := r.x.conn.server.closing.Load()
 	allowed := h1.StatusAllowsBody(r.Status)
 	length := r.Declared
 
 	// When the handler has returned and all of its output is buffered, the length is known. For HEAD, no output
 	// may mean that the handler left out the body.
-	if r.Done && length < 0 && !coding && !r.HasTrailer && allowed && (!r.IsHead || len(r.body) > 0) {
+	mayOmitBody := r.IsHead && len(r.body) == 0
+	if r.Done && length < 0 && !coding && !r.HasTrailer && allowed && !mayOmitBody {
 		length = int64(len(r.body) + more)
 	}
 
@@ -101,7 +103,9 @@ func (r *response) finishRequestBody() bool {
 	}
 	if r.fullDuplex {
 		// A client that was not told to go on may leave its body out, and its next request would be read as that.
-		r.closeAfter = r.closeAfter || r.expects && !r.continued
+		if r.expects && !r.continued {
+			r.closeAfter = true
+		}
 		return true
 	}
 	if !x.handle.mu.TryLock() {

@@ -35,6 +35,12 @@ const (
 // its state.
 const stateStep = uint64(stateMask) + 1
 
+// nextStateWord returns the state word after a change to state.
+func nextStateWord(word uint64, state connState) uint64 {
+	changes := word &^ uint64(stateMask)
+	return (changes + stateStep) | uint64(state)
+}
+
 // conn is one connection. Its goroutine owns it; the fields that the sweeper and Shutdown read are atomic.
 // While the connection is idle it holds no buffer and no exchange.
 type conn struct {
@@ -79,7 +85,7 @@ type conn struct {
 
 func newConn(s *Server, sock net.Conn) *conn {
 	c := &conn{server: s, below: sock, index: -1}
-	c.Settings, c.Sock, c.LogPrefix = &s.settings, sock, logPrefix
+	c.Conn = serving.Conn{Settings: &s.settings, Sock: sock, LogPrefix: logPrefix}
 	c.bodyRead.Store(true)
 	if sc, ok := sock.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
@@ -111,7 +117,7 @@ func (c *conn) enter(p connState) bool {
 		if connState(old)&stateMask == stateClosed {
 			return false
 		}
-		if c.stateWord.CompareAndSwap(old, old&^uint64(stateMask)+stateStep|uint64(p)) {
+		if c.stateWord.CompareAndSwap(old, nextStateWord(old, p)) {
 			return true
 		}
 	}
@@ -121,7 +127,7 @@ func (c *conn) enter(p connState) bool {
 // time is either served completely or not read at all.
 func (c *conn) closeIf(p connState) bool {
 	old := c.stateWord.Load()
-	if connState(old)&stateMask != p || !c.stateWord.CompareAndSwap(old, old&^uint64(stateMask)+stateStep|uint64(stateClosed)) {
+	if connState(old)&stateMask != p || !c.stateWord.CompareAndSwap(old, nextStateWord(old, stateClosed)) {
 		return false
 	}
 	_ = c.Sock.SetDeadline(time.Unix(1, 0)) // if it cannot be set, the connection is closed already
@@ -287,7 +293,9 @@ func (c *conn) refuse(x *exchange, err error) {
 	if !ok {
 		return
 	}
-	x.conn, x.w.minor, x.w.closeAfter = c, 1, true
+	x.conn = c
+	x.w.minor = 1
+	x.w.closeAfter = true
 	if !c.Refuse(&x.w, "HTTP/1.1", wrong) || c.hijacked {
 		x.held = true
 		return
@@ -319,7 +327,9 @@ func (c *conn) linger() {
 	if !ok || half.CloseWrite() != nil {
 		return
 	}
-	for began, heard := time.Now(), time.Now(); time.Since(began) < lingerTime && time.Since(heard) < lingerSilence; {
+	began := time.Now()
+	heard := began
+	for time.Since(began) < lingerTime && time.Since(heard) < lingerSilence {
 		if sock.SetReadDeadline(time.Now().Add(lingerStep)) != nil {
 			return
 		}

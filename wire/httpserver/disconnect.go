@@ -42,7 +42,9 @@ func (d *disconnectPoll) check() {
 		}
 	}
 	clear(d.conns)
-	d.conns, d.words, d.polls = d.conns[:0], d.words[:0], d.polls[:0]
+	d.conns = d.conns[:0]
+	d.words = d.words[:0]
+	d.polls = d.polls[:0]
 }
 
 // hasData reports whether there is unread data from the client.
@@ -53,5 +55,10 @@ func (c *conn) hasData() bool {
 	}
 	polls := []unix.PollFd{{Fd: int32(fd - 1), Events: unix.POLLIN | unix.POLLRDHUP}}
 	n, err := unix.Poll(polls, 0)
-	return err == nil && n > 0 && polls[0].Revents&unix.POLLIN != 0 && polls[0].Revents&(unix.POLLRDHUP|unix.POLLHUP|unix.POLLERR) == 0
+	if err != nil || n == 0 {
+		return false
+	}
+	readable := polls[0].Revents&unix.POLLIN != 0
+	ended := polls[0].Revents&(unix.POLLRDHUP|unix.POLLHUP|unix.POLLERR) != 0
+	return readable && !ended
 }

@@ -72,16 +72,18 @@ func (e *exchange) serve(c *conn) (keep bool) {
 func (e *exchange) begin(c *conn) {
 	e.conn = c
 	m, r := &e.Head, e.Build(&c.Conn)
-	r.Proto, r.ProtoMajor, r.ProtoMinor = "HTTP/1.1", 1, 1
+	r.ProtoMajor, r.ProtoMinor = 1, m.Minor
+	r.Proto = "HTTP/1.1"
 	if m.Minor == 0 {
-		r.Proto, r.ProtoMinor = "HTTP/1.0", 0
+		r.Proto = "HTTP/1.0"
 	}
 	r.Close = m.Close
 	r.ContentLength = m.Framing.Length
 	if m.Framing.Kind != h1.NoBody {
 		e.beginBody()
 	}
-	e.w.minor, e.w.IsHead = m.Minor, m.Method == http.MethodHead
+	e.w.minor = m.Minor
+	e.w.IsHead = m.Method == http.MethodHead
 	e.w.closeAfter = m.Close
 	e.w.keepAlive10 = m.Minor == 0 && !m.Close
 	e.Ctx.Begin(&c.Conn)

@@ -11,7 +11,8 @@ import (
 // whether HTTP/1.1 follows. HeaderTimeout bounds it.
 func (c *conn) handshake(secured *tls.Conn) bool {
 	if err := secured.HandshakeContext(context.Background()); err != nil {
-		if wrong, ok := errors.AsType[tls.RecordHeaderError](err); ok && wrong.Conn != nil && looksLikeHTTP(wrong.RecordHeader) {
+		wrong, ok := errors.AsType[tls.RecordHeaderError](err)
+		if ok && wrong.Conn != nil && looksLikeHTTP(wrong.RecordHeader) {
 			_, _ = io.WriteString(wrong.Conn,
 				"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n") // it may be gone
 			err = errors.New("client sent an HTTP request to an HTTPS server")

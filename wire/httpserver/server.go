@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/internal/wait"
 	"sluice/wire/h1"
 	"sluice/wire/serving"
@@ -116,6 +117,9 @@ func plainBadRequest(w http.ResponseWriter, _, _ string, status int, reason stri
 	http.Error(w, http.StatusText(status)+": "+reason, status)
 }
 
+// acceptBackoff is the delay after temporary errors of Accept.
+var acceptBackoff = backoff.Exponential{Min: 5 * time.Millisecond, Max: time.Second}
+
 // Serve accepts connections on l until Shutdown or Close, and then returns http.ErrServerClosed. Any other
 // error is that of l. It closes l.
 func (s *Server) Serve(l net.Listener) error {
@@ -125,10 +129,11 @@ func (s *Server) Serve(l net.Listener) error {
 	closeListener := sync.OnceFunc(func() { _ = l.Close() }) // an error concerns nobody any more
 	defer closeListener()
 	defer context.AfterFunc(s.open, closeListener)()
-	for pause := time.Duration(0); !s.closing.Load(); {
+	failures := 0 // in a row
+	for !s.closing.Load() {
 		sock, err := l.Accept()
 		if err == nil {
-			pause = 0
+			failures = 0
 			c := newConn(s, sock)
 			s.registry.add(c)
 			go c.serve()
@@ -143,7 +148,8 @@ func (s *Server) Serve(l net.Listener) error {
 		if t, ok := errors.AsType[net.Error](err); !ok || !t.Temporary() {
 			return err
 		}
-		pause = min(max(5*time.Millisecond, 2*pause), time.Second)
+		failures++
+		pause := acceptBackoff.After(failures)
 		if s.ErrorLog != nil {
 			s.ErrorLog.Printf(logPrefix+"accept: %v; again in %v", err, pause)
 		}

@@ -52,5 +52,8 @@ func (p *Pace) WriteStalls(s Sweep, c *Conn, writes uint32) bool {
 	if p.waited == 0 {
 		p.first = taken
 	}
-	return p.Wait(s, taken+uint64(writes)) > c.WriteTimeout || known && p.TooSlow(c, int64(taken-p.first))
+	if p.Wait(s, taken+uint64(writes)) > c.WriteTimeout {
+		return true
+	}
+	return known && p.TooSlow(c, int64(taken-p.first))
 }

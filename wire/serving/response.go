@@ -124,7 +124,8 @@ func (r *Response) Count(n int) error {
 	if !h1.StatusAllowsBody(r.Status) {
 		return http.ErrBodyNotAllowed
 	}
-	if r.Written += int64(n); r.Declared >= 0 && r.Written > r.Declared {
+	r.Written += int64(n)
+	if r.Declared >= 0 && r.Written > r.Declared {
 		return http.ErrContentLength
 	}
 	return nil
