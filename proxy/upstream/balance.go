@@ -81,7 +81,8 @@ func (t *table) turn(n uint32, tried *Tried) *member {
 		if m := &t.members[t.turns[at]]; !tried.has(m.Endpoint) {
 			return m
 		}
-		if at++; at == len(t.turns) {
+		at++
+		if at == len(t.turns) {
 			at = 0
 		}
 	}

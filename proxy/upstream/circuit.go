@@ -55,7 +55,7 @@ func (s *healthState) rank() rank {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.unreachable.Load() || !s.healthy && !s.answered:
+	case s.unreachable.Load(), !s.healthy && !s.answered:
 		return down
 	case s.healthy && s.is(circuitClosed):
 		return available

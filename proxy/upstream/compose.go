@@ -58,7 +58,8 @@ func (f *headerFilter) passes(name string) bool {
 	if f.nominated != nil && h1.HasToken(f.nominated, name) {
 		return false
 	}
-	if name = hyphened(name); slices.Contains(hopNames, name) || f.out.Drop.Has(name) {
+	name = hyphened(name)
+	if slices.Contains(hopNames, name) || f.out.Drop.Has(name) {
 		return false
 	}
 	for i := range f.out.Set {
@@ -132,8 +133,9 @@ func (e *Endpoint) compose(b []byte, out *Request) ([]byte, error) {
 
 	// A line that was not written here is an injected one. Counting handles 32 bytes at a time, so one count of
 	// the whole head is cheaper than a check of each value.
-	if head := b[start:]; bytes.Count(head, []byte{'\n'}) != lines || bytes.Count(head, []byte{'\r'}) != lines ||
-		bytes.IndexByte(head, 0) >= 0 {
+	head := b[start:]
+	injected := bytes.Count(head, []byte{'\n'}) != lines || bytes.Count(head, []byte{'\r'}) != lines
+	if injected || bytes.IndexByte(head, 0) >= 0 {
 		return nil, errField
 	}
 	if out.buffered != nil {

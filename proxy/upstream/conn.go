@@ -42,7 +42,11 @@ type conn struct {
 	before   uint64 // total when the exchange began
 	received bool   // a byte of the response has come
 
-	// Arguments and results of doStep.
+	stepState
+}
+
+// stepState has the arguments and results of doStep.
+type stepState struct {
 	stage    stage
 	message  *buffer   // to be sent
 	response *Response // gets the first bytes that arrive
@@ -73,7 +77,11 @@ func newConn(p *pool, nc, sock net.Conn) *conn {
 }
 
 // begin prepares c for an exchange.
-func (c *conn) begin() { c.wrote, c.before, c.received = 0, c.total, false }
+func (c *conn) begin() {
+	c.wrote = 0
+	c.before = c.total
+	c.received = false
+}
 
 // Read reads from the upstream.
 func (c *conn) Read(p []byte) (int, error) {
@@ -101,7 +109,9 @@ func (c *conn) sendAndRead(message *buffer, in *Response) error {
 	if !c.plain {
 		return c.send(message)
 	}
-	c.message, c.response, c.stage = message, in, stageWrite
+	c.message = message
+	c.response = in
+	c.stage = stageWrite
 	if c.reused {
 		c.stage = stageProbe
 	}
@@ -119,7 +129,7 @@ func (c *conn) sendAndRead(message *buffer, in *Response) error {
 func (c *conn) step() (int, error) {
 	err := c.raw.Read(c.stepFunc)
 	n, err := c.n, cmp.Or(c.err, err)
-	c.message, c.response, c.in, c.n, c.err = nil, nil, nil, 0, nil
+	c.stepState = stepState{}
 	return n, err
 }
 

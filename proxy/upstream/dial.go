@@ -67,14 +67,16 @@ func (e *Endpoint) dial(ctx context.Context, t Timeouts, http2 bool) (*conn, err
 func (e *Endpoint) connect(ctx context.Context, t Timeouts, http2 bool) (nc, sock net.Conn, err error) {
 	ctx, cancel := within(ctx, t.Connect)
 	defer cancel()
-	if sock, err = e.open(ctx, t); err != nil || !e.secure {
+	sock, err = e.open(ctx, t)
+	if err != nil || !e.secure {
 		return sock, sock, err
 	}
 	config := e.tls.http1
 	if http2 {
 		config = e.tls.both
 	}
-	if nc, err = handshake(ctx, sock, config); err != nil && e.tls.old != nil && mayLackSuite(err) && ctx.Err() == nil {
+	nc, err = handshake(ctx, sock, config)
+	if err != nil && e.tls.old != nil && mayLackSuite(err) && ctx.Err() == nil {
 		if sock, err = e.open(ctx, t); err != nil {
 			return nil, nil, err
 		}
@@ -124,6 +126,10 @@ func mayLackSuite(err error) bool {
 
 // mayBeOld reports whether tls.legacy may help against a failed handshake.
 func mayBeOld(err error) bool {
+	if mayLackSuite(err) {
+		return true
+	}
+	// Old certificates have their name in the common name alone.
 	name, wrongName := errors.AsType[x509.HostnameError](err)
-	return mayLackSuite(err) || wrongName && len(name.Certificate.DNSNames)+len(name.Certificate.IPAddresses) == 0
+	return wrongName && len(name.Certificate.DNSNames)+len(name.Certificate.IPAddresses) == 0
 }

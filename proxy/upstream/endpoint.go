@@ -165,14 +165,17 @@ var errBodyGone = errors.New("the body was read by an earlier try")
 
 // speaksHTTP2 reports whether requests use HTTP/2.
 func (e *Endpoint) speaksHTTP2() bool {
-	return e.id.protocol == "h2c" || e.secure && e.alpn.Load() == alpnHTTP2
+	return e.id.protocol == "h2c" || (e.secure && e.alpn.Load() == alpnHTTP2)
 }
 
 // needsHTTP1 reports whether a request needs what only HTTP/1.1 has: an upgrade, or a connection of its own to log
 // in. gRPC and services of h2c have no such log-ins, and verify each request.
 func (e *Endpoint) needsHTTP1(out *Request) bool {
-	return out.Upgrade != "" ||
-		(out.logsIn || out.Logins != nil) && e.id.protocol != "h2c" && !out.isCall()
+	if out.Upgrade != "" {
+		return true
+	}
+	usesLogin := out.logsIn || out.Logins != nil
+	return usesLogin && e.id.protocol != "h2c" && !out.isCall()
 }
 
 // acquire returns a connection: the caller's own or an idle one unless fresh is set, else a new one. A request that

@@ -57,7 +57,10 @@ func (in *Response) doHTTP1(ctx context.Context, out *Request) *Error {
 		if f.Cause != errIdleClosed {
 			sent++
 		}
-		if !again || out.bodyRead || sent == maxSends || f.Sent && !in.e.maySendAgain() {
+		if !again || out.bodyRead || sent == maxSends {
+			return f
+		}
+		if f.Sent && !in.e.maySendAgain() {
 			return f
 		}
 	}
@@ -78,23 +81,27 @@ func (in *Response) try(ctx context.Context, c *conn, out *Request, message *buf
 	}
 
 	slow := in.up != nil && c.watchdog.client.Load()
-	reused, received, wrote := c.reused, c.received, c.wrote
+	silentAfterIdle := c.reused && !c.received
+	sent := c.wrote > 0
 	closed := errors.Is(err, io.EOF) || connectionLost(err)
-	unseen := reused && !received && closed && c.notReceived(err)
+	unseen := silentAfterIdle && closed && c.notReceived(err)
 	up := in.up
 	cause, why := in.releaseConn(false)
 	in.releaseReader()
 
 	f = failure(err, cause, why, slow)
-	f.Sent = wrote > 0
+	f.Sent = sent
 	switch {
 	case cause == ClientBody:
 		f.Cause = up.err
-	case cause != 0 || f.Kind == Malformed || !reused || received:
+	case cause != 0 || f.Kind == Malformed || !silentAfterIdle:
 	case err == errIdleClosed:
-		f.Kind, again = Stale, true
+		f.Kind = Stale
+		again = true
 	case unseen:
-		f.Kind, f.Sent, again = Stale, false, true
+		f.Kind = Stale
+		f.Sent = false
+		again = true
 	case closed:
 		// The upstream may have seen the request. Every client that keeps connections open has this problem, so
 		// RFC 9112 §9.3.1 allows repeating idempotent requests.

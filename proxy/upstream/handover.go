@@ -118,7 +118,9 @@ func (e *Endpoint) restoreHealth(f healthRecord) {
 	s := &e.state
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.healthy, s.answered, s.lastError = f.Healthy, f.Answered, f.LastError
+	s.healthy = f.Healthy
+	s.answered = f.Answered
+	s.lastError = f.LastError
 	e.streak.n.Store(uint64(f.Streak))
 	if !f.EjectedUntil.IsZero() {
 		s.openUntil, s.openFor = f.EjectedUntil, f.EjectedFor

@@ -86,20 +86,23 @@ func (in *Response) doProbe(ctx context.Context, out *Request) *Error {
 func (e *Endpoint) noteCheck(c conf.Health, status int, err error) {
 	s := &e.state
 	s.mu.Lock()
-	was, wasReachable := s.healthy, s.answered
+	wasHealthy := s.healthy
+	hadAnswered := s.answered
 	s.answered = err == nil
 	if err == nil && status >= 200 && status < 400 {
-		s.good, s.bad = s.good+1, 0
+		s.good++
+		s.bad = 0
 		if s.good >= cmp.Or(c.Healthy, 1) {
 			s.healthy = true
 			// The endpoint works again, so its ejection ends now. With a breaker that is so only if the checks had
 			// failed, too: else they do not see what is wrong.
-			if s.is(circuitOpen) && (!was || !s.owner.Load().hasBreaker()) {
+			if s.is(circuitOpen) && (!wasHealthy || !s.owner.Load().hasBreaker()) {
 				s.openUntil = time.Time{}
 			}
 		}
 	} else {
-		s.good, s.bad = 0, s.bad+1
+		s.good = 0
+		s.bad++
 		if err == nil {
 			err = fmt.Errorf("status %d", status)
 		}
@@ -108,18 +111,20 @@ func (e *Endpoint) noteCheck(c conf.Health, status int, err error) {
 			s.healthy = false
 		}
 	}
-	is, changed, owner := s.healthy, s.healthy != was || s.answered != wasReachable, s.owner.Load()
+	healthy := s.healthy
+	changed := healthy != wasHealthy || s.answered != hadAnswered
+	owner := s.owner.Load()
 	reason := s.lastError
 	s.mu.Unlock()
-	if is && !was {
+	if healthy && !wasHealthy {
 		e.log().Info("upstream healthy")
-	} else if was && !is {
+	} else if wasHealthy && !healthy {
 		e.log().Warn("upstream unhealthy", "error", reason)
 	}
 	if changed && owner != nil {
 		owner.rebuild()
 	}
-	if is && !e.state.is(circuitClosed) {
+	if healthy && !e.state.is(circuitClosed) {
 		e.checkCircuit(time.Now())
 	}
 }
@@ -127,6 +132,7 @@ func (e *Endpoint) noteCheck(c conf.Health, status int, err error) {
 // resetChecks clears the results of health checks, because the service has none any more.
 func (s *healthState) resetChecks() {
 	s.mu.Lock()
-	s.healthy, s.answered, s.good, s.bad = true, true, 0, 0
+	s.healthy, s.answered = true, true
+	s.good, s.bad = 0, 0
 	s.mu.Unlock()
 }

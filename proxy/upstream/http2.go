@@ -131,7 +131,8 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	}
 	s := new(stream)
 	if out.BodyLength != 0 {
-		s.body, s.large = newStreamBody(out, &in.watchdog), out.isStreamed() && !out.isCall()
+		s.body = newStreamBody(out, &in.watchdog)
+		s.large = out.isStreamed() && !out.isCall()
 	}
 	ctx, s.cancel = context.WithCancelCause(context.WithValue(ctx, connectTimeout{}, out.Timeouts))
 	in.h2 = s
@@ -241,7 +242,9 @@ func (e *Endpoint) http2Request(ctx context.Context, out *Request, body *streamB
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 	}).WithContext(ctx)
 	if body != nil {
-		r.ContentLength, r.GetBody, r.Trailer = out.BodyLength, body.open, body.trailer
+		r.ContentLength = out.BodyLength
+		r.GetBody = body.open
+		r.Trailer = body.trailer
 		r.Body, _ = body.open() // fails only after something was read
 	}
 	return r

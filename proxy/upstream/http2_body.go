@@ -53,7 +53,13 @@ func newStreamBody(out *Request, w *watchdog) *streamBody {
 // mayHaveTrailer reports whether trailer fields are announced, or the body is one after which clients send them
 // without that. Waiting for them costs a frame, which gRPC's calls are spared.
 func (r *Request) mayHaveTrailer() bool {
-	return r.Trailer != nil && (r.Header["Trailer"] != nil || r.BodyLength < 0 && !r.isCall())
+	if r.Trailer == nil {
+		return false
+	}
+	if r.Header["Trailer"] != nil {
+		return true
+	}
+	return r.BodyLength < 0 && !r.isCall()
 }
 
 // isCall reports whether the request is a call of gRPC.
@@ -82,7 +88,9 @@ func (b *streamBody) commit() {
 func (b *streamBody) beginFetch() {
 	read := b.start + int64(len(b.kept))
 	if b.answered || read > maxKeptBody {
-		if b.start, b.kept = read, b.kept[:0]; cap(b.kept) > size64K {
+		b.start = read
+		b.kept = b.kept[:0]
+		if cap(b.kept) > size64K {
 			b.kept = nil
 		}
 	}
@@ -162,13 +170,14 @@ func (r *bodyReader) Read(p []byte) (int, error) {
 	defer b.mu.Unlock()
 	for !r.closed && !b.stopped {
 		rest := b.kept[r.at-b.start:]
+		lastRead := b.err == io.EOF && len(rest) <= len(p)
 		switch {
-		case len(rest) > len(p) || len(rest) > 0 && b.err != io.EOF:
+		case len(rest) > 0 && !lastRead:
 			n := copy(p, rest)
 			r.at += int64(n)
 			b.watchdog.progress()
 			return n, nil
-		case b.err == io.EOF:
+		case lastRead:
 			r.at += int64(len(rest))
 			if b.trailer != nil {
 				maps.Copy(b.trailer, *b.out.Trailer)

@@ -35,16 +35,18 @@ func (h *http2Client) roundTrip(e *Endpoint, r *http.Request, s *stream) (*http.
 			return answer, err
 		}
 		err = fmt.Errorf("%w: %w", errUnprocessed, err)
-		if fresh && !c.shared.Load() || sent == maxConnections {
+		refusedAlone := fresh && !c.shared.Load()
+		if refusedAlone || sent == maxConnections {
 			return nil, err
 		}
 		again := *r
 		if r.Body != nil {
 			r.Body.Close()
-			var lost error
-			if again.Body, lost = r.GetBody(); lost != nil {
+			body, lost := r.GetBody()
+			if lost != nil {
 				return nil, fmt.Errorf("%w: %w", err, lost)
 			}
+			again.Body = body
 		}
 		r, c = &again, nil
 	}

@@ -27,7 +27,11 @@ const (
 func (s *streak) none() bool { return s.n.Load() == 0 }
 func (s *streak) end()       { s.n.And(notClosed) }
 func (s *streak) hard() int  { return int(uint32(s.n.Load())) }
-func (s *streak) all() int   { n := s.n.Load() &^ notClosed; return int(uint32(n)) + int(n>>32) }
+
+func (s *streak) all() int {
+	n := s.n.Load() &^ notClosed
+	return int(uint32(n)) + int(n>>32)
+}
 
 // breaks reports whether the circuit of e should open. There are two reasons.
 //
@@ -138,7 +142,12 @@ type counts struct{ requests, bad uint64 }
 // counts returns how many exchanges have ended and say something about the endpoint.
 func (e *Endpoint) counts() counts {
 	load := e.load.Load()
-	return counts{requests: load>>loadBits - load&(1<<loadBits-1) - e.unjudged.Load(), bad: e.failures.Load() + e.faults.Load()}
+	begun := load >> loadBits
+	inFlight := load & (1<<loadBits - 1)
+	return counts{
+		requests: begun - inFlight - e.unjudged.Load(),
+		bad:      e.failures.Load() + e.faults.Load(),
+	}
 }
 
 // tick takes a sample when one is due. It reports whether the endpoint should be judged: then, and after bad answers.

@@ -125,7 +125,8 @@ func (p *pool) take(use idleUse) *conn {
 
 // firstShard returns a random place at which a search of all shards begins, and the mask of their indexes.
 func (p *pool) firstShard() (first, mask uint32) {
-	if mask = uint32(len(p.shards) - 1); mask > 0 {
+	mask = uint32(len(p.shards) - 1)
+	if mask > 0 {
 		first = rand.Uint32()
 	}
 	return first, mask

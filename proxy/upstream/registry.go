@@ -148,7 +148,8 @@ func (r *Registry) remove(e *Endpoint) {
 
 // startUsing activates e for s. r.mu is held.
 func (r *Registry) startUsing(e *Endpoint, s *Service) {
-	if e.onDemand = s.discovered && s.health == nil && s.circuit == nil; !e.onDemand || !e.isQuiet() {
+	e.onDemand = s.discovered && s.health == nil && s.circuit == nil
+	if !e.onDemand || !e.isQuiet() {
 		r.activate(e)
 	}
 	e.pool.limit(s.conns, s.idle, s.keep)
@@ -254,9 +255,10 @@ func (r *Registry) activeEndpoints(list []*Endpoint) []*Endpoint {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for e := range r.active {
-		if e.isDone() || e.onDemand && e.isQuiet() {
+		if e.isDone() || (e.onDemand && e.isQuiet()) {
 			// An exchange counts itself first, and then looks at isActive. So one of the two sees the other.
-			if e.isActive.Store(false); e.isDone() || e.isQuiet() {
+			e.isActive.Store(false)
+			if e.isDone() || e.isQuiet() {
 				delete(r.active, e)
 				continue
 			}

@@ -70,7 +70,8 @@ func (r *Registry) lookup(ctx context.Context, network, name string, known []net
 	list, err := r.opts.Resolve(ctx, network, name)
 	var failed *net.DNSError
 	var otherFamily *net.AddrError // the name is in /etc/hosts, with addresses of the other family
-	if errors.As(err, &failed) && failed.IsNotFound || errors.As(err, &otherFamily) {
+	notFound := errors.As(err, &failed) && failed.IsNotFound
+	if notFound || errors.As(err, &otherFamily) {
 		return nil, nil
 	}
 	if err != nil {

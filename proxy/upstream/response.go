@@ -56,8 +56,15 @@ type Response struct {
 
 // open begins an exchange with e.
 func (in *Response) open(e *Endpoint) {
-	in.e, in.err, in.counted, in.probe, in.accepted = e, nil, true, false, false
-	in.Status, in.BodyLength, in.Trailer = 0, 0, nil
+	in.Status = 0
+	in.BodyLength = 0
+	in.Trailer = nil
+
+	in.e = e
+	in.err = nil
+	in.counted = true
+	in.probe = false
+	in.accepted = false
 	in.number = e.load.Add(loadBegin) >> loadBits
 }
 
@@ -235,8 +242,8 @@ func (in *Response) endBody(err error) error {
 // canReuseConn reports whether the connection can serve another exchange after the body has been read. If any
 // bytes follow the response, the connection is never used again.
 func (in *Response) canReuseConn() bool {
-	return !in.m.Close && len(in.r.Buffered()) == 0 &&
-		!(in.m.Status == http.StatusNoContent && in.m.Has(h1.KnownContentLength|h1.KnownTransferEncoding))
+	framed204 := in.m.Status == http.StatusNoContent && in.m.Has(h1.KnownContentLength|h1.KnownTransferEncoding)
+	return !in.m.Close && len(in.r.Buffered()) == 0 && !framed204
 }
 
 // failure classifies an error of reading from or writing to a connection. slow says that the exchange was
@@ -297,7 +304,8 @@ func (in *Response) WriteTo(w io.Writer) (written int64, err error) {
 		if err != nil {
 			return written, eofIsNil(err)
 		}
-		if in.h2 != nil || written != in.BodyLength && len(in.r.Buffered()) == 0 {
+		mayPause := written != in.BodyLength && len(in.r.Buffered()) == 0
+		if in.h2 != nil || mayPause {
 			if err := flush(w); err != nil {
 				return written, err
 			}

@@ -132,7 +132,8 @@ func (s *Service) rebuild() {
 		return
 	}
 	if s.hasBreaker() {
-		if all = s.withClosedCircuit(all, t); len(all) == 0 {
+		all = s.withClosedCircuit(all, t)
+		if len(all) == 0 {
 			s.table.Store(t)
 			return
 		}
@@ -142,8 +143,10 @@ func (s *Service) rebuild() {
 		r := m.state.rank()
 		ranked[r] = append(ranked[r], m)
 	}
-	if t.members = ranked[available]; len(t.members) == 0 {
-		t.members, t.panic = ranked[reachable], true
+	t.members = ranked[available]
+	if len(t.members) == 0 {
+		t.members = ranked[reachable]
+		t.panic = true
 	}
 	if len(t.members) == 0 {
 		t.members = all

@@ -88,7 +88,9 @@ func (e *Endpoint) withAddresses(weight int) EndpointStatus {
 		sum.Failures += s.Failures
 		sum.Ejections += s.Ejections
 		if x == best {
-			sum.State, sum.EjectedUntil, sum.LastError = s.State, s.EjectedUntil, s.LastError
+			sum.State = s.State
+			sum.EjectedUntil = s.EjectedUntil
+			sum.LastError = s.LastError
 		}
 		sum.Addresses = append(sum.Addresses, AddressStatus{
 			Address: x.addr, State: s.State, Inflight: s.Inflight,

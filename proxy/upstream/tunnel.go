@@ -16,7 +16,9 @@ func (in *Response) Hijack() (net.Conn, error) {
 		return nil, net.ErrClosed
 	}
 	t := &tunnel{Conn: in.c.nc, c: in.c, e: in.e, early: bytes.Clone(in.r.Buffered())}
-	in.c, in.e, in.counted = nil, nil, false
+	in.c = nil
+	in.e = nil
+	in.counted = false
 	in.releaseReader()
 	return t, nil
 }

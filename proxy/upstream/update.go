@@ -23,7 +23,8 @@ func (r *Registry) Update(name string, upstreams []conf.Upstream) error {
 	}
 	stay := make(map[*Endpoint]bool, len(upstreams))
 	for _, m := range s.listed() {
-		if stay[m.Endpoint] = true; r.inUse[m.id] == nil {
+		stay[m.Endpoint] = true
+		if r.inUse[m.id] == nil {
 			r.add(m, s)
 		}
 	}

@@ -72,7 +72,9 @@ func (r *Request) bufferBody(ctx context.Context, in *Response) *Error {
 	if slow := in.e.reg.clock.Load() - began; slow > 0 && !r.Deadline.IsZero() {
 		r.Deadline = r.Deadline.Add(time.Duration(slow))
 	}
-	r.buffered, r.bufferedSize, r.bodyRead = held, len(b), false
+	r.buffered = held
+	r.bufferedSize = len(b)
+	r.bodyRead = false
 	return nil
 }
 

@@ -56,7 +56,9 @@ type watchdog struct {
 // begin starts watching an exchange.
 func (w *watchdog) begin(ctx context.Context, out *Request, p exchangeState) {
 	w.mu.Lock()
-	w.ctx, w.deadline, w.cause = ctx, out.Deadline, 0
+	w.ctx = ctx
+	w.deadline = out.Deadline
+	w.cause = 0
 	if p == sending {
 		w.deadline = time.Time{} // the deadline applies only after the request has been sent
 	}
@@ -120,7 +122,8 @@ func (w *watchdog) check(now time.Time) {
 	still := now.Sub(w.since)
 	p := exchangeState(w.state.Load())
 	idle := p == sending || p == receiving
-	answer := p == awaiting || p == sending && !w.client.Load()
+	blockedByUpstream := p == sending && !w.client.Load()
+	awaitsHeader := p == awaiting || blockedByUpstream
 	switch {
 	case w.ctx.Err() != nil && p == awaiting && still >= patience:
 		w.cause = abandoned
@@ -128,7 +131,7 @@ func (w *watchdog) check(now time.Time) {
 		w.cause = Canceled
 	case p == awaiting && !w.deadline.IsZero() && !now.Before(w.deadline):
 		w.cause = Timeout
-	case answer && w.header > 0 && still >= w.header:
+	case awaitsHeader && w.header > 0 && still >= w.header:
 		w.cause = HeaderTimeout
 	case idle && w.idle > 0 && still >= w.idle:
 		w.cause = IdleTimeout
