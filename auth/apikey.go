@@ -207,7 +207,7 @@ func (r *Keyring) Used() map[string]time.Time {
 	return used
 }
 
-// noKey is compared with when an id is unknown, so that the answer takes as long as for a known one.
+// noKey is compared with when an id is unknown, so that the check takes as long as for a known one.
 var noKey = new(Key)
 
 // Verify returns the key with this text if it may be used from this address now, and records its use. Errors

@@ -30,7 +30,7 @@ func (c *tokenCache) find(token string, now int64) *Identity {
 	return nil
 }
 
-func TestARememberedToken_IsVerifiedOnce(t *testing.T) {
+func TestACachedToken_IsVerifiedOnce(t *testing.T) {
 	w := newFixture(t, KeyStoreOptions{}, nil)
 	token := w.token(t, issuer.Claims{Tenant: "acme"})
 	first := w.accept(t, token)
@@ -104,7 +104,7 @@ func TestZero_IsNoDefault(t *testing.T) {
 }
 
 // Invariant 3.
-func TestANewConfiguration_KeepsRememberedTokensOnlyWhenNothingChanged(t *testing.T) {
+func TestANewConfiguration_KeepsCachedTokensOnlyWhenNothingChanged(t *testing.T) {
 	w := newFixture(t, KeyStoreOptions{}, nil)
 	token := w.token(t, issuer.Claims{Tenant: "acme", Extra: map[string]any{"other": "rival"}})
 	first := w.accept(t, token)
@@ -342,7 +342,7 @@ func TestConcurrentUse_MixesNobodyUp(t *testing.T) {
 
 func BenchmarkVerifyHit(b *testing.B) {
 	for _, n := range []int{1000, 100_000} {
-		v, tokens := remembered(b, n)
+		v, tokens := withCachedTokens(b, n)
 		now := time.Now()
 		b.Run(fmt.Sprintf("tokens=%d", n), func(b *testing.B) {
 			b.ReportAllocs()
@@ -375,10 +375,10 @@ func BenchmarkVerifyHit(b *testing.B) {
 	}
 }
 
-// remembered returns a verifier with n cached tokens of 600 bytes. The texts are adjacent in memory: a gateway
+// withCachedTokens returns a verifier with n cached tokens of 600 bytes. The texts are adjacent in memory: a gateway
 // has just read a token from its connection, so only accesses to the cache should miss the processor's caches.
 // No signatures are checked, because signing 100,000 tokens would take longer than the benchmark.
-func remembered(b *testing.B, n int) (*Verifier, []string) {
+func withCachedTokens(b *testing.B, n int) (*Verifier, []string) {
 	const size = 600
 	v := compile(b, conf.Auth{CacheTokens: n + n/2}, NewKeyStore(KeyStoreOptions{}), nil)
 	letters := make([]byte, n*size)

@@ -38,7 +38,7 @@ func (v *Verifier) unknownIssuer(claims map[string]any) error {
 	iss, _ := claims["iss"].(string)
 	for _, is := range v.order {
 		if strings.TrimSuffix(iss, "/") == strings.TrimSuffix(is.name, "/") {
-			return fmt.Errorf("the final slash differs: auth.issuers has %q, iss is %s", is.name, shown(iss))
+			return fmt.Errorf("the trailing slash differs: auth.issuers has %q, iss is %s", is.name, shown(iss))
 		}
 	}
 	return fmt.Errorf("iss is %s, which auth.issuers does not have", shown(claims["iss"]))

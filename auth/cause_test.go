@@ -24,7 +24,7 @@ func TestARefusal_TellsOperatorsWhatTheTokenHas(t *testing.T) {
 		token string
 		want  []string
 	}{
-		"final slash":           {extra("iss", strings.TrimSuffix(w.issuer.URL(), "/")), []string{w.issuer.URL(), "final slash"}},
+		"trailing slash":        {extra("iss", strings.TrimSuffix(w.issuer.URL(), "/")), []string{w.issuer.URL(), "trailing slash"}},
 		"other issuer":          {extra("iss", "https://sts.windows.net/9188040d/"), []string{"https://sts.windows.net/9188040d/"}},
 		"no issuer":             {extra("iss", nil), []string{"null"}},
 		"audience, text":        {extra("aud", "api://1?a&b"), []string{"api://1?a&b", w.issuer.Audience()}},

@@ -28,7 +28,7 @@
 //  4. One token is never mistaken for another: see tokenCache.
 //  5. Any number of forged tokens causes at most one fetch from the issuer per cool-down after a burst, makes no
 //     valid token count as invalid, evicts none from the cache, and uses a limited amount of memory.
-//  6. The last answer of an issuer stays in force while it cannot be reached.
+//  6. The last response of an issuer stays in force while it cannot be reached.
 //  7. The public fields of an Error have no content of the token. Its cause quotes at most 100 bytes of each claim.
 //
 // # Rotation: when a request waits
@@ -38,10 +38,10 @@
 //   - until the first attempt to get the issuer's keys has ended, successfully or not;
 //   - when no known key has signed the token, until the end of a fetch that began after it came.
 //
-// The alternative would be to answer 401 and fetch in the background. But then each node would refuse some
+// The alternative would be to return 401 and fetch in the background. But then each node would refuse some
 // valid tokens at each rotation, and a client that gets a 401 logs its user out. So a key counts as unknown only
-// when the issuer has just said so. If the issuer does not answer in time, or tokens have caused too many fetches
-// (five at once, then one per cool-down), the answer is [ReasonKeysUnavailable], and the fetch follows as soon as
+// when the issuer has just said so. If the issuer does not respond in time, or tokens have caused too many fetches
+// (five at once, then one per cool-down), the reason is [ReasonKeysUnavailable], and the fetch follows as soon as
 // it may. At most 1,024 requests wait at a time, and requests with a known key never do.
 //
 // # Concurrency

@@ -28,7 +28,7 @@ func newClient() *http.Client {
 			if len(via) > 3 {
 				return errors.New("more than three redirects")
 			}
-			// An attacker who can answer plain HTTP could insert other keys.
+			// An attacker who can intercept plain HTTP could insert other keys.
 			if via[0].URL.Scheme == "https" && next.URL.Scheme != "https" {
 				return errors.New("a redirect away from https")
 			}

@@ -43,7 +43,7 @@ type keySource struct {
 	unusedAt       time.Time
 	running        bool              // run handles requests for a fetch
 	fetchDone      chan struct{}     // closed when the requested or current fetch has ended; nil: none
-	fetching       bool              // a fetch is in progress, and the issuer may have answered already
+	fetching       bool              // a fetch is in progress, and the issuer may have responded already
 	askedFor       time.Time         // when the requested fetch begins
 	paidUntil      time.Time         // when tokens may cause a whole burst of fetches again
 	missed         map[string]uint64 // keys that a set lacked, with the number of the first fetch after that

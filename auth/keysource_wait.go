@@ -10,7 +10,7 @@ const (
 	// fetchBurst is how many fetches tokens may cause at once. After that they cause one per cool-down.
 	fetchBurst = 5
 
-	// absentFor is for how many cool-downs a fetch also answers for the keys that were missed before it. A client that
+	// absentFor is for how many cool-downs a fetch also counts for the keys that were missed before it. A client that
 	// keeps using a token of a removed key must leave fetches for others. A longer time would refuse the tokens of a
 	// key that the issuer has published late.
 	absentFor = 2
@@ -25,7 +25,7 @@ const (
 var (
 	errNotRunning = errors.New("the key set is not refreshed any more")
 	errTooOften   = errors.New("the key is not among the known ones, and the issuer cannot be asked again yet")
-	errNoAnswer   = errors.New("the key is not among the known ones, and the issuer has not answered yet")
+	errNoResponse = errors.New("the key is not among the known ones, and the issuer has not answered yet")
 )
 
 // keySearch is the search for the key of one token.
@@ -43,7 +43,7 @@ type keySearch struct {
 }
 
 // search tries the current key set, and fresh ones if the key is not in it. The result is nil if the search has ended
-// with a set, or the issuer has not listed the key in an answer that was asked for after the key was first missed.
+// with a set, or the issuer has not listed the key in a response that was asked for after the key was first missed.
 // Otherwise nobody can know whether the key is the issuer's, and the error says why.
 //
 // It waits for at most the store's Wait. Requests with a known key never wait, and take no lock.
@@ -63,14 +63,14 @@ func (s *keySource) search(q *keySearch) error {
 		if timeout == nil {
 			defer s.waiters.Add(-1)
 			if s.waiters.Add(1) > maxWaiters {
-				return errNoAnswer
+				return errNoResponse
 			}
 			timeout = time.After(s.store.opts.Wait)
 		}
 		select {
 		case <-done:
 		case <-timeout:
-			return errNoAnswer
+			return errNoResponse
 		}
 	}
 }
@@ -110,7 +110,7 @@ func (s *keySource) requestFetch(q *keySearch) (<-chan struct{}, error) {
 	return s.fetchDone, nil
 }
 
-// neededFetch returns the number of the first fetch that answers q. One that is in progress may have been answered
+// neededFetch returns the number of the first fetch that settles q. One that is in progress may have got its response
 // before the issuer added the key. s.mu is held.
 func (s *keySource) neededFetch(q *keySearch, now time.Time) uint64 {
 	if q.unlikely {

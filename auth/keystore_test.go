@@ -86,7 +86,7 @@ func TestAnIssuerDownFromTheStart_MakesTokensUnverifiableNotInvalid(t *testing.T
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
 		defer cancel()
 		if err := ks.AwaitKeys(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "503") {
-			t.Errorf("AwaitKeys: %v; want the deadline and the issuer's answer", err)
+			t.Errorf("AwaitKeys: %v; want the deadline and the issuer's response", err)
 		}
 		i.SetDown(false)
 		if err := ks.AwaitKeys(t.Context()); err != nil {
@@ -120,7 +120,7 @@ func TestRequests_WaitForTheFirstFetchButNotForLong(t *testing.T) {
 		start = time.Now()
 		refused(t, v, issuertest.Token(t, i, issuer.Claims{Header: map[string]any{"kid": "x"}}), start, ReasonUnknownKey)
 		if waited := time.Since(start); waited != 0 {
-			t.Errorf("waited %v after the issuer has answered", waited)
+			t.Errorf("waited %v after the issuer has responded", waited)
 		}
 	})
 }
@@ -185,8 +185,8 @@ func TestRefreshes_FollowCacheControlWithinBounds(t *testing.T) {
 }
 
 // Invariant 6.
-func TestBadAnswers_LeaveTheKeysAsTheyAre(t *testing.T) {
-	answers := map[string]http.HandlerFunc{
+func TestBadResponses_LeaveTheKeysAsTheyAre(t *testing.T) {
+	responses := map[string]http.HandlerFunc{
 		"no keys":    func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`{}`)) },
 		"odd keys":   func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`{"keys":[{"kty":"XYZ"}]}`)) },
 		"no JSON":    func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`<html>`)) },
@@ -194,13 +194,13 @@ func TestBadAnswers_LeaveTheKeysAsTheyAre(t *testing.T) {
 		"too large":  func(w http.ResponseWriter, _ *http.Request) { w.Write(make([]byte, maxKeySetBytes+1)) },
 		"no content": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(204) },
 	}
-	for name, answer := range answers {
+	for name, respond := range responses {
 		synctest.Test(t, func(t *testing.T) {
 			i := issuertest.New(t, issuer.Options{MaxAge: time.Minute})
 			var bad atomic.Bool
 			v, _ := inBubble(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if bad.Load() {
-					answer(w, r)
+					respond(w, r)
 				} else {
 					i.ServeHTTP(w, r)
 				}

@@ -43,7 +43,7 @@ func TestRotation_LosesNoRequest(t *testing.T) {
 }
 
 // Invariant 3.
-func TestRetiredKeys_TakeTheirRememberedTokensWithThem(t *testing.T) {
+func TestRetiredKeys_TakeTheirCachedTokensWithThem(t *testing.T) {
 	at := time.Now()
 	w := newFixture(t, KeyStoreOptions{Now: func() time.Time { return at }}, nil)
 	old := w.token(t, issuer.Claims{Tenant: "acme"})
@@ -177,7 +177,7 @@ func TestANewKeyOfAnIssuerThatIsDown_IsUnverifiableNotInvalid(t *testing.T) {
 	})
 }
 
-// The issuer may have answered a fetch in progress before it added the key.
+// The issuer may have responded to a fetch in progress before it added the key.
 func TestAFetchThatBeganBeforeTheToken_DoesNotRefuseIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		i := issuertest.New(t, issuer.Options{MaxAge: time.Hour})

@@ -46,7 +46,7 @@ func ecJWK(key *ecdsa.PrivateKey, kid any) map[string]any {
 
 func setOf(keys ...any) string { return string(must.Get(json.Marshal(map[string]any{"keys": keys}))) }
 
-// publishing returns a verifier whose issuer answers with the text that the pointer has.
+// publishing returns a verifier whose issuer responds with the text that the pointer has.
 func publishing(t *testing.T, text string) (*Verifier, *atomic.Pointer[string]) {
 	published := new(atomic.Pointer[string])
 	published.Store(&text)

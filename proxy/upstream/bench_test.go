@@ -16,7 +16,7 @@ import (
 // writes the same bytes.
 func respond(tb testing.TB, requestBody int, response string) string {
 	return script(tb, func(_ int, c *net.TCPConn, r *bufio.Reader) {
-		answer := []byte(response)
+		out := []byte(response)
 		for {
 			for {
 				line, err := r.ReadSlice('\n')
@@ -30,7 +30,7 @@ func respond(tb testing.TB, requestBody int, response string) string {
 			if _, err := r.Discard(requestBody); err != nil {
 				return
 			}
-			c.Write(answer)
+			c.Write(out)
 		}
 	})
 }
@@ -109,13 +109,13 @@ func benchmark(b *testing.B, requestBody, responseBody int, parallel bool) {
 				r.Header["X-Request-Id"] = []string{"01JD0000000000000000000000"}
 				r.Header["X-Forwarded-For"] = []string{"192.0.2.1"}
 				r.Header["X-Tenant-Id"] = []string{"acme"}
-				answer, err := transport.RoundTrip(r)
+				resp, err := transport.RoundTrip(r)
 				if err != nil {
 					b.Error(err)
 					return
 				}
-				io.CopyBuffer(struct{ io.Writer }{io.Discard}, answer.Body, buf)
-				answer.Body.Close()
+				io.CopyBuffer(struct{ io.Writer }{io.Discard}, resp.Body, buf)
+				resp.Body.Close()
 			}
 		}
 		b.ReportAllocs()

@@ -16,7 +16,7 @@ type circuit uint32
 const (
 	circuitClosed  circuit = iota // all that the balancing chooses
 	circuitOpen                   // none: the endpoint is ejected
-	circuitOnTrial                // a few, whose answers decide what comes next
+	circuitOnTrial                // a few, whose responses decide what comes next
 )
 
 // healthState is what is known about an endpoint's health. It changes seldom, so a lock guards it. Pick does
@@ -30,12 +30,12 @@ type healthState struct {
 
 	mu         sync.Mutex
 	healthy    bool // by the health checks; true before the first
-	answered   bool // the last check got an HTTP response, or there was no check
+	responded  bool // the last check got an HTTP response, or there was no check
 	good, bad  int  // consecutive checks
 	openUntil  time.Time
 	openFor    time.Duration // how long the circuit was last open
 	trialAfter uint64        // exchanges up to this number began before the trial
-	passed     int           // good answers during the trial
+	passed     int           // good responses during the trial
 	connectAt  time.Time
 	lastError  string
 }
@@ -47,7 +47,7 @@ type rank int
 
 const (
 	available rank = iota // healthy, not ejected, and accepts connections
-	reachable             // accepts connections, and has answered its last health check
+	reachable             // accepts connections, and has responded to its last health check
 	down
 )
 
@@ -55,7 +55,7 @@ func (s *healthState) rank() rank {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.unreachable.Load(), !s.healthy && !s.answered:
+	case s.unreachable.Load(), !s.healthy && !s.responded:
 		return down
 	case s.healthy && s.is(circuitClosed):
 		return available
@@ -63,11 +63,11 @@ func (s *healthState) rank() rank {
 	return reachable
 }
 
-// answers reports whether the last health check got a response.
-func (s *healthState) answers() bool {
+// responds reports whether the last health check got a response.
+func (s *healthState) responds() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.healthy || s.answered
+	return s.healthy || s.responded
 }
 
 // maxOpenFactor bounds the time that a circuit is open to this many times the configured one.
@@ -224,7 +224,7 @@ func (s *healthState) admit() bool {
 }
 
 // noteTrial records the result of an exchange while the circuit is not closed. Exchanges that began before the
-// trial say nothing about it. Each good answer admits two more requests, and as many good answers as there
+// trial say nothing about it. Each good response admits two more requests, and as many good responses as there
 // would be failures to open the circuit close it.
 func (e *Endpoint) noteTrial(number uint64, v verdict) {
 	s := &e.state
@@ -240,7 +240,7 @@ func (e *Endpoint) noteTrial(number uint64, v verdict) {
 	case v == verdictGood:
 	case owner.table.Load().allOpen:
 		if v == verdictFaulty {
-			v = verdictGood // there is no better endpoint for the request, and this one answers
+			v = verdictGood // there is no better endpoint for the request, and this one responds
 		}
 	case owner.othersFail(e):
 		v = verdictNone

@@ -28,9 +28,9 @@ func simulated(t *testing.T, c conf.Service, n int, f func(t *testing.T, s *simu
 			urls = append(urls, "http://127.0.0."+string(rune('1'+i)))
 		}
 		s := &simulation{Service: use(t, r, c, urls...), registry: r, random: rand.New(rand.NewPCG(7, 7))}
-		s.answer = make([]func() int, n)
-		for i := range s.answer {
-			s.answer[i] = always(200)
+		s.status = make([]func() int, n)
+		for i := range s.status {
+			s.status[i] = always(200)
 		}
 		f(t, s)
 	})
@@ -40,7 +40,7 @@ type simulation struct {
 	*Service
 	registry *Registry
 	random   *rand.Rand
-	answer   []func() int // the status of each endpoint's next answer; 0: reset
+	status   []func() int // the status of each endpoint's next response; 0: reset
 }
 
 func always(status int) func() int { return func() int { return status } }
@@ -79,7 +79,7 @@ func (s *simulation) exchange(e *Endpoint) (status int) {
 	in.open(e)
 	for i, m := range s.listed() {
 		if m.Endpoint == e {
-			status = s.answer[i]()
+			status = s.status[i]()
 		}
 	}
 	if status == 0 {
@@ -103,7 +103,7 @@ var withBreaker = conf.Service{Breaker: new(conf.Breaker)}
 func TestABreakerLeavesTheGoodEndpoint(t *testing.T) {
 	simulated(t, withBreaker, 4, func(t *testing.T, s *simulation) {
 		s.run(200, 12*time.Second)
-		s.answer[0], s.answer[1], s.answer[2] = always(503), always(0), s.half(500)
+		s.status[0], s.status[1], s.status[2] = always(503), always(0), s.half(500)
 		s.run(200, 10*time.Second)
 		if got := s.states(); got != "eeeh" {
 			t.Errorf("states %s", got)
@@ -111,8 +111,8 @@ func TestABreakerLeavesTheGoodEndpoint(t *testing.T) {
 		if r := s.run(200, time.Minute); r.good < r.requests*98/100 || r.refused > 0 {
 			t.Errorf("%+v: a good endpoint must carry the service", r)
 		}
-		for i := range s.answer {
-			s.answer[i] = always(200)
+		for i := range s.status {
+			s.status[i] = always(200)
 		}
 		s.run(200, 51*time.Second)
 		if got := s.states(); got != "hhhh" {
@@ -132,12 +132,12 @@ func TestBadRequestsOfOneTenantOpenNoCircuit(t *testing.T) {
 					}
 					return 200
 				}
-				for i := range s.answer {
-					s.answer[i] = mostly
+				for i := range s.status {
+					s.status[i] = mostly
 				}
 				r := s.run(500, 5*time.Minute)
 				if want := r.requests / 51; r.refused > 0 || r.good < want*9/10 {
-					t.Errorf("%+v, want %d good answers", r, want)
+					t.Errorf("%+v, want %d good responses", r, want)
 				}
 			})
 		})
@@ -148,8 +148,8 @@ func TestAllCircuitsOpenAndCloseAgain(t *testing.T) {
 	for _, endpoints := range []int{1, 3} {
 		simulated(t, withBreaker, endpoints, func(t *testing.T, s *simulation) {
 			s.run(100, 20*time.Second)
-			for i := range s.answer {
-				s.answer[i] = always(503)
+			for i := range s.status {
+				s.status[i] = always(503)
 			}
 			s.run(100, 12*time.Second)
 			if s.Pick(0, nil) != nil {
@@ -163,8 +163,8 @@ func TestAllCircuitsOpenAndCloseAgain(t *testing.T) {
 			if r := s.run(100, time.Minute); r.requests-r.refused > 13*endpoints {
 				t.Errorf("%d endpoints: %+v: more than one trial each in five seconds", endpoints, r)
 			}
-			for i := range s.answer {
-				s.answer[i] = always(200)
+			for i := range s.status {
+				s.status[i] = always(200)
 			}
 			s.run(100, 6*time.Second)
 			if r := s.run(100, 10*time.Second); r.good != r.requests {
@@ -174,11 +174,11 @@ func TestAllCircuitsOpenAndCloseAgain(t *testing.T) {
 	}
 }
 
-// At the end of an outage many requests wait. The endpoint gets one of them, and more with each good answer.
+// At the end of an outage many requests wait. The endpoint gets one of them, and more with each good response.
 func TestATrialAdmitsFewRequests(t *testing.T) {
 	simulated(t, withBreaker, 1, func(t *testing.T, s *simulation) {
 		s.run(100, 11*time.Second)
-		s.answer[0] = always(503)
+		s.status[0] = always(503)
 		s.run(100, 11*time.Second)
 		time.Sleep(10 * time.Second)
 		admitted := func() (list []*Response) {
@@ -208,7 +208,7 @@ func TestATrialAdmitsFewRequests(t *testing.T) {
 		end(first[0], 200)
 		second := admitted()
 		if len(second) != 2 {
-			t.Fatalf("%d requests after one good answer", len(second))
+			t.Fatalf("%d requests after one good response", len(second))
 		}
 		end(second[0], 503)
 		if n := len(admitted()); n != 0 {
@@ -216,7 +216,7 @@ func TestATrialAdmitsFewRequests(t *testing.T) {
 		}
 		end(second[1], 200)
 		if n := len(admitted()); n != 0 || s.states() != "e" {
-			t.Errorf("%d requests after a late answer, state %s", n, s.states())
+			t.Errorf("%d requests after a late response, state %s", n, s.states())
 		}
 	})
 }

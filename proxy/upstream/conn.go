@@ -102,7 +102,7 @@ func (c *conn) send(message *buffer) error {
 }
 
 // sendAndRead is send. On a plain socket it also waits for the response and reads what has arrived into in, all in one
-// visit to the poller and three system calls: a read that finds nothing, a write and a read. The first read is the
+// wait in the poller and three system calls: a read that finds nothing, a write and a read. The first read is the
 // check and also arms the poller. No buffer is held while the upstream works, so the few that are in use stay in the
 // processor's cache.
 func (c *conn) sendAndRead(message *buffer, in *Response) error {
@@ -220,7 +220,7 @@ func (c *conn) tryRead(p []byte) (int, error) {
 // no byte of a response had come.
 //
 // In the usual case the upstream closed the idle connection while the request was on its way. It had sent its
-// end of stream before, so it answered the request with a reset and never acknowledged it. An end of stream,
+// end of stream before, so it responded to the request with a reset and never acknowledged it. An end of stream,
 // unlike a reset, carries an acknowledgement that the kernel records. A request that was received before it
 // would count as acknowledged.
 func (c *conn) notReceived(err error) bool {

@@ -22,7 +22,7 @@
 // # One exchange
 //
 // The head, and a body of up to 32 KiB, are written into one pooled buffer directly from the client's header,
-// in its order and spelling. Then the exchange needs three system calls and one visit to the poller: a read that
+// in its order and spelling. Then the exchange needs three system calls and one wait in the poller: a read that
 // checks that the idle connection is silent and arms the poller, the write, and the read of the response. A
 // response that has arrived completely releases its connection before anything is written to the client. A larger
 // request body is sent by a helper goroutine, so that both directions flow at the same time.
@@ -51,7 +51,7 @@
 //  6. Only an endpoint's own failures count against it: not clients that send slowly, and not a full pool. A
 //     client that disconnects counts only for a breaker, and only after a silence of the endpoint.
 //  7. The section eject alone never removes more than its configured share, and so never the last endpoint. A
-//     breaker opens the last circuit only when there was no good answer for a whole window.
+//     breaker opens the last circuit only when there was no good response for a whole window.
 //  8. An endpoint never has more than max_connections, tunnels included. Health checks use connections of their
 //     own, which do not count, and neither do those that wait in [Logins].
 //  9. A connection that has carried a log-in of NTLM or Negotiate never serves another caller.
@@ -66,8 +66,8 @@
 // # Failure
 //
 // The [Kind] of an [Error] says what happened. With a breaker, [Service.Pick] returns nil when all circuits are
-// open. Without one, when no endpoint is available, those are tried that answered
-// their last health check with any status. When none answered, all are tried. Without [Registry.Run] there are
+// open. Without one, when no endpoint is available, those are tried that responded
+// their last health check with any status. When none responded, all are tried. Without [Registry.Run] there are
 // no timeouts except for connecting, and DNS names are not looked up again.
 //
 // # What it does not do

@@ -53,7 +53,7 @@ type Endpoint struct {
 	// bits, and those in flight in the lower 24.
 	load     atomic.Uint64
 	failures atomic.Uint64
-	faults   atomic.Uint64 // bad answers that are no failures; see verdict
+	faults   atomic.Uint64 // bad responses that are no failures; see verdict
 	unjudged atomic.Uint64 // exchanges that say nothing about the endpoint
 	streak   streak
 	state    healthState
@@ -106,7 +106,7 @@ func newEndpoint(r *Registry, id identity) (*Endpoint, error) {
 	}
 	e.seed = xxhash.Sum64String(id.url)
 	e.pool = newPool(&r.clock, r.opts.IdleTimeout)
-	e.state.healthy, e.state.answered = true, true
+	e.state.healthy, e.state.responded = true, true
 	if e.secure {
 		config := &tls.Config{ServerName: id.tls.ServerName, MinVersion: tls.VersionTLS12}
 		if r.opts.TLS != nil {

@@ -3,7 +3,7 @@ package upstream
 // Kind classifies why an exchange failed.
 type Kind uint8
 
-// The comments name the status that a caller usually answers with.
+// The comments name the status that a caller usually responds with.
 const (
 	// Connect: no connection could be made: refused, unreachable, unknown host, TLS
 	// refused. Nothing was sent. 502.

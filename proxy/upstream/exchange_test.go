@@ -51,7 +51,7 @@ func TestRequestIsWrittenAsItShouldBe(t *testing.T) {
 }
 
 func TestRequestThatCannotBeWrittenIsInvalid(t *testing.T) {
-	url := script(t, answers("HTTP/1.1 204 No Content\r\n\r\n"))
+	url := script(t, replying("HTTP/1.1 204 No Content\r\n\r\n"))
 	e := endpointOf(t, url)
 	for name, change := range map[string]func(*Request){
 		"line break in a value":     func(r *Request) { r.Header = http.Header{"X": {"a\r\nSmuggled: 1"}} },
@@ -221,7 +221,7 @@ func TestBodyCutShortIsAnError(t *testing.T) {
 }
 
 func TestHeaderOfAResponse(t *testing.T) {
-	e := endpointOf(t, script(t, answers("HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: keep-alive, X-Hop\r\nX-Hop: 1\r\n"+
+	e := endpointOf(t, script(t, replying("HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: keep-alive, X-Hop\r\nX-Hop: 1\r\n"+
 		"Keep-Alive: timeout=5\r\nset-cookie: a=1\r\nSet-Cookie: b=2\r\nx-own: é\r\n\r\nok")))
 	storage := http.Header{"Stale": {"1"}}
 	in := &Response{Header: storage}
@@ -239,7 +239,7 @@ func TestHeaderOfAResponse(t *testing.T) {
 }
 
 func TestInterimResponsesArePassedOn(t *testing.T) {
-	e := endpointOf(t, script(t, answers("HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\nConnection: x\r\n\r\n"+
+	e := endpointOf(t, script(t, replying("HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\nConnection: x\r\n\r\n"+
 		"HTTP/1.1 102 Processing\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")))
 	var got []int
 	in := &Response{On1xx: func(status int, h http.Header) {

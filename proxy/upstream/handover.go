@@ -20,7 +20,7 @@ type healthRecord struct {
 	URL          string        `json:"url"`
 	Address      string        `json:"address,omitempty"` // an address of the URL's host; "": the URL as a whole
 	Healthy      bool          `json:"healthy"`
-	Answered     bool          `json:"answered"`
+	Responded    bool          `json:"answered"`
 	Streak       uint32        `json:"streak,omitempty"`
 	EjectedUntil time.Time     `json:"ejected_until,omitzero"`
 	EjectedFor   time.Duration `json:"ejected_for,omitempty"` // nanoseconds
@@ -57,7 +57,7 @@ func (e *Endpoint) health() healthRecord {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f := healthRecord{
-		Service: e.id.service, URL: e.url, Healthy: s.healthy, Answered: s.answered,
+		Service: e.id.service, URL: e.url, Healthy: s.healthy, Responded: s.responded,
 		Streak: uint32(e.streak.hard()), EjectedFor: s.openFor, LastError: s.lastError,
 	}
 	if e.named != nil {
@@ -119,7 +119,7 @@ func (e *Endpoint) restoreHealth(f healthRecord) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.healthy = f.Healthy
-	s.answered = f.Answered
+	s.responded = f.Responded
 	s.lastError = f.LastError
 	e.streak.n.Store(uint64(f.Streak))
 	if !f.EjectedUntil.IsZero() {

@@ -87,8 +87,8 @@ func (e *Endpoint) noteCheck(c conf.Health, status int, err error) {
 	s := &e.state
 	s.mu.Lock()
 	wasHealthy := s.healthy
-	hadAnswered := s.answered
-	s.answered = err == nil
+	hadResponded := s.responded
+	s.responded = err == nil
 	if err == nil && status >= 200 && status < 400 {
 		s.good++
 		s.bad = 0
@@ -112,7 +112,7 @@ func (e *Endpoint) noteCheck(c conf.Health, status int, err error) {
 		}
 	}
 	healthy := s.healthy
-	changed := healthy != wasHealthy || s.answered != hadAnswered
+	changed := healthy != wasHealthy || s.responded != hadResponded
 	owner := s.owner.Load()
 	reason := s.lastError
 	s.mu.Unlock()
@@ -132,7 +132,7 @@ func (e *Endpoint) noteCheck(c conf.Health, status int, err error) {
 // resetChecks clears the results of health checks, because the service has none any more.
 func (s *healthState) resetChecks() {
 	s.mu.Lock()
-	s.healthy, s.answered = true, true
+	s.healthy, s.responded = true, true
 	s.good, s.bad = 0, 0
 	s.mu.Unlock()
 }

@@ -120,8 +120,8 @@ func readRequest(r *bufio.Reader) *http.Request {
 	return req
 }
 
-// answers returns a script that sends the same response to each request.
-func answers(text string) func(int, *net.TCPConn, *bufio.Reader) {
+// replying returns a script that sends the same response to each request.
+func replying(text string) func(int, *net.TCPConn, *bufio.Reader) {
 	return func(_ int, c *net.TCPConn, r *bufio.Reader) {
 		for readRequest(r) != nil {
 			io.WriteString(c, text)
@@ -175,7 +175,7 @@ func kindOf(err error) Kind {
 // awaitIdle waits until e has no exchange in flight, and checks that every open connection is idle.
 func awaitIdle(t testing.TB, e *Endpoint) {
 	t.Helper()
-	testkit.Await(t, "no exchange under way", func() bool { return e.inflight() == 0 })
+	testkit.Await(t, "no exchange in flight", func() bool { return e.inflight() == 0 })
 	if open, idle := int(e.pool.open.Load()), e.pool.idle(); open != idle {
 		t.Errorf("%d connections are open, %d idle", open, idle)
 	}

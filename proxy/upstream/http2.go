@@ -104,11 +104,11 @@ func (h *http2Client) end(s *stream) {
 
 // stream is an exchange over HTTP/2.
 type stream struct {
-	cancel context.CancelCauseFunc
-	body   *streamBody // nil: the request has no body
-	large  bool        // the body is not buffered, and not gRPC's, whose servers read every stream
-	answer *http.Response
-	sent   chan struct{} // closed when the transport has written the request, or given up; nil without a body
+	cancel   context.CancelCauseFunc
+	body     *streamBody // nil: the request has no body
+	large    bool        // the body is not buffered, and not gRPC's, whose servers read every stream
+	response *http.Response
+	sent     chan struct{} // closed when the transport has written the request, or given up; nil without a body
 
 	interim sync.Mutex // held while On1xx runs, in a goroutine of the transport
 	over    bool       // guarded by interim; On1xx is not called any more
@@ -151,25 +151,25 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	}
 	in.watchdog.begin(ctx, out, state)
 	e.watchdogs.add(&in.watchdog)
-	answer, err := e.h2.roundTrip(e, r, s)
+	response, err := e.h2.roundTrip(e, r, s)
 	s.interim.Lock() // after a cancellation, RoundTrip returns while that goroutine still runs
 	s.over = true
 	s.interim.Unlock()
 	if err != nil {
 		return in.http2Failed(err)
 	}
-	s.answer = answer
+	s.response = response
 	if s.body != nil {
 		s.body.commit()
 	}
 	in.watchdog.enter(receiving)
-	in.Status = answer.StatusCode
+	in.Status = response.StatusCode
 	if in.Header == nil {
-		in.Header = make(http.Header, len(answer.Header))
+		in.Header = make(http.Header, len(response.Header))
 	}
 	clear(in.Header)
-	maps.Copy(in.Header, answer.Header)
-	for name := range answer.Trailer {
+	maps.Copy(in.Header, response.Header)
+	for name := range response.Trailer {
 		in.Header["Trailer"] = append(in.Header["Trailer"], name)
 	}
 	announced := in.Header["Trailer"]
@@ -177,7 +177,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	if announced != nil {
 		in.Header["Trailer"] = announced
 	}
-	in.BodyLength = answer.ContentLength
+	in.BodyLength = response.ContentLength
 	if out.Method == http.MethodHead || !h1.StatusAllowsBody(in.Status) {
 		in.BodyLength, in.err = 0, io.EOF // the transport would miss the bytes that Content-Length describes
 	}
@@ -276,13 +276,13 @@ func (in *Response) http2End() (Kind, error) {
 }
 
 func (s *stream) read(in *Response, p []byte) (int, error) {
-	n, err := s.answer.Body.Read(p)
+	n, err := s.response.Body.Read(p)
 	in.watchdog.progress()
 	switch err {
 	case nil:
 	case io.EOF:
-		if len(s.answer.Trailer) > 0 {
-			in.Trailer = s.answer.Trailer
+		if len(s.response.Trailer) > 0 {
+			in.Trailer = s.response.Trailer
 		}
 		in.err = io.EOF
 	default:
@@ -304,8 +304,8 @@ func (s *stream) read(in *Response, p []byte) (int, error) {
 func (s *stream) close(in *Response) (clientErr error) {
 	in.http2End()
 	s.cancel(errAborted)
-	if s.answer != nil {
-		s.answer.Body.Close()
+	if s.response != nil {
+		s.response.Body.Close()
 	}
 	if s.body != nil {
 		clientErr = s.body.stop()

@@ -11,11 +11,11 @@ import (
 	"sluice/wire/h1"
 )
 
-// maxKeptBody is how much of a body is kept until the response begins. An upstream that does not process a stream
+// maxReplayBody is how much of a body is buffered until the response begins. An upstream that does not process a stream
 // opens no window for it, so what was sent then is at most its initial window: 64 KiB to 1 MiB in common servers.
-const maxKeptBody = 2 << 20
+const maxReplayBody = 2 << 20
 
-var errBodyNotKept = errors.New("the body is too large to be sent again")
+var errBodyNotReplayable = errors.New("the body is too large to be sent again")
 
 // streamBody is the body of a request over HTTP/2. The transport reads it in its own goroutines, perhaps until after
 // the response has been read, and from the beginning again when the upstream did not process the stream. It ends a
@@ -26,21 +26,21 @@ type streamBody struct {
 	watchdog *watchdog
 	trailer  http.Header // for the transport; complete before a read returns io.EOF
 
-	mu       sync.Mutex // guards the following
-	changed  sync.Cond
-	kept     []byte // what was read of the body, from start on
-	start    int64
-	err      error // what follows kept: io.EOF, or the error of the client's body
-	fetching bool  // a goroutine reads the client's body
-	answered bool  // the body is not needed again
-	stopped  bool
+	mu        sync.Mutex // guards the following
+	changed   sync.Cond
+	buffered  []byte // what was read of the body, from start on
+	start     int64
+	err       error // what follows buffered: io.EOF, or the error of the client's body
+	fetching  bool  // a goroutine reads the client's body
+	responded bool  // the body is not needed again
+	stopped   bool
 }
 
 func newStreamBody(out *Request, w *watchdog) *streamBody {
 	b := &streamBody{out: out, watchdog: w}
 	b.changed.L = &b.mu
 	if out.buffered != nil {
-		b.kept, b.err = out.buffered.b[:out.bufferedSize], io.EOF
+		b.buffered, b.err = out.buffered.b[:out.bufferedSize], io.EOF
 	} else if out.mayHaveTrailer() {
 		b.trailer = make(http.Header)
 		for _, name := range h1.AppendTrailerNames(nil, out.Header["Trailer"]) {
@@ -72,7 +72,7 @@ func (b *streamBody) open() (io.ReadCloser, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.start > 0 {
-		return nil, errBodyNotKept
+		return nil, errBodyNotReplayable
 	}
 	return &bodyReader{body: b}, nil
 }
@@ -81,17 +81,17 @@ func (b *streamBody) open() (io.ReadCloser, error) {
 func (b *streamBody) commit() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.answered = true
+	b.responded = true
 }
 
-// beginFetch has the next part of the client's body read, after everything in kept was sent. b.mu is held.
+// beginFetch has the next part of the client's body read, after all of buffered was sent. b.mu is held.
 func (b *streamBody) beginFetch() {
-	read := b.start + int64(len(b.kept))
-	if b.answered || read > maxKeptBody {
+	read := b.start + int64(len(b.buffered))
+	if b.responded || read > maxReplayBody {
 		b.start = read
-		b.kept = b.kept[:0]
-		if cap(b.kept) > size64K {
-			b.kept = nil
+		b.buffered = b.buffered[:0]
+		if cap(b.buffered) > size64K {
+			b.buffered = nil
 		}
 	}
 	most := int64(size64K)
@@ -112,8 +112,8 @@ func (b *streamBody) fetch(most int64) {
 	b.watchdog.progress()
 
 	b.mu.Lock()
-	b.kept = append(b.kept, buf.b[:n]...)
-	switch missing := b.out.BodyLength - b.start - int64(len(b.kept)); {
+	b.buffered = append(b.buffered, buf.b[:n]...)
+	switch missing := b.out.BodyLength - b.start - int64(len(b.buffered)); {
 	case err == io.EOF && missing > 0:
 		err = io.ErrUnexpectedEOF
 	case err == nil && b.out.BodyLength > 0 && missing == 0 && b.trailer == nil:
@@ -169,7 +169,7 @@ func (r *bodyReader) Read(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for !r.closed && !b.stopped {
-		rest := b.kept[r.at-b.start:]
+		rest := b.buffered[r.at-b.start:]
 		lastRead := b.err == io.EOF && len(rest) <= len(p)
 		switch {
 		case len(rest) > 0 && !lastRead:

@@ -30,9 +30,9 @@ func (h *http2Client) roundTrip(e *Endpoint, r *http.Request, s *stream) (*http.
 				return nil, err
 			}
 		}
-		answer, err := c.RoundTrip(r)
+		response, err := c.RoundTrip(r)
 		if err == nil || !unprocessed(err) {
-			return answer, err
+			return response, err
 		}
 		err = fmt.Errorf("%w: %w", errUnprocessed, err)
 		refusedAlone := fresh && !c.shared.Load()

@@ -37,7 +37,7 @@ func (c *conn) isUsable(now int64, use idleUse) bool {
 	return idle < min(maxIdleRepeatable, c.pool.maxIdleTime)
 }
 
-// noteClosedIdle records that the upstream closed c while it was idle, or before it answered. Either it keeps
+// noteClosedIdle records that the upstream closed c while it was idle, or before it responded. Either it keeps
 // connections for a shorter time than expected, or it restarted. noteStillOpen detects the latter.
 func (c *conn) noteClosedIdle() {
 	p := c.pool

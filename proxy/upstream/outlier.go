@@ -14,8 +14,8 @@ type breakerRules struct {
 	window   time.Duration
 }
 
-// streak counts bad answers since the last good one: failures in the lower half, and other 5xx in the upper. Its top
-// bit says that the circuit is not closed, so that a good answer needs to look at one word only.
+// streak counts bad responses since the last good one: failures in the lower half, and other 5xx in the upper. Its top
+// bit says that the circuit is not closed, so that a good response needs to look at one word only.
 type streak struct{ n atomic.Uint64 }
 
 const (
@@ -39,8 +39,8 @@ func (s *streak) all() int {
 // request that fails everywhere, such as that of one tenant, does not make an endpoint stand out. One neighbour
 // always remains.
 //
-// Or it is dead: it has given no good answer for a whole window, or accepts no connections. This may open the last
-// circuit. A 500 does not count, because it is an answer.
+// Or it is dead: it has given no good response for a whole window, or accepts no connections. This may open the last
+// circuit. A 500 does not count, because it is a response.
 //
 // s.mu is held.
 func (s *Service) breaks(e *Endpoint, all []member, now time.Time) bool {
@@ -82,10 +82,10 @@ func (s *Service) othersFail(e *Endpoint) bool {
 	return best.bad > 0 && float64(best.bad) >= s.circuit.breaker.share*float64(best.requests)
 }
 
-// record is how an endpoint has answered within the window.
+// record is how an endpoint has responded within the window.
 type record struct{ requests, bad int }
 
-// usual returns the share of bad answers that is to be expected: Laplace's estimate and its standard error, so that few
+// usual returns the share of bad responses that is to be expected: Laplace's estimate and its standard error, so that few
 // requests without a failure prove little.
 func (r record) usual() float64 {
 	n := float64(r.requests + 2)
@@ -94,7 +94,7 @@ func (r record) usual() float64 {
 }
 
 // standsOut reports whether an endpoint fails clearly more often than another one. inRow is the number of its latest
-// bad answers in a row.
+// bad responses in a row.
 func (b *breakerRules) standsOut(own, other record, inRow, errors int) bool {
 	if inRow >= errors {
 		// How many such series would there be if it failed as often as the other one?
@@ -115,7 +115,7 @@ func (b *breakerRules) standsOut(own, other record, inRow, errors int) bool {
 // it once in two thousand comparisons.
 const clearDifference = 12
 
-// logLikelihood returns the logarithm of how likely r is if the share of bad answers is the one that it has.
+// logLikelihood returns the logarithm of how likely r is if the share of bad responses is the one that it has.
 func (r record) logLikelihood() float64 {
 	sum := 0.0
 	for _, k := range []int{r.bad, r.requests - r.bad} {
@@ -133,7 +133,7 @@ type history struct {
 	samples [10]counts // oldest first
 	began   time.Time
 	next    time.Time // when the next sample is due
-	judged  uint64    // the bad answers at the last tick
+	judged  uint64    // the bad responses at the last tick
 }
 
 // counts are totals since the endpoint was made.
@@ -150,7 +150,7 @@ func (e *Endpoint) counts() counts {
 	}
 }
 
-// tick takes a sample when one is due. It reports whether the endpoint should be judged: then, and after bad answers.
+// tick takes a sample when one is due. It reports whether the endpoint should be judged: then, and after bad responses.
 func (h *history) tick(now time.Time, c counts, window time.Duration) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -188,7 +188,7 @@ func (h *history) record(c counts) (r record, since time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	old := h.samples[0]
-	// The counters are not read at one moment, and an answer that breaks off may count twice.
+	// The counters are not read at one moment, and a response that breaks off may count twice.
 	r.requests = max(0, int(int64(c.requests-old.requests)))
 	r.bad = min(r.requests, int(c.bad-old.bad))
 	return r, h.began

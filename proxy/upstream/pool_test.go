@@ -27,11 +27,11 @@ func TestConnectionsAreLimitedAndWaitedFor(t *testing.T) {
 		for old := peak.Load(); n > old && !peak.CompareAndSwap(old, n); old = peak.Load() {
 		}
 		for i := 0; readRequest(r) != nil; i++ {
-			answer := "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
+			response := "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 			if i%7 == 6 { // permits to connect are passed on, too
-				answer = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok"
+				response = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok"
 			}
-			io.WriteString(c, answer)
+			io.WriteString(c, response)
 		}
 	})
 	e := use(t, running(t, Options{}), conf.Service{MaxConns: most, MaxIdle: 2}, url).Pick(0, nil)

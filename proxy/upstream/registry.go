@@ -18,7 +18,7 @@ import (
 // Options configure a Registry. The zero value is usable.
 type Options struct {
 	// TLS returns the configuration for a host of an https upstream. The registry sets NextProtos. nil: the
-	// system's certificate authorities, and TLS 1.2 or later.
+	// system's CAs, and TLS 1.2 or later.
 	TLS func(c conf.UpstreamTLS, host string) (*tls.Config, error)
 	// Dial makes the connections. nil: a net.Dialer, which tries every address of a name (RFC 8305).
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)

@@ -69,7 +69,7 @@ type Request struct {
 	// Trailer, if not nil, points to the trailer fields. It is read after Body has ended.
 	Trailer *http.Header
 
-	// Expect sends Expect: 100-continue. Body is then not read before the upstream answers 100 or a second has
+	// Expect sends Expect: 100-continue. Body is then not read before the upstream sends 100 or a second has
 	// passed.
 	Expect bool
 	// Upgrade is the protocol of an Upgrade request, such as "websocket"; empty: none. It is not requested

@@ -147,7 +147,7 @@ func (e *Endpoint) at(a netip.Addr) *Endpoint {
 	}
 	x.seed = xxhash.Sum64String(x.url + " " + x.addr)
 	x.pool = newPool(&e.reg.clock, e.reg.opts.IdleTimeout)
-	x.state.healthy, x.state.answered = true, true
+	x.state.healthy, x.state.responded = true, true
 	x.alpn.Store(e.alpn.Load())
 	return x
 }

@@ -22,7 +22,7 @@ import (
 	"sluice/internal/testkit"
 )
 
-// names is a resolver whose answers a test sets. Without addresses it answers that the name does not exist.
+// names is a resolver whose responses a test sets. Without addresses it says that the name does not exist.
 type names struct {
 	mu    sync.Mutex
 	list  []string
@@ -210,7 +210,7 @@ func TestHandoverOfAddresses(t *testing.T) {
 	testkit.Await(t, "the name has its addresses", func() bool { return len(s.table.Load().members) == 2 })
 	s.endpoints()[0].noteFailure(0, &Error{Kind: Reset})
 
-	silent := func(context.Context, string, string) ([]netip.Addr, error) { return nil, errors.New("no answer") }
+	silent := func(context.Context, string, string) ([]netip.Addr, error) { return nil, errors.New("no response") }
 	successor := NewRegistry(Options{Resolve: silent})
 	if err := successor.Import(old.Export()); err != nil {
 		t.Fatal(err)
@@ -335,7 +335,7 @@ func TestAPassedCheckEndsAnEjection(t *testing.T) {
 	}
 }
 
-// Some services answer only for their own host name, so health checks send it.
+// Some services respond only for their own host name, so health checks send it.
 func TestHealthChecksNameTheHost(t *testing.T) {
 	asked := make(chan string, 1)
 	url := serve(t, func(w http.ResponseWriter, r *http.Request) {

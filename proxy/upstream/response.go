@@ -148,7 +148,7 @@ func (in *Response) Head() *h1.Response {
 	return &in.m
 }
 
-// Uploading reports whether the request's body is still being sent to an upstream that has answered with success and
+// Uploading reports whether the request's body is still being sent to an upstream that has responded with success and
 // a length, if the request has Completes. The caller may pass the whole response on, and call AwaitUpload.
 func (in *Response) Uploading() bool {
 	if !in.accepted {

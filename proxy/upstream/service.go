@@ -57,7 +57,7 @@ type table struct {
 	panic          bool      // no endpoint was available
 	allOpen        bool      // there are no members: no endpoint is listed, or a breaker has opened all circuits
 	retryAt        time.Time // with allOpen: when the next trial begins
-	allUnreachable bool      // no endpoint answered its last health check
+	allUnreachable bool      // no endpoint responded to its last health check
 }
 
 func newService(name string, c conf.Service, g *group, endpoint func(identity) (*Endpoint, error)) (*Service, error) {
@@ -117,7 +117,7 @@ func (s *Service) endpoints() []member {
 // about all.
 //
 // An endpoint is available when it is healthy, not ejected and accepts connections. When none is, the table has
-// those that answered their last health check: an ejected one may work again, and an unexpected HTTP status is
+// those that responded to their last health check: an ejected one may work again, and an unexpected HTTP status is
 // more often a wrong path than a service that is down. When there are none of those either, the table has all
 // endpoints, so that one that has just recovered need not wait for its next check. (Envoy's panic threshold,
 // nginx and most cloud load balancers fail open in the same way.) Of each of these groups, backups are members
@@ -150,7 +150,7 @@ func (s *Service) rebuild() {
 	}
 	if len(t.members) == 0 {
 		t.members = all
-		t.allUnreachable = !slices.ContainsFunc(all, func(m member) bool { return m.state.answers() })
+		t.allUnreachable = !slices.ContainsFunc(all, func(m member) bool { return m.state.responds() })
 	}
 	t.preferPrimaries()
 	t.turns = turns(t.members)
@@ -185,7 +185,7 @@ func (s *Service) withClosedCircuit(all []member, t *table) []member {
 // key whose requests should go to the same endpoint. tried, which may be nil, has the endpoints that already
 // failed for this request. They are chosen again only when no other is left.
 //
-// When no endpoint is available, Pick chooses from those that answered their last health check or were only
+// When no endpoint is available, Pick chooses from those that responded to their last health check or were only
 // ejected. When there are none of those, it chooses from all. With a breaker it returns nil when the circuits of
 // all endpoints are open; RetryAfter then says for how long. The caller must call Do with the result.
 func (s *Service) Pick(hash uint64, tried *Tried) *Endpoint {
@@ -248,7 +248,7 @@ func (s *Service) AllTried(tried *Tried) bool { return s.table.Load().allTried(t
 // AllOpen reports whether the breaker has opened the circuits of all endpoints.
 func (s *Service) AllOpen() bool { return s.table.Load().allOpen }
 
-// AllUnreachable reports whether no endpoint answered its last health check.
+// AllUnreachable reports whether no endpoint responded to its last health check.
 func (s *Service) AllUnreachable() bool { return s.health != nil && s.table.Load().allUnreachable }
 
 // Tried remembers the endpoints to which one request has been sent. The zero value is empty. It holds eight

@@ -70,7 +70,7 @@ func TestHashMovesOnlyWhatItMust(t *testing.T) {
 	for i := range uint64(2000) {
 		before[i] = s.Pick(mix(i), nil)
 	}
-	gone.state.healthy, gone.state.answered = false, false
+	gone.state.healthy, gone.state.responded = false, false
 	s.rebuild()
 	for i, was := range before {
 		is := s.Pick(mix(i), nil)
@@ -131,8 +131,8 @@ func TestSameUpstreamTwiceHasTwiceTheShare(t *testing.T) {
 
 func TestNoneAvailable(t *testing.T) {
 	s := compile(t, "", 1, 1)
-	set := func(i int, healthy, answered bool) {
-		s.listed()[i].state.healthy, s.listed()[i].state.answered = healthy, answered
+	set := func(i int, healthy, responded bool) {
+		s.listed()[i].state.healthy, s.listed()[i].state.responded = healthy, responded
 		s.rebuild()
 	}
 	set(0, false, true)
@@ -143,7 +143,7 @@ func TestNoneAvailable(t *testing.T) {
 	}
 	set(1, false, false)
 	if e := s.Pick(0, nil); e != s.listed()[0].Endpoint || !s.table.Load().panic {
-		t.Errorf("got %v: the endpoint that answers its checks should be tried", e.URL())
+		t.Errorf("got %v: the endpoint that responds to its checks should be tried", e.URL())
 	}
 	set(0, false, false)
 	seen := make(map[*Endpoint]bool)

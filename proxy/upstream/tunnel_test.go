@@ -104,7 +104,7 @@ func TestSwitchToAnotherProtocolIsMalformed(t *testing.T) {
 	if err := e.Do(context.Background(), out, new(Response)); err == nil {
 		t.Log("refused by the server") // 400 is a valid response
 	}
-	e = endpointOf(t, script(t, answers("HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: other\r\n\r\n")))
+	e = endpointOf(t, script(t, replying("HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: other\r\n\r\n")))
 	if err := e.Do(context.Background(), upgrade(), new(Response)); kindOf(err) != Malformed {
 		t.Errorf("got %v", err)
 	}

@@ -21,7 +21,7 @@ import (
 	"sluice/conf"
 )
 
-// refusingHTTP2 runs an h2c server that answers each request with refuse.
+// refusingHTTP2 runs an h2c server that responds to each request with refuse.
 func refusingHTTP2(t *testing.T, refuse func(f *http2.Framer, stream uint32)) string {
 	t.Helper()
 	return script(t, func(_ int, c *net.TCPConn, r *bufio.Reader) {

@@ -19,7 +19,7 @@ const (
 	maxBufferedBody = 32 << 10
 	// expectWait is how long to wait for a 100 (RFC 9110 §10.1.1 forbids waiting indefinitely).
 	expectWait = time.Second
-	// uploadGrace is how long a finished response waits for the rest of the request. An upstream may answer
+	// uploadGrace is how long a finished response waits for the rest of the request. An upstream may respond
 	// before it has read all of it.
 	uploadGrace = 50 * time.Millisecond
 )

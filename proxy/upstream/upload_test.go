@@ -113,7 +113,7 @@ func TestFullDuplex(t *testing.T) {
 	awaitIdle(t, e)
 }
 
-func TestEarlyAnswerWhileUploading(t *testing.T) {
+func TestEarlyResponseWhileUploading(t *testing.T) {
 	e := endpointOf(t, script(t, func(_ int, c *net.TCPConn, r *bufio.Reader) {
 		if _, err := http.ReadRequest(r); err == nil {
 			io.WriteString(c, "HTTP/1.1 413 Content Too Large\r\nContent-Length: 8\r\n\r\ntoo much")
@@ -135,7 +135,7 @@ func TestEarlyAnswerWhileUploading(t *testing.T) {
 	}
 }
 
-func TestAnswerOfAnUpstreamThatStopsReadingArrives(t *testing.T) {
+func TestResponseOfAnUpstreamThatStopsReadingArrives(t *testing.T) {
 	e := endpointOf(t, script(t, func(_ int, c *net.TCPConn, r *bufio.Reader) {
 		if _, err := http.ReadRequest(r); err == nil {
 			io.WriteString(c, "HTTP/1.1 401 Unauthorized\r\nContent-Length: 2\r\nConnection: close\r\n\r\nno")
@@ -231,7 +231,7 @@ func TestClientBodyThatEndsEarly(t *testing.T) {
 	}
 }
 
-// A service that accepts nothing of a large body and does not answer is treated like any other silent one.
+// A service that accepts nothing of a large body and does not respond is treated like any other silent one.
 func TestUploadThatIsNotTakenIsTheServicesFault(t *testing.T) {
 	e := endpointOf(t, script(t, func(_ int, c *net.TCPConn, _ *bufio.Reader) {
 		raw, _ := c.SyscallConn()

@@ -10,7 +10,7 @@ type verdict uint8
 
 const (
 	verdictGood   verdict = iota
-	verdictFailed         // no connection, no answer, a broken one, or 502, 503 or 504: it could not do its work
+	verdictFailed         // no connection, no response, a broken one, or 502, 503 or 504: it could not do its work
 	verdictFaulty         // any other 5xx, for which the request itself may be the reason
 	verdictNone           // for example, the client has gone
 )
@@ -48,7 +48,7 @@ func (e *Endpoint) noteFailure(number uint64, f *Error) {
 	}
 }
 
-// noteGood ends a series of bad answers.
+// noteGood ends a series of bad responses.
 func (e *Endpoint) noteGood(number uint64) {
 	if e.state.is(circuitClosed) {
 		e.streak.end()
@@ -64,7 +64,7 @@ func (e *Endpoint) addFailure(number uint64, reason string) {
 	e.addBad(number, reason, oneFailure, verdictFailed)
 }
 
-// addFault counts a bad answer that only a breaker takes into account: how an endpoint compares with others shows
+// addFault counts a bad response that only a breaker takes into account: how an endpoint compares with others shows
 // whether it is at fault. With a hash or a cookie it shows nothing, because others get other callers' requests.
 func (e *Endpoint) addFault(number uint64, reason string, n uint64, v verdict) {
 	owner := e.state.owner.Load()
@@ -78,7 +78,7 @@ func (e *Endpoint) addFault(number uint64, reason string, n uint64, v verdict) {
 	e.addBad(number, reason, n, v)
 }
 
-// addBad extends the series of bad answers. When the series gets long enough to open the circuit, that happens at
+// addBad extends the series of bad responses. When the series gets long enough to open the circuit, that happens at
 // once; the ticker looks for what else may open it.
 func (e *Endpoint) addBad(number uint64, reason string, n uint64, v verdict) {
 	e.streak.n.Add(n)

@@ -148,11 +148,11 @@ func TestTheWatchdogBlamesTheSideThatIsWaitedFor(t *testing.T) {
 		after time.Duration
 		kind  Kind // 0: never aborted
 	}{
-		"a service that does not answer":           {awaiting, nil, false, 4 * time.Second, Timeout},
+		"a service that does not respond":          {awaiting, nil, false, 4 * time.Second, Timeout},
 		"an upload in progress":                    {sending, nil, true, 0, 0},
 		"an upload that the service does not read": {sending, nil, false, 4 * time.Second, HeaderTimeout},
 		"an upload whose client pauses":            {sending, func(w *watchdog) { w.client.Store(true) }, false, 6 * time.Second, IdleTimeout},
-		"no answer after an upload":                {sending, (*watchdog).sent, false, 4 * time.Second, HeaderTimeout},
+		"no response after an upload":              {sending, (*watchdog).sent, false, 4 * time.Second, HeaderTimeout},
 		"a download in progress":                   {awaiting, func(w *watchdog) { w.enter(receiving) }, true, 0, 0},
 		"a download that stops":                    {awaiting, func(w *watchdog) { w.enter(receiving) }, false, 6 * time.Second, IdleTimeout},
 		"a client that reads slowly":               {awaiting, func(w *watchdog) { w.enter(receiving); w.enter(delivering) }, false, 0, 0},

@@ -120,7 +120,7 @@ func FuzzReadHeader(f *testing.F) {
 	})
 }
 
-// serve runs a server behind a limiter. The server answers with the client's address and keeps connections until
+// serve runs a server behind a limiter. The server responds with the client's address and keeps connections until
 // they end.
 func serve(t *testing.T, r Rules) (addr string, d *Limiter, reports <-chan Report) {
 	t.Helper()

@@ -35,7 +35,7 @@
 //
 // # Failure
 //
-// *[Error] is a fault of the peer and says what to answer. io.EOF is a regular end between messages, and
+// *[Error] is a fault of the peer and says which status to return. io.EOF is a regular end between messages, and
 // io.ErrUnexpectedEOF an end within one. Any other error is the connection's. A timeout of the connection does
 // not change the state of Reader and Body, so reading can continue.
 //

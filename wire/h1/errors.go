@@ -8,8 +8,8 @@ import "net/http"
 // A message that causes an Error must be the last one on its connection, because the start of the next message
 // is not reliably known.
 type Error struct {
-	// Status is the status with which a server answers: 400, 413, 414, 431, 501 or 505. For an Error in a
-	// response, a gateway answers 502 instead.
+	// Status is the status with which a server responds: 400, 413, 414, 431, 501 or 505. For an Error in a
+	// response, a gateway returns 502 instead.
 	Status int
 	// Reason is one sentence for the peer. It quotes no input.
 	Reason string

@@ -111,7 +111,7 @@ func TestParseResponseRepairsWhatServicesGetWrong(t *testing.T) {
 }
 
 // nginx 1.22 and HAProxy 2.6 pass these on.
-func TestUntidyStatusLinesAreRead(t *testing.T) {
+func TestSloppyStatusLinesAreRead(t *testing.T) {
 	for line, reason := range map[string]string{
 		"HTTP/2.0 404 Gone": "Gone", "HTTP/1.2 404 Gone": "Gone", "HTTP/1.1  404 Gone": "Gone", "\r\nHTTP/1.1 404 Gone": "Gone",
 		"HTTP/1.1 404 a\x00b\rc": "a b c", "HTTP/1.1 404": "",

@@ -58,7 +58,7 @@ type Conn struct {
 	streams map[uint32]*stream
 	closed  [closedStreams]closedStream
 	closes  int // how many streams have been written to closed
-	early   []earlyAnswer
+	early   []earlyResponse
 
 	sendWindow    int64 // what the client accepts
 	initialWindow int64 // of new streams
@@ -68,7 +68,7 @@ type Conn struct {
 	returned      int   // those of them that were read or dropped
 	wide          int   // streams with wideWindow
 	blocked       int   // streams that wait until they may write
-	pending       int   // answers to control frames in out
+	pending       int   // acknowledgements of control frames in out
 
 	queue   []*stream // wait for a handler
 	work    sync.Cond // signalled when queue has got a stream
@@ -244,7 +244,7 @@ func (c *Conn) isIdle() bool {
 	return len(c.streams) == 0
 }
 
-// end closes the connection. cause is why reading has ended. What was not answered is cancelled.
+// end closes the connection. cause is why reading has ended. Streams in flight are cancelled.
 func (c *Conn) end(cause error) {
 	c.mu.Lock()
 	if wrong, ok := errors.AsType[*connError](cause); ok {
@@ -276,7 +276,7 @@ const (
 	lingerBytes = 16 << 20
 )
 
-// linger lets the writer finish, closes the sending side, and reads for a while. The kernel answers unread input
+// linger lets the writer finish, closes the sending side, and reads for a while. The kernel responds to unread input
 // with a reset, which can overtake the last frames.
 func (c *Conn) linger() {
 	deadline := time.Now().Add(lingerTime)

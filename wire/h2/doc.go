@@ -1,11 +1,11 @@
 // Package h2 serves HTTP/2 connections to a [net/http.Handler], at less than half of the cost of net/http's server.
-// Handlers see the same requests and write the same answers as with [sluice/wire/httpserver], which accepts the
+// Handlers see the same requests and write the same responses as with [sluice/wire/httpserver], which accepts the
 // connections.
 //
 //	Serve ────── reader: frames ─▶ HPACK ─▶ head in HTTP/1.1 form ─▶ stream ─▶ queue
 //	                │ DATA, WINDOW_UPDATE, RST_STREAM, …                        │
 //	                ▼                                                          ▼
-//	             streams ◀──────── handlers: h1 parses the head, Handler answers
+//	             streams ◀──────── handlers: h1 parses the head, Handler responds
 //	                                          │ HEADERS, DATA
 //	                                          ▼
 //	             writer ◀─────────────────── out: frames of all streams, one write
@@ -17,7 +17,7 @@
 //  1. A head passes package h1, like one of HTTP/1.1. So both versions have the same rules, and the gateway knows
 //     one form of a request.
 //  2. At most maxStreams handlers run for a connection, with those of reset streams.
-//  3. What a client can make the server store has a limit: heads, unread bodies (connWindow), answers to control
+//  3. What a client can make the server store has a limit: heads, unread bodies (connWindow), acknowledgements of control
 //     frames, output (outBytes), queued streams.
 //  4. A stream is reused only when its handler has returned normally, and no longer stands in Conn.streams.
 //  5. When Serve has returned, every goroutine of the connection has ended.

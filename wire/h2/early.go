@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// earlyAnswer is a stream whose response is complete, while the client is still sending the body. What arrives is
+// earlyResponse is a stream whose response is complete, while the client is still sending the body. What arrives is
 // dropped, and only after lingerTime the client is told to stop (RFC 9113 §8.1). A reset that comes together with the
 // response makes curl 7 lose it, and httpx reads the response only after it has sent the body. A malformed request is
 // reset in the same way, whether it has a body or not (RFC 9113 §8.1.1).
-type earlyAnswer struct {
+type earlyResponse struct {
 	stream   uint32
 	code     errorCode     // of the reset
 	since    time.Duration // since the sweeper's start; 0 until it has seen the stream
@@ -18,8 +18,8 @@ type earlyAnswer struct {
 
 // The caller of the following holds c.mu.
 
-// answerEarly lets the client go on with the body of s.
-func (c *Conn) answerEarly(s *stream) {
+// respondEarly lets the client go on with the body of s.
+func (c *Conn) respondEarly(s *stream) {
 	if len(c.early) == maxStreams {
 		c.stopBody(0)
 	}
@@ -27,13 +27,13 @@ func (c *Conn) answerEarly(s *stream) {
 	if s.malformed != "" {
 		code = codeProtocol
 	}
-	c.early = append(c.early, earlyAnswer{stream: s.id, code: code})
+	c.early = append(c.early, earlyResponse{stream: s.id, code: code})
 	c.dropBody(s.id, max(0, wideWindow-s.window), false)
 }
 
-// dropBody counts n bytes for a stream that has ended. It does nothing if that was not answered early.
+// dropBody counts n bytes for a stream that has ended. It does nothing if that had no early response.
 func (c *Conn) dropBody(stream uint32, n int, last bool) (early bool) {
-	i := slices.IndexFunc(c.early, func(e earlyAnswer) bool { return e.stream == stream })
+	i := slices.IndexFunc(c.early, func(e earlyResponse) bool { return e.stream == stream })
 	if i < 0 {
 		return false
 	}
@@ -52,7 +52,7 @@ func (c *Conn) dropBody(stream uint32, n int, last bool) (early bool) {
 	return true
 }
 
-// stopBody resets a stream that was answered early.
+// stopBody resets a stream that had an early response.
 func (c *Conn) stopBody(i int) {
 	c.appendReset(c.early[i].stream, c.early[i].code)
 	c.early = slices.Delete(c.early, i, i+1)

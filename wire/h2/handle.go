@@ -283,7 +283,7 @@ func (c *Conn) onSettings(h frameHeader, p []byte) error {
 	}
 	c.out = appendFrameHeader(c.outBuffer(), 0, frameSettings, flagAck, 0)
 	c.wakeBlocked()
-	return c.answered()
+	return c.sendAck()
 }
 
 // set applies a setting of the client.
@@ -315,8 +315,8 @@ func (c *Conn) set(id uint16, value uint32) error {
 	return nil
 }
 
-// answered counts an answer to a control frame, and makes the writer send it.
-func (c *Conn) answered() error {
+// sendAck counts the acknowledgement of a control frame, and makes the writer send it.
+func (c *Conn) sendAck() error {
 	c.wakeWriter()
 	c.pending++
 	if c.pending > maxPending {
@@ -333,7 +333,7 @@ func (c *Conn) onPing(h frameHeader, p []byte) error {
 		return nil
 	}
 	c.out = append(appendFrameHeader(c.outBuffer(), len(p), framePing, flagAck, 0), p...)
-	return c.answered()
+	return c.sendAck()
 }
 
 func (c *Conn) onWindowUpdate(h frameHeader, p []byte) error {

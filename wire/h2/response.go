@@ -71,7 +71,7 @@ func (r *response) WriteHeader(status int) {
 	if status < 200 {
 		r.interim(status, r.block)
 	} else if h1.HasToken(r.Connection, "close") {
-		r.s.conn.Leave() // this answer is still sent
+		r.s.conn.Leave() // this response is still sent
 	}
 }
 

@@ -12,15 +12,15 @@ import (
 	"sluice/wire/serving"
 )
 
-// TestAnAnsweredStreamMakesRoom: clients with as many requests as they may have open another one as soon as they have
+// TestAFinishedStreamMakesRoom: clients with as many requests as they may have open another one as soon as they have
 // read the end of a response. It must not be refused because the first one still counts.
-func TestAnAnsweredStreamMakesRoom(t *testing.T) {
+func TestAFinishedStreamMakesRoom(t *testing.T) {
 	client, sock := net.Pipe()
 	defer client.Close()
 	defer sock.Close()
 	settings := new(serving.Settings)
 	settings.SetDate(time.Now())
-	for name, answer := range map[string]func(w *response){
+	for name, respond := range map[string]func(w *response){
 		"no body": func(*response) {},
 		"body":    func(w *response) { _, _ = io.WriteString(w, "hello") },
 		"trailer": func(w *response) { w.Header().Set("Trailer:Grpc-Status", "0") },
@@ -30,7 +30,7 @@ func TestAnAnsweredStreamMakesRoom(t *testing.T) {
 		s := getStream(c, 1)
 		s.complete = true
 		c.streams[1] = s
-		answer(&s.w)
+		respond(&s.w)
 		s.w.finish()
 		if len(c.out) == 0 || len(c.streams) > 0 {
 			t.Errorf("%s: %d bytes to write, and %d streams count", name, len(c.out), len(c.streams))

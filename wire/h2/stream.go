@@ -157,10 +157,10 @@ func (c *Conn) retire() {
 	c.flush.Signal()
 }
 
-// serve answers the request.
+// serve responds to the request.
 func (s *stream) serve() {
 	c := s.conn
-	if returned := s.answer(); !returned {
+	if returned := s.callHandler(); !returned {
 		// Other code may still hold parts of s, so it is not reused.
 		s.detachBody()
 		c.mu.Lock()
@@ -182,8 +182,8 @@ func (s *stream) finish() {
 	streams.Put(s)
 }
 
-// answer parses the head and calls the handler. It reports whether that has returned normally.
-func (s *stream) answer() (returned bool) {
+// callHandler parses the head and calls the handler. It reports whether that has returned normally.
+func (s *stream) callHandler() (returned bool) {
 	c := s.conn
 	switch {
 	case s.malformed != "":
@@ -200,7 +200,7 @@ func (s *stream) answer() (returned bool) {
 
 var errHeadTooLarge = &h1.Error{Status: http.StatusRequestHeaderFieldsTooLarge, Reason: "the header section is too large"}
 
-// refuse answers a request whose head is refused.
+// refuse responds to a request whose head is refused.
 func (s *stream) refuse(err error) (returned bool) {
 	wrong := &h1.Error{Status: http.StatusBadRequest, Reason: "the request is malformed"}
 	errors.As(err, &wrong)
@@ -255,7 +255,7 @@ func (c *Conn) stopReading(s *stream, err error) {
 	}
 }
 
-// cancel ends s, because the client does not want its answer or has gone.
+// cancel ends s, because the client does not want its response or has gone.
 func (c *Conn) cancel(s *stream, err error) {
 	if s.err != nil {
 		return
@@ -288,7 +288,7 @@ func (c *Conn) endStream(s *stream) {
 	}
 	early := !s.complete || s.malformed != ""
 	if early {
-		c.answerEarly(s)
+		c.respondEarly(s)
 	}
 	c.noteClosed(s.id, early)
 	c.forget(s)

@@ -6,7 +6,7 @@ import (
 	"sluice/wire/serving"
 )
 
-// pingTimeout is how long a client may leave a ping without an answer. For a slow client the ping waits behind
+// pingTimeout is how long a client may leave a ping unacknowledged. For a slow client the ping waits behind
 // megabytes of a response in the kernels' buffers.
 const pingTimeout = 10 * time.Minute
 

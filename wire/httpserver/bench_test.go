@@ -97,7 +97,7 @@ func cpuTime() time.Duration {
 const benchHeader = "Host: api.acme.example\r\nUser-Agent: bench/1\r\nAccept: application/json\r\nAccept-Encoding: gzip\r\n" +
 	"Authorization: Bearer 0123456789012345678901234567890123456789\r\nX-Request-ID: 0123456789abcdef\r\n"
 
-func answering(n int) http.HandlerFunc {
+func responding(n int) http.HandlerFunc {
 	body := bytes.Repeat([]byte("x"), n)
 	length := []string{strconv.Itoa(n)}
 	kind := []string{"application/json"}
@@ -112,20 +112,20 @@ func answering(n int) http.HandlerFunc {
 }
 
 func BenchmarkGet(b *testing.B) {
-	benchmarkServer(b, "GET /api/items/1?a=b HTTP/1.1\r\n"+benchHeader+"\r\n", 1, 200, answering(200))
+	benchmarkServer(b, "GET /api/items/1?a=b HTTP/1.1\r\n"+benchHeader+"\r\n", 1, 200, responding(200))
 }
 
 func BenchmarkGetPipelined(b *testing.B) {
-	benchmarkServer(b, "GET /api/items/1?a=b HTTP/1.1\r\n"+benchHeader+"\r\n", 32, 200, answering(200))
+	benchmarkServer(b, "GET /api/items/1?a=b HTTP/1.1\r\n"+benchHeader+"\r\n", 32, 200, responding(200))
 }
 
 func BenchmarkPost1KB(b *testing.B) {
 	body := strings.Repeat("y", 1024)
-	benchmarkServer(b, "POST /api/items HTTP/1.1\r\n"+benchHeader+"Content-Length: 1024\r\n\r\n"+body, 1, 200, answering(200))
+	benchmarkServer(b, "POST /api/items HTTP/1.1\r\n"+benchHeader+"Content-Length: 1024\r\n\r\n"+body, 1, 200, responding(200))
 }
 
 func BenchmarkGet100KB(b *testing.B) {
-	benchmarkServer(b, "GET /big HTTP/1.1\r\n"+benchHeader+"\r\n", 1, 100<<10, answering(100<<10))
+	benchmarkServer(b, "GET /big HTTP/1.1\r\n"+benchHeader+"\r\n", 1, 100<<10, responding(100<<10))
 }
 
 // BenchmarkGetHTTP2 sends requests with a bearer token on one connection, 32 streams at a time.
@@ -138,7 +138,7 @@ func BenchmarkGetHTTP2(b *testing.B) {
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(err)
-	s := &Server{Handler: answering(200), H2C: true}
+	s := &Server{Handler: responding(200), H2C: true}
 	go func() { _ = s.Serve(l) }()
 	defer s.Close()
 	c, err := net.Dial("tcp", l.Addr().String())

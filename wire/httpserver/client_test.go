@@ -22,7 +22,7 @@ import (
 
 // Many clients send requests at the same time, each with its own expected response. Pooled data must never
 // appear in another client's response.
-func TestManyClientsGetTheirOwnAnswers(t *testing.T) {
+func TestManyClientsGetTheirOwnResponses(t *testing.T) {
 	onBoth(t, func(t *testing.T, e testServer) {
 		r := e.run(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			id := r.Header.Get("X-Id")

@@ -345,7 +345,7 @@ type zeroes struct{}
 
 func (zeroes) Read(p []byte) (int, error) { clear(p); return len(p), nil }
 
-// echo records the request and answers with its body.
+// echo records the request and responds with its body.
 func echo(n *eventLog, w http.ResponseWriter, r *http.Request) {
 	n.add("%s", describe(r))
 	b, err := io.ReadAll(r.Body)

@@ -25,7 +25,7 @@ const (
 	stateNew     connState = iota // no data yet, except perhaps a TLS handshake
 	stateIdle                     // between two requests
 	stateHead                     // a head is being received
-	stateServing                  // a request is being answered
+	stateServing                  // a request is being served
 	stateHTTP2                    // package h2 serves it
 	stateClosed                   // the connection is to be closed
 	stateMask    connState = 7
@@ -284,7 +284,7 @@ func (c *conn) receive(x *exchange) (keep bool) {
 	return x.serve(c)
 }
 
-// refuse answers a head that cannot be served, if the client is still connected.
+// refuse responds to a head that cannot be served, if the client is still connected.
 func (c *conn) refuse(x *exchange, err error) {
 	if errors.Is(err, os.ErrDeadlineExceeded) && c.timedOut.Load() {
 		err = errLate
@@ -316,7 +316,7 @@ const (
 	lingerStep    = 500 * time.Millisecond
 )
 
-// linger closes the sending side of the connection and reads for a while. The kernel answers unread input with
+// linger closes the sending side of the connection and reads for a while. The kernel responds to unread input with
 // a reset, which can overtake the response (RFC 9112 §9.6), or the alert that says why a TLS handshake has failed.
 func (c *conn) linger() {
 	sock := c.Sock

@@ -188,7 +188,7 @@ func TestReadingBeyondTheHandlerEnds(t *testing.T) {
 		w.WriteHeader(http.StatusRequestEntityTooLarge)
 	})}
 	o := exchangeRaw(t, start(t, s).addr, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nx", "POST")
-	if len(o.Answers) != 1 || o.Answers[0].Status != "413 Request Entity Too Large" || o.KeptOpen {
+	if len(o.Responses) != 1 || o.Responses[0].Status != "413 Request Entity Too Large" || o.KeptOpen {
 		t.Errorf("got %+v", o)
 	}
 	if err := <-result; err == nil {

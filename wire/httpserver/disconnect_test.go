@@ -82,7 +82,7 @@ func TestHalfClosedUploadIsReadToItsEnd(t *testing.T) {
 	_ = c.(*net.TCPConn).CloseWrite()
 	time.AfterFunc(3*sweepEvery, func() { close(release) }) // after several sweeps
 	if got := readAll(t, c); got == "" {
-		t.Error("no answer")
+		t.Error("no response")
 	}
 }
 

@@ -17,7 +17,7 @@
 //
 // # Invariants
 //
-//  1. A request that h1 refuses never reaches the handler. BadRequest answers it, and nothing after it on its
+//  1. A request that h1 refuses never reaches the handler. BadRequest responds to it, and nothing after it on its
 //     connection is read as a request.
 //  2. Responses leave a connection in the order of its requests. The connection ends after a response whose end
 //     the client cannot detect, and after a request that was not read to its end.
@@ -49,7 +49,7 @@
 // # Failure
 //
 // A panic ends its connection and is logged, except for http.ErrAbortHandler. After a temporary error, Accept
-// is tried again. A timeout answers 408 when a head has begun, closes an idle connection silently, and gives
+// is tried again. A timeout returns 408 when a head has begun, closes an idle connection silently, and gives
 // os.ErrDeadlineExceeded to a handler that reads or writes.
 //
 // # Differences from net/http

@@ -42,7 +42,7 @@ func (e *exchange) wipe() {
 	*e = exchange{storage: e.storage}
 }
 
-// serve answers the request in e.Head. It reports whether another request may follow on the connection.
+// serve responds to the request in e.Head. It reports whether another request may follow on the connection.
 func (e *exchange) serve(c *conn) (keep bool) {
 	e.begin(c)
 	// HTTP/1.0 has no interim responses. Other expectations are ignored, as RFC 9110 §10.1.1 allows.

@@ -24,8 +24,8 @@ import (
 	"sluice/internal/testkit"
 )
 
-// http2Answers are handlers with the requests that show what they do.
-var http2Answers = map[string]struct {
+// http2Responses are handlers with the requests that show what they do.
+var http2Responses = map[string]struct {
 	method  string
 	body    string
 	header  http.Header
@@ -95,11 +95,11 @@ func write(text string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, text) }
 }
 
-// An answer over HTTP/2 is the same as that of net/http.
-func TestHTTP2AnswersAreThoseOfNetHTTP(t *testing.T) {
+// A response over HTTP/2 is the same as that of net/http.
+func TestHTTP2ResponsesAreThoseOfNetHTTP(t *testing.T) {
 	cert, pool := certificate(t)
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		http2Answers[r.URL.Query().Get("case")].handler(w, r)
+		http2Responses[r.URL.Query().Get("case")].handler(w, r)
 	})
 	o := options{tls: &tls.Config{Certificates: []tls.Certificate{cert}, NextProtos: []string{"h2"}}}
 	got := make(map[string]map[string]string)
@@ -108,7 +108,7 @@ func TestHTTP2AnswersAreThoseOfNetHTTP(t *testing.T) {
 		transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, ForceAttemptHTTP2: true, ExpectContinueTimeout: testkit.Timeout}
 		defer transport.CloseIdleConnections()
 		got[e.name] = make(map[string]string)
-		for name, tt := range http2Answers {
+		for name, tt := range http2Responses {
 			var hints []string
 			ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{
 				Got1xxResponse: func(code int, h textproto.MIMEHeader) error { hints = append(hints, fmt.Sprint(code, h)); return nil },
@@ -130,14 +130,14 @@ func TestHTTP2AnswersAreThoseOfNetHTTP(t *testing.T) {
 		}
 	}
 	names := slices.Collect(maps.Keys(got))
-	for name := range http2Answers {
+	for name := range http2Responses {
 		if a, b := got[names[0]][name], got[names[1]][name]; a != b {
 			t.Errorf("%s:\n%s: %.600s\n%s: %.600s", name, names[0], a, names[1], b)
 		}
 	}
 }
 
-// An answer with Connection: close is the last one of an HTTP/1.1 connection. In HTTP/2, the client is told to leave.
+// A response with Connection: close is the last one of an HTTP/1.1 connection. In HTTP/2, the client is told to leave.
 func TestConnectionCloseIsGoAway(t *testing.T) {
 	onHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
 		c := dial(Timeouts{}, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Connection", "close") })
@@ -152,9 +152,9 @@ func TestConnectionCloseIsGoAway(t *testing.T) {
 	})
 }
 
-// A client that is still sending its body may go on for a while after the answer. curl 7 loses an answer that comes
+// A client that is still sending its body may go on for a while after the response. curl 7 loses a response that comes
 // together with a reset, and httpx reads it only after the body.
-func TestAClientMayFinishItsBodyAfterTheAnswer(t *testing.T) {
+func TestAClientMayFinishItsBodyAfterTheResponse(t *testing.T) {
 	t.Parallel()
 	c := dialHTTP2(t, http2Servers["ours"](t, Timeouts{}, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusRequestEntityTooLarge) }))
 	next := func() http2.Frame {
@@ -162,7 +162,7 @@ func TestAClientMayFinishItsBodyAfterTheAnswer(t *testing.T) {
 		c.must(err)
 		return f
 	}
-	answer := func(id uint32) {
+	awaitResponse := func(id uint32) {
 		c.request(id, "POST", false)
 		for {
 			if f, ok := next().(*http2.HeadersFrame); ok && f.StreamID == id && f.StreamEnded() {
@@ -170,7 +170,7 @@ func TestAClientMayFinishItsBodyAfterTheAnswer(t *testing.T) {
 			}
 		}
 	}
-	answer(1)
+	awaitResponse(1)
 	window, left := 64<<10, 1<<20 // of the stream, at least; the connection has 1 MiB
 	for left > 0 {
 		for n := min(window, left, 16<<10); n > 0; n = min(window, left, 16<<10) {
@@ -190,7 +190,7 @@ func TestAClientMayFinishItsBodyAfterTheAnswer(t *testing.T) {
 			t.Fatalf("%v with %d bytes to go", f, left)
 		}
 	}
-	answer(3) // whose client neither sends nor stops
+	awaitResponse(3) // whose client neither sends nor stops
 	for {
 		if f, ok := next().(*http2.RSTStreamFrame); ok {
 			if f.StreamID != 3 || f.ErrCode != http2.ErrCodeNo {
@@ -201,8 +201,8 @@ func TestAClientMayFinishItsBodyAfterTheAnswer(t *testing.T) {
 	}
 }
 
-// A malformed request has an answer that says what is wrong, before the reset that RFC 9113 §8.1.1 asks for.
-func TestAMalformedRequestOfHTTP2IsAnswered(t *testing.T) {
+// A malformed request has a response that says what is wrong, before the reset that RFC 9113 §8.1.1 asks for.
+func TestAMalformedRequestOfHTTP2GetsAResponse(t *testing.T) {
 	t.Parallel()
 	c := dialHTTP2(t, http2Servers["ours"](t, Timeouts{}, func(http.ResponseWriter, *http.Request) { t.Error("the handler was called") }))
 	c.must(c.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 16}))
@@ -348,11 +348,11 @@ func TestStreamsThatArriveTogetherRunTogether(t *testing.T) {
 		for range streams {
 			release <- <-began
 		}
-		for answers := 0; answers < streams; {
+		for responses := 0; responses < streams; {
 			f, err := c.framer.ReadFrame()
 			c.must(err)
 			if _, ok := f.(*http2.HeadersFrame); ok {
-				answers++
+				responses++
 			}
 		}
 	}
@@ -413,7 +413,7 @@ func TestASmallerTableIsAcknowledged(t *testing.T) {
 	}
 }
 
-// What a client has sent before it knows of the shutdown is answered.
+// What a client has sent before it knows of the shutdown is served.
 func TestShutdownOfHTTP2LosesNothing(t *testing.T) {
 	t.Parallel()
 	cert, pool := certificate(t)
@@ -442,7 +442,7 @@ func TestShutdownOfHTTP2LosesNothing(t *testing.T) {
 	late := dialHTTP2(t, r.addr)
 	down := make(chan error, 1)
 	go func() { down <- r.server.Shutdown(context.Background()) }()
-	for answer := ""; answer != "done"; { // until the client is told to leave, and then one request more
+	for body := ""; body != "done"; { // until the client is told to leave, and then one request more
 		f, err := late.framer.ReadFrame()
 		late.must(err)
 		switch f := f.(type) {
@@ -453,7 +453,7 @@ func TestShutdownOfHTTP2LosesNothing(t *testing.T) {
 			late.request(1, "GET", true)
 			late.must(late.framer.WriteWindowUpdate(1, 100))
 		case *http2.DataFrame:
-			answer += string(f.Data())
+			body += string(f.Data())
 		}
 	}
 	close(release)

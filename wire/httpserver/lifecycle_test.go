@@ -38,7 +38,7 @@ func TestShutdownClosesIdleAndLetsOthersFinish(t *testing.T) {
 	idle, slow, fresh := r.dial(t), r.dial(t), r.dial(t)
 	_, _ = io.WriteString(idle, get)
 	idleReader := bufio.NewReader(idle)
-	if a, err := readAnswer(idleReader, "GET"); err != nil || a.Close {
+	if a, err := readResponse(idleReader, "GET"); err != nil || a.Close {
 		t.Fatalf("idle: %+v, %v", a, err)
 	}
 	_, _ = io.WriteString(slow, "GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
@@ -72,7 +72,7 @@ func TestShutdownClosesIdleAndLetsOthersFinish(t *testing.T) {
 	}
 }
 
-// A request on a new connection just before Shutdown is answered.
+// A request on a new connection just before Shutdown is served.
 func TestShutdownServesWhatWasAccepted(t *testing.T) {
 	r := runOurs(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), options{})
 	c := r.dial(t)
@@ -94,7 +94,7 @@ func TestShutdownServesWhatWasAccepted(t *testing.T) {
 }
 
 // A connection whose response had begun before Shutdown was not told to close. Its client sends the next
-// request, which is answered.
+// request, which is served.
 func TestShutdownServesTheNextRequestOfConnectionsNotToldToClose(t *testing.T) {
 	began, finish := make(chan struct{}), make(chan struct{})
 	r := runOurs(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -115,13 +115,13 @@ func TestShutdownServesTheNextRequestOfConnectionsNotToldToClose(t *testing.T) {
 	}
 	close(finish)
 	in := bufio.NewReader(c)
-	if a, err := readAnswer(in, "GET"); err != nil || a.Close {
+	if a, err := readResponse(in, "GET"); err != nil || a.Close {
 		t.Fatalf("%+v, %v", a, err)
 	}
 	time.Sleep(2 * sweepEvery) // the client waits before its next request
 	_, _ = io.WriteString(c, get)
-	if a, err := readAnswer(in, "GET"); err != nil || !a.Close {
-		t.Errorf("%+v, %v, want an answer that says close", a, err)
+	if a, err := readResponse(in, "GET"); err != nil || !a.Close {
+		t.Errorf("%+v, %v, want a response that says close", a, err)
 	}
 	if err := <-ended; err != nil {
 		t.Errorf("Shutdown: %v", err)
@@ -195,7 +195,7 @@ func TestStatsCountConnections(t *testing.T) {
 	_, _ = io.WriteString(busy, "GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
 	<-entered
 	_, _ = io.WriteString(idle, get)
-	if _, err := readAnswer(bufio.NewReader(idle), "GET"); err != nil {
+	if _, err := readResponse(bufio.NewReader(idle), "GET"); err != nil {
 		t.Fatal(err)
 	}
 	want := Stats{Connections: 2, Idle: 1, Active: 1}
@@ -206,7 +206,7 @@ func TestStatsCountConnections(t *testing.T) {
 		time.Sleep(time.Millisecond) // the connection becomes idle just after its response
 	}
 	close(finish)
-	_, _ = readAnswer(bufio.NewReader(busy), "GET")
+	_, _ = readResponse(bufio.NewReader(busy), "GET")
 }
 
 func TestPanicIsLoggedAndEndsOneConnection(t *testing.T) {
@@ -222,12 +222,12 @@ func TestPanicIsLoggedAndEndsOneConnection(t *testing.T) {
 	r := start(t, s)
 	other := r.dial(t)
 	for _, path := range []string{"/panic", "/abort"} {
-		if o := exchangeRaw(t, r.addr, "GET "+path+" HTTP/1.1\r\nHost: a\r\n\r\n", "GET"); o.Answers[0].Err != "ended" {
+		if o := exchangeRaw(t, r.addr, "GET "+path+" HTTP/1.1\r\nHost: a\r\n\r\n", "GET"); o.Responses[0].Err != "ended" {
 			t.Errorf("%s: %+v", path, o)
 		}
 	}
 	_, _ = io.WriteString(other, get)
-	if a, err := readAnswer(bufio.NewReader(other), "GET"); err != nil || a.Status != "200 OK" {
+	if a, err := readResponse(bufio.NewReader(other), "GET"); err != nil || a.Status != "200 OK" {
 		t.Errorf("other connection: %+v, %v", a, err)
 	}
 	if got := logged.String(); strings.Count(got, "panic serving") != 1 || !strings.Contains(got, "boom") || !strings.Contains(got, "lifecycle_test.go") {
@@ -283,7 +283,7 @@ func TestServeGoesOnAfterAPassingError(t *testing.T) {
 	l := &flakyListener{Listener: listen(t), failures: 3}
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()
-	if o := exchangeRaw(t, l.Addr().String(), get, "GET"); o.Answers[0].Status != "404 Not Found" {
+	if o := exchangeRaw(t, l.Addr().String(), get, "GET"); o.Responses[0].Status != "404 Not Found" {
 		t.Errorf("got %+v", o)
 	}
 	_ = s.Close()

@@ -56,10 +56,10 @@ func TestRefusals(t *testing.T) {
 				r := e.run(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {}), options{maxHead: 64 << 10})
 				// Data after a refused request must not be read as a request.
 				o := exchangeRaw(t, r.addr, tt.input+get, "GET")
-				if len(o.Answers) != 1 || o.Answers[0].Err != "" {
+				if len(o.Responses) != 1 || o.Responses[0].Err != "" {
 					t.Fatalf("got %+v", o)
 				}
-				status, isOurs := o.Answers[0].Status, e.name == "httpserver"
+				status, isOurs := o.Responses[0].Status, e.name == "httpserver"
 				switch {
 				case isOurs && !strings.HasPrefix(status, strconv.Itoa(tt.status)+" "):
 					t.Errorf("status %q, want %d", status, tt.status)
@@ -68,7 +68,7 @@ func TestRefusals(t *testing.T) {
 				case tt.lenient && !isOurs && status[0] == '4':
 					t.Errorf("net/http refuses it too, with %q", status)
 				}
-				if isOurs && (o.KeptOpen || !o.Answers[0].Close) {
+				if isOurs && (o.KeptOpen || !o.Responses[0].Close) {
 					t.Errorf("the connection stays open: %+v", o)
 				}
 			})
@@ -86,7 +86,7 @@ func TestBadRequestIsTheCallersToWrite(t *testing.T) {
 		},
 	}
 	o := exchangeRaw(t, start(t, s).addr, "GET / HTTP/1.1\r\n\r\n", "GET")
-	if len(o.Answers) != 1 || o.Answers[0].Body != `{"detail":"the Host header field is missing"}` || !o.Answers[0].Close {
+	if len(o.Responses) != 1 || o.Responses[0].Body != `{"detail":"the Host header field is missing"}` || !o.Responses[0].Close {
 		t.Errorf("got %+v", o)
 	}
 }
@@ -94,10 +94,10 @@ func TestBadRequestIsTheCallersToWrite(t *testing.T) {
 func TestBadRequestMayPanic(t *testing.T) {
 	s := &Server{Handler: http.NotFoundHandler(), BadRequest: func(http.ResponseWriter, string, string, int, string) { panic("of the test") }}
 	r := start(t, s)
-	if o := exchangeRaw(t, r.addr, "GET / HTTP/1.1\r\n\r\n", "GET"); o.Answers[0].Err != "ended" {
+	if o := exchangeRaw(t, r.addr, "GET / HTTP/1.1\r\n\r\n", "GET"); o.Responses[0].Err != "ended" {
 		t.Errorf("got %+v", o)
 	}
-	if o := exchangeRaw(t, r.addr, get, "GET"); o.Answers[0].Status != "404 Not Found" {
+	if o := exchangeRaw(t, r.addr, get, "GET"); o.Responses[0].Status != "404 Not Found" {
 		t.Errorf("after the panic: %+v", o)
 	}
 }
@@ -112,7 +112,7 @@ func TestMalformedBodyEndsTheConnection(t *testing.T) {
 		const post = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
 		for _, body := range []string{"5\r\nhello!\r\n0\r\n\r\n", "5\nhello\r\n0\r\n\r\n", "-1\r\n", "0\r\nA: b\r\n c\x00\r\n\r\n", "fffffffffffffffff\r\n"} {
 			o := exchangeRaw(t, r.addr, post+body+get, "POST")
-			if o.KeptOpen || len(o.Answers) != 1 || !strings.Contains(strings.Join(o.Answers[0].Header, "\n"), "X-Error: some") {
+			if o.KeptOpen || len(o.Responses) != 1 || !strings.Contains(strings.Join(o.Responses[0].Header, "\n"), "X-Error: some") {
 				t.Errorf("%q: %+v", body, o)
 			}
 		}
@@ -126,7 +126,7 @@ func TestARefusedRequestLeavesOthersAlone(t *testing.T) {
 	br := bufio.NewReader(c)
 	for range 3 {
 		_, _ = io.WriteString(c, "GET /mine HTTP/1.1\r\nHost: a\r\n\r\n")
-		if a, err := readAnswer(br, "GET"); err != nil || a.Body != "/mine" {
+		if a, err := readResponse(br, "GET"); err != nil || a.Body != "/mine" {
 			t.Fatalf("got %+v, %v", a, err)
 		}
 		exchangeRaw(t, r.addr, "GET / HTTP/9.9\r\n\r\n", "GET")

@@ -22,7 +22,7 @@ import (
 // change after the first Serve. Only Handler is required. One Server may serve several
 // listeners. It cannot be used again after Shutdown or Close.
 type Server struct {
-	// Handler answers the requests.
+	// Handler responds to the requests.
 	//
 	// After it has returned, it must not use the request, its header, its URL or the writer, because they then
 	// serve another request. It may keep strings from them. It may also keep the body, whose Read then returns
@@ -57,7 +57,7 @@ type Server struct {
 	// when the handler has set a write deadline.
 	WriteTimeout time.Duration
 
-	// BadRequest, if not nil, answers a request that never reaches the handler: a head that is refused (400,
+	// BadRequest, if not nil, responds to a request that never reaches the handler: a head that is refused (400,
 	// 414, 431, 501, 505) or late (408). The connection then
 	// closes. reason is a sentence without any part of the request; remote is the client's address and port.
 	BadRequest func(w http.ResponseWriter, proto, remote string, status int, reason string)
@@ -112,7 +112,7 @@ func (s *Server) init() {
 	})
 }
 
-// plainBadRequest answers like net/http.
+// plainBadRequest responds like net/http.
 func plainBadRequest(w http.ResponseWriter, _, _ string, status int, reason string) {
 	http.Error(w, http.StatusText(status)+": "+reason, status)
 }
@@ -177,7 +177,7 @@ func (s *Server) Leave() {
 	}
 }
 
-// Shutdown stops accepting and closes idle connections. It waits until the others have answered their request
+// Shutdown stops accepting and closes idle connections. It waits until the others have responded to their request
 // (with Connection: close) and have ended, but not for hijacked connections. A request may be on its way on a
 // new connection, or on one that became idle without being told to close. Such a connection has one more
 // second. If ctx ends first, Shutdown returns its error, and the connections stay open.

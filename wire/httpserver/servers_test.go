@@ -136,8 +136,8 @@ func (r *running) dial(t testing.TB) net.Conn {
 	return c
 }
 
-// answer is a response as a client parses it.
-type answer struct {
+// parsedResponse is a response as a client parses it.
+type parsedResponse struct {
 	Status  string
 	Proto   string
 	Header  []string // sorted lines, Date without its value
@@ -151,13 +151,13 @@ type answer struct {
 
 // outcome is what a client observes on one connection.
 type outcome struct {
-	Answers  []answer
-	KeptOpen bool // another request is answered
-	Seen     []string
+	Responses []parsedResponse
+	KeptOpen  bool // another request is served
+	Seen      []string
 }
 
 // exchangeRaw writes input to a new connection and reads a response for each of methods. It then checks whether
-// the connection answers another request.
+// the connection serves another request.
 func exchangeRaw(t *testing.T, addr, input string, methods ...string) (o outcome) {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
@@ -166,17 +166,17 @@ func exchangeRaw(t *testing.T, addr, input string, methods ...string) (o outcome
 	}
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(testkit.Timeout))
-	// The server may answer and close before it has read everything.
+	// The server may respond and close before it has read everything.
 	go func() { _, _ = io.WriteString(c, input) }()
 	br := bufio.NewReader(c)
 	for _, method := range methods {
-		a, err := readAnswer(br, method)
+		a, err := readResponse(br, method)
 		if err != nil {
 			a.Err = endOf(err)
-			o.Answers = append(o.Answers, a)
+			o.Responses = append(o.Responses, a)
 			return o
 		}
-		o.Answers = append(o.Answers, a)
+		o.Responses = append(o.Responses, a)
 	}
 	if _, err := io.WriteString(c, "GET /after HTTP/1.1\r\nHost: after\r\n\r\n"); err == nil {
 		resp, err := http.ReadResponse(br, nil)
@@ -185,13 +185,13 @@ func exchangeRaw(t *testing.T, addr, input string, methods ...string) (o outcome
 	return o
 }
 
-func readAnswer(br *bufio.Reader, method string) (answer, error) {
+func readResponse(br *bufio.Reader, method string) (parsedResponse, error) {
 	resp, err := http.ReadResponse(br, &http.Request{Method: method})
 	if err != nil {
-		return answer{}, err
+		return parsedResponse{}, err
 	}
 	body, err := io.ReadAll(resp.Body)
-	a := answer{
+	a := parsedResponse{
 		Status: resp.Status, Proto: resp.Proto, Length: resp.ContentLength, Coding: resp.TransferEncoding, Close: resp.Close,
 		Body: string(body), Trailer: resp.Trailer, Err: endOf(err),
 	}

@@ -61,7 +61,7 @@ func TestIdleTimeout(t *testing.T) {
 		c := r.dial(t)
 		br := bufio.NewReader(c)
 		_, _ = io.WriteString(c, get)
-		if a, err := readAnswer(br, "GET"); err != nil || a.Close {
+		if a, err := readResponse(br, "GET"); err != nil || a.Close {
 			t.Fatalf("got %+v, %v", a, err)
 		}
 		if b, err := io.ReadAll(br); err != nil || len(b) > 0 {
@@ -70,7 +70,7 @@ func TestIdleTimeout(t *testing.T) {
 	})
 }
 
-// bodyServer answers with the error that reading the body returned.
+// bodyServer responds with the error that reading the body returned.
 func bodyServer(t *testing.T, s *Server) *running {
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/duplex" {
@@ -186,7 +186,7 @@ func TestOwnDeadlines(t *testing.T) {
 			}
 		}), options{})
 		o := exchangeRaw(t, r.addr, "POST /read HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\n", "POST")
-		if o.KeptOpen || len(o.Answers) != 1 || o.Answers[0].Status != "200 OK" {
+		if o.KeptOpen || len(o.Responses) != 1 || o.Responses[0].Status != "200 OK" {
 			t.Errorf("read: %+v", o)
 		}
 		c := r.dial(t)
@@ -217,8 +217,8 @@ func slowly(c net.Conn, n int, until <-chan error) error {
 	}
 }
 
-// largeAnswer serves one write that no socket accepts at once, and reports its result.
-func largeAnswer(t *testing.T, s *Server) (net.Conn, <-chan error) {
+// largeResponse serves one write that no socket accepts at once, and reports its result.
+func largeResponse(t *testing.T, s *Server) (net.Conn, <-chan error) {
 	t.Helper()
 	result := make(chan error, 1)
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -233,7 +233,7 @@ func largeAnswer(t *testing.T, s *Server) (net.Conn, <-chan error) {
 // A write may take longer than WriteTimeout, as long as the client accepts some of it.
 func TestWriteTimeoutIsForSilence(t *testing.T) {
 	t.Parallel()
-	c, result := largeAnswer(t, &Server{WriteTimeout: 5 * sweepEvery, BodyRate: -1})
+	c, result := largeResponse(t, &Server{WriteTimeout: 5 * sweepEvery, BodyRate: -1})
 	began := time.Now()
 	go func() {
 		for time.Since(began) < 10*sweepEvery { // twice the timeout
@@ -250,7 +250,7 @@ func TestWriteTimeoutIsForSilence(t *testing.T) {
 // A client that accepts very little data cannot hold a connection for ever.
 func TestResponseRate(t *testing.T) {
 	t.Parallel()
-	c, result := largeAnswer(t, &Server{BodyRate: 64 << 20, BodyGrace: sweepEvery})
+	c, result := largeResponse(t, &Server{BodyRate: 64 << 20, BodyGrace: sweepEvery})
 	if err := slowly(c, 4<<10, result); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %v, want a client disconnected that reads 20 KB/s instead of 64 MB/s", err)
 	}

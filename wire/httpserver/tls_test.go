@@ -25,7 +25,7 @@ func certificate(t testing.TB) (tls.Certificate, *x509.CertPool) {
 	return s.TLS.Certificates[0], pool
 }
 
-// protocol answers with the HTTP version that the handler sees.
+// protocol responds with the HTTP version that the handler sees.
 func protocol(w http.ResponseWriter, r *http.Request) {
 	b, _ := io.ReadAll(r.Body)
 	w.Header().Set("X-Proto", r.Proto)
