@@ -3,7 +3,7 @@ package upstream
 import "slices"
 
 // preferPrimaries moves the backups out of the members, unless there are no others. They stay in the table for
-// requests that have failed at every member, and get no trial requests.
+// requests that have failed at every member, and get no trial requests while a primary is available.
 func (t *table) preferPrimaries() {
 	primaries := slices.DeleteFunc(slices.Clone(t.members), member.isBackup)
 	if len(primaries) == 0 {
@@ -12,7 +12,9 @@ func (t *table) preferPrimaries() {
 	if backups := slices.DeleteFunc(slices.Clone(t.members), member.isPrimary); len(backups) > 0 {
 		t.members, t.backups = primaries, &table{members: backups, turns: turns(backups)}
 	}
-	t.trials = slices.DeleteFunc(t.trials, member.isBackup)
+	if !t.panic {
+		t.trials = slices.DeleteFunc(t.trials, member.isBackup)
+	}
 }
 
 // allTried reports whether tried has every member and every backup.
@@ -25,6 +27,10 @@ func (m member) isPrimary() bool { return !m.backup }
 
 // hasBackupFor reports whether a backup can take the requests of e, which is none itself.
 func hasBackupFor(e *Endpoint, all []member) bool {
-	return !slices.ContainsFunc(all, func(m member) bool { return m.backup && m.Endpoint == e }) &&
-		slices.ContainsFunc(all, func(m member) bool { return m.backup && m.state.rank() == available })
+	if slices.ContainsFunc(all, func(m member) bool { return m.backup && m.Endpoint == e }) {
+		return false
+	}
+	return slices.ContainsFunc(all, func(m member) bool {
+		return m.backup && (m.state.rank() == available || m.state.is(circuitHalfOpen))
+	})
 }

@@ -1,22 +1,19 @@
 package upstream
 
 import (
-	"cmp"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"sluice/conf"
 )
 
 // circuit says whether an endpoint gets requests.
 type circuit uint32
 
 const (
-	circuitClosed  circuit = iota // all that the balancing chooses
-	circuitOpen                   // none: the endpoint is ejected
-	circuitOnTrial                // a few, whose responses decide what comes next
+	circuitClosed   circuit = iota // all that the balancing chooses
+	circuitOpen                    // none: the endpoint is ejected
+	circuitHalfOpen                // a few, whose responses decide what comes next
 )
 
 // healthState is what is known about an endpoint's health. It changes seldom, so a lock guards it. Pick does
@@ -70,80 +67,18 @@ func (s *healthState) responds() bool {
 	return s.healthy || s.responded
 }
 
-// maxOpenFactor bounds the time that a circuit is open to this many times the configured one.
-const maxOpenFactor = 10
-
-// circuitRules are a service's settings for the circuits of its endpoints: its section eject or breaker.
-type circuitRules struct {
-	errors  int           // failures in a row that open a circuit
-	openFor time.Duration // the first time
-	maxOpen float64       // eject: the largest share of circuits that may be open
-	breaker *breakerRules // nil: eject
-}
-
-// compileCircuit returns nil when no circuit ever opens.
-func compileCircuit(c *conf.Service) *circuitRules {
-	switch {
-	case c.Breaker != nil:
-		b := c.Breaker
-		return &circuitRules{
-			errors: cmp.Or(b.Errors, 5), openFor: cmp.Or(b.For.Std(), 5*time.Second),
-			breaker: &breakerRules{
-				share: cmp.Or(float64(b.Failures), 0.25), requests: cmp.Or(b.Requests, 20),
-				window: cmp.Or(b.Window.Std(), 10*time.Second),
-			},
-		}
-	case c.Eject != nil:
-		e := c.Eject
-		return &circuitRules{
-			errors: cmp.Or(e.Errors, 5), openFor: cmp.Or(e.For.Std(), 30*time.Second),
-			maxOpen: cmp.Or(float64(e.Max), 0.5),
-		}
-	}
-	return nil
-}
-
-// hasBreaker reports whether open circuits get trial requests, and no others. s may be nil.
-func (s *Service) hasBreaker() bool { return s != nil && s.circuit != nil && s.circuit.breaker != nil }
-
-// consider opens the circuit of e if its failures call for it.
-func (s *Service) consider(e *Endpoint, now time.Time) {
-	if s.shouldOpen(e, now) && e.state.open(s.circuit, now, e) {
-		s.rebuild()
-	}
-}
-
-func (s *Service) shouldOpen(e *Endpoint, now time.Time) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !e.state.is(circuitClosed) {
-		return false
-	}
-	all := s.endpoints()
-	if s.hasBreaker() {
-		return s.breaks(e, all, now)
-	}
-	out := 1
-	for _, m := range all {
-		if m.Endpoint != e && !m.state.is(circuitClosed) {
-			out++
-		}
-	}
-	return e.streak.hard() >= s.circuit.errors && (out <= int(s.circuit.maxOpen*float64(len(all))) || hasBackupFor(e, all))
-}
-
 // open opens a circuit that is not open yet. The time doubles when the endpoint failed again sooner than its
 // circuit had been open before.
-func (s *healthState) open(c *circuitRules, now time.Time, e *Endpoint) bool {
+func (s *healthState) open(b *breaker, now time.Time, e *Endpoint) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.is(circuitOpen) {
 		return false
 	}
 	if s.openFor > 0 && now.Sub(s.openUntil) < s.openFor {
-		s.openFor = min(2*s.openFor, maxOpenFactor*c.openFor)
+		s.openFor = min(2*s.openFor, maxOpenFactor*b.openFor)
 	} else {
-		s.openFor = c.openFor
+		s.openFor = b.openFor
 	}
 	s.openUntil = now.Add(s.openFor)
 	if s.is(circuitClosed) {
@@ -159,38 +94,62 @@ func (s *healthState) open(c *circuitRules, now time.Time, e *Endpoint) bool {
 // checkCircuit ends the time of an open circuit, and looks for endpoints that fail too often. The ticker calls
 // it.
 func (e *Endpoint) checkCircuit(now time.Time) {
-	s := &e.state
-	owner := s.owner.Load()
-	trial := owner.hasBreaker()
-	if s.is(circuitClosed) {
-		if trial && e.history.tick(now, e.counts(), owner.circuit.breaker.window) {
+	owner := e.state.owner.Load()
+	switch {
+	case e.state.is(circuitClosed):
+		if owner.detectsOutliers() && e.history.tick(now, e.counts(), owner.breaker.outliers.window) {
 			owner.consider(e, now)
 		}
-		return
+	case !owner.hasBreaker():
+		if e.closeWithoutTrial(now) {
+			e.readmit(owner)
+		}
+	case e.beginTrial(now, owner.table.Load().allOpen):
+		owner.rebuild()
 	}
+}
+
+// closeWithoutTrial closes a circuit whose time is over, for an endpoint whose service no longer has a breaker. It
+// reports whether it did.
+func (e *Endpoint) closeWithoutTrial(now time.Time) bool {
+	s := &e.state
 	s.mu.Lock()
-	next := circuit(s.circuit.Load())
-	switch {
-	case !trial && (next == circuitOnTrial || !now.Before(s.openUntil)):
-		next = circuitClosed
-		s.openUntil = now // may be earlier than planned, after a successful health check
-	case trial && next == circuitOpen && s.trialDue(now, owner.table.Load().allOpen):
-		next = circuitOnTrial
-		s.openUntil = now
-		s.trialAfter, s.passed = e.load.Load()>>loadBits, 0
-		s.permits.Store(1)
-	default:
-		s.mu.Unlock()
-		return
+	defer s.mu.Unlock()
+	if s.is(circuitClosed) || now.Before(s.openUntil) {
+		return false
 	}
-	s.circuit.Store(uint32(next))
-	if next == circuitClosed {
-		e.streak.n.Store(0)
+	s.openUntil = now
+	e.closeCircuit(now)
+	return true
+}
+
+// beginTrial makes an open circuit half-open if that is due, and reports whether it did.
+func (e *Endpoint) beginTrial(now time.Time, allOpen bool) bool {
+	s := &e.state
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.is(circuitOpen) || !s.trialDue(now, allOpen) {
+		return false
 	}
-	s.mu.Unlock()
-	if next == circuitClosed {
-		e.log().Info("upstream readmitted")
-	}
+	s.openUntil = now // may be earlier than planned, after a successful health check
+	s.trialAfter = e.load.Load() >> loadBits
+	s.passed = 0
+	s.permits.Store(1)
+	s.circuit.Store(uint32(circuitHalfOpen))
+	return true
+}
+
+// closeCircuit closes the circuit and forgets the failures that opened it. e.state.mu is held.
+func (e *Endpoint) closeCircuit(now time.Time) {
+	e.history.forget(now, e.counts())
+	e.state.permits.Store(0)
+	e.state.circuit.Store(uint32(circuitClosed))
+	e.streak.n.Store(0)
+}
+
+// readmit gives e its share of the requests again, after its circuit has closed. owner may be nil.
+func (e *Endpoint) readmit(owner *Service) {
+	e.log().Info("upstream readmitted")
 	if owner != nil {
 		owner.rebuild()
 	}
@@ -223,20 +182,19 @@ func (s *healthState) admit() bool {
 	return false
 }
 
-// noteTrial records the result of an exchange while the circuit is not closed. Exchanges that began before the
+// noteTrial records the result of an exchange while the circuit is half-open. Exchanges that began before the
 // trial say nothing about it. Each good response admits two more requests, and as many good responses as there
 // would be failures to open the circuit close it.
 func (e *Endpoint) noteTrial(number uint64, v verdict) {
 	s := &e.state
 	owner := s.owner.Load()
-	if !s.is(circuitOnTrial) || !owner.hasBreaker() {
+	if !s.is(circuitHalfOpen) || !owner.hasBreaker() {
 		return
 	}
-	rules := owner.circuit
-	admits := int32(2)
+	permits := int32(2)
 	switch {
 	case v == verdictNone:
-		admits = 1
+		permits = 1 // another request takes its place
 	case v == verdictGood:
 	case owner.table.Load().allOpen:
 		if v == verdictFaulty {
@@ -246,32 +204,28 @@ func (e *Endpoint) noteTrial(number uint64, v verdict) {
 		v = verdictNone
 	}
 	s.mu.Lock()
-	if !s.is(circuitOnTrial) || number <= s.trialAfter {
+	if !s.is(circuitHalfOpen) || number <= s.trialAfter {
 		s.mu.Unlock()
 		return
 	}
 	if v == verdictGood {
 		s.passed++
 	}
-	done := s.passed >= rules.errors
-	switch {
-	case done:
-		e.history.forget(time.Now(), e.counts())
-		s.permits.Store(0)
-		s.circuit.Store(uint32(circuitClosed))
-		e.streak.n.Store(0)
-	case v == verdictGood || v == verdictNone:
-		s.permits.Add(admits)
+	failed := v == verdictFailed || v == verdictFaulty
+	passed := s.passed >= owner.breaker.errors
+	if passed {
+		e.closeCircuit(time.Now())
+	} else if !failed {
+		s.permits.Add(permits)
 	}
 	s.mu.Unlock()
 	switch {
-	case v == verdictFailed || v == verdictFaulty:
-		if s.open(rules, time.Now(), e) {
+	case failed:
+		if s.open(owner.breaker, time.Now(), e) {
 			owner.rebuild()
 		}
-	case done:
-		e.log().Info("upstream readmitted")
-		owner.rebuild()
+	case passed:
+		e.readmit(owner)
 	}
 }
 

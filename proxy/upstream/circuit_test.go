@@ -237,3 +237,83 @@ func TestClientsThatGiveUpRevealAHangingEndpoint(t *testing.T) {
 		t.Errorf("states %s", s.states())
 	})
 }
+
+var withEject = conf.Service{Eject: &conf.Eject{Errors: 2, For: conf.Duration(10 * time.Second)}}
+
+func TestAnEjectedEndpointReturnsThroughATrial(t *testing.T) {
+	simulated(t, withEject, 2, func(t *testing.T, s *simulation) {
+		s.status[0] = always(503)
+		// Two failures open the circuit, and the trials after 10 s and 30 s cost one request each.
+		if r := s.run(100, 35*time.Second); r.requests-r.good != 4 {
+			t.Errorf("%+v, want 4 failures", r)
+		}
+		s.status[0] = always(200)
+		s.run(100, 40*time.Second)
+		if got := s.states(); got != "hh" {
+			t.Errorf("states %s after the endpoint has recovered, want hh", got)
+		}
+	})
+}
+
+func TestWithEjectAnOpenCircuitServesWhenNoOtherCan(t *testing.T) {
+	simulated(t, withEject, 2, func(t *testing.T, s *simulation) {
+		s.status[0] = always(503)
+		s.run(100, time.Second)
+		s.listed()[1].noteUnreachable()
+		s.status[0], s.status[1] = always(200), always(0)
+		if r := s.run(100, time.Second); r.good != r.requests {
+			t.Errorf("%+v, want only good responses", r)
+		}
+	})
+}
+
+func TestAClientThatGivesUpLeavesTheTrialToAnother(t *testing.T) {
+	simulated(t, withEject, 2, func(t *testing.T, s *simulation) {
+		s.status[0] = always(503)
+		s.run(100, time.Second)
+		time.Sleep(10 * time.Second)
+		var in Response
+		in.open(s.Pick(0, nil))
+		in.e.noteFailure(in.number, &Error{Kind: Canceled, abandoned: true})
+		in.countDone()
+		s.status[0] = always(200)
+		s.run(100, time.Second)
+		if got := s.states(); got != "hh" {
+			t.Errorf("states %s, want hh", got)
+		}
+	})
+}
+
+// A backup gets no trial while the primary works, so its circuit is still half-open when it is needed again.
+func TestAHalfOpenBackupTakesOver(t *testing.T) {
+	simulated(t, withEject, 2, func(t *testing.T, s *simulation) {
+		upstreams := []conf.Upstream{{URL: "http://127.0.0.1"}, {URL: "http://127.0.0.2", Backup: true}}
+		if err := s.registry.Update(s.name, upstreams); err != nil {
+			t.Fatal(err)
+		}
+		backup := s.listed()[1].Endpoint
+		backup.noteStatus(0, 503)
+		backup.noteStatus(0, 503)
+		s.run(100, 11*time.Second)
+		if got := s.states(); got != "he" {
+			t.Fatalf("states %s, want he", got)
+		}
+		s.status[0] = always(503)
+		if r := s.run(100, time.Second); r.requests-r.good != 2 || s.states() != "eh" {
+			t.Errorf("%+v and states %s, want 2 failures and eh", r, s.states())
+		}
+	})
+}
+
+func TestACircuitClosesAfterAReloadWithoutABreaker(t *testing.T) {
+	simulated(t, withEject, 2, func(t *testing.T, s *simulation) {
+		s.status[0] = always(503)
+		s.run(100, time.Second)
+		use(t, s.registry, conf.Service{}, "http://127.0.0.1", "http://127.0.0.2")
+		before := s.states()
+		time.Sleep(10 * time.Second)
+		if after := s.states(); before != "eh" || after != "hh" {
+			t.Errorf("states %s, then %s; want eh, then hh", before, after)
+		}
+	})
+}

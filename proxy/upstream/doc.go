@@ -15,9 +15,9 @@
 //
 // # Circuits
 //
-// Each endpoint has a circuit. It is closed, open, or on trial, and the section eject or breaker of its service
-// decides when it changes. What exchanges say about an endpoint is in verdict.go, when a circuit changes in
-// circuit.go, and how a breaker compares endpoints in outlier.go. An exchange that goes well costs one atomic load.
+// Each endpoint has a circuit, which is closed, open or half-open. What an exchange says about an endpoint is in
+// verdict.go, when the service's breaker opens a circuit in breaker.go and outlier.go, and how it closes again in
+// circuit.go. An exchange that goes well costs one atomic load.
 //
 // # One exchange
 //
@@ -43,15 +43,15 @@
 //     caller can cut off its own response.
 //  4. A request is sent a second time only when the upstream certainly did not see it; or when it is
 //     idempotent, its connection had been idle, no byte of a response has come (RFC 9112 §9.3.1), and the
-//     [Budget] allows it. It is certain when the idle connection was found closed, when it ended without having acknowledged a byte of
-//     the request, or when the upstream says so by HTTP/2. Other requests use no connection that may be about
-//     to close.
+//     [Budget] allows it. It is certain when the idle connection was found closed, when it ended without having
+//     acknowledged a byte of the request, or when the upstream says so by HTTP/2. Other requests use no connection
+//     that may be about to close.
 //  5. After Do has failed or Close has returned, nothing accesses the Request, its body, its header or its
 //     context. They can be pooled.
 //  6. Only an endpoint's own failures count against it: not clients that send slowly, and not a full pool. A
-//     client that disconnects counts only for a breaker, and only after a silence of the endpoint.
-//  7. The section eject alone never removes more than its configured share, and so never the last endpoint. A
-//     breaker opens the last circuit only when there was no good response for a whole window.
+//     client that disconnects counts only for outlier detection, and only after a silence of the endpoint.
+//  7. Outlier detection opens the last circuit only when there was no good response for a whole window. A breaker
+//     without it opens no more than its configured share, unless a backup takes over.
 //  8. An endpoint never has more than max_connections, tunnels included. Health checks use connections of their
 //     own, which do not count, and neither do those that wait in [Logins].
 //  9. A connection that has carried a log-in of NTLM or Negotiate never serves another caller.
@@ -65,10 +65,10 @@
 //
 // # Failure
 //
-// The [Kind] of an [Error] says what happened. With a breaker, [Service.Pick] returns nil when all circuits are
-// open. Without one, when no endpoint is available, those are tried that responded
-// their last health check with any status. When none responded, all are tried. Without [Registry.Run] there are
-// no timeouts except for connecting, and DNS names are not looked up again.
+// The [Kind] of an [Error] says what happened. With outlier detection, [Service.Pick] returns nil when all circuits
+// are open. Otherwise, when no endpoint is available, those are tried that responded to their last health check with
+// any status. When none responded, all are tried. Without [Registry.Run] there are no timeouts except for connecting,
+// and DNS names are not looked up again.
 //
 // # What it does not do
 //

@@ -94,9 +94,10 @@ func (e *Endpoint) noteCheck(c conf.Health, status int, err error) {
 		s.bad = 0
 		if s.good >= cmp.Or(c.Healthy, 1) {
 			s.healthy = true
-			// The endpoint works again, so its ejection ends now. With a breaker that is so only if the checks had
+			// The endpoint works again, so its trial begins now. For an outlier that is so only if the checks had
 			// failed, too: else they do not see what is wrong.
-			if s.is(circuitOpen) && (!wasHealthy || !s.owner.Load().hasBreaker()) {
+			checksSeeIt := !wasHealthy || !s.owner.Load().detectsOutliers()
+			if s.is(circuitOpen) && checksSeeIt {
 				s.openUntil = time.Time{}
 			}
 		}

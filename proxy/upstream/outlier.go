@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// breakerRules are the settings that only a service with a breaker has.
-type breakerRules struct {
+// outlierRules are the settings by which a breaker compares endpoints.
+type outlierRules struct {
 	share    float64 // of failures in the window, from which an endpoint is suspect
 	requests int     // fewest requests for that
 	window   time.Duration
@@ -33,7 +33,7 @@ func (s *streak) all() int {
 	return int(uint32(n)) + int(n>>32)
 }
 
-// breaks reports whether the circuit of e should open. There are two reasons.
+// isOutlier reports whether the circuit of e should open. There are two reasons.
 //
 // Its failures are its own: it fails clearly more often than the best of its neighbours. Any 5xx counts then, because a
 // request that fails everywhere, such as that of one tenant, does not make an endpoint stand out. One neighbour
@@ -43,11 +43,11 @@ func (s *streak) all() int {
 // circuit. A 500 does not count, because it is a response.
 //
 // s.mu is held.
-func (s *Service) breaks(e *Endpoint, all []member, now time.Time) bool {
-	rules := s.circuit.breaker
+func (s *Service) isOutlier(e *Endpoint, all []member, now time.Time) bool {
+	rules := s.breaker.outliers
 	own, since := e.history.record(e.counts())
 	silent := own.bad > 0 && own.bad == own.requests && !since.IsZero() && now.Sub(since) >= rules.window
-	if e.streak.hard() >= s.circuit.errors && (silent || e.state.unreachable.Load()) {
+	if e.streak.hard() >= s.breaker.errors && (silent || e.state.unreachable.Load()) {
 		return true
 	}
 	best, others := s.bestOther(e, all)
@@ -56,7 +56,7 @@ func (s *Service) breaks(e *Endpoint, all []member, now time.Time) bool {
 		// next one.
 		return false
 	}
-	return others > 0 && rules.standsOut(own, best, e.streak.all(), s.circuit.errors)
+	return others > 0 && rules.standsOut(own, best, e.streak.all(), s.breaker.errors)
 }
 
 // bestOther returns the record of the available endpoint, other than e, that fails least, and how many there are. s.mu
@@ -76,17 +76,20 @@ func (s *Service) bestOther(e *Endpoint, all []member) (best record, others int)
 
 // othersFail reports whether even the best of the other endpoints fails so often that a failure of e says nothing.
 func (s *Service) othersFail(e *Endpoint) bool {
+	if !s.detectsOutliers() {
+		return false
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	best, _ := s.bestOther(e, s.endpoints())
-	return best.bad > 0 && float64(best.bad) >= s.circuit.breaker.share*float64(best.requests)
+	return best.bad > 0 && float64(best.bad) >= s.breaker.outliers.share*float64(best.requests)
 }
 
 // record is how an endpoint has responded within the window.
 type record struct{ requests, bad int }
 
-// usual returns the share of bad responses that is to be expected: Laplace's estimate and its standard error, so that few
-// requests without a failure prove little.
+// usual returns the share of bad responses that is to be expected: Laplace's estimate and its standard error, so that
+// few requests without a failure prove little.
 func (r record) usual() float64 {
 	n := float64(r.requests + 2)
 	share := float64(r.bad+1) / n
@@ -95,7 +98,7 @@ func (r record) usual() float64 {
 
 // standsOut reports whether an endpoint fails clearly more often than another one. inRow is the number of its latest
 // bad responses in a row.
-func (b *breakerRules) standsOut(own, other record, inRow, errors int) bool {
+func (o *outlierRules) standsOut(own, other record, inRow, errors int) bool {
 	if inRow >= errors {
 		// How many such series would there be if it failed as often as the other one?
 		expected := float64(max(own.requests, inRow)) * math.Pow(other.usual(), float64(inRow))
@@ -103,7 +106,7 @@ func (b *breakerRules) standsOut(own, other record, inRow, errors int) bool {
 			return true
 		}
 	}
-	if own.requests < b.requests || float64(own.bad) < b.share*float64(own.requests) || other.requests == 0 {
+	if own.requests < o.requests || float64(own.bad) < o.share*float64(own.requests) || other.requests == 0 {
 		return false
 	}
 	both := record{own.requests + other.requests, own.bad + other.bad}
@@ -111,8 +114,8 @@ func (b *breakerRules) standsOut(own, other record, inRow, errors int) bool {
 		2*(own.logLikelihood()+other.logLikelihood()-both.logLikelihood()) > clearDifference
 }
 
-// clearDifference is the value of the G-test (Sokal and Rohlf 1981) from which two endpoints differ: chance alone exceeds
-// it once in two thousand comparisons.
+// clearDifference is the value of the G-test (Sokal and Rohlf 1981) from which two endpoints differ: chance alone
+// exceeds it once in two thousand comparisons.
 const clearDifference = 12
 
 // logLikelihood returns the logarithm of how likely r is if the share of bad responses is the one that it has.

@@ -3,7 +3,7 @@ package upstream
 import "testing"
 
 func TestWhichEndpointStandsOut(t *testing.T) {
-	rules := breakerRules{share: 0.25, requests: 20}
+	rules := outlierRules{share: 0.25, requests: 20}
 	for name, c := range map[string]struct {
 		own, other record
 		inRow      int

@@ -148,7 +148,7 @@ func (r *Registry) remove(e *Endpoint) {
 
 // startUsing activates e for s. r.mu is held.
 func (r *Registry) startUsing(e *Endpoint, s *Service) {
-	e.onDemand = s.discovered && s.health == nil && s.circuit == nil
+	e.onDemand = s.discovered && s.health == nil && s.breaker == nil
 	if !e.onDemand || !e.isQuiet() {
 		r.activate(e)
 	}

@@ -331,7 +331,10 @@ func TestAPassedCheckEndsAnEjection(t *testing.T) {
 		if e.status(1).Ejections == 0 {
 			t.Fatal("it was not ejected")
 		}
-		testkit.Await(t, "the endpoint is healthy", func() bool { return e.status(1).State == Healthy })
+		testkit.Await(t, "the endpoint is healthy", func() bool {
+			passTrials(s)
+			return e.status(1).State == Healthy
+		})
 	}
 }
 

@@ -22,7 +22,7 @@ type Service struct {
 	members atomic.Pointer[[]member] // see listed
 	group   *group
 	health  *conf.Health
-	circuit *circuitRules // nil: circuits never open
+	breaker *breaker // nil: circuits never open
 	conns   int
 	idle    int
 	keep    time.Duration // 0: as the upstream announces, or the default
@@ -53,7 +53,7 @@ type table struct {
 	members        []member
 	turns          []uint16  // indexes into members, in smooth weighted order
 	backups        *table    // for requests that have tried all members; nil: none, or they are the members
-	trials         []member  // get a few requests, before any member does
+	trials         []member  // half-open: they get a few requests, before any member does
 	panic          bool      // no endpoint was available
 	allOpen        bool      // there are no members: no endpoint is listed, or a breaker has opened all circuits
 	retryAt        time.Time // with allOpen: when the next trial begins
@@ -70,7 +70,7 @@ func newService(name string, c conf.Service, g *group, endpoint func(identity) (
 	}
 	s := &Service{
 		name: name, balance: balance(b), affine: balance(b) == hashed || c.Sticky != nil, group: g,
-		health: c.Health, circuit: compileCircuit(&c),
+		health: c.Health, breaker: compileBreaker(&c),
 		conns: c.MaxConns, idle: c.MaxIdle, keep: c.Timeout.Keepalive.Std(), host: c.Host,
 		discovered: c.Discovered, identity: identity{service: name, protocol: c.Protocol},
 	}
@@ -113,8 +113,8 @@ func (s *Service) endpoints() []member {
 
 // rebuild builds the table from the state of the endpoints.
 //
-// With a breaker, only endpoints with a closed circuit are in the table. The following is about these, or else
-// about all.
+// Endpoints with a half-open circuit get trial requests. With outlier detection, only those with a closed circuit are
+// members, so the service fails fast when all are open. The following is about these, or else about all.
 //
 // An endpoint is available when it is healthy, not ejected and accepts connections. When none is, the table has
 // those that responded to their last health check: an ejected one may work again, and an unexpected HTTP status is
@@ -131,7 +131,12 @@ func (s *Service) rebuild() {
 		s.table.Store(&table{allOpen: true})
 		return
 	}
-	if s.hasBreaker() {
+	for _, m := range all {
+		if m.state.is(circuitHalfOpen) {
+			t.trials = append(t.trials, m)
+		}
+	}
+	if s.detectsOutliers() {
 		all = s.withClosedCircuit(all, t)
 		if len(all) == 0 {
 			s.table.Store(t)
@@ -157,14 +162,12 @@ func (s *Service) rebuild() {
 	s.table.Store(t)
 }
 
-// withClosedCircuit returns the members with a closed circuit, and enters into t what the others mean for it.
+// withClosedCircuit returns the members with a closed circuit, and notes in t when there are none.
 func (s *Service) withClosedCircuit(all []member, t *table) []member {
 	var fit []member
 	for _, m := range all {
 		if m.state.is(circuitClosed) {
 			fit = append(fit, m)
-		} else if m.state.is(circuitOnTrial) {
-			t.trials = append(t.trials, m)
 		}
 	}
 	if len(fit) > 0 {
@@ -174,7 +177,7 @@ func (s *Service) withClosedCircuit(all []member, t *table) []member {
 	now := time.Now()
 	for _, m := range all {
 		// With no endpoint left, there is nobody to protect by waiting longer each time.
-		if at := m.state.hasten(now, s.circuit.openFor); t.retryAt.IsZero() || at.Before(t.retryAt) {
+		if at := m.state.hasten(now, s.breaker.openFor); t.retryAt.IsZero() || at.Before(t.retryAt) {
 			t.retryAt = at
 		}
 	}
@@ -186,8 +189,8 @@ func (s *Service) withClosedCircuit(all []member, t *table) []member {
 // failed for this request. They are chosen again only when no other is left.
 //
 // When no endpoint is available, Pick chooses from those that responded to their last health check or were only
-// ejected. When there are none of those, it chooses from all. With a breaker it returns nil when the circuits of
-// all endpoints are open; RetryAfter then says for how long. The caller must call Do with the result.
+// ejected. When there are none of those, it chooses from all. With outlier detection it returns nil when the
+// circuits of all endpoints are open; RetryAfter then says for how long. The caller must call Do with the result.
 func (s *Service) Pick(hash uint64, tried *Tried) *Endpoint {
 	t := s.table.Load()
 	for _, m := range t.trials {

@@ -192,6 +192,7 @@ func TestEjection(t *testing.T) {
 			t.Errorf("states %s %s: at most half may be ejected", state(1), state(2))
 		}
 		time.Sleep(10*time.Second + 2*tick)
+		passTrials(s)
 		if state(0) != Healthy || state(1) != Healthy {
 			t.Error("not readmitted")
 		}
@@ -203,6 +204,7 @@ func TestEjection(t *testing.T) {
 				t.Errorf("ejected for %v, want %v", got, want*time.Second)
 			}
 			time.Sleep(want*time.Second + 2*tick)
+			passTrials(s)
 		}
 		time.Sleep(101 * time.Second) // it worked for long enough, so the duration is the base again
 		fail(0, 3)
@@ -213,6 +215,18 @@ func TestEjection(t *testing.T) {
 			t.Errorf("%d ejections counted, want 7", n)
 		}
 	})
+}
+
+// passTrials gives a good response to each request that the half-open circuits of s admit.
+func passTrials(s *Service) {
+	for _, m := range s.endpoints() {
+		for m.state.admit() {
+			var in Response
+			in.open(m.Endpoint)
+			m.noteStatus(in.number, http.StatusOK)
+			in.countDone()
+		}
+	}
 }
 
 func TestTheLastEndpointIsNeverEjected(t *testing.T) {

@@ -18,7 +18,7 @@ type ServiceStatus struct {
 const (
 	Healthy   = "healthy"   // or not checked
 	Unhealthy = "unhealthy" // its checks fail, or it does not accept connections
-	Ejected   = "ejected"   // its circuit is open, or on trial
+	Ejected   = "ejected"   // its circuit is open or half-open
 )
 
 // EndpointStatus is the current state of an endpoint.

@@ -25,8 +25,11 @@ func (e *Endpoint) noteStatus(number uint64, status int) {
 		}
 	case status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout:
 		e.addFailure(number, "status "+http.StatusText(status))
-	default:
-		e.addFault(number, "status "+http.StatusText(status), oneFault, verdictFaulty)
+	case e.state.owner.Load().counts5xx():
+		e.faults.Add(1)
+		e.addBad(number, "status "+http.StatusText(status), oneFault, verdictFaulty)
+	case !e.streak.none():
+		e.noteGood(number)
 	}
 }
 
@@ -38,8 +41,9 @@ func (e *Endpoint) noteFailure(number uint64, f *Error) {
 		if f.Kind == Connect || f.Kind == ConnectTimeout {
 			e.noteUnreachable()
 		}
-	case f.abandoned:
-		e.addFault(number, "the client gave up waiting", oneFailure, verdictFailed)
+	case f.abandoned && e.state.owner.Load().detectsOutliers():
+		e.faults.Add(1)
+		e.addBad(number, "the client gave up waiting", oneFailure, verdictFailed)
 	default:
 		e.unjudged.Add(1)
 		if !e.state.is(circuitClosed) {
@@ -64,33 +68,23 @@ func (e *Endpoint) addFailure(number uint64, reason string) {
 	e.addBad(number, reason, oneFailure, verdictFailed)
 }
 
-// addFault counts a bad response that only a breaker takes into account: how an endpoint compares with others shows
-// whether it is at fault. With a hash or a cookie it shows nothing, because others get other callers' requests.
-func (e *Endpoint) addFault(number uint64, reason string, n uint64, v verdict) {
-	owner := e.state.owner.Load()
-	if !owner.hasBreaker() || v == verdictFaulty && owner.affine {
-		if v == verdictFaulty && !e.streak.none() {
-			e.noteGood(number)
-		}
-		return
-	}
-	e.faults.Add(1)
-	e.addBad(number, reason, n, v)
-}
+// counts5xx reports whether any 5xx counts against an endpoint. Only a comparison with the others shows whether it is
+// at fault. With a hash or a cookie that shows nothing, because they get other callers' requests. s may be nil.
+func (s *Service) counts5xx() bool { return s.detectsOutliers() && !s.affine }
 
 // addBad extends the series of bad responses. When the series gets long enough to open the circuit, that happens at
 // once; the ticker looks for what else may open it.
 func (e *Endpoint) addBad(number uint64, reason string, n uint64, v verdict) {
 	e.streak.n.Add(n)
 	owner := e.noteError(reason)
-	if owner == nil || owner.circuit == nil {
+	if !owner.hasBreaker() {
 		return
 	}
 	inRow := e.streak.all()
 	switch {
 	case !e.state.is(circuitClosed):
 		e.noteTrial(number, v)
-	case inRow == owner.circuit.errors, inRow > owner.circuit.errors && owner.circuit.breaker == nil:
+	case inRow == owner.breaker.errors, inRow > owner.breaker.errors && !owner.detectsOutliers():
 		owner.consider(e, time.Now())
 	}
 }
