@@ -23,7 +23,8 @@ func (f CertificateFields) Identify(cert *x509.Certificate, now time.Time) (*Ide
 	}
 	if names := fieldOf(cert, f.Subject); len(names) > 0 {
 		if !printable(names[0], maxSubject) {
-			return nil, malformed("The field %s of the client certificate is not 1 to %d printable bytes", f.Subject, maxSubject)
+			return nil, malformed("The field %s of the client certificate is not 1 to %d printable bytes",
+				f.Subject, maxSubject)
 		}
 		id.Subject = names[0]
 	}

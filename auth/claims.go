@@ -86,7 +86,8 @@ func tenantClaim(claims map[string]any, name string) (string, *Error) {
 	case len(names) > 1:
 		return "", malformed("The claim %q names several tenants: the client has to ask for a token of one", name)
 	case !ValidTenant(names[0]):
-		return "", malformed("The claim %q is not 1 to %d visible characters without quotes and separators", name, maxTenant)
+		return "", malformed("The claim %q is not 1 to %d visible characters without quotes and separators",
+			name, maxTenant)
 	}
 	return names[0], nil
 }

@@ -63,8 +63,8 @@ func (d *Domains) Find(host string) (Domain, bool) {
 // errOtherDomain refuses a caller at the domain of another tenant.
 var errOtherDomain = forbidden(ReasonTenantMismatch, "The credential belongs to another tenant than this domain")
 
-// Admit returns the identity of a caller at the domain. An anonymous caller is a visitor of the domain's tenant, and one
-// of another tenant is refused. A credential without a tenant gets none, because clients choose the host. With an
+// Admit returns the identity of a caller at the domain. An anonymous caller is a visitor of the domain's tenant, and
+// one of another tenant is refused. A credential without a tenant gets none, because clients choose the host. With an
 // error, the identity is that of a visitor.
 func (d Domain) Admit(id *Identity) (*Identity, error) {
 	switch {

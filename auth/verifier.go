@@ -145,7 +145,8 @@ func (v *Verifier) choose(t *signedToken) (*trustedIssuer, *Error) {
 		return nil, invalidToken(ReasonCritical, "The token needs a header extension that is not supported", nil)
 	}
 	if typ := t.header.typ; !tokenType(typ) {
-		return nil, invalidToken(ReasonTokenType, "The token is not an access token", fmt.Errorf("typ is %s", shown(typ)))
+		return nil, invalidToken(ReasonTokenType, "The token is not an access token",
+			fmt.Errorf("typ is %s", shown(typ)))
 	}
 	candidates := v.issuersOf(t.claims)
 	if len(candidates) == 0 {

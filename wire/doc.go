@@ -1,5 +1,5 @@
-// Package wire has no code. The packages below it speak HTTP on connections. They know nothing of routes, tenants or the
-// configuration: package proxy is their handler, and proxy/upstream their client.
+// Package wire has no code. The packages below it speak HTTP on connections. They know nothing of routes, tenants or
+// the configuration: package proxy is their handler, and proxy/upstream their client.
 //
 //	connlimit   limits of connections, and the PROXY protocol
 //	httpserver  the server: accepts connections, speaks TLS and HTTP/1.1

@@ -161,8 +161,7 @@ func appendFraming(b []byte, out *Request) (_ []byte, lines int) {
 	case out.BodyLength < 0:
 		b = append(b, "Transfer-Encoding: chunked\r\n"...)
 		lines++
-	case out.Method == http.MethodPost || out.Method == http.MethodPut || out.Method == http.MethodPatch, // RFC 9110 §8.6
-		out.field("Content-Length") != nil:
+	case expectsContent(out.Method), out.field("Content-Length") != nil:
 		b = append(b, "Content-Length: 0\r\n"...)
 		lines++
 	}
@@ -186,6 +185,11 @@ func appendFraming(b []byte, out *Request) (_ []byte, lines int) {
 		return append(b, "Connection: TE\r\nTE: trailers\r\n"...), lines + 2
 	}
 	return b, lines
+}
+
+// expectsContent reports whether a request with this method has a Content-Length even if it is empty (RFC 9110 §8.6).
+func expectsContent(method string) bool {
+	return method == http.MethodPost || method == http.MethodPut || method == http.MethodPatch
 }
 
 // wantsTrailers reports whether the client accepts trailers.

@@ -96,7 +96,7 @@ func (p *pool) limit(conns, idle int, keep time.Duration) {
 type idleUse uint8
 
 const (
-	forRepeatable idleUse = iota // a request that can be sent again if the upstream closes the connection at that moment
+	forRepeatable idleUse = iota // a request that can be sent again if the upstream closes the connection just then
 	forUnrepeatable
 	forAny
 )

@@ -266,7 +266,8 @@ func failure(err error, cause Kind, why error, slow bool) *Error {
 
 // WriteTo writes the rest of the body to w. A body that has arrived with its head is written in one call. If w has a
 // method FlushError() error or Flush(), w is flushed whenever the upstream pauses within the body. It is also flushed
-// before the first byte, unless that follows the head at once. The error is an *[Error] when the upstream is at fault, else that of w.
+// before the first byte, unless that follows the head at once. The error is an *[Error] when the upstream is at
+// fault, else that of w.
 func (in *Response) WriteTo(w io.Writer) (written int64, err error) {
 	if in.err != nil {
 		return 0, eofIsNil(in.err)

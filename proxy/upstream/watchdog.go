@@ -16,7 +16,7 @@ const tick = 25 * time.Millisecond
 type exchangeState uint32
 
 const (
-	sending    exchangeState = iota // the request body is being sent: Idle applies; Header, too, if the upstream reads nothing
+	sending    exchangeState = iota // the body is being sent: Idle applies, and Header if the upstream reads nothing
 	awaiting                        // the request is complete, without a response yet: Header and the deadline apply
 	receiving                       // the response, or a tunnel, is transferring data: Idle applies
 	delivering                      // the client is reading a part of the response: no timeout applies

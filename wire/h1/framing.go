@@ -45,7 +45,9 @@ func requestFraming(minor, codings int, coding string, lengths int, length strin
 //
 // A Transfer-Encoding overrides a length. It also counts in HTTP/1.0, where the connection must then end with
 // the response (§6.1).
-func responseFraming(method string, status, minor, codings int, coding string, lengths int, length string) (Framing, error) {
+func responseFraming(
+	method string, status, minor, codings int, coding string, lengths int, length string,
+) (Framing, error) {
 	if codings > 0 {
 		minor, lengths = 1, 0
 	}

@@ -70,7 +70,8 @@ func ParseRequest(head []byte, m *Request, limits Limits) error {
 
 // errProxyHeader helps the operator of a load balancer that sends version 1 of the PROXY protocol to a listener
 // which does not expect it.
-var errProxyHeader = bad("a PROXY protocol header came in place of a request: the listener needs proxy_protocol and trusted_proxies")
+var errProxyHeader = bad("a PROXY protocol header came in place of a request: " +
+	"the listener needs proxy_protocol and trusted_proxies")
 
 // requestLine checks "method SP target SP version" (RFC 9112 §3), with exactly one space in each place. It
 // returns where the method and the target end.

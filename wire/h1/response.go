@@ -85,7 +85,7 @@ func (r *Response) mergeLengths() {
 }
 
 // statusLine parses "version SP status SP [reason]" (RFC 9112 §4), and returns where the reason begins. Like nginx and
-// HAProxy, it accepts more spaces, none before a missing reason, and a later version, as stubs and old proxies write it.
+// HAProxy, it accepts more spaces, none before a missing reason, and a later version, as stubs and old proxies do.
 func (r *Response) statusLine(line []byte) (reasonAt int, err error) {
 	named, rest, _ := bytes.Cut(line, []byte{' '})
 	r.Minor, err = version(named)

@@ -85,5 +85,6 @@ func AppendTrailerField(dst []byte, name string, values []string) []byte {
 	return dst
 }
 
-// ValidTarget reports whether s can be sent as a request target: not empty, and without spaces, control characters and #.
+// ValidTarget reports whether s can be sent as a request target: not empty, and without spaces, control characters
+// and #.
 func ValidTarget(s string) bool { return len(s) > 0 && allOf(s, classTarget) }

@@ -17,8 +17,8 @@
 //  1. A head passes package h1, like one of HTTP/1.1. So both versions have the same rules, and the gateway knows
 //     one form of a request.
 //  2. At most maxStreams handlers run for a connection, with those of reset streams.
-//  3. What a client can make the server store has a limit: heads, unread bodies (connWindow), acknowledgements of control
-//     frames, output (outBytes), queued streams.
+//  3. What a client can make the server store has a limit: heads, unread bodies (connWindow), acknowledgements of
+//     control frames, output (outBytes), queued streams.
 //  4. A stream is reused only when its handler has returned normally, and no longer stands in Conn.streams.
 //  5. When Serve has returned, every goroutine of the connection has ended.
 //

@@ -198,7 +198,10 @@ func (s *stream) callHandler() (returned bool) {
 	return c.Call(c.Handler, &s.w, &s.HTTP)
 }
 
-var errHeadTooLarge = &h1.Error{Status: http.StatusRequestHeaderFieldsTooLarge, Reason: "the header section is too large"}
+var errHeadTooLarge = &h1.Error{
+	Status: http.StatusRequestHeaderFieldsTooLarge,
+	Reason: "the header section is too large",
+}
 
 // refuse responds to a request whose head is refused.
 func (s *stream) refuse(err error) (returned bool) {

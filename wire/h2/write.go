@@ -8,8 +8,8 @@ import (
 const (
 	// outBytes is how much data may wait for the writer. A stream that has more waits.
 	outBytes = 64 << 10
-	// maxPending is how many acknowledgements of control frames may wait. A client that causes more and does not read them
-	// is disconnected.
+	// maxPending is how many acknowledgements of control frames may wait. A client that causes more and does not
+	// read them is disconnected.
 	maxPending = 1000
 )
 
