@@ -7,6 +7,7 @@
 //	crs           the Core Rule Set on Coraza, with a limit of work
 //	prefilter     excludes rules that cannot match a request, so that most requests need no engine
 //	dfa, seclang  automata and the rule language, for prefilter
+//	transform     the transformations of rules, for prefilter
 //	openapi       checks requests against the document of a service
 //	event         the security log
 package waf

@@ -239,9 +239,7 @@ func (c *compiler) transactionLink(include []seclang.Target, l *seclang.Rule) (s
 			return nil, errors.New("it looks at the transaction variable " + t.Key)
 		}
 		for _, step := range chain {
-			if out, _, err := step.apply(value); err == nil {
-				value = out
-			}
+			value, _ = step.apply(value)
 		}
 		if matched, _ := op.test(value, math.MaxInt); matched {
 			return nil, errors.New("it looks at the transaction variable " + t.Key + ", which is " + value)

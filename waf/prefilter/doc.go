@@ -21,7 +21,7 @@
 //
 //  1. When the engine reports a rule, that rule was a candidate. A rule with an unknown operator, transformation or
 //     variable always is one.
-//  2. The transformations are the engine's own, and the operators use the same libraries.
+//  2. The transformations return what the engine's do (package transform), and the operators use the same libraries.
 //  3. The cache knows a value only under a keyed 128-bit hash. Each program has its own cache.
 //  4. A program is immutable. A [Scan] belongs to one goroutine.
 //

@@ -18,8 +18,8 @@ func matchesStepByStep(l *link, holds func(string) bool, value string) bool {
 		if l.each && holds(value) {
 			return true
 		}
-		out, changed, err := step.apply(value)
-		if err == nil && (changed || !l.each) {
+		out, changed := step.apply(value)
+		if changed || !l.each {
 			value = out
 		}
 	}

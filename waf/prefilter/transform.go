@@ -3,23 +3,13 @@ package prefilter
 import (
 	"strings"
 	"unicode"
-	_ "unsafe" // for go:linkname
 
-	_ "github.com/corazawaf/coraza/v3/experimental/plugins" // links the transformations
-	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
-
-	"sluice/internal/must"
+	"sluice/waf/transform"
 )
 
-// engineTransformation returns one of the engine's transformations. The engine has an interface to add one, but none
-// to get one, and copies could come to differ from them.
-//
-//go:linkname engineTransformation github.com/corazawaf/coraza/v3/internal/transformations.GetTransformation
-func engineTransformation(name string) (plugintypes.Transformation, error)
-
-// transformation is one of the engine's.
+// transformation is a step of a rule's chain.
 type transformation struct {
-	apply plugintypes.Transformation
+	apply transform.Func
 	minds trait // the traits without which the text stays the same
 }
 
@@ -47,7 +37,7 @@ var transformations = func() map[string]*transformation {
 	m := make(map[string]*transformation)
 	for names, traits := range minds {
 		for name := range strings.FieldsSeq(names) {
-			m[name] = &transformation{must.Get(engineTransformation(name)), traits}
+			m[name] = &transformation{transform.Named(name), traits}
 		}
 	}
 	return m
@@ -64,7 +54,7 @@ var (
 const sparedBytes = 512
 
 // spares reports whether the chain goes on with the same text, although that has traits which t minds. These are the
-// cases that ordinary texts meet, and in which the engine's function would copy them. each: the chain only takes a
+// cases that ordinary texts meet, and in which the transformation would copy them. each: the chain only takes a
 // result that is reported as a change.
 func (t *transformation) spares(text *textState, each bool) bool {
 	if len(text.s) > sparedBytes {

@@ -23,7 +23,7 @@ func TestTransformationsChangeOnlyTextsWithTheirTraits(t *testing.T) {
 			traits |= traitOf[s[i]]
 		}
 		for name, step := range transformations {
-			if got, _, _ := step.apply(s); got != s && step.minds&traits == 0 {
+			if got, _ := step.apply(s); got != s && step.minds&traits == 0 {
 				t.Fatalf("%s makes %q of %q, which has none of its traits", name, got, s)
 			}
 		}

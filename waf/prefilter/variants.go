@@ -20,7 +20,7 @@ type textState struct {
 // text returns the text itself. A text in lower case is only made when an operator or a transformation reads it.
 func (t *textState) text() string {
 	if t.pending != nil {
-		t.s, _, _ = t.pending.apply(t.s)
+		t.s, _ = t.pending.apply(t.s)
 		t.pending = nil
 	}
 	return t.s
@@ -92,7 +92,8 @@ func (s *Scan) transform(t *transformation, from int) (o outcome, within bool) {
 		o.to, o.noticed = len(s.texts), true
 		lower := s.addText(source.s, source.traits&^hasUpper)
 		lower.pending, lower.like = t, source.like
-	} else if out, changed, err := t.apply(source.text()); err == nil { // the engine skips a step that fails
+	} else {
+		out, changed := t.apply(source.text())
 		o.to, o.noticed = s.indexOf(out, from), changed
 	}
 	s.texts[from].became = append(s.texts[from].became, o)
