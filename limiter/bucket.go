@@ -119,7 +119,8 @@ func (b *bucket) take(r *Rule, now Instant, c int64, commit bool, d *Decision) (
 		}
 		v = refused
 		if got == gotReserved {
-			if v = taken; commit {
+			v = taken
+			if commit {
 				b.use(now, c)
 			}
 		}
@@ -266,7 +267,8 @@ func (b *bucket) advance(r *Rule, now Instant, reports bool) (tick core.Stamp, u
 		// swaps the word in time, and its use is moved into the log below, or finds the word changed.
 		b.rule.Store(r)
 		b.refusedUntil.Store(0)
-		if restamped = !old.sameTicks(r); restamped {
+		restamped = !old.sameTicks(r)
+		if restamped {
 			used = b.convert(old, r, now, reports)
 		}
 	}
@@ -301,10 +303,13 @@ func (b *bucket) convert(old, r *Rule, now Instant, reports bool) (used int64) {
 func (b *bucket) roll(r *Rule, present core.Stamp, reports bool) (tick core.Stamp, used int64, restamped bool) {
 	for {
 		w := b.word.Load()
-		tick, spent := present, tickIn(w, present)
+		tick := present
+		spent := tickIn(w, present)
 		setBack := false
-		if ahead := spent - present; present.Before(spent) {
-			if setBack = ahead > r.slack(); setBack {
+		if present.Before(spent) {
+			ahead := spent - present
+			setBack = ahead > r.slack()
+			if setBack {
 				spent = present
 			} else {
 				tick = spent
@@ -313,12 +318,14 @@ func (b *bucket) roll(r *Rule, present core.Stamp, reports bool) (tick core.Stam
 		if !b.word.CompareAndSwap(w, wordOf(tokensIn(w), 0, tick)) {
 			continue
 		}
-		if restamped = setBack && r.fixed; restamped {
+		restamped = setBack && r.fixed
+		if restamped {
 			// The wall clock was set back by more than a window. What is used counts in the window that the
 			// clock shows now.
 			b.account.Log.Restamp(present + 1)
 		}
-		if used = pendingIn(w); used > 0 {
+		used = pendingIn(w)
+		if used > 0 {
 			// A use during a tick happened before the tick ended.
 			b.account.Use(spent+1, used, b.maxRuns(reports))
 		}

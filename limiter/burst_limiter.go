@@ -110,7 +110,10 @@ func (l *burstLimiter) ask() { l.askFor(burstKey(l.b.key), l) }
 
 // idle reports whether the part can be forgotten; a nil one can. mu is held.
 func (l *burstLimiter) idle() bool {
-	return l == nil || !l.registered && !l.asked && l.waiting == 0 && l.share == 0 && l.debt == 0
+	if l == nil {
+		return true
+	}
+	return !l.registered && !l.asked && l.waiting == 0 && l.share == 0 && l.debt == 0
 }
 
 // mayAsk reports whether asking for a larger part makes sense. mu is held.

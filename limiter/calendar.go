@@ -45,7 +45,9 @@ func (r *Rule) nextPeriod(now Instant) *Rule {
 	was := c.present.Load()
 	begins, ends := c.period.Bounds(time.Unix(0, now.UnixNS), c.zone)
 	p := *r
-	p.calendar, p.beginsNS, p.endsNS = nil, begins.UnixNano(), ends.UnixNano()
+	p.calendar = nil
+	p.beginsNS = begins.UnixNano()
+	p.endsNS = ends.UnixNano()
 	p.digest = digest(r.id + "\x00" + c.period.String() + begins.Format(time.DateOnly))
 	p.window = ends.Sub(begins) + periodSlack
 	p.finish()

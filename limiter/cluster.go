@@ -130,7 +130,8 @@ func (c *leaseClient) report() {
 		}
 		n.up, n.reported = true, n.reported[:0]
 		if eviction := c.redis.Evicts(); eviction != n.evictionPolicy {
-			if n.evictionPolicy = eviction; eviction != "" {
+			n.evictionPolicy = eviction
+			if eviction != "" {
 				c.options.Logger.Warn("redis may throw away quotas, which then begin anew: set maxmemory-policy noeviction",
 					"policy", eviction)
 			}

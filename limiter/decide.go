@@ -64,37 +64,49 @@ func (l *Limiter) Decide(now Instant, charges []Charge, d *Decision) {
 // decide is Decide in this process. It returns false, and has taken nothing, when the buckets have moved to
 // another process; and with onlyRefuse, when the request may fit.
 func (l *Limiter) decide(now Instant, charges []Charge, d *Decision, onlyRefuse bool) bool {
-	d.N, d.WouldRefuse, d.Zone, d.Admitted, d.moved, d.waited = len(charges), 0, Green, true, false, 0
+	d.N = len(charges)
+	d.WouldRefuse = 0
+	d.Zone = Green
+	d.Admitted = true
+	d.moved = false
+	d.waited = 0
 	if len(charges) == 0 {
-		d.Tightest, d.Limit, d.Remaining, d.ResetUnixSec, d.RetryAfter = -1, 0, 0, 0, 0
+		d.Tightest = -1
+		d.Limit = 0
+		d.Remaining = 0
+		d.ResetUnixSec = 0
+		d.RetryAfter = 0
 		return true
 	}
-	var steps [MaxCharges]step
+	var room [MaxCharges]step
+	steps := room[:len(charges)]
 	count := &l.keys.shard(charges[0].Key).count
 
 	switch {
-	case !l.precheck(now, charges, steps[:len(charges)], d, count), onlyRefuse && l.addressRefuses(now, charges):
+	case !l.precheck(now, charges, steps, d, count), onlyRefuse && l.addressRefuses(now, charges):
 		d.Admitted, d.Zone = false, Red
 	case onlyRefuse:
 		return false
-	case !l.acquire(now, charges, steps[:len(charges)], d, count):
+	case !l.acquire(now, charges, steps, d, count):
 		d.Admitted = false
 	}
 	if d.moved {
-		l.rollBack(now, charges, steps[:len(charges)])
+		l.rollBack(now, charges, steps)
 		return false
 	}
 	if d.Admitted {
-		commitAll(now, charges, steps[:len(charges)], d)
+		commitAll(now, charges, steps, d)
 		if l.leases != nil {
-			noteUses(steps[:len(charges)])
+			noteUses(steps)
 		}
 	} else {
-		l.rollBack(now, charges, steps[:len(charges)])
-		l.fillRefused(now, charges, steps[:len(charges)], d)
+		l.rollBack(now, charges, steps)
+		l.fillRefused(now, charges, steps, d)
 	}
 	for i := range charges {
-		if d.Quotas[i].Zone, d.Quotas[i].Held = steps[i].zone, 0; charges[i].Hold.ID != 0 {
+		d.Quotas[i].Zone = steps[i].zone
+		d.Quotas[i].Held = 0
+		if charges[i].Hold.ID != 0 {
 			l.noteHold(now, &charges[i], &steps[i], &d.Quotas[i])
 		}
 	}
@@ -112,16 +124,21 @@ func (l *Limiter) decide(now Instant, charges []Charge, d *Decision, onlyRefuse 
 func (l *Limiter) precheck(now Instant, charges []Charge, steps []step, d *Decision, count *counters) bool {
 	pass := true
 	for i := range charges {
-		ch, s, q := &charges[i], &steps[i], &d.Quotas[i]
-		s.cost, q.Unanswered = ch.least(), false
+		ch := &charges[i]
+		s := &steps[i]
+		q := &d.Quotas[i]
+		s.cost = ch.least()
+		q.Unanswered = false
 		if ch.Key.ofAddress() {
 			continue
 		}
-		if s.bucket = l.keys.find(ch.Key); s.bucket == nil {
+		s.bucket = l.keys.find(ch.Key)
+		if s.bucket == nil {
 			if s.cost == 0 {
 				continue
 			}
-			if d.moved = !l.addBucket(s, ch, now, count); d.moved {
+			d.moved = !l.addBucket(s, ch, now, count)
+			if d.moved {
 				return false
 			}
 		}
@@ -154,11 +171,15 @@ func (l *Limiter) precheck(now Instant, charges []Charge, steps []step, d *Decis
 // addBucket sets the bucket of s, and adds it to the table if needed. It returns false when the table is
 // closed.
 func (l *Limiter) addBucket(s *step, ch *Charge, now Instant, count *counters) bool {
-	var own bool
-	if s.bucket, own = l.keys.getOrAdd(ch.Key, ch.Rule, now); !own && s.bucket != nil {
+	b, own := l.keys.getOrAdd(ch.Key, ch.Rule, now)
+	s.bucket = b
+	if b == nil {
+		return false
+	}
+	if !own {
 		count.overflowed.Add(1)
 	}
-	return s.bucket != nil
+	return true
 }
 
 // acquire reserves the tokens of every charge: quotas first, because they can be put back exactly, then
@@ -187,59 +208,70 @@ func (l *Limiter) acquire(now Instant, charges []Charge, steps []step, d *Decisi
 		}
 		burst = burst || ch.Rule.intervalNS > 0
 	}
-	if address {
-		for i := range charges {
-			ch, s, q := &charges[i], &steps[i], &d.Quotas[i]
-			if !ch.Key.ofAddress() {
-				continue
-			}
-			if ch.Hold.Tokens > s.cost && s.cost > 0 {
-				l.addresses.charge(ch.Rule, ch.Key, now, 0, 0, false, q)
-				s.cost = max(s.cost, min(ch.Hold.Tokens, q.Remaining))
-			}
-			rc, ok, evicted := l.addresses.charge(ch.Rule, ch.Key, now, s.cost, max(0, ch.Cost), s.cost > 0, q)
-			if evicted {
-				count.evicted.Add(1)
-			}
-			s.state = answered
-			if d.moved = !ok && q.Limit == 0; d.moved {
-				return false
-			}
-			switch {
-			case s.cost == 0:
-			case ok:
-				s.receipt, s.state = rc, charged
-			case ch.Shadow:
-				s.zone = Red
-				d.WouldRefuse |= 1 << i
-			default:
-				s.zone, d.Zone = Red, Red
-				return false
-			}
+	if address && !l.chargeAddresses(now, charges, steps, d, count) {
+		return false
+	}
+	return !burst || takeBursts(now, charges, steps, d)
+}
+
+// chargeAddresses is the part of acquire for the limits of addresses.
+func (l *Limiter) chargeAddresses(now Instant, charges []Charge, steps []step, d *Decision, count *counters) bool {
+	for i := range charges {
+		ch, s := &charges[i], &steps[i]
+		if !ch.Key.ofAddress() {
+			continue
+		}
+		q := &d.Quotas[i]
+		if ch.Hold.Tokens > s.cost && s.cost > 0 {
+			l.addresses.charge(ch.Rule, ch.Key, now, 0, 0, false, q)
+			s.cost = max(s.cost, min(ch.Hold.Tokens, q.Remaining))
+		}
+		rc, ok, evicted := l.addresses.charge(ch.Rule, ch.Key, now, s.cost, max(0, ch.Cost), s.cost > 0, q)
+		if evicted {
+			count.evicted.Add(1)
+		}
+		s.state = answered
+		d.moved = !ok && q.Limit == 0
+		if d.moved {
+			return false
+		}
+		switch {
+		case s.cost == 0:
+		case ok:
+			s.receipt, s.state = rc, charged
+		case ch.Shadow:
+			s.zone = Red
+			d.WouldRefuse |= 1 << i
+		default:
+			s.zone, d.Zone = Red, Red
+			return false
 		}
 	}
-	if burst {
-		for i := range charges {
-			ch, s := &charges[i], &steps[i]
-			if s.state != reserved || ch.Rule.intervalNS == 0 {
-				continue
-			}
-			ok, asked := s.takeBurst(ch.Rule, now, ch.Cost, d)
-			if asked {
-				s.zone, d.Zone = Amber, Amber
-			}
-			if ok {
-				continue
-			}
-			// Without a cluster, this happens only when another request came between precheck and here.
-			s.bucket.putBack(now, s.cost)
-			if !asked {
-				s.zone = Red
-			}
-			if !fail(i, ch, s, d) {
-				d.Zone = s.zone
-				return false
-			}
+	return true
+}
+
+// takeBursts is the part of acquire for burst limits.
+func takeBursts(now Instant, charges []Charge, steps []step, d *Decision) bool {
+	for i := range charges {
+		ch, s := &charges[i], &steps[i]
+		if s.state != reserved || ch.Rule.intervalNS == 0 {
+			continue
+		}
+		ok, asked := s.takeBurst(ch.Rule, now, ch.Cost, d)
+		if asked {
+			s.zone, d.Zone = Amber, Amber
+		}
+		if ok {
+			continue
+		}
+		// Without a cluster, this happens only when another request came between precheck and here.
+		s.bucket.putBack(now, s.cost)
+		if !asked {
+			s.zone = Red
+		}
+		if !fail(i, ch, s, d) {
+			d.Zone = s.zone
+			return false
 		}
 	}
 	return true
@@ -264,7 +296,8 @@ func (l *Limiter) reserve(s *step, ch *Charge, now Instant, commit bool, d *Deci
 			granted, v := false, taken
 			w, granted, v = s.bucket.take(ch.Rule, now, s.cost, commit, d)
 			if v == dropped {
-				if d.moved = !l.addBucket(s, ch, now, count); d.moved {
+				d.moved = !l.addBucket(s, ch, now, count)
+				if d.moved {
 					s.state = idle
 					return false
 				}
@@ -303,7 +336,9 @@ func (s *step) takeBurst(r *Rule, now Instant, c int64, d *Decision) (ok, asked 
 // commitAll spends what was reserved, except for holds, and fills in the quotas of an admitted request.
 func commitAll(now Instant, charges []Charge, steps []step, d *Decision) {
 	for i := range charges {
-		ch, s, q := &charges[i], &steps[i], &d.Quotas[i]
+		ch := &charges[i]
+		s := &steps[i]
+		q := &d.Quotas[i]
 		switch s.state {
 		case reserved, burstTaken:
 			if ch.Hold.ID == 0 {
@@ -318,7 +353,9 @@ func commitAll(now Instant, charges []Charge, steps []step, d *Decision) {
 		}
 		tick, offsetNS := ch.Rule.at(now)
 		s.bucket.fillQuota(ch.Rule, s.word, tick, offsetNS, q)
-		q.Wait, q.BurstRefused, q.Unanswered = 0, false, false
+		q.Wait = 0
+		q.BurstRefused = false
+		q.Unanswered = false
 		if s.state == burstTaken {
 			q.BurstLimit = ch.Rule.burst
 			q.BurstRemaining = s.burstLeft
@@ -363,7 +400,8 @@ func (d *Decision) summarize(now Instant, charges []Charge) {
 	for i := range charges {
 		q, b := &d.Quotas[i], &d.Quotas[best]
 		r := charges[i].Rule
-		if q.ResetAfter = r.ResetAfter(now, q.ResetAfter); r.endsNS != 0 {
+		q.ResetAfter = r.ResetAfter(now, q.ResetAfter)
+		if r.endsNS != 0 {
 			q.Wait = min(q.Wait, q.ResetAfter)
 		}
 		if !d.Admitted && !charges[i].Shadow {
@@ -393,7 +431,9 @@ func (d *Decision) summarize(now Instant, charges []Charge) {
 	d.Limit, d.Remaining = q.Limit, q.Remaining
 	reset := q.ResetAfter
 	if !d.Admitted && q.BurstRefused {
-		d.Limit, d.Remaining, reset = q.BurstLimit, q.BurstRemaining, q.Wait
+		d.Limit = q.BurstLimit
+		d.Remaining = q.BurstRemaining
+		reset = q.Wait
 	}
 	d.ResetUnixSec = (now.UnixNS + int64(reset) + 1e9 - 1) / 1e9
 }

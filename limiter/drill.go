@@ -68,11 +68,13 @@ func (l *Limiter) drillRecord(now Instant, began int64, charges []Charge, d *Dec
 		return
 	}
 	end := drillNow()
-	took, wait := min(max(0, end-now.MonoNS), math.MaxUint32), min(max(0, end-began), math.MaxUint32)
+	took := min(max(0, end-now.MonoNS), math.MaxUint32)
+	wait := min(max(0, end-began), math.MaxUint32)
 	for i := range charges {
 		ch := &charges[i]
 		admitted := d.Admitted && d.WouldRefuse&(1<<i) == 0
-		if ch.Cost <= 0 || !d.Admitted && d.Quotas[i].Wait == 0 {
+		refusedByOther := !d.Admitted && d.Quotas[i].Wait == 0
+		if ch.Cost <= 0 || refusedByOther {
 			continue
 		}
 		w.Add(decisionlog.Record{

@@ -136,7 +136,8 @@ func (k *durableStore) checkpoint(shard int) (next int, err error) {
 	if t.closed.Load() {
 		return -1, errHandover // some buckets may have been in another process
 	}
-	if shard++; shard == numShards {
+	shard++
+	if shard == numShards {
 		shard = -1
 	}
 	return shard, nil
@@ -163,7 +164,8 @@ func (b *bucket) durable() *durableSource {
 
 func (s *durableSource) refresh(b *bucket, r *Rule, now Instant, c int64) core.Stamp {
 	tick, used, restamped := b.advance(r, now, false)
-	if s.unrecorded += used; restamped {
+	s.unrecorded += used
+	if restamped {
 		s.epoch = 0 // the next record has the whole log
 	}
 	s.collect(b)
@@ -290,7 +292,8 @@ func (s *durableSource) cancel(b *bucket) {
 // recordIdle records what has become of the tokens that were out, if anything has changed. It returns the local
 // tokens to the pool when none was spent since the last time, so that a crash costs an idle bucket nothing.
 func (s *durableSource) recordIdle(b *bucket, r *Rule, tick core.Stamp) {
-	if s.reserved > 0 || s.unrecorded == 0 && s.recordedHeld == 0 {
+	nothingOut := s.unrecorded == 0 && s.recordedHeld == 0
+	if s.reserved > 0 || nothingOut {
 		return
 	}
 	if s.unrecorded == 0 && pendingIn(b.word.Load()) == 0 {

@@ -121,7 +121,9 @@ func (r *recovery) head(b []byte) error {
 		clear(r.buckets) // keys made with another secret have no meaning
 	}
 	r.l.secret, r.secretKnown = secret, true
-	thenMono, thenClock, thenUnix := in.int64(), in.int64(), in.int64()
+	thenMono := in.int64()
+	thenClock := in.int64()
+	thenUnix := in.int64()
 	if in.Byte() != 0 {
 		r.l.keys.wasFull.Store(true)
 	}
@@ -146,11 +148,14 @@ func (r *recovery) records(b []byte) error {
 			continue
 		}
 		n := in.Uvarint()
-		if in.Bad() || n >= uint64(len(rules)) || kind != recordWhole && kind != recordUse {
+		knownKind := kind == recordWhole || kind == recordUse
+		if in.Bad() || n >= uint64(len(rules)) || !knownKind {
 			return errFormat
 		}
 		rule := rules[n]
-		key, full, held := in.key().asText(), in.Varint()+r.shift, in.Uvarint()
+		key := in.key().asText()
+		full := in.Varint() + r.shift
+		held := in.Uvarint()
 		if held > MaxRequests {
 			return errFormat
 		}
@@ -172,7 +177,9 @@ func (r *recovery) records(b []byte) error {
 		if known.log.Used()+int64(uses) > 1<<32-1 {
 			return errFormat
 		}
-		known.rule, known.full, known.held = rule, full, int64(held)
+		known.rule = rule
+		known.full = full
+		known.held = int64(held)
 		known.log.Add(core.Stamp(stamp)+ticks, uint32(uses), core.MaxRuns)
 	}
 	if in.Bad() {

@@ -103,17 +103,20 @@ const (
 // does not answer in time. Nothing may be spent in the meantime. It returns the state for the successor, in
 // parts. From then on, this node ignores messages and sends none of its own.
 func (c *leaseClient) returnAll() (state [][]byte) {
-	end, done := time.Now().Add(giveBackWithin), false
+	end := time.Now().Add(giveBackWithin)
+	done := false
 	step := func(n *lease.Node) { n.Leave(c.now()) } // this only queues the takes
 	for {
 		ctx, cancel := context.WithTimeout(context.Background(), 4*giveBackWithin)
 		err := c.withNode(ctx, step)
-		if cancel(); done || err != nil { // Run may have ended
+		cancel()
+		if done || err != nil { // Run may have ended
 			return state
 		}
 		time.Sleep(giveBackPoll)
 		step = func(n *lease.Node) {
-			if done = n.Flushed() || time.Now().After(end); done {
+			done = n.Flushed() || time.Now().After(end)
+			if done {
 				c.paused.Store(true)
 				n.ExportState(c.now(), func(part []byte) { state = append(state, part) })
 			}
@@ -211,7 +214,9 @@ func (d *Decision) unanswered(now Instant, charges []Charge) {
 	for i := range charges {
 		q := &d.Quotas[i]
 		charges[i].Rule.fillUnused(q)
-		q.Remaining, q.Wait, q.Unanswered = 0, time.Second, true
+		q.Remaining = 0
+		q.Wait = time.Second
+		q.Unanswered = true
 	}
 	d.summarize(now, charges)
 }

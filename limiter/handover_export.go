@@ -34,13 +34,15 @@ type exporter struct {
 
 // chunk makes a chunk of the records that fill appends to x.b.
 func (x *exporter) chunk(fill func()) {
-	x.b, x.rules = x.l.appendHead(make([]byte, 0, 4096), chunkVersion, x.now.MonoNS, x.clockNS), ruleNumbers{}
+	x.b = x.l.appendHead(make([]byte, 0, 4096), chunkVersion, x.now.MonoNS, x.clockNS)
+	x.rules = ruleNumbers{}
 	x.b = append(x.b, fields.Flag(x.l.keys.wasFull.Load()))
 	fill()
 	if len(x.b) == chunkHead && len(x.chunks) > 0 {
 		return // it has only a head, and the first chunk had the same one
 	}
-	if x.chunks = append(x.chunks, x.b); x.err == nil {
+	x.chunks = append(x.chunks, x.b)
+	if x.err == nil {
 		x.err = x.send(x.b)
 	}
 }
@@ -153,7 +155,8 @@ func (l *Limiter) releaseHolds() map[uint64]openHold {
 		h := &l.keys.shards[i].holds
 		h.mu.Lock()
 		for id, o := range h.open {
-			if all[id] = o; o.bucket != nil {
+			all[id] = o
+			if o.bucket != nil {
 				o.bucket.settleHold(l.clock(), o.tokens, 0)
 			}
 		}

@@ -159,7 +159,10 @@ func (r *reader) log(maxRuns int, ticks core.Stamp) []core.Run {
 	at, sum := core.Stamp(0), uint64(0)
 	for i := range count {
 		gap, n := r.Uvarint(), r.Uvarint()
-		if sum += n; n == 0 || sum > 1<<32-1 || gap > 1<<32-1 || i > 0 && (gap == 0 || gap >= 1<<30) {
+		sum += n
+		overflows := sum > 1<<32-1 || gap > 1<<32-1
+		outOfOrder := i > 0 && (gap == 0 || gap >= 1<<30)
+		if n == 0 || overflows || outOfOrder {
 			r.Fail()
 		}
 		at += core.Stamp(gap)

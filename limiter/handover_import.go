@@ -35,7 +35,9 @@ func (l *Limiter) Import(chunk []byte) error {
 			if n >= uint64(len(rules)) {
 				return errFormat
 			}
-			rule, key, full := rules[n], r.key(), r.Varint()+shift
+			rule := rules[n]
+			key := r.key()
+			full := r.Varint() + shift
 			if log := r.log(core.MaxRuns, rule.stampShift(shift)); !r.Bad() {
 				l.keys.importBucket(key.asText(), rule, now, full, log)
 			}
@@ -122,7 +124,10 @@ func (t *addresses) importAddress(k Key, unitNS, full int64, runs []core.Run) {
 
 // importHold reads a hold of another process, whose moments are shift earlier, and reserves its tokens.
 func (l *Limiter) importHold(r *reader, now Instant, shift int64) {
-	rule, key, id, tokens := l.readRule(r), r.key(), r.Uvarint(), r.Uvarint()
+	rule := l.readRule(r)
+	key := r.key()
+	id := r.Uvarint()
+	tokens := r.Uvarint()
 	o := openHold{
 		rule: rule, key: key, tokens: int64(tokens), at: Instant{MonoNS: r.Varint() + shift, UnixNS: r.Varint()},
 		inherited: l.handover.Load() == nil, // else it has come back to its own process
@@ -137,9 +142,11 @@ func (l *Limiter) importHold(r *reader, now Instant, shift int64) {
 	if !key.ofAddress() {
 		b := l.keys.ensure(key, rule, now)
 		b.mu.Lock()
-		own, before := b.rule.Load(), b.account.Held
+		own := b.rule.Load()
+		before := b.account.Held
 		b.source.overdraw(b, 0, o.tokens, false)
-		o.bucket, o.tokens = b, b.account.Held-before
+		o.bucket = b
+		o.tokens = b.account.Held - before
 		b.publishStatus(own, now)
 		b.mu.Unlock()
 	}

@@ -56,7 +56,8 @@ func (l *Limiter) Answer(question []byte) ([]byte, error) {
 			charges[i].Hold = Hold{ID: r.Uvarint(), Tokens: int64(r.Uvarint()), Whole: r.Byte() == 1, inherited: true}
 		}
 	case questionSettle:
-		charges[0].Hold.ID, cost = r.Uvarint(), int64(r.Uvarint())
+		charges[0].Hold.ID = r.Uvarint()
+		cost = int64(r.Uvarint())
 	}
 	if r.Bad() {
 		return nil, errFormat
@@ -101,14 +102,18 @@ func parseAnswer(b []byte, charges int, d *Decision) error {
 	r := reader{fields.Of(b)}
 	*d = Decision{N: charges, Admitted: r.Byte() == 1, Zone: Zone(r.Byte()), Tightest: int(r.Byte())}
 	d.WouldRefuse = r.Byte()
-	d.Limit, d.Remaining, d.ResetUnixSec, d.RetryAfter = r.Varint(), r.Varint(), r.Varint(), time.Duration(r.Varint())
+	d.Limit = r.Varint()
+	d.Remaining = r.Varint()
+	d.ResetUnixSec = r.Varint()
+	d.RetryAfter = time.Duration(r.Varint())
 	for i := range d.Quotas[:charges] {
 		d.Quotas[i] = Quota{
 			Limit: r.Varint(), Remaining: r.Varint(), ResetAfter: time.Duration(r.Varint()), Wait: time.Duration(r.Varint()),
 			BurstLimit: r.Varint(), BurstRemaining: r.Varint(),
 		}
 		flags := r.Byte()
-		d.Quotas[i].BurstRefused, d.Quotas[i].Zone = flags&1 == 1, Zone(flags>>1)
+		d.Quotas[i].BurstRefused = flags&1 == 1
+		d.Quotas[i].Zone = Zone(flags >> 1)
 		if d.Quotas[i].Zone > Red {
 			return errFormat
 		}

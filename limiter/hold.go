@@ -56,13 +56,16 @@ func (h *holds) add(id uint64, o openHold) {
 }
 
 func (h *holds) remove(id uint64) (o openHold, found bool) {
-	if o, found = h.open[id]; found {
-		delete(h.open, id)
-		if h.byKey[o.key]--; h.byKey[o.key] == 0 {
-			delete(h.byKey, o.key)
-		}
+	o, found = h.open[id]
+	if !found {
+		return o, false
 	}
-	return o, found
+	delete(h.open, id)
+	h.byKey[o.key]--
+	if h.byKey[o.key] == 0 {
+		delete(h.byKey, o.key)
+	}
+	return o, true
 }
 
 // reserveMore reserves the estimate of a hold, or else what is left of the quota. It returns false when that is no
@@ -128,7 +131,10 @@ func (l *Limiter) noteHold(now Instant, ch *Charge, s *step, q *Quota) {
 func (l *Limiter) Settle(now Instant, ch *Charge, cost int64) {
 	cost = max(0, min(cost, MaxRequests))
 	for {
-		if h := l.handover.Load(); h != nil && h.settle(ch, cost) || l.settle(now, ch, cost) {
+		if h := l.handover.Load(); h != nil && h.settle(ch, cost) {
+			return
+		}
+		if l.settle(now, ch, cost) {
 			return
 		}
 	}
@@ -148,7 +154,8 @@ func (l *Limiter) settle(now Instant, ch *Charge, cost int64) bool {
 		return true
 	}
 	for o.bucket == nil || !o.bucket.settleHold(now, o.tokens, cost) {
-		if o.bucket, _ = l.keys.getOrAdd(ch.Key, ch.Rule, now); o.bucket == nil {
+		o.bucket, _ = l.keys.getOrAdd(ch.Key, ch.Rule, now)
+		if o.bucket == nil {
 			return false
 		}
 	}

@@ -81,7 +81,8 @@ func (s *sip) word(m uint64) {
 // sum ends the message, and returns the hash.
 func (s *sip) sum() Key {
 	s.word(s.words << 59) // the length in bytes, modulo 256, in the top byte
-	v0, v1, v2, v3 := s.v0, s.v1, s.v2^0xee, s.v3
+	v0, v1 := s.v0, s.v1
+	v2, v3 := s.v2^0xee, s.v3
 	for range 4 {
 		v0, v1, v2, v3 = sipRound(v0, v1, v2, v3)
 	}

@@ -48,7 +48,9 @@ func (l *Limiter) Peek(now Instant, charges []Charge, d *Decision) {
 // the longest one is the time after which to try again.
 func (l *Limiter) fillRefused(now Instant, charges []Charge, steps []step, d *Decision) {
 	for i := range charges {
-		ch, s, q := &charges[i], &steps[i], &d.Quotas[i]
+		ch := &charges[i]
+		s := &steps[i]
+		q := &d.Quotas[i]
 		switch {
 		case s.state == answered:
 		case ch.Key.ofAddress():
@@ -97,9 +99,11 @@ func (b *bucket) fillStatus(ch *Charge, now Instant, c int64, tried bool, q *Quo
 	*q = Quota{Limit: r.limit.Tokens, ResetAfter: st.reset}
 	q.Remaining = min(max(0, tokensIn(b.word.Load())+st.free), q.Limit)
 	burst := b.burstWait(r, now, max(0, ch.Cost), q)
-	q.Wait, q.BurstRefused = max(burst, st.wait), burst > 0 && st.wait == 0
+	q.Wait = max(burst, st.wait)
+	q.BurstRefused = burst > 0 && st.wait == 0
 	if st.wait > 0 { // otherwise Unanswered is what the burst has said
-		if q.Unanswered = st.unanswered; !q.Unanswered {
+		q.Unanswered = st.unanswered
+		if !q.Unanswered {
 			q.Remaining = min(q.Remaining, max(0, c-1))
 		}
 	}

@@ -384,7 +384,9 @@ func newWaiter() any {
 // push adds a request at the end. The caller must then call await.
 func (q *waitQueue) push(c *leaseClient, cost int64) *waiter {
 	x := c.waiters.Get().(*waiter)
-	x.cost, x.next, x.queued = cost, nil, true
+	x.cost = cost
+	x.next = nil
+	x.queued = true
 	if q.last == nil {
 		q.first = x
 	} else {

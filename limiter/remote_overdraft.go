@@ -61,7 +61,9 @@ func (s *remoteSource) TakeOverdraft() (reserved, spent int64) {
 	s.b.mu.Lock()
 	defer s.b.mu.Unlock()
 	if o := s.overdraft; o != nil {
-		reserved, spent, s.overdraft = o.reserved, o.spent, nil
+		reserved = o.reserved
+		spent = o.spent
+		s.overdraft = nil
 	}
 	return reserved, spent
 }

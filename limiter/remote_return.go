@@ -102,14 +102,16 @@ func (s *remoteSource) markExhausted(r *Rule, now Instant, a lease.Answer, least
 		if a.Reset > 0 && (wait == 0 || a.Reset < wait) && least <= 1 {
 			wait = a.Reset
 		}
-		if wait == 0 || a.HeldElsewhere && a.Recall < wait {
+		recallIsSooner := a.HeldElsewhere && a.Recall < wait
+		if wait == 0 || recallIsSooner {
 			wait = min(max(a.Recall, 10*time.Millisecond), heldElsewhereFor)
 		}
 	}
 	if a.Outcome > lease.Exhausted {
 		wait = retryDelay(a)
 	}
-	s.retryNS, s.retryCost = now.MonoNS+int64(wait), 0
+	s.retryNS = now.MonoNS + int64(wait)
+	s.retryCost = 0
 	if a.Outcome == lease.Exhausted {
 		s.retryCost = int32(least) // a refusal for a cost says nothing about smaller costs
 		if least == 0 {

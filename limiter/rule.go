@@ -122,7 +122,9 @@ func (r *Rule) compileBurst(b conf.Burst) error {
 		return fmt.Errorf("burst.size: %d is outside 1 to %d, or takes longer than %v to come back at this rate",
 			size, int64(MaxRequests), MaxWindow)
 	}
-	r.burst, r.intervalNS, r.toleranceNS = size, interval, size*interval
+	r.burst = size
+	r.intervalNS = interval
+	r.toleranceNS = size * interval
 	return nil
 }
 

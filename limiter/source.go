@@ -108,7 +108,8 @@ func (localSource) release(b *bucket, n int64) { b.account.Return(n) }
 
 func (localSource) overdraw(b *bucket, tick core.Stamp, n int64, spent bool) {
 	n = max(0, min(n, MaxRequests-b.account.Log.Used())) // sums stay within 32 bits
-	if b.account.Held += n; spent {
+	b.account.Held += n
+	if spent {
 		b.source.use(b, tick+1, n)
 	}
 }

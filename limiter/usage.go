@@ -79,7 +79,8 @@ const usesPerTurn = 128
 func (l *Limiter) Uses(ctx context.Context, buckets []RuleKey) ([]int64, error) {
 	uses, keys := make([]int64, len(buckets)), make([]Key, len(buckets))
 	for i, b := range buckets {
-		if keys[i] = b.Key; l.leases == nil {
+		keys[i] = b.Key
+		if l.leases == nil {
 			uses[i] = l.Usage(b.Rule, b.Key).Used
 		}
 	}

@@ -101,15 +101,19 @@ func (h *Holder) CompleteTake(now Stamp, t Take) Take {
 	if t.Seq != h.seq || t.From != h.Self {
 		return t
 	}
-	sent, later := slices.Clone(h.log.Runs()), h.unsent
+	sent := slices.Clone(h.log.Runs())
+	later := h.unsent
 	for later > 0 && len(sent) > 0 {
 		last := &sent[len(sent)-1]
 		n := min(later, last.N)
-		if last.N, later = last.N-n, later-n; last.N == 0 {
+		last.N -= n
+		later -= n
+		if last.N == 0 {
 			sent = sent[:len(sent)-1]
 		}
 	}
-	t.Uses, t.Complete = h.uses(now, sent, reportRuns), true
+	t.Uses = h.uses(now, sent, reportRuns)
+	t.Complete = true
 	return t
 }
 
@@ -137,11 +141,13 @@ func (h *Holder) uses(now Stamp, runs []Run, parts Stamp) (uses []Uses) {
 	same := max(h.span/reportGrain, (runs[len(runs)-1].At-runs[0].At)/parts)
 	since, sum := runs[0].At, int64(0)
 	for i, r := range runs {
-		if sum += int64(r.N); i+1 < len(runs) && runs[i+1].At-since <= same {
+		sum += int64(r.N)
+		if i+1 < len(runs) && runs[i+1].At-since <= same {
 			continue
 		}
 		uses = append(uses, Uses{Age: age(now, r.At), N: sum})
-		if sum = 0; i+1 < len(runs) {
+		sum = 0
+		if i+1 < len(runs) {
 			since = runs[i+1].At
 		}
 	}

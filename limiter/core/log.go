@@ -55,7 +55,9 @@ func (l *Log) Runs() []Run { return unsafe.Slice(l.first, int(l.room))[:l.len] }
 // set makes runs the log's own.
 func (l *Log) set(runs []Run) {
 	room := min(cap(runs), math.MaxUint16)
-	l.first, l.len, l.room = unsafe.SliceData(runs), uint16(len(runs)), uint16(room)
+	l.first = unsafe.SliceData(runs)
+	l.len = uint16(len(runs))
+	l.room = uint16(room)
 }
 
 // Used is the number of uses in the log.
@@ -76,7 +78,8 @@ func (l *Log) Clear() { l.len, l.used = 0, 0 }
 // or the newest stamp when that is later, because Add never inserts before other runs. It keeps at most
 // maxRuns runs (at least 2), and allocates only while there are fewer.
 func (l *Log) Add(at Stamp, n uint32, maxRuns int) Stamp {
-	if n = min(n, math.MaxUint32-l.used); n == 0 {
+	n = min(n, math.MaxUint32-l.used)
+	if n == 0 {
 		return at
 	}
 	l.used += n
@@ -110,7 +113,8 @@ func (l *Log) Add(at Stamp, n uint32, maxRuns int) Stamp {
 // reports of several nodes interleave. When there are more than maxRuns runs, it merges the pair that delays
 // the least.
 func (l *Log) Put(at Stamp, n uint32, maxRuns int) {
-	if n = min(n, math.MaxUint32-l.used); n == 0 {
+	n = min(n, math.MaxUint32-l.used)
+	if n == 0 {
 		return
 	}
 	l.used += n
@@ -194,7 +198,8 @@ func (l *Log) Remove(at Stamp, n uint32) bool {
 // false when the log has fewer.
 func (l *Log) Leaves(n int64) (at Stamp, ok bool) {
 	for _, r := range l.Runs() {
-		if n -= int64(r.N); n <= 0 {
+		n -= int64(r.N)
+		if n <= 0 {
 			return r.At, true
 		}
 	}

@@ -46,7 +46,10 @@ func (g *Table) MergeRows(now Stamp, l Limit, rows []PortableRow, maxRuns int) {
 		row := g.find(r.Incarnation)
 		if row == nil {
 			row = g.row(r.Incarnation)
-			row.Row, row.seq, row.reclaimed, row.seen = r.Row, r.Seq, r.Reclaimed, now
+			row.Row = r.Row
+			row.seq = r.Seq
+			row.reclaimed = r.Reclaimed
+			row.seen = now
 			g.Held += r.Row.Held()
 			for _, u := range r.Uses {
 				g.put(row, now+1-u.Age, u.N, maxRuns)
@@ -66,7 +69,8 @@ func (g *Table) mergeRow(now Stamp, l Limit, row *tableRow, r *PortableRow, maxR
 	if next.Held() < 0 {
 		next.Granted = next.Used + next.Returned
 	}
-	if row.reclaimed = row.reclaimed || r.Reclaimed; row.reclaimed {
+	row.reclaimed = row.reclaimed || r.Reclaimed
+	if row.reclaimed {
 		// A dead incarnation holds nothing, so the rest counts as used.
 		next.Used = next.Granted - next.Returned
 	}

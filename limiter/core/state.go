@@ -51,20 +51,27 @@ func (g *Table) Restore(s State) error {
 			return errState
 		}
 		row := next.row(r.Incarnation)
-		row.Row, row.seq, row.seen, row.reclaimed, row.log = r.Row, r.Seq, r.Seen, r.Reclaimed, LoadLog(r.Log)
+		row.Row = r.Row
+		row.seq = r.Seq
+		row.seen = r.Seen
+		row.reclaimed = r.Reclaimed
+		row.log = LoadLog(r.Log)
 		if reply := r.Reply; reply.Seq != 0 {
 			row.reply = &reply
 		}
 		held += r.Row.Held()
 	}
-	g.Log, g.Held, g.rows = LoadLog(s.Log), held, next.rows
+	g.Log = LoadLog(s.Log)
+	g.Held = held
+	g.rows = next.rows
 	return nil
 }
 
 // rising reports whether runs can be those of a log: in the order of their stamps, and none empty.
 func rising(runs []Run) bool {
 	for i, r := range runs {
-		if r.N == 0 || i > 0 && !runs[i-1].At.Before(r.At) {
+		inOrder := i == 0 || runs[i-1].At.Before(r.At)
+		if r.N == 0 || !inOrder {
 			return false
 		}
 	}

@@ -173,8 +173,10 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 		granted = g.Grant(l, t.Want, t.Most, g.activeHolders(now, l))
 	}
 	row.Granted += granted
-	r.Granted, r.Pool = row.Granted, max(0, g.Pool(l))
-	if granted < t.Want || t.Want == 0 && granted == 0 {
+	r.Granted = row.Granted
+	r.Pool = max(0, g.Pool(l))
+	emptyShare := t.Want == 0 && granted == 0
+	if granted < t.Want || emptyShare {
 		r.Holders = g.otherHolders(t.From)
 	}
 	if granted < t.Want {

@@ -128,7 +128,8 @@ func (c *copier) resend(now Instant) {
 
 // handOn sends some copies of a leaving node to the members that will keep them when it has left.
 func (c *copier) handOn(now Instant) {
-	if c.toHandOn = min(c.toHandOn, len(c.tables.list)); c.toHandOn == 0 || len(c.peers) == 0 || c.ownersRule() {
+	c.toHandOn = min(c.toHandOn, len(c.tables.list))
+	if c.toHandOn == 0 || len(c.peers) == 0 || c.ownersRule() {
 		c.toHandOn = 0
 		return
 	}

@@ -98,7 +98,10 @@ func (n *Node) Describe(now Instant, k Key) Allocations {
 		for _, r := range t.rows(now, nil) {
 			a.Nodes = append(a.Nodes, Allocation{uint64(r.Incarnation), r.Row.Held(), r.Row.Used, r.Reclaimed})
 		}
-		a.Known, a.Limit, a.Used, a.Held = true, t.limit().Tokens, t.Log.Used(), t.Held
+		a.Known = true
+		a.Limit = t.limit().Tokens
+		a.Used = t.Log.Used()
+		a.Held = t.Held
 	}
 	return a
 }
@@ -123,7 +126,8 @@ func (n *Node) Count(now Instant, k Key) (c Count) {
 	if l := n.leases.get(k); l != nil {
 		l.sync(now)
 		c.Own = l.account.Used()
-		if c.Unreported = min(c.Own, l.account.Unreported()); l.presenting {
+		c.Unreported = min(c.Own, l.account.Unreported())
+		if l.presenting {
 			c.Unreported = 0 // most of them are in the tables of the last epoch
 		}
 	}
@@ -139,7 +143,9 @@ func (n *Node) Own(now Instant, k Key) NodeUsage {
 	own := NodeUsage{Incarnation: uint64(n.incarnation)}
 	if l := n.leases.get(k); l != nil {
 		l.sync(now)
-		own.Used, own.Window, own.Reset = l.account.Row().Used, l.account.Used(), l.resetAfter(now)
+		own.Used = l.account.Row().Used
+		own.Window = l.account.Used()
+		own.Reset = l.resetAfter(now)
 	}
 	return own
 }

@@ -71,7 +71,9 @@ func (h *holder) contact(now Instant, sentNS int64) {
 	if h.reached && now.MonoNS >= h.FenceNS() {
 		h.newIncarnation(now)
 	}
-	h.contactNS, h.reached, h.onOwnShare = max(h.contactNS, sentNS), true, false
+	h.contactNS = max(h.contactNS, sentNS)
+	h.reached = true
+	h.onOwnShare = false
 }
 
 // newIncarnation makes the node another incarnation, because what it held may have been reclaimed. The last
@@ -93,14 +95,19 @@ func (h *holder) newIncarnation(now Instant) {
 
 // enter begins a new epoch, whose authority must hear of every lease.
 func (h *holder) enter(now Instant, epoch uint64) {
-	h.epoch, h.epochNS, h.closedNS, h.transfer.presenting = epoch, now.MonoNS, 0, 0
+	h.epoch = epoch
+	h.epochNS = now.MonoNS
+	h.closedNS = 0
+	h.transfer.presenting = 0
 	h.counts.Epochs++
 	h.transfer.restart()
 	for _, l := range h.leases.list {
 		if l.retakeNS() != 0 {
 			h.push(l, true)
 		}
-		l.recall, l.recallPending, l.unanswered = nil, false, false
+		l.recall = nil
+		l.recallPending = false
+		l.unanswered = false
 		l.account.EnterEpoch(epoch)
 		if h.term.By == ByOwners {
 			l.inFlight, l.take = false, nil // a reply would be of an older epoch
@@ -112,7 +119,8 @@ func (h *holder) enter(now Instant, epoch uint64) {
 			former.EnterEpoch(epoch)
 			l.former.due = len(l.former.accounts)
 		}
-		if l.presenting = l.account.Row() != (core.Row{}) || l.former.next() != nil; l.presenting {
+		l.presenting = l.account.Row() != (core.Row{}) || l.former.next() != nil
+		if l.presenting {
 			h.transfer.presenting++
 			l.sendComplete = true
 			h.push(l, false)

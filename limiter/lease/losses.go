@@ -151,7 +151,9 @@ func (l *losses) learn(now Instant, rows []core.PortableRow) {
 			l.partitionedNS[r.Incarnation] = max(l.partitionedNS[r.Incarnation], atNS)
 			continue
 		}
-		if one.owners, one.atNS = append(one.owners, r.Incarnation), atNS; r.Reclaimed {
+		one.owners = append(one.owners, r.Incarnation)
+		one.atNS = atNS
+		if r.Reclaimed {
 			one.lost = append(one.lost, r.Incarnation)
 		}
 		if i+1 == len(rows) || rows[i+1].Seq != r.Seq {

@@ -163,17 +163,19 @@ func (m *membership) Outbox() (out []Envelope) {
 
 // receiveTerm follows a term unless the node knows a newer one.
 func (n *Node) receiveTerm(now Instant, t Term) {
+	newer := t.Epoch > n.epoch
+	same := t.Epoch == n.epoch
 	switch {
-	case t.Epoch > n.epoch || t.Epoch == n.epoch && !n.knowsTerm():
+	case newer, same && !n.knowsTerm():
 		n.adopt(t)
 		n.takeover.quorateNS = 0 // a majority must say again that it follows
-		if t.Epoch > n.epoch {
+		if newer {
 			n.holder.enter(now, t.Epoch)
 		} else {
 			n.transfer.restart() // the owners may be others than before
 		}
 		n.announceTerm()
-	case t.Epoch == n.epoch && t.By == ByRedis && !slices.Equal(t.Voters, n.term.Voters):
+	case same && t.By == ByRedis && !slices.Equal(t.Voters, n.term.Voters):
 		n.term = t // Redis still keeps the allocation tables, with other voters
 	}
 }

@@ -75,9 +75,11 @@ func (h *holder) lend(now Instant, l *lease, want int64) int64 {
 
 // partOfFree is this node's part of the tokens of a key that can have been free since an authority last answered.
 func (h *holder) partOfFree(now Instant, l *lease) int64 {
-	limit, since := l.limit(), now.since(l.heardNS)
-	if since >= limit.duration(limit.core(now).Span) ||
-		!l.served && now.since(max(h.contactNS, h.startNS)) > FenceAfter {
+	limit := l.limit()
+	since := now.since(l.heardNS)
+	windowPassed := since >= limit.duration(limit.core(now).Span)
+	neverServed := !l.served && now.since(max(h.contactNS, h.startNS)) > FenceAfter
+	if windowPassed || neverServed {
 		return limit.Tokens // nothing is known of this window, and no authority is about to say it
 	}
 	free := l.pool + int64(float64(limit.Tokens)*float64(since)/float64(limit.Window))

@@ -128,8 +128,14 @@ func (o *owner) reply(now Instant, to Member, replies []Item) {
 // dead reports whether an incarnation certainly no longer spends. Its fence counts from an answer of ours, so
 // what matters is when we last heard of it, or that it has left.
 func (o *owner) dead(now Instant, r core.Incarnation) bool {
+	if r == o.incarnation {
+		return false
+	}
 	silent := now.since(max(o.heard[r], o.epochNS)) > ReclaimAfter
-	return r != o.incarnation && (silent || o.hasLeft(nodeOf(r)) || o.o.Available && o.replaced(now, r))
+	if silent || o.hasLeft(nodeOf(r)) {
+		return true
+	}
+	return o.o.Available && o.replaced(now, r)
 }
 
 // replaced reports whether the same node has a newer incarnation, and this one had time to send its last

@@ -42,8 +42,12 @@ func (s *streak) observe(now Instant, holds bool) time.Duration {
 
 // propose returns a term with a new epoch, if this node leads and one is needed.
 func (p *proposer) propose(now Instant) (_ Term, ok bool) {
+	if !p.mayVote {
+		return Term{}, false
+	}
 	left := func(m Member) bool { return slices.Contains(p.left, nodeOf(m)) && !slices.Contains(p.members, m) }
-	if !p.mayVote || now.since(p.proposedNS) < time.Second && !slices.ContainsFunc(p.term.Owners, left) {
+	justProposed := now.since(p.proposedNS) < time.Second
+	if justProposed && !slices.ContainsFunc(p.term.Owners, left) {
 		return Term{}, false
 	}
 	voters := p.term.Voters
@@ -59,15 +63,19 @@ func (p *proposer) propose(now Instant) (_ Term, ok bool) {
 		raise(&highest, other.epoch, now.since(other.heardNS) < silentFor)
 	}
 	behind := highest > p.epoch
-	if p.behind.observe(now, behind) < time.Second && behind {
+	behindFor := p.behind.observe(now, behind)
+	if behind && behindFor < time.Second {
 		return Term{}, false // another proposal is on its way; a second one would delay all nodes again
 	}
 	first := p.term.Epoch == 0 || !p.knowsTerm()
 	next := p.nextTerm(now, voters, first)
 	changed := behind || next.By != p.term.By || next.Witnessed != p.term.Witnessed ||
 		!slices.Equal(next.Owners, p.term.Owners) || !slices.Equal(next.Voters, p.term.Voters)
-	if !first && !changed || next.By == ByRedis && p.epoch == 0 && p.redis.epoch == 0 { // Redis has yet to name one
+	if !first && !changed {
 		return Term{}, false
+	}
+	if next.By == ByRedis && p.epoch == 0 && p.redis.epoch == 0 {
+		return Term{}, false // Redis has yet to name a term
 	}
 	p.proposedNS = now.MonoNS
 	if next.By == ByRedis && (first || p.term.By == ByRedis) && !behind {
@@ -116,9 +124,11 @@ func (p *proposer) nextTerm(now Instant, voters []uint32, first bool) Term {
 	// Earlier versions know no witnesses, and drop Term.Witnessed when they pass a term on.
 	next.Witnessed = len(next.Voters) >= witnessVoters && len(next.Owners) >= 3 &&
 		!slices.ContainsFunc(p.peers, func(other *peer) bool { return other.plain })
-	next.CompleteOwners, next.CompleteWitnessed = p.term.CompleteOwners, p.term.CompleteWitnessed && p.term.Witnessed
+	next.CompleteOwners = p.term.CompleteOwners
+	next.CompleteWitnessed = p.term.CompleteWitnessed && p.term.Witnessed
 	if p.ownersRule() && p.takeover.completeEpoch == p.epoch {
-		next.CompleteOwners, next.CompleteWitnessed = p.term.Owners, p.takeover.witnessedEpoch == p.epoch
+		next.CompleteOwners = p.term.Owners
+		next.CompleteWitnessed = p.takeover.witnessedEpoch == p.epoch
 	}
 	return next
 }
@@ -168,7 +178,8 @@ func (p *proposer) lackRedis(now Instant, voters []uint32) bool {
 	lacking := 0
 	for _, node := range voters {
 		lacks := func(other *peer) bool { return nodeOf(other.name) == node && other.inTouch(now) && !other.redisUp }
-		if node == nodeOf(p.o.Self) && !p.RedisUp() || slices.ContainsFunc(p.peers, lacks) {
+		selfLacks := node == nodeOf(p.o.Self) && !p.RedisUp()
+		if selfLacks || slices.ContainsFunc(p.peers, lacks) {
 			lacking++
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/limiter/core"
 )
 
@@ -12,16 +13,17 @@ import (
 // What other nodes hold may be unreported uses, so a recall may yield nothing. The next one is then delayed.
 
 const (
-	recallWait   = 1500 * time.Microsecond // for a datagram, and the holder's take to the authority; doubled each time
-	recallTries  = 7                       // takes after one recall: enough for a holder that must ask again itself
-	recallGapMin = 50 * time.Millisecond   // between recalls of a key that yield nothing; doubled each time
-	recallGapMax = 5 * time.Second         // up to this
+	recallWait  = 1500 * time.Microsecond // for a datagram, and the holder's take to the authority; doubled each time
+	recallTries = 7                       // takes after one recall: enough for a holder that must ask again itself
 )
+
+// recallBackoff is the gap between recalls of a key that yield nothing.
+var recallBackoff = backoff.Exponential{Min: 50 * time.Millisecond, Max: 5 * time.Second}
 
 // recall is the state of a lease whose tokens other nodes hold.
 type recall struct {
 	sentNS  int64 // when the last recall was sent
-	gap     time.Duration
+	misses  int   // recalls in a row that have yielded nothing
 	tries   int   // takes sent since, or to be sent
 	againNS int64 // when the next take is due; 0: none is
 }
@@ -34,9 +36,17 @@ func (l *lease) retakeNS() int64 {
 	return l.recall.againNS
 }
 
+// gap is the least time from the last recall to the next.
+func (r *recall) gap() time.Duration {
+	if r.misses == 0 {
+		return 0
+	}
+	return recallBackoff.After(r.misses)
+}
+
 // over reports whether the state is no longer needed.
 func (r *recall) over(now Instant) bool {
-	return r.tries == 0 && r.againNS == 0 && now.since(r.sentNS) > 2*recallGapMax
+	return r.tries == 0 && r.againNS == 0 && now.since(r.sentNS) > 2*recallBackoff.Max
 }
 
 // untilNext is the time until the next recall may be sent. r may be nil.
@@ -44,7 +54,7 @@ func (r *recall) untilNext(now Instant) time.Duration {
 	if r == nil {
 		return time.Millisecond
 	}
-	return max(time.Millisecond, r.gap-now.since(r.sentNS))
+	return max(time.Millisecond, r.gap()-now.since(r.sentNS))
 }
 
 // recall looks at the authority's reply to a lease that lacks tokens. It asks other nodes that hold some, and
@@ -56,18 +66,19 @@ func (h *holder) recall(now Instant, l *lease, r core.Reply, wanted int64) (agai
 	if l.recall == nil {
 		l.recall = &recall{}
 	}
-	c, granted := l.recall, r.Granted-l.account.Row().Granted
+	c := l.recall
+	granted := r.Granted - l.account.Row().Granted
 	switch {
 	case h.o.Alone || wanted <= 0 || r.Verdict != core.Served:
 	case granted > 0 && granted >= wanted:
 		if c.tries > 0 {
-			c.gap = 0 // the recall has helped
+			c.misses = 0 // the recall has helped
 		}
 	case len(r.Holders) == 0 || c.tries >= recallTries:
 		if c.tries > 0 {
-			c.gap = min(max(2*c.gap, recallGapMin), recallGapMax)
+			c.misses++
 		}
-	case c.tries > 0 || (now.since(c.sentNS) >= c.gap && h.askHolders(now, l, r.Holders)):
+	case c.tries > 0 || (now.since(c.sentNS) >= c.gap() && h.askHolders(now, l, r.Holders)):
 		c.againNS = now.MonoNS + int64(recallWait<<c.tries+h.roundTrip/2)
 		h.recalling = append(h.recalling, l)
 		c.tries++

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/limiter/core"
 )
 
@@ -35,17 +36,17 @@ type redisClient struct {
 	losses   *losses
 
 	inFlight     bool
-	backoff      time.Duration
+	failures     int    // of pipelines, in a row
 	beatNS       int64  // when the last beat was sent
 	answeredBeat uint64 // the last beat that Redis has answered
 	presentedIn  uint64 // the epoch in which Redis was told that this node has presented everything
 	probation    probation
 }
 
+var redisBackoff = backoff.Exponential{Min: 100 * time.Millisecond, Max: 2 * time.Second}
+
 const (
-	beatEvery  = 500 * time.Millisecond
-	backoffMin = 100 * time.Millisecond
-	backoffMax = 2 * time.Second
+	beatEvery = 500 * time.Millisecond
 
 	// A pipeline has up to nearPipeline calls, and one more for each roundTripPerTake of the distance to Redis.
 	nearPipeline     = 128
@@ -59,12 +60,16 @@ func (r *redisClient) Calls(now Instant, most int) (calls []Call) {
 		return nil
 	}
 	r.probation.moved(now, r.ownersRule())
-	probe, beatDue := Call{Kind: CallProbe, Self: r.incarnation}, now.since(r.beatNS) >= beatEvery
-	if r.ownersRule() || !r.o.Alone && !r.mayVote && r.epoch == 0 && len(r.peers) > 0 {
+	probe := Call{Kind: CallProbe, Self: r.incarnation}
+	beatDue := now.since(r.beatNS) >= beatEvery
+	joining := !r.o.Alone && !r.mayVote && r.epoch == 0 && len(r.peers) > 0
+	if r.ownersRule() || joining {
 		if !beatDue {
 			return nil
 		}
-		r.redis.beat, r.beatNS, r.inFlight = r.redis.beat+1, now.MonoNS, true
+		r.redis.beat++
+		r.beatNS = now.MonoNS
+		r.inFlight = true
 		return []Call{probe}
 	}
 	if !r.RedisUp() { // without an epoch, a beat writes nothing and so would not test writes
@@ -73,7 +78,8 @@ func (r *redisClient) Calls(now Instant, most int) (calls []Call) {
 	if r.redis.claim {
 		calls = append(calls, r.claim(now))
 	}
-	if beatDue || len(calls) > 0 || r.presentedIn != r.epoch && r.transfer.done() {
+	justPresented := r.presentedIn != r.epoch && r.transfer.done()
+	if beatDue || len(calls) > 0 || justPresented {
 		calls = append(calls, r.beat(now))
 	}
 	if !r.redis.down && !r.redis.claim && r.epoch != 0 && r.redis.epoch == r.epoch {
@@ -149,12 +155,13 @@ func (r *redisClient) claim(now Instant) Call {
 
 // Done processes the results of calls, which were sent at sentNS, or the error.
 func (r *redisClient) Done(now Instant, sentNS int64, calls []Call, results []Result, err error) {
-	if r.inFlight = false; err != nil {
+	r.inFlight = false
+	if err != nil {
 		r.failed(now, calls)
 		return
 	}
 	r.holder.counts.RedisOKs++
-	r.backoff, r.redis.retryNS = 0, 0
+	r.failures, r.redis.retryNS = 0, 0
 	r.redis.roundTrip.observe(now.since(sentNS))
 	if r.redis.down && r.probation.over(now) {
 		r.redis.down, r.pingNS = false, 0 // tell the other nodes at once
@@ -184,7 +191,8 @@ func (r *redisClient) takeDone(now Instant, call *Call, got *Result) {
 		r.holder.push(l, true) // the next take is newer
 	default:
 		if got.Reply.Verdict == core.OtherEpoch {
-			r.redis.epoch, r.redis.claim = got.Reply.Epoch, r.redis.claim || got.Reply.Epoch < r.epoch
+			r.redis.epoch = got.Reply.Epoch
+			r.redis.claim = r.redis.claim || got.Reply.Epoch < r.epoch
 		}
 		if got.Reply.Epoch == r.epoch && got.Reply.Verdict <= core.Closed && !r.o.Alone {
 			r.copier.update(now, l, call.Take, got.Reply)
@@ -195,7 +203,8 @@ func (r *redisClient) takeDone(now Instant, call *Call, got *Result) {
 
 // beatDone processes the register.
 func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Result) {
-	r.redis.epoch, r.redis.maxEpoch = got.Epoch, max(r.redis.maxEpoch, got.Epoch)
+	r.redis.epoch = got.Epoch
+	r.redis.maxEpoch = max(r.redis.maxEpoch, got.Epoch)
 	if r.ownersRule() {
 		return // the beat was sent before owners kept the allocation tables
 	}
@@ -211,10 +220,12 @@ func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Resul
 	r.redis.alive, r.redis.aliveNS = got.Alive, now.MonoNS
 	r.losses.notePartitioned(now)
 	// A Redis that has lost its latest changes must hear of everything again, too.
-	if got.Epoch > r.epoch || got.Before < r.answeredBeat && call.Self == r.incarnation {
+	lostChanges := got.Before < r.answeredBeat && call.Self == r.incarnation
+	if got.Epoch > r.epoch || lostChanges {
 		r.holder.enter(now, got.Epoch)
 	}
-	r.answeredBeat, r.holder.closedNS = call.Beat, now.MonoNS+got.OpensMS*1e6
+	r.answeredBeat = call.Beat
+	r.holder.closedNS = now.MonoNS + got.OpensMS*1e6
 }
 
 // failed processes a pipeline without an answer. Redis may have executed it or not. That does not matter,
@@ -224,15 +235,18 @@ func (r *redisClient) failed(now Instant, calls []Call) {
 	if !r.redis.down {
 		r.pingNS, r.redis.downNS = 0, now.MonoNS
 	}
-	r.backoff = min(max(backoffMin, 2*r.backoff), backoffMax)
-	r.redis.down, r.redis.retryNS, r.probation.works = true, now.MonoNS+int64(r.backoff), 0
+	r.failures++
+	r.redis.down = true
+	r.redis.retryNS = now.MonoNS + int64(redisBackoff.After(r.failures))
+	r.probation.works = 0
 	for _, call := range calls {
 		if l := call.lease; l != nil && !r.ownersRule() {
 			l.inFlight = false
 			l.refill = l.refill || call.Take.Want != core.ReportOnly
 			r.holder.push(l, l.askedMS != 0)
 		} else if l == nil && call.Kind == CallTake {
-			if r.transfer.orphansInFlight--; call.Take.Epoch == r.epoch {
+			r.transfer.orphansInFlight--
+			if call.Take.Epoch == r.epoch {
 				r.transfer.orphans = append(r.transfer.orphans, Item{Key: call.Key, Limit: call.Limit, Take: call.Take})
 			}
 		}

@@ -212,7 +212,9 @@ func (n *Node) ImportState(part []byte) error {
 	if m.Kind != MsgTerm || m.Term == nil {
 		return ErrMessage
 	}
-	n.term, n.epoch, n.mayVote = *m.Term, m.Term.Epoch, true
+	n.term = *m.Term
+	n.epoch = m.Term.Epoch
+	n.mayVote = true
 	return nil
 }
 
@@ -225,9 +227,12 @@ func (n *Node) readHead(r *wireReader) {
 	}
 	n.o.Self = self
 	n.nextIncarnation()
-	n.term, n.epoch, n.mayVote = *m.Term, m.Term.Epoch, true
+	n.term = *m.Term
+	n.epoch = m.Term.Epoch
+	n.mayVote = true
 	n.inherited = r.bool()
-	n.takeover.completeEpoch, n.redis.maxEpoch = r.uvarint(1<<62), r.uvarint(1<<62)
+	n.takeover.completeEpoch = r.uvarint(1 << 62)
+	n.redis.maxEpoch = r.uvarint(1 << 62)
 	for _, at := range []*int64{&n.takeover.quorateNS, &n.epochNS, &n.startNS, &n.contactNS} {
 		*at = r.Varint()
 	}
@@ -245,9 +250,12 @@ func (n *Node) readHead(r *wireReader) {
 		}
 		p.transferred = r.uvarint(1 << 62)
 		flags := r.Byte()
-		p.redisUp, p.mayVote = flags&flagRedisUp != 0, flags&flagMayVote != 0
-		p.plain, p.directNS = flags&flagExtended == 0, p.anyNS
-		n.peers, n.expected = append(n.peers, p), append(n.expected, m)
+		p.redisUp = flags&flagRedisUp != 0
+		p.mayVote = flags&flagMayVote != 0
+		p.plain = flags&flagExtended == 0
+		p.directNS = p.anyNS
+		n.peers = append(n.peers, p)
+		n.expected = append(n.expected, m)
 	}
 	for _, moments := range []map[core.Incarnation]int64{n.heard, n.takeover.losses.partitionedNS} {
 		for range r.count(1<<20, 9) {

@@ -31,7 +31,9 @@ type takeover struct {
 // between is far less than HoldDown − QuorumFor.
 func (t *takeover) grantsIn(now Instant) time.Duration {
 	if t.asOfEpoch != t.epoch || now.since(t.asOfNS) > 50*time.Millisecond {
-		t.asOfEpoch, t.asOfNS, t.opens = t.epoch, now.MonoNS, t.opensNS(now)
+		t.opens = t.opensNS(now)
+		t.asOfEpoch = t.epoch
+		t.asOfNS = now.MonoNS
 	}
 	return -now.since(t.opens)
 }
@@ -74,14 +76,22 @@ func (t *takeover) opensNS(now Instant) int64 {
 // sent all that it knows.
 func (t *takeover) absent(now Instant) (away, waits bool) {
 	for _, p := range t.peers {
-		if p.epoch != t.epoch || p.transferred != t.epoch {
-			away, waits = away || !p.inTouch(now), waits || p.inTouch(now)
+		switch {
+		case p.epoch == t.epoch && p.transferred == t.epoch:
+		case p.inTouch(now):
+			waits = true
+		default:
+			away = true
 		}
 	}
 	for _, node := range t.remainingVoters(t.term.Voters) {
-		away = away || !t.isMember(node) && t.silence(now, node) < time.Minute
+		if !t.isMember(node) && t.silence(now, node) < time.Minute {
+			away = true
+		}
 	}
-	return away || t.losses.wasPartitioned(now, time.Minute), waits || !t.transfer.done()
+	away = away || t.losses.wasPartitioned(now, time.Minute)
+	waits = waits || !t.transfer.done()
+	return away, waits
 }
 
 // allUseWitnesses reports whether all owners use witnesses in this epoch, and all other nodes that have sent rows.

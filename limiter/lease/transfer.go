@@ -69,7 +69,9 @@ func (t *transfer) owesLosses() bool {
 
 // restart begins again with the first allocation table, because of a new epoch.
 func (t *transfer) restart() {
-	t.tables.transferredTo, t.unconfirmed, t.orphans = 0, nil, nil
+	t.tables.transferredTo = 0
+	t.unconfirmed = nil
+	t.orphans = nil
 }
 
 // unpresented reports whether an incarnation has not presented its rows in this epoch.
@@ -150,7 +152,8 @@ func (t *transfer) sendRows(now Instant, to Member, all []Key) {
 func (t *transfer) merge(now Instant, from Member, items []Item) {
 	merged := make([]Item, len(items))
 	for i, it := range items {
-		if merged[i].Key = it.Key; it.Key == lossesKey {
+		merged[i].Key = it.Key
+		if it.Key == lossesKey {
 			t.losses.learn(now, it.Rows)
 		} else if top := rank(t.term.Owners, it.Key); slices.Contains(top[:], t.o.Self) {
 			k := t.tables.of(now, it.Key, it.Limit)

@@ -52,8 +52,13 @@ func (v *view) Authority() string {
 // Joined reports whether the cluster counts on the node, so that another node may leave: it has a vote, and
 // it is an owner if owners keep the allocation tables.
 func (v *view) Joined() bool {
-	return v.o.Alone || v.mayVote && slices.Contains(v.term.Voters, nodeOf(v.o.Self)) &&
-		(!v.ownersRule() || slices.Contains(v.term.Owners, v.o.Self))
+	if v.o.Alone {
+		return true
+	}
+	if !v.mayVote || !slices.Contains(v.term.Voters, nodeOf(v.o.Self)) {
+		return false
+	}
+	return !v.ownersRule() || slices.Contains(v.term.Owners, v.o.Self)
 }
 
 // knowsTerm reports whether the term is that of the present epoch.
@@ -66,7 +71,8 @@ func (v *view) ownersRule() bool { return v.term.By == ByOwners && v.knowsTerm()
 func (v *view) adopt(t Term) {
 	v.term, v.pingNS = t, 0
 	for _, p := range v.peers {
-		if p.echoNS = never; p.epoch == t.Epoch {
+		p.echoNS = never
+		if p.epoch == t.Epoch {
 			p.echoNS = 0
 		}
 	}

@@ -29,31 +29,43 @@ func (v *view) gainVote(now Instant) {
 	if up := now.since(v.startNS); !v.mayVote && up > countsAfter {
 		there := len(v.nodesWith(func(p *peer) bool { return p.inTouch(now) }))
 		size := max(v.o.Nodes, len(v.memberNodes()))
-		v.mayVote = 2*there > size || v.o.Available && 2*there == size && up > FenceDown
+		halfIsEnough := v.o.Available && up > FenceDown
+		v.mayVote = isQuorum(there, size, halfIsEnough)
 	}
+}
+
+// isQuorum reports whether n nodes are more than half of size or, if that is enough, exactly half.
+func isQuorum(n, size int, halfIsEnough bool) bool {
+	if halfIsEnough {
+		return 2*n >= size
+	}
+	return 2*n > size
 }
 
 // remainingVoters returns the voters that have not left; all members when none remain.
 func (v *view) remainingVoters(voters []uint32) []uint32 {
-	if voters = slices.DeleteFunc(slices.Clone(voters), v.hasLeft); len(voters) == 0 {
+	remaining := slices.DeleteFunc(slices.Clone(voters), v.hasLeft)
+	if len(remaining) == 0 {
 		return v.memberNodes()
 	}
-	return voters
+	return remaining
 }
 
 // electorate returns the nodes whose majority decides in a term with these voters.
 func (v *view) electorate(now Instant, voters []uint32) []uint32 {
 	voters = v.remainingVoters(voters)
-	here, missing := v.nodesInTouch(now), false
+	here := v.nodesInTouch(now)
+	missing := false
 	for _, node := range voters {
 		if slices.Contains(here, node) {
 			continue
 		}
-		if missing = true; !v.o.Available && v.silence(now, node) < goneAfter {
+		missing = true
+		if !v.o.Available && v.silence(now, node) < goneAfter {
 			return voters
 		}
 	}
-	if missing && (2*len(here) > len(voters) || v.o.Available && 2*len(here) == len(voters)) {
+	if missing && isQuorum(len(here), len(voters), v.o.Available) {
 		return here
 	}
 	return voters
@@ -73,7 +85,8 @@ func (v *view) majorityNS(now Instant, voters []uint32, at func(*peer) int64) in
 	voters = v.electorate(now, voters)
 	seen := make([]int64, len(voters))
 	for i, node := range voters {
-		if seen[i] = never; node == nodeOf(v.o.Self) && v.mayVote {
+		seen[i] = never
+		if node == nodeOf(v.o.Self) && v.mayVote {
 			seen[i] = now.MonoNS
 		}
 		for _, p := range v.peers {

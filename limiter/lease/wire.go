@@ -374,7 +374,8 @@ func (r *wireReader) row() core.Row {
 func (r *wireReader) uses() (uses []core.Uses) {
 	before := int64(0)
 	for range r.count(maxUses, 2) {
-		if before -= r.Varint(); before < 0 || before >= 1<<31 {
+		before -= r.Varint()
+		if before < 0 || before >= 1<<31 {
 			r.Fail()
 			break
 		}
@@ -384,12 +385,17 @@ func (r *wireReader) uses() (uses []core.Uses) {
 }
 
 func (r *wireReader) take(epoch uint64) (t core.Take) {
-	t.From, t.Epoch, t.Seq, t.Row = core.Incarnation(r.Uint64()), r.above(epoch, 1<<62), r.uvarint(1<<62), r.row()
+	t.From = core.Incarnation(r.Uint64())
+	t.Epoch = r.above(epoch, 1<<62)
+	t.Seq = r.uvarint(1 << 62)
+	t.Row = r.row()
 	want := r.uvarint(maxTokens << 1)
-	t.Complete, t.Want = want&1 != 0, int64(want>>1)+core.ReportOnly
+	t.Complete = want&1 != 0
+	t.Want = int64(want>>1) + core.ReportOnly
 	t.Uses = r.uses()
 	if last := len(t.Uses) - 1; last >= 0 && t.Uses[last].N == 0 && t.Uses[last].Age > 0 {
-		t.Most, t.Uses = int64(t.Uses[last].Age), t.Uses[:last]
+		t.Most = int64(t.Uses[last].Age)
+		t.Uses = t.Uses[:last]
 	}
 	return t
 }
@@ -404,9 +410,12 @@ func (r *wireReader) reply(epoch uint64, t *core.Take) (p core.Reply) {
 	if p.Verdict > core.Reclaimed {
 		r.Fail()
 	}
-	p.Epoch, p.Seq = r.above(epoch, 1<<62), r.above(t.Seq, 1<<62)
+	p.Epoch = r.above(epoch, 1<<62)
+	p.Seq = r.above(t.Seq, 1<<62)
 	p.Granted = int64(r.above(uint64(t.Row.Granted), maxTokens))
-	p.Pool, p.Wait, p.Reset = r.tokens(), r.stamp(), r.stamp()
+	p.Pool = r.tokens()
+	p.Wait = r.stamp()
+	p.Reset = r.stamp()
 	for range r.count(maxNames, 8) {
 		p.Holders = append(p.Holders, core.Incarnation(r.Uint64()))
 	}

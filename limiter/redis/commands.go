@@ -223,7 +223,9 @@ func parseBeat(cmd *goredis.Cmd) (r lease.Result, err error) {
 	if len(list) < 4 {
 		return r, nil // no epoch
 	}
-	r.Epoch, r.OpensMS, r.Before = number(list[0]), int64(number(list[1])), number(list[2])
+	r.Epoch = number(list[0])
+	r.OpensMS = int64(number(list[1]))
+	r.Before = number(list[2])
 	r.Quorate = list[3] == "1"
 	for i := 4; i+1 < len(list); i += 2 {
 		r.Alive = append(r.Alive, lease.Heartbeat{Incarnation: parseIncarnation(list[i]), AgeMS: int64(number(list[i+1]))})

@@ -136,9 +136,11 @@ func is[E error](err error) bool {
 }
 
 func isTimeout(err error) bool {
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, goredis.ErrPoolTimeout) {
+		return true
+	}
 	var network net.Error
-	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, goredis.ErrPoolTimeout) ||
-		errors.As(err, &network) && network.Timeout()
+	return errors.As(err, &network) && network.Timeout()
 }
 
 // noise matches parts of server answers that are left out: the arguments of an unknown command, which for
@@ -150,7 +152,8 @@ var noise = regexp.MustCompile(`,? with args beginning with:.*| script: [0-9a-f]
 func (c *Client) clean(text string) string {
 	var kept []string
 	for line := range strings.SplitSeq(text, "\n") { // several sentinels answer, and mostly the same
-		if line = strings.TrimSpace(noise.ReplaceAllString(line, "")); line != "" && !slices.Contains(kept, line) {
+		line = strings.TrimSpace(noise.ReplaceAllString(line, ""))
+		if line != "" && !slices.Contains(kept, line) {
 			kept = append(kept, line)
 		}
 	}
