@@ -19,7 +19,8 @@ func splitConditions(text string) (parts []string) {
 		word, _, named := strings.Cut(strings.TrimSpace(piece), "=")
 		_, notNetwork := parseNetwork(word)
 		// A misspelt kind must be an error, and not a part of a pattern that then matches nothing.
-		if i == 0 || notNetwork == nil || named && !strings.ContainsAny(word, " /(") {
+		looksLikeKind := named && !strings.ContainsAny(word, " /(")
+		if i == 0 || notNetwork == nil || looksLikeKind {
 			parts = append(parts, strings.TrimSpace(piece))
 		} else {
 			parts[len(parts)-1] += and + piece

@@ -19,7 +19,8 @@ type comparison struct {
 func newComparison(e *Entry) comparison {
 	c := comparison{entry: e}
 	for _, t := range e.Parts() {
-		switch c.names[t.Kind] = t.Value; t.Kind {
+		c.names[t.Kind] = t.Value
+		switch t.Kind {
 		case Address:
 			c.network, _ = parseNetwork(t.Value) // it is in its normal form
 		case Path:
@@ -79,7 +80,8 @@ func (g *glob) match(text []byte) bool {
 		if text, ok = bytes.CutPrefix(text, parts[0]); !ok {
 			return false
 		}
-		if parts = parts[1:]; len(parts) == 0 {
+		parts = parts[1:]
+		if len(parts) == 0 {
 			return !g.toEnd || len(text) == 0
 		}
 	}

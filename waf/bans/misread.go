@@ -16,10 +16,12 @@ var (
 // character. Such a ban would be in force and hit nobody. Entries that exist are not asked, so that they can be
 // removed.
 func (t Target) Misread() error {
-	if t.Kind == Path && routeSegment.MatchString(t.Value) || t.Kind == Agent && expression.MatchString(t.Value) {
+	likeRoute := t.Kind == Path && routeSegment.MatchString(t.Value)
+	likeExpression := t.Kind == Agent && expression.MatchString(t.Value)
+	if likeRoute || likeExpression {
 		return fmt.Errorf("%s: %q would match only this very text; write * for any run of characters", t.Kind, t.Value)
 	}
-	invisible := func(c rune) bool { return unicode.Is(unicode.Cf, c) || unicode.Is(unicode.Zs, c) && c != ' ' }
+	invisible := func(c rune) bool { return c != ' ' && unicode.In(c, unicode.Cf, unicode.Zs) }
 	if (t.Kind == Tenant || t.Kind == Key) && strings.ContainsFunc(t.Value, invisible) {
 		return fmt.Errorf("%s: %+q has an invisible character; type it again", t.Kind, t.Value)
 	}

@@ -45,9 +45,12 @@ func (s *Set) changed(t Target, e *Entry) *Set {
 	}
 	names := map[string]*Entry{}
 	maps.Copy(names, next.names[t.Kind])
-	if names[t.Value], next.names[t.Kind] = e, names; e == nil {
+	if e == nil {
 		delete(names, t.Value)
+	} else {
+		names[t.Value] = e
 	}
+	next.names[t.Kind] = names
 	if t.Kind.isCompared() {
 		replaced := func(c comparison) bool { return c.entry.Target == t }
 		list := slices.DeleteFunc(slices.Clone(next.comparisons), replaced)
@@ -55,7 +58,8 @@ func (s *Set) changed(t Target, e *Entry) *Set {
 			list = append(list, newComparison(e))
 			slices.SortStableFunc(list, func(a, b comparison) int { return cmp.Compare(a.entry.Kind, b.entry.Kind) })
 		}
-		next.comparisons, next.comparesGeoIP = list, slices.ContainsFunc(list, comparison.needsGeoIP)
+		next.comparisons = list
+		next.comparesGeoIP = slices.ContainsFunc(list, comparison.needsGeoIP)
 	}
 	return next
 }

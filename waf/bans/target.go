@@ -95,7 +95,8 @@ func NewTarget(kind Kind, value string) (Target, error) {
 		if err != nil {
 			return Target{}, err
 		}
-		if value = p.String(); p.IsSingleIP() {
+		value = p.String()
+		if p.IsSingleIP() {
 			value = p.Addr().String()
 		}
 	case Country:
@@ -150,10 +151,11 @@ func parseSingle(text string) (Target, error) {
 
 // Contains reports whether the target is, or is limited to, a network that contains the address.
 func (t Target) Contains(a netip.Addr) bool {
-	if t = t.Parts()[0]; t.Kind != Address {
+	first := t.Parts()[0]
+	if first.Kind != Address {
 		return false
 	}
-	p, err := parseNetwork(t.Value)
+	p, err := parseNetwork(first.Value)
 	return err == nil && p.Contains(a.Unmap())
 }
 

@@ -42,7 +42,10 @@ func (v *View) AllowsAddress(a netip.Addr, now time.Time) bool {
 // NeedsGeoIP reports whether a ban names a country or an autonomous system, so that they must be looked up.
 func (v *View) NeedsGeoIP() bool {
 	for _, s := range v.banning() {
-		if s.has(Country) || s.has(ASN) || s != nil && s.comparesGeoIP {
+		if s == nil {
+			continue
+		}
+		if s.has(Country) || s.has(ASN) || s.comparesGeoIP {
 			return true
 		}
 	}
@@ -67,7 +70,8 @@ func (v *View) banning() [3]*Set {
 // skips reports whether a set need not be searched: it is empty, or it is the detector's and an operator has
 // decided on a tarpit instead.
 func (v *View) skips(s *Set, tarpit *Entry) bool {
-	return s == nil || tarpit != nil && s == v.lists[Detected]
+	overruled := tarpit != nil && s == v.lists[Detected]
+	return s == nil || overruled
 }
 
 // refusing returns the first of the entries that is a ban which refuses requests, or nil. A tarpit does not, so the

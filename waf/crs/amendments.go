@@ -64,9 +64,13 @@ func parseAmendment(d seclang.Directive) (a amendment, err error) {
 
 // names reports whether the amendment applies to a rule.
 func (a *amendment) names(r *seclang.Rule) bool {
-	return a.tag != "" && slices.Contains(r.Values("tag"), a.tag) ||
-		a.message != "" && slices.Contains(r.Values("msg"), a.message) ||
-		slices.ContainsFunc(a.ids, func(n [2]int) bool { return n[0] <= r.ID && r.ID <= n[1] })
+	if a.tag != "" && slices.Contains(r.Values("tag"), a.tag) {
+		return true
+	}
+	if a.message != "" && slices.Contains(r.Values("msg"), a.message) {
+		return true
+	}
+	return slices.ContainsFunc(a.ids, func(n [2]int) bool { return n[0] <= r.ID && r.ID <= n[1] })
 }
 
 // amend excludes the targets of the amendments from the rules, and adds the rules that they remove to removed. It

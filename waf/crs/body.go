@@ -15,7 +15,8 @@ import (
 // read reads the head, the parts of a body, and the alternative parsings.
 func (in *inspection) read(r *Request, limits *Limits) limitName {
 	p := &in.parsed
-	if in.scan.Work += UnpackPrice*r.Packed + readPrice(r.Body, p.kind); in.scan.Exceeded() {
+	in.scan.Work += UnpackPrice*r.Packed + readPrice(r.Body, p.kind)
+	if in.scan.Exceeded() {
 		return "work"
 	}
 	p.readHead(r)
@@ -37,7 +38,8 @@ func (in *inspection) read(r *Request, limits *Limits) limitName {
 			}
 		}
 	case KindXML:
-		if p.xml = readXML(text(r.Body), true); p.xml.broken && !in.e.profile.Web {
+		p.xml = readXML(text(r.Body), true)
+		if p.xml.broken && !in.e.profile.Web {
 			if doc := readXML(plainXML(text(r.Body)), false); !doc.broken {
 				p.xml, p.ownParsing = doc, true
 			}
@@ -114,7 +116,8 @@ func (in *inspection) readJSON(body string, limits *Limits) (x limitName, comple
 		p.ownParsing = true
 		x = in.readDocuments(strings.SplitSeq(body, recordSeparator), limits)
 	case gjson.Valid(body):
-		if p.post, p.numbers, x = p.texts.flattenJSON(p.post, body, limits, in.e.textsOnly); x == "arguments" {
+		p.post, p.numbers, x = p.texts.flattenJSON(p.post, body, limits, in.e.textsOnly)
+		if x == "arguments" {
 			return "", false // the engine reports it
 		}
 	case in.e.profile.Web:
@@ -131,7 +134,8 @@ func (in *inspection) readJSON(body string, limits *Limits) (x limitName, comple
 func (in *inspection) readDocuments(documents iter.Seq[string], limits *Limits) (x limitName) {
 	p := &in.parsed
 	for one := range documents {
-		if one = strings.TrimSpace(one); !gjson.Valid(one) {
+		one = strings.TrimSpace(one)
+		if !gjson.Valid(one) {
 			p.post = appendBroken(p.post, one)
 			continue
 		}
@@ -140,7 +144,8 @@ func (in *inspection) readDocuments(documents iter.Seq[string], limits *Limits) 
 		}
 		var n int
 		p.post, n, x = p.texts.flattenJSON(p.post, one, limits, in.e.textsOnly)
-		if p.numbers += n; x != "" || len(p.post)-p.numbers > limits.Arguments {
+		p.numbers += n
+		if x != "" || len(p.post)-p.numbers > limits.Arguments {
 			return cmp.Or(x, "arguments")
 		}
 	}
@@ -179,7 +184,10 @@ func (in *inspection) readText(body, media string, limits *Limits) (x limitName,
 // A text type with a format of its own is never a form.
 func mayBeForm(contentType, body string) bool {
 	media := MediaOf(contentType)
-	if media != "text/plain" && isTextType(media) || media != "" && !utf8.ValidString(body) {
+	if media != "text/plain" && isTextType(media) {
+		return false
+	}
+	if media != "" && !utf8.ValidString(body) {
 		return false
 	}
 	name, _, found := strings.Cut(body, "=")

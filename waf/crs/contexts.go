@@ -129,10 +129,11 @@ func contextOfName(a *pair, data bool) int {
 	if len(name) > 1 && (name[0] == '{' || name[0] == '[') {
 		return inCode // JSON sent as a form; alternativeParsings lists its content
 	}
-	// curl -d calls any text a form, such as the lines of InfluxDB.
-	if len(name) > 2*manyWords &&
-		(reads(name, manyWords) || strings.Contains(name, "\n") && strings.Count(name, " ") > 1) {
-		return inText
+	if len(name) > 2*manyWords { // curl -d calls any text a form, such as the lines of InfluxDB
+		linesOfWords := strings.Contains(name, "\n") && strings.Count(name, " ") > 1
+		if linesOfWords || reads(name, manyWords) {
+			return inText
+		}
 	}
 	if strings.IndexByte(name, '$') >= 0 {
 		switch {

@@ -49,7 +49,9 @@ func (c *Copy) Write(b []byte) (int, error) {
 		c.dropFiles()
 	}
 	if len(c.kept) > c.limit {
-		c.kept, c.part, c.cut = c.kept[:c.limit], 0, true
+		c.kept = c.kept[:c.limit]
+		c.part = 0
+		c.cut = true
 	}
 	return len(b), nil
 }
@@ -93,7 +95,8 @@ func (c *Copy) dropFiles() {
 	}
 	for more := true; more; {
 		var end int
-		if end, more = nextDelimiter(text(rest[len(c.border):]), c.border); more {
+		end, more = nextDelimiter(text(rest[len(c.border):]), c.border)
+		if more {
 			end += len(c.border)
 		} else {
 			end = len(rest)
@@ -118,13 +121,18 @@ func (c *Copy) appendPart(out, part []byte, whole bool) []byte {
 		stays = len(c.border) + 1
 	}
 	content := part[max(begin, len("\r\n\r\n")):]
-	if begin < len("\r\n\r\n") || len(content) <= stays || len(content) <= smallFile && MayBeJSON(content) ||
-		!isFilePart(text(part[len(c.border):begin])) {
+	headIncomplete := begin < len("\r\n\r\n")
+	if headIncomplete || len(content) <= stays {
+		return append(out, part...)
+	}
+	smallJSON := len(content) <= smallFile && MayBeJSON(content)
+	if smallJSON || !isFilePart(text(part[len(c.border):begin])) {
 		return append(out, part...)
 	}
 	out = append(out, part[:begin]...)
 	at := len(out)
-	if out = append(out, content[len(content)-stays:]...); !whole {
+	out = append(out, content[len(content)-stays:]...)
+	if !whole {
 		out[at] = '.' // a border must not seem to begin a line here
 	}
 	return out

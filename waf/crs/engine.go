@@ -26,7 +26,8 @@ type setter interface{ Set(string) }
 
 // readByEngine makes the engine read an ambiguous multipart body, and checks the values that it finds.
 func (in *inspection) readByEngine(r *Request) (complete bool) {
-	if in.scan.Work += formPrice(len(in.parsed.parts), len(r.Body)); in.scan.Exceeded() {
+	in.scan.Work += formPrice(len(in.parsed.parts), len(r.Body))
+	if in.scan.Exceeded() {
 		return true
 	}
 	tx := in.e.parser.NewTransaction().(state)
@@ -67,7 +68,8 @@ func (in *inspection) readByEngine(r *Request) (complete bool) {
 // the original body.
 func (in *inspection) run(r *Request, set *Settings, candidates []bool) Verdict {
 	e, p := in.e, &in.parsed
-	if in.work = in.cost(r, candidates); in.work > in.budget && !set.Whole {
+	in.work = in.cost(r, candidates)
+	if in.work > in.budget && !set.Whole {
 		return Verdict{Refused: true, Exceeded: "work"}
 	}
 	if !in.enter(r.Waiter) {
@@ -136,9 +138,11 @@ func number(tx state, name string) (n int) {
 func (in *inspection) giveBody(tx state, r *Request, whole bool) {
 	p, vars := &in.parsed, tx.Variables()
 	args := p.post
+	needsOriginal := !p.ownParsing && (whole || in.e.whole)
+	unclearForm := p.kind == KindMultipart && p.form != formClear
 	switch {
 	case p.kind == KindNone, p.ownParsing && p.kind == KindJSON:
-	case !p.ownParsing && (whole || in.e.whole) || p.kind == KindMultipart && p.form != formClear:
+	case needsOriginal, unclearForm:
 		_, _, _ = tx.WriteRequestBody(r.Body) // the engine's limit is far above ours
 		args = args[:p.numAlternatives]
 	case p.kind == KindMultipart:

@@ -56,11 +56,13 @@ func (s *RuleSet) Except(list []Exception) *Exceptions {
 			in = arguments
 			wild := strings.HasPrefix(key, "json.") && slices.Contains(strings.Split(key, "."), "*")
 			if wild && utf8.ValidString(key) {
-				key, x.wildcards = withWildcards(key), true
+				key = withWildcards(key)
+				x.wildcards = true
 				anyIndex := strings.ReplaceAll(regexp.QuoteMeta(key), `\.\*`, `\.(?:[0-9]+|\*)`)
 				keys = regexp.MustCompile(`(?i)^` + anyIndex + `$`)
 			}
-			if rules = x.byArgument[strings.ToLower(key)]; rules == nil {
+			rules = x.byArgument[strings.ToLower(key)]
+			if rules == nil {
 				rules = none()
 				x.byArgument[strings.ToLower(key)] = rules
 			}
@@ -87,7 +89,7 @@ func partOf(argument string) (in []variables.RuleVariable, key string) {
 	name, key, keyed := strings.Cut(argument, ":")
 	isArgs := strings.HasPrefix(name, "ARGS")
 	switch {
-	case prefilter.VarsOf(name) == nil || isArgs && !keyed:
+	case prefilter.VarsOf(name) == nil, isArgs && !keyed:
 		return nil, argument
 	case isArgs:
 		return nil, key

@@ -40,11 +40,19 @@ func (s *RuleSet) findings(tx state, what found) []Finding {
 		if len(data) == 0 {
 			continue
 		}
-		f, d := Finding{Rule: id, Message: shortMessage(m.Message()), Severity: m.Rule().Severity().String()}, data[0]
-		if f.Part = d.Variable().Name(); d.Variable() == variables.RequestXML {
+		d := data[0]
+		f := Finding{
+			Rule:     id,
+			Message:  shortMessage(m.Message()),
+			Severity: m.Rule().Severity().String(),
+			Part:     d.Variable().Name(),
+		}
+		if d.Variable() == variables.RequestXML {
 			f.Part = "XML" // the name in rules and exclusions
 		}
-		f.Argument, f.Text, f.Match = strings.Clone(argumentOf(f.Part, d)), excerpt(d), Mask(matchedText(d))
+		f.Argument = strings.Clone(argumentOf(f.Part, d))
+		f.Text = excerpt(d)
+		f.Match = Mask(matchedText(d))
 		if d.Key() != "" {
 			f.Part += ":" + nameOf(d.Key()) // a new string
 		}

@@ -30,7 +30,7 @@ func unitsOf(b []byte) (textUnits, []byte) {
 		return textUnits{2, binary.LittleEndian}, b[2:]
 	case has("\xfe\xff"):
 		return textUnits{2, binary.BigEndian}, b[2:]
-	case len(b) < 4 || b[0] != 0 && b[1] != 0:
+	case len(b) < 4, b[0] != 0 && b[1] != 0:
 		return textUnits{width: 1}, b
 	case b[0] == 0 && b[1] == 0:
 		return textUnits{4, binary.BigEndian}, b
@@ -100,20 +100,25 @@ func completeJSON(b []byte) []byte {
 				if b[i] != '\\' {
 					continue
 				}
-				if i+2 > len(b) || b[i+1] == 'u' && i+6 > len(b) {
-					b = b[:i] // without an incomplete escape
+				if isIncompleteEscape(b[i:]) {
+					b = b[:i]
 				}
 				i++
 			}
-			isName := last == '{' || last == ',' && len(open) > 0 && open[len(open)-1] == '}'
+			inObject := len(open) > 0 && open[len(open)-1] == '}'
+			isName := last == '{' || (last == ',' && inObject)
 			if i >= len(b) && !isName {
 				b = append(b[:len(b):len(b)], '"')
 				end = len(b)
 			}
 		case '{', '[':
-			open, last, end = append(open, c+2), c, i+1 // in ASCII, each closing bracket is two after the opening one
+			open = append(open, c+2) // in ASCII, each closing bracket is two after the opening one
+			last = c
+			end = i + 1
 		case '}', ']':
-			open, last, end = open[:max(0, len(open)-1)], c, i+1
+			open = open[:max(0, len(open)-1)]
+			last = c
+			end = i + 1
 		case ',':
 			last, end = c, i
 		case ':':
@@ -122,6 +127,14 @@ func completeJSON(b []byte) []byte {
 	}
 	slices.Reverse(open)
 	return append(b[:end:end], open...)
+}
+
+// isIncompleteEscape reports whether b ends within the escape sequence that it begins with.
+func isIncompleteEscape(b []byte) bool {
+	if len(b) < len(`\n`) {
+		return true
+	}
+	return b[1] == 'u' && len(b) < len(`\u0000`)
 }
 
 // repairJSON returns a JSON text that the engine's parser reads as services do, of the same length. It returns b

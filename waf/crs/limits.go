@@ -65,7 +65,8 @@ func measureJSON(b []byte, limit int, textsOnly bool) (values int, deep []byte) 
 			if c == '[' && !(textsOnly && inArray()) {
 				values++
 			}
-			if open = append(open, c); c == '[' && textsOnly && beginsNumber(b[i+1:]) {
+			open = append(open, c)
+			if c == '[' && textsOnly && beginsNumber(b[i+1:]) {
 				values--
 			}
 		case '}', ']':

@@ -90,19 +90,24 @@ func (s *setting) meaningOf(name, value string) meaning {
 	switch declared := s.declared(name); {
 	case declared == meansQuery, declared == meansSeries:
 		return declared
-	case declared == meansSecret || isSecretName(name) || s.logIn && secretsOfLogIn[name]:
+	case declared == meansSecret, isSecretName(name), s.logIn && secretsOfLogIn[name]:
 		if len(value) <= longestSecret {
 			return meansSecret
 		}
 	case s.sql && (carriesQuery(name) || isScript(value)):
 		return meansQuery
-	case (sqlNames[name] || s.queries && carriesQuery(name)) && isScript(value):
+	case s.mayCarryStatement(name) && isScript(value):
 		return meansQuery // an injection is no statement, because it must first end what stands before it
 	case s.expected && carriesQuery(name) && !strings.Contains(value, "'"),
 		(s.expected || carriesQuery(name)) && isSeriesQuery(value):
 		return meansSeries
 	}
 	return meansAnything
+}
+
+// mayCarryStatement reports whether an argument has a name under which services take statements of SQL.
+func (s *setting) mayCarryStatement(name string) bool {
+	return sqlNames[name] || (s.queries && carriesQuery(name))
 }
 
 // isSecretName reports whether a name is that of a password: new_password, passwordConfirmation, client_secret. The

@@ -31,15 +31,18 @@ const (
 // readForm stops after most+1 parts.
 func readForm(out []part, body, contentType string, most int) ([]part, formState) {
 	border, ok := boundary(contentType)
-	if body = strings.TrimLeft(body, "\r\n"); !ok || !strings.HasPrefix(body, border) {
+	body = strings.TrimLeft(body, "\r\n")
+	if !ok || !strings.HasPrefix(body, border) {
 		return out, formBroken // or a preamble, which some services do not skip
 	}
 	state := formClear
-	for body = body[len(border):]; ; {
+	body = body[len(border):]
+	for {
 		switch {
 		case strings.HasPrefix(body, "--"):
 			_, more := nextDelimiter(body, border)
-			if more || len(body) > 2 && !strings.HasPrefix(body[2:], "\r\n") {
+			lineGoesOn := len(body) > 2 && !strings.HasPrefix(body[2:], "\r\n")
+			if more || lineGoesOn {
 				return out, formBroken // parts after the end, which some services read
 			}
 			return out, state
@@ -51,10 +54,12 @@ func readForm(out []part, body, contentType string, most int) ([]part, formState
 			return out, formBroken
 		}
 		p, s := readPart(body[2:end])
-		if state = max(state, s); state == formBroken {
+		state = max(state, s)
+		if state == formBroken {
 			return out, state
 		}
-		if out = append(out, p); len(out) > most {
+		out = append(out, p)
+		if len(out) > most {
 			return out, state
 		}
 		body = body[end+len(border):]
@@ -69,7 +74,8 @@ func nextDelimiter(body, border string) (at int, found bool) {
 		if i < 0 {
 			return 0, false
 		}
-		if at += i; at > 0 && (body[at-1] == '\n' || body[at-1] == '\r') {
+		at += i
+		if at > 0 && (body[at-1] == '\n' || body[at-1] == '\r') {
 			return at, true
 		}
 		at++
@@ -95,7 +101,8 @@ func boundary(contentType string) (string, bool) {
 func parameters(s string, f func(key, value string)) (sure bool) {
 	var seen [8]string
 	for n := 0; ; n++ {
-		if s = strings.TrimLeft(s, " \t"); s == "" {
+		s = strings.TrimLeft(s, " \t")
+		if s == "" {
 			return true
 		}
 		key, rest, ok := strings.Cut(s, "=")
@@ -106,16 +113,19 @@ func parameters(s string, f func(key, value string)) (sure bool) {
 		seen[n] = key
 		var value string
 		if quoted, is := strings.CutPrefix(rest, `"`); is {
-			if value, rest, ok = strings.Cut(quoted, `"`); !ok || escapes(value) {
+			value, rest, ok = strings.Cut(quoted, `"`)
+			if !ok || escapes(value) {
 				return false
 			}
-			if rest = strings.TrimLeft(rest, " \t"); rest != "" && rest[0] != ';' {
+			rest = strings.TrimLeft(rest, " \t")
+			if rest != "" && rest[0] != ';' {
 				return false
 			}
 			rest = strings.TrimPrefix(rest, ";")
 		} else {
 			value, rest, _ = strings.Cut(rest, ";")
-			if value = strings.TrimRight(value, " \t"); !httpguts.ValidHeaderFieldName(value) {
+			value = strings.TrimRight(value, " \t")
+			if !httpguts.ValidHeaderFieldName(value) {
 				return false
 			}
 		}
@@ -142,7 +152,8 @@ func readPart(text string) (p part, state formState) {
 		if !ok || strings.ContainsAny(line, "\r\n\x00") {
 			return p, formBroken
 		}
-		if text = rest; line == "" {
+		text = rest
+		if line == "" {
 			break
 		}
 		name, value, ok := strings.Cut(line, ":")
@@ -153,16 +164,7 @@ func readPart(text string) (p part, state formState) {
 		switch name {
 		case "Content-Disposition":
 			dispositions++
-			kind, rest, _ := strings.Cut(value, ";")
-			named := false
-			if !strings.EqualFold(strings.TrimSpace(kind), "form-data") || !parameters(rest, func(key, value string) {
-				switch key {
-				case "name":
-					p.name, named = value, true
-				case "filename":
-					p.filename = value
-				}
-			}) || !named {
+			if !p.readDisposition(value) {
 				state = formDoubtful
 			}
 		case "Content-Transfer-Encoding": // some services decode it
@@ -178,6 +180,26 @@ func readPart(text string) (p part, state formState) {
 	}
 	p.value = value
 	return p, state
+}
+
+// readDisposition takes the names of a part from its Content-Disposition. It returns false when services may read the
+// field differently.
+func (p *part) readDisposition(field string) (sure bool) {
+	kind, rest, _ := strings.Cut(field, ";")
+	if !strings.EqualFold(strings.TrimSpace(kind), "form-data") {
+		return false
+	}
+	named := false
+	sure = parameters(rest, func(key, value string) {
+		switch key {
+		case "name":
+			p.name = value
+			named = true
+		case "filename":
+			p.filename = value
+		}
+	})
+	return sure && named
 }
 
 // appendFileNames appends the names of a form's files as strings of data, under file. and the name of the field.

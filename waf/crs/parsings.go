@@ -41,7 +41,8 @@ func (p *parsed) alternativeParsings(out []pair, r *Request, limits *Limits, tex
 		}
 	}
 	from := len(out)
-	if out = p.texts.appendInner(out, p.get, limits); p.kind == KindForm && hasInner(text(r.Body)) {
+	out = p.texts.appendInner(out, p.get, limits)
+	if p.kind == KindForm && hasInner(text(r.Body)) {
 		out = p.texts.appendInner(out, p.texts.appendQuery(nil, text(r.Body)), limits)
 	}
 	for i := range p.parts {
@@ -53,22 +54,10 @@ func (p *parsed) alternativeParsings(out []pair, r *Request, limits *Limits, tex
 	}
 	body := text(r.Body)
 	if MayBeJSON(r.Body) {
-		plain := asUTF8(r.Body)
-		values, deep := measureJSON(plain, limits.Depth, textsOnly)
-		if deep != nil {
-			if gjson.ValidBytes(repairJSON(deep)) {
-				return out, "depth"
-			}
-		} else if plain = repairJSON(plain); gjson.ValidBytes(plain) {
-			if values > limits.Arguments {
-				return out, "arguments"
-			}
-			var x limitName
-			from := len(out)
-			out, _, x = p.texts.flattenJSON(out, text(plain), limits, textsOnly)
-			if p.data = append(p.data, span{from, len(out)}); x != "" {
-				return out, x
-			}
+		var exceeded limitName
+		out, exceeded = p.appendAsJSON(out, r.Body, limits, textsOnly)
+		if exceeded != "" {
+			return out, exceeded
 		}
 	}
 	switch p.kind {
@@ -86,6 +75,29 @@ func (p *parsed) alternativeParsings(out []pair, r *Request, limits *Limits, tex
 		}
 	}
 	return out, ""
+}
+
+// appendAsJSON appends the values of a body of another media type, if it is JSON.
+func (p *parsed) appendAsJSON(out []pair, body []byte, limits *Limits, textsOnly bool) ([]pair, limitName) {
+	plain := asUTF8(body)
+	values, deep := measureJSON(plain, limits.Depth, textsOnly)
+	if deep != nil {
+		if gjson.ValidBytes(repairJSON(deep)) {
+			return out, "depth"
+		}
+		return out, ""
+	}
+	plain = repairJSON(plain)
+	if !gjson.ValidBytes(plain) {
+		return out, ""
+	}
+	if values > limits.Arguments {
+		return out, "arguments"
+	}
+	from := len(out)
+	out, _, exceeded := p.texts.flattenJSON(out, text(plain), limits, textsOnly)
+	p.data = append(p.data, span{from, len(out)})
+	return out, exceeded
 }
 
 // hasInner reports whether a value of a form may be a JSON document.

@@ -128,9 +128,11 @@ const setupFile, lastFile = "sluice/setup.conf", "sluice/last.conf"
 
 // names returns the files in order: setup, the operator's rules, the rules with findings, and scoring.
 func (p Profile) names(root rootFS) []string {
-	pattern, own, begin, end := "REQUEST-*", "second.conf", "REQUEST-911", "REQUEST-949"
+	pattern, own := "REQUEST-*", "second.conf"
+	begin, end := "REQUEST-911", "REQUEST-949"
 	if p.Responses {
-		pattern, own, begin, end = "RESPONSE-*", "leaks.conf", "RESPONSE-950", "RESPONSE-959"
+		pattern, own = "RESPONSE-*", "leaks.conf"
+		begin, end = "RESPONSE-950", "RESPONSE-959"
 	}
 	crs := must.Get(fs.Glob(coreruleset.FS, "@owasp_crs/"+pattern+".conf"))
 	slices.Sort(crs)
@@ -186,8 +188,8 @@ func (p Profile) load() (*loaded, error) {
 	for _, r := range l.rules {
 		places[place{r.File, r.Line}] = r
 		// The operator's rules for requests would refuse before those for responses run.
-		l.removed[r.ID] = prefilter.Level(r) > p.Paranoia || slices.Contains(unsuitable, r.ID) ||
-			p.Responses && slices.Contains(p.Rules, r.File) && prefilter.Phase(r) < 3
+		forRequests := p.Responses && slices.Contains(p.Rules, r.File) && prefilter.Phase(r) < 3
+		l.removed[r.ID] = forRequests || prefilter.Level(r) > p.Paranoia || slices.Contains(unsuitable, r.ID)
 	}
 	last := []byte(amend(l.rules, l.amendments, l.removed))
 	for _, r := range l.rules {
@@ -202,7 +204,8 @@ func (p Profile) load() (*loaded, error) {
 			l.root[name] = p.forEngine(ds, places)
 		}
 	}
-	l.root[lastFile], l.files = string(last), append(l.files, lastFile)
+	l.root[lastFile] = string(last)
+	l.files = append(l.files, lastFile)
 	return l, nil
 }
 

@@ -91,7 +91,9 @@ func (in *inspection) inspectResponse(a *Response, set *Settings) Verdict {
 // affordable keeps as many candidates as the budget allows, in order, but at least one, for which the budget is
 // made. It reports whether all are kept.
 func (in *inspection) affordable(candidates []bool, length int, set *Settings) bool {
-	work, all, first := in.scan.Work, true, true
+	work := in.scan.Work
+	all := true
+	first := true
 	for i, c := range candidates {
 		if !c || in.e.remove[i] == 0 {
 			continue
@@ -132,10 +134,12 @@ func (in *inspection) runResponse(a *Response, body string, set *Settings, candi
 		vars.ResponseContentLength().(setter).Set(strconv.Itoa(len(body)))
 		it, _ = tx.ProcessResponseBody() // does no I/O, so it cannot fail
 	}
-	if v.Refused = it != nil; v.Refused {
+	v.Refused = it != nil
+	if v.Refused {
 		v.Exceeded = ""
 	}
-	v.Score, v.Findings = number(tx, "blocking_outbound_anomaly_score"), e.findings(tx, types.MatchedRule.MatchedDatas)
+	v.Score = number(tx, "blocking_outbound_anomaly_score")
+	v.Findings = e.findings(tx, types.MatchedRule.MatchedDatas)
 	return v
 }
 

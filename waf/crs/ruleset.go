@@ -205,7 +205,8 @@ func (s *RuleSet) index(p Profile, text *loaded, ids []int) error {
 		}
 		info.Message, _ = r.Value("msg")
 		info.Severity, _ = r.Value("severity")
-		info.Message, info.Severity = strings.Clone(info.Message), strings.Clone(strings.ToLower(info.Severity))
+		info.Message = strings.Clone(info.Message)
+		info.Severity = strings.Clone(strings.ToLower(info.Severity))
 		s.rules[r.ID] = info
 		if info.influences && inProgram && len(r.Chain) > 0 {
 			s.influencing = append(s.influencing, at)
@@ -213,9 +214,8 @@ func (s *RuleSet) index(p Profile, text *loaded, ids []int) error {
 		for _, t := range info.Tags {
 			s.tags[t] = append(s.tags[t], r.ID)
 		}
-		for _, l := range r.Links() {
-			s.whole = s.whole || inProgram && (strings.EqualFold(l.Op.Name, "validateSchema") ||
-				slices.ContainsFunc(l.Targets, func(t seclang.Target) bool { return readByEngine[t.Name] }))
+		if inProgram && slices.ContainsFunc(r.Links(), needsWholeBody) {
+			s.whole = true
 		}
 	}
 	if !slices.Equal(read, ids) {
@@ -231,6 +231,12 @@ func (s *RuleSet) index(p Profile, text *loaded, ids []int) error {
 		s.remove = append(s.remove, id)
 	})
 	return nil
+}
+
+// needsWholeBody reports whether a condition checks something that exists only if the engine reads the body itself.
+func needsWholeBody(link *seclang.Rule) bool {
+	return strings.EqualFold(link.Op.Name, "validateSchema") ||
+		slices.ContainsFunc(link.Targets, func(t seclang.Target) bool { return readByEngine[t.Name] })
 }
 
 // readByEngine are variables that only the engine can fill. If a rule uses them, the engine gets whole bodies.

@@ -8,7 +8,13 @@ import (
 
 // isJSON reports whether a value is a JSON object or array.
 func isJSON(s string) bool {
-	return len(s) > 1 && (s[0] == '{' && s[len(s)-1] == '}' || s[0] == '[' && s[len(s)-1] == ']') && gjson.Valid(s)
+	if len(s) < 2 {
+		return false
+	}
+	first, last := s[0], s[len(s)-1]
+	object := first == '{' && last == '}'
+	array := first == '[' && last == ']'
+	return (object || array) && gjson.Valid(s)
 }
 
 // isRepository reports whether a value is the address of a git repository, possibly followed by a path.
@@ -58,7 +64,12 @@ func isPicture(s string) bool {
 
 // isProgram reports whether a value has the size of a program: several lines, a line with blocks, or a long one.
 func isProgram(s string) bool {
-	return len(s) > 400 || len(s) > 40 && strings.Count(s, "\n") > 1 || len(s) > 80 && strings.Contains(s, ") { ")
+	if len(s) > 400 {
+		return true
+	}
+	severalLines := len(s) > 40 && strings.Count(s, "\n") > 1
+	hasBlocks := len(s) > 80 && strings.Contains(s, ") { ")
+	return severalLines || hasBlocks
 }
 
 // isPassage reports whether a value has the size of a text without its words: lines of code, of a log or of a table.
@@ -122,7 +133,8 @@ var ofHTML = set("a abbr address applet area article aside audio b base bdi bdo 
 // isName reports whether a value is a word, an email address, or a name of several words: letters, spaces, hyphens
 // and the like, and at most one apostrophe. Digits and @ are only allowed in a single word.
 func isName(s string) bool {
-	quotes, ats, digits, spaces := 0, 0, false, false
+	var quotes, ats int
+	var digits, spaces bool
 	for i := range len(s) {
 		switch c := s[i]; {
 		case isLetter(c), c >= 0x80, c == '_', c == '.', c == ',', c == '-' && (i == 0 || s[i-1] != '-'):
@@ -138,14 +150,23 @@ func isName(s string) bool {
 			return false
 		}
 	}
-	return s != "" && quotes < 2 && ats < 2 && !((digits || ats > 0) && (spaces || quotes > 0))
+	if s == "" || quotes > 1 || ats > 1 {
+		return false
+	}
+	oneWord := !spaces && quotes == 0
+	return oneWord || (!digits && ats == 0)
 }
 
 // isLines reports whether a value is a few lines of words that begin with a capital, as a short letter or an address
 // is. Shells know their commands only in lower case.
 func isLines(s string) bool {
 	for line := range strings.Lines(s) {
-		if line = strings.TrimSpace(line); line != "" && (!isName(line) || 'a' <= line[0] && line[0] <= 'z') {
+		line = strings.TrimSpace(line)
+		if line == "" {
+			continue
+		}
+		beginsInLowerCase := 'a' <= line[0] && line[0] <= 'z'
+		if beginsInLowerCase || !isName(line) {
 			return false
 		}
 	}
@@ -168,7 +189,7 @@ func isToken(s string) bool {
 
 // ofBase64 reports whether Base64 has the character, in the usual form or in that for URLs.
 func ofBase64(c byte) bool {
-	return isLetter(c) || '0' <= c && c <= '9' || strings.IndexByte("+/=-_", c) >= 0
+	return isLetter(c) || ('0' <= c && c <= '9') || strings.IndexByte("+/=-_", c) >= 0
 }
 
 // Lengths in an encoded file that ends a value.
@@ -188,7 +209,8 @@ func withoutTail(s string) string {
 		for begin > 0 && ofBase64(s[begin-1]) {
 			begin--
 		}
-		if begin == 0 || s[begin-1] != '\n' || !last && end-begin < wrappedLine {
+		tooShort := !last && end-begin < wrappedLine
+		if begin == 0 || s[begin-1] != '\n' || tooShort {
 			break
 		}
 		begin--
@@ -211,7 +233,7 @@ const someWords = 3
 // or punctuation after them, or a remark in parentheses. Words of SQL do not count. In Chinese and similar scripts,
 // two characters count as a word.
 func reads(s string, enough int) bool {
-	words, start, characters := 0, 0, 0
+	var words, start, characters int
 	for i := 0; i <= len(s) && words < enough; i++ {
 		c := byte(' ')
 		if i < len(s) {
@@ -220,7 +242,8 @@ func reads(s string, enough int) bool {
 		switch {
 		case isLetter(c), c >= 0x80:
 			if 0xe3 <= c && c <= 0xed { // the first byte of such a character
-				if characters++; characters%2 == 0 {
+				characters++
+				if characters%2 == 0 {
 					words++
 				}
 			}
@@ -253,7 +276,9 @@ func reads(s string, enough int) bool {
 // address of a link.
 func endsWord(s string) bool {
 	rest := strings.TrimLeft(s[:min(len(s), 6)], `,.?!:;*_"]`)
-	return len(s) < 6 && rest == "" || rest != "" && rest[0] <= ' ' && s[0] > ' ' || strings.HasPrefix(s, "](http")
+	endsText := len(s) < 6 && rest == ""
+	spaceFollows := rest != "" && rest[0] <= ' ' && s[0] > ' '
+	return endsText || spaceFollows || strings.HasPrefix(s, "](http")
 }
 
 // isRemark reports whether s begins with a word or a number in parentheses.

@@ -95,7 +95,8 @@ func (p Profile) leavesOut(context, id int) bool {
 		return false
 	case context == inFilterDocument && (id == 934130 || id == 770858):
 		return false
-	case p.Paranoia == 2 && (context == inText || skippedRules[context] == nil && context != inFull):
+	case p.Paranoia == 2 && context == inText,
+		p.Paranoia == 2 && context != inFull && skippedRules[context] == nil:
 		return skippedRules[inValue][id]
 	case context == inCode, context == inDocument, context == inFilterDocument:
 		return !appliesToCode(id)
@@ -115,7 +116,7 @@ func (p Profile) views() (out []func(id int) bool) {
 }
 
 // ofRuleSet reports whether a rule is not one of the operator's.
-func ofRuleSet(id int) bool { return 911_000 <= id && id < 950_000 || isOwnRule(id) }
+func ofRuleSet(id int) bool { return (911_000 <= id && id < 950_000) || isOwnRule(id) }
 
 // isOwnRule reports whether a rule is one of sluice's own.
 func isOwnRule(id int) bool { return id/1000 == 770 }

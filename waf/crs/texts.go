@@ -19,7 +19,8 @@ type texts struct {
 const mostTexts = 256 << 10
 
 func (t *texts) reset() {
-	if t.made = t.made[:0]; cap(t.made) > mostTexts {
+	t.made = t.made[:0]
+	if cap(t.made) > mostTexts {
 		t.made = nil
 	}
 }

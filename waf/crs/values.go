@@ -52,7 +52,9 @@ func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)
 
 // readHead reads the request line and the header.
 func (p *parsed) readHead(r *Request) {
-	p.method, p.proto, p.raw = r.Method, r.Proto, r.Target
+	p.method = r.Method
+	p.proto = r.Proto
+	p.raw = r.Target
 	p.line = p.texts.join(r.Method, " ", r.Target, " ", r.Proto)
 	if !p.readTarget() {
 		p.failed = true
@@ -78,14 +80,18 @@ func (p *parsed) readHead(r *Request) {
 func (p *parsed) readTarget() bool {
 	uri, _, _ := strings.Cut(p.raw, "#")
 	if path, query, ok := plainTarget(uri); ok {
-		p.uri, p.filename, p.query = uri, path, query
+		p.uri = uri
+		p.filename = path
+		p.query = query
 		return true
 	}
 	u, err := url.ParseRequestURI(uri)
 	if err != nil {
 		return false
 	}
-	p.uri, p.filename, p.query = u.String(), u.Path, u.RawQuery
+	p.uri = u.String()
+	p.filename = u.Path
+	p.query = u.RawQuery
 	return true
 }
 
@@ -125,7 +131,9 @@ func appendCookies(out []pair, line string) []pair {
 	}
 	for part := range strings.SplitSeq(line, ";") {
 		name, value, _ := strings.Cut(part, "=")
-		if name, value = trim(name), trim(value); name != "" || value != "" {
+		name = trim(name)
+		value = trim(value)
+		if name != "" || value != "" {
 			out = append(out, pair{name, value})
 		}
 	}
@@ -209,7 +217,8 @@ func appendBroken(out []pair, body string) []pair {
 		}
 		if i >= len(body) || body[i] == '"' {
 			s := body[start:min(i, len(body))]
-			if start = i + 1; strings.Trim(s, " \t\r\n,:{}[]") == "" {
+			start = i + 1
+			if strings.Trim(s, " \t\r\n,:{}[]") == "" {
 				continue
 			}
 			if strings.IndexByte(s, '\\') >= 0 {

@@ -21,7 +21,10 @@ type document struct {
 // is. Other characters matter to few rules.
 func plainXML(body string) string {
 	m := declaration().FindStringSubmatch(body)
-	if m == nil || m[1] != "" && !strings.Contains(charsets, "|"+strings.ToLower(m[1])+"|") {
+	if m == nil {
+		return body
+	}
+	if charset := strings.ToLower(m[1]); charset != "" && !strings.Contains(charsets, "|"+charset+"|") {
 		return body
 	}
 	return strings.ToValidUTF8(body[len(m[0]):], "\ufffd")
@@ -34,7 +37,9 @@ var declaration = expression(`^\x{feff}?<\?xml\s+version=["']1\.[01]["'](?:\s+en
 // are closed. That is wrong for some documents: XML-RPC has an element <param>.
 func readXML(body string, asHTML bool) (doc document) {
 	d := xml.NewDecoder(strings.NewReader(body))
-	if d.Strict, d.Entity = false, xml.HTMLEntity; asHTML {
+	d.Strict = false
+	d.Entity = xml.HTMLEntity
+	if asHTML {
 		d.AutoClose = xml.HTMLAutoClose
 	}
 	var text []byte
@@ -49,7 +54,8 @@ func readXML(body string, asHTML bool) (doc document) {
 		switch t := t.(type) {
 		case xml.CharData:
 			if s := strings.TrimSpace(string(t)); s != "" {
-				doc.texts, doc.elements = append(doc.texts, s), append(doc.elements, element)
+				doc.texts = append(doc.texts, s)
+				doc.elements = append(doc.elements, element)
 			}
 			text = append(text, t...)
 			pieces++

@@ -171,10 +171,11 @@ func (d *Detector) sourceOf(o *Observation, by *[len(surgeKinds)]uint64) faultSo
 // recordOutcome stores how a request ended, to judge other callers by. A failure counts only when its caller has
 // had a good answer before. Otherwise an attack from many addresses would look like a broken service.
 func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
-	fault, second := o.Signals != 0 || o.Failed, a.second(o.Time.UnixNano())
+	fault := o.Signals != 0 || o.Failed
+	second := a.second(o.Time.UnixNano())
 	who := cmp.Or(s.credential, s.address)
 	switch {
-	case who == 0 || !fault && !o.Good:
+	case who == 0, !fault && !o.Good:
 		return
 	case !fault:
 		if !a.anySuccess.Load() {

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"sluice/internal/shardmap"
-	"sluice/internal/wait"
 )
 
 // byName has a value for each tenant or route. Lookups take no lock.
@@ -43,9 +42,7 @@ func (b *byName[V]) get(name string, most int) *V {
 func (b *byName[V]) keep(f func(string, *V) bool) {
 	var gone []string
 	m := b.load()
-	var pace wait.Pacer
 	for name, v := range m.All() {
-		pace.Step()
 		if !f(name, v) {
 			gone = append(gone, name)
 		}

@@ -132,7 +132,8 @@ func (d *Detector) Observe(o *Observation) {
 	}
 	d.offenders.add(o, d.windows.seed)
 	for r := range numWindows {
-		if o.Signals&ruleInputs[r].signals == 0 || r == Stuffing && o.Credential == "" {
+		lacksCredential := r == Stuffing && o.Credential == ""
+		if o.Signals&ruleInputs[r].signals == 0 || lacksCredential {
 			continue
 		}
 		for _, kind := range ruleInputs[r].kinds {
@@ -252,14 +253,17 @@ func (d *Detector) judgeWaiting(now time.Time) {
 // leaves the verdict to the others.
 func (d *Detector) recount(s *Settings, r Rule, kind bans.Kind, o *Observation, more float64) (n float64, v cause) {
 	hash, ok := d.hashOf(kind, o)
-	l, now, v := &s.rules[r], o.Time.UnixNano(), causeUnknown
+	l := &s.rules[r]
+	now := o.Time.UnixNano()
+	v = causeUnknown
 	if s.off || !ok || l.count == 0 {
 		return 0, v
 	}
 	d.windows.with(hash, now, func(c *client) {
 		if more > 0 || c.windows[r] != nil {
 			w := c.window(r, now)
-			if n = w.addSome(now, l.per, more); w.lastFault.outcomes != nil {
+			n = w.addSome(now, l.per, more)
+			if w.lastFault.outcomes != nil {
 				v = d.verdict(l, r, kind, w, n, now)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/telemetry"
 	"sluice/waf/bans"
 )
@@ -42,9 +43,14 @@ func (d *Detector) reportCount(s *Settings, r Rule, kind bans.Kind, n float64, o
 
 // report completes a finding, bans its target when the settings say so, and reports it.
 func (d *Detector) report(s *Settings, l *limits, f *Finding, o *Observation) {
-	f.Time, f.Tenant, f.Route, f.RequestID, f.Address = o.Time, o.Tenant, o.Route, o.RequestID, o.Address
+	f.Time = o.Time
+	f.Tenant = o.Tenant
+	f.Route = o.Route
+	f.RequestID = o.RequestID
+	f.Address = o.Address
 	banned := 0
-	if f.Action = "observe"; l.ban && f.Target.Kind != bans.Tenant {
+	f.Action = "observe"
+	if l.ban && f.Target.Kind != bans.Tenant {
 		f.Action = l.action.String()
 		d.setBanDuration(s, l, f)
 		if !s.enforce {
@@ -65,13 +71,8 @@ func (d *Detector) setBanDuration(s *Settings, l *limits, f *Finding) {
 	if before := d.bans.Find(bans.RecentlyBanned, f.Target); before != nil {
 		f.Strikes = before.Strikes + 1
 	}
-	lasts := l.duration
-	for range f.Strikes - 1 {
-		if lasts *= 2; lasts >= s.maxFor {
-			break
-		}
-	}
-	f.Until = f.Time.Add(min(lasts, max(s.maxFor, l.duration)))
+	lasts := backoff.Exponential{Min: l.duration, Max: max(s.maxFor, l.duration)}
+	f.Until = f.Time.Add(lasts.After(f.Strikes))
 }
 
 // strikeMemory is how long a strike counts after the end of its ban.

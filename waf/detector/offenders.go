@@ -38,12 +38,16 @@ type offenders struct {
 func (o *offenders) add(seen *Observation, seed maphash.Seed) {
 	// When a service refuses a caller whom the gateway has verified, that caller guesses nothing.
 	guess := seen.Signals&AuthFailure != 0 && seen.Subject == "" && seen.Key == ""
-	if !guess && seen.Signals&Attack == 0 || !seen.Address.IsValid() || !o.mu.TryLock() {
+	attack := seen.Signals&Attack != 0
+	if !guess && !attack {
+		return
+	}
+	if !seen.Address.IsValid() || !o.mu.TryLock() {
 		return
 	}
 	defer o.mu.Unlock()
 	address := seen.Address.Unmap()
-	if seen.Signals&Attack != 0 {
+	if attack {
 		o.attackers.add(address)
 	}
 	if !guess {

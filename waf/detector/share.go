@@ -115,7 +115,8 @@ func eachSharedCount(message []byte, f func(t sharedCount, n uint32)) {
 	}
 	for r := fields.Of(message[1:]); len(r.Rest()) > 0; {
 		t, n := sharedCount{rule: Rule(r.Byte()), kind: bans.Kind(r.Byte())}, r.Uvarint()
-		if t.value = string(r.Bytes(int(min(r.Uvarint(), shareMessage)))); r.Bad() {
+		t.value = string(r.Bytes(int(min(r.Uvarint(), shareMessage))))
+		if r.Bad() {
 			return
 		}
 		if n > 0 && n <= 1<<20 && t.isShared() {

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sluice/internal/wait"
 	"sluice/waf/bans"
 )
 
@@ -74,9 +73,7 @@ func (t *table) evictLocked(s *shard) {
 
 // sweep removes clients that were last seen before beforeNS.
 func (t *table) sweep(beforeNS int64) {
-	var pace wait.Pacer
 	for i := range t.shards {
-		pace.Step()
 		s := &t.shards[i]
 		s.mu.Lock()
 		for hash, c := range s.entries {

@@ -52,7 +52,9 @@ func (w *window) roll(nowNS, perNS int64) {
 		w.startNS += perNS
 		w.prev, w.cur = w.cur, 0
 		if d := w.distinct; d != nil {
-			d.prev, d.cur, d.set = d.cur, [len(d.cur)]uint64{}, 0
+			d.prev = d.cur
+			d.cur = [len(d.cur)]uint64{}
+			d.set = 0
 		}
 	default:
 		w.startNS = nowNS
@@ -66,7 +68,9 @@ func (w *window) roll(nowNS, perNS int64) {
 
 // clear resets the count, but not the bitmaps of distinct things.
 func (w *window) clear() {
-	w.prev, w.cur, w.firstNS = 0, 0, 0
+	w.prev = 0
+	w.cur = 0
+	w.firstNS = 0
 }
 
 // add returns the weight of a thing: 0 when it was seen before. Otherwise the weight makes up for new things whose
@@ -109,7 +113,8 @@ func (b *baseline) observe(x, minCount, factor float64) (usual float64, alarm bo
 	limit := max(minCount, factor*b.mean, b.mean+deviations*b.dev)
 	over := b.ticks >= warmUp && x > limit
 	alarm = over && !b.alarmed
-	b.alarmed = over || b.alarmed && x > limit/2
+	stillHigh := b.alarmed && x > limit/2
+	b.alarmed = over || stillHigh
 	learn := x
 	if over {
 		learn = limit

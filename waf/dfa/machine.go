@@ -100,11 +100,13 @@ func (m *Machine) Match(s string, most int) (matched bool, cost int) {
 				return cost > most || m.re().MatchString(s), cost
 			}
 			again := c.again
-			if next, c = m.step(c, st, class); again {
+			next, c = m.step(c, st, class)
+			if again {
 				built++
 				positions += len(next.positions)
 			}
-			if cost += buildPrice + buildPositionPrice*len(next.positions); cost > most {
+			cost += buildPrice + buildPositionPrice*len(next.positions)
+			if cost > most {
 				return true, cost
 			}
 		}

@@ -66,9 +66,12 @@ func (s *set) add(pc uint32) bool {
 }
 
 func (m *Machine) newCache(again bool) *cache {
-	c, b := &cache{again: again, states: make(map[string]*state)}, m.builder()
+	c := &cache{again: again, states: make(map[string]*state)}
+	b := m.builder()
 	defer builders.Put(b)
-	if c.start = matched; !b.follow(m, &b.then, m.Start, 0, false) {
+	if b.follow(m, &b.then, m.Start, 0, false) {
+		c.start = matched
+	} else {
 		c.start = c.intern(m, b, beginning)
 	}
 	return c
@@ -160,10 +163,12 @@ func (c *cache) intern(m *Machine, b *builder, before uint8) *state {
 	conditions := false
 	for _, pc := range b.then.dense {
 		if op := m.op(pc); op == syntax.InstEmptyWidth || op == syntax.InstRune {
-			kept, conditions = append(kept, pc), conditions || op == syntax.InstEmptyWidth
+			kept = append(kept, pc)
+			conditions = conditions || op == syntax.InstEmptyWidth
 		}
 	}
-	if b.stack = kept; len(kept) == 0 {
+	b.stack = kept
+	if len(kept) == 0 {
 		return failed
 	}
 	if !conditions {

@@ -52,11 +52,14 @@ func NewTable(pattern string) (*Table, error) {
 		if op >= syntax.InstRune {
 			key := fmt.Sprint(op, arg, inst.Rune)
 			if _, known := index[key]; !known {
-				index[key], readers = uint32(len(readers)), append(readers, inst)
+				index[key] = uint32(len(readers))
+				readers = append(readers, inst)
 			}
 			op, arg = syntax.InstRune, index[key]
 		}
-		t.Op, t.Out, t.Arg = append(t.Op, byte(op)), append(t.Out, inst.Out), append(t.Arg, arg)
+		t.Op = append(t.Op, byte(op))
+		t.Out = append(t.Out, inst.Out)
+		t.Arg = append(t.Arg, arg)
 	}
 	t.Bounds = boundsOf(readers)
 	return t, t.classify(readers)
@@ -66,7 +69,8 @@ func NewTable(pattern string) (*Table, error) {
 func boundsOf(readers []*syntax.Inst) []rune {
 	bounds := []rune{0}
 	add := func(lo, hi rune) {
-		if bounds = append(bounds, lo); hi < unicode.MaxRune {
+		bounds = append(bounds, lo)
+		if hi < unicode.MaxRune {
 			bounds = append(bounds, hi+1)
 		}
 	}

@@ -40,7 +40,8 @@ const (
 )
 
 func isJSON(media string) bool {
-	return media == "application/json" || strings.HasPrefix(media, "application/") && strings.HasSuffix(media, "+json")
+	subtype, isApplication := strings.CutPrefix(media, "application/")
+	return isApplication && (subtype == "json" || strings.HasSuffix(subtype, "+json"))
 }
 
 func kindOf(media string) Kind {

@@ -65,7 +65,9 @@ func readAs(t types, value any, free bool) (any, bool) {
 	switch v := value.(type) {
 	case string:
 		if t&(integerType|numberType) != 0 {
-			if n, ok := number(v); ok && (t&numberType != 0 || n == math.Trunc(n) && !math.IsInf(n, 0)) {
+			n, ok := number(v)
+			whole := n == math.Trunc(n) && !math.IsInf(n, 0)
+			if ok && (t&numberType != 0 || whole) {
 				return n, true
 			}
 			if free || strings.ContainsFunc(v, func(c rune) bool { return c >= utf8.RuneSelf && unicode.IsDigit(c) }) {
@@ -119,10 +121,16 @@ func pairs(list []any) (any, bool) {
 // counts.
 func (t texts) as(s *schema) any {
 	last := t[len(t)-1]
-	array := s.types&arrayType != 0 || s.types == 0 && s.array != nil
-	object := s.types&objectType != 0 || s.types == 0 && s.object != nil
+	array := s.types&arrayType != 0
+	object := s.types&objectType != 0
+	if s.types == 0 { // its keywords tell the type
+		array = s.array != nil
+		object = s.object != nil
+	}
 	trimmed := strings.TrimSpace(last)
-	if object && strings.HasPrefix(trimmed, "{") || array && len(t) == 1 && strings.HasPrefix(trimmed, "[") {
+	jsonObject := object && strings.HasPrefix(trimmed, "{")
+	jsonArray := array && len(t) == 1 && strings.HasPrefix(trimmed, "[")
+	if jsonObject || jsonArray {
 		if value, err := readJSON([]byte(last)); err == nil {
 			return value
 		}
@@ -184,8 +192,12 @@ func equal(option, value any, exact bool) bool {
 		b, ok := boolean(scalar(value))
 		return ok && b == o
 	case string:
-		if v, ok := value.(string); ok || exact {
-			return ok && (v == o || !exact && strings.TrimSpace(v) == o)
+		v, isString := value.(string)
+		if exact {
+			return isString && v == o
+		}
+		if isString {
+			return v == o || strings.TrimSpace(v) == o
 		}
 		return scalar(value) == o
 	case json.Number:

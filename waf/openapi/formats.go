@@ -68,7 +68,9 @@ func (op *Operation) collectFormats() (formats map[string]string) {
 			if formats == nil {
 				formats = make(map[string]string)
 			}
-			mixed[name] = mixed[name] || formats[name] != "" && formats[name] != s.format
+			if other := formats[name]; other != "" && other != s.format {
+				mixed[name] = true
+			}
 			formats[name] = s.format
 			continue
 		case s.types&stringType != 0 && s.ref == nil && s.all == nil:

@@ -117,7 +117,9 @@ func (l *Library) Open(o Location) (*Source, error) {
 func (l *Library) copyOf(service string) string { return filepath.Join(l.dir, service+".openapi") }
 
 func (l *Library) use(s *Source, text []byte, d *Document) {
-	s.sum, s.refused, s.lastError = sha256.Sum256(text), nil, ""
+	s.sum = sha256.Sum256(text)
+	s.refused = nil
+	s.lastError = ""
 	s.live.Store(d)
 	for _, w := range d.Warnings {
 		l.log.Warn(ignoredPartMessage, telemetry.KeyService, s.location.Service, telemetry.KeyError, w)
@@ -162,7 +164,9 @@ var errUnchanged = errors.New("the document has not changed")
 // refreshSource reads one source again.
 func (l *Library) refreshSource(ctx context.Context, s *Source) {
 	l.mu.Lock()
-	tag, before, refused := s.tag, s.sum, s.refused
+	tag := s.tag
+	before := s.sum
+	refused := s.refused
 	l.mu.Unlock()
 	text, tag, err := s.location.fetch(ctx, tag)
 	var d *Document
@@ -179,7 +183,9 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s.sum, s.refused, s.due = before, refused, time.Now().Add(s.location.Interval)
+	s.sum = before
+	s.refused = refused
+	s.due = time.Now().Add(s.location.Interval)
 	service := s.location.Service
 	switch {
 	case err == nil:

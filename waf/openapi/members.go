@@ -25,7 +25,11 @@ func (v *validation) array(rules *arrayRules, list []any) bool {
 		if i < len(rules.first) {
 			s = rules.first[i]
 		}
-		ok = s == nil || v.member(s, item, i) && ok
+		if s == nil {
+			ok = true
+			continue
+		}
+		ok = v.member(s, item, i) && ok
 	}
 	if rules.contains != nil {
 		found := 0
@@ -34,7 +38,8 @@ func (v *validation) array(rules *arrayRules, list []any) bool {
 				found++
 			}
 		}
-		if found < rules.atLeast || rules.atMost >= 0 && found > rules.atMost {
+		tooMany := rules.atMost >= 0 && found > rules.atMost
+		if found < rules.atLeast || tooMany {
 			ok = v.report("contains", "does not have the items that it must have")
 		}
 	}
@@ -114,7 +119,8 @@ func (v *validation) mayBeMissing(rules *objectRules, object map[string]any, nam
 }
 
 func (v *validation) given(s *schema, chain int) bool {
-	if v.stepsLeft--; s == nil || v.stepsLeft < 0 || chain > maxChain {
+	v.stepsLeft--
+	if s == nil || v.stepsLeft < 0 || chain > maxChain {
 		return false
 	}
 	part := func(s *schema) bool { return v.given(s, chain+1) }
@@ -124,7 +130,9 @@ func (v *validation) given(s *schema, chain int) bool {
 // similarNames reports whether two names differ only in case, underscores and hyphens.
 func similarNames(a, b string) bool {
 	for {
-		if a, b = strings.TrimLeft(a, "_-"), strings.TrimLeft(b, "_-"); a == "" || b == "" {
+		a = strings.TrimLeft(a, "_-")
+		b = strings.TrimLeft(b, "_-")
+		if a == "" || b == "" {
 			return a == b
 		}
 		if a[0] != b[0] && (a[0]^b[0] != 0x20 || a[0]|0x20 < 'a' || a[0]|0x20 > 'z') {
@@ -152,8 +160,10 @@ func (v *validation) property(rules *objectRules, outer *schema, name string, va
 	case rules.additional != nil:
 		ok = v.member(rules.additional, value, name) && ok
 	case rules.closed:
-		if _, form := value.(texts); form && strings.Contains(name, "[") || v.knows(outer, name, 0) {
-			break // a[b]=c is part of a
+		_, inForm := value.(texts)
+		nested := inForm && strings.Contains(name, "[") // a[b]=c is part of a
+		if nested || v.knows(outer, name, 0) {
+			break
 		}
 		ok = v.report("extra_forbidden", "is not a member that is known here", name)
 	}
@@ -170,7 +180,8 @@ func (v *validation) absent(value any) bool {
 
 // knows reports whether a schema, or one of its parts, mentions a member.
 func (v *validation) knows(s *schema, name string, chain int) bool {
-	if v.stepsLeft--; s == nil || v.stepsLeft < 0 || chain > maxChain {
+	v.stepsLeft--
+	if s == nil || v.stepsLeft < 0 || chain > maxChain {
 		return false
 	}
 	if o := s.object; o != nil {
@@ -188,7 +199,9 @@ func (v *validation) knows(s *schema, name string, chain int) bool {
 		}
 	}
 	part := func(s *schema) bool { return v.knows(s, name, chain+1) }
-	return part(s.ref) || slices.ContainsFunc(s.all, part) ||
-		slices.ContainsFunc(s.oneOf, func(branches []*schema) bool { return slices.ContainsFunc(branches, part) }) ||
-		s.cond != nil && (part(s.cond.condition) || part(s.cond.yes) || part(s.cond.no))
+	anyPart := func(parts []*schema) bool { return slices.ContainsFunc(parts, part) }
+	if part(s.ref) || anyPart(s.all) || slices.ContainsFunc(s.oneOf, anyPart) {
+		return true
+	}
+	return s.cond != nil && (part(s.cond.condition) || part(s.cond.yes) || part(s.cond.no))
 }

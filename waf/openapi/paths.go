@@ -32,7 +32,8 @@ func (n *node) add(op *Operation, method string) {
 	for segment := range strings.SplitSeq(op.Template[1:], "/") {
 		parameters := braces.FindAllStringSubmatchIndex(segment, -1)
 		if len(parameters) == 0 {
-			if segment = decoded(segment); n.fixed == nil {
+			segment = decoded(segment)
+			if n.fixed == nil {
 				n.fixed = make(map[string]*node)
 			}
 			n.fixed[segment] = cmp.Or(n.fixed[segment], new(node))

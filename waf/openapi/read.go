@@ -56,7 +56,8 @@ func quoteNumbers(text []byte) []byte {
 		n, quote := 1, ""
 		switch text[0] {
 		case '"':
-			if n = jsonedit.StringEnd(text, 0); n < 0 {
+			n = jsonedit.StringEnd(text, 0)
+			if n < 0 {
 				n = len(text)
 			}
 		case 'N', 'I', '-':
@@ -66,7 +67,10 @@ func quoteNumbers(text []byte) []byte {
 				}
 			}
 		}
-		out, text = append(append(append(out, quote...), text[:n]...), quote...), text[n:]
+		out = append(out, quote...)
+		out = append(out, text[:n]...)
+		out = append(out, quote...)
+		text = text[n:]
 	}
 	return out
 }

@@ -74,7 +74,8 @@ func list(options []any) string {
 	length := 0
 	for _, o := range options {
 		text, err := json.Marshal(o)
-		if length += len(text); err != nil || length > 200 {
+		length += len(text)
+		if err != nil || length > 200 {
 			words = append(words, "…")
 			break
 		}

@@ -17,7 +17,8 @@ func (v *validation) unique(rules *arrayRules, list []any) bool {
 	var text []byte
 	for _, item := range list {
 		text = v.spell(text[:0], item)
-		if v.stepsLeft -= 1 + len(text)/stepsPerByte; v.stepsLeft < 0 {
+		v.stepsLeft -= 1 + len(text)/stepsPerByte
+		if v.stepsLeft < 0 {
 			return true
 		}
 		seen[string(text)] = true

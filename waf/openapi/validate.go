@@ -99,7 +99,8 @@ func (v *validation) valid(s, outer *schema, value any, chain int) bool {
 	if s == nil || value == (any)(unread{}) {
 		return true
 	}
-	if v.stepsLeft--; v.stepsLeft < 0 || chain > maxChain {
+	v.stepsLeft--
+	if v.stepsLeft < 0 || chain > maxChain {
 		v.stepsLeft = min(v.stepsLeft, -1)
 		return true
 	}
@@ -113,7 +114,8 @@ func (v *validation) valid(s, outer *schema, value any, chain int) bool {
 	}
 	if s.types != 0 || s.options != nil {
 		var right bool
-		if own, right = v.typed(s, own); !right {
+		own, right = v.typed(s, own)
+		if !right {
 			return false
 		}
 	}

@@ -77,10 +77,8 @@ func (c *compiler) informs(r, part *seclang.Rule) bool {
 func readsByMacro(raw string, setters []setter) bool {
 	for macro := range macrosOf(raw) {
 		name, isTX := strings.CutPrefix(strings.ToLower(macro), "tx.")
-		for _, s := range setters {
-			if isTX && (name == s.name || s.prefix && strings.HasPrefix(name, s.name)) {
-				return true
-			}
+		if isTX && slices.ContainsFunc(setters, func(s setter) bool { return s.maySet(name) }) {
+			return true
 		}
 	}
 	return false

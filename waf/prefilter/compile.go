@@ -34,6 +34,14 @@ type setter struct {
 	index  int    // in the program; -1: a rule for setup or scoring
 }
 
+// maySet reports whether the rule may set the variable with this name in lower case.
+func (s setter) maySet(name string) bool {
+	if s.prefix {
+		return strings.HasPrefix(name, s.name)
+	}
+	return name == s.name
+}
+
 // linkTarget is a link with one of its targets.
 type linkTarget struct {
 	link   uint16
@@ -86,7 +94,8 @@ func (c *compiler) rule(index int, r *seclang.Rule) error {
 		}
 		out.looks |= c.looks(l)
 		ins, tx, ok := c.inputs(l)
-		inputs, reads = append(inputs, ins...), append(reads, tx...)
+		inputs = append(inputs, ins...)
+		reads = append(reads, tx...)
 		known = known && ok
 		n, setters, unknown := c.link(index, l)
 		checksAll := unknown != nil && slices.ContainsFunc(l.Targets, aboutArguments)
@@ -102,7 +111,8 @@ func (c *compiler) rule(index int, r *seclang.Rule) error {
 		case unknown != nil:
 			why = unknown.Error()
 		case setters == nil:
-			out.links, out.size = append(out.links, n), max(out.size, c.p.links[n].size)
+			out.links = append(out.links, n)
+			out.size = max(out.size, c.p.links[n].size)
 		case !slices.Contains(setters, index):
 			out.setters = append(out.setters, setters)
 			impossible = impossible || len(setters) == 0
@@ -222,7 +232,7 @@ func (c *compiler) transactionLink(include []seclang.Target, l *seclang.Rule) (s
 			return nil, errors.New("it looks at a transaction variable of the scoring")
 		}
 		switch {
-		case t.Regex || !fixed && len(set) > 0:
+		case t.Regex, !fixed && len(set) > 0:
 			if t.Count {
 				return nil, errors.New("it counts transaction variables")
 			}

@@ -83,7 +83,8 @@ func newPattern(text string) *pattern {
 func (p Patterns) operator(text string) (o operator, ok bool) {
 	one := p[text]
 	if one == nil {
-		if one = newPattern(text); one == nil {
+		one = newPattern(text)
+		if one == nil {
 			return o, false
 		}
 		p[text] = one

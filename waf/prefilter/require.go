@@ -136,7 +136,8 @@ func (a analysis) of(re *syntax.Regexp) patternFacts {
 			if a.bytewise && r >= utf8.RuneSelf {
 				return patternFacts{demands: []need{highBytes()}}
 			}
-			if r == utf8.RuneError || r >= utf8.RuneSelf && re.Flags&syntax.FoldCase != 0 {
+			foldsBeyondASCII := r >= utf8.RuneSelf && re.Flags&syntax.FoldCase != 0
+			if r == utf8.RuneError || foldsBeyondASCII {
 				return patternFacts{} // matches invalid UTF-8, or has cases that a finder does not fold
 			}
 			b = utf8.AppendRune(b, foldASCII(r))
@@ -195,12 +196,14 @@ func analyseClass(ranges []rune) patternFacts {
 				break
 			}
 			n.Bytes.addFolded(byte(foldASCII(r)))
-			if spelt = spelt && len(exact) <= 2*maxClassExact; spelt {
+			spelt = spelt && len(exact) <= 2*maxClassExact
+			if spelt {
 				exact = append(exact, string(foldASCII(r)))
 			}
 		}
 	}
-	if exact = unique(exact); spelt && len(exact) > 0 && len(exact) <= maxClassExact {
+	exact = unique(exact)
+	if spelt && len(exact) > 0 && len(exact) <= maxClassExact {
 		return exactly(exact...)
 	}
 	if n.Bytes.len() == 256 || n.Bytes.len() == 0 {
@@ -257,7 +260,8 @@ func (a analysis) alternate(subs []*syntax.Regexp) patternFacts {
 		isExact = isExact && all[i].isExact
 		exact = append(exact, all[i].exact...)
 	}
-	if exact = unique(exact); isExact && len(exact) <= maxLiterals {
+	exact = unique(exact)
+	if isExact && len(exact) <= maxLiterals {
 		return exactly(exact...)
 	}
 	// One of the strongest needs of the branches is always fulfilled. The same is true for the second strongest.
@@ -282,7 +286,9 @@ func (n *need) strength() int {
 	if len(n.Literals) == 0 {
 		letters := 0
 		for c := range 256 {
-			if n.Bytes.has(byte(c)) && (c|0x20 >= 'a' && c|0x20 <= 'z' || c >= '0' && c <= '9' || c == ' ') {
+			isLetter := 'a' <= c|0x20 && c|0x20 <= 'z'
+			isDigit := '0' <= c && c <= '9'
+			if n.Bytes.has(byte(c)) && (isLetter || isDigit || c == ' ') {
 				letters++
 			}
 		}

@@ -68,8 +68,7 @@ func (c *compiler) collectSetters(r *seclang.Rule, index int) {
 // settersFor returns the rules that may set a target's variable.
 func (c *compiler) settersFor(t seclang.Target) []int {
 	key := strings.ToLower(t.Key)
-	open := t.Regex // the key is a prefix
-	if t.Regex {
+	if t.Regex { // only the prefix of the names is known
 		key = strings.TrimPrefix(key, "^")
 		if i := strings.IndexAny(key, `.*+?()[]{}\|$`); i >= 0 {
 			key = key[:i]
@@ -77,8 +76,8 @@ func (c *compiler) settersFor(t seclang.Target) []int {
 	}
 	var out []int
 	for _, s := range c.settersOf {
-		if key == "" || s.name == key || (s.prefix || open) && strings.HasPrefix(key, s.name) ||
-			open && strings.HasPrefix(s.name, key) {
+		sharesPrefix := strings.HasPrefix(key, s.name) || strings.HasPrefix(s.name, key)
+		if key == "" || s.maySet(key) || (t.Regex && sharesPrefix) {
 			out = append(out, s.index)
 		}
 	}
@@ -118,9 +117,10 @@ func macrosOf(s string) iter.Seq[string] {
 		for {
 			_, rest, _ := strings.Cut(s, "%{")
 			name, rest, found := strings.Cut(rest, "}")
-			if s = rest; !found || !yield(name) {
+			if !found || !yield(name) {
 				return
 			}
+			s = rest
 		}
 	}
 }
@@ -134,7 +134,8 @@ func (c *compiler) closed(index int, reads []seclang.Target) bool {
 			continue
 		}
 		byOthers := slices.ContainsFunc(c.settersFor(t), func(setter int) bool { return setter != index })
-		if byOthers || !t.Regex && slices.Contains(c.src.Overridden, name) {
+		overridden := !t.Regex && slices.Contains(c.src.Overridden, name)
+		if byOthers || overridden {
 			return false
 		}
 	}

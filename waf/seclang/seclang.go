@@ -205,7 +205,9 @@ func ParseTargets(s string) ([]Target, error) {
 				if end < 0 {
 					return nil, fmt.Errorf("the key of %s has no closing slash", t.Name)
 				}
-				t.Key, t.Regex, s = s[1:end], true, s[end+1:]
+				t.Key = s[1:end]
+				t.Regex = true
+				s = s[end+1:]
 			} else {
 				end := strings.IndexByte(s+"|", '|')
 				t.Key, s = s[:end], s[end:]
@@ -248,7 +250,8 @@ func parseActions(s string) []Action {
 	begin, inQuotes := 0, false
 	add := func(part string) {
 		name, value, _ := strings.Cut(part, ":")
-		if name = strings.ToLower(strings.TrimSpace(name)); name != "" {
+		name = strings.ToLower(strings.TrimSpace(name))
+		if name != "" {
 			out = append(out, Action{name, unquoted(strings.TrimSpace(value), '\'')})
 		}
 	}
@@ -300,7 +303,8 @@ func (r *Rule) Links() []*Rule { return append([]*Rule{r}, r.Chain...) }
 func (r *Rule) Transformations() []string {
 	var out []string
 	for _, name := range r.Values("t") {
-		if name = strings.ToLower(name); name == "none" {
+		name = strings.ToLower(name)
+		if name == "none" {
 			out = out[:0]
 		} else {
 			out = append(out, name)
