@@ -109,13 +109,13 @@ type comparison struct{ alone, beside figures }
 
 // measure starts a new service and a gateway, and lets k6 send the load.
 func (s settings) measure(ctx context.Context, dir string, tokens *issuer.Issuer, tier, service string) (usual comparison, greedy figures, err error) {
-	var addresses [3]string
-	for i := range addresses {
-		if addresses[i], err = freeAddress(); err != nil {
+	var upstream, gateway, admin string
+	for _, address := range []*string{&upstream, &gateway, &admin} {
+		*address, err = freeAddress()
+		if err != nil {
 			return usual, greedy, err
 		}
 	}
-	upstream, gateway, admin := addresses[0], addresses[1], addresses[2]
 	file := filepath.Join(dir, "sluice.yaml")
 	text := fmt.Sprintf(config, filepath.Join(dir, "data"), gateway, admin, tokens.URL(), tokens.Audience(),
 		"file://"+filepath.Join(dir, "jwks.json"), tier, upstream, service, filepath.Join(dir, "access.log"))

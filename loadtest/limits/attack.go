@@ -128,7 +128,8 @@ func (r *comparison) attackOne(ctx context.Context, c *participant, p *traffic.P
 	s.perSecond = float64(attacks) / (attackPause.Seconds() * attackTurns)
 	s.calls = (calls[1] - calls[0]) / float64(attacks)
 	s.decision = [2]time.Duration{p99(decided[0]), p99(decided[1])}
-	if _, s.remote = c.system.(*rig.Cluster); s.remote {
+	_, s.remote = c.system.(*rig.Cluster)
+	if s.remote {
 		s.request = [2]time.Duration{p99(took[0]), p99(took[1])}
 	}
 	return s, nil

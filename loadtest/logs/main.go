@@ -219,7 +219,10 @@ func (t traffic) record(at time.Time) *telemetry.Record {
 	case p < 4:
 		rec.Status = 404
 	case p < 6:
-		rec.Status, rec.LimitResult, rec.Zone, rec.Remaining = 429, telemetry.LimitRefuse, telemetry.ZoneRed, 0
+		rec.Status = 429
+		rec.LimitResult = telemetry.LimitRefuse
+		rec.Zone = telemetry.ZoneRed
+		rec.Remaining = 0
 	}
 	return rec
 }

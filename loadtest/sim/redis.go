@@ -50,8 +50,13 @@ func (r *redis) execute(calls []lease.Call) []lease.Result {
 			out[i].Epoch = r.epoch
 		case lease.CallClaim:
 			if r.epoch < c.New {
-				r.epoch, r.early, r.open = c.New, r.ms()+lease.HoldDown.Milliseconds(), r.ms()+lease.FenceDown.Milliseconds()
-				r.expect, r.since, r.last, r.quorate = slices.Clone(c.Expect), r.ms(), r.ms(), 0
+				r.epoch = c.New
+				r.early = r.ms() + lease.HoldDown.Milliseconds()
+				r.open = r.ms() + lease.FenceDown.Milliseconds()
+				r.expect = slices.Clone(c.Expect)
+				r.since = r.ms()
+				r.last = r.ms()
+				r.quorate = 0
 			}
 			out[i].Epoch = r.epoch
 		case lease.CallBeat:
@@ -100,7 +105,9 @@ func (r *redis) beat(c *lease.Call) (out lease.Result) {
 			r.quorate = -ages[len(ages)/2] + lease.QuorumFor.Milliseconds()
 		}
 	}
-	out.Epoch, out.OpensMS, out.Quorate = r.epoch, max(0, r.open-ms), r.quorate > ms
+	out.Epoch = r.epoch
+	out.OpensMS = max(0, r.open-ms)
+	out.Quorate = r.quorate > ms
 	for id, at := range r.beats {
 		out.Alive = append(out.Alive, lease.Heartbeat{Incarnation: id, AgeMS: ms - at})
 	}

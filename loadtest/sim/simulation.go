@@ -76,7 +76,10 @@ type events []event
 
 func (e events) Len() int { return len(e) }
 func (e events) Less(i, j int) bool {
-	return e[i].at < e[j].at || e[i].at == e[j].at && e[i].seq < e[j].seq
+	if e[i].at != e[j].at {
+		return e[i].at < e[j].at
+	}
+	return e[i].seq < e[j].seq
 }
 func (e events) Swap(i, j int) { e[i], e[j] = e[j], e[i] }
 func (e *events) Push(x any)   { *e = append(*e, x.(event)) }
@@ -160,7 +163,11 @@ func (n *node) boot() {
 	w := n.w
 	n.nonce += 1000
 	n.name = lease.Member(uint64(n.id+1)<<32 | uint64(n.nonce))
-	n.alive, n.paused, n.held, n.ready, n.leaving = true, false, false, false, false
+	n.alive = true
+	n.paused = false
+	n.held = false
+	n.ready = false
+	n.leaving = false
 	n.offset = w.rnd.Int64N(int64(time.Hour))
 	n.drift = (w.rnd.Float64() - 0.5) * w.Drift
 	n.bornNS = w.now
@@ -226,8 +233,11 @@ func (n *node) tick() {
 			n.lent, n.lentNS = lent, n.w.now
 		}
 		// Like /readyz: once ready, a node stays ready until it leaves.
-		able := n.node.Ready(n.clock()) && n.node.Joined() || n.w.now-n.bornNS > int64(readyMost)
-		n.ready = n.ready || able && !n.leaving
+		able := n.node.Ready(n.clock()) && n.node.Joined()
+		overdue := n.w.now-n.bornNS > int64(readyMost)
+		if (able || overdue) && !n.leaving {
+			n.ready = true
+		}
 	}
 	n.w.after(lease.TickEvery, n.tick)
 }
@@ -277,7 +287,8 @@ func (n *node) flush() {
 				}
 				name, m := o.name, &e.Message
 				if n.plain || o.plain {
-					if m = plain(*m); m == nil {
+					m = plain(*m)
+					if m == nil {
 						continue
 					}
 				}
@@ -306,7 +317,9 @@ func (n *node) flush() {
 
 // call sends a pipeline to Redis. Redis may execute it and its answer may get lost.
 func (n *node) call(calls []lease.Call) {
-	w, node, sent := n.w, n.node, n.clock().MonoNS
+	w := n.w
+	node := n.node
+	sent := n.clock().MonoNS
 	if w.counts() {
 		w.Pipelines++
 	}

@@ -76,7 +76,9 @@ func plain(m lease.Message) *lease.Message {
 	}
 	if m.Term != nil {
 		term := *m.Term
-		term.Witnessed, term.CompleteWitnessed, m.Term = false, false, &term
+		term.Witnessed = false
+		term.CompleteWitnessed = false
+		m.Term = &term
 	}
 	return &m
 }

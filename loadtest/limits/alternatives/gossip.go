@@ -110,7 +110,9 @@ func (n *gossipNode) packets() (list [][]byte) {
 	packet := []byte{byte(n.id)}
 	for key, l := range n.own {
 		l.Admit(now, 1<<62) // this cost never fits, but Admit drops old entries
-		if packet = binary.AppendUvarint(binary.LittleEndian.AppendUint64(packet, key), uint64(l.Used())); len(packet) > 1300 {
+		packet = binary.LittleEndian.AppendUint64(packet, key)
+		packet = binary.AppendUvarint(packet, uint64(l.Used()))
+		if len(packet) > 1300 {
 			list = append(list, packet)
 			packet = []byte{byte(n.id)}
 		}

@@ -56,7 +56,9 @@ func Summarize(decisions []Decision) Summary {
 	}
 	slices.Sort(all)
 	slices.Sort(amber)
-	s.WaitP50, s.WaitP999, s.WaitMax = Quantile(all, 0.5), Quantile(all, 0.999), Quantile(all, 1)
+	s.WaitP50 = Quantile(all, 0.5)
+	s.WaitP999 = Quantile(all, 0.999)
+	s.WaitMax = Quantile(all, 1)
 	s.AmberP999 = Quantile(amber, 0.999)
 	return s
 }

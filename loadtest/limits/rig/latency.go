@@ -41,7 +41,8 @@ func (l *latencies) quantiles(q ...float64) []time.Duration {
 	for k, share := range q {
 		sum := int64(0)
 		for i := range l.counts {
-			if sum += l.counts[i].Load(); total > 0 && float64(sum) >= share*float64(total) {
+			sum += l.counts[i].Load()
+			if total > 0 && float64(sum) >= share*float64(total) {
 				out[k] = upper(i)
 				break
 			}

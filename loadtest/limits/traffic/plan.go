@@ -110,7 +110,8 @@ func (p *Plan) add(rnd *rand.Rand, f *Flow, tenant int) {
 		}
 		mean := float64(p.Window) / (load * float64(f.Limit))
 		for at := from; ; put(at) {
-			if at += time.Duration(rnd.ExpFloat64() * mean); at >= to {
+			at += time.Duration(rnd.ExpFloat64() * mean)
+			if at >= to {
 				return
 			}
 		}
@@ -148,7 +149,8 @@ func (p *Plan) node(rnd *rand.Rand, s Spread, at time.Duration) int {
 		}
 		x := rnd.Float64() * sum
 		for n := range p.Nodes {
-			if x -= 1 / float64(n+1); x < 0 {
+			x -= 1 / float64(n+1)
+			if x < 0 {
 				return n
 			}
 		}
