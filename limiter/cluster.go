@@ -65,12 +65,12 @@ type Peers interface {
 // ClusterStats are the counters and the state of the authority.
 type ClusterStats struct {
 	Authority string `json:"authority"` // local, redis, home (owner nodes); none while there is none
-	Epoch     uint64 `json:"epoch"`
-	Ready     bool   `json:"ready"`  // the authority answers and grants
-	Joined    bool   `json:"-"`      // see lease.Node.Joined
-	Fenced    bool   `json:"fenced"` // tokens of the authority may not be spent
-	Keys      int    `json:"keys"`   // with tokens or uses at this node
-	Tables    int    `json:"books"`  // keys whose allocation table, or a copy of it, is at this node
+	Epoch     uint64 `json:"epoch"`     // the ID of the term
+	Ready     bool   `json:"ready"`     // the authority answers and grants
+	Joined    bool   `json:"-"`         // see lease.Node.Joined
+	Fenced    bool   `json:"fenced"`    // tokens of the authority may not be spent
+	Keys      int    `json:"keys"`      // with tokens or uses at this node
+	Tables    int    `json:"books"`     // keys whose allocation table, or a copy of it, is at this node
 	// Overadmission is that of lease.Node.
 	Overadmission float64 `json:"overadmission"`
 
@@ -126,7 +126,7 @@ func (c *leaseClient) report() {
 	n := &c.redisLog
 	if c.node.RedisUp() {
 		if !n.up {
-			c.options.Logger.Info("redis answers", "epoch", c.node.Epoch())
+			c.options.Logger.Info("redis answers", "epoch", c.node.TermID())
 		}
 		n.up, n.reported = true, n.reported[:0]
 		if eviction := c.redis.Evicts(); eviction != n.evictionPolicy {

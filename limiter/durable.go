@@ -23,7 +23,7 @@ import (
 // reserved ahead, see [Rule.chunk].
 //
 // Each record has the uses since the one before, and the number of tokens that are out. The first record of a
-// bucket in each epoch of the journal has its whole log.
+// bucket in each generation of the journal has its whole log.
 
 // DurableOptions say where a Limiter without a cluster keeps what is used.
 type DurableOptions struct {
@@ -128,7 +128,7 @@ func (k *durableStore) checkpoint(shard int) (next int, err error) {
 	t.shards[shard].each(func(b *bucket, r *Rule) {
 		if b.account.Held != 0 || b.account.Log.Used() != 0 {
 			s := b.durable()
-			s.epoch = 0
+			s.generation = 0
 			tick, _ := r.at(k.l.clock())
 			s.record(b, r, tick)
 		}
@@ -147,7 +147,7 @@ func (k *durableStore) checkpoint(shard int) (next int, err error) {
 type durableSource struct {
 	localSource
 	store        *durableStore
-	epoch        uint32 // of the journal that has the bucket's whole log; 0: none has
+	generation   uint32 // of the journal that has the bucket's whole log; 0: none has
 	unrecorded   int64  // uses since the last record
 	recordedHeld int64  // tokens that were out at the last record
 
@@ -166,7 +166,7 @@ func (s *durableSource) refresh(b *bucket, r *Rule, now Instant, c int64) core.S
 	tick, used, restamped := b.advance(r, now, false)
 	s.unrecorded += used
 	if restamped {
-		s.epoch = 0 // the next record has the whole log
+		s.generation = 0 // the next record has the whole log
 	}
 	s.collect(b)
 	b.expire(r, tick)
@@ -226,7 +226,7 @@ func (s *durableSource) status(b *bucket, r *Rule, now Instant, c int64, _ bool)
 func (s *durableSource) idle(b *bucket, r *Rule, now Instant) bool {
 	if r.periodOver(now) {
 		b.account.Log.Clear()
-		s.epoch = 0
+		s.generation = 0
 	}
 	s.recordIdle(b, r, b.tick(r, now))
 	return true

@@ -49,14 +49,14 @@ func (k *durableStore) head() []byte {
 
 // record appends what has changed in b since its last record. mu is held.
 func (s *durableSource) record(b *bucket, r *Rule, tick core.Stamp) *journal.Batch {
-	batch := s.store.journal.Append(func(to []byte, fresh bool, epoch uint32) []byte {
+	batch := s.store.journal.Append(func(to []byte, fresh bool, generation uint32) []byte {
 		if fresh {
 			clear(s.store.rules)
 			to = binary.AppendVarint(to, s.store.l.clock().MonoNS)
 		}
 		kind := byte(recordUse)
-		if s.epoch != epoch {
-			s.epoch, kind = epoch, recordWhole
+		if s.generation != generation {
+			s.generation, kind = generation, recordWhole
 		}
 		to = s.store.rules.appendBucket(to, kind, r, b.key, b.burstFullNS.Load())
 		to = binary.AppendUvarint(to, uint64(b.account.Held))

@@ -233,7 +233,7 @@ func (c *leaseClient) publish() {
 		fenceNS: c.node.FenceNS(), roundTrip: c.node.RoundTrip(),
 	})
 	s := &ClusterStats{
-		Authority: c.node.Authority(), Epoch: c.node.Epoch(), Ready: c.node.Ready(now), Joined: c.node.Joined(),
+		Authority: c.node.Authority(), Epoch: c.node.TermID(), Ready: c.node.Ready(now), Joined: c.node.Joined(),
 		Fenced: c.fenced(here) || c.node.OnOwnShare(), Keys: c.node.Leases(),
 		Tables: c.node.Tables(), Overadmission: c.node.Overadmission(), RedisUp: c.node.RedisUp(), Counts: c.node.Counts(),
 		Garbled: c.garbled.Load(), Dropped: c.dropped.Load(),

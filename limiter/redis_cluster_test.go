@@ -305,10 +305,10 @@ func TestALostRedisIsToldWhatWasUsed(t *testing.T) {
 	spend(nodes[1], 30)
 	s.Flush()
 	for _, n := range nodes {
-		epoch := n.Stats().Cluster.Epoch
+		termID := n.Stats().Cluster.Epoch
 		n.await(t, func() bool { return n.Stats().Cluster.Epoch > 1<<16 && n.Ready() })
-		if epoch == 0 {
-			t.Fatal("no epoch")
+		if termID == 0 {
+			t.Fatal("no term")
 		}
 	}
 	spend(nodes[0], 100)

@@ -6,8 +6,8 @@ import "testing"
 // messages had been lost.
 func TestOneCompleteTakeTellsWhenUsesWere(t *testing.T) {
 	l := Limit{Tokens: 100, Span: 1000}
-	owner := Table{Epoch: 1}
-	h := Holder{Self: 7, Epoch: 1}
+	owner := Table{TermID: 1}
+	h := Holder{Self: 7, TermID: 1}
 	r, _ := owner.Serve(0, l, h.Take(0, 80), MaxRuns)
 	h.Apply(r)
 	var last Take
@@ -18,7 +18,7 @@ func TestOneCompleteTakeTellsWhenUsesWere(t *testing.T) {
 		h.Apply(r)
 	}
 	for name, take := range map[string]Take{"by its owner": owner.TakeOf(800, l, h.Self), "by itself": h.CompleteTake(800, last)} {
-		replicated := Table{Epoch: 1}
+		replicated := Table{TermID: 1}
 		replicated.Learn(800, l, take, MaxRuns)
 		if got, want := replicated.Log.Used(), owner.Log.Used(); got != want || replicated.Held != owner.Held {
 			t.Errorf("%s: %d used and %d held, want %d and %d", name, got, replicated.Held, want, owner.Held)
@@ -32,8 +32,8 @@ func TestOneCompleteTakeTellsWhenUsesWere(t *testing.T) {
 // The tokens of unreported uses may come back to the incarnation, see Holder.Expire.
 func TestACompleteTakeLeavesOutWhatWasNotReported(t *testing.T) {
 	l := Limit{Tokens: 100, Span: 1000}
-	owner := Table{Epoch: 1}
-	h := Holder{Self: 7, Epoch: 1}
+	owner := Table{TermID: 1}
+	h := Holder{Self: 7, TermID: 1}
 	r, _ := owner.Serve(0, l, h.Take(0, 50), MaxRuns)
 	h.Apply(r)
 	h.spend(10, 20, MaxRuns)

@@ -11,8 +11,8 @@ import "slices"
 //
 // The zero Holder holds nothing; set Self. Use it from one goroutine at a time.
 type Holder struct {
-	Self  Incarnation
-	Epoch uint64
+	Self   Incarnation
+	TermID uint64
 
 	granted     int64 // as far as replies have said
 	spent       int64 // all uses, reported or not
@@ -121,7 +121,7 @@ func (h *Holder) CompleteTake(now Stamp, t Take) Take {
 func (h *Holder) message(now Stamp, n, want int64, parts Stamp) Take {
 	h.seq++
 	h.unsent = 0
-	t := Take{From: h.Self, Epoch: h.Epoch, Seq: h.seq, Row: h.Row(), Want: want}
+	t := Take{From: h.Self, TermID: h.TermID, Seq: h.seq, Row: h.Row(), Want: want}
 	runs := h.log.Runs()
 	first := len(runs)
 	for have := int64(0); first > 0 && have < n; first-- {
@@ -176,16 +176,16 @@ const (
 )
 
 // Apply processes a reply. Replies may come late, twice or out of order: Granted only grows, and only the
-// reply to the last Take confirms what it reported. A reply of an older epoch is ignored.
+// reply to the last Take confirms what it reported. A reply of an older term is ignored.
 func (h *Holder) Apply(r Reply) {
 	switch {
-	case r.To != h.Self || r.Epoch < h.Epoch:
+	case r.To != h.Self || r.TermID < h.TermID:
 		return
 	case r.Verdict == Reclaimed:
 		h.reclaimed = true
 		return
-	case r.Verdict == OtherEpoch:
-		h.EnterEpoch(r.Epoch)
+	case r.Verdict == OtherTerm:
+		h.EnterTerm(r.TermID)
 		return
 	case r.Verdict == Unknown:
 		return
@@ -201,10 +201,10 @@ func (h *Holder) Apply(r Reply) {
 	}
 }
 
-// EnterEpoch goes on with another authority. What the old one has confirmed is reported again.
-func (h *Holder) EnterEpoch(epoch uint64) {
-	if epoch > h.Epoch {
-		h.Epoch, h.unconfirmed = epoch, uint32(h.log.Used())
+// EnterTerm goes on with another authority. What the old one has confirmed is reported again.
+func (h *Holder) EnterTerm(termID uint64) {
+	if termID > h.TermID {
+		h.TermID, h.unconfirmed = termID, uint32(h.log.Used())
 	}
 }
 

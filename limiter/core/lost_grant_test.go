@@ -7,7 +7,7 @@ import "testing"
 // remembers.
 func TestALostGrantIsNotSpentLater(t *testing.T) {
 	limit := Limit{Tokens: 10, Span: 100}
-	first, second := &Table{}, &Table{Epoch: 1}
+	first, second := &Table{}, &Table{TermID: 1}
 	unaware, other := &Holder{Self: 1}, &Holder{Self: 2}
 	ask := func(g *Table, h *Holder, want int64) {
 		for range 2 { // an incarnation that does not know of all its grants first gets a reply that says so
@@ -18,10 +18,10 @@ func TestALostGrantIsNotSpentLater(t *testing.T) {
 			h.Apply(r)
 		}
 	}
-	enter := func(g *Table, epoch uint64) {
-		g.Epoch = epoch
+	enter := func(g *Table, termID uint64) {
+		g.TermID = termID
 		for _, h := range []*Holder{unaware, other} {
-			h.EnterEpoch(epoch)
+			h.EnterTerm(termID)
 			g.Learn(1, limit, h.FullTake(1, ReportOnly), MaxRuns)
 		}
 	}

@@ -42,12 +42,12 @@ type bounds struct {
 	ticks    int    // of the clock
 	seqs     uint64 // messages of one incarnation
 	recalled int8   // recalls altogether
-	epochs   uint64 // of authorities; id does not tell several apart
+	terms    uint64 // of authorities; id does not tell several apart
 }
 
 var (
-	small = bounds{messages: 2, ticks: 3, seqs: 3, recalled: 2, epochs: 1}
-	large = bounds{messages: 4, ticks: 10, seqs: 20, recalled: 10, epochs: 8}
+	small = bounds{messages: 2, ticks: 3, seqs: 3, recalled: 2, terms: 1}
+	large = bounds{messages: 4, ticks: 10, seqs: 20, recalled: 10, terms: 8}
 )
 
 func newModel(incarnations int, tokens int64, b bounds) *model {
@@ -159,7 +159,7 @@ func (m *model) check() string {
 		return "the rows hold another sum than the account"
 	case m.table.Log.Used()+m.table.Held+m.table.Pool(m.limit) != m.limit.Tokens:
 		return "U + H + P is not L"
-	case m.table.Pool(m.limit) < 0 && m.table.Epoch == 0:
+	case m.table.Pool(m.limit) < 0 && m.table.TermID == 0:
 		return "the pool is negative"
 	}
 	for i := range m.holders {
@@ -266,7 +266,7 @@ func (m *model) next(yield func(string, *model)) {
 		c.replies = slices.Delete(c.replies, k, k+1)
 		yield("lose reply", c)
 	}
-	if m.table.Epoch+1 < m.epochs {
+	if m.table.TermID+1 < m.terms {
 		c := m.clone()
 		c.changeAuthority()
 		yield("another authority", c)
@@ -287,11 +287,11 @@ func (m *model) next(yield func(string, *model)) {
 // knows of those that have crashed.
 func (m *model) changeAuthority() {
 	m.table, m.other = m.other, m.table
-	m.table.Epoch = m.other.Epoch + 1
+	m.table.TermID = m.other.TermID + 1
 	m.table.MergeRows(m.now, m.limit, m.other.Rows(m.now, m.limit, func(r Incarnation) bool { return m.crashed[r-1] }), 4)
 	for i := range m.holders {
 		if h := &m.holders[i]; !m.crashed[i] {
-			h.EnterEpoch(m.table.Epoch)
+			h.EnterTerm(m.table.TermID)
 			m.table.Learn(m.now, m.limit, h.FullTake(m.now, 0), 4)
 		}
 	}

@@ -80,9 +80,9 @@ func (g *Table) mergeRow(now Stamp, l Limit, row *tableRow, r *PortableRow, maxR
 
 // Take is the report that the incarnation itself would send, asking for nothing. It is for an authority that
 // does not know the incarnation, when the incarnation can no longer send it.
-func (r *PortableRow) Take(epoch uint64) Take {
+func (r *PortableRow) Take(termID uint64) Take {
 	return Take{
-		From: r.Incarnation, Epoch: epoch, Seq: r.Seq, Row: r.Row, Uses: r.Uses, Complete: true, Want: ReportOnly,
+		From: r.Incarnation, TermID: termID, Seq: r.Seq, Row: r.Row, Uses: r.Uses, Complete: true, Want: ReportOnly,
 	}
 }
 
@@ -90,7 +90,7 @@ func (r *PortableRow) Take(epoch uint64) Take {
 // authority that does not know it. The receiver needs no earlier message.
 func (g *Table) TakeOf(now Stamp, l Limit, from Incarnation) Take {
 	r := g.row(from).portable(now, l)
-	return r.Take(g.Epoch)
+	return r.Take(g.TermID)
 }
 
 // Rescale converts the logs to ticks of another length, see Log.Rescale.

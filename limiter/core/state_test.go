@@ -12,8 +12,8 @@ func TestARestoredTableGoesOnAsTheOther(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		l := Limit{Tokens: 1 + r.Int64N(200), Span: Stamp(50 + r.IntN(500))}
 		now := Stamp(r.Uint32())
-		a := &Table{Epoch: 5}
-		holders := []*Holder{{Self: 1, Epoch: 5}, {Self: 2, Epoch: 5}, {Self: 3, Epoch: 5}}
+		a := &Table{TermID: 5}
+		holders := []*Holder{{Self: 1, TermID: 5}, {Self: 2, TermID: 5}, {Self: 3, TermID: 5}}
 		var last Take
 		step := func(tables ...*Table) {
 			t.Helper()
@@ -52,7 +52,7 @@ func TestARestoredTableGoesOnAsTheOther(t *testing.T) {
 		if r.IntN(2) == 0 {
 			a.Reclaim(now, l, 2, true, MaxRuns)
 		}
-		b := &Table{Epoch: 5}
+		b := &Table{TermID: 5}
 		if err := b.Restore(clone(a.State())); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

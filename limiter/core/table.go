@@ -38,8 +38,8 @@ type Uses struct {
 // Take is what an incarnation reports to its authority: its side of the row, when its unreported uses
 // happened, and how many tokens it wants.
 type Take struct {
-	From  Incarnation
-	Epoch uint64
+	From   Incarnation
+	TermID uint64
 	// Seq rises with every Take of the incarnation. A Take with the same Seq is a repetition and gets the
 	// same Reply.
 	Seq  uint64
@@ -70,9 +70,9 @@ const (
 	// Unknown: the authority does not know the incarnation, and Uses do not reach back far enough. The
 	// incarnation sends its row and its whole log.
 	Unknown
-	// OtherEpoch: the authority is in another epoch, which the reply names. The incarnation sends it its row
+	// OtherTerm: the authority is in another term, which the reply names. The incarnation sends it its row
 	// and its whole log.
-	OtherEpoch
+	OtherTerm
 	// Reclaimed: the authority has reclaimed what the incarnation held. It must not spend, and goes on as a
 	// new incarnation.
 	Reclaimed
@@ -81,7 +81,7 @@ const (
 // Reply answers a Take.
 type Reply struct {
 	To      Incarnation
-	Epoch   uint64
+	TermID  uint64
 	Seq     uint64
 	Verdict Verdict
 	Granted int64 // the new Row.Granted
@@ -108,8 +108,8 @@ const maxHolders = 8
 // Methods ignore messages that are older than what they know. Use a Table from one goroutine at a time.
 type Table struct {
 	Account
-	Epoch uint64
-	rows  []*tableRow // one for each incarnation, in any order; there are few
+	TermID uint64
+	rows   []*tableRow // one for each incarnation, in any order; there are few
 	// Closed is for how many ticks from now nothing is granted; 0: grants are allowed.
 	Closed Stamp
 	// Lenient returns reclaimed tokens to the pool instead of counting them as used.
@@ -140,9 +140,9 @@ const rowRuns = 32
 // older than what is known; it then gets no reply. maxRuns bounds the runs of the log.
 func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool) {
 	g.Expire(now, l)
-	r = Reply{To: t.From, Epoch: g.Epoch, Seq: t.Seq}
-	if t.Epoch != g.Epoch {
-		r.Verdict = OtherEpoch
+	r = Reply{To: t.From, TermID: g.TermID, Seq: t.Seq}
+	if t.TermID != g.TermID {
+		r.Verdict = OtherTerm
 		return r, true
 	}
 	row := g.currentRow(now, l, t.From)
@@ -256,7 +256,7 @@ func total(uses []Uses) (n int64) {
 }
 
 // Learn merges what an incarnation reports, without granting. An authority that is new or has lost its memory
-// learns so what is used and held. It ignores epoch and sequence, because rows merge in any order.
+// learns so what is used and held. It ignores term and sequence, because rows merge in any order.
 func (g *Table) Learn(now Stamp, l Limit, t Take, maxRuns int) {
 	g.Expire(now, l)
 	if row := g.row(t.From); !row.reclaimed {

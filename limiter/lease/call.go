@@ -9,7 +9,7 @@ type CallKind uint8
 const (
 	CallTake  CallKind = iota // a take for one key
 	CallBeat                  // a sign of life, answered with the register
-	CallClaim                 // a new epoch
+	CallClaim                 // a new term
 	CallProbe                 // whether Redis works, while owners keep the allocation tables
 )
 
@@ -23,8 +23,8 @@ type Call struct {
 	Take    core.Take
 	Lenient bool
 
-	// Of CallBeat: the incarnation, the number of the beat, the epoch to which it has presented its rows, and
-	// the voters of an epoch.
+	// Of CallBeat: the incarnation, the number of the beat, the term to which it has presented its rows, and
+	// the voters of a term.
 	Self      core.Incarnation
 	Beat      uint64
 	Presented uint64
@@ -46,8 +46,8 @@ type Result struct {
 	Reply core.Reply
 	Old   bool
 
-	// Of CallBeat and CallClaim: Redis's epoch, 0 when it has none.
-	Epoch   uint64
+	// Of CallBeat and CallClaim: Redis's term, 0 when it has none.
+	TermID  uint64
 	OpensMS int64  // until Redis grants
 	Before  uint64 // the number of the last beat before this one
 	Quorate bool

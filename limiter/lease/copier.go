@@ -140,14 +140,14 @@ func (c *copier) handOn(now Instant) {
 		k := c.tables.list[c.toHandOn]
 		owner, replica := place(others, k.key)
 		for _, r := range k.rows(now, nil) {
-			it := copyItem(k.key, k.limit(), r.Take(c.epoch))
+			it := copyItem(k.key, k.limit(), r.Take(c.termID))
 			copies.add(owner, it)
 			copies.add(replica, it)
 		}
 	}
 	for _, m := range others {
 		for part := range slices.Chunk(copies[m], itemsEach) {
-			c.post(Envelope{To: m, Reliable: true, Message: Message{Kind: MsgCopy, Epoch: c.epoch, Items: part}})
+			c.post(Envelope{To: m, Reliable: true, Message: Message{Kind: MsgCopy, TermID: c.termID, Items: part}})
 		}
 	}
 }

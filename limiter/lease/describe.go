@@ -9,7 +9,8 @@ import (
 type Counts struct {
 	Takes, Reports       uint64 // takes that wanted tokens, and others
 	Lives                uint64 // how often the node fenced itself
-	Epochs, Claims       uint64
+	Terms                uint64 `json:"Epochs"`
+	Claims               uint64
 	Reclaimed, Recalls   uint64
 	RedisFails, RedisOKs uint64
 	Granted, GivenBack   int64 // tokens that authorities granted, and those of them that went back unused
@@ -106,7 +107,7 @@ func (n *Node) Describe(now Instant, k Key) Allocations {
 	return a
 }
 
-// currentTable returns this node's table of a key, or nil. One from an earlier epoch may be far behind.
+// currentTable returns this node's table of a key, or nil. One from an earlier term may be far behind.
 func (n *Node) currentTable(k Key) *keyTable {
 	if !n.ownersRule() || !slices.Contains(n.keepers(k), n.o.Self) {
 		return nil
@@ -128,7 +129,7 @@ func (n *Node) Count(now Instant, k Key) (c Count) {
 		c.Own = l.account.Used()
 		c.Unreported = min(c.Own, l.account.Unreported())
 		if l.presenting {
-			c.Unreported = 0 // most of them are in the tables of the last epoch
+			c.Unreported = 0 // most of them are in the tables of the last term
 		}
 	}
 	if t := n.currentTable(k); t != nil {

@@ -36,7 +36,7 @@
 //
 // # Invariants
 //
-//  1. One authority at a time grants tokens. Each epoch has one, and only the newest epoch that a
+//  1. One authority at a time grants tokens. Each term has one, and only the newest term that a
 //     majority follows is served.
 //  2. An incarnation that has not reached its authority, or a majority, for [FenceAfter] does not
 //     spend. What it held is reclaimed no earlier than [ReclaimAfter] after that contact. By then the
@@ -46,7 +46,7 @@
 //  4. At most one take for a key is in flight.
 //  5. Allocation tables that move to another owner are sent again until they are acknowledged. An
 //     owner grants nothing before every node in touch has sent all that it knows: its own rows, and
-//     those of incarnations that have not presented them in this epoch. No node leaves that to
+//     those of incarnations that have not presented them in this term. No node leaves that to
 //     another, which may have died and know nothing.
 //  6. A copy of a row that may get lost has all that is known of the window, so its receiver needs no
 //     earlier copy.
@@ -65,7 +65,7 @@
 // ([Term].CompleteOwners). The owner has them, and so have the replica and the witness, because no
 // take is answered before they have it. If one is there, it has sent the row (5). If none is, nobody knows what is
 // free. In the strict mode, all tokens that seem free then count as used at that moment
-// ([core.Table.CountFreeAsUsed]), for a whole window and in each later epoch (losses.go). By induction over
+// ([core.Table.CountFreeAsUsed]), for a whole window and in each later term (losses.go). By induction over
 // the terms, nothing is ever missing.
 //
 // Redis may serve an incarnation that no other node hears, and nobody copies what that one uses. But the

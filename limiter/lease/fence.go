@@ -89,17 +89,17 @@ func (h *holder) newIncarnation(now Instant) {
 			l.endAccount(now)
 			h.push(l, false)
 		}
-		l.account, l.sendComplete = core.Holder{Self: h.incarnation, Epoch: h.epoch}, false
+		l.account, l.sendComplete = core.Holder{Self: h.incarnation, TermID: h.termID}, false
 	}
 }
 
-// enter begins a new epoch, whose authority must hear of every lease.
-func (h *holder) enter(now Instant, epoch uint64) {
-	h.epoch = epoch
-	h.epochNS = now.MonoNS
+// enter begins a new term, whose authority must hear of every lease.
+func (h *holder) enter(now Instant, termID uint64) {
+	h.termID = termID
+	h.termNS = now.MonoNS
 	h.closedNS = 0
 	h.transfer.presenting = 0
-	h.counts.Epochs++
+	h.counts.Terms++
 	h.transfer.restart()
 	for _, l := range h.leases.list {
 		if l.retakeNS() != 0 {
@@ -108,15 +108,15 @@ func (h *holder) enter(now Instant, epoch uint64) {
 		l.recall = nil
 		l.recallPending = false
 		l.unanswered = false
-		l.account.EnterEpoch(epoch)
+		l.account.EnterTerm(termID)
 		if h.term.By == ByOwners {
-			l.inFlight, l.take = false, nil // a reply would be of an older epoch
+			l.inFlight, l.take = false, nil // a reply would be of an older term
 		}
 		if l.askedMS != 0 {
 			h.push(l, true)
 		}
 		for _, former := range l.former.all() {
-			former.EnterEpoch(epoch)
+			former.EnterTerm(termID)
 			l.former.due = len(l.former.accounts)
 		}
 		l.presenting = l.account.Row() != (core.Row{}) || l.former.next() != nil
@@ -128,7 +128,7 @@ func (h *holder) enter(now Instant, epoch uint64) {
 	}
 }
 
-// presented notes that the authority of this epoch knows the lease.
+// presented notes that the authority of this term knows the lease.
 func (h *holder) presented(l *lease) {
 	if l.presenting {
 		l.presenting = false

@@ -56,7 +56,7 @@ func (h *holder) Ask(now Instant, k Key, b LocalBucket) {
 	h.fallBack(now) // after a pause, requests come before the next tick
 	l := h.leases.get(k)
 	if l == nil {
-		l = &lease{key: k, account: core.Holder{Self: h.incarnation, Epoch: h.epoch}, heardNS: now.MonoNS}
+		l = &lease{key: k, account: core.Holder{Self: h.incarnation, TermID: h.termID}, heardNS: now.MonoNS}
 		h.leases.add(l)
 	}
 	l.bucket = b // the lease may have been idle
@@ -128,11 +128,11 @@ func (h *holder) refusal(now Instant) (_ Answer, refuses bool) {
 	case h.ownersRule():
 		wait := h.takeover.grantsIn(now)
 		return Answer{Outcome: Closed, Wait: wait}, wait > 0
-	case h.epoch == 0 && h.o.Redis && !h.redis.down && (h.o.Alone || h.counts.RedisOKs == 0):
+	case h.termID == 0 && h.o.Redis && !h.redis.down && (h.o.Alone || h.counts.RedisOKs == 0):
 		return Answer{}, false // Redis has not answered yet; a process that has just started waits for it
 	}
 	wait := max(time.Second, -now.since(h.redis.retryNS))
-	return Answer{Outcome: Unavailable, Wait: wait}, h.epoch == 0 || (h.o.Redis && h.redis.down)
+	return Answer{Outcome: Unavailable, Wait: wait}, h.termID == 0 || (h.o.Redis && h.redis.down)
 }
 
 // push queues a lease once. Urgent ones are taken first.
@@ -271,15 +271,15 @@ func (h *holder) answered(now Instant, l *lease, r core.Reply, wanted int64) {
 	l.inFlight, l.unanswered = false, false
 	l.take = nil
 	switch former := l.former.next(); {
-	case former != nil && r.Epoch == h.epoch && r.To == former.Self:
+	case former != nil && r.TermID == h.termID && r.To == former.Self:
 		if former.ApplyEnded(r) {
 			l.former.due--
 		}
-	case r.To != l.account.Self, r.Verdict != core.OtherEpoch && r.Epoch != h.epoch:
-		// The reply is to an earlier incarnation or epoch.
-	case r.Verdict == core.OtherEpoch:
-		if r.Epoch > h.epoch {
-			h.enter(now, r.Epoch)
+	case r.To != l.account.Self, r.Verdict != core.OtherTerm && r.TermID != h.termID:
+		// The reply is to an earlier incarnation or term.
+	case r.Verdict == core.OtherTerm:
+		if r.TermID > h.termID {
+			h.enter(now, r.TermID)
 		}
 	case r.Verdict == core.Unknown:
 		l.sendComplete = true

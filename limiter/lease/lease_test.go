@@ -136,14 +136,14 @@ func TestAGrantReceivedAfterTheFenceIsNotSpent(t *testing.T) {
 	now := Instant{MonoNS: int64(time.Hour)}
 	n := NewNode(Options{Self: 1<<32 | 1})
 	n.SetMembers(now, []Member{1<<32 | 1, 2<<32 | 1})
-	n.receiveTerm(now, Term{Epoch: 1 << 16, By: ByOwners, Voters: []uint32{1, 2}, Owners: []Member{2<<32 | 1}})
+	n.receiveTerm(now, Term{ID: 1 << 16, By: ByOwners, Voters: []uint32{1, 2}, Owners: []Member{2<<32 | 1}})
 	n.contact(now, now.MonoNS)
 	k, p := Key{1, 2}, &fakeBucket{limit: Limit{Tokens: 100, Window: time.Minute}, lack: 1}
 	n.Ask(now, k, p)
 	n.push(n.leases.get(k), true)
 	n.Dispatch(now)
-	n.Receive(now.After(FenceAfter), 2<<32|1, &Message{Kind: MsgGrant, Epoch: 1 << 16, Items: []Item{{
-		Key: k, Reply: core.Reply{To: n.incarnation, Epoch: 1 << 16, Seq: 1, Granted: 50},
+	n.Receive(now.After(FenceAfter), 2<<32|1, &Message{Kind: MsgGrant, TermID: 1 << 16, Items: []Item{{
+		Key: k, Reply: core.Reply{To: n.incarnation, TermID: 1 << 16, Seq: 1, Granted: 50},
 	}}})
 	if held := n.leases.get(k).account.Row().Held(); p.tokens != 0 || held != 0 {
 		t.Errorf("%d local tokens, and %d held", p.tokens, held)
@@ -156,7 +156,7 @@ func TestARequestIsNotRefusedForAnEarlierOneThatWaitedInVain(t *testing.T) {
 	const other = 2<<32 | 1 // it is silent, so the owner waits for it
 	n.SetMembers(now, []Member{n.Member(), other})
 	term := n.term
-	term.Epoch, term.CompleteOwners = term.Epoch+1<<16, term.Owners
+	term.ID, term.CompleteOwners = term.ID+1<<16, term.Owners
 	n.receiveTerm(now, term)
 	k, p := Key{1, 2}, &fakeBucket{limit: Limit{Tokens: 100, Window: time.Hour}, lack: 1}
 	n.Ask(now, k, p)

@@ -12,8 +12,8 @@ import (
 
 // losses remembers when the allocation tables may have missed uses. In the strict mode, an owner then counts all free
 // tokens of a key that may be concerned as used at that moment. It does so when it is first asked for the key. That
-// may be in a later epoch, in which another node owns the key. So losses are remembered for the longest window, and
-// each epoch begins with sending them to all owners, since one may have joined after the loss.
+// may be in a later term, in which another node owns the key. So losses are remembered for the longest window, and
+// each term begins with sending them to all owners, since one may have joined after the loss.
 //
 // There are two causes. Too many owners may have ended before other nodes had what they knew. Or an incarnation has
 // reached Redis but no other node, and has gone on spending without a copy. When Redis fails, too, the owners know of
@@ -38,10 +38,10 @@ var lossesKey = Key{}
 // partitionedAfter is how long the other nodes must not have heard of an incarnation that is alive.
 const partitionedAfter = 3 * pingEvery
 
-// missing reports whether a member has not sent all that it knows in this epoch.
+// missing reports whether a member has not sent all that it knows in this term.
 func (l *losses) missing(m Member) bool {
 	p := l.peer(m)
-	return p == nil || p.transferred != l.epoch
+	return p == nil || p.transferred != l.termID
 }
 
 // missingOwners returns the missing ones of Term.CompleteOwners. Each may have known something that nobody
@@ -56,7 +56,7 @@ func (l *losses) tablesLost() bool {
 	return len(l.missingOwners()) >= 2+int(fields.Flag(l.term.CompleteWitnessed))
 }
 
-// note remembers which owners are missing when an epoch begins to grant.
+// note remembers which owners are missing when a term begins to grant.
 func (l *losses) note(now Instant) {
 	l.list = slices.DeleteFunc(l.list, func(old loss) bool { return now.since(old.atNS) > longestWindow })
 	if l.tablesLost() {
@@ -93,7 +93,7 @@ func (l *losses) notePartitioned(now Instant) {
 }
 
 // wasPartitioned reports whether an incarnation was alive only to Redis within the last window, and has not
-// presented its rows in this epoch.
+// presented its rows in this term.
 func (l *losses) wasPartitioned(now Instant, window time.Duration) bool {
 	for r, at := range l.partitionedNS {
 		if now.since(at) < window && l.unpresented(r) {

@@ -31,16 +31,16 @@ type peer struct {
 	joinedNS    int64
 	heardNS     int64
 
-	// When the last ping was sent that the member has answered: at all, in our epoch, directly, and through via.
+	// When the last ping was sent that the member has answered: at all, in our term, directly, and through via.
 	anyNS, echoNS, directNS, viaNS int64
 	via                            Member // 0: the direct way works, or there is no other
 	pingedNS                       int64  // when the last ping was sent
 	used                           bool   // other messages were sent to it since
 
-	epoch          uint64
-	presented      uint64 // the epoch in which it has presented its own rows
-	transferred    uint64 // the epoch in which it has sent all that it knows
-	witnessed      uint64 // the epoch in which it uses witnesses
+	termID         uint64
+	presented      uint64 // the term in which it has presented its own rows
+	transferred    uint64 // the term in which it has sent all that it knows
+	witnessed      uint64 // the term in which it uses witnesses
 	plain          bool   // its version knows neither relays nor witnesses
 	lacksTallies   bool   // its version knows neither tallies nor core.Reply.Held
 	knowsRollCalls bool   // its last ping has said so

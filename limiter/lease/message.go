@@ -11,7 +11,7 @@ type MessageKind uint8
 
 // The kinds.
 const (
-	MsgPing       MessageKind = iota + 1 // a sign of life, with the sender's epoch
+	MsgPing       MessageKind = iota + 1 // a sign of life, with the sender's term
 	MsgPong                              // the answer to a ping, with the time of the ping
 	MsgTerm                              // who is the authority
 	MsgTake                              // takes, to the owner of the keys
@@ -29,19 +29,19 @@ const (
 
 // Message is what nodes send each other. Each one may be lost, repeated, late or overtaken.
 type Message struct {
-	Kind  MessageKind
-	Epoch uint64 // the sender's
+	Kind   MessageKind
+	TermID uint64 // the sender's
 
 	// Of pings and pongs.
 	SentNS       int64            // when the ping was sent, on the clock of its sender
 	Incarnation  core.Incarnation // the one that spends at the sender
 	RedisUp      bool             // Redis answers the sender
-	MayVote      bool             // the sender would know of a newer epoch, so it may vote
-	Presented    bool             // in this epoch, the sender has presented its own rows
-	Transferred  bool             // in this epoch, the sender has sent all that it knows
+	MayVote      bool             // the sender would know of a newer term, so it may vote
+	Presented    bool             // in this term, the sender has presented its own rows
+	Transferred  bool             // in this term, the sender has sent all that it knows
 	Extended     bool             // the sender knows relays and witnesses
 	KnowsTallies bool             // the sender knows MsgTallies, MsgRollCall and core.Reply.Held
-	Witnessed    bool             // in this epoch, the sender uses witnesses
+	Witnessed    bool             // in this term, the sender uses witnesses
 
 	Term     *Term         // of MsgTerm
 	Relay    *Relay        // of MsgRelay
@@ -106,7 +106,7 @@ type Member = core.Incarnation
 // nodeOf is the half of a member's name that stays the same over restarts.
 func nodeOf(m Member) uint32 { return uint32(m >> 32) }
 
-// Authority says who keeps the allocation tables in an epoch.
+// Authority says who keeps the allocation tables in a term.
 type Authority uint8
 
 // The authorities.
@@ -115,9 +115,9 @@ const (
 	ByOwners
 )
 
-// Term says who is the authority in one epoch. Of two terms, the one with the greater epoch applies.
+// Term is the time in which one authority grants tokens. Of two terms, the one with the greater ID applies.
 type Term struct {
-	Epoch          uint64
+	ID             uint64
 	By             Authority
 	Voters         []uint32 // nodes, see nodeOf; a majority of them must follow the term
 	PreviousVoters []uint32 // those of the term before; a majority of them must follow, too

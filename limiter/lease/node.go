@@ -76,7 +76,7 @@ func NewNode(o Options) *Node {
 }
 
 // Receive processes a message from another member. It checks whether the member may send it: only the owner
-// of a key in this epoch grants its tokens.
+// of a key in this term grants its tokens.
 func (n *Node) Receive(now Instant, from Member, m *Message) { n.receive(now, from, 0, m) }
 
 // receive is Receive for a message that came through via, or directly when via is 0.
@@ -85,7 +85,7 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 	if p == nil {
 		return
 	}
-	current, byOwners := m.Epoch == n.epoch, n.ownersRule()
+	current, byOwners := m.TermID == n.termID, n.ownersRule()
 	switch kind := m.Kind; {
 	case kind == MsgTake && current && byOwners:
 		n.owner.serve(now, from, m.Items)
@@ -117,7 +117,7 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 		n.survey()
 	case kind == MsgRollCall || kind == MsgRollAnswer:
 		n.receiveRollCall(now, p, m, n.transfer.progress())
-	case kind == MsgTake && m.Epoch < n.epoch && byOwners:
+	case kind == MsgTake && m.TermID < n.termID && byOwners:
 		n.sendTerm(from)
 	case kind == MsgTerm && m.Term != nil:
 		n.receiveTerm(now, *m.Term)
@@ -128,9 +128,9 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 	}
 }
 
-// send sends a message of this epoch. Rows need a stream, because there may be many.
+// send sends a message of this term. Rows need a stream, because there may be many.
 func (v *view) send(to Member, m Message) {
-	m.Epoch = v.epoch
+	m.TermID = v.termID
 	v.post(Envelope{To: to, Reliable: m.Kind == MsgRows, Message: m})
 }
 
@@ -163,14 +163,14 @@ func (m *membership) Outbox() (out []Envelope) {
 
 // receiveTerm follows a term unless the node knows a newer one.
 func (n *Node) receiveTerm(now Instant, t Term) {
-	newer := t.Epoch > n.epoch
-	same := t.Epoch == n.epoch
+	newer := t.ID > n.termID
+	same := t.ID == n.termID
 	switch {
 	case newer, same && !n.knowsTerm():
 		n.adopt(t)
 		n.takeover.quorateNS = 0 // a majority must say again that it follows
 		if newer {
-			n.holder.enter(now, t.Epoch)
+			n.holder.enter(now, t.ID)
 		} else {
 			n.transfer.restart() // the owners may be others than before
 		}
@@ -198,7 +198,7 @@ func (n *Node) Tick(now Instant) {
 		}
 		if n.ownersRule() {
 			n.holder.touchOwners(now)
-			n.takeover.grantsIn(now) // the hold-down begins with the epoch, not with the first take
+			n.takeover.grantsIn(now) // the hold-down begins with the term, not with the first take
 		}
 		n.holder.replaceLostTakes(now)
 		n.transfer.advance(now)

@@ -65,8 +65,8 @@ func (o *owner) grant(now Instant, t *keyTable, take core.Take) (_ core.Reply, o
 	t.Closed = 0
 	if wait := o.takeover.grantsIn(now); wait > 0 {
 		t.Closed = core.Stamp(wait/t.limit().Tick() + 1)
-	} else if t.countedFreeIn != o.epoch && !o.o.Available {
-		t.countedFreeIn = o.epoch
+	} else if t.countedFreeIn != o.termID && !o.o.Available {
+		t.countedFreeIn = o.termID
 		if atNS := o.losses.forgottenNS(now, t.key, t.limit().Window); atNS != 0 {
 			t.Expire(tick, limit)
 			t.CountFreeAsUsed(tick-core.Stamp(now.since(atNS)/t.limit().Tick()), limit, core.MaxRuns)
@@ -131,7 +131,7 @@ func (o *owner) dead(now Instant, r core.Incarnation) bool {
 	if r == o.incarnation {
 		return false
 	}
-	silent := now.since(max(o.heard[r], o.epochNS)) > ReclaimAfter
+	silent := now.since(max(o.heard[r], o.termNS)) > ReclaimAfter
 	if silent || o.hasLeft(nodeOf(r)) {
 		return true
 	}
@@ -150,7 +150,7 @@ func (o *owner) replaced(now Instant, r core.Incarnation) bool {
 type tables struct {
 	*view
 	keyMap[*keyTable]
-	transferredTo int        // position of the next table that the transfer of this epoch looks at
+	transferredTo int        // position of the next table that the transfer of this term looks at
 	collectedTo   int        // position of the last table that collectGarbage has looked at
 	overadmission [2]float64 // of this round of collectGarbage and of the last one: see Node.Overadmission
 }
@@ -160,7 +160,7 @@ type keyTable struct {
 	key Key
 	limitHandle
 	core.Table
-	countedFreeIn uint64 // the last epoch in which its free tokens were checked against losses
+	countedFreeIn uint64 // the last term in which its free tokens were checked against losses
 }
 
 func (k *keyTable) name() Key { return k.key }
@@ -188,7 +188,7 @@ func (t *tables) of(now Instant, key Key, limit Limit) *keyTable {
 		}
 		k.setLimit(limit)
 	}
-	k.Epoch, k.Lenient = t.epoch, t.o.Available
+	k.TermID, k.Lenient = t.termID, t.o.Available
 	return k
 }
 

@@ -11,7 +11,7 @@ type proposer struct {
 	takeover *takeover
 
 	proposedNS           int64
-	behind               streak // a member is in a newer epoch
+	behind               streak // a member is in a newer term
 	redisLost, redisBack streak // a majority lacks Redis; all nodes have it
 }
 
@@ -40,7 +40,7 @@ func (s *streak) observe(now Instant, holds bool) time.Duration {
 	return now.since(int64(*s))
 }
 
-// propose returns a term with a new epoch, if this node leads and one is needed.
+// propose returns a term with a new ID, if this node leads and one is needed.
 func (p *proposer) propose(now Instant) (_ Term, ok bool) {
 	if !p.mayVote {
 		return Term{}, false
@@ -58,40 +58,40 @@ func (p *proposer) propose(now Instant) (_ Term, ok bool) {
 		p.redisLost, p.redisBack = 0, 0
 		return Term{}, false
 	}
-	highest := p.epoch
+	highest := p.termID
 	for _, other := range p.peers {
-		raise(&highest, other.epoch, now.since(other.heardNS) < silentFor)
+		raise(&highest, other.termID, now.since(other.heardNS) < silentFor)
 	}
-	behind := highest > p.epoch
+	behind := highest > p.termID
 	behindFor := p.behind.observe(now, behind)
 	if behind && behindFor < time.Second {
 		return Term{}, false // another proposal is on its way; a second one would delay all nodes again
 	}
-	first := p.term.Epoch == 0 || !p.knowsTerm()
+	first := p.term.ID == 0 || !p.knowsTerm()
 	next := p.nextTerm(now, voters, first)
 	changed := behind || next.By != p.term.By || next.Witnessed != p.term.Witnessed ||
 		!slices.Equal(next.Owners, p.term.Owners) || !slices.Equal(next.Voters, p.term.Voters)
 	if !first && !changed {
 		return Term{}, false
 	}
-	if next.By == ByRedis && p.epoch == 0 && p.redis.epoch == 0 {
+	if next.By == ByRedis && p.termID == 0 && p.redis.termID == 0 {
 		return Term{}, false // Redis has yet to name a term
 	}
 	p.proposedNS = now.MonoNS
 	if next.By == ByRedis && (first || p.term.By == ByRedis) && !behind {
-		// Redis keeps the allocation tables and its epoch. Only the voters change.
-		next.Epoch = p.epoch
+		// Redis keeps the allocation tables and its term. Only the voters change.
+		next.ID = p.termID
 		p.term = next
 		p.announceTerm()
 		return Term{}, false
 	}
-	next.Epoch = p.epochAfter(highest)
+	next.ID = p.termIDAfter(highest)
 	return next, true
 }
 
-// epochAfter returns an epoch above this one and that of Redis, which no other node would choose.
-func (v *view) epochAfter(epoch uint64) uint64 {
-	return (max(epoch, v.redis.epoch)>>16+1)<<16 | uint64(nodeOf(v.o.Self))&0xffff
+// termIDAfter returns an ID above this one and that of Redis, which no other node would choose.
+func (v *view) termIDAfter(termID uint64) uint64 {
+	return (max(termID, v.redis.termID)>>16+1)<<16 | uint64(nodeOf(v.o.Self))&0xffff
 }
 
 // leads reports whether a majority is in touch, and this node is the first of them.
@@ -104,7 +104,7 @@ func (p *proposer) leads(now Instant, voters []uint32) bool {
 	return i >= 0 && here[i] == nodeOf(p.o.Self)
 }
 
-// nextTerm returns the term that the cluster should have, without an epoch.
+// nextTerm returns the term that the cluster should have, without an ID.
 func (p *proposer) nextTerm(now Instant, voters []uint32, first bool) Term {
 	next := Term{By: ByRedis, PreviousVoters: p.term.Voters, Voters: voters}
 	if !first && (p.term.By == ByRedis || p.quorate(now)) {
@@ -126,9 +126,9 @@ func (p *proposer) nextTerm(now Instant, voters []uint32, first bool) Term {
 		!slices.ContainsFunc(p.peers, func(other *peer) bool { return other.plain })
 	next.CompleteOwners = p.term.CompleteOwners
 	next.CompleteWitnessed = p.term.CompleteWitnessed && p.term.Witnessed
-	if p.ownersRule() && p.takeover.completeEpoch == p.epoch {
+	if p.ownersRule() && p.takeover.completeTermID == p.termID {
 		next.CompleteOwners = p.term.Owners
-		next.CompleteWitnessed = p.takeover.witnessedEpoch == p.epoch
+		next.CompleteWitnessed = p.takeover.witnessedTermID == p.termID
 	}
 	return next
 }
@@ -159,7 +159,7 @@ func (p *proposer) redisWanted(now Instant, voters []uint32) bool {
 	switch {
 	case !p.o.Redis:
 		return false
-	case p.term.Epoch == 0 && p.epoch == 0:
+	case p.term.ID == 0 && p.termID == 0:
 		return !p.lackRedis(now, voters) || now.since(p.startNS) < countsAfter+redisGone
 	case p.term.By == ByRedis:
 		p.redisBack = 0

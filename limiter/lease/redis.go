@@ -10,15 +10,15 @@ import (
 
 // redisState is what this node knows of Redis.
 type redisState struct {
-	down     bool  // the last pipeline failed, or Redis has not passed its probation since
-	downNS   int64 // since when
-	retryNS  int64 // no pipeline is sent before this moment
-	beat     uint64
-	epoch    uint64 // Redis's epoch
-	maxEpoch uint64 // the greatest epoch that Redis had; if Redis loses it, it is not used again
-	claim    bool   // Redis has no epoch or an old one, so a new one must be claimed
-	alive    []Heartbeat
-	aliveNS  int64
+	down      bool  // the last pipeline failed, or Redis has not passed its probation since
+	downNS    int64 // since when
+	retryNS   int64 // no pipeline is sent before this moment
+	beat      uint64
+	termID    uint64 // Redis's term
+	maxTermID uint64 // the greatest term that Redis had; if Redis loses it, it is not used again
+	claim     bool   // Redis has no term or an old one, so a new one must be claimed
+	alive     []Heartbeat
+	aliveNS   int64
 
 	roundTrip distance
 }
@@ -39,7 +39,7 @@ type redisClient struct {
 	failures     int    // of pipelines, in a row
 	beatNS       int64  // when the last beat was sent
 	answeredBeat uint64 // the last beat that Redis has answered
-	presentedIn  uint64 // the epoch in which Redis was told that this node has presented everything
+	presentedIn  uint64 // the term in which Redis was told that this node has presented everything
 	probation    probation
 }
 
@@ -62,7 +62,7 @@ func (r *redisClient) Calls(now Instant, most int) (calls []Call) {
 	r.probation.moved(now, r.ownersRule())
 	probe := Call{Kind: CallProbe, Self: r.incarnation}
 	beatDue := now.since(r.beatNS) >= beatEvery
-	joining := !r.o.Alone && !r.mayVote && r.epoch == 0 && len(r.peers) > 0
+	joining := !r.o.Alone && !r.mayVote && r.termID == 0 && len(r.peers) > 0
 	if r.ownersRule() || joining {
 		if !beatDue {
 			return nil
@@ -72,17 +72,17 @@ func (r *redisClient) Calls(now Instant, most int) (calls []Call) {
 		r.inFlight = true
 		return []Call{probe}
 	}
-	if !r.RedisUp() { // without an epoch, a beat writes nothing and so would not test writes
+	if !r.RedisUp() { // without a term, a beat writes nothing and so would not test writes
 		calls = append(calls, probe)
 	}
 	if r.redis.claim {
 		calls = append(calls, r.claim(now))
 	}
-	justPresented := r.presentedIn != r.epoch && r.transfer.done()
+	justPresented := r.presentedIn != r.termID && r.transfer.done()
 	if beatDue || len(calls) > 0 || justPresented {
 		calls = append(calls, r.beat(now))
 	}
-	if !r.redis.down && !r.redis.claim && r.epoch != 0 && r.redis.epoch == r.epoch {
+	if !r.redis.down && !r.redis.claim && r.termID != 0 && r.redis.termID == r.termID {
 		calls = r.appendTakes(now, calls, most)
 	}
 	r.inFlight = len(calls) > 0
@@ -119,11 +119,11 @@ func (r *redisClient) appendQueued(now Instant, calls []Call, most int, q *queue
 // beat is the next sign of life.
 func (r *redisClient) beat(now Instant) Call {
 	if r.transfer.done() {
-		r.presentedIn = r.epoch
+		r.presentedIn = r.termID
 	}
 	r.redis.beat, r.beatNS = r.redis.beat+1, now.MonoNS
 	beat := Call{
-		Kind: CallBeat, Self: r.incarnation, Beat: r.redis.beat, Presented: r.presentedIn, VotersOf: r.epoch,
+		Kind: CallBeat, Self: r.incarnation, Beat: r.redis.beat, Presented: r.presentedIn, VotersOf: r.termID,
 		Votes: r.o.Alone || r.mayVote, Alone: r.o.Alone,
 	}
 	if r.knowsTerm() {
@@ -132,12 +132,12 @@ func (r *redisClient) beat(now Instant) Call {
 	return beat
 }
 
-// claim asks Redis to begin an epoch: that of the term that made Redis the authority, or one above all known ones.
+// claim asks Redis to begin a term: the one that made Redis the authority, or one above all known ones.
 func (r *redisClient) claim(now Instant) Call {
 	r.holder.counts.Claims++
-	claim := Call{Kind: CallClaim, New: r.epochAfter(r.epoch), Expect: []core.Incarnation{r.incarnation}}
-	if r.term.By == ByRedis && r.knowsTerm() && r.epoch > r.redis.maxEpoch {
-		claim.New = r.epoch
+	claim := Call{Kind: CallClaim, New: r.termIDAfter(r.termID), Expect: []core.Incarnation{r.incarnation}}
+	if r.term.By == ByRedis && r.knowsTerm() && r.termID > r.redis.maxTermID {
+		claim.New = r.termID
 	}
 	for _, p := range r.peers {
 		if p.incarnation != r.incarnation {
@@ -169,9 +169,9 @@ func (r *redisClient) Done(now Instant, sentNS int64, calls []Call, results []Re
 	for i := range calls {
 		switch call, got := &calls[i], &results[i]; call.Kind {
 		case CallClaim:
-			r.redis.claim, r.redis.epoch = false, got.Epoch
+			r.redis.claim, r.redis.termID = false, got.TermID
 		case CallProbe:
-			r.redis.epoch = got.Epoch
+			r.redis.termID = got.TermID
 		case CallBeat:
 			r.beatDone(now, sentNS, call, got)
 		case CallTake:
@@ -184,17 +184,17 @@ func (r *redisClient) Done(now Instant, sentNS int64, calls []Call, results []Re
 func (r *redisClient) takeDone(now Instant, call *Call, got *Result) {
 	switch l := call.lease; {
 	case l == nil:
-		r.transfer.orphansInFlight-- // a new epoch collects its orphans anew
+		r.transfer.orphansInFlight-- // a new term collects its orphans anew
 	case r.ownersRule(): // the lease has asked the owner in the meantime
 	case got.Old:
 		l.inFlight = false
 		r.holder.push(l, true) // the next take is newer
 	default:
-		if got.Reply.Verdict == core.OtherEpoch {
-			r.redis.epoch = got.Reply.Epoch
-			r.redis.claim = r.redis.claim || got.Reply.Epoch < r.epoch
+		if got.Reply.Verdict == core.OtherTerm {
+			r.redis.termID = got.Reply.TermID
+			r.redis.claim = r.redis.claim || got.Reply.TermID < r.termID
 		}
-		if got.Reply.Epoch == r.epoch && got.Reply.Verdict <= core.Closed && !r.o.Alone {
+		if got.Reply.TermID == r.termID && got.Reply.Verdict <= core.Closed && !r.o.Alone {
 			r.copier.update(now, l, call.Take, got.Reply)
 		}
 		r.holder.answered(now, l, got.Reply, call.Take.Want)
@@ -203,12 +203,12 @@ func (r *redisClient) takeDone(now Instant, call *Call, got *Result) {
 
 // beatDone processes the register.
 func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Result) {
-	r.redis.epoch = got.Epoch
-	r.redis.maxEpoch = max(r.redis.maxEpoch, got.Epoch)
+	r.redis.termID = got.TermID
+	r.redis.maxTermID = max(r.redis.maxTermID, got.TermID)
 	if r.ownersRule() {
 		return // the beat was sent before owners kept the allocation tables
 	}
-	if got.Epoch < r.epoch || got.Epoch == 0 {
+	if got.TermID < r.termID || got.TermID == 0 {
 		r.redis.claim = true // Redis has lost its memory
 		return
 	}
@@ -221,8 +221,8 @@ func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Resul
 	r.losses.notePartitioned(now)
 	// A Redis that has lost its latest changes must hear of everything again, too.
 	lostChanges := got.Before < r.answeredBeat && call.Self == r.incarnation
-	if got.Epoch > r.epoch || lostChanges {
-		r.holder.enter(now, got.Epoch)
+	if got.TermID > r.termID || lostChanges {
+		r.holder.enter(now, got.TermID)
 	}
 	r.answeredBeat = call.Beat
 	r.holder.closedNS = now.MonoNS + got.OpensMS*1e6
@@ -246,7 +246,7 @@ func (r *redisClient) failed(now Instant, calls []Call) {
 			r.holder.push(l, l.askedMS != 0)
 		} else if l == nil && call.Kind == CallTake {
 			r.transfer.orphansInFlight--
-			if call.Take.Epoch == r.epoch {
+			if call.Take.TermID == r.termID {
 				r.transfer.orphans = append(r.transfer.orphans, Item{Key: call.Key, Limit: call.Limit, Take: call.Take})
 			}
 		}

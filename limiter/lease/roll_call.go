@@ -15,16 +15,16 @@ import (
 //	hub ── call: all have answered since HeardNS; all echo your stamp EchoNS ──▶ member
 //	hub ◀─ answer: the SentNS and HeardNS of the call; a new stamp ───────────── member
 //
-// Both carry a roster, the hash of all that pings would say: the epoch, and each member's incarnation and flags. A node
+// Both carry a roster, the hash of all that pings would say: the term, and each member's incarnation and flags. A node
 // ignores those with another roster than its own. So a roll call renews what pings have told, and tells nothing new.
 //
 // A pong proves two things about the time after its ping was sent: the peer has heard of this incarnation, and it has
-// followed this epoch. An echo by the hub proves the same of every peer:
+// followed this term. An echo by the hub proves the same of every peer:
 //
 //  1. A call says since when the hub has had an answer of every member. Its receiver notes that it has heard of them
 //     all at that moment, counted back from the call's arrival, which can only be too late. Then it answers.
 //  2. Take the earliest such moment among the last calls that the members have answered. Each member has heard of all
-//     others at that moment or later, and has followed the epoch later.
+//     others at that moment or later, and has followed the term later.
 //  3. The hub puts that moment on each member's clock. It counts back from the arrival of the member's stamp, which
 //     can only be too early.
 //
@@ -74,19 +74,19 @@ func (v *view) updateRoster(now Instant, own progress) {
 
 // currentRoster returns the hash of what all members have said in their pings, or 0 if pings are needed.
 func (v *view) currentRoster(now Instant, own progress) uint64 {
-	if len(v.members) < rollCallFrom || !v.mayVote || v.epoch == 0 {
+	if len(v.members) < rollCallFrom || !v.mayVote || v.termID == 0 {
 		return 0
 	}
 	self := v.pingMessage(MsgPing, 0, own)
 	sum := rosterEntry(v.o.Self, &self) // the sum does not depend on the order
 	for _, p := range v.peers {
 		linked := p.via == 0 && now.since(p.directNS) <= routeFor
-		if p.plain || !p.knowsRollCalls || !p.mayVote || p.epoch != v.epoch || !linked {
+		if p.plain || !p.knowsRollCalls || !p.mayVote || p.termID != v.termID || !linked {
 			return 0
 		}
 		sum += rosterEntry(p.name, &Message{
-			Epoch: p.epoch, Incarnation: p.incarnation, RedisUp: p.redisUp, Presented: p.presented == p.epoch,
-			Transferred: p.transferred == p.epoch, Witnessed: p.witnessed == p.epoch,
+			TermID: p.termID, Incarnation: p.incarnation, RedisUp: p.redisUp, Presented: p.presented == p.termID,
+			Transferred: p.transferred == p.termID, Witnessed: p.witnessed == p.termID,
 		})
 	}
 	return sum
@@ -97,7 +97,7 @@ func rosterEntry(name Member, ping *Message) uint64 {
 	b := make([]byte, 0, 32)
 	b = binary.LittleEndian.AppendUint64(b, uint64(name))
 	b = binary.LittleEndian.AppendUint64(b, uint64(ping.Incarnation))
-	b = binary.LittleEndian.AppendUint64(b, ping.Epoch)
+	b = binary.LittleEndian.AppendUint64(b, ping.TermID)
 	b = append(b, fields.Flag(ping.RedisUp), fields.Flag(ping.Presented))
 	b = append(b, fields.Flag(ping.Transferred), fields.Flag(ping.Witnessed))
 	return xxhash.Sum64(b)
@@ -123,7 +123,7 @@ func (v *view) callRoll(now Instant) {
 		if a := r.answers[p.name]; confirmedNS != 0 {
 			call.EchoNS = a.EchoNS - max(0, a.arrivedNS-confirmedNS)
 		}
-		v.postVia(0, Envelope{To: p.name, Message: Message{Kind: MsgRollCall, Epoch: v.epoch, RollCall: call}})
+		v.postVia(0, Envelope{To: p.name, Message: Message{Kind: MsgRollCall, TermID: v.termID, RollCall: call}})
 	}
 }
 
@@ -167,7 +167,7 @@ func (v *view) answerRollCall(now Instant, hub *peer, call RollCall) {
 	raise(&v.roll.echoedNS, call.EchoNS, call.EchoNS != 0)
 	answer := call
 	answer.EchoNS = now.MonoNS
-	v.postVia(0, Envelope{To: hub.name, Message: Message{Kind: MsgRollAnswer, Epoch: v.epoch, RollCall: &answer}})
+	v.postVia(0, Envelope{To: hub.name, Message: Message{Kind: MsgRollAnswer, TermID: v.termID, RollCall: &answer}})
 }
 
 // noteRollAnswer notes an answer, which is also a pong to the hub.
@@ -188,7 +188,7 @@ func (v *view) noteHeard(p *peer, atNS int64) {
 	v.heard[p.incarnation] = max(v.heard[p.incarnation], atNS)
 }
 
-// noteEcho is the effect of a pong, in this epoch and with a vote, to a ping that was sent at sentNS.
+// noteEcho is the effect of a pong, in this term and with a vote, to a ping that was sent at sentNS.
 func (p *peer) noteEcho(sentNS int64) {
 	p.anyNS = max(p.anyNS, sentNS)
 	p.echoNS = max(p.echoNS, sentNS)

@@ -31,7 +31,7 @@ type pingNode struct {
 	stopped  bool
 	released bool // of a version without roll calls
 
-	// The truth: when it last ran in each epoch, and as each incarnation.
+	// The truth: when it last ran in each term, and as each incarnation.
 	followedNS map[uint64]int64
 	aliveNS    map[core.Incarnation]int64
 }
@@ -52,7 +52,7 @@ func newPingNet(t *testing.T, seed uint64, size int) *pingNet {
 			view: NewNode(Options{Self: name, Nonce: w.rnd.Uint32}).view, offsetNS: w.rnd.Int64N(int64(time.Hour)),
 			followedNS: map[uint64]int64{}, aliveNS: map[core.Incarnation]int64{},
 		}
-		n.epoch, n.mayVote = 1, true
+		n.termID, n.mayVote = 1, true
 		n.SetMembers(w.clock(n), members)
 		w.nodes = append(w.nodes, n)
 	}
@@ -69,7 +69,7 @@ func (w *pingNet) run(d time.Duration) {
 		w.nowNS += int64(pingStep)
 		for i, n := range w.nodes {
 			if !n.stopped {
-				n.followedNS[n.epoch] = w.nowNS
+				n.followedNS[n.termID] = w.nowNS
 				n.aliveNS[n.incarnation] = w.nowNS
 				n.ping(w.clock(n), n.own)
 				w.flush(i)
@@ -124,7 +124,7 @@ func (n *pingNode) receive(now Instant, from, via Member, m *Message) {
 	}
 }
 
-// checkEchoes checks what the invariants need of an echo: the peer has followed the epoch since, and counts the silence
+// checkEchoes checks what the invariants need of an echo: the peer has followed the term since, and counts the silence
 // of the incarnation that spent then from no earlier moment.
 func (w *pingNet) checkEchoes() {
 	for i, n := range w.nodes {
@@ -133,8 +133,8 @@ func (w *pingNet) checkEchoes() {
 				continue
 			}
 			other, echoNS := w.nodes[nodeOf(p.name)-1], p.echoNS-n.offsetNS
-			if other.followedNS[n.epoch] < echoNS {
-				w.t.Fatalf("node %d has an echo of %x from after that one followed epoch %d", i, p.name, n.epoch)
+			if other.followedNS[n.termID] < echoNS {
+				w.t.Fatalf("node %d has an echo of %x from after that one followed term %d", i, p.name, n.termID)
 			}
 			heard := false
 			for r, aliveNS := range n.aliveNS {
@@ -185,7 +185,7 @@ func TestEchoesAreTrueWhateverHappens(t *testing.T) {
 			case 2:
 				n.nextIncarnation()
 			case 3:
-				n.enter(n.epoch + 1)
+				n.enter(n.termID + 1)
 			case 4:
 				for to := range w.nodes {
 					w.cut[[2]int{i, to}] = true
@@ -196,7 +196,7 @@ func TestEchoesAreTrueWhateverHappens(t *testing.T) {
 			clear(w.cut)
 			n.stopped = false
 			for _, follower := range w.nodes {
-				follower.enter(n.epoch)
+				follower.enter(n.termID)
 			}
 			w.run(3 * time.Second)
 			answers += w.sent[MsgRollAnswer]
@@ -207,10 +207,10 @@ func TestEchoesAreTrueWhateverHappens(t *testing.T) {
 	}
 }
 
-func (n *pingNode) enter(epoch uint64) {
-	if epoch != n.epoch {
-		n.epoch = epoch
-		n.adopt(Term{Epoch: epoch})
+func (n *pingNode) enter(termID uint64) {
+	if termID != n.termID {
+		n.termID = termID
+		n.adopt(Term{ID: termID})
 	}
 }
 

@@ -26,9 +26,9 @@ import (
 //
 //	a term alone: a message, see wire.go
 //	head:  version (1)  'h'  self (8)  length, term as a message  transferred (1)
-//	       completeEpoch  Redis's greatest epoch  quorateNS  epochNS  startNS  contactNS
+//	       completeTermID  Redis's greatest term  quorateNS  termNS  startNS  contactNS
 //	       members: count, and of each: name (8)  joinedNS  and of others than self
-//	         incarnation (8)  epoch  echoNS  anyNS  heardNS  transferred  flags (1)
+//	         incarnation (8)  term  echoNS  anyNS  heardNS  transferred  flags (1)
 //	       heard, partitionedNS: count, and of each: incarnation (8)  moment
 //	       uncopiedNS
 //	allocation tables: version (1)  'b'  and of each key until the end:
@@ -37,7 +37,7 @@ import (
 //	runs:  count, and of each: stamp  uses
 const (
 	stateVersion = 3 // wireVersion is 1
-	// stateWitnessed is the version in a term with witnesses; its head ends with witnessedEpoch. A successor that
+	// stateWitnessed is the version in a term with witnesses; its head ends with witnessedTermID. A successor that
 	// knows no witnesses cannot read it and starts as a new member. It would break the promise to use them.
 	stateWitnessed = 4
 	stateHead      = 'h'
@@ -55,7 +55,7 @@ var errState = errors.New("limiter: what the predecessor left cannot be read")
 // The node must not be used afterwards, unless the successor has failed. The successor would not know what it
 // does.
 func (n *Node) ExportState(now Instant, leave func(part []byte)) {
-	if !n.mayVote || n.epoch == 0 || !n.knowsTerm() {
+	if !n.mayVote || n.termID == 0 || !n.knowsTerm() {
 		return
 	}
 	term := (&Message{Kind: MsgTerm, Term: &n.term}).Append(nil)
@@ -112,13 +112,13 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 	b = binary.AppendUvarint(b, uint64(len(term)))
 	b = append(b, term...)
 	b = append(b, fields.Flag(transferred))
-	b = binary.AppendUvarint(b, n.takeover.completeEpoch)
-	b = binary.AppendUvarint(b, n.redis.maxEpoch)
+	b = binary.AppendUvarint(b, n.takeover.completeTermID)
+	b = binary.AppendUvarint(b, n.redis.maxTermID)
 	contactNS := n.contactNS
 	if !n.reached {
 		contactNS = 0
 	}
-	for _, at := range []int64{n.takeover.quorateNS, n.epochNS, n.startNS, contactNS} {
+	for _, at := range []int64{n.takeover.quorateNS, n.termNS, n.startNS, contactNS} {
 		b = binary.AppendVarint(b, at)
 	}
 	b = binary.AppendUvarint(b, uint64(len(n.members)))
@@ -131,7 +131,7 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 		}
 		b = binary.AppendVarint(b, p.joinedNS)
 		b = le.AppendUint64(b, uint64(p.incarnation))
-		b = binary.AppendUvarint(b, p.epoch)
+		b = binary.AppendUvarint(b, p.termID)
 		for _, at := range []int64{p.echoNS, p.anyNS, p.heardNS} {
 			b = binary.AppendVarint(b, at)
 		}
@@ -147,7 +147,7 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 	}
 	b = binary.AppendVarint(b, n.copier.uncopiedNS)
 	if n.term.Witnessed {
-		b = binary.AppendUvarint(b, n.takeover.witnessedEpoch)
+		b = binary.AppendUvarint(b, n.takeover.witnessedTermID)
 	}
 	return b
 }
@@ -213,7 +213,7 @@ func (n *Node) ImportState(part []byte) error {
 		return ErrMessage
 	}
 	n.term = *m.Term
-	n.epoch = m.Term.Epoch
+	n.termID = m.Term.ID
 	n.mayVote = true
 	return nil
 }
@@ -228,12 +228,12 @@ func (n *Node) readHead(r *wireReader) {
 	n.o.Self = self
 	n.nextIncarnation()
 	n.term = *m.Term
-	n.epoch = m.Term.Epoch
+	n.termID = m.Term.ID
 	n.mayVote = true
 	n.inherited = r.bool()
-	n.takeover.completeEpoch = r.uvarint(1 << 62)
-	n.redis.maxEpoch = r.uvarint(1 << 62)
-	for _, at := range []*int64{&n.takeover.quorateNS, &n.epochNS, &n.startNS, &n.contactNS} {
+	n.takeover.completeTermID = r.uvarint(1 << 62)
+	n.redis.maxTermID = r.uvarint(1 << 62)
+	for _, at := range []*int64{&n.takeover.quorateNS, &n.termNS, &n.startNS, &n.contactNS} {
 		*at = r.Varint()
 	}
 	n.reached = n.contactNS != 0
@@ -244,7 +244,7 @@ func (n *Node) readHead(r *wireReader) {
 		if m == self {
 			continue
 		}
-		p := &peer{name: m, joinedNS: joinedNS, incarnation: core.Incarnation(r.Uint64()), epoch: r.uvarint(1 << 62)}
+		p := &peer{name: m, joinedNS: joinedNS, incarnation: core.Incarnation(r.Uint64()), termID: r.uvarint(1 << 62)}
 		for _, at := range []*int64{&p.echoNS, &p.anyNS, &p.heardNS} {
 			*at = r.Varint()
 		}
@@ -265,7 +265,7 @@ func (n *Node) readHead(r *wireReader) {
 	}
 	n.copier.uncopiedNS = r.Varint()
 	if n.term.Witnessed {
-		n.takeover.witnessedEpoch = r.uvarint(1 << 62)
+		n.takeover.witnessedTermID = r.uvarint(1 << 62)
 	}
 }
 

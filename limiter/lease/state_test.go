@@ -13,11 +13,11 @@ func owningNode() *Node {
 	n := NewNode(Options{Self: 1<<32 | 7, Nodes: 3, Nonce: func() uint32 { return 99 }})
 	now := Instant{MonoNS: int64(time.Hour), UnixNS: int64(time.Hour)}
 	n.SetMembers(now, []Member{1<<32 | 7, 2<<32 | 1, 3<<32 | 1})
-	n.term = Term{Epoch: 5 << 16, By: ByOwners, Voters: []uint32{1, 2, 3}, Owners: []Member{1<<32 | 7, 2<<32 | 1, 3<<32 | 1}}
-	n.epoch, n.takeover.completeEpoch, n.mayVote, n.reached = 5<<16, 5<<16, true, true
-	n.takeover.quorateNS, n.epochNS, n.startNS, n.contactNS = now.MonoNS-int64(HoldDown), now.MonoNS-2, now.MonoNS-3, now.MonoNS-4
+	n.term = Term{ID: 5 << 16, By: ByOwners, Voters: []uint32{1, 2, 3}, Owners: []Member{1<<32 | 7, 2<<32 | 1, 3<<32 | 1}}
+	n.termID, n.takeover.completeTermID, n.mayVote, n.reached = 5<<16, 5<<16, true, true
+	n.takeover.quorateNS, n.termNS, n.startNS, n.contactNS = now.MonoNS-int64(HoldDown), now.MonoNS-2, now.MonoNS-3, now.MonoNS-4
 	for _, p := range n.peers {
-		p.incarnation, p.epoch, p.transferred, p.mayVote = p.name, n.epoch, n.epoch, true
+		p.incarnation, p.termID, p.transferred, p.mayVote = p.name, n.termID, n.termID, true
 		p.echoNS, p.anyNS, p.heardNS = now.MonoNS-5, now.MonoNS-6, now.MonoNS-7
 		n.heard[p.name] = now.MonoNS - 7
 	}
@@ -26,7 +26,7 @@ func owningNode() *Node {
 		b := n.tables.of(now, Key{i, i * i}, limit)
 		for seq := range uint64(4) {
 			b.Serve(limit.Stamp(now), limit.core(now), core.Take{
-				From: 2<<32 | 1, Epoch: n.epoch, Seq: seq + 1, Want: 3, Row: core.Row{Granted: 3 * int64(seq), Used: 2 * int64(seq)},
+				From: 2<<32 | 1, TermID: n.termID, Seq: seq + 1, Want: 3, Row: core.Row{Granted: 3 * int64(seq), Used: 2 * int64(seq)},
 				Uses: []core.Uses{{Age: 10, N: 2}},
 			}, core.MaxRuns)
 		}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// takeover decides when this node, as an owner in a new epoch, begins to grant.
+// takeover decides when this node, as an owner in a new term, begins to grant.
 //
 //	no majority ──▶ hold-down ──▶ waits until all nodes in touch have sent all that they know ──▶ grants
 //
@@ -16,23 +16,23 @@ type takeover struct {
 	transfer *transfer
 	losses   *losses
 
-	quorateNS     int64  // since when a majority follows the term; 0: it does not
-	completeEpoch uint64 // the epoch in which all nodes have sent all that they know
-	// witnessedEpoch is the same, if all of them have said that they use witnesses in it. A node keeps that promise
-	// for the whole epoch, also through an upgrade: see stateWitnessed.
-	witnessedEpoch uint64
+	quorateNS      int64  // since when a majority follows the term; 0: it does not
+	completeTermID uint64 // the term in which all nodes have sent all that they know
+	// witnessedTermID is the same, if all of them have said that they use witnesses in it. A node keeps that promise
+	// for the whole term, also through an upgrade: see stateWitnessed.
+	witnessedTermID uint64
 
 	// The last result of opensNS, and of when it is.
 	opens, asOfNS int64
-	asOfEpoch     uint64
+	asOfTermID    uint64
 }
 
 // grantsIn is the time until this node grants; not above 0: it does. It is computed once in 50 ms: what changes in
 // between is far less than HoldDown − QuorumFor.
 func (t *takeover) grantsIn(now Instant) time.Duration {
-	if t.asOfEpoch != t.epoch || now.since(t.asOfNS) > 50*time.Millisecond {
+	if t.asOfTermID != t.termID || now.since(t.asOfNS) > 50*time.Millisecond {
 		t.opens = t.opensNS(now)
-		t.asOfEpoch = t.epoch
+		t.asOfTermID = t.termID
 		t.asOfNS = now.MonoNS
 	}
 	return -now.since(t.opens)
@@ -59,14 +59,14 @@ func (t *takeover) opensNS(now Instant) int64 {
 		opens = t.quorateNS + int64(FenceDown)
 	}
 	switch {
-	case t.completeEpoch == t.epoch:
+	case t.completeTermID == t.termID:
 		// Once this node grants, it goes on: a node that comes back later has been fenced in the meantime, and
 		// what it held is in the allocation tables.
 	case waits:
 		return max(opens, notYet)
 	case opens <= now.MonoNS:
-		t.completeEpoch = t.epoch
-		raise(&t.witnessedEpoch, t.epoch, t.allUseWitnesses())
+		t.completeTermID = t.termID
+		raise(&t.witnessedTermID, t.termID, t.allUseWitnesses())
 		t.losses.note(now)
 	}
 	return opens
@@ -77,7 +77,7 @@ func (t *takeover) opensNS(now Instant) int64 {
 func (t *takeover) absent(now Instant) (away, waits bool) {
 	for _, p := range t.peers {
 		switch {
-		case p.epoch == t.epoch && p.transferred == t.epoch:
+		case p.termID == t.termID && p.transferred == t.termID:
 		case p.inTouch(now):
 			waits = true
 		default:
@@ -94,13 +94,13 @@ func (t *takeover) absent(now Instant) (away, waits bool) {
 	return away, waits
 }
 
-// allUseWitnesses reports whether all owners use witnesses in this epoch, and all other nodes that have sent rows.
+// allUseWitnesses reports whether all owners use witnesses in this term, and all other nodes that have sent rows.
 func (t *takeover) allUseWitnesses() bool {
 	for _, m := range t.term.Owners {
-		if p := t.peer(m); m != t.o.Self && (p == nil || p.witnessed != t.epoch) {
+		if p := t.peer(m); m != t.o.Self && (p == nil || p.witnessed != t.termID) {
 			return false
 		}
 	}
 	return t.term.Witnessed &&
-		!slices.ContainsFunc(t.peers, func(p *peer) bool { return p.transferred == t.epoch && p.witnessed != t.epoch })
+		!slices.ContainsFunc(t.peers, func(p *peer) bool { return p.transferred == t.termID && p.witnessed != t.termID })
 }

@@ -7,7 +7,7 @@ import (
 	"sluice/limiter/core"
 )
 
-// transfer brings the authority of a new epoch up to date. That knows nothing for certain, and learns the rows from
+// transfer brings the authority of a new term up to date. That knows nothing for certain, and learns the rows from
 // two sides.
 //
 // Every node presents its own rows and uses: see holder.enter. An incarnation that has died or is cut off
@@ -18,7 +18,7 @@ import (
 // row presents it there in the name of the incarnation.
 //
 // Whether an incarnation presents its rows itself is certain only when it has done so: one that follows the
-// epoch may die before. So the other nodes wait until it says so (Message.Presented) or is silent. Only then
+// term may die before. So the other nodes wait until it says so (Message.Presented) or is silent. Only then
 // do they send what they know of it.
 type transfer struct {
 	*view
@@ -27,7 +27,7 @@ type transfer struct {
 
 	presenting      int // leases of this node that have yet to be presented
 	unconfirmed     map[Member]*unconfirmedKeys
-	lossesSent      uint64 // the epoch whose owners get the losses, or have them
+	lossesSent      uint64 // the term whose owners get the losses, or have them
 	orphans         []Item // takes to be presented to Redis for incarnations that cannot present them
 	orphansInFlight int
 }
@@ -38,7 +38,7 @@ type unconfirmedKeys struct {
 	sentNS int64
 }
 
-// progress is how far a node is with the transfer of an epoch.
+// progress is how far a node is with the transfer of a term.
 type progress struct{ presented, transferred bool }
 
 const (
@@ -50,7 +50,7 @@ const (
 
 func (t *transfer) progress() progress { return progress{t.presenting == 0, t.done()} }
 
-// done reports whether this node has sent all that it knows in this epoch.
+// done reports whether this node has sent all that it knows in this term.
 func (t *transfer) done() bool {
 	for _, u := range t.unconfirmed {
 		if len(u.keys) > 0 {
@@ -63,29 +63,29 @@ func (t *transfer) done() bool {
 
 // owesLosses reports whether the other owners have yet to get the losses.
 func (t *transfer) owesLosses() bool {
-	return t.lossesSent != t.epoch && t.ownersRule() && !t.o.Available &&
+	return t.lossesSent != t.termID && t.ownersRule() && !t.o.Available &&
 		len(t.losses.list)+len(t.losses.partitionedNS) > 0
 }
 
-// restart begins again with the first allocation table, because of a new epoch.
+// restart begins again with the first allocation table, because of a new term.
 func (t *transfer) restart() {
 	t.tables.transferredTo = 0
 	t.unconfirmed = nil
 	t.orphans = nil
 }
 
-// unpresented reports whether an incarnation has not presented its rows in this epoch.
+// unpresented reports whether an incarnation has not presented its rows in this term.
 func (v *view) unpresented(r core.Incarnation) bool {
 	i := slices.IndexFunc(v.peers, func(p *peer) bool { return p.incarnation == r })
-	return r != v.incarnation && (i < 0 || v.peers[i].presented != v.epoch)
+	return r != v.incarnation && (i < 0 || v.peers[i].presented != v.termID)
 }
 
 // advance continues the transfer: it looks at some more tables, and sends rows that are due.
 func (t *transfer) advance(now Instant) {
-	mayPresent := func(p *peer) bool { return p.presented != t.epoch && now.since(p.heardNS) < QuorumFor }
-	if now.since(t.epochNS) >= presentMax || !slices.ContainsFunc(t.peers, mayPresent) {
+	mayPresent := func(p *peer) bool { return p.presented != t.termID && now.since(p.heardNS) < QuorumFor }
+	if now.since(t.termNS) >= presentMax || !slices.ContainsFunc(t.peers, mayPresent) {
 		if t.owesLosses() {
-			t.lossesSent = t.epoch
+			t.lossesSent = t.termID
 			t.queue(lossesKey, t.term.Owners)
 		}
 		rest := t.tables.list[t.tables.transferredTo:]
@@ -112,7 +112,7 @@ func (t *transfer) queueTable(now Instant, k *keyTable) {
 	// Other nodes may have the same rows, but this one cannot rely on them.
 	for _, r := range rows {
 		if r.Row.Held() > 0 || len(r.Uses) > 0 {
-			t.orphans = append(t.orphans, Item{Key: k.key, Limit: k.limit(), Take: r.Take(t.epoch)})
+			t.orphans = append(t.orphans, Item{Key: k.key, Limit: k.limit(), Take: r.Take(t.termID)})
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 // view is what this node knows of the cluster: its members, and the term that it follows. All other state
 // machines read it.
 //
-// A term needs no election. Any node may propose one, with an epoch above all that it knows of. Nodes follow
+// A term needs no election. Any node may propose one, with an ID above all that it knows of. Nodes follow
 // the newest term that they hear of, and say so in their pongs. An authority acts only while a majority of
 // the voters has said within the last QuorumFor that it follows the term, counted from the moment at which
 // the ping was sent. It begins HoldDown after that was so for the first time. Two majorities have a voter in
@@ -19,8 +19,8 @@ type view struct {
 	redis redisState
 
 	term    Term
-	epoch   uint64 // that of the term, or a newer one that Redis has named
-	epochNS int64  // when this node entered it
+	termID  uint64 // that of the term, or a newer one that Redis has named
+	termNS  int64  // when this node entered it
 	startNS int64
 	mayVote bool
 	told    progress // in the last pings
@@ -35,15 +35,15 @@ type view struct {
 
 const pingEvery = 500 * time.Millisecond
 
-// Epoch is the epoch of the authority; 0 while none is known.
-func (v *view) Epoch() uint64 { return v.epoch }
+// TermID is the ID of the present term; 0 while none is known.
+func (v *view) TermID() uint64 { return v.termID }
 
 // Authority names who keeps the allocation tables: redis, home (their owners), or none.
 func (v *view) Authority() string {
 	switch {
 	case v.ownersRule():
 		return "home"
-	case v.epoch != 0 && v.o.Redis:
+	case v.termID != 0 && v.o.Redis:
 		return "redis"
 	}
 	return "none"
@@ -61,18 +61,18 @@ func (v *view) Joined() bool {
 	return !v.ownersRule() || slices.Contains(v.term.Owners, v.o.Self)
 }
 
-// knowsTerm reports whether the term is that of the present epoch.
-func (v *view) knowsTerm() bool { return v.term.Epoch == v.epoch }
+// knowsTerm reports whether v.term describes the present term, of which Redis may have named only the ID.
+func (v *view) knowsTerm() bool { return v.term.ID == v.termID }
 
 // ownersRule reports whether owners keep the allocation tables now.
-func (v *view) ownersRule() bool { return v.term.By == ByOwners && v.knowsTerm() && v.epoch != 0 }
+func (v *view) ownersRule() bool { return v.term.By == ByOwners && v.knowsTerm() && v.termID != 0 }
 
 // adopt makes t the term. No member follows it before it has answered another ping.
 func (v *view) adopt(t Term) {
 	v.term, v.pingNS = t, 0
 	for _, p := range v.peers {
 		p.echoNS = never
-		if p.epoch == t.Epoch {
+		if p.termID == t.ID {
 			p.echoNS = 0
 		}
 	}
@@ -120,7 +120,7 @@ func (v *view) ping(now Instant, own progress) {
 
 func (v *view) pingMessage(kind MessageKind, sentNS int64, own progress) Message {
 	return Message{
-		Kind: kind, Epoch: v.epoch, SentNS: sentNS, Incarnation: v.incarnation, RedisUp: v.RedisUp(),
+		Kind: kind, TermID: v.termID, SentNS: sentNS, Incarnation: v.incarnation, RedisUp: v.RedisUp(),
 		MayVote: v.mayVote, Presented: own.presented, Transferred: own.transferred,
 		Extended: true, KnowsTallies: true, Witnessed: v.ownersRule() && v.term.Witnessed,
 	}
@@ -128,23 +128,23 @@ func (v *view) pingMessage(kind MessageKind, sentNS int64, own progress) Message
 
 // receivePing processes a ping or a pong of p. via is the member that has relayed it, or 0.
 func (v *view) receivePing(now Instant, p *peer, via Member, m *Message, own progress) {
-	p.incarnation, p.epoch = m.Incarnation, m.Epoch
+	p.incarnation, p.termID = m.Incarnation, m.TermID
 	p.redisUp, p.mayVote = m.RedisUp, m.MayVote
 	p.plain, p.knowsRollCalls = !m.Extended, m.KnowsTallies
 	p.heardNS = now.MonoNS
 	v.heard[m.Incarnation] = now.MonoNS
-	raise(&p.witnessed, m.Epoch, m.Witnessed)
-	raise(&p.presented, m.Epoch, m.Presented)
-	raise(&p.transferred, m.Epoch, m.Transferred)
+	raise(&p.witnessed, m.TermID, m.Witnessed)
+	raise(&p.presented, m.TermID, m.Presented)
+	raise(&p.transferred, m.TermID, m.Transferred)
 	if m.Kind == MsgPing {
 		v.postVia(via, Envelope{To: p.name, Message: v.pingMessage(MsgPong, m.SentNS, own)})
 	} else {
 		p.anyNS = max(p.anyNS, m.SentNS)
-		raise(&p.echoNS, m.SentNS, m.Epoch == v.epoch && m.MayVote)
+		raise(&p.echoNS, m.SentNS, m.TermID == v.termID && m.MayVote)
 		raise(&p.directNS, m.SentNS, via == 0)
 		raise(&p.viaNS, m.SentNS, via != 0 && via == p.via)
 	}
-	if m.Epoch < v.epoch && v.knowsTerm() {
+	if m.TermID < v.termID && v.knowsTerm() {
 		v.sendTerm(p.name)
 	}
 }

@@ -71,7 +71,7 @@ func (v *view) electorate(now Instant, voters []uint32) []uint32 {
 	return voters
 }
 
-// nodesInTouch returns the nodes in touch that would know of a newer epoch, this one included.
+// nodesInTouch returns the nodes in touch that would know of a newer term, this one included.
 func (v *view) nodesInTouch(now Instant) []uint32 {
 	return v.nodesWith(func(p *peer) bool { return p.mayVote && p.inTouch(now) })
 }

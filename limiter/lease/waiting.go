@@ -7,7 +7,7 @@ import (
 )
 
 // How long a local bucket waits for an authority. One that works answers within a millisecond, but processors may
-// be busy, the owner may be in an upgrade, or an epoch may have just begun. The strict mode waits longer, because
+// be busy, the owner may be in an upgrade, or a term may have just begun. The strict mode waits longer, because
 // it has no own share to answer from.
 const (
 	patienceAvailable = 250 * time.Millisecond
@@ -41,17 +41,17 @@ func (h *holder) answerOverdue(now Instant) {
 }
 
 // answersSoon reports whether it is worth waiting for an authority that grants nothing now. When no node is
-// missing, owners begin a moment after their epoch. Redis may have been late only once.
+// missing, owners begin a moment after their term. Redis may have been late only once.
 func (h *holder) answersSoon(now Instant) bool {
 	if h.ownersRule() {
-		return now.since(h.epochNS) < h.patience()
+		return now.since(h.termNS) < h.patience()
 	}
 	return h.redis.down && now.since(h.redis.downNS) < h.patience()
 }
 
 // askWaiting asks again for local buckets that wait for owners to begin.
 func (h *holder) askWaiting(now Instant) {
-	if !h.ownersRule() || now.since(h.epochNS) > 2*h.patience() {
+	if !h.ownersRule() || now.since(h.termNS) > 2*h.patience() {
 		return
 	}
 	for _, w := range h.waiting {

@@ -12,9 +12,9 @@ import (
 
 // The format of a message, integers as varints unless a size is given:
 //
-//	version (1)  kind (1)  flags (1)  epoch
+//	version (1)  kind (1)  flags (1)  term ID
 //	pings and pongs: sentNS  incarnation (8)
-//	term:            epoch  by (1)  voters  previous voters  owners  complete owners
+//	term:            ID  by (1)  voters  previous voters  owners  complete owners
 //	relay:           from (8)  to (8)  a message of another kind
 //	tallies:         count, and of each: tag (6)  unreported and whether from the authority  [reported  age  reset]
 //	roll calls:      roster (8)  sentNS  sentNS − heardNS  echoNS
@@ -25,12 +25,12 @@ import (
 //	  recall, merged: nothing
 //	  rows:          limit  rows with their uses
 //	limit:           tokens  version  window and whether it is fixed
-//	take:            from (8)  epoch  seq  row  want and whether complete  uses
-//	reply:           verdict and whether it goes to the sender of the take (1)  [to (8)]  epoch
+//	take:            from (8)  term ID  seq  row  want and whether complete  uses
+//	reply:           verdict and whether it goes to the sender of the take (1)  [to (8)]  term ID
 //	                 seq  granted  pool  wait  reset  holders  [held]
 //	uses:            count, and of each: age  n
 //
-// Most numbers are written as differences, to take one byte: epochs from the message's epoch, the reply in a
+// Most numbers are written as differences, to take one byte: term IDs from that of the message, the reply in a
 // copy from its take, and each age from the one before.
 //
 // A reader drops a message of another version or of an unknown kind, and ignores unknown flags. Relays go only to
@@ -71,7 +71,7 @@ func (m *Message) Append(b []byte) []byte {
 		flags = fields.Flag(m.Term.Witnessed)*flagWitnessed | fields.Flag(m.Term.CompleteWitnessed)*flagCompleteWitnessed
 	}
 	b = append(b, wireVersion, byte(m.Kind), flags)
-	b = binary.AppendUvarint(b, m.Epoch)
+	b = binary.AppendUvarint(b, m.TermID)
 	switch m.Kind {
 	case MsgPing, MsgPong:
 		b = binary.AppendVarint(b, m.SentNS)
@@ -89,7 +89,7 @@ func (m *Message) Append(b []byte) []byte {
 		return m.Relay.Append(binary.LittleEndian.AppendUint64(b, uint64(m.Relay.To)))
 	case MsgTerm:
 		d := m.Term
-		b = binary.AppendUvarint(b, d.Epoch)
+		b = binary.AppendUvarint(b, d.ID)
 		b = append(b, byte(d.By))
 		for _, list := range [][]uint32{d.Voters, d.PreviousVoters} {
 			b = binary.AppendUvarint(b, uint64(len(list)))
@@ -111,12 +111,12 @@ func (m *Message) Append(b []byte) []byte {
 		b = appendKey(b, it.Key)
 		switch m.Kind {
 		case MsgTake:
-			b = appendTake(appendLimit(b, it.Limit), &it.Take, m.Epoch)
+			b = appendTake(appendLimit(b, it.Limit), &it.Take, m.TermID)
 		case MsgCopy:
-			b = appendTake(appendLimit(b, it.Limit), &it.Take, m.Epoch)
-			b = appendReply(b, &it.Reply, m.Epoch, &it.Take)
+			b = appendTake(appendLimit(b, it.Limit), &it.Take, m.TermID)
+			b = appendReply(b, &it.Reply, m.TermID, &it.Take)
 		case MsgGrant:
-			b = appendReply(b, &it.Reply, m.Epoch, &core.Take{})
+			b = appendReply(b, &it.Reply, m.TermID, &core.Take{})
 		case MsgCopied:
 			b = binary.LittleEndian.AppendUint64(b, uint64(it.Reply.To))
 			b = binary.AppendUvarint(b, it.Reply.Seq)
@@ -173,9 +173,9 @@ func appendUses(b []byte, uses []core.Uses) []byte {
 	return b
 }
 
-func appendTake(b []byte, t *core.Take, epoch uint64) []byte {
+func appendTake(b []byte, t *core.Take, termID uint64) []byte {
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.From))
-	b = binary.AppendVarint(b, int64(t.Epoch-epoch))
+	b = binary.AppendVarint(b, int64(t.TermID-termID))
 	b = binary.AppendUvarint(b, t.Seq)
 	b = appendRow(b, t.Row)
 	b = binary.AppendUvarint(b, uint64(t.Want-core.ReportOnly)<<1|uint64(fields.Flag(t.Complete)))
@@ -191,14 +191,14 @@ const (
 	replyHasHeld = 0x40
 )
 
-func appendReply(b []byte, r *core.Reply, epoch uint64, t *core.Take) []byte {
+func appendReply(b []byte, r *core.Reply, termID uint64, t *core.Take) []byte {
 	verdict := byte(r.Verdict) | fields.Flag(r.Held > 0)*replyHasHeld
 	if r.To == t.From {
 		b = append(b, verdict|replyToTake)
 	} else {
 		b = binary.LittleEndian.AppendUint64(append(b, verdict), uint64(r.To))
 	}
-	for _, n := range []int64{int64(r.Epoch - epoch), int64(r.Seq - t.Seq), r.Granted - t.Row.Granted} {
+	for _, n := range []int64{int64(r.TermID - termID), int64(r.Seq - t.Seq), r.Granted - t.Row.Granted} {
 		b = binary.AppendVarint(b, n)
 	}
 	for _, n := range []uint64{uint64(r.Pool), uint64(r.Wait), uint64(r.Reset), uint64(len(r.Holders))} {
@@ -223,7 +223,7 @@ func Parse(b []byte) (m Message, err error) {
 	flags := r.Byte()
 	m.RedisUp, m.MayVote = flags&flagRedisUp != 0, flags&flagMayVote != 0
 	m.Presented, m.Transferred = flags&flagPresented != 0, flags&flagTransferred != 0
-	m.Epoch = r.uvarint(1 << 62)
+	m.TermID = r.uvarint(1 << 62)
 	switch {
 	case m.Kind == MsgPing || m.Kind == MsgPong:
 		m.Extended, m.Witnessed = flags&flagExtended != 0, flags&flagWitnessed != 0
@@ -242,7 +242,7 @@ func Parse(b []byte) (m Message, err error) {
 		return m, ErrMessage
 	default:
 		for range r.count(maxItems, 16) {
-			m.Items = append(m.Items, r.item(m.Kind, m.Epoch))
+			m.Items = append(m.Items, r.item(m.Kind, m.TermID))
 			if r.Bad() {
 				break
 			}
@@ -283,7 +283,7 @@ func (r *wireReader) tokens() int64     { return int64(r.uvarint(maxTokens)) }
 func (r *wireReader) stamp() core.Stamp { return core.Stamp(r.uvarint(1<<31 - 1)) }
 
 func (r *wireReader) term() *Term {
-	d := &Term{Epoch: r.uvarint(1 << 62), By: Authority(r.Byte())}
+	d := &Term{ID: r.uvarint(1 << 62), By: Authority(r.Byte())}
 	if d.By > ByOwners {
 		r.Fail()
 	}
@@ -322,16 +322,16 @@ func (r *wireReader) relay() *Relay {
 	return relay
 }
 
-func (r *wireReader) item(kind MessageKind, epoch uint64) (it Item) {
+func (r *wireReader) item(kind MessageKind, termID uint64) (it Item) {
 	it.Key = r.key()
 	switch kind {
 	case MsgTake:
-		it.Limit, it.Take = r.limit(), r.take(epoch)
+		it.Limit, it.Take = r.limit(), r.take(termID)
 	case MsgCopy:
-		it.Limit, it.Take = r.limit(), r.take(epoch)
-		it.Reply = r.reply(epoch, &it.Take)
+		it.Limit, it.Take = r.limit(), r.take(termID)
+		it.Reply = r.reply(termID, &it.Take)
 	case MsgGrant:
-		it.Reply = r.reply(epoch, &core.Take{})
+		it.Reply = r.reply(termID, &core.Take{})
 	case MsgCopied:
 		it.Reply.To, it.Reply.Seq = core.Incarnation(r.Uint64()), r.uvarint(1<<62)
 	case MsgRows:
@@ -384,9 +384,9 @@ func (r *wireReader) uses() (uses []core.Uses) {
 	return uses
 }
 
-func (r *wireReader) take(epoch uint64) (t core.Take) {
+func (r *wireReader) take(termID uint64) (t core.Take) {
 	t.From = core.Incarnation(r.Uint64())
-	t.Epoch = r.above(epoch, 1<<62)
+	t.TermID = r.above(termID, 1<<62)
 	t.Seq = r.uvarint(1 << 62)
 	t.Row = r.row()
 	want := r.uvarint(maxTokens << 1)
@@ -400,7 +400,7 @@ func (r *wireReader) take(epoch uint64) (t core.Take) {
 	return t
 }
 
-func (r *wireReader) reply(epoch uint64, t *core.Take) (p core.Reply) {
+func (r *wireReader) reply(termID uint64, t *core.Take) (p core.Reply) {
 	verdict := r.Byte()
 	p.To = t.From
 	if verdict&replyToTake == 0 {
@@ -410,7 +410,7 @@ func (r *wireReader) reply(epoch uint64, t *core.Take) (p core.Reply) {
 	if p.Verdict > core.Reclaimed {
 		r.Fail()
 	}
-	p.Epoch = r.above(epoch, 1<<62)
+	p.TermID = r.above(termID, 1<<62)
 	p.Seq = r.above(t.Seq, 1<<62)
 	p.Granted = int64(r.above(uint64(t.Row.Granted), maxTokens))
 	p.Pool = r.tokens()

@@ -11,8 +11,8 @@ import (
 )
 
 func messages() []Message {
-	take := core.Take{From: 7<<32 | 1, Epoch: 3 << 16, Seq: 9, Row: core.Row{Granted: 100, Used: 40, Returned: 5}, Uses: []core.Uses{{Age: 300, N: 4}, {Age: 0, N: 1}}, Complete: true, Want: core.ReportOnly}
-	reply := core.Reply{To: 7<<32 | 1, Epoch: 3 << 16, Seq: 9, Verdict: core.Closed, Granted: 120, Pool: 3, Holders: []core.Incarnation{1 << 32, 2 << 32}, Wait: 5, Reset: 100}
+	take := core.Take{From: 7<<32 | 1, TermID: 3 << 16, Seq: 9, Row: core.Row{Granted: 100, Used: 40, Returned: 5}, Uses: []core.Uses{{Age: 300, N: 4}, {Age: 0, N: 1}}, Complete: true, Want: core.ReportOnly}
+	reply := core.Reply{To: 7<<32 | 1, TermID: 3 << 16, Seq: 9, Verdict: core.Closed, Granted: 120, Pool: 3, Holders: []core.Incarnation{1 << 32, 2 << 32}, Wait: 5, Reset: 100}
 	limit := Limit{Tokens: 1000, Window: time.Hour, Fixed: true, Version: 4}
 	snap := []core.PortableRow{{Incarnation: 1 << 32, Row: core.Row{Granted: 3, Used: 1}, Seq: 2, Reclaimed: true, Uses: []core.Uses{{Age: 1, N: 2}}}}
 	k := Key{1, 1 << 63}
@@ -27,16 +27,16 @@ func messages() []Message {
 			{Tag: tagMask, Unreported: 7},
 			{Tag: 1, FromAuthority: true, Reported: 800, Age: time.Second, Reset: time.Hour},
 		}},
-		{Kind: MsgPing, Epoch: 5, SentNS: -3, Incarnation: 1 << 40, RedisUp: true},
+		{Kind: MsgPing, TermID: 5, SentNS: -3, Incarnation: 1 << 40, RedisUp: true},
 		{Kind: MsgPing, Extended: true, Witnessed: true},
-		{Kind: MsgRollCall, Epoch: 5, RollCall: &RollCall{Roster: 1 << 63, SentNS: 9e15, HeardNS: 8e15, EchoNS: 7}},
+		{Kind: MsgRollCall, TermID: 5, RollCall: &RollCall{Roster: 1 << 63, SentNS: 9e15, HeardNS: 8e15, EchoNS: 7}},
 		{Kind: MsgRollAnswer, RollCall: &RollCall{Roster: 1, SentNS: 9e15}},
-		{Kind: MsgTerm, Term: &Term{Epoch: 9, By: ByOwners, Witnessed: true, CompleteWitnessed: true}},
+		{Kind: MsgTerm, Term: &Term{ID: 9, By: ByOwners, Witnessed: true, CompleteWitnessed: true}},
 		{Kind: MsgTake, Items: []Item{{Key: k, Limit: limit, Take: bounded}}},
 		{Kind: MsgRelay, Relay: &Relay{From: 1 << 32, To: 2 << 32, Message: Message{Kind: MsgRecall, Items: []Item{{Key: k}}}}},
 		{Kind: MsgPong, MayVote: true, Transferred: true},
-		{Kind: MsgTerm, Term: &Term{Epoch: 9, By: ByOwners, Voters: []uint32{1, 2}, PreviousVoters: []uint32{3}, Owners: []Member{1 << 32}, CompleteOwners: []Member{2 << 32, 3 << 32}}},
-		{Kind: MsgTake, Epoch: 1, Items: []Item{{Key: k, Limit: limit, Take: take}, {Key: k, Limit: limit, Take: take}}},
+		{Kind: MsgTerm, Term: &Term{ID: 9, By: ByOwners, Voters: []uint32{1, 2}, PreviousVoters: []uint32{3}, Owners: []Member{1 << 32}, CompleteOwners: []Member{2 << 32, 3 << 32}}},
+		{Kind: MsgTake, TermID: 1, Items: []Item{{Key: k, Limit: limit, Take: take}, {Key: k, Limit: limit, Take: take}}},
 		{Kind: MsgGrant, Items: []Item{{Key: k, Reply: reply}}},
 		{Kind: MsgCopy, Items: []Item{{Key: k, Limit: limit, Take: take, Reply: reply}}},
 		{Kind: MsgCopied, Items: []Item{{Key: k, Reply: core.Reply{To: 3, Seq: 4}}}},
@@ -82,7 +82,7 @@ func TestGrantsOfOthersAreRefused(t *testing.T) {
 	now := Instant{MonoNS: int64(time.Hour)}
 	n := NewNode(Options{Self: 1<<32 | 1})
 	n.SetMembers(now, []Member{1<<32 | 1, 2<<32 | 1, 3<<32 | 1})
-	n.receiveTerm(now, Term{Epoch: 1 << 16, By: ByOwners, Voters: []uint32{1, 2, 3}, Owners: []Member{2<<32 | 1}})
+	n.receiveTerm(now, Term{ID: 1 << 16, By: ByOwners, Voters: []uint32{1, 2, 3}, Owners: []Member{2<<32 | 1}})
 	n.contact(now, now.MonoNS)
 	p := &fakeBucket{limit: Limit{Tokens: 100, Window: time.Minute}, lack: 1}
 	n.Ask(now, Key{1, 2}, p)
@@ -92,8 +92,8 @@ func TestGrantsOfOthersAreRefused(t *testing.T) {
 	if !h.inFlight {
 		t.Fatal("nothing was asked")
 	}
-	grant := func(epoch uint64) *Message {
-		return &Message{Kind: MsgGrant, Epoch: epoch, Items: []Item{{Key: h.key, Reply: core.Reply{To: n.incarnation, Epoch: epoch, Seq: 1, Granted: 50}}}}
+	grant := func(termID uint64) *Message {
+		return &Message{Kind: MsgGrant, TermID: termID, Items: []Item{{Key: h.key, Reply: core.Reply{To: n.incarnation, TermID: termID, Seq: 1, Granted: 50}}}}
 	}
 	n.Receive(now, 3<<32|1, grant(1<<16))
 	n.Receive(now, 4<<32|1, grant(1<<16))

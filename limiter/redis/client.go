@@ -183,7 +183,7 @@ func (c *Client) run(ctx context.Context, commands []command) error {
 
 // join merges the answers of two registers of a cluster. Where they differ, the worse one counts.
 func join(a *lease.Result, b lease.Result) {
-	a.Epoch = min(a.Epoch, b.Epoch)
+	a.TermID = min(a.TermID, b.TermID)
 	a.OpensMS = max(a.OpensMS, b.OpensMS)
 	a.Before = min(a.Before, b.Before)
 	a.Quorate = a.Quorate && b.Quorate

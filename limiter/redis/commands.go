@@ -126,7 +126,7 @@ func (c *Client) appendRegisterCommands(to []command, i int, call *lease.Call) [
 
 func appendTakeArgs(args []any, call *lease.Call) []any {
 	t, l := &call.Take, &call.Limit
-	args = append(args, t.Epoch, incarnation(t.From), t.Seq, t.Row.Granted, t.Row.Used, t.Row.Returned, t.Want,
+	args = append(args, t.TermID, incarnation(t.From), t.Seq, t.Row.Granted, t.Row.Used, t.Row.Returned, t.Want,
 		fields.Flag(t.Complete), l.Version, l.Tokens, l.Window.Microseconds(), l.Tick().Microseconds(),
 		fields.Flag(l.Fixed), fields.Flag(call.Lenient), core.MaxRuns, t.Most, len(t.Uses))
 	for _, u := range t.Uses {
@@ -149,7 +149,7 @@ func (cmd *command) parse(calls []lease.Call, results []lease.Result, again bool
 	case lease.CallClaim, lease.CallProbe:
 		var text string
 		text, err = cmd.reply.Text()
-		r.Epoch = number(text)
+		r.TermID = number(text)
 	}
 	if again {
 		join(&results[first], r)
@@ -177,7 +177,7 @@ func (cmd *command) parseTakes(calls []lease.Call, results []lease.Result) error
 // parseTake reads the answer of take.lua for one key.
 func parseTake(text string, call *lease.Call) (r lease.Result, err error) {
 	f := strings.Split(text, " ")
-	reply := core.Reply{To: call.Take.From, Epoch: call.Take.Epoch, Seq: call.Take.Seq}
+	reply := core.Reply{To: call.Take.From, TermID: call.Take.TermID, Seq: call.Take.Seq}
 	switch f[0] {
 	case "old":
 		r.Old = true
@@ -187,10 +187,10 @@ func parseTake(text string, call *lease.Call) (r lease.Result, err error) {
 	case "reclaimed":
 		reply.Verdict = core.Reclaimed
 	case "epoch":
-		reply.Verdict = core.OtherEpoch
-		reply.Epoch = 0
+		reply.Verdict = core.OtherTerm
+		reply.TermID = 0
 		if len(f) > 1 {
-			reply.Epoch = number(f[1])
+			reply.TermID = number(f[1])
 		}
 	case "served", "closed":
 		if len(f) != 9 {
@@ -221,9 +221,9 @@ func parseBeat(cmd *goredis.Cmd) (r lease.Result, err error) {
 		return r, err
 	}
 	if len(list) < 4 {
-		return r, nil // no epoch
+		return r, nil // no term
 	}
-	r.Epoch = number(list[0])
+	r.TermID = number(list[0])
 	r.OpensMS = int64(number(list[1]))
 	r.Before = number(list[2])
 	r.Quorate = list[3] == "1"

@@ -83,10 +83,10 @@ type history struct {
 func (h *history) run() {
 	h.c.client().FlushAll(h.ctx)
 	h.now = 100_000_000_000 + h.rnd.Int64N(1_000_000_000)
-	h.table = core.Table{Epoch: 7, Dead: func(r core.Incarnation) bool { return h.dead[r] }, Lenient: h.rnd.IntN(2) == 0}
+	h.table = core.Table{TermID: 7, Dead: func(r core.Incarnation) bool { return h.dead[r] }, Lenient: h.rnd.IntN(2) == 0}
 	h.dead = map[core.Incarnation]bool{}
 	for i := range 1 + h.rnd.IntN(4) {
-		h.nodes = append(h.nodes, &core.Holder{Self: core.Incarnation(i+1) << 32, Epoch: 7})
+		h.nodes = append(h.nodes, &core.Holder{Self: core.Incarnation(i+1) << 32, TermID: 7})
 	}
 	reg := map[string]any{"epoch": 7, "open": 0, "since": 0, "quorate": 1 << 50}
 	for _, n := range h.nodes {
@@ -245,7 +245,7 @@ func (h *history) compare(stamp core.Stamp, l core.Limit) {
 	}
 }
 
-// The register goes through an epoch, from the claim to the loss of its majority.
+// The register goes through a term, from the claim to the loss of its majority.
 func TestTheRegister(t *testing.T) {
 	ctx := context.Background()
 	server := redistest.Start(t)
@@ -268,17 +268,17 @@ func TestTheRegister(t *testing.T) {
 	beats := func(ms int64, self core.Incarnation, presented uint64, voters ...uint32) lease.Result {
 		return at(ms, lease.Call{Kind: lease.CallBeat, Self: self, Beat: uint64(ms), Presented: presented, Voters: voters, VotersOf: 1 << 16, Votes: true, Alone: len(voters) == 0})
 	}
-	if r := beats(0, a, 0); r.Epoch != 0 {
-		t.Fatalf("an empty server has epoch %d", r.Epoch)
+	if r := beats(0, a, 0); r.TermID != 0 {
+		t.Fatalf("an empty server has term %d", r.TermID)
 	}
-	claims := func(ms int64, epoch uint64) uint64 {
-		return at(ms, lease.Call{Kind: lease.CallClaim, New: epoch, Expect: []core.Incarnation{a, b}}).Epoch
+	claims := func(ms int64, termID uint64) uint64 {
+		return at(ms, lease.Call{Kind: lease.CallClaim, New: termID, Expect: []core.Incarnation{a, b}}).TermID
 	}
 	if got := claims(10, 1<<16); got != 1<<16 {
 		t.Fatalf("claimed %d", got)
 	}
 	if got := claims(11, 1<<16-1); got != 1<<16 {
-		t.Fatalf("a lower epoch won: %d", got)
+		t.Fatalf("a lower term won: %d", got)
 	}
 	if r := beats(20, a, 1<<16); r.OpensMS != 11990 || r.Quorate == false {
 		t.Fatalf("before b has presented: %+v", r)

@@ -34,7 +34,7 @@ type testNode struct {
 }
 
 const (
-	testEpoch  = 1 << 16
+	testTermID = 1 << 16
 	testKeys   = 48 // they use all slots
 	testTokens = 100
 )
@@ -49,15 +49,15 @@ func newTableTest(t *testing.T, c conf.Redis) *tableTest {
 	return b
 }
 
-// open claims the epoch, and waits until it grants.
+// open claims the term, and waits until it grants.
 func (t *tableTest) open() {
 	t.t.Helper()
 	t.eventually(func(ctx context.Context) error {
 		r, err := t.c.Execute(ctx, []lease.Call{
-			{Kind: lease.CallClaim, New: testEpoch, Expect: []core.Incarnation{t.nodes[0].self}},
+			{Kind: lease.CallClaim, New: testTermID, Expect: []core.Incarnation{t.nodes[0].self}},
 			t.beat(),
 		})
-		if err == nil && (r[1].Epoch != testEpoch || r[1].OpensMS > 0 || !r[1].Quorate) {
+		if err == nil && (r[1].TermID != testTermID || r[1].OpensMS > 0 || !r[1].Quorate) {
 			err = fmt.Errorf("not open yet: %+v", r[1])
 		}
 		return err
@@ -67,7 +67,7 @@ func (t *tableTest) open() {
 // beat is the sign of life of the only voter. Redis grants nothing for long without one.
 func (t *tableTest) beat() lease.Call {
 	t.beats++
-	return lease.Call{Kind: lease.CallBeat, Self: t.nodes[0].self, Beat: t.beats, Presented: testEpoch, VotersOf: testEpoch, Votes: true, Alone: true}
+	return lease.Call{Kind: lease.CallBeat, Self: t.nodes[0].self, Beat: t.beats, Presented: testTermID, VotersOf: testTermID, Votes: true, Alone: true}
 }
 
 func key(i int) lease.Key { return lease.Key{uint64(i) * 0x9e3779b97f4a7c15, uint64(i)} }
@@ -79,7 +79,7 @@ func (t *tableTest) take(ctx context.Context, by *testNode, n int64) error {
 	for i := range testKeys {
 		calls = append(calls, lease.Call{
 			Kind: lease.CallTake, Key: key(i), Limit: lease.Limit{Tokens: testTokens, Window: time.Hour},
-			Take: core.Take{From: by.self, Epoch: testEpoch, Seq: by.seq, Row: by.rows[i], Want: n},
+			Take: core.Take{From: by.self, TermID: testTermID, Seq: by.seq, Row: by.rows[i], Want: n},
 		})
 	}
 	results, err := t.c.Execute(ctx, calls)
@@ -199,11 +199,11 @@ func TestARedisClusterKeepsEveryKeyInItsSlot(t *testing.T) {
 	s.Servers[2].Run() // with its slots, but without keys
 	var r []lease.Result
 	b.eventually(func(ctx context.Context) (err error) {
-		r, err = b.c.Execute(ctx, []lease.Call{{Kind: lease.CallBeat, Self: b.nodes[0].self, Beat: 1 << 20, VotersOf: testEpoch, Alone: true}})
+		r, err = b.c.Execute(ctx, []lease.Call{{Kind: lease.CallBeat, Self: b.nodes[0].self, Beat: 1 << 20, VotersOf: testTermID, Alone: true}})
 		return err
 	})
-	if r[0].Epoch != 0 {
-		t.Errorf("a cluster that has forgotten a third has epoch %d, want none", r[0].Epoch)
+	if r[0].TermID != 0 {
+		t.Errorf("a cluster that has forgotten a third has term %d, want none", r[0].TermID)
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package script has the Lua scripts that run in Redis: core.Table.Serve for a batch of keys (take), the content of
-// tables (inspect), and the register of epochs and incarnations (beat, claim, probe). They use the server's clock, and
+// tables (inspect), and the register of terms and incarnations (beat, claim, probe). They use the server's clock, and
 // the keys of one call are in one slot.
 package script
 
@@ -7,7 +7,7 @@ import _ "embed"
 
 // The scripts. The comment at the head of each describes its arguments and its answer. The register's field
 // format is the format of the keys. Without it they have format 1, the only one so far. The scripts answer a
-// newer format with an error, and change nothing.
+// newer format with an error, and change nothing. The register, which all versions share, calls a term's ID epoch.
 var (
 	//go:embed take.lua
 	Take string

@@ -60,7 +60,7 @@ func TestFoundSchedules(t *testing.T) {
 			},
 		},
 		// Two owners left together, and with them the allocation table of a key that had no requests in that
-		// epoch. The owner of the next epoch counted the whole limit as free.
+		// term. The owner of the next term counted the whole limit as free.
 		"an allocation table is lost while its key has no requests": {
 			Seed: 1250, Nodes: 5, Keys: 1, Limit: 192, Window: 57 * time.Second, Rate: 7.2524254927467995, For: 100 * time.Second, Loss: 0.2,
 			Faults: []Fault{

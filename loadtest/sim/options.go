@@ -112,7 +112,7 @@ type Result struct {
 	Inexact              int64
 	Questions            int64 // takes sent to Redis or to owners
 	QuotaMessages, Bytes int64 // between nodes, without pings and terms: see frameBytes
-	Epochs               int   // since requests began
+	Terms                int   // since requests began
 	Exact                int64 // what an exact log would have admitted
 	Peak                 int64 // most admissions in a window
 	Worst                int64 // most admissions above the bound

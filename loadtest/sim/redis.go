@@ -14,7 +14,7 @@ import (
 type redis struct {
 	w           *Simulation
 	up          bool
-	epoch       uint64
+	termID      uint64
 	early, open int64 // ms
 	since, last int64
 	quorate     int64
@@ -47,10 +47,10 @@ func (r *redis) execute(calls []lease.Call) []lease.Result {
 	for i := range calls {
 		switch c := &calls[i]; c.Kind {
 		case lease.CallProbe:
-			out[i].Epoch = r.epoch
+			out[i].TermID = r.termID
 		case lease.CallClaim:
-			if r.epoch < c.New {
-				r.epoch = c.New
+			if r.termID < c.New {
+				r.termID = c.New
 				r.early = r.ms() + lease.HoldDown.Milliseconds()
 				r.open = r.ms() + lease.FenceDown.Milliseconds()
 				r.expect = slices.Clone(c.Expect)
@@ -58,7 +58,7 @@ func (r *redis) execute(calls []lease.Call) []lease.Result {
 				r.last = r.ms()
 				r.quorate = 0
 			}
-			out[i].Epoch = r.epoch
+			out[i].TermID = r.termID
 		case lease.CallBeat:
 			out[i] = r.beat(c)
 		case lease.CallTake:
@@ -69,7 +69,7 @@ func (r *redis) execute(calls []lease.Call) []lease.Result {
 }
 
 func (r *redis) beat(c *lease.Call) (out lease.Result) {
-	if r.epoch == 0 {
+	if r.termID == 0 {
 		return out
 	}
 	ms := r.ms()
@@ -85,16 +85,16 @@ func (r *redis) beat(c *lease.Call) (out lease.Result) {
 	if ms < r.open && len(r.expect) > 0 {
 		all := true
 		for _, e := range r.expect {
-			all = all && r.presented[e] == r.epoch
+			all = all && r.presented[e] == r.termID
 		}
 		if all {
 			r.open, r.expect = max(r.early, ms), nil
 		}
 	}
-	if c.Votes && c.VotersOf == r.epoch {
+	if c.Votes && c.VotersOf == r.termID {
 		r.votes[uint32(c.Self>>32)] = ms
 	}
-	if c.VotersOf == r.epoch && (c.Voters != nil || c.Alone) {
+	if c.VotersOf == r.termID && (c.Voters != nil || c.Alone) {
 		r.quorate = ms + lease.QuorumFor.Milliseconds()
 		if len(c.Voters) > 0 {
 			var ages []int64
@@ -105,7 +105,7 @@ func (r *redis) beat(c *lease.Call) (out lease.Result) {
 			r.quorate = -ages[len(ages)/2] + lease.QuorumFor.Milliseconds()
 		}
 	}
-	out.Epoch = r.epoch
+	out.TermID = r.termID
 	out.OpensMS = max(0, r.open-ms)
 	out.Quorate = r.quorate > ms
 	for id, at := range r.beats {
@@ -117,8 +117,8 @@ func (r *redis) beat(c *lease.Call) (out lease.Result) {
 
 func (r *redis) take(c *lease.Call) (out lease.Result) {
 	r.w.Takes++
-	if r.epoch != c.Take.Epoch {
-		out.Reply = core.Reply{To: c.Take.From, Epoch: r.epoch, Seq: c.Take.Seq, Verdict: core.OtherEpoch}
+	if r.termID != c.Take.TermID {
+		out.Reply = core.Reply{To: c.Take.From, TermID: r.termID, Seq: c.Take.Seq, Verdict: core.OtherTerm}
 		return out
 	}
 	now, ms := r.clock(), r.ms()
@@ -128,7 +128,7 @@ func (r *redis) take(c *lease.Call) (out lease.Result) {
 		r.buckets[c.Key] = g
 	}
 	r.limits[c.Key] = c.Limit
-	g.Epoch, g.Lenient = r.epoch, c.Lenient
+	g.TermID, g.Lenient = r.termID, c.Lenient
 	g.Closed = 0
 	if wait := max(r.open-ms, 100); ms < r.open || ms >= r.quorate {
 		g.Closed = core.Stamp(math.Ceil(float64(wait) * 1e6 / float64(c.Limit.Tick())))

@@ -79,7 +79,7 @@ func TestBusyNodesRefuseNobodyBelowTheQuota(t *testing.T) {
 }
 
 // All nodes of a cluster without Redis are upgraded, one after the other. The allocation tables move to the
-// successors. So no tenant below its quota is refused, and no new epoch begins.
+// successors. So no tenant below its quota is refused, and no new term begins.
 func TestUpgradesCostNothing(t *testing.T) {
 	for s := range uint64(20) {
 		o := Options{Seed: s, Nodes: 3, Keys: 4, Limit: 1000, Window: 20 * time.Second, For: 60 * time.Second, Calm: true}
@@ -91,9 +91,9 @@ func TestUpgradesCostNothing(t *testing.T) {
 		if r.Err != nil {
 			t.Fatal(r.Err)
 		}
-		t.Logf("seed %d: %d of %d refused, %d epochs", s, r.Refused, r.Requests, r.Epochs)
-		if r.Refused > r.Requests/500 || r.Epochs > 0 {
-			t.Errorf("seed %d: %d of %d refused, %d epochs", s, r.Refused, r.Requests, r.Epochs)
+		t.Logf("seed %d: %d of %d refused, %d terms", s, r.Refused, r.Requests, r.Terms)
+		if r.Refused > r.Requests/500 || r.Terms > 0 {
+			t.Errorf("seed %d: %d of %d refused, %d terms", s, r.Refused, r.Requests, r.Terms)
 		}
 	}
 }

@@ -130,7 +130,7 @@ func Run(o Options) Result {
 		w.after(warmUp, w.arrive)
 	}
 	var begun uint64
-	w.after(warmUp, func() { begun = w.nodes[0].node.Epoch() })
+	w.after(warmUp, func() { begun = w.nodes[0].node.TermID() })
 	end := w.now + int64(o.For)
 	for len(w.events) > 0 && w.Err == nil {
 		e := heap.Pop(&w.events).(event)
@@ -144,7 +144,7 @@ func Run(o Options) Result {
 		c := n.node.Counts()
 		w.Questions += int64(c.Takes + c.Reports)
 	}
-	w.Epochs = int(w.nodes[0].node.Epoch()>>16) - int(begun>>16)
+	w.Terms = int(w.nodes[0].node.TermID()>>16) - int(begun>>16)
 	return w.Result
 }
 

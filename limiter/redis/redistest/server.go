@@ -128,12 +128,12 @@ func (s *Server) Stop() { s.cmd.Process.Signal(syscall.SIGSTOP) }
 // Continue ends Stop.
 func (s *Server) Continue() { s.cmd.Process.Signal(syscall.SIGCONT) }
 
-// Open sets an epoch that grants at once, as if the cluster had been running.
-func (s *Server) Open(prefix string, epoch uint64) {
+// Open sets a term that grants at once, as if the cluster had been running.
+func (s *Server) Open(prefix string, termID uint64) {
 	s.t.Helper()
 	rdb := redis.NewClient(&redis.Options{Addr: s.Address})
 	defer rdb.Close()
-	register := []any{"epoch", epoch, "open", 0, "early", 0, "since", 0}
+	register := []any{"epoch", termID, "open", 0, "early", 0, "since", 0}
 	if err := rdb.HSet(context.Background(), prefix+":{0}:register", register...).Err(); err != nil {
 		s.t.Fatal(err)
 	}
