@@ -15,8 +15,8 @@ const (
 	// addressRuns is the number of runs in an address's log. A burst needs one. An address that spends its
 	// quota evenly gets about 1 − 0.8/addressRuns of it.
 	addressRuns = 8
-	// maxVisits is how many turns of the clock hand a busy address survives at most.
-	maxVisits = 3
+	// maxHits is how many turns of the clock hand a busy address survives at most.
+	maxHits = 3
 )
 
 // addresses is the table of client addresses: a fixed number of sets with a fixed number of ways. A set is
@@ -50,7 +50,7 @@ type address struct {
 	burstFullNS int64 // when the burst will be full again, as in bucket
 	unitNS      int64 // length of the stamps' ticks; negative for fixed windows
 	n           uint8 // runs in use
-	visits      uint8
+	hits        uint8
 	runs        [addressRuns]core.Run
 }
 
@@ -96,10 +96,10 @@ func (t *addresses) place(s *addressSet, k Key) (a *address, evicted bool) {
 		for {
 			a = &s.ways[s.hand]
 			s.hand = (s.hand + 1) % addressWays
-			if a.visits == 0 {
+			if a.hits == 0 {
 				break
 			}
-			a.visits--
+			a.hits--
 		}
 	}
 	*a = address{key: k}
@@ -159,14 +159,15 @@ func (t *addresses) charge(
 			return rc, true, false
 		}
 		a, evicted = t.place(s, k)
-	} else if a.visits < maxVisits {
-		a.visits++
+	} else if a.hits < maxHits {
+		a.hits++
 	}
 	log := a.log(r, tick)
 	account := core.Account{Log: log}
 	wait := r.burstWait(a.burstFullNS, now, burst, q)
 	if lack := c - account.Pool(r.limit); lack > 0 {
-		q.Wait, q.BurstRefused = max(wait, r.quotaWait(&account, c, tick, offsetNS)), false
+		q.Wait = max(wait, r.quotaWait(&account, c, tick, offsetNS))
+		q.BurstRefused = false
 	} else {
 		q.Wait, q.BurstRefused = wait, wait > 0
 	}

@@ -257,8 +257,8 @@ func (l *burstLimiter) Release() bool {
 	return true
 }
 
-// Answer implements lease.LocalBucket.
-func (l *burstLimiter) Answer(_ lease.Instant, a lease.Answer) {
+// Deliver implements lease.LocalBucket.
+func (l *burstLimiter) Deliver(_ lease.Instant, a lease.Response) {
 	l.b.mu.Lock()
 	defer l.b.mu.Unlock()
 	l.asked = a.Outcome == lease.Recalling
@@ -280,6 +280,6 @@ func (l *burstLimiter) Answer(_ lease.Instant, a lease.Answer) {
 		l.retryNS = now.MonoNS + int64(wait)
 	}
 	if l.waiting > 0 {
-		l.ask() // they came while this answer was on its way
+		l.ask() // they came while this response was on its way
 	}
 }

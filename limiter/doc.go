@@ -24,7 +24,7 @@
 //	lease/owner.go   serve         B grants from the allocation table (core/table.go), and sends C a copy
 //	                 storeCopies   C stores the copy, and sends A the reply
 //	lease/holder.go  answered      A adds the grant to the lease
-//	remote.go        Answer        A reserves the tokens for the request, and wakes it
+//	remote.go        Deliver       A reserves the tokens for the request, and wakes it
 //	decide.go        commitAll     the request spends them
 //
 // Each of the three messages goes down this list on one node, and up on the next:
@@ -46,7 +46,7 @@
 // # Zones
 //
 // Green: there were enough local tokens. Amber: the bucket had to ask for more. Red: the bucket is marked,
-// because it is known until when nothing fits. It refuses after one look, and nothing is written.
+// because it is known until when nothing fits. It refuses after one check, and nothing is written.
 //
 // # Invariants
 //

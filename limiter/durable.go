@@ -181,7 +181,8 @@ func (s *durableSource) get(b *bucket, r *Rule, now Instant, c int64, waited tim
 	if c > maxWordCost {
 		return s.getLarge(b, r, tick, c), waited
 	}
-	lack, pool := c-tokensIn(b.word.Load()), b.account.Pool(r.limit)
+	lack := c - tokensIn(b.word.Load())
+	pool := b.account.Pool(r.limit)
 	if lack <= 0 {
 		return gotMore, waited // another request has just put some back
 	}
@@ -240,7 +241,8 @@ func (r *Rule) chunk(pool int64) int64 {
 
 // prefetch reserves the next chunk when a request that takes c leaves no more than that.
 func (s *durableSource) prefetch(b *bucket, r *Rule, tick core.Stamp, c int64) {
-	left, chunk := tokensIn(b.word.Load())-c, r.chunk(b.account.Pool(r.limit))
+	left := tokensIn(b.word.Load()) - c
+	chunk := r.chunk(b.account.Pool(r.limit))
 	if s.reserved == 0 && chunk > 0 && 0 <= left && left <= chunk {
 		s.reserve(b, r, tick, chunk)
 	}

@@ -42,7 +42,7 @@ func poisson(mean time.Duration) traffic {
 	return func(r *rand.Rand) time.Duration { return time.Duration(r.ExpFloat64() * float64(mean)) }
 }
 
-// Random traffic goes to a limiter and to two exact logs. One follows the limiter's answers, and must never
+// Random traffic goes to a limiter and to two exact logs. One follows the limiter's decisions, and must never
 // exceed the limit. The other decides by itself, and shows what was possible.
 func TestNeverAboveTheLimitInAnyTrailingWindow(t *testing.T) {
 	type workload struct {

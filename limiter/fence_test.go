@@ -24,7 +24,7 @@ func TestNobodySpendsAfterTheFence(t *testing.T) {
 	for i := range 10_000 {
 		k := l.KeyString(rule, strconv.Itoa(i))
 		e, _ := l.keys.getOrAdd(k, rule, start)
-		e.remote().Answer(l.leases.now(), lease.Answer{Granted: 100})
+		e.remote().Deliver(l.leases.now(), lease.Response{Granted: 100})
 		awake := start.after(20 * time.Second)
 		var all sync.WaitGroup
 		for range 4 {

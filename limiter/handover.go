@@ -40,13 +40,13 @@ type Handover struct {
 
 	clusterState [][]byte // see ClusterState
 
-	// ask is set before done is closed; nil: this limiter decides again.
-	ask func(question []byte) (answer []byte, err error)
+	// roundTrip is set before done is closed; nil: this limiter decides again.
+	roundTrip func(request []byte) (response []byte, err error)
 }
 
 // Errors of a handover.
 var (
-	errHandover = errors.New("limiter: a handover is under way")
+	errHandover = errors.New("limiter: a handover is in progress")
 	errReserved = errors.New("limiter: a request holds tokens and does not end")
 	errFormat   = errors.New("limiter: the state of the other process cannot be read")
 )
@@ -143,11 +143,11 @@ func (l *Limiter) ImportClusterState(part []byte) (self uint64, err error) {
 	return uint64(l.leases.node.Member()), err
 }
 
-// Forward ends the handover: the successor has the buckets. ask sends it a question and returns its answer.
-// Many goroutines may call it, and it must not keep the question. When it fails, the request is refused,
+// Forward ends the handover: the successor has the buckets. roundTrip sends it a request and returns its response.
+// Many goroutines may call it, and it must not retain the request. When it fails, the decision is a refusal,
 // because this process has no tokens left.
-func (h *Handover) Forward(ask func(question []byte) (answer []byte, err error)) {
-	h.chunks, h.ask = nil, ask
+func (h *Handover) Forward(roundTrip func(request []byte) (response []byte, err error)) {
+	h.chunks, h.roundTrip = nil, roundTrip
 	close(h.done)
 	if h.l.leases != nil {
 		h.l.leases.handedOver.Store(true) // so that the node gives back everything
@@ -182,12 +182,12 @@ func (h *Handover) Resume() error {
 // again.
 func (h *Handover) decide(charges []Charge, d *Decision) bool {
 	<-h.done
-	if h.ask == nil {
+	if h.roundTrip == nil {
 		return false
 	}
-	answer, err := h.ask(appendQuestion(nil, charges))
+	response, err := h.roundTrip(appendRequest(nil, charges))
 	if err == nil {
-		err = parseAnswer(answer, len(charges), d)
+		err = parseResponse(response, len(charges), d)
 	}
 	if err != nil {
 		d.unanswered(h.l.clock(), charges)
@@ -199,12 +199,12 @@ func (h *Handover) decide(charges []Charge, d *Decision) bool {
 // limiter decides again.
 func (h *Handover) settle(ch *Charge, cost int64) bool {
 	<-h.done
-	if h.ask == nil {
+	if h.roundTrip == nil {
 		return false
 	}
-	b := append(appendQuestion(nil, []Charge{{Rule: ch.Rule, Key: ch.Key}}), questionSettle)
+	b := append(appendRequest(nil, []Charge{{Rule: ch.Rule, Key: ch.Key}}), requestSettle)
 	// Without a successor, no process counts any more, and its holds are on disk or at the authority.
-	_, _ = h.ask(binary.AppendUvarint(binary.AppendUvarint(b, ch.Hold.ID), uint64(cost)))
+	_, _ = h.roundTrip(binary.AppendUvarint(binary.AppendUvarint(b, ch.Hold.ID), uint64(cost)))
 	return true
 }
 

@@ -136,7 +136,7 @@ func parseDefinition(b []byte) *Rule {
 	return r
 }
 
-// reader reads the fields of chunks, questions and records on disk.
+// reader reads the fields of chunks, requests and records on disk.
 type reader struct{ fields.Reader }
 
 func (r *reader) key() Key { return Key{r.Uint64(), r.Uint64()} }

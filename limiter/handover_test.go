@@ -232,18 +232,18 @@ func TestDecisionsAreRefusedWhenTheSuccessorIsGone(t *testing.T) {
 }
 
 // A client of the predecessor is told the same reason for a refusal as one of the successor.
-func TestAnAnswerSaysWhichQuotasAreUnknown(t *testing.T) {
+func TestAResponseSaysWhichQuotasAreUnknown(t *testing.T) {
 	sent := Decision{Zone: Amber, Tightest: 1, RetryAfter: time.Second, N: 3}
 	sent.Quotas[1] = Quota{Limit: 10, Wait: time.Second, Unanswered: true, Zone: Amber}
 	sent.Quotas[2] = Quota{Limit: 5, Wait: time.Second, BurstLimit: 2, BurstRefused: true, Zone: Red}
-	answer := sent.append(nil)
+	response := sent.append(nil)
 	var got Decision
-	if err := parseAnswer(answer, 3, &got); err != nil || got != sent {
+	if err := parseResponse(response, 3, &got); err != nil || got != sent {
 		t.Errorf("%v, got %+v, want %+v", err, got, sent)
 	}
 	// An older successor does not send the last byte.
 	sent.Quotas[1].Unanswered = false
-	if err := parseAnswer(answer[:len(answer)-1], 3, &got); err != nil || got != sent {
+	if err := parseResponse(response[:len(response)-1], 3, &got); err != nil || got != sent {
 		t.Errorf("without the last byte: %v, got %+v, want %+v", err, got, sent)
 	}
 }
@@ -261,7 +261,7 @@ func FuzzImport(f *testing.F) {
 	if err := h.Export(func(chunk []byte) error { f.Add(chunk); return nil }); err != nil {
 		f.Fatal(err)
 	}
-	f.Add(appendQuestion(nil, []Charge{{Rule: r, Key: Key{1, 2}, Cost: 3, Shadow: true}}))
+	f.Add(appendRequest(nil, []Charge{{Rule: r, Key: Key{1, 2}, Cost: 3, Shadow: true}}))
 	f.Add(d.append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		l := New(Options{MaxKeys: 100, MaxAddresses: 100})
@@ -270,7 +270,7 @@ func FuzzImport(f *testing.F) {
 		}
 		_, _ = New(Options{}).Answer(b)
 		var d Decision
-		if parseAnswer(b, 1, &d) == nil && d.Tightest != 0 {
+		if parseResponse(b, 1, &d) == nil && d.Tightest != 0 {
 			t.Errorf("%+v", d)
 		}
 	})

@@ -126,8 +126,7 @@ func (l *Limiter) noteHold(now Instant, ch *Charge, s *step, q *Quota) {
 }
 
 // Settle ends the hold of an admitted charge: cost tokens are used now, whether more or fewer were held. Call it once
-// for each charge with a hold that did fit. It waits for no authority and no disk, but for a handover that is under
-// way.
+// for each charge with a hold that did fit. It waits for no authority and no disk, but for a handover in progress.
 func (l *Limiter) Settle(now Instant, ch *Charge, cost int64) {
 	cost = max(0, min(cost, MaxRequests))
 	for {

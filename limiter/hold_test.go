@@ -235,7 +235,7 @@ type budgetRun struct {
 	mu       sync.Mutex
 	spent    int64
 	excess   int64 // the most by which one request has cost more than was held for it
-	lost     int64 // what the killed node had under way or had spent in its last two seconds
+	lost     int64 // what the killed node had in flight or had spent in its last two seconds
 	earliest int64 // spent and held at the first refusal; 0: none yet
 	held     int64
 	killed   bool

@@ -203,7 +203,7 @@ type incoming struct {
 }
 
 // inboxSize is how many messages can wait for the lease client. Further ones are dropped, and sent again by
-// nodes that get no answer.
+// nodes that get no reply.
 const inboxSize = 4096
 
 // receive queues a message of another node. The cluster's goroutine calls it.
@@ -239,7 +239,8 @@ func (c *leaseClient) publish() {
 		Garbled: c.garbled.Load(), Dropped: c.dropped.Load(),
 	}
 	if c.redis != nil {
-		s.RedisLatency, s.RedisTrouble = c.redis.Latency(), c.redis.Trouble()
+		s.RedisLatency = c.redis.Latency()
+		s.RedisTrouble = c.redis.Trouble()
 	}
 	if was := c.state.Load(); was.Authority != s.Authority || was.Epoch != s.Epoch {
 		c.options.Logger.Info("limits have another authority", "authority", s.Authority, "epoch", s.Epoch)

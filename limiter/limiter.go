@@ -107,7 +107,8 @@ func (l *Limiter) Run(ctx context.Context) error {
 	i := 0
 	for range wait.Ticks(ctx, sweepEvery) {
 		now, s := l.clock(), &l.keys.shards[i]
-		now.MonoNS, now.UnixNS = now.MonoNS-sweepLag, now.UnixNS-sweepLag
+		now.MonoNS = now.MonoNS - sweepLag
+		now.UnixNS = now.UnixNS - sweepLag
 		s.sweep(l.keys, now)
 		l.settleAbandoned(&s.holds, now)
 		i = (i + 1) % numShards

@@ -152,15 +152,15 @@ func TestCostZeroLooksAndTakesNothing(t *testing.T) {
 	w := newTestLimiter(t, Options{})
 	r := compile(t, "r", conf.Limit{Requests: 5, Burst: &conf.Burst{Rate: 1, Size: 2}})
 	for _, k := range []Key{w.KeyString(r, "a"), w.KeyString(r, "a").asAddress()} {
-		look := Charge{Rule: r, Key: k}
-		if d := w.decide(start, look); !d.Admitted || d.Remaining != 5 || d.Quotas[0].BurstRemaining != 2 {
+		peek := Charge{Rule: r, Key: k}
+		if d := w.decide(start, peek); !d.Admitted || d.Remaining != 5 || d.Quotas[0].BurstRemaining != 2 {
 			t.Fatalf("%+v", *d)
 		}
 		if s := w.Stats(); s.Addresses != 0 || s.Keys != 0 && !k.ofAddress() {
-			t.Fatalf("a look made a bucket: %+v", s)
+			t.Fatalf("a charge of cost 0 made a bucket: %+v", s)
 		}
 		w.decide(start, Charge{Rule: r, Key: k, Cost: 2})
-		if d := w.decide(start, look); !d.Admitted || d.Remaining != 3 || d.Quotas[0].BurstRemaining != 0 {
+		if d := w.decide(start, peek); !d.Admitted || d.Remaining != 3 || d.Quotas[0].BurstRemaining != 0 {
 			t.Fatalf("%+v", *d)
 		}
 	}

@@ -128,7 +128,7 @@ func startMemoryClusterIn(t *testing.T, ctx context.Context, n int, available bo
 	return c, nodes
 }
 
-// Requests that come before the limiter runs would wait without an answer.
+// Requests that come before the limiter runs would wait without a reply.
 func TestAwaitRun(t *testing.T) {
 	if err := New(Options{}).AwaitRun(t.Context()); err != nil {
 		t.Errorf("a lone limiter: %v", err)
@@ -253,7 +253,7 @@ func TestOperatorsSeeUsesThatAreNotReportedYet(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, _ *memoryCluster, nodes []*node) {
 		r := compile(t, "tenant", per(1000, time.Minute))
 		k := nodes[0].KeyString(r, "acme")
-		look := func() (h, reported Allocations) {
+		allocations := func() (h, reported Allocations) {
 			for _, n := range nodes {
 				got, err := n.Allocations(t.Context(), k)
 				if err != nil {
@@ -290,7 +290,7 @@ func TestOperatorsSeeUsesThatAreNotReportedYet(t *testing.T) {
 					total++
 				}
 			}
-			h, reported := look()
+			h, reported := allocations()
 			unreported = unreported || reported.Used < total
 			if h.Used != total || h.Used+h.Held != reported.Used+reported.Held {
 				t.Fatalf("round %d: %+v, after %d uses; reported were %+v", round, h, total, reported)
@@ -308,7 +308,7 @@ func TestOperatorsSeeUsesThatAreNotReportedYet(t *testing.T) {
 
 		// What has left the window does not count, reported or not.
 		time.Sleep(61 * time.Second)
-		if h, _ := look(); h.Used != 0 {
+		if h, _ := allocations(); h.Used != 0 {
 			t.Errorf("after the window: %+v", h)
 		}
 	})

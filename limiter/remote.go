@@ -202,8 +202,8 @@ func (s *remoteSource) Wanted() int64 {
 	return max(0, s.wanted-tokensIn(b.word.Load())-s.extra)
 }
 
-// Answer implements lease.LocalBucket.
-func (s *remoteSource) Answer(then lease.Instant, a lease.Answer) {
+// Deliver implements lease.LocalBucket.
+func (s *remoteSource) Deliver(then lease.Instant, a lease.Response) {
 	b := s.b
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -247,7 +247,7 @@ func (s *remoteSource) Answer(then lease.Instant, a lease.Answer) {
 	}
 	b.publishStatus(r, now)
 	if s.waiting > 0 {
-		s.ask() // they came while this answer was on its way
+		s.ask() // they came while this response was on its way
 	} else {
 		s.waitQueue = &emptyQueue
 	}
@@ -309,7 +309,8 @@ func (s *remoteSource) status(b *bucket, r *Rule, now Instant, c int64, tried bo
 	case c > r.limit.Tokens:
 		st.wait = r.window // it never fits
 	case s.refuses(now, c):
-		st.wait, st.unanswered = time.Duration(s.retryNS-now.MonoNS), s.unanswered
+		st.wait = time.Duration(s.retryNS - now.MonoNS)
+		st.unanswered = s.unanswered
 	case tried:
 		st.wait, st.unanswered = retryAfter, s.unanswered // the authority did not answer in time
 	}

@@ -88,7 +88,7 @@ func (s *remoteSource) Release() bool {
 
 // retryDelay is how long asking makes no sense while the authority grants nothing to any node: until it said
 // that it will, or a moment, because it may be back sooner.
-func retryDelay(a lease.Answer) time.Duration {
+func retryDelay(a lease.Response) time.Duration {
 	if a.Outcome == lease.Closed {
 		return min(a.Wait, retryAfter)
 	}
@@ -96,7 +96,7 @@ func retryDelay(a lease.Answer) time.Duration {
 }
 
 // markExhausted marks how long asking makes no sense. mu is held.
-func (s *remoteSource) markExhausted(r *Rule, now Instant, a lease.Answer, least int64) {
+func (s *remoteSource) markExhausted(r *Rule, now Instant, a lease.Response, least int64) {
 	wait := a.Wait
 	if a.Outcome == lease.Exhausted {
 		if a.Reset > 0 && (wait == 0 || a.Reset < wait) && least <= 1 {

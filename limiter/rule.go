@@ -73,7 +73,8 @@ func CompileRevision(id string, l conf.Limit, revision uint64) (*Rule, error) {
 	if l.Per.Calendar() {
 		zone, err := conf.TimeZone(l.TimeZone)
 		errs = append(errs, err)
-		r.calendar, r.fixed = &calendar{period: l.Per, zone: zone}, false
+		r.calendar = &calendar{period: l.Per, zone: zone}
+		r.fixed = false
 	} else if l.TimeZone != "" {
 		errs = append(errs, errors.New("a time zone is for per: day, week or month; other windows have no date"))
 	}

@@ -121,10 +121,12 @@ func (s localSource) status(b *bucket, r *Rule, now Instant, c int64, _ bool) st
 // statusWith is status when coming tokens are on their way into the word.
 func (s localSource) statusWith(b *bucket, r *Rule, now Instant, c, coming int64) (st status) {
 	present, offsetNS := r.at(now)
-	tokens, pool := tokensIn(b.word.Load())+coming, b.account.Pool(r.limit)
+	tokens := tokensIn(b.word.Load()) + coming
+	pool := b.account.Pool(r.limit)
 	st.free = coming + pool
 	if oldest, ok := b.account.Log.Oldest(); ok {
-		st.oldest, st.reset = max(1, oldest), r.until(oldest, present, offsetNS)
+		st.oldest = max(1, oldest)
+		st.reset = r.until(oldest, present, offsetNS)
 	}
 	if tokens+pool < c {
 		rest := b.account

@@ -77,7 +77,8 @@ const usesPerTurn = 128
 // Uses returns how much of each bucket is used inside the window. In a cluster that is only what this node
 // has used. ctx bounds the wait.
 func (l *Limiter) Uses(ctx context.Context, buckets []RuleKey) ([]int64, error) {
-	uses, keys := make([]int64, len(buckets)), make([]Key, len(buckets))
+	uses := make([]int64, len(buckets))
+	keys := make([]Key, len(buckets))
 	for i, b := range buckets {
 		keys[i] = b.Key
 		if l.leases == nil {

@@ -5,13 +5,13 @@ import "time"
 // Nodes may be in different regions. Every timeout that waits for a message grows with the round trip to the farthest
 // node, or to Redis.
 
-// longestRoundTrip bounds what is measured. An answer that takes longer has waited somewhere.
+// longestRoundTrip bounds what is measured. A reply that takes longer has waited somewhere.
 const longestRoundTrip = 500 * time.Millisecond
 
 // distance is an estimate of a round trip; 0: none was measured.
 type distance time.Duration
 
-// observe adds a measurement. A late answer says little about the network, so the estimate rises slowly.
+// observe adds a measurement. A late reply says little about the network, so the estimate rises slowly.
 func (d *distance) observe(took time.Duration) {
 	measured := distance(min(max(took, 1), longestRoundTrip))
 	if *d == 0 || measured < *d {

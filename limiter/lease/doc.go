@@ -2,7 +2,7 @@
 // does while none answers, when it stops spending, and how it serves other nodes when it owns allocation
 // tables itself.
 //
-//	requests ──▶ LocalBucket ──Ask──▶ Node ──Calls──▶ Redis ──Done──▶ Node ──Answer──▶ LocalBucket
+//	requests ──▶ LocalBucket ──Ask──▶ Node ──Calls──▶ Redis ──Done──▶ Node ──Deliver──▶ LocalBucket
 //	                             │  ▲
 //	                             ▼  │ Receive
 //	                            Outbox ──▶ other nodes

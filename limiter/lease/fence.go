@@ -89,7 +89,8 @@ func (h *holder) newIncarnation(now Instant) {
 			l.endAccount(now)
 			h.push(l, false)
 		}
-		l.account, l.sendComplete = core.Holder{Self: h.incarnation, TermID: h.termID}, false
+		l.account = core.Holder{Self: h.incarnation, TermID: h.termID}
+		l.sendComplete = false
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 //
 //	  ┌──Used──▶ in the batch
 //	  │             ▼
-//	idle ──Ask──▶ queued ──nextTake──▶ in flight ──answered──▶ idle, and the bucket has its Answer
+//	idle ──Ask──▶ queued ──nextTake──▶ in flight ──answered──▶ idle, and the bucket has its Response
 //	                ▲                      │
 //	                └──────────────────────┘ the take was lost, or its reply asks for another one
 type holder struct {
@@ -38,7 +38,7 @@ type holder struct {
 	batch     queue          // with a take that can wait: see refill.go
 	sent      queue          // with a take in flight to an owner, oldest first
 	recalling queue          // that have recalled tokens, and will send another take
-	waiting   []waitingLease // whose local buckets wait for an answer, oldest first
+	waiting   []waitingLease // whose local buckets wait for a reply, oldest first
 }
 
 func newHolder(v *view, owner *owner, takeover *takeover, transfer *transfer) *holder {
@@ -64,7 +64,7 @@ func (h *holder) Ask(now Instant, k Key, b LocalBucket) {
 	l.sync(now)
 	wanted := b.Wanted()
 	if wanted == core.ReportOnly && !l.lowered && !l.overdrawn() {
-		l.answer(now, Answer{Outcome: Enough}) // tokens have come in the meantime
+		l.respond(now, Response{Outcome: Enough}) // tokens have come in the meantime
 		return
 	}
 	// In the strict mode, a bucket that does not lack tokens yet gets no refusal, because it would then
@@ -80,7 +80,7 @@ func (h *holder) Ask(now Instant, k Key, b LocalBucket) {
 	}
 	h.await(now, l)
 	if l.unanswered {
-		h.unanswered(now, l, Answer{Outcome: Unavailable}) // earlier requests have waited without an answer
+		h.unanswered(now, l, Response{Outcome: Unavailable}) // earlier requests have waited without a reply
 	}
 }
 
@@ -112,7 +112,7 @@ func (l *lease) sync(now Instant) Instant {
 	return now
 }
 
-// await notes that a local bucket waits for an answer.
+// await notes that a local bucket waits for a reply.
 func (h *holder) await(now Instant, l *lease) {
 	if l.askedMS == 0 {
 		l.askedMS = max(1, uint32(now.MonoNS/1e6))
@@ -120,19 +120,19 @@ func (h *holder) await(now Instant, l *lease) {
 	}
 }
 
-// refusal returns the answer that says why asking makes no sense now, if that is so.
-func (h *holder) refusal(now Instant) (_ Answer, refuses bool) {
+// refusal returns the response that says why asking makes no sense now, if that is so.
+func (h *holder) refusal(now Instant) (_ Response, refuses bool) {
 	switch {
 	case now.MonoNS < h.closedNS:
-		return Answer{Outcome: Closed, Wait: -now.since(h.closedNS)}, true
+		return Response{Outcome: Closed, Wait: -now.since(h.closedNS)}, true
 	case h.ownersRule():
 		wait := h.takeover.grantsIn(now)
-		return Answer{Outcome: Closed, Wait: wait}, wait > 0
+		return Response{Outcome: Closed, Wait: wait}, wait > 0
 	case h.termID == 0 && h.o.Redis && !h.redis.down && (h.o.Alone || h.counts.RedisOKs == 0):
-		return Answer{}, false // Redis has not answered yet; a process that has just started waits for it
+		return Response{}, false // Redis has not answered yet; a process that has just started waits for it
 	}
 	wait := max(time.Second, -now.since(h.redis.retryNS))
-	return Answer{Outcome: Unavailable, Wait: wait}, h.termID == 0 || (h.o.Redis && h.redis.down)
+	return Response{Outcome: Unavailable, Wait: wait}, h.termID == 0 || (h.o.Redis && h.redis.down)
 }
 
 // push queues a lease once. Urgent ones are taken first.
@@ -297,7 +297,7 @@ func (h *holder) answered(now Instant, l *lease, r core.Reply, wanted int64) {
 		h.presented(l)
 		h.apply(now, l, r, wanted)
 		if l.recallPending {
-			h.answerRecall(now, l)
+			h.serveRecall(now, l)
 		}
 		if r.Verdict != core.Served {
 			return
@@ -341,7 +341,7 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 		l.share.reported()
 		h.count(now, l, r)
 	}
-	a := Answer{
+	a := Response{
 		Granted: granted, Pool: r.Pool, Free: r.Pool, Reset: l.limit().duration(r.Reset),
 		HeldElsewhere: len(r.Holders) > 0,
 	}
@@ -372,16 +372,16 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 		h.unanswered(now, l, a)
 		return
 	}
-	l.answer(now, a)
+	l.respond(now, a)
 	h.endShare(now, l)
 }
 
-// answer answers a local bucket.
-func (l *lease) answer(now Instant, a Answer) {
+// respond delivers a response to the local bucket.
+func (l *lease) respond(now Instant, a Response) {
 	if a.Outcome != Recalling {
 		l.askedMS = 0
 	}
-	l.bucket.Answer(now, a)
+	l.bucket.Deliver(now, a)
 }
 
 // allTokens is more than any bucket has.

@@ -40,7 +40,7 @@ func (b *idleBucket) TakeUses(now Instant, _ func(core.Stamp, int64)) Instant { 
 func (b *idleBucket) Wanted() int64                                           { return core.ReportOnly }
 func (b *idleBucket) Tokens() int64                                           { return 0 }
 func (b *idleBucket) Withdraw(int64) int64                                    { return 0 }
-func (b *idleBucket) Answer(Instant, Answer)                                  {}
+func (b *idleBucket) Deliver(Instant, Response)                               {}
 func (b *idleBucket) SetFree(int64, time.Duration)                            {}
 func (b *idleBucket) IdleFor(Instant) time.Duration                           { return idleMax }
 func (b *idleBucket) Release() bool                                           { return true }

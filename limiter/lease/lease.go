@@ -26,7 +26,7 @@ type lease struct {
 	recallPending bool   // other nodes have asked for tokens while a take was in flight
 	served        bool   // an authority that grants has answered once
 	exhausted     bool   // it had less than was wanted, when it was last asked for tokens
-	askedMS       uint32 // since when the local bucket waits for an answer, MonoNS in ms; 0: it does not wait
+	askedMS       uint32 // since when the local bucket waits for a reply, MonoNS in ms; 0: it does not wait
 	pace          pace
 
 	pool    int64  // of the authority, as last heard
@@ -130,7 +130,8 @@ func (f *formerAccounts) payDebt(n int64) int64 {
 // expire drops presented accounts whose uses have left the window, and reports whether nothing remains.
 func (f *formerAccounts) expire(tick core.Stamp, limit core.Limit) bool {
 	for ; len(f.accounts) > f.due; f.accounts = f.accounts[1:] {
-		if f.accounts[0].Expire(tick, limit); f.accounts[0].Used() > 0 {
+		f.accounts[0].Expire(tick, limit)
+		if f.accounts[0].Used() > 0 {
 			break
 		}
 	}

@@ -76,7 +76,8 @@ func (l Limit) core(now Instant) core.Limit {
 	}
 	if l.Fixed {
 		beganNS := now.MonoNS - now.UnixNS%int64(l.Window) // below 0 on a machine that has just started
-		present, first := now.MonoNS/tick, -core.CeilDiv(-beganNS, tick)
+		present := now.MonoNS / tick
+		first := -core.CeilDiv(-beganNS, tick)
 		c.Span = core.Stamp(present - first)
 		c.Ends = core.Stamp(max(1, core.CeilDiv(beganNS+int64(l.Window), tick)-present))
 	}

@@ -25,9 +25,9 @@ type LocalBucket interface {
 	Tokens() int64
 	// Withdraw takes out the tokens that may no longer be spent and up to n unspent ones, and returns how many.
 	Withdraw(n int64) int64
-	// Answer adds the granted tokens and ends the wait of requests.
-	Answer(now Instant, a Answer)
-	// SetFree replaces Free and Reset of the last Answer.
+	// Deliver adds the granted tokens and ends the wait of requests.
+	Deliver(now Instant, a Response)
+	// SetFree replaces Free and Reset of the last Response.
 	SetFree(free int64, reset time.Duration)
 	// IdleFor is the time since tokens were last spent or wanted.
 	IdleFor(now Instant) time.Duration
@@ -36,8 +36,8 @@ type LocalBucket interface {
 	Release() bool
 }
 
-// Answer is the result of Node.Ask, or of a take in the background.
-type Answer struct {
+// Response is the result of Node.Ask, or of a take in the background.
+type Response struct {
 	Outcome Outcome
 	Granted int64         // tokens to put in
 	Pool    int64         // free at the authority
@@ -52,7 +52,7 @@ type Answer struct {
 	Recall        time.Duration
 }
 
-// Outcome is the kind of an answer.
+// Outcome is the kind of a Response.
 type Outcome uint8
 
 // The outcomes.

@@ -11,20 +11,20 @@ type MessageKind uint8
 
 // The kinds.
 const (
-	MsgPing       MessageKind = iota + 1 // a sign of life, with the sender's term
-	MsgPong                              // the answer to a ping, with the time of the ping
-	MsgTerm                              // who is the authority
-	MsgTake                              // takes, to the owner of the keys
-	MsgGrant                             // the replies; the replica sends them, once it has the copy
-	MsgCopy                              // a take and its reply, from owner to replica; or what Redis was told, to a copy
-	MsgCopied                            // the copy has been stored
-	MsgRecall                            // other nodes lack tokens of these keys
-	MsgRows                              // rows that their incarnations cannot present, to an owner or replica
-	MsgMerged                            // the rows have been merged
-	MsgRelay                             // another message, on its way through a third node
-	MsgTallies                           // what the sender knows of the uses of keys
-	MsgRollCall                          // from the hub of a large cluster, in place of pings between the others
-	MsgRollAnswer                        // the answer to it
+	MsgPing      MessageKind = iota + 1 // a sign of life, with the sender's term
+	MsgPong                             // the reply to a ping, with the time of the ping
+	MsgTerm                             // who is the authority
+	MsgTake                             // takes, to the owner of the keys
+	MsgGrant                            // the replies; the replica sends them, once it has the copy
+	MsgCopy                             // a take and its reply, from owner to replica; or what Redis was told, to a copy
+	MsgCopied                           // the copy has been stored
+	MsgRecall                           // other nodes lack tokens of these keys
+	MsgRows                             // rows that their incarnations cannot present, to an owner or replica
+	MsgMerged                           // the rows have been merged
+	MsgRelay                            // another message, on its way through a third node
+	MsgTallies                          // what the sender knows of the uses of keys
+	MsgRollCall                         // from the hub of a large cluster, in place of pings between the others
+	MsgRollReply                        // the reply to it
 )
 
 // Message is what nodes send each other. Each one may be lost, repeated, late or overtaken.
@@ -46,7 +46,7 @@ type Message struct {
 	Term     *Term         // of MsgTerm
 	Relay    *Relay        // of MsgRelay
 	Tallies  []TallyUpdate // of MsgTallies
-	RollCall *RollCall     // of MsgRollCall and MsgRollAnswer
+	RollCall *RollCall     // of MsgRollCall and MsgRollReply
 	Items    []Item        // of the other kinds
 }
 

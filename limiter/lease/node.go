@@ -115,7 +115,7 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 			p.roundTrip.observe(now.since(m.SentNS))
 		}
 		n.survey()
-	case kind == MsgRollCall || kind == MsgRollAnswer:
+	case kind == MsgRollCall || kind == MsgRollReply:
 		n.receiveRollCall(now, p, m, n.transfer.progress())
 	case kind == MsgTake && m.TermID < n.termID && byOwners:
 		n.sendTerm(from)
@@ -150,7 +150,9 @@ func (m *membership) post(e Envelope) {
 // postVia puts a message into the outbox, for the way through via, or the direct way when via is 0.
 func (m *membership) postVia(via Member, e Envelope) {
 	if via != 0 {
-		e.To, e.Message = via, Message{Kind: MsgRelay, Relay: &Relay{From: m.o.Self, To: e.To, Message: e.Message}}
+		relay := &Relay{From: m.o.Self, To: e.To, Message: e.Message}
+		e.Message = Message{Kind: MsgRelay, Relay: relay}
+		e.To = via
 	}
 	m.out = append(m.out, e)
 }
@@ -187,7 +189,7 @@ const TickEvery = 40 * time.Millisecond
 func (n *Node) Tick(now Instant) {
 	n.survey()
 	n.holder.fallBack(now)
-	n.holder.answerOverdue(now)
+	n.holder.respondOverdue(now)
 	n.holder.askWaiting(now)
 	if !n.o.Alone {
 		n.ping(now, n.transfer.progress())

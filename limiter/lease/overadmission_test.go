@@ -15,7 +15,7 @@ func TestOveradmissionIsSeenInTheTables(t *testing.T) {
 		b.Held = held
 		n.tables.add(b)
 	}
-	n.tables.transferredTo = len(n.tables.list) // no transfer is under way
+	n.tables.transferredTo = len(n.tables.list) // no transfer is in progress
 	n.tables.collectGarbage(now)
 	if got, want := n.Overadmission(), 0.26; got != want {
 		t.Errorf("got %v, want %v", got, want)

@@ -33,7 +33,7 @@ const marginPart = 6
 
 // unanswered answers a local bucket in place of an authority: from the node's own share, or with a when that
 // has nothing left.
-func (h *holder) unanswered(now Instant, l *lease, a Answer) {
+func (h *holder) unanswered(now Instant, l *lease, a Response) {
 	if lack := l.bucket.Wanted(); h.o.Available {
 		if lack > 0 {
 			a.Granted += h.lend(now, l, max(lack, h.pacedStock(l)))
@@ -43,7 +43,7 @@ func (h *holder) unanswered(now Instant, l *lease, a Answer) {
 			a.Pool, a.Free = l.pool, l.pool
 		}
 	}
-	l.answer(now, a)
+	l.respond(now, a)
 }
 
 // pacedStock is the stock of a key while no authority answers: what its requests will use soon, and no more.

@@ -50,7 +50,8 @@ func (o *owner) serve(now Instant, from Member, takes []Item) {
 			c.Take = t.TakeOf(tick, limit, it.Take.From) // an earlier copy may have got lost
 		}
 		if o.o.Available && t.Closed == 0 { // not while nodes present their rows: no other copy may follow
-			replies, c.Reply.To = append(replies, Item{Key: it.Key, Reply: r}), 0
+			replies = append(replies, Item{Key: it.Key, Reply: r})
+			c.Reply.To = 0
 		}
 		copies.add(replica, c)
 	}
@@ -125,7 +126,7 @@ func (o *owner) reply(now Instant, to Member, replies []Item) {
 	}
 }
 
-// dead reports whether an incarnation certainly no longer spends. Its fence counts from an answer of ours, so
+// dead reports whether an incarnation certainly no longer spends. Its fence counts from a reply of ours, so
 // what matters is when we last heard of it, or that it has left.
 func (o *owner) dead(now Instant, r core.Incarnation) bool {
 	if r == o.incarnation {
@@ -206,13 +207,16 @@ func (t *tables) collectGarbage(now Instant) {
 		return // the transfer needs the list in its order
 	}
 	for range sweepPerTick(len(t.list)) {
-		if t.collectedTo++; t.collectedTo >= len(t.list) {
-			t.collectedTo, t.overadmission = 0, [2]float64{0, t.overadmission[0]}
+		t.collectedTo++
+		if t.collectedTo >= len(t.list) {
+			t.collectedTo = 0
+			t.overadmission = [2]float64{0, t.overadmission[0]}
 		}
 		k := t.list[t.collectedTo]
 		tick, limit := k.at(now)
 		empty := k.Prune(tick, limit)
-		if k.ForgetReplies(tick, limit); limit.Tokens > 0 {
+		k.ForgetReplies(tick, limit)
+		if limit.Tokens > 0 {
 			t.overadmission[0] = max(t.overadmission[0], float64(-k.Pool(limit))/float64(limit.Tokens))
 		}
 		if empty {

@@ -128,7 +128,7 @@ func (h *holder) retake(now Instant, l *lease) {
 		return
 	}
 	l.recall.tries = 0
-	l.answer(now, Answer{Outcome: Enough})
+	l.respond(now, Response{Outcome: Enough})
 }
 
 // recalled processes the recall of another node.
@@ -139,14 +139,14 @@ func (h *holder) recalled(now Instant, items []Item) {
 		case l.inFlight:
 			l.recallPending = true
 		default:
-			h.answerRecall(now, l)
+			h.serveRecall(now, l)
 		}
 	}
 }
 
-// answerRecall gives back all tokens of an idle key, otherwise half of them. In any case it reports the uses,
+// serveRecall gives back all tokens of an idle key, otherwise half of them. In any case it reports the uses,
 // because unreported uses look like held tokens.
-func (h *holder) answerRecall(now Instant, l *lease) {
+func (h *holder) serveRecall(now Instant, l *lease) {
 	l.recallPending, l.refill = false, false
 	l.sync(now)
 	tokens := l.bucket.Tokens()

@@ -228,7 +228,7 @@ func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Resul
 	r.holder.closedNS = now.MonoNS + got.OpensMS*1e6
 }
 
-// failed processes a pipeline without an answer. Redis may have executed it or not. That does not matter,
+// failed processes a pipeline without a reply. Redis may have executed it or not. That does not matter,
 // because every take reports numbers since the beginning of the incarnation.
 func (r *redisClient) failed(now Instant, calls []Call) {
 	r.holder.counts.RedisFails++
@@ -253,7 +253,7 @@ func (r *redisClient) failed(now Instant, calls []Call) {
 	}
 	if !r.ownersRule() && !r.holder.answersSoon(now) {
 		for _, l := range r.holder.urgent {
-			r.holder.unanswered(now, l, Answer{Outcome: Unavailable})
+			r.holder.unanswered(now, l, Response{Outcome: Unavailable})
 		}
 	}
 }

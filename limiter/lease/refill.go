@@ -20,7 +20,7 @@ const (
 )
 
 // Used says that requests have spent local tokens of a key. Call it within a tick of the first use after
-// LocalBucket.TakeUses, and at once when Answer.RefillAfter tokens are spent.
+// LocalBucket.TakeUses, and at once when Response.RefillAfter tokens are spent.
 func (h *holder) Used(now Instant, k Key) {
 	l := h.leases.get(k)
 	if l == nil {

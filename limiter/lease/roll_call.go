@@ -21,7 +21,7 @@ import (
 // A pong proves two things about the time after its ping was sent: the peer has heard of this incarnation, and it has
 // followed this term. An echo by the hub proves the same of every peer:
 //
-//  1. A call says since when the hub has had an answer of every member. Its receiver notes that it has heard of them
+//  1. A call says since when the hub has had a reply of every member. Its receiver notes that it has heard of them
 //     all at that moment, counted back from the call's arrival, which can only be too late. Then it answers.
 //  2. Take the earliest such moment among the last calls that the members have answered. Each member has heard of all
 //     others at that moment or later, and has followed the term later.
@@ -42,12 +42,12 @@ const (
 	echoedFor = 4 * rollCallEvery
 )
 
-// RollCall is the body of a call and of its answer. Times are 0 while there is none.
+// RollCall is the body of a call and of its reply. Times are 0 while there is none.
 type RollCall struct {
 	Roster  uint64
 	SentNS  int64 // when the call was sent, on the hub's clock
-	HeardNS int64 // since when the hub had had an answer of every member by then, on its clock
-	EchoNS  int64 // on the member's clock. Of an answer: when it was sent. Of a call: up to when all peers echo
+	HeardNS int64 // since when the hub had had a reply of every member by then, on its clock
+	EchoNS  int64 // on the member's clock. Of a reply: when it was sent. Of a call: up to when all peers echo
 }
 
 // rollCall is a node's state in the roll calls of one roster.
@@ -57,10 +57,10 @@ type rollCall struct {
 
 	// Of the hub.
 	calledNS int64
-	answers  map[Member]rollAnswer // the newest of each member
+	replies  map[Member]rollReply // the newest of each member
 }
 
-type rollAnswer struct {
+type rollReply struct {
 	RollCall
 	arrivedNS int64
 }
@@ -115,23 +115,23 @@ func (v *view) callRoll(now Instant) {
 		return
 	}
 	r.calledNS = now.MonoNS
-	heardNS := v.earliestAnswer(func(a rollAnswer) int64 { return a.arrivedNS })
-	confirmedNS := v.earliestAnswer(func(a rollAnswer) int64 { return a.HeardNS })
+	heardNS := v.earliestReply(func(a rollReply) int64 { return a.arrivedNS })
+	confirmedNS := v.earliestReply(func(a rollReply) int64 { return a.HeardNS })
 	r.echoedNS = confirmedNS // so the hub goes back to pings together with the others
 	for _, p := range v.peers {
 		call := &RollCall{Roster: r.roster, SentNS: now.MonoNS, HeardNS: heardNS}
-		if a := r.answers[p.name]; confirmedNS != 0 {
+		if a := r.replies[p.name]; confirmedNS != 0 {
 			call.EchoNS = a.EchoNS - max(0, a.arrivedNS-confirmedNS)
 		}
 		v.postVia(0, Envelope{To: p.name, Message: Message{Kind: MsgRollCall, TermID: v.termID, RollCall: call}})
 	}
 }
 
-// earliestAnswer returns the earliest of a moment among the answers of all peers; 0: one of them has none.
-func (v *view) earliestAnswer(moment func(rollAnswer) int64) int64 {
+// earliestReply returns the earliest of a moment among the replies of all peers; 0: one of them has none.
+func (v *view) earliestReply(moment func(rollReply) int64) int64 {
 	earliest := int64(math.MaxInt64)
 	for _, p := range v.peers {
-		at := moment(v.roll.answers[p.name])
+		at := moment(v.roll.replies[p.name])
 		if at == 0 {
 			return 0
 		}
@@ -140,7 +140,7 @@ func (v *view) earliestAnswer(moment func(rollAnswer) int64) int64 {
 	return earliest
 }
 
-// receiveRollCall processes a call of the hub, or an answer to this node's call.
+// receiveRollCall processes a call of the hub, or a reply to this node's call.
 func (v *view) receiveRollCall(now Instant, p *peer, m *Message, own progress) {
 	v.updateRoster(now, own)
 	if v.roll.roster == 0 || m.RollCall.Roster != v.roll.roster {
@@ -148,13 +148,13 @@ func (v *view) receiveRollCall(now Instant, p *peer, m *Message, own progress) {
 	}
 	switch hub := v.members[0]; {
 	case m.Kind == MsgRollCall && hub == p.name:
-		v.answerRollCall(now, p, *m.RollCall)
-	case m.Kind == MsgRollAnswer && hub == v.o.Self:
-		v.noteRollAnswer(now, p, *m.RollCall)
+		v.replyToRollCall(now, p, *m.RollCall)
+	case m.Kind == MsgRollReply && hub == v.o.Self:
+		v.noteRollReply(now, p, *m.RollCall)
 	}
 }
 
-func (v *view) answerRollCall(now Instant, hub *peer, call RollCall) {
+func (v *view) replyToRollCall(now Instant, hub *peer, call RollCall) {
 	v.noteHeard(hub, now.MonoNS)
 	for _, p := range v.peers {
 		if call.HeardNS != 0 {
@@ -165,20 +165,20 @@ func (v *view) answerRollCall(now Instant, hub *peer, call RollCall) {
 		}
 	}
 	raise(&v.roll.echoedNS, call.EchoNS, call.EchoNS != 0)
-	answer := call
-	answer.EchoNS = now.MonoNS
-	v.postVia(0, Envelope{To: hub.name, Message: Message{Kind: MsgRollAnswer, TermID: v.termID, RollCall: &answer}})
+	reply := call
+	reply.EchoNS = now.MonoNS
+	v.postVia(0, Envelope{To: hub.name, Message: Message{Kind: MsgRollReply, TermID: v.termID, RollCall: &reply}})
 }
 
-// noteRollAnswer notes an answer, which is also a pong to the hub.
-func (v *view) noteRollAnswer(now Instant, p *peer, answer RollCall) {
+// noteRollReply notes a reply, which is also a pong to the hub.
+func (v *view) noteRollReply(now Instant, p *peer, reply RollCall) {
 	v.noteHeard(p, now.MonoNS)
-	p.noteEcho(answer.SentNS)
-	if v.roll.answers == nil {
-		v.roll.answers = map[Member]rollAnswer{}
+	p.noteEcho(reply.SentNS)
+	if v.roll.replies == nil {
+		v.roll.replies = map[Member]rollReply{}
 	}
-	if answer.SentNS > v.roll.answers[p.name].SentNS {
-		v.roll.answers[p.name] = rollAnswer{answer, now.MonoNS}
+	if reply.SentNS > v.roll.replies[p.name].SentNS {
+		v.roll.replies[p.name] = rollReply{reply, now.MonoNS}
 	}
 }
 

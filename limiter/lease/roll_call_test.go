@@ -199,7 +199,7 @@ func TestEchoesAreTrueWhateverHappens(t *testing.T) {
 				follower.enter(n.termID)
 			}
 			w.run(3 * time.Second)
-			answers += w.sent[MsgRollAnswer]
+			answers += w.sent[MsgRollReply]
 		}
 	}
 	if answers == 0 {
@@ -222,7 +222,7 @@ func TestIdleMessagesOfANodeDoNotGrowWithTheCluster(t *testing.T) {
 			w.run(5 * time.Second)
 			// A second has four calls and answers for each node, two pings and two pongs.
 			want := 5 * 12 * size
-			if got := w.sent[MsgPing] + w.sent[MsgPong] + w.sent[MsgRollCall] + w.sent[MsgRollAnswer]; got > want {
+			if got := w.sent[MsgPing] + w.sent[MsgPong] + w.sent[MsgRollCall] + w.sent[MsgRollReply]; got > want {
 				t.Errorf("%d nodes, round trips of %v: %v in 5 s, want at most %d messages", size, rtt, w.sent, want)
 			}
 			w.runInTouch(2 * time.Second)

@@ -250,7 +250,8 @@ func (all *tallies) merge(now Instant, from core.Incarnation, u TallyUpdate) *le
 	}
 	if u.FromAuthority {
 		atNS := now.MonoNS - int64(u.Age)
-		lead, margin := time.Duration(atNS-t.reportedNS), sameMoment+all.roundTrip
+		lead := time.Duration(atNS - t.reportedNS)
+		margin := sameMoment + all.roundTrip
 		// Of two counts of about the same moment, the higher one is the later one.
 		if lead > margin || (lead > -margin && u.Reported > t.reported) {
 			all.setReported(t, u.Reported, atNS, u.Reset)

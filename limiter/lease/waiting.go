@@ -21,21 +21,21 @@ const lostAfter = 100 * time.Millisecond
 // table, and a take may have to be repeated.
 func (h *holder) patience() time.Duration { return h.Patience + 4*h.roundTrip }
 
-// waitingLease is a lease whose local bucket waits for an answer, and since when.
+// waitingLease is a lease whose local bucket waits for a reply, and since when.
 type waitingLease struct {
 	*lease
 	atMS uint32
 }
 
-// answerOverdue answers local buckets that have waited for too long.
-func (h *holder) answerOverdue(now Instant) {
+// respondOverdue answers local buckets that have waited for too long.
+func (h *holder) respondOverdue(now Instant) {
 	for ; len(h.waiting) > 0; h.waiting = h.waiting[1:] {
 		if w := h.waiting[0]; w.askedMS == w.atMS {
 			if time.Duration(uint32(now.MonoNS/1e6)-w.atMS)*time.Millisecond < h.patience() {
 				return
 			}
 			w.unanswered = w.inFlight || w.queued // only the reply to that take ends this state
-			h.unanswered(now, w.lease, Answer{Outcome: Unavailable})
+			h.unanswered(now, w.lease, Response{Outcome: Unavailable})
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (m *Message) Append(b []byte) []byte {
 		return binary.LittleEndian.AppendUint64(b, uint64(m.Incarnation))
 	case MsgTallies:
 		return appendTallies(b, m.Tallies)
-	case MsgRollCall, MsgRollAnswer:
+	case MsgRollCall, MsgRollReply:
 		c := m.RollCall
 		b = binary.LittleEndian.AppendUint64(b, c.Roster)
 		b = binary.AppendVarint(b, c.SentNS)
@@ -221,22 +221,27 @@ func Parse(b []byte) (m Message, err error) {
 	}
 	m.Kind = MessageKind(r.Byte())
 	flags := r.Byte()
-	m.RedisUp, m.MayVote = flags&flagRedisUp != 0, flags&flagMayVote != 0
-	m.Presented, m.Transferred = flags&flagPresented != 0, flags&flagTransferred != 0
+	m.RedisUp = flags&flagRedisUp != 0
+	m.MayVote = flags&flagMayVote != 0
+	m.Presented = flags&flagPresented != 0
+	m.Transferred = flags&flagTransferred != 0
 	m.TermID = r.uvarint(1 << 62)
 	switch {
 	case m.Kind == MsgPing || m.Kind == MsgPong:
-		m.Extended, m.Witnessed = flags&flagExtended != 0, flags&flagWitnessed != 0
+		m.Extended = flags&flagExtended != 0
+		m.Witnessed = flags&flagWitnessed != 0
 		m.KnowsTallies = flags&flagTallies != 0
-		m.SentNS, m.Incarnation = r.Varint(), core.Incarnation(r.Uint64())
+		m.SentNS = r.Varint()
+		m.Incarnation = core.Incarnation(r.Uint64())
 	case m.Kind == MsgTerm:
 		m.Term = r.term()
-		m.Term.Witnessed, m.Term.CompleteWitnessed = flags&flagWitnessed != 0, flags&flagCompleteWitnessed != 0
+		m.Term.Witnessed = flags&flagWitnessed != 0
+		m.Term.CompleteWitnessed = flags&flagCompleteWitnessed != 0
 	case m.Kind == MsgRelay:
 		m.Relay = r.relay()
 	case m.Kind == MsgTallies:
 		m.Tallies = r.tallies()
-	case m.Kind == MsgRollCall || m.Kind == MsgRollAnswer:
+	case m.Kind == MsgRollCall || m.Kind == MsgRollReply:
 		m.RollCall = r.rollCall()
 	case m.Kind < MsgTake || m.Kind > MsgMerged:
 		return m, ErrMessage
@@ -333,7 +338,8 @@ func (r *wireReader) item(kind MessageKind, termID uint64) (it Item) {
 	case MsgGrant:
 		it.Reply = r.reply(termID, &core.Take{})
 	case MsgCopied:
-		it.Reply.To, it.Reply.Seq = core.Incarnation(r.Uint64()), r.uvarint(1<<62)
+		it.Reply.To = core.Incarnation(r.Uint64())
+		it.Reply.Seq = r.uvarint(1 << 62)
 	case MsgRows:
 		it.Limit = r.limit()
 		for range r.count(maxNames, 8) {
@@ -349,7 +355,8 @@ func (r *wireReader) item(kind MessageKind, termID uint64) (it Item) {
 func (r *wireReader) limit() (l Limit) {
 	l.Tokens, l.Version = r.tokens(), r.uvarint(1<<63-1)
 	window := r.uvarint(uint64(longestWindow)<<windowShift | windowFixed | windowFine)
-	l.Fixed, l.Window = window&windowFixed != 0, time.Duration(window>>windowShift)
+	l.Fixed = window&windowFixed != 0
+	l.Window = time.Duration(window >> windowShift)
 	if window&windowFine == 0 {
 		if l.Window > longestWindow/time.Millisecond {
 			r.Fail()

@@ -64,7 +64,8 @@ func (r *wireReader) tallies() []TallyUpdate {
 		copy(tag[:], r.Bytes(tagBytes))
 		u.Tag = binary.LittleEndian.Uint64(tag[:])
 		unreported := r.uvarint(maxTokens << 1)
-		u.Unreported, u.FromAuthority = int64(unreported>>1), unreported&1 != 0
+		u.Unreported = int64(unreported >> 1)
+		u.FromAuthority = unreported&1 != 0
 		if u.FromAuthority {
 			u.Reported = r.tokens()
 			u.Age = r.milliseconds()

@@ -30,7 +30,7 @@ func messages() []Message {
 		{Kind: MsgPing, TermID: 5, SentNS: -3, Incarnation: 1 << 40, RedisUp: true},
 		{Kind: MsgPing, Extended: true, Witnessed: true},
 		{Kind: MsgRollCall, TermID: 5, RollCall: &RollCall{Roster: 1 << 63, SentNS: 9e15, HeardNS: 8e15, EchoNS: 7}},
-		{Kind: MsgRollAnswer, RollCall: &RollCall{Roster: 1, SentNS: 9e15}},
+		{Kind: MsgRollReply, RollCall: &RollCall{Roster: 1, SentNS: 9e15}},
 		{Kind: MsgTerm, Term: &Term{ID: 9, By: ByOwners, Witnessed: true, CompleteWitnessed: true}},
 		{Kind: MsgTake, Items: []Item{{Key: k, Limit: limit, Take: bounded}}},
 		{Kind: MsgRelay, Relay: &Relay{From: 1 << 32, To: 2 << 32, Message: Message{Kind: MsgRecall, Items: []Item{{Key: k}}}}},
@@ -128,7 +128,7 @@ func (b *fakeBucket) TakeUses(now Instant, use func(core.Stamp, int64)) Instant 
 func (b *fakeBucket) Wanted() int64          { return b.lack }
 func (b *fakeBucket) Tokens() int64          { return b.tokens }
 func (b *fakeBucket) Withdraw(n int64) int64 { k := min(n, b.tokens); b.tokens -= k; return k }
-func (b *fakeBucket) Answer(_ Instant, a Answer) {
+func (b *fakeBucket) Deliver(_ Instant, a Response) {
 	b.tokens, b.outcomes = b.tokens+a.Granted, append(b.outcomes, a.Outcome)
 }
 func (b *fakeBucket) SetFree(int64, time.Duration)          {}

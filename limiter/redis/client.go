@@ -131,7 +131,7 @@ func (c *Client) Execute(ctx context.Context, calls []lease.Call) ([]lease.Resul
 }
 
 func (c *Client) execute(ctx context.Context, calls []lease.Call) ([]lease.Result, error) {
-	budget := c.timeout // for each answer
+	budget := c.timeout // for each reply
 	if !c.connected {
 		budget += dialTimeout
 	}
@@ -181,7 +181,7 @@ func (c *Client) run(ctx context.Context, commands []command) error {
 	return failed
 }
 
-// join merges the answers of two registers of a cluster. Where they differ, the worse one counts.
+// join merges the replies of two registers of a cluster. Where they differ, the worse one counts.
 func join(a *lease.Result, b lease.Result) {
 	a.TermID = min(a.TermID, b.TermID)
 	a.OpensMS = max(a.OpensMS, b.OpensMS)

@@ -174,7 +174,7 @@ func (cmd *command) parseTakes(calls []lease.Call, results []lease.Result) error
 	return nil
 }
 
-// parseTake reads the answer of take.lua for one key.
+// parseTake reads the reply of take.lua for one key.
 func parseTake(text string, call *lease.Call) (r lease.Result, err error) {
 	f := strings.Split(text, " ")
 	reply := core.Reply{To: call.Take.From, TermID: call.Take.TermID, Seq: call.Take.Seq}
@@ -199,8 +199,10 @@ func parseTake(text string, call *lease.Call) (r lease.Result, err error) {
 		if f[0] == "closed" {
 			reply.Verdict = core.Closed
 		}
-		reply.Granted, reply.Pool = int64(number(f[1])), int64(number(f[2]))
-		reply.Wait, reply.Reset = core.Stamp(number(f[3])), core.Stamp(number(f[4]))
+		reply.Granted = int64(number(f[1]))
+		reply.Pool = int64(number(f[2]))
+		reply.Wait = core.Stamp(number(f[3]))
+		reply.Reset = core.Stamp(number(f[4]))
 		reply.Held = int64(number(f[8]))
 		if f[7] != "" {
 			for id := range strings.SplitSeq(f[7], ",") {
@@ -214,7 +216,7 @@ func parseTake(text string, call *lease.Call) (r lease.Result, err error) {
 	return r, nil
 }
 
-// parseBeat reads the answer of beat.lua.
+// parseBeat reads the reply of beat.lua.
 func parseBeat(cmd *goredis.Cmd) (r lease.Result, err error) {
 	list, err := cmd.StringSlice()
 	if err != nil {

@@ -56,7 +56,7 @@ func TestTLS(t *testing.T) {
 	}{
 		{"as it should be", &whole, ""},
 		{"without TLS", nil, Unreachable},
-		{"an unknown authority", without(func(c *conf.RedisTLS) { c.CA = "" }), Insecure},
+		{"an unknown CA", without(func(c *conf.RedisTLS) { c.CA = "" }), Insecure},
 		{"another name", without(func(c *conf.RedisTLS) { c.ServerName = "" }), Insecure},
 		{"no client certificate", without(func(c *conf.RedisTLS) { c.Cert = "" }), Insecure},
 		{"a file that is gone", without(func(c *conf.RedisTLS) { c.CA = "gone.pem" }), Insecure},

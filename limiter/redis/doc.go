@@ -4,5 +4,5 @@
 // pipeline was executed, because it can repeat its calls safely, and it decides when to try again.
 //
 // In a Redis Cluster the keys are distributed over [clusterTags] hash tags. Each tag has a register of its
-// own in the same slot. All registers get the same calls, and their answers count only when they agree.
+// own in the same slot. All registers get the same calls, and their replies count only when they agree.
 package redis

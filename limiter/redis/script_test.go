@@ -44,7 +44,7 @@ table.sort(rows)
 return cjson.encode({held = b[6], log = table.concat(log, ' '), rows = table.concat(rows, ';')})`)
 
 // take.lua and core.Table get the same messages, some of them lost, repeated or overtaken. After each one,
-// their answers and states must be the same.
+// their replies and states must be the same.
 func TestTheScriptIsTheTable(t *testing.T) {
 	ctx := context.Background()
 	server := redistest.Start(t)
@@ -148,7 +148,7 @@ func (h *history) step() {
 		h.sent = append(h.sent, t)
 		switch h.rnd.IntN(6) {
 		case 0: // the take is lost
-		case 1: // the answer is lost
+		case 1: // the reply is lost
 			h.serve(t, nil)
 		default:
 			h.serve(t, n)

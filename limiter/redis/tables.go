@@ -65,7 +65,7 @@ func (c *Client) read(ctx context.Context, keys []lease.Key, withLogs bool) ([]l
 }
 
 // retryTimeouts calls read up to three times while it times out. The timeout is meant for requests that wait, and one
-// late answer should not end a scan of many steps.
+// late reply should not end a scan of many steps.
 func retryTimeouts(ctx context.Context, read func() error) error {
 	const tries = 3
 	err := read()
@@ -75,7 +75,7 @@ func retryTimeouts(ctx context.Context, read func() error) error {
 	return err
 }
 
-// parseTable reads the answer of inspect.lua for one key.
+// parseTable reads the reply of inspect.lua for one key.
 func parseTable(answer any) (t lease.StoredTable, err error) {
 	const headFields, runFields, rowFields = 7, 2, 7
 	list, ok := answer.([]any)

@@ -111,15 +111,19 @@ func (c *Client) explain(err error) *Trouble {
 	switch {
 	case is[goredis.Error](err):
 	case is[tls.RecordHeaderError](err):
-		t.Problem, t.Advice = Insecure, "the port does not use TLS: remove redis.tls, or give the TLS port"
+		t.Problem = Insecure
+		t.Advice = "the port does not use TLS: remove redis.tls, or give the TLS port"
 	case is[*tls.CertificateVerificationError](err), is[x509.UnknownAuthorityError](err):
-		t.Problem, t.Advice = Insecure, "check redis.tls.ca and redis.tls.server_name"
+		t.Problem = Insecure
+		t.Advice = "check redis.tls.ca and redis.tls.server_name"
 	case is[*os.PathError](err):
 		t.Problem = Insecure
 	case isTimeout(err) && strings.HasPrefix(t.Text, "TLS handshake"):
-		t.Problem, t.Advice = Insecure, "check whether the port uses TLS"
+		t.Problem = Insecure
+		t.Advice = "check whether the port uses TLS"
 	case isTimeout(err):
-		t.Problem, t.Text = Timeout, "no answer within "+c.timeout.String()+": "+t.Text
+		t.Problem = Timeout
+		t.Text = "no answer within " + c.timeout.String() + ": " + t.Text
 	case is[net.Error](err), strings.HasSuffix(t.Text, "EOF"):
 		t.Problem = Unreachable
 		if c.settings.TLS == nil && strings.HasSuffix(t.Text, "EOF") {
@@ -148,7 +152,7 @@ func isTimeout(err error) bool {
 var noise = regexp.MustCompile(`,? with args beginning with:.*| script: [0-9a-f]{40}, on @user_script:\d+\.|` +
 	`ERR Error running script \(call to f_[0-9a-f]{40}\): (@user_script: ?\d+: )*-?`)
 
-// clean makes one line of a server's answer, and removes secrets.
+// clean makes one line of a server's reply, and removes secrets.
 func (c *Client) clean(text string) string {
 	var kept []string
 	for line := range strings.SplitSeq(text, "\n") { // several sentinels answer, and mostly the same

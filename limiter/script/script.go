@@ -5,7 +5,7 @@ package script
 
 import _ "embed"
 
-// The scripts. The comment at the head of each describes its arguments and its answer. The register's field
+// The scripts. The comment at the head of each describes its arguments and its reply. The register's field
 // format is the format of the keys. Without it they have format 1, the only one so far. The scripts answer a
 // newer format with an error, and change nothing. The register, which all versions share, calls a term's ID epoch.
 var (

@@ -148,7 +148,8 @@ func served(ctx context.Context, rule *limiter.Rule, nodes []limiter.ClusterOpti
 	}
 	l := all[0]
 	for !l.Ready() {
-		if wait(ctx, 10*time.Millisecond); ctx.Err() != nil {
+		wait(ctx, 10*time.Millisecond)
+		if ctx.Err() != nil {
 			return 0, 0, ctx.Err()
 		}
 	}

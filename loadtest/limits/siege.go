@@ -43,7 +43,7 @@ type spellStats struct {
 	requests           int64           // of the flood
 	calls              int64           // answered by Redis
 	decisions, answers []time.Duration // of the other tenants
-	roundP99           []time.Duration // of answers, for each round
+	roundP99           []time.Duration // of responses, for each round
 }
 
 // siegeTable runs the siege, and writes its table.

@@ -139,7 +139,7 @@ func storm(ctx context.Context, out io.Writer, dir string, loopback bool, partit
 	return failed
 }
 
-// storm runs the faults on one cluster. The error includes wrong answers to clients.
+// storm runs the faults on one cluster. The error includes wrong responses to clients.
 func (r *comparison) storm(ctx context.Context, p *traffic.Plan, k kind, only *regexp.Regexp, decisions int64, within time.Duration) (rows []stormRow, total int64, err error) {
 	c := r.all[0]
 	if err := c.Begin(p, time.Now()); err != nil {

@@ -37,7 +37,7 @@ func BenchmarkFigures(b *testing.B) {
 					b.Fatal(r.Err)
 				}
 				n := float64(r.Requests)
-				b.ReportMetric(float64(r.Questions)/n, "takes/request")
+				b.ReportMetric(float64(r.TakesSent)/n, "takes/request")
 				b.ReportMetric(float64(r.Admitted)/float64(r.Exact)*100, "%exact")
 				b.ReportMetric(float64(r.Worst), "excess")
 			}

@@ -76,7 +76,7 @@ func (b *bucket) Release() bool {
 	return true
 }
 
-func (b *bucket) Answer(now lease.Instant, a lease.Answer) {
+func (b *bucket) Deliver(now lease.Instant, a lease.Response) {
 	b.asked = a.Outcome == lease.Recalling
 	if a.Outcome == lease.Enough {
 		return
@@ -105,7 +105,7 @@ func (b *bucket) Answer(now lease.Instant, a lease.Answer) {
 		b.retryNS = now.MonoNS + int64(wait)
 	}
 	if len(b.waiting) > 0 && !b.asked {
-		// They came while this answer was on its way.
+		// They came while this response was on its way.
 		node := b.n.node
 		b.asked = true
 		b.n.w.after(0, func() {

@@ -38,8 +38,8 @@ func TestWhatAQuotaCosts(t *testing.T) {
 				each := func(n int64) float64 { return float64(n) / float64(r.Requests) }
 				admitted := float64(r.Admitted) / float64(r.Exact)
 				t.Logf("%s: for 1,000 requests %.1f takes, %.1f messages and %.1f kB between nodes; %.2f %% of exact",
-					name, 1000*each(r.Questions), 1000*each(r.QuotaMessages), each(r.Bytes), 100*admitted)
-				if each(r.Questions) > c.takes || admitted < 0.995 {
+					name, 1000*each(r.TakesSent), 1000*each(r.QuotaMessages), each(r.Bytes), 100*admitted)
+				if each(r.TakesSent) > c.takes || admitted < 0.995 {
 					t.Errorf("want at most %v takes for a request, and 99.5 %% of what an exact log admits", c.takes)
 				}
 			})

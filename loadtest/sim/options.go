@@ -110,7 +110,7 @@ type Result struct {
 	// fiftieth of a quota. Both are counted only for a Day.
 	Lag                  float64
 	Inexact              int64
-	Questions            int64 // takes sent to Redis or to owners
+	TakesSent            int64 // takes sent to Redis or to owners
 	QuotaMessages, Bytes int64 // between nodes, without pings and terms: see frameBytes
 	Terms                int   // since requests began
 	Exact                int64 // what an exact log would have admitted

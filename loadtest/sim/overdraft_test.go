@@ -11,7 +11,7 @@ func TestOverdraftsCount(t *testing.T) {
 		o := Options{Seed: 1, Nodes: 3, Keys: 1, Limit: 2000, Window: 20 * time.Second, Redis: redis, Calm: true}
 		o.Rate, o.For, o.Overdraw = 30, time.Minute, 9
 		r := Run(o)
-		// One request at each node may be under way when the quota ends.
+		// One request at each node may be in flight when the quota ends.
 		if spent := 10 * r.Peak; r.Err != nil || spent < o.Limit || spent > o.Limit+int64(o.Nodes)*(10+o.Limit/200) {
 			t.Errorf("redis %v: %d of %d spent in a window, %v", redis, spent, o.Limit, r.Err)
 		}

@@ -56,7 +56,7 @@ func TestWhoStaysBelowTheQuotaIsNotRefused(t *testing.T) {
 				t.Fatal(r.Err)
 			}
 			refused := r.Refused - (r.Requests - r.Exact)
-			t.Logf("limit %d: %d of %d refused, %.4f takes a request", o.Limit, refused, r.Requests, float64(r.Questions)/float64(r.Requests))
+			t.Logf("limit %d: %d of %d refused, %.4f takes a request", o.Limit, refused, r.Requests, float64(r.TakesSent)/float64(r.Requests))
 			if refused > 0 {
 				t.Errorf("limit %d: %d of %d refused", o.Limit, refused, r.Requests)
 			}
@@ -106,7 +106,7 @@ func TestBurstsGetTheirQuota(t *testing.T) {
 			t.Fatal(r.Err)
 		}
 		share := float64(r.Admitted) / float64(r.Exact)
-		t.Logf("%.2f %% of exact, %.3f takes a request", 100*share, float64(r.Questions)/float64(r.Requests))
+		t.Logf("%.2f %% of exact, %.3f takes a request", 100*share, float64(r.TakesSent)/float64(r.Requests))
 		if share < 0.998 {
 			t.Errorf("%.4f of what an exact log admits, want 0.999", share)
 		}
@@ -218,7 +218,7 @@ func TestPeriodsOfTheCalendarKeepTheLimit(t *testing.T) {
 		o.Rate = float64(o.Keys) * 1.5 * float64(o.Limit) / o.Window.Seconds()
 		r := Run(o)
 		share := float64(r.Admitted) / float64(r.Exact)
-		t.Logf("%.1f %% of exact, %.3f takes a request", 100*share, float64(r.Questions)/float64(r.Requests))
+		t.Logf("%.1f %% of exact, %.3f takes a request", 100*share, float64(r.TakesSent)/float64(r.Requests))
 		if r.Err != nil || share < 0.99 {
 			t.Errorf("%.3f of what an exact count admits, %v", share, r.Err)
 		}

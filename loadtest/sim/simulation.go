@@ -142,7 +142,7 @@ func Run(o Options) Result {
 	}
 	for _, n := range w.nodes {
 		c := n.node.Counts()
-		w.Questions += int64(c.Takes + c.Reports)
+		w.TakesSent += int64(c.Takes + c.Reports)
 	}
 	w.Terms = int(w.nodes[0].node.TermID()>>16) - int(begun>>16)
 	return w.Result
@@ -210,7 +210,7 @@ func (n *node) gossip() {
 
 func (n *node) reaches(o *node) bool { return !n.cut && !o.cut && !n.oneWay[o.id] }
 
-// probes reports whether the gossip of n gets an answer from o: directly, or through a third node.
+// probes reports whether the gossip of n gets a response from o: directly, or through a third node.
 func (n *node) probes(o *node) bool {
 	both := func(a, b *node) bool { return a.reaches(b) && b.reaches(a) }
 	return both(n, o) || slices.ContainsFunc(n.w.nodes, func(via *node) bool {
@@ -315,7 +315,7 @@ func (n *node) flush() {
 	}
 }
 
-// call sends a pipeline to Redis. Redis may execute it and its answer may get lost.
+// call sends a pipeline to Redis. Redis may execute it and its response may get lost.
 func (n *node) call(calls []lease.Call) {
 	w := n.w
 	node := n.node

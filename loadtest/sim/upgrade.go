@@ -28,7 +28,7 @@ func (n *node) upgrade() {
 			return // the upgrade is given up
 		}
 		c := n.node.Counts()
-		w.Questions += int64(c.Takes + c.Reports)
+		w.TakesSent += int64(c.Takes + c.Reports)
 		for _, k := range w.keysOf(n) {
 			w.refused(len(n.buckets[k].waiting))
 		}

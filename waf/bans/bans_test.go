@@ -379,30 +379,30 @@ func fullRegistry(t testing.TB) *Registry {
 
 var allowedCaller = Caller{Address: netip.MustParseAddr("203.0.113.9"), Path: "/api/items/17", Agent: "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/120.0 Safari/537.36"}
 
-func look(b *Registry, now time.Time) bool {
+func lookUp(b *Registry, now time.Time) bool {
 	v := NewView(b, nil)
 	return v.AllowsAddress(allowedCaller.Address, now) || v.NeedsGeoIP() || v.BeforeAuth(&allowedCaller, now) != nil ||
 		v.AfterAuth(&Identity{Tenant: "acme", Subject: "auth0|7", Route: "/api/*"}, now) != nil
 }
 
 // Invariant 5.
-func TestLookingAllocatesNothing(t *testing.T) {
+func TestLookupAllocatesNothing(t *testing.T) {
 	b, now := fullRegistry(t), time.Now()
 	add(t, b, Banned, "path=/* and agent=python", time.Hour)
 	add(t, b, Banned, "tenant=acme and 203.0.113.0/24", time.Hour)
-	if n := testing.AllocsPerRun(1000, func() { look(b, now) }); n != 0 {
+	if n := testing.AllocsPerRun(1000, func() { lookUp(b, now) }); n != 0 {
 		t.Errorf("a lookup allocates %v times, want 0", n)
 	}
 }
 
-func BenchmarkLook(b *testing.B) {
+func BenchmarkLookup(b *testing.B) {
 	empty, _ := newRegistry(b)
 	for name, registry := range map[string]*Registry{"empty": empty, "10000 addresses, 48 other bans": fullRegistry(b)} {
 		b.Run(name, func(b *testing.B) {
 			now := time.Now()
 			b.ReportAllocs()
 			for b.Loop() {
-				if look(registry, now) {
+				if lookUp(registry, now) {
 					b.Fatal("banned")
 				}
 			}

@@ -109,8 +109,8 @@ func BenchmarkUnseen(b *testing.B) {
 	}
 }
 
-// BenchmarkAnswers measures ordinary responses, and one that is refused.
-func BenchmarkAnswers(b *testing.B) {
+// BenchmarkResponses measures ordinary responses, and one that is refused.
+func BenchmarkResponses(b *testing.B) {
 	e := ruleSetOf(b, Profile{Paranoia: 1, Second: true, Responses: true})
 	bodies := benchRequests()
 	list := string(bodies[3].r.Body)
@@ -121,7 +121,7 @@ func BenchmarkAnswers(b *testing.B) {
 		for _, way := range []string{"stock", "ours"} {
 			b.Run(c.name+"/"+way, func(b *testing.B) {
 				b.ReportAllocs()
-				a := answer(200, "application/json", c.body)
+				a := responseOf(200, "application/json", c.body)
 				set := &Settings{Threshold: 4, Limits: Limits{Work: ResponseWork(len(c.body))}, Whole: way == "stock"}
 				v := e.InspectResponse(a, set)
 				for b.Loop() {

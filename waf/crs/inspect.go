@@ -173,7 +173,8 @@ func (in *inspection) prefilterArgs(v prefilter.Var, args []pair, set *Settings,
 			return // the caller sees that it was given up
 		}
 		a := &args[i]
-		data, kind := keep != nil && in.parsed.isData(i), in.setting.key(a.name)<<1
+		data := keep != nil && in.parsed.isData(i)
+		kind := in.setting.key(a.name) << 1
 		if data {
 			kind |= 1
 		}

@@ -38,7 +38,8 @@ func settingOf(r *Request, set *Settings, p *parsed) setting {
 		i := strings.LastIndexByte(path, '/')
 		if last := path[i+1:]; len(last) <= longestPathWord {
 			last = strings.ToLower(last)
-			s.logIn, s.queries = s.logIn || logInPaths[last], s.queries || queryPaths[last]
+			s.logIn = s.logIn || logInPaths[last]
+			s.queries = s.queries || queryPaths[last]
 		}
 		path = path[:max(i, 0)]
 	}

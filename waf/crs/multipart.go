@@ -20,14 +20,14 @@ type part struct {
 type formState uint8
 
 const (
-	formClear    formState = iota // all services read it in the same way
-	formDoubtful                  // the parts are certain, but a field for one service may be a file for another
-	formBroken                    // the parts are uncertain
+	formClear     formState = iota // all services read it in the same way
+	formAmbiguous                  // the parts are certain, but a field for one service may be a file for another
+	formBroken                     // the parts are uncertain
 )
 
 // readForm reads a multipart form (RFC 7578) as long as all services read it in the same way. Rules check fields
 // and not the content of files, so a part that the firewall takes for a file and the service for a field would
-// bypass the rules. Forms from real clients are clear. Doubtful parts are returned with their content, too.
+// bypass the rules. Forms from real clients are clear. Ambiguous parts are returned with their content, too.
 // readForm stops after most+1 parts.
 func readForm(out []part, body, contentType string, most int) ([]part, formState) {
 	border, ok := boundary(contentType)
@@ -160,16 +160,17 @@ func readPart(text string) (p part, state formState) {
 		if !ok || !httpguts.ValidHeaderFieldName(name) {
 			return p, formBroken
 		}
-		name, value = textproto.CanonicalMIMEHeaderKey(name), strings.Trim(value, " \t")
+		name = textproto.CanonicalMIMEHeaderKey(name)
+		value = strings.Trim(value, " \t")
 		switch name {
 		case "Content-Disposition":
 			dispositions++
 			if !p.readDisposition(value) {
-				state = formDoubtful
+				state = formAmbiguous
 			}
 		case "Content-Transfer-Encoding": // some services decode it
 			if !strings.EqualFold(value, "8bit") && !strings.EqualFold(value, "binary") {
-				state = formDoubtful
+				state = formAmbiguous
 			}
 		}
 		p.head = append(p.head, name+": "+value)
@@ -225,7 +226,7 @@ func (p *parsed) appendFileNames(out []pair) []pair {
 	return out
 }
 
-// possibleFileNames returns what services may take for the file name of a doubtful part.
+// possibleFileNames returns what services may take for the file name of an ambiguous part.
 func (p *part) possibleFileNames() (names []string) {
 	for _, line := range p.head {
 		if value, is := strings.CutPrefix(line, "Content-Disposition: "); is {

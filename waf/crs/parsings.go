@@ -64,7 +64,7 @@ func (p *parsed) alternativeParsings(out []pair, r *Request, limits *Limits, tex
 	case KindForm:
 		out = p.texts.appendPieces(out, body, limits.Arguments)
 	case KindMultipart:
-		if p.form == formDoubtful {
+		if p.form == formAmbiguous {
 			for i := range p.parts {
 				out = append(out, pair{p.parts[i].name, p.parts[i].value})
 			}
@@ -192,7 +192,8 @@ func (t *texts) appendPieces(out []pair, query string, most int) []pair {
 // itself, it keeps only one of them.
 func (t *texts) appendRivals(out []pair, body string) []pair {
 	args := t.appendQuery(nil, body)
-	names, rivals := make(map[string]string, len(args)), make(map[string]bool)
+	names := make(map[string]string, len(args))
+	rivals := make(map[string]bool)
 	for _, a := range args {
 		key := strings.ToLower(a.name)
 		if name, ok := names[key]; ok && name != a.name {

@@ -124,8 +124,8 @@ func TestFormsThatAreReadInOneWay(t *testing.T) {
 		{`multipart/form-data; charset=utf-8; boundary="a b:c"`, "\r\n--a b:c\r\n" + field + "--a b:c\r\n" + field + "--a b:c--", formClear},
 		{"multipart/form-data; boundary=XX;", "--XX\r\n" + file + "--XX--\r\nan epilogue", formClear},
 		{"multipart/form-data; boundary=X", "--X--\r\n", formClear},
-		{"multipart/form-data; boundary=X", "--X\r\nContent-Disposition: form-data; name=a; filename=b.txt; filename*=utf-8''b\r\n\r\n\r\n--X--\r\n", formDoubtful},
-		{"multipart/form-data; boundary=X", "--X\r\nContent-Transfer-Encoding: base64\r\n" + field + "--X--\r\n", formDoubtful},
+		{"multipart/form-data; boundary=X", "--X\r\nContent-Disposition: form-data; name=a; filename=b.txt; filename*=utf-8''b\r\n\r\n\r\n--X--\r\n", formAmbiguous},
+		{"multipart/form-data; boundary=X", "--X\r\nContent-Transfer-Encoding: base64\r\n" + field + "--X--\r\n", formAmbiguous},
 
 		{"multipart/form-data", "--X\r\n" + field + "--X--\r\n", formBroken},
 		{"multipart/form-data; boundary=X; boundary=Y", "--X\r\n" + field + "--X--\r\n", formBroken},

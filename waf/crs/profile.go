@@ -106,7 +106,8 @@ func (p Profile) setup() string {
 			"SecDefaultAction \"phase:3,log,auditlog,pass\"\nSecDefaultAction \"phase:4,log,auditlog,pass\"\n" +
 			level + "\"\n"
 	}
-	headers, more := apiHeaders, ",setvar:'tx.allowed_request_content_type_charset="+charsets+"'"
+	headers := apiHeaders
+	more := ",setvar:'tx.allowed_request_content_type_charset=" + charsets + "'"
 	if p.Web {
 		headers, more = webHeaders, ""
 	}

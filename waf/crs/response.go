@@ -98,7 +98,7 @@ func (in *inspection) affordable(candidates []bool, length int, set *Settings) b
 		if !c || in.e.remove[i] == 0 {
 			continue
 		}
-		if in.e.prefilter.Looks(i).Has(prefilter.ResponseBody) {
+		if in.e.prefilter.CheckedVars(i).Has(prefilter.ResponseBody) {
 			work += rulePrice * length
 		}
 		if !first && work > set.Limits.Work {

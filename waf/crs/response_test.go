@@ -11,8 +11,8 @@ import (
 	"sluice/internal/testkit/crssuite"
 )
 
-// answer returns a service's response to an ordinary request.
-func answer(status int, contentType, body string) *Response {
+// responseOf returns a service's response to an ordinary request.
+func responseOf(status int, contentType, body string) *Response {
 	return &Response{
 		Request: get("/items"),
 		Status:  status, Header: http.Header{"Content-Type": {contentType}}, Body: []byte(body),
@@ -46,7 +46,7 @@ func TestSuiteFindsTheSameInResponses(t *testing.T) {
 		must, found, ran := 0, 0, 0
 		for i := range cases {
 			c := &cases[i]
-			a := answer(c.Status, "", string(c.Body))
+			a := responseOf(c.Status, "", string(c.Body))
 			a.Header = c.Header
 			v := sameResponse(t, e, c.Name, a)
 			if v.Engine {
@@ -107,7 +107,7 @@ var leaks = []struct {
 func TestLeaksAreFound(t *testing.T) {
 	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true, Responses: true})
 	for _, l := range leaks {
-		v := sameResponse(t, e, l.name, answer(200, l.contentType, l.body))
+		v := sameResponse(t, e, l.name, responseOf(200, l.contentType, l.body))
 		if !v.Refused || !slices.Contains(ids(v), l.rule) {
 			t.Errorf("%s: found %v (score %d), want %d", l.name, ids(v), v.Score, l.rule)
 			continue
@@ -124,18 +124,18 @@ func TestLeaksAreFound(t *testing.T) {
 }
 
 // Ordinary responses pass without the engine.
-func TestOrdinaryAnswersPass(t *testing.T) {
+func TestOrdinaryResponsesPass(t *testing.T) {
 	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true, Responses: true})
-	for name, body := range ordinaryAnswers() {
-		v := sameResponse(t, e, name, answer(200, "application/json", body))
+	for name, body := range ordinaryResponses() {
+		v := sameResponse(t, e, name, responseOf(200, "application/json", body))
 		if v.Refused || len(v.Findings) > 0 || v.Engine {
 			t.Errorf("%s: %+v", name, v)
 		}
 	}
 }
 
-// ordinaryAnswers returns bodies without leaks.
-func ordinaryAnswers() map[string]string {
+// ordinaryResponses returns bodies without leaks.
+func ordinaryResponses() map[string]string {
 	out := map[string]string{
 		"nothing":      "",
 		"no such item": `{"detail":[{"type":"int_parsing","loc":["path","id"],"msg":"Input should be a valid integer, unable to parse string as an integer","input":"x"}]}`,
@@ -188,16 +188,16 @@ SecRule REQUEST_METHOD "@streq DELETE" "id:100004,phase:4,pass,log,msg:'looks at
 	if o := e.Unfiltered(); len(o) != 1 || o[0].ID != 100004 {
 		t.Errorf("rules that send every response to the engine: %v", o)
 	}
-	v := sameResponse(t, e, "body", answer(200, "text/plain", "this is internal-only"))
+	v := sameResponse(t, e, "body", responseOf(200, "text/plain", "this is internal-only"))
 	if !v.Refused || !slices.Equal(ids(v), []int{100002}) || v.Score != 5 {
 		t.Errorf("body: %+v", v)
 	}
-	a := answer(200, "text/plain", "x")
+	a := responseOf(200, "text/plain", "x")
 	a.Header["X-Debug"] = []string{"1"}
 	if v = sameResponse(t, e, "header", a); !v.Refused || !slices.Equal(ids(v), []int{100003}) || v.Findings[0].Part != "RESPONSE_HEADERS:X-Debug" {
 		t.Errorf("header: %+v", v)
 	}
-	a = answer(200, "text/plain", "x")
+	a = responseOf(200, "text/plain", "x")
 	a.Request.Method = "DELETE"
 	if v = sameResponse(t, e, "request", a); v.Refused || !slices.Equal(ids(v), []int{100004}) {
 		t.Errorf("request: %+v", v)
@@ -219,7 +219,7 @@ SecRule REQUEST_METHOD "@streq DELETE" "id:100004,phase:4,pass,log,msg:'looks at
 // Excepted rules have no findings.
 func TestExceptedInResponses(t *testing.T) {
 	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true, Responses: true})
-	a := answer(200, "text/plain", strings.ReplaceAll(leaks[0].body, "ZeroDivisionError: division by zero", "")+leaks[8].body)
+	a := responseOf(200, "text/plain", strings.ReplaceAll(leaks[0].body, "ZeroDivisionError: division by zero", "")+leaks[8].body)
 	for _, c := range []struct {
 		list []Exception
 		want []int
@@ -246,7 +246,7 @@ func TestResponsesWithinTheirBudget(t *testing.T) {
 		b.WriteString(l.body + "\n")
 	}
 	b.WriteString(strings.Repeat("x", size-b.Len()))
-	a := answer(200, "text/plain", b.String())
+	a := responseOf(200, "text/plain", b.String())
 	set := Settings{Threshold: 4, Limits: Limits{Work: ResponseWork(size)}}
 	if v := e.InspectResponse(a, &set); !v.Refused || v.Exceeded != "" || len(v.Findings) == 0 || len(v.Findings) > 3 {
 		t.Errorf("with the usual budget: %+v", v)
@@ -275,7 +275,7 @@ func FuzzInspectResponse(f *testing.F) {
 			return
 		}
 		for _, e := range ruleSets {
-			sameResponse(t, e, "fuzzed", answer(status, contentType, string(body)))
+			sameResponse(t, e, "fuzzed", responseOf(status, contentType, string(body)))
 		}
 	})
 }

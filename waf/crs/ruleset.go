@@ -28,7 +28,7 @@ import (
 // uses only memory, and requests in progress keep it alive.
 type RuleSet struct {
 	waf         coraza.WAF
-	parser      coraza.WAF // without rules, to read doubtful forms; nil for responses
+	parser      coraza.WAF // without rules, to read ambiguous forms; nil for responses
 	prefilter   *prefilter.Program
 	remove      []int // by index in the program: the id of a rule with findings, or 0 if it has none or is removed
 	rules       map[int]Rule

@@ -12,7 +12,7 @@ var (
 	// Many addresses contain a word that is also in a list of file names: userinfo.profile. Pages end in
 	// .xhtml. Many titles begin with a word of SQL.
 	forAddresses = []int{930120, 931120, 941130, 942360}
-	// Only browsers follow these addresses, and local programs receive the answer there (RFC 8252).
+	// Only browsers follow these addresses, and local programs receive the response there (RFC 8252).
 	forRedirects = []int{770700, 931100, 931110, 932130, 934110, 934190}
 	// These match single commands without an argument: base64, find. One matches Val-d'Or, which cannot end a
 	// statement.

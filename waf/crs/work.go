@@ -24,13 +24,13 @@ func readPrice(body []byte, kind Kind) int {
 
 // The engine's cost for each byte that it checks, see DefaultWork.
 const (
-	rulePrice  = 144    // with one rule
-	rulePart   = 0.375  // for each instruction of its pattern
-	entryPrice = 1200   // for each entry
-	lookPrice  = 480    // for each entry and rule
-	headPrice  = 3600   // of a head, with all rules
-	rawPrice   = 36_000 // of an invalid target, which many rules use as arguments
-	brokePrice = 36     // of an invalid body
+	rulePrice      = 144    // with one rule
+	rulePart       = 0.375  // for each instruction of its pattern
+	entryPrice     = 1200   // for each entry
+	ruleEntryPrice = 480    // for each entry and rule
+	headPrice      = 3600   // of a head, with all rules
+	rawPrice       = 36_000 // of an invalid target, which many rules use as arguments
+	brokePrice     = 36     // of an invalid body
 )
 
 // formPrice returns the engine's cost of reading a form. It writes files to disk.
@@ -67,10 +67,11 @@ func (in *inspection) cost(r *Request, candidates []bool) int {
 		if !c || in.e.remove[i] == 0 {
 			continue
 		}
-		looks, price := in.e.prefilter.Looks(i), rulePrice+int(rulePart*float64(in.e.prefilter.PatternSize(i)))
+		checkedVars := in.e.prefilter.CheckedVars(i)
+		price := rulePrice + int(rulePart*float64(in.e.prefilter.PatternSize(i)))
 		for v, a := range amounts {
-			if looks.Has(prefilter.Var(v)) {
-				total += price*a.bytes + lookPrice*a.entries
+			if checkedVars.Has(prefilter.Var(v)) {
+				total += price*a.bytes + ruleEntryPrice*a.entries
 			}
 		}
 	}

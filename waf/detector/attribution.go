@@ -13,18 +13,18 @@ const (
 	// credentialFactor is how many times as many faults as an address a verified credential may have. It belongs to
 	// a customer, whose program may be broken.
 	credentialFactor = 5
-	// judgeDelay is how long a caller with good answers may fail before it is judged. Before that, it is unknown
+	// judgeDelay is how long a caller with good responses may fail before it is judged. Before that, it is unknown
 	// what other callers get.
 	judgeDelay = 5 * time.Second
-	// outcomesFor is how long the answers to other callers count.
+	// outcomesFor is how long the responses to other callers count.
 	outcomesFor = time.Minute
-	// knownFor is how long a caller is known after a good answer.
+	// knownFor is how long a caller is known after a good response.
 	knownFor = time.Hour
-	// minSharedCredentials is the number of other credentials with good answers from which on an address is shared.
+	// minSharedCredentials is the number of other credentials with good responses from which on an address is shared.
 	minSharedCredentials = 2
 	// minFailingOthers is the least number of other failing callers that can be most callers of a route.
 	minFailingOthers = 2
-	// minFailingAtStart is the same for a process that has not given a good answer yet. To such a process,
+	// minFailingAtStart is the same for a process that has not given a good response yet. To such a process,
 	// attackers and customers look alike.
 	minFailingAtStart = 5
 )
@@ -36,19 +36,19 @@ const (
 	causeCaller        cause = iota
 	causeUnknown             // too early to tell
 	causeService             // most callers fail there, so it is the service or the configuration
-	causeUnproven            // for a credential: nobody else gets good answers there
-	causeSharedAddress       // for an address: others get good answers from it
+	causeUnproven            // for a credential: nobody else gets good responses there
+	causeSharedAddress       // for an address: others get good responses from it
 )
 
 // notBannedReason tells why a finding leads to no ban.
 var notBannedReason = [...]string{
 	causeService:       "not banned: most callers fail there, so the fault is not theirs",
-	causeUnproven:      "not banned: nobody else gets good answers there, so the fault may not be theirs",
-	causeSharedAddress: "not banned: others get good answers from that address",
+	causeUnproven:      "not banned: nobody else gets good responses there, so the fault may not be theirs",
+	causeSharedAddress: "not banned: others get good responses from that address",
 }
 
-// outcomes has the last answer to each caller of a route, and when it was. Callers whose hashes collide share a
-// slot, which has the last answer to any of them.
+// outcomes has the last response to each caller of a route, and when it was. Callers whose hashes collide share a
+// slot, which has the last response to any of them.
 type outcomes struct {
 	last [1024]atomic.Uint32 // (detector time in seconds) << 1, plus 1 for a fault; 0: none
 }
@@ -64,7 +64,7 @@ func (o *outcomes) record(caller uint64, second uint32, fault bool) {
 	}
 }
 
-// others counts the other callers by their last answers, as far as these came after the given second.
+// others counts the other callers by their last responses, as far as these came after the given second.
 func (o *outcomes) others(caller uint64, after uint32) (well, failing int) {
 	for i := range o.last {
 		switch last := o.last[i].Load(); {
@@ -81,7 +81,7 @@ func (o *outcomes) others(caller uint64, after uint32) (well, failing int) {
 // maxRoutes bounds the routes that have outcomes of their own.
 const maxRoutes = 512
 
-// knownCallers are the callers that got good answers recently. For each address there are up to eight entries, one
+// knownCallers are the callers that got good responses recently. For each address there are up to eight entries, one
 // for each credential and one for requests without a credential.
 type knownCallers struct {
 	// A slot has 16 bits of the address, 16 bits of the credential (0: none) and the minute of the detector's time;
@@ -97,9 +97,10 @@ func packCaller(address, credential uint64, minute uint32) uint64 {
 	return address>>48<<48 | tag<<32 | uint64(minute)
 }
 
-// record stores a good answer. It writes once a minute for each caller.
+// record stores a good response. It writes once a minute for each caller.
 func (c *knownCallers) record(address, credential uint64, minute uint32) {
-	line, now := &c.slots[address%uint64(len(c.slots))], packCaller(address, credential, minute)
+	line := &c.slots[address%uint64(len(c.slots))]
+	now := packCaller(address, credential, minute)
 	oldest, age := 0, uint32(1<<32-1)
 	for i := range line {
 		was := line[i].Load()
@@ -116,7 +117,7 @@ func (c *knownCallers) record(address, credential uint64, minute uint32) {
 	line[oldest].Store(now)
 }
 
-// lookup returns whether anybody at the address has got a good answer since the given minute, and how many
+// lookup returns whether anybody at the address has got a good response since the given minute, and how many
 // credentials other than the given one have.
 func (c *knownCallers) lookup(address, but uint64, since uint32) (known bool, others int) {
 	line := &c.slots[address%uint64(len(c.slots))]
@@ -140,7 +141,7 @@ type attribution struct {
 	routes       byName[outcomes]
 	all          outcomes // of every request; used when no route matches, and for routes above maxRoutes
 	knownCallers knownCallers
-	anySuccess   atomic.Bool // there has been a good answer since the start
+	anySuccess   atomic.Bool // there has been a good response since the start
 }
 
 // second returns the detector's time. It begins well above 0, which means never.
@@ -169,7 +170,7 @@ func (d *Detector) sourceOf(o *Observation, by *[len(surgeKinds)]uint64) faultSo
 }
 
 // recordOutcome stores how a request ended, to judge other callers by. A failure counts only when its caller has
-// had a good answer before. Otherwise an attack from many addresses would look like a broken service.
+// had a good response before. Otherwise an attack from many addresses would look like a broken service.
 func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
 	fault := o.Signals != 0 || o.Failed
 	second := a.second(o.Time.UnixNano())
@@ -199,11 +200,13 @@ func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
 // was.
 //
 //   - The caller is not the cause while most others fail at that route, too.
-//   - A credential is the cause only while others get good answers there.
-//   - An address is shared when several other credentials get good answers from it.
+//   - A credential is the cause only while others get good responses there.
+//   - An address is shared when several other credentials get good responses from it.
 func (a *attribution) attribute(r Rule, kind bans.Kind, sinceNS, nowNS int64, source *faultSource) cause {
-	second, who := a.second(nowNS), cmp.Or(source.credential, source.address)
-	after, enough := max(a.second(sinceNS), second-min(second, uint32(outcomesFor/time.Second))), minFailingOthers
+	second := a.second(nowNS)
+	who := cmp.Or(source.credential, source.address)
+	after := max(a.second(sinceNS), second-min(second, uint32(outcomesFor/time.Second)))
+	enough := minFailingOthers
 	if !a.anySuccess.Load() {
 		after, enough = 0, minFailingAtStart
 	}

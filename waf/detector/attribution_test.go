@@ -10,8 +10,8 @@ import (
 	"sluice/waf/bans"
 )
 
-// answered observes a request of a key from an address; either may be "".
-func (r *rig) answered(signals Signal, key, address, path string) {
+// observeResponse observes a request of a key from an address; either may be "".
+func (r *rig) observeResponse(signals Signal, key, address, path string) {
 	o := Observation{Time: r.now, Signals: signals, Good: signals == 0, Route: "/*", Key: key, Path: path}
 	if address != "" {
 		o.Address = netip.MustParseAddr(address)
@@ -19,11 +19,11 @@ func (r *rig) answered(signals Signal, key, address, path string) {
 	r.Observe(&o)
 }
 
-// othersSucceed gives three customers good answers, a second later.
+// othersSucceed gives three customers good responses, a second later.
 func (r *rig) othersSucceed() {
 	r.now = r.now.Add(time.Second)
 	for i := range 3 {
-		r.answered(0, fmt.Sprint("customer", i), fmt.Sprint("198.51.100.", i), "/")
+		r.observeResponse(0, fmt.Sprint("customer", i), fmt.Sprint("198.51.100.", i), "/")
 	}
 }
 
@@ -61,7 +61,7 @@ func (r *rig) customers(i int, signals Signal, keys bool) {
 			key = fmt.Sprint("customer", c)
 		}
 		for n := range 5 {
-			r.answered(signals, key, fmt.Sprint("198.51.100.", c), fmt.Sprintf("/items/%d/%d/%d", c, i, n))
+			r.observeResponse(signals, key, fmt.Sprint("198.51.100.", c), fmt.Sprintf("/items/%d/%d/%d", c, i, n))
 		}
 	}
 }
@@ -69,7 +69,7 @@ func (r *rig) customers(i int, signals Signal, keys bool) {
 func TestNobodyIsBannedForAServiceThatFailsForMost(t *testing.T) {
 	for name, signals := range map[string]Signal{"404": Refused, "401": AuthFailure | Refused, "429": Limited, "a false alarm of the firewall": Attack} {
 		for _, keys := range []bool{true, false} {
-			for _, before := range []time.Duration{0, time.Minute} { // a new process has not given a good answer
+			for _, before := range []time.Duration{0, time.Minute} { // a new process has not given a good response
 				r := newRig(t, "mode: enforce, throttled: {count: 100}")
 				r.forAWhile(before, func(i int) { r.customers(i, 0, keys) })
 				r.forAWhile(2*time.Minute, func(i int) { r.customers(i, signals, keys) })
@@ -84,11 +84,11 @@ func TestACredentialIsBannedOnlyWhileOthersSucceed(t *testing.T) {
 	r := newRig(t, "mode: enforce")
 	scan := func(i int) {
 		for n := range 5 {
-			r.answered(Refused, "k1", "203.0.113.7", fmt.Sprintf("/items/%d/%d", i, n))
+			r.observeResponse(Refused, "k1", "203.0.113.7", fmt.Sprintf("/items/%d/%d", i, n))
 		}
 	}
 	r.forAWhile(time.Minute, scan)
-	r.nobodyIsBanned("alone", "nobody else gets good answers")
+	r.nobodyIsBanned("alone", "nobody else gets good responses")
 	r.now = r.now.Add(time.Hour)
 	r.forAWhile(time.Minute, func(i int) {
 		r.customers(i, 0, true)
@@ -99,17 +99,17 @@ func TestACredentialIsBannedOnlyWhileOthersSucceed(t *testing.T) {
 	}
 }
 
-// An attack from many addresses does not count as a broken service, and a client with good answers between its
+// An attack from many addresses does not count as a broken service, and a client with good responses between its
 // guesses is banned, too.
 func TestManyAttackersAreBanned(t *testing.T) {
 	r := newRig(t, "mode: enforce")
 	r.forAWhile(20*time.Second, func(i int) {
 		r.customers(i, 0, i%2 == 0)
 		for a := range 50 {
-			r.answered(AuthFailure, "", fmt.Sprint("203.0.113.", a), "/login")
+			r.observeResponse(AuthFailure, "", fmt.Sprint("203.0.113.", a), "/login")
 		}
-		r.answered(0, "", "203.0.113.200", "/")
-		r.answered(AuthFailure, "", "203.0.113.200", "/login")
+		r.observeResponse(0, "", "203.0.113.200", "/")
+		r.observeResponse(AuthFailure, "", "203.0.113.200", "/login")
 	})
 	if n := len(r.registry.Entries(bans.Detected)); n != 51 {
 		t.Errorf("%d are banned, want 51", n)
@@ -120,15 +120,15 @@ func TestASharedAddressIsNotBannedForOne(t *testing.T) {
 	r := newRig(t, "mode: enforce")
 	const office = "203.0.113.7"
 	r.forAWhile(time.Minute, func(i int) {
-		r.answered(0, fmt.Sprint("colleague", i%3), office, "/")
-		r.answered(AuthFailure, "", office, "/login")
+		r.observeResponse(0, fmt.Sprint("colleague", i%3), office, "/")
+		r.observeResponse(AuthFailure, "", office, "/login")
 	})
-	r.nobodyIsBanned("an office", "others get good answers")
+	r.nobodyIsBanned("an office", "others get good responses")
 
 	r = newRig(t, "mode: enforce")
 	r.forAWhile(time.Minute, func(i int) {
-		r.answered(0, "his", office, "/")
-		r.answered(AuthFailure, "", office, "/login")
+		r.observeResponse(0, "his", office, "/")
+		r.observeResponse(AuthFailure, "", office, "/login")
 	})
 	if r.banned(office) == nil {
 		t.Error("a client with an account guesses other credentials and is not banned")
@@ -138,9 +138,9 @@ func TestASharedAddressIsNotBannedForOne(t *testing.T) {
 // A client that stops after enough faults is banned a little later.
 func TestTheVerdictComesWithoutAFurtherFault(t *testing.T) {
 	r := newRig(t, "mode: enforce")
-	r.answered(0, "", "203.0.113.7", "/")
+	r.observeResponse(0, "", "203.0.113.7", "/")
 	for range 20 {
-		r.answered(AuthFailure, "", "203.0.113.7", "/login")
+		r.observeResponse(AuthFailure, "", "203.0.113.7", "/login")
 	}
 	r.judgeWaiting(r.now.Add(time.Second))
 	if r.banned("203.0.113.7") != nil {
@@ -160,7 +160,7 @@ func TestFaultsOfOneNodeBanNobodyAtAnother(t *testing.T) {
 		r.forAWhile(time.Minute, func(i int) { r.customers(i, 0, false) })
 	}
 	for c := range 10 { // every client has a fault now and then
-		healthy.answered(AuthFailure, "", fmt.Sprint("198.51.100.", c), "/")
+		healthy.observeResponse(AuthFailure, "", fmt.Sprint("198.51.100.", c), "/")
 	}
 	broken.forAWhile(time.Minute, func(i int) {
 		broken.customers(i, AuthFailure, false)

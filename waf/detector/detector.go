@@ -287,7 +287,8 @@ func (d *Detector) verdict(l *limits, r Rule, kind bans.Kind, w *window, n float
 	}
 	v := d.blame.attribute(r, kind, w.firstNS, nowNS, &w.lastFault)
 	if since := w.firstNS; v != causeUnknown {
-		if w.clear(); v != causeCaller {
+		w.clear()
+		if v != causeCaller {
 			w.firstNS = since // the next verdict concerns the same failure
 		}
 	}

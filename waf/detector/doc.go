@@ -29,14 +29,14 @@
 //     few thousand such clients a second.
 //  7. IPv6 addresses count by /64, which is what one subscriber has.
 //  8. Nobody is banned for faults that most callers of a route have: those are the fault of the service or of the
-//     configuration. Callers that never got a good answer do not count as such callers. Otherwise an attack from
+//     configuration. Callers that never got a good response do not count as such callers. Otherwise an attack from
 //     many addresses would look like a broken service.
 //  9. A verified credential, and the address from which it is used, are banned only after five times as many faults
-//     as a stranger, and only while others get good answers from the same route.
-//  10. An address is not banned when two other credentials get good answers from it.
+//     as a stranger, and only while others get good responses from the same route.
+//  10. An address is not banned when two other credentials get good responses from it.
 //
 // Clients that rules 8 to 10 spare are reported, too, with the reason why they are not banned. A caller that had
-// good answers until a moment ago is judged after five seconds, when it is known what others get.
+// good responses until a moment ago is judged after five seconds, when it is known what others get.
 //
 // # Concurrency
 //

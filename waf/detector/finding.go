@@ -91,7 +91,8 @@ func (d *Detector) ban(l *limits, f *Finding) bool {
 		d.log.Warn("a ban of the detector cannot be added", "target", f.Target.String(), telemetry.KeyError, err)
 		return false
 	}
-	e.List, e.Until = bans.RecentlyBanned, e.Until.Add(strikeMemory)
+	e.List = bans.RecentlyBanned
+	e.Until = e.Until.Add(strikeMemory)
 	if _, err := d.bans.Add(e); err != nil {
 		d.log.Warn("a strike cannot be stored", "target", f.Target.String(), telemetry.KeyError, err)
 	}

@@ -114,7 +114,8 @@ func eachSharedCount(message []byte, f func(t sharedCount, n uint32)) {
 		return
 	}
 	for r := fields.Of(message[1:]); len(r.Rest()) > 0; {
-		t, n := sharedCount{rule: Rule(r.Byte()), kind: bans.Kind(r.Byte())}, r.Uvarint()
+		t := sharedCount{rule: Rule(r.Byte()), kind: bans.Kind(r.Byte())}
+		n := r.Uvarint()
 		t.value = string(r.Bytes(int(min(r.Uvarint(), shareMessage))))
 		if r.Bad() {
 			return

@@ -149,7 +149,8 @@ func (d *Detector) tickTenants(s *Settings, now time.Time) {
 				}, &o)
 			}
 		}
-		if t.idleTicks++; x > 0 {
+		t.idleTicks++
+		if x > 0 {
 			t.idleTicks = 0
 		}
 		return t.idleTicks <= forgetAfterTicks

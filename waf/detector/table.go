@@ -63,7 +63,8 @@ func (t *table) evictLocked(s *shard) {
 		if n == 0 || c.lastNS < at {
 			oldest, at = hash, c.lastNS
 		}
-		if n++; n == 8 {
+		n++
+		if n == 8 {
 			break
 		}
 	}

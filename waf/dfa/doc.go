@@ -1,7 +1,7 @@
 // Package dfa reports whether a text matches a regular expression, in time that is linear in the text and hardly
 // depends on the expression.
 //
-// It accepts the expressions of package regexp and gives the same answers. It finds no positions and no groups.
+// It accepts the expressions of package regexp and gives the same results. It finds no positions and no groups.
 //
 //	text ─ rune ─ class ─ next state, built when it is first needed
 //	                       └ too many states for this text: package regexp

@@ -13,7 +13,7 @@ import (
 type state struct {
 	positions []uint32 // of instructions that read a rune or test a condition, ascending
 	before    uint8    // what precedes the state, if it has a condition
-	final     bool     // the rest of the text does not change the answer,
+	final     bool     // the rest of the text does not change the result,
 	matches   bool     // which is this
 	next      []atomic.Pointer[state]
 }
@@ -44,7 +44,8 @@ var builders = sync.Pool{New: func() any { return new(builder) }}
 func (m *Machine) builder() *builder {
 	b := builders.Get().(*builder)
 	if n := m.Size(); len(b.now.sparse) < n {
-		b.now.sparse, b.then.sparse = make([]uint32, n), make([]uint32, n)
+		b.now.sparse = make([]uint32, n)
+		b.then.sparse = make([]uint32, n)
 	}
 	b.now.dense, b.then.dense = b.now.dense[:0], b.then.dense[:0]
 	return b

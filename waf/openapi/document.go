@@ -32,7 +32,7 @@ type Document struct {
 	Warnings   []string // parts that are not understood and not checked
 
 	paths      node
-	bases      []string // path prefixes of servers, longest first, without the closing slash
+	bases      []string // path prefixes of servers, longest first, without the trailing slash
 	hasFormats bool     // a schema has a format, see formatOf
 	nulls      bool     // the document tells where null is valid; otherwise it is valid everywhere
 }
@@ -64,7 +64,8 @@ func Parse(text []byte) (*Document, error) {
 		return nil, err
 	}
 	c := compiler{tree: tree, doc: new(Document), reported: make(map[string]*warning)}
-	c.schemas, c.patterns = make(map[uintptr]*schema), make(map[string]*pattern)
+	c.schemas = make(map[uintptr]*schema)
+	c.patterns = make(map[string]*pattern)
 	c.doc.Version = scalar(tree["openapi"])
 	switch {
 	case strings.HasPrefix(c.doc.Version, "3."):
@@ -197,7 +198,8 @@ func (c *compiler) path(template string, value any) error {
 		if !ok {
 			continue
 		}
-		if c.doc.Operations++; c.doc.Operations > maxOperations {
+		c.doc.Operations++
+		if c.doc.Operations > maxOperations {
 			return fmt.Errorf("the document has more than %d operations", maxOperations)
 		}
 		op := &Operation{Name: method + " " + template, Template: template}

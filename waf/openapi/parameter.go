@@ -51,7 +51,8 @@ func (c *compiler) parameter(value any, at string) *parameter {
 		for _, media := range slices.Sorted(maps.Keys(content)) { // there is only one
 			entry, _ := content[media].(map[string]any)
 			p.json = isJSON(media)
-			raw, schemaAt = entry["schema"], at+"/content/"+escape(media)+"/schema"
+			raw = entry["schema"]
+			schemaAt = at + "/content/" + escape(media) + "/schema"
 		}
 		if !p.json {
 			return p

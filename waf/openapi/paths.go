@@ -166,11 +166,11 @@ type Found struct {
 }
 
 // Find returns the operation of a request. path is normalised and still escaped. Find tries the path as it is, then
-// without the path of each server of the document, then with or without the closing slash, because frameworks
+// without the path of each server of the document, then with or without the trailing slash, because frameworks
 // redirect. A HEAD request falls back to GET.
 func (d *Document) Find(method, path string) Found {
 	s := search{method: method}
-	look := func(path string) (Found, bool) {
+	find := func(path string) (Found, bool) {
 		op, values := d.paths.find(path, nil, &s, -1)
 		for _, base := range d.bases {
 			if rest, ok := strings.CutPrefix(path, base); op == nil && ok && strings.HasPrefix(rest, "/") {
@@ -184,10 +184,10 @@ func (d *Document) Find(method, path string) Found {
 		other = strings.TrimRight(path, "/")
 	}
 	for _, s.wide = range []bool{false, true} {
-		if f, ok := look(path); ok {
+		if f, ok := find(path); ok {
 			return f
 		}
-		if f, ok := look(other); ok && other != "" {
+		if f, ok := find(other); ok && other != "" {
 			return f
 		}
 	}

@@ -41,7 +41,8 @@ func (d *Document) validate(s *schema, in, name string, value any, size int) []F
 	case ok:
 		return nil
 	}
-	r.reportsFaults, r.stepsLeft = true, minSteps+stepsPerByte*size
+	r.reportsFaults = true
+	r.stepsLeft = minSteps + stepsPerByte*size
 	r.valid(s, s, value, 0)
 	if len(r.faults) == 0 { // the steps were used up before the first fault
 		r.report("value", "is not as described")

@@ -92,7 +92,7 @@ func (c *compiler) rule(index int, r *seclang.Rule) error {
 		if len(l.Targets) == 0 {
 			continue // always matches
 		}
-		out.looks |= c.looks(l)
+		out.checkedVars |= c.checkedVars(l)
 		ins, tx, ok := c.inputs(l)
 		inputs = append(inputs, ins...)
 		reads = append(reads, tx...)
@@ -133,8 +133,8 @@ func (c *compiler) rule(index int, r *seclang.Rule) error {
 	return nil
 }
 
-// looks returns the parts of a request that a condition may check.
-func (c *compiler) looks(l *seclang.Rule) (v Vars) {
+// checkedVars returns the parts of a request that a condition may check.
+func (c *compiler) checkedVars(l *seclang.Rule) (v Vars) {
 	for _, t := range l.Targets {
 		switch {
 		case t.Exclude, t.Count, t.Name == "TX":
@@ -281,12 +281,14 @@ func (c *compiler) setOf(links []uint16) bitSet {
 func (c *compiler) finish() error {
 	p := c.p
 	p.words = (len(p.links) + 63) / 64
-	p.always, p.shortTriggers = c.setOf(c.always), c.setOf(c.shortTriggers)
+	p.always = c.setOf(c.always)
+	p.shortTriggers = c.setOf(c.shortTriggers)
 	p.needs = max(len(c.triggers.numbers), len(c.further.numbers))
 	if p.needs > math.MaxUint16 || len(c.targets) >= math.MaxUint16-countFlag {
 		return errors.New("the rules have too many conditions")
 	}
-	p.triggers, p.further = newFinder(c.triggers.literals), newFinder(c.further.literals)
+	p.triggers = newFinder(c.triggers.literals)
+	p.further = newFinder(c.further.literals)
 	c.assignLinks()
 	s := p.NewScan()
 	for v, value := range initial {

@@ -41,7 +41,7 @@ type literal struct {
 
 const (
 	pairBytes, quadBytes = 2, 4
-	// gramsPerWord bounds the load of a filter, so that about one position in a hundred passes it by chance.
+	// gramsPerWord bounds the load of a filter, so that about one position in a hundred is a false positive.
 	gramsPerWord = 4
 	// gramWithin is the number of bytes at the beginning of a literal from which its gram is chosen.
 	gramWithin = 64

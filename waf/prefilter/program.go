@@ -93,14 +93,14 @@ type link struct {
 
 // rule is a chain of links.
 type rule struct {
-	id      int
-	finds   bool     // a match is a finding
-	removed bool     // it is never a candidate
-	links   []uint16 // all must match
-	setters [][]int  // for each other condition, the rules of which one must be a candidate
-	inputs  []Input  // everything on which the rule depends, if known
-	looks   Vars     // parts of a request that it may check
-	size    int      // instructions of the largest pattern
+	id          int
+	finds       bool     // a match is a finding
+	removed     bool     // it is never a candidate
+	links       []uint16 // all must match
+	setters     [][]int  // for each other condition, the rules of which one must be a candidate
+	inputs      []Input  // everything on which the rule depends, if known
+	checkedVars Vars     // parts of a request that it may check
+	size        int      // instructions of the largest pattern
 }
 
 // Input is a variable, or part of one, on which a rule depends.
@@ -121,8 +121,8 @@ func (p *Program) Possible(index int) bool {
 	return !slices.ContainsFunc(p.rules[index].setters, func(s []int) bool { return len(s) == 0 })
 }
 
-// Looks returns the parts of a request that a rule may check.
-func (p *Program) Looks(index int) Vars { return p.rules[index].looks }
+// CheckedVars returns the parts of a request that a rule may check.
+func (p *Program) CheckedVars(index int) Vars { return p.rules[index].checkedVars }
 
 // PatternSize returns the number of instructions of a rule's largest pattern. The engine's cost for a byte grows
 // with it.

@@ -48,37 +48,51 @@ func (e engine) compare(t testing.TB, text string) {
 	}
 }
 
-// syntax has the pieces that mean something to transformations, separated by |.
-var syntax = map[string]string{
-	"base64decode": "YWJj|YQ|Y|/|+|9|=|==|-|_| |\r|\n|.|" + strings.Repeat("QUJD", 45),
-	"cmdline":      "a|A|Z|\"|'|\\|^| |,|;|\t|\r|\n|\v|/|(|)|É",
-	"compresswhitespace removewhitespace trim trimleft trimright": "a| |\t|\n|\v|\f|\r|\u0085|\u00a0|\x85|\xa0|\xc2|à|\u2003",
-	"cssdecode":        `\|\|\|\0|\7f|\80|\ff00|\ff01|\ff5e|\FF5F|\d800|\10ffff|\110000|0|4|a|F|g| ` + "|\n|\t|\v",
-	"htmlentitydecode": "&|&lt|&nGg;|&#|&#x|;|4|1|amp",
-	"jsdecode": `\|\|\u|\u{|\x|\3|\4|}|00|7|8|41|ff|FF|01|5e|5f|\uff00|\uff01|\uFF5E|\uff5f|\u{00ff01}|\u{1ff01}|` +
-		`\u{000041|\a|\b|\f|\n|\r|\t|\v|\U|\X`,
-	"length lowercase removenulls utf8tounicode":                    "a|A|\x00|\x7f|\u0080|É|İ|\u0fff|\u212a|\U0001f600|\xff|\xe2\x82",
-	"normalisepath normalisepathwin normalizepath normalizepathwin": `/|/|\|.|..| |a|b|:|C:|1:|::$DATA`,
-	"removecommentschar replacecomments":                            "/*|*/|/|*|<!--|-->|--|-|<|!|>|#|a",
-	"urldecode urldecodeuni":                                        "%|%|%u|%U|+|%2b|%25|0|00|41|fF|g|%u00a0|%u2019|%uff01|%UFF5F|%uffff",
-}
+const (
+	spaceSyntax   = "a| |\t|\n|\v|\f|\r|\u0085|\u00a0|\x85|\xa0|\xc2|à|\u2003"
+	runeSyntax    = "a|A|\x00|\x7f|\u0080|É|İ|\u0fff|\u212a|\U0001f600|\xff|\xe2\x82"
+	pathSyntax    = `/|/|\|.|..| |a|b|:|C:|1:|::$DATA`
+	commentSyntax = "/*|*/|/|*|<!--|-->|--|-|<|!|>|#|a"
+	percentSyntax = "%|%|%u|%U|+|%2b|%25|0|00|41|fF|g|%u00a0|%u2019|%uff01|%UFF5F|%uffff"
+	cssSyntax     = `\|\|\|\0|\7f|\80|\ff00|\ff01|\ff5e|\FF5F|\d800|\10ffff|\110000|0|4|a|F|g| ` + "|\n|\t|\v"
+	jsSyntax      = `\|\|\u|\u{|\x|\3|\4|}|00|7|8|41|ff|FF|01|5e|5f|\uff00|\uff01|\uFF5E|\uff5f|\u{00ff01}|\u{1ff01}|` +
+		`\u{000041|\a|\b|\f|\n|\r|\t|\v|\U|\X`
+)
 
-// syntaxOf returns the pieces for a transformation.
-func syntaxOf(t *testing.T, name string) []string {
-	for names, pieces := range syntax {
-		if slices.Contains(strings.Fields(names), name) {
-			return strings.Split(pieces, "|")
-		}
-	}
-	t.Fatalf("%s has no syntax to generate input from", name)
-	return nil
+// syntax has the pieces that mean something to each transformation, separated by |.
+var syntax = map[string]string{
+	"base64decode":       "YWJj|YQ|Y|/|+|9|=|==|-|_| |\r|\n|.|" + strings.Repeat("QUJD", 45),
+	"cmdline":            "a|A|Z|\"|'|\\|^| |,|;|\t|\r|\n|\v|/|(|)|É",
+	"compresswhitespace": spaceSyntax,
+	"cssdecode":          cssSyntax,
+	"htmlentitydecode":   "&|&lt|&nGg;|&#|&#x|;|4|1|amp",
+	"jsdecode":           jsSyntax,
+	"length":             runeSyntax,
+	"lowercase":          runeSyntax,
+	"normalisepath":      pathSyntax,
+	"normalisepathwin":   pathSyntax,
+	"normalizepath":      pathSyntax,
+	"normalizepathwin":   pathSyntax,
+	"removecommentschar": commentSyntax,
+	"removenulls":        runeSyntax,
+	"removewhitespace":   spaceSyntax,
+	"replacecomments":    commentSyntax,
+	"trim":               spaceSyntax,
+	"trimleft":           spaceSyntax,
+	"trimright":          spaceSyntax,
+	"urldecode":          percentSyntax,
+	"urldecodeuni":       percentSyntax,
+	"utf8tounicode":      runeSyntax,
 }
 
 func TestSameAsEngine(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		t.Run(name, func(t *testing.T) {
 			e := newEngine(t, name)
-			pieces := syntaxOf(t, name)
+			if syntax[name] == "" {
+				t.Fatal("there is no syntax to generate input from")
+			}
+			pieces := strings.Split(syntax[name], "|")
 			g := rand.New(rand.NewPCG(1, 2))
 			for range 2000 {
 				var text []byte

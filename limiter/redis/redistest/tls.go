@@ -24,27 +24,27 @@ type Secured struct {
 	CA, Cert, Key string // files; clients can use the certificate, too
 }
 
-// StartTLS runs a server with a certificate of its own authority. It requires a client certificate, like
+// StartTLS runs a server with a certificate of its own CA. It requires a client certificate, like
 // redis-server by default.
 func StartTLS(t testing.TB, args ...string) *Secured {
 	t.Helper()
 	dir := t.TempDir()
 	s := &Secured{CA: filepath.Join(dir, "ca.pem"), Cert: filepath.Join(dir, "cert.pem"),
 		Key: filepath.Join(dir, "key.pem")}
-	authority := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test authority"},
+	ca := &x509.Certificate{
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test CA"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	leaf := &x509.Certificate{
 		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: TLSName}, DNSNames: []string{TLSName},
-		NotBefore: authority.NotBefore, NotAfter: authority.NotAfter,
+		NotBefore: ca.NotBefore, NotAfter: ca.NotAfter,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth,
 			x509.ExtKeyUsageClientAuth},
 	}
 	signer, own := newKey(t), newKey(t)
-	writeCertificate(t, s.CA, authority, authority, &signer.PublicKey, signer)
-	writeCertificate(t, s.Cert, leaf, authority, &own.PublicKey, signer)
+	writeCertificate(t, s.CA, ca, ca, &signer.PublicKey, signer)
+	writeCertificate(t, s.Cert, leaf, ca, &own.PublicKey, signer)
 	der, err := x509.MarshalECPrivateKey(own)
 	if err != nil {
 		t.Fatal(err)

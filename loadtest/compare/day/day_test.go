@@ -121,16 +121,16 @@ func TestRequestsAreValidAndNew(t *testing.T) {
 
 func TestWarmUpShowsEveryTenantToEveryNodeAndStaysWithinQuotas(t *testing.T) {
 	plan := New().WarmUp()
-	visits, greedy := map[string]int{}, map[string]int{}
+	requestsAt, greedy := map[string]int{}, map[string]int{}
 	for i, tenant := range plan.Tenants {
 		if IsGreedy(tenant.Name) {
 			greedy[tenant.Name]++
 		} else {
-			visits[fmt.Sprint(tenant.Name, "@", plan.Requests[i].Node)]++
+			requestsAt[fmt.Sprint(tenant.Name, "@", plan.Requests[i].Node)]++
 		}
 	}
-	if len(visits) != 9000 {
-		t.Errorf("%d pairs of tenant and node, want 9000", len(visits))
+	if len(requestsAt) != 9000 {
+		t.Errorf("%d pairs of tenant and node, want 9000", len(requestsAt))
 	}
 	want := map[string]int{"greedy_0": 1000, "greedy_1": 990, "greedy_2": 980, "greedy_3": 970}
 	if diff := gocmp.Diff(want, greedy); diff != "" {

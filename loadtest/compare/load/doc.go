@@ -13,7 +13,7 @@
 // # Invariants
 //
 //  1. Saturator and Rate send the same bytes over keep-alive connections: a GET with one of the bearer tokens in turn.
-//  2. Every answer that is not 2xx, and every failed connection, is counted.
+//  2. Every response that is not 2xx, and every failed connection, is counted.
 package load
 
 import (

@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// streamsPerConn is how many requests a client of HTTP/2 has under way on each connection.
+// streamsPerConn is how many requests a client of HTTP/2 has in flight on each connection.
 const streamsPerConn = 8
 
 // runHTTP2 runs h2load, which sends one of the tokens with every request. It has half of wrk's connections, and so
-// four times as many requests under way.
+// four times as many requests in flight.
 func (s *Saturator) runHTTP2(ctx context.Context, d time.Duration) (Result, error) {
 	cmd := exec.CommandContext(ctx, s.program,
 		"--threads", "1", "--clients", strconv.Itoa(max(1, s.target.Conns/2)), "--max-concurrent-streams", strconv.Itoa(streamsPerConn),
@@ -32,7 +32,7 @@ var (
 	h2loadRequests = regexp.MustCompile(`requests: .* (\d+) done, (\d+) succeeded, (\d+) failed`)
 )
 
-// parseH2load reads the summary of h2load. Requests under way at the end do not count.
+// parseH2load reads the summary of h2load. Requests in flight at the end do not count.
 func parseH2load(out []byte) (r Result, err error) {
 	elapsed, requests := h2loadTime.FindSubmatch(out), h2loadRequests.FindSubmatch(out)
 	if elapsed == nil || requests == nil {

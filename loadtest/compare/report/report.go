@@ -8,7 +8,7 @@
 //
 // CPU time on the ordinary day is the exception: see [CPURatio].
 //
-// A row with a failed request, or with a slice without an answer, is invalid. It shows the reason in place of
+// A row with a failed request, or with a slice without a response, is invalid. It shows the reason in place of
 // figures.
 package report
 

@@ -167,7 +167,7 @@ func (l *loop) serve(fd int) bool {
 		return true // dropped earlier in this batch of events
 	}
 	if c.waiting {
-		return l.flush(fd, c) // read nothing until the client has received its answer
+		return l.flush(fd, c) // read nothing until the client has received its response
 	}
 	n, err := unix.Read(fd, l.buf[:])
 	if err == unix.EAGAIN || err == unix.EINTR {

@@ -85,7 +85,7 @@ func (c *Cluster) Decisions() ([]oracle.Decision, error) {
 	return list, nil
 }
 
-// Unanswered returns how many calls of Redis had no answer since it was last called, and the reason of the
+// Unanswered returns how many calls of Redis had no response since it was last called, and the reason of the
 // last one. Each of these requests was admitted.
 func (c *Cluster) Unanswered() (int64, error) {
 	a, ok := c.decider.(*asking)

@@ -21,7 +21,7 @@ type asking struct {
 	serial atomic.Int64
 
 	unanswered atomic.Int64
-	why        atomic.Pointer[error] // of the last call without an answer
+	why        atomic.Pointer[error] // of the last call without a response
 }
 
 // patience is the longest time for a call. It is long, so that no limit is exceeded only because the machine

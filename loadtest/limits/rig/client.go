@@ -31,7 +31,7 @@ type conn struct {
 // maxConns is the greatest number of connections to a node.
 const maxConns = 512
 
-// answerWithin is how long a client waits for an answer or a connection. It covers a lost packet, which is
+// answerWithin is how long a client waits for a response or a connection. It covers a lost packet, which is
 // sent again after a second.
 const answerWithin = 10 * time.Second
 
@@ -39,7 +39,7 @@ func newClient(address string) *client {
 	return &client{address: address, slots: make(chan struct{}, maxConns)}
 }
 
-// ask sends a request, and returns the status of the answer. When the server has closed an idle connection in
+// ask sends a request, and returns the status of the response. When the server has closed an idle connection in
 // the meantime, that is not a failure: the request is sent again on a new connection, as every client does.
 func (c *client) ask(request []byte) (status int, err error) {
 	c.slots <- struct{}{}
@@ -100,10 +100,10 @@ func (c *client) close() {
 	c.idle = nil
 }
 
-// errClosed says that the connection ended before a byte of the answer.
+// errClosed says that the connection ended before a byte of the response.
 var errClosed = errors.New("connection closed")
 
-// ask sends a request and reads its answer.
+// ask sends a request and reads its response.
 func (c *conn) ask(request []byte) (status int, keep bool, err error) {
 	if err := c.send(request); err != nil {
 		return 0, false, err
@@ -122,7 +122,7 @@ func (c *conn) send(requests []byte) error {
 	return nil
 }
 
-// answer reads the answer to the next request.
+// answer reads the response to the next request.
 func (c *conn) answer() (status int, keep bool, err error) {
 	if _, err := c.r.Peek(1); err != nil {
 		var late net.Error
@@ -173,7 +173,7 @@ type Answers struct {
 	last                                error
 }
 
-// note counts an answer.
+// note counts a response.
 func (a *Answers) note(status int, err error) {
 	switch {
 	case err != nil:
@@ -197,7 +197,7 @@ func (a *Answers) remember(err error) {
 	a.last = err
 }
 
-// Last returns the last answer that was not 200, 401 or 429; nil: there was none.
+// Last returns the last response that was not 200, 401 or 429; nil: there was none.
 func (a *Answers) Last() error {
 	a.lastMu.Lock()
 	defer a.lastMu.Unlock()

@@ -40,7 +40,7 @@ func (c *Cluster) Flood(ctx context.Context, node, batch int, pause time.Duratio
 			}
 			if k == nil {
 				// The node was just killed, or is about to start. That is not a failure; requests that were sent
-				// and got no answer are.
+				// and got no response are.
 				select {
 				case <-time.After(20 * time.Millisecond):
 				case <-ctx.Done():
@@ -68,7 +68,7 @@ func (c *Cluster) Flood(ctx context.Context, node, batch int, pause time.Duratio
 	}
 }
 
-// flood sends a batch and counts its answers. keep says whether the connection can be used again. After an
+// flood sends a batch and counts its responses. keep says whether the connection can be used again. After an
 // answer that closes the connection, the remaining requests must be sent again (RFC 9112, section 9.3.2).
 func (c *Cluster) flood(k *conn, text []byte, batch int) (keep bool, err error) {
 	if err := k.send(text); err != nil {

@@ -426,7 +426,7 @@ func (c *Cluster) Stop() {
 	<-c.stopped
 }
 
-// Failures returns an error if a client got an answer other than 200, 401 or 429.
+// Failures returns an error if a client got a response other than 200, 401 or 429.
 func (c *Cluster) Failures() error {
 	if n := c.Answers.Other.Load() + c.Answers.Failed.Load(); n > 0 {
 		return errors.Join(fmt.Errorf("%d answers were neither 200 nor 429, the last", n), c.Answers.Last())

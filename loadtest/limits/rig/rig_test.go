@@ -95,7 +95,7 @@ func TestNodesCanBeCutOff(t *testing.T) {
 		return
 	}
 	// This process is on the bridge and connects to node 0, where nothing listens. The kernel refuses the
-	// connection at once, unless its answer is dropped.
+	// connection at once, unless its response is dropped.
 	reach := func() bool {
 		c, err := net.DialTimeout("tcp", net.JoinHostPort(n.nodes[0], "9"), 300*time.Millisecond)
 		if err == nil {

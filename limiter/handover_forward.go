@@ -8,11 +8,11 @@ import (
 	"sluice/internal/fields"
 )
 
-// A question has the arguments of a Decide: the number of charges (1), and for each the length and definition
-// of its rule, key (16), cost and shadow (1). If a charge has a hold, there follow questionHolds (1), and for each
-// charge id, tokens and whole (1). The arguments of a Settle are one charge of cost 0, questionSettle (1), id and cost.
-// Older processes do not read these.
-func appendQuestion(b []byte, charges []Charge) []byte {
+// A request to the successor has the arguments of a Decide: the number of charges (1), and for each the length and
+// definition of its rule, key (16), cost and shadow (1). If a charge has a hold, there follow requestHolds (1), and for
+// each charge id, tokens and whole (1). The arguments of a Settle are one charge of cost 0, requestSettle (1), id and
+// cost. Older processes do not read these.
+func appendRequest(b []byte, charges []Charge) []byte {
 	b = append(b, byte(len(charges)))
 	for i := range charges {
 		c := &charges[i]
@@ -20,7 +20,7 @@ func appendQuestion(b []byte, charges []Charge) []byte {
 		b = append(binary.AppendUvarint(b, uint64(max(0, c.Cost))), fields.Flag(c.Shadow))
 	}
 	if slices.ContainsFunc(charges, func(c Charge) bool { return c.Hold.ID != 0 }) {
-		b = append(b, questionHolds)
+		b = append(b, requestHolds)
 		for i := range charges {
 			h := &charges[i].Hold
 			b = append(binary.AppendUvarint(binary.AppendUvarint(b, h.ID), uint64(h.Tokens)), fields.Flag(h.Whole))
@@ -30,13 +30,13 @@ func appendQuestion(b []byte, charges []Charge) []byte {
 }
 
 const (
-	questionHolds  = 'h'
-	questionSettle = 's'
+	requestHolds  = 'h'
+	requestSettle = 's'
 )
 
 // Answer takes a decision for a connection of the predecessor: it is the other side of [Handover.Forward].
-func (l *Limiter) Answer(question []byte) ([]byte, error) {
-	r := reader{fields.Of(question)}
+func (l *Limiter) Answer(request []byte) ([]byte, error) {
+	r := reader{fields.Of(request)}
 	var charges [MaxCharges]Charge
 	n := int(r.Byte())
 	if n == 0 || n > MaxCharges {
@@ -51,11 +51,11 @@ func (l *Limiter) Answer(question []byte) ([]byte, error) {
 	}
 	var cost int64
 	switch kind {
-	case questionHolds:
+	case requestHolds:
 		for i := range charges[:n] {
 			charges[i].Hold = Hold{ID: r.Uvarint(), Tokens: int64(r.Uvarint()), Whole: r.Byte() == 1, inherited: true}
 		}
-	case questionSettle:
+	case requestSettle:
 		charges[0].Hold.ID = r.Uvarint()
 		cost = int64(r.Uvarint())
 	}
@@ -63,7 +63,7 @@ func (l *Limiter) Answer(question []byte) ([]byte, error) {
 		return nil, errFormat
 	}
 	var d Decision
-	if kind == questionSettle {
+	if kind == requestSettle {
 		l.Settle(l.clock(), &charges[0], cost)
 	} else {
 		l.Decide(l.clock(), charges[:n], &d)
@@ -71,7 +71,7 @@ func (l *Limiter) Answer(question []byte) ([]byte, error) {
 	return d.append(nil), nil
 }
 
-// append appends the decision as an answer. After the quotas, a byte has bit i set when no authority has answered about
+// append appends the decision as a response. After the quotas, a byte has bit i set when no authority has replied about
 // charge i, and then comes what is held for each, if anything is. Older processes neither write nor read these.
 func (d *Decision) append(b []byte) []byte {
 	b = append(b, fields.Flag(d.Admitted), byte(d.Zone), byte(d.Tightest), d.WouldRefuse)
@@ -98,7 +98,7 @@ func (d *Decision) append(b []byte) []byte {
 	return b
 }
 
-func parseAnswer(b []byte, charges int, d *Decision) error {
+func parseResponse(b []byte, charges int, d *Decision) error {
 	r := reader{fields.Of(b)}
 	*d = Decision{N: charges, Admitted: r.Byte() == 1, Zone: Zone(r.Byte()), Tightest: int(r.Byte())}
 	d.WouldRefuse = r.Byte()
