@@ -2,28 +2,57 @@ package transform
 
 import (
 	"encoding/base64"
-	"strconv"
+	"math/bits"
 	"strings"
 	"unicode/utf8"
 )
 
-// unescape replaces the escape sequences that begin with mark. decode gets the text after a mark, and returns the
-// replacement and how many bytes of that text belong to the sequence.
-func unescape(s string, mark byte, decode func(rest string) (replacement string, n int)) string {
-	if strings.IndexByte(s, mark) < 0 {
-		return s
-	}
+// escape decodes the escape sequence whose first byte stands before rest. It returns the replacement, and how many
+// bytes of rest belong to the sequence.
+type escape func(rest string) (replacement string, n int)
+
+// malformed is the length of a sequence that stays as it is.
+const malformed = -1
+
+// escapes has the escape sequences of an encoding by their first byte.
+type escapes [256]escape
+
+var (
+	// urlEscapes are + and %HH.
+	urlEscapes = escapes{'+': plusEscape, '%': percentEscape}
+	// urlUnicodeEscapes also have the %uHHHH of IIS, which stands for one byte.
+	urlUnicodeEscapes = escapes{'+': plusEscape, '%': percentUnicodeEscape}
+	// jsEscapes are those of JavaScript strings. Each stands for one byte.
+	jsEscapes = escapes{'\\': jsEscape}
+	// cssEscapes stand for characters in UTF-8 (CSS Syntax Level 3, §4.3.7).
+	cssEscapes = escapes{'\\': cssEscape}
+)
+
+// decode replaces the escape sequences in s.
+func (e *escapes) decode(s string) string {
 	var b strings.Builder
-	b.Grow(len(s))
+	copied := 0 // b has the result for s[:copied]
 	for i := 0; i < len(s); i++ {
-		if s[i] != mark {
-			b.WriteByte(s[i])
+		decodeOne := e[s[i]]
+		if decodeOne == nil {
 			continue
 		}
-		replacement, n := decode(s[i+1:])
+		replacement, n := decodeOne(s[i+1:])
+		if n == malformed {
+			continue
+		}
+		if copied == 0 {
+			b.Grow(len(s))
+		}
+		b.WriteString(s[copied:i])
 		b.WriteString(replacement)
 		i += n
+		copied = i + 1
 	}
+	if copied == 0 {
+		return s
+	}
+	b.WriteString(s[copied:])
 	return b.String()
 }
 
@@ -64,21 +93,13 @@ func foldFullWidth(code rune) rune {
 	return code
 }
 
-// urlDecode decodes + and %HH. A malformed sequence stays as it is.
-func urlDecode(s string) string {
-	return unescape(strings.ReplaceAll(s, "+", " "), '%', percentEscape)
-}
+func plusEscape(string) (string, int) { return " ", 0 }
 
 func percentEscape(rest string) (string, int) {
 	if code, digits := leadingNumber(rest, 16, 2); digits == 2 {
 		return lowByte(code), 2
 	}
-	return "%", 0
-}
-
-// urlDecodeUni also decodes the %uHHHH of IIS, to one byte.
-func urlDecodeUni(s string) string {
-	return unescape(strings.ReplaceAll(s, "+", " "), '%', percentUnicodeEscape)
+	return "", malformed
 }
 
 func percentUnicodeEscape(rest string) (string, int) {
@@ -108,21 +129,16 @@ func utf8ToUnicode(s string) string {
 }
 
 func writePercentUnicode(b *strings.Builder, r rune) {
-	var buf [8]byte
-	digits := strconv.AppendUint(buf[:0], uint64(r), 16)
 	b.WriteString("%u")
-	for range 4 - len(digits) {
-		b.WriteByte('0')
+	digits := max(4, (bits.Len32(uint32(r))+3)/4)
+	for i := digits - 1; i >= 0; i-- {
+		b.WriteByte("0123456789abcdef"[(r>>(4*i))&0xf])
 	}
-	b.Write(digits)
 }
-
-// jsDecode decodes the escape sequences of JavaScript strings, each to one byte.
-func jsDecode(s string) string { return unescape(s, '\\', jsEscape) }
 
 func jsEscape(rest string) (string, int) {
 	if rest == "" {
-		return `\`, 0
+		return "", malformed
 	}
 	switch rest[0] {
 	case 'u':
@@ -161,9 +177,6 @@ func jsCodePoint(s string) (code rune, n int) {
 	}
 	return 0, 0
 }
-
-// cssDecode decodes the escape sequences of CSS to UTF-8 (CSS Syntax Level 3, §4.3.7).
-func cssDecode(s string) string { return unescape(s, '\\', cssEscape) }
 
 func cssEscape(rest string) (string, int) {
 	code, n := leadingNumber(rest, 16, 6)

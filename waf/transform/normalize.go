@@ -76,8 +76,27 @@ func leadingSpace(s string) (n int) {
 	return n
 }
 
-// commentMarks removes what begins and ends comments, and leaves their text.
-var commentMarks = strings.NewReplacer("/*", "", "*/", "", "<!--", "", "-->", "", "--", "", "#", "")
+// removeCommentsChar removes what begins and ends comments, and leaves their text.
+func removeCommentsChar(s string) string {
+	var b strings.Builder
+	b.Grow(len(s))
+	for s != "" {
+		switch {
+		case s[0] == '#':
+			s = s[1:]
+		case strings.HasPrefix(s, "<!--"):
+			s = s[4:]
+		case strings.HasPrefix(s, "-->"):
+			s = s[3:]
+		case strings.HasPrefix(s, "--"), strings.HasPrefix(s, "/*"), strings.HasPrefix(s, "*/"):
+			s = s[2:]
+		default:
+			b.WriteByte(s[0])
+			s = s[1:]
+		}
+	}
+	return b.String()
+}
 
 // replaceComments makes a space of each /* comment */, also of one that does not end.
 func replaceComments(s string) string {
