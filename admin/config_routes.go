@@ -16,7 +16,7 @@ import (
 type Routing interface {
 	Routes() []Route // in order of precedence
 	// Which returns the route that would serve a request, and which conditions the others miss.
-	Which(*RouteQuery) RouteAnswer
+	Which(*RouteQuery) RouteMatch
 	// Services returns the services of the configuration, with the state of their endpoints on each node that responds.
 	Services(context.Context) (all []Service, nodes, missing []string)
 }
@@ -35,7 +35,7 @@ type Route struct {
 	ServiceFor *ServiceFor       `json:"service_for,omitempty"`
 	Split      []Split           `json:"split,omitempty"`
 	Mirrors    []string          `json:"mirrors,omitempty"` // services that get copies
-	Answer     *OwnAnswer        `json:"answer,omitempty"`  // absent: a service responds
+	Answer     *DirectResponse   `json:"answer,omitempty"`  // absent: a service responds
 	HTTPSOnly  bool              `json:"https_only,omitempty"`
 	Auth       string            `json:"auth"`
 	Require    []string          `json:"require,omitempty"` // permissions
@@ -57,8 +57,8 @@ type Route struct {
 	Compress        bool     `json:"compress,omitempty"`
 }
 
-// OwnAnswer is what the gateway returns in place of a service.
-type OwnAnswer struct {
+// DirectResponse is what the gateway returns in place of a service.
+type DirectResponse struct {
 	Kind       string  `json:"kind"` // redirect, respond or maintenance, as in the configuration
 	Status     int     `json:"status"`
 	To         string  `json:"to,omitempty"` // target of a redirect, with its placeholders
@@ -93,17 +93,17 @@ type RouteQuery struct {
 	Tenant, Tier       string // the tier in the credential
 }
 
-// RouteAnswer is the result of such a test.
-type RouteAnswer struct {
-	Path          string         `json:"path"`           // after normalisation
-	Tier          string         `json:"tier,omitempty"` // that applies to the caller
-	Route         string         `json:"route,omitempty"`
-	Service       string         `json:"service,omitempty"`
-	ServiceReason string         `json:"service_reason,omitempty"` // if the route has several services
-	Answer        *OwnAnswer     `json:"answer,omitempty"`         // of a route without a service
-	Status        int            `json:"status,omitempty"`         // of the refusal; absent: the route serves it
-	Reason        string         `json:"reason,omitempty"`         // for the refusal
-	Items         []RouteVerdict `json:"items"`                    // all routes, in order of precedence
+// RouteMatch is the result of such a test.
+type RouteMatch struct {
+	Path          string          `json:"path"`           // after normalisation
+	Tier          string          `json:"tier,omitempty"` // that applies to the caller
+	Route         string          `json:"route,omitempty"`
+	Service       string          `json:"service,omitempty"`
+	ServiceReason string          `json:"service_reason,omitempty"` // if the route has several services
+	Answer        *DirectResponse `json:"answer,omitempty"`         // of a route without a service
+	Status        int             `json:"status,omitempty"`         // of the refusal; absent: the route serves it
+	Reason        string          `json:"reason,omitempty"`         // for the refusal
+	Items         []RouteVerdict  `json:"items"`                    // all routes, in order of precedence
 }
 
 // RouteVerdict says how one route matches the request.

@@ -23,21 +23,21 @@ func (*oneRoute) Routes() []Route {
 		Limit: &RouteLimit{By: "tenant"}, RequestChanges: []string{"path"}, ResponseChanges: []string{"body", "status"}, Compress: true,
 	}, {
 		Name: "/old", Location: "sluice.yaml:8", Path: "/old", Auth: "none", Firewall: "detect",
-		Answer: &OwnAnswer{Kind: "redirect", Status: 307, To: "/items"},
+		Answer: &DirectResponse{Kind: "redirect", Status: 307, To: "/items"},
 	}}
 }
 
-func (*oneRoute) Which(q *RouteQuery) RouteAnswer {
+func (*oneRoute) Which(q *RouteQuery) RouteMatch {
 	v := RouteVerdict{Route: "/items/*", Location: "sluice.yaml:7", Misses: []string{}}
 	if q.Path == "/items/7" {
-		return RouteAnswer{Path: q.Path, Tier: q.Tier, Route: v.Route, Service: "items", Items: []RouteVerdict{v}}
+		return RouteMatch{Path: q.Path, Tier: q.Tier, Route: v.Route, Service: "items", Items: []RouteVerdict{v}}
 	}
 	if q.Path == "/old" {
-		return RouteAnswer{Path: q.Path, Route: "/old", Answer: &OwnAnswer{Kind: "redirect", Status: 307, To: "/items"}, Items: []RouteVerdict{}}
+		return RouteMatch{Path: q.Path, Route: "/old", Answer: &DirectResponse{Kind: "redirect", Status: 307, To: "/items"}, Items: []RouteVerdict{}}
 	}
 	v.Misses = []string{"path"}
 	said := q.Host + " " + q.Method + " " + strings.Join(q.Header["X-A"], "|")
-	return RouteAnswer{Path: q.Path, Status: 404, Reason: said, Items: []RouteVerdict{v}}
+	return RouteMatch{Path: q.Path, Status: 404, Reason: said, Items: []RouteVerdict{v}}
 }
 
 func (o *oneRoute) Services(context.Context) (all []Service, nodes, missing []string) {

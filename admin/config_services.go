@@ -27,7 +27,7 @@ type Service struct {
 type CapacitySeen struct {
 	Node     string `json:"node"`
 	Requests int    `json:"requests"` // most requests at the service
-	UnderWay int    `json:"under_way"`
+	InFlight int    `json:"under_way"`
 	Waiting  int    `json:"waiting"`
 	Refused  uint64 `json:"refused"` // because the service was busy, since the node started or the capacity was added
 }

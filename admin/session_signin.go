@@ -239,7 +239,7 @@ func (s *Server) makeLink(c *call) error {
 // useLink returns the operator of a link to the first who asks, at whichever node.
 func (s *Server) useLink(c *call, text string) (Operator, error) {
 	l := s.findGrant(c.r, session.Links, text)
-	if l == nil || !l.Claim(c.r.Context(), 1, session.NewHolder()) {
+	if l == nil || !l.TryLock(c.r.Context(), 1, session.NewHolder()) {
 		return Operator{}, unauthenticated("This link has been used, or is too old. Make another one: sluice ui")
 	}
 	l.End(c.r.Context())

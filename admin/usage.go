@@ -31,7 +31,7 @@ type Usage struct {
 	Decimals uint8  `json:"decimals,omitempty"` // the numbers are in so many decimal places of Unit
 
 	Concurrent int64 `json:"concurrent,omitempty"` // most requests in flight at each node; absent: any number
-	UnderWay   int64 `json:"under_way,omitempty"`  // of these, at the responding node
+	InFlight   int64 `json:"under_way,omitempty"`  // of these, at the responding node
 }
 
 // Scopes of a usage.

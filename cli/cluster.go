@@ -139,12 +139,12 @@ func printStatus(w io.Writer, s *clusterStatus) {
 func printLimits(w io.Writer, l *admin.LimitsStatus) {
 	state := "grants"
 	switch {
-	case l.Fenced && l.Epoch != 0:
+	case l.Fenced && l.Term != 0:
 		state = "no authority answers: this node spends its own share, or nothing in strict mode"
 	case !l.Ready:
 		state = "grants nothing at the moment"
 	}
-	fmt.Fprintf(w, "\nlimits\t%s, term %d, %s\n", l.Authority, l.Epoch, state)
+	fmt.Fprintf(w, "\nlimits\t%s, term %d, %s\n", l.Authority, l.Term, state)
 	fmt.Fprintf(w, "keys here\t%d, allocation tables %d\n", l.Keys, l.Tables)
 	fmt.Fprintf(w, "asked\t%d for tokens, %d to report; %d recalls, %d reclaims\n", l.Takes, l.Reports, l.Recalls,
 		l.Reclaims)

@@ -26,7 +26,7 @@ func newRoute() *cobra.Command {
 	return cmd
 }
 
-func routeMatch(a view[admin.RouteAnswer]) *cobra.Command {
+func routeMatch(a view[admin.RouteMatch]) *cobra.Command {
 	cmd := newCommand("match URL", "Show which route and service would handle a request, without sending it")
 	cmd.Long = `match describes a request with curl's options. URL is a URL or a path. With -o json it also says which
 conditions of the other routes the request does not meet.`
@@ -72,7 +72,7 @@ func routeTarget(r *admin.Route) string {
 	return text
 }
 
-func ownResponseText(a *admin.OwnAnswer) string {
+func ownResponseText(a *admin.DirectResponse) string {
 	switch a.Kind {
 	case "redirect":
 		return fmt.Sprintf("redirect %d to %s", a.Status, a.To)
@@ -82,7 +82,7 @@ func ownResponseText(a *admin.OwnAnswer) string {
 	return fmt.Sprintf("%s, %d", a.Kind, a.Status)
 }
 
-func printRouteMatch(w io.Writer, a *admin.RouteAnswer) {
+func printRouteMatch(w io.Writer, a *admin.RouteMatch) {
 	printField(w, "route", a.Route)
 	printField(w, "service", a.Service)
 	printField(w, "because", a.ServiceReason)

@@ -78,7 +78,7 @@ func printServices(w io.Writer, list []admin.Service) {
 	fmt.Fprintln(w, "\nSERVICE\tNODE\tCAPACITY\tIN FLIGHT\tWAITING\tREFUSED")
 	for _, s := range list {
 		for _, c := range s.Capacity {
-			row(w, s.Name, c.Node, c.Requests, c.UnderWay, c.Waiting, c.Refused)
+			row(w, s.Name, c.Node, c.Requests, c.InFlight, c.Waiting, c.Refused)
 		}
 	}
 }

@@ -108,7 +108,7 @@ func printUsage(w io.Writer, items []admin.Usage) {
 		limit := number(u.Limit) + "/" + cmp.Or(u.Per, u.Window.String())
 		cells := []any{u.Policy, orDash(u.Tier), limit, number(u.Used), number(u.Remaining), relativeTime(u.Reset)}
 		if u.Concurrent > 0 {
-			cells = append(cells, fmt.Sprintf("%d of %d", u.UnderWay, u.Concurrent))
+			cells = append(cells, fmt.Sprintf("%d of %d", u.InFlight, u.Concurrent))
 		} else if bounded {
 			cells = append(cells, "-")
 		}

@@ -106,8 +106,8 @@ type Location struct {
 // BackendTLS is what a BackendTLSPolicy and a Gateway add to the TLS settings of a service. It is comparable, because
 // an endpoint keeps its connections only while these settings stay the same.
 type BackendTLS struct {
-	Authorities string // PEM; "": the system's
-	Names       string // DNS names and URIs, one on each line, of which the server must have one; "": the server name
-	Cert        string // PEM; "": sluice presents none
-	Key         Secret
+	CAs   string // PEM; "": the system's
+	Names string // DNS names and URIs, one on each line, of which the server must have one; "": the server name
+	Cert  string // PEM; "": sluice presents none
+	Key   Secret
 }

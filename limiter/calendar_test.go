@@ -169,7 +169,7 @@ func TestACalendarQuotaSurvivesRestartsAndUpgrades(t *testing.T) {
 	if err := h.Export(next.Import); err != nil {
 		t.Fatal(err)
 	}
-	h.Forward(next.Answer)
+	h.Forward(next.ServeForwarded)
 	fresh := monthly(t, 5, "") // the successor compiles its own rule
 	if d := next.ask(fresh, "acme", now); d.Remaining != 1 {
 		t.Errorf("the successor: %+v", d)

@@ -65,7 +65,7 @@ type Peers interface {
 // ClusterStats are the counters and the state of the authority.
 type ClusterStats struct {
 	Authority string `json:"authority"` // local, redis, home (owner nodes); none while there is none
-	Epoch     uint64 `json:"epoch"`     // the ID of the term
+	TermID    uint64 `json:"epoch"`     // the ID of the term
 	Ready     bool   `json:"ready"`     // the authority answers and grants
 	Joined    bool   `json:"-"`         // see lease.Node.Joined
 	Fenced    bool   `json:"fenced"`    // tokens of the authority may not be spent

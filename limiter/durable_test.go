@@ -356,7 +356,7 @@ func TestHandoverOfDurableBuckets(t *testing.T) {
 	if err := next.Persist(ctx); err != nil {
 		t.Fatal(err)
 	}
-	h.Forward(next.Answer)
+	h.Forward(next.ServeForwarded)
 	known(p.crash(), 300)
 	spend(next, 100)
 	spend(p.testLimiter, 50) // a last connection of the predecessor

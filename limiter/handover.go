@@ -14,7 +14,7 @@ import (
 //	predecessor                                successor
 //	BeginHandover   decisions wait
 //	Export          takes every bucket out ──▶ Import   into a limiter without traffic
-//	Forward         the successor decides, ──▶ Answer   beside its own decisions
+//	Forward         the successor decides, ──▶ ServeForwarded, beside its own decisions
 //	                or
 //	Resume          the successor failed:
 //	                the buckets come back

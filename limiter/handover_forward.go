@@ -34,8 +34,8 @@ const (
 	requestSettle = 's'
 )
 
-// Answer takes a decision for a connection of the predecessor: it is the other side of [Handover.Forward].
-func (l *Limiter) Answer(request []byte) ([]byte, error) {
+// ServeForwarded takes a decision for a connection of the predecessor: it is the other side of [Handover.Forward].
+func (l *Limiter) ServeForwarded(request []byte) ([]byte, error) {
 	r := reader{fields.Of(request)}
 	var charges [MaxCharges]Charge
 	n := int(r.Byte())

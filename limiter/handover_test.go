@@ -23,7 +23,7 @@ func successor(t testing.TB, w *Limiter, o Options) *Limiter {
 	if err := h.Export(next.Import); err != nil {
 		t.Fatal(err)
 	}
-	h.Forward(next.Answer)
+	h.Forward(next.ServeForwarded)
 	return next
 }
 
@@ -268,7 +268,7 @@ func FuzzImport(f *testing.F) {
 		if l.Import(b) == nil { // then it can also be exported
 			successor(t, l, Options{MaxKeys: 100, MaxAddresses: 100})
 		}
-		_, _ = New(Options{}).Answer(b)
+		_, _ = New(Options{}).ServeForwarded(b)
 		var d Decision
 		if parseResponse(b, 1, &d) == nil && d.Tightest != 0 {
 			t.Errorf("%+v", d)

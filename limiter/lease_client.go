@@ -233,7 +233,7 @@ func (c *leaseClient) publish() {
 		fenceNS: c.node.FenceNS(), roundTrip: c.node.RoundTrip(),
 	})
 	s := &ClusterStats{
-		Authority: c.node.Authority(), Epoch: c.node.TermID(), Ready: c.node.Ready(now), Joined: c.node.Joined(),
+		Authority: c.node.Authority(), TermID: c.node.TermID(), Ready: c.node.Ready(now), Joined: c.node.Joined(),
 		Fenced: c.fenced(here) || c.node.OnOwnShare(), Keys: c.node.Leases(),
 		Tables: c.node.Tables(), Overadmission: c.node.Overadmission(), RedisUp: c.node.RedisUp(), Counts: c.node.Counts(),
 		Garbled: c.garbled.Load(), Dropped: c.dropped.Load(),
@@ -242,8 +242,8 @@ func (c *leaseClient) publish() {
 		s.RedisLatency = c.redis.Latency()
 		s.RedisTrouble = c.redis.Trouble()
 	}
-	if was := c.state.Load(); was.Authority != s.Authority || was.Epoch != s.Epoch {
-		c.options.Logger.Info("limits have another authority", "authority", s.Authority, "epoch", s.Epoch)
+	if was := c.state.Load(); was.Authority != s.Authority || was.TermID != s.TermID {
+		c.options.Logger.Info("limits have another authority", "authority", s.Authority, "epoch", s.TermID)
 	}
 	c.state.Store(s)
 }

@@ -305,8 +305,8 @@ func TestALostRedisIsToldWhatWasUsed(t *testing.T) {
 	spend(nodes[1], 30)
 	s.Flush()
 	for _, n := range nodes {
-		termID := n.Stats().Cluster.Epoch
-		n.await(t, func() bool { return n.Stats().Cluster.Epoch > 1<<16 && n.Ready() })
+		termID := n.Stats().Cluster.TermID
+		n.await(t, func() bool { return n.Stats().Cluster.TermID > 1<<16 && n.Ready() })
 		if termID == 0 {
 			t.Fatal("no term")
 		}

@@ -25,6 +25,7 @@ import (
 	"sluice/node/upgrade"
 	"sluice/node/view"
 	"sluice/proxy"
+	"sluice/proxy/firewall"
 	"sluice/proxy/upstream"
 	"sluice/store"
 	"sluice/telemetry"
@@ -104,7 +105,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		idleGrace: stopIdleGrace, joined: make(chan struct{}),
 	}
 
-	ruleSet := proxy.BeginRuleSet(doc)
+	ruleSet := firewall.BeginRuleSet(doc)
 
 	// Logs, metrics, health.
 	a.health = new(telemetry.Health)
@@ -219,7 +220,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("usage", a.runMeter, 5*time.Second), // stops after the last request
 		{"admin", a.startAdmin, a.stopAdmin, 2 * time.Second},
 		background("predecessor", func(ctx context.Context) error {
-			return chain.ServePredecessor(ctx, a.logins.Store.AnswerPredecessor(a.limits.Answer), a.parts(), log)
+			return chain.ServePredecessor(ctx, a.logins.Store.HandlePredecessor(a.limits.ServeForwarded), a.parts(), log)
 		}, time.Second),
 		{"proxy", a.startProxy, a.drain, 0},                 // it has its own limit, node.drain_timeout
 		background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy responds to challenges

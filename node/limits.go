@@ -140,7 +140,7 @@ func (a *app) watchLimits(ctx context.Context) error {
 // limitsTrouble returns why the authority does not grant tokens, or nil.
 func limitsTrouble(s limiter.ClusterStats) error {
 	switch {
-	case s.Fenced && s.Epoch != 0:
+	case s.Fenced && s.TermID != 0:
 		return errors.New("this node reaches neither Redis nor a majority of the cluster")
 	case s.Authority == "none":
 		return errors.New("no authority of limits is known: neither Redis nor a majority of the cluster responds")

@@ -86,8 +86,8 @@ func (a *app) collectLimits(emit telemetry.Emit) {
 	if !a.limits.Shared() {
 		return
 	}
-	emit("sluice_limit_term", float64(s.Epoch))
-	emit("sluice_limit_epoch", float64(s.Epoch))
+	emit("sluice_limit_term", float64(s.TermID))
+	emit("sluice_limit_epoch", float64(s.TermID))
 	emit("sluice_limit_fenced", number(s.Fenced))
 	emit("sluice_limit_overadmission_ratio", s.Overadmission)
 	emit("sluice_limit_share_total", float64(s.Lent))

@@ -20,9 +20,9 @@ func (a *app) newLogins(doc *conf.Document) (s *login.Service, err error) {
 		Successor: a.chain.HasPredecessor(), Watch: func(ctx context.Context) { a.gateway.EndBarredSessions(ctx) },
 	}
 	if doc.Cluster != nil {
-		o.Peers = sessionPeers{member.AddTopic(a.gossip, query.Options[session.Question, session.Answer]{
+		o.Peers = sessionPeers{member.AddTopic(a.gossip, query.Options[session.Request, session.Response]{
 			Name: "sessions", Timeout: 2 * time.Second, // a busy member must not count as one that is gone
-			Local: func(ctx context.Context, q *session.Question) *session.Answer { return s.Store.Answer(ctx, q) },
+			Local: func(ctx context.Context, r *session.Request) *session.Response { return s.Store.Handle(ctx, r) },
 		})}
 	}
 	s.Store, err = session.New(o)
@@ -31,7 +31,7 @@ func (a *app) newLogins(doc *conf.Document) (s *login.Service, err error) {
 
 // sessionPeers implements [session.Peers].
 type sessionPeers struct {
-	topic *query.Topic[session.Question, session.Answer]
+	topic *query.Topic[session.Request, session.Response]
 }
 
 func (p sessionPeers) Names() (names []string) {
@@ -41,7 +41,7 @@ func (p sessionPeers) Names() (names []string) {
 	return names
 }
 
-func (p sessionPeers) Ask(ctx context.Context, name string, q *session.Question) *session.Answer {
+func (p sessionPeers) Ask(ctx context.Context, name string, q *session.Request) *session.Response {
 	a, _ := p.topic.AskByName(ctx, name, q) // its only error is that there is no response
 	return a
 }

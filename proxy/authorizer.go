@@ -151,8 +151,8 @@ func (req *request) check(a *authorizer, about *authz.Request) *authz.Result {
 	req.transferTime += outcome.Took
 	d := &req.decided.Decision
 	d.Authorizer = a.Name
-	d.Answer, d.Status = outcome.Verdict, outcome.Status
-	d.Kept = outcome.Cached
+	d.Verdict, d.Status = outcome.Verdict, outcome.Status
+	d.Cached = outcome.Cached
 	d.Took += outcome.Took
 	return outcome.Result
 }

@@ -127,7 +127,7 @@ func (g *Gateway) Capacities() (out map[string]inflight.Stats) {
 func (g *Gateway) CollectCapacities(emit telemetry.Emit) {
 	for name, s := range g.Capacities() {
 		emit("sluice_capacity", float64(s.Capacity), name)
-		emit("sluice_capacity_used", float64(s.UnderWay), name)
+		emit("sluice_capacity_used", float64(s.InFlight), name)
 		emit("sluice_capacity_waiting", float64(s.Waiting), name)
 		emit("sluice_capacity_refused_total", float64(s.Full), name, "full")
 		emit("sluice_capacity_refused_total", float64(s.Late), name, "late")

@@ -33,8 +33,8 @@
 //
 // # What it does not do
 //
-// It does not verify tokens, count requests or open connections: auth, limiter and upstream do. It does not access
-// the database or the cluster.
+// It does not verify tokens, count requests or open connections: auth, limiter and upstream do. Bodies belong to package
+// body, and features to firewall, transform, weblogin, authz and meter. It does not access the database or the cluster.
 //
 // Sources: RFC 9110, RFC 9112, RFC 7239 (Forwarded), RFC 9457 (problem details), RFC 6750 (bearer tokens), the
 // Fetch standard (CORS), W3C Trace Context, draft-ietf-httpapi-ratelimit-headers.

@@ -20,7 +20,7 @@ type Bucket struct {
 	limiter.RuleKey
 
 	Concurrent int64 // most requests in flight at this node; 0: any number
-	UnderWay   int64 // those of now
+	InFlight   int64 // those of now
 }
 
 // requestOf returns a request of the tenant at this moment, with a credential of that tier. The operators'
@@ -37,7 +37,7 @@ func (g *Gateway) newBucket(req *request, p *rateLimit, name string) Bucket {
 	b := Bucket{Name: p.name, Per: p.period, Unit: p.unit}
 	b.Rule, b.Key = rule, g.deps.Limiter.KeyString(rule, name)
 	if l := req.concurrencyOf(p); l != nil {
-		b.Concurrent, b.UnderWay = l.most, g.inFlight.UnderWay(b.Key[0])
+		b.Concurrent, b.InFlight = l.most, g.inFlight.InFlight(b.Key[0])
 	}
 	return b
 }

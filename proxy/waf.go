@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"sluice/conf"
 	"sluice/proxy/body"
 	"sluice/proxy/firewall"
 	"sluice/telemetry"
@@ -161,6 +160,3 @@ func (g *Gateway) CheckExclusion(rule int, tag string) error {
 func (g *Gateway) ReplayRefused(id string) *firewall.Replay {
 	return g.firewall.Replay(&g.live().firewall, id)
 }
-
-// BeginRuleSet is [firewall.BeginRuleSet].
-func BeginRuleSet(doc *conf.Document) *firewall.EarlyRuleSet { return firewall.BeginRuleSet(doc) }

@@ -16,10 +16,10 @@ type UsageEvent struct {
 	Due  int64 // when it is to be sent, in Unix seconds
 }
 
-// ClaimExport makes owner the one process that sends the events of an export until a time, unless another one is it
+// LockExport makes owner the one process that sends the events of an export until a time, unless another one is it
 // now. It returns the time that was last passed to SealEvents. From the first call on, folded usage is queued for the
 // export.
-func (s *Store) ClaimExport(
+func (s *Store) LockExport(
 	ctx context.Context, export, owner string, now, until time.Time,
 ) (owns bool, sealed int64, err error) {
 	err = s.inUsageTransaction(ctx, func(tx *txn) {

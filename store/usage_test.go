@@ -178,7 +178,7 @@ func TestUsageIsCopiedOnce(t *testing.T) {
 		addUsage(t, own, 1, used("acme", november, 1), used("acme", november+usage.Hour, 1), used("acme", november+day, 10))
 		must(t, own.FoldUsage(ctx, time.UTC))
 		must(t, own.PruneUsage(ctx, november+day, 0, 0))
-		_, _, err := own.ClaimExport(ctx, "billing", "w", now, now)
+		_, _, err := own.LockExport(ctx, "billing", "w", now, now)
 		must(t, err)
 		last := UsageBatch{Writer: "x", Number: 1, Cells: []usage.Cell{used("acme", now.Unix(), 100)}, Through: now.Unix()}
 		for _, run := range []struct{ state, want string }{

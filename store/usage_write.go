@@ -128,8 +128,8 @@ func (s *Store) CloseUsage(ctx context.Context, until int64) error {
 	return err
 }
 
-// ClaimFold reports whether the caller is the first to ask since interval has passed. So nodes take turns.
-func (s *Store) ClaimFold(ctx context.Context, now time.Time, interval time.Duration) (bool, error) {
+// LockFold reports whether the caller is the first to ask since interval has passed. So nodes take turns.
+func (s *Store) LockFold(ctx context.Context, now time.Time, interval time.Duration) (bool, error) {
 	changed, err := s.exec(ctx, "UPDATE usage_state SET folded = $1 WHERE folded <= $2 OR folded > $3",
 		now.Unix(), now.Add(-interval).Unix(), now.Add(interval).Unix())
 	return changed > 0, err

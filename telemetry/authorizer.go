@@ -34,11 +34,11 @@ func (m *Metrics) Authorizer(name string) *AuthorizerMetrics {
 	return h
 }
 
-// Asked counts a request to the authorizer.
-func (m *AuthorizerMetrics) Asked(v Verdict, took time.Duration) {
+// Requested counts a request to the authorizer.
+func (m *AuthorizerMetrics) Requested(v Verdict, took time.Duration) {
 	m.fromService[v].Add(1)
 	m.seconds.Add(uint64(max(took, 0)))
 }
 
-// Kept counts a response from the cache.
-func (m *AuthorizerMetrics) Kept(v Verdict) { m.fromCache[v].Add(1) }
+// CacheHit counts a response from the cache.
+func (m *AuthorizerMetrics) CacheHit(v Verdict) { m.fromCache[v].Add(1) }

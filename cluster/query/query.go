@@ -41,22 +41,22 @@ type Options[Q, A any] struct {
 	Timeout time.Duration
 
 	// Encode and Decode are for topics that are older than requests in JSON. The kind is the first byte of the
-	// message. Decode returns nil for what is not a request. AnswerKind is the kind of responses.
-	Encode     func(*Q) (kind byte, text []byte)
-	Decode     func(kind byte, text []byte) *Q
-	AnswerKind byte
+	// message. Decode returns nil for what is not a request. ResponseKind is the kind of responses.
+	Encode       func(*Q) (kind byte, text []byte)
+	Decode       func(kind byte, text []byte) *Q
+	ResponseKind byte
 }
 
 // These are the usual first bytes of a message. The number of the request follows.
 const (
-	Question = 'q'
-	Answer   = 'a'
+	KindRequest  = 'q'
+	KindResponse = 'a'
 
 	head = 9
 )
 
-// ErrNoAnswer is returned when a member has not responded in time.
-var ErrNoAnswer = errors.New("no answer")
+// ErrNoResponse is returned when a member has not responded in time.
+var ErrNoResponse = errors.New("no answer")
 
 // Topic lets nodes send each other a request Q, with a response A. It has no goroutine of its own and is safe for
 // concurrent use. Until it is attached to a member, it knows only this node.
@@ -83,16 +83,16 @@ func New[Q, A any](o Options[Q, A]) *Topic[Q, A] {
 	if o.Encode == nil {
 		o.Encode = encodeJSON[Q]
 		o.Decode = decodeJSON[Q]
-		o.AnswerKind = Answer
+		o.ResponseKind = KindResponse
 	}
 	return &Topic[Q, A]{o: o, pending: map[uint64]*pending{}}
 }
 
-func encodeJSON[Q any](q *Q) (kind byte, text []byte) { return Question, must.JSON(q) }
+func encodeJSON[Q any](q *Q) (kind byte, text []byte) { return KindRequest, must.JSON(q) }
 
 func decodeJSON[Q any](kind byte, text []byte) *Q {
 	q := new(Q)
-	if kind != Question || json.Unmarshal(text, q) != nil { // it comes from another version
+	if kind != KindRequest || json.Unmarshal(text, q) != nil { // it comes from another version
 		return nil
 	}
 	return q
@@ -134,7 +134,7 @@ func (t *Topic[Q, A]) AskOne(ctx context.Context, m cluster.Member, q *Q) (*A, e
 	if a := responses[m.Name]; a != nil {
 		return a, nil
 	}
-	return nil, ErrNoAnswer
+	return nil, ErrNoResponse
 }
 
 // AskByName is AskOne for the member with this name, if it is one of [Topic.Others].
@@ -144,7 +144,7 @@ func (t *Topic[Q, A]) AskByName(ctx context.Context, name string, q *Q) (*A, err
 			return t.AskOne(ctx, m, q)
 		}
 	}
-	return nil, ErrNoAnswer
+	return nil, ErrNoResponse
 }
 
 // ExchangeTime returns [cluster.Node.ExchangeTime] for the member with this name, or 0 if it is none of [Topic.Others].
@@ -215,7 +215,7 @@ func (t *Topic[Q, A]) receive(topic *cluster.Topic, from cluster.NodeID, message
 		return
 	}
 	number, text := binary.BigEndian.Uint64(message[1:]), message[head:]
-	if message[0] == t.o.AnswerKind {
+	if message[0] == t.o.ResponseKind {
 		t.take(number, from, text)
 		return
 	}
@@ -231,7 +231,7 @@ func (t *Topic[Q, A]) receive(topic *cluster.Topic, from cluster.NodeID, message
 	}
 	if response, err := json.Marshal(a); err == nil {
 		// After a failure the asking node reports this one as missing.
-		_ = topic.SendReliable(from, encodeMessage(t.o.AnswerKind, number, response))
+		_ = topic.SendReliable(from, encodeMessage(t.o.ResponseKind, number, response))
 	}
 }
 

@@ -138,8 +138,8 @@ func TestTheMessagesOfReleasedVersions(t *testing.T) {
 	if q := topic.o.Decode('q', []byte(`{"Window":7,"Later":true}`)); q == nil || q.Window != 7 {
 		t.Errorf("a request with a new field: %v", q)
 	}
-	if topic.o.AnswerKind != 'a' {
-		t.Errorf("responses begin with %q", topic.o.AnswerKind)
+	if topic.o.ResponseKind != 'a' {
+		t.Errorf("responses begin with %q", topic.o.ResponseKind)
 	}
 }
 

@@ -89,7 +89,7 @@ func closeIfWider(e *Route, later []*Route) {
 			continue
 		}
 		both, _ := meet(&e.Value, &other.Value)
-		if specific(&e.Value, &other.Value) <= 0 || e.answers(both.Path) {
+		if specific(&e.Value, &other.Value) <= 0 || e.mayMatch(both.Path) {
 			Close(e, e.From, "its pattern also matches requests that "+other.From.String()+" protects")
 		}
 	}

@@ -63,7 +63,7 @@ func shadows(earlier, later *Route) bool {
 	if earlier.Off || later.Off {
 		return false
 	}
-	return covers(&earlier.Value, &later.Value) && earlier.answers(later.Value.Path)
+	return covers(&earlier.Value, &later.Value) && earlier.mayMatch(later.Value.Path)
 }
 
 // arrangement is the state of [Arrange].
@@ -95,7 +95,7 @@ func (a *arrangement) keepOrder(first, second ranked) {
 		return
 	}
 	both, ok := meet(&first.Value, &second.Value)
-	if !ok || specific(&first.Value, &second.Value) <= 0 || !first.answers(both.Path) {
+	if !ok || specific(&first.Value, &second.Value) <= 0 || !first.mayMatch(both.Path) {
 		return // sluice takes the first one, too, or the first one does not match
 	}
 	same := slices.IndexFunc(a.routes, func(r ranked) bool { return !r.Off && equivalent(&r.Value, &both) })
@@ -249,8 +249,8 @@ func substitute(e *Route, earlier, later []*Route) *Route {
 	return last
 }
 
-// answers reports whether the source's expression matches some of the paths of a pattern.
-func (e *Element[T]) answers(pattern string) bool {
+// mayMatch reports whether the source's expression matches some of the paths of a pattern.
+func (e *Element[T]) mayMatch(pattern string) bool {
 	return e.Matches == nil || MayMatch(e.Matches, pattern)
 }
 

@@ -38,8 +38,8 @@ type Post struct {
 // Response is the response of a receiver.
 type Response struct {
 	*http.Response
-	Body []byte // its beginning
-	Cut  error  // why that could not be read
+	Body    []byte // its beginning
+	ReadErr error  // why that could not be read
 }
 
 // Send sends the request with a [Client], and reads at most maxBytes of the response. The error does not contain
@@ -64,7 +64,7 @@ func (p Post) Send(ctx context.Context, transport http.RoundTripper, maxBytes in
 	}
 	defer got.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(got.Body, maxBytes))
-	return &Response{Response: got, Body: body, Cut: err}, nil
+	return &Response{Response: got, Body: body, ReadErr: err}, nil
 }
 
 // Hint returns what may be wrong when a receiver rejects a signed request with this status, or "". The

@@ -27,9 +27,9 @@ func (t *translation) readTLSPolicies() {
 			names = append(names, cmp.Or(name.Hostname, name.URI))
 		}
 		p.settings.Backend.Names = strings.Join(names, "\n")
-		p.settings.Backend.Authorities, p.unresolved = t.caBundle(p.key, v.CACertificateRefs, "InvalidKind")
+		p.settings.Backend.CAs, p.unresolved = t.caBundle(p.key, v.CACertificateRefs, "InvalidKind")
 		switch {
-		case len(v.CACertificateRefs) > 0 && p.settings.Backend.Authorities == "":
+		case len(v.CACertificateRefs) > 0 && p.settings.Backend.CAs == "":
 			p.refused = &fault{"NoValidCACertificate", p.unresolved.message}
 		case len(v.CACertificateRefs) == 0 && v.WellKnownCACertificates != "System":
 			p.refused = faultf("Invalid", "of wellKnownCACertificates, only System is supported")

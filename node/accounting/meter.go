@@ -254,7 +254,7 @@ func (m *Meter) upkeep(ctx context.Context, now time.Time) error {
 			return err
 		}
 	}
-	if turn, err := m.store.ClaimFold(ctx, now, foldInterval); !turn {
+	if turn, err := m.store.LockFold(ctx, now, foldInterval); !turn {
 		return err
 	}
 	if err := m.store.FoldUsage(ctx, zone); err != nil {

@@ -16,8 +16,8 @@ import (
 
 // useBackendTLS adds to a configuration what objects of the Gateway API say about connections to a backend.
 func useBackendTLS(c *tls.Config, b conf.BackendTLS) (err error) {
-	if b.Authorities != "" {
-		if c.RootCAs, err = pemtext.Pool("ca.crt", []byte(b.Authorities)); err != nil {
+	if b.CAs != "" {
+		if c.RootCAs, err = pemtext.Pool("ca.crt", []byte(b.CAs)); err != nil {
 			return err
 		}
 	}

@@ -18,8 +18,8 @@ func TestABackendNeedsAKnownCAAndOneOfTheNames(t *testing.T) {
 		backend conf.BackendTLS
 		refused bool
 	}{
-		"one of the names": {conf.BackendTLS{Authorities: ca, Names: "a.test\nexample.com"}, false},
-		"other names":      {conf.BackendTLS{Authorities: ca, Names: "a.test"}, true},
+		"one of the names": {conf.BackendTLS{CAs: ca, Names: "a.test\nexample.com"}, false},
+		"other names":      {conf.BackendTLS{CAs: ca, Names: "a.test"}, true},
 		"unknown CA":       {conf.BackendTLS{Names: "example.com"}, true},
 	} {
 		config := &tls.Config{ServerName: "sni.test"}

@@ -61,7 +61,7 @@ func (v *Cluster) askAbout(ctx context.Context, m cluster.Member, kind byte, k l
 // allocationsAt asks the node that has the allocation table of k. keeper is the id of its limiter, which may differ
 // from that of the member after an upgrade.
 func (v *Cluster) allocationsAt(ctx context.Context, owner uint64, k limiter.Key) (limiter.Allocations, error) {
-	h, err := limiter.Allocations{Authority: "home", Owner: owner}, query.ErrNoAnswer
+	h, err := limiter.Allocations{Authority: "home", Owner: owner}, query.ErrNoResponse
 	if m, ok := memberOf(v.topic.Others(), owner); ok {
 		err = v.askAbout(ctx, m, askAllocations, k, &h)
 	}

@@ -54,7 +54,7 @@ func NewCluster(d *Deps) *Cluster {
 	v := &Cluster{Membership: d.Member, d: d}
 	v.topic = member.AddTopic(d.Member, query.Options[allocationRequest, json.RawMessage]{
 		Name: allocationsTopic, Timeout: quotaQueryTimeout, Local: v.respondAbout,
-		Encode: encodeAllocationRequest, Decode: decodeAllocationRequest, AnswerKind: allocationResponse,
+		Encode: encodeAllocationRequest, Decode: decodeAllocationRequest, ResponseKind: allocationResponse,
 	})
 	return v
 }
@@ -97,9 +97,9 @@ func (v *Cluster) fill(s *admin.ClusterStatus, n *cluster.Node) {
 func (v *Cluster) limits() admin.LimitsStatus {
 	c := v.d.Limits.Stats().Cluster
 	s := admin.LimitsStatus{
-		Authority: c.Authority, Term: c.Epoch, Ready: c.Ready, Fenced: c.Fenced, Keys: c.Keys, Tables: c.Tables,
+		Authority: c.Authority, Term: c.TermID, Ready: c.Ready, Fenced: c.Fenced, Keys: c.Keys, Tables: c.Tables,
 		Takes: c.Takes, Reports: c.Reports, Recalls: c.Recalls, Reclaims: c.Reclaimed,
-		Epoch: c.Epoch, TablesAlias: c.Tables,
+		Epoch: c.TermID, TablesAlias: c.Tables,
 	}
 	if r := v.d.Config.Redis; r != nil {
 		s.Redis = &admin.RedisStatus{

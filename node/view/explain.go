@@ -31,11 +31,11 @@ func NewExplainer(d *Deps) *Explainer {
 	x := &Explainer{d: d}
 	x.LogNodes = newLogNodes(d.Config.Node.Name, x.source, d.Member)
 	x.topic = member.AddTopic(d.Member, query.Options[string, json.RawMessage]{
-		Name: explainTopic, Local: x.respond, AnswerKind: query.Answer,
+		Name: explainTopic, Local: x.respond, ResponseKind: query.KindResponse,
 		// The id is sent as it is, not as JSON.
-		Encode: func(id *string) (kind byte, text []byte) { return query.Question, []byte(*id) },
+		Encode: func(id *string) (kind byte, text []byte) { return query.KindRequest, []byte(*id) },
 		Decode: func(kind byte, text []byte) *string {
-			if kind != query.Question {
+			if kind != query.KindRequest {
 				return nil
 			}
 			return new(string(text))

@@ -113,7 +113,7 @@ func (v *Cluster) usage(ctx context.Context, q proxy.Bucket) admin.Usage {
 	u := admin.Usage{
 		Policy: q.Name, Tier: q.Tier, Scope: admin.ScopeNode, Limit: here.Limit, Used: here.Used, Remaining: here.Remaining,
 		Window: conf.Duration(q.Rule.Window()), Nodes: []admin.NodeUsage{},
-		Concurrent: q.Concurrent, UnderWay: q.UnderWay, Unit: q.Unit.Name, Decimals: q.Unit.Decimals,
+		Concurrent: q.Concurrent, InFlight: q.InFlight, Unit: q.Unit.Name, Decimals: q.Unit.Decimals,
 	}
 	if q.Per.Calendar() {
 		u.Per = q.Per.String()

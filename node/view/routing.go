@@ -97,7 +97,7 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 		Deny: conf.NetPrefixes(c.IP.Deny), Allow: conf.NetPrefixes(c.IP.Allow),
 		TimeoutMS: milliseconds(cmp.Or(c.Timeout, doc.Services[c.Service].Timeout.Request).Std()),
 	}
-	out.Answer = ownAnswer(c)
+	out.Answer = directResponse(c)
 	if c.RefusesEverybody() {
 		out.Auth = "none"
 		out.Require = nil
@@ -137,17 +137,17 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	return out
 }
 
-// ownAnswer returns the response that the gateway sends in place of a service, or nil.
-func ownAnswer(c *conf.Route) *admin.OwnAnswer {
+// directResponse returns the response that the gateway sends in place of a service, or nil.
+func directResponse(c *conf.Route) *admin.DirectResponse {
 	switch {
 	case c.Maintained != nil:
 		after := c.Maintained.RetryAfter.Std().Seconds()
-		return &admin.OwnAnswer{Kind: "maintenance", Status: http.StatusServiceUnavailable, RetryAfter: after}
+		return &admin.DirectResponse{Kind: "maintenance", Status: http.StatusServiceUnavailable, RetryAfter: after}
 	case c.Redirect != nil:
 		status, _ := strconv.Atoi(c.Redirect.Status) // conf has checked it
-		return &admin.OwnAnswer{Kind: "redirect", Status: status, To: c.Redirect.To}
+		return &admin.DirectResponse{Kind: "redirect", Status: status, To: c.Redirect.To}
 	case c.Respond != nil:
-		return &admin.OwnAnswer{Kind: "respond", Status: c.Respond.Status}
+		return &admin.DirectResponse{Kind: "respond", Status: c.Respond.Status}
 	}
 	return nil
 }
@@ -171,17 +171,17 @@ func used(names map[string]bool) []string {
 }
 
 // Which implements admin.Routing.
-func (r *Routing) Which(q *admin.RouteQuery) admin.RouteAnswer {
+func (r *Routing) Which(q *admin.RouteQuery) admin.RouteMatch {
 	w := r.d.Gateway.FindRoute((*proxy.RouteQuery)(q))
 	doc := w.Document
-	a := admin.RouteAnswer{
+	a := admin.RouteMatch{
 		Path: w.Path, Tier: w.Tier, Service: w.Service, ServiceReason: w.Because, Status: w.Status, Reason: w.Reason,
 		Items: []admin.RouteVerdict{},
 	}
 	if w.Index >= 0 {
 		a.Route = doc.Routes[w.Index].Name
 		if w.Status == 0 {
-			a.Answer = ownAnswer(&doc.Routes[w.Index])
+			a.Answer = directResponse(&doc.Routes[w.Index])
 		}
 	}
 	for _, v := range w.Verdicts {
@@ -223,7 +223,7 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 		for _, node := range nodes {
 			if c, ok := responses[node].Capacities[name]; ok {
 				one.Capacity = append(one.Capacity, admin.CapacitySeen{
-					Node: node, Requests: c.Capacity, UnderWay: c.UnderWay, Waiting: c.Waiting, Refused: c.Full + c.Late,
+					Node: node, Requests: c.Capacity, InFlight: c.InFlight, Waiting: c.Waiting, Refused: c.Full + c.Late,
 				})
 			}
 			for _, reported := range responses[node].Services {

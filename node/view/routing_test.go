@@ -33,10 +33,10 @@ routes:
 	} {
 		r := routeOf(doc, i)
 		text, err := json.Marshal(struct {
-			Answer   *admin.OwnAnswer `json:"answer,omitempty"`
-			Request  []string         `json:"request_changes,omitempty"`
-			Response []string         `json:"response_changes,omitempty"`
-			Compress bool             `json:"compress,omitempty"`
+			Answer   *admin.DirectResponse `json:"answer,omitempty"`
+			Request  []string              `json:"request_changes,omitempty"`
+			Response []string              `json:"response_changes,omitempty"`
+			Compress bool                  `json:"compress,omitempty"`
 		}{r.Answer, r.RequestChanges, r.ResponseChanges, r.Compress})
 		if err != nil || string(text) != "{"+want {
 			t.Errorf("%s: %s, %v, want %s", r.Name, text, err, want)

@@ -71,7 +71,7 @@ func (a *Authorizer) Check(ctx context.Context, r *Request, writeHeader func(htt
 	if caches {
 		key = a.Key(r, x.header, r.CacheKey...)
 		if result := a.cache.Get(key, r.Start); result != nil {
-			a.Metrics.Kept(result.Verdict)
+			a.Metrics.CacheHit(result.Verdict)
 			return Outcome{Result: result, Cached: true}
 		}
 	}
@@ -85,7 +85,7 @@ func (a *Authorizer) Check(ctx context.Context, r *Request, writeHeader func(htt
 			return Outcome{Result: result, Took: took}
 		}
 	}
-	a.Metrics.Asked(result.Verdict, took)
+	a.Metrics.Requested(result.Verdict, took)
 	if result.Verdict == telemetry.Failed {
 		a.failures.last.Store(&failure{time.Now(), result.Cause})
 		a.failures.warnings.Warn(a.Log, "an authorizer fails, so its routes refuse requests",

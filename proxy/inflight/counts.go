@@ -61,8 +61,8 @@ func (c *Counts) add(key uint64, more, limit int64) *Count {
 // Release ends a request that Take has counted.
 func (c *Count) Release() { c.n.Add(-1) }
 
-// UnderWay returns the number of requests of the caller.
-func (c *Counts) UnderWay(key uint64) int64 {
+// InFlight returns the number of requests of the caller.
+func (c *Counts) InFlight(key uint64) int64 {
 	if count := c.buckets[key%numBuckets].first.Load().find(key); count != nil {
 		return max(0, count.n.Load())
 	}

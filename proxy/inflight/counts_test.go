@@ -20,7 +20,7 @@ func TestACallerHasAtMostItsLimit(t *testing.T) {
 		t.Error("another caller in the same bucket was rejected")
 	}
 	a.Release()
-	if n := counts.UnderWay(1); n != 1 {
+	if n := counts.InFlight(1); n != 1 {
 		t.Errorf("%d requests are in flight; want 1", n)
 	}
 	if c := counts.Take(1, 2); c == nil {
@@ -68,7 +68,7 @@ func TestCountsHoldUnderRaces(t *testing.T) {
 	}
 	wg.Wait()
 	for k := range running {
-		if n := counts.UnderWay(uint64(k * numBuckets)); n != 0 {
+		if n := counts.InFlight(uint64(k * numBuckets)); n != 0 {
 			t.Errorf("caller %d still has %d requests at the end", k, n)
 		}
 	}

@@ -270,7 +270,7 @@ func (p *Places) Leave(c *Count) {
 // Stats is the state of a service's places.
 type Stats struct {
 	Capacity int `json:"capacity"`
-	UnderWay int `json:"under_way"`
+	InFlight int `json:"under_way"`
 	Waiting  int `json:"waiting"`
 	// Rejected requests, since the places were made: because the queue was full, and after their time.
 	Full uint64 `json:"full"`
@@ -282,7 +282,7 @@ func (p *Places) Stats() Stats {
 	s := p.state.Load()
 	return Stats{
 		Capacity: int(p.capacity.Load()),
-		UnderWay: int(uint32(s)),
+		InFlight: int(uint32(s)),
 		Waiting:  int(s >> 32),
 		Full:     p.full.Load(),
 		Late:     p.late.Load(),

@@ -70,8 +70,8 @@ func (s *service) end(caller uint64) {
 
 func (s *service) want(inFlight, waiting int) {
 	s.t.Helper()
-	if is := s.Stats(); is.UnderWay != inFlight || is.Waiting != waiting {
-		s.t.Errorf("%d requests are in flight and %d wait; want %d and %d", is.UnderWay, is.Waiting, inFlight, waiting)
+	if is := s.Stats(); is.InFlight != inFlight || is.Waiting != waiting {
+		s.t.Errorf("%d requests are in flight and %d wait; want %d and %d", is.InFlight, is.Waiting, inFlight, waiting)
 	}
 }
 
@@ -261,11 +261,11 @@ func TestEveryoneIsServedInTurn(t *testing.T) {
 					}
 				}
 				is := s.Stats()
-				if is.UnderWay > places || is.Waiting > 0 && is.UnderWay < places {
-					t.Fatalf("seed %d, step %d: %d of %d places are taken while %d requests wait", seed, step, is.UnderWay, places, is.Waiting)
+				if is.InFlight > places || is.Waiting > 0 && is.InFlight < places {
+					t.Fatalf("seed %d, step %d: %d of %d places are taken while %d requests wait", seed, step, is.InFlight, places, is.Waiting)
 				}
 			}
-			for s.Stats().UnderWay > 0 {
+			for s.Stats().InFlight > 0 {
 				for caller, list := range s.leaving {
 					if len(list) > 0 {
 						s.end(caller)
@@ -333,7 +333,7 @@ func TestPlacesHoldUnderRaces(t *testing.T) {
 	if mostSeen > places {
 		t.Errorf("%d requests were in flight at once; want at most %d", mostSeen, places)
 	}
-	if is := p.Stats(); is.UnderWay != 0 || is.Waiting != 0 || len(p.waiting) != 0 {
-		t.Errorf("at the end, %d requests are in flight and %d wait; want none", is.UnderWay, is.Waiting)
+	if is := p.Stats(); is.InFlight != 0 || is.Waiting != 0 || len(p.waiting) != 0 {
+		t.Errorf("at the end, %d requests are in flight and %d wait; want none", is.InFlight, is.Waiting)
 	}
 }

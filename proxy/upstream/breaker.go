@@ -24,25 +24,26 @@ type breaker struct {
 
 // compileBreaker compiles the section breaker, or its other spelling eject. It returns nil if there is neither.
 func compileBreaker(c *conf.Service) *breaker {
-	if b := c.Breaker; b != nil {
+	b := c.CircuitBreaker()
+	if b == nil {
+		return nil
+	}
+	if b.EjectOnly {
 		return &breaker{
 			errors:  cmp.Or(b.Errors, 5),
-			openFor: cmp.Or(b.For.Std(), 5*time.Second),
-			outliers: &outlierRules{
-				share:    cmp.Or(float64(b.Failures), 0.25),
-				requests: cmp.Or(b.Requests, 20),
-				window:   cmp.Or(b.Window.Std(), 10*time.Second),
-			},
+			openFor: cmp.Or(b.For.Std(), 30*time.Second),
+			maxOpen: cmp.Or(float64(b.MaxOpen), 0.5),
 		}
 	}
-	if e := c.Eject; e != nil {
-		return &breaker{
-			errors:  cmp.Or(e.Errors, 5),
-			openFor: cmp.Or(e.For.Std(), 30*time.Second),
-			maxOpen: cmp.Or(float64(e.Max), 0.5),
-		}
+	return &breaker{
+		errors:  cmp.Or(b.Errors, 5),
+		openFor: cmp.Or(b.For.Std(), 5*time.Second),
+		outliers: &outlierRules{
+			share:    cmp.Or(float64(b.Failures), 0.25),
+			requests: cmp.Or(b.Requests, 20),
+			window:   cmp.Or(b.Window.Std(), 10*time.Second),
+		},
 	}
-	return nil
 }
 
 // hasBreaker reports whether circuits of the service can open. s may be nil.

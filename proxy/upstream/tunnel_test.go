@@ -111,7 +111,7 @@ func TestSwitchToAnotherProtocolIsMalformed(t *testing.T) {
 }
 
 // After a 101, the rest of a request body would be read as the other protocol.
-func TestUpgradeIsNotAskedForWithABodyUnderWay(t *testing.T) {
+func TestUpgradeIsNotAskedForWithABodyInFlight(t *testing.T) {
 	e := endpointOf(t, serve(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.Header.Get("Upgrade")) }))
 	for length, want := range map[int64]string{-1: "", 4: "websocket"} {
 		out := upgrade()

@@ -222,8 +222,8 @@ func (p *httpPush) post(ctx context.Context, lines []byte) (*response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if got.StatusCode/100 == 2 && got.Cut != nil {
-		return nil, got.Cut
+	if got.StatusCode/100 == 2 && got.ReadErr != nil {
+		return nil, got.ReadErr
 	}
 	resp := &response{status: got.StatusCode, hint: webhook.Hint(h, got.StatusCode), body: got.Body}
 	resp.retryAfter = retryAfter(got.Header, time.Now())

@@ -29,12 +29,12 @@ func (c *codec) request(r *telemetry.Record, j *Request) {
 	c.texts(uncut, &r.Service, &r.Upstream, &r.Address, &r.Origin)
 	c.texts(uncut, &r.TenantSource, &r.Tier, &r.Auth, &r.KeyID)
 	c.texts(uncut, &r.Limit, &r.LimitResult, &r.Zone, &r.EndedBy, &r.Unit)
-	c.texts(uncut, &j.ServiceReason, &j.UnknownTier, &d.Authorizer, (*string)(&d.Answer))
+	c.texts(uncut, &j.ServiceReason, &j.UnknownTier, &d.Authorizer, (*string)(&d.Verdict))
 	numbers(c, &r.Attempts, &r.Status, &d.Status)
 	numbers(c, &r.Duration, &r.Wait, &r.Overhead, &j.Queued, &d.Took)
 	numbers(c, &r.BytesIn, &r.BytesOut, &r.Remaining, &r.Cost)
 	numbers(c, &r.Decimals, (*uint8)(&r.ProxyMismatch.Kind))
-	c.flags(&r.Estimated, &d.Kept, &d.RuleHolds)
+	c.flags(&r.Estimated, &d.Cached, &d.RuleHolds)
 	for i := range length(c, &j.Charges) {
 		charge := &j.Charges[i]
 		c.texts(uncut, &charge.Name, &charge.Zone, &charge.Unit)

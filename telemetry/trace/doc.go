@@ -43,9 +43,9 @@ type Charge struct {
 // Decision is what the authorizer and the rule of a route said. Its texts are not a part of the request's buffers.
 type Decision struct {
 	Authorizer string            // "": none was asked
-	Answer     telemetry.Verdict // of the authorizer
+	Verdict    telemetry.Verdict // of the authorizer
 	Status     int               // of its response; 0: there was none
-	Kept       bool              // the response came from the cache
+	Cached     bool              // the response came from the cache
 	Took       time.Duration
 	Rule       string // as the configuration has it; "": none was evaluated
 	RuleHolds  bool

@@ -109,14 +109,14 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 func (d *Decision) notes() (notes []string) {
 	switch who := "the authorizer " + d.Authorizer; {
 	case d.Authorizer == "":
-	case d.Kept:
-		notes = append(notes, fmt.Sprintf("%s %s it, by an answer from the cache", who, d.Answer))
+	case d.Cached:
+		notes = append(notes, fmt.Sprintf("%s %s it, by an answer from the cache", who, d.Verdict))
 	case d.Status == 0:
 		notes = append(notes, fmt.Sprintf("%s gave no answer that can be used, after %.1f ms", who, millis(d.Took)))
-	case d.Answer == telemetry.Failed:
+	case d.Verdict == telemetry.Failed:
 		notes = append(notes, fmt.Sprintf("%s failed with %d, after %.1f ms", who, d.Status, millis(d.Took)))
 	default:
-		notes = append(notes, fmt.Sprintf("%s %s it with %d, after %.1f ms", who, d.Answer, d.Status, millis(d.Took)))
+		notes = append(notes, fmt.Sprintf("%s %s it with %d, after %.1f ms", who, d.Verdict, d.Status, millis(d.Took)))
 	}
 	switch {
 	case d.RuleHolds:

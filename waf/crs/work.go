@@ -7,7 +7,7 @@ import (
 )
 
 // UnpackPrice is the longest time for decompressing a byte, in nanoseconds. The worst case is a text of many small
-// blocks that bring their own tables and contain nothing (BenchmarkUnpack in package proxy).
+// blocks that bring their own tables and contain nothing (BenchmarkDecode in package proxy/body).
 const UnpackPrice = 150
 
 // readPrice returns the cost of reading a body, see DefaultWork. For a multipart form, it is little more than a

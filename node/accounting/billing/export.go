@@ -122,7 +122,7 @@ func (e *export) release() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if e.saveResults(ctx) == nil {
-		_, _, _ = e.Store.ClaimExport(ctx, e.name, e.Owner, e.now(), e.now()) // otherwise the lock expires
+		_, _, _ = e.Store.LockExport(ctx, e.name, e.Owner, e.now(), e.now()) // otherwise the lock expires
 	}
 }
 
@@ -133,7 +133,7 @@ func (e *export) step(ctx context.Context) error {
 			return err
 		}
 		now := e.now()
-		owns, sealed, err := e.Store.ClaimExport(ctx, e.name, e.Owner, now, now.Add(lockTTL))
+		owns, sealed, err := e.Store.LockExport(ctx, e.name, e.Owner, now, now.Add(lockTTL))
 		if err != nil || !owns {
 			e.waiting.Store(-1)
 			return err

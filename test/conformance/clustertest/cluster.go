@@ -142,7 +142,8 @@ func (c *Cluster) start(program string, args ...string) *exec.Cmd {
 	require.NoError(c.t, err)
 	defer log.Close()
 	cmd := exec.CommandContext(c.t.Context(), program, args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = c.dir, log, log
+	cmd.Dir = c.dir
+	cmd.Stdout, cmd.Stderr = log, log
 	require.NoError(c.t, cmd.Start())
 	c.tasks.Go(func() {
 		if err := cmd.Wait(); cmd.ProcessState.Exited() {
