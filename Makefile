@@ -30,9 +30,7 @@ help: ## List these targets.
 build: ## Build bin/sluice (static, with the recorded profile).
 	$(RELEASE) -o $(BIN)/sluice ./cmd/sluice
 
-# Inlines all calls of the profile, but only of short functions: see docs/performance.md.
-INLINING = -gcflags=all=-d=pgoinlinecdfthreshold=99.99,pgoinlinebudget=400
-RELEASE = CGO_ENABLED=0 GOFLAGS= $(GO) build -trimpath $(INLINING) -ldflags '$(LDFLAGS)'
+RELEASE = CGO_ENABLED=0 GOFLAGS= $(GO) build -trimpath -ldflags '$(LDFLAGS)'
 
 $(BIN)/sluice:
 	$(MAKE) build

@@ -13,7 +13,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG VERSION=dev
-RUN CGO_ENABLED=0 go build -trimpath -gcflags=all=-d=pgoinlinecdfthreshold=99.99,pgoinlinebudget=400 \
+RUN CGO_ENABLED=0 go build -trimpath \
     -ldflags "-s -w -X main.version=$VERSION" -o /out/sluice ./cmd/sluice && mkdir -m 0700 /out/data
 
 FROM scratch

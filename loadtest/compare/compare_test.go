@@ -176,11 +176,3 @@ func TestCommandNamesWhatChangesTheMeasurement(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
-
-func TestTheMeasuredGatewayIsBuiltLikeTheReleasedOnes(t *testing.T) {
-	for _, file := range []string{"../../Makefile", "../../deploy/container/Dockerfile"} {
-		if text, err := os.ReadFile(file); err != nil || !slices.Contains(strings.Fields(string(text)), inlining) {
-			t.Errorf("%s lacks %s (%v)", file, inlining, err)
-		}
-	}
-}

@@ -57,14 +57,11 @@ func versions() map[string]string {
 	return found
 }
 
-// inlining is INLINING of the Makefile.
-const inlining = "-gcflags=all=-d=pgoinlinecdfthreshold=99.99,pgoinlinebudget=400"
-
 // buildSluice builds the gateway from this tree as make build does. Call it from inside the module.
 func buildSluice(ctx context.Context, dir, name string, flags ...string) (string, error) {
 	say("building %s", name)
 	path := filepath.Join(dir, name)
-	args := append([]string{"build", "-trimpath", inlining, "-o", path}, flags...)
+	args := append([]string{"build", "-trimpath", "-o", path}, flags...)
 	cmd := exec.CommandContext(ctx, "go", append(args, "sluice/cmd/sluice")...)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
