@@ -6280,6 +6280,8 @@ export interface components {
             };
             /** @description With commas between several. Absent: any. */
             host?: string;
+            /** @description Plain requests are redirected to HTTPS. */
+            https_only?: boolean;
             limit?: {
                 burst?: components["schemas"]["Burst"];
                 /**
