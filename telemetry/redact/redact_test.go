@@ -2,9 +2,12 @@ package redact
 
 import (
 	"encoding/json"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 func mustNew(t testing.TB, o Options) *Redactor {
@@ -271,29 +274,32 @@ func TestACutBodyShowsNoHalfSecret(t *testing.T) {
 	s.Release()
 }
 
-// A client must not be able to keep a processor busy with a special path.
+// A client must not be able to keep a processor busy with a special path. The test reads the CPU time of its own thread,
+// which other work on the machine does not add to.
 func TestTimeGrowsNoFasterThanTheText(t *testing.T) {
 	r := mustNew(t, Options{})
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	cpuTime := func() time.Duration {
+		var now unix.Timespec
+		if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &now); err != nil {
+			t.Fatal(err)
+		}
+		return time.Duration(now.Nano())
+	}
 	least := func(unit string, n int) time.Duration {
 		text, took := []byte(strings.Repeat(unit, n/len(unit))), time.Hour
 		for range 5 {
-			began := time.Now()
+			began := cpuTime()
 			r.Text(nil, text)
-			took = min(took, time.Since(began))
+			took = min(took, cpuTime()-began)
 		}
 		return took
 	}
 	for _, unit := range []string{"_=", "4+", "/password", ":4", ".a4", "a%40", "1/DE", "key=", "SG.", "://", "eyJ`4.token1", "%2", "a@", "key='"} {
-		for try := 0; ; try++ {
-			// A text of 16 times the length takes 16 times as long, or 256 times if the time is quadratic.
-			short, long := least(unit, 4<<10), least(unit, 64<<10)
-			if long < 80*short {
-				break
-			}
-			if try == 10 {
-				t.Errorf("%q: %v for 4 KiB, %v for 64 KiB", unit, short, long)
-				break
-			}
+		// A text of 16 times the length takes 16 times as long, or 256 times if the time is quadratic.
+		if short, long := least(unit, 4<<10), least(unit, 64<<10); long >= 80*short {
+			t.Errorf("%q: %v for 4 KiB, %v for 64 KiB", unit, short, long)
 		}
 	}
 }
