@@ -15,11 +15,11 @@ func (g *Gateway) serveChallenge(req *request) *refusal {
 	if !ok || g.deps.Challenge == nil || req.r.TLS != nil || req.r.Method != http.MethodGet {
 		return nil
 	}
-	answer, ok := g.deps.Challenge(token)
+	proof, ok := g.deps.Challenge(token)
 	if !ok {
 		return nil
 	}
 	req.record.Route = challengePath + "*"
-	req.respondWithText(http.StatusOK, "application/octet-stream", []byte(answer))
+	req.respondWithText(http.StatusOK, "application/octet-stream", []byte(proof))
 	return responded
 }

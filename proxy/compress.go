@@ -12,7 +12,7 @@ import (
 	"sluice/wire/header"
 )
 
-// compression says which answers of a route are compressed.
+// compression says which responses of a route are compressed.
 type compression struct {
 	types   mediaTypes
 	minSize int64
@@ -56,7 +56,7 @@ func (g *Gateway) compressResponse(req *request, status int, h http.Header, leng
 		return
 	}
 	if req.field("Cookie") != nil && req.isForeignPage(req.cors) {
-		// A page that makes its visitor's browser ask, and sees how long the encrypted answers are, could guess
+		// A page that makes its visitor's browser ask, and sees how long the encrypted responses are, could guess
 		// what is in them (BREACH).
 		return
 	}

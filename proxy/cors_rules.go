@@ -55,7 +55,7 @@ func compileCORS(c *conf.CORS) *cors {
 	return p
 }
 
-// allows reports whether scripts of origin may read answers.
+// allows reports whether scripts of origin may read responses.
 func (c *cors) allows(origin string) bool {
 	origin = strings.ToLower(origin)
 	return c.any || c.exact[origin] || slices.ContainsFunc(c.wildcards, func(pattern string) bool {
@@ -78,7 +78,7 @@ func (c *cors) setHeaders(h, asked http.Header) {
 	}
 }
 
-// common sets the headers that ordinary answers and responses to preflights share. It reports whether the origin is
+// common sets the headers that ordinary responses and responses to preflights share. It reports whether the origin is
 // allowed.
 func (c *cors) common(h, asked http.Header) bool {
 	origins := asked["Origin"]

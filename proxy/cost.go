@@ -167,7 +167,7 @@ func (g *Gateway) chargeCost(req *request) {
 		rec.Cost = cost.Steps
 	}
 	if cost.Missing {
-		m.missing.Warn(g.deps.Log, "an answer did not say its cost, which is estimated",
+		m.missing.Warn(g.deps.Log, "a response did not say its cost, which is estimated",
 			slog.String("route", req.route.name), slog.String("from", m.cost.From),
 			slog.String(telemetry.KeyRequestID, rec.RequestID))
 	}

@@ -12,7 +12,7 @@ import (
 
 // A drain ends the connections of a process, or of one listener, with as little disturbance to clients as possible:
 //
-//	at once   the socket is closed; every answer says Connection: close, or GOAWAY in HTTP/2
+//	at once   the socket is closed; every response says Connection: close, or GOAWAY in HTTP/2
 //	idle      idle connections may have sent their next request already, so they stay open for this time
 //	limit     WebSockets are closed with 1001; event streams end as after their last event
 //	the end   what is left is cut off
@@ -34,7 +34,7 @@ func (l *listener) stopAccepting() {
 }
 
 // ErrCut is the error of a drain that could not wait for every request.
-var ErrCut = errors.New("requests under way were cut off")
+var ErrCut = errors.New("requests in flight were cut off")
 
 // drain ends o. Connections may send a last request within idle. If ctx ends first, the rest is cut off and the
 // error is ErrCut.

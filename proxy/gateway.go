@@ -122,7 +122,7 @@ func (g *Gateway) Apply(r *Revision) {
 type listenerHandler struct {
 	gateway *Gateway
 	address string
-	closing atomic.Bool // answers say Connection: close
+	closing atomic.Bool // responses say Connection: close
 }
 
 // listenerHandler returns the handler of the listener with this address in the configuration.

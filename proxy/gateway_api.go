@@ -82,7 +82,7 @@ type backend struct {
 	route *route
 }
 
-// routeOrClosed compiles a route. A rule that has a fault answers 500, because one object must not stop the others.
+// routeOrClosed compiles a route. A rule that has a fault returns 500, because one object must not stop the others.
 func (c *compiler) routeOrClosed(i int, r *conf.Route) *route {
 	before := len(c.problems)
 	out := c.route(i, r)

@@ -103,7 +103,7 @@ func (req *request) quotaDetail(used *rateLimit, d *limiter.Decision) string {
 	burst := d.Quotas[d.Tightest].BurstRefused
 	if hold := req.charges[d.Tightest].Hold; hold.ID != 0 && !burst {
 		if d.RetryAfter <= time.Second {
-			wait = ", or holds the rest for requests under way; try again in 1 s."
+			wait = ", or holds the rest for requests in flight; try again in 1 s."
 		}
 		if hold.Whole && (d.Remaining > 0 || hold.Tokens > d.Limit) {
 			return "The request may cost " + decimal.String(hold.Tokens, used.unit.Decimals) + " " + used.unit.Name +

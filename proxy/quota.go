@@ -65,7 +65,7 @@ func (g *Gateway) Buckets(tenant, tier string) []Bucket {
 	return list
 }
 
-// HasBudgets reports whether any limit counts a cost that comes from answers.
+// HasBudgets reports whether any limit counts a cost that comes from responses.
 func (g *Gateway) HasBudgets() bool { return len(g.live().units) > 0 }
 
 // Bucket returns the bucket of a tenant's quota or, if route is not empty, of its limit on that route. tier is the

@@ -123,7 +123,7 @@ type route struct {
 	written        *upstream.NameSet   // those, and others that the route may write
 	request        *transform.Request  // nil: no changes
 	response       *transform.Response // nil: no changes
-	compression    *compression        // nil: answers are not compressed
+	compression    *compression        // nil: responses are not compressed
 
 	direct   directResponse // nil: a service answers
 	service  *service       // nil: only direct

@@ -26,7 +26,7 @@ const (
 	chosenByTenant = "service_for names the tenant"
 	chosenByTier   = "service_for names the tier"
 	chosenByRest   = "no split applies to the caller"
-	chosenByChance = "a caller without a tenant gets a service by chance, and a cookie keeps it"
+	chosenAtRandom = "a caller without a tenant gets a random service, and a cookie keeps it"
 )
 
 // splitCookie keeps an anonymous browser at its service.
@@ -79,7 +79,7 @@ func (req *request) chooseService(h http.Header, fresh bool) (*service, string) 
 	caller := req.callerKey(h)
 	if caller == "" {
 		if !fresh {
-			return r.service, chosenByChance
+			return r.service, chosenAtRandom
 		}
 		caller = newCallerKey()
 		req.splitCookie = caller

@@ -291,7 +291,7 @@ routes:
 		}
 	}
 	if location := g.get("/api/slash").Header.Get("Location"); location != "/api/slash/?a=1" {
-		t.Errorf("a redirect to the closing slash leads to %s", location)
+		t.Errorf("a redirect to the trailing slash leads to %s", location)
 	}
 	r, err := http.Get(g.server.URL + "/api/events")
 	if err != nil {

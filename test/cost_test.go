@@ -206,7 +206,7 @@ func awaitUsage(t *testing.T, config, tenant, pattern string) {
 // A token costs a cent.
 const pricedRoute = ", {name: llm, path: /v1/*, service: app, limit: {budget: 10, cost: {from: usage, unit: USD, price: 0.01}}}"
 
-// settleAcrossUpgrade upgrades a node while two answers are under way: one of 30 tokens, which is less than it holds,
+// settleAcrossUpgrade upgrades a node while two answers are in flight: one of 30 tokens, which is less than it holds,
 // and one of 920, which is more.
 func settleAcrossUpgrade(t *testing.T, url, config, bearer string, goOn chan struct{}) {
 	var open []*http.Response

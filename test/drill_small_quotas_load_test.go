@@ -42,7 +42,7 @@ type quotaTenant struct {
 	mu       sync.Mutex // guards the fields below
 	answers  []quotaAnswer
 	admitted int64
-	open     int64 // requests under way, or whose answer was lost
+	open     int64 // requests in flight, or whose answer was lost
 }
 
 type quotaAnswer struct {

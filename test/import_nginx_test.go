@@ -377,7 +377,7 @@ func differenceOf(p sample, nginx, got reply, config string, declarations [][]st
 	case nginx.status == 444 && got.status == 403:
 		return "403 for 444"
 	case nginx.status == 301 && nginx.service == "" && err == nil && slashed.Path == p.path()+"/" && got.status < 500:
-		return "no redirect to a closing slash"
+		return "no redirect to a trailing slash"
 	case upgraded && nginx.status == 301 && strings.HasPrefix(nginx.location, "https://") &&
 		strings.HasSuffix(nginx.location, p.target):
 		return "308 for 301"

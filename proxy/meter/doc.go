@@ -13,5 +13,5 @@
 //  2. The cost does not depend on how a body is cut into parts.
 //  3. Only members at their place count. Text within a string, which a caller may have chosen, is never a number.
 //
-// It does not know limits, and changes neither request nor answer.
+// It does not know limits, and changes neither request nor response.
 package meter

@@ -73,7 +73,7 @@ func (l *load) take() (answers int, failures []error) {
 	return answers, failures
 }
 
-// stop waits for the requests under way.
+// stop waits for the requests in flight.
 func (l *load) stop() {
 	l.cancel()
 	l.ended.Wait()

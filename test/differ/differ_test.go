@@ -28,7 +28,7 @@ var (
 	again     = patience{3 * time.Second, 20 * time.Second}
 )
 
-// atOnce is how many exchanges are under way. Most of their time is spent waiting for what nginx holds back.
+// atOnce is how many exchanges are in flight. Most of their time is spent waiting for what nginx holds back.
 const atOnce = 48
 
 // comparison plays exchanges on all ways.

@@ -116,13 +116,13 @@ func readHead(in *bufio.Reader) (h head, err error) {
 	return h, err
 }
 
-// noting notes what is written as parts from one side.
-type noting struct {
+// partRecorder records what is written as parts from one side.
+type partRecorder struct {
 	run  *run
 	from side
 }
 
-func (n noting) Write(p []byte) (int, error) {
+func (n partRecorder) Write(p []byte) (int, error) {
 	n.run.gotPart(n.from, p)
 	return len(p), nil
 }
@@ -130,7 +130,7 @@ func (n noting) Write(p []byte) (int, error) {
 // readBody reads the body that follows a head.
 func readBody(in *bufio.Reader, h head, r *run, from side) (err error) {
 	var trailer []field
-	switch to := (noting{r, from}); h.framing {
+	switch to := (partRecorder{r, from}); h.framing {
 	case sized:
 		length, _ := strconv.ParseInt(valuesOf(h.fields, "Content-Length")[0], 10, 64)
 		_, err = io.CopyN(to, in, length)

@@ -29,7 +29,7 @@ func TestWhatLiesInAWindowWholeCounts(t *testing.T) {
 		{"refused with room", []Decision{at(1, 0, true), at(2, 0, true), at(3, 0, false)}, 0, 1},
 		{"refused as one leaves", []Decision{at(1, 0, true), at(2, 0, true), at(3, 0, true), at(second, 1, false)}, 0, 0},
 		{"refused after one has left", []Decision{at(1, 0, true), at(2, 0, true), at(3, 0, true), at(second+1, 1, false)}, 0, 1},
-		{"refused while another was under way", []Decision{at(1, 0, true), at(2, 0, true), at(3, 9, true), at(4, 1, false)}, 0, 0},
+		{"refused while another was in flight", []Decision{at(1, 0, true), at(2, 0, true), at(3, 9, true), at(4, 1, false)}, 0, 0},
 	} {
 		k := Judge(c.decisions)[0]
 		if k.Excess() != c.excess || k.Needless != c.needless {
