@@ -1,3 +1,4 @@
+// Package rawsock does with a socket what [net.Conn] cannot.
 package rawsock
 
 import (

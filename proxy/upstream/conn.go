@@ -14,9 +14,6 @@ import (
 // errIdleClosed says that an idle connection was closed, or had received unexpected bytes.
 var errIdleClosed = errors.New("the connection was closed while it was idle")
 
-// errFull says that the socket has not accepted the whole message at once.
-var errFull = errors.New("the socket is full")
-
 // conn is one HTTP/1.1 connection. It belongs to one exchange at a time, and to the pool between exchanges. It
 // holds no buffer.
 type conn struct {
@@ -116,10 +113,6 @@ func (c *conn) sendAndRead(message *buffer, in *Response) error {
 		c.stage = stageProbe
 	}
 	n, err := c.step()
-	if err == errFull {
-		defer message.release()
-		return c.write(message.filled[c.wrote:])
-	}
 	in.r.Filled(n)
 	c.received = n > 0
 	return err
@@ -128,7 +121,8 @@ func (c *conn) sendAndRead(message *buffer, in *Response) error {
 // step runs doStep until it is done.
 func (c *conn) step() (int, error) {
 	err := c.raw.Read(c.stepFunc)
-	n, err := c.n, cmp.Or(c.err, err)
+	n := c.n
+	err = cmp.Or(c.err, err)
 	c.stepState = stepState{}
 	return n, err
 }
@@ -139,19 +133,20 @@ func (c *conn) doStep(fd uintptr) (done bool) {
 	switch c.stage {
 	case stageProbe:
 		var stray [1]byte
-		if _, err := rawsock.Recv(fd, stray[:]); err != syscall.EAGAIN {
+		if _, err := syscall.Read(int(fd), stray[:]); err != syscall.EAGAIN {
 			c.err = errIdleClosed // closed, an error, or unexpected bytes
 			return true
 		}
 		fallthrough
 	case stageWrite:
-		c.trySend(fd)
+		c.err = c.write(c.message.filled)
+		c.message.release()
 		c.stage = stageRead
 		return c.err != nil
 	case stageRead:
 		c.in = c.response.r.Room()
 	}
-	n, err := rawsock.Recv(fd, c.in)
+	n, err := syscall.Read(int(fd), c.in)
 	switch {
 	case err == syscall.EAGAIN:
 		return c.stage == stageTry
@@ -159,23 +154,13 @@ func (c *conn) doStep(fd uintptr) (done bool) {
 		c.err = err
 	case n == 0 && len(c.in) > 0:
 		c.err = io.EOF
+	default:
+		c.n = n
 	}
-	c.n = n
 	return true
 }
 
-// trySend writes what the socket accepts of the message at once, and releases the message unless a part is left.
-func (c *conn) trySend(fd uintptr) {
-	c.wrote, c.err = rawsock.Send(fd, c.message.filled)
-	c.total += uint64(c.wrote)
-	if c.err == syscall.EAGAIN || c.err == nil && c.wrote < len(c.message.filled) {
-		c.err = errFull
-	} else {
-		c.message.release()
-	}
-}
-
-// write writes a part of the request without doStep.
+// write writes the request, or a part of it.
 func (c *conn) write(b []byte) error {
 	n, err := c.nc.Write(b)
 	c.wrote += n
