@@ -267,6 +267,7 @@ func (f *fixture) awaitVerdicts() {
 	}
 	if f.serving.Load() == 0 {
 		f.AwaitInspections()
+		f.serving.Add(0) // shows the race detector that the next request comes after the wait
 	}
 }
 
