@@ -9,7 +9,6 @@ ignore ./admin/ui/node_modules
 
 require (
 	cel.dev/cel-go v0.33.4
-	filippo.io/bigmod v0.1.0
 	github.com/KimMachineGun/automemlimit v1.0.2
 	github.com/VictoriaMetrics/metrics v1.45.0
 	github.com/andybalholm/brotli v1.2.2

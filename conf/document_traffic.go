@@ -133,8 +133,8 @@ type Service struct {
 	// Active health checks. Absent: none.
 	Health *Health `yaml:"health"`
 
-	// A simpler spelling of breaker, without a half-open state: it takes an upstream out of service after errors.
-	// Absent: never.
+	// A simpler spelling of breaker, which does not compare upstreams: it takes one out of service after errors in a
+	// row. Absent: never.
 	Eject *Eject `yaml:"eject"`
 
 	// Circuit breaker of each upstream, in place of eject. When the circuits of all upstreams are open, requests get
@@ -297,8 +297,8 @@ type Breaker struct {
 	// Reason for the default: a half-open circuit fails at most one request, so it may come soon.
 	For Duration `yaml:"for" min:"100ms" default:"5s"`
 
-	// EjectOnly marks a breaker that was written as eject. It has no half-open state, and counts neither a share of
-	// failures nor other statuses than 502, 503 and 504.
+	// EjectOnly marks a breaker that was written as eject. It counts neither a share of failures nor other
+	// statuses than 502, 503 and 504.
 	EjectOnly bool `json:"-"`
 
 	// MaxOpen is the largest share of circuits that a breaker with EjectOnly opens.
