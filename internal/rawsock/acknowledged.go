@@ -1,4 +1,3 @@
-// Package rawsock does with a socket what [net.Conn] cannot.
 package rawsock
 
 import (

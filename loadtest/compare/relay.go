@@ -6,6 +6,8 @@ import (
 	"net"
 	"runtime"
 	"sync"
+
+	"sluice/internal/rawsock"
 )
 
 // relayCommand runs a program that copies bytes and knows nothing about HTTP. Its row shows what goroutines and system
@@ -36,8 +38,9 @@ func runRelay(ctx context.Context, args []string) error {
 		}
 		end := func() { client.Close(); upstream.Close() }
 		context.AfterFunc(ctx, end)
-		passing.Go(func() { defer end(); pass(client, upstream) })
-		passing.Go(func() { defer end(); pass(upstream, client) })
+		a, b := rawsock.Wrap(client), rawsock.Wrap(upstream)
+		passing.Go(func() { defer end(); pass(a, b) })
+		passing.Go(func() { defer end(); pass(b, a) })
 	}
 }
 

@@ -14,6 +14,9 @@ import (
 // errIdleClosed says that an idle connection was closed, or had received unexpected bytes.
 var errIdleClosed = errors.New("the connection was closed while it was idle")
 
+// errFull says that the socket has not accepted the whole message at once.
+var errFull = errors.New("the socket is full")
+
 // conn is one HTTP/1.1 connection. It belongs to one exchange at a time, and to the pool between exchanges. It
 // holds no buffer.
 type conn struct {
@@ -22,9 +25,13 @@ type conn struct {
 	sock     net.Conn        // the socket itself
 	raw      syscall.RawConn // of sock; nil when sock is not a socket (in tests)
 	plain    bool            // nc is sock, and raw is usable
+	sender   rawsock.Sender
 	watchdog watchdog
 
-	stepFunc func(fd uintptr) bool // doStep, stored once to avoid allocation
+	// doStep, sendInBatch and trySend, stored once to avoid allocation.
+	stepFunc  func(fd uintptr) bool
+	batchFunc func(silent bool)
+	sendFunc  func(fd uintptr)
 
 	keepaliveHint time.Duration // how long the upstream says that it keeps the connection; -1: unknown
 	idleSince     int64         // by the registry's coarse clock
@@ -34,7 +41,7 @@ type conn struct {
 	login         *login        // not nil: it serves one caller only
 	total         uint64
 
-	// State of the current exchange, written only by its goroutine.
+	// State of the current exchange, written only by its goroutine, or by the batch that sends its message.
 	wrote    int    // bytes of the request that were sent
 	before   uint64 // total when the exchange began
 	received bool   // a byte of the response has come
@@ -68,7 +75,7 @@ func newConn(p *pool, nc, sock net.Conn) *conn {
 		c.raw, _ = s.SyscallConn()
 	}
 	c.plain = c.raw != nil && nc == sock
-	c.stepFunc = c.doStep
+	c.stepFunc, c.batchFunc, c.sendFunc = c.doStep, c.sendInBatch, c.trySend
 	c.watchdog.abort = func() { c.sock.Close() }
 	return c
 }
@@ -99,9 +106,9 @@ func (c *conn) send(message *buffer) error {
 }
 
 // sendAndRead is send. On a plain socket it also waits for the response and reads what has arrived into in, all in one
-// wait in the poller and three system calls: a read that finds nothing, a write and a read. The first read is the
-// check and also arms the poller. No buffer is held while the upstream works, so the few that are in use stay in the
-// processor's cache.
+// visit to the poller and three system calls: a read that finds nothing, a write and a read. The first read is the
+// check and also arms the poller. Under load, a batch checks and writes instead. No buffer is held while the upstream
+// works, so the few that are in use stay in the processor's cache.
 func (c *conn) sendAndRead(message *buffer, in *Response) error {
 	if !c.plain {
 		return c.send(message)
@@ -113,6 +120,11 @@ func (c *conn) sendAndRead(message *buffer, in *Response) error {
 		c.stage = stageProbe
 	}
 	n, err := c.step()
+	if err == errFull {
+		defer message.release()
+		_ = c.sock.SetReadDeadline(time.Time{}) // if it cannot be set, the write fails, too
+		return c.write(message.filled[c.wrote:])
+	}
 	in.r.Filled(n)
 	c.received = n > 0
 	return err
@@ -121,8 +133,8 @@ func (c *conn) sendAndRead(message *buffer, in *Response) error {
 // step runs doStep until it is done.
 func (c *conn) step() (int, error) {
 	err := c.raw.Read(c.stepFunc)
-	n := c.n
-	err = cmp.Or(c.err, err)
+	c.sender.Wait() // the socket may have been closed while the message was in a batch
+	n, err := c.n, cmp.Or(c.err, err)
 	c.stepState = stepState{}
 	return n, err
 }
@@ -132,21 +144,27 @@ func (c *conn) step() (int, error) {
 func (c *conn) doStep(fd uintptr) (done bool) {
 	switch c.stage {
 	case stageProbe:
+		if c.sender.Later(fd, c.batchFunc) {
+			c.stage = stageRead
+			return false
+		}
 		var stray [1]byte
-		if _, err := syscall.Read(int(fd), stray[:]); err != syscall.EAGAIN {
+		if _, err := rawsock.Recv(fd, stray[:]); err != syscall.EAGAIN {
 			c.err = errIdleClosed // closed, an error, or unexpected bytes
 			return true
 		}
 		fallthrough
 	case stageWrite:
-		c.err = c.write(c.message.filled)
-		c.message.release()
+		c.trySend(fd)
 		c.stage = stageRead
 		return c.err != nil
 	case stageRead:
+		if c.sender.Wait(); c.err != nil {
+			return true
+		}
 		c.in = c.response.r.Room()
 	}
-	n, err := syscall.Read(int(fd), c.in)
+	n, err := rawsock.Recv(fd, c.in)
 	switch {
 	case err == syscall.EAGAIN:
 		return c.stage == stageTry
@@ -154,13 +172,36 @@ func (c *conn) doStep(fd uintptr) (done bool) {
 		c.err = err
 	case n == 0 && len(c.in) > 0:
 		c.err = io.EOF
-	default:
-		c.n = n
 	}
+	c.n = n
 	return true
 }
 
-// write writes the request, or a part of it.
+// trySend writes what the socket accepts of the message at once, and releases the message unless a part is left.
+func (c *conn) trySend(fd uintptr) {
+	c.wrote, c.err = rawsock.Send(fd, c.message.filled)
+	c.total += uint64(c.wrote)
+	if c.err == syscall.EAGAIN || c.err == nil && c.wrote < len(c.message.filled) {
+		c.err = errFull
+	} else {
+		c.message.release()
+	}
+}
+
+// sendInBatch is trySend for a batch, which has looked at the idle connection. The goroutine of the exchange waits in
+// the poller for the response. If none can come, a deadline wakes it.
+func (c *conn) sendInBatch(silent bool) {
+	if !silent {
+		c.err = errIdleClosed
+	} else if err := c.raw.Control(c.sendFunc); err != nil {
+		c.err = err
+	}
+	if c.err != nil {
+		_ = c.sock.SetReadDeadline(time.Unix(1, 0)) // if it cannot be set, the socket is closed, which wakes it, too
+	}
+}
+
+// write writes a part of the request without doStep.
 func (c *conn) write(b []byte) error {
 	n, err := c.nc.Write(b)
 	c.wrote += n

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/net/http2/hpack"
 
+	"sluice/internal/wait"
 	"sluice/wire/serving"
 )
 
@@ -198,8 +199,10 @@ func (c *Conn) readFrame() (h frameHeader, payload []byte, err error) {
 
 // need reads until n unread bytes are in the buffer.
 func (c *Conn) need(n int) error {
-	if c.from == c.to {
+	if c.from == c.to && c.to > 0 {
+		// Under load, more has arrived after other goroutines have run. The read then succeeds at once.
 		c.from, c.to = 0, 0
+		wait.Yield()
 	}
 	for c.to-c.from < n {
 		if c.in == nil || (c.to == 0 && c.isIdle()) {

@@ -26,7 +26,7 @@
 //
 // One goroutine reads, one writes, and each running handler has one. Conn.mu guards what they share, and is never
 // held during a read, a write or a handler. A handler encodes its head without it, because the encoder has no state.
-// The writer sends all frames that have collected with one system call.
+// Reader and writer let other goroutines run first, so that under load one system call serves many streams.
 //
 // # What it does not do
 //

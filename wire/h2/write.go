@@ -3,6 +3,8 @@ package h2
 import (
 	"encoding/binary"
 	"sync"
+
+	"sluice/internal/wait"
 )
 
 const (
@@ -60,6 +62,11 @@ func (c *Conn) write() {
 			}
 			c.flush.Wait()
 		}
+		c.mu.Unlock()
+		// Other streams whose answers are there add their frames. One TLS record and one system call then serve
+		// all of them.
+		wait.Yield()
+		c.mu.Lock()
 		out := c.out
 		c.out, c.pending = nil, 0
 		c.mu.Unlock()

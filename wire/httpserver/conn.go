@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"sluice/internal/rawsock"
+	"sluice/internal/wait"
 	"sluice/wire/h1"
 	"sluice/wire/h2"
 	"sluice/wire/serving"
@@ -75,7 +77,11 @@ type conn struct {
 
 	fd        atomic.Int64          // file descriptor plus one; 0: unknown
 	try       func(fd uintptr) bool // tryRead, stored once to avoid allocation
+	send      func(fd uintptr)      // trySend, stored once to avoid allocation
+	sending   []byte                // what trySend has to write; afterwards the rest
+	sendErr   error                 // result of trySend
 	waitErr   error                 // result of tryRead
+	sender    rawsock.Sender        // of a plain connection
 	firstByte [1]byte               // the byte that wait reads from TLS
 }
 
@@ -88,12 +94,12 @@ func newConn(s *Server, sock net.Conn) *conn {
 			c.Socket = raw
 			_ = raw.Control(func(fd uintptr) { c.fd.Store(int64(fd) + 1) }) // fails when it is closed already
 			if s.tls == nil {
-				c.raw, c.try = raw, c.tryRead
+				c.raw, c.try, c.send = raw, c.tryRead, c.trySend
 			}
 		}
 	}
 	if s.tls != nil {
-		c.Sock = tls.Server(sock, s.tls)
+		c.Sock = tls.Server(rawsock.Wrap(sock), s.tls)
 	}
 	c.in.Reset(c.Sock)
 	return c
@@ -180,6 +186,10 @@ func (c *conn) await() bool {
 		// When a connection becomes idle during Shutdown, its client was not told to close it, and may be
 		// sending the next request. The sweeper gives it shutdownGrace.
 		c.enter(stateIdle)
+		// Under load, the next request has often arrived after other goroutines have run. The first read then
+		// succeeds, which saves an unsuccessful system call and a visit to the poller. Measured at saturation:
+		// 0.95 of the whole gateway's CPU per request. Without load it costs 0.1 µs.
+		wait.Yield()
 	}
 	return c.wait() == nil && c.enter(stateHead)
 }
@@ -206,7 +216,7 @@ func (c *conn) wait() error {
 // tryRead reads what has arrived into a buffer. If there is nothing, it releases the buffer and makes the
 // runtime wait.
 func (c *conn) tryRead(fd uintptr) (done bool) {
-	n, err := syscall.Read(int(fd), c.in.Room())
+	n, err := rawsock.Recv(fd, c.in.Room())
 	switch {
 	case n > 0:
 		c.in.Filled(n)
@@ -218,6 +228,34 @@ func (c *conn) tryRead(fd uintptr) (done bool) {
 	}
 	c.waitErr = err
 	return true
+}
+
+// write writes all of p. First it writes what the socket accepts immediately, nearly always everything, without
+// net.Conn. The rest goes through net.Conn, which waits. So does everything after the handler has set a
+// deadline.
+func (c *conn) write(p []byte) error {
+	if c.raw != nil && !c.ownWrite.Load() {
+		c.sending = p
+		err := c.raw.Control(c.send)
+		p, c.sending = c.sending, nil
+		if err == nil {
+			err = c.sendErr
+		}
+		if err != nil || len(p) == 0 {
+			return err
+		}
+	}
+	_, err := c.Sock.Write(p)
+	return err
+}
+
+// trySend writes what the socket accepts immediately.
+func (c *conn) trySend(fd uintptr) {
+	n, err := c.sender.Send(fd, c.sending)
+	if err == syscall.EAGAIN {
+		err = nil
+	}
+	c.sending, c.sendErr = c.sending[n:], err
 }
 
 // exchange serves one request, whose first byte has arrived. It reports whether another request may follow.

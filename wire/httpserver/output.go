@@ -64,9 +64,9 @@ func (r *response) flushOut(p, tail []byte) {
 	c.writing.Add(1)
 	switch {
 	case len(p) == 0 && len(out) > 0:
-		_, r.err = c.Sock.Write(out)
+		r.err = c.write(out)
 	case len(p) > 0 && len(out)+len(tail) == 0:
-		_, r.err = c.Sock.Write(p)
+		r.err = c.write(p)
 	case len(p) > 0:
 		r.err = r.writev(c.Sock, out, p, tail)
 	}

@@ -15,7 +15,7 @@ import (
 	"sluice/internal/testkit"
 )
 
-// underLoad is how many requests are sent at once.
+// underLoad is so many requests at once that most of them are sent by batches.
 const underLoad = 100
 
 // onIdleConns prepares underLoad idle connections to a server that echoes bodies. Then it makes as many requests ready
