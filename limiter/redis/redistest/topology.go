@@ -67,11 +67,27 @@ func StartSentinel(t testing.TB, config string) *Server {
 // Addresses returns the addresses of the sentinels.
 func (g *Guarded) Addresses() []string { return addresses(g.Sentinels) }
 
-// Primary returns the server that the sentinels name now.
+// Primary returns the server that all sentinels name. They hear of a failover one after the other, and a client may ask
+// any of them, so it is an error while they disagree.
 func (g *Guarded) Primary() (*Server, error) {
+	var primary *Server
+	for _, sentinel := range g.Sentinels {
+		named, err := g.primaryOf(sentinel)
+		if err != nil {
+			return nil, err
+		}
+		if primary != nil && named != primary {
+			return nil, fmt.Errorf("the sentinels name both %s and %s", primary.Address, named.Address)
+		}
+		primary = named
+	}
+	return primary, nil
+}
+
+func (g *Guarded) primaryOf(sentinel *Server) (*Server, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	c := redis.NewSentinelClient(&redis.Options{Addr: g.Sentinels[0].Address})
+	c := redis.NewSentinelClient(&redis.Options{Addr: sentinel.Address})
 	defer c.Close()
 	at, err := c.GetMasterAddrByName(ctx, Master).Result()
 	if err != nil {
