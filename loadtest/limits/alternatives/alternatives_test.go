@@ -1,10 +1,7 @@
 package alternatives
 
 import (
-	"fmt"
 	"net"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -14,78 +11,79 @@ import (
 	"sluice/loadtest/limits/traffic"
 )
 
-// All alternatives get the same two attacks at once. What each promises must be true in every try. An attack
-// succeeds only if its requests come on time, so on a busy machine it is repeated.
-func TestWaysAreWhatTheyAreKnownFor(t *testing.T) {
-	const tries = 8
-	var missed []string
-	for n := range uint64(tries) {
-		if missed = attack(t, n); missed == nil || t.Failed() {
-			return
-		}
-		t.Logf("try %d: %s", n, strings.Join(missed, "; "))
+// limit is that of the one tenant of admitted. Its window is so long that no test sees it move.
+const limit = 90
+
+// admitted sends 2*limit requests to a node, and returns how many of them it has admitted.
+func admitted(t *testing.T, c *Cluster, node int) (n int) {
+	t.Helper()
+	if err := c.Begin(&traffic.Plan{Tenants: []traffic.Tenant{{Name: "acme", Limit: limit}}}, time.Now()); err != nil {
+		t.Fatal(err)
 	}
-	t.Errorf("after %d tries: %s", tries, strings.Join(missed, "; "))
+	for range 2 * limit {
+		c.Ask(traffic.Request{Node: node})
+	}
+	decisions, err := c.Decisions()
+	if err != nil || len(decisions) != 2*limit {
+		t.Fatalf("%d decisions about %d requests, %v", len(decisions), 2*limit, err)
+	}
+	for _, d := range decisions {
+		if d.Admitted {
+			n++
+		}
+	}
+	return n
 }
 
-// attack fails the test when a promise is broken. It returns the weaknesses that did not show.
-func attack(t *testing.T, seed uint64) (missed []string) {
-	server := startRedis(t)
-	const window = time.Second
-	gossip, err := Gossip(3, window)
+func TestAShareRefusesWhatOtherNodesHaveRoomFor(t *testing.T) {
+	c := Share(3, time.Hour)
+	defer c.Stop()
+	for node := range 3 {
+		if n := admitted(t, c, node); n != limit/3 {
+			t.Errorf("node %d admitted %d, want %d", node, n, limit/3)
+		}
+	}
+}
+
+func TestGossipExceedsTheLimitUntilTheCountsArrive(t *testing.T) {
+	c, err := Gossip(3, time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := []*Cluster{Share(3, window), gossip, Buckets(server.Address, 3, window), EachRequest(server.Address, 3, window)}
-	for _, w := range all {
-		defer w.Stop()
-	}
-	p := traffic.New("ways", seed, 3, window, 4*window,
-		traffic.Flow{Name: "over", Load: 3, Tenants: 2, Limit: 100},
-		traffic.Flow{Name: "edge", Shape: traffic.Edge, Load: 1.2, Tenants: 1, Limit: 101},
-	)
-	start := time.Now()
-	for _, w := range all {
-		if err := w.Begin(p, start); err != nil {
-			t.Fatal(err)
+	defer c.Stop()
+	c.cut(1)
+	for node := range 2 {
+		if n := admitted(t, c, node); n != limit {
+			t.Errorf("node %d has heard of no other, and admitted %d, want %d", node, n, limit)
 		}
 	}
-	p.Drive(t.Context(), start, func(r traffic.Request) {
-		var asked sync.WaitGroup
-		for _, w := range all {
-			asked.Go(func() { w.Ask(r) })
-		}
-		asked.Wait()
+	third := c.decider.(*gossip).nodes[2]
+	testkit.Await(t, "the third node has the count of the second", func() bool {
+		third.mu.Lock()
+		defer third.mu.Unlock()
+		return third.others[1][hash("acme")].count == limit
 	})
-	got, unanswered := map[string]oracle.Summary{}, int64(0)
-	for _, w := range all {
-		n, _ := w.Unanswered()
-		unanswered += n
-		list, err := w.Decisions()
-		if err != nil || len(list) != len(p.Requests) {
-			t.Fatalf("%s: %d decisions about %d requests, %v", w.Name(), len(list), len(p.Requests), err)
-		}
-		got[w.Name()] = oracle.Summarize(list)
+	if n := admitted(t, c, 2); n != 0 {
+		t.Errorf("the third node admitted %d, want none", n)
 	}
-	if s := got["limit/N"]; s.Excess != 0 {
-		t.Errorf("limit/N: %d above the limit", s.Excess)
-	}
-	if n, err := server.Calls(); err != nil || n+unanswered < 2*int64(len(p.Requests)) {
-		t.Errorf("%d calls for the %d requests of two alternatives, %v", n, 2*len(p.Requests), err)
-	}
-	if n, err := gossip.GossipBytes(); err != nil || n == 0 {
-		t.Errorf("%d bytes of gossip, %v", n, err)
-	}
-	want := func(shown bool, format string, args ...any) {
-		if !shown {
-			missed = append(missed, fmt.Sprintf(format, args...))
+	testkit.Await(t, "the bytes of gossip are counted", func() bool {
+		n, err := c.GossipBytes()
+		return err == nil && n > 0
+	})
+}
+
+func TestALogInRedisIsExactAndAskedEveryTime(t *testing.T) {
+	server := startRedis(t)
+	c := EachRequest(server.Address, 3, time.Hour)
+	defer c.Stop()
+	for node, want := range []int{limit, 0} {
+		if n := admitted(t, c, node); n != want {
+			t.Errorf("node %d admitted %d, want %d", node, n, want)
 		}
 	}
-	want(got["limit/N"].Needless > 0, "limit/N refused nothing that would have fitted")
-	want(got["gossip of counts"].Excess > 0, "gossip of counts kept the limit")
-	s := got["Redis on every request"]
-	want(s.Throughput() >= 0.98, "Redis on every request: %.3f of what an exact log admits", s.Throughput())
-	return missed
+	if calls, err := server.Calls(); err != nil || calls < 4*limit {
+		t.Errorf("%d calls for %d requests, %v", calls, 4*limit, err)
+	}
 }
 
 // This attack depends on milliseconds, so the test sets the clock.
