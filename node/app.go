@@ -203,7 +203,6 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.components = []component{
 		background("logs", a.logs.Run, 5*time.Second),
 		background("metrics", a.metrics.Run, time.Second),
-		background("memory", followHeap, time.Second),
 		background("replicated entries", a.replicated.Run, 2*time.Second),
 		background("operators' keys", a.oidc.Run, time.Second),
 		background("policies", a.policies.Run, 3*time.Second),

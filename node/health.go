@@ -51,7 +51,7 @@ type cachedMemoryLimit struct {
 
 func (c *cachedMemoryLimit) get(now time.Time) uint64 {
 	if now.After(c.expires) {
-		c.bytes, _ = resources.MemoryLimit() // tuneMemory has logged the error
+		c.bytes, _ = resources.MemoryLimit() // limitMemory has logged the error
 		c.expires = now.Add(memoryLimitTTL)
 	}
 	return c.bytes

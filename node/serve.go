@@ -50,7 +50,7 @@ func Run(ctx context.Context, doc *conf.Document, o Options) error {
 	redis.SetLogger(redisLog{log})
 	// The reader of the log may end. That must not end the gateway.
 	signal.Ignore(syscall.SIGPIPE)
-	tuneMemory(log)
+	limitMemory(log)
 
 	chain.ReportWaiting("its own start: loading its data and compiling the configuration")
 	a, err := newApp(doc, log, level, o)
