@@ -123,7 +123,7 @@ needs:
 	@.ci/run prepare
 
 # Debian has servers in /usr/sbin, which is not in every user's PATH.
-unit unit-quick integration differ: export PATH := $(PATH):/usr/sbin:/sbin
+unit unit-quick unit-long integration differ: export PATH := $(PATH):/usr/sbin:/sbin
 
 # The recorded profile is for the released binary. Checks and tests compile each package without it: once for the race
 # detector, and once without cgo if the integration tests need it.
@@ -148,17 +148,20 @@ unit: unit-quick unit-long ## Unit tests, under the race detector, and without i
 # there are processors.
 PACKAGES := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
+# The tests of these packages compute in one goroutine. The race detector would find nothing, and take ten times as long.
+COMPUTING := ./loadtest/sim ./waf/crs ./internal/testkit/benign ./limiter/core ./conf ./importer/...
+
 .PHONY: unit-quick
 unit-quick: tested
 	CGO_ENABLED=1 SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -timeout 30m -p $(PACKAGES) -race $(RACE_GCFLAGS) -skip 'Allocate|AllocNothing' -shuffle=$(SHUFFLE) \
-	  $$($(GO) list ./... | grep -vE '/(loadtest/sim|waf/crs|internal/testkit/benign|limiter/core)$$')
+	  $$($(GO) list ./... | grep -vxF "$$($(GO) list $(COMPUTING))")
 	CGO_ENABLED=1 $(GO) test -vet=off -race $(RACE_GCFLAGS) -run 'AtOnce' ./waf/crs
 
 # What the race detector would disturb: one goroutine that computes for long, and counts of allocations. Nothing here
 # depends on time, so it may run while others need the processors.
 .PHONY: unit-long
 unit-long:
-	CGO_ENABLED=0 $(GO) test -vet=off -timeout 30m -shuffle=$(SHUFFLE) ./internal/testkit/benign ./limiter/core ./loadtest/sim ./waf/crs
+	CGO_ENABLED=0 $(GO) test -vet=off -timeout 30m -shuffle=$(SHUFFLE) $(COMPUTING)
 	CGO_ENABLED=0 $(GO) test -vet=off -run 'SizesConverge' ./cluster
 	CGO_ENABLED=0 $(GO) test -vet=off -run 'Alloc' $$(git grep -l 'func Test.*Alloc' -- '*_test.go' | xargs -n 1 dirname | sort -u | sed 's,^,./,')
 
