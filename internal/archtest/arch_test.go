@@ -151,3 +151,16 @@ func TestOnlySetClientFieldAddsToAClientsHeader(t *testing.T) {
 		t.Errorf("use setClientField: %s", strings.TrimSpace(line))
 	}
 }
+
+// A gateway is trusted with credentials, so all of its code can be read as Go, and none reaches into other modules.
+func TestThereIsNoAssemblyAndNoLinkname(t *testing.T) {
+	for _, file := range tracked(t, "*.s") {
+		t.Errorf("%s is assembly", file)
+	}
+	linkname := regexp.MustCompile(`(?m)^//go:linkname .*`)
+	for _, text := range contents(t, "*.go") {
+		if line := linkname.FindString(text); line != "" {
+			t.Error(line)
+		}
+	}
+}

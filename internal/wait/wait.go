@@ -1,5 +1,5 @@
 // Package wait has the ways in which a goroutine waits: for some time, for each tick, and for a signal, which all end
-// with a context, and for the others that are ready.
+// with a context.
 package wait
 
 import (

@@ -25,13 +25,9 @@ type conn struct {
 	sock     net.Conn        // the socket itself
 	raw      syscall.RawConn // of sock; nil when sock is not a socket (in tests)
 	plain    bool            // nc is sock, and raw is usable
-	sender   rawsock.Sender
 	watchdog watchdog
 
-	// doStep, sendInBatch and trySend, stored once to avoid allocation.
-	stepFunc  func(fd uintptr) bool
-	batchFunc func(silent bool)
-	sendFunc  func(fd uintptr)
+	stepFunc func(fd uintptr) bool // doStep, stored once to avoid allocation
 
 	keepaliveHint time.Duration // how long the upstream says that it keeps the connection; -1: unknown
 	idleSince     int64         // by the registry's coarse clock
@@ -41,7 +37,7 @@ type conn struct {
 	login         *login        // not nil: it serves one caller only
 	total         uint64
 
-	// State of the current exchange, written only by its goroutine, or by the batch that sends its message.
+	// State of the current exchange, written only by its goroutine.
 	wrote    int    // bytes of the request that were sent
 	before   uint64 // total when the exchange began
 	received bool   // a byte of the response has come
@@ -75,7 +71,7 @@ func newConn(p *pool, nc, sock net.Conn) *conn {
 		c.raw, _ = s.SyscallConn()
 	}
 	c.plain = c.raw != nil && nc == sock
-	c.stepFunc, c.batchFunc, c.sendFunc = c.doStep, c.sendInBatch, c.trySend
+	c.stepFunc = c.doStep
 	c.watchdog.abort = func() { c.sock.Close() }
 	return c
 }
@@ -107,8 +103,8 @@ func (c *conn) send(message *buffer) error {
 
 // sendAndRead is send. On a plain socket it also waits for the response and reads what has arrived into in, all in one
 // visit to the poller and three system calls: a read that finds nothing, a write and a read. The first read is the
-// check and also arms the poller. Under load, a batch checks and writes instead. No buffer is held while the upstream
-// works, so the few that are in use stay in the processor's cache.
+// check and also arms the poller. No buffer is held while the upstream works, so the few that are in use stay in the
+// processor's cache.
 func (c *conn) sendAndRead(message *buffer, in *Response) error {
 	if !c.plain {
 		return c.send(message)
@@ -133,7 +129,6 @@ func (c *conn) sendAndRead(message *buffer, in *Response) error {
 // step runs doStep until it is done.
 func (c *conn) step() (int, error) {
 	err := c.raw.Read(c.stepFunc)
-	c.sender.Wait() // the socket may have been closed while the message was in a batch
 	n, err := c.n, cmp.Or(c.err, err)
 	c.stepState = stepState{}
 	return n, err
@@ -144,10 +139,6 @@ func (c *conn) step() (int, error) {
 func (c *conn) doStep(fd uintptr) (done bool) {
 	switch c.stage {
 	case stageProbe:
-		if c.sender.Later(fd, c.batchFunc) {
-			c.stage = stageRead
-			return false
-		}
 		var stray [1]byte
 		if _, err := rawsock.Recv(fd, stray[:]); err != syscall.EAGAIN {
 			c.err = errIdleClosed // closed, an error, or unexpected bytes
@@ -159,9 +150,6 @@ func (c *conn) doStep(fd uintptr) (done bool) {
 		c.stage = stageRead
 		return c.err != nil
 	case stageRead:
-		if c.sender.Wait(); c.err != nil {
-			return true
-		}
 		c.in = c.response.r.Room()
 	}
 	n, err := rawsock.Recv(fd, c.in)
@@ -181,23 +169,11 @@ func (c *conn) doStep(fd uintptr) (done bool) {
 func (c *conn) trySend(fd uintptr) {
 	c.wrote, c.err = rawsock.Send(fd, c.message.filled)
 	c.total += uint64(c.wrote)
-	if c.err == syscall.EAGAIN || c.err == nil && c.wrote < len(c.message.filled) {
+	partial := c.err == nil && c.wrote < len(c.message.filled)
+	if partial || c.err == syscall.EAGAIN {
 		c.err = errFull
 	} else {
 		c.message.release()
-	}
-}
-
-// sendInBatch is trySend for a batch, which has looked at the idle connection. The goroutine of the exchange waits in
-// the poller for the response. If none can come, a deadline wakes it.
-func (c *conn) sendInBatch(silent bool) {
-	if !silent {
-		c.err = errIdleClosed
-	} else if err := c.raw.Control(c.sendFunc); err != nil {
-		c.err = err
-	}
-	if c.err != nil {
-		_ = c.sock.SetReadDeadline(time.Unix(1, 0)) // if it cannot be set, the socket is closed, which wakes it, too
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/net/http2/hpack"
 
-	"sluice/internal/wait"
 	"sluice/wire/serving"
 )
 
@@ -199,10 +198,8 @@ func (c *Conn) readFrame() (h frameHeader, payload []byte, err error) {
 
 // need reads until n unread bytes are in the buffer.
 func (c *Conn) need(n int) error {
-	if c.from == c.to && c.to > 0 {
-		// Under load, more has arrived after other goroutines have run. The read then succeeds at once.
+	if c.from == c.to {
 		c.from, c.to = 0, 0
-		wait.Yield()
 	}
 	for c.to-c.from < n {
 		if c.in == nil || (c.to == 0 && c.isIdle()) {

@@ -26,7 +26,7 @@
 //
 // One goroutine reads, one writes, and each running handler has one. Conn.mu guards what they share, and is never
 // held during a read, a write or a handler. A handler encodes its head without it, because the encoder has no state.
-// Reader and writer let other goroutines run first, so that under load one system call serves many streams.
+// While several streams are open, the writer lets their handlers run first, so that one system call serves many.
 //
 // # What it does not do
 //

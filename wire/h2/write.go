@@ -2,9 +2,8 @@ package h2
 
 import (
 	"encoding/binary"
+	"runtime"
 	"sync"
-
-	"sluice/internal/wait"
 )
 
 const (
@@ -62,11 +61,13 @@ func (c *Conn) write() {
 			}
 			c.flush.Wait()
 		}
-		c.mu.Unlock()
-		// Other streams whose answers are there add their frames. One TLS record and one system call then serve
-		// all of them.
-		wait.Yield()
-		c.mu.Lock()
+		if len(c.streams) > 1 {
+			// Other streams whose responses are ready add their frames. One TLS record and one system call then
+			// serve all of them.
+			c.mu.Unlock()
+			runtime.Gosched()
+			c.mu.Lock()
+		}
 		out := c.out
 		c.out, c.pending = nil, 0
 		c.mu.Unlock()

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"sluice/internal/rawsock"
-	"sluice/internal/wait"
 	"sluice/wire/h1"
 	"sluice/wire/h2"
 	"sluice/wire/serving"
@@ -81,7 +80,6 @@ type conn struct {
 	sending   []byte                // what trySend has to write; afterwards the rest
 	sendErr   error                 // result of trySend
 	waitErr   error                 // result of tryRead
-	sender    rawsock.Sender        // of a plain connection
 	firstByte [1]byte               // the byte that wait reads from TLS
 }
 
@@ -94,7 +92,8 @@ func newConn(s *Server, sock net.Conn) *conn {
 			c.Socket = raw
 			_ = raw.Control(func(fd uintptr) { c.fd.Store(int64(fd) + 1) }) // fails when it is closed already
 			if s.tls == nil {
-				c.raw, c.try, c.send = raw, c.tryRead, c.trySend
+				c.raw = raw
+				c.try, c.send = c.tryRead, c.trySend
 			}
 		}
 	}
@@ -186,10 +185,6 @@ func (c *conn) await() bool {
 		// When a connection becomes idle during Shutdown, its client was not told to close it, and may be
 		// sending the next request. The sweeper gives it shutdownGrace.
 		c.enter(stateIdle)
-		// Under load, the next request has often arrived after other goroutines have run. The first read then
-		// succeeds, which saves an unsuccessful system call and a visit to the poller. Measured at saturation:
-		// 0.95 of the whole gateway's CPU per request. Without load it costs 0.1 µs.
-		wait.Yield()
 	}
 	return c.wait() == nil && c.enter(stateHead)
 }
@@ -251,7 +246,7 @@ func (c *conn) write(p []byte) error {
 
 // trySend writes what the socket accepts immediately.
 func (c *conn) trySend(fd uintptr) {
-	n, err := c.sender.Send(fd, c.sending)
+	n, err := rawsock.Send(fd, c.sending)
 	if err == syscall.EAGAIN {
 		err = nil
 	}

@@ -15,7 +15,7 @@ import (
 	"sluice/internal/testkit"
 )
 
-// underLoad is so many requests at once that most of them are sent by batches.
+// underLoad is the number of requests that are ready at once.
 const underLoad = 100
 
 // onIdleConns prepares underLoad idle connections to a server that echoes bodies. Then it makes as many requests ready
