@@ -1,15 +1,15 @@
--- An incarnation reports that it is alive, and gets the epoch and the other incarnations.
+-- An incarnation reports that it is alive, and gets the term and the other incarnations.
 --
 -- Tokens are granted only while a majority of the voters sends beats. When a majority has lost this server
 -- and goes on without it, nodes that still reach it must not get any.
 --
 -- KEYS  1 register
--- ARGV  1 incarnation  2 beat number  3 epoch in which the incarnation has presented its rows, or 0
+-- ARGV  1 incarnation  2 beat number  3 term in which the incarnation has presented its rows, or 0
 --       4 voters (the first halves of incarnation names, comma separated; empty: no majority is needed;
 --         "-": not known)
---       5 how long a beat counts towards a majority, ms  6 the epoch that the incarnation follows
+--       5 how long a beat counts towards a majority, ms  6 the term that the incarnation follows
 --       7 whether it votes
--- Answer: epoch, ms until it grants, previous beat number, quorate, then incarnation and age in ms of each
+-- Returns: term, ms until it grants, previous beat number, quorate, then incarnation and age in ms of each
 local t = redis.call('TIME')
 local ms = math.floor(tonumber(t[1]) * 1000 + tonumber(t[2]) / 1000)
 local function int(x) return string.format('%.0f', x) end
@@ -24,7 +24,7 @@ reg['n:' .. me] = int(ms)
 if not reg.last or ms - tonumber(reg.last) > 5000 then set[#set + 1] = 'since'; set[#set + 1] = int(ms) end
 if ARGV[3] ~= '0' then set[#set + 1] = 'd:' .. me; set[#set + 1] = ARGV[3]; reg['d:' .. me] = ARGV[3] end
 
--- A new epoch grants early once all expected incarnations have presented their rows.
+-- A new term grants early once all expected incarnations have presented their rows.
 local open, early = tonumber(reg.open), tonumber(reg.early)
 if ms < open and reg.expect then
   local all = true
@@ -60,16 +60,16 @@ if ARGV[6] == reg.epoch and ARGV[4] ~= '-' then
   reg.quorate = int(quorate)
 end
 
-local answer = {reg.epoch, int(math.max(0, open - ms)), before, tonumber(reg.quorate or '0') > ms and '1' or '0'}
+local result = {reg.epoch, int(math.max(0, open - ms)), before, tonumber(reg.quorate or '0') > ms and '1' or '0'}
 for field, at in pairs(reg) do
   if string.sub(field, 1, 2) == 'n:' then
     local id, age = string.sub(field, 3), ms - tonumber(at)
     if age > 3600000 then
       redis.call('HDEL', KEYS[1], field, 'b:' .. id, 'd:' .. id)
     else
-      answer[#answer + 1] = id; answer[#answer + 1] = int(age)
+      result[#result + 1] = id; result[#result + 1] = int(age)
     end
   end
 end
 redis.call('HSET', KEYS[1], (table.unpack or unpack)(set))
-return answer
+return result

@@ -2,7 +2,7 @@
 --
 -- KEYS  buckets
 -- ARGV  1 whether the logs are wanted
--- Answer: a list for each bucket, empty if there is none:
+-- Returns: a list for each bucket, empty if there is none:
 --   held, used, tokens, version, window in microseconds, fixed,
 --   number of runs, then age in microseconds and count of each,
 --   then of each incarnation: name, granted, used, returned, seq, microseconds since its last take, reclaimed
@@ -21,29 +21,29 @@ local function read(bucket)
   if head[5] == 1 then span = now - math.floor((us - us % window) / unit) end
   local function age(at) return int(math.max(0, now - at) * unit) end
 
-  local answer, used = {int(head[6]), '', int(head[3]), int(head[2]), int(window), int(head[5]), ''}, 0
+  local result, used = {int(head[6]), '', int(head[3]), int(head[2]), int(window), int(head[5]), ''}, 0
   for i = 1, #log, 2 do
     if log[i] + span > now then
       used = used + log[i + 1]
       if ARGV[1] == '1' then
-        answer[#answer + 1] = age(log[i])
-        answer[#answer + 1] = int(log[i + 1])
+        result[#result + 1] = age(log[i])
+        result[#result + 1] = int(log[i + 1])
       end
     end
   end
-  answer[2], answer[7] = int(used), int((#answer - 7) / 2)
+  result[2], result[7] = int(used), int((#result - 7) / 2)
   for i = 1, #all, 2 do
     if all[i] ~= '0' then
       local row = cmsgpack.unpack(all[i + 1])
-      answer[#answer + 1] = all[i]
-      for k = 1, 4 do answer[#answer + 1] = int(row[k]) end
-      answer[#answer + 1] = age(row[5])
-      answer[#answer + 1] = int(row[6])
+      result[#result + 1] = all[i]
+      for k = 1, 4 do result[#result + 1] = int(row[k]) end
+      result[#result + 1] = age(row[5])
+      result[#result + 1] = int(row[6])
     end
   end
-  return answer
+  return result
 end
 
-local answers = {}
-for i = 1, #KEYS do answers[i] = read(i) end
-return answers
+local results = {}
+for i = 1, #KEYS do results[i] = read(i) end
+return results

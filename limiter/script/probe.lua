@@ -1,9 +1,9 @@
 -- Checks whether the other scripts would work: it does to a key of its own what they do to theirs. A server
--- that is full or read-only, or whose ACL forbids a command, still answers reads. The register is not
+-- that is full or read-only, or whose ACL forbids a command, still serves reads. The register is not
 -- changed, because an incarnation that does not follow Redis must not look alive to it.
 --
 -- KEYS  1 register  2 a key only for this script
--- Answer: the present epoch, or 0
+-- Returns: the present term, or 0
 local reg = redis.call('HMGET', KEYS[1], 'epoch', 'format')
 if tonumber(reg[2] or '1') > 1 then return {err = 'FORMAT ' .. reg[2]} end
 local t = redis.call('TIME')

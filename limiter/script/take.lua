@@ -2,13 +2,13 @@
 -- Dragonfly have in common: HGETALL, HSET, HDEL, HMGET, PEXPIRE, TIME and cmsgpack, and nothing that depends
 -- on the version of Lua.
 --
--- KEYS  1 register of the cluster (epoch, when it grants, who is alive), then the bucket of each take
+-- KEYS  1 register of the cluster (term, when it grants, who is alive), then the bucket of each take
 -- ARGV  for each take:
---       1 epoch  2 incarnation  3 seq  4 granted  5 used  6 returned  7 want (-1: report only)
+--       1 term  2 incarnation  3 seq  4 granted  5 used  6 returned  7 want (-1: report only)
 --       8 complete  9 version  10 tokens  11 window in microseconds  12 tick in microseconds
 --       13 fixed  14 lenient  15 most runs  16 largest share (0: any)
 --       17 number of uses, then age and count of each
--- Answer: for each take, "verdict granted pool wait reset version tokens holders held"
+-- Returns: for each take, "verdict granted pool wait reset version tokens holders held"
 --
 -- Fields of a bucket: "0" is {tick, version, tokens, window, fixed, held, log};
 -- an incarnation's is {granted, used, returned, seq, seen, reclaimed, reply without held}.
@@ -22,8 +22,8 @@ local t = redis.call('TIME')
 local us = tonumber(t[1]) * 1000000 + tonumber(t[2])
 local ms = math.floor(us / 1000)
 
-local function serve(bucket, epoch, me, arg)
-  if reg[1] ~= epoch then return 'epoch ' .. (reg[1] or '0') end
+local function serve(bucket, term, me, arg)
+  if reg[1] ~= term then return 'epoch ' .. (reg[1] or '0') end
   local unit, most = arg[12], arg[15]
   local now = math.floor(us / unit)
 
@@ -195,11 +195,11 @@ local function serve(bucket, epoch, me, arg)
   return row[7] .. ' ' .. int(held)
 end
 
-local answers, before = {}, 0
+local results, before = {}, 0
 for k = 2, #KEYS do
   local arg, count = {}, 17 + 2 * tonumber(ARGV[before + 17])
   for i = 3, count do arg[i] = tonumber(ARGV[before + i]) end
-  answers[k - 1] = serve(k, ARGV[before + 1], ARGV[before + 2], arg)
+  results[k - 1] = serve(k, ARGV[before + 1], ARGV[before + 2], arg)
   before = before + count
 end
-return answers
+return results
