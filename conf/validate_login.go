@@ -24,6 +24,7 @@ func (v *validator) logins() {
 			v.keyErrorf(path, "write up to 32 letters, digits, - and _", "%q cannot be part of a cookie's name", name)
 		}
 		v.login(path, &l)
+		v.loginOrigins(name)
 		hosts := v.loginHosts(name)
 		if len(hosts) == 0 {
 			v.warnf(path, "name a route with auth required or optional in routes", "no route accepts its sessions")
@@ -42,6 +43,28 @@ func (v *validator) logins() {
 			case shared && l.Path == other.Path:
 				v.errorf(path, "give one of them another path, such as /"+name+"/oauth2",
 					"%s has the path %s on the same host", before, l.Path)
+			}
+		}
+	}
+}
+
+// loginOrigins warns of wildcards that seem to let pages write with the sessions of an application.
+func (v *validator) loginOrigins(name string) {
+	warned := map[*CORS]bool{}
+	for i := range v.doc.Routes {
+		rt := &v.doc.Routes[i]
+		c, path := v.doc.CORS, "cors.origins"
+		if rt.CORS != nil {
+			c, path = rt.CORS, indexPath("routes", i)+".cors.origins"
+		}
+		if c == nil || !c.Credentials || warned[c] || v.doc.Auth.LoginOf(rt) != name {
+			continue
+		}
+		warned[c] = true
+		for at, origin := range v.texts(path, c.Origins) {
+			if strings.Contains(origin, "://*") {
+				v.warnf(at, "list the origins by name whose pages may write",
+					"these pages can read with a session of %s, but their writes and WebSockets get 403", name)
 			}
 		}
 	}

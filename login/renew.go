@@ -43,6 +43,9 @@ type Grant struct {
 	renewed chan struct{} // closed when this node has stopped trying
 }
 
+// Version returns a number that grows with each renewal of the session's tokens.
+func (g *Grant) Version() uint64 { return g.version }
+
 const (
 	maxRenewAhead = 5 * time.Minute
 	maxWaitAhead  = 10 * time.Second

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -88,9 +89,8 @@ func (g *Gateway) consult(req *request, a *authorizer, readings []reading) *refu
 			Tenant: req.tenant, Tier: req.tierName(), Subject: id.Subject,
 			Permissions: id.Permissions, Claims: id.Claims(),
 		}
-		about.CacheKey = []string{
-			req.route.name, req.credential.Text, header.Single(req.field("Authorization")), req.clientCertificate(),
-			id.Issuer, id.Subject, req.tenant, req.tierName(),
+		if a.Cache != nil {
+			about.CacheKey = req.decisionKey()
 		}
 	}
 	if a.Body > 0 && body.Exists(req.r) {
@@ -112,6 +112,17 @@ func (g *Gateway) consult(req *request, a *authorizer, readings []reading) *refu
 	}
 	req.decided.result = first
 	return nil
+}
+
+// decisionKey returns what a cached result must have in common with the request: the route, every credential, and what
+// they prove now. Routes without a name of their own may share one, so the route is known by its index.
+func (req *request) decisionKey() []string {
+	id := req.identity
+	key := []string{
+		strconv.Itoa(req.route.index), req.credential.Text, req.login.GrantID(), req.clientCertificate(),
+		strings.Join(req.field("Authorization"), "\n"), id.Issuer, id.Subject, req.tenant, req.tierName(),
+	}
+	return append(key, id.Permissions...)
 }
 
 // bodyFor returns the whole body, because an authorizer must not decide about a part. OPA gets it decoded.
@@ -157,8 +168,11 @@ func (req *request) check(a *authorizer, about *authz.Request) *authz.Result {
 	return outcome.Result
 }
 
-// clientCertificate returns the certificate with which the connection was made, or "".
+// clientCertificate returns the certificate with which the client has connected, here or to a trusted proxy, or "".
 func (req *request) clientCertificate() string {
+	if req.origin.trusted {
+		return header.Single(req.field(clientCert))
+	}
 	if state := req.r.TLS; state != nil && len(state.PeerCertificates) > 0 {
 		return string(state.PeerCertificates[0].Raw)
 	}

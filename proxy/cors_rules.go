@@ -64,6 +64,16 @@ func (c *cors) allows(origin string) bool {
 	})
 }
 
+// names reports whether the policy lists origin by name. c may be nil.
+func (c *cors) names(origin string) bool { return c != nil && c.exact[strings.ToLower(origin)] }
+
+// sharesCookiesWith reports whether pages of origin may send a credential in a cookie. A wildcard without credentials is
+// for pages that bring their own tokens. c may be nil.
+func (c *cors) sharesCookiesWith(origin string) bool {
+	coversWithCredentials := c != nil && c.credentials && !c.any && c.allows(origin)
+	return coversWithCredentials || c.names(origin)
+}
+
 // setHeaders sets the CORS headers of an ordinary response. They replace the upstream's, so that only one policy
 // decides.
 func (c *cors) setHeaders(h, asked http.Header) {

@@ -118,7 +118,10 @@ var errTokenLocation = &auth.Error{
 
 // isForeignPage reports whether the request comes from a page that may not use the visitor's cookies. Browsers
 // send cookies whichever page asks, and CORS does not apply to WebSockets (RFC 6455 §10.2).
-func (req *request) isForeignPage(p *cors) bool {
+func (req *request) isForeignPage(p *cors) bool { return req.isOtherPage(p.sharesCookiesWith) }
+
+// isOtherPage reports whether the request comes from a page that is neither the host's own nor of a trusted origin.
+func (req *request) isOtherPage(trusts func(origin string) bool) bool {
 	origins := req.field("Origin")
 	if len(origins) == 0 {
 		// Browsers send no Origin when a page loads something from its own host, or only shows something, such as
@@ -131,7 +134,7 @@ func (req *request) isForeignPage(p *cors) bool {
 	if strings.EqualFold(host, req.origin.host) && (scheme == req.origin.scheme || req.origin.scheme == "http") {
 		return false // the host's own page; TLS may end in front of the gateway
 	}
-	return p == nil || p.any || !p.allows(origin)
+	return !trusts(origin)
 }
 
 // stripCredentials removes from the request what is only for the gateway: API keys, wherever they are, and

@@ -16,6 +16,7 @@ import (
 	"sluice/login/session"
 	"sluice/proxy/weblogin"
 	"sluice/waf/bans"
+	"sluice/wire/h1"
 	"sluice/wire/header"
 )
 
@@ -104,9 +105,10 @@ func (g *Gateway) serveLogin(req *request) *refusal {
 }
 
 // isFromOtherSite reports whether a page has sent the request that may not act for the visitor. A form of the host's
-// own page has the origin null under Referrer-Policy: no-referrer.
+// own page has the origin null under Referrer-Policy: no-referrer. No wildcard counts, because the sibling
+// domains of a platform are those of its customers.
 func (req *request) isFromOtherSite() bool {
-	return header.Single(req.field("Sec-Fetch-Site")) != "same-origin" && req.isForeignPage(req.cors)
+	return header.Single(req.field("Sec-Fetch-Site")) != "same-origin" && req.isOtherPage(req.cors.names)
 }
 
 // resumeSession identifies a request without a credential by its session, if a candidate route accepts one.
@@ -145,8 +147,20 @@ func (req *request) useSession() error {
 	}
 	if token := state.Authorization(); token != nil {
 		req.setClientField("Authorization", token)
+		req.keepEndToEnd("Authorization")
 	}
 	return nil
+}
+
+// keepEndToEnd takes a name out of the client's Connection, which would make it a field for one hop (RFC 9110 §7.6.1).
+func (req *request) keepEndToEnd(name string) {
+	lines := req.field("Connection")
+	if !h1.HasToken(lines, name) {
+		return
+	}
+	options := slices.Collect(h1.Tokens(strings.Join(lines, ",")))
+	options = slices.DeleteFunc(options, func(option string) bool { return strings.EqualFold(option, name) })
+	req.setClientField("Connection", []string{strings.Join(options, ", ")})
 }
 
 // hasSession reports whether the request has a session that counts for its route.

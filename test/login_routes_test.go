@@ -22,7 +22,7 @@ node: {name: gw-1, data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}"}]
 admin: {address: "{{.Admin}}"}
 waf: {mode: off}
-cors: {origins: [https://partner.example], credentials: true}
+cors: {origins: [https://partner.example, "https://*.partner.example"], credentials: true}
 auth:
   issuers: [{issuer: "{{.Issuer}}", audience: https://api.acme.example}]
   logins:
@@ -87,6 +87,11 @@ func TestBrowserLoginOnRoutes(t *testing.T) {
 			t.Errorf("%s: the service gets %v, the client %v", path, seen, r.Header)
 		}
 	}
+	var seen map[string]string
+	c.Get("/maybe/public/headers", session, with("Connection", "x-hop, AUTHORIZATION"), with("X-Hop", "1")).JSON(&seen)
+	if seen["authorization"] == "" || seen["x-hop"] != "" {
+		t.Errorf("with a Connection that names Authorization and X-Hop, the service gets %v", seen)
+	}
 	c.Get("/maybe/public/headers", wantsPage).Want(200)
 	if r := c.Get("/admin/x", wantsPage, session).Want(403); !strings.Contains(string(r.Body), `"/oauth2/logout"`) {
 		t.Errorf("without the permission, there is no way out: %s", r.Body)
@@ -104,6 +109,7 @@ func TestBrowserLoginOnRoutes(t *testing.T) {
 	}{
 		{g.URL, "same-origin", 200}, {"null", "same-origin", 200}, {"https://partner.example", "cross-site", 200},
 		{"https://other.example", "cross-site", 403}, {"http://127.0.0.1:1", "same-site", 403}, {"null", "", 403},
+		{"https://globex.partner.example", "same-site", 403},
 	} {
 		page := []testkit.Option{session, with("Origin", from.origin), with("Sec-Fetch-Site", from.site)}
 		c.Post("/api/me", page...).Want(from.status)

@@ -1,5 +1,6 @@
 // Package fieldname compares names of header fields as the most careless service does. CGI, WSGI and PHP turn a name
-// into a variable, in which case does not count, and hyphens, underscores and dots are the same.
+// into a variable, in which case does not count and hyphens and underscores are the same. PHP adds dots to these, and
+// some servers of CGI every character that is no letter or digit.
 package fieldname
 
 import "strings"
@@ -8,10 +9,20 @@ func fold(c byte) byte {
 	switch {
 	case 'A' <= c && c <= 'Z':
 		return c | 0x20
-	case c == '_' || c == '.':
-		return '-'
+	case 'a' <= c && c <= 'z', '0' <= c && c <= '9':
+		return c
 	}
-	return c
+	return '-'
+}
+
+// IsPlain reports whether a name has only letters, digits and hyphens.
+func IsPlain(name string) bool {
+	for i := range len(name) {
+		if name[i] != '-' && fold(name[i]) == '-' {
+			return false
+		}
+	}
+	return true
 }
 
 // Fold returns the spelling of a name in lower case and with hyphens.

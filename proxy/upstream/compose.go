@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"sluice/internal/fieldname"
 	"sluice/wire/h1"
 )
 
@@ -63,7 +64,7 @@ func (f *headerFilter) passes(name string) bool {
 		return false
 	}
 	for i := range f.out.Set {
-		if f.out.Set[i].Name == name {
+		if fieldname.Same(f.out.Set[i].Name, name) {
 			return false
 		}
 	}

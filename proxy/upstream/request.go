@@ -4,9 +4,9 @@ import (
 	"io"
 	"net/http"
 	"net/textproto"
-	"strings"
 	"time"
 
+	"sluice/internal/fieldname"
 	"sluice/wire/h1"
 )
 
@@ -104,8 +104,8 @@ func (r *Request) Release() {
 	*r = Request{}
 }
 
-// NameSet is an immutable set of canonical field names. An underscore counts as a hyphen: X_Tenant_Id is in the
-// set when X-Tenant-Id is.
+// NameSet is an immutable set of canonical field names. Other spellings count, too: X_Tenant_Id and X.Tenant.Id
+// are in the set when X-Tenant-Id is.
 type NameSet struct {
 	filter uint64
 	names  map[string]struct{}
@@ -131,11 +131,11 @@ func (s *NameSet) Has(name string) bool {
 	return ok
 }
 
-// hyphened replaces _ by -. Some services cannot tell the two apart, because they turn each field name into a
-// variable (CGI, RFC 3875 §4.1.18; WSGI, PHP).
+// hyphened returns the spelling of a name with hyphens. Some services cannot tell spellings apart, because they turn
+// each field name into a variable (CGI, RFC 3875 §4.1.18; WSGI, PHP).
 func hyphened(name string) string {
-	if strings.IndexByte(name, '_') < 0 {
+	if fieldname.IsPlain(name) {
 		return name
 	}
-	return textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name, "_", "-"))
+	return textproto.CanonicalMIMEHeaderKey(fieldname.Fold(name))
 }

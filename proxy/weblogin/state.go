@@ -1,6 +1,7 @@
 package weblogin
 
 import (
+	"strconv"
 	"time"
 
 	"sluice/auth"
@@ -36,6 +37,14 @@ func (s *State) Resume(now time.Time) (*auth.Identity, error) {
 
 // HasSession reports whether Resume has found a session. s may be nil.
 func (s *State) HasSession() bool { return s != nil && s.session != nil }
+
+// GrantID identifies the request's session with its present tokens, or is "" without a session. s may be nil.
+func (s *State) GrantID() string {
+	if !s.HasSession() {
+		return ""
+	}
+	return s.session.Record().ID + " " + strconv.FormatUint(s.grant.Version(), 10)
+}
 
 // Authorization returns the value of that field for the service, or nil if the application passes no token on. The
 // request must have a session.
