@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"sluice/login/session"
@@ -100,6 +101,9 @@ func (k sessionKind) endOne(c *call) error {
 	c.s.deps.Sessions.Store.End(c.r.Context(), found)
 	was := found[0]
 	c.recordChange(k.name, id, sessionFilter{Tenant: was.Tenant, Subject: was.Subject, Application: was.App}, nil)
+	if err := c.s.endsSaved(); err != nil {
+		return err
+	}
 	return c.noContent()
 }
 
@@ -116,6 +120,9 @@ func (k sessionKind) endSome(c *call, body endSessionsBody) error {
 	found := k.find(c, body.sessionFilter)
 	result := EndedSessions{len(found), c.s.deps.Sessions.Store.End(c.r.Context(), found)}
 	c.recordChange(k.name, cmp.Or(body.Subject, body.Tenant, body.Application), body.sessionFilter, result)
+	if err := c.s.endsSaved(); err != nil {
+		return err
+	}
 	return c.ok(result)
 }
 
@@ -123,5 +130,16 @@ func (s *Server) renewSessionSecret(c *call, _ struct{ Reason string }) error {
 	all := sessionKind{has: func(*session.Record) bool { return true }}.find(c, sessionFilter{})
 	result := EndedSessions{len(all), s.deps.Sessions.Store.RenewSecret(c.r.Context())}
 	c.recordChange("session-secret", "", nil, result)
+	if err := s.endsSaved(); err != nil {
+		return err
+	}
 	return c.ok(result)
+}
+
+// endsSaved returns an error for the operator if a session that has ended would come back.
+func (s *Server) endsSaved() error {
+	if err := s.deps.Sessions.Store.EndsSaved(); err != nil {
+		return fmt.Errorf("the sessions have ended, but that is not saved and would be lost by a restart: %w", err)
+	}
+	return nil
 }

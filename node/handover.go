@@ -27,6 +27,7 @@ func (a *app) parts() []upgrade.Part {
 			Name: "sessions", Optional: true, Export: whole(sessions.Pause), Restore: sessions.Restore,
 			Resume: sessions.Resume, HandedOver: sessions.HandedOver,
 		},
+		{Name: "unsaved sessions", Optional: true, Export: sessions.ExportUnsaved, Restore: sessions.RestoreUnsaved},
 		a.gossip.Part(),
 		replicatedPart(a.replicated), // after gossip, which adds entries
 		{ // the traffic of the last day, and then what the predecessor counts until its end

@@ -181,6 +181,58 @@ func encode[R any](w io.Writer, records []R) error {
 	return nil
 }
 
+// Overwrite replaces lines in their places, which needs no room on most file systems. replacement returns nil for a line
+// that stays, and must not call the journal. A record must not be longer than the line that it replaces. The changes
+// are on disk when Overwrite returns nil.
+func (j *Journal[R]) Overwrite(replacement func(line []byte) *R) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if !j.writableLocked() {
+		return nil
+	}
+	f, err := os.OpenFile(j.path, os.O_RDWR, 0)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	lines := bufio.NewReader(f)
+	var offset int64
+	for {
+		// A last line without a newline counts, because the next Append gives it one.
+		line, readErr := lines.ReadBytes('\n')
+		text := bytes.TrimSuffix(line, []byte("\n"))
+		if r := replacement(text); r != nil {
+			if err := writeOver(f, offset, len(text), r); err != nil {
+				return err
+			}
+		}
+		if errors.Is(readErr, io.EOF) {
+			return f.Sync()
+		}
+		if readErr != nil {
+			return readErr
+		}
+		offset += int64(len(line))
+	}
+}
+
+// writeOver writes a record over length bytes of f, and fills the rest of them with spaces.
+func writeOver(f *os.File, offset int64, length int, record any) error {
+	text, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	if len(text) > length {
+		return errors.New("the record is longer than the line that it replaces")
+	}
+	text = append(text, bytes.Repeat([]byte(" "), length-len(text))...)
+	_, err = f.WriteAt(text, offset)
+	return err
+}
+
 // Sync flushes what was appended to the disk. Append does not wait for it.
 func (j *Journal[R]) Sync() {
 	j.mu.Lock()

@@ -85,8 +85,50 @@ func (s *Store) Restore(text []byte) error {
 	return nil
 }
 
-// TakeOver makes a successor write the file.
-func (s *Store) TakeOver() { s.journal.Thaw(false) }
+// ExportUnsaved sends the records that the file lacks, for [Store.RestoreUnsaved]. It is called after [Store.Pause].
+func (s *Store) ExportUnsaved(send func([]byte) error) error {
+	var list []*Record
+	s.mu.Lock()
+	for id := range s.unsaved.ids {
+		if x := s.session(id); x != nil {
+			list = append(list, x.Record())
+		}
+	}
+	s.mu.Unlock()
+	for len(list) > 0 {
+		batch := firstBatch(list)
+		if err := send(must.JSON(batch)); err != nil {
+			return err
+		}
+		list = list[len(batch):]
+	}
+	return nil
+}
+
+// RestoreUnsaved merges a piece of the predecessor's ExportUnsaved. The records wait in memory for [Store.TakeOver].
+func (s *Store) RestoreUnsaved(piece []byte) error {
+	var list []*Record
+	if err := json.Unmarshal(piece, &list); err != nil {
+		return err
+	}
+	s.store(list)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.inherited = append(s.inherited, list...)
+	return nil
+}
+
+// TakeOver makes a successor write the file, beginning with what its predecessor could not write.
+func (s *Store) TakeOver() {
+	s.journal.Thaw(false)
+	s.mu.Lock()
+	list := s.inherited
+	s.inherited = nil
+	s.mu.Unlock()
+	if len(list) > 0 {
+		s.appendToJournal(list)
+	}
+}
 
 // requestPrefix begins the predecessor's requests about sessions. No request of the limiter begins with a zero.
 const requestPrefix = "\x00sessions"

@@ -45,7 +45,6 @@ type Store struct {
 
 	byID            sync.Map     // of *Session; changed under mu
 	caughtUp        atomic.Bool  // the records of the file have been compared with the cluster's
-	warnedUnsaved   atomic.Bool  // the log says that the file lacks changes
 	askedForSecrets atomic.Int64 // when, in Unix milliseconds
 	ends            atomic.Uint64
 	fetches         singleflight.Group
@@ -62,8 +61,11 @@ type Store struct {
 	count   int // records
 	users   int // records of users' sessions that have not been ended
 	unsent  []*Record
+	unsaved unsaved
 	working bool
 	route   *route
+	// inherited are the records that the predecessor could not write, until this process may.
+	inherited []*Record
 }
 
 type person struct{ app, subject string }
@@ -305,6 +307,7 @@ func (s *Store) forgetLocked(x *Session) {
 	s.setLocked(x, r.ended())
 	s.accountLocked(x.Record(), -1)
 	s.byID.Delete(r.ID)
+	delete(s.unsaved.ids, r.ID)
 	s.count--
 	who := person{r.App, r.Subject}
 	s.people[who] = slices.DeleteFunc(s.people[who], func(y *Session) bool { return y == x })
