@@ -9,10 +9,11 @@ import (
 const challengePath = "/.well-known/acme-challenge/"
 
 // serveChallenge answers an ACME CA that checks whether a domain leads here. Other requests for such paths go
-// on to the routes, because a service may obtain certificates, too.
+// on to the routes, because a service may obtain certificates, too. It also responds over TLS, because a CDN may
+// redirect there.
 func (g *Gateway) serveChallenge(req *request) *refusal {
 	token, ok := strings.CutPrefix(req.path, challengePath)
-	if !ok || g.deps.Challenge == nil || req.r.TLS != nil || req.r.Method != http.MethodGet {
+	if !ok || g.deps.Challenge == nil || req.r.Method != http.MethodGet {
 		return nil
 	}
 	proof, ok := g.deps.Challenge(token)

@@ -25,7 +25,8 @@
 // # Failure
 //
 // Without the CA, DNS or the database, certificates stay in force. A domain is given up only after a DNS
-// response. Nodes that cannot reach each other may order a certificate twice; if that exceeds a limit, they pause as
+// response, and a request to its addresses that has not come back to the gateway.
+// Nodes that cannot reach each other may order a certificate twice; if that exceeds a limit, they pause as
 // long as the CA asks. A leader that is killed holds up the others for [lockTTL].
 //
 // # What it does not do

@@ -32,6 +32,7 @@ type leader struct {
 	orders, polls atomic.Int32 // that are running
 	caUnreachable atomic.Bool  // the last order has not reached the CA
 	notBefore     time.Time    // of the next order, after the entries have refused a write
+	probe         probe
 }
 
 // lead works until ctx ends, or until another node or process should.

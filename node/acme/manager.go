@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -50,6 +51,7 @@ type Manager struct {
 	copies     *copies
 	connect    func(*setup) caClient
 	lookUpDNS  func(context.Context, *name) (acmedns.Finding, error)
+	dial       func(ctx context.Context, network, address string) (net.Conn, error) // for probes
 	issued     atomic.Uint64
 	failed     atomic.Uint64
 
@@ -88,6 +90,7 @@ func New(o Options) *Manager {
 		m.locker.replicationDelay = replicationDelay
 	}
 	m.lookUpDNS = lookUpDNS
+	m.dial = new(net.Dialer).DialContext
 	m.connect = func(s *setup) caClient { return &acmeClient{m: m, setup: s} }
 	return m
 }

@@ -88,6 +88,8 @@ type dnsState struct {
 	Seen    string          `json:"seen,omitempty"`    // hash of the records, while orders fail
 	Since   time.Time       `json:"since,omitzero"`    // of the verdict
 	GivenUp time.Time       `json:"given_up,omitzero"`
+	// BehindProxy says that the records lead elsewhere, and that requests come to the gateway from there.
+	BehindProxy bool `json:"behind_proxy,omitempty"`
 }
 
 // failure says that the last orders have failed. It is immutable.

@@ -143,7 +143,8 @@ func (l *leader) fail(ctx context.Context, n, v *name, r request, out outcome, c
 	f := v.failed(reason, challenge, now, until)
 	v.state.Failure = f
 	if out.challengeFailed && !v.isAddress() {
-		if found, err := l.lookUpDNS(ctx, v); err == nil { // so that a correction is noticed, however soon it comes
+		// So that a correction is noticed, however soon it comes.
+		if found, _, err := l.lookUpThroughProxy(ctx, v, now); err == nil {
 			v.state.DNS.Seen = found.Seen
 		}
 	}

@@ -121,7 +121,7 @@ func lookUpDNS(ctx context.Context, n *name) (acmedns.Finding, error) {
 
 // checkDNS queries DNS, and updates the state of v.
 func (l *leader) checkDNS(ctx context.Context, v *name, now time.Time) {
-	found, err := l.lookUpDNS(ctx, v)
+	found, behindProxy, err := l.lookUpThroughProxy(ctx, v, now)
 	w := &v.state.DNS
 	if err != nil {
 		if w.Verdict == acmedns.Unknown && w.Problem == "" && !v.own() {
@@ -151,6 +151,7 @@ func (l *leader) checkDNS(ctx context.Context, v *name, now time.Time) {
 		w.GivenUp = time.Time{}
 	}
 	w.Verdict, w.Problem = found.Verdict, found.Problem
+	w.BehindProxy = behindProxy
 	if w.Verdict == acmedns.Elsewhere && w.GivenUp.IsZero() && now.Sub(w.Since) >= v.setup.GiveUp.Std() {
 		w.GivenUp = now.UTC().Truncate(time.Second)
 		l.o.Log.Warn("domain given up", v.attrs(telemetry.KeyReason, found.Problem)...)

@@ -163,6 +163,9 @@ func (n *name) explain(r *store.DomainReport, now time.Time) {
 			r.Renews = latest(n.renewal(), now).UTC().Truncate(time.Second)
 		}
 	}
+	if w.BehindProxy {
+		r.Detail = "The records lead to a proxy or CDN, which passes requests on to the gateway."
+	}
 	if n.managed() && n.failing() && r.Status != store.DomainGivenUp {
 		r.Detail, r.NextTry = "The last order has failed: "+f.reason(), f.Next
 	}

@@ -44,6 +44,42 @@ func (g Gateway) has(address netip.Addr) bool {
 	return slices.Contains(g.Addresses, address) || slices.Contains(g.others, address)
 }
 
+// scope is how far an address is reachable.
+type scope int
+
+const (
+	noScope scope = iota // no proxy is there: link-local, multicast and the like
+	loopbackScope
+	privateScope
+	publicScope
+)
+
+// sharedSpace is that of carriers and of some clouds' own services (RFC 6598).
+var sharedSpace = netip.MustParsePrefix("100.64.0.0/10")
+
+func scopeOf(address netip.Addr) scope {
+	address = address.Unmap()
+	switch {
+	case address.IsLoopback():
+		return loopbackScope
+	case !address.IsGlobalUnicast(), sharedSpace.Contains(address):
+		return noScope
+	case address.IsPrivate():
+		return privateScope
+	}
+	return publicScope
+}
+
+// mayBeBehind reports whether a proxy at the address can be in front of the gateway. Customers write the records, so an
+// internal address counts only if domains lead to the gateway by such an address, too.
+func (g Gateway) mayBeBehind(proxy netip.Addr) bool {
+	theirs := scopeOf(proxy)
+	return theirs != noScope && slices.ContainsFunc(slices.Concat(g.Addresses, g.others), func(own netip.Addr) bool {
+		ours := scopeOf(own)
+		return theirs == ours || (theirs == publicScope && ours != loopbackScope)
+	})
+}
+
 // Registered returns the part of a name that was bought from a registry, such as example.co.uk. It returns "" for a
 // public suffix.
 func Registered(name string) string {
@@ -107,12 +143,16 @@ type Finding struct {
 	Verdict Verdict
 	Problem string // for the owner of the domain
 	Seen    string // changes when the records do
+	// Front has the addresses of a domain that leads elsewhere, as far as a proxy for the gateway can be there.
+	Front []netip.Addr
 }
+
+// HostOf returns the host that shows where a domain leads: for a wildcard, any name below it.
+func HostOf(name string) string { return strings.Replace(name, "*", "sluice-check", 1) }
 
 // Check looks at the records of a domain. With an error, the verdict is Unknown.
 func (r Resolver) Check(ctx context.Context, d Domain) (Finding, error) {
-	// Any name below a wildcard shows where it leads.
-	host := strings.Replace(d.Name, "*", "sluice-check", 1)
+	host := HostOf(d.Name)
 	aliases, addresses, err := r.addresses(ctx, host)
 	if err != nil {
 		return Finding{}, err
@@ -137,6 +177,9 @@ func (r Resolver) Check(ctx context.Context, d Domain) (Finding, error) {
 		if f.Problem != "" {
 			f.Verdict = Flawed
 		}
+	}
+	if f.Verdict == Elsewhere {
+		f.Front = slices.DeleteFunc(slices.Clone(addresses), func(a netip.Addr) bool { return !d.Gateway.mayBeBehind(a) })
 	}
 	f.Seen = fmt.Sprint(f.Verdict, aliases, addresses)
 	return f, nil
