@@ -180,7 +180,7 @@ func (c corpus) benign() string {
 
 var (
 	secretKeys = []string{"password", "api_key", "accessToken", "client_secret", "X-Auth-Token", "cvv", "pin", "ssn", "refresh_token", "cookie", "privateKey", "passwd"}
-	plainKeys  = []string{"title", "status", "createdAt", "ref", "notes", "description", "amount", "itemId", "url", "category", "kind", "label", "address", "userAgent", "path", "unit"}
+	plainKeys  = []string{"title", "status", "createdAt", "ref", "notes", "description", "amount", "itemId", "url", "category", "kind", "label", "location", "userAgent", "path", "unit"}
 )
 
 // payload is a body, with the values that must be redacted and those that must stay.

@@ -4,10 +4,11 @@
 //	body in pieces ──> Stream ── unit by unit ──┐
 //	Text, JSON, Form, Query, Path, Header ──────┴──> by name ──> by detector, pattern ──> dst
 //
-// A value is redacted when its name marks it as a secret (password, api_key, Authorization; see names.go), or
-// when a detector recognises it by its form and, where there are any, by its check digits. There are
-// detectors for email addresses, phone numbers, payment cards, IBANs, national ids, IP addresses, JWTs, keys
-// of known services, bearer credentials, and texts of so much entropy that they must be random.
+// A value is redacted when its name marks it as a secret (password, api_key, Authorization; see names.go) or
+// as a person's name or address (people.go), or when a detector recognises it by its form and, where there are any,
+// by its check digits. There are detectors for email addresses, phone numbers, payment cards, IBANs, national ids, IP
+// addresses, JWTs, keys of known services, bearer credentials, and texts of so much entropy that they must be
+// random.
 //
 // # Invariants
 //

@@ -30,7 +30,8 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 		switch c := src[i]; c {
 		case ' ', '\t', '\n', '\r', ':':
 		case '{', '[':
-			if j.dropping == 0 && j.verdict.isSecret() && s.r.on.has(Field) {
+			partsOfName := j.verdict == anyName && c == '{' // {"name": {"first": …}}
+			if j.dropping == 0 && (j.verdict.isSecret() || partsOfName) && s.r.on.has(Field) {
 				j.dropping = len(j.stack) + 1
 			}
 			j.stack = append(j.stack, c)
@@ -133,7 +134,7 @@ func (s *Stream) unterminated(dst, src []byte, i int) ([]byte, int) {
 		return dst, len(src)
 	}
 	dst = append(dst, '"')
-	if v := s.json.verdict; !s.json.key && (v.isSecret() || v == ambiguous) {
+	if v := s.json.verdict; !s.json.key && (v.isSecret() || v == ambiguous || v == anyName) {
 		return s.r.mark(dst, Field, src[i+1:]), len(src)
 	}
 	d := decoders.Get().(*decoder)
@@ -178,7 +179,7 @@ func (s *Stream) jsonString(dst, raw []byte) []byte {
 		if len(text) <= maxName {
 			j.pair = s.r.names.ofPair(text)
 		}
-		if string(j.name[:j.nameLen]) != "id" {
+		if j.verdict == ambiguous { // "key" has the name of another value
 			return s.quoted(dst, raw, text, d, unknown)
 		}
 	}
@@ -190,7 +191,7 @@ func (s *Stream) quoted(dst, raw, text []byte, d *decoder, v verdict) []byte {
 	dst = append(dst, '"')
 	looksLikeJSON := len(text) > 1 && (text[0] == '{' || text[0] == '[')
 	switch {
-	case looksLikeJSON && s.json.nested < maxNested && v != secret && v != safe:
+	case looksLikeJSON && s.json.nested < maxNested && v != secret && !v.isOfPerson() && v != safe:
 		dst = appendQuoted(dst, s.r.document(nil, text, s.json.nested+1))
 	case d == nil && bytes.IndexByte(text, '%') >= 0: // possibly a URL
 		dst = s.r.decoded(dst, text, v)

@@ -23,6 +23,7 @@ const (
 	partSecret
 	partBinary
 	partAmbiguous
+	partName // may be a person's
 )
 
 func (m *multipart) start(boundary string) {
@@ -72,7 +73,8 @@ func (s *Stream) partLine(dst, line []byte) []byte {
 		}
 		m.inBody = len(text) == 0
 		return s.r.text(dst, line, s.r.on)
-	case m.kind == partOpen, m.kind == partAmbiguous && !couldBeCredential(text):
+	case m.kind == partOpen, m.kind == partAmbiguous && !couldBeCredential(text),
+		m.kind == partName && !couldBePerson(text):
 		if m.part == nil {
 			m.part = s.r.stream(m.media)
 			m.part.limit = 1 << 62
@@ -126,6 +128,8 @@ func (s *Stream) partHeader(field []byte) {
 			m.kind = partBinary // unless its Content-Type is text
 		case v == ambiguous:
 			m.kind = partAmbiguous
+		case v == anyName:
+			m.kind = partName
 		}
 	case "contenttype":
 		m.media = formOf(string(bytes.TrimSpace(value)))

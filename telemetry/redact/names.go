@@ -9,7 +9,13 @@ import (
 // names decides how to handle a value by its name.
 type names struct {
 	exact map[string]verdict
-	parts [256][]string // words that mark a name as a secret's anywhere in it, by first letter
+	parts [256][]namePart // by first letter
+}
+
+// namePart is a word that decides about a name anywhere in it.
+type namePart struct {
+	word    string
+	verdict verdict
 }
 
 type verdict uint8
@@ -22,9 +28,16 @@ const (
 	safe               // detectors leave the value alone
 	opaque             // the value is random but no secret: no entropy detector
 	identifier         // as opaque, unless the value is very long
+	personal           // a person's name or a part of a postal address: the value is redacted
+	postal             // as personal, but not in free text, where the name is an ordinary word
+	anyName            // the value is redacted when it looks like a person's name
 )
 
-func (v verdict) isSecret() bool { return v == secret || v == plural }
+// isSecret reports whether the value is redacted, whatever it is.
+func (v verdict) isSecret() bool { return v == secret || v == plural || v == personal || v == postal }
+
+// isOfPerson reports whether the verdict comes from the names of personal data.
+func (v verdict) isOfPerson() bool { return v == personal || v == postal || v == anyName }
 
 // secretParts mark every name that contains one of them as a secret's, without regard to case, dashes, dots,
 // underscores and blanks. They are whole words that hardly mean anything else.
@@ -59,13 +72,17 @@ func compileNames(fields, safeNames []string) names {
 	n := names{exact: make(map[string]verdict)}
 	for v, list := range map[verdict]string{
 		opaque: opaqueNames, identifier: identifierNames, ambiguous: ambiguousNames, secret: secretNames,
+		personal: personalNames, postal: postalNames, anyName: "name",
 	} {
 		for s := range strings.FieldsSeq(list) {
 			n.exact[s] = v
 		}
 	}
 	for s := range strings.FieldsSeq(secretParts) {
-		n.parts[s[0]] = append(n.parts[s[0]], s)
+		n.parts[s[0]] = append(n.parts[s[0]], namePart{s, secret})
+	}
+	for s := range strings.FieldsSeq(personalParts) {
+		n.parts[s[0]] = append(n.parts[s[0]], namePart{s, personal})
 	}
 	for _, s := range safeNames {
 		n.exact[foldString(s)] = safe
@@ -110,11 +127,16 @@ func (n *names) of(name []byte) verdict {
 	if l := len(folded) - 1; l > 2 && folded[l] == 's' && n.exact[string(folded[:l])] == secret {
 		return plural
 	}
+	found := unknown
 	for i, c := range folded {
 		for _, part := range n.parts[c] {
-			if len(folded)-i >= len(part) && string(folded[i:i+len(part)]) == part {
+			if len(folded)-i < len(part.word) || string(folded[i:i+len(part.word)]) != part.word {
+				continue
+			}
+			if part.verdict == secret {
 				return secret
 			}
+			found = part.verdict
 		}
 	}
 	// In user.email, billing_phone and X-Acme-Token, the last word decides.
@@ -125,14 +147,16 @@ func (n *names) of(name []byte) verdict {
 			return secret
 		case v == opaque, v == identifier:
 			return v
+		case found == unknown && v.isOfPerson():
+			return v
 		}
 	}
-	return unknown
+	return found
 }
 
 // ofPair returns the verdict for a value whose name is the text of another, as in {"name": "password", "value": …}.
 func (n *names) ofPair(name []byte) verdict {
-	if v := n.of(name); v == secret || v == ambiguous {
+	if v := n.of(name); v == secret || v == ambiguous || v == personal || v == postal {
 		return v
 	}
 	return unknown

@@ -260,10 +260,11 @@ func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (n
 	name := src[i:word]
 	v := r.names.of(name)
 	mayBeSecret := v == ambiguous && at >= known.harmlessEnd
-	if v != secret && !mayBeSecret {
+	isPersonal := v == personal && sep != 'i' && on.has(Field)
+	if v != secret && !mayBeSecret && !isPersonal {
 		return none
 	}
-	blanks := allowsBlanks(name)
+	blanks := isPersonal || allowsBlanks(name)
 	from, end := value(src, at, sep, blanks)
 	switch text := src[from:end]; {
 	case v == ambiguous && !couldBeCredential(text):
@@ -271,7 +272,7 @@ func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (n
 			known.harmlessEnd = end
 		}
 	case len(text) == 0:
-	case v == secret && bytes.HasPrefix(src[from:], []byte("[redacted")): // it has been redacted already
+	case v.isSecret() && bytes.HasPrefix(src[from:], []byte("[redacted")): // it has been redacted already
 	case sep == 'i' && !(blanks && mixed(text)): // "password is too short" contains no secret
 	case sep == ':' && !blanks && v == secret && src[at-1] == ' ' && !mixed(text): // nor does "token: unexpected"
 	default:

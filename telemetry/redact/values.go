@@ -12,12 +12,16 @@ import (
 func (r *Redactor) byName(dst, value []byte, v verdict) []byte {
 	on := r.on
 	switch v {
-	case secret, plural:
+	case secret, plural, personal, postal:
 		if on.has(Field) {
 			return r.markField(dst, value)
 		}
 	case ambiguous:
 		if on.has(Field) && couldBeCredential(value) {
+			return r.mark(dst, Field, value)
+		}
+	case anyName:
+		if on.has(Field) && couldBePerson(value) {
 			return r.mark(dst, Field, value)
 		}
 	case safe:
@@ -140,7 +144,7 @@ func (r *Redactor) Path(dst, src []byte) []byte {
 		segment, rest, more := bytes.Cut(src, []byte("/"))
 		of := v
 		wordAfterSecretName := v == secret && !mixed(segment)
-		if wordAfterSecretName || v == ambiguous {
+		if wordAfterSecretName || v == ambiguous || v.isOfPerson() {
 			of = unknown
 		}
 		if bytes.HasSuffix(segment, []byte(":")) && bytes.HasPrefix(rest, []byte("/")) {

@@ -123,7 +123,7 @@ func (s *Stream) tag(dst, src []byte) []byte {
 		v := s.r.names.of(name)
 		if string(name) == "value" || string(name) == "content" {
 			v = max(v, of)
-			if of == secret {
+			if of.isSecret() {
 				v = secret
 			}
 		}
