@@ -235,7 +235,11 @@ type Detector struct {
 	// Reason for the default: addresses change owners within a day.
 	MaxFor Duration `yaml:"max_for" min:"1m" max:"365d" default:"24h"`
 
-	// Failed authentications from one address, at sluice or at a service (401). Absent: 20 per 10m, block for 15m.
+	// Paths of the services' own log-ins, each with the statuses by which a POST there fails, as in
+	// {/accounts/login: [200]}. 401 always counts. Other paths whose names suggest a log-in have 400, 403 and 422.
+	Logins map[string][]int `yaml:"logins"`
+
+	// Failed authentications from one address, at sluice or at a service. Absent: 20 per 10m, block for 15m.
 	BruteForce DetectorRule `yaml:"brute_force"`
 
 	// Different failed credentials from one address. Absent: 10 per 10m, block for 30m.

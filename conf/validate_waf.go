@@ -5,6 +5,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -18,6 +19,7 @@ func (v *validator) waf() {
 		v.routeReference(path+".route", e.Route)
 	}
 	v.wafRules()
+	v.detectorLogins()
 	for i, p := range w.IP.Deny {
 		if p.IsValid() && slices.Contains(w.IP.Allow, p) {
 			at := indexPath("waf.ip.deny", i)
@@ -48,6 +50,21 @@ func (v *validator) countries(path string, codes []string) {
 		}
 	}
 	v.unique(path, codes, same)
+}
+
+func (v *validator) detectorLogins() {
+	logins := v.doc.WAF.Detector.Logins
+	for at, path := range members("waf.detector.logins", logins) {
+		if !strings.HasPrefix(path, "/") || strings.ContainsAny(path, "*{?") {
+			v.keyErrorf(at, "write the whole path as clients send it, such as /accounts/login",
+				"%q is not a plain path", path)
+		}
+		for i, status := range logins[path] {
+			if status < 200 || status > 499 {
+				v.errorf(indexPath(at, i), "write a status from 200 to 499", "%d cannot say that a log-in failed", status)
+			}
+		}
+	}
 }
 
 var countryCode = regexp.MustCompile(`^[A-Z]{2}$`)

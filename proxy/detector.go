@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"cmp"
+	"io"
 	"net/http"
 	"net/netip"
 	"time"
@@ -39,6 +40,9 @@ func (req *request) responseSignals() detector.Signal {
 	if req.preflight && rec.Status != http.StatusNotFound {
 		return 0 // it has no credential, and services refuse it in many ways
 	}
+	if req.isFailedLogin() {
+		return detector.AuthFailure | detector.Refused
+	}
 	switch rec.Status {
 	case http.StatusUnauthorized:
 		// A login at the service fails without a credential for the gateway. A request without any credential
@@ -51,6 +55,42 @@ func (req *request) responseSignals() detector.Signal {
 		return detector.Refused
 	}
 	return 0
+}
+
+// isFailedLogin reports whether a service's own log-in has rejected the request.
+func (req *request) isFailedLogin() bool {
+	if req.r.Method != http.MethodPost || req.record.Origin != originUpstream {
+		return false
+	}
+	if !req.snapshot.detector.IsFailedLogin(req.path, req.record.Status, !req.identity.Authenticated()) {
+		return false
+	}
+	b := req.tokenRequest
+	whole := b != nil && int64(len(b.copied)) == req.r.ContentLength
+	return !whole || !detector.IsPoll(header.MediaType(req.r.Header), b.copied)
+}
+
+// copyTokenRequest keeps the small body of a request to a token endpoint, for isFailedLogin.
+func (req *request) copyTokenRequest() {
+	small := req.r.ContentLength > 0 && req.r.ContentLength <= detector.MaxPollBytes
+	if small && req.r.URL.RawQuery == "" && req.snapshot.detector.MayBePolled(req.path) {
+		req.tokenRequest = new(copiedBody)
+		req.body.Filter(req.tokenRequest)
+	}
+}
+
+// copiedBody is a body.Filter that copies a body.
+type copiedBody struct {
+	source io.Reader
+	copied []byte
+}
+
+func (b *copiedBody) SetSource(r io.Reader) { b.source = r }
+
+func (b *copiedBody) Read(p []byte) (int, error) {
+	n, err := b.source.Read(p)
+	b.copied = append(b.copied, p[:n]...)
+	return n, err
 }
 
 // feedDetector reports a finished request to the detector.

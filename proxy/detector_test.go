@@ -227,7 +227,7 @@ func TestDetectorSignalsOfARequest(t *testing.T) {
 		{telemetry.Record{Status: 400, Origin: "bad-request"}, detector.Malformed},
 		{telemetry.Record{Status: 400, Origin: "upstream"}, 0},
 	} {
-		req := &request{record: c.rec}
+		req := &request{record: c.rec, r: &http.Request{Method: http.MethodGet}}
 		if got := req.detectorSignals(); got != c.want {
 			t.Errorf("%+v: got %b, want %b", c.rec, got, c.want)
 		}

@@ -81,6 +81,9 @@ type request struct {
 	capture      *payload.Capture // nil: the payload is not logged
 	captureAsked bool
 
+	// rewrite, for the detector
+	tokenRequest *copiedBody // nil: the request is not for a token endpoint
+
 	// concurrency
 	counted    [limiter.MaxCharges + 1]*inflight.Count // where the request counts as in flight
 	numCounted int

@@ -34,6 +34,7 @@ func (req *request) refuseBody(err error) *refusal {
 // setBody gives the request to the service its body.
 func (req *request) setBody() *refusal {
 	r, out := req.r, &req.out
+	req.copyTokenRequest()
 	if req.body.Replaced() {
 		for _, name := range transform.BodyFields {
 			req.setField(name, "")

@@ -5,7 +5,7 @@
 //
 // The rules:
 //
-//	brute_force          failed authentications, here or at the service (401), by one address
+//	brute_force          failed authentications, here or at the service (401, see also login.go), by one address
 //	credential_stuffing  different credentials that failed, by one address
 //	scanning             different paths refused or missing (401, 403, 404, 405), by one address or subject
 //	attacks              requests in which the firewall found something, by one address, subject or key
@@ -46,7 +46,7 @@
 // # What it does not do
 //
 // Nodes do not add up distinct things: each node counts credential_stuffing and scanning for itself. The detector
-// reads no bodies. At a service's own log-in it sees that attempts fail, but not which user names were tried.
+// sees that attempts fail at a service's own log-in, but not which user names were tried.
 //
 // # Sources
 //

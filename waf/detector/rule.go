@@ -67,6 +67,7 @@ type Settings struct {
 	surge        limits  // count is for one tick
 	factor       float64 // of a surge or an anomaly, relative to the usual count
 	maxFor       time.Duration
+	logins       map[string][]int // statuses of failures, by loginKey
 }
 
 // Compile returns the settings for a valid configuration.
@@ -79,6 +80,10 @@ func Compile(c conf.Detector) *Settings {
 		s.rules[i] = newLimits(float64(r.Count), r.Per.Std(), r.Action, r.For.Std())
 	}
 	s.surge = newLimits(c.Surge.Floor.PerSecond()*Tick.Seconds(), Tick, c.Surge.Action, c.Surge.For.Std())
+	s.logins = make(map[string][]int, len(c.Logins))
+	for path, statuses := range c.Logins {
+		s.logins[loginKey(path)] = statuses
+	}
 	s.factor = float64(c.Surge.Factor)
 	return s
 }
