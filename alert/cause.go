@@ -91,6 +91,8 @@ func causes(b, a *Alert, services map[string]string, tenants map[string]int) boo
 		return b.Kind == RedisDown || b.Kind == NodeLost
 	case LogsDropped:
 		return b.Kind == Disk
+	case Degraded:
+		return b.Kind == Disk && slices.Contains([]string{"disk", "sessions", "usage"}, a.Labels["what"])
 	}
 	return false
 }

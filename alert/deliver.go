@@ -72,9 +72,13 @@ func (e *Evaluator) deliver(ctx context.Context, c *Config, r *Receiver) error {
 	err := errors.Join(errs...)
 	if err != nil && ctx.Err() == nil {
 		e.o.Log.Warn("an alert was not delivered; it will be tried again", "receiver", r.Name, "error", err)
+		e.failed.Fail(fmt.Errorf("alerts do not reach the receiver %s: %w", r.Name, err))
 	}
 	return err
 }
+
+// Trouble returns why a notification has failed lately, or nil.
+func (e *Evaluator) Trouble() error { return e.failed.Trouble() }
 
 // dueNotifications returns the notifications that the receiver must get now, one for each rule.
 func (e *Evaluator) dueNotifications(c *Config, r *Receiver, now time.Time) (list []Notification) {

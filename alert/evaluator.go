@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/backoff"
 	"sluice/internal/wait"
+	"sluice/telemetry"
 )
 
 // Replicated is the replicated state: small entries with a lifetime that all nodes share. Its methods do not
@@ -60,6 +61,7 @@ type Evaluator struct {
 	counts    sync.Map                 // [2]string{receiver, result} → *atomic.Uint64
 	outliers  atomic.Pointer[outliers] // from this node's last evaluation; nil: there was none
 	evaluated atomic.Uint64
+	failed    telemetry.Recent // a delivery
 
 	// Used only by the evaluation loop:
 	truncated       bool                   // a warning about omitted alerts has been logged

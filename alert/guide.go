@@ -44,6 +44,7 @@ var guides = map[string]guide{
 	StoreDown:        {page: "cluster", command: "sluice status"},
 	ConfigRefused:    {page: "cluster", command: "sluice status"},
 	LogsDropped:      {page: "cluster", command: "sluice status"},
+	Degraded:         {page: "cluster", command: "sluice status"},
 	Memory:           {page: "cluster", command: "sluice status"},
 	ACME:             {page: "cluster", command: "sluice status"},
 	Certificate:      {page: "cluster", command: "sluice check"},

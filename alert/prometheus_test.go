@@ -112,6 +112,8 @@ var prometheusRules = []prometheusRule{
 	{"limits_alone", "SluiceLimitsAlone", signalOf("sum", "limits_alone"), "{{ $value }} nodes cannot reach the authority of limits: each admits its own share or, in the strict mode, nothing", "", false},
 	{"budget", "SluiceBudgetNearlySpent", "max by (tenant, limit) (sluice_budget_used_ratio) BOUND",
 		"{{ $labels.tenant }} has spent {{ $value | humanizePercentage }} of the budget {{ $labels.limit }}", "tenant", false},
+	{"degraded", "SluiceDegraded", signalOf("sum by (about)", "degraded"),
+		"the component {{ $labels.about }} does not work as it should on {{ $value }} nodes", "", false},
 }
 
 func signalOf(sum, kind string) string {

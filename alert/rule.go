@@ -45,6 +45,7 @@ const (
 	LogsDropped      = "logs_dropped"      // lines of a log that a node dropped within a minute
 	LimitsAlone      = "limits_alone"      // number of nodes that cannot reach the authority of limits
 	Budget           = "budget"            // share of a tenant's budget that is spent
+	Degraded         = "degraded"          // number of nodes on which a component does not work
 
 	// Signals without rules, which are used to find outliers.
 	NodeErrors     = "node_errors"     // responses of a node with 5xx within a minute

@@ -273,6 +273,8 @@ func (a *Alert) finding() string {
 		return fmt.Sprintf("%s drops lines of the log %s: %.0f within a minute", a.Labels["node"], a.Labels["log"], a.Value)
 	case LimitsAlone:
 		return nodes + " cannot reach the authority of limits: each admits its own share or, in the strict mode, nothing"
+	case Degraded:
+		return "the component " + a.Labels["what"] + " does not work as it should on " + nodes
 	case Budget:
 		size, unit, _ := strings.Cut(a.Labels["budget"], " ")
 		whole, _ := strconv.ParseFloat(size, 64) // a node wrote it

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -11,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/telemetry"
 )
 
 // KeyStoreOptions configure a [KeyStore]. The zero value is safe.
@@ -173,6 +176,30 @@ func (ks *KeyStore) AwaitKeys(ctx context.Context) error {
 		case <-ctx.Done():
 			return errors.Join(errors.New("auth: no keys yet from "+s.name), s.lastError(), ctx.Err())
 		}
+	}
+	return nil
+}
+
+// Trouble returns which of the key sets at these URLs cannot be fetched or have no key that can be used, or nil.
+func (ks *KeyStore) Trouble(urls []string) error {
+	var list []error
+	live := *ks.live.Load()
+	for _, url := range urls {
+		if source := live[url]; source != nil {
+			list = append(list, source.stats().trouble())
+		}
+	}
+	return telemetry.Troubles(list...)
+}
+
+func (s KeySetStats) trouble() error {
+	switch {
+	case s.Error != "" && s.Keys > 0:
+		return fmt.Errorf("the key set %s is not refreshed, so withdrawn keys stay valid: %s", s.URL, s.Error)
+	case s.Error != "":
+		return fmt.Errorf("there is no key set from %s, so its tokens are rejected: %s", s.URL, s.Error)
+	case s.Keys == 0 && !s.LastSuccess.IsZero():
+		return fmt.Errorf("the key set %s has no key that can be used, so its tokens are rejected", s.URL)
 	}
 	return nil
 }

@@ -81,6 +81,7 @@ var alertKinds = map[string]alertKind{
 	"logs_dropped":      {},
 	"limits_alone":      {},
 	"budget":            {units: "%"},
+	"degraded":          {},
 }
 
 // DefaultAlertRules apply unless the configuration has rules with the same names.
@@ -116,6 +117,7 @@ var DefaultAlertRules = map[string]string{
 	"logs_dropped":      "> 0 for 1m severity ticket",
 	"limits_alone":      "> 0 for 1m severity ticket",
 	"budget":            "> 90% for 1m until < 80% severity info",
+	"degraded":          "> 0 for 1m severity ticket",
 }
 
 // defaultSeverity returns the severity of the default rule called name. A rule that replaces it keeps this

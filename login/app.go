@@ -25,7 +25,11 @@ type Service struct {
 	Log   *slog.Logger
 
 	events sync.Map // of *atomic.Uint64, by event
+	failed telemetry.Recent
 }
+
+// Trouble returns why a provider could not be used lately, or nil.
+func (s *Service) Trouble() error { return s.failed.Trouble() }
 
 type event struct{ app, what string }
 

@@ -123,6 +123,9 @@ func (a *App) begin(r *Request, at *Attempt) *Reply {
 	address, err := a.provider.Authorize(r.Context(), request)
 	if err != nil {
 		a.warn("login_failed", "browsers cannot log in", err)
+		if r.Context().Err() == nil {
+			a.service.failed.Fail(fmt.Errorf("browsers cannot log in to %s: %w", a.name, err))
+		}
 		return a.failure(Unavailable, at, "The log-in service cannot be reached at the moment.", err)
 	}
 	return &Reply{Kind: Redirect, URL: address, Cookies: cookies}

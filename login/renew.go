@@ -259,6 +259,7 @@ func (a *App) renew(ctx context.Context, x *session.Session, g *Grant) {
 		return
 	case err != nil:
 		a.warn("renewal_failed", "the tokens of a browser's session were not renewed", err)
+		a.service.failed.Fail(fmt.Errorf("sessions of %s are not renewed: %w", a.name, err))
 		c.RenewAt = time.Now().Add(retryDelay)
 	default:
 		a.count("renewed")

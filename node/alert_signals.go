@@ -36,6 +36,11 @@ func (a *alerts) localSignals(now time.Time, add func(kind string, value float64
 		add(alert.ACME, float64(f.Tries), map[string]string{"domain": f.Domain})
 	}
 	add(alert.ConfigRefused, number(app.reloader.Refused()), nil)
+	for _, r := range app.health.Degraded() {
+		if !hasOwnAlert[r.Name] {
+			add(alert.Degraded, 1, map[string]string{"what": r.Name})
+		}
+	}
 	if app.limits.Shared() {
 		add(alert.LimitsAlone, number(app.limits.Stats().Cluster.Authority == "none"), nil)
 	}
@@ -66,6 +71,12 @@ func (a *alerts) localSignals(now time.Time, add func(kind string, value float64
 			add(alert.LogsDropped, dropped, map[string]string{"node": node["node"], "log": labels[0]})
 		}
 	})
+}
+
+// hasOwnAlert has the components for whose problems there is another default rule than degraded.
+var hasOwnAlert = map[string]bool{
+	"configuration": true, "logs": true, "nodes": true, "certificates": true, "memory": true, "store": true,
+	"redis": true, "limits": true, "limits shares": true,
 }
 
 // outlierSignals adds details that help to find the cause of an alert.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -31,6 +32,7 @@ type alerts struct {
 	mu            sync.Mutex // guards the fields below
 	doc           *conf.Document
 	databaseRules map[string]string
+	invalid       []error // rules that are not in force
 }
 
 func newAlerts(a *app, doc *conf.Document) *alerts {
@@ -73,11 +75,20 @@ func (a *alerts) useObjects(objects []store.Object, all bool) {
 
 func (a *alerts) compileLocked() {
 	c, invalid := alert.Compile(a.doc, a.databaseRules)
+	a.invalid = nil
 	for name, err := range invalid {
+		a.invalid = append(a.invalid, fmt.Errorf("the rule %s is not in force: %w", name, err))
 		a.app.log.Warn("an alert rule cannot be read, and is not in force", telemetry.KeyName, name, telemetry.KeyError,
 			err)
 	}
 	a.SetConfig(c)
+}
+
+// trouble returns why some alerts are not raised or not delivered, or nil.
+func (a *alerts) trouble() error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return telemetry.Troubles(append(slices.Clone(a.invalid), a.Trouble())...)
 }
 
 // isLeader reports whether this node evaluates the rules for the cluster. The leader is the alive member
@@ -194,7 +205,7 @@ func (a *alerts) collect(emit telemetry.Emit) {
 	}
 	a.localSignals(time.Now(), func(kind string, value float64, labels map[string]string) {
 		if kind != alert.ConfigRefused && kind != alert.LogsDropped { // these have their own metrics
-			about := labels["target"] + labels["bypass"] + labels["domain"]
+			about := labels["target"] + labels["bypass"] + labels["domain"] + labels["what"]
 			if kind == alert.NodeLost {
 				about = labels["node"]
 			}

@@ -42,7 +42,9 @@ func (a *app) apply(doc *conf.Document) conf.Problems {
 	a.listeners.Commit(prepared)
 	a.certs.Retain(doc)
 	a.certs.ACME.Use(doc.Listeners)
-	return a.restartWarnings(doc)
+	warnings := a.restartWarnings(doc)
+	a.health.Degrade("restart", awaitingRestart(warnings))
+	return warnings
 }
 
 // restartWarnings warns about changes that need a restart.

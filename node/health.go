@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/conf"
 	"sluice/internal/humanize"
 	"sluice/internal/resources"
 	"sluice/internal/wait"
@@ -17,8 +18,8 @@ import (
 // troubleInterval is how often watchTrouble checks.
 const troubleInterval = time.Second
 
-// watchTrouble reports problems with the configuration file, logs, memory, certificates, proxies, authorizers and
-// other nodes to /readyz, the metrics and sluice top. None of them makes this node unready.
+// watchTrouble reports what is switched on and does not work. From there it reaches /readyz, sluice status, the admin UI,
+// the metrics and the alert degraded. None of it makes this node unready. docs/live.md lists the components.
 func (a *app) watchTrouble(ctx context.Context) error {
 	var lost droppedLines
 	var memory cachedMemoryLimit
@@ -32,8 +33,32 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("proxies", a.gateway.ProxyTrouble(time.Now()))
 		a.health.Degrade("sessions", a.logins.Store.Trouble())
 		a.health.Degrade("authorizers", a.gateway.AuthorizerTrouble(time.Now()))
+		a.health.Degrade("validation", a.gateway.ValidationTrouble())
+		a.health.Degrade("geoip", a.gateway.GeoIPTrouble())
+		a.health.Degrade("firewall", a.gateway.FirewallTrouble())
+		a.health.Degrade("policies", a.gateway.PolicyTrouble())
+		a.health.Degrade("issuers", a.gateway.IssuerTrouble())
+		a.health.Degrade("logins", a.logins.Trouble())
+		a.health.Degrade("bans", telemetry.Troubles(a.bans.Trouble(), a.detector.Trouble()))
+		a.health.Degrade("tls", a.certs.Trouble())
+		a.health.Degrade("alerts", a.alerts.trouble())
+		a.health.Degrade("disk", a.unsavedState())
 	}
 	return nil
+}
+
+// unsavedState returns what a restart would lose because it cannot be written, or nil.
+func (a *app) unsavedState() error {
+	return telemetry.Troubles(a.replicated.Trouble(), a.policies.Store.SnapshotTrouble())
+}
+
+// awaitingRestart returns which changed settings are not in force, or nil.
+func awaitingRestart(warnings conf.Problems) error {
+	var list []error
+	for _, w := range warnings {
+		list = append(list, errors.New(w.Path+" has changed, which takes effect with the next start or upgrade"))
+	}
+	return telemetry.Troubles(list...)
 }
 
 // memoryFull is the share of memory above which operators get details of its use. The memory alert ends at

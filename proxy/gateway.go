@@ -67,6 +67,7 @@ type Gateway struct {
 	current          atomic.Pointer[snapshot]
 	policyMu         sync.Mutex // held to replace current
 	policies         policies   // guarded by policyMu
+	unusable         sync.Map   // of error, by policyID
 	requests         sync.Pool  // of *request
 	streams          streams
 	sessionsReviewed reviewBasis // by the last EndBarredSessions

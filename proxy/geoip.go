@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"time"
 
+	"sluice/conf"
 	"sluice/waf/bans"
 	"sluice/waf/geo"
 )
@@ -49,26 +50,41 @@ func (g *Gateway) GeoIP(a netip.Addr) (country, asn string) {
 
 // compileGeoIP opens the databases and compiles what is refused.
 func (c *compiler) compileGeoIP() {
-	conf := c.doc.WAF.Geo
-	if conf == nil {
+	settings := c.doc.WAF.Geo
+	if settings == nil {
 		return
 	}
 	if c.g.deps.GeoIP == nil {
 		c.fault("waf.geo", errors.New("GeoIP databases are not available in this process"))
 		return
 	}
-	p := &geoRules{refusesAny: len(conf.Deny)+len(conf.Allow)+len(conf.DenyASN) > 0}
+	p := &geoRules{refusesAny: len(settings.Deny)+len(settings.Allow)+len(settings.DenyASN) > 0}
 	var err error
-	p.countryDB, err = c.g.deps.GeoIP.Open(conf.Database)
+	p.countryDB, err = c.g.deps.GeoIP.Open(settings.Database)
 	c.fault("waf.geo.database", err)
 	p.asnDB = p.countryDB
-	if conf.ASN != "" {
-		p.asnDB, err = c.g.deps.GeoIP.Open(conf.ASN)
+	if settings.ASN != "" {
+		p.asnDB, err = c.g.deps.GeoIP.Open(settings.ASN)
 		c.fault("waf.geo.asn", err)
 	}
-	p.deny, p.allow = geoBans(bans.Country, conf.Deny), geoBans(bans.Country, conf.Allow)
-	p.denyASN = geoBans(bans.ASN, conf.DenyASN)
+	p.deny, p.allow = geoBans(bans.Country, settings.Deny), geoBans(bans.Country, settings.Allow)
+	p.denyASN = geoBans(bans.ASN, settings.DenyASN)
 	c.out.geoIP = p
+	if p.countryDB != nil && len(p.deny)+len(p.allow) > 0 {
+		c.warn("waf.geo.database", p.countryDB.CheckCountries())
+	}
+	if p.asnDB != nil && len(p.denyASN) > 0 {
+		c.warn("waf.geo.deny_asn", p.asnDB.CheckSystems())
+	}
+}
+
+// warn is fault for what does not keep a configuration from being used.
+func (c *compiler) warn(path string, err error) {
+	if err != nil {
+		c.problems = append(c.problems, conf.Problem{
+			Position: c.doc.Pos(path), Path: path, Severity: conf.SeverityWarning, Message: err.Error(),
+		})
+	}
 }
 
 func geoBans[T string | int](kind bans.Kind, values []T) map[string]*bans.Entry {

@@ -19,6 +19,7 @@ type overrideCompiler struct {
 }
 
 func (g *Gateway) logUnusable(o store.Object, err error) {
+	g.unusable.Store(policyID{o.Kind, o.ID}, fmt.Errorf("the %s %s cannot be used: %w", o.Kind, o.ID, err))
 	g.deps.Log.Error("a policy cannot be used; the previous one stays",
 		"kind", o.Kind, "object", o.ID, "revision", o.Revision, telemetry.KeyError, err.Error())
 }

@@ -61,6 +61,7 @@ func (g *Gateway) AwaitPolicies() {
 func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 	g.policyMu.Lock()
 	defer g.policyMu.Unlock()
+	g.forgetUnusable(objects, all)
 	changed := map[string]map[string]store.Object{store.KindTenant: {}, store.KindTier: {}, store.KindKey: {}}
 	for _, o := range objects {
 		if of := changed[o.Kind]; of != nil {
@@ -116,6 +117,7 @@ func (g *Gateway) UseBypasses(list []Bypass) {
 
 // compileOverrides compiles all policies for snap. What cannot be compiled stays as in before, if that is not nil.
 func (g *Gateway) compileOverrides(snap *snapshot, before *snapshot) {
+	g.forgetUnusableOverrides()
 	snap.overrides = overrides{bypasses: g.policies.bypasses}
 	if before != nil { // keys keep the time of their last use
 		snap.overrides.keys = before.overrides.keys.Without(func(id string) bool { _, there := g.policies.keys.Get(id); return !there })

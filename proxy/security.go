@@ -15,6 +15,7 @@ import (
 type security struct {
 	addressLists addressLists    // of all routes
 	routes       []routeSecurity // by the route's index
+	idle         error           // which of the operators' lists and rules have no effect; nil: none
 }
 
 // addressLists are networks that are denied, and networks that are never denied, however many lists deny them.
@@ -95,6 +96,7 @@ func (g *Gateway) compileSecurityPolicies(snap *snapshot) {
 	rules := slices.Collect(maps.Values(policies.rules))
 	compiled, problems := g.firewall.Recompile(snap.doc, &snap.firewall, rules, &g.live().firewall)
 	snap.firewall = compiled
+	snap.security.idle = idlePolicies(snap, policies, problems)
 	for _, p := range problems {
 		g.deps.Log.Error("the firewall cannot apply a policy", telemetry.KeyError, p.Message)
 	}

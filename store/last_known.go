@@ -33,12 +33,18 @@ func (s *Store) saveOnChange(ctx context.Context, changed <-chan struct{}) {
 			if err != nil && !failed {
 				s.log.Warn("the snapshot of policies cannot be written", "error", err.Error())
 			}
+			if err != nil {
+				s.unsaved.Fail(fmt.Errorf("a start without the database would have outdated policies: %w", err))
+			}
 			if wait.Sleep(ctx, max(saveInterval, 20*time.Since(began))) != nil || err == nil {
 				break
 			}
 		}
 	}
 }
+
+// SnapshotTrouble returns why the last known objects could not be written lately, or nil.
+func (s *Store) SnapshotTrouble() error { return s.unsaved.Trouble() }
 
 // fileHeader is the first line of the file. One object a line follows.
 type fileHeader struct {

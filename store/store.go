@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/internal/wait"
+	"sluice/telemetry"
 )
 
 // Store is a database of objects. It is safe for concurrent use.
@@ -25,8 +26,9 @@ type Store struct {
 	took       func(time.Duration)
 	errors     atomic.Uint64
 	health     health
-	schema     atomic.Int64 // accepted version of the schema; 0: none
-	schemaSeen atomic.Bool  // a schema was accepted before
+	unsaved    telemetry.Recent // the file could not be written
+	schema     atomic.Int64     // accepted version of the schema; 0: none
+	schemaSeen atomic.Bool      // a schema was accepted before
 
 	compareInterval time.Duration
 	timeout         time.Duration // of one call

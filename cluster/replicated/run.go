@@ -2,6 +2,7 @@ package replicated
 
 import (
 	"context"
+	"fmt"
 	"time"
 )
 
@@ -29,6 +30,9 @@ func (s *Store) Run(ctx context.Context) error {
 				s.log.Warn("replicated entries not saved", "file", s.o.Path, "error", err)
 			}
 			failed = err != nil
+			if failed {
+				s.unsaved.Fail(fmt.Errorf("a restart would lose new bans and other replicated state: %w", err))
+			}
 		case <-s.dueSooner:
 			sweep.Reset(s.untilSweep())
 		case <-sweep.C:
@@ -37,6 +41,9 @@ func (s *Store) Run(ctx context.Context) error {
 		}
 	}
 }
+
+// Trouble returns why the file could not be written lately, or nil.
+func (s *Store) Trouble() error { return s.unsaved.Trouble() }
 
 // untilSweep returns the time until the next sweep.
 func (s *Store) untilSweep() time.Duration {

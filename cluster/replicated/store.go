@@ -14,6 +14,7 @@ import (
 
 	"sluice/internal/digest"
 	"sluice/internal/wait"
+	"sluice/telemetry"
 )
 
 // Options configure a Store. The zero value is suitable for a single node.
@@ -57,6 +58,8 @@ type Change struct {
 type Store struct {
 	o   Options
 	log *slog.Logger
+
+	unsaved telemetry.Recent
 
 	saving sync.Mutex // held while the file is written; taken before mu
 

@@ -35,7 +35,10 @@ type Store struct {
 }
 
 // reloader follows files. It is a *certs.Store, *certs.Clients or *certs.CAs.
-type reloader interface{ Run(context.Context) error }
+type reloader interface {
+	Run(context.Context) error
+	Trouble() error
+}
 
 type watchedFiles struct {
 	reloader
@@ -272,6 +275,17 @@ func (s *Store) Run(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// Trouble returns which files are not in use or out of date, or nil.
+func (s *Store) Trouble() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var list []error
+	for _, files := range s.watched {
+		list = append(list, files.Trouble())
+	}
+	return telemetry.Troubles(list...)
 }
 
 // Collect emits when the certificate of each name expires.

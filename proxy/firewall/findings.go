@@ -35,6 +35,9 @@ func (f *Firewall) recordFindings(x Exchange, p *RequestPolicy, v *crs.Verdict, 
 		ev.Rule = "overload"
 		ev.Reason = "not inspected: the engine was too busy or took too long"
 		f.Metrics.WAFOverloaded()
+		if p.blocks && p.forwardsOnOverload {
+			f.overloaded.Fail(errOverload)
+		}
 	case len(v.Findings) > 0:
 		family = p.ruleSet.Family(v.Findings[0].Rule)
 		ev.Rule = ruleIDs(v.Findings)

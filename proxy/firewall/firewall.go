@@ -1,6 +1,7 @@
 package firewall
 
 import (
+	"errors"
 	"log/slog"
 	"net/http"
 	"sync"
@@ -26,6 +27,7 @@ type Firewall struct {
 	Options
 
 	rejected       rejectedRequests
+	overloaded     telemetry.Recent
 	background     sync.WaitGroup    // inspections that run beside their requests
 	requestCopies  allowance.Counter // bytes of the bodies that they inspect
 	responseBodies allowance.Counter // bytes of responses that are held for inspection
@@ -33,6 +35,12 @@ type Firewall struct {
 
 // New returns a firewall.
 func New(o Options) *Firewall { return &Firewall{Options: o} }
+
+var errOverload = errors.New("requests pass without inspection, because the engine is too busy or takes too long: " +
+	"see waf.engine")
+
+// Trouble returns an error if requests have lately passed uninspected where the firewall should block.
+func (f *Firewall) Trouble() error { return f.overloaded.Trouble() }
 
 // Wait waits until no inspection runs beside its request. Each ends by itself, after the time that an inspection may
 // take. The caller must have ended all requests.

@@ -40,6 +40,13 @@ func (b *bundle) Check() {
 	}
 }
 
+// Trouble returns why the present content of the files is not in use, or nil.
+func (b *bundle) Trouble() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.trouble()
+}
+
 // CAs is a file of CA certificates that verify servers. It lives as long as the configuration names the file.
 type CAs struct {
 	bundle

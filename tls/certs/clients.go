@@ -25,6 +25,7 @@ type Clients struct {
 	base     *tls.Config
 	current  atomic.Pointer[tls.Config]
 	lists    []crlExpiry // guarded by bundle.mu; of the lists that were not out of date yet
+	outdated error       // guarded by bundle.mu; nil: none is
 }
 
 // crlExpiry says until when a revocation list is up to date.
@@ -66,11 +67,20 @@ func (c *Clients) warnOfOldLists() {
 	c.lists = slices.DeleteFunc(c.lists, func(list crlExpiry) bool {
 		old := time.Now().After(list.nextUpdate)
 		if old {
+			c.outdated = fmt.Errorf("the revocation list of %s in %s is out of date since %s, so certificates that "+
+				"were revoked later pass", list.issuer, c.settings.CRL, list.nextUpdate.UTC().Format(time.RFC3339))
 			c.o.Logger.Warn("the revocation list is out of date, but still in force",
 				telemetry.KeyFile, c.settings.CRL, "issuer", list.issuer, "next_update", list.nextUpdate)
 		}
 		return old
 	})
+}
+
+// Trouble returns why the files are not in use or out of date, or nil.
+func (c *Clients) Trouble() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return telemetry.Troubles(c.trouble(), c.outdated)
 }
 
 // use makes the configuration from the content of the files.
@@ -107,7 +117,7 @@ func (c *Clients) use(contents [][]byte) error {
 	// A resumed session would have been verified by the files of its first handshake.
 	next.SessionTicketsDisabled = true
 	c.current.Store(next)
-	c.lists = ends
+	c.lists, c.outdated = ends, nil
 	return nil
 }
 

@@ -181,6 +181,9 @@ func TestOutdatedRevocationListsAreReportedOnce(t *testing.T) {
 			if got := strings.Count(log.String(), "out of date"); got != want {
 				t.Errorf("%s: %d warnings, want %d: %s", time.Now(), got, want, log.String())
 			}
+			if err := c.Trouble(); (err != nil) != (want == 1) {
+				t.Errorf("%s: the trouble is %v", time.Now(), err)
+			}
 			time.Sleep(2 * time.Hour)
 		}
 	})

@@ -2,6 +2,7 @@ package certs
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 )
@@ -66,6 +67,14 @@ func (s *source) load(use func(contents [][]byte) error) (changed bool, err erro
 	}
 	s.sum = sum
 	return true, nil
+}
+
+// trouble returns why the present content of the files is not in use, or nil.
+func (s *source) trouble() error {
+	if s.lastFault == "" {
+		return nil
+	}
+	return errors.New("the files before stay in force: " + s.lastFault)
 }
 
 // reload is load that returns a fault only once while it lasts, so that there is one warning for it.

@@ -154,6 +154,17 @@ func (s *Store) Check() (changed bool) {
 	return changed
 }
 
+// Trouble returns why the present content of some files is not in use, or nil.
+func (s *Store) Trouble() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var list []error
+	for _, p := range s.pairs {
+		list = append(list, p.trouble())
+	}
+	return telemetry.Troubles(list...)
+}
+
 // GetCertificate returns the certificate for a handshake. It is for tls.Config.GetCertificate.
 func (s *Store) GetCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return s.set.Load().choose(hello)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -36,6 +37,14 @@ type Registry struct {
 	current     atomic.Pointer[lists]
 	subscribers []func(*Entry, bool)
 	warn        telemetry.Throttle
+	unread      map[string]error // guarded by mu; entries that do not apply here, by kind and key
+}
+
+// Trouble returns which entries of other nodes do not apply here, or nil.
+func (r *Registry) Trouble() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return telemetry.Troubles(slices.Collect(maps.Values(r.unread))...)
 }
 
 // NewRegistry returns an empty registry. Connect it with [Registry.Apply] before use.
@@ -67,6 +76,7 @@ func (r *Registry) Apply(changes []StoredEntry) {
 		if l >= numLists {
 			continue
 		}
+		delete(r.unread, f.Kind+" "+f.Key)
 		if f.Gone {
 			t, err := parseKey(f.Key) // the deletion concerns the key, whatever the value was
 			if e := next[l].find(t); err == nil && e != nil {
@@ -83,6 +93,10 @@ func (r *Registry) Apply(changes []StoredEntry) {
 			err = fmt.Errorf("too many patterns")
 		}
 		if err != nil {
+			if r.unread == nil {
+				r.unread = map[string]error{}
+			}
+			r.unread[f.Kind+" "+f.Key] = fmt.Errorf("the entry %q of another node does not apply here: %w", f.Key, err)
 			r.warn.Warn(r.log, "a ban from another node cannot be read and does not apply here",
 				slog.String("key", f.Key), slog.Any(telemetry.KeyError, err))
 			continue

@@ -3,6 +3,7 @@ package bans
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -46,6 +47,19 @@ func (v *View) NeedsGeoIP() bool {
 			continue
 		}
 		if s.has(Country) || s.has(ASN) || s.comparesGeoIP {
+			return true
+		}
+	}
+	return false
+}
+
+// Names reports whether a ban names a country, or an autonomous system, alone or among other conditions.
+func (v *View) Names(kind Kind) bool {
+	for _, s := range v.banning() {
+		if s == nil {
+			continue
+		}
+		if s.has(kind) || slices.ContainsFunc(s.comparisons, func(c comparison) bool { return c.names[kind] != "" }) {
 			return true
 		}
 	}

@@ -72,6 +72,7 @@ type Detector struct {
 	windows    table
 	findings   [numRules][2]atomic.Uint64 // [0] without, [1] with a ban
 	sharing    sharer
+	failed     telemetry.Recent // a ban
 
 	counts     atomic.Pointer[sketch] // requests of this tick, by client
 	nextCounts *sketch                // belongs to Run

@@ -89,6 +89,7 @@ func (d *Detector) ban(l *limits, f *Finding) bool {
 	}
 	if _, err := d.bans.Add(e); err != nil {
 		d.log.Warn("a ban of the detector cannot be added", "target", f.Target.String(), telemetry.KeyError, err)
+		d.failed.Fail(fmt.Errorf("the detector cannot ban: %w", err))
 		return false
 	}
 	e.List = bans.RecentlyBanned
@@ -98,3 +99,6 @@ func (d *Detector) ban(l *limits, f *Finding) bool {
 	}
 	return true
 }
+
+// Trouble returns why a ban has failed lately, or nil.
+func (d *Detector) Trouble() error { return d.failed.Trouble() }

@@ -52,6 +52,9 @@ type Database struct {
 	path   string
 	reader atomic.Pointer[maxminddb.Reader]
 	stamp  fileVersion // guarded by Files.mu
+
+	hasCountries, hasSystems atomic.Bool
+	stale                    atomic.Pointer[error] // why the file's present content is not in use; nil: it is
 }
 
 // fileVersion identifies a version of a file.
@@ -107,6 +110,51 @@ func (d *Database) loadLocked() error {
 	}
 	d.reader.Store(r)
 	d.stamp = versionOf(info)
+	d.stale.Store(nil)
+	d.survey(r)
+	return nil
+}
+
+// surveyed is how many networks are looked at to learn what kind of database a file is.
+const surveyed = 10_000
+
+// survey finds out whether the database knows countries, and autonomous systems.
+func (d *Database) survey(r *maxminddb.Reader) {
+	countries, systems := false, false
+	left := surveyed
+	for network := range r.Networks() {
+		countries = countries || countryOf(network) != ""
+		systems = systems || systemOf(network) != ""
+		left--
+		if left == 0 || (countries && systems) {
+			break
+		}
+	}
+	d.hasCountries.Store(countries)
+	d.hasSystems.Store(systems)
+}
+
+// CheckCountries returns an error if the database knows no countries.
+func (d *Database) CheckCountries() error {
+	if d.hasCountries.Load() {
+		return nil
+	}
+	return fmt.Errorf("%s has no countries, so no client has one: name a database of countries or cities", d.path)
+}
+
+// CheckSystems returns an error if the database knows no autonomous systems.
+func (d *Database) CheckSystems() error {
+	if d.hasSystems.Load() {
+		return nil
+	}
+	return fmt.Errorf("%s has no autonomous systems, so none is refused: name a database of them in waf.geo.asn", d.path)
+}
+
+// Trouble returns why the present content of the file is not in use, or nil.
+func (d *Database) Trouble() error {
+	if err := d.stale.Load(); err != nil {
+		return fmt.Errorf("the database that was read before stays in use: %w", *err)
+	}
 	return nil
 }
 
@@ -124,10 +172,16 @@ func (f *Files) reload() {
 	defer f.mu.Unlock()
 	for _, d := range f.all {
 		info, err := os.Stat(d.path)
-		if err != nil || versionOf(info) == d.stamp {
-			continue // the file is being replaced, or was removed: keep the data in memory
+		if err != nil { // the file is being replaced, or was removed: keep the data in memory
+			d.stale.Store(&err)
+			d.stamp = fileVersion{}
+			continue
+		}
+		if versionOf(info) == d.stamp {
+			continue
 		}
 		if err := d.loadLocked(); err != nil {
+			d.stale.Store(&err)
 			f.log.Warn("a replaced database cannot be read; the previous one stays in use",
 				telemetry.KeyFile, d.path, telemetry.KeyError, err)
 			d.stamp = versionOf(info) // log it once
@@ -143,7 +197,10 @@ func (d *Database) Country(a netip.Addr) string {
 	if d == nil || !a.IsValid() {
 		return ""
 	}
-	r := d.reader.Load().Lookup(a.Unmap())
+	return countryOf(d.reader.Load().Lookup(a.Unmap()))
+}
+
+func countryOf(r maxminddb.Result) string {
 	if !r.Found() {
 		return ""
 	}
@@ -165,7 +222,10 @@ func (d *Database) ASN(a netip.Addr) string {
 	if d == nil || !a.IsValid() {
 		return ""
 	}
-	r := d.reader.Load().Lookup(a.Unmap())
+	return systemOf(d.reader.Load().Lookup(a.Unmap()))
+}
+
+func systemOf(r maxminddb.Result) string {
 	if !r.Found() {
 		return ""
 	}

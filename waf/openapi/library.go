@@ -20,6 +20,7 @@ import (
 	"sluice/internal/atomicfile"
 	"sluice/internal/wait"
 	"sluice/internal/webhook"
+	"sluice/internal/weburl"
 	"sluice/telemetry"
 )
 
@@ -254,18 +255,34 @@ func (l *Location) get(ctx context.Context, client *http.Client, url, tag string
 		r.Header.Set("If-None-Match", tag)
 	}
 	a, err := client.Do(r)
-	if err != nil {
-		return nil, "", err
+	if err != nil { // it is a *url.Error, which has the query
+		return nil, "", fmt.Errorf("get %s: %w", weburl.Public(url), errors.Unwrap(err))
 	}
 	defer func() { _ = a.Body.Close() }() // it is read completely, or not needed
 	switch {
 	case a.StatusCode == http.StatusNotModified && tag != "":
 		return nil, tag, errUnchanged
 	case a.StatusCode != http.StatusOK:
-		return nil, "", fmt.Errorf("%s answers with status %d", url, a.StatusCode)
+		return nil, "", fmt.Errorf("%s answers with status %d", weburl.Public(url), a.StatusCode)
 	}
 	text, err := io.ReadAll(io.LimitReader(a.Body, MaxSize+1))
 	return text, a.Header.Get("ETag"), err
+}
+
+// Trouble returns why requests are not checked against the present document of a source, or nil.
+func (l *Library) Trouble(s *Source) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch d := s.live.Load(); {
+	case d == nil:
+		return errors.New("requests are not validated, because there is no OpenAPI document: " +
+			cmp.Or(s.lastError, "it has not been fetched yet"))
+	case s.lastError != "":
+		return errors.New("requests are validated by an earlier OpenAPI document: " + s.lastError)
+	case d.Operations == 0:
+		return errors.New("its OpenAPI document has no operations to validate requests by")
+	}
+	return nil
 }
 
 // Collect emits the metrics of the sources in use.

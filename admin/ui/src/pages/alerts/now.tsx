@@ -74,6 +74,6 @@ function Places({ alert: { labels = {}, kind, fired, since } }: { alert: Alert }
   if (labels.route) links.push([`Requests of ${labels.route}`, href("/requests", undefined, { ...query, route: labels.route })]);
   if (labels.service) links.push([`Service ${labels.service}`, href("/routes", undefined, { ...query, service: labels.service })]);
   if (["attacks", "bans", "credential_banned", "auth_failures", "auth_rise"].includes(kind)) links.push(["Security", href("/security", undefined, query)]);
-  if (labels.node || /^(redis|store|certificate|disk|memory|node|config|open_files|limits_alone)/.test(kind)) links.push(["Cluster", href("/cluster")]);
+  if (labels.node || /^(redis|store|certificate|disk|memory|node|config|open_files|limits_alone|degraded)/.test(kind)) links.push(["Cluster", href("/cluster")]);
   return <>{links.map(([text, to]) => <a key={to} class="alerts-place" href={to}>{text}</a>)}</>;
 }

@@ -34,10 +34,16 @@ export function Verdict({ traffic, missing }: VerdictProps) {
     key: n.name, level: n.state === "silent" ? "ticket" : "node",
     text: <><a href={href("/cluster")}>{n.name}</a> {words[n.state]}{n.since && <> since <Time at={n.since} /></>}</>,
   }));
+  const problems = problemsOf(nodes.data.nodes);
+  for (const [key, { name, reason, nodes: names }] of problems) {
+    lines.push({ key, level: "ticket", text: <><a href={href("/cluster")}>{name} on {names.join(", ")}</a>: {reason}</> });
+  }
   for (const a of alerts.data.items) {
     // A rise is beyond chance from its first moment, so it is shown before it fires.
     const active = a.state === "firing" || a.state === "recovering" || (a.state === "pending" && a.began);
-    const repeats = a.cause ?? (a.kind === "node_lost" && down.some((n) => n.name === a.labels?.node));
+    const lostAbove = a.kind === "node_lost" && down.some((n) => n.name === a.labels?.node);
+    const degradedAbove = a.kind === "degraded" && problems.has(a.labels?.what ?? "");
+    const repeats = a.cause ?? (lostAbove || degradedAbove);
     if (!active || a.silenced || repeats) continue;
     lines.push({
       key: a.id, level: a.state === "pending" ? "pending" : a.severity,
@@ -68,6 +74,25 @@ export function Verdict({ traffic, missing }: VerdictProps) {
       })}
     </ul>
   );
+}
+
+interface Problem {
+  name: string;
+  reason: string;
+  nodes: string[];
+}
+
+/** What does not work on nodes that serve, by component, with the reason of the first node. Dead nodes have their own lines. */
+function problemsOf(nodes: readonly Schema<"Node">[]): Map<string, Problem> {
+  const problems = new Map<string, Problem>();
+  for (const node of nodes.filter((n) => n.state === "ready")) {
+    for (const { name, reason } of node.degraded.filter((r) => r.name !== "nodes")) {
+      const problem = problems.get(name) ?? { name, reason, nodes: [] };
+      problem.nodes.push(node.name);
+      problems.set(name, problem);
+    }
+  }
+  return problems;
 }
 
 const words: Partial<Record<Schema<"Node">["state"], string>> = {
