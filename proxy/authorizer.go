@@ -190,7 +190,13 @@ func (req *request) describe(h http.Header, a *authorizer, about *authz.Request)
 	req.out.Set = req.setFields[:0]
 	req.setIdentity()
 	req.setCertificate()
-	a.headers.Apply((*requestHeader)(req), req.values())
+	values := req.values()
+	if req.identity.Anonymous() { // a visitor of a tenant's domain has a tenant, but has not proved it
+		values.Tenant, values.Tier = "", ""
+		(*requestHeader)(req).Set(req.snapshot.tenantHeader, "")
+		(*requestHeader)(req).Set("X-Tenant-Tier", "")
+	}
+	a.headers.Apply((*requestHeader)(req), values)
 	for _, f := range req.out.Set {
 		maps.DeleteFunc(h, func(name string, _ []string) bool { return fieldname.Same(name, f.Name) })
 		if f.Value != "" {

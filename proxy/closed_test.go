@@ -57,3 +57,15 @@ func TestRoutesWithOnePathShareNoCachedDecision(t *testing.T) {
 		t.Errorf("the DELETE gets %d, want the authorizer's 403", a.StatusCode)
 	}
 }
+
+func TestAnAuthorizerDoesNotTakeADomainForACredential(t *testing.T) {
+	g := newAsking(t, `set_headers: {X-Who: "{tenant:-nobody}"}`, "  - {path: /open, service: app, auth: none, authorizer: sso}\n")
+	g.deps.Domains.Change(map[string]string{"shop.test": "acme"}, nil)
+	if got := g.get("/open", "Host: shop.test").seen(t); got.Get("X-Tenant-Id") != "acme" {
+		t.Errorf("the service gets %v, want the domain's tenant", got)
+	}
+	h := g.asked()[0].Header
+	if h["X-Tenant-Id"] != nil || h["X-Tenant-Tier"] != nil || h.Get("X-Who") != "nobody" {
+		t.Errorf("the authorizer gets %v, want no tenant", h)
+	}
+}
