@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/internal/textfile"
+	"sluice/internal/resources"
 )
 
 func newExport() *cobra.Command {
@@ -78,7 +78,7 @@ With --dry-run it exits with 1 when there is a difference.`,
 	dry := cmd.Flags().Bool("dry-run", false, "show and check the difference, and write nothing")
 	prune := cmd.Flags().Bool("prune", false, "delete what the file does not name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		text, err := readText(cmd.InOrStdin(), args[0], textfile.MaxBytes)
+		text, err := readText(cmd.InOrStdin(), args[0], resources.Share(16, maxPolicyFile))
 		if err != nil {
 			return err
 		}
@@ -221,3 +221,6 @@ func (c change) write(ctx context.Context, t *Target, dry bool, want *policyFile
 	}
 	return t.Call(ctx, http.MethodPut, dryRun(c.path, dry), c.body(dry, want), nil, header...)
 }
+
+// maxPolicyFile bounds a file of policies, in bytes.
+const maxPolicyFile = 256 << 20

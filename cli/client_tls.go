@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 
 	"sluice/conf"
@@ -43,12 +42,12 @@ func clientTrusting(file string) (*http.Client, error) {
 	if file == "" {
 		return http.DefaultClient, nil
 	}
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA of the admin listener: %w", err)
 	}
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(textfile.Decode(text)) {
+	if !roots.AppendCertsFromPEM(text) {
 		return nil, fmt.Errorf("%s has no certificate in PEM", file)
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()

@@ -13,6 +13,9 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"sluice/internal/resources"
+	"sluice/internal/yamlsize"
 )
 
 // oldKey is an API key of another gateway.
@@ -176,6 +179,9 @@ type keyOwner struct {
 }
 
 func parseKeyExport(data []byte, algorithm string) (keys []oldKey, err error) {
+	if most := resources.Share(256, maxKeyFile); int64(yamlsize.Nodes(data)) > most {
+		return nil, fmt.Errorf("the file has more than %d values: split it", most/2)
+	}
 	var file keyExport
 	if err := yaml.Unmarshal(data, &file); err != nil {
 		if _, otherShape := errors.AsType[*yaml.TypeError](err); otherShape {

@@ -174,8 +174,11 @@ func groupHint(t reflect.Type) string {
 }
 
 func (d *decoder) unknownKey(key *yaml.Node, path string, t reflect.Type) {
-	keys := keysOf(t)
-	hint := cmp.Or(foreignKeyHint(key.Value, keys), DidYouMean(ourName(key.Value, keys), "keys here", keys))
+	hint := ""
+	if !d.full() {
+		keys := keysOf(t)
+		hint = cmp.Or(foreignKeyHint(key.Value, keys), DidYouMean(ourName(key.Value, keys), "keys here", keys))
+	}
 	d.at(d.pos(key), keyPath(path, key.Value), "unknown key", hint)
 }
 

@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sluice/internal/netset"
+	"sluice/internal/yamlsize"
 )
 
 // list decodes a sequence into a slice, or a variable or a file with the items. It reports whether a value was given.
@@ -63,7 +64,7 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 		before := v.Len()
 		if t.Elem() == prefixType && strings.ContainsAny(text, ",; \n") {
 			d.networks(item, text, v, path, f)
-		} else {
+		} else if d.countItems(item, text, path, !freeText(element)) {
 			for _, part := range splitList(text, !freeText(element)) {
 				add(d.part(item, part, e.fromFile))
 			}
@@ -90,6 +91,25 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 	return true
 }
 
+// countItems counts the items of a list in a variable or a file as values of the document, before it is split. It
+// reports whether there is room for them.
+func (d *decoder) countItems(n *yaml.Node, text, path string, bySpaces bool) bool {
+	items := strings.Count(text, ",") + strings.Count(text, "\n")
+	if strings.HasPrefix(strings.TrimSpace(text), "[") {
+		items = max(items, yamlsize.Nodes([]byte(text))/2)
+	} else if bySpaces {
+		for range strings.FieldsSeq(text) {
+			items++
+		}
+	}
+	d.nodes += items
+	if d.nodes > maxNodes {
+		d.at(d.pos(n), path, fmt.Sprintf("the configuration has more than %d values with this list", maxNodes),
+			"shorten the list")
+	}
+	return d.nodes <= maxNodes
+}
+
 var prefixType = reflect.TypeFor[Prefix]()
 
 // networks appends the networks of an address list to v.
@@ -98,7 +118,17 @@ func (d *decoder) networks(n *yaml.Node, text string, v reflect.Value, path stri
 	if f.key == "allow" || f.key == "deny" {
 		action = f.key
 	}
-	networks, err := netset.ParseList(text, action)
+	var networks []netip.Prefix
+	var err *netset.LineError
+	if d.listed <= maxNetworks {
+		networks, err = netset.ParseList(text, action)
+	}
+	d.listed += len(networks)
+	if d.listed > maxNetworks {
+		d.at(d.pos(n), path, fmt.Sprintf("the address lists have more than %d networks together", maxNetworks),
+			"name a long list once, in waf.ip, and not in each route")
+		return
+	}
 	if err != nil {
 		d.at(d.pos(n), path, fmt.Sprintf("an entry in line %d of %s cannot be read", err.Line, n.Value), "it "+err.Why)
 	}

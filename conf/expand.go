@@ -23,6 +23,7 @@ import (
 type expansion struct {
 	env      func(name string) (string, bool)
 	file     func(name string) (string, error)
+	bytes    *int // of all texts of the configuration so far
 	secret   bool // the value is a [Secret]
 	lines    bool // the value may end with a line break
 	unquoted bool // the value cannot begin and end with a quote
@@ -39,11 +40,19 @@ const (
 	maxNesting = 16
 )
 
+var errExpandedSize = &valueError{
+	fmt.Sprintf("the configuration has more than %d MiB with its variables and files", maxAllBytes>>20),
+	"name large ones less often",
+}
+
 // expand returns text with its variables replaced. An IP address gets brackets where it needs them. On an error it
 // returns the byte offset of the expression in text.
 func (e *expansion) expand(text string, depth int) (expanded string, offset int, err *valueError) {
 	if !strings.Contains(text, "${") {
 		return text, 0, nil
+	}
+	if *e.bytes > maxAllBytes {
+		return "", 0, errExpandedSize // before another file is read
 	}
 	var b []byte
 	for i := 0; i < len(text); {
@@ -64,6 +73,10 @@ func (e *expansion) expand(text string, depth int) (expanded string, offset int,
 		value, err := e.expression(text[i+2:i+length], depth)
 		if err != nil {
 			return "", i, err
+		}
+		*e.bytes += len(value)
+		if *e.bytes > maxAllBytes {
+			return "", i, errExpandedSize
 		}
 		e.used = true
 		b, i = appendValue(b, value, text, i+length+1)

@@ -15,6 +15,7 @@ import (
 const (
 	maxFiles    = 10_000
 	maxAllBytes = 64 << 20
+	maxNetworks = 2_000_000 // of the address lists in variables and files, each time that one is named
 )
 
 // settingsFiles are the files that count when a folder is included.
@@ -100,7 +101,7 @@ func (i *includer) filesOf(item *yaml.Node, folder string) []string {
 
 // read adds a file, unless it was added before.
 func (i *includer) read(item *yaml.Node, file string) {
-	if i.bytes > maxAllBytes || i.nodes > maxNodes || len(i.seen) > maxFiles {
+	if i.bytes > maxAllBytes || i.nodes > maxNodes || i.lines > maxLines || len(i.seen) > maxFiles {
 		return // it was reported
 	}
 	text, err := i.sources.read(file)

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"strings"
@@ -8,10 +9,17 @@ import (
 	"unicode/utf8"
 
 	"sluice/internal/textfile"
+	"sluice/internal/yamlsize"
 )
 
 // excerptWidth is the most that an excerpt shows of a long line.
 const excerptWidth = 100
+
+// hasExcerpts reports whether a file is small enough to be parsed again, which finding its secrets needs.
+func hasExcerpts(text []byte) bool {
+	const most = maxNodes / 4
+	return bytes.Count(text, []byte("\n")) <= most && yamlsize.Nodes(text) <= most
+}
 
 // Render writes p like the messages of a compiler: each with its line of source and, below it, what to write
 // instead. A last line counts them. source returns the text of a file, or nil. Secrets in it are masked. With color it
@@ -29,7 +37,10 @@ func (p Problems) Render(w io.Writer, source func(file string) []byte, color boo
 	for i, problem := range p {
 		if i == 0 || problem.Position.File != p[i-1].Position.File {
 			text := textfile.Decode(source(problem.Position.File))
-			masks, lines = secretSpans(text), strings.Split(string(text), "\n")
+			masks, lines = nil, nil
+			if hasExcerpts(text) {
+				masks, lines = secretSpans(text), strings.Split(string(text), "\n")
+			}
 		}
 		word := paint(ansiRed, problem.Severity.String())
 		if problem.Severity == SeverityWarning {

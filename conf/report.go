@@ -7,11 +7,14 @@ import (
 
 // report collects the problems of one document.
 type report struct {
-	file     string
-	problems Problems
-	failed   map[string]bool // paths with an error, about which nothing more is reported
-	nodes    int             // of all files, with aliases expanded
-	count    [2]int          // of all problems, by severity
+	file      string
+	problems  Problems
+	failed    map[string]bool // paths with an error, about which nothing more is reported
+	nodes     int             // of all files, with aliases expanded
+	textBytes int             // of their values, with aliases, variables and files expanded
+	lines     int             // of all files
+	listed    int             // networks of the address lists in variables and files
+	count     [2]int          // of all problems, by severity
 }
 
 func newReport(file string) *report { return &report{file: file, failed: map[string]bool{}} }
@@ -27,6 +30,9 @@ func (r *report) at(pos Position, path, message, hint string) {
 	r.failed[path] = true
 	r.add(Problem{Position: pos, Path: path, Message: message, Hint: hint})
 }
+
+// full reports whether further errors are only counted, so that they need no hints.
+func (r *report) full() bool { return r.count[SeverityError] >= maxProblems }
 
 // warnAt adds a warning.
 func (r *report) warnAt(pos Position, path, message, hint string) {

@@ -98,7 +98,8 @@ func (s scalarText) shown() string {
 // expansion returns the expansion for a value of f.
 func (d *decoder) expansion(f field) *expansion {
 	return &expansion{
-		env: d.env, file: d.sources.value, secret: f.typ == secretType, lines: f.lines, verbatim: f.setsHeaders(),
+		env: d.env, file: d.sources.value, bytes: &d.textBytes,
+		secret: f.typ == secretType, lines: f.lines, verbatim: f.setsHeaders(),
 		unquoted: f.enum != nil || slices.Contains(hostKeys, f.key) || f.key == "path",
 	}
 }

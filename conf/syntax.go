@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sluice/internal/textfile"
+	"sluice/internal/yamlsize"
 )
 
 const (
@@ -23,6 +24,8 @@ const (
 	// maxNodes limits the size of the document with its aliases expanded, so that a few lines of nested aliases
 	// cannot become gigabytes.
 	maxNodes = 1 << 19
+	// maxLines limits the lines of all files, which are kept for the excerpts of problems.
+	maxLines = 1 << 21
 )
 
 // parseSyntax reads data as exactly one YAML document whose top is a mapping. When it cannot, it reports the
@@ -31,7 +34,19 @@ func parseSyntax(r *report, file string, data []byte, maxNodes int) *yaml.Node {
 	if !checkText(r, file, data) {
 		return nil
 	}
-	docs, err := parseYAML(withoutComments(data))
+	r.lines += bytes.Count(data, []byte("\n"))
+	if most := max(maxLines, maxNodes); r.lines > most {
+		r.at(Position{File: file}, "", fmt.Sprintf("the document has more than %d lines", most),
+			"name a configuration file")
+		return nil
+	}
+	plain := withoutComments(data)
+	if yamlsize.Nodes(plain) > 2*(maxNodes-r.nodes) {
+		r.at(Position{File: file}, "", "the document has too many values",
+			fmt.Sprintf("keep it below %d values; commas, colons and brackets in texts count, too", maxNodes))
+		return nil
+	}
+	docs, err := parseYAML(plain)
 	if err != nil {
 		pos, message, hint := locateSyntax(file, data, err)
 		r.at(pos, "", message, hint)
@@ -168,6 +183,12 @@ func (c *treeCheck) walk(n *yaml.Node, depth int) bool {
 	if c.r.nodes++; c.r.nodes > c.max {
 		c.r.at(nodePos(c.file, n), "", "the document grows too large through its aliases",
 			fmt.Sprintf("keep it below %d values; repeat less with *aliases", c.max))
+		return false
+	}
+	c.r.textBytes += len(n.Value)
+	if c.r.textBytes > max(maxAllBytes, c.max) {
+		c.r.at(nodePos(c.file, n), "", "the document grows too large through its aliases",
+			fmt.Sprintf("keep its texts below %v; repeat less with *aliases", Size(maxAllBytes)))
 		return false
 	}
 	if depth > maxDepth {

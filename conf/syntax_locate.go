@@ -40,7 +40,6 @@ func locateSyntax(file string, data []byte, err error) (Position, string, string
 	if pos, message, ok := locateInJSON(file, data); ok {
 		return pos, message, "put names and texts in double quotes, and commas between values"
 	}
-	l := locator{lines: bytes.SplitAfter(data, []byte("\n")), err: err, budget: searchBytes}
 	message := strings.TrimPrefix(err.Error(), "yaml: ")
 	if rest, ok := strings.CutPrefix(message, "line "); ok {
 		_, message, _ = strings.Cut(rest, ": ")
@@ -48,6 +47,7 @@ func locateSyntax(file string, data []byte, err error) (Position, string, string
 	if len(data) > maxLocateBytes {
 		return Position{file, 1, 1}, "this is not YAML: " + message, syntaxHint(message)
 	}
+	l := locator{lines: bytes.SplitAfter(data, []byte("\n")), err: err, budget: searchBytes}
 	// The line, from 0, at the end of the shortest prefix of lines with the error.
 	line := max(sort.Search(len(l.lines), func(n int) bool { return l.same(l.prefix(n, 0)) })-1, 0)
 	var column int

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+
+	"sluice/internal/regex"
 )
 
 // validate checks what the types cannot express: references between settings, combinations, and texts with a
@@ -36,6 +38,8 @@ func validate(d *Document, dec *decoder) {
 type validator struct {
 	doc *Document
 	dec *decoder
+
+	patterns regex.Budget
 }
 
 // errorf reports an error, unless path has one already. So a check need not ask [validator.broken] about its own path.
@@ -136,9 +140,13 @@ func (v *validator) reference(path, name, noun string, names []string) {
 	if v.broken(path) || v.broken(section) || name == "" || slices.Contains(names, name) {
 		return
 	}
-	hint := DidYouMean(name, section, names)
-	if v.expanded(path) {
+	var hint string
+	switch {
+	case v.dec.full():
+	case v.expanded(path):
 		hint = DidYouMean("", section, names)
+	default:
+		hint = DidYouMean(name, section, names)
 	}
 	v.errorf(path, hint, "there is no %s %s", noun, v.quote(path, name))
 }

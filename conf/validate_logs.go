@@ -1,11 +1,14 @@
 package conf
 
 import (
+	"errors"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"sluice/internal/regex"
 )
 
 var statusFilter = regexp.MustCompile(`^([1-5][0-9][0-9]|[1-5]xx|[<>]=?[1-5][0-9][0-9])$`)
@@ -32,8 +35,10 @@ func (v *validator) logs() {
 		v.routeReference(at+".route", c.Route)
 	}
 	for at, name := range members("logs.redact.patterns", l.Redact.Patterns) {
-		re, err := regexp.Compile(l.Redact.Patterns[name])
+		re, err := v.patterns.Compile(l.Redact.Patterns[name])
 		switch {
+		case errors.Is(err, regex.ErrTooLarge):
+			v.errorf(at, smallerPattern, "%v", err)
 		case err != nil:
 			v.invalid(at, l.Redact.Patterns[name], "does not compile", "write a regular expression in RE2 syntax")
 		case re.MatchString(""):

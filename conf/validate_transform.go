@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"errors"
 	"net/http"
 	"net/textproto"
 	"regexp"
@@ -10,6 +11,7 @@ import (
 
 	"sluice/internal/jsonedit"
 	"sluice/internal/placeholder"
+	"sluice/internal/regex"
 )
 
 // GatewayFields are the request headers by which a service learns from sluice alone who calls, from where, and for
@@ -68,6 +70,8 @@ func (v *validator) newHost(path, host string, rt *Route) {
 	}
 }
 
+const smallerPattern = "write + or * in place of large counts in braces"
+
 // rewrite checks a replacement, and returns its text with samples in place of the placeholders.
 func (v *validator) rewrite(path string, r *Rewrite, rt *Route) (sample string, ok bool) {
 	if r == nil || v.broken(path) {
@@ -76,7 +80,12 @@ func (v *validator) rewrite(path string, r *Rewrite, rt *Route) (sample string, 
 	var groups *regexp.Regexp
 	if r.Match != "" && !v.broken(path+".match") {
 		var err error
-		if groups, err = regexp.Compile(r.Match); err != nil {
+		groups, err = v.patterns.Compile(r.Match)
+		if errors.Is(err, regex.ErrTooLarge) {
+			v.errorf(path+".match", smallerPattern, "%v", err)
+			return "", false
+		}
+		if err != nil {
 			v.invalid(path+".match", r.Match, "is not a regular expression",
 				"write it as RE2 does: https://github.com/google/re2/wiki/Syntax")
 			return "", false

@@ -3,10 +3,10 @@ package node
 import (
 	"crypto/x509"
 	"fmt"
-	"os"
 
 	"sluice/conf"
 	"sluice/internal/pemtext"
+	"sluice/internal/textfile"
 )
 
 // useTrustedCA makes every connection of the process that has no CAs of its own trust those of trusted_ca,
@@ -33,7 +33,7 @@ func trustedRoots(files []string) (*x509.CertPool, error) {
 		roots = x509.NewCertPool() // a container may have none
 	}
 	for _, file := range files {
-		data, err := os.ReadFile(file)
+		data, err := textfile.Read(file)
 		if err != nil {
 			return nil, err
 		}

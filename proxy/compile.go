@@ -12,6 +12,7 @@ import (
 	"sluice/auth"
 	"sluice/conf"
 	"sluice/proxy/router"
+	"sluice/proxy/rule"
 	"sluice/proxy/transform"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
@@ -31,7 +32,8 @@ type compiler struct {
 	allClaims      bool           // a rule or an authorizer reads the claims of tokens
 	limited        map[string]int // number of routes with a limit, by name
 
-	reserved map[string][]string // headers that authorizers set, by the service that gets them
+	reserved map[string][]string       // headers that authorizers set, by the service that gets them
+	rules    map[string]*rule.Compiler // by owner: see rulesOf
 }
 
 // Revision is a compiled configuration that has not been applied yet.
@@ -284,6 +286,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 // compileChanges compiles what a route changes in requests and responses, and so which fields of clients it drops.
 func (c *compiler) compileChanges(path string, r *conf.Route, out *route) {
 	out.ownFields = c.nameSet(c.stripped)
+	c.transform.Patterns = &c.rulesOf(r).Patterns
 	rt := transform.Route{
 		Path:     r.Path,
 		Reserves: func(name string) bool { return out.ownFields.Has(name) || out.deciders.reserves(name) },

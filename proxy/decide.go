@@ -9,6 +9,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/fieldname"
+	"sluice/internal/regex"
 	"sluice/proxy/authz"
 	"sluice/proxy/rule"
 	"sluice/proxy/transform"
@@ -54,9 +55,35 @@ func (c *compiler) deciders(path string, r *conf.Route) *deciders {
 	return d
 }
 
+// namespaceShare is the part of the file's limits for rules and regular expressions that each namespace has besides.
+const namespaceShare = 8
+
+// rulesOf returns the compiler with the limits of a route's owner, so that no namespace can use up those of another.
+func (c *compiler) rulesOf(r *conf.Route) *rule.Compiler {
+	owner := ""
+	if r.Rule != nil {
+		_, object, _ := strings.Cut(r.Rule.Source, " ") // HTTPRoute NAMESPACE/NAME
+		namespace, _, _ := strings.Cut(object, "/")
+		owner = "namespace " + namespace
+	}
+	if known := c.rules[owner]; known != nil {
+		return known
+	}
+	rules := new(rule.Compiler)
+	if r.Rule != nil {
+		rules.MaxBytes = rule.MaxTotalBytes / namespaceShare
+		rules.Patterns.Limit = regex.MaxTotal / namespaceShare
+	}
+	if c.rules == nil {
+		c.rules = map[string]*rule.Compiler{}
+	}
+	c.rules[owner] = rules
+	return rules
+}
+
 func (c *compiler) rule(path string, r *conf.Route, d *deciders) {
 	var problems []rule.Problem
-	d.rule, problems = rule.Compile(r.Allow)
+	d.rule, problems = c.rulesOf(r).Compile(r.Allow)
 	d.ruleText = strings.Join(strings.Fields(c.doc.Written(path, r.Allow)), " ")
 	severity := conf.SeverityError
 	if d.rule != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"sluice/conf"
+	"sluice/internal/regex"
 )
 
 // Change says how the path of a request becomes that of the request to the service: Strip is removed from its
@@ -132,7 +133,7 @@ func parent(path string) string { return path[:max(strings.LastIndexByte(path, '
 // are. ok is false when sluice has no such expression.
 func StripExpression(expression string) (c Change, ok bool) {
 	match := "(?:" + strings.TrimPrefix(expression, "^") + ")/*(?P<rest>.*)"
-	if _, err := regexp.Compile(match); err != nil {
+	if _, err := regex.Compile(match); err != nil {
 		return Change{}, false
 	}
 	return Change{Path: &conf.Rewrite{Match: match, To: "/{match.rest}"}}, true
@@ -144,7 +145,7 @@ var group = regexp.MustCompile(`\$\{?(\w+)\}?`)
 // Rewrite returns the change of whole texts that match an expression. ok is false when sluice has no such expression,
 // or no such replacement.
 func Rewrite(expression, replacement string) (r *conf.Rewrite, ok bool) {
-	compiled, err := regexp.Compile(expression)
+	compiled, err := regex.Compile(expression)
 	if err != nil || strings.ContainsAny(replacement, "?#") {
 		return nil, false
 	}

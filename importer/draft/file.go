@@ -2,6 +2,7 @@ package draft
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"regexp"
@@ -14,10 +15,14 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/textfile"
+	"sluice/internal/yamlsize"
 )
 
 // maxBytes limits the size of a file that is read.
 const maxBytes = 16 << 20
+
+// maxNodes limits its tree, as yamlsize counts.
+const maxNodes = 2_000_000
 
 // ReadText returns the content of a file as UTF-8 without a byte order mark and with plain ends of lines. Files come as
 // people save them: Windows writes UTF-16, and old editors Windows-1252.
@@ -63,8 +68,13 @@ var (
 func EachObject(file string, text []byte, kinds string, add func(*yaml.Node)) error {
 	wanted := regexp.MustCompile(`\bkind["']?\s*:\s*["']?(?:` + kinds + `)\b`)
 	before := 0 // lines
+	nodes := 0
 	for _, document := range separator.Split(string(text), -1) {
 		if wanted.MatchString(document) {
+			nodes += yamlsize.Nodes([]byte(document))
+			if nodes > maxNodes {
+				return fmt.Errorf("%s has more than %d values", file, maxNodes/2)
+			}
 			node, problems := conf.ParseTree(file, []byte(document))
 			if node == nil && template.MatchString(document) {
 				return errors.New(file + " is a template; import the output of: helm template")

@@ -6,6 +6,8 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strings"
+
+	"sluice/internal/regex"
 )
 
 // maxAlternatives limits the number of patterns that one expression can become.
@@ -383,7 +385,7 @@ func Loosened(expression *regexp.Regexp) *regexp.Regexp {
 		return expression
 	}
 	loosen(tree)
-	loose, err := regexp.Compile(tree.String())
+	loose, err := regex.Compile(tree.String())
 	if err != nil {
 		return expression
 	}

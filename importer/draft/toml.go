@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,8 +11,18 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
+// maxTOMLSigns limits the signs that can begin a table or a value, each of which is built twice.
+const maxTOMLSigns = 200_000
+
 // parseTOML returns a TOML document as the tree that its YAML would have. The error begins with its line and column.
 func parseTOML(text []byte) (*yaml.Node, error) {
+	signs := 0
+	for _, sign := range ",.=[{" {
+		signs += bytes.Count(text, []byte{byte(sign)})
+	}
+	if signs > maxTOMLSigns {
+		return nil, fmt.Errorf("1:1: the file has more than %d keys and values", maxTOMLSigns)
+	}
 	// The decoder finds mistakes that the parser alone does not, such as keys that are defined twice.
 	if err := toml.Unmarshal(text, new(map[string]any)); err != nil {
 		if e, ok := errors.AsType[*toml.DecodeError](err); ok {

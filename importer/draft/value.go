@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sluice/conf"
+	"sluice/internal/yamlsize"
 )
 
 // Value is a part of a YAML, JSON or TOML file. It remembers which members were read, so that the others can be listed.
@@ -31,6 +32,9 @@ type tree struct {
 
 // Parse returns the content of a file in YAML, JSON or TOML that has this text.
 func Parse(file string, text []byte) (Value, error) {
+	if yamlsize.Nodes(text) > maxNodes {
+		return Value{}, fmt.Errorf("%s has more than %d values", file, maxNodes/2)
+	}
 	if strings.HasSuffix(file, ".toml") {
 		node, err := parseTOML(text)
 		if err != nil {

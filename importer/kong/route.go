@@ -8,6 +8,7 @@ import (
 
 	"sluice/conf"
 	"sluice/importer/draft"
+	"sluice/internal/regex"
 )
 
 // expression matches paths that are regular expressions before version 3.0: they have a character that plain paths
@@ -209,7 +210,7 @@ func regexMatcher(path string, r draft.Value, e *draft.Route) pathMatcher {
 	if why != "" {
 		e.Note(r.Get("paths").Source(), why)
 	}
-	compiled, err := regexp.Compile(text)
+	compiled, err := regex.Compile(text)
 	if err != nil {
 		return pathMatcher{text: text, patterns: patterns, stripped: literalPrefix(path)}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"sluice/conf"
 	"sluice/importer/draft"
+	"sluice/internal/regex"
 )
 
 // maxCases limits the entries of a map that become routes, and maxDivisions the conditions of a server that do.
@@ -57,7 +58,7 @@ func (c condition) holds(r request, text string) (v division, ok bool) {
 	case "=":
 		return either(r, text == c.value), true
 	case "~":
-		if expression, err := regexp.Compile(c.value); err == nil {
+		if expression, err := regex.Compile(c.value); err == nil {
 			return either(r.capture(expression, text)), true
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
 
 	"sluice/importer/draft"
+	"sluice/internal/regex"
 )
 
 // maxJumps is how often nginx lets a request go to another location.
@@ -85,7 +86,7 @@ func (l *location) findPatterns() {
 	switch {
 	case l.kind == regexpMatch:
 		var ok bool
-		l.expression, _ = regexp.Compile(l.path) // nil when Go cannot read it
+		l.expression, _ = regex.Compile(l.path) // nil when Go cannot read it
 		l.patterns, l.fit, ok = draft.Paths(l.path)
 		l.vague = !ok
 	case !strings.HasPrefix(l.path, "/"): // no request has such a path

@@ -31,10 +31,15 @@ const maxDirectives = 1_000_000
 func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	folder := filepath.Dir(file)
 	absent := map[string]bool{} // patterns without a folder
+	var read tally
 	payload, err := parseWith(file, crossplane.ParseOptions{
-		Open: func(path string) (io.ReadCloser, error) { return open(folder, path) },
+		Open: func(path string) (io.ReadCloser, error) { return open(folder, path, &read) },
 		Glob: func(pattern string) ([]string, error) { return glob(folder, pattern, absent) },
 	})
+	if read.tooLarge() {
+		return nil, nil, fmt.Errorf("%s has more than %d directives or %d words with the files that it includes", file,
+			maxDirectives, maxWords)
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the configuration of nginx: %w", err)
 	}
@@ -173,8 +178,25 @@ func parseWith(file string, options crossplane.ParseOptions) (payload *crossplan
 	return crossplane.Parse(file, &options)
 }
 
+// maxWords limits the names and arguments in all files.
+const maxWords = 4_000_000
+
+// tally counts what the files have, before the parser builds it.
+type tally struct{ directives, words int }
+
+func (t *tally) add(text []byte) {
+	for _, sign := range ";{#" {
+		t.directives += bytes.Count(text, []byte{byte(sign)})
+	}
+	for range bytes.FieldsSeq(text) {
+		t.words++
+	}
+}
+
+func (t *tally) tooLarge() bool { return t.directives > maxDirectives || t.words > maxWords }
+
 // open opens an included file.
-func open(folder, name string) (io.ReadCloser, error) {
+func open(folder, name string, read *tally) (io.ReadCloser, error) {
 	var text []byte
 	var err error
 	for _, place := range places(folder, name) {
@@ -185,6 +207,10 @@ func open(folder, name string) (io.ReadCloser, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	read.add(text)
+	if read.tooLarge() {
+		return nil, errors.New("the files are too large")
 	}
 	return reader(name, text)
 }

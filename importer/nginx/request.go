@@ -12,6 +12,7 @@ import (
 
 	"sluice/conf"
 	"sluice/importer/draft"
+	"sluice/internal/regex"
 )
 
 // request stands for all requests that nginx treats alike so far. It goes through the configuration as they do. Where
@@ -176,7 +177,7 @@ type division struct {
 
 // matching divides r by an expression for its present path. ok is false when sluice has no patterns for that.
 func (r request) matching(text string) (v division, ok bool) {
-	expression, err := regexp.Compile(text)
+	expression, err := regex.Compile(text)
 	if err == nil && !variable.MatchString(r.path) {
 		if all, ok := r.capture(expression, r.path); ok || constant(r.path) {
 			return either(all, ok), true

@@ -14,6 +14,7 @@ import (
 
 	"sluice/conf"
 	"sluice/importer/draft"
+	"sluice/internal/regex"
 )
 
 // forward carries over where a request goes, and how.
@@ -340,7 +341,7 @@ func prefixRewrite(args []string) *conf.Rewrite {
 		match = strings.TrimPrefix(match, "*")
 		match = strings.TrimPrefix(match, "^")
 		match = strings.TrimSuffix(match, "$")
-		if _, err := regexp.Compile(match); err != nil {
+		if _, err := regex.Compile(match); err != nil {
 			return nil
 		}
 		to = groups.ReplaceAllString(to, "{match.$1}")

@@ -8,6 +8,7 @@ import (
 
 	"sluice/conf"
 	"sluice/importer/draft"
+	"sluice/internal/regex"
 )
 
 // match has the hosts and paths of a route.
@@ -126,7 +127,7 @@ func (m *match) pathsOf(condition, text string) (paths []string, why string) {
 		m.vague = true
 		return paths, "write the paths, such as /files/*"
 	}
-	if expression, err := regexp.Compile(text); err == nil && fit.Wider {
+	if expression, err := regex.Compile(text); err == nil && fit.Wider {
 		m.matches = expression.MatchString
 	}
 	fit.Narrower = fit.Narrower || fit.Anywhere

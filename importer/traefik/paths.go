@@ -8,6 +8,7 @@ import (
 
 	"sluice/conf"
 	"sluice/importer/draft"
+	"sluice/internal/regex"
 )
 
 func stripPrefix(c *chain, v draft.Value) {
@@ -39,7 +40,7 @@ func (c *chain) only(expression string) (known bool) {
 
 func stripPrefixRegex(c *chain, v draft.Value) {
 	for _, text := range v.Get("regex").Texts() {
-		expression, err := regexp.Compile(text)
+		expression, err := regex.Compile(text)
 		if err != nil {
 			c.element.Incomplete = true
 			c.lose(v, "this is not a regular expression")
@@ -69,7 +70,7 @@ func replacePath(c *chain, v draft.Value) {
 
 // expression returns a conversion by the regex and the replacement of a middleware.
 func (c *chain) expression(v draft.Value) (conversion, bool) {
-	expression, err := regexp.Compile(v.Get("regex").Text())
+	expression, err := regex.Compile(v.Get("regex").Text())
 	if err != nil {
 		c.element.Incomplete = true
 		c.lose(v, "this is not a regular expression of Go")

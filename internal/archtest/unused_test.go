@@ -19,7 +19,7 @@ var calledByLibraries = regexp.MustCompile(`^(` + strings.Join([]string{
 	`(Un)?[mM]arshal\w+|AppendText|GoString|LogValue|Unwrap|Less|WithAttrs|WithGroup|ReadFrom|ReadByte|EnableFullDuplex`,
 	`Invalidates|Finished|UniqueBroadcast|NodeMeta|Notify\w+|LocalState|MergeRemoteState|AckPayload`, // memberlist
 	`PacketCh|StreamCh|FinalAdvertiseAddr`, // memberlist, of its transport
-	`ResolveName`,                          // cel-go
+	`ResolveName|CallCost`,                 // cel-go
 }, "|") + `)$`)
 
 // deadcode takes every exported method for used whose type may be reached by reflection. This test looks at names

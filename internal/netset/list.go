@@ -53,8 +53,18 @@ func ParseList(text, action string) ([]netip.Prefix, *LineError) {
 			return nil, err
 		}
 		all = append(all, networks...)
+		if len(all) > MaxList {
+			return nil, tooLong(number, line)
+		}
 	}
 	return all, nil
+}
+
+// MaxList is the number of networks of a list. A range may stand for many.
+const MaxList = 1_000_000
+
+func tooLong(number int, text string) *LineError {
+	return &LineError{Line: number, Text: text, Why: fmt.Sprintf("makes the list longer than %d networks", MaxList)}
 }
 
 func parseLine(line, action string) ([]netip.Prefix, *LineError) {
@@ -82,6 +92,8 @@ func parseLine(line, action string) ([]netip.Prefix, *LineError) {
 		switch {
 		case err == nil && isMask:
 			return nil, &LineError{Text: word, Why: "is a mask; write it behind a slash, as in 192.0.2.0/255.255.255.0"}
+		case len(all) > MaxList:
+			return nil, tooLong(0, word)
 		case err == nil:
 			all = append(all, networks...)
 		case i == 0 || looksLikeAddress(word):

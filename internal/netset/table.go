@@ -91,5 +91,9 @@ func (t table) parse(rows string, header int) (all []netip.Prefix, _ *LineError)
 			return nil, wrong
 		}
 		all = append(all, networks...)
+		if len(all) > MaxList {
+			line, _ := r.FieldPos(0)
+			return nil, tooLong(header+line, word)
+		}
 	}
 }

@@ -90,9 +90,13 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message + "; " + e.Hint }
 
+// maxPlaceholders bounds a text, and so what a request can make of it: each may stand for a whole header.
+const maxPlaceholders = 256
+
 // Parse splits a text into its parts.
 func Parse(text string) (parts []Part, err *Error) {
 	var plain []byte
+	placeholders := 0
 	flush := func() {
 		if len(plain) > 0 {
 			parts = append(parts, Part{Text: string(plain)})
@@ -113,6 +117,13 @@ func Parse(text string) (parts []Part, err *Error) {
 			if err != nil {
 				err.Offset = i
 				return nil, err
+			}
+			placeholders++
+			if placeholders > maxPlaceholders {
+				return nil, &Error{
+					Offset: i, Message: fmt.Sprintf("the text has more than %d placeholders", maxPlaceholders),
+					Hint: "write fewer, or {{ for a plain brace",
+				}
 			}
 			flush()
 			p.Offset = i

@@ -26,6 +26,16 @@ func MemoryLimit() (uint64, error) {
 	return machine, err
 }
 
+// Share returns a limit for an input that may be large where there is room for it: one of so many parts of the
+// [MemoryLimit], but no more than most.
+func Share(parts, most int64) int64 {
+	limit, _ := MemoryLimit() // it is 0 if it is not known
+	if limit == 0 {
+		return most
+	}
+	return min(int64(limit/uint64(parts)), most)
+}
+
 // MemoryUsed returns the process's memory in bytes, without pages of files such as its binary, which the kernel can
 // drop. It returns false when the memory is not known.
 func MemoryUsed() (uint64, bool) {

@@ -17,7 +17,7 @@ import (
 )
 
 // MaxBytes limits a file, so that the name of a device or of a database does not use up the memory.
-const MaxBytes = 256 << 20
+const MaxBytes = 16 << 20
 
 // Read returns the text of the file at path: see [Decode].
 func Read(path string) ([]byte, error) { return ReadUpTo(path, MaxBytes) }

@@ -178,11 +178,16 @@ func transportTo(settings conf.ACME) (*http.Transport, error) {
 	return &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, ForceAttemptHTTP2: true,
 		MaxIdleConnsPerHost: maxConcurrentOrders, IdleConnTimeout: 30 * time.Second,
+		MaxResponseHeaderBytes: maxResponseBytes,
 	}, nil
 }
 
 // retryAfterTransport passes the Retry-After of an error response to the caller; the errors of acmez leave it out.
+// It also bounds the body, which acmez reads whole.
 type retryAfterTransport struct{ *http.Transport }
+
+// maxResponseBytes bounds the header of a CA's response, and its body.
+const maxResponseBytes = 1 << 20
 
 type retryAfterKey struct{}
 
@@ -193,6 +198,9 @@ func withRetryAfter(ctx context.Context, at *time.Time) context.Context {
 // RoundTrip implements http.RoundTripper.
 func (t retryAfterTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := t.Transport.RoundTrip(req)
+	if err == nil {
+		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes)
+	}
 	at, ok := req.Context().Value(retryAfterKey{}).(*time.Time)
 	if err != nil || !ok {
 		return resp, err

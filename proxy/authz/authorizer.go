@@ -92,7 +92,7 @@ func (a *Authorizer) Check(ctx context.Context, r *Request, writeHeader func(htt
 			slog.String(telemetry.KeyName, a.Name), slog.String(telemetry.KeyError, result.Cause.Error()))
 	}
 	if caches {
-		a.cache.Put(key, result, began.Add(a.Cache.For.Std()))
+		a.cache.Put(key, result.detached(), began.Add(a.Cache.For.Std()))
 	}
 	return Outcome{Result: result, Took: took}
 }

@@ -1,10 +1,12 @@
 package authz
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -106,10 +108,41 @@ func (c *Cache) Put(key Key, r *Result, until time.Time) {
 	slot.Store(&entry{key, r, until})
 }
 
-func (r *Result) size() (n int) {
-	headers := []http.Header{r.Copied}
+// detached returns a copy whose texts are its own. Those of a response are parts of its whole header.
+func (r *Result) detached() *Result {
+	own := *r
+	own.Copied, own.Challenges = cloneHeader(r.Copied), cloneTexts(r.Challenges)
+	own.Location = strings.Clone(r.Location)
 	if d := r.Denial; d != nil {
-		n = len(d.Body)
+		own.Denial = &Denial{Status: d.Status, Header: cloneHeader(d.Header), Body: bytes.Clone(d.Body)}
+	}
+	return &own
+}
+
+func cloneHeader(h http.Header) http.Header {
+	if h == nil {
+		return nil
+	}
+	own := make(http.Header, len(h))
+	for name, values := range h {
+		own[strings.Clone(name)] = cloneTexts(values)
+	}
+	return own
+}
+
+func cloneTexts(texts []string) []string {
+	own := slices.Clip(slices.Clone(texts))
+	for i, text := range own {
+		own[i] = strings.Clone(text)
+	}
+	return own
+}
+
+func (r *Result) size() (n int) {
+	n = len(r.Location)
+	headers := []http.Header{r.Copied, {"": r.Challenges}}
+	if d := r.Denial; d != nil {
+		n += len(d.Body)
 		headers = append(headers, d.Header)
 	}
 	for _, h := range headers {

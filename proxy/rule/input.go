@@ -24,7 +24,20 @@ type Input struct {
 	Header             http.Header
 	// Hidden says which fields of Header the rule must not see. It may be nil.
 	Hidden interface{ Hides(name string) bool }
+
+	lookups lookups
 }
+
+// lookups caches what an evaluation has found in the header. CEL counts a lookup as one operation, but it reads the
+// whole header, and a macro may repeat it.
+type lookups struct {
+	count  int
+	values map[types.String]ref.Val // nil for a missing field
+	all    traits.Mapper
+}
+
+// uncachedLookups is how many lookups come before the cache, which most rules so do not need.
+const uncachedLookups = 16
 
 var variables = []struct {
 	name  string
@@ -75,6 +88,23 @@ func (h *headers) Find(key ref.Val) (ref.Val, bool) {
 	if !ok {
 		return nil, false
 	}
+	l := &h.lookups
+	if value, cached := l.values[wanted]; cached {
+		return value, value != nil
+	}
+	value := h.find(wanted)
+	l.count++
+	if l.count == uncachedLookups {
+		l.values = map[types.String]ref.Val{}
+	}
+	if l.values != nil {
+		l.values[wanted] = value
+	}
+	return value, value != nil
+}
+
+// find returns the value of a field, or nil.
+func (h *headers) find(wanted types.String) ref.Val {
 	var found []string
 	for name, values := range h.Header {
 		if !fieldname.Same(name, string(wanted)) || !h.visible(name) {
@@ -88,9 +118,9 @@ func (h *headers) Find(key ref.Val) (ref.Val, bool) {
 		slices.Sort(found) // a map has no order
 	}
 	if found == nil {
-		return nil, false
+		return nil
 	}
-	return types.String(strings.Join(found, ", ")), true
+	return types.String(strings.Join(found, ", "))
 }
 
 func (h *headers) Get(key ref.Val) ref.Val {
@@ -107,13 +137,17 @@ func (h *headers) Contains(key ref.Val) ref.Val {
 
 // all returns a plain map with the names in lower case, for the rare rule that looks at all of them.
 func (h *headers) all() traits.Mapper {
+	if h.lookups.all != nil {
+		return h.lookups.all
+	}
 	m := make(map[string]string, len(h.Header))
 	for name := range h.Header {
 		if value, ok := h.Find(types.String(name)); ok {
 			m[fieldname.Fold(name)] = string(value.(types.String))
 		}
 	}
-	return types.NewStringStringMap(types.DefaultTypeAdapter, m)
+	h.lookups.all = types.NewStringStringMap(types.DefaultTypeAdapter, m)
+	return h.lookups.all
 }
 
 func (h *headers) Type() ref.Type                              { return types.MapType }

@@ -8,6 +8,8 @@ import (
 	"cel.dev/cel-go/checker"
 	"cel.dev/cel-go/common/containers"
 	"cel.dev/cel-go/common/decls"
+	celfunctions "cel.dev/cel-go/common/functions"
+	"cel.dev/cel-go/common/overloads"
 	"cel.dev/cel-go/common/stdlib"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
@@ -39,6 +41,9 @@ var theLanguage = sync.OnceValue(func() *language {
 	dispatcher := interpreter.NewDispatcher()
 	for _, f := range functions {
 		bindings := must.Get(f.Bindings())
+		if f.Name() == overloads.Matches {
+			bindings = []*celfunctions.Overload{{Operator: overloads.Matches, Binary: matchComputed}}
+		}
 		must.Do(dispatcher.Add(bindings...))
 	}
 	attributes := interpreter.NewAttributeFactory(names, registry, registry)

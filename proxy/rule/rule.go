@@ -6,12 +6,14 @@
 //  1. Only true allows. A rule that cannot be evaluated rejects the request.
 //  2. A value that the caller does not have is missing, not empty: "/orgs/" + tenant is an error without a tenant.
 //  3. Nothing is built before the first rule is compiled.
+//  4. The work of an evaluation is bounded, whatever the request has: see cost.go.
 //
 // The package uses the parser, checker and interpreter of cel-go, and not its package cel, which would link and
 // initialise the descriptors of protocol buffers.
 package rule
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -24,6 +26,8 @@ import (
 	"cel.dev/cel-go/common/overloads"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/interpreter"
+
+	"sluice/internal/regex"
 )
 
 // Rule is a compiled expression. It is safe for concurrent use.
@@ -38,12 +42,53 @@ type Problem struct {
 	Message, Hint string
 }
 
-// Compile returns the rule with warnings, or nil and the errors.
-func Compile(text string) (*Rule, []Problem) {
+// Compiler compiles the rules of one owner, and bounds their memory together. The zero value has the limits of a
+// configuration.
+type Compiler struct {
+	MaxBytes int          // of the different rules; 0: MaxTotalBytes
+	Patterns regex.Budget // for their regular expressions
+
+	bytes int
+	known map[string]compiled // by text
+}
+
+type compiled struct {
+	rule     *Rule
+	problems []Problem
+}
+
+// Compile returns the rule with warnings, or nil and the errors. The caller must not change these.
+func (c *Compiler) Compile(text string) (*Rule, []Problem) {
+	if known, ok := c.known[text]; ok {
+		return known.rule, known.problems
+	}
+	const hint = "let an authorizer decide, or test a claim in place of a long list"
+	if len(text) > maxRuleBytes {
+		return nil, []Problem{{0, fmt.Sprintf("the rule is longer than %d KiB", maxRuleBytes>>10), hint}}
+	}
+	if limit := cmp.Or(c.MaxBytes, MaxTotalBytes); c.bytes+len(text) > limit {
+		return nil, []Problem{{0, fmt.Sprintf("the rules are longer than %d KiB together", limit>>10), hint}}
+	}
+	c.bytes += len(text)
+	r, problems := compile(text, &c.Patterns)
+	if c.known == nil {
+		c.known = map[string]compiled{}
+	}
+	c.known[text] = compiled{r, problems}
+	return r, problems
+}
+
+// Compile is [Compiler.Compile] for a rule that stands alone.
+func Compile(text string) (*Rule, []Problem) { return new(Compiler).Compile(text) }
+
+func compile(text string, patterns *regex.Budget) (*Rule, []Problem) {
 	l := theLanguage()
 	source := common.NewTextSource(text)
 	tree, errs := l.parser.Parse(source)
 	if len(errs.GetErrors()) == 0 {
+		if typeGrowth(ast.NavigateAST(tree)) > maxTypeGrowth {
+			return nil, []Problem{{0, "the rule builds maps of maps in too many macros", "build fewer maps"}}
+		}
 		tree, errs = checker.Check(tree, source, l.declarations)
 	}
 	if all := errs.GetErrors(); len(all) > 0 { // later ones often follow from the first
@@ -53,8 +98,9 @@ func Compile(text string) (*Rule, []Problem) {
 		return nil, []Problem{{0, fmt.Sprintf("the rule is of type %s, not bool", t),
 			`compare it, as in tier == "premium"`}}
 	}
-	program, err := l.interpreter.NewInterpretable(tree, interpreter.Optimize(),
-		interpreter.CompileRegexConstants(interpreter.MatchesRegexOptimization))
+	costs := estimator{}
+	program, err := l.interpreter.NewInterpretable(tree, interpreter.Optimize(), costs.constantPatterns(patterns),
+		costs.costLimit())
 	if err != nil {
 		return nil, []Problem{{Message: err.Error()}}
 	}
@@ -63,6 +109,25 @@ func Compile(text string) (*Rule, []Problem) {
 		r.uses[reference.Name] = true
 	}
 	return r, openPrefixes(tree, source)
+}
+
+// maxTypeGrowth bounds typeGrowth.
+const maxTypeGrowth = 8
+
+// typeGrowth counts the entries of maps whose keys are computed, if the rule has a macro. Each can double the size of a
+// type, as in x.map(a, {a: a}).map(a, {a: a}), and the checker writes types out.
+func typeGrowth(root ast.NavigableExpr) (entries int) {
+	if len(ast.MatchDescendants(root, ast.KindMatcher(ast.ComprehensionKind))) == 0 {
+		return 0
+	}
+	for _, m := range ast.MatchDescendants(root, ast.KindMatcher(ast.MapKind)) {
+		for _, entry := range m.AsMap().Entries() {
+			if entry.AsMapEntry().Key().Kind() != ast.LiteralKind {
+				entries++
+			}
+		}
+	}
+	return entries
 }
 
 // UsesClaims reports whether the rule reads claims.
@@ -77,7 +142,9 @@ func (r *Rule) UsesCaller() bool {
 var ErrFalse = errors.New("it is false")
 
 // Check returns nil if the rule is true for the input, or else why it is not. It keeps nothing of the input.
-func (r *Rule) Check(in *Input) error {
+func (r *Rule) Check(in *Input) (err error) {
+	defer recoverCost(&err)
+	in.lookups = lookups{}
 	frame, err := interpreter.NewExecutionFrame((*activation)(in))
 	if err != nil {
 		return err

@@ -14,10 +14,13 @@ import (
 	"sluice/conf"
 	"sluice/internal/jsonedit"
 	"sluice/internal/must"
+	"sluice/internal/regex"
 )
 
 // Compiler compiles settings that conf has checked. Its methods take the path of the setting in the document.
 type Compiler struct {
+	// Patterns bounds the regular expressions of the route that is compiled. nil: each is bounded alone.
+	Patterns *regex.Budget
 	// Problem reports an error in a setting.
 	Problem func(path string, err error)
 	// Claims gets the claims that placeholders name, which the verifier of tokens must then provide.
@@ -80,6 +83,13 @@ func (c *Compiler) Response(path string, r *conf.ResponseChanges, rt Route) *Res
 	return out
 }
 
+func (c *Compiler) compilePattern(expression string) (*regexp.Regexp, error) {
+	if c.Patterns == nil {
+		return regex.Compile(expression)
+	}
+	return c.Patterns.Compile(expression)
+}
+
 func (c *Compiler) rewrite(path string, r *conf.Rewrite, place *charset, pattern string) *Rewrite {
 	if r == nil {
 		return nil
@@ -87,7 +97,7 @@ func (c *Compiler) rewrite(path string, r *conf.Rewrite, place *charset, pattern
 	out := &Rewrite{rest: strings.HasSuffix(r.To, "/{path.*}")}
 	var groups groupFinder
 	if r.Match != "" {
-		expression, err := regexp.Compile(`^(?:` + r.Match + `)$`)
+		expression, err := c.compilePattern(`^(?:` + r.Match + `)$`)
 		if err != nil {
 			c.Problem(path+".match", err)
 			return nil

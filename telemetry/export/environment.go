@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"sluice/internal/pemtext"
+	"sluice/internal/textfile"
 )
 
 // Environment reads the OTEL_* variables of OpenTelemetry's specification; [os.Getenv] is one. Its errors name
@@ -142,7 +142,7 @@ func parseTimeout(value, variable string) (time.Duration, error) {
 func collectorTLS(get func(name string) (value, variable string)) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if file, variable := get("CERTIFICATE"); file != "" {
-		data, err := os.ReadFile(file)
+		data, err := textfile.Read(file)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", variable, err)
 		}

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"sluice/internal/regex"
 )
 
 // Query selects the lines that meet all conditions that are not zero.
@@ -138,7 +140,7 @@ func compile(q *Query, quote func(string) string) (*matcher, error) {
 		m.mustClass(0)
 	}
 	if q.Grep != "" {
-		if m.grep, err = regexp.Compile(q.Grep); err != nil {
+		if m.grep, err = regex.Compile(q.Grep); err != nil {
 			return nil, &partError{"grep", err}
 		}
 		if literal, _ := m.grep.LiteralPrefix(); regexp.QuoteMeta(literal) == q.Grep {

@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/resources"
 	"sluice/telemetry"
 )
 
-// maxRevocations is the largest size of a file with revocation lists in bytes: about a million certificates.
-const maxRevocations = 64 << 20
+// maxRevocations returns the largest size of a file with revocation lists in bytes: about a million certificates.
+// Parsing takes more than ten times as much, so a small memory lowers it.
+func maxRevocations() int64 { return resources.Share(64, 64<<20) }
 
 // Clients has the TLS configuration of a listener that asks clients for certificates. It lives as long as the
 // listener has the same TLS settings.
@@ -39,7 +41,7 @@ func OpenClients(settings conf.ClientTLS, base *tls.Config, o Options) (*Clients
 	c := &Clients{settings: settings, base: base}
 	files := []file{{"client CAs", settings.CA, maxFile}}
 	if settings.CRL != "" {
-		files = append(files, file{"revocation lists", settings.CRL, maxRevocations})
+		files = append(files, file{"revocation lists", settings.CRL, maxRevocations()})
 	}
 	if err := c.open(o, c.use, files...); err != nil {
 		return nil, err

@@ -9,12 +9,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"strings"
 
 	"sluice/conf"
 	"sluice/internal/pemtext"
+	"sluice/internal/textfile"
 )
 
 // suites returns the TLS 1.2 cipher suites. Their order does not matter: crypto/tls orders them by whether both
@@ -99,7 +99,7 @@ func Client(t conf.UpstreamTLS, host string) (*tls.Config, error) {
 		return nil, errors.New("an https upstream needs a host name to verify")
 	}
 	if t.CA != "" {
-		text, err := os.ReadFile(t.CA)
+		text, err := textfile.Read(t.CA)
 		if err != nil {
 			return nil, fmt.Errorf("CAs: %w", err)
 		}

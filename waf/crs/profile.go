@@ -43,7 +43,7 @@ func (p Profile) Fingerprint() (string, error) {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q", p.Key())
 	for _, name := range p.Rules {
-		text, err := os.ReadFile(name)
+		text, err := textfile.ReadUpTo(name, maxOwnFile)
 		if err != nil {
 			return "", fmt.Errorf("read rules: %w", err)
 		}
@@ -123,6 +123,7 @@ type loaded struct {
 	rules      []*seclang.Rule
 	removed    map[int]bool // rules, by id, that are known and do not run
 	amendments []amendment
+	own        ownBudget
 }
 
 const setupFile, lastFile = "sluice/setup.conf", "sluice/last.conf"
@@ -218,6 +219,9 @@ func (l *loaded) read(name string, isOwn bool) ([]seclang.Directive, error) {
 		return nil, fmt.Errorf("read rules: %w", err)
 	}
 	ds, err := seclang.Split(name, string(text))
+	if err == nil && isOwn {
+		err = l.own.takeDirectives(name, len(ds))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -237,6 +241,11 @@ func (l *loaded) read(name string, isOwn bool) ([]seclang.Directive, error) {
 		}
 	}
 	rules, err := seclang.Rules(ds)
+	for _, r := range rules {
+		if err == nil && isOwn {
+			err = l.own.takeRule(r, l.root)
+		}
+	}
 	l.rules = append(l.rules, rules...)
 	return slices.DeleteFunc(ds, amends), err
 }
@@ -327,5 +336,5 @@ func (f rootFS) ReadFile(name string) ([]byte, error) {
 	if i >= 0 {
 		return fs.ReadFile(coreruleset.FS, name[i:])
 	}
-	return textfile.Read(name)
+	return textfile.ReadUpTo(name, maxOwnFile)
 }

@@ -10,9 +10,11 @@
 package geo
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"net/netip"
@@ -25,6 +27,7 @@ import (
 
 	"github.com/oschwald/maxminddb-golang/v2"
 
+	"sluice/internal/resources"
 	"sluice/internal/wait"
 	"sluice/telemetry"
 )
@@ -32,8 +35,11 @@ import (
 // Poll is the interval at which files are checked for changes.
 const Poll = 5 * time.Second
 
-// maxFile bounds a file, in bytes.
-const maxFile = 1 << 30
+// A file may have maxFile bytes, and one of memoryParts of the memory, because two versions are in it during a change.
+const maxFile, memoryParts = 1 << 30, 3
+
+// The metadata of a file begins with a marker, within its last bytes.
+const metadataMarker, maxMetadata = "\xab\xcd\xefMaxMind.com", 128 << 10
 
 // Files are the databases in use, by path.
 type Files struct {
@@ -92,15 +98,39 @@ func (f *Files) Use(inUse ...*Database) {
 	}
 }
 
+// readFile reads a file, unless its size or its end show that it cannot be used.
+func readFile(path string, info fs.FileInfo) ([]byte, error) {
+	if !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is not a file", path)
+	}
+	if most := resources.Share(memoryParts, maxFile); info.Size() > most {
+		return nil, fmt.Errorf("%s: is larger than %d MiB; the limit is a third of the memory, at most 1 GiB", path, most>>20)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	end := make([]byte, min(info.Size(), maxMetadata))
+	if _, err := f.ReadAt(end, info.Size()-int64(len(end))); err != nil {
+		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	if !bytes.Contains(end, []byte(metadataMarker)) {
+		return nil, fmt.Errorf("%s is not an MMDB file: it has no metadata", path)
+	}
+	text := make([]byte, info.Size())
+	if _, err := io.ReadFull(f, text); err != nil {
+		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	return text, nil
+}
+
 func (d *Database) loadLocked() error {
 	info, err := os.Stat(d.path)
 	if err != nil {
 		return err
 	}
-	if info.Size() > maxFile {
-		return fmt.Errorf("%s: is larger than 1 GiB", d.path)
-	}
-	text, err := os.ReadFile(d.path)
+	text, err := readFile(d.path, info)
 	if err != nil {
 		return err
 	}

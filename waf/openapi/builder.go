@@ -1,11 +1,13 @@
 package openapi
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"regexp"
-	"regexp/syntax"
 	"strings"
+
+	"sluice/internal/regex"
 )
 
 // schema compiles a schema and all schemas to which it leads, each once.
@@ -137,16 +139,11 @@ func (b *builder) pattern(text, word string) *pattern {
 	}
 	b.c.patterns[text] = nil
 	expression := strings.ReplaceAll(text, "{,", "{0,")
-	parsed, err := syntax.Parse(expression, syntax.Perl)
-	if err == nil {
-		n := states(parsed)
-		if b.c.states+n > maxStates {
-			b.c.warnf(b.at+"/"+word, "the patterns of the document are too large together; this one is not checked")
-			return nil
-		}
-		b.c.states += n
+	re, err := b.c.states.Compile(expression)
+	if errors.Is(err, regex.ErrTooLarge) {
+		b.c.warnf(b.at+"/"+word, "the patterns of the document are too large together; this one is not checked")
+		return nil
 	}
-	re, err := regexp.Compile(expression)
 	if err != nil {
 		b.c.warnf(b.at+"/"+word, "the pattern %.200q is not supported; it is not checked", text)
 		return nil
@@ -154,19 +151,4 @@ func (b *builder) pattern(text, word string) *pattern {
 	p := &pattern{text, re, classes.MatchString(text)}
 	b.c.patterns[text] = p
 	return p
-}
-
-// states estimates how many states a compiled regular expression has: x{1000} has a thousand.
-func states(e *syntax.Regexp) int {
-	n := 1
-	for _, sub := range e.Sub {
-		n = min(n+states(sub), maxStates)
-	}
-	if e.Op == syntax.OpLiteral {
-		n = len(e.Rune)
-	}
-	if e.Op == syntax.OpRepeat {
-		n = min(n*max(e.Min, e.Max, 1), maxStates)
-	}
-	return n
 }

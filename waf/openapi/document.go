@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+
+	"sluice/internal/regex"
 )
 
 // Limits of a document. A document above them is refused; below them, time and memory grow with its size.
@@ -18,11 +20,12 @@ const (
 	// MaxSize is the largest document that is read, in bytes.
 	MaxSize       = 16 << 20
 	maxValues     = 1_000_000 // in the whole document; real ones have at most a third of that
+	maxContainers = 400_000   // objects and lists in brackets
+	maxYAMLNodes  = 1_500_000 // as yamlsize counts them
 	maxSchemas    = 100_000   // for requests
 	maxOperations = 10_000
-	maxOptions    = 50_000    // parts of all values in one enum
-	maxStates     = 1_000_000 // of all patterns together
-	maxDepth      = 200       // of nested values, and of references to references
+	maxOptions    = 50_000 // parts of all values in one enum
+	maxDepth      = 200    // of nested values, and of references to references
 )
 
 // Document is a compiled OpenAPI document.
@@ -91,7 +94,7 @@ type compiler struct {
 	tree     map[string]any
 	doc      *Document
 	patterns map[string]*pattern // by their text; nil: not checked
-	states   int                 // states of all patterns
+	states   regex.Budget        // of all patterns
 	schemas  map[uintptr]*schema // by the identity of the schema's object in the tree
 	queue    []builder           // of the schemas that are not compiled yet
 	siblings bool                // keywords beside $ref apply, as they do since 3.1

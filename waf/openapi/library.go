@@ -1,6 +1,7 @@
 package openapi
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"sluice/internal/atomicfile"
+	"sluice/internal/textfile"
 	"sluice/internal/wait"
 	"sluice/internal/webhook"
 	"sluice/internal/weburl"
@@ -73,13 +75,17 @@ type Library struct {
 	mu      sync.Mutex // guards sources and their fields; not held while fetching
 	sources map[string]*Source
 
-	parsing sync.Mutex // held while a document is compiled, so that only one at a time needs the memory
+	parsing sync.Mutex    // held while a document is compiled, so that only one at a time needs the memory
+	large   chan struct{} // see largeSlot
 }
 
 // NewLibrary returns a library. It saves copies of fetched documents in dir, for a start while a service is down.
 // With an empty dir it saves none. Run fetches the documents.
 func NewLibrary(dir string, log *slog.Logger) *Library {
-	return &Library{log: cmp.Or(log, slog.New(slog.DiscardHandler)), dir: dir, sources: make(map[string]*Source)}
+	return &Library{
+		log: cmp.Or(log, slog.New(slog.DiscardHandler)), dir: dir, sources: make(map[string]*Source),
+		large: make(chan struct{}, largeAtOnce),
+	}
 }
 
 // Open returns the document of a service. If the location has not changed, it returns the source in use. It reads a
@@ -93,7 +99,7 @@ func (l *Library) Open(o Location) (*Source, error) {
 	}
 	s := &Source{location: o}
 	if o.File != "" {
-		text, err := os.ReadFile(o.File)
+		text, err := textfile.ReadUpTo(o.File, MaxSize)
 		if err != nil {
 			return nil, err
 		}
@@ -106,7 +112,7 @@ func (l *Library) Open(o Location) (*Source, error) {
 		return s, nil
 	}
 	if l.dir != "" {
-		if text, err := os.ReadFile(l.copyOf(o.Service)); err == nil {
+		if text, err := textfile.ReadUpTo(l.copyOf(o.Service), MaxSize); err == nil {
 			if d, err := Parse(text); err == nil {
 				l.use(s, text, d)
 			}
@@ -169,7 +175,9 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 	before := s.sum
 	refused := s.refused
 	l.mu.Unlock()
-	text, tag, err := s.location.fetch(ctx, tag)
+	large := largeSlot{slots: l.large}
+	defer large.release()
+	text, tag, err := s.location.fetch(ctx, tag, &large)
 	var d *Document
 	sum := sha256.Sum256(text)
 	switch {
@@ -224,9 +232,12 @@ func saveCopy(path string, text []byte) error {
 }
 
 // fetch reads the document from the first place that has it.
-func (l *Location) fetch(ctx context.Context, tag string) (text []byte, newTag string, err error) {
+func (l *Location) fetch(ctx context.Context, tag string, large *largeSlot) (text []byte, newTag string, err error) {
 	if l.File != "" {
-		text, err = os.ReadFile(l.File)
+		if err := large.take(ctx); err != nil {
+			return nil, "", err
+		}
+		text, err = textfile.ReadUpTo(l.File, MaxSize)
 		return text, "", err
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
@@ -235,7 +246,7 @@ func (l *Location) fetch(ctx context.Context, tag string) (text []byte, newTag s
 	client := webhook.Client(&http.Transport{TLSClientConfig: l.TLS, DisableKeepAlives: true, ForceAttemptHTTP2: true})
 	var faults []error
 	for _, url := range l.URLs {
-		text, newTag, err = l.get(ctx, client, url, tag)
+		text, newTag, err = l.get(ctx, client, url, tag, large)
 		if err == nil || errors.Is(err, errUnchanged) {
 			return text, newTag, err
 		}
@@ -244,7 +255,9 @@ func (l *Location) fetch(ctx context.Context, tag string) (text []byte, newTag s
 	return nil, "", errors.Join(faults...)
 }
 
-func (l *Location) get(ctx context.Context, client *http.Client, url, tag string) ([]byte, string, error) {
+func (l *Location) get(
+	ctx context.Context, client *http.Client, url, tag string, large *largeSlot,
+) ([]byte, string, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
 		return nil, "", err
@@ -265,8 +278,48 @@ func (l *Location) get(ctx context.Context, client *http.Client, url, tag string
 	case a.StatusCode != http.StatusOK:
 		return nil, "", fmt.Errorf("%s answers with status %d", weburl.Public(url), a.StatusCode)
 	}
-	text, err := io.ReadAll(io.LimitReader(a.Body, MaxSize+1))
+	text, err := large.readAll(ctx, a.Body)
 	return text, a.Header.Get("ETag"), err
+}
+
+// Up to largeAtOnce documents of more than largeBytes are in memory as text, however many services there are.
+const largeAtOnce, largeBytes = 3, 1 << 20
+
+// largeSlot is one refresh's permission to hold a large document.
+type largeSlot struct {
+	slots chan struct{}
+	taken bool
+}
+
+func (s *largeSlot) take(ctx context.Context) error {
+	if s.taken {
+		return nil
+	}
+	select {
+	case s.slots <- struct{}{}:
+		s.taken = true
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("wait for other large documents: %w", ctx.Err())
+	}
+}
+
+func (s *largeSlot) release() {
+	if s.taken {
+		<-s.slots
+	}
+}
+
+// readAll reads a document, or a byte more than MaxSize of it. It takes the slot when the document turns out to be large.
+func (s *largeSlot) readAll(ctx context.Context, r io.Reader) ([]byte, error) {
+	begin, err := io.ReadAll(io.LimitReader(r, largeBytes))
+	if err != nil || len(begin) < largeBytes {
+		return begin, err
+	}
+	if err := s.take(ctx); err != nil {
+		return nil, err
+	}
+	return io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(begin), r), MaxSize+1))
 }
 
 // Trouble returns why requests are not checked against the present document of a source, or nil.

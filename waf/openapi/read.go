@@ -18,6 +18,7 @@ import (
 
 	"sluice/internal/jsonedit"
 	"sluice/internal/textfile"
+	"sluice/internal/yamlsize"
 )
 
 // A value is nil, a bool, a json.Number, a string, a []any or a map[string]any.
@@ -83,12 +84,18 @@ func read(text []byte) (map[string]any, error) {
 	if max(bytes.Count(text, []byte(",")), bytes.Count(text, []byte("\n"))) > maxValues {
 		return nil, fmt.Errorf("the document has more than %d values", maxValues)
 	}
+	if bytes.Count(text, []byte("{"))+bytes.Count(text, []byte("[")) > maxContainers {
+		return nil, fmt.Errorf("the document has more than %d objects and lists", maxContainers)
+	}
 	var value any
 	err := errors.ErrUnsupported
 	if trimmed := bytes.TrimSpace(text); len(trimmed) > 0 && trimmed[0] == '{' {
 		value, err = decodeJSON(text)
 	}
 	if err != nil { // YAML may begin with a brace, too
+		if yamlsize.Nodes(text) > maxYAMLNodes {
+			return nil, fmt.Errorf("the document is not JSON, and has more than %d values for YAML", maxYAMLNodes/2)
+		}
 		var root yaml.Node
 		if yamlErr := yaml.Unmarshal(text, &root); yamlErr != nil {
 			if errors.Is(err, errors.ErrUnsupported) {
@@ -96,7 +103,7 @@ func read(text []byte) (map[string]any, error) {
 			}
 			return nil, fmt.Errorf("the document cannot be read: %w", err)
 		}
-		if value, err = fromYAML(&root, make(map[*yaml.Node]any), maxDepth); err != nil {
+		if value, err = fromYAML(&root, &anchors{values: map[*yaml.Node]any{}}, maxDepth); err != nil {
 			return nil, err
 		}
 	} else if !fits(value, maxDepth, new(math.MaxInt)) {
@@ -124,9 +131,15 @@ func fits(value any, depth int, parts *int) bool {
 	return !slices.ContainsFunc(list, func(part any) bool { return !fits(part, depth-1, parts) })
 }
 
+// anchors has the values of a YAML document that aliases can stand for.
+type anchors struct {
+	values map[*yaml.Node]any
+	merged int // members that << has copied
+}
+
 // fromYAML returns a YAML value as JSON would have it. Keys such as 200, and dates, stay strings. An alias is the
 // same value as its anchor, not a copy.
-func fromYAML(n *yaml.Node, anchored map[*yaml.Node]any, left int) (value any, err error) {
+func fromYAML(n *yaml.Node, anchored *anchors, left int) (value any, err error) {
 	if left == 0 {
 		return nil, errDeep
 	}
@@ -134,7 +147,7 @@ func fromYAML(n *yaml.Node, anchored map[*yaml.Node]any, left int) (value any, e
 	case yaml.DocumentNode:
 		return fromYAML(n.Content[0], anchored, left)
 	case yaml.AliasNode:
-		value, ok := anchored[n.Alias]
+		value, ok := anchored.values[n.Alias]
 		if !ok {
 			return nil, fmt.Errorf("line %d: the anchor %s contains itself", n.Line, n.Value)
 		}
@@ -151,12 +164,12 @@ func fromYAML(n *yaml.Node, anchored map[*yaml.Node]any, left int) (value any, e
 		value = yamlScalar(n)
 	}
 	if n.Anchor != "" {
-		anchored[n] = value
+		anchored.values[n] = value
 	}
 	return value, err
 }
 
-func yamlObject(n *yaml.Node, anchored map[*yaml.Node]any, left int) (map[string]any, error) {
+func yamlObject(n *yaml.Node, anchored *anchors, left int) (map[string]any, error) {
 	object := make(map[string]any, len(n.Content)/2)
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		value, err := fromYAML(n.Content[i+1], anchored, left-1)
@@ -169,6 +182,10 @@ func yamlObject(n *yaml.Node, anchored map[*yaml.Node]any, left int) (map[string
 		}
 		for _, m := range asList(value) {
 			from, _ := m.(map[string]any)
+			anchored.merged += 1 + len(from)
+			if anchored.merged > maxValues {
+				return nil, fmt.Errorf("line %d: the document has more than %d values with its merges", n.Line, maxValues)
+			}
 			for name, value := range from {
 				if _, own := object[name]; !own {
 					object[name] = value
