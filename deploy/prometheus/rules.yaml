@@ -318,6 +318,15 @@ groups:
           summary: "{{ $labels.tenant }} has spent {{ $value | humanizePercentage }} of the budget {{ $labels.limit }}"
           command: 'sluice tenant usage ''{{ reReplaceAll "''" "" $labels.tenant }}'''
           runbook_url: 'docs/alerts.md#budget'
+      - alert: SluiceDegraded
+        expr: |
+          sum by (about) (sluice_alert_signal{kind="degraded"}) > 0
+        for: 1m
+        labels: {severity: ticket, rule: degraded}
+        annotations:
+          summary: "the component {{ $labels.about }} does not work as it should on {{ $value }} nodes"
+          command: 'sluice status'
+          runbook_url: 'docs/alerts.md#degraded'
 
       # For Prometheus alone.
       - alert: SluiceNodeDown
