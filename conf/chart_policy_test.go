@@ -2,6 +2,7 @@ package conf
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -24,12 +25,28 @@ func TestGeneratedPolicyDefinition(t *testing.T) {
 	}
 	route := root.Definitions["Route"]["properties"].(object)
 	var out strings.Builder
-	for _, key := range PolicyKeys {
-		line, err := json.Marshal(structural(route[key].(object), root.Definitions))
+	write := func(indent int, key string, schema object) {
+		line, err := json.Marshal(schema)
 		if err != nil {
 			t.Fatal(err)
 		}
-		out.WriteString(strings.Repeat(" ", 16) + key + ": " + string(line) + "\n")
+		out.WriteString(strings.Repeat(" ", indent) + key + ": " + string(line) + "\n")
+	}
+	writeKeys := func(indent int) {
+		for _, key := range PolicyKeys {
+			write(indent, key, structural(route[key].(object), root.Definitions))
+		}
+	}
+	writeKeys(16)
+	for _, part := range [][2]string{
+		{"defaults", "Settings that a more specific policy may replace, as those beside targetRefs."},
+		{"overrides", "Settings that no more specific policy, and no field of a rule, can replace or weaken."},
+	} {
+		fmt.Fprintf(&out, "%16s%s:\n", "", part[0])
+		for _, line := range []string{"description: " + part[1], "type: object", "properties:"} {
+			fmt.Fprintf(&out, "%18s%s\n", "", line)
+		}
+		writeKeys(20)
 	}
 	checkGenerated(t, policyDefinition, policyMark, out.String())
 }

@@ -25,6 +25,15 @@ type Kubernetes struct {
 	// IP address on which the ports of Gateways are opened. Absent: every address.
 	Bind string `yaml:"bind"`
 
+	// How much memory the routes, backends and CAs of one namespace may need, by sluice's estimate. Its younger routes
+	// are not accepted beyond that. Its objects may have half as much.
+	// Reason for the default: 5,000 routes with a Service each fit, in a pod with the chart's 512 MiB.
+	NamespaceMemory Size `yaml:"namespace_memory" min:"1MiB" default:"64MiB"`
+
+	// Namespaces on whose routes a request to a tenant's domain counts for that tenant's quota and usage, although it
+	// has no credential. Absent: none, because any namespace can write a route for any host.
+	ChargeDomains []string `yaml:"charge_domains"`
+
 	// The Service that sluice makes for each Gateway.
 	Service GatewayService `yaml:"service"`
 }

@@ -104,8 +104,8 @@ type Route struct {
 	// service says.
 	Retry *Retry `yaml:"retry" role:"none" in:"file,policy"`
 
-	// Address lists of this route. Only the route's own allow list admits an address that is denied; to admit only some
-	// networks, deny 0.0.0.0/0 and ::/0.
+	// Address lists of this route. allow alone admits only its networks. Beside deny, it names the exceptions; no
+	// other allow list admits an address that is denied here.
 	IP IPLists `yaml:"ip" role:"access" in:"file,policy"`
 
 	// Largest request body; larger ones get 413. Absent: any size.

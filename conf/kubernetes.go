@@ -66,6 +66,7 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 	deriveDefaults(&Document{Routes: one.Routes, provenance: dec.provenance}) // one shares the rest with d
 	v := &validator{doc: &one, dec: dec}
 	v.routes()
+	v.addressLists()
 	sameUnit := func(own Route) bool { return own.Cost.From != "" && own.Cost.Counts() == rt.Cost.Counts() }
 	if rt.Cost.From != "" && !slices.ContainsFunc(d.Routes, sameUnit) {
 		v.errorf(path+".cost", "write it as limit.cost, which counts for this rule alone",

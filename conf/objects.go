@@ -61,19 +61,25 @@ func (r *Route) CheckConditions() error {
 
 // GatewayPort is one port of a Gateway. It serves only the routes that are attached to its listeners.
 type GatewayPort struct {
-	Port   int               // to which clients connect; the Service maps it to the listener's address
-	Scopes map[string]string // the name of each of the Gateway's listeners on this port, by its host; "" is any host
-	TLS    *tls.Config       // nil: plain HTTP
+	Namespace string            // of the Gateway or ListenerSet that opens the port
+	Port      int               // to which clients connect; the Service maps it to the listener's address
+	Scopes    map[string]string // the name of each of the Gateway's listeners on this port, by its host; "" is any host
+	TLS       *tls.Config       // nil: plain HTTP
 }
 
 // Rule is what a route has if it comes from a rule of an HTTPRoute or a GRPCRoute.
 type Rule struct {
-	Source string   // kind, namespace and name of the object
-	Scopes []string // the listeners to which it is attached: see [GatewayPort]
+	Source    string // kind, namespace and name of the object
+	Namespace string
+	Scopes    []string // the listeners to which it is attached: see [GatewayPort]
+
+	ChargesDomains bool // see [Kubernetes.ChargeDomains]
 
 	PathRegexp *regexp.Regexp // for the whole path, in addition to the route's pattern; nil: none
 	Headers    []Matcher
 	Query      []Matcher
+	OnlyCalls  bool // it matches only calls of gRPC, gRPC-Web and Connect
+	CallsFirst bool // for these, it comes before a route that matches equally
 
 	Backends   []Backend // if there are several, one of them serves each request in place of the route
 	Location   *Location // in place of the text of the route's redirect

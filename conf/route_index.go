@@ -59,6 +59,11 @@ func (r *routeIndex) matching(found []int, shape, rest string) []int {
 
 // moreOpen returns a route that serves requests for path in place of rt and protects them less, or -1.
 func (r *routeIndex) moreOpen(rt *Route, path string) int {
+	return r.inPlaceOf(rt, path, func(other *Route) bool { return protectsMore(rt, other) })
+}
+
+// inPlaceOf returns the first wanted route among those that serve requests for path if rt does not, or -1.
+func (r *routeIndex) inPlaceOf(rt *Route, path string, wanted func(*Route) bool) int {
 	matching := slices.DeleteFunc(r.matching(nil, "", decodedShape(path)), func(i int) bool {
 		other := &r.routes[i]
 		return other == rt || !shareHost(other.Hosts, rt.Hosts) || !shareMethod(rt.Methods, other.Methods)
@@ -73,7 +78,7 @@ func (r *routeIndex) moreOpen(rt *Route, path string) int {
 		switch {
 		case covering != "" && place != covering: // those of the same place may still come before it
 			return -1
-		case protectsMore(rt, other):
+		case wanted(other):
 			return i
 		case len(other.Headers)+len(other.Tenants)+len(other.Tiers) == 0 && within(rt.Hosts, other.Hosts) &&
 			within(rt.Methods, other.Methods):
