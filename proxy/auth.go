@@ -69,6 +69,9 @@ func (g *Gateway) identify(req *request) *refusal {
 		}
 		return refuseAuth(req.route.insufficient.For(req.identity))
 	}
+	if refused := req.checkAudience(); refused != nil {
+		return refused
+	}
 	if req.key != nil && !req.key.AllowsRoute(req.route.name, req.route.path) {
 		g.deps.Metrics.AuthFailed(telemetry.AuthKey, auth.ReasonRoute)
 		return refuseAuth(errKeyRoute)

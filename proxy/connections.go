@@ -6,7 +6,6 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/netset"
-	"sluice/internal/resources"
 	"sluice/telemetry"
 	"sluice/waf/event"
 	"sluice/wire/connlimit"
@@ -16,15 +15,36 @@ import (
 // address has fewer, and other clients still find room.
 const defaultPerAddress = 4096
 
-// connRules returns the connection limits of a listener. Listeners without a configured maximum share three
-// quarters of the process's descriptors, so that a flood on one leaves the others their share. The last quarter is
-// for upstreams, logs, operators and the cluster.
-func connRules(c *conf.Listener, listeners int) connlimit.Rules {
-	return connlimit.Rules{
-		Max:        cmp.Or(c.Connections.Max, resources.MaxOpenFiles()/4*3/max(1, listeners)),
+// connRules returns the connection limits of a listener of doc. Listeners without a configured maximum share three
+// quarters of the process's descriptors. The last quarter is for upstreams, logs, operators and the cluster.
+//
+// The file's listeners get even shares, so that a flood on one leaves the others theirs. Any namespace can open ports
+// of Gateways, so these get no fixed share: the namespaces and the file draw on one pool.
+func (l *Listeners) connRules(c *conf.Listener, doc *conf.Document, descriptors int) connlimit.Rules {
+	rules := connlimit.Rules{
+		Max:        c.Connections.Max,
 		PerAddress: cmp.Or(c.Connections.PerAddress, defaultPerAddress), Loopback: c.Connections.PerAddress > 0,
 		Trusted: netset.New(conf.NetPrefixes(c.TrustedProxies)), ProxyProtocol: c.ProxyProtocol,
 	}
+	shared := descriptors / 4 * 3
+	if c.Gateway != nil {
+		rules.Share = l.conns.Share(c.Gateway.Namespace, shared)
+		return rules
+	}
+	if rules.Max > 0 {
+		return rules
+	}
+	ofFile := 0
+	for i := range doc.Listeners {
+		if doc.Listeners[i].Gateway == nil {
+			ofFile++
+		}
+	}
+	rules.Max = shared / ofFile
+	if doc.Kubernetes != nil {
+		rules.Share = l.conns.Share("", shared)
+	}
+	return rules
 }
 
 // newConnLimiter makes the connection limiter of a listener, which logs the connections that it refuses.

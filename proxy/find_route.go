@@ -97,6 +97,12 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	if rt.auth == authRequired && req.identity.Anonymous() {
 		return refuse(http.StatusUnauthorized, "The route requires a credential; name a tenant to test with one.")
 	}
+	switch admitted := rt.admits(tenant, tier); {
+	case !admitted && tenant == "":
+		return refuse(http.StatusUnauthorized, "The route is for some tenants or tiers; name a tenant to test with.")
+	case !admitted:
+		return refuse(http.StatusForbidden, refusedAudience.detail)
+	}
 	if m := snap.doc.Routes[i].Maintained; m != nil {
 		out.Service, out.Because = "", ""
 		return refuse(http.StatusServiceUnavailable, cmp.Or(m.Message, "The route is under maintenance."))

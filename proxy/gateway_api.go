@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
 	"sluice/conf"
+	"sluice/limiter"
 	"sluice/proxy/router"
 	"sluice/telemetry"
 )
@@ -103,6 +105,9 @@ func (c *compiler) asRule(out *route, r *conf.Route) {
 	if _, ok := c.doc.Authorizers[r.Authorizer]; !ok && r.Authorizer != "" { // a changed file has lost it
 		c.fault("authorizers", fmt.Errorf("there is no authorizer %q", r.Authorizer))
 	}
+	out.rule = &ruleSettings{
+		namespace: r.Rule.Namespace, chargesDomains: r.Rule.ChargesDomains, tenants: r.Tenants, tiers: r.Tiers,
+	}
 	out.tryTimeout = r.Rule.TryTimeout.Std()
 	if r.Rule.Retries {
 		out.retry.unbudgeted = true
@@ -113,6 +118,59 @@ func (c *compiler) asRule(out *route, r *conf.Route) {
 		sum += b.Weight
 		out.backends = append(out.backends, backend{sum, c.route(out.index, &b.Route)})
 	}
+}
+
+// ruleSettings keep the rules of one namespace from reaching what belongs to others.
+type ruleSettings struct {
+	namespace      string
+	chargesDomains bool
+	tenants, tiers []string // that are admitted; none: all
+}
+
+// admits reports whether a route is for a tenant and its tier. Only a rule can refuse them: the router chooses no route
+// of the file that is for others.
+func (r *route) admits(tenant, tier string) bool {
+	if r.rule == nil {
+		return true
+	}
+	isAmong := func(names []string, name string) bool { return len(names) == 0 || slices.Contains(names, name) }
+	return isAmong(r.rule.tenants, tenant) && isAmong(r.rule.tiers, tier)
+}
+
+var refusedAudience = &refusal{code: codeForbidden, detail: "This route is for other tenants or tiers."}
+
+// checkAudience refuses a caller who is not among the tenants or tiers of a rule.
+func (req *request) checkAudience() *refusal {
+	if req.route.rule == nil || req.route.admits(req.provenTenant()) {
+		return nil
+	}
+	if req.identity.Anonymous() {
+		return req.refuseAnonymous()
+	}
+	return refusedAudience
+}
+
+// chargedTenant returns the tenant for whose quota and usage the request counts, or "". Any namespace can write a rule
+// for a tenant's domain and send requests to it, so the domain alone charges nobody there.
+func (req *request) chargedTenant() string {
+	if rule := req.route.rule; rule != nil && !rule.chargesDomains && req.identity.Anonymous() {
+		return ""
+	}
+	return req.tenant
+}
+
+// anonymousKey returns the key under which limits.anonymous counts the client. Each namespace has its own count,
+// because each sets the cost of its rules.
+func (req *request) anonymousKey(lim *limiter.Limiter, rule *limiter.Rule) limiter.Key {
+	client := req.origin.client
+	if req.route.rule == nil {
+		return lim.KeyAddr(rule, client)
+	}
+	address := client.As16()
+	if client.Unmap().Is6() {
+		clear(address[8:]) // a /64 is one client
+	}
+	return lim.KeyString(rule, req.route.rule.namespace, string(address[:]))
 }
 
 // drawn returns the route for one request: r itself, or that of one of its backends, by their weights.

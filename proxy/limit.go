@@ -52,13 +52,13 @@ func (g *Gateway) collectCharges(req *request) {
 	req.limitsKnown = true
 	switch {
 	case cost == 0: // the route is free: no quota applies, and none is shown
-	case req.tier != nil:
+	case req.tier != nil && req.chargedTenant() != "":
 		p := req.quota()
 		rule := p.rule.In(req.now)
 		req.charge(p, rule, lim.KeyString(rule, req.tenant), cost)
 	case snap.anonymous != nil:
 		rule := snap.anonymous.rule.In(req.now)
-		req.charge(snap.anonymous, rule, lim.KeyAddr(rule, req.origin.client), cost)
+		req.charge(snap.anonymous, rule, req.anonymousKey(lim, rule), cost)
 	}
 	if l := req.limitOf(req.route); l != nil {
 		rule := l.rule.In(req.now)

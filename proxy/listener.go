@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"sluice/conf"
+	"sluice/internal/resources"
 	"sluice/telemetry"
 	"sluice/wire/connlimit"
 	"sluice/wire/httpserver"
@@ -33,6 +34,7 @@ type Listeners struct {
 	log     *slog.Logger
 
 	connsByAddress connlimit.Table // shared by all listeners
+	conns          connlimit.Pool  // by namespace
 
 	mu      sync.Mutex // guards open and retired
 	open    map[string]*listener
@@ -126,6 +128,7 @@ func (l *Listeners) Commit(p *Prepared) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	named := make(map[string]bool)
+	descriptors := resources.MaxOpenFiles()
 	for _, c := range p.doc.Listeners {
 		if p.Unopened[c.Address] != "" {
 			continue
@@ -142,7 +145,7 @@ func (l *Listeners) Commit(p *Prepared) {
 		}
 		o.conf = c
 		o.tls.Store(p.tls[c.Address])
-		o.limiter.Use(connRules(&c, len(p.doc.Listeners)))
+		o.limiter.Use(l.connRules(&c, p.doc, descriptors))
 		if o.server == nil {
 			l.open[c.Address] = o
 			l.serve(o)

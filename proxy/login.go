@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/auth"
+	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/problem"
 	"sluice/login"
@@ -29,15 +30,14 @@ func (c *compiler) compileLogins(o auth.Options) {
 			continue
 		}
 		var routes []*route
-		var hosts []string
+		var settings []*conf.Route
 		for i, rt := range c.out.routes {
 			if r := &c.doc.Routes[i]; rt.auth != authNone && c.doc.Auth.LoginOf(r) == name {
 				routes = append(routes, rt)
-				hosts = append(hosts, r.Hosts.First())
-				hosts = append(hosts, r.Hosts...)
+				settings = append(settings, r)
 			}
 		}
-		app := c.out.logins.Add(compiled, hosts)
+		app := c.out.logins.Add(compiled, settings)
 		for _, rt := range routes {
 			rt.login = app
 			for _, b := range rt.backends {
@@ -70,7 +70,7 @@ func (req *request) beginLogin(app *weblogin.App) *weblogin.State {
 
 // matchLogin reports whether the request is for an endpoint of an application's log-in.
 func (req *request) matchLogin() bool {
-	app, endpoint := req.snapshot.logins.FindEndpoint(req.origin.host, req.path)
+	app, endpoint := req.snapshot.logins.FindEndpoint(req.snapshot.router, req.match.Scope, req.origin.host, req.path)
 	if app == nil {
 		return false
 	}

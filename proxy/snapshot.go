@@ -133,6 +133,7 @@ type route struct {
 	mirrors  []*mirror
 	metrics  map[*service]*telemetry.RouteMetrics
 
+	rule       *ruleSettings // nil: a route of the file
 	backends   []backend     // of a rule with several; nil: none
 	tryTimeout time.Duration // of a rule, for each try; 0: none
 }

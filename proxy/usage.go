@@ -12,8 +12,8 @@ func (g *Gateway) countUsage(req *request) {
 	rec := &req.record
 	c := usage.Cell{
 		Names: usage.Names{
-			Tenant: req.tenant, Key: rec.KeyID, Route: req.route.name, Endpoint: cmp.Or(rec.Operation, req.route.path),
-			Unit: rec.Unit,
+			Tenant: req.chargedTenant(), Key: rec.KeyID, Route: req.route.name,
+			Endpoint: cmp.Or(rec.Operation, req.route.path), Unit: rec.Unit,
 		},
 		Start:  (rec.Time.UnixNano() + int64(rec.Duration)) / 1e9,
 		Counts: usage.Counts{Requests: 1, BytesIn: rec.BytesIn, BytesOut: rec.BytesOut},

@@ -45,7 +45,8 @@
 // A route that comes from a rule of the Gateway API is in the scopes of the listeners to which it is attached, and a
 // search sees one scope ([Match.Scope]). There that API's rules hold: after host and path come the method, the number
 // of headers and the number of parameters of the query; GET does not serve HEAD; another method is NotFound; and of
-// two equal routes the first applies.
+// two equal routes the first applies. Tenants and tiers choose no route there: the user of this package refuses other
+// callers.
 //
 // # Before and after identity
 //

@@ -44,6 +44,11 @@ func (r *route) hostFor(host string) string {
 	return r.hosts[0]
 }
 
+// HostPrecision returns the [conf.HostPrecision] of the pattern by which route i matches a host.
+func (r *Router) HostPrecision(i int, host string) int {
+	return conf.HostPrecision(r.routes[i].hostFor(host))
+}
+
 // named is methodRank. Without a method, it ranks routes that name methods above the others.
 func (r *route) named(method string) int {
 	if method == "" {
@@ -79,7 +84,7 @@ func (r *Router) FailedConditions(i int, host, path, method string, h http.Heade
 	check("host", inScope && hostMatches(rt.hostFor(host), host))
 	check("path", pathMatches(rt.path, path) && meetsRule(rt.rule, path, m.Query))
 	check("methods", rt.methodRank(method) > 0)
-	check("headers", rt.headers.Match(h))
+	check("headers", rt.meetsHeaders(h))
 	check("tenants", rt.tenants.admit(tenant))
 	check("tiers", rt.tiers.admit(tier))
 	return conditions

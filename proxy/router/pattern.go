@@ -29,11 +29,12 @@ func compileRoute(index int, c *conf.Route) *route {
 		path:    conf.SplitPath(c.Path),
 		methods: slices.Compact(slices.Sorted(slices.Values(c.Methods))),
 		headers: CompileHeaders(c.Headers),
-		tenants: namesOf(c.Tenants),
-		tiers:   namesOf(c.Tiers),
 		rule:    c.Rule,
 	}
-	if c.Rule != nil {
+	if c.Rule == nil {
+		rt.tenants = namesOf(c.Tenants)
+		rt.tiers = namesOf(c.Tiers)
+	} else {
 		for _, m := range c.Rule.Headers {
 			rt.headers = append(rt.headers, headerMatcher{Matcher: m})
 		}

@@ -26,6 +26,9 @@ func (r *Router) MatchPreflight(host, path string, announced *PreflightRequest, 
 // mayMatch reports whether the route's conditions on headers may hold for the announced request, and whether they
 // certainly do.
 func (r *PreflightRequest) mayMatch(rt *route, h http.Header) (possible, certain bool) {
+	if rt.onlyCalls() && !r.names("X-Grpc-Web") && !r.names("Connect-Protocol-Version") {
+		return false, false
+	}
 	certain = true
 	for i := range rt.headers {
 		hm := &rt.headers[i]

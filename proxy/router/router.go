@@ -152,6 +152,17 @@ func (r *route) methodRank(method string) int {
 	return 0
 }
 
+// onlyCalls reports whether the route matches nothing but calls: see [isCall].
+func (r *route) onlyCalls() bool { return r.rule != nil && r.rule.OnlyCalls }
+
+// meetsHeaders reports whether a header meets the route's conditions.
+func (r *route) meetsHeaders(h http.Header) bool {
+	if r.onlyCalls() && !isCall(h) {
+		return false
+	}
+	return r.headers.Match(h)
+}
+
 // headerMatcher is a condition on one field.
 type headerMatcher struct {
 	conf.Matcher

@@ -2,6 +2,7 @@ package router
 
 import (
 	"cmp"
+	"net/http"
 	"net/url"
 	"strings"
 
@@ -76,7 +77,26 @@ func compareRules(a, b *route) int {
 		cmp.Compare(len(b.methods), len(a.methods)),
 		cmp.Compare(len(b.headers), len(a.headers)),
 		cmp.Compare(len(b.rule.Query), len(a.rule.Query)),
+		cmp.Compare(callRank(b.rule), callRank(a.rule)),
 	)
+}
+
+func callRank(r *conf.Rule) int {
+	if r.CallsFirst {
+		return 1
+	}
+	return 0
+}
+
+// isCall reports whether a request is a call of gRPC, gRPC-Web or Connect.
+func isCall(h http.Header) bool {
+	mediaType := h.Get("Content-Type")
+	return hasPrefixFold(mediaType, "application/grpc") || hasPrefixFold(mediaType, "application/connect+") ||
+		h["Connect-Protocol-Version"] != nil
+}
+
+func hasPrefixFold(text, prefix string) bool {
+	return len(text) >= len(prefix) && strings.EqualFold(text[:len(prefix)], prefix)
 }
 
 // meetsRule reports whether path and query meet the further conditions of a rule, which may be nil.

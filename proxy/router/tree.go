@@ -210,7 +210,7 @@ func (s *search) headers(rt *route) (possible, certain bool) {
 	if s.preflight != nil {
 		return s.preflight.mayMatch(rt, s.header)
 	}
-	matches := rt.headers.Match(s.header)
+	matches := rt.meetsHeaders(s.header)
 	return matches, matches
 }
 

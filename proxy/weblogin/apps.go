@@ -4,7 +4,6 @@ package weblogin
 
 import (
 	"net/http"
-	"slices"
 
 	"sluice/conf"
 	"sluice/login"
@@ -17,34 +16,68 @@ type App struct {
 	hosts *router.Router // has a route for every path of each host of the application
 }
 
-// Apps are the applications of a configuration. Those that name their hosts come first.
+// Apps are the applications of a configuration.
 type Apps []*App
 
-// Add adds an application whose routes have these hosts. "" stands for a route that serves every host.
-func (apps *Apps) Add(compiled *login.App, hosts []string) *App {
-	var routes []conf.Route
-	for _, host := range slices.Compact(slices.Sorted(slices.Values(hosts))) {
-		routes = append(routes, conf.Route{Hosts: conf.OneHost(host), Path: "/*"})
+// Add adds an application with the routes that accept its sessions.
+func (apps *Apps) Add(compiled *login.App, routes []*conf.Route) *App {
+	type place struct{ scope, host string }
+	seen := map[place]bool{}
+	var hosts []conf.Route
+	for _, r := range routes {
+		scopes := []string{""}
+		if r.Rule != nil {
+			scopes = r.Rule.Scopes
+		}
+		for _, scope := range scopes {
+			for _, host := range conf.OrAny(r.Hosts) {
+				if !seen[place{scope, host}] {
+					seen[place{scope, host}] = true
+					rule := &conf.Rule{Scopes: []string{scope}}
+					hosts = append(hosts, conf.Route{Hosts: conf.OneHost(host), Path: "/*", Rule: rule})
+				}
+			}
+		}
 	}
-	app := &App{App: compiled, hosts: router.Compile(routes)}
-	if slices.Contains(hosts, "") {
-		*apps = append(*apps, app)
-	} else {
-		*apps = slices.Insert(*apps, 0, app)
-	}
+	app := &App{App: compiled, hosts: router.Compile(hosts)}
+	*apps = append(*apps, app)
 	return app
 }
 
 // FindEndpoint returns the application that has an endpoint, such as its callback, at a host and a normalised path. It
-// returns nil if there is none.
-func (apps Apps) FindEndpoint(host, path string) (app *App, endpoint string) {
+// returns nil if there is none. An application has its endpoints only in the scopes of its routes, and the one that
+// names the host most precisely applies.
+//
+// The listener of a Gateway is shared by teams. There, an application whose rule is for every host, or for a wildcard,
+// leaves the path to one of all routes that names the host more precisely.
+func (apps Apps) FindEndpoint(all *router.Router, scope, host, path string) (found *App, endpoint string) {
+	precision := -1
 	for _, app := range apps {
-		endpoint := app.Endpoint(path)
-		if endpoint != "" && app.hosts.Match(host, "/", http.MethodGet, nil, new(router.Match)) == router.Found {
-			return app, endpoint
+		name := app.Endpoint(path)
+		if name == "" {
+			continue
+		}
+		if p := hostPrecision(app.hosts, scope, host, "/"); p > precision {
+			precision = p
+			found, endpoint = app, name
 		}
 	}
-	return nil, ""
+	if found != nil && scope != "" && hostPrecision(all, scope, host, path) > precision {
+		return nil, ""
+	}
+	return found, endpoint
+}
+
+// hostPrecision returns how precisely the route for a path names the host, or -1 if there is none.
+func hostPrecision(routes *router.Router, scope, host, path string) int {
+	precision := -1
+	for _, method := range [...]string{http.MethodGet, http.MethodPost} { // those of the endpoints
+		m := router.Match{Scope: scope}
+		if routes.Match(host, path, method, nil, &m) == router.Found {
+			precision = max(precision, routes.HostPrecision(m.Candidates()[0], host))
+		}
+	}
+	return precision
 }
 
 // KeySets returns the URLs of the key sets that verify ID tokens.

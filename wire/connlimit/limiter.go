@@ -14,6 +14,7 @@ import (
 // Rules limit the connections of a listener. A bound of zero means no bound.
 type Rules struct {
 	Max           int        // open at once
+	Share         Share      // of a pool, which bounds them further
 	PerAddress    int        // open at once from one address
 	Loopback      bool       // PerAddress also applies to loopback addresses
 	Trusted       netset.Set // load balancers, whose own addresses do not count
@@ -140,11 +141,17 @@ func (l listener) Accept() (net.Conn, error) {
 // admit admits a connection, or refuses it and returns nil.
 func (l *Limiter) admit(sock *net.TCPConn) net.Conn {
 	r := l.rules.Load()
-	c := &conn{TCPConn: sock, limiter: l}
+	c := &conn{TCPConn: sock, limiter: l, share: r.Share}
 	peer := addrOf(sock.RemoteAddr())
 	if n := l.openConns.Add(1); r.Max > 0 && n > int64(r.Max) {
 		l.openConns.Add(-1)
 		l.refuse(Report{Client: peer, Reason: TooMany, Limit: r.Max})
+		reset(sock)
+		return nil
+	}
+	if limit, ok := r.Share.acquire(); !ok {
+		l.openConns.Add(-1)
+		l.refuse(Report{Client: peer, Reason: TooMany, Limit: limit})
 		reset(sock)
 		return nil
 	}
@@ -185,6 +192,7 @@ func reset(sock *net.TCPConn) {
 type conn struct {
 	*net.TCPConn
 	limiter *Limiter
+	share   Share
 	key     netip.Addr // the address that it counts for; the zero value: none. Set before the connection is used.
 	closed  atomic.Bool
 }
@@ -212,6 +220,7 @@ func (c *conn) count(r *Rules, client netip.Addr) bool {
 // Close ends the count of the connection and closes it.
 func (c *conn) Close() error {
 	if !c.closed.Swap(true) {
+		c.share.release()
 		c.limiter.openConns.Add(-1)
 		if c.key.IsValid() {
 			c.limiter.table.release(c.key)
