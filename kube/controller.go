@@ -1,10 +1,10 @@
 // Package kube is sluice's controller of the Gateway API. It follows the objects of a cluster, has them translated,
 // gives the result to the node, and writes their status.
 //
-//	API server ─ a watch for each kind ─▶ store ─ translate ─▶ Node.Apply
-//	     ▲                                  │ └─ an EndpointSlice ─▶ Node.Update
-//	     └─ status, Services (the leader) ──┤
-//	                                        └─▶ the file with the last known objects
+//	API server ─ a watch for each kind ─▶ pending ─▶ store ─ translate ─▶ Node.Apply
+//	     ▲                                             │ └─ an EndpointSlice ─▶ Node.Update
+//	     └─ status, Services (the leader) ─────────────┤
+//	                                                   └─▶ the file with the last known objects
 //
 // # Invariants
 //
@@ -14,15 +14,19 @@
 //  3. No failure of the API server changes what is served.
 //  4. Only the holder of the Lease writes, and only while it follows every kind.
 //  5. A changed EndpointSlice costs work for its own Service alone.
+//  6. A change that may open a route is served only together with the changes that were made before it, whatever their
+//     kinds: see pending.go.
 package kube
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"reflect"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -65,6 +69,7 @@ type Controller struct {
 	name       string // of this node
 	lease      string
 	client     *apiserver.Client
+	budget     *apiserver.Budget
 	translator *translate.Translator
 	log        *slog.Logger
 
@@ -75,6 +80,9 @@ type Controller struct {
 
 	// The rest belongs to Run.
 	store    *object.Store
+	pending  pending
+	stalled  error                 // why changes stay pending; nil: they do not
+	unread   map[object.Key]string // objects that cannot be read, and why
 	kinds    map[*object.Kind]*kindState
 	restored bool              // the store began with the objects of the file
 	result   *translate.Result // nil: there has been no translation
@@ -109,17 +117,22 @@ func New(doc *conf.Document, node Node, log *slog.Logger) (*Controller, error) {
 	if err != nil {
 		return nil, err
 	}
+	perNamespace := int64(doc.Kubernetes.NamespaceMemory)
+	total := max(2*perNamespace, debug.SetMemoryLimit(-1)/3) // -1 only reads the limit
 	c := &Controller{
 		node:       node,
 		name:       doc.Node.Name,
 		lease:      strings.NewReplacer("/", "-", ".", "-").Replace(doc.Kubernetes.Controller),
 		client:     client,
-		translator: translate.New(doc.Kubernetes, client.Namespace),
+		budget:     &apiserver.Budget{NamespaceBytes: perNamespace / 2, TotalBytes: total},
+		translator: translate.New(doc.Kubernetes, client.Namespace, total),
 		log:        log,
 		refresh:    wait.NewSignal(),
 		started:    make(chan struct{}),
 		store:      object.NewStore(),
 		kinds:      map[*object.Kind]*kindState{},
+		pending:    newPending(),
+		unread:     map[object.Key]string{},
 		stale:      true,
 		moved:      map[object.Key]bool{},
 		state:      newStateFile(doc),
@@ -162,7 +175,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	events := make(chan apiserver.Event, 1024)
 	leases := make(chan leadership)
 	for _, k := range object.Kinds {
-		workers.Go(func() { c.client.Follow(ctx, k, func(e apiserver.Event) { send(ctx, events, e) }) })
+		workers.Go(func() { c.client.Follow(ctx, k, c.budget, func(e apiserver.Event) { send(ctx, events, e) }) })
 	}
 	workers.Go(func() {
 		c.client.Lead(ctx, c.lease, c.name, func(leading bool, err error) {
@@ -184,6 +197,10 @@ func (c *Controller) Run(ctx context.Context) error {
 			for range len(events) {
 				c.handle(<-events)
 			}
+		case l := <-c.pending.listed:
+			c.pending.receive(l)
+		case <-c.pending.timer:
+			c.pending.timeOut(c.store)
 		case l := <-leases:
 			c.writer.lead(l)
 		case err := <-c.writer.done:
@@ -199,9 +216,13 @@ func (c *Controller) Run(ctx context.Context) error {
 		case <-cooldown:
 			cooldown = nil
 		}
-		listed, connected := c.known()
+		_, connected := c.known()
+		c.admit()
+		if cooldown == nil && c.obstacle() == nil {
+			c.pending.begin(ctx, &workers, c.client)
+		}
 		useLastKnown := c.restored && startTimer == nil
-		haveObjects := listed || useLastKnown
+		haveObjects := c.pending.passed || useLastKnown
 		if c.stale && cooldown == nil && haveObjects {
 			// Changes that come in quick succession share a translation, so that requests keep most of a processor.
 			began := time.Now()
@@ -209,7 +230,9 @@ func (c *Controller) Run(ctx context.Context) error {
 			cooldown = time.After(min(4*time.Since(began), maxCooldown))
 		}
 		c.updateEndpoints()
-		if connected && !c.stale && c.applyErr == nil {
+		// A Gateway that is pending may have a Service already, which the writer would delete.
+		current := c.pending.passed && c.stalled == nil && !c.pending.has(object.Gateways)
+		if connected && current && !c.stale && c.applyErr == nil {
 			c.writer.start(ctx, &workers, c.result)
 		}
 		c.show(connected)
@@ -240,6 +263,50 @@ func (c *Controller) known() (listed, connected bool) {
 	return true, connected
 }
 
+// obstacle returns why pending changes cannot be checked, or nil.
+func (c *Controller) obstacle() error {
+	servesNothing := !c.pending.passed && !c.restored
+	for _, kind := range object.Kinds {
+		k := c.kinds[kind]
+		opensNothing := kind == object.EndpointSlices || kind == object.Secrets || kind == object.ConfigMaps
+		switch {
+		case !k.listed:
+			return fmt.Errorf("the kind %s is not listed yet", kind.Name)
+		case k.err != nil && !opensNothing && !servesNothing:
+			return fmt.Errorf("changes of the kind %s do not arrive", kind.Name)
+		}
+	}
+	return nil
+}
+
+// admit moves the changes that are confirmed into the store, and notes whether the others are stalled.
+func (c *Controller) admit() {
+	confirmed, _ := c.pending.confirmed(c.store)
+	for key, o := range confirmed {
+		c.commit(key, o)
+	}
+	wasStalled := c.stalled != nil
+	c.stalled = nil
+	if !c.pending.isEmpty() {
+		c.stalled = cmp.Or(c.obstacle(), c.pending.err)
+	}
+	if wasStalled != (c.stalled != nil) {
+		c.stale = true
+	}
+}
+
+// waiting returns the pending changes of which a translation applies what they close. A route that was deleted closes
+// only during a stall: otherwise its successor is about to take over.
+func (c *Controller) waiting() changes {
+	waiting := c.pending.all()
+	if c.stalled == nil {
+		maps.DeleteFunc(waiting, func(key object.Key, _ object.Object) bool {
+			return key.Kind != object.RoutePolicies && key.Kind != object.BackendTLSPolicies
+		})
+	}
+	return waiting
+}
+
 func (c *Controller) handle(e apiserver.Event) {
 	k := c.kinds[e.Kind]
 	switch e.Type {
@@ -253,8 +320,6 @@ func (c *Controller) handle(e apiserver.Event) {
 		c.put(e.Objects[0].Metadata().Key(e.Kind), nil)
 	case apiserver.Connected, apiserver.Failed:
 		k.err = e.Err
-	case apiserver.Skipped:
-		c.log.Warn("an object of Kubernetes cannot be read, and counts as absent", telemetry.KeyError, e.Err)
 	case apiserver.Unknown:
 		k.listed = true
 		k.err = nil
@@ -280,14 +345,54 @@ func (c *Controller) replace(kind *object.Kind, list []object.Object) {
 			c.put(key, nil)
 		}
 	}
+	for key := range c.pending.all() {
+		if key.Kind == kind && !present[key] {
+			c.put(key, nil)
+		}
+	}
 }
 
-// put stores an object, or deletes it if o is nil, and notes what has to be done about it.
+// put takes a new state of an object, which is nil if it was deleted. A change that may open a route becomes pending.
 func (c *Controller) put(key object.Key, o object.Object) {
-	old := c.store.Get(key)
-	if sameVersion(old, o) {
+	latest := c.pending.latest(c.store, key)
+	if sameVersion(latest, o) {
 		return
 	}
+	c.noteUnread(key, o)
+	holder := c.pending.holder(key)
+	switch {
+	case c.mayOpen(key, latest, o):
+		c.pending.later[key] = o
+		c.stale = c.stale || c.stalled != nil
+	case holder != nil:
+		holder[key] = o
+	default:
+		c.commit(key, o)
+	}
+}
+
+// mayOpen reports whether a change can attach a route, or alter one or its protection.
+func (c *Controller) mayOpen(key object.Key, old, o object.Object) bool {
+	if key.Kind != object.Namespaces {
+		return key.Kind.IsCustom() && !sameGeneration(old, o)
+	}
+	if c.result != nil && !c.result.Uses(key) {
+		return false
+	}
+	return old == nil || o == nil || !maps.Equal(old.Metadata().Labels, o.Metadata().Labels)
+}
+
+func (c *Controller) noteUnread(key object.Key, o object.Object) {
+	if o == nil || o.Metadata().Unread == "" {
+		delete(c.unread, key)
+		return
+	}
+	c.unread[key] = o.Metadata().Unread
+}
+
+// commit stores an object, or deletes it if o is nil, and notes what has to be done about it.
+func (c *Controller) commit(key object.Key, o object.Object) {
+	old := c.store.Get(key)
 	c.store.Put(key, o)
 	if c.result == nil {
 		return
@@ -326,15 +431,16 @@ func sameGeneration(a, b object.Object) bool {
 	if a == nil || b == nil {
 		return false
 	}
-	return a.Metadata().UID == b.Metadata().UID && a.Metadata().Generation == b.Metadata().Generation
+	x, y := a.Metadata(), b.Metadata()
+	return x.UID == y.UID && x.Generation == y.Generation && x.Unread == y.Unread
 }
 
 // apply translates the store, and gives the result to the node.
 func (c *Controller) apply() {
-	if listed, _ := c.known(); !listed && c.result == nil {
+	if !c.pending.passed && c.result == nil {
 		c.log.Warn("the API server has not responded; serving the last known objects", telemetry.KeyFile, c.state.path)
 	}
-	result := c.translator.Translate(c.store, c.node.File(), c.unopened)
+	result := c.translator.Translate(c.store, c.waiting(), c.node.File(), c.unopened)
 	c.applies.Add(1)
 	unopened, err := c.node.Apply(result.Objects)
 	c.stale = false
@@ -375,7 +481,7 @@ func (c *Controller) restore() {
 
 // save updates the state file, unless the store still has objects from it.
 func (c *Controller) save() {
-	if listed, _ := c.known(); listed && c.result != nil {
+	if c.pending.passed && c.result != nil {
 		c.saveErr = c.state.save(c.store, c.result.Uses)
 	}
 }
@@ -404,6 +510,15 @@ func (c *Controller) trouble() error {
 		if err := c.kinds[kind].err; err != nil {
 			return fmt.Errorf("changes of the kind %s do not arrive: %w", kind.Name, err)
 		}
+	}
+	if c.stalled != nil && (c.result != nil || c.pending.err != nil) { // a start waits for its lists
+		return fmt.Errorf("changed objects wait: %w", c.stalled)
+	}
+	for key, why := range c.unread {
+		return fmt.Errorf("%s is not read (%d objects in all): %s", key, len(c.unread), why)
+	}
+	if c.result != nil && c.result.Trouble() != nil {
+		return c.result.Trouble()
 	}
 	for _, why := range c.unopened {
 		return errors.New("a port of a Gateway is not open: " + why)

@@ -58,7 +58,7 @@ func TestFollowGoesOnWhereItWas(t *testing.T) {
 		{"continue=&", 200, `{"metadata": {"resourceVersion": "20"}, "items": []}`},
 	}
 	want := []string{
-		"unknown", "skipped", "listed a b", "connected", "changed c", "deleted a", "failed", "failed", "failed", "connected", "listed",
+		"unknown", "listed a unread b", "connected", "changed c", "deleted a", "failed", "failed", "failed", "connected", "listed",
 	}
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -73,10 +73,13 @@ func TestFollowGoesOnWhereItWas(t *testing.T) {
 				t.Errorf("request %s, want one with %s", r.URL, step.query)
 			}
 			return step.status, step.body
-		}).Follow(ctx, object.HTTPRoutes, func(e Event) {
-			text := [...]string{"listed", "changed", "deleted", "connected", "failed", "unknown", "skipped"}[e.Type]
+		}).Follow(ctx, object.HTTPRoutes, &Budget{NamespaceBytes: 1 << 20, TotalBytes: 1 << 20}, func(e Event) {
+			text := [...]string{"listed", "changed", "deleted", "connected", "failed", "unknown"}[e.Type]
 			for _, o := range e.Objects {
 				text += " " + o.Metadata().Name
+				if o.Metadata().Unread != "" {
+					text += "unread"
+				}
 			}
 			got = append(got, text)
 		})

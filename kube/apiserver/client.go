@@ -106,6 +106,7 @@ func Status(err error) int {
 type Request struct {
 	Method, Path string // the path with its query
 	ContentType  string // of the body; "": JSON
+	Accept       string // "": JSON
 	Body         any    // nil: none
 }
 
@@ -128,7 +129,8 @@ func (c *Client) open(ctx context.Context, r Request) (io.ReadCloser, error) {
 	}
 	req.Header = http.Header{
 		"Authorization": {"Bearer " + strings.TrimSpace(string(token))}, "User-Agent": {"sluice"},
-		"Accept": {"application/json"}, "Content-Type": {cmp.Or(r.ContentType, "application/json")},
+		"Accept":       {cmp.Or(r.Accept, "application/json")},
+		"Content-Type": {cmp.Or(r.ContentType, "application/json")},
 	}
 	res, err := c.http.Do(req)
 	if err != nil {
@@ -157,5 +159,5 @@ func (c *Client) Do(ctx context.Context, r Request, result any) error {
 		_, err = io.Copy(io.Discard, body)
 		return err
 	}
-	return json.NewDecoder(body).Decode(result)
+	return newValueReader(body).next(result)
 }

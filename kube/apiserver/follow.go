@@ -26,7 +26,6 @@ const (
 	Connected                  // changes arrive
 	Failed                     // changes do not arrive, because of Err
 	Unknown                    // the API server has no such kind: its CustomResourceDefinition is missing
-	Skipped                    // an object cannot be read, because of Err
 )
 
 // Event is news about one kind.
@@ -38,11 +37,12 @@ type Event struct {
 }
 
 const (
-	pageSize = 500
 	// watchTime is the least time after which a watch is renewed.
 	watchTime = 5 * time.Minute
 	// unknownInterval is how often a missing kind is asked for.
 	unknownInterval = 5 * time.Second
+	// tooLargeInterval is how often a kind is listed whose objects are beyond a limit.
+	tooLargeInterval = 30 * time.Second
 	// saturatedFailures is a number of failures after which retryBackoff is at its maximum.
 	saturatedFailures = 6
 )
@@ -52,8 +52,8 @@ var retryBackoff = backoff.Exponential{Min: 100 * time.Millisecond, Max: 2 * tim
 
 // Follow lists the objects of a kind and then watches them, until ctx ends. After a failure it goes on where it was,
 // or lists again if the API server has forgotten that point. report may block.
-func (c *Client) Follow(ctx context.Context, k *object.Kind, report func(Event)) {
-	f := follower{client: c, kind: k, report: report}
+func (c *Client) Follow(ctx context.Context, k *object.Kind, budget *Budget, report func(Event)) {
+	f := follower{client: c, kind: k, report: report, budget: budget, sizes: map[object.Key]int64{}}
 	for failures := 1; ; failures++ {
 		began := time.Now()
 		err := f.listAndWatch(ctx)
@@ -64,7 +64,13 @@ func (c *Client) Follow(ctx context.Context, k *object.Kind, report func(Event))
 		switch status := Status(err); {
 		case ctx.Err() != nil:
 			return
+		case err == nil && f.hasUnread: // there may be room for them now
+			f.version = ""
 		case err == nil:
+		case errors.Is(err, errTooLarge):
+			f.version = ""
+			delay = tooLargeInterval
+			report(Event{Kind: k, Type: Failed, Err: err})
 		case status == http.StatusGone, status == http.StatusGatewayTimeout: // the version is too old, or too new
 			f.version = ""
 		case status == http.StatusNotFound:
@@ -86,10 +92,10 @@ type follower struct {
 	kind    *object.Kind
 	report  func(Event)
 	version string // up to which changes are reported; "": a list is needed
-}
 
-func (f *follower) get(query string) Request {
-	return Request{Method: http.MethodGet, Path: f.kind.Path() + "?" + query + "&" + f.kind.Query}
+	budget    *Budget
+	sizes     map[object.Key]int64 // what the objects have taken of it
+	hasUnread bool
 }
 
 func (f *follower) listAndWatch(ctx context.Context) error {
@@ -102,38 +108,20 @@ func (f *follower) listAndWatch(ctx context.Context) error {
 }
 
 func (f *follower) list(ctx context.Context) error {
+	f.forgetAll()
 	var all []object.Object
-	for next := ""; ; {
-		var page struct {
-			Metadata struct{ ResourceVersion, Continue string }
-			Items    []json.RawMessage
-		}
-		query := fmt.Sprintf("limit=%d&continue=%s", pageSize, url.QueryEscape(next))
-		if err := f.client.Do(ctx, f.get(query), &page); err != nil {
-			return err
-		}
-		for _, text := range page.Items {
-			if o, ok := f.decode(text); ok {
-				all = append(all, o)
-			}
-		}
-		next = page.Metadata.Continue
-		if next == "" {
-			f.version = page.Metadata.ResourceVersion
-			f.report(Event{Kind: f.kind, Type: Listed, Objects: all})
-			return nil
-		}
-	}
-}
-
-// decode reads an object. If a field has an unexpected type, ok is false, and o has the others.
-func (f *follower) decode(text []byte) (o object.Object, ok bool) {
-	o = f.kind.New()
-	err := json.Unmarshal(text, o)
+	version, err := f.client.list(ctx, f.kind, "", func(item []byte) error {
+		o, err := f.decode(item)
+		all = append(all, o)
+		return err
+	})
 	if err != nil {
-		f.report(Event{Kind: f.kind, Type: Skipped, Err: fmt.Errorf("%s: %w", o.Metadata().Key(f.kind), err)})
+		f.forgetAll() // so that the other kinds have room
+		return err
 	}
-	return o, err == nil
+	f.version = version
+	f.report(Event{Kind: f.kind, Type: Listed, Objects: all})
+	return nil
 }
 
 // watch reports changes until the API server ends the watch.
@@ -143,18 +131,18 @@ func (f *follower) watch(ctx context.Context) error {
 	defer cancel()
 	query := fmt.Sprintf("watch=true&allowWatchBookmarks=true&timeoutSeconds=%d&resourceVersion=%s",
 		int(limit.Seconds()), url.QueryEscape(f.version))
-	body, err := f.client.open(ctx, f.get(query))
+	body, err := f.client.open(ctx, listRequest(f.kind, query))
 	if err != nil {
 		return err
 	}
 	defer body.Close()
 	f.report(Event{Kind: f.kind, Type: Connected})
-	for events := json.NewDecoder(body); ; {
+	for events := newValueReader(body); ; {
 		var e struct {
 			Type   string
 			Object json.RawMessage
 		}
-		err := events.Decode(&e)
+		err := events.next(&e)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
@@ -165,14 +153,29 @@ func (f *follower) watch(ctx context.Context) error {
 			refusal := new(statusError)
 			return errors.Join(refusal, json.Unmarshal(e.Object, refusal))
 		}
-		o, ok := f.decode(e.Object)
-		f.version = o.Metadata().ResourceVersion
-		switch {
-		case e.Type == "BOOKMARK":
-		case e.Type == "DELETED" || !ok:
-			f.report(Event{Kind: f.kind, Type: Deleted, Objects: []object.Object{o}})
-		default:
-			f.report(Event{Kind: f.kind, Type: Changed, Objects: []object.Object{o}})
+		if err := f.handle(e.Type, e.Object); err != nil {
+			return err
 		}
 	}
+}
+
+// handle reports an event of a watch.
+func (f *follower) handle(eventType string, text []byte) error {
+	if eventType == "BOOKMARK" || eventType == "DELETED" {
+		o := f.kind.New()
+		*o.Metadata() = identify(text)
+		f.version = o.Metadata().ResourceVersion
+		if eventType == "DELETED" {
+			_, _ = f.count(o.Metadata().Key(f.kind), 0) // less is never too much
+			f.report(Event{Kind: f.kind, Type: Deleted, Objects: []object.Object{o}})
+		}
+		return nil
+	}
+	o, err := f.decode(text)
+	if err != nil {
+		return err
+	}
+	f.version = o.Metadata().ResourceVersion
+	f.report(Event{Kind: f.kind, Type: Changed, Objects: []object.Object{o}})
+	return nil
 }

@@ -90,6 +90,9 @@ type Meta struct {
 	Generation      int64             `json:"generation,omitempty"`
 	Created         string            `json:"creationTimestamp,omitempty"` // RFC 3339 in UTC, so texts compare as times
 	Labels          map[string]string `json:"labels,omitempty"`
+
+	// Unread says why sluice has nothing of the object but its name and version. The API server has no such field.
+	Unread string `json:"unread,omitempty"`
 }
 
 // Metadata implements [Object].

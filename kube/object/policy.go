@@ -43,7 +43,8 @@ type BackendTLSPolicy struct {
 	PolicyStatus `json:"status"`
 }
 
-// RoutePolicy gives routes the settings that only sluice has. Its spec has targetRefs and keys of a route.
+// RoutePolicy gives routes the settings that only sluice has. Its spec has targetRefs and keys of a route, also
+// below defaults and overrides.
 type RoutePolicy struct {
 	Meta         `json:"metadata"`
 	Spec         map[string]json.RawMessage `json:"spec"`

@@ -26,6 +26,8 @@ type backend struct {
 	port   string // its name in the Service and its EndpointSlices
 	scheme string
 	family string // the Service's first: IPv4 or IPv6
+
+	endpoints int // that it has now
 }
 
 // streamTimeout is how long a call of gRPC may be silent. Clients set deadlines of their own, and streams wait for
@@ -39,13 +41,18 @@ func (r *routeTranslation) backend(ref *object.Ref) (service, unusable string) {
 		r.unresolved = cmp.Or(r.unresolved, wrong)
 		return "", wrong.message
 	}
-	if r.at == nil {
+	g := r.at.gateway
+	if g == nil {
 		return "", ""
 	}
-	g := r.at.gateway
 	key := backendKey{service: s.Key(object.Services), port: port.Port, grpc: r.key.Kind == object.GRPCRoutes}
-	policy := r.tlsPolicyFor(key.service, port.Name, g)
-	switch {
+	policy := r.tlsPolicyFor(s, port.Name, g)
+	switch unread := r.unreadTLS[s.Namespace]; {
+	case unread.Kind != nil:
+		wrong = faultf("UnsupportedProtocol", "%s cannot be read, and may ask for TLS", unread)
+	case policy == nil && asksForTLS(port):
+		wrong = faultf("UnsupportedProtocol", "port %d of %s has the appProtocol %s, and needs a BackendTLSPolicy",
+			port.Port, key.service, port.AppProtocol)
 	case policy == nil:
 	case policy.refused != nil:
 		return "", policy.key.String() + ": " + policy.refused.message
@@ -54,10 +61,21 @@ func (r *routeTranslation) backend(ref *object.Ref) (service, unusable string) {
 	case g.clientCert != nil:
 		key.client = g
 	}
-	if r.known[key] == nil {
-		r.addBackend(key, s, port, policy)
+	if wrong == nil && r.known[key] == nil {
+		wrong = r.addBackend(key, s, port, policy)
+	}
+	if wrong != nil {
+		r.unresolved = cmp.Or(r.unresolved, wrong)
+		return "", wrong.message
 	}
 	return r.known[key].name, ""
+}
+
+// asksForTLS reports whether the application protocol of a port is one over TLS.
+func asksForTLS(port *object.ServicePort) bool {
+	name := strings.ToLower(port.AppProtocol)
+	name = name[strings.LastIndexByte(name, '/')+1:]
+	return slices.Contains([]string{"https", "wss", "tls", "grpcs", "h2"}, name)
 }
 
 // servicePort finds the port of a Service to which the route refers.
@@ -84,12 +102,15 @@ func (r *routeTranslation) servicePort(ref *object.Ref) (*object.Service, *objec
 	return nil, nil, faultf("BackendNotFound", "%s has no TCP port %d", key, ref.Port)
 }
 
-func (t *translation) addBackend(key backendKey, s *object.Service, port *object.ServicePort, policy *tlsPolicy) {
+// addBackend adds the service for a port of a Service, or returns why the route's namespace cannot have another one.
+func (r *routeTranslation) addBackend(
+	key backendKey, s *object.Service, port *object.ServicePort, policy *tlsPolicy,
+) *fault {
 	b := &backend{name: s.Name + "." + s.Namespace + ".svc:" + strconv.Itoa(port.Port), port: port.Name, scheme: "http"}
 	if len(s.Spec.IPFamilies) > 0 {
 		b.family = s.Spec.IPFamilies[0]
 	}
-	c := t.defaults.service
+	c := r.defaults.service
 	c.Discovered = true
 	if key.grpc {
 		b.name += "+grpc"
@@ -108,10 +129,18 @@ func (t *translation) addBackend(key backendKey, s *object.Service, port *object
 	case key.grpc || port.AppProtocol == "kubernetes.io/h2c":
 		c.Protocol = "h2c"
 	}
-	c.Upstreams = b.upstreams(t.store, key.service)
-	t.known[key] = b
-	t.Objects.Services[b.name] = c
-	t.backends[key.service] = append(t.backends[key.service], b)
+	bytes := backendBytes
+	if c.TLS != nil {
+		bytes += pemFactor * (len(c.TLS.Backend.CAs) + len(c.TLS.Backend.Cert) + len(c.TLS.Backend.Key))
+	}
+	if refused := r.budget.spend(r.Namespace, int64(bytes)); refused != nil {
+		return refused
+	}
+	c.Upstreams = r.upstreams(b, key.service)
+	r.known[key] = b
+	r.Objects.Services[b.name] = c
+	r.backends[key.service] = append(r.backends[key.service], b)
+	return nil
 }
 
 // Upstreams returns the upstreams that the services for one Service have now, by their names. It reads only that
@@ -119,18 +148,21 @@ func (t *translation) addBackend(key backendKey, s *object.Service, port *object
 func (r *Result) Upstreams(service object.Key) map[string][]conf.Upstream {
 	lists := make(map[string][]conf.Upstream)
 	for _, b := range r.backends[service] {
-		lists[b.name] = b.upstreams(r.store, service)
+		lists[b.name] = r.upstreams(b, service)
 	}
 	return lists
 }
 
 // upstreams returns the pods that are ready. If there are none, it returns those that still serve while they stop, as
 // kube-proxy does. A pod with two addresses must count once, so the Service's first family is preferred.
-func (b *backend) upstreams(store *object.Store, service object.Key) []conf.Upstream {
+func (r *Result) upstreams(b *backend, service object.Key) []conf.Upstream {
 	var ranked [4][]conf.Upstream
-	for slice := range store.SlicesOf(service) {
+	for slice := range r.store.SlicesOf(service) {
 		i := slices.IndexFunc(slice.Ports, func(p object.ServicePort) bool { return p.Name == b.port && p.Port != 0 })
-		if i < 0 {
+		if i < 0 || slice.AddressType == "FQDN" { // the API server takes any address as a name, and kube-proxy none
+			continue
+		}
+		if b.scheme == "http" && asksForTLS(&slice.Ports[i]) {
 			continue
 		}
 		for _, e := range slice.Endpoints {
@@ -148,7 +180,8 @@ func (b *backend) upstreams(store *object.Store, service object.Key) []conf.Upst
 			if len(e.Addresses) == 0 {
 				continue
 			}
-			if addr, err := netip.ParseAddr(e.Addresses[0]); err == nil { // the further ones have no defined meaning
+			addr, err := netip.ParseAddr(e.Addresses[0]) // the further ones have no defined meaning
+			if err == nil && r.mayBePod(addr) {
 				url := b.scheme + "://" + netip.AddrPortFrom(addr.WithZone(""), uint16(slice.Ports[i].Port)).String()
 				ranked[rank] = append(ranked[rank], conf.Upstream{URL: url, Weight: 1})
 			}
@@ -157,8 +190,16 @@ func (b *backend) upstreams(store *object.Store, service object.Key) []conf.Upst
 	for _, list := range ranked {
 		if list != nil {
 			slices.SortFunc(list, func(a, b conf.Upstream) int { return strings.Compare(a.URL, b.URL) })
-			return slices.Compact(list) // a pod that moves to another slice is in both for a moment
+			list = slices.Compact(list) // a pod that moves to another slice is in both for a moment
+			return r.limitEndpoints(b, service.Namespace, list)
 		}
 	}
-	return nil
+	return r.limitEndpoints(b, service.Namespace, nil)
+}
+
+// mayBePod reports whether an endpoint may have an address. The others lead into sluice's own pod, or to the metadata
+// service of its machine.
+func (r *Result) mayBePod(addr netip.Addr) bool {
+	addr = addr.Unmap()
+	return addr.IsGlobalUnicast() || (r.onLoopback && addr.IsLoopback())
 }

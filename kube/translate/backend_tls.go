@@ -19,7 +19,18 @@ type tlsPolicy struct {
 }
 
 func (t *translation) readTLSPolicies() {
-	for _, o := range object.Sorted[*object.BackendTLSPolicy](t.store, object.BackendTLSPolicies) {
+	policies := object.Sorted[*object.BackendTLSPolicy](t.store, object.BackendTLSPolicies)
+	next, _ := withWaiting(t, object.BackendTLSPolicies, policies)
+	for _, o := range next { // one that waits can only add TLS, because the stored ones come first
+		if _, waits := t.waiting[o.Key(object.BackendTLSPolicies)]; waits {
+			policies = append(policies, o)
+		}
+	}
+	for _, o := range policies {
+		if o.Unread != "" {
+			t.unreadTLS[o.Namespace] = o.Key(object.BackendTLSPolicies)
+			continue
+		}
 		v := &o.Spec.Validation
 		p := tlsPolicy{key: o.Key(object.BackendTLSPolicies), settings: conf.UpstreamTLS{ServerName: v.Hostname}}
 		var names []string
@@ -40,7 +51,11 @@ func (t *translation) readTLSPolicies() {
 			if ref.Is(object.Services) {
 				service := object.Key{Kind: object.Services, Namespace: o.Namespace, Name: ref.Name}
 				p.port = ref.SectionName
-				t.tlsPolicies[service] = append(t.tlsPolicies[service], new(p))
+				if len(t.tlsPolicies[service]) < maxTLSPolicies {
+					t.tlsPolicies[service] = append(t.tlsPolicies[service], new(p))
+				} else {
+					t.unreadTLS[o.Namespace] = p.key
+				}
 			}
 		}
 	}
@@ -50,10 +65,17 @@ func (t *translation) readTLSPolicies() {
 const maxAncestors = 16
 
 // tlsPolicyFor returns the policy for a port of a Service, or nil: the oldest that names the port, or else the oldest
-// for the whole Service. It reports the status of the Service's policies at the Gateway.
-func (t *translation) tlsPolicyFor(service object.Key, port string, g *gateway) (chosen *tlsPolicy) {
-	policies := t.tlsPolicies[service]
+// for the whole Service. Without either, it is a refused one whose port the Service lacks, because that may be meant
+// for this port. It reports the status of the Service's policies at the Gateway.
+func (t *translation) tlsPolicyFor(s *object.Service, port string, g *gateway) (chosen *tlsPolicy) {
+	policies := t.tlsPolicies[s.Key(object.Services)]
+	var misnamed *tlsPolicy
 	for _, p := range policies {
+		isNamed := func(port object.ServicePort) bool { return port.Name == p.port }
+		if p.port != "" && !slices.ContainsFunc(s.Spec.Ports, isNamed) {
+			p.refused = faultf("TargetNotFound", "%s has no port with the name %s", s.Key(object.Services), p.port)
+			misnamed = cmp.Or(misnamed, p)
+		}
 		oldestForService := p.port == "" && chosen == nil
 		oldestForPort := p.port == port && (chosen == nil || chosen.port != port)
 		if oldestForService || oldestForPort {
@@ -78,5 +100,5 @@ func (t *translation) tlsPolicyFor(service object.Key, port string, g *gateway) 
 			Conditions:     []object.Condition{condition("Accepted", refused), condition("ResolvedRefs", p.unresolved)},
 		})
 	}
-	return chosen
+	return cmp.Or(chosen, misnamed)
 }

@@ -43,7 +43,7 @@ Service app/b: {ports: [{port: 80}]}
 
 func newCluster(t testing.TB, objects ...string) *cluster {
 	file := conftest.Document(t, "kubernetes: {pods: {app: sluice}}")
-	c := &cluster{t: t, store: object.NewStore(), file: file, tr: New(file.Kubernetes, "system")}
+	c := &cluster{t: t, store: object.NewStore(), file: file, tr: New(file.Kubernetes, "system", 128<<20)}
 	c.apply(append([]string{base}, objects...)...)
 	return c
 }
@@ -127,7 +127,7 @@ func (c *cluster) decode(key object.Key, o object.Object, parts ...any) object.O
 func (c *cluster) settle() {
 	c.t.Helper()
 	for round := range 4 {
-		c.Result = c.tr.Translate(c.store, c.file, nil)
+		c.Result = c.tr.Translate(c.store, nil, c.file, nil)
 		writes := slices.Collect(c.Writes(time.Unix(int64(c.added*10+round), 0)))
 		if len(writes) == 0 {
 			return

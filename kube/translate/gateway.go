@@ -3,6 +3,7 @@ package translate
 import (
 	"cmp"
 	"crypto/tls"
+	"maps"
 	"slices"
 
 	"sluice/kube/object"
@@ -32,10 +33,24 @@ type parent struct {
 
 // port is one port of a Gateway.
 type port struct {
+	namespace string // of the object that has opened it
 	protocol  string
 	listeners map[string]*listener // by host
+	refused   []*listener          // that ask for the port and have no place at it
 	clients   clientValidation
 	closed    *fault // why it accepts no connections
+}
+
+// hosts returns the listeners by their hosts. One that is broken keeps its host, whose requests would otherwise go to a
+// wider listener, with the routes of other namespaces and without its policies.
+func (p *port) hosts() map[string]*listener {
+	hosts := maps.Clone(p.listeners)
+	for _, l := range p.refused {
+		if hosts[l.Hostname] == nil {
+			hosts[l.Hostname] = l
+		}
+	}
+	return hosts
 }
 
 // listener is a listener of a Gateway or of a ListenerSet.
@@ -45,7 +60,8 @@ type listener struct {
 	scope        string // its name in the router
 	kinds        []object.GroupKind
 	certificates []*tls.Certificate
-	routes       int // that are attached
+	routes       int             // that are attached
+	sites        map[string]site // of the HTTPRoutes so far, by hostname
 
 	refused    *fault // why it is not accepted
 	conflict   *fault
@@ -79,6 +95,20 @@ func (t *translation) readGateways() {
 	}
 	for _, set := range object.Sorted[*object.ListenerSet](t.store, object.ListenerSets) {
 		t.readListenerSet(set)
+	}
+	for _, g := range t.gateways {
+		g.placeRefused()
+	}
+}
+
+// placeRefused tells the ports which listeners have asked for them in vain.
+func (g *gateway) placeRefused() {
+	for _, parent := range append([]*parent{g.own}, g.sets...) {
+		for _, l := range parent.listeners {
+			if p := g.ports[l.Port]; p != nil && p.listeners[l.Hostname] != l && l.Protocol != "UDP" {
+				p.refused = append(p.refused, l)
+			}
+		}
 	}
 }
 
@@ -162,13 +192,19 @@ func (t *translation) checkListener(l *listener, siblings []object.Listener) {
 	if l.refused == nil && !supported {
 		l.refused = faultf("UnsupportedProtocol", "the protocol %s is not supported; use HTTP or HTTPS", l.Protocol)
 	}
+	namespace := l.parent.key.Namespace
+	if l.refused == nil && g.ports[l.Port] == nil && t.ports[namespace] >= maxNamespacePorts {
+		l.refused = faultf("PortUnavailable", "the namespace %s has %d ports, which is the limit",
+			namespace, maxNamespacePorts)
+	}
 	l.invalid = l.refused
 	if l.invalid != nil {
 		return
 	}
 	p := g.ports[l.Port]
 	if p == nil {
-		p = &port{protocol: l.Protocol, listeners: map[string]*listener{}}
+		t.ports[namespace]++
+		p = &port{namespace: namespace, protocol: l.Protocol, listeners: map[string]*listener{}}
 		g.ports[l.Port] = p
 		if l.Protocol == "HTTPS" {
 			p.clients = t.clientValidation(g, l.Port)

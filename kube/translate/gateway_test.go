@@ -25,7 +25,7 @@ func TestEachGatewayHasAServiceAndPortsOfItsOwn(t *testing.T) {
 		t.Fatalf("%d Services and the listeners %+v, want two of each", len(services), c.Objects.Listeners)
 	}
 	services[1].Spec.Ports[0].TargetPort = services[0].Spec.Ports[0].TargetPort
-	if open := c.tr.Translate(c.store, c.file, nil).Objects.Listeners; len(open) != 1 {
+	if open := c.tr.Translate(c.store, nil, c.file, nil).Objects.Listeners; len(open) != 1 {
 		t.Errorf("two Services lead to one port, and there are %d listeners", len(open))
 	}
 	if c.settle(); len(c.Objects.Listeners) != 2 {
@@ -51,7 +51,7 @@ func TestAServiceStaysUntilItsGatewayIsGone(t *testing.T) {
 
 func TestAPortThatCannotBeOpenedShowsInTheStatus(t *testing.T) {
 	c := newCluster(t)
-	for w := range c.tr.Translate(c.store, c.file, map[string]string{c.Objects.Listeners[0].Address: "in use"}).Writes(time.Now()) {
+	for w := range c.tr.Translate(c.store, nil, c.file, map[string]string{c.Objects.Listeners[0].Address: "in use"}).Writes(time.Now()) {
 		c.decode(w.Key, c.store.Get(w.Key), w.Request.Body)
 	}
 	c.wantStatus("Gateway app/edge", "Programmed=False/Pending http.Programmed=False/Pending")

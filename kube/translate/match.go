@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sluice/conf"
+	"sluice/internal/regex"
 	"sluice/kube/object"
 )
 
@@ -20,20 +21,19 @@ const regularExpression = "RegularExpression"
 
 // match sets the conditions of a route.
 func (t *translation) match(out *conf.Route, m *object.Match) (err error) {
-	path := m.Path
-	if out.Rule.GRPC {
-		path = grpcPath(m.Method)
-	}
+	path := pathOf(m, out.Rule.GRPC)
 	switch path.Type {
 	case "", "PathPrefix":
 		out.Path = literalPath.Replace(strings.TrimSuffix(path.Value, "/")) + "/*"
 	case "Exact":
 		out.Path = literalPath.Replace(path.Value)
 	case regularExpression:
-		if out.Rule.PathRegexp, err = t.expression(path.Value); err != nil {
+		e, err := t.expression(path.Value)
+		if err != nil {
 			return err
 		}
-		out.Path = fixedSegments(path.Value) + "/*"
+		out.Rule.PathRegexp = e.whole
+		out.Path = e.segments + "/*"
 	default:
 		return fmt.Errorf("a path of the type %s is not supported", path.Type)
 	}
@@ -50,6 +50,58 @@ func (t *translation) match(out *conf.Route, m *object.Match) (err error) {
 		return err
 	}
 	return out.CheckConditions()
+}
+
+func pathOf(m *object.Match, grpc bool) object.ValueMatch {
+	if grpc {
+		return grpcPath(m.Method)
+	}
+	return m.Path
+}
+
+// widened returns a match for at least the requests of m, without the conditions that cannot be applied. Only the
+// regular expressions stay for which keep is true.
+func widened(m object.Match, keep func(expression string) bool) object.Match {
+	const anything = "(?s:.*)"
+	stays := func(v object.ValueMatch) bool {
+		if v.Type == regularExpression {
+			return keep(v.Value)
+		}
+		return v.Type == "" || v.Type == "Exact" || v.Type == "PathPrefix"
+	}
+	if !stays(m.Path) {
+		prefix := regexp.QuoteMeta(writtenSegments(m.Path.Value))
+		m.Path = object.ValueMatch{Type: regularExpression, Value: prefix + "/" + anything}
+	}
+	if m.Method.Type == regularExpression && !stays(grpcPath(m.Method)) {
+		m.Method = object.Method{Type: regularExpression, Service: anything}
+	}
+	isHost := func(v object.ValueMatch) bool { return strings.EqualFold(v.Name, "Host") }
+	m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), isHost)
+	m.QueryParams = slices.Clone(m.QueryParams)
+	for _, list := range [][]object.ValueMatch{m.Headers, m.QueryParams} {
+		for i, v := range list {
+			if !stays(v) {
+				list[i] = object.ValueMatch{Type: regularExpression, Name: v.Name, Value: anything}
+			}
+		}
+	}
+	return m
+}
+
+// writtenSegments is [fixedSegments] for an expression that cannot be compiled.
+func writtenSegments(expression string) string {
+	if strings.Contains(expression, "|") {
+		return ""
+	}
+	prefix := strings.TrimPrefix(expression, "^")
+	if i := strings.IndexAny(prefix, `\.+*?()[]{}^$`); i >= 0 {
+		if strings.ContainsAny(prefix[i:i+1], "*?{") { // the character before it is optional
+			i = max(0, i-1)
+		}
+		prefix = prefix[:i]
+	}
+	return strings.TrimSuffix(plainSegments.FindString(prefix), "/")
 }
 
 // grpcPath returns the condition on the path /service/method.
@@ -90,13 +142,39 @@ func fixedSegments(expression string) string {
 	return strings.TrimSuffix(plainSegments.FindString(prefix), "/")
 }
 
-// expression compiles a regular expression (RE2) for a whole text.
-func (t *translation) expression(text string) (*regexp.Regexp, error) {
-	return t.expressions.get(text, func() (*regexp.Regexp, error) {
-		if _, err := regexp.Compile(text); err != nil { // alone, so that it cannot close the group around it
-			return nil, err
+// expression is a regular expression (RE2) that was compiled.
+type expression struct {
+	whole    *regexp.Regexp // for a whole text
+	segments string         // see [fixedSegments]
+}
+
+// expressionSize returns the [regex.Size] of a text, or why it must not be compiled.
+func (t *translation) expressionSize(text string) (int, error) {
+	return t.sizes.get(text, func() (int, error) {
+		if len(text) > maxRegexpBytes {
+			return 0, fmt.Errorf("a regular expression has %d bytes; the limit is %d", len(text), maxRegexpBytes)
 		}
-		return regexp.Compile("^(?:" + text + ")$")
+		size, err := regex.Size(text) // alone, so that it cannot close the group around it
+		if size > maxRegexpSize || errors.Is(err, regex.ErrTooLarge) {
+			return 0, fmt.Errorf("a regular expression has too many states, and the limit is %d; "+
+				"write * or + in place of counted repetitions", maxRegexpSize)
+		}
+		return size, err
+	})
+}
+
+func (t *translation) isValidExpression(text string) bool {
+	_, err := t.expression(text)
+	return err == nil
+}
+
+func (t *translation) expression(text string) (expression, error) {
+	return t.expressions.get(text, func() (expression, error) {
+		if _, err := t.expressionSize(text); err != nil {
+			return expression{}, err
+		}
+		whole, err := regexp.Compile("^(?:" + text + ")$")
+		return expression{whole, fixedSegments(text)}, err
 	})
 }
 
@@ -111,10 +189,11 @@ func (t *translation) matchers(list []object.ValueMatch, canonical func(string) 
 		switch v.Type {
 		case "", "Exact":
 		case regularExpression:
-			var err error
-			if m.Regexp, err = t.expression(v.Value); err != nil {
+			e, err := t.expression(v.Value)
+			if err != nil {
 				return nil, err
 			}
+			m.Regexp = e.whole
 		default:
 			return nil, fmt.Errorf("a match of the type %s is not supported", v.Type)
 		}

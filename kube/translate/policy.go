@@ -1,6 +1,7 @@
 package translate
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,12 +20,27 @@ type target struct {
 	section string // "": the whole object
 }
 
+// settings are keys of a route, with their values.
+type settings map[string]json.RawMessage
+
 // routePolicy is a RoutePolicy that was read.
 type routePolicy struct {
-	key      object.Key
-	refs     []object.Ref
-	settings map[string]json.RawMessage
-	invalid  error
+	key       object.Key
+	refs      []object.Ref
+	defaults  settings // which a more specific policy replaces
+	overrides settings // which it cannot replace
+	bytes     int64    // of both
+	invalid   error
+	warnings  string
+
+	applies  bool   // one of its keys applies to some rule
+	replaced string // the first of its keys that does not apply to some rule, and why
+}
+
+// policySet has the RoutePolicies by their targets, the oldest first.
+type policySet struct {
+	targets map[target][]*routePolicy
+	unread  map[string]object.Key // by namespace, an object that cannot be read and may keep callers out
 }
 
 var (
@@ -36,22 +52,150 @@ var (
 	policyTargets = []*object.Kind{object.Gateways, object.ListenerSets, object.HTTPRoutes, object.GRPCRoutes}
 )
 
+// readRoutePolicies returns the policies of the store, and makes the sets of the translation.
 func (t *translation) readRoutePolicies() (all []*routePolicy) {
-	for _, o := range object.Sorted[*object.RoutePolicy](t.store, object.RoutePolicies) {
-		p := &routePolicy{key: o.Key(object.RoutePolicies), settings: maps.Clone(o.Spec)}
-		if json.Unmarshal(o.Spec["targetRefs"], &p.refs) != nil {
-			continue // its schema requires them, and without a target there is no place for a status
+	read := map[*object.RoutePolicy]*routePolicy{}
+	stored := object.Sorted[*object.RoutePolicy](t.store, object.RoutePolicies)
+	t.served = t.newPolicySet(stored, read)
+	for _, o := range stored {
+		if p := read[o]; p != nil {
+			all = append(all, p)
 		}
-		delete(p.settings, "targetRefs")
-		_, p.invalid = t.check(p.settings)
-		for i := range p.refs {
-			if at, ok := p.target(&p.refs[i]); ok {
-				t.targets[at] = append(t.targets[at], p)
-			}
-		}
-		all = append(all, p)
+	}
+	t.next = t.served
+	if next, differ := withWaiting(t, object.RoutePolicies, stored); differ {
+		t.next = t.newPolicySet(next, read)
 	}
 	return all
+}
+
+// withWaiting returns the objects of a kind as they will be after the changes that wait, and whether there are any.
+func withWaiting[T object.Object](t *translation, kind *object.Kind, stored []T) (next []T, differ bool) {
+	for key, o := range t.waiting {
+		if key.Kind != kind {
+			continue
+		}
+		differ = true
+		if o != nil {
+			next = append(next, o.(T))
+		}
+	}
+	if !differ {
+		return stored, false
+	}
+	for _, o := range stored {
+		if _, changed := t.waiting[o.Metadata().Key(kind)]; !changed {
+			next = append(next, o)
+		}
+	}
+	slices.SortFunc(next, object.ByAge)
+	return next, true
+}
+
+// newPolicySet makes a set. read has the policies that were read for another one, and gets the others.
+func (t *translation) newPolicySet(objects []*object.RoutePolicy, read map[*object.RoutePolicy]*routePolicy) *policySet {
+	set := &policySet{targets: map[target][]*routePolicy{}, unread: map[string]object.Key{}}
+	for _, o := range objects {
+		if o.Unread != "" {
+			set.unread[o.Namespace] = o.Key(object.RoutePolicies)
+			continue
+		}
+		if read[o] == nil {
+			read[o] = t.readRoutePolicy(o)
+		}
+		p := read[o]
+		for i := range p.refs {
+			if at, ok := p.target(&p.refs[i]); ok {
+				set.attach(at, p)
+			}
+		}
+	}
+	for at, policies := range set.targets { // the callers of a route that is missing would get another one
+		o := t.store.Get(at.key)
+		if o != nil && o.Metadata().Unread != "" && slices.ContainsFunc(policies, (*routePolicy).mayProtect) {
+			set.unread[at.key.Namespace] = at.key
+		}
+	}
+	return set
+}
+
+// attach adds a policy to a target. Beyond the limit it is invalid, and one that closes the target is enough.
+func (s *policySet) attach(at target, p *routePolicy) {
+	attached := s.targets[at]
+	if slices.Contains(attached, p) {
+		return
+	}
+	if len(attached) >= maxPoliciesPerTarget {
+		p.invalid = fmt.Errorf("%s has %d older policies, which is the limit", at.key, maxPoliciesPerTarget)
+		if len(attached) > maxPoliciesPerTarget || !p.mayProtect() {
+			return
+		}
+	}
+	s.targets[at] = append(attached, p)
+}
+
+func (t *translation) readRoutePolicy(o *object.RoutePolicy) *routePolicy {
+	p := &routePolicy{key: o.Key(object.RoutePolicies)}
+	if json.Unmarshal(o.Spec["targetRefs"], &p.refs) != nil {
+		p.refs = nil // its schema requires them, and without a target there is no place for a status
+	}
+	p.invalid = p.readSpec(o.Spec)
+	if p.invalid != nil {
+		return p
+	}
+	if p.bytes > maxPolicyBytes {
+		p.invalid = fmt.Errorf("the settings have %d bytes; the limit is %d", p.bytes, maxPolicyBytes)
+		return p
+	}
+	if refused := t.budget.spend(o.Namespace, textFactor*p.bytes); refused != nil {
+		p.invalid = errors.New(refused.message)
+		return p
+	}
+	// Each part must be valid alone, because another policy may replace the other one. Only auth holds for both.
+	auth := cmp.Or(string(p.overrides["auth"]), string(p.defaults["auth"]), authNone)
+	for _, part := range []settings{p.defaults, p.overrides} {
+		own := maps.Clone(part)
+		if len(own) > 0 && own["auth"] == nil && auth != authNone {
+			own["auth"] = []byte(auth)
+		}
+		result, err := t.check(own)
+		p.invalid = cmp.Or(p.invalid, err)
+		p.warnings = cmp.Or(p.warnings, result.warnings)
+	}
+	return p
+}
+
+// readSpec finds the defaults and overrides. Keys beside targetRefs are defaults. After an error, p has the name of the
+// part that cannot be read as an unknown key, so that it closes its targets.
+func (p *routePolicy) readSpec(spec settings) (wrong error) {
+	p.defaults = settings{}
+	var nested settings
+	for _, key := range slices.Sorted(maps.Keys(spec)) {
+		value := spec[key]
+		var err error
+		switch key {
+		case "targetRefs":
+			continue
+		case "defaults":
+			err = json.Unmarshal(value, &nested)
+		case "overrides":
+			err = json.Unmarshal(value, &p.overrides)
+		default:
+			p.defaults[key] = value
+		}
+		p.bytes += int64(len(key) + len(value))
+		if err != nil {
+			p.defaults[key] = value
+			wrong = fmt.Errorf("%s: write keys of a route below it", key)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(nested)) {
+		if p.defaults[key] != nil {
+			wrong = fmt.Errorf("%s is both in defaults and beside it; remove one", key)
+		}
+		p.defaults[key] = nested[key]
+	}
+	return wrong
 }
 
 // target returns what a reference names, which is always in the policy's namespace.
@@ -63,18 +207,26 @@ func (p *routePolicy) target(ref *object.Ref) (_ target, ok bool) {
 	return target{object.Key{Kind: policyTargets[i], Namespace: p.key.Namespace, Name: ref.Name}, ref.SectionName}, true
 }
 
+// checked are settings as a route.
+type checked struct {
+	route    conf.Route
+	warnings string
+}
+
 // check reads settings as those of a route in the file.
-func (t *translation) check(settings map[string]json.RawMessage) (conf.Route, error) {
+func (t *translation) check(s settings) (checked, error) {
 	text := []byte("{}")
-	if len(settings) > 0 {
-		text, _ = json.Marshal(settings) // they were JSON before
+	if len(s) > 0 {
+		text, _ = json.Marshal(s) // they were JSON before
 	}
-	return t.policies.get(string(text), func() (conf.Route, error) {
+	return t.policies.get(string(text), func() (checked, error) {
 		route, problems := t.file.PolicyRoute(text)
-		var wrong []string
+		var wrong, warnings []string
 		for _, p := range problems {
 			if p.Severity == conf.SeverityError {
 				wrong = append(wrong, p.Path+": "+p.Message+p.Advice())
+			} else {
+				warnings = append(warnings, p.Path+": "+p.Message+p.Advice())
 			}
 		}
 		if route.Allow != "" {
@@ -86,51 +238,19 @@ func (t *translation) check(settings map[string]json.RawMessage) (conf.Route, er
 			}
 		}
 		if wrong != nil {
-			return conf.Route{}, errors.New(strings.Join(wrong, ". "))
+			return checked{}, errors.New(strings.Join(wrong, ". "))
 		}
-		return route, nil
+		return checked{route, strings.Join(warnings, ". ")}, nil
 	})
-}
-
-// settingsOf returns a route with the settings of policies. For each key, the first policy that has it counts. An
-// invalid policy is left out, unless it may have kept callers out: then the error says why the route is closed.
-func (t *translation) settingsOf(policies []*routePolicy) (conf.Route, error) {
-	plain, _ := t.check(nil) // without settings, none is wrong
-	if len(policies) == 0 {
-		return plain, nil
-	}
-	settings := map[string]json.RawMessage{}
-	for _, p := range policies {
-		if p.invalid != nil {
-			if p.mayProtect() {
-				return plain, fmt.Errorf("%s is invalid", p.key)
-			}
-			continue
-		}
-		open := string(settings["auth"]) == `"none"`
-		for key, value := range p.settings {
-			dropped := open && slices.Contains(callerKeys, key)
-			if settings[key] == nil && !dropped {
-				settings[key] = value
-			}
-		}
-		isSet := func(key string) bool { return settings[key] != nil }
-		if !isSet("auth") && slices.ContainsFunc(callerKeys, isSet) {
-			settings["auth"] = json.RawMessage(`"required"`) // as it means alone, whatever wider policies say
-		}
-	}
-	route, err := t.check(settings)
-	if err != nil {
-		return plain, fmt.Errorf("its RoutePolicies do not fit together: %w", err)
-	}
-	return route, nil
 }
 
 // mayProtect reports whether the policy has a key that keeps callers out, or an unknown one, which may be meant to.
 func (p *routePolicy) mayProtect() bool {
-	for key := range p.settings {
-		if slices.Contains(protectingKeys, key) || !slices.Contains(conf.PolicyKeys, key) {
-			return true
+	for _, part := range []settings{p.defaults, p.overrides} {
+		for key := range part {
+			if slices.Contains(protectingKeys, key) || !slices.Contains(conf.PolicyKeys, key) {
+				return true
+			}
 		}
 	}
 	return false
@@ -154,15 +274,32 @@ func (t *translation) reportRoutePolicy(p *routePolicy) {
 		case p.invalid != nil:
 			refused = &fault{"Invalid", p.invalid.Error()}
 		default:
-			refused = p.conflict(t.targets[at])
+			refused = p.conflict(t.served.targets[at])
+		}
+		conditions := []object.Condition{condition("Accepted", refused)}
+		if refused == nil {
+			conditions[0].Message = bounded(p.warnings)
+			conditions = append(conditions, p.programmed())
 		}
 		ref.Namespace = p.key.Namespace
 		statuses = append(statuses, object.ParentStatus{
-			AncestorRef: &ref, ControllerName: t.controller,
-			Conditions: []object.Condition{condition("Accepted", refused)},
+			AncestorRef: &ref, ControllerName: t.controller, Conditions: conditions,
 		})
 	}
 	t.statuses[p.key] = statuses
+}
+
+// programmed says how much of an accepted policy applies, in the words of GEP-713.
+func (p *routePolicy) programmed() object.Condition {
+	if p.replaced == "" {
+		return condition("Programmed", nil)
+	}
+	c := condition("Programmed", &fault{"Overridden", p.replaced})
+	if p.applies {
+		c.Status = "True"
+		c.Reason = "PartiallyProgrammed"
+	}
+	return c
 }
 
 func (t *translation) hasSection(at target) bool {
@@ -179,7 +316,9 @@ func (t *translation) hasSection(at target) bool {
 func (p *routePolicy) conflict(all []*routePolicy) *fault {
 	for _, older := range all[:slices.Index(all, p)] {
 		for _, key := range conf.PolicyKeys {
-			if older.invalid == nil && older.settings[key] != nil && p.settings[key] != nil {
+			bothDefault := older.defaults[key] != nil && p.defaults[key] != nil
+			bothOverride := older.overrides[key] != nil && p.overrides[key] != nil && combiners[key] == nil
+			if older.invalid == nil && (bothDefault || bothOverride) {
 				return faultf("Conflicted",
 					"%s is older and sets %s, too; keys that only this policy has apply", older.key, key)
 			}

@@ -36,7 +36,7 @@ func TestTheMostSpecificPolicySetsEachKey(t *testing.T) {
 	if r := c.route("GET h/public"); r.Auth != "none" || r.Require != nil || r.Timeout.Std() != time.Second || r.MaxBody != 1024 {
 		t.Errorf("the public rule: %+v", r)
 	}
-	c.wantStatus("RoutePolicy app/gateway", "")
+	c.wantStatus("RoutePolicy app/gateway", "Programmed=True/PartiallyProgrammed")
 	c.wantStatus("RoutePolicy app/late", "Accepted=False/Conflicted")
 	c.wantStatus("RoutePolicy app/typo", "Accepted=False/TargetNotFound")
 }

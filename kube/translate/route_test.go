@@ -198,7 +198,7 @@ func BenchmarkChange(b *testing.B) {
 		c := large(b, routes)
 		b.Run(fmt.Sprint("route/", routes), func(b *testing.B) {
 			for b.Loop() {
-				c.tr.Translate(c.store, c.file, nil)
+				c.tr.Translate(c.store, nil, c.file, nil)
 			}
 		})
 		b.Run(fmt.Sprint("endpoint/", routes), func(b *testing.B) {

@@ -236,14 +236,14 @@ func (g *gateway) findAddresses(s *object.Service, key object.Key) {
 func (t *translation) listen(p *port, number int, target object.PortNumber) {
 	l := conf.Listener{
 		Address: net.JoinHostPort(t.settings.Bind, strconv.Itoa(int(target))),
-		Gateway: &conf.GatewayPort{Port: number, Scopes: map[string]string{}},
+		Gateway: &conf.GatewayPort{Namespace: p.namespace, Port: number, Scopes: map[string]string{}},
 	}
-	for host, at := range p.listeners {
-		if at.serves() {
-			l.Gateway.Scopes[host] = at.scope
-		}
+	served := false
+	for host, at := range p.hosts() {
+		l.Gateway.Scopes[host] = at.scope // without routes, unless it serves
+		served = served || at.serves()
 	}
-	if len(l.Gateway.Scopes) == 0 {
+	if !served {
 		return
 	}
 	if p.protocol == "HTTPS" {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -48,6 +49,23 @@ func (t *translation) keyPair(from object.Key, ref *object.Ref, invalid string) 
 // caBundle returns the text of the valid CAs among refs, and the first fault. wrongKind is the reason for an object
 // that is neither a ConfigMap nor a Secret.
 func (t *translation) caBundle(from object.Key, refs []object.Ref, wrongKind string) (all string, first *fault) {
+	names, _ := json.Marshal(refs) // they were JSON before
+	key := from.Kind.Name + " " + from.Namespace + " " + string(names)
+	b, known := t.bundles[key]
+	if !known {
+		b.text, b.unresolved = t.readBundle(from, refs, wrongKind)
+		t.bundles[key] = b
+	}
+	return b.text, b.unresolved
+}
+
+// bundle is the result of [translation.caBundle], which objects of one kind and namespace share.
+type bundle struct {
+	text       string
+	unresolved *fault
+}
+
+func (t *translation) readBundle(from object.Key, refs []object.Ref, wrongKind string) (all string, first *fault) {
 	for i := range refs {
 		ref, kind := &refs[i], object.ConfigMaps
 		if ref.Is(object.Secrets) {
@@ -67,6 +85,10 @@ func (t *translation) caBundle(from object.Key, refs []object.Ref, wrongKind str
 			text = o.Data.CA
 		case *object.Secret:
 			text = string(o.Data.CA)
+		}
+		if refused := t.budget.spend(from.Namespace, pemFactor*int64(len(text))); refused != nil {
+			first = cmp.Or(first, faultf("InvalidCACertificateRef", "%s: %s", key, refused.message))
+			continue
 		}
 		if _, err := pemtext.Pool("ca.crt", []byte(text)); err != nil {
 			first = cmp.Or(first, faultf("InvalidCACertificateRef", "there is no %s with certificates in ca.crt", key))
@@ -98,6 +120,10 @@ func (t *translation) clientValidation(g *gateway, port int) clientValidation {
 		return clientValidation{}
 	}
 	text, unresolved := t.caBundle(g.Key(object.Gateways), v.CACertificateRefs, "InvalidCACertificateKind")
+	if refused := t.budget.spend(g.Namespace, pemFactor*int64(len(text))); refused != nil { // each port has a pool
+		text = ""
+		unresolved = &fault{"InvalidCACertificateRef", refused.message}
+	}
 	c := clientValidation{
 		asked: true, insecure: v.Mode == "AllowInsecureFallback", unresolved: unresolved,
 		digest: fmt.Sprintf("%x", sha256.Sum256([]byte(text))),
@@ -132,9 +158,11 @@ var errNoListener = errors.New("no listener of the Gateway has this server name"
 // serverTLS returns the TLS settings of a port, and its configuration. The server name chooses the listener.
 func (p *port) serverTLS() (*conf.TLS, *tls.Config) {
 	var byName router.Hosts[[]*tls.Certificate]
-	for host, l := range p.listeners {
+	for host, l := range p.hosts() {
 		if l.serves() {
 			byName.Add(host, l.certificates)
+		} else {
+			byName.Add(host, nil)
 		}
 	}
 	settings := new(conf.TLS)

@@ -13,6 +13,7 @@
 //  2. Whatever the objects say, the result compiles.
 //  3. An object reaches into another namespace only with a ReferenceGrant, and never to a file or a variable.
 //  4. A rule whose filter, backend or protection cannot be applied answers 500. It is never served without them.
+//  5. What a namespace asks for is counted before it is built, and takes nothing from the limits of another one.
 //
 // # Sources
 //
@@ -22,7 +23,8 @@ package translate
 import (
 	"cmp"
 	"fmt"
-	"regexp"
+	"net/netip"
+	"slices"
 	"sync"
 
 	"sluice/conf"
@@ -32,20 +34,23 @@ import (
 // Translator translates. It keeps what is expensive to parse from one translation to the next, and belongs to one
 // goroutine.
 type Translator struct {
-	settings  *conf.Kubernetes
-	namespace string // of sluice's pods
+	settings   *conf.Kubernetes
+	namespace  string // of sluice's pods
+	totalBytes int64  // for all namespaces
 
 	lastRoutes, lastBackends int // sizes of the last result, which the next one will be near
 
 	file         *conf.Document // against which policies were checked
-	policies     memo[string, conf.Route]
-	expressions  memo[string, *regexp.Regexp]
+	policies     memo[string, checked]
+	combined     memo[[3]string, []byte] // by key and values
+	sizes        memo[string, int]       // of regular expressions
+	expressions  memo[string, expression]
 	certificates memo[*object.Secret, *keyPair]
 }
 
-// New returns a translator for an installation in a namespace.
-func New(settings *conf.Kubernetes, namespace string) *Translator {
-	return &Translator{settings: settings, namespace: namespace}
+// New returns a translator for an installation in a namespace. Its results need at most about totalBytes in a node.
+func New(settings *conf.Kubernetes, namespace string, totalBytes int64) *Translator {
+	return &Translator{settings: settings, namespace: namespace, totalBytes: totalBytes}
 }
 
 // Result is a translation.
@@ -53,24 +58,34 @@ type Result struct {
 	Objects *conf.Objects
 
 	controller string
+	onLoopback bool // the ports of Gateways are, so sluice runs on a developer's machine and backends may, too
 	store      *object.Store
 	used       map[object.Key]bool          // objects that were looked for, found or not
 	backends   map[object.Key][]*backend    // by Service
 	statuses   map[object.Key]any           // without times, and without what other controllers say
 	services   map[object.Key]*serviceApply // of Gateways that must be written; nil: deleted
+
+	budget    budget
+	endpoints map[string]int    // by namespace
+	truncated map[*backend]bool // that lack some of their endpoints
 }
 
 // translation is one run.
 type translation struct {
 	*Translator
 	*Result
+	waiting  map[object.Key]object.Object
 	unopened map[string]string
 
 	grants      map[string][]*object.ReferenceGrant // by namespace
 	gateways    []*gateway
 	parents     map[object.Key]*parent
 	tlsPolicies map[object.Key][]*tlsPolicy // by Service
-	targets     map[target][]*routePolicy
+	unreadTLS   map[string]object.Key       // a BackendTLSPolicy that cannot be read, by namespace
+	served      *policySet                  // of the store
+	next        *policySet                  // with the changes that wait; the same if none does
+	bundles     map[string]bundle
+	ports       map[string]int // by namespace
 	known       map[backendKey]*backend
 	defaults    struct {
 		service conf.Service
@@ -78,18 +93,41 @@ type translation struct {
 	}
 }
 
-// Translate translates the objects in the store for the configuration in a file. unopened says why this node could
-// not open addresses of earlier results. The result refers to the store.
-func (t *Translator) Translate(store *object.Store, file *conf.Document, unopened map[string]string) *Result {
+// Translate translates the objects in the store for the configuration in a file. The result refers to the store.
+//
+// waiting has changes that are not in the store yet, with nil for a deleted object. Only what they close applies: a
+// stricter policy, a revoked grant, a deleted route. unopened says why this node could not open addresses of earlier
+// results.
+func (t *Translator) Translate(
+	store *object.Store, waiting map[object.Key]object.Object, file *conf.Document, unopened map[string]string,
+) *Result {
 	if t.file != file {
-		t.file, t.policies = file, memo[string, conf.Route]{}
+		t.file = file
+		t.policies = memo[string, checked]{}
 	}
+	// If all namespaces together need too much, the largest ones get less.
+	for limit := int64(t.settings.NamespaceMemory); ; limit /= 2 {
+		run := t.begin(store, limit)
+		run.waiting = waiting
+		run.unopened = unopened
+		run.translate()
+		if !run.budget.exhausted {
+			t.lastRoutes, t.lastBackends = len(run.Objects.Routes), len(run.known)
+			return run.Result
+		}
+	}
+}
+
+// begin begins a translation in which each namespace may need so many bytes.
+func (t *Translator) begin(store *object.Store, namespaceBytes int64) *translation {
 	t.policies.turn()
+	t.combined.turn()
+	t.sizes.turn()
 	t.expressions.turn()
 	t.certificates.turn()
 	size := t.lastBackends
 	run := &translation{
-		Translator: t, unopened: unopened,
+		Translator: t,
 		Result: &Result{
 			Objects: &conf.Objects{
 				Routes:   make([]conf.Route, 0, t.lastRoutes+t.lastRoutes/8),
@@ -97,34 +135,79 @@ func (t *Translator) Translate(store *object.Store, file *conf.Document, unopene
 			},
 			controller: t.settings.Controller, store: store, services: map[object.Key]*serviceApply{},
 			used: make(map[object.Key]bool, size), backends: make(map[object.Key][]*backend, size),
-			statuses: make(map[object.Key]any, size),
+			statuses:  make(map[object.Key]any, size),
+			budget:    budget{namespaceBytes: namespaceBytes, totalBytes: t.totalBytes, used: map[string]int64{}},
+			endpoints: map[string]int{}, truncated: map[*backend]bool{},
 		},
 		grants: map[string][]*object.ReferenceGrant{}, parents: map[object.Key]*parent{},
-		tlsPolicies: map[object.Key][]*tlsPolicy{}, targets: map[target][]*routePolicy{},
+		tlsPolicies: map[object.Key][]*tlsPolicy{}, unreadTLS: map[string]object.Key{},
+		bundles: map[string]bundle{}, ports: map[string]int{},
 		known: make(map[backendKey]*backend, size),
 	}
+	bind, _ := netip.ParseAddr(t.settings.Bind) // absent: every address
+	run.onLoopback = bind.IsLoopback()
 	run.defaults.service = conf.Defaults[conf.Service]()
 	run.defaults.mirror = conf.Defaults[conf.Mirror]()
-	for key, grant := range store.All(object.ReferenceGrants) {
-		run.grants[key.Namespace] = append(run.grants[key.Namespace], grant.(*object.ReferenceGrant))
-	}
-	run.readGateways()
-	run.expose()
-	run.readTLSPolicies()
-	policies := run.readRoutePolicies()
-	for _, kind := range []*object.Kind{object.GRPCRoutes, object.HTTPRoutes} {
-		for _, r := range object.Sorted[*object.Route](store, kind) {
-			run.route(kind, r)
+	return run
+}
+
+func (t *translation) translate() {
+	for key, grant := range t.store.All(object.ReferenceGrants) {
+		if !t.isDeleted(key) {
+			t.grants[key.Namespace] = append(t.grants[key.Namespace], grant.(*object.ReferenceGrant))
 		}
 	}
-	for _, g := range run.gateways {
-		run.reportGateway(g)
+	t.readGateways()
+	t.expose()
+	t.readTLSPolicies()
+	policies := t.readRoutePolicies()
+	t.routes()
+	for _, g := range t.gateways {
+		t.reportGateway(g)
 	}
 	for _, p := range policies {
-		run.reportRoutePolicy(p)
+		t.reportRoutePolicy(p)
 	}
-	t.lastRoutes, t.lastBackends = len(run.Objects.Routes), len(run.known)
-	return run.Result
+}
+
+// routes translates the routes of both kinds by their age, which decides between equal matches.
+func (t *translation) routes() {
+	type route struct {
+		*object.Route
+		kind *object.Kind
+	}
+	var all []route
+	for _, kind := range []*object.Kind{object.HTTPRoutes, object.GRPCRoutes} {
+		for _, o := range t.store.All(kind) {
+			all = append(all, route{o.(*object.Route), kind})
+		}
+	}
+	// Times have whole seconds. Within one, the HTTPRoute counts as older, so that it keeps its site.
+	slices.SortFunc(all, func(a, b route) int {
+		return cmp.Or(cmp.Compare(a.Created, b.Created), cmp.Compare(b.kind.Name, a.kind.Name), object.ByAge(a, b))
+	})
+	for _, r := range all {
+		t.route(r.kind, r.Route)
+	}
+}
+
+// isDeleted reports whether the deletion of an object waits.
+func (t *translation) isDeleted(key object.Key) bool {
+	o, waits := t.waiting[key]
+	return waits && o == nil
+}
+
+// Trouble returns which limit a namespace has reached, or nil.
+func (r *Result) Trouble() error {
+	if namespace := r.budget.refused; namespace != "" {
+		return fmt.Errorf("objects of the namespace %s are refused, because they need more than %d KiB of memory",
+			namespace, r.budget.namespaceBytes>>10)
+	}
+	for b := range r.truncated {
+		return fmt.Errorf("%s uses only %d of its endpoints, because its namespace has more than %d",
+			b.name, b.endpoints, maxNamespaceEndpoints)
+	}
+	return nil
 }
 
 // Uses reports whether the result depends on an object, or on its absence. For an EndpointSlice, ask for its Service.
@@ -171,7 +254,7 @@ func (t *translation) admits(from object.From, own, namespace string) bool {
 		return namespace == own
 	case "Selector":
 		n := find[*object.Namespace](t, object.Key{Kind: object.Namespaces, Name: namespace})
-		return n != nil && from.Selector.Matches(n.Labels)
+		return n != nil && n.Unread == "" && from.Selector.Matches(n.Labels)
 	}
 	return false
 }
