@@ -64,7 +64,7 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 		rt.Cost = Cost{}
 	}
 	deriveDefaults(&Document{Routes: one.Routes, provenance: dec.provenance}) // one shares the rest with d
-	v := &validator{doc: &one, dec: dec}
+	v := &validator{doc: &one, dec: dec, ofPolicy: true}
 	v.routes()
 	v.addressLists()
 	sameUnit := func(own Route) bool { return own.Cost.From != "" && own.Cost.Counts() == rt.Cost.Counts() }
@@ -75,6 +75,9 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 	problems := r.finish()
 	for i := range problems {
 		problems[i].Path = strings.TrimPrefix(problems[i].Path, path+".")
+		if problems[i].Path == path {
+			problems[i].Path = "spec"
+		}
 	}
 	rt.Path = ""
 	rt.Service = ""

@@ -185,11 +185,6 @@ func subset[T comparable](some, all []T) bool {
 	return !slices.ContainsFunc(some, func(item T) bool { return !slices.Contains(all, item) })
 }
 
-// KeepsOutMore reports whether other admits a caller whom r refuses, or may do so.
-func (r *Route) KeepsOutMore(other *Route) bool {
-	return r.LostIn(other).Has(Access|Transport) || !r.hasAudienceOf(other)
-}
-
 // hasAudienceOf reports whether r is for all tenants and tiers that other is for.
 func (r *Route) hasAudienceOf(other *Route) bool {
 	return within(other.Tenants, r.Tenants) && within(other.Tiers, r.Tiers)

@@ -39,7 +39,8 @@ type validator struct {
 	doc *Document
 	dec *decoder
 
-	patterns regex.Budget
+	ofPolicy bool         // the only route is that of a RoutePolicy
+	patterns regex.Budget // for all regular expressions
 }
 
 // errorf reports an error, unless path has one already. So a check need not ask [validator.broken] about its own path.

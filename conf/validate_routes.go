@@ -216,6 +216,9 @@ func (v *validator) noVerifier() {
 		slices.ContainsFunc(v.doc.Listeners, identifies) {
 		return
 	}
+	if v.ofPolicy && len(a.Logins) > 0 { // a log-in may name the policy's rules
+		return
+	}
 	first, count := "", 0
 	for i, rt := range v.doc.Routes {
 		if rt.Auth != "required" || rt.Maintained != nil || a.LoginOf(&rt) != "" {

@@ -81,6 +81,7 @@ type Controller struct {
 	// The rest belongs to Run.
 	store    *object.Store
 	pending  pending
+	overdue  map[object.Key]bool   // pending objects that were stalled: what they have closed stays closed
 	stalled  error                 // why changes stay pending; nil: they do not
 	unread   map[object.Key]string // objects that cannot be read, and why
 	kinds    map[*object.Kind]*kindState
@@ -132,6 +133,7 @@ func New(doc *conf.Document, node Node, log *slog.Logger) (*Controller, error) {
 		store:      object.NewStore(),
 		kinds:      map[*object.Kind]*kindState{},
 		pending:    newPending(),
+		overdue:    map[object.Key]bool{},
 		unread:     map[object.Key]string{},
 		stale:      true,
 		moved:      map[object.Key]bool{},
@@ -281,28 +283,33 @@ func (c *Controller) obstacle() error {
 
 // admit moves the changes that are confirmed into the store, and notes whether the others are stalled.
 func (c *Controller) admit() {
-	confirmed, _ := c.pending.confirmed(c.store)
-	for key, o := range confirmed {
+	for key, o := range c.pending.confirmed(c.store) {
 		c.commit(key, o)
+		if c.pending.holder(key) == nil {
+			delete(c.overdue, key)
+		}
 	}
 	wasStalled := c.stalled != nil
 	c.stalled = nil
 	if !c.pending.isEmpty() {
 		c.stalled = cmp.Or(c.obstacle(), c.pending.err)
 	}
-	if wasStalled != (c.stalled != nil) {
+	if c.stalled != nil && !wasStalled {
 		c.stale = true
 	}
 }
 
 // waiting returns the pending changes of which a translation applies what they close. A route that was deleted closes
-// only during a stall: otherwise its successor is about to take over.
+// only from a stall on: otherwise its successor is about to take over.
 func (c *Controller) waiting() changes {
 	waiting := c.pending.all()
-	if c.stalled == nil {
-		maps.DeleteFunc(waiting, func(key object.Key, _ object.Object) bool {
-			return key.Kind != object.RoutePolicies && key.Kind != object.BackendTLSPolicies
-		})
+	for key := range waiting {
+		isPolicy := key.Kind == object.RoutePolicies || key.Kind == object.BackendTLSPolicies
+		if c.stalled != nil {
+			c.overdue[key] = true
+		} else if !isPolicy && !c.overdue[key] {
+			delete(waiting, key)
+		}
 	}
 	return waiting
 }
@@ -413,7 +420,7 @@ func (c *Controller) commit(key object.Key, o object.Object) {
 	}
 	c.writer.objectChanged(key)
 	onlyStatus := key.Kind.IsCustom() && sameGeneration(old, o)
-	if !onlyStatus {
+	if !onlyStatus || c.overdue[key] {
 		c.stale = true
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -28,11 +29,11 @@ const (
 )
 
 var (
-	// guardKinds can close a route. They are listed for every change.
+	// guardKinds can close a route. They are listed first: if one has gone with its route, the later list shows that.
 	guardKinds = []*object.Kind{
 		object.RoutePolicies, object.BackendTLSPolicies, object.Gateways, object.ListenerSets, object.ReferenceGrants,
 	}
-	// routeKinds have many objects. They are listed unless only routes have changed.
+	// routeKinds have many objects. If only routes of one namespace have changed, only its routes are listed.
 	routeKinds = []*object.Kind{object.HTTPRoutes, object.GRPCRoutes}
 )
 
@@ -41,8 +42,17 @@ type changes = map[object.Key]object.Object
 
 // listing is what the API server has of some kinds, or why that is not known.
 type listing struct {
-	versions map[*object.Kind]map[object.Key]apiserver.Version
-	err      error
+	versions  map[object.Key]apiserver.Version
+	namespace string // of the routes; "": all
+	err       error
+}
+
+// covers reports whether the listing would have an object that exists.
+func (l *listing) covers(key object.Key) bool {
+	if slices.Contains(routeKinds, key.Kind) {
+		return l.namespace == "" || l.namespace == key.Namespace
+	}
+	return slices.Contains(guardKinds, key.Kind)
 }
 
 // pending has the changes that are not in the store yet. It belongs to the controller's goroutine.
@@ -90,13 +100,13 @@ func (p *pending) isEmpty() bool { return len(p.batch)+len(p.later) == 0 }
 
 // has reports whether an object of a kind waits.
 func (p *pending) has(kind *object.Kind) bool {
-	isWanted := func(k *object.Kind) bool { return k == kind }
-	return hasKind(p.batch, isWanted) || hasKind(p.later, isWanted)
+	isWanted := func(key object.Key) bool { return key.Kind == kind }
+	return hasKey(p.batch, isWanted) || hasKey(p.later, isWanted)
 }
 
-func hasKind(held changes, wanted func(*object.Kind) bool) bool {
+func hasKey(held changes, wanted func(object.Key) bool) bool {
 	for key := range held {
-		if wanted(key.Kind) {
+		if wanted(key) {
 			return true
 		}
 	}
@@ -112,30 +122,46 @@ func (p *pending) begin(ctx context.Context, workers *sync.WaitGroup, client *ap
 	p.batch = p.later
 	p.later = changes{}
 	p.timer = time.After(checkWait)
-	kinds := guardKinds
-	if hasKind(p.batch, func(k *object.Kind) bool { return !slices.Contains(routeKinds, k) }) {
-		kinds = slices.Concat(guardKinds, routeKinds)
-	}
-	workers.Go(func() { p.listed <- listVersions(ctx, client, kinds) })
+	l := listing{versions: map[object.Key]apiserver.Version{}, namespace: namespaceOfRoutes(p.batch)}
+	workers.Go(func() {
+		l.err = l.add(ctx, client, guardKinds, "")
+		if l.err == nil {
+			l.err = l.add(ctx, client, routeKinds, l.namespace)
+		}
+		p.listed <- l
+	})
 }
 
-func listVersions(ctx context.Context, client *apiserver.Client, kinds []*object.Kind) listing {
+// namespaceOfRoutes returns the namespace of changes if all are routes of it, and otherwise "".
+func namespaceOfRoutes(held changes) (namespace string) {
+	for key := range held {
+		isOther := namespace != "" && key.Namespace != namespace
+		if isOther || !slices.Contains(routeKinds, key.Kind) {
+			return ""
+		}
+		namespace = key.Namespace
+	}
+	return namespace
+}
+
+// add lists kinds in a namespace, or in all.
+func (l *listing) add(ctx context.Context, client *apiserver.Client, kinds []*object.Kind, namespace string) error {
 	lists := make([]map[object.Key]apiserver.Version, len(kinds))
 	var group errgroup.Group
 	for i, kind := range kinds {
 		group.Go(func() (err error) {
-			lists[i], err = client.Versions(ctx, kind)
+			lists[i], err = client.Versions(ctx, kind, namespace)
 			if err != nil {
 				return fmt.Errorf("list the kind %s: %w", kind.Name, err)
 			}
 			return nil
 		})
 	}
-	l := listing{err: group.Wait(), versions: map[*object.Kind]map[object.Key]apiserver.Version{}}
-	for i, kind := range kinds {
-		l.versions[kind] = lists[i]
+	err := group.Wait()
+	for _, list := range lists {
+		maps.Copy(l.versions, list)
 	}
-	return l
+	return err
 }
 
 func (p *pending) receive(l listing) {
@@ -170,56 +196,55 @@ func (p *pending) abandon() {
 	p.timer = nil
 }
 
-// confirmed returns the changes that may go into the store now. ok is false unless a check has just succeeded.
-func (p *pending) confirmed(store *object.Store) (_ changes, ok bool) {
+// confirmed returns the changes that may go into the store now, and ends their check.
+func (p *pending) confirmed(store *object.Store) changes {
 	if p.listing == nil {
-		return nil, false
+		return nil
 	}
 	if _, lags := p.lagging(store); lags {
-		return nil, false
+		return nil
 	}
 	// A change that has arrived later may have been made earlier, or may itself depend on one that is not listed.
-	overtaken := hasKind(p.later, func(k *object.Kind) bool {
-		_, listed := p.listing.versions[k]
-		return listed
-	})
-	if overtaken && p.restarts < maxRestarts {
+	if p.restarts < maxRestarts && hasKey(p.later, p.listing.covers) {
 		p.restarts++
 		p.abandon()
-		return nil, false
+		return nil
 	}
 	batch := p.batch
+	for key, o := range p.later {
+		_, inBatch := batch[key]
+		if inBatch && o == nil && slices.Contains(routeKinds, key.Kind) { // its policy may be gone, too
+			batch[key] = nil
+		}
+	}
 	*p = pending{later: p.later, listed: p.listed, passed: true}
-	return batch, true
+	return batch
 }
 
 // lagging returns an object of which the listing has a newer state than its watch has reported.
 func (p *pending) lagging(store *object.Store) (_ object.Key, lags bool) {
-	for kind, versions := range p.listing.versions {
-		for key := range versions {
+	for _, keys := range []iter.Seq[object.Key]{maps.Keys(p.listing.versions), maps.Keys(p.batch)} {
+		for key := range keys {
 			if p.lags(store, key) {
 				return key, true
 			}
 		}
+	}
+	for _, kind := range slices.Concat(guardKinds, routeKinds) {
 		for key := range store.All(kind) {
 			if p.lags(store, key) {
 				return key, true
 			}
 		}
 	}
-	for key := range p.batch {
-		if _, listed := p.listing.versions[key.Kind]; listed && p.lags(store, key) {
-			return key, true
-		}
-	}
 	return object.Key{}, false
 }
 
 func (p *pending) lags(store *object.Store, key object.Key) bool {
-	listed, exists := p.listing.versions[key.Kind][key]
+	listed, exists := p.listing.versions[key]
 	o := p.latest(store, key)
 	switch {
-	case o == nil && !exists:
+	case !p.listing.covers(key), o == nil && !exists:
 		return false
 	case o != nil && exists && o.Metadata().UID == listed.UID:
 		return o.Metadata().Generation < listed.Generation

@@ -110,7 +110,7 @@ func (f *follower) listAndWatch(ctx context.Context) error {
 func (f *follower) list(ctx context.Context) error {
 	f.forgetAll()
 	var all []object.Object
-	version, err := f.client.list(ctx, f.kind, "", func(item []byte) error {
+	version, err := f.client.list(ctx, selection{kind: f.kind}, func(item []byte) error {
 		o, err := f.decode(item)
 		all = append(all, o)
 		return err
@@ -131,7 +131,7 @@ func (f *follower) watch(ctx context.Context) error {
 	defer cancel()
 	query := fmt.Sprintf("watch=true&allowWatchBookmarks=true&timeoutSeconds=%d&resourceVersion=%s",
 		int(limit.Seconds()), url.QueryEscape(f.version))
-	body, err := f.client.open(ctx, listRequest(f.kind, query))
+	body, err := f.client.open(ctx, selection{kind: f.kind}.request(query))
 	if err != nil {
 		return err
 	}

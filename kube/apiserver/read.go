@@ -103,13 +103,21 @@ func (r *valueReader) items(each func(item []byte) error) error {
 	return err
 }
 
-func listRequest(k *object.Kind, query string) Request {
-	return Request{Method: http.MethodGet, Path: k.Path() + "?" + query + "&" + k.Query}
+// selection says which objects a list or a watch is for.
+type selection struct {
+	kind      *object.Kind
+	namespace string // "": all
+	accept    string // see [Request]
 }
 
-// list calls each with every object of a kind, and returns the version of the list. It names no version itself, so the
+func (s selection) request(query string) Request {
+	path := s.kind.PathIn(s.namespace) + "?" + query + "&" + s.kind.Query
+	return Request{Method: http.MethodGet, Path: path, Accept: s.accept}
+}
+
+// list calls each with every selected object, and returns the version of the list. It names no version itself, so the
 // API server responds with its most recent state. each must not keep the text.
-func (c *Client) list(ctx context.Context, k *object.Kind, accept string, each func([]byte) error) (string, error) {
+func (c *Client) list(ctx context.Context, s selection, each func([]byte) error) (string, error) {
 	count := 0
 	counted := func(item []byte) error {
 		count++
@@ -120,8 +128,7 @@ func (c *Client) list(ctx context.Context, k *object.Kind, accept string, each f
 	}
 	next := ""
 	for range maxPages {
-		request := listRequest(k, fmt.Sprintf("limit=%d&continue=%s", pageSize, url.QueryEscape(next)))
-		request.Accept = accept
+		request := s.request(fmt.Sprintf("limit=%d&continue=%s", pageSize, url.QueryEscape(next)))
 		meta, err := c.page(ctx, request, counted)
 		if err != nil || meta.Continue == "" {
 			return meta.ResourceVersion, err
@@ -153,10 +160,11 @@ type Version struct {
 // onlyMetadata asks for a list without specs and status.
 const onlyMetadata = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json"
 
-// Versions returns the objects of a kind that exist now. A kind that the API server does not know has none.
-func (c *Client) Versions(ctx context.Context, k *object.Kind) (map[object.Key]Version, error) {
+// Versions returns the objects of a kind that exist now in a namespace, or in all. A kind that the API server does not
+// know has none.
+func (c *Client) Versions(ctx context.Context, k *object.Kind, namespace string) (map[object.Key]Version, error) {
 	versions := map[object.Key]Version{}
-	_, err := c.list(ctx, k, onlyMetadata, func(item []byte) error {
+	_, err := c.list(ctx, selection{k, namespace, onlyMetadata}, func(item []byte) error {
 		meta := identify(item)
 		versions[meta.Key(k)] = Version{meta.UID, meta.Generation}
 		return nil

@@ -53,8 +53,13 @@ var (
 	ReferenceGrants = watch[ReferenceGrant]("ReferenceGrant", gatewayAPI+"beta1", "referencegrants", "")
 )
 
-// Path returns the path of the objects of all namespaces.
-func (k *Kind) Path() string { return k.api + "/" + k.resource }
+// PathIn returns the path of the objects of a namespace, or of all if that is "".
+func (k *Kind) PathIn(namespace string) string {
+	if namespace == "" {
+		return k.api + "/" + k.resource
+	}
+	return k.api + "/namespaces/" + namespace + "/" + k.resource
+}
 
 // IsCustom reports whether the kind comes from a CustomResourceDefinition. All of these can change the routes; an
 // object of another kind matters only while one of these refers to it.
@@ -67,12 +72,7 @@ type Key struct {
 }
 
 // Path returns the object's path in the API server.
-func (k Key) Path() string {
-	if k.Namespace == "" {
-		return k.Kind.Path() + "/" + k.Name
-	}
-	return k.Kind.api + "/namespaces/" + k.Namespace + "/" + k.Kind.resource + "/" + k.Name
-}
+func (k Key) Path() string { return k.Kind.PathIn(k.Namespace) + "/" + k.Name }
 
 func (k Key) String() string {
 	return k.Kind.Name + " " + strings.TrimPrefix(k.Namespace+"/"+k.Name, "/")

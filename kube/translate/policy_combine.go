@@ -3,6 +3,8 @@ package translate
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 
@@ -23,6 +25,33 @@ var combiners = map[string]func(t *translation, a, b []byte) ([]byte, error){
 	"allow":      bothRules,
 	"authorizer": oneAuthorizer,
 	"ip":         bothAddressLists,
+}
+
+// combine combines two values of a key that has a combiner. The first may be absent.
+func (t *translation) combine(key string, a, b []byte) ([]byte, error) {
+	if a == nil || string(a) == string(b) {
+		return b, nil
+	}
+	return t.combined.get([3]string{key, string(a), string(b)}, func() ([]byte, error) {
+		return combiners[key](t, a, b)
+	})
+}
+
+// narrowed returns the route of base, for only the callers whom other admits, too.
+func (t *translation) narrowed(base, other settings) (checked, error) {
+	both := settings{}
+	maps.Copy(both, base)
+	for _, key := range conf.PolicyKeys {
+		if combiners[key] == nil || other[key] == nil {
+			continue
+		}
+		value, err := t.combine(key, base[key], other[key])
+		if err != nil {
+			return checked{}, fmt.Errorf("%s: %w", key, err)
+		}
+		both[key] = value
+	}
+	return t.check(both)
 }
 
 // stricterOf returns the combiner for values that begin with the least strict one.

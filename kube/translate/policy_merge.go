@@ -62,11 +62,13 @@ func (c chain) bytes() (bytes int64) {
 // effective is what the policies make of a rule.
 type effective struct {
 	route    conf.Route
+	settings settings                // from which it was read
 	enforced map[string]*routePolicy // the keys that overrides set
 	closed   error                   // why the rule must not be served; then route has no settings
 }
 
-// effectiveFor merges the policies of a rule at some targets. Policies that wait apply if they admit nobody new.
+// effectiveFor merges the policies of a rule at some targets. Of policies that wait, only the keys that keep callers
+// out apply, in addition to those of the store.
 func (t *translation) effectiveFor(name string, rule *object.Rule, targets []target) effective {
 	served := t.served.chain(targets)
 	e := t.merge(served, name, rule)
@@ -78,9 +80,16 @@ func (t *translation) effectiveFor(name string, rule *object.Rule, targets []tar
 		return e
 	}
 	next := t.merge(chain, "", rule)
-	if next.closed != nil || !e.route.KeepsOutMore(&next.route) {
+	if next.closed != nil {
 		return next
 	}
+	result, err := t.narrowed(e.settings, next.settings)
+	if err != nil {
+		plain, _ := t.check(nil)
+		return effective{route: plain.route, closed: fmt.Errorf("a change of its RoutePolicies waits: %w", err)}
+	}
+	result.route.Limit = e.route.Limit
+	e.route = result.route
 	return e
 }
 
@@ -135,6 +144,7 @@ func (t *translation) merge(c chain, name string, rule *object.Rule) effective {
 	}
 	m.report(c)
 	e.route = result.route
+	e.settings = m.settings
 	e.enforced = enforced
 	if l := e.route.Limit; enforced["limit"] != nil && enforced["cost"] == nil && l != nil && l.Cost == nil {
 		e.route.Limit = copyOf(l)
@@ -197,21 +207,19 @@ func (m *merger) addOverrides(t *translation, policies []*routePolicy) (map[stri
 func (m *merger) addOverride(t *translation, p *routePolicy, key string, value []byte, isEnforced bool) error {
 	before, other := m.settings[key], m.setBy[key]
 	result := value
-	combine := combiners[key]
+	combines := combiners[key] != nil
 	switch {
 	case before == nil || string(before) == string(value):
-	case combine != nil:
+	case combines:
 		var err error
-		result, err = t.combined.get([3]string{key, string(before), string(value)}, func() ([]byte, error) {
-			return combine(t, before, value)
-		})
+		result, err = t.combine(key, before, value)
 		if err != nil {
 			return err
 		}
 	case isEnforced:
 		result = before
 	}
-	isChoice := combine == nil || key == "auth" || key == "https_only" // otherwise both values apply
+	isChoice := !combines || key == "auth" || key == "https_only" // otherwise both values apply
 	if isChoice && string(result) != string(value) {
 		m.replaced[claim{p, key, true}] = other.key.String()
 		return nil
