@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
 	"path"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,4 +91,63 @@ func (m *apiServerMock) allRoutesHaveStatus() error {
 		}
 	}
 	return nil
+}
+
+// TestGatewayAPIMemory lets one namespace ask for far more than it may have, and reports the most memory that a gateway
+// with the chart's limit then needs.
+func TestGatewayAPIMemory(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "410MiB") // what sluice takes of 512 MiB
+	list := func(n int, format string) string {
+		var items []string
+		for i := range n {
+			items = append(items, strings.ReplaceAll(format, "#", strconv.Itoa(i)))
+		}
+		return "[" + strings.Join(items, ", ") + "]"
+	}
+	const shop = "{kind: Service, name: shop, port: 80}"
+	rule := func(matches int, path, more string) string {
+		return "rules: [{matches: " + list(matches, "{path: {"+path+"}}") + ", " + more + "}]"
+	}
+	backend := "backendRefs: [" + shop + "]"
+	headers := list(16, "{name: x-#, value: "+strings.Repeat("a", 200)+"}")
+	for name, c := range map[string]struct {
+		routes       int
+		spec, policy string
+	}{
+		"matches":     {300, rule(64, "value: /@/#", backend), ""},
+		"backends":    {30, rule(64, "value: /@/#", "backendRefs: "+list(16, shop)), ""},
+		"segments":    {30, "hostnames: " + list(16, "h#.test") + ", " + rule(8, "value: /@/#"+strings.Repeat("/a", 400), backend), ""},
+		"expressions": {30, rule(4, "type: RegularExpression, value: '/@/#"+strings.Repeat(".{1,999}", 4)+"'", backend), ""},
+		"classes":     {30, rule(4, `type: RegularExpression, value: '/@/#\pL{100}'`, backend), ""},
+		"filters":     {40, rule(64, "value: /@/#", backend+", filters: [{requestHeaderModifier: {set: "+headers+"}}]"), ""},
+		"rules":       {40, rule(64, "value: /@/#", backend), `allow: 'request.path.startsWith("/a")'`},
+		"networks":    {40, rule(64, "value: /@/#", backend), "ip: {deny: " + list(250, "10.#.0.1") + "}"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			api := startAPIServerMock(t)
+			api.apply(gatewayAPIObjects)
+			if c.policy != "" {
+				api.apply("routepolicies/all: {spec: {targetRefs: [{kind: Gateway, name: edge}], %s}}", c.policy)
+			}
+			for i := range c.routes {
+				api.apply("httproutes/z%d: {spec: {parentRefs: [{kind: Gateway, name: edge}], %s}}",
+					i, strings.ReplaceAll(c.spec, "@", strconv.Itoa(i)))
+			}
+			g, client := startOnMock(t, api, mockSettings(t, api))
+			testkit.Eventually(t, 5*time.Minute, api.allRoutesHaveStatus)
+			testkit.Await(t, "the refusal", hasTrouble(t, g, "objects of the namespace app are refused"))
+			api.apply(redirectRoute, "last") // a second snapshot beside the first
+			testkit.Eventually(t, 5*time.Minute, api.allRoutesHaveStatus)
+			client.Get("/unknown").Want(404)
+			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", g.PID()))
+			if err != nil {
+				t.Fatal(err)
+			}
+			peakKiB, _ := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
+			t.Logf("at most %d MiB resident", peakKiB>>10)
+			if peakKiB > 512<<10 {
+				t.Error("that is more than the chart's limit")
+			}
+		})
+	}
 }

@@ -33,6 +33,8 @@ type apiServerMock struct {
 	events  []mockEvent               // the resourceVersion of each is its index plus one
 	changed chan struct{}             // closed and replaced at each change
 	away    bool
+	stuck   string // the resource whose watch delivers nothing
+	refused string // the resource whose lists and watches get 429
 }
 
 type mockEvent struct {
@@ -98,6 +100,25 @@ func (m *apiServerMock) setAway(away bool) {
 	m.wakeLocked()
 }
 
+// disturb makes the watch of one resource silent, and refuses the lists and watches of another; "" is none.
+func (m *apiServerMock) disturb(stuck, refused string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.stuck, m.refused = stuck, refused
+	m.wakeLocked()
+}
+
+// remove deletes objects by resource/name.
+func (m *apiServerMock) remove(names ...string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, name := range names {
+		m.putLocked(name, maps.Clone(m.objects[name]), 0)
+		m.events[len(m.events)-1].Type = "DELETED"
+		delete(m.objects, name)
+	}
+}
+
 // text returns the first object whose resource/name has a prefix, as JSON.
 func (m *apiServerMock) text(prefix string) string {
 	m.mu.Lock()
@@ -125,10 +146,14 @@ func (m *apiServerMock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case r.Header.Get("Authorization") != "Bearer secret":
 		w.WriteHeader(http.StatusUnauthorized)
+	case last == m.refused:
+		w.WriteHeader(http.StatusTooManyRequests)
 	case last == "listenersets": // as without the CustomResourceDefinition
 		w.WriteHeader(http.StatusNotFound)
 	case strings.HasPrefix(name, "leases/"): // nobody holds it
 		io.WriteString(w, "{}")
+	case isStatus && m.objects[name] == nil:
+		w.WriteHeader(http.StatusNotFound)
 	case isStatus:
 		o := maps.Clone(m.objects[name])
 		meta := o["metadata"].(map[string]any)
@@ -156,8 +181,8 @@ func (m *apiServerMock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (m *apiServerMock) watchLocked(w http.ResponseWriter, r *http.Request, resource string) {
 	next, _ := strconv.Atoi(r.FormValue("resourceVersion"))
-	for !m.away && r.Context().Err() == nil {
-		for ; next < len(m.events); next++ {
+	for !m.away && m.refused != resource && r.Context().Err() == nil {
+		for ; m.stuck != resource && next < len(m.events); next++ {
 			if m.events[next].resource == resource {
 				json.NewEncoder(w).Encode(m.events[next])
 			}

@@ -190,3 +190,21 @@ func TestGatewayAPI(t *testing.T) {
 	usePod("fourth")
 	awaitPod("fourth")
 }
+
+func TestGatewayAPILogInPathsBelongToTheHostsOfTheirRules(t *testing.T) {
+	t.Parallel()
+	api := startAPIServerMock(t)
+	api.apply(`
+gatewayclasses/sluice: {spec: {controllerName: sluice.dev/gateway-controller}}
+gateways/edge: {spec: {gatewayClassName: sluice, listeners: [
+  {name: teams, port: 80, protocol: HTTP, hostname: "*.teams.test"}, {name: other, port: 80, protocol: HTTP}]}}
+httproutes/portal: {spec: {parentRefs: [{kind: Gateway, name: edge, sectionName: teams}], rules: [{}]}}
+routepolicies/portal: {spec: {targetRefs: [{kind: HTTPRoute, name: portal}], auth: required}}
+httproutes/own: {spec: {parentRefs: [{kind: Gateway, name: edge}], hostnames: [own.teams.test],
+  rules: [{filters: [{requestRedirect: {hostname: example.com}}]}]}}`)
+	g, client := startOnMock(t, api, mockSettings(t, api))
+	for host, want := range map[string]int{"portal.teams.test": 200, "own.teams.test": 302, "other.test": 404} {
+		client.Get("/oauth2/logged-out", testkit.Header("Host", host)).Want(want)
+	}
+	g.Client(t).Get("/oauth2/logged-out", testkit.Header("Host", "portal.teams.test")).Want(404)
+}
