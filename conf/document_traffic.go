@@ -236,9 +236,12 @@ type Retry struct {
 
 // Health is an active health check.
 type Health struct {
-	// Path that returns 2xx or 3xx when the upstream is healthy.
+	// Path that returns 2xx or 3xx when the upstream is healthy. A gRPC server is asked by its standard health service.
 	// Reason for the default: the usual path.
 	Path string `yaml:"path" default:"/health"`
+
+	// The service whose status a gRPC server is asked for, such as shop.Cart. Absent: the server as a whole.
+	GRPCService string `yaml:"grpc_service"`
 
 	// Time between checks.
 	// Reason for the default: an outage is noticed within ten seconds.

@@ -14,6 +14,7 @@ func (v *validator) services() {
 		v.balance(path, &s)
 		v.timeouts(path, &s)
 		v.health(path+".health", s.Health)
+		v.grpcHealth(path, &s)
 		v.breaker(path, &s)
 		if s.Host != "" && !validHostHeader(s.Host) {
 			v.invalid(path+".host", s.Host, "is not a host",
@@ -157,6 +158,26 @@ func (v *validator) health(path string, h *Health) {
 	if h.Timeout > h.Interval && h.Interval > 0 {
 		v.warnf(v.eitherGiven(path+".timeout", path+".interval"), "write a shorter timeout or a longer interval",
 			"a check may take %v, but the next begins after %v", h.Timeout, h.Interval)
+	}
+}
+
+// grpcHealth checks a service whose health check asks for gRPC's health service.
+func (v *validator) grpcHealth(path string, s *Service) {
+	h := s.Health
+	if h == nil || !h.IsGRPC() {
+		return
+	}
+	const maxName = 1024
+	if len(h.GRPCService) > maxName || !printable(h.GRPCService, " ") {
+		v.invalid(path+".health.grpc_service", h.GRPCService, "is not the name of a gRPC service",
+			"write up to 1024 characters without spaces, such as shop.Cart")
+	}
+	if at := path + ".health.path"; v.given(at) && h.Path != GRPCHealthService+"Check" {
+		v.warnf(at, "write "+GRPCHealthService+"Check", "a health check of gRPC calls no other method")
+	}
+	plain := slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return strings.HasPrefix(u.URL, "http://") })
+	if plain && s.Protocol != "h2c" && !v.broken(path+".protocol") {
+		v.warnf(path+".health", "add protocol: h2c to the service", "a health check of gRPC needs HTTP/2")
 	}
 }
 
