@@ -65,13 +65,26 @@ func gcd(a, b int) int {
 func (t *table) pick(b balance, g *group, hash uint64, tried *Tried) *Endpoint {
 	switch b {
 	case roundRobin:
-		return t.turn(g.next.Add(1), tried).Endpoint
+		return t.turn(g.nextTurn(tried), tried).Endpoint
 	case twoChoices:
 		return lighter(t.turn(rand.Uint32(), tried), t.turn(rand.Uint32(), tried)).Endpoint
 	case hashed:
 		return t.rendezvous(hash, tried)
 	}
+	// With little traffic all members are idle, and their turns decide.
+	if m := t.turn(g.nextTurn(tried), tried); m.inflight() == 0 {
+		return m.Endpoint
+	}
 	return t.least(tried)
+}
+
+// nextTurn returns the turn of a request. A retry uses up none: of two members, the one that fails would otherwise get
+// every first try.
+func (g *group) nextTurn(tried *Tried) uint32 {
+	if tried != nil && tried.n > 0 {
+		return rand.Uint32()
+	}
+	return g.next.Add(1)
 }
 
 // turn returns the member of turn n, or the next one that was not tried.
@@ -88,33 +101,35 @@ func (t *table) turn(n uint32, tried *Tried) *member {
 	}
 }
 
-// lighter returns the member with fewer exchanges in flight relative to its weight.
+// lighter returns the member with fewer exchanges in flight relative to its weight, and a if they are equal.
 func lighter(a, b *member) *member {
-	if a != b && (b.inflight()+1)*a.weight < (a.inflight()+1)*b.weight {
+	if a != b && b.inflight()*a.weight < a.inflight()*b.weight {
 		return b
 	}
 	return a
 }
 
-// least returns the member with the fewest exchanges in flight relative to its weight. It starts at a random
-// member, so that equal ones are chosen equally often. It does not see what other cores pick at the same time.
+// least returns the member with the fewest exchanges in flight relative to its weight. Among equal ones it draws by
+// their weights. It does not see what other cores pick at the same time.
 func (t *table) least(tried *Tried) *Endpoint {
 	var best member
 	bestLoad := 0
-	n := len(t.members)
-	first := int(rand.Uint32N(uint32(n)))
-	for i := range n {
-		at := first + i
-		if at >= n {
-			at -= n
-		}
-		m := t.members[at]
+	equalWeight := 0 // the sum over the members that are as good as best
+	for _, m := range t.members {
 		if tried.has(m.Endpoint) {
 			continue
 		}
-		load := m.inflight() + 1
-		if best.Endpoint == nil || load*best.weight < bestLoad*m.weight {
+		load := m.inflight()
+		excess := load*best.weight - bestLoad*m.weight
+		switch {
+		case best.Endpoint == nil || excess < 0:
 			best, bestLoad = m, load
+			equalWeight = m.weight
+		case excess == 0:
+			equalWeight += m.weight
+			if rand.IntN(equalWeight) < m.weight {
+				best, bestLoad = m, load
+			}
 		}
 	}
 	return best.Endpoint

@@ -51,6 +51,54 @@ func TestSharesFollowWeights(t *testing.T) {
 	}
 }
 
+func TestSharesFollowWeightsWithLittleTraffic(t *testing.T) {
+	for _, balance := range balanceWords {
+		for _, weights := range [][]int{{1, 3}, {10, 9}, {1, 1, 1}, {2, 1, 5}} {
+			for _, busy := range []bool{false, true} {
+				all := weights
+				if busy { // one more endpoint, which hangs
+					all = append([]int{4}, weights...)
+				}
+				s := compile(t, balance, all...)
+				idle := s.listed()[len(all)-len(weights):]
+				if busy {
+					s.listed()[0].load.Store(1)
+				}
+				count := make(map[*Endpoint]float64)
+				for range 20_000 {
+					count[s.Pick(rand.Uint64(), nil)]++
+				}
+				for i, m := range idle {
+					got := count[m.Endpoint] / (count[m.Endpoint] + count[idle[0].Endpoint])
+					want := float64(weights[i]) / float64(weights[i]+weights[0])
+					if math.Abs(got-want) > 0.05 {
+						t.Errorf("%s %v: endpoint %d has %.2f beside the first, want %.2f", balance, all, i, got, want)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestARetryUsesUpNoTurn(t *testing.T) {
+	for _, balance := range []string{"least_request", "round_robin"} {
+		s := compile(t, balance, 1, 1)
+		failing := s.listed()[0].Endpoint
+		firstTries := 0
+		for range 100 {
+			var tried Tried
+			if s.Pick(0, &tried) == failing {
+				firstTries++
+				tried.Add(failing)
+				s.Pick(0, &tried)
+			}
+		}
+		if firstTries != 50 {
+			t.Errorf("%s: the endpoint that fails got %d of 100 first tries, want 50", balance, firstTries)
+		}
+	}
+}
+
 func TestLeastRequestChoosesTheLeastLoaded(t *testing.T) {
 	s := compile(t, "least_request", 1, 1, 4)
 	s.listed()[0].load.Store(3)
