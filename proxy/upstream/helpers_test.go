@@ -172,13 +172,12 @@ func kindOf(err error) Kind {
 	return 0
 }
 
-// awaitIdle waits until e has no exchange in flight, and checks that every open connection is idle.
+// awaitIdle waits until e has no exchange in flight, and every open connection is idle.
 func awaitIdle(t testing.TB, e *Endpoint) {
 	t.Helper()
 	testkit.Await(t, "no exchange in flight", func() bool { return e.inflight() == 0 })
-	if open, idle := int(e.pool.open.Load()), e.pool.idle(); open != idle {
-		t.Errorf("%d connections are open, %d idle", open, idle)
-	}
+	// The ticker may have taken connections from the idle ones, and not closed them yet.
+	testkit.Await(t, "every open connection is idle", func() bool { return int(e.pool.open.Load()) == e.pool.idle() })
 }
 
 // trust returns an Options.TLS that trusts the certificate of s.
