@@ -5,6 +5,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/backoff"
+	"sluice/internal/wait"
 )
 
 // circuit says whether an endpoint gets requests.
@@ -24,17 +27,28 @@ type healthState struct {
 	permits     atomic.Int32  // how many more requests the trial admits
 	openings    atomic.Uint64
 	owner       atomic.Pointer[Service] // whose table is rebuilt on changes; nil: not in use
+	checkNow    wait.Signal             // requests an early health check
 
 	mu         sync.Mutex
 	healthy    bool // by the health checks; true before the first
 	responded  bool // the last check got an HTTP response, or there was no check
+	unchecked  bool // the next check is the first, and decides alone
+	joining    bool // until then it gets requests only if no other endpoint is available
 	good, bad  int  // consecutive checks
 	openUntil  time.Time
 	openFor    time.Duration // how long the circuit was last open
 	trialAfter uint64        // exchanges up to this number began before the trial
 	passed     int           // good responses during the trial
+	admittedAt time.Time     // when the trial last had a permit
+	overdue    int           // permits that it got since its last good response, because its requests take long
 	connectAt  time.Time
 	lastError  string
+}
+
+// init sets the state of an endpoint of which nothing is known.
+func (s *healthState) init() {
+	s.checkNow = wait.NewSignal()
+	s.resetChecks()
 }
 
 func (s *healthState) is(c circuit) bool { return circuit(s.circuit.Load()) == c }
@@ -44,6 +58,7 @@ type rank int
 
 const (
 	available rank = iota // healthy, not ejected, and accepts connections
+	joining               // the same, but its first health check has no result yet
 	reachable             // accepts connections, and has responded to its last health check
 	down
 )
@@ -54,10 +69,12 @@ func (s *healthState) rank() rank {
 	switch {
 	case s.unreachable.Load(), !s.healthy && !s.responded:
 		return down
-	case s.healthy && s.is(circuitClosed):
-		return available
+	case !s.healthy || !s.is(circuitClosed):
+		return reachable
+	case s.joining:
+		return joining
 	}
-	return reachable
+	return available
 }
 
 // responds reports whether the last health check got a response.
@@ -104,6 +121,8 @@ func (e *Endpoint) checkCircuit(now time.Time) {
 		if e.closeWithoutTrial(now) {
 			e.readmit(owner)
 		}
+	case e.state.is(circuitHalfOpen):
+		e.state.widenTrial(now, owner.table.Load().allOpen)
 	case e.beginTrial(now, owner.table.Load().allOpen):
 		owner.rebuild()
 	}
@@ -134,9 +153,37 @@ func (e *Endpoint) beginTrial(now time.Time, allOpen bool) bool {
 	s.openUntil = now // may be earlier than planned, after a successful health check
 	s.trialAfter = e.load.Load() >> loadBits
 	s.passed = 0
+	s.admittedAt = now
+	s.overdue = 0
 	s.permits.Store(1)
 	s.circuit.Store(uint32(circuitHalfOpen))
 	return true
+}
+
+// How long a trial waits for the responses to its requests before it admits another one. The time doubles with each,
+// so that an endpoint that hangs gets few. While all circuits are open, every request that is not admitted fails.
+var (
+	trialWait        = backoff.Exponential{Min: time.Second, Max: time.Minute}
+	trialWaitAllOpen = backoff.Exponential{Min: 100 * time.Millisecond, Max: time.Second}
+)
+
+// widenTrial admits another request to a trial whose requests take long, as long polls and uploads do.
+func (s *healthState) widenTrial(now time.Time, allOpen bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.is(circuitHalfOpen) || s.permits.Load() > 0 {
+		s.admittedAt = now
+		return
+	}
+	waits := trialWait
+	if allOpen {
+		waits = trialWaitAllOpen
+	}
+	if now.Sub(s.admittedAt) >= waits.After(s.overdue+1) {
+		s.admittedAt = now
+		s.overdue++
+		s.permits.Add(1)
+	}
 }
 
 // closeCircuit closes the circuit and forgets the failures that opened it. e.state.mu is held.
@@ -159,7 +206,8 @@ func (e *Endpoint) readmit(owner *Service) {
 // waits until the registry has connected to it, and an unhealthy one for its checks, unless the circuits of all
 // endpoints are open. s.mu is held.
 func (s *healthState) trialDue(now time.Time, allOpen bool) bool {
-	return !now.Before(s.openUntil) && !s.unreachable.Load() && (s.healthy || allOpen)
+	ready := s.healthy && !s.joining
+	return !now.Before(s.openUntil) && !s.unreachable.Load() && (ready || allOpen)
 }
 
 // hasten shortens the time that a circuit is still open to at most the given one, and returns its end.
@@ -210,6 +258,7 @@ func (e *Endpoint) noteTrial(number uint64, v verdict) {
 	}
 	if v == verdictGood {
 		s.passed++
+		s.overdue = 0
 	}
 	failed := v == verdictFailed || v == verdictFaulty
 	passed := s.passed >= owner.breaker.errors

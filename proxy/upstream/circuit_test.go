@@ -221,20 +221,107 @@ func TestATrialAdmitsFewRequests(t *testing.T) {
 	})
 }
 
-func TestClientsThatGiveUpRevealAHangingEndpoint(t *testing.T) {
-	simulated(t, withBreaker, 2, func(t *testing.T, s *simulation) {
-		s.run(20, 3*time.Second)
-		for range 6 {
-			var in Response
-			in.open(s.listed()[0].Endpoint)
-			s.run(20, time.Second)
-			in.e.noteFailure(in.number, &Error{Kind: Canceled, abandoned: true})
-			in.countDone()
-			if s.states() == "eh" {
-				return
+func TestClientsThatLeaveOpenNoCircuit(t *testing.T) {
+	for _, endpoints := range []int{1, 2} {
+		simulated(t, withBreaker, endpoints, func(t *testing.T, s *simulation) {
+			s.run(20, 3*time.Second)
+			time.Sleep(11 * time.Second)
+			for range 20 {
+				in := &Response{}
+				in.open(s.listed()[0].Endpoint)
+				ctx, leave := context.WithCancel(t.Context())
+				in.watchdog.abort = func() {}
+				in.watchdog.begin(ctx, get("/poll"), awaiting)
+				in.e.watchdogs.add(&in.watchdog)
+				time.Sleep(3 * time.Second)
+				leave()
+				cause, why := in.http2End()
+				in.judgeFailure(failure(nil, cause, why, false))
+				in.countDone()
+			}
+			if got := s.states(); got != "hh"[:endpoints] {
+				t.Errorf("states %s, want all healthy", got)
+			}
+		})
+	}
+}
+
+// gaveUp is a client whose deadline has passed, or has not.
+type gaveUp bool
+
+func (g gaveUp) GaveUp() bool { return bool(g) }
+
+func TestWhatAClientCausesIsNoFailure(t *testing.T) {
+	for name, c := range map[string]struct {
+		state    exchangeState
+		sending  bool // the exchange waits for the client's body
+		waits    time.Duration
+		client   gaveUp
+		status   int // 0: reset
+		failures uint64
+	}{
+		"reset":                             {state: awaiting, waits: 5 * time.Second, failures: 1},
+		"reset after the deadline":          {state: awaiting, client: true},
+		"504":                               {state: awaiting, status: 504, failures: 1},
+		"504 after the deadline":            {state: awaiting, client: true, status: 504},
+		"reset of an upload that flows":     {state: sending, sending: true, waits: patience / 2, failures: 1},
+		"reset of an upload that stalls":    {state: sending, sending: true, waits: 2 * patience},
+		"reset of an upload that is unread": {state: sending, waits: 2 * patience, failures: 1},
+		"reset of a download that stalls":   {state: delivering, waits: 2 * patience},
+		"reset of a silent response":        {state: receiving, waits: 2 * patience, failures: 1},
+	} {
+		simulated(t, withBreaker, 1, func(t *testing.T, s *simulation) {
+			e := s.Pick(0, nil)
+			in := &Response{client: c.client}
+			in.open(e)
+			in.watchdog.begin(t.Context(), get("/"), c.state)
+			in.watchdog.client.Store(c.sending)
+			e.watchdogs.add(&in.watchdog)
+			time.Sleep(c.waits)
+			in.http2End()
+			if c.status == 0 {
+				in.judgeFailure(&Error{Kind: Reset})
+			} else {
+				in.Status = c.status
+				in.judgeStatus()
+			}
+			if got := e.failures.Load(); got != c.failures {
+				t.Errorf("%s: %d failures, want %d", name, got, c.failures)
+			}
+		})
+	}
+}
+
+func TestALongRequestHoldsNoTrialUp(t *testing.T) {
+	simulated(t, withBreaker, 1, func(t *testing.T, s *simulation) {
+		s.status[0] = always(503)
+		s.run(100, 12*time.Second)
+		s.status[0] = always(200)
+		time.Sleep(10 * time.Second)
+		var poll Response
+		poll.open(s.Pick(0, nil))
+		time.Sleep(200 * time.Millisecond)
+		if r := s.run(100, time.Second); r.good != r.requests || s.states() != "h" {
+			t.Errorf("%+v and state %s beside a long poll, want only good responses and h", r, s.states())
+		}
+	})
+}
+
+func TestATrialSendsFewRequestsToAnEndpointThatHangs(t *testing.T) {
+	simulated(t, withEject, 2, func(t *testing.T, s *simulation) {
+		s.status[0] = always(503)
+		s.run(100, time.Second)
+		time.Sleep(10 * time.Second)
+		admitted := 0
+		for range 6000 {
+			time.Sleep(10 * time.Millisecond)
+			if s.Pick(0, nil) == s.listed()[0].Endpoint {
+				admitted++
 			}
 		}
-		t.Errorf("states %s", s.states())
+		if admitted != 6 {
+			t.Errorf("%d requests in a minute, want those after 0, 1, 3, 7, 15 and 31 s", admitted)
+		}
 	})
 }
 
@@ -274,7 +361,7 @@ func TestAClientThatGivesUpLeavesTheTrialToAnother(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		var in Response
 		in.open(s.Pick(0, nil))
-		in.e.noteFailure(in.number, &Error{Kind: Canceled, abandoned: true})
+		in.e.noteFailure(in.number, &Error{Kind: Canceled})
 		in.countDone()
 		s.status[0] = always(200)
 		s.run(100, time.Second)

@@ -48,8 +48,8 @@
 //     that may be about to close.
 //  5. After Do has failed or Close has returned, nothing accesses the Request, its body, its header or its
 //     context. They can be pooled.
-//  6. Only an endpoint's own failures count against it: not clients that send slowly, and not a full pool. A
-//     client that disconnects counts only for outlier detection, and only after a silence of the endpoint.
+//  6. Only an endpoint's own failures count against it: not a full pool, and nothing that a client causes by
+//     leaving, by being slow or by a deadline of its own.
 //  7. Outlier detection opens the last circuit only when there was no good response for a whole window. A breaker
 //     without it opens no more than its configured share, unless a backup takes over.
 //  8. An endpoint never has more than max_connections, tunnels included. Health checks use connections of their
@@ -60,8 +60,8 @@
 //
 // Registry, Service, Endpoint and Budget are safe for concurrent use. A Request and a Response belong to one
 // goroutine. Idle connections are in shards, by the number of cores, and Pick reads immutable data. A request
-// shares with other cores only the endpoint's counter of exchanges (two additions) and, for round_robin, the
-// turn. Lock order: Registry.mu, Service.mu, state.mu; pool.waitMu before a shard's.
+// shares with other cores only the endpoint's counter of exchanges (two additions) and, for round_robin and
+// least_request, the turn. Lock order: Registry.mu, Service.mu, state.mu; pool.waitMu before a shard's.
 //
 // # Failure
 //

@@ -106,7 +106,7 @@ func newEndpoint(r *Registry, id identity) (*Endpoint, error) {
 	}
 	e.seed = xxhash.Sum64String(id.url)
 	e.pool = newPool(&r.clock, r.opts.IdleTimeout)
-	e.state.healthy, e.state.responded = true, true
+	e.state.init()
 	if e.secure {
 		config := &tls.Config{ServerName: id.tls.ServerName, MinVersion: tls.VersionTLS12}
 		if r.opts.TLS != nil {
@@ -133,12 +133,13 @@ func (e *Endpoint) hostOf(out *Request) string { return cmp.Or(out.Host, e.host)
 // turns out to be closed is replaced without an error, as long as that is safe.
 //
 // A body of up to 32 KiB with a known length is read first, so that another Do with the same Request can send
-// it again.
+// it again. So can a body that is a [Rewinder].
 func (e *Endpoint) Do(ctx context.Context, out *Request, in *Response) error {
 	in.open(e)
+	in.client = out.Client
 	if f := in.do(ctx, out); f != nil {
-		f.BodyRead = out.bodyRead
-		e.noteFailure(in.number, f)
+		f.BodyRead = out.bodyRead && !out.canRewind()
+		in.judgeFailure(f)
 		in.countDone()
 		clear(in.Header)
 		in.e, in.err = nil, f
@@ -151,7 +152,7 @@ func (in *Response) do(ctx context.Context, out *Request) *Error {
 	if ctx.Err() != nil {
 		return &Error{Kind: Canceled, Cause: context.Cause(ctx)}
 	}
-	if out.bodyRead {
+	if out.bodyRead && !out.rewind() {
 		return &Error{Kind: ClientBody, Cause: errBodyGone}
 	}
 	out.logsIn = out.LogsIn()

@@ -38,8 +38,6 @@ const (
 	// Invalid: the request cannot be written as HTTP/1.1: a line break in a value, a
 	// space in the target, CONNECT. Nothing was sent. 400.
 	Invalid
-	// abandoned is Canceled after the upstream has been silent for long. Errors do not have it.
-	abandoned
 )
 
 var kindWords = [...]string{
@@ -76,8 +74,6 @@ type Error struct {
 	// cannot be sent again.
 	BodyRead bool
 	Cause    error // may be nil
-
-	abandoned bool // with Canceled: the client has waited for long
 }
 
 // Error names the kind and the cause.

@@ -57,12 +57,16 @@ func (in *Response) doHTTP1(ctx context.Context, out *Request) *Error {
 		if f.Cause != errIdleClosed {
 			sent++
 		}
-		if !again || out.bodyRead || sent == maxSends {
+		if !again || sent == maxSends {
+			return f
+		}
+		if out.bodyRead && !out.canRewind() {
 			return f
 		}
 		if f.Sent && !in.e.maySendAgain() {
 			return f
 		}
+		out.rewind()
 	}
 }
 
@@ -202,9 +206,7 @@ func (in *Response) accept(c *conn, out *Request) {
 			m.Header["Upgrade"] = offered
 		}
 	}
-	if !in.probe {
-		in.e.noteStatus(in.number, m.Status)
-	}
+	in.judgeStatus()
 	in.accepted = in.up != nil && in.up.begun.Load() && in.acceptsRest(out)
 	switch arrived := int64(len(in.r.Buffered())); {
 	case in.Uploading():

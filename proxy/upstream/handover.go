@@ -21,6 +21,8 @@ type healthRecord struct {
 	Address      string        `json:"address,omitempty"` // an address of the URL's host; "": the URL as a whole
 	Healthy      bool          `json:"healthy"`
 	Responded    bool          `json:"answered"`
+	Unchecked    bool          `json:"unchecked,omitempty"`
+	Joining      bool          `json:"joining,omitempty"`
 	Streak       uint32        `json:"streak,omitempty"`
 	EjectedUntil time.Time     `json:"ejected_until,omitzero"`
 	EjectedFor   time.Duration `json:"ejected_for,omitempty"` // nanoseconds
@@ -58,6 +60,7 @@ func (e *Endpoint) health() healthRecord {
 	defer s.mu.Unlock()
 	f := healthRecord{
 		Service: e.id.service, URL: e.url, Healthy: s.healthy, Responded: s.responded,
+		Unchecked: s.unchecked, Joining: s.joining,
 		Streak: uint32(e.streak.hard()), EjectedFor: s.openFor, LastError: s.lastError,
 	}
 	if e.named != nil {
@@ -95,11 +98,12 @@ func (r *Registry) Import(data []byte) error {
 	return nil
 }
 
-// restore gives a new endpoint the state, and the addresses of its name, that it had in the predecessor. r.mu
-// is held.
-func (r *Registry) restore(e *Endpoint) {
+// restore gives a new endpoint the state, and the addresses of its name, that it had in the predecessor, and
+// reports whether that had it. r.mu is held.
+func (r *Registry) restore(e *Endpoint) bool {
 	var list []*Endpoint
-	for _, f := range r.imported[[2]string{e.id.service, e.url}] {
+	records := r.imported[[2]string{e.id.service, e.url}]
+	for _, f := range records {
 		if f.Address == "" {
 			e.restoreHealth(f)
 		} else if a, err := netip.ParseAddr(f.Address); err == nil && e.name != "" {
@@ -111,6 +115,7 @@ func (r *Registry) restore(e *Endpoint) {
 	if list != nil {
 		e.addresses.Store(&list)
 	}
+	return len(records) > 0
 }
 
 // restoreHealth sets the health of e to that of f.
@@ -120,6 +125,7 @@ func (e *Endpoint) restoreHealth(f healthRecord) {
 	defer s.mu.Unlock()
 	s.healthy = f.Healthy
 	s.responded = f.Responded
+	s.unchecked, s.joining = f.Unchecked, f.Joining
 	s.lastError = f.LastError
 	e.streak.n.Store(uint64(f.Streak))
 	if !f.EjectedUntil.IsZero() {

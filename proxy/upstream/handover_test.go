@@ -26,7 +26,7 @@ func TestSuccessorKnowsUnhealthyEndpoints(t *testing.T) {
 	was := service(old)
 	was.listed()[1].addFailure(0, "broken")
 	was.listed()[1].addFailure(0, "broken")
-	was.listed()[2].noteCheck(*c.Health, 500, nil)
+	was.listed()[2].noteCheck(*c.Health, true, errStarting)
 
 	next := NewRegistry(Options{})
 	if err := next.Import(old.Export()); err != nil {

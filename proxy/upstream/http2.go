@@ -2,11 +2,9 @@ package upstream
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/textproto"
@@ -18,66 +16,12 @@ import (
 	"sluice/wire/h1"
 )
 
-// http2Client sends requests over HTTP/2. It has a transport of net/http, made when it is first needed, and its
-// connections. They are not in the pool, because each carries many exchanges.
+// http2Client sends requests over HTTP/2, by client connections of net/http. They are not in the pool, because each
+// carries many exchanges.
 type http2Client struct {
-	mu        sync.Mutex // guards the following
-	transport *http.Transport
-	conns     []*http2Conn
-	retired   bool
-}
-
-// transportFor returns the transport for e.
-func (h *http2Client) transportFor(e *Endpoint) *http.Transport {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.transport != nil {
-		return h.transport
-	}
-	protocols := new(http.Protocols)
-	h.transport = &http.Transport{
-		Protocols:              protocols,
-		DisableCompression:     true,
-		MaxResponseHeaderBytes: h1.DefaultHeadBytes,
-		IdleConnTimeout:        e.reg.opts.IdleTimeout,
-		ExpectContinueTimeout:  expectWait,
-		HTTP2: &http.HTTP2Config{
-			// This finds a dead connection even when nothing is being sent on it.
-			SendPingTimeout: 15 * time.Second,
-			PingTimeout:     5 * time.Second,
-		},
-	}
-	if e.secure {
-		protocols.SetHTTP2(true)
-		protocols.SetHTTP1(true) // in case the upstream no longer chooses HTTP/2
-		h.transport.DialTLSContext = e.dialHTTP2
-	} else {
-		protocols.SetUnencryptedHTTP2(true)
-		h.transport.DialContext = e.dialHTTP2
-	}
-	return h.transport
-}
-
-// connectTimeout is the key of the only context value in this package: the transport passes its dialers nothing
-// but a context.
-type connectTimeout struct{}
-
-// errDial marks a dialling error within an error of the transport.
-type errDial struct{ error }
-
-func (e errDial) Unwrap() error { return e.error }
-
-// dialHTTP2 makes a connection for the transport, within the timeouts of the exchange that needs it.
-func (e *Endpoint) dialHTTP2(ctx context.Context, _, _ string) (net.Conn, error) {
-	t, _ := ctx.Value(connectTimeout{}).(Timeouts)
-	nc, _, err := e.connect(ctx, t, true)
-	if err != nil {
-		return nil, errDial{err}
-	}
-	if secured, ok := nc.(*tls.Conn); ok && secured.ConnectionState().NegotiatedProtocol != "h2" {
-		e.alpn.Store(alpnUnknown)
-	}
-	return nc, nil
+	mu      sync.Mutex // guards the following
+	conns   []*http2Conn
+	retired bool
 }
 
 // retire closes idle connections now, and busy ones when they become idle.
@@ -105,6 +49,7 @@ func (h *http2Client) end(s *stream) {
 // stream is an exchange over HTTP/2.
 type stream struct {
 	cancel   context.CancelCauseFunc
+	timeouts Timeouts    // for a new connection
 	body     *streamBody // nil: the request has no body
 	large    bool        // the body is not buffered, and not gRPC's, whose servers read every stream
 	response *http.Response
@@ -123,18 +68,18 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	if err := out.bufferBody(ctx, in); err != nil {
 		return err
 	}
-	if out.bodyRead { // an earlier try over HTTP/1.1 has read it
+	if out.bodyRead && !out.rewind() { // an earlier try over HTTP/1.1 has read it
 		return &Error{Kind: ClientBody, Cause: errBodyGone}
 	}
 	if _, err := e.compose(nil, out); err != nil { // refuses what HTTP/1.1 cannot express
 		return &Error{Kind: Invalid, Cause: err}
 	}
-	s := new(stream)
+	s := &stream{timeouts: out.Timeouts}
 	if out.BodyLength != 0 {
 		s.body = newStreamBody(out, &in.watchdog)
 		s.large = out.isStreamed() && !out.isCall()
 	}
-	ctx, s.cancel = context.WithCancelCause(context.WithValue(ctx, connectTimeout{}, out.Timeouts))
+	ctx, s.cancel = context.WithCancelCause(ctx)
 	in.h2 = s
 	in.watchdog.abort = func() {
 		s.cancel(errAborted)
@@ -182,9 +127,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 		in.BodyLength, in.err = 0, io.EOF // the transport would miss the bytes that Content-Length describes
 	}
 	in.accepted = s.body != nil && !out.Expect && in.acceptsRest(out)
-	if !in.probe {
-		e.noteStatus(in.number, in.Status)
-	}
+	in.judgeStatus()
 	return nil
 }
 
@@ -272,6 +215,7 @@ func (in *Response) http2Failed(err error) *Error {
 func (in *Response) http2End() (Kind, error) {
 	in.e.watchdogs.remove(&in.watchdog)
 	in.watchdog.check(time.Now()) // the transport may notice the end of the context before the ticker does
+	in.heldUp = in.watchdog.heldUp.Load()
 	return in.watchdog.end()
 }
 
@@ -291,7 +235,7 @@ func (s *stream) read(in *Response, p []byte) (int, error) {
 		f := failure(err, cause, why, slow)
 		f.Sent, f.BodyRead = true, true
 		if f.Kind == Reset {
-			in.e.noteFailure(in.number, f)
+			in.judgeFailure(f)
 		}
 		in.err = f
 		err = f

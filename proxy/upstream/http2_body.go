@@ -5,7 +5,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"strings"
 	"sync"
 
 	"sluice/wire/h1"
@@ -63,9 +62,7 @@ func (r *Request) mayHaveTrailer() bool {
 }
 
 // isCall reports whether the request is a call of gRPC.
-func (r *Request) isCall() bool {
-	return strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
-}
+func (r *Request) isCall() bool { return isGRPC(r.Header) }
 
 // open returns a reader of the body from its beginning.
 func (b *streamBody) open() (io.ReadCloser, error) {

@@ -1,12 +1,18 @@
 package upstream
 
 import (
+	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
+
+	"sluice/wire/h1"
 )
 
 // errUnprocessed says that the upstream reported that it did not process a request, by GOAWAY or REFUSED_STREAM
@@ -84,7 +90,7 @@ func (h *http2Client) reserve(s *stream) *http2Conn {
 
 // connect returns a new connection with a reserved stream.
 func (h *http2Client) connect(e *Endpoint, r *http.Request, s *stream) (*http2Conn, error) {
-	made, err := h.transportFor(e).NewClientConn(r.Context(), r.URL.Scheme, e.addr)
+	made, err := e.dialHTTP2(r.Context(), s.timeouts)
 	if err != nil {
 		return nil, err
 	}
@@ -97,6 +103,49 @@ func (h *http2Client) connect(e *Endpoint, r *http.Request, s *stream) (*http2Co
 	defer h.mu.Unlock()
 	c.take(s)
 	h.conns = append(h.conns, c)
+	return c, nil
+}
+
+// errDial marks an error of making a connection.
+type errDial struct{ error }
+
+func (e errDial) Unwrap() error { return e.error }
+
+// A connection from which nothing has come for quietTime is tested, and closed if that gets no reply within replyTime.
+const (
+	quietTime = 15 * time.Second
+	replyTime = 5 * time.Second
+)
+
+// dialHTTP2 makes a client connection. Its transport gets it with TLS already in place, so that the frames pass a
+// pinglessConn.
+func (e *Endpoint) dialHTTP2(ctx context.Context, t Timeouts) (*http.ClientConn, error) {
+	nc, sock, err := e.connect(ctx, t, true)
+	if err != nil {
+		return nil, errDial{err}
+	}
+	protocols := new(http.Protocols)
+	if secured, ok := nc.(*tls.Conn); ok && secured.ConnectionState().NegotiatedProtocol != "h2" {
+		e.alpn.Store(alpnUnknown) // the upstream no longer chooses HTTP/2
+		protocols.SetHTTP1(true)
+	} else {
+		protocols.SetUnencryptedHTTP2(true)
+		nc = newPinglessConn(nc, sock)
+	}
+	transport := &http.Transport{
+		Protocols:              protocols,
+		DialContext:            func(context.Context, string, string) (net.Conn, error) { return nc, nil },
+		DisableCompression:     true,
+		MaxResponseHeaderBytes: h1.DefaultHeadBytes,
+		IdleConnTimeout:        e.reg.opts.IdleTimeout,
+		ExpectContinueTimeout:  expectWait,
+		HTTP2:                  &http.HTTP2Config{SendPingTimeout: quietTime, PingTimeout: replyTime},
+	}
+	c, err := transport.NewClientConn(ctx, "http", e.addr)
+	if err != nil {
+		sock.Close()
+		return nil, err
+	}
 	return c, nil
 }
 

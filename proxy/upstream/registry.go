@@ -95,10 +95,17 @@ func (r *Registry) endpoint(id identity) (*Endpoint, error) {
 		return e, nil
 	}
 	e, err := newEndpoint(r, id)
-	if err == nil {
-		r.restore(e)
+	if err != nil {
+		return nil, err
 	}
-	return e, err
+	// The endpoints with which a service begins do not wait for their checks: the first to pass would get all requests,
+	// those of the others' sticky sessions too.
+	known := r.restore(e)
+	newSinceUpgrade := r.imported != nil && !known
+	if r.byName[id.service] != nil || newSinceUpgrade {
+		e.state.join()
+	}
+	return e, nil
 }
 
 // Use activates services and replaces the previous ones. It starts the health checks of new endpoints. It

@@ -36,6 +36,21 @@ func (t *Timeouts) reach() time.Duration {
 	return t.Connect
 }
 
+// Client is the one for whom a request is sent. The goroutine of the exchange asks it after a failure.
+type Client interface {
+	// GaveUp reports whether the client has disconnected, or a deadline has passed that it gave the service. It must
+	// not block.
+	GaveUp() bool
+}
+
+// Rewinder is a body that keeps what was read of it, so that it can be sent again.
+type Rewinder interface {
+	// CanRewind reports whether all of the body is in memory. It may be called during a Read.
+	CanRewind() bool
+	// Rewind makes the next Read start at the beginning.
+	Rewind()
+}
+
 // Request is one request to an upstream. For another try, the same value is given to Do again. It must not be
 // changed during an exchange: from Do to its error, or to the end of Response.Close.
 type Request struct {
@@ -81,6 +96,9 @@ type Request struct {
 	Logins *Logins
 	Caller string
 
+	// Client, if not nil, tells which failures are not held against the endpoint.
+	Client Client
+
 	Timeouts Timeouts
 	// Deadline is when the response head must have arrived, over all tries; zero: none. The time that the
 	// client needs to send a small body is added to it. It does not apply to a larger body, which is sent only
@@ -95,6 +113,24 @@ type Request struct {
 
 // field returns the values of one of the client's fields.
 func (r *Request) field(name string) []string { return r.Layout.Values(r.Header, name) }
+
+// CanResend reports whether another try can send the whole body. It may be called during an exchange.
+func (r *Request) CanResend() bool { return !r.isStreamed() || r.canRewind() }
+
+func (r *Request) canRewind() bool {
+	body, ok := r.Body.(Rewinder)
+	return ok && body.CanRewind()
+}
+
+// rewind makes a body that was read unread, and reports whether it could.
+func (r *Request) rewind() bool {
+	if !r.canRewind() {
+		return false
+	}
+	r.Body.(Rewinder).Rewind()
+	r.bodyRead = false
+	return true
+}
 
 // Release frees the request's buffer and clears the request for another use. No further try may follow.
 func (r *Request) Release() {

@@ -103,8 +103,12 @@ func (r *Registry) resolved(e *Endpoint, addresses []netip.Addr) {
 			continue
 		}
 		x := e.at(a)
-		if old[0] == e { // the addresses start with the health of their name
-			x.restoreHealth(e.health())
+		if old[0] == e { // the addresses start with the health of their name, which may be that of only one of them
+			inherited := e.health()
+			inherited.Unchecked = true
+			x.restoreHealth(inherited)
+		} else {
+			x.state.join()
 		}
 		list = append(list, x)
 	}
@@ -147,7 +151,7 @@ func (e *Endpoint) at(a netip.Addr) *Endpoint {
 	}
 	x.seed = xxhash.Sum64String(x.url + " " + x.addr)
 	x.pool = newPool(&e.reg.clock, e.reg.opts.IdleTimeout)
-	x.state.healthy, x.state.responded = true, true
+	x.state.init()
 	x.alpn.Store(e.alpn.Load())
 	return x
 }

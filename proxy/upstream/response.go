@@ -40,6 +40,8 @@ type Response struct {
 	counted  bool      // e.load still includes this exchange
 	accepted bool      // the upstream may want the rest of the request after its response
 	probe    bool      // a health check, which does not affect the counts of exchanges
+	heldUp   bool      // as the watchdog said at its end
+	client   Client    // of the request; may be nil
 	watchdog watchdog  // for exchanges without a conn
 	err      error     // sticky: what Read returns from now on
 
@@ -64,6 +66,7 @@ func (in *Response) open(e *Endpoint) {
 	in.err = nil
 	in.counted = true
 	in.probe = false
+	in.heldUp = false
 	in.accepted = false
 	in.number = e.load.Add(loadBegin) >> loadBits
 }
@@ -102,6 +105,7 @@ func (in *Response) Close() error {
 	}
 	in.countDone()
 	in.e, in.accepted = nil, false
+	in.client = nil
 	if in.err == nil {
 		in.err = errClosed
 	}
@@ -130,6 +134,7 @@ func (in *Response) releaseConn(complete bool) (cause Kind, why error) {
 		complete = in.up.finish(grace) && complete
 		in.up = nil
 	}
+	in.heldUp = c.watchdog.heldUp.Load()
 	cause, why = c.watchdog.end()
 	if complete && cause == 0 {
 		c.pool.put(c)
@@ -226,14 +231,13 @@ func (in *Response) endBody(err error) error {
 		in.err = io.EOF
 		return io.EOF
 	}
-	e := in.e
 	slow := in.up != nil && in.c.watchdog.client.Load()
 	cause, why := in.releaseConn(false)
 	f := failure(err, cause, why, slow)
 	in.countDone()
 	f.Sent, f.BodyRead = true, true
 	if f.Kind == Reset || f.Kind == Malformed {
-		e.noteFailure(in.number, f)
+		in.judgeFailure(f)
 	}
 	in.err = f
 	return f
@@ -250,8 +254,8 @@ func (in *Response) canReuseConn() bool {
 // waiting for the client.
 func failure(err error, cause Kind, why error, slow bool) *Error {
 	switch {
-	case cause == Canceled, cause == abandoned:
-		return &Error{Kind: Canceled, Cause: why, abandoned: cause == abandoned}
+	case cause == Canceled:
+		return &Error{Kind: Canceled, Cause: why}
 	case slow && (cause == Timeout || cause == IdleTimeout):
 		return &Error{Kind: ClientBody, Cause: errClientSlow}
 	case cause != 0:

@@ -45,7 +45,7 @@ type member struct {
 // group is what services of the same name share across reloads.
 type group struct {
 	budget Budget
-	next   atomic.Uint32 // turn of round_robin
+	next   atomic.Uint32 // turn of round_robin and least_request
 }
 
 // table is what Pick chooses from. It is rebuilt whenever an endpoint comes, goes or changes its state.
@@ -116,7 +116,8 @@ func (s *Service) endpoints() []member {
 // Endpoints with a half-open circuit get trial requests. With outlier detection, only those with a closed circuit are
 // members, so the service fails fast when all are open. The following is about these, or else about all.
 //
-// An endpoint is available when it is healthy, not ejected and accepts connections. When none is, the table has
+// An endpoint is available when it is healthy, not ejected and accepts connections. One that joins the service is
+// so only after its first health check, unless there is no other. When none is available, the table has
 // those that responded to their last health check: an ejected one may work again, and an unexpected HTTP status is
 // more often a wrong path than a service that is down. When there are none of those either, the table has all
 // endpoints, so that one that has just recovered need not wait for its next check. (Envoy's panic threshold,
@@ -149,6 +150,9 @@ func (s *Service) rebuild() {
 		ranked[r] = append(ranked[r], m)
 	}
 	t.members = ranked[available]
+	if len(t.members) == 0 {
+		t.members = ranked[joining]
+	}
 	if len(t.members) == 0 {
 		t.members = ranked[reachable]
 		t.panic = true

@@ -39,11 +39,19 @@ func (e *Endpoint) noteConnected() {
 	if was && s.is(circuitOpen) && owner.hasBreaker() {
 		s.openUntil = time.Time{} // it may work again, so its trial begins now
 	}
-	s.mu.Unlock()
-	if was && owner != nil {
-		e.log().Info("upstream accepts connections again")
-		owner.rebuild()
+	checked := owner != nil && owner.health != nil
+	if was && checked && s.healthy { // a process that has restarted listens before it is ready
+		s.unchecked, s.joining = true, true
 	}
+	s.mu.Unlock()
+	if !was || owner == nil {
+		return
+	}
+	e.log().Info("upstream accepts connections again")
+	if checked {
+		s.checkNow.Send()
+	}
+	owner.rebuild()
 }
 
 // connectDue reports whether it is time to connect again, and postpones the next time.

@@ -30,10 +30,15 @@ func (r *Request) isStreamed() bool {
 	return r.BodyLength != 0 && r.buffered == nil
 }
 
+// BuffersBody reports whether Do reads the whole body before it sends anything.
+func (r *Request) BuffersBody() bool {
+	small := r.BodyLength > 0 && r.BodyLength <= maxBufferedBody
+	return r.Body != nil && small && !r.Expect && !r.mayHaveTrailer()
+}
+
 // bufferBody reads a small body into a buffer, unless an earlier try did.
 func (r *Request) bufferBody(ctx context.Context, in *Response) *Error {
-	if r.buffered != nil || r.Body == nil || r.BodyLength <= 0 || r.BodyLength > maxBufferedBody || r.Expect ||
-		r.mayHaveTrailer() {
+	if r.buffered != nil || !r.BuffersBody() {
 		return nil
 	}
 	if r.Interrupt != nil {

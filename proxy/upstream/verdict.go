@@ -15,6 +15,30 @@ const (
 	verdictNone           // for example, the client has gone
 )
 
+// judgeStatus records the status of the response, unless it is an error for a client that has given up.
+func (in *Response) judgeStatus() {
+	switch {
+	case in.probe:
+	case in.Status >= 500 && in.clientGaveUp():
+		in.e.noteNothing(in.number)
+	default:
+		in.e.noteStatus(in.number, in.Status)
+	}
+}
+
+// judgeFailure records a failed exchange, unless the upstream has broken it off because of the client.
+func (in *Response) judgeFailure(f *Error) {
+	switch {
+	case in.probe:
+	case f.Kind == Reset && (in.heldUp || in.clientGaveUp()):
+		in.e.noteNothing(in.number)
+	default:
+		in.e.noteFailure(in.number, f)
+	}
+}
+
+func (in *Response) clientGaveUp() bool { return in.client != nil && in.client.GaveUp() }
+
 // noteStatus records the status of a response. 502, 503 and 504 are failures, because proxies and servers send
 // them when they cannot do their work. number is that of the exchange.
 func (e *Endpoint) noteStatus(number uint64, status int) {
@@ -35,20 +59,21 @@ func (e *Endpoint) noteStatus(number uint64, status int) {
 
 // noteFailure records a failed exchange.
 func (e *Endpoint) noteFailure(number uint64, f *Error) {
-	switch {
-	case f.Kind.upstreamFault():
-		e.addFailure(number, f.Error())
-		if f.Kind == Connect || f.Kind == ConnectTimeout {
-			e.noteUnreachable()
-		}
-	case f.abandoned && e.state.owner.Load().detectsOutliers():
-		e.faults.Add(1)
-		e.addBad(number, "the client gave up waiting", oneFailure, verdictFailed)
-	default:
-		e.unjudged.Add(1)
-		if !e.state.is(circuitClosed) {
-			e.noteTrial(number, verdictNone)
-		}
+	if !f.Kind.upstreamFault() {
+		e.noteNothing(number)
+		return
+	}
+	e.addFailure(number, f.Error())
+	if f.Kind == Connect || f.Kind == ConnectTimeout {
+		e.noteUnreachable()
+	}
+}
+
+// noteNothing records an exchange that says nothing about the endpoint.
+func (e *Endpoint) noteNothing(number uint64) {
+	e.unjudged.Add(1)
+	if !e.state.is(circuitClosed) {
+		e.noteTrial(number, verdictNone)
 	}
 }
 

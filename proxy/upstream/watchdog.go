@@ -22,8 +22,8 @@ const (
 	delivering                      // the client is reading a part of the response: no timeout applies
 )
 
-// patience is how long an upstream may be silent before a client that disconnects is one that gave up waiting. Many
-// clients wait for less than the gateway does, so an upstream that hangs may never reach a timeout.
+// patience is how long an exchange may wait for its client before the client is taken for the reason when the upstream
+// breaks the exchange off. Servers have timeouts for reading and writing, too.
 const patience = time.Second
 
 // watchdog enforces the timeouts and the context of one exchange. The exchange reads no clock, sets no deadline
@@ -38,6 +38,8 @@ type watchdog struct {
 	state         atomic.Uint32
 	// client says that the exchange is waiting for the client's body.
 	client atomic.Bool
+	// heldUp says that the exchange has waited for its client for longer than patience.
+	heldUp atomic.Bool
 
 	mu       sync.Mutex      // guards the following
 	ctx      context.Context // nil: no exchange
@@ -59,6 +61,9 @@ func (w *watchdog) begin(ctx context.Context, out *Request, p exchangeState) {
 	w.ctx = ctx
 	w.deadline = out.Deadline
 	w.cause = 0
+	if w.heldUp.Load() {
+		w.heldUp.Store(false)
+	}
 	if p == sending {
 		w.deadline = time.Time{} // the deadline applies only after the request has been sent
 	}
@@ -73,7 +78,7 @@ func (w *watchdog) begin(ctx context.Context, out *Request, p exchangeState) {
 func (w *watchdog) end() (cause Kind, why error) {
 	w.mu.Lock()
 	cause = w.cause
-	if (cause == Canceled || cause == abandoned) && w.ctx != nil {
+	if cause == Canceled && w.ctx != nil {
 		why = context.Cause(w.ctx)
 	}
 	w.ctx, w.cause = nil, 0
@@ -124,9 +129,11 @@ func (w *watchdog) check(now time.Time) {
 	idle := p == sending || p == receiving
 	blockedByUpstream := p == sending && !w.client.Load()
 	awaitsHeader := p == awaiting || blockedByUpstream
+	waitsForClient := p == delivering || (p == sending && !blockedByUpstream)
+	if waitsForClient && still >= patience {
+		w.heldUp.Store(true)
+	}
 	switch {
-	case w.ctx.Err() != nil && p == awaiting && still >= patience:
-		w.cause = abandoned
 	case w.ctx.Err() != nil:
 		w.cause = Canceled
 	case p == awaiting && !w.deadline.IsZero() && !now.Before(w.deadline):
