@@ -109,6 +109,8 @@ func (c *compiler) asRule(out *route, r *conf.Route) {
 		namespace: r.Rule.Namespace, chargesDomains: r.Rule.ChargesDomains, tenants: r.Tenants, tiers: r.Tiers,
 	}
 	out.tryTimeout = r.Rule.TryTimeout.Std()
+	// The Gateway API has no idle timeout. A backend that may take long to respond may be silent for as long afterwards.
+	out.idleTimeout = cmp.Or(out.tryTimeout, r.Timeout.Std())
 	if r.Rule.Retries {
 		out.retry.unbudgeted = true
 	}

@@ -133,9 +133,10 @@ type route struct {
 	mirrors  []*mirror
 	metrics  map[*service]*telemetry.RouteMetrics
 
-	rule       *ruleSettings // nil: a route of the file
-	backends   []backend     // of a rule with several; nil: none
-	tryTimeout time.Duration // of a rule, for each try; 0: none
+	rule        *ruleSettings // nil: a route of the file
+	backends    []backend     // of a rule with several; nil: none
+	tryTimeout  time.Duration // of a rule, for each try; 0: none
+	idleTimeout time.Duration // of a rule; it extends the service's
 }
 
 // service is one compiled service: its upstreams and the settings for requests to them.
