@@ -37,13 +37,20 @@ func parseCallTimeout(s string) time.Duration {
 // rpcStatus returns the status of a call that fails with an HTTP status. A service cancels a call whose time is up.
 // The client must not take that for a service that is down, and call again.
 func (req *request) rpcStatus(status int) rpcStatus {
-	if status >= http.StatusBadGateway {
-		if most := callTimeout(req.r.Header); most > 0 && time.Since(req.start) >= most {
-			return rpcStatus{"4", "deadline_exceeded"}
-		}
+	if status >= http.StatusBadGateway && req.callExpired() {
+		return rpcStatus{"4", "deadline_exceeded"}
 	}
 	return rpcStatusOf(status)
 }
+
+// callExpired reports whether the time is up that the client has given its call.
+func (req *request) callExpired() bool {
+	most := callTimeout(req.r.Header)
+	return most > 0 && time.Since(req.start) >= most
+}
+
+// GaveUp implements [upstream.Client].
+func (req *request) GaveUp() bool { return req.r.Context().Err() != nil || req.callExpired() }
 
 // failedCall returns the trailer for a gRPC call that its service broke off with err, and records the failure. It
 // returns nil if s is no such call, or if its client has gone.

@@ -18,6 +18,8 @@ func (g *Gateway) forward(req *request) {
 	svc.Budget().Count(req.start)
 	req.in.Header = req.w.Header()
 	req.in.On1xx = req.interimFunc
+	req.out.Client = req
+	req.keepBody()
 	req.setResponseTimeout()
 	login := req.findLogin()
 	for attempt := 1; ; attempt++ {
@@ -73,6 +75,7 @@ func (req *request) setResponseTimeout() {
 	if try := req.route.tryTimeout; try > 0 {
 		req.out.Timeouts.Header = min(try, most)
 	}
+	req.out.Timeouts.Idle = max(req.out.Timeouts.Idle, req.route.idleTimeout)
 	req.out.Deadline = req.start.Add(req.waitedForOthers() + req.queued + most)
 }
 

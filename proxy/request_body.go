@@ -11,6 +11,7 @@ import (
 
 	"sluice/proxy/body"
 	"sluice/proxy/transform"
+	"sluice/proxy/upstream"
 	"sluice/wire/header"
 )
 
@@ -55,7 +56,45 @@ func (req *request) setBody() *refusal {
 	out.Interrupt = req.interruptFunc
 	out.Completes = r.ProtoMajor == 1 // in HTTP/2, the client would not see the end of the response meanwhile
 	out.Expect = length != 0 && strings.EqualFold(header.Single(r.Header["Expect"]), "100-continue")
+	return req.awaitRepeatableBody()
+}
+
+// maxRepeatedBody is the size up to which the body of an idempotent request is kept for a retry. nginx accepts no
+// larger ones by default.
+const maxRepeatedBody = 1 << 20
+
+// keepsBody reports whether the request may be retried after its body was sent, and package upstream does not buffer
+// that itself.
+func (req *request) keepsBody() bool {
+	out := &req.out
+	if out.BodyLength == 0 || out.BodyLength > maxRepeatedBody || out.BuffersBody() {
+		return false
+	}
+	return upstream.Idempotent(out.Method) && req.retryRules().attempts > 1
+}
+
+// awaitRepeatableBody waits a moment for the end of a body that is kept. A service may fail before it has read the
+// body, and a retry is possible only when all of that has arrived.
+func (req *request) awaitRepeatableBody() *refusal {
+	if req.r.ContentLength <= 0 || req.out.Expect || !req.keepsBody() {
+		return nil
+	}
+	if _, err := req.body.ReadFor(measuringTime(req.r), maxRepeatedBody); err != nil {
+		return req.refuseBody(err)
+	}
 	return nil
+}
+
+// keepBody lets a retry send the body again. No stage may wrap the body afterwards.
+func (req *request) keepBody() {
+	if !req.keepsBody() {
+		return
+	}
+	length := req.out.BodyLength
+	if req.r.Header["Trailer"] != nil {
+		length = -1 // its last byte is not its end
+	}
+	req.out.Body = req.body.Replay(req.out.Body, length, maxRepeatedBody)
 }
 
 // Reserves implements [body.ReservedFields].
@@ -64,6 +103,9 @@ func (r *route) Reserves(name string) bool { return r.drop.Has(name) || r.decide
 // interruptBody interrupts a read of the request's body that waits for the client, because the exchange with the
 // upstream is over.
 func (req *request) interruptBody() {
+	if kept, _ := req.out.Body.(*body.Replay); kept.CanRewind() {
+		return // no read waits, and a retry may follow
+	}
 	// A server that does not support this waits for the client, within its own time-outs.
 	_ = http.NewResponseController(req.w).SetReadDeadline(time.Unix(1, 0))
 }

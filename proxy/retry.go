@@ -80,7 +80,7 @@ func (req *request) tryAgain(attempt int, err error) bool {
 			return true
 		}
 		sent = failure.Kind != upstream.Connect
-	} else if !upstream.Idempotent(req.out.Method) || req.out.BodyLength != 0 {
+	} else if !upstream.Idempotent(req.out.Method) || !req.out.CanResend() {
 		return false
 	}
 	if attempt >= rules.attempts || svc.AllOpen() {

@@ -1,0 +1,64 @@
+package proxy
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"sync/atomic"
+	"testing"
+)
+
+func TestAnIdempotentRequestIsRetriedWithItsBody(t *testing.T) {
+	unavailable := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }
+	for name, c := range map[string]struct {
+		method  string
+		size    int
+		unsized bool
+		header  []string
+		tries   int64
+	}{
+		"small":             {method: "PUT", size: 100, tries: 2},
+		"DELETE":            {method: "DELETE", size: 100, tries: 2},
+		"the largest":       {method: "PUT", size: 1 << 20, tries: 2},
+		"without a length":  {method: "PUT", size: 100_000, unsized: true, tries: 2},
+		"with Expect":       {method: "PUT", size: 100, header: []string{"Expect: 100-continue"}, tries: 2},
+		"too large":         {method: "PUT", size: 1<<20 + 1, tries: 1},
+		"too large at last": {method: "PUT", size: 4 << 20, unsized: true, tries: 1},
+		"POST":              {method: "POST", size: 100, tries: 1},
+	} {
+		for failure, fail := range map[string]http.HandlerFunc{"503": unavailable, "reset": hangUp} {
+			for _, protocol := range []string{"auto", "h2c"} {
+				t.Run(fmt.Sprint(name, ", ", failure, ", ", protocol), func(t *testing.T) {
+					content := make([]byte, c.size)
+					_, _ = rand.NewChaCha8([32]byte{}).Read(content) // never fails
+					var tries atomic.Int64
+					handler := func(w http.ResponseWriter, r *http.Request) {
+						if got, err := io.ReadAll(r.Body); !bytes.Equal(got, content) {
+							t.Errorf("the service got %d other bytes, %v", len(got), err)
+						}
+						if tries.Add(1) == 1 {
+							fail(w, r)
+						}
+					}
+					url, _ := counting(t, handler)
+					if protocol == "h2c" {
+						url = http2Server(t, handler)
+					}
+					const service = "{upstreams: [%q], protocol: %s, retry: {on: [reset, 503], backoff: 1ms}}"
+					g := forwardFixture(t, fmt.Sprintf(service, url, protocol))
+					g.earnRetries()
+					var body io.Reader = bytes.NewReader(content)
+					if c.unsized {
+						body = io.MultiReader(body)
+					}
+					a := g.do(c.method, "/x", body, c.header...)
+					if tries.Load() != c.tries || (a.StatusCode == http.StatusOK) != (c.tries == 2) {
+						t.Errorf("status %d after %d tries, want %d tries", a.StatusCode, tries.Load(), c.tries)
+					}
+				})
+			}
+		}
+	}
+}
