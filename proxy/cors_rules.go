@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"sluice/conf"
+	"sluice/wire/h1"
 )
 
 // cors is a compiled CORS policy (Fetch standard, §3.2 "CORS protocol").
@@ -75,17 +76,41 @@ func (c *cors) sharesCookiesWith(origin string) bool {
 }
 
 // setHeaders sets the CORS headers of an ordinary response. They replace the upstream's, so that only one policy
-// decides.
+// decides who may read it. What the upstream exposes stays exposed to these origins.
 func (c *cors) setHeaders(h, asked http.Header) {
+	exposed := h["Access-Control-Expose-Headers"]
 	h.Del("Access-Control-Allow-Origin")
 	h.Del("Access-Control-Allow-Credentials")
 	h.Del("Access-Control-Expose-Headers")
 	if !c.any || c.credentials {
 		h.Add("Vary", "Origin") // caches must keep the responses of different origins apart
 	}
-	if c.common(h, asked) && c.expose != "" {
-		h.Set("Access-Control-Expose-Headers", c.expose)
+	if !c.common(h, asked) {
+		return
 	}
+	if list := c.exposeWith(exposed); list != "" {
+		h.Set("Access-Control-Expose-Headers", list)
+	}
+}
+
+// exposeWith returns the names that the policy exposes, followed by the others in the upstream's lines.
+func (c *cors) exposeWith(lines []string) string {
+	if len(lines) == 0 {
+		return c.expose
+	}
+	var names []string
+	if c.expose != "" {
+		names = append(names, c.expose)
+	}
+	for _, line := range lines {
+		for name := range strings.SplitSeq(line, ",") {
+			name = strings.TrimSpace(name)
+			if name != "" && !h1.HasToken([]string{c.expose}, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 // common sets the headers that ordinary responses and responses to preflights share. It reports whether the origin is
