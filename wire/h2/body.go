@@ -7,65 +7,6 @@ import (
 	"time"
 )
 
-// queue holds the part of a body that has arrived and was not read.
-type queue struct {
-	buf  []byte
-	from int
-}
-
-func (q *queue) len() int { return len(q.buf) - q.from }
-
-func (q *queue) reset() {
-	if cap(q.buf) > keepBytes {
-		q.buf = nil
-	}
-	q.buf, q.from = q.buf[:0], 0
-}
-
-func (q *queue) write(p []byte) {
-	if q.from > 0 && len(q.buf)+len(p) > cap(q.buf) {
-		q.buf = q.buf[:copy(q.buf, q.buf[q.from:])]
-		q.from = 0
-	}
-	q.buf = append(q.buf, p...)
-}
-
-func (q *queue) read(p []byte) int {
-	n := copy(p, q.buf[q.from:])
-	q.from += n
-	if q.from == len(q.buf) {
-		q.buf, q.from = q.buf[:0], 0
-	}
-	return n
-}
-
-// returnWindow counts n bytes of a body that were read or dropped. When enough have come together, it lets the
-// client send as many again. s is nil when the stream needs no window any more.
-func (c *Conn) returnWindow(s *stream, n int) {
-	c.returned += n
-	if c.returned >= connSlack {
-		c.appendWindowUpdate(0, c.returned)
-		c.unread -= c.returned
-		c.returned = 0
-		c.wakeWriter()
-	}
-	if s == nil || s.complete {
-		return
-	}
-	s.returned += n
-	if s.returned >= streamWindow/4 {
-		if !s.wide && c.wide < maxWide && s.unread.len() == 0 { // its reader keeps up with the client
-			s.wide = true
-			c.wide++
-			s.returned += wideWindow - streamWindow
-		}
-		c.appendWindowUpdate(s.id, s.returned)
-		s.window += s.returned
-		s.returned = 0
-		c.wakeWriter()
-	}
-}
-
 // requestBody is the body that the handler of a request gets. It is never reused, because http.Transport and
 // others may read a body after the handler that passed it to them has returned. They then find it closed.
 type requestBody struct {

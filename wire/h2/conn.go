@@ -21,15 +21,6 @@ const (
 	// maxQueued is how many reset and new streams may wait for a handler. More end the connection.
 	maxQueued = 4 * maxStreams
 
-	// streamWindow is how much of a body may be unread. For throughput, up to maxWide bodies that are being read get
-	// wideWindow. connWindow has room for the windows of all streams at once, so uploads that their service does not
-	// read never stop the others. connSlack is what may have been read before the client is told.
-	streamWindow = 64 << 10
-	wideWindow   = 256 << 10
-	maxWide      = 8
-	connSlack    = 512 << 10
-	connWindow   = maxStreams*streamWindow + maxWide*(wideWindow-streamWindow) + connSlack
-
 	// inBytes holds a whole frame and the beginning of the next ones.
 	inBytes = 2 * maxFrameBytes
 )
@@ -66,9 +57,12 @@ type Conn struct {
 	clearTable    bool  // the next header block must begin with the size of the dynamic table
 	unread        int   // bytes of bodies for which the client has no new window yet
 	returned      int   // those of them that were read or dropped
-	wide          int   // streams with wideWindow
+	lent          int   // of sharedWindow, to streams
 	blocked       int   // streams that wait until they may write
 	pending       int   // acknowledgements of control frames in out
+
+	greeted   time.Time
+	roundTrip time.Duration // from the greeting to its acknowledgement; 0 until then
 
 	queue   []*stream // wait for a handler
 	work    sync.Cond // signalled when queue has got a stream
@@ -153,6 +147,7 @@ func (c *Conn) greet() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.out = append(appendFrameHeader(c.outBuffer(), len(settings), frameSettings, 0, 0), settings...)
+	c.greeted = time.Now()
 	c.appendWindowUpdate(0, connWindow-(1<<16-1))
 	c.wakeWriter()
 }

@@ -272,6 +272,7 @@ func (c *Conn) onSettings(h frameHeader, p []byte) error {
 	case h.has(flagAck) && len(p) > 0:
 		return wrongSize("an acknowledgement of settings has content")
 	case h.has(flagAck):
+		c.noteRoundTrip()
 		return nil
 	case len(p)%6 != 0:
 		return wrongSize("a SETTINGS frame has a wrong size")

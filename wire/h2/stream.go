@@ -25,9 +25,9 @@ type stream struct {
 	blocked    bool  // a goroutine waits until it may write
 	writable   sync.Cond
 
-	window    int  // what the client may still send
-	wide      bool // its window is wideWindow, and counts in Conn.wide
-	returned  int  // read bytes for which the client has no new window yet
+	window    int // what the client may still send
+	borrowed  int // its part of sharedWindow, which it has beyond streamWindow
+	returned  int // read bytes for which the client has no new window yet
 	received  int64
 	length    int64 // Content-Length; -1: none
 	complete  bool  // the client has sent everything
@@ -301,10 +301,8 @@ func (c *Conn) endStream(s *stream) {
 // forget removes s from the open streams.
 func (c *Conn) forget(s *stream) {
 	delete(c.streams, s.id)
-	if s.wide {
-		s.wide = false
-		c.wide--
-	}
+	c.lent -= s.borrowed
+	s.borrowed = 0
 }
 
 func (c *Conn) noteClosed(id uint32, reset bool) {
