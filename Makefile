@@ -174,7 +174,7 @@ integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn 
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -tags integration -count=1 -timeout 30m -parallel 4 ./test/...
 
 .PHONY: differ
-differ: tested ## Play generated exchanges for SECONDS (600) directly, through nginx, HAProxy and sluice, and show where sluice differs.
+differ: tested ## Play generated exchanges, then histories of replicas, each for SECONDS (600) through nginx, HAProxy and sluice, and show where sluice differs.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags integration -count=1 -v -timeout 0 ./test/differ -seconds $(SECONDS) -seed $(SEED)
 
 .PHONY: k6-test
