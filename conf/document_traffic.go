@@ -146,8 +146,7 @@ type Service struct {
 	MaxConns int `yaml:"max_connections" min:"1"`
 
 	// Requests that the service can work on at once. When there are more, they wait, and tenants get places in turn.
-	// Each node counts for itself. WebSockets and other streams no longer count once their response has begun. Absent:
-	// no bound.
+	// WebSockets and other streams no longer count once their response has begun. Absent: no bound.
 	Capacity *Capacity `yaml:"capacity"`
 
 	// Most idle connections that are kept to each upstream.
@@ -165,8 +164,12 @@ type Service struct {
 
 // Capacity is how much a service can do at once.
 type Capacity struct {
-	// Most requests at the service at once, over all its upstreams.
-	Requests int `yaml:"requests" need:"true" short:"true" min:"1" max:"1000000"`
+	// Most requests of each node at the service at once, over all its upstreams.
+	Requests int `yaml:"requests" need:"true" or:"per_replica" short:"true" min:"1" max:"1000000"`
+
+	// Requests that one replica of the service can work on at once, in place of requests. The gateway multiplies it by
+	// the healthy endpoints, and divides the result among the live nodes.
+	PerReplica int `yaml:"per_replica" min:"1" max:"1000000" json:",omitempty"`
 
 	// How long a request waits for a place, before it gets 503. The first request of the tenant that has the fewest at
 	// the service waits up to the route's timeout.

@@ -224,6 +224,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		{"proxy", a.startProxy, a.drain, 0},                 // it has its own limit, node.drain_timeout
 		background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy responds to challenges
 		background("keys of issuers", a.finishKeys, time.Second),
+		background("capacities", a.followScaling, time.Second),
 		background("alerts", a.alerts.Run, time.Second),
 		background("configuration", a.reloader.Run, time.Second),
 		background("upgrades", a.upgrader.Run, time.Second),

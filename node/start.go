@@ -73,6 +73,7 @@ func (a *app) startProxy(ctx context.Context) (err error) {
 		a.health.Set("cluster", err)
 	}
 	close(a.joined)
+	a.scaleCapacities()
 	if err := a.limits.AwaitRun(ctx); err != nil {
 		return err
 	}

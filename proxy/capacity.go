@@ -4,10 +4,13 @@ import (
 	"errors"
 	"hash/maphash"
 	"math"
+	"sync"
 	"time"
 
+	"sluice/conf"
 	"sluice/limiter"
 	"sluice/proxy/inflight"
+	"sluice/proxy/upstream"
 	"sluice/telemetry"
 )
 
@@ -26,7 +29,7 @@ func (g *Gateway) enterService(req *request) *refusal {
 		return ref
 	}
 	began := time.Now()
-	place, err := svc.places.Enter(req.r.Context(), caller, svc.queueTime, req.responseTimeout())
+	place, err := svc.places.Enter(req.r.Context(), caller, svc.capacity.Wait.Std(), req.responseTimeout())
 	req.queued = time.Since(began)
 	req.upstreamWait += req.queued
 	g.queueWait(req.queued)
@@ -87,27 +90,88 @@ func (req *request) queueKey() uint64 {
 	return maphash.Comparable(queueSeed, a)
 }
 
-// compilePlaces returns the places of a service. They are those of the configuration in force, if it has any, so
-// that requests in flight still count after a reload.
-func (c *compiler) compilePlaces(name string, capacity int) *inflight.Places {
-	if s := c.g.live().services[name]; s != nil && s.places != nil {
-		return s.places
+// enterReplica counts a request with a place at the endpoint of its next try.
+func (req *request) enterReplica(e *upstream.Endpoint) {
+	if req.place == nil || req.service.capacity.PerReplica == 0 {
+		return
 	}
-	return inflight.NewPlaces(capacity)
+	req.leaveReplica()
+	req.atReplica = req.service.places.EnterReplica(e.ID())
 }
 
-// useCapacities applies the capacities of a configuration that replaces old.
-func (s *snapshot) useCapacities(old *snapshot) {
+func (req *request) leaveReplica() {
+	if req.atReplica != nil {
+		req.service.places.LeaveReplica(req.atReplica)
+		req.atReplica = nil
+	}
+}
+
+// compileCapacity gives a service its places. They are those of the configuration in force, if it has any, so that
+// requests in flight still count after a reload.
+func (c *compiler) compileCapacity(name string, svc *service, capacity *conf.Capacity) {
+	if capacity == nil {
+		return
+	}
+	svc.capacity = *capacity
+	if capacity.PerReplica > 0 {
+		c.out.scaling = append(c.out.scaling, svc)
+	}
+	if live := c.g.live().services[name]; live != nil && live.places != nil {
+		svc.places = live.places
+		return
+	}
+	svc.places = inflight.NewPlaces(max(capacity.Requests, capacity.PerReplica)) // until useCapacities
+}
+
+// shares has what the size of places depends on, besides the snapshot.
+type shares struct {
+	mu   sync.Mutex // guards node; held while places are resized, so that the latest snapshot has the last word
+	node inflight.Node
+}
+
+// useCapacities applies the capacities of the configuration that has replaced old.
+func (g *Gateway) useCapacities(old *snapshot) {
+	g.shares.mu.Lock()
+	defer g.shares.mu.Unlock()
+	services := g.live().services
 	for name, was := range old.services {
-		if now := s.services[name]; was.places != nil && (now == nil || now.places == nil) {
+		if now := services[name]; was.places != nil && (now == nil || now.places == nil) {
 			was.places.Resize(math.MaxInt32) // there is no limit any more, and some requests may still wait
 		}
 	}
-	for _, now := range s.services {
+	for _, now := range services {
 		if now.places != nil {
-			now.places.Resize(now.capacity)
+			now.resize(g.shares.node)
 		}
 	}
+}
+
+// UsePosition sets this node's position among the live nodes, for the next [Gateway.ScaleCapacities].
+func (g *Gateway) UsePosition(node inflight.Node) {
+	g.shares.mu.Lock()
+	defer g.shares.mu.Unlock()
+	g.shares.node = node
+}
+
+// ScaleCapacities makes the capacities with per_replica follow the endpoints and the nodes that there are now.
+func (g *Gateway) ScaleCapacities() {
+	g.shares.mu.Lock()
+	defer g.shares.mu.Unlock()
+	for _, s := range g.live().scaling {
+		s.resize(g.shares.node)
+	}
+}
+
+// resize gives the places of a service the size that its capacity has on a node. A service without an endpoint counts
+// as one replica, so that requests fail at once and those that test a half-open endpoint pass.
+func (s *service) resize(node inflight.Node) {
+	if s.capacity.PerReplica == 0 {
+		s.places.Resize(s.capacity.Requests)
+		return
+	}
+	serving := s.Serving()
+	total := s.capacity.PerReplica * max(1, len(serving))
+	s.places.Scale(node.Share(total), serving)
 }
 
 // Capacities returns the state of the services that have a capacity, by name. nil: there are none.

@@ -196,10 +196,7 @@ func (c *compiler) services() {
 			retry:   compileRetry(&s.Retry),
 			metrics: c.g.deps.Metrics.Service(name),
 		}
-		if s.Capacity != nil {
-			svc.capacity, svc.queueTime = s.Capacity.Requests, s.Capacity.Wait.Std()
-			svc.places = c.compilePlaces(name, svc.capacity)
-		}
+		c.compileCapacity(name, svc, s.Capacity)
 		svc.openAPI = c.compileOpenAPI(name, &s)
 		svc.learnedCORS = c.learnedCORS(name)
 		c.out.services[name] = svc

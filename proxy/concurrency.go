@@ -100,6 +100,7 @@ func (req *request) endInFlight() {
 	}
 	req.numCounted = 0
 	if req.place != nil {
+		req.leaveReplica()
 		req.service.places.Leave(req.place)
 		req.place = nil
 	}

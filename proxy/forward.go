@@ -38,6 +38,7 @@ func (g *Gateway) forward(req *request) {
 		req.record.Upstream, req.record.Address = ep.URL(), ep.Address()
 		req.record.Attempts = attempt
 		req.tried.Add(ep)
+		req.enterReplica(ep)
 		req.setDestination()
 		span, sent := g.setTrace(req), time.Since(req.start) // reads one clock, and time.Now two
 		req.setConnectTimeout(sent)

@@ -73,9 +73,10 @@ type Gateway struct {
 	sessionsReviewed reviewBasis // by the last EndBarredSessions
 	mirrors          *mirrors
 	firewall         *firewall.Firewall
-	tarpits          allowance.Counter   // requests in a tarpit now
-	compressors      allowance.Counter   // responses that are being compressed
-	inFlight         inflight.Counts     // requests that count for limits with concurrent
+	tarpits          allowance.Counter // requests in a tarpit now
+	compressors      allowance.Counter // responses that are being compressed
+	inFlight         inflight.Counts   // requests that count for limits with concurrent
+	shares           shares
 	queueWait        func(time.Duration) // records how long a request waited for its service
 	stageNames       []string            // names of the pipeline's stages; constant
 }
@@ -113,7 +114,7 @@ func (g *Gateway) Apply(r *Revision) {
 	old := cmp.Or(g.current.Swap(r.snapshot), noSnapshot)
 	g.policyMu.Unlock()
 	old.firewall.CloseUnused(&r.snapshot.firewall)
-	r.snapshot.useCapacities(old)
+	g.useCapacities(old)
 	g.useSecurity(r.snapshot)
 	g.useOpenAPI(r.snapshot)
 	g.deps.Upstreams.Use(groups)

@@ -88,6 +88,7 @@ type request struct {
 	counted    [limiter.MaxCharges + 1]*inflight.Count // where the request counts as in flight
 	numCounted int
 	place      *inflight.Count // nil: it has no place at the service
+	atReplica  *inflight.Count // nil: it does not count at an endpoint of the service
 	queued     time.Duration   // time of waiting for the place
 	unlimited  bool            // over a limit of requests in flight in shadow mode, so it takes nothing from the quotas
 

@@ -30,6 +30,7 @@ type snapshot struct {
 	router    *router.Router
 	routes    []*route // in the router's order
 	services  map[string]*service
+	scaling   []*service // those whose capacity follows their endpoints
 	verifier  *auth.Verifier
 	logins    weblogin.Apps // nil: browsers do not log in
 
@@ -153,9 +154,8 @@ type service struct {
 	learnedCORS *learnedCORS
 	metrics     *telemetry.ServiceMetrics
 
-	places    *inflight.Places // of its capacity; nil: any number of requests
-	capacity  int
-	queueTime time.Duration // how long a request may wait for a place
+	places   *inflight.Places // of its capacity; nil: any number of requests
+	capacity conf.Capacity
 }
 
 // Name returns the name of the service, "" for none.

@@ -4,6 +4,7 @@
 //	Counts ── Take ──▶ Count ── Release       the requests of one caller, up to a limit
 //	Places ── TryEnter, Enter ──▶ Count       a place at a service, perhaps after a wait
 //	       ── Leave                           the place goes to the next caller in turn
+//	       ── Scale, EnterReplica             places that follow the replicas of a service
 //
 // Callers are keys that the user of the package has hashed from a tenant or an address.
 //
@@ -29,11 +30,12 @@
 //
 // All methods may be called from any goroutine. While nobody waits, entering and leaving take no lock: they write
 // to one word of the service and one of the caller. Only a new caller takes the lock of its bucket in the table. While
-// requests wait, leaving takes the lock of the queue, and looks at each waiting caller.
+// requests wait, leaving takes the lock of the queue, and looks at each waiting caller. It also takes that lock while
+// requests are at a replica that no longer serves.
 //
 // # What it does not do
 //
-// It counts in this process only, and does not share with other nodes.
+// It counts in this process only. Nodes divide a capacity in equal parts, and do not lend each other places.
 //
 // Sources: max-min fairness as in Bertsekas and Gallager, Data Networks, 1992, §6.5; the longest queue drops, as in
 // McKenney, Stochastic Fairness Queueing, 1990; a bound by what is free: Choudhury and Hahne, Dynamic Queue Length

@@ -23,6 +23,7 @@ var (
 // Places are the requests that a service may get at once, and the queue for them. Make them with NewPlaces.
 type Places struct {
 	callers  Counts
+	replicas replicas
 	capacity atomic.Uint32
 	// state has the number of waiting requests in its upper half and that of taken places in its lower half. The
 	// upper half changes only under mu. While it is 0, places are freed without the lock.
@@ -63,8 +64,10 @@ func NewPlaces(n int) *Places {
 func (p *Places) Resize(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.capacity.Store(uint32(min(uint64(n), math.MaxUint32)))
-	p.fill(0)
+	p.replicas.places = n
+	p.replicas.serving = nil
+	p.replicas.gone = nil
+	p.applySize()
 }
 
 // TryEnter takes a place for a request of the caller. It returns nil if there is none for it. The request must Leave.
