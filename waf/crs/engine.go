@@ -1,28 +1,14 @@
 package crs
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/corazawaf/coraza/v3/collection"
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
-	"github.com/corazawaf/coraza/v3/types"
-	"github.com/corazawaf/coraza/v3/types/variables"
 
 	"sluice/waf/prefilter"
 )
-
-// state is the engine's transaction with its internal methods.
-type state interface {
-	types.Transaction
-	plugintypes.TransactionState
-	RemoveRuleByID(int)
-	RemoveRuleTargetByID(id int, v variables.RuleVariable, key string, keyRx *regexp.Regexp)
-}
-
-// setter sets a variable that has one value.
-type setter interface{ Set(string) }
 
 // readByEngine makes the engine read an ambiguous multipart body, and checks the values that it finds.
 func (in *inspection) readByEngine(r *Request) (complete bool) {
@@ -30,13 +16,13 @@ func (in *inspection) readByEngine(r *Request) (complete bool) {
 	if in.scan.Exceeded() {
 		return true
 	}
-	tx := in.e.parser.NewTransaction().(state)
+	tx := newTransaction(in.e.parser)
 	defer func() { _ = tx.Close() }()
 	for _, v := range r.Header["Content-Type"] {
 		tx.AddRequestHeader("Content-Type", v)
 	}
 	vars := tx.Variables()
-	vars.RequestBodyProcessor().(setter).Set(processors[in.parsed.kind])
+	setVariable(vars.RequestBodyProcessor(), processors[in.parsed.kind])
 	tx.ProcessRequestHeaders()
 	if _, _, err := tx.WriteRequestBody(r.Body); err != nil {
 		return false
@@ -81,7 +67,7 @@ func (in *inspection) run(r *Request, set *Settings, candidates []bool) Verdict 
 	vars := tx.Variables()
 	tx.SetServerName(r.Host)
 	if p.kind != KindNone && p.kind != KindText {
-		vars.RequestBodyProcessor().(setter).Set(processors[p.kind])
+		setVariable(vars.RequestBodyProcessor(), processors[p.kind])
 	}
 	v := Verdict{Engine: true}
 	it := tx.ProcessRequestHeaders()
@@ -101,7 +87,7 @@ func (in *inspection) run(r *Request, set *Settings, candidates []bool) Verdict 
 // begin returns a transaction with the head of a request, in which only the candidates run, or all rules if they are
 // nil.
 func (s *RuleSet) begin(r *Request, set *Settings, candidates []bool) state {
-	tx := s.waf.NewTransaction().(state)
+	tx := newTransaction(s.waf)
 	for i, id := range s.remove {
 		excluded := candidates != nil && !candidates[i]
 		if id != 0 && (excluded || set.Exceptions.rule(i)) {
@@ -151,9 +137,9 @@ func (in *inspection) giveBody(tx state, r *Request, whole bool) {
 		vars.RequestXML().Set("/*", p.xml.texts)
 		vars.RequestXML().Set("//@*", p.xml.attributes)
 	case p.kind != KindJSON:
-		vars.RequestBodyProcessor().(setter).Set(processors[p.kind])
-		vars.RequestBody().(setter).Set(p.body)
-		vars.RequestBodyLength().(setter).Set(strconv.Itoa(len(p.body)))
+		setVariable(vars.RequestBodyProcessor(), processors[p.kind])
+		setVariable(vars.RequestBody(), p.body)
+		setVariable(vars.RequestBodyLength(), strconv.Itoa(len(p.body)))
 	}
 	all := whole || in.e.prefilter.ArgumentsMatter()
 	for i, a := range args {

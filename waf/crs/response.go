@@ -130,8 +130,8 @@ func (in *inspection) runResponse(a *Response, body string, set *Settings, candi
 	v.Engine = true
 	it := tx.ProcessResponseHeaders(a.Status, r.Proto)
 	if it == nil {
-		vars.ResponseBody().(setter).Set(body)
-		vars.ResponseContentLength().(setter).Set(strconv.Itoa(len(body)))
+		setVariable(vars.ResponseBody(), body)
+		setVariable(vars.ResponseContentLength(), strconv.Itoa(len(body)))
 		it, _ = tx.ProcessResponseBody() // does no I/O, so it cannot fail
 	}
 	v.Refused = it != nil
