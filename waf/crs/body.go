@@ -75,6 +75,11 @@ func (in *inspection) readBody(r *Request, set *Settings) (x limitName, complete
 		return in.readJSON(body, &set.Limits)
 	case KindForm, KindText:
 		p.body = body
+		if p.kind == KindText && in.e.byContext {
+			if x, ok := in.readPackets(body, &set.Limits); ok {
+				return x, true
+			}
+		}
 		if p.kind == KindText && in.e.byContext && (!mayBeForm(p.contentType, body) || in.setting.file) {
 			p.ownParsing = true
 			return in.readText(body, MediaOf(p.contentType), &set.Limits)
@@ -154,11 +159,8 @@ func (in *inspection) readDocuments(documents iter.Seq[string], limits *Limits) 
 
 // readText lists the values of a body that is not a form: lines of JSON, or a text.
 func (in *inspection) readText(body, media string, limits *Limits) (x limitName, complete bool) {
-	p, s := &in.parsed, in.scan
-	s.View(inCode)
-	s.Value(prefilter.Body, "", body)
-	s.View(inFull)
-	s.Value(prefilter.BodyLength, "", strconv.Itoa(len(body)))
+	p := &in.parsed
+	in.prefilterText(body)
 	switch {
 	case !isTextType(media) && (strings.IndexByte(body, 0) >= 0 || !utf8.ValidString(body)): // not a text
 		return "", true
@@ -178,6 +180,15 @@ func (in *inspection) readText(body, media string, limits *Limits) (x limitName,
 		p.data = append(p.data, span{p.numAlternatives, len(p.post)})
 	}
 	return "", true
+}
+
+// prefilterText checks a body that is not a form as a whole.
+func (in *inspection) prefilterText(body string) {
+	s := in.scan
+	s.View(inCode)
+	s.Value(prefilter.Body, "", body)
+	s.View(inFull)
+	s.Value(prefilter.BodyLength, "", strconv.Itoa(len(body)))
 }
 
 // mayBeForm reports whether a service may read a body of another type as a form: it begins with a name and a value.

@@ -47,12 +47,21 @@ func (s *setting) contextOf(a *pair, data bool) int {
 		return inSecret
 	case meaning == meansQuery:
 		return inStatement
+	case data && isOfPackage(a.name):
+		return contextInPackage(a.name)
 	case isPicture(a.value), s.file && a.name == "body":
 		return inCode
 	case meaning == meansSeries:
 		return inQuery
-	case data && !isIdentifierName(name) && !strings.HasSuffix(a.name, "Id"):
+	case isIdentifierName(name), strings.HasSuffix(a.name, "Id"), strings.HasPrefix(a.name, "path."):
+	case data:
 		return contextOfMember(name, a.value)
+	case isArithmetic(a.value), isFormula(a.value):
+		return inQuery
+	case isMarkdown(a.value), isSentence(a.value):
+		return inText
+	case name == "from" && isImageName(a.value):
+		return inWord
 	}
 	return contextOfParameter(name, a, data)
 }
@@ -64,13 +73,14 @@ func contextOfMember(name, value string) int {
 	case isYAML(value), isText && hasCodeBlock(value), codeNames[name] && isProgram(value),
 		name == "query" && isGraphQL(value):
 		return inCode
-	case isText, isPassage(value), isStatement(value) && !isNameName(name):
+	case isText, isPassage(value), isMarkdown(value), isSentence(value), isStatement(value) && !isNameName(name):
 		return inText
 	case isRedirect(name):
 		return inReturn
 	case isToken(value):
 		return inToken
-	case isName(value), isFormula(value), (queryNames[name] || codeNames[name]) && isFilterExpression(value):
+	case isName(value), isFormula(value), isArithmetic(value),
+		(queryNames[name] || codeNames[name]) && isFilterExpression(value):
 		return inQuery
 	case isLabel(value):
 		return inLabel
@@ -128,6 +138,9 @@ func contextOfName(a *pair, data bool) int {
 	name := a.name
 	if len(name) > 1 && (name[0] == '{' || name[0] == '[') {
 		return inCode // JSON sent as a form; alternativeParsings lists its content
+	}
+	if data && isOfPackage(name) {
+		return inCode
 	}
 	if len(name) > 2*manyWords { // curl -d calls any text a form, such as the lines of InfluxDB
 		linesOfWords := strings.Contains(name, "\n") && strings.Count(name, " ") > 1
@@ -220,7 +233,7 @@ var (
 	// queryNames are names of arguments with conditions and statements that a service runs.
 	queryNames = set("jql cql cql_filter soql sosl nrql kql promql logql rsql fiql sql rawsql")
 	// codeNames are names of members that contain programs or queries.
-	codeNames = set("query filter where predicate formula condition code source source_code script expr expression statement command cmd patch diff")
+	codeNames = set("query filter where predicate formula condition code source source_code script expr expression statement command cmd patch diff readme")
 	isFilter  = set("filters where selector")
 	// isReturn are names of arguments with the next address of a browser, beside those that contain redirect or
 	// return.

@@ -106,6 +106,10 @@ func (s *RuleSet) guarded(set *Settings, inspect func(*inspection) Verdict) Verd
 
 func (in *inspection) inspect(r *Request, set *Settings) Verdict {
 	p, s := &in.parsed, in.scan
+	if in.e.byContext && in.e.textsOnly && uploadsBlob(r) { // the operator's rules may be about any body
+		head := *r
+		head.Body, r = nil, &head
+	}
 	in.budget = set.Limits.WorkFor(cmp.Or(r.Packed, len(r.Body)), len(r.Body))
 	s.Limit = in.budget
 	p.contentType = r.Header.Get("Content-Type")

@@ -5,6 +5,8 @@ import (
 
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
 	"github.com/corazawaf/libinjection-go"
+
+	"sluice/waf/transform"
 )
 
 // isStatement reports whether a value begins as a statement of SQL or InfluxQL does.
@@ -89,6 +91,7 @@ const sqlOperator = "detectSQLiWithWords"
 // hasSQLInjection is libinjection for values that have anything of SQL. By the order of their tokens alone, it takes
 // phone numbers, addresses and "50% off -- today only" for a number and a comment.
 func hasSQLInjection(s string) bool {
+	s = transform.FoldLookAlikes(s)
 	if !hasSQL(s) {
 		return false
 	}
@@ -121,11 +124,12 @@ func hasSQL(s string) bool {
 var ofConditions = set("and or xor union select having where like rlike regexp between order group limit case waitfor exec " +
 	"from into insert update delete drop null declare")
 
-// askForSQLWords gives rule 942100 the operator for APIs.
+// askForSQLWords gives rule 942100 the operator for APIs, which reads characters outside ASCII itself.
 func (f rootFS) askForSQLWords() {
 	const rules = "@owasp_crs/REQUEST-942-APPLICATION-ATTACK-SQLI.conf"
-	const operator = `"@detectSQLi" \` + "\n    \"id:942100,"
-	f.replace(rules, operator, strings.Replace(operator, "detectSQLi", sqlOperator, 1))
+	const next = "\\\n    "
+	const actions = `" ` + next + `"id:942100,` + next + "phase:2," + next + "block," + next + "capture," + next + "t:none,"
+	f.replace(rules, "@detectSQLi"+actions+"t:utf8toUnicode,", "@"+sqlOperator+actions)
 }
 
 // sqlDetector is the operator for the engine.

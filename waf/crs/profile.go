@@ -164,6 +164,7 @@ func (p Profile) load() (*loaded, error) {
 		l.root.keepProjects()
 		if p.Paranoia <= 2 {
 			l.root.askForSQLWords()
+			l.root.narrowPatterns()
 		}
 		if len(p.Rules) == 0 { // otherwise the list may be another
 			l.root.nameRestrictedHeaders()

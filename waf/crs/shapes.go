@@ -77,6 +77,38 @@ func isPassage(s string) bool {
 	return len(s) > 40 && strings.Count(s, "\n") > 1 && strings.Count(s, " ") >= manyWords
 }
 
+// isMarkdown reports whether a value begins as a heading, an item of a list or an example does in Markdown or
+// reStructuredText. An injection begins with the end of a value.
+func isMarkdown(s string) bool {
+	if len(s) < 4 {
+		return false
+	}
+	if strings.HasSuffix(s, "---") || strings.HasSuffix(s, "===") {
+		return len(s) <= longestLine && underlined().MatchString(s)
+	}
+	return strings.IndexByte("#*->", s[0]) >= 0 && blockMark().MatchString(s[:min(len(s), longestLine)])
+}
+
+var (
+	blockMark  = expression(`^(?:(?:#{2,6}|>>>) [\pL\x60\[*_]|[#*-] (?:\p{Lu}\p{Ll}+[ :,]|\x60+[\w\[][^\s\x60]*\x60|\[|\*\*))`)
+	underlined = expression(`^\p{Lu}\p{Ll}[\pL\d .,:/-]*\r?\n[-=]+$`)
+)
+
+// longestLine bounds the values that are taken for a heading or a short sentence.
+const longestLine = 200
+
+// isSentence reports whether a value is a short sentence: a few words from a capital to a full stop. An injection must
+// deal with what follows it, and so ends otherwise.
+func isSentence(s string) bool {
+	if len(s) < 2*someWords || len(s) > longestLine || s[0] < 'A' || s[0] > 'Z' {
+		return false
+	}
+	first, rest, _ := strings.Cut(s, " ")
+	beginsSo := isName(first) && rest != "" && 'a' <= rest[0] && rest[0] <= 'z' && !strings.Contains(first, "'")
+	endsSo := strings.IndexByte(".:?!", s[len(s)-1]) >= 0 && !strings.HasSuffix(s, "..")
+	return beginsSo && endsSo && !strings.ContainsAny(s, "#;<\n") && !strings.Contains(s, "--") && reads(s, someWords)
+}
+
 // isLabel reports whether a value is a name in capitals with a word in parentheses. JavaScript has no such functions.
 func isLabel(s string) bool { return strings.Contains(s, " (") && label().MatchString(s) }
 
@@ -157,20 +189,29 @@ func isName(s string) bool {
 	return oneWord || (!digits && ats == 0)
 }
 
-// isLines reports whether a value is a few lines of words that begin with a capital, as a short letter or an address
-// is. Shells know their commands only in lower case.
+// isLines reports whether a value is a few lines of words and numbers that begin with a capital, as a short letter or
+// an address is. Shells know their commands only in lower case.
 func isLines(s string) bool {
+	if !strings.Contains(s, "\n") {
+		return false
+	}
+	digitAsLetter := func(r rune) rune {
+		if '0' <= r && r <= '9' {
+			return 'N'
+		}
+		return r
+	}
 	for line := range strings.Lines(s) {
 		line = strings.TrimSpace(line)
 		if line == "" {
 			continue
 		}
 		beginsInLowerCase := 'a' <= line[0] && line[0] <= 'z'
-		if beginsInLowerCase || !isName(line) {
+		if beginsInLowerCase || !isName(strings.Map(digitAsLetter, line)) {
 			return false
 		}
 	}
-	return strings.Contains(s, "\n")
+	return true
 }
 
 // isToken reports whether a value is long and has only the characters of Base64 and similar encodings. Without

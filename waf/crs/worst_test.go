@@ -48,6 +48,9 @@ var mixers = map[string]func(r *Request, pieces []string){
 	"json-as-text": func(r *Request, pieces []string) {
 		r.give("text/plain", "{"+joined(pieces, ",", func(i int, s string) string { return fmt.Sprintf(`"a%d":%s`, i, attacks.JSON(s)) })+"}")
 	},
+	"packets": func(r *Request, pieces []string) {
+		r.give("text/plain", joined(pieces, recordSeparator, func(_ int, s string) string { return fmt.Sprintf(`42/a,["b",%s]`, attacks.JSON(s)) }))
+	},
 	"form": func(r *Request, pieces []string) {
 		r.give(typeForm, joined(pieces, "&", func(i int, s string) string { return fmt.Sprintf("a%d=%s", i, url.QueryEscape(s)) }))
 	},

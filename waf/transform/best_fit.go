@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/corazawaf/coraza/v3"
 
@@ -31,3 +33,31 @@ var bestFit = sync.OnceValue(func() string {
 	}
 	return table
 })
+
+// firstOtherScript is the first character behind the Latin letters and their marks.
+const firstOtherScript = 0x370
+
+// FoldLookAlikes is utf8toUnicode and urlDecodeUni for the characters outside ASCII, except that those of other scripts
+// become the letter x unless they look like a character of ASCII. The engine takes their low byte, which makes an
+// apostrophe of the Arabic alef, and a quotation mark of the Cyrillic Т.
+func FoldLookAlikes(s string) string {
+	if !strings.ContainsFunc(s, func(r rune) bool { return r >= utf8.RuneSelf }) {
+		return s
+	}
+	table := bestFit()
+	folded := make([]byte, 0, len(s))
+	for _, r := range s {
+		hasLookAlike := int(r) < len(table) && table[r] != byte(r)
+		switch {
+		case r < utf8.RuneSelf:
+			folded = append(folded, byte(r))
+		case r < firstOtherScript, hasLookAlike:
+			folded = append(folded, table[r])
+		case unicode.IsSpace(r), unicode.Is(unicode.Cf, r), r == utf8.RuneError:
+			folded = append(folded, ' ')
+		default:
+			folded = append(folded, 'x')
+		}
+	}
+	return string(folded)
+}

@@ -16,7 +16,7 @@ import (
 	"unicode/utf8"
 )
 
-// Text is a paragraph that people wrote for a module of Go.
+// Text is a paragraph that people wrote for a module of Go or another package.
 type Text struct {
 	Text   string
 	Source string // the module's folder and the file
@@ -94,17 +94,25 @@ func textsOfModule(dir string, seen map[string]bool) (documents, comments []Text
 		content, err := os.ReadFile(name)
 		module, _, _ := strings.Cut(filepath.Base(dir), "@")
 		source := module + strings.TrimPrefix(name, dir)
-		for p := range strings.SplitSeq(paragraphs(string(content)), "\n\n") {
-			p = strings.TrimSpace(p)
-			usable := shortestText <= len(p) && len(p) <= longestText && utf8.ValidString(p)
-			if usable && !seen[p] {
-				seen[p] = true
-				*to = append(*to, Text{Text: p, Source: source, Unseen: hash(source)>>8&1 == 1})
-			}
+		for _, p := range newParagraphs(paragraphs(string(content)), seen) {
+			*to = append(*to, Text{Text: p, Source: source, Unseen: hash(source)>>8&1 == 1})
 		}
 		return err
 	})
 	return documents, comments, err
+}
+
+// newParagraphs returns the paragraphs of a usable size that are not seen yet, and adds them to those.
+func newParagraphs(content string, seen map[string]bool) (paragraphs []string) {
+	for p := range strings.SplitSeq(content, "\n\n") {
+		p = strings.TrimSpace(p)
+		usable := shortestText <= len(p) && len(p) <= longestText && utf8.ValidString(p)
+		if usable && !seen[p] {
+			seen[p] = true
+			paragraphs = append(paragraphs, p)
+		}
+	}
+	return paragraphs
 }
 
 // paragraphsOfDocument returns a document without its fenced and indented blocks of code.
