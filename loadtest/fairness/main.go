@@ -4,6 +4,10 @@
 //	go run ./loadtest/fairness [-seconds 20]
 //
 // It needs bin/sluice, bin/k6, and Python with FastAPI and uvicorn. The load comes from loadtest/k6/fairness.js.
+//
+//	go run ./loadtest/fairness -scaling [-seconds 20]
+//
+// measures the same while pods and nodes come and go. It needs only bin/sluice.
 package main
 
 import (
@@ -49,6 +53,7 @@ var protections = []struct{ name, tier, service string }{
 type settings struct {
 	sluice, k6, python string
 	seconds            int
+	scaling            bool
 }
 
 func main() {
@@ -58,6 +63,7 @@ func main() {
 	flag.StringVar(&s.k6, "k6", "bin/k6", "k6")
 	flag.StringVar(&s.python, "python", "python3", "Python with FastAPI and uvicorn")
 	flag.IntVar(&s.seconds, "seconds", 20, "duration of the load without the greedy tenant, and again with it")
+	flag.BoolVar(&s.scaling, "scaling", false, "change the number of pods and nodes under load, every -seconds")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -78,6 +84,9 @@ func run(ctx context.Context, s settings) error {
 	}
 	if err := os.WriteFile(filepath.Join(dir, "jwks.json"), tokens.JWKS(), 0o600); err != nil {
 		return err
+	}
+	if s.scaling {
+		return s.runScaling(ctx, dir, tokens)
 	}
 	fmt.Println("| protection | usual tenants: success | p50 | p99 | greedy tenant: success |\n| --- | --- | --- | --- | --- |")
 	for i, p := range protections {
