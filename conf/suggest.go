@@ -68,8 +68,13 @@ func ourName(key string, keys []string) string {
 	return key
 }
 
-func folded(word string) string {
-	return strings.ToLower(strings.NewReplacer("_", "", "-", "", " ", "").Replace(word))
+var separators = strings.NewReplacer("_", "", "-", "", " ", "")
+
+func folded(word string) string { return strings.ToLower(separators.Replace(word)) }
+
+// Distance counts the typing errors between two names, up to limit. Case, spaces, dashes and underscores do not count.
+func Distance(a, b string, limit int) int {
+	return min(limit, editDistance(folded(a), folded(b), limit))
 }
 
 // editDistance counts the letters to insert, delete, replace or swap with their neighbour to get from a to b
@@ -95,6 +100,9 @@ func editDistance(a, b string, limit int) int {
 			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
 				row[j] = min(row[j], before[j-2]+1)
 			}
+		}
+		if slices.Min(row) >= limit && slices.Min(last) >= limit {
+			return limit
 		}
 		before, last = last, row
 	}

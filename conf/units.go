@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"sluice/internal/timetext"
 )
 
 // valueError describes a text that is not a value of its type: what is wrong, and what would be right. Only
@@ -376,11 +378,11 @@ func (t Time) String() string { return t.UTC().Format(time.RFC3339) }
 // MarshalText is [Time.String], for JSON and YAML.
 func (t Time) MarshalText() ([]byte, error) { return []byte(t.String()), nil }
 
-// UnmarshalText reads a time with its zone.
+// UnmarshalText reads a date or a time, as commands and the admin API do.
 func (t *Time) UnmarshalText(text []byte) error {
-	at, err := time.Parse(time.RFC3339, string(text))
+	at, err := timetext.Parse(string(text))
 	if err != nil {
-		return wrongText(string(text), "is not a time", "write it with its zone, as 2026-11-26T12:00:00Z")
+		return wrongText(string(text), "is not a time", timetext.Forms)
 	}
 	t.Time = at.UTC()
 	return nil

@@ -118,5 +118,11 @@ const maxValueBytes = 1 << 20
 // Value returns the one value that the file at path has, such as a token, without the white space around it.
 func Value(path string) (string, error) {
 	text, err := ReadUpTo(path, maxValueBytes)
-	return strings.TrimSpace(string(text)), err
+	if err != nil {
+		return "", err
+	}
+	if err := Check(text); err != nil {
+		return "", &fs.PathError{Op: "read", Path: path, Err: err}
+	}
+	return strings.TrimSpace(string(text)), nil
 }

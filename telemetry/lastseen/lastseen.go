@@ -124,6 +124,11 @@ func (t *Tenants) Note(name, tier string, at time.Time, limited bool) {
 	}
 }
 
+// Has reports whether the tenant is recorded.
+func (t *Tenants) Has(name string) bool { return t.load(partOf(name))[name] != nil }
+
+func partOf(name string) int { return int(maphash.String(seed, name) % Parts) }
+
 func (t *tenant) refused() *counts {
 	if c := t.limited.Load(); c != nil {
 		return c
@@ -134,7 +139,7 @@ func (t *tenant) refused() *counts {
 
 // find returns the tenant and creates it if necessary. It returns nil when there is no room.
 func (t *Tenants) find(name string, now int64) *tenant {
-	i := int(maphash.String(seed, name) % Parts)
+	i := partOf(name)
 	if known := t.load(i)[name]; known != nil {
 		return known
 	}

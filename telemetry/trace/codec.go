@@ -30,6 +30,7 @@ func (c *codec) request(r *telemetry.Record, j *Request) {
 	c.texts(uncut, &r.TenantSource, &r.Tier, &r.Auth, &r.KeyID)
 	c.texts(uncut, &r.Limit, &r.LimitResult, &r.Zone, &r.EndedBy, &r.Unit)
 	c.texts(uncut, &j.ServiceReason, &j.UnknownTier, &d.Authorizer, (*string)(&d.Verdict))
+	c.texts(uncut, &j.TierSource, &j.OverruledTier, &j.Client)
 	numbers(c, &r.Attempts, &r.Status, &d.Status)
 	numbers(c, &r.Duration, &r.Wait, &r.Overhead, &j.Queued, &d.Took)
 	numbers(c, &r.BytesIn, &r.BytesOut, &r.Remaining, &r.Cost)

@@ -75,6 +75,9 @@ type Request struct {
 	Queued        time.Duration   // waiting for a place at the service, before the first try
 	Stages        []string        // names of all stages in their order; they do not change
 	ServiceReason string          // why the service was chosen, if the route has several; does not change
-	UnknownTier   string          // the tier that the credential names, if it is not configured; does not change
+	TierSource    string          // operator, token or default; does not change
+	UnknownTier   string          // the tier that the tenant's tokens name, if it is not configured; does not change
+	OverruledTier string          // the tier that the credential names, if another one applies; does not change
+	Client        string          // of a machine token without a tenant; does not change
 	Marks         []time.Duration // end of each completed stage, since the request began; empty: not measured
 }

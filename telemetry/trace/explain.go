@@ -17,6 +17,7 @@ type Explanation struct {
 	Request  json.RawMessage `json:"request,omitempty"`
 	Notes    []string        `json:"notes,omitempty"`          // hints for the operator
 	Because  string          `json:"service_reason,omitempty"` // why the route's request went to this service
+	TierFrom string          `json:"tier_source,omitempty"`    // operator, token or default
 	Limits   []Limit         `json:"limits,omitempty"`
 	Tries    []Attempt       `json:"tries,omitempty"`
 	Firewall *Firewall       `json:"firewall,omitempty"`
@@ -70,7 +71,7 @@ type Finding struct {
 
 // Explain returns the redacted content of r and j. The caller adds the request's log line.
 func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation {
-	x := &Explanation{Source: "memory", Because: j.ServiceReason}
+	x := &Explanation{Source: "memory", Because: j.ServiceReason, TierFrom: j.TierSource}
 	if advice := r.ProxyMismatch.Advice(r.Client); advice != "" {
 		x.Notes = append(x.Notes, advice)
 	}
@@ -81,6 +82,15 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 	}
 	if j.UnknownTier != "" {
 		note("the credential names the tier %q, which is not configured, so the default tier applies", j.UnknownTier)
+	}
+	if j.OverruledTier != "" && j.TierSource == "operator" {
+		note("the token names the tier %q, but an operator has set the tenant's tier, which wins", j.OverruledTier)
+	} else if j.OverruledTier != "" {
+		note("the token names the tier %q, but a newer token of the tenant names %q, which wins", j.OverruledTier, r.Tier)
+	}
+	if j.Client != "" {
+		note("the token is a machine token without a tenant; to give its client one: "+
+			"sluice tenant set TENANT --add-client %q", j.Client)
 	}
 	anonymous := func(c Charge) bool { return c.Name == "anonymous" }
 	if r.Auth == telemetry.AuthJWT && r.Tenant == "" && slices.ContainsFunc(j.Charges, anonymous) {

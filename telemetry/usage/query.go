@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"sluice/internal/timetext"
 )
 
 // Dimensions are what a report can be broken down by.
@@ -118,16 +120,15 @@ const (
 )
 
 func parseTime(parameter, text string, zone *time.Location) (int64, error) {
-	for _, layout := range []string{time.DateOnly, monthLayout} {
-		if t, err := time.Parse(layout, text); err == nil && isPlausible(t) {
-			return dateStart(t.Date, zone), nil
-		}
+	if t, err := time.Parse(monthLayout, text); err == nil && isPlausible(t) {
+		return dateStart(t.Date, zone), nil
 	}
-	for _, layout := range []string{time.RFC3339, hourLayout, "2006-01-02T15:04:05", "2006-01-02T15:04"} {
-		t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), zone)
-		if err == nil && isPlausible(t) {
-			return t.Unix(), nil
-		}
+	dateAlone := !strings.Contains(text, ":")
+	if t, err := timetext.Parse(text); err == nil && dateAlone && isPlausible(t) {
+		return dateStart(t.Date, zone), nil
+	}
+	if t, err := timetext.ParseIn(text, zone); err == nil && isPlausible(t) {
+		return t.Unix(), nil
 	}
 	return 0, &ParameterError{parameter, "is not a date or time of the years 1970 to 2999, such as 2026-11-01, " +
 		"2026-11-01T13:00 or 2026-11-01T13:00:00Z"}

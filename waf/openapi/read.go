@@ -79,6 +79,9 @@ func quoteNumbers(text []byte) []byte {
 // read parses a document into a tree.
 func read(text []byte) (map[string]any, error) {
 	text = textfile.Decode(text)
+	if err := textfile.Check(text); err != nil {
+		return nil, err
+	}
 	// Every value except the first of an object or list follows a comma or a line break, so a document with too
 	// many values is found without parsing it.
 	if max(bytes.Count(text, []byte(",")), bytes.Count(text, []byte("\n"))) > maxValues {
