@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"sluice/internal/timetext"
 	"sluice/store"
 )
 
@@ -25,8 +26,9 @@ func (s *Server) listAudit(c *call) error {
 	var faults faultList
 	for name, at := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
 		if text := c.query(name); text != "" {
-			if *at, err = time.Parse(time.RFC3339, text); err != nil {
-				faults.parameter(name, "is not a time as 2026-12-31T18:00:00Z (RFC 3339)")
+			*at, err = timetext.Parse(text)
+			if err != nil {
+				faults.parameter(name, err.Error())
 			}
 		}
 	}

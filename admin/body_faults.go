@@ -19,6 +19,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/must"
+	"sluice/internal/timetext"
 )
 
 // documentURL names the OpenAPI document for the schema compiler. Nothing is loaded from it.
@@ -60,7 +61,7 @@ func stringFormat[T any](name string, parse func(string) (T, error)) *jsonschema
 func parseNetwork(text string) (netip.Prefix, error) {
 	network, err := netip.ParsePrefix(text)
 	if err != nil {
-		return network, fmt.Errorf("%q is not a network: write 192.0.2.0/24, or 192.0.2.7/32 for one address", text)
+		return network, fmt.Errorf("%q is not a network: write 192.0.2.0/24, or 192.0.2.7 for one address", text)
 	}
 	return network, nil
 }
@@ -168,7 +169,8 @@ func (v violation) detail() string {
 		return fmt.Sprintf("Is %v; it has to be %s.", k.Got, joinValues(k.Want, " or "))
 	case *kind.Format:
 		if k.Want == "date-time" {
-			return fmt.Sprintf("Is %q; write a time as 2026-12-31T18:00:00Z.", k.Got)
+			_, err := timetext.Parse(fmt.Sprint(k.Got))
+			return asSentence(cmp.Or(err, k.Err))
 		}
 		return asSentence(k.Err)
 	case *kind.Pattern:

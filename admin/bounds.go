@@ -27,7 +27,9 @@ func checkedBody(body []byte) ([]byte, error) {
 	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
 	for at, r := range string(body) {
 		if r == utf8.RuneError && !bytes.HasPrefix(body[at:], []byte("\uFFFD")) {
-			return nil, fmt.Errorf("byte %d, 0x%X, is not UTF-8; send the text in this encoding", at, body[at])
+			line := 1 + bytes.Count(body[:at], []byte("\n"))
+			return nil, fmt.Errorf("line %d: byte %d, 0x%X, is not UTF-8; send the text in this encoding",
+				line, at, body[at])
 		}
 	}
 	var depth, commas int

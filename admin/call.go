@@ -33,6 +33,9 @@ type call struct {
 	dry     bool             // respond with what would be written, but write nothing
 	status  int
 	tiers   map[string]Tier // read once for all tenants of the call; nil: not yet
+
+	newTenant string  // the id in the call that no known tenant has; "": none
+	oldFaults []Fault // that the tenant had before the call, such as a limit on a route that was removed
 }
 
 // serve passes a request through login, check of the role, handler and audit log, in this order.
@@ -78,7 +81,10 @@ func (s *Server) admit(c *call, needed Role) error {
 	}
 	given := c.r.URL.Query()
 	c.dry = mutates(c.r.Method) && isTrue(given.Get("dry_run"))
-	return openAPI().checkQuery(c.pattern, given).err()
+	if err := openAPI().checkQuery(c.pattern, given).err(); err != nil {
+		return err
+	}
+	return c.resolveAddress()
 }
 
 // isTrue reports whether a valid boolean parameter is true.
@@ -129,6 +135,7 @@ func (c *call) text(contentType string, body []byte) error {
 
 func (c *call) send(status int, contentType string, body []byte) error {
 	c.status = status
+	c.noteNewTenant(status)
 	c.w.Header().Set("Content-Type", contentType)
 	c.w.WriteHeader(status)
 	if c.r.Method == http.MethodHead {
@@ -177,13 +184,19 @@ func (c *call) decodeAs(pattern string, body []byte, v any) error {
 	if err != nil {
 		return malformedError(err)
 	}
-	body = wholeNumbers(body)
+	body = Canonical(pattern, wholeNumbers(body))
 	faults, err := bodyFaults(pattern, body)
 	if err != nil {
 		return malformedError(err)
 	}
 	if len(faults) > 0 {
 		return invalid(faults...)
+	}
+	if pattern == c.pattern { // otherwise it is the result of a patch, whose names have been replaced
+		body, err = c.resolveBody(body)
+		if err != nil {
+			return err
+		}
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()

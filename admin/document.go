@@ -139,8 +139,8 @@ func (d *document) checkQuery(pattern string, given url.Values) (faults faultLis
 	return faults
 }
 
-// addImplied adds what applies to all operations: errors are problems, the caller needs a role, and a deletion
-// takes a reason.
+// addImplied adds what applies to all operations: errors are problems, the caller needs a role, a deletion
+// takes a reason, and a change that names a tenant may create it.
 func (d *document) addImplied() {
 	for o := range d.operations {
 		if responses := o.tree.object("responses"); responses["default"] == nil {
@@ -148,6 +148,10 @@ func (d *document) addImplied() {
 		}
 		if o.tree.text("x-role") == "" {
 			o.tree["security"] = []any{}
+		}
+		if o.createsTenants() {
+			create := map[string]any{"$ref": "#/components/parameters/create"}
+			o.tree["parameters"] = append(slices.Clip(o.tree.list("parameters")), create)
 		}
 		if o.method == "delete" {
 			reason := map[string]any{"$ref": "#/components/parameters/reason"}

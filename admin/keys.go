@@ -12,6 +12,7 @@ import (
 
 	"sluice/auth"
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/store"
 )
 
@@ -20,6 +21,10 @@ type Key struct {
 	store.Key
 	LastUsed time.Time `json:"last_used,omitzero"`
 	Text     string    `json:"key,omitempty"` // only in the response to the call that makes or rotates it
+
+	// The tier of its tenant, and one of the constants auth.TierFrom. Lists do not have them.
+	Tier       string `json:"tier,omitempty"`
+	TierSource string `json:"tier_source,omitempty"`
 }
 
 func keyOf(o store.Object) (Key, error) {
@@ -69,6 +74,8 @@ func keyView(text string) stored[Key] {
 	return stored[Key]{store.KindKey, func(c *call, o store.Object) (Key, error) {
 		k, err := keyOf(o)
 		k.Text = text
+		facts := c.s.deps.Tenancy.Facts(k.Tenant, "")
+		k.Tier, k.TierSource = facts.Tier, facts.TierSource
 		one := []Key{k}
 		c.addLastUse(one)
 		return one[0], err
@@ -171,12 +178,29 @@ func (s *Server) createKey(c *call) error {
 	text := auth.NewKey(prefix, id)
 	hash := auth.HashKey(text)
 	k.Hash = hash[:]
-	err = keyView(text).write(c, id, store.NoRevision, http.StatusCreated, &k)
+	err = c.addKey(id, text, &k)
 	if hasStatus(err, http.StatusPreconditionFailed) {
 		return conflict("A call with this Idempotency-Key has already created the key " + id + ". " +
 			"Its text was shown only then; rotate the key to get a new one.")
 	}
 	return err
+}
+
+// addKey writes a new key, and responds with it and its text. A dry run responds without the text.
+func (c *call) addKey(id, text string, k *store.Key) error {
+	if !c.dry {
+		return keyView(text).write(c, id, store.NoRevision, http.StatusCreated, k)
+	}
+	if err := c.checkRevision(store.KindKey, id, store.NoRevision); err != nil {
+		return err
+	}
+	return c.respondWithUnwritten(id, k)
+}
+
+// respondWithUnwritten responds to a dry run.
+func (c *call) respondWithUnwritten(id string, k *store.Key) error {
+	o := store.Object{Kind: store.KindKey, ID: id, Body: must.JSON(k), UpdatedMS: time.Now().UnixMilli()}
+	return c.result(keyView("").read(c, o))
 }
 
 // updateKey reads a key, calls change, writes the key and responds with it, unless the call is a DELETE. text is its
@@ -197,6 +221,12 @@ func (c *call) updateKey(text string, change func(*store.Key) error) error {
 	}
 	if err := change(&k); err != nil {
 		return err
+	}
+	if c.dry {
+		if err := c.checkRevision(store.KindKey, id, match); err != nil {
+			return err
+		}
+		return c.respondWithUnwritten(id, &k)
 	}
 	if c.r.Method != http.MethodDelete {
 		return keyView(text).write(c, id, match, http.StatusOK, store.Body(k))

@@ -39,7 +39,7 @@ func (c *call) importKey(k *store.Key, prefix string, body *newKeyBody) error {
 		return badMember(pointer, asSentence(err))
 	}
 	k.Hash = hash[:]
-	err = keyView("").write(c, id, store.NoRevision, http.StatusCreated, k)
+	err = c.addKey(id, "", k)
 	if hasStatus(err, http.StatusPreconditionFailed) {
 		return conflict(KeyExists + id + ".")
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/internal/timetext"
 	"sluice/telemetry/series"
 )
 
@@ -118,9 +119,9 @@ func (c *call) liveReport() (LiveWindow, error) {
 	}
 	var skip time.Duration
 	if text := c.query("until"); text != "" {
-		until, err := time.Parse(time.RFC3339, text)
+		until, err := timetext.Parse(text)
 		if err != nil {
-			return LiveWindow{}, badParameter("until", "is not a time as 2026-12-31T18:00:00Z")
+			return LiveWindow{}, badParameter("until", err.Error())
 		}
 		skip = max(0, time.Since(until))
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/timetext"
 	"sluice/internal/wait"
 	"sluice/telemetry"
 	"sluice/telemetry/segment"
@@ -27,7 +28,7 @@ const (
 	maxSearch    = 50 * time.Second
 )
 
-// ParseLogQuery reads the parameters of a search. Times are RFC 3339, or how long ago: 1h, 7d.
+// ParseLogQuery reads the parameters of a search. Times are dates, times, or how long ago: 1h, 7d.
 func ParseLogQuery(v url.Values, now time.Time, geoIP GeoIP) (segment.Query, faultList) {
 	q := segment.Query{
 		RequestID: v.Get("request_id"), Tenant: v.Get("tenant"), Route: v.Get("route"), Status: v.Get("status"),
@@ -44,7 +45,7 @@ func ParseLogQuery(v url.Values, now time.Time, geoIP GeoIP) (segment.Query, fau
 		}
 		if ago, err := conf.ParseDuration(text); err == nil {
 			*t.at = now.Add(-ago.Std())
-		} else if *t.at, err = time.Parse(time.RFC3339, text); err != nil {
+		} else if *t.at, err = timetext.Parse(text); err != nil {
 			faults.parameter(t.name,
 				"is neither a time, such as 2026-11-25T20:15:00Z, nor how long ago, such as 1h or 7d")
 		}

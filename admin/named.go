@@ -112,6 +112,8 @@ func (c *call) putRevision(kind, id string) (match int64, status int, err error)
 			`Confirm this with If-Match: "%d", or with If-Match: * for any revision.`, kind, id, now.Revision))
 	case !there: // RFC 9110 §13.1.1: * needs an existing object
 		return 0, 0, changedMeanwhile(fmt.Sprintf("There is no %s %q.", kind, id))
+	case c.dry && !now.Matches(match): // otherwise the store finds it
+		return 0, 0, stale(kind, id, now.Revision)
 	}
 	return match, http.StatusOK, nil
 }

@@ -21,6 +21,18 @@ func (c *call) put(kind, id string, match int64, status int, body any) (store.Ob
 	return o, storeError(kind, o, id, err)
 }
 
+// checkRevision returns the error that [call.put] would return because of match. It is for dry runs.
+func (c *call) checkRevision(kind, id string, match int64) error {
+	now, err := c.get(kind, id)
+	if err != nil && !hasStatus(err, http.StatusNotFound) {
+		return err
+	}
+	if !now.Matches(match) {
+		return storeError(kind, now, id, store.ErrChanged)
+	}
+	return nil
+}
+
 // remove deletes an object, and responds.
 func (c *call) remove(kind, id string, match int64) error {
 	if _, err := c.put(kind, id, match, http.StatusNoContent, nil); err != nil {

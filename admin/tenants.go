@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -20,17 +19,35 @@ func (s *Server) listTenants(c *call) error {
 	q := strings.ToLower(c.query("q"))
 	tier := c.query("tier")
 	suspended := c.query("suspended")
-	query := store.Query{Kind: store.KindTenant, Words: plainWords(q, strings.ToLower(tier))}
+	query := store.Query{Kind: store.KindTenant, Words: plainWords(strings.ToLower(tier))}
+	byTokenName := s.withTokenName(q)
+	if len(byTokenName) == 0 {
+		query.Words = append(query.Words, plainWords(q)...)
+	}
 	if isTrue(suspended) {
 		query.Words = append(query.Words, `"suspended":`)
 	}
 	return c.result(objectsOf(c, query, func(o store.Object) (store.Tenant, bool, error) {
 		t, err := readTenant(c, o)
-		nameMatches := q == "" || strings.Contains(strings.ToLower(t.ID+"\n"+t.Name), q)
+		nameMatches := q == "" || byTokenName[t.ID] || strings.Contains(strings.ToLower(t.ID+"\n"+t.Name), q)
 		tierMatches := tier == "" || t.Tier == tier
 		stateMatches := suspended == "" || isTrue(suspended) == (t.Suspended != "")
 		return t, nameMatches && tierMatches && stateMatches, err
 	}))
+}
+
+// withTokenName returns the tenants whose tokens have a name with this part, which is in lower case.
+func (s *Server) withTokenName(part string) map[string]bool {
+	if part == "" {
+		return nil
+	}
+	ids := map[string]bool{}
+	for _, t := range s.deps.Tenancy.Known() {
+		if containsFold(t.TokenName, part) {
+			ids[t.ID] = true
+		}
+	}
+	return ids
 }
 
 // plainWords returns the words for which the text of a stored object can be searched.
@@ -117,10 +134,22 @@ func (c *call) tenantFaultsOrNone(t *store.Tenant) []Fault {
 
 // writeTenant checks and writes a tenant.
 func (c *call) writeTenant(id string, match int64, status int, t *store.Tenant) error {
-	if faults, err := c.tenantFaults(t); err != nil || len(faults) > 0 {
-		return cmp.Or[error](err, invalid(faults...))
+	faults, err := c.tenantFaults(t)
+	if err != nil {
+		return err
+	}
+	faults = slices.DeleteFunc(faults, func(f Fault) bool { return slices.Contains(c.oldFaults, f) })
+	taken, err := c.clientFaults(t.Clients, id)
+	if err != nil {
+		return err
+	}
+	if len(faults)+len(taken) > 0 {
+		return invalid(append(faults, taken...)...)
 	}
 	if c.dry {
+		if err := c.checkRevision(store.KindTenant, id, match); err != nil {
+			return err
+		}
 		t.ID = id
 		return c.ok(t)
 	}
@@ -191,6 +220,7 @@ func (c *call) updateTenant(id string, change func(*store.Tenant) error) error {
 				return err
 			}
 			t = store.Body(t)
+			c.oldFaults = c.tenantFaultsOrNone(&t) // they must not prevent a change of something else
 			at = o.Revision
 			status = http.StatusOK
 		case !hasStatus(err, http.StatusNotFound):

@@ -32,6 +32,11 @@ func (s *Server) changeTenants(c *call) error {
 	}
 	var faults faultList
 	changes := make([]store.TenantChange, len(body.Items))
+	var ids []string
+	for _, item := range body.Items {
+		ids = append(ids, item.ID)
+	}
+	owners := map[string]string{} // the tenant of each client
 	for i, item := range body.Items {
 		at := "#/items/" + strconv.Itoa(i)
 		changes[i] = store.TenantChange{ID: item.ID, Match: cmp.Or(item.Revision, store.NoRevision)}
@@ -47,7 +52,17 @@ func (s *Server) changeTenants(c *call) error {
 			if err != nil {
 				return err
 			}
-			for _, f := range wrong {
+			taken, err := c.clientFaults(t.Clients, ids...)
+			if err != nil {
+				return err
+			}
+			for _, client := range t.Clients {
+				if other, twice := owners[client]; twice {
+					taken.member("#/clients", "The tenant "+other+" has the client "+client+", too.")
+				}
+				owners[client] = item.ID
+			}
+			for _, f := range append(wrong, taken...) {
 				faults.member(at+"/tenant"+f.Pointer[1:], f.Detail)
 			}
 			changes[i].Body = must.JSON(store.Body(*t))
@@ -56,10 +71,15 @@ func (s *Server) changeTenants(c *call) error {
 	if len(faults) > 0 {
 		return invalid(faults...)
 	}
-	if c.dry {
-		return c.noContent()
+	if !c.dry {
+		return c.changeTenants(changes)
 	}
-	return c.changeTenants(changes)
+	for _, change := range changes {
+		if err := c.checkRevision(store.KindTenant, change.ID, change.Match); err != nil {
+			return err
+		}
+	}
+	return c.noContent()
 }
 
 // changeTenants makes changes in one transaction with the call's entries in the audit log, and responds.

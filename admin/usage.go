@@ -51,6 +51,8 @@ type NodeUsage struct {
 type TenantLimits struct {
 	Tenant string  `json:"tenant"`
 	Items  []Usage `json:"items"`
+	TenantFacts
+	Unknown string `json:"unknown,omitempty"` // says that nobody knows the tenant, and names the nearest ones
 	*UsageParts
 }
 
@@ -60,7 +62,10 @@ func (s *Server) tenantUsage(c *call, id string) (err error) {
 	if len(faults) > 0 {
 		return invalid(faults...)
 	}
-	response := TenantLimits{Tenant: id, Items: s.deps.Cluster.Usage(c.r.Context(), id, s.tierOf(c, id))}
+	tier := s.tierOf(c, id)
+	response := TenantLimits{Tenant: id, Items: s.deps.Cluster.Usage(c.r.Context(), id, tier)}
+	response.TenantFacts = s.deps.Tenancy.Facts(id, c.query("tier"))
+	response.Unknown = c.unknownTenantText(id)
 	if len(by) > 0 && len(response.Items) > 0 {
 		ctx, cancel := context.WithTimeout(c.r.Context(), maxSearch)
 		defer cancel()
@@ -83,11 +88,11 @@ const (
 	tierSince = "7d"
 )
 
-// tierOf returns the tier in a tenant's credentials: the one that the caller gives, or else that of its last
-// token in the access logs, or "" when it is unknown. A tier set by an operator replaces it. API keys have no
-// tier.
+// tierOf returns the tier in a tenant's credentials: the one that the nodes remember, or else the one that the caller
+// gives, or else that of its last token in the access logs, or "" when it is unknown. The last two are for tokens that
+// only earlier versions have seen. A tier set by an operator replaces it.
 func (s *Server) tierOf(c *call, tenant string) string {
-	if tier := c.query("tier"); tier != "" {
+	if tier := cmp.Or(s.deps.Tenancy.Facts(tenant, "").TokenTier, c.query("tier")); tier != "" {
 		return tier
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), tierWait)

@@ -14,6 +14,7 @@ import (
 
 // Tenancy gives access to all tenants together, across the cluster.
 type Tenancy interface {
+	Directory
 	// Uses returns the tenants that sent requests or have settings. It may have to wait for them when nobody
 	// has asked for a while.
 	Uses(context.Context) (*TenantUsages, error)
@@ -24,10 +25,11 @@ type Tenancy interface {
 // TenantUsage has what a tenant has used of its quota, and its main properties.
 type TenantUsage struct {
 	Tenant     string  `json:"tenant"`
-	Name       string  `json:"name,omitempty"`
+	Name       string  `json:"name,omitempty"`       // an operator's, or else that in its tokens
 	Configured bool    `json:"configured"`           // an operator has set something for it
 	Tier       string  `json:"tier"`                 // that applies
-	TokenTier  string  `json:"token_tier,omitempty"` // in its last token
+	TokenTier  string  `json:"token_tier,omitempty"` // in its newest token that names one
+	TierSource string  `json:"tier_source,omitempty"`
 	Limit      int64   `json:"limit"`
 	Per        string  `json:"per"`
 	Used       int64   `json:"used"` // in the window, on the nodes that responded

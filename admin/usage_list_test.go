@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,6 +34,24 @@ func (fewTenants) Uses(context.Context) (*TenantUsages, error) {
 			Limit: 50, Per: "month", Used: 5, UsedRatio: .1, LastSeen: seenAt, RaisedUntil: seenAt.Add(time.Hour),
 		},
 	}}, nil
+}
+
+func (f fewTenants) Known() []KnownTenant {
+	return []KnownTenant{
+		{ID: "acme", Name: "<b>Acme</b>"}, {ID: "beta"}, {ID: "gamma"}, {ID: "zeta"},
+		{ID: "org_Gx3n", TokenName: "initrode"}, {ID: "org_7Yq1", TokenName: "twin"}, {ID: "org_8Zr2", TokenName: "twin"},
+		{ID: "customer-17"}, {ID: "team-a"},
+	}
+}
+
+func (f fewTenants) KnownHere(id string) bool {
+	return slices.ContainsFunc(f.Known(), func(t KnownTenant) bool { return t.ID == id })
+}
+
+func (fewTenants) KnownInCluster(_ context.Context, id string) bool { return id == "gamna" }
+
+func (fewTenants) Facts(string, string) TenantFacts {
+	return TenantFacts{Tier: "standard", TierSource: "default"}
 }
 
 func (fewTenants) History(_ context.Context, tenant string, _ time.Duration, byNode bool) TenantHistory {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"hash/crc32"
+	"iter"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -205,6 +206,17 @@ func (r *Keyring) Used() map[string]time.Time {
 		}
 	}
 	return used
+}
+
+// Tenants yields the tenant of each key.
+func (r *Keyring) Tenants() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, k := range r.keys.All() {
+			if !yield(k.Identity.Tenant) {
+				return
+			}
+		}
+	}
 }
 
 // noKey is compared with when an id is unknown, so that the check takes as long as for a known one.

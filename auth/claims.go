@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -106,6 +107,26 @@ func tierClaim(claims map[string]any, name string) string {
 		return text
 	}
 	return ""
+}
+
+// tenantNameClaim returns the name of the token's organization, as Auth0 writes it, if that is the tenant.
+func tenantNameClaim(claims map[string]any, tenant string) string {
+	id, _ := claimName(claims["org_id"])
+	name, _ := claims["org_name"].(string)
+	if tenant == "" || id != tenant || !printable(name, maxTenantName) {
+		return ""
+	}
+	return name
+}
+
+// ageOf returns the age of a token that is verified at the time now. An iat in the future does not count, or that
+// token would overrule all that come after it.
+func ageOf(claims map[string]any, now time.Time) Age {
+	age := Age{IssuedSec: now.Unix(), VerifiedNS: now.UnixNano()}
+	if issued, ok := claims["iat"].(float64); ok {
+		age.IssuedSec = min(age.IssuedSec, int64(issued))
+	}
+	return age
 }
 
 // subjectClaim returns sub.

@@ -31,6 +31,8 @@
 //  6. The last response of an issuer stays in force while it cannot be reached.
 //  7. The public fields of an Error have no content of the token. Its cause quotes at most 100 bytes of each claim.
 //
+// [TenantClaims] also lives as long as the process. It has the tier and the name in the newest token of each tenant.
+//
 // # Rotation: when a request waits
 //
 // Requests do not wait for an issuer, with two exceptions of at most [KeyStoreOptions].Wait, 2 s:

@@ -28,6 +28,14 @@ const (
 	TenantFromDomain = "domain"
 
 	TenantFromCertificate = "certificate"
+	TenantFromClient      = "client" // an operator has given the client of a machine token to the tenant
+)
+
+// Sources of a tenant's tier. The first one that names a tier wins.
+const (
+	TierFromOperator = "operator"
+	TierFromToken    = "token" // the newest token of the tenant that names one: see [TenantClaims]
+	TierFromDefault  = "default"
 )
 
 // Identity is the caller of a request, as its credential proves.
@@ -41,7 +49,10 @@ const (
 type Identity struct {
 	Tenant       string    // empty: the credential names none
 	TenantSource string    // a TenantFrom constant; empty without a tenant
-	Tier         string    // empty: the default tier
+	Tier         string    // empty: the credential names none
+	TenantName   string    // org_name, which may have any printable character; empty: the credential names none
+	Client       string    // of a machine token; empty for any other credential
+	Age          Age       // of a token
 	Subject      string    // sub; empty when the issuer gives none
 	Issuer       string    // iss; empty unless Method is MethodJWT or MethodSession
 	Method       string    // a Method constant
@@ -108,6 +119,7 @@ func (id *Identity) HasAll(permissions []string) bool {
 // Maximum lengths of the texts in a credential, in bytes.
 const (
 	maxTenant     = 128
+	maxTenantName = 200
 	maxTier       = 64
 	maxSubject    = 255
 	maxPermission = 256

@@ -17,7 +17,7 @@ func (v *Verifier) Identify(token string) (*Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	id, err := v.identityOf(t.claims, is)
+	id, err := v.identityOf(t.claims, is, time.Now())
 	if err != nil {
 		return nil, err
 	}

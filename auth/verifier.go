@@ -88,7 +88,7 @@ func (v *Verifier) verify(token string, now time.Time) (*Identity, *trustedIssue
 	if err != nil {
 		return nil, is, err
 	}
-	id, err := v.identityOf(t.claims, is)
+	id, err := v.identityOf(t.claims, is, now)
 	if err == nil {
 		id.signer = key
 	}
@@ -107,8 +107,8 @@ func (v *Verifier) authenticate(t *signedToken, now time.Time) (is *trustedIssue
 }
 
 // identityOf returns the identity in the verified claims of an issuer's token.
-func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer) (*Identity, *Error) {
-	id := &Identity{Method: MethodJWT}
+func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer, now time.Time) (*Identity, *Error) {
+	id := &Identity{Method: MethodJWT, Age: ageOf(claims, now)}
 	id.Issuer, _ = claims["iss"].(string)
 	var authErr *Error
 	if id.Tenant, authErr = tenantClaim(claims, is.tenantClaim); authErr != nil {
@@ -121,6 +121,8 @@ func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer) (*Identit
 	if id.Subject, authErr = subjectClaim(claims); authErr != nil {
 		return nil, authErr
 	}
+	id.TenantName = tenantNameClaim(claims, id.Tenant)
+	id.Client = machineClient(claims, id.Subject)
 	id.Permissions = permissionsOf(claims, is.permissionClaims)
 	expires, err := claims.GetExpirationTime()
 	if err != nil || expires == nil {

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"net/http"
 	"net/netip"
@@ -48,11 +50,11 @@ func removeNetwork(l *store.AddressList, p netip.Prefix) {
 }
 
 func addressListSet(a view[store.AddressList]) *cobra.Command {
-	cmd := newCommand("set NAME", "Create or replace a list")
+	cmd := newCommand("set NAME", "Create a list, or replace its networks")
 	f := cmd.Flags()
 	deny := f.StringSlice("deny", nil, "networks to refuse, or @FILE with a list of them (@-: standard input)")
 	allow := f.StringSlice("allow", nil, "networks that are never refused, or @FILE")
-	f.String("route", "", "only for the route with this name")
+	f.String("route", "", "only for the route with this name; '' for all")
 	addDryRun(cmd)
 	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -67,8 +69,8 @@ func addressListSet(a view[store.AddressList]) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		body := given(cmd, "route", "reason").with("action", action).with("networks", networks)
-		return a.put(cmd, resource("address-lists", args[0]), body)
+		named := changed(cmd, "route", "reason").with("action", action).with("networks", networks)
+		return a.update(cmd, resource("address-lists", args[0]), func(list members) { maps.Copy(list, named) })
 	}
 	return cmd
 }
@@ -131,6 +133,11 @@ func readNetworks(stdin io.Reader, words []string, action string) ([]netip.Prefi
 		}
 		networks, wrong := netset.ParseList(string(text), action)
 		if wrong != nil {
+			// Comments may have any encoding, so it matters only where the list cannot be read.
+			encoding, ok := errors.AsType[*textfile.EncodingError](textfile.Check(text))
+			if ok && (encoding.Line == wrong.Line || strings.Contains(wrong.Text, "\x00")) {
+				return nil, fmt.Errorf("%s: %w", path, encoding)
+			}
 			return nil, fmt.Errorf("%s:%d: %w", path, wrong.Line, wrong)
 		}
 		all = append(all, networks...)

@@ -70,7 +70,7 @@ func alertsSilence(a view[alert.Silence]) *cobra.Command {
 	f.String("rule", "", "alerts of this rule")
 	pairs := f.StringArray("label", nil, "alerts with this label, such as route=/search or node=gw-1; can be repeated")
 	f.String("for", "", "how long, such as 1h or 7d; at most 30d (required)")
-	addReason(cmd)
+	addReason(addCreate(cmd))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		body := given(cmd, "rule", "for", "reason")
 		labels := members{}

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -22,9 +23,24 @@ type api struct {
 // newAPI adds the flags for the gateway and for the output to cmd and its subcommands.
 func newAPI(cmd *cobra.Command) api { return api{AddTarget(cmd), addOutputFlag(cmd)} }
 
-// send calls the API for a command, as a dry run if that has --dry-run.
+// send calls the API for a command, and passes its --dry-run and --create on.
 func (a api) send(cmd *cobra.Command, method, path string, body, result any, header ...string) error {
-	return a.Call(cmd.Context(), method, dryRun(path, isSet(cmd, "dry-run")), body, result, header...)
+	path = creating(dryRun(path, isSet(cmd, "dry-run")), isSet(cmd, "create"))
+	if err := a.Call(cmd.Context(), method, path, body, result, header...); err != nil {
+		return err
+	}
+	if a.notice != "" && a.out.format == "table" {
+		fmt.Fprintln(cmd.ErrOrStderr(), noControls(a.notice))
+	}
+	return nil
+}
+
+// creating returns the path of a call whose tenant is an id that may be new, if create is set.
+func creating(path string, create bool) string {
+	if create {
+		return withQuery(path, "create", "true")
+	}
+	return path
 }
 
 // dryRun returns the path of a call that only checks, if dry is set.
@@ -183,6 +199,20 @@ func (v view[T]) put(cmd *cobra.Command, path string, body members) error {
 		return err
 	}
 	return v.show(cmd, http.MethodPut, path, body, unlessChanged(now.Revision)...)
+}
+
+// update reads an object, which is empty if there is none, lets change set its members, and replaces it, unless it
+// changes in the meantime.
+func (v view[T]) update(cmd *cobra.Command, path string, change func(members)) error {
+	body := members{}
+	if err := v.get(cmd.Context(), path, &body); err != nil && statusOf(err) != http.StatusNotFound {
+		return err
+	}
+	revision, _ := body["revision"].(float64)
+	policyKind{id: "name"}.strip(body)
+	change(body)
+	maps.DeleteFunc(body, func(_ string, value any) bool { return value == nil })
+	return v.show(cmd, http.MethodPut, path, body, unlessChanged(int64(revision))...)
 }
 
 // addListGetDelete adds the commands list, get and delete for objects that are always replaced as a whole.

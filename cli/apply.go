@@ -12,7 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/admin"
 	"sluice/internal/resources"
+	"sluice/internal/textfile"
 )
 
 func newExport() *cobra.Command {
@@ -96,6 +98,14 @@ With --dry-run it exits with 1 when there is a difference.`,
 		now, err := readPolicies(cmd.Context(), target)
 		if err != nil {
 			return err
+		}
+		if err := replaceTenantNames(cmd.Context(), target, now, want); err != nil {
+			return err
+		}
+		if *prune {
+			if err := checkPrunedTiers(cmd.Context(), target, now, want); err != nil {
+				return err
+			}
 		}
 		changes := difference(now, want, *prune)
 		if len(changes) == 0 {
@@ -219,7 +229,12 @@ func (c change) write(ctx context.Context, t *Target, dry bool, want *policyFile
 	case c.after == nil:
 		return t.Call(ctx, http.MethodDelete, c.path, nil, nil, header...)
 	}
-	return t.Call(ctx, http.MethodPut, dryRun(c.path, dry), c.body(dry, want), nil, header...)
+	path := dryRun(c.path, dry)
+	err := t.Call(ctx, http.MethodPut, path, c.body(dry, want), nil, header...)
+	if err != nil && strings.Contains(err.Error(), admin.CreateHint) { // earlier versions do not know the parameter
+		return t.Call(ctx, http.MethodPut, creating(path, true), c.body(dry, want), nil, header...)
+	}
+	return err
 }
 
 // maxPolicyFile bounds a file of policies, in bytes.

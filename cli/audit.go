@@ -10,6 +10,7 @@ import (
 
 	"sluice/admin"
 	"sluice/conf"
+	"sluice/internal/timetext"
 	"sluice/store"
 )
 
@@ -72,8 +73,11 @@ func displayNames(ctx context.Context, t *Target) map[string]string {
 
 // timeParameter returns a time in the API's format. text is a time, or how long ago it was.
 func timeParameter(text string) (string, error) {
-	if _, err := time.Parse(time.RFC3339, text); err == nil || text == "" {
-		return text, nil
+	if text == "" {
+		return "", nil
+	}
+	if at, err := timetext.Parse(text); err == nil {
+		return at.Format(time.RFC3339Nano), nil
 	}
 	ago, err := conf.ParseDuration(text)
 	if err != nil {

@@ -99,7 +99,7 @@ func (c banCommand) add(a view[admin.Ban]) *cobra.Command {
 	names := []string{"for", "until", "reason"}
 	addEndFlags(cmd)
 	addDryRun(cmd)
-	addReason(cmd)
+	addReason(addCreate(cmd))
 	if c.bans {
 		f.String("action", "block", "block (403), challenge (429) or tarpit (delayed)")
 		f.StringArray("except", nil, "allow this target for as long as the ban lasts; may be repeated")
@@ -126,7 +126,7 @@ func (c banCommand) addAll(cmd *cobra.Command, a view[admin.Ban], targets []stri
 	if err := a.connect(); err != nil {
 		return err
 	}
-	path := "/api/v1/" + c.collection
+	path := creating("/api/v1/"+c.collection, isSet(cmd, "create"))
 	entries := make([]admin.Ban, len(targets))
 	post := func(i int, dry bool) error {
 		body["target"] = targets[i]

@@ -35,7 +35,7 @@ func bypassOn(a view[admin.Bypass]) *cobra.Command {
 	f.String("route", "", "for the route with this name")
 	f.Bool("all", false, "for all requests")
 	lasts := f.String("for", "", "how long, such as 15m or 2h; at most 24h (required)")
-	addReason(cmd)
+	addReason(addCreate(cmd))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *lasts == "" {
 			return Usagef("--for is required, such as --for 15m")

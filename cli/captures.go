@@ -38,7 +38,7 @@ func captureStart(a view[admin.Capture]) *cobra.Command {
 	f.String("status", "", "only requests with this status: 503, 5xx or >=400")
 	sample := f.Float64("sample", 1, "share of these requests, such as 0.1")
 	lasts := f.String("for", "", "how long, such as 15m or 2h; at most 7d (required)")
-	addReason(cmd)
+	addReason(addCreate(cmd))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *lasts == "" {
 			return Usagef("--for is required, such as --for 15m")

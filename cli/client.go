@@ -117,6 +117,9 @@ func (t *Target) Call(ctx context.Context, method, resource string, body, result
 	if resp.StatusCode >= 300 {
 		return t.failure(resp, text, result)
 	}
+	if notice := resp.Header.Get(admin.NoticeHeader); method != http.MethodGet {
+		t.notice = notice
+	}
 	if result == nil || len(text) == 0 {
 		return nil
 	}

@@ -166,7 +166,8 @@ func newInit(compile func(*conf.Document) conf.Problems) *cobra.Command {
 		Use:   "init [OPENAPI]",
 		Short: "Write a configuration to start from",
 		Long: `init writes sluice.yaml with comments: a service, a route and a quota. OPENAPI is the file or the
-URL of an OpenAPI document; then the file has a route for each path in it.`,
+URL of an OpenAPI document, or of a service that has one. Then the file has a route for each path
+in it, and one for all other paths. Health checks use no quota.`,
 		Example: "  sluice init\n  sluice init http://127.0.0.1:8000/openapi.json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

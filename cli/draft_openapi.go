@@ -25,6 +25,8 @@ import (
 const (
 	// documentTimeout is how long a service may take to send its OpenAPI document.
 	documentTimeout = 30 * time.Second
+	// probeTimeout is how long it may take for the requests that look for other things.
+	probeTimeout = 10 * time.Second
 	// usualDocument is where FastAPI and others serve it.
 	usualDocument = "/openapi.json"
 )
@@ -32,18 +34,24 @@ const (
 // fromDocument writes the routes of an OpenAPI document, which is a URL or a file.
 func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*conf.Document) conf.Problems) error {
 	served := strings.HasPrefix(from, "http://") || strings.HasPrefix(from, "https://")
-	if at, err := url.Parse(from); served && err == nil && strings.Trim(at.Path, "/") == "" {
-		from = at.JoinPath(usualDocument).String()
+	var text []byte
+	var err error
+	if served {
+		from, text, err = findDocument(cmd.Context(), from)
+	} else {
+		text, err = readDocument(cmd.Context(), from, false)
 	}
-	text, err := readDocument(cmd.Context(), from, served)
 	if err != nil {
 		return fmt.Errorf("read the OpenAPI document: %w", err)
 	}
 	name := from
-	if !served {
+	var healthChecks []string
+	if served {
+		healthChecks = findHealthChecks(cmd.Context(), from)
+	} else {
 		name = f.nameOf(from)
 	}
-	d, err := openapi.Read(name, text)
+	d, notes, err := openapi.Read(name, text, healthChecks)
 	if err != nil {
 		return err
 	}
@@ -59,15 +67,8 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 	if err := f.draft(cmd, d, compile); err != nil {
 		return err
 	}
-	closed := 0
-	for _, r := range d.Routes {
-		if r.Value.Auth == "" && !r.Off {
-			closed++
-		}
-	}
-	if closed > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "A token is needed for %s: name its issuer below auth in the file.\n",
-			plural(closed, "route"))
+	for _, note := range notes {
+		fmt.Fprintln(cmd.ErrOrStderr(), noControls(note))
 	}
 	return nil
 }
@@ -131,6 +132,12 @@ func fetchDocument(ctx context.Context, address string) (io.ReadCloser, error) {
 			address, resp.Status, usualDocument)
 	}
 	return resp.Body, nil
+}
+
+// isUnreachable reports whether an error of fetchDocument says that the service did not respond at all.
+func isUnreachable(err error) bool {
+	_, failed := errors.AsType[*url.Error](err)
+	return failed
 }
 
 func openDocument(path string) (io.ReadCloser, error) {

@@ -42,7 +42,7 @@ func TestInitFromService(t *testing.T) {
 	defer service.Close()
 	file := filepath.Join(t.TempDir(), "sluice.yaml")
 	said, err := initialize(t, "--config", file, service.URL)
-	if err != nil || !strings.Contains(said, "1 service, 1 route\nA token is needed for 1 route") {
+	if err != nil || !strings.Contains(said, "1 service, 2 routes\nThe service checks the credentials of 1 route") {
 		t.Errorf("%q, %v", said, err)
 	}
 	doc, problems := conf.Load(file)
@@ -63,6 +63,37 @@ func TestInitFromService(t *testing.T) {
 	}
 }
 
+func TestInitFindsTheDocument(t *testing.T) {
+	for _, path := range []string{"/api/v1/openapi.json", "/api/openapi.json", "/schema/v2.json"} {
+		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path == path:
+				io.WriteString(w, openAPIDocument)
+			case r.URL.Path == "/docs" && path == "/schema/v2.json":
+				io.WriteString(w, "<script>SwaggerUIBundle({\n url: '"+path+"',")
+			default:
+				http.NotFound(w, r)
+			}
+		}))
+		defer service.Close()
+		for _, from := range []string{service.URL, service.URL + "/", service.URL + "/openapi.json"} {
+			if said, err := initialize(t, "--config", "-", from); err != nil || !strings.Contains(said, service.URL+path) {
+				t.Errorf("%s with the document at %s: %v\n%s", from, path, err, said)
+			}
+		}
+	}
+}
+
+func TestInitNamesTheLineOfAWrongEncoding(t *testing.T) {
+	document := filepath.Join(t.TempDir(), "openapi.json")
+	if err := os.WriteFile(document, []byte(strings.Replace(openAPIDocument, "ok", "gel\xf6scht", 1)), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := initialize(t, "--config", "-", document); err == nil || !strings.Contains(err.Error(), "line 2: the byte 0xF6") {
+		t.Errorf("got %v, want the line", err)
+	}
+}
+
 // TestInitFromFile makes configurations in other folders than that of the document.
 func TestInitFromFile(t *testing.T) {
 	dir := t.TempDir()
@@ -76,9 +107,9 @@ func TestInitFromFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for folder, want := range map[string]string{
-		".":          "openapi: {file: api/openapi.json}",
-		"api":        "openapi: {file: openapi.json}",
-		"conf":       "openapi: {file: " + document + "}",
+		".":          "openapi: {file: api/openapi.json,",
+		"api":        "openapi: {file: openapi.json,",
+		"conf":       "file: " + document,
 		"etc/sluice": "copy it to /etc/sluice, and add openapi: {file: openapi.json}", // the service cannot read it elsewhere
 	} {
 		file := filepath.Join(dir, folder, "sluice.yaml")

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -52,6 +53,9 @@ func mistakesInEnvironment(text []byte) (mistakes []string) {
 	if !isPlainUTF8(text, decoded) {
 		mistakes = append(mistakes,
 			"1: warning: systemd reads neither a byte-order mark nor UTF-16; save the file as plain UTF-8")
+	}
+	if wrong, ok := errors.AsType[*textfile.EncodingError](textfile.Check(decoded)); ok {
+		mistakes = append(mistakes, fmt.Sprintf("%d: warning: %s; save the file as plain UTF-8", wrong.Line, wrong.Why))
 	}
 	for i, line := range strings.Split(string(decoded), "\n") {
 		var mistake string

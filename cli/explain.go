@@ -57,6 +57,9 @@ func printExplained(w io.Writer, x *admin.Explained) {
 		fmt.Fprintf(w, "service\t%s\n", x.Because)
 	}
 	fieldsRow("identity", "auth", "tenant", "tenant_source", "tier", "subject", "key_id")
+	if tier, ok := line["tier"].(string); ok && x.TierFrom != "" {
+		printField(w, "tier", tierText(tier, x.TierFrom, ""))
+	}
 	for _, l := range x.Limits {
 		verdict := "admits"
 		switch {

@@ -140,7 +140,7 @@ removes it. Without --name, its name is made from its conditions.`
 	tenant := f.String("tenant", "", "only for this tenant")
 	argument := f.String("argument", "", "only for this argument, such as json.note")
 	addDryRun(cmd)
-	addReason(cmd)
+	addReason(addCreate(cmd))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		body := given(cmd, "route", "tenant", "argument", "reason")
 		if id, err := strconv.Atoi(args[0]); err == nil {

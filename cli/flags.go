@@ -92,10 +92,16 @@ func addDryRun(cmd *cobra.Command) {
 	cmd.Flags().Bool("dry-run", false, "show what would be written, and write nothing")
 }
 
+// addCreate adds the flag --create, which [api.send] passes on, and returns cmd.
+func addCreate(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().Bool("create", false, "the tenant is an id that may be new, and not a name or a typing error")
+	return cmd
+}
+
 // addEndFlags adds the two ways to say when something ends.
 func addEndFlags(cmd *cobra.Command) {
 	cmd.Flags().String("for", "", "how long, such as 30m, 12h or 7d")
-	cmd.Flags().String("until", "", "end time instead of --for, such as 2026-12-31T18:00:00Z")
+	cmd.Flags().String("until", "", "end time instead of --for, such as 2026-12-31 or '2026-12-31 18:00' (UTC)")
 }
 
 // argsFrom requires from least to most arguments, which the error calls what.

@@ -67,7 +67,7 @@ func addKeyFlags(cmd *cobra.Command) {
 	f.StringSlice("route", nil, "routes for which it is valid, by name or path; default: all")
 	f.StringSlice("address", nil, "networks from which it is valid, such as 192.0.2.0/24; default: all")
 	f.String("for", "", "how long it is valid, such as 90d; default: forever")
-	f.String("expires", "", "end time instead of --for, such as 2027-01-01T00:00:00Z")
+	f.String("expires", "", "end time instead of --for, such as 2027-01-01 or '2027-01-01 18:00' (UTC)")
 	f.String("notes", "", "notes")
 	addLimitFlags(cmd)
 }
@@ -106,9 +106,10 @@ func keySettings(cmd *cobra.Command) (members, error) {
 
 func keyCreate(a view[admin.Key]) *cobra.Command {
 	cmd := newCommand("create", "Create a key, and print its text once", "add")
-	tenant := cmd.Flags().String("tenant", "", "the key's tenant (required)")
+	tenant := cmd.Flags().String("tenant", "", "the key's tenant, by id or name (required)")
 	once := cmd.Flags().String("idempotency-key", "", "with the same text, a repeated command creates no new key")
-	addKeyFlags(cmd)
+	addKeyFlags(addCreate(cmd))
+	addDryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *tenant == "" || textOf(cmd, "name") == "" {
 			return Usagef("--tenant and --name are required")
@@ -128,6 +129,7 @@ func keySet(a view[admin.Key]) *cobra.Command {
   sluice key set 7Hk2mPq9XbLs --expires '' --no-limit`
 	addKeyFlags(cmd)
 	cmd.Flags().Bool("no-limit", false, "remove the key's own limit")
+	addDryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		body, err := keySettings(cmd)
 		if err != nil {
@@ -180,6 +182,7 @@ func printKey(w io.Writer, k *admin.Key) {
 	printField(w, "key", k.ID)
 	printField(w, "name", k.Name)
 	printField(w, "tenant", k.Tenant)
+	printField(w, "tier", tierText(k.Tier, k.TierSource, ""))
 	printField(w, "routes", orAll(k.Routes))
 	printField(w, "permissions", strings.Join(k.Permissions, " "))
 	printField(w, "addresses", orAll(k.Addresses))

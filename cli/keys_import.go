@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
+	"sluice/internal/problem"
 )
 
 // maxKeyFile bounds a file with keys, in bytes.
@@ -35,8 +37,9 @@ otherwise. Keys that exist already stay as they are, so the command can be repea
 	tenant := cmd.Flags().String("tenant", "", "tenant of the keys for which the file names none")
 	algorithm := cmd.Flags().String("hash", "",
 		"how the file's hashes were made: sha256, murmur128, murmur64 or murmur32; none for Tyk without hash_keys")
-	dry := cmd.Flags().Bool("dry-run", false, "only list the keys that the file has")
-	addKeyFlags(cmd)
+	dry := cmd.Flags().Bool("dry-run", false, "say what would become of each key, and import none")
+	ignored := cmd.Flags().StringArray("ignore-column", nil, "title or number of a column that restricts nothing")
+	addKeyFlags(addCreate(cmd))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		common, err := keySettings(cmd)
 		if err != nil {
@@ -46,62 +49,140 @@ otherwise. Keys that exist already stay as they are, so the command can be repea
 		if err != nil {
 			return err
 		}
-		keys, err := parseOldKeys(data, *algorithm)
+		keys, leftOut, err := parseOldKeys(data, *algorithm, *ignored)
 		if err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
-		if *dry {
-			target = nil
-		} else if err := target.connect(); err != nil {
-			return err
+		if len(leftOut) > 0 {
+			fmt.Fprintln(cmd.ErrOrStderr(), "columns that are left out:", strings.Join(leftOut, ", "))
 		}
 		for i := range keys {
 			keys[i].tenant = cmp.Or(keys[i].tenant, *tenant)
 			keys[i].name = cmp.Or(keys[i].name, textOf(cmd, "name"), "imported")
 		}
-		return importKeys(cmd, target, keys, common)
+		run := &keyRun{cmd: cmd, target: target, common: common, dry: *dry}
+		if err := run.check(keys); err != nil {
+			return err
+		}
+		return run.finish(keys)
 	}
 	return cmd
 }
 
-// importKeys sends the keys one by one, and says what became of each. A key that is refused does not stop the others.
-// Without a target, it only lists them.
-func importKeys(cmd *cobra.Command, target *Target, keys []oldKey, common members) error {
-	out, notes := cmd.OutOrStdout(), cmd.ErrOrStderr()
+// keyRun imports keys in two passes. The first has the gateway check each key, and is the same for a dry run. So a dry
+// run says what the import does.
+type keyRun struct {
+	cmd    *cobra.Command
+	target *Target
+	common members // settings of all keys
+	dry    bool
+
+	checked bool // the gateway has checked the keys
+}
+
+// check sets the problem, the id and the tenant's id of each key, and whether it exists.
+func (r *keyRun) check(keys []oldKey) error {
 	owners := map[string]string{}
-	var done, existing, refused, weak int
-	for _, k := range keys {
-		made := admin.Key{}
-		err := k.check(owners)
-		if err == nil && target != nil {
-			err = target.Call(cmd.Context(), http.MethodPost, "/api/v1/keys", k.body(common), &made)
-			if isExistingKey(err) {
-				existing++
-				continue
-			}
-			if err != nil && statusOf(err) != http.StatusUnprocessableEntity {
-				return fmt.Errorf("after %d of %d keys: %w", done+existing+refused, len(keys), err)
-			}
-		}
-		if err != nil {
-			refused++
-			fmt.Fprintln(notes, noControls(fmt.Sprintf("%s: not imported: %v", k.place, err)))
+	for i := range keys {
+		keys[i].problem = keys[i].check(owners)
+	}
+	tenants := map[string]string{} // ids by what the file says
+	ids := map[string]bool{}
+	for i := range keys {
+		k := &keys[i]
+		if k.problem != nil {
 			continue
 		}
-		done++
-		if k.guessable() {
-			weak++
+		written := k.tenant
+		k.tenant = cmp.Or(tenants[written], written)
+		err := r.send(k, true, tenants[written] != "" || isSet(r.cmd, "create"))
+		if !r.checked && r.cannotCheck(err, k) {
+			return nil
 		}
-		fmt.Fprintln(out, noControls(fmt.Sprintf("%-12s  %s  %s", orDash(made.ID), k.tenant, k.name)))
+		if err != nil {
+			return err
+		}
+		r.checked = true
+		if k.id != "" {
+			tenants[written] = k.tenant
+			k.exists = ids[k.id]
+			ids[k.id] = true
+		}
 	}
-	if target == nil {
-		fmt.Fprintf(notes, "%d found; nothing was imported\n", done)
+	return nil
+}
+
+// cannotCheck reports whether the first call shows that the gateway is of a version without dry runs of keys, or, in a
+// dry run, that there is no gateway.
+func (r *keyRun) cannotCheck(err error, first *oldKey) bool {
+	refused, ok := errors.AsType[*apiError](first.problem)
+	if ok && slices.ContainsFunc(refused.Errors, func(f problem.Fault) bool { return f.Parameter == "dry_run" }) {
+		first.problem = nil
+		err = errors.New("it is of an earlier version")
+	} else if err == nil || statusOf(err) != 0 || !r.dry {
+		return false
+	}
+	if r.dry {
+		fmt.Fprintf(r.cmd.ErrOrStderr(), "only the file was checked, and the gateway may refuse more keys: %v\n", err)
+	}
+	return true
+}
+
+// send imports a key, or with dry only has it checked, and notes the result in k. The error is not the key's fault.
+func (r *keyRun) send(k *oldKey, dry, create bool) error {
+	var made admin.Key
+	path := creating(dryRun("/api/v1/keys", dry), create)
+	err := r.target.Call(r.cmd.Context(), http.MethodPost, path, k.body(r.common), &made)
+	switch {
+	case err == nil:
+		k.id, k.tenant = made.ID, made.Tenant
+	case isExistingKey(err):
+		k.exists = true
+	case statusOf(err) == http.StatusUnprocessableEntity:
+		k.problem = err
+	default:
+		return err
+	}
+	return nil
+}
+
+// finish imports the keys one by one, unless the run is dry, and says what became of each. A key that is refused does
+// not stop the others.
+func (r *keyRun) finish(keys []oldKey) error {
+	out, notes := r.cmd.OutOrStdout(), r.cmd.ErrOrStderr()
+	var done, existing, refused, weak int
+	for i := range keys {
+		k := &keys[i]
+		if !r.dry && k.problem == nil && !k.exists {
+			if err := r.send(k, false, r.checked); err != nil {
+				return fmt.Errorf("after %d of %d keys: %w", i, len(keys), err)
+			}
+		}
+		switch {
+		case k.problem != nil:
+			refused++
+			fmt.Fprintln(notes, noControls(fmt.Sprintf("%s: not imported: %v", k.place, k.problem)))
+		case k.exists:
+			existing++
+		default:
+			done++
+			if k.guessable() {
+				weak++
+			}
+			fmt.Fprintln(out, noControls(fmt.Sprintf("%-12s  %s  %s", orDash(k.id), k.tenant, k.name)))
+		}
+	}
+	if r.dry {
+		fmt.Fprintf(notes, "%d to import, %d exist already; nothing was imported\n", done, existing)
 	} else {
 		fmt.Fprintf(notes, "%d imported, %d existed already\n", done, existing)
 	}
 	if weak > 0 {
 		fmt.Fprintf(notes, "%d can be guessed, with fewer than %d characters or a hash of 32 bits: rotate them soon\n",
 			weak, shortKey)
+	}
+	if refused > 0 && r.dry {
+		return fmt.Errorf("%d of %d keys cannot be imported", refused, len(keys))
 	}
 	if refused > 0 {
 		return fmt.Errorf("%d of %d keys were not imported", refused, len(keys))

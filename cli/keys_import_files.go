@@ -1,12 +1,9 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/csv"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"regexp"
 	"slices"
@@ -15,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sluice/internal/resources"
+	"sluice/internal/textfile"
 	"sluice/internal/yamlsize"
 )
 
@@ -25,83 +23,34 @@ type oldKey struct {
 	text, hash   string
 	settings     map[string]any // further members for the admin API
 	problem      error          // why it must not be imported
+
+	id     string // that the gateway gives it; "": it has not said so
+	exists bool   // the gateway has it already
 }
 
-// tableHead matches the first line of a table of keys.
-var tableHead = regexp.MustCompile(`(?i)^\s*("?[\w ]+"?[,;\t])* *"?(key|hash)"? *([,;\t]|\r|\n|$)`)
-
-// parseOldKeys returns the keys in a file. algorithm is that of hashes that name none.
-func parseOldKeys(data []byte, algorithm string) (keys []oldKey, err error) {
-	if tableHead.Match(data) {
-		keys, err = parseKeyTable(data)
-	} else {
+// parseOldKeys returns the keys in a file, and the columns of a table that it has left out. algorithm is that of hashes
+// that name none. ignored are columns that restrict nothing.
+func parseOldKeys(data []byte, algorithm string, ignored []string) (keys []oldKey, leftOut []string, err error) {
+	if err := textfile.Check(data); err != nil {
+		return nil, nil, err
+	}
+	table := findKeyTable(data)
+	if table == nil || table.line > 1 { // a line of YAML may look like a header
 		keys, err = parseKeyExport(data, algorithm)
+	}
+	if table != nil && len(keys) == 0 {
+		keys, leftOut, err = table.keys(ignored)
 	}
 	if err == nil && len(keys) == 0 {
 		err = errors.New("no keys found: expected are consumers of Kong or APISIX, the keys of Tyk, " +
-			"or CSV whose first line names the columns tenant, name, and key or hash")
+			"or CSV whose header names the columns tenant, name, and key or hash")
 	}
 	for i := range keys {
 		if k := &keys[i]; k.hash != "" && algorithm != "" && !strings.Contains(k.hash, ":") {
 			k.hash = algorithm + ":" + k.hash
 		}
 	}
-	return keys, err
-}
-
-var keyColumns = []string{"tenant", "name", "key", "hash", "expires", "notes", "permissions", "routes", "addresses"}
-
-// parseKeyTable reads CSV with commas, semicolons or tabs. A column that it does not know is an error, because it may
-// restrict the keys.
-func parseKeyTable(data []byte) (keys []oldKey, err error) {
-	r := csv.NewReader(bytes.NewReader(data))
-	head, _, _ := bytes.Cut(bytes.TrimSpace(data), []byte("\n"))
-	if i := bytes.IndexAny(head, ",;\t"); i >= 0 {
-		r.Comma = rune(head[i])
-	}
-	columns, err := r.Read()
-	if err != nil {
-		return nil, err
-	}
-	for i, name := range columns {
-		columns[i] = strings.ToLower(strings.TrimSpace(name))
-		if !slices.Contains(keyColumns, columns[i]) || slices.Contains(columns[:i], columns[i]) {
-			return nil, fmt.Errorf("the column %q is unknown or repeated; there are %s",
-				name, strings.Join(keyColumns, ", "))
-		}
-	}
-	for {
-		row, err := r.Read()
-		if errors.Is(err, io.EOF) {
-			return keys, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		if strings.TrimSpace(strings.Join(row, "")) != "" { // spreadsheets end with empty rows
-			line, _ := r.FieldPos(0)
-			keys = append(keys, keyOfRow(line, columns, row))
-		}
-	}
-}
-
-func keyOfRow(line int, columns, row []string) oldKey {
-	k := oldKey{place: fmt.Sprintf("line %d", line), settings: map[string]any{}}
-	own := map[string]*string{"tenant": &k.tenant, "name": &k.name, "key": &k.text, "hash": &k.hash}
-	for i, column := range columns {
-		switch value := strings.TrimSpace(row[i]); {
-		case value == "":
-		case own[column] != nil:
-			*own[column] = value
-		case column == "expires" || column == "notes":
-			k.settings[column] = value
-		case column == "addresses":
-			k.settings[column], k.problem = parseNetworks(strings.Fields(value))
-		default:
-			k.settings[column] = strings.Fields(value)
-		}
-	}
-	return k
+	return keys, leftOut, err
 }
 
 // keyExport has the places in which Kong, APISIX and Tyk write keys.

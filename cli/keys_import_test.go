@@ -41,13 +41,26 @@ consumers:
 	{"a spreadsheet", "", "\"Tenant\";\"Hash\"\r\nacme; abc \r\n;\r\n", "acme abc map[]"},
 	{"one column", "", "key\none\n", "flag one map[]"},
 	{"an unknown column", "", "key\tactive\none\tfalse\n", `"active" is unknown`},
+	{"extra columns", "", ",tenant,E-Mail,API key,created\n0,acme,a@acme.example,one,2020-01-01\n", "acme one map[]"},
+	{"empty columns", "", "tenant;;key;status;;\nacme;;one;;;\nacme;;two\n", "acme one map[]|acme two map[]"},
+	{"a title", "", "sep=;\nKeys, as of: today\n\nkey;tenant\none;acme\n;\ntwo;acme;more\n", "acme one map[]|refused"},
+	{"a date", "", "key,expires\none,2099-01-31\ntwo,2099-01-31 18:00\nthree,01/02/2099\n",
+		"flag one map[expires:2099-01-31T00:00:00Z]|flag two map[expires:2099-01-31T18:00:00Z]|refused"},
+	{"commas in a list", "", "key,addresses\none,\"192.0.2.7, 192.0.2.8\"\n", "flag one map[addresses:[192.0.2.7/32 192.0.2.8/32]]"},
+	{"a misspelt column", "", "key,adresses\none,\ntwo,office\n", `line 3: the column "adresses" is unknown`},
+	{"an end in another language", "", "key,Ablauf\none,2099-01-31\n", `"Ablauf" is unknown`},
+	{"networks without a title", "", "key,\none,192.0.2.0/24\n", "add --ignore-column 2"},
+	{"an ignored column", "", "key,last ip\none,192.0.2.7\n", "flag one map[]"},
+	{"a repeated column", "", "key,routes,Route\none,a,b\n", `"Route" is repeated`},
+	{"an open quote", "", "title\nkey,name\none,a\ntwo,\"b\n", "line 4: extraneous or missing"},
+	{"Latin-1", "", "key,name\none,M\xfcller\n", "line 2: the byte 0xFC is not UTF-8"},
 	{"no head", "", "acme,secret\n", "no keys found"},
 	{"nothing", "", "", "no keys found"},
 }
 
 func TestKeysAreReadFromTheFilesOfOtherGateways(t *testing.T) {
 	for _, f := range keyFiles {
-		keys, err := parseOldKeys([]byte(f.text), f.algorithm)
+		keys, _, err := parseOldKeys([]byte(f.text), f.algorithm, []string{"Last IP", "9"})
 		if err != nil {
 			if !strings.Contains(err.Error(), f.want) {
 				t.Errorf("%s: %v, want %s", f.name, err, f.want)
@@ -78,7 +91,7 @@ func TestADamagedFileGivesKeysOrAnError(t *testing.T) {
 	for range 1000 {
 		text := []byte(keyFiles[random.IntN(len(keyFiles)-1)].text)
 		text[random.IntN(len(text))] = marks[random.IntN(len(marks))]
-		if keys, err := parseOldKeys(text, "none"); err == nil && len(keys) == 0 {
+		if keys, _, err := parseOldKeys(text, "none", nil); err == nil && len(keys) == 0 {
 			t.Errorf("neither from %q", text)
 		}
 	}

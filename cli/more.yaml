@@ -4,6 +4,7 @@
 #   api_keys: {}                   # sluice key create --tenant acme --name first
 #   issuers:
 #     - {issuer: https://acme.eu.auth0.com/, audience: https://api.acme.example}
+# A machine token (client credentials) has no org_id. To give it a tenant: sluice tenant set acme --add-client CLIENT_ID
 
 # Quotas of tenants by tier:
 # tiers:

@@ -75,6 +75,12 @@ func normalize[T any](body map[string]any) {
 	}
 }
 
+// readValues writes the times and networks of body as the API reads them.
+func (k policyKind) readValues(body map[string]any) {
+	pattern := "PUT /api/v1/" + k.collection + "/{" + k.id + "}"
+	must.Do(json.Unmarshal(admin.Canonical(pattern, must.JSON(body)), &body))
+}
+
 // called returns an object's name for messages.
 func (k policyKind) called(id string) string {
 	return strings.ReplaceAll(k.collection, "-", "_") + "." + id
@@ -158,6 +164,7 @@ func parsePolicies(path string, text []byte) (*policyFile, error) {
 				body = map[string]any{}
 				g.bodies[name] = body
 			}
+			g.readValues(body)
 			g.normalize(body)
 			g.strip(body)
 		}

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,7 +29,7 @@ configuration.`,
 }
 
 func ruleSet(a view[store.SecurityRule]) *cobra.Command {
-	cmd := newCommand("set NAME", "Create or replace a rule")
+	cmd := newCommand("set NAME", "Create a rule, or change what is named; '' removes a condition")
 	f := cmd.Flags()
 	f.String("route", "", "only on the route with this name")
 	f.String("tenant", "", "only for this tenant")
@@ -37,12 +39,30 @@ func ruleSet(a view[store.SecurityRule]) *cobra.Command {
 	f.String("mode", "", "off, detect or block")
 	f.Int("threshold", 0, "score from which a request is refused")
 	addDryRun(cmd)
-	addReason(cmd)
+	addReason(addCreate(cmd))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		body := given(cmd, "route", "tenant", "rule", "tag", "argument", "mode", "threshold", "reason")
-		return a.put(cmd, resource("security-rules", args[0]), body)
+		named := changed(cmd, "route", "tenant", "rule", "tag", "argument", "mode", "threshold", "reason")
+		for _, number := range []string{"rule", "threshold"} {
+			if cmd.Flags().Changed(number) && textOf(cmd, number) == "0" {
+				named[number] = nil
+			}
+		}
+		return a.update(cmd, resource("security-rules", args[0]), func(rule members) {
+			for name, others := range excludedMembers {
+				if named[name] != nil {
+					maps.DeleteFunc(rule, func(member string, _ any) bool { return slices.Contains(others, member) })
+				}
+			}
+			maps.Copy(rule, named)
+		})
 	}
 	return cmd
+}
+
+// excludedMembers are those that a rule cannot have together with another one, which therefore replaces them.
+var excludedMembers = map[string][]string{
+	"rule": {"tag", "mode", "threshold"}, "tag": {"rule", "mode", "threshold"},
+	"mode": {"rule", "tag", "argument"}, "threshold": {"rule", "tag", "argument"},
 }
 
 var printSecurityRules = tableOf("NAME\tROUTE\tTENANT\tSAYS\tREASON\tCHANGED\tBY", func(r store.SecurityRule) []any {

@@ -11,6 +11,7 @@ services:
 
 routes:
   - {path: /*, service: app, auth: none}
+  - {path: /health, service: app, auth: none, cost: 0}     # uses no quota
   # - {path: /api/*, service: app, strip: /api}     # callers need a token or a key, see auth
 
 limits:

@@ -32,6 +32,8 @@ type Target struct {
 	base   string // without a trailing slash
 	secret conf.Secret
 	http   *http.Client
+
+	notice string // in the response to the last change; "": it had none
 }
 
 // AddTarget adds --config, --admin, --admin-ca and --token to cmd and its subcommands.

@@ -63,6 +63,7 @@ func domainAdd(a view[store.DomainReport]) *cobra.Command {
 		Short: "Give a tenant a domain, and show the DNS record that it needs",
 		Args:  argsFrom(2, 2, "a TENANT and a DOMAIN, such as acme api.acme.com"),
 	}
+	addCreate(cmd)
 	cmd.Flags().Bool("proxied", false, "it leads here through a CDN or another proxy; do not check its addresses")
 	cmd.Flags().Bool("wait", false, "show each new message until the domain is active")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

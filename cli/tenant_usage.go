@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
+	"sluice/auth"
 	"sluice/store"
 )
 
@@ -31,32 +33,70 @@ route, subject, address, agent (the client's software) or node.`
 		printUsage(w, l.Items)
 		printUsageParts(w, l.UsageParts)
 	})
-	return v.getting(cmd, itemIn("tenants", "/usage"), "tier", "by")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		used, err := readUsage(cmd, a, args[0], "tier", "by")
+		if err != nil {
+			return err
+		}
+		return v.print(cmd, used)
+	}
+	return cmd
+}
+
+// readUsage returns the limits of a tenant that is known, with the named flags as parameters.
+func readUsage(cmd *cobra.Command, a api, tenant string, flags ...string) (used admin.TenantLimits, err error) {
+	err = a.get(cmd.Context(), withFlags(resource("tenants", tenant, "/usage"), cmd, flags...), &used)
+	if err == nil && used.Unknown != "" {
+		err = errors.New(used.Unknown)
+	}
+	return used, err
+}
+
+// tierText returns a tier with its source. tokenTier is the tier in the tenant's tokens, if that is known.
+func tierText(tier, source, tokenTier string) string {
+	switch {
+	case source == auth.TierFromOperator && tokenTier != "" && tokenTier != tier:
+		return tier + ", set by an operator, which wins over " + tokenTier + " in its tokens"
+	case source == auth.TierFromOperator:
+		return tier + ", set by an operator"
+	case source == auth.TierFromToken:
+		return tier + ", from the tenant's newest token"
+	case source == auth.TierFromDefault && tokenTier != "":
+		return tier + ", the default tier: its tokens name " + tokenTier + ", which is not configured"
+	case source == auth.TierFromDefault:
+		return tier + ", the default tier, until an operator or a token of the tenant names another"
+	}
+	return tier
 }
 
 // tenantWhole has a tenant's settings and its usage.
 type tenantWhole struct {
 	store.Tenant
-	Usage []admin.Usage `json:"usage"`
+	Applied admin.TenantFacts `json:"applied,omitzero"`
+	Usage   []admin.Usage     `json:"usage"`
 }
 
 func tenantGet(a api) *cobra.Command {
 	cmd := newCommand("get TENANT", "Show a tenant's settings and usage")
 	addTierFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		t := tenantWhole{Tenant: store.Tenant{ID: args[0]}}
-		path := resource("tenants", args[0])
+		used, err := readUsage(cmd, a, args[0], "tier")
+		if err != nil {
+			return err
+		}
+		t := tenantWhole{Tenant: store.Tenant{ID: used.Tenant}, Applied: used.TenantFacts, Usage: used.Items}
 		// A tenant has limits without any settings, too.
-		if err := a.get(cmd.Context(), path, &t.Tenant); err != nil && statusOf(err) != http.StatusNotFound {
+		err = a.get(cmd.Context(), resource("tenants", used.Tenant), &t.Tenant)
+		if err != nil && statusOf(err) != http.StatusNotFound {
 			return err
 		}
-		var used admin.TenantLimits
-		if err := a.get(cmd.Context(), withFlags(path+"/usage", cmd, "tier"), &used); err != nil {
-			return err
-		}
-		t.Usage = used.Items
 		return a.out.print(cmd.OutOrStdout(), t, func(w io.Writer) {
-			printTenant(w, &t.Tenant)
+			shown := t.Tenant
+			shown.Tier = cmp.Or(tierText(used.Tier, used.TierSource, used.TokenTier), shown.Tier)
+			if shown.Name == "" && used.TokenName != "" {
+				shown.Name = used.TokenName + ", from its tokens"
+			}
+			printTenant(w, &shown)
 			if t.Revision == 0 {
 				printField(w, "set", "nothing: its credentials and the configuration determine its limits")
 			}
@@ -68,7 +108,7 @@ func tenantGet(a api) *cobra.Command {
 }
 
 func addTierFlag(cmd *cobra.Command) {
-	cmd.Flags().String("tier", "", "the tier in the tenant's credentials, when none is set")
+	cmd.Flags().String("tier", "", "the tier in the tenant's credentials, when none is set or remembered")
 }
 
 // printUsageParts prints the requests of the window by the criteria of --by. u is nil without --by.

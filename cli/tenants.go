@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/admin"
 	"sluice/store"
 )
 
@@ -20,7 +21,10 @@ func newTenant() *cobra.Command {
 		Short: "Show and set tenants' tiers and limits; suspend them",
 		Long: `Settings made here are in force on every node within a second. They have priority over a tenant's
 credentials and the configuration. Counts stay: a new limit does not reset what a tenant has
-used.`,
+used.
+
+TENANT is an id or a name. A tenant has one tier for all its credentials: the one set here, or
+else the one in its newest token, or else limits.default_tier.`,
 		Example: `  sluice tenant list
   sluice tenant set acme --tier premium
   sluice tenant set acme --requests 20000 --per 1h
@@ -29,7 +33,7 @@ used.`,
 	}
 	a := oneOf(newAPI(Group(cmd)), printTenant)
 	suspend := newCommand("suspend TENANT", "Refuse all requests of a tenant, with 403 and the reason")
-	addReason(suspend)
+	addReason(addCreate(suspend))
 	remove := newCommand("delete TENANT", "Delete all settings and domains of a tenant, and revoke its API keys")
 	cmd.AddCommand(
 		tenantList(view[store.Tenant]{a.api, printTenants}),
@@ -50,8 +54,22 @@ func tenantList(a view[store.Tenant]) *cobra.Command {
 	cmd.Flags().StringP("query", "q", "", "part of the id or name")
 	cmd.Flags().String("tier", "", "only tenants with this tier")
 	cmd.Flags().Bool("suspended", false, "only suspended tenants")
-	return a.listing(cmd, "tenants", "query", "tier", "suspended")
+	all := cmd.Flags().Bool("all", false, "also those that have only sent requests, with their names and tiers")
+	withSettings := a.listing(cmd, "tenants", "query", "tier", "suspended").RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !*all {
+			return withSettings(cmd, args)
+		}
+		known := view[admin.TenantUsage]{a.api, printKnownTenants}
+		return known.list(cmd, withFlags("/api/v1/usage", cmd, "query", "tier", "suspended"))
+	}
+	return cmd
 }
+
+var printKnownTenants = tableOf("TENANT\tNAME\tTIER\tTIER FROM\tSTATUS\tLAST SEEN", func(t admin.TenantUsage) []any {
+	status := tenantStatus(&store.Tenant{Suspended: t.Suspended})
+	return []any{t.Tenant, orDash(t.Name), t.Tier, orDash(t.TierSource), status, relativeTime(t.LastSeen)}
+})
 
 func tenantSet(a view[store.Tenant]) *cobra.Command {
 	cmd := newCommand("set TENANT", "Set a tenant's tier, limit, name or notes; the rest stays")
@@ -61,12 +79,14 @@ func tenantSet(a view[store.Tenant]) *cobra.Command {
 	f := cmd.Flags()
 	addLimitFlags(cmd)
 	f.String("name", "", "display name")
-	f.String("tier", "", "tier; '' uses the tier in the credentials")
+	f.String("tier", "", "tier for all its credentials; '' uses the tier in its newest token")
 	f.String("notes", "", "notes")
 	f.String("billing-id", "", "its name in the billing system, such as a customer id of Stripe")
 	route := f.String("route", "", "set only the limit of the route with this name")
 	f.Bool("no-limit", false, "remove the tenant's own limit (with --route, that of the route)")
-	noRaise := f.Bool("no-raise", false, "end its raises")
+	noRaise := f.Bool("no-raise", false, "end its raises (with --route, that on the route)")
+	addClientFlags(cmd)
+	addCreate(cmd)
 	addDryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		body := changed(cmd, "name", "tier", "notes", "billing-id")
@@ -79,14 +99,20 @@ func tenantSet(a view[store.Tenant]) *cobra.Command {
 		case changes:
 			body["limit"] = limit
 		}
-		if *noRaise {
+		if *noRaise && *route != "" {
+			body["route_raises"] = members{*route: nil}
+		} else if *noRaise {
 			body["raise"] = nil
 			body["route_raises"] = nil
+		}
+		header, err := changeClients(cmd, a.api, resource("tenants", args[0]), body)
+		if err != nil {
+			return err
 		}
 		if len(body) == 0 {
 			return Usagef("say what to set: --tier, --requests, --name, --notes …")
 		}
-		return a.show(cmd, http.MethodPatch, resource("tenants", args[0]), body)
+		return a.show(cmd, http.MethodPatch, resource("tenants", args[0]), body, header...)
 	}
 	return cmd
 }
@@ -96,6 +122,7 @@ func tenantRaise(a view[store.Tenant]) *cobra.Command {
 	addLimitFlags(cmd)
 	cmd.Flags().String("route", "", "raise its limit on this route; window and burst stay unless given")
 	addEndFlags(cmd)
+	addCreate(cmd)
 	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		limit, err := requiredLimit(cmd)
@@ -161,6 +188,7 @@ func printTenant(w io.Writer, t *store.Tenant) {
 		printField(w, "limit of "+name, limitText(new(t.Routes[name])))
 	}
 	printField(w, "status", tenantStatus(t))
+	printField(w, "clients", strings.Join(t.Clients, " "))
 	printField(w, "billing id", t.BillingID)
 	printField(w, "notes", t.Notes)
 	if !t.UpdatedAt.IsZero() {

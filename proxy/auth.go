@@ -140,6 +140,7 @@ func (g *Gateway) authenticate(req *request) (*auth.Identity, error) {
 		}
 	case c.Text != "":
 		id, err = snap.verifier.Verify(c.Text, req.start)
+		id = snap.withClientsTenant(id)
 	case snap.logins != nil:
 		req.credentialKind = telemetry.AuthSession
 		id, err = req.resumeSession()
@@ -160,11 +161,8 @@ func (req *request) setTenant() {
 		return
 	}
 	req.tenant = id.Tenant
-	req.tier = req.snapshot.tierOf(id.Tier)
 	req.override, _ = req.snapshot.overrides.tenants.Get(id.Tenant)
-	if req.override != nil && req.override.tier != nil {
-		req.tier = req.override.tier
-	}
+	req.chooseTier()
 }
 
 // recordIdentity records the caller, the route and the service.

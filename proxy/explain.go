@@ -62,8 +62,11 @@ func (req *request) recordTry(url string, span telemetry.SpanID, sent, took time
 // trace returns the details that the request record does not have. They are valid as long as the request state.
 func (req *request) trace() trace.Request {
 	j := trace.Request{Charges: req.chargeTraces[:0], Tries: req.tries[:req.numTries], ServiceReason: req.serviceReason, Queued: req.queued}
-	if id := req.identity; req.tier != nil && id.Tier != "" && id.Tier != req.tier.name && (req.override == nil || req.override.tier == nil) {
-		j.UnknownTier = id.Tier
+	j.UnknownTier, j.OverruledTier = req.unusedTiers()
+	if req.tier != nil {
+		j.TierSource = req.tierSource
+	} else if req.identity != nil {
+		j.Client = req.identity.Client
 	}
 	if req.decided != nil {
 		j.Decision = req.decided.Decision

@@ -60,7 +60,7 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	req.match.Scope, req.match.Query = snap.scopeFor(q.Host, path, method, q.Header, q.Query), q.Query
 	outcome := req.findRoutes(q.Host, path, method, q.Header)
 	if outcome == router.Found && q.Tenant != "" && g.anyWantsIdentity(req) {
-		req.identity = &auth.Identity{Tenant: q.Tenant, Tier: q.Tier, Method: auth.MethodJWT}
+		req.identity = &auth.Identity{Tenant: q.Tenant, Tier: q.Tier, Age: ageOfNewToken(), Method: auth.MethodJWT}
 	}
 	visitor, foreign := g.admitAtDomain(req, q.Host, nil)
 	req.setTenant()

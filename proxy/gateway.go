@@ -69,6 +69,7 @@ type Gateway struct {
 	policies         policies   // guarded by policyMu
 	unusable         sync.Map   // of error, by policyID
 	requests         sync.Pool  // of *request
+	claims           auth.TenantClaims
 	streams          streams
 	sessionsReviewed reviewBasis // by the last EndBarredSessions
 	mirrors          *mirrors

@@ -41,7 +41,19 @@ func (c *overrideCompiler) asOf(atMS int64) *compiler {
 // tiers compiles the tiers: those of the configuration, and the operators', which replace them.
 func (c *overrideCompiler) tiers() {
 	c.w.tiers = maps.Clone(c.w.fileTiers)
+	// Nodes count by the newest limit that any of them knows, and a token can move a tenant to any tier. So no tier
+	// may be older than another.
+	var newestMS int64
+	for _, o := range c.g.policies.tiers.All() {
+		newestMS = max(newestMS, o.UpdatedMS)
+	}
+	if newestMS > 0 {
+		for name := range c.w.fileTiers {
+			c.tier(name, store.Object{UpdatedMS: newestMS})
+		}
+	}
 	for name, o := range c.g.policies.tiers.All() {
+		o.UpdatedMS = newestMS
 		c.tier(name, o)
 	}
 	c.w.defaultTier = c.w.tiers[c.w.doc.Limits.DefaultTier]

@@ -15,6 +15,7 @@ type policies struct {
 	tiers    shardmap.Map[store.Object]
 	tenants  shardmap.Map[store.Object]
 	keys     shardmap.Map[store.Object]
+	clients  map[string]string // the tenant of each client
 	bypasses []Bypass
 	security securityPolicies
 	pending  bool // not loaded yet, but announced by AwaitPolicies
@@ -26,6 +27,8 @@ type overrides struct {
 	keys      auth.Keyring
 	keyLimits shardmap.Map[*keyLimit] // of the keys that have one
 	bypasses  []Bypass                // current and expired ones; few
+	clients   map[string]string       // the tenant of each client
+	claims    *auth.TenantClaims      // of the gateway
 }
 
 // override is what applies to one tenant instead of the configuration and the credential. Absent parts change
@@ -73,7 +76,11 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 		d = g.policies
 	}
 	protects := g.updateSecurityPolicies(&d.security, objects)
+	newClients := changesClients(d.tenants, changed[store.KindTenant])
 	d.tenants = d.tenants.With(changed[store.KindTenant]) // deleted tenants still count: see override.byTier
+	if newClients {
+		d.clients = g.tenantsByClient(d.tenants)
+	}
 	d.keys = d.keys.With(changed[store.KindKey])
 	d.tiers = d.tiers.With(changed[store.KindTier])
 	d.pending = false
@@ -84,6 +91,7 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 		return // the first configuration will use them
 	}
 	next := *live
+	next.overrides.clients = d.clients
 	r := &overrideCompiler{g: g, w: &next}
 	switch {
 	case all:
@@ -118,7 +126,7 @@ func (g *Gateway) UseBypasses(list []Bypass) {
 // compileOverrides compiles all policies for snap. What cannot be compiled stays as in before, if that is not nil.
 func (g *Gateway) compileOverrides(snap *snapshot, before *snapshot) {
 	g.forgetUnusableOverrides()
-	snap.overrides = overrides{bypasses: g.policies.bypasses}
+	snap.overrides = overrides{bypasses: g.policies.bypasses, clients: g.policies.clients, claims: &g.claims}
 	if before != nil { // keys keep the time of their last use
 		snap.overrides.keys = before.overrides.keys.Without(func(id string) bool { _, there := g.policies.keys.Get(id); return !there })
 	}

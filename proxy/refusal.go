@@ -119,6 +119,9 @@ func (g *Gateway) refuse(req *request, ref *refusal) {
 	if ref.code == codeQuotaExceeded {
 		req.describeQuota(&p)
 	}
+	if ref.code == codeQuotaExceeded && req.lacksTenant() {
+		p.Detail += " The credential names no tenant, so it has the limit of anonymous callers."
+	}
 	retry := ref.retry
 	if ref.code == codeQuotaExceeded || ref.code == codeQuotaUnknown {
 		retry = req.decision.RetryAfter

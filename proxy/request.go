@@ -64,6 +64,7 @@ type request struct {
 	identity   *auth.Identity // nil: anonymous
 	tenant     string         // "": none
 	tier       *tier          // nil: no tenant
+	tierSource string         // of tier: one of the constants auth.TierFrom
 	override   *override      // nil: no policy applies to the tenant
 	key        *auth.Key      // nil: the credential is not an API key
 

@@ -65,6 +65,14 @@ const (
 	NoRevision  = -1 // there must be no object
 )
 
+// Matches reports whether the object is as a change expects it.
+func (o *Object) Matches(match int64) bool {
+	if o.Body == nil {
+		return match <= AnyRevision
+	}
+	return match == AnyRevision || match == o.Revision
+}
+
 // Put sets the body of an object if its revision is match, and returns the new object. A nil body deletes it. by is
 // the entry for the audit log, with who, when and from where; Put fills in the object before and after. Errors:
 // ErrAbsent when there is none to delete, ErrChanged with the current object, ErrDown.
@@ -95,10 +103,10 @@ func (s *Store) change(ctx context.Context, f func(*txn)) error {
 // set writes an object if its revision is match. Otherwise it fails, and returns the current object.
 func (t *txn) set(by Entry, match int64, kind, id string, body json.RawMessage) Object {
 	n, now := t.readNext(kind, id)
-	switch there := now.Body != nil; {
-	case body == nil && !there:
+	switch {
+	case body == nil && now.Body == nil:
 		t.fail(ErrAbsent)
-	case match == NoRevision && there, match > 0 && (!there || match != now.Revision):
+	case !now.Matches(match):
 		t.fail(ErrChanged)
 	default:
 		return t.write(n, by, now, body)

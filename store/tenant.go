@@ -23,6 +23,7 @@ type Tenant struct {
 	Suspended   string           `json:"suspended,omitempty"`    // the reason; empty: not suspended
 	Notes       string           `json:"notes,omitempty"`
 	BillingID   string           `json:"billing_id,omitempty"` // its name in the billing system; empty: ID
+	Clients     []string         `json:"clients,omitempty"`    // whose machine tokens are its own; earlier versions ignore them
 	Update
 }
 

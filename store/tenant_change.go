@@ -37,8 +37,9 @@ func (s *Store) ChangeTenants(ctx context.Context, by Entry, changes []TenantCha
 	return changed, err
 }
 
-// deleteTenant removes a tenant, if its revision is match, its API keys and its domains. It also removes those of a
-// tenant without settings; when there is neither, it fails with ErrAbsent. It returns the tenant, and then the others.
+// deleteTenant removes a tenant, if its revision is match, its API keys, its domains and its claims. It also removes
+// those of a tenant without settings; when there is none, it fails with ErrAbsent. It returns the tenant, and then the
+// others.
 func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object {
 	n, tenant := tx.readNext(KindTenant, id)
 	if match > 0 && (tenant.Body == nil || match != tenant.Revision) {
@@ -49,6 +50,11 @@ func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object
 	all := []Object{tenant}
 	for _, kind := range []string{KindKey, KindDomain} {
 		all = append(all, allRows(tx, (*Object).fields, s.ownedQuery(kind), id)...)
+	}
+	claims := Object{Kind: KindClaims, ID: id}
+	tx.find(objectQuery, []any{KindClaims, id}, claims.fields()...)
+	if claims.Body != nil {
+		all = append(all, claims)
 	}
 	if tenant.Body == nil && len(all) == 1 {
 		tx.fail(ErrAbsent)

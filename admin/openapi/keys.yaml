@@ -28,6 +28,7 @@ paths:
       x-role: admin
       tags: [keys]
       parameters:
+        - &dry {name: dry_run, in: query, description: "true: only check the change and return what would be written, without the text of a new key.", schema: {type: boolean}}
         - {name: Idempotency-Key, in: header, description: "A text of the caller's choice. The same call again creates no second key, but returns 409 with the id of the first one.", schema: {type: string, maxLength: 200}}
       requestBody:
         required: true
@@ -50,6 +51,7 @@ paths:
                 key: {type: string, description: "The text of a key that another gateway has made, which then is valid here. The response does not repeat it. A key that exists already gives 409."}
                 hash: {type: string, description: "Instead of key: its SHA-256 in hexadecimal or Base64, or Tyk's hash after murmur128:, murmur64: or murmur32:."}
       responses:
+        "200": {description: The key that a dry run would write., content: {application/json: {schema: {$ref: "#/components/schemas/Key"}}}}
         "201": {description: The key with its text., content: {application/json: {schema: {$ref: "#/components/schemas/Key"}}}}
   /api/v1/keys/{id}:
     get:
@@ -68,6 +70,7 @@ paths:
       parameters:
         - *id
         - {$ref: "#/components/parameters/ifMatch"}
+        - *dry
       requestBody:
         required: true
         content:
@@ -157,3 +160,5 @@ components:
         updated_by: {type: string}
         last_used: {type: string, format: date-time, description: Rounded to the minute.}
         key: {type: string, description: The text of the key.}
+        tier: {type: string, description: "The tier of its tenant. Lists do not have it."}
+        tier_source: {$ref: "#/components/schemas/TierSource"}

@@ -63,6 +63,7 @@ components:
           type: array
           items: {type: string}
           description: Hints for operators, for example about a load balancer that is missing in the configuration.
+        tier_source: {$ref: "#/components/schemas/TierSource"}
         service_reason: {type: string, description: "Why the request went to this service, when its route has several."}
         limits:
           type: array

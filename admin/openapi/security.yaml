@@ -122,7 +122,7 @@ components:
           type: array
           minItems: 1
           maxItems: 20000
-          items: {type: string, format: sluice-network, description: "An address with its prefix length, such as 203.0.113.0/24 or 2001:db8::/32"}
+          items: {type: string, format: sluice-network, description: "A network such as 203.0.113.0/24 or 2001:db8::/32. Requests may also have a single address or a range"}
         route: {type: string, maxLength: 500, description: "Name of a route. Absent: every route."}
         reason: {type: string, pattern: '\S', maxLength: 1000, description: why this is needed.}
         updated_at: {type: string, format: date-time}

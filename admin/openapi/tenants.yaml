@@ -62,7 +62,7 @@ paths:
       x-role: viewer
       tags: [tenants]
       parameters:
-        - &id {name: id, in: path, required: true, description: "The id as in credentials, escaped.", schema: {type: string}}
+        - &id {name: id, in: path, required: true, description: "The id as in credentials, or the name; escaped.", schema: {type: string}}
       responses:
         "200": &tenant {description: The tenant., content: {application/json: {schema: {$ref: "#/components/schemas/Tenant"}}}}
     put:
@@ -165,7 +165,7 @@ paths:
       tags: [tenants]
       parameters:
         - *id
-        - {name: tier, in: query, description: "The tier in the tenant's credentials, if no operator has set its tier. Default: the tier of its last request in the access logs.", schema: {type: string}}
+        - {name: tier, in: query, description: "The tier in the tenant's credentials, if no operator has set its tier and none of its tokens is remembered.", schema: {type: string}}
         - {name: by, in: query, description: "Break the window down by these, separated by commas: key, route, subject, address, agent, node. This counts the access logs of all nodes.", schema: {type: string}}
       responses:
         "200":
@@ -175,12 +175,20 @@ paths:
               schema: {$ref: "#/components/schemas/TenantUsage"}
 components:
   schemas:
+    TierSource:
+      enum: [operator, token, default]
+      description: "Where the tier comes from. The first that names one wins: the tenant's settings, its newest token that names a tier, limits.default_tier."
     TenantUsage:
       type: object
       required: [tenant, items]
       additionalProperties: false
       properties:
         tenant: {type: string}
+        tier: {type: string, description: "The tier that applies, whatever the credential."}
+        tier_source: {$ref: "#/components/schemas/TierSource"}
+        token_tier: {type: string, description: The tier in its newest token that names one.}
+        token_name: {type: string, description: The org_name of its tokens.}
+        unknown: {type: string, description: "Present when the tenant has no settings, keys, domains or requests: a sentence with the nearest names."}
         since: {type: string, format: date-time, description: "With by: the beginning of the window of the parts."}
         by: {type: array, items: {type: string}, description: The properties in which the parts differ.}
         parts:
@@ -253,7 +261,7 @@ components:
         id: {type: string, description: Only in responses.}
         revision: &revision {type: integer, description: Only in responses; the same as the ETag.}
         name: {type: string, maxLength: 200}
-        tier: {type: string, minLength: 1, maxLength: 64, description: It replaces the tier in the credential.}
+        tier: {type: string, minLength: 1, maxLength: 64, description: It replaces the tier in the tenant's tokens.}
         limit: {$ref: "#/components/schemas/Limit"}
         routes: {type: object, maxProperties: 100, description: "Limits by the name of the route, which replace the route's own.", additionalProperties: {$ref: "#/components/schemas/Limit"}}
         raise: {$ref: "#/components/schemas/Raise"}
@@ -261,6 +269,12 @@ components:
         suspended: {type: string, maxLength: 300, description: "Why its requests are refused; absent: the tenant is not suspended."}
         notes: {type: string, maxLength: 4000}
         billing_id: {type: string, maxLength: 255, description: "Its name in exported usage events, such as a customer id of Stripe. Default: its id"}
+        clients:
+          type: array
+          maxItems: 100
+          uniqueItems: true
+          description: Client ids. Their machine tokens (client credentials) belong to this tenant, unless they name one.
+          items: {type: string, pattern: '^\S+$', maxLength: 255, description: a client id without spaces.}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}
     Raise:

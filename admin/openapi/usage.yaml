@@ -155,10 +155,11 @@ components:
       additionalProperties: false
       properties:
         tenant: {type: string}
-        name: {type: string}
+        name: {type: string, description: "The name that an operator has set, or else the org_name of its tokens."}
         configured: {type: boolean, description: Whether the tenant has settings. Otherwise its credential and the configuration apply.}
         tier: {type: string, description: The tier that applies.}
-        token_tier: {type: string, description: "The tier in its last token; absent: the token had none, or was not seen."}
+        tier_source: {$ref: "#/components/schemas/TierSource"}
+        token_tier: {type: string, description: "The tier in its newest token that names one; absent: none has."}
         limit: {type: integer}
         per: {type: string, description: "The window, such as 1h; or day, week or month."}
         used: {type: integer, description: Used in the window.}

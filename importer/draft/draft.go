@@ -66,6 +66,8 @@ type Element[T any] struct {
 	Closed bool
 	// Absent is set when a route returns 404 because nothing is there, and not to refuse callers.
 	Absent bool
+	// Free is set when a route uses no quota. Its Value cannot say so, because a zero there is left out of the text.
+	Free bool
 
 	From Source // what it was made from
 

@@ -537,13 +537,25 @@ func TestOpenAPI(t *testing.T) {
 	document := "\ufeff" + `{"openapi": "3.1.0", "info": {"title": "Items \ud83d\ude00", "version": "1"}, "servers": [{"url": "/api"}],
 	 "paths": {"/items/{item_id}": {"get": {"security": [{"bearer": []}], "responses": {}}, "delete": {"security": [{"bearer": []}], "responses": {}}},
 	           "/health": {"get": {"responses": {}}}, "/files/{file_path}": {"get": {"responses": {}}}}}`
-	d, err := openapi.Read("http://127.0.0.1:8000/openapi.json", []byte(document))
+	d, _, err := openapi.Read("http://127.0.0.1:8000/openapi.json", []byte(document), []string{"/readyz"})
 	wants(t, made(t, d, err),
-		"Items: {upstreams: ['http://127.0.0.1:8000'], openapi: auto}",
-		"- {path: '/api/items/{item_id}', service: Items}",
-		"- {path: /api/health, service: Items, auth: none}",
-		"- {path: /api/files/*, service: Items, auth: none}")
-	if _, err := openapi.Read("old.json", []byte(`{"swagger": "2.0"}`)); err == nil || !strings.Contains(err.Error(), "Swagger 2.0") {
+		"Items: {upstreams: ['http://127.0.0.1:8000'], openapi: {url: auto, undocumented: pass}}",
+		"- {path: '/api/items/{item_id}', service: Items, auth: none}",
+		"- {path: /api/health, service: Items, auth: none, cost: 0}",
+		"- {path: /api/health/, service: Items, auth: none, cost: 0}",
+		"- {path: /readyz, service: Items, auth: none, cost: 0}",
+		"- {path: /api/files/*, service: Items, auth: none}",
+		"- {path: /*, service: Items, auth: none}")
+
+	// Nothing says that the service of a file checks credentials itself.
+	file := filepath.Join(t.TempDir(), "openapi.json")
+	if err := os.WriteFile(file, []byte(document), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d, _, err = openapi.Read(file, []byte(document), nil)
+	wants(t, made(t, d, err), "- {path: '/api/items/{item_id}', service: Items}", "- {path: /*, service: Items}")
+
+	if _, _, err := openapi.Read("old.json", []byte(`{"swagger": "2.0"}`), nil); err == nil || !strings.Contains(err.Error(), "Swagger 2.0") {
 		t.Errorf("a Swagger document: %v", err)
 	}
 }

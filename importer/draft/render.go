@@ -156,7 +156,12 @@ func (e *Element[T]) text() string {
 	if e.Name != "" {
 		in = map[string]T{e.Name: e.Value}
 	}
-	return "  " + strings.Join(block(conf.Part(in), width-2), "\n  ") + "\n"
+	tree := conf.Part(in)
+	if e.Free {
+		route := tree.Content[0]
+		route.Content = append(route.Content, conf.Part("cost"), conf.Part(0))
+	}
+	return "  " + strings.Join(block(tree, width-2), "\n  ") + "\n"
 }
 
 // block returns the lines of a mapping or a sequence, with one or more for each member. A member is in one line if it

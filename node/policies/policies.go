@@ -103,10 +103,12 @@ func (p *Policies) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() { p.saveKeyUses(ctx) })
+	background.Go(func() { p.saveClaims(ctx) })
 	background.Go(func() { p.prune(ctx) })
 	background.Go(func() { p.mirror.Run(ctx) })
 	defer time.AfterFunc(policyTimeout, p.markLoaded).Stop()
 	return p.Store.Follow(ctx, func(objects []store.Object, all bool) {
+		p.loadClaims(objects, all)
 		p.o.Gateway.UsePolicies(objects, all)
 		p.o.Follow(objects, all)
 		p.mirror.merge(objects, all)

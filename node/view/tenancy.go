@@ -39,8 +39,9 @@ type Tenancy struct {
 	built           chan struct{}              // guarded by mu; closed when the next list is ready
 	lastAsked       time.Time                  // guarded by mu
 
-	overrides     map[string]tenantOverride  // used only by Run's goroutine
-	overridesRead shardmap.Map[store.Object] // the settings from which overrides was read
+	overridesMu   sync.Mutex
+	overrides     map[string]tenantOverride  // guarded by overridesMu; it is replaced, and never changed
+	overridesRead shardmap.Map[store.Object] // guarded by overridesMu; the settings from which overrides was read
 }
 
 // tenancyRequest is a request to another node.
@@ -48,6 +49,7 @@ type tenancyRequest struct {
 	Uses    *int           `json:"uses,omitempty"` // asks for the tenants of the parts from this one on
 	History *tenantRequest `json:"history,omitempty"`
 	Counts  []limiter.Key  `json:"counts,omitempty"`
+	Knows   string         `json:"knows,omitempty"` // asks whether the node knows this tenant
 }
 
 type tenantRequest struct {
@@ -61,6 +63,7 @@ type tenancyResponse struct {
 	Uses    [][]localTenantUse       `json:"uses,omitempty"`
 	History map[string][]series.Step `json:"history,omitempty"` // by route
 	Counts  []limiter.Count          `json:"counts,omitempty"`  // of the keys in the request
+	Knows   bool                     `json:"knows,omitempty"`
 }
 
 // localTenantUse is what one node knows about a tenant.
@@ -92,6 +95,7 @@ func (t *Tenancy) local(ctx context.Context, q *tenancyRequest) *tenancyResponse
 		}
 	}
 	a.Counts, _ = t.d.Limits.Counts(ctx, q.Counts) // none while the limiter stops
+	a.Knows = q.Knows != "" && t.KnownHere(q.Knows)
 	if q.History != nil {
 		a.History = t.localHistory(q.History)
 	}
@@ -171,7 +175,9 @@ func (t *Tenancy) Run(ctx context.Context) error {
 			}
 			t.mu.Unlock()
 			if idle {
+				t.overridesMu.Lock()
 				t.overrides = nil
+				t.overridesMu.Unlock()
 				continue
 			}
 		}
@@ -212,8 +218,7 @@ func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[store.Object
 	}
 	nodes = slices.DeleteFunc(nodes, func(name string) bool { return slices.Contains(missing, name) })
 	u := &admin.TenantUsages{At: began, Nodes: distinct(nodes), Missing: missing}
-	t.readOverrides(overrides)
-	t.fill(ctx, u, all)
+	t.fill(ctx, u, all, t.readOverrides(overrides))
 	return u
 }
 
@@ -239,10 +244,12 @@ type tenantOverride struct {
 	raised          time.Time
 }
 
-// readOverrides reads the settings that have changed since the last call.
-func (t *Tenancy) readOverrides(objects shardmap.Map[store.Object]) {
+// readOverrides returns the settings in objects. It reads only those that have changed since the last call.
+func (t *Tenancy) readOverrides(objects shardmap.Map[store.Object]) map[string]tenantOverride {
+	t.overridesMu.Lock()
+	defer t.overridesMu.Unlock()
 	if t.overrides != nil && t.overridesRead == objects {
-		return
+		return t.overrides
 	}
 	t.overridesRead = objects
 	next := make(map[string]tenantOverride, objects.Len())
@@ -264,15 +271,18 @@ func (t *Tenancy) readOverrides(objects shardmap.Map[store.Object]) {
 		next[id] = d
 	}
 	t.overrides = next
+	return next
 }
 
-func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[string]*localTenantUse) {
+func (t *Tenancy) fill(
+	ctx context.Context, u *admin.TenantUsages, all map[string]*localTenantUse, overrides map[string]tenantOverride,
+) {
 	quotaOf, now := t.d.Gateway.TenantQuotas(), time.Now()
-	u.Tenants = make([]admin.TenantUsage, 0, len(all)+len(t.overrides))
+	u.Tenants = make([]admin.TenantUsage, 0, len(all)+len(overrides))
 	var counted []int // indices of the tenants in buckets
 	var buckets []limiter.RuleKey
 	add := func(id string, here *localTenantUse) {
-		d, configured := t.overrides[id]
+		d, configured := overrides[id]
 		one := admin.TenantUsage{Tenant: id, Name: d.name, Configured: configured, Suspended: d.suspended}
 		if d.raised.After(now) {
 			one.RaisedUntil = d.raised
@@ -283,6 +293,10 @@ func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[strin
 			one.TokenTier = here.Tier
 			one.LastSeen = time.Unix(here.LastSec, 0).UTC()
 		}
+		facts := t.Facts(id, one.TokenTier)
+		one.Name = cmp.Or(one.Name, facts.TokenName)
+		one.TokenTier = cmp.Or(facts.TokenTier, one.TokenTier)
+		one.TierSource = facts.TierSource
 		if s, ok := quotaOf(id, one.TokenTier); ok {
 			one.Tier = s.Tier
 			one.Limit = s.Rule.Limit()
@@ -297,8 +311,13 @@ func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[strin
 	for id, here := range all {
 		add(id, here)
 	}
-	for id := range t.overrides {
+	for id := range overrides {
 		if all[id] == nil {
+			add(id, nil)
+		}
+	}
+	for id := range t.d.Gateway.TenantClaims().All() {
+		if _, configured := overrides[id]; all[id] == nil && !configured {
 			add(id, nil)
 		}
 	}

@@ -580,6 +580,8 @@ export interface paths {
                 query?: {
                     /** @description true: only return what would be written. */
                     dry_run?: boolean;
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
                 };
                 header?: never;
                 path?: never;
@@ -802,6 +804,8 @@ export interface paths {
                 query?: {
                     /** @description true: only return what would be written. */
                     dry_run?: boolean;
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
                 };
                 header?: never;
                 path?: never;
@@ -1064,7 +1068,10 @@ export interface paths {
          */
         post: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
                 header?: {
                     /** @description A text of the caller's choice. The same call again creates no second bypass. While the first one lasts, it is returned with 200. */
                     "Idempotency-Key"?: string;
@@ -1198,7 +1205,10 @@ export interface paths {
         /** Log the payloads of some requests for a while, on every node */
         post: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
                 header?: never;
                 path?: never;
                 cookie?: never;
@@ -1801,7 +1811,10 @@ export interface paths {
          */
         post: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
                 header?: never;
                 path?: never;
                 cookie?: never;
@@ -2242,7 +2255,12 @@ export interface paths {
         /** Make a key for a tenant, or import one */
         post: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: only check the change and return what would be written, without the text of a new key. */
+                    dry_run?: boolean;
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
                 header?: {
                     /** @description A text of the caller's choice. The same call again creates no second key, but returns 409 with the id of the first one. */
                     "Idempotency-Key"?: string;
@@ -2275,6 +2293,15 @@ export interface paths {
                 };
             };
             responses: {
+                /** @description The key that a dry run would write. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Key"];
+                    };
+                };
                 /** @description The key with its text. */
                 201: {
                     headers: {
@@ -2364,7 +2391,10 @@ export interface paths {
          */
         patch: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: only check the change and return what would be written, without the text of a new key. */
+                    dry_run?: boolean;
+                };
                 header?: {
                     /** @description The ETag of the revision to change; 412 when the resource has another one now. */
                     "If-Match"?: components["parameters"]["ifMatch"];
@@ -3613,6 +3643,8 @@ export interface paths {
                 query?: {
                     /** @description true: only check the change and return what would be written. */
                     dry_run?: boolean;
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
                 };
                 header?: {
                     /** @description The ETag of the revision to change; 412 when the resource has another one now. */
@@ -4041,7 +4073,10 @@ export interface paths {
         /** End the sessions of a tenant, a user or an application */
         post: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
                 header?: never;
                 path?: never;
                 cookie?: never;
@@ -4168,7 +4203,10 @@ export interface paths {
          */
         post: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
                 header?: {
                     /** @description A text of the caller's choice. The same call again creates no second silence. While the first one lasts, it is returned with 200. */
                     "Idempotency-Key"?: string;
@@ -4423,7 +4461,7 @@ export interface paths {
                 query?: never;
                 header?: never;
                 path: {
-                    /** @description The id as in credentials, escaped. */
+                    /** @description The id as in credentials, or the name; escaped. */
                     id: string;
                 };
                 cookie?: never;
@@ -4451,6 +4489,8 @@ export interface paths {
                 query?: {
                     /** @description true: only check the change and return what would be written. */
                     dry_run?: boolean;
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
                 };
                 header?: {
                     /** @description The ETag of the revision to change; 412 when the resource has another one now. */
@@ -4459,7 +4499,7 @@ export interface paths {
                     "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 };
                 path: {
-                    /** @description The id as in credentials, escaped. */
+                    /** @description The id as in credentials, or the name; escaped. */
                     id: string;
                 };
                 cookie?: never;
@@ -4504,7 +4544,7 @@ export interface paths {
                     "If-Match"?: components["parameters"]["ifMatch"];
                 };
                 path: {
-                    /** @description The id as in credentials, escaped. */
+                    /** @description The id as in credentials, or the name; escaped. */
                     id: string;
                 };
                 cookie?: never;
@@ -4532,13 +4572,15 @@ export interface paths {
                 query?: {
                     /** @description true: only check the change and return what would be written. */
                     dry_run?: boolean;
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
                 };
                 header?: {
                     /** @description The ETag of the revision to change; 412 when the resource has another one now. */
                     "If-Match"?: components["parameters"]["ifMatch"];
                 };
                 path: {
-                    /** @description The id as in credentials, escaped. */
+                    /** @description The id as in credentials, or the name; escaped. */
                     id: string;
                 };
                 cookie?: never;
@@ -4634,13 +4676,16 @@ export interface paths {
         /** Give a tenant another limit for a while */
         post: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
                 header?: {
                     /** @description The ETag of the revision to change; 412 when the resource has another one now. */
                     "If-Match"?: components["parameters"]["ifMatch"];
                 };
                 path: {
-                    /** @description The id as in credentials, escaped. */
+                    /** @description The id as in credentials, or the name; escaped. */
                     id: string;
                 };
                 cookie?: never;
@@ -4700,13 +4745,16 @@ export interface paths {
         /** End a tenant's suspension */
         post: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
                 header?: {
                     /** @description The ETag of the revision to change; 412 when the resource has another one now. */
                     "If-Match"?: components["parameters"]["ifMatch"];
                 };
                 path: {
-                    /** @description The id as in credentials, escaped. */
+                    /** @description The id as in credentials, or the name; escaped. */
                     id: string;
                 };
                 cookie?: never;
@@ -4743,13 +4791,16 @@ export interface paths {
         /** Refuse all requests of a tenant with 403 and the reason */
         post: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
                 header?: {
                     /** @description The ETag of the revision to change; 412 when the resource has another one now. */
                     "If-Match"?: components["parameters"]["ifMatch"];
                 };
                 path: {
-                    /** @description The id as in credentials, escaped. */
+                    /** @description The id as in credentials, or the name; escaped. */
                     id: string;
                 };
                 cookie?: never;
@@ -4804,14 +4855,14 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
-                    /** @description The tier in the tenant's credentials, if no operator has set its tier. Default: the tier of its last request in the access logs. */
+                    /** @description The tier in the tenant's credentials, if no operator has set its tier and none of its tokens is remembered. */
                     tier?: string;
                     /** @description Break the window down by these, separated by commas: key, route, subject, address, agent, node. This counts the access logs of all nodes. */
                     by?: string;
                 };
                 header?: never;
                 path: {
-                    /** @description The id as in credentials, escaped. */
+                    /** @description The id as in credentials, or the name; escaped. */
                     id: string;
                 };
                 cookie?: never;
@@ -5205,7 +5256,10 @@ export interface paths {
          */
         post: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
                 header?: never;
                 path?: never;
                 cookie?: never;
@@ -5950,6 +6004,7 @@ export interface components {
             service_reason?: string;
             /** @enum {unknown} */
             source: "memory" | "log";
+            tier_source?: components["schemas"]["TierSource"];
             /** @description Each try at an upstream. */
             tries?: {
                 /** @description Time since the request began. */
@@ -6068,6 +6123,9 @@ export interface components {
             };
             routes?: string[];
             tenant: string;
+            /** @description The tier of its tenant. Lists do not have it. */
+            tier?: string;
+            tier_source?: components["schemas"]["TierSource"];
             /** Format: date-time */
             updated_at?: string;
             updated_by?: string;
@@ -6556,6 +6614,8 @@ export interface components {
         Tenant: {
             /** @description Its name in exported usage events, such as a customer id of Stripe. Default: its id */
             billing_id?: string;
+            /** @description Client ids. Their machine tokens (client credentials) belong to this tenant, unless they name one. */
+            clients?: string[];
             /** @description Only in responses. */
             id?: string;
             limit?: components["schemas"]["Limit"];
@@ -6574,7 +6634,7 @@ export interface components {
             };
             /** @description Why its requests are refused; absent: the tenant is not suspended. */
             suspended?: string;
-            /** @description It replaces the tier in the credential. */
+            /** @description It replaces the tier in the tenant's tokens. */
             tier?: string;
             /** Format: date-time */
             updated_at?: string;
@@ -6671,6 +6731,15 @@ export interface components {
              */
             since?: string;
             tenant: string;
+            /** @description The tier that applies, whatever the credential. */
+            tier?: string;
+            tier_source?: components["schemas"]["TierSource"];
+            /** @description The org_name of its tokens. */
+            token_name?: string;
+            /** @description The tier in its newest token that names one. */
+            token_tier?: string;
+            /** @description Present when the tenant has no settings, keys, domains or requests: a sentence with the nearest names. */
+            unknown?: string;
         };
         TenantUse: {
             /** @description Whether the tenant has settings. Otherwise its credential and the configuration apply. */
@@ -6681,6 +6750,7 @@ export interface components {
              */
             last_seen?: string;
             limit: number;
+            /** @description The name that an operator has set, or else the org_name of its tokens. */
             name?: string;
             /** @description The window, such as 1h; or day, week or month. */
             per: string;
@@ -6693,7 +6763,8 @@ export interface components {
             tenant: string;
             /** @description The tier that applies. */
             tier: string;
-            /** @description The tier in its last token; absent: the token had none, or was not seen. */
+            tier_source?: components["schemas"]["TierSource"];
+            /** @description The tier in its newest token that names one; absent: none has. */
             token_tier?: string;
             /** @description Used in the window. */
             used: number;
@@ -6730,6 +6801,11 @@ export interface components {
              */
             window?: "sliding" | "fixed";
         };
+        /**
+         * @description Where the tier comes from. The first that names one wins: the tenant's settings, its newest token that names a tier, limits.default_tier.
+         * @enum {unknown}
+         */
+        TierSource: "operator" | "token" | "default";
         Traffic: {
             /** @description Bytes of request bodies. */
             bytes_in: number;
@@ -6816,6 +6892,8 @@ export interface components {
     parameters: {
         /** @description next of the previous page. */
         after: string;
+        /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+        create: boolean;
         /** @description The ETag of the revision to change; 412 when the resource has another one now. */
         ifMatch: string;
         /** @description *: only create the resource; 412 when it exists. */

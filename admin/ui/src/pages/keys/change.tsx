@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import { api, ok } from "../../api/client";
 import { Copy, Dialog, Field, Form } from "../../kit";
+import { tierSourceWords } from "../tenants/tier";
 import { LimitFields, limitOf } from "../tiers/limit";
 import type { Key } from "./key";
 
@@ -12,6 +13,7 @@ function KeyText({ of: k, title, onClose }: { of: Key; title: string; onClose: (
   return (
     <Dialog title={title} onClose={close}>
       <p>This is the key. It is shown only once and cannot be recovered. Anyone who has it can send requests as {k.tenant}.</p>
+      {k.tier && <p>It has the tier of its tenant: {k.tier}, {tierSourceWords(k.tier_source)}.</p>}
       <div class="command" onClickCapture={() => setCopied(true)} onCopy={() => setCopied(true)}>
         <code>{k.key}</code><Copy text={k.key ?? ""} label="Copy the key" />
       </div>
@@ -44,7 +46,7 @@ export function NewKey({ tenant, onClose }: { tenant?: string | undefined; onClo
   return (
     <Dialog title="New API key" onClose={onClose}>
       <Form submit="Create key" onSubmit={create} onCancel={onClose}>
-        <Field label="Tenant" name="tenant" value={tenant} required autoFocus={!tenant} help="The tenant that the key belongs to." />
+        <Field label="Tenant" name="tenant" value={tenant} required autoFocus={!tenant} help="Its id or its name. The key gets its tier." />
         <Field label="Name" name="name" required autoFocus={Boolean(tenant)} placeholder="Nightly export" />
         <Field label="Expires after" name="for" options={lives} value="90d" />
         <details>

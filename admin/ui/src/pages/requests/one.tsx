@@ -9,6 +9,7 @@ import { Exclude } from "../security/exclude";
 import { FalseAlarm } from "../security/false-alarm";
 import { useRuleWords } from "../security/rulewords";
 import { type Line, originWords, stateOf } from "./line";
+import { tierSourceWords } from "../tenants/tier";
 
 type Explanation = Schema<"Explanation">;
 type Firewall = NonNullable<Explanation["firewall"]>;
@@ -48,7 +49,7 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
           {line.route ? <>{line.route}{line.service && <> to the service {line.service}</>}{line.operation && <small> {line.operation}</small>}</> : "No route matched, or the request was refused before that."}
         </Step>
         <Step title="Caller">
-          {line.tenant ? <><a href={href("/tenants", line.tenant)}>{line.tenant}</a>{line.tier && `, tier ${line.tier}`}</> : "No tenant"}
+          {line.tenant ? <><a href={href("/tenants", line.tenant)}>{line.tenant}</a>{line.tier && `, tier ${line.tier}`}{x.tier_source && ` (${tierSourceWords(x.tier_source)})`}</> : "No tenant"}
           {" "}<small>{[line.auth, line.tenant_source && `tenant by ${line.tenant_source}`, line.subject, line.key_id].filter(Boolean).join(" · ")}</small>
         </Step>
         {x.firewall && <Found title="Firewall" found={x.firewall} onExclude={setRule} onAllow={() => setDialog("false alarm")} />}

@@ -40,7 +40,7 @@ export function Lists() {
 function Edit({ list, onDone, onClose }: { list: List | undefined; onDone: () => void; onClose: () => void }) {
   const save = async (v: Record<string, string>) => {
     const name = list?.name ?? v.name ?? "";
-    const networks = (v.networks ?? "").split(/[\s,;]+/).filter(Boolean).map((n) => (n.includes("/") ? n : `${n}/${n.includes(":") ? 128 : 32}`));
+    const networks = (v.networks ?? "").split(/[\s,;]+/).filter(Boolean);
     await api.PUT("/api/v1/address-lists/{name}", {
       params: { path: { name }, header: list ? { "If-Match": `"${list.revision ?? 0}"` } : { "If-None-Match": "*" } },
       body: { action: v.action as List["action"], networks, reason: v.reason ?? "", ...(v.route && { route: v.route }) },

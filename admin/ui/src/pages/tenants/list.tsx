@@ -4,6 +4,7 @@ import { api, ok, type Schema } from "../../api/client";
 import { Badge, Choice, Command, Dialog, Empty, exact, Field, Filters, Find, Form, Icon, Meter, Name, Table, Time, useLoad, type Column } from "../../kit";
 import { may } from "../../session";
 import { windowWords } from "../tiers/limit";
+import { tierSourceWords } from "./tier";
 import { useLocation } from "preact-iso";
 
 type TenantUse = Schema<"TenantUse">;
@@ -69,10 +70,9 @@ export function TenantList() {
   );
 }
 
-/** The tier that applies, and the one in the token if that tier does not apply. */
+/** The tier that applies, and where it comes from. */
 function TierOf({ tenant: t }: { tenant: TenantUse }) {
-  if (!t.token_tier || t.token_tier === t.tier) return <>{t.tier}</>;
-  return <>{t.tier}<small class="below">its token says {t.token_tier}</small></>;
+  return <>{t.tier}<small class="below">{tierSourceWords(t.tier_source, t.token_tier)}</small></>;
 }
 
 export function StateOf({ tenant: t }: { tenant: TenantUse }) {
@@ -95,7 +95,7 @@ function NewTenant({ tiers, onClose }: { tiers: readonly string[]; onClose: () =
     <Dialog title="Set up a tenant" onClose={onClose}>
       <Form submit="Set up" onSubmit={create} onCancel={onClose}>
         <Field label="Id" name="id" required autoFocus placeholder="org_8Yx2" help="Exactly as in its tokens." />
-        <Field label="Name" name="name" placeholder="Acme Corporation" help="Optional, for display." />
+        <Field label="Name" name="name" placeholder="Acme Corporation" help="It works in place of the id. Empty: the org_name of its tokens." />
         <Field label="Tier" name="tier" options={[["", "from its token"], ...tiers.map((t): [string, string] => [t, t])]} />
       </Form>
     </Dialog>

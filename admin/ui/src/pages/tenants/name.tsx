@@ -12,11 +12,11 @@ operator.subscribe(() => void (read = 0));
 async function load(): Promise<void> {
   if (Date.now() - read < 60_000) return;
   read = Date.now();
-  const { items, next } = await ok(api.GET("/api/v1/tenants", { params: { query: { limit: 1000 } } }));
-  names.set(new Map(next ? [] : items.flatMap((t) => (t.id && t.name ? [[t.id, t.name]] : []))));
+  const { items, next } = await ok(api.GET("/api/v1/usage", { params: { query: { limit: 1000 } } }));
+  names.set(new Map(next ? [] : items.flatMap((t) => (t.name ? [[t.tenant, t.name]] : []))));
 }
 
-/** A tenant's name if an operator has set one, with the id on hover. Otherwise the id. */
+/** A tenant's name if it has one, with the id on hover. Otherwise the id. */
 export function TenantName({ id }: { id: string }) {
   const name = useStore(names).get(id);
   useEffect(() => void load().catch(() => undefined), [id]); // without names, the ids are shown

@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { useLocation } from "preact-iso";
 import { useHref } from "../../address";
 import { api, ApiError, ok, tagged, type Schema } from "../../api/client";
 import { Action, Badge, exact, Failure, Icon, Loaded, Meter, Name, short, Stat, Time, toast, useLoad } from "../../kit";
@@ -12,6 +13,7 @@ import { Traffic } from "./history";
 import { Changes, Events, Requests } from "./lately";
 import { endRaise, RaiseLimit, Raises, Refusals, useApplied, useRefusers, type Refuser } from "./raise";
 import { TenantSessions } from "./sessions";
+import { tierSourceWords } from "./tier";
 import { UsageReport } from "./usage";
 
 type Tenant = Schema<"Tenant">;
@@ -32,11 +34,18 @@ type Doing = "limits" | "raise" | "suspend" | { route: string } | undefined;
 export function OneTenant({ id }: { id: string }) {
   const [doing, setDoing] = useState<Doing>();
   const tenant = useLoad((signal) => fetchTenant(id, signal), [id]);
-  const usage = useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/usage", { params: { path: { id } }, signal })), [id], { every: 5000 });
+  const location = useLocation();
+  const href = useHref();
+  const usage = useLoad(async (signal) => {
+    const result = await ok(api.GET("/api/v1/tenants/{id}/usage", { params: { path: { id } }, signal }));
+    if (result.tenant !== id) location.route(href("/tenants", result.tenant), true); // the address has its name
+    return result;
+  }, [id], { every: 5000 });
   const seen = useLoad((signal) => ok(api.GET("/api/v1/usage", { params: { query: { tenant: id } }, signal })), [id], { every: 10_000 });
   const use = seen.data?.items[0];
   const t = tenant.data?.data;
   const quota = usage.data?.items[0];
+  const name = t?.name ?? usage.data?.token_name;
   const applied = useApplied(id, t, quota?.tier);
   const refusers = useRefusers(id);
   const [refuser, setRefuser] = useState<Refuser>();
@@ -56,7 +65,7 @@ export function OneTenant({ id }: { id: string }) {
   return (
     <div class="tenants">
       <header class="tenants-head">
-        <h1>{id} {t?.name && <small><Name>{t.name}</Name></small>}</h1>
+        <h1>{id} {name && <small><Name>{name}</Name></small>}</h1>
         {may("operator") && (
           <div class="tenant-doing">
             <button type="button" disabled={!t} onClick={() => setDoing("limits")}>Change limits</button>
@@ -78,7 +87,7 @@ export function OneTenant({ id }: { id: string }) {
       {refusers.data && applied.data && <Refusals tenant={id} refusers={refusers.data} applied={applied.data} onRaise={raise} />}
       <div class="stats">
         <Quota usage={quota} />
-        <Stat title="Tier" value={quota?.tier ?? "–"} more={t && <TierSource tenant={t} token={use?.token_tier} />} />
+        <Stat title="Tier" value={quota?.tier ?? "–"} more={t && usage.data && <TierSource tenant={t} usage={usage.data} />} />
         <Stat title="Refused in the last hour" value={use ? short(use.refused) : "–"} more="responses with 429" state={use && use.refused > 0 ? "warn" : undefined} />
       </div>
       <Traffic tenant={id} />
@@ -128,9 +137,9 @@ function Quota({ usage: u }: { usage: Usage | undefined }) {
   );
 }
 
-function TierSource({ tenant, token }: { tenant: Tenant; token: string | undefined }) {
-  const says = token ? `its token says ${token}` : "its tokens name none";
-  return <>{tenant.tier ? `set by an operator; ${says}` : says}{tenant.limit && <><br />with a limit of its own</>}</>;
+function TierSource({ tenant, usage }: { tenant: Tenant; usage: Schema<"TenantUsage"> }) {
+  const source = tierSourceWords(usage.tier_source, usage.token_tier);
+  return <>{source}<br />for tokens and API keys alike{tenant.limit && <><br />with a limit of its own</>}</>;
 }
 
 function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Tenant | undefined; change: (route: string) => void }) {
