@@ -68,7 +68,7 @@ func TestFaultsSayWhatIsRightInAFixedOrder(t *testing.T) {
 		{"PUT /api/v1/tiers/{name}", `{"requests":2147483648,"concurrent":0,"updated_at":"today","window":"x"}`, []string{
 			"#/concurrent Is 0; it has to be 1 at least.",
 			"#/requests Is 2147483648; it has to be 2147483647 at most.",
-			`#/updated_at Is "today"; write a time as 2026-12-31T18:00:00Z.`,
+			`#/updated_at "today" is not a time; write 2026-12-31, 2026-12-31 18:00 (both in UTC) or 2026-12-31T18:00:00+01:00.`,
 			"#/window Is x; it has to be sliding or fixed.",
 		}},
 		{"POST /api/v1/keys", `{"tenant":"a","name":"a","routes":["a","a",""` + strings.Repeat(`,"a"`, 7) + `,null]}`, []string{

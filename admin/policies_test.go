@@ -126,7 +126,7 @@ func TestDryRunsWriteNothing(t *testing.T) {
 	}{
 		{"PUT", "/api/v1/tiers/silver?dry_run=1", `{"requests":5}`, 200},
 		{"PUT", "/api/v1/tiers/silver?dry_run=please", `{"requests":5}`, 422},
-		{"POST", "/api/v1/keys?dry_run=true", `{"name":"ci","tenant":"acme"}`, 422},
+		{"POST", "/api/v1/keys?dry_run=true", `{"name":"ci","tenant":"acme"}`, 200},
 		{"POST", "/api/v1/bans?dry_run=True", `{"target":"203.0.113.7","for":"1h","reason":"scan"}`, 200},
 		{"DELETE", "/api/v1/tiers/gold?dry_run=true", "", 422},
 		{"PUT", "/api/v1/tiers/silver?dry-run=true", `{"requests":5}`, 422},
@@ -182,7 +182,7 @@ func eachFieldsErrorsAreSaid(t *testing.T, s *Server) {
 		{"PUT", "tenants/a", `{"limit":{"requests":5,"per":"soon","burst":{"rate":"fast"}}}`, "#/limit/per #/limit/burst/rate"},
 		{"PUT", "tiers/a", `{"requests":5,"per":"5"}`, "#/per"},
 		{"PATCH", "tenants/a", `{"limit":{"requests":"many"}}`, "#/limit/requests"},
-		{"POST", "tenants/a/suspend", `{"reason":""}`, "#/reason"},
+		{"POST", "tenants/acme/suspend", `{"reason":""}`, "#/reason"},
 		{"PUT", "tiers/gold", `{}`, "#/requests"},
 		{"PUT", "tiers/go%20ld", `{"requests":1}`, "name"},
 		{"PUT", "tiers/gold", `{"requests":1,"per":"400d"}`, "#"},

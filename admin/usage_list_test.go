@@ -40,7 +40,7 @@ func (f fewTenants) Known() []KnownTenant {
 	return []KnownTenant{
 		{ID: "acme", Name: "<b>Acme</b>"}, {ID: "beta"}, {ID: "gamma"}, {ID: "zeta"},
 		{ID: "org_Gx3n", TokenName: "initrode"}, {ID: "org_7Yq1", TokenName: "twin"}, {ID: "org_8Zr2", TokenName: "twin"},
-		{ID: "customer-17"}, {ID: "team-a"},
+		{ID: "globex"}, {ID: "office"}, {ID: "customer-17"}, {ID: "team-a"},
 	}
 }
 
@@ -138,12 +138,12 @@ func TestATenantHasAHistory(t *testing.T) {
 	for query, want := range map[string]string{
 		"acme/history": `"by":"route","step_seconds":600,"nodes":["gw-1"],"missing":[],"items":[{"name":"/items/*",` +
 			`"requests":8,"steps":[{"time":"2027-01-15T08:00:00Z","requests":8,"errors":1,"limited":2`,
-		"acme/history?by=node":      `"items":[{"name":"gw-1"`,
-		"acme/history?window=5m":    `"step_seconds":10`,
-		"nobody/history":            `"items":[]`,
-		"acme/history?by=colour":    `"parameter":"by"`,
-		"acme/history?window=week":  `"parameter":"window"`,
-		"a%22cme/history?window=1h": `"parameter":"id"`,
+		"acme/history?by=node":        `"items":[{"name":"gw-1"`,
+		"acme/history?window=5m":      `"step_seconds":10`,
+		"nobody/history":              `"items":[]`,
+		"acme/history?by=colour":      `"parameter":"by"`,
+		"acme/history?window=week":    `"parameter":"window"`,
+		"no%22body/history?window=1h": `"parameter":"id"`,
 	} {
 		w := ask(t, s, "GET", "/api/v1/tenants/"+query, "Bearer oidc-viewer")
 		if got := compact(t, w); !strings.Contains(got, want) {

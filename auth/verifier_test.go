@@ -32,6 +32,7 @@ func TestAToken_ProvesTenantTierSubjectAndPermissions(t *testing.T) {
 			Tenant: "org_acme", TenantSource: TenantFromClaim, Tier: "premium", Subject: "auth0|7",
 			Issuer: w.issuer.URL(), Method: MethodJWT, Permissions: []string{"items:read", "platform:admin"},
 			Expires: got.Expires, SuperAdmin: true,
+			Age: Age{IssuedSec: got.Expires.Add(-time.Hour).Unix(), VerifiedNS: got.Age.VerifiedNS},
 		}
 		if diff := cmp.Diff(want, got, publicFields); diff != "" {
 			t.Errorf("%s: identity (-want +got):\n%s", algorithm, diff)

@@ -269,8 +269,9 @@ routes:
 `)
 	_ = g
 	for _, c := range []struct{ path, tenant, tier, want string }{
-		{"/api/x", "acme", "", "other"}, {"/api/x", "globex", "premium", "other"}, {"/api/x", "globex", "", "app"},
-		{"/only/x", "acme", "", "other"}, {"/mixed/x", "acme", "premium", "other"}, {"/mixed/x", "acme", "", "app"},
+		{"/api/x", "acme", "", "other"}, {"/api/x", "globex", "premium", "other"}, {"/api/x", "initech", "", "app"},
+		{"/only/x", "acme", "", "other"}, {"/mixed/x", "acme", "premium", "other"}, {"/mixed/x", "initech", "", "app"},
+		{"/mixed/x", "acme", "", "other"}, // its tier is that of its newest token that names one
 	} {
 		if a := g2.get(c.path, "Authorization: "+g2.token(issuer.Claims{Tenant: c.tenant, Tier: c.tier})); a.body != c.want {
 			t.Errorf("%s for %s/%s: %d %s, want %s", c.path, c.tenant, c.tier, a.StatusCode, a.body, c.want)

@@ -25,7 +25,7 @@ func TestTenantQuotasAreThoseThatHold(t *testing.T) {
 		tenant, tokenTier, tier string
 		limit                   int64
 	}{
-		{"nobody", "", "standard", 10}, {"nobody", "premium", "premium", 50}, {"nobody", "platinum", "standard", 10},
+		{"nobody", "", "standard", 10}, {"nobody", "premium", "premium", 50}, {"somebody", "platinum", "standard", 10},
 		{"own", "premium", "premium", 30}, {"premium", "standard", "premium", 50}, {"raised", "", "standard", 70},
 	} {
 		s, ok := standing(c.tenant, c.tokenTier)

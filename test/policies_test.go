@@ -152,7 +152,7 @@ func changePolicies(t *testing.T, p *policyCluster) {
 	const auth = "Authorization"
 	p.awaitOnAll("/items/1", auth, p.acme, 200, "1000")
 	testkit.Eventually(t, testkit.Timeout, func() error { // on a slow machine it may end before all nodes know it
-		p.command("tenant", "raise", "brief", "--requests", "80000", "--for", "10s", "--reason", "a moment") // its end is checked below
+		p.command("tenant", "raise", "brief", "--create", "--requests", "80000", "--for", "10s", "--reason", "a moment") // its end is checked below
 		for _, n := range p.nodes {
 			if s, l := p.get(n, "/items/1", auth, p.briefToken); s != 200 || l != "80000" {
 				return fmt.Errorf("status %d, limit %s", s, l)
@@ -200,7 +200,7 @@ func changePolicies(t *testing.T, p *policyCluster) {
 	p.awaitOnAll("/export", "X-API-Key", first, 401, "")
 
 	create("key", "create", "--tenant", "acme", "--name", "nightly")
-	p.command("bypass", "on", "--tenant", "globex", "--for", "30m", "--reason", "incident 7")
+	p.command("bypass", "on", "--tenant", "globex", "--create", "--for", "30m", "--reason", "incident 7")
 	p.inEveryForm(key.ID)
 	p.command("ban", "add", "tenant=brief", "--for", "1h", "--reason", "the database spreads it without gossip")
 	p.awaitOnAll("/items/1", auth, p.briefToken, 403, "")
@@ -278,7 +278,7 @@ func (p *policyCluster) inEveryForm(key string) {
 		{"tenant get acme", "REMAINING", "90000"},
 		{"tenant usage acme", "POLICY", "90000"},
 		{"tenant set acme --notes seen", "notes", "acme"},
-		{"tenant suspend other --reason unpaid", "suspended", "unpaid"},
+		{"tenant suspend other --create --reason unpaid", "suspended", "unpaid"},
 		{"tenant raise other --requests 7 --for 1h --reason x", "raised to", "other"},
 		{"tier list", "TIER", "premium"},
 		{"tier set gold --requests 5", "TIER", "gold"},
@@ -336,7 +336,7 @@ func TestABypassHoldsWithoutTheDatabase(t *testing.T) {
 	if status, _ := p.get(p.nodes[0], "/items/1", "X-API-Key", key); status != http.StatusServiceUnavailable {
 		t.Errorf("a key that cannot be looked up gets status %d", status) // 401 would mean that it is wrong
 	}
-	p.command("bypass", "on", "--tenant", "acme", "--for", "30m", "--reason", "incident 7")
+	p.command("bypass", "on", "--tenant", "acme", "--create", "--for", "30m", "--reason", "incident 7")
 	if out := p.command("bypass", "list"); !strings.Contains(out, "incident 7") {
 		t.Error(out)
 	}
