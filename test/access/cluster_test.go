@@ -1,0 +1,233 @@
+//go:build integration
+
+package access
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/internal/testkit"
+	"sluice/test/access/model"
+)
+
+// cluster is an API server with the objects that all cases share, and those of the current case.
+type cluster struct {
+	*apiServer
+	t       *testing.T
+	url     string
+	dir     string // with the files token and ca.crt
+	current []model.Object
+	round   int // of settle
+}
+
+func startCluster(t *testing.T) *cluster {
+	c := &cluster{apiServer: newAPIServer(), t: t, dir: t.TempDir()}
+	server := httptest.NewUnstartedServer(c.apiServer)
+	server.EnableHTTP2 = true
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	c.url = server.URL
+	files := map[string][]byte{"token": []byte("token"), "ca.crt": asPEM("CERTIFICATE", server.Certificate().Raw)}
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(c.dir, name), text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.apply(key{"gatewayclasses", "", "sluice"}, object{"spec": object{"controllerName": "sluice.dev/gateway-controller"}})
+	certificate := certificateSecret(t)
+	for _, namespace := range namespaces {
+		c.apply(key{"namespaces", "", namespace}, object{})
+		c.apply(key{"secrets", namespace, "certificate"}, certificate)
+	}
+	c.addBackends()
+	c.replace(nil)
+	return c
+}
+
+func (c *cluster) settings(bind string) object {
+	return object{
+		"pods": object{"app": "sluice"}, "namespace": "sluice", "url": c.url, "bind": bind,
+		"token_file": filepath.Join(c.dir, "token"), "ca": filepath.Join(c.dir, "ca.crt"),
+		"service": object{"type": "ClusterIP"},
+	}
+}
+
+func asPEM(kind string, der []byte) []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
+}
+
+func certificateSecret(t *testing.T) object {
+	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{DNSNames: hosts, NotAfter: time.Now().Add(lifetime)}
+	certificate, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	data := object{"tls.crt": asPEM("CERTIFICATE", certificate), "tls.key": asPEM("PRIVATE KEY", der)}
+	return object{"type": "kubernetes.io/tls", "data": data}
+}
+
+func (c *cluster) addBackends() {
+	for _, backend := range slices.Concat(backends, oddBackends) {
+		namespace, name, _ := strings.Cut(backend, "/")
+		pod := serve(c.t, service(backend))
+		port := object{"name": "web", "port": 80, "targetPort": pod.Port}
+		slice := object{
+			"metadata":    object{"labels": object{"kubernetes.io/service-name": name}},
+			"addressType": "IPv4", "ports": []object{{"name": "web", "port": pod.Port}},
+			"endpoints": []object{{"addresses": []string{pod.IP.String()}, "conditions": object{"ready": true}}},
+		}
+		target := []object{{"group": "", "kind": "Service", "name": name}}
+		switch backend {
+		case model.LoopbackName:
+			slice["addressType"] = "FQDN"
+		case model.TLSByPort:
+			port["appProtocol"] = "https"
+		case model.TLSByPolicy:
+			missing := []object{{"group": "", "kind": "ConfigMap", "name": "missing"}}
+			c.apply(key{"backendtlspolicies", namespace, name}, object{"spec": object{
+				"targetRefs": target, "validation": object{"hostname": "pod.invalid", "caCertificateRefs": missing},
+			}})
+		case model.Granted:
+			var from []object
+			for _, other := range namespaces {
+				from = append(from, object{"group": gatewayGroup, "kind": model.HTTPRoute, "namespace": other})
+				from = append(from, object{"group": gatewayGroup, "kind": model.GRPCRoute, "namespace": other})
+			}
+			c.apply(key{"referencegrants", namespace, name}, object{"spec": object{"from": from, "to": target}})
+		}
+		c.apply(key{"services", namespace, name}, object{"spec": object{"ports": []object{port}}})
+		c.apply(key{"endpointslices", namespace, name}, slice)
+	}
+}
+
+// change applies or deletes an object. A deleted Gateway stays with its anchors, so that its ports stay the same.
+func (c *cluster) change(change model.Change) {
+	c.current = model.After(model.World{Objects: c.current}, change).Objects
+	ref := model.Subject(change)
+	switch {
+	case change.Apply != nil:
+		c.apply(keyFor(ref), manifest(*change.Apply))
+	case ref.Kind == model.Gateway:
+		c.apply(keyFor(ref), manifest(model.Object{Kind: model.Gateway}))
+	default:
+		c.delete(keyFor(ref))
+	}
+}
+
+// replace makes these objects those of the case.
+func (c *cluster) replace(objects []model.Object) {
+	for _, o := range c.current {
+		c.change(model.Change{Delete: new(model.RefOf(o))})
+	}
+	for _, namespace := range gatewayOwners {
+		c.change(model.Change{Delete: &model.Ref{Kind: model.Gateway, Namespace: namespace, Name: gatewayName}})
+	}
+	for _, o := range objects {
+		c.change(model.Change{Apply: &o})
+	}
+}
+
+// settle returns when the gateway serves all that the API server has. It changes one object of each kind, and waits
+// for their status: a watch keeps the order of its events.
+func (c *cluster) settle() {
+	c.round++
+	var keys []key
+	parents := []model.Ref{{Kind: model.Gateway, Namespace: platform, Name: gatewayName, Section: anchor}}
+	rules := []model.Rule{{Name: fmt.Sprint("round-", c.round), Backend: platform + "/web"}}
+	for _, o := range []model.Object{
+		{Kind: model.HTTPRoute, Parents: parents, Rules: rules},
+		{Kind: model.GRPCRoute, Parents: parents, Rules: rules},
+		{Kind: model.RoutePolicy, Defaults: &model.Guard{Cost: 1 + c.round%1000},
+			Targets: []model.Ref{{Kind: model.HTTPRoute, Name: anchor}}},
+	} {
+		k := key{resources[o.Kind], platform, anchor}
+		c.apply(k, manifest(o))
+		keys = append(keys, k)
+	}
+	for _, namespace := range gatewayOwners {
+		keys = append(keys, key{resources[model.Gateway], namespace, gatewayName})
+	}
+	for _, k := range keys {
+		if !c.await(testkit.Timeout, c.hasStatus(k)) {
+			c.t.Fatalf("%v gets no status", k)
+		}
+	}
+}
+
+// hasStatus returns a condition for await, which reads each version of the object once.
+func (c *cluster) hasStatus(k key) func() bool {
+	var read any
+	return func() bool {
+		version := metadata(c.objects[k])["resourceVersion"]
+		if version == read {
+			return false
+		}
+		read = version
+		return len(conditionsOf(c.objects[k])) > 0
+	}
+}
+
+type condition struct {
+	Type, Status, Reason, Message string
+	ObservedGeneration            int
+}
+
+// conditionsOf returns the conditions that are about the current spec of an object.
+func conditionsOf(o object) []condition {
+	var status struct {
+		Conditions         []condition
+		Parents, Ancestors []struct{ Conditions []condition }
+	}
+	if err := json.Unmarshal(encode(o["status"]), &status); err != nil {
+		panic(err)
+	}
+	all := status.Conditions
+	for _, parent := range slices.Concat(status.Parents, status.Ancestors) {
+		all = append(all, parent.Conditions...)
+	}
+	return slices.DeleteFunc(all, func(c condition) bool { return c.ObservedGeneration != metadata(o)["generation"] })
+}
+
+func (c *cluster) conditions(r model.Ref) []condition {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return conditionsOf(c.objects[keyFor(r)])
+}
+
+// podPort returns the port to which the Service of a namespace's Gateway leads, or "" if there is none yet.
+func (c *cluster) podPort(namespace string, port int) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for k, o := range c.objects {
+		labels, _ := metadata(o)["labels"].(object)
+		if k.resource != "services" || labels["sluice.dev/gateway-namespace"] != namespace {
+			continue
+		}
+		for _, p := range o["spec"].(object)["ports"].([]any) {
+			if p.(object)["port"] == float64(port) {
+				return fmt.Sprint(p.(object)["targetPort"])
+			}
+		}
+	}
+	return ""
+}

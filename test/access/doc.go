@@ -1,0 +1,28 @@
+// Package access has a test that finds who reaches a service and should not. It gives generated configurations and
+// objects of Kubernetes to the real gateway, sends requests of many callers, and compares with package model.
+//
+//	seed ─▶ case ─┬─▶ file, API server ─▶ sluice ─▶ services ─▶ outcomes
+//	              └─▶ model ──────────────────────────────────▶ verdicts
+//
+// A case is a world, changes to it, the way in which these arrive, and requests that each of its callers sends before,
+// during and after the changes.
+//
+// # Properties
+//
+//  1. No caller reaches what its owner closed, also not during a change. Everybody else reaches the right service, under
+//     the right name.
+//  2. Objects of one namespace change nothing for another's hosts, quotas or connections.
+//  3. A setting that protects has an effect, or a warning or the status of its object says that it has none.
+//
+// The test prints the smallest case for each kind of fault, as JSON. The flag -case plays such a file again.
+//
+// # Time
+//
+// No verdict depends on a clock. A reload has ended when the admin API responds. Objects have been applied when a later
+// object of the same kind has its status.
+//
+// # More callers
+//
+// A caller is a row in callers_test.go. A new kind of credential also needs an entry in credentials there, which
+// obtains it, and a case in the model's function identify, which says on which routes it counts.
+package access
