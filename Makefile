@@ -128,8 +128,8 @@ unit unit-quick unit-long integration differ: export PATH := $(PATH):/usr/sbin:/
 # The recorded profile is for the released binary. Checks and tests compile each package without it: once for the race
 # detector, and once without cgo if the integration tests need it.
 # .ci/run sets GCFLAGS and RACE_GCFLAGS, with which an empty build cache is filled in half the time.
-lint lint-go lint-ui vet unit unit-quick unit-long integration differ k6-test upgrade-test drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
-lint lint-go lint-ui integration differ k6-test upgrade-test drills drills-long limits storm bench: export CGO_ENABLED := 0
+lint lint-go lint-ui vet unit unit-quick unit-long integration differ access k6-test upgrade-test drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
+lint lint-go lint-ui integration differ access k6-test upgrade-test drills drills-long limits storm bench: export CGO_ENABLED := 0
 
 TESTED := $(CURDIR)/$(BIN)/tested/sluice
 .PHONY: tested
@@ -176,6 +176,10 @@ integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn 
 .PHONY: differ
 differ: tested ## Play generated exchanges, then histories of replicas, each for SECONDS (600) through nginx, HAProxy and sluice, and show where sluice differs.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags integration -count=1 -v -timeout 0 ./test/differ -seconds $(SECONDS) -seed $(SEED)
+
+.PHONY: access
+access: tested ## Play generated configurations, objects and callers for SECONDS (600), and show who reaches a service against the manual.
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags integration -count=1 -v -timeout 0 ./test/access -seconds $(SECONDS) -seed $(SEED) -shrink 3m
 
 .PHONY: k6-test
 k6-test: tested $(K6) ## Test the k6 scripts against good and bad gateways. make test leaves them out, because k6 takes minutes to build.
