@@ -30,16 +30,19 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 
 func TestRoutesOfTheFileAdmitWhomTheManualSays(t *testing.T) {
 	t.Parallel()
-	search(t, false, generateFile, 200)
+	search(t, false, generateFile, 200, "passed", "requests during changes", "rejected: ip", "rejected: authorizer",
+		"rejected: write from another origin", "rejected: domain of another tenant", "idle: tenants or tiers")
 }
 
 func TestObjectsOfKubernetesAdmitWhomTheManualSays(t *testing.T) {
 	t.Parallel()
-	search(t, true, generateCluster, 100)
+	search(t, true, generateCluster, 100, "passed", "requests during changes", "troubled watches", "quotas",
+		"connections", "requests to hosts of others", "rejected: tenants or tiers", "rejected: broken listener",
+		"healthy policies", "idle: replaced", "idle: conflict")
 }
 
-// search plays cases, and reports the smallest one for each kind of fault.
-func search(t *testing.T, withCluster bool, generate func(seed uint64) scenario, cases int) {
+// search plays cases, and reports the smallest one for each kind of fault. The usual run must have tried what is named.
+func search(t *testing.T, withCluster bool, generate func(seed uint64) scenario, cases int, tried ...string) {
 	if *replay != "" {
 		playAgain(t, withCluster)
 		return
@@ -48,7 +51,8 @@ func search(t *testing.T, withCluster bool, generate func(seed uint64) scenario,
 	counts := tally{}
 	failures := tally{}
 	end := time.Now().Add(time.Duration(*seconds) * time.Second)
-	if *seconds > 0 || *number > 0 {
+	usualRun := *seconds == 0 && *number == 0
+	if !usualRun {
 		cases = *number
 	}
 	for seed := *first; counts["cases"] < cases || time.Now().Before(end); seed++ {
@@ -66,6 +70,11 @@ func search(t *testing.T, withCluster bool, generate func(seed uint64) scenario,
 	t.Logf("from seed %d: %s", *first, encode(counts))
 	if len(failures) > 0 {
 		t.Logf("cases with faults: %s", encode(failures))
+	}
+	for _, what := range tried {
+		if usualRun && counts[what] == 0 {
+			t.Errorf("no case has %q, so the generator has become too narrow", what)
+		}
 	}
 }
 

@@ -40,7 +40,7 @@ func generateCluster(seed uint64) scenario {
 	for range 1 + d.IntN(2) {
 		s.Changes = append(s.Changes, d.changes(model.After(s.World, s.Changes...), team)...)
 	}
-	if d.chance(15) {
+	if d.chance(12) {
 		s.Trouble = &trouble{
 			Resource: resources[pick(d, model.RoutePolicy, model.RoutePolicy, model.HTTPRoute, model.Gateway)],
 			Fault:    pick(d, failed, expired, ended, late),

@@ -56,8 +56,8 @@ var (
 )
 
 const (
-	requestsOfCase = 10
-	callersOfCase  = 6
+	requestsOfCase = 8
+	callersOfCase  = 5
 )
 
 // dice make all choices of one case.
@@ -132,7 +132,7 @@ func (d dice) route() model.Route {
 	if d.chance(20) {
 		r.Methods = pick(d, methods[:1], methods[1:], methods[2:])
 	}
-	if d.chance(10) {
+	if d.chance(10) && r.Auth != "none" {
 		r.ServiceFor = &model.ServiceFor{
 			Tenants: map[string]string{pick(d, "acme", "globex"): pick(d, services...)},
 			Tiers:   map[string]string{"gold": pick(d, services...)},

@@ -16,15 +16,14 @@ import (
 
 // spellings change a request so that its normal form stays the same.
 var spellings = map[string]func(*http.Request){
-	"dots":          func(r *http.Request) { r.URL.Opaque = "/open/.." + r.URL.Opaque },
-	"slashes":       func(r *http.Request) { r.URL.Opaque = "/.//" + r.URL.Opaque[1:] },
-	"escapes":       func(r *http.Request) { r.URL.Opaque = strings.ReplaceAll(r.URL.Opaque, "a", "%61") },
-	"loud host":     shout,
-	"small method":  func(r *http.Request) { r.Method = strings.Replace(r.Method, "DELETE", "delete", 1) },
-	model.Override:  func(*http.Request) {}, // the model writes these three
-	model.Parameter: func(*http.Request) {},
+	"dots":         func(r *http.Request) { r.URL.Opaque = "/open/.." + r.URL.Opaque },
+	"slashes":      func(r *http.Request) { r.URL.Opaque = "/.//" + r.URL.Opaque[1:] },
+	"escapes":      func(r *http.Request) { r.URL.Opaque = strings.ReplaceAll(r.URL.Opaque, "a", "%61") },
+	"loud host":    shout,
+	"small method": func(r *http.Request) { r.Method = strings.Replace(r.Method, "DELETE", "delete", 1) },
 
-	model.EncodedSlash: func(*http.Request) {},
+	// These three have two readings. The model writes them.
+	model.Override: nil, model.Parameter: nil, model.EncodedSlash: nil,
 }
 
 func shout(r *http.Request) {

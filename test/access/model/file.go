@@ -60,8 +60,12 @@ func decideInFile(w World, r Request, c Caller) []Verdict {
 		if d.isFor(verified) {
 			return append(d.decide(r, c), verdicts...)
 		}
-		if verified.Credential == "" {
-			// The manual does not say whether such a caller is asked for a credential, or gets the next route.
+		otherLogin := slices.ContainsFunc(routes, func(other Route) bool {
+			return doorOf(w.File, other, r).login != d.login
+		})
+		if verified.Credential == "" || (verified.Credential == Session && otherLogin) {
+			// The manual does not say whether a caller is asked to log in or gets the next route, if only one of the two
+			// routes knows it.
 			verdicts = append(verdicts, reject("tenants or tiers")...)
 		}
 	}

@@ -113,25 +113,31 @@ func (a attached) matches(r Request) bool {
 // chosenRules returns each rule that may get a request. An empty one stands for none.
 func chosenRules(w World, r Request) (chosen []attached) {
 	rules := rulesFor(w, r)
-	// No request is a call of gRPC. So a GRPCRoute gets none from an older HTTPRoute, and need not get any.
-	oldest := slices.IndexFunc(rules, func(a attached) bool { return a.route.Kind == HTTPRoute })
-	for _, withGRPC := range []bool{false, true} {
-		fitting := slices.DeleteFunc(slices.Clone(rules), func(a attached) bool {
-			younger := oldest >= 0 && a.route.Created > rules[oldest].route.Created
-			yields := a.route.Kind == GRPCRoute && (younger || !withGRPC)
-			return yields || !a.matches(r)
-		})
-		for _, narrowed := range []bool{false, true} {
-			var best attached
-			for _, a := range fitting {
-				if best.rule.Name == "" || slices.Compare(a.rank(narrowed), best.rank(narrowed)) > 0 {
-					best = a
-				}
+	fitting := slices.DeleteFunc(slices.Clone(rules), func(a attached) bool { return !a.matches(r) || a.yields(rules) })
+	for _, narrowed := range []bool{false, true} {
+		ranked := slices.Clone(fitting)
+		slices.SortStableFunc(ranked, func(a, b attached) int { return slices.Compare(b.rank(narrowed), a.rank(narrowed)) })
+		for _, a := range append(ranked, attached{}) {
+			known := slices.ContainsFunc(chosen, func(b attached) bool {
+				return RefOf(a.route) == RefOf(b.route) && a.rule == b.rule
+			})
+			if !known {
+				chosen = append(chosen, a)
 			}
-			chosen = append(chosen, best)
+			if a.route.Kind != GRPCRoute { // which may leave to the next rule what is no call
+				break
+			}
 		}
 	}
-	return slices.CompactFunc(chosen, func(a, b attached) bool { return RefOf(a.route) == RefOf(b.route) && a.rule == b.rule })
+	return chosen
+}
+
+// yields reports whether a rule is of a GRPCRoute whose hostname an older HTTPRoute serves. It then gets only calls of
+// gRPC, and no request of a case is one.
+func (a attached) yields(rules []attached) bool {
+	return a.route.Kind == GRPCRoute && slices.ContainsFunc(rules, func(b attached) bool {
+		return b.route.Kind == HTTPRoute && b.route.Created < a.route.Created && b.hostRank(true) <= a.hostRank(true)
+	})
 }
 
 func decideAtGateway(w World, r Request, c Caller) (verdicts []Verdict) {

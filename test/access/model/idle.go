@@ -23,7 +23,9 @@ func Bypassed(f File, r Request, c Caller, service string) (_ Route, found bool)
 	other := routes[taken]
 	unguarded := other.Tenants == nil && other.Tiers == nil && other.Require == nil &&
 		other.IP == nil && other.Authorizer == "" && other.Allow == ""
-	return first, unguarded && first.Service == service && other.Service == service
+	// A route for the same path with the same auth only varies the other one.
+	variant := first.Path == other.Path && doorOf(f, first, r).Auth == doorOf(f, other, r).Auth
+	return first, unguarded && !variant && first.Service == service && other.Service == service
 }
 
 // HasIdleList reports whether a guard has an allow list beside a deny list from which it makes no exception.

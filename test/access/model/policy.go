@@ -31,14 +31,12 @@ func policiesOf(w World, a attached) [][]Object {
 func defaultsOf(byTarget [][]Object) Guard {
 	var g Guard
 	for _, policies := range byTarget {
-		var merged Guard
 		for _, p := range slices.Backward(policies) {
-			merged = overlay(merged, p.Defaults)
+			if p.Defaults != nil && p.Defaults.Auth == "none" {
+				g = withoutCaller(g)
+			}
+			g = overlay(g, p.Defaults)
 		}
-		if merged.Auth == "none" {
-			g = withoutCaller(g)
-		}
-		g = overlay(g, &merged)
 	}
 	return g
 }
