@@ -14,7 +14,6 @@ import (
 
 	"sluice/admin"
 	"sluice/internal/resources"
-	"sluice/internal/textfile"
 )
 
 func newExport() *cobra.Command {
