@@ -93,9 +93,9 @@ func withWaiting[T object.Object](t *translation, kind *object.Kind, stored []T)
 }
 
 // newPolicySet makes a set. read has the policies that were read for another one, and gets the others.
-func (t *translation) newPolicySet(objects []*object.RoutePolicy, read map[*object.RoutePolicy]*routePolicy) *policySet {
+func (t *translation) newPolicySet(all []*object.RoutePolicy, read map[*object.RoutePolicy]*routePolicy) *policySet {
 	set := &policySet{targets: map[target][]*routePolicy{}, unread: map[string]object.Key{}}
-	for _, o := range objects {
+	for _, o := range all {
 		if o.Unread != "" {
 			set.unread[o.Namespace] = o.Key(object.RoutePolicies)
 			continue
