@@ -17,21 +17,26 @@ type raiseBody struct {
 	Until              *time.Time
 }
 
-// raise returns the raise that the body asks for. What its limit leaves out is taken from usual, unless that is nil:
-// 200 requests an hour would be no raise of 100 a minute.
+// raise returns the raise that the body asks for. What its limit leaves out is taken from usual: 200 requests an
+// hour would be no raise of 100 a minute.
 func (s *Server) raise(b *raiseBody, usual *store.Limit) (*store.Raise, error) {
 	l := b.Limit
-	if usual != nil {
-		if l.Per == 0 || l.Per == usual.Per {
-			l.Per = usual.Per
-			l.TimeZone = cmp.Or(l.TimeZone, usual.TimeZone)
-			l.Window = cmp.Or(l.Window, usual.Window)
-		}
-		l.Burst = cmp.Or(l.Burst, usual.Burst)
-		l.Concurrent = cmp.Or(l.Concurrent, usual.Concurrent)
+	if l.Per == 0 || l.Per == usual.Per {
+		l.Per = usual.Per
+		l.TimeZone = cmp.Or(l.TimeZone, usual.TimeZone)
+		l.Window = cmp.Or(l.Window, usual.Window)
 	}
+	l.Burst = cmp.Or(l.Burst, usual.Burst)
+	l.Concurrent = cmp.Or(l.Concurrent, usual.Concurrent)
 	until, faults := parseEnd(b.For, b.Until, maxRaise)
-	s.checkLimit(&faults, "#/limit", &l)
+	switch {
+	case b.Route != "":
+		s.checkRouteLimit(&faults, "#/limit", b.Route, l)
+	case l.Budget != 0:
+		faults.member("#/limit/budget", "A quota counts requests. Name the route whose budget is raised, or add a credit.")
+	default:
+		s.checkLimit(&faults, "#/limit", &l)
+	}
 	if len(faults) > 0 {
 		return nil, invalid(faults...)
 	}
@@ -43,10 +48,9 @@ func (s *Server) raiseTenant(c *call, id string) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	return c.updateTenant(id, func(t *store.Tenant) (err error) {
+	return c.updateTenant(id, func(t *store.Tenant) error {
 		if body.Route == "" {
-			t.Raise, err = s.raise(&body, nil)
-			return err
+			return c.raiseQuota(id, t, &body)
 		}
 		usual := s.limitOnRoute(t, body.Route)
 		if usual == nil {
@@ -62,6 +66,17 @@ func (s *Server) raiseTenant(c *call, id string) error {
 		t.SetRouteRaise(body.Route, *raise)
 		return nil
 	})
+}
+
+// raiseQuota sets the raise of a tenant's quota. It has the window of the quota unless the body names another.
+func (c *call) raiseQuota(id string, t *store.Tenant, body *raiseBody) error {
+	_, limits, err := c.tierLimits(id, t)
+	if err != nil {
+		return err
+	}
+	usual := copyOf(*cmp.Or(t.Limit, new(LimitOf(replacedBy(limits, body.Limit.Per).Limit))))
+	t.Raise, err = c.s.raise(body, &store.Limit{Per: usual.Per, TimeZone: usual.TimeZone, Window: usual.Window})
+	return err
 }
 
 // limitOnRoute returns the limit that a tenant has on a route without a raise, or nil.

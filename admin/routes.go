@@ -84,6 +84,11 @@ func (s *Server) tenantRoutes() {
 	s.operator("POST /api/v1/tenants/{id}/resume", withTenant(s.resumeTenant))
 	s.operator("POST /api/v1/tenants/{id}/raise", withTenant(s.raiseTenant))
 
+	s.viewer("GET /api/v1/tenants/{id}/account", withTenant(s.getAccount))
+	s.operator("POST /api/v1/tenants/{id}/credits", withTenant(s.addCredit))
+	s.operator("DELETE /api/v1/tenants/{id}/credits/{credit}", withTenant(s.deleteCredit))
+	s.operator("POST /api/v1/tenants/{id}/corrections", withTenant(s.addCorrection))
+
 	s.viewer("GET /api/v1/tenants/{id}/usage", withTenant(s.tenantUsage))
 	s.viewer("GET /api/v1/tenants/{id}/history", withTenant(s.tenantHistory))
 	s.viewer("GET /api/v1/usage", s.listTenantUsages)

@@ -40,7 +40,10 @@ func newServer(t *testing.T, refused *bool) (*Server, *telemetry.Health) {
 	log, book := slog.New(slog.DiscardHandler), newFakeBans()
 	shared, doc := NewShared(must.Get(replicated.Open(replicated.Options{})), log), new(conf.Document)
 	doc.Admin.Hosts, doc.Auth.APIKeys = []string{"example.com", "*.ops.example.org"}, &conf.APIKeys{Prefix: "slc"}
-	doc.Tiers = map[string]conf.Limit{"standard": {Requests: 1000, Per: conf.Period(time.Hour)}, "premium": {Requests: 5000, Per: conf.Period(time.Hour)}}
+	doc.Tiers = map[string]conf.Tier{
+		"standard": {Limit: conf.Limit{Requests: 1000, Per: conf.Period(time.Hour)}},
+		"premium":  {Limit: conf.Limit{Requests: 5000, Per: conf.Period(time.Hour)}},
+	}
 	return New(Deps{
 		Sessions: Sessions{Store: newSessionStore(t)}, Domains: waitingDomains{},
 		Token: token, InForce: func() *conf.Document { return doc }, Metrics: textWriter("sluice_x 1\n"), Health: health, Log: log,

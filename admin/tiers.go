@@ -19,6 +19,9 @@ type Tier struct {
 
 var tiers = stored[Tier]{store.KindTier, func(_ *call, o store.Object) (Tier, error) {
 	t, err := store.Parse[store.Tier](o)
+	if len(t.Limits) > 0 {
+		t.Limit = store.Limit{} // it is there only for earlier versions
+	}
 	return Tier{t, "api"}, err
 }}
 
@@ -28,8 +31,8 @@ func (c *call) tiersNow() (map[string]Tier, error) {
 		return c.tiers, nil
 	}
 	out := map[string]Tier{}
-	for name, l := range c.s.deps.InForce().Tiers {
-		out[name] = Tier{store.Tier{Name: name, Limit: LimitOf(l)}, "file"}
+	for name, t := range c.s.deps.InForce().Tiers {
+		out[name] = Tier{tierOfFile(name, t), "file"}
 	}
 	if !c.s.deps.Store.Configured() {
 		return out, nil
@@ -44,6 +47,22 @@ func (c *call) tiersNow() (map[string]Tier, error) {
 	}
 	c.tiers = out
 	return out, nil
+}
+
+// tierOfFile returns a tier of the configuration in the form of the API.
+func tierOfFile(name string, t conf.Tier) store.Tier {
+	out := store.Tier{Name: name}
+	if len(t.Limits) == 0 {
+		out.Limit = LimitOf(t.Limit)
+	}
+	for _, l := range t.Limits {
+		limit := copyOf(LimitOf(l.Limit))
+		limit.Budget = float64(l.Budget)
+		out.Limits = append(out.Limits, store.TierLimit{
+			Name: l.Name, Limit: limit, Unit: l.Unit, Routes: l.Routes, Overage: float64(l.Overage),
+		})
+	}
+	return out
 }
 
 // LimitOf returns a limit of the configuration in the form of the API.
@@ -85,7 +104,12 @@ func (s *Server) putTier(c *call) error {
 		return err
 	}
 	var faults faultList
-	s.checkLimit(&faults, "#", &body.Limit)
+	if len(body.Limits) == 0 {
+		s.checkLimit(&faults, "#", &body.Limit)
+		body.Per = cmp.Or(body.Per, conf.Period(time.Hour))
+	} else if err := c.checkTierLimits(&faults, name, &body.Tier); err != nil {
+		return err
+	}
 	if len(faults) > 0 {
 		return invalid(faults...)
 	}
@@ -93,12 +117,15 @@ func (s *Server) putTier(c *call) error {
 	if err != nil {
 		return err
 	}
-	body.Per = cmp.Or(body.Per, conf.Period(time.Hour))
 	if c.dry {
 		body.Name, body.Source = name, "api"
 		return c.ok(body)
 	}
-	return tiers.write(c, name, match, status, store.Tier{Limit: body.Limit, Notes: body.Notes})
+	t := store.Tier{Limit: body.Limit, Limits: body.Limits, Notes: body.Notes}
+	if len(t.Limits) > 0 {
+		t.Limit = t.Limits[0].Limit
+	}
+	return tiers.write(c, name, match, status, t)
 }
 
 // deleteTier deletes a tier in the database, so that the one in the configuration applies again. If there is

@@ -15,7 +15,7 @@ import (
 // Usage is the state of one limit of a tenant. Used + Remaining = Limit, unless the limit was lowered below
 // what is used.
 type Usage struct {
-	Policy    string        `json:"policy"` // tenant, or route:NAME
+	Policy    string        `json:"policy"` // as in RateLimit-Policy
 	Tier      string        `json:"tier,omitempty"`
 	Scope     string        `json:"scope"` // ScopeCluster or ScopeNode
 	Limit     int64         `json:"limit"`
@@ -29,6 +29,19 @@ type Usage struct {
 
 	Unit     string `json:"unit,omitempty"`     // what the limit counts; absent: requests
 	Decimals uint8  `json:"decimals,omitempty"` // the numbers are in so many decimal places of Unit
+
+	Routes     []string `json:"routes,omitempty"`      // of a tier's limit; absent: all
+	BillingDay int      `json:"billing_day,omitempty"` // on which its month begins
+	Corrected  int64    `json:"corrected,omitempty"`   // the part of Used that operators have added; a refund is negative
+
+	Reserve string    `json:"reserve,omitempty"` // credits or overage; absent: it is a limit
+	Of      string    `json:"of,omitempty"`      // the limit that the reserve continues
+	Credit  string    `json:"credit,omitempty"`  // its id
+	Expires time.Time `json:"expires,omitzero"`  // of the credit
+
+	Counted     int64       `json:"-"` // Used without the corrections
+	Period      conf.Period `json:"-"`
+	CountsUntil time.Time   `json:"-"` // when a use of this moment leaves the window
 
 	Concurrent int64 `json:"concurrent,omitempty"` // most requests in flight at each node; absent: any number
 	InFlight   int64 `json:"under_way,omitempty"`  // of these, at the responding node

@@ -167,7 +167,8 @@ func difference(now *currentPolicies, want *policyFile, prune bool) []change {
 		}
 		for _, id := range slices.Sorted(maps.Keys(g.bodies)) {
 			c := changeOf(id)
-			if per, ok := c.after["per"]; g.collection == "tiers" && (!ok || per == "") {
+			oneQuota := g.collection == "tiers" && c.after["limits"] == nil
+			if per, ok := c.after["per"]; oneQuota && (!ok || per == "") {
 				c.after["per"] = "1h"
 			}
 			if !reflect.DeepEqual(c.before, c.after) {

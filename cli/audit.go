@@ -23,7 +23,7 @@ func newAudit() *cobra.Command {
 	}
 	a := newAPI(cmd)
 	f := cmd.Flags()
-	f.String("kind", "", "only changes of this kind: tenant, tier, key, ban, bypass")
+	f.String("kind", "", "only changes of this kind: tenant, account, tier, key, ban, bypass")
 	f.String("id", "", "only changes of the object with this id")
 	f.String("operator", "", "only changes by this operator")
 	f.String("since", "", "start: 24h or 7d ago, or a time such as 2026-12-31T18:00:00Z")

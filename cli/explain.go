@@ -76,6 +76,9 @@ func printExplained(w io.Writer, x *admin.Explained) {
 		if l.BurstLimit > 0 {
 			fmt.Fprintf(w, ", burst %d of %d", l.BurstRemaining, l.BurstLimit)
 		}
+		for _, note := range termNotes(int(l.BillingDay), l.Corrected, l.Decimals, l.Unit) {
+			fmt.Fprintf(w, ", %s", note)
+		}
 		if l.Zone != "" {
 			fmt.Fprintf(w, " (%s)", l.Zone)
 		}

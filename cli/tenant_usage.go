@@ -146,6 +146,9 @@ func printUsage(w io.Writer, items []admin.Usage) {
 			parts = append(parts, name+": did not answer")
 		}
 		limit := number(u.Limit) + "/" + cmp.Or(u.Per, u.Window.String())
+		if u.Credit != "" {
+			limit = number(u.Limit) + " once"
+		}
 		cells := []any{u.Policy, orDash(u.Tier), limit, number(u.Used), number(u.Remaining), relativeTime(u.Reset)}
 		if u.Concurrent > 0 {
 			cells = append(cells, fmt.Sprintf("%d of %d", u.InFlight, u.Concurrent))
@@ -155,9 +158,44 @@ func printUsage(w io.Writer, items []admin.Usage) {
 		cells = append(cells, u.Scope, orDash(strings.Join(parts, ", ")))
 		row(w, cells...)
 	}
+	printUsageNotes(w, items)
 	if len(items) > 0 && len(items[0].Silent) > 0 && items[0].Limit > 0 {
 		u := items[0]
 		fmt.Fprintf(w, "\nwithout %s, at least %d %% of the quota is used\n", strings.Join(u.Silent, ", "),
 			100*u.Used/u.Limit)
 	}
+}
+
+// printUsageNotes prints what the table has no columns for.
+func printUsageNotes(w io.Writer, items []admin.Usage) {
+	var lines []string
+	for _, u := range items {
+		var notes []string
+		if len(u.Routes) > 0 {
+			notes = append(notes, "counts the routes "+strings.Join(u.Routes, ", "))
+		}
+		if u.Reserve == "" {
+			notes = append(notes, termNotes(u.BillingDay, u.Corrected, u.Decimals, u.Unit)...)
+		}
+		if u.Credit != "" {
+			notes = append(notes, u.Credit+" expires on "+dateText(u.Expires))
+		}
+		if len(notes) > 0 {
+			lines = append(lines, u.Policy+": "+strings.Join(notes, "; "))
+		}
+	}
+	if len(lines) > 0 {
+		fmt.Fprintf(w, "\n%s\n", strings.Join(lines, "\n"))
+	}
+}
+
+// termNotes says how a limit differs for a tenant.
+func termNotes(billingDay int, corrected int64, decimals uint8, unit string) (notes []string) {
+	if billingDay != 0 {
+		notes = append(notes, fmt.Sprintf("the month begins on day %d", billingDay))
+	}
+	if corrected != 0 {
+		notes = append(notes, "the use is corrected by "+amount(corrected, decimals, unit))
+	}
+	return notes
 }

@@ -16,7 +16,7 @@ func limitText(l *store.Limit) string {
 	if l == nil {
 		return "-"
 	}
-	text := fmt.Sprintf("%d/%s", l.Requests, cmp.Or(l.Per, conf.Period(time.Hour)))
+	text := fmt.Sprintf("%s/%s", conf.Amount(cmp.Or(l.Budget, float64(l.Requests))), cmp.Or(l.Per, conf.Period(time.Hour)))
 	switch {
 	case l.TimeZone != "":
 		text += " " + l.TimeZone

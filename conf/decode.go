@@ -3,6 +3,7 @@ package conf
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -132,7 +133,8 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 		}
 	}
 	for _, f := range fieldsOf(t) {
-		if f.need && !given[f.key] && !given[f.or] {
+		replaced := slices.ContainsFunc(f.or, func(key string) bool { return given[key] })
+		if f.need && !given[f.key] && !replaced {
 			d.at(d.pos(n), keyPath(path, f.key), "is missing", "add it: "+f.hint())
 		}
 	}

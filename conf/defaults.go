@@ -15,9 +15,12 @@ func deriveDefaults(d *Document) {
 	d.Node.Name = cmp.Or(d.Node.Name, host, "sluice")
 	d.Logs.Security.File = cmp.Or(d.Logs.Security.File, filepath.Join(d.Node.DataDir, "security.log"))
 	d.Logs.Payload.File = cmp.Or(d.Logs.Payload.File, filepath.Join(d.Node.DataDir, "payload.log"))
-	for name, limit := range d.Tiers {
-		d.deriveLimit(keyPath("tiers", name), &limit)
-		d.Tiers[name] = limit
+	for name, tier := range d.Tiers {
+		d.deriveLimit(keyPath("tiers", name), &tier.Limit)
+		for i := range tier.Limits {
+			d.deriveLimit(indexPath(keyPath("tiers", name)+".limits", i), &tier.Limits[i].Limit)
+		}
+		d.Tiers[name] = tier
 	}
 	d.deriveLimit("limits.anonymous", d.Limits.Anonymous)
 	d.deriveLimit("limits.address", d.Limits.Address)

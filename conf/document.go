@@ -47,9 +47,9 @@ type Document struct {
 	// database. Read at the start. Absent: only those of the system.
 	TrustedCA OneOrMore `yaml:"trusted_ca" file:"true"`
 
-	// Quotas by tier name. Absent: standard, premium and enterprise at 1,000, 5,000 and 10,000 requests an hour.
+	// Quotas, or lists of limits, by tier name. Absent: standard, premium and enterprise at 1,000, 5,000 and 10,000 requests an hour.
 	// Reason for the default: three common sizes; your own tiers replace them all.
-	Tiers map[string]Limit `yaml:"tiers" default:"{standard: {requests: 1000}, premium: {requests: 5000}, enterprise: {requests: 10000}}"`
+	Tiers map[string]Tier `yaml:"tiers" default:"{standard: {requests: 1000}, premium: {requests: 5000}, enterprise: {requests: 10000}}"`
 
 	// Which rate limits apply to whom.
 	Limits Limits `yaml:"limits"`

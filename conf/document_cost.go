@@ -41,6 +41,10 @@ type Cost struct {
 	// budget. max_tokens: the most that the request can cost, with from: usage. A number: so much of the unit. With the
 	// last two, a request that does not fit is refused. Absent: recent.
 	Hold string `yaml:"hold"`
+
+	// With from: whether limits of requests, such as quotas, count this cost. With false, they count the request as one,
+	// and only budgets count the cost. Absent: true, unless the unit has decimals.
+	Quota *bool `yaml:"quota" json:",omitempty"`
 }
 
 // Prices are those of a language model.
@@ -81,6 +85,11 @@ type Unit struct {
 	Decimals uint8 // the limiter counts steps of so many decimal places
 }
 
+// Text returns so many steps with the name of the unit, such as 1.25 USD.
+func (u Unit) Text(steps int64) string {
+	return decimal.String(steps, u.Decimals) + " " + cmp.Or(u.Name, "requests")
+}
+
 // Counts returns the unit of the cost.
 func (c *Cost) Counts() Unit {
 	if c.From == "" {
@@ -98,10 +107,34 @@ func (c *Cost) Counts() Unit {
 
 // LimitCost returns what a request takes from the route's limit.
 func (r *Route) LimitCost() *Cost {
-	if r.Limit != nil && r.Limit.Cost != nil {
+	switch {
+	case r.Limit != nil && r.Limit.Cost != nil:
 		return r.Limit.Cost
+	case r.Limit != nil && r.Limit.Budget != 0:
+		return &r.Cost
 	}
-	return &r.Cost
+	return r.QuotaCost()
+}
+
+// QuotaCost returns what a request takes from the limits of requests, such as the tenant's quota.
+func (r *Route) QuotaCost() *Cost {
+	c := &r.Cost
+	inQuota := c.Counts().Decimals == 0
+	if c.Quota != nil {
+		inQuota = *c.Quota
+	}
+	if c.From == "" || inQuota {
+		return c
+	}
+	return &Cost{Each: 1}
+}
+
+// MeteredCost returns the cost of the route that comes from the response, which budgets count. It may have no From.
+func (r *Route) MeteredCost() *Cost {
+	if r.Cost.From != "" {
+		return &r.Cost
+	}
+	return r.LimitCost()
 }
 
 // InSteps returns the limit for tenants of a tier, with Requests in steps of the unit u.

@@ -5,7 +5,7 @@ package conf
 // Limit is a rate limit: a number of requests per window, with an optional burst limit.
 type Limit struct {
 	// Requests per window.
-	Requests int64 `yaml:"requests" need:"true" or:"budget" min:"1" max:"2147483647"`
+	Requests int64 `yaml:"requests" need:"true" or:"budget|limits" min:"1" max:"2147483647"`
 
 	// Length of the window; or day, week or month for a calendar window, whose count restarts at midnight, on Monday or
 	// on the 1st.

@@ -43,11 +43,15 @@ type UsageExport struct {
 
 	// For stripe, whose events have one number: which one. served counts requests that were neither refused nor failed.
 	// Reason for the default: customers do not expect to pay for refusals and failures.
-	Value string `yaml:"value" enum:"served|requests|cost|bytes_in|bytes_out" default:"served"`
+	Value string `yaml:"value" enum:"served|requests|cost|overage|bytes_in|bytes_out" default:"served"`
 
 	// Only requests whose cost has this unit, such as tokens. Absent: all; with value: cost, those of routes with a
 	// fixed cost.
 	Unit string `yaml:"unit"`
+
+	// Only what requests took beyond the limit with this name: its overage and its credits. value: overage needs it.
+	// Absent: all usage.
+	Limit string `yaml:"limit"`
 
 	// How often events are made.
 	// Reason for the default: receivers charge by the event, and Stripe waits an hour before it finalizes an invoice.

@@ -103,13 +103,16 @@ type encoder struct {
 
 func (e encoder) tree() *yaml.Node { return e.section(reflect.ValueOf(e.doc).Elem(), "") }
 
+var tierType = reflect.TypeFor[Tier]()
+
 // section encodes a struct. A zero value without a default counts as absent.
 func (e encoder) section(v reflect.Value, path string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.MappingNode}
 	for _, f := range fieldsOf(v.Type()) {
 		fv := v.FieldByIndex(f.index)
 		at := keyPath(path, f.key)
-		if e.omits(f, fv) {
+		besideList := v.Type() == tierType && f.key != "limits" && v.FieldByName("Limits").Len() > 0
+		if e.omits(f, fv) || besideList {
 			continue
 		}
 		child := e.value(fv, at, f)

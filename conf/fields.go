@@ -19,7 +19,7 @@ type field struct {
 	key   string
 	enum  []string
 	need  bool
-	or    string // a key that may stand in place of a needed one
+	or    []string // keys that may stand in place of a needed one
 	short bool
 	lines bool // a text that may have several lines
 	file  bool // the name of a file
@@ -77,7 +77,7 @@ func newField(owner reflect.Type, sf reflect.StructField, key string) field {
 		index:      sf.Index,
 		typ:        sf.Type,
 		need:       tag("need") != "",
-		or:         tag("or"),
+		or:         strings.Split(tag("or"), "|"),
 		short:      tag("short") != "",
 		lines:      tag("lines") != "",
 		file:       tag("file") != "",

@@ -67,8 +67,8 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 	v := &validator{doc: &one, dec: dec, ofPolicy: true}
 	v.routes()
 	v.addressLists()
-	sameUnit := func(own Route) bool { return own.Cost.From != "" && own.Cost.Counts() == rt.Cost.Counts() }
-	if rt.Cost.From != "" && !slices.ContainsFunc(d.Routes, sameUnit) {
+	sameUnit := func(own Route) bool { return own.QuotaCost().Counts() == rt.QuotaCost().Counts() }
+	if rt.QuotaCost().From != "" && !slices.ContainsFunc(d.Routes, sameUnit) {
 		v.errorf(path+".cost", "write it as limit.cost, which counts for this rule alone",
 			"the tiers of all tenants would count in this unit, and no route of the file has it")
 	}

@@ -79,6 +79,11 @@ func (d *decoder) plainScalar(n *yaml.Node, t reflect.Type, path string) any {
 		whole := reflect.New(reflect.TypeFor[int64]()).Elem()
 		d.integer(scalarText{n: n, text: n.Value, tag: tag}, whole, path, field{})
 		return whole.Int()
+	case (tag == "!!int" || tag == "!!float") && t != nil && reflect.Zero(t).CanFloat() && !text:
+		var amount Amount
+		if amount.UnmarshalText([]byte(n.Value)) == nil {
+			return float64(amount)
+		}
 	}
 	if c, _ := firstInvisible(n.Value); c != 0 {
 		d.warnAt(d.pos(n), path, "the value has "+invisibleName(c), "type it again")

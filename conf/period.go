@@ -120,6 +120,20 @@ func (p Period) Bounds(t time.Time, zone *time.Location) (begins, ends time.Time
 	return midnight(year, month, day, zone), midnight(year, month, day+1, zone)
 }
 
+// MonthFrom returns the month that contains t, if months begin on a day from 1 to 31. Those that lack the day begin on
+// their last one.
+func MonthFrom(day int, t time.Time, zone *time.Location) (begins, ends time.Time) {
+	year, month, _ := t.In(zone).Date()
+	beginning := func(month time.Month) time.Time {
+		last := time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC).Day()
+		return midnight(year, month, min(day, last), zone)
+	}
+	if t.Before(beginning(month)) {
+		month--
+	}
+	return beginning(month), beginning(month + 1)
+}
+
 // midnight returns the first moment of a date. Where clocks are set forward at midnight, that is not 00:00, and
 // time.Date would return a moment of the day before.
 func midnight(year int, month time.Month, day int, zone *time.Location) time.Time {

@@ -3,6 +3,7 @@ package conf
 import (
 	"encoding/json"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -49,7 +50,8 @@ func (s *schemaWriter) section(t reflect.Type) object {
 			p["default"] = value
 		}
 		properties[f.key] = p
-		if _, other := fieldOf(t, f.or); f.need && !other {
+		replaceable := slices.ContainsFunc(f.or, func(key string) bool { return slices.Contains(keysOf(t), key) })
+		if f.need && !replaceable {
 			required = append(required, f.key)
 		}
 	}

@@ -24,6 +24,9 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 		v.errorf(path+".cost.from", "remove one of them; a number may stand in its place",
 			"the route's cost comes from the response already")
 	}
+	if v.given(path + ".cost.quota") {
+		v.errorf(path+".cost.quota", "remove it", "quotas never count the cost of a route's limit")
+	}
 	if v.given(path+".budget") && v.given(path+".requests") {
 		v.errorf(path+".budget", "remove one of them", "the limit has both requests and a budget")
 	}
@@ -51,7 +54,7 @@ func (v *validator) cost(path string, c *Cost, rt *Route) (fromResponse bool) {
 		return false
 	}
 	if c.From == "" {
-		others := []string{"unit", "decimals", "price", "prices", "per", "hold"}
+		others := []string{"unit", "decimals", "price", "prices", "per", "hold", "quota"}
 		lacksNumber := v.given(path) && !v.given(path+".each") && !v.broken(path+".each")
 		if lacksNumber || slices.ContainsFunc(others, func(key string) bool { return v.given(path + "." + key) }) {
 			v.errorf(path, "add from: usage, header:NAME, json:PATH or bytes; or write a number",
@@ -102,15 +105,21 @@ func (v *validator) cost(path string, c *Cost, rt *Route) (fromResponse bool) {
 // quotaUnit checks the unit of a cost that counts in the tenants' quotas, which all routes share.
 func (v *validator) quotaUnit(path string, rt *Route) {
 	u := rt.Cost.Counts()
+	onlyBudgets := rt.QuotaCost().From == ""
+	// Without a budget, whoever wrote a currency may expect the quota to count it.
+	if onlyBudgets && (rt.Cost.Quota != nil || v.hasBudgetIn(u.Name)) {
+		return
+	}
 	if u.Decimals > 0 {
 		v.errorf(path+".unit",
-			"move this cost into the route's limit, as limit: {budget: …, cost: …}; or count whole credits",
+			"give a tier a budget in this unit, or move this cost into the route's limit, as "+
+				"limit: {budget: …, cost: …}; or count whole credits",
 			"the quotas of tiers count whole numbers, and %s has %d decimal places", u.Name, u.Decimals)
 		return
 	}
-	first := slices.IndexFunc(v.doc.Routes, func(r Route) bool { return r.Cost.From != "" })
+	first := slices.IndexFunc(v.doc.Routes, func(r Route) bool { return r.QuotaCost().From != "" })
 	if other := v.doc.Routes[first].Cost.Counts(); other.Name != u.Name {
-		v.errorf(path+".unit", "give both the same unit, or move one cost into its route's limit",
+		v.errorf(path+".unit", "give both the same unit, move one cost into its route's limit, or add quota: false",
 			"a tenant's quota cannot count %s here and %s in %s", u.Name, other.Name, indexPath("routes", first))
 	}
 }

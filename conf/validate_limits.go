@@ -8,7 +8,7 @@ import (
 func (v *validator) limits() {
 	tiers := sortedKeys(v.doc.Tiers)
 	for at, name := range members("tiers", v.doc.Tiers) {
-		v.limit(at, new(v.doc.Tiers[name]))
+		v.tier(at, name)
 	}
 	l := &v.doc.Limits
 	switch {
@@ -88,7 +88,7 @@ func (v *validator) period(path string, l *Limit) {
 
 // fixedCost checks that each limit that applies to the route can admit at least one request.
 func (v *validator) fixedCost(path string, rt *Route) {
-	if rt.Cost.Each <= 1 {
+	if rt.QuotaCost().Each <= 1 {
 		return
 	}
 	check := func(name string, l Limit) {
@@ -110,6 +110,10 @@ func (v *validator) fixedCost(path string, rt *Route) {
 		tiers = sortedKeys(v.doc.Tiers)
 	}
 	for _, name := range tiers {
-		check("tier "+name, v.doc.Tiers[name])
+		for _, l := range v.doc.Tiers[name].All() {
+			if l.Covers(rt.Name) {
+				check("tier "+name, l.Limit)
+			}
+		}
 	}
 }

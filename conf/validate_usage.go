@@ -1,5 +1,7 @@
 package conf
 
+import "slices"
+
 // maxEventName is the longest event name that Stripe takes.
 const maxEventName = 100
 
@@ -33,6 +35,18 @@ func (v *validator) usageExport(at string, e UsageExport) {
 	if e.Type != "stripe" && v.given(at+".value") && !v.broken(at+".type") {
 		v.errorf(at+".value", "remove it, and choose the number in the receiver's meter",
 			"events for %s have all numbers", e.Type)
+	}
+	switch {
+	case e.Type != "stripe" || v.broken(at+".value"):
+	case e.Value == "overage" && e.Limit == "":
+		v.errorf(at+".value", "add the name of a tier's limit, such as limit: monthly",
+			"one number cannot have the overage of several limits")
+	case e.Value != "overage" && e.Limit != "":
+		v.errorf(at+".limit", "add value: overage, or remove it", "the events of a limit have no %s", e.Value)
+	}
+	if e.Limit != "" && !slices.Contains(v.limitNames(), e.Limit) {
+		v.warnf(at+".limit", DidYouMean(e.Limit, "limits", v.limitNames()),
+			"no tier of the file has a limit %s", v.quote(at+".limit", e.Limit))
 	}
 	if e.Event == "" || len(e.Event) > maxEventName {
 		v.errorf(at+".event", "write the name that the receiver's meter has", "must have 1 to %d bytes", maxEventName)

@@ -20,12 +20,35 @@ import (
 type calendar struct {
 	period  conf.Period
 	zone    *time.Location
+	day     int                  // on which a month begins; 0: the 1st
 	present atomic.Pointer[Rule] // the rule of the period that was used last
 }
 
 // periodSlack is how much longer than its period a bucket is kept. Nodes whose clocks are slow by less still
 // count in it.
 const periodSlack = time.Hour
+
+// FromDay returns a rule whose months begin on a day from 1 to 31, or r if it does not count by the month. Months that
+// begin on different dates have different buckets.
+func (r *Rule) FromDay(day int) *Rule {
+	if r.calendar == nil || r.calendar.period != conf.CalendarMonth {
+		return r
+	}
+	own := *r
+	own.calendar = &calendar{period: conf.CalendarMonth, zone: r.calendar.zone, day: day}
+	return &own
+}
+
+// CountsUntil returns when a use at the given time stops counting. r is a result of [Rule.In].
+func (r *Rule) CountsUntil(at time.Time) time.Time {
+	switch {
+	case r.endsNS != 0:
+		return time.Unix(0, r.endsNS)
+	case r.fixed:
+		return at.Add(r.window - time.Duration(at.UnixNano()%int64(r.window)))
+	}
+	return at.Add(r.window)
+}
 
 // In returns the rule that counts a request at now: r itself, or the rule of the day, week or month. Use the
 // result to make keys and charges.
@@ -44,6 +67,9 @@ func (r *Rule) nextPeriod(now Instant) *Rule {
 	c := r.calendar
 	was := c.present.Load()
 	begins, ends := c.period.Bounds(time.Unix(0, now.UnixNS), c.zone)
+	if c.day > 0 {
+		begins, ends = conf.MonthFrom(c.day, time.Unix(0, now.UnixNS), c.zone)
+	}
 	p := *r
 	p.calendar = nil
 	p.beginsNS = begins.UnixNano()

@@ -78,8 +78,14 @@ func (l *Limiter) decide(now Instant, charges []Charge, d *Decision, onlyRefuse 
 		d.RetryAfter = 0
 		return true
 	}
-	var room [MaxCharges]step
-	steps := room[:len(charges)]
+	var steps []step
+	if len(charges) <= fewCharges {
+		var room [fewCharges]step
+		steps = room[:len(charges)]
+	} else {
+		var room [MaxCharges]step
+		steps = room[:len(charges)]
+	}
 	count := &l.keys.shard(charges[0].Key).count
 
 	switch {

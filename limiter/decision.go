@@ -2,8 +2,11 @@ package limiter
 
 import "time"
 
-// MaxCharges is the greatest number of charges of one request.
-const MaxCharges = 4
+// MaxCharges is the greatest number of charges of one request. Decision.WouldRefuse has a bit for each.
+const MaxCharges = 8
+
+// fewCharges is more charges than most requests have. A decision prepares room for more only when it needs it.
+const fewCharges = 4
 
 // Charge is what one request costs under one rule.
 type Charge struct {
@@ -95,6 +98,14 @@ type Decision struct {
 
 	moved  bool          // the buckets have moved to another process: see Handover
 	waited time.Duration // time spent waiting for authorities
+}
+
+// Forget makes d a decision without charges. It is cheaper than a zero Decision, because it leaves Quotas as they are.
+func (d *Decision) Forget() {
+	d.Admitted = false
+	d.Tightest = 0
+	d.WouldRefuse = 0
+	d.N = 0
 }
 
 // Usage is the state of one bucket, for operators.

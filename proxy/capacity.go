@@ -54,7 +54,7 @@ func (g *Gateway) refuseSpent(req *request) *refusal {
 	if !req.limitsKnown {
 		g.collectCharges(req)
 	}
-	if !g.deps.Limiter.Refuses(req.now, req.charges[:req.numCharges], &req.decision) {
+	if req.mayPassSpentLimit() || !g.deps.Limiter.Refuses(req.now, req.charges[:req.numCharges], &req.decision) {
 		return nil
 	}
 	return req.recordDecision()

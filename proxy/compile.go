@@ -135,11 +135,11 @@ func (c *compiler) auth() {
 
 func (c *compiler) limits() {
 	c.out.fileTiers = make(map[string]*tier, len(c.doc.Tiers))
-	for name, l := range c.doc.Tiers {
-		// All tiers have one id, so that a tenant keeps its count when its tier changes.
-		p, err := c.compileLimit(tenantLimitName, l)
+	for name, t := range c.doc.Tiers {
+		compiled, err := c.compileTier(name, t)
 		c.fault("tiers."+name, err)
-		c.out.fileTiers[name] = &tier{name: name, limit: l, rateLimit: p}
+		c.out.fileTiers[name] = compiled
+		c.out.listedTiers = c.out.listedTiers || compiled.listed
 	}
 	c.out.tiers = c.out.fileTiers
 	c.out.defaultTier = c.out.tiers[c.doc.Limits.DefaultTier]

@@ -75,7 +75,7 @@ func (s *learnedCORS) setHeaders(origin string, h http.Header) {
 
 // exposedRefusal lists the fields of a refusal that scripts may read.
 const exposedRefusal = "X-RateLimit-Limit, X-RateLimit-Remaining, X-RateLimit-Reset, " +
-	"RateLimit, RateLimit-Policy, Retry-After, X-Request-ID"
+	"RateLimit, RateLimit-Policy, Retry-After, X-Request-ID, X-Should-Retry"
 
 // setRefusalCORS finds the CORS policy for a refusal, which may come before the route is known.
 func (req *request) setRefusalCORS() {

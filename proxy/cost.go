@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"log/slog"
+	"math"
 	"reflect"
 
 	"sluice/conf"
@@ -34,7 +35,7 @@ func (c *compiler) compileUnits() {
 	c.out.units = map[string]conf.Unit{}
 	for i := range c.doc.Routes {
 		r := &c.doc.Routes[i]
-		if u := r.Cost.Counts(); u.Name != "" {
+		if u := r.QuotaCost().Counts(); u.Name != "" {
 			c.out.units[tenantLimitName] = u
 			c.out.units[keyLimitName] = u
 			c.out.units[anonymousLimitName] = u
@@ -50,11 +51,8 @@ func (c *compiler) compileCost(r *conf.Route, out *route) {
 	if r.RefusesEverybody() {
 		return
 	}
-	out.cost, out.limitCost = compileCharge(&r.Cost), compileCharge(r.LimitCost())
-	cost := &r.Cost
-	if cost.From == "" {
-		cost = r.LimitCost()
-	}
+	out.cost, out.limitCost = compileCharge(r.QuotaCost()), compileCharge(r.LimitCost())
+	cost := r.MeteredCost()
 	if cost.From == "" {
 		return
 	}
@@ -80,12 +78,43 @@ func compileCharge(c *conf.Cost) routeCost {
 	return routeCost{tokens: c.Each}
 }
 
+// costUnder returns what the request takes from a limit that is no reserve.
+func (req *request) costUnder(p *rateLimit) routeCost {
+	switch rt := req.route; {
+	case p.ofRoute:
+		return rt.limitCost
+	case p.ofTier == nil || p.ofTier.Unit == "":
+		return rt.cost
+	case rt.meter != nil && rt.meter.unit.Name == p.ofTier.Unit:
+		return routeCost{tokens: 1, metered: true}
+	}
+	return routeCost{}
+}
+
+// scaleTo returns how many steps of the limit p one step of the route's cost is. A budget over several routes has the
+// most decimals that any of them has.
+func (m *routeMeter) scaleTo(p *rateLimit) int64 {
+	return int64(math.Pow10(max(0, int(p.unit.Decimals)-int(m.unit.Decimals))))
+}
+
+// stepsUnder returns steps of the route's cost as steps of the limit p.
+func (m *routeMeter) stepsUnder(p *rateLimit, steps int64) int64 {
+	return min(steps, limiter.MaxRequests+1) * m.scaleTo(p)
+}
+
+// meterRequest returns what the meter needs to know of the request's head.
+func (req *request) meterRequest() meter.Request {
+	return meter.Request{
+		Caller: req.queueKey(), Method: req.serviceMethod(), Path: req.path, Upgrade: req.field("Upgrade") != nil,
+	}
+}
+
 // maxPrompt is how much of a request to a language model is read before it is admitted.
 const maxPrompt = 4 << 20
 
 // beginMetering reads what a request says about its cost.
 func (req *request) beginMetering() *refusal {
-	in := meter.Request{Caller: req.queueKey(), Method: req.serviceMethod()}
+	in := req.meterRequest()
 	if req.route.meter.ReadsPrompt() && body.Exists(req.r) {
 		prompt, err := req.readPrompt()
 		if err != nil {
@@ -117,15 +146,19 @@ func (req *request) readPrompt() ([]byte, error) {
 	return content, nil
 }
 
-// addHolds makes the charges whose cost comes from the response hold an estimate.
+// addHolds makes the charges whose cost comes from the response hold an estimate. A request that is known to cost
+// nothing needs no tokens, so a spent budget admits it.
 func (req *request) addHolds() {
-	for i := range req.numCharges {
-		cost, ch := req.route.cost, &req.charges[i]
-		if req.limits[i].ofRoute {
-			cost = req.route.limitCost
-		}
-		if cost.metered {
-			ch.Hold = limiter.NewHold(req.metering.Hold(ch.Rule.Limit()))
+	m := req.route.meter
+	for i, p := range req.limits[:req.numCharges] {
+		ch := &req.charges[i]
+		switch {
+		case !req.costUnder(p).metered:
+		case req.metering.Free():
+			ch.Cost, ch.Hold = 0, limiter.NewHold(0, false)
+		default:
+			steps, whole := req.metering.Hold(ch.Rule.Limit() / m.scaleTo(p))
+			ch.Hold = limiter.NewHold(m.stepsUnder(p, steps), whole)
 		}
 	}
 }
@@ -147,7 +180,8 @@ func (req *request) showRemaining(steps int64) {
 			continue
 		}
 		req.record.Held = cmp.Or(req.record.Held, decimal.Float(q.Held, req.limits[i].unit.Decimals))
-		q.Remaining, q.Held = min(max(0, q.Remaining+q.Held-steps), q.Limit), 0
+		cost := req.route.meter.stepsUnder(req.limits[i], steps)
+		q.Remaining, q.Held = min(max(0, q.Remaining+q.Held-cost), q.Limit), 0
 		if i == d.Tightest {
 			d.Remaining, req.record.Remaining = q.Remaining, q.Remaining
 		}
@@ -176,10 +210,16 @@ func (g *Gateway) chargeCost(req *request) {
 	}
 	req.showRemaining(cost.Steps)
 	now := limiter.Now()
-	for i := range req.numCharges {
-		// In shadow mode, a request that would have been refused takes nothing.
-		if ch := &req.charges[i]; ch.Hold.ID != 0 && req.decision.WouldRefuse&(1<<i) == 0 {
-			g.deps.Limiter.Settle(now, ch, cost.Steps)
+	for i, p := range req.limits[:req.numCharges] {
+		ch := &req.charges[i]
+		switch {
+		case ch.Hold.ID == 0:
+		case req.decision.WouldRefuse&(1<<i) != 0: // in shadow mode, a request that would have been refused takes nothing
+		case ch.Cost == 0 && cost.Steps == 0:
+		case req.inTurns && req.turns[i].first.next != nil:
+			g.settleInTurns(req, now, i, m.stepsUnder(p, cost.Steps))
+		default:
+			g.deps.Limiter.Settle(now, ch, m.stepsUnder(p, cost.Steps))
 		}
 	}
 }

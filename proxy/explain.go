@@ -79,7 +79,11 @@ func (req *request) trace() trace.Request {
 			BurstLimit: q.BurstLimit, BurstRemaining: q.BurstRemaining, BurstRefused: q.BurstRefused,
 			Shadow: req.charges[i].Shadow, InHeaders: i == d.Tightest && req.record.LimitResult != "", Zone: q.Zone.String(),
 			Unit: req.limits[i].unit.Name, Decimals: req.limits[i].unit.Decimals,
+			Corrected: req.limits[i].corrected, BillingDay: req.limits[i].billingDay,
 		})
+		if r := req.limits[i].reserve; r != nil {
+			j.Charges[i].Reserve = r.kind
+		}
 	}
 	return j
 }

@@ -51,6 +51,8 @@ func (g *Gateway) collectCharges(req *request) {
 	cost := req.route.cost.tokens
 	req.limitsKnown = true
 	switch {
+	case req.tier != nil && req.hasPlan():
+		g.collectPlan(req)
 	case cost == 0: // the route is free: no quota applies, and none is shown
 	case req.tier != nil && req.chargedTenant() != "":
 		p := req.quota()
@@ -61,12 +63,17 @@ func (g *Gateway) collectCharges(req *request) {
 		req.charge(snap.anonymous, rule, req.anonymousKey(lim, rule), cost)
 	}
 	if l := req.limitOf(req.route); l != nil {
-		rule := l.rule.In(req.now)
-		req.charge(l.rateLimit, rule, req.routeKey(lim, rule, l.countBy), req.route.limitCost.tokens)
+		p := g.routeLimitOnOwnTerms(req, l)
+		rule := p.rule.In(req.now)
+		req.charge(p, rule, req.routeKey(lim, rule, l.countBy), req.route.limitCost.tokens)
+		req.inTurns = req.inTurns || p.needsTurns()
 	}
 	if req.key != nil {
 		if l, limited := snap.overrides.keyLimits.Get(req.key.ID); limited && cost > 0 {
 			p := l.at(req.start)
+			if req.hasOwnTerms() {
+				p = g.onOwnTerms(req, p, false)
+			}
 			rule := p.rule.In(req.now)
 			req.charge(p, rule, lim.KeyString(rule, req.key.ID), cost)
 		}
@@ -88,6 +95,7 @@ func (g *Gateway) peekLimits(req *request) bool {
 		return false
 	}
 	g.deps.Limiter.Peek(req.now, req.charges[:req.numCharges], &req.decision)
+	req.showCorrections()
 	return true
 }
 
@@ -117,7 +125,11 @@ const exemptName = "exempt"
 
 // askLimiter charges the limits, and returns the refusal if one is used up.
 func (g *Gateway) askLimiter(req *request) *refusal {
-	g.deps.Limiter.Decide(req.now, req.charges[:req.numCharges], &req.decision)
+	if req.inTurns {
+		g.decideInTurns(req)
+	} else {
+		g.deps.Limiter.Decide(req.now, req.charges[:req.numCharges], &req.decision)
+	}
 	return req.recordDecision()
 }
 

@@ -31,13 +31,31 @@ type rateLimit struct {
 	unitHeader      []string  // X-RateLimit-Unit; nil: it counts requests
 	ofRoute         bool
 	concurrent      *concurrencyLimit // nil: any number of requests may be in flight
+
+	source     limitSource
+	ofTier     *conf.TierLimit // nil: it is not one of a tier's limits
+	next       *rateLimit      // the reserve that is charged when this limit is used up; nil: none
+	reserve    *reserve        // nil: it is none
+	corrected  int64           // steps that operators have added to the use; the rule has so many fewer
+	billingDay uint8           // on which its months begin; 0: the tenant has none, or the window is no month
 }
 
-// tier is a named quota.
+// limitSource is what a limit is compiled from.
+type limitSource struct {
+	name     string
+	count    string     // limits with the same one count together
+	limit    conf.Limit // in steps of the unit
+	unit     conf.Unit
+	revision uint64
+}
+
+// tier is a named quota, with any further limits.
 type tier struct {
 	name      string
-	limit     conf.Limit
-	rateLimit *rateLimit
+	limit     conf.Limit // the quota
+	rateLimit *rateLimit // the first of limits
+	limits    []*rateLimit
+	listed    bool  // it is written as a list of limits
 	atMS      int64 // when an operator set it, in Unix milliseconds; 0: it is the configuration's
 }
 
@@ -114,11 +132,16 @@ func (c *compiler) compileRouteLimitCountedAs(r *conf.Route, count string) (*rou
 
 // compileLimitCountedAs is compileLimit for a limit whose count has another name than the limit.
 func (c *compiler) compileLimitCountedAs(id, count string, l conf.Limit, u conf.Unit) (*rateLimit, error) {
-	ofRoute := strings.HasPrefix(id, routeLimitPrefix)
-	if ofRoute && u.Name != "" { // tokens that were used must not become dollars
+	if strings.HasPrefix(id, routeLimitPrefix) && u.Name != "" { // tokens that were used must not become dollars
 		count += "\x00" + stepName(u)
 	}
-	rule, err := limiter.CompileRevision(count, l, c.limitsRevision)
+	return c.compileSource(limitSource{name: id, count: count, limit: l, unit: u, revision: c.limitsRevision})
+}
+
+func (c *compiler) compileSource(s limitSource) (*rateLimit, error) {
+	id, l := s.name, s.limit
+	u := s.unit
+	rule, err := limiter.CompileRevision(s.count, l, s.revision)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +152,8 @@ func (c *compiler) compileLimitCountedAs(id, count string, l conf.Limit, u conf.
 		metrics:        c.g.deps.Metrics.Limit(id),
 		limitHeader:    []string{decimal.String(l.Requests, u.Decimals)},
 		unit:           u,
-		ofRoute:        ofRoute,
+		source:         s,
+		ofRoute:        strings.HasPrefix(id, routeLimitPrefix),
 		fieldName:      name,
 		burstFieldName: burst,
 		windowText:     cmp.Or(periodWords[l.Per.Std()], l.Per.String()),

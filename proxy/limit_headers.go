@@ -1,8 +1,11 @@
 package proxy
 
 import (
+	"cmp"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"sluice/internal/decimal"
@@ -85,6 +88,33 @@ func (req *request) describeQuota(p *problem.Problem) {
 		Unit: used.shownUnit(d).Name, Decimals: used.shownUnit(d).Decimals,
 	}
 	p.Detail = req.quotaDetail(used, d)
+	if d.RetryAfter > longestRetry {
+		req.w.Header().Set("X-Should-Retry", "false")
+	}
+}
+
+// longestRetry is the longest wait after which a client library should repeat a request by itself. Those of OpenAI and
+// Anthropic repeat a 429 unless X-Should-Retry is false, and some first sleep for all of Retry-After.
+const longestRetry = time.Minute
+
+// amountText says in words how much l admits, and which reserves it has.
+func (l *rateLimit) amountText() string {
+	text := l.limitHeader[0] + " " + cmp.Or(l.unit.Name, "requests")
+	if text == "1 requests" {
+		text = "1 request"
+	}
+	if l.reserve != nil && l.reserve.credit != nil {
+		return text
+	}
+	var kinds []string
+	for p := l.next; p != nil; p = p.next {
+		kinds = append(kinds, p.reserve.kind)
+	}
+	text += " per " + l.windowText
+	if len(kinds) > 0 {
+		text += " plus " + strings.Join(slices.Compact(kinds), " and ")
+	}
+	return text
 }
 
 // quotaDetail says in words what the members say in numbers.
@@ -94,12 +124,7 @@ func (req *request) quotaDetail(used *rateLimit, d *limiter.Decision) string {
 		begins := time.Unix(d.ResetUnixSec, 0).UTC().Format(time.RFC3339)
 		wait = "; the next " + used.windowText + " begins at " + begins + "."
 	}
-	amount := used.limitHeader[0] + " requests per " + used.windowText
-	if used.unit.Name != "" {
-		amount = used.limitHeader[0] + " " + used.unit.Name + " per " + used.windowText
-	} else if used.rule.Limit() == 1 {
-		amount = "1 request per " + used.windowText
-	}
+	amount := used.amountText()
 	burst := d.Quotas[d.Tightest].BurstRefused
 	if hold := req.charges[d.Tightest].Hold; hold.ID != 0 && !burst {
 		if d.RetryAfter <= time.Second {
@@ -117,14 +142,17 @@ func (req *request) quotaDetail(used *rateLimit, d *limiter.Decision) string {
 		l = req.limitOf(req.route)
 	}
 	switch {
-	case l != nil && l.rateLimit == used && burst:
+	case l != nil && used.ofRoute && burst:
 		return "Requests come faster than the limit of the route " + req.route.name + " allows" + wait
-	case l != nil && l.rateLimit == used:
+	case l != nil && used.ofRoute:
 		return "The limit of the route " + req.route.name + ", " + amount + req.countedBy(l) + ", is used up" + wait
 	case used.name == keyLimitName:
 		who = "The API key " + req.key.ID
 	case used.name == tenantLimitName:
 		who = "The tenant " + req.tenant
+	case used.ofTier != nil || used.reserve != nil:
+		who = "The tenant " + req.tenant
+		amount = "limit " + used.name + " of " + amount
 	}
 	if burst {
 		return who + " sends faster than the limit " + used.name + " allows" + wait

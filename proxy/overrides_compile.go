@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"time"
@@ -33,6 +34,18 @@ func (c *overrideCompiler) limit(id string, l conf.Limit, atMS int64) (*rateLimi
 	return c.asOf(atMS).compileLimit(id, l)
 }
 
+// limitOnRoute is limit for a tenant's own limit on a route, which may be a budget with decimals.
+func (c *overrideCompiler) limitOnRoute(route string, own store.Limit, atMS int64) (*rateLimit, error) {
+	id, l := routeLimitPrefix+route, own.Conf()
+	if own.Budget <= 0 {
+		return c.limit(id, l, atMS)
+	}
+	u := c.w.units[id]
+	l.Requests = countable(own.Budget, u)
+	l.Per = cmp.Or(l.Per, conf.Period(time.Hour))
+	return c.asOf(atMS).compileLimitCountedAs(id, id, l, u)
+}
+
 // asOf returns a compiler for limits that were set at the given time.
 func (c *overrideCompiler) asOf(atMS int64) *compiler {
 	return &compiler{g: c.g, doc: c.w.doc, out: c.w, limitsRevision: max(c.w.limitsRevision, uint64(atMS))}
@@ -56,6 +69,9 @@ func (c *overrideCompiler) tiers() {
 		o.UpdatedMS = newestMS
 		c.tier(name, o)
 	}
+	for _, t := range c.w.tiers {
+		c.w.listedTiers = c.w.listedTiers || t.listed
+	}
 	c.w.defaultTier = c.w.tiers[c.w.doc.Limits.DefaultTier]
 }
 
@@ -67,11 +83,13 @@ func (c *overrideCompiler) tier(name string, o store.Object) {
 			c.g.logUnusable(o, err)
 			return
 		}
-		l = t.Limit.Conf()
+		l = t.Conf()
+		c.warnOfUnusedLimits(name, l)
 	} else if !inFile {
 		return
 	}
-	p, err := c.limit(tenantLimitName, l, o.UpdatedMS)
+	l.Per = cmp.Or(l.Per, conf.Period(time.Hour))
+	compiled, err := c.asOf(o.UpdatedMS).compileTier(name, l)
 	if err != nil {
 		c.g.logUnusable(o, err)
 		if c.before != nil && c.before.tiers[name] != nil {
@@ -79,7 +97,8 @@ func (c *overrideCompiler) tier(name string, o store.Object) {
 		}
 		return
 	}
-	c.w.tiers[name] = &tier{name: name, limit: l, rateLimit: p, atMS: o.UpdatedMS}
+	compiled.atMS = o.UpdatedMS
+	c.w.tiers[name] = compiled
 }
 
 func (c *overrideCompiler) tenants(objects map[string]store.Object) {
@@ -121,7 +140,7 @@ func (c *overrideCompiler) tenant(o store.Object) (*override, error) {
 		return nil, err
 	}
 	for name, l := range t.Routes {
-		p, err := c.limit("route:"+name, l.Conf(), max(o.UpdatedMS, t.RouteRaises[name].Until.UnixMilli()))
+		p, err := c.limitOnRoute(name, l, max(o.UpdatedMS, t.RouteRaises[name].Until.UnixMilli()))
 		if err != nil {
 			return nil, fmt.Errorf("routes.%s: %w", name, err)
 		}
@@ -133,11 +152,17 @@ func (c *overrideCompiler) tenant(o store.Object) (*override, error) {
 	if err := c.routeRaises(out, &t, o.UpdatedMS); err != nil {
 		return nil, err
 	}
+	var err error
+	out.terms, err = c.terms(o, &t)
+	if err != nil {
+		return nil, err
+	}
+	hasOwnTerms := out.terms != nil && out.terms.beyondQuota
 	if t.Suspended != "" {
 		out.suspended = &refusal{code: codeSuspended, detail: "The tenant is suspended: " + t.Suspended}
 	}
 	if out.suspended == nil && out.tier == nil && out.quota == nil && out.byTier == nil &&
-		out.temporary == nil && out.routes == nil && out.routeRaises == nil {
+		out.temporary == nil && out.routes == nil && out.routeRaises == nil && !hasOwnTerms {
 		return nil, nil
 	}
 	return out, nil
@@ -237,7 +262,7 @@ func (c *overrideCompiler) key(o store.Object) (*auth.Key, *keyLimit, error) {
 
 // Names of limits, in headers and metrics.
 const (
-	tenantLimitName    = "tenant"
+	tenantLimitName    = conf.QuotaName
 	keyLimitName       = "key"
 	anonymousLimitName = "anonymous"
 	routeLimitPrefix   = "route:"

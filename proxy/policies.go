@@ -16,6 +16,7 @@ type policies struct {
 	tenants  shardmap.Map[store.Object]
 	keys     shardmap.Map[store.Object]
 	clients  map[string]string // the tenant of each client
+	accounts shardmap.Map[store.Object]
 	bypasses []Bypass
 	security securityPolicies
 	pending  bool // not loaded yet, but announced by AwaitPolicies
@@ -42,6 +43,7 @@ type override struct {
 	temporaryUntil time.Time
 	routes         map[string]*routeLimit // by the route's name
 	routeRaises    map[string]*routeRaise // likewise
+	terms          *terms                 // nil: no limit needs them
 }
 
 // Bypass is an emergency exemption from limits, for a tenant, a route, both, or everybody if it names neither.
@@ -77,6 +79,7 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 	}
 	protects := g.updateSecurityPolicies(&d.security, objects)
 	newClients := changesClients(d.tenants, changed[store.KindTenant])
+	d.addAccounts(objects, changed[store.KindTenant])
 	d.tenants = d.tenants.With(changed[store.KindTenant]) // deleted tenants still count: see override.byTier
 	if newClients {
 		d.clients = g.tenantsByClient(d.tenants)

@@ -24,7 +24,7 @@ func (c *overrideCompiler) routeRaises(out *override, t *store.Tenant, atMS int6
 	for name, raise := range t.RouteRaises {
 		made := &routeRaise{limit: &routeLimit{countBy: "tenant"}, until: raise.Until}
 		var err error
-		made.limit.rateLimit, err = c.limit("route:"+name, raise.Limit.Conf(), atMS)
+		made.limit.rateLimit, err = c.limitOnRoute(name, raise.Limit, atMS)
 		_, own := t.Routes[name]
 		rt := onlyLimited(c.w.doc, name)
 		if err == nil && !own && rt != nil && (rt.Limit.By == "tenant" || rt.Limit.By == "subject") {

@@ -94,11 +94,9 @@ type request struct {
 	unlimited  bool            // over a limit of requests in flight in shadow mode, so it takes nothing from the quotas
 
 	// shield, then limit
-	charges     [limiter.MaxCharges]limiter.Charge
-	limits      [limiter.MaxCharges]*rateLimit // the limit of each charge
-	numCharges  int
-	limitsKnown bool // the charges are known, even if there are none
-	decision    limiter.Decision
+	numCharges  int       // of those in storage
+	limitsKnown bool      // the charges are known, even if there are none
+	inTurns     bool      // some limit has a reserve or a correction
 	metering    *metering // nil: the cost does not come from the response
 
 	// validate
@@ -149,6 +147,12 @@ type storage struct {
 	interruptFunc func()
 	interimFunc   func(int, http.Header)
 
+	// For the limits. Only the elements that numCharges counts are valid.
+	charges  [limiter.MaxCharges]limiter.Charge
+	limits   [limiter.MaxCharges]*rateLimit // the limit of each charge
+	turns    [limiter.MaxCharges]turn       // with inTurns
+	decision limiter.Decision
+
 	// For the request trace. Only the elements that stagesDone, numTries and numCharges count are valid.
 	stageEnds    [maxStages]time.Duration
 	tries        [maxTracedTries]trace.Try
@@ -182,6 +186,7 @@ func (req *request) reset() {
 	req.out.Release()
 	req.body.Free()
 	req.match.Reset()
+	req.decision.Forget()
 	req.in.Header, req.in.Trailer = nil, nil
 	req.in.Status, req.in.BodyLength = 0, 0
 	req.in.Tap = nil

@@ -45,6 +45,7 @@ type snapshot struct {
 	defaultTier      *tier
 	fileTiers        map[string]*tier // of the configuration
 	tiers            map[string]*tier // those, and the operators' tiers, which replace them
+	listedTiers      bool             // some tier has a list of limits
 	anonymous        *rateLimit       // nil: no limit
 	perAddress       *rateLimit       // nil: no limit
 	concurrent       bool             // some limit also bounds the requests in flight

@@ -10,14 +10,8 @@ import (
 // an hour that is closed.
 func (g *Gateway) countUsage(req *request) {
 	rec := &req.record
-	c := usage.Cell{
-		Names: usage.Names{
-			Tenant: req.chargedTenant(), Key: rec.KeyID, Route: req.route.name,
-			Endpoint: cmp.Or(rec.Operation, req.route.path), Unit: rec.Unit,
-		},
-		Start:  (rec.Time.UnixNano() + int64(rec.Duration)) / 1e9,
-		Counts: usage.Counts{Requests: 1, BytesIn: rec.BytesIn, BytesOut: rec.BytesOut},
-	}
+	c := req.usageCell(rec.Unit)
+	c.Counts = usage.Counts{Requests: 1, BytesIn: rec.BytesIn, BytesOut: rec.BytesOut}
 	switch {
 	case rec.Status >= 500:
 		c.Errors = 1
@@ -32,4 +26,19 @@ func (g *Gateway) countUsage(req *request) {
 		c.Cost.Whole = rec.Cost
 	}
 	g.deps.Usage.Add(&c)
+	if req.inTurns {
+		g.countFixedReserves(req)
+	}
+}
+
+// usageCell returns the cell of a finished request, without numbers.
+func (req *request) usageCell(unit string) usage.Cell {
+	rec := &req.record
+	return usage.Cell{
+		Names: usage.Names{
+			Tenant: req.chargedTenant(), Key: rec.KeyID, Route: req.route.name, Endpoint: cmp.Or(rec.Operation, req.route.path),
+			Unit: unit,
+		},
+		Start: (rec.Time.UnixNano() + int64(rec.Duration)) / 1e9,
+	}
 }

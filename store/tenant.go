@@ -17,13 +17,17 @@ type Tenant struct {
 	Name        string           `json:"name,omitempty"`
 	Tier        string           `json:"tier,omitempty"`         // replaces that of the credential
 	Limit       *Limit           `json:"limit,omitempty"`        // replaces the tier's
-	Routes      map[string]Limit `json:"routes,omitempty"`       // by the route's name: replaces the route's own limit
+	Routes      RouteLimits      `json:"routes,omitempty"`       // by the route's name: replaces the route's own limit
 	Raise       *Raise           `json:"raise,omitempty"`        // replaces the limit for a while
 	RouteRaises map[string]Raise `json:"route_raises,omitempty"` // likewise, by route; earlier versions ignore them
 	Suspended   string           `json:"suspended,omitempty"`    // the reason; empty: not suspended
 	Notes       string           `json:"notes,omitempty"`
 	BillingID   string           `json:"billing_id,omitempty"` // its name in the billing system; empty: ID
 	Clients     []string         `json:"clients,omitempty"`    // whose machine tokens are its own; earlier versions ignore them
+
+	// Earlier versions ignore these.
+	BillingDay int                `json:"billing_day,omitempty"` // on which its months begin, 1 to 31; 0: the 1st
+	Limits     map[string]Amounts `json:"limits,omitempty"`      // by the name of one of its tier's limits
 	Update
 }
 
@@ -37,7 +41,8 @@ func (t *Tenant) SetRouteRaise(route string, r Raise) {
 
 // Limit is a conf.Limit in JSON.
 type Limit struct {
-	Requests int64       `json:"requests"`
+	Requests int64       `json:"requests,omitempty"`
+	Budget   float64     `json:"budget,omitempty"`    // in place of Requests, where a limit counts a cost
 	Per      conf.Period `json:"per,omitempty"`       // earlier versions refuse day, week and month
 	TimeZone string      `json:"time_zone,omitempty"` // for these; empty: UTC
 	Window   string      `json:"window,omitempty"`

@@ -1,15 +1,81 @@
 package store
 
+import (
+	"cmp"
+	"encoding/json"
+	"math"
+	"time"
+
+	"sluice/conf"
+)
+
 // KindTier is the kind of tiers.
 const KindTier = "tier"
 
-// Tier is a quota with a name. It replaces the configuration's tier of that name.
+// Tier is a plan with a name. It replaces the configuration's tier of that name.
 type Tier struct {
 	Name     string `json:"name"`
 	Revision int64  `json:"revision,omitempty"`
+	// Limit is the quota. With Limits, it repeats the first of them for earlier versions, which ignore the list.
 	Limit
-	Notes string `json:"notes,omitempty"`
+	Limits []TierLimit `json:"limits,omitempty"`
+	Notes  string      `json:"notes,omitempty"`
 	Update
 }
 
 func (t *Tier) setID(id string, revision int64) { t.Name, t.Revision = id, revision }
+
+// Conf returns the tier as a value of the configuration.
+func (t *Tier) Conf() conf.Tier {
+	out := conf.Tier{Limit: t.Limit.Conf()}
+	for _, l := range t.Limits {
+		l.Per = cmp.Or(l.Per, conf.Period(time.Hour))
+		out.Limits = append(out.Limits, conf.TierLimit{
+			Name: l.Name, Limit: l.Conf(), Budget: conf.Amount(l.Budget), Unit: l.Unit, Routes: l.Routes,
+			Overage: conf.Amount(l.Overage),
+		})
+	}
+	return out
+}
+
+// TierLimit is a conf.TierLimit in JSON.
+type TierLimit struct {
+	Name string `json:"name,omitempty"`
+	Limit
+	Unit    string   `json:"unit,omitempty"`
+	Routes  []string `json:"routes,omitempty"`
+	Overage float64  `json:"overage,omitempty"`
+}
+
+// Amounts are a tenant's own numbers for one of its tier's limits. What they leave out is as in the tier.
+type Amounts struct {
+	Requests int64    `json:"requests,omitempty"`
+	Budget   float64  `json:"budget,omitempty"`
+	Overage  *float64 `json:"overage,omitempty"` // 0: none, although the tier has some
+}
+
+// RouteLimits are a tenant's own limits, by the name of the route.
+type RouteLimits map[string]Limit
+
+// MarshalJSON writes each limit with requests.
+func (r RouteLimits) MarshalJSON() ([]byte, error) {
+	all := make(map[string]Limit, len(r))
+	for name, l := range r {
+		all[name] = l.WithRequests()
+	}
+	return json.Marshal(all)
+}
+
+// MarshalJSON writes the limit with requests.
+func (r Raise) MarshalJSON() ([]byte, error) {
+	type plain Raise
+	r.Limit = r.Limit.WithRequests()
+	return json.Marshal(plain(r))
+}
+
+// WithRequests returns a tenant's limit on a route with its budget in Requests too, rounded up. Earlier versions know
+// only that.
+func (l Limit) WithRequests() Limit {
+	l.Requests = cmp.Or(l.Requests, int64(math.Ceil(l.Budget)))
+	return l
+}

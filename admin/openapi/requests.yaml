@@ -78,6 +78,8 @@ components:
               remaining: {type: integer}
               decimals: {type: integer, description: "Limit and remaining are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0."}
               unit: {type: string, description: "Of limit and remaining, such as tokens or USD; absent: requests."}
+              corrected: {type: integer, description: "What operators have added to the use, in those decimal places. A refund is negative."}
+              billing_day: {type: integer, description: The day on which the tenant's month begins.}
               reset_seconds: {type: number, description: Time until some of the quota becomes free.}
               burst_limit: {type: integer}
               burst_remaining: {type: integer}

@@ -182,6 +182,7 @@ components:
           additionalProperties: false
           properties:
             requests: {type: integer}
+            budget: {type: number, description: In the unit.}
             per: {type: string}
             time_zone: {type: string}
             window: {enum: [sliding, fixed]}

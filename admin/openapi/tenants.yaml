@@ -84,7 +84,7 @@ paths:
         "201": *tenant
     patch:
       summary: Change some settings of a tenant
-      description: The body is a merge patch (RFC 7396). It sets the members that it names, and null removes one.
+      description: The body is a merge patch (RFC 7396). It sets the members that it names, and null removes one. A new limit or limit on a route begins as a copy of the one that it replaces.
       x-role: operator
       tags: [tenants]
       parameters:
@@ -149,8 +149,8 @@ paths:
               required: [limit, reason]
               additionalProperties: false
               properties:
-                limit: {$ref: "#/components/schemas/Limit"}
-                route: {type: string, description: "Raise the limit on this route instead of the quota. What limit leaves out stays as it is there."}
+                limit: {$ref: "#/components/schemas/LimitOnRoute"}
+                route: {type: string, description: "Raise the limit on this route instead of the quota. What limit leaves out stays as it is there. A raise of the quota keeps its window."}
                 for: {type: string, description: "Duration, such as 30m, 12h or 7d; 90d at most. Give either for or until."}
                 until: {type: string, format: date-time}
                 reason: *reason
@@ -211,7 +211,14 @@ components:
             required: [policy, scope, limit, used, remaining, window, nodes]
             additionalProperties: false
             properties:
-              policy: {type: string, description: "tenant, or route: and the name of the route."}
+              policy: {type: string, description: "As in RateLimit-Policy: tenant, the name of a limit of the tier, or route: and the name of the route. That of a reserve ends in -credits or -overage."}
+              routes: {type: array, items: {type: string}, description: "The routes that count together in a limit of the tier; absent: all."}
+              billing_day: {type: integer, description: The day on which the month begins.}
+              corrected: {type: integer, description: The part of used that operators have added. A refund is negative.}
+              reserve: {enum: [credits, overage], description: It is used when its limit is used up.}
+              of: {type: string, description: The limit of a reserve.}
+              credit: {type: string, description: The id of a credit.}
+              expires: {type: string, format: date-time, description: When a credit expires.}
               tier: {type: string}
               scope: {enum: [cluster, node], description: "node: only what the responding node knows, because it is alone or cannot read the allocation table."}
               limit: {type: integer}
@@ -241,12 +248,27 @@ components:
       required: [requests]
       additionalProperties: false
       properties: &limit
-        requests: {type: integer, minimum: 1, maximum: 2147483647}
+        requests: &requests {type: integer, minimum: 1, maximum: 2147483647}
         per: {type: string, format: sluice-period, description: "The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h"}
         time_zone: {type: string, maxLength: 64, description: "Time zone of a day, week or month, such as Europe/Berlin. Default: UTC"}
         window: {enum: [sliding, fixed], description: A calendar window is always fixed.}
         burst: {$ref: "#/components/schemas/Burst"}
         concurrent: {type: integer, minimum: 1, maximum: 1000000, description: "Most requests in flight at once, at each node. Default: for a tenant, that of its tier; otherwise any number"}
+    LimitOnRoute:
+      type: object
+      if: {not: {required: [budget]}}
+      then: {required: [requests]}
+      additionalProperties: false
+      properties:
+        <<: *limit
+        budget: &budget {type: number, minimum: 0.000000001, description: "In place of requests, where the limit counts a cost: an amount in its unit. Responses have it in requests too, rounded up."}
+    Amounts:
+      type: object
+      additionalProperties: false
+      properties:
+        requests: *requests
+        budget: {<<: *budget, description: In the unit of the limit.}
+        overage: {type: number, minimum: 0, description: "How much more the tenant may use. 0: nothing, although the tier has overage."}
     Burst:
       type: object
       required: [rate]
@@ -263,9 +285,11 @@ components:
         name: {type: string, maxLength: 200}
         tier: {type: string, minLength: 1, maxLength: 64, description: It replaces the tier in the tenant's tokens.}
         limit: {$ref: "#/components/schemas/Limit"}
-        routes: {type: object, maxProperties: 100, description: "Limits by the name of the route, which replace the route's own.", additionalProperties: {$ref: "#/components/schemas/Limit"}}
+        routes: {type: object, maxProperties: 100, description: "Limits by the name of the route, which replace the route's own.", additionalProperties: {$ref: "#/components/schemas/LimitOnRoute"}}
+        limits: {type: object, maxProperties: 100, description: "Its own numbers for limits of its tier, by their name. What they leave out is as in the tier.", additionalProperties: {$ref: "#/components/schemas/Amounts"}}
+        billing_day: {type: integer, minimum: 1, maximum: 31, description: "The day on which its months begin; in a shorter month, the last one. Default: 1"}
         raise: {$ref: "#/components/schemas/Raise"}
-        route_raises: {type: object, description: Raises by the name of the route., additionalProperties: {$ref: "#/components/schemas/Raise"}}
+        route_raises: {type: object, description: Raises by the name of the route., additionalProperties: {$ref: "#/components/schemas/RaiseOnRoute"}}
         suspended: {type: string, maxLength: 300, description: "Why its requests are refused; absent: the tenant is not suspended."}
         notes: {type: string, maxLength: 4000}
         billing_id: {type: string, maxLength: 255, description: "Its name in exported usage events, such as a customer id of Stripe. Default: its id"}
@@ -285,3 +309,11 @@ components:
         limit: {$ref: "#/components/schemas/Limit"}
         until: {type: string, format: date-time}
         reason: {type: string, pattern: '\S', maxLength: 300, description: why this is needed.}
+    RaiseOnRoute:
+      type: object
+      required: [limit, until, reason]
+      additionalProperties: false
+      properties:
+        limit: {$ref: "#/components/schemas/LimitOnRoute"}
+        until: {type: string, format: date-time}
+        reason: *reason

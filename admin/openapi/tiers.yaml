@@ -1,5 +1,5 @@
 tags:
-  - {name: tiers, description: Quotas with a name. Tiers that are set here replace those of the configuration.}
+  - {name: tiers, description: Plans with a name. Each is one quota or a list of limits. Tiers that are set here replace those of the configuration.}
 paths:
   /api/v1/tiers:
     get:
@@ -60,18 +60,35 @@ components:
   schemas:
     Tier:
       type: object
-      required: [requests]
+      if: {not: {required: [limits]}}
+      then: {required: [requests]}
       additionalProperties: false
       properties:
         name: {type: string, description: Only in responses.}
         revision: {type: integer, description: "Only in responses, for tiers in the database."}
         source: {enum: [file, api], description: Only in responses.}
-        requests: {type: integer, minimum: 1, maximum: 2147483647}
-        per: {type: string, format: sluice-period, description: "The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h"}
-        time_zone: {type: string, maxLength: 64, description: "Time zone of a day, week or month, such as Europe/Berlin. Default: UTC"}
-        window: {enum: [sliding, fixed], description: A calendar window is always fixed.}
-        burst: {$ref: "#/components/schemas/Burst"}
-        concurrent: {type: integer, minimum: 1, maximum: 1000000, description: "Most requests in flight at once, at each node. Default: any number"}
+        requests: &requests {type: integer, minimum: 1, maximum: 2147483647}
+        per: &per {type: string, format: sluice-period, description: "The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h"}
+        time_zone: &time_zone {type: string, maxLength: 64, description: "Time zone of a day, week or month, such as Europe/Berlin. Default: UTC"}
+        window: &window {enum: [sliding, fixed], description: A calendar window is always fixed.}
+        burst: &burst {$ref: "#/components/schemas/Burst"}
+        concurrent: &concurrent {type: integer, minimum: 1, maximum: 1000000, description: "Most requests in flight at once, at each node. Default: any number"}
+        limits: {type: array, minItems: 1, maxItems: 6, description: "In place of requests and the members that go with it. The first is the tenant's quota, which counts requests on all routes.", items: {$ref: "#/components/schemas/TierLimit"}}
         notes: {type: string, maxLength: 4000}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}
+    TierLimit:
+      type: object
+      additionalProperties: false
+      properties:
+        name: {type: string, maxLength: 32, description: "Its name in headers, logs and usage reports. Default, only for the first: tenant"}
+        requests: *requests
+        budget: {type: number, minimum: 0, description: "In place of requests: how much may be spent, in the unit."}
+        unit: {type: string, maxLength: 24, description: "Of the budget, such as USD. It counts the cost of the routes whose cost has this unit."}
+        routes: {type: array, minItems: 1, maxItems: 100, items: {type: string}, description: "Names of the routes that count together. Default: all"}
+        overage: {type: number, minimum: 0, description: "How much more may be used when the limit and the credits are used up. Default: nothing"}
+        per: *per
+        time_zone: *time_zone
+        window: *window
+        burst: *burst
+        concurrent: *concurrent

@@ -117,6 +117,8 @@ components:
         bytes_in: {type: integer, description: Of request bodies.}
         bytes_out: {type: integer, description: Of response bodies.}
         cost: {type: object, description: "By unit. The fixed cost of routes has the unit units.", additionalProperties: {type: number}}
+        credits: {type: object, description: "What was taken from bought credits, by the name of the limit and in its unit.", additionalProperties: {type: number}}
+        overage: {type: object, description: "What was used above a limit, by its name and in its unit.", additionalProperties: {type: number}}
     TenantHistory:
       type: object
       required: [tenant, by, step_seconds, nodes, missing, items]

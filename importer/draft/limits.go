@@ -17,7 +17,7 @@ func (d *Draft) withoutQuotas() {
 	d.Quotas = "There were no quotas. Write the number of requests that each caller may make in an hour."
 	d.Settings.Limits.Anonymous = &conf.Limit{Requests: Unlimited}
 	if slices.ContainsFunc(d.Routes, func(e *Route) bool { return e.Value.Service != "" && e.Value.Auth != "none" }) {
-		d.Settings.Tiers = map[string]conf.Limit{"standard": {Requests: Unlimited}}
+		d.Settings.Tiers = map[string]conf.Tier{"standard": {Limit: conf.Limit{Requests: Unlimited}}}
 	}
 }
 

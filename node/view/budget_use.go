@@ -6,12 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"sluice/internal/decimal"
 	"sluice/limiter"
+	"sluice/proxy"
 	"sluice/telemetry/lastseen"
 )
 
-// BudgetUse is how much a tenant has spent under a limit whose cost comes from responses.
+// BudgetUse is how much a tenant has spent under a limit whose cost comes from responses, under a further limit of
+// its tier, or of its overage.
 type BudgetUse struct {
 	Tenant, Limit string
 	Budget        string // with its unit: 20 USD
@@ -50,22 +51,25 @@ func (t *Tenancy) updateBudgetUse(ctx context.Context) {
 		}
 	}
 	var all []BudgetUse
-	var buckets []limiter.RuleKey
+	var buckets []proxy.Bucket
+	var keys []limiter.RuleKey
 	for tenant, tier := range tiers {
 		for _, b := range t.d.Gateway.Buckets(tenant, tier) {
-			if b.Unit.Name != "" {
-				size := decimal.String(b.Rule.Limit(), b.Unit.Decimals) + " " + b.Unit.Name
+			isBudget := b.Unit.Name != "" || b.Further || b.Reserve != ""
+			if isBudget && b.Credit == nil {
+				size := b.Unit.Text(b.Size)
 				all = append(all, BudgetUse{Tenant: tenant, Limit: b.Name, Budget: size, tier: tier})
-				buckets = append(buckets, b.RuleKey)
+				buckets = append(buckets, b)
+				keys = append(keys, b.RuleKey)
 			}
 		}
 	}
-	used, _, _, err := t.used(ctx, buckets)
+	used, _, _, err := t.used(ctx, keys)
 	if err != nil {
 		return
 	}
 	for i := range all {
-		all[i].Share = float64(used[i]) / float64(buckets[i].Rule.Limit())
+		all[i].Share = float64(buckets[i].Used(used[i])) / float64(buckets[i].Size)
 	}
 	slices.SortFunc(all, func(a, b BudgetUse) int { return cmp.Compare(b.Share, a.Share) })
 	// Routes may share a name, and a metric must not have the same labels twice.

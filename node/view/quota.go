@@ -108,7 +108,26 @@ func (v *Cluster) Usage(ctx context.Context, tenant, tier string) []admin.Usage 
 	return list
 }
 
+// usage returns the state of a bucket as its plan has it.
 func (v *Cluster) usage(ctx context.Context, q proxy.Bucket) admin.Usage {
+	u := v.counted(ctx, q)
+	u.Limit = q.Size
+	u.Counted = u.Used
+	u.Used = q.Used(u.Counted)
+	u.Remaining = max(0, u.Limit-u.Used)
+	u.Corrected, u.BillingDay = q.Corrected, q.BillingDay
+	u.Routes = q.Routes
+	u.Reserve, u.Of = q.Reserve, q.Of
+	u.Period, u.CountsUntil = q.Per, q.Rule.CountsUntil(time.Now())
+	if q.Credit != nil {
+		u.Credit, u.Expires = q.Credit.ID, q.Credit.Until
+		u.Reset = time.Time{}
+	}
+	return u
+}
+
+// counted returns the state of a bucket as the limiter has it.
+func (v *Cluster) counted(ctx context.Context, q proxy.Bucket) admin.Usage {
 	here := v.d.Limits.Usage(q.Rule, q.Key)
 	u := admin.Usage{
 		Policy: q.Name, Tier: q.Tier, Scope: admin.ScopeNode, Limit: here.Limit, Used: here.Used, Remaining: here.Remaining,

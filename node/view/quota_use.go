@@ -109,11 +109,12 @@ func (t *Tenancy) updateQuotaUse(ctx context.Context, v *Cluster, live *telemetr
 		return
 	}
 	for i, c := range tenants {
-		if q, ok := quotaOf(c.Tenant, c.Tier); older && ok {
-			used[i] = max(used[i], v.usage(ctx, q).Used)
+		q, ok := quotaOf(c.Tenant, c.Tier)
+		if older && ok {
+			used[i] = max(used[i], v.counted(ctx, q).Used)
 		}
 		if ctx.Err() == nil {
-			live.SetQuotaUsed(c.Tenant, used[i], buckets[i].Rule.Limit())
+			live.SetQuotaUsed(c.Tenant, q.Used(used[i]), q.Size)
 		}
 	}
 }

@@ -91,7 +91,7 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 		Host: c.Hosts.String(), Path: c.Path, Methods: c.Methods,
 		Headers: doc.PublicHeaders(fmt.Sprintf("routes[%d].headers", i), c.Headers),
 		Tenants: c.Tenants, Tiers: c.Tiers, Service: c.Service, Auth: cmp.Or(c.Auth, "required"),
-		Require: c.Require, Cost: c.Cost.Each, MaxBody: int64(c.MaxBody), Strip: c.Strip, Firewall: doc.WAF.Mode,
+		Require: c.Require, Cost: c.QuotaCost().Each, MaxBody: int64(c.MaxBody), Strip: c.Strip, Firewall: doc.WAF.Mode,
 		HTTPSOnly: c.HTTPSOnly, Authorizer: c.Authorizer,
 		Rule: doc.Written(fmt.Sprintf("routes[%d].allow", i), c.Allow),
 		Deny: conf.NetPrefixes(c.IP.Deny), Allow: conf.NetPrefixes(c.IP.Allow),
@@ -126,6 +126,7 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	if l := c.Limit; l != nil {
 		out.Limit = &admin.RouteLimit{Limit: admin.LimitOf(l.Limit), By: cmp.Or(l.By, "tenant")}
 		out.Limit.Requests = cmp.Or(l.Requests, int64(math.Ceil(float64(l.Budget))))
+		out.Limit.Budget = float64(l.Budget)
 		out.Limit.Unit = c.LimitCost().Counts().Name
 	}
 	if c.WAF != nil {

@@ -281,6 +281,7 @@ func (t *Tenancy) fill(
 	u.Tenants = make([]admin.TenantUsage, 0, len(all)+len(overrides))
 	var counted []int // indices of the tenants in buckets
 	var buckets []limiter.RuleKey
+	corrected := map[string]int64{}
 	add := func(id string, here *localTenantUse) {
 		d, configured := overrides[id]
 		one := admin.TenantUsage{Tenant: id, Name: d.name, Configured: configured, Suspended: d.suspended}
@@ -299,7 +300,10 @@ func (t *Tenancy) fill(
 		one.TierSource = facts.TierSource
 		if s, ok := quotaOf(id, one.TokenTier); ok {
 			one.Tier = s.Tier
-			one.Limit = s.Rule.Limit()
+			one.Limit = s.Size
+			if s.Corrected != 0 {
+				corrected[id] = s.Corrected
+			}
 			one.Per = s.Per.String()
 			if here == nil || t.d.Limits.Shared() {
 				counted = append(counted, len(u.Tenants))
@@ -333,6 +337,7 @@ func (t *Tenancy) fill(
 	u.Missing = distinct(append(u.Missing, missing...))
 	for i := range u.Tenants {
 		if one := &u.Tenants[i]; one.Limit > 0 {
+			one.Used = max(0, one.Used+corrected[one.Tenant])
 			one.UsedRatio = float64(one.Used) / float64(one.Limit)
 		}
 	}

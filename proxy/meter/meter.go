@@ -14,17 +14,18 @@ import (
 
 // Meter measures the cost of the requests of one route. Any goroutine may use it.
 type Meter struct {
-	kind     string   // conf.FromUsage and so on
-	header   string   // its canonical name
-	path     []string // of the member
-	decimals uint8
-	each     float64
-	per      float64
-	price    tokens            // for models without their own; without tokens, input is the price
-	models   map[string]tokens // prices by name or pattern
-	holdMost bool              // see conf.HoldMaxTokens
-	hold     float64           // 0: it is not fixed
-	recent   recent
+	kind         string   // conf.FromUsage and so on
+	header       string   // its canonical name
+	path         []string // of the member
+	decimals     uint8
+	each         float64
+	per          float64
+	price        tokens            // for models without their own; without tokens, input is the price
+	models       map[string]tokens // prices by name or pattern
+	holdMost     bool              // see conf.HoldMaxTokens
+	hold         float64           // 0: it is not fixed
+	hasFreeModel bool              // all prices of some model are 0
+	recent       recent
 }
 
 // New compiles a valid cost that comes from the response.
@@ -46,10 +47,12 @@ func New(c *conf.Cost) *Meter {
 		}
 		m.models[model] = t
 		m.price = m.price.max(t)
+		m.hasFreeModel = m.hasFreeModel || t == tokens{}
 	}
 	if c.Price != nil || len(c.Prices) == 0 {
 		p := float64(*cmp.Or(c.Price, new(conf.Amount(1))))
 		m.price = tokens{p, p, p, p}
+		m.hasFreeModel = m.hasFreeModel || p == 0
 	}
 	return m
 }
@@ -87,10 +90,12 @@ func (m *Meter) amount(t, p tokens) float64 {
 
 // Request is what is known of a request before its response.
 type Request struct {
-	Caller uint64 // a hash of who sends it
-	Method string
-	Body   []byte // as much of it as has been read, decompressed
-	Length int64  // of the whole body, if that is known
+	Caller  uint64 // a hash of who sends it
+	Method  string
+	Path    string
+	Upgrade bool   // it asks for another protocol, such as WebSocket
+	Body    []byte // as much of it as has been read, decompressed
+	Length  int64  // of the whole body, if that is known
 }
 
 // Reading follows one request. One goroutine uses it, and must call End.
@@ -99,6 +104,7 @@ type Reading struct {
 	caller uint64
 	prompt prompt
 	free   bool // it fetches a response that was paid for when it was made
+	gratis bool // see Free
 
 	status       int // 0: the service has not answered
 	body         body
@@ -113,7 +119,9 @@ func (m *Meter) Begin(req Request) *Reading {
 	r := &Reading{m: m, caller: req.Caller}
 	if m.kind == conf.FromUsage {
 		r.prompt = readPrompt(req.Body, req.Length)
-		r.free = req.Method == http.MethodGet || req.Method == http.MethodHead || req.Method == http.MethodDelete
+		r.free = fetches(req.Method)
+		freeModel := r.prompt.model != "" && m.pricesOf(r.prompt.model) == tokens{}
+		r.gratis = m.isFree(req, freeModel)
 	}
 	return r
 }
@@ -269,6 +277,9 @@ func (r *Reading) End(o Outcome) (c Cost) {
 	c.Missing = c.Estimated && o.Complete
 	if worked && o.Complete && !r.free {
 		m.recent.learn(r.caller, max(0, c.Amount-r.promptAmount()))
+	}
+	if r.gratis && c.Amount > 0 {
+		m.recent.distrust(r.caller)
 	}
 	c.Amount = min(m.each+c.Amount, maxQuantity)
 	c.Steps = m.recent.whole(r.caller, min(decimal.Steps(c.Amount, m.decimals), maxQuantity))

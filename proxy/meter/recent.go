@@ -23,6 +23,8 @@ type slot struct {
 	// fraction is the part of a step that limits have not been charged yet. It stays when the caller changes, so that
 	// requests that cost less than a step are never free.
 	fraction float64
+	// distrusted is a caller whose request seemed free and was not.
+	distrusted uint64
 }
 
 // average follows a series as TCP does with round trips (RFC 6298).
@@ -76,4 +78,19 @@ func (r *recent) whole(caller uint64, steps float64) int64 {
 	defer s.mu.Unlock()
 	steps, s.fraction = math.Modf(decimal.Steps(steps+s.fraction, 0))
 	return int64(steps)
+}
+
+// distrust notes that a request of the caller seemed free, and has cost something.
+func (r *recent) distrust(caller uint64) {
+	s := &r.caller[caller%callers]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.distrusted = caller
+}
+
+func (r *recent) trusts(caller uint64) bool {
+	s := &r.caller[caller%callers]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.distrusted != caller
 }

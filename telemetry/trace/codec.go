@@ -38,10 +38,10 @@ func (c *codec) request(r *telemetry.Record, j *Request) {
 	c.flags(&r.Estimated, &d.Cached, &d.RuleHolds)
 	for i := range length(c, &j.Charges) {
 		charge := &j.Charges[i]
-		c.texts(uncut, &charge.Name, &charge.Zone, &charge.Unit)
-		numbers(c, &charge.Limit, &charge.Remaining, &charge.BurstLimit, &charge.BurstRemaining)
+		c.texts(uncut, &charge.Name, &charge.Zone, &charge.Unit, &charge.Reserve)
+		numbers(c, &charge.Limit, &charge.Remaining, &charge.BurstLimit, &charge.BurstRemaining, &charge.Corrected)
 		numbers(c, &charge.ResetAfter, &charge.Wait)
-		numbers(c, &charge.Decimals)
+		numbers(c, &charge.Decimals, &charge.BillingDay)
 		c.flags(&charge.BurstRefused, &charge.Shadow, &charge.InHeaders)
 	}
 	for i := range length(c, &j.Tries) {

@@ -38,6 +38,9 @@ type Charge struct {
 	Zone           string // see telemetry.ZoneGreen
 	Unit           string // what the limit counts; "": requests
 	Decimals       uint8  // Limit and Remaining are in so many decimal places of Unit
+	Reserve        string // credits or overage, with which Name ends; "": it is a limit
+	Corrected      int64  // what operators have added to the use, in those places; a refund is negative
+	BillingDay     uint8  // on which the month begins; 0: the tenant has no such day, or the window is no month
 }
 
 // Decision is what the authorizer and the rule of a route said. Its texts are not a part of the request's buffers.

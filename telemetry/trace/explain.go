@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"sluice/telemetry"
@@ -32,6 +33,8 @@ type Limit struct {
 	Remaining      int64   `json:"remaining"`
 	Unit           string  `json:"unit,omitempty"`     // absent: requests
 	Decimals       uint8   `json:"decimals,omitempty"` // Limit and Remaining are in so many decimal places of Unit
+	Corrected      int64   `json:"corrected,omitempty"`
+	BillingDay     uint8   `json:"billing_day,omitempty"`
 	Reset          float64 `json:"reset_seconds"`
 	BurstLimit     int64   `json:"burst_limit,omitempty"`
 	BurstRemaining int64   `json:"burst_remaining,omitempty"`
@@ -98,11 +101,15 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 			"so the limit of anonymous callers applies")
 	}
 	for _, c := range j.Charges {
+		if c.Reserve != "" && c.Wait == 0 {
+			note("the limit " + strings.TrimSuffix(c.Name, "-"+c.Reserve) + " is used up, so the request counts in its " +
+				c.Reserve)
+		}
 		x.Limits = append(x.Limits, Limit{
 			Policy: c.Name, Zone: c.Zone, Unit: c.Unit, Decimals: c.Decimals, Limit: c.Limit, Remaining: c.Remaining,
 			Reset: c.ResetAfter.Seconds(), BurstLimit: c.BurstLimit, BurstRemaining: c.BurstRemaining,
 			Wait: c.Wait.Seconds(), Refused: c.Wait > 0 && !c.Shadow, ByBurst: c.BurstRefused,
-			Shadow: c.Shadow, InHeaders: c.InHeaders,
+			Shadow: c.Shadow, InHeaders: c.InHeaders, Corrected: c.Corrected, BillingDay: c.BillingDay,
 		})
 	}
 	for _, t := range j.Tries {

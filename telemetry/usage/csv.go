@@ -10,11 +10,18 @@ import (
 	"sync"
 )
 
-// Columns returns the titles of the report as a table: its dimensions, its counts, and the cost in each unit.
+// Columns returns the titles of the report as a table: its dimensions, its counts, the cost in each unit, and the
+// credits and the overage of each limit.
 func (r *Report) Columns() []string {
 	columns := slices.Concat(r.By, []string{"requests", "refused", "errors", "bytes_in", "bytes_out"})
 	for _, unit := range r.units() {
 		columns = append(columns, strings.TrimSuffix("cost_"+unit, "_"))
+	}
+	for _, c := range r.Total.Credits {
+		columns = append(columns, Credits+"_"+c.unit)
+	}
+	for _, c := range r.Total.Overage {
+		columns = append(columns, Overage+"_"+c.unit)
 	}
 	return columns
 }
@@ -36,6 +43,12 @@ func (r *Report) Figures(s *Sums) []string {
 	}
 	for _, unit := range r.units() {
 		figures = append(figures, s.Cost.Of(unit).String())
+	}
+	for _, c := range r.Total.Credits {
+		figures = append(figures, s.Credits.Of(c.unit).String())
+	}
+	for _, c := range r.Total.Overage {
+		figures = append(figures, s.Overage.Of(c.unit).String())
 	}
 	return figures
 }

@@ -28,17 +28,39 @@ type Row struct {
 type Sums struct {
 	Counts
 	Cost Costs `json:"cost"`
+
+	// What the requests took beyond their limits, by the name of the limit and in its unit.
+	Credits Costs `json:"credits,omitempty"`
+	Overage Costs `json:"overage,omitempty"`
+}
+
+// addCost adds the amount of a cell with this unit.
+func (s *Sums) addCost(cellUnit string, a Amount) {
+	switch kind, limit, _ := Reserve(cellUnit); kind {
+	case Credits:
+		s.Credits.add(limit, a)
+	case Overage:
+		s.Overage.add(limit, a)
+	default:
+		s.Cost.add(cellUnit, a)
+	}
 }
 
 func (s *Sums) addCell(c *Cell) {
 	s.add(&c.Counts)
-	s.Cost.add(c.Unit, c.Cost)
+	s.addCost(c.Unit, c.Cost)
 }
 
 func (s *Sums) addSums(more *Sums) {
 	s.add(&more.Counts)
 	for _, c := range more.Cost {
-		s.Cost.add(c.unit, c.amount)
+		s.addCost(c.unit, c.amount) // an earlier version reports reserves as units
+	}
+	for _, c := range more.Credits {
+		s.Credits.add(c.unit, c.amount)
+	}
+	for _, c := range more.Overage {
+		s.Overage.add(c.unit, c.amount)
 	}
 }
 

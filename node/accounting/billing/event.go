@@ -31,16 +31,38 @@ type data struct {
 	Served int64        `json:"served"`
 	Cost   usage.Amount `json:"cost"`
 	Unit   string       `json:"unit"`
+
+	// An event with a limit has no requests and no cost, only what they took beyond that limit.
+	Limit   string       `json:"limit,omitempty"`
+	Credits usage.Amount `json:"credits"`
+	Overage usage.Amount `json:"overage"`
 }
 
 // value returns the number with a name of conf.UsageExport.Value.
 func (d *data) value(name string) usage.Amount {
-	if name == "cost" {
+	switch name {
+	case "cost":
 		return d.Cost
+	case usage.Overage:
+		return d.Overage
 	}
 	return usage.Amount{Whole: map[string]int64{
 		"served": d.Served, "requests": d.Requests, "bytes_in": d.BytesIn, "bytes_out": d.BytesOut,
 	}[name]}
+}
+
+// setAmount sets the amount of a cell with this unit.
+func (d *data) setAmount(cellUnit string, a usage.Amount) {
+	kind, limit, unit := usage.Reserve(cellUnit)
+	d.Limit, d.Unit = limit, cmp.Or(unit, usage.PlainUnit)
+	switch kind {
+	case usage.Credits:
+		d.Credits = a
+	case usage.Overage:
+		d.Overage = a
+	default:
+		d.Cost = a
+	}
 }
 
 // seal returns the events for some cells.
@@ -66,8 +88,9 @@ func seal(cells []usage.Cell, c *conf.UsageExport, zone *time.Location, now time
 	for _, cell := range usage.Merge(wanted) {
 		e := event{Tenant: cell.Tenant, Time: min(latest[group{cell.Names, cell.Start}]-1, now.Unix()), Data: data{
 			Key: cell.Key, Route: cell.Route, Endpoint: cell.Endpoint,
-			Counts: cell.Counts, Served: cell.Served(), Cost: cell.Cost, Unit: cell.Unit,
+			Counts: cell.Counts, Served: cell.Served(),
 		}}
+		e.Data.setAmount(cell.Unit, cell.Cost)
 		if c.Type == "stripe" && e.Data.value(c.Value) == (usage.Amount{}) {
 			continue
 		}
@@ -79,14 +102,17 @@ func seal(cells []usage.Cell, c *conf.UsageExport, zone *time.Location, now time
 // namesFor returns the names by which an export divides its events. The tenant is empty for requests that it leaves
 // out.
 func namesFor(n usage.Names, c *conf.UsageExport) usage.Names {
-	unit, only := cmp.Or(n.Unit, usage.PlainUnit), c.Unit
+	_, limit, unit := usage.Reserve(n.Unit)
+	unit, only := cmp.Or(unit, usage.PlainUnit), c.Unit
 	if c.Value == "cost" { // one number cannot have two units
 		only = cmp.Or(only, usage.PlainUnit)
 	}
-	if only != "" && unit != only {
+	otherUnit := only != "" && unit != only
+	otherLimit := c.Limit != "" && limit != c.Limit
+	if otherUnit || otherLimit {
 		return usage.Names{}
 	}
-	n.Unit = unit
+	n.Unit = cmp.Or(n.Unit, usage.PlainUnit)
 	if !slices.Contains(c.By, "key") {
 		n.Key = ""
 	}

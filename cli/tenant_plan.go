@@ -1,0 +1,194 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"sluice/conf"
+	"sluice/internal/must"
+	"sluice/store"
+)
+
+// addOwnLimitFlags adds the flags by which a tenant's limits differ from those of its tier.
+func addOwnLimitFlags(cmd *cobra.Command) {
+	addBudgetFlags(cmd)
+	f := cmd.Flags()
+	f.String("route", "", "set only the limit of the route with this name")
+	f.String("limit", "", "set only the numbers of the tier's limit with this name")
+	f.Var(new(amountFlag), "overage", "with --limit: how much more it may use and be billed for; 0: nothing")
+	f.Bool("no-limit", false, "remove the tenant's own quota, or what it has with --route or --limit")
+	f.Int64("billing-day", 0, "day on which its months begin, 1 to 31; 0: as in the calendar")
+}
+
+// patchOwnLimits adds the flags of addOwnLimitFlags to the merge patch of a tenant.
+func patchOwnLimits(cmd *cobra.Command, body members) error {
+	if cmd.Flags().Changed("billing-day") {
+		body["billing_day"] = given(cmd, "billing-day")["billing_day"]
+	}
+	if cmd.Flags().Changed("billing-day") && textOf(cmd, "billing-day") == "0" {
+		body["billing_day"] = nil
+	}
+	limit, err := limitPatch(cmd)
+	if err != nil {
+		return err
+	}
+	maps.Copy(limit, changed(cmd, "overage"))
+	if err := checkOwnLimitFlags(cmd, limit); err != nil {
+		return err
+	}
+	if isSet(cmd, "no-limit") {
+		limit = nil
+	} else if len(limit) == 0 {
+		return nil
+	}
+	switch route, name := textOf(cmd, "route"), textOf(cmd, "limit"); {
+	case route != "":
+		body["routes"] = members{route: limit}
+	case name != "":
+		body["limits"] = members{name: limit}
+	default:
+		body["limit"] = limit
+	}
+	return nil
+}
+
+// checkOwnLimitFlags returns an error for flags that do not go together. limit has those that describe the limit.
+func checkOwnLimitFlags(cmd *cobra.Command, limit members) error {
+	route, name := textOf(cmd, "route"), textOf(cmd, "limit")
+	numbers := changed(cmd, "requests", "budget", "overage")
+	switch {
+	case route != "" && name != "":
+		return Usagef("use either --route or --limit")
+	case isSet(cmd, "no-limit") && len(limit) > 0:
+		return Usagef("use either --no-limit or --requests")
+	case name != "" && len(limit) > len(numbers):
+		return Usagef("--limit takes --requests, --budget and --overage; the rest is as in the tier")
+	case name == "" && limit["overage"] != nil:
+		return Usagef("--overage needs --limit with the name of a limit of the tier; its quota is called tenant")
+	case route == "" && name == "" && limit["budget"] != nil:
+		return Usagef("--budget needs --route or --limit; sluice tenant usage shows the tenant's budgets")
+	}
+	return nil
+}
+
+// raisedLimit returns the limit that the flags of addBudgetFlags describe.
+func raisedLimit(cmd *cobra.Command) (members, error) {
+	patch, err := limitPatch(cmd)
+	if err != nil {
+		return nil, err
+	}
+	if patch["requests"] == nil && patch["budget"] == nil {
+		return nil, Usagef("--requests is required, or --budget with --route")
+	}
+	limit := members{}
+	merge(limit, patch)
+	return limit, nil
+}
+
+// printOwnTerms prints the settings of a tenant that concern its tier's limits.
+func printOwnTerms(w io.Writer, t *store.Tenant) {
+	for _, name := range slices.Sorted(maps.Keys(t.Limits)) {
+		own := t.Limits[name]
+		var parts []string
+		if size := max(own.Budget, float64(own.Requests)); size > 0 {
+			parts = append(parts, conf.Amount(size).String())
+		}
+		if own.Overage != nil {
+			parts = append(parts, "overage "+conf.Amount(*own.Overage).String())
+		}
+		printField(w, "limit "+name, strings.Join(parts, ", "))
+	}
+	if t.BillingDay != 0 {
+		printField(w, "billing day", fmt.Sprint(t.BillingDay))
+	}
+}
+
+// accountCommands returns the commands for a tenant's credits and corrections.
+func accountCommands(a api) []*cobra.Command {
+	v := oneOf(a, printAccount)
+	credit := &cobra.Command{
+		Use:   "credit",
+		Short: "Give a tenant credits that do not renew",
+		Long: `A credit is used when its limit is used up, and before overage. It expires after a year, or
+sooner. sluice tenant usage shows what is left of it.`,
+		Example: `  sluice tenant credit add acme --limit ai --amount 50 --id order-4711 --reason "bought"`,
+	}
+	show := newCommand("account TENANT", "Show a tenant's credits, and the corrections that are in force")
+	Group(credit).AddCommand(creditAdd(v), creditDelete(v))
+	return []*cobra.Command{credit, tenantCorrect(v), v.getting(show, itemIn("tenants", "/account"))}
+}
+
+func creditAdd(v view[store.Account]) *cobra.Command {
+	cmd := newCommand("add TENANT", "Give a tenant an amount that it can use once")
+	cmd.Flags().Var(new(amountFlag), "amount", "how much, in the unit of the limit (required)")
+	cmd.Flags().String("id", "", "such as the number of the order; a credit with the same id is added only once")
+	addEndFlags(cmd)
+	return booking(v, cmd, "/credits", "id", "for", "until")
+}
+
+func tenantCorrect(v view[store.Account]) *cobra.Command {
+	cmd := newCommand("correct TENANT", "Correct what a tenant has used of a limit")
+	cmd.Long = `correct adds an amount to what a tenant has used in the current window. A negative amount is
+a refund. Usage reports and billing exports do not change.`
+	cmd.Example = `  sluice tenant correct acme --limit ai --amount -4.20 --reason "our retries, incident 7"`
+	cmd.Flags().Var(&amountFlag{signed: true}, "amount", "what is added, in the unit of the limit (required)")
+	return booking(v, cmd, "/corrections")
+}
+
+// booking makes cmd add its --amount to a tenant's account. more are further flags for the body.
+func booking(v view[store.Account], cmd *cobra.Command, collection string, more ...string) *cobra.Command {
+	must.Do(cmd.MarkFlagRequired("amount"))
+	cmd.Flags().String("limit", "", "the limit, as sluice tenant usage names it; default: the tenant's only one")
+	route := cmd.Flags().String("route", "", "in place of --limit: the limit of the route with this name")
+	addReason(cmd)
+	addDryRun(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		body := given(cmd, append(more, "amount", "limit", "reason")...)
+		if *route != "" && body["limit"] != nil {
+			return Usagef("use either --route or --limit")
+		}
+		if *route != "" {
+			body["limit"] = "route:" + *route
+		}
+		return v.show(cmd, http.MethodPost, resource("tenants", args[0], collection), body)
+	}
+	return cmd
+}
+
+func creditDelete(v view[store.Account]) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "delete TENANT ID", Short: "Take away what is left of a credit", Aliases: []string{"rm"},
+		Args: argsFrom(2, 2, "a TENANT and the ID of a credit"),
+	}
+	addOptionalReason(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		path := resource("tenants", args[0], "/credits/", url.PathEscape(args[1]))
+		return v.show(cmd, http.MethodDelete, withFlags(path, cmd, "reason"), nil)
+	}
+	return cmd
+}
+
+func printAccount(w io.Writer, a *store.Account) {
+	if len(a.Credits)+len(a.Corrections) == 0 {
+		fmt.Fprintf(w, "%s has no credits, and no corrections are in force\n", a.Tenant)
+		return
+	}
+	fmt.Fprintln(w, "KIND\tID\tLIMIT\tAMOUNT\tUNTIL\tADDED\tREASON")
+	line := func(kind string, b *store.Booking) {
+		size := withUnit(conf.Amount(b.Amount).String(), b.Unit)
+		row(w, kind, b.ID, b.Limit, size, dateText(b.Until), relativeTimeBy(b.At, b.By), oneCell(b.Reason))
+	}
+	for i := range a.Credits {
+		line("credit", &a.Credits[i].Booking)
+	}
+	for i := range a.Corrections {
+		line("correction", &a.Corrections[i].Booking)
+	}
+}

@@ -1,0 +1,90 @@
+package conf
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Tiers and their limits. docs/plans.md has examples.
+
+// Tier is a plan: one quota, or a list of limits.
+type Tier struct {
+	Limit `yaml:",inline"`
+
+	// In place of requests and the keys that go with it: up to 6 limits, all of which a request must fit. The first is
+	// the tenant's quota, which counts requests on all routes. Absent: the tier has only its quota.
+	Limits []TierLimit `yaml:"limits" json:",omitempty" empty:"add a limit, such as {requests: 1000, per: 1h}"`
+}
+
+// TierLimit is one of the limits of a tier. It counts each tenant separately.
+type TierLimit struct {
+	// Name in headers, logs, usage reports and commands: up to 32 small letters, digits, dashes and underscores.
+	// Absent: tenant, which only the first limit may have.
+	Name string `yaml:"name"`
+
+	Limit `yaml:",inline"`
+
+	// In place of requests: how much may be spent per window, in the unit.
+	Budget Amount `yaml:"budget"`
+
+	// Unit of the budget, such as USD or tokens. The budget counts the cost of the routes whose cost has this unit.
+	// Absent: the limit counts requests.
+	Unit string `yaml:"unit"`
+
+	// Names of the routes that count together in this limit. Absent: all.
+	Routes []string `yaml:"routes" empty:"name a route, or remove the key for all routes"`
+
+	// How much more may be used per window when the limit and the tenant's credits are used up. Usage reports count it
+	// separately. Absent: nothing.
+	Overage Amount `yaml:"overage"`
+}
+
+const (
+	// MaxTierLimits is the greatest number of limits in a tier.
+	MaxTierLimits = 6
+	// QuotaName is the name of a tier's first limit, unless it has another.
+	QuotaName = "tenant"
+)
+
+// All returns the limits of the tier, each with its name. The first is the quota.
+func (t Tier) All() []TierLimit {
+	if len(t.Limits) == 0 {
+		return []TierLimit{{Name: QuotaName, Limit: t.Limit}}
+	}
+	all := slices.Clone(t.Limits)
+	all[0].Name = cmp.Or(all[0].Name, QuotaName)
+	return all
+}
+
+// Covers reports whether the limit is for the route with this name.
+func (l *TierLimit) Covers(route string) bool {
+	return len(l.Routes) == 0 || slices.Contains(l.Routes, route)
+}
+
+// IsQuota reports whether the limit counts requests on all routes.
+func (l *TierLimit) IsQuota() bool { return l.Unit == "" && len(l.Routes) == 0 }
+
+// BudgetUnit returns how budgets count the unit with this name: with the most decimals that a route's cost has in it.
+// found is false if no cost has the unit.
+func (d *Document) BudgetUnit(name string) (u Unit, found bool) {
+	for i := range d.Routes {
+		if of := d.Routes[i].MeteredCost().Counts(); of.Name == name {
+			u = Unit{Name: name, Decimals: max(u.Decimals, of.Decimals)}
+			found = true
+		}
+	}
+	if !found {
+		u = (&Cost{From: FromUsage, Unit: name}).Counts()
+	}
+	return u, found
+}
+
+// QuotaUnit returns what quotas count.
+func (d *Document) QuotaUnit() Unit {
+	for i := range d.Routes {
+		if u := d.Routes[i].QuotaCost().Counts(); u.Name != "" {
+			return u
+		}
+	}
+	return Unit{}
+}

@@ -1,0 +1,261 @@
+package proxy
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"sluice/conf"
+	"sluice/internal/must"
+	"sluice/limiter"
+	"sluice/store"
+	"sluice/telemetry/usage"
+)
+
+// terms are what makes limits differ for one tenant. The limits that it has depend on its credential, the route and the
+// time, so each is derived when a request first needs it.
+type terms struct {
+	changedMS  int64 // when the tenant or its account last changed, in Unix milliseconds
+	billingDay int
+	quota      *store.Limit
+	raise      *store.Raise
+	amounts    map[string]store.Amounts
+	account    store.Account
+
+	// beyondQuota says that there is more than a quota and a raise, which [override] has for tiers without a list.
+	beyondQuota bool
+
+	derived sync.Map // *rateLimit → *derivedLimit
+}
+
+// derivedLimit is a limit on the terms of one tenant.
+type derivedLimit struct {
+	limit *rateLimit
+	until time.Time // when a raise, a correction or a credit ends; zero: none does
+}
+
+// addAccounts adds the accounts among the objects, and lists their tenants as changed.
+func (d *policies) addAccounts(objects []store.Object, changedTenants map[string]store.Object) {
+	accounts := map[string]store.Object{}
+	for _, o := range objects {
+		if o.Kind != store.KindAccount {
+			continue
+		}
+		accounts[o.ID] = o
+		if _, listed := changedTenants[o.ID]; !listed {
+			tenant, _ := d.tenants.Get(o.ID) // it may have no settings
+			tenant.Kind, tenant.ID = store.KindTenant, o.ID
+			changedTenants[o.ID] = tenant
+		}
+	}
+	d.accounts = d.accounts.With(accounts)
+}
+
+// terms compiles the terms of a tenant with the object o and the settings t. It returns nil if no limit needs them.
+func (c *overrideCompiler) terms(o store.Object, t *store.Tenant) (*terms, error) {
+	account, _ := c.g.policies.accounts.Get(o.ID)
+	// After a deletion, too, the limits must be newer than those with the account's corrections.
+	hasAccount := account.Body != nil || time.Since(time.UnixMilli(account.UpdatedMS)) < recentChange
+	beyondQuota := hasAccount || t.BillingDay != 0 || len(t.Limits) > 0
+	if !beyondQuota && !c.w.listedTiers {
+		return nil, nil
+	}
+	if t.BillingDay < 0 || t.BillingDay > 31 {
+		return nil, fmt.Errorf("billing_day: %d is outside 1 to 31", t.BillingDay)
+	}
+	out := &terms{
+		changedMS: max(o.UpdatedMS, account.UpdatedMS), billingDay: t.BillingDay,
+		quota: t.Limit, raise: t.Raise, amounts: t.Limits, beyondQuota: beyondQuota,
+	}
+	if account.Body == nil {
+		return out, nil
+	}
+	var err error
+	out.account, err = store.Parse[store.Account](account)
+	if err != nil {
+		return nil, fmt.Errorf("account: %w", err)
+	}
+	return out, nil
+}
+
+// hasPlan reports whether the tenant's tier or its terms make its limits more than one quota.
+func (req *request) hasPlan() bool { return req.tier.listed || req.hasOwnTerms() }
+
+func (req *request) hasOwnTerms() bool {
+	return req.override != nil && req.override.terms != nil && req.override.terms.beyondQuota
+}
+
+// onOwnTerms returns a limit of the request's tier, route or API key as it applies to the tenant now. Credits and
+// corrections apply only if the limit counts by tenant.
+func (g *Gateway) onOwnTerms(req *request, p *rateLimit, byTenant bool) *rateLimit {
+	if req.override == nil || req.override.terms == nil {
+		return p
+	}
+	t := req.override.terms
+	if cached, ok := t.derived.Load(p); ok {
+		d := cached.(*derivedLimit)
+		if d.until.IsZero() || req.start.Before(d.until) {
+			return d.limit
+		}
+	}
+	// The request's snapshot is shared, so the compiler gets one of its own to write to.
+	x := derivation{compiler: compiler{g: g, out: new(snapshot)}, terms: t, now: req.start, source: p.source}
+	if byTenant {
+		x.account = t.account
+	}
+	d := &derivedLimit{limit: x.derive(p, req.tier)}
+	d.until = x.until
+	t.derived.Store(p, d)
+	return d.limit
+}
+
+// routeLimitOnOwnTerms is onOwnTerms for a route's limit. One that tenants share stays as it is.
+func (g *Gateway) routeLimitOnOwnTerms(req *request, l *routeLimit) *rateLimit {
+	withinTenant := l.countBy == "tenant" || l.countBy == "subject"
+	if !req.hasOwnTerms() || !withinTenant {
+		return l.rateLimit
+	}
+	return g.onOwnTerms(req, l.rateLimit, l.countBy == "tenant")
+}
+
+// derivation makes one limit on the terms of a tenant.
+type derivation struct {
+	compiler
+	terms   *terms
+	account store.Account
+	now     time.Time
+
+	source  limitSource
+	overage float64
+	until   time.Time
+}
+
+// derive returns p for a tenant of the tier t. Its parts have been compiled before, and its numbers are cut to what
+// the limiter can count, so this cannot fail.
+func (x *derivation) derive(p *rateLimit, t *tier) *rateLimit {
+	x.markAsOf(time.UnixMilli(x.terms.changedMS))
+	if p.ofTier != nil {
+		x.useAmounts(p.ofTier)
+		x.useQuota(p, t)
+	}
+	corrected := x.corrections()
+	out := must.Get(x.compileWithOverage(x.source, x.overage))
+	out.ofTier = p.ofTier
+	if corrected != 0 {
+		// A use cannot be taken out of the limiter's count, so the limit moves instead.
+		l := x.source.limit
+		l.Requests = min(max(1, l.Requests-corrected), limiter.MaxRequests)
+		out.rule = must.Get(limiter.CompileRevision(x.source.count, l, x.source.revision))
+		out.corrected = corrected
+	}
+	if x.terms.billingDay != 0 && out.period == conf.CalendarMonth {
+		for part := out; part != nil; part = part.next {
+			part.rule = part.rule.FromDay(x.terms.billingDay)
+			part.billingDay = uint8(x.terms.billingDay)
+		}
+	}
+	for _, credit := range slices.Backward(x.account.Credits) {
+		if x.concerns(&credit.Booking) && x.inForce(credit.Until) {
+			part := x.compileCredit(&credit)
+			part.next, out.next = out.next, part
+		}
+	}
+	return out
+}
+
+// markAsOf makes the limit at least as new as a time, because nodes count by the newest limit that any of them knows.
+func (x *derivation) markAsOf(at time.Time) {
+	x.source.revision = max(x.source.revision, uint64(max(0, at.UnixMilli())))
+}
+
+// inForce reports whether something that ends at a time still applies, and notes when the limit changes by that.
+func (x *derivation) inForce(until time.Time) bool {
+	if !x.now.Before(until) {
+		x.markAsOf(until)
+		return false
+	}
+	if x.until.IsZero() || until.Before(x.until) {
+		x.until = until
+	}
+	return true
+}
+
+// useAmounts applies the tenant's own numbers for a limit of its tier.
+func (x *derivation) useAmounts(l *conf.TierLimit) {
+	own := x.terms.amounts[l.Name]
+	size := float64(own.Requests)
+	if l.Unit != "" {
+		size = own.Budget
+	}
+	if size > 0 {
+		x.source.limit.Requests = countable(size, x.source.unit)
+	}
+	x.overage = max(0, *cmp.Or(own.Overage, new(float64(l.Overage))))
+}
+
+// useQuota applies the tenant's own quota and then its raise, if they replace the limit p of the tier t.
+func (x *derivation) useQuota(p *rateLimit, t *tier) {
+	replace := func(own *store.Limit) {
+		l := own.Conf()
+		l.Per = cmp.Or(l.Per, conf.Period(time.Hour))
+		l.Concurrent = cmp.Or(l.Concurrent, p.source.limit.Concurrent)
+		if t.replacedBy(l.Per) == p {
+			x.source.limit = l
+		}
+	}
+	if x.terms.quota != nil {
+		replace(x.terms.quota)
+	}
+	if x.terms.raise != nil && x.inForce(x.terms.raise.Until) {
+		replace(&x.terms.raise.Limit)
+	}
+}
+
+// replacedBy returns the limit that a tenant's own quota with this window replaces: the one that counts the same, or
+// else the first.
+func (t *tier) replacedBy(per conf.Period) *rateLimit {
+	for _, p := range t.limits {
+		if p.ofTier.IsQuota() && p.period == per {
+			return p
+		}
+	}
+	return t.rateLimit
+}
+
+// concerns reports whether a booking is for the limit.
+func (x *derivation) concerns(b *store.Booking) bool {
+	return b.Limit == x.source.name && b.Unit == x.source.unit.Name && b.Amount != 0
+}
+
+// corrections returns the sum of the corrections that are in the limit's window, in steps.
+func (x *derivation) corrections() (sum int64) {
+	rule := must.Get(limiter.Compile(x.source.count, x.source.limit)).FromDay(x.terms.billingDay)
+	countsUntil := rule.In(limiter.At(x.now)).CountsUntil(x.now)
+	for _, c := range x.account.Corrections {
+		if !x.concerns(&c.Booking) || !x.inForce(c.Until) || !c.Corrects(x.source.limit.Per, countsUntil) {
+			continue
+		}
+		if c.Amount > 0 {
+			sum += countable(c.Amount, x.source.unit)
+		} else {
+			sum -= countable(-c.Amount, x.source.unit)
+		}
+	}
+	return sum
+}
+
+// compileCredit compiles a credit as a limit with the longest window. It expires before its first use comes back.
+func (x *derivation) compileCredit(credit *store.Credit) *rateLimit {
+	s := x.source
+	s.count = fmt.Sprintf("credit\x00%s\x00%d\x00%s", credit.ID, credit.At.UnixMilli(), stepName(s.unit))
+	s.limit = conf.Limit{
+		Requests: countable(credit.Amount, s.unit), Per: conf.Period(limiter.MaxWindow), Burst: s.limit.Burst,
+	}
+	p := must.Get(x.compileReserve(s, usage.Credits))
+	p.reserve.credit = credit
+	p.policyField = strings.Replace(p.policyField, ";w="+itoa(ceilSeconds(limiter.MaxWindow)), "", 1)
+	return p
+}
