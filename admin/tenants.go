@@ -115,15 +115,16 @@ func (c *call) tenantFaults(t *store.Tenant) ([]Fault, error) {
 	for name, l := range t.Routes {
 		at := pointer("routes", name)
 		c.s.checkRoute(&faults, at, name, false)
-		c.s.checkLimit(&faults, at, &l)
+		c.s.checkRouteLimit(&faults, at, name, l)
 	}
 	if r := t.Raise; r != nil {
 		c.s.checkLimit(&faults, "#/raise/limit", &r.Limit)
 	}
 	for name, r := range t.RouteRaises {
-		c.s.checkLimit(&faults, pointer("route_raises", name, "limit"), &r.Limit)
+		c.s.checkRouteLimit(&faults, pointer("route_raises", name, "limit"), name, r.Limit)
 	}
-	return faults, nil
+	err := c.checkAmounts(&faults, t)
+	return faults, err
 }
 
 // tenantFaultsOrNone is tenantFaults for a call that is refused anyway. Without the database it returns none.
@@ -166,6 +167,9 @@ func (s *Server) patchTenant(c *call, id string) error {
 		return err
 	}
 	return c.updateTenant(id, func(t *store.Tenant) error {
+		if err := c.prepareLimits(id, t, patch); err != nil {
+			return err
+		}
 		was := *t
 		*t = store.Tenant{}
 		return patched(c, "PUT /api/v1/tenants/{id}", was, patch, t, c.tenantFaultsOrNone)

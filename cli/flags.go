@@ -148,18 +148,6 @@ func givenLimit(cmd *cobra.Command) (members, error) {
 	return limit, nil
 }
 
-// requiredLimit is givenLimit for a command that needs one.
-func requiredLimit(cmd *cobra.Command) (members, error) {
-	limit, err := givenLimit(cmd)
-	if err != nil {
-		return nil, err
-	}
-	if limit == nil {
-		return nil, Usagef("--requests is required")
-	}
-	return limit, nil
-}
-
 // limitChange returns the limit as a member of a merge patch, in which --no-limit is null. changes is false when the
 // limit stays as it is.
 func limitChange(cmd *cobra.Command) (limit members, changes bool, err error) {

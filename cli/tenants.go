@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
+	"sluice/internal/must"
 	"sluice/store"
 )
 
@@ -46,6 +47,7 @@ else the one in its newest token, or else limits.default_tier.`,
 		a.posting(newCommand("resume TENANT", "End a suspension"), itemIn("tenants", "/resume")),
 		a.deleting(remove, itemIn("tenants"), saying("%s has no settings any more; its API keys are revoked")),
 	)
+	cmd.AddCommand(accountCommands(a.api)...)
 	return cmd
 }
 
@@ -75,32 +77,26 @@ func tenantSet(a view[store.Tenant]) *cobra.Command {
 	cmd := newCommand("set TENANT", "Set a tenant's tier, limit, name or notes; the rest stays")
 	cmd.Example = `  sluice tenant set acme --tier premium
   sluice tenant set acme --requests 50 --route export
+  sluice tenant set acme --limit ai --budget 49.90 --billing-day 17
   sluice tenant set acme --no-limit --tier ''`
 	f := cmd.Flags()
-	addLimitFlags(cmd)
+	addOwnLimitFlags(cmd)
 	f.String("name", "", "display name")
 	f.String("tier", "", "tier for all its credentials; '' uses the tier in its newest token")
 	f.String("notes", "", "notes")
 	f.String("billing-id", "", "its name in the billing system, such as a customer id of Stripe")
-	route := f.String("route", "", "set only the limit of the route with this name")
-	f.Bool("no-limit", false, "remove the tenant's own limit (with --route, that of the route)")
 	noRaise := f.Bool("no-raise", false, "end its raises (with --route, that on the route)")
 	addClientFlags(cmd)
 	addCreate(cmd)
 	addDryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		body := changed(cmd, "name", "tier", "notes", "billing-id")
-		limit, changes, err := limitChange(cmd)
-		switch {
-		case err != nil:
+		if err := patchOwnLimits(cmd, body); err != nil {
 			return err
-		case changes && *route != "":
-			body["routes"] = members{*route: limit}
-		case changes:
-			body["limit"] = limit
 		}
-		if *noRaise && *route != "" {
-			body["route_raises"] = members{*route: nil}
+		route := must.Get(f.GetString("route"))
+		if *noRaise && route != "" {
+			body["route_raises"] = members{route: nil}
 		} else if *noRaise {
 			body["raise"] = nil
 			body["route_raises"] = nil
@@ -119,13 +115,13 @@ func tenantSet(a view[store.Tenant]) *cobra.Command {
 
 func tenantRaise(a view[store.Tenant]) *cobra.Command {
 	cmd := newCommand("raise TENANT", "Give a tenant another limit for some time")
-	addLimitFlags(cmd)
+	addBudgetFlags(cmd)
 	cmd.Flags().String("route", "", "raise its limit on this route; window and burst stay unless given")
 	addEndFlags(cmd)
 	addCreate(cmd)
 	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		limit, err := requiredLimit(cmd)
+		limit, err := raisedLimit(cmd)
 		if err != nil {
 			return err
 		}
@@ -187,6 +183,7 @@ func printTenant(w io.Writer, t *store.Tenant) {
 	for _, name := range slices.Sorted(maps.Keys(t.Routes)) {
 		printField(w, "limit of "+name, limitText(new(t.Routes[name])))
 	}
+	printOwnTerms(w, t)
 	printField(w, "status", tenantStatus(t))
 	printField(w, "clients", strings.Join(t.Clients, " "))
 	printField(w, "billing id", t.BillingID)

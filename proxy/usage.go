@@ -36,8 +36,8 @@ func (req *request) usageCell(unit string) usage.Cell {
 	rec := &req.record
 	return usage.Cell{
 		Names: usage.Names{
-			Tenant: req.chargedTenant(), Key: rec.KeyID, Route: req.route.name, Endpoint: cmp.Or(rec.Operation, req.route.path),
-			Unit: unit,
+			Tenant: req.chargedTenant(), Key: rec.KeyID, Route: req.route.name,
+			Endpoint: cmp.Or(rec.Operation, req.route.path), Unit: unit,
 		},
 		Start: (rec.Time.UnixNano() + int64(rec.Duration)) / 1e9,
 	}

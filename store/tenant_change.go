@@ -51,10 +51,11 @@ func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object
 	for _, kind := range []string{KindKey, KindDomain} {
 		all = append(all, allRows(tx, (*Object).fields, s.ownedQuery(kind), id)...)
 	}
-	claims := Object{Kind: KindClaims, ID: id}
-	tx.find(objectQuery, []any{KindClaims, id}, claims.fields()...)
-	if claims.Body != nil {
-		all = append(all, claims)
+	for _, kind := range []string{KindClaims, KindAccount} {
+		own := Object{Kind: kind, ID: id}
+		if tx.find(objectQuery, []any{kind, id}, own.fields()...) && own.Body != nil {
+			all = append(all, own)
+		}
 	}
 	if tenant.Body == nil && len(all) == 1 {
 		tx.fail(ErrAbsent)
