@@ -36,32 +36,38 @@ type bodies = map[string]map[string]any
 type policyKind struct {
 	collection, id string // the API's collection, and the member that has the name
 	bodies         bodies
-	normalize      func(body map[string]any)
+	body           reflect.Type
 }
 
-// groups returns the kinds in the order in which they are created: tiers before tenants.
+// groups returns the kinds in the order in which they are created: tiers before tenants. All that export and apply know
+// of a kind follows from this table.
 func (f *policyFile) groups() []policyKind {
-	for _, b := range []*bodies{&f.Tiers, &f.Tenants, &f.AddressLists, &f.SecurityRules, &f.AlertRules} {
-		if *b == nil {
-			*b = bodies{}
-		}
-	}
 	return []policyKind{
-		{"tiers", "name", f.Tiers, normalize[admin.Tier]},
-		{"tenants", "id", f.Tenants, normalize[store.Tenant]},
-		{"address-lists", "name", f.AddressLists, normalize[store.AddressList]},
-		{"security-rules", "name", f.SecurityRules, normalize[store.SecurityRule]},
-		{"alert-rules", "name", f.AlertRules, normalize[store.AlertRule]},
+		kindOf[admin.Tier]("tiers", "name", &f.Tiers),
+		kindOf[store.Tenant]("tenants", "id", &f.Tenants),
+		kindOf[store.AddressList]("address-lists", "name", &f.AddressLists),
+		kindOf[store.SecurityRule]("security-rules", "name", &f.SecurityRules),
+		kindOf[store.AlertRule]("alert-rules", "name", &f.AlertRules),
 	}
 }
+
+func kindOf[T any](collection, id string, all *bodies) policyKind {
+	if *all == nil {
+		*all = bodies{}
+	}
+	return policyKind{collection: collection, id: id, bodies: *all, body: reflect.TypeFor[T]()}
+}
+
+// key returns the name of the kind in the file.
+func (k policyKind) key() string { return strings.ReplaceAll(k.collection, "-", "_") }
 
 // normalize writes the members of body as the API returns them, such as 24h as 1d. A
 // body that cannot be decoded does not change, so that the API reports what is wrong.
-func normalize[T any](body map[string]any) {
-	var v T
+func (k policyKind) normalize(body map[string]any) {
+	v := reflect.New(k.body).Interface()
 	dec := json.NewDecoder(bytes.NewReader(must.JSON(body)))
 	dec.DisallowUnknownFields()
-	if dec.Decode(&v) != nil {
+	if dec.Decode(v) != nil {
 		return
 	}
 	var spelt map[string]any
@@ -83,7 +89,7 @@ func (k policyKind) readValues(body map[string]any) {
 
 // called returns an object's name for messages.
 func (k policyKind) called(id string) string {
-	return strings.ReplaceAll(k.collection, "-", "_") + "." + id
+	return k.key() + "." + id
 }
 
 // strip removes the members that the API adds.
@@ -93,18 +99,25 @@ func (k policyKind) strip(body map[string]any) {
 	}
 }
 
-// policyFileTypes has the types of the values in a policy file.
-type policyFileTypes struct {
-	Tiers         map[string]admin.Tier         `json:"tiers"`
-	Tenants       map[string]store.Tenant       `json:"tenants"`
-	AddressLists  map[string]store.AddressList  `json:"address_lists"`
-	SecurityRules map[string]store.SecurityRule `json:"security_rules"`
-	AlertRules    map[string]store.AlertRule    `json:"alert_rules"`
+// policyFileType returns a struct type with the types of the values in a policy file.
+func policyFileType() reflect.Type {
+	var fields []reflect.StructField
+	for _, kind := range new(policyFile).groups() {
+		fields = append(fields, reflect.StructField{
+			Name: kind.body.Name(),
+			Type: reflect.MapOf(reflect.TypeFor[string](), kind.body),
+			Tag:  reflect.StructTag(fmt.Sprintf("json:%q", kind.key())),
+		})
+	}
+	return reflect.StructOf(fields)
 }
 
 // checkStructure returns an error unless the file has kinds of policies, with names, with members.
 func checkStructure(path string, root *yaml.Node) error {
-	kinds := []string{"tiers", "tenants", "address_lists", "security_rules", "alert_rules"}
+	var kinds []string
+	for _, kind := range new(policyFile).groups() {
+		kinds = append(kinds, kind.key())
+	}
 	var check func(n *yaml.Node, depth int) error
 	check = func(n *yaml.Node, depth int) error {
 		if n.Kind == yaml.AliasNode {
@@ -143,7 +156,7 @@ func parsePolicies(path string, text []byte) (*policyFile, error) {
 	if err := checkStructure(path, root); err != nil {
 		return nil, err
 	}
-	values, problems := conf.Plain(path, root, reflect.TypeFor[policyFileTypes]())
+	values, problems := conf.Plain(path, root, policyFileType())
 	if err := problems.Err(); err != nil {
 		return nil, err
 	}
