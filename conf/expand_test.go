@@ -9,7 +9,7 @@ import (
 
 // expand expands a text that is no secret, on a machine without files.
 func expand(text string, env func(string) (string, bool)) (string, bool, int, *valueError) {
-	e := expansion{env: env, file: func(string) (string, error) { return "", fs.ErrNotExist }}
+	e := expansion{bytes: new(int), env: env, file: func(string) (string, error) { return "", fs.ErrNotExist }}
 	text, offset, err := e.expand(text, 0)
 	return text, e.used, offset, err
 }
