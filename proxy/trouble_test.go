@@ -42,7 +42,7 @@ func TestGeoIPWithoutTheDataIsAProblem(t *testing.T) {
 	}
 	g := newFixture(t, http.HandlerFunc(seen), apiRoutes)
 	wantTrouble(t, "unused", g.GeoIPTrouble(), "")
-	put(t, g.deps.Bans, bans.Banned, bans.Block, "country:KP")
+	put(t, g.deps.Bans, bans.Banned, bans.Block, "country=KP")
 	wantTrouble(t, "a ban without a database", g.GeoIPTrouble(), "without waf.geo.database")
 	g.apply(g.text + "waf: {geo: {database: " + file + "}}")
 	wantTrouble(t, "a ban with a database", g.GeoIPTrouble(), "")
