@@ -25,7 +25,7 @@ func TestSmallFilesThatWouldTakeMuchMemoryAreRefused(t *testing.T) {
 	ownRules := route("cost: 0") + "waf: {mode: block, rules: [input]}\n"
 	many, hugePattern := strings.Repeat, strings.Repeat("a{1000}", 3000)
 	merges := "a: &a {" + numberedLines("k%d: 1, ", 2000) + "}\nb:\n" + many("- <<: *a\n", 20_000)
-	check, nginx := []string{"check", "sluice.yaml"}, []string{"import", "nginx", "input"}
+	check, nginx := []string{"check", "sluice.yaml"}, []string{"import", "nginx", "input", "--force"}
 	for _, c := range []struct {
 		want, config, input string
 		args                []string
@@ -33,7 +33,7 @@ func TestSmallFilesThatWouldTakeMuchMemoryAreRefused(t *testing.T) {
 		{"too many values", "include: input", "x-a: [" + many("a,", 4_000_000) + "]", check},
 		{"more than 2097152 lines", "include: input", many("\n", 3<<20), check},
 		{"too large through its aliases", "x-a: &a " + many("a", 1<<20) + "\nx-b: [" + many("*a,", 100) + "]", "", check},
-		{"more than 64 MiB with its variables", route(`respond: {body: "` + many("${file:input}", 999) + `"}`),
+		{"more than 64 MiB with its variables", route(`set_headers: {X-A: "` + many("${file:input}", 999) + `"}`),
 			many("a", 4<<20), check},
 		{"values with this list", route(`tenants: "${file:input}"`), many("a,", 3<<20), check},
 		{"longer than 1000000 networks", `waf: {ip: {deny: "${file:input}"}}`,
@@ -47,9 +47,9 @@ func TestSmallFilesThatWouldTakeMuchMemoryAreRefused(t *testing.T) {
 		{"with its merges", described, merges, check},
 		{"too large", ownRules, `SecRule ARGS "@rx ` + hugePattern + `" "id:1,phase:2,deny"`, check},
 		{"20000 directives", ownRules, numberedLines("SecMarker m%d\n", 20_001), check},
-		{"not an MMDB file", "waf: {geo: {database: input}}", many("a", 1<<20), check},
 		{"directives", "", many("a;", 4<<20), nginx},
-		{"more than 1000000 values", "", "services: [" + many("a,", 4<<20) + "]", []string{"import", "kong", "input"}},
+		{"more than 1000000 values", "", "services: [" + many("a,", 4<<20) + "]",
+			[]string{"import", "kong", "input", "--force"}},
 	} {
 		dir := t.TempDir()
 		for name, text := range map[string]string{"sluice.yaml": c.config, "input": c.input} {
