@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"syscall"
 	"testing"
 	"text/template"
 	"time"
@@ -59,6 +60,9 @@ func FreeAddr(t testing.TB) string {
 }
 
 func isFree(addr string) bool {
+	// A process that is forked meanwhile would hold the port until it executes its program.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return false
