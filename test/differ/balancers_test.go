@@ -24,7 +24,8 @@ type setup struct {
 
 	CheckInterval time.Duration
 	CheckTimeout  time.Duration
-	Unhealthy     int // failed checks in a row
+	Unhealthy     int  // failed checks in a row
+	ChecksOnly    bool // failed requests take no replica out, as they would by the defaults of nginx
 
 	late int // how many of the last replicas are not listed at first
 }
@@ -51,7 +52,7 @@ http {
   upstream app {
     {{if not .S.RoundRobin}}least_conn;{{end}}
     {{range .Servers}}server {{.Address}} weight={{.Weight}} {{if .Drained}}down{{end}}
-      {{if $.Ejects}}max_fails=5 fail_timeout={{$.EjectedFor}}{{else if $.S.Retry}}max_fails=0{{end}};
+      {{if $.Ejects}}max_fails=5 fail_timeout={{$.EjectedFor}}{{else if or $.S.Retry $.S.ChecksOnly}}max_fails=0{{end}};
     {{end}}
     keepalive 32;
   }

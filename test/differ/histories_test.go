@@ -193,6 +193,7 @@ var timed = []history{
 func guarded(s *setup, random *rand.Rand) {
 	s.Guard = oneOf(random, health, eject, breaker)
 	s.Retry = s.Guard != health && random.IntN(2) == 0
+	s.ChecksOnly = s.Guard == health
 	s.Timeout = time.Second
 	s.CheckInterval = time.Second
 	s.CheckTimeout = time.Second
