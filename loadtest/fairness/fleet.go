@@ -135,7 +135,9 @@ func (f *fleet) startNode(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	gateway, admin, gossip := addresses[0], addresses[1], addresses[2]
+	gateway := addresses[0]
+	admin := addresses[1]
+	gossip := addresses[2]
 	if f.seed == "" {
 		f.seed = gossip
 	}
