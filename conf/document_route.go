@@ -134,6 +134,13 @@ type Route struct {
 	// the top-level compress.
 	Compress *Compress `yaml:"compress" role:"none" in:"file,policy"`
 
+	// Only in a RoutePolicy: the capacity of each Service behind its targets. A file has it at the service.
+	Capacity *Capacity `yaml:"capacity" role:"none" in:"policy" json:",omitempty"`
+
+	// Only in a RoutePolicy: the OpenAPI document of each Service behind its targets: auto, a path, or a mapping. A
+	// file has it at the service.
+	OpenAPI *PolicyOpenAPI `yaml:"openapi" role:"none" in:"policy" json:",omitempty"`
+
 	Rule *Rule `json:"-" role:"none"` // nil: a route of the file
 }
 

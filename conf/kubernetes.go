@@ -72,6 +72,7 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 		v.errorf(path+".cost", "write it as limit.cost, which counts for this rule alone",
 			"the tiers of all tenants would count in this unit, and no route of the file has it")
 	}
+	v.serviceSettingsOfPolicy(path, rt)
 	problems := r.finish()
 	for i := range problems {
 		problems[i].Path = strings.TrimPrefix(problems[i].Path, path+".")
@@ -89,7 +90,7 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 // reads YAML 1.1, in which the words on and off are true and false.
 func asInFile(n *yaml.Node, key string) {
 	n.Value = strings.ReplaceAll(n.Value, "${", "$${")
-	if n.ShortTag() == "!!bool" && (key == "mode" || key == "compress" || key == "responses") {
+	if n.ShortTag() == "!!bool" && (key == "mode" || key == "compress" || key == "responses" || key == "validate") {
 		n.Tag, n.Value = "!!str", switchWords[n.Value]
 	}
 	for i, child := range n.Content {

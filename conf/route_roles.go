@@ -46,7 +46,7 @@ func declaredSettings(t reflect.Type) (all []routeSetting) {
 			key:      f.Tag.Get("yaml"),
 			index:    f.Index[0],
 			role:     parseRole(f.Tag.Get("role")),
-			inPolicy: f.Tag.Get("in") == "file,policy",
+			inPolicy: slices.Contains(strings.Split(f.Tag.Get("in"), ","), "policy"),
 		})
 	}
 	return all

@@ -11,8 +11,8 @@ func TestEveryRouteSettingDeclaresItsRoleAndPlace(t *testing.T) {
 		if role := f.Tag.Get("role"); parseRole(role) == AllRoles {
 			t.Errorf("Route.%s has the tag role:%q; say whether it protects", f.Name, role)
 		}
-		if in := f.Tag.Get("in"); f.Tag.Get("yaml") != "" && in != "file" && in != "file,policy" {
-			t.Errorf(`Route.%s has the tag in:%q, want "file" or "file,policy"`, f.Name, in)
+		if in := f.Tag.Get("in"); f.Tag.Get("yaml") != "" && in != "file" && in != "file,policy" && in != "policy" {
+			t.Errorf(`Route.%s has the tag in:%q, want "file", "policy" or "file,policy"`, f.Name, in)
 		}
 	}
 	for key := range orderedSettings {

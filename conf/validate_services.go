@@ -7,6 +7,7 @@ import (
 )
 
 func (v *validator) services() {
+	v.serviceSettingsInRoutes()
 	used := v.usedServices()
 	for path, name := range members("services", v.doc.Services) {
 		s := v.doc.Services[name]

@@ -190,6 +190,8 @@ func (c *compiler) compileOpenAPI(name string, s *conf.Service) *openAPIRules {
 	from := openapi.Location{Service: name, File: o.File, Interval: o.Refresh.Std()}
 	path := "services." + name + ".openapi"
 	switch {
+	case s.Discovered: // its URL is a path
+		from.URLs, from.Current = []string{o.URL}, c.g.documentAtPods(name, o.URL)
 	case o.File != "":
 	case o.URL == "auto":
 		for _, u := range s.Upstreams {
@@ -200,6 +202,7 @@ func (c *compiler) compileOpenAPI(name string, s *conf.Service) *openAPIRules {
 		from.URLs = []string{o.URL}
 	}
 	secure := o.URL == "auto" && len(from.URLs) > 0 && strings.HasPrefix(from.URLs[0], "https://")
+	secure = secure || (s.Discovered && s.TLS != nil)
 	if secure && c.g.deps.UpstreamTLS != nil {
 		var err error
 		if from.TLS, err = c.g.deps.UpstreamTLS(*cmp.Or(s.TLS, new(conf.UpstreamTLS)), ""); err != nil {

@@ -168,6 +168,7 @@ func (t *translation) translate() {
 	for _, p := range policies {
 		t.reportRoutePolicy(p)
 	}
+	t.configureServices(policies)
 }
 
 // routes translates the routes of both kinds by their age, which decides between equal matches.

@@ -10,3 +10,12 @@ func (s *Service) Serving() []uint64 {
 	}
 	return ids
 }
+
+// SomeURLs returns the URLs of up to n endpoints that get new requests.
+func (s *Service) SomeURLs(n int) (urls []string) {
+	members := s.table.Load().members
+	for _, m := range members[:min(n, len(members))] {
+		urls = append(urls, m.URL())
+	}
+	return urls
+}

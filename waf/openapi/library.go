@@ -43,6 +43,9 @@ type Location struct {
 	Interval time.Duration // how often to check for changes
 	TLS      *tls.Config   // for https; nil: the default
 	Host     string        // for the request; "": that of the URL
+
+	// Current, unless it is nil, returns the URLs for each fetch. URLs then only tells locations apart.
+	Current func() []string
 }
 
 func (l *Location) same(p *Location) bool {
@@ -244,8 +247,15 @@ func (l *Location) fetch(ctx context.Context, tag string, large *largeSlot) (tex
 	defer cancel()
 	// It follows no redirects: a service must not send the gateway to another host.
 	client := webhook.Client(&http.Transport{TLSClientConfig: l.TLS, DisableKeepAlives: true, ForceAttemptHTTP2: true})
+	urls := l.URLs
+	if l.Current != nil {
+		urls = l.Current()
+	}
+	if len(urls) == 0 {
+		return nil, "", errors.New("the service has no endpoint")
+	}
 	var faults []error
-	for _, url := range l.URLs {
+	for _, url := range urls {
 		text, newTag, err = l.get(ctx, client, url, tag, large)
 		if err == nil || errors.Is(err, errUnchanged) {
 			return text, newTag, err

@@ -1,0 +1,60 @@
+package conf
+
+import (
+	"regexp"
+	"strings"
+)
+
+// PolicyOpenAPI is the OpenAPI document of a Service of Kubernetes. It can come only from the Service's own pods.
+type PolicyOpenAPI struct {
+	// Path at which the pods serve the document; auto: /openapi.json.
+	// Reason for the default: FastAPI serves it there.
+	URL string `yaml:"url" short:"true" default:"auto"`
+
+	// What happens to a request that does not match the document, as for a service.
+	// Reason for the default: a document may lag behind its service, so first read what would be refused.
+	Validate string `yaml:"validate" enum:"off|report|enforce|requests" default:"report"`
+
+	// What enforce does with a path or method that is not in the document: refuse returns 404 or 405; pass forwards it.
+	// Reason for the default: a path that nobody documented may be open by mistake.
+	Undocumented string `yaml:"undocumented" enum:"refuse|pass" default:"refuse"`
+
+	// How often sluice checks whether the document has changed.
+	// Reason for the default: the new document of a deployed service applies soon after.
+	Refresh Duration `yaml:"refresh" min:"10s" max:"24h" default:"30s"`
+}
+
+// OfService returns the settings for a discovered service, whose URL is a path.
+func (o *PolicyOpenAPI) OfService() *OpenAPI {
+	path := o.URL
+	if path == "auto" {
+		path = "/openapi.json"
+	}
+	return &OpenAPI{URL: path, Validate: o.Validate, Undocumented: o.Undocumented, Refresh: o.Refresh}
+}
+
+var documentPath = regexp.MustCompile(`^(?:/[\w.~-]+)+/?(?:\?[\w.~=&-]*)?$`)
+
+// serviceSettingsOfPolicy checks the keys of a RoutePolicy that are about Services.
+func (v *validator) serviceSettingsOfPolicy(path string, rt *Route) {
+	v.capacity(path+".capacity", rt.Capacity)
+	o := rt.OpenAPI
+	if o == nil || o.URL == "auto" || v.broken(path+".openapi") {
+		return
+	}
+	if len(o.URL) > 256 || !documentPath.MatchString(o.URL) || strings.Contains(o.URL, "..") {
+		v.invalid(path+".openapi.url", o.URL, "is not a path at the pods of the Service",
+			"write auto, or a path of up to 256 characters such as /v3/api-docs")
+	}
+}
+
+// serviceSettingsInRoutes rejects these keys in the routes of a file.
+func (v *validator) serviceSettingsInRoutes() {
+	for i := range v.doc.Routes {
+		for _, key := range []string{"capacity", "openapi"} {
+			if path := indexPath("routes", i) + "." + key; v.given(path) {
+				v.errorf(path, "move it to the route's service", "only a RoutePolicy has %s beside keys of a route", key)
+			}
+		}
+	}
+}
