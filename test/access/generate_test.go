@@ -86,7 +86,11 @@ func generateFile(seed uint64) scenario {
 	}
 	for range requestsOfCase {
 		route := pick(d, routes...)
-		s.Requests = append(s.Requests, d.request(route.Host, route.Path, route.Methods, route.Beta))
+		r := d.request(route.Host, route.Path, route.Methods, route.Beta)
+		if cmp.Or(route.CORS, s.File.CORS) != nil && !r.Plain && d.chance(50) {
+			r.Origin = pick(d, origins...)
+		}
+		s.Requests = append(s.Requests, r)
 	}
 	return s
 }

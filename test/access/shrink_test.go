@@ -23,7 +23,7 @@ func (g *rig) shrink(s scenario, kind, example string, within time.Duration) (sc
 			break
 		}
 	}
-	for progress := true; progress; {
+	for progress := true; progress && time.Now().Before(end); {
 		progress = false
 		candidates := simpler(s)
 		for i := 0; i < len(candidates) && time.Now().Before(end); {
@@ -43,13 +43,16 @@ func (g *rig) shrink(s scenario, kind, example string, within time.Duration) (sc
 
 // simpler returns the cases that lack one part, the smallest first.
 func simpler(s scenario) (cases []scenario) {
-	trees := pruned(asObject(s))
-	slices.SortStableFunc(trees, func(a, b any) int { return len(encode(a)) - len(encode(b)) })
-	for _, tree := range trees {
+	var texts [][]byte
+	for _, tree := range pruned(asObject(s)) {
+		texts = append(texts, encode(tree))
+	}
+	slices.SortStableFunc(texts, func(a, b []byte) int { return len(a) - len(b) })
+	for _, text := range texts {
 		var c scenario
-		err := json.Unmarshal(encode(tree), &c)
+		err := json.Unmarshal(text, &c)
 		// A part that a case must have comes back in its JSON.
-		complete := err == nil && bytes.Equal(encode(asObject(c)), encode(tree))
+		complete := err == nil && bytes.Equal(encode(asObject(c)), text)
 		if complete && isWellFormed(c) {
 			cases = append(cases, c)
 		}
