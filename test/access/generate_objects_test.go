@@ -132,7 +132,7 @@ func (d dice) backend(namespace string) string {
 func (d dice) policy(target model.Object) *model.Object {
 	p := &model.Object{
 		Kind: model.RoutePolicy, Namespace: target.Namespace, Name: "p" + strconv.Itoa(d.IntN(10)), Created: d.age(),
-		Targets: target.Targets, Defaults: new(d.guard()), Misspelt: d.chance(4),
+		Targets: target.Targets, Defaults: d.policyGuard(), Misspelt: d.chance(4),
 	}
 	if p.Targets == nil {
 		ref := model.Ref{Kind: target.Kind, Name: target.Name}
@@ -152,10 +152,19 @@ func (d dice) policy(target model.Object) *model.Object {
 		p.Defaults.Cost = 1000
 	}
 	if *overrides && d.chance(25) {
-		p.Overrides = new(d.guard())
+		p.Overrides = d.policyGuard()
 		p.Overrides.TokenFrom = nil // the manual does not say whether it then implies auth
 	}
 	return p
+}
+
+// policyGuard returns the keys of a policy. Without auth of its own, one whose rule reads the caller would be invalid.
+func (d dice) policyGuard() *model.Guard {
+	g := d.guard()
+	if g.Allow != "" {
+		g.Auth = cmp.Or(g.Auth, "required")
+	}
+	return &g
 }
 
 // changes returns one piece of work of a team, in the order that keeps a route closed or in any other.
@@ -176,7 +185,7 @@ func (d dice) changes(w model.World, team string) []model.Change {
 	case o.Kind == model.Gateway:
 		return []model.Change{{Apply: new(d.gateway(team))}}
 	case o.Kind == model.RoutePolicy && d.chance(70):
-		o.Defaults = new(d.guard())
+		o.Defaults = d.policyGuard()
 		return []model.Change{{Apply: &o}}
 	}
 	changes := []model.Change{{Delete: new(model.RefOf(o))}}

@@ -77,6 +77,11 @@ func isWellFormed(s scenario) bool {
 				return false
 			}
 		}
+		for _, g := range []*model.Guard{o.Defaults, o.Overrides} {
+			if g != nil && g.Allow != "" && g.Auth == "" {
+				return false
+			}
+		}
 		homeless := slices.ContainsFunc(o.Parents, func(r model.Ref) bool { return r.Namespace == "" })
 		if homeless || (o.Kind == model.RoutePolicy && o.Targets == nil) || (o.Parents != nil && o.Rules == nil) {
 			return false

@@ -32,8 +32,12 @@ func defaultsOf(byTarget [][]Object) Guard {
 	var g Guard
 	for _, policies := range byTarget {
 		for _, p := range slices.Backward(policies) {
-			if p.Defaults != nil && p.Defaults.Auth == "none" {
+			switch {
+			case p.Defaults == nil:
+			case p.Defaults.Auth == "none":
 				g = withoutCaller(g)
+			case needsCaller(*p.Defaults) && g.Auth == "none":
+				g.Auth = ""
 			}
 			g = overlay(g, p.Defaults)
 		}
@@ -57,8 +61,7 @@ var strictness = []string{"none", "optional", "required"}
 func authOf(guards []Guard) string {
 	strictest := 0
 	for _, g := range guards {
-		needsCaller := g.Require != nil || g.Tenants != nil || g.Tiers != nil || g.TokenFrom != nil
-		if g.Auth == "" && needsCaller {
+		if g.Auth == "" && needsCaller(g) {
 			g.Auth = "required"
 		}
 		strictest = max(strictest, slices.Index(strictness, g.Auth))
@@ -88,7 +91,14 @@ func decideByPolicies(d door, guards []Guard, r Request, c Caller) []Verdict {
 			break
 		}
 	}
+	if first.Allow != "" && authOf(guards) == "none" { // a rule about the caller may then be invalid
+		verdicts = append(verdicts, reject("allow without auth")...)
+	}
 	return verdicts
+}
+
+func needsCaller(g Guard) bool {
+	return g.Require != nil || g.Tenants != nil || g.Tiers != nil || g.TokenFrom != nil
 }
 
 func withoutCaller(g Guard) Guard {
