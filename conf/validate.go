@@ -32,6 +32,8 @@ func validate(d *Document, dec *decoder) {
 	v.alerts()
 	v.usage()
 	v.misreadRoutes()
+	v.addressLists()
+	v.fallThrough()
 	v.unreachable()
 }
 
