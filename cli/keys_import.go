@@ -181,9 +181,6 @@ func (r *keyRun) finish(keys []oldKey) error {
 		fmt.Fprintf(notes, "%d can be guessed, with fewer than %d characters or a hash of 32 bits: rotate them soon\n",
 			weak, shortKey)
 	}
-	if refused > 0 && r.dry {
-		return fmt.Errorf("%d of %d keys cannot be imported", refused, len(keys))
-	}
 	if refused > 0 {
 		return fmt.Errorf("%d of %d keys were not imported", refused, len(keys))
 	}

@@ -1,4 +1,4 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { useLocation } from "preact-iso";
 import { useHref } from "../../address";
 import { api, ApiError, ok, tagged, type Schema } from "../../api/client";
@@ -34,13 +34,11 @@ type Doing = "limits" | "raise" | "suspend" | { route: string } | undefined;
 export function OneTenant({ id }: { id: string }) {
   const [doing, setDoing] = useState<Doing>();
   const tenant = useLoad((signal) => fetchTenant(id, signal), [id]);
-  const location = useLocation();
-  const href = useHref();
   const usage = useLoad(async (signal) => {
     const result = await ok(api.GET("/api/v1/tenants/{id}/usage", { params: { path: { id } }, signal }));
-    if (result.tenant !== id) location.route(href("/tenants", result.tenant), true); // the address has its name
-    return result;
+    return { ...result, asked: id };
   }, [id], { every: 5000 });
+  useIdInAddress(usage.data?.asked === id && usage.data.tenant !== id ? usage.data.tenant : undefined);
   const seen = useLoad((signal) => ok(api.GET("/api/v1/usage", { params: { query: { tenant: id } }, signal })), [id], { every: 10_000 });
   const use = seen.data?.items[0];
   const t = tenant.data?.data;
@@ -135,6 +133,16 @@ function Quota({ usage: u }: { usage: Usage | undefined }) {
       state={u.used >= u.limit ? "bad" : u.used >= 0.8 * u.limit ? "warn" : undefined}
       more={<><Meter value={u.used} of={u.limit} label="Quota used" />{u.reset && u.used > 0 && <div>more available <Time at={u.reset} as="ago" /></div>}</>} />
   );
+}
+
+/** Replaces a tenant's name in the address by its id. undefined: the address has the id. */
+function useIdInAddress(id: string | undefined): void {
+  const { route } = useLocation();
+  const href = useHref();
+  const address = id && href("/tenants", id);
+  useEffect(() => {
+    if (address) route(address, true);
+  }, [address, route]);
 }
 
 function TierSource({ tenant, usage }: { tenant: Tenant; usage: Schema<"TenantUsage"> }) {

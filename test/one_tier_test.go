@@ -1,0 +1,109 @@
+//go:build integration
+
+package test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/internal/issuer"
+	"sluice/internal/testkit"
+)
+
+// TestATenantHasOneTierOnEveryNode shows a token to one node, and uses the tenant's other credentials at the others.
+func TestATenantHasOneTierOnEveryNode(t *testing.T) {
+	t.Parallel()
+	c := startTestClusterWith(t, testClusterOptions{
+		nodes: 3, partition: "strict", database: "sqlite://" + filepath.Join(t.TempDir(), "shared.db"),
+	})
+	command := func(args ...string) string {
+		t.Helper()
+		out, code := sluice(t, append(args, "-c", c.nodes[1].config)...)
+		if code != 0 {
+			t.Fatalf("%q: exit %d: %s", args, code, out)
+		}
+		return out
+	}
+	awaitLimit := func(limit int, credential testkit.Option, nodes ...*member) (last *testkit.Response) {
+		t.Helper()
+		for _, m := range nodes {
+			client := testkit.NewClient(t, m.url)
+			testkit.Eventually(t, testkit.Timeout, func() error {
+				last = client.Get("/x", credential)
+				if got := last.Header.Get("X-RateLimit-Limit"); last.Status != http.StatusOK || got != fmt.Sprint(limit) {
+					return fmt.Errorf("%s: status %d with the limit %q, want %d", m.name, last.Status, got, limit)
+				}
+				return nil
+			})
+		}
+		return last
+	}
+	user := func(tier string, age time.Duration) testkit.Option {
+		extra := map[string]any{"org_name": "globex", "iat": time.Now().Add(-age).Unix()}
+		return testkit.Bearer(token(t, c.issuer, issuer.Claims{Tenant: "org_Gx3n", Tier: tier, Extra: extra}))
+	}
+	awaitLimit(calmLimit, user("calm", time.Minute), c.nodes[0])
+	testkit.Await(t, "another node knows the name", func() bool {
+		out, _ := sluice(t, "tenant", "get", "Globex", "-c", c.nodes[1].config)
+		return strings.Contains(out, "calm, from the tenant's newest token")
+	})
+	made := command("key", "create", "--tenant", "Globex", "--name", "partner")
+	key := testkit.Header("X-API-Key", regexp.MustCompile(`slc_live_\w{50}`).FindString(made))
+	command("tenant", "set", "Globex", "--add-client", "Qm3v")
+	machine := issuer.Claims{Subject: "Qm3v@clients", Extra: map[string]any{"azp": "Qm3v"}}
+	for _, credential := range []testkit.Option{key, testkit.Bearer(token(t, c.issuer, machine)), user("hot", time.Hour)} {
+		awaitLimit(calmLimit, credential, c.nodes...)
+	}
+
+	c.kill(c.nodes[2])
+	c.restart(c.nodes[2])
+	id := awaitLimit(calmLimit, key, c.nodes[2]).Header.Get("X-Request-Id")
+	testkit.Await(t, "explain names the source of the tier", func() bool {
+		out, _ := sluice(t, "explain", id, "-c", c.nodes[2].config)
+		return strings.Contains(out, "calm, from the tenant's newest token")
+	})
+
+	awaitLimit(hotLimit, user("hot", 0), c.nodes[0])
+	awaitLimit(hotLimit, key, c.nodes...)
+	command("tenant", "set", "Globex", "--tier", "calm")
+	awaitLimit(calmLimit, user("hot", 0), c.nodes...)
+}
+
+// TestAfterInitEverythingWorksAsBefore compares a FastAPI application with the gateway that init makes for it.
+func TestAfterInitEverythingWorksAsBefore(t *testing.T) {
+	t.Parallel()
+	app := testkit.StartASGI(t, filepath.Join(testkit.Root(t), "test", "testdata"), "pages:app")
+	file := filepath.Join(t.TempDir(), "sluice.yaml")
+	if out, code := sluice(t, "init", "--config", file, app.URL); code != 0 {
+		t.Fatalf("exit %d: %s", code, out)
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config := strings.Replace(string(text), "127.0.0.1:8080", "{{.Listen}}", 1)
+	config = regexp.MustCompile(`(?m)^admin:.*\n(  .*\n)*`).ReplaceAllString(config, "")
+	g := testkit.StartGateway(t, config+"\nadmin: {address: \"{{.Admin}}\"}\nnode: {data_dir: \"{{.Dir}}/data\"}\n", nil)
+	direct, through := app.Client(t), g.Client(t)
+	for range 101 {
+		through.Get("/health").Want(http.StatusOK)
+	}
+	for _, path := range []string{"/docs", "/redoc", "/openapi.json", "/health/", "/item/", "/item", "/absent"} {
+		if want, got := direct.Get(path).Status, through.Get(path).Status; got != want {
+			t.Errorf("%s: got %d, and %d without the gateway", path, got, want)
+		}
+	}
+	socket := through.Stream(t.Context(), http.MethodGet, "/chat", testkit.Header("Connection", "Upgrade"),
+		testkit.Header("Upgrade", "websocket"), testkit.Header("Sec-WebSocket-Version", "13"),
+		testkit.Header("Sec-WebSocket-Key", "AAAAAAAAAAAAAAAAAAAAAA=="))
+	defer socket.Body.Close()
+	if socket.StatusCode != http.StatusSwitchingProtocols {
+		t.Errorf("the WebSocket gets %d", socket.StatusCode)
+	}
+}
