@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"sluice/conf"
+	"sluice/store"
 )
 
 // oneRoute is a gateway with one route to a service with two endpoints.
@@ -20,7 +21,7 @@ func (*oneRoute) Routes() []Route {
 	return []Route{{
 		Name: "/items/*", Location: "sluice.yaml:7", Path: "/items/*", Service: "items", Auth: "required",
 		Cost: 1, TimeoutMS: 30_000, Firewall: "detect",
-		Limit: &RouteLimit{By: "tenant"}, RequestChanges: []string{"path"}, ResponseChanges: []string{"body", "status"}, Compress: true,
+		Limit: &RouteLimit{Limit: store.Limit{Requests: 10}, By: "tenant"}, RequestChanges: []string{"path"}, ResponseChanges: []string{"body", "status"}, Compress: true,
 	}, {
 		Name: "/old", Location: "sluice.yaml:8", Path: "/old", Auth: "none", Firewall: "detect",
 		Answer: &DirectResponse{Kind: "redirect", Status: 307, To: "/items"},

@@ -182,7 +182,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	shown := &view.Deps{
 		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams,
 		Drains: a.shared.Drains, LastSeen: a.lastSeen, Traffic: a.traffic, Bans: a.bans, Detector: a.detector,
-		Traces: traces, AccessLog: a.logs.access, LogFile: a.logs.file, Log: log,
+		Traces: traces, AccessLog: a.logs.access, LogFile: a.logs.file, Log: log, Store: a.policies.Store,
 	}
 	a.cluster = view.NewCluster(shown)
 	a.tenancy = view.NewTenancy(shown)

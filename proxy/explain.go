@@ -82,7 +82,7 @@ func (req *request) trace() trace.Request {
 			Corrected: req.limits[i].corrected, BillingDay: req.limits[i].billingDay,
 		})
 		if r := req.limits[i].reserve; r != nil {
-			j.Charges[i].Reserve = r.kind
+			j.Charges[i].Reserve, j.Charges[i].Corrected = r.kind, 0
 		}
 	}
 	return j

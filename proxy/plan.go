@@ -22,6 +22,7 @@ type reserve struct {
 	of        string        // name of the limit that it continues
 	usageUnit string        // under which usage reports count it
 	credit    *store.Credit // nil: it is overage
+	spent     bool          // the database has the credit as used up
 }
 
 // turn is the progress of one charge along a limit and its reserves.
@@ -56,8 +57,10 @@ func (g *Gateway) collectPlan(req *request) {
 // needsTurns reports whether a charge to l takes more than one decision as it is.
 func (l *rateLimit) needsTurns() bool { return l.next != nil || l.corrected != 0 }
 
-// isCorrectedAway reports whether corrections alone use the limit up. Its rule has one token then, because none has fewer.
-func (l *rateLimit) isCorrectedAway() bool { return l.corrected >= l.source.limit.Requests }
+// isClosed reports whether l is used up whatever the limiter counts. Its rule has at least one token all the same.
+func (l *rateLimit) isClosed() bool {
+	return l.corrected >= l.source.limit.Requests || (l.reserve != nil && l.reserve.spent)
+}
 
 // maxRaces is how often a decision is repeated because the tokens that it lacked have come back meanwhile.
 const maxRaces = 2
@@ -107,7 +110,7 @@ func (g *Gateway) turnTo(req *request, i int, p *rateLimit) {
 	ch.Key = g.deps.Limiter.KeyString(ch.Rule, req.tenant)
 	ch.Shadow = t.shadow && p.next == nil
 	ch.Cost = t.cost
-	if p.isCorrectedAway() && t.cost > 0 {
+	if p.isClosed() && t.cost > 0 {
 		ch.Cost = max(t.cost, ch.Rule.Limit()+1)
 	}
 }
@@ -155,13 +158,13 @@ func (req *request) showReset(i int, after time.Duration) {
 func (req *request) showCorrections() {
 	d := &req.decision
 	for i, p := range req.limits[:req.numCharges] {
-		if p.corrected == 0 {
+		if p.corrected == 0 && !p.isClosed() {
 			continue
 		}
 		q := &d.Quotas[i]
 		q.Limit = p.source.limit.Requests
 		q.Remaining = min(q.Remaining, q.Limit)
-		if p.isCorrectedAway() {
+		if p.isClosed() {
 			q.Remaining = 0
 		}
 		if i == d.Tightest && !q.BurstRefused {
@@ -181,7 +184,7 @@ func (g *Gateway) settleInTurns(req *request, now limiter.Instant, i int, cost i
 			taken = min(cost, t.held)
 			lim.Settle(now, &req.charges[i], taken)
 		}
-		if known && taken < cost && !p.isCorrectedAway() {
+		if known && taken < cost && !p.isClosed() {
 			var more int64
 			more, known = g.takeUpTo(req, now, p, cost-taken)
 			taken += more

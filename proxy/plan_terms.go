@@ -145,11 +145,7 @@ func (x *derivation) derive(p *rateLimit, t *tier) *rateLimit {
 	out := must.Get(x.compileWithOverage(x.source, x.overage))
 	out.ofTier = p.ofTier
 	if corrected != 0 {
-		// A use cannot be taken out of the limiter's count, so the limit moves instead.
-		l := x.source.limit
-		l.Requests = min(max(1, l.Requests-corrected), limiter.MaxRequests)
-		out.rule = must.Get(limiter.CompileRevision(x.source.count, l, x.source.revision))
-		out.corrected = corrected
+		out.correct(corrected)
 	}
 	if x.terms.billingDay != 0 && out.period == conf.CalendarMonth {
 		for part := out; part != nil; part = part.next {
@@ -164,6 +160,14 @@ func (x *derivation) derive(p *rateLimit, t *tier) *rateLimit {
 		}
 	}
 	return out
+}
+
+// correct adds so many steps to what is used of l. The limiter's count cannot be changed, so its limit moves instead.
+func (l *rateLimit) correct(steps int64) {
+	moved := l.source.limit
+	moved.Requests = min(max(1, moved.Requests-steps), limiter.MaxRequests)
+	l.rule = must.Get(limiter.CompileRevision(l.source.count, moved, l.source.revision))
+	l.corrected = steps
 }
 
 // markAsOf makes the limit at least as new as a time, because nodes count by the newest limit that any of them knows.
@@ -250,12 +254,17 @@ func (x *derivation) corrections() (sum int64) {
 // compileCredit compiles a credit as a limit with the longest window. It expires before its first use comes back.
 func (x *derivation) compileCredit(credit *store.Credit) *rateLimit {
 	s := x.source
-	s.count = fmt.Sprintf("credit\x00%s\x00%d\x00%s", credit.ID, credit.At.UnixMilli(), stepName(s.unit))
+	s.count = fmt.Sprintf("credit %q %d %d %s", credit.ID, credit.At.UnixMilli(), credit.Saved.Count, stepName(s.unit))
 	s.limit = conf.Limit{
 		Requests: countable(credit.Amount, s.unit), Per: conf.Period(limiter.MaxWindow), Burst: s.limit.Burst,
 	}
 	p := must.Get(x.compileReserve(s, usage.Credits))
 	p.reserve.credit = credit
+	if credit.Saved.Before > 0 {
+		p.correct(countable(credit.Saved.Before, s.unit))
+	}
+	spent := credit.Saved.Before + credit.Saved.Since
+	p.reserve.spent = spent > 0 && countable(spent, s.unit) >= s.limit.Requests
 	p.policyField = strings.Replace(p.policyField, ";w="+itoa(ceilSeconds(limiter.MaxWindow)), "", 1)
 	return p
 }

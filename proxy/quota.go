@@ -103,6 +103,30 @@ func (g *Gateway) Buckets(tenant, tier string) []Bucket {
 	return list
 }
 
+// TenantBucket is a bucket with the tenant that it counts.
+type TenantBucket struct {
+	Tenant string
+	Bucket
+}
+
+// Credits returns the buckets of the credits that tenants can use now.
+func (g *Gateway) Credits() (list []TenantBucket) {
+	g.policyMu.Lock()
+	accounts := g.policies.accounts
+	g.policyMu.Unlock()
+	for tenant, o := range accounts.All() {
+		if o.Body == nil {
+			continue
+		}
+		for _, b := range g.Buckets(tenant, "") {
+			if b.Credit != nil {
+				list = append(list, TenantBucket{tenant, b})
+			}
+		}
+	}
+	return list
+}
+
 // HasBudgets reports whether any limit counts a cost that comes from responses, or any tier has a list of limits.
 func (g *Gateway) HasBudgets() bool {
 	snap := g.live()

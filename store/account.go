@@ -1,9 +1,12 @@
 package store
 
 import (
+	"context"
+	"slices"
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 )
 
 // KindAccount is the kind of accounts. An account has the id of its tenant.
@@ -34,6 +37,14 @@ type Booking struct {
 // Credit is an amount that a tenant may use once, when a limit is used up.
 type Credit struct {
 	Booking
+	Saved SavedUse `json:"saved,omitzero"`
+}
+
+// SavedUse is what a cluster has spent of a credit, in its unit, in case the limiter forgets that.
+type SavedUse struct {
+	Count  int     `json:"count,omitempty"`  // how often the limiter has forgotten it, and a new count has begun
+	Before float64 `json:"before,omitempty"` // spent in the earlier counts
+	Since  float64 `json:"since,omitempty"`  // spent in the present count, at least
 }
 
 // Correction is added to what a tenant has used of a limit, until that has left the window. A refund is negative.
@@ -52,3 +63,22 @@ func (c *Correction) Corrects(per conf.Period, countsUntil time.Time) bool {
 }
 
 func (a *Account) setID(id string, revision int64) { a.Tenant, a.Revision = id, revision }
+
+// SaveCreditUse replaces what is saved of a tenant's credit. No operator does that, so the audit log has no entry.
+// Errors: ErrChanged if the credit is no longer as in was, ErrDown.
+func (s *Store) SaveCreditUse(ctx context.Context, tenant string, was *Credit, use SavedUse) error {
+	return s.change(ctx, func(tx *txn) {
+		n, o := tx.readNext(KindAccount, tenant)
+		a, err := Parse[Account](o)
+		at := slices.IndexFunc(a.Credits, func(c Credit) bool {
+			return c.ID == was.ID && c.At.Equal(was.At) && c.Saved == was.Saved
+		})
+		if err != nil || at < 0 {
+			tx.fail(ErrChanged)
+			return
+		}
+		a.Credits[at].Saved = use
+		o.Revision, o.Body = n, must.JSON(Body(a))
+		tx.replace(o)
+	})
+}

@@ -97,4 +97,12 @@ components:
         until: {type: string, format: date-time, description: When it stops counting.}
         reason: {type: string}
         by: {type: string, description: The operator.}
+        saved:
+          type: object
+          description: "Of a credit in a cluster: what the database has of its use, in case all nodes stop together. It lags by up to 1 %."
+          additionalProperties: false
+          properties:
+            count: {type: integer, description: How often the cluster has lost its count.}
+            before: {type: number, description: Spent before the last loss.}
+            since: {type: number, description: Spent since then.}
         per: {type: string, description: "Of a correction: the window that the limit had."}

@@ -17,6 +17,7 @@ import (
 	"sluice/node/member"
 	"sluice/proxy"
 	"sluice/proxy/upstream"
+	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/lastseen"
 	"sluice/telemetry/trace"
@@ -37,6 +38,7 @@ type Deps struct {
 	Member    *member.Membership
 	Gateway   *proxy.Gateway
 	Limits    *limiter.Limiter
+	Store     *store.Store
 	Upstreams *upstream.Registry
 	Drains    admin.Temporary[admin.Drain]
 	LastSeen  *lastseen.Tenants

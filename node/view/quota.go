@@ -121,7 +121,7 @@ func (v *Cluster) usage(ctx context.Context, q proxy.Bucket) admin.Usage {
 	u.Period, u.CountsUntil = q.Per, q.Rule.CountsUntil(time.Now())
 	if q.Credit != nil {
 		u.Credit, u.Expires = q.Credit.ID, q.Credit.Until
-		u.Reset = time.Time{}
+		u.Reset, u.Corrected = time.Time{}, 0
 	}
 	return u
 }

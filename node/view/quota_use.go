@@ -88,6 +88,7 @@ func (t *Tenancy) FollowQuotaUse(ctx context.Context, v *Cluster, live *telemetr
 	for range wait.Ticks(ctx, quotaUseInterval) {
 		t.updateQuotaUse(ctx, v, live)
 		t.updateBudgetUse(ctx)
+		t.saveCreditUse(ctx)
 	}
 	return nil
 }

@@ -57,7 +57,8 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
           <Step title="Limits">
             {x.limits?.map((l) => (
               <div key={l.policy} class="limit">
-                <span>{l.policy} <small>{[l.remaining, l.limit].map((n) => exact(n / 10 ** (l.decimals ?? 0), l.decimals)).join(" of ")}{l.unit && ` ${l.unit}`} left{l.wait_seconds ? `, again in ${duration(l.wait_seconds * 1000)}` : ""}</small></span>
+                <span>{l.policy} <small>{[l.remaining, l.limit].map((n) => exact(n / 10 ** (l.decimals ?? 0), l.decimals)).join(" of ")}{l.unit && ` ${l.unit}`} left{l.wait_seconds ? `, again in ${duration(l.wait_seconds * 1000)}` : ""}
+                  {l.billing_day && `, month from day ${l.billing_day}`}{l.corrected && `, corrected by ${exact(l.corrected / 10 ** (l.decimals ?? 0), l.decimals)}`}</small></span>
                 <Meter value={l.limit - l.remaining} of={l.limit} label={`Use of ${l.policy}`} />
                 <Badge state={l.refused ? "bad" : l.shadow ? "info" : "good"}>{l.refused ? "Refused" : l.shadow ? "Only counted" : "Allowed"}</Badge>
               </div>

@@ -1,7 +1,8 @@
 import { useState } from "preact/hooks";
 import { api, ok, type Schema } from "../../api/client";
-import { Dialog, duration, exact, Field, Form, percent, Time, useLoad } from "../../kit";
-import { LimitFields, limitOf, limitWords, windowSeconds, windowWords, type Limit } from "../tiers/limit";
+import { Dialog, duration, exact, Field, Form, Loaded, percent, Time, useLoad, whole } from "../../kit";
+import { budgetOf, LimitFields, limitOf, windowSeconds, windowWords, type Limit } from "../tiers/limit";
+import { quotaOf, tierWords } from "../tiers/plan";
 
 type Usage = Schema<"TenantUsage">["items"][number];
 
@@ -19,15 +20,20 @@ export function ChangeLimits({ id, tenant, etag, quota, tokenTier, onClose, onDo
   tokenTier: string | undefined;
 }) {
   const [tier, setTier] = useState(tenant.tier ?? "");
-  const [own, setOwn] = useState({ requests: tenant.limit?.requests ?? NaN, per: tenant.limit?.per ?? "1h" });
+  const per = tenant.limit?.per ?? quota?.per ?? quota?.window ?? "1h";
+  const [own, setOwn] = useState({ requests: tenant.limit?.requests ?? NaN, per });
   const tiers = useLoad((signal) => ok(api.GET("/api/v1/tiers", { params: { query: { limit: 1000 } }, signal })), []);
   const config = useLoad((signal) => ok(api.GET("/api/v1/config", { params: { query: { format: "json" } }, signal })), []);
   const all = tiers.data?.items ?? [];
   const standard = (config.data as { limits?: { default_tier?: string } } | undefined)?.limits?.default_tier;
   const fromToken = all.find((t) => t.name === tokenTier) ?? all.find((t) => t.name === standard);
-  const next = own.requests > 0 ? own : tier ? all.find((t) => t.name === tier) : fromToken;
+  const nextTier = tier ? all.find((t) => t.name === tier) : fromToken;
+  const next = own.requests > 0 ? own : nextTier && quotaOf(nextTier);
   const save = async (values: Record<string, string>) => {
-    const body = { tier: values.tier || null, limit: limitOf(values) ?? null, name: values.name || null, billing_id: values.billing_id || null, notes: values.notes || null };
+    const body = {
+      tier: values.tier || null, limit: limitOf(values) ?? null, name: values.name || null, notes: values.notes || null,
+      billing_id: values.billing_id || null, billing_day: values.billing_day ? whole(values.billing_day) : null,
+    };
     await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id }, header: etag ? { "If-Match": etag } : {} }, body }));
     onDone();
   };
@@ -36,12 +42,13 @@ export function ChangeLimits({ id, tenant, etag, quota, tokenTier, onClose, onDo
       <Form submit="Apply" onSubmit={save} onCancel={onClose}>
         {all.length > 0 && (
           <Field label="Tier" name="tier" value={tier} onInput={setTier}
-            options={[["", fromToken?.name ? `from its token (${fromToken.name})` : "from its token"], ...all.map((t): [string, string] => [t.name ?? "", `${t.name ?? ""}: ${limitWords(t)}`])]} />
+            options={[["", fromToken?.name ? `from its token (${fromToken.name})` : "from its token"], ...all.map((t): [string, string] => [t.name ?? "", `${t.name ?? ""}: ${tierWords(t)}`])]} />
         )}
-        <LimitFields pointer="#/limit" limit={tenant.limit} help="For this tenant. Empty: the tier's limit." onInput={(l) => setOwn({ ...l })} />
+        <LimitFields pointer="#/limit" limit={tenant.limit ?? { per }} help="For this tenant. Empty: the tier's limit." onInput={(l) => setOwn({ ...l })} />
         {next && quota && <Preview id={id} quota={quota} next={next} />}
         <Field label="Name" name="name" value={tenant.name} />
         <Field label="Billing ID" name="billing_id" value={tenant.billing_id} help="In the billing system that gets its usage. Empty: its own id." />
+        <Field label="Billing day" name="billing_day" type="whole" value={tenant.billing_day} help="On which its months begin, 1 to 31. A change begins a new count. Empty: the 1st." />
         <Field label="Notes" name="notes" type="area" value={tenant.notes} help="For other operators." />
       </Form>
     </Dialog>
@@ -63,21 +70,30 @@ export function Suspend({ id, onClose, onDone }: ChangeProps) {
   );
 }
 
-/** Sets or removes a tenant's own limit on a route. */
-export function RouteLimit({ id, route, limit, onClose, onDone }: ChangeProps & { route: string; limit: Limit | undefined }) {
+/** Sets or removes a tenant's own limit on a route. It begins with the unit and the window of the route's limit. */
+export function RouteLimit({ id, route, own, usage, onClose, onDone }: ChangeProps & { route: string; own: Schema<"Tenant">["routes"]; usage: readonly Usage[] }) {
   const routes = useLoad((signal) => ok(api.GET("/api/v1/routes", { signal })), []);
+  const [chosen, setChosen] = useState(route);
+  const all = routes.data?.items ?? [];
+  const name = chosen || (all[0]?.name ?? "");
+  const usual = all.find((r) => r.name === name && r.limit)?.limit;
+  const unit = usual?.unit ?? usage.find((u) => u.policy === `route:${name}`)?.unit;
+  const limit = own?.[name];
   const save = async (values: Record<string, string>) => {
-    const name = route || (values.route ?? "");
-    await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id } }, body: { routes: { [name]: limitOf(values) ?? null } } }));
+    await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id } }, body: { routes: { [name]: budgetOf(values) ?? limitOf(values) ?? null } } }));
     onDone();
   };
   return (
     <Dialog title={route ? `${id} on ${route}` : `Limit of ${id} on a route`} onClose={onClose}>
-      <Form submit="Apply" onSubmit={save} onCancel={onClose}>
-        {!route && <Field label="Route" name="route" pointer="#/routes" options={(routes.data?.items ?? []).map((r): [string, string] => [r.name, r.name])} />}
-        <LimitFields pointer={`#/routes/${(route || "").replaceAll("~", "~0").replaceAll("/", "~1")}`} limit={limit} required={!limit}
-          help={limit ? "Empty: the route's own limit applies again." : "Replaces the route's own limit."} />
-      </Form>
+      <Loaded of={routes} lines={3}>
+        {() => (
+          <Form submit="Apply" onSubmit={save} onCancel={onClose}>
+            {!route && <Field label="Route" name="route" pointer="#/routes" value={name} onInput={setChosen} options={all.map((r): [string, string] => [r.name, r.name])} />}
+            <LimitFields key={name} pointer={`#/routes/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`} limit={limit ?? { per: usual?.per }} required={!limit}
+              unit={unit} budget={unit !== undefined} help={limit ? "Empty: the route's own limit applies again." : "Replaces the route's own limit."} />
+          </Form>
+        )}
+      </Loaded>
     </Dialog>
   );
 }

@@ -3,7 +3,8 @@ import { useHref, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Action, Badge, Dialog, exact, Field, Form, Loaded, Time, useLoad, whole, type Load } from "../../kit";
 import { may } from "../../session";
-import { LimitFields, limitOf, limitWords, type Limit } from "../tiers/limit";
+import { budgetOf, LimitFields, limitOf, limitWords, type AnyLimit } from "../tiers/limit";
+import { quotaOf } from "../tiers/plan";
 import { Preview } from "./change";
 
 type Usage = Schema<"TenantUsage">["items"][number];
@@ -14,8 +15,8 @@ export interface Applied {
   id: string;
   title: string;
   /** With its raise, if it has one. */
-  limit: Limit & { unit?: string | undefined };
-  raise: Schema<"Raise"> | undefined;
+  limit: AnyLimit;
+  raise: Schema<"RaiseOnRoute"> | undefined;
 }
 
 /** What has rejected some of a tenant's requests with 429. */
@@ -35,12 +36,13 @@ export function useApplied(id: string, tenant: Schema<"Tenant"> | undefined, tie
       ok(api.GET("/api/v1/keys", { params: { query: { tenant: id, limit: 1000 } }, signal })).catch(() => ({ items: [] })), // there may be no database
     ]);
     const all: Applied[] = [];
-    const add = (name: string, title: string, limit: Limit | undefined, raise: Applied["raise"], unit?: string) => {
+    const add = (name: string, title: string, limit: AnyLimit | undefined, raise: Applied["raise"], unit?: string) => {
       if (!limit || all.some((a) => a.id === name)) return;
-      const { requests, per, time_zone, window, burst, concurrent } = raise?.limit ?? limit;
-      all.push({ id: name, title, limit: { requests, per, time_zone, window, burst, concurrent, unit }, raise });
+      const { requests, budget, per, time_zone, window, burst, concurrent } = raise?.limit ?? limit;
+      all.push({ id: name, title, limit: { requests, budget, per, time_zone, window, burst, concurrent, unit }, raise });
     };
-    const ofTier = tiers.items.find((t) => t.name === tier);
+    const own = tiers.items.find((t) => t.name === tier);
+    const ofTier = own && quotaOf(own);
     add("tenant", "its quota", tenant?.limit ? { concurrent: ofTier?.concurrent, ...tenant.limit } : ofTier, tenant?.raise);
     for (const r of routes.items) add(`route:${r.name}`, `the limit of the route ${r.name}`, tenant?.routes?.[r.name] ?? r.limit, tenant?.route_raises?.[r.name], r.limit?.unit);
     for (const k of keys.items) add(`key:${k.id}`, `the limit of the key ${k.name}`, k.limit, k.raise);
@@ -66,7 +68,7 @@ export function useRefusers(tenant: string): Load<{ items: Refuser[]; sample: bo
 function partWords({ part }: Refuser, limit: Applied["limit"]): string {
   if (part === "burst" && limit.burst) return `faster than its burst of ${limit.burst.rate}`;
   if (part === "concurrent" && limit.concurrent) return `more than ${exact(limit.concurrent)} at once`;
-  return limitWords({ requests: limit.requests, per: limit.per, unit: limit.unit });
+  return limitWords({ requests: limit.requests, budget: limit.budget, per: limit.per, unit: limit.unit });
 }
 
 /** Says which limits reject requests with 429, each with a button to raise it. */
@@ -150,25 +152,25 @@ function RaiseForm({ tenant, all, refusers, first, usage, onClose, onDone }: Omi
   if (!of) return null;
   const used = usage.find((u) => u.policy === id);
   // A route may have another limit for the tenant's tier.
-  const limit = used ? { ...of.limit, requests: Math.ceil(used.limit / 10 ** (used.decimals ?? 0)), unit: used.unit } : of.limit;
+  const size = used ? used.limit / 10 ** (used.decimals ?? 0) : of.limit.budget ?? of.limit.requests ?? 0;
+  const limit = { ...of.limit, budget: size, unit: used ? used.unit : of.limit.unit };
+  const isBudget = id.startsWith("route:") && limit.unit !== undefined;
   const part = refusing.find((r) => r.id === id)?.part ?? "quota";
   const twice = (n: number, what: string) => (part === what ? 2 * n : n);
-  const next = typed ?? { requests: twice(limit.requests, "quota"), per: limit.per ?? "1h" };
+  const next = typed ?? { requests: twice(size, "quota"), per: limit.per ?? "1h" };
   const [rate = "", unit = "s"] = limit.burst?.rate.split("/") ?? [];
   const raise = async (v: Record<string, string>) => {
     const asked = limitOf(v) ?? next;
     const burst = limit.burst && (v.burst ?? "").replace(",", ".").replace(/^[\d.]+$/, `$&/${unit}`);
-    const size = limit.burst?.size && Math.ceil(limit.burst.size * Math.max(parseFloat(burst ?? "") / Number(rate) || 1, 1));
-    const body = {
-      limit: {
-        ...(asked.per === limit.per && { time_zone: limit.time_zone, window: limit.window }), ...asked,
-        ...(burst && { burst: { rate: burst, size } }), ...(v.concurrent && { concurrent: whole(v.concurrent) }),
-      },
-      for: v.for ?? "1h", reason: v.reason ?? "",
+    const burstSize = limit.burst?.size && Math.ceil(limit.burst.size * Math.max(parseFloat(burst ?? "") / Number(rate) || 1, 1));
+    const rest = {
+      ...(v.per === limit.per && { time_zone: limit.time_zone, window: limit.window }),
+      ...(burst && { burst: { rate: burst, size: burstSize } }), ...(v.concurrent && { concurrent: whole(v.concurrent) }),
     };
+    const body = { limit: { ...rest, ...asked }, for: v.for ?? "1h", reason: v.reason ?? "" };
     const name = id.slice(id.indexOf(":") + 1);
     if (id.startsWith("key:")) await api.POST("/api/v1/keys/{id}/raise", { params: { path: { id: name } }, body });
-    else await api.POST("/api/v1/tenants/{id}/raise", { params: { path: { id: tenant } }, body: { ...body, ...(id !== "tenant" && { route: name }) } });
+    else await api.POST("/api/v1/tenants/{id}/raise", { params: { path: { id: tenant } }, body: { ...body, limit: { ...rest, ...budgetOf(v) ?? asked }, ...(id !== "tenant" && { route: name }) } });
     onDone(of);
   };
   const choose = (chosen: string) => {
@@ -180,7 +182,7 @@ function RaiseForm({ tenant, all, refusers, first, usage, onClose, onDone }: Omi
       <Field label="Limit" name="which" pointer="#/route" value={id} onInput={choose} help={`Now ${limitWords(limit)}.`}
         options={all.map((a) => [a.id, `${a.title.replace("the limit of the ", "")}${refusing.some((r) => r.id === a.id) ? " (refuses)" : ""}`] as const)} />
       <div key={id}>
-        <LimitFields pointer="#/limit" limit={next} unit={limit.unit} required onInput={(l) => setTyped({ ...l })} />
+        <LimitFields pointer="#/limit" limit={next} unit={limit.unit} budget={isBudget} required onInput={(l) => setTyped({ ...l })} />
         {limit.burst && (
           <Field label={`Burst, in requests per ${{ s: "second", m: "minute", h: "hour" }[unit] ?? unit}`} name="burst" pointer="#/limit/burst" required value={twice(Number(rate), "burst")} />
         )}

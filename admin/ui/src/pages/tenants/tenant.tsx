@@ -2,15 +2,16 @@ import { useEffect, useState } from "preact/hooks";
 import { useLocation } from "preact-iso";
 import { useHref } from "../../address";
 import { api, ApiError, ok, tagged, type Schema } from "../../api/client";
-import { Action, Badge, exact, Failure, Icon, Loaded, Meter, Name, short, Stat, Time, toast, useLoad } from "../../kit";
+import { Action, Badge, exact, Failure, Meter, Name, short, Stat, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { TenantDomains } from "../domains/of-tenant";
 import { TenantKeys } from "../keys/of-tenant";
 import { Latency } from "../routes/latency";
 import { windowWords } from "../tiers/limit";
-import { ChangeLimits, RouteLimit, Suspend } from "./change";
+import { ChangeLimits, Suspend } from "./change";
 import { Traffic } from "./history";
 import { Changes, Events, Requests } from "./lately";
+import { amount, Plan } from "./plan";
 import { endRaise, RaiseLimit, Raises, Refusals, useApplied, useRefusers, type Refuser } from "./raise";
 import { TenantSessions } from "./sessions";
 import { tierSourceWords } from "./tier";
@@ -29,7 +30,7 @@ async function fetchTenant(id: string, signal: AbortSignal): Promise<{ data: Ten
   }
 }
 
-type Doing = "limits" | "raise" | "suspend" | { route: string } | undefined;
+type Doing = "limits" | "raise" | "suspend" | undefined;
 
 export function OneTenant({ id }: { id: string }) {
   const [doing, setDoing] = useState<Doing>();
@@ -90,14 +91,7 @@ export function OneTenant({ id }: { id: string }) {
       </div>
       <Traffic tenant={id} />
       <Latency of={{ tenant: id }} />
-      <section class="tenant-part">
-        <header>
-          <h2>Limits</h2>
-          {may("operator") && <button type="button" class="quiet" onClick={() => setDoing({ route: "" })}><Icon name="plus" /> Limit on a route</button>}
-        </header>
-        <Loaded of={usage} lines={2}>{(u) => <Limits items={u.items} tenant={t} change={(route) => setDoing({ route })} />}</Loaded>
-        {t?.notes && <p class="tenant-quiet">{t.notes}</p>}
-      </section>
+      <Plan id={id} tenant={t} usage={usage} onDone={done} />
       <UsageReport tenant={id} />
       <TenantKeys tenant={id} />
       <TenantDomains tenant={id} />
@@ -114,16 +108,8 @@ export function OneTenant({ id }: { id: string }) {
           onClose={() => setDoing(undefined)} onDone={(of) => done(`${id}: ${of.title} is raised`, () => endRaise(id, of.id))} />
       )}
       {doing === "suspend" && <Suspend id={id} onClose={() => setDoing(undefined)} onDone={() => done(`${id} is suspended`, resume)} />}
-      {typeof doing === "object" && (
-        <RouteLimit id={id} route={doing.route} limit={t?.routes?.[doing.route]} onClose={() => setDoing(undefined)} onDone={() => done("The limit on the route has changed")} />
-      )}
     </div>
   );
-}
-
-/** A number of a limit, with its unit unless that is requests. */
-function amount(n: number, u: Usage): string {
-  return u.unit ? `${exact(n / 10 ** (u.decimals ?? 0), u.decimals)} ${u.unit}` : exact(n);
 }
 
 function Quota({ usage: u }: { usage: Usage | undefined }) {
@@ -148,36 +134,4 @@ function useIdInAddress(id: string | undefined): void {
 function TierSource({ tenant, usage }: { tenant: Tenant; usage: Schema<"TenantUsage"> }) {
   const source = tierSourceWords(usage.tier_source, usage.token_tier);
   return <>{source}<br />for tokens and API keys alike{tenant.limit && <><br />with a limit of its own</>}</>;
-}
-
-function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Tenant | undefined; change: (route: string) => void }) {
-  const href = useHref();
-  return (
-    <div class="tenant-scroll">
-      <table class="tenant-lines">
-        <thead><tr><th scope="col">On</th><th scope="col" class="number">Used</th><th scope="col" class="number">Limit</th><th scope="col">Share</th><th scope="col" class="minor">By node</th></tr></thead>
-        <tbody>
-          {items.map((u) => {
-            const route = u.policy.startsWith("route:") ? u.policy.slice(6) : "";
-            return (
-              <tr key={u.policy}>
-                <td>{route ? <a href={href("/routes", route)}>{route}</a> : "all routes"}
-                  {route && tenant?.routes?.[route] && <small class="below">its own limit {may("operator") && <button type="button" class="quiet" onClick={() => change(route)}>Change</button>}</small>}
-                </td>
-                <td class="number">{amount(u.used, u)}</td>
-                <td class="number">{amount(u.limit, u)} <small>/ {windowWords(u.per ?? u.window)}</small>
-                  {u.concurrent && <small class="below">{exact(u.under_way ?? 0)} of {exact(u.concurrent)} at once</small>}
-                </td>
-                <td><Meter value={u.used} of={u.limit} label={`Used on ${route || "all routes"}`} /></td>
-                <td class="minor">
-                  {u.nodes.length > 0 ? u.nodes.map((n) => `${n.node}: ${amount(n.used, u)}`).join(", ") : <small>only this node</small>}
-                  {u.silent && <Badge state="warn">{u.silent.join(", ")} did not respond</Badge>}
-                </td>
-              </tr>
-            );
-          })}
-        </tbody>
-      </table>
-    </div>
-  );
 }

@@ -87,6 +87,7 @@ function Day({ name, label }: { name: string; label: string }) {
 function Rows({ report: r }: { report: Report }) {
   const by = r.by[0] ?? "";
   const units = Object.keys(r.total.cost);
+  const reserves = (["credits", "overage"] as const).flatMap((kind) => Object.keys(r.total[kind] ?? {}).map((limit) => ({ kind, limit })));
   const rows = by === "day" ? r.rows : r.rows.toSorted((a, b) => b.requests - a.requests);
   const figures = (s: Sums) => (
     <>
@@ -96,6 +97,7 @@ function Rows({ report: r }: { report: Report }) {
       <td class="number minor">{bytes(s.bytes_in)}</td>
       <td class="number minor">{bytes(s.bytes_out)}</td>
       {units.map((unit) => <td key={unit} class="number">{amount(s.cost[unit] ?? 0)}</td>)}
+      {reserves.map(({ kind, limit }) => <td key={`${kind} ${limit}`} class="number">{amount(s[kind]?.[limit] ?? 0)}</td>)}
     </>
   );
   return (
@@ -107,13 +109,14 @@ function Rows({ report: r }: { report: Report }) {
             <th scope="col" class="number">Requests</th>
             {["Refused", "Errors", "Received", "Sent"].map((title) => <th key={title} scope="col" class="number minor">{title}</th>)}
             {units.map((unit) => <th key={unit} scope="col" class="number">{unit === "units" ? "Cost" : `Cost, ${unit}`}</th>)}
+            {reserves.map(({ kind, limit }) => <th key={`${kind} ${limit}`} scope="col" class="number">{kind === "credits" ? "Credits" : "Overage"}, {limit}</th>)}
           </tr>
         </thead>
         <tbody>
           {rows.slice(0, most).map((row) => (
             <tr key={row.of?.[0]}><td>{row.of?.[0] ? <Name>{row.of[0]}</Name> : <small>without a key</small>}</td>{figures(row)}</tr>
           ))}
-          {rows.length > most && <tr><td colSpan={6 + units.length}><small>The file has {exact(rows.length - most)} more rows.</small></td></tr>}
+          {rows.length > most && <tr><td colSpan={6 + units.length + reserves.length}><small>The file has {exact(rows.length - most)} more rows.</small></td></tr>}
         </tbody>
         <tfoot><tr><td>Total</td>{figures(r.total)}</tr></tfoot>
       </table>

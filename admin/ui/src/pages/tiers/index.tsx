@@ -1,17 +1,16 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
-import { api, ok, type Schema } from "../../api/client";
+import { api, ok } from "../../api/client";
 import { Command, Dialog, Empty, exact, Field, Form, Icon, Loaded, Table, toast, useLoad, whole, type Column } from "../../kit";
 import { may } from "../../session";
-import { LimitFields, limitOf, limitWords } from "./limit";
+import { amountIn, LimitFields } from "./limit";
+import { ChangeTierLimit, limitsOf, mostLimits, quotaOf, saveTier, tierLimitWords, tierWords, withWindow, type Tier } from "./plan";
 import { Person } from "../operators/person";
 import "../tenants/tenants.css";
 
-type Tier = Schema<"Tier">;
-
-/** The tiers, which are named quotas. */
+/** The tiers, which are named plans. */
 export function Tiers() {
-  const [doing, setDoing] = useState<{ change?: Tier; remove?: Tier }>();
+  const [doing, setDoing] = useState<{ change?: Tier; remove?: Tier; limit?: [Tier, number] }>();
   const [turn, setTurn] = useState(0);
   const href = useHref();
   const done = (text: string) => {
@@ -21,7 +20,7 @@ export function Tiers() {
   };
   const columns: Column<Tier>[] = [
     { title: "Tier", sort: "name", cell: (t) => <strong>{t.name}</strong>, text: (t) => t.name },
-    { title: "Quota", cell: (t) => limitWords(t), text: (t) => limitWords(t) },
+    { title: "Limits", cell: (t) => <TierLimits tier={t} change={(index) => setDoing({ limit: [t, index] })} />, text: tierWords },
     { title: "Tenants", number: true, cell: (t) => <TenantsOf key={turn} tier={t.name ?? ""} href={href("/tenants", undefined, { tier: t.name })} /> },
     { title: "Set in", minor: true, cell: (t) => (t.source === "file" ? "the configuration" : <>here, by <Person name={t.updated_by ?? "an operator"} /></>), text: (t) => t.source },
     { title: "Notes", minor: true, cell: (t) => t.notes, text: (t) => t.notes },
@@ -31,6 +30,9 @@ export function Tiers() {
     cell: (t) => (
       <span class="tenant-doing">
         <button type="button" aria-label={`Change ${t.name ?? ""}`} onClick={() => setDoing({ change: t })}>Change</button>
+        {limitsOf(t).length < mostLimits && (
+          <button type="button" class="quiet" aria-label={`Add a limit to ${t.name ?? ""}`} onClick={() => setDoing({ limit: [t, limitsOf(t).length] })}>Add limit</button>
+        )}
         {t.source === "api" && <button type="button" class="quiet" aria-label={`Remove ${t.name ?? ""}`} onClick={() => setDoing({ remove: t })}>Remove</button>}
       </span>
     ),
@@ -41,14 +43,32 @@ export function Tiers() {
         <h1>Tiers</h1>
         {may("admin") && <button type="button" class="main" onClick={() => setDoing({ change: { requests: 1000 } })}><Icon name="plus" /> New tier</button>}
       </header>
-      <p class="tenant-quiet">A tenant has the quota of the tier that its tokens name, unless an operator has set another one for it.</p>
+      <p class="tenant-quiet">A tenant has the limits of the tier that its tokens name, unless an operator has set another one for it.</p>
       <Table
         name="tiers" columns={columns} id={(t) => t.name ?? ""} deps={[turn]} order="name"
         load={(page, signal) => ok(api.GET("/api/v1/tiers", { params: { query: page }, signal }))}
         empty={<Empty title="There are no tiers"><Command text="sluice tier set premium --requests 5000 --per 1h" /></Empty>}
       />
       {doing?.change && <ChangeTier tier={doing.change} onClose={() => setDoing(undefined)} onDone={done} />}
+      {doing?.limit && <ChangeTierLimit tier={doing.limit[0]} index={doing.limit[1]} onClose={() => setDoing(undefined)} onDone={done} />}
       {doing?.remove && <RemoveTier tier={doing.remove} onClose={() => setDoing(undefined)} onDone={done} />}
+    </>
+  );
+}
+
+function TierLimits({ tier, change }: { tier: Tier; change: (index: number) => void }) {
+  if (!tier.limits) return <>{tierWords(tier)}</>;
+  return (
+    <>
+      {tier.limits.map((limit, index) => {
+        const name = limit.name ?? "quota";
+        return (
+          <div key={name}>
+            {may("admin") ? <button type="button" class="quiet" aria-label={`Change ${name} of ${tier.name ?? ""}`} onClick={() => change(index)}>{name}</button> : `${name}:`}{" "}
+            {tierLimitWords(limit)}
+          </div>
+        );
+      })}
     </>
   );
 }
@@ -65,28 +85,30 @@ interface TierProps {
 }
 
 function ChangeTier({ tier, onClose, onDone }: TierProps) {
-  const [next, setNext] = useState({ requests: tier.requests, per: tier.per ?? "1h" });
+  const quota = quotaOf(tier);
+  const at = tier.limits ? "#/limits/0" : "#";
+  const [next, setNext] = useState({ requests: quota.requests, per: quota.per ?? "1h" });
   const save = async (values: Record<string, string>) => {
     const name = tier.name ?? values.name ?? "";
-    const match = tier.name === undefined || tier.source === "file" ? { "If-None-Match": "*" as const } : { "If-Match": `"${tier.revision ?? 0}"` };
-    const { burst, time_zone, window } = tier; // kept, since the form does not have them
-    await ok(api.PUT("/api/v1/tiers/{name}", {
-      params: { path: { name }, header: match },
-      body: {
-        requests: 0, ...limitOf(values), ...(values.notes && { notes: values.notes }),
-        ...(values.concurrent && { concurrent: whole(values.concurrent) }), ...(burst && { burst }), ...(time_zone && { time_zone }), ...(window && !["day", "week", "month"].includes(values.per ?? "") && { window }),
-      },
-    }));
+    const [first = {}, ...others] = limitsOf(tier);
+    const changed = {
+      ...withWindow(first, values.per ?? "1h"),
+      requests: whole(values.requests ?? ""),
+      concurrent: values.concurrent ? whole(values.concurrent) : undefined,
+      overage: values.overage ? amountIn(values.overage) : first.overage,
+    };
+    await saveTier(name, tier, [changed, ...others], values.notes);
     onDone(tier.name ? `${name} has changed on every node` : `${name} was created`);
   };
   return (
     <Dialog title={tier.name ? `Change ${tier.name}` : "New tier"} onClose={onClose}>
       <Form submit={tier.name ? "Apply" : "Create"} onSubmit={save} onCancel={onClose}>
         {!tier.name && <Field label="Name" name="name" required autoFocus placeholder="premium" help="As in the tokens." />}
-        <LimitFields pointer="#" limit={tier} required onInput={(l) => setNext({ ...l })} />
-        <Field label="Requests at once" name="concurrent" type="whole" pointer="#/concurrent" value={tier.concurrent}
+        <LimitFields pointer={at} limit={quota} required onInput={(l) => setNext({ ...l })} />
+        <Field label="Requests at once" name="concurrent" type="whole" pointer={`${at}/concurrent`} value={quota.concurrent}
           help="Most that are in flight for one tenant, at each node. Empty: any number." />
         {tier.name && <Concerned tier={tier.name} requests={next.requests} />}
+        {!tier.limits && <Field label="Overage" name="overage" pointer="#/limits/0/overage" help="How much more a tenant may use. Usage reports count it separately. Empty: nothing." />}
         <Field label="Notes" name="notes" type="area" value={tier.notes} />
       </Form>
     </Dialog>

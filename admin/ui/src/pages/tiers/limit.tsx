@@ -3,6 +3,9 @@ import { exact, Field, whole } from "../../kit";
 
 export type Limit = Schema<"Limit">;
 
+/** A limit of requests, or a budget. */
+export type AnyLimit = Schema<"LimitOnRoute"> & { unit?: string | undefined };
+
 const windows: Record<string, string> = {
   "1s": "second", "1m": "minute", "1h": "hour", "24h": "24 hours", "1d": "24 hours",
   day: "calendar day", week: "calendar week", month: "calendar month",
@@ -13,9 +16,22 @@ export function windowWords(per = "1h"): string {
   return windows[per] ?? per;
 }
 
+/** Whether a window is a day, week or month of the calendar. */
+export function isCalendar(per = "1h"): boolean {
+  return ["day", "week", "month"].includes(per);
+}
+
+/** Reads an amount that may have decimals: 49.90, 49,90 or 1 000. It throws for a text that is none, or could mean two. */
+export function amountIn(text: string): number {
+  const digits = text.replace(/[\s_'’]/g, "");
+  if (/^[1-9]\d{0,2},\d{3}$/.test(digits)) throw new Error(`“${text}” could mean two amounts. Write it without the comma, or with a point.`);
+  if (!/^\d+([.,]\d+)?$/.test(digits)) throw new Error(`“${text}” is not an amount. Write it as 20 or 49.90.`);
+  return Number(digits.replace(",", "."));
+}
+
 /** A limit as text: 1 000 per hour, 50/s at most, 20 at once. */
-export function limitWords(limit: Pick<Limit, "requests" | "per" | "burst" | "concurrent"> & { unit?: string | undefined }): string {
-  const words = [`${exact(limit.requests)}${limit.unit ? ` ${limit.unit}` : ""} per ${windowWords(limit.per)}`];
+export function limitWords(limit: AnyLimit): string {
+  const words = [`${exact(limit.budget ?? limit.requests ?? 0, 9)}${limit.unit ? ` ${limit.unit}` : ""} per ${windowWords(limit.per)}`];
   if (limit.burst) words.push(`${limit.burst.rate} at most`);
   if (limit.concurrent) words.push(`${exact(limit.concurrent)} at once`);
   return words.join(", ");
@@ -32,24 +48,31 @@ export function windowSeconds(per = "1h"): number | undefined {
 interface LimitFieldsProps {
   /** Where the limit is in the body: #/limit. */
   pointer: string;
-  limit?: Limit | undefined;
+  limit?: AnyLimit | undefined;
   required?: boolean;
   help?: string;
   /** What the limit counts. undefined: requests. */
   unit?: string | undefined;
+  /** The number is a budget, which may have decimals. */
+  budget?: boolean;
   onInput?: (limit: { requests: number; per: string }) => void;
 }
 
-/** The fields requests and per of a form. limitOf reads their values. */
-export function LimitFields({ pointer, limit, required = false, help, unit, onInput }: LimitFieldsProps) {
+/** The fields requests or budget, and per, of a form. limitOf and budgetOf read their values. */
+export function LimitFields({ pointer, limit, required = false, help, unit, budget = false, onInput }: LimitFieldsProps) {
   const now = { requests: limit?.requests ?? NaN, per: limit?.per ?? "1h" };
   const changed = (change: Partial<typeof now>) => onInput?.(Object.assign(now, change));
   const options: [string, string][] = Object.entries(windows).filter(([per]) => per !== "1d").map(([per, words]) => [per, `per ${words}`]);
   if (!(now.per in windows)) options.push([now.per, `per ${now.per}`]);
+  const label = unit ? `Budget, in ${unit}` : "Requests";
   return (
     <div class="limit-fields">
-      <Field label={unit ? `Budget, in ${unit}` : "Requests"} name="requests" type="whole" pointer={`${pointer}/requests`} required={required}
-        value={limit?.requests} help={help} onInput={(text) => changed({ requests: whole(text) })} />
+      {budget ? (
+        <Field label={label} name="budget" pointer={`${pointer}/budget`} required={required} value={limit?.budget ?? limit?.requests} help={help} />
+      ) : (
+        <Field label={label} name="requests" type="whole" pointer={`${pointer}/requests`} required={required}
+          value={limit?.requests} help={help} onInput={(text) => changed({ requests: whole(text) })} />
+      )}
       <Field label="Window" name="per" pointer={`${pointer}/per`} options={options} value={now.per === "1d" ? "24h" : now.per}
         onInput={(per) => changed({ per })} />
     </div>
@@ -59,4 +82,9 @@ export function LimitFields({ pointer, limit, required = false, help, unit, onIn
 /** Reads the values of LimitFields. undefined: no limit is given. */
 export function limitOf(values: Record<string, string>): Limit | undefined {
   return values.requests ? { requests: whole(values.requests), per: values.per ?? "1h" } : undefined;
+}
+
+/** Reads the values of LimitFields for a budget. undefined: none is given. */
+export function budgetOf(values: Record<string, string>): AnyLimit | undefined {
+  return values.budget ? { budget: amountIn(values.budget), per: values.per ?? "1h" } : undefined;
 }

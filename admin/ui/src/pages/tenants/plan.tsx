@@ -1,0 +1,251 @@
+import { useState } from "preact/hooks";
+import { useHref } from "../../address";
+import { api, ok, type Schema } from "../../api/client";
+import { Action, Badge, Dialog, exact, Field, Form, Icon, Loaded, Meter, Time, useLoad, type Load } from "../../kit";
+import { may } from "../../session";
+import { Person } from "../operators/person";
+import { amountIn, windowWords } from "../tiers/limit";
+import { RouteLimit } from "./change";
+
+type Tenant = Schema<"Tenant">;
+type Usage = Schema<"TenantUsage">["items"][number];
+
+/** Steps of a limit as a number of its unit. */
+function inUnit(steps: number, u: Usage): number {
+  return steps / 10 ** (u.decimals ?? 0);
+}
+
+/** A number of a limit, with its unit unless that is requests. */
+export function amount(steps: number, u: Usage): string {
+  return u.unit ? `${exact(inUnit(steps, u), u.decimals)} ${u.unit}` : exact(steps);
+}
+
+/** The route of a route's limit; empty for another limit. */
+function routeOf(policy: string): string {
+  return policy.startsWith("route:") ? policy.slice("route:".length) : "";
+}
+
+/** A limit's name for people. */
+function titleOf(policy: string): string {
+  return policy === "tenant" ? "all routes" : routeOf(policy) || policy;
+}
+
+type Doing = "credit" | "correct" | { route: string } | { limit: Usage } | undefined;
+
+interface PlanProps {
+  id: string;
+  tenant: Tenant | undefined;
+  usage: Load<Schema<"TenantUsage">>;
+  onDone: (text: string) => void;
+}
+
+/** A tenant's limits with their credits, overage and corrections. */
+export function Plan({ id, tenant, usage, onDone }: PlanProps) {
+  const [doing, setDoing] = useState<Doing>();
+  const account = useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/account", { params: { path: { id } }, signal })), [id]);
+  const items = usage.data?.items ?? [];
+  const close = () => setDoing(undefined);
+  const done = (text: string) => {
+    close();
+    account.reload();
+    onDone(text);
+  };
+  const change = (u: Usage) => setDoing(routeOf(u.policy) ? { route: routeOf(u.policy) } : { limit: u });
+  const dialog = { id, onClose: close };
+  return (
+    <section class="tenant-part">
+      <header>
+        <h2>Limits</h2>
+        {may("operator") && (
+          <>
+            <button type="button" class="quiet" onClick={() => setDoing({ route: "" })}><Icon name="plus" /> Limit on a route</button>
+            <button type="button" class="quiet" disabled={!usage.data} onClick={() => setDoing("credit")}><Icon name="plus" /> Credit</button>
+            <button type="button" class="quiet" disabled={!usage.data} onClick={() => setDoing("correct")}>Correct use</button>
+          </>
+        )}
+      </header>
+      <Loaded of={usage} lines={2}>{(u) => <Limits items={u.items} tenant={tenant} change={change} />}</Loaded>
+      {account.data && <Bookings account={account.data} onDone={done} />}
+      {tenant?.notes && <p class="tenant-quiet">{tenant.notes}</p>}
+      {doing === "credit" && <AddCredit {...dialog} items={items} onDone={() => done(`${id} has got the credit`)} />}
+      {doing === "correct" && <Correct {...dialog} items={items} onDone={() => done(`The use of ${id} is corrected`)} />}
+      {typeof doing === "object" && "route" in doing && (
+        <RouteLimit {...dialog} route={doing.route} own={tenant?.routes} usage={items} onDone={() => done("The limit on the route has changed")} />
+      )}
+      {typeof doing === "object" && "limit" in doing && (
+        <OwnAmounts {...dialog} limit={doing.limit} own={tenant?.limits?.[doing.limit.policy]} onDone={() => done(`${doing.limit.policy} has changed for ${id}`)} />
+      )}
+    </section>
+  );
+}
+
+function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Tenant | undefined; change: (limit: Usage) => void }) {
+  return (
+    <div class="tenant-scroll">
+      <table class="tenant-lines">
+        <thead><tr><th scope="col">On</th><th scope="col" class="number">Used</th><th scope="col" class="number">Limit</th><th scope="col">Share</th><th scope="col" class="minor">By node</th></tr></thead>
+        <tbody>
+          {items.map((u) => (
+            <tr key={`${u.policy} ${u.credit ?? ""}`}>
+              {u.reserve ? <td class="tenant-reserve">then {u.credit ? `credit ${u.credit}` : "overage"}</td> : <td><LimitName limit={u} items={items} tenant={tenant} change={change} /></td>}
+              <td class="number">{amount(u.used, u)}
+                {u.corrected !== undefined && <small class="below">corrected by {amount(u.corrected, u)}</small>}
+              </td>
+              <td class="number">{amount(u.limit, u)} <small>{u.credit ? "once" : `/ ${windowWords(u.per ?? u.window)}`}</small>
+                {u.billing_day && !u.reserve && <small class="below">from day {u.billing_day}</small>}
+                {u.concurrent && <small class="below">{exact(u.under_way ?? 0)} of {exact(u.concurrent)} at once</small>}
+              </td>
+              <td><Meter value={u.used} of={u.limit} label={`Used on ${titleOf(u.policy)}`} /></td>
+              <td class="minor">
+                {u.nodes.length > 0 ? u.nodes.map((n) => `${n.node}: ${amount(n.used, u)}`).join(", ") : <small>only this node</small>}
+                {u.silent && <Badge state="warn">{u.silent.join(", ")} did not respond</Badge>}
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function LimitName({ limit: u, items, tenant, change }: { limit: Usage; items: readonly Usage[]; tenant: Tenant | undefined; change: (limit: Usage) => void }) {
+  const href = useHref();
+  const route = routeOf(u.policy);
+  const own = route ? tenant?.routes?.[route] : tenant?.limits?.[u.policy];
+  const hasOverage = items.some((other) => other.of === u.policy && other.reserve === "overage");
+  const onlyQuota = u.policy === "tenant" && !own && !hasOverage; // the form for tier and quota changes it
+  return (
+    <>
+      {route ? <a href={href("/routes", route)}>{route}</a> : titleOf(u.policy)}
+      {may("operator") && !onlyQuota && <> <button type="button" class="quiet" aria-label={`Change ${titleOf(u.policy)}`} onClick={() => change(u)}>Change</button></>}
+      {u.routes && <small class="below">on {u.routes.join(", ")}</small>}
+      {own && <small class="below">its own limit</small>}
+    </>
+  );
+}
+
+/** The credits of a tenant and the corrections in force, with their reasons. */
+function Bookings({ account, onDone }: { account: Schema<"Account">; onDone: (text: string) => void }) {
+  const href = useHref();
+  const { tenant: id, credits = [], corrections = [] } = account;
+  if (credits.length + corrections.length === 0) return null;
+  const remove = async (credit: string) => {
+    await ok(api.DELETE("/api/v1/tenants/{id}/credits/{credit}", { params: { path: { id, credit } } }));
+    onDone(`The credit ${credit} is taken away`);
+  };
+  const line = (b: Schema<"Booking">, isCredit: boolean) => (
+    <tr key={`${String(isCredit)} ${b.id}`}>
+      <td>{isCredit ? `credit ${b.id}` : "correction"}<small class="below">{titleOf(b.limit)}</small></td>
+      <td class="number">{exact(b.amount, 9)} {b.unit}</td>
+      <td>{b.reason}<small class="below"><Person name={b.by} />, <Time at={b.at} /></small></td>
+      <td class="minor"><Time at={b.until} /></td>
+      <td>{isCredit && may("operator") && <Withdraw credit={b.id} remove={remove} />}</td>
+    </tr>
+  );
+  return (
+    <div class="tenant-scroll tenant-bookings">
+      <table class="tenant-lines">
+        <thead>
+          <tr>
+            <th scope="col">Credits and corrections</th><th scope="col" class="number">Amount</th><th scope="col">Reason</th><th scope="col" class="minor">Until</th>
+            <th scope="col"><a href={href("/audit", undefined, { kind: "account", id })}>Audit log</a></th>
+          </tr>
+        </thead>
+        <tbody>{credits.map((b) => line(b, true))}{corrections.map((b) => line(b, false))}</tbody>
+      </table>
+    </div>
+  );
+}
+
+/** Takes a credit away after a second click, because that cannot be undone. */
+function Withdraw({ credit, remove }: { credit: string; remove: (credit: string) => Promise<void> }) {
+  const [asked, setAsked] = useState(false);
+  if (asked) return <Action look="danger" run={() => remove(credit)}>Take the rest away</Action>;
+  return <button type="button" class="quiet" aria-label={`Remove the credit ${credit}`} onClick={() => setAsked(true)}>Remove</button>;
+}
+
+interface DialogProps {
+  id: string;
+  onClose: () => void;
+  onDone: () => void;
+}
+
+/** The fields limit and amount of a credit or a correction. */
+function BookingFields({ items, help }: { items: readonly Usage[]; help: (limit: Usage) => string }) {
+  const limits = items.filter((u) => !u.reserve);
+  const [name, setName] = useState(limits.at(-1)?.policy);
+  const chosen = limits.find((u) => u.policy === name);
+  return (
+    <>
+      <Field label="Limit" name="limit" value={name} onInput={setName}
+        options={limits.map((u) => [u.policy, `${titleOf(u.policy)}: ${amount(u.limit, u)} per ${windowWords(u.per ?? u.window)}`] as const)} />
+      <Field label={`Amount, in ${chosen?.unit ?? "requests"}`} name="amount" required help={chosen && help(chosen)} />
+    </>
+  );
+}
+
+/** Gives a tenant a credit. */
+function AddCredit({ id, items, onClose, onDone }: DialogProps & { items: readonly Usage[] }) {
+  const save = async (v: Record<string, string>) => {
+    const body = { limit: v.limit, amount: amountIn(v.amount ?? ""), for: v.for, reason: v.reason ?? "", ...(v.id && { id: v.id }) };
+    await ok(api.POST("/api/v1/tenants/{id}/credits", { params: { path: { id } }, body }));
+    onDone();
+  };
+  return (
+    <Dialog title={`Credit for ${id}`} onClose={onClose}>
+      <Form submit="Add" onSubmit={save} onCancel={onClose}>
+        <BookingFields items={items} help={() => "It is used when the limit is used up, and does not renew."} />
+        <Field label="Expires" name="for" value="365d" options={[["365d", "in a year"], ["90d", "in 90 days"], ["30d", "in 30 days"], ["7d", "in 7 days"]]} />
+        <Field label="Order number" name="id" help="Optional. A credit with the same one is added only once." />
+        <Field label="Reason" name="reason" required placeholder="Bought on 3 November" />
+      </Form>
+    </Dialog>
+  );
+}
+
+/** Corrects what a tenant has used. */
+function Correct({ id, items, onClose, onDone }: DialogProps & { items: readonly Usage[] }) {
+  const save = async (v: Record<string, string>) => {
+    const sign = v.direction === "refund" ? -1 : 1;
+    const body = { limit: v.limit, amount: sign * amountIn(v.amount ?? ""), reason: v.reason ?? "" };
+    await ok(api.POST("/api/v1/tenants/{id}/corrections", { params: { path: { id } }, body }));
+    onDone();
+  };
+  return (
+    <Dialog title={`Correct the use of ${id}`} onClose={onClose}>
+      <Form submit="Correct" onSubmit={save} onCancel={onClose}>
+        <Field label="Correction" name="direction" value="refund" options={[["refund", "Refund: it has used less"], ["charge", "Charge: it has used more"]]} />
+        <BookingFields items={items} help={(u) => `It has used ${amount(u.used, u)}. Usage reports and billing exports do not change.`} />
+        <Field label="Reason" name="reason" required placeholder="Our retries in incident 7" help="For the audit log." />
+      </Form>
+    </Dialog>
+  );
+}
+
+/** Sets a tenant's own numbers for a limit of its tier. */
+function OwnAmounts({ id, limit, own, onClose, onDone }: DialogProps & { limit: Usage; own: Schema<"Amounts"> | undefined }) {
+  // A quota may show a unit, but it is set in requests.
+  const tiers = useLoad((signal) => ok(api.GET("/api/v1/tiers", { params: { query: { limit: 1000 } }, signal })), []);
+  const isBudget = tiers.data?.items.some((t) => t.limits?.some((l) => l.name === limit.policy && l.unit));
+  const member = isBudget ? "budget" : "requests";
+  const save = async ({ size, overage }: Record<string, string>) => {
+    const amounts = { [member]: size ? amountIn(size) : null, overage: overage ? amountIn(overage) : null };
+    await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id } }, body: { limits: { [limit.policy]: size || overage ? amounts : null } } }));
+    onDone();
+  };
+  const at = `#/limits/${limit.policy}`;
+  const unit = limit.unit ?? "requests";
+  return (
+    <Dialog title={`${id} on ${titleOf(limit.policy)}`} onClose={onClose}>
+      <Loaded of={tiers} lines={4}>
+        {() => (
+          <Form submit="Apply" onSubmit={save} onCancel={onClose}>
+            <Field label={`Limit, in ${unit} per ${windowWords(limit.per ?? limit.window)}`} name="size" pointer={`${at}/${member}`} value={own?.[member]} autoFocus
+              help={`Now ${amount(limit.limit, limit)}. Empty: as in its tier. What it has used stays.`} />
+            <Field label={`Overage, in ${unit}`} name="overage" pointer={`${at}/overage`} value={own?.overage} help="0: none. Empty: as in its tier." />
+          </Form>
+        )}
+      </Loaded>
+    </Dialog>
+  );
+}

@@ -1,0 +1,98 @@
+import { useState } from "preact/hooks";
+import { api, ok, type Schema } from "../../api/client";
+import { Action, Dialog, exact, Field, Form, whole } from "../../kit";
+import { amountIn, isCalendar, LimitFields, limitWords } from "./limit";
+
+export type Tier = Schema<"Tier">;
+export type TierLimit = Schema<"TierLimit">;
+
+/** The most limits that a tier can have. */
+export const mostLimits = 6;
+
+/** The limits of a tier. The first is its quota. */
+export function limitsOf(tier: Tier): TierLimit[] {
+  const { requests, per, time_zone, window, burst, concurrent } = tier;
+  return tier.limits ?? [{ requests, per, time_zone, window, burst, concurrent }];
+}
+
+/** The quota of a tier. */
+export function quotaOf(tier: Tier): Schema<"Limit"> {
+  const { requests = 0, per, time_zone, window, burst, concurrent } = limitsOf(tier)[0] ?? {};
+  return { requests, per, time_zone, window, burst, concurrent };
+}
+
+/** One of a tier's limits as text: 20 USD per calendar month, on chat and embed, up to 30 USD overage. */
+export function tierLimitWords(limit: TierLimit): string {
+  const words = [limitWords(limit)];
+  if (limit.routes) words.push(`on ${new Intl.ListFormat("en").format(limit.routes)}`);
+  if (limit.overage) words.push(`up to ${exact(limit.overage, 9)}${limit.unit ? ` ${limit.unit}` : ""} overage`);
+  return words.join(", ");
+}
+
+/** All limits of a tier as text. */
+export function tierWords(tier: Tier): string {
+  return limitsOf(tier).map(tierLimitWords).join("; ");
+}
+
+/** A limit with another window, without the settings that only the former one can have. */
+export function withWindow(limit: TierLimit, per: string): TierLimit {
+  const slidesAsBefore = !isCalendar(per) && !isCalendar(limit.per);
+  return { ...limit, per, time_zone: isCalendar(per) ? limit.time_zone : undefined, window: slidesAsBefore ? limit.window : undefined };
+}
+
+/** Replaces a tier, unless somebody else has changed it. One that needs no list of limits, and had none, gets none. */
+export async function saveTier(name: string, tier: Tier, limits: TierLimit[], notes: string | undefined): Promise<void> {
+  const header = tier.source === "api" ? { "If-Match": `"${tier.revision ?? 0}"` } : { "If-None-Match": "*" as const };
+  const needsList = limits.length > 1 || limits.some((l) => l.name ?? l.overage);
+  const body = tier.limits || needsList ? { limits } : limits[0];
+  await ok(api.PUT("/api/v1/tiers/{name}", { params: { path: { name }, header }, body: { ...body, ...(notes && { notes }) } }));
+}
+
+interface ChangeLimitProps {
+  tier: Tier;
+  /** The place of the limit in the list. The one after the last is a new limit. */
+  index: number;
+  onClose: () => void;
+  onDone: (text: string) => void;
+}
+
+/** Adds, changes or removes one of a tier's limits. */
+export function ChangeTierLimit({ tier, index, onClose, onDone }: ChangeLimitProps) {
+  const limits = limitsOf(tier);
+  const was = limits[index];
+  const [unit, setUnit] = useState(was?.unit ?? "");
+  const name = tier.name ?? "";
+  const at = `#/limits/${index}`;
+  const replace = async (next: TierLimit[]) => {
+    await saveTier(name, tier, limits.toSpliced(index, 1, ...next), tier.notes);
+    onDone(`${name} has changed on every node`);
+  };
+  const save = (values: Record<string, string>) => {
+    const routes = (values.routes ?? "").split("\n").map((route) => route.trim()).filter(Boolean);
+    return replace([{
+      ...withWindow(was ?? {}, values.per ?? "month"),
+      name: values.name || was?.name,
+      unit: unit || undefined,
+      requests: unit ? undefined : whole(values.requests ?? ""),
+      budget: unit ? amountIn(values.budget ?? "") : undefined,
+      routes: routes.length > 0 ? routes : undefined,
+      overage: values.overage ? amountIn(values.overage) : undefined,
+    }]);
+  };
+  return (
+    <Dialog title={was ? `${was.name ?? "Quota"} of ${name}` : `New limit of ${name}`} onClose={onClose}>
+      <Form submit="Apply" onSubmit={save} onCancel={onClose}>
+        {!was && <Field label="Name" name="name" pointer={`${at}/name`} required autoFocus placeholder="monthly" help="In headers, logs and usage reports." />}
+        {index > 0 && (
+          <Field label="Unit" name="unit" pointer={`${at}/unit`} value={was?.unit} onInput={(text) => setUnit(text.trim())}
+            help="Of the routes' cost, such as USD or tokens. Empty: it counts requests." />
+        )}
+        <LimitFields pointer={at} limit={was ?? { per: "month" }} unit={unit || undefined} budget={unit !== ""} required />
+        {index > 0 && <Field label="Routes" name="routes" type="area" pointer={`${at}/routes`} value={was?.routes?.join("\n")} help="One name a line. They count together. Empty: all routes." />}
+        <Field label="Overage" name="overage" pointer={`${at}/overage`} value={was?.overage}
+          help="How much more a tenant may use. Usage reports count it separately. Empty: nothing." />
+        {was && index > 0 && <p><Action look="quiet" run={() => replace([])}>Remove this limit</Action></p>}
+      </Form>
+    </Dialog>
+  );
+}
