@@ -1,0 +1,340 @@
+//go:build integration
+
+package test
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"sluice/admin"
+	"sluice/internal/testkit"
+	"sluice/store"
+)
+
+// planNode is what a node of the cluster needs beside the price list of the manual.
+const planNode = `
+node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data"}
+listeners: [{address: "{{.Listen}}"}]
+admin: {address: "{{.Admin}}", token: ` + planToken + `}
+waf: {mode: off}
+store: {url: "{{.Store}}"}
+cluster: {bind: "{{.Bind}}", join: [{{.Join}}], secret: "{{.Secret}}", nodes: 3}
+usage:
+  exports:
+    extra: {type: stripe, url: "{{.Billing}}", token: sk_example, value: overage, limit: ai, every: 1s}
+`
+
+const planToken = "operator-0123456789abcdef"
+
+// priceList returns the configuration and the commands of the manual's price list.
+func priceList(t *testing.T) (config string, commands [][]string) {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs/plans.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```.*?```sh\n(.*?)```").FindStringSubmatch(string(page))
+	if lines := strings.Count(blocks[1], "\n"); lines > 30 {
+		t.Fatalf("the price list has %d lines, want at most 30", lines)
+	}
+	for line := range strings.Lines(blocks[2]) {
+		words := regexp.MustCompile(`"[^"]*"|\S+`).FindAllString(line, -1)
+		for i := range words {
+			words[i] = strings.Trim(words[i], `"`)
+		}
+		commands = append(commands, words[1:])
+	}
+	return blocks[1], commands
+}
+
+// pricedModel responds with as many tokens as the query says.
+func pricedModel(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	tokens, _ := strconv.Atoi(r.URL.Query().Get("tokens"))
+	fmt.Fprintf(w, `{"model":"m","usage":{"prompt_tokens":0,"completion_tokens":%d}}`, tokens)
+}
+
+// shop is three nodes with the price list.
+type shop struct {
+	t      *testing.T
+	nodes  []*member
+	env    []string
+	keys   int
+	next   atomic.Int64 // requests go to the nodes in turn
+	billed atomic.Int64 // cents of overage that the billing system has got
+}
+
+func startShop(t *testing.T, prices string) *shop {
+	t.Helper()
+	s := &shop{t: t}
+	api := httptest.NewServer(http.HandlerFunc(pricedModel))
+	t.Cleanup(api.Close)
+	var events sync.Map
+	billing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		dollars, _ := strconv.ParseFloat(r.FormValue("payload[value]"), 64)
+		if _, repeated := events.LoadOrStore(r.FormValue("identifier"), true); !repeated {
+			s.billed.Add(int64(dollars*100 + 0.5))
+		}
+		io.WriteString(w, "{}")
+	}))
+	t.Cleanup(billing.Close)
+	s.env = []string{"API_URL=" + api.URL}
+	secret := make([]byte, 32)
+	rand.Read(secret)
+	var join []string
+	for i := range 3 {
+		m := &member{name: fmt.Sprintf("gw-%d", i+1), dir: t.TempDir(), bind: testkit.FreeAddr(t)}
+		s.nodes = append(s.nodes, m)
+		join = append(join, strconv.Quote(m.bind))
+	}
+	database := "sqlite://" + filepath.Join(t.TempDir(), "sluice.db")
+	for _, m := range s.nodes {
+		listen, admin := testkit.FreeAddr(t), testkit.FreeAddr(t)
+		m.url, m.admin = "http://"+listen, "http://"+admin
+		m.config = filepath.Join(m.dir, "sluice.yaml")
+		testkit.WriteTemplate(t, m.config, prices+planNode, map[string]any{
+			"Name": m.name, "Dir": m.dir, "Listen": listen, "Admin": admin, "Store": database, "Bind": m.bind,
+			"Join": strings.Join(join, ", "), "Secret": base64.StdEncoding.EncodeToString(secret), "Billing": billing.URL,
+		})
+	}
+	s.start()
+	return s
+}
+
+func (s *shop) start() {
+	s.t.Helper()
+	for _, m := range s.nodes {
+		m.process = testkit.Start(s.t, testkit.Command{
+			Path: testkit.Sluice(s.t), Args: []string{"serve", "--config", m.config}, Dir: m.dir, Env: s.env,
+		})
+	}
+	for _, m := range s.nodes {
+		m.process.WaitReady(m.admin + "/readyz")
+	}
+	for _, m := range s.nodes {
+		m.process.Eventually(testkit.Timeout, func() error {
+			var status struct{ Items []admin.Usage }
+			s.ask(m, "/api/v1/tenants/anybody/usage", &status)
+			if u := status.Items[0]; u.Scope != admin.ScopeCluster || len(u.Silent) > 0 {
+				return fmt.Errorf("%s does not reach the others: %+v", m.name, u)
+			}
+			return nil
+		})
+	}
+}
+
+func (s *shop) ask(m *member, path string, into any) {
+	s.t.Helper()
+	testkit.NewClient(s.t, m.admin).Get(path, testkit.Bearer(planToken)).Want(http.StatusOK).JSON(into)
+}
+
+// command runs a command, and returns its output with single spaces.
+func (s *shop) command(args ...string) string {
+	s.t.Helper()
+	out, errs, code := run(s.t, append(args, "-c", s.nodes[0].config)...)
+	if code != 0 {
+		s.t.Fatalf("sluice %s: exit %d: %s%s", strings.Join(args, " "), code, out, errs)
+	}
+	return strings.Join(strings.Fields(out), " ")
+}
+
+// key returns a new API key of a tenant once all nodes know it, and with it all earlier changes.
+func (s *shop) key(tenant string) testkit.Option {
+	s.t.Helper()
+	text := regexp.MustCompile(`slc_\w{50,}`).FindString(s.command("key", "create", "--tenant", tenant, "--name", "app"))
+	s.keys++
+	known := regexp.MustCompile(fmt.Sprintf(`(?m)^sluice_policies\{\w+="key"\} %d$`, s.keys))
+	for _, m := range s.nodes {
+		metrics := testkit.NewClient(s.t, m.admin)
+		testkit.Await(s.t, m.name+" knows the key", func() bool { return known.Match(metrics.Get("/metrics").Body) })
+	}
+	return testkit.Bearer(text)
+}
+
+// await waits until all nodes show these lines of a tenant's usage: the name of a limit, and used/limit in steps.
+func (s *shop) await(tenant string, want ...string) {
+	s.t.Helper()
+	for _, m := range s.nodes {
+		testkit.Eventually(s.t, testkit.Timeout, func() error {
+			var usage admin.TenantLimits
+			s.ask(m, "/api/v1/tenants/"+tenant+"/usage", &usage)
+			got := "\n"
+			for _, u := range usage.Items {
+				got += fmt.Sprintf("%s %d/%d\n", u.Policy, u.Used, u.Limit)
+			}
+			for _, line := range want {
+				if !strings.Contains(got, "\n"+line+"\n") {
+					return fmt.Errorf("%s has%swant %s", m.name, got, line)
+				}
+			}
+			return nil
+		})
+	}
+}
+
+// post sends a request to the next node.
+func (s *shop) post(key testkit.Option, path string) *testkit.Response {
+	s.t.Helper()
+	return s.postTo(s.nodes[s.next.Add(1)%3], key, path)
+}
+
+func (s *shop) postTo(m *member, key testkit.Option, path string) *testkit.Response {
+	s.t.Helper()
+	return testkit.NewClient(s.t, m.url).Post(path, key, testkit.JSON(map[string]any{"model": "m"}))
+}
+
+func hasParts(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is missing in: %s", part, text)
+		}
+	}
+}
+
+func TestThePriceListOfTheManualOnThreeNodes(t *testing.T) {
+	t.Parallel()
+	prices, commands := priceList(t)
+	s := startShop(t, prices)
+	for _, args := range commands {
+		s.command(args...)
+	}
+	s.command("tenant", "set", "acme", "--billing-id", "cus_acme")
+	acme := s.key("acme")
+	s.budgetThenCreditThenOverage(acme)
+	s.monthlyOverageEndsAtItsCap()
+	s.aRefusalCostsNothing()
+	s.commandsChangeOnlyWhatTheyName()
+	s.creditsOutlastTheCluster(acme)
+}
+
+// In steps of 0.0001 USD. A million tokens cost 10 USD on chat, and 0.10 USD as embeddings. The large costs go to one
+// node, because they are divided exactly only when no other node has a lease.
+func (s *shop) budgetThenCreditThenOverage(acme testkit.Option) {
+	t := s.t
+	s.await("acme", "ai 45000/245000", "ai-credits 0/100000", "ai-overage 0/300000")
+	first := s.postTo(s.nodes[0], acme, "/v1/chat/completions?tokens=1500000").Want(http.StatusOK)
+	hasParts(t, first.Header.Get("RateLimit-Policy"), `"tenant";q=1000;w=3600, "monthly";q=200000;`, `"ai";q=245000;qu="0.0001 USD"`)
+	s.await("acme", "ai 195000/245000")
+	s.postTo(s.nodes[0], acme, "/v1/embeddings?tokens=80000000").Want(http.StatusOK)
+	s.await("acme", "ai 245000/245000", "ai-credits 30000/100000", "ai-overage 0/300000")
+
+	onCredit := s.postTo(s.nodes[0], acme, "/v1/chat/completions?tokens=900000").Want(http.StatusOK)
+	hasParts(t, onCredit.Header.Get("RateLimit"), `"ai-credits";r=`)
+	s.await("acme", "ai-credits 100000/100000", "ai-overage 20000/300000")
+	last := s.postTo(s.nodes[0], acme, "/v1/chat/completions?tokens=2800000").Want(http.StatusOK)
+	hasParts(t, last.Header.Get("RateLimit"), `"ai-overage";r=`)
+	s.await("acme", "ai 245000/245000", "ai-overage 300000/300000", "tenant 4/1000", "monthly 4/200000")
+	hasParts(t, s.command("explain", last.Header.Get("X-Request-Id")),
+		"the limit ai is used up, so the request counts in its overage", "ai-overage admits", "the month begins on day 17")
+
+	for range s.nodes {
+		refused := s.post(acme, "/v1/embeddings?tokens=1").Want(http.StatusTooManyRequests)
+		hasParts(t, string(refused.Body), `"tenant":"acme"`)
+	}
+	var usage admin.TenantLimits
+	s.ask(s.nodes[0], "/api/v1/tenants/acme/usage", &usage)
+	if renews := usage.Items[1].Reset.Round(time.Minute); renews.Day() != 17 || renews.Hour() != 0 {
+		t.Errorf("the month of acme ends at %v, want the 17th", renews)
+	}
+	s.post(acme, "/items").Want(http.StatusOK)
+	testkit.NewClient(t, s.nodes[1].url).Get("/v1/chat/completions/stored", acme).Want(http.StatusOK)
+
+	s.command("tenant", "correct", "acme", "--limit", "ai", "--amount", "-4.20", "--reason", "our retries")
+	s.await("acme", "ai 203000/245000")
+	for range s.nodes {
+		s.post(acme, "/v1/chat/completions?tokens=100000").Want(http.StatusOK)
+	}
+	s.await("acme", "ai 233000/245000", "ai-overage 300000/300000")
+	hasParts(t, s.command("audit", "--kind", "account", "--id", "acme"), "our retries", "bought in the shop")
+	hasParts(t, s.command("tenant", "usage", "acme"), "ai pro 24.5 USD/month 23.3 USD 1.2 USD", "ai-credits - 10 USD once",
+		"ai: counts the routes chat, embed; the month begins on day 17; the use is corrected by 0.3 USD")
+	yesterday := time.Now().AddDate(0, 0, -1).Format(time.DateOnly)
+	hasParts(t, s.command("usage", "--tenant", "acme", "--from", yesterday, "-o", "csv"), "cost_USD,credits_ai,overage_ai", ",63,10,30")
+	testkit.Await(t, "the billing system has 30 USD of overage", func() bool { return s.billed.Load() == 3000 })
+}
+
+func (s *shop) monthlyOverageEndsAtItsCap() {
+	s.command("tenant", "set", "globex", "--tier", "pro", "--limit", "monthly", "--overage", "20")
+	s.command("tenant", "correct", "globex", "--limit", "monthly", "--amount", "199990", "--reason", "before the migration")
+	s.command("tenant", "credit", "add", "globex", "--limit", "monthly", "--amount", "5", "--reason", "bought")
+	globex := s.key("globex")
+	var admitted atomic.Int64
+	var clients sync.WaitGroup
+	for range 6 {
+		clients.Go(func() {
+			for range 8 {
+				if s.post(globex, "/items").Status == http.StatusOK {
+					admitted.Add(1)
+				}
+			}
+		})
+	}
+	clients.Wait()
+	testkit.Await(s.t, "the last tokens are used", func() bool { // requests at once may have missed each other's
+		if s.post(globex, "/items").Status == http.StatusOK {
+			admitted.Add(1)
+		}
+		return admitted.Load() >= 10+5+20
+	})
+	s.await("globex", "tenant 35/1000", "monthly 200000/200000", "monthly-credits 5/5", "monthly-overage 20/20")
+}
+
+func (s *shop) aRefusalCostsNothing() {
+	s.command("tenant", "set", "initech", "--name", "Initech")
+	s.command("tenant", "correct", "initech", "--limit", "tenant", "--amount", "97", "--reason", "a test of the plan")
+	initech := s.key("initech")
+	for range 3 {
+		s.post(initech, "/items").Want(http.StatusOK)
+	}
+	for range 3 {
+		refused := s.post(initech, "/v1/chat/completions?tokens=1000").Want(http.StatusTooManyRequests)
+		hasParts(s.t, string(refused.Body), `"violated-policies":["tenant"]`)
+	}
+	s.await("initech", "tenant 100/100", "monthly 3/1000", "ai 0/5000")
+}
+
+// Without Redis, a cluster forgets its counts when all nodes are killed together.
+func (s *shop) creditsOutlastTheCluster(acme testkit.Option) {
+	testkit.Await(s.t, "the database has what is spent of the credit", func() bool {
+		var account store.Account
+		s.ask(s.nodes[0], "/api/v1/tenants/acme/account", &account)
+		return account.Credits[0].Saved.Before+account.Credits[0].Saved.Since == 10
+	})
+	for _, m := range s.nodes {
+		m.process.Kill()
+	}
+	s.start()
+	s.await("acme", "ai 3000/245000", "ai-credits 100000/100000")
+	s.post(acme, "/v1/chat/completions?tokens=2520000").Want(http.StatusOK)
+	s.await("acme", "ai 245000/245000", "ai-credits 100000/100000", "ai-overage 10000/300000")
+}
+
+func (s *shop) commandsChangeOnlyWhatTheyName() {
+	s.command("tier", "set", "team", "--requests", "900", "--per", "day", "--burst", "5/s", "--notes", "ten seats")
+	s.command("tier", "set", "team", "--limit", "ai", "--budget", "7.50", "--unit", "USD", "--per", "month")
+	hasParts(s.t, s.command("tier", "set", "team", "--limit", "ai", "--overage", "2"),
+		"tenant 900/day, burst 5/s", "ai 7.5 USD/month, overage 2 USD")
+	hasParts(s.t, s.command("tenant", "set", "hooli", "--tier", "team", "--requests", "950"), "950/day, burst 5/s")
+	hasParts(s.t, s.command("tenant", "raise", "hooli", "--requests", "999", "--for", "1h", "--reason", "launch"), "999/day")
+	exported, _, _ := run(s.t, "export", "-c", s.nodes[0].config)
+	hasParts(s.t, exported, "ten seats")
+	file := filepath.Join(s.t.TempDir(), "policies.yaml")
+	if err := os.WriteFile(file, []byte(exported), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+	hasParts(s.t, s.command("apply", file), "no difference")
+}
