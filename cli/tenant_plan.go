@@ -148,6 +148,7 @@ func booking(v view[store.Account], cmd *cobra.Command, collection string, more 
 	cmd.Flags().String("limit", "", "the limit, as sluice tenant usage names it; default: the tenant's only one")
 	route := cmd.Flags().String("route", "", "in place of --limit: the limit of the route with this name")
 	addReason(cmd)
+	addCreate(cmd)
 	addDryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		body := given(cmd, append(more, "amount", "limit", "reason")...)

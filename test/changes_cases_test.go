@@ -24,7 +24,7 @@ func (c *changeCase) isCall() bool { return c.line[0] <= 'Z' }
 // changesNoPolicy matches the calls and commands that only read, or that are about processes, files, sessions and
 // gossip keys.
 var changesNoPolicy = regexp.MustCompile(`^GET |session|keys:(install|use|remove)$|generations/|:test$|/check$|` +
-	`(^| )(list|get|usage|status|test|check|queue|rules|silences|members|match)$|^cluster |` +
+	`(^| )(list|get|usage|status|test|check|queue|rules|silences|members|match|account)$|^cluster |` +
 	`^(serve|init|import|config|export|audit|ui|top|logs|explain|version|man|manual)( |$)`)
 
 // flagsWithoutSetting say how a change is made, or how its input is read.
@@ -50,6 +50,7 @@ var keyOptions = slices.Concat(limitOptions("limit/"), []string{
 const (
 	forAnHour = `"for": "1h", "reason": "$word"`
 	aRaise    = `"limit": {"requests": $n}, "until": "$date", "reason": "$word"`
+	aBooking  = `"limit": "route:export", "amount": $n, "reason": "$word"`
 )
 
 // changeCases has what creates an object before what ends it.
@@ -58,9 +59,25 @@ var changeCases = []*changeCase{
 		"--name $word => name", "--tier standard => tier", "--tier= => tier", "--notes $word => notes",
 		"--billing-id $word => billing_id", "--no-limit => limit", "--add-client $word => clients",
 		"--remove-client $word => clients", "--no-raise => raise route_raises",
+		"--billing-day 3 => billing_day",
 	})},
 	{line: "tenant set $who --route $route", object: "tenants/$tenants", options: append(limitOptions("routes/$route/"),
 		"--no-limit => routes/$route", "--no-raise => route_raises/$route")},
+	{line: "tenant set $who --route llm --budget $n.25", names: "tenants/$tenants/routes/llm/budget"},
+	{line: "tenant set $who --limit monthly", object: "tenants/$tenants/limits/monthly", options: []string{
+		"--requests $n => requests", "--overage $n => overage",
+	}},
+	{line: "tenant set $who --limit ai --budget $n.50", names: "tenants/$tenants/limits/ai/budget"},
+	{line: "tenant raise $who --route llm --budget $n.75 --for 1h --reason r", names: "tenants/$tenants/route_raises/llm"},
+	{line: "tenant credit add $who --amount $n --id $word --limit route:export --reason r", names: "accounts/$tenants/credits",
+		options: []string{"--for 9d", "--until $date"}},
+	{line: "tenant credit add $who --amount $n --route llm --reason r", names: "accounts/$tenants/credits"},
+	{line: "POST tenants/$who/credits", input: aBooking, names: "accounts/$tenants/credits"},
+	{line: "tenant credit delete org_1 first", names: "accounts/org_1/credits"},
+	{line: "DELETE tenants/org_2/credits/first", names: "accounts/org_2/credits"},
+	{line: "tenant correct $who --amount $n --limit route:export --reason r", names: "accounts/$tenants/corrections"},
+	{line: "tenant correct $who --amount 1.5 --route llm --reason r", names: "accounts/$tenants/corrections"},
+	{line: "POST tenants/$who/corrections", input: aBooking, names: "accounts/$tenants/corrections"},
 	{line: "tenant raise $who --for 1h --reason r", names: "tenants/$tenants/raise", object: "tenants/$tenants",
 		options: limitOptions("raise/limit/")},
 	{line: "tenant raise $who --route $route --requests $n --until $date --reason r", names: "tenants/$tenants/route_raises/$route"},
@@ -81,6 +98,14 @@ var changeCases = []*changeCase{
 	{line: "apply - --prune", input: "tenants: {$word: {tier: gold}}"}, // it must be refused: gold would be deleted
 
 	{line: "tier set $word", object: "tiers/$word", options: append(limitOptions(""), "--requests $n --notes n => requests notes")},
+	{line: "tier set gold", object: "tiers/gold", options: []string{
+		"--requests $n => requests", "--concurrent 6 => concurrent", "--notes $word => notes",
+	}},
+	{line: "tier set plan --limit monthly", object: "tiers/plan/limits/1", options: []string{
+		"--requests $n => requests", "--overage $n => overage", "--routes $route => routes",
+	}},
+	{line: "tier set plan --limit ai --budget $n.50 --unit USD", names: "tiers/plan/limits/2/budget"},
+	{line: "tier set plan --limit ai --remove", names: "tiers/plan/limits/2"},
 	{line: "tier delete $tiers", names: "tiers/$tiers", mayDoNothing: true},
 	{line: "PUT tiers/$word", input: `"requests": $n`, names: "tiers/$word"},
 	{line: "DELETE tiers/$tiers", names: "tiers/$tiers", mayDoNothing: true},
@@ -166,6 +191,6 @@ var changeCases = []*changeCase{
 	{line: "tenant domain remove $domains", names: "domains/$domains", mayDoNothing: true},
 	{line: "DELETE domains/$domains", names: "domains/$domains", mayDoNothing: true},
 
-	{line: "tenant delete $who", names: "tenants/$tenants keys domains"},
-	{line: "DELETE tenants/$who", names: "tenants/$tenants keys domains"},
+	{line: "tenant delete $who", names: "tenants/$tenants accounts/$tenants keys domains"},
+	{line: "DELETE tenants/$who", names: "tenants/$tenants accounts/$tenants keys domains"},
 }

@@ -41,6 +41,7 @@ services: {app: {upstreams: ["http://127.0.0.1:1", "http://127.0.0.1:2"]}}
 routes:
   - {name: items, path: /items/*, service: app, limit: {requests: 10, per: 1m}}
   - {name: export, path: /export, service: app, limit: {requests: 10, per: 1d}}
+  - {name: llm, path: /llm, service: app, cost: {from: usage, unit: USD, price: 1}, limit: {budget: 20, per: month}}
 `
 )
 
@@ -55,6 +56,12 @@ var stateCollections = map[string]string{
 type policyState map[string]string
 
 func (s policyState) add(path string, value any) {
+	if list, ok := value.([]any); ok && slices.ContainsFunc(list, isObject) {
+		for i, item := range list {
+			s.add(fmt.Sprint(path, "/", i), item)
+		}
+		return
+	}
 	object, ok := value.(map[string]any)
 	if !ok {
 		s[path] = string(must.JSON(value))
@@ -62,6 +69,11 @@ func (s policyState) add(path string, value any) {
 	for name, member := range object {
 		s.add(path+"/"+name, member)
 	}
+}
+
+func isObject(value any) bool {
+	_, ok := value.(map[string]any)
+	return ok
 }
 
 func isBelow(path, prefix string) bool { return strings.HasPrefix(path+"/", prefix+"/") }
@@ -109,8 +121,16 @@ func (w *changesWorld) read() policyState {
 			s.add(fmt.Sprint(collection, "/", item[id]), item)
 		}
 	}
+	for _, tenant := range changesTenants {
+		var account map[string]any
+		w.client.Get("/api/v1/tenants/"+tenant+"/account?create=true", testkit.Bearer(changesToken)).Want(200).JSON(&account)
+		s.add("accounts/"+tenant, account)
+		s["accounts/"+tenant+"/tenant"] = tenant // so that an empty account is no new object
+	}
 	return s
 }
+
+var changesTenants = []string{"org_1", "org_2", "org_3"}
 
 func (w *changesWorld) pick(choices ...string) string { return choices[w.random.IntN(len(choices))] }
 
@@ -166,13 +186,16 @@ func (w *changesWorld) generate(variable string) string {
 func (w *changesWorld) populate() {
 	const limit = `{"requests": $n, "per": "$per", "window": "fixed", "concurrent": 3, "burst": {"rate": "9/s", "size": 4}}`
 	const raise = `{"limit": {"requests": $n}, "until": "$date", "reason": "r"}`
-	for _, tenant := range []string{"org_1", "org_2", "org_3"} {
+	for _, tenant := range changesTenants {
 		w.bound = map[string]string{}
 		members := []string{`"name": "$word"`}
 		for _, member := range []string{
-			`"tier": "gold"`, `"limit": ` + limit, `"routes": {"items": ` + limit + `, "export": {"requests": 7}}`,
+			`"tier": "gold"`, `"limit": ` + limit,
+			`"routes": {"items": ` + limit + `, "export": {"requests": 7}, "llm": {"budget": 12.5, "per": "week"}}`,
 			`"raise": ` + raise, `"route_raises": {"items": ` + raise + `, "export": ` + raise + `}`,
 			`"suspended": "unpaid"`, `"notes": "n"`, `"billing_id": "cus_$n"`, `"clients": ["$word"]`,
+			`"billing_day": 17`,
+			`"limits": {"monthly": {"requests": $n, "overage": 9}, "ai": {"budget": 7.5}}`,
 		} {
 			if w.random.IntN(4) > 0 {
 				members = append(members, member)
@@ -180,7 +203,11 @@ func (w *changesWorld) populate() {
 		}
 		for _, call := range [][2]string{
 			{"PUT tiers/gold", limit},
+			{"PUT tiers/plan", `{"notes": "n", "limits": [{"requests": $n, "per": "1h"},
+				{"name": "monthly", "requests": 9000, "per": "month", "overage": 50},
+				{"name": "ai", "budget": 20, "unit": "USD", "per": "month", "routes": ["llm"]}]}`},
 			{"PUT tenants/" + tenant, "{" + strings.Join(members, ",") + "}"},
+			{"POST tenants/" + tenant + "/credits", `{"id": "first", "limit": "route:items", "amount": 5, "reason": "r"}`},
 			{"POST keys", `{"tenant": "` + tenant + `", "name": "$word", "routes": ["$route"], "addresses": ["$ip"],
 				"permissions": ["read"], "expires": "$date", "notes": "n", "limit": ` + limit + `}`},
 			{"PUT address-lists/" + tenant, `{"action": "deny", "networks": ["$ip"], "route": "$route", "reason": "r"}`},
@@ -283,7 +310,7 @@ func (w *changesWorld) try(c *changeCase, options []string, hasDryRun bool) (cha
 }
 
 // decidedLater matches the members of a response that only the real run decides.
-var decidedLater = regexp.MustCompile(`/(id|name|key|revision|(updated|created)_\w+|since|until|expires|request_id)$`)
+var decidedLater = regexp.MustCompile(`/(id|name|key|revision|at|(updated|created)_\w+|since|until|expires|request_id)$`)
 
 func foretells(dry, real string) bool {
 	var values [2]policyState

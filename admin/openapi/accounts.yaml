@@ -8,7 +8,7 @@ paths:
       x-role: viewer
       tags: [accounts]
       parameters:
-        - &id {name: id, in: path, required: true, description: "The id as in credentials, escaped.", schema: {type: string}}
+        - &id {name: id, in: path, required: true, description: "The id as in credentials, or the name, escaped.", schema: {type: string}}
       responses:
         "200": &account {description: The account., content: {application/json: {schema: {$ref: "#/components/schemas/Account"}}}}
   /api/v1/tenants/{id}/credits:
@@ -21,6 +21,7 @@ paths:
         - *id
         - &dry {name: dry_run, in: query, description: "true: only check the change and return what would be written.", schema: {type: boolean}}
         - &once {name: Idempotency-Key, in: header, description: Any text. A call that is repeated with it adds nothing., schema: {type: string}}
+        - &create {$ref: "#/components/parameters/create"}
       requestBody:
         required: true
         content:
@@ -55,7 +56,7 @@ paths:
       description: The correction counts like a use of this moment, until the end of a calendar or fixed window, or for the length of a sliding one. Usage reports and billing exports do not change.
       x-role: operator
       tags: [accounts]
-      parameters: [*id, *dry, *once]
+      parameters: [*id, *dry, *once, *create]
       requestBody:
         required: true
         content:
