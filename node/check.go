@@ -19,6 +19,7 @@ import (
 	"sluice/proxy/upstream"
 	"sluice/store"
 	"sluice/telemetry"
+	"sluice/waf/geo"
 	"sluice/waf/openapi"
 )
 
@@ -33,7 +34,7 @@ func Check(doc *conf.Document) conf.Problems {
 	g := proxy.New(proxy.Deps{
 		Limiter: limiter.New(limiter.Options{}), Keys: auth.NewKeyStore(auth.KeyStoreOptions{}),
 		Upstreams: upstream.NewRegistry(upstream.Options{TLS: certs.Service}), UpstreamTLS: certs.Service,
-		Logins: new(login.Service), OpenAPI: openapi.NewLibrary("", quiet),
+		Logins: new(login.Service), OpenAPI: openapi.NewLibrary("", quiet), GeoIP: geo.NewFiles(quiet),
 		Metrics: telemetry.NewMetrics(telemetry.MetricsOptions{}), Log: quiet,
 	})
 	_, problems := g.Compile(doc)
