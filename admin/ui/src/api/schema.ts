@@ -4565,7 +4565,7 @@ export interface paths {
         head?: never;
         /**
          * Change some settings of a tenant
-         * @description The body is a merge patch (RFC 7396). It sets the members that it names, and null removes one.
+         * @description The body is a merge patch (RFC 7396). It sets the members that it names, and null removes one. A new limit or limit on a route begins as a copy of the one that it replaces.
          */
         patch: {
             parameters: {
@@ -4614,6 +4614,242 @@ export interface paths {
                 default: components["responses"]["Problem"];
             };
         };
+        trace?: never;
+    };
+    "/api/v1/tenants/{id}/account": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The credits of a tenant and the corrections that are in force
+         * @description The tenant's usage says how much of each credit is left.
+         */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    /** @description The id as in credentials, or the name, escaped. */
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The account. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Account"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/tenants/{id}/corrections": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Correct what a tenant has used of a limit
+         * @description The correction counts like a use of this moment, until the end of a calendar or fixed window, or for the length of a sliding one. Usage reports and billing exports do not change.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description true: only check the change and return what would be written. */
+                    dry_run?: boolean;
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
+                header?: {
+                    /** @description Any text. A call that is repeated with it adds nothing. */
+                    "Idempotency-Key"?: string;
+                };
+                path: {
+                    /** @description The id as in credentials, or the name, escaped. */
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /** @description What is added to the use, in the unit of the limit. A refund is negative, and at most what is used. */
+                        amount: number;
+                        /** @description The limit as the tenant's usage names it, such as monthly or route:llm. Default: the tenant's only limit */
+                        limit?: string;
+                        /** @description why this is needed. */
+                        reason: string;
+                    };
+                };
+            };
+            responses: {
+                /** @description The account. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Account"];
+                    };
+                };
+                /** @description The account. */
+                201: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Account"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/tenants/{id}/credits": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Give a tenant an amount that it can use once, when a limit is used up
+         * @description Credits are used before overage, the first to expire first. A call that is repeated with the same id or Idempotency-Key adds nothing, and returns 200.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description true: only check the change and return what would be written. */
+                    dry_run?: boolean;
+                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    create?: components["parameters"]["create"];
+                };
+                header?: {
+                    /** @description Any text. A call that is repeated with it adds nothing. */
+                    "Idempotency-Key"?: string;
+                };
+                path: {
+                    /** @description The id as in credentials, or the name, escaped. */
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /** @description In the unit of the limit. */
+                        amount: number;
+                        /** @description After how long it expires, such as 90d. Default and most: 365d */
+                        for?: string;
+                        /** @description up to 100 letters, digits, dots, dashes and underscores, such as the number of the order. */
+                        id?: string;
+                        /** @description The limit as the tenant's usage names it, such as monthly or route:llm. Default: the tenant's only limit */
+                        limit?: string;
+                        /** @description why this is needed. */
+                        reason: string;
+                        /** Format: date-time */
+                        until?: string;
+                    };
+                };
+            };
+            responses: {
+                /** @description The account. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Account"];
+                    };
+                };
+                /** @description The account. */
+                201: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Account"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/tenants/{id}/credits/{credit}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /** Take away what is left of a credit */
+        delete: {
+            parameters: {
+                query?: {
+                    /** @description Reason for the audit log. */
+                    reason?: components["parameters"]["reason"];
+                };
+                header?: never;
+                path: {
+                    /** @description The id as in credentials, or the name, escaped. */
+                    id: string;
+                    /** @description Its id. */
+                    credit: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The account. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Account"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        options?: never;
+        head?: never;
+        patch?: never;
         trace?: never;
     };
     "/api/v1/tenants/{id}/history": {
@@ -4695,10 +4931,10 @@ export interface paths {
                     "application/json": {
                         /** @description Duration, such as 30m, 12h or 7d; 90d at most. Give either for or until. */
                         for?: string;
-                        limit: components["schemas"]["Limit"];
+                        limit: components["schemas"]["LimitOnRoute"];
                         /** @description why this is needed. */
                         reason: string;
-                        /** @description Raise the limit on this route instead of the quota. What limit leaves out stays as it is there. */
+                        /** @description Raise the limit on this route instead of the quota. What limit leaves out stays as it is there. A raise of the quota keeps its window. */
                         route?: string;
                         /** Format: date-time */
                         until?: string;
@@ -5427,6 +5663,16 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        Account: {
+            corrections?: components["schemas"]["Booking"][];
+            /** @description In the order in which they are used. */
+            credits?: components["schemas"]["Booking"][];
+            revision?: number;
+            tenant: string;
+            /** Format: date-time */
+            updated_at?: string;
+            updated_by?: string;
+        };
         AddressList: {
             /** @enum {unknown} */
             action: "deny" | "allow";
@@ -5521,6 +5767,13 @@ export interface components {
             /** Format: date-time */
             updated_at?: string;
             updated_by?: string;
+        };
+        Amounts: {
+            /** @description In the unit of the limit. */
+            budget?: number;
+            /** @description How much more the tenant may use. 0: nothing, although the tier has overage. */
+            overage?: number;
+            requests?: number;
         };
         AuditEntry: {
             /** @description The operation of the API. */
@@ -5647,6 +5900,34 @@ export interface components {
             target: string;
             total: components["schemas"]["Tally"];
             /** Format: date-time */
+            until: string;
+        };
+        Booking: {
+            amount: number;
+            /** Format: date-time */
+            at: string;
+            /** @description The operator. */
+            by: string;
+            id: string;
+            limit: string;
+            /** @description Of a correction: the window that the limit had. */
+            per?: string;
+            reason: string;
+            /** @description Of a credit in a cluster: what the database has of its use, in case all nodes stop together. It lags by up to 1 %. */
+            saved?: {
+                /** @description Spent before the last loss. */
+                before?: number;
+                /** @description How often the cluster has lost its count. */
+                count?: number;
+                /** @description Spent since then. */
+                since?: number;
+            };
+            /** @description Absent: requests. */
+            unit?: string;
+            /**
+             * Format: date-time
+             * @description When it stops counting.
+             */
             until: string;
         };
         BrowserSession: {
@@ -5966,10 +6247,14 @@ export interface components {
             };
             /** @description The result of each limit. */
             limits?: {
+                /** @description The day on which the tenant's month begins. */
+                billing_day?: number;
                 burst_limit?: number;
                 burst_remaining?: number;
                 /** @description The burst limit refused the request, not the quota. */
                 by_burst?: boolean;
+                /** @description What operators have added to the use, in those decimal places. A refund is negative. */
+                corrected?: number;
                 /** @description The response's headers have the numbers of this limit. */
                 decided: boolean;
                 /** @description Limit and remaining are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0. */
@@ -6148,6 +6433,26 @@ export interface components {
              */
             window?: "sliding" | "fixed";
         };
+        LimitOnRoute: {
+            /** @description In place of requests, where the limit counts a cost: an amount in its unit. Responses have it in requests too, rounded up. */
+            budget?: number;
+            burst?: components["schemas"]["Burst"];
+            /** @description Most requests in flight at once, at each node. Default: for a tenant, that of its tier; otherwise any number */
+            concurrent?: number;
+            /**
+             * Format: sluice-period
+             * @description The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h
+             */
+            per?: string;
+            requests?: number;
+            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: UTC */
+            time_zone?: string;
+            /**
+             * @description A calendar window is always fixed.
+             * @enum {unknown}
+             */
+            window?: "sliding" | "fixed";
+        };
         Live: {
             /** @description Members that did not respond. */
             missing: string[];
@@ -6251,6 +6556,13 @@ export interface components {
             /** Format: date-time */
             until: string;
         };
+        RaiseOnRoute: {
+            limit: components["schemas"]["LimitOnRoute"];
+            /** @description why this is needed. */
+            reason: string;
+            /** Format: date-time */
+            until: string;
+        };
         Ready: {
             /** @description Problems that do not prevent the node from serving. */
             degraded?: components["schemas"]["Reason"][];
@@ -6341,6 +6653,8 @@ export interface components {
             /** @description Plain requests are redirected to HTTPS. */
             https_only?: boolean;
             limit?: {
+                /** @description In the unit. */
+                budget?: number;
                 burst?: components["schemas"]["Burst"];
                 /**
                  * @description What is counted separately.
@@ -6612,6 +6926,8 @@ export interface components {
             requests: number;
         };
         Tenant: {
+            /** @description The day on which its months begin; in a shorter month, the last one. Default: 1 */
+            billing_day?: number;
             /** @description Its name in exported usage events, such as a customer id of Stripe. Default: its id */
             billing_id?: string;
             /** @description Client ids. Their machine tokens (client credentials) belong to this tenant, unless they name one. */
@@ -6619,6 +6935,10 @@ export interface components {
             /** @description Only in responses. */
             id?: string;
             limit?: components["schemas"]["Limit"];
+            /** @description Its own numbers for limits of its tier, by their name. What they leave out is as in the tier. */
+            limits?: {
+                [key: string]: components["schemas"]["Amounts"];
+            };
             name?: string;
             notes?: string;
             raise?: components["schemas"]["Raise"];
@@ -6626,11 +6946,11 @@ export interface components {
             revision?: number;
             /** @description Raises by the name of the route. */
             route_raises?: {
-                [key: string]: components["schemas"]["Raise"];
+                [key: string]: components["schemas"]["RaiseOnRoute"];
             };
             /** @description Limits by the name of the route, which replace the route's own. */
             routes?: {
-                [key: string]: components["schemas"]["Limit"];
+                [key: string]: components["schemas"]["LimitOnRoute"];
             };
             /** @description Why its requests are refused; absent: the tenant is not suspended. */
             suspended?: string;
@@ -6671,10 +6991,21 @@ export interface components {
             /** @description The properties in which the parts differ. */
             by?: string[];
             items: {
+                /** @description The day on which the month begins. */
+                billing_day?: number;
                 /** @description Most requests in flight at each node; absent: any number. */
                 concurrent?: number;
+                /** @description The part of used that operators have added. A refund is negative. */
+                corrected?: number;
+                /** @description The id of a credit. */
+                credit?: string;
                 /** @description Limit, used, remaining and held are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0. */
                 decimals?: number;
+                /**
+                 * Format: date-time
+                 * @description When a credit expires.
+                 */
+                expires?: string;
                 limit: number;
                 /** @description The part of each node; empty when the node is alone. A node that was restarted is listed once for each incarnation. */
                 nodes: {
@@ -6684,19 +7015,28 @@ export interface components {
                     /** @description Used since this incarnation of the node began. */
                     used: number;
                 }[];
+                /** @description The limit of a reserve. */
+                of?: string;
                 /**
                  * @description Only for a calendar window.
                  * @enum {unknown}
                  */
                 per?: "day" | "week" | "month";
-                /** @description tenant, or route: and the name of the route. */
+                /** @description As in RateLimit-Policy: tenant, the name of a limit of the tier, or route: and the name of the route. That of a reserve ends in -credits or -overage. */
                 policy: string;
                 remaining: number;
+                /**
+                 * @description It is used when its limit is used up.
+                 * @enum {unknown}
+                 */
+                reserve?: "credits" | "overage";
                 /**
                  * Format: date-time
                  * @description When some of it becomes free again; absent: nothing is used, or the responding node does not know the tenant.
                  */
                 reset?: string;
+                /** @description The routes that count together in a limit of the tier; absent: all. */
+                routes?: string[];
                 /**
                  * @description node: only what the responding node knows, because it is alone or cannot read the allocation table.
                  * @enum {unknown}
@@ -6774,6 +7114,8 @@ export interface components {
             burst?: components["schemas"]["Burst"];
             /** @description Most requests in flight at once, at each node. Default: any number */
             concurrent?: number;
+            /** @description In place of requests and the members that go with it. The first is the tenant's quota, which counts requests on all routes. */
+            limits?: components["schemas"]["TierLimit"][];
             /** @description Only in responses. */
             name?: string;
             notes?: string;
@@ -6782,7 +7124,7 @@ export interface components {
              * @description The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h
              */
             per?: string;
-            requests: number;
+            requests?: number;
             /** @description Only in responses, for tiers in the database. */
             revision?: number;
             /**
@@ -6795,6 +7137,34 @@ export interface components {
             /** Format: date-time */
             updated_at?: string;
             updated_by?: string;
+            /**
+             * @description A calendar window is always fixed.
+             * @enum {unknown}
+             */
+            window?: "sliding" | "fixed";
+        };
+        TierLimit: {
+            /** @description In place of requests: how much may be spent, in the unit. */
+            budget?: number;
+            burst?: components["schemas"]["Burst"];
+            /** @description Most requests in flight at once, at each node. Default: any number */
+            concurrent?: number;
+            /** @description Its name in headers, logs and usage reports. Default, only for the first: tenant */
+            name?: string;
+            /** @description How much more may be used when the limit and the credits are used up. Default: nothing */
+            overage?: number;
+            /**
+             * Format: sluice-period
+             * @description The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h
+             */
+            per?: string;
+            requests?: number;
+            /** @description Names of the routes that count together. Default: all */
+            routes?: string[];
+            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: UTC */
+            time_zone?: string;
+            /** @description Of the budget, such as USD. It counts the cost of the routes whose cost has this unit. */
+            unit?: string;
             /**
              * @description A calendar window is always fixed.
              * @enum {unknown}
@@ -6868,10 +7238,18 @@ export interface components {
             cost: {
                 [key: string]: number;
             };
+            /** @description What was taken from bought credits, by the name of the limit and in its unit. */
+            credits?: {
+                [key: string]: number;
+            };
             /** @description Ended with 5xx. */
             errors: number;
             /** @description Of a row: its values in the order of by. Empty: the requests have none. */
             of?: string[];
+            /** @description What was used above a limit, by its name and in its unit. */
+            overage?: {
+                [key: string]: number;
+            };
             /** @description By the gateway, with 4xx. */
             refused: number;
             /** @description All, including refused ones and errors. */
