@@ -53,13 +53,13 @@ func p95Of(over string) string {
 
 var prometheusRules = []prometheusRule{
 	{"error_rate", "SluiceHighErrorRate", shareExpr("service, route", `sluice_requests_total{class="5xx"}`, "sluice_requests_total", "sluice_requests_total"),
-		"{{ $value | humanizePercentage }} of the answers of {{ $labels.route }} are 5xx", "route", true},
+		"{{ $value | humanizePercentage }} of the responses of {{ $labels.route }} are 5xx", "route", true},
 	{"tenant_errors", "SluiceTenantErrors", shareExpr("tenant, route", `sluice_tenant_route_requests_total{class="5xx"}`,
 		"sluice_tenant_route_requests_total", "sluice_tenant_route_requests_total"),
-		"{{ $value | humanizePercentage }} of the answers of {{ $labels.route }} to {{ $labels.tenant }} are 5xx", "tenant route", true},
+		"{{ $value | humanizePercentage }} of the responses of {{ $labels.route }} to {{ $labels.tenant }} are 5xx", "tenant route", true},
 	{"operation_errors", "SluiceOperationErrors", shareExpr("service, operation", `sluice_operation_requests_total{class="5xx"}`,
 		"sluice_operation_requests_total", "sluice_operation_requests_total"),
-		"{{ $value | humanizePercentage }} of the answers of {{ $labels.operation }} of {{ $labels.service }} are 5xx", "", true},
+		"{{ $value | humanizePercentage }} of the responses of {{ $labels.operation }} of {{ $labels.service }} are 5xx", "", true},
 	{"p99", "SluiceSlowResponses", "histogram_quantile(0.99, sum by (le, route) (rate(sluice_request_seconds_bucket[5m]))) BOUND\n" +
 		"and sum by (route) (increase(sluice_request_seconds_count[5m])) >= 20",
 		"p99 of {{ $labels.route }} is {{ $value | humanizeDuration }}", "route", true},

@@ -220,12 +220,12 @@ func (a *Alert) finding() string {
 	}
 	switch a.Kind {
 	case ErrorRate:
-		return percent(a.Value) + " of the answers" + of + " are 5xx"
+		return percent(a.Value) + " of the responses" + of + " are 5xx"
 	case P50, P90, P95, P99:
 		return a.Kind + of + " is " + duration(a.Value)
 	case ErrorRise:
 		now := percent(a.Value * usualLevel(a.Kind, a.Usual))
-		return now + " of the answers" + of + " are 5xx, usually " + percent(a.Usual)
+		return now + " of the responses" + of + " are 5xx, usually " + percent(a.Usual)
 	case LatencyRise:
 		return "p95" + of + " is " + duration(a.Value*usualLevel(a.Kind, a.Usual)) + ", usually " + duration(a.Usual)
 	case Traffic:
