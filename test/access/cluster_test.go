@@ -45,7 +45,8 @@ func startCluster(t *testing.T) *cluster {
 			t.Fatal(err)
 		}
 	}
-	c.apply(key{"gatewayclasses", "", "sluice"}, object{"spec": object{"controllerName": "sluice.dev/gateway-controller"}})
+	class := object{"controllerName": "sluice.dev/gateway-controller"}
+	c.apply(key{"gatewayclasses", "", "sluice"}, object{"spec": class})
 	certificate := certificateSecret(t)
 	for _, namespace := range namespaces {
 		c.apply(key{"namespaces", "", namespace}, object{})

@@ -9,8 +9,8 @@
 //
 // # Properties
 //
-//  1. No caller reaches what its owner closed, also not during a change. Everybody else reaches the right service, under
-//     the right name.
+//  1. No caller reaches what its owner closed, also not during a change. Everybody else reaches the right service,
+//     under the right name.
 //  2. Objects of one namespace change nothing for another's hosts, quotas or connections.
 //  3. A setting that protects has an effect, or a warning or the status of its object says that it has none.
 //

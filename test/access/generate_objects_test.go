@@ -85,7 +85,9 @@ func (d dice) gateway(namespace string) model.Object {
 }
 
 func clashes(l model.Listener, others []model.Listener) bool {
-	return slices.ContainsFunc(others, func(o model.Listener) bool { return o.Hostname == l.Hostname && o.TLS == l.TLS })
+	return slices.ContainsFunc(others, func(o model.Listener) bool {
+		return o.Hostname == l.Hostname && o.TLS == l.TLS
+	})
 }
 
 func (d dice) routeObject(w model.World, namespace string) *model.Object {

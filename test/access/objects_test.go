@@ -15,8 +15,8 @@ import (
 const (
 	gatewayGroup = "gateway.networking.k8s.io"
 	gatewayName  = "edge"
-	// anchor is the name of what keeps the ports of Gateways open between cases, and of the objects that show how far the
-	// gateway has read.
+	// anchor is the name of what keeps the ports of Gateways open between cases, and of the objects that show how far
+	// the gateway has read.
 	anchor = "anchor"
 )
 
@@ -71,7 +71,8 @@ func listenerSpec(l model.Listener) object {
 		from = "Same"
 	}
 	spec := object{
-		"name": l.Name, "port": portOf(l.TLS), "protocol": "HTTP", "allowedRoutes": object{"namespaces": object{"from": from}},
+		"name": l.Name, "port": portOf(l.TLS), "protocol": "HTTP",
+		"allowedRoutes": object{"namespaces": object{"from": from}},
 	}
 	if l.Hostname != "" {
 		spec["hostname"] = l.Hostname

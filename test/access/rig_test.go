@@ -75,7 +75,8 @@ func startRig(t *testing.T, withCluster bool) *rig {
 		g.cluster = startCluster(t)
 		g.base["kubernetes"] = g.cluster.settings(g.bind)
 	}
-	limited := testkit.Command{Path: "prlimit", Args: []string{"--nofile=" + strconv.Itoa(openFiles), testkit.Sluice(t)}}
+	limit := "--nofile=" + strconv.Itoa(openFiles)
+	limited := testkit.Command{Path: "prlimit", Args: []string{limit, testkit.Sluice(t)}}
 	g.gateway = testkit.StartGatewayWith(t, limited, g.render(model.File{}), nil)
 	t.Cleanup(g.plain.CloseIdleConnections)
 	t.Cleanup(g.secure.CloseIdleConnections)

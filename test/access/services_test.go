@@ -67,9 +67,11 @@ func withoutKeyID(subject string) string {
 
 // authorizerSettings has the entry in the file for each authorizer of the model.
 var authorizerSettings = map[string]object{
-	"factor":           {"protocol": "opa", "path": "/opa/factor", "cache": "1h"},
-	"factor-by-caller": {"protocol": "opa", "path": "/opa/factor-by-caller", "cache": object{"for": "1h", "by": "caller"}},
-	"reader":           {"protocol": "forward_auth", "path": "/forward/reader", "cache": "1h"},
+	"factor": {"protocol": "opa", "path": "/opa/factor", "cache": "1h"},
+	"factor-by-caller": {
+		"protocol": "opa", "path": "/opa/factor-by-caller", "cache": object{"for": "1h", "by": "caller"},
+	},
+	"reader": {"protocol": "forward_auth", "path": "/forward/reader", "cache": "1h"},
 }
 
 // authorize decides by what the gateway says about the request and its caller.
@@ -78,7 +80,8 @@ func authorize(w http.ResponseWriter, r *http.Request) {
 	if strings.HasPrefix(r.URL.Path, "/forward/") {
 		c := model.Caller{Tenant: r.Header.Get("X-Tenant-ID"), Subject: withoutKeyID(r.Header.Get("X-Auth-Subject"))}
 		target, err := url.ParseRequestURI(r.Header.Get("X-Forwarded-Uri"))
-		if err != nil || !allows(model.Request{Method: r.Header.Get("X-Forwarded-Method"), Path: target.EscapedPath()}, c) {
+		method := r.Header.Get("X-Forwarded-Method")
+		if err != nil || !allows(model.Request{Method: method, Path: target.EscapedPath()}, c) {
 			w.WriteHeader(http.StatusForbidden)
 			return
 		}

@@ -64,8 +64,8 @@ func decideInFile(w World, r Request, c Caller) []Verdict {
 			return doorOf(w.File, other, r).login != d.login
 		})
 		if verified.Credential == "" || (verified.Credential == Session && otherLogin) {
-			// The manual does not say whether a caller is asked to log in or gets the next route, if only one of the two
-			// routes knows it.
+			// The manual does not say whether a caller is asked to log in or gets the next route, if only one of
+			// the two routes knows it.
 			verdicts = append(verdicts, reject("tenants or tiers")...)
 		}
 	}

@@ -116,7 +116,9 @@ func chosenRules(w World, r Request) (chosen []attached) {
 	fitting := slices.DeleteFunc(slices.Clone(rules), func(a attached) bool { return !a.matches(r) || a.yields(rules) })
 	for _, narrowed := range []bool{false, true} {
 		ranked := slices.Clone(fitting)
-		slices.SortStableFunc(ranked, func(a, b attached) int { return slices.Compare(b.rank(narrowed), a.rank(narrowed)) })
+		slices.SortStableFunc(ranked, func(a, b attached) int {
+			return slices.Compare(b.rank(narrowed), a.rank(narrowed))
+		})
 		for _, a := range append(ranked, attached{}) {
 			known := slices.ContainsFunc(chosen, func(b attached) bool {
 				return RefOf(a.route) == RefOf(b.route) && a.rule == b.rule

@@ -31,10 +31,13 @@ func policiesOf(w World, a attached) [][]Object {
 func defaultsOf(byTarget [][]Object) Guard {
 	var g Guard
 	for _, policies := range byTarget {
-		for _, p := range slices.Backward(policies) {
+		for i, p := range slices.Backward(policies) {
+			olderHasAuth := slices.ContainsFunc(policies[:i], func(older Object) bool {
+				return older.Defaults != nil && older.Defaults.Auth != ""
+			})
 			switch {
 			case p.Defaults == nil:
-			case p.Defaults.Auth == "none":
+			case p.Defaults.Auth == "none" && !olderHasAuth:
 				g = withoutCaller(g)
 			case needsCaller(*p.Defaults) && g.Auth == "none":
 				g.Auth = ""
