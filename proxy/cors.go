@@ -30,8 +30,17 @@ func isPlainPreflight(r *http.Request) bool {
 func (g *Gateway) matchPreflight(req *request) bool {
 	snap, h := req.snapshot, req.r.Header
 	asked := router.PreflightRequest{Method: h["Access-Control-Request-Method"][0], Fields: h["Access-Control-Request-Headers"]}
-	found := snap.router.MatchPreflight(req.origin.host, req.path, &asked, h, &req.match) == router.Found
-	if found && slices.ContainsFunc(req.match.Candidates(), func(i int) bool { return snap.routes[i].cors != nil }) {
+	outcome := snap.router.MatchPreflight(req.origin.host, req.path, &asked, h, &req.match)
+	found := outcome == router.Found
+	hasPolicy := func(i int) bool { return snap.routes[i].cors != nil }
+	if found && slices.ContainsFunc(req.match.Candidates(), hasPolicy) {
+		req.preflight, req.ownPreflight = true, true
+		return true
+	}
+	other, _, ok := req.match.Other()
+	twoReadings := outcome == router.Ambiguous && ok
+	if twoReadings && (hasPolicy(other) || hasPolicy(req.match.Candidates()[0])) {
+		req.otherRoute = snap.routes[other]
 		req.preflight, req.ownPreflight = true, true
 		return true
 	}
@@ -68,7 +77,8 @@ func (req *request) corsOfOtherMethods() *cors {
 }
 
 // servePreflight answers a preflight in the service's place. The route may depend on the tenant and on values of
-// headers, which a preflight does not have. Then the policies of all candidates must allow the request.
+// headers, which a preflight does not have. Then the policies of all candidates must allow the request, and that of the
+// route for another reading of its path.
 func (g *Gateway) servePreflight(req *request) *refusal {
 	if !req.ownPreflight {
 		return nil
@@ -79,6 +89,9 @@ func (g *Gateway) servePreflight(req *request) *refusal {
 		if p := req.snapshot.routes[i].cors; !slices.Contains(rules, p) {
 			rules = append(rules, p)
 		}
+	}
+	if other := req.otherRoute; other != nil && !slices.Contains(rules, other.cors) {
+		rules = append(rules, other.cors)
 	}
 	switch len(candidates) {
 	case 0:

@@ -254,3 +254,20 @@ func TestAStarAllowsEveryHeaderByName(t *testing.T) {
 		}
 	}
 }
+
+// Some services read /api;v=1/x as /api/x.
+func TestAPreflightObeysThePoliciesOfBothReadingsOfItsPath(t *testing.T) {
+	for _, forAll := range []string{"", "cors: {origins: [https://app.example]}"} {
+		g := newFixture(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			t.Error("the service has got the preflight")
+		}), forAll+`
+routes:
+  - {path: /*, service: app, auth: none}
+  - {path: /api/*, service: app, auth: none, cors: {origins: []}}
+`)
+		got := g.do("OPTIONS", "/api;v=1/x", nil, "Origin: https://app.example", asked)
+		if origin := got.Header.Get("Access-Control-Allow-Origin"); origin != "" {
+			t.Errorf("with %q, the preflight allows %s", forAll, origin)
+		}
+	}
+}
