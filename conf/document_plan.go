@@ -78,13 +78,3 @@ func (d *Document) BudgetUnit(name string) (u Unit, found bool) {
 	}
 	return u, found
 }
-
-// QuotaUnit returns what quotas count.
-func (d *Document) QuotaUnit() Unit {
-	for i := range d.Routes {
-		if u := d.Routes[i].QuotaCost().Counts(); u.Name != "" {
-			return u
-		}
-	}
-	return Unit{}
-}

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
+	"strings"
 )
 
 // This file finds routes that admit callers whom their authors meant to keep out.
@@ -59,13 +60,20 @@ func (v *validator) fallThrough() {
 		return
 	}
 	index := newRouteIndex(v.doc.Routes)
+	deeper := deeperPaths(index)
 	for i := range v.doc.Routes {
 		rt := &v.doc.Routes[i]
 		at := indexPath("routes", i)
 		if len(rt.Tenants)+len(rt.Tiers) == 0 || rt.Service == "" {
 			continue
 		}
-		open := index.inPlaceOf(rt, samplePath(rt.Path), func(other *Route) bool { return fallsTo(rt, other) })
+		open := -1
+		for _, path := range append([]string{samplePath(rt.Path)}, deeper[i]...) {
+			open = index.inPlaceOf(rt, path, func(other *Route) bool { return fallsTo(rt, other) })
+			if open >= 0 {
+				break
+			}
+		}
 		if open < 0 {
 			continue
 		}
@@ -73,6 +81,38 @@ func (v *validator) fallThrough() {
 			`to keep them out, write a rule in its place, such as allow: 'tenant in ["acme"]' or 'tier == "gold"'`,
 			"this only chooses the route: other callers reach the same service by %s", v.routeAt(open, at))
 	}
+}
+
+// maxDeeperPaths bounds the paths that are tried for one route.
+const maxDeeperPaths = 16
+
+// deeperPaths returns, by the index of a route for some tenants or tiers, paths that it takes from routes for wider
+// hosts. The host decides first, so their paths may be more precise than its own.
+func deeperPaths(index *routeIndex) map[int][]string {
+	forSome := func(rt *Route) bool { return len(rt.Tenants)+len(rt.Tiers) > 0 && len(rt.Hosts) > 0 }
+	if !slices.ContainsFunc(index.routes, func(rt Route) bool { return forSome(&rt) }) {
+		return nil
+	}
+	paths := map[int][]string{}
+	for i := range index.routes {
+		wider := &index.routes[i]
+		onlyNames := len(wider.Hosts) > 0 && !strings.HasPrefix(wider.Hosts.First(), "*")
+		if onlyNames {
+			continue
+		}
+		path := samplePath(wider.Path)
+		for _, j := range index.matching(nil, "", decodedShape(path)) {
+			rt := &index.routes[j]
+			if !forSome(rt) || len(paths[j]) == maxDeeperPaths {
+				continue
+			}
+			comesFirst := HostPrecision(rt.Hosts.First()) > HostPrecision(wider.Hosts.First())
+			if comesFirst && shareHost(rt.Hosts, wider.Hosts) && fallsTo(rt, wider) {
+				paths[j] = append(paths[j], path)
+			}
+		}
+	}
+	return paths
 }
 
 // fallsTo reports whether other gives the service of rt to callers that rt is not for, and protects it less. That is

@@ -34,6 +34,7 @@ func TestCallersThatFallToALessProtectedRouteAreReported(t *testing.T) {
 		admin + "{path: /*, service: a, tenants: [acme, globex]}":                                      "routes[0].tenants",
 		admin + "{path: /*, service: b, split: [{service: a, weight: 1%}]}":                            "routes[0].tenants",
 		"{path: /*, host: h.test, service: a, tiers: [standard]}, {path: /*, service: a}":              "routes[0].tiers",
+		"{path: /*, host: h.test, service: a, tenants: [acme]}, {path: /x/*, service: a, auth: none}":  "routes[0].tenants",
 		admin + "{path: /*, service: b, auth: none}":                                                   "",
 		admin + "{path: /*, service: a, tenants: [acme]}":                                              "",
 		admin + "{path: /admin/*, service: a}":                                                         "",
