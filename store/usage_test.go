@@ -25,7 +25,7 @@ func used(tenant string, at, requests int64) usage.Cell {
 	}
 }
 
-func must(t *testing.T, err error) {
+func noError(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -34,19 +34,19 @@ func must(t *testing.T, err error) {
 
 func addUsage(t *testing.T, s *Store, number int64, cells ...usage.Cell) {
 	t.Helper()
-	must(t, s.AddUsage(t.Context(), &UsageBatch{Writer: "w", Number: number, Cells: cells, State: WriterEnded}))
+	noError(t, s.AddUsage(t.Context(), &UsageBatch{Writer: "w", Number: number, Cells: cells, State: WriterEnded}))
 }
 
 // wantUsage compares the rows of a report, its late requests and the kinds of its notes with a text.
 func wantUsage(t *testing.T, s *Store, query, want string) {
 	t.Helper()
 	given, err := url.ParseQuery(query)
-	must(t, err)
+	noError(t, err)
 	now := time.Unix(november+40*day, 0)
 	q, err := usage.ParseQuery(given, time.UTC, now)
-	must(t, err)
+	noError(t, err)
 	tally, err := s.Usage(t.Context(), q, now)
-	must(t, err)
+	noError(t, err)
 	r := tally.Report()
 	var got []string
 	for _, row := range r.Rows {
@@ -66,7 +66,7 @@ func wantUsage(t *testing.T, s *Store, query, want string) {
 func zone(t *testing.T, name string) *time.Location {
 	t.Helper()
 	z, err := conf.TimeZone(name)
-	must(t, err)
+	noError(t, err)
 	return z
 }
 
@@ -75,14 +75,14 @@ func TestARepeatedBatchCountsOnceAndAClosedHourStays(t *testing.T) {
 		s := another()
 		addUsage(t, s, 1, used("acme", november, 5), used("globex", november, 1))
 		addUsage(t, s, 1, used("acme", november, 5), used("globex", november, 1))
-		must(t, s.CloseUsage(t.Context(), november+usage.Hour))
+		noError(t, s.CloseUsage(t.Context(), november+usage.Hour))
 		addUsage(t, s, 2, used("acme", november+usage.Quarter, 2), used("acme", november+usage.Hour, 10))
 		addUsage(t, s, 1, used("acme", november, 5))
 		for range 2 { // from the queue, and from the rows
 			wantUsage(t, s, "month=2026-11&by=tenant", "acme=17 globex=1 late=2")
 			wantUsage(t, s, "month=2026-11&tenant=acme&by=hour&as_closed=true", "2026-11-01T00:00Z=5 2026-11-01T01:00Z=10 late=2")
 			wantUsage(t, s, "month=2026-10", "")
-			must(t, s.FoldUsage(t.Context(), time.UTC))
+			noError(t, s.FoldUsage(t.Context(), time.UTC))
 		}
 	})
 }
@@ -119,21 +119,21 @@ func TestDaysOutliveTheirHoursInAnyTimeZone(t *testing.T) {
 		midnight := november + 18*usage.Hour + 2*usage.Quarter // of November 2 in India
 		addUsage(t, s, 1, used("acme", midnight-usage.Quarter, 1), used("acme", midnight, 10),
 			used("acme", midnight+12*usage.Hour, 100), used("acme", midnight+day, 1000))
-		must(t, s.FoldUsage(t.Context(), zone(t, "Asia/Kolkata")))
+		noError(t, s.FoldUsage(t.Context(), zone(t, "Asia/Kolkata")))
 		const india, days = "month=2026-11&by=day&time_zone=Asia/Kolkata", "2026-11-01=1 2026-11-02=110 2026-11-03=1000"
 		wantUsage(t, s, india, days)
 		wantUsage(t, s, "month=2026-11&by=day", "2026-11-01=11 2026-11-02=1100")
 		wantUsage(t, s, "from=2026-11-01T18:00&to=2026-11-01T19:00", "=10 coarse")
 
-		must(t, s.PruneUsage(t.Context(), midnight+day, 0, 0))
+		noError(t, s.PruneUsage(t.Context(), midnight+day, 0, 0))
 		wantUsage(t, s, india, days)
 		wantUsage(t, s, "month=2026-11", "=1111")
 		wantUsage(t, s, "month=2026-11&by=day", "2026-11-01=1 2026-11-02=1110 coarse")
 
-		must(t, s.PruneUsage(t.Context(), midnight+day, midnight, 0))
+		noError(t, s.PruneUsage(t.Context(), midnight+day, midnight, 0))
 		wantUsage(t, s, india, "2026-11-02=110 2026-11-03=1000 expired")
 		var rows int
-		must(t, s.db.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM usage_rows").Scan(&rows))
+		noError(t, s.db.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM usage_rows").Scan(&rows))
 		if rows != 3 {
 			t.Errorf("%d rows are left, want two days and one hour", rows)
 		}
@@ -144,7 +144,7 @@ func TestAChangeOfTheTimeZoneLosesNothing(t *testing.T) {
 	s := open(t, Options{URL: "sqlite://" + filepath.Join(t.TempDir(), "db")})
 	for i, name := range []string{"UTC", "America/New_York", "UTC", "Europe/Berlin"} { // as nodes are reloaded
 		addUsage(t, s, int64(i+1), used("acme", november+23*usage.Hour, 1), used("acme", november+int64(i)*usage.Hour, 10))
-		must(t, s.FoldUsage(t.Context(), zone(t, name)))
+		noError(t, s.FoldUsage(t.Context(), zone(t, name)))
 	}
 	wantUsage(t, s, "month=2026-11&by=day", "2026-11-01=44")
 	wantUsage(t, s, "month=2026-11&by=day&time_zone=Europe/Berlin", "2026-11-01=40 2026-11-02=4")
@@ -161,7 +161,7 @@ func TestAReportNamesTheNodesOfWhichCountsMayBeMissing(t *testing.T) {
 			{Node: "alive", Through: november + 40*day, State: WriterRunning, Lost: UsageLoss{9, november, november + 5}},
 		} {
 			b.Writer = b.Node
-			must(t, s.AddUsage(t.Context(), &b))
+			noError(t, s.AddUsage(t.Context(), &b))
 		}
 		wantUsage(t, s, "month=2026-11", "killed:crashed silent:replaced lost:alive")
 		wantUsage(t, s, "from=2026-11-03&to=2026-11-04", "killed:crashed")
@@ -176,23 +176,23 @@ func TestUsageIsCopiedOnce(t *testing.T) {
 		now := time.Unix(november+2*day+1800, 0)
 		addUsage(t, common, 1, used("acme", november+day, 1000))
 		addUsage(t, own, 1, used("acme", november, 1), used("acme", november+usage.Hour, 1), used("acme", november+day, 10))
-		must(t, own.FoldUsage(ctx, time.UTC))
-		must(t, own.PruneUsage(ctx, november+day, 0, 0))
+		noError(t, own.FoldUsage(ctx, time.UTC))
+		noError(t, own.PruneUsage(ctx, november+day, 0, 0))
 		_, _, err := own.LockExport(ctx, "billing", "w", now, now)
-		must(t, err)
+		noError(t, err)
 		last := UsageBatch{Writer: "x", Number: 1, Cells: []usage.Cell{used("acme", now.Unix(), 100)}, Through: now.Unix()}
 		for _, run := range []struct{ state, want string }{
 			{WriterRunning, ""}, {WriterEnded, " 2026-11-03=100"}, {WriterEnded, " 2026-11-03=100"},
 		} {
 			last.State = run.state
-			must(t, own.AddUsage(ctx, &last))
+			noError(t, own.AddUsage(ctx, &last))
 			if all, err := own.CopyUsageTo(ctx, common, time.UTC, now); err != nil || all != (run.state == WriterEnded) {
 				t.Fatalf("while the node is %s: %v, %v", run.state, all, err)
 			}
 			wantUsage(t, common, "month=2026-11&by=day", "2026-11-01=2 2026-11-02=1010"+run.want)
 		}
 		var toExport []usage.Cell
-		must(t, common.SealEvents(ctx, "billing", 1, now.Unix()+1, func(cells []usage.Cell) []UsageEvent {
+		noError(t, common.SealEvents(ctx, "billing", 1, now.Unix()+1, func(cells []usage.Cell) []UsageEvent {
 			toExport = append(toExport, cells...)
 			return nil
 		}))

@@ -102,8 +102,8 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 	}
 	for _, c := range j.Charges {
 		if c.Reserve != "" && c.Wait == 0 {
-			note("the limit " + strings.TrimSuffix(c.Name, "-"+c.Reserve) + " is used up, so the request counts in its " +
-				c.Reserve)
+			limit := strings.TrimSuffix(c.Name, "-"+c.Reserve)
+			note("the limit %s is used up, so the request counts in its %s", limit, c.Reserve)
 		}
 		x.Limits = append(x.Limits, Limit{
 			Policy: c.Name, Zone: c.Zone, Unit: c.Unit, Decimals: c.Decimals, Limit: c.Limit, Remaining: c.Remaining,
