@@ -41,7 +41,7 @@ services: {app: {upstreams: ["http://127.0.0.1:1", "http://127.0.0.1:2"]}}
 routes:
   - {name: items, path: /items/*, service: app, limit: {requests: 10, per: 1m}}
   - {name: export, path: /export, service: app, limit: {requests: 10, per: 1d}}
-  - {name: llm, path: /llm, service: app, cost: {from: usage, unit: USD, price: 1}, limit: {budget: 20, per: month}}
+  - {name: llm, path: /llm, service: app, limit: {budget: 20, per: month, cost: {from: usage, unit: USD, price: 1}}}
 `
 )
 

@@ -31,7 +31,7 @@ export function Tiers() {
       <span class="tenant-doing">
         <button type="button" aria-label={`Change ${t.name ?? ""}`} onClick={() => setDoing({ change: t })}>Change</button>
         {limitsOf(t).length < mostLimits && (
-          <button type="button" class="quiet" aria-label={`Add a limit to ${t.name ?? ""}`} onClick={() => setDoing({ limit: [t, limitsOf(t).length] })}>Add limit</button>
+          <button type="button" class="quiet" aria-label={`Add limit to ${t.name ?? ""}`} onClick={() => setDoing({ limit: [t, limitsOf(t).length] })}>Add limit</button>
         )}
         {t.source === "api" && <button type="button" class="quiet" aria-label={`Remove ${t.name ?? ""}`} onClick={() => setDoing({ remove: t })}>Remove</button>}
       </span>
