@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -240,7 +241,8 @@ func checkAmount(faults *faultList, at string, amount float64, u conf.Unit) {
 
 // checkTierLimits adds what is wrong with the list of limits of the tier with a name.
 func (c *call) checkTierLimits(faults *faultList, name string, t *store.Tier) error {
-	if t.Limit != (store.Limit{}) {
+	asInResponses := reflect.DeepEqual(t.Limit, t.Limits[0].Limit)
+	if t.Limit != (store.Limit{}) && !asInResponses {
 		faults.member("#/limits", "Give either a list of limits, or requests and the members that go with it.")
 	}
 	for i, l := range t.Limits {

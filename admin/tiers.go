@@ -19,9 +19,6 @@ type Tier struct {
 
 var tiers = stored[Tier]{store.KindTier, func(_ *call, o store.Object) (Tier, error) {
 	t, err := store.Parse[store.Tier](o)
-	if len(t.Limits) > 0 {
-		t.Limit = store.Limit{} // it is there only for earlier versions
-	}
 	return Tier{t, "api"}, err
 }}
 
@@ -52,15 +49,16 @@ func (c *call) tiersNow() (map[string]Tier, error) {
 // tierOfFile returns a tier of the configuration in the form of the API.
 func tierOfFile(name string, t conf.Tier) store.Tier {
 	out := store.Tier{Name: name}
-	if len(t.Limits) == 0 {
-		out.Limit = LimitOf(t.Limit)
-	}
+	out.Limit = LimitOf(t.Limit)
 	for _, l := range t.Limits {
 		limit := copyOf(LimitOf(l.Limit))
 		limit.Budget = float64(l.Budget)
 		out.Limits = append(out.Limits, store.TierLimit{
 			Name: l.Name, Limit: limit, Unit: l.Unit, Routes: l.Routes, Overage: float64(l.Overage),
 		})
+	}
+	if len(out.Limits) > 0 {
+		out.Limit = out.Limits[0].Limit
 	}
 	return out
 }
@@ -117,14 +115,14 @@ func (s *Server) putTier(c *call) error {
 	if err != nil {
 		return err
 	}
+	if len(body.Limits) > 0 {
+		body.Limit = body.Limits[0].Limit
+	}
 	if c.dry {
 		body.Name, body.Source = name, "api"
 		return c.ok(body)
 	}
 	t := store.Tier{Limit: body.Limit, Limits: body.Limits, Notes: body.Notes}
-	if len(t.Limits) > 0 {
-		t.Limit = t.Limits[0].Limit
-	}
 	return tiers.write(c, name, match, status, t)
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -96,6 +97,10 @@ func (k policyKind) called(id string) string {
 func (k policyKind) strip(body map[string]any) {
 	for _, name := range []string{k.id, "revision", "source", "updated_at", "updated_by"} {
 		delete(body, name)
+	}
+	if list, ok := body["limits"].([]any); ok && len(list) > 0 { // a tier repeats its first limit beside the list
+		first, _ := list[0].(map[string]any)
+		maps.DeleteFunc(body, func(name string, value any) bool { return reflect.DeepEqual(first[name], value) })
 	}
 }
 

@@ -95,7 +95,7 @@ func tierLimitPatch(cmd *cobra.Command) (members, error) {
 
 // limitsOf returns the limits of a tier; none if it does not exist.
 func limitsOf(t *admin.Tier) (limits []members) {
-	if t.Requests > 0 {
+	if t.Requests > 0 && len(t.Limits) == 0 {
 		limits = append(limits, membersOf(t.Limit))
 	}
 	for _, l := range t.Limits {

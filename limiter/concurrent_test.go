@@ -52,9 +52,9 @@ func TestConcurrentRequestsGetExactlyTheLimit(t *testing.T) {
 // Requests share keys in every combination. The sum of the admitted costs must be the use of each key.
 func TestConcurrentChargesAreAllOrNone(t *testing.T) {
 	l := New(Options{Clock: func() Instant { return start.after(time.Minute) }})
-	var all [6]Charge
+	var all [MaxCharges + 1]Charge
 	for i := range all {
-		r := compile(t, string(rune('a'+i)), perHour(int64(3000-400*i)))
+		r := compile(t, string(rune('a'+i)), perHour(int64(3000-250*i)))
 		all[i] = Charge{Rule: r, Key: l.KeyString(r, "acme"), Cost: int64(1 + i%3)}
 		if i >= 4 {
 			all[i].Key = all[i].Key.asAddress()

@@ -18,26 +18,26 @@ func TestTheLifeOfACertificate(t *testing.T) {
 			}
 		}
 		for _, name := range []string{"old.acme.test", "new.acme.test"} {
-			noError(s.Put(ctx, atTime(time.Now()), NoRevision, KindDomain, name, json.RawMessage(`{"tenant":"acme"}`)))
-			noError(s.SetCertificate(ctx, name, json.RawMessage(`"issued"`), []byte("PEM")))
+			must(s.Put(ctx, atTime(time.Now()), NoRevision, KindDomain, name, json.RawMessage(`{"tenant":"acme"}`)))
+			must(s.SetCertificate(ctx, name, json.RawMessage(`"issued"`), []byte("PEM")))
 		}
-		noError(s.SetCertificateState(ctx, "old.acme.test", json.RawMessage(`"state"`)))
+		must(s.SetCertificateState(ctx, "old.acme.test", json.RawMessage(`"state"`)))
 		rows, err := s.CertificatesAfter(ctx, 0)
 		if err != nil || len(rows) != 2 || string(rows[1].State)+string(rows[1].Issued) != `"state""issued"` {
 			t.Fatalf("%+v, %v; want the changed row last, with both parts", rows, err)
 		}
 
 		other := open(t, Options{URL: "sqlite://" + filepath.Join(t.TempDir(), "db")})
-		noError(s.CopyTo(ctx, other))
+		must(s.CopyTo(ctx, other))
 		if pem, err := other.CertificatePEM(ctx, "new.acme.test"); string(pem) != "PEM" {
 			t.Errorf("the copy has %q, %v", pem, err)
 		}
 
-		noError(s.Put(ctx, atTime(time.Now().Add(-keepCertificate-time.Hour)), AnyRevision, KindDomain, "old.acme.test", nil))
+		must(s.Put(ctx, atTime(time.Now().Add(-keepCertificate-time.Hour)), AnyRevision, KindDomain, "old.acme.test", nil))
 		if _, gone, err := removeTenant(ctx, s, atTime(time.Now()), AnyRevision, "acme"); err != nil || len(gone) != 1 {
 			t.Fatalf("deleted with the tenant: %+v, %v; want its domain", gone, err)
 		}
-		noError(s.Prune(ctx, time.Hour))
+		must(s.Prune(ctx, time.Hour))
 		_, old := s.CertificatePEM(ctx, "old.acme.test")
 		if _, recent := s.CertificatePEM(ctx, "new.acme.test"); !errors.Is(old, ErrAbsent) || recent != nil {
 			t.Errorf("after a week: %v, after a moment: %v; want only the first one pruned", old, recent)

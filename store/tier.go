@@ -16,7 +16,7 @@ const KindTier = "tier"
 type Tier struct {
 	Name     string `json:"name"`
 	Revision int64  `json:"revision,omitempty"`
-	// Limit is the quota. With Limits, it repeats the first of them for earlier versions, which ignore the list.
+	// Limit is the quota. With Limits, it repeats the first of them for earlier versions and clients.
 	Limit
 	Limits []TierLimit `json:"limits,omitempty"`
 	Notes  string      `json:"notes,omitempty"`

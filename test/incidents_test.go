@@ -173,7 +173,7 @@ func shellWords(line string) (all []string) {
 type client struct {
 	path, token string
 	times       int           // requests in each round
-	address     func() string // returns the address that it claims; nil: its own
+	address     func() string // returns the address that it claims; nil: a fixed one
 }
 
 // send makes the clients send to each node until stop is called, in rounds, so that their proportion is constant.
@@ -212,6 +212,7 @@ func (n *incidentCluster) ask(ctx context.Context, url string, c *client) {
 		return
 	}
 	r.Header.Set("Authorization", "Bearer "+c.token)
+	r.Header.Set("X-Forwarded-For", "203.0.113.9") // the listener trusts this process as a proxy
 	if c.address != nil {
 		r.Header.Set("X-Forwarded-For", c.address())
 	}

@@ -71,7 +71,6 @@ func pricedModel(w http.ResponseWriter, r *http.Request) {
 type shop struct {
 	t      *testing.T
 	nodes  []*member
-	env    []string
 	keys   int
 	next   atomic.Int64 // requests go to the nodes in turn
 	billed atomic.Int64 // cents of overage that the billing system has got
@@ -91,7 +90,7 @@ func startShop(t *testing.T, prices string) *shop {
 		io.WriteString(w, "{}")
 	}))
 	t.Cleanup(billing.Close)
-	s.env = []string{"API_URL=" + api.URL}
+	prices = strings.Replace(prices, "http://127.0.0.1:8000", api.URL, 1)
 	secret := make([]byte, 32)
 	rand.Read(secret)
 	var join []string
@@ -118,7 +117,7 @@ func (s *shop) start() {
 	s.t.Helper()
 	for _, m := range s.nodes {
 		m.process = testkit.Start(s.t, testkit.Command{
-			Path: testkit.Sluice(s.t), Args: []string{"serve", "--config", m.config}, Dir: m.dir, Env: s.env,
+			Path: testkit.Sluice(s.t), Args: []string{"serve", "--config", m.config}, Dir: m.dir,
 		})
 	}
 	for _, m := range s.nodes {

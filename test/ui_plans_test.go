@@ -17,7 +17,6 @@ func TestUIShowsAndChangesAPlan(t *testing.T) {
 	p.Sees("monthly", "200\u202f000")
 
 	p.Click("Credit")
-	p.Choose("Limit", "monthly")
 	p.Fill("Amount, in requests", "4321")
 	p.Fill("Reason", "bought in the shop")
 	p.Accessible()
@@ -26,7 +25,6 @@ func TestUIShowsAndChangesAPlan(t *testing.T) {
 
 	p.Click("Correct use")
 	p.Choose("Correction", "Charge: it has used more")
-	p.Choose("Limit", "monthly")
 	p.Fill("Amount, in requests", "1000")
 	p.Fill("Reason", "batch job")
 	p.Click("Correct")

@@ -52,7 +52,7 @@ paths:
                     properties:
                       id: {type: string}
                       revision: {type: integer, minimum: 1, description: "The revision that is replaced or deleted. Absent: the tenant must have no settings yet."}
-                      tenant: {$ref: "#/components/schemas/Tenant"}
+                      tenant: {$ref: "#/components/schemas/TenantSettings"}
                       delete: {type: boolean, description: "true: delete the settings and the API keys."}
       responses:
         "204": {description: The tenants are changed.}
@@ -78,7 +78,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: {schema: {$ref: "#/components/schemas/Tenant"}}
+          application/json: {schema: {$ref: "#/components/schemas/TenantSettings"}}
       responses:
         "200": *tenant
         "201": *tenant
@@ -259,7 +259,7 @@ components:
       if: {not: {required: [budget]}}
       then: {required: [requests]}
       additionalProperties: false
-      properties:
+      properties: &limitOnRoute
         <<: *limit
         budget: &budget {type: number, minimum: 0.000000001, description: "In place of requests, where the limit counts a cost: an amount in its unit. Responses have it in requests too, rounded up."}
     Amounts:
@@ -276,10 +276,10 @@ components:
       properties:
         rate: {type: string, format: sluice-rate, description: 50/s or 600/m.}
         size: {type: integer, minimum: 1, maximum: 2147483647}
-    Tenant:
+    TenantSettings:
       type: object
       additionalProperties: false
-      properties:
+      properties: &settings
         id: {type: string, description: Only in responses.}
         revision: &revision {type: integer, description: Only in responses; the same as the ETag.}
         name: {type: string, maxLength: 200}
@@ -301,6 +301,15 @@ components:
           items: {type: string, pattern: '^\S+$', maxLength: 255, description: a client id without spaces.}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}
+    Tenant:
+      type: object
+      additionalProperties: false
+      properties:
+        <<: *settings
+        routes:
+          type: object
+          description: "Limits by the name of the route, which replace the route's own."
+          additionalProperties: {type: object, required: [requests], additionalProperties: false, properties: *limitOnRoute}
     Raise:
       type: object
       required: [limit, until, reason]

@@ -43,7 +43,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: {schema: {$ref: "#/components/schemas/Tier"}}
+          application/json: {schema: {$ref: "#/components/schemas/TierSettings"}}
       responses:
         "200": *tier
         "201": *tier
@@ -60,10 +60,9 @@ components:
   schemas:
     Tier:
       type: object
-      if: {not: {required: [limits]}}
-      then: {required: [requests]}
+      required: [requests]
       additionalProperties: false
-      properties:
+      properties: &members
         name: {type: string, description: Only in responses.}
         revision: {type: integer, description: "Only in responses, for tiers in the database."}
         source: {enum: [file, api], description: Only in responses.}
@@ -73,10 +72,16 @@ components:
         window: &window {enum: [sliding, fixed], description: A calendar window is always fixed.}
         burst: &burst {$ref: "#/components/schemas/Burst"}
         concurrent: &concurrent {type: integer, minimum: 1, maximum: 1000000, description: "Most requests in flight at once, at each node. Default: any number"}
-        limits: {type: array, minItems: 1, maxItems: 6, description: "In place of requests and the members that go with it. The first is the tenant's quota, which counts requests on all routes.", items: {$ref: "#/components/schemas/TierLimit"}}
+        limits: {type: array, minItems: 1, maxItems: 6, description: "In place of requests and the members that go with it, which repeat the first in responses. The first is the tenant's quota, which counts requests on all routes.", items: {$ref: "#/components/schemas/TierLimit"}}
         notes: {type: string, maxLength: 4000}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}
+    TierSettings:
+      type: object
+      if: {not: {required: [limits]}}
+      then: {required: [requests]}
+      additionalProperties: false
+      properties: *members
     TierLimit:
       type: object
       additionalProperties: false

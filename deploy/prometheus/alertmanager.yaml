@@ -15,3 +15,4 @@ inhibit_rules:
   - {source_matchers: [rule=auth_rise], target_matchers: [rule=auth_failures]}
   - {source_matchers: [rule=attacks], target_matchers: [rule=bans]}
   - {source_matchers: [rule=disk], target_matchers: [rule=logs_dropped]}
+  - {source_matchers: [rule=disk], target_matchers: [rule=degraded, about=~"disk|sessions|usage"]}

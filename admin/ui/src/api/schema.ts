@@ -4506,7 +4506,7 @@ export interface paths {
             };
             requestBody: {
                 content: {
-                    "application/json": components["schemas"]["Tenant"];
+                    "application/json": components["schemas"]["TenantSettings"];
                 };
             };
             responses: {
@@ -5157,7 +5157,7 @@ export interface paths {
                             id: string;
                             /** @description The revision that is replaced or deleted. Absent: the tenant must have no settings yet. */
                             revision?: number;
-                            tenant?: components["schemas"]["Tenant"];
+                            tenant?: components["schemas"]["TenantSettings"];
                         }[];
                     };
                 };
@@ -5280,7 +5280,7 @@ export interface paths {
             };
             requestBody: {
                 content: {
-                    "application/json": components["schemas"]["Tier"];
+                    "application/json": components["schemas"]["TierSettings"];
                 };
             };
             responses: {
@@ -6950,7 +6950,26 @@ export interface components {
             };
             /** @description Limits by the name of the route, which replace the route's own. */
             routes?: {
-                [key: string]: components["schemas"]["LimitOnRoute"];
+                [key: string]: {
+                    /** @description In place of requests, where the limit counts a cost: an amount in its unit. Responses have it in requests too, rounded up. */
+                    budget?: number;
+                    burst?: components["schemas"]["Burst"];
+                    /** @description Most requests in flight at once, at each node. Default: for a tenant, that of its tier; otherwise any number */
+                    concurrent?: number;
+                    /**
+                     * Format: sluice-period
+                     * @description The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h
+                     */
+                    per?: string;
+                    requests: number;
+                    /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: UTC */
+                    time_zone?: string;
+                    /**
+                     * @description A calendar window is always fixed.
+                     * @enum {unknown}
+                     */
+                    window?: "sliding" | "fixed";
+                };
             };
             /** @description Why its requests are refused; absent: the tenant is not suspended. */
             suspended?: string;
@@ -6986,6 +7005,41 @@ export interface components {
             nodes: string[];
             step_seconds: number;
             tenant: string;
+        };
+        TenantSettings: {
+            /** @description The day on which its months begin; in a shorter month, the last one. Default: 1 */
+            billing_day?: number;
+            /** @description Its name in exported usage events, such as a customer id of Stripe. Default: its id */
+            billing_id?: string;
+            /** @description Client ids. Their machine tokens (client credentials) belong to this tenant, unless they name one. */
+            clients?: string[];
+            /** @description Only in responses. */
+            id?: string;
+            limit?: components["schemas"]["Limit"];
+            /** @description Its own numbers for limits of its tier, by their name. What they leave out is as in the tier. */
+            limits?: {
+                [key: string]: components["schemas"]["Amounts"];
+            };
+            name?: string;
+            notes?: string;
+            raise?: components["schemas"]["Raise"];
+            /** @description Only in responses; the same as the ETag. */
+            revision?: number;
+            /** @description Raises by the name of the route. */
+            route_raises?: {
+                [key: string]: components["schemas"]["RaiseOnRoute"];
+            };
+            /** @description Limits by the name of the route, which replace the route's own. */
+            routes?: {
+                [key: string]: components["schemas"]["LimitOnRoute"];
+            };
+            /** @description Why its requests are refused; absent: the tenant is not suspended. */
+            suspended?: string;
+            /** @description It replaces the tier in the tenant's tokens. */
+            tier?: string;
+            /** Format: date-time */
+            updated_at?: string;
+            updated_by?: string;
         };
         TenantUsage: {
             /** @description The properties in which the parts differ. */
@@ -7114,7 +7168,7 @@ export interface components {
             burst?: components["schemas"]["Burst"];
             /** @description Most requests in flight at once, at each node. Default: any number */
             concurrent?: number;
-            /** @description In place of requests and the members that go with it. The first is the tenant's quota, which counts requests on all routes. */
+            /** @description In place of requests and the members that go with it, which repeat the first in responses. The first is the tenant's quota, which counts requests on all routes. */
             limits?: components["schemas"]["TierLimit"][];
             /** @description Only in responses. */
             name?: string;
@@ -7124,7 +7178,7 @@ export interface components {
              * @description The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h
              */
             per?: string;
-            requests?: number;
+            requests: number;
             /** @description Only in responses, for tiers in the database. */
             revision?: number;
             /**
@@ -7165,6 +7219,39 @@ export interface components {
             time_zone?: string;
             /** @description Of the budget, such as USD. It counts the cost of the routes whose cost has this unit. */
             unit?: string;
+            /**
+             * @description A calendar window is always fixed.
+             * @enum {unknown}
+             */
+            window?: "sliding" | "fixed";
+        };
+        TierSettings: {
+            burst?: components["schemas"]["Burst"];
+            /** @description Most requests in flight at once, at each node. Default: any number */
+            concurrent?: number;
+            /** @description In place of requests and the members that go with it, which repeat the first in responses. The first is the tenant's quota, which counts requests on all routes. */
+            limits?: components["schemas"]["TierLimit"][];
+            /** @description Only in responses. */
+            name?: string;
+            notes?: string;
+            /**
+             * Format: sluice-period
+             * @description The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h
+             */
+            per?: string;
+            requests?: number;
+            /** @description Only in responses, for tiers in the database. */
+            revision?: number;
+            /**
+             * @description Only in responses.
+             * @enum {unknown}
+             */
+            source?: "file" | "api";
+            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: UTC */
+            time_zone?: string;
+            /** Format: date-time */
+            updated_at?: string;
+            updated_by?: string;
             /**
              * @description A calendar window is always fixed.
              * @enum {unknown}
