@@ -30,17 +30,12 @@ func isPlainPreflight(r *http.Request) bool {
 func (g *Gateway) matchPreflight(req *request) bool {
 	snap, h := req.snapshot, req.r.Header
 	asked := router.PreflightRequest{Method: h["Access-Control-Request-Method"][0], Fields: h["Access-Control-Request-Headers"]}
-	outcome := snap.router.MatchPreflight(req.origin.host, req.path, &asked, h, &req.match)
-	found := outcome == router.Found
-	hasPolicy := func(i int) bool { return snap.routes[i].cors != nil }
-	if found && slices.ContainsFunc(req.match.Candidates(), hasPolicy) {
-		req.preflight, req.ownPreflight = true, true
-		return true
-	}
-	other, _, ok := req.match.Other()
-	twoReadings := outcome == router.Ambiguous && ok
-	if twoReadings && (hasPolicy(other) || hasPolicy(req.match.Candidates()[0])) {
-		req.otherRoute = snap.routes[other]
+	found := snap.router.MatchPreflight(req.origin.host, req.path, &asked, h, &req.match) == router.Found
+	other := req.routeOfOtherReading(asked.Method)
+	hasPolicy := slices.ContainsFunc(req.match.Candidates(), func(i int) bool { return snap.routes[i].cors != nil })
+	otherHasPolicy := other != nil && other.cors != nil
+	if found && (hasPolicy || otherHasPolicy) {
+		req.otherRoute = other
 		req.preflight, req.ownPreflight = true, true
 		return true
 	}
@@ -61,6 +56,18 @@ func (g *Gateway) matchPreflight(req *request) bool {
 	req.preflight = found || options
 	req.cors = nil
 	return req.preflight
+}
+
+// routeOfOtherReading returns the route to which some services' reading of the path would lead a request with this
+// method, or nil.
+func (req *request) routeOfOtherReading(method string) *route {
+	snap, m := req.snapshot, req.match.Fresh()
+	outcome := snap.router.Match(req.origin.host, req.path, snap.router.Method(method), req.r.Header, &m)
+	other, _, ok := m.Other()
+	if outcome != router.Ambiguous || !ok {
+		return nil
+	}
+	return snap.routes[other]
 }
 
 // corsOfOtherMethods returns the policy for a request that no route takes. It is that of a route which takes the

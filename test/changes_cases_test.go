@@ -63,11 +63,13 @@ var changeCases = []*changeCase{
 	})},
 	{line: "tenant set $who --route $route", object: "tenants/$tenants", options: append(limitOptions("routes/$route/"),
 		"--no-limit => routes/$route", "--no-raise => route_raises/$route")},
-	{line: "tenant set $who --route llm --budget $n.25", names: "tenants/$tenants/routes/llm/budget"},
-	{line: "tenant set $who --limit monthly", object: "tenants/$tenants/limits/monthly", options: []string{
+	{line: "tenant set $who --route llm --budget $n.25",
+		names: "tenants/$tenants/routes/llm/budget tenants/$tenants/routes/llm/requests"}, // released clients read requests
+	{line: "tenant set org_3 --tier plan", names: "tenants/org_3/tier"},
+	{line: "tenant set org_3 --limit monthly", object: "tenants/org_3/limits/monthly", options: []string{
 		"--requests $n => requests", "--overage $n => overage",
 	}},
-	{line: "tenant set $who --limit ai --budget $n.50", names: "tenants/$tenants/limits/ai/budget"},
+	{line: "tenant set org_3 --limit ai --budget $n.50", names: "tenants/org_3/limits/ai/budget"},
 	{line: "tenant raise $who --route llm --budget $n.75 --for 1h --reason r", names: "tenants/$tenants/route_raises/llm"},
 	{line: "tenant credit add $who --amount $n --id $word --limit route:export --reason r", names: "accounts/$tenants/credits",
 		options: []string{"--for 9d", "--until $date"}},

@@ -123,8 +123,10 @@ func (w *changesWorld) read() policyState {
 	}
 	for _, tenant := range changesTenants {
 		var account map[string]any
-		w.client.Get("/api/v1/tenants/"+tenant+"/account?create=true", testkit.Bearer(changesToken)).Want(200).JSON(&account)
-		s.add("accounts/"+tenant, account)
+		if r := w.client.Get("/api/v1/tenants/"+tenant+"/account", testkit.Bearer(changesToken)); r.Status != 404 {
+			r.Want(200).JSON(&account)
+			s.add("accounts/"+tenant, account)
+		}
 		s["accounts/"+tenant+"/tenant"] = tenant // so that an empty account is no new object
 	}
 	return s

@@ -168,7 +168,7 @@ func changePolicies(t *testing.T, p *policyCluster) {
 	p.awaitOnAll("/items/1", auth, p.acme, 200, "70000")
 	p.command("tenant", "raise", "acme", "--requests", "90000", "--for", "1h", "--reason", "launch")
 	p.awaitOnAll("/items/1", auth, p.acme, 200, "90000")
-	if out := p.command("tenant", "usage", "acme"); !strings.Contains(out, "90000/1h") {
+	if out := p.command("tenant", "usage", "acme"); !strings.Contains(out, "90000/1m") { // the raise keeps the window
 		t.Errorf("usage: %s", out)
 	}
 	p.command("tenant", "suspend", "acme", "--reason", "unpaid")

@@ -34,10 +34,10 @@ func TestUIShowsAndChangesAPlan(t *testing.T) {
 
 	visit(p, "/ui/tiers")
 	p.Click("Add limit to premium")
-	p.Fill("Name", "daily")
+	p.Fill("Name", "extra")
 	p.Fill("Requests", "7000")
 	p.Accessible()
 	p.Click("Apply")
-	p.Sees("daily", "7\u202f000 per month", "5\u202f000 per hour")
+	p.Sees("extra", "7\u202f000 per calendar month", "5\u202f000 per hour")
 	picture(t, p, "tiers-plan")
 }

@@ -30,7 +30,7 @@ groups:
         keep_firing_for: 2m
         labels: {severity: page, rule: error_rate}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the answers of {{ $labels.route }} are 5xx"
+          summary: "{{ $value | humanizePercentage }} of the responses of {{ $labels.route }} are 5xx"
           command: 'sluice logs --since 15m --route ''{{ reReplaceAll "''" "" $labels.route }}'' --status 5xx'
           runbook_url: 'docs/alerts.md#error_rate'
       - alert: SluiceTenantErrors
@@ -41,7 +41,7 @@ groups:
         keep_firing_for: 2m
         labels: {severity: ticket, rule: tenant_errors}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the answers of {{ $labels.route }} to {{ $labels.tenant }} are 5xx"
+          summary: "{{ $value | humanizePercentage }} of the responses of {{ $labels.route }} to {{ $labels.tenant }} are 5xx"
           command: 'sluice logs --since 15m --tenant ''{{ reReplaceAll "''" "" $labels.tenant }}'' --route ''{{ reReplaceAll "''" "" $labels.route }}'' --status 5xx'
           runbook_url: 'docs/alerts.md#error_rate'
       - alert: SluiceOperationErrors
@@ -52,7 +52,7 @@ groups:
         keep_firing_for: 2m
         labels: {severity: ticket, rule: operation_errors}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the answers of {{ $labels.operation }} of {{ $labels.service }} are 5xx"
+          summary: "{{ $value | humanizePercentage }} of the responses of {{ $labels.operation }} of {{ $labels.service }} are 5xx"
           command: 'sluice logs --since 15m --status 5xx'
           runbook_url: 'docs/alerts.md#error_rate'
       - alert: SluiceSlowResponses
