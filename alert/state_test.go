@@ -201,7 +201,7 @@ func TestAnAlertSaysHowMuchTimeItCovers(t *testing.T) {
 
 func TestSummariesSayWhatIsWrong(t *testing.T) {
 	for want, a := range map[string]Alert{
-		"12.5% of the responses of route /a are 5xx":                      {Kind: ErrorRate, Value: .125, Labels: map[string]string{"route": "/a"}},
+		"12.5% of the responses of route /a are 5xx":                    {Kind: ErrorRate, Value: .125, Labels: map[string]string{"route": "/a"}},
 		"p99 of tenant t is 1.23s":                                      {Kind: P99, Value: 1.2345, Labels: map[string]string{"tenant": "t"}},
 		"traffic is 12.0% of what is usual at this hour":                {Kind: Traffic, Value: .12},
 		"3.0/s of the requests have credentials that are refused (401)": {Kind: AuthFailures, Value: 3},
