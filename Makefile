@@ -149,7 +149,8 @@ unit: unit-quick unit-long ## Unit tests, under the race detector, and without i
 PACKAGES := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
 # The tests of these packages compute in one goroutine. The race detector would find nothing, and take ten times as long.
-COMPUTING := ./loadtest/sim ./waf/crs ./internal/testkit/benign ./limiter/core ./conf ./importer/...
+COMPUTING := ./loadtest/sim ./waf/crs ./internal/testkit/benign ./limiter/core ./limiter/lease ./conf ./importer/... \
+  ./kube/translate ./proxy/router ./telemetry/redact ./waf/prefilter ./waf/transform
 
 .PHONY: unit-quick
 unit-quick: tested
