@@ -18,7 +18,7 @@ tests:
       - {eval_time: 17m, alertname: SluiceNodeDown, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceHighErrorRate
-        exp_alerts: [{exp_labels: {severity: page, rule: error_rate, route: r}, exp_annotations: {summary: "10% of the answers of r are 5xx", command: "sluice logs --since 15m --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
+        exp_alerts: [{exp_labels: {severity: page, rule: error_rate, route: r}, exp_annotations: {summary: "10% of the responses of r are 5xx", command: "sluice logs --since 15m --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
       - {eval_time: 25m, alertname: SluiceHighErrorRate, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceNodeLost
@@ -77,7 +77,7 @@ tests:
       - {eval_time: 40m, alertname: SluiceAuthFailures, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceTenantErrors
-        exp_alerts: [{exp_labels: {severity: ticket, rule: tenant_errors, tenant: p, route: r}, exp_annotations: {summary: "50% of the answers of r to p are 5xx", command: "sluice logs --since 15m --tenant 'p' --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: tenant_errors, tenant: p, route: r}, exp_annotations: {summary: "50% of the responses of r to p are 5xx", command: "sluice logs --since 15m --tenant 'p' --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
       - eval_time: 5m
         alertname: SluiceCredentialBanned
         exp_alerts: [{exp_labels: {severity: page, rule: credential_banned, about: key=k1}, exp_annotations: {summary: "the detector banned the credential key=k1: its customer is refused everywhere", command: "sluice ban lift --last 15m", runbook_url: "docs/alerts.md#credential_banned"}}]
