@@ -123,7 +123,7 @@ needs:
 	@.ci/run prepare
 
 # Debian has servers in /usr/sbin, which is not in every user's PATH.
-unit unit-quick unit-long integration differ: export PATH := $(PATH):/usr/sbin:/sbin
+unit unit-quick unit-long integration integration-heavy differ: export PATH := $(PATH):/usr/sbin:/sbin
 
 # The recorded profile is for the released binary. Checks and tests compile each package without it: once for the race
 # detector, and once without cgo if the integration tests need it.
@@ -170,9 +170,16 @@ unit-long:
 sim: ## Simulate a cluster with SEEDS random fault schedules, and check the limits after every admission.
 	$(GO) test -count 1 -timeout 0 -run 'Random|NobodyBelowTheQuotaIsRefused' ./loadtest/sim -seeds $(SEEDS)
 
+# These keep both processors busy for half a minute each, and would take make test beyond its 25 minutes.
+HEAVY := ^Test(SQLMap|UIListsAHundredThousandTenants|PoliciesReachTenNodes)$$
+
+.PHONY: integration-heavy
+integration-heavy: tested $(MODULES) ## The integration tests that make test leaves out: sqlmap, 100,000 tenants in the admin UI, ten nodes.
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -tags integration -count=1 -run '$(HEAVY)' ./test
+
 .PHONY: integration
 integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn and real clients.
-	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -tags integration -count=1 -timeout 30m -parallel 4 ./test/...
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -tags integration -count=1 -timeout 30m -parallel 4 -skip '$(HEAVY)' ./test/...
 
 .PHONY: differ
 differ: tested ## Play generated exchanges, then histories of replicas, each for SECONDS (600) through nginx, HAProxy and sluice, and show where sluice differs.
