@@ -174,7 +174,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Pools: &a.databases, Clock: a.clock,
 		Config: a.inFile, Bypasses: a.shared.Bypasses,
 		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
-		Successor: chain.HasPredecessor(),
+		Successor: chain.HasPredecessor(), AlsoMirrored: sharedWithoutGossip(doc),
 		Follow: func(objects []store.Object, all bool) {
 			revisions.Follow(objects, all)
 			a.alerts.useObjects(objects, all)

@@ -19,6 +19,7 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/wait"
 	"sluice/limiter"
+	"sluice/node/revision"
 	"sluice/node/view"
 	"sluice/telemetry"
 )
@@ -44,6 +45,15 @@ func (a *app) newLimits(doc *conf.Document) (*limiter.Limiter, error) {
 		o.Cluster.Prefix = "sluice:" + c.Label
 	}
 	return limiter.New(o), nil
+}
+
+// sharedWithoutGossip returns the kinds of replicated entries that limits need on all nodes, if these share quotas
+// through Redis but form no cluster.
+func sharedWithoutGossip(doc *conf.Document) []string {
+	if doc.Redis == nil || doc.Cluster != nil {
+		return nil
+	}
+	return []string{revision.Kind}
 }
 
 // limitsKeyFile has the key that was derived from the cluster's first secret. It stays the same when the

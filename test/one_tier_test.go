@@ -4,6 +4,7 @@ package test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/limiter/redis/redistest"
 )
 
 // TestATenantHasOneTierOnEveryNode shows a token to one node, and uses the tenant's other credentials at the others.
@@ -73,6 +75,75 @@ func TestATenantHasOneTierOnEveryNode(t *testing.T) {
 	awaitLimit(hotLimit, key, c.nodes...)
 	command("tenant", "set", "Globex", "--tier", "calm")
 	awaitLimit(calmLimit, user("hot", 0), c.nodes...)
+}
+
+// TestATierInANewTokenAppliesOnEveryNode lets tenants use up a quota and pay for a higher one. Each then comes to one
+// node, as clients with a connection do, so that no other node tells the authority of the new limit.
+func TestATierInANewTokenAppliesOnEveryNode(t *testing.T) {
+	t.Parallel()
+	for _, redis := range []bool{false, true} {
+		t.Run(fmt.Sprintf("redis=%v", redis), func(t *testing.T) {
+			t.Parallel()
+			c := startTestClusterWith(t, testClusterOptions{
+				nodes: 3, redis: redis, partition: "available", more: "\n  five: {requests: 5, per: 1h}\n  premium: {requests: 5000, per: 1h}",
+			})
+			var urls []string
+			for _, m := range c.nodes {
+				urls = append(urls, m.url)
+			}
+			wantUpgradesOnEachNode(t, c.issuer, urls)
+		})
+	}
+}
+
+// TestATierInANewTokenAppliesOnNodesWithoutGossip has nodes that share Redis and the database.
+func TestATierInANewTokenAppliesOnNodesWithoutGossip(t *testing.T) {
+	t.Parallel()
+	const config = `
+node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data"}
+listeners: [{address: "{{.Listen}}"}]
+admin: {address: "{{.Admin}}"}
+auth: {issuers: [{issuer: "{{.Issuer}}", audience: https://api.acme.example, tier_claim: https://sluice.example/tier}]}
+tiers: {five: {requests: 5, per: 1h}, premium: {requests: 5000, per: 1h}}
+limits: {default_tier: five, key: a-key-that-nodes-share-in-tests}
+redis: {addresses: ["{{.Redis}}"], timeout: 250ms}
+store: {url: "sqlite://{{.Database}}"}
+services: {app: {upstreams: ["{{.Upstream}}"]}}
+routes: [{path: /*, service: app}]
+`
+	idp := newIssuer(t)
+	vars := map[string]any{
+		"Issuer": idp.URL(), "Redis": redistest.Start(t).Address, "Database": filepath.Join(t.TempDir(), "shared.db"),
+		"Upstream": everything(t).URL,
+	}
+	var urls []string
+	for _, name := range []string{"gw-1", "gw-2"} {
+		vars["Name"] = name
+		urls = append(urls, testkit.StartGateway(t, config, maps.Clone(vars)).URL)
+	}
+	wantUpgradesOnEachNode(t, idp, urls)
+}
+
+func wantUpgradesOnEachNode(t *testing.T, idp *issuer.Issuer, urls []string) {
+	t.Helper()
+	for i, url := range urls {
+		bearer := func(tier string, age time.Duration) testkit.Option {
+			issued := map[string]any{"iat": time.Now().Add(-age).Unix()}
+			return testkit.Bearer(token(t, idp, issuer.Claims{Tenant: fmt.Sprint("org_", i), Tier: tier, Extra: issued}))
+		}
+		before, after := bearer("five", time.Minute), bearer("premium", 0)
+		for _, other := range urls {
+			client := testkit.NewClient(t, other)
+			testkit.Await(t, "the quota is used up", func() bool { return client.Get("/x", before).Status == 429 })
+		}
+		client, admitted := testkit.NewClient(t, url), 0
+		testkit.Await(t, fmt.Sprintf("node %d admits more than the former quota", i+1), func() bool {
+			for admitted < 20 && client.Get("/x", after).Status == http.StatusOK {
+				admitted++
+			}
+			return admitted == 20
+		})
+	}
 }
 
 // TestAfterInitEverythingWorksAsBefore compares a FastAPI application with the gateway that init makes for it.

@@ -75,47 +75,60 @@ func (n *Numbers) Follow(objects []store.Object, all bool) {
 
 func (n *Numbers) nowMS() uint64 { return uint64(n.clock.Now().UnixMilli()) }
 
-// floorInterval is how often the floor is compared with that of the other nodes.
-const floorInterval = time.Second
+// shareInterval is how often the numbers are compared with those of the other nodes.
+const shareInterval = time.Second
 
-// Run shares the floor with the other nodes until ctx ends. It calls recompile when limits need a higher number.
+// Run shares the numbers with the other nodes until ctx ends. It calls recompile when limits need a higher number.
 func (n *Numbers) Run(ctx context.Context, recompile func()) error {
-	for range wait.Poll(ctx, floorInterval) {
-		if n.shareFloor() {
+	for range wait.Poll(ctx, shareInterval) {
+		if n.share() {
 			recompile()
 		}
 	}
-	n.shareFloor() // saves the last change
+	n.share() // saves the last change
 	return nil
 }
 
-// shareFloor makes the floor the highest of all nodes, and reports whether it is above the limits in force.
-func (n *Numbers) shareFloor() (outdated bool) {
+// share makes the floor the highest of all nodes, and the number of this node's limits the highest that any node has
+// given to the same limits. It reports whether one of them is above the limits in force.
+//
+// A node compiles its limits before it has joined the cluster, so each starts with a number of its own. If these
+// stayed, the authority would take a tenant's new tier only from the node with the highest one.
+func (n *Numbers) share() (outdated bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.readOnce.Do(n.read)
 	was := n.last
-	var shared uint64
-	if entry, found := n.replicated.Get(limitsKind, floorKey); found {
-		shared = revisionOf(entry)
+	if n.inForce != 0 { // before that, the hash may be that of the previous process's limits
+		n.last.Number = n.highestOfAll(n.last.Hash, n.last.Number)
 	}
-	n.last.Floor = max(n.last.Floor, shared)
 	if n.last.Number > n.nowMS()+uint64(2*clock.Tolerance.Milliseconds()) {
 		n.last.Floor = max(n.last.Floor, n.last.Number) // a clock was ahead, and other nodes may have refused its number
 	}
-	if n.last.Floor > shared {
-		n.publish(floorKey, n.last.Floor)
-	}
+	n.last.Floor = n.highestOfAll(floorKey, n.last.Floor)
 	if n.unsaved || n.last != was {
 		n.write()
 	}
-	return n.last.Floor > n.inForce
+	return n.last.Floor > n.inForce || n.last.Number != was.Number
+}
+
+// highestOfAll returns the higher of this node's number and the shared one with that key, and publishes its own if
+// that is higher.
+func (n *Numbers) highestOfAll(key string, own uint64) uint64 {
+	var shared uint64
+	if entry, found := n.replicated.Get(Kind, key); found {
+		shared = revisionOf(entry)
+	}
+	if own > shared {
+		n.publish(key, own)
+	}
+	return max(own, shared)
 }
 
 // publish tells the other nodes a number.
 func (n *Numbers) publish(key string, number uint64) {
 	value := binary.BigEndian.AppendUint64(nil, number)
-	if err := n.replicated.Set(limitsKind, key, value, time.Now().Add(limitsRevisionTTL)); err != nil {
+	if err := n.replicated.Set(Kind, key, value, time.Now().Add(limitsRevisionTTL)); err != nil {
 		// The number still grows with time, and other nodes choose their own.
 		n.log.Debug("the revision of limits is known only to this node", telemetry.KeyError, err)
 	}

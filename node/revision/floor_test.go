@@ -47,19 +47,19 @@ func TestLimitsOfARestoredDatabaseAreTheNewest(t *testing.T) {
 		other.Of(doc)
 		before.Follow([]store.Object{backup}, true)
 		before.Follow([]store.Object{c.last}, false)
-		before.shareFloor()
+		before.share()
 
 		restarted := startNode(dir, known)
 		restarted.Of(doc)
 		restarted.Follow(c.then, true)
 		for _, n := range []*Numbers{restarted, other} {
-			if got := n.shareFloor(); got != c.undone {
+			if got := n.share(); got != c.undone {
 				t.Errorf("%s: limits are compiled again: %v", name, got)
 			}
 			if got := n.Of(doc); (got >= uint64(later)) != c.undone {
 				t.Errorf("%s: limits have the number %d, and the lost change had %d", name, got, later)
 			}
-			if n.shareFloor() {
+			if n.share() {
 				t.Errorf("%s: limits are compiled a third time", name)
 			}
 		}
@@ -73,8 +73,8 @@ func TestANumberFromAClockThatWasAheadReachesAllNodes(t *testing.T) {
 	other.Of(small)
 	ahead := uint64(time.Now().AddDate(3, 0, 0).UnixMilli())
 	wasAhead.last = limitsRevision{Hash: limitsHash(small), Number: ahead}
-	wasAhead.shareFloor()
-	if !other.shareFloor() || other.Of(small) != ahead {
+	wasAhead.share()
+	if !other.share() || other.Of(small) != ahead {
 		t.Errorf("the other node numbers the same limits %d, want %d", other.Of(small), ahead)
 	}
 	if got := other.Of(large); got <= ahead {

@@ -22,9 +22,9 @@ import (
 	"sluice/telemetry"
 )
 
-// limitsKind is the kind of the replicated entries with the revision numbers of limits. The key is the hash
+// Kind is the kind of the replicated entries with the revision numbers of limits. The key is the hash
 // of the limits, the value their number.
-const limitsKind = "limits"
+const Kind = "limits"
 
 // limitsRevisionFile has the hash and number of the last limits in force. When a process starts with older
 // limits, the file tells two cases apart: the node had newer limits and an operator has gone back, or the
@@ -70,7 +70,7 @@ func (n *Numbers) Of(doc *conf.Document) uint64 {
 	defer n.mu.Unlock()
 	n.readOnce.Do(n.read)
 	var number, highest uint64
-	for _, f := range n.replicated.List(limitsKind) {
+	for _, f := range n.replicated.List(Kind) {
 		highest = max(highest, revisionOf(f))
 		if f.Key == hash {
 			number = revisionOf(f)

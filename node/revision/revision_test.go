@@ -5,11 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/conf/conftest"
+	"sluice/internal/must"
 	"sluice/node/clock"
 )
 
@@ -67,5 +69,51 @@ func TestLimitsAreNumberedInTheOrderInWhichTheyCome(t *testing.T) {
 	}
 	if now := uint64(time.Now().UnixMilli()); first > now+1 || first < now-60_000 {
 		t.Errorf("number %d is not the current time, %d", first, now)
+	}
+}
+
+// Nodes compile their limits before they have heard of each other.
+func TestEqualLimitsGetOneNumberOnceNodesMeet(t *testing.T) {
+	small, large := conftest.Document(t, withLimits+"1000}}"), conftest.Document(t, withLimits+"2000}}")
+	for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+		synctest.Test(t, func(t *testing.T) {
+			nodes := make([]*Numbers, len(order))
+			var highest uint64
+			for i := range nodes {
+				time.Sleep(time.Minute)
+				nodes[i] = startNode(t.TempDir(), must.Get(replicated.Open(replicated.Options{Node: uint64(i + 1)})))
+				highest = nodes[i].Of(small)
+			}
+			time.Sleep(time.Minute)
+			nodes[order[0]].publish(limitsHash(small), nodes[order[0]].Of(small)) // the last entry may be any node's
+			gossip := func() (recompiled int) {
+				for range 2 {
+					for _, i := range order {
+						time.Sleep(time.Second)
+						for _, other := range nodes {
+							nodes[i].replicated.Merge(other.replicated.VersionsOf(Kind))
+						}
+						if nodes[i].share() {
+							recompiled++
+						}
+					}
+				}
+				return recompiled
+			}
+			if recompiled := gossip(); recompiled < 2 {
+				t.Errorf("%v: %d nodes have compiled their limits again, want the two that started first", order, recompiled)
+			}
+			for i, n := range nodes {
+				if got := n.Of(small); got != highest {
+					t.Errorf("%v: node %d has the number %d, want %d", order, i, got, highest)
+				}
+			}
+
+			edited := nodes[0].Of(large)
+			if recompiled := gossip(); recompiled > 0 || nodes[1].Of(small) >= edited {
+				t.Errorf("%v: after an edit with the number %d, the old limits have %d, and were compiled %d times",
+					order, edited, nodes[1].Of(small), recompiled)
+			}
+		})
 	}
 }
