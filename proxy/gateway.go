@@ -67,23 +67,25 @@ type Deps struct {
 
 // Gateway serves requests by the current configuration. It is safe for concurrent use.
 type Gateway struct {
-	deps             Deps
-	current          atomic.Pointer[snapshot]
-	policyMu         sync.Mutex // held to replace current
-	policies         policies   // guarded by policyMu
-	unusable         sync.Map   // of error, by policyID
-	requests         sync.Pool  // of *request
-	claims           auth.TenantClaims
-	streams          streams
-	sessionsReviewed reviewBasis // by the last EndBarredSessions
-	mirrors          *mirrors
-	firewall         *firewall.Firewall
-	tarpits          allowance.Counter // requests in a tarpit now
-	compressors      allowance.Counter // responses that are being compressed
-	inFlight         inflight.Counts   // requests that count for limits with concurrent
-	shares           shares
-	queueWait        func(time.Duration) // records how long a request waited for its service
-	stageNames       []string            // names of the pipeline's stages; constant
+	deps              Deps
+	current           atomic.Pointer[snapshot]
+	policyMu          sync.Mutex // held to replace current
+	policies          policies   // guarded by policyMu
+	unusable          sync.Map   // of error, by policyID
+	requests          sync.Pool  // of *request
+	claims            auth.TenantClaims
+	streams           streams
+	sessionsReviewed  reviewBasis // by the last EndBarredSessions
+	mirrors           *mirrors
+	firewall          *firewall.Firewall
+	tarpits           allowance.Counter // requests in a tarpit now
+	compressors       allowance.Counter // responses that are being compressed
+	repeatedBodies    allowance.Counter // bytes of the bodies that are kept for retries
+	maxRepeatedBodies int64             // constant
+	inFlight          inflight.Counts   // requests that count for limits with concurrent
+	shares            shares
+	queueWait         func(time.Duration) // records how long a request waited for its service
+	stageNames        []string            // names of the pipeline's stages; constant
 }
 
 // New returns a gateway without a configuration. It cannot serve requests before the first Apply.
@@ -95,8 +97,9 @@ func New(deps Deps) *Gateway {
 	}
 	return &Gateway{
 		deps: deps, stageNames: stageNames(), mirrors: newMirrors(), firewall: firewall.New(reports),
-		queueWait: deps.Metrics.Timing("sluice_capacity_wait_seconds"),
-		requests:  sync.Pool{New: func() any { return newRequest() }},
+		queueWait:         deps.Metrics.Timing("sluice_capacity_wait_seconds"),
+		maxRepeatedBodies: maxRepeatedBodies(),
+		requests:          sync.Pool{New: func() any { return newRequest() }},
 	}
 }
 

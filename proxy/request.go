@@ -111,13 +111,14 @@ type request struct {
 	sent transform.Target // transform
 
 	// rewrite, then forward
-	out          upstream.Request
-	tried        upstream.Tried
-	stickTo      *upstream.Endpoint // for the client's sticky cookie; nil: it needs none
-	upstreamWait time.Duration      // time of waiting for upstreams, over all tries
-	transferTime time.Duration      // see waitedForOthers
-	isStream     bool               // the response is or was a stream
-	numTries     int
+	out           upstream.Request
+	tried         upstream.Tried
+	stickTo       *upstream.Endpoint // for the client's sticky cookie; nil: it needs none
+	upstreamWait  time.Duration      // time of waiting for upstreams, over all tries
+	transferTime  time.Duration      // see waitedForOthers
+	isStream      bool               // the response is or was a stream
+	numTries      int
+	repeatedBytes int64 // reserved for the copy of the body that a retry sends
 
 	compressor *coding.Compressor // nil: the response is not compressed
 
@@ -185,6 +186,9 @@ func (req *request) reset() {
 	}
 	req.out.Release()
 	req.body.Free()
+	if req.repeatedBytes > 0 {
+		req.handler.gateway.repeatedBodies.Release(req.repeatedBytes)
+	}
 	req.match.Reset()
 	req.decision.Forget()
 	req.in.Header, req.in.Trailer = nil, nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/resources"
 	"sluice/proxy/body"
 	"sluice/proxy/transform"
 	"sluice/proxy/upstream"
@@ -63,9 +64,12 @@ func (req *request) setBody() *refusal {
 // larger ones by default.
 const maxRepeatedBody = 1 << 20
 
-// keepsBody reports whether the request may be retried after its body was sent, and package upstream does not buffer
-// that itself.
-func (req *request) keepsBody() bool {
+// maxRepeatedBodies is how many bytes of such bodies a node keeps: 16 MiB in a container with 512 MiB.
+func maxRepeatedBodies() int64 { return resources.Share(32, 64<<20) }
+
+// mayRepeatBody reports whether the request may be retried after its body was sent, and package upstream does not
+// buffer that itself.
+func (req *request) mayRepeatBody() bool {
 	out := &req.out
 	if out.BodyLength == 0 || out.BodyLength > maxRepeatedBody || out.BuffersBody() {
 		return false
@@ -73,10 +77,29 @@ func (req *request) keepsBody() bool {
 	return upstream.Idempotent(out.Method) && req.retryRules().attempts > 1
 }
 
-// awaitRepeatableBody waits a moment for the end of a body that is kept. A service may fail before it has read the
-// body, and a retry is possible only when all of that has arrived.
+// reserveRepeatedBody reserves the memory for a copy of the body, and reports whether the node had enough. Otherwise
+// the body is streamed, like that of a POST.
+func (req *request) reserveRepeatedBody() bool {
+	size := req.out.BodyLength
+	if size < 0 {
+		size = maxRepeatedBody
+	}
+	g := req.handler.gateway
+	if !g.repeatedBodies.Take(size, g.maxRepeatedBodies) {
+		req.service.metrics.BodyNotKept()
+		return false
+	}
+	req.repeatedBytes = size
+	return true
+}
+
+// awaitRepeatableBody decides whether the body is kept, and then waits a moment for its end. A service may fail before
+// it has read the body, and a retry is possible only when all of that has arrived.
 func (req *request) awaitRepeatableBody() *refusal {
-	if req.r.ContentLength <= 0 || req.out.Expect || !req.keepsBody() {
+	if !req.mayRepeatBody() || req.body.InMemory() || !req.reserveRepeatedBody() {
+		return nil
+	}
+	if req.r.ContentLength <= 0 || req.out.Expect {
 		return nil
 	}
 	if _, err := req.body.ReadFor(measuringTime(req.r), maxRepeatedBody); err != nil {
@@ -87,7 +110,8 @@ func (req *request) awaitRepeatableBody() *refusal {
 
 // keepBody lets a retry send the body again. No stage may wrap the body afterwards.
 func (req *request) keepBody() {
-	if !req.keepsBody() {
+	hasRoom := req.repeatedBytes > 0 || req.body.InMemory()
+	if !hasRoom || !req.mayRepeatBody() {
 		return
 	}
 	length := req.out.BodyLength

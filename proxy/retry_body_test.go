@@ -6,8 +6,12 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+
+	"sluice/internal/testkit"
 )
 
 func TestAnIdempotentRequestIsRetriedWithItsBody(t *testing.T) {
@@ -61,4 +65,48 @@ func TestAnIdempotentRequestIsRetriedWithItsBody(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestCopiesForRetriesHaveABoundOnTheNode(t *testing.T) {
+	const size, room, uploads = 100_000, 3, 8
+	arrived, fail := make(chan struct{}), make(chan struct{})
+	var tries atomic.Int64
+	url, _ := counting(t, func(w http.ResponseWriter, r *http.Request) {
+		if n, err := io.Copy(io.Discard, r.Body); n != size {
+			t.Errorf("the service got %d bytes, %v", n, err)
+		}
+		if tries.Add(1) <= uploads {
+			arrived <- struct{}{}
+			<-fail
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})
+	g := forwardFixture(t, fmt.Sprintf("{upstreams: [%q], retry: {on: [503], backoff: 1ms}}", url))
+	g.maxRepeatedBodies = room * size
+	g.earnRetries()
+
+	var served atomic.Int64
+	var clients sync.WaitGroup
+	for range uploads {
+		clients.Go(func() {
+			if g.do("PUT", "/x", bytes.NewReader(make([]byte, size))).StatusCode == http.StatusOK {
+				served.Add(1)
+			}
+		})
+	}
+	for range uploads {
+		<-arrived
+	}
+	close(fail)
+	clients.Wait()
+	if served.Load() != room {
+		t.Errorf("%d uploads were retried, want the %d that had room", served.Load(), room)
+	}
+	var metrics strings.Builder
+	g.deps.Metrics.WriteTo(&metrics)
+	want := fmt.Sprintln(`sluice_retry_bodies_not_kept_total{service="other"}`, uploads-room)
+	if !strings.Contains(metrics.String(), want) {
+		t.Errorf("the metrics have no %s", want)
+	}
+	testkit.Await(t, "the memory is free again", func() bool { return g.repeatedBodies.Used() == 0 })
 }

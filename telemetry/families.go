@@ -107,6 +107,7 @@ var families = []Family{
 	{"sluice_requests_total", typeCounter, []string{"route", "service", "method", "class"}, "Requests by status class. Methods outside the nine standard ones count as other; requests that no route matched have route and service none."},
 	{"sluice_response_bytes", typeHistogram, []string{"route"}, "Size of response bodies as sent."},
 	{"sluice_retries_total", typeCounter, []string{"service"}, "Retries of requests."},
+	{"sluice_retry_bodies_not_kept_total", typeCounter, []string{"service"}, "Idempotent requests whose body was streamed without a copy for a retry, because the node's memory for such copies was in use."},
 	{"sluice_route_refusals_total", typeCounter, []string{"route", "status"}, "Responses with 401, 403 and 429 by route, of the 100 routes with live series; the others count as other."},
 	{"sluice_security_events_total", typeCounter, []string{"kind", "action", "tenant"}, "Lines of the security log, by kind and action; tenants after the first few hundred count as other."},
 	{"sluice_series_capped_total", typeCounter, []string{"family"}, "Requests counted as other, because a label had reached its maximum number of values."},

@@ -81,7 +81,10 @@ func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
 		return &RouteMetrics{k, m.perRoute.get(k.route), newCells(n, len(methods)*len(classes))}
 	})
 	m.services = newBounded(o.MaxNames, other, m.capped("sluice_upstream_seconds"), func(name string) *ServiceMetrics {
-		return &ServiceMetrics{name, newCells(n, requestSeconds.slots()), m.counter("sluice_retries_total", name)}
+		return &ServiceMetrics{
+			name: name, cells: newCells(n, requestSeconds.slots()),
+			retries: m.counter("sluice_retries_total", name), notKept: m.counter("sluice_retry_bodies_not_kept_total", name),
+		}
 	})
 	m.listeners = newBounded(o.MaxNames, other, m.capped("sluice_overhead_seconds"),
 		func(name string) *ListenerMetrics {
@@ -139,10 +142,14 @@ type ServiceMetrics struct {
 	name    string
 	cells   cells // upstream_seconds
 	retries *atomic.Uint64
+	notKept *atomic.Uint64
 }
 
 // Retried counts a retry.
 func (s *ServiceMetrics) Retried() { s.retries.Add(1) }
+
+// BodyNotKept counts a request whose body is not kept for a retry, because the node's memory for that is in use.
+func (s *ServiceMetrics) BodyNotKept() { s.notKept.Add(1) }
 
 // ListenerMetrics measures the time that sluice adds to the requests of one listener.
 type ListenerMetrics struct {

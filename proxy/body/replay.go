@@ -25,6 +25,9 @@ type Replay struct {
 // Replay returns a Replay of source, which is what Forward has returned or reads the same bytes. It keeps a body of at
 // most limit bytes. length is that of the body, or -1.
 func (b *Request) Replay(source io.Reader, length int64, limit int) *Replay {
+	if length >= 0 {
+		limit = int(min(length, int64(limit))) // the copy never grows beyond the body
+	}
 	r := &Replay{source: source, length: length, limit: limit, kept: slices.Clip(b.ahead.data)}
 	r.whole.Store(b.complete)
 	return r

@@ -50,6 +50,9 @@ func (b *Request) Length() int64 { return b.r.ContentLength }
 // Bytes returns what has been read ahead. The caller must not change it.
 func (b *Request) Bytes() []byte { return b.ahead.data }
 
+// InMemory reports whether Bytes has the whole body.
+func (b *Request) InMemory() bool { return b.complete }
+
 // Waited returns how long reading ahead has waited for the client.
 func (b *Request) Waited() time.Duration { return b.waited }
 
@@ -137,6 +140,7 @@ func (b *Request) ReadFor(wait time.Duration, limit int) (complete bool, err err
 	deadline := began.Add(wait)
 	read := func(p []byte) (int, error) { return source.ReadBefore(p, deadline) }
 	b.ahead.open()
+	b.ahead.expect(int(min(b.r.ContentLength, int64(limit))))
 	for len(b.ahead.data) <= limit && time.Now().Before(deadline) {
 		err := b.ahead.readOnce(read)
 		if err == io.EOF {
