@@ -2,6 +2,7 @@ package admin
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"sluice/auth"
@@ -38,10 +39,26 @@ func (c *call) importKey(k *store.Key, prefix string, body *newKeyBody) error {
 	if err != nil {
 		return badMember(pointer, asSentence(err))
 	}
+	if body.Text != nil {
+		if kind := auth.Placeholder(*body.Text); kind != "" {
+			return c.rejectPlaceholder(kind, id)
+		}
+	}
 	k.Hash = hash[:]
 	err = c.addKey(id, "", k)
 	if hasStatus(err, http.StatusPreconditionFailed) {
 		return conflict(KeyExists + id + ".")
 	}
 	return err
+}
+
+// rejectPlaceholder returns the error for a text that stands in place of a key. id is the one that it would get, and
+// under which an earlier version may have stored it.
+func (c *call) rejectPlaceholder(kind, id string) error {
+	detail := "This is not a key, but " + kind + ". Import the real key or its SHA-256, or create a new key."
+	if stored, err := load[store.Key](c, store.KindKey, id); err == nil {
+		detail += fmt.Sprintf(" It was imported earlier, and is valid for the tenant %s: run sluice key delete %s.",
+			stored.Tenant, id)
+	}
+	return badMember("#/key", detail)
 }

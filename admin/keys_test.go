@@ -1,7 +1,9 @@
 package admin
 
 import (
+	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -95,5 +97,20 @@ func aKeyIsImportedOnce(t *testing.T, s *Server) {
 	}
 	if auditLog := expect(t, ask(t, s, "GET", "/api/v1/audit?kind=key", asViewer), 200); strings.Contains(auditLog, "fox") {
 		t.Errorf("the audit has the key: %s", auditLog)
+	}
+}
+
+func TestAPlaceholderIsNotImportedAndItsEarlierImportIsNamed(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	importing := func(member, text string) *httptest.ResponseRecorder {
+		return send(t, s, "POST", "/api/v1/keys", asAdmin, fmt.Sprintf(`{"name":"old","tenant":"acme",%q:%q}`, member, text))
+	}
+	if body := expect(t, importing("key", "NULL"), 422); strings.Contains(body, "key delete") {
+		t.Errorf("no such key is stored: %s", body)
+	}
+	hash := auth.HashKey("NULL")
+	expect(t, importing("hash", hex.EncodeToString(hash[:])), 201) // as an earlier version has stored it
+	if body := expect(t, importing("key", "NULL"), 422); !strings.Contains(body, "key delete "+auth.ImportedID(hash)) {
+		t.Errorf("the stored key is not named: %s", body)
 	}
 }

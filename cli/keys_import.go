@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
+	"sluice/auth"
 	"sluice/internal/problem"
 )
 
@@ -236,7 +237,7 @@ func (k *oldKey) check(owners map[string]string) error {
 		return errors.New("it has neither a key nor a hash")
 	case k.tenant == "":
 		return errors.New("it has no tenant: name one with --tenant")
-	case seen && first != k.tenant:
+	case seen && first != k.tenant && auth.Placeholder(k.text) == "": // the gateway says what is wrong with those
 		return fmt.Errorf("the tenant %s has the same key", first)
 	}
 	owners[secret] = k.tenant
