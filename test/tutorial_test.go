@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -24,6 +25,38 @@ import (
 func TestTheTutorial(t *testing.T) {
 	t.Parallel()
 	followTutorial(t, func(command string) bool { return !strings.HasPrefix(command, "k6 ") })
+}
+
+// TestTheTutorialsLoadBalancerPassesTheClientsAddress starts the HAProxy of the last step before a listener with the
+// settings of that step. A client claims another address.
+func TestTheTutorialsLoadBalancerPassesTheClientsAddress(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs/tutorial.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks := regexp.MustCompile("(?sm)^   ```haproxy\n(.*?)^   ```.*?^   ```yaml\n(.*?)^   ```").FindStringSubmatch(string(page))
+	if blocks == nil {
+		t.Fatal("the tutorial has no configuration of HAProxy, followed by the listener's settings")
+	}
+	settings := strings.ReplaceAll(strings.TrimSpace(blocks[2]), "\n", ",")
+	g, secure := startForConnections(t, ", "+strings.ReplaceAll(settings, "10.0.0.2", "127.0.0.1"))
+
+	front := testkit.FreeAddr(t)
+	config := regexp.MustCompile(`10\.0\.0\.\d:8443`).ReplaceAllString(blocks[1], secure)
+	config = strings.Replace(config, "bind :443", "bind "+front+"\n  log stdout format raw local0\n  option log-health-checks", 1)
+	file := filepath.Join(filepath.Dir(g.Config), "haproxy.cfg")
+	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	haproxy := testkit.Start(t, testkit.Command{Path: "/usr/sbin/haproxy", Args: []string{"-db", "-f", file}})
+	haproxy.WaitOutput(`Health check for server sluice/gw-1 succeeded`, testkit.Timeout)
+
+	const client = "127.0.0.2"
+	curl := exec.Command("curl", "-sSk", "--interface", client, "-H", "X-Forwarded-For: 203.0.113.9", "https://"+front)
+	if out, err := curl.CombinedOutput(); err != nil || string(out) != client {
+		t.Errorf("the service sees the client %q, want %s: %v", out, client, err)
+	}
 }
 
 // tutorialStep is a command of the tutorial, and the lines that it must print in this order.
