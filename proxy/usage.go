@@ -36,12 +36,21 @@ func (g *Gateway) countUsage(req *request) {
 		g.countDetail(req, usage.Detail{Kind: usage.DetailUnbilled, Unit: quotaUnit}, float64(fixed))
 		g.countDetail(req, usage.Detail{Kind: usage.DetailUnbilled, Unit: rec.Unit}, rec.Amount)
 	case req.metering != nil:
-		g.countAmount(req, quotaUnit, float64(fixed))
+		g.countAmount(req, fixedCellUnit(quotaUnit, rec.Unit), float64(fixed))
 		g.countCostDetails(req, &req.metering.cost)
 	}
 	if req.inTurns {
 		g.countFixedReserves(req)
 	}
+}
+
+// fixedCellUnit returns the unit of the cell for the fixed cost of a request that has a measured cost, too. Reports add
+// up the costs of one unit, and the sum of these two would be neither what the quota nor what the budget has counted.
+func fixedCellUnit(quotaUnit, measuredUnit string) string {
+	if cmp.Or(quotaUnit, usage.PlainUnit) == measuredUnit {
+		return usage.Detail{Kind: usage.DetailFixed, Unit: quotaUnit}.CellUnit()
+	}
+	return quotaUnit
 }
 
 // hasFailed reports whether a finished request ended with 5xx, or its client left before any response.

@@ -86,6 +86,19 @@ func TestAFixedCostHasTheUnitOfTheQuota(t *testing.T) {
 		`measured: 1 served, {"cost":{"credits":7}}`)
 }
 
+func TestAFixedCostIsNotAddedToAMeasuredOneOfTheSameUnit(t *testing.T) {
+	for unit, quotaCost := range map[string]string{"units": "1", "tokens": `{from: "header:X-Cost", unit: tokens}`} {
+		g := newFixture(t, http.HandlerFunc(declaring), fmt.Sprintf(`routes:
+  - {name: other, path: /other, service: app, cost: %s}
+  - {name: model, path: /model, service: app, limit: {budget: 100000, cost: {from: "header:X-Cost", unit: %s}}}
+`, quotaCost, unit))
+		for range 4 {
+			g.get("/model?n=1234", "Authorization: "+g.token(issuer.Claims{Tenant: "acme"}))
+		}
+		g.usageReport(4, "route", fmt.Sprintf(`model: 4 served, {"cost":{%q:4936},"fixed":{%[1]q:4}}`, unit))
+	}
+}
+
 func TestRequestsThatWereNotServedAreNotBilled(t *testing.T) {
 	ctx, leave := context.WithCancel(t.Context())
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -177,6 +177,7 @@ components:
         overage: {type: object, description: "What was used above a limit, by its name and in its unit.", additionalProperties: {type: number}}
         estimated: {type: object, description: "The part of cost that is estimated, because responses did not say it.", additionalProperties: {type: number}}
         estimated_requests: {type: integer, description: Requests whose cost is estimated.}
+        fixed: {type: object, description: "The fixed cost of served requests whose measured cost has the same unit, by unit. It is no part of cost.", additionalProperties: {type: number}}
         unbilled: {type: object, description: "What limits were charged for requests that were not served, by unit. It is no part of cost.", additionalProperties: {type: number}}
         tokens:
           type: object

@@ -15,6 +15,7 @@ const (
 	DetailEstimated         = "estimated"          // the part of a cost that no response has said
 	DetailEstimatedRequests = "estimated_requests" // the number of requests with such a cost
 	DetailUnbilled          = "unbilled"           // what limits were charged for requests that were not served
+	DetailFixed             = "fixed"              // the fixed cost of requests whose measured cost has the same unit
 	DetailModelCost         = "cost"               // the part of a cost that is for the tokens of one model
 
 	// Numbers of tokens.
@@ -83,6 +84,8 @@ func (s *Sums) addDetail(d Detail, a Amount) {
 		s.EstimatedRequests = sum(s.EstimatedRequests, a.Whole)
 	case DetailUnbilled:
 		s.Unbilled.add(d.Unit, a)
+	case DetailFixed:
+		s.Fixed.add(d.Unit, a)
 	case DetailInput:
 		s.addTokens(d.Model, Tokens{Input: a.Whole})
 	case DetailCacheRead:

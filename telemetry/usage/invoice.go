@@ -38,6 +38,9 @@ func (s *Sums) invoiceItems() (items []invoiceItem) {
 			name: "cost", unit: cmp.Or(c.unit, PlainUnit), quantity: c.amount, estimated: s.Estimated.Of(c.unit),
 		})
 	}
+	for _, c := range s.Fixed {
+		items = append(items, invoiceItem{name: DetailFixed, unit: cmp.Or(c.unit, PlainUnit), quantity: c.amount})
+	}
 	for _, c := range s.Credits {
 		items = append(items, invoiceItem{name: Credits, limit: c.unit, quantity: c.amount})
 	}

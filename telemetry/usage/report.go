@@ -49,6 +49,8 @@ type Sums struct {
 	EstimatedRequests int64 `json:"estimated_requests,omitempty"`
 	// Unbilled is what limits were charged for requests that were not served. It is no part of Cost.
 	Unbilled Costs `json:"unbilled,omitempty"`
+	// Fixed is the fixed cost of served requests whose measured cost has the same unit. It is no part of Cost.
+	Fixed Costs `json:"fixed,omitempty"`
 	// Tokens has those of the served requests, by the name of the language model.
 	Tokens map[string]Tokens `json:"tokens,omitempty"`
 }
@@ -91,6 +93,9 @@ func (s *Sums) addSums(more *Sums) {
 	s.EstimatedRequests = sum(s.EstimatedRequests, more.EstimatedRequests)
 	for _, c := range more.Unbilled {
 		s.Unbilled.add(c.unit, c.amount)
+	}
+	for _, c := range more.Fixed {
+		s.Fixed.add(c.unit, c.amount)
 	}
 	for model, t := range more.Tokens {
 		s.addTokens(model, t)
