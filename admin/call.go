@@ -38,8 +38,9 @@ type call struct {
 	customer  *Customer        // nil: the caller is an operator
 	allowance *store.Allowance // bounds what the call adds; nil: nothing does
 
-	newTenant string  // the id in the call that no known tenant has; "": none
-	oldFaults []Fault // that the tenant had before the call, such as a limit on a route that was removed
+	newTenant  string  // the id in the call that no known tenant has; "": none
+	tenantName string  // by which the call has selected a tenant; "": by its id
+	oldFaults  []Fault // that the tenant had before the call, such as a limit on a route that was removed
 }
 
 // serve passes a request through login, check of the role, handler and audit log, in this order.

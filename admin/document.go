@@ -159,6 +159,10 @@ func (d *document) addImplied() {
 		if o.tree.text("x-role") == "" {
 			o.tree["security"] = []any{}
 		}
+		if d.selectsTenants(o) {
+			byName := map[string]any{"$ref": "#/components/parameters/byName"}
+			o.tree["parameters"] = append(slices.Clip(o.tree.list("parameters")), byName)
+		}
 		if o.createsTenants() {
 			create := map[string]any{"$ref": "#/components/parameters/create"}
 			o.tree["parameters"] = append(slices.Clip(o.tree.list("parameters")), create)

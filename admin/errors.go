@@ -111,6 +111,9 @@ func (c *call) writeError(err error) int {
 		c.s.deps.Log.Error("admin call failed", "call", c.pattern, "error", err, "request_id", c.id)
 		refusal = internalError("The gateway failed on this request; it was logged.")
 	}
+	if warnings := c.w.Header()[WarningHeader]; refusal.Status == http.StatusNotFound && len(warnings) > 0 {
+		refusal = absent(refusal.Detail + " " + strings.Join(warnings, " "))
+	}
 	refusal.write(c.w, c.r, c.id)
 	return refusal.Status
 }

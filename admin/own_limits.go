@@ -27,11 +27,16 @@ func (c *call) tierName(id string, t *store.Tenant) string {
 
 // tierLimits returns the name and the limits of the tier that applies to the tenant with the settings t.
 func (c *call) tierLimits(id string, t *store.Tenant) (string, []conf.TierLimit, error) {
+	return c.limitsOfTier(c.tierName(id, t))
+}
+
+// limitsOfTier returns the name and the limits of a tier, or of the default tier if there is no such tier.
+func (c *call) limitsOfTier(name string) (string, []conf.TierLimit, error) {
 	all, err := c.tiersNow()
 	if err != nil {
 		return "", nil, err
 	}
-	tier, exists := all[c.tierName(id, t)]
+	tier, exists := all[name]
 	if !exists {
 		tier = all[c.s.deps.InForce().Limits.DefaultTier]
 	}
@@ -87,12 +92,9 @@ func (c *call) prepareLimits(id string, t *store.Tenant, patch map[string]any) e
 	return amountsWithoutEffect(amounts, tier, limits, next.Limit).err()
 }
 
-func (s *Server) prepareRouteLimit(t *store.Tenant, route, tier string, change map[string]any) {
-	usual := s.limitOnRoute(t, route)
-	if usual == nil {
-		return
-	}
-	l := copyOf(*usual)
+// routeLimitOf returns the limit that a tenant of a tier has on a route without a raise. The route must have one.
+func (s *Server) routeLimitOf(t *store.Tenant, route, tier string) store.Limit {
+	l := copyOf(*s.limitOnRoute(t, route))
 	_, hasOwn := t.Routes[route]
 	if rt := s.routeNamed(route); !hasOwn && rt != nil && rt.Limit != nil && rt.Limit.Tiers[tier] != 0 {
 		l.Budget = float64(rt.Limit.Tiers[tier])
@@ -101,6 +103,14 @@ func (s *Server) prepareRouteLimit(t *store.Tenant, route, tier string, change m
 	if !hasOwn && s.unitOnRoute(route).Name == "" {
 		l.Budget = 0
 	}
+	return l
+}
+
+func (s *Server) prepareRouteLimit(t *store.Tenant, route, tier string, change map[string]any) {
+	if s.limitOnRoute(t, route) == nil {
+		return
+	}
+	l := s.routeLimitOf(t, route, tier)
 	prepareLimit(&l, change)
 	if t.Routes == nil {
 		t.Routes = store.RouteLimits{}

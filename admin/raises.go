@@ -2,8 +2,10 @@ package admin
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
+	"sluice/conf"
 	"sluice/store"
 )
 
@@ -43,6 +45,22 @@ func (s *Server) raise(b *raiseBody, usual *store.Limit) (*store.Raise, error) {
 	return &store.Raise{Limit: l, Until: until, Reason: b.Reason}, nil
 }
 
+// neverBelow gives a raise the size and the window of the limit that it replaces, if it would admit less in the long
+// run. The call does not fail, because scripts raise tenants without knowing their tiers.
+func (c *call) neverBelow(r *store.Raise, usual store.Limit) {
+	size := func(l store.Limit) float64 { return cmp.Or(l.Budget, float64(l.Requests)) }
+	window := func(l store.Limit) conf.Period { return cmp.Or(l.Per, conf.Period(time.Hour)) }
+	l := &r.Limit
+	if size(*l)*window(usual).Std().Seconds() >= size(usual)*window(*l).Std().Seconds() {
+		return
+	}
+	c.warn(fmt.Sprintf("A raise never lowers a limit: it stays at %v per %v, and does not become %v per %v.",
+		conf.Amount(size(usual)), window(usual), conf.Amount(size(*l)), window(*l)))
+	usual.Burst = l.Burst
+	usual.Concurrent = l.Concurrent
+	*l = copyOf(usual)
+}
+
 func (s *Server) raiseTenant(c *call, id string) error {
 	var body raiseBody
 	if err := c.decode(&body); err != nil {
@@ -63,6 +81,11 @@ func (s *Server) raiseTenant(c *call, id string) error {
 		if err != nil {
 			return err
 		}
+		tier, _, err := c.tierLimits(id, t)
+		if err != nil {
+			return err
+		}
+		c.neverBelow(raise, s.routeLimitOf(t, body.Route, tier))
 		t.SetRouteRaise(body.Route, *raise)
 		return nil
 	})
@@ -74,9 +97,19 @@ func (c *call) raiseQuota(id string, t *store.Tenant, body *raiseBody) error {
 	if err != nil {
 		return err
 	}
-	usual := copyOf(*cmp.Or(t.Limit, new(LimitOf(replacedBy(limits, body.Limit.Per).Limit))))
+	replaced := replacedBy(limits, body.Limit.Per)
+	ofTier := LimitOf(replaced.Limit)
+	ofTier.Requests = cmp.Or(t.Limits[replaced.Name].Requests, ofTier.Requests)
+	usual := copyOf(*cmp.Or(t.Limit, &ofTier))
 	t.Raise, err = c.s.raise(body, &store.Limit{Per: usual.Per, TimeZone: usual.TimeZone, Window: usual.Window})
-	return err
+	if err != nil {
+		return err
+	}
+	if body.Limit.Per != 0 && replacedBy(limits, usual.Per) != replaced { // its own quota replaces another limit
+		usual = ofTier
+	}
+	c.neverBelow(t.Raise, usual)
+	return nil
 }
 
 // limitOnRoute returns the limit that a tenant has on a route without a raise, or nil.
@@ -117,7 +150,11 @@ func (s *Server) raiseKey(c *call, body raiseBody) error {
 			return conflict("This key has no limit of its own; raise the quota of its tenant instead.")
 		}
 		k.Raise, err = s.raise(&body, k.Limit)
-		return err
+		if err != nil {
+			return err
+		}
+		c.neverBelow(k.Raise, *k.Limit)
+		return nil
 	})
 }
 

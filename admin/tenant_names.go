@@ -1,18 +1,15 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"sluice/auth"
-	"sluice/conf"
 	"sluice/login/session"
 	"sluice/store"
 )
@@ -20,37 +17,59 @@ import (
 // Sluice has no register of tenants: an issuer can name a new one at any time. A tenant is known when it has settings,
 // a key, a domain or a session, or has sent a request.
 
-// unknownTenant says what a call does with a text that is neither the id nor the name of a known tenant.
-type unknownTenant uint8
+// selection says how a text selects a tenant. A tenant may choose its name itself, in its tokens, and another one may
+// have the same text as its id. So a name selects only where a mistake gives nothing away.
+type selection uint8
 
 const (
-	refuseUnknown unknownTenant = iota // the call would have no effect, and say that it has
-	refuseTypos                        // it is the id of a new tenant, unless it looks like a mistyped known one
-	acceptUnknown
+	byID         selection = iota // the text is an id, which may be new
+	byIDIfValid                   // the same, but a text that cannot be an id is a name
+	byIDThenName                  // a known id, or else a name, or else a new id
+	byName                        // the caller says that it is a name
 )
 
-// NoticeHeader has a sentence for the operator about a call that has succeeded.
-const NoticeHeader = "X-Sluice-Notice"
+// Headers of a response that have sentences for the operator.
+const (
+	// NoticeHeader says that a change was about a tenant that nobody knew.
+	NoticeHeader = "X-Sluice-Notice"
+	// WarningHeader says that the call may not have done what its caller meant. It may be repeated.
+	WarningHeader = "X-Sluice-Warning"
+)
 
-// CreateHint ends the error for an unknown tenant, if the call takes the parameter create.
+// Values of the header Prefer (RFC 7240). Earlier versions ignore it, while they reject an unknown parameter.
+const (
+	// PreferNames lets a call that only reads take an unknown id for a name.
+	PreferNames = "tenant-names"
+	// PreferStrict makes a change fail with [CreateHint] when its new id is a name or resembles a known tenant.
+	PreferStrict = "handling=strict"
+)
+
+// CreateHint ends the error for a new id that the caller must confirm.
 const CreateHint = "If this is the id of a new tenant, add --create (in the API: ?create=true)."
 
 // lookupTimeout limits each search for a tenant outside this node's memory. Bans and bypasses must not wait long for a
 // database that is down.
 const lookupTimeout = time.Second
 
-// unresolved says why a text names no tenant, or several.
+// unresolved says why a text selects no tenant.
 type unresolved struct {
 	detail    string
-	ambiguous bool
+	ambiguous bool // it may mean several
 }
 
-// tenantID returns the id of the tenant that text names. An id wins over a name, and an operator's name over a token's.
-func (c *call) tenantID(text string, unknown unknownTenant) (string, *unresolved) {
-	if text == "" || c.takesIDs() || c.s.deps.Tenancy.KnownHere(text) {
+// tenantID returns the id of the tenant that text selects.
+func (c *call) tenantID(text string, by selection) (string, *unresolved) {
+	switch {
+	case text == "" || isTrue(c.query("create")):
+		return text, nil
+	case by == byName:
+		return c.tenantWithName(text)
+	case !auth.ValidTenant(text):
+		return c.tenantWithoutID(text, by)
+	case c.s.deps.Tenancy.KnownHere(text):
 		return text, nil
 	}
-	stored, named, err := c.findInDatabase(text)
+	stored, named, _ := c.findInDatabase(text) // without the database, the memory of this node decides
 	if stored {
 		return text, nil
 	}
@@ -61,41 +80,85 @@ func (c *call) tenantID(text string, unknown unknownTenant) (string, *unresolved
 	if len(named) == 0 {
 		named = tenantsNamed(known, text)
 	}
-	var nearest []nearTenant
-	if len(named) == 0 && unknown != acceptUnknown {
-		nearest = nearestTenants(known, text)
+	warning := Lookalike(known, text)
+	if len(named) > 0 {
+		warning = isAName(text, named)
 	}
-	mistyped := slices.ContainsFunc(nearest, func(t nearTenant) bool { return t.typo })
-	// Without the database, nobody can tell that a tenant is unknown. Handlers refuse what can be no id.
-	inDoubt := err != nil || (!auth.ValidTenant(text) && len(nearest) == 0)
-	passes := unknown != refuseUnknown || inDoubt
-	switch {
-	case len(named) == 0 && !mistyped && passes:
-		c.newTenant = text
-		return text, nil
-	case c.knownElsewhere(text):
-		return text, nil
-	case len(named) == 1:
-		return named[0], nil
-	case len(named) > 1:
-		slices.Sort(named)
-		ids := strings.Join(named[:min(len(named), maxNearest)], ", ")
-		detail := fmt.Sprintf("%d tenants have the name %q; give the id: %s.", len(named), text, ids)
-		return "", &unresolved{detail: detail, ambiguous: true}
-	case c.inAccessLogs(text):
+	if warning != "" && c.knownElsewhere(text) {
 		return text, nil
 	}
-	detail := noSuchTenant(text, nearest)
-	if openAPI().byPattern[c.pattern].createsTenants() {
-		detail += " " + CreateHint
+	if len(named) > 0 && by == byIDThenName {
+		return c.chooseNamed(text, named)
 	}
-	return "", &unresolved{detail: detail}
+	return text, c.takeAsNew(text, warning)
 }
 
-// takesIDs reports whether the caller says that the tenant may be new.
-func (c *call) takesIDs() bool {
-	onlyCreates := c.pattern == "PUT /api/v1/tenants/{id}" && c.mustNotExist()
-	return onlyCreates || isTrue(c.query("create"))
+// takeAsNew notes an id that no known tenant has. warning is that of [Lookalike].
+func (c *call) takeAsNew(id, warning string) *unresolved {
+	c.newTenant = id
+	if warning == "" {
+		return nil
+	}
+	saysNew := c.pattern == putTenantCall && c.mustNotExist()
+	if c.prefers(PreferStrict) && !saysNew && openAPI().byPattern[c.pattern].createsTenants() {
+		return &unresolved{detail: warning + " " + CreateHint, ambiguous: true}
+	}
+	c.warn(warning)
+	return nil
+}
+
+// tenantWithoutID is [call.tenantID] for a text that cannot be an id.
+func (c *call) tenantWithoutID(text string, by selection) (string, *unresolved) {
+	named := c.withName(text)
+	switch {
+	case len(named) > 0 && by == byID:
+		return "", &unresolved{detail: NameGivesNoAccess(text, named)}
+	case len(named) > 0:
+		return c.chooseNamed(text, named)
+	}
+	nearest := nearestTenants(c.s.deps.Tenancy.Known(), text)
+	if len(nearest) == 0 {
+		return text, nil // the handler rejects it, or finds nothing
+	}
+	if !mutates(c.r.Method) {
+		c.warn(asciiOnly(noSuchTenant(text, nearest)))
+		return text, nil
+	}
+	return "", &unresolved{detail: noSuchTenant(text, nearest)}
+}
+
+// NameGivesNoAccess returns the error for a name where a key, a client or a domain is given out.
+func NameGivesNoAccess(name string, ids []string) string {
+	return fmt.Sprintf("%q is a name, and keys, clients and domains are given to an id. "+
+		"Write the id, %s, or add --by-name (in the API: ?by_name=true).", name, someOf(ids))
+}
+
+// tenantWithName is [call.tenantID] for a text that the caller calls a name.
+func (c *call) tenantWithName(name string) (string, *unresolved) {
+	named := c.withName(name)
+	if len(named) == 0 {
+		return "", &unresolved{detail: fmt.Sprintf("No tenant has the name %.128q.", name)}
+	}
+	return c.chooseNamed(name, named)
+}
+
+// chooseNamed returns the only one of the tenants with a name, and tells the caller its id.
+func (c *call) chooseNamed(name string, ids []string) (string, *unresolved) {
+	if len(ids) > 1 {
+		detail := fmt.Sprintf("%d tenants have the name %q; give the id: %s.", len(ids), name, someOf(ids))
+		return "", &unresolved{detail: detail, ambiguous: true}
+	}
+	c.tenantName = name
+	c.warn(fmt.Sprintf("%+q is taken as the name of the tenant %s.", name, ids[0]))
+	return ids[0], nil
+}
+
+// withName returns the ids of the tenants with a name. An operator's name wins over a token's.
+func (c *call) withName(name string) []string {
+	if named, _ := c.namedInDatabase(name); len(named) > 0 { // without the database, the memory of this node decides
+		return named
+	}
+	return tenantsNamed(c.s.deps.Tenancy.Known(), name)
 }
 
 // findInDatabase reports whether text is the tenant of some object. Otherwise it returns the tenants to which operators
@@ -119,6 +182,18 @@ func (c *call) findInDatabase(text string) (stored bool, named []string, err err
 			return true, nil, nil
 		}
 	}
+	named, err = c.namedInDatabase(text)
+	return false, named, err
+}
+
+// namedInDatabase returns the tenants to which operators have given a name.
+func (c *call) namedInDatabase(text string) (named []string, _ error) {
+	db := c.s.deps.Store
+	if !db.Configured() {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(c.r.Context(), lookupTimeout)
+	defer cancel()
 	q := store.Query{Kind: store.KindTenant, Words: append(plainWords(strings.ToLower(text)), `"name":`), Limit: maxPage}
 	for {
 		page, err := db.List(ctx, q)
@@ -129,7 +204,7 @@ func (c *call) findInDatabase(text string) (stored bool, named []string, err err
 			q.AfterID = o.ID
 		}
 		if len(page) < q.Limit {
-			return false, named, err
+			return named, err
 		}
 	}
 }
@@ -179,67 +254,4 @@ func (c *call) inAccessLogs(id string) bool {
 	q := LogQuery{Log: "access", Conditions: url.Values{"tenant": {id}, "limit": {"1"}}}
 	page, _ := SearchNodes(ctx, c.s.deps.LogNodes(), q, 1, "") // a partial result is good enough
 	return page != nil && len(page.Items) > 0
-}
-
-// nearTenant is a tenant whose id or name is similar to a text.
-type nearTenant struct {
-	KnownTenant
-	distance int
-	typo     bool // so similar that the text is probably a mistake
-}
-
-// maxNearest is how many tenants an error names.
-const maxNearest = 5
-
-// nearestTenants returns the tenants that text may stand for, the most probable first.
-func nearestTenants(known []KnownTenant, text string) (nearest []nearTenant) {
-	if len(text) > maxDetailBytes {
-		return nil
-	}
-	tooFar := 2 + min(len(text)/5, 2)
-	lower, series := strings.ToLower(text), seriesOf(text)
-	for _, t := range known {
-		near := nearTenant{KnownTenant: t, distance: tooFar + 1}
-		for i, word := range []string{t.ID, t.Name, t.TokenName} {
-			if word == "" {
-				continue
-			}
-			distance := conf.Distance(text, word, tooFar)
-			if distance < tooFar || (len(text) >= 3 && containsFold(word, lower)) {
-				near.distance = min(near.distance, distance)
-			}
-			isName := i > 0
-			similar := distance == 0 || (distance == 1 && len(text) >= 4) || (distance == 2 && isName && len(text) >= 8)
-			near.typo = near.typo || (similar && (distance == 0 || seriesOf(word) != series))
-		}
-		if near.distance <= tooFar {
-			nearest = append(nearest, near)
-		}
-	}
-	slices.SortFunc(nearest, func(a, b nearTenant) int {
-		return cmp.Or(cmp.Compare(a.distance, b.distance), cmp.Compare(a.ID, b.ID))
-	})
-	return nearest
-}
-
-// serial matches what tells the tenants of a series apart: customer-7, team-b.
-var serial = regexp.MustCompile(`[-_ .]?\d+|[-_ .][a-z]$`)
-
-// seriesOf returns what the tenants of a series have in common. A new one among them is no typing error.
-func seriesOf(name string) string { return serial.ReplaceAllString(strings.ToLower(name), "") }
-
-// noSuchTenant returns the sentence about an unknown tenant.
-func noSuchTenant(text string, nearest []nearTenant) string {
-	var names []string
-	for _, t := range nearest[:min(len(nearest), maxNearest)] {
-		if name := cmp.Or(t.Name, t.TokenName); name != "" {
-			names = append(names, fmt.Sprintf("%.40q (%s)", name, t.ID))
-		} else {
-			names = append(names, t.ID)
-		}
-	}
-	if len(names) == 0 {
-		return fmt.Sprintf("There is no tenant %.128q; sluice tenant list --all shows those that are known.", text)
-	}
-	return fmt.Sprintf("There is no tenant %.128q; did you mean %s?", text, strings.Join(names, " or "))
 }

@@ -95,6 +95,9 @@ func (s *Server) putTenant(c *call, id string) error {
 	if err != nil {
 		return err
 	}
+	if err := c.warnOfHourlyLimits(id, &body); err != nil {
+		return err
+	}
 	return c.writeTenant(id, match, status, &body)
 }
 
@@ -146,6 +149,9 @@ func (c *call) writeTenant(id string, match int64, status int, t *store.Tenant) 
 	}
 	if len(faults)+len(taken) > 0 {
 		return invalid(append(faults, taken...)...)
+	}
+	if err := c.checkNewClients(id, t.Clients); err != nil {
+		return err
 	}
 	if c.dry {
 		if err := c.checkRevision(store.KindTenant, id, match); err != nil {

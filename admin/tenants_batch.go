@@ -65,6 +65,9 @@ func (s *Server) changeTenants(c *call) error {
 			for _, f := range append(wrong, taken...) {
 				faults.member(at+"/tenant"+f.Pointer[1:], f.Detail)
 			}
+			if err := c.warnOfHourlyLimits(item.ID, t); err != nil {
+				return err
+			}
 			changes[i].Body = must.JSON(store.Body(*t))
 		}
 	}

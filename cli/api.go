@@ -23,9 +23,9 @@ type api struct {
 // newAPI adds the flags for the gateway and for the output to cmd and its subcommands.
 func newAPI(cmd *cobra.Command) api { return api{AddTarget(cmd), AddOutput(cmd)} }
 
-// send calls the API for a command, and passes its --dry-run and --create on.
+// send calls the API for a command, and passes its --dry-run, --create and --by-name on.
 func (a api) send(cmd *cobra.Command, method, path string, body, result any, header ...string) error {
-	path = creating(dryRun(path, isSet(cmd, "dry-run")), isSet(cmd, "create"))
+	path = selecting(cmd, dryRun(path, isSet(cmd, "dry-run")))
 	if err := a.Call(cmd.Context(), method, path, body, result, header...); err != nil {
 		return err
 	}
@@ -33,6 +33,19 @@ func (a api) send(cmd *cobra.Command, method, path string, body, result any, hea
 		fmt.Fprintln(cmd.ErrOrStderr(), noControls(a.notice))
 	}
 	return nil
+}
+
+// selecting returns the path of a call with the flags of cmd that say how it selects its tenant.
+func selecting(cmd *cobra.Command, path string) string {
+	return byName(creating(path, isSet(cmd, "create")), isSet(cmd, "by-name"))
+}
+
+// byName returns the path of a call whose tenant is a name, if isName is set.
+func byName(path string, isName bool) string {
+	if isName {
+		return withQuery(path, "by_name", "true")
+	}
+	return path
 }
 
 // creating returns the path of a call whose tenant is an id that may be new, if create is set.

@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/admin"
 	"sluice/internal/must"
 	"sluice/internal/resources"
 )
@@ -85,6 +84,7 @@ With --dry-run it exits with 1 when there is a difference.`,
 	must.Do(cmd.MarkFlagFilename("file", "yaml", "yml", "json"))
 	cmd.Flags().Bool("dry-run", false, "show and check the difference, and write nothing")
 	cmd.Flags().Bool("prune", false, "delete what the file does not name")
+	cmd.Flags().Bool("create", false, "the ids of tenants may be new: do not ask or warn")
 	addOptionalReason(cmd)
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		*files = append(*files, args...) // the former spelling has no -f
@@ -95,7 +95,7 @@ With --dry-run it exits with 1 when there is a difference.`,
 		if err != nil {
 			return err
 		}
-		changes, err := planChanges(cmd.Context(), a.Target, want, isSet(cmd, "prune"))
+		changes, err := planChanges(cmd, a.Target, want)
 		if err != nil {
 			return err
 		}
@@ -124,12 +124,20 @@ func readPolicyFile(cmd *cobra.Command, path string) (*policyFile, error) {
 }
 
 // planChanges returns the changes after which the gateway has the wanted policies.
-func planChanges(ctx context.Context, t *Target, want *policyFile, prune bool) ([]change, error) {
+func planChanges(cmd *cobra.Command, t *Target, want *policyFile) ([]change, error) {
+	ctx, prune := cmd.Context(), isSet(cmd, "prune")
 	now, err := readPolicies(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	if err := replaceTenantNames(ctx, t, now, want); err != nil {
+	warnings, err := resolveTenants(ctx, t, now, want, prune)
+	if err != nil {
+		return nil, err
+	}
+	if isSet(cmd, "create") {
+		t.operator.silence(warnings...)
+	}
+	if err := t.operator.confirmNewTenants(warnings...); err != nil {
 		return nil, err
 	}
 	if prune {
@@ -265,12 +273,7 @@ func (c change) write(ctx context.Context, t *Target, dry bool, want *policyFile
 	case c.after == nil:
 		return t.Call(ctx, http.MethodDelete, c.path, nil, nil, header...)
 	}
-	path := dryRun(c.path, dry)
-	err := t.Call(ctx, http.MethodPut, path, c.body(dry, want), nil, header...)
-	if err != nil && strings.Contains(err.Error(), admin.CreateHint) { // earlier versions do not know the parameter
-		return t.Call(ctx, http.MethodPut, creating(path, true), c.body(dry, want), nil, header...)
-	}
-	return err
+	return t.Call(ctx, http.MethodPut, dryRun(c.path, dry), c.body(dry, want), nil, header...)
 }
 
 // maxPolicyFile bounds a file of policies, in bytes.

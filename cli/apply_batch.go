@@ -59,6 +59,9 @@ func (c change) body(dry bool, want *policyFile) map[string]any {
 	if tier, _ := body["tier"].(string); dry && want.Tiers[tier] != nil {
 		body = maps.Clone(body)
 		delete(body, "tier")
+		if limit, _ := body["limit"].(map[string]any); limit != nil && limit["per"] == nil {
+			body["limit"] = members(maps.Clone(limit)).with("per", "1h") // a warning would be about another tier
+		}
 	}
 	return body
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,44 +9,98 @@ import (
 	"strings"
 
 	"sluice/admin"
+	"sluice/auth"
 )
 
-// replaceTenantNames writes ids where the file has the names of tenants. What is neither an id nor a name is the id of
-// a new tenant, because a file says what shall exist.
-func replaceTenantNames(ctx context.Context, t *Target, now *currentPolicies, want *policyFile) error {
+// maxComparisons bounds the search for similar ids, which compares each new one with each known one.
+const maxComparisons = 2_000_000
+
+// resolveTenants checks the tenants of a file that have no settings yet. A valid id is that id, and any other text is
+// replaced by the id of the tenant with that name. It returns warnings about new ids that may be mistakes.
+func resolveTenants(
+	ctx context.Context, t *Target, now *currentPolicies, want *policyFile, prune bool,
+) (warnings []string, _ error) {
+	texts := tenantsWithoutSettings(now, want)
+	if len(texts) == 0 {
+		return nil, nil
+	}
+	listed, err := listAll[admin.TenantUsage](ctx, t, "/api/v1/usage")
+	if err != nil {
+		return nil, err
+	}
+	var known []admin.KnownTenant
+	isID, withName := map[string]bool{}, map[string][]admin.KnownTenant{}
+	for _, l := range listed {
+		storedName, _ := now.file.Tenants[l.Tenant]["name"].(string)
+		k := admin.KnownTenant{ID: l.Tenant, Name: cmp.Or(storedName, l.Name)}
+		known = append(known, k)
+		isID[k.ID] = true
+		name := strings.ToLower(k.Name)
+		withName[name] = append(withName[name], k)
+	}
+	var newIDs []string
+	for _, text := range texts {
+		if auth.ValidTenant(text) && !isID[text] {
+			newIDs = append(newIDs, text)
+		} else if !isID[text] {
+			if err := want.replaceName(text, withName[strings.ToLower(text)], now); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for _, id := range newIDs {
+		candidates := withName[strings.ToLower(id)]
+		for _, k := range candidates {
+			if prune && now.file.Tenants[k.ID] != nil && want.Tenants[k.ID] == nil {
+				return nil, fmt.Errorf("%s is not a known id, but the name of the tenant %s, which --prune would delete; "+
+					"nothing was changed. Write its id, or delete that tenant first", id, k.ID)
+			}
+		}
+		if len(candidates) == 0 && len(newIDs)*len(known) <= maxComparisons {
+			candidates = known
+		}
+		if warning := admin.Lookalike(candidates, id); warning != "" {
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings, nil
+}
+
+// tenantsWithoutSettings returns the tenants that the file names, unless the gateway has settings or that rule for them.
+func tenantsWithoutSettings(now *currentPolicies, want *policyFile) []string {
 	texts := slices.Collect(maps.Keys(want.Tenants))
 	for name, rule := range want.SecurityRules {
 		if tenant, ok := rule["tenant"].(string); ok && tenant != now.file.SecurityRules[name]["tenant"] {
 			texts = append(texts, tenant)
 		}
 	}
-	texts = slices.DeleteFunc(texts, func(text string) bool { return now.file.Tenants[text] != nil })
-	if len(texts) == 0 {
+	texts = slices.DeleteFunc(texts, func(text string) bool { return text == "" || now.file.Tenants[text] != nil })
+	slices.Sort(texts)
+	return slices.Compact(texts)
+}
+
+// replaceName writes the id of the only tenant with a name in place of that name. Without any, the API reports it.
+func (f *policyFile) replaceName(name string, tenants []admin.KnownTenant, now *currentPolicies) error {
+	var ids []string
+	for _, t := range tenants {
+		ids = append(ids, t.ID)
+	}
+	if len(ids) == 0 {
 		return nil
 	}
-	known, err := listAll[admin.TenantUsage](ctx, t, "/api/v1/usage")
-	if err != nil {
-		return err
+	if len(ids) > 1 {
+		return fmt.Errorf("%d tenants have the name %q; give the id: %s", len(ids), name, strings.Join(ids, ", "))
 	}
-	isID, byName := map[string]bool{}, map[string][]string{}
-	for _, k := range known {
-		isID[k.Tenant] = true
-		name := strings.ToLower(k.Name)
-		byName[name] = append(byName[name], k.Tenant)
-	}
-	for _, text := range texts {
-		ids := byName[strings.ToLower(text)]
-		if text == "" || isID[text] || len(ids) == 0 {
-			continue
-		}
-		if len(ids) > 1 {
-			return fmt.Errorf("%d tenants have the name %q; give the id: %s", len(ids), text, strings.Join(ids, ", "))
-		}
-		if err := want.renameTenant(text, ids[0], now.file.Tenants[ids[0]]["name"]); err != nil {
-			return err
+	stored := now.file.Tenants[ids[0]]
+	had, _ := stored["clients"].([]any)
+	clients, _ := f.Tenants[name]["clients"].([]any)
+	for _, client := range clients {
+		if text, ok := client.(string); ok && !slices.Contains(had, any(text)) {
+			return fmt.Errorf("tenants.%s would get the client %s, and clients are given to an id; write %s",
+				name, text, ids[0])
 		}
 	}
-	return nil
+	return f.renameTenant(name, ids[0], stored["name"])
 }
 
 // renameTenant replaces the name of a tenant by its id. storedName is the name in its settings, or nil. That stays, or

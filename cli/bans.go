@@ -54,7 +54,7 @@ func newEntryList(l banCommand, table func(io.Writer, []admin.Ban)) *cobra.Comma
 	cmd := Group(&cobra.Command{Use: l.word})
 	a := view[admin.Ban]{newAPI(cmd), table}
 	remove := newCommand("delete TARGET", "End an entry before it expires", "remove", "rm")
-	cmd.AddCommand(l.create(a), l.list(a), a.deleting(remove, itemIn(l.collection), saying("%s: it has ended")))
+	cmd.AddCommand(l.create(a), l.list(a), a.deleting(addByName(remove), itemIn(l.collection), saying("%s: it has ended")))
 	if l.bans {
 		cmd.AddCommand(banLift(oneOf(a.api, func(w io.Writer, all *liftedBans) { table(w, all.Lifted) })))
 	}
@@ -130,7 +130,7 @@ func (c banCommand) createAll(cmd *cobra.Command, a view[admin.Ban], targets []s
 	if err := a.connect(); err != nil {
 		return err
 	}
-	path := creating("/api/v1/"+c.collection, isSet(cmd, "create"))
+	path := selecting(cmd, "/api/v1/"+c.collection)
 	entries := make([]admin.Ban, len(targets))
 	post := func(i int, dry bool) error {
 		body["target"] = targets[i]

@@ -73,13 +73,45 @@ func (t *Target) request(ctx context.Context, method, resource string, content i
 	if t.secret != "" { // sluice login has none yet
 		r.Header.Set("Authorization", "Bearer "+t.secret.Reveal())
 	}
+	switch {
+	case t.onlyReads:
+		r.Header.Set("Prefer", admin.PreferNames)
+	case t.operator.canBeAsked():
+		r.Header.Set("Prefer", admin.PreferStrict)
+	}
 	return r, nil
+}
+
+// doubtAboutTenant returns why the gateway wants a new id to be confirmed, or "" for any other error.
+func doubtAboutTenant(err error) string {
+	e, ok := errors.AsType[*apiError](err)
+	if !ok {
+		return ""
+	}
+	for _, f := range append([]problem.Fault{{Detail: e.Detail}}, e.Errors...) {
+		if doubt, found := strings.CutSuffix(f.Detail, " "+admin.CreateHint); found {
+			return doubt
+		}
+	}
+	return ""
 }
 
 // Call calls the gateway's admin API, with body as JSON unless it is nil. It decodes a successful response into
 // result, unless that is nil. Any other response is returned as an *apiError. header has pairs of a name and a value;
 // those with an empty value are left out.
 func (t *Target) Call(ctx context.Context, method, resource string, body, result any, header ...string) error {
+	err := t.callOnce(ctx, method, resource, body, result, header)
+	doubt := doubtAboutTenant(err)
+	if doubt == "" {
+		return err
+	}
+	if err := t.operator.confirmNewTenants(doubt); err != nil {
+		return err
+	}
+	return t.callOnce(ctx, method, creating(resource, true), body, result, header)
+}
+
+func (t *Target) callOnce(ctx context.Context, method, resource string, body, result any, header []string) error {
 	if err := t.connect(); err != nil {
 		return err
 	}
@@ -118,6 +150,7 @@ func (t *Target) Call(ctx context.Context, method, resource string, body, result
 	if resp.StatusCode >= 300 {
 		return t.failure(resp, text, result)
 	}
+	t.operator.warn(resp.Header[admin.WarningHeader]...)
 	if notice := resp.Header.Get(admin.NoticeHeader); method != http.MethodGet {
 		t.notice = notice
 	}

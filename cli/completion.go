@@ -86,7 +86,8 @@ func (l nameList) complete(cmd *cobra.Command, _ []string, typed string) ([]stri
 		id, _ := item[l.id].(string)
 		description, _ := item[l.description].(string)
 		choice, about := id, description
-		if l.id == "tenant" && !strings.HasPrefix(id, begun) { // commands take the name of a tenant, too
+		takesName := cmd.Flag("by-name") == nil || isSet(cmd, "by-name")
+		if l.id == "tenant" && takesName && !strings.HasPrefix(id, begun) {
 			choice, about = description, id
 		}
 		if strings.HasPrefix(choice, begun) && isInert(choice) {

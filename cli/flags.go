@@ -93,9 +93,15 @@ func addDryRun(cmd *cobra.Command) {
 	cmd.Flags().Bool("dry-run", false, "show what would be written, and write nothing")
 }
 
-// addCreate adds the flag --create, which [api.send] passes on, and returns cmd.
+// addCreate adds the flags --create and --by-name, which [api.send] passes on, and returns cmd.
 func addCreate(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().Bool("create", false, "the tenant is an id that may be new, and not a name or a typing error")
+	cmd.Flags().Bool("create", false, "the tenant is an id that may be new: do not ask or warn")
+	return addByName(cmd)
+}
+
+// addByName adds the flag --by-name, which [api.send] passes on, and returns cmd.
+func addByName(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().Bool("by-name", false, "the tenant is a name, and not an id")
 	return cmd
 }
 

@@ -105,7 +105,7 @@ func keySettings(cmd *cobra.Command) (members, error) {
 
 func keyCreate(a view[admin.Key]) *cobra.Command {
 	cmd := newCommand("create", "Create a key, and print its text once", "add")
-	tenant := cmd.Flags().String("tenant", "", "the key's tenant, by id or name (required)")
+	tenant := cmd.Flags().String("tenant", "", "the id of the key's tenant (required)")
 	once := cmd.Flags().String("idempotency-key", "", "with the same text, a repeated command creates no new key")
 	addKeyFlags(addCreate(cmd))
 	addDryRun(cmd)

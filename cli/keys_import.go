@@ -135,6 +135,7 @@ func (r *keyRun) cannotCheck(err error, first *oldKey) bool {
 func (r *keyRun) send(k *oldKey, dry, create bool) error {
 	var made admin.Key
 	path := creating(dryRun("/api/v1/keys", dry), create)
+	path = byName(path, !create && isSet(r.cmd, "by-name")) // with create, the name has been replaced by its id
 	err := r.api.Call(r.cmd.Context(), http.MethodPost, path, k.body(r.common), &made)
 	switch {
 	case err == nil:

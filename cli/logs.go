@@ -172,6 +172,7 @@ func (l gatewayLog) follow(ctx context.Context, emit func([]byte) bool) error {
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20)) // otherwise the status is reported
 		return l.failure(resp, text, nil)
 	}
+	l.operator.warn(resp.Header[admin.WarningHeader]...)
 	lines := bufio.NewScanner(resp.Body)
 	lines.Buffer(make([]byte, 64<<10), 16<<20) // lines of the payload log are long
 	for lines.Scan() {

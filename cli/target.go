@@ -37,11 +37,14 @@ type Target struct {
 	signedIn bool // the token is that of sluice login
 
 	notice string // in the response to the last change; "": it had none
+
+	onlyReads bool // the command changes nothing, so a name may stand for a tenant
+	operator  *operator
 }
 
 // AddTarget adds --config, --admin, --admin-ca and --token to cmd and its subcommands.
 func AddTarget(cmd *cobra.Command) *Target {
-	f := new(Target)
+	f := &Target{operator: new(operator)}
 	flags := cmd.PersistentFlags()
 	flags.StringVarP(&f.Config, "config", "c", "", "configuration file of the running gateway"+configUsage)
 	flags.StringVar(&f.admin, "admin", "",
@@ -52,7 +55,9 @@ func AddTarget(cmd *cobra.Command) *Target {
 		"operator's token, or @FILE with it; default: $SLUICE_ADMIN_TOKEN or its _FILE, sluice login, as configured")
 	must.Do(cmd.MarkPersistentFlagFilename("config", "yaml", "yml"))
 	cmd.PersistentPreRun = func(called *cobra.Command, _ []string) {
-		if called.Flag("reason") != nil {
+		f.operator = operatorOf(called)
+		f.onlyReads = called.Flag("reason") == nil
+		if !f.onlyReads {
 			f.reason = textOf(called, "reason")
 		}
 	}

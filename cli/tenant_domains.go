@@ -31,13 +31,14 @@ set, watches for it, and obtains the certificate. Each domain has a message that
 		return &cobra.Command{Use: name + " [TENANT] DOMAIN", Short: short, Aliases: aliases, Args: domainArgs}
 	}
 	check := of("check", "Ask DNS and the CA now, and try a failed order again")
-	addOptionalReason(check)
+	addOptionalReason(addByName(check))
+	remove := of("delete", "Delete a domain", "rm", "remove")
 	Group(cmd).AddCommand(
 		domainCreate(one),
 		domainList(view[store.DomainReport]{a, printDomains}),
 		one.getting(of("get", "Show a domain, and what is still to do"), domainPath("")),
 		one.posting(check, domainPath("/check")),
-		a.deleting(of("delete", "Delete a domain", "rm", "remove"), domainPath(""), saying("%s is removed")),
+		a.deleting(addByName(remove), domainPath(""), saying("%s is removed")),
 		domainQueue(a),
 	)
 	return cmd

@@ -168,7 +168,7 @@ func creditDelete(v view[store.Account]) *cobra.Command {
 		Use: "delete TENANT ID", Short: "Take away what is left of a credit", Aliases: []string{"rm"},
 		Args: argsFrom(2, 2, "a TENANT and the ID of a credit"),
 	}
-	addOptionalReason(cmd)
+	addOptionalReason(addByName(cmd))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		path := resource("tenants", args[0], "/credits/", url.PathEscape(args[1]))
 		return v.show(cmd, http.MethodDelete, path, nil)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -43,11 +42,11 @@ route, subject, address, agent (the client's software) or node.`
 	return cmd
 }
 
-// readUsage returns the limits of a tenant that is known, with the named flags as parameters.
+// readUsage returns the limits of a tenant, with the named flags as parameters.
 func readUsage(cmd *cobra.Command, a api, tenant string, flags ...string) (used admin.TenantLimits, err error) {
 	err = a.get(cmd.Context(), withFlags(resource("tenants", tenant, "/usage"), cmd, flags...), &used)
 	if err == nil && used.Unknown != "" {
-		err = errors.New(used.Unknown)
+		a.operator.warn(used.Unknown + " Until its first request, it has the limits of the default tier.")
 	}
 	return used, err
 }

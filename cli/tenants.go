@@ -24,8 +24,9 @@ func newTenant() *cobra.Command {
 credentials and the configuration. Counts stay: a new limit does not reset what a tenant has
 used.
 
-TENANT is an id or a name. A tenant has one tier for all its credentials: the one set here, or
-else the one in its newest token, or else limits.default_tier.`,
+TENANT is an id, or with --by-name a name. Commands that only read, suspend and resume also take a
+bare name. A tenant has one tier for all its credentials: the one set here, or else the one in
+its newest token, or else limits.default_tier.`,
 		Example: `  sluice tenant list
   sluice tenant set acme --tier premium
   sluice tenant set acme --requests 20000 --per 1h
@@ -47,7 +48,7 @@ else the one in its newest token, or else limits.default_tier.`,
 		tenantGet(a.api),
 		tenantDomain(a.api),
 		a.posting(resume, itemIn("tenants", "/resume")),
-		a.deleting(remove, itemIn("tenants"), saying("%s has no settings any more; its API keys are revoked")),
+		a.deleting(addByName(remove), itemIn("tenants"), saying("%s has no settings any more; its API keys are revoked")),
 	)
 	cmd.AddCommand(accountCommands(a.api)...)
 	return cmd
@@ -117,7 +118,7 @@ func tenantSet(a view[store.Tenant]) *cobra.Command {
 }
 
 func tenantRaise(a view[store.Tenant]) *cobra.Command {
-	cmd := newCommand("raise TENANT", "Give a tenant another limit for some time")
+	cmd := newCommand("raise TENANT", "Give a tenant a higher limit for some time")
 	addBudgetFlags(cmd)
 	cmd.Flags().String("route", "", "raise its limit on this route; window and burst stay unless given")
 	addEndFlags(cmd)

@@ -55,9 +55,9 @@ func TestATenantHasOneTierOnEveryNode(t *testing.T) {
 		out, _ := sluice(t, "tenant", "get", "Globex", "-c", c.nodes[1].config)
 		return strings.Contains(out, "calm, from the tenant's newest token")
 	})
-	made := command("key", "create", "--tenant", "Globex", "--name", "partner")
+	made := command("key", "create", "--tenant", "Globex", "--by-name", "--name", "partner")
 	key := testkit.Header("X-API-Key", regexp.MustCompile(`slc_live_\w{50}`).FindString(made))
-	command("tenant", "set", "Globex", "--add-client", "Qm3v")
+	command("tenant", "set", "Globex", "--by-name", "--add-client", "Qm3v")
 	machine := issuer.Claims{Subject: "Qm3v@clients", Extra: map[string]any{"azp": "Qm3v"}}
 	for _, credential := range []testkit.Option{key, testkit.Bearer(token(t, c.issuer, machine)), user("hot", time.Hour)} {
 		awaitLimit(calmLimit, credential, c.nodes...)
@@ -73,7 +73,7 @@ func TestATenantHasOneTierOnEveryNode(t *testing.T) {
 
 	awaitLimit(hotLimit, user("hot", 0), c.nodes[0])
 	awaitLimit(hotLimit, key, c.nodes...)
-	command("tenant", "set", "Globex", "--tier", "calm")
+	command("tenant", "set", "Globex", "--by-name", "--tier", "calm")
 	awaitLimit(calmLimit, user("hot", 0), c.nodes...)
 }
 

@@ -29,7 +29,8 @@ components:
     after: {name: after, in: query, description: next of the previous page., schema: {type: string}}
     sort: {name: sort, in: query, description: The sort key; - in front reverses the order., schema: {type: string}}
     reason: {name: reason, in: query, description: Reason for the audit log. A reason in the body of a POST has priority., schema: {type: string}}
-    create: {name: create, in: query, description: "true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error.", schema: {type: boolean}}
+    create: {name: create, in: query, description: "true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning.", schema: {type: boolean}}
+    byName: {name: by_name, in: query, description: "true: the tenant in the call is a name. Exactly one tenant must have it.", schema: {type: boolean}}
     ifNoneMatch: {name: If-None-Match, in: header, description: "*: only create the resource; 412 when it exists.", schema: {enum: ["*"]}}
     ifMatch: {name: If-Match, in: header, description: The ETag of the revision to change; 412 when the resource has another one now., schema: {type: string}}
   schemas:

@@ -75,6 +75,8 @@ export const api = createClient<paths>({
 api.use({
   onRequest: ({ request }) => {
     for (const [name, value] of presence()) request.headers.set(name, value);
+    // A filter or an address may have a tenant's name. A change fails when its id is new and may be a mistake.
+    request.headers.set("Prefer", request.method === "GET" ? "tenant-names" : "handling=strict");
   },
   onResponse: async ({ response }) => {
     if (response.ok) return;

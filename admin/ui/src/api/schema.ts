@@ -587,7 +587,9 @@ export interface paths {
                 query?: {
                     /** @description true: only return what would be written. */
                     dry_run?: boolean;
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -650,7 +652,10 @@ export interface paths {
         /** An allowance, and the nodes on which it applies */
         get: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                };
                 header?: never;
                 path: {
                     /** @description As in the list, escaped: 203.0.113.0%2F24. */
@@ -678,6 +683,8 @@ export interface paths {
         delete: {
             parameters: {
                 query?: {
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
@@ -852,7 +859,9 @@ export interface paths {
                 query?: {
                     /** @description true: only return what would be written. */
                     dry_run?: boolean;
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -920,7 +929,10 @@ export interface paths {
         /** A ban, and the nodes on which it applies */
         get: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                };
                 header?: never;
                 path: {
                     /** @description As in the list, escaped: 203.0.113.0%2F24. */
@@ -948,6 +960,8 @@ export interface paths {
         delete: {
             parameters: {
                 query?: {
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
@@ -1049,6 +1063,8 @@ export interface paths {
                     target: string;
                     /** @description How far back; 15m by default and 24h at most. */
                     window?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path?: never;
@@ -1121,7 +1137,9 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -1260,7 +1278,9 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -1664,6 +1684,8 @@ export interface paths {
                     route?: string;
                     /** @description The tier in the tenant's credentials, if no operator has set its tier. */
                     tier?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path: {
@@ -1850,6 +1872,8 @@ export interface paths {
                     status?: "waiting_for_dns" | "queued" | "failed" | "active" | "given_up";
                     /** @description Part of the name. */
                     q?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path?: never;
@@ -1880,7 +1904,9 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -1944,6 +1970,8 @@ export interface paths {
                 query?: {
                     /** @description 404 unless the domain is this tenant's. */
                     tenant?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path: {
@@ -1975,6 +2003,8 @@ export interface paths {
                     tenant?: string;
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path: {
@@ -2017,6 +2047,8 @@ export interface paths {
                 query?: {
                     /** @description 404 unless the domain is this tenant's. */
                     tenant?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
@@ -2306,6 +2338,8 @@ export interface paths {
                     tenant?: string;
                     /** @description Part of the id or of the name. */
                     q?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path?: never;
@@ -2335,7 +2369,9 @@ export interface paths {
                 query?: {
                     /** @description true: only check the change and return what would be written, without the text of a new key. */
                     dry_run?: boolean;
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -2728,6 +2764,8 @@ export interface paths {
                     route?: string;
                     /** @description Only this service. */
                     service?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path?: never;
@@ -2784,6 +2822,8 @@ export interface paths {
                     window?: components["parameters"]["window"];
                     /** @description The whole cluster, or only this node. */
                     scope?: components["parameters"]["scope"];
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path?: never;
@@ -2925,6 +2965,8 @@ export interface paths {
                     after?: components["parameters"]["after"];
                     /** @description With scope=cluster: on nodes that do not write the access log to a file, search the requests in memory. */
                     memory?: boolean;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path: {
@@ -3032,6 +3074,8 @@ export interface paths {
                     limit?: number;
                     /** @description next of the previous page. */
                     after?: components["parameters"]["after"];
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path: {
@@ -3525,6 +3569,8 @@ export interface paths {
                     rule?: string;
                     /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, or suspect for these without limit. */
                     kind?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path?: never;
@@ -3618,6 +3664,8 @@ export interface paths {
                     tenant?: string;
                     /** @description The tier in the tenant's token. */
                     tier?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path?: never;
@@ -3737,7 +3785,9 @@ export interface paths {
                 query?: {
                     /** @description true: only check the change and return what would be written. */
                     dry_run?: boolean;
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -4202,6 +4252,8 @@ export interface paths {
                     limit?: components["parameters"]["limit"];
                     /** @description next of the previous page. */
                     after?: components["parameters"]["after"];
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path?: never;
@@ -4290,7 +4342,9 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -4425,7 +4479,9 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -4681,7 +4737,10 @@ export interface paths {
         /** The settings of a tenant */
         get: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                };
                 header?: never;
                 path: {
                     /** @description The id as in credentials, or the name; escaped. */
@@ -4712,7 +4771,9 @@ export interface paths {
                 query?: {
                     /** @description true: only check the change and return what would be written. */
                     dry_run?: boolean;
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -4761,6 +4822,8 @@ export interface paths {
         delete: {
             parameters: {
                 query?: {
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
@@ -4797,7 +4860,9 @@ export interface paths {
                 query?: {
                     /** @description true: only check the change and return what would be written. */
                     dry_run?: boolean;
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -4856,7 +4921,10 @@ export interface paths {
          */
         get: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                };
                 header?: never;
                 path: {
                     /** @description The id as in credentials, or the name, escaped. */
@@ -4904,8 +4972,10 @@ export interface paths {
                 query?: {
                     /** @description true: only check the change and return what would be written. */
                     dry_run?: boolean;
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
@@ -4977,8 +5047,10 @@ export interface paths {
                 query?: {
                     /** @description true: only check the change and return what would be written. */
                     dry_run?: boolean;
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
@@ -5052,6 +5124,8 @@ export interface paths {
         delete: {
             parameters: {
                 query?: {
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
@@ -5101,6 +5175,8 @@ export interface paths {
                     window?: string;
                     /** @description route or node. Default: route */
                     by?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path: {
@@ -5144,7 +5220,9 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -5215,7 +5293,9 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -5263,7 +5343,9 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -5332,6 +5414,8 @@ export interface paths {
                     tier?: string;
                     /** @description Break the window down by these, separated by commas: key, route, subject, address, agent, node. This counts the access logs of all nodes. */
                     by?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path: {
@@ -5614,6 +5698,8 @@ export interface paths {
                     suspended?: boolean;
                     /** @description true: only tenants whose limit is raised for a while; false: only the others. */
                     raised?: boolean;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path?: never;
@@ -5694,6 +5780,8 @@ export interface paths {
                     format?: "json" | "csv" | "invoice";
                     /** @description For invoice: write 1,5 for one and a half, and semicolons between fields. */
                     decimal_comma?: boolean;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path?: never;
@@ -5738,6 +5826,8 @@ export interface paths {
                 query?: {
                     /** @description Only this tenant. */
                     tenant?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
                 };
                 header?: never;
                 path?: never;
@@ -5783,7 +5873,9 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -5841,7 +5933,9 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
-                    /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
                     create?: components["parameters"]["create"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
@@ -7707,6 +7801,10 @@ export interface components {
             };
             /** @description Requests whose cost is estimated. */
             estimated_requests?: number;
+            /** @description The fixed cost of served requests whose measured cost has the same unit, by unit. It is no part of cost. */
+            fixed?: {
+                [key: string]: number;
+            };
             /** @description Of a row: its values in the order of by. Empty: the requests have none. */
             of?: string[];
             /** @description What was used above a limit, by its name and in its unit. */
@@ -7788,7 +7886,9 @@ export interface components {
     parameters: {
         /** @description next of the previous page. */
         after: string;
-        /** @description true: the tenant in the call is an id, which may be new. Otherwise it may be a name, too, and an unknown or mistyped one is an error. */
+        /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+        byName: boolean;
+        /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
         create: boolean;
         /** @description The ETag of the revision to change; 412 when the resource has another one now. */
         ifMatch: string;

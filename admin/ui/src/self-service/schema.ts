@@ -414,6 +414,10 @@ export interface components {
             };
             /** @description Requests whose cost is estimated. */
             estimated_requests?: number;
+            /** @description The fixed cost of served requests whose measured cost has the same unit, by unit. It is no part of cost. */
+            fixed?: {
+                [key: string]: number;
+            };
             /** @description Of a row: its values in the order of by. Empty: the requests have none. */
             of?: string[];
             /** @description What was used above a limit, by its name and in its unit. */

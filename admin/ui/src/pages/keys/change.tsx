@@ -46,7 +46,7 @@ export function NewKey({ tenant, onClose }: { tenant?: string | undefined; onClo
   return (
     <Dialog title="New API key" onClose={onClose}>
       <Form submit="Create key" onSubmit={create} onCancel={onClose}>
-        <Field label="Tenant" name="tenant" value={tenant} required autoFocus={!tenant} help="Its id or its name. The key gets its tier." />
+        <Field label="Tenant" name="tenant" value={tenant} required autoFocus={!tenant} help="Its id. The key gets its tier." />
         <Field label="Name" name="name" required autoFocus={Boolean(tenant)} placeholder="Nightly export" />
         <Field label="Expires after" name="for" options={lives} value="90d" />
         <details>

@@ -87,7 +87,7 @@ function NewTenant({ tiers, onClose }: { tiers: readonly string[]; onClose: () =
     <Dialog title="Set up a tenant" onClose={onClose}>
       <Form submit="Set up" onSubmit={create} onCancel={onClose}>
         <Field label="Id" name="id" required autoFocus placeholder="org_8Yx2" help="Exactly as in its tokens." />
-        <Field label="Name" name="name" placeholder="Acme Corporation" help="It works in place of the id. Empty: the org_name of its tokens." />
+        <Field label="Name" name="name" placeholder="Acme Corporation" help="Lists and searches show it. Empty: the org_name of its tokens." />
         <Field label="Tier" name="tier" options={[["", "from its token"], ...tiers.map((t): [string, string] => [t, t])]} />
       </Form>
     </Dialog>
