@@ -133,8 +133,8 @@ unit unit-quick unit-long integration integration-heavy differ: export PATH := $
 # The recorded profile is for the released binary. Checks and tests compile each package without it: once for the race
 # detector, and once without cgo if the integration tests need it.
 # .ci/run sets GCFLAGS and RACE_GCFLAGS, with which an empty build cache is filled in half the time.
-lint lint-go lint-helpers lint-macos lint-ui vet unit unit-quick unit-long integration differ access k6-test upgrade-test drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
-lint lint-go lint-helpers lint-macos lint-ui integration differ access k6-test upgrade-test drills drills-long limits storm bench: export CGO_ENABLED := 0
+lint lint-go lint-helpers lint-macos lint-ui vet unit unit-quick unit-long integration differ access released k6-test upgrade-test drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
+lint lint-go lint-helpers lint-macos lint-ui integration differ access released k6-test upgrade-test drills drills-long limits storm bench: export CGO_ENABLED := 0
 
 TESTED := $(CURDIR)/$(BIN)/tested/sluice
 .PHONY: tested
@@ -199,6 +199,10 @@ differ: tested ## Play generated exchanges, then histories of replicas, each for
 .PHONY: access
 access: tested ## Play generated configurations, objects and callers for SECONDS (600), and show who reaches a service against the manual.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./access -seconds $(SECONDS) -seed $(SEED) -shrink 3m
+
+.PHONY: released
+released: tested ## Play generated scripts for SECONDS (600) with each release and with this tree, and show where they differ.
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 -run ReleasedScripts . -releases all -seconds $(SECONDS) -seed $(SEED)
 
 .PHONY: ledger
 ledger: ## Play MONTHS (200) generated months of usage and billing from SEED on, and check every invoice.

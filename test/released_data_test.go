@@ -119,6 +119,41 @@ func TestReleasedDataIsRead(t *testing.T) {
 	}
 }
 
+// TestDataOfVersion04IsRead starts this version with a data folder that has usage, a plan, a credit and a correction.
+func TestDataOfVersion04IsRead(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata/released/30eff10")); err != nil {
+		t.Fatal(err)
+	}
+	read := func(name string) string {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	g := testkit.StartGateway(t, strings.NewReplacer(
+		"127.0.0.1:8080", "{{.Listen}}", "127.0.0.1:9090", "{{.Admin}}", "http://127.0.0.1:8000", everything(t).URL,
+	).Replace(read("sluice.yaml")), map[string]any{"Dir": dir})
+
+	printed := map[string]string{"EXPORT.yaml": "export"}
+	if before("2027-12-27T00:00:00Z") { // then usage and credits begin to expire
+		printed["USAGE.csv"] = "usage --from 2026-01-01 --to 2027-01-01 --by day,tenant,route -o csv"
+		if out, _, _ := run(t, "tenant", "account", "initech", "-c", g.Config); !strings.Contains(out, "order-4711") {
+			t.Errorf("the credit is lost: %s", out)
+		}
+	}
+	for file, command := range printed {
+		if out, _, code := run(t, append(strings.Fields(command), "-c", g.Config)...); code != 0 || out != read(file) {
+			t.Errorf("%s: exit %d, %s\nwant %s", command, code, out, read(file))
+		}
+	}
+	for _, file := range []string{"KEY", "KEY2"} {
+		g.Client(t).Get("/api/items/1", testkit.Header("X-API-Key", strings.TrimSpace(read(file)))).Want(http.StatusOK)
+	}
+}
+
 // before reports whether a time is in the future.
 func before(moment string) bool {
 	at, err := time.Parse(time.RFC3339, moment)
