@@ -86,7 +86,7 @@ func (l nameList) complete(cmd *cobra.Command, _ []string, typed string) ([]stri
 		id, _ := item[l.id].(string)
 		description, _ := item[l.description].(string)
 		choice, about := id, description
-		takesName := cmd.Flag("by-name") == nil || isSet(cmd, "by-name")
+		takesName := cmd.Flag("by-name") == nil || isSet(cmd, "by-name") || cmd.Name() == "suspend"
 		if l.id == "tenant" && takesName && !strings.HasPrefix(id, begun) {
 			choice, about = description, id
 		}

@@ -29,7 +29,9 @@ var changesNoPolicy = regexp.MustCompile(`^GET |session|keys:(install|use|remove
 	`^(serve|init|import|config|export|audit|ui|top|logs|explain|version|man|manual|login|logout|whoami)( |$)`)
 
 // flagsWithoutSetting say how a change is made, or how its input is read.
-var flagsWithoutSetting = []string{"dry-run", "create", "reason", "wait", "idempotency-key", "hash", "ignore-column"}
+var flagsWithoutSetting = []string{
+	"dry-run", "create", "by-name", "reason", "wait", "idempotency-key", "hash", "ignore-column",
+}
 
 // limitOptions are the flags of the limit at a path, which is empty or ends with a slash.
 func limitOptions(at string) []string {
@@ -96,7 +98,7 @@ var changeCases = []*changeCase{
 	{line: "PUT tenants/$who", input: `"notes": "$word"`, names: "tenants/$tenants"},
 	{line: "POST tenants:change", input: `"items": [{"id": "$word", "tenant": {}}]`, names: "tenants/$word"},
 	{line: "POST tenants:change", input: `"items": [{"id": "$word", "tenant": {}}, {"id": "$tenants", "tenant": {}}]`},
-	{line: "apply --file -", input: "tenants: {$who: {notes: $word}}\naddress_lists: {$word: {action: deny, networks: [$ip], reason: r}}",
+	{line: "apply --file -", input: "tenants: {$tenants: {notes: $word}}\naddress_lists: {$word: {action: deny, networks: [$ip], reason: r}}",
 		names: "tenants/$tenants address-lists/$word"},
 	{line: "apply - --prune", input: "tenants: {$word: {tier: gold}}"}, // it must be refused: gold would be deleted
 

@@ -228,7 +228,9 @@ func (w *changesWorld) populate() {
 func (w *changesWorld) call(request, body string, dry bool) (response string, ok bool) {
 	method, path, _ := strings.Cut(request, " ")
 	options := []testkit.Option{testkit.Bearer(changesToken), testkit.Body("application/json", []byte(body))}
-	if dry {
+	if dry && strings.Contains(path, "?") {
+		path += "&dry_run=true"
+	} else if dry {
 		path += "?dry_run=true"
 	}
 	r := w.client.Do(method, "/api/v1/"+path, options...)
@@ -281,6 +283,9 @@ func (w *changesWorld) try(c *changeCase, options []string, hasDryRun bool) (cha
 		line, send = w.expand(c.line), w.call
 		input = "{" + strings.Trim(input+","+strings.Join(texts, ","), ",") + "}"
 	}
+	if who := w.bound["$who"]; who != "" && who != w.bound["$tenants"] {
+		line = withByName(line, c.isCall())
+	}
 	var foretold string
 	var wouldSucceed bool
 	if hasDryRun {
@@ -310,6 +315,17 @@ func (w *changesWorld) try(c *changeCase, options []string, hasDryRun bool) (cha
 		w.t.Logf("%s %s: %.300s", line, input, out)
 	}
 	return changed
+}
+
+// withByName returns a command or a call that says that its tenant is a name.
+func withByName(line string, isCall bool) string {
+	switch {
+	case isCall:
+		return line + "?by_name=true"
+	case strings.HasPrefix(line, "tenant resume "): // it has no such flag, because it takes a bare name
+		return line
+	}
+	return line + " --by-name"
 }
 
 // decidedLater matches the members of a response that only the real run decides.
