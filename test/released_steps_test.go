@@ -75,9 +75,9 @@ var scriptTenants = map[string]string{
 	"org_1": `{"name": "Globex", "tier": "premium"}`, "org_2": `{"name": "Acme Inc"}`, "initech": `{"tier": "monthly"}`,
 }
 
-// Texts for WHO. Most are usual, because a corrected result usually ends a script.
+// Texts for WHO. The unusual ones come in the second half of a script, because a corrected result usually ends it.
 var (
-	usualTenants   = []string{"org_1", "org_2", "initech", "initech", "umbrella"}
+	usualTenants   = []string{"org_1", "org_2", "initech"}
 	unusualTenants = []string{"globex", "Globex", "Acme Inc", "initec", "INITECH", "hooli"}
 )
 
@@ -92,9 +92,10 @@ type scriptStep struct {
 func generateScript(seed uint64, release int) (script []scriptStep) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	pick := func(texts []string) string { return texts[random.IntN(len(texts))] }
-	for len(script) < 20 {
+	const steps = 20
+	for len(script) < steps {
 		s := scriptStep{scriptLine: scriptLines[random.IntN(len(scriptLines))], tenant: pick(usualTenants)}
-		if random.IntN(3) == 0 {
+		if len(script) >= steps/2 && random.IntN(2) == 0 {
 			s.tenant = pick(unusualTenants)
 		}
 		s.number = []int{7, 2000, 50000}[random.IntN(3)]
