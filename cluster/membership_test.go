@@ -62,6 +62,7 @@ func TestAJoinAddressThatIsGoneIsNoWarning(t *testing.T) {
 		defer s.stop()
 		var said strings.Builder // written by one goroutine at a time
 		s.add(0)
+		synctest.Wait() // until it listens; before that, the warning would be right
 		s.add(1, func(o *Options) {
 			o.Logger = slog.New(slog.NewTextHandler(&said, nil))
 			o.Config.Join = append(o.Config.Join, "10.9.9.9:7946")
