@@ -15,8 +15,9 @@ type placeholder struct {
 
 var placeholders = sync.OnceValue(func() []placeholder {
 	const (
-		words = `null|nil|none|nan|n/?a|n\.a\.?|\\N|undefined|unknown|unset|not[ _-]?(set|available)|empty|blank|missing|` +
-			`true|false|tbd|todo|redacted|hidden|masked|filtered|removed|deleted|revoked|expired|disabled|encrypted`
+		words = `null|nil|none|nan|n/?a|n\.a\.?|\\N|undefined|unknown|unset|not[ _-]?(set|available)|empty|` +
+			`blank|missing|true|false|tbd|todo|redacted|hidden|masked|filtered|removed|deleted|revoked|expired|` +
+			`disabled|encrypted`
 		maskedPart = `\*{3}|(?i:x{8})|\.\.\.`
 		saltedHash = `^\$(2[abxy]?|[156y]|argon2\w*|scrypt|pbkdf2[\w-]*)\$|^(pbkdf2|scrypt|argon2|bcrypt)\w*[$:]|` +
 			`^\{(?i:s?sha\d*|bcrypt|crypt|pbkdf2)\}`

@@ -52,8 +52,8 @@ func resolveTenants(
 		candidates := withName[strings.ToLower(id)]
 		for _, k := range candidates {
 			if prune && now.file.Tenants[k.ID] != nil && want.Tenants[k.ID] == nil {
-				return nil, fmt.Errorf("%s is not a known id, but the name of the tenant %s, which --prune would delete; "+
-					"nothing was changed. Write its id, or delete that tenant first", id, k.ID)
+				return nil, fmt.Errorf("%s is not a known id, but the name of the tenant %s, which --prune would "+
+					"delete; nothing was changed. Write its id, or delete that tenant first", id, k.ID)
 			}
 		}
 		if len(candidates) == 0 && len(newIDs)*len(known) <= maxComparisons {
@@ -66,7 +66,7 @@ func resolveTenants(
 	return warnings, nil
 }
 
-// tenantsWithoutSettings returns the tenants that the file names, unless the gateway has settings or that rule for them.
+// tenantsWithoutSettings returns the tenants of the file and of its changed rules that have no settings yet.
 func tenantsWithoutSettings(now *currentPolicies, want *policyFile) []string {
 	texts := slices.Collect(maps.Keys(want.Tenants))
 	for name, rule := range want.SecurityRules {

@@ -53,8 +53,8 @@ even to requests from a banned address.`
 func newEntryList(l banCommand, table func(io.Writer, []admin.Ban)) *cobra.Command {
 	cmd := Group(&cobra.Command{Use: l.word})
 	a := view[admin.Ban]{newAPI(cmd), table}
-	remove := newCommand("delete TARGET", "End an entry before it expires", "remove", "rm")
-	cmd.AddCommand(l.create(a), l.list(a), a.deleting(addByName(remove), itemIn(l.collection), saying("%s: it has ended")))
+	remove := addByName(newCommand("delete TARGET", "End an entry before it expires", "remove", "rm"))
+	cmd.AddCommand(l.create(a), l.list(a), a.deleting(remove, itemIn(l.collection), saying("%s: it has ended")))
 	if l.bans {
 		cmd.AddCommand(banLift(oneOf(a.api, func(w io.Writer, all *liftedBans) { table(w, all.Lifted) })))
 	}

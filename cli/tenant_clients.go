@@ -26,7 +26,8 @@ func changeClients(cmd *cobra.Command, a api, path string, patch members) (heade
 		return nil, nil
 	}
 	var t store.Tenant
-	if err := a.get(cmd.Context(), byName(path, isSet(cmd, "by-name")), &t); err != nil && statusOf(err) != http.StatusNotFound {
+	path = byName(path, isSet(cmd, "by-name"))
+	if err := a.get(cmd.Context(), path, &t); err != nil && statusOf(err) != http.StatusNotFound {
 		return nil, err
 	}
 	for _, client := range removed {

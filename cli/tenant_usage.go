@@ -46,7 +46,7 @@ route, subject, address, agent (the client's software) or node.`
 func readUsage(cmd *cobra.Command, a api, tenant string, flags ...string) (used admin.TenantLimits, err error) {
 	err = a.get(cmd.Context(), withFlags(resource("tenants", tenant, "/usage"), cmd, flags...), &used)
 	if err == nil && used.Unknown != "" {
-		a.operator.warn(used.Unknown + " Until its first request, it has the limits of the default tier.")
+		a.operator.warn(used.Unknown + " These are the limits that it would have.")
 	}
 	return used, err
 }

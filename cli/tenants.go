@@ -39,6 +39,7 @@ its newest token, or else limits.default_tier.`,
 	resume := newCommand("resume TENANT", "End a suspension")
 	addOptionalReason(resume)
 	remove := newCommand("delete TENANT", "Delete all settings and domains of a tenant, and revoke its API keys")
+	addByName(remove)
 	cmd.AddCommand(
 		tenantList(view[store.Tenant]{a.api, printTenants}),
 		tenantSet(a),
@@ -48,7 +49,7 @@ its newest token, or else limits.default_tier.`,
 		tenantGet(a.api),
 		tenantDomain(a.api),
 		a.posting(resume, itemIn("tenants", "/resume")),
-		a.deleting(addByName(remove), itemIn("tenants"), saying("%s has no settings any more; its API keys are revoked")),
+		a.deleting(remove, itemIn("tenants"), saying("%s has no settings any more; its API keys are revoked")),
 	)
 	cmd.AddCommand(accountCommands(a.api)...)
 	return cmd

@@ -83,7 +83,8 @@ func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
 	m.services = newBounded(o.MaxNames, other, m.capped("sluice_upstream_seconds"), func(name string) *ServiceMetrics {
 		return &ServiceMetrics{
 			name: name, cells: newCells(n, requestSeconds.slots()),
-			retries: m.counter("sluice_retries_total", name), notKept: m.counter("sluice_retry_bodies_not_kept_total", name),
+			retries: m.counter("sluice_retries_total", name),
+			notKept: m.counter("sluice_retry_bodies_not_kept_total", name),
 		}
 	})
 	m.listeners = newBounded(o.MaxNames, other, m.capped("sluice_overhead_seconds"),
