@@ -82,7 +82,8 @@ func TestCopiesForRetriesHaveABoundOnTheNode(t *testing.T) {
 		}
 	})
 	g := forwardFixture(t, fmt.Sprintf("{upstreams: [%q], retry: {on: [503], backoff: 1ms}}", url))
-	g.maxRepeatedBodies = room * size
+	ofOthers := g.maxRepeatedBodies - room*size
+	g.repeatedBodies.Take(ofOthers, g.maxRepeatedBodies)
 	g.earnRetries()
 
 	var served atomic.Int64
@@ -108,5 +109,5 @@ func TestCopiesForRetriesHaveABoundOnTheNode(t *testing.T) {
 	if !strings.Contains(metrics.String(), want) {
 		t.Errorf("the metrics have no %s", want)
 	}
-	testkit.Await(t, "the memory is free again", func() bool { return g.repeatedBodies.Used() == 0 })
+	testkit.Await(t, "the memory is free again", func() bool { return g.repeatedBodies.Used() == ofOthers })
 }
