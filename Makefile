@@ -165,7 +165,7 @@ unit-quick: tested
 	CGO_ENABLED=1 SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -timeout 30m -p $(PACKAGES) -race $(RACE_GCFLAGS) -skip 'Allocate|AllocNothing|$(SERIAL)' -shuffle=$(SHUFFLE) \
 	  $$($(GO) list ./... | grep -vxF "$$($(GO) list $(COMPUTING))")
 	CGO_ENABLED=1 $(GO) test -vet=off -race $(RACE_GCFLAGS) -run 'AtOnce' ./waf/crs
-	CGO_ENABLED=0 $(GO) test -vet=off -run '$(SERIAL)' ./admin ./node/accounting/billing
+	CGO_ENABLED=0 $(GO) test -vet=off -run '$(SERIAL)' ./admin ./accounting/billing
 
 # What the race detector would disturb: one goroutine that computes for long, and counts of allocations. Nothing here
 # depends on time, so it may run while others need the processors.
@@ -173,7 +173,7 @@ unit-quick: tested
 unit-long:
 	CGO_ENABLED=0 $(GO) test -vet=off -timeout 30m -shuffle=$(SHUFFLE) $(COMPUTING)
 	CGO_ENABLED=0 $(GO) test -vet=off -run 'SizesConverge' ./cluster
-	CGO_ENABLED=0 $(GO) test -vet=off -run Ledger ./node/accounting
+	CGO_ENABLED=0 $(GO) test -vet=off -run Ledger ./accounting
 	CGO_ENABLED=0 $(GO) test -C tools -vet=off ./...
 	CGO_ENABLED=0 $(GO) test -vet=off -run 'Alloc' $$(git grep -l 'func Test.*Alloc' -- '*_test.go' ':!test' | xargs -n 1 dirname | sort -u | sed 's,^,./,')
 
@@ -206,7 +206,7 @@ released: tested ## Play generated scripts for SECONDS (600) with each release a
 
 .PHONY: ledger
 ledger: ## Play MONTHS (200) generated months of usage and billing from SEED on, and check every invoice.
-	$(GO) test -count=1 -timeout 0 -run Ledger ./node/accounting -months $(or $(MONTHS),200) -scenes 60 -seed $(SEED) $(LEDGER_FLAGS)
+	$(GO) test -count=1 -timeout 0 -run Ledger ./accounting -months $(or $(MONTHS),200) -scenes 60 -seed $(SEED) $(LEDGER_FLAGS)
 
 .PHONY: k6-test
 k6-test: tested $(K6) ## Test the k6 scripts against good and bad gateways. make test leaves them out, because k6 takes minutes to build.

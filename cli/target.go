@@ -4,17 +4,16 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 	"unicode"
 
 	"github.com/spf13/cobra"
 
+	"sluice/admin"
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/textfile"
@@ -176,10 +175,10 @@ func (t *Target) configuredToken() (conf.Secret, error) {
 	if err != nil {
 		return "", err
 	}
-	token, err := ReadToken(doc)
+	token, err := admin.ReadToken(doc)
 	if err == nil && token == "" {
 		err = fmt.Errorf("no operator token: admin.token is not set, and the gateway has not made one in %s",
-			TokenFile(doc))
+			admin.TokenFile(doc))
 	}
 	return token, err
 }
@@ -209,25 +208,3 @@ func tokenInFile(path string) (conf.Secret, error) {
 	}
 	return conf.Secret(token), nil
 }
-
-// ReadToken returns the operator's token: the configured one, or the one that the gateway has created. It
-// returns "" when there is none yet.
-func ReadToken(doc *conf.Document) (conf.Secret, error) {
-	if doc.Admin.Token != "" {
-		return doc.Admin.Token, nil
-	}
-	token, err := textfile.Value(TokenFile(doc))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("read operator token: %w", err)
-	}
-	if len(token) < minToken {
-		return "", nil
-	}
-	return conf.Secret(token), nil
-}
-
-// minToken is the length of the shortest token that is used. A shorter one is left from an interrupted write.
-const minToken = 20
-
-// TokenFile returns the path of the file in which the gateway keeps the token that it has created.
-func TokenFile(doc *conf.Document) string { return filepath.Join(doc.Node.DataDir, "admin.token") }

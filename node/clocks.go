@@ -1,6 +1,6 @@
 package node
 
-import "sluice/node/clock"
+import "sluice/internal/clock"
 
 // otherClocks returns the time by the clocks of the other nodes and of the database.
 func (a *app) otherClocks() (list []clock.Reading) {

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"os"
 
-	"sluice/cli"
+	"sluice/admin"
 	"sluice/conf"
 	"sluice/internal/atomicfile"
 )
@@ -42,11 +42,11 @@ func findTempDir(dataDir string) {
 
 // operatorToken returns the operator's token. It creates one at the first start, unless it is configured.
 func operatorToken(doc *conf.Document) (conf.Secret, error) {
-	if token, err := cli.ReadToken(doc); err != nil || token != "" {
+	if token, err := admin.ReadToken(doc); err != nil || token != "" {
 		return token, err
 	}
 	token := rand.Text() + rand.Text()
-	if err := atomicfile.WriteSynced(cli.TokenFile(doc), []byte(token+"\n"), 0o600); err != nil {
+	if err := atomicfile.WriteSynced(admin.TokenFile(doc), []byte(token+"\n"), 0o600); err != nil {
 		return "", fmt.Errorf("keep operator token: %w", err)
 	}
 	return conf.Secret(token), nil

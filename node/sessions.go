@@ -9,7 +9,6 @@ import (
 	"sluice/conf"
 	"sluice/login"
 	"sluice/login/session"
-	"sluice/node/member"
 )
 
 // newLogins opens the sessions of browsers, those of users and of operators, and connects them with the cluster.
@@ -21,7 +20,7 @@ func (a *app) newLogins(doc *conf.Document) (s *login.Service, err error) {
 		Successor: a.chain.HasPredecessor(), Watch: func(ctx context.Context) { a.gateway.EndBarredSessions(ctx) },
 	}
 	if doc.Cluster != nil {
-		o.Peers = sessionPeers{member.AddTopic(a.gossip, query.Options[session.Request, session.Response]{
+		o.Peers = sessionPeers{query.Add(a.gossip, query.Options[session.Request, session.Response]{
 			Name: "sessions", Timeout: 2 * time.Second, // a busy member must not count as one that is gone
 			Local: func(ctx context.Context, r *session.Request) *session.Response { return s.Store.Handle(ctx, r) },
 		})}

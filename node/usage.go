@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"sluice/accounting"
 	"sluice/alert"
 	"sluice/conf"
-	"sluice/node/accounting"
 	"sluice/node/policies"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"

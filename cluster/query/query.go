@@ -88,6 +88,21 @@ func New[Q, A any](o Options[Q, A]) *Topic[Q, A] {
 	return &Topic[Q, A]{o: o, pending: map[uint64]*pending{}}
 }
 
+// Host is a process that becomes a member of a cluster, possibly several times.
+type Host interface {
+	NodeName() string
+	// OnNewMember registers a function that is called with each new member before it runs.
+	OnNewMember(attach func(*cluster.Node))
+}
+
+// Add returns a topic that is attached to every member that the host becomes.
+func Add[Q, A any](h Host, o Options[Q, A]) *Topic[Q, A] {
+	o.Node = h.NodeName()
+	t := New(o)
+	h.OnNewMember(t.Attach)
+	return t
+}
+
 func encodeJSON[Q any](q *Q) (kind byte, text []byte) { return KindRequest, must.JSON(q) }
 
 func decodeJSON[Q any](kind byte, text []byte) *Q {

@@ -12,8 +12,6 @@ import (
 	"sluice/cli"
 	"sluice/demo"
 	"sluice/node"
-	"sluice/node/policies"
-	"sluice/node/upgrade"
 	"sluice/telemetry"
 )
 
@@ -31,8 +29,8 @@ func newRoot() *cobra.Command {
 		Compile:  node.Check,
 		Demo:     demo.Command(),
 		Serve:    newServe(),
-		Upgrade:  upgrade.Command(),
-		Drain:    upgrade.DrainCommand(),
-		Database: policies.Command(),
+		Upgrade:  newUpgrade(),
+		Drain:    newDrain(),
+		Database: newDatabase(),
 	})
 }

@@ -18,13 +18,13 @@ import (
 // layers has the layer of every package. Sub-packages without an entry belong to the package above them.
 var layers = map[string]int{
 	"cmd": 9, "test": 9, "loadtest": 9, "examples": 9, "deploy": 9,
-	"demo": 8, "node": 8,
-	"node/upgrade": 7,
-	"cli":          6,
+	"demo": 8,
+	"node": 7, "cli": 7,
+	"node/upgrade": 6,
 	"kube":         5, "proxy": 5, "admin": 5,
 	"proxy/firewall": 4, "proxy/transform": 4, "proxy/weblogin": 4, "proxy/authz": 4, "proxy/meter": 4,
 	"proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/rule": 3, "proxy/body": 3,
-	"wire": 2, "login": 2, "importer": 2,
+	"wire": 2, "login": 2, "importer": 2, "accounting": 2, "tls/acme": 2,
 	"alert": 1, "auth": 1, "limiter": 1, "cluster": 1, "waf": 1, "store": 1, "tls/acmedns": 1, "tls/certs": 1, "tls/tlsconfig": 1,
 	"conf": 0, "telemetry": 0, "internal": 0,
 }
@@ -133,7 +133,8 @@ func TestViolationsAreSeen(t *testing.T) {
 		{"sluice/proxy", "sluice/nowhere", true},
 		{"sluice/cmd/sluice", "sluice/cli", false},
 		{"sluice/demo", "sluice/node/upgrade", false},
-		{"sluice/cli", "sluice/node/upgrade", true},
+		{"sluice/node/policies", "sluice/cli", true},
+		{"sluice/cli", "sluice/node", true},
 		{"sluice/cli", "sluice/cmd/sluice", true},
 		{"sluice/test", "sluice/cli", true},
 		{"sluice/cmd/sluice", "sluice/loadtest/sim", true},

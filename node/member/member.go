@@ -15,7 +15,6 @@ import (
 
 	"sluice/admin"
 	"sluice/cluster"
-	"sluice/cluster/query"
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/task"
@@ -61,12 +60,12 @@ func New(
 	}
 }
 
-// AddTopic returns a topic on which this node asks the others, and responds to them.
-func AddTopic[Q, A any](g *Membership, o query.Options[Q, A]) *query.Topic[Q, A] {
-	o.Node = g.node.Name
-	t := query.New(o)
-	g.onNewMember = append(g.onNewMember, t.Attach)
-	return t
+// NodeName returns this node's name.
+func (g *Membership) NodeName() string { return g.node.Name }
+
+// OnNewMember registers a function that is called with each new member before it runs.
+func (g *Membership) OnNewMember(attach func(*cluster.Node)) {
+	g.onNewMember = append(g.onNewMember, attach)
 }
 
 // ErrNoCluster is returned when the node belongs to no cluster.

@@ -32,7 +32,7 @@ func TestHandoverWhileAnotherNodeAsks(t *testing.T) {
 	}
 	g := New(&conf.Document{Node: conf.Node{Name: "gw-1", DataDir: t.TempDir()}, Cluster: settings}, store, chain, "test", log)
 	asked := make(chan struct{}, 1)
-	AddTopic(g, query.Options[int, bool]{Name: "state", Timeout: 200 * time.Millisecond, Local: func(ctx context.Context, _ *int) *bool {
+	query.Add(g, query.Options[int, bool]{Name: "state", Timeout: 200 * time.Millisecond, Local: func(ctx context.Context, _ *int) *bool {
 		select {
 		case asked <- struct{}{}:
 		default:

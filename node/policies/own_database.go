@@ -10,9 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
-	"sluice/cli"
 	"sluice/conf"
 	"sluice/node/member"
 	"sluice/store"
@@ -83,66 +80,42 @@ func CheckOwnDatabase(doc *conf.Document) conf.Problems {
 	}}
 }
 
-// Command returns the command sluice database.
-func Command() *cobra.Command {
-	var path string
-	copyCmd := &cobra.Command{
-		Use: "copy", Short: "Copy this node's own database to the one in store.url", Args: cli.NoArgs,
-		Long: `copy adds the tenants, tiers, API keys, lists, rules, audit log and usage of DATA_DIR/sluice.db to the
-database that the configuration names in store.url. Run it on the first node before that node
-joins a cluster. It overwrites nothing, leaves the file as it is, and can be repeated.`,
-		Example: "  sluice database copy --config sluice.yaml",
-	}
-	out := cli.AddOutput(copyCmd)
-	copyCmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		doc, problems := conf.Load(cli.FindConfig(path))
-		if err := problems.Err(); err != nil {
-			return err
-		}
-		return copyOwn(cmd, out, doc)
-	}
-	cli.ConfigFlag(copyCmd, &path)
-	cmd := cli.Group(&cobra.Command{Use: "database", Short: "Move policies to the database of a cluster"})
-	cmd.AddCommand(copyCmd)
-	return cmd
+// Copied is the result of [CopyOwnDatabase].
+type Copied struct {
+	AllUsage bool   `json:"all_usage"` // false: the usage of the last hour is not copied yet
+	File     string `json:"file"`
+	Policies int    `json:"policies"`
 }
 
-func copyOwn(cmd *cobra.Command, out *cli.Output, doc *conf.Document) error {
-	ctx := cmd.Context()
+// CopyOwnDatabase adds the content of the node's own database to the one in store.url.
+func CopyOwnDatabase(ctx context.Context, doc *conf.Document) (Copied, error) {
 	if doc.Store == nil {
-		return errors.New(`the configuration names no database to copy to: add store: {url: "postgres://…"}`)
+		return Copied{}, errors.New(`the configuration names no database to copy to: add store: {url: "postgres://…"}`)
 	}
 	own, err := openOwn(doc)
 	if err != nil {
-		return err
+		return Copied{}, err
 	}
 	if own == nil {
-		return fmt.Errorf("nothing to copy: %s does not exist, or is the database in store.url", ownDatabase(doc))
+		return Copied{}, fmt.Errorf("nothing to copy: %s does not exist, or is the database in store.url", ownDatabase(doc))
 	}
 	defer own.Close()
 	common, err := store.Open(store.Options{URL: storeURL(doc), Timeout: time.Minute})
 	if err != nil {
-		return err
+		return Copied{}, err
 	}
 	defer common.Close()
 	count, err := own.CopyTo(ctx, common)
 	if err != nil {
-		return fmt.Errorf("copy %s: %w", ownDatabase(doc), err)
+		return Copied{}, fmt.Errorf("copy %s: %w", ownDatabase(doc), err)
 	}
 	zone, err := conf.TimeZone(doc.Usage.TimeZone)
 	if err != nil {
-		return err
+		return Copied{}, err
 	}
 	all, err := own.CopyUsageTo(ctx, common, zone, time.Now())
 	if err != nil {
-		return fmt.Errorf("copy the usage in %s: %w", ownDatabase(doc), err)
+		return Copied{}, fmt.Errorf("copy the usage in %s: %w", ownDatabase(doc), err)
 	}
-	again := ""
-	if !all {
-		again = " run this command again for the usage of the last hour,"
-	}
-	fmt.Fprintf(out.Text(cmd),
-		"policies copied: %d\nRestart the node with this configuration,%s and then move %s away.\n",
-		count, again, ownDatabase(doc))
-	return out.Result(cmd, map[string]any{"file": ownDatabase(doc), "policies": count, "all_usage": all})
+	return Copied{AllUsage: all, File: ownDatabase(doc), Policies: count}, nil
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/internal/clock"
 	"sluice/internal/wait"
-	"sluice/node/clock"
 	"sluice/store"
 	"sluice/telemetry"
 )

@@ -8,8 +8,8 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/conf/conftest"
+	"sluice/internal/clock"
 	"sluice/internal/must"
-	"sluice/node/clock"
 	"sluice/store"
 )
 

@@ -17,8 +17,8 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/atomicfile"
+	"sluice/internal/clock"
 	"sluice/internal/must"
-	"sluice/node/clock"
 	"sluice/telemetry"
 )
 

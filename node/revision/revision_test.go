@@ -11,8 +11,8 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/conf/conftest"
+	"sluice/internal/clock"
 	"sluice/internal/must"
-	"sluice/node/clock"
 )
 
 const withLimits = `

@@ -16,8 +16,8 @@ import (
 	"sluice/conf"
 	"sluice/internal/task"
 	"sluice/internal/wait"
-	"sluice/node/acme"
 	"sluice/telemetry"
+	"sluice/tls/acme"
 	"sluice/tls/certs"
 	"sluice/tls/tlsconfig"
 )

@@ -363,7 +363,7 @@ func TestRequestBetweenTwoProcesses(t *testing.T) {
 	former := newTestUpgrader(t, 1)
 	former.Begin(nil)
 	former.Request()
-	former.busy, former.current = true, attempt{Covers: 1} // as attempt does
+	former.busy, former.current = true, Attempt{Covers: 1} // as attempt does
 	handed := former.handOverHistory(introduction{PID: 4711})
 	former.Request()
 
@@ -418,7 +418,7 @@ func TestTheHistoryHasTheLastAttempts(t *testing.T) {
 		if !l.waiting() {
 			t.Fatalf("request %d does not wait", i)
 		}
-		l.add(attempt{Covers: i, OK: true})
+		l.add(Attempt{Covers: i, OK: true})
 	}
 	if len(l.Attempts) != maxAttempts || l.waiting() {
 		t.Errorf("%d attempts, waiting %v", len(l.Attempts), l.waiting())

@@ -22,11 +22,11 @@ type History struct {
 	Succeeded int `json:"succeeded"`
 	Failed    int `json:"failed"`
 	// Attempts are the last ones, oldest first.
-	Attempts []attempt `json:"attempts"`
+	Attempts []Attempt `json:"attempts"`
 }
 
-// attempt is one upgrade.
-type attempt struct {
+// Attempt is one upgrade.
+type Attempt struct {
 	Covers      int       `json:"covers"` // serves the requests up to this number
 	OK          bool      `json:"ok"`
 	Reason      string    `json:"reason,omitempty"` // why it failed
@@ -42,7 +42,7 @@ type attempt struct {
 // maxAttempts is the largest number of Attempts.
 const maxAttempts = 20
 
-func (h *History) add(a attempt) {
+func (h *History) add(a Attempt) {
 	if a.OK {
 		h.Succeeded++
 	} else {
@@ -58,13 +58,13 @@ func (h *History) waiting() bool {
 }
 
 // attemptFor returns the attempt that served request n.
-func (h *History) attemptFor(n int) (attempt, bool) {
+func (h *History) attemptFor(n int) (Attempt, bool) {
 	for _, a := range h.Attempts {
 		if a.Covers >= n {
 			return a, true
 		}
 	}
-	return attempt{}, false
+	return Attempt{}, false
 }
 
 func historyFile(dataDir string) string { return filepath.Join(dataDir, "upgrade.json") }

@@ -19,8 +19,8 @@ import (
 // PIDFile returns the path of the file with the id of the process that serves.
 func PIDFile(doc *conf.Document) string { return filepath.Join(doc.Node.DataDir, "sluice.pid") }
 
-// runningPID returns the process that serves with doc.
-func runningPID(doc *conf.Document) (int, error) {
+// RunningPID returns the process that serves with doc.
+func RunningPID(doc *conf.Document) (int, error) {
 	pid, err := ReadPID(PIDFile(doc))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

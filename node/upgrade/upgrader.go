@@ -26,7 +26,7 @@ type Upgrader struct {
 	history        History
 	path           string // of the history file
 	busy           bool   // an attempt is in progress
-	current        attempt
+	current        Attempt
 	writesHistory  bool // this process writes the history
 	handedRequests int  // number of requests in the history that the successor received
 	stopped        bool // this process ends without a successor
@@ -77,7 +77,7 @@ func (u *Upgrader) Begin(past *History) {
 			u.o.Log.Warn("record of upgrades not read", telemetry.KeyFile, u.path, telemetry.KeyError, err)
 		}
 		if u.history.waiting() { // the requested upgrade is the one that has just happened
-			u.history.add(attempt{
+			u.history.add(Attempt{
 				Covers: u.history.Requested, OK: true, From: u.o.Chain.predecessor.PID, To: u.pid,
 				FromVersion: u.o.Chain.predecessor.Version, ToVersion: u.o.Chain.version,
 				Generation: u.o.Chain.Generation, Began: u.o.Started,
@@ -146,7 +146,7 @@ func (u *Upgrader) Stop() *Successor {
 const reasonStopping = "this process is stopping"
 
 func (u *Upgrader) refuseLocked() {
-	a := attempt{Covers: u.history.Requested, From: u.pid, FromVersion: u.o.Chain.version, Began: time.Now(),
+	a := Attempt{Covers: u.history.Requested, From: u.pid, FromVersion: u.o.Chain.version, Began: time.Now(),
 		Reason: reasonStopping}
 	u.history.Queued = ""
 	u.history.add(a)
@@ -206,7 +206,7 @@ func (u *Upgrader) Run(ctx context.Context) error {
 func (u *Upgrader) attempt() *Successor {
 	u.mu.Lock()
 	u.busy, u.history.Queued = true, ""
-	u.current = attempt{Covers: u.history.Requested, From: u.pid, FromVersion: u.o.Chain.version, Began: time.Now()}
+	u.current = Attempt{Covers: u.history.Requested, From: u.pid, FromVersion: u.o.Chain.version, Began: time.Now()}
 	u.writeLocked()
 	u.mu.Unlock()
 	u.o.Log.Info("upgrade begins", telemetry.KeyGeneration, u.o.Chain.Generation+1)

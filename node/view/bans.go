@@ -10,7 +10,6 @@ import (
 
 	"sluice/admin"
 	"sluice/cluster/query"
-	"sluice/node/member"
 	"sluice/waf/bans"
 )
 
@@ -28,7 +27,7 @@ type BanNodes struct {
 func NewBanNodes(d *Deps) *BanNodes {
 	n := &BanNodes{d: d}
 	d.Traffic.hits = n.localHits
-	n.topic = member.AddTopic(d.Member, query.Options[banRequest, banResponse]{Name: bansTopic, Local: n.local})
+	n.topic = query.Add(d.Member, query.Options[banRequest, banResponse]{Name: bansTopic, Local: n.local})
 	return n
 }
 

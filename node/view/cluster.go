@@ -54,7 +54,7 @@ type Deps struct {
 // NewCluster returns the view of the cluster.
 func NewCluster(d *Deps) *Cluster {
 	v := &Cluster{Membership: d.Member, d: d}
-	v.topic = member.AddTopic(d.Member, query.Options[allocationRequest, json.RawMessage]{
+	v.topic = query.Add(d.Member, query.Options[allocationRequest, json.RawMessage]{
 		Name: allocationsTopic, Timeout: quotaQueryTimeout, Local: v.respondAbout,
 		Encode: encodeAllocationRequest, Decode: decodeAllocationRequest, ResponseKind: allocationResponse,
 	})

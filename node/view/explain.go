@@ -10,7 +10,6 @@ import (
 	"sluice/admin"
 	"sluice/cluster"
 	"sluice/cluster/query"
-	"sluice/node/member"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
 )
@@ -30,7 +29,7 @@ type Explainer struct {
 func NewExplainer(d *Deps) *Explainer {
 	x := &Explainer{d: d}
 	x.LogNodes = newLogNodes(d.Config.Node.Name, x.source, d.Member)
-	x.topic = member.AddTopic(d.Member, query.Options[string, json.RawMessage]{
+	x.topic = query.Add(d.Member, query.Options[string, json.RawMessage]{
 		Name: explainTopic, Local: x.respond, ResponseKind: query.KindResponse,
 		// The id is sent as it is, not as JSON.
 		Encode: func(id *string) (kind byte, text []byte) { return query.KindRequest, []byte(*id) },

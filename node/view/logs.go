@@ -32,10 +32,10 @@ func newLogNodes(node string, source func(log string) admin.LogSource, g *member
 			return admin.ReadTail(source(q.Log), q)
 		},
 	}
-	search := member.AddTopic(g, query.Options[admin.LogQuery, admin.LogSlice]{
+	search := query.Add(g, query.Options[admin.LogQuery, admin.LogSlice]{
 		Name: logsTopic, Timeout: logQueryTimeout, Local: respondWith(own.Search),
 	})
-	tail := member.AddTopic(g, query.Options[admin.TailQuery, admin.TailSlice]{
+	tail := query.Add(g, query.Options[admin.TailQuery, admin.TailSlice]{
 		Name: logTailTopic, Local: respondWith(own.Tail),
 	})
 	return func() []admin.LogNode {

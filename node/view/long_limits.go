@@ -5,9 +5,9 @@ import (
 	"context"
 	"time"
 
+	"sluice/accounting/notices"
 	"sluice/internal/decimal"
 	"sluice/limiter"
-	"sluice/node/notices"
 	"sluice/proxy"
 	"sluice/telemetry/lastseen"
 )

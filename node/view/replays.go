@@ -25,7 +25,7 @@ type (
 
 // NewReplay returns a function that has a refused request inspected again by the node that keeps it, for [admin.Deps].
 func NewReplay(gateway *proxy.Gateway, g *member.Membership) func(ctx context.Context, id string) *admin.Replay {
-	topic := member.AddTopic(g, query.Options[replayRequest, replayResponse]{
+	topic := query.Add(g, query.Options[replayRequest, replayResponse]{
 		Name: replayTopic,
 		Local: func(_ context.Context, q *replayRequest) *replayResponse {
 			return &replayResponse{replay(gateway, q.ID)}

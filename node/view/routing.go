@@ -14,7 +14,6 @@ import (
 	"sluice/admin"
 	"sluice/cluster/query"
 	"sluice/conf"
-	"sluice/node/member"
 	"sluice/proxy"
 	"sluice/proxy/inflight"
 	"sluice/proxy/upstream"
@@ -39,7 +38,7 @@ type servicesResponse struct {
 // NewRouting returns the view of routes and services, and applies drains.
 func NewRouting(d *Deps) *Routing {
 	r := &Routing{d: d}
-	r.topic = member.AddTopic(d.Member, query.Options[servicesRequest, servicesResponse]{
+	r.topic = query.Add(d.Member, query.Options[servicesRequest, servicesResponse]{
 		Name: "services",
 		Local: func(context.Context, *servicesRequest) *servicesResponse {
 			return &servicesResponse{d.Upstreams.Status(), d.Gateway.Capacities()}

@@ -15,7 +15,6 @@ import (
 	"sluice/internal/shardmap"
 	"sluice/internal/wait"
 	"sluice/limiter"
-	"sluice/node/member"
 	"sluice/proxy"
 	"sluice/store"
 	"sluice/telemetry/lastseen"
@@ -79,7 +78,7 @@ const maxUsesBytes = 600 << 10
 // NewTenancy returns the list of this node.
 func NewTenancy(d *Deps) *Tenancy {
 	t := &Tenancy{d: d, wanted: wait.NewSignal(), built: make(chan struct{})}
-	t.topic = member.AddTopic(d.Member, query.Options[tenancyRequest, tenancyResponse]{Name: "tenancy", Local: t.local})
+	t.topic = query.Add(d.Member, query.Options[tenancyRequest, tenancyResponse]{Name: "tenancy", Local: t.local})
 	return t
 }
 

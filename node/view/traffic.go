@@ -31,7 +31,7 @@ type Traffic struct {
 // NewTraffic returns the traffic of this node, whose series are in store.
 func NewTraffic(node string, store *series.Store, g *member.Membership) *Traffic {
 	t := &Traffic{node: node, member: g, Store: store}
-	t.topic = member.AddTopic(g, query.Options[TrafficRequest, TrafficResponse]{Name: trafficTopic, Local: t.local})
+	t.topic = query.Add(g, query.Options[TrafficRequest, TrafficResponse]{Name: trafficTopic, Local: t.local})
 	return t
 }
 

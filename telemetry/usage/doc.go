@@ -18,5 +18,5 @@
 //
 // # Out of scope
 //
-// The package has no clock, file or database. Package store has the tables, and node/accounting fills them.
+// The package has no clock, file or database. Package store has the tables, and accounting fills them.
 package usage

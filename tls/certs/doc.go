@@ -32,7 +32,7 @@
 //
 // # What it does not do
 //
-// It obtains no certificates (see node/acme), staples no OCSP responses and asks for no passphrases.
+// It obtains no certificates (see tls/acme), staples no OCSP responses and asks for no passphrases.
 //
 // # Sources
 //

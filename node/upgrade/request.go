@@ -10,45 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/spf13/cobra"
-
-	"sluice/cli"
 	"sluice/conf"
 	"sluice/internal/wait"
 )
-
-// Command returns the command sluice upgrade.
-func Command() *cobra.Command {
-	var path string
-	var patience time.Duration
-	cmd := &cobra.Command{
-		Use:        "upgrade",
-		SuggestFor: []string{"restart"},
-		Short:      "Replace the running gateway with the binary and the configuration on disk",
-		Long: `upgrade tells the gateway that runs with this configuration file to start the binary on disk with
-the configuration on disk, and waits. It sends HUP to the process in node.data_dir/sluice.pid. The
-new process takes over all sockets and counts. When it is ready, the old process finishes its
-requests. No connection is refused, and no quota starts again from zero.
-
-When the new process does not become ready, the old one continues as if nothing had happened.
-Then upgrade prints the reason and exits with 1.`,
-		Args: cli.NoArgs,
-	}
-	out := cli.AddOutput(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, cancel := context.WithTimeout(cmd.Context(), patience)
-		defer cancel()
-		done, err := upgrade(ctx, out.Text(cmd), cli.FindConfig(path))
-		if err != nil {
-			return err
-		}
-		return out.Result(cmd, done)
-	}
-	cli.ConfigFlag(cmd, &path)
-	cmd.Flags().DurationVar(&patience, "wait", 3*time.Minute,
-		"how long to wait for the result, including the drain of an earlier process")
-	return cmd
-}
 
 // successorFilesTimeout is how long after the end of a process its successor may take to write its files.
 // The successor writes them shortly after the takeover, and a process without open requests ends at once.
@@ -57,23 +21,9 @@ const successorFilesTimeout = 3 * time.Second
 // pollInterval is how often a command reads the files of the gateway while it waits.
 const pollInterval = 20 * time.Millisecond
 
-func upgrade(ctx context.Context, w io.Writer, path string) (*attempt, error) {
-	doc, err := cli.LoadSettings(path, "node.data_dir")
-	if err != nil {
-		return nil, err
-	}
-	pid, err := runningPID(doc)
-	if err != nil {
-		return nil, err
-	}
-	doc, _, problems := conf.LoadSources(path, variablesOf(pid))
-	if problems.Err() != nil {
-		if err := cli.PrintProblems(os.Stderr, path, problems); err != nil {
-			return nil, err
-		}
-		fmt.Fprintln(os.Stderr, "Nothing was changed: the running gateway goes on.")
-		return nil, cli.ErrReported
-	}
+// Request makes the gateway with the process id pid upgrade itself, and waits for the result. It writes the progress
+// to w.
+func Request(ctx context.Context, w io.Writer, doc *conf.Document, pid int) (*Attempt, error) {
 	file := historyFile(doc.Node.DataDir)
 	before, err := readHistory(file)
 	if err != nil {
@@ -110,7 +60,7 @@ func upgrade(ctx context.Context, w io.Writer, path string) (*attempt, error) {
 		case ended.IsZero():
 			ended = time.Now()
 		case time.Since(ended) > successorFilesTimeout:
-			other, err := runningPID(doc)
+			other, err := RunningPID(doc)
 			if err != nil || other == pid {
 				return nil, fmt.Errorf("process %d has ended, and no other serves; its log says why", pid)
 			}
@@ -124,9 +74,9 @@ func upgrade(ctx context.Context, w io.Writer, path string) (*attempt, error) {
 	}
 }
 
-// variablesOf looks up environment variables of the process pid, which its successor inherits. Where they
+// VariablesOf looks up environment variables of the process pid, which its successor inherits. Where they
 // cannot be read, it uses this process's variables.
-func variablesOf(pid int) func(string) (string, bool) {
+func VariablesOf(pid int) func(string) (string, bool) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
 	if err != nil {
 		return os.LookupEnv
@@ -142,7 +92,7 @@ func variablesOf(pid int) func(string) (string, bool) {
 }
 
 // report prints the result of an attempt, or returns it as an error.
-func (a attempt) report(w io.Writer, doc *conf.Document) error {
+func (a Attempt) report(w io.Writer, doc *conf.Document) error {
 	if !a.OK && a.Reason == reasonStopping {
 		return fmt.Errorf("upgrade refused: process %d (%s) is stopping", a.From, a.FromVersion)
 	}

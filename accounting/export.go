@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/accounting/billing"
 	"sluice/internal/wait"
-	"sluice/node/accounting/billing"
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"

@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/cluster"
 	"sluice/conf"
 	"sluice/internal/testkit/pgtest"
-	"sluice/node/member"
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
@@ -39,7 +39,7 @@ func newProcess(t *testing.T, database, name, dataDir string) *Meter {
 		Usage: conf.Usage{TimeZone: "Europe/Berlin", KeepHours: keepHoursDays * day, KeepDays: 762 * day},
 	}
 	m, err := New(Options{
-		Member:  new(member.Membership),
+		Member:  alone{},
 		Counter: usage.NewCounter(1, func() int { return 0 }), URL: database, Config: func() *conf.Document { return doc },
 		Node: conf.Node{Name: name, DataDir: dataDir}, Health: new(telemetry.Health), Log: slog.New(slog.DiscardHandler),
 	})
@@ -183,3 +183,10 @@ func TestWhatAFullSpoolLosesIsReported(t *testing.T) {
 	m.kill()
 	wantReport(t, newProcess(t, database, "gw-1", dir), 0, "could not keep the counts of 2 requests")
 }
+
+// alone is the membership of a node in no cluster.
+type alone struct{}
+
+func (alone) NodeName() string                { return "" }
+func (alone) OnNewMember(func(*cluster.Node)) {}
+func (alone) Configured() bool                { return false }

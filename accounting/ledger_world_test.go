@@ -16,11 +16,10 @@ import (
 	"testing"
 	"time"
 
+	"sluice/accounting/billing"
 	"sluice/conf"
+	"sluice/internal/clock"
 	"sluice/internal/must"
-	"sluice/node/accounting/billing"
-	"sluice/node/clock"
-	"sluice/node/member"
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
@@ -85,7 +84,7 @@ func (w *world) start(n *simulatedNode) {
 	}
 	others := func() []clock.Reading { return []clock.Reading{{Time: w.now}, {Time: w.now}} }
 	m := must.Get(New(Options{
-		Member: new(member.Membership), Counter: usage.NewCounter(1, func() int { return 0 }), URL: w.database,
+		Member: alone{}, Counter: usage.NewCounter(1, func() int { return 0 }), URL: w.database,
 		Config: func() *conf.Document { return doc }, Node: conf.Node{Name: n.name, DataDir: n.dir},
 		Health: new(telemetry.Health), Log: slog.New(slog.DiscardHandler),
 		Now: func() time.Time { return w.now.Add(n.skew) }, Clock: clock.New(others),

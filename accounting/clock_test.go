@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/node/clock"
+	"sluice/internal/clock"
 	"sluice/telemetry/usage"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/node/accounting/billing"
+	"sluice/accounting/billing"
 	"sluice/store"
 	"sluice/telemetry"
 )

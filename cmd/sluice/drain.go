@@ -1,25 +1,21 @@
-package upgrade
+package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
 	"sluice/cli"
-	"sluice/conf"
-	"sluice/internal/wait"
+	"sluice/node/upgrade"
 )
 
-// DrainCommand returns the command sluice drain.
-func DrainCommand() *cobra.Command {
+func newDrain() *cobra.Command {
 	var generation int
 	var patience time.Duration
 	cmd := &cobra.Command{
@@ -51,67 +47,17 @@ node.drain_timeout. GET /api/v1/status shows how many it has.`,
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), patience)
 		defer cancel()
-		pid, err := drain(ctx, out.Text(cmd), cli.FindConfig(target.Config))
+		doc, err := cli.LoadSettings(cli.FindConfig(target.Config), "node.data_dir", "node.drain_timeout")
+		if err != nil {
+			return err
+		}
+		pid, err := upgrade.Stop(ctx, out.Text(cmd), doc)
 		if err != nil {
 			return err
 		}
 		return out.Result(cmd, map[string]int{"pid": pid})
 	}
 	return cmd
-}
-
-// drain stops the process that serves, and waits until it has ended. It returns its id.
-func drain(ctx context.Context, w io.Writer, config string) (int, error) {
-	doc, err := cli.LoadSettings(config, "node.data_dir", "node.drain_timeout")
-	if err != nil {
-		return 0, err
-	}
-	pid, err := runningPID(doc)
-	if err != nil {
-		return 0, err
-	}
-	if err := signalGateway(pid, syscall.SIGTERM); err != nil {
-		return 0, err
-	}
-	began := time.Now()
-	takes := "takes no new connections"
-	if delay := doc.Node.DrainDelay.Std(); delay > 0 {
-		takes = fmt.Sprintf("reports that it is not ready, accepts connections for another %v,", delay)
-	}
-	fmt.Fprintf(w, "process %d %s and finishes what it has, at most %v\n", pid, takes, doc.Node.DrainTimeout.Std())
-	for changed := false; ; {
-		// The process removes the pid file when it has finished. Its pid may exist longer, until its parent
-		// has waited for it.
-		now, err := runningPID(doc)
-		switch {
-		case err == nil && now == pid:
-		case err == nil && successorPID(doc, pid) == now: // an upgrade succeeded at the same time
-			pid = now
-			if err := syscall.Kill(pid, syscall.SIGTERM); err != nil && !errors.Is(err, syscall.ESRCH) {
-				return 0, fmt.Errorf("signal process %d: %w", pid, err)
-			}
-		case err == nil && !changed: // the upgrade is recorded shortly after the pid changes
-			changed = true
-		default:
-			fmt.Fprintf(w, "drained: process %d has ended after %v\n", pid, time.Since(began).Round(10*time.Millisecond))
-			return pid, nil
-		}
-		if wait.Sleep(ctx, pollInterval) != nil {
-			return 0, fmt.Errorf("process %d has not ended yet and continues to drain", pid)
-		}
-	}
-}
-
-// successorPID returns the process that replaced pid in the last upgrade, or 0.
-func successorPID(doc *conf.Document, pid int) int {
-	l, err := readHistory(historyFile(doc.Node.DataDir))
-	if err != nil || len(l.Attempts) == 0 {
-		return 0
-	}
-	if last := l.Attempts[len(l.Attempts)-1]; last.OK && last.From == pid {
-		return last.To
-	}
-	return 0
 }
 
 // drainGeneration makes a predecessor end its streams.

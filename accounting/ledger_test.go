@@ -16,10 +16,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/accounting/billing"
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/testkit/pgtest"
-	"sluice/node/accounting/billing"
 	"sluice/store"
 	"sluice/telemetry/usage"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"sluice/node/clock"
+	"sluice/internal/clock"
 	"sluice/store"
 	"sluice/telemetry/usage"
 )

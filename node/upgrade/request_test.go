@@ -21,16 +21,6 @@ import (
 // written its files.
 func TestUpgradeWaitsForASuccessorsFiles(t *testing.T) {
 	dir := t.TempDir()
-	config := filepath.Join(dir, "sluice.yaml")
-	text := fmt.Sprintf(`
-node: {data_dir: %q}
-listeners: [{address: "127.0.0.1:0"}]
-services: {app: {upstreams: ["http://127.0.0.1:9"]}}
-routes: [{path: /*, service: app, auth: none}]
-`, dir)
-	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	// SIGHUP must end the old process. If nohup runs the tests, SIGHUP is ignored, and a child would
 	// inherit that.
 	heard := make(chan os.Signal, 1)
@@ -58,7 +48,8 @@ routes: [{path: /*, service: app, auth: none}]
 		written <- WritePID(pid)
 	}()
 	var out bytes.Buffer
-	if _, err := upgrade(t.Context(), &out, config); err != nil {
+	doc := &conf.Document{Node: conf.Node{DataDir: dir}}
+	if _, err := Request(t.Context(), &out, doc, old.Process.Pid); err != nil {
 		t.Errorf("%v", err)
 	}
 	if err := <-written; err != nil {
@@ -80,7 +71,7 @@ func TestSignalsAreForGateways(t *testing.T) {
 	if err := atomicfile.Write(PIDFile(doc), []byte(strconv.Itoa(other)+"\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if pid, err := runningPID(doc); err == nil || !strings.Contains(err.Error(), "is now that of sleep") {
+	if pid, err := RunningPID(doc); err == nil || !strings.Contains(err.Error(), "is now that of sleep") {
 		t.Errorf("process %d, %v", pid, err)
 	}
 }
@@ -109,14 +100,14 @@ func startSleep(t *testing.T, env []string) int {
 // servedHistory returns the history that a successor writes when it serves.
 func servedHistory(from, to int) *History {
 	l := &History{Requested: 1}
-	l.add(attempt{Covers: 1, OK: true, From: from, To: to, Generation: 2})
+	l.add(Attempt{Covers: 1, OK: true, From: from, To: to, Generation: 2})
 	return l
 }
 
 // TestTheSuccessorsVariablesAreTheProcesss: the shell of the user who upgrades does not have the secrets of
 // the gateway's service.
 func TestTheSuccessorsVariablesAreTheProcesss(t *testing.T) {
-	lookup := variablesOf(startSleep(t, []string{"DB_PASSWORD_OF=x", "DB_PASSWORD=a=b"}))
+	lookup := VariablesOf(startSleep(t, []string{"DB_PASSWORD_OF=x", "DB_PASSWORD=a=b"}))
 	if value, ok := lookup("DB_PASSWORD"); value != "a=b" || !ok {
 		t.Errorf("DB_PASSWORD is %q, %t", value, ok)
 	}

@@ -13,13 +13,12 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"sluice/accounting/billing"
 	"sluice/cluster/query"
 	"sluice/conf"
+	"sluice/internal/clock"
 	"sluice/internal/must"
 	"sluice/internal/wait"
-	"sluice/node/accounting/billing"
-	"sluice/node/clock"
-	"sluice/node/member"
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
@@ -52,11 +51,18 @@ type Options struct {
 	Pools   *store.Pools          // the connections of this process
 	Config  func() *conf.Document // the configuration in force
 	Clock   clock.Clock
-	Member  *member.Membership
+	Member  Membership
 	Health  *telemetry.Health
 	Log     *slog.Logger
 
 	Now func() time.Time // this node's clock; default: time.Now
+}
+
+// Membership connects a meter with those of the other nodes.
+type Membership interface {
+	query.Host
+	// Configured reports whether the node belongs to a cluster, even if this process is not a member at the moment.
+	Configured() bool
 }
 
 // Meter keeps the usage of this process. It is safe for concurrent use.
@@ -100,14 +106,14 @@ func New(o Options) (*Meter, error) {
 		Store: s, Journal: journal{m}, Owner: m.spool.writer(), Zone: m.zone, Now: m.now, Health: o.Health, Log: o.Log,
 	}
 	m.exports = billing.New(m.billing)
-	records := member.AddTopic(o.Member, query.Options[journalRecord, struct{}]{
+	records := query.Add(o.Member, query.Options[journalRecord, struct{}]{
 		Name: "usage-journal", Local: m.serveRecord,
 	})
 	m.share = func(ctx context.Context, r *journalRecord) { records.AskOthers(ctx, r) }
-	m.flushes = member.AddTopic(o.Member, query.Options[flushRequest, flushed]{
+	m.flushes = query.Add(o.Member, query.Options[flushRequest, flushed]{
 		Name: "usage-flush", Local: m.serveFlush, Timeout: flushTimeout + time.Second,
 	})
-	m.reports = member.AddTopic(o.Member, query.Options[usage.Query, partial]{
+	m.reports = query.Add(o.Member, query.Options[usage.Query, partial]{
 		Name: "usage-report", Local: m.serveReport, Timeout: peerTimeout,
 	})
 	return m, nil
