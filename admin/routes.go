@@ -120,6 +120,9 @@ func (s *Server) tenantRoutes() {
 	s.operator("POST /api/v1/domains/{name}/check", withDomain(true, s.checkDomain))
 	s.viewer("GET /api/v1/domain-queue", s.domainQueue)
 
+	s.viewer("GET /api/v1/lost-changes", s.listLostChanges)
+	s.admin("DELETE /api/v1/lost-changes/{kind}/{id}", s.discardLostChange)
+
 	s.viewer("GET /api/v1/bypasses", s.listBypasses)
 	s.operator("POST /api/v1/bypasses", withBody(s.startBypass))
 	s.operator("DELETE /api/v1/bypasses/{id}", s.endBypass)

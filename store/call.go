@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -33,6 +34,7 @@ func (s *Store) call(caller context.Context, changes bool, f func(*txn)) error {
 		f(tx)
 		if isMissingColumn(tx.err) {
 			s.schema.Store(0) // a backup of an earlier version was restored, so the next call migrates it
+			tx.err = cmp.Or(s.migrationTrouble(), tx.err)
 		}
 		if isReadOnly(tx.err) {
 			s.pool.closeIdleConns()
@@ -71,6 +73,7 @@ func (s *Store) transact(ctx context.Context, options *sql.TxOptions, f func(*tx
 		}
 		tx.db = begun
 		defer begun.Rollback() // after Commit it does nothing
+		s.limitAbandoned(tx)
 		f(tx)
 		if tx.err != nil || options.ReadOnly {
 			return
@@ -80,6 +83,19 @@ func (s *Store) transact(ctx context.Context, options *sql.TxOptions, f func(*tx
 			tx.err = fmt.Errorf("%w: %w", errUncertain, tx.err)
 		}
 	})
+}
+
+// limitAbandoned makes PostgreSQL end the transaction, and free its locks, if this node vanishes in its middle. By
+// default that takes two hours. The settings of TCP are for a node that vanishes in the middle of a statement. All
+// are local to the transaction, because a pooler gives the session to others afterwards.
+func (s *Store) limitAbandoned(tx *txn) {
+	if !s.postgres {
+		return
+	}
+	idle := min(s.timeout, time.Minute)
+	tx.exec(fmt.Sprintf(`SET LOCAL idle_in_transaction_session_timeout = %d; SET LOCAL tcp_user_timeout = '30s';
+		SET LOCAL tcp_keepalives_idle = 10; SET LOCAL tcp_keepalives_interval = 5; SET LOCAL tcp_keepalives_count = 4`,
+		idle.Milliseconds()))
 }
 
 // exec runs a statement in its own transaction, and returns how many rows it changed.
@@ -113,9 +129,6 @@ func (s *Store) classify(caller context.Context, err error) error {
 		return err // the database works, but refuses this value
 	}
 	s.errors.Add(1)
-	if quotes, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
-		err = urlError(quotes)
-	}
 	return fmt.Errorf("%w: %w", ErrDown, err)
 }
 

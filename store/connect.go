@@ -11,10 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-	_ "github.com/jackc/pgx/v5/stdlib" // driver pgx
-	_ "modernc.org/sqlite"             // driver sqlite
+	_ "modernc.org/sqlite" // driver sqlite
 )
 
 const (
@@ -34,10 +31,8 @@ func connector(address string) (db *sql.DB, postgres bool, err error) {
 	case "sqlite":
 		db, err = openFile(rest)
 	case "postgres", "postgresql":
-		// The URL is parsed again for each connection, and the files with certificates and passwords that it
-		// names are read again.
 		postgres = true
-		db, err = sql.Open("pgx", withDefaults(address))
+		db = sql.OpenDB(postgresConnector{address})
 	default:
 		err = fmt.Errorf("store: %q is neither sqlite://FILE nor postgres://…", scheme)
 	}
@@ -47,44 +42,6 @@ func connector(address string) (db *sql.DB, postgres bool, err error) {
 	db.SetConnMaxIdleTime(maxIdle)
 	db.SetConnMaxLifetime(maxAge)
 	return db, postgres, nil
-}
-
-// withDefaults adds defaults to a PostgreSQL URL. Statements are not prepared, because poolers such as
-// PgBouncer give each transaction another connection. The timeout leaves time for the next host when one hangs.
-func withDefaults(address string) string {
-	for _, of := range []struct{ name, value string }{{"default_query_exec_mode", "exec"}, {"connect_timeout", "3"}} {
-		if strings.Contains(address, of.name+"=") {
-			continue
-		}
-		join := "?"
-		if strings.Contains(address, "?") {
-			join = "&"
-		}
-		address += join + of.name + "=" + of.value
-	}
-	return address
-}
-
-// CheckURL reports what is wrong with the URL of a database and with the files that it names, as far as that is
-// known without a connection.
-func CheckURL(address string) error {
-	if !strings.HasPrefix(address, "postgres") {
-		return nil
-	}
-	_, err := pgx.ParseConfig(address)
-	if quotes, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
-		return urlError(quotes)
-	}
-	return err
-}
-
-// urlError returns the error without the URL, which has a password.
-func urlError(quotes *pgconn.ParseConfigError) error {
-	cause := quotes.Unwrap()
-	if _, too := errors.AsType[*url.Error](cause); cause == nil || too {
-		return &databaseError{"its URL is not understood", nil}
-	}
-	return &databaseError{"its URL is not understood: " + cause.Error(), nil}
 }
 
 // openFile opens a SQLite database in a file, which it creates when it does not exist.

@@ -27,11 +27,11 @@ const copyBatch = 200
 // It returns the number of policies. It overwrites nothing: when the other database has changed or deleted
 // one of these policies, the result is ErrDiffers and nothing is copied. It can be repeated after a failure.
 func (s *Store) CopyTo(ctx context.Context, to *Store) (int, error) {
-	ours, _, _, err := s.changesSince(ctx, 0)
+	ours, err := s.allObjects(ctx)
 	if err != nil {
 		return 0, err
 	}
-	theirs, _, _, err := to.changesSince(ctx, 0)
+	theirs, err := to.allObjects(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -72,6 +72,14 @@ func (s *Store) CopyTo(ctx context.Context, to *Store) (int, error) {
 		return 0, err
 	}
 	return len(ours), s.copyAudit(ctx, to)
+}
+
+// allObjects returns all objects of a database that is complete.
+func (s *Store) allObjects(ctx context.Context) ([]Object, error) {
+	if _, err := s.readHead(ctx, changeID{}); err != nil {
+		return nil, err
+	}
+	return s.objectsAfter(ctx, 0)
 }
 
 // copyAudit appends the entries of the audit log that the other database does not have.

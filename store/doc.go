@@ -21,6 +21,7 @@
 //  5. No request waits for the database. While it is down, changes fail with ErrDown and
 //     everything else continues.
 //  6. The stores of a process use one connection to PostgreSQL, and more only while a call is slow (pool.go).
+//  7. A failover or a restore undoes no revocation or suspension that a node has applied (lost.go).
 //
 // # Failure
 //
@@ -28,5 +29,6 @@
 // trying. A node that starts in that time has the objects that it knew last.
 //
 // The schema is checked first, and migrated only when it is older. Migration runs under a lock: an advisory
-// lock of PostgreSQL, or the write lock of SQLite. A newer schema is refused.
+// lock of PostgreSQL, or the write lock of SQLite. While it cannot run, as during a backup, policies are still read
+// and changed. A newer schema is refused.
 package store

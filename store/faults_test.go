@@ -160,15 +160,15 @@ func TestAnErrorNeverReplacesKnownPolicies(t *testing.T) {
 		},
 		{
 			"a newer schema",
-			[]string{"INSERT INTO sluice_schema VALUES (9, 9)"},
-			[]string{"DELETE FROM sluice_schema WHERE version = 9"},
-			reads, "has version 9, and this sluice knows 8; upgrade this node",
+			[]string{"INSERT INTO sluice_schema VALUES (99, 99)"},
+			[]string{"DELETE FROM sluice_schema WHERE version = 99"},
+			reads, fmt.Sprintf("has version 99, and this sluice knows %d; upgrade this node", schemaVersion),
 		},
 		{
 			"an older schema",
-			[]string{"DELETE FROM sluice_schema WHERE version = 8"},
-			[]string{"INSERT INTO sluice_schema VALUES (8)"},
-			changes, "cannot be brought from version 7 to 8: ",
+			[]string{"DELETE FROM sluice_schema WHERE version > 4"},
+			[]string{fmt.Sprintf("INSERT INTO sluice_schema VALUES (%d, 6)", schemaVersion)},
+			reads, "cannot be brought from version 4 to ",
 		},
 		{
 			"read-only",
@@ -276,17 +276,17 @@ func TestANewerSchemaMayAdmitOlderNodes(t *testing.T) {
 		if err := s.queryRow(t.Context(), "SELECT MAX(needs) FROM sluice_schema", nil, &needs); needs != 6 || err != nil {
 			t.Errorf("nodes that know version 6 must work with this schema, but it needs %d: %v", needs, err)
 		}
-		if _, err := s.db.ExecContext(t.Context(), "INSERT INTO sluice_schema VALUES (9, 8)"); err != nil {
+		if _, err := s.db.ExecContext(t.Context(), "INSERT INTO sluice_schema VALUES (98, 8)"); err != nil {
 			t.Fatal(err)
 		}
 		f := follow(t, another())
 		put(t, another(), "globex", `2`)
 		f.await(t, "map[acme:1 globex:2]")
-		if _, err := s.db.ExecContext(t.Context(), "INSERT INTO sluice_schema VALUES (10, 10)"); err != nil {
+		if _, err := s.db.ExecContext(t.Context(), "INSERT INTO sluice_schema VALUES (99, 99)"); err != nil {
 			t.Fatal(err)
 		}
 		_, err := another().Put(t.Context(), by, AnyRevision, KindTenant, "acme", nil)
-		if !errors.Is(err, ErrDown) || !strings.Contains(Explain(err), "version 10") {
+		if !errors.Is(err, ErrDown) || !strings.Contains(Explain(err), "version 99") {
 			t.Error(err)
 		}
 	})
@@ -391,9 +391,9 @@ func TestAllPartsAreRead(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		list, all, now, err := another().changesSince(t.Context(), 0)
-		if len(list) != more+1 || !all || now != 99+more || err != nil {
-			t.Errorf("%d objects up to %d, all %t, %v; want %d", len(list), now, all, err, more+1)
+		list, err := another().allObjects(t.Context())
+		if len(list) != more+1 || err != nil {
+			t.Errorf("%d objects, %v; want %d", len(list), err, more+1)
 		}
 	})
 }

@@ -26,9 +26,9 @@ const maxRetryInterval = 4 * time.Second
 var pollBackoff = backoff.Exponential{Min: pollInterval, Max: maxRetryInterval}
 
 // Follow calls f with all objects, and then with those that change, until ctx ends; it then returns nil.
-// Deleted objects have a nil body. The calls do not overlap. While the database cannot be read, f is not
-// called, and its objects stay valid. Only when no objects are known yet, f gets those in the file of last known
-// objects, if there is one.
+// Deleted objects have a nil body. The calls do not overlap. While the database cannot be read, the objects stay
+// valid. Only when no objects are known yet, f gets those in the file of last known objects, if there is one.
+// Restrictions that the database has lost stay in the objects: see [LostChange].
 func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) error {
 	var helpers sync.WaitGroup
 	defer helpers.Wait()
@@ -36,59 +36,24 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 		helpers.Go(func() { s.listen(ctx) })
 	}
 	helpers.Go(func() { s.probeWrites(ctx) })
-	changed := wait.NewSignal()
-	helpers.Go(func() { s.saveOnChange(ctx, changed) })
-	defer close(changed)
-	deliver := func(objects []Object, all bool) (isNew bool) {
-		if !all && len(objects) == 0 {
-			return false
-		}
-		f(objects, all)
-		return s.updateLastKnown(objects, all)
-	}
-	var n int64            // read up to this number; 0: nothing yet
-	var compared time.Time // zero: not since the database last failed
-	at := time.Now()       // time of the last response
+	r := &reader{s: s, report: f, unsaved: wait.NewSignal(), readAt: time.Now()}
+	helpers.Go(func() { s.saveOnChange(ctx, r.unsaved) })
+	defer close(r.unsaved)
+	s.setFollowing(true)
+	defer s.setFollowing(false)
 	for failed := 0; ; {
-		if time.Since(at) > deletedTTL/2 { // later, some deletions may no longer be reported
-			n = 0
-		}
-		fresh, all, now, err := s.changesSince(ctx, n)
+		err := r.read(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
 		if s.health.update(&s.health.reads, err) && err == nil {
 			s.probeNow.Send()
 		}
-		if err != nil {
-			failed++
-			if failed == 1 && !s.hasLastKnown() {
-				if had, ok := s.load(); ok {
-					s.log.Warn("policies are those of the last snapshot until the database can be read",
-						"count", len(had))
-					deliver(had, true)
-				}
-			}
-			compared = time.Time{}
-			s.pool.reconnect(ctx)
-		} else {
-			if all && len(fresh) == 0 && !s.hasLastKnown() {
-				s.warnIfEmptied()
-			}
-			n, at = now, time.Now()
+		if err == nil {
 			failed = 0
-			if deliver(fresh, all) {
-				changed.Send() // a file that is still to be written includes this change
-			}
-			if all {
-				compared = time.Now()
-			} else if time.Since(compared) >= s.compareInterval {
-				compared = time.Now()
-				if !s.matchesDatabase(ctx, n) {
-					n = 0 // a backup was restored and has been changed since, so read everything again
-					s.Wake()
-				}
-			}
+		} else {
+			failed++
+			r.goOnWithoutDatabase(ctx, failed == 1)
 		}
 		select {
 		case <-ctx.Done():
@@ -98,68 +63,122 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 	}
 }
 
-const (
-	// writeProbeInterval is how often the store checks whether the database accepts changes, so that operators
-	// know of a fault before an emergency. writeProbeRetry applies while it accepts none.
-	writeProbeInterval = time.Minute
-	writeProbeRetry    = 5 * time.Second
-)
+// reader is the state of one call of Follow.
+type reader struct {
+	s       *Store
+	report  func(objects []Object, all bool)
+	unsaved wait.Signal // the file of last known objects is outdated
 
-// writeProbe changes nothing, but fails where a change would fail: it writes to each table and to as many pages
-// of the disk. The row that all writers need comes last. It takes one round trip, because the probes of other
-// nodes wait for its rows.
-const writeProbe = "INSERT INTO objects (" + columns + `) VALUES ('', '', -1, NULL, 0, '', 0);
-	INSERT INTO audit (n, time_ms, operator, role, method, address, request_id, action, kind, id, status, reason)
-		VALUES (-1, 0, '', '', '', '', '', '', '', '', 0, '');
-	INSERT INTO key_use (id, used_ms) VALUES ('', 0);
-	DELETE FROM objects WHERE revision = -1;
-	DELETE FROM audit WHERE n = -1;
-	DELETE FROM key_use WHERE id = '';
-	UPDATE sequence SET n = n`
+	n          int64     // read up to this number; 0: everything is to be read
+	server     string    // from which it was read
+	readAt     time.Time // of the last response
+	comparedAt time.Time // zero: not since the database last failed
+	reported   bool      // report has been called with all objects
+}
 
-// probeWrites checks whether the database accepts changes, until ctx ends.
-func (s *Store) probeWrites(ctx context.Context) {
-	for next := writeProbeInterval; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(next):
-		case <-s.probeNow:
+// read reports what has changed. It reads everything when the database may have another history than the one that was
+// read so far, as after a failover or a restore.
+func (r *reader) read(ctx context.Context) error {
+	s := r.s
+	if time.Since(r.readAt) > deletedTTL/2 { // later, some deletions may no longer be reported
+		r.n = 0
+	}
+	confirmed := s.unreadConfirmed()
+	// Read the number first: everything up to this number is visible from now on.
+	now, err := s.readHead(ctx, s.newestKnown())
+	if err != nil {
+		return err
+	}
+	if now.n < r.n || now.server != r.server || now.lacksChange {
+		r.n = 0
+	}
+	if r.n == 0 {
+		r.enforceConfirmed(confirmed)
+		confirmed = 0
+		r.comparedAt = time.Now()
+	}
+	if now.n != r.n {
+		if err := r.readObjects(ctx); err != nil {
+			return err
 		}
-		next = writeProbeInterval
-		if s.health.isReadable() { // otherwise the fault is already known
-			err := s.inTransaction(ctx, func(tx *txn) { tx.exec(writeProbe) })
-			if ctx.Err() != nil {
-				return
-			}
-			s.health.update(&s.health.changes, err)
-			if err != nil {
-				next = writeProbeRetry
-				s.pool.reconnect(ctx)
-			}
-			select {
-			case <-s.probeNow: // caused by this probe itself
-			default:
-			}
-		}
+	}
+	r.n = now.n
+	r.server = now.server
+	r.readAt = time.Now()
+	r.enforceConfirmed(confirmed) // those that the read has not brought
+	if r.n != 0 && time.Since(r.comparedAt) >= s.compareInterval {
+		r.compare(ctx)
+	}
+	return nil
+}
+
+// readObjects reports the changes after r.n.
+func (r *reader) readObjects(ctx context.Context) error {
+	s := r.s
+	all := r.n == 0
+	fresh, err := s.objectsAfter(ctx, r.n)
+	if err != nil {
+		return err
+	}
+	if !s.hasLastKnown() {
+		s.recallIfLost(fresh)
+	}
+	checked, err := s.keepRestrictions(ctx, fresh, all)
+	if err != nil {
+		return err
+	}
+	if all || len(checked.enforced) > 0 {
+		r.report(checked.enforced, all)
+		r.reported = true
+	}
+	heldChanged := s.setHeld(checked.held)
+	if s.updateLastKnown(checked.remembered(), all) {
+		r.unsaved.Send() // a file that is still to be written includes this change
+	}
+	if heldChanged {
+		s.lost(s.LostChanges())
+	}
+	return nil
+}
+
+// compare has everything read again if the database has other objects than those that are known.
+func (r *reader) compare(ctx context.Context) {
+	stored, ok := r.s.storedDigest(ctx, r.n)
+	if !ok {
+		return // it stays due
+	}
+	r.comparedAt = time.Now()
+	if stored != r.s.knownDigest() {
+		r.n = 0
+		r.s.Wake()
 	}
 }
 
-// matchesDatabase reports whether the known objects are those that the database has at number n.
-func (s *Store) matchesDatabase(ctx context.Context, n int64) bool {
-	var now, count, sum int64
-	err := s.queryRow(ctx, `SELECT (SELECT n FROM sequence), COUNT(*), CAST(COALESCE(SUM(revision), 0) AS BIGINT)
-		FROM objects WHERE body IS NOT NULL AND expires_ms = 0`, nil, &now, &count, &sum)
-	if err != nil || now != n {
-		return true // the next comparison checks again
+// goOnWithoutDatabase follows a read that has failed.
+func (r *reader) goOnWithoutDatabase(ctx context.Context, firstFailure bool) {
+	s := r.s
+	if firstFailure && !r.reported && (s.hasLastKnown() || s.recall()) {
+		had := s.allLastKnown()
+		s.log.Warn("policies are those of the last snapshot until the database can be read", "count", len(had))
+		r.report(had, true)
+		r.reported = true
 	}
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	for _, o := range s.lastKnown {
-		count--
-		sum -= o.Revision
+	r.enforceConfirmed(s.unreadConfirmed())
+	r.comparedAt = time.Time{}
+	s.pool.reconnect(ctx)
+}
+
+// enforceConfirmed reports the restrictions that were not read back, among the first n changes that the database has
+// confirmed to this process. The server may have failed in between.
+func (r *reader) enforceConfirmed(n int) {
+	unread := r.s.takeConfirmed(n)
+	if len(unread) == 0 || !r.reported {
+		return
 	}
-	return count == 0 && sum == 0
+	r.report(unread, false)
+	r.s.updateLastKnown(unread, false)
+	r.unsaved.Send()
+	r.n = 0
 }
 
 // Wake makes Follow check the database at once, after a report that something has changed.
@@ -169,20 +188,11 @@ func (s *Store) Wake() { s.wakeup.Send() }
 // only one part, not the whole.
 const pageSize = 5000
 
-// changesSince returns the changes after number n, in order, and the number up to which they are complete. When
-// the numbers of the database have gone back, it is another database, such as a restored backup, and all
-// objects are returned. With an error it returns nothing.
-func (s *Store) changesSince(ctx context.Context, n int64) (list []Object, all bool, now int64, err error) {
-	// Read the number first: everything up to this number is visible from now on.
-	now, err = s.lastNumber(ctx)
-	if err != nil || now == n {
-		return nil, false, now, err
-	}
-	all = n == 0 || now < n
+// objectsAfter returns the changes after number n, in order; with 0, all objects. With an error it returns nothing.
+func (s *Store) objectsAfter(ctx context.Context, n int64) (list []Object, err error) {
 	until := time.Now().UnixMilli()
 	deletedAfter := int64(math.MinInt64) // a node that follows learns of every deletion, whatever the clocks show
-	if all {
-		n = 0
+	if n == 0 {
 		deletedAfter = until - deletedTTL.Milliseconds()
 	}
 	for {
@@ -190,32 +200,15 @@ func (s *Store) changesSince(ctx context.Context, n int64) (list []Object, all b
 			WHERE revision > $1 AND (body IS NOT NULL OR updated_ms > $2) AND (expires_ms = 0 OR expires_ms > $3)
 			ORDER BY revision LIMIT $4`, n, deletedAfter, until, pageSize)
 		if err != nil {
-			return nil, false, 0, err
+			return nil, err
 		}
 		// An object that changes meanwhile is returned twice, the newer version last.
 		list = append(list, part...)
 		if len(part) < pageSize {
-			return list, all, now, nil
+			return list, nil
 		}
 		n = part[len(part)-1].Revision
 	}
-}
-
-// lastNumber returns the last number of the sequence, and checks whether the schema is still the accepted one.
-func (s *Store) lastNumber(ctx context.Context) (now int64, err error) {
-	var version, clockMS int64
-	err = s.queryRow(ctx, "SELECT n, ("+versionQuery+"), "+s.clockQuery()+" FROM sequence", nil, &now, &version, &clockMS)
-	s.noteClock(clockMS)
-	switch {
-	case err != nil:
-		return 0, err
-	case now == 0 || version == 0: // for example while a backup is being restored
-		return 0, &databaseError{"it is not complete: the table sequence or sluice_schema is empty", nil}
-	case version != s.schema.Load():
-		s.schema.Store(0)
-		err = s.call(ctx, false, func(*txn) {})
-	}
-	return now, err
 }
 
 // deletedTTL is how long nodes that start are still told that an object was deleted. A deletion can change

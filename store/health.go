@@ -35,8 +35,8 @@ type health struct {
 	log      *slog.Logger
 	onChange func(error) // may be nil
 
-	mu             sync.Mutex
-	reads, changes outcome // guarded by mu
+	mu                        sync.Mutex
+	reads, changes, migration outcome // guarded by mu
 }
 
 // outcome is the result of the last read or the last change.
@@ -83,11 +83,15 @@ func (h *health) update(f *outcome, err error) (changed bool) {
 		now = errors.New("the database does not answer changes, as when a table is locked; policies are read")
 	case changes != "":
 		now = fmt.Errorf("the database refuses changes: %s; policies are read", changes)
+	case h.migration.wrong != "":
+		now = fmt.Errorf("the migration of the database waits: %s; policies are read and changed", h.migration.wrong)
 	}
 	switch {
 	case err != nil && f == &h.reads:
 		h.log.Warn("policies cannot be read from the database; those in force stay, changes are refused",
 			"error", err.Error())
+	case err != nil && f == &h.migration:
+		h.log.Warn("the migration of the database waits; policies are read and changed", "error", err.Error())
 	case err != nil:
 		h.log.Warn("the database refuses changes; policies are read", "error", err.Error())
 	case now == nil && (was.wrong != "" || f == &h.reads):

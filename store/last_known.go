@@ -46,9 +46,26 @@ func (s *Store) saveOnChange(ctx context.Context, changed <-chan struct{}) {
 // SnapshotTrouble returns why the last known objects could not be written lately, or nil.
 func (s *Store) SnapshotTrouble() error { return s.unsaved.Trouble() }
 
-// fileHeader is the first line of the file. One object a line follows.
+// fileHeader is the first line of the file. One object a line follows, and then one revoked key a line. Earlier
+// versions read only the objects.
 type fileHeader struct {
 	Objects int `json:"objects"`
+	Revoked int `json:"revoked,omitempty"`
+	// Newest is the last change in the file. It is absent if the file has changes that the database has lost.
+	Newest changeID `json:"newest,omitzero"`
+}
+
+// fileContent returns what the file should have.
+func (s *Store) fileContent() (fileHeader, []Object) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	header := fileHeader{Objects: len(s.lastKnown), Revoked: len(s.revoked)}
+	if len(s.held) == 0 {
+		header.Newest = s.newest
+	}
+	objects := make([]Object, 0, header.Objects+header.Revoked)
+	objects = slices.AppendSeq(objects, maps.Values(s.lastKnown))
+	return header, slices.AppendSeq(objects, maps.Values(s.revoked))
 }
 
 // save writes the file completely or not at all. It writes line by line, because a large one as a single
@@ -61,11 +78,11 @@ func (s *Store) save() (err error) {
 	if err != nil {
 		return err
 	}
-	objects := s.allLastKnown()
+	header, objects := s.fileContent()
 	w := bufio.NewWriterSize(file, 64<<10)
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
-	err = enc.Encode(fileHeader{len(objects)})
+	err = enc.Encode(header)
 	for i := 0; i < len(objects) && err == nil; i++ {
 		err = enc.Encode(&objects[i])
 	}
@@ -93,6 +110,45 @@ func (s *Store) load() (objects []Object, ok bool) {
 	return objects, true
 }
 
+// recall makes the objects of the file the last known ones, and reports whether there is a valid file.
+func (s *Store) recall() bool {
+	had, ok := s.load()
+	if !ok {
+		return false
+	}
+	s.updateLastKnown(had, true)
+	if s.loadHeader().Newest == (changeID{}) {
+		s.setNewest(changeID{}) // so that the next file does not claim more than this one
+	}
+	return true
+}
+
+// recallIfLost is for the first objects that a process reads. It recalls those of the process before, unless the
+// database evidently has all its changes. That saves reading a large file at most starts.
+func (s *Store) recallIfLost(fresh []Object) {
+	header := s.loadHeader()
+	if len(fresh) == 0 && header.Objects > 0 { // the URL may be that of another database
+		s.log.Warn("the database has no policies, and the last snapshot has some; is store.url correct?",
+			"count", header.Objects)
+	}
+	if !slices.ContainsFunc(fresh, func(o Object) bool { return o.changeID() == header.Newest }) {
+		s.recall()
+	}
+}
+
+// loadHeader returns the first line of the file, or the zero value.
+func (s *Store) loadHeader() (header fileHeader) {
+	file, err := os.Open(s.file)
+	if err != nil {
+		return fileHeader{}
+	}
+	defer file.Close()
+	if json.NewDecoder(file).Decode(&header) != nil {
+		return fileHeader{}
+	}
+	return header
+}
+
 // readObjects reads a complete file, or fails.
 func readObjects(r io.Reader) ([]Object, error) {
 	dec := json.NewDecoder(r)
@@ -108,6 +164,16 @@ func readObjects(r io.Reader) ([]Object, error) {
 		}
 		if o.Kind == "" || o.ID == "" || o.Body == nil {
 			return nil, errors.New("an object has no kind, no id or no body")
+		}
+		objects = append(objects, o)
+	}
+	for range h.Revoked {
+		var o Object
+		if err := dec.Decode(&o); err != nil {
+			return nil, err
+		}
+		if o.Kind != KindKey || o.ID == "" || o.Body != nil {
+			return nil, errors.New("a revoked key is not the deletion of a key")
 		}
 		objects = append(objects, o)
 	}
@@ -149,32 +215,67 @@ func (s *Store) updateLastKnown(fresh []Object, all bool) (changed bool) {
 	changed = all
 	if all || s.lastKnown == nil {
 		s.lastKnown = make(map[[2]string]Object, len(fresh))
+		s.newest = changeID{}
 	}
 	for _, o := range fresh {
 		if o.ExpiresMS > 0 {
 			continue // its owner keeps mirrored objects
 		}
-		if key := [2]string{o.Kind, o.ID}; o.Body == nil {
-			delete(s.lastKnown, key)
+		if o.Body == nil {
+			delete(s.lastKnown, o.key())
 		} else {
-			s.lastKnown[key] = o
+			s.lastKnown[o.key()] = o
+		}
+		if o.Kind == KindKey {
+			s.updateRevoked(o)
+		}
+		if _, held := s.held[o.key()]; !held && o.Revision > s.newest.Revision {
+			s.newest = o.changeID()
 		}
 		changed = true
 	}
+	if all {
+		s.forgetOldRevoked()
+	}
 	return changed
+}
+
+// updateRevoked notes whether a key is revoked. The caller holds s.mu.
+func (s *Store) updateRevoked(key Object) {
+	if key.Body != nil {
+		delete(s.revoked, key.ID)
+		return
+	}
+	if s.revoked == nil {
+		s.revoked = map[string]Object{}
+	}
+	s.revoked[key.ID] = key
+}
+
+// forgetOldRevoked forgets the revocations that the database forgets, too. The caller holds s.mu.
+func (s *Store) forgetOldRevoked() {
+	before := time.Now().Add(-2 * deletedTTL).UnixMilli()
+	maps.DeleteFunc(s.revoked, func(_ string, key Object) bool {
+		_, held := s.held[key.key()]
+		return !held && key.UpdatedMS < before
+	})
+}
+
+// newestKnown returns the last change that is known.
+func (s *Store) newestKnown() changeID {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.newest
+}
+
+func (s *Store) setNewest(c changeID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.newest = c
 }
 
 func (s *Store) allLastKnown() []Object {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return slices.Collect(maps.Values(s.lastKnown))
-}
-
-// warnIfEmptied warns of a database without policies when the file has some, because the URL may be
-// that of another database.
-func (s *Store) warnIfEmptied() {
-	if had, _ := s.load(); len(had) > 0 {
-		s.log.Warn("the database has no policies, and the last snapshot has some; is store.url correct?",
-			"count", len(had))
-	}
 }

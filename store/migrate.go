@@ -5,6 +5,7 @@ import (
 	"embed"
 	"fmt"
 	"strings"
+	"time"
 )
 
 // migrations are N.sql, for both databases, and N.DIALECT.sql, for one of them.
@@ -17,23 +18,34 @@ var migrations embed.FS
 
 const (
 	// schemaVersion is the number of the last migration.
-	schemaVersion = 8
-	// schemaReadable is the lowest version from which nodes can read all policies. It is enough for that while no
-	// node can migrate.
-	schemaReadable = 5
+	schemaVersion = 9
+	// schemaUsable is the lowest version with which nodes can read and change policies. While a migration has to wait,
+	// only the calls fail that name one of its tables or columns. A migration that policies need must raise it.
+	schemaUsable = 5
 )
+
+// migrationRetry is the time between two tries of a migration that has failed.
+const migrationRetry = 10 * time.Second
+
+// postponement says why the schema is older than this version's.
+type postponement struct {
+	err error
+	at  time.Time
+}
 
 // migrationLock is the key of PostgreSQL's advisory lock: "sluice".
 const migrationLock = 0x736c75696365
 
-// ensureSchema checks that the schema can be read and, if changes is set, written. It migrates only when
-// necessary, because that needs rights that a node may not have.
+// ensureSchema checks that the schema is usable. It migrates only when necessary, because that needs rights that a
+// node may not have. A migration that has failed is tried again before a later change.
 func (s *Store) ensureSchema(ctx context.Context, changes bool) error {
 	seen := s.schema.Load()
-	enoughToRead := !changes && seen >= schemaReadable
-	if seen >= schemaVersion || enoughToRead {
+	last := s.postponed.Load()
+	retryDue := changes && (last == nil || time.Since(last.at) >= s.migrationRetry)
+	if seen >= schemaVersion || (seen >= schemaUsable && !retryDue) {
 		return nil
 	}
+	var postponed *postponement
 	tx := &txn{ctx: ctx, db: s.db}
 	have := s.version(tx)
 	switch {
@@ -49,15 +61,27 @@ func (s *Store) ensureSchema(ctx context.Context, changes bool) error {
 			return &databaseError{fmt.Sprintf(text, have, schemaVersion), nil}
 		}
 	case have < schemaVersion:
-		err := s.migrate(ctx, have == 0)
-		if err == nil {
+		err := s.migrate(ctx, have)
+		switch {
+		case err == nil:
 			have = schemaVersion
-		} else if have < schemaReadable || changes {
+		case have < schemaUsable:
 			return err
+		default:
+			postponed = &postponement{err: err, at: time.Now()}
 		}
 	}
+	s.postponed.Store(postponed)
 	s.schemaSeen.Store(true)
 	s.schema.Store(have)
+	return nil
+}
+
+// migrationTrouble returns why the schema is not this version's yet, or nil.
+func (s *Store) migrationTrouble() error {
+	if postponed := s.postponed.Load(); postponed != nil {
+		return postponed.err
+	}
 	return nil
 }
 
@@ -74,8 +98,8 @@ func (s *Store) version(tx *txn) (have int64) {
 
 const versionQuery = "SELECT COALESCE(MAX(version), 0) FROM sluice_schema"
 
-// migrate updates the schema, one node at a time. anew says that there was none.
-func (s *Store) migrate(ctx context.Context, anew bool) error {
+// migrate updates the schema, one node at a time. It had the version from at the last look.
+func (s *Store) migrate(ctx context.Context, from int64) error {
 	begun, err := s.db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
@@ -83,26 +107,37 @@ func (s *Store) migrate(ctx context.Context, anew bool) error {
 	defer begun.Rollback() // after Commit it does nothing
 	tx := &txn{ctx: ctx, db: begun}
 	if s.postgres {
-		tx.exec("SELECT pg_advisory_xact_lock($1)", migrationLock)
+		s.lockForMigration(tx, from)
 	}
-	if anew && tx.err == nil {
+	if from == 0 && tx.err == nil {
 		if tx.exec("CREATE TABLE IF NOT EXISTS sluice_schema (version BIGINT NOT NULL)"); tx.err != nil {
 			return &databaseError{"its tables cannot be made", tx.err}
 		}
 	}
-	var have int
+	have := from
 	tx.row(versionQuery, nil, &have)
-	for next := have + 1; next <= schemaVersion && tx.err == nil; next++ {
-		s.step(tx, next)
-		if tx.err != nil {
-			return &databaseError{fmt.Sprintf("its schema cannot be brought from version %d to %d", have, next), tx.err}
-		}
+	if s.postgres && have < 9 { // first, because migration 7 updates this table, which may be published already
+		tx.exec("ALTER TABLE sluice_schema REPLICA IDENTITY FULL")
+	}
+	for next := have + 1; next <= schemaVersion; next++ {
+		s.step(tx, int(next))
 		tx.exec("INSERT INTO sluice_schema (version) VALUES ($1)", next)
 	}
 	if tx.err != nil {
-		return tx.err
+		return &databaseError{fmt.Sprintf("its schema cannot be brought from version %d to %d", have, schemaVersion), tx.err}
 	}
 	return begun.Commit()
+}
+
+// lockForMigration waits for other nodes that migrate. From then on the transaction hardly waits for locks: a backup
+// holds them for hours, and all statements of all nodes queue behind an ALTER TABLE that waits.
+func (s *Store) lockForMigration(tx *txn, from int64) {
+	s.limitAbandoned(tx)
+	if from >= schemaUsable { // the call can go on without the migration, and needs time for that
+		tx.exec(fmt.Sprint("SET LOCAL lock_timeout = ", s.timeout.Milliseconds()/3))
+	}
+	tx.exec("SELECT pg_advisory_xact_lock($1)", migrationLock)
+	tx.exec("SET LOCAL lock_timeout = '250ms'")
 }
 
 // step runs migration n.

@@ -28,6 +28,9 @@ func (o *Object) fields() []any {
 	return []any{&o.Kind, &o.ID, &o.Revision, (*[]byte)(&o.Body), &o.UpdatedMS, &o.UpdatedBy, &o.ExpiresMS}
 }
 
+// key returns the kind and the id.
+func (o *Object) key() [2]string { return [2]string{o.Kind, o.ID} }
+
 // Policy is a pointer to one of the kinds of objects that operators write, such as [Tenant].
 type Policy[T any] interface {
 	*T
@@ -121,13 +124,16 @@ func (s *Store) PutWithin(
 
 // change calls f in a transaction that changes objects, and tells Follow on all nodes when it commits.
 func (s *Store) change(ctx context.Context, f func(*txn)) error {
+	var written []Object
 	err := s.inTransaction(ctx, func(tx *txn) {
 		f(tx)
+		written = tx.written
 		if s.postgres {
 			tx.exec("SELECT pg_notify($1, '')", channel)
 		}
 	})
 	if err == nil {
+		s.noteConfirmed(written)
 		s.Wake()
 	}
 	return err
@@ -157,6 +163,7 @@ func (t *txn) write(n int64, by Entry, was Object, body json.RawMessage) Object 
 	now := Object{Kind: was.Kind, ID: was.ID, Revision: n, Body: body, UpdatedMS: updatedMS, UpdatedBy: by.Operator}
 	t.replace(now)
 	t.audit(&by)
+	t.written = append(t.written, now)
 	return now
 }
 

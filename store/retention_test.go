@@ -70,10 +70,12 @@ func TestChangesKeepTheirOrderWhenClocksDiffer(t *testing.T) {
 		noError(t, err)
 		_, err = s.Put(ctx, atTime(longAgo.Add(-time.Hour)), AnyRevision, KindTenant, "acme", nil)
 		noError(t, err)
-		changes, _, _, err := s.changesSince(ctx, first.Revision)
+		changes, err := s.objectsAfter(ctx, first.Revision)
 		if err != nil || len(changes) != 1 || changes[0].UpdatedMS != first.UpdatedMS {
 			t.Errorf("a node that follows gets %+v, %v; want the deletion at %d", changes, err, first.UpdatedMS)
 		}
+		_, err = s.readHead(ctx, changeID{})
+		noError(t, err)
 		if at, known := s.Clock(); known != s.postgres || (known && time.Since(at).Abs() > time.Minute) {
 			t.Errorf("the clock of the database: %v, %v", at, known)
 		}

@@ -32,6 +32,8 @@ type txn struct {
 	ctx context.Context
 	db  querier
 	err error
+
+	written []Object // by operators
 }
 
 // querier is a transaction, or a database, in which each statement is one.

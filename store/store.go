@@ -23,19 +23,27 @@ type Store struct {
 	wakeup     wait.Signal // something has changed
 	probeNow   wait.Signal // a change has failed
 	changed    func(Entry, []Object)
+	lost       func([]LostChange)
 	took       func(time.Duration)
 	errors     atomic.Uint64
 	health     health
 	unsaved    telemetry.Recent // the file could not be written
 	schema     atomic.Int64     // accepted version of the schema; 0: none
 	schemaSeen atomic.Bool      // a schema was accepted before
+	postponed  atomic.Pointer[postponement]
 	clock      atomic.Pointer[serverTime]
 
 	compareInterval time.Duration
+	migrationRetry  time.Duration
 	timeout         time.Duration // of one call
 
-	mu        sync.RWMutex
-	lastKnown map[[2]string]Object // by kind and id, as reported by Follow; nil: nothing is known. Guarded by mu
+	mu        sync.RWMutex         // guards the fields below
+	lastKnown map[[2]string]Object // by kind and id, as reported by Follow; nil: nothing is known
+	revoked   map[string]Object    // the deletions of keys, by id
+	newest    changeID             // the last change among these
+	held      map[[2]string]Object // the database's versions of the objects of which it has lost a restriction
+	following bool
+	confirmed []Object // restrictions that this process has committed, and Follow may not have read
 }
 
 // Options of [Open].
@@ -51,6 +59,9 @@ type Options struct {
 	// State is called while Follow runs: with nil when the database works, otherwise with what is wrong. It
 	// must not block. It may be nil.
 	State func(error)
+	// Lost is called while Follow runs, when the result of [Store.LostChanges] has changed. It must not block. It may
+	// be nil.
+	Lost func([]LostChange)
 	// Took is called with the duration of each call. It must not block. It may be nil.
 	Took func(time.Duration)
 	// Timeout limits one call. Default: 5 seconds
@@ -63,14 +74,17 @@ type Options struct {
 func Open(o Options) (*Store, error) {
 	s := &Store{
 		log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), file: o.File, took: o.Took, changed: o.Changed,
-		timeout: cmp.Or(o.Timeout, callTimeout), compareInterval: compareInterval,
-		wakeup: wait.NewSignal(), probeNow: wait.NewSignal(),
+		timeout: cmp.Or(o.Timeout, callTimeout), compareInterval: compareInterval, migrationRetry: migrationRetry,
+		wakeup: wait.NewSignal(), probeNow: wait.NewSignal(), lost: o.Lost,
 	}
 	if s.took == nil {
 		s.took = func(time.Duration) {}
 	}
 	if s.changed == nil {
 		s.changed = func(Entry, []Object) {}
+	}
+	if s.lost == nil {
+		s.lost = func([]LostChange) {}
 	}
 	if o.URL == "" {
 		return s, nil

@@ -275,14 +275,16 @@ func makeSchema(t *testing.T, s *Store, version int, statements ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if _, err := tx.ExecContext(ctx, "CREATE TABLE sluice_schema (version BIGINT NOT NULL)"); err != nil {
+		t.Fatal(err)
+	}
 	for n := 1; n <= version; n++ {
 		steps := &txn{ctx: ctx, db: tx}
 		if s.step(steps, n); steps.err != nil {
 			t.Fatal(steps.err)
 		}
 	}
-	for _, statement := range append(statements,
-		"CREATE TABLE sluice_schema (version BIGINT NOT NULL)", fmt.Sprintf("INSERT INTO sluice_schema VALUES (%d)", version)) {
+	for _, statement := range append(statements, fmt.Sprintf("INSERT INTO sluice_schema VALUES (%d)", version)) {
 		if _, err := tx.ExecContext(ctx, statement); err != nil {
 			t.Fatal(err)
 		}

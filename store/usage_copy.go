@@ -58,7 +58,7 @@ func (c *usageCopy) once(step int64, f func(*txn)) {
 	if c.from.err != nil {
 		return
 	}
-	c.from.fail(c.to.inUsageTransaction(c.from.ctx, func(tx *txn) {
+	c.from.fail(c.to.inTransaction(c.from.ctx, func(tx *txn) {
 		if tx.advanceWriter(&UsageBatch{Writer: c.writer, Number: step, Through: c.now, State: WriterEnded}) {
 			f(tx)
 			tx.fail(c.from.err) // a step that could not read everything is not done

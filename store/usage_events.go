@@ -102,7 +102,7 @@ func (s *Store) RecordEvents(ctx context.Context, events []UsageEvent) error {
 		return nil
 	}
 	key := events[0].Export
-	return s.inUsageTransaction(ctx, func(tx *txn) {
+	return s.inTransaction(ctx, func(tx *txn) {
 		if s.postgres {
 			tx.exec("SELECT pg_advisory_xact_lock($1)", eventsLock)
 		}
@@ -140,7 +140,7 @@ func (s *Store) PostponeEvents(ctx context.Context, events []UsageEvent) error {
 	if len(events) == 0 {
 		return nil
 	}
-	return s.inUsageTransaction(ctx, func(tx *txn) {
+	return s.inTransaction(ctx, func(tx *txn) {
 		for _, e := range events {
 			tx.exec("UPDATE usage_events SET tenant = $1, stamp = $2, due = $3, reason = $4, detail = $5 WHERE id = $6",
 				e.Tenant, e.Stamp, e.Due, e.Reason, clean(e.Detail), e.ID)
@@ -173,7 +173,7 @@ func (s *Store) RetryEventsOfChangedTenants(
 // RetryEvents makes the events of an export due: all, or those of a tenant. Those that the receiver may have, and would
 // no longer recognize, are included only with unconfirmed.
 func (s *Store) RetryEvents(ctx context.Context, key, tenant string, unconfirmed bool, now time.Time) error {
-	return s.inUsageTransaction(ctx, func(tx *txn) {
+	return s.inTransaction(ctx, func(tx *txn) {
 		const chosen = "export = $2 AND $3 IN ('', tenant)"
 		if unconfirmed {
 			tx.exec("UPDATE usage_events SET reason = '', unsure = $1 WHERE reason = $4 AND "+chosen,

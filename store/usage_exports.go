@@ -50,7 +50,7 @@ func (s *Store) Exports(ctx context.Context) ([]Export, error) {
 func (s *Store) OpenExport(
 	ctx context.Context, id ExportID, owner string, now time.Time, ttl time.Duration,
 ) (e Export, err error) {
-	err = s.inUsageTransaction(ctx, func(tx *txn) {
+	err = s.inTransaction(ctx, func(tx *txn) {
 		key := exportKey(allRows(tx, (*Export).fields, exportQuery+" ORDER BY name"), id)
 		tx.exec(`INSERT INTO usage_exports (name, owner, until, sealed, label, target) VALUES ($1, '', $2, 0, $3, $4)
 			ON CONFLICT (name) DO UPDATE

@@ -56,7 +56,7 @@ func (s *Store) drain(ctx context.Context, export string, f func(tx *txn, part i
 	for _, p := range waiting {
 		for ; p.rows > 0; p.rows -= drainBatch {
 			began := time.Now()
-			err := s.inUsageTransaction(ctx, func(tx *txn) {
+			err := s.inTransaction(ctx, func(tx *txn) {
 				s.lockPart(tx, p.number)
 				cells := s.take(tx, export, p.number)
 				if tx.err == nil && len(cells) > 0 {

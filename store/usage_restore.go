@@ -58,7 +58,7 @@ func (s *Store) WriterBefore(ctx context.Context, node string, at int64) (w Usag
 // BeginResend returns the time before which usage, and what the database knew of its writers, has been deleted. It
 // fails while pg_restore is still filling the tables, because that makes their keys last.
 func (s *Store) BeginResend(ctx context.Context) (keptFrom int64, err error) {
-	err = s.inUsageTransaction(ctx, func(tx *txn) {
+	err = s.inTransaction(ctx, func(tx *txn) {
 		tx.exec("INSERT INTO usage_writers SELECT * FROM usage_writers WHERE FALSE ON CONFLICT (id) DO NOTHING")
 		tx.row("SELECT days_from FROM usage_state", nil, &keptFrom)
 	})

@@ -57,7 +57,7 @@ type UsageLoss struct {
 // AddUsage adds a batch, unless the database has it or a later one of its writer. So a call can be repeated after
 // any error. It fails with ErrRestored if the database lacks the batch b.After.
 func (s *Store) AddUsage(ctx context.Context, b *UsageBatch) error {
-	return s.inUsageTransaction(ctx, func(tx *txn) {
+	return s.inTransaction(ctx, func(tx *txn) {
 		if !tx.advanceWriter(b) || len(b.Cells) == 0 {
 			return
 		}
@@ -70,17 +70,6 @@ func (s *Store) AddUsage(ctx context.Context, b *UsageBatch) error {
 			cells[i].Batches = origin
 		}
 		tx.enqueue(toRows, closed, cells)
-	})
-}
-
-// inUsageTransaction is inTransaction for one whose locks other nodes wait for. When this node is cut off in its
-// middle, PostgreSQL ends it after a minute, and not only when it gives up the connection, hours later.
-func (s *Store) inUsageTransaction(ctx context.Context, f func(*txn)) error {
-	return s.inTransaction(ctx, func(tx *txn) {
-		if s.postgres {
-			tx.exec("SET LOCAL idle_in_transaction_session_timeout = '1min'")
-		}
-		f(tx)
 	})
 }
 

@@ -21,10 +21,10 @@ type changeCase struct {
 
 func (c *changeCase) isCall() bool { return c.line[0] <= 'Z' }
 
-// changesNoPolicy matches the calls and commands that only read, or that are about processes, files, sessions and
-// gossip keys.
+// changesNoPolicy matches the calls and commands that only read, or that are about processes, files, sessions,
+// gossip keys, and changes that the database no longer has.
 var changesNoPolicy = regexp.MustCompile(`^GET |session|keys:(install|use|remove)$|generations/|:test$|/check$|` +
-	`usage[: ](send|waiting)$|` +
+	`usage[: ](send|waiting)$|lost-change|` +
 	`(^| )(list|get|usage|status|test|check|queue|rules|silences|members|match|account)$|^cluster |` +
 	`^(serve|init|import|config|export|audit|ui|top|logs|explain|version|man|manual|login|logout|whoami)( |$)`)
 

@@ -75,7 +75,7 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	var err error
 	p.Store, err = store.Open(store.Options{
 		URL: storeURL(doc), File: filepath.Join(doc.Node.DataDir, "policies.json"), Log: o.Log, Changed: p.announce,
-		Pools: o.Pools,
+		Pools: o.Pools, Lost: p.reportLost,
 		State: func(err error) { o.Health.Degrade("store", err) }, Took: o.Metrics.Timing("sluice_store_seconds"),
 	})
 	if err != nil || !p.Store.Configured() {

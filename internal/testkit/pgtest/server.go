@@ -79,7 +79,8 @@ func (s *Server) end() {
 	os.RemoveAll(s.dir)
 }
 
-func start(t testing.TB) *Server {
+// prepare returns a server that has a directory and a port, but no data.
+func prepare(t testing.TB) *Server {
 	t.Helper()
 	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 	if err != nil || len(found) == 0 {
@@ -97,6 +98,12 @@ func start(t testing.TB) *Server {
 	}
 	_, s.port, _ = strings.Cut(testkit.FreeAddr(t), ":")
 	s.URL = "postgres://sluice@127.0.0.1:" + s.port + "/postgres?sslmode=disable&connect_timeout=2"
+	return s
+}
+
+func start(t testing.TB) *Server {
+	t.Helper()
+	s := prepare(t)
 	initdb := s.command("initdb", "-D", filepath.Join(s.dir, "data"), "-U", "sluice", "-A", "trust", "--no-sync", "-E", "UTF8", "--locale=C")
 	if out, err := initdb.CombinedOutput(); err != nil {
 		t.Fatalf("pgtest: initdb: %v\n%s", err, out)

@@ -3105,6 +3105,89 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/lost-changes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The lost changes that this node enforces */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The lost changes. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            items: components["schemas"]["LostChange"][];
+                        };
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/lost-changes/{kind}/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /**
+         * Discard a lost change on every node
+         * @description All nodes then enforce the object as the database has it, so a revoked key works again. Call a node that lists the change.
+         */
+        delete: {
+            parameters: {
+                query?: {
+                    /** @description Reason for the audit log. A reason in the body of a POST has priority. */
+                    reason?: components["parameters"]["reason"];
+                };
+                header?: never;
+                path: {
+                    kind: string;
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The change is discarded. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/openapi.json": {
         parameters: {
             query?: never;
@@ -6932,6 +7015,19 @@ export interface components {
             /** Format: date-time */
             time: string;
         } & components["schemas"]["Traffic"];
+        LostChange: {
+            /** @enum {string} */
+            change: "revocation" | "rotation" | "suspension" | "denial";
+            id: string;
+            /** @enum {string} */
+            kind: "key" | "tenant" | "address-list";
+            /**
+             * Format: date-time
+             * @description When the object was last changed before the loss.
+             */
+            updated_at: string;
+            updated_by: string;
+        };
         MemberKeys: {
             error?: string;
             /** @description Fingerprints of the keys that it accepts. */

@@ -1,0 +1,76 @@
+package store
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+)
+
+// postgresConnector opens connections to PostgreSQL. It parses the URL for each, and so reads the files with
+// certificates and passwords again.
+type postgresConnector struct{ address string }
+
+// Driver implements [driver.Connector].
+func (postgresConnector) Driver() driver.Driver { return stdlib.GetDefaultDriver() }
+
+// Connect implements [driver.Connector].
+func (c postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	hosts, err := parsePostgresURL(c.address)
+	if err != nil {
+		return nil, err
+	}
+	return connectToFirst(ctx, hosts)
+}
+
+// headStart returns how long a host is tried alone. If the URL does not say which kind of server it wants, only the
+// order prefers the primary, so that gets more time.
+func headStart(host *pgx.ConnConfig) time.Duration {
+	if host.ValidateConnect != nil {
+		return 250 * time.Millisecond
+	}
+	return time.Second
+}
+
+// connectToFirst tries hosts in their order, and returns the first connection. It begins with the next host when one
+// has failed or is slow, so that a silent host does not use up the time of a call.
+func connectToFirst(ctx context.Context, hosts []*pgx.ConnConfig) (driver.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	conns := make([]driver.Conn, len(hosts))
+	failures := make([]error, len(hosts))
+	var attempts sync.WaitGroup
+	for i := 0; i < len(hosts) && ctx.Err() == nil; i++ {
+		failed := make(chan struct{})
+		attempts.Go(func() {
+			conns[i], failures[i] = stdlib.GetConnector(*hosts[i], stdlib.OptionAfterConnect(readAnyBytea)).Connect(ctx)
+			if failures[i] == nil {
+				cancel()
+			} else {
+				close(failed)
+			}
+		})
+		select {
+		case <-ctx.Done():
+		case <-failed:
+		case <-time.After(headStart(hosts[i])):
+		}
+	}
+	attempts.Wait()
+	var first driver.Conn
+	for _, conn := range conns {
+		if first == nil {
+			first = conn
+		} else if conn != nil {
+			conn.Close()
+		}
+	}
+	if first != nil {
+		return first, nil
+	}
+	return nil, errors.Join(append(failures, ctx.Err())...)
+}
