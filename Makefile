@@ -329,7 +329,7 @@ bench-waf: ## Compare the firewall with its engine alone, with the same rules, i
 
 .PHONY: generate
 generate: ## Rewrite generated documents (configuration, metrics).
-	$(GO) test ./conf ./telemetry ./proxy -run 'Doc|Reference|Generated' -update
+	$(GO) test ./conf ./telemetry ./proxy/reject -run 'Doc|Reference|Generated' -update
 
 .PHONY: vuln
 vuln: ## List known vulnerabilities in linked code (needs the vulnerability database).

@@ -6,7 +6,7 @@
 //
 // # One decision
 //
-// The stage limit (proxy/limit.go) lists the charges of a request. Then, on the node A that has the request:
+// The stage limit (proxy/quota) lists the charges of a request. Then, on the node A that has the request:
 //
 //	decide.go        Decide        all charges together: precheck, reserve, then commit or roll back
 //	table.go         find          the bucket of a key

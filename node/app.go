@@ -207,7 +207,8 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	})
 	a.upgrader = upgrade.New(upgrade.Options{
 		Chain: chain, DataDir: doc.Node.DataDir, Started: a.started, Log: log,
-		Parts: a.parts, Pause: a.reloader.Pause, Streams: a.gateway.Streams, EndStreams: a.gateway.EndStreams,
+		Parts: a.parts, Pause: a.reloader.Pause,
+		Streams: a.gateway.Streams().Count, EndStreams: a.gateway.Streams().EndAll,
 	})
 	chain.ImportEarly(a.parts(), log)
 	a.collect()
@@ -280,12 +281,12 @@ const (
 // drain stops accepting requests and lets those in progress finish.
 func (a *app) drain(ctx context.Context) error {
 	limit := a.reloader.InForce().Node.DrainTimeout.Std()
-	end := time.AfterFunc(limit, a.gateway.EndStreams)
+	end := time.AfterFunc(limit, a.gateway.Streams().EndAll)
 	defer end.Stop()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit+drainMargin)
 	defer cancel()
 	err := a.listeners.Drain(ctx, min(a.idleGrace, limit/2))
-	a.gateway.AwaitStreams(ctx)
+	a.gateway.Streams().Await(ctx)
 	if err == nil { // otherwise requests are still running, and end with the process
 		a.gateway.AwaitInspections()
 		a.gateway.EndMirrors()

@@ -5,7 +5,7 @@ import (
 
 	"sluice/conf"
 	"sluice/node/policies"
-	"sluice/proxy"
+	"sluice/proxy/ban"
 	"sluice/telemetry"
 	"sluice/waf/bans"
 	"sluice/waf/detector"
@@ -20,8 +20,8 @@ func (a *app) newSecurity(doc *conf.Document) {
 	a.geo = geo.NewFiles(a.log)
 	a.events = event.New(a.logs.security, a.logs.redactor)
 	a.bans = policies.NewBanRegistry(a.replicated, a.log)
-	a.bans.Subscribe(proxy.BanEvents(a.events))
-	a.detector = detector.New(detector.Options{Bans: a.bans, Report: proxy.DetectorEvents(a.events), Log: a.log})
+	a.bans.Subscribe(ban.EntryEvents(a.events))
+	a.detector = detector.New(detector.Options{Bans: a.bans, Report: ban.DetectorEvents(a.events), Log: a.log})
 }
 
 // collectBans emits metrics of bans and allowances.

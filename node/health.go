@@ -96,7 +96,7 @@ func (a *app) fullMemory(available uint64) error {
 	a.listeners.Collect(add)
 	a.logs.collect(add)
 	streams := 0
-	for _, n := range a.gateway.Streams() {
+	for _, n := range a.gateway.Streams().Count() {
 		streams += n
 	}
 	requests := 0

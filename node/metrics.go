@@ -68,7 +68,7 @@ func (a *app) collectAuth(emit telemetry.Emit) {
 func (a *app) collectTraffic(emit telemetry.Emit) {
 	a.listeners.Collect(emit)
 	own := strconv.Itoa(a.chain.Generation)
-	for kind, n := range a.gateway.Streams() {
+	for kind, n := range a.gateway.Streams().Count() {
 		emit("sluice_streams", float64(n), kind, own)
 	}
 	former := strconv.Itoa(a.chain.Generation - 1)

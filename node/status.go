@@ -51,7 +51,7 @@ func (a *app) status() any {
 		Services:  a.upstreams.Status(),
 		Issuers:   a.gateway.AuthStats(),
 		Limits:    a.limits.Stats(),
-		Streams:   a.gateway.Streams(),
+		Streams:   a.gateway.Streams().Count(),
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sluice/internal/issuer"
+	"sluice/proxy/reject"
 	"sluice/waf/bans"
 )
 
@@ -122,20 +123,8 @@ func TestActionsOfABan(t *testing.T) {
 	if wait, _ := strconv.Atoi(a.Header.Get("Retry-After")); a.StatusCode != 429 || wait < 50 || wait > 60 || !strings.HasSuffix(a.problem(t).Type, "/abnormal-usage") {
 		t.Errorf("challenge: %d %v %s", a.StatusCode, a.Header, a.body)
 	}
-	put(t, registry, bans.Banned, bans.Tarpit, "127.0.0.1")
-	began := time.Now()
-	if a := g.get("/public/x"); a.StatusCode != 200 || time.Since(began) < tarpitDelay {
-		t.Errorf("tarpit: %d after %v", a.StatusCode, time.Since(began))
-	}
-	g.tarpits.Take(maxTarpits, maxTarpits)
-	if a := g.get("/public/x"); a.StatusCode != 429 {
-		t.Errorf("a tarpit that is full: %d", a.StatusCode)
-	}
-	if n := g.tarpits.Used(); n != maxTarpits {
-		t.Errorf("%d requests in the tarpit, want %d", n, maxTarpits)
-	}
-	if n := registry.Find(bans.Banned, at).Count(); n != 3 {
-		t.Errorf("the ban met %d requests, want 3", n)
+	if n := registry.Find(bans.Banned, at).Count(); n != 1 {
+		t.Errorf("the ban met %d requests, want 1", n)
 	}
 }
 
@@ -148,14 +137,14 @@ func TestStagesAndReviewDecideAlike(t *testing.T) {
 	token := g.token(issuer.Claims{Tenant: "acme", Subject: "auth0|ann"})
 	gone, leave := context.WithCancel(t.Context())
 	leave() // so that tarpits do not wait
-	request := func() (*request, *refusal) {
+	request := func() (*request, *reject.Rejection) {
 		r := httptest.NewRequestWithContext(gone, http.MethodGet, "/api/x", nil)
 		r.RemoteAddr = "127.0.0.1:4711"
 		r.Header.Set("X-Forwarded-For", client)
 		r.Header.Set("Authorization", token)
 		req := g.begin(g.listenerHandler(":0"), httptest.NewRecorder(), r)
 		for _, s := range pipeline {
-			if ref := s.run(g.Gateway, req); ref != nil || s.name == "auth" {
+			if ref := s.run(req); ref != nil || s.name == "auth" {
 				return req, ref
 			}
 		}
@@ -177,27 +166,27 @@ func TestStagesAndReviewDecideAlike(t *testing.T) {
 		name       string
 		waf, route string // settings, each with a comma
 		entries    []entry
-		want       *code
+		want       *reject.Code
 	}{
-		{"address list", "ip: {deny: [203.0.113.0/24]}, ", "", nil, codeBlocked},
+		{"address list", "ip: {deny: [203.0.113.0/24]}, ", "", nil, reject.Blocked},
 		{"address lists", "ip: {deny: [203.0.113.0/24], allow: [203.0.113.7]}, ", "", nil, nil},
-		{"list of the route", "", "ip: {deny: [203.0.113.0/24]}, ", nil, codeBlocked},
-		{"list of the route, allowed address", "", "ip: {deny: [203.0.113.0/24]}, ", []entry{allow(client)}, codeBlocked},
-		{"address", "", "", []entry{block(client)}, codeBlocked},
-		{"address, challenge", "", "", []entry{{bans.Banned, bans.Challenge, client}}, codeAbnormalUsage},
+		{"list of the route", "", "ip: {deny: [203.0.113.0/24]}, ", nil, reject.Blocked},
+		{"list of the route, allowed address", "", "ip: {deny: [203.0.113.0/24]}, ", []entry{allow(client)}, reject.Blocked},
+		{"address", "", "", []entry{block(client)}, reject.Blocked},
+		{"address, challenge", "", "", []entry{{bans.Banned, bans.Challenge, client}}, reject.AbnormalUsage},
 		{"address, allowed subject", "", "", []entry{block(client), allow("subject=auth0|ann")}, nil},
-		{"address, another subject allowed", "", "", []entry{block(client), allow("subject=auth0|bob")}, codeBlocked},
-		{"tenant", "", "", []entry{block("tenant=acme")}, codeBlocked},
+		{"address, another subject allowed", "", "", []entry{block(client), allow("subject=auth0|bob")}, reject.Blocked},
+		{"tenant", "", "", []entry{block("tenant=acme")}, reject.Blocked},
 		{"tenant, allowed address", "", "", []entry{block("tenant=acme"), allow(client)}, nil},
-		{"country", geo, "", nil, codeBlocked},
+		{"country", geo, "", nil, reject.Blocked},
 		{"country, allowed address", geo, "", []entry{allow(client)}, nil},
 		{"tarpit", "", "", []entry{tarpit(client)}, nil},
 		{"tarpit for the tenant", "", "", []entry{tarpit("tenant=acme")}, nil},
-		{"tarpit, country", geo, "", []entry{tarpit(client)}, codeBlocked},
-		{"tarpit, country, other subject", geo, "", []entry{tarpit(client), allow("subject=auth0|bob")}, codeBlocked},
-		{"tarpit, path", "", "", []entry{tarpit(client), block("path=/api/*")}, codeBlocked},
-		{"tarpit, tenant", "", "", []entry{tarpit(client), block("tenant=acme")}, codeBlocked},
-		{"tarpit, tenant, other subject", "", "", []entry{tarpit(client), block("tenant=acme"), allow("key=k")}, codeBlocked},
+		{"tarpit, country", geo, "", []entry{tarpit(client)}, reject.Blocked},
+		{"tarpit, country, other subject", geo, "", []entry{tarpit(client), allow("subject=auth0|bob")}, reject.Blocked},
+		{"tarpit, path", "", "", []entry{tarpit(client), block("path=/api/*")}, reject.Blocked},
+		{"tarpit, tenant", "", "", []entry{tarpit(client), block("tenant=acme")}, reject.Blocked},
+		{"tarpit, tenant, other subject", "", "", []entry{tarpit(client), block("tenant=acme"), allow("key=k")}, reject.Blocked},
 	} {
 		g.recompile(t, func(text string) string {
 			return strings.Replace(text, "path: /api/*,", "path: /api/*, "+c.route, 1) + "waf: {" + c.waf + "mode: \"off\"}\n"
@@ -205,13 +194,12 @@ func TestStagesAndReviewDecideAlike(t *testing.T) {
 		for _, e := range c.entries {
 			put(t, g.deps.Bans, e.list, e.action, e.target)
 		}
-		var got *code
+		var got *reject.Code
 		if _, ref := request(); ref != nil {
-			got = ref.code
+			got = ref.Code
 		}
-		snap := g.current.Load()
-		basis := reviewBasis{snapshot: snap, bans: bans.NewView(g.deps.Bans, snap.bans)}
-		if ended := basis.isBanned(stream, time.Now()); got != c.want || ended != (c.want != nil) {
+		view, visit := g.live().bans.View(), stream.admission().Visit
+		if ended := view.Rejects(&visit, time.Now()); got != c.want || ended != (c.want != nil) {
 			t.Errorf("%s: a request gets %v, want %v; its stream ends: %v",
 				c.name, got, c.want, ended)
 		}

@@ -4,38 +4,39 @@ import (
 	"io"
 	"net/http"
 
+	"sluice/proxy/reject"
 	"sluice/telemetry/payload"
 )
 
 // beginCapture decides whether the payload of the request is logged, now that its tenant and route are known.
-func (g *Gateway) beginCapture(req *request) *refusal {
-	g.decideCapture(req)
-	if req.capture != nil {
-		req.body.Filter(&capturedBody{capture: req.capture, header: req.r.Header})
+func (req *request) beginCapture() *reject.Rejection {
+	if capture := req.capture(); capture != nil {
+		req.body.Filter(&capturedBody{capture: capture, header: req.head.HTTP.Header})
 	}
 	return nil
 }
 
-func (g *Gateway) decideCapture(req *request) {
-	if p := g.deps.Payloads; p != nil {
-		req.capture = p.Begin(req.record.Route, req.tenant, req.start)
-		req.captureAsked = true
+// capture returns the capture of the payload, or nil. The first call decides.
+func (req *request) capture() *payload.Capture {
+	if p := req.gateway.deps.Payloads; p != nil && !req.captureDecided {
+		req.response.Capture = p.Begin(req.record.Route, req.caller.Tenant, req.head.Start)
+		req.captureDecided = true
 	}
+	return req.response.Capture
 }
 
 // endCapture writes the payload's log line. If the request was rejected before beginCapture, the line has only
 // headers.
-func (g *Gateway) endCapture(req *request) {
-	if !req.captureAsked {
-		g.decideCapture(req)
+func (req *request) endCapture() {
+	capture, r := req.capture(), req.head.HTTP
+	if capture == nil {
+		return
 	}
-	if req.capture != nil {
-		req.stripCredentials() // the request may have been rejected before this was done
-		if req.r.ContentLength > 0 && req.body.Received() == req.r.ContentLength {
-			req.capture.RequestEnded() // a body of known length is read without waiting for its end
-		}
-		req.capture.End(&req.record, req.r.URL.RawQuery, req.r.Header, req.w.Header())
+	req.caller.StripCredentials() // the request may have been rejected before this was done
+	if r.ContentLength > 0 && req.body.Received() == r.ContentLength {
+		capture.RequestEnded() // a body of known length is read without waiting for its end
 	}
+	capture.End(&req.record, r.URL.RawQuery, r.Header, req.response.Header())
 }
 
 // capturedBody is a body.Filter that copies a request's body to the capture.
@@ -54,32 +55,4 @@ func (b *capturedBody) Read(p []byte) (int, error) {
 		b.capture.RequestEnded()
 	}
 	return n, err
-}
-
-// capturedResponse forwards a response's body and copies it to the capture.
-type capturedResponse struct {
-	http.ResponseWriter
-	req *request
-}
-
-func (a capturedResponse) Write(p []byte) (int, error) {
-	n, err := a.ResponseWriter.Write(p)
-	a.req.capture.Response(a.ResponseWriter.Header(), p[:n])
-	return n, err
-}
-
-func (a capturedResponse) FlushError() error {
-	return http.NewResponseController(a.ResponseWriter).Flush()
-}
-
-// responseWriter returns the writer for the response's body.
-func (req *request) responseWriter() io.Writer {
-	w := req.w
-	if req.compressor != nil {
-		w = req.compressor
-	}
-	if req.capture != nil {
-		return capturedResponse{w, req}
-	}
-	return w
 }

@@ -8,17 +8,19 @@ import (
 	"sync"
 
 	"sluice/conf"
+	"sluice/proxy/caller"
+	"sluice/proxy/quota"
 	"sluice/proxy/upstream"
 )
 
 // A cluster may have tens of thousands of rules, of which some change every second. So a change of objects compiles
-// only what it names. Its routes are appended to the slices of the snapshot before it, whose requests never look beyond
+// only the objects that it names. Its routes are appended to the slices of the snapshot before it, whose requests never look beyond
 // their own end, and the routes that they replace stay there until the next full compilation.
 
 // minRemoved is how many removed routes a snapshot may keep besides a quarter of the others.
 const minRemoved = 256
 
-// ruleIndex has what a change needs to know of the rules in force. All snapshots that come from one compilation share
+// ruleIndex indexes the rules in force for changes. All snapshots that come from one compilation share
 // it. It is guarded by Gateway.policyMu.
 type ruleIndex struct {
 	compiler *compiler
@@ -77,7 +79,7 @@ func (x *ruleIndex) add(i int, r *conf.Route) {
 	x.sources[r.Rule.Source] = span{s.from, i + 1}
 }
 
-// effectsOf returns what a full compilation takes from a route, other than the route itself.
+// effectsOf returns the effects that a route has in a full compilation, besides the route itself.
 func (c *compiler) effectsOf(r *conf.Route) (effects []effect) {
 	if r.Authorizer != "" && len(c.doc.Authorizers[r.Authorizer].CopyHeaders) > 0 {
 		for _, service := range r.Services() {
@@ -100,7 +102,7 @@ func (c *compiler) effectsOf(r *conf.Route) (effects []effect) {
 	return effects
 }
 
-// settingsOfDiscovered returns what a snapshot keeps of a service that its document will not have, or nil.
+// settingsOfDiscovered returns the settings that a snapshot keeps for a service that its document lacks, or nil.
 func (c *compiler) settingsOfDiscovered(s conf.Service) *conf.Service {
 	if !s.Discovered {
 		return nil
@@ -138,7 +140,7 @@ func (g *Gateway) Change(changes *conf.ObjectChanges) bool {
 	g.current.Store(next)
 	var groups []*upstream.Service
 	for name := range changes.Services {
-		groups = append(groups, next.service(name).Service)
+		groups = append(groups, next.service(name).Service.Service)
 	}
 	g.deps.Upstreams.Change(groups, changes.RemovedServices)
 	return true
@@ -163,7 +165,7 @@ func (x *ruleIndex) concernsOthers(live *snapshot, removed []int, changes *conf.
 	c := x.compiler
 	for _, name := range slices.AppendSeq(slices.Clone(changes.RemovedServices), maps.Keys(changes.Services)) {
 		before, after := live.service(name), changes.Services[name]
-		wasSpecial := before != nil && (before.settings == nil || before.places != nil || before.openAPI != nil)
+		wasSpecial := before != nil && (before.settings == nil || before.HasCapacity() || before.openAPI != nil)
 		if wasSpecial || after.Capacity != nil || after.OpenAPI != nil {
 			return true
 		}
@@ -199,7 +201,7 @@ func (x *ruleIndex) changesLimit(live *snapshot, r *conf.Route) bool {
 	case r.Limit == nil:
 		return false
 	case before == nil:
-		return live.overrides.raisesOnRoutes
+		return live.limits.HasRaisesOnRoutes()
 	}
 	return !reflect.DeepEqual(before, r.Limit)
 }
@@ -214,17 +216,17 @@ func (c *compiler) extend(live *snapshot, removed []int, changes *conf.ObjectCha
 	c.doc = &doc
 	c.out = &next
 	c.problems = nil
-	c.limited = countLimited(changes.Routes)
-	hadAllClaims, claims := c.allClaims, len(c.transform.Claims)
+	c.limited = quota.CountLimited(changes.Routes)
+	hadAllClaims, claims := c.deciders.ReadsClaims, len(c.transform.Claims)
 	if len(changes.Services)+len(changes.RemovedServices) > 0 {
 		c.services(changes.Services, changes.RemovedServices)
 	}
 	for i := len(live.routes); i < len(doc.Routes); i++ {
 		rt := c.route(i, &doc.Routes[i])
 		c.joinLogin(rt)
-		next.routes = append(next.routes, rt)
+		c.addRoute(rt)
 	}
-	if c.problems.Err() != nil || c.allClaims != hadAllClaims || len(c.transform.Claims) != claims {
+	if c.problems.Err() != nil || c.deciders.ReadsClaims != hadAllClaims || len(c.transform.Claims) != claims {
 		return nil
 	}
 	next.router = live.router.With(changes.Routes, removed)
@@ -234,12 +236,8 @@ func (c *compiler) extend(live *snapshot, removed []int, changes *conf.ObjectCha
 
 // joinLogin gives a new route the application that the routes with its hosts have already.
 func (c *compiler) joinLogin(rt *route) {
-	if rt.auth == authNone {
-		return
-	}
-	rt.login = c.logins[c.doc.Auth.LoginOf(&c.doc.Routes[rt.index])]
-	for _, b := range rt.backends {
-		b.route.login = rt.login
+	if rt.access.Mode != caller.Ignored {
+		rt.useLogin(c.logins[c.doc.Auth.LoginOf(&c.doc.Routes[rt.index])])
 	}
 }
 

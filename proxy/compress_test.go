@@ -291,7 +291,7 @@ func TestLogsOfCompressedAnswers(t *testing.T) {
 func BenchmarkCompress(b *testing.B) {
 	text := []byte(longText(64 << 10))
 	for _, c := range []coding.Coding{coding.Gzip, coding.Zstd} {
-		b.Run(contentEncodings[c][0], func(b *testing.B) {
+		b.Run(map[coding.Coding]string{coding.Gzip: "gzip", coding.Zstd: "zstd"}[c], func(b *testing.B) {
 			w := discarded{}
 			b.SetBytes(int64(len(text)))
 			b.ReportAllocs()

@@ -10,6 +10,7 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/proxy/quota"
 	"sluice/store"
 )
 
@@ -91,7 +92,7 @@ routes:
 	g.UsePolicies([]store.Object{object(t, store.KindTenant, "acme", 3, nil)}, false)
 	refused("with its tier's limit again")
 
-	g.UseBypasses([]Bypass{{Tenant: "acme", Until: time.Now().Add(time.Hour)}})
+	g.UseBypasses([]quota.Bypass{{Tenant: "acme", Until: time.Now().Add(time.Hour)}})
 	before := g.get("/api/x", acme)
 	if after := g.get("/api/x", acme); after.StatusCode != 200 || limits(before) != limits(after) {
 		t.Errorf("with a bypass: %d %s, then %s; want 200 and nothing taken", after.StatusCode, limits(before), limits(after))

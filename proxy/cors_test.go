@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/conf"
 	"sluice/internal/issuer"
 	"sluice/waf/bans"
 )
@@ -235,24 +234,6 @@ routes:
 	check("after a reload", "401 https://app.example", "401 ", "401 https://app.example", "401 ", "405 https://app.example")
 	put(t, g.deps.Bans, bans.Banned, bans.Challenge, "127.0.0.0/8")
 	check("with a ban", "429 https://app.example", "429 ", "429 https://app.example", "429 ", "429 ")
-}
-
-// For browsers, * in Access-Control-Allow-Headers covers neither Authorization nor anything of a request with credentials.
-func TestAStarAllowsEveryHeaderByName(t *testing.T) {
-	for _, c := range []conf.CORS{
-		{Origins: []string{"*"}, Headers: []string{"*"}},
-		{Origins: []string{"https://*.Example.com"}, Headers: []string{"X-A", "*"}, Credentials: true},
-	} {
-		asked := http.Header{
-			"Origin": {"https://app.example.com"}, "Access-Control-Request-Method": {"GET"},
-			"Access-Control-Request-Headers": {"authorization,x-page"},
-		}
-		p, h := compileCORS(&c), http.Header{}
-		p.servePreflight(h, asked)
-		if got := h.Get("Access-Control-Allow-Headers"); got != "authorization,x-page" || !p.allowsRequest(asked) {
-			t.Errorf("%+v allows %q", c, got)
-		}
-	}
 }
 
 // Some services read /api;v=1/x as /api/x.

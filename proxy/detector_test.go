@@ -16,9 +16,7 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/geofile"
-	"sluice/telemetry"
 	"sluice/waf/bans"
-	"sluice/waf/detector"
 )
 
 // textLog keeps lines as they were written.
@@ -211,29 +209,6 @@ func TestCountriesAndASNsAreRefused(t *testing.T) {
 	}
 }
 
-// What the firewall calls an attack counts as one, whether it is refused or only detected. A request that a ban
-// refuses does not count again.
-func TestDetectorSignalsOfARequest(t *testing.T) {
-	for _, c := range []struct {
-		rec  telemetry.Record
-		want detector.Signal
-	}{
-		{telemetry.Record{Status: 403, Origin: "blocked", WAF: &telemetry.WAFRecord{Attack: true}}, detector.Attack},
-		{telemetry.Record{Status: 200, Origin: "upstream", WAF: &telemetry.WAFRecord{Attack: true}}, detector.Attack},
-		{telemetry.Record{Status: 401, Origin: "upstream", WAF: &telemetry.WAFRecord{Attack: true}}, detector.Attack | detector.AuthFailure | detector.Refused},
-		{telemetry.Record{Status: 200, Origin: "upstream", WAF: &telemetry.WAFRecord{}}, 0},
-		{telemetry.Record{Status: 403, Origin: "blocked"}, 0},
-		{telemetry.Record{Status: 404, Origin: "upstream"}, detector.Refused},
-		{telemetry.Record{Status: 400, Origin: "bad-request"}, detector.Malformed},
-		{telemetry.Record{Status: 400, Origin: "upstream"}, 0},
-	} {
-		req := &request{record: c.rec, r: &http.Request{Method: http.MethodGet}}
-		if got := req.detectorSignals(); got != c.want {
-			t.Errorf("%+v: got %b, want %b", c.rec, got, c.want)
-		}
-	}
-}
-
 // A long WebSocket or event stream does not count as a slow request.
 func TestStreamsAreServedWhenTheyBegin(t *testing.T) {
 	for name, how := range map[string][2]string{"WebSocket": {"websocket", ""}, "events": {"", "text/event-stream"}} {
@@ -242,7 +217,7 @@ func TestStreamsAreServedWhenTheyBegin(t *testing.T) {
 		began, lasts := time.Now(), 300*time.Millisecond
 		g.open(how[0], how[1], token)
 		time.Sleep(lasts)
-		g.EndStreams()
+		g.Streams().EndAll()
 		count, sum := 0, 0.0
 		testkit.Await(t, "the stream is counted", func() bool {
 			var text strings.Builder

@@ -6,22 +6,23 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
-	"strconv"
 
 	"sluice/conf"
+	"sluice/proxy/reject"
+	"sluice/proxy/sentfile"
 	"sluice/proxy/upstream"
 )
 
 // directResponse answers a request in place of a service.
-type directResponse func(*Gateway, *request) *refusal
+type directResponse func(*request) *reject.Rejection
 
 // respondDirectly answers the requests of routes that need no service. They have passed the same checks as others.
-func (g *Gateway) respondDirectly(req *request) *refusal {
-	preflightForService := req.preflight && req.service != nil
+func (req *request) respondDirectly() *reject.Rejection {
+	preflightForService := req.head.Preflight && req.service() != nil
 	if req.route.direct == nil || preflightForService {
 		return nil
 	}
-	return req.route.direct(g, req)
+	return req.route.direct(req)
 }
 
 // directResponse compiles the response of a route. It returns nil if a service answers.
@@ -44,13 +45,13 @@ func (c *compiler) directResponse(path string, r *conf.Route) directResponse {
 }
 
 func (c *compiler) maintenance(path string, m *conf.Maintenance) directResponse {
-	ref := &refusal{code: codeMaintenance, detail: m.Message, retry: m.RetryAfter.Std()}
+	rej := &reject.Rejection{Code: reject.Maintenance, Detail: m.Message, Retry: m.RetryAfter.Std()}
 	if m.Page != "" {
-		file, err := newSentFile(m.Page, parsePage, c.g.deps.Log)
+		var err error
+		rej.Page, err = reject.OpenPage(m.Page, c.g.deps.Log)
 		c.fault(path+".page", err)
-		ref.page = &errorPage{template: file.content}
 	}
-	return func(*Gateway, *request) *refusal { return ref }
+	return func(*request) *reject.Rejection { return rej }
 }
 
 // fixedResponse compiles a response from the configuration.
@@ -59,9 +60,9 @@ func (c *compiler) fixedResponse(path string, a *conf.Respond) directResponse {
 	media := a.Type
 	switch {
 	case a.File != "":
-		file, err := newSentFile(a.File, func(text []byte) ([]byte, error) { return text, nil }, c.g.deps.Log)
+		file, err := sentfile.Open(a.File, func(text []byte) ([]byte, error) { return text, nil }, c.g.deps.Log)
 		c.fault(path+".file", err)
-		body = file.content
+		body = file.Content
 		if media == "" {
 			media = mime.TypeByExtension(filepath.Ext(a.File))
 		}
@@ -82,34 +83,11 @@ func (c *compiler) fixedResponse(path string, a *conf.Respond) directResponse {
 	for _, name := range slices.Sorted(maps.Keys(a.Headers)) {
 		fields = append(fields, upstream.Field{Name: http.CanonicalHeaderKey(name), Value: a.Headers[name]})
 	}
-	return func(g *Gateway, req *request) *refusal {
+	return func(req *request) *reject.Rejection {
 		for _, f := range fields {
-			req.headerValues.set(req.w.Header(), f.Name, f.Value)
+			req.response.Set(f.Name, f.Value)
 		}
-		g.sendDirect(req, a.Status, body())
+		req.sendDirect(a.Status, body())
 		return responded
 	}
 }
-
-// sendDirect sends a response of the gateway with the header in req.w.
-func (g *Gateway) sendDirect(req *request, status int, body []byte) {
-	h := req.w.Header()
-	req.setResponseHeaders(h)
-	if status != http.StatusNoContent && status != http.StatusNotModified {
-		h["Content-Length"] = []string{strconv.Itoa(len(body))}
-	}
-	g.compressResponse(req, status, h, int64(len(body)))
-	req.respond(status, originDirect)
-	if req.r.Method == http.MethodHead || len(body) == 0 {
-		return
-	}
-	n, _ := req.responseWriter().Write(body) // the server notices when a client has gone
-	req.bytesOut += int64(n)
-	if z := req.compressor; z != nil {
-		_ = z.Close() // it fails only when the client has gone
-		req.bytesOut = z.Sent()
-	}
-}
-
-// originDirect is the origin of a response that a route gives without a service.
-const originDirect = "answer"

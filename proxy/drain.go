@@ -17,7 +17,7 @@ import (
 //	limit     WebSockets are closed with 1001; event streams end as after their last event
 //	the end   what is left is cut off
 //
-// The listeners do the first two steps. Package node calls EndStreams at the limit.
+// The listeners do the first two steps. Package node ends the streams at the limit.
 
 // drainPoll is how often a drain checks whether anything is left.
 const drainPoll = 20 * time.Millisecond

@@ -6,6 +6,8 @@ import (
 	"net/url"
 
 	"sluice/proxy/firewall"
+	"sluice/proxy/inbound"
+	"sluice/proxy/rewrite"
 	"sluice/proxy/router"
 	"sluice/waf/crs"
 )
@@ -46,7 +48,11 @@ func (g *Gateway) DryRunFirewall(r *crs.Request, tenant string) (DryRun, error) 
 		return DryRun{}, ErrNoRoute
 	}
 	route := snap.routes[i]
-	req := request{r: &http.Request{Method: r.Method}, path: path, route: route, service: route.service}
-	r.Formats = req.declaredFormats()
+	if route.service != nil {
+		sent := rewrite.Request{Source: rewrite.Source{Head: &inbound.Head{HTTP: &http.Request{Method: r.Method}}}}
+		sent.Head.Path = path
+		sent.UseRoute(route.rewrite)
+		r.Formats = route.service.openAPI.Formats(sent.Method(), sent.Path())
+	}
 	return DryRun{Route: route.name, DryRun: snap.firewall.Policy(i, tenant).Requests.DryRun(r)}, nil
 }

@@ -2,11 +2,10 @@ package proxy
 
 import (
 	"encoding/json"
-	"errors"
 	"net/http"
-	"time"
 
-	"sluice/proxy/upstream"
+	"sluice/proxy/forward"
+	"sluice/proxy/inbound"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
 	"sluice/wire/header"
@@ -16,10 +15,7 @@ import (
 // auth.super_admin_permission get one.
 const explainHeader = "X-Sluice-Explain"
 
-// maxTracedTries bounds the tries that are remembered for a request.
-const maxTracedTries = 4
-
-// maxExplanation bounds the header, in bytes, because some proxies refuse longer ones.
+// maxExplanation bounds the header, in bytes, because some proxies reject longer ones.
 const maxExplanation = 4 << 10
 
 // maxStages bounds the pipeline, so that the request state has room for the times of all stages.
@@ -35,55 +31,42 @@ func stageNames() (names []string) {
 	return names
 }
 
-// recordTry remembers a try at an upstream. sent counts from the start of the request.
-func (req *request) recordTry(url string, span telemetry.SpanID, sent, took time.Duration, err error) {
-	if req.numTries == len(req.tries) {
-		return // the number of attempts shows that there were more
-	}
-	t := &req.tries[req.numTries]
-	req.numTries++
-	*t = trace.Try{Upstream: url, Span: span, Start: sent, Duration: took}
-	if c := req.route.request; c != nil {
-		t.Path = req.sent.Path
-		if req.out.Method == c.Method {
-			t.Method = c.Method
-		}
-	}
-	if err != nil {
-		t.Error = err.Error()
-		if failed, ok := errors.AsType[*upstream.Error](err); ok {
-			t.Kind = failed.Kind.String()
-		}
-	} else {
-		t.Status = req.in.Status
-	}
+// tracing is the place of a request in a distributed trace.
+type tracing struct {
+	forward.Trace
+	parent      telemetry.SpanID // the client's span
+	spansWanted bool             // spans of stages are wanted
+	stagesDone  int
 }
 
-// trace returns the details that the request record does not have. They are valid as long as the request state.
+// begin finds the trace of a request. Its ids are in the log even if no span is exported.
+func (t *tracing) begin(tracer *trace.Tracer, head *inbound.Head, rec *telemetry.Record) {
+	t.Context, t.FromClient = telemetry.ParseTraceparent(header.Single(head.Field("Traceparent")))
+	if t.FromClient {
+		t.parent = t.Context.SpanID
+		t.Context = t.Context.Child()
+	} else {
+		t.Context = telemetry.NewTrace(telemetry.FlagRandom)
+	}
+	t.spansWanted = tracer.Begin(&t.Context, t.FromClient)
+	rec.TraceID, rec.SpanID = t.Context.TraceID, t.Context.SpanID
+}
+
+// trace returns the details that the access record does not have. They are valid as long as the request.
 func (req *request) trace() trace.Request {
-	j := trace.Request{Charges: req.chargeTraces[:0], Tries: req.tries[:req.numTries], ServiceReason: req.serviceReason, Queued: req.queued}
-	j.UnknownTier, j.OverruledTier = req.unusedTiers()
-	if req.tier != nil {
-		j.TierSource = req.tierSource
-	} else if req.identity != nil {
-		j.Client = req.identity.Client
+	who := &req.caller.Caller
+	j := trace.Request{
+		Charges: req.receipt.Trace(), Tries: req.exchange.Tries(), Queued: req.exchange.Queued,
+		ServiceReason: req.choice.Reason,
 	}
-	if req.decided != nil {
-		j.Decision = req.decided.Decision
+	j.UnknownTier, j.OverruledTier = req.snapshot.callers.UnusedTiers(who)
+	if who.Tenant != "" {
+		j.TierSource = who.TierSource
+	} else if who.Identity != nil {
+		j.Client = who.Identity.Client
 	}
-	d := &req.decision
-	for i := range min(req.numCharges, d.N) {
-		q := &d.Quotas[i]
-		j.Charges = append(j.Charges, trace.Charge{
-			Name: req.limits[i].name, Limit: q.Limit, Remaining: q.Remaining, ResetAfter: q.ResetAfter, Wait: q.Wait,
-			BurstLimit: q.BurstLimit, BurstRemaining: q.BurstRemaining, BurstRefused: q.BurstRefused,
-			Shadow: req.charges[i].Shadow, InHeaders: i == d.Tightest && req.record.LimitResult != "", Zone: q.Zone.String(),
-			Unit: req.limits[i].unit.Name, Decimals: req.limits[i].unit.Decimals,
-			Corrected: req.limits[i].corrected, BillingDay: req.limits[i].billingDay,
-		})
-		if r := req.limits[i].reserve; r != nil {
-			j.Charges[i].Reserve, j.Charges[i].Corrected = r.kind, 0
-		}
+	if req.decision != nil {
+		j.Decision = req.decision.Trace
 	}
 	return j
 }
@@ -94,24 +77,25 @@ func (g *Gateway) storeTrace(req *request) {
 		return
 	}
 	j := req.trace()
-	j.Stages, j.Marks = g.stageNames, req.stageEnds[:req.stagesDone]
+	j.Stages, j.Marks = g.stageNames, req.stageEnds[:req.tracing.stagesDone]
 	if g.deps.Tracer != nil {
-		j.Scheme, j.SentPath = req.origin.scheme, pathAlone(req.out.Target)
+		j.Scheme, j.SentPath = req.head.Origin.Scheme, inbound.PathAlone(req.rewrite.Out.Target)
 	}
 	if g.deps.Traces != nil {
 		g.deps.Traces.Add(&req.record, &j)
 	}
-	g.deps.Tracer.End(&req.record, &j, req.spansWanted, req.parent)
+	g.deps.Tracer.End(&req.record, &j, req.tracing.spansWanted, req.tracing.parent)
 }
 
 // explain adds the explanation to the response, if the caller asked for it and may see it.
-func (req *request) explain(h http.Header, log *telemetry.AccessLog) {
+func (req *request) explain(h http.Header) {
 	delete(h, explainHeader) // the service's own header is not an explanation
-	if header.Single(req.field(explainHeader)) != "1" || req.identity == nil || !req.identity.SuperAdmin {
+	if header.Single(req.head.Field(explainHeader)) != "1" || !req.caller.IsSuperAdmin() {
 		return
 	}
-	j := req.trace()
-	x := trace.Explain(&req.record, &j, log.Redactor())
+	j, rec := req.trace(), &req.record
+	log := req.gateway.deps.AccessLog
+	x := trace.Explain(rec, &j, log.Redactor())
 	x.Node = log.Node()
 	text, err := json.Marshal(struct {
 		Route   string `json:"route,omitempty"`
@@ -123,8 +107,7 @@ func (req *request) explain(h http.Header, log *telemetry.AccessLog) {
 		Zone    string `json:"zone,omitempty"`
 		*trace.Explanation
 	}{
-		req.record.Route, req.record.Service, req.record.Tenant, req.record.Tier, req.record.Auth, req.record.LimitResult, req.record.Zone,
-		x,
+		rec.Route, rec.Service, rec.Tenant, rec.Tier, rec.Auth, rec.LimitResult, rec.Zone, x,
 	})
 	if err == nil && len(text) <= maxExplanation {
 		h[explainHeader] = []string{string(text)}

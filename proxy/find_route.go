@@ -8,6 +8,8 @@ import (
 
 	"sluice/auth"
 	"sluice/conf"
+	"sluice/proxy/caller"
+	"sluice/proxy/reject"
 	"sluice/proxy/router"
 )
 
@@ -30,85 +32,87 @@ type RouteResult struct {
 	Document *conf.Document
 	Path     string // normalised, as it is matched
 	Tier     string // that applies to the caller
-	Status   int    // of a refusal because of the route; 0: a route answers
-	Reason   string // of the refusal
+	Status   int    // of a rejection because of the route; 0: a route answers
+	Reason   string // of the rejection
 	Index    int    // of the route; -1: none
 	Service  string
 	Because  string       // why it is this service, if the route has several
 	Verdicts []RouteCheck // of all routes, in order of precedence
 }
 
-// FindRoute finds the route that would answer, as the pipeline does, and says which conditions of the others are
-// not met.
+// FindRoute finds the route that would serve a request, as the pipeline does, and the conditions of the others that it
+// does not meet.
 func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	snap := g.current.Load()
-	req := &request{snapshot: snap, start: time.Now(), storage: new(storage)}
 	out := RouteResult{Document: new(conf.Document), Index: -1}
-	refuse := func(status int, reason string) RouteResult {
-		out.Status, out.Reason = status, reason
-		return out
-	}
 	if snap == nil {
-		return refuse(http.StatusServiceUnavailable, "No configuration is in force yet.")
+		return out.rejected(http.StatusServiceUnavailable, "No configuration is in force yet.")
 	}
 	out.Document = snap.doc
 	path, err := router.Normalize(q.Path)
 	if err != nil {
-		return refuse(http.StatusBadRequest, "The path is malformed: "+err.Error()+".")
+		return out.rejected(http.StatusBadRequest, "The path is malformed: "+err.Error()+".")
 	}
 	out.Path = path
 	method := snap.router.Method(q.Method)
-	req.match.Scope, req.match.Query = snap.scopeFor(q.Host, path, method, q.Header, q.Query), q.Query
-	outcome := req.findRoutes(q.Host, path, method, q.Header)
-	if outcome == router.Found && q.Tenant != "" && g.anyWantsIdentity(req) {
-		req.identity = &auth.Identity{Tenant: q.Tenant, Tier: q.Tier, Age: ageOfNewToken(), Method: auth.MethodJWT}
+	m := &router.Match{Scope: snap.scopeFor(q.Host, path, method, q.Header, q.Query), Query: q.Query}
+	outcome, _ := snap.findRoutes(q.Host, path, method, q.Header, m)
+	var id *auth.Identity
+	if outcome == router.Found && q.Tenant != "" && snap.callers.WantsIdentity(m.Candidates()) {
+		now := time.Now()
+		age := auth.Age{IssuedSec: now.Unix(), VerifiedNS: now.UnixNano()} // of a token that is issued at this moment
+		id = &auth.Identity{Tenant: q.Tenant, Tier: q.Tier, Age: age, Method: auth.MethodJWT}
 	}
-	visitor, foreign := g.admitAtDomain(req, q.Host, nil)
-	req.setTenant()
-	out.Tier = req.tierName()
-	tenant, tier := req.provenTenant()
+	id, visitor, foreign := snap.callers.AdmitAtDomain(q.Host, id)
+	who := snap.callers.Resolve(id)
+	out.Tier = who.Tier
+	tenant, tier := who.Proven()
 	for _, i := range snap.router.Order(q.Host, method) {
-		misses := snap.router.FailedConditions(i, q.Host, path, method, q.Header, &req.match, tenant, tier)
+		misses := snap.router.FailedConditions(i, q.Host, path, method, q.Header, m, tenant, tier)
 		out.Verdicts = append(out.Verdicts, RouteCheck{i, misses})
 	}
 	switch outcome {
 	case router.Ambiguous:
-		return refuse(http.StatusBadRequest, refusedAmbiguous.detail)
+		return out.rejected(http.StatusBadRequest, reject.Ambiguous.Detail)
 	case router.MethodNotAllowed:
-		other := "There are routes for this path, but for other methods: " + req.match.Allow() + "."
-		return refuse(http.StatusMethodNotAllowed, other)
+		other := "There are routes for this path, but for other methods: " + m.Allow() + "."
+		return out.rejected(http.StatusMethodNotAllowed, other)
 	case router.NotFound:
-		return refuse(http.StatusNotFound, "No route has this host, path and header.")
+		return out.rejected(http.StatusNotFound, "No route has this host, path and header.")
 	}
-	i, ok := req.match.Select(tenant, tier)
+	i, ok := m.Select(tenant, tier)
 	if !ok {
-		return refuse(http.StatusNotFound, "The routes for this request are for other tenants or tiers.")
+		return out.rejected(http.StatusNotFound, "The routes for this request are for other tenants or tiers.")
 	}
 	rt := snap.routes[i]
-	if rt.auth == authNone {
-		req.identity = visitor
-		req.tenant, req.tier = "", nil
-		req.setTenant()
+	if rt.access.Mode == caller.Ignored {
+		who = snap.callers.Resolve(visitor)
 	} else if foreign != nil {
-		return refuse(http.StatusForbidden, "The host is a domain of the tenant "+visitor.Tenant+".")
+		return out.rejected(http.StatusForbidden, "The host is a domain of the tenant "+visitor.Tenant+".")
 	}
-	req.route, out.Index = rt, i
-	svc, why := req.chooseService(q.Header, false)
-	out.Service, out.Because = svc.Name(), why
-	if rt.auth == authRequired && req.identity.Anonymous() {
-		return refuse(http.StatusUnauthorized, "The route requires a credential; name a tenant to test with one.")
-	}
-	switch admitted := rt.admits(tenant, tier); {
+	choice := rt.services.Choose(&who, q.Header, true)
+	out.Index = i
+	out.Service, out.Because = choice.Service.Name(), choice.Reason
+	switch admitted := rt.access.Admits(tenant, tier); {
+	case rt.access.Mode == caller.Required && who.Identity.Anonymous():
+		return out.rejected(http.StatusUnauthorized, "The route requires a credential; name a tenant to test with one.")
 	case !admitted && tenant == "":
-		return refuse(http.StatusUnauthorized, "The route is for some tenants or tiers; name a tenant to test with.")
+		const reason = "The route is for some tenants or tiers; name a tenant to test with."
+		return out.rejected(http.StatusUnauthorized, reason)
 	case !admitted:
-		return refuse(http.StatusForbidden, refusedAudience.detail)
+		return out.rejected(http.StatusForbidden, caller.OtherAudience.Detail)
 	}
 	if m := snap.doc.Routes[i].Maintained; m != nil {
 		out.Service, out.Because = "", ""
-		return refuse(http.StatusServiceUnavailable, cmp.Or(m.Message, "The route is under maintenance."))
+		return out.rejected(http.StatusServiceUnavailable, cmp.Or(m.Message, "The route is under maintenance."))
 	}
 	return out
+}
+
+// rejected returns the result for a request that its route, or the lack of one, would reject.
+func (r RouteResult) rejected(status int, reason string) RouteResult {
+	r.Status, r.Reason = status, reason
+	return r
 }
 
 // RoutesInOrder returns the current configuration, and the indexes of its routes in order of precedence. Routes with
@@ -122,4 +126,13 @@ func (g *Gateway) RoutesInOrder() (*conf.Document, []int) {
 	doc.Services = snap.discoveredServices()
 	maps.Copy(doc.Services, snap.doc.Services)
 	return &doc, snap.router.Order("", "")
+}
+
+// Routes returns the paths of the current routes, by name.
+func (g *Gateway) Routes() map[string]string {
+	names := map[string]string{}
+	for rt := range g.live().allRoutes() {
+		names[rt.name] = rt.path
+	}
+	return names
 }

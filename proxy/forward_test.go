@@ -7,15 +7,15 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
-	"net/netip"
 	"net/textproto"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"sluice/conf"
 	"sluice/internal/testkit"
+	"sluice/proxy/caller"
+	"sluice/proxy/split"
 )
 
 // refusing returns an address at which nothing listens.
@@ -178,8 +178,9 @@ func TestPanicEndsOneRequest(t *testing.T) {
 	broken := *g.current.Load()
 	broken.routes = append([]*route(nil), broken.routes...)
 	one := *broken.routes[0]
-	one.service, one.auth = nil, authNone // what compile never makes
+	one.access, one.services = &caller.Route{Mode: caller.Ignored}, split.Rules[*service]{} // without a service
 	broken.routes[0] = &one
+	broken.callers.Routes = append([]*caller.Route{one.access}, broken.callers.Routes[1:]...)
 	g.current.Store(&broken)
 	if a := g.get("/api/x"); a.StatusCode != 500 || !strings.HasSuffix(a.problem(t).Type, "/internal") || strings.Contains(a.body, "nil") {
 		t.Errorf("%d %s", a.StatusCode, a.body)
@@ -189,17 +190,6 @@ func TestPanicEndsOneRequest(t *testing.T) {
 	}
 	if lines := g.lines(); len(lines) != 2 || !strings.Contains(fmt.Sprint(lines[0]["error"]), "panic") {
 		t.Errorf("lines %v", lines)
-	}
-}
-
-// All nodes, and all generations of a node, must choose the same upstream for a client.
-func TestAffinityIsTheSameEverywhere(t *testing.T) {
-	hashed := &service{affinity: compileAffinity("app", &conf.Service{Balance: "hash"})}
-	if got := (&request{tenant: "acme"}).hashFor(hashed); got != 0xbb189bfb846fec0c {
-		t.Errorf("tenant: %#x", got)
-	}
-	if got := (&request{origin: clientOrigin{client: netip.MustParseAddr("192.0.2.1")}}).hashFor(hashed); got != 0xde3cbbe5a2240bf0 {
-		t.Errorf("address: %#x", got)
 	}
 }
 

@@ -7,15 +7,17 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/allowance"
 	"sluice/limiter"
 	"sluice/login"
+	"sluice/proxy/ban"
 	"sluice/proxy/firewall"
-	"sluice/proxy/inflight"
+	"sluice/proxy/forward"
+	"sluice/proxy/quota"
+	"sluice/proxy/stream"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
 	"sluice/telemetry/lastseen"
@@ -29,8 +31,8 @@ import (
 	"sluice/waf/openapi"
 )
 
-// Deps are the components that the gateway uses. They outlive configurations. Only those that say what nil means
-// are optional.
+// Deps are the components that the gateway uses. They outlive configurations. Only those whose comment
+// mentions nil are optional.
 type Deps struct {
 	Limiter     *limiter.Limiter
 	Keys        *auth.KeyStore
@@ -45,7 +47,7 @@ type Deps struct {
 	LastSeen    *lastseen.Tenants  // nil: they are not remembered
 	Usage       *usage.Counter     // nil: usage is not counted
 	Bans        *bans.Registry     // nil: only the bans of the configuration apply
-	GeoIP       *geo.Files         // nil: waf.geo is refused
+	GeoIP       *geo.Files         // nil: waf.geo is an error
 	Detector    *detector.Detector // nil: clients are not watched
 	SecurityLog *event.Log         // nil: there is no security log
 	OpenAPI     *openapi.Library   // nil: services' OpenAPI documents are not used
@@ -67,25 +69,25 @@ type Deps struct {
 
 // Gateway serves requests by the current configuration. It is safe for concurrent use.
 type Gateway struct {
-	deps              Deps
-	current           atomic.Pointer[snapshot]
-	policyMu          sync.Mutex // held to replace current
-	policies          policies   // guarded by policyMu
-	unusable          sync.Map   // of error, by policyID
-	requests          sync.Pool  // of *request
-	claims            auth.TenantClaims
-	streams           streams
-	sessionsReviewed  reviewBasis // by the last EndBarredSessions
-	mirrors           *mirrors
-	firewall          *firewall.Firewall
-	tarpits           allowance.Counter // requests in a tarpit now
-	compressors       allowance.Counter // responses that are being compressed
-	repeatedBodies    allowance.Counter // bytes of the bodies that are kept for retries
-	maxRepeatedBodies int64             // constant
-	inFlight          inflight.Counts   // requests that count for limits with concurrent
-	shares            shares
-	queueWait         func(time.Duration) // records how long a request waited for its service
-	stageNames        []string            // names of the pipeline's stages; constant
+	deps     Deps
+	current  atomic.Pointer[snapshot]
+	policyMu sync.Mutex // held to replace current
+	policies policies   // guarded by policyMu
+	unusable sync.Map   // of error, by policyID
+	requests sync.Pool  // of *request
+
+	// The state of features that outlives configurations.
+	bans        ban.Node
+	claims      auth.TenantClaims
+	firewall    *firewall.Firewall
+	quotas      quota.Node
+	forwarding  *forward.Node
+	shares      shares
+	compressors allowance.Counter
+	streams     stream.Registry
+
+	sessionsReviewed stream.Rules // by the last EndBarredSessions
+	stageNames       []string     // names of the pipeline's stages; constant
 }
 
 // New returns a gateway without a configuration. It cannot serve requests before the first Apply.
@@ -95,12 +97,16 @@ func New(deps Deps) *Gateway {
 	if deps.AccessLog != nil {
 		reports.Redactor = deps.AccessLog.Redactor()
 	}
-	return &Gateway{
-		deps: deps, stageNames: stageNames(), mirrors: newMirrors(), firewall: firewall.New(reports),
-		queueWait:         deps.Metrics.Timing("sluice_capacity_wait_seconds"),
-		maxRepeatedBodies: maxRepeatedBodies(),
-		requests:          sync.Pool{New: func() any { return newRequest() }},
+	g := &Gateway{
+		deps: deps, stageNames: stageNames(),
+		requests:   sync.Pool{New: func() any { return &request{storage: new(storage)} }},
+		bans:       ban.Node{Bans: deps.Bans, GeoIP: deps.GeoIP, Detector: deps.Detector, SecurityLog: deps.SecurityLog},
+		firewall:   firewall.New(reports),
+		quotas:     quota.Node{Limiter: deps.Limiter, Metrics: deps.Metrics, Usage: deps.Usage, Log: deps.Log},
+		forwarding: forward.NewNode(deps.Metrics, deps.Log),
 	}
+	g.streams.Current = g.currentRules
+	return g
 }
 
 // Apply makes a revision the current one for new requests. Requests in flight, including tunnels, finish with the
@@ -108,22 +114,22 @@ func New(deps Deps) *Gateway {
 func (g *Gateway) Apply(r *Revision) {
 	groups := make([]*upstream.Service, 0, r.snapshot.services.Len())
 	for _, s := range r.snapshot.services.All() {
-		groups = append(groups, s.Service)
+		groups = append(groups, s.Service.Service)
 	}
-	g.deps.Keys.Use(r.snapshot.keySets()...)
+	g.deps.Keys.Use(r.snapshot.callers.KeySets()...)
 	g.policyMu.Lock()
 	if live := g.current.Load(); r.snapshot.differsOnlyInObjects(live) {
-		r.snapshot.overrides = live.overrides
-		r.snapshot.tiers, r.snapshot.defaultTier = live.tiers, live.defaultTier
+		r.snapshot.callers.Directory = live.callers.Directory
+		r.snapshot.limits.KeepPolicies(&live.limits)
 		g.compileSecurityPolicies(r.snapshot)
 	} else {
-		g.compileOverrides(r.snapshot, live)
+		g.compilePolicies(r.snapshot, live)
 	}
 	old := cmp.Or(g.current.Swap(r.snapshot), noSnapshot)
 	g.policyMu.Unlock()
 	old.firewall.CloseUnused(&r.snapshot.firewall)
 	g.useCapacities(old)
-	g.useSecurity(r.snapshot)
+	r.snapshot.bans.Use()
 	g.useOpenAPI(r.snapshot)
 	g.deps.Upstreams.Use(groups)
 }
@@ -132,7 +138,7 @@ func (g *Gateway) Apply(r *Revision) {
 type listenerHandler struct {
 	gateway *Gateway
 	address string
-	closing atomic.Bool // responses say Connection: close
+	closing atomic.Bool // responses have Connection: close
 }
 
 // listenerHandler returns the handler of the listener with this address in the configuration.
@@ -155,4 +161,19 @@ func (g *Gateway) Document() *conf.Document {
 }
 
 // AuthStats returns the state of the current verifier.
-func (g *Gateway) AuthStats() []auth.IssuerStats { return g.current.Load().verifier.Stats() }
+func (g *Gateway) AuthStats() []auth.IssuerStats { return g.current.Load().callers.Verifier.Stats() }
+
+// currentRules returns the rules that admit callers at this moment, and how many sessions have ended so far.
+func (g *Gateway) currentRules() (_ stream.Rules, sessionEnds uint64) {
+	snap := g.live()
+	if g.deps.Logins != nil {
+		sessionEnds = g.deps.Logins.Store.Ends()
+	}
+	return stream.Rules{Callers: &snap.callers, Bans: snap.bans.View()}, sessionEnds
+}
+
+// Streams returns the open streams.
+func (g *Gateway) Streams() *stream.Registry { return &g.streams }
+
+// EndMirrors waits briefly for the copies in flight, and ends the rest. No request may be in flight.
+func (g *Gateway) EndMirrors() { g.forwarding.EndMirrors() }

@@ -21,6 +21,7 @@ import (
 	"sluice/conf/conftest"
 	"sluice/internal/issuer"
 	"sluice/limiter"
+	"sluice/proxy/ban"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
@@ -106,18 +107,20 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 	access := telemetry.NewAccessLog(stream, "gw-1", 0, nil)
 	keys := auth.NewKeyStore(auth.KeyStoreOptions{})
 	upstreams := upstream.NewRegistry(upstream.Options{})
+	metrics, banned := telemetry.NewMetrics(telemetry.MetricsOptions{}), newBook()
+	securityLog := event.New(&g.events, redact.Default())
 	g.Gateway = New(Deps{
 		Limiter: limiter.New(limiter.Options{}), Keys: keys, Upstreams: upstreams,
-		Metrics: telemetry.NewMetrics(telemetry.MetricsOptions{}), AccessLog: access, Health: new(telemetry.Health),
+		Metrics: metrics, AccessLog: access, Health: new(telemetry.Health),
 		Payloads: payload.New(payload.Options{Writer: &g.payloads, Redact: redact.Default()}),
 		Log:      slog.New(slog.NewTextHandler(lineWriter{&g.log}, nil)),
 		Traces:   trace.NewMemory(), Tracer: trace.NewTracer(&g.spans, redact.Default()),
-		Bans: newBook(), GeoIP: geo.NewFiles(nil), SecurityLog: event.New(&g.events, redact.Default()),
+		Bans: banned, GeoIP: geo.NewFiles(nil), SecurityLog: securityLog,
+		Detector:  detector.New(detector.Options{Bans: banned, Report: ban.DetectorEvents(securityLog)}),
+		Usage:     usage.NewCounter(metrics.Stripes()),
 		Domains:   new(auth.Domains),
 		Challenge: func(token string) (string, bool) { return token + ".thumbprint", token == "known" },
 	})
-	g.deps.Usage = usage.NewCounter(g.deps.Metrics.Stripes())
-	g.deps.Detector = detector.New(detector.Options{Bans: g.deps.Bans, Report: DetectorEvents(g.deps.SecurityLog)})
 	trust := "never"
 	if len(listener) > 0 {
 		trust = "trusted_proxies"
@@ -149,7 +152,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 		defer g.serving.Add(-1)
 		handler.ServeHTTP(w, r)
 	})
-	server := &httpserver.Server{Handler: counted, BadRequest: g.listenerHandler(":0").refuseUnparsed, H2C: true}
+	server := &httpserver.Server{Handler: counted, BadRequest: g.listenerHandler(":0").rejectUnparsed, H2C: true}
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(socket) }()
 	t.Cleanup(func() {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"sluice/internal/issuer"
+	"sluice/proxy/forward"
 )
 
 // copied is a request that a mirror got.
@@ -39,8 +40,8 @@ func recordingMirror(t *testing.T) (string, <-chan copied) {
 // mirrorResults returns the counts that are not 0, after all requests and copies have ended.
 func (f *fixture) mirrorResults() string {
 	f.lines()
-	f.mirrors.senders.Wait()
-	if n := f.mirrors.bytes.Used(); n != 0 {
+	f.forwarding.AwaitMirrors()
+	if n := f.forwarding.MirrorBytes.Used(); n != 0 {
 		f.t.Errorf("%d bytes are still reserved for copies", n)
 	}
 	var text strings.Builder
@@ -134,14 +135,14 @@ func TestNoClientNoticesABadMirror(t *testing.T) {
 func TestCopiesNeedBoundedMemory(t *testing.T) {
 	url, _ := recordingMirror(t)
 	g := mirrorFixture(t, url, "")
-	const others = maxMirrorBytes - 1000
-	g.mirrors.bytes.Take(others, maxMirrorBytes)
+	const others = forward.MaxMirrorBytes - 1000
+	g.forwarding.MirrorBytes.Take(others, forward.MaxMirrorBytes)
 	body := strings.Repeat("x", 2000)
 	if a := g.do("POST", "/api/x", strings.NewReader(body)); a.body != body {
 		t.Errorf("the client got %d", a.StatusCode)
 	}
 	g.lines()
-	g.mirrors.bytes.Release(others)
+	g.forwarding.MirrorBytes.Release(others)
 	if results := g.mirrorResults(); results != "busy 1" {
 		t.Error(results)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"sluice/internal/issuer"
+	"sluice/proxy/reject"
 )
 
 const apiRoutes = `
@@ -307,8 +308,8 @@ func TestUnparsedRequestsAreLoggedAndCounted(t *testing.T) {
 // request.
 func TestUnparsedRequestsHaveTheirOwnCodes(t *testing.T) {
 	for status, c := range unparsedCodes {
-		if got := c.status; got != status && c != codeBadRequest {
-			t.Errorf("%d is answered as %s, which is %d", status, c.word, got)
+		if got := c.Status; got != status && c != reject.BadRequest {
+			t.Errorf("%d is answered as %s, which is %d", status, c.Word, got)
 		}
 	}
 }

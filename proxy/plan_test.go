@@ -215,20 +215,6 @@ func TestACorrectionMovesWhatIsUsed(t *testing.T) {
 	c.has("tenant 11/20, route:export 1/2")
 }
 
-func TestACorrectionEndsWithoutAChangeOfPolicies(t *testing.T) {
-	c := newCustomer(t, "{requests: 10}", "")
-	ends := booking("a", "tenant", 4, "", time.Hour)
-	c.use(store.KindAccount, store.Account{Corrections: []store.Correction{{Booking: ends, Per: conf.Period(time.Hour)}}})
-	req := c.requestOf("acme", "")
-	during := c.onOwnTerms(req, req.tier.rateLimit, true)
-	req.start = ends.Until
-	after := c.onOwnTerms(req, req.tier.rateLimit, true)
-	if during.rule.Limit() != 6 || after.rule.Limit() != 10 || after.source.revision <= during.source.revision {
-		t.Errorf("limit %d of revision %d, then %d of revision %d; want 6, then 10 as the newer one",
-			during.rule.Limit(), during.source.revision, after.rule.Limit(), after.source.revision)
-	}
-}
-
 func TestATenantsOwnQuotaReplacesTheLimitWithItsWindow(t *testing.T) {
 	c := newCustomer(t, "{requests: 10}, {name: long, requests: 20, per: 30d}, {name: ai, budget: 2, unit: USD}", "")
 	c.expect("/chat?n=1", 200)

@@ -11,6 +11,7 @@ import (
 	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/issuer"
+	"sluice/proxy/quota"
 	"sluice/store"
 )
 
@@ -137,16 +138,16 @@ func TestABypassCountsAndRefusesNothing(t *testing.T) {
 		g.get("/api/x", other)
 	}
 	for what, c := range map[string]struct {
-		b           Bypass
+		b           quota.Bypass
 		acme, other int
 	}{
-		"of everybody":     {Bypass{Until: time.Now().Add(time.Hour)}, 200, 200},
-		"of a tenant":      {Bypass{Tenant: "acme", Until: time.Now().Add(time.Hour)}, 200, 429},
-		"of a route":       {Bypass{Route: "/api/*", Until: time.Now().Add(time.Hour)}, 200, 200},
-		"of another route": {Bypass{Route: "export", Until: time.Now().Add(time.Hour)}, 429, 429},
-		"that is over":     {Bypass{Until: time.Now().Add(-time.Second)}, 429, 429},
+		"of everybody":     {quota.Bypass{Until: time.Now().Add(time.Hour)}, 200, 200},
+		"of a tenant":      {quota.Bypass{Tenant: "acme", Until: time.Now().Add(time.Hour)}, 200, 429},
+		"of a route":       {quota.Bypass{Route: "/api/*", Until: time.Now().Add(time.Hour)}, 200, 200},
+		"of another route": {quota.Bypass{Route: "export", Until: time.Now().Add(time.Hour)}, 429, 429},
+		"that is over":     {quota.Bypass{Until: time.Now().Add(-time.Second)}, 429, 429},
 	} {
-		g.UseBypasses([]Bypass{c.b})
+		g.UseBypasses([]quota.Bypass{c.b})
 		if a, b := g.get("/api/x", acme).StatusCode, g.get("/api/x", other).StatusCode; a != c.acme || b != c.other {
 			t.Errorf("a bypass %s: %d %d, want %d %d", what, a, b, c.acme, c.other)
 		}

@@ -51,7 +51,7 @@ func TestAProxyThatDoesNotFitItsListenerIsReported(t *testing.T) {
 			if !ok || !strings.Contains(strings.Join(trace.Explain(r, j, nil).Notes, "\n"), tt.want) {
 				t.Errorf("the explanation lacks %q", tt.want)
 			}
-			if trouble := g.ProxyTrouble(time.Now().Add(mismatchLasts)); trouble != nil {
+			if trouble := g.ProxyTrouble(time.Now().Add(5 * time.Minute)); trouble != nil {
 				t.Errorf("later, the status still has %v", trouble)
 			}
 		})

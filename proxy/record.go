@@ -8,81 +8,82 @@ import (
 	"runtime/debug"
 	"time"
 
-	"sluice/limiter"
+	"sluice/proxy/meter"
+	"sluice/proxy/quota"
+	"sluice/proxy/reject"
+	"sluice/proxy/response"
+	"sluice/proxy/rewrite"
 	"sluice/telemetry"
 	"sluice/wire/header"
 )
 
 // begin prepares the state and the record of a request.
 func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Request) *request {
-	req := g.requests.Get().(*request)
-	req.w, req.r = w, r
-	req.handler = l
+	req, snap := g.requests.Get().(*request), g.current.Load()
+	req.gateway, req.handler = g, l
+	req.snapshot, req.cors = snap, snap.cors
+	req.listener = snap.listeners[l.address]
+
+	head, rec := &req.head, &req.record
+	head.Open(w, r, time.Now())
+	head.CertificateFields = req.listener.certificate
 	req.body.Open(r)
-	if own, ok := w.(wire); ok {
-		req.wire, req.layout = own, own.RequestLayout()
+	req.response.Open(w, rec)
+	req.caller.Open(&snap.callers, head, &req.match, &req.login)
+	req.bans.Open(&snap.bans, head, &req.caller, rec, req)
+	req.receipt.Open(&snap.limits, &req.caller.Caller, rec, head.Start)
+	req.rewrite.Source = rewrite.Source{
+		Head: head, Caller: &req.caller.Caller, Record: rec, Router: snap.router, Match: &req.match,
 	}
-	req.snapshot = g.current.Load()
-	req.cors = req.snapshot.cors
-	req.listener = req.snapshot.listeners[l.address]
-	req.start = time.Now()
-	req.now = limiter.At(req.start)
-	rec := &req.record
-	rec.Time = req.start
+
+	rec.Time = head.Start
 	rec.Method = telemetry.MethodName(r.Method)
 	rec.Protocol = r.Proto
 	if r.TLS != nil {
 		rec.TLS = tls.VersionName(r.TLS.Version)
 	}
-	rec.UserAgent = header.Single(req.field("User-Agent"))
-	if id := header.Single(req.field("X-Request-Id")); telemetry.ValidRequestID(id) {
+	rec.UserAgent = header.Single(head.Field("User-Agent"))
+	if id := header.Single(head.Field("X-Request-Id")); telemetry.ValidRequestID(id) {
 		rec.RequestID = id
 	} else {
-		rec.RequestID = telemetry.NewRequestID(req.start)
+		rec.RequestID = telemetry.NewRequestID(head.Start)
 	}
 	return req
 }
 
-// end completes the record, writes the access line and the metrics, and returns the request state to the pool. It
-// recovers from a panic in a stage, so that this ends only the one request.
+// end completes the record, writes the access line and the metrics, and returns the request to the pool. It recovers
+// from a panic in a stage, so that this ends only the one request.
 func (g *Gateway) end(req *request) {
 	if cause := recover(); cause != nil {
 		g.recoverFrom(req, cause)
 	}
 	req.endInFlight()
-	rec := &req.record
-	rec.Duration = time.Since(req.start)
-	rec.Wait = req.upstreamWait
-	rec.Overhead = max(0, rec.Duration-req.upstreamWait-req.waitedForOthers())
-	rec.BytesIn, rec.BytesOut = req.body.Received()+req.bytesTunneled, req.bytesOut
-	if req.limitsKnown && rec.LimitResult != "" {
-		rec.Cost = req.route.cost.tokens
+	rec, who := &req.record, &req.caller
+	rec.Duration = time.Since(req.head.Start)
+	rec.Wait = req.exchange.Waited
+	rec.Overhead = max(0, rec.Duration-rec.Wait-req.waitedForOthers())
+	rec.BytesIn, rec.BytesOut = req.body.Received()+req.exchange.Tunneled, req.response.BodyBytes
+	req.receipt.Settle(req.outcome())
+	if rec.Origin != response.FromEndpoint { // a proxy sends health checks for no client
+		req.listener.mismatches.Observe(&req.head, rec.ProxyMismatch, req.handler.address, g.deps.Log)
 	}
-	if req.metering != nil {
-		g.chargeCost(req)
-	}
-	req.listener.proxyDetector.observe(req, g.deps.Log)
 	if req.pendingVerdict != nil {
 		g.recordAfterVerdict(req)
 	} else {
 		g.deps.AccessLog.Write(rec)
-		g.feedDetector(req)
+		if g.deps.Detector != nil {
+			seen := req.bans.Observation(&req.listener.proxies)
+			g.deps.Detector.Observe(&seen)
+		}
 		g.storeTrace(req)
 	}
-	g.endCapture(req)
+	req.endCapture()
 
-	if req.tenant != "" && g.deps.LastSeen != nil && req.identity != nil {
-		g.deps.LastSeen.Note(req.tenant, req.identity.Tier, req.start, rec.Status == http.StatusTooManyRequests)
+	if who.Tenant != "" && g.deps.LastSeen != nil {
+		g.deps.LastSeen.Note(who.Tenant, who.Identity.Tier, req.head.Start, rec.Status == http.StatusTooManyRequests)
 	}
-	o := g.observation(req)
-	g.deps.Metrics.Observe(&o)
-	if req.operation != nil {
-		req.operation.Observe(rec.Status, req.servedTime())
-	}
-	if g.deps.Usage != nil && req.route != nil && !req.route.selfService {
-		g.countUsage(req)
-	}
-	abort := req.abort
+	g.countMetrics(req)
+	abort := req.response.Aborted
 	req.reset()
 	g.requests.Put(req)
 	if abort {
@@ -91,41 +92,62 @@ func (g *Gateway) end(req *request) {
 	}
 }
 
-// observation returns what the metrics count of a finished request.
-func (g *Gateway) observation(req *request) telemetry.Observation {
-	rec := &req.record
-	o := telemetry.Observation{
-		Listener: req.listener.metrics,
-		Method:   rec.Method, Status: rec.Status,
-		Duration: req.servedTime(), Upstream: rec.Wait, Overhead: rec.Overhead,
-		BytesIn: rec.BytesIn, BytesOut: rec.BytesOut,
-	}
-	if req.route != nil {
-		o.Route = req.route.metrics.of(cmp.Or(req.service, req.route.service)) // it may be refused before one is chosen
-		if rec.Attempts > 0 {
-			o.Service = req.service.metrics
-		}
-	}
-	if req.tenant != "" {
-		o.Tenant = g.deps.Metrics.Tenant(req.tenant)
-		if req.tier != nil {
-			o.Tier = &req.tier.name
-		}
+// outcome returns how a finished request has ended.
+func (req *request) outcome() quota.Outcome {
+	rec, w := &req.record, &req.response
+	left := rec.Status == reject.ClientGone.Status
+	o := quota.Outcome{Outcome: meter.Outcome{
+		Sent: rec.Attempts > 0, Complete: rec.Origin == response.FromUpstream && rec.Error == "" && !w.Aborted,
+		Left: left, Bytes: w.BodyBytes, Trailer: req.exchange.In.Trailer,
+	}}
+	isRoutes := rec.Origin == response.FromUpstream || rec.Origin == response.FromRoute
+	switch {
+	case rec.Status >= http.StatusInternalServerError, left && !w.WroteHead:
+		o.Result = quota.Failed
+	case rec.Status >= http.StatusBadRequest && !left && !isRoutes:
+		o.Result = quota.Rejected
 	}
 	return o
 }
 
+// countMetrics counts a finished request.
+func (g *Gateway) countMetrics(req *request) {
+	rec, served := &req.record, req.record.Duration
+	if req.exchange.IsStream { // it counts as served when its response begins, however long it lasts
+		served = max(0, served-req.waitedForOthers())
+	}
+	o := telemetry.Observation{
+		Listener: req.listener.metrics,
+		Method:   rec.Method, Status: rec.Status,
+		Duration: served, Upstream: rec.Wait, Overhead: rec.Overhead,
+		BytesIn: rec.BytesIn, BytesOut: rec.BytesOut,
+	}
+	if req.route != nil {
+		o.Route = req.route.metrics.of(cmp.Or(req.service(), req.route.service)) // it may be rejected before one is chosen
+		if rec.Attempts > 0 {
+			o.Service = req.service().Metrics
+		}
+	}
+	if req.caller.Tenant != "" {
+		o.Tenant, o.Tier = g.deps.Metrics.Tenant(req.caller.Tenant), req.receipt.TierName()
+	}
+	g.deps.Metrics.Observe(&o)
+	if req.operation != nil {
+		req.operation.Observe(rec.Status, served)
+	}
+}
+
 // recoverFrom turns a panic into a 500 where that is still possible.
 func (g *Gateway) recoverFrom(req *request, cause any) {
-	if cause != http.ErrAbortHandler { // the value itself is what is thrown
+	if cause != http.ErrAbortHandler { // the server compares it by identity, too
 		g.deps.Log.Error("panic while serving a request", telemetry.KeyRequestID, req.record.RequestID,
 			telemetry.KeyError, fmt.Sprint(cause), "stack", string(debug.Stack()))
 	}
-	req.in.Close()
-	req.abort = req.wroteHead || cause == http.ErrAbortHandler
-	if !req.abort {
-		clear(req.w.Header())
-		g.refuse(req, refuseCause(codeInternal, fmt.Errorf("panic: %v", cause)))
+	req.exchange.In.Close()
+	req.response.Aborted = req.response.WroteHead || cause == http.ErrAbortHandler
+	if !req.response.Aborted {
+		clear(req.response.Header())
+		req.reject(reject.Because(reject.Internal, fmt.Errorf("panic: %v", cause)))
 		return
 	}
 	req.record.Error = fmt.Sprintf("panic: %v", cause)

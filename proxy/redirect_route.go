@@ -6,11 +6,14 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/must"
+	"sluice/proxy/reject"
 	"sluice/proxy/transform"
 )
 
-// refusedRedirect refuses a request that lacks a value of its redirect.
-var refusedRedirect = &refusal{code: codeBadRequest, detail: "The request lacks a value that its redirect needs."}
+// redirectWithoutValue rejects a request that lacks a value of its redirect.
+var redirectWithoutValue = &reject.Rejection{
+	Code: reject.BadRequest, Detail: "The request lacks a value that its redirect needs.",
+}
 
 // redirect compiles the redirect of a route. conf has checked that clients cannot choose its host.
 func (c *compiler) redirect(r *conf.Route) directResponse {
@@ -19,23 +22,23 @@ func (c *compiler) redirect(r *conf.Route) directResponse {
 	status := must.Get(strconv.Atoi(r.Redirect.Status)) // conf has checked it
 	local := !strings.Contains(text, "://")
 	keepsQuery := !strings.Contains(text, "?") && !strings.Contains(text, "{uri") && !strings.Contains(text, "{url")
-	return func(g *Gateway, req *request) *refusal {
-		location, ok := to.Expand(req.values())
+	return func(req *request) *reject.Rejection {
+		location, ok := to.Expand(req.rewrite.Values())
 		if !ok {
-			return refusedRedirect
+			return redirectWithoutValue
 		}
 		if local {
 			location = transform.LocalPath(location)
 		}
-		if query := req.snapshot.publicQuery(req.r.URL.RawQuery); keepsQuery && query != "" {
+		if query := req.snapshot.callers.PublicQuery(req.head.HTTP.URL.RawQuery); keepsQuery && query != "" {
 			address, fragment, _ := strings.Cut(location, "#")
 			location = address + "?" + query
 			if fragment != "" {
 				location += "#" + fragment
 			}
 		}
-		req.headerValues.set(req.w.Header(), "Location", location)
-		g.sendDirect(req, status, nil)
+		req.response.Set("Location", location)
+		req.sendDirect(status, nil)
 		return responded
 	}
 }

@@ -67,9 +67,3 @@ routes:
 		}
 	}
 }
-
-func TestAMessageOfGRPCIsEscaped(t *testing.T) {
-	if got, want := grpcMessage("100 % für\n"), "100 %25 f%C3%BCr%0A"; got != want {
-		t.Errorf("%s, want %s", got, want)
-	}
-}

@@ -1,218 +1,129 @@
 package proxy
 
 import (
-	"net/http"
-	"net/netip"
 	"time"
 
-	"sluice/auth"
-	"sluice/limiter"
+	"sluice/proxy/ban"
 	"sluice/proxy/body"
+	"sluice/proxy/caller"
+	"sluice/proxy/cors"
+	"sluice/proxy/decide"
 	"sluice/proxy/firewall"
-	"sluice/proxy/inflight"
+	"sluice/proxy/forward"
+	"sluice/proxy/inbound"
+	"sluice/proxy/quota"
+	"sluice/proxy/response"
+	"sluice/proxy/rewrite"
 	"sluice/proxy/router"
-	"sluice/proxy/transform"
-	"sluice/proxy/upstream"
+	"sluice/proxy/split"
 	"sluice/proxy/weblogin"
 	"sluice/telemetry"
-	"sluice/telemetry/payload"
-	"sluice/telemetry/trace"
-	"sluice/wire/coding"
-	"sluice/wire/h1"
+	"sluice/waf/event"
 )
 
-// request is the state of one request in the gateway. Every stage gets a pointer to it. It belongs to the
-// goroutine that serves the request, and is reused after that has left ServeHTTP, so nothing may keep it. Fields
-// are grouped by the stage that writes them.
+// request is the state of one request: its head, its response, and the result of each feature. It belongs to the
+// goroutine that serves the request, and is reused after that has left ServeHTTP, so nothing may keep it.
 type request struct {
-	// Set by begin, constant afterwards.
-	w        http.ResponseWriter
-	wire     wire // w; nil if the server is another one
-	r        *http.Request
-	layout   *h1.Layout // of r; nil without wire
+	gateway  *Gateway
 	handler  *listenerHandler
 	snapshot *snapshot // loaded once, so that a request sees one configuration
 	listener *listenerSettings
-	start    time.Time
-	now      limiter.Instant
 
-	body body.Request // stages read ahead in it, and it is forwarded from there
+	head     inbound.Head
+	body     body.Request // stages read ahead in it, and it is forwarded from there
+	response response.Writer
+	record   telemetry.Record
 
-	// client
-	conn         *clientConn // nil without wire
-	origin       clientOrigin
-	namedClient  netip.Addr // the client that the headers name, if record.ProxyMismatch says that they are not believed
-	path         string     // normalised, still escaped
-	writtenPath  string     // as the client sent it
-	traceContext telemetry.TraceContext
-	clientTrace  bool             // the client's trace is continued
-	parent       telemetry.SpanID // the client's span
-	spansWanted  bool             // spans of stages are wanted
-	stagesDone   int
+	cors         *cors.Policy // of all routes, then of the first candidate, then of the route; nil: none
+	ownPreflight bool         // the gateway responds to the preflight, not the service
+	route        *route
+	otherRoute   *route // that of another reading of the request, whose rules route has; nil: none
+	choice       split.Choice[*service]
 
-	// ban
-	banCheck banCheck
-
-	// route, then auth
-	cors      *cors // of all routes, then of the first candidate, then of the route; nil: none
-	preflight bool  // a CORS preflight, which has no credential
-
-	ownPreflight bool // the gateway answers the preflight, not the service
-
-	route      *route
-	otherRoute *route         // that of another reading of the request, whose rules route has; nil: none
-	identity   *auth.Identity // nil: anonymous
-	tenant     string         // "": none
-	tier       *tier          // nil: no tenant
-	tierSource string         // of tier: one of the constants auth.TierFrom
-	override   *override      // nil: no policy applies to the tenant
-	key        *auth.Key      // nil: the credential is not an API key
-
-	credential       auth.Credential    // as the request brought it
-	tokenLocation    auth.TokenLocation // where it was, if not in the header
-	tokenSubprotocol string             // the WebSocket subprotocol that was offered with it; "": none
-	credentialKind   string             // AuthJWT, AuthKey or AuthCertificate, also if the credential is wrong
-	service          *service
-	serviceReason    string // why it is this one, if the route has several
-	splitCookie      string // new, and not sent to the caller yet; "": none
-
-	login *weblogin.State // nil: no route of the request accepts sessions
-
-	// capture
-	capture      *payload.Capture // nil: the payload is not logged
-	captureAsked bool
-
-	// rewrite, for the detector
-	tokenRequest *copiedBody // nil: the request is not for a token endpoint
-
-	// concurrency
-	counted    [limiter.MaxCharges + 1]*inflight.Count // where the request counts as in flight
-	numCounted int
-	place      *inflight.Count // nil: it has no place at the service
-	atReplica  *inflight.Count // nil: it does not count at an endpoint of the service
-	queued     time.Duration   // time of waiting for the place
-	unlimited  bool            // over a limit of requests in flight in shadow mode, so it takes nothing from the quotas
-
-	// shield, then limit
-	numCharges  int       // of those in storage
-	limitsKnown bool      // the charges are known, even if there are none
-	inTurns     bool      // some limit has a reserve or a correction
-	metering    *metering // nil: the cost does not come from the response
-
-	// validate
-	operation *telemetry.OperationMetrics // nil: no document, or it does not mention the request
-
-	// waf
-	inspection     firewall.BodyInspection  // nil: the body is not inspected while it passes
-	pendingVerdict *firewall.PendingVerdict // nil: the record is complete when the request ends
-
-	decided *decided // decide; nil: the route has neither an authorizer nor a rule
-
-	sent transform.Target // transform
-
-	// rewrite, then forward
-	out           upstream.Request
-	tried         upstream.Tried
-	stickTo       *upstream.Endpoint // for the client's sticky cookie; nil: it needs none
-	upstreamWait  time.Duration      // time of waiting for upstreams, over all tries
-	transferTime  time.Duration      // see waitedForOthers
-	isStream      bool               // the response is or was a stream
-	numTries      int
-	repeatedBytes int64 // reserved for the copy of the body that a retry sends
-
-	compressor *coding.Compressor // nil: the response is not compressed
-
-	// what has been sent to the client
-	wroteHead     bool
-	wroteInterim  bool
-	abort         bool  // the response cannot be completed: break the connection
-	bytesOut      int64 // response body bytes
-	bytesTunneled int64 // from the client, after 101
-
-	record telemetry.Record
-
-	headerValues headerValues
+	tracing        tracing
+	bans           ban.Check
+	caller         caller.Identification
+	captureDecided bool
+	inspection     firewall.BodyInspection     // nil: the body is not inspected while it passes
+	pendingVerdict *firewall.PendingVerdict    // nil: the record is complete when the request ends
+	decision       *decide.Decision            // nil: the route has neither an authorizer nor a rule
+	operation      *telemetry.OperationMetrics // nil: no OpenAPI document mentions the request
+	delay          time.Duration               // time of waiting for authorizers and for self-service
 
 	*storage
 }
 
-// storage is all that a pooled request keeps for the next one. Its parts clear themselves before each use.
+// storage has the parts of a request that keep memory for the next one. reset clears them.
 type storage struct {
-	match         router.Match
-	in            upstream.Response
-	setFields     []upstream.Field // empty; used as out.Set
-	scratch       [512]byte
-	loginStorage  weblogin.State
-	placeholders  transform.Values
-	clientCookies []string // the Cookie field with the gateway's own cookies; nil: it had none
-	interruptFunc func()
-	interimFunc   func(int, http.Header)
+	match    router.Match
+	receipt  quota.Receipt
+	rewrite  rewrite.Request
+	exchange forward.Exchange
+	login    weblogin.State
 
-	// For the limits. Only the elements that numCharges counts are valid.
-	charges  [limiter.MaxCharges]limiter.Charge
-	limits   [limiter.MaxCharges]*rateLimit // the limit of each charge
-	turns    [limiter.MaxCharges]turn       // with inTurns
-	decision limiter.Decision
-
-	// For the request trace. Only the elements that stagesDone, numTries and numCharges count are valid.
-	stageEnds    [maxStages]time.Duration
-	tries        [maxTracedTries]trace.Try
-	chargeTraces [limiter.MaxCharges]trace.Charge
+	stageEnds [maxStages]time.Duration // only those that tracing.stagesDone counts are valid
 }
 
-// newRequest makes a request state with its storage.
-func newRequest() *request {
-	req := &request{storage: &storage{setFields: make([]upstream.Field, 0, 16)}}
-	req.interruptFunc = req.interruptBody
-	req.interimFunc = req.passInterim
-	return req
-}
-
-// reset returns what the request has borrowed, and overwrites everything but the storage. So no field can carry one
-// tenant's data into another's request, or keep a retired snapshot alive.
+// reset releases all that the request has borrowed, and overwrites its state. So no field can carry one tenant's data
+// into another's request, or keep a retired snapshot alive.
 func (req *request) reset() {
-	if req.out.Set != nil {
-		clear(req.out.Set)
-		req.setFields = req.out.Set[:0]
+	if req.caller.Login != nil {
+		req.login = weblogin.State{}
 	}
-	if req.compressor != nil {
-		req.handler.gateway.releaseCompressor(req.compressor)
-	}
-	if req.snapshot != nil && req.snapshot.logins != nil {
-		req.loginStorage, req.clientCookies = weblogin.State{}, nil
-	}
-	if req.placeholders.HTTP != nil {
-		req.placeholders = transform.Values{}
-	}
-	req.out.Release()
+	req.response.Release()
+	req.rewrite.Reset()
 	req.body.Free()
-	if req.repeatedBytes > 0 {
-		req.handler.gateway.repeatedBodies.Release(req.repeatedBytes)
-	}
+	req.exchange.Reset()
 	req.match.Reset()
-	req.decision.Forget()
-	req.in.Header, req.in.Trailer = nil, nil
-	req.in.Status, req.in.BodyLength = 0, 0
-	req.in.Tap = nil
+	req.receipt.Reset()
 	*req = request{storage: req.storage}
 }
 
-// field returns the values of a field of the client's request. name is canonical.
-func (req *request) field(name string) []string { return req.layout.Values(req.r.Header, name) }
-
-// setClientField changes the client's request, as if the client had sent a field so. Nothing else may add one.
-func (req *request) setClientField(name string, values []string) {
-	req.layout.Set(req.r.Header, name, values)
-}
-
-// tierName returns the name of the tenant's tier, "" without a tenant.
-func (req *request) tierName() string {
-	if req.tier == nil {
-		return ""
+// useRoute sets the selected route.
+func (req *request) useRoute(rt *route) {
+	req.route = rt
+	req.record.Route = rt.name // also for a rejection
+	req.rewrite.UseRoute(rt.rewrite)
+	var other *quota.Route
+	if req.otherRoute != nil {
+		other = req.otherRoute.quota
 	}
-	return req.tier.name
+	req.receipt.UseRoute(rt.quota, other, req.head.Preflight)
 }
+
+// useService sets the chosen service, and records it with the caller.
+func (req *request) useService(choice split.Choice[*service]) {
+	req.choice = choice
+	req.record.Service = choice.Service.Name()
+	req.caller.Record(&req.record)
+	req.gateway.deps.Metrics.Authenticated(req.record.Auth)
+	if choice.Service == nil {
+		return
+	}
+	req.exchange.Open(req.gateway.forwarding, req.route.forward, choice.Service.Service, forward.Client{
+		Head: &req.head, Body: &req.body, Caller: &req.caller.Caller,
+		Request: &req.rewrite, Response: &req.response, Record: &req.record,
+	})
+}
+
+// service returns the chosen service; nil if none is chosen yet, or the route responds itself.
+func (req *request) service() *service { return req.choice.Service }
 
 // waitedForOthers returns the time that is neither the gateway's own nor the wait for the service: that of transferring
 // bodies, at the pace of the client and the upstream, and that of authorizers.
-func (req *request) waitedForOthers() time.Duration { return req.transferTime + req.body.Waited() }
+func (req *request) waitedForOthers() time.Duration {
+	return req.delay + req.exchange.Transfer + req.body.Waited()
+}
+
+// AccessRecord implements [firewall.Exchange].
+func (req *request) AccessRecord() *telemetry.Record { return &req.record }
+
+// SecurityEvent describes the request for the security log. Early events have no route yet.
+func (req *request) SecurityEvent(kind, action string, status int) event.Event {
+	rec := &req.record
+	return event.Event{
+		Time: req.head.Start, RequestID: rec.RequestID, Tenant: req.caller.Tenant, Route: rec.Route, Status: status,
+		Client: req.head.Origin.Client, Kind: kind, Action: action,
+		Method: rec.Method, Path: req.head.Path, Agent: rec.UserAgent,
+	}
+}

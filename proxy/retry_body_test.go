@@ -82,8 +82,8 @@ func TestCopiesForRetriesHaveABoundOnTheNode(t *testing.T) {
 		}
 	})
 	g := forwardFixture(t, fmt.Sprintf("{upstreams: [%q], retry: {on: [503], backoff: 1ms}}", url))
-	ofOthers := g.maxRepeatedBodies - room*size
-	g.repeatedBodies.Take(ofOthers, g.maxRepeatedBodies)
+	ofOthers := g.forwarding.MaxKeptBytes - room*size
+	g.forwarding.KeptBytes.Take(ofOthers, g.forwarding.MaxKeptBytes)
 	g.earnRetries()
 
 	var served atomic.Int64
@@ -109,5 +109,5 @@ func TestCopiesForRetriesHaveABoundOnTheNode(t *testing.T) {
 	if !strings.Contains(metrics.String(), want) {
 		t.Errorf("the metrics have no %s", want)
 	}
-	testkit.Await(t, "the memory is free again", func() bool { return g.repeatedBodies.Used() == ofOthers })
+	testkit.Await(t, "the memory is free again", func() bool { return g.forwarding.KeptBytes.Used() == ofOthers })
 }

@@ -101,20 +101,6 @@ func TestRetryAfterIsRespectedWithinReason(t *testing.T) {
 	}
 }
 
-// A service that restarts refuses connections for a moment. Requests wait for it, because a connection that was not made
-// is no load.
-func TestPausesGrow(t *testing.T) {
-	rules := retryRules{backoff: 25 * time.Millisecond}
-	for attempt, most := range []time.Duration{25, 50, 100, 200, 400, 800, 1000, 1000, 1000} {
-		most *= time.Millisecond
-		for range 100 {
-			if got := rules.pause(attempt + 1); got < most/2 || got > most {
-				t.Fatalf("try %d: %v, want from %v to %v", attempt+1, got, most/2, most)
-			}
-		}
-	}
-}
-
 func TestTheLastOpenCircuitGivesAQuickAnswer(t *testing.T) {
 	up, n := counting(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) })
 	g := forwardFixture(t, fmt.Sprintf("{upstreams: [%q], breaker: {window: 1s, for: 1h}}", up))

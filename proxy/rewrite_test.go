@@ -10,30 +10,6 @@ import (
 	"testing"
 )
 
-func TestAnUpgradeIsOfferedAsTheClientOffersIt(t *testing.T) {
-	for _, tt := range []struct {
-		upgrade []string
-		want    string
-	}{
-		{nil, ""},
-		{[]string{"websocket"}, "websocket"},
-		{[]string{"a, b/2"}, "a, b/2"},
-		{[]string{"a", "b"}, "a, b"},
-		{[]string{"h2c"}, ""},
-		{[]string{"TLS/1.2, HTTP/2.0"}, ""},
-		{[]string{"h2c, websocket"}, ""},
-	} {
-		r := &http.Request{ProtoMajor: 1, Header: http.Header{"Connection": {"Upgrade"}, "Upgrade": tt.upgrade}}
-		if got := (&request{r: r}).upgrade(); got != tt.want {
-			t.Errorf("%q: %q, want %q", tt.upgrade, got, tt.want)
-		}
-		r.Header.Del("Connection")
-		if got := (&request{r: r}).upgrade(); got != "" {
-			t.Errorf("%q, not in Connection: %q", tt.upgrade, got)
-		}
-	}
-}
-
 // RFC 9110 §7.8: the server chooses one of the protocols.
 func TestAServiceChoosesAmongTheProtocolsOffered(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

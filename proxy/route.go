@@ -1,31 +1,97 @@
 package proxy
 
 import (
+	"net/http"
+	"strings"
+
+	"sluice/conf"
+	"sluice/proxy/cors"
+	"sluice/proxy/reject"
 	"sluice/proxy/router"
 )
 
-// matchRoute finds the routes that could answer the request. Which of them does may depend on the caller.
-func (g *Gateway) matchRoute(req *request) *refusal {
-	if g.isForOtherDomain(req) {
-		return refuse(codeMisdirected)
+// Rejections without any data of the request. They are shared, so that rejecting allocates nothing.
+var (
+	noRoute     = reject.New(reject.NoRoute)
+	wrongMethod = reject.New(reject.MethodNotAllowed)
+)
+
+// matchRoute finds the routes that could serve the request. Which of them does may depend on the caller.
+func (req *request) matchRoute() *reject.Rejection {
+	snap, head := req.snapshot, &req.head
+	if snap.callers.IsMisdirected(head) {
+		return reject.New(reject.Misdirected)
 	}
-	if isPreflight(req.r) && g.matchPreflight(req) {
+	if cors.IsPreflight(head.HTTP) && req.matchPreflight() {
 		return nil
 	}
-	if req.snapshot.logins != nil && req.matchLogin() {
+	if req.caller.MatchLogin(snap.router) {
+		req.record.Route = strings.Clone(head.Path)
 		return nil
 	}
-	switch req.findRoutes(req.origin.host, req.path, req.r.Method, req.r.Header) {
+	var outcome router.Outcome
+	outcome, req.otherRoute = snap.findRoutes(head.Origin.Host, head.Path, head.HTTP.Method, head.HTTP.Header, &req.match)
+	switch outcome {
 	case router.Found:
-		req.cors = req.snapshot.routes[req.match.Candidates()[0]].cors
+		req.cors = snap.routes[req.match.Candidates()[0]].access.CORS
 		return req.requireHTTPS()
 	case router.Ambiguous:
-		return refusedAmbiguous
+		return reject.Ambiguous
 	case router.MethodNotAllowed:
-		req.w.Header().Set("Allow", req.match.Allow())
+		req.response.Header().Set("Allow", req.match.Allow())
 		req.cors = req.corsOfOtherMethods()
-		return refusedMethod
+		return wrongMethod
 	default:
-		return refusedNoRoute
+		return noRoute
 	}
+}
+
+// findRoutes finds the candidate routes of a request. Services read some requests in different ways. If the readings
+// lead to two routes of which one has all rules of the other, that one applies, and the other is returned.
+func (s *snapshot) findRoutes(host, path, method string, h http.Header, m *router.Match) (router.Outcome, *route) {
+	outcome := s.router.Match(host, path, method, h, m)
+	other, byParameters, ok := m.Other()
+	if outcome != router.Ambiguous || !ok {
+		return outcome, nil
+	}
+	found := m.Candidates()[0]
+	switch routes := s.doc.Routes; {
+	case covers(&routes[other], &routes[found], byParameters):
+		m.Swap()
+		return router.Found, s.routes[found]
+	case covers(&routes[found], &routes[other], false):
+		return router.Found, s.routes[other]
+	}
+	return router.Ambiguous, nil
+}
+
+// covers reports whether route a may serve a request of route b: it rejects whatever b rejects, and does the same
+// with the rest. With elsewhere, it may send that to another service.
+func covers(a, b *conf.Route, elsewhere bool) bool {
+	if a.Service == "" || a.Request != nil { // placeholders belong to a's pattern
+		return false
+	}
+	lost := b.LostIn(a)
+	if elsewhere && b.Service != "" {
+		lost &^= conf.Destination
+	}
+	return lost == 0
+}
+
+// forwardedPath returns the path that the service gets, before strip: as the client wrote it, because signatures
+// cover that, unless a service could read it as a path for which other rules hold. Then it is the normal form.
+func (req *request) forwardedPath() string {
+	normal, written := req.head.Path, req.head.WrittenPath
+	if written == normal || written == "" || req.decision != nil { // the deciders have judged the normal form
+		return normal
+	}
+	switch req.snapshot.router.Compare(req.head.Origin.Host, written, req.route.index) {
+	case router.OtherMeaning:
+		return normal
+	case router.OtherSegments: // an OpenAPI document and bans have paths, too
+		if req.service().openAPI.Rejects() || req.bans.BansPath(written) {
+			return normal
+		}
+	}
+	return written
 }

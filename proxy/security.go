@@ -6,32 +6,15 @@ import (
 	"slices"
 
 	"sluice/conf"
-	"sluice/internal/netset"
 	"sluice/store"
 	"sluice/telemetry"
+	"sluice/waf/bans"
 )
 
-// security has the address lists of the configuration and of the operators' policies. It is part of the snapshot.
+// security has the faults of the operators' address lists and security rules. It is part of the snapshot.
 type security struct {
-	addressLists addressLists    // of all routes
-	routes       []routeSecurity // by the route's index
-	problems     conf.Problems   // of the firewall with the operators' rules
-	idle         error           // which of the operators' lists and rules have no effect; nil: none
-}
-
-// addressLists are networks that are denied, and networks that are never denied, however many lists deny them.
-type addressLists struct{ deny, allow netset.Set }
-
-func newAddressLists(deny, allow []netip.Prefix) addressLists {
-	return addressLists{netset.New(deny), netset.New(allow)}
-}
-
-// Denied reports whether requests from a are refused.
-func (l addressLists) Denied(a netip.Addr) bool { return l.deny.Contains(a) && !l.allow.Contains(a) }
-
-// routeSecurity is the part of security for one route.
-type routeSecurity struct {
-	addressLists addressLists
+	problems conf.Problems // of the firewall with the operators' rules
+	idle     error         // which of the lists and rules have no effect; nil: none
 }
 
 // securityPolicies are the operators' address lists and security rules, by name. Maps are immutable.
@@ -41,7 +24,7 @@ type securityPolicies struct {
 }
 
 // updateSecurityPolicies applies changed objects to d, and reports whether there are any. If an object cannot be
-// parsed, the previous one stays: a damaged list must not admit clients that it refused.
+// parsed, the previous one stays: a damaged list must not admit clients that it rejected.
 func (g *Gateway) updateSecurityPolicies(d *securityPolicies, objects []store.Object) (changed bool) {
 	before := g.policies.security
 	lists, rules := maps.Clone(d.lists), maps.Clone(d.rules)
@@ -85,12 +68,10 @@ func updatePolicy[T any](m, before map[string]T, o store.Object, parse func(stor
 }
 
 // compileSecurityPolicies compiles the address lists and the firewall for snap, with the operators' policies. It logs
-// what the configuration cannot apply, such as the exclusion of a rule that it does not have.
+// those that the configuration cannot apply, such as the exclusion of a rule that it does not have.
 func (g *Gateway) compileSecurityPolicies(snap *snapshot) {
 	policies := &g.policies.security
-	lists := slices.Collect(maps.Values(policies.lists))
-	snap.security = security{addressLists: addressListsOf(snap.doc.WAF.IP, lists, nil)}
-	snap.addRouteSecurity(lists)
+	snap.bans.SetLists(snap.doc, snap.router, slices.Collect(maps.Values(policies.lists)))
 
 	rules := slices.Collect(maps.Values(policies.rules))
 	compiled, problems := g.firewall.Recompile(snap.doc, &snap.firewall, rules, &g.live().firewall)
@@ -106,7 +87,7 @@ func (g *Gateway) compileSecurityPolicies(snap *snapshot) {
 // firewall has no problem with them.
 func (g *Gateway) extendSecurityPolicies(snap *snapshot) bool {
 	policies := &g.policies.security
-	snap.addRouteSecurity(slices.Collect(maps.Values(policies.lists)))
+	snap.bans.ExtendLists(snap.doc, snap.router, slices.Collect(maps.Values(policies.lists)))
 	compiled, problems := g.firewall.Extend(snap.doc, &snap.firewall, slices.Collect(maps.Values(policies.rules)))
 	if len(problems) > 0 {
 		compiled.CloseUnused(&snap.firewall)
@@ -117,36 +98,15 @@ func (g *Gateway) extendSecurityPolicies(snap *snapshot) bool {
 	return true
 }
 
-// addRouteSecurity compiles the address lists of the routes that have none yet.
-func (s *snapshot) addRouteSecurity(lists []store.AddressList) {
-	for _, r := range s.routes[len(s.security.routes):] {
-		own := addressListsOf(s.doc.Routes[r.index].IP, lists, r)
-		s.security.routes = append(s.security.routes, routeSecurity{own})
-	}
-}
-
-// addressListsOf returns the networks of the configuration and of the operators' lists for r. If r is nil, these
-// are the lists for all routes.
-func addressListsOf(file conf.IPLists, lists []store.AddressList, r *route) addressLists {
-	deny, allow := conf.NetPrefixes(file.Deny), conf.NetPrefixes(file.Allow)
-	for _, l := range lists {
-		switch {
-		case (l.Route == "") != (r == nil), r != nil && !r.isNamed(l.Route):
-		case l.Action == "allow":
-			allow = append(allow, l.Networks...)
-		default:
-			deny = append(deny, l.Networks...)
-		}
-	}
-	return newAddressLists(deny, allow)
-}
-
-// isNamed reports whether name is the name or the path of the route.
-func (r *route) isNamed(name string) bool { return r.name == name || r.path == name }
-
 // CountSecurityPolicies counts the operators' address lists and security rules.
 func (g *Gateway) CountSecurityPolicies() (lists, rules int) {
 	g.policyMu.Lock()
 	defer g.policyMu.Unlock()
 	return len(g.policies.security.lists), len(g.policies.security.rules)
 }
+
+// FileBans returns the bans of the current configuration, or nil if there is none yet.
+func (g *Gateway) FileBans() []*bans.Entry { return g.live().bans.FileBans() }
+
+// GeoIP returns the country and the autonomous system of an address from the current databases, "" if unknown.
+func (g *Gateway) GeoIP(a netip.Addr) (country, asn string) { return g.live().bans.Locate(a) }

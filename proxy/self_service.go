@@ -14,6 +14,8 @@ import (
 	"sluice/auth"
 	"sluice/conf"
 	"sluice/proxy/body"
+	"sluice/proxy/reject"
+	"sluice/proxy/response"
 	"sluice/wire/header"
 )
 
@@ -35,7 +37,7 @@ const maxSelfServiceBody = 64 << 10
 // selfServiceFields are the only fields of a request that self-service gets.
 var selfServiceFields = []string{"Accept-Encoding", "Idempotency-Key"}
 
-var refusedNoTenant = &refusal{code: codeForbidden, detail: "The credential names no tenant."}
+var noTenant = &reject.Rejection{Code: reject.Forbidden, Detail: "The credential names no tenant."}
 
 // selfService compiles the response of the route that self_service adds.
 func (c *compiler) selfService() directResponse {
@@ -50,146 +52,134 @@ func (c *compiler) selfService() directResponse {
 			},
 		})
 	}
-	return func(g *Gateway, req *request) *refusal {
-		path := strings.TrimPrefix(req.path, settings.Path)
+	return func(req *request) *reject.Rejection {
+		path := strings.TrimPrefix(req.head.Path, settings.Path)
+		id := req.caller.Identity
 		switch {
-		case req.preflight: // without cors, which the browser then refuses
-			g.sendDirect(req, http.StatusNoContent, nil)
+		case req.head.Preflight: // without cors, which the browser then rejects
+			req.sendDirect(http.StatusNoContent, nil)
 			return responded
-		case !req.identity.Authenticated() || req.tenant == "" || req.identity.TenantSource == auth.TenantFromHeader:
-			return refusedNoTenant
+		case !id.Authenticated() || id.Tenant == "" || id.TenantSource == auth.TenantFromHeader:
+			return noTenant
 		case logo != nil && path == "/logo":
-			return logo(g, req)
+			return logo(req)
 		}
-		return g.serveCustomer(req, path)
+		return req.serveCustomer(path)
 	}
 }
 
 // serveCustomer has self-service respond. Payload captures do not get the response, which may have a new API key.
-func (g *Gateway) serveCustomer(req *request, path string) *refusal {
+func (req *request) serveCustomer(path string) *reject.Rejection {
 	result, err := req.body.ReadAll(maxSelfServiceBody)
 	if err != nil {
-		return req.refuseBody(err)
+		return reject.UnreadBody(err)
 	}
 	if result != body.Complete {
-		return refuseSize(maxSelfServiceBody)
+		return reject.BodyOver(maxSelfServiceBody)
 	}
 	r, err := req.selfServiceRequest(path)
 	if err != nil {
-		return refuseCause(codeBadRequest, err)
+		return reject.Because(reject.BadRequest, err)
 	}
 	began := time.Now()
-	g.deps.SelfService(selfServiceResponse{req}, r, g.customerOf(req))
-	req.transferTime += time.Since(began) // it waits for the database and for other nodes
+	req.gateway.deps.SelfService(selfServiceResponse{req}, r, req.customer())
+	req.delay += time.Since(began) // it waits for the database and for other nodes
 	return responded
 }
 
 // selfServiceRequest returns a request without credentials that shares no memory with the client's connection.
 func (req *request) selfServiceRequest(escapedPath string) (*http.Request, error) {
-	u := &url.URL{RawPath: strings.Clone(escapedPath), RawQuery: strings.Clone(req.r.URL.RawQuery)}
+	u := &url.URL{RawPath: strings.Clone(escapedPath), RawQuery: strings.Clone(req.head.HTTP.URL.RawQuery)}
 	var err error
 	u.Path, err = url.PathUnescape(u.RawPath)
 	if err != nil {
 		return nil, err
 	}
 	r := &http.Request{
-		Method: strings.Clone(req.r.Method), URL: u, Header: http.Header{},
+		Method: strings.Clone(req.head.HTTP.Method), URL: u, Header: http.Header{},
 		Body: io.NopCloser(bytes.NewReader(req.body.Bytes())),
 	}
 	for _, name := range selfServiceFields {
-		if value := header.Single(req.field(name)); value != "" {
+		if value := header.Single(req.head.Field(name)); value != "" {
 			r.Header.Set(name, strings.Clone(value))
 		}
 	}
-	return r.WithContext(req.r.Context()), nil
+	return r.WithContext(req.head.HTTP.Context()), nil
 }
 
-func (g *Gateway) customerOf(req *request) Customer {
+func (req *request) customer() Customer {
 	snap := req.snapshot
-	tenant, tier := req.tenant, req.tierName()
+	tenant, tier := req.caller.Tenant, req.caller.Tier
 	customer := Customer{
-		Identity: req.identity, KeyID: req.record.KeyID, Address: req.origin.client,
+		Identity: req.caller.Identity, KeyID: req.record.KeyID, Address: req.head.Origin.Client,
 		RequestID: strings.Clone(req.record.RequestID), Settings: snap.doc.SelfService,
 		HasRoute: func(name string) bool {
 			found := snap.findRoute(func(rt *route) bool {
-				return rt.isNamed(name) && g.isForTenant(&snap.doc.Routes[rt.index], tenant, tier)
+				return rt.isNamed(name) && snap.isForTenant(&snap.doc.Routes[rt.index], tenant, tier)
 			})
 			return found != nil
 		},
 	}
-	if req.hasSession() {
-		customer.LogoutURL = req.login.App.WayOut()
+	if req.caller.HasSession() {
+		customer.LogoutURL = req.caller.Login.App.WayOut()
 	}
 	return customer
 }
 
 // isForTenant reports whether a route is open to the tenant and its tier, at a host that is no other tenant's domain.
-func (g *Gateway) isForTenant(rt *conf.Route, tenant, tier string) bool {
+func (s *snapshot) isForTenant(rt *conf.Route, tenant, tier string) bool {
 	isAmong := func(names []string, name string) bool { return len(names) == 0 || slices.Contains(names, name) }
 	isOpen := func(host string) bool {
-		if g.deps.Domains.Empty() {
-			return true
-		}
-		d, taken := g.deps.Domains.Find(host)
-		return !taken || d.Visitor.Tenant == tenant
+		owner := s.callers.TenantOfDomain(host)
+		return owner == "" || owner == tenant
 	}
 	return isAmong(rt.Tenants, tenant) && isAmong(rt.Tiers, tier) && slices.ContainsFunc(conf.OrAny(rt.Hosts), isOpen)
 }
 
-// selfServiceResponse is the [http.ResponseWriter] of self-service. It adds what every response of the gateway has.
+// selfServiceResponse is the [http.ResponseWriter] of self-service. It adds the fields of every response.
 type selfServiceResponse struct{ req *request }
 
-func (w selfServiceResponse) Header() http.Header { return w.req.w.Header() }
+func (w selfServiceResponse) Header() http.Header { return w.req.response.Header() }
 
 func (w selfServiceResponse) WriteHeader(status int) {
-	w.req.setResponseHeaders(w.Header())
-	w.req.respond(status, originDirect)
+	w.req.sendHead(status, response.FromRoute)
 }
 
 func (w selfServiceResponse) Write(p []byte) (int, error) {
-	if !w.req.wroteHead {
+	if !w.req.response.WroteHead {
 		w.WriteHeader(http.StatusOK)
 	}
-	n, err := w.req.w.Write(p)
-	w.req.bytesOut += int64(n)
+	n, err := w.req.response.HTTP.Write(p)
+	w.req.response.BodyBytes += int64(n)
 	return n, err
 }
 
-// callsSelfService reports whether the request is for self-service and does more than open its page. Other sites may
-// link to the page, but may not even read the API with a session.
-func (req *request) callsSelfService() bool {
-	if !req.route.selfService {
-		return false
-	}
-	isPage := strings.TrimSuffix(req.path, "/") == req.snapshot.doc.SelfService.Path
-	return !isPage || header.Single(req.field("Sec-Fetch-Dest")) != "document"
-}
-
 // explanationURL returns where the page of self-service explains the request, or "" if its caller could not see that.
-func (req *request) explanationURL(ref *refusal) string {
+func (req *request) explanationURL(rej *reject.Rejection) string {
 	settings := req.snapshot.doc.SelfService
 	if settings == nil || settings.Page == nil {
 		return ""
 	}
-	hasTenant := req.record.Tenant != "" && req.identity.Authenticated()
-	if !hasTenant || req.route.selfService || ref.code == codeSuspended {
+	hasTenant := req.record.Tenant != "" && req.caller.Identity.Authenticated()
+	if !hasTenant || req.route.selfService || rej.Code == reject.Suspended {
 		return ""
 	}
 	host := req.selfServiceHost(settings)
 	if host == "" {
 		return ""
 	}
-	return req.origin.scheme + "://" + host + settings.Path + "/?request=" + url.QueryEscape(req.record.RequestID)
+	page := req.head.Origin.Scheme + "://" + host + settings.Path
+	return page + "/?request=" + url.QueryEscape(req.record.RequestID)
 }
 
 // selfServiceHost returns the host of the request if self-service is there, or else the first name that it has, or "".
 func (req *request) selfServiceHost(settings *conf.SelfService) string {
-	name, _, err := net.SplitHostPort(req.origin.host)
+	name, _, err := net.SplitHostPort(req.head.Origin.Host)
 	if err != nil {
-		name = req.origin.host
+		name = req.head.Origin.Host
 	}
 	if req.listener.gateway == nil && settings.Serves(conf.CanonicalHost(name)) {
-		return req.origin.host
+		return req.head.Origin.Host
 	}
 	for _, host := range settings.Hosts {
 		if !strings.HasPrefix(host, "*") {

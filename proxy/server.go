@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/proxy/inbound"
+	"sluice/proxy/reject"
 	"sluice/telemetry"
 	"sluice/wire/h1"
 	"sluice/wire/httpserver"
@@ -24,7 +26,7 @@ func (l *Listeners) newServer(o *listener) *httpserver.Server {
 		BodyRate:        cmp.Or(int(o.conf.MinRate), -1),
 		BodyGrace:       o.conf.Timeout.Body.Std(),
 		WriteTimeout:    o.conf.Timeout.Write.Std(),
-		BadRequest:      o.handler.refuseUnparsed,
+		BadRequest:      o.handler.rejectUnparsed,
 		H2C:             o.conf.TLS == nil,
 		ErrorLog:        slog.NewLogLogger(l.log.Handler(), slog.LevelDebug),
 		HandshakeFailed: l.reportOldClients(o.conf.Address),
@@ -36,7 +38,7 @@ func (l *Listeners) newServer(o *listener) *httpserver.Server {
 }
 
 // reportOldClients returns a function that warns, at most once an hour, of clients that have only old cipher suites.
-// They get no response that could say so.
+// They get no response that could explain it.
 func (l *Listeners) reportOldClients(address string) func(remote string, err error) {
 	warnings := &telemetry.Throttle{Every: time.Hour}
 	return func(remote string, err error) {
@@ -45,7 +47,7 @@ func (l *Listeners) reportOldClients(address string) func(remote string, err err
 		}
 		if _, ok := warnings.Allow(); ok {
 			l.log.Warn("a client has no cipher suite in common with the listener; tls.legacy of the listener allows old ones",
-				telemetry.KeyListener, address, telemetry.KeyClient, parsePeer(remote))
+				telemetry.KeyListener, address, telemetry.KeyClient, inbound.ParsePeer(remote))
 		}
 	}
 }
@@ -66,30 +68,33 @@ func (l *listener) tlsConfig() *tls.Config {
 	}
 }
 
-// unparsedCodes maps the status with which the server refused a request's head to a refusal.
-var unparsedCodes = map[int]*code{
-	http.StatusBadRequest:                  codeBadRequest,
-	http.StatusRequestTimeout:              codeClientTimeout,
-	http.StatusRequestURITooLong:           codeTargetTooLong,
-	http.StatusRequestHeaderFieldsTooLarge: codeHeaderTooLarge,
-	http.StatusNotImplemented:              codeBadRequest,
-	http.StatusHTTPVersionNotSupported:     codeBadRequest,
+// unparsedCodes maps the status with which the server rejected a request's head to a rejection.
+var unparsedCodes = map[int]*reject.Code{
+	http.StatusBadRequest:                  reject.BadRequest,
+	http.StatusRequestTimeout:              reject.ClientTimeout,
+	http.StatusRequestURITooLong:           reject.TargetTooLong,
+	http.StatusRequestHeaderFieldsTooLarge: reject.HeaderTooLarge,
+	http.StatusNotImplemented:              reject.BadRequest,
+	http.StatusHTTPVersionNotSupported:     reject.BadRequest,
 }
 
-// refuseUnparsed answers a request whose head the server refused. Such a request has no route and no tenant, but a
+// rejectUnparsed answers a request whose head the server rejected. Such a request has no route and no tenant, but a
 // record like every other.
-func (l *listenerHandler) refuseUnparsed(w http.ResponseWriter, proto, remote string, status int, reason string) {
+func (l *listenerHandler) rejectUnparsed(w http.ResponseWriter, proto, remote string, status int, reason string) {
 	g, now := l.gateway, time.Now()
-	c := cmp.Or(unparsedCodes[status], codeBadRequest)
+	c := cmp.Or(unparsedCodes[status], reject.BadRequest)
 	rec := telemetry.Record{
-		Time: now, RequestID: telemetry.NewRequestID(now), Protocol: proto, Client: parsePeer(remote),
-		Status: status, Origin: c.word, Error: reason,
+		Time: now, RequestID: telemetry.NewRequestID(now), Protocol: proto, Client: inbound.ParsePeer(remote),
+		Status: status, Origin: c.Word, Error: reason,
 	}
 	w.Header().Set("X-Request-ID", rec.RequestID)
-	p := c.problem(reason, rec.RequestID)
+	p := c.Problem(reason, rec.RequestID)
 	p.Status = status
 	rec.BytesOut = int64(p.Write(w, false))
 	g.deps.AccessLog.Write(&rec)
 	g.deps.Metrics.Observe(&telemetry.Observation{Status: status})
-	g.feedDetectorUnparsed(l, &rec, c)
+	if c == reject.BadRequest { // a request that came too slowly or is too large is not malformed
+		snap := g.current.Load()
+		snap.bans.ObserveMalformed(&rec, &snap.listeners[l.address].proxies)
+	}
 }

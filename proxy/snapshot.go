@@ -2,70 +2,52 @@ package proxy
 
 import (
 	"iter"
-	"time"
 
 	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/shardmap"
+	"sluice/proxy/ban"
+	"sluice/proxy/caller"
+	"sluice/proxy/cors"
+	"sluice/proxy/decide"
 	"sluice/proxy/firewall"
-	"sluice/proxy/inflight"
+	"sluice/proxy/forward"
+	"sluice/proxy/inbound"
+	"sluice/proxy/quota"
+	"sluice/proxy/reject"
+	"sluice/proxy/response"
+	"sluice/proxy/rewrite"
 	"sluice/proxy/router"
-	"sluice/proxy/transform"
-	"sluice/proxy/upstream"
+	"sluice/proxy/split"
+	"sluice/proxy/validate"
 	"sluice/proxy/weblogin"
 	"sluice/telemetry"
-	"sluice/waf/bans"
-	"sluice/waf/detector"
 )
 
 // snapshot is one compiled configuration. It is immutable. A request loads it once and sees one configuration
-// until its end, while the next one may already serve others. What lives longer (connections, key sets, buckets,
+// until its end, while the next one may already serve others. State that lives longer (connections, key sets, buckets,
 // counters) is in registries that the snapshot refers to.
 type snapshot struct {
-	units map[string]conf.Unit // by the name of a limit; absent: it counts requests
+	doc      *conf.Document // with removed routes, and without discovered services: see Gateway.Document
+	document func() *conf.Document
+	rules    *ruleIndex // nil: objects cannot be changed
 
-	doc       *conf.Document // with removed routes, and without discovered services: see Gateway.Document
-	document  func() *conf.Document
-	rules     *ruleIndex                   // nil: objects cannot be changed
-	listeners map[string]*listenerSettings // by address
-	bans      *bans.Set                    // of the configuration
-	geoIP     *geoRules                    // nil: no database
-	detector  *detector.Settings
-	router    *router.Router
-	routes    []*route // by the router's indexes, also removed ones: see allRoutes
-	services  shardmap.Map[*service]
-	scaling   []*service // those whose capacity follows their endpoints
-	verifier  *auth.Verifier
-	logins    weblogin.Apps // nil: browsers do not log in
+	listeners   map[string]*listenerSettings // by address
+	router      *router.Router
+	routes      []*route // by the router's indexes, also removed ones: see allRoutes
+	services    shardmap.Map[*service]
+	scaling     []*service // those whose capacity follows their endpoints
+	authorizers map[string]*decide.Authorizer
 
-	authorizers map[string]*authorizer
+	bans     ban.Rules
+	callers  caller.Rules
+	limits   quota.Limits
+	firewall firewall.Rules
+	security security
 
-	tenantHeader     string        // canonical
-	keyHeader        string        // canonical; "": no API keys
-	keyPrefix        string        // "": no API keys
-	tokensInRequests bool          // some route takes tokens from queries or cookies
-	keepExpired      bool          // streams continue after their token has expired
-	leeway           time.Duration // the largest of all issuers
-	defaultTier      *tier
-	fileTiers        map[string]*tier // of the configuration
-	tiers            map[string]*tier // those, and the operators' tiers, which replace them
-	listedTiers      bool             // some tier has a list of limits
-	limitedRoutes    bool             // some route has a limit of its own
-	anonymous        *rateLimit       // nil: no limit
-	perAddress       *rateLimit       // nil: no limit
-	concurrent       bool             // some limit also bounds the requests in flight
-	exempt           *telemetry.LimitMetrics
-	shadow           bool
-
-	limitsRevision uint64
-	overrides      overrides
-	security       security
-	firewall       firewall.Rules
-
-	cors    *cors // for routes that have no policy of their own; nil: none
-	headers responseHeaders
-
-	errorPages map[string]*errorPage // by status or class; others get the built-in one
+	cors       *cors.Policy // for routes that have no policy of their own; nil: none
+	headers    response.Headers
+	errorPages reject.Pages
 }
 
 // allRoutes yields the routes that have not been removed.
@@ -75,6 +57,24 @@ func (s *snapshot) allRoutes() iter.Seq[*route] {
 			if s.router.Has(i) && !yield(rt) {
 				return
 			}
+		}
+	}
+}
+
+// routeSettings yields the settings of allRoutes.
+func (s *snapshot) routeSettings(yield func(*conf.Route) bool) {
+	for rt := range s.allRoutes() {
+		if !yield(&s.doc.Routes[rt.index]) {
+			return
+		}
+	}
+}
+
+// quotaRoutes yields the limits and costs of allRoutes.
+func (s *snapshot) quotaRoutes(yield func(*quota.Route) bool) {
+	for rt := range s.allRoutes() {
+		if !yield(rt.quota) {
+			return
 		}
 	}
 }
@@ -95,22 +95,14 @@ func (s *snapshot) service(name string) *service {
 	return found
 }
 
-// tierOf returns the tier that a token names, or the default tier if there is no such tier.
-func (s *snapshot) tierOf(name string) *tier {
-	if t, ok := s.tiers[name]; ok {
-		return t
-	}
-	return s.defaultTier
-}
-
 // listenerSettings are the settings for the requests of one listener.
 type listenerSettings struct {
 	redirect      bool
 	port, tlsPort string // of this listener, and of the one that redirects lead to
 	servesHTTPS   bool   // requests that came to a trusted proxy by https are not redirected
-	proxies       proxyTrust
-	proxyDetector *proxyDetector
-	encodedSlash  string // same_route, refuse or keep
+	proxies       inbound.Trust
+	mismatches    *inbound.MismatchDetector
+	encodedSlash  string // same_route, reject or keep
 	metrics       *telemetry.ListenerMetrics
 	gateway       *gatewayPort // nil: a listener of the file
 
@@ -118,60 +110,39 @@ type listenerSettings struct {
 	certificate     auth.CertificateFields // that name the caller; zero: certificates are no credentials
 }
 
-// authMode says whether a route looks at credentials.
-type authMode uint8
-
-const (
-	authRequired authMode = iota // the zero value denies
-	authOptional
-	authNone
-)
-
-// route is one compiled route.
+// route is one compiled route, with a part for each feature.
 type route struct {
-	index          int // in snapshot.routes
-	name           string
-	path           string // as the configuration has it
-	httpsOnly      bool
-	selfService    bool
-	auth           authMode
-	tokenLocations auth.TokenLocations // where credentials may be, besides the header
-	login          *weblogin.App       // whose sessions count; nil: none
-	require        []string
-	insufficient   *auth.Error // refuses a caller without require
-	deciders       *deciders   // nil: none
-	limit          *routeLimit // nil: none
-	cost           routeCost   // under the quotas
-	limitCost      routeCost   // under the route's limit
-	meter          *routeMeter // nil: neither comes from the response
-	maxBody        int64       // -1: no limit
-	accept         *accept     // nil: anything
-	cors           *cors       // nil: the service's own CORS headers stay
-	strip          string
-	rewrites       rewriting     // of responses
-	timeout        time.Duration // 0: the service's
-	retry          *retryRules   // nil: the service's
-	setHeaders     []upstream.Field
-	setsTrace      bool                // the route says what traceparent is
-	ownFields      *upstream.NameSet   // client fields that no route forwards, because only the gateway may write them
-	drop           *upstream.NameSet   // those, and others that the route writes or removes
-	written        *upstream.NameSet   // those, and others that the route may write
-	request        *transform.Request  // nil: no changes
-	response       *transform.Response // nil: no changes
-	compression    *compression        // nil: responses are not compressed
+	index       int // in snapshot.routes
+	name        string
+	path        string // as the configuration has it
+	httpsOnly   bool
+	selfService bool
+	maxBody     int64 // -1: no limit
 
-	direct   directResponse // nil: a service answers
+	access      *caller.Route
+	accept      *validate.Accept // nil: anything
+	deciders    *decide.Route    // nil: none
+	quota       *quota.Route
+	rewrite     *rewrite.Route
+	forward     *forward.Route
+	compression *response.Compression // nil: responses are not compressed
+
+	direct   directResponse // nil: a service responds
 	service  *service       // nil: only direct
-	byTenant map[string]*service
-	byTier   map[string]*service
-	splits   []split // nil: none
-	mirrors  []*mirror
+	services split.Rules[*service]
+	backends []backend // of a rule with several; nil: none
 	metrics  routeMetrics
+}
 
-	rule        *ruleSettings // nil: a route of the file
-	backends    []backend     // of a rule with several; nil: none
-	tryTimeout  time.Duration // of a rule, for each try; 0: none
-	idleTimeout time.Duration // of a rule; it extends the service's
+// isNamed reports whether name is the name or the path of the route.
+func (r *route) isNamed(name string) bool { return r.name == name || r.path == name }
+
+// useLogin lets the sessions of an application count for a route that is being compiled.
+func (r *route) useLogin(app *weblogin.App) {
+	r.access.Login = app
+	for _, b := range r.backends {
+		b.route.access.Login = app
+	}
 }
 
 // routeMetrics has the metrics of a route for each of its services, of which most have one.
@@ -192,23 +163,12 @@ func (m routeMetrics) of(s *service) *telemetry.RouteMetrics {
 	return nil
 }
 
-// service is one compiled service: its upstreams and the settings for requests to them.
+// service is one compiled service, with a part for each feature.
 type service struct {
-	*upstream.Service
-	settings    *conf.Service // of a discovered service, without upstreams; nil: the file has it
-	host        string        // "": the client's
-	h2c         bool          // it speaks HTTP/2 alone
-	via         bool          // send the Via field
-	affinity    affinity
-	timeouts    upstream.Timeouts
-	request     time.Duration
-	retry       retryRules
-	openAPI     *openAPIRules // nil: no document
-	learnedCORS *learnedCORS
-	metrics     *telemetry.ServiceMetrics
-
-	places   *inflight.Places // of its capacity; nil: any number of requests
-	capacity conf.Capacity
+	*forward.Service
+	settings    *conf.Service      // of a discovered service, without upstreams; nil: the file has it
+	openAPI     *validate.Document // nil: none
+	learnedCORS *cors.Learned
 }
 
 // Name returns the name of the service, "" for none.

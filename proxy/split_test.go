@@ -87,7 +87,7 @@ func TestWhoIsSplit(t *testing.T) {
 		{"acme", "", "new", "split[0] has 100% of the callers"},
 		{"acme", "X-Canary: 1", "newer", "split[1] names a header"},
 		{"acme", "X-Canary: 0", "new", "split[0]"},
-		{"pinned", "X-Canary: 1", "old", chosenByTenant},
+		{"pinned", "X-Canary: 1", "old", "service_for names the tenant"},
 	} {
 		q := &RouteQuery{Method: "GET", Host: "a", Path: "/x", Tenant: c.tenant, Header: http.Header{}}
 		header := []string{as(c.tenant)}
@@ -112,7 +112,7 @@ func TestAnonymousBrowsersStay(t *testing.T) {
 		first := g.get("/x")
 		seen[first.body] = true
 		cookies := first.Cookies()
-		if len(cookies) != 1 || cookies[0].Name != splitCookie || !cookies[0].HttpOnly {
+		if len(cookies) != 1 || cookies[0].Name != "sluice-split" || !cookies[0].HttpOnly {
 			t.Fatalf("cookies %v", cookies)
 		}
 		for range 3 {
@@ -124,12 +124,5 @@ func TestAnonymousBrowsersStay(t *testing.T) {
 	}
 	if len(seen) != 2 {
 		t.Errorf("twenty browsers got only %v", seen)
-	}
-}
-
-// All nodes, and all versions of the gateway, must choose the same service for a caller.
-func TestALotIsTheSameEverywhere(t *testing.T) {
-	if got := lot("items-next", "acme"); got != 0.8898523804584518 {
-		t.Errorf("%v", got)
 	}
 }

@@ -96,6 +96,12 @@ func TestAChangedPolicyEndsOpenStreams(t *testing.T) {
 		use(revision, store.Key{Name: "x", Tenant: "acme", Hash: hash[:]})
 		return id, "X-API-Key: " + text, use
 	}
+	const (
+		endKey       = "the API key is not valid any more"
+		endSuspended = "the tenant is suspended"
+		endBanned    = "the caller is banned"
+		endDrain     = "the gateway ends its streams; call again"
+	)
 	bystander := g.open("websocket", "", "Authorization: "+g.token(issuer.Claims{Tenant: "other"}))
 	for i, c := range []struct {
 		name   string
@@ -103,26 +109,26 @@ func TestAChangedPolicyEndsOpenStreams(t *testing.T) {
 		key    bool
 		why    string
 	}{
-		{"a revoked key", func(_ string, use func(int64, any), _ string) func() { use(100, nil); return func() {} }, true, endKey.text},
+		{"a revoked key", func(_ string, use func(int64, any), _ string) func() { use(100, nil); return func() {} }, true, endKey},
 		{"a rotated key", func(_ string, use func(int64, any), _ string) func() {
 			hash := auth.HashKey("another")
 			use(101, store.Key{Name: "x", Tenant: "acme", Hash: hash[:]})
 			return func() {}
-		}, true, endKey.text},
+		}, true, endKey},
 		{"a suspended tenant", func(string, func(int64, any), string) func() {
 			g.UsePolicies([]store.Object{object(t, store.KindTenant, "acme", 102, store.Tenant{Suspended: "unpaid"})}, false)
 			return func() {
 				g.UsePolicies([]store.Object{object(t, store.KindTenant, "acme", 103, nil)}, false)
 			}
-		}, false, endSuspended.text},
+		}, false, endSuspended},
 		{"a banned subject", func(_ string, _ func(int64, any), subject string) func() {
 			put(t, g.deps.Bans, bans.Banned, bans.Block, "subject="+subject)
 			return func() {}
-		}, false, endBanned.text},
+		}, false, endBanned},
 		{"a banned key", func(id string, _ func(int64, any), _ string) func() {
 			put(t, g.deps.Bans, bans.Banned, bans.Challenge, "key="+id)
 			return func() {}
-		}, true, endBanned.text},
+		}, true, endBanned},
 	} {
 		id, credential, use := newKey(int64(10 + i))
 		subject := fmt.Sprintf("auth0|%d", i)
@@ -148,12 +154,12 @@ func TestAChangedPolicyEndsOpenStreams(t *testing.T) {
 		undo()
 	}
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		if n := g.Streams()[StreamWebSocket]; n != 1 {
+		if n := g.Streams().Count()["websocket"]; n != 1 {
 			return fmt.Errorf("%d WebSockets are open, want the one that nothing was decided about", n)
 		}
 		return nil
 	})
-	g.EndStreams()
+	g.Streams().EndAll()
 	if got, err := bystander(); err != nil || !strings.HasPrefix(got, "\x88") || got[2:4] != "\x03\xe9" {
 		t.Errorf("a drain ends a WebSocket with %q, %v, want 1001", got, err)
 	}
@@ -163,9 +169,9 @@ func TestAChangedPolicyEndsOpenStreams(t *testing.T) {
 			reasons[why]++
 		}
 	}
-	for why, want := range map[*streamEnd]int{endKey: 8, endSuspended: 4, endBanned: 8, endDrain: 1} {
-		if n := reasons["stream ended: "+why.text]; n != want {
-			t.Errorf("the access log says %v, want %d of %q", reasons, want, why.text)
+	for why, want := range map[string]int{endKey: 8, endSuspended: 4, endBanned: 8, endDrain: 1} {
+		if n := reasons["stream ended: "+why]; n != want {
+			t.Errorf("the access log says %v, want %d of %q", reasons, want, why)
 		}
 	}
 }
@@ -185,11 +191,16 @@ func TestAStreamEndsWithItsToken(t *testing.T) {
 					}
 					return nil
 				})
-				g.reviewStreams()
-				if n := g.Streams()[StreamEvents]; n != 1 {
+				// The end of another stream shows that all were reviewed after the token has expired.
+				other := g.open("", "text/event-stream", "Authorization: "+g.token(issuer.Claims{Tenant: "other"}))
+				put(t, g.deps.Bans, bans.Banned, bans.Block, "tenant=other")
+				if _, err := other(); err != nil {
+					t.Fatal(err)
+				}
+				if n := g.Streams().Count()["events"]; n != 1 {
 					t.Errorf("%d streams of events, want 1", n)
 				}
-				g.EndStreams()
+				g.Streams().EndAll()
 			}
 			if _, err := events(); err != nil {
 				t.Error(err)

@@ -3,23 +3,22 @@ package proxy
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"time"
 
 	"sluice/store"
 	"sluice/telemetry"
-	"sluice/waf/bans"
 )
 
-// The methods of this file say which protections are switched on and do not work. Each returns nil if all is well.
+// The methods of this file return the protections that are switched on and do not work, or nil.
 
 // ValidationTrouble returns the services whose requests are not validated, or not by their present document.
 func (g *Gateway) ValidationTrouble() error {
 	var list []error
-	for name, s := range g.live().services.All() {
-		if s.openAPI == nil || !s.openAPI.checks {
-			continue
-		}
-		if err := g.deps.OpenAPI.Trouble(s.openAPI.source); err != nil {
-			list = append(list, fmt.Errorf("service %s: %w", name, err))
+	for _, s := range g.live().services.All() {
+		if err := s.openAPI.Trouble(g.deps.OpenAPI); err != nil {
+			list = append(list, err)
 		}
 	}
 	return telemetry.Troubles(list...)
@@ -27,24 +26,8 @@ func (g *Gateway) ValidationTrouble() error {
 
 // GeoIPTrouble returns why settings or bans by country or autonomous system have no effect, or go by old data.
 func (g *Gateway) GeoIPTrouble() error {
-	snap := g.live()
-	view := bans.NewView(g.deps.Bans, snap.bans)
-	countries, systems := view.Names(bans.Country), view.Names(bans.ASN)
-	r := snap.geoIP
-	if r == nil && (countries || systems) {
-		return errors.New("bans of countries or autonomous systems have no effect without waf.geo.database")
-	}
-	if r == nil {
-		return nil
-	}
-	list := []error{r.countryDB.Trouble(), r.asnDB.Trouble()}
-	if countries || len(r.deny)+len(r.allow) > 0 {
-		list = append(list, r.countryDB.CheckCountries())
-	}
-	if systems || len(r.denyASN) > 0 {
-		list = append(list, r.asnDB.CheckSystems())
-	}
-	return telemetry.Troubles(list...)
+	view := g.live().bans.View()
+	return view.GeoIPTrouble()
 }
 
 // FirewallTrouble returns why requests pass without inspection.
@@ -56,7 +39,40 @@ func (g *Gateway) IssuerTrouble() error {
 	if snap == nil {
 		return nil
 	}
-	return g.deps.Keys.Trouble(snap.keySets())
+	return g.deps.Keys.Trouble(snap.callers.KeySets())
+}
+
+// AuthorizerTrouble returns which authorizers have failed lately, or nil.
+func (g *Gateway) AuthorizerTrouble(now time.Time) error {
+	var texts []string
+	for _, a := range g.live().authorizers {
+		if err := a.Trouble(now); err != nil {
+			texts = append(texts, err.Error())
+		}
+	}
+	if texts == nil {
+		return nil
+	}
+	slices.Sort(texts)
+	return errors.New(strings.Join(texts, "; "))
+}
+
+// ProxyTrouble returns how the proxies in front of the listeners have lately differed from their settings, or nil.
+func (g *Gateway) ProxyTrouble(now time.Time) error {
+	snap := g.current.Load()
+	if snap == nil {
+		return nil
+	}
+	var all []string
+	for _, l := range snap.doc.Listeners {
+		if advice := snap.listeners[l.Address].mismatches.Trouble(now); advice != "" {
+			all = append(all, fmt.Sprintf("at %s, %s", l.Address, advice))
+		}
+	}
+	if all == nil {
+		return nil
+	}
+	return errors.New(strings.Join(all, "; "))
 }
 
 // PolicyTrouble returns the operators' policies that are not in force.

@@ -72,7 +72,7 @@ func TestPoliciesWithoutEffectAreAProblem(t *testing.T) {
 func TestAMissingKeySetIsAProblem(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), apiRoutes)
 	wantTrouble(t, "with keys", g.IssuerTrouble(), "")
-	keys := strings.TrimPrefix(g.live().keySets()[0], "file://")
+	keys := strings.TrimPrefix(g.live().callers.KeySets()[0], "file://")
 	if err := os.WriteFile(keys+".other", []byte("<html>"), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -4,123 +4,99 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"sluice/proxy/body"
 	"sluice/proxy/firewall"
+	"sluice/proxy/reject"
 	"sluice/telemetry"
-	"sluice/waf/crs"
 	"sluice/waf/detector"
 	"sluice/waf/event"
 )
 
 // inspect passes the request to the firewall.
-func (g *Gateway) inspect(req *request) *refusal {
+func (req *request) inspect() *reject.Rejection {
 	p := req.firewallPolicy().Requests
 	if p == nil {
 		return nil
 	}
 	r := req.forFirewall()
-	r.Formats = req.declaredFormats()
-	inspection, err := g.firewall.InspectRequest(p, &r, req)
-	req.inspection = inspection
+	if svc := req.service(); svc != nil && svc.openAPI != nil {
+		r.Formats = svc.openAPI.Formats(req.rewrite.Method(), req.rewrite.Path())
+	}
+	var err error
+	req.inspection, err = req.gateway.firewall.InspectRequest(p, &r, req)
 	if err == nil {
 		return nil
 	}
 	if rejection, ok := err.(*firewall.Rejection); ok {
-		return refuseRejected(rejection)
+		return rejection.Response()
 	}
-	return req.refuseBody(err)
+	return reject.UnreadBody(err)
 }
 
-// inspectResponse passes the service's response to the firewall. The error is a rejection, or a failure of either side.
-func (g *Gateway) inspectResponse(req *request, p *firewall.ResponsePolicy, b *body.Response) error {
-	r := req.forFirewall()
-	resp := firewall.Response{Status: req.in.Status, Header: req.in.Header, Body: b, Timeout: req.responseTimeout()}
-	return g.firewall.InspectResponse(p, &r, &resp, req)
+// inspectResponse passes the service's response to the firewall, if its policy inspects responses. The error is a
+// rejection, or a failure of either side.
+func (req *request) inspectResponse(b *body.Response) error {
+	p := req.firewallPolicy().Responses
+	if p == nil {
+		return nil
+	}
+	r, x := req.forFirewall(), &req.exchange
+	resp := firewall.Response{Status: x.In.Status, Header: x.In.Header, Body: b, Timeout: x.ResponseTimeout()}
+	return req.gateway.firewall.InspectResponse(p, &r, &resp, req)
 }
 
 // firewallPolicy returns the policy of the request's route and tenant.
 func (req *request) firewallPolicy() firewall.Policy {
-	return req.snapshot.firewall.Policy(req.route.index, req.tenant)
+	return req.snapshot.firewall.Policy(req.route.index, req.caller.Tenant)
 }
 
 func (req *request) forFirewall() firewall.Request {
-	return firewall.Request{HTTP: req.r, Body: &req.body, Client: req.origin.client, Start: req.start}
+	head := &req.head
+	return firewall.Request{HTTP: head.HTTP, Body: &req.body, Client: head.Origin.Client, Start: head.Start}
 }
 
-// declaredFormats returns what the OpenAPI document of the service says about passwords and queries in the request.
-func (req *request) declaredFormats() crs.Formats {
-	if req.service == nil || req.service.openAPI == nil {
-		return nil
-	}
-	return req.service.openAPI.source.Document().Formats(req.serviceMethod(), req.servicePath())
-}
-
-// AccessRecord implements [firewall.Exchange].
-func (req *request) AccessRecord() *telemetry.Record { return &req.record }
-
-// SecurityEvent implements [firewall.Exchange]. Early events have no route yet.
-func (req *request) SecurityEvent(kind, action string, status int) event.Event {
-	return event.Event{
-		Time: req.start, RequestID: req.record.RequestID, Tenant: req.tenant, Route: req.record.Route, Status: status,
-		Client: req.origin.client, Kind: kind, Action: action,
-		Method: req.record.Method, Path: req.path, Agent: req.record.UserAgent,
-	}
-}
-
-// rejections has the refusal for each reason of the firewall.
-var rejections = [...]refusal{
-	firewall.Attack:      {code: codeBlocked},
-	firewall.WrongCoding: {code: codeBlocked, detail: "The request body is not what its Content-Encoding says."},
-	firewall.TooLarge:    {code: codeBodyTooLarge},
-	firewall.Overload:    {code: codeNotInspected, retry: time.Second},
-	firewall.Withheld:    {code: codeWithheld},
-}
-
-func refuseRejected(r *firewall.Rejection) *refusal {
-	ref := rejections[r.Reason]
-	if r.Reason == firewall.TooLarge {
-		ref = *refuseSize(int64(r.Limit))
-	}
-	ref.notRPC = r.NotRPC
-	return &ref
-}
-
-// bodyRejection returns why the firewall has ended the body while it was read, or nil.
-func (req *request) bodyRejection() *firewall.Rejection {
-	if req.inspection == nil {
-		return nil
-	}
-	return req.inspection.Rejection()
-}
-
-// endInspection records what was found in the body while the request was served.
+// endInspection records the findings in the body while the request was served.
 func (req *request) endInspection() {
 	if req.inspection == nil {
 		return
 	}
 	if r := req.inspection.Rejection(); r != nil && r.InStream {
-		c := rejections[r.Reason].code
-		req.record.Status, req.record.Origin = c.status, c.word // also when the response had begun
+		c := r.Response().Code
+		req.record.Status, req.record.Origin = c.Status, c.Word // also when the response had begun
 	}
 	req.pendingVerdict = req.inspection.End(req)
 }
 
-// recordAfterVerdict takes over the record of a request whose verdict is still to come. It does for the access log, the
-// detector and the request traces what [Gateway.end] does otherwise.
+// finished is the copy of a request's record that waits for the verdict of the firewall.
+type finished struct {
+	record telemetry.Record
+	event  event.Event // without kind, action and status
+}
+
+// AccessRecord implements [firewall.Exchange].
+func (f *finished) AccessRecord() *telemetry.Record { return &f.record }
+
+// SecurityEvent implements [firewall.Exchange].
+func (f *finished) SecurityEvent(kind, action string, status int) event.Event {
+	e := f.event
+	e.Kind, e.Action = kind, action
+	e.Status = status
+	return e
+}
+
+// recordAfterVerdict takes over the record of a request whose verdict is still to come. It writes the access line, informs
+// the detector and stores the request trace, in place of [Gateway.end].
 func (g *Gateway) recordAfterVerdict(req *request) {
-	later := &request{
-		start: req.start, origin: clientOrigin{client: req.origin.client}, record: req.record,
-		tenant: strings.Clone(req.tenant), path: strings.Clone(req.path),
-	}
+	later := &finished{record: req.record, event: req.SecurityEvent("", "", 0)}
+	cloneStrings(&later.event)
 	cloneStrings(&later.record)
-	seen := g.detectorObservation(req)
+	seen := req.bans.Observation(&req.listener.proxies)
 	cloneStrings(&seen)
 
 	trace := req.trace()
-	trace.Stages, trace.Marks = g.stageNames, req.stageEnds[:req.stagesDone]
-	g.deps.Tracer.End(&req.record, &trace, req.spansWanted, req.parent)
+	trace.Stages, trace.Marks = g.stageNames, req.stageEnds[:req.tracing.stagesDone]
+	g.deps.Tracer.End(&req.record, &trace, req.tracing.spansWanted, req.tracing.parent)
 	trace.Charges = slices.Clone(trace.Charges)
 	trace.Tries = slices.Clone(trace.Tries)
 	trace.Marks = nil

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"sluice/internal/issuer"
-	"sluice/proxy/firewall"
+	"sluice/proxy/inbound"
 	"sluice/waf/openapi"
 )
 
@@ -209,22 +209,14 @@ routes: [{path: /*, service: app, auth: none}]
 			r := httptest.NewRequest("GET", "/api/items/42", nil)
 			r.Header = http.Header{"User-Agent": {"h2load"}, "Authorization": {"Bearer " + strings.Repeat("eyJhbGci", 90)}, "X-Trace": {"1"}}
 			snap := g.current.Load()
-			req := &request{r: r, snapshot: snap, route: snap.routes[0]}
+			req := &request{gateway: g.Gateway, head: inbound.Head{HTTP: r}, snapshot: snap, route: snap.routes[0]}
 			b.ReportAllocs()
 			for n := 1000; b.Loop(); n++ {
 				if kind == "new" {
 					r.Header["X-Trace"][0] = strconv.Itoa(n)
 				}
-				g.inspect(req)
+				req.inspect()
 			}
 		})
-	}
-}
-
-func TestTheSecurityLogHasTheStatusThatClientsGet(t *testing.T) {
-	for reason, ref := range rejections {
-		if got, want := firewall.Reason(reason).Status(), ref.code.status; got != want {
-			t.Errorf("%s: the firewall logs %d, and clients get %d", ref.code.word, got, want)
-		}
 	}
 }

@@ -84,13 +84,13 @@ func TestASmallBodyGetsItsLength(t *testing.T) {
 		n, _ := io.Copy(io.Discard, r.Body)
 		fmt.Fprintf(w, "length %d, read %d, trailer %v.", r.ContentLength, n, r.Trailer)
 	}), "routes: [{path: /*, service: app, auth: none}]\n")
-	large := fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", 2*maxMeasuredBody, strings.Repeat("x", 2*maxMeasuredBody))
+	large := fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", 2<<20, strings.Repeat("x", 2<<20))
 	for _, c := range []struct{ method, media, body, want string }{
 		{"POST", "application/json", "1\r\n{\r\n1\r\n}\r\n0\r\n\r\n", "length 2, read 2, trailer map[]."},
 		{"GET", "text/plain", "0\r\n\r\n", "length 0, read 0, trailer map[]."},
 		{"POST", "application/json", "2\r\n{}\r\n0\r\nSum: 1\r\n\r\n", "length -1, read 2, trailer map[Sum:[1]]."},
 		{"POST", "application/x-ndjson", "2\r\n{}\r\n0\r\n\r\n", "length -1, read 2, trailer map[]."},
-		{"PUT", "text/plain", large, fmt.Sprintf("length -1, read %d, trailer map[].", 2*maxMeasuredBody)},
+		{"PUT", "text/plain", large, fmt.Sprintf("length -1, read %d, trailer map[].", 2<<20)},
 	} {
 		got := g.exchange(c.method + " / HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Type: " + c.media +
 			"\r\nTransfer-Encoding: chunked\r\n\r\n" + c.body)

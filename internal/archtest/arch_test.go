@@ -15,16 +15,26 @@ import (
 	"testing"
 )
 
+const (
+	programs         = 13 // the top layer
+	partsOfTheBinary = 10 // and above: only cmd may import them
+)
+
 // layers has the layer of every package. Sub-packages without an entry belong to the package above them.
 var layers = map[string]int{
-	"cmd": 9, "test": 9, "loadtest": 9, "examples": 9, "deploy": 9,
-	"demo": 8,
-	"node": 7, "cli": 7,
-	"node/upgrade": 6,
-	"kube":         5, "proxy": 5, "admin": 5,
+	"cmd": programs, "test": programs, "loadtest": programs, "examples": programs, "deploy": programs,
+	"demo": 12,
+	"node": 11, "cli": 11,
+	"node/upgrade": partsOfTheBinary,
+	"kube":         9, "proxy": 9, "admin": 9,
+	"proxy/forward": 8,
+	"proxy/stream":  7, "proxy/decide": 7, "proxy/validate": 7,
+	"proxy/ban": 6, "proxy/quota": 6, "proxy/rewrite": 6, "proxy/split": 6,
+	"proxy/caller": 5, "proxy/response": 5,
+	"proxy/inbound": 4, "proxy/cors": 4,
 	"proxy/firewall": 4, "proxy/transform": 4, "proxy/weblogin": 4, "proxy/authz": 4, "proxy/meter": 4,
-	"proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/rule": 3, "proxy/body": 3,
-	"wire": 2, "login": 2, "importer": 2, "accounting": 2, "tls/acme": 2,
+	"proxy/reject": 3, "proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/rule": 3, "proxy/body": 3,
+	"proxy/sentfile": 2, "wire": 2, "login": 2, "importer": 2, "accounting": 2, "tls/acme": 2,
 	"alert": 1, "auth": 1, "limiter": 1, "cluster": 1, "waf": 1, "store": 1, "tls/acmedns": 1, "tls/certs": 1, "tls/tlsconfig": 1,
 	"conf": 0, "telemetry": 0, "internal": 0,
 }
@@ -50,11 +60,13 @@ func violation(from, to string) string {
 	switch {
 	case a == "" || b == "":
 		return "is in no layer: add it to layers"
+	case a == "proxy" && from != "sluice/proxy":
+		return "is a feature without a layer, and could import the pipeline: add it to layers"
 	case a == b:
 		return ""
-	case layers[b] == 9:
+	case layers[b] == programs:
 		return "nothing imports cmd, test, loadtest, examples or deploy"
-	case layers[b] >= 6 && layers[a] == 9 && a != "cmd":
+	case layers[b] >= partsOfTheBinary && layers[a] == programs && a != "cmd":
 		return "tests and tools run the binary, and do not import its parts"
 	case layers[b] > layers[a]:
 		return "imports go down only"
@@ -129,6 +141,8 @@ func TestViolationsAreSeen(t *testing.T) {
 		{"sluice/proxy/firewall", "sluice/proxy/body", false},
 		{"sluice/proxy/firewall", "sluice/proxy/transform", true},
 		{"sluice/proxy/transform", "sluice/proxy", true},
+		{"sluice/proxy/quota", "sluice/proxy", true},
+		{"sluice/proxy/new", "sluice/proxy", true},
 		{"sluice/proxy", "sluice/cmd/sluice", true},
 		{"sluice/proxy", "sluice/nowhere", true},
 		{"sluice/cmd/sluice", "sluice/cli", false},
@@ -146,10 +160,10 @@ func TestViolationsAreSeen(t *testing.T) {
 }
 
 // The pipeline does not see a field that was put into the client's header in another way.
-func TestOnlySetClientFieldAddsToAClientsHeader(t *testing.T) {
-	adds := regexp.MustCompile(`.*(\breq\.(r|out)\.Header(\[.*\] = |\.Set\(|\.Add\()|Copy\(req\.r\.Header).*`)
+func TestOnlySetFieldAddsToAClientsHeader(t *testing.T) {
+	adds := regexp.MustCompile(`.*(\.(HTTP|[Oo]ut)\.Header(\[.*\] = |\.Set\(|\.Add\()|Copy\([\w.]*\.HTTP\.Header,).*`)
 	for _, line := range adds.FindAllString(strings.Join(contents(t, "proxy/*.go", ":!*_test.go"), ""), -1) {
-		t.Errorf("use setClientField: %s", strings.TrimSpace(line))
+		t.Errorf("use inbound.Head.SetField: %s", strings.TrimSpace(line))
 	}
 }
 

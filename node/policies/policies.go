@@ -16,6 +16,7 @@ import (
 	"sluice/internal/clock"
 	"sluice/internal/wait"
 	"sluice/proxy"
+	"sluice/proxy/quota"
 	"sluice/store"
 	"sluice/telemetry"
 )
@@ -223,9 +224,9 @@ func (p *Policies) announce(by store.Entry, objects []store.Object) {
 
 // useBypasses applies the bypasses that operators have started on any node to the gateway.
 func (p *Policies) useBypasses(all []admin.Bypass) {
-	var list []proxy.Bypass
+	var list []quota.Bypass
 	for _, b := range all {
-		list = append(list, proxy.Bypass{Tenant: b.Tenant, Route: b.Route, Until: b.Until})
+		list = append(list, quota.Bypass{Tenant: b.Tenant, Route: b.Route, Until: b.Until})
 	}
 	p.o.Gateway.UseBypasses(list)
 	if len(list) > 0 {

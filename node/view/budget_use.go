@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sluice/limiter"
-	"sluice/proxy"
+	"sluice/proxy/quota"
 	"sluice/telemetry/lastseen"
 )
 
@@ -51,7 +51,7 @@ func (t *Tenancy) updateBudgetUse(ctx context.Context) {
 		}
 	}
 	var all []BudgetUse
-	var buckets []proxy.Bucket
+	var buckets []quota.Bucket
 	var keys []limiter.RuleKey
 	for tenant, tier := range tiers {
 		for _, b := range t.d.Gateway.Buckets(tenant, tier) {

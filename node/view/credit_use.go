@@ -6,7 +6,7 @@ import (
 
 	"sluice/internal/decimal"
 	"sluice/limiter"
-	"sluice/proxy"
+	"sluice/proxy/quota"
 	"sluice/store"
 	"sluice/telemetry"
 )
@@ -59,7 +59,7 @@ const savedParts = 100
 
 // nextSaved returns what to save of a credit of which the limiter counts so many steps. complete says that this number
 // has all that the cluster knows.
-func nextSaved(b *proxy.Bucket, counted int64, complete bool) store.SavedUse {
+func nextSaved(b *quota.Bucket, counted int64, complete bool) store.SavedUse {
 	was := b.Credit.Saved
 	saved := int64(decimal.Steps(was.Since, b.Unit.Decimals))
 	// A node that dies takes a few uses with it, so a count that has fallen a little is not lost.

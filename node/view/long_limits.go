@@ -8,7 +8,7 @@ import (
 	"sluice/accounting/notices"
 	"sluice/internal/decimal"
 	"sluice/limiter"
-	"sluice/proxy"
+	"sluice/proxy/quota"
 	"sluice/telemetry/lastseen"
 )
 
@@ -22,7 +22,7 @@ func (t *Tenancy) LongLimits(ctx context.Context) ([]notices.Limit, error) {
 	ctx, cancel := context.WithTimeout(ctx, quotaUseInterval)
 	defer cancel()
 	now := time.Now()
-	var buckets []proxy.TenantBucket
+	var buckets []quota.TenantBucket
 	var keys []limiter.RuleKey
 	for parts, tenants := 0, 0; parts < lastseen.Parts && tenants < tenantsPerUpdate; parts++ {
 		t.longLimitsPart = (t.longLimitsPart + 1) % lastseen.Parts
@@ -33,7 +33,7 @@ func (t *Tenancy) LongLimits(ctx context.Context) ([]notices.Limit, error) {
 			tenants++
 			for _, b := range t.d.Gateway.Buckets(seen.Name, seen.Tier) {
 				if b.Per.Calendar() || b.Rule.Window() >= 24*time.Hour {
-					buckets = append(buckets, proxy.TenantBucket{Tenant: seen.Name, Bucket: b})
+					buckets = append(buckets, quota.TenantBucket{Tenant: seen.Name, Bucket: b})
 					keys = append(keys, b.RuleKey)
 				}
 			}
@@ -50,7 +50,7 @@ func (t *Tenancy) LongLimits(ctx context.Context) ([]notices.Limit, error) {
 	return limits, nil
 }
 
-func longLimit(b *proxy.TenantBucket, counted int64, now time.Time) notices.Limit {
+func longLimit(b *quota.TenantBucket, counted int64, now time.Time) notices.Limit {
 	l := notices.Limit{
 		Tenant: b.Tenant, Name: b.Name, Reserve: b.Reserve, Unit: cmp.Or(b.Unit.Name, "requests"),
 		Size:   decimal.Float(b.Size, b.Unit.Decimals),

@@ -15,7 +15,7 @@ import (
 	"sluice/conf"
 	"sluice/limiter"
 	"sluice/node/member"
-	"sluice/proxy"
+	"sluice/proxy/quota"
 	"sluice/telemetry"
 )
 
@@ -109,7 +109,7 @@ func (v *Cluster) Usage(ctx context.Context, tenant, tier string) []admin.Usage 
 }
 
 // usage returns the state of a bucket as its plan has it.
-func (v *Cluster) usage(ctx context.Context, q proxy.Bucket) admin.Usage {
+func (v *Cluster) usage(ctx context.Context, q quota.Bucket) admin.Usage {
 	u := v.counted(ctx, q)
 	u.Limit = q.Size
 	u.Counted = u.Used
@@ -127,7 +127,7 @@ func (v *Cluster) usage(ctx context.Context, q proxy.Bucket) admin.Usage {
 }
 
 // counted returns the state of a bucket as the limiter has it.
-func (v *Cluster) counted(ctx context.Context, q proxy.Bucket) admin.Usage {
+func (v *Cluster) counted(ctx context.Context, q quota.Bucket) admin.Usage {
 	here := v.d.Limits.Usage(q.Rule, q.Key)
 	u := admin.Usage{
 		Policy: q.Name, Tier: q.Tier, Scope: admin.ScopeNode, Limit: here.Limit, Used: here.Used, Remaining: here.Remaining,

@@ -15,7 +15,7 @@ import (
 	"sluice/internal/shardmap"
 	"sluice/internal/wait"
 	"sluice/limiter"
-	"sluice/proxy"
+	"sluice/proxy/quota"
 	"sluice/store"
 	"sluice/telemetry/lastseen"
 	"sluice/telemetry/series"
@@ -103,7 +103,7 @@ func (t *Tenancy) local(ctx context.Context, q *tenancyRequest) *tenancyResponse
 }
 
 // tenantQuotas returns the quota of a tenant whose credentials name this tier.
-type tenantQuotas = func(tenant, tier string) (proxy.Bucket, bool)
+type tenantQuotas = func(tenant, tier string) (quota.Bucket, bool)
 
 func (t *Tenancy) localUses(ctx context.Context, part int, quotaOf tenantQuotas) []localTenantUse {
 	tenants := t.d.LastSeen.Part(part, time.Now())

@@ -1,0 +1,133 @@
+package ban
+
+import (
+	"cmp"
+	"io"
+	"net/http"
+
+	"sluice/proxy/body"
+	"sluice/proxy/inbound"
+	"sluice/proxy/reject"
+	"sluice/proxy/response"
+	"sluice/telemetry"
+	"sluice/waf/detector"
+	"sluice/wire/header"
+)
+
+// Observation returns the detector's view of a finished request. Clients on an allowlist do not count, nor does the
+// address of a trusted proxy, because many clients share it.
+func (c *Check) Observation(trust *inbound.Trust) detector.Observation {
+	rec, head, who := c.record, c.head, c.caller
+	o := detector.Observation{
+		Time: head.Start, Route: rec.Route, RequestID: rec.RequestID, Path: head.Path, Signals: c.signals(),
+		Good:   rec.Status > 0 && rec.Status < http.StatusBadRequest,
+		Failed: rec.Status >= http.StatusInternalServerError,
+	}
+	o.Tenant, _ = who.Proven() // visitors of a domain must not get its tenant banned
+	allowlisted := c.allowlisted
+	if o.Signals&detector.Malformed != 0 && !allowlisted { // rejected before the allowlists were checked
+		view := c.rules.View()
+		allowlisted = view.allowsAddress(head.Origin.Client, head.Start)
+	}
+	if !allowlisted && !c.identityAllowed {
+		if !trust.IsProxy(head.Origin.Client) {
+			o.Address = head.Origin.Client
+		}
+		if who.Identity.Authenticated() {
+			o.Subject, o.Key = who.Identity.Subject, who.KeyID()
+		}
+	}
+	if o.Signals&detector.AuthFailure != 0 {
+		o.Agent = rec.UserAgent
+		o.Credential = cmp.Or(who.Credential.Text, header.Single(head.Field("Authorization")))
+	}
+	return o
+}
+
+// ObserveMalformed reports to the detector a request whose head the server could not parse. If it came through a
+// trusted proxy, its client is unknown, and it is not reported.
+func (r *Rules) ObserveMalformed(rec *telemetry.Record, trust *inbound.Trust) {
+	view := r.View()
+	if r.node.Detector == nil || trust.IsProxy(rec.Client) || view.allowsAddress(rec.Client, rec.Time) {
+		return
+	}
+	r.node.Detector.Observe(&detector.Observation{
+		Time: rec.Time, Address: rec.Client, RequestID: rec.RequestID, Signals: detector.Malformed,
+	})
+}
+
+// signals returns the signals of a finished request about its sender. A request that a ban rejected has no
+// new ones. A request that the firewall would reject is an attack, even if the firewall only detects.
+func (c *Check) signals() (s detector.Signal) {
+	if c.record.WAF != nil && c.record.WAF.Attack {
+		s = detector.Attack
+	}
+	return s | c.responseSignals()
+}
+
+// responseSignals returns the signals in the response.
+func (c *Check) responseSignals() detector.Signal {
+	rec := c.record
+	switch rec.Origin {
+	case reject.Blocked.Word, reject.AbnormalUsage.Word:
+		return 0
+	case reject.QuotaExceeded.Word:
+		return detector.Limited
+	case reject.BadRequest.Word:
+		return detector.Malformed
+	}
+	if c.head.Preflight && rec.Status != http.StatusNotFound {
+		return 0 // it has no credential, and services reject it in many ways
+	}
+	if c.isFailedLogin() {
+		return detector.AuthFailure | detector.Refused
+	}
+	switch rec.Status {
+	case http.StatusUnauthorized:
+		// A login at the service fails without a credential for the gateway. A request without any credential
+		// guesses nothing, but may be part of a scan.
+		if rec.Origin == response.FromUpstream || c.caller.HadCredential() {
+			return detector.AuthFailure | detector.Refused
+		}
+		return detector.Refused
+	case http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed:
+		return detector.Refused
+	}
+	return 0
+}
+
+// isFailedLogin reports whether a service's own log-in has rejected the request.
+func (c *Check) isFailedLogin() bool {
+	if c.head.HTTP.Method != http.MethodPost || c.record.Origin != response.FromUpstream {
+		return false
+	}
+	if !c.rules.detector.IsFailedLogin(c.head.Path, c.record.Status, !c.caller.Identity.Authenticated()) {
+		return false
+	}
+	b := c.tokenRequest
+	whole := b != nil && int64(len(b.copied)) == c.head.HTTP.ContentLength
+	return !whole || !detector.IsPoll(header.MediaType(c.head.HTTP.Header), b.copied)
+}
+
+// CopyTokenRequest keeps the small body of a request to a token endpoint, for isFailedLogin.
+func (c *Check) CopyTokenRequest(b *body.Request) {
+	small := c.head.HTTP.ContentLength > 0 && c.head.HTTP.ContentLength <= detector.MaxPollBytes
+	if small && c.head.HTTP.URL.RawQuery == "" && c.rules.detector.MayBePolled(c.head.Path) {
+		c.tokenRequest = new(copiedBody)
+		b.Filter(c.tokenRequest)
+	}
+}
+
+// copiedBody is a body.Filter that copies a body.
+type copiedBody struct {
+	source io.Reader
+	copied []byte
+}
+
+func (b *copiedBody) SetSource(r io.Reader) { b.source = r }
+
+func (b *copiedBody) Read(p []byte) (int, error) {
+	n, err := b.source.Read(p)
+	b.copied = append(b.copied, p[:n]...)
+	return n, err
+}

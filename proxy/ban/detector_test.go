@@ -1,0 +1,33 @@
+package ban
+
+import (
+	"net/http"
+	"testing"
+
+	"sluice/proxy/inbound"
+	"sluice/telemetry"
+	"sluice/waf/detector"
+)
+
+// What the firewall calls an attack counts as one, whether it is rejected or only detected. A request that a ban
+// rejects does not count again.
+func TestDetectorSignalsOfARequest(t *testing.T) {
+	for _, c := range []struct {
+		rec  telemetry.Record
+		want detector.Signal
+	}{
+		{telemetry.Record{Status: 403, Origin: "blocked", WAF: &telemetry.WAFRecord{Attack: true}}, detector.Attack},
+		{telemetry.Record{Status: 200, Origin: "upstream", WAF: &telemetry.WAFRecord{Attack: true}}, detector.Attack},
+		{telemetry.Record{Status: 401, Origin: "upstream", WAF: &telemetry.WAFRecord{Attack: true}}, detector.Attack | detector.AuthFailure | detector.Refused},
+		{telemetry.Record{Status: 200, Origin: "upstream", WAF: &telemetry.WAFRecord{}}, 0},
+		{telemetry.Record{Status: 403, Origin: "blocked"}, 0},
+		{telemetry.Record{Status: 404, Origin: "upstream"}, detector.Refused},
+		{telemetry.Record{Status: 400, Origin: "bad-request"}, detector.Malformed},
+		{telemetry.Record{Status: 400, Origin: "upstream"}, 0},
+	} {
+		check := &Check{record: &c.rec, head: &inbound.Head{HTTP: &http.Request{Method: http.MethodGet}}}
+		if got := check.signals(); got != c.want {
+			t.Errorf("%+v: got %b, want %b", c.rec, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package ban
+
+import (
+	"strconv"
+
+	"sluice/conf"
+	"sluice/internal/allowance"
+	"sluice/proxy/router"
+	"sluice/waf/bans"
+	"sluice/waf/detector"
+	"sluice/waf/event"
+	"sluice/waf/geo"
+)
+
+// Node has the components that outlive configurations. All may be nil.
+type Node struct {
+	Bans        *bans.Registry
+	GeoIP       *geo.Files
+	Detector    *detector.Detector
+	SecurityLog *event.Log
+
+	tarpits allowance.Counter // requests in a tarpit now
+}
+
+// Rules are the compiled bans and address lists of a configuration. They do not change once a request sees them.
+type Rules struct {
+	node     *Node
+	file     *bans.Set
+	geo      *geoRules // nil: no database
+	detector *detector.Settings
+
+	lists  addressLists // for all routes
+	routes []routeLists // by the router's indexes
+	router *router.Router
+}
+
+// Compile compiles the bans, the GeoIP rules and the detector's settings. [Rules.SetLists] adds the address lists.
+func Compile(doc *conf.Document, node *Node) (Rules, conf.Problems) {
+	c := compiler{doc: doc}
+	r := Rules{node: node, detector: detector.Compile(doc.WAF.Detector)}
+	r.file = c.fileBans()
+	r.geo = c.geoRules(node.GeoIP)
+	return r, c.problems
+}
+
+// compiler collects the problems of a document.
+type compiler struct {
+	doc      *conf.Document
+	problems conf.Problems
+}
+
+func (c *compiler) fault(path string, err error) {
+	if err != nil {
+		c.problems = append(c.problems, c.doc.Fault(path, err))
+	}
+}
+
+// warn is fault for a problem that does not keep a configuration from being used.
+func (c *compiler) warn(path string, err error) {
+	if err != nil {
+		c.problems = append(c.problems, conf.Problem{
+			Position: c.doc.Pos(path), Path: path, Severity: conf.SeverityWarning, Message: err.Error(),
+		})
+	}
+}
+
+func (c *compiler) fileBans() *bans.Set {
+	var entries []*bans.Entry
+	for i, b := range c.doc.WAF.Bans {
+		path := "waf.bans[" + strconv.Itoa(i) + "]"
+		target, err := bans.ParseTarget(b.Target)
+		c.fault(path+".target", err)
+		c.warn(path+".target", target.Misread())
+		action, err := bans.ParseAction(b.Action)
+		c.fault(path+".action", err)
+		entries = append(entries, bans.FromConfig(target, action, b.Reason, b.Until.Time))
+	}
+	if c.problems.Err() != nil {
+		return nil
+	}
+	return bans.NewSet(entries)
+}
+
+// Use passes the detector's settings and the GeoIP databases to the node's components.
+func (r *Rules) Use() {
+	if r.node.Detector != nil {
+		r.node.Detector.Use(r.detector)
+	}
+	if r.node.GeoIP != nil {
+		var inUse []*geo.Database
+		if r.geo != nil {
+			inUse = append(inUse, r.geo.countryDB, r.geo.asnDB)
+		}
+		r.node.GeoIP.Use(inUse...)
+	}
+}
+
+// FileBans returns the bans of the configuration.
+func (r *Rules) FileBans() []*bans.Entry { return r.file.Entries() }

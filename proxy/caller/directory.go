@@ -1,0 +1,167 @@
+package caller
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"log/slog"
+
+	"sluice/auth"
+	"sluice/internal/shardmap"
+	"sluice/proxy/reject"
+	"sluice/store"
+)
+
+// Directory has the operators' policies about callers. Its maps are immutable, so a copy can be changed.
+type Directory struct {
+	Keys      auth.Keyring
+	Standings shardmap.Map[*Standing] // by tenant
+	Clients   map[string]string       // the tenant of each client of an identity provider
+	Claims    *auth.TenantClaims      // the tiers in the tenants' newest tokens
+
+	Tiers       map[string]bool // that exist
+	DefaultTier string
+}
+
+// Standing has the decisions of operators about a tenant that apply whatever its credential claims.
+type Standing struct {
+	tier      string            // "": the token decides
+	suspended *reject.Rejection // nil: it is not
+}
+
+// StandingOf returns the standing in a tenant's settings, or nil if they have none.
+func StandingOf(t *store.Tenant) *Standing {
+	if t.Tier == "" && t.Suspended == "" {
+		return nil
+	}
+	s := &Standing{tier: t.Tier}
+	if t.Suspended != "" {
+		s.suspended = &reject.Rejection{Code: reject.Suspended, Detail: "The tenant is suspended: " + t.Suspended}
+	}
+	return s
+}
+
+// Suspension returns the rejection for the requests of a suspended tenant, or nil.
+func (d *Directory) Suspension(tenant string) *reject.Rejection {
+	if s, _ := d.Standings.Get(tenant); s != nil {
+		return s.suspended
+	}
+	return nil
+}
+
+// Resolve returns the caller with an identity, which may be nil. The tier is an operator's, or else that of the
+// tenant's newest token, or else the default tier.
+func (d *Directory) Resolve(id *auth.Identity) Caller {
+	c := Caller{Identity: id}
+	d.setTenant(&c)
+	return c
+}
+
+// setTenant sets tenant and tier by the identity, and returns the tenant's standing, or nil.
+func (d *Directory) setTenant(c *Caller) *Standing {
+	c.Tenant, c.Tier = "", ""
+	if c.Identity == nil || c.Identity.Tenant == "" {
+		return nil
+	}
+	c.Tenant = c.Identity.Tenant
+	c.Tier, c.TierSource = d.Claims.TierOf(c.Identity), auth.TierFromToken
+	standing, _ := d.Standings.Get(c.Tenant)
+	byOperator := standing != nil && standing.tier != ""
+	if byOperator {
+		c.Tier, c.TierSource = standing.tier, auth.TierFromOperator
+	}
+	if !d.Tiers[c.Tier] {
+		c.Tier = d.DefaultTier
+		if !byOperator {
+			c.TierSource = auth.TierFromDefault
+		}
+	}
+	return standing
+}
+
+// UnusedTiers returns tiers that do not apply to a caller, for the explanation of a request: that of the tenant's
+// newest token if it is not configured, or else that of the request's own token.
+func (d *Directory) UnusedTiers(c *Caller) (unknown, overruled string) {
+	if c.Tenant == "" {
+		return "", ""
+	}
+	own := c.Identity.Tier
+	if c.TierSource == auth.TierFromDefault {
+		return cmp.Or(d.Claims.Of(c.Tenant).Tier.Value, own), ""
+	}
+	if own != c.Tier {
+		return "", own
+	}
+	return "", ""
+}
+
+// withClientsTenant gives a machine token without a tenant the tenant that has its client. id may be nil.
+func (d *Directory) withClientsTenant(id *auth.Identity) *auth.Identity {
+	if id == nil || id.Tenant != "" || id.Client == "" {
+		return id
+	}
+	if tenant := d.Clients[id.Client]; tenant != "" {
+		return id.OfClientsTenant(tenant)
+	}
+	return id
+}
+
+// mayHaveClients is a quick test, which saves the parsing of most tenants.
+func mayHaveClients(tenant store.Object) bool {
+	return bytes.Contains(tenant.Body, []byte(`"clients"`))
+}
+
+// ChangesClients reports whether one of the changed tenants has clients, or had some before.
+func ChangesClients(before shardmap.Map[store.Object], changed map[string]store.Object) bool {
+	for id, tenant := range changed {
+		if was, _ := before.Get(id); mayHaveClients(was) || mayHaveClients(tenant) {
+			return true
+		}
+	}
+	return false
+}
+
+// TenantsByClient returns the tenant of each client. A client that two operators have given to different tenants at
+// the same moment has none.
+func TenantsByClient(tenants shardmap.Map[store.Object], log *slog.Logger) map[string]string {
+	byClient := map[string]string{}
+	for id, o := range tenants.All() {
+		if !mayHaveClients(o) {
+			continue
+		}
+		t, _ := store.Parse[store.Tenant](o) // the compiler of tenants reports it
+		for _, client := range t.Clients {
+			if other, taken := byClient[client]; taken && other != id {
+				log.Error("a client has several tenants, so its tokens have none", "object", id, "client", client)
+				byClient[client] = ""
+			} else {
+				byClient[client] = id
+			}
+		}
+	}
+	return byClient
+}
+
+// CompileKey compiles an API key. superAdmin is the permission that exempts from limits, or "".
+func CompileKey(k *store.Key, superAdmin string) (*auth.Key, error) {
+	if len(k.Hash) != len(auth.KeyHash{}) || !auth.ValidTenant(k.Tenant) {
+		return nil, errors.New("the key has no hash or no tenant")
+	}
+	out := &auth.Key{
+		ID: k.ID, Hash: auth.KeyHash(k.Hash), Expires: k.Expires, Routes: k.Routes, Networks: k.Addresses,
+		Identity: auth.Identity{
+			Tenant: k.Tenant, TenantSource: auth.TenantFromKey, Subject: "key:" + k.ID, Method: auth.MethodKey,
+			Permissions: k.Permissions, Expires: k.Expires,
+		},
+	}
+	if k.Maker != nil {
+		out.Maker = auth.KeyMaker(*k.Maker)
+	}
+	if superAdmin != "" {
+		out.Identity.SuperAdmin = out.Identity.Has(superAdmin)
+	}
+	if p := k.Rotated; p != nil && len(p.Hash) == len(auth.KeyHash{}) {
+		out.Previous, out.PreviousUntil = auth.KeyHash(p.Hash), p.Until
+	}
+	return out, nil
+}

@@ -1,0 +1,17 @@
+// Package caller finds who has sent a request: from its head to an identity, a tenant, a tier and an API key.
+//
+// The route may depend on the tenant, and the route decides which credentials count. So an [Identification] has three
+// steps, and the pipeline selects the route after the first:
+//
+//	Authenticate  verifies the token, API key, session or certificate, if a candidate route wants one
+//	Accept        checks that the selected route takes the credential from where it came, and strips it
+//	Authorize     checks permissions, the routes of a key, and that the tenant is not suspended
+//
+// # Invariants
+//
+//  1. No header makes a client a tenant, unless a trusted proxy wrote it.
+//  2. A tenant that only a domain names is not proven: it opens no route and reaches no service as a credential.
+//  3. API keys and the gateway's cookies reach no service, log or firewall rule.
+//
+// Package auth verifies credentials, and package login keeps sessions. Sources: RFC 6750, RFC 6455 §10.2.
+package caller

@@ -1,0 +1,173 @@
+package decide
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sluice/proxy/authz"
+	"sluice/proxy/body"
+	"sluice/proxy/inbound"
+	"sluice/proxy/reject"
+	"sluice/proxy/rewrite"
+	"sluice/proxy/transform"
+	"sluice/telemetry"
+	"sluice/wire/coding"
+	"sluice/wire/header"
+)
+
+// Authorizer is a compiled service that decides about requests.
+type Authorizer struct {
+	*authz.Authorizer
+	affinity func(*rewrite.Request) uint64
+	headers  *transform.FieldChanges // of its subrequests
+	signIn   *transform.Template     // nil: none, or its response names the address
+}
+
+// consult lets the authorizer decide about each reading of the request. The headers and cookies are those of the first
+// result, or of the one that denies.
+func (d *Decision) consult(a *Authorizer, readings []inbound.Reading) *reject.Rejection {
+	head, who := d.Rewrite.Head, d.Caller
+	about := authz.Request{
+		Scheme: head.Origin.Scheme, Host: head.Origin.Host, Query: head.HTTP.URL.RawQuery,
+		Client: head.Origin.Client.String(), Start: head.Start, Affinity: a.affinity(d.Rewrite),
+	}
+	if id := who.Identity; id.Authenticated() {
+		about.Caller = &authz.Caller{
+			Tenant: who.Tenant, Tier: who.Tier, Subject: id.Subject, Permissions: id.Permissions, Claims: id.Claims(),
+		}
+		if a.Cache != nil {
+			about.CacheKey = d.cacheKey()
+		}
+	}
+	if a.Body > 0 && body.Exists(head.HTTP) {
+		content, rej := d.bodyFor(a)
+		if rej != nil {
+			return rej
+		}
+		about.Body = content
+	}
+	var first *authz.Result
+	for _, r := range readings {
+		about.Method, about.Path = r.Method, r.Path
+		result := d.ask(a, &about)
+		if result.Verdict != telemetry.Allowed {
+			d.result = result
+			return d.deny(a)
+		}
+		first = cmp.Or(first, result)
+	}
+	d.result = first
+	return nil
+}
+
+// cacheKey returns the values that a cached result must have in common with the request: the route, every credential,
+// and the identity that they prove now. Routes may share a name, so the route is known by its index.
+func (d *Decision) cacheKey() []string {
+	who, id := d.Caller, d.Caller.Identity
+	key := []string{
+		strconv.Itoa(d.route.index), who.Credential.Text, who.Login.GrantID(), d.Rewrite.ClientCertificate(),
+		strings.Join(d.Rewrite.Head.Field("Authorization"), "\n"), id.Issuer, id.Subject, who.Tenant, who.Tier,
+	}
+	return append(key, id.Permissions...)
+}
+
+// bodyFor returns the whole body, because an authorizer must not decide about a part. OPA gets it decoded.
+func (d *Decision) bodyFor(a *Authorizer) ([]byte, *reject.Rejection) {
+	limit := int(a.Body)
+	result, err := d.Body.ReadAll(limit)
+	if err != nil {
+		return nil, reject.UnreadBody(err)
+	}
+	if result != body.Complete || len(d.Body.Bytes()) > limit {
+		return nil, reject.BodyOver(int64(limit))
+	}
+	if !a.IsOPA() {
+		return d.Body.Bytes(), nil
+	}
+	decoded, err := d.Body.Decode(limit)
+	encoding := d.Rewrite.Head.Field("Content-Encoding")
+	switch {
+	case err != nil || len(decoded) > limit:
+		detail := "The request body cannot be decompressed within " + reject.LimitText(int64(limit)) + "."
+		return nil, &reject.Rejection{Code: reject.BodyTooLarge, Cause: coding.ErrTooLarge, Detail: detail}
+	case decoded != nil:
+		return decoded, nil
+	case encoding != nil && !strings.EqualFold(header.Single(encoding), "identity"):
+		return nil, &reject.Rejection{Code: reject.MediaType, Detail: "The Content-Encoding of the body cannot be read here."}
+	}
+	return d.Body.Bytes(), nil
+}
+
+// ask asks the authorizer about one reading of the request, and records that for the request trace.
+func (d *Decision) ask(a *Authorizer, about *authz.Request) *authz.Result {
+	r := d.Rewrite.Head.HTTP
+	outcome := a.Check(r.Context(), about, func(h http.Header) {
+		for name, values := range r.Header {
+			if a.Sends(name) && !d.Hides(name) {
+				h[name] = values
+			}
+		}
+		a.Describe(h, about)
+		d.Rewrite.DescribeCaller(h, a.headers)
+	})
+	t := &d.Trace
+	t.Authorizer = a.Name
+	t.Verdict, t.Status = outcome.Verdict, outcome.Status
+	t.Cached = outcome.Cached
+	t.Took += outcome.Took
+	return outcome.Result
+}
+
+// deny returns the rejection for a request that the authorizer has not allowed, and sets Denial if the client gets
+// another response in its place.
+func (d *Decision) deny(a *Authorizer) *reject.Rejection {
+	result := d.result
+	cause := fmt.Errorf("the authorizer %s refused", a.Name)
+	if result.Cause != nil {
+		cause = fmt.Errorf("the authorizer %s: %w", a.Name, result.Cause)
+	}
+	rej, own := reject.Because(reject.Denied, cause), result.Denial
+	switch location := d.signInAddress(a, result); {
+	case result.Verdict == telemetry.Failed && d.Rewrite.Head.HTTP.Context().Err() != nil:
+		return reject.Because(reject.ClientGone, cause)
+	case result.Verdict == telemetry.Failed:
+		rej.Code, rej.Retry = reject.NoDecision, time.Second
+	case location != "":
+		own = &authz.Denial{Status: http.StatusFound, Header: http.Header{"Location": {location}}}
+	case result.Unauthenticated && own == nil:
+		rej.Code, rej.Detail = reject.Unauthenticated, "The route's authorizer asks for a credential."
+		if result.Challenges != nil {
+			d.ResponseHeader["Www-Authenticate"] = slices.Clone(result.Challenges)
+		}
+	}
+	if own != nil {
+		d.Denial = own
+		for name, values := range own.Header {
+			d.ResponseHeader[name] = slices.Clone(values)
+		}
+	}
+	return rej
+}
+
+// signInAddress returns where the client of a rejected request can sign in, or "".
+func (d *Decision) signInAddress(a *Authorizer, result *authz.Result) string {
+	switch {
+	case !result.Unauthenticated || a.SignIn == "":
+		return ""
+	case a.signIn == nil:
+		return result.Location
+	}
+	location, ok := a.signIn.Expand(d.Rewrite.Values())
+	if !ok {
+		return ""
+	}
+	if !strings.Contains(strings.SplitN(a.SignIn, "?", 2)[0], "://") {
+		location = transform.LocalPath(location)
+	}
+	return location
+}

@@ -1,0 +1,98 @@
+package forward
+
+import (
+	"errors"
+	"math"
+	"time"
+
+	"sluice/proxy/inflight"
+	"sluice/proxy/reject"
+	"sluice/proxy/upstream"
+)
+
+// HasCapacity reports whether the service takes only a certain number of requests at once.
+func (s *Service) HasCapacity() bool { return s.places != nil }
+
+// Scales reports whether the capacity follows the endpoints and the nodes.
+func (s *Service) Scales() bool { return s.capacity.PerReplica > 0 }
+
+// Capacity returns the state of a service that has a capacity.
+func (s *Service) Capacity() inflight.Stats { return s.places.Stats() }
+
+// Resize gives the places of a service the size that its capacity has on a node. A service without an endpoint counts
+// as one replica, so that requests fail at once and those that test a half-open endpoint pass.
+func (s *Service) Resize(node inflight.Node) {
+	if s.capacity.PerReplica == 0 {
+		s.places.Resize(s.capacity.Requests)
+		return
+	}
+	serving := s.Serving()
+	total := s.capacity.PerReplica * max(1, len(serving))
+	s.places.Scale(node.Share(total), serving)
+}
+
+// Unlimit admits the requests that still wait for a service whose capacity has been removed.
+func (s *Service) Unlimit() { s.places.Resize(math.MaxInt32) }
+
+// smallBody is the size up to which a body is read before the request takes a place at its service.
+const smallBody = 32 << 10
+
+// ReadSmallBody reads a small body. So a client that sends it slowly does not hold a place meanwhile, and the server
+// notices when the client goes away while the request waits. With Expect, nothing is read.
+func (x *Exchange) ReadSmallBody() *reject.Rejection {
+	if x.Head.HTTP.ContentLength <= 0 || x.Head.HTTP.Header["Expect"] != nil {
+		return nil
+	}
+	if _, err := x.Body.ReadAll(smallBody); err != nil {
+		return reject.UnreadBody(err)
+	}
+	return nil
+}
+
+// Enter takes a place at a service with a capacity, and reports whether one was free.
+func (x *Exchange) Enter() bool {
+	x.place = x.service.places.TryEnter(x.Caller.Hash())
+	return x.place != nil
+}
+
+// Wait waits in the queue of the service for a place.
+func (x *Exchange) Wait() *reject.Rejection {
+	svc, began := x.service, time.Now()
+	place, err := svc.places.Enter(x.Head.HTTP.Context(), x.Caller.Hash(), svc.capacity.Wait.Std(), x.ResponseTimeout())
+	x.Queued = time.Since(began)
+	x.Waited += x.Queued
+	x.node.queueWait(x.Queued)
+	switch {
+	case err == nil:
+		x.place = place
+		return nil
+	case errors.Is(err, inflight.ErrQueueFull), errors.Is(err, inflight.ErrTooLong):
+		return &reject.Rejection{Code: reject.ServiceBusy, Retry: time.Second, Cause: err}
+	}
+	return reject.Because(reject.ClientGone, err)
+}
+
+// Leave gives the place at the service to the next request. It may be called more than once.
+func (x *Exchange) Leave() {
+	if x.place != nil {
+		x.leaveReplica()
+		x.service.places.Leave(x.place)
+		x.place = nil
+	}
+}
+
+// enterReplica counts a request with a place at the endpoint of its next try.
+func (x *Exchange) enterReplica(e *upstream.Endpoint) {
+	if x.place == nil || x.service.capacity.PerReplica == 0 {
+		return
+	}
+	x.leaveReplica()
+	x.atReplica = x.service.places.EnterReplica(e.ID())
+}
+
+func (x *Exchange) leaveReplica() {
+	if x.atReplica != nil {
+		x.service.places.LeaveReplica(x.atReplica)
+		x.atReplica = nil
+	}
+}

@@ -1,0 +1,261 @@
+package quota
+
+import (
+	"sluice/limiter"
+	"sluice/proxy/body"
+	"sluice/proxy/inbound"
+	"sluice/proxy/reject"
+	"sluice/telemetry"
+)
+
+// Request has the parts of a request from which its cost is estimated.
+type Request struct {
+	Head   *inbound.Head
+	Body   *body.Request
+	Method string // as the service gets it
+}
+
+// ChargeAddress charges the limit by address. Unlike the quotas, it is charged before credentials are checked, because
+// it limits guessing.
+func (r *Receipt) ChargeAddress() *reject.Rejection {
+	p := r.limits.perAddress
+	if p == nil {
+		return nil
+	}
+	rule := p.rule.In(r.now)
+	r.add(p, rule, r.limiter.KeyAddr(rule, r.caller.Address), 1)
+	if rej := r.countInFlight(); rej != nil || r.unlimited {
+		return rej
+	}
+	rej := r.decide()
+	if rej == nil {
+		r.numCharges = 0 // the response shows the numbers of the quota
+	}
+	return rej
+}
+
+// Charge takes the request's cost from every limit that applies, or from none.
+func (r *Receipt) Charge(req Request) *reject.Rejection {
+	if r.free {
+		return nil
+	}
+	if r.route.meter != nil {
+		if rej := r.beginMetering(req); rej != nil {
+			return rej
+		}
+	}
+	if r.caller.IsSuperAdmin() {
+		r.record.Limit = exemptName
+		r.record.LimitResult, r.record.Zone = telemetry.LimitExempt, telemetry.ZoneGreen
+		r.limits.exempt.Decided(telemetry.LimitExempt, telemetry.ZoneGreen)
+		return nil
+	}
+	if r.unlimited {
+		return nil
+	}
+	if !r.collected {
+		r.collect()
+	}
+	r.record.Cost = r.route.cost.tokens
+	if r.numCharges == 0 {
+		return nil
+	}
+	if r.metering == nil {
+		return r.decide()
+	}
+	r.addHolds()
+	rej := r.decide()
+	r.metering.admitted = rej == nil
+	return rej
+}
+
+// exemptName is the name under which exempt requests are counted.
+const exemptName = "exempt"
+
+// isLimited reports whether the quotas apply to the request.
+func (r *Receipt) isLimited() bool { return !r.free && !r.caller.IsSuperAdmin() && !r.unlimited }
+
+// RejectSpent rejects a request whose quota is known to be used up, so that it does not wait in a queue to learn that.
+// It charges nothing.
+func (r *Receipt) RejectSpent(req Request) *reject.Rejection {
+	if !r.isLimited() {
+		return nil
+	}
+	if !r.collected {
+		r.collect()
+	}
+	mayBeFree := r.route.meter != nil && r.route.meter.MayBeFree(r.meterRequest(req))
+	if r.inTurns || mayBeFree || !r.limiter.Refuses(r.now, r.charges[:r.numCharges], &r.decision) {
+		return nil
+	}
+	return r.recordDecision()
+}
+
+// Waited tells the receipt that the request has waited before it is charged. Quota may have come back meanwhile, or a
+// new month begun.
+func (r *Receipt) Waited() {
+	r.now = limiter.Now()
+	r.forgetCharges()
+}
+
+// forgetCharges makes a later step collect the charges again.
+func (r *Receipt) forgetCharges() { r.numCharges, r.collected = 0, false }
+
+// collect lists a charge for every limit that applies to the request.
+func (r *Receipt) collect() {
+	r.Plan = r.limits.PlanOf(r.caller.Tenant, r.caller.Tier, r.at)
+	r.collected = true
+	cost := r.route.cost.tokens
+	switch {
+	case r.tier != nil && r.hasSeveralLimits():
+		r.collectTier()
+	case cost == 0: // the route is free: no quota applies, and none is shown
+	case r.tier != nil && r.chargedTenant() != "":
+		p := r.quota()
+		rule := p.rule.In(r.now)
+		r.add(p, rule, r.limiter.KeyString(rule, r.tenant), cost)
+	case r.limits.anonymous != nil:
+		rule := r.limits.anonymous.rule.In(r.now)
+		r.add(r.limits.anonymous, rule, r.anonymousKey(rule), cost)
+	}
+	if l := r.limitOf(r.route); l != nil {
+		p := r.routeLimitOnOwnTerms(l)
+		rule := p.rule.In(r.now)
+		r.add(p, rule, r.routeKey(rule, l.countBy), r.route.limitCost.tokens)
+		r.inTurns = r.inTurns || p.needsTurns()
+	}
+	key := r.caller.Key
+	if key == nil || cost == 0 {
+		return
+	}
+	if key.Maker.Key != "" { // so that a key cannot multiply its limit by making more
+		r.collectKey(key.Maker.Key)
+	}
+	if r.numCharges < limiter.MaxCharges { // only the longest plan leaves no room for the limits of two keys
+		r.collectKey(key.ID)
+	}
+}
+
+// collectTier lists a charge for each limit of the tenant's tier that applies to the request.
+func (r *Receipt) collectTier() {
+	for _, p := range r.tier.limits {
+		// A service may read the request as one of the other route.
+		onRoute := p.ofTier.Covers(r.route.name) || (r.otherRoute != nil && p.ofTier.Covers(r.otherRoute.name))
+		cost := r.route.priceUnder(p).tokens
+		if !onRoute || cost == 0 {
+			continue
+		}
+		own := r.onOwnTerms(p, true)
+		rule := own.rule.In(r.now)
+		r.add(own, rule, r.limiter.KeyString(rule, r.tenant), cost)
+		r.inTurns = r.inTurns || own.needsTurns()
+	}
+}
+
+// collectKey lists a charge for the limit of an API key, if it has one.
+func (r *Receipt) collectKey(id string) {
+	l, limited := r.limits.Keys.Get(id)
+	if !limited {
+		return
+	}
+	p := l.at(r.at)
+	if r.own.hasOwnTerms() {
+		p = r.onOwnTerms(p, false)
+	}
+	rule := p.rule.In(r.now)
+	r.add(p, rule, r.limiter.KeyString(rule, id), r.route.cost.tokens)
+}
+
+func (r *Receipt) add(p *rateLimit, rule *limiter.Rule, key limiter.Key, cost int64) {
+	shadow := r.limits.shadow || r.isBypassed()
+	r.charges[r.numCharges] = limiter.Charge{Rule: rule, Key: key, Cost: cost, Shadow: shadow}
+	r.charged[r.numCharges] = p
+	r.numCharges++
+}
+
+// isBypassed reports whether an emergency bypass applies to the request.
+func (r *Receipt) isBypassed() bool {
+	for i := range r.limits.Bypasses {
+		b := &r.limits.Bypasses[i]
+		forTenant := b.Tenant == "" || b.Tenant == r.caller.Tenant
+		forRoute := b.Route == "" || (r.route != nil && b.Route == r.route.name)
+		if forTenant && forRoute && r.at.Before(b.Until) {
+			return true
+		}
+	}
+	return false
+}
+
+// chargedTenant returns the tenant for whose quota and usage the request counts, or "". Any namespace can write a rule
+// for a tenant's domain and send requests to it, so the domain alone charges nobody there.
+func (r *Receipt) chargedTenant() string {
+	if rule := r.route.rule; rule != nil && !rule.chargesDomains && r.caller.Identity.Anonymous() {
+		return ""
+	}
+	return r.caller.Tenant
+}
+
+// anonymousKey returns the key under which limits.anonymous counts the client. Each namespace has its own count,
+// because each sets the cost of its rules.
+func (r *Receipt) anonymousKey(rule *limiter.Rule) limiter.Key {
+	client := r.caller.Address
+	if r.route.rule == nil {
+		return r.limiter.KeyAddr(rule, client)
+	}
+	address := client.As16()
+	if client.Unmap().Is6() {
+		clear(address[8:]) // a /64 is one client
+	}
+	return r.limiter.KeyString(rule, r.route.rule.namespace, string(address[:]))
+}
+
+// routeKey returns the key under which a route's limit counts the caller. A caller without a tenant or subject is
+// counted by address, and never passes uncounted.
+func (r *Receipt) routeKey(rule *limiter.Rule, by string) limiter.Key {
+	switch {
+	case by == "route":
+		return r.limiter.KeyString(rule, "")
+	case by == "subject" && r.caller.Key != nil && r.caller.Key.Maker.Subject != "":
+		return r.limiter.KeyString(rule, r.caller.Key.Maker.Issuer, r.caller.Key.Maker.Subject)
+	case by == "subject" && r.caller.Identity != nil && r.caller.Identity.Subject != "":
+		return r.limiter.KeyString(rule, r.caller.Identity.Issuer, r.caller.Identity.Subject)
+	case by == "tenant" && r.tenant != "":
+		return r.limiter.KeyString(rule, r.tenant)
+	}
+	return r.limiter.KeyAddr(rule, r.caller.Address)
+}
+
+// decide charges the limits, and returns the rejection if one is used up.
+func (r *Receipt) decide() *reject.Rejection {
+	if r.inTurns {
+		r.decideInTurns()
+	} else {
+		r.limiter.Decide(r.now, r.charges[:r.numCharges], &r.decision)
+	}
+	return r.recordDecision()
+}
+
+// recordDecision records the limiter's decision, and returns the rejection if it is one.
+func (r *Receipt) recordDecision() *reject.Rejection {
+	d := &r.decision
+	p := r.charged[d.Tightest]
+	rec := r.record
+	rec.Limit, rec.Remaining = p.name, d.Remaining
+	rec.Zone = d.Zone.String()
+	rec.Decimals = p.shownUnit(d).Decimals
+	switch {
+	case !d.Admitted:
+		rec.LimitResult = telemetry.LimitRefuse
+	case d.WouldRefuse != 0 && r.isBypassed():
+		rec.LimitResult = telemetry.LimitBypass
+	case d.WouldRefuse != 0:
+		rec.LimitResult = telemetry.LimitShadow
+	default:
+		rec.LimitResult = telemetry.LimitAdmit
+	}
+	p.metrics.Decided(rec.LimitResult, rec.Zone)
+	if d.Admitted {
+		return nil
+	}
+	return r.reject()
+}

@@ -1,0 +1,16 @@
+package quota
+
+import "testing"
+
+// RFC 9651 §4.2.5: a String has only printable ASCII.
+func TestNamesAreStringsOfStructuredFields(t *testing.T) {
+	for name, want := range map[string]string{
+		"tenant": `"tenant"`, "route:GET /a/{b}/*": `"route:GET /a/{b}/*"`, `a"b\c`: `"a\"b\\c"`,
+		"route:/a%20b": `"route:/a%20b"`,
+		"route:größe":  `"route:gr%C3%B6%C3%9Fe"`, "路由 100%": `"%E8%B7%AF%E7%94%B1%20100%25"`,
+	} {
+		if got := fieldString(name); got != want {
+			t.Errorf("%q: %s, want %s", name, got, want)
+		}
+	}
+}

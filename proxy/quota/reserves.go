@@ -1,0 +1,222 @@
+package quota
+
+import (
+	"time"
+
+	"sluice/internal/decimal"
+	"sluice/limiter"
+	"sluice/store"
+	"sluice/telemetry/usage"
+	"sluice/wire/header"
+)
+
+// A limit may have reserves, which are charged in its place when it is used up:
+//
+//	limit ──▶ credits, the first to expire first ──▶ overage
+//
+// To the limiter each is a limit like any other, with a count of its own. So each has the limiter's bound, and a
+// request that is rejected in the end has taken nothing from any.
+
+// reserve describes a limit that continues another one.
+type reserve struct {
+	kind      string        // usage.Credits or usage.Overage
+	of        string        // name of the limit that it continues
+	usageUnit string        // under which usage reports count it
+	credit    *store.Credit // nil: it is overage
+	spent     bool          // the database has the credit as used up
+}
+
+// turn is the progress of one charge along a limit and its reserves.
+type turn struct {
+	first  *rateLimit
+	cost   int64
+	shadow bool
+
+	renewsAfter time.Duration // of first, once it has rejected
+	soonest     *rateLimit    // of those that have rejected, the one with the shortest wait
+	wait        time.Duration // of soonest
+	ended       bool          // the charge stays where it is
+	held        int64         // tokens that the admitted charge holds
+}
+
+// needsTurns reports whether a charge to l may take more than one decision.
+func (l *rateLimit) needsTurns() bool { return l.next != nil || l.corrected != 0 }
+
+// isClosed reports whether l is used up whatever the limiter counts. Its rule has at least one token all the same.
+func (l *rateLimit) isClosed() bool {
+	return l.corrected >= l.source.limit.Requests || (l.reserve != nil && l.reserve.spent)
+}
+
+// maxRaces is how often a decision is repeated because the tokens that it lacked have come back meanwhile.
+const maxRaces = 2
+
+// decideInTurns decides about the charges, and again with the next reserve of each limit that is used up.
+func (r *Receipt) decideInTurns() {
+	charges, d := r.charges[:r.numCharges], &r.decision
+	for i := range charges {
+		r.turns[i] = turn{first: r.charged[i], cost: charges[i].Cost, shadow: charges[i].Shadow}
+		if r.charged[i].needsTurns() {
+			r.turnTo(i, r.charged[i])
+		}
+	}
+	for races := 0; ; {
+		r.limiter.Decide(r.now, charges, d)
+		if d.Admitted {
+			break
+		}
+		turned, waits := false, false
+		for i := range charges {
+			if d.Quotas[i].Wait > 0 {
+				waits = true
+				turned = r.nextTurn(i) || turned
+			}
+		}
+		if !waits && races < maxRaces {
+			races++
+		} else if !turned {
+			break
+		}
+	}
+	for i := range charges {
+		r.turns[i].held = d.Quotas[i].Held
+		if kept := r.charged[i].reserve; kept != nil && kept.credit != nil {
+			r.showReset(i, r.turns[i].renewsAfter) // credits never come back
+		}
+	}
+	r.showCorrections()
+}
+
+// turnTo makes charge i one to p. Only the last reserve may be in shadow mode, so that the others pass the charge on as
+// they do when they are enforced.
+func (r *Receipt) turnTo(i int, p *rateLimit) {
+	ch, t := &r.charges[i], &r.turns[i]
+	r.charged[i] = p
+	ch.Rule = p.rule.In(r.now)
+	ch.Key = r.limiter.KeyString(ch.Rule, r.tenant)
+	ch.Shadow = t.shadow && p.next == nil
+	ch.Cost = t.cost
+	if p.isClosed() && t.cost > 0 {
+		ch.Cost = max(t.cost, ch.Rule.Limit()+1)
+	}
+}
+
+// nextTurn changes charge i, which did not fit, and reports whether that calls for another decision.
+func (r *Receipt) nextTurn(i int) bool {
+	ch, t := &r.charges[i], &r.turns[i]
+	p, q := r.charged[i], &r.decision.Quotas[i]
+	if t.ended || ch.Shadow {
+		return false
+	}
+	if q.BurstRefused || q.Unanswered { // nobody pays for a reserve unless the limit is known to be used up
+		ch.Shadow = t.shadow
+		return t.shadow
+	}
+	if p == t.first {
+		t.renewsAfter = q.ResetAfter
+	}
+	if t.soonest == nil || q.Wait < t.wait {
+		t.soonest, t.wait = p, q.Wait
+	}
+	if p.next != nil {
+		r.turnTo(i, p.next)
+		return true
+	}
+	// All are used up. The rejection is that of the one that has room again first.
+	t.ended = true
+	if t.soonest == p {
+		return false
+	}
+	r.turnTo(i, t.soonest)
+	return true
+}
+
+// showReset replaces the time after which quota comes back for charge i.
+func (r *Receipt) showReset(i int, after time.Duration) {
+	d := &r.decision
+	d.Quotas[i].ResetAfter = after
+	if i == d.Tightest && !d.Quotas[i].BurstRefused {
+		d.ResetUnixSec = header.Seconds(time.Duration(r.now.UnixNS) + after)
+	}
+}
+
+// showCorrections makes the decision show limits as they were sold, with corrections as a part of the used amount.
+func (r *Receipt) showCorrections() {
+	d := &r.decision
+	for i, p := range r.charged[:r.numCharges] {
+		if p.corrected == 0 && !p.isClosed() {
+			continue
+		}
+		q := &d.Quotas[i]
+		q.Limit = p.source.limit.Requests
+		q.Remaining = min(q.Remaining, q.Limit)
+		if p.isClosed() {
+			q.Remaining = 0
+		}
+		if i == d.Tightest && !q.BurstRefused {
+			d.Limit, d.Remaining = q.Limit, q.Remaining
+		}
+	}
+}
+
+// settleInTurns settles charge i. Its cost fills the limit and then each reserve, wherever its estimate was held.
+// The rest is an overdraft of the limit, so that nobody pays for more than the overage.
+func (r *Receipt) settleInTurns(now limiter.Instant, i int, ch *limiter.Charge, cost int64) {
+	lim, t := r.limiter, &r.turns[i]
+	known := true // so far, each limit has given all that it has
+	for p := t.first; p != nil; p = p.next {
+		var taken int64
+		if p == r.charged[i] {
+			taken = min(cost, t.held)
+			lim.Settle(now, ch, taken)
+			t.held = 0
+		}
+		if known && taken < cost && !p.isClosed() {
+			var more int64
+			more, known = r.takeUpTo(now, p, cost-taken)
+			taken += more
+		}
+		cost -= taken
+		r.countReserve(p, taken)
+	}
+	if cost > 0 {
+		rule := t.first.rule.In(r.now)
+		lim.Settle(now, &limiter.Charge{Rule: rule, Key: lim.KeyString(rule, r.tenant)}, cost)
+	}
+}
+
+// takeUpTo takes as many of so many tokens as p has. known is false when it could not tell how many those are.
+func (r *Receipt) takeUpTo(now limiter.Instant, p *rateLimit, tokens int64) (taken int64, known bool) {
+	lim, rule := r.limiter, p.rule.In(r.now)
+	charges := []limiter.Charge{
+		{Rule: rule, Key: lim.KeyString(rule, r.tenant), Cost: 1, Hold: limiter.NewHold(tokens, false)},
+	}
+	var d limiter.Decision
+	lim.Decide(now, charges, &d)
+	q := &d.Quotas[0]
+	if !d.Admitted {
+		return 0, !q.Unanswered && !q.BurstRefused
+	}
+	lim.Settle(now, &charges[0], q.Held)
+	return q.Held, true
+}
+
+// countFixedReserves counts for the invoice the tokens that a request has taken from reserves at its admission.
+func (r *Receipt) countFixedReserves() {
+	d := &r.decision
+	for i, p := range r.charged[:r.numCharges] {
+		if ch := &r.charges[i]; d.Admitted && ch.Hold.ID == 0 && d.WouldRefuse&(1<<i) == 0 {
+			r.countReserve(p, ch.Cost)
+		}
+	}
+}
+
+// countReserve counts so many steps for the invoice, if p is a reserve.
+func (r *Receipt) countReserve(p *rateLimit, steps int64) {
+	if p.reserve == nil || steps == 0 || r.limits.node.Usage == nil {
+		return
+	}
+	if p.reserve.kind == usage.Overage && r.result != Served {
+		return // nobody is billed for a failure; credits are gone all the same
+	}
+	r.countAmount(p.reserve.usageUnit, decimal.Float(steps, p.unit.Decimals))
+}

@@ -1,0 +1,204 @@
+package quota
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"sluice/conf"
+	"sluice/internal/must"
+	"sluice/limiter"
+	"sluice/store"
+	"sluice/telemetry/usage"
+	"sluice/wire/header"
+)
+
+// terms are the settings by which limits differ for one tenant. Its limits depend on its credential, the route and the
+// time, so each is derived when a request first needs it.
+type terms struct {
+	changedMS  int64 // when the tenant or its account last changed, in Unix milliseconds
+	billingDay int
+	quota      *store.Limit
+	raise      *store.Raise
+	amounts    map[string]store.Amounts
+	account    store.Account
+
+	// beyondQuota is true if there is more than a quota and a raise, which [Tenant] has for tiers without a list.
+	beyondQuota bool
+
+	derived sync.Map // *rateLimit → *derivedLimit
+}
+
+// derivedLimit is a limit on the terms of one tenant.
+type derivedLimit struct {
+	limit *rateLimit
+	until time.Time // when a raise, a correction or a credit ends; zero: none does
+}
+
+// terms compiles the terms of a tenant with the settings t. It returns nil if no limit needs them.
+func (c *PolicyCompiler) terms(t *store.Tenant, atMS int64, account store.Object) (*terms, error) {
+	// After a deletion, too, the limits must be newer than those with the account's corrections.
+	hasAccount := account.Body != nil || time.Since(time.UnixMilli(account.UpdatedMS)) < recentChange
+	beyondQuota := hasAccount || t.BillingDay != 0 || len(t.Limits) > 0
+	// The change may have removed a limit on a route, whose own limit must be the newer one then.
+	renewsRoutes := c.Limits.limitedRoutes && time.Since(time.UnixMilli(atMS)) < recentChange
+	if !beyondQuota && !c.Limits.listedTiers && !renewsRoutes {
+		return nil, nil
+	}
+	if t.BillingDay < 0 || t.BillingDay > 31 {
+		return nil, fmt.Errorf("billing_day: %d is outside 1 to 31", t.BillingDay)
+	}
+	out := &terms{
+		changedMS: max(atMS, account.UpdatedMS), billingDay: t.BillingDay,
+		quota: t.Limit, raise: t.Raise, amounts: t.Limits, beyondQuota: beyondQuota,
+	}
+	if account.Body == nil {
+		return out, nil
+	}
+	var err error
+	out.account, err = store.Parse[store.Account](account)
+	if err != nil {
+		return nil, fmt.Errorf("account: %w", err)
+	}
+	return out, nil
+}
+
+// derivation makes one limit on the terms of a tenant.
+type derivation struct {
+	compiler
+	terms   *terms
+	account store.Account
+	now     time.Time
+
+	source  limitSource
+	overage float64
+	until   time.Time
+}
+
+// derive returns p for a tenant of the tier t. Its parts have been compiled before, and its numbers are capped at
+// the most that the limiter can count, so this cannot fail.
+func (x *derivation) derive(p *rateLimit, t *tier) *rateLimit {
+	x.markAsOf(time.UnixMilli(x.terms.changedMS))
+	if p.ofTier != nil {
+		x.useAmounts(p.ofTier)
+		x.useQuota(p, t)
+	}
+	corrected := x.corrections()
+	out := must.Get(x.compileWithOverage(x.source, x.overage))
+	out.ofTier = p.ofTier
+	if corrected != 0 {
+		out.correct(corrected)
+	}
+	if x.terms.billingDay != 0 && out.period == conf.CalendarMonth {
+		for part := out; part != nil; part = part.next {
+			part.rule = part.rule.FromDay(x.terms.billingDay)
+			part.billingDay = uint8(x.terms.billingDay)
+		}
+	}
+	for _, credit := range slices.Backward(x.account.Credits) {
+		if x.concerns(&credit.Booking) && x.inForce(credit.Until) {
+			part := x.compileCredit(&credit)
+			part.next, out.next = out.next, part
+		}
+	}
+	return out
+}
+
+// correct adds so many steps to the used amount of l. The limiter's count cannot be changed, so its limit moves instead.
+func (l *rateLimit) correct(steps int64) {
+	moved := l.source.limit
+	moved.Requests = min(max(1, moved.Requests-steps), limiter.MaxRequests)
+	l.rule = must.Get(limiter.CompileRevision(l.source.count, moved, l.source.revision))
+	l.corrected = steps
+}
+
+// markAsOf makes the limit at least as new as a time, because nodes count by the newest limit that any of them knows.
+func (x *derivation) markAsOf(at time.Time) {
+	x.source.revision = max(x.source.revision, uint64(max(0, at.UnixMilli())))
+}
+
+// inForce reports whether something that ends at a time still applies, and notes when its end changes the limit.
+func (x *derivation) inForce(until time.Time) bool {
+	if !x.now.Before(until) {
+		x.markAsOf(until)
+		return false
+	}
+	if x.until.IsZero() || until.Before(x.until) {
+		x.until = until
+	}
+	return true
+}
+
+// useAmounts applies the tenant's own numbers for a limit of its tier.
+func (x *derivation) useAmounts(l *conf.TierLimit) {
+	own := x.terms.amounts[l.Name]
+	size := float64(own.Requests)
+	if l.Unit != "" {
+		size = own.Budget
+	}
+	if size > 0 {
+		x.source.limit.Requests = countable(size, x.source.unit)
+	}
+	x.overage = max(0, *cmp.Or(own.Overage, new(float64(l.Overage))))
+}
+
+// useQuota applies the tenant's own quota and then its raise, if they replace the limit p of the tier t.
+func (x *derivation) useQuota(p *rateLimit, t *tier) {
+	replace := func(own *store.Limit) {
+		l := own.Conf()
+		l.Per = cmp.Or(l.Per, conf.Period(time.Hour))
+		l.Concurrent = cmp.Or(l.Concurrent, p.source.limit.Concurrent)
+		if t.replacedBy(l.Per) == p {
+			x.source.limit = l
+		}
+	}
+	if x.terms.quota != nil {
+		replace(x.terms.quota)
+	}
+	if x.terms.raise != nil && x.inForce(x.terms.raise.Until) {
+		replace(&x.terms.raise.Limit)
+	}
+}
+
+// concerns reports whether a booking is for the limit.
+func (x *derivation) concerns(b *store.Booking) bool {
+	return b.Limit == x.source.name && b.Unit == x.source.unit.Name && b.Amount != 0
+}
+
+// corrections returns the sum of the corrections that are in the limit's window, in steps.
+func (x *derivation) corrections() (sum int64) {
+	rule := must.Get(limiter.Compile(x.source.count, x.source.limit)).FromDay(x.terms.billingDay)
+	countsUntil := rule.In(limiter.At(x.now)).CountsUntil(x.now)
+	for _, c := range x.account.Corrections {
+		if !x.concerns(&c.Booking) || !x.inForce(c.Until) || !c.Corrects(x.source.limit.Per, countsUntil) {
+			continue
+		}
+		if c.Amount > 0 {
+			sum += countable(c.Amount, x.source.unit)
+		} else {
+			sum -= countable(-c.Amount, x.source.unit)
+		}
+	}
+	return sum
+}
+
+// compileCredit compiles a credit as a limit with the longest window. It expires before its first use comes back.
+func (x *derivation) compileCredit(credit *store.Credit) *rateLimit {
+	s := x.source
+	s.count = fmt.Sprintf("credit %q %d %d %s", credit.ID, credit.At.UnixMilli(), credit.Saved.Count, stepName(s.unit))
+	s.limit = conf.Limit{
+		Requests: countable(credit.Amount, s.unit), Per: conf.Period(limiter.MaxWindow), Burst: s.limit.Burst,
+	}
+	p := must.Get(x.compileReserve(s, usage.Credits))
+	p.reserve.credit = credit
+	if credit.Saved.Before > 0 {
+		p.correct(countable(credit.Saved.Before, s.unit))
+	}
+	spent := credit.Saved.Before + credit.Saved.Since
+	p.reserve.spent = spent > 0 && countable(spent, s.unit) >= s.limit.Requests
+	p.policyField = strings.Replace(p.policyField, ";w="+itoa(header.Seconds(limiter.MaxWindow)), "", 1)
+	return p
+}

@@ -1,0 +1,61 @@
+package reject
+
+import (
+	"strconv"
+	"time"
+
+	"sluice/conf"
+	"sluice/internal/problem"
+)
+
+// Rejection is the gateway's own error response. All but Cause is public.
+type Rejection struct {
+	Code      *Code
+	Detail    string        // replaces that of Code
+	Challenge string        // WWW-Authenticate
+	Retry     time.Duration // Retry-After, if above 0
+	Page      *Page         // for browsers; nil: the one for the status
+	Link      Link          // where a browser logs in
+	Limit     *problem.Limit
+	Faults    []problem.Fault
+	Cause     error
+
+	FastAPI bool // Faults are sent in the form of FastAPI, and not as a problem
+	NotRPC  bool // the body is no call of gRPC or Connect, whatever its media type
+	Unread  bool // see UnreadBody
+}
+
+// New returns a rejection without further details.
+func New(c *Code) *Rejection { return &Rejection{Code: c} }
+
+// Because returns a rejection with a cause for the access log.
+func Because(c *Code, cause error) *Rejection { return &Rejection{Code: c, Cause: cause} }
+
+// UnreadBody rejects a request whose body could not be read. The reader cannot know whether the firewall, the size
+// limit, a timeout or the client ended the body, so the pipeline finds the exact code.
+func UnreadBody(cause error) *Rejection {
+	return &Rejection{Code: BadRequest, Cause: cause, Unread: true}
+}
+
+// BodyOver rejects a body of more than limit bytes.
+func BodyOver(limit int64) *Rejection {
+	return &Rejection{Code: BodyTooLarge, Detail: "The request body is larger than " + LimitText(limit) + "."}
+}
+
+// LimitText names a limit of the body for the client.
+func LimitText(limit int64) string {
+	bytes := strconv.FormatInt(limit, 10)
+	size := bytes + " bytes"
+	if short := conf.Size(limit).String(); short != bytes+"B" {
+		size = short + " (" + size + ")"
+	}
+	return "the limit of " + size + " on this route"
+}
+
+// Ambiguous rejects a request that a service could read as another one, for which other rules apply.
+var Ambiguous = &Rejection{
+	Code: BadRequest,
+	Detail: "Some services would read this request as one for which other rules hold here: " +
+		"leave path parameters (;…) and encoded slashes out, and send the method itself rather than in a header. " +
+		"The setting encoded_slash of the listener decides about slashes.",
+}

@@ -1,0 +1,108 @@
+package proxy
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strconv"
+
+	"sluice/proxy/body"
+	"sluice/proxy/reject"
+	"sluice/proxy/response"
+)
+
+// reject sends a rejection as the response, and records it. Fields that stages have set before stay.
+func (req *request) reject(rej *reject.Rejection) {
+	if rej.Unread {
+		rej = req.explainUnreadBody(rej.Cause)
+	}
+	w := &req.response
+	if rej.Code == reject.ClientGone {
+		w.RecordClientGone(rej.Cause)
+		return
+	}
+	if rej.Cause != nil {
+		req.record.Error = rej.Cause.Error()
+	}
+	about := reject.Request{
+		HTTP: req.head.HTTP, ID: req.record.RequestID, Start: req.head.Start, ExplanationURL: req.explanationURL(rej),
+	}
+	about.Next = req.caller.NextStep(rej, about.ExplanationURL)
+	prepared := rej.Prepare(w.Header(), about, req.snapshot.errorPages)
+	req.findCORSOfRejection()
+	req.setResponseHeaders()
+	// For a gRPC call, the log has the status that others get, and not the 200 that carries the gRPC status.
+	w.RecordHead(rej.Code.Status, rej.Code.Word)
+	w.BodyBytes += int64(prepared.Write(w.HTTP))
+}
+
+// explainUnreadBody returns the rejection for a body whose reading has failed with err.
+func (req *request) explainUnreadBody(err error) *reject.Rejection {
+	switch {
+	case req.inspection != nil && req.inspection.Rejection() != nil:
+		return req.inspection.Rejection().Response()
+	case errors.Is(err, body.ErrMaxBody) || req.body.ExceededMax():
+		return reject.BodyOver(req.route.maxBody)
+	case errors.Is(err, os.ErrDeadlineExceeded) || req.body.TimedOut(): // the server then ends the context, too
+		return reject.Because(reject.ClientTimeout, err)
+	case req.head.HTTP.Context().Err() != nil || errors.Is(err, io.ErrUnexpectedEOF):
+		return reject.Because(reject.ClientGone, err)
+	}
+	return reject.Because(reject.BadRequest, fmt.Errorf("read the body: %w", err))
+}
+
+// setResponseHeaders sets the fields that the gateway adds to every response, its own and the upstream's.
+func (req *request) setResponseHeaders() {
+	h := req.response.Header()
+	req.receipt.SetHeaders(h)
+	req.response.Set("X-Request-Id", req.record.RequestID)
+	req.setCORS(h)
+	req.snapshot.headers.Apply(h, req.head.HTTP.TLS != nil)
+	req.choice.SetCookie(h, req.head.Origin.Scheme)
+	req.exchange.SetStickyCookie(h)
+	if req.decision != nil {
+		req.decision.SetCookies(h)
+	}
+	req.explain(h)
+	if req.handler.closing.Load() && req.exchange.In.Status != http.StatusSwitchingProtocols {
+		h["Connection"] = closing
+	}
+}
+
+// compress decides whether the response is compressed. length is that of its body, or -1.
+func (req *request) compress(status int, length int64) {
+	if c := req.route.compression; c != nil {
+		req.response.Compress(c, &req.head, req.cors, status, length)
+	}
+}
+
+// sendHead sends a response of the gateway that has no body, or whose body follows.
+func (req *request) sendHead(status int, origin string) {
+	req.setResponseHeaders()
+	req.response.WriteHead(status, origin)
+}
+
+// sendDirect sends the response of a route that needs no service.
+func (req *request) sendDirect(status int, content []byte) {
+	req.setResponseHeaders()
+	if status != http.StatusNoContent && status != http.StatusNotModified {
+		req.response.Set("Content-Length", strconv.Itoa(len(content)))
+	}
+	req.compress(status, int64(len(content)))
+	req.response.WriteHead(status, response.FromRoute)
+	if req.head.HTTP.Method != http.MethodHead && len(content) > 0 {
+		req.response.WriteBody(content)
+	}
+}
+
+// sendText sends the response of an endpoint of the gateway itself.
+func (req *request) sendText(status int, contentType string, content []byte) {
+	req.response.Set("Content-Type", contentType)
+	req.response.Set("Cache-Control", "no-store")
+	req.sendHead(status, response.FromEndpoint)
+	if req.head.HTTP.Method != http.MethodHead {
+		req.response.WriteBody(content)
+	}
+}

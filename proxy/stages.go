@@ -1,0 +1,138 @@
+package proxy
+
+import (
+	"sluice/proxy/body"
+	"sluice/proxy/decide"
+	"sluice/proxy/quota"
+	"sluice/proxy/reject"
+	"sluice/proxy/rewrite"
+	"sluice/proxy/validate"
+)
+
+// This file has the stages that only pass the request to the package of their feature.
+
+func (req *request) findClient() *reject.Rejection {
+	head, rec := &req.head, &req.record
+	head.FindOrigin(&req.listener.proxies, rec)
+	req.caller.Address = head.Origin.Client
+	req.tracing.begin(req.gateway.deps.Tracer, head, rec)
+	if rej := head.Normalize(req.snapshot.router, req.listener.encodedSlash, rec); rej != nil || head.Path == "*" {
+		return rej
+	}
+	rec.Path = req.snapshot.callers.PublicPath(rec.Path)
+	req.match.AsWritten = head.AsWritten
+	if p := req.listener.gateway; p != nil {
+		return p.enterScope(head, &req.match)
+	}
+	return nil
+}
+
+func (req *request) checkBans() *reject.Rejection { return req.bans.BeforeAuth() }
+
+func (req *request) limitAddress() *reject.Rejection { return req.receipt.ChargeAddress() }
+
+// checkSize rejects a request whose head the route does not accept, or that declares too large a body.
+func (req *request) checkSize() *reject.Rejection {
+	rt, r := req.route, req.head.HTTP
+	if rt.accept != nil {
+		if rej := rt.accept.CheckHead(r); rej != nil {
+			return rej
+		}
+	}
+	req.body.SetMax(rt.maxBody)
+	if rt.maxBody >= 0 && r.ContentLength > rt.maxBody {
+		return reject.BodyOver(rt.maxBody)
+	}
+	return nil
+}
+
+func (req *request) decide() *reject.Rejection {
+	if req.route.deciders == nil {
+		return nil
+	}
+	h := req.response.Header()
+	d, rej := req.route.deciders.Decide(decide.Request{
+		Rewrite: &req.rewrite, Body: &req.body, Caller: &req.caller, ResponseHeader: h,
+	})
+	if d == nil {
+		return nil
+	}
+	req.decision = d
+	req.delay += d.Trace.Took
+	if d.Denial == nil {
+		return rej
+	}
+	if h["Access-Control-Allow-Origin"] == nil {
+		req.findCORSOfRejection()
+	}
+	req.sendDirect(d.Denial.Status, d.Denial.Body)
+	req.record.Origin, req.record.Error = rej.Code.Word, rej.Cause.Error()
+	return responded
+}
+
+func (req *request) transform() *reject.Rejection { return req.rewrite.Transform(&req.body) }
+
+func (req *request) validate() *reject.Rejection {
+	svc := req.service()
+	if svc == nil || (svc.openAPI == nil && !req.route.accept.LimitsBodies()) {
+		return nil
+	}
+	check := validate.Check{
+		Accept: req.route.accept, Document: svc.openAPI, MaxBody: int(req.snapshot.doc.WAF.Limits.Body),
+		Request: &req.rewrite, Body: &req.body, ResponseHeader: req.response.Header(),
+		Events: req, SecurityLog: req.gateway.deps.SecurityLog, Metrics: req.gateway.deps.Metrics,
+	}
+	rej := check.Run()
+	req.operation = check.Operation
+	return rej
+}
+
+// limitInFlight counts the request among those in flight, and takes a place for it at a service that has a capacity.
+func (req *request) limitInFlight() *reject.Rejection {
+	if rej := req.receipt.Enter(); rej != nil {
+		return rej
+	}
+	if req.route.direct != nil || !req.service().HasCapacity() { // a route that responds itself may have no service
+		return nil
+	}
+	if rej := req.exchange.ReadSmallBody(); rej != nil {
+		req.receipt.Waited()
+		return rej
+	}
+	if req.exchange.Enter() {
+		return nil
+	}
+	if rej := req.receipt.RejectSpent(req.forQuota()); rej != nil {
+		return rej
+	}
+	defer req.receipt.Waited()
+	return req.exchange.Wait()
+}
+
+// endInFlight undoes limitInFlight. It may be called more than once.
+func (req *request) endInFlight() {
+	req.receipt.Leave()
+	req.exchange.Leave()
+}
+
+func (req *request) chargeQuotas() *reject.Rejection { return req.receipt.Charge(req.forQuota()) }
+
+func (req *request) forQuota() quota.Request {
+	return quota.Request{Head: &req.head, Body: &req.body, Method: req.rewrite.Method()}
+}
+
+func (req *request) buildRequest() *reject.Rejection {
+	svc := req.service()
+	o := rewrite.Options{
+		Path: req.forwardedPath(), ServiceHost: svc.Host, Via: svc.Via, AsksCertificate: req.listener.asksCertificate,
+		ReadsResponse: req.firewallPolicy().Responses != nil,
+	}
+	if req.decision != nil {
+		o.Authorized = req.decision.Fields
+	}
+	if rej := req.rewrite.Build(o); rej != nil || !body.Exists(req.head.HTTP) {
+		return rej
+	}
+	req.bans.CopyTokenRequest(&req.body)
+	return req.exchange.PrepareBody()
+}

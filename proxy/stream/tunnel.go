@@ -1,0 +1,185 @@
+package stream
+
+import (
+	"cmp"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sluice/telemetry"
+)
+
+// Tunnel describes two connections after 101 Switching Protocols.
+type Tunnel struct {
+	Client, Upstream net.Conn
+	Early            []byte // that the client has sent before the 101
+	WebSocket        bool
+	Meter            Meter // of a WebSocket; may be nil
+}
+
+// Join passes bytes both ways, unchanged, until both sides have ended or the gateway ends the tunnel. It writes into the
+// record who has ended it, and returns the bytes of each direction.
+func (r *Registry) Join(o Tunnel, a *Admission, rec *telemetry.Record) (up, down int64) {
+	t := newTunnel(o.Client, o.Upstream, o.WebSocket)
+	if o.Meter != nil {
+		t.passedToClient = (&messageReader{meter: o.Meter, tunnel: t}).read
+	}
+	t.admission = *a
+	r.add(t, &t.admission)
+	defer r.remove(t)
+	up, down = t.join(o.Early)
+	if why := t.reason.Load(); why != nil {
+		why.record(rec)
+	} else {
+		rec.EndedBy = *t.endedBySide.Load()
+	}
+	return up, down
+}
+
+// tunnel is a client connection and an upstream connection that are joined. For a WebSocket it follows the frames,
+// to be able to close it properly.
+type tunnel struct {
+	admission            Admission
+	client, upstream     net.Conn
+	toUpstream, toClient *frameWriter           // nil: not a WebSocket
+	reason               atomic.Pointer[Reason] // why the gateway ended it; nil: it did not
+	closeTimer           *time.Timer            // set before reason
+	endedBySide          atomic.Pointer[string] // the side that ended it, as in the access log; nil: neither yet
+	passedToClient       func([]byte)           // gets the bytes that the service has sent; may be nil
+}
+
+func newTunnel(client, upstream net.Conn, webSocket bool) *tunnel {
+	t := &tunnel{client: client, upstream: upstream}
+	if webSocket {
+		t.toUpstream, t.toClient = &frameWriter{dst: upstream}, &frameWriter{dst: client}
+	}
+	t.closeTimer = time.AfterFunc(1<<62, t.close)
+	return t
+}
+
+func (t *tunnel) kind() string {
+	if t.toUpstream != nil {
+		return kindWebSocket
+	}
+	return kindTunnel
+}
+
+// closeGrace is how long both sides of a WebSocket have to answer a close frame.
+const closeGrace = 500 * time.Millisecond
+
+// end ends the tunnel. Both sides of a WebSocket get a close frame and have closeGrace to answer; any other
+// protocol is closed at once. The service is told that the client goes away.
+func (t *tunnel) end(why *Reason) {
+	if !t.reason.CompareAndSwap(nil, why) {
+		return
+	}
+	if t.toUpstream == nil {
+		t.close()
+		return
+	}
+	t.closeTimer.Reset(closeGrace)
+	// A side that reads nothing must not delay the other side or the drain.
+	soon := time.Now().Add(closeGrace)
+	_ = t.client.SetWriteDeadline(soon) // fails only if the connection is closed already
+	_ = t.upstream.SetWriteDeadline(soon)
+	toClient, toServer := closeFrame(why.code, why.text, false), closeFrame(1001, "", true)
+	t.toClient.closeFrame.Store(&toClient)
+	t.toUpstream.closeFrame.Store(&toServer)
+	go t.toClient.end()
+	go t.toUpstream.end()
+}
+
+// join copies both ways until both directions have ended, and returns the bytes of each. When one side has ended
+// its half, the other side is told so; when a copy fails, both connections are closed.
+func (t *tunnel) join(early []byte) (up, down int64) {
+	defer t.closeTimer.Stop()
+	var wg sync.WaitGroup
+	wg.Go(func() { up = t.pump(t.upstream, t.client, t.toUpstream, early) })
+	down = t.pump(t.client, t.upstream, t.toClient, nil)
+	wg.Wait()
+	return up, down
+}
+
+// The buffer of a direction is small until a read fills it, because most tunnels are quiet and there may be many.
+const (
+	idleBufferBytes = 2 << 10
+	bufferBytes     = 32 << 10
+)
+
+var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
+
+// pump copies from src to dst until src ends, and then ends the direction.
+func (t *tunnel) pump(dst, src net.Conn, ws *frameWriter, early []byte) (n int64) {
+	n, err := int64(len(early)), t.pass(dst, ws, early)
+	quiet := make([]byte, idleBufferBytes)
+	var busy *[bufferBytes]byte // held as long as reads need it
+	for p := quiet; err == nil; {
+		k, readErr := src.Read(p)
+		n += int64(k)
+		err = cmp.Or(t.pass(dst, ws, p[:k]), readErr)
+		if dst == t.client && t.passedToClient != nil {
+			t.passedToClient(p[:k])
+		}
+		switch {
+		case busy == nil && k == idleBufferBytes && err == nil:
+			busy = buffers.Get().(*[bufferBytes]byte)
+			p = busy[:]
+		case busy != nil && (k <= idleBufferBytes || err != nil):
+			buffers.Put(busy)
+			busy, p = nil, quiet
+		}
+	}
+	t.endedBy(dst == t.upstream) // the other side has ended, unless a side is recorded already
+	if ws != nil {
+		ws.end() // src may have ended because of its close frame, before dst has got its own
+	}
+	if half, ok := dst.(interface{ CloseWrite() error }); !ok || err != io.EOF || half.CloseWrite() != nil {
+		t.close()
+	}
+	return n
+}
+
+// pass writes the bytes of one side to the other.
+func (t *tunnel) pass(dst net.Conn, ws *frameWriter, p []byte) error {
+	if len(p) == 0 {
+		return nil
+	}
+	if ws == nil {
+		_, err := dst.Write(p)
+		return t.noteWriteError(dst, err)
+	}
+	closes, err := ws.write(p)
+	if closes {
+		t.endedBy(dst == t.upstream) // the side that sent the first close frame ended it
+		if ws == t.toUpstream && t.reason.Load() != nil {
+			t.close() // the client has answered the gateway's close frame: there is nothing to wait for
+		}
+	}
+	return t.noteWriteError(dst, err)
+}
+
+// noteWriteError records a side that accepts no more data.
+func (t *tunnel) noteWriteError(dst net.Conn, err error) error {
+	if err != nil {
+		t.endedBy(dst == t.client)
+	}
+	return err
+}
+
+var byClient, byUpstream = telemetry.EndedByClient, telemetry.EndedByUpstream
+
+// endedBy records which side ended the tunnel. Only the first call counts.
+func (t *tunnel) endedBy(client bool) {
+	side := &byUpstream
+	if client {
+		side = &byClient
+	}
+	t.endedBySide.CompareAndSwap(nil, side)
+}
+
+func (t *tunnel) close() {
+	t.client.Close()
+	t.upstream.Close()
+}

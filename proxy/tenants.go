@@ -1,0 +1,79 @@
+package proxy
+
+import (
+	"time"
+
+	"sluice/auth"
+	"sluice/proxy/quota"
+)
+
+// This file has the gateway's answers to operators about tenants and their limits.
+
+// TenantClaims returns the tiers and names that the tenants' tokens have claimed.
+func (g *Gateway) TenantClaims() *auth.TenantClaims { return &g.claims }
+
+// TenantTier returns the tier that applies to a tenant, and its source: one of the constants auth.TierFrom. named is
+// the tier in the tenant's credentials, which counts when no token is remembered.
+func (g *Gateway) TenantTier(tenant, named string) (tier, source string) {
+	who := g.live().callers.Resolve(&auth.Identity{Tenant: tenant, Tier: named})
+	return who.Tier, who.TierSource
+}
+
+// planOf returns the plan of a tenant at this moment. named is the tier in its credentials.
+func (s *snapshot) planOf(tenant, named string) *quota.Plan {
+	who := s.callers.Resolve(&auth.Identity{Tenant: tenant, Tier: named})
+	return new(s.limits.PlanOf(who.Tenant, who.Tier, time.Now()))
+}
+
+// Buckets returns the buckets that count a tenant as a whole: see [quota.Plan.Buckets]. tier is that of its
+// credentials.
+func (g *Gateway) Buckets(tenant, tier string) []quota.Bucket {
+	snap := g.live()
+	return snap.planOf(tenant, tier).Buckets(snap.quotaRoutes)
+}
+
+// Bucket returns the bucket of a tenant's quota, or of its limit on a route: see [quota.Plan.Bucket].
+func (g *Gateway) Bucket(tenant, tier, route string) (quota.Bucket, error) {
+	snap := g.live()
+	return snap.planOf(tenant, tier).Bucket(route, snap.quotaRoutes)
+}
+
+// TenantQuotas returns a function that finds the quota of a tenant by the configuration of this moment. tier is that of
+// its credentials.
+func (g *Gateway) TenantQuotas() func(tenant, tier string) (quota.Bucket, bool) {
+	snap := g.live()
+	return func(tenant, tier string) (quota.Bucket, bool) { return snap.planOf(tenant, tier).Quota() }
+}
+
+// Credits returns the buckets of the credits that tenants can use now.
+func (g *Gateway) Credits() (list []quota.TenantBucket) {
+	g.policyMu.Lock()
+	accounts := g.policies.accounts
+	g.policyMu.Unlock()
+	for tenant, o := range accounts.All() {
+		if o.Body == nil {
+			continue
+		}
+		for _, b := range g.Buckets(tenant, "") {
+			if b.Credit != nil {
+				list = append(list, quota.TenantBucket{Tenant: tenant, Bucket: b})
+			}
+		}
+	}
+	return list
+}
+
+// HasBudgets reports whether any limit counts a cost that comes from responses, or any tier has a list of limits.
+func (g *Gateway) HasBudgets() bool { return g.live().limits.HasBudgets() }
+
+// TenantsOfKeys returns the tenants that have an API key. The set belongs to the caller.
+func (g *Gateway) TenantsOfKeys() map[string]struct{} {
+	tenants := map[string]struct{}{}
+	for tenant := range g.live().callers.Keys.Tenants() {
+		tenants[tenant] = struct{}{}
+	}
+	return tenants
+}
+
+// KeysUsed returns when each API key was last used on this node since its start.
+func (g *Gateway) KeysUsed() map[string]time.Time { return g.live().callers.Keys.Used() }
