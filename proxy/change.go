@@ -14,8 +14,8 @@ import (
 )
 
 // A cluster may have tens of thousands of rules, of which some change every second. So a change of objects compiles
-// only the objects that it names. Its routes are appended to the slices of the snapshot before it, whose requests never look beyond
-// their own end, and the routes that they replace stay there until the next full compilation.
+// only the objects that it names. Its routes are appended to the slices of the snapshot before it, whose requests never
+// look beyond their own end, and the routes that they replace stay there until the next full compilation.
 
 // minRemoved is how many removed routes a snapshot may keep besides a quarter of the others.
 const minRemoved = 256

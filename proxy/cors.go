@@ -69,7 +69,8 @@ func (req *request) corsOfOtherMethods() *cors.Policy {
 	snap, head := req.snapshot, &req.head
 	for method := range strings.SplitSeq(req.match.Allow(), ", ") {
 		m := req.match.Fresh()
-		if method != "" && snap.router.Match(head.Origin.Host, head.Path, method, head.HTTP.Header, &m) == router.Found {
+		outcome := snap.router.Match(head.Origin.Host, head.Path, method, head.HTTP.Header, &m)
+		if method != "" && outcome == router.Found {
 			return snap.routes[m.Candidates()[0]].access.CORS
 		}
 	}

@@ -12,10 +12,10 @@ import (
 
 // A drain ends the connections of a process, or of one listener, with as little disturbance to clients as possible:
 //
-//	at once   the socket is closed; every response says Connection: close, or GOAWAY in HTTP/2
+//	at once   the socket is closed; every response has Connection: close, or GOAWAY in HTTP/2
 //	idle      idle connections may have sent their next request already, so they stay open for this time
 //	limit     WebSockets are closed with 1001; event streams end as after their last event
-//	the end   what is left is cut off
+//	the end   the remaining requests are cut off
 //
 // The listeners do the first two steps. Package node ends the streams at the limit.
 

@@ -61,7 +61,8 @@ type Deps struct {
 	// later one. nil: all have the same.
 	LimitsRevision func(*conf.Document) uint64
 
-	// SelfService responds to a request whose path is relative to self_service.path. It may be nil without that setting.
+	// SelfService responds to a request whose path is relative to self_service.path. It may be nil without that
+	// setting.
 	SelfService func(http.ResponseWriter, *http.Request, Customer)
 
 	RuleSet *firewall.EarlyRuleSet // optional
@@ -93,14 +94,18 @@ type Gateway struct {
 // New returns a gateway without a configuration. It cannot serve requests before the first Apply.
 func New(deps Deps) *Gateway {
 	deps.Log = cmp.Or(deps.Log, slog.New(slog.DiscardHandler))
-	reports := firewall.Options{Metrics: deps.Metrics, SecurityLog: deps.SecurityLog, Log: deps.Log, Early: deps.RuleSet}
+	reports := firewall.Options{
+		Metrics: deps.Metrics, SecurityLog: deps.SecurityLog, Log: deps.Log, Early: deps.RuleSet,
+	}
 	if deps.AccessLog != nil {
 		reports.Redactor = deps.AccessLog.Redactor()
 	}
 	g := &Gateway{
 		deps: deps, stageNames: stageNames(),
-		requests:   sync.Pool{New: func() any { return &request{storage: new(storage)} }},
-		bans:       ban.Node{Bans: deps.Bans, GeoIP: deps.GeoIP, Detector: deps.Detector, SecurityLog: deps.SecurityLog},
+		requests: sync.Pool{New: func() any { return &request{storage: new(storage)} }},
+		bans: ban.Node{
+			Bans: deps.Bans, GeoIP: deps.GeoIP, Detector: deps.Detector, SecurityLog: deps.SecurityLog,
+		},
 		firewall:   firewall.New(reports),
 		quotas:     quota.Node{Limiter: deps.Limiter, Metrics: deps.Metrics, Usage: deps.Usage, Log: deps.Log},
 		forwarding: forward.NewNode(deps.Metrics, deps.Log),

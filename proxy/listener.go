@@ -22,7 +22,7 @@ type Sockets struct {
 	// Listen opens a socket, or takes over an inherited one.
 	Listen func(network, address string) (net.Listener, error)
 	// TLS makes the configuration of a TLS listener. It may be called for every
-	// revision; what it loads must outlive the revision.
+	// revision; the files that it loads must outlive the revision.
 	TLS func(conf.TLS) (*tls.Config, error)
 }
 
@@ -73,7 +73,7 @@ type Prepared struct {
 }
 
 // Prepare opens the sockets that doc needs and that are not open yet, and compiles its TLS settings. If it fails,
-// nothing has changed, and the problems say why.
+// nothing has changed, and the problems have the reasons.
 func (l *Listeners) Prepare(doc *conf.Document) (*Prepared, conf.Problems) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -123,7 +123,8 @@ func (g *Gateway) countMetrics(req *request) {
 		BytesIn: rec.BytesIn, BytesOut: rec.BytesOut,
 	}
 	if req.route != nil {
-		o.Route = req.route.metrics.of(cmp.Or(req.service(), req.route.service)) // it may be rejected before one is chosen
+		// The request may be rejected before a service is chosen.
+		o.Route = req.route.metrics.of(cmp.Or(req.service(), req.route.service))
 		if rec.Attempts > 0 {
 			o.Service = req.service().Metrics
 		}

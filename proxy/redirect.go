@@ -54,7 +54,8 @@ func (req *request) sendToHTTPS() *reject.Rejection {
 // ensures that no client can have written it.
 func believesScheme(l *conf.Listener, all []conf.Listener) bool {
 	return len(l.TrustedHeaders) > 0 || !slices.ContainsFunc(all, func(other conf.Listener) bool {
-		return other.Gateway == nil && other.TLS != nil && other.TLS.Client != nil && other.TLS.Client.Mode != "optional"
+		asks := other.Gateway == nil && other.TLS != nil && other.TLS.Client != nil
+		return asks && other.TLS.Client.Mode != "optional"
 	})
 }
 

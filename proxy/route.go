@@ -30,7 +30,8 @@ func (req *request) matchRoute() *reject.Rejection {
 		return nil
 	}
 	var outcome router.Outcome
-	outcome, req.otherRoute = snap.findRoutes(head.Origin.Host, head.Path, head.HTTP.Method, head.HTTP.Header, &req.match)
+	r := head.HTTP
+	outcome, req.otherRoute = snap.findRoutes(head.Origin.Host, head.Path, r.Method, r.Header, &req.match)
 	switch outcome {
 	case router.Found:
 		req.cors = snap.routes[req.match.Candidates()[0]].access.CORS

@@ -46,7 +46,8 @@ func (l *Listeners) reportOldClients(address string) func(remote string, err err
 			return
 		}
 		if _, ok := warnings.Allow(); ok {
-			l.log.Warn("a client has no cipher suite in common with the listener; tls.legacy of the listener allows old ones",
+			l.log.Warn("a client has no cipher suite in common with the listener; "+
+				"tls.legacy of the listener allows old ones",
 				telemetry.KeyListener, address, telemetry.KeyClient, inbound.ParsePeer(remote))
 		}
 	}

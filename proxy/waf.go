@@ -85,8 +85,8 @@ func (f *finished) SecurityEvent(kind, action string, status int) event.Event {
 	return e
 }
 
-// recordAfterVerdict takes over the record of a request whose verdict is still to come. It writes the access line, informs
-// the detector and stores the request trace, in place of [Gateway.end].
+// recordAfterVerdict takes over the record of a request whose verdict is still to come. It writes the access line,
+// informs the detector and stores the request trace, in place of [Gateway.end].
 func (g *Gateway) recordAfterVerdict(req *request) {
 	later := &finished{record: req.record, event: req.SecurityEvent("", "", 0)}
 	cloneStrings(&later.event)

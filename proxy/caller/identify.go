@@ -191,7 +191,8 @@ func (x *Identification) ExplainMissing(offered *reject.Rejection) *reject.Rejec
 	rej.Detail = "" // a program has no window to log in; it needs a token
 	switch {
 	case len(x.head.Field("Authorization")) > 0:
-		rej.Detail = "The Authorization header has no bearer token. It must have the word Bearer, a space and the token."
+		rej.Detail = "The Authorization header has no bearer token. " +
+			"It must have the word Bearer, a space and the token."
 	case strings.Contains(x.head.HTTP.URL.RawQuery, "access_token="):
 		rej.Detail = "This route does not accept a token in the address. It must be in the Authorization header."
 	}

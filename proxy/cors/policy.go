@@ -68,8 +68,8 @@ func (p *Policy) allows(origin string) bool {
 // Lists reports whether the policy lists origin by name. p may be nil.
 func (p *Policy) Lists(origin string) bool { return p != nil && p.exact[strings.ToLower(origin)] }
 
-// SharesCookiesWith reports whether pages of origin may send a credential in a cookie. A wildcard without credentials is
-// for pages that bring their own tokens. p may be nil.
+// SharesCookiesWith reports whether pages of origin may send a credential in a cookie. A wildcard without credentials
+// is for pages that bring their own tokens. p may be nil.
 func (p *Policy) SharesCookiesWith(origin string) bool {
 	coversWithCredentials := p != nil && p.credentials && !p.any && p.allows(origin)
 	return coversWithCredentials || p.Lists(origin)
@@ -113,8 +113,8 @@ func (p *Policy) exposeWith(lines []string) string {
 	return strings.Join(names, ", ")
 }
 
-// allowOrigin sets the headers that ordinary responses and responses to preflights share. It reports whether the origin is
-// allowed.
+// allowOrigin sets the headers that ordinary responses and responses to preflights share. It reports whether the origin
+// is allowed.
 func (p *Policy) allowOrigin(h, asked http.Header) bool {
 	origins := asked["Origin"]
 	if len(origins) != 1 || !p.allows(origins[0]) {

@@ -7,7 +7,8 @@ import (
 	"sluice/conf"
 )
 
-// For browsers, * in Access-Control-Allow-Headers covers neither Authorization nor anything of a request with credentials.
+// For browsers, * in Access-Control-Allow-Headers covers neither Authorization nor anything of a request with
+// credentials.
 func TestAStarAllowsEveryHeaderByName(t *testing.T) {
 	for _, c := range []conf.CORS{
 		{Origins: []string{"*"}, Headers: []string{"*"}},

@@ -98,7 +98,8 @@ func (d *Decision) bodyFor(a *Authorizer) ([]byte, *reject.Rejection) {
 	case decoded != nil:
 		return decoded, nil
 	case encoding != nil && !strings.EqualFold(header.Single(encoding), "identity"):
-		return nil, &reject.Rejection{Code: reject.MediaType, Detail: "The Content-Encoding of the body cannot be read here."}
+		const detail = "The Content-Encoding of the body cannot be read here."
+		return nil, &reject.Rejection{Code: reject.MediaType, Detail: detail}
 	}
 	return d.Body.Bytes(), nil
 }

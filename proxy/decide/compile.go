@@ -53,7 +53,8 @@ func (c *Compiler) AddAuthorizer(
 		was = previous.Authorizer
 	}
 	a := &Authorizer{
-		Authorizer: authz.New(settings, o, was), affinity: affinity, headers: c.Transform.SetHeaders(settings.SetHeaders),
+		Authorizer: authz.New(settings, o, was), affinity: affinity,
+		headers: c.Transform.SetHeaders(settings.SetHeaders),
 	}
 	if to := settings.SignIn; to != "" && to != conf.SignInAtLocation {
 		a.signIn = c.Transform.URL(to, "")

@@ -40,7 +40,7 @@ type Head struct {
 	server server // nil: the server is another one
 }
 
-// server is what the gateway's servers offer beyond [http.ResponseWriter]. No method blocks.
+// server has the methods of the gateway's servers beyond [http.ResponseWriter]. No method blocks.
 type server interface {
 	RequestLayout() *h1.Layout
 	Slot() *serving.Slot

@@ -58,9 +58,9 @@ func (h *Head) clientInHeaders(others []proxyHeader) (header string, client neti
 	return "", client, false
 }
 
-// MismatchDetector tells operators when the proxy in front of a listener does not match its settings, or is not declared
-// at all. All clients behind such a proxy share its address, and so one anonymous quota and every ban, although each
-// single request looks normal.
+// MismatchDetector tells operators when the proxy in front of a listener does not match its settings, or is not
+// declared at all. All clients behind such a proxy share its address, and so one anonymous quota and every ban,
+// although each single request looks normal.
 //
 // One request proves nothing, because clients choose their headers. A proxy names several clients, and shows the same
 // mismatch in request after request.

@@ -58,7 +58,8 @@ func (r *Receipt) detail(used *rateLimit, d *limiter.Decision) string {
 			wait = ", or holds the rest for requests in flight; try again in 1 s."
 		}
 		if hold.Whole && (d.Remaining > 0 || hold.Tokens > d.Limit) {
-			cost, left := decimal.String(hold.Tokens, used.unit.Decimals), decimal.String(d.Remaining, used.unit.Decimals)
+			cost := decimal.String(hold.Tokens, used.unit.Decimals)
+			left := decimal.String(d.Remaining, used.unit.Decimals)
 			return "The request may cost " + cost + " " + used.unit.Name +
 				", and the limit " + used.name + " has " + left + " of its " + amount + " left."
 		}

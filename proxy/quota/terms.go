@@ -107,7 +107,8 @@ func (x *derivation) derive(p *rateLimit, t *tier) *rateLimit {
 	return out
 }
 
-// correct adds so many steps to the used amount of l. The limiter's count cannot be changed, so its limit moves instead.
+// correct adds so many steps to the used amount of l. The limiter's count cannot be changed, so its limit moves
+// instead.
 func (l *rateLimit) correct(steps int64) {
 	moved := l.source.limit
 	moved.Requests = min(max(1, moved.Requests-steps), limiter.MaxRequests)

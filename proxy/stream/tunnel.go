@@ -19,8 +19,8 @@ type Tunnel struct {
 	Meter            Meter // of a WebSocket; may be nil
 }
 
-// Join passes bytes both ways, unchanged, until both sides have ended or the gateway ends the tunnel. It writes into the
-// record who has ended it, and returns the bytes of each direction.
+// Join passes bytes both ways, unchanged, until both sides have ended or the gateway ends the tunnel. It writes into
+// the record who has ended it, and returns the bytes of each direction.
 func (r *Registry) Join(o Tunnel, a *Admission, rec *telemetry.Record) (up, down int64) {
 	t := newTunnel(o.Client, o.Upstream, o.WebSocket)
 	if o.Meter != nil {

@@ -58,7 +58,8 @@ func (o Opener) Open(doc *conf.Document, name string, s *conf.Service) (*Documen
 	}
 	return &Document{
 		Source: source, service: name, checks: settings.Validate != "off", strict: settings.Undocumented != "pass",
-		rejects: settings.Validate == "enforce" || settings.Validate == "requests", fastAPI: settings.Errors == "fastapi",
+		rejects: settings.Validate == "enforce" || settings.Validate == "requests",
+		fastAPI: settings.Errors == "fastapi",
 	}, problems
 }
 
