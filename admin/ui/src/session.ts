@@ -1,7 +1,7 @@
-import type { Schema } from "./api/client";
+import type { components } from "./api/schema";
 import { createStore } from "./store";
 
-type Session = Schema<"Session">;
+type Session = components["schemas"]["Session"];
 export type Operator = NonNullable<Session["operator"]>;
 export type Role = Operator["role"];
 
@@ -51,7 +51,7 @@ async function call<T>(method: string, path: string, body?: object): Promise<T |
   if (response.status === 204) return undefined;
   const result = (await response.json()) as unknown;
   if (response.ok) return result as T;
-  const problem = result as Schema<"Problem">;
+  const problem = result as components["schemas"]["Problem"];
   throw new Error(problem.detail ?? problem.title);
 }
 

@@ -9,6 +9,7 @@ import { Errors, Slower, useSlower } from "./latency";
 import { OneRoute, splitWords } from "./route";
 import { OneService, Services } from "./services";
 import { Tester } from "./tester";
+import { Callers, quotas, Request, responseWords } from "./words";
 import "../tenants/tenants.css";
 import "./routes.css";
 
@@ -83,24 +84,6 @@ function Figures({ of: t }: { of: Schema<"Traffic"> | undefined }) {
   );
 }
 
-/** The conditions that a request must meet: methods, host, path and headers. */
-export function Request({ of: r }: { of: Route }) {
-  const headers = Object.entries(r.headers ?? {}).map(([name, value]) => (value === "*" ? name : `${name}: ${value}`));
-  return (
-    <>
-      {r.methods && <strong>{r.methods.join(", ")} </strong>}{r.host}{r.path}
-      {headers.length > 0 && <small class="below">with {headers.join(", ")}</small>}
-    </>
-  );
-}
-
-/** The response that the gateway sends in place of a service. */
-export function responseWords(a: Schema<"OwnAnswer">): string {
-  if (a.kind === "redirect") return `redirect ${a.status} to ${a.to ?? ""}`;
-  if (a.kind === "self_service") return "self-service";
-  return a.kind === "respond" ? `fixed response ${a.status}` : `maintenance, ${a.status}`;
-}
-
 /** What a route does with a request, in one line and a note. */
 function Does({ of: r }: { of: Route }) {
   const changes = [...(r.request_changes ? ["requests"] : []), ...(r.response_changes ? ["responses"] : [])].join(" and ");
@@ -110,26 +93,6 @@ function Does({ of: r }: { of: Route }) {
     <>
       {r.answer?.kind === "maintenance" ? <Badge state="warn">{responseWords(r.answer)}</Badge> : r.answer ? responseWords(r.answer) : r.service}
       {note && <small class="below">{note}</small>}
-    </>
-  );
-}
-
-const callers: Record<Route["auth"], string> = { required: "with a credential", optional: "everybody", none: "everybody" };
-
-/** The quota that applies to each request of a route. */
-export const quotas: Record<Route["auth"], string> = {
-  required: "the tenant's quota", optional: "the quota of the tenant, or the anonymous quota", none: "the anonymous quota",
-};
-
-export function Callers({ of: r }: { of: Route }) {
-  const deciders = [r.authorizer, r.rule && "a rule"].filter(Boolean).join(" and ");
-  const open = r.auth !== "required" && deciders !== "";
-  const only = [...(r.tenants ?? []), ...(r.tiers ?? []).map((t) => `tier ${t}`)];
-  return (
-    <>
-      {only.length > 0 ? <Badge state="info">{only.length > 3 ? `${exact(only.length)} tenants and tiers` : only.join(", ")}</Badge> : open ? `allowed by ${deciders}` : callers[r.auth]}
-      {deciders && (only.length > 0 || !open) && <small class="below">allowed by {deciders}</small>}
-      {r.require && <small class="below">needs {r.require.join(", ")}</small>}
     </>
   );
 }

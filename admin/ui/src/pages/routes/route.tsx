@@ -6,8 +6,8 @@ import { bytes, duration, Empty, exact, Loaded, percent, short, Stat, useLoad } 
 import { TrafficCharts } from "../overview/charts";
 import { limitWords } from "../tiers/limit";
 import { Configure } from "./configure";
-import { responseWords, Callers, quotas, Request } from "./index";
 import { Latency } from "./latency";
+import { Callers, quotas, Request, responseWords } from "./words";
 
 /** One route: its settings, and figures about its requests. */
 export function OneRoute({ name }: { name: string }) {

@@ -1,7 +1,7 @@
 import { useHref, useQuery } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Badge, exact, Field, Form, Loaded, useLoad } from "../../kit";
-import { responseWords } from "./index";
+import { responseWords } from "./words";
 
 type Match = Schema<"RouteMatch">;
 
