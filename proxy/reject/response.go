@@ -31,8 +31,9 @@ type Response struct {
 }
 
 // longestRetry is the longest wait after which a client library should repeat a request by itself. Those of OpenAI and
-// Anthropic repeat a 429 unless X-Should-Retry is false, and some first sleep for all of Retry-After.
-const longestRetry = time.Minute
+// Anthropic repeat a 429 unless X-Should-Retry is false, and some first sleep for all of Retry-After. The wait for a
+// limit per minute can be rounded up to a little more than a minute.
+const longestRetry = time.Minute + time.Second
 
 // Prepare chooses the form of the response, and sets its fields in h. The caller may add others before it calls
 // [Response.Write].
