@@ -116,10 +116,15 @@ screenshots: tested $(MODULES) ## Screenshots of every page of the web UI, light
 demo: build ## Run a gateway, an upstream and a token issuer on this machine; Ctrl-C stops all.
 	$(BIN)/sluice demo $(DEMO_FLAGS)
 
+.PHONY: check
+check: formatted ## Format, vet, the layer rules and the quick unit tests. It needs only Go, and takes two minutes at most.
+	$(GO) vet ./...
+	$(GO) test -vet=off -short -p $(PACKAGES) ./...
+
 .PHONY: test
-test: needs unit-quick $(MODULES) ## Install what tests need (Debian, Ubuntu), and run all checks that must pass: unit and integration tests, and lint.
+test: needs unit-race $(MODULES) ## Install what tests need (Debian, Ubuntu), and run all checks that must pass: unit and integration tests, and lint.
 	@# Integration tests wait a lot. What only computes uses what they leave of the processors, and prints at the end.
-	@log=$$(mktemp); nice -n 19 $(MAKE) -j 3 -O --no-print-directory lint unit-long >"$$log" 2>&1 & others=$$!; failed=0; \
+	@log=$$(mktemp); nice -n 19 $(MAKE) -j 3 -O --no-print-directory lint unit-plain >"$$log" 2>&1 & others=$$!; failed=0; \
 	  $(MAKE) --no-print-directory integration || failed=1; \
 	  wait $$others || failed=1; cat "$$log"; rm "$$log"; exit $$failed
 
@@ -128,13 +133,13 @@ needs:
 	@.ci/run prepare
 
 # Debian has servers in /usr/sbin, which is not in every user's PATH.
-unit unit-quick unit-long integration integration-heavy differ: export PATH := $(PATH):/usr/sbin:/sbin
+unit unit-race unit-plain integration nightly differ: export PATH := $(PATH):/usr/sbin:/sbin
 
 # The recorded profile is for the released binary. Checks and tests compile each package without it: once for the race
 # detector, and once without cgo if the integration tests need it.
 # .ci/run sets GCFLAGS and RACE_GCFLAGS, with which an empty build cache is filled in half the time.
-lint lint-go lint-helpers lint-macos lint-ui vet unit unit-quick unit-long integration differ access released k6-test upgrade-test drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
-lint lint-go lint-helpers lint-macos lint-ui integration differ access released k6-test upgrade-test drills drills-long limits storm bench: export CGO_ENABLED := 0
+check lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain nightly integration differ access released k6-test upgrade-test drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
+check lint lint-go lint-helpers lint-macos lint-ui unit-plain nightly integration differ access released k6-test upgrade-test drills drills-long limits storm bench: export CGO_ENABLED := 0
 
 TESTED := $(CURDIR)/$(BIN)/tested/sluice
 .PHONY: tested
@@ -147,7 +152,7 @@ SHUFFLE ?= $(shell echo $$((0x$$(git rev-parse --short=12 'HEAD^{tree}' 2>/dev/n
 
 # The tests run without vet, because make lint has run it with more checks.
 .PHONY: unit
-unit: unit-quick unit-long ## Unit tests, under the race detector, and without it where allocations are counted or one goroutine computes for long.
+unit: unit-race unit-plain ## All unit tests: under the race detector, and without it where that would disturb them.
 
 # Many tests wait, and the race detector lets each package wait a second at its end. So test more packages at once than
 # there are processors.
@@ -157,40 +162,47 @@ PACKAGES := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 COMPUTING := ./loadtest/sim ./waf/crs ./internal/testkit/benign ./limiter/core ./limiter/lease ./conf ./importer/... \
   ./kube/translate ./proxy/router ./telemetry/redact ./waf/prefilter ./waf/transform ./internal/archtest
 
-# So do these tests, in packages whose other tests need the race detector.
-SERIAL := EachEventArrivesOnce|CostOfABodyIsBounded|LoginThrottleForgetsAddresses
+# tests-in PATTERN,PACKAGES: the arguments of go test for the tests in the files of these packages that match a pattern.
+# A test thus states in its own file how it must run. internal/archtest checks that every test runs in some target.
+files-with = $(filter %_test.go,$(shell git grep -lE '$(1)' -- $(foreach p,$(subst /...,,$(2)),'$(p)') ':!test' ':!tools'))
+tests-of = -run '^($(shell grep -ohE '^func Test[[:alnum:]_]+' $(1) | cut -c 6- | sort -u | paste -sd '|' -))$$' \
+  $(sort $(addprefix ./,$(dir $(1))))
+tests-in = $(call tests-of,$(call files-with,$(1),$(2)))
 
-.PHONY: unit-quick
-unit-quick: tested
-	CGO_ENABLED=1 SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -timeout 30m -p $(PACKAGES) -race $(RACE_GCFLAGS) -skip 'Allocate|AllocNothing|$(SERIAL)' -shuffle=$(SHUFFLE) \
-	  $$($(GO) list ./... | grep -vxF "$$($(GO) list $(COMPUTING))")
-	CGO_ENABLED=1 $(GO) test -vet=off -race $(RACE_GCFLAGS) -run 'AtOnce' ./waf/crs
-	CGO_ENABLED=0 $(GO) test -vet=off -run '$(SERIAL)' ./admin ./accounting/billing
+.PHONY: unit-race
+unit-race: tested
+	CGO_ENABLED=1 SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -timeout 30m -p $(PACKAGES) -race $(RACE_GCFLAGS) -shuffle=$(SHUFFLE) \
+	  $(patsubst sluice/%,./%,$(filter-out $(shell $(GO) list $(COMPUTING)),$(shell $(GO) list ./...)))
+	CGO_ENABLED=1 $(GO) test -vet=off -race $(RACE_GCFLAGS) $(call tests-in,^//go:build race,$(COMPUTING))
 
-# What the race detector would disturb: one goroutine that computes for long, and counts of allocations. Nothing here
+# Tests that the race detector disturbs: they compute for long in one goroutine, or count allocations. Nothing here
 # depends on time, so it may run while others need the processors.
-.PHONY: unit-long
-unit-long:
-	CGO_ENABLED=0 $(GO) test -vet=off -timeout 30m -shuffle=$(SHUFFLE) $(COMPUTING)
-	CGO_ENABLED=0 $(GO) test -vet=off -run 'SizesConverge' ./cluster
-	CGO_ENABLED=0 $(GO) test -vet=off -run Ledger ./accounting
-	CGO_ENABLED=0 $(GO) test -C tools -vet=off ./...
-	CGO_ENABLED=0 $(GO) test -vet=off -run 'Alloc' $$(git grep -l 'func Test.*Alloc' -- '*_test.go' ':!test' | xargs -n 1 dirname | sort -u | sed 's,^,./,')
+.PHONY: unit-plain
+unit-plain:
+	$(GO) test -vet=off -timeout 30m -shuffle=$(SHUFFLE) $(COMPUTING)
+	$(GO) test -vet=off -timeout 30m $(call tests-in,^//go:build !race|race\.(Enabled|Skip),. $(addprefix :!,$(COMPUTING)))
+	$(GO) test -C tools -vet=off ./...
 
 .PHONY: sim
 sim: ## Simulate a cluster with SEEDS random fault schedules, and check the limits after every admission.
 	$(GO) test -count 1 -timeout 0 -run 'Random|NobodyBelowTheQuotaIsRefused' ./loadtest/sim -seeds $(SEEDS)
 
-# These keep both processors busy for half a minute each, and would take make test beyond its 25 minutes.
-HEAVY := ^Test(SQLMap|UIListsAHundredThousandTenants|PoliciesReachTenNodes)$$
-
-.PHONY: integration-heavy
-integration-heavy: tested $(MODULES) ## The integration tests that make test leaves out: sqlmap, 100,000 tenants in the admin UI, ten nodes.
-	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags integration -count=1 -run '$(HEAVY)' .
-
 .PHONY: integration
 integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn and real clients.
-	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags integration -count=1 -timeout 30m -parallel 4 -skip '$(HEAVY)' ./...
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags integration -count=1 -timeout 30m -parallel 4 ./...
+
+# Long tests, and those that build other programs, have the build tag drills, search or k6.
+.PHONY: nightly
+nightly: ## All tests at their full length, and the generators from new seeds (several hours).
+	$(MAKE) -k nightly-unit nightly-integration sim ledger differ access released upgrade-test fuzz
+
+.PHONY: nightly-unit
+nightly-unit: tested
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -tags 'drills search' -count=1 -timeout 0 -p 1 ./...
+
+.PHONY: nightly-integration
+nightly-integration: tested $(MODULES) $(K6)
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags 'integration drills k6' -count=1 -timeout 0 -p 1 -parallel 3 ./...
 
 .PHONY: differ
 differ: tested ## Play generated exchanges, then histories of replicas, each for SECONDS (600) through nginx, HAProxy and sluice, and show where sluice differs.
@@ -260,13 +272,16 @@ lint-macos:
 # deadcode sees one module, and tools/ui calls these functions.
 FOR_TOOLS := ^admin/.* func: (Document|SelfServiceDocument|HandlerOf)$$
 
+.PHONY: formatted
+formatted:
+	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "gofmt would change: $$unformatted"; exit 1; }
+
 .PHONY: lint-go
-lint-go: vet
+lint-go: vet formatted
 	staticcheck=$$($(GO) tool -C tools -n staticcheck); CGO_ENABLED=1 GOFLAGS="$$GOFLAGS -race $(RACE_GCFLAGS)" $$staticcheck -tags '$(TAGS)' ./...
 	@deadcode=$$($(GO) tool -C tools -n deadcode); dead=$$($$deadcode -tags drill ./...); \
 	  dead=$$(grep -vE '^(internal/testkit|cluster/simnet|loadtest/sim)/|/(issuer|provider|journal|redis|conf)test/|$(FOR_TOOLS)' <<<"$$dead" || true); \
 	  test -z "$$dead" || { echo "only tests call:"; echo "$$dead"; exit 1; }
-	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "gofmt would change: $$unformatted"; exit 1; }
 	$(GO) test -vet=off -count=1 ./internal/archtest
 	$(GO) mod tidy -diff
 	@grep -qF "(chart $(CHART_STATE)" $(MANIFEST) || { echo "the Helm chart has changed since $(MANIFEST) was made: run make chart"; exit 1; }

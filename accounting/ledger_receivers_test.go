@@ -1,5 +1,3 @@
-//go:build !race
-
 package accounting
 
 // This file imports no package of sluice. It follows what the vendors document.

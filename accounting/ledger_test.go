@@ -1,5 +1,3 @@
-//go:build !race
-
 package accounting
 
 import (
@@ -15,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sluice/internal/testkit/race"
 
 	"sluice/accounting/billing"
 	"sluice/conf"
@@ -43,6 +43,7 @@ var ledgerTenants = []string{"acme", "globex", "initech", ownIDTenant}
 // or that a note of the report, the list of what waits and an alert say what is missing. make ledger plays many.
 // It computes in one goroutine, so the race detector would only make it ten times as slow.
 func TestTheLedgerOfGeneratedMonths(t *testing.T) {
+	race.Skip(t)
 	for i := range uint64(*ledgerMonths) {
 		seed := *ledgerSeed + i
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

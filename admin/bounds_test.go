@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/race"
 )
 
 // A page that points its own name at the listener can read nothing and try no token.
@@ -38,6 +40,7 @@ func TestTheListenerRespondsOnlyToItsOwnNames(t *testing.T) {
 // The cost of a body grows only with its size. Each body is just above a limit, or as large as a body may be.
 // The memory limit is far above what is needed, and far below what a body once needed.
 func TestTheCostOfABodyIsBoundedByItsSize(t *testing.T) {
+	race.Skip(t)
 	s, _ := newServer(t, new(bool))
 	members := func(n int, name, value string) string {
 		var b strings.Builder

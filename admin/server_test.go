@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/race"
+
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/must"
@@ -302,6 +304,7 @@ func TestFailedLoginsFromAnAddressAreThrottled(t *testing.T) {
 }
 
 func TestTheLoginThrottleForgetsAddressesWhenThereAreMany(t *testing.T) {
+	race.Skip(t)
 	now := time.Now()
 	g := newLoginThrottle(func() time.Time { return now })
 	stubborn := netip.MustParseAddr("192.0.2.1")

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/race"
 )
 
 func tokenOf(tier string, issuedSec int64) *Identity {
@@ -102,6 +104,7 @@ func TestTokensAtOnceLeaveTheNewestTier(t *testing.T) {
 }
 
 func TestAKnownTokensTierAllocatesNothing(t *testing.T) {
+	race.Skip(t)
 	var claims TenantClaims
 	id := tokenOf("premium", 100)
 	claims.TierOf(id)

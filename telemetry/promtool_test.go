@@ -7,12 +7,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // TestPromtoolAcceptsAScrape passes a scrape with every kind of sample to promtool, Prometheus's own parser
 // and linter (Debian package prometheus). The library's families have no help, and some of their names end in
 // _count. The linter may report that, but nothing about the metrics of sluice.
 func TestPromtoolAcceptsAScrape(t *testing.T) {
+	long.Needs(t, "promtool")
 	m := NewMetrics(MetricsOptions{Version: "1.2.3"})
 	m.Observe(&Observation{
 		Route: m.Route(`/a/{id}/"b\`+"\n\xff", "s"), Service: m.Service(`{,="}`), Listener: m.Listener("[::]:80"), Tenant: m.Tenant(`ten"ant\`),

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/race"
 )
 
 func TestRequestIDsSortByTimeAndDiffer(t *testing.T) {
@@ -70,6 +72,7 @@ func TestMethodName(t *testing.T) {
 }
 
 func TestRequestIDAllocatesItsText(t *testing.T) {
+	race.Skip(t)
 	if n := testing.AllocsPerRun(100, func() { sinkString = NewRequestID(testTime) }); n != 1 {
 		t.Errorf("%v allocations, want 1", n)
 	}

@@ -4,11 +4,14 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 // TestPrometheusRules checks and tests the shipped rules with promtool, and checks that every metric in them
 // exists.
 func TestPrometheusRules(t *testing.T) {
+	long.Needs(t, "promtool")
 	const dir = "../deploy/prometheus"
 	for _, args := range [][]string{{"check", "rules", "rules.yaml"}, {"test", "rules", "rules_test.yaml", "traffic_test.yaml"}} {
 		promtool := exec.Command("promtool", args...)

@@ -3,6 +3,8 @@ package telemetry
 import (
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/race"
 )
 
 const validTraceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
@@ -104,6 +106,7 @@ func FuzzParseTraceparent(f *testing.F) {
 }
 
 func TestTraceAllocatesNothing(t *testing.T) {
+	race.Skip(t)
 	buf := make([]byte, 0, 64)
 	if n := testing.AllocsPerRun(100, func() {
 		c, _ := ParseTraceparent(validTraceparent)

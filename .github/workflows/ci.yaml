@@ -5,6 +5,8 @@ on:
     branches: [main]
     tags: ["v*"]
   pull_request:
+  schedule:
+    - cron: "0 1 * * *"
 
 permissions:
   contents: read
@@ -12,7 +14,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 60 }}
     container:
       image: golang:1.26-bookworm
       options: --privileged # the tests make namespaces and mount file systems
@@ -27,6 +29,8 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run
       - run: make vuln
+      - if: github.event_name == 'schedule'
+        run: make nightly
 
   release:
     if: startsWith(github.ref, 'refs/tags/v')

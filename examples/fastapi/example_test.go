@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"github.com/coder/websocket"
 
 	"sluice/internal/testkit"
@@ -43,6 +45,7 @@ func copyOf(t *testing.T, names ...string) developer {
 }
 
 func TestREADME(t *testing.T) {
+	long.Needs(t, "Python")
 	api := testkit.StartFastAPI(t)
 	dev := copyOf(t, "dev-token")
 	dev.token("--init")

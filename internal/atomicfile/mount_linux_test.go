@@ -5,10 +5,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 // A container may have one file of the data directory as a mount, which cannot be replaced.
 func TestAMountedFileIsOverwritten(t *testing.T) {
+	long.Needs(t, "unshare")
 	const inside = "SLUICE_TEST_MOUNTED_FILE"
 	if path := os.Getenv(inside); path != "" { // the process below
 		if err := WriteSynced(path, []byte("new"), 0o600); err != nil {

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 
+	"sluice/internal/testkit/race"
+
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
 )
@@ -80,6 +82,7 @@ func TestOtherFilesAreRejected(t *testing.T) {
 }
 
 func TestAddDoesNotAllocate(t *testing.T) {
+	race.Skip(t)
 	w, err := Create(filepath.Join(t.TempDir(), "log"), 2000)
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"sluice/internal/testkit/long"
 )
 
 // blocks returns the content of every block that encoding/pem finds.
@@ -54,6 +56,7 @@ func TestEveryBlockIsFound(t *testing.T) {
 
 // The files come from OpenSSL, as those of CAs do.
 func TestOtherFormatsBecomePEM(t *testing.T) {
+	long.Needs(t, "openssl")
 	dir := t.TempDir()
 	openssl := func(args string) []byte {
 		t.Helper()

@@ -6,6 +6,8 @@ import (
 	"net"
 	"syscall"
 	"testing"
+
+	"sluice/internal/testkit/race"
 )
 
 // pair returns one end of a connection, raw and as a TCPConn, and the other end.
@@ -121,6 +123,7 @@ func TestGonePeerIsAnError(t *testing.T) {
 }
 
 func TestAllocNothing(t *testing.T) {
+	race.Skip(t)
 	raw, _, other := pair(t)
 	go io.Copy(io.Discard, other)
 	p := []byte("some bytes")

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -54,6 +56,7 @@ var subreaper = sync.OnceValue(func() error {
 // Start starts a process.
 func Start(t testing.TB, c Command) *Process {
 	t.Helper()
+	long.Needs(t, c.Path)
 	if err := subreaper(); err != nil {
 		t.Fatalf("testkit: become a subreaper: %v", err)
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/race"
+
 	"sluice/conf"
 	"sluice/internal/netset"
 )
@@ -143,6 +145,7 @@ func trusting(headers []string, hops int) *Trust {
 }
 
 func TestFindingTheClientAllocatesNothing(t *testing.T) {
+	race.Skip(t)
 	r := &http.Request{Header: http.Header{"X-Forwarded-For": {"6.6.6.6, 192.0.2.1, 10.0.0.2"}, "X-Forwarded-Proto": {"https"}}}
 	req, peer, trust := &Head{HTTP: r}, netip.MustParseAddr("10.0.0.1"), trusting(nil, 0)
 	find := func() {

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 
+	"sluice/internal/testkit/race"
+
 	"sluice/telemetry"
 )
 
@@ -51,6 +53,7 @@ func TestEachRequestIsCollectedOnce(t *testing.T) {
 }
 
 func TestCountingAllocatesNothing(t *testing.T) {
+	race.Skip(t)
 	c := NewCounter(1, func() int { return 0 })
 	var requests []Cell
 	for i := range 2000 {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/race"
 )
 
 // fakeStore is the store of one node. Like package cluster/replicated, it passes each change to the Registry
@@ -387,6 +389,7 @@ func lookUp(b *Registry, now time.Time) bool {
 
 // Invariant 5.
 func TestLookupAllocatesNothing(t *testing.T) {
+	race.Skip(t)
 	b, now := fullRegistry(t), time.Now()
 	add(t, b, Banned, "path=/* and agent=python", time.Hour)
 	add(t, b, Banned, "tenant=acme and 203.0.113.0/24", time.Hour)

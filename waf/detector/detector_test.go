@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/race"
+
 	"sluice/conf"
 	"sluice/conf/conftest"
 	"sluice/waf/bans"
@@ -338,6 +340,7 @@ func TestMemoryIsBounded(t *testing.T) {
 
 // Invariant 5.
 func TestAFaultlessRequestAllocatesNothing(t *testing.T) {
+	race.Skip(t)
 	r := newRig(t, "")
 	o := Observation{Time: r.now, Address: netip.MustParseAddr("203.0.113.7"), Subject: "auth0|7", Tenant: "acme", Route: "/*", Good: true}
 	if n := testing.AllocsPerRun(150, func() { r.Observe(&o) }); n != 0 {

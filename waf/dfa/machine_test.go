@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"sluice/internal/testkit/race"
 )
 
 // expressions cover every part of the machine.
@@ -101,6 +103,7 @@ func TestAHostileTextFillsNoMemory(t *testing.T) {
 }
 
 func TestMatchAllocatesNothingWhenWarm(t *testing.T) {
+	race.Skip(t)
 	m, err := compile(`(?i)\bunion\s+select\b`)
 	if err != nil {
 		t.Fatal(err)

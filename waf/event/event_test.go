@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/race"
+
 	"sluice/telemetry"
 	"sluice/telemetry/redact"
 )
@@ -78,6 +80,7 @@ func TestTheMetricIsBounded(t *testing.T) {
 }
 
 func TestALineAllocatesLittle(t *testing.T) {
+	race.Skip(t)
 	l := New(nothing{}, redact.Default())
 	e := full()
 	e.Path = ""

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/race"
+
 	"golang.org/x/net/http2/hpack"
 
 	"sluice/wire/serving"
@@ -63,6 +65,7 @@ func TestAHeaderBombIsNotExpandedAndTheConnectionGoesOn(t *testing.T) {
 }
 
 func TestFieldsBeyondTheLimitAreNotAllocated(t *testing.T) {
+	race.Skip(t)
 	c := newConn(new(serving.Conn), nil)
 	var fields []hpack.HeaderField
 	for i := range 1000 {

@@ -12,6 +12,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 // certificate returns the certificate of net/http's test server, valid for example.com and 127.0.0.1.
@@ -148,6 +150,7 @@ func TestHandshakeTimeout(t *testing.T) {
 }
 
 func TestCurl(t *testing.T) {
+	long.Needs(t, "curl")
 	t.Parallel()
 	curl, err := exec.LookPath("curl")
 	if err != nil {

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 )
 
@@ -82,6 +84,7 @@ func (s *Server) end() {
 // prepare returns a server that has a directory and a port, but no data.
 func prepare(t testing.TB) *Server {
 	t.Helper()
+	long.Needs(t, "PostgreSQL")
 	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 	if err != nil || len(found) == 0 {
 		t.Fatal("pgtest: no PostgreSQL found in /usr/lib/postgresql")

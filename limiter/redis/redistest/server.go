@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"github.com/redis/go-redis/v9"
 )
 
@@ -55,6 +57,7 @@ func (s *Server) Try(args ...any) {
 // start is Start with further arguments.
 func start(t testing.TB, args ...string) *Server {
 	t.Helper()
+	long.Needs(t, "Redis")
 	s := &Server{Address: free(t), t: t, args: args}
 	s.Run()
 	t.Cleanup(s.Kill)

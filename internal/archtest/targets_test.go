@@ -1,0 +1,143 @@
+package archtest
+
+import (
+	"go/build/constraint"
+	"os/exec"
+	"path"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// testTargets are the targets of the Makefile that together must run every test.
+var testTargets = []string{
+	"unit-race", "unit-plain", "integration", "nightly-unit", "nightly-integration",
+	"conformance", "conformance-drills", "screenshots",
+}
+
+var (
+	testFunc    = regexp.MustCompile(`(?m)^func (Test\w*)\(\w+ \*testing\.T\)`)
+	buildLine   = regexp.MustCompile(`(?m)^//go:build .*`)
+	asksForRace = regexp.MustCompile(`race\.(Enabled|Skip)`)
+)
+
+func TestEveryTestRunsInSomeTarget(t *testing.T) {
+	commands := testCommands(t)
+	seen := 0
+	for _, file := range tracked(t, "*_test.go", ":!*/testdata/*") {
+		text := content(t, file)
+		// Such a file has checks that the race detector turns off.
+		needsPlain := asksForRace.MatchString(text)
+		for _, m := range testFunc.FindAllStringSubmatch(text, -1) {
+			seen++
+			runs := func(c testCommand) bool { return c.runs(file, text, m[1]) && !(needsPlain && c.tags["race"]) }
+			if !slices.ContainsFunc(commands, runs) {
+				t.Errorf("%s: no target runs %s (without the race detector: %v)", file, m[1], needsPlain)
+			}
+		}
+	}
+	if seen < 1000 {
+		t.Fatalf("saw %d tests; the list is not complete", seen)
+	}
+}
+
+func TestACommandRunsOnlyTheTestsThatItSelects(t *testing.T) {
+	c := parseTestCommand(`A=b go test -C test -race -tags 'integration k6' -run Load -skip '^TestLoadAll$' . ./access/...`)
+	for _, test := range []struct {
+		file, head, name string
+		want             bool
+	}{
+		{"test/a_test.go", "//go:build integration && k6", "TestLoad", true},
+		{"test/access/model/a_test.go", "", "TestLoad", true},
+		{"test/a_test.go", "//go:build drills", "TestLoad", false},
+		{"test/a_test.go", "//go:build !race", "TestLoad", false},
+		{"test/a_test.go", "", "TestOther", false},
+		{"test/a_test.go", "", "TestLoadAll", false},
+		{"test/differ/a_test.go", "", "TestLoad", false},
+		{"proxy/a_test.go", "", "TestLoad", false},
+	} {
+		if got := c.runs(test.file, test.head+"\npackage a", test.name); got != test.want {
+			t.Errorf("%+v: runs: %v", test, got)
+		}
+	}
+}
+
+// testCommand is one call of go test.
+type testCommand struct {
+	module    string // its directory
+	packages  []string
+	tags      map[string]bool
+	run, skip *regexp.Regexp // nil: none
+}
+
+// testCommands returns the calls of go test that make would run for the targets.
+func testCommands(t *testing.T) (commands []testCommand) {
+	t.Helper()
+	dryRun := exec.Command("make", append([]string{"-C", root, "--dry-run"}, testTargets...)...)
+	dryRun.Env = append(dryRun.Environ(), "MAKEFLAGS=") // those of a make that runs this test
+	out, err := dryRun.Output()
+	if err != nil {
+		t.Fatalf("%v: %v", dryRun, err)
+	}
+	for line := range strings.Lines(strings.ReplaceAll(string(out), "\\\n", " ")) {
+		if strings.Contains(line, "go test ") {
+			commands = append(commands, parseTestCommand(line))
+		}
+	}
+	return commands
+}
+
+func parseTestCommand(line string) testCommand {
+	c := testCommand{module: ".", tags: map[string]bool{runtime.GOOS: true, "unix": true}}
+	words := regexp.MustCompile(`'[^']*'|\S+`).FindAllString(line, -1)
+	for i, word := range words {
+		value := strings.Trim(words[min(i+1, len(words)-1)], "'")
+		switch {
+		case word == "-C":
+			c.module = value
+		case word == "-race":
+			c.tags["race"] = true
+		case word == "-run":
+			c.run = regexp.MustCompile(value)
+		case word == "-skip":
+			c.skip = regexp.MustCompile(value)
+		case word == "-tags":
+			for tag := range strings.FieldsSeq(value) {
+				c.tags[tag] = true
+			}
+		case word == "." || strings.HasPrefix(word, "./"):
+			c.packages = append(c.packages, word)
+		}
+	}
+	return c
+}
+
+// modules are the directories with a go.mod of their own, inner ones first.
+var modules = []string{"deploy/helm/check", "test/conformance", "test", "tools"}
+
+// runs reports whether the command runs a test of a file with this text.
+func (c testCommand) runs(file, text, name string) bool {
+	dir, module := path.Dir(file), "."
+	if i := slices.IndexFunc(modules, func(m string) bool { return isBelow(dir, m) }); i >= 0 {
+		module = modules[i]
+	}
+	selectsDir := func(pattern string) bool {
+		parent, all := strings.CutSuffix(pattern, "/...")
+		parent = path.Join(c.module, parent)
+		return dir == parent || (all && isBelow(dir, parent))
+	}
+	if module != c.module || !slices.ContainsFunc(c.packages, selectsDir) {
+		return false
+	}
+	if line := buildLine.FindString(text[:strings.Index(text, "package ")]); line != "" {
+		condition, err := constraint.Parse(line)
+		if err != nil || !condition.Eval(func(tag string) bool { return c.tags[tag] }) {
+			return false
+		}
+	}
+	return (c.run == nil || c.run.MatchString(name)) && (c.skip == nil || !c.skip.MatchString(name))
+}
+
+func isBelow(dir, parent string) bool { return parent == "." || strings.HasPrefix(dir+"/", parent+"/") }
