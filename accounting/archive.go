@@ -33,8 +33,8 @@ const (
 // journalSuffix ends the writer of the records of the journal, which are numbered like batches.
 const journalSuffix = "-journal"
 
-// archive keeps what the processes of a data directory have written to the database, to write it again after a
-// restore. Each process appends to files of its own, and reads those of all. It is safe for concurrent use.
+// archive keeps the batches that the processes of a data directory have written to the database, to write them again
+// after a restore. Each process appends to files of its own, and reads those of all. It is safe for concurrent use.
 type archive struct {
 	dir   string
 	place string // a hash of the database's URL
@@ -42,7 +42,7 @@ type archive struct {
 	mu       sync.Mutex          // guards the fields below
 	database string              // its id
 	open     map[string]*segment // by writer: the file to which this process appends
-	own      map[string]head     // by writer: what this process has kept, also if the disk has failed
+	own      map[string]head     // by writer: the last batch that this process has kept, also if the disk has failed
 	scanned  map[string]scan     // by name: the last files of the other writers
 }
 
@@ -169,7 +169,7 @@ func (a *archive) adopt(writer string) error {
 	return err
 }
 
-// leave ends what adopt has begun.
+// leave undoes adopt.
 func (a *archive) leave(writer string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -198,7 +198,7 @@ func (a *archive) segments() (all []segment) {
 	return all
 }
 
-// kept is what the archive has of a writer.
+// kept has a writer's entries in the archive.
 type kept struct {
 	head
 	segments []segment
@@ -254,7 +254,7 @@ func (a *archive) scanLocked(s *segment) (scan, error) {
 	return found, err
 }
 
-// read calls each with the entries of a file, until it fails. It skips what is damaged or gone.
+// read calls each with the entries of a file, until it fails. It skips damaged and missing entries.
 func (a *archive) read(s *segment, each func(entry) error) error {
 	f, err := os.Open(filepath.Join(a.dir, s.name()))
 	if isPermanent(err) || errors.Is(err, fs.ErrPermission) {

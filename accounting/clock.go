@@ -29,7 +29,7 @@ func (m *Meter) restamp(cells []usage.Cell, own time.Time) time.Time {
 	return t.Now
 }
 
-// noticeClockSetBack undoes what a clock that was ahead has left, before the first write and after the clock was set
+// noticeClockSetBack undoes the effects of a clock that was ahead, before the first write and after the clock was set
 // back. The caller holds m.writing.
 func (m *Meter) noticeClockSetBack(ctx context.Context, own time.Time) error {
 	if m.wroteAt == 0 || own.Unix() < m.wroteAt-int64(closeDelay.Seconds()) {
@@ -53,7 +53,8 @@ func (m *Meter) reopen(ctx context.Context, own time.Time) error {
 // retention has the times before which usage may be deleted, in Unix seconds.
 type retention struct{ hours, days, exports int64 }
 
-// retention returns what may be deleted now. A deletion that waits for its second look makes the node degraded.
+// retention returns the times before which usage may be deleted now. A deletion that waits for its second look makes
+// the node degraded.
 func (m *Meter) retention(ctx context.Context, now time.Time) (retention, error) {
 	var held, failed error
 	before := func(what store.Retained, due time.Time) int64 {

@@ -34,8 +34,8 @@ func (m *Meter) Waiting(ctx context.Context, tenant string) ([]usage.Waiting, er
 	return billing.Waiting(ctx, m.billing, m.o.Config().Usage.Exports, tenant)
 }
 
-// SendNow has the exports send all usage that the nodes have counted, and try again what waits. It returns what is
-// left of that. Its errors include usage.ErrNoExport.
+// SendNow has the exports send all usage that the nodes have counted, and retry waiting events. It returns the events
+// that are left of that. Its errors include usage.ErrNoExport.
 func (m *Meter) SendNow(ctx context.Context, r usage.SendRequest) (*usage.SendResult, error) {
 	if len(m.o.Config().Usage.Exports) == 0 {
 		return nil, usage.ErrNoExport

@@ -37,7 +37,7 @@ const (
 	// time for fewer writes.
 	foldInterval = 5 * time.Minute
 	// closeDelay is how long after its end an hour is closed, and after the database has come back. In that time the
-	// other nodes write what they have.
+	// other nodes write their remaining batches.
 	closeDelay = 2 * time.Minute
 	// keepExports is how long usage is queued for an export that no node has any more.
 	keepExports = 7 * 24 * time.Hour
@@ -181,7 +181,7 @@ func rootCause(err error) error {
 	return err
 }
 
-// finish writes what is left. What the database does not take stays for the next process.
+// finish writes the remaining batches. Those that the database does not take stay for the next process.
 func (m *Meter) finish() {
 	ctx, cancel := context.WithTimeout(context.Background(), lastWriteTimeout)
 	defer cancel()
@@ -212,7 +212,7 @@ func (m *Meter) writeLoop(ctx context.Context, collected <-chan struct{}) {
 	}
 }
 
-// write writes this process's spool to the database, after what a restore has taken back.
+// write writes this process's spool to the database, after the batches that a restore has taken back.
 func (m *Meter) write(ctx context.Context, now time.Time) error {
 	if err := m.writing.Acquire(ctx, 1); err != nil {
 		return err
@@ -307,7 +307,7 @@ func (m *Meter) upkeepLoop(ctx context.Context) {
 	}
 }
 
-// upkeep closes hours. When it is this node's turn, it also folds the queue and deletes what is too old.
+// upkeep closes hours. When it is this node's turn, it also folds the queue and deletes old usage.
 func (m *Meter) upkeep(ctx context.Context, own time.Time) error {
 	since, zone := m.writesFrom.Load(), m.zone()
 	if since == 0 {

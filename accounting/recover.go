@@ -13,7 +13,7 @@ import (
 	"sluice/telemetry"
 )
 
-// recoverLocked writes again what the archive has and the database lacks. The caller holds m.writing.
+// recoverLocked writes again the entries that the archive has and the database lacks. The caller holds m.writing.
 func (m *Meter) recoverLocked(ctx context.Context) error {
 	call, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
@@ -33,7 +33,7 @@ func (m *Meter) recoverLocked(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, journals := range []bool{true, false} { // what was billed comes first
+	for _, journals := range []bool{true, false} { // billed events come first
 		for _, name := range names {
 			r := resend{m: m, writer: name, kept: writers[name], at: stored[name]}
 			if r.isJournal() != journals || !r.isBehind() {

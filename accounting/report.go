@@ -86,7 +86,7 @@ func (m *Meter) serveFlush(ctx context.Context, r *flushRequest) *flushed {
 	return own
 }
 
-// probe says which database this node has. It fails soon if that is away.
+// probe reports which database this node has. It fails soon if that is away.
 func (m *Meter) probe(ctx context.Context) (own *flushed, err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -213,8 +213,8 @@ func (m *Meter) addReportOf(ctx context.Context, node string, q *usage.Query, ta
 	return true, tally.AddReport(&r)
 }
 
-// noteAbsent says what is missing of nodes that did not respond. With a common database, that can only be their recent
-// counts: the database itself tells of nodes that have been silent for longer.
+// noteAbsent notes the missing usage of nodes that did not respond. With a common database, that can only be their
+// recent counts: the database itself tells of nodes that have been silent for longer.
 func noteAbsent(tally *usage.Tally, silent []string, separate, recent bool) {
 	missing := "its latest counts may be missing"
 	if separate {

@@ -31,7 +31,7 @@ const (
 // spoolLayout has one file for each batch. The lock file contains the [writerState] as JSON.
 var spoolLayout = diskqueue.Layout{LockFile: "state", Ext: ".batch"}
 
-// batchHead is the size of what precedes the cells in a batch file: a checksum, and the time Through.
+// batchHead is the size of the head of a batch file: a checksum, and the time Through.
 const batchHead = 4 + 8
 
 // spool has the batches of one writer that the database has not confirmed. It is safe for concurrent use.
@@ -59,7 +59,7 @@ type spooled struct {
 	number int64
 	size   int64
 	memory []byte          // nil: it is on the disk
-	counts store.UsageLoss // what is lost with it; zero for a batch of another process
+	counts store.UsageLoss // that are lost with it; zero for a batch of another process
 }
 
 // newSpool returns the spool of a new writer below root. It makes its folder with the first batch.
@@ -72,8 +72,8 @@ func newSpool(root, node string) *spool {
 
 func (s *spool) writer() string { return filepath.Base(s.disk.Dir()) }
 
-// add adds the cells that were counted until through, in Unix seconds. An error says why they are only in memory, or
-// lost.
+// add adds the cells that were counted until through, in Unix seconds. An error explains why they are only in memory,
+// or lost.
 func (s *spool) add(cells []usage.Cell, through int64, state string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,7 +124,7 @@ func joinLosses(a, b store.UsageLoss) store.UsageLoss {
 	return store.UsageLoss{Requests: a.Requests + b.Requests, From: min(a.From, b.From), To: max(a.To, b.To)}
 }
 
-// saveLocked writes the state as it is if the process ends now: what is only in memory is then lost. It overwrites
+// saveLocked writes the state as it is if the process ends now: batches in memory are then lost. It overwrites
 // the file, which also works on a full disk.
 func (s *spool) saveLocked() error {
 	file := s.disk.LockFile()
@@ -139,7 +139,7 @@ func (s *spool) saveLocked() error {
 			}
 		}
 	}
-	_, err := file.WriteAt(must.JSON(state), 0) // readers ignore what is left of a longer one
+	_, err := file.WriteAt(must.JSON(state), 0) // readers ignore the rest of a longer one
 	return err
 }
 
@@ -261,7 +261,7 @@ func (s *spool) close(done bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if done {
-		_ = s.disk.Remove() // what stays is written again, without effect
+		_ = s.disk.Remove() // a batch that stays is written again, without effect
 	} else {
 		_ = s.disk.Close()
 	}

@@ -8,7 +8,7 @@
 //
 //  1. A request is in one event of each export. The event gets its id and its numbers in the transaction that takes
 //     the request from the queue, and they never change.
-//  2. An event waits until the receiver has taken it, or said that it has it, or for 35 days. An event that the
+//  2. An event waits until the receiver has taken it, or reported it as a duplicate, or for 35 days. An event that the
 //     receiver may have is sent again only with the same id, to the same customer, and while the receiver knows the id.
 //  3. Of the nodes that share a database, one at a time sends the events of an export.
 //  4. An event that the receiver refuses, or fails at, does not hold up the others.

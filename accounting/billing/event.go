@@ -41,7 +41,7 @@ func parseEvent(stored *store.UsageEvent) (*event, error) {
 	return e, nil
 }
 
-// data is what receivers get of an event.
+// data is an event as receivers get it.
 type data struct {
 	Key      string `json:"key,omitempty"`
 	Route    string `json:"route,omitempty"`
@@ -51,7 +51,7 @@ type data struct {
 	Cost   usage.Amount `json:"cost"`
 	Unit   string       `json:"unit"`
 
-	// An event with a limit has no requests and no cost, only what they took beyond that limit.
+	// An event with a limit has no requests and no cost, only the amount beyond that limit.
 	Limit   string       `json:"limit,omitempty"`
 	Credits usage.Amount `json:"credits"`
 	Overage usage.Amount `json:"overage"`

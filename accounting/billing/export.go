@@ -57,7 +57,7 @@ func NewExport(o *Options, name string, all map[string]conf.UsageExport) *Export
 	return e
 }
 
-// targetOf returns a hash of what an export sends and where to. The token tells the accounts of a vendor apart.
+// targetOf returns a hash of an export's content and destination. The token tells the accounts of a vendor apart.
 func targetOf(r *receiver) string {
 	parts := []string{r.Type, r.URL, r.Token.Reveal(), r.Event, r.Value, r.Unit, r.Limit}
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", parts)))
@@ -127,7 +127,7 @@ func (e *Export) Release() {
 
 // Step makes the events of a round that has ended, and sends all that are due, if this node owns the export.
 func (e *Export) Step(ctx context.Context) error {
-	flush := sync.OnceFunc(func() { e.o.Journal.Flush(ctx) }) // other nodes may know more of what was sent
+	flush := sync.OnceFunc(func() { e.o.Journal.Flush(ctx) }) // other nodes may know of more sent events
 	for first := true; ; first = false {
 		if err := e.saveResults(ctx); err != nil {
 			return err

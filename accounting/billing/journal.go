@@ -12,7 +12,7 @@ import (
 	"sluice/store"
 )
 
-// Journal keeps outside the database what was sent, because a restore makes the database forget it. Exports call it
+// Journal keeps the sent events outside the database, because a restore makes the database forget them. Exports call it
 // from their goroutines; all methods may block.
 type Journal interface {
 	// Append keeps a record for [Replay] on the disks of all nodes, as far as they work. It keeps the slice.
@@ -38,7 +38,7 @@ func encodeRecord(events []store.UsageEvent) []byte {
 	return b.Bytes()
 }
 
-// Replay gives the database what a record of the journal says, unless it knows that or more.
+// Replay writes a record of the journal to the database, unless that has the same or a later state.
 func Replay(ctx context.Context, to *store.Store, record []byte) error {
 	r, err := gzip.NewReader(bytes.NewReader(record))
 	if err != nil {

@@ -179,7 +179,7 @@ func isTemporary(err error) bool {
 	return timedOut || unreachable
 }
 
-// setResult changes an event by what became of it in a delivery.
+// setResult changes an event by the result of its delivery.
 func (e *Export) setResult(ev *event, d *delivery, now time.Time) {
 	ev.Version++
 	refusal, answered := d.results[ev]

@@ -50,7 +50,7 @@ const callTimeout = 20 * time.Second
 func newReceiver(c conf.UsageExport, transport http.RoundTripper) *receiver {
 	r := &receiver{UsageExport: c, batch: 100, callers: 1, client: &http.Client{
 		Timeout: callTimeout,
-		// Go would follow some redirects with a GET, whose success says nothing about the events.
+		// Go would follow some redirects with a GET, whose success proves nothing about the events.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	switch c.Type {
@@ -116,7 +116,7 @@ func (r *receiver) lagoEvents(events []*event) []request {
 			"properties": &e.Data,
 		}
 	}
-	if len(list) == 1 { // only this call says in all versions that it has an event
+	if len(list) == 1 { // only this call reports a duplicate in all versions
 		return []request{{r.URL, "application/json", must.JSON(map[string]any{"event": list[0]})}}
 	}
 	return []request{{r.URL + "/batch", "application/json", must.JSON(map[string]any{"events": list})}}
@@ -197,7 +197,7 @@ func (r *receiver) post(ctx context.Context, events []*event) error {
 	return nil
 }
 
-// isRepetition reports whether err says that the receiver has the event already.
+// isRepetition reports whether err means that the receiver has the event already.
 func (r *receiver) isRepetition(err error) bool {
 	response, ok := errors.AsType[*responseError](err)
 	if !ok || !response.isRefusal() {
@@ -206,7 +206,7 @@ func (r *receiver) isRepetition(err error) bool {
 	return slices.ContainsFunc(r.repeated, func(words string) bool { return strings.Contains(response.text, words) })
 }
 
-// errNoSubscription says that Lago has no subscription with an id.
+// errNoSubscription means that Lago has no subscription with an id.
 var errNoSubscription = errors.New("no subscription has the id of the tenant")
 
 // findSubscription returns nil if Lago has, or has had, a subscription with this id. Lago returns 200 for an event

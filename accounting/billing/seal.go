@@ -51,7 +51,7 @@ func (s *sealer) seal(cells, billed []usage.Cell, ids store.BillingIDs) ([]store
 
 func isEmpty(c usage.Cell) bool { return c.IsEmpty() }
 
-// deduct takes from cells what has been billed of their tenants, units and hours, and takes as much from billed.
+// deduct takes from cells the billed amounts of their tenants, units and hours, and takes as much from billed.
 func (s *sealer) deduct(cells, billed []usage.Cell) {
 	type group struct {
 		tenant, unit string

@@ -115,13 +115,13 @@ func (r *unsentReader) add(c *usage.Cell, key waitingKey, detail string, events 
 	row.Add(c)
 }
 
-// Problem says that events of an export wait for an operator.
+// Problem describes events of an export that wait for an operator.
 type Problem struct {
 	Export, Reason string
 	Events         int64 // at least 1
 }
 
-// Problems returns what operators are to be told of.
+// Problems returns the problems that need an operator.
 func Problems(ctx context.Context, o *Options) ([]Problem, error) {
 	exports, err := o.Store.Exports(ctx)
 	if len(exports) == 0 {

@@ -6,7 +6,7 @@
 //
 // # Invariants
 //
-//  1. The id of a notice follows from what it is about, and the database has each id once. So any node may raise it,
+//  1. The id of a notice follows from its subject, and the database has each id once. So any node may raise it,
 //     any number of times.
 //  2. A node takes a notice in the database before it sends it, so two nodes do not send it at once. There is no leader.
 //  3. A notice is sent again only when its receipt is not known: the response was lost or the node died. It then has

@@ -24,7 +24,7 @@ const (
 	sendInterval = time.Second
 )
 
-// Options are what a [Service] needs.
+// Options connect a [Service] with the other components.
 type Options struct {
 	Store  *store.Store
 	Config func() *conf.Document // the one in force
@@ -39,7 +39,7 @@ type Service struct {
 	o Options
 
 	mu       sync.Mutex       // guards the fields below
-	entries  map[string]entry // what the database has, by id
+	entries  map[string]entry // as in the database, by id
 	keys     map[string]key   // those that expire, by id
 	checkErr error            // of the last check
 }
@@ -62,7 +62,7 @@ func New(o Options) *Service {
 	return &Service{o: o, entries: map[string]entry{}, keys: map[string]key{}}
 }
 
-// Follow takes what [store.Store.Follow] reports.
+// Follow takes the objects that [store.Store.Follow] reports.
 func (s *Service) Follow(objects []store.Object, all bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

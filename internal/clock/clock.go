@@ -30,8 +30,8 @@ func New(others func() []Reading) Clock { return Clock{others: others, started: 
 type Time struct {
 	// Now is the most likely time: that of this node, or that of the clocks which outvote it.
 	Now time.Time
-	// Half of the clocks or more show at least Earliest, and as many at most Latest. What cannot be undone waits for
-	// Earliest.
+	// Half of the clocks or more show at least Earliest, and as many at most Latest. A step that cannot be undone waits
+	// for Earliest.
 	Earliest, Latest time.Time
 
 	Confirmed bool // another clock agrees with Now

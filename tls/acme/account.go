@@ -32,7 +32,7 @@ type acmeClient struct {
 	known    acme.Account // without a location: none yet
 }
 
-// directory returns the client and what the CA offers.
+// directory returns the client and the CA's directory.
 func (s *acmeClient) directory(ctx context.Context) (*acme.Client, acme.Directory, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,8 +135,8 @@ func (s *setup) contact() []string {
 	return []string{"mailto:" + s.Email}
 }
 
-// updateContact tells the CA a changed e-mail address, which it ignores in a request for an account that it has (RFC 8555
-// §7.3.1). Let's Encrypt stores no addresses.
+// updateContact tells the CA a changed e-mail address, which it ignores in a request for an account that it has (RFC
+// 8555 §7.3.1). Let's Encrypt stores no addresses.
 func (s *acmeClient) updateContact(ctx context.Context, client *acme.Client, account acme.Account) {
 	if s.Email == "" || slices.Equal(account.Contact, s.contact()) {
 		return

@@ -41,11 +41,11 @@ type caClient interface {
 
 type request struct {
 	domain, challenge string
-	delegate          string // where the record of a DNS challenge goes; "": where DNS says
+	delegate          string // where the record of a DNS challenge goes; "": to the name that DNS delegates it to
 	replaces          string // the ID of the certificate before; "": none
 }
 
-// outcome says how far an order has come.
+// outcome is the progress of an order.
 type outcome struct {
 	ordered         bool      // the CA may have counted the order
 	challengeFailed bool      // it has counted a failed challenge
@@ -62,7 +62,7 @@ type window struct {
 	retryAfter  time.Time
 }
 
-// errNoReplacement says that the CA refuses an order as the replacement of a certificate. It may accept it as an
+// errNoReplacement means that the CA rejects an order as the replacement of a certificate. It may accept it as an
 // ordinary one.
 var errNoReplacement = errors.New("the order is not accepted as a replacement")
 
@@ -89,7 +89,7 @@ func (s *acmeClient) issue(ctx context.Context, r request) (out outcome, err err
 	return out, err
 }
 
-// isOutage reports whether err says that the CA cannot be reached, or cannot serve the account.
+// isOutage reports whether err means that the CA cannot be reached, or cannot serve the account.
 func isOutage(err error) bool {
 	if _, unreachable := errors.AsType[*url.Error](err); unreachable {
 		return true

@@ -71,7 +71,7 @@ func (m *Manager) TLSChallengeCertificate(hello *tls.ClientHelloInfo) (*tls.Cert
 	return acmez.TLSALPN01ChallengeCert(c)
 }
 
-// identifier returns what the CA asks about. For an IP address it sends the reverse name (RFC 8738 §6).
+// identifier returns the name that the CA asks about. For an IP address it sends the reverse name (RFC 8738 §6).
 func (m *Manager) identifier(serverName string) acme.Identifier {
 	if strings.HasSuffix(serverName, ".arpa") {
 		m.mu.Lock()

@@ -24,7 +24,7 @@ const (
 )
 
 // copies caches the certificates of tenants on this node: all of them on disk, so that they are served while the
-// database is down, and those in use in memory. The time of a file says which certificate it has.
+// database is down, and those in use in memory. The time of a file identifies its certificate.
 type copies struct {
 	dir     string
 	db      *store.Store
@@ -99,7 +99,7 @@ func parse(pem []byte, err error) *tls.Certificate {
 	return &cert
 }
 
-// evict makes room for a tenth more. It keeps what was used since the last time, while there is anything else.
+// evict makes room for a tenth more. It keeps the copies that were used since the last time, while there are others.
 func (c *copies) evict() {
 	if !c.evicting.TryLock() {
 		return
@@ -128,7 +128,7 @@ func (c *copies) invalidate(domain string) {
 	c.drop(domain)
 }
 
-// expect says that the database has the certificate that arrived at a time. Unless that is the copy, handshakes read
+// expect notes that the database has the certificate that arrived at a time. Unless that is the copy, handshakes read
 // the database until fetch has copied it.
 func (c *copies) expect(domain string, at time.Time) {
 	if info, err := os.Stat(c.file(domain)); err == nil && info.ModTime().Equal(at) && info.Size() > 0 {

@@ -16,7 +16,7 @@
 // # Invariants
 //
 //  1. A certificate stays in use until its successor is complete, or until its domain is removed.
-//  2. One node of a cluster, the leader, checks and orders, as far as the nodes can reach each other. What it has
+//  2. One node of a cluster, the leader, checks and orders, as far as the nodes can reach each other. The state that it has
 //     taken from the CA's rate limits is known to the others before it orders.
 //  3. Any node responds to any challenge, and nothing but the gateway's own listeners does.
 //  4. Nothing is ordered before [Manager.Run], so a process that takes over from another one leaves that to it.
@@ -29,7 +29,7 @@
 // Nodes that cannot reach each other may order a certificate twice; if that exceeds a limit, they pause as
 // long as the CA asks. A leader that is killed holds up the others for [lockTTL].
 //
-// # What it does not do
+// # Out of scope
 //
 // It does not choose between these certificates and those from files (see tls/certs).
 //

@@ -176,7 +176,7 @@ func (l *leader) dueForPollLocked(now time.Time) (due []*name, next time.Time) {
 	return due, next
 }
 
-// startPollsLocked starts polls for names, up to maxConcurrentPolls. forced says that an operator has requested them.
+// startPollsLocked starts polls for names, up to maxConcurrentPolls. forced is true if an operator has requested them.
 func (l *leader) startPollsLocked(ctx context.Context, due []*name, withTenants, forced bool) {
 	for _, n := range due {
 		if l.polls.Load() >= maxConcurrentPolls {

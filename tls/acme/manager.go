@@ -22,7 +22,8 @@ import (
 )
 
 // joinWait is how long a node of a cluster waits before its first order, until it has the entries of the others.
-// A node without data must not order what they have: Let's Encrypt issues five certificates for a name in a week.
+// A node without data must not order certificates that they have: Let's Encrypt issues five certificates for a name in
+// a week.
 const joinWait = 5 * time.Second
 
 // Options configure a Manager.

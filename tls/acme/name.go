@@ -72,7 +72,7 @@ func (i *certInfo) lifetime() time.Duration { return i.NotAfter.Add(time.Second)
 // renewal returns when a third of the lifetime is left.
 func (i *certInfo) renewal() time.Time { return i.NotBefore.Add(i.lifetime() / 3 * 2) }
 
-// state is what the leader has found out about a name.
+// state has the leader's findings about a name.
 type state struct {
 	DNS         dnsState     `json:"dns,omitzero"`
 	For         string       `json:"for,omitempty"` // the ID of the certificate that Failure and RenewalInfo are about
@@ -80,7 +80,7 @@ type state struct {
 	RenewalInfo *renewalInfo `json:"advice,omitempty"`
 }
 
-// dnsState is what DNS has said.
+// dnsState is the result of the last DNS lookup.
 type dnsState struct {
 	Of      int64           `json:"of,omitempty"` // the revision of the domain; one that is added again begins anew
 	Verdict acmedns.Verdict `json:"verdict,omitempty"`
@@ -88,11 +88,11 @@ type dnsState struct {
 	Seen    string          `json:"seen,omitempty"`    // hash of the records, while orders fail
 	Since   time.Time       `json:"since,omitzero"`    // of the verdict
 	GivenUp time.Time       `json:"given_up,omitzero"`
-	// BehindProxy says that the records lead elsewhere, and that requests come to the gateway from there.
+	// BehindProxy is true if the records lead elsewhere, and requests come to the gateway from there.
 	BehindProxy bool `json:"behind_proxy,omitempty"`
 }
 
-// failure says that the last orders have failed. It is immutable.
+// failure records that the last orders have failed. It is immutable.
 type failure struct {
 	Tries     int       `json:"tries"`             // complete ones; a try has an order for each challenge
 	Refused   []string  `json:"refused,omitempty"` // the challenges that have failed in the current try
@@ -193,10 +193,11 @@ func (n *name) renewal() time.Time {
 	return n.cert.renewal()
 }
 
-// corrected reports whether the settings or the records have changed since the last failure, or an operator says so.
+// corrected reports whether the settings or the records have changed since the last failure, or an operator has asked
+// for a retry.
 func (n *name) corrected() bool { return n.state.Failure.Setup != n.setup.hash }
 
-// due returns when the name must be ordered, or false if it must not. A renewal is tried wherever DNS says that
+// due returns when the name must be ordered, or false if it must not. A renewal is tried wherever DNS shows that
 // the name leads, because the CA may see more.
 func (n *name) due(now time.Time) (at time.Time, ok bool) {
 	w := &n.state.DNS

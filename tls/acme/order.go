@@ -181,8 +181,8 @@ func (l *leader) fail(ctx context.Context, n, v *name, r request, out outcome, c
 		v.attrs(telemetry.KeyError, reason, "next_try", f.Next, "served", served)...)
 }
 
-// rateLimitScope returns the scope of the rate limit that the CA says is reached, or "" if it concerns only the name.
-// The protocol has no field for that, but CAs name what they count.
+// rateLimitScope returns the scope of the rate limit that the CA reports as reached, or "" if it concerns only the
+// name. The protocol has no field for that, but CAs name the limit in their message.
 func rateLimitScope(n *name, detail string) (scope string) {
 	detail = strings.ToLower(detail)
 	switch {

@@ -98,7 +98,7 @@ func (n *name) markCorrected() {
 	}
 }
 
-// expectedRecords returns what the records of a name must be. With an error, the gateway's addresses may be missing.
+// expectedRecords returns the records that a name must have. With an error, the gateway's addresses may be missing.
 func (n *name) expectedRecords(ctx context.Context) (d acmedns.Domain, err error) {
 	d = acmedns.Domain{Name: n.domain, Delegate: n.delegate()}
 	if !n.own() && !n.proxied {

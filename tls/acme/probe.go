@@ -60,7 +60,7 @@ func (n *name) needsProbe(now time.Time) bool {
 	return !n.own() && (n.cert.ID != "" || w.BehindProxy || overdue)
 }
 
-// lookUpThroughProxy is lookUpDNS for a domain that may have been put behind a CDN. behindProxy says that it has.
+// lookUpThroughProxy is lookUpDNS for a domain that may have been put behind a CDN. behindProxy is true if it has.
 func (l *leader) lookUpThroughProxy(
 	ctx context.Context, v *name, now time.Time,
 ) (found acmedns.Finding, behindProxy bool, err error) {

@@ -14,7 +14,7 @@ import (
 
 // bucket is a token bucket of the CA. Its whole state is the time at which it is full again (GCRA).
 type bucket struct {
-	of    string          // what it counts
+	of    string          // the kind of orders that it counts
 	limit *conf.ACMELimit // nil: it never runs out
 }
 

@@ -109,7 +109,7 @@ func (m *Manager) Status(d store.Domain) string {
 	return v.status(time.Now())
 }
 
-// Reports says how far domains have come. One without a tenant is an own name.
+// Reports returns the progress of domains. One without a tenant is an own name.
 func (m *Manager) Reports(ctx context.Context, domains []store.Domain) []store.DomainReport {
 	covered, now := m.coveredBy(), time.Now()
 	views, expected := make([]name, len(domains)), make(map[string]time.Time)
@@ -237,8 +237,8 @@ func recordInstructions(records []store.DNSRecord) string {
 	return " Please set these records at your DNS provider: " + strings.Join(each, "; ") + "."
 }
 
-// Queue says what waits to be ordered, and how long that takes with more new domains. Those are taken to be below
-// different registered domains.
+// Queue returns the names that wait to be ordered, and how long that takes with more new domains. Those are taken to be
+// below different registered domains.
 func (m *Manager) Queue(more int) store.DomainQueue {
 	now := time.Now()
 	q := store.DomainQueue{Domains: m.count(now)}

@@ -14,7 +14,7 @@ import (
 	"sluice/tls/acmedns"
 )
 
-// setup is the acme section of a listener, and what is learned while it is in force.
+// setup is the acme section of a listener, and the state that is learned while it is in force.
 type setup struct {
 	conf.ACME
 	plain   bool   // a listener without TLS can respond to HTTP challenges

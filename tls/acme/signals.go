@@ -10,7 +10,7 @@ import (
 	"sluice/telemetry"
 )
 
-// Failure says that the last tries for a name have failed.
+// Failure describes a name whose last tries have failed.
 type Failure struct {
 	Domain string
 	Tries  int

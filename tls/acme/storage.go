@@ -31,7 +31,7 @@ const (
 // arrived.
 type storage struct{ entries *replicated.Store }
 
-// file is what an entry says about a file.
+// file describes a file in an entry.
 type file struct {
 	Path     string    `json:"p"`
 	Contents []content `json:"c"` // one after the other

@@ -162,7 +162,7 @@ func (m *Manager) sync(ctx context.Context) error {
 	}
 }
 
-// read takes a row, unless a later one is known. What cannot be read counts as missing, and is found out anew.
+// read takes a row, unless a later one is known. A row that cannot be read counts as missing, and is found out anew.
 func (n *name) read(row store.Certificate) {
 	if row.Revision < n.row {
 		return
