@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/race"
 
 	"sluice/accounting/billing"
@@ -43,6 +45,7 @@ var ledgerTenants = []string{"acme", "globex", "initech", ownIDTenant}
 // or that a note of the report, the list of what waits and an alert say what is missing. make ledger plays many.
 // It computes in one goroutine, so the race detector would only make it ten times as slow.
 func TestTheLedgerOfGeneratedMonths(t *testing.T) {
+	long.Test(t)
 	race.Skip(t)
 	for i := range uint64(*ledgerMonths) {
 		seed := *ledgerSeed + i

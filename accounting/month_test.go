@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
@@ -136,6 +138,7 @@ func newSimulation(t *testing.T) *simulation {
 }
 
 func TestAMonthWithFaultsIsReportedAsClientsCountedIt(t *testing.T) {
+	long.Test(t)
 	s := newSimulation(t)
 	const perHour = 60 / stepMinutes
 	const outage = (simulatedDays - 2) * 24 * perHour

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/race"
 )
 
@@ -40,6 +42,7 @@ func TestTheListenerRespondsOnlyToItsOwnNames(t *testing.T) {
 // The cost of a body grows only with its size. Each body is just above a limit, or as large as a body may be.
 // The memory limit is far above what is needed, and far below what a body once needed.
 func TestTheCostOfABodyIsBoundedByItsSize(t *testing.T) {
+	long.Test(t)
 	race.Skip(t)
 	s, _ := newServer(t, new(bool))
 	members := func(n int, name, value string) string {

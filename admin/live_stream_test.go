@@ -9,9 +9,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 func TestLiveFiguresFlow(t *testing.T) {
+	long.Test(t)
 	s, _ := newServer(t, new(bool))
 	web := httptest.NewServer(s)
 	defer web.Close()

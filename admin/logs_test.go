@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // theLogs is a directory with an access log and a payload log, but no security log.
@@ -207,6 +209,7 @@ func (l *leavingOperators) Operator(ctx context.Context, token string) (Operator
 }
 
 func TestALogIsFollowedAsLongAsItsOperatorMayLogIn(t *testing.T) {
+	long.Test(t)
 	s, _ := newServer(t, new(bool))
 	provider := new(leavingOperators)
 	s.deps.Operators = provider

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/must"
 	"sluice/internal/testkit/pgtest"
 	"sluice/store"
@@ -86,6 +88,7 @@ func faults(t testing.TB, w *httptest.ResponseRecorder) string {
 
 // These tests of policies run with both databases.
 func TestPoliciesHoldOnBothDatabases(t *testing.T) {
+	long.Test(t)
 	for _, c := range []struct {
 		name string
 		test func(*testing.T, *Server)

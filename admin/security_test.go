@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 func TestAddressListsAreChanged(t *testing.T) {
@@ -71,6 +73,7 @@ func TestFaultsOfSecurityRulesHaveTheirPointer(t *testing.T) {
 }
 
 func TestTheNumberOfAddressListsIsLimited(t *testing.T) {
+	long.Test(t)
 	s, _ := newServer(t, new(bool))
 	put := func(name string) *httptest.ResponseRecorder {
 		return with(t, s, "PUT", "/api/v1/address-lists/"+name, asAdmin, `{"action":"deny","networks":["203.0.113.0/24"],"reason":"r"}`, "If-None-Match: *")

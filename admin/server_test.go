@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/race"
 
 	"sluice/cluster/replicated"
@@ -304,6 +306,7 @@ func TestFailedLoginsFromAnAddressAreThrottled(t *testing.T) {
 }
 
 func TestTheLoginThrottleForgetsAddressesWhenThereAreMany(t *testing.T) {
+	long.Test(t)
 	race.Skip(t)
 	now := time.Now()
 	g := newLoginThrottle(func() time.Time { return now })

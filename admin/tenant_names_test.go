@@ -3,6 +3,8 @@ package admin
 import (
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 func TestByNameWorksWhereverATenantIsAskedFor(t *testing.T) {
@@ -47,6 +49,7 @@ func TestByNameWorksWhereverATenantIsAskedFor(t *testing.T) {
 }
 
 func TestAValidIDIsThatID(t *testing.T) {
+	long.Test(t)
 	const (
 		reason, notes = `{"reason": "unpaid"}`, `{"notes": "x"}`
 		isAName       = "It is the name of org_Gx3n"

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/issuer"
 	"sluice/internal/testkit/race"
@@ -303,6 +305,7 @@ func TestTheHash_DependsOnEveryByte(t *testing.T) {
 
 // Invariant 4.
 func TestConcurrentUse_MixesNobodyUp(t *testing.T) {
+	long.Test(t)
 	w := newFixture(t, KeyStoreOptions{Cooldown: time.Millisecond}, nil)
 	a := w.conf
 	a.CacheTokens = 64 // causes evictions

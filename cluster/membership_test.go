@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 func TestHalvesOfASplitFindEachOtherAgain(t *testing.T) {
@@ -125,6 +127,7 @@ func TestARestartIsANewIncarnation(t *testing.T) {
 
 // The replacement starts while the old node is alive, suspect or dead to the others.
 func TestTheSameNameAtANewAddressIsLetInWhenTheOldOneIsDead(t *testing.T) {
+	long.Test(t)
 	for _, size := range []int{3, 20} {
 		for _, after := range []time.Duration{0, 3 * time.Second, 40 * time.Second} {
 			t.Run(fmt.Sprintf("%d nodes, after %v", size, after), func(t *testing.T) {

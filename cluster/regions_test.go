@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/cluster/simnet"
 )
 
@@ -17,6 +19,7 @@ func far(rtt time.Duration) simnet.Link {
 }
 
 func TestMembershipIsStableOverRegions(t *testing.T) {
+	long.Test(t)
 	for _, rtt := range []time.Duration{80 * time.Millisecond, 300 * time.Millisecond} {
 		t.Run(rtt.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -60,6 +63,7 @@ func TestMembershipIsStableOverRegions(t *testing.T) {
 
 // The library's own messages and the probes: what a node sends does not grow with the cluster.
 func TestIdlePacketsOfANodeAreFew(t *testing.T) {
+	long.Test(t)
 	const measured = 30 * time.Second
 	for _, size := range []int{7, 30} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {

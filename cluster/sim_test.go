@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/cluster/simnet"
 	"sluice/internal/testkit/race"
 )
@@ -16,6 +18,7 @@ func lan() simnet.Link {
 }
 
 func TestClustersOfSeveralSizesConverge(t *testing.T) {
+	long.Test(t)
 	sizes := []int{3, 10, 30}
 	if !race.Enabled {
 		sizes = append(sizes, 128)

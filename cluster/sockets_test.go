@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"github.com/hashicorp/memberlist"
 
 	"sluice/conf"
@@ -101,6 +103,7 @@ func TestNodesOnRealSocketsJoinTalkAndLeave(t *testing.T) {
 // TestEntriesReachTenNodesOnRealSockets measures no time limit. TestEntriesReachTenNodesWithinASecond does
 // so in simulated time, which a busy machine does not slow down.
 func TestEntriesReachTenNodesOnRealSockets(t *testing.T) {
+	long.Test(t)
 	var nodes []*Node
 	for i := range 10 {
 		o := Options{Name: fmt.Sprint("gw-", i)}

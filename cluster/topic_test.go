@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 )
 
@@ -129,6 +131,7 @@ func TestReliableMessagesSurviveLoss(t *testing.T) {
 }
 
 func TestBroadcastsReachEveryoneInAClusterLargerThanTheFanout(t *testing.T) {
+	long.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newSim(t, 4)
 		defer s.stop()

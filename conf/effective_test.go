@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 // The effective form is a configuration with the same meaning.
@@ -115,6 +117,7 @@ func TestHashFollowsTheMeaning(t *testing.T) {
 
 // FuzzParse checks invariants 1 to 4 of the package for any input.
 func FuzzParse(f *testing.F) {
+	long.Test(f)
 	for _, file := range goodFiles(f) {
 		data, err := os.ReadFile(file)
 		if err != nil {

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 )
 
@@ -138,6 +140,7 @@ func TestNodesShareABurst(t *testing.T) {
 
 // Nodes need the burst in turn, and one of them dies.
 func TestASharedBurstHoldsWhateverHappens(t *testing.T) {
+	long.Test(t)
 	for seed := range uint64(6) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/testkit/race"
 	"sluice/limiter/journal"
@@ -88,6 +90,7 @@ func (t *sharedTime) clock() func() Instant {
 // A node is killed again and again, between any two decisions, under traffic at different rates. No trailing
 // window may have more than the limit, and a crash may cost at most 1 % of it.
 func TestCrashesGiveNothingAway(t *testing.T) {
+	long.Test(t)
 	for _, c := range []struct {
 		name    string
 		limit   conf.Limit

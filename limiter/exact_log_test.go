@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/testkit/race"
 )
@@ -45,6 +47,7 @@ func poisson(mean time.Duration) traffic {
 // Random traffic goes to a limiter and to two exact logs. One follows the limiter's decisions, and must never
 // exceed the limit. The other decides by itself, and shows what was possible.
 func TestNeverAboveTheLimitInAnyTrailingWindow(t *testing.T) {
+	long.Test(t)
 	type workload struct {
 		name    string
 		limit   int64

@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/limiter/redis/redistest"
 )
@@ -223,6 +225,7 @@ func TestHoldsCountOnAllNodes(t *testing.T) {
 }
 
 func TestHoldsCountThroughRedis(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	nodes := cluster(t, redistest.Start(t), 2)
 	holdAcrossNodes(t, nodes[0], nodes[1], 1, func(done func() bool) { t.Helper(); nodes[0].await(t, done) })
@@ -293,6 +296,7 @@ func (run *budgetRun) locked(f func() bool) bool {
 
 // The bound is that of docs/internals/budgets.md.
 func TestABudgetHoldsOverThreeNodes(t *testing.T) {
+	long.Test(t)
 	for i := range 8 {
 		run := &budgetRun{available: i&1 != 0, whole: i&2 != 0, kill: i&4 != 0}
 		t.Run(fmt.Sprintf("available=%v,whole=%v,kill=%v", run.available, run.whole, run.kill), func(t *testing.T) {

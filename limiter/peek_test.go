@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/limiter/redis/redistest"
 )
 
@@ -34,6 +36,7 @@ func TestPeekTakesNothing(t *testing.T) {
 // Another node has used the quota, and this node has never asked about it. It must not say that the whole
 // quota is left, nor that it is used up because there are no local tokens.
 func TestPeekKnowsWhatOtherNodesHaveUsed(t *testing.T) {
+	long.Test(t)
 	server := redistest.Start(t)
 	nodes := cluster(t, server, 2)
 	tenant, route := compile(t, "tenant", perHour(100)), compile(t, "route:a", per(2, time.Minute))

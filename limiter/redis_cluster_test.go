@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/testkit"
 	"sluice/limiter/redis/redistest"
@@ -94,6 +96,7 @@ func worst(admitted []admission, window time.Duration) (most int) {
 }
 
 func TestNodesShareALimitThroughRedis(t *testing.T) {
+	long.Test(t)
 	s := redistest.Start(t)
 	s.Open("sluice", 1<<16)
 	nodes := cluster(t, s, 3)
@@ -289,6 +292,7 @@ func TestCostsTooLargeForTheWordInACluster(t *testing.T) {
 }
 
 func TestALostRedisIsToldWhatWasUsed(t *testing.T) {
+	long.Test(t)
 	s := redistest.Start(t)
 	s.Open("sluice", 1<<16)
 	nodes := cluster(t, s, 2)
@@ -319,6 +323,7 @@ func TestALostRedisIsToldWhatWasUsed(t *testing.T) {
 }
 
 func TestARedisThatHangsDoesNotHoldRequests(t *testing.T) {
+	long.Test(t)
 	s := redistest.Start(t)
 	s.Open("sluice", 1<<16)
 	n := startNode(t, s, 0)

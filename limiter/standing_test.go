@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 )
 
@@ -38,6 +40,7 @@ func atEachDistance(t *testing.T, test func(t *testing.T, nodes []*node)) {
 
 // Only the first request of a tenant at a node waits: not page loads, and not a request after a pause.
 func TestRequestsBelowTheQuotaDoNotWait(t *testing.T) {
+	long.Test(t)
 	withBurst, fixed := perHour(1000), perHour(1000)
 	withBurst.Burst = &conf.Burst{Rate: 50, Size: 100}
 	fixed.Window = "fixed"

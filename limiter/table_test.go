@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/testkit/race"
 )
@@ -24,6 +26,7 @@ func heap() int64 {
 }
 
 func TestAnIdleKeyIsSmall(t *testing.T) {
+	long.Test(t)
 	if race.Enabled {
 		return // the race detector makes every allocation larger
 	}
@@ -150,6 +153,7 @@ func TestAFullTableMakesRoomByDroppingWhatIsIdle(t *testing.T) {
 }
 
 func TestAFloodOfAddressesGrowsNothingPastItsTable(t *testing.T) {
+	long.Test(t)
 	flood := 2_000_000
 	if race.Enabled {
 		flood = 200_000

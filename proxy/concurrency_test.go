@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/proxy/quota"
@@ -52,6 +54,7 @@ func (s *slowService) await(t *testing.T, n int64) {
 }
 
 func TestATenantHasABoundOfRequestsAtOnce(t *testing.T) {
+	long.Test(t)
 	s := &slowService{finish: make(chan struct{})}
 	const text = `
 tiers: {standard: {requests: 100, concurrent: 2}}

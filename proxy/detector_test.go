@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"github.com/maxmind/mmdbwriter/mmdbtype"
 
 	"sluice/internal/issuer"
@@ -211,6 +213,7 @@ func TestCountriesAndASNsAreRefused(t *testing.T) {
 
 // A long WebSocket or event stream does not count as a slow request.
 func TestStreamsAreServedWhenTheyBegin(t *testing.T) {
+	long.Test(t)
 	for name, how := range map[string][2]string{"WebSocket": {"websocket", ""}, "events": {"", "text/event-stream"}} {
 		g := newFixture(t, http.HandlerFunc(lasting), apiRoutes)
 		token := "Authorization: " + g.token(issuer.Claims{Tenant: "acme", Subject: "auth0|ann"})

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 )
 
@@ -46,6 +48,7 @@ func TestWhoGetsAnErrorPage(t *testing.T) {
 
 // Operators' own pages escape what they show, and are read again when they change.
 func TestOwnErrorPages(t *testing.T) {
+	long.Test(t)
 	dir := t.TempDir()
 	file := func(name, text string) string {
 		path := filepath.Join(dir, name)

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 	"sluice/proxy/caller"
 	"sluice/proxy/split"
@@ -93,6 +95,7 @@ func TestStatusesAreRetriedWhereTheServiceSaysSo(t *testing.T) {
 }
 
 func TestRetriesStayWithinTheBudget(t *testing.T) {
+	long.Test(t)
 	up, n := counting(t, hangUp)
 	g := forwardFixture(t, fmt.Sprintf("{upstreams: [%q], retry: {attempts: 2, budget: 10%%}}", up))
 	const requests = 400

@@ -7,10 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/telemetry/trace"
 )
 
 func TestAProxyThatDoesNotFitItsListenerIsReported(t *testing.T) {
+	long.Test(t)
 	const trusted = "trusted_proxies: [127.0.0.1]"
 	for _, tt := range []struct {
 		what, path, header string // {i} in the header stands for the number of a client

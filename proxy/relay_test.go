@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 	"sluice/wire/httpserver"
 )
@@ -262,6 +264,7 @@ func (f *fixture) exchange(request string) string {
 // A response that is still coming is never cut off: timeout.request and a route's timeout only limit the wait for
 // its head.
 func TestTransfersThatFlowOutlastTheTimeout(t *testing.T) {
+	long.Test(t)
 	const timeout, lasts = 2 * time.Second, 3 * time.Second
 	// drip sends a byte at a time for longer than the time-out.
 	drip := func(give func() error) {

@@ -11,10 +11,13 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 )
 
 func TestAnIdempotentRequestIsRetriedWithItsBody(t *testing.T) {
+	long.Test(t)
 	unavailable := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }
 	for name, c := range map[string]struct {
 		method  string

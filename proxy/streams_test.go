@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/auth"
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
@@ -84,6 +86,7 @@ func (f *fixture) open(upgrade, accept, credential string) (rest func() (string,
 // A caller who would be refused now does not receive any more. Each decision ends the streams that it affects, as
 // their protocols require, and no others.
 func TestAChangedPolicyEndsOpenStreams(t *testing.T) {
+	long.Test(t)
 	g, _ := withKeys(t, lasting, "routes: [{name: api, path: /api/*, service: app}]\n")
 	g.apply(strings.Replace(g.text, "auth:\n", "auth:\n  api_keys: {}\n", 1))
 	newKey := func(revision int64) (id, header string, use func(revision int64, body any)) {
@@ -177,6 +180,7 @@ func TestAChangedPolicyEndsOpenStreams(t *testing.T) {
 }
 
 func TestAStreamEndsWithItsToken(t *testing.T) {
+	long.Test(t)
 	for _, mode := range []string{"end", "keep"} {
 		t.Run(mode, func(t *testing.T) {
 			g := newFixture(t, http.HandlerFunc(lasting), "routes: [{path: /api/*, service: app}]\n")

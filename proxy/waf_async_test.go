@@ -8,11 +8,14 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 // In detect mode a body is forwarded as it comes. The service gets its beginning while the client still writes,
 // and a body that is too large for inspection arrives complete. Findings are recorded.
 func TestDetectModeDelaysNothing(t *testing.T) {
+	long.Test(t)
 	const attack = `{"note":"1' UNION SELECT password FROM users--"}`
 	began := make(chan struct{}, 1)
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

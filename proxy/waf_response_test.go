@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/gzip"
@@ -298,6 +300,7 @@ routes: [{path: /*, service: app, auth: none}]
 
 // A stream of tokens is not held back until its end.
 func TestAnswersThatTakeLongAreNotHeld(t *testing.T) {
+	long.Test(t)
 	seen := make(chan struct{})
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain")

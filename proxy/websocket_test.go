@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 // frame makes a frame of the given length, masked like a client's if asked for.
@@ -35,6 +37,7 @@ func frame(opcode byte, n int, masked bool) []byte {
 // A client that offers another protocol and does not complete its body gets an ordinary response. The rest of the
 // body must not reach the service as that protocol.
 func TestUpgradeWithAnUnfinishedBody(t *testing.T) {
+	long.Test(t)
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c, _, err := http.NewResponseController(w).Hijack()
 		if err != nil {

@@ -6,10 +6,13 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // TestTheLifeOfACertificate follows two domains of a tenant, of which one is removed a week before the tenant.
 func TestTheLifeOfACertificate(t *testing.T) {
+	long.Test(t)
 	onEachDatabase(t, func(t *testing.T, another func() *Store) {
 		s, ctx := another(), t.Context()
 		must := func(_ any, err error) {

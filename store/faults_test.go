@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
 )
@@ -75,6 +77,7 @@ func (n *node) says(t *testing.T, text, objects string) {
 // Whatever a server responds, the current policies stay, the operator gets the server's message, and everything
 // works again when the cause is gone. Nodes have a role that cannot create tables.
 func TestAnErrorNeverReplacesKnownPolicies(t *testing.T) {
+	long.Test(t)
 	url := pgtest.Database(t)
 	owner := open(t, Options{URL: url})
 	put(t, owner, "acme", `0`)
@@ -269,6 +272,7 @@ func session(t *testing.T, owner *Store) (run func(statements ...string), name s
 
 // A newer schema may say that nodes of this version still work.
 func TestANewerSchemaMayAdmitOlderNodes(t *testing.T) {
+	long.Test(t)
 	onEachDatabase(t, func(t *testing.T, another func() *Store) {
 		s := another()
 		put(t, s, "acme", `1`)
@@ -294,6 +298,7 @@ func TestANewerSchemaMayAdmitOlderNodes(t *testing.T) {
 
 // A SQLite file that is damaged or locked.
 func TestAFailingFileReplacesNoPolicies(t *testing.T) {
+	long.Test(t)
 	file := filepath.Join(t.TempDir(), "s.db")
 	url := "sqlite://" + file
 	owner := open(t, Options{URL: url})
@@ -340,6 +345,7 @@ func TestAFailingFileReplacesNoPolicies(t *testing.T) {
 
 // Network faults of open and new connections.
 func TestAFailingNetworkReplacesNoPolicies(t *testing.T) {
+	long.Test(t)
 	url := pgtest.Database(t)
 	owner := open(t, Options{URL: url})
 	put(t, owner, "acme", `0`)

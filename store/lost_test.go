@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 )
 
@@ -89,6 +91,7 @@ func awaitLost(t *testing.T, s *Store, want string) {
 
 // Invariant 7. The database goes on under the number of the lost change, with another change of the same object.
 func TestALostRestrictionIsEnforcedUntilItIsRepeatedOrDiscarded(t *testing.T) {
+	long.Test(t)
 	const list = `{"name":"","action":"deny","networks":[%s],"reason":""}`
 	for _, c := range []struct{ name, kind, before, lost, other, enforced, repeated string }{
 		{"revocation", KindKey, `{"hash":"AA=="}`, ``, `{"hash":"AA==","name":"b"}`, ``, ``},
@@ -189,6 +192,7 @@ func TestAConfirmedRevocationIsEnforcedThoughNoNodeHasReadIt(t *testing.T) {
 
 // The last change is there and has the number that the node knows, but an earlier one differs.
 func TestTheDigestFindsAnotherChangeUnderAKnownNumber(t *testing.T) {
+	long.Test(t)
 	onEachDatabase(t, func(t *testing.T, another func() *Store) {
 		s := another()
 		s.compareInterval = 0

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
 	"sluice/internal/wait"
@@ -35,6 +37,7 @@ func sessions(t *testing.T, owner *Store) (count int) {
 
 // Fifty nodes, five of them in an upgrade, all write at once and follow a change. The server has its default limit.
 func TestFiftyNodesKeepOneConnectionEach(t *testing.T) {
+	long.Test(t)
 	const processes = 55
 	for _, pooled := range []bool{false, true} {
 		t.Run(fmt.Sprint("behind a pooler: ", pooled), func(t *testing.T) {
@@ -87,6 +90,7 @@ func TestFiftyNodesKeepOneConnectionEach(t *testing.T) {
 }
 
 func TestALongCallGetsAConnectionOfItsOwnForItsTime(t *testing.T) {
+	long.Test(t)
 	url := pgtest.Database(t)
 	owner, n := open(t, Options{URL: url}), openProcess(t, url)
 	put(t, owner, "acme", `1`)
@@ -119,6 +123,7 @@ func TestALongCallGetsAConnectionOfItsOwnForItsTime(t *testing.T) {
 
 // Without Follow there is no poll, so only a notification can wake the store.
 func TestNotificationsArriveOnTheConnectionThatCallsUse(t *testing.T) {
+	long.Test(t)
 	url := pgtest.Database(t)
 	owner, s := open(t, Options{URL: url}), open(t, Options{URL: url})
 	s.pool.turnTime = time.Minute

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
@@ -38,6 +40,7 @@ func vanishInChange(t *testing.T, address string) {
 }
 
 func TestANodeThatVanishesInAChangeDoesNotBlockOthers(t *testing.T) {
+	long.Test(t)
 	address := pgtest.Database(t)
 	s := open(t, Options{URL: address})
 	put(t, s, "acme", `1`)
@@ -68,6 +71,7 @@ func TestAPublishedDatabaseIsMigratedAndChanged(t *testing.T) {
 
 // pg_dump holds these locks until it ends.
 func TestPoliciesAreChangedWhileABackupKeepsTheMigrationWaiting(t *testing.T) {
+	long.Test(t)
 	address := pgtest.Database(t)
 	owner := open(t, Options{URL: address})
 	makeSchema(t, owner, 7)
@@ -150,6 +154,7 @@ func TestAnAddressKeepsTheNameForTheCertificate(t *testing.T) {
 
 // One after the other, each silent host would take the call's whole time.
 func TestSilentHostsDoNotUseUpACall(t *testing.T) {
+	long.Test(t)
 	u := must.Get(url.Parse(pgtest.Database(t)))
 	silent := testkit.StartFaultProxy(t, u.Host)
 	silent.Set(testkit.Blackhole)

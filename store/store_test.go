@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
 )
@@ -183,6 +185,7 @@ func follow(t *testing.T, s *Store) *follower {
 }
 
 func TestEveryNodeSeesEveryChange(t *testing.T) {
+	long.Test(t)
 	onEachDatabase(t, everyNodeSeesEveryChange)
 	t.Run("postgres behind a pooler", func(t *testing.T) {
 		url := pgtest.Pooled(t, pgtest.Database(t))
@@ -215,6 +218,7 @@ func everyNodeSeesEveryChange(t *testing.T, another func() *Store) {
 
 // Invariant 5.
 func TestADatabaseThatIsDownRefusesChangesAndTheLastKnownObjectsServe(t *testing.T) {
+	long.Test(t)
 	server := pgtest.Start(t)
 	file := filepath.Join(t.TempDir(), "policies.json")
 	first := open(t, Options{URL: server.URL, File: file})
@@ -372,6 +376,7 @@ func TestTheLastUseOfAKeyIsTheLatestOfAllNodes(t *testing.T) {
 
 // A database that was restored from a backup has lower numbers than those already read.
 func TestARestoredBackupIsReadAnew(t *testing.T) {
+	long.Test(t)
 	onEachDatabase(t, func(t *testing.T, another func() *Store) {
 		s := another()
 		put(t, s, "old", `1`)
@@ -390,6 +395,7 @@ func TestARestoredBackupIsReadAnew(t *testing.T) {
 
 // When the restored database was changed since, its numbers do not show it.
 func TestARestoredBackupIsNoticedLater(t *testing.T) {
+	long.Test(t)
 	onEachDatabase(t, func(t *testing.T, another func() *Store) {
 		s := another()
 		s.compareInterval = 0

@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 // Invariant 4.
 func TestTheKeysOfATenantEndWithIt(t *testing.T) {
+	long.Test(t)
 	onEachDatabase(t, func(t *testing.T, another func() *Store) {
 		s, ctx := another(), t.Context()
 		key := func(id, tenant string) {

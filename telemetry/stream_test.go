@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // recorder is a sink that stores what it was offered.
@@ -73,6 +75,7 @@ func TestFileAndSinksGetTheSameLines(t *testing.T) {
 
 // A disk that hangs does not keep lines from the sinks.
 func TestHangingDiskLeavesTheSinksAlone(t *testing.T) {
+	long.Test(t)
 	out, sink := &memory{gate: make(chan struct{})}, &recorder{}
 	s := newStream(StreamOptions{Buffer: 64 * batchSize, Sinks: []Sink{sink}}.withDefaults(), out)
 	stop := runStream(t, s)
@@ -96,6 +99,7 @@ func TestHangingDiskLeavesTheSinksAlone(t *testing.T) {
 }
 
 func TestBuffersOfAStallAreFreedAndServeTheNextOne(t *testing.T) {
+	long.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		out := &memory{gate: make(chan struct{})}
 		s := newStream(StreamOptions{}.withDefaults(), out)

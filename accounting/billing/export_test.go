@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/race"
 
 	"sluice/conf"
@@ -122,6 +124,7 @@ func wantServed(t *testing.T, f *fake, want map[string]int) {
 
 // Invariants 1 to 3. The receiver fails before and after it takes events, and each failure ends the process.
 func TestEachEventArrivesOnceThroughFailuresAndRestarts(t *testing.T) {
+	long.Test(t)
 	race.Skip(t)
 	for kind, database := range map[string]string{"openmeter": "", "lago": "", "stripe": pgtest.Database(t)} {
 		t.Run(kind, func(t *testing.T) {

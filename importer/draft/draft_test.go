@@ -12,6 +12,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"sluice/internal/testkit/long"
+
 	"go.yaml.in/yaml/v3"
 
 	"sluice/conf"
@@ -424,6 +426,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 
 // TestDamagedFiles imports files with mistakes. There is an error or a configuration that loads.
 func TestDamagedFiles(t *testing.T) {
+	long.Test(t)
 	random := rand.New(rand.NewPCG(5, 6))
 	for product, c := range map[string]struct {
 		text string
@@ -476,6 +479,7 @@ func TestDamagedFiles(t *testing.T) {
 
 // TestArrange compares the choice of sluice's router with that of the first route that matches, for random routes.
 func TestArrange(t *testing.T) {
+	long.Test(t)
 	random := rand.New(rand.NewPCG(3, 4))
 	one := func(of ...string) string { return of[random.IntN(len(of))] }
 	for range 500 {

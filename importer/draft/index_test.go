@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/importer/draft"
 	"sluice/importer/ingress"
 	"sluice/importer/kong"
@@ -93,6 +95,7 @@ func (s largeSource) importer(t testing.TB, n int) func() {
 
 // Comparing two routes allocates, so the count shows when each is compared with all others.
 func TestImportsAllocateInProportionToTheirRoutes(t *testing.T) {
+	long.Test(t)
 	for _, s := range largeSources {
 		small := testing.AllocsPerRun(1, s.importer(t, 20))
 		large := testing.AllocsPerRun(1, s.importer(t, 200))

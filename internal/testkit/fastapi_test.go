@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"github.com/coder/websocket"
 )
 
@@ -33,6 +35,7 @@ type item struct {
 }
 
 func TestFastAPIExample(t *testing.T) {
+	long.Test(t)
 	api := StartFastAPI(t)
 	c := api.Client(t)
 	acme, bolt := as("acme", "premium"), as("bolt", "standard")

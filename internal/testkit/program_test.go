@@ -5,10 +5,13 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 // TestProgramsStartWhileOthersDo writes and starts programs in parallel. None may fail with "text file busy".
 func TestProgramsStartWhileOthersDo(t *testing.T) {
+	long.Test(t)
 	dir := t.TempDir()
 	var all sync.WaitGroup
 	for i := range 8 {

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/kube/object"
 )
@@ -98,6 +100,7 @@ func observed(r *Result) string {
 }
 
 func TestInvariant6_AnUpdateEqualsANewTranslation(t *testing.T) {
+	long.Test(t)
 	var updates, refusals int
 	for seed := range *seeds {
 		d := dice{rand.New(rand.NewPCG(seed, 0))}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/race"
 )
 
@@ -343,6 +345,7 @@ func explore(t *testing.T, m *model, depth, maxStates int) {
 }
 
 func TestEveryShortHistoryKeepsTheLimit(t *testing.T) {
+	long.Test(t)
 	states, _ := modelEffort()
 	t.Run("3 incarnations, 4 tokens", func(t *testing.T) { explore(t, newModel(3, 4, small), 8, states) })
 	t.Run("2 incarnations, 2 tokens", func(t *testing.T) { explore(t, newModel(2, 2, small), 14, states) })
@@ -351,6 +354,7 @@ func TestEveryShortHistoryKeepsTheLimit(t *testing.T) {
 // Random long histories reach states that the exhaustive search does not: tokens that are spent, expire and
 // are spent again.
 func TestRandomLongHistoriesKeepTheLimit(t *testing.T) {
+	long.Test(t)
 	_, walks := modelEffort()
 	for seed := range uint64(walks) {
 		rnd := rand.New(rand.NewPCG(seed, 6))

@@ -16,6 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 	"sluice/limiter/journal/journaltest"
 )
@@ -224,6 +226,7 @@ func TestInvariant3_SizeIsBounded(t *testing.T) {
 
 // The disk is full for a while.
 func TestAFullDiskIsSaidAndHeals(t *testing.T) {
+	long.Test(t)
 	dir := t.TempDir()
 	var mu sync.Mutex
 	full := true
@@ -272,6 +275,7 @@ func (f *failing) Write(b []byte) (int, error) {
 }
 
 func TestAFailedWriteLetsEverybodyGo(t *testing.T) {
+	long.Test(t)
 	dir := t.TempDir()
 	first := true
 	r := start(t, dir, func(path string) (File, error) {

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/limiter/core"
 )
 
@@ -168,6 +170,7 @@ func (w *pingNet) runInTouch(d time.Duration) {
 }
 
 func TestEchoesAreTrueWhateverHappens(t *testing.T) {
+	long.Test(t)
 	answers := 0
 	for seed := range uint64(30) {
 		w := newPingNet(t, seed, rollCallFrom)
@@ -215,6 +218,7 @@ func (n *pingNode) enter(termID uint64) {
 }
 
 func TestIdleMessagesOfANodeDoNotGrowWithTheCluster(t *testing.T) {
+	long.Test(t)
 	for _, rtt := range []time.Duration{0, 80 * time.Millisecond} {
 		for _, size := range []int{rollCallFrom, 50} {
 			w := newPingNet(t, 1, size)

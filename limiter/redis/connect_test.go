@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/testkit"
 	"sluice/limiter/redis/redistest"
@@ -151,6 +153,7 @@ func TestAFailoverBehindOneAddressIsFollowed(t *testing.T) {
 
 // The permissions in docs/guides/redis.md are enough for one server, and for a cluster.
 func TestTheUserOfTheManual(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	manual, err := os.ReadFile("../../docs/guides/redis.md")
 	if err != nil {

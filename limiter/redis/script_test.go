@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"github.com/google/go-cmp/cmp"
 	goredis "github.com/redis/go-redis/v9"
 
@@ -46,6 +48,7 @@ return cjson.encode({held = b[6], log = table.concat(log, ' '), rows = table.con
 // take.lua and core.Table get the same messages, some of them lost, repeated or overtaken. After each one,
 // their replies and states must be the same.
 func TestTheScriptIsTheTable(t *testing.T) {
+	long.Test(t)
 	ctx := context.Background()
 	server := redistest.Start(t)
 	old := take

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/testkit"
 	"sluice/limiter/core"
@@ -158,6 +160,7 @@ func (t *tableTest) eventually(try func(context.Context) error) {
 
 // When the primary dies, its replica takes over, and earlier grants are kept.
 func TestSentinelsLeadToThePrimary(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	g := redistest.StartGuarded(t)
 	b := newTableTest(t, conf.Redis{Addresses: g.Addresses(), Master: redistest.Master})
@@ -182,6 +185,7 @@ func TestSentinelsLeadToThePrimary(t *testing.T) {
 // A bucket and its register are in one slot, on whichever server. Without one of the servers no call is
 // answered, so that owner nodes take over for all keys and not for a third of them.
 func TestARedisClusterKeepsEveryKeyInItsSlot(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	s := redistest.StartSharded(t, 3)
 	b := newTableTest(t, conf.Redis{Addresses: s.Addresses(), Cluster: true})

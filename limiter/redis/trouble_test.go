@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/testkit"
 	"sluice/limiter/lease"
@@ -27,6 +29,7 @@ const password = "correct-horse"
 // A server may answer reads while the scripts fail. A probe finds every such state, returns the server's own
 // message, and also notices when it has ended.
 func TestARedisThatCannotWriteSaysWhy(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	unsaved := t.TempDir()
 	for _, c := range []struct {

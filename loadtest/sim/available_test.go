@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // In the available mode, no tenant below its quota is refused, whatever happens to one node after another, or
 // to Redis.
 func TestNobodyBelowTheQuotaIsRefused(t *testing.T) {
+	long.Test(t)
 	at := func(s int) time.Duration { return time.Duration(s) * time.Second }
 	faults := map[string]func(nodes int) []Fault{
 		"killed":  func(int) []Fault { return []Fault{{Kind: Die, Node: 1, At: at(50)}} },

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // tiers are the hourly quotas of ten tenants.
@@ -28,6 +30,7 @@ func eachCluster(t *testing.T, f func(t *testing.T, o Options)) {
 
 // On an ordinary day, requests do not wait for the network, and messages are few.
 func TestAnOrdinaryDay(t *testing.T) {
+	long.Test(t)
 	eachCluster(t, func(t *testing.T, o Options) {
 		o.Keys, o.Day = 3000, &Day{Limits: tiers, Load: .8}
 		o.Grace, o.For = 100*time.Second, 160*time.Second
@@ -45,6 +48,7 @@ func TestAnOrdinaryDay(t *testing.T) {
 
 // Tenants stay at 80 % of their quotas for longer than a window, with page loads and uneven nodes.
 func TestLeasesStandForHours(t *testing.T) {
+	long.Test(t)
 	eachCluster(t, func(t *testing.T, o Options) {
 		o.Keys, o.Day = 10, &Day{Limits: tiers, Load: .8, PageLoads: .1}
 		o.Spread, o.For = Zipf, 70*time.Minute
@@ -59,6 +63,7 @@ func TestLeasesStandForHours(t *testing.T) {
 
 // Tenants use up their quotas. They get every token, and see the last ones counted down exactly.
 func TestTheEndOfAQuotaIsExact(t *testing.T) {
+	long.Test(t)
 	eachCluster(t, func(t *testing.T, o Options) {
 		for _, o.Spread = range []Spread{Even, Zipf} {
 			o.Keys, o.Day = 4, &Day{Limits: []int64{100, 1000}, Load: 4}

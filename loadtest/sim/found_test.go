@@ -3,10 +3,13 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // TestFoundSchedules repeats runs that once exceeded a limit. The comment of each says what was wrong.
 func TestFoundSchedules(t *testing.T) {
+	long.Test(t)
 	for name, o := range map[string]Options{
 		// A snapshot of a dead node's uses reached the new owner before the term that made it the owner. The
 		// owner dropped it, and nobody sent it again.

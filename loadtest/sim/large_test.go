@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 var largeNodes = flag.Int("nodes", 20, "how many nodes the large cluster has")
@@ -12,6 +14,7 @@ var largeNodes = flag.Int("nodes", 20, "how many nodes the large cluster has")
 // A large cluster serves many tenants. Most of them send few requests, to any node, and a few send many more
 // than their quota.
 func TestALargeCluster(t *testing.T) {
+	long.Test(t)
 	for _, redis := range []bool{true, false} {
 		o := Options{Seed: 3, Nodes: *largeNodes, Keys: 3000, Limit: 20, Window: 20 * time.Second, Redis: redis, Rate: 1000, Hot: 5, For: 35 * time.Second, Loss: 0.01}
 		// Some nodes die, sleep or lose contact. Then Redis fails.
@@ -29,6 +32,7 @@ func TestALargeCluster(t *testing.T) {
 
 // The wall clocks of some nodes are stepped. The result must be the same.
 func TestWallClocksDoNotMatter(t *testing.T) {
+	long.Test(t)
 	for s := range uint64(5) {
 		a := schedule(s)
 		b := a

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // All nodes end together while Redis lives, and Redis fails later. What was used before stays used for its window, and
 // no longer.
 func TestUsesOutlastAllNodesAndThenRedis(t *testing.T) {
+	long.Test(t)
 	for _, end := range []FaultKind{Die, Leave} {
 		for _, later := range []FaultKind{Forget, RedisOff} {
 			for _, nodes := range []int{3, 5} {

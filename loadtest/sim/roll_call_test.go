@@ -4,10 +4,13 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // In clusters of eight nodes or more, roll calls stand in for most pings between the faults.
 func TestRandomFaultsKeepTheBoundsWithRollCalls(t *testing.T) {
+	long.Test(t)
 	for s := *seed; s < *seed+uint64(*seeds/4); s++ {
 		o := schedule(s)
 		rnd := rand.New(rand.NewPCG(s, 78))

@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // All nodes are replaced within one window. Each replacement waits only until the last node is ready.
 func TestARollRefusesNobodyBelowTheQuota(t *testing.T) {
+	long.Test(t)
 	for how, name := range []string{"same names", "new names", "new names first"} {
 		for _, nodes := range []int{2, 3, 5} {
 			for _, redis := range []bool{false, true} {

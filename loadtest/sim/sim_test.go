@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 var (
@@ -47,6 +49,7 @@ func eachSpread(t *testing.T, f func(t *testing.T, o Options)) {
 // Tenants send requests at random for 70 % of their quota, which is at most 85 % in any window. Tokens at
 // other nodes must come back in time.
 func TestWhoStaysBelowTheQuotaIsNotRefused(t *testing.T) {
+	long.Test(t)
 	eachSpread(t, func(t *testing.T, o Options) {
 		o.Keys, o.For = 2, 90*time.Second
 		for _, o.Limit = range []int64{204, 5000} {
@@ -179,6 +182,7 @@ func schedule(seed uint64) Options {
 }
 
 func TestRandomFaultsKeepTheLimit(t *testing.T) {
+	long.Test(t)
 	for s := *seed; s < *seed+uint64(*seeds); s++ {
 		o := schedule(s)
 		if r := Run(o); r.Err != nil {
@@ -189,6 +193,7 @@ func TestRandomFaultsKeepTheLimit(t *testing.T) {
 
 // In the available mode, the bound is twice the limit.
 func TestRandomFaultsKeepTheBoundOfTheAvailableMode(t *testing.T) {
+	long.Test(t)
 	most := 0.0
 	for s := *seed; s < *seed+uint64(*seeds); s++ {
 		o := schedule(s)
@@ -205,6 +210,7 @@ func TestRandomFaultsKeepTheBoundOfTheAvailableMode(t *testing.T) {
 // Nodes whose wall clocks differ, and are stepped, go from one period to the next. No period admits more than
 // the limit, and each new one has the whole limit.
 func TestPeriodsOfTheCalendarKeepTheLimit(t *testing.T) {
+	long.Test(t)
 	for s := range uint64(*seeds / 2) {
 		o := schedule(s)
 		o.Calendar = true
@@ -257,6 +263,7 @@ func found(o Options) (yes bool) {
 }
 
 func TestASeedGivesOneRun(t *testing.T) {
+	long.Test(t)
 	for s := range uint64(10) {
 		if a, b := Run(schedule(s)), Run(schedule(s)); fmt.Sprint(a) != fmt.Sprint(b) {
 			t.Errorf("seed %d: %+v, then %+v", s, a, b)

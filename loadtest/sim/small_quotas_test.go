@@ -5,12 +5,15 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // Tenants with small quotas use 60 to 95 % of them while something fails. In the strict mode, no request
 // is refused once the cluster has had some seconds. In the available mode none is, and tenants that send much more
 // than their quota get little more.
 func TestSmallQuotasOutlastFaults(t *testing.T) {
+	long.Test(t)
 	const at, until = 80 * time.Second, 150 * time.Second
 	die := func(back time.Duration, nodes ...int) (list []Fault) {
 		for _, n := range nodes {

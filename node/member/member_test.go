@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/cluster"
 	"sluice/cluster/query"
 	"sluice/cluster/replicated"
@@ -20,6 +22,7 @@ var chain = sync.OnceValues(func() (*upgrade.Chain, error) { return upgrade.Join
 
 // TestHandoverWhileAnotherNodeAsks hands a member over while it responds to a request for which it must look at itself.
 func TestHandoverWhileAnotherNodeAsks(t *testing.T) {
+	long.Test(t)
 	log := slog.New(slog.DiscardHandler)
 	chain, err := chain()
 	if err != nil {

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/cluster/replicated"
 	"sluice/internal/testkit"
 	"sluice/store"
@@ -38,6 +40,7 @@ func startMirror(t *testing.T, url string, node uint64) (*replicated.Store, *ban
 }
 
 func TestBansSpreadByTheDatabaseAlone(t *testing.T) {
+	long.Test(t)
 	url := "sqlite://" + filepath.Join(t.TempDir(), "s.db")
 	_, a := startMirror(t, url, 1)
 	_, b := startMirror(t, url, 2)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/filewatch"
 	"sluice/store"
@@ -162,6 +164,7 @@ func TestReloadsAreInTheAudit(t *testing.T) {
 }
 
 func TestIncludedFilesAndSecretsAreFollowed(t *testing.T) {
+	long.Test(t)
 	f := follow(t)
 	dir := filepath.Dir(f.o.File)
 	if err := os.Mkdir(filepath.Join(dir, "conf.d"), 0o700); err != nil {

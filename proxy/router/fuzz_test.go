@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 )
 
@@ -255,6 +257,7 @@ func FuzzRouter(f *testing.F) {
 }
 
 func TestInvariant1_AgreesWithOracle(t *testing.T) {
+	long.Test(t)
 	for seed := range uint64(300) {
 		g := generator{rand.New(rand.NewPCG(seed, 1))}
 		specs := make([]conf.Route, 1+g.IntN(60))

@@ -18,6 +18,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/testkit"
 )
@@ -180,6 +182,7 @@ func TestTLSOfAnAddressIsForItsName(t *testing.T) {
 
 // The counters of a name never decrease, although its addresses change.
 func TestCountersOfANameOutliveItsAddresses(t *testing.T) {
+	long.Test(t)
 	var dns names
 	dns.set("127.0.0.1")
 	r := running(t, Options{Resolve: dns.Resolve})

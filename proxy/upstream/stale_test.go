@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/rawsock"
 	"sluice/internal/testkit"
@@ -207,6 +209,7 @@ func TestABufferedRequestCanBeTriedElsewhere(t *testing.T) {
 }
 
 func TestIdleConnectionsAreEvictedByAge(t *testing.T) {
+	long.Test(t)
 	r := running(t, Options{IdleTimeout: 50 * time.Millisecond})
 	e := use(t, r, conf.Service{}, serve(t, echo)).Pick(0, nil)
 	fetch(t, e, get("/"))

@@ -16,12 +16,15 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 )
 
 // Invariants 1, 2 and 4: a receiver that hangs does not delay Offer. What fits neither in memory nor on disk
 // is counted. When the receiver responds again, it gets the waiting lines in order.
 func TestAHangingReceiver(t *testing.T) {
+	long.Test(t)
 	r := newReceiver(t)
 	r.hang = make(chan struct{})
 	dir := t.TempDir()
@@ -71,6 +74,7 @@ func TestAHangingReceiver(t *testing.T) {
 }
 
 func TestAReceiverThatIsGoneAndComesBack(t *testing.T) {
+	long.Test(t)
 	address := testkit.FreeAddr(t)
 	out, stop := start(t, Options{Protocol: NewJSON(HTTPOptions{URL: "http://" + address})})
 	out.Offer(someLines(0, 10))
@@ -103,6 +107,7 @@ func TestAReceiverThatIsGoneAndComesBack(t *testing.T) {
 
 // Invariant 2: the next process delivers the lines that this one could not deliver.
 func TestLinesSurviveTheProcess(t *testing.T) {
+	long.Test(t)
 	r := newReceiver(t)
 	r.status = 503
 	dir := t.TempDir()
@@ -164,6 +169,7 @@ func TestTwoProcessesDoNotShareADirectory(t *testing.T) {
 }
 
 func TestRefusedLinesAreDroppedAndCounted(t *testing.T) {
+	long.Test(t)
 	r := newReceiver(t)
 	r.status = 400
 	out, stop := start(t, Options{Protocol: NewJSON(HTTPOptions{URL: r.URL})})
@@ -205,6 +211,7 @@ func TestAFullSpillDisk(t *testing.T) {
 }
 
 func TestStdoutThatNobodyReads(t *testing.T) {
+	long.Test(t)
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)

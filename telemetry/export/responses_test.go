@@ -16,6 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 )
 
@@ -48,6 +50,7 @@ var items = map[string]item{
 }
 
 func TestElasticsearchKeepsWhatOnlyTheIndexOrTheUserLacks(t *testing.T) {
+	long.Test(t)
 	for name, problem := range items {
 		kept := !slices.Contains([]string{"mapping", "fields", "twice"}, name)
 		t.Run(name, func(t *testing.T) {
@@ -216,6 +219,7 @@ func TestARefusedLineCostsNoOther(t *testing.T) {
 
 // When every line is refused, the number of requests is bounded.
 func TestARefusalOfAllIsBounded(t *testing.T) {
+	long.Test(t)
 	var requests atomic.Int64
 	r := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		requests.Add(1)

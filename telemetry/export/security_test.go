@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 )
 
@@ -50,6 +52,7 @@ func FuzzCEF(f *testing.F) {
 
 // The same event arrives over UDP and over TCP.
 func TestCEFReachesSyslogReceivers(t *testing.T) {
+	long.Test(t)
 	udp, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -100,6 +103,7 @@ func TestCEFReachesSyslogReceivers(t *testing.T) {
 }
 
 func TestWebhooksAreSigned(t *testing.T) {
+	long.Test(t)
 	r := newReceiver(t)
 	key := []byte("0123456789abcdef")
 	out, stop := start(t, Options{Protocol: NewWebhook(HTTPOptions{URL: r.URL + "/hook", Stream: "security", Node: "gw-1", Key: key})})

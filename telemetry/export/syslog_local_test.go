@@ -8,9 +8,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 func TestSyslogStreamsEndMessagesWithLineFeeds(t *testing.T) {
+	long.Test(t)
 	for _, c := range []struct{ network, protocol, head string }{
 		{"unix", "rfc5424", `<13\d>1 \S+ gw-1 sluice \d+ access - `},
 		{"unix", "", `<13\d>[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d sluice-access\[\d+\]: `},
@@ -54,6 +57,7 @@ func socketDir(t *testing.T) string {
 }
 
 func TestTheSystemLogGetsWhatLibcSends(t *testing.T) {
+	long.Test(t)
 	for protocol, head := range map[string]string{
 		"":        fmt.Sprintf(`^<134>\w{3} [ \d]\d [\d:]{8} sluice-access\[%d\]: \{`, os.Getpid()),
 		"rfc5424": `^<134>1 `,

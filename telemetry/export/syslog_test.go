@@ -16,6 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 )
 
@@ -38,6 +40,7 @@ func checkMessage(t *testing.T, m string, i int) {
 }
 
 func TestSyslogOverTCP(t *testing.T) {
+	long.Test(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -82,6 +85,7 @@ func TestSyslogOverTCP(t *testing.T) {
 }
 
 func TestSyslogDatagrams(t *testing.T) {
+	long.Test(t)
 	for _, network := range []string{"udp", "unixgram"} {
 		address := "127.0.0.1:0"
 		if network == "unixgram" {

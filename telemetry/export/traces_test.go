@@ -4,6 +4,8 @@ import (
 	"encoding/hex"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	trace "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
@@ -12,6 +14,7 @@ import (
 
 // The spans arrive in the protocol's format, and invalid lines are left out.
 func TestOTLPTraces(t *testing.T) {
+	long.Test(t)
 	r := newReceiver(t)
 	out, stop := start(t, Options{Protocol: NewOTLPTraces(HTTPOptions{URL: r.URL, Node: "gw-1", Headers: map[string]string{"X-Key": "k"}})})
 	out.Offer([]byte(`{"traceId":"0af7651916cd43dd8448eb211c80319c","spanId":"b7ad6b7169203331","name":"GET /a","kind":2,"startTimeUnixNano":"1000","endTimeUnixNano":"3000","attributes":[{"key":"http.route","value":{"stringValue":"/a"}},{"key":"http.response.status_code","value":{"intValue":"502"}}],"status":{"code":2,"message":"reset"}},` +

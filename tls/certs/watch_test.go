@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/conf"
 	"sluice/internal/testkit"
 )
@@ -46,6 +48,7 @@ func followed(t *testing.T, s *Store) (serves func(name string, want int64)) {
 }
 
 func TestFilesThatAreWrittenOver(t *testing.T) {
+	long.Test(t)
 	dir := t.TempDir()
 	serves := followed(t, open(t, put(t, dir, "a", issue("ecdsa", time.Hour, "a.example"))))
 	next := issue("ecdsa", time.Hour, "a.example")
@@ -54,6 +57,7 @@ func TestFilesThatAreWrittenOver(t *testing.T) {
 }
 
 func TestFilesThatAreRenamedOver(t *testing.T) {
+	long.Test(t)
 	dir := t.TempDir()
 	files := put(t, dir, "a", issue("ecdsa", time.Hour, "a.example"))
 	serves := followed(t, open(t, files))
@@ -82,6 +86,7 @@ func symlink(t *testing.T, target, link string) {
 
 // A Kubernetes secret is a directory of links through ..data, and only ..data is replaced.
 func TestKubernetesSecrets(t *testing.T) {
+	long.Test(t)
 	dir := t.TempDir()
 	version := func(name string) issued {
 		i := issue("ecdsa", time.Hour, "a.example")

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/attacks"
 	"sluice/internal/testkit/race"
 )
@@ -49,6 +51,7 @@ var knownMisses = map[string]int{
 // Every attack of the list is refused in every position, and the prefilter does not change the findings (invariant
 // 2).
 func TestAttacksAreFound(t *testing.T) {
+	long.Test(t)
 	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true})
 	set := &Settings{Threshold: 5, Limits: DefaultLimits}
 	list := attacks.All()
@@ -120,6 +123,7 @@ var proseExclusions = []Exception{
 // Without the rules that match prose, other rules still find every attack of the list, and far fewer ordinary
 // requests are refused.
 func TestExclusionsForProse(t *testing.T) {
+	long.Test(t)
 	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true})
 	set := &Settings{Threshold: 5, Limits: DefaultLimits, Exceptions: e.Except(proseExclusions)}
 	step := sample(20)
@@ -155,6 +159,7 @@ func TestExclusionsForProse(t *testing.T) {
 // The second opinion refuses no ordinary requests beyond those that the Core Rule Set refuses. The log has the
 // numbers by shape.
 func TestOrdinaryRequests(t *testing.T) {
+	long.Test(t)
 	for seed := uint64(1); seed <= 2; seed++ { // rules were tuned on the first seed only
 		list, err := attacks.Benign(*ordinaries, seed)
 		if err != nil {

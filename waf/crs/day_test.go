@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // day generates the requests of an ordinary day: the same fields and names, with values that never come again.
@@ -117,6 +119,7 @@ func TestAnOrdinaryDayNeedsNoEngine(t *testing.T) {
 // Invariant 2 for what the cache knows of heads. Few parts are combined in many ways, so each of them, and each set of
 // conditions that they fulfil, is known from other requests.
 func TestKnownPartsOfAHeadAreJudgedAnewInEachRequest(t *testing.T) {
+	long.Test(t)
 	g := rand.New(rand.NewPCG(1, 2))
 	pick := func(usual string, others ...string) string {
 		if g.IntN(4) > 0 {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/attacks"
 	"sluice/internal/testkit/crssuite"
 )
@@ -40,6 +42,7 @@ func suiteTexts(t testing.TB) []string {
 // Invariant 2 for requests that were not used in development: attacks that are cut, joined and encoded at random,
 // and ordinary requests of a separate seed.
 func TestHeldBackCorpus(t *testing.T) {
+	long.Test(t)
 	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true})
 	step, ran, matched := sample(20), 0, 0
 	compare := func(name string, r *Request) {
@@ -70,6 +73,7 @@ func TestHeldBackCorpus(t *testing.T) {
 
 // FuzzInspect compares verdicts with and without the prefilter (invariant 2).
 func FuzzInspect(f *testing.F) {
+	long.Test(f)
 	add := func(r *Request) {
 		f.Add(r.Method, r.Target, r.Header.Get("Content-Type"), r.Header.Get("Cookie"), r.Header.Get("Referer"), r.Body)
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/crssuite"
 	"sluice/waf/prefilter"
 )
@@ -47,6 +49,7 @@ func TestPreparedPatternsAreCurrent(t *testing.T) {
 
 // With the lazy operators, the rules find what they find with the engine's own.
 func TestLazyOperatorsDoWhatTheEnginesDo(t *testing.T) {
+	long.Test(t)
 	p := Profile{Paranoia: 1, Web: true}
 	text, err := p.load()
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/attacks"
 )
 
@@ -82,6 +84,7 @@ func randomRules(g *rand.Rand, n int) string {
 
 // Invariant 2 also holds for rules that operators write.
 func TestOperatorsOwnRules(t *testing.T) {
+	long.Test(t)
 	requests := attacks.Mutated(150/sample(10), *ownRuleSeed, suiteTexts(t))
 	ordinary, err := attacks.Benign(60/sample(10), *ownRuleSeed)
 	if err != nil {
@@ -136,6 +139,7 @@ func withRules(t *testing.T, text string) (*RuleSet, error) {
 
 // An operator's file may change rules of the Core Rule Set, although these are read after it.
 func TestOperatorsAmendRules(t *testing.T) {
+	long.Test(t)
 	for _, c := range []struct {
 		rules        string
 		file, secret bool // file: a request for /.htaccess is refused; secret: a request with ?q=swordfish is refused
@@ -193,6 +197,7 @@ func TestFaultsInOperatorsRules(t *testing.T) {
 // When an operator's rule disables another for one client, the missing match is not cached, and the other rule
 // still matches for other clients.
 func TestSteeredRulesAreNotRemembered(t *testing.T) {
+	long.Test(t)
 	const condition = `SecRule REQUEST_HEADERS:X-Own "@streq yes" "id:100000,phase:`
 	for name, rule := range map[string]string{
 		"by id":     condition + `1,pass,nolog,ctl:ruleRemoveById=930130"`,

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/attacks"
 	"sluice/internal/testkit/benign"
 	"sluice/internal/testkit/crssuite"
@@ -105,6 +107,7 @@ func refusedAt(e *RuleSet, p *position, values []string, step int, each func(str
 // No position stops fewer of the well-known attacks than the plain rule set, but for sentences, which stop three
 // quarters. The log has the table of docs/internals/firewall.md.
 func TestAttacksAreStoppedAtEveryPosition(t *testing.T) {
+	long.Test(t)
 	ours, plain := ruleSetOf(t, Profile{Paranoia: 1, Second: true}), ruleSetOf(t, Profile{Paranoia: 1, Web: true})
 	kit, suite, step := kitValues(), []string(nil), sample(10)
 	if step == 1 {
@@ -136,6 +139,7 @@ func TestAttacksAreStoppedAtEveryPosition(t *testing.T) {
 
 // Texts that people wrote pass. The log has the table of docs/internals/firewall.md.
 func TestHarmlessTextsPass(t *testing.T) {
+	long.Test(t)
 	all, err := benign.Texts()
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/crssuite"
 	"sluice/internal/testkit/race"
 )
@@ -72,6 +74,7 @@ const attacksStopped = 98
 // attacks (921 to 944) must match. Rules about form (911 to 920) have other settings, because they refuse common
 // requests of API clients.
 func TestSuiteAttacksAreStopped(t *testing.T) {
+	long.Test(t)
 	cases, err := crssuite.Load()
 	if err != nil {
 		t.Fatal(err)

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/attacks"
 	"sluice/internal/testkit/race"
 )
@@ -12,6 +14,7 @@ import (
 // Inspecting text that is made to be slow takes linear time. With nested quotes, libinjection once took quadratic
 // time, which meant seconds.
 func TestLongValuesAreNoTrap(t *testing.T) {
+	long.Test(t)
 	if race.Enabled {
 		return // it would change the times
 	}

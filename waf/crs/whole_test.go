@@ -5,12 +5,15 @@ import (
 	"path/filepath"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/race"
 )
 
 // A rule that needs a variable that only the engine can fill gets it, and the other rules find the same as without
 // it.
 func TestRulesThatNeedTheEnginesReading(t *testing.T) {
+	long.Test(t)
 	file := filepath.Join(t.TempDir(), "own.conf")
 	rules := `SecRule ARGS_COMBINED_SIZE "@gt 5000" "id:100001,phase:2,pass,log,msg:'many'"
 SecRule FILES_SIZES "@gt 10" "id:100002,phase:2,pass,log,msg:'a file'"

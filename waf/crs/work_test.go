@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/attacks"
 )
 
@@ -179,6 +181,7 @@ func longOrdinary(kind string, size int, seed uint64) *Request {
 
 // Ordinary texts of nearly a megabyte also pass as the first requests of an engine.
 func TestLongOrdinaryTextsAreWithinTheBudget(t *testing.T) {
+	long.Test(t)
 	e, err := NewRuleSet(Profile{Paranoia: 1, Second: true})
 	if err != nil {
 		t.Fatal(err)

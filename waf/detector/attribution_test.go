@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/waf/bans"
 )
 
@@ -67,6 +69,7 @@ func (r *rig) customers(i int, signals Signal, keys bool) {
 }
 
 func TestNobodyIsBannedForAServiceThatFailsForMost(t *testing.T) {
+	long.Test(t)
 	for name, signals := range map[string]Signal{"404": Refused, "401": AuthFailure | Refused, "429": Limited, "a false alarm of the firewall": Attack} {
 		for _, keys := range []bool{true, false} {
 			for _, before := range []time.Duration{0, time.Minute} { // a new process has not given a good response

@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 // parse compiles a document that must be usable.
@@ -172,6 +174,7 @@ func TestAValueThatTakesTooLongIsNotDecided(t *testing.T) {
 
 // A short document can expand to a very large one: aliases of aliases, or repetitions of repetitions in a pattern.
 func TestShortDocumentsThatMeanMuch(t *testing.T) {
+	long.Test(t)
 	var b strings.Builder
 	b.WriteString("openapi: 3.1.0\nx-0: &a0 {type: string, maxLength: 2}\n")
 	for i := range 60 {

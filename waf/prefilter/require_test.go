@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
 	"rsc.io/binaryregexp"
 
@@ -121,6 +123,7 @@ func latin1(s string) string {
 
 // Texts are generated from each pattern of the rule set. Those that match fulfil the pattern's requirements.
 func TestMatchesOfTheRuleSetFulfilTheirRequirements(t *testing.T) {
+	long.Test(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	names, err := fs.Glob(coreruleset.FS, "@owasp_crs/*.conf")
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"github.com/corazawaf/coraza/v3"
 )
 
@@ -86,6 +88,7 @@ var syntax = map[string]string{
 }
 
 func TestSameAsEngine(t *testing.T) {
+	long.Test(t)
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		t.Run(name, func(t *testing.T) {
 			e := newEngine(t, name)

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"github.com/coder/websocket"
 
 	"sluice/internal/testkit"
@@ -23,6 +25,7 @@ import (
 // Many clients send requests at the same time, each with its own expected response. Pooled data must never
 // appear in another client's response.
 func TestManyClientsGetTheirOwnResponses(t *testing.T) {
+	long.Test(t)
 	onBoth(t, func(t *testing.T, e testServer) {
 		r := e.run(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			id := r.Header.Get("X-Id")
@@ -129,6 +132,7 @@ func TestReverseProxyBehindTheServer(t *testing.T) {
 }
 
 func TestThousandWebSockets(t *testing.T) {
+	long.Test(t)
 	sockets := 1000
 	if race.Enabled {
 		sockets = 100

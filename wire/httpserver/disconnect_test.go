@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 )
 
@@ -65,6 +67,7 @@ func TestClientIsMissedBehindPipelinedInput(t *testing.T) {
 }
 
 func TestHalfClosedUploadIsReadToItsEnd(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	release := make(chan struct{})
 	s := &Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -18,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
@@ -155,6 +157,7 @@ func TestConnectionCloseIsGoAway(t *testing.T) {
 // A client that is still sending its body may go on for a while after the response. curl 7 loses a response that comes
 // together with a reset, and httpx reads it only after the body.
 func TestAClientMayFinishItsBodyAfterTheResponse(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	c := dialHTTP2(t, http2Servers["ours"](t, Timeouts{}, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusRequestEntityTooLarge) }))
 	next := func() http2.Frame {
@@ -203,6 +206,7 @@ func TestAClientMayFinishItsBodyAfterTheResponse(t *testing.T) {
 
 // A malformed request has a response that says what is wrong, before the reset that RFC 9113 §8.1.1 asks for.
 func TestAMalformedRequestOfHTTP2GetsAResponse(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	c := dialHTTP2(t, http2Servers["ours"](t, Timeouts{}, func(http.ResponseWriter, *http.Request) { t.Error("the handler was called") }))
 	c.must(c.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 16}))
@@ -415,6 +419,7 @@ func TestASmallerTableIsAcknowledged(t *testing.T) {
 
 // What a client has sent before it knows of the shutdown is served.
 func TestShutdownOfHTTP2LosesNothing(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	cert, pool := certificate(t)
 	began, release := make(chan struct{}, 1), make(chan struct{})

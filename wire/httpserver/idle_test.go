@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/race"
 )
 
@@ -23,6 +25,7 @@ const idleBudget = 6 << 10
 // TestIdleConnectionsCostLittle opens the connections from a second process, so that this one holds only the
 // server's side.
 func TestIdleConnectionsCostLittle(t *testing.T) {
+	long.Test(t)
 	conns := 10_000
 	if race.Enabled {
 		conns = 500

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // readAll reads until the server closes the connection.
@@ -28,6 +30,7 @@ func readAll(t *testing.T, c net.Conn) string {
 }
 
 func TestShutdownClosesIdleAndLetsOthersFinish(t *testing.T) {
+	long.Test(t)
 	entered, finish := make(chan struct{}), make(chan struct{})
 	r := runOurs(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {

@@ -10,11 +10,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // The sweeper enforces timeouts by the real clock, so these tests wait for the server to act.
 
 func TestHeaderTimeout(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	onBoth(t, func(t *testing.T, e testServer) {
 		r := e.run(t, http.NotFoundHandler(), options{header: 300 * time.Millisecond})
@@ -33,6 +36,7 @@ func TestHeaderTimeout(t *testing.T) {
 
 // A client that sends its head byte by byte gets no more time than others.
 func TestHeaderTimeoutIsForTheWholeHead(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	r := runOurs(t, http.NotFoundHandler(), options{header: 300 * time.Millisecond})
 	c := r.dial(t)
@@ -55,6 +59,7 @@ func TestHeaderTimeoutIsForTheWholeHead(t *testing.T) {
 }
 
 func TestIdleTimeout(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	onBoth(t, func(t *testing.T, e testServer) {
 		r := e.run(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), options{idle: 300 * time.Millisecond})
@@ -85,6 +90,7 @@ func bodyServer(t *testing.T, s *Server) *running {
 }
 
 func TestBodyRate(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	r := bodyServer(t, &Server{BodyRate: 10_000, BodyGrace: 200 * time.Millisecond})
 	c := r.dial(t)
@@ -107,6 +113,7 @@ func TestBodyRate(t *testing.T) {
 }
 
 func TestSilentBodyIsGivenUpWithoutARate(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	r := bodyServer(t, &Server{BodyRate: -1, IdleTimeout: 300 * time.Millisecond})
 	for _, path := range []string{"/", "/duplex"} {
@@ -120,6 +127,7 @@ func TestSilentBodyIsGivenUpWithoutARate(t *testing.T) {
 
 // Time that a handler spends between reads does not count against the client.
 func TestBodyRateCountsWaitingOnly(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	s := &Server{BodyRate: 1 << 20, BodyGrace: 3 * sweepEvery, Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.ReadFull(r.Body, make([]byte, 1))
@@ -135,6 +143,7 @@ func TestBodyRateCountsWaitingOnly(t *testing.T) {
 }
 
 func TestWriteTimeout(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	result := make(chan error, 1)
 	canceled := make(chan error, 1)
@@ -232,6 +241,7 @@ func largeResponse(t *testing.T, s *Server) (net.Conn, <-chan error) {
 
 // A write may take longer than WriteTimeout, as long as the client accepts some of it.
 func TestWriteTimeoutIsForSilence(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	c, result := largeResponse(t, &Server{WriteTimeout: 5 * sweepEvery, BodyRate: -1})
 	began := time.Now()

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 )
@@ -151,6 +153,7 @@ func TestABodyOfHTTP2ThatIsFastEnoughArrives(t *testing.T) {
 // The handler of a client that opens no window returns, whether it waits in a write or has left the last write
 // to the server.
 func TestAClientThatOpensNoWindowIsGivenUp(t *testing.T) {
+	long.Test(t)
 	onHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
 		for name, size := range map[string]int{"large": 1 << 20, "small": 100} {
 			t.Run(name, func(t *testing.T) {

@@ -82,6 +82,7 @@ func TestClientsLearnWhyAHandshakeFailed(t *testing.T) {
 }
 
 func TestShutdownWithTLS(t *testing.T) {
+	long.Test(t)
 	cert, pool := certificate(t)
 	r := runOurs(t, http.HandlerFunc(protocol), options{tls: &tls.Config{Certificates: []tls.Certificate{cert}}})
 	for _, http2 := range []bool{false, true} {

@@ -11,10 +11,13 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 // Malformed requests would not measure the firewall, which may be right to reject them.
 func TestRequestsAreWellFormed(t *testing.T) {
+	long.Test(t)
 	requests, err := Load()
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit/benign"
 	"sluice/internal/testkit/race"
 	"sluice/waf/crs"
@@ -49,6 +51,7 @@ func (t *tally) String() string {
 //
 //	go test ./internal/testkit/benign -run Firewall -v -args -group fhir -part seen -rule 930120 -examples 5
 func TestFirewallLetsHarmlessRequestsPass(t *testing.T) {
+	long.Test(t)
 	requests, err := benign.Load()
 	if err != nil {
 		t.Fatal(err)
