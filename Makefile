@@ -122,9 +122,9 @@ check: formatted ## Format, vet, the layer rules and the quick unit tests. It ne
 	$(GO) test -vet=off -short -p $(PACKAGES) ./...
 
 .PHONY: test
-test: needs unit-race $(MODULES) ## Install what tests need (Debian, Ubuntu), and run all checks that must pass: unit and integration tests, and lint.
+test: needs unit-race unit-plain $(MODULES) ## Install what tests need (Debian, Ubuntu), and run all checks that must pass: unit and integration tests, and lint.
 	@# Integration tests wait a lot. What only computes uses what they leave of the processors, and prints at the end.
-	@log=$$(mktemp); nice -n 19 $(MAKE) -j 3 -O --no-print-directory lint unit-plain >"$$log" 2>&1 & others=$$!; failed=0; \
+	@log=$$(mktemp); nice -n 19 $(MAKE) -j 3 -O --no-print-directory lint unit-computing >"$$log" 2>&1 & others=$$!; failed=0; \
 	  $(MAKE) --no-print-directory integration || failed=1; \
 	  wait $$others || failed=1; cat "$$log"; rm "$$log"; exit $$failed
 
@@ -138,8 +138,8 @@ unit unit-race unit-plain integration nightly differ: export PATH := $(PATH):/us
 # The recorded profile is for the released binary. Checks and tests compile each package without it: once for the race
 # detector, and once without cgo if the integration tests need it.
 # .ci/run sets GCFLAGS and RACE_GCFLAGS, with which an empty build cache is filled in half the time.
-check lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain nightly integration differ access released k6-test upgrade-test drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
-check lint lint-go lint-helpers lint-macos lint-ui unit-plain nightly integration differ access released k6-test upgrade-test drills drills-long limits storm bench: export CGO_ENABLED := 0
+check lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain unit-computing nightly integration differ access released k6-test upgrade-test drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
+check lint lint-go lint-helpers lint-macos lint-ui unit-plain unit-computing nightly integration differ access released k6-test upgrade-test drills drills-long limits storm bench: export CGO_ENABLED := 0
 
 TESTED := $(CURDIR)/$(BIN)/tested/sluice
 .PHONY: tested
@@ -152,7 +152,7 @@ SHUFFLE ?= $(shell echo $$((0x$$(git rev-parse --short=12 'HEAD^{tree}' 2>/dev/n
 
 # The tests run without vet, because make lint has run it with more checks.
 .PHONY: unit
-unit: unit-race unit-plain ## All unit tests: under the race detector, and without it where that would disturb them.
+unit: unit-race unit-plain unit-computing ## All unit tests: under the race detector, and without it where that would disturb them.
 
 # Many tests wait, and the race detector lets each package wait a second at its end. So test more packages at once than
 # there are processors.
@@ -175,12 +175,15 @@ unit-race: tested
 	  $(patsubst sluice/%,./%,$(filter-out $(shell $(GO) list $(COMPUTING)),$(shell $(GO) list ./...)))
 	CGO_ENABLED=1 $(GO) test -vet=off -race $(RACE_GCFLAGS) $(call tests-in,^//go:build race,$(COMPUTING))
 
-# Tests that the race detector disturbs: they compute for long in one goroutine, or count allocations. Nothing here
-# depends on time, so it may run while others need the processors.
+# The files with tests that the race detector disturbs, such as those that count allocations.
 .PHONY: unit-plain
 unit-plain:
-	$(GO) test -vet=off -timeout 30m -shuffle=$(SHUFFLE) $(COMPUTING)
 	$(GO) test -vet=off -timeout 30m $(call tests-in,^//go:build !race|race\.(Enabled|Skip),. $(addprefix :!,$(COMPUTING)))
+
+# Nothing here depends on time, so it may run while others need the processors.
+.PHONY: unit-computing
+unit-computing:
+	$(GO) test -vet=off -timeout 30m -shuffle=$(SHUFFLE) $(COMPUTING)
 	$(GO) test -C tools -vet=off ./...
 
 .PHONY: sim
