@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 func TestMain(m *testing.M) { Main(m) }
@@ -69,6 +71,7 @@ func TestInvariant1_SuccessorsEndWithTheProcess(t *testing.T) {
 }
 
 func TestInvariant1_ProcessesEndWithTheTest(t *testing.T) {
+	long.Needs(t, "sh")
 	var p *Process
 	t.Run("inner", func(t *testing.T) { p = shell(t, `exec sleep 300`) })
 	if alive(p.PID()) {

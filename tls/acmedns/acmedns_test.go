@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"github.com/mholt/acmez/v3/acme"
 	"github.com/miekg/dns"
 
@@ -195,6 +197,7 @@ func TestUpdates(t *testing.T) {
 }
 
 func TestCommandAndWebhook(t *testing.T) {
+	long.Needs(t, "sh")
 	z := serve(t, "_acme-challenge.us.test TXT "+proof, `_acme-challenge.odd.test CNAME -rf.test.`)
 	calls := filepath.Join(t.TempDir(), "calls")
 	var posts []string

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
+
 	"sluice/internal/testkit"
 	"sluice/loadtest/limits/oracle"
 	"sluice/loadtest/limits/redisd"
@@ -73,6 +75,7 @@ func TestGossipExceedsTheLimitUntilTheCountsArrive(t *testing.T) {
 }
 
 func TestALogInRedisIsExactAndAskedEveryTime(t *testing.T) {
+	long.Needs(t, "Redis")
 	server := startRedis(t)
 	c := EachRequest(server.Address, 3, time.Hour)
 	defer c.Stop()
@@ -88,6 +91,7 @@ func TestALogInRedisIsExactAndAskedEveryTime(t *testing.T) {
 
 // This attack depends on milliseconds, so the test sets the clock.
 func TestTwoBucketsCanBeAttackedOnTheEdge(t *testing.T) {
+	long.Needs(t, "Redis")
 	const window = time.Second
 	w := Buckets(startRedis(t).Address, 1, window)
 	defer w.Stop()
