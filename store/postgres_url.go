@@ -52,7 +52,9 @@ func parsePostgresURL(address string) ([]*pgx.ConnConfig, error) {
 	var configs []*pgx.ConnConfig
 	for _, ways := range hosts {
 		c := config.Copy()
-		c.Host, c.Port, c.TLSConfig = ways[0].Host, ways[0].Port, ways[0].TLSConfig
+		c.Host = ways[0].Host
+		c.Port = ways[0].Port
+		c.TLSConfig = ways[0].TLSConfig
 		c.Fallbacks = ways[1:]
 		configs = append(configs, c)
 	}

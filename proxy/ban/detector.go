@@ -17,7 +17,9 @@ import (
 // Observation returns the detector's view of a finished request. Clients on an allowlist do not count, nor does the
 // address of a trusted proxy, because many clients share it.
 func (c *Check) Observation(trust *inbound.Trust) detector.Observation {
-	rec, head, who := c.record, c.head, c.caller
+	rec := c.record
+	head := c.head
+	who := c.caller
 	o := detector.Observation{
 		Time: head.Start, Route: rec.Route, RequestID: rec.RequestID, Path: head.Path, Signals: c.signals(),
 		Good:   rec.Status > 0 && rec.Status < http.StatusBadRequest,

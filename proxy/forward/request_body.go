@@ -14,7 +14,9 @@ import (
 
 // PrepareBody gives the request to the service its body. The request must have one.
 func (x *Exchange) PrepareBody() *reject.Rejection {
-	r, out, route := x.Head.HTTP, x.out, x.Request.Route()
+	r := x.Head.HTTP
+	out := x.out
+	route := x.Request.Route()
 	if x.Body.Replaced() {
 		for _, name := range transform.BodyFields {
 			out.Set = append(out.Set, upstream.Field{Name: name})

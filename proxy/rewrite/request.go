@@ -165,7 +165,9 @@ type Options struct {
 
 // Build sets Out, but for its body.
 func (r *Request) Build(o Options) *reject.Rejection {
-	head, rt, out := r.Head, r.route, &r.Out
+	head := r.Head
+	rt := r.route
+	out := &r.Out
 	if r.hasLooped() {
 		return reject.New(reject.Loop)
 	}
