@@ -139,6 +139,11 @@ type Node struct {
 	// Reason for the default: many times what a healthy start takes with certificates, key sets and caches; the old
 	// process serves meanwhile.
 	UpgradeTimeout Duration `yaml:"upgrade_timeout" default:"30s"`
+
+	// Memory for all that the node holds for requests: bodies that are inspected, validated, metered or transformed,
+	// copies for retries and mirrors, compressors, and HTTP/2 windows. When it is short, optional copies are skipped,
+	// and then requests get 503. Absent: a third of GOMEMLIMIT, from 48MiB to 1GiB.
+	RequestMemory Size `yaml:"request_memory" min:"8MiB"`
 }
 
 // Listener is one address that accepts client traffic.
@@ -193,6 +198,11 @@ type Listener struct {
 	// Lowest rate of a request body in bytes a second, on average over the time that sluice waits for it; slower ones
 	// get 408. It also holds for a client that reads its response. Absent: 240B with timeout.body, else any rate.
 	MinRate Size `yaml:"min_rate" min:"1B" max:"1MiB"`
+
+	// Requests in flight on one HTTP/2 connection; the client's further ones wait. A gRPC client has one connection, on
+	// which each open stream counts.
+	// Reason for the default: as in nginx; each stream may hold 64KiB of a body that its service has not read.
+	MaxStreams int `yaml:"max_streams" min:"1" max:"10000" default:"128"`
 
 	// Limits on the number of connections.
 	Connections ListenerConnections `yaml:"connections"`

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/task"
+
 	"sluice/conf"
 	"sluice/internal/humanize"
 	"sluice/internal/resources"
@@ -21,7 +23,9 @@ const troubleInterval = time.Second
 // watchTrouble reports what is switched on and does not work. From there it reaches /readyz, sluice status, the admin UI,
 // the metrics and the alert degraded. None of it makes this node unready. docs/reference/live.md lists them all.
 func (a *app) watchTrouble(ctx context.Context) error {
+	liveMemory := task.Start(a.gateway.Memory().Watch) // it checks more often, and sheds load
 	var lost droppedLines
+	var overload overloadWatch
 	var memory cachedMemoryLimit
 	for range wait.Poll(ctx, troubleInterval) {
 		a.health.Degrade("configuration", a.reloader.Trouble())
@@ -31,6 +35,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("certificates", a.certs.ACME.Trouble())
 		a.health.Degrade("kubernetes", a.served.trouble())
 		a.health.Degrade("memory", a.fullMemory(memory.get(time.Now())))
+		a.health.Degrade("overload", overload.update(a.gateway.Memory().Stats(), time.Now()))
 		a.health.Degrade("proxies", a.gateway.ProxyTrouble(time.Now()))
 		a.health.Degrade("sessions", telemetry.Troubles(a.logins.Store.Trouble(), a.logins.Store.Full()))
 		a.health.Degrade("authorizers", a.gateway.AuthorizerTrouble(time.Now()))
@@ -46,7 +51,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("notices", a.notices.Trouble())
 		a.health.Degrade("disk", a.unsavedState())
 	}
-	return nil
+	return liveMemory.Stop(context.WithoutCancel(ctx))
 }
 
 // unsavedState returns what a restart would lose because it cannot be written, or nil.

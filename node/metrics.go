@@ -15,7 +15,7 @@ func (a *app) collect() {
 		a.logins.Collect, a.collectTraffic, a.collectDurable, a.gateway.CollectCapacities, a.certs.Collect,
 		a.certs.ACME.Collect, a.gossip.Collect, a.served.collect, a.collectLimits, a.policies.Collect,
 		func(emit telemetry.Emit) { collectBans(a.bans, emit) },
-		a.apiDocuments.Collect, a.detector.Collect, a.events.Collect, a.alerts.collect,
+		a.apiDocuments.Collect, a.detector.Collect, a.events.Collect, a.alerts.collect, a.collectMemory,
 	} {
 		a.metrics.Collect(collect)
 	}

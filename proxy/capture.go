@@ -4,6 +4,8 @@ import (
 	"io"
 	"net/http"
 
+	"sluice/internal/memory"
+
 	"sluice/proxy/reject"
 	"sluice/telemetry/payload"
 )
@@ -18,9 +20,18 @@ func (req *request) beginCapture() *reject.Rejection {
 
 // capture returns the capture of the payload, or nil. The first call decides.
 func (req *request) capture() *payload.Capture {
-	if p := req.gateway.deps.Payloads; p != nil && !req.captureDecided {
-		req.response.Capture = p.Begin(req.record.Route, req.caller.Tenant, req.head.Start)
-		req.captureDecided = true
+	p := req.gateway.deps.Payloads
+	if p == nil || req.captureDecided {
+		return req.response.Capture
+	}
+	req.captureDecided = true
+	capture := p.Begin(req.record.Route, req.caller.Tenant, req.head.Start)
+	if capture == nil {
+		return nil
+	}
+	req.captureMemory = req.body.Account().Reservation()
+	if req.captureMemory.Resize(p.CaptureBytes(), memory.Capture) {
+		req.response.Capture = capture
 	}
 	return req.response.Capture
 }

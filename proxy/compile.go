@@ -190,7 +190,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 		index: i, name: r.Name, path: r.Path, httpsOnly: r.HTTPSOnly, selfService: r.SelfService, maxBody: -1,
 		direct:      c.directResponse(path, r),
 		accept:      validate.CompileAccept(cmp.Or(r.Accept, c.doc.Accept)),
-		compression: response.CompileCompression(cmp.Or(r.Compress, c.doc.Compress), &c.g.compressors),
+		compression: response.CompileCompression(cmp.Or(r.Compress, c.doc.Compress)),
 	}
 	if r.MaxBody > 0 {
 		out.maxBody = int64(r.MaxBody)

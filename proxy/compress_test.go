@@ -269,9 +269,7 @@ func TestBrokenCompressedAnswersAreSeenAsBroken(t *testing.T) {
 		}
 		resp.Body.Close()
 	}
-	if n := g.compressors.Used(); n != 0 {
-		t.Errorf("%d encoders are still in use", n)
-	}
+	g.awaitMemory(0)
 }
 
 // The payload log has the text, and the access log the bytes that were sent.

@@ -3,6 +3,8 @@ package proxy
 import (
 	"net/http"
 
+	"sluice/internal/memory"
+
 	"sluice/proxy/body"
 	"sluice/proxy/firewall"
 	"sluice/proxy/forward"
@@ -42,7 +44,7 @@ func (req *request) relay() {
 	x, in := &req.exchange, &req.exchange.In
 	defer in.Close()
 	defer req.abortOnPanic()
-	b := body.NewResponse(in, in.BodyLength)
+	b := body.NewResponse(in, in.BodyLength, req.body.Account())
 	defer b.Free()
 	err := req.inspectResponse(&b)
 	if err == nil {
@@ -77,6 +79,9 @@ func (req *request) withhold(err error) *reject.Rejection {
 		return err.Response()
 	case *transform.Error:
 		return rewrite.RejectionOf(err)
+	}
+	if err == memory.ErrShort {
+		return shortMemory
 	}
 	if err == req.head.HTTP.Context().Err() { // while the response waited for the firewall
 		return reject.Because(reject.ClientGone, err)

@@ -8,9 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sluice/internal/memory"
+
 	"sluice/auth"
 	"sluice/conf"
-	"sluice/internal/allowance"
 	"sluice/limiter"
 	"sluice/login"
 	"sluice/proxy/ban"
@@ -78,14 +79,14 @@ type Gateway struct {
 	requests sync.Pool  // of *request
 
 	// The state of features that outlives configurations.
-	bans        ban.Node
-	claims      auth.TenantClaims
-	firewall    *firewall.Firewall
-	quotas      quota.Node
-	forwarding  *forward.Node
-	shares      shares
-	compressors allowance.Counter
-	streams     stream.Registry
+	bans       ban.Node
+	claims     auth.TenantClaims
+	firewall   *firewall.Firewall
+	quotas     quota.Node
+	forwarding *forward.Node
+	shares     shares
+	memory     memory.Budget
+	streams    stream.Registry
 
 	sessionsReviewed stream.Rules // by the last EndBarredSessions
 	stageNames       []string     // names of the pipeline's stages; constant
@@ -121,6 +122,7 @@ func (g *Gateway) Apply(r *Revision) {
 	for _, s := range r.snapshot.services.All() {
 		groups = append(groups, s.Service.Service)
 	}
+	g.memory.SetSize(requestMemory(r.snapshot.doc))
 	g.deps.Keys.Use(r.snapshot.callers.KeySets()...)
 	g.policyMu.Lock()
 	if live := g.current.Load(); r.snapshot.differsOnlyInObjects(live) {

@@ -168,7 +168,8 @@ func (l *Listeners) Commit(p *Prepared) {
 func needsNewServer(was, is conf.Listener) bool {
 	return (was.TLS == nil) != (is.TLS == nil) ||
 		asksCertificate(was) != asksCertificate(is) || // open connections have none
-		was.Timeout != is.Timeout || was.MinRate != is.MinRate || was.MaxHeader != is.MaxHeader
+		was.Timeout != is.Timeout || was.MinRate != is.MinRate || was.MaxHeader != is.MaxHeader ||
+		was.MaxStreams != is.MaxStreams
 }
 
 func asksCertificate(l conf.Listener) (settings conf.ClientTLS) {

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"sluice/internal/issuer"
-	"sluice/proxy/forward"
 )
 
 // copied is a request that a mirror got.
@@ -41,7 +40,7 @@ func recordingMirror(t *testing.T) (string, <-chan copied) {
 func (f *fixture) mirrorResults() string {
 	f.lines()
 	f.forwarding.AwaitMirrors()
-	if n := f.forwarding.MirrorBytes.Used(); n != 0 {
+	if n := f.memory.Stats().UsedBytes; n != 0 {
 		f.t.Errorf("%d bytes are still reserved for copies", n)
 	}
 	var text strings.Builder
@@ -135,14 +134,13 @@ func TestNoClientNoticesABadMirror(t *testing.T) {
 func TestCopiesNeedBoundedMemory(t *testing.T) {
 	url, _ := recordingMirror(t)
 	g := mirrorFixture(t, url, "")
-	const others = forward.MaxMirrorBytes - 1000
-	g.forwarding.MirrorBytes.Take(others, forward.MaxMirrorBytes)
+	release := g.occupyMemory(g.memory.Stats().SizeBytes)
 	body := strings.Repeat("x", 2000)
 	if a := g.do("POST", "/api/x", strings.NewReader(body)); a.body != body {
 		t.Errorf("the client got %d", a.StatusCode)
 	}
 	g.lines()
-	g.forwarding.MirrorBytes.Release(others)
+	release()
 	if results := g.mirrorResults(); results != "busy 1" {
 		t.Error(results)
 	}

@@ -30,6 +30,7 @@ var pipeline = [...]stage{
 	{"shield", (*request).limitAddress},       // before credentials are checked, to limit guessing
 	{"login", (*request).serveLogin},          // the endpoints by which browsers log in and out
 	{"auth", (*request).authorize},            // finds tenant, tier and the final route, and rejects banned identities
+	{"memory", (*request).admit},              // sheds load; after auth, so that each tenant gets a fair share
 	{"capture", (*request).beginCapture},      // decides whether the payload is logged; rejects nothing
 	{"size", (*request).checkSize},            // before the quota, which a body that is too large must not cost
 	{"waf", (*request).inspect},               // the most expensive check, but a rejected request must not cost quota

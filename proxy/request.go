@@ -3,6 +3,8 @@ package proxy
 import (
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/proxy/ban"
 	"sluice/proxy/body"
 	"sluice/proxy/caller"
@@ -43,7 +45,9 @@ type request struct {
 	tracing        tracing
 	bans           ban.Check
 	caller         caller.Identification
+	permit         memory.Permit
 	captureDecided bool
+	captureMemory  memory.Reservation
 	inspection     firewall.BodyInspection     // nil: the body is not inspected while it passes
 	pendingVerdict *firewall.PendingVerdict    // nil: the record is complete when the request ends
 	decision       *decide.Decision            // nil: the route has neither an authorizer nor a rule
@@ -70,6 +74,8 @@ func (req *request) reset() {
 	if req.caller.Login != nil {
 		req.login = weblogin.State{}
 	}
+	req.permit.Release()
+	req.captureMemory.Release()
 	req.response.Release()
 	req.rewrite.Reset()
 	req.body.Free()

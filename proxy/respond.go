@@ -8,6 +8,8 @@ import (
 	"os"
 	"strconv"
 
+	"sluice/internal/memory"
+
 	"sluice/proxy/body"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
@@ -43,6 +45,8 @@ func (req *request) explainUnreadBody(err error) *reject.Rejection {
 	switch {
 	case req.inspection != nil && req.inspection.Rejection() != nil:
 		return req.inspection.Rejection().Response()
+	case errors.Is(err, memory.ErrShort):
+		return shortMemory
 	case errors.Is(err, body.ErrMaxBody) || req.body.ExceededMax():
 		return reject.BodyOver(req.route.maxBody)
 	case errors.Is(err, os.ErrDeadlineExceeded) || req.body.TimedOut(): // the server then ends the context, too
@@ -74,7 +78,7 @@ func (req *request) setResponseHeaders() {
 // compress decides whether the response is compressed. length is that of its body, or -1.
 func (req *request) compress(status int, length int64) {
 	if c := req.route.compression; c != nil {
-		req.response.Compress(c, &req.head, req.cors, status, length)
+		req.response.Compress(c, &req.head, req.cors, status, length, req.body.Account())
 	}
 }
 

@@ -10,14 +10,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-
-	"sluice/internal/testkit/long"
-
-	"sluice/internal/testkit"
 )
 
 func TestAnIdempotentRequestIsRetriedWithItsBody(t *testing.T) {
-	long.Test(t)
 	unavailable := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }
 	for name, c := range map[string]struct {
 		method  string
@@ -85,8 +80,9 @@ func TestCopiesForRetriesHaveABoundOnTheNode(t *testing.T) {
 		}
 	})
 	g := forwardFixture(t, fmt.Sprintf("{upstreams: [%q], retry: {on: [503], backoff: 1ms}}", url))
-	ofOthers := g.forwarding.MaxKeptBytes - room*size
-	g.forwarding.KeptBytes.Take(ofOthers, g.forwarding.MaxKeptBytes)
+	// Copies may fill half of the budget, and one caller gets half of what others leave of that.
+	ofOthers := g.memory.Stats().SizeBytes/2 - (2*room+1)*size
+	g.occupyMemory(ofOthers)
 	g.earnRetries()
 
 	var served atomic.Int64
@@ -112,5 +108,5 @@ func TestCopiesForRetriesHaveABoundOnTheNode(t *testing.T) {
 	if !strings.Contains(metrics.String(), want) {
 		t.Errorf("the metrics have no %s", want)
 	}
-	testkit.Await(t, "the memory is free again", func() bool { return g.forwarding.KeptBytes.Used() == ofOthers })
+	g.awaitMemory(ofOthers)
 }

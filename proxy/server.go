@@ -27,6 +27,8 @@ func (l *Listeners) newServer(o *listener) *httpserver.Server {
 		BodyGrace:       o.conf.Timeout.Body.Std(),
 		WriteTimeout:    o.conf.Timeout.Write.Std(),
 		BadRequest:      o.handler.rejectUnparsed,
+		MaxStreams:      o.conf.MaxStreams,
+		Memory:          &l.gateway.memory,
 		H2C:             o.conf.TLS == nil,
 		ErrorLog:        slog.NewLogLogger(l.log.Handler(), slog.LevelDebug),
 		HandshakeFailed: l.reportOldClients(o.conf.Address),

@@ -11,6 +11,7 @@ type forwarding struct {
 	filtered io.Reader // the last filter
 	offset   int       // in what was read ahead
 	replaced bool
+	begun    bool // Forward was called, so no stage needs what was read ahead
 	reserved ReservedFields
 
 	received int64 // bytes of the client's body that have passed
@@ -42,9 +43,9 @@ func (b *Request) FilterSource(f Filter) {
 func (b *Request) Replace(content []byte) {
 	b.received, _ = io.Copy(io.Discard, b.filtered) // for the filters; from memory, so it never fails
 	b.filtered = (*unfiltered)(b)
-	b.ahead.data = content
+	b.ahead.replace(content)
 	b.offset = 0
-	b.decoded = nil
+	b.dropDecoded()
 	b.replaced = true
 }
 
@@ -59,6 +60,8 @@ type ReservedFields interface {
 // Forward returns the reader for the service. At the end of the body, it removes the reserved fields from the request's
 // trailer, because a service that merges trailers into the header would believe them.
 func (b *Request) Forward(reserved ReservedFields) io.Reader {
+	b.begun = true
+	b.dropDecoded()
 	if b.replaced {
 		return b.filtered
 	}
@@ -86,6 +89,10 @@ func (b *unfiltered) Read(p []byte) (int, error) {
 	}
 	n := copy(p, ahead)
 	b.offset += n
+	if n == len(ahead) && b.begun {
+		b.ahead.free() // the response may take minutes
+		b.offset = 0
+	}
 	if n == len(ahead) && b.complete {
 		return n, io.EOF // at once, because a reader that knows the length does not read again
 	}

@@ -5,6 +5,9 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"sluice/internal/memory"
+	"sluice/wire/coding"
 )
 
 // ErrMaxBody is the error of reading a request body beyond the size that SetMax allows.
@@ -22,6 +25,10 @@ type Request struct {
 	decoded  []byte // see Decode; nil: not decoded
 	waited   time.Duration
 
+	account       memory.Account
+	decodedMemory memory.Reservation
+	replay        *Replay // nil: the body is not kept for a retry
+
 	forwarding
 }
 
@@ -34,7 +41,22 @@ func (b *Request) Open(r *http.Request) {
 }
 
 // Free gives back the memory. What Bytes has returned is invalid then.
-func (b *Request) Free() { b.ahead.free() }
+func (b *Request) Free() {
+	b.ahead.free()
+	b.dropDecoded()
+	if b.replay != nil {
+		b.replay.free()
+	}
+}
+
+// SetAccount names the account for all memory that is held for the request. Nothing may have been read yet.
+func (b *Request) SetAccount(a memory.Account) {
+	b.account = a
+	b.ahead.memory, b.decodedMemory = a.Reservation(), a.Reservation()
+}
+
+// Account returns the account of the request.
+func (b *Request) Account() memory.Account { return b.account }
 
 // SetMax makes reads fail with ErrMaxBody beyond n bytes. -1 means no limit.
 func (b *Request) SetMax(n int64) { b.maxSize = n }
@@ -47,7 +69,7 @@ func Exists(r *http.Request) bool {
 // Length returns the length that the client has declared, or -1.
 func (b *Request) Length() int64 { return b.r.ContentLength }
 
-// Bytes returns what has been read ahead. The caller must not change it.
+// Bytes returns what has been read ahead. The caller must not change it. It is invalid once forwarding has begun.
 func (b *Request) Bytes() []byte { return b.ahead.data }
 
 // InMemory reports whether Bytes has the whole body.
@@ -68,7 +90,7 @@ const (
 )
 
 // ReadAll reads the whole body ahead, if it has at most limit bytes. It reads nothing of one that is declared to be
-// larger. An error is ErrMaxBody, or comes from the client's connection or a source filter.
+// larger. An error is ErrMaxBody or [memory.ErrShort], or comes from the client's connection or a source filter.
 func (b *Request) ReadAll(limit int) (Result, error) {
 	if !b.complete && b.r.ContentLength > int64(limit) {
 		return TooLarge, nil
@@ -85,14 +107,17 @@ func (b *Request) ReadPrefix(limit int, wanted func(begin []byte) bool) (Result,
 	if b.complete {
 		return Complete, nil
 	}
-	b.ahead.open()
-	if wanted == nil {
-		b.ahead.expect(int(min(b.r.ContentLength, int64(limit))))
-	}
 	if b.mayWait() {
 		defer b.countWait(time.Now())
 	}
 	for {
+		length := b.r.ContentLength
+		if wanted != nil {
+			length = -1 // the rest may stay unread
+		}
+		if err := b.ahead.grow(b.ahead.nextSize(length, limit), memory.Required); err != nil {
+			return 0, err
+		}
 		err := b.ahead.readOnce(b.source.Read)
 		size := len(b.ahead.data)
 		if wanted != nil && !wanted(b.ahead.data) {
@@ -129,8 +154,8 @@ type deadlineReader interface {
 }
 
 // ReadFor reads ahead for at most the time wait, and little more than limit bytes. It reports whether Bytes has the
-// whole body then.
-func (b *Request) ReadFor(wait time.Duration, limit int) (complete bool, err error) {
+// whole body then. After [memory.ErrShort], the body can still be forwarded.
+func (b *Request) ReadFor(wait time.Duration, limit int, use memory.Use) (complete bool, err error) {
 	source, ok := b.source.(deadlineReader)
 	if b.complete || !ok {
 		return b.complete, nil
@@ -139,9 +164,10 @@ func (b *Request) ReadFor(wait time.Duration, limit int) (complete bool, err err
 	defer b.countWait(began)
 	deadline := began.Add(wait)
 	read := func(p []byte) (int, error) { return source.ReadBefore(p, deadline) }
-	b.ahead.open()
-	b.ahead.expect(int(min(b.r.ContentLength, int64(limit))))
 	for len(b.ahead.data) <= limit && time.Now().Before(deadline) {
+		if err := b.ahead.grow(b.ahead.nextSize(b.r.ContentLength, limit), use); err != nil {
+			return false, err
+		}
 		err := b.ahead.readOnce(read)
 		if err == io.EOF {
 			b.complete = true
@@ -154,15 +180,36 @@ func (b *Request) ReadFor(wait time.Duration, limit int) (complete bool, err err
 	return false, nil
 }
 
-// Decode returns a complete body without its codings, or nil; see [Decode]. The error is coding.ErrTooLarge. A body is
-// decoded once, so the result is larger than limit if an earlier caller has allowed that.
+// Decode returns a complete body without its codings, or nil; see [Decode]. The error is coding.ErrTooLarge or
+// [memory.ErrShort]. A body is decoded once, so the result is larger than limit if an earlier caller has allowed that.
 func (b *Request) Decode(limit int) ([]byte, error) {
-	if !b.complete || b.replaced || b.decoded != nil {
+	if !b.complete || b.replaced || b.decoded != nil || DecodedCodings(b.r.Header) == (Codings{}) {
 		return b.decoded, nil
 	}
-	var err error
-	b.decoded, err = Decode(b.r.Header, b.ahead.data, limit)
+	// The size of the result is not known, and a small body must not need the memory of the largest.
+	likely := max(maxPooledBuffer, usualRatio*len(b.ahead.data))
+	err := b.decodeWithin(min(likely, limit))
+	if errors.Is(err, coding.ErrTooLarge) && likely < limit {
+		err = b.decodeWithin(limit)
+	}
 	return b.decoded, err
+}
+
+// usualRatio is how much larger than a compressed body its content is at most, as a rule.
+const usualRatio = 16
+
+func (b *Request) decodeWithin(limit int) (err error) {
+	if err := b.decodedMemory.Await(int64(limit), memory.Required); err != nil {
+		return err
+	}
+	b.decoded, err = Decode(b.r.Header, b.ahead.data, limit)
+	b.decodedMemory.Set(int64(cap(b.decoded)))
+	return err
+}
+
+func (b *Request) dropDecoded() {
+	b.decoded = nil
+	b.decodedMemory.Release()
 }
 
 // Content returns the result of Decode if there is one, and else Bytes.

@@ -5,13 +5,14 @@ import (
 	"io"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/internal/allowance"
 )
 
 // Why a response body was not read to its end. What was read of it is still forwarded.
 var (
 	ErrTooLarge = errors.New("the body is larger than the limit")
-	ErrNoMemory = errors.New("too many bodies are in memory")
 	ErrDeadline = errors.New("the body is still being sent")
 )
 
@@ -24,20 +25,24 @@ type Response struct {
 	complete bool // ahead has the whole body
 	waited   time.Duration
 
-	memory   *allowance.Counter
-	reserved int64 // of memory
+	account  memory.Account
+	held     *allowance.Counter // see Limits.Held
+	reserved int64              // of held
 }
 
 // NewResponse returns the owner of a body with a declared length, or -1.
-func NewResponse(source io.Reader, length int64) Response {
-	return Response{source: source, length: length}
+func NewResponse(source io.Reader, length int64, account memory.Account) Response {
+	return Response{source: source, length: length, account: account, ahead: buffer{memory: account.Reservation()}}
 }
+
+// Account returns the account of the response.
+func (b *Response) Account() memory.Account { return b.account }
 
 // Free gives back the memory. What Bytes has returned is invalid then.
 func (b *Response) Free() {
 	b.ahead.free()
 	if b.reserved > 0 {
-		b.memory.Release(b.reserved)
+		b.held.Release(b.reserved)
 		b.reserved = 0
 	}
 }
@@ -63,19 +68,20 @@ func (b *Response) Complete() bool { return b.complete }
 func (b *Response) Waited() time.Duration { return b.waited }
 
 // Replace makes the client get content in place of a complete body. It takes over content.
-func (b *Response) Replace(content []byte) { b.ahead.data = content }
+func (b *Response) Replace(content []byte) { b.ahead.replace(content) }
 
 // Limits bound the reading of a response body.
 type Limits struct {
 	Size     int
 	Deadline time.Time // after which no further read begins; zero: none
+	Use      memory.Use
 
-	// Memory, unless it is nil, counts the bodies that are too large for the pool, up to MaxMemory bytes together.
-	Memory    *allowance.Counter
-	MaxMemory int64
+	// Held, unless it is nil, counts the bodies that are too large for the pool, up to MaxHeld bytes together.
+	Held    *allowance.Counter
+	MaxHeld int64
 }
 
-// ReadAll reads the whole body ahead. The error is ErrTooLarge, ErrNoMemory, ErrDeadline, or that of the source.
+// ReadAll reads the whole body ahead. The error is ErrTooLarge, ErrDeadline, [memory.ErrShort], or that of the source.
 func (b *Response) ReadAll(l Limits) error {
 	if b.Length() > int64(l.Size) {
 		return ErrTooLarge
@@ -85,14 +91,9 @@ func (b *Response) ReadAll(l Limits) error {
 	}
 	began := time.Now()
 	defer func() { b.waited += time.Since(began) }()
-	if b.length >= maxPooledBuffer && !b.reserve(b.length+1, &l) {
-		return ErrNoMemory
-	}
-	b.ahead.open()
-	b.ahead.expect(int(b.length))
 	for len(b.ahead.data) <= l.Size {
-		if b.ahead.outgrowsPool() && !b.reserve(2*int64(l.Size), &l) {
-			return ErrNoMemory
+		if err := b.makeRoom(&l); err != nil {
+			return err
 		}
 		err := b.ahead.readOnce(b.source.Read)
 		switch {
@@ -109,15 +110,15 @@ func (b *Response) ReadAll(l Limits) error {
 	return ErrTooLarge
 }
 
-// reserve reserves n bytes, unless the body has its reservation already. It reports whether reading may go on.
-func (b *Response) reserve(n int64, l *Limits) bool {
-	if l.Memory == nil || b.reserved > 0 {
-		return true
+// makeRoom makes room for the next read. The error is memory.ErrShort.
+func (b *Response) makeRoom(l *Limits) error {
+	size := b.ahead.nextSize(b.length, l.Size)
+	if more := int64(size) - b.reserved; l.Held != nil && size > maxPooledBuffer && more > 0 {
+		if !l.Held.Take(more, l.MaxHeld) {
+			return memory.ErrShort
+		}
+		b.held = l.Held
+		b.reserved += more
 	}
-	if !l.Memory.Take(n, l.MaxMemory) {
-		return false
-	}
-	b.memory = l.Memory
-	b.reserved = n
-	return true
+	return b.ahead.grow(size, l.Use)
 }

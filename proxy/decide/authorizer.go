@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/proxy/authz"
 	"sluice/proxy/body"
 	"sluice/proxy/inbound"
@@ -92,6 +94,8 @@ func (d *Decision) bodyFor(a *Authorizer) ([]byte, *reject.Rejection) {
 	decoded, err := d.Body.Decode(limit)
 	encoding := d.Rewrite.Head.Field("Content-Encoding")
 	switch {
+	case err == memory.ErrShort:
+		return nil, reject.Overload(err)
 	case err != nil || len(decoded) > limit:
 		detail := "The request body cannot be decompressed within " + reject.LimitText(int64(limit)) + "."
 		return nil, &reject.Rejection{Code: reject.BodyTooLarge, Cause: coding.ErrTooLarge, Detail: detail}

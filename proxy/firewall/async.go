@@ -3,9 +3,10 @@ package firewall
 import (
 	"errors"
 	"io"
-	"math"
 	"slices"
 	"time"
+
+	"sluice/internal/memory"
 
 	"sluice/proxy/body"
 	"sluice/telemetry"
@@ -34,8 +35,9 @@ type asyncInspection struct {
 
 	isRPC    bool
 	copied   crs.Copy
-	messages messages // in place of copied
-	size     int64    // of the copy, as counted in Firewall.requestCopies
+	messages messages           // in place of copied
+	memory   memory.Reservation // for the copy
+	short    bool               // there was no memory for the copy
 
 	started   bool // the copy has all that is inspected
 	ended     bool // and the body has ended
@@ -44,12 +46,8 @@ type asyncInspection struct {
 	verdict   chan crs.Verdict
 }
 
-const (
-	// maxCopyBytes bounds the copies of detect mode together.
-	maxCopyBytes = 64 << 20
-	// inlineBytes is the largest body that is inspected at once in detect mode.
-	inlineBytes = 2 << 10
-)
+// inlineBytes is the largest body that is inspected at once in detect mode.
+const inlineBytes = 2 << 10
 
 // errRejectedBody ends a body whose rest is not forwarded.
 var errRejectedBody = errors.New("the firewall refuses the body")
@@ -60,6 +58,7 @@ func (f *Firewall) inspectAsync(p *RequestPolicy, req *Request, headInspected bo
 	a := &asyncInspection{
 		firewall: f, policy: p, request: req.head(), headInspected: headInspected,
 		length: req.Body.Length(), isRPC: envelope.Declared(h), copied: crs.NewCopy(h, p.bodyLimit()),
+		memory: req.Body.Account().Reservation(),
 	}
 	if a.isRPC {
 		a.messages = newMessages(h)
@@ -86,10 +85,12 @@ func (a *asyncInspection) Read(b []byte) (int, error) {
 	full, wanted := a.copy(b[:n])
 	if !wanted {
 		a.drop()
+	}
+	if !wanted && !a.policy.blocks {
 		return n, err
 	}
 	a.ended = err == io.EOF || a.read == a.length
-	if !a.ended && !full {
+	if wanted && !a.ended && !full {
 		return n, err
 	}
 	a.start()
@@ -125,31 +126,33 @@ func (a *asyncInspection) copy(b []byte) (full, wanted bool) {
 	return a.copied.Cut(), a.reserve(a.copied.Len())
 }
 
-// reserve counts the copy with a new size, and reports whether there is memory for it. Block mode cannot do without.
+// reserve counts the copy with a new size, and reports whether there is memory for it. Block mode waits for that.
 func (a *asyncInspection) reserve(size int) bool {
-	limit := int64(maxCopyBytes)
+	use := memory.Detect
 	if a.policy.blocks {
-		limit = math.MaxInt64
+		use = memory.Required
 	}
-	if !a.firewall.requestCopies.Take(int64(size)-a.size, limit) {
-		return false
-	}
-	a.size = int64(size)
-	return true
+	a.short = a.memory.Await(int64(size), use) != nil
+	return !a.short
+}
+
+// release gives back the memory of the copy. The request may last much longer.
+func (a *asyncInspection) release() {
+	a.copied = crs.Copy{}
+	a.messages = messages{}
+	a.request.Body = nil
+	a.memory.Release()
 }
 
 func (a *asyncInspection) drop() {
-	a.firewall.requestCopies.Release(a.size)
-	a.copied = crs.Copy{}
-	a.messages = messages{}
-	a.size = 0
+	a.release()
 	a.read = 0
 	a.dropped = true
 }
 
 // start inspects the copy, unless there is nothing new in it.
 func (a *asyncInspection) start() {
-	if a.headInspected && a.size == 0 {
+	if a.headInspected && a.memory.Bytes() == 0 {
 		a.dropped = true
 		return
 	}
@@ -191,9 +194,12 @@ func (a *asyncInspection) isLarge() bool { return a.read > int64(a.policy.bodyLi
 func (a *asyncInspection) inspect() {
 	began := time.Now()
 	var v crs.Verdict
-	if a.isRPC {
+	switch {
+	case a.short && a.policy.blocks:
+		v = withoutMemory()
+	case a.isRPC:
 		v = a.policy.runMessages(a.request, a.messages.form, a.messages.copied)
-	} else {
+	default:
 		v = a.policy.runCopy(&a.request, &a.copied, a.isLarge(), a.ended)
 	}
 	a.finish(v, began)
@@ -201,7 +207,7 @@ func (a *asyncInspection) inspect() {
 
 // finish hands over the verdict of an inspection, and gives back the memory of the copy.
 func (a *asyncInspection) finish(v crs.Verdict, began time.Time) {
-	a.firewall.requestCopies.Release(a.size)
+	a.release()
 	a.firewall.Metrics.Inspected(time.Since(began))
 	a.verdict <- v
 }
@@ -220,6 +226,7 @@ func (a *asyncInspection) End(x Exchange) *PendingVerdict {
 		}
 	}
 	if !a.started {
+		a.release()
 		return nil
 	}
 	select {

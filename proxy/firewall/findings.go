@@ -31,9 +31,12 @@ func (f *Firewall) recordFindings(x Exchange, p *RequestPolicy, v *crs.Verdict, 
 	switch {
 	case v.Overload:
 		family = "overload"
-		v.Exceeded = "overload"
 		ev.Rule = "overload"
 		ev.Reason = "not inspected: the engine was too busy or took too long"
+		if v.Exceeded == uninspectedMemory {
+			ev.Reason = "not inspected: the node had no memory for the body"
+		}
+		v.Exceeded = "overload"
 		f.Metrics.WAFOverloaded()
 		if p.blocks && p.forwardsOnOverload {
 			f.overloaded.Fail(errOverload)

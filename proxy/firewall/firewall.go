@@ -29,15 +29,14 @@ type Firewall struct {
 	rejected       rejectedRequests
 	overloaded     telemetry.Recent
 	background     sync.WaitGroup    // inspections that run beside their requests
-	requestCopies  allowance.Counter // bytes of the bodies that they inspect
-	responseBodies allowance.Counter // bytes of responses that are held for inspection
+	responseBodies allowance.Counter // bytes of responses that are held for inspection, for waf.responses.memory
 }
 
 // New returns a firewall.
 func New(o Options) *Firewall { return &Firewall{Options: o} }
 
-var errOverload = errors.New("requests pass without inspection, because the engine is too busy or takes too long: " +
-	"see waf.engine")
+var errOverload = errors.New("requests pass without inspection, because the engine is too busy or takes too long, " +
+	"or memory is short: see waf.engine and node.request_memory")
 
 // Trouble returns an error if requests have lately passed uninspected where the firewall should block.
 func (f *Firewall) Trouble() error { return f.overloaded.Trouble() }

@@ -12,6 +12,8 @@ import (
 	"testing/iotest"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/conf/conftest"
 	"sluice/proxy/body"
 	"sluice/telemetry"
@@ -81,6 +83,9 @@ func TestDetectModeRecordsWhatBlockModeRejects(t *testing.T) {
 		}
 
 		req := post(c.content)
+		var budget memory.Budget
+		budget.SetSize(8 << 20)
+		req.Body.SetAccount(budget.Account(1))
 		inspection, err := f.InspectRequest(rules.Policy(0, "acme").Requests, req, &detected)
 		if err != nil {
 			t.Fatalf("%s in detect mode: %v", c.what, err)
@@ -95,7 +100,7 @@ func TestDetectModeRecordsWhatBlockModeRejects(t *testing.T) {
 		if (detected.record.WAF == nil) != (c.want == nil) {
 			t.Errorf("%s: detect mode records %+v, and block mode %+v", c.what, detected.record.WAF, blocked.record.WAF)
 		}
-		if n := f.requestCopies.Used(); n != 0 {
+		if n := budget.Stats().UsedBytes; n != 0 {
 			t.Errorf("%s: its copy still takes %d bytes", c.what, n)
 		}
 	}
@@ -122,7 +127,7 @@ func TestResponsesPassUninspectedWithoutMemory(t *testing.T) {
 	} {
 		f.responseBodies.Take(c.others, c.others)
 		source := strings.NewReader(c.content)
-		b := body.NewResponse(source, int64(c.length))
+		b := body.NewResponse(source, int64(c.length), memory.Account{})
 		resp := Response{Status: 200, Header: http.Header{"Content-Type": {"text/plain"}}, Body: &b, Timeout: time.Minute}
 		var x exchange
 		err := f.InspectResponse(rules.Policy(0, "").Responses, post(""), &resp, &x)

@@ -33,6 +33,11 @@ type RequestPolicy struct {
 // exceededBody is the [crs.Verdict.Exceeded] of a body above the limit.
 const exceededBody = "body"
 
+// withoutMemory returns the verdict about a body for which the node has no memory.
+func withoutMemory() crs.Verdict {
+	return crs.Verdict{Refused: true, Overload: true, Exceeded: uninspectedMemory}
+}
+
 // bodyLimit returns how much of a body is inspected, in bytes.
 func (p *RequestPolicy) bodyLimit() int { return p.settings.Limits.Body }
 

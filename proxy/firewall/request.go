@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/proxy/body"
 	"sluice/telemetry"
 	"sluice/waf/crs"
@@ -88,10 +90,16 @@ func (f *Firewall) inspectWithBody(p *RequestPolicy, req *Request, x Exchange) (
 		return nil, f.inspectHead(p, req, x)
 	}
 	result, err := p.readBody(h, req.Body)
+	if err == memory.ErrShort {
+		return nil, f.inspectWithoutMemory(p, req, x)
+	}
 	if err != nil {
 		return nil, err
 	}
 	decoded, err := req.Body.Decode(p.bodyLimit())
+	if err == memory.ErrShort {
+		return nil, f.inspectWithoutMemory(p, req, x)
+	}
 	if result == body.TooLarge || err != nil {
 		return f.inspectLarge(p, req, x)
 	}
@@ -111,6 +119,17 @@ func (f *Firewall) inspectWithBody(p *RequestPolicy, req *Request, x Exchange) (
 		}
 	}
 	return nil, err
+}
+
+// inspectWithoutMemory concludes about a request whose body cannot be held. If the policy lets that pass, the head is
+// still inspected.
+func (f *Firewall) inspectWithoutMemory(p *RequestPolicy, req *Request, x Exchange) error {
+	if p.forwardsOnOverload {
+		if err := f.inspectHead(p, req, x); err != nil {
+			return err
+		}
+	}
+	return f.conclude(p, req, x, new(withoutMemory()))
 }
 
 // readBody reads as much of a body as the policy needs. Of a body above the limit, that is the beginning, or nothing if

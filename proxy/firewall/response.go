@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/proxy/body"
 	"sluice/waf/crs"
 	"sluice/wire/coding"
@@ -34,7 +36,7 @@ const (
 	uninspectedSize     = exceededBody
 	uninspectedPart     = "range"    // a partial response
 	uninspectedCoding   = "encoding" // unknown, or the body does not match it
-	uninspectedMemory   = "memory"   // too many responses are held already
+	uninspectedMemory   = "memory"   // the node's budget or waf.responses.memory has no room
 	uninspectedTime     = "time"     // the service is still sending, for example a stream of tokens
 	uninspectedOverload = "overload"
 )
@@ -92,7 +94,10 @@ func (f *Firewall) readResponse(
 	}
 
 	limits := body.Limits{
-		Size: p.maxBody, Deadline: time.Now().Add(resp.Timeout), Memory: &f.responseBodies, MaxMemory: p.maxMemory,
+		Size: p.maxBody, Deadline: time.Now().Add(resp.Timeout), Held: &f.responseBodies, MaxHeld: p.maxMemory,
+	}
+	if !p.blocks {
+		limits.Use = memory.Detect
 	}
 	err = resp.Body.ReadAll(limits)
 	if why := exceededLimit(err); why != "" {
@@ -107,7 +112,7 @@ func (f *Firewall) readResponse(
 
 	limits.Deadline = time.Time{}
 	err = c.Decode(resp.Body.Bytes(), func(r io.Reader) error {
-		*decoded = body.NewResponse(r, -1)
+		*decoded = body.NewResponse(r, -1, resp.Body.Account())
 		return decoded.ReadAll(limits)
 	})
 	if why := exceededLimit(err); why != "" {
@@ -124,7 +129,7 @@ func exceededLimit(err error) string {
 	switch {
 	case errors.Is(err, body.ErrTooLarge):
 		return uninspectedSize
-	case errors.Is(err, body.ErrNoMemory):
+	case errors.Is(err, memory.ErrShort):
 		return uninspectedMemory
 	case errors.Is(err, body.ErrDeadline):
 		return uninspectedTime

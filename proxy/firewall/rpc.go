@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/telemetry"
 	"sluice/waf/crs"
 	"sluice/wire/envelope"
@@ -19,9 +21,10 @@ type rpcInspection struct {
 
 	source   io.Reader
 	messages messages
-	unsent   []byte // read and not passed on
-	cleared  int    // how much of unsent may pass
-	err      error  // of source, or errRejectedBody
+	unsent   []byte             // read and not passed on
+	cleared  int                // how much of unsent may pass
+	err      error              // of source, or errRejectedBody
+	memory   memory.Reservation // for messages and unsent
 
 	// Read may still run in another goroutine when these are needed.
 	worst     atomic.Pointer[crs.Verdict] // nil: nothing was found
@@ -31,6 +34,7 @@ type rpcInspection struct {
 // inspectMessages has the body of a call inspected from now on, for whichever stage reads it.
 func (f *Firewall) inspectMessages(p *RequestPolicy, req *Request) *rpcInspection {
 	c := &rpcInspection{firewall: f, policy: p, request: req.head(), messages: newMessages(req.HTTP.Header)}
+	c.memory = req.Body.Account().Reservation()
 	req.Body.FilterSource(c)
 	return c
 }
@@ -48,7 +52,7 @@ func (c *rpcInspection) Read(b []byte) (int, error) {
 			return n, c.err // nothing to inspect, as with Protobuf
 		}
 		c.unsent = append(c.unsent, b[:n]...)
-		if c.inspectReady() {
+		if c.inspectReady() && c.reserve() {
 			c.cleared = len(c.unsent) - len(c.messages.copied)
 		} else {
 			c.unsent, c.err = nil, errRejectedBody
@@ -60,7 +64,34 @@ func (c *rpcInspection) Read(b []byte) (int, error) {
 	if c.cleared > 0 {
 		return n, nil
 	}
+	if len(c.unsent) == 0 { // the next message may come in an hour
+		c.unsent, c.messages.copied = nil, nil
+		c.memory.Release()
+	}
 	return n, c.err
+}
+
+// reserve reserves the memory of what is held, and reports whether the body may go on.
+func (c *rpcInspection) reserve() bool {
+	m := &c.messages
+	size := int64(len(c.unsent) + len(m.copied))
+	if len(m.copied) == 0 { // all is about to pass
+		c.memory.Set(size)
+		return true
+	}
+	if c.memory.Await(size, memory.Required) == nil {
+		return true
+	}
+	v := withoutMemory()
+	c.worst.Store(&v)
+	if c.policy.rejects(&v) {
+		c.rejection.Store(&Rejection{Reason: Overload, InStream: true, NotRPC: m.form != envelope.Messages})
+		return false
+	}
+	if m.form != envelope.Messages || len(m.copied) >= envelope.Size { // else the size of the message is not known yet
+		m.dropIncomplete()
+	}
+	return true
 }
 
 // inspectReady inspects what has become complete or too large, and reports whether the body may go on.
@@ -127,6 +158,7 @@ func (c *rpcInspection) Rejection() *Rejection { return c.rejection.Load() }
 
 // End implements [BodyInspection].
 func (c *rpcInspection) End(x Exchange) *PendingVerdict {
+	c.memory.Release()
 	v := c.worst.Load()
 	switch {
 	case v == nil:

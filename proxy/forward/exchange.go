@@ -59,7 +59,7 @@ type progress struct {
 	tried        upstream.Tried
 	numTries     int
 	stickTo      *upstream.Endpoint // for the client's sticky cookie; nil: it needs none
-	keptBytes    int64              // reserved for the copy of the body that a retry sends
+	bodyNotKept  bool               // there was no memory for the copy that a retry sends
 	wroteInterim bool
 }
 
@@ -73,11 +73,8 @@ func (x *Exchange) Open(n *Node, rt *Route, svc *Service, c Client) {
 	x.out = &c.Request.Out
 }
 
-// Reset releases the memory that was reserved, and makes x ready for the next request.
+// Reset makes x ready for the next request.
 func (x *Exchange) Reset() {
-	if x.keptBytes > 0 {
-		x.node.KeptBytes.Release(x.keptBytes)
-	}
 	x.In.Header, x.In.Trailer = nil, nil
 	x.In.Status, x.In.BodyLength = 0, 0
 	x.In.Tap = nil
@@ -98,7 +95,9 @@ func (x *Exchange) Send(delay time.Duration, t *Trace) *reject.Rejection {
 	x.In.Header = x.Response.Header()
 	x.In.On1xx = x.interim
 	x.out.Client = x
+	x.out.Memory = x.Body.Account()
 	x.keepBody()
+	defer x.releaseBody()
 	x.setResponseTimeout(delay)
 	login := x.findLogin()
 	for attempt := 1; ; attempt++ {

@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/proxy/rewrite"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
@@ -36,8 +38,6 @@ type mirror struct {
 }
 
 const (
-	// MaxMirrorBytes bounds the memory of all copies of a node.
-	MaxMirrorBytes = 64 << 20
 	// maxMirrorResponse is how much of a response is read to keep its connection. A longer one is broken off.
 	maxMirrorResponse = 1 << 20
 	// mirrorGrace is how long a process that stops waits for copies in flight.
@@ -72,9 +72,10 @@ type mirrorCopy struct {
 	node     *Node
 	src      io.Reader // nil: no body is recorded
 	body     []byte
+	length   int64 // of the body; -1: unknown
 	complete bool
 	dropped  telemetry.MirrorResult // why it is not sent; "": it is
-	reserved int64                  // of Node.MirrorBytes
+	memory   memory.Reservation
 }
 
 // Copies are the copies of one request.
@@ -90,13 +91,13 @@ func (x *Exchange) BeginCopies() (copies Copies) {
 		if out.Upgrade != "" || rand.Float64() >= m.sample {
 			continue
 		}
-		c := &mirrorCopy{mirror: m, node: x.node, complete: true}
+		c := &mirrorCopy{mirror: m, node: x.node, complete: true, memory: x.Body.Account().Reservation()}
 		switch {
 		case !m.withBody || out.Body == nil:
 		case out.BodyLength > m.maxBody:
 			c.dropped = telemetry.MirrorTooLarge
 		default:
-			c.src = out.Body
+			c.src, c.length = out.Body, out.BodyLength
 			c.complete = false
 			out.Body = c
 		}
@@ -112,7 +113,7 @@ func (c *mirrorCopy) Read(p []byte) (int, error) {
 	case c.dropped != "":
 	case int64(len(c.body)+n) > c.maxBody:
 		c.drop(telemetry.MirrorTooLarge)
-	case !c.reserve(n):
+	case !c.makeRoom(n):
 		c.drop(telemetry.MirrorBusy)
 	default:
 		c.body = append(c.body, p[:n]...)
@@ -121,12 +122,26 @@ func (c *mirrorCopy) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (c *mirrorCopy) reserve(n int) bool {
-	ok := c.node.MirrorBytes.Take(int64(n), MaxMirrorBytes)
-	if ok {
-		c.reserved += int64(n)
+// makeRoom reports whether the body can take n more bytes.
+func (c *mirrorCopy) makeRoom(n int) bool {
+	needed := int64(len(c.body) + n)
+	if needed <= int64(cap(c.body)) {
+		return true
 	}
-	return ok
+	size := c.length
+	if size < needed {
+		size = min(2*needed, c.maxBody)
+	}
+	if !c.memory.Resize(size, memory.Mirror) {
+		return false
+	}
+	c.body = append(make([]byte, 0, size), c.body...)
+	return true
+}
+
+// reserve reserves n bytes beside the body.
+func (c *mirrorCopy) reserve(n int) bool {
+	return c.memory.Resize(c.memory.Bytes()+int64(n), memory.Mirror)
 }
 
 func (c *mirrorCopy) drop(why telemetry.MirrorResult) {
@@ -135,8 +150,8 @@ func (c *mirrorCopy) drop(why telemetry.MirrorResult) {
 }
 
 func (c *mirrorCopy) release() {
-	c.node.MirrorBytes.Release(c.reserved)
-	c.body, c.reserved = nil, 0
+	c.body = nil
+	c.memory.Release()
 }
 
 // SendCopies starts sending the copies of a request that has been forwarded.

@@ -81,6 +81,7 @@ func (x *Exchange) copyBody(b *body.Response) (err error) {
 	var rest int64
 	if len(b.Bytes()) > 0 {
 		ahead, err = w.Write(b.Bytes())
+		b.Free() // the rest may take long
 	}
 	if err == nil && !b.Complete() {
 		rest, err = x.In.WriteTo(w)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/conf/conftest"
 	"sluice/proxy/body"
 	"sluice/proxy/caller"
@@ -98,7 +100,7 @@ func (f *fixture) get(target string, headers ...string) answer {
 		return answer{w.Result(), w.Body.String()}
 	}
 	defer x.In.Close()
-	b := body.NewResponse(&x.In, x.In.BodyLength)
+	b := body.NewResponse(&x.In, x.In.BodyLength, memory.Account{})
 	x.SetStickyCookie(w.Header())
 	x.SendHead(b.Length())
 	x.SendBody(&b, nil, nil)

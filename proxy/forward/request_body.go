@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/proxy/body"
 	"sluice/proxy/reject"
 	"sluice/proxy/transform"
@@ -54,31 +56,16 @@ func (x *Exchange) mayRepeatBody() bool {
 	return upstream.Idempotent(out.Method) && x.retryRules().attempts > 1
 }
 
-// reserveRepeatedBody reserves the memory for a copy of the body, and reports whether the node had enough. Otherwise
-// the body is streamed, like that of a POST.
-func (x *Exchange) reserveRepeatedBody() bool {
-	size := x.out.BodyLength
-	if size < 0 {
-		size = maxRepeatedBody
-	}
-	if !x.node.KeptBytes.Take(size, x.node.MaxKeptBytes) {
-		x.service.Metrics.BodyNotKept()
-		return false
-	}
-	x.keptBytes = size
-	return true
-}
-
-// awaitRepeatableBody decides whether the body is kept, and then waits a moment for its end. A service may fail before
-// it has read the body, and a retry is possible only when all of that has arrived.
+// awaitRepeatableBody waits a moment for the end of a body that is kept. A service may fail before it has read the
+// body, and a retry is possible only when all of that has arrived. Without memory for a copy, the body is streamed like
+// that of a POST.
 func (x *Exchange) awaitRepeatableBody() *reject.Rejection {
-	if !x.mayRepeatBody() || x.Body.InMemory() || !x.reserveRepeatedBody() {
+	if !x.mayRepeatBody() || x.Head.HTTP.ContentLength <= 0 || x.out.Expect {
 		return nil
 	}
-	if x.Head.HTTP.ContentLength <= 0 || x.out.Expect {
-		return nil
-	}
-	if _, err := x.Body.ReadFor(measuringTime(x.Head.HTTP), maxRepeatedBody); err != nil {
+	_, err := x.Body.ReadFor(measuringTime(x.Head.HTTP), maxRepeatedBody, memory.Retry)
+	x.bodyNotKept = err == memory.ErrShort
+	if err != nil && !x.bodyNotKept {
 		return reject.UnreadBody(err)
 	}
 	return nil
@@ -86,8 +73,7 @@ func (x *Exchange) awaitRepeatableBody() *reject.Rejection {
 
 // keepBody lets a retry send the body again. No stage may wrap the body afterwards.
 func (x *Exchange) keepBody() {
-	hasRoom := x.keptBytes > 0 || x.Body.InMemory()
-	if !hasRoom || !x.mayRepeatBody() {
+	if x.bodyNotKept || !x.mayRepeatBody() {
 		return
 	}
 	length := x.out.BodyLength
@@ -95,6 +81,21 @@ func (x *Exchange) keepBody() {
 		length = -1 // its last byte is not its end
 	}
 	x.out.Body = x.Body.Replay(x.out.Body, length, maxRepeatedBody)
+}
+
+// releaseBody releases the copies of the body after the last try.
+func (x *Exchange) releaseBody() {
+	if x.out.Body == nil {
+		return
+	}
+	x.In.Commit(x.out)
+	kept, _ := x.out.Body.(*body.Replay)
+	if kept != nil {
+		kept.Commit()
+	}
+	if x.bodyNotKept || (kept != nil && kept.Denied()) {
+		x.service.Metrics.BodyNotKept()
+	}
 }
 
 // interruptBody interrupts a read of the request's body that waits for the client, because the exchange with the
@@ -126,7 +127,10 @@ func (x *Exchange) bodyLength() (int64, error) {
 	if wait == 0 || x.service.h2c || r.Header["Expect"] != nil || r.Header["Trailer"] != nil {
 		return -1, nil
 	}
-	complete, err := x.Body.ReadFor(wait, maxMeasuredBody)
+	complete, err := x.Body.ReadFor(wait, maxMeasuredBody, memory.Length)
+	if err == memory.ErrShort {
+		return -1, nil
+	}
 	if !complete || len(r.Trailer) > 0 {
 		return -1, err
 	}

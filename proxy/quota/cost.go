@@ -7,6 +7,8 @@ import (
 	"math"
 	"net/http"
 
+	"sluice/internal/memory"
+
 	"sluice/conf"
 	"sluice/internal/decimal"
 	"sluice/limiter"
@@ -99,8 +101,11 @@ func readPrompt(h http.Header, b *body.Request) ([]byte, error) {
 	if _, err := b.ReadPrefix(maxPrompt, wanted); err != nil {
 		return nil, err
 	}
-	content, _ := b.Content(maxPrompt) // one that is too large when decompressed tells nothing
-	return content, nil
+	content, err := b.Content(maxPrompt)
+	if err == memory.ErrShort {
+		return nil, err
+	}
+	return content, nil // one that is too large when decompressed tells nothing
 }
 
 // addHolds makes the charges whose cost comes from the response hold an estimate. A request that is known to cost

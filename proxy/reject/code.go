@@ -59,6 +59,8 @@ var (
 		"As many requests are in flight as the limit allows at once; try again when one has ended.")
 	ServiceBusy = newCode("service-busy", 503, "Service is busy",
 		"The service has as many requests as it can work on; try again.")
+	Overloaded = newCode("overloaded", 503, "Gateway is overloaded",
+		"The gateway has too little memory for this request at the moment; try again.")
 	AbnormalUsage = newCode("abnormal-usage", 429, "Abnormal usage detected",
 		"Requests from this caller are held back for a time; see the Retry-After header.")
 	BodyTooLarge = newCode("body-too-large", 413, "Request body too large",

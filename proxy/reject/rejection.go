@@ -37,6 +37,11 @@ func UnreadBody(cause error) *Rejection {
 	return &Rejection{Code: BadRequest, Cause: cause, Unread: true}
 }
 
+// Overload rejects a request for which the gateway has no memory.
+func Overload(cause error) *Rejection {
+	return &Rejection{Code: Overloaded, Retry: time.Second, Cause: cause}
+}
+
 // BodyOver rejects a body of more than limit bytes.
 func BodyOver(limit int64) *Rejection {
 	return &Rejection{Code: BodyTooLarge, Detail: "The request body is larger than " + LimitText(limit) + "."}

@@ -6,8 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/internal/memory"
+
 	"sluice/conf"
-	"sluice/internal/allowance"
 	"sluice/proxy/body"
 	"sluice/proxy/cors"
 	"sluice/proxy/inbound"
@@ -20,24 +21,25 @@ import (
 type Compression struct {
 	types   header.MediaTypes
 	minSize int64
-	budget  *allowance.Counter // of the compressors that the node uses
 }
 
-// maxCompressors bounds the responses that are compressed at the same time, because each holds a compressor until the
-// client has read it. Further responses are sent as they are.
-const maxCompressors = 256
+// compressorBytes is what a [coding.Compressor] holds until the client has read the response.
+const compressorBytes = 800 << 10
 
 // CompileCompression returns nil if responses are not compressed.
-func CompileCompression(c *conf.Compress, budget *allowance.Counter) *Compression {
+func CompileCompression(c *conf.Compress) *Compression {
 	if c == nil || c.Mode == "off" {
 		return nil
 	}
-	return &Compression{types: header.NewMediaTypes(c.Types), minSize: int64(c.MinSize), budget: budget}
+	return &Compression{types: header.NewMediaTypes(c.Types), minSize: int64(c.MinSize)}
 }
 
 // Compress decides whether the body is compressed, and changes the header accordingly. It comes after all other changes
-// of the response. policy is that of the route, and length that of the body, or -1.
-func (w *Writer) Compress(c *Compression, req *inbound.Head, policy *cors.Policy, status int, length int64) {
+// of the response. policy is that of the route, and length that of the body, or -1. If the account has no memory for
+// a compressor, the body is sent as it is.
+func (w *Writer) Compress(
+	c *Compression, req *inbound.Head, policy *cors.Policy, status int, length int64, account memory.Account,
+) {
 	h := w.Header()
 	if !mayCompress(status, h) || h1.HasToken(req.Field("Cache-Control"), "no-transform") {
 		return
@@ -70,10 +72,11 @@ func (w *Writer) Compress(c *Compression, req *inbound.Head, policy *cors.Policy
 		return
 	}
 	if !head {
-		if !c.budget.Take(1, maxCompressors) {
+		w.memory = account.Reservation()
+		if !w.memory.Resize(compressorBytes, memory.Compression) {
 			return
 		}
-		w.compressor, w.budget = coding.NewCompressor(as, w.HTTP), c.budget
+		w.compressor = coding.NewCompressor(as, w.HTTP)
 	}
 	h["Content-Encoding"] = contentEncodings[as]
 	delete(h, "Content-Length")

@@ -5,7 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"sluice/internal/allowance"
+	"sluice/internal/memory"
+
 	"sluice/proxy/reject"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
@@ -32,7 +33,7 @@ type Writer struct {
 	record     *telemetry.Record
 	values     headerValues
 	compressor *coding.Compressor // nil: the body is not compressed
-	budget     *allowance.Counter // of compressor
+	memory     memory.Reservation // of compressor
 }
 
 // Open begins a response, whose outcome is written into rec. w must be zero.
@@ -42,7 +43,7 @@ func (w *Writer) Open(to http.ResponseWriter, rec *telemetry.Record) { w.HTTP, w
 func (w *Writer) Release() {
 	if w.compressor != nil {
 		w.compressor.Release()
-		w.budget.Release(1)
+		w.memory.Release()
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"strings"
 
+	"sluice/internal/memory"
+
 	"sluice/internal/jsonedit"
 	"sluice/internal/problem"
 	"sluice/proxy/body"
@@ -78,6 +80,8 @@ func (c *bodyChanges) changeRequest(v *Values, b *body.Request) error {
 
 	text, err := c.content(b, coding.Of(h))
 	switch {
+	case errors.Is(err, memory.ErrShort):
+		return err
 	case errors.Is(err, coding.ErrTooLarge):
 		return c.unchangeable(&Error{Kind: TooLarge, Limit: c.max})
 	case err != nil:

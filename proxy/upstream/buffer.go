@@ -1,6 +1,10 @@
 package upstream
 
-import "sync"
+import (
+	"sync"
+
+	"sluice/internal/memory"
+)
 
 // buffer is a pooled byte slice of one of a few sizes. The pools hold pointers to buffers, so that returning
 // one does not allocate.
@@ -8,6 +12,7 @@ type buffer struct {
 	b      []byte
 	filled []byte // a message: the beginning of b, or a larger slice
 	pool   *sync.Pool
+	memory memory.Reservation
 }
 
 // The sizes are for a request head with a small body; a part of a stream; a part of a large request body; and a
@@ -39,7 +44,27 @@ func newBuffer(n int) *buffer {
 	return &buffer{b: make([]byte, n)}
 }
 
+// newTransferBuffer returns a buffer for parts of a body, of up to n bytes. A slow client keeps it for long, so it has
+// more than 16 KiB only if the account has room.
+func newTransferBuffer(n int64, account memory.Account) *buffer {
+	if n <= size16K {
+		return newBuffer(size16K)
+	}
+	size := int64(size128K)
+	if n <= size64K {
+		size = size64K
+	}
+	reserved := account.Reservation()
+	if !reserved.Resize(size, memory.Transfer) {
+		return newBuffer(size16K)
+	}
+	b := newBuffer(int(size))
+	b.memory = reserved
+	return b
+}
+
 func (b *buffer) release() {
+	b.memory.Release()
 	b.filled = nil
 	if b.pool != nil {
 		b.pool.Put(b)

@@ -137,6 +137,7 @@ func (e *Endpoint) hostOf(out *Request) string { return cmp.Or(out.Host, e.host)
 func (e *Endpoint) Do(ctx context.Context, out *Request, in *Response) error {
 	in.open(e)
 	in.client = out.Client
+	in.account = out.Memory
 	if f := in.do(ctx, out); f != nil {
 		f.BodyRead = out.bodyRead && !out.canRewind()
 		in.judgeFailure(f)

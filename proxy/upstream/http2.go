@@ -11,7 +11,10 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"sluice/internal/memory"
 
 	"sluice/wire/h1"
 )
@@ -48,12 +51,18 @@ func (h *http2Client) end(s *stream) {
 
 // stream is an exchange over HTTP/2.
 type stream struct {
-	cancel   context.CancelCauseFunc
-	timeouts Timeouts    // for a new connection
-	body     *streamBody // nil: the request has no body
-	large    bool        // the body is not buffered, and not gRPC's, whose servers read every stream
-	response *http.Response
-	sent     chan struct{} // closed when the transport has written the request, or given up; nil without a body
+	cancel    context.CancelCauseFunc
+	timeouts  Timeouts    // for a new connection
+	body      *streamBody // nil: the request has no body
+	large     bool        // the body is not buffered, and not gRPC's, whose servers read every stream
+	exclusive bool        // it needs a connection for itself: see hasLargeHead
+	response  *http.Response
+	sent      chan struct{} // closed when the transport has written the request, or given up; nil without a body
+	hooks     httptrace.ClientTrace
+
+	account memory.Account
+	conn    atomic.Pointer[pinglessConn] // of the current try; nil: none
+	window  window                       // on conn
 
 	interim sync.Mutex // held while On1xx runs, in a goroutine of the transport
 	over    bool       // guarded by interim; On1xx is not called any more
@@ -74,7 +83,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	if _, err := e.compose(nil, out); err != nil { // refuses what HTTP/1.1 cannot express
 		return &Error{Kind: Invalid, Cause: err}
 	}
-	s := &stream{timeouts: out.Timeouts}
+	s := &stream{timeouts: out.Timeouts, account: out.Memory}
 	if out.BodyLength != 0 {
 		s.body = newStreamBody(out, &in.watchdog)
 		s.large = out.isStreamed() && !out.isCall()
@@ -89,6 +98,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	}
 	ctx = httptrace.WithClientTrace(ctx, s.trace(in.On1xx))
 	r := e.http2Request(ctx, out, s.body)
+	s.exclusive = hasLargeHead(r)
 	e.ensureActive()
 	state := awaiting
 	if out.isStreamed() {
@@ -133,20 +143,61 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 
 // trace returns what the transport calls for the stream.
 func (s *stream) trace(on1xx func(int, http.Header)) *httptrace.ClientTrace {
-	t := &httptrace.ClientTrace{Got1xxResponse: func(status int, header textproto.MIMEHeader) error {
+	t := &s.hooks
+	t.WroteHeaders = s.openWindow
+	t.Got1xxResponse = func(status int, header textproto.MIMEHeader) error {
 		s.interim.Lock()
 		defer s.interim.Unlock()
 		if on1xx != nil && !s.over && status != http.StatusContinue && status != http.StatusSwitchingProtocols {
 			on1xx(status, http.Header(header))
 		}
 		return nil
-	}}
+	}
 	if s.body != nil {
 		s.sent = make(chan struct{})
 		done := sync.OnceFunc(func() { close(s.sent) })
 		t.WroteRequest = func(httptrace.WroteRequestInfo) { done() }
 	}
 	return t
+}
+
+// useConn prepares the stream for a try on c.
+func (s *stream) useConn(c *http2Conn) {
+	s.closeWindow()
+	s.window = window{loan: s.account.Reservation()}
+	s.conn.Store(c.frames)
+}
+
+func (s *stream) openWindow() {
+	if c := s.conn.Load(); c != nil {
+		c.windows.open(&s.window)
+	}
+}
+
+func (s *stream) closeWindow() {
+	if c := s.conn.Swap(nil); c != nil {
+		c.windows.close(&s.window)
+	}
+}
+
+// Sizes of a head from which servers may reject it. nginx takes 8 KiB for a field, and Node.js 16 KiB in all.
+const (
+	largeFieldBytes = 7 << 10
+	largeHeadBytes  = 15 << 10
+)
+
+// hasLargeHead reports whether the upstream may reject the head of a request for its size. A server that stops decoding
+// a head has lost the state of HPACK, and ends the connection with all its streams.
+func hasLargeHead(r *http.Request) bool {
+	largest := len(r.URL.Opaque)
+	sum := largest
+	for name, values := range r.Header {
+		for _, value := range values {
+			largest = max(largest, len(name)+len(value))
+			sum += len(name) + len(value)
+		}
+	}
+	return largest > largeFieldBytes || sum > largeHeadBytes
 }
 
 // http2Request returns the request in the form that net/http's transport takes.
@@ -251,6 +302,7 @@ func (s *stream) close(in *Response) (clientErr error) {
 	if s.response != nil {
 		s.response.Body.Close()
 	}
+	s.closeWindow()
 	if s.body != nil {
 		clientErr = s.body.stop()
 	}

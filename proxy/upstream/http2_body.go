@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 
+	"sluice/internal/memory"
+
 	"sluice/wire/h1"
 )
 
@@ -33,10 +35,12 @@ type streamBody struct {
 	fetching  bool  // a goroutine reads the client's body
 	responded bool  // the body is not needed again
 	stopped   bool
+	sent      int64              // how far the transport has read
+	memory    memory.Reservation // for buffered, and the buffer of fetch
 }
 
 func newStreamBody(out *Request, w *watchdog) *streamBody {
-	b := &streamBody{out: out, watchdog: w}
+	b := &streamBody{out: out, watchdog: w, memory: out.Memory.Reservation()}
 	b.changed.L = &b.mu
 	if out.buffered != nil {
 		b.buffered, b.err = out.buffered.b[:out.bufferedSize], io.EOF
@@ -71,6 +75,7 @@ func (b *streamBody) open() (io.ReadCloser, error) {
 	if b.start > 0 {
 		return nil, errBodyNotReplayable
 	}
+	b.sent = 0
 	return &bodyReader{body: b}, nil
 }
 
@@ -79,25 +84,46 @@ func (b *streamBody) commit() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.responded = true
+	b.dropIfSent()
+}
+
+// dropIfSent releases a body that was sent to its end and is not needed again. b.mu is held.
+func (b *streamBody) dropIfSent() {
+	end := b.start + int64(len(b.buffered))
+	isNeeded := !b.responded && b.start == 0
+	if !isNeeded && b.err != nil && b.sent == end {
+		b.start, b.buffered = end, nil
+		b.memory.Release()
+	}
 }
 
 // beginFetch has the next part of the client's body read, after all of buffered was sent. b.mu is held.
 func (b *streamBody) beginFetch() {
 	read := b.start + int64(len(b.buffered))
-	if b.responded || read > maxReplayBody {
+	keeps := !b.responded && b.start == 0 && read <= maxReplayBody
+	if !keeps || !b.memory.Resize(read, memory.Retry) {
+		b.memory.Release()
 		b.start = read
 		b.buffered = b.buffered[:0]
 		if cap(b.buffered) > size64K {
 			b.buffered = nil
 		}
 	}
-	most := int64(size64K)
+	most := int64(size16K)
+	if b.out.BodyLength-read > size16K && b.reserveFetch() {
+		most = size64K
+	}
 	if b.out.BodyLength > 0 {
 		most = max(1, min(most, b.out.BodyLength-read)) // after the last byte, only to find the trailer
 	}
 	b.fetching, b.out.bodyRead = true, true
 	b.watchdog.client.Store(true)
 	go b.fetch(most)
+}
+
+// reserveFetch reports whether there is memory to read large parts. They are copied once. b.mu is held.
+func (b *streamBody) reserveFetch() bool {
+	return !b.memory.Short(memory.Transfer) && b.memory.Resize(b.memory.Bytes()+2*size64K, memory.Transfer)
 }
 
 // fetch reads once from the client's body.
@@ -151,6 +177,7 @@ func (b *streamBody) stop() error {
 	for b.fetching {
 		b.changed.Wait()
 	}
+	b.memory.Release()
 	return eofIsNil(err)
 }
 
@@ -172,6 +199,7 @@ func (r *bodyReader) Read(p []byte) (int, error) {
 		case len(rest) > 0 && !lastRead:
 			n := copy(p, rest)
 			r.at += int64(n)
+			b.sent = r.at
 			b.watchdog.progress()
 			return n, nil
 		case lastRead:
@@ -180,6 +208,8 @@ func (r *bodyReader) Read(p []byte) (int, error) {
 				maps.Copy(b.trailer, *b.out.Trailer)
 			}
 			b.watchdog.sent()
+			b.sent = r.at
+			b.dropIfSent()
 			return copy(p, rest), io.EOF
 		case b.fetching:
 			b.changed.Wait()

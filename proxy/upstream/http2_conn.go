@@ -36,6 +36,7 @@ func (h *http2Client) roundTrip(e *Endpoint, r *http.Request, s *stream) (*http.
 				return nil, err
 			}
 		}
+		s.useConn(c)
 		response, err := c.RoundTrip(r)
 		if err == nil || !unprocessed(err) {
 			return response, err
@@ -61,8 +62,10 @@ func (h *http2Client) roundTrip(e *Endpoint, r *http.Request, s *stream) (*http.
 // http2Conn is a connection of an http2Client.
 type http2Conn struct {
 	*http.ClientConn
-	shared atomic.Bool // it got more than one request
-	upload *stream     // that has the window for bodies; guarded by http2Client.mu
+	frames    *pinglessConn // nil: the upstream has chosen HTTP/1.1
+	exclusive bool          // it has one stream at a time
+	shared    atomic.Bool   // it got more than one request
+	upload    *stream       // that has the window for bodies; guarded by http2Client.mu
 }
 
 // take gives the connection to a stream that has reserved it. http2Client.mu is held.
@@ -72,14 +75,25 @@ func (c *http2Conn) take(s *stream) {
 	}
 }
 
-// reserve returns a connection with a reserved stream, or nil. No body shares a connection with a large one: in many
-// servers, a body that is not read uses up the window of its whole connection.
+// accepts reports whether s may use the connection, if that has room. http2Client.mu is held.
+func (c *http2Conn) accepts(s *stream) bool {
+	switch {
+	case c.frames != nil && !c.frames.settled.Load():
+		return false // the transport assumes 100 streams, and makes those wait that the upstream then does not allow
+	case c.exclusive || s.exclusive:
+		return c.exclusive && s.exclusive && c.InFlight() == 0
+	}
+	// In many servers, a body that is not read uses up the window of its whole connection.
+	return s.body == nil || c.upload == nil
+}
+
+// reserve returns a connection with a reserved stream, or nil.
 func (h *http2Client) reserve(s *stream) *http2Conn {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.conns = slices.DeleteFunc(h.conns, func(c *http2Conn) bool { return c.Err() != nil })
 	for _, c := range h.conns {
-		if (s.body == nil || c.upload == nil) && c.Reserve() == nil {
+		if c.accepts(s) && c.Reserve() == nil {
 			c.shared.Store(true)
 			c.take(s)
 			return c
@@ -90,11 +104,11 @@ func (h *http2Client) reserve(s *stream) *http2Conn {
 
 // connect returns a new connection with a reserved stream.
 func (h *http2Client) connect(e *Endpoint, r *http.Request, s *stream) (*http2Conn, error) {
-	made, err := e.dialHTTP2(r.Context(), s.timeouts)
+	c, err := e.dialHTTP2(r.Context(), s.timeouts)
 	if err != nil {
 		return nil, err
 	}
-	c := &http2Conn{ClientConn: made}
+	c.exclusive = s.exclusive
 	if err := c.Reserve(); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("%w: %w", errUnprocessed, err)
@@ -119,18 +133,20 @@ const (
 
 // dialHTTP2 makes a client connection. Its transport gets it with TLS already in place, so that the frames pass a
 // pinglessConn.
-func (e *Endpoint) dialHTTP2(ctx context.Context, t Timeouts) (*http.ClientConn, error) {
+func (e *Endpoint) dialHTTP2(ctx context.Context, t Timeouts) (*http2Conn, error) {
 	nc, sock, err := e.connect(ctx, t, true)
 	if err != nil {
 		return nil, errDial{err}
 	}
+	c := new(http2Conn)
 	protocols := new(http.Protocols)
 	if secured, ok := nc.(*tls.Conn); ok && secured.ConnectionState().NegotiatedProtocol != "h2" {
 		e.alpn.Store(alpnUnknown) // the upstream no longer chooses HTTP/2
 		protocols.SetHTTP1(true)
 	} else {
 		protocols.SetUnencryptedHTTP2(true)
-		nc = newPinglessConn(nc, sock)
+		c.frames = newPinglessConn(nc, sock)
+		nc = c.frames
 	}
 	transport := &http.Transport{
 		Protocols:              protocols,
@@ -139,9 +155,11 @@ func (e *Endpoint) dialHTTP2(ctx context.Context, t Timeouts) (*http.ClientConn,
 		MaxResponseHeaderBytes: h1.DefaultHeadBytes,
 		IdleConnTimeout:        e.reg.opts.IdleTimeout,
 		ExpectContinueTimeout:  expectWait,
-		HTTP2:                  &http.HTTP2Config{SendPingTimeout: quietTime, PingTimeout: replyTime},
+		HTTP2: &http.HTTP2Config{
+			SendPingTimeout: quietTime, PingTimeout: replyTime, MaxReceiveBufferPerStream: maxWindow,
+		},
 	}
-	c, err := transport.NewClientConn(ctx, "http", e.addr)
+	c.ClientConn, err = transport.NewClientConn(ctx, "http", e.addr)
 	if err != nil {
 		sock.Close()
 		return nil, err

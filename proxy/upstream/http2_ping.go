@@ -3,9 +3,11 @@ package upstream
 import (
 	"bufio"
 	"bytes"
+	"encoding/binary"
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // pinglessConn is a client's connection of HTTP/2 on which no PING is sent.
@@ -15,12 +17,16 @@ import (
 // frame changes nothing and must be acknowledged at once, too (RFC 9113 §6.5.3). So it is sent in place of each PING,
 // and the transport reads its acknowledgement as that of the PING.
 //
+// It also sets the windows of responses (http2_window.go), and notices when the upstream's settings are in force.
+//
 // One goroutine may read while another one writes.
 type pinglessConn struct {
 	net.Conn
 	sock net.Conn // below TLS
 
 	written frameCursor
+	windows windows
+	settled atomic.Bool // the transport has acknowledged the upstream's settings
 
 	in       *bufio.Reader
 	unread   int    // of the frame that is being read
@@ -35,6 +41,10 @@ const (
 	prefaceBytes     = 24
 	frameHeaderBytes = 9
 	pingBytes        = frameHeaderBytes + 8
+
+	frameHeaders      = 1
+	frameSettings     = 4
+	frameWindowUpdate = 8
 )
 
 var (
@@ -49,13 +59,14 @@ func newPinglessConn(nc, sock net.Conn) *pinglessConn {
 	return &pinglessConn{Conn: nc, sock: sock, written: frameCursor{left: prefaceBytes}, in: bufio.NewReader(nc)}
 }
 
-// Write replaces each PING that p has as a whole. The transport writes them so.
+// Write replaces each PING that p has as a whole. The transport writes them so. p is the transport's own buffer, in
+// which settings and windows are changed.
 func (c *pinglessConn) Write(p []byte) (int, error) {
 	out := p
 	for rest := p; len(rest) > 0; {
 		isPing := c.written.atFrame() && len(rest) >= pingBytes && bytes.HasPrefix(rest, pingHeader)
 		if !isPing {
-			rest = c.written.advance(rest)
+			rest = c.passFrame(rest)
 			continue
 		}
 		c.mu.Lock()
@@ -68,6 +79,29 @@ func (c *pinglessConn) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return len(p), nil
+}
+
+// passFrame is frameCursor.advance, and looks at the frame that it passes.
+func (c *pinglessConn) passFrame(p []byte) []byte {
+	inHeader := c.written.left == 0
+	rest := c.written.advance(p)
+	if !inHeader || c.written.filled > 0 {
+		return rest
+	}
+	header := c.written.header[:]
+	kind, stream := header[3], binary.BigEndian.Uint32(header[5:])
+	switch length := payloadLength(header); {
+	case kind == frameHeaders:
+		c.windows.noteHeaders(stream)
+	case bytes.Equal(header, settingsAck):
+		c.settled.Store(true)
+	case length > len(rest): // the transport writes the following frames whole
+	case kind == frameSettings:
+		lowerSetting(rest[:length], settingInitialWindow, minWindow)
+	case kind == frameWindowUpdate && stream != 0 && length == 4:
+		c.windows.update(stream, rest[:length])
+	}
+	return rest
 }
 
 // Read reads no further than to the end of a frame.
@@ -102,6 +136,15 @@ func (c *pinglessConn) nextFrame() error {
 		}
 	}
 	c.unread = frameHeaderBytes + payloadLength(header)
+	if header[3] != frameSettings || c.unread > c.in.Size() {
+		return nil
+	}
+	frame, err := c.in.Peek(c.unread)
+	if err != nil {
+		return err
+	}
+	// Each upload holds a buffer of the largest frame that the upstream accepts, up to 512 KiB.
+	lowerSetting(frame[frameHeaderBytes:], settingMaxFrameSize, size16K)
 	return nil
 }
 

@@ -6,6 +6,8 @@ import (
 	"net/textproto"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/internal/fieldname"
 	"sluice/wire/h1"
 )
@@ -98,6 +100,9 @@ type Request struct {
 
 	// Client, if not nil, tells which failures are not held against the endpoint.
 	Client Client
+
+	// Memory is the account for large buffers, windows and copies of the exchange.
+	Memory memory.Account
 
 	Timeouts Timeouts
 	// Deadline is when the response head must have arrived, over all tries; zero: none. The time that the

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/wire/h1"
 )
 
@@ -35,15 +37,16 @@ type Response struct {
 	// called again.
 	Trailer http.Header
 
-	e        *Endpoint // nil: no exchange
-	number   uint64    // of the exchange, by the count of e.load
-	counted  bool      // e.load still includes this exchange
-	accepted bool      // the upstream may want the rest of the request after its response
-	probe    bool      // a health check, which does not affect the counts of exchanges
-	heldUp   bool      // as the watchdog said at its end
-	client   Client    // of the request; may be nil
-	watchdog watchdog  // for exchanges without a conn
-	err      error     // sticky: what Read returns from now on
+	e        *Endpoint      // nil: no exchange
+	number   uint64         // of the exchange, by the count of e.load
+	counted  bool           // e.load still includes this exchange
+	accepted bool           // the upstream may want the rest of the request after its response
+	probe    bool           // a health check, which does not affect the counts of exchanges
+	heldUp   bool           // as the watchdog said at its end
+	client   Client         // of the request; may be nil
+	account  memory.Account // of the request
+	watchdog watchdog       // for exchanges without a conn
+	err      error          // sticky: what Read returns from now on
 
 	// HTTP/1.1.
 	c    *conn // nil after the connection was released
@@ -79,6 +82,14 @@ func (in *Response) Bind(ctx context.Context) {
 	defer w.mu.Unlock()
 	if w.ctx != nil { // else the exchange has ended already
 		w.ctx = ctx
+	}
+}
+
+// Commit says that out is not sent again, and releases the buffer of its small body.
+func (in *Response) Commit(out *Request) {
+	if out.buffered != nil && in.h2 == nil { // HTTP/2 may still be sending it
+		out.buffered.release()
+		out.buffered = nil
 	}
 }
 
@@ -281,9 +292,9 @@ func (in *Response) WriteTo(w io.Writer) (written int64, err error) {
 	}
 	size := int64(size16K)
 	if in.h2 == nil {
-		size = min(max(size, in.body.Remaining()), size128K)
+		size = in.body.Remaining()
 	}
-	buf := newBuffer(int(size))
+	buf := newTransferBuffer(size, in.account)
 	defer buf.release()
 	if !in.bodyFollows() {
 		// The client may wait for the head before it continues.

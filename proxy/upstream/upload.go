@@ -167,7 +167,7 @@ func (u *upload) write(p []byte) error {
 
 // sized sends a body of known length, and not one byte more.
 func (u *upload) sized() error {
-	buf := newBuffer(size64K)
+	buf := newTransferBuffer(size64K, u.out.Memory)
 	defer buf.release()
 	for left := u.out.BodyLength; left > 0; {
 		n, err := u.read(buf.b[:min(int64(len(buf.b)), left)])

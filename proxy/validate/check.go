@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 
+	"sluice/internal/memory"
+
 	"sluice/internal/must"
 	"sluice/internal/problem"
 	"sluice/proxy/body"
@@ -106,6 +108,9 @@ func (c *Check) readBody(media string, reads bool) (content []byte, unread bool,
 		return nil, false, reject.UnreadBody(err)
 	}
 	content, err = c.Body.Content(limit)
+	if err == memory.ErrShort {
+		return nil, false, reject.Overload(err)
+	}
 	unread = result != body.Complete || err != nil
 	switch {
 	case !limitsForm:

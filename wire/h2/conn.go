@@ -8,18 +8,18 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/memory"
+
 	"golang.org/x/net/http2/hpack"
 
 	"sluice/wire/serving"
 )
 
 const (
-	// maxStreams is how many requests of a connection run at once. Reset ones count until their handler has
-	// returned, and further ones wait. So a rapid reset attack (CVE-2023-44487) causes no more work than regular
-	// requests could.
-	maxStreams = 128
-	// maxQueued is how many reset and new streams may wait for a handler. More end the connection.
-	maxQueued = 4 * maxStreams
+	// defaultMaxStreams is the default of Conn.maxStreams.
+	defaultMaxStreams = 128
+	// queuedPerStream times maxStreams reset and new streams may wait for a handler. More end the connection.
+	queuedPerStream = 4
 
 	// inBytes holds a whole frame and the beginning of the next ones.
 	inBytes = 2 * maxFrameBytes
@@ -31,6 +31,10 @@ var inBuffers = sync.Pool{New: func() any { return new([inBytes]byte) }}
 // and another one writes.
 type Conn struct {
 	*serving.Conn
+
+	// maxStreams is how many requests run at once. Reset ones count until their handler has returned, and further ones
+	// wait. So a rapid reset attack (CVE-2023-44487) causes no more work than regular requests could.
+	maxStreams int
 
 	// The reader owns the following.
 	in       *[inBytes]byte // nil while the connection is idle
@@ -57,9 +61,10 @@ type Conn struct {
 	clearTable    bool  // the next header block must begin with the size of the dynamic table
 	unread        int   // bytes of bodies for which the client has no new window yet
 	returned      int   // those of them that were read or dropped
-	lent          int   // of sharedWindow, to streams
 	blocked       int   // streams that wait until they may write
 	pending       int   // acknowledgements of control frames in out
+
+	lent memory.Reservation // of sharedWindow, to streams
 
 	greeted   time.Time
 	roundTrip time.Duration // from the greeting to its acknowledgement; 0 until then
@@ -110,6 +115,8 @@ func NewConn(base *serving.Conn, seen []byte) *Conn {
 func newConn(base *serving.Conn, seen []byte) *Conn {
 	c := &Conn{
 		Conn: base, streams: make(map[uint32]*stream),
+		maxStreams: cmp.Or(base.MaxStreams, defaultMaxStreams),
+		lent:       base.Memory.Account(ownerOf(base.Remote)).Reservation(),
 		sendWindow: 1<<16 - 1, initialWindow: 1<<16 - 1, frameSize: maxFrameBytes,
 	}
 	if len(seen) > 0 {
@@ -141,14 +148,14 @@ func (c *Conn) Serve() {
 // greet sends the server's settings, and a larger window for the connection.
 func (c *Conn) greet() {
 	var settings []byte
-	settings = appendSetting(settings, settingMaxStreams, maxStreams)
+	settings = appendSetting(settings, settingMaxStreams, uint32(c.maxStreams))
 	settings = appendSetting(settings, settingInitialWindow, streamWindow)
 	settings = appendSetting(settings, settingMaxHeaderListSize, uint32(c.Limits.MaxHead()))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.out = append(appendFrameHeader(c.outBuffer(), len(settings), frameSettings, 0, 0), settings...)
 	c.greeted = time.Now()
-	c.appendWindowUpdate(0, connWindow-(1<<16-1))
+	c.appendWindowUpdate(0, c.connWindow()-(1<<16-1))
 	c.wakeWriter()
 }
 

@@ -40,7 +40,7 @@ func (e *blockEncoder) get(t *testing.T, fields ...hpack.HeaderField) []byte {
 // One byte of a block can stand for an entry of the dynamic table, which has up to 4 KiB.
 func TestAHeaderBombIsNotExpandedAndTheConnectionGoesOn(t *testing.T) {
 	const limit = 16 << 10
-	c := newConn(new(serving.Conn), nil)
+	c := newConn(&serving.Conn{Settings: new(serving.Settings)}, nil)
 	var client blockEncoder
 	var bomb []hpack.HeaderField
 	for range 1000 {
@@ -66,7 +66,7 @@ func TestAHeaderBombIsNotExpandedAndTheConnectionGoesOn(t *testing.T) {
 
 func TestFieldsBeyondTheLimitAreNotAllocated(t *testing.T) {
 	race.Skip(t)
-	c := newConn(new(serving.Conn), nil)
+	c := newConn(&serving.Conn{Settings: new(serving.Settings)}, nil)
 	var fields []hpack.HeaderField
 	for i := range 1000 {
 		fields = append(fields, hpack.HeaderField{Name: fmt.Sprint("x-", i), Value: "some text", Sensitive: true})
@@ -90,7 +90,7 @@ func TestAMalformedBlockEndsTheConnection(t *testing.T) {
 		"table of 4097 bytes":   {0x3f, 0xe2, 0x1f},
 		"Huffman code of zeros": {0x04, 0x81, 0x00}, // padding must be ones (RFC 7541 §5.2)
 	} {
-		c := newConn(new(serving.Conn), nil)
+		c := newConn(&serving.Conn{Settings: new(serving.Settings)}, nil)
 		if err := c.decode(block, 1000, nil); err != errCompression {
 			t.Errorf("%s: %v, want %v", name, err, errCompression)
 		}

@@ -20,7 +20,7 @@ type earlyResponse struct {
 
 // respondEarly lets the client go on with the body of s.
 func (c *Conn) respondEarly(s *stream) {
-	if len(c.early) == maxStreams {
+	if len(c.early) == c.maxStreams {
 		c.stopBody(0)
 	}
 	code := codeNone

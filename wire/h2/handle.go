@@ -73,7 +73,7 @@ func (c *Conn) onData(h frameHeader, p []byte) error {
 		return err
 	}
 	c.unread += len(p)
-	if c.unread > connWindow {
+	if c.unread > c.connWindow() {
 		return &connError{codeFlowControl, "more data than the connection's window"}
 	}
 	if s == nil {
@@ -178,7 +178,7 @@ func (c *Conn) onBlock(h frameHeader, block []byte) error {
 	switch {
 	case c.leaving >= refusing:
 		return nil // RFC 9113 §6.8: the client asks again on another connection
-	case len(c.streams) >= maxStreams:
+	case len(c.streams) >= c.maxStreams:
 		c.appendReset(h.stream, codeRefusedStream)
 		c.noteClosed(h.stream, true)
 		return nil

@@ -95,7 +95,7 @@ func (c *Conn) start(s *stream) error {
 	c.idle = false
 	s.Ctx.Begin(c.Conn)
 	c.queue = append(c.queue, s)
-	if len(c.queue) > maxQueued {
+	if len(c.queue) > queuedPerStream*c.maxStreams {
 		return &connError{codeEnhanceYourCalm, "too many cancelled requests"}
 	}
 	c.wakeWorker()
@@ -112,7 +112,7 @@ func (c *Conn) wakeWorker() {
 		c.parked--
 		c.waking = true
 		c.work.Signal()
-	case c.workers < maxStreams:
+	case c.workers < c.maxStreams:
 		c.workers++
 		c.waking = true
 		c.goroutines.Go(c.serveStreams)
@@ -301,7 +301,7 @@ func (c *Conn) endStream(s *stream) {
 // forget removes s from the open streams.
 func (c *Conn) forget(s *stream) {
 	delete(c.streams, s.id)
-	c.lent -= s.borrowed
+	c.lent.Set(c.lent.Bytes() - int64(s.borrowed))
 	s.borrowed = 0
 }
 

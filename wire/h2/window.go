@@ -1,6 +1,12 @@
 package h2
 
-import "time"
+import (
+	"hash/maphash"
+	"net/netip"
+	"time"
+
+	"sluice/internal/memory"
+)
 
 // A client can send one window in each round trip, and the server must store what the handler has not read. So every
 // stream has a small window, and one whose handler keeps up borrows more from what the streams of a connection share.
@@ -12,9 +18,6 @@ const (
 	sharedWindow = 12 << 20
 	// connSlack is what may have been read before the client is told.
 	connSlack = 512 << 10
-	// connWindow has room for the windows of all streams at once, so uploads that their service does not read never
-	// stop the others.
-	connWindow = maxStreams*streamWindow + sharedWindow + connSlack
 
 	// wideWindow is enough for a round trip of a millisecond. A longer one gets as much for each.
 	wideWindow = 256 << 10
@@ -22,6 +25,23 @@ const (
 	// conversation of small messages must not borrow much.
 	maxGrowth = 16
 )
+
+// connWindow has room for the windows of all streams at once, so uploads that their service does not read never stop
+// the others.
+func (c *Conn) connWindow() int { return c.maxStreams*streamWindow + sharedWindow + connSlack }
+
+var ownerSeed = maphash.MakeSeed()
+
+// ownerOf returns the owner of a connection's memory: its address, or in IPv6 its /64. Its requests may be those of many
+// tenants.
+func ownerOf(remote string) uint64 {
+	peer, _ := netip.ParseAddrPort(remote) // all that have no address are one owner
+	address := peer.Addr().As16()
+	if peer.Addr().Unmap().Is6() {
+		clear(address[8:])
+	}
+	return maphash.Comparable(ownerSeed, address)
+}
 
 // The caller of the following holds c.mu.
 
@@ -53,8 +73,13 @@ func (c *Conn) returnWindow(s *stream, n int) {
 	if keepsUp := s.unread.len() <= streamWindow/4; !keepsUp {
 		change = min(change, 0)
 	}
+	if c.lent.Short(memory.Transfer) {
+		change = -min(s.borrowed, s.returned)
+	}
+	if !c.lent.Resize(c.lent.Bytes()+int64(change), memory.Transfer) {
+		change = 0
+	}
 	s.borrowed += change
-	c.lent += change
 	more := s.returned + change
 	s.returned = 0
 	if more > 0 {
@@ -72,6 +97,6 @@ func (c *Conn) loanFor(s *stream) int {
 	if s.length >= 0 {
 		window = min(window, s.length)
 	}
-	left := sharedWindow - c.lent + s.borrowed
+	left := sharedWindow - int(c.lent.Bytes()) + s.borrowed
 	return min(max(0, int(window)-streamWindow), left/2)
 }

@@ -115,7 +115,7 @@ func TestUploadsThatStallAreBoundedAndStopNoOther(t *testing.T) {
 	for roundTrip, most := range map[time.Duration]int{0: 256 << 10, time.Second: 6<<20 + 64<<10} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newDistantClient(t, roundTrip)
-			for i := range maxStreams - 1 {
+			for i := range defaultMaxStreams - 1 {
 				d.begin(1<<30, 512<<10)
 				for range 5 {
 					d.roundTrip()

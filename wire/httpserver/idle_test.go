@@ -65,19 +65,19 @@ func deep(n int) int {
 	return deep(n-1) + int(pad[n%64])
 }
 
-type memory struct{ heap, stack uint64 }
+type footprint struct{ heap, stack uint64 }
 
-func (m memory) total() uint64 { return m.heap + m.stack }
+func (m footprint) total() uint64 { return m.heap + m.stack }
 
 // memoryInUse returns the size of the heap and the stacks after a few collections. Each collection halves
 // stacks that are mostly empty.
-func memoryInUse() memory {
+func memoryInUse() footprint {
 	for range 6 {
 		runtime.GC()
 	}
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return memory{m.HeapInuse, m.StackInuse}
+	return footprint{m.HeapInuse, m.StackInuse}
 }
 
 // clientsEnv makes the test binary run the clients instead: "address count".

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/internal/backoff"
 	"sluice/internal/wait"
 	"sluice/wire/h1"
@@ -65,6 +67,12 @@ type Server struct {
 	// H2C also serves HTTP/2 on plain connections that begin with its preface (RFC 9113 §3.3).
 	H2C bool
 
+	// MaxStreams is how many requests of an HTTP/2 connection run at once. Default 128.
+	MaxStreams int
+
+	// Memory, if not nil, is the budget from which HTTP/2 streams borrow larger windows.
+	Memory *memory.Budget
+
 	// ErrorLog, if not nil, gets errors that belong to no response: panics, failed handshakes, errors of
 	// Accept, and misuse of the writer.
 	ErrorLog *log.Logger
@@ -93,6 +101,7 @@ func (s *Server) init() {
 		s.registry.wake = wait.NewSignal()
 		s.settings = serving.Settings{
 			Handler: s.Handler, BadRequest: s.BadRequest, Limits: s.Limits, ErrorLog: s.ErrorLog,
+			Memory: s.Memory, MaxStreams: s.MaxStreams,
 			HeaderTimeout: cmp.Or(s.HeaderTimeout, 10*time.Second),
 			IdleTimeout:   cmp.Or(s.IdleTimeout, 75*time.Second),
 			WriteTimeout:  cmp.Or(s.WriteTimeout, time.Minute),

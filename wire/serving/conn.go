@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"sluice/internal/memory"
+
 	"sluice/wire/h1"
 )
 
@@ -22,6 +24,8 @@ type Settings struct {
 	BadRequest func(w http.ResponseWriter, proto, remote string, status int, reason string)
 	Limits     h1.Limits
 	ErrorLog   *log.Logger
+	Memory     *memory.Budget
+	MaxStreams int
 
 	HeaderTimeout, IdleTimeout, BodyGrace, WriteTimeout time.Duration
 	BodyRate                                            int

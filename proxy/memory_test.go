@@ -1,0 +1,179 @@
+package proxy
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"sluice/internal/testkit"
+	"sluice/wire/coding"
+)
+
+// occupyMemory lets another caller hold n bytes of the budget, until release is called.
+func (f *fixture) occupyMemory(n int64) (release func()) {
+	r := f.memory.Account(1).Reservation()
+	r.Set(n)
+	return r.Release
+}
+
+// awaitMemory waits until so many bytes of the budget are in use.
+func (f *fixture) awaitMemory(want int64) {
+	f.t.Helper()
+	testkit.Await(f.t, "the memory is released", func() bool { return f.memory.Stats().UsedBytes == want })
+}
+
+// bodyReaders has a route for each feature that cannot do without the body.
+const bodyReaders = `
+node: {request_memory: 8MiB}
+waf: {mode: detect, engine: {time: 1m}}
+routes:
+  - {path: /plain, service: app, auth: none}
+  - {path: /block, service: app, auth: none, waf: {mode: block}}
+  - {path: /validate, service: app, auth: none, accept: {depth: 4}}
+  - {path: /transform, service: app, auth: none, request: {body: {remove: [a], over: pass}}}
+  - {path: /meter, service: app, auth: none, limit: {budget: 1000000000, cost: {from: usage}}}
+`
+
+var requiringPaths = []string{"/block", "/validate", "/transform", "/meter"}
+
+func jsonOfSize(n int) string { return `{"note":"` + strings.Repeat("good day ", n/9) + `"}` }
+
+func discardBody(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }
+
+func TestWorkThatNeedsTheBodyIsRejectedWithoutMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("each rejection waits for a second")
+	}
+	const json = "Content-Type: application/json"
+	large := jsonOfSize(200 << 10)
+	compressed := coding.CompressGzip([]byte(large))
+	for _, path := range requiringPaths {
+		t.Run(path[1:], func(t *testing.T) {
+			t.Parallel()
+			g := newFixture(t, http.HandlerFunc(discardBody), bodyReaders)
+			release := g.occupyMemory(7 << 20)
+			for name, a := range map[string]answer{
+				"large":      g.do("POST", path, strings.NewReader(large), json),
+				"compressed": g.do("POST", path, bytes.NewReader(compressed), json, "Content-Encoding: gzip"),
+			} {
+				if a.StatusCode != http.StatusServiceUnavailable || a.Header.Get("Retry-After") != "1" {
+					t.Errorf("a %s body: %d %v, want 503 with Retry-After", name, a.StatusCode, a.Header)
+				}
+			}
+			if a := g.do("POST", path, strings.NewReader(jsonOfSize(1000)), json); a.StatusCode != http.StatusOK {
+				t.Errorf("a small body: %d %s", a.StatusCode, a.body)
+			}
+			before := g.memory.Stats().Denied
+			if a := g.do("PUT", "/plain", strings.NewReader(large), json); a.StatusCode != http.StatusOK {
+				t.Errorf("a body that needs only optional copies: %d %s", a.StatusCode, a.body)
+			}
+			if denied := g.memory.Stats().Denied; denied["retry"] != 1 || denied["detect"] != before["detect"]+1 {
+				t.Errorf("skipped copies are counted as %v", denied)
+			}
+			release()
+			if a := g.do("POST", path, strings.NewReader(large), json); a.StatusCode != http.StatusOK {
+				t.Errorf("with memory: %d %s", a.StatusCode, a.body)
+			}
+			g.awaitMemory(0)
+		})
+	}
+}
+
+func TestOverloadPassForwardsABodyWithoutMemoryAndInspectsItsHead(t *testing.T) {
+	if testing.Short() {
+		t.Skip("each request waits for a second")
+	}
+	t.Parallel()
+	g := newFixture(t, http.HandlerFunc(echo), strings.Replace(bodyReaders, "time: 1m", "time: 1m, overload: pass", 1))
+	g.occupyMemory(7 << 20)
+	large := jsonOfSize(100 << 10)
+	if a := g.do("POST", "/block", strings.NewReader(large), "Content-Type: application/json"); a.body != large {
+		t.Errorf("%d with %d bytes, want the echo", a.StatusCode, len(a.body))
+	}
+	if g.FirewallTrouble() == nil {
+		t.Error("the operator is not told")
+	}
+	const attack = "/block?q=1%27%20UNION%20SELECT%20password%20FROM%20users--"
+	if a := g.do("POST", attack, strings.NewReader(large), "Content-Type: application/json"); a.StatusCode != 403 {
+		t.Errorf("an attack in the query: %d", a.StatusCode)
+	}
+}
+
+// A model may think for minutes before the head of its response, and stream for minutes after it.
+func TestABodyIsReleasedWhenItsLastReaderIsDone(t *testing.T) {
+	arrived, proceed := make(chan struct{}), make(chan struct{})
+	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		discardBody(w, r)
+		arrived <- struct{}{}
+		<-proceed
+		w.Header().Set("Content-Type", "text/event-stream")
+		w.(http.Flusher).Flush()
+		<-r.Context().Done()
+	}), bodyReaders)
+	large := jsonOfSize(100 << 10)
+	for _, path := range append(requiringPaths, "/plain") {
+		for _, method := range []string{"POST", "PUT"} {
+			r, _ := http.NewRequestWithContext(t.Context(), method, g.server.URL+path, strings.NewReader(large))
+			r.Header.Set("Content-Type", "application/json")
+			responses := make(chan *http.Response)
+			go func() {
+				resp, err := http.DefaultClient.Do(r)
+				if err != nil {
+					t.Error(err)
+				}
+				responses <- resp
+			}()
+			<-arrived
+			if method == "POST" {
+				g.awaitMemory(0)
+			} else if used := g.memory.Stats().UsedBytes; used < int64(len(large)) {
+				t.Errorf("PUT %s: the copy for a retry counts with %d bytes", path, used)
+			}
+			proceed <- struct{}{}
+			resp := <-responses
+			g.awaitMemory(0)
+			resp.Body.Close()
+		}
+	}
+}
+
+func TestLoadIsShedForTheCallerWhoPilesUpWork(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/stream" {
+			w.Header().Set("Content-Type", "text/event-stream")
+			w.(http.Flusher).Flush()
+			<-r.Context().Done()
+		}
+	}), "routes: [{path: /*, service: app, auth: none, cost: 0}]\n", "trusted_proxies: [127.0.0.1/32]")
+	openStream := func() *http.Response {
+		r, _ := http.NewRequestWithContext(t.Context(), "GET", g.server.URL+"/stream", nil)
+		resp, err := http.DefaultClient.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { resp.Body.Close() })
+		return resp
+	}
+	g.memory.Observe(90, 100)
+	resp := openStream()
+	for opened := 1; resp.StatusCode == http.StatusOK && opened < 100; opened++ {
+		resp = openStream()
+	}
+	if resp.StatusCode != http.StatusServiceUnavailable || resp.Header.Get("Retry-After") != "1" {
+		t.Fatalf("the 100th stream: %d %v", resp.StatusCode, resp.Header)
+	}
+	for range 100 {
+		if a := g.get("/x", "X-Forwarded-For: 192.0.2.7"); a.StatusCode != http.StatusOK {
+			t.Fatalf("a quiet caller: %d %s", a.StatusCode, a.body)
+		}
+	}
+	if a := g.get("/healthz"); a.StatusCode != http.StatusOK {
+		t.Errorf("the health check: %d", a.StatusCode)
+	}
+	g.memory.Observe(50, 100)
+	if resp := openStream(); resp.StatusCode != http.StatusOK {
+		t.Errorf("afterwards: %d", resp.StatusCode)
+	}
+}
