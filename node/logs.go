@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"time"
 
 	"sluice/conf"
 	"sluice/telemetry"
@@ -21,13 +22,14 @@ type logs struct {
 	security *telemetry.Stream
 	payload  *telemetry.Stream
 	traces   *telemetry.Stream
-	tracer   *trace.Tracer     // nil: no spans
+	tracer   *trace.Tracer // nil: no spans
+	log      *slog.Logger
 	files    map[string]string // the files by stream, for streams that are written to files; read only
 }
 
 // openLogs opens the files, so that the start fails when one of them cannot be written.
 func openLogs(doc *conf.Document, version string, generation int, log *slog.Logger) (l *logs, err error) {
-	l = &logs{files: map[string]string{}}
+	l = &logs{log: log, files: map[string]string{}}
 	if l.redactor, err = newRedactor(&doc.Logs.Redact); err != nil {
 		return nil, fmt.Errorf("%s: logs.redact: %w", doc.Pos("logs.redact"), err)
 	}
@@ -77,8 +79,25 @@ func newRedactor(c *conf.Redact) (*redact.Redactor, error) {
 // file returns the file of a stream, or "" when it has none.
 func (l *logs) file(name string) string { return l.files[name] }
 
-// Run writes all streams until ctx ends.
+// lastLinesTime is how long a process that stops waits for its logs. It is less than the grace of their component.
+const lastLinesTime = 4500 * time.Millisecond
+
+// Run writes all streams until ctx ends. A write that hangs then, because nobody reads standard output, ends with the
+// process.
 func (l *logs) Run(ctx context.Context) error {
+	done := make(chan error, 1)
+	go func() { done <- l.runStreams(ctx) }()
+	<-ctx.Done()
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(lastLinesTime):
+		l.log.Warn("the last lines of a log are lost, because its file or reader does not take them")
+		return nil
+	}
+}
+
+func (l *logs) runStreams(ctx context.Context) error {
 	var running sync.WaitGroup
 	runs := []func(context.Context) error{l.access.Run, l.security.Run, l.payload.Run, l.traces.Run}
 	errs := make([]error, len(runs))
@@ -94,6 +113,7 @@ func (l *logs) collect(emit telemetry.Emit) {
 	l.security.Collect(emit)
 	l.payload.Collect(emit)
 	l.traces.Collect(emit)
+	telemetry.Stderr.Collect(emit)
 }
 
 // redisLog logs the messages of the Redis client at debug level. The limiter reports once when Redis does

@@ -21,11 +21,16 @@ type LogOptions struct {
 }
 
 // NewLogger returns a logger that writes to w. It redacts attributes whose key names a credential, and
-// secrets within messages and texts, so that a mistake in a log call does not leak them.
+// secrets within messages and texts, so that a mistake in a log call does not leak them. It never waits for standard
+// error: see [Stderr].
 func NewLogger(o LogOptions, w io.Writer) *slog.Logger {
 	h := &slog.HandlerOptions{Level: o.Level, ReplaceAttr: redactAttr(cmp.Or(o.Redact, redact.Default()))}
 	auto := o.Format != "text" && o.Format != "json"
-	if o.Format == "text" || (auto && isTerminal(w)) {
+	asText := o.Format == "text" || (auto && isTerminal(w))
+	if w == Stderr.to {
+		w = Stderr
+	}
+	if asText {
 		return slog.New(slog.NewTextHandler(w, h))
 	}
 	return slog.New(slog.NewJSONHandler(w, h))

@@ -6,6 +6,8 @@ import (
 	"os"
 	"time"
 
+	"sluice/telemetry"
+
 	"github.com/spf13/cobra"
 
 	"sluice/cli"
@@ -67,5 +69,14 @@ func serve(ctx context.Context, path string, withStdin bool) error {
 		chain.Fail(fmt.Errorf("the configuration has errors: %w", err)) // explained above
 		return cli.ErrReported
 	}
-	return node.Run(ctx, doc, node.Options{Version: version, Chain: chain, StopWithStdin: withStdin})
+	err = node.Run(ctx, doc, node.Options{Version: version, Chain: chain, StopWithStdin: withStdin})
+	patience, cancel := context.WithTimeout(context.WithoutCancel(ctx), logFlushTime)
+	defer cancel()
+	if telemetry.Stderr.Flush(patience) != nil && err != nil {
+		return cli.ErrReported // nobody reads standard error, so printing the error would hang
+	}
+	return err
 }
+
+// logFlushTime is how long the last lines of the log may wait for the reader of standard error.
+const logFlushTime = time.Second
