@@ -182,7 +182,8 @@ func (r *Reading) Head(status int, h http.Header) io.Writer {
 	if r.body.onValue == nil || r.free {
 		return nil
 	}
-	if c := coding.Named(h.Get("Content-Encoding")); c != coding.Identity {
+	// Clients ignore a name that is no compression, such as none or utf-8.
+	if c := coding.Named(h.Get("Content-Encoding")); c != coding.Identity && c != coding.Unknown {
 		r.decompressor = newDecompressor(c.DecodeStream, &r.body)
 		return r.decompressor
 	}
