@@ -16,13 +16,13 @@ import (
 const defaultPerAddress = 4096
 
 // connRules returns the connection limits of a listener of doc. Listeners without a configured maximum share three
-// quarters of the process's descriptors. The last quarter is for upstreams, logs, operators and the cluster.
+// quarters of the process's descriptors. All connections also count in [resources.Sockets].
 //
 // The file's listeners get even shares, so that a flood on one leaves the others theirs. Any namespace can open ports
 // of Gateways, so these get no fixed share: the namespaces and the file draw on one pool.
 func (l *Listeners) connRules(c *conf.Listener, doc *conf.Document, descriptors int) connlimit.Rules {
 	rules := connlimit.Rules{
-		Max:        c.Connections.Max,
+		Max: c.Connections.Max, Budgeted: true,
 		PerAddress: cmp.Or(c.Connections.PerAddress, defaultPerAddress), Loopback: c.Connections.PerAddress > 0,
 		Trusted: netset.New(conf.NetPrefixes(c.TrustedProxies)), ProxyProtocol: c.ProxyProtocol,
 	}

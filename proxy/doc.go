@@ -7,7 +7,7 @@
 //
 // # Invariants
 //
-//  1. A request sees one configuration: it loads the snapshot once.
+//  1. A request sees one configuration: it loads the snapshot once. Only a stream leaves it, when its head is sent.
 //  2. A rejected request takes nothing from a quota. The exception is the limit by address, which exists to count
 //     rejected requests.
 //  3. Every request has exactly one access line and is counted once.

@@ -14,7 +14,7 @@ import (
 //
 //	at once   the socket is closed; every response has Connection: close, or GOAWAY in HTTP/2
 //	idle      idle connections may have sent their next request already, so they stay open for this time
-//	limit     WebSockets are closed with 1001; event streams end as after their last event
+//	limit     WebSockets are closed with 1001; event streams end as after their last event, those of a POST are aborted
 //	the end   the remaining requests are cut off
 //
 // The listeners do the first two steps. Package node ends the streams at the limit.

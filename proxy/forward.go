@@ -67,6 +67,7 @@ func (req *request) relay() {
 	if kind != body.NoStream {
 		s = x.OpenStream(&req.gateway.streams, kind, req.admission())
 		defer s.Close(&req.record, in.Status)
+		req.leaveSnapshot()
 	}
 	x.SendBody(&b, s, req.inspection)
 }
@@ -94,13 +95,16 @@ func (req *request) tunnel() {
 	req.setRelayedHeaders()
 	req.caller.AcceptSubprotocol(req.response.Header())
 	req.endInFlight() // the tunnel may last for hours, and costs the service little
-	rej := req.exchange.Tunnel(&req.gateway.streams, req.admission(), func() stream.Meter {
+	admission := req.admission()
+	req.leaveSnapshot()
+	rej := req.exchange.Tunnel(&req.gateway.streams, admission, func() stream.Meter {
 		if m := req.receipt.MeterSocket(); m != nil {
 			return m
 		}
 		return nil
 	})
 	if rej != nil {
+		req.rejoinSnapshot()
 		req.reject(rej)
 	}
 }
@@ -111,6 +115,27 @@ func (req *request) admission() *stream.Admission {
 		Proof: req.caller.Proof(), Visit: req.bans.Visit(req.route.name, req.route.index),
 		Rules: stream.Rules{Callers: &req.snapshot.callers, Bans: req.bans.View()},
 	}
+}
+
+// leaveSnapshot drops the request's references to its snapshot, before it becomes a stream. That may outlast many
+// reloads, and keeps only its route, service and limits.
+func (req *request) leaveSnapshot() {
+	req.snapshot = nil
+	req.caller.UseRules(nil)
+	req.bans.UseRules(nil)
+	req.receipt.Detach()
+	req.rewrite.Router = nil
+	req.match.Reset()
+}
+
+// rejoinSnapshot gives a stream that has ended the current snapshot, by which its record is written.
+func (req *request) rejoinSnapshot() {
+	if req.snapshot != nil {
+		return
+	}
+	req.snapshot = req.gateway.current.Load()
+	req.caller.UseRules(&req.snapshot.callers)
+	req.bans.UseRules(&req.snapshot.bans)
 }
 
 // setRelayedHeaders is setResponseHeaders for the response of a service. If that has an id for the request, the

@@ -129,6 +129,7 @@ func (l *Listeners) Commit(p *Prepared) {
 	defer l.mu.Unlock()
 	named := make(map[string]bool)
 	descriptors := resources.MaxOpenFiles()
+	resources.Sockets.SetLimit(descriptors)
 	for _, c := range p.doc.Listeners {
 		if p.Unopened[c.Address] != "" {
 			continue

@@ -54,6 +54,7 @@ func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Reque
 // end completes the record, writes the access line and the metrics, and returns the request to the pool. It recovers
 // from a panic in a stage, so that this ends only the one request.
 func (g *Gateway) end(req *request) {
+	req.rejoinSnapshot()
 	if cause := recover(); cause != nil {
 		g.recoverFrom(req, cause)
 	}

@@ -10,9 +10,10 @@ type Stream uint8
 
 // Kinds of streams.
 const (
-	NoStream Stream = iota
-	Events          // Server-Sent Events and the like, whose clients reconnect after an early end
-	Messages        // its client could take an early end for the complete body
+	NoStream   Stream = iota
+	Events            // Server-Sent Events and the like, whose clients reconnect after an early end
+	Completion        // events in response to a POST, as from a language model; its client does not reconnect
+	Messages          // its client could take an early end for the complete body
 	GRPC
 )
 

@@ -33,6 +33,9 @@ func (x *Exchange) SendHead(length int64) {
 // OpenStream registers the response as a stream. The caller closes the result.
 func (x *Exchange) OpenStream(streams *stream.Registry, kind body.Stream, a *stream.Admission) *stream.Response {
 	x.IsStream = true
+	if kind == body.Events && x.Head.HTTP.Method != http.MethodGet {
+		kind = body.Completion
+	}
 	s, ctx := streams.OpenResponse(x.Head.HTTP.Context(), kind, a)
 	x.In.Bind(ctx)
 	return s

@@ -50,7 +50,7 @@ func (s *Response) IsCall() bool { return s != nil && s.body == body.GRPC }
 // Ended reports whether the gateway has ended the response as its service would have, and returns the trailer for that.
 // s may be nil.
 func (s *Response) Ended() (trailer http.Header, ok bool) {
-	if s == nil || s.body == body.Messages {
+	if s == nil || s.body == body.Messages || s.body == body.Completion {
 		return nil, false
 	}
 	why := s.reason.Load()

@@ -104,7 +104,7 @@ func (t *tunnel) join(early []byte) (up, down int64) {
 
 // The buffer of a direction is small until a read fills it, because most tunnels are quiet and there may be many.
 const (
-	idleBufferBytes = 2 << 10
+	idleBufferBytes = 1 << 10
 	bufferBytes     = 32 << 10
 )
 
@@ -114,7 +114,7 @@ var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
 func (t *tunnel) pump(dst, src net.Conn, ws *frameWriter, early []byte) (n int64) {
 	n, err := int64(len(early)), t.pass(dst, ws, early)
 	quiet := make([]byte, idleBufferBytes)
-	var busy *[bufferBytes]byte // held as long as reads need it
+	var busy *[bufferBytes]byte // held as long as reads fill it
 	for p := quiet; err == nil; {
 		k, readErr := src.Read(p)
 		n += int64(k)
@@ -126,7 +126,7 @@ func (t *tunnel) pump(dst, src net.Conn, ws *frameWriter, early []byte) (n int64
 		case busy == nil && k == idleBufferBytes && err == nil:
 			busy = buffers.Get().(*[bufferBytes]byte)
 			p = busy[:]
-		case busy != nil && (k <= idleBufferBytes || err != nil):
+		case busy != nil && (k < bufferBytes || err != nil):
 			buffers.Put(busy)
 			busy, p = nil, quiet
 		}

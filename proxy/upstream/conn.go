@@ -33,6 +33,7 @@ type conn struct {
 	idleSince     int64         // by the registry's coarse clock
 	born          int64         // likewise
 	reused        bool          // an exchange has succeeded on it
+	budgeted      bool          // it counts in resources.Sockets
 	noReuse       bool          // must be closed after this exchange
 	login         *login        // not nil: it serves one caller only
 	total         uint64
@@ -42,6 +43,7 @@ type conn struct {
 	before   uint64 // total when the exchange began
 	received bool   // a byte of the response has come
 
+	firstByte [1]byte // that await reads from TLS
 	stepState
 }
 
@@ -62,7 +64,8 @@ const (
 	stageProbe stage = iota // read, and expect no data
 	stageWrite
 	stageRead
-	stageTry // read what has arrived, without waiting
+	stageAwait // read, and hold no buffer while nothing has arrived
+	stageTry   // read what has arrived, without waiting
 )
 
 func newConn(p *pool, nc, sock net.Conn) *conn {
@@ -149,11 +152,15 @@ func (c *conn) doStep(fd uintptr) (done bool) {
 		c.trySend(fd)
 		c.stage = stageRead
 		return c.err != nil
-	case stageRead:
+	case stageRead, stageAwait:
 		c.in = c.response.r.Room()
 	}
 	n, err := rawsock.Recv(fd, c.in)
 	switch {
+	case err == syscall.EAGAIN && c.stage == stageAwait:
+		c.in = nil
+		c.response.r.Release()
+		return false
 	case err == syscall.EAGAIN:
 		return c.stage == stageTry
 	case err != nil:
@@ -202,6 +209,24 @@ func (c *conn) probe() error {
 	if err != nil || !alive {
 		return errIdleClosed
 	}
+	return nil
+}
+
+// await waits without a buffer until in has something to read. Its reader must be empty.
+func (c *conn) await(in *Response) error {
+	if c.plain {
+		c.response, c.stage = in, stageAwait
+		n, err := c.step()
+		in.r.Filled(n)
+		return err
+	}
+	in.r.Release()
+	n, err := c.nc.Read(c.firstByte[:]) // TLS keeps the rest of the record
+	if n == 0 {
+		return err
+	}
+	in.r.Room()[0] = c.firstByte[0]
+	in.r.Filled(1)
 	return nil
 }
 

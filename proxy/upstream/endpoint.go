@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/resources"
+
 	"github.com/cespare/xxhash/v2"
 
 	"sluice/conf"
@@ -206,11 +208,17 @@ func (e *Endpoint) acquire(ctx context.Context, out *Request, fresh bool) (*conn
 		}
 		break
 	}
+	if !resources.Sockets.TakeForService() {
+		e.pool.releasePermit()
+		return nil, errNoDescriptor
+	}
 	c, err := e.dial(ctx, out.Timeouts, !e.needsHTTP1(out))
 	if err != nil {
+		resources.Sockets.Release()
 		e.pool.releasePermit()
 		return nil, err
 	}
+	c.budgeted = true
 	e.pool.add(c)
 	e.noteConnected()
 	return c, nil

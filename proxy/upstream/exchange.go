@@ -228,7 +228,7 @@ func (in *Response) accept(c *conn, out *Request) {
 func connectFailure(ctx context.Context, err error) *Error {
 	var timeout net.Error
 	switch {
-	case err == errNoFreeConn:
+	case err == errNoFreeConn, err == errNoDescriptor:
 		return &Error{Kind: Exhausted, Cause: err}
 	case ctx.Err() != nil:
 		return &Error{Kind: Canceled, Cause: context.Cause(ctx)}

@@ -55,6 +55,7 @@ type stream struct {
 	timeouts  Timeouts    // for a new connection
 	body      *streamBody // nil: the request has no body
 	large     bool        // the body is not buffered, and not gRPC's, whose servers read every stream
+	probe     bool        // a health check
 	exclusive bool        // it needs a connection for itself: see hasLargeHead
 	response  *http.Response
 	sent      chan struct{} // closed when the transport has written the request, or given up; nil without a body
@@ -83,7 +84,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	if _, err := e.compose(nil, out); err != nil { // refuses what HTTP/1.1 cannot express
 		return &Error{Kind: Invalid, Cause: err}
 	}
-	s := &stream{timeouts: out.Timeouts, account: out.Memory}
+	s := &stream{timeouts: out.Timeouts, account: out.Memory, probe: in.probe}
 	if out.BodyLength != 0 {
 		s.body = newStreamBody(out, &in.watchdog)
 		s.large = out.isStreamed() && !out.isCall()

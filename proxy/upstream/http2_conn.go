@@ -9,8 +9,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/resources"
 
 	"sluice/wire/h1"
 )
@@ -104,8 +107,16 @@ func (h *http2Client) reserve(s *stream) *http2Conn {
 
 // connect returns a new connection with a reserved stream.
 func (h *http2Client) connect(e *Endpoint, r *http.Request, s *stream) (*http2Conn, error) {
-	c, err := e.dialHTTP2(r.Context(), s.timeouts)
+	release := func() {}
+	if !s.probe { // health checks use the reserve, or a crowd would make endpoints unhealthy
+		if !resources.Sockets.TakeForService() {
+			return nil, errDial{errNoDescriptor}
+		}
+		release = sync.OnceFunc(resources.Sockets.Release)
+	}
+	c, err := e.dialHTTP2(r.Context(), s.timeouts, release)
 	if err != nil {
+		release()
 		return nil, err
 	}
 	c.exclusive = s.exclusive
@@ -132,8 +143,8 @@ const (
 )
 
 // dialHTTP2 makes a client connection. Its transport gets it with TLS already in place, so that the frames pass a
-// pinglessConn.
-func (e *Endpoint) dialHTTP2(ctx context.Context, t Timeouts) (*http2Conn, error) {
+// pinglessConn. closed is called when the connection is closed.
+func (e *Endpoint) dialHTTP2(ctx context.Context, t Timeouts, closed func()) (*http2Conn, error) {
 	nc, sock, err := e.connect(ctx, t, true)
 	if err != nil {
 		return nil, errDial{err}
@@ -148,6 +159,7 @@ func (e *Endpoint) dialHTTP2(ctx context.Context, t Timeouts) (*http2Conn, error
 		c.frames = newPinglessConn(nc, sock)
 		nc = c.frames
 	}
+	nc = notifyingConn{nc, closed}
 	transport := &http.Transport{
 		Protocols:              protocols,
 		DialContext:            func(context.Context, string, string) (net.Conn, error) { return nc, nil },
@@ -165,6 +177,17 @@ func (e *Endpoint) dialHTTP2(ctx context.Context, t Timeouts) (*http2Conn, error
 		return nil, err
 	}
 	return c, nil
+}
+
+// notifyingConn tells when it is closed, which the transport does by itself.
+type notifyingConn struct {
+	net.Conn
+	closed func()
+}
+
+func (c notifyingConn) Close() error {
+	defer c.closed()
+	return c.Conn.Close()
 }
 
 // closeIdle closes the connections without streams. h.mu is held.

@@ -32,7 +32,10 @@ const maxWaiting = 4096
 // load balancer.
 const maxAge = time.Hour
 
-var errNoFreeConn = errors.New("every connection is busy")
+var (
+	errNoFreeConn   = errors.New("every connection is busy")
+	errNoDescriptor = errors.New("the process has too few file descriptors for another connection: raise ulimit -n")
+)
 
 // pool holds the connections to one endpoint.
 //
@@ -242,6 +245,9 @@ func (p *pool) drop(c *conn) {
 	delete(p.all, c)
 	p.allMu.Unlock()
 	c.sock.Close()
+	if c.budgeted {
+		resources.Sockets.Release()
+	}
 	p.releasePermit()
 }
 

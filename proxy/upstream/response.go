@@ -295,19 +295,28 @@ func (in *Response) WriteTo(w io.Writer) (written int64, err error) {
 		size = in.body.Remaining()
 	}
 	buf := newTransferBuffer(size, in.account)
-	defer buf.release()
+	defer func() { buf.release() }()
 	if !in.bodyFollows() {
 		// The client may wait for the head before it continues.
 		if err := flush(w); err != nil {
 			return 0, err
 		}
 	}
-	for {
+	for drained := true; ; {
+		if drained && in.mayFallSilent() {
+			buf.release()
+			err := in.awaitBody()
+			buf = newBuffer(size16K)
+			if err != nil {
+				return written, err
+			}
+		}
 		more := len(in.r.Buffered()) > 0 && in.BodyLength > 0
 		n, err := in.Read(buf.b)
 		if more && err == nil {
 			n, err = in.readMore(buf.b, n)
 		}
+		drained = n < len(buf.b)/2
 		held := in.activeWatchdog()
 		held.enter(delivering)
 		if n > 0 {
@@ -328,6 +337,20 @@ func (in *Response) WriteTo(w io.Writer) (written int64, err error) {
 		}
 		held.enter(receiving)
 	}
+}
+
+// mayFallSilent reports whether the next read waits for a body of HTTP/1.1 that may never end.
+func (in *Response) mayFallSilent() bool {
+	return in.c != nil && in.BodyLength < 0 && len(in.r.Buffered()) == 0
+}
+
+// awaitBody waits for the next bytes of the body without a buffer.
+func (in *Response) awaitBody() error {
+	err := in.c.await(in)
+	if err == nil || err == io.EOF { // the next read finds the end again, and knows whether it is a proper one
+		return nil
+	}
+	return in.endBody(err)
 }
 
 // bodyGap is how long a head waits for a body of known length. Many servers write the two apart, uvicorn among them,

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/resources"
+
 	"sluice/internal/netset"
 )
 
@@ -15,6 +17,7 @@ import (
 type Rules struct {
 	Max           int        // open at once
 	Share         Share      // of a pool, which bounds them further
+	Budgeted      bool       // they count in [resources.Sockets]; otherwise they use its reserve
 	PerAddress    int        // open at once from one address
 	Loopback      bool       // PerAddress also applies to loopback addresses
 	Trusted       netset.Set // load balancers, whose own addresses do not count
@@ -25,7 +28,7 @@ type Rules struct {
 type Reason uint8
 
 const (
-	TooMany            Reason = iota // the listener has too many connections
+	TooMany            Reason = iota // the listener or the process has too many connections
 	TooManyFromAddress               // the client's address has too many
 	NoHeader                         // a trusted proxy did not send its PROXY header
 	reasons
@@ -141,7 +144,7 @@ func (l listener) Accept() (net.Conn, error) {
 // admit admits a connection, or refuses it and returns nil.
 func (l *Limiter) admit(sock *net.TCPConn) net.Conn {
 	r := l.rules.Load()
-	c := &conn{TCPConn: sock, limiter: l, share: r.Share}
+	c := &conn{TCPConn: sock, limiter: l, share: r.Share, budgeted: r.Budgeted}
 	peer := addrOf(sock.RemoteAddr())
 	if n := l.openConns.Add(1); r.Max > 0 && n > int64(r.Max) {
 		l.openConns.Add(-1)
@@ -152,6 +155,13 @@ func (l *Limiter) admit(sock *net.TCPConn) net.Conn {
 	if limit, ok := r.Share.acquire(); !ok {
 		l.openConns.Add(-1)
 		l.refuse(Report{Client: peer, Reason: TooMany, Limit: limit})
+		reset(sock)
+		return nil
+	}
+	if r.Budgeted && !resources.Sockets.TakeForClient() {
+		r.Share.release()
+		open := l.openConns.Add(-1)
+		l.refuse(Report{Client: peer, Reason: TooMany, Limit: int(open)})
 		reset(sock)
 		return nil
 	}
@@ -191,10 +201,11 @@ func reset(sock *net.TCPConn) {
 // conn is an admitted connection. It embeds the TCP connection, for servers that need more than net.Conn.
 type conn struct {
 	*net.TCPConn
-	limiter *Limiter
-	share   Share
-	key     netip.Addr // the address that it counts for; the zero value: none. Set before the connection is used.
-	closed  atomic.Bool
+	limiter  *Limiter
+	share    Share
+	budgeted bool
+	key      netip.Addr // the address that it counts for; the zero value: none. Set before the connection is used.
+	closed   atomic.Bool
 }
 
 // count counts the connection for the client's address. If the address has too many, it resets the connection.
@@ -221,6 +232,9 @@ func (c *conn) count(r *Rules, client netip.Addr) bool {
 func (c *conn) Close() error {
 	if !c.closed.Swap(true) {
 		c.share.release()
+		if c.budgeted {
+			resources.Sockets.Release()
+		}
 		c.limiter.openConns.Add(-1)
 		if c.key.IsValid() {
 			c.limiter.table.release(c.key)

@@ -23,7 +23,7 @@ type response struct {
 
 	block   []byte   // the header block
 	body    []byte   // written by the handler and buffered
-	buffers *buffers // back the two; nil until the head is written
+	buffers *buffers // back the two; nil until the head is written, and after a flush
 }
 
 // buffers are taken only when there is something to write. A request that waits for its service holds none, and the
@@ -109,6 +109,10 @@ func (r *response) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	if len(r.body)+len(p) <= bodyBytes {
+		if r.buffers == nil {
+			r.buffers = bufferPool.Get().(*buffers)
+			r.body = r.buffers.body[:0]
+		}
 		r.body = append(r.body, p...)
 		return len(p), nil
 	}
@@ -126,7 +130,13 @@ func (r *response) FlushError() error {
 	if r.Status == 0 {
 		r.WriteHeader(http.StatusOK)
 	}
-	return r.send(nil, false)
+	err := r.send(nil, false)
+	if err == nil && r.buffers != nil { // a stream may be silent for hours
+		bufferPool.Put(r.buffers)
+		r.buffers = nil
+		r.block, r.body = nil, nil
+	}
+	return err
 }
 
 // finish completes the response after the handler has returned.

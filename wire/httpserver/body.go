@@ -82,6 +82,7 @@ func (e *exchange) read(p []byte) (int, error) {
 	c.received.Add(int64(n))
 	if err == io.EOF {
 		c.bodyRead.Store(true)
+		c.in.Release() // the response may take long
 	}
 	c.reading.Add(1)
 	return n, err

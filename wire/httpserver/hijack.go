@@ -28,5 +28,5 @@ func (c *conn) hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return c.Sock, bufio.NewReadWriter(br, bufio.NewWriterSize(c.Sock, hijackBytes)), nil
 }
 
-// hijackBytes is the size of the buffers that Hijack returns.
-const hijackBytes = 4 << 10
+// hijackBytes is the size of the buffers that Hijack returns. They are small, because a tunnel has its own.
+const hijackBytes = 512

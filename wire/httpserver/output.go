@@ -14,6 +14,7 @@ func (r *response) send(p []byte, last bool) error {
 	if r.err != nil {
 		return r.err
 	}
+	r.holdBuffers()
 	if !r.headDone {
 		r.composeHead(len(p))
 	}

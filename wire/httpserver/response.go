@@ -38,7 +38,7 @@ type response struct {
 
 	out     []byte    // the head, or other data to send next
 	body    []byte    // written by the handler and buffered
-	buffers *buffers  // back the two; nil until the head is written
+	buffers *buffers  // back the two; nil until the head is written, and after a flush
 	pieces  [3][]byte // backs vector
 	vector  net.Buffers
 
@@ -55,6 +55,23 @@ type buffers struct {
 }
 
 var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
+
+// holdBuffers takes the buffers again after releaseBuffers.
+func (r *response) holdBuffers() {
+	if r.buffers == nil {
+		r.buffers = bufferPool.Get().(*buffers)
+		r.out, r.body = r.buffers.out[:0], r.buffers.body[:0]
+	}
+}
+
+// releaseBuffers frees the buffers, whose content has been sent. A stream may be silent for hours.
+func (r *response) releaseBuffers() {
+	if r.buffers != nil {
+		bufferPool.Put(r.buffers)
+	}
+	r.buffers = nil
+	r.out, r.body = nil, nil
+}
 
 // reset clears the state of the last request.
 func (r *response) reset() {
@@ -142,6 +159,7 @@ func (r *response) Write(p []byte) (int, error) {
 	if err := r.Count(len(p)); err != nil {
 		return 0, err
 	}
+	r.holdBuffers()
 	switch {
 	case r.err != nil:
 		return 0, r.err
@@ -191,6 +209,7 @@ func (r *response) FlushError() error {
 	if r.Status == 0 {
 		r.WriteHeader(http.StatusOK)
 	}
+	defer r.releaseBuffers()
 	if r.headDone && len(r.out) == 0 && len(r.body) == 0 {
 		return r.err
 	}
@@ -233,6 +252,7 @@ func (r *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if len(r.out) > 0 {
 		r.flushOut(nil, nil)
 	}
+	r.releaseBuffers()
 	r.x.detachBody() // later data on the connection does not belong to the body
 	return r.x.conn.hijack()
 }
