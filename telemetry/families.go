@@ -91,7 +91,7 @@ var families = []Family{
 	{"sluice_log_sent_total", typeCounter, []string{"sink"}, "Log lines that the output accepted."},
 	{"sluice_log_spilled_bytes", typeGauge, []string{"sink"}, "Log lines that wait on disk for the output."},
 	{"sluice_memory_limit_bytes", typeGauge, nil, "Memory that the Go runtime may use: GOMEMLIMIT, or 80 % of the container's or machine's."},
-	{"sluice_memory_live_bytes", typeGauge, nil, "Memory of the process without garbage. Load is shed above three quarters of sluice_memory_limit_bytes."},
+	{"sluice_memory_live_bytes", typeGauge, nil, "Memory of the process without garbage. Load is shed above 85 % of sluice_memory_limit_bytes."},
 	{"sluice_memory_shed_requests_total", typeCounter, nil, "Requests that got 503 while the node shed load."},
 	{"sluice_memory_shedding", typeGauge, nil, "1 while the node sheds load, because its live memory is near the limit."},
 	{"sluice_mirror_requests_total", typeCounter, []string{"service", "result"}, "Copies of requests for a mirror: answered; failed (no response, or 5xx); or not sent because too many were in flight (busy), or the body was too_large or incomplete."},

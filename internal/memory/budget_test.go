@@ -132,7 +132,7 @@ func TestLoadSheddingSparesQuietOwners(t *testing.T) {
 	for _, c := range []struct {
 		live int64
 		want bool
-	}{{74, false}, {76, true}, {71, true}, {69, false}, {74, false}, {99, true}} {
+	}{{84, false}, {86, true}, {81, true}, {79, false}, {84, false}, {99, true}} {
 		if got := b.Observe(c.live, 100); got != c.want {
 			t.Errorf("at %d %%: shedding is %v", c.live, got)
 		}

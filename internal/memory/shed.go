@@ -54,8 +54,8 @@ func (p Permit) Release() {
 // Load is shed from one share of the limit on, until live memory is below the other. The garbage collector needs the
 // rest: the nearer live memory is to the limit, the more often it runs.
 const (
-	shedAbove = 0.75
-	shedUntil = 0.70
+	shedAbove = 0.85
+	shedUntil = 0.80
 )
 
 // Observe starts or stops load shedding for so many live bytes of a limit. One goroutine calls it.
