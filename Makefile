@@ -215,6 +215,10 @@ differ: tested ## Play generated exchanges, then histories of replicas, each for
 access: tested ## Play generated configurations, objects and callers for SECONDS (600), and show who reaches a service against the manual.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./access -seconds $(SECONDS) -seed $(SEED) -shrink 3m
 
+.PHONY: crowd
+crowd: tested ## Flood a node of 512 MiB with generated crowds and with STREAMS (10000) metered streams, which need ulimit -n 23000.
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./crowd -limit 512 -clients 8000 -rounds 5 -streams $(or $(STREAMS),10000) -seed $(SEED)
+
 .PHONY: released
 released: tested ## Play generated scripts for SECONDS (600) with each release and with this tree, and show where they differ.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 -run ReleasedScripts . -releases all -seconds $(SECONDS) -seed $(SEED)
