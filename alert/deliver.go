@@ -53,6 +53,9 @@ func (e *Evaluator) deliver(ctx context.Context, c *Config, r *Receiver) error {
 		if err != nil {
 			e.count(r.Name, "failed")
 			errs = append(errs, err)
+			if retry.Asked(err) > 0 {
+				break
+			}
 			continue
 		}
 		e.count(r.Name, "sent")

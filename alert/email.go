@@ -21,6 +21,7 @@ import (
 	"unicode"
 
 	"sluice/conf"
+	"sluice/internal/callout"
 )
 
 // mailer sends notifications by mail.
@@ -46,20 +47,23 @@ func (m *mailer) send(ctx context.Context, n *Notification) (err error) {
 	if err != nil {
 		return err
 	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: host}
 	socket, err := new(net.Dialer).DialContext(ctx, "tcp", m.server)
 	if err != nil {
 		return err
 	}
 	defer socket.Close()
 	defer context.AfterFunc(ctx, func() { socket.Close() })() // net/smtp does not support contexts
+	config, err := m.tlsConfig(host, socket.RemoteAddr())
+	if err != nil {
+		return err
+	}
 	conn := socket
 	if m.implicitTLS {
 		conn = tls.Client(conn, config)
 	}
 	c, err := smtp.NewClient(conn, host)
 	if err != nil {
-		return fmt.Errorf("greeting: %w", err)
+		return fmt.Errorf("greeting: %w", withTLSHint(err))
 	}
 	defer c.Close()
 	name, _ := os.Hostname() // heloName accepts ""
@@ -68,7 +72,7 @@ func (m *mailer) send(ctx context.Context, n *Notification) (err error) {
 	}
 	if ok, _ := c.Extension("STARTTLS"); ok && !m.implicitTLS {
 		if err := c.StartTLS(config); err != nil {
-			return fmt.Errorf("STARTTLS: %w", err)
+			return fmt.Errorf("STARTTLS: %w", withTLSHint(err))
 		}
 	}
 	if m.Username != "" || m.OAuth != nil {
@@ -83,6 +87,27 @@ func (m *mailer) send(ctx context.Context, n *Notification) (err error) {
 	err = submit(c, from, to, mailMessage(n, from, to))
 	if _, ok := errors.AsType[*partialError](err); ok || err == nil {
 		_ = c.Quit() // the server has accepted the mail
+	}
+	return err
+}
+
+// tlsConfig returns how the server is verified. A relay on this machine usually has a self-signed certificate for the
+// machine's name. The mail does not cross a network on the way to it, so without a log-in any certificate will do.
+func (m *mailer) tlsConfig(host string, server net.Addr) (*tls.Config, error) {
+	files := callout.TLS(m.TLS.OrZero())
+	files.ServerName = cmp.Or(files.ServerName, host)
+	tcp, ok := server.(*net.TCPAddr)
+	// Another name may lead to a loopback address only because DNS was forged.
+	local := ok && tcp.IP.IsLoopback() && (host == "localhost" || net.ParseIP(host) != nil)
+	if local && m.TLS == nil && !m.implicitTLS && m.Username == "" && m.OAuth == nil {
+		files.InsecureSkipVerify = true
+	}
+	return files.Config()
+}
+
+func withTLSHint(err error) error {
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return fmt.Errorf("%w (see tls.ca and tls.server_name in alerts.email)", err)
 	}
 	return err
 }

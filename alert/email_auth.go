@@ -12,7 +12,6 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/humanize"
-	"sluice/internal/webhook"
 )
 
 // mechanism is a log-in method that net/smtp lacks.
@@ -57,7 +56,7 @@ func newTokenAuth(ctx context.Context, o *conf.MailOAuth, user string, plain smt
 		TokenURL: o.TokenURL, ClientID: o.ClientID, ClientSecret: o.ClientSecret.Reveal(),
 		Scopes: strings.Fields(o.Scope),
 	}
-	token, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, webhook.Client(nil)))
+	token, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, newClient(nil)))
 	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text may have the whole response
 		why, _, _ := strings.Cut(refusal.ErrorCode+" "+refusal.ErrorDescription, "\n")
 		err = fmt.Errorf("returned %d %s", refusal.Response.StatusCode, humanize.Shorten(strings.TrimSpace(why), 300))

@@ -13,7 +13,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/backoff"
 	"sluice/internal/wait"
 	"sluice/telemetry"
 )
@@ -86,7 +85,7 @@ func (e *Evaluator) SetConfig(c *Config) { e.config.Store(c) }
 func (e *Evaluator) Run(ctx context.Context) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	senders := map[string]*sender{} // by receiver
+	all := senders{e: e, running: &sending, jobs: map[string]chan job{}}
 	last := e.o.Now()
 	var paused time.Time // when a pause of this process was last detected
 	for c := e.config.Load(); wait.Sleep(ctx, c.Interval) == nil; {
@@ -98,13 +97,7 @@ func (e *Evaluator) Run(ctx context.Context) error {
 		last = now
 		if now.Sub(paused) >= catchUpTime && e.o.IsLeader() {
 			e.evaluate(ctx, c)
-			for _, r := range c.Receivers {
-				s := cmp.Or(senders[r.key], new(sender))
-				senders[r.key] = s
-				if s.busy.CompareAndSwap(false, true) {
-					sending.Go(func() { s.done(ctx, e.deliver(ctx, c, r)) })
-				}
-			}
+			all.notify(ctx, c)
 		}
 	}
 	return ctx.Err()
@@ -116,26 +109,6 @@ const (
 	minPause    = 3 * time.Second
 	catchUpTime = 5 * time.Second
 )
-
-// sender is the state of the deliveries to one receiver.
-type sender struct {
-	busy     atomic.Bool // a delivery, or the delay after its failure, is in flight
-	failures int         // in a row; belongs to the goroutine that has set busy
-}
-
-// retryBackoff is the delay after a failed delivery.
-var retryBackoff = backoff.Exponential{Min: time.Second, Max: time.Minute}
-
-// done allows the next delivery, after a delay if this one has failed.
-func (s *sender) done(ctx context.Context, err error) {
-	defer s.busy.Store(false)
-	if err == nil {
-		s.failures = 0
-		return
-	}
-	s.failures++
-	_ = wait.Sleep(ctx, retryBackoff.After(s.failures)) // Run notices the end of ctx
-}
 
 // How many alerts are kept, and for how long.
 const (

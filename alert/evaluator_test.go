@@ -314,7 +314,7 @@ func TestAReceiverThatFailsIsNotifiedLater(t *testing.T) {
 		r.mu.Lock()
 		r.fails = nil
 		r.mu.Unlock()
-		time.Sleep(retryBackoff.Max + 2*time.Second)
+		time.Sleep(retry.Max + 2*time.Second)
 		r.want("once it answers", "firing: firing a")
 		if got := e.Receivers()[0].Deliveries; len(got) != 1 || got[0].Error != "" {
 			t.Errorf("deliveries once it answers: %+v", got)

@@ -9,18 +9,25 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/callout"
 	"sluice/internal/must"
 	"sluice/internal/webhook"
 )
 
+// newClient returns the client of a receiver. It keeps no connections, because notifications are rare.
+func newClient(files *conf.ReceiverTLS) *http.Client {
+	return callout.NewClient(callout.Options{TLS: callout.TLS(files.OrZero())})
+}
+
 // post sends JSON. The error contains neither the address nor the body, as both may be secret.
-func post(ctx context.Context, p webhook.Post) error {
-	p.ContentType = "application/json"
-	response, err := p.Send(ctx, nil, 64<<10) // it is read so that the connection can be used again
-	if err == nil && response.StatusCode/100 != 2 {
-		return fmt.Errorf("returned %d%s", response.StatusCode, webhook.Hint(p.Header, response.StatusCode))
+func post(ctx context.Context, client *http.Client, r callout.Request) error {
+	r.ContentType = "application/json"
+	response, err := r.Send(ctx, client, 0)
+	if err != nil || response.StatusCode/100 == 2 {
+		return err
 	}
-	return err
+	err = fmt.Errorf("returned %d%s", response.StatusCode, webhook.Hint(r.Header, response.StatusCode))
+	return callout.Later(err, response.RetryAfter)
 }
 
 // newWebhook returns a receiver that gets POST requests with a [Notification], or in the format of its service.
@@ -29,6 +36,7 @@ func newWebhook(w conf.Webhook) *Receiver {
 		return newOnCall(w, service)
 	}
 	address, key := w.URL.Reveal(), must.Get(conf.SigningKey(w.Secret)) // conf has checked it
+	client := newClient(w.TLS)
 	return newReceiver(w.Name, w.Severity, w.Timeout, address, func(ctx context.Context, n *Notification) error {
 		var body any = n
 		switch w.Format {
@@ -37,11 +45,11 @@ func newWebhook(w conf.Webhook) *Receiver {
 		case "teams":
 			body = teamsOf(n)
 		}
-		p := webhook.Post{URL: address, Body: must.PlainJSON(body), Header: http.Header{}}
+		p := callout.Request{URL: address, Body: must.PlainJSON(body), Header: http.Header{}}
 		if len(key) > 0 {
 			webhook.Sign(p.Header, key, n.id, n.Time, p.Body)
 		}
-		return post(ctx, p)
+		return post(ctx, client, p)
 	})
 }
 
@@ -106,8 +114,9 @@ const alertmanagerRepeat = time.Minute
 // newAlertmanager returns a receiver that uses Alertmanager's API v2.
 func newAlertmanager(m conf.Alertmanager) *Receiver {
 	address := strings.TrimSuffix(m.URL, "/") + "/api/v2/alerts"
+	client := newClient(m.TLS)
 	r := newReceiver(m.Name, m.Severity, m.Timeout, m.URL, func(ctx context.Context, n *Notification) error {
-		return post(ctx, webhook.Post{
+		return post(ctx, client, callout.Request{
 			URL: address, Body: must.PlainJSON(alertmanagerAlerts(n)),
 			Token: m.Token.Reveal(), Username: m.Username, Password: m.Password.Reveal(),
 		})

@@ -10,15 +10,15 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/callout"
 	"sluice/internal/humanize"
 	"sluice/internal/must"
-	"sluice/internal/webhook"
 )
 
 // onCallService calls people, and keeps an incident for each alert from its first event to its last.
 type onCallService struct {
 	url  string // the default
-	send func(ctx context.Context, address, key string, e *event) error
+	send func(ctx context.Context, client *http.Client, address, key string, e *event) error
 }
 
 var onCallServices = map[string]onCallService{
@@ -36,17 +36,18 @@ type event struct {
 
 func newOnCall(w conf.Webhook, service onCallService) *Receiver {
 	address, key := cmp.Or(w.URL.Reveal(), service.url), w.Key.Reveal()
+	client := newClient(w.TLS)
 	r := newReceiver(w.Name, w.Severity, w.Timeout, address+" "+key, func(ctx context.Context, n *Notification) error {
 		a := &n.Alerts[0]
 		// Two clusters that share a key have the same ids, but their alerts did not fire in the same millisecond.
 		incident := "sluice-" + a.ID + "-" + a.Fired.UTC().Format("20060102T150405.000")
 		e := event{View: a, incident: incident, node: n.Node, opens: a.isFiring()}
 		if a.Kind == testKind { // the end of an unknown incident would be accepted and shown to nobody
-			if err := service.send(ctx, address, key, &event{a, incident, n.Node, true}); err != nil {
+			if err := service.send(ctx, client, address, key, &event{a, incident, n.Node, true}); err != nil {
 				return err
 			}
 		}
-		return service.send(ctx, address, key, &e)
+		return service.send(ctx, client, address, key, &e)
 	})
 	r.single = true
 	return r
@@ -61,7 +62,7 @@ func (e *event) details() map[string]string {
 }
 
 // sendPagerDuty uses the Events API v2.
-func sendPagerDuty(ctx context.Context, address, key string, e *event) error {
+func sendPagerDuty(ctx context.Context, client *http.Client, address, key string, e *event) error {
 	body := object{"routing_key": key, "dedup_key": e.incident, "event_action": "resolve"}
 	if e.opens {
 		body["event_action"], body["client"] = "trigger", "sluice"
@@ -74,11 +75,11 @@ func sendPagerDuty(ctx context.Context, address, key string, e *event) error {
 			body["client_url"] = e.URL
 		}
 	}
-	return post(ctx, webhook.Post{URL: address, Body: must.PlainJSON(body)})
+	return post(ctx, client, callout.Request{URL: address, Body: must.PlainJSON(body)})
 }
 
 // sendOpsgenie uses the Alert API v2, which Jira Service Management has as well.
-func sendOpsgenie(ctx context.Context, address, key string, e *event) error {
+func sendOpsgenie(ctx context.Context, client *http.Client, address, key string, e *event) error {
 	for _, end := range []string{"/", "/alerts", "/v2"} { // manuals give the address with or without these
 		address = strings.TrimSuffix(address, end)
 	}
@@ -93,5 +94,5 @@ func sendOpsgenie(ctx context.Context, address, key string, e *event) error {
 		address += "/" + url.PathEscape(e.incident) + "/close?identifierType=alias"
 	}
 	h := http.Header{"Authorization": {"GenieKey " + key}}
-	return post(ctx, webhook.Post{URL: address, Body: must.PlainJSON(body), Header: h})
+	return post(ctx, client, callout.Request{URL: address, Body: must.PlainJSON(body), Header: h})
 }

@@ -13,29 +13,14 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/callout"
 	"sluice/internal/textfile"
 	"sluice/internal/weburl"
 )
 
 // newClient returns the client that fetches key sets. It keeps no connections, because it fetches only a few
-// times per hour.
-func newClient() *http.Client {
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.DisableKeepAlives = true
-	return &http.Client{
-		Transport: transport,
-		CheckRedirect: func(next *http.Request, via []*http.Request) error {
-			if len(via) > 3 {
-				return errors.New("more than three redirects")
-			}
-			// An attacker who can intercept plain HTTP could insert other keys.
-			if via[0].URL.Scheme == "https" && next.URL.Scheme != "https" {
-				return errors.New("a redirect away from https")
-			}
-			return nil
-		},
-	}
-}
+// times per hour. No redirect leads it to plain HTTP, where an attacker could insert other keys.
+func newClient() *http.Client { return callout.NewClient(callout.Options{Redirects: 3}) }
 
 // discoveryPath is the path of an issuer's discovery document (OpenID Connect Discovery 1.0 §4). keySetPath is
 // where Auth0 and many others have their keys.
@@ -71,8 +56,9 @@ func (s *keySource) fetch(ctx context.Context) (body []byte, maxAge time.Duratio
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	if s.discovered != "" && s.store.opts.Now().Before(s.discoverAt) {
-		if body, maxAge, err := s.get(ctx, s.discovered); err == nil {
-			return body, maxAge, nil
+		body, maxAge, err := s.get(ctx, s.discovered)
+		if err == nil || fetchRetry.Asked(err) > 0 {
+			return body, maxAge, err
 		}
 	}
 	body, maxAge, err = s.get(ctx, s.url)
@@ -89,7 +75,7 @@ func (s *keySource) fetch(ctx context.Context) (body []byte, maxAge time.Duratio
 		}
 	}
 	// An issuer may have a key set at the usual address without a usable discovery document.
-	if usual := keySetAt(s.url); usual != "" && ctx.Err() == nil {
+	if usual := keySetAt(s.url); usual != "" && ctx.Err() == nil && fetchRetry.Asked(err) == 0 {
 		found, age, missing := s.get(ctx, usual)
 		if missing == nil {
 			return found, age, nil
@@ -123,31 +109,28 @@ func discover(from *url.URL, body []byte) (string, error) {
 // get fetches one document of the issuer.
 func (s *keySource) get(ctx context.Context, address string) (body []byte, maxAge time.Duration, err error) {
 	name := weburl.Public(address)
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
-	if err != nil {
-		return nil, 0, err
+	accept := http.Header{"Accept": {"application/json, application/jwk-set+json"}}
+	request := callout.Request{Method: http.MethodGet, URL: address, Header: accept}
+	response, err := request.Send(ctx, s.store.opts.Client, maxKeySetBytes+1)
+	switch {
+	case err != nil:
+		return nil, 0, fmt.Errorf("get %s: %w", name, err)
+	case response.StatusCode != http.StatusOK:
+		return nil, 0, callout.Later(fmt.Errorf("%s answers %d", name, response.StatusCode), response.RetryAfter)
+	case response.ReadErr != nil:
+		return nil, 0, fmt.Errorf("%s: %w", name, response.ReadErr)
+	case len(response.Body) > maxKeySetBytes:
+		return nil, 0, fmt.Errorf("%s: %w", name, errKeySetTooLarge)
 	}
-	request.Header.Set("Accept", "application/json, application/jwk-set+json")
-	request.Header.Set("User-Agent", "sluice")
-	response, err := s.store.opts.Client.Do(request)
-	if err != nil {
-		return nil, 0, weburl.Error(err)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return nil, 0, fmt.Errorf("%s answers %d", name, response.StatusCode)
-	}
-	body, err = readBounded(response.Body)
-	if err != nil {
-		return nil, 0, fmt.Errorf("%s: %w", name, err)
-	}
-	return body, freshness(response.Header), nil
+	return response.Body, freshness(response.Header), nil
 }
+
+var errKeySetTooLarge = fmt.Errorf("a key set of more than %d bytes", maxKeySetBytes)
 
 func readBounded(r io.Reader) ([]byte, error) {
 	body, err := io.ReadAll(io.LimitReader(r, maxKeySetBytes+1))
 	if err == nil && len(body) > maxKeySetBytes {
-		err = fmt.Errorf("a key set of more than %d bytes", maxKeySetBytes)
+		err = errKeySetTooLarge
 	}
 	return body, err
 }

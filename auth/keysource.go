@@ -10,14 +10,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/backoff"
+	"sluice/internal/callout"
 	"sluice/internal/wait"
 	"sluice/internal/weburl"
 	"sluice/telemetry"
 )
 
-// fetchBackoff is the delay after failed fetches.
-var fetchBackoff = backoff.Exponential{Min: time.Second, Max: minRefresh}
+// fetchRetry is the delay after failed fetches: with its jitter, minRefresh on average at the end. Retry-After counts
+// for a minute at most, because tokens with a new key fail meanwhile.
+var fetchRetry = callout.Retry{Min: time.Second, Max: minRefresh * 4 / 3, MaxRetryAfter: time.Minute}
 
 // keySource has the last good keys of one JWKS URL, and a goroutine that refreshes them. Requests only read
 // set, unless a key is missing.
@@ -45,6 +46,7 @@ type keySource struct {
 	fetchDone      chan struct{}     // closed when the requested or current fetch has ended; nil: none
 	fetching       bool              // a fetch is in progress, and the issuer may have responded already
 	askedFor       time.Time         // when the requested fetch begins
+	notBefore      time.Time         // of any fetch, as the issuer has asked for
 	paidUntil      time.Time         // when tokens may cause a whole burst of fetches again
 	missed         map[string]uint64 // keys that a set lacked, with the number of the first fetch after that
 	lastGood       uint64            // number of the last fetch that succeeded
@@ -188,7 +190,8 @@ func (s *keySource) finish(body []byte, maxAge time.Duration, err error) {
 	if err != nil {
 		s.failures++
 		s.failuresInARow++
-		s.due = now.Add(jitter(s.backoff()))
+		s.due = now.Add(s.backoff(err))
+		s.notBefore = now.Add(fetchRetry.Asked(err))
 	} else {
 		s.failuresInARow = 0
 		s.due = now.Add(s.interval(maxAge))
@@ -243,11 +246,11 @@ func (s *keySource) interval(maxAge time.Duration) time.Duration {
 }
 
 // backoff returns the time until the next attempt after a failure.
-func (s *keySource) backoff() time.Duration {
+func (s *keySource) backoff(err error) time.Duration {
 	if s.isFile() {
 		return filePoll
 	}
-	return fetchBackoff.After(int(s.failuresInARow))
+	return fetchRetry.After(int(s.failuresInARow), err)
 }
 
 // jitter shortens d by up to a tenth, so that nodes that started together do not keep fetching at the same

@@ -138,6 +138,9 @@ func (s *keySource) scheduleFetch(now time.Time) {
 		s.paidUntil = now
 	}
 	s.askedFor = s.paidUntil.Add(-(fetchBurst - 1) * s.cooldown())
+	if s.askedFor.Before(s.notBefore) {
+		s.askedFor = s.notBefore
+	}
 	s.paidUntil = s.paidUntil.Add(s.cooldown())
 	s.fetchDone = make(chan struct{})
 	s.wake.Send()

@@ -96,6 +96,7 @@ func check(path string, withoutSecrets bool, compile func(*conf.Document) conf.P
 			Hint:    "they are compiled only when all values but secrets are known; set the other variables",
 		})
 	}
+	c.Problems = withRestartWarning(c.Problems, outdatedVariables(path))
 	c.Problems.Strict()
 	c.OK = c.Problems.Err() == nil
 	return c

@@ -48,12 +48,16 @@ func reload(cmd *cobra.Command, target *Target, out *Output) error {
 		}
 		return err
 	}
+	outdated := outdatedVariables(config)
+	outcome.Problems = withRestartWarning(outcome.Problems, outdated)
 	if err := PrintProblems(os.Stderr, config, outcome.Problems); err != nil {
 		return err
 	}
 	switch {
 	case refused:
 		return cmp.Or(out.Result(cmd, outcome), ErrReported)
+	case len(outdated) > 0:
+		fmt.Fprintf(w, "restart needed: configuration %s is in force, but with the former variables\n", outcome.Hash)
 	case outcome.Changed:
 		fmt.Fprintf(w, "applied: configuration %s is in force\n", outcome.Hash)
 	default:

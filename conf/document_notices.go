@@ -15,4 +15,7 @@ type Notices struct {
 	// How long before an API key expires its notice is sent, but not in the first half of the key's life. 0s: never.
 	// Reason for the default: it leaves five working days to replace the key.
 	KeyExpiry Duration `yaml:"key_expiry" default:"7d"`
+
+	// A private CA, or a client certificate. Absent: the CAs of the system and of trusted_ca apply.
+	TLS *ReceiverTLS `yaml:"tls"`
 }

@@ -11,6 +11,10 @@ type Redis struct {
 	// The addresses are nodes of a Redis Cluster, or its configuration endpoint.
 	Cluster bool `yaml:"cluster"`
 
+	// Number of the database; a Redis Cluster has only 0.
+	// Reason for the default: every server has it.
+	Database int `yaml:"database" min:"0" default:"0"`
+
 	// ACL user.
 	Username string `yaml:"username"`
 

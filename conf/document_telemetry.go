@@ -185,6 +185,9 @@ type LogOutput struct {
 	// Disk space in node.data_dir for lines that wait when the memory is full; 0 drops them instead.
 	// Reason for the default: half a million lines, enough for a restart of the receiver.
 	Spill Size `yaml:"spill" default:"256MiB"`
+
+	// A private CA, or a client certificate. Absent: the CAs of the system and of trusted_ca apply.
+	TLS *ReceiverTLS `yaml:"tls"`
 }
 
 // Traces says where spans are exported to.
@@ -202,6 +205,9 @@ type Traces struct {
 	// response are always sampled.
 	// Reason for the default: enough to see patterns, at little cost.
 	Sample Percent `yaml:"sample" default:"1%"`
+
+	// A private CA, or a client certificate. Absent: the CAs of the system and of trusted_ca apply.
+	TLS *ReceiverTLS `yaml:"tls"`
 }
 
 // Alerts has the conditions that raise an alert, and who is notified.
@@ -258,6 +264,9 @@ type Webhook struct {
 	// Longest wait for a response.
 	// Reason for the default: chat services can take that long on a bad day.
 	Timeout Duration `yaml:"timeout" min:"100ms" default:"10s"`
+
+	// A private CA, or a client certificate. Absent: the CAs of the system and of trusted_ca apply.
+	TLS *ReceiverTLS `yaml:"tls"`
 }
 
 // Alertmanager is a receiver of alerts that speaks the API v2 of Alertmanager.
@@ -284,6 +293,9 @@ type Alertmanager struct {
 	// Longest wait for a response.
 	// Reason for the default: the same as for webhooks.
 	Timeout Duration `yaml:"timeout" min:"100ms" default:"10s"`
+
+	// A private CA, or a client certificate. Absent: the CAs of the system and of trusted_ca apply.
+	TLS *ReceiverTLS `yaml:"tls"`
 }
 
 // Email is a receiver of alerts by email.
@@ -318,6 +330,10 @@ type Email struct {
 	// Longest time that sending may take.
 	// Reason for the default: mail servers delay unknown senders.
 	Timeout Duration `yaml:"timeout" min:"100ms" default:"30s"`
+
+	// A private CA, a client certificate, or another name to verify. Absent: the CAs of the system and of trusted_ca
+	// apply, but a relay at a loopback address that needs no log-in may have any certificate.
+	TLS *ReceiverTLS `yaml:"tls"`
 }
 
 // MailOAuth says how to get an access token for a mail server, by the client credentials grant of OAuth 2.

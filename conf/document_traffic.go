@@ -179,7 +179,7 @@ type Capacity struct {
 
 // Upstream is one address of a service: a URL, or a URL with a weight.
 type Upstream struct {
-	// http:// or https:// with host, port and an optional path prefix.
+	// http:// or https:// with host, port and an optional path prefix; or unix:// with the path of a socket.
 	URL string `yaml:"url" need:"true" short:"true"`
 
 	// Share of the traffic relative to the others.

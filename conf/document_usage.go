@@ -56,4 +56,7 @@ type UsageExport struct {
 	// How often events are made.
 	// Reason for the default: receivers charge by the event, and Stripe waits an hour before it finalizes an invoice.
 	Every Duration `yaml:"every" min:"1s" max:"1h" default:"1h"`
+
+	// A private CA, or a client certificate. Absent: the CAs of the system and of trusted_ca apply.
+	TLS *ReceiverTLS `yaml:"tls"`
 }

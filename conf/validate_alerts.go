@@ -29,6 +29,7 @@ func (v *validator) alerts() {
 			v.syntax(at, text, faultOf(err))
 		}
 	}
+	v.receiversTLS()
 	names := map[string]string{}
 	receiver := func(at, name, kind string, i int) {
 		called := ReceiverName(kind, i, name)

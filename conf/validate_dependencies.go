@@ -114,6 +114,9 @@ func (v *validator) redis() {
 			}
 		}
 	}
+	if r.Cluster && r.Database != 0 {
+		v.errorf("redis.database", "remove it", "a Redis Cluster has only the database 0")
+	}
 	if t := r.TLS; t != nil {
 		v.keyPair("redis.tls", t.Cert, t.Key)
 	}

@@ -74,17 +74,11 @@ func (v *validator) upstreams(path string, s *Service) {
 			anyTLS = true // unknown, so do not warn about it below
 			continue
 		}
-		u := v.url(at, up.URL, "http", "https")
-		if u == nil {
+		key := v.upstream(at, up.URL, s)
+		if key == "" {
 			continue
 		}
-		v.upstreamURL(at, up.URL, u)
-		anyTLS = anyTLS || u.Scheme == "https"
-		if u.Scheme == "https" && s.Protocol == "h2c" {
-			v.errorf(at, "write http://, or remove protocol: h2c",
-				"h2c is HTTP/2 without TLS, but the upstream is https")
-		}
-		key := u.Scheme + "://" + strings.ToLower(u.Host) + strings.TrimSuffix(u.Path, "/")
+		anyTLS = anyTLS || strings.HasPrefix(key, "https:")
 		if first, ok := seen[key]; ok {
 			v.errorf(at, "give it a weight instead", "the upstream is already %s", indexPath(list, first))
 			continue
@@ -102,6 +96,24 @@ func (v *validator) upstreams(path string, s *Service) {
 		v.warnf(path+".tls.insecure_skip_verify", "name the CA in tls.ca instead",
 			"whoever stands between can read and change everything")
 	}
+}
+
+// upstream checks the URL of an upstream, and returns it in its normal form; "" if it cannot be read.
+func (v *validator) upstream(at, text string, s *Service) string {
+	if strings.HasPrefix(text, "unix:/") {
+		v.unixUpstream(at, text)
+		return text
+	}
+	u := v.url(at, text, "http", "https")
+	if u == nil {
+		return ""
+	}
+	v.upstreamURL(at, text, u)
+	if u.Scheme == "https" && s.Protocol == "h2c" {
+		v.errorf(at, "write http://, or remove protocol: h2c",
+			"h2c is HTTP/2 without TLS, but the upstream is https")
+	}
+	return u.Scheme + "://" + strings.ToLower(u.Host) + strings.TrimSuffix(u.Path, "/")
 }
 
 func (v *validator) upstreamURL(path, text string, u *url.URL) {
@@ -177,7 +189,7 @@ func (v *validator) grpcHealth(path string, s *Service) {
 	if at := path + ".health.path"; v.given(at) && h.Path != GRPCHealthService+"Check" {
 		v.warnf(at, "write "+GRPCHealthService+"Check", "a health check of gRPC calls no other method")
 	}
-	plain := slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return strings.HasPrefix(u.URL, "http://") })
+	plain := slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return !strings.HasPrefix(u.URL, "https://") })
 	if plain && s.Protocol != "h2c" && !v.broken(path+".protocol") {
 		v.warnf(path+".health", "add protocol: h2c to the service", "a health check of gRPC needs HTTP/2")
 	}
@@ -204,7 +216,7 @@ func (v *validator) breaker(path string, s *Service) {
 // named reports whether the host of the upstream is a name. A name may have any number of addresses.
 func named(u Upstream) bool {
 	parsed, err := url.Parse(u.URL)
-	return err == nil && !isAddress(parsed.Hostname())
+	return err == nil && parsed.Host != "" && !isAddress(parsed.Hostname())
 }
 
 func (v *validator) openAPI(path string, o *OpenAPI) {

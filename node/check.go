@@ -8,6 +8,7 @@ import (
 	"sluice/auth"
 	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/internal/callout"
 	"sluice/internal/humanize"
 	"sluice/internal/must"
 	"sluice/limiter"
@@ -67,6 +68,10 @@ func Check(doc *conf.Document) conf.Problems {
 		if err := store.CheckURL(doc.Store.URL.Reveal()); err != nil {
 			problems = append(problems, warning(doc, "store.url", "the database cannot be used: "+err.Error(), ""))
 		}
+	}
+	for path, files := range doc.ReceiversTLS() {
+		_, err := callout.TLS(files).Config()
+		refuse(path, err)
 	}
 	refuse("redis.tls", checkRedis(doc, certs))
 	return problems

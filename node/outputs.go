@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"sluice/conf"
+	"sluice/internal/callout"
 	"sluice/telemetry"
 	"sluice/telemetry/export"
 )
@@ -80,6 +81,7 @@ func newProtocol(o *conf.LogOutput, stream, node, version string) (export.Protoc
 	push := export.HTTPOptions{
 		URL: o.URL.Reveal(), Headers: o.Headers, Username: o.Username, Password: o.Password.Reveal(), Token: o.Token.Reveal(),
 		Stream: stream, Node: node, Labels: o.Labels, Index: o.Index, Protocol: o.Protocol,
+		TLS: callout.TLS(o.TLS.OrZero()),
 	}
 	switch o.Type {
 	case "stdout":
@@ -87,7 +89,7 @@ func newProtocol(o *conf.LogOutput, stream, node, version string) (export.Protoc
 	case "syslog":
 		return export.NewSyslog(export.SyslogOptions{
 			URL: o.URL.Reveal(), Protocol: o.Protocol, Stream: stream, Node: node,
-			CEF: o.Format == "cef", Version: version,
+			CEF: o.Format == "cef", Version: version, TLS: push.TLS,
 		})
 	case "json":
 		return export.NewJSON(push), nil

@@ -114,8 +114,12 @@ func (a *app) serve(ctx context.Context, signals <-chan os.Signal, withStdin boo
 	if withStdin {
 		stdin = endOf(os.Stdin)
 	}
+	watchdog := time.Tick(upgrade.WatchdogInterval(a.chain.HasPredecessor())) // nil without one
 	for {
 		select {
+		case <-watchdog:
+			a.health.Ready() // a process that cannot tell this any more hangs here, and is replaced
+			upgrade.NotifyAlive(a.log)
 		case <-ctx.Done():
 			return a.stop(signals)
 		case <-stdin:

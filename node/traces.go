@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"sluice/conf"
+	"sluice/internal/callout"
 	"sluice/telemetry"
 	"sluice/telemetry/export"
 	"sluice/telemetry/redact"
@@ -50,6 +51,7 @@ func traceCollector(doc *conf.Document, log *slog.Logger) *export.Collector {
 		return otelCollector("TRACES", log)
 	}
 	o := export.HTTPOptions{URL: t.OTLP, Protocol: t.Protocol, Headers: map[string]string{}}
+	o.TLS = callout.TLS(t.TLS.OrZero())
 	for name, value := range t.Headers {
 		o.Headers[name] = value.Reveal()
 	}
@@ -61,5 +63,6 @@ func sameCollector(a, b *conf.Traces) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return a.OTLP == b.OTLP && a.Protocol == b.Protocol && maps.Equal(a.Headers, b.Headers)
+	return a.OTLP == b.OTLP && a.Protocol == b.Protocol && maps.Equal(a.Headers, b.Headers) &&
+		a.TLS.OrZero() == b.TLS.OrZero()
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/callout"
 	"sluice/internal/wait"
 	"sluice/store"
 	"sluice/telemetry"
@@ -26,9 +27,10 @@ const (
 	lockTTL = time.Minute
 	// sealDelay is how long after its end the events of an hour are made. The nodes have written it by then.
 	sealDelay = 2 * time.Minute
-	// maxBackoff is the longest wait after a failure of the receiver.
-	maxBackoff = 5 * time.Minute
 )
+
+// retry is the delay after a failure of the receiver.
+var retry = callout.Retry{Min: 2 * time.Second, Max: 5 * time.Minute, MaxRetryAfter: time.Hour}
 
 // Export sends the events of one receiver. One goroutine runs it; metrics read only the atomic fields.
 type Export struct {
@@ -42,6 +44,7 @@ type Export struct {
 	subscription map[string]bool    // tenants that were looked up at Lago: whether it has their own id
 	refusal      error              // the last one
 	refusedAt    time.Time
+	failing      bool // the receiver, at the last step
 
 	results [len(resultNames)]atomic.Uint64
 	waiting atomic.Int64 // events in the database; -1: another node sends them
@@ -65,54 +68,53 @@ func targetOf(r *receiver) string {
 
 // run sends events until ctx ends.
 func (e *Export) run(ctx context.Context) {
-	check := "usage export " + e.id.Name
-	defer e.o.Health.Degrade(check, nil)
+	defer e.o.Health.Degrade(e.check(), nil)
 	defer e.Release()
-	poll := min(pollInterval, e.to.Every.Std())
-	for backoff := time.Duration(0); ; {
-		err := e.Step(ctx)
-		if ctx.Err() != nil {
-			return
+	first := true
+	next := func(ctx context.Context, failed bool) bool {
+		if !first && !failed {
+			select {
+			case <-ctx.Done():
+			case <-e.wakeup:
+			case <-time.After(min(pollInterval, e.to.Every.Std())):
+			}
 		}
-		if errors.Is(err, store.ErrRestored) { // the next step repairs it
-			err = nil
-		}
-		backoff = e.backoffAfter(err, backoff)
-		if errors.Is(err, store.ErrDown) {
-			err = errors.New("events wait for the database")
-		}
-		if err == nil && e.o.Now().Sub(e.refusedAt) < time.Hour {
-			err = e.refusal
-		}
-		e.o.Health.Degrade(check, err)
-		select {
-		case <-ctx.Done():
-			return
-		case <-e.wakeup:
-		case <-time.After(max(poll, backoff)):
-		}
+		first = false
+		return ctx.Err() == nil
 	}
+	callout.Loop{Retry: retry, Next: next, Deliver: e.stepAndReport, Wake: e.wakeup}.Run(ctx)
 }
 
-// backoffAfter returns how long to wait after a step, and logs the start and the end of a failure. It doubles the last
-// delay, also one that Retry-After has set.
-func (e *Export) backoffAfter(err error, last time.Duration) time.Duration {
+// check is the name of the export in the health of the node.
+func (e *Export) check() string { return "usage export " + e.id.Name }
+
+// stepAndReport makes a step, and tells operators how it went. Only a failure of the receiver is an error.
+func (e *Export) stepAndReport(ctx context.Context) error {
+	err := e.Step(ctx)
+	if errors.Is(err, store.ErrRestored) { // the next step repairs it
+		err = nil
+	}
 	switch {
+	case ctx.Err() != nil:
+		return nil
 	case errors.Is(err, store.ErrDown):
-		return last
-	case err == nil && last > 0:
+		e.o.Health.Degrade(e.check(), errors.New("events wait for the database"))
+		if retry.Asked(err) > 0 {
+			return err
+		}
+		return nil
+	case err == nil && e.failing:
 		e.o.Log.Info("usage events are sent again", telemetry.KeyName, e.id.Name)
-		return 0
-	case err == nil:
-		return 0
-	case last == 0:
+	case err != nil && !e.failing:
 		e.o.Log.Warn("usage events wait in the database", telemetry.KeyName, e.id.Name, telemetry.KeyError, err)
 	}
-	pause := min(max(2*last, time.Second), maxBackoff)
-	if response, ok := errors.AsType[*responseError](err); ok {
-		pause = max(pause, min(response.retryAfter, time.Hour))
+	e.failing = err != nil
+	problem := err
+	if err == nil && e.o.Now().Sub(e.refusedAt) < time.Hour {
+		problem = e.refusal
 	}
-	return pause
+	e.o.Health.Degrade(e.check(), problem)
+	return err
 }
 
 // Release records the last results, and lets another process send at once.

@@ -238,14 +238,15 @@ func TestAFailingReceiverIsAskedLessAndLess(t *testing.T) {
 		t.Fatalf("the error is %v, want one without the token", err)
 	}
 	for _, c := range []struct {
-		err        error
-		last, want time.Duration
+		err         error
+		failures    int
+		least, most time.Duration
 	}{
-		{err, 0, 30 * time.Second}, {err, time.Minute, 2 * time.Minute}, {errors.New("refused"), maxBackoff, maxBackoff},
-		{nil, time.Minute, 0},
+		{err, 1, 30 * time.Second, 30 * time.Second}, {err, 7, time.Minute, 128 * time.Second},
+		{errors.New("refused"), 99, 150 * time.Second, 5 * time.Minute},
 	} {
-		if got := e.backoffAfter(c.err, c.last); got != c.want {
-			t.Errorf("after %v and a wait of %v it waits %v, want %v", c.err, c.last, got, c.want)
+		if got := retry.After(c.failures, c.err); got < c.least || got > c.most {
+			t.Errorf("after %v, the failure %d, it waits %v; want %v to %v", c.err, c.failures, got, c.least, c.most)
 		}
 	}
 }

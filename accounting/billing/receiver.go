@@ -1,13 +1,10 @@
 package billing
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -16,7 +13,7 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/internal/backoff"
+	"sluice/internal/callout"
 	"sluice/internal/must"
 	"sluice/telemetry/usage"
 )
@@ -26,7 +23,8 @@ type receiver struct {
 	conf.UsageExport
 	client *http.Client
 
-	batch   int           // events in one request
+	batch   int           // events in one request, at most
+	fits    callout.Batch // how many of these it takes in time; during a delivery, guarded by its mutex
 	callers int           // requests at once, never two for one customer
 	pause   time.Duration // between the starts of two requests
 	// encode returns the requests for some events.
@@ -48,11 +46,7 @@ const callTimeout = 20 * time.Second
 
 // newReceiver returns the receiver of an export. Without a transport, it has connections of its own.
 func newReceiver(c conf.UsageExport, transport http.RoundTripper) *receiver {
-	r := &receiver{UsageExport: c, batch: 100, callers: 1, client: &http.Client{
-		Timeout: callTimeout,
-		// Go would follow some redirects with a GET, whose success proves nothing about the events.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+	r := &receiver{UsageExport: c, batch: 100, callers: 1}
 	switch c.Type {
 	case "cloudevents":
 		r.encode = r.cloudEvents
@@ -77,12 +71,11 @@ func newReceiver(c conf.UsageExport, transport http.RoundTripper) *receiver {
 			r.pause = time.Second / 20
 		}
 	}
-	if transport == nil {
-		own := http.DefaultTransport.(*http.Transport).Clone()
-		own.MaxIdleConnsPerHost = r.callers
-		transport = own
+	// It follows no redirect: Go would follow some with a GET, whose success says nothing about the events.
+	r.client = callout.NewClient(callout.Options{TLS: callout.TLS(c.TLS.OrZero()), Conns: r.callers})
+	if transport != nil {
+		r.client.Transport = transport
 	}
-	r.client.Transport = transport
 	return r
 }
 
@@ -158,9 +151,8 @@ func splitDigits(a usage.Amount) []usage.Amount {
 
 // responseError is a response that reports no success.
 type responseError struct {
-	status     int
-	text       string
-	retryAfter time.Duration
+	status int
+	text   string
 }
 
 func (e *responseError) Error() string {
@@ -178,8 +170,7 @@ func mayHaveTaken(err error) bool {
 	if response, ok := errors.AsType[*responseError](err); ok {
 		return response.status >= http.StatusInternalServerError
 	}
-	connection, ok := errors.AsType[*net.OpError](err)
-	return !ok || connection.Op != "dial"
+	return !callout.NotSent(err)
 }
 
 // post sends some events. It returns nil when the receiver has them all.
@@ -189,7 +180,8 @@ func (r *receiver) post(ctx context.Context, events []*event) error {
 		switch {
 		case err == nil, len(events) == 1 && r.isRepetition(err):
 		case i > 0:
-			return errors.New("it has taken only a part of an event: " + err.Error()) // so it is no refusal
+			partial := errors.New("it has taken only a part of an event: " + err.Error()) // so it is no refusal
+			return callout.Later(partial, retry.Asked(err))
 		default:
 			return err
 		}
@@ -225,32 +217,18 @@ func (r *receiver) findSubscription(ctx context.Context, id string) error {
 
 // call sends one request, and returns nil for a response with 2xx.
 func (r *receiver) call(ctx context.Context, method string, content request) error {
-	req, err := http.NewRequestWithContext(ctx, method, content.url, bytes.NewReader(content.body))
-	if err != nil {
-		return errors.Unwrap(err) // without the URL, whose query may be secret
-	}
-	if content.contentType != "" {
-		req.Header.Set("Content-Type", content.contentType)
-	}
-	req.Header.Set("User-Agent", "sluice")
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
 	token := r.Token.Reveal()
-	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
+	response, err := callout.Request{
+		Method: method, URL: content.url, ContentType: content.contentType, Body: content.body, Token: token,
+	}.Send(ctx, r.client, 256<<10)
+	if err != nil || response.StatusCode/100 == 2 { // the status decides, also if the body cannot be read
+		return err
 	}
-	response, err := r.client.Do(req)
-	if err != nil {
-		return errors.Unwrap(err)
-	}
-	defer response.Body.Close()
-	said, _ := io.ReadAll(io.LimitReader(response.Body, 256<<10)) // the status decides
-	if response.StatusCode/100 == 2 {
-		return nil
-	}
-	text := strings.Join(strings.Fields(string(said)), " ")
+	text := strings.Join(strings.Fields(string(response.Body)), " ")
 	if token != "" {
 		text = strings.ReplaceAll(text, token, "[redacted]")
 	}
-	return &responseError{
-		status: response.StatusCode, text: text, retryAfter: backoff.RetryAfter(response.Header, time.Now()),
-	}
+	return callout.Later(&responseError{status: response.StatusCode, text: text}, response.RetryAfter)
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"sluice/internal/callout"
 	"sluice/internal/wait"
 )
 
@@ -34,10 +35,11 @@ func deliver(ctx context.Context, to *receiver, events []*event) *delivery {
 		lane := maphash.String(seed, e.Customer) % uint64(len(lanes))
 		lanes[lane] = append(lanes[lane], e)
 	}
+	size := to.fits.Limit(to.batch)
 	var callers sync.WaitGroup
 	for _, lane := range lanes {
 		callers.Go(func() {
-			for batch := range slices.Chunk(lane, to.batch) {
+			for batch := range slices.Chunk(lane, size) {
 				d.send(ctx, batch)
 			}
 		})
@@ -51,7 +53,11 @@ func (d *delivery) send(ctx context.Context, batch []*event) {
 	if !d.awaitTurn(ctx) {
 		return
 	}
+	began := time.Now()
 	err := d.to.post(ctx, batch)
+	if ctx.Err() == nil {
+		d.adjustSize(len(batch), time.Since(began), err)
+	}
 	response, responded := errors.AsType[*responseError](err)
 	if err != nil && mayHaveTaken(err) {
 		d.markUnsure(batch)
@@ -76,6 +82,20 @@ func (d *delivery) send(ctx context.Context, batch []*event) {
 	}
 	for _, e := range batch {
 		d.results[e] = err
+	}
+}
+
+// adjustSize lets the result of a request decide the size of those in the next delivery.
+func (d *delivery) adjustSize(events int, took time.Duration, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	response, responded := errors.AsType[*responseError](err)
+	tooLarge := responded && response.status == http.StatusRequestEntityTooLarge
+	switch {
+	case err == nil:
+		d.to.fits.Succeeded(events, took, callTimeout)
+	case events > 1 && (tooLarge || callout.TimedOut(err)):
+		d.to.fits.Shrink(events)
 	}
 }
 

@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/internal/backoff"
+	"sluice/internal/callout"
 	"sluice/internal/must"
+	"sluice/internal/wait"
 	"sluice/internal/webhook"
 	"sluice/store"
 	"sluice/telemetry"
@@ -29,25 +30,48 @@ const (
 	StopGrace = requestTimeout + saveTimeout
 )
 
-var retries = backoff.Exponential{Min: 5 * time.Second, Max: time.Hour}
+var (
+	// noticeRetry is the delay of a notice that has failed, on all nodes.
+	noticeRetry = callout.Retry{Min: 5 * time.Second, Max: time.Hour, MaxRetryAfter: time.Hour}
+	// receiverRetry is how long this node then sends no other notice.
+	receiverRetry = callout.Retry{Min: sendInterval, Max: sendInterval, MaxRetryAfter: 5 * time.Minute}
+)
+
+// sendAll sends notices until ctx ends.
+func (s *Service) sendAll(ctx context.Context) {
+	defer func() { s.client.CloseIdleConnections() }()
+	next := func(ctx context.Context, _ bool) bool { return wait.Sleep(ctx, sendInterval) == nil }
+	callout.Loop{Retry: receiverRetry, Next: next, Deliver: s.sendDue}.Run(ctx)
+}
+
+// useTLS replaces the client.
+func (s *Service) useTLS(files conf.ReceiverTLS) {
+	s.clientTLS = files
+	s.client = callout.NewClient(callout.Options{TLS: callout.TLS(files), Conns: 1})
+}
 
 // sendDue sends the notices whose time has come, the oldest first. It stops at the first failure, so that a receiver
 // that is down gets at most one request in each sendInterval from a node.
-func (s *Service) sendDue(ctx context.Context) {
+func (s *Service) sendDue(ctx context.Context) error {
 	c := s.o.Config().Notices
 	if c == nil {
-		return
+		return nil
+	}
+	if files := c.TLS.OrZero(); files != s.clientTLS {
+		s.client.CloseIdleConnections()
+		s.useTLS(files)
 	}
 	for _, e := range s.due(s.o.Now()) {
 		if ctx.Err() != nil {
-			return
+			return nil
 		}
 		err := s.send(ctx, c, e)
 		if err != nil && !errors.Is(err, store.ErrChanged) {
 			s.o.Log.Warn("a notice is not delivered yet", "id", e.MessageID, telemetry.KeyError, err)
-			return
+			return err
 		}
 	}
+	return nil
 }
 
 func (s *Service) due(now time.Time) (list []entry) {
@@ -71,12 +95,11 @@ func (s *Service) send(ctx context.Context, c *conf.Notices, e entry) error {
 		return err
 	}
 	ctx = context.WithoutCancel(ctx)
-	retryAfter, postErr := s.post(ctx, c, e)
+	postErr := s.post(ctx, c, e)
 	if postErr == nil {
 		e = entry{id: e.id, revision: e.revision, expires: e.expires}
 	} else {
-		delay := max(backoff.Jitter(retries.After(e.Tries)), min(retryAfter, retries.Max))
-		e.Next = s.o.Now().Add(delay)
+		e.Next = s.o.Now().Add(noticeRetry.After(e.Tries, postErr))
 		e.Error = postErr.Error()
 	}
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
@@ -85,18 +108,16 @@ func (s *Service) send(ctx context.Context, c *conf.Notices, e entry) error {
 	return cmp.Or(postErr, err)
 }
 
-func (s *Service) post(ctx context.Context, c *conf.Notices, e entry) (retryAfter time.Duration, err error) {
+func (s *Service) post(ctx context.Context, c *conf.Notices, e entry) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	p := webhook.Post{URL: c.URL.Reveal(), ContentType: "application/json", Body: e.Body, Header: http.Header{}}
+	p := callout.Request{URL: c.URL.Reveal(), ContentType: "application/json", Body: e.Body, Header: http.Header{}}
 	key := must.Get(conf.SigningKey(c.Secret)) // conf has checked it
 	webhook.Sign(p.Header, key, e.MessageID, s.o.Now(), p.Body)
-	response, err := p.Send(ctx, nil, 64<<10) // it is read so that the connection can be used again
-	if err != nil {
-		return 0, err
+	response, err := p.Send(ctx, s.client, 64<<10) // it is read so that the connection can be used again
+	if err != nil || response.StatusCode/100 == 2 {
+		return err
 	}
-	if status := response.StatusCode; status/100 != 2 {
-		err = fmt.Errorf("it returned %d%s", status, webhook.Hint(p.Header, status))
-	}
-	return backoff.RetryAfter(response.Header, s.o.Now()), err
+	err = fmt.Errorf("it returned %d%s", response.StatusCode, webhook.Hint(p.Header, response.StatusCode))
+	return callout.Later(err, response.RetryAfter)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/http"
 	"sync"
 	"time"
 
@@ -38,6 +39,10 @@ type Options struct {
 type Service struct {
 	o Options
 
+	// Of the goroutine that sends.
+	client    *http.Client
+	clientTLS conf.ReceiverTLS
+
 	mu       sync.Mutex       // guards the fields below
 	entries  map[string]entry // as in the database, by id
 	keys     map[string]key   // those that expire, by id
@@ -59,7 +64,9 @@ type entry struct {
 
 // New returns a service that does nothing while the configuration has no notices.
 func New(o Options) *Service {
-	return &Service{o: o, entries: map[string]entry{}, keys: map[string]key{}}
+	s := &Service{o: o, entries: map[string]entry{}, keys: map[string]key{}}
+	s.useTLS(conf.ReceiverTLS{})
+	return s
 }
 
 // Follow takes the objects that [store.Store.Follow] reports.
@@ -117,11 +124,7 @@ func (s *Service) save(ctx context.Context, e entry) (entry, error) {
 func (s *Service) Run(ctx context.Context) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	sending.Go(func() {
-		for range wait.Ticks(ctx, sendInterval) {
-			s.sendDue(ctx)
-		}
-	})
+	sending.Go(func() { s.sendAll(ctx) })
 	for range wait.Ticks(ctx, checkInterval) {
 		err := s.check(ctx)
 		s.mu.Lock()

@@ -118,7 +118,7 @@ func (m *migration) service(r *request, pass *crossplane.Directive, address stri
 		off = "name the service: sluice has no variables for it"
 		scheme, host = "http", "name-the-service"
 	case strings.HasPrefix(rest, "unix:"):
-		off = "let the service listen on a port: sluice has no connections to Unix sockets"
+		off = "write the socket as the upstream of the service: unix:///PATH"
 		host, uri = "127.0.0.1", ""
 	}
 	c, ok := m.change(r, pass, uri, e)

@@ -37,7 +37,7 @@ func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *d
 			case len(d.Args) == 0:
 				continue
 			case strings.HasPrefix(d.Args[0], "unix:"):
-				m.lose(e, d, "sluice has no connections to Unix sockets")
+				m.lose(e, d, "add it to the upstreams yourself, as unix:///PATH")
 				continue
 			case slices.Contains(d.Args, "down"):
 				m.lose(e, d, "it is down")

@@ -11,6 +11,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"sluice/conf"
+	"sluice/internal/wait"
 	"sluice/limiter/lease"
 )
 
@@ -127,6 +128,10 @@ func (c *Client) Execute(ctx context.Context, calls []lease.Call) ([]lease.Resul
 	if t.Problem == ReadOnly {
 		c.renew()
 	}
+	if cluster, ok := c.client().(*goredis.ClusterClient); ok {
+		// A host that is lost sends no redirect, and the client library looks for its successor only once a minute.
+		cluster.ReloadState(ctx)
+	}
 	return nil, fmt.Errorf("redis: %s", t)
 }
 
@@ -153,8 +158,15 @@ func (c *Client) execute(ctx context.Context, calls []lease.Call) ([]lease.Resul
 	return results, nil
 }
 
-// run sends the commands with the hashes of their scripts. It sends those again with the text that the server
-// does not know.
+const (
+	// reshardingPause is the time before a command is sent again whose keys are being moved to another server.
+	reshardingPause = 4 * time.Millisecond
+	// maxRepetitions is how often that is done in one call.
+	maxRepetitions = 8
+)
+
+// run sends the commands with the hashes of their scripts. It sends those again, with their text, that a server has not
+// run: because it does not know the script, or has only some of the keys during resharding.
 func (c *Client) run(ctx context.Context, commands []command) error {
 	rdb := c.client()
 	pipe := rdb.Pipeline()
@@ -163,15 +175,29 @@ func (c *Client) run(ctx context.Context, commands []command) error {
 		cmd.reply = cmd.program.EvalSha(ctx, pipe, cmd.keys, cmd.args...)
 	}
 	_, failed := pipe.Exec(ctx) // for a pipeline that was not sent; otherwise each command has its own error
-	pipe = rdb.Pipeline()
-	for i := range commands {
-		cmd := &commands[i]
-		if err := cmd.reply.Err(); goredis.HasErrorPrefix(err, "NOSCRIPT") {
+	var moving error
+	for range maxRepetitions {
+		pipe = rdb.Pipeline()
+		for i := range commands {
+			cmd := &commands[i]
+			err := cmd.reply.Err()
+			if goredis.HasErrorPrefix(err, "TRYAGAIN") {
+				moving = err
+			} else if !goredis.HasErrorPrefix(err, "NOSCRIPT") {
+				continue
+			}
 			cmd.reply = cmd.program.Eval(ctx, pipe, cmd.keys, cmd.args...)
 		}
-	}
-	if pipe.Len() > 0 {
+		if pipe.Len() == 0 {
+			break
+		}
+		if moving != nil && wait.Sleep(ctx, reshardingPause) != nil {
+			return moving
+		}
 		_, failed = pipe.Exec(ctx)
+	}
+	if moving != nil && isTimeout(failed) {
+		return moving
 	}
 	for i := range commands {
 		if err := commands[i].reply.Err(); err != nil {

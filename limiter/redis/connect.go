@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
@@ -35,11 +36,12 @@ const dialTimeout = time.Second
 func (c *Client) connect() goredis.UniversalClient {
 	s := &c.settings
 	return goredis.NewUniversalClient(&goredis.UniversalOptions{
-		Addrs: s.Addresses, MasterName: s.Master, IsClusterMode: s.Cluster,
+		Addrs: s.Addresses, MasterName: s.Master, IsClusterMode: s.Cluster, DB: s.Database,
 		Username: s.Username, Password: s.Password.Reveal(),
 		SentinelUsername: s.SentinelUsername, SentinelPassword: s.SentinelPassword.Reveal(),
 		Dialer:     c.dial,
 		MaxRetries: -1, DialerRetries: 1,
+		MinRetryBackoff: time.Millisecond, MaxRetryBackoff: reshardingPause, // before a redirect is followed
 		DialTimeout: max(dialTimeout, c.timeout), ReadTimeout: c.timeout, WriteTimeout: c.timeout,
 		PoolTimeout:              c.timeout,
 		ContextTimeoutEnabled:    true,
@@ -76,7 +78,16 @@ func (c *Client) dial(ctx context.Context, network, address string) (_ net.Conn,
 		conn.Close()
 		return nil, fmt.Errorf("TLS handshake with %s: %w", address, err)
 	}
-	return secure, nil
+	return tlsConn{secure}, nil
+}
+
+// tlsConn shows its socket, as a connection without TLS does. The client library looks there whether the server has
+// closed an idle connection, before it uses that again.
+type tlsConn struct{ *tls.Conn }
+
+// SyscallConn implements [syscall.Conn].
+func (c tlsConn) SyscallConn() (syscall.RawConn, error) {
+	return c.NetConn().(syscall.Conn).SyscallConn()
 }
 
 // errorConn remembers the last error that the server sent before it closed the connection. A server with too

@@ -44,13 +44,14 @@ const (
 	Unsaved     Problem = "not_saving" // MISCONF, or too few replicas
 	Loading     Problem = "loading"    // or busy with a script
 	Topology    Problem = "topology"   // sentinels or a cluster that are down, or another topology than configured
+	Resharding  Problem = "resharding" // a cluster moves a slot to another server
 	Format      Problem = "format"     // a newer sluice has written the keys
 	Other       Problem = "other"
 )
 
 // Problems lists all problems.
 var Problems = []Problem{Unreachable, Timeout, Insecure, Credentials, Permission, ReadOnly, Full, Unsaved, Loading,
-	Topology, Format, Other}
+	Topology, Resharding, Format, Other}
 
 // commands are those that an ACL must allow, in addition to what the client library needs for a cluster or
 // sentinels.
@@ -69,6 +70,7 @@ var errorPatterns = []struct {
 	{"without any password configured", Credentials, "the server has no password: remove redis.password"},
 	{"DENIED", Credentials, "the server is in protected mode: give it a password"},
 	{"max number of clients", Unreachable, "raise the server's maxclients"},
+	{"'select' command", Permission, "with redis.database, the user needs SELECT"},
 	{"NOPERM", Permission, "the user needs " + commands + " on the keys"},
 	{"can't run this command", Permission, "the user needs " + commands + " on the keys"},
 	{"can't access at least one of the keys", Permission, "the user needs " + commands + " on the keys"},
@@ -82,6 +84,8 @@ var errorPatterns = []struct {
 	{"cluster support disabled", Topology, "the server is not a Redis Cluster: remove redis.cluster"},
 	{"MOVED", Topology, "the server belongs to a Redis Cluster: add redis.cluster: true"},
 	{"ASK ", Topology, "the server belongs to a Redis Cluster: add redis.cluster: true"},
+	{"DB index is out of range", Topology, "check redis.database"},
+	{"SELECT is not allowed", Topology, "the server belongs to a Redis Cluster: remove redis.database"},
 	{"CLUSTERDOWN", Topology, "the cluster does not serve all slots"},
 	{"redis: nil", Topology, "the sentinels know no primary by the name in redis.master"},
 	{"sentinels specified", Topology, "check redis.addresses, redis.master and redis.sentinel_password"},
@@ -92,6 +96,9 @@ var errorPatterns = []struct {
 		"; or it is a sentinel, which needs redis.master"},
 }
 
+// redirects matches what a Redis Cluster replies while it moves a slot.
+var redirects = regexp.MustCompile(`^(ASK|MOVED|TRYAGAIN) `)
+
 // explain returns the trouble behind an error of a pipeline.
 func (c *Client) explain(err error) *Trouble {
 	// A call times out before a slow connection attempt fails. The failure of the last attempt tells more.
@@ -99,6 +106,11 @@ func (c *Client) explain(err error) *Trouble {
 		err = u.err
 	}
 	t := &Trouble{Problem: Other, Text: c.clean(err.Error())}
+	if c.settings.Cluster && redirects.MatchString(t.Text) {
+		t.Problem = Resharding
+		t.Advice = "the cluster is moving a slot, and that passes; a user with an ACL needs +asking"
+		return t
+	}
 	for _, s := range errorPatterns {
 		if strings.Contains(t.Text, s.text) {
 			t.Problem, t.Advice = s.problem, s.advice

@@ -22,6 +22,7 @@ import (
 
 	"sluice/auth"
 	"sluice/conf"
+	"sluice/internal/callout"
 	"sluice/internal/weburl"
 )
 
@@ -84,7 +85,11 @@ const (
 )
 
 // New returns a client.
-func New(o Options) *Provider { return &Provider{o: o, client: &http.Client{Timeout: timeout}} }
+func New(o Options) *Provider {
+	client := callout.NewClient(callout.Options{Conns: 2, Redirects: 10})
+	client.Timeout = timeout
+	return &Provider{o: o, client: client}
+}
 
 // discover returns the provider's metadata. The last good one stays in use while the provider gives none.
 func (p *Provider) discover(ctx context.Context) (*metadata, error) {

@@ -5,7 +5,9 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -23,6 +25,7 @@ func notify(log *slog.Logger, state string) {
 	// A leading @ means an abstract address, as in NOTIFY_SOCKET.
 	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err == nil {
+		_ = conn.SetWriteDeadline(time.Now().Add(time.Second)) // its queue may be full
 		_, err = conn.Write([]byte(state))
 		conn.Close()
 	}
@@ -36,6 +39,21 @@ func notify(log *slog.Logger, state string) {
 func NotifyReady(log *slog.Logger, generation int) {
 	notify(log, fmt.Sprintf("READY=1\nMAINPID=%d\nSTATUS=serving, generation %d\n", os.Getpid(), generation))
 }
+
+// WatchdogInterval returns how often the service manager must hear [NotifyAlive]; 0 if it has no watchdog
+// (sd_watchdog_enabled(3)). A successor has inherited the id of the first process.
+func WatchdogInterval(isSuccessor bool) time.Duration {
+	usec, err := strconv.ParseUint(os.Getenv("WATCHDOG_USEC"), 10, 50)
+	pid := os.Getenv("WATCHDOG_PID")
+	ofAnother := pid != "" && pid != strconv.Itoa(os.Getpid()) && !isSuccessor
+	if err != nil || ofAnother {
+		return 0
+	}
+	return time.Duration(usec) * time.Microsecond / 3
+}
+
+// NotifyAlive resets the watchdog.
+func NotifyAlive(log *slog.Logger) { notify(log, "WATCHDOG=1\n") }
 
 // NotifyStopping reports that this process drains and then ends.
 func NotifyStopping(log *slog.Logger) { notify(log, "STOPPING=1\nSTATUS=draining\n") }

@@ -95,6 +95,9 @@ func (e *Endpoint) connect(ctx context.Context, t Timeouts, http2 bool) (nc, soc
 func (e *Endpoint) open(ctx context.Context, t Timeouts) (net.Conn, error) {
 	ctx, cancel := within(ctx, t.Reach)
 	defer cancel()
+	if e.isUnix {
+		return e.reg.opts.Dial(ctx, "unix", e.addr)
+	}
 	return e.reg.opts.Dial(ctx, "tcp", e.addr)
 }
 

@@ -30,7 +30,8 @@ type Endpoint struct {
 	name   string // the URL's host when it is a DNS name, whose addresses are then looked up regularly
 	secure bool
 	host   string // of the URL, in the form of a Host field
-	addr   string // host:port to dial
+	addr   string // host:port to dial, or the path of a socket
+	isUnix bool   // addr is a path
 	prefix string // path prefix, without a trailing slash
 	seed   uint64 // hash of the URL, for rendezvous hashing: the same on every node
 
@@ -87,7 +88,12 @@ var errIsHTTP2 = errors.New("the upstream speaks HTTP/2")
 
 // newEndpoint returns an endpoint. It connects when it is first used.
 func newEndpoint(r *Registry, id identity) (*Endpoint, error) {
-	u, err := url.Parse(id.url)
+	address := id.url
+	socket, isUnix := conf.UnixSocket(address)
+	if isUnix {
+		address = "http://localhost"
+	}
+	u, err := url.Parse(address)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +109,9 @@ func newEndpoint(r *Registry, id identity) (*Endpoint, error) {
 	if e.prefix != "" && !h1.ValidTarget(e.prefix) {
 		return nil, errors.New("the path prefix of an upstream has a character that must be escaped")
 	}
-	if _, err := netip.ParseAddr(u.Hostname()); err != nil && r.opts.Resolve != nil {
+	if isUnix {
+		e.addr, e.isUnix = socket, true
+	} else if _, err := netip.ParseAddr(u.Hostname()); err != nil && r.opts.Resolve != nil {
 		e.name, e.lookupNow = u.Hostname(), wait.NewSignal()
 	}
 	e.seed = xxhash.Sum64String(id.url)

@@ -171,7 +171,11 @@ func (e *Endpoint) dialHTTP2(ctx context.Context, t Timeouts, closed func()) (*h
 			SendPingTimeout: quietTime, PingTimeout: replyTime, MaxReceiveBufferPerStream: maxWindow,
 		},
 	}
-	c.ClientConn, err = transport.NewClientConn(ctx, "http", e.addr)
+	address := e.addr
+	if e.isUnix {
+		address = "localhost:80" // net/http requires a port, but does not dial it
+	}
+	c.ClientConn, err = transport.NewClientConn(ctx, "http", address)
 	if err != nil {
 		sock.Close()
 		return nil, err

@@ -85,6 +85,9 @@ func (s *Service) list(upstreams []conf.Upstream, endpoint func(identity) (*Endp
 	members := make([]member, 0, len(upstreams))
 	id := s.identity
 	for _, u := range upstreams {
+		if _, isUnix := conf.UnixSocket(u.URL); isUnix && s.discovered { // it could be that of Docker, or of a database
+			return fmt.Errorf("service %s: only the configuration file may name a Unix socket", s.name)
+		}
 		id.url = u.URL
 		weight := max(1, u.Weight)
 		if i := slices.IndexFunc(members, func(m member) bool { return m.url == u.URL }); i >= 0 {

@@ -21,7 +21,8 @@
 // A receiver that refuses lines because of their content (HTTP 400 and similar) would refuse them every time.
 // The output finds the invalid lines by halving, drops and counts them, and logs a warning. For OTLP, only
 // the four statuses that its specification names are tried again; elsewhere all other failures are. A
-// delivery that was interrupted may be repeated, so a receiver may get lines twice, but misses none.
+// delivery that was interrupted may be repeated, so a receiver may get lines twice, but misses none. Elasticsearch
+// and webhooks get ids by which they recognize that.
 //
 // Several processes may use the same directory, as during an upgrade. Each writes into its own locked
 // subdirectory and takes over those that no process has locked (package diskqueue).

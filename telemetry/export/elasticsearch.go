@@ -3,6 +3,7 @@ package export
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,14 +13,16 @@ import (
 	"strings"
 
 	"sluice/internal/must"
+	"sluice/telemetry/segment"
 )
 
 // NewElasticsearch pushes to the bulk API of Elasticsearch or OpenSearch. Each line becomes a document with an
-// @timestamp, created in INDEX-STREAM, which may be a data stream.
+// @timestamp, created in INDEX-STREAM, which may be a data stream. Its id is a digest of the line, so a request that is
+// repeated creates no duplicates.
 func NewElasticsearch(o HTTPOptions) Protocol {
 	index := o.Index + "-" + o.Stream
-	action := must.JSON(map[string]any{"create": map[string]string{"_index": index}})
-	b := &bulk{action: append(action, '\n'), objects: map[string]bool{}}
+	action := fmt.Appendf(nil, `{"create":{"_index":%s`, must.JSON(index))
+	b := &bulk{action: action, node: o.Node, objects: map[string]bool{}}
 	// Such a stream may accept a document that does not fit, for its failure store, without saying why.
 	b.objects["host"], _ = path.Match("logs-*-*", index) // the pattern is valid
 	o.URL = withPath(o.URL, "/_bulk")
@@ -28,7 +31,9 @@ func NewElasticsearch(o HTTPOptions) Protocol {
 
 // bulk writes requests of the bulk API and reads their responses.
 type bulk struct {
-	action  []byte          // the line before each document
+	action  []byte // the start of the line before each document
+	node    string
+	noIDs   bool            // the index does not accept them
 	objects map[string]bool // fields that the index has as objects, and that are sent under another name
 }
 
@@ -39,8 +44,10 @@ var ecsNames = map[string]string{
 }
 
 func (b *bulk) encode(dst, lines []byte) []byte {
+	equal := map[[sha256.Size]byte]int{} // how often each line has come
 	for _, line := range each(lines) {
-		dst = append(append(dst, b.action...), `{"@timestamp":"`...)
+		dst = b.appendAction(dst, line, equal)
+		dst = append(dst, `{"@timestamp":"`...)
 		dst = append(lineTime(line).UTC().AppendFormat(dst, "2006-01-02T15:04:05.000Z"), '"')
 		for name, v := range fields(line) {
 			key := name.Raw
@@ -56,6 +63,21 @@ func (b *bulk) encode(dst, lines []byte) []byte {
 	}
 	return dst
 }
+
+// appendAction appends the line before a document. Its id begins with the time, because Lucene finds ordered ids faster.
+func (b *bulk) appendAction(dst, line []byte, equal map[[sha256.Size]byte]int) []byte {
+	dst = append(dst, b.action...)
+	if !b.noIDs {
+		digest := sha256.Sum256(append([]byte(b.node), line...))
+		ms, _ := segment.Time(line)
+		dst = fmt.Appendf(dst, `,"_id":"%x-%x-%d"`, ms, digest[:12], equal[digest])
+		equal[digest]++
+	}
+	return append(dst, "}}\n"...)
+}
+
+// rejectsIDs matches the errors of indexes that make all ids themselves, such as time series.
+var rejectsIDs = regexp.MustCompile(`(?i)Document ID is not supported|_id must be unset`)
 
 var mappedAsObject = regexp.MustCompile(`^(?:\[\d+:\d+\] )?object mapping for \[(\w+)\] tried to parse field`)
 
@@ -79,6 +101,7 @@ func (b *bulk) inspect(body, lines []byte) (again []byte, refused int, err error
 		return nil, 0, nil
 	}
 	var learnt []string
+	sentIDs := !b.noIDs
 	for i, line := range each(lines) {
 		if i >= len(result.Items) {
 			break
@@ -88,15 +111,18 @@ func (b *bulk) inspect(body, lines []byte) (again []byte, refused int, err error
 				refused++
 				err = errFailureStore
 			}
-			if item.Status < 300 {
+			hasIt := sentIDs && item.Error.Type == "version_conflict_engine_exception" // from an earlier request
+			if item.Status < 300 || hasIt {
 				continue
 			}
+			idRejected := sentIDs && rejectsIDs.MatchString(item.Error.Reason)
+			b.noIDs = b.noIDs || idRejected
 			object := mappedAsObject.FindStringSubmatch(item.Error.Reason)
 			renamed := object != nil && !b.objects[object[1]]
 			if renamed {
 				learnt = append(learnt, object[1])
 			}
-			if !renamed && refusesDocument(item.Status, item.Error.Type) {
+			if !renamed && !idRejected && refusesDocument(item.Status, item.Error.Type) {
 				refused++
 			} else {
 				again = append(append(again, line...), '\n')

@@ -2,8 +2,6 @@ package export
 
 import (
 	"cmp"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,8 +13,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"sluice/internal/pemtext"
-	"sluice/internal/textfile"
+	"sluice/internal/callout"
 )
 
 // Environment reads the OTEL_* variables of OpenTelemetry's specification; [os.Getenv] is one. Its errors name
@@ -139,30 +136,18 @@ func parseTimeout(value, variable string) (time.Duration, error) {
 	return time.Duration(ms) * time.Millisecond, nil
 }
 
-func collectorTLS(get func(name string) (value, variable string)) (*tls.Config, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if file, variable := get("CERTIFICATE"); file != "" {
-		data, err := textfile.Read(file)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", variable, err)
-		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(pemtext.Clean(data)) {
-			return nil, fmt.Errorf("%s: %s holds no PEM certificate", variable, file)
-		}
+func collectorTLS(get func(name string) (value, variable string)) (callout.TLS, error) {
+	ca, caVariable := get("CERTIFICATE")
+	if _, err := (callout.TLS{CA: ca}).Config(); err != nil {
+		return callout.TLS{}, fmt.Errorf("%s: %w", caVariable, err)
 	}
-	if file, variable := get("CLIENT_CERTIFICATE"); file != "" {
-		key, _ := get("CLIENT_KEY")
-		load := func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { // each time, as it may be renewed
-			pair, err := tls.LoadX509KeyPair(file, cmp.Or(key, file))
-			return &pair, err
-		}
-		if _, err := load(nil); err != nil {
-			return nil, fmt.Errorf("%s: %w", variable, err)
-		}
-		config.GetClientCertificate = load
+	cert, certVariable := get("CLIENT_CERTIFICATE")
+	key, _ := get("CLIENT_KEY")
+	files := callout.TLS{CA: ca, Cert: cert, Key: key}
+	if _, err := files.Config(); err != nil {
+		return callout.TLS{}, fmt.Errorf("%s: %w", certVariable, err)
 	}
-	return config, nil
+	return files, nil
 }
 
 // Resource returns the attributes that describe this process, replaced by those of labels. After an error, it

@@ -31,7 +31,7 @@ func TestVariablesNameTheCollector(t *testing.T) {
 		{"TRACES", "~TRACES_ENDPOINT=ftp://secret", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT is not"},
 		{"TRACES", "~ENDPOINT=http://c ~HEADERS=secret", "OTEL_EXPORTER_OTLP_HEADERS cannot"},
 		{"TRACES", "~ENDPOINT=http://c ~HEADERS=a=secret%0A", "OTEL_EXPORTER_OTLP_HEADERS has"},
-		{"TRACES", "~ENDPOINT=http://c ~CERTIFICATE=environment.go", "OTEL_EXPORTER_OTLP_CERTIFICATE: environment.go holds no"},
+		{"TRACES", "~ENDPOINT=http://c ~CERTIFICATE=environment.go", "OTEL_EXPORTER_OTLP_CERTIFICATE: CA certificates: environment.go holds no"},
 	} {
 		got := "none"
 		if collector, err := environment(c.words).Collector(c.signal); err != nil {

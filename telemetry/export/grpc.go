@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -33,9 +34,7 @@ func overGRPC(form encoding, compressed bool) encoding {
 	message := form.encode
 	form.contentType = "application/grpc"
 	form.translate = translateGRPC
-	form.protocols = new(http.Protocols)
-	form.protocols.SetHTTP2(true)
-	form.protocols.SetUnencryptedHTTP2(true)
+	form.http2 = true
 	form.encode = func(dst, lines []byte) []byte {
 		at := len(dst)
 		dst = message(append(dst, make([]byte, grpcPrefix)...), lines)
@@ -59,8 +58,11 @@ func overGRPC(form encoding, compressed bool) encoding {
 var httpStatuses = map[string]int{
 	"1": 503, "4": 503, "10": 503, "11": 503, "14": 503, "15": 503,
 	"3": 400, "7": 403, "12": 404, "16": 401,
-	"8": 413, // RESOURCE_EXHAUSTED without a time to try again: the message is too large
+	"8": 413, // RESOURCE_EXHAUSTED without a time to try again: the message is too large, or a rate limit is reached
 }
+
+// mentionsSize matches what the libraries of gRPC say of a message that is too large.
+var mentionsSize = regexp.MustCompile(`larger than max|exceeds maximum size`)
 
 // translateGRPC turns the response to a call into that of OTLP/HTTP.
 func translateGRPC(got *http.Response, resp *response) {
@@ -76,6 +78,7 @@ func translateGRPC(got *http.Response, resp *response) {
 		reason, _ := url.PathUnescape(get("Grpc-Message")) // it only explains the status
 		resp.status = cmp.Or(httpStatuses[code], http.StatusInternalServerError)
 		resp.body = fmt.Appendf(nil, "status %s of gRPC: %s", code, reason)
+		resp.mayBeRateLimit = !mentionsSize.MatchString(reason)
 		if delay, ok := retryDelay(get("Grpc-Status-Details-Bin")); ok {
 			resp.retryAfter = delay
 			if resp.status == http.StatusRequestEntityTooLarge {
@@ -118,7 +121,7 @@ func retryDelay(details string) (delay time.Duration, ok bool) {
 		duration := field(field(detail, 2), 1)
 		seconds, _ := protowire.ConsumeVarint(field(duration, 1))
 		nanos, _ := protowire.ConsumeVarint(field(duration, 2))
-		seconds = min(seconds, uint64(maxRetryAfter/time.Second))
+		seconds = min(seconds, uint64(retry.MaxRetryAfter/time.Second))
 		return time.Duration(seconds)*time.Second + time.Duration(nanos%1e9), true
 	}
 	return 0, false

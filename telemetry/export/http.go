@@ -3,12 +3,11 @@ package export
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"net/http"
 	"time"
 
-	"sluice/internal/backoff"
+	"sluice/internal/callout"
 	"sluice/internal/webhook"
 )
 
@@ -24,17 +23,19 @@ type HTTPOptions struct {
 	Index              string            // Elasticsearch
 	// Protocol of OTLP: grpc or http/protobuf. Default: grpc for port 4317
 	Protocol string
-	ExactURL bool        // OTLP/HTTP adds no path to URL
-	Gzip     bool        // compresses the requests of OTLP
-	TLS      *tls.Config // nil: the defaults
-	Key      []byte      // signs the requests of a webhook; empty: they are not signed
+	ExactURL bool // OTLP/HTTP adds no path to URL
+	Gzip     bool // compresses the requests of OTLP
+	TLS      callout.TLS
+	Key      []byte // signs the requests of a webhook; empty: they are not signed
 }
 
 // encoding turns lines into the body of a request, and interprets the response.
 type encoding struct {
 	contentType string
 	encode      func(dst []byte, lines []byte) []byte
-	protocols   *http.Protocols // nil: HTTP/1.1, or HTTP/2 where TLS agrees on it
+	http2       bool // false: HTTP/1.1, or HTTP/2 where TLS agrees on it
+	// idOfRequest says that the receiver recognizes a repetition only if it has the same lines.
+	idOfRequest bool
 	// translate rewrites a response whose status is not that of HTTP; nil: no change.
 	translate func(got *http.Response, resp *response)
 	// prepare changes the header of a request with this body; nil: no change.
@@ -51,26 +52,24 @@ type encoding struct {
 
 // httpPush delivers by POST.
 type httpPush struct {
-	o         HTTPOptions
-	encoding  encoding
-	transport *http.Transport
-	maxBytes  int // maximum of lines in one request, in bytes; 0: not known
+	o        HTTPOptions
+	encoding encoding
+	client   *http.Client
+	timeout  time.Duration // of one request
+	batch    callout.Batch // in bytes of lines
+	timedOut bool          // the last request, which is repeated as it was
 }
 
 func newHTTPPush(o HTTPOptions, form encoding) *httpPush {
 	if form.isRefusal == nil {
 		form.isRefusal = refusesLines
 	}
-	return &httpPush{o: o, encoding: form, transport: &http.Transport{
-		Proxy:               http.ProxyFromEnvironment,
-		TLSClientConfig:     o.TLS,
-		Protocols:           form.protocols,
-		MaxIdleConnsPerHost: 1,
-		IdleConnTimeout:     90 * time.Second,
-		TLSHandshakeTimeout: 10 * time.Second,
-		ForceAttemptHTTP2:   true,
-	}}
+	client := callout.NewClient(callout.Options{TLS: o.TLS, Conns: 1, HTTP2: form.http2})
+	return &httpPush{o: o, encoding: form, client: client, timeout: defaultTimeout}
 }
+
+// limitRequests implements requester.
+func (p *httpPush) limitRequests(timeout time.Duration) { p.timeout = timeout }
 
 // NewJSON pushes the JSON lines unchanged, to VictoriaLogs' /insert/jsonline and others.
 func NewJSON(o HTTPOptions) Protocol {
@@ -97,8 +96,8 @@ type delivery struct {
 	stopped    bool // the receiver accepts nothing now
 }
 
-// Deliver sends the lines in one or more requests. A piece that is too large for the receiver is halved, and
-// later pieces are not larger. Refused lines are halved as well, so that an invalid line does not cost other
+// Deliver sends the lines in one or more requests. A piece that is too large for the receiver, or times out, is
+// halved, and later pieces grow again. Refused lines are halved as well, so that an invalid line does not cost other
 // lines.
 func (p *httpPush) Deliver(ctx context.Context, lines []byte) error {
 	d := delivery{splitsLeft: maxSplits}
@@ -118,10 +117,7 @@ func (d *delivery) stop(lines []byte) {
 // send sends the lines in pieces of the size that the receiver accepts.
 func (p *httpPush) send(ctx context.Context, lines []byte, d *delivery) {
 	for len(lines) > 0 && !d.stopped {
-		piece := lines
-		if p.maxBytes > 0 {
-			piece = firstLines(piece, p.maxBytes)
-		}
+		piece := firstLines(lines, p.batch.Limit(len(lines)))
 		lines = lines[len(piece):]
 		p.sendPiece(ctx, piece, d)
 	}
@@ -130,16 +126,24 @@ func (p *httpPush) send(ctx context.Context, lines []byte, d *delivery) {
 
 // sendPiece sends one request, and acts on its response.
 func (p *httpPush) sendPiece(ctx context.Context, piece []byte, d *delivery) {
+	began := time.Now()
 	resp, err := p.post(ctx, piece)
+	p.noteTimeout(piece, callout.TimedOut(err) && ctx.Err() == nil)
 	switch {
 	case err != nil:
 		d.Err = err
 		d.stop(piece)
 	case resp.status/100 == 2:
+		p.batch.Succeeded(len(piece), time.Since(began), p.timeout)
 		p.inspectSuccess(resp, piece, d)
 	case resp.status == http.StatusRequestEntityTooLarge && len(firstHalf(piece)) < len(piece):
-		p.maxBytes = len(piece) / 2
+		p.batch.Shrink(len(piece))
 		p.send(ctx, piece, d)
+	case resp.status == http.StatusRequestEntityTooLarge: // it says nothing about the size of other pieces
+		p.batch.Reset()
+		d.Err = resp.err()
+		d.Refused++
+		d.stopped = resp.mayBeRateLimit
 	case p.encoding.isRefusal(resp.status):
 		d.Err = resp.err()
 		p.findRefused(ctx, resp, piece, d)
@@ -147,6 +151,16 @@ func (p *httpPush) sendPiece(ctx context.Context, piece []byte, d *delivery) {
 		d.Err = resp.err()
 		d.RetryAfter = resp.retryAfter
 		d.stop(piece)
+	}
+}
+
+// noteTimeout makes later pieces smaller if this one has timed out. The receiver may have taken it, so a request with
+// an id is first repeated as it was.
+func (p *httpPush) noteTimeout(piece []byte, timedOut bool) {
+	repeat := p.encoding.idOfRequest && !p.timedOut
+	p.timedOut = timedOut && repeat
+	if timedOut && !repeat {
+		p.batch.Shrink(len(piece))
 	}
 }
 
@@ -190,10 +204,11 @@ func firstHalf(lines []byte) []byte { return firstLines(lines, len(lines)/2) }
 
 // response is what a receiver returns for one request.
 type response struct {
-	status     int
-	hint       string // a possible cause
-	body       []byte
-	retryAfter time.Duration // Retry-After
+	status         int
+	hint           string // a possible cause
+	body           []byte
+	retryAfter     time.Duration // Retry-After
+	mayBeRateLimit bool          // with 413: gRPC has one status for both
 }
 
 func (r *response) err() error {
@@ -206,6 +221,8 @@ func (r *response) err() error {
 const maxResponse = 32 << 20
 
 func (p *httpPush) post(ctx context.Context, lines []byte) (*response, error) {
+	ctx, cancel := context.WithTimeout(ctx, p.timeout)
+	defer cancel()
 	// Not a buffer that is used again: a receiver that responds early is still being sent the rest.
 	body := p.encoding.encode(make([]byte, 0, len(lines)+len(lines)/4), lines)
 	h := http.Header{}
@@ -215,10 +232,10 @@ func (p *httpPush) post(ctx context.Context, lines []byte) (*response, error) {
 	if p.encoding.prepare != nil {
 		p.encoding.prepare(h, body)
 	}
-	got, err := webhook.Post{
+	got, err := callout.Request{
 		URL: p.o.URL, ContentType: p.encoding.contentType, Body: body, Header: h,
 		Token: p.o.Token, Username: p.o.Username, Password: p.o.Password,
-	}.Send(ctx, p.transport, maxResponse)
+	}.Send(ctx, p.client, maxResponse)
 	if err != nil {
 		return nil, err
 	}
@@ -226,21 +243,14 @@ func (p *httpPush) post(ctx context.Context, lines []byte) (*response, error) {
 		return nil, got.ReadErr
 	}
 	resp := &response{status: got.StatusCode, hint: webhook.Hint(h, got.StatusCode), body: got.Body}
-	resp.retryAfter = retryAfter(got.Header, time.Now())
+	resp.retryAfter = got.RetryAfter
 	if p.encoding.translate != nil {
 		p.encoding.translate(got.Response, resp)
 	}
 	return resp, nil
 }
 
-// maxRetryAfter bounds the delay that a receiver may request by Retry-After.
-const maxRetryAfter = time.Hour
-
-func retryAfter(h http.Header, now time.Time) time.Duration {
-	return min(backoff.RetryAfter(h, now), maxRetryAfter)
-}
-
 func (p *httpPush) Close() error {
-	p.transport.CloseIdleConnections()
+	p.client.CloseIdleConnections()
 	return nil
 }

@@ -6,12 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/backoff"
+	"sluice/internal/callout"
 	"sluice/internal/wait"
 	"sluice/telemetry"
 )
@@ -20,7 +19,7 @@ import (
 type Options struct {
 	Name     string // the output's name in metrics and warnings
 	Protocol Protocol
-	// Timeout bounds one delivery. Default: 10s
+	// Timeout bounds one delivery, or one of its requests. Default: 10s
 	Timeout time.Duration
 	// Buffer bounds the lines in memory, in bytes. Default: 8 MiB
 	Buffer int
@@ -41,6 +40,12 @@ type Protocol interface {
 	Close() error
 }
 
+// requester is a [Protocol] whose deliveries may be many requests. The timeout applies to each.
+type requester interface{ limitRequests(timeout time.Duration) }
+
+// eager is a [Protocol] that may not want lines to wait for more.
+type eager interface{ isEager() bool }
+
 // Undelivered is the error of a delivery when only some of the lines did not arrive.
 type Undelivered struct {
 	Refused    int           // number of lines refused because of their content; they are not sent again
@@ -57,19 +62,21 @@ const (
 	// maxDelivery is about the most that one delivery contains, in bytes.
 	maxDelivery = 1 << 20
 	// batchDelay is how long lines wait for more, so that they are sent together.
-	batchDelay = 500 * time.Millisecond
+	batchDelay     = 500 * time.Millisecond
+	defaultTimeout = 10 * time.Second
 	// shutdownGrace is how long the last deliveries may take when the process ends.
 	shutdownGrace = 2 * time.Second
 )
 
-// retryBackoff is the mean delay after a delivery has failed.
-var retryBackoff = backoff.Exponential{Min: 250 * time.Millisecond, Max: 15 * time.Second}
+// retry is the delay after a delivery has failed.
+var retry = callout.Retry{Min: 250 * time.Millisecond, Max: 20 * time.Second, MaxRetryAfter: time.Hour}
 
 // Output sends lines to one receiver. It is a [telemetry.Sink].
 type Output struct {
-	o     Options
-	queue queue
-	disk  *spill // nil: none
+	o      Options
+	queue  queue
+	disk   *spill        // nil: none
+	linger time.Duration // how long lines wait for more
 
 	// Used only by the sending goroutine:
 	current   batch
@@ -89,10 +96,16 @@ type batch struct {
 
 // Open returns an output, which opens no connection before Run. An error is about the spill directory.
 func Open(o Options) (*Output, error) {
-	o.Timeout = cmp.Or(o.Timeout, 10*time.Second)
+	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
 	o.Buffer = cmp.Or(o.Buffer, 8<<20)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	out := &Output{o: o, queue: queue{limit: o.Buffer, wake: wait.NewSignal()}}
+	out := &Output{o: o, queue: queue{limit: o.Buffer, wake: wait.NewSignal()}, linger: batchDelay}
+	if p, ok := o.Protocol.(requester); ok {
+		p.limitRequests(o.Timeout)
+	}
+	if p, ok := o.Protocol.(eager); ok && p.isEager() {
+		out.linger = 0
+	}
 	if o.Spill > 0 && o.SpillDir != "" {
 		disk, err := openSpill(o.SpillDir, o.Spill)
 		if err != nil {
@@ -117,7 +130,7 @@ func (o *Output) Run(ctx context.Context) error {
 	if o.disk != nil {
 		spilling.Go(func() { o.spillLoop(ctx) })
 	}
-	o.send(ctx)
+	callout.Loop{Retry: retry, Next: o.waitForLines, Deliver: o.send}.Run(ctx)
 	spilling.Wait()
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownGrace)
 	defer cancel()
@@ -129,38 +142,28 @@ func (o *Output) Run(ctx context.Context) error {
 	return errors.Join(o.spillRemaining(), o.o.Protocol.Close())
 }
 
-// send delivers until ctx is done.
-func (o *Output) send(ctx context.Context) {
-	failures := 0
-	for o.waitForLines(ctx) {
-		err := o.sendOne(ctx)
-		switch {
-		case err == nil || errors.Is(err, errNothing):
-			failures = 0
-			continue
-		case ctx.Err() != nil:
-			return
-		}
-		o.warn("log output does not accept lines; they are kept and will be sent again", err)
-		failures++
-		mean := retryBackoff.After(failures)
-		delay := mean/2 + rand.N(mean) // jitter of ±50 %
-		if wait.Sleep(ctx, max(delay, time.Until(o.notBefore))) != nil {
-			return
-		}
+// send is sendOne with a warning.
+func (o *Output) send(ctx context.Context) error {
+	err := o.sendOne(ctx)
+	if errors.Is(err, errNothing) {
+		return nil
 	}
+	if err != nil && ctx.Err() == nil {
+		o.warn("log output does not accept lines; they are kept and will be sent again", err)
+	}
+	return err
 }
 
 // waitForLines waits until there are lines to send, and then a little for more. It returns false when ctx is
 // done.
-func (o *Output) waitForLines(ctx context.Context) bool {
+func (o *Output) waitForLines(ctx context.Context, failed bool) bool {
 	for {
 		onDisk := o.disk != nil && o.disk.size() > 0
-		if onDisk || o.queue.size() >= maxDelivery {
+		if failed || onDisk || o.queue.size() >= maxDelivery {
 			return ctx.Err() == nil
 		}
 		if o.queue.size() > 0 {
-			return wait.Sleep(ctx, batchDelay) == nil
+			return wait.Sleep(ctx, o.linger) == nil
 		}
 		select {
 		case <-ctx.Done():
@@ -182,10 +185,8 @@ func (o *Output) sendOne(ctx context.Context) error {
 	if len(o.current.lines) == 0 && !o.next() {
 		return errNothing
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.o.Timeout)
-	defer cancel()
 	n := countLines(o.current.lines)
-	err := o.o.Protocol.Deliver(ctx, o.current.lines)
+	err := o.deliver(ctx, o.current.lines)
 	part, ok := errors.AsType[*Undelivered](err)
 	if err != nil && !ok {
 		o.down.Store(true)
@@ -202,7 +203,8 @@ func (o *Output) sendOne(ctx context.Context) error {
 	o.keep(part.Retry)
 	if len(part.Retry) > 0 {
 		o.down.Store(true)
-		o.notBefore = time.Now().Add(part.RetryAfter)
+		err = callout.Later(err, part.RetryAfter)
+		o.notBefore = time.Now().Add(retry.Asked(err))
 		return err
 	}
 	// A receiver that refuses every line counts as down, although no lines wait for it.
@@ -212,6 +214,16 @@ func (o *Output) sendOne(ctx context.Context) error {
 		o.o.Logger.Info("log output accepts lines again", telemetry.KeyName, o.o.Name)
 	}
 	return nil
+}
+
+// deliver calls the protocol, within the timeout.
+func (o *Output) deliver(ctx context.Context, lines []byte) error {
+	if _, ok := o.o.Protocol.(requester); !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, o.o.Timeout)
+		defer cancel()
+	}
+	return o.o.Protocol.Deliver(ctx, lines)
 }
 
 // keep removes the lines of the current batch but for the rest. On disk, all stay until there is no rest.

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -177,7 +178,7 @@ func TestElasticsearch(t *testing.T) {
 			t.Fatalf("%v: %s", err, s.Text())
 		}
 		if n%2 == 0 {
-			if s.Text() != `{"create":{"_index":"gw-access"}}` {
+			if !regexp.MustCompile(`^{"create":{"_index":"gw-access","_id":"[\w-]+"}}$`).MatchString(s.Text()) {
 				t.Errorf("action %s", s.Text())
 			}
 		} else if v["@timestamp"] != v["time"] || v["request_id"] != fmt.Sprintf("r-%d", n/2) {

@@ -46,13 +46,13 @@ var items = map[string]item{
 	"no shard": {503, "unavailable_shards_exception", "primary shard is not active"},
 	"mapping":  {400, "document_parsing_exception", "failed to parse field [status] of type [ip]"},
 	"fields":   {400, "illegal_argument_exception", "Limit of total fields [1000] has been exceeded"},
-	"twice":    {409, "version_conflict_engine_exception", "document already exists"},
+	"no ids":   {400, "illegal_argument_exception", "Document ID is not supported in create/index operation request"},
 }
 
 func TestElasticsearchKeepsWhatOnlyTheIndexOrTheUserLacks(t *testing.T) {
 	long.Test(t)
 	for name, problem := range items {
-		kept := !slices.Contains([]string{"mapping", "fields", "twice"}, name)
+		kept := !slices.Contains([]string{"mapping", "fields"}, name)
 		t.Run(name, func(t *testing.T) {
 			r := newReceiver(t)
 			r.response = fmt.Sprintf(`{"errors":true,"items":[%s,%s,%s]}`, item{status: 201}, problem, item{status: 201})
@@ -100,18 +100,6 @@ func TestOTLPTriesOnlyFourStatusesAgain(t *testing.T) {
 			case !again && (len(got.Retry) != 0 || got.Refused != 3):
 				t.Errorf("%d: %+v; want it refused", status, got)
 			}
-		}
-	}
-}
-
-func TestRetryAfter(t *testing.T) {
-	now := time.Date(2026, 12, 20, 12, 0, 0, 0, time.UTC)
-	for field, want := range map[string]time.Duration{
-		"": 0, "0": 0, "120": 2 * time.Minute, "-5": 0, "soon": 0, "999999999": time.Hour,
-		"Sun, 20 Dec 2026 12:00:30 GMT": 30 * time.Second, "Sun, 20 Dec 2026 11:00:00 GMT": 0,
-	} {
-		if got := retryAfter(http.Header{"Retry-After": {field}}, now); got != want {
-			t.Errorf("%q: %v, want %v", field, got, want)
 		}
 	}
 }

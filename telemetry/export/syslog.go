@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"sluice/internal/callout"
 	"sluice/telemetry/segment"
 )
 
@@ -24,7 +25,7 @@ type SyslogOptions struct {
 	URL    string // udp://host:port, tcp://, tls:// or unix:///path
 	Stream string // the log's name, used as MSGID
 	Node   string // used as HOSTNAME
-	TLS    *tls.Config
+	TLS    callout.TLS
 	// Protocol is rfc5424 or rfc3164. Default: rfc3164 for the system's log and Unix stream sockets, else rfc5424
 	Protocol string
 	// CEF sends events of the security log in ArcSight's Common Event Format instead of JSON. Version is the
@@ -40,13 +41,15 @@ type syslog struct {
 	o          SyslogOptions
 	network    string
 	address    string
-	datagram   bool   // for a Unix socket, known after dial
+	datagram   bool // for a Unix socket, known after dial
+	secure     bool
 	counted    bool   // the length precedes a message
 	bsd        bool   // messages are those of RFC 3164
 	headerTail []byte // the header from the host to the structured data
 	conn       net.Conn
 	closed     *atomic.Bool // the receiver has closed conn
 	buf        []byte
+	spread     spread // of UDP
 }
 
 // NewSyslog returns a sender of syslog messages.
@@ -63,7 +66,8 @@ func NewSyslog(o SyslogOptions) (Protocol, error) {
 		s.address = u.Path
 	case "tls":
 		s.network = "tcp"
-		s.o.TLS = cmp.Or(o.TLS, &tls.Config{MinVersion: tls.VersionTLS12, ServerName: u.Hostname()})
+		s.secure = true
+		s.o.TLS.ServerName = cmp.Or(o.TLS.ServerName, u.Hostname())
 		s.counted = true
 	case "tcp":
 		s.counted = o.Protocol != rfc3164
@@ -157,7 +161,7 @@ func (s *syslog) Deliver(ctx context.Context, lines []byte) error {
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetWriteDeadline(deadline.Add(-1 << 40)) })
 	defer stop()
-	if err := s.write(lines); err != nil {
+	if err := s.write(ctx, lines); err != nil {
 		_ = s.conn.Close()
 		s.conn = nil
 		return err
@@ -165,10 +169,17 @@ func (s *syslog) Deliver(ctx context.Context, lines []byte) error {
 	return nil
 }
 
-func (s *syslog) write(lines []byte) error {
+// isEager implements eager.
+func (s *syslog) isEager() bool { return s.network == "udp" }
+
+func (s *syslog) write(ctx context.Context, lines []byte) error {
 	s.buf = s.buf[:0]
+	s.spread.begin(int(countLines(lines)))
 	var message []byte
-	for _, line := range each(lines) {
+	for i, line := range each(lines) {
+		if s.network == "udp" {
+			s.spread.await(ctx, i)
+		}
 		message = s.appendMessage(message[:0], line)
 		switch {
 		case s.datagram:
@@ -207,8 +218,12 @@ func (s *syslog) dial(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.o.TLS != nil && s.network == "tcp" {
-		secure := tls.Client(conn, s.o.TLS)
+	if s.secure {
+		config, err := s.o.TLS.Config()
+		if err != nil {
+			return errors.Join(err, conn.Close())
+		}
+		secure := tls.Client(conn, config)
 		if err := secure.HandshakeContext(ctx); err != nil {
 			return errors.Join(err, conn.Close())
 		}

@@ -28,6 +28,7 @@ func NewWebhook(o HTTPOptions) Protocol {
 		},
 	}
 	if len(o.Key) > 0 {
+		form.idOfRequest = true
 		form.prepare = func(h http.Header, body []byte) {
 			digest := sha256.Sum256(body)
 			webhook.Sign(h, o.Key, "msg_"+hex.EncodeToString(digest[:16]), time.Now(), body)

@@ -13,6 +13,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/backoff"
+	"sluice/internal/callout"
 	"sluice/telemetry"
 	"sluice/tls/tlsconfig"
 )
@@ -42,17 +43,14 @@ func (s *acmeClient) directory(ctx context.Context) (*acme.Client, acme.Director
 	if time.Since(s.failedAt) < outagePause { // so that thousands of names do not wait for it one after the other
 		return nil, s.dir, s.failed
 	}
-	transport, err := transportTo(s.ACME)
+	web, err := clientOf(s.ACME)
 	if err != nil {
 		return nil, s.dir, err
 	}
-	client := &acme.Client{
-		Directory: s.URL, UserAgent: userAgent,
-		HTTPClient: &http.Client{Transport: retryAfterTransport{transport}, Timeout: 30 * time.Second},
-	}
+	client := &acme.Client{Directory: s.URL, UserAgent: userAgent, HTTPClient: web}
 	s.dir, err = client.GetDirectory(ctx)
 	if err != nil {
-		transport.CloseIdleConnections()
+		web.CloseIdleConnections()
 		if ctx.Err() == nil {
 			s.failed, s.failedAt = err, time.Now()
 		}
@@ -175,26 +173,30 @@ func (s *acmeClient) register(ctx context.Context, client *acme.Client, account 
 
 // Check returns an error if the files of the settings cannot be used.
 func Check(settings conf.ACME) error {
-	_, err := transportTo(settings)
+	_, err := clientOf(settings)
 	return err
 }
 
-func transportTo(settings conf.ACME) (*http.Transport, error) {
+func clientOf(settings conf.ACME) (*http.Client, error) {
 	config, err := tlsconfig.Client(conf.UpstreamTLS{CA: settings.CA}, "ca")
 	if err != nil {
 		return nil, err
 	}
 	config.ServerName = "" // that of each URL, because the directory may name other hosts
-	return &http.Transport{
-		Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, ForceAttemptHTTP2: true,
-		MaxIdleConnsPerHost: maxConcurrentOrders, IdleConnTimeout: 30 * time.Second,
-		MaxResponseHeaderBytes: maxResponseBytes,
+	client := callout.NewClient(callout.Options{
+		TLSConfig: config, Conns: maxConcurrentOrders, Redirects: 10, MaxHeaderBytes: maxResponseBytes,
+	})
+	return &http.Client{
+		Transport: retryAfterTransport{client}, CheckRedirect: client.CheckRedirect, Timeout: 30 * time.Second,
 	}, nil
 }
 
 // retryAfterTransport passes the Retry-After of an error response to the caller; the errors of acmez leave it out.
 // It also bounds the body, which acmez reads whole.
-type retryAfterTransport struct{ *http.Transport }
+type retryAfterTransport struct{ client *http.Client }
+
+// CloseIdleConnections is called by [http.Client.CloseIdleConnections].
+func (t retryAfterTransport) CloseIdleConnections() { t.client.CloseIdleConnections() }
 
 // maxResponseBytes bounds the header of a CA's response, and its body.
 const maxResponseBytes = 1 << 20
@@ -207,7 +209,7 @@ func withRetryAfter(ctx context.Context, at *time.Time) context.Context {
 
 // RoundTrip implements http.RoundTripper.
 func (t retryAfterTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	resp, err := t.Transport.RoundTrip(req)
+	resp, err := t.client.Transport.RoundTrip(req)
 	if err == nil {
 		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes)
 	}

@@ -3,7 +3,6 @@ package acme
 import (
 	"context"
 	"crypto/rand"
-	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
@@ -13,8 +12,8 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
+	"sluice/internal/callout"
 	"sluice/internal/wait"
-	"sluice/internal/webhook"
 	"sluice/tls/acmedns"
 )
 
@@ -97,14 +96,14 @@ func (m *Manager) arrives(ctx context.Context, host string, addresses []netip.Ad
 func (m *Manager) responds(ctx context.Context, address netip.Addr, url, proof string) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	client := webhook.Client(&http.Transport{
-		DialContext: func(_ context.Context, network, hostPort string) (net.Conn, error) {
+	client := callout.NewClient(callout.Options{
+		Direct: true, // a proxy would reach another address than the one that is to be tested
+		Dial: func(_ context.Context, network, hostPort string) (net.Conn, error) {
 			_, port, _ := net.SplitHostPort(hostPort) // the transport has joined them
 			return m.dial(ctx, network, net.JoinHostPort(address.String(), port))
 		},
 		// The response is the proof, and the request has no secret. A CA does not verify either (RFC 8555 §8.3).
-		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true},
-		DisableKeepAlives: true, MaxResponseHeaderBytes: maxProbeBytes,
+		TLS: callout.TLS{InsecureSkipVerify: true}, MaxHeaderBytes: maxProbeBytes,
 	})
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

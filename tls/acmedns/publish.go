@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"os/exec"
 	"slices"
@@ -17,9 +16,9 @@ import (
 	"github.com/miekg/dns"
 
 	"sluice/conf"
+	"sluice/internal/callout"
 	"sluice/internal/must"
 	"sluice/internal/wait"
-	"sluice/internal/webhook"
 )
 
 const (
@@ -174,10 +173,10 @@ func (t *tail) Write(p []byte) (int, error) {
 
 func post(ctx context.Context, w *conf.DNSWebhook, action string, r record) error {
 	address, _ := url.JoinPath(w.URL, action) // conf has checked it
-	response, err := webhook.Post{
-		URL: address, ContentType: "application/json", Body: must.JSON(r), Header: http.Header{"Connection": {"close"}},
+	response, err := callout.Request{
+		URL: address, ContentType: "application/json", Body: must.JSON(r),
 		Token: w.Token.Reveal(), Username: w.Username, Password: w.Password.Reveal(),
-	}.Send(ctx, nil, maxOutput)
+	}.Send(ctx, callout.NewClient(callout.Options{}), maxOutput)
 	if err != nil {
 		return fmt.Errorf("the webhook: %w", err)
 	}

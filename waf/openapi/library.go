@@ -10,18 +10,20 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"sluice/internal/atomicfile"
+	"sluice/internal/callout"
 	"sluice/internal/textfile"
 	"sluice/internal/wait"
-	"sluice/internal/webhook"
 	"sluice/internal/weburl"
 	"sluice/telemetry"
 )
@@ -245,8 +247,6 @@ func (l *Location) fetch(ctx context.Context, tag string, large *largeSlot) (tex
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	// It follows no redirects: a service must not send the gateway to another host.
-	client := webhook.Client(&http.Transport{TLSClientConfig: l.TLS, DisableKeepAlives: true, ForceAttemptHTTP2: true})
 	urls := l.URLs
 	if l.Current != nil {
 		urls = l.Current()
@@ -256,6 +256,7 @@ func (l *Location) fetch(ctx context.Context, tag string, large *largeSlot) (tex
 	}
 	var faults []error
 	for _, url := range urls {
+		client, url := l.clientFor(url)
 		text, newTag, err = l.get(ctx, client, url, tag, large)
 		if err == nil || errors.Is(err, errUnchanged) {
 			return text, newTag, err
@@ -263,6 +264,20 @@ func (l *Location) fetch(ctx context.Context, tag string, large *largeSlot) (tex
 		faults = append(faults, err)
 	}
 	return nil, "", errors.Join(faults...)
+}
+
+// clientFor returns a client, and the URL as it needs it. It follows no redirects: a service must not send the gateway
+// to another host. In unix://SOCKET/FILE, which only the configuration file may cause, FILE has no slash.
+func (l *Location) clientFor(url string) (*http.Client, string) {
+	o := callout.Options{TLSConfig: l.TLS, Direct: true}
+	rest, isSocket := strings.CutPrefix(url, "unix://")
+	if !isSocket || l.Current != nil {
+		return callout.NewClient(o), url
+	}
+	o.Dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", filepath.Dir(rest))
+	}
+	return callout.NewClient(o), "http://localhost/" + filepath.Base(rest)
 }
 
 func (l *Location) get(
