@@ -31,31 +31,37 @@ func (e *LineError) Error() string { return fmt.Sprintf("%.80q %s", e.Text, e.Wh
 //	{"cidr":"192.0.2.0/24"}      Spamhaus' lines of JSON
 //	["192.0.2.1", "192.0.2.2"]   an array of JSON
 //
-// action is "deny" or "allow", or empty when the list is neither. No line is left out silently, except the header.
+// action is "deny" or "allow", or empty when the list is neither. No line is left out silently, except a header
+// and a title above it. A column that may change the meaning of its row is read, or is an error: see columns.go.
 // text is UTF-8, and its lines end with line feeds.
 func ParseList(text, action string) ([]netip.Prefix, *LineError) {
 	var all []netip.Prefix
 	var number, offset int
+	var lengths prefixLengths
 	for line := range strings.Lines(text) {
 		number++
-		offset += len(line)
-		networks, err := parseLine(line, action)
+		networks, next, err := parseLine(line, action)
 		if err != nil && len(all) == 0 {
-			if strings.HasPrefix(line, "sep=") { // of Excel
-				continue
+			if t, ok := findTable(text[offset:], number, action); ok {
+				return t.parse()
 			}
-			if t, ok := tableOf(line); ok {
-				return t.parse(text[offset:], number)
-			}
+		}
+		offset += len(line)
+		if len(all) == 0 && strings.HasPrefix(line, "sep=") { // of Excel
+			continue
 		}
 		if err != nil {
 			err.Line = number
 			return nil, err
 		}
+		lengths.note(networks, next, number)
 		all = append(all, networks...)
 		if len(all) > MaxList {
 			return nil, tooLong(number, line)
 		}
+	}
+	if err := lengths.err(); err != nil {
+		return nil, err
 	}
 	return all, nil
 }
@@ -67,42 +73,42 @@ func tooLong(number int, text string) *LineError {
 	return &LineError{Line: number, Text: text, Why: fmt.Sprintf("makes the list longer than %d networks", MaxList)}
 }
 
-func parseLine(line, action string) ([]netip.Prefix, *LineError) {
+// parseLine returns the networks of a line, and the first word after them.
+func parseLine(line, action string) (all []netip.Prefix, next string, _ *LineError) {
 	line = strings.TrimSpace(strings.Map(visible, line))
 	if strings.HasPrefix(line, "{") {
 		var entry struct{ CIDR, Type string }
 		err := json.Unmarshal([]byte(line), &entry)
 		known := entry.CIDR != "" || entry.Type == "metadata"
 		if err != nil || !known {
-			return nil, &LineError{Text: line, Why: "is JSON without a cidr; write one network in each line"}
+			return nil, "", &LineError{Text: line, Why: "is JSON without a cidr; write one network in each line"}
 		}
 		line = entry.CIDR
 	}
 	words, err := withoutAction(wordsOf(line), action)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	if len(words) > 2 && words[2] == "24" && strings.HasSuffix(words[1], ".255") { // DShield: first, last, bits
-		return Parse(words[0] + "-" + words[1])
+		all, err = Parse(words[0] + "-" + words[1])
+		return all, "", err
 	}
-	var all []netip.Prefix
 	for i, word := range words {
 		networks, err := Parse(word)
-		isMask := i > 0 && strings.HasPrefix(word, "255.") && word != "255.255.255.255"
 		switch {
-		case err == nil && isMask:
-			return nil, &LineError{Text: word, Why: "is a mask; write it behind a slash, as in 192.0.2.0/255.255.255.0"}
+		case i > 0 && isMask(word):
+			return nil, "", maskError(word)
 		case len(all) > MaxList:
-			return nil, tooLong(0, word)
+			return nil, "", tooLong(0, word)
 		case err == nil:
 			all = append(all, networks...)
 		case i == 0 || looksLikeAddress(word):
-			return nil, err
-		default: // further columns
-			return all, nil
+			return nil, "", err
+		default:
+			return all, word, checkFurtherWords(words[i:], action)
 		}
 	}
-	return all, nil
+	return all, "", nil
 }
 
 // visible removes the characters without width that come with text from web pages.
@@ -120,7 +126,7 @@ func visible(c rune) rune {
 func wordsOf(line string) []string {
 	line, _, _ = strings.Cut(line, "#")
 	line, _, _ = strings.Cut(line, "//")
-	// A semicolon between two addresses separates them. Any other begins a comment.
+	// A semicolon before an address or a number separates them. Any other begins a comment.
 	for at := 0; ; at++ {
 		next := strings.IndexByte(line[at:], ';')
 		if next < 0 {
@@ -131,15 +137,21 @@ func wordsOf(line string) []string {
 		if end := strings.IndexAny(rest, ";, \t\""); end >= 0 {
 			rest = rest[:end]
 		}
-		entryFollows := looksLikeAddress(rest) || rest == "deny" || rest == "allow"
+		entryFollows := looksLikeAddress(rest) || actionWords[strings.ToLower(rest)] != "" || isNumber(rest)
 		if at == 0 || !entryFollows {
 			line = line[:at]
 			break
 		}
 	}
 	line = strings.ReplaceAll(strings.TrimPrefix(line, "- "), " - ", "-")
+	if strings.Contains(line, "/") {
+		line = spacedSlash.ReplaceAllString(line, "$1/$2")
+	}
 	return strings.FieldsFunc(line, func(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune(`,;"'[]`, c) })
 }
+
+// spacedSlash matches the slash of a network with blanks around it.
+var spacedSlash = regexp.MustCompile(`([0-9a-fA-F:])[ \t,"]*/[ \t]*(\d)`)
 
 // directives are the words before the networks in a line of nginx or Apache, with their action.
 var directives = []struct{ words, action string }{
@@ -163,8 +175,7 @@ next:
 				continue
 			}
 			if d.action != action {
-				return nil, &LineError{Text: strings.Join(words[:n+1], " "),
-					Why: "has another action than this list; put it into a list of its own"}
+				return nil, actionError(strings.Join(words[:n+1], " "))
 			}
 			words = words[n:]
 			continue next
