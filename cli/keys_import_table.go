@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode"
 
+	"sluice/auth"
 	"sluice/internal/netset"
 	"sluice/internal/timetext"
 )
@@ -106,7 +107,7 @@ func (t *keyTable) keys(ignored []string) (keys []oldKey, leftOut []string, _ er
 			continue
 		}
 		for i, value := range row[:min(len(row), len(columns))] {
-			if columns[i] != "" || value == "" || t.isIgnored(i, ignored) {
+			if columns[i] != "" || value == "" || nullCell.MatchString(value) || t.isIgnored(i, ignored) {
 				continue
 			}
 			if mayRestrict(t.header[i], value) {
@@ -151,9 +152,39 @@ func mayRestrict(title, value string) bool {
 	return restrictingTitle.MatchString(title) || switchValue.MatchString(value) || notNetwork == nil || inFuture
 }
 
-// listInCell returns the entries of a list, which has spaces, commas or semicolons between them.
-func listInCell(value string) []string {
-	return strings.FieldsFunc(value, func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' })
+// listInCell returns the entries of a list. It may be an array of PostgreSQL, JSON or Python, whose entries may have
+// quotes, or have spaces, line breaks, commas, semicolons or bars between them.
+func listInCell(value string) (entries []string) {
+	bracketed := len(value) >= 2 && slices.Contains([]string{"{}", "[]"}, value[:1]+value[len(value)-1:])
+	if bracketed {
+		value = value[1 : len(value)-1]
+	}
+	for _, match := range listEntry.FindAllStringSubmatch(value, -1) {
+		entries = append(entries, escaped.ReplaceAllString(match[1], "$1")+match[2]+match[3])
+	}
+	return entries
+}
+
+var (
+	listEntry = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"|'([^']*)'|([^\s\p{Z},;|]+)`)
+	escaped   = regexp.MustCompile(`\\(.)`)
+	// nullCell is how databases and data frames write a cell without a value.
+	nullCell = regexp.MustCompile(`^((?i:null)|\\N|None|NaN|nan|NaT)$`)
+	// neverCell matches the words and the far dates by which other systems say that a key does not expire: the years
+	// from 2099 on, and the end of 32-bit Unix time.
+	neverCell = regexp.MustCompile(`(?i)^(never|\+?infinity|2038-01-1[89][ T].*|2038-01-19|` +
+		`(\d\d?[-/.]\d\d?[-/.])?(2099|2[1-9]\d\d|[3-9]\d{3})([-/. T].*)?)$`)
+)
+
+// listOfCell is listInCell for a column that the key gets. A placeholder says nothing about what the list was.
+func listOfCell(value string) ([]string, error) {
+	entries := listInCell(value)
+	for _, entry := range entries {
+		if kind := auth.Placeholder(entry); kind != "" && strings.Trim(entry, "/*:0") != "" && len(entry) > 1 {
+			return nil, fmt.Errorf("%q is %s; write the list, or leave the cell empty", entry, kind)
+		}
+	}
+	return entries, nil
 }
 
 func keyOfRow(line int, columns, row []string) oldKey {
@@ -167,22 +198,40 @@ func keyOfRow(line int, columns, row []string) oldKey {
 			k.problem = errors.New("it has more cells than the header; put a cell with a separator in quotes")
 			return k
 		case columns[i] == "":
+		case nullCell.MatchString(value) && columns[i] == "tenant":
+			err = fmt.Errorf("%q is no tenant; write its id, or leave the cell empty and add --tenant", value)
+		case nullCell.MatchString(value) && columns[i] != "key": // the gateway says what is wrong with such a key
 		case own[columns[i]] != nil:
 			*own[columns[i]] = value
 		case columns[i] == "notes":
 			k.settings["notes"] = value
+		case columns[i] == "expires" && neverCell.MatchString(value):
 		case columns[i] == "expires":
 			var at time.Time
 			at, err = timetext.Parse(value)
 			k.settings["expires"] = at.Format(time.RFC3339)
-		case columns[i] == "addresses":
-			k.settings["addresses"], err = parseNetworks(listInCell(value))
 		default:
-			k.settings[columns[i]] = listInCell(value)
+			err = k.setList(columns[i], value)
 		}
 		if err != nil {
 			k.problem = fmt.Errorf("%s: %w", columns[i], err)
 		}
 	}
+	if k.hash != "" && nullCell.MatchString(k.text) {
+		k.text = ""
+	}
 	return k
+}
+
+// setList sets the permissions, routes or addresses of a key. An empty array is like an empty cell.
+func (k *oldKey) setList(column, value string) error {
+	entries, err := listOfCell(value)
+	switch {
+	case len(entries) == 0:
+	case column == "addresses":
+		k.settings[column], err = parseNetworks(entries)
+	default:
+		k.settings[column] = entries
+	}
+	return err
 }
