@@ -86,7 +86,7 @@ func (r *Redactor) Text(dst, src []byte) []byte { return r.text(dst, src, r.on) 
 // Versions, addresses and ids stay, because operators need them to find a fault; so do national phone
 // numbers, which look similar. It is meant for error messages and for user agents.
 func (r *Redactor) Secrets(dst, src []byte) []byte {
-	on := r.on &^ (1<<IP | 1<<Phone | 1<<ID)
+	on := r.on&^(1<<IP|1<<Phone|1<<ID) | 1<<keyIDs
 	if r.on.has(Phone) {
 		on |= 1 << intl
 	}
@@ -196,6 +196,11 @@ func atColon(src []byte, i int, on kinds) match {
 // atWord is [Redactor.at] for the beginning of a word. The first detector that finds something decides.
 func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 	word := skip(src, i+1, cWord)
+	if on.has(keyIDs) {
+		if end := keyID(src, i, word); end > 0 {
+			return match{from: end, end: end}
+		}
+	}
 	token := run(src, i, cWord|cToken, &known.token)
 	goesOn := word < len(src) && src[word] != ' ' // most words do not, and so begin no mailbox
 	if m := r.named(src, i, word, on, known); m.found() {
@@ -247,6 +252,22 @@ func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 		}
 	}
 	return match{from: word, end: word}
+}
+
+// keyID returns the end of key:ID or key=ID, by which subjects and bans name an API key, or 0. src[i:word] is a word.
+// In a query or a longer name, key may be anybody's secret.
+func keyID(src []byte, i, word int) int {
+	const idLen = 12
+	if string(src[i:word]) != "key" || word == len(src) || (src[word] != ':' && src[word] != '=') {
+		return 0
+	}
+	end := skip(src, word+1, cAlnum)
+	begins := i == 0 || src[i-1] == ' ' || bytes.HasSuffix(src[:i], []byte("subject="))
+	ends := end == len(src) || src[end] == ' ' || bytes.HasPrefix(src[end:], []byte(": "))
+	if !begins || !ends || end-word-1 != idLen {
+		return 0
+	}
+	return end
 }
 
 // named finds the value that belongs to the name src[i:word], if that is a secret's: password=…, "token": …,
