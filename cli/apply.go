@@ -75,7 +75,10 @@ the difference. Policies that the file does not name stay, unless --prune delete
 one of the changes is not valid, none is made. When somebody else changes a policy at the same
 time, apply does not overwrite that change, and fails.
 
-With --dry-run it exits with 1 when there is a difference.`,
+A tenant keeps its suspension, raises, billing id and billing day when the file omits them;
+null removes one. --prune also destroys the API keys, domains and credits of a tenant.
+
+With --dry-run it lists all that, and exits with 1 when there is a difference.`,
 		Example: `  sluice apply -f policies.yaml --dry-run
   sluice apply -f policies.yaml --reason "pull request 12"`,
 	}
@@ -95,11 +98,11 @@ With --dry-run it exits with 1 when there is a difference.`,
 		if err != nil {
 			return err
 		}
-		changes, err := planChanges(cmd, a.Target, want)
+		p, err := planChanges(cmd, a.Target, want)
 		if err != nil {
 			return err
 		}
-		return apply(cmd, a, changes, want)
+		return apply(cmd, a, p, want)
 	}
 	return cmd
 }
@@ -123,8 +126,15 @@ func readPolicyFile(cmd *cobra.Command, path string) (*policyFile, error) {
 	return want, nil
 }
 
+// plan is what apply does, and what it leaves although the file does not have it.
+type plan struct {
+	changes       []change
+	kept          keptSettings
+	staySuspended []string // tenants that the file does not name
+}
+
 // planChanges returns the changes after which the gateway has the wanted policies.
-func planChanges(cmd *cobra.Command, t *Target, want *policyFile) ([]change, error) {
+func planChanges(cmd *cobra.Command, t *Target, want *policyFile) (*plan, error) {
 	ctx, prune := cmd.Context(), isSet(cmd, "prune")
 	now, err := readPolicies(ctx, t)
 	if err != nil {
@@ -145,18 +155,31 @@ func planChanges(cmd *cobra.Command, t *Target, want *policyFile) ([]change, err
 			return nil, err
 		}
 	}
-	return difference(now, want, prune), nil
+	p := &plan{kept: keepRunTimeSettings(now, want)}
+	p.changes = difference(now, want, prune)
+	return p, completePrunes(ctx, t, p, isSet(cmd, "dry-run"))
 }
 
 // apply shows the changes and makes them, unless the run is dry.
-func apply(cmd *cobra.Command, a api, changes []change, want *policyFile) error {
-	w := a.out.Text(cmd)
+func apply(cmd *cobra.Command, a api, p *plan, want *policyFile) error {
+	w, changes := a.out.Text(cmd), p.changes
 	shown := []members{}
 	for _, c := range changes {
 		fmt.Fprint(w, c.diff(w == os.Stdout && IsTerminal(os.Stdout)))
-		shown = append(shown, members{"name": c.name, "before": c.before, "after": c.after})
+		one := members{"name": c.name, "before": c.before, "after": c.after}
+		if c.destroys != nil {
+			one["destroys"] = c.destroys
+		}
+		shown = append(shown, one)
+	}
+	p.kept.print(cmd.ErrOrStderr())
+	for _, id := range p.staySuspended {
+		fmt.Fprintf(cmd.ErrOrStderr(), "kept: the suspension of %s; sluice tenant resume ends it\n", id)
 	}
 	result := members{"changes": shown}
+	if len(p.kept) > 0 {
+		result["kept"] = p.kept
+	}
 	if len(changes) == 0 {
 		fmt.Fprintln(w, "no difference")
 		return a.out.Result(cmd, result)
@@ -196,6 +219,7 @@ func writeChanges(cmd *cobra.Command, target *Target, changes []change, dry bool
 type change struct {
 	name, path, etag string
 	before, after    map[string]any
+	destroys         *holdings // of a tenant that is deleted; nil: not known
 }
 
 // difference returns the changes in their order: first new and changed objects, then deletions in the
@@ -240,6 +264,11 @@ func (c change) diff(color bool) string {
 		return strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n")
 	}
 	was, is := lines(c.before), lines(c.after)
+	if c.after == nil && c.isTenant() { // a deletion leaves the suspension
+		is = lines(map[string]any{"suspended": c.before["suspended"]})
+		is = slices.DeleteFunc(is, func(l string) bool { return !slices.Contains(was, l) })
+		was = append(was, c.destroys.lines()...)
+	}
 	var red, green, reset string
 	if color {
 		red = "\x1b[31m"

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -145,6 +147,31 @@ func TestTextThatLooksRightInAPolicyFileIsNamed(t *testing.T) {
 		f, err := parsePolicies("f.yaml", []byte(text))
 		if err != nil || len(f.Tenants) != 1 || len(f.warnings) != 1 || !strings.Contains(f.warnings[0].Message, want) {
 			t.Errorf("%q: %+v, %v; want a warning with %q", text, f, err, want)
+		}
+	}
+}
+
+func TestAFileKeepsWhatTheOnCallHasSetUnlessItNamesIt(t *testing.T) {
+	stored := map[string]any{
+		"notes": "x", "suspended": "unpaid", "billing_id": "cus_1", "billing_day": 17.0,
+		"raise": map[string]any{"reason": "launch"}, "route_raises": map[string]any{"export": "raised"},
+	}
+	for file, want := range map[string]string{
+		"{}":                                 "billing_day billing_id raise route_raises suspended",
+		"{suspended: null, raise: ~}":        "billing_day billing_id route_raises",
+		`{billing_id: "", route_raises: {}}`: "billing_day raise suspended",
+		"{billing_day: , tier: gold}":        "billing_id raise route_raises suspended tier",
+	} {
+		f, err := parsePolicies("f.yaml", []byte("tenants: {acme: "+file+"}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept := keepRunTimeSettings(&currentPolicies{file: policyFile{Tenants: bodies{"acme": stored}}}, f)
+		if got := strings.Join(slices.Sorted(maps.Keys(f.Tenants["acme"])), " "); got != want {
+			t.Errorf("with %s, the tenant has %s; want %s", file, got, want)
+		}
+		if got := strings.Join(slices.Sorted(maps.Keys(kept)), " "); got != strings.TrimSuffix(want, " tier") {
+			t.Errorf("with %s, apply says that it keeps %s", file, got)
 		}
 	}
 }

@@ -182,9 +182,13 @@ func parsePolicies(path string, text []byte) (*policyFile, error) {
 				body = map[string]any{}
 				g.bodies[name] = body
 			}
+			written := maps.Clone(body)
 			g.readValues(body)
 			g.normalize(body)
 			g.strip(body)
+			if g.collection == "tenants" {
+				markRemovals(body, written)
+			}
 		}
 	}
 	return f, nil
