@@ -138,6 +138,12 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 	if err != nil {
 		return nil, err
 	}
+	if q.Customers {
+		q.Deletions, err = m.store.DeletionsSince(ctx, time.Unix(q.From, 0))
+		if err != nil {
+			return nil, err
+		}
+	}
 	others, silent := m.flushAll(ctx, &flushRequest{})
 	tally, err := m.read(ctx, q)
 	if err != nil {
@@ -167,7 +173,7 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 	}
 	report := tally.Report()
 	if q.Customers {
-		report.Customers, err = m.customers(ctx, report.Tenants())
+		err = m.addCustomers(ctx, report)
 	}
 	return report, err
 }
@@ -179,16 +185,35 @@ func noteRounded(tally *usage.Tally, q *usage.Query) {
 	tally.Note(usage.Note{Kind: usage.NoteRounded, Text: text})
 }
 
-// customers returns the names and billing ids of the tenants that have any.
-func (m *Meter) customers(ctx context.Context, tenants []string) (map[string]usage.Customer, error) {
-	stored, err := m.store.Customers(ctx, tenants)
-	customers := make(map[string]usage.Customer, len(stored))
-	for tenant, c := range stored {
-		if c.Name != "" || c.BillingID != "" {
-			customers[tenant] = usage.Customer{Name: c.Name, BillingID: c.BillingID}
+// endOfTime is after every deletion.
+var endOfTime = time.Date(3000, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// addCustomers adds the names and billing ids to a report by tenant. A tenant has those of its newest row.
+func (m *Meter) addCustomers(ctx context.Context, report *usage.Report) error {
+	stored, err := m.store.Customers(ctx, report.Tenants())
+	if err != nil {
+		return err
+	}
+	column := slices.Index(report.By, "tenant")
+	report.Customers = make(map[string]usage.Customer, len(stored))
+	newest := make(map[string]time.Time, len(stored))
+	for _, row := range report.Rows {
+		tenant := row.Of[column]
+		at := endOfTime
+		if row.Former != nil {
+			at = row.Former.Deleted
+			row.Former.Customer = stored[tenant].At(at)
+		}
+		if at.After(newest[tenant]) {
+			newest[tenant] = at
 		}
 	}
-	return customers, err
+	for tenant, at := range newest {
+		if customer := stored[tenant].At(at); customer != (usage.Customer{}) {
+			report.Customers[tenant] = customer
+		}
+	}
+	return nil
 }
 
 // addReportOf adds the report of another node's database, and reports whether that node has responded. A nil

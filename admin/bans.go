@@ -34,6 +34,7 @@ type Ban struct {
 	Strikes int       `json:"strikes,omitempty"`
 	Bans    []string  `json:"bans,omitempty"`   // with which an allowance ends
 	Except  []string  `json:"except,omitempty"` // the allowances that end with a ban
+	Keys    []string  `json:"keys,omitempty"`   // that the target has made; only in the response to a new ban
 	Hits    uint64    `json:"hits"`             // on all nodes; for a ban of the configuration only on this one
 }
 
@@ -118,6 +119,9 @@ func (s *Server) add(kind string, l bans.List) handler {
 		written := banOf(&e)
 		for _, x := range exceptions {
 			written.Except = append(written.Except, x.Target.String())
+		}
+		if l == bans.Banned {
+			c.addReachedKeys(&written, &e)
 		}
 		if c.dry {
 			return c.ok(written)

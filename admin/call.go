@@ -35,8 +35,9 @@ type call struct {
 	status  int
 	tiers   map[string]Tier // read once for all tenants of the call; nil: not yet
 
-	customer  *Customer        // nil: the caller is an operator
-	allowance *store.Allowance // bounds what the call adds; nil: nothing does
+	customer *Customer // nil: the caller is an operator
+	// steps run before [call.put] in its transaction. They check or change other objects, and may run again.
+	steps []func(*store.Tx) error
 
 	newTenant  string  // the id in the call that no known tenant has; "": none
 	tenantName string  // by which the call has selected a tenant; "": by its id

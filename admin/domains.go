@@ -17,6 +17,9 @@ type Domains interface {
 	Admit(store.Domain) error
 	// Reports may ask DNS for the gateway's addresses. A domain without a tenant is a name of the configuration.
 	Reports(context.Context, []store.Domain) []store.DomainReport
+	ReportClaim(context.Context, store.DomainClaim) store.DomainReport
+	// Prove asks DNS for the proof of a claim now, and makes the domain if it is there.
+	Prove(context.Context, store.DomainClaim) error
 	Status(store.Domain) string
 	Owns(name string) bool // whether the name is in acme.domains
 	// Recheck asks DNS and the CA now, and waits some seconds for the result.
@@ -24,6 +27,7 @@ type Domains interface {
 	Queue(more int) store.DomainQueue
 }
 
+// listDomains lists the domains, and after them the claims.
 func (s *Server) listDomains(c *call) error {
 	tenant := c.query("tenant")
 	status := c.query("status")
@@ -31,16 +35,34 @@ func (s *Server) listDomains(c *call) error {
 	if name, err := conf.DomainName(q); err == nil {
 		q = name
 	}
-	query := store.Query{Kind: store.KindDomain, Tenant: tenant}
-	page, err := objectsOf(c, query, func(o store.Object) (store.Domain, bool, error) {
+	wanted := func(o store.Object) (store.Object, bool, error) {
 		d, err := store.Parse[store.Domain](o)
-		wanted := err == nil && strings.Contains(d.Name, q) && (tenant == "" || d.Tenant == tenant)
-		return d, wanted && (status == "" || s.deps.Domains.Status(d) == status), err
-	})
+		d.Name, _, _ = strings.Cut(d.Name, " ") // the id of a claim has its tenant, too
+		if err != nil || !strings.Contains(d.Name, q) || (tenant != "" && d.Tenant != tenant) {
+			return o, false, err
+		}
+		if o.Kind == store.KindDomainClaim {
+			return o, status == "" || status == store.DomainWaiting, nil
+		}
+		return o, status == "" || s.deps.Domains.Status(d) == status, nil
+	}
+	page, err := objectsOf(c, store.Query{Kind: store.KindDomain, Tenant: tenant}, wanted, store.KindDomainClaim)
 	if err != nil {
 		return err
 	}
-	return c.ok(list[store.DomainReport]{Items: s.deps.Domains.Reports(c.r.Context(), page.Items), Next: page.Next})
+	var domains []store.Domain
+	var claims []store.DomainReport
+	for _, o := range page.Items { // they have been read before
+		if o.Kind == store.KindDomain {
+			d, _ := store.Parse[store.Domain](o)
+			domains = append(domains, d)
+		} else {
+			claim, _ := store.Parse[store.DomainClaim](o)
+			claims = append(claims, s.deps.Domains.ReportClaim(c.r.Context(), claim))
+		}
+	}
+	reports := append(s.deps.Domains.Reports(c.r.Context(), domains), claims...)
+	return c.ok(list[store.DomainReport]{Items: reports, Next: page.Next})
 }
 
 type domainBody struct {
@@ -73,6 +95,12 @@ func (s *Server) addDomain(c *call, body domainBody) error {
 	default:
 		match, status = was.Revision, http.StatusOK
 	}
+	c.steps = append(c.steps, func(tx *store.Tx) (err error) { // an operator needs no proof
+		if claim := tx.Get(store.KindDomainClaim, store.DomainClaimID(name, d.Tenant)); claim.Body != nil {
+			_, err = tx.Put(claim.Revision, claim.Kind, claim.ID, nil)
+		}
+		return err
+	})
 	o, err := c.put(store.KindDomain, name, match, status, store.Domain{Tenant: d.Tenant, Proxied: d.Proxied})
 	if hasStatus(err, http.StatusPreconditionFailed) {
 		return conflict(name + " was added or changed by another call at the same time.")
@@ -89,10 +117,7 @@ func (s *Server) addDomain(c *call, body domainBody) error {
 // orOwn, it may also be a name of the configuration.
 func withDomain(orOwn bool, h func(*call, store.Domain) error) handler {
 	return func(c *call) error {
-		name, err := conf.DomainName(c.path("name"))
-		if err != nil {
-			name = strings.ToLower(c.path("name"))
-		}
+		name := c.domainInPath()
 		c.setSubject(store.KindDomain, name)
 		d, err := load[store.Domain](c, store.KindDomain, name)
 		if err != nil && orOwn && c.s.deps.Domains.Owns(name) {
@@ -105,6 +130,15 @@ func withDomain(orOwn bool, h func(*call, store.Domain) error) handler {
 		}
 		return h(c, d)
 	}
+}
+
+// domainInPath returns the name in the path as it is stored.
+func (c *call) domainInPath() string {
+	name, err := conf.DomainName(c.path("name"))
+	if err != nil {
+		return strings.ToLower(c.path("name"))
+	}
+	return name
 }
 
 func (c *call) respondWithDomain(status int, d store.Domain) error {

@@ -50,7 +50,7 @@ var (
 	absent           = errorsOf(http.StatusNotFound, "not-found", "Not found")
 	wrongMethod      = errorsOf(http.StatusMethodNotAllowed, "method-not-allowed", "Method not allowed")
 	conflict         = errorsOf(http.StatusConflict, "conflict", "Not possible now") // the current state forbids it
-	tooMany          = errorsOf(http.StatusConflict, tooManyWord, "Too many")
+	tooMany          = errorsOf(http.StatusConflict, "too-many", "Too many")
 	pageGone         = errorsOf(http.StatusGone, "gone", "Page is gone")
 	changedMeanwhile = errorsOf(http.StatusPreconditionFailed, "changed-meanwhile", "Changed meanwhile")
 	tooLarge         = errorsOf(http.StatusRequestEntityTooLarge, "body-too-large", "Request body too large")
@@ -62,7 +62,10 @@ var (
 	unavailable      = errorsOf(http.StatusServiceUnavailable, "unavailable", "Not available now") // a dependency is down
 )
 
-const tooManyWord = "too-many"
+// asManyAsAllowed is the error for a customer who may add no further object of a kind.
+func asManyAsAllowed(kind string) *APIError {
+	return tooMany("You have as many " + kind + "s as you may have. Remove one first.")
+}
 
 // notFound is the error for an object that does not exist.
 func notFound(kind, id string) *APIError { return absent(fmt.Sprintf("There is no %s %q.", kind, id)) }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"sluice/auth"
-	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/store"
 )
@@ -21,6 +20,12 @@ type Key struct {
 	store.Key
 	LastUsed time.Time `json:"last_used,omitzero"`
 	Text     string    `json:"key,omitempty"` // only in the response to the call that makes or rotates it
+
+	State       string `json:"state,omitempty"`        // one of the constants Key…
+	StateReason string `json:"state_reason,omitempty"` // of a key that is not active
+	// The keys that it has made, and those that a rotation has revoked. Lists do not have them.
+	MadeKeys    []string `json:"made_keys,omitempty"`
+	RevokedKeys []string `json:"revoked_keys,omitempty"`
 
 	// The tier of its tenant, and one of the constants auth.TierFrom. Lists do not have them.
 	Tier       string `json:"tier,omitempty"`
@@ -53,6 +58,9 @@ func (s *Server) listKeys(c *call) error {
 		return err
 	}
 	c.addLastUse(page.Items)
+	if err := c.addStates(page.Items); err != nil {
+		return err
+	}
 	return c.ok(page)
 }
 
@@ -69,17 +77,39 @@ func (c *call) addLastUse(keys []Key) {
 	}
 }
 
-// keyView shows a key with its last use, and with its text unless that is empty.
+// keyView shows a key with its last use and its state, and with its text unless that is empty.
 func keyView(text string) stored[Key] {
 	return stored[Key]{store.KindKey, func(c *call, o store.Object) (Key, error) {
 		k, err := keyOf(o)
+		if err != nil {
+			return k, err
+		}
 		k.Text = text
 		facts := c.s.deps.Tenancy.Facts(k.Tenant, "")
 		k.Tier, k.TierSource = facts.Tier, facts.TierSource
 		one := []Key{k}
 		c.addLastUse(one)
+		err = c.addStates(one)
+		if mutates(c.r.Method) { // the change is made, and a new text must not be lost
+			err = nil
+		}
 		return one[0], err
 	}}
+}
+
+// showKey responds with a key, and the keys that it has made.
+func (s *Server) showKey(c *call) error {
+	o, err := c.get(store.KindKey, c.path("id"))
+	if err != nil {
+		return err
+	}
+	k, err := keyView("").read(c, o)
+	if err != nil {
+		return err
+	}
+	k.MadeKeys, err = c.keysMadeBy(&k.Key)
+	c.etag(o.Revision)
+	return c.result(k, err)
 }
 
 // keyBody has the properties of a key that people set.
@@ -172,23 +202,45 @@ func (s *Server) createKey(c *call) error {
 	return c.generateKey(&k, prefix)
 }
 
+// idempotentPart is how many of the 12 characters of a key's id follow from an Idempotency-Key. By these, a repeated
+// call finds the key. The others are random, so that no key gets the id of one that was revoked.
+const idempotentPart = 8
+
 // generateKey stores k with a new text.
 func (c *call) generateKey(k *store.Key, prefix string) error {
 	id := auth.NewKeyID()
 	if sum, ok := c.idempotencyHash(); ok {
-		// The same call again gives the id of the existing key.
 		text := strings.NewReplacer("-", "a", "_", "b").Replace(base64.RawURLEncoding.EncodeToString(sum[:]))
-		id = text[:len(id)]
+		id = text[:idempotentPart] + id[idempotentPart:]
+		if err := c.rejectRepetition(text[:idempotentPart]); err != nil {
+			return err
+		}
 	}
 	text := auth.NewKey(prefix, id)
 	hash := auth.HashKey(text)
 	k.Hash = hash[:]
-	err := c.addKey(id, text, k)
-	if hasStatus(err, http.StatusPreconditionFailed) {
+	return c.addKey(id, text, k)
+}
+
+// rejectRepetition makes the call fail if the id of a key begins with part.
+func (c *call) rejectRepetition(part string) error {
+	repeated := func(id string) error {
+		if !strings.HasPrefix(id, part) {
+			return nil
+		}
 		return conflict("A call with this Idempotency-Key has already created the key " + id + ". " +
 			"Its text was shown only then; rotate the key to get a new one.")
 	}
-	return err
+	if !c.dry {
+		c.steps = slices.Insert(c.steps, 0, func(tx *store.Tx) error { return repeated(tx.KeyWithPrefix(part)) })
+		return nil
+	}
+	for o, err := range c.objects(store.Query{Kind: store.KindKey, Words: []string{strings.ToLower(part)}}) {
+		if err := cmp.Or(err, repeated(o.ID)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // addKey writes a new key, and responds with it and its text. A dry run responds without the text.
@@ -208,9 +260,8 @@ func (c *call) respondWithUnwritten(id string, k *store.Key) error {
 	return c.result(keyView("").read(c, o))
 }
 
-// updateKey reads a key, calls change, writes the key and responds with it, unless the call is a DELETE. text is its
-// new text, or "".
-func (c *call) updateKey(text string, change func(*store.Key) error) error {
+// updateKey reads a key, calls change, writes the key and responds with it, unless the call is a DELETE.
+func (c *call) updateKey(view stored[Key], change func(*store.Key) error) error {
 	id := c.path("id")
 	match, err := c.ifMatchOrAny()
 	if err != nil {
@@ -234,7 +285,7 @@ func (c *call) updateKey(text string, change func(*store.Key) error) error {
 		return c.respondWithUnwritten(id, &k)
 	}
 	if c.r.Method != http.MethodDelete {
-		return keyView(text).write(c, id, match, http.StatusOK, store.Body(k))
+		return view.write(c, id, match, http.StatusOK, store.Body(k))
 	}
 	if _, err := c.put(store.KindKey, id, match, http.StatusOK, store.Body(k)); err != nil {
 		return err
@@ -255,7 +306,7 @@ func (s *Server) patchKey(c *call) error {
 			return badMember("#/"+name, "Only a rotation changes the text of a key.")
 		}
 	}
-	return c.updateKey("", func(k *store.Key) error {
+	return c.updateKey(keyView(""), func(k *store.Key) error {
 		was, body := keyBodyOf(k), keyBody{}
 		if patch["for"] != nil { // replaces the old expires
 			was.Expires = nil
@@ -267,30 +318,5 @@ func (s *Server) patchKey(c *call) error {
 			return badMember("#/tenant", "A key cannot change its tenant. Create a new key for the other tenant.")
 		}
 		return s.applyKeyBody(k, &body).err()
-	})
-}
-
-// maxOverlap is how long the old text of a rotated key can stay valid.
-const maxOverlap = 30 * 24 * time.Hour
-
-func (s *Server) rotateKey(c *call, body struct{ Overlap, Reason string }) error {
-	overlap, err := conf.ParseDuration(cmp.Or(body.Overlap, "0s"))
-	if err != nil || overlap < 0 || overlap.Std() > maxOverlap {
-		return badMember("#/overlap", "Write a duration of at most 30d, such as 24h; 0s ends the old text at once.")
-	}
-	prefix, err := s.keyPrefix()
-	if err != nil {
-		return err
-	}
-	text := auth.NewKey(prefix, c.path("id"))
-	return c.updateKey(text, func(k *store.Key) error {
-		hash := auth.HashKey(text)
-		k.Rotated = nil
-		if overlap > 0 {
-			until := time.Now().Add(overlap.Std()).UTC().Truncate(time.Second)
-			k.Rotated = &store.Rotated{Hash: slices.Clone(k.Hash), Until: until}
-		}
-		k.Hash = hash[:]
-		return nil
 	})
 }

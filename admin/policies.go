@@ -18,12 +18,15 @@ func (c *call) put(kind, id string, match int64, status int, body any) (store.Ob
 	c.setSubject(kind, id)
 	ctx, entry := c.r.Context(), c.entryAt(time.Now(), status)
 	var o store.Object
-	var err error
-	if c.allowance == nil {
-		o, err = c.s.deps.Store.Put(ctx, entry, match, kind, id, asJSON(body))
-	} else {
-		o, err = c.s.deps.Store.PutWithin(ctx, *c.allowance, entry, match, kind, id, asJSON(body))
-	}
+	err := c.s.deps.Store.Change(ctx, entry, func(tx *store.Tx) (err error) {
+		for _, step := range c.steps {
+			if err := step(tx); err != nil {
+				return err
+			}
+		}
+		o, err = tx.Put(match, kind, id, asJSON(body))
+		return err
+	})
 	c.audited = err == nil
 	return o, storeError(kind, o, id, err)
 }
@@ -71,6 +74,21 @@ func (c *call) objects(q store.Query) iter.Seq2[store.Object, error] {
 	}
 }
 
+// objectsOfKinds is [call.objects] for one kind after the other. The position in q is one in the first kind.
+func (c *call) objectsOfKinds(q store.Query, kinds []string) iter.Seq2[store.Object, error] {
+	return func(yield func(store.Object, error) bool) {
+		for _, q.Kind = range kinds {
+			for o, err := range c.objects(q) {
+				if !yield(o, err) || err != nil {
+					return
+				}
+			}
+			q.AfterID = ""
+			q.AfterRevision = 0
+		}
+	}
+}
+
 // get reads an object.
 func (c *call) get(kind, id string) (store.Object, error) {
 	o, err := c.s.deps.Store.Get(c.r.Context(), kind, id)
@@ -95,8 +113,6 @@ func storeError(kind string, now store.Object, id string, err error) error {
 		return changedMeanwhile("The " + kind + " " + strconv.Quote(id) + " no longer exists.")
 	case errors.Is(err, store.ErrChanged):
 		return stale(kind, id, now.Revision)
-	case errors.Is(err, store.ErrTooMany):
-		return tooMany("You have as many " + kind + "s as you may have. Remove one first.")
 	case errors.Is(err, store.ErrDown):
 		return unavailable(store.Explain(err))
 	case errors.Is(err, store.ErrNoDatabase):
@@ -164,8 +180,10 @@ func (s stored[T]) write(c *call, id string, match int64, status int, body any) 
 }
 
 // objectsOf returns a page of a list in the store, with the objects that keep accepts. By q, the store leaves out most
-// of what keep would refuse.
-func objectsOf[T any](c *call, q store.Query, keep func(store.Object) (T, bool, error)) (*list[T], error) {
+// of what keep would refuse. The objects of further kinds follow those of q.
+func objectsOf[T any](
+	c *call, q store.Query, keep func(store.Object) (T, bool, error), furtherKinds ...string,
+) (*list[T], error) {
 	p, err := c.page("id", "updated")
 	if err != nil {
 		return nil, err
@@ -182,7 +200,11 @@ func objectsOf[T any](c *call, q store.Query, keep func(store.Object) (T, bool, 
 	}
 	out := &list[T]{Items: []T{}}
 	var last []string // the cursor of the last item
-	for o, err := range c.objects(q) {
+	kinds := append([]string{q.Kind}, furtherKinds...)
+	if len(p.after) == 3 && slices.Contains(furtherKinds, p.after[2]) {
+		kinds = kinds[slices.Index(kinds, p.after[2]):]
+	}
+	for o, err := range c.objectsOfKinds(q, kinds) {
 		if err != nil {
 			return nil, err
 		}
@@ -199,6 +221,9 @@ func objectsOf[T any](c *call, q store.Query, keep func(store.Object) (T, bool, 
 			last = []string{o.ID}
 			if q.ByRevision {
 				last = []string{strconv.FormatInt(o.Revision, 10), o.ID}
+			}
+			if o.Kind != q.Kind {
+				last = []string{last[0], o.ID, o.Kind}
 			}
 		}
 	}

@@ -145,7 +145,7 @@ func keepEndedRaises(t *store.Tenant, stored store.Object) {
 }
 
 func (s *Server) raiseKey(c *call, body raiseBody) error {
-	return c.updateKey("", func(k *store.Key) (err error) {
+	return c.updateKey(keyView(""), func(k *store.Key) (err error) {
 		if k.Limit == nil {
 			return conflict("This key has no limit of its own; raise the quota of its tenant instead.")
 		}
@@ -159,5 +159,5 @@ func (s *Server) raiseKey(c *call, body raiseBody) error {
 }
 
 func (s *Server) endKeyRaise(c *call) error {
-	return c.updateKey("", func(k *store.Key) error { k.Raise = nil; return nil })
+	return c.updateKey(keyView(""), func(k *store.Key) error { k.Raise = nil; return nil })
 }

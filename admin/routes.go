@@ -106,18 +106,18 @@ func (s *Server) tenantRoutes() {
 
 	s.viewer("GET /api/v1/keys", s.listKeys)
 	s.admin("POST /api/v1/keys", s.createKey)
-	s.viewer("GET /api/v1/keys/{id}", keyView("").get("id"))
+	s.viewer("GET /api/v1/keys/{id}", s.showKey)
 	s.admin("PATCH /api/v1/keys/{id}", s.patchKey)
 	s.admin("POST /api/v1/keys/{id}/rotate", withBody(s.rotateKey))
 	s.operator("POST /api/v1/keys/{id}/raise", withBody(s.raiseKey))
 	s.operator("DELETE /api/v1/keys/{id}/raise", s.endKeyRaise)
-	s.admin("DELETE /api/v1/keys/{id}", deleteObject(store.KindKey, "id"))
+	s.admin("DELETE /api/v1/keys/{id}", withObject(store.KindKey, "id", s.revokeKey))
 
 	s.viewer("GET /api/v1/domains", s.listDomains)
 	s.admin("POST /api/v1/domains", withBody(s.addDomain))
-	s.viewer("GET /api/v1/domains/{name}", withDomain(true, s.getDomain))
-	s.admin("DELETE /api/v1/domains/{name}", withDomain(false, s.removeDomain))
-	s.operator("POST /api/v1/domains/{name}/check", withDomain(true, s.checkDomain))
+	s.viewer("GET /api/v1/domains/{name}", withClaim(s.getClaim, withDomain(true, s.getDomain)))
+	s.admin("DELETE /api/v1/domains/{name}", withClaim(s.removeClaim, withDomain(false, s.removeDomain)))
+	s.operator("POST /api/v1/domains/{name}/check", withClaim(s.checkClaim, withDomain(true, s.checkDomain)))
 	s.viewer("GET /api/v1/domain-queue", s.domainQueue)
 
 	s.viewer("GET /api/v1/lost-changes", s.listLostChanges)

@@ -14,6 +14,7 @@ import (
 	"sluice/admin/ui"
 	"sluice/auth"
 	"sluice/conf"
+	"sluice/store"
 )
 
 // Self-service lets the customers of one tenant call some handlers of the admin API. What always holds:
@@ -23,11 +24,13 @@ import (
 //  2. What belongs to another tenant gets the same response as what does not exist.
 //  3. Every value in a response passes [shownToCustomers], and every error [errorForCustomers].
 //  4. No call gives a key more than its maker has, or more than it had.
+//  5. Nothing from before the last deletion of the tenant is shown, because its id may have been another customer's.
 
 // Customer is the verified caller of self-service.
 type Customer struct {
 	Identity  *auth.Identity // its credential names a tenant, and has the permissions to read
 	KeyID     string         // "": the credential is no API key
+	KeyHash   auth.KeyHash   // of that key's newest text, as far as this node knows
 	Address   netip.Addr
 	RequestID string
 	LogoutURL string // "": the caller has no session
@@ -55,8 +58,8 @@ func NewSelfService(s *Server) *SelfService {
 		"GET /api/v1/account":       showAccount,
 		"GET /api/v1/limits":        showOwnLimits,
 		"GET /api/v1/usage":         inTurn(reports, showOwnUsage),
-		"GET /api/v1/requests":      inTurn(searches, listOwnRequests),
-		"GET /api/v1/requests/{id}": inTurn(searches, explainOwnRequest),
+		"GET /api/v1/requests":      inTurn(searches, withOwnLines(listOwnRequests)),
+		"GET /api/v1/requests/{id}": inTurn(searches, withOwnLines(explainOwnRequest)),
 
 		"GET /api/v1/keys":              ofOwnTenant(s.listKeys),
 		"POST /api/v1/keys":             withBody(createOwnKey),
@@ -66,7 +69,7 @@ func NewSelfService(s *Server) *SelfService {
 
 		"GET /api/v1/domains":           ofOwnTenant(s.listDomains),
 		"POST /api/v1/domains":          withBody(addOwnDomain),
-		"DELETE /api/v1/domains/{name}": withOwnDomain(s.removeDomain),
+		"DELETE /api/v1/domains/{name}": ofOwnTenant(removeOwnDomain),
 	}
 	for pattern, h := range handlers {
 		x.mux.Handle(pattern, x.serve(pattern, h))
@@ -163,6 +166,15 @@ func errorForCustomers(err error) error {
 
 // tenant returns the tenant of a customer's call.
 func (c *call) tenant() string { return c.customer.Identity.Tenant }
+
+// lastDeletion returns when the tenant of a customer's call was last deleted, or the zero time.
+func (c *call) lastDeletion() (time.Time, error) {
+	if !c.s.deps.Store.Configured() {
+		return time.Time{}, nil
+	}
+	at, err := c.s.deps.Store.LastDeletion(c.r.Context(), c.tenant())
+	return at, storeError(store.KindTenant, store.Object{}, "", err)
+}
 
 // ofOwnTenant calls a handler of the admin API with the customer's tenant as its parameter.
 func ofOwnTenant(h handler) handler {

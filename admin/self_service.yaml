@@ -122,7 +122,7 @@ paths:
         The response is 409 when you have as many keys as you may.
       x-needs: keys
       parameters:
-        - {name: Idempotency-Key, in: header, description: "A text of your choice. The same call again creates no second key, but returns 409 with the id of the first one.", schema: {type: string, maxLength: 200}}
+        - {name: Idempotency-Key, in: header, description: "A text of your choice. The same call again creates no second key, but returns 409 with the id of the first one. After its revocation, the call creates a key with a new id.", schema: {type: string, maxLength: 200}}
       requestBody:
         required: true
         content:
@@ -162,12 +162,12 @@ paths:
       x-needs: keys
       parameters: [*id]
       responses:
-        "204": {description: "The key is revoked. The keys that it has made stop working, too."}
+        "204": {description: "The key is revoked, and so are the keys that it has made."}
   /api/v1/keys/{id}/rotate:
     post:
       operationId: rotateKey
       summary: Replace the text of a key
-      description: You need all permissions of the key. A key that the platform has made cannot be rotated here.
+      description: You need all permissions of the key. A key that the platform has made cannot be rotated here, nor one that is expired, revoked or disabled.
       x-needs: keys
       parameters: [*id]
       requestBody:
@@ -179,6 +179,7 @@ paths:
               additionalProperties: false
               properties:
                 overlap: {type: string, description: "How long the old text stays valid, such as 24h; 30d at most. By default it becomes invalid at once."}
+                revoke_made: {type: boolean, description: "true: also revoke the keys that it has made. Whoever found it may have made some."}
       responses:
         "200": {description: The key with its new text., content: {application/json: {schema: {$ref: "#/components/schemas/Key"}}}}
   /api/v1/domains:
@@ -201,8 +202,8 @@ paths:
                   next: {$ref: "#/components/schemas/Next"}
     post:
       operationId: addDomain
-      summary: Add a domain
-      description: The call can be repeated. The response is 409 when the name is not available, or you have as many domains as you may.
+      summary: Claim a domain
+      description: The domain is yours when DNS has the TXT record in the response. A repeated call looks for that record at once. The response is 409 when the name is not available, or you have as many domains as you may.
       x-needs: domains
       requestBody:
         required: true
@@ -350,6 +351,8 @@ components:
       properties:
         id: {type: string}
         name: {type: string}
+        state: {enum: [active, expired, revoked, disabled, suspended, banned], description: "Only an active key is accepted. One that is expired, revoked or disabled does not count for max."}
+        state_reason: {type: string, description: Why it is not active.}
         permissions: {type: array, items: {type: string}}
         routes: {type: array, items: {type: string}, description: "Absent: all."}
         addresses: {type: array, items: {type: string}, description: "Absent: all."}
@@ -358,6 +361,9 @@ components:
         previous_until: {type: string, format: date-time, description: The text before the last rotation is valid until then.}
         created_at: {type: string, format: date-time}
         created_by: {type: string, description: "The subject of its maker. Absent: the platform has made it."}
+        rotated_by: {type: string, description: The subject that has taken it over by a rotation. Its requests count as theirs.}
+        made_keys: {type: array, items: {type: string}, description: "After a rotation: the ids of the keys that it has made, which stay valid."}
+        revoked_keys: {type: array, items: {type: string}, description: "After a rotation with revoke_made: those that are revoked."}
         last_used: {type: string, format: date-time, description: Rounded to the minute.}
         key: {type: string, description: "The text of the key, only when it is created or rotated."}
     Domain:
@@ -369,6 +375,7 @@ components:
         unicode: {type: string, description: An international name as people write it.}
         status: {type: string, enum: [waiting_for_dns, queued, failed, active, given_up]}
         message: {type: string, description: "What is still to do."}
+        claim_expires: {type: string, format: date-time, description: "Present until you have proven the domain by its TXT record. The claim is removed at that time."}
         records:
           type: array
           description: The DNS records to set.

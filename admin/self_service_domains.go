@@ -1,10 +1,11 @@
 package admin
 
 import (
-	"errors"
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"sluice/conf"
 	"sluice/store"
@@ -24,13 +25,48 @@ func addOwnDomain(c *call, body struct{ Name string }) error {
 	if c.isPlatformsName(name) {
 		return notAvailable
 	}
-	c.allowance = &store.Allowance{Tenant: c.tenant(), Max: c.customer.Settings.Domains.Max}
-	err = c.s.addDomain(c, domainBody{Name: name, Tenant: c.tenant()})
-	refused, ok := errors.AsType[*APIError](err)
-	if ok && refused.Word != tooManyWord && refused.Status < http.StatusInternalServerError {
+	switch was, err := load[store.Domain](c, store.KindDomain, name); {
+	case hasStatus(err, http.StatusNotFound):
+		if c.s.deps.Domains.Admit(store.Domain{Name: name, Tenant: c.tenant()}) != nil {
+			return notAvailable
+		}
+	case err != nil:
+		return err
+	case was.Tenant == c.tenant():
+		return c.respondWithDomain(http.StatusOK, was)
+	case c.s.deps.Domains.Status(was) != store.DomainGivenUp:
 		return notAvailable
 	}
-	return err
+	claim, err := load[store.DomainClaim](c, store.KindDomainClaim, store.DomainClaimID(name, c.tenant()))
+	switch {
+	case err == nil && claim.Expires.After(time.Now()):
+		return c.s.checkClaim(c, claim)
+	case err != nil && !hasStatus(err, http.StatusNotFound):
+		return err
+	}
+	return c.addClaim(store.NewDomainClaim(name, c.tenant(), time.Now()), cmp.Or(claim.Revision, store.NoRevision))
+}
+
+// addClaim writes a claim, unless the tenant has as many other domains and claims as it may.
+func (c *call) addClaim(claim store.DomainClaim, match int64) error {
+	most := c.customer.Settings.Domains.Max
+	c.steps = append(c.steps, c.checkCallersKey, func(tx *store.Tx) error {
+		have := tx.Owned(store.KindDomain, claim.Tenant, most)
+		have = append(have, tx.Owned(store.KindDomainClaim, claim.Tenant, most+1)...)
+		others := slices.DeleteFunc(have, func(o store.Object) bool { return o.ID == claim.ID() })
+		if len(others) >= most {
+			return asManyAsAllowed(store.KindDomain)
+		}
+		return nil
+	})
+	_, err := c.put(store.KindDomainClaim, claim.ID(), match, http.StatusCreated, claim)
+	if hasStatus(err, http.StatusPreconditionFailed) {
+		return conflict(claim.Name + " was added by another call at the same time.")
+	}
+	if err != nil {
+		return err
+	}
+	return c.respond(http.StatusCreated, c.s.deps.Domains.ReportClaim(c.r.Context(), claim))
 }
 
 // isPlatformsName reports whether a name is reserved, or is the host of a route. It already leads to the gateway, and
@@ -46,13 +82,12 @@ func (c *call) isPlatformsName(name string) bool {
 		slices.ContainsFunc(c.s.deps.InForce().Routes, hasHost)
 }
 
-// withOwnDomain returns a handler that passes on the domain in the path, if it is the tenant's.
-func withOwnDomain(h func(*call, store.Domain) error) handler {
-	return func(c *call) error {
-		err := ofOwnTenant(withDomain(false, h))(c)
-		if hasStatus(err, http.StatusNotFound) {
-			return notFound(store.KindDomain, c.path("name"))
-		}
-		return err
+// removeOwnDomain removes the domain in the path or the claim to it, if that is of the tenant in the query.
+func removeOwnDomain(c *call) error {
+	c.steps = append(c.steps, c.checkCallersKey)
+	err := withClaim(c.s.removeClaim, withDomain(false, c.s.removeDomain))(c)
+	if hasStatus(err, http.StatusNotFound) {
+		return notFound(store.KindDomain, c.path("name"))
 	}
+	return err
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"net/netip"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"sluice/auth"
 	"sluice/conf"
 	"sluice/store"
 )
@@ -34,10 +36,13 @@ func createOwnKey(c *call, body ownKeyBody) error {
 		return err
 	}
 	k := store.Key{CreatedAt: time.Now().UTC().Truncate(time.Second), CreatedBy: c.by.Name, Maker: maker}
+	if bound.CreatedAt.After(k.CreatedAt) { // by another node's clock; no key may seem older than its maker
+		k.CreatedAt = bound.CreatedAt
+	}
 	if err := c.within(&bound, "your own credential", &k, &body); err != nil {
 		return err
 	}
-	c.allowance = &store.Allowance{Tenant: c.tenant(), Max: c.customer.Settings.Keys.Max}
+	c.steps = append(c.steps, c.checkCallersKey, c.makeRoomForKey)
 	return c.generateKey(&k, prefix)
 }
 
@@ -55,8 +60,52 @@ func (c *call) callerAsKey() (bound store.Key, maker *store.KeyMaker, err error)
 	if bound.Maker.Key != "" { // a request checks the one key that made its key, and no chain
 		return bound, nil, notPermitted("A key that another key has made cannot make keys.")
 	}
-	maker.Issuer, maker.Subject = bound.Maker.Issuer, bound.Maker.Subject
+	maker.Issuer, maker.Subject = bound.Holder().Issuer, bound.Holder().Subject
 	return bound, maker, nil
+}
+
+// checkCallersKey fails if the caller's key was revoked or rotated, and this node has not heard of it yet. What the
+// call makes would outlive that.
+func (c *call) checkCallersKey(tx *store.Tx) error {
+	if c.customer.KeyID == "" {
+		return nil
+	}
+	k, _ := store.Parse[store.Key](tx.Get(store.KindKey, c.customer.KeyID)) // one that is absent has no hash
+	if !bytes.Equal(k.Hash, c.customer.KeyHash[:]) {
+		return conflict("Your key has just been revoked or rotated. Nothing was changed.")
+	}
+	return nil
+}
+
+// maxKeysCounted bounds the keys that are read to count them. It is well above twice the largest keys.max.
+const maxKeysCounted = 5000
+
+// makeRoomForKey fails if the tenant has as many keys as it may. Those that have ended do not count. So that they do
+// not pile up, it deletes the oldest of those that customers made, beyond as many again.
+func (c *call) makeRoomForKey(tx *store.Tx) error {
+	objects := tx.Owned(store.KindKey, c.tenant(), maxKeysCounted)
+	keys, verified := []store.Key{}, map[string]*auth.Key{}
+	for _, o := range objects {
+		if k, err := store.Parse[store.Key](o); err == nil { // else it gives no access
+			keys = append(keys, k)
+			verified[k.ID] = asVerified(&k)
+		}
+	}
+	now, most := time.Now(), c.customer.Settings.Keys.Max
+	ended := slices.DeleteFunc(slices.Clone(keys), func(k store.Key) bool {
+		return verified[k.ID].End(verified[k.MakerKey()], now) == 0
+	})
+	if len(keys)-len(ended) >= most || len(objects) == maxKeysCounted {
+		return asManyAsAllowed(store.KindKey)
+	}
+	ended = slices.DeleteFunc(ended, func(k store.Key) bool { return k.Maker == nil })
+	slices.SortFunc(ended, func(a, b store.Key) int { return cmp.Compare(b.Revision, a.Revision) })
+	for _, k := range ended[min(len(ended), most):] {
+		if _, err := tx.Put(k.Revision, store.KindKey, k.ID, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // withOwnKey returns a handler that passes on the key in the path, if the caller may manage it.
@@ -76,6 +125,7 @@ func withOwnKey(h func(*call, *store.Key) error) handler {
 		}
 		// The handlers of the admin API read the key again. They must change the revision that was checked here.
 		c.r.Header.Set("If-Match", strconv.Quote(strconv.FormatInt(k.Revision, 10)))
+		c.steps = append(c.steps, c.checkCallersKey)
 		return h(c, &k)
 	}
 }
@@ -86,7 +136,7 @@ func restrictOwnKey(c *call, was *store.Key) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	return c.updateKey("", func(k *store.Key) error {
+	return c.updateKey(keyView(""), func(k *store.Key) error {
 		return c.within(was, "the key so far; create a new key for more", k, &body)
 	})
 }
@@ -99,10 +149,39 @@ func rotateOwnKey(c *call, k *store.Key) error {
 	if !c.customer.Identity.HasAll(k.Permissions) {
 		return notPermitted("The key has permissions that you do not have.")
 	}
-	return withBody(c.s.rotateKey)(c)
+	var body rotationBody
+	if err := c.decode(&body); err != nil {
+		return err
+	}
+	_, caller, err := c.callerAsKey()
+	if err != nil {
+		return err
+	}
+	return c.rotate(body, func(k *store.Key, end auth.KeyEnd) error {
+		if end != 0 {
+			return errKeyEnded(k, end)
+		}
+		return handOver(k, store.KeyMaker{Issuer: caller.Issuer, Subject: caller.Subject})
+	})
 }
 
-func revokeOwnKey(c *call, k *store.Key) error { return c.remove(store.KindKey, k.ID, k.Revision) }
+// maxHolders is how many customers can take one key over. Each request with it looks for their bans.
+const maxHolders = 10
+
+// handOver notes who gets the new text of a key. Those who had it before stay noted, so that no rotation escapes a ban.
+func handOver(k *store.Key, to store.KeyMaker) error {
+	if holder := k.Holder(); holder.Issuer == to.Issuer && holder.Subject == to.Subject {
+		return nil
+	}
+	k.RotatedBy = slices.DeleteFunc(k.RotatedBy, func(holder store.KeyMaker) bool { return holder == to })
+	if len(k.RotatedBy) == maxHolders {
+		return conflict("Too many people have rotated this key. Create a new key, and then revoke this one.")
+	}
+	k.RotatedBy = append(k.RotatedBy, to)
+	return nil
+}
+
+func revokeOwnKey(c *call, k *store.Key) error { return c.s.revokeKey(c, k.ID, k.Revision) }
 
 // within sets the properties of k from the body, and returns an error if it then has more than bound. Absent
 // restrictions are those of bound, and absent permissions stay as they are. whose names bound in errors.

@@ -30,10 +30,27 @@ type loggedRequest struct {
 	Limit  string `json:"limit"`
 }
 
-// ownLine reads a line, and reports whether its request is the tenant's.
-func (c *call) ownLine(text []byte) (line loggedRequest, own bool) {
+// ownLines selects the lines of one customer: those of its tenant since that was last deleted.
+type ownLines struct {
+	*call
+	deleted time.Time
+}
+
+// withOwnLines returns a handler that passes on the caller's lines.
+func withOwnLines(h func(ownLines) error) handler {
+	return func(c *call) error {
+		deleted, err := c.lastDeletion()
+		if err != nil {
+			return err
+		}
+		return h(ownLines{c, deleted})
+	}
+}
+
+// ownLine reads a line, and reports whether its request is the customer's.
+func (c ownLines) ownLine(text []byte) (line loggedRequest, own bool) {
 	err := json.Unmarshal(text, &line)
-	return line, err == nil && line.Tenant == c.tenant()
+	return line, err == nil && line.Tenant == c.tenant() && line.Time.After(c.deleted)
 }
 
 // ownRequest is a request with what happened to it.
@@ -88,7 +105,7 @@ const (
 )
 
 // listOwnRequests lists refusals and errors. It has no cursor, because that of the logs names the nodes.
-func listOwnRequests(c *call) error {
+func listOwnRequests(c ownLines) error {
 	var faults faultList
 	most := faults.wholeNumber(c.r.URL.Query(), "limit", defaultOwnRequests, 1, maxOwnRequests)
 	conditions := url.Values{"status": {">=400"}, "since": {ownRequestsSince}, "until": {c.query("until")}}
@@ -111,7 +128,7 @@ func listOwnRequests(c *call) error {
 }
 
 // searchOwnLines returns the tenant's newest lines of the access logs that meet the conditions and are wanted.
-func (c *call) searchOwnLines(conditions url.Values, most int, wanted func(*loggedRequest) bool) (*LogPage, error) {
+func (c ownLines) searchOwnLines(conditions url.Values, most int, wanted func(*loggedRequest) bool) (*LogPage, error) {
 	conditions.Set("tenant", c.tenant())
 	conditions.Set("memory", "true")
 	q := LogQuery{Log: "access", Conditions: conditions, Matches: func(text []byte) bool {
@@ -121,7 +138,7 @@ func (c *call) searchOwnLines(conditions url.Values, most int, wanted func(*logg
 	return SearchNodes(c.r.Context(), c.s.deps.LogNodes(), q, most, "")
 }
 
-func explainOwnRequest(c *call) error {
+func explainOwnRequest(c ownLines) error {
 	id := c.path("id")
 	unknown := absent("You have no request with this id. It may be too old, or its credential was not accepted.")
 	if !telemetry.ValidRequestID(id) {

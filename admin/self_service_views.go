@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"sluice/auth"
 	"sluice/conf"
 	steps "sluice/internal/decimal"
 	"sluice/store"
@@ -173,6 +175,15 @@ func showOwnUsage(c *call) error {
 	if !slices.Contains([]string{"", "json", "csv"}, c.query("format")) { // others have the operators' names and ids
 		return badParameter("format", "is neither json nor csv")
 	}
+	deleted, err := c.lastDeletion()
+	if err != nil {
+		return err
+	}
+	if !deleted.IsZero() {
+		given := c.r.URL.Query()
+		given.Set(usage.OnlyAfter, strconv.FormatInt(deleted.Unix(), 10))
+		c.r.URL.RawQuery = given.Encode()
+	}
 	return ofOwnTenant(c.s.usageReport)(c)
 }
 
@@ -180,6 +191,8 @@ func showOwnUsage(c *call) error {
 type ownKey struct {
 	ID            string         `json:"id"`
 	Name          string         `json:"name"`
+	State         string         `json:"state,omitempty"`
+	StateReason   string         `json:"state_reason,omitempty"`
 	Permissions   []string       `json:"permissions"`
 	Routes        []string       `json:"routes,omitempty"`
 	Addresses     []netip.Prefix `json:"addresses,omitempty"`
@@ -188,6 +201,9 @@ type ownKey struct {
 	PreviousUntil time.Time      `json:"previous_until,omitzero"`
 	CreatedAt     time.Time      `json:"created_at,omitzero"`
 	CreatedBy     string         `json:"created_by,omitempty"`
+	RotatedBy     string         `json:"rotated_by,omitempty"`
+	MadeKeys      []string       `json:"made_keys,omitempty"`
+	RevokedKeys   []string       `json:"revoked_keys,omitempty"`
 	LastUsed      time.Time      `json:"last_used,omitzero"`
 	Text          string         `json:"key,omitempty"`
 }
@@ -202,6 +218,10 @@ func ownKeyOf(k Key) ownKey {
 	out := ownKey{
 		ID: k.ID, Name: k.Name, Permissions: NotNil(k.Permissions), Routes: k.Routes, Addresses: k.Addresses,
 		Expires: k.Expires, CreatedAt: k.CreatedAt, LastUsed: k.LastUsed, Text: k.Text,
+		State: k.State, StateReason: k.StateReason, MadeKeys: k.MadeKeys, RevokedKeys: k.RevokedKeys,
+	}
+	if len(k.RotatedBy) > 0 {
+		out.RotatedBy = cmp.Or(k.Holder().Subject, k.Tenant)
 	}
 	if k.Limit != nil {
 		out.Limit = &ownKeyLimit{Requests: k.Limit.Requests, Per: periodOf(k.Limit)}
@@ -212,7 +232,7 @@ func ownKeyOf(k Key) ownKey {
 	switch {
 	case k.Maker == nil:
 	case k.Maker.Key != "":
-		out.CreatedBy = "key:" + k.Maker.Key
+		out.CreatedBy = auth.KeySubjectPrefix + k.Maker.Key
 	default:
 		out.CreatedBy = cmp.Or(k.Maker.Subject, k.Tenant)
 	}
@@ -226,8 +246,13 @@ type ownDomain struct {
 	Status  string            `json:"status"`
 	Message string            `json:"message"`
 	Records []store.DNSRecord `json:"records"`
+
+	ClaimExpires time.Time `json:"claim_expires,omitzero"`
 }
 
 func ownDomainOf(d store.DomainReport) ownDomain {
-	return ownDomain{Name: d.Name, Unicode: d.Unicode, Status: d.Status, Message: d.Message, Records: NotNil(d.Records)}
+	return ownDomain{
+		Name: d.Name, Unicode: d.Unicode, Status: d.Status, Message: d.Message, Records: NotNil(d.Records),
+		ClaimExpires: d.ClaimExpires,
+	}
 }

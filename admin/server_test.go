@@ -80,6 +80,15 @@ func (waitingDomains) Queue(int) store.DomainQueue {
 	return store.DomainQueue{Domains: map[string]int{}}
 }
 
+func (waitingDomains) Prove(context.Context, store.DomainClaim) error { return nil }
+
+func (waitingDomains) ReportClaim(_ context.Context, c store.DomainClaim) store.DomainReport {
+	return store.DomainReport{
+		Domain: store.Domain{Name: c.Name, Tenant: c.Tenant}, Status: store.DomainWaiting, ClaimExpires: c.Expires,
+		Records: []store.DNSRecord{{Name: c.Name, Type: "TXT", Value: c.Token}},
+	}
+}
+
 func (w waitingDomains) Reports(_ context.Context, domains []store.Domain) []store.DomainReport {
 	reports := []store.DomainReport{}
 	for _, d := range domains {

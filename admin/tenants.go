@@ -250,7 +250,7 @@ func (c *call) updateTenant(id string, change func(*store.Tenant) error) error {
 	}
 }
 
-// deleteTenant deletes all settings of a tenant, its API keys and its domains.
+// deleteTenant deletes all settings of a tenant, its API keys and its domains. A suspension stays.
 func (s *Server) deleteTenant(c *call, id string, match int64) error {
 	return c.changeTenants([]store.TenantChange{{ID: id, Match: match}})
 }

@@ -28,6 +28,17 @@ func (c *call) warn(text string) {
 	}
 }
 
+// maxListed is how many ids one warning has.
+const maxListed = 100
+
+// listed returns ids for a warning.
+func listed(ids []string) string {
+	if len(ids) <= maxListed {
+		return strings.Join(ids, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(ids[:maxListed], ", "), len(ids)-maxListed)
+}
+
 // asciiOnly escapes the characters that a header cannot have.
 func asciiOnly(text string) string {
 	quoted := strconv.QuoteToASCII(text)

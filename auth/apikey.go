@@ -112,6 +112,7 @@ type Key struct {
 	Hash          KeyHash
 	Previous      KeyHash   // the hash before the last rotation
 	PreviousUntil time.Time // Previous is accepted until then
+	Created       time.Time
 	Expires       time.Time // zero: never
 	Routes        []string  // names or paths of routes; nil: all
 	Networks      []netip.Prefix

@@ -111,8 +111,8 @@ func (h *holdings) lines() (lines []string) {
 	return lines
 }
 
-// completePrunes adds to the deletions of tenants what they destroy, if withHoldings is set. It drops those of tenants that
-// have only a suspension, which a deletion leaves.
+// completePrunes adds to the deletions of tenants what they destroy, if withHoldings is set. It drops those of tenants
+// that have only a suspension, which a deletion leaves.
 func completePrunes(ctx context.Context, t *Target, p *plan, withHoldings bool) error {
 	var changes []change
 	for _, c := range p.changes {

@@ -145,7 +145,7 @@ func keySet(a view[admin.Key]) *cobra.Command {
 }
 
 func keyDelete(a api) *cobra.Command {
-	cmd := newCommand("delete KEY", "Revoke a key on every node", "revoke")
+	cmd := newCommand("delete KEY", "Revoke a key on every node, and the keys that it has made", "revoke")
 	deleteByID := a.deleting(cmd, itemIn("keys"), saying("revoked %s")).RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return deleteByID(cmd, []string{keyID(args[0])}) // a whole key must not be printed
@@ -162,14 +162,49 @@ func keyList(a view[admin.Key]) *cobra.Command {
 
 func keyRotate(a view[admin.Key]) *cobra.Command {
 	cmd := newCommand("rotate KEY", "Give a key a new text, and print it once")
+	cmd.Long = `rotate names the keys that the key has made by self-service. They stay valid, and if the key
+has leaked, its finder may have made some. --revoke-made revokes them; a person at a terminal is
+asked.`
 	cmd.Flags().String("overlap", "24h", "how long the old text is still accepted; 0s: not at all")
+	cmd.Flags().Bool("revoke-made", false, "also revoke the keys that it has made; the default overlap is then 0s")
 	addOptionalReason(cmd)
-	return a.posting(cmd, keyPath("/rotate"), "overlap", "reason")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		revoke, err := wantsMadeKeysRevoked(cmd, a.api, keyPath("")(args))
+		if err != nil {
+			return err
+		}
+		body := given(cmd, "overlap", "reason")
+		if revoke {
+			body["revoke_made"] = true
+		}
+		if revoke && !cmd.Flags().Changed("overlap") { // or the old text could make new keys
+			body["overlap"] = "0s"
+		}
+		return a.show(cmd, http.MethodPost, keyPath("/rotate")(args), body)
+	}
+	return cmd
 }
 
-var printKeys = tableOf("KEY\tTENANT\tNAME\tROUTES\tLIMIT\tEXPIRES\tLAST USED", func(k admin.Key) []any {
+// wantsMadeKeysRevoked returns what --revoke-made says. Without the flag, it asks a person if the key has made any.
+func wantsMadeKeysRevoked(cmd *cobra.Command, a api, path string) (bool, error) {
+	if err := a.connect(); err != nil {
+		return false, err
+	}
+	if cmd.Flags().Changed("revoke-made") || !a.operator.canBeAsked() {
+		return isSet(cmd, "revoke-made"), nil
+	}
+	var k admin.Key
+	if err := a.get(cmd.Context(), path, &k); err != nil || len(k.MadeKeys) == 0 {
+		return false, err
+	}
+	question := fmt.Sprintf("This key has made %s: %s.\nIf it has leaked, its finder may have made some. Revoke them?",
+		plural(len(k.MadeKeys), "key"), strings.Join(k.MadeKeys, ", "))
+	return a.operator.agrees(question), nil
+}
+
+var printKeys = tableOf("KEY\tTENANT\tNAME\tROUTES\tLIMIT\tEXPIRES\tLAST USED\tSTATE", func(k admin.Key) []any {
 	return []any{k.ID, k.Tenant, k.Name, orAll(k.Routes), limitText(k.Limit), expiryText(k.Expires),
-		relativeTime(k.LastUsed)}
+		relativeTime(k.LastUsed), orDash(k.State)}
 })
 
 func expiryText(t time.Time) string {
@@ -192,6 +227,7 @@ func printKey(w io.Writer, k *admin.Key) {
 	printField(w, "key", k.ID)
 	printField(w, "name", k.Name)
 	printField(w, "tenant", k.Tenant)
+	printField(w, "state", strings.TrimSuffix(k.State+". "+k.StateReason, ". "))
 	printField(w, "tier", tierText(k.Tier, k.TierSource, ""))
 	printField(w, "routes", orAll(k.Routes))
 	printField(w, "permissions", strings.Join(k.Permissions, " "))
@@ -206,6 +242,11 @@ func printKey(w io.Writer, k *admin.Key) {
 	printField(w, "last used", relativeTime(k.LastUsed))
 	printField(w, "notes", k.Notes)
 	printField(w, "created", relativeTimeBy(k.CreatedAt, k.CreatedBy))
+	if len(k.RotatedBy) > 0 {
+		printField(w, "rotated by", k.Holder().Subject)
+	}
+	printField(w, "has made", strings.Join(k.MadeKeys, " "))
+	printField(w, "revoked", strings.Join(k.RevokedKeys, " "))
 	if k.Text != "" {
 		fmt.Fprintf(w, "\n%s\n\nKeep it now: it is not shown again.\n", k.Text)
 	}

@@ -62,10 +62,16 @@ func (o *operator) confirmNewTenants(warnings ...string) error {
 	if len(o.told) == before || !o.canBeAsked() {
 		return nil
 	}
-	fmt.Fprint(o.messages, "Continue with a new tenant? [y/N] ")
-	answer, _ := o.answers.ReadString('\n') // the end of the input means no
-	if word := strings.ToLower(strings.TrimSpace(answer)); word != "y" && word != "yes" {
+	if !o.agrees("Continue with a new tenant?") {
 		return errors.New("cancelled")
 	}
 	return nil
+}
+
+// agrees asks a person a question whose default answer is no.
+func (o *operator) agrees(question string) bool {
+	fmt.Fprint(o.messages, question, " [y/N] ")
+	answer, _ := o.answers.ReadString('\n') // the end of the input means no
+	word := strings.ToLower(strings.TrimSpace(answer))
+	return word == "y" || word == "yes"
 }

@@ -186,6 +186,7 @@ func printDomain(w io.Writer, d *store.DomainReport) {
 	for _, r := range d.Records {
 		printField(w, "record", r.Name+" "+r.Type+" "+r.Value)
 	}
+	printTime(w, "claim ends", d.ClaimExpires)
 	printTime(w, "next try", d.NextTry)
 	printTime(w, "renews", d.Renews)
 	printTime(w, "expires", d.Expires)

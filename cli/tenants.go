@@ -39,6 +39,9 @@ its newest token, or else limits.default_tier.`,
 	resume := newCommand("resume TENANT", "End a suspension")
 	addOptionalReason(resume)
 	remove := newCommand("delete TENANT", "Delete all settings and domains of a tenant, and revoke its API keys")
+	remove.Long = `delete also removes credits. Tokens stay valid, so a suspension holds until you resume it, and
+what the tenant has used of its quota stays used. Earlier usage is billed to its billing id, and
+later usage is not.`
 	addByName(remove)
 	cmd.AddCommand(
 		tenantList(view[store.Tenant]{a.api, printTenants}),

@@ -22,7 +22,8 @@ type SelfService struct {
 	// Who may manage domains, and how many. Absent: nobody.
 	Domains *SelfServiceDomains `yaml:"domains"`
 
-	// Rate limit of each tenant. These requests use no quota.
+	// Rate limit of each tenant. People who may manage keys have a count of their own, and so do API keys that may.
+	// These requests use no quota.
 	// Reason for the default: enough for some people and a dashboard, too little to slow the database down.
 	Limit *Limit `yaml:"limit" default:"{requests: 300, per: 1m}"`
 
@@ -39,7 +40,7 @@ type SelfServiceKeys struct {
 	// Reason for the default: a key outlives the session of its maker.
 	Require []string `yaml:"require" default:"['account:keys']"`
 
-	// How many keys a tenant may have before it can create no more. Keys that operators made count, too.
+	// How many keys a tenant may have before it can create no more. Those of operators count; expired ones do not.
 	// Reason for the default: one for each integration and environment of most customers.
 	Max int `yaml:"max" min:"1" max:"1000" default:"20"`
 }
@@ -56,6 +57,10 @@ type SelfServiceDomains struct {
 	// How many domains a tenant may have before it can add no more.
 	// Reason for the default: each one uses the CA's rate limits, which all tenants share.
 	Max int `yaml:"max" min:"1" max:"1000" default:"5"`
+
+	// DNS servers that are asked for the TXT record by which a tenant proves a domain, as IP or IP:port. Absent: those
+	// of acme.resolvers, or else those of the system.
+	Resolvers []string `yaml:"resolvers"`
 }
 
 // SelfServicePage is the look of the page.
@@ -114,6 +119,14 @@ func (d *Document) selfServiceHosts() Hosts {
 // Serves reports whether self-service is on every name that a canonical host or pattern stands for.
 func (s *SelfService) Serves(host string) bool {
 	return slices.ContainsFunc(OrAny(s.Hosts), func(own string) bool { return HostCovers(CanonicalHost(own), host) })
+}
+
+// ProofResolvers returns the DNS servers that are set for the proofs of domains. s may be nil.
+func (s *SelfService) ProofResolvers() []string {
+	if s == nil || s.Domains == nil {
+		return nil
+	}
+	return s.Domains.Resolvers
 }
 
 // asWritten returns d without the route of self_service, which no file can have.

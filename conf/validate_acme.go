@@ -46,7 +46,11 @@ func (v *validator) acmeNames(path string, a *ACME) {
 			v.invalid(at, address, "is not an IP address", "write it as 192.0.2.1 or 2001:db8::1")
 		}
 	}
-	for at, server := range v.texts(path+".resolvers", a.Resolvers) {
+	v.resolvers(path+".resolvers", a.Resolvers)
+}
+
+func (v *validator) resolvers(path string, servers []string) {
+	for at, server := range v.texts(path, servers) {
 		if !isSocket(server) {
 			v.invalid(at, server, "is not an IP address", "write it as 192.0.2.53 or 192.0.2.53:5353")
 		}

@@ -31,6 +31,7 @@ func (v *validator) selfService() {
 				v.invalid(at, name, "is not a domain", "write it as acme.example, which includes the names below")
 			}
 		}
+		v.resolvers("self_service.domains.resolvers", s.Domains.Resolvers)
 	}
 	for i := range v.doc.Routes {
 		if rt := &v.doc.Routes[i]; rt.SelfService {

@@ -45,6 +45,7 @@ func (a *app) apply(doc *conf.Document) conf.Problems {
 	a.listeners.Commit(prepared)
 	a.certs.Retain(doc)
 	a.certs.ACME.Use(doc.Listeners)
+	a.certs.ACME.UseProofResolvers(doc.SelfService.ProofResolvers())
 	warnings := a.restartWarnings(doc)
 	a.health.Degrade("restart", awaitingRestart(warnings))
 	return warnings

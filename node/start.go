@@ -80,6 +80,7 @@ func (a *app) startProxy(ctx context.Context) (err error) {
 	a.chain.TookOver()
 	a.listeners.Commit(prepared)
 	a.certs.ACME.Use(doc.Listeners)
+	a.certs.ACME.UseProofResolvers(doc.SelfService.ProofResolvers())
 	a.upgrader.Begin(a.history)
 	a.health.Set("starting", nil) // last: whoever sees this may send requests, and signals to the process
 	return nil

@@ -12,14 +12,15 @@ import (
 // policies are the objects that operators keep in the database, uncompiled. Each new configuration compiles them
 // again, because it may have other tiers, routes and prefixes. Maps are immutable.
 type policies struct {
-	tiers    shardmap.Map[store.Object]
-	tenants  shardmap.Map[store.Object]
-	keys     shardmap.Map[store.Object]
-	clients  map[string]string // the tenant of each client
-	accounts shardmap.Map[store.Object]
-	bypasses []quota.Bypass
-	security securityPolicies
-	pending  bool // not loaded yet, but announced by AwaitPolicies
+	tiers     shardmap.Map[store.Object]
+	tenants   shardmap.Map[store.Object]
+	keys      shardmap.Map[store.Object]
+	clients   map[string]string // the tenant of each client
+	accounts  shardmap.Map[store.Object]
+	deletions shardmap.Map[store.Object] // the records of deleted tenants
+	bypasses  []quota.Bypass
+	security  securityPolicies
+	pending   bool // not loaded yet, but announced by AwaitPolicies
 }
 
 // AwaitPolicies announces that UsePolicies will bring the policies. Until then, API keys get a 503, because a 401
@@ -48,7 +49,8 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 	}
 	protects := g.updateSecurityPolicies(&d.security, objects)
 	newClients := caller.ChangesClients(d.tenants, changed[store.KindTenant])
-	d.addAccounts(objects, changed[store.KindTenant])
+	d.accounts = d.accounts.With(d.ofTenants(store.KindAccount, objects, changed[store.KindTenant]))
+	d.deletions = d.deletions.With(d.ofTenants(store.KindDeletedTenant, objects, changed[store.KindTenant]))
 	d.tenants = d.tenants.With(changed[store.KindTenant]) // a deleted tenant needs limits that are newer than its own
 	if newClients {
 		d.clients = caller.TenantsByClient(d.tenants, g.deps.Log)
@@ -83,21 +85,23 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 	g.current.Store(&next)
 }
 
-// addAccounts adds the accounts among the objects, and lists their tenants as changed.
-func (d *policies) addAccounts(objects []store.Object, changedTenants map[string]store.Object) {
-	accounts := map[string]store.Object{}
+// ofTenants returns the objects of a kind whose ids are those of tenants, and lists these tenants as changed.
+func (d *policies) ofTenants(
+	kind string, objects []store.Object, changedTenants map[string]store.Object,
+) map[string]store.Object {
+	found := map[string]store.Object{}
 	for _, o := range objects {
-		if o.Kind != store.KindAccount {
+		if o.Kind != kind {
 			continue
 		}
-		accounts[o.ID] = o
+		found[o.ID] = o
 		if _, listed := changedTenants[o.ID]; !listed {
 			tenant, _ := d.tenants.Get(o.ID) // it may have no settings
 			tenant.Kind, tenant.ID = store.KindTenant, o.ID
 			changedTenants[o.ID] = tenant
 		}
 	}
-	d.accounts = d.accounts.With(accounts)
+	return found
 }
 
 // UseBypasses replaces all bypasses by these.

@@ -79,7 +79,8 @@ func (c *policyCompiler) tenant(o store.Object) (*caller.Standing, *quota.Tenant
 		}
 	}
 	account, _ := c.g.policies.accounts.Get(o.ID)
-	limits, err := c.limits.Tenant(&t, o.UpdatedMS, account)
+	deletions, _ := c.g.policies.deletions.Get(o.ID)
+	limits, err := c.limits.Tenant(&t, o.UpdatedMS, account, deletions)
 	return caller.StandingOf(&t), limits, err
 }
 

@@ -23,6 +23,7 @@ import (
 type Customer struct {
 	Identity  *auth.Identity // its credential names a tenant
 	KeyID     string         // "": the credential is no API key
+	KeyHash   auth.KeyHash   // of that key's newest text, as far as this node knows
 	Address   netip.Addr
 	RequestID string
 	LogoutURL string // "": the caller has no session
@@ -119,6 +120,9 @@ func (req *request) customer() Customer {
 			})
 			return found != nil
 		},
+	}
+	if key := req.caller.Key; key != nil {
+		customer.KeyHash = key.Hash
 	}
 	if req.caller.HasSession() {
 		customer.LogoutURL = req.caller.Login.App.WayOut()

@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
+	"time"
 
 	"sluice/telemetry/usage"
 )
 
 // BillingIDs has the billing ids that tenants have given up, by tenant, oldest first. They come from the audit log,
-// which nodes of all versions write.
+// which nodes of all versions write, and from the records of deletions.
 type BillingIDs map[string][]formerID
 
 // formerID is a billing id that was replaced or removed, or whose tenant was deleted.
@@ -47,8 +47,9 @@ func (b BillingIDs) separate(cells []usage.Cell) {
 	}
 }
 
-// formerIDs returns the billing ids that were given up in the entries of the audit log that meet a condition.
-func (t *txn) formerIDs(where string, args ...any) BillingIDs {
+// formerIDs returns the billing ids that were given up in the entries of the audit log that meet a condition, and by
+// deletions. One of a tenant without an id gives up the empty id, so that no later customer pays for its usage.
+func (t *txn) formerIDs(deletions map[string][]Deletion, where string, args ...any) BillingIDs {
 	text := `SELECT id, time_ms / 1000, before, after FROM audit
 		WHERE kind = 'tenant' AND ` + where + ` AND before LIKE '%billing_id%' ORDER BY n`
 	ids := BillingIDs{}
@@ -61,6 +62,12 @@ func (t *txn) formerIDs(where string, args ...any) BillingIDs {
 			ids[tenant] = append(ids[tenant], formerID{id: was, until: at})
 		}
 	}
+	for tenant, list := range deletions {
+		for _, d := range list {
+			ids[tenant] = append(ids[tenant], formerID{id: d.BillingID, until: d.At.Unix()})
+		}
+		slices.SortStableFunc(ids[tenant], func(a, b formerID) int { return cmp.Compare(a.until, b.until) })
+	}
 	return ids
 }
 
@@ -70,35 +77,55 @@ func settingsIn(body []byte) (settings Tenant) {
 	return settings
 }
 
+// nameInClaims reads the name of a tenant from the body of its claims. What cannot be read counts as absent.
+func nameInClaims(body []byte) string {
+	var claims struct{ Name struct{ Value string } }
+	_ = json.Unmarshal(body, &claims)
+	return claims.Name.Value
+}
+
 // formerIDsOfQueue returns the billing ids that were given up since the oldest usage in the queue of an export.
 func (s *Store) formerIDsOfQueue(ctx context.Context, export string) (ids BillingIDs, err error) {
+	const sinceOldest = " >= (SELECT MIN(oldest) * 1000 FROM usage_queue WHERE export = $1)"
 	err = s.call(ctx, false, func(tx *txn) {
-		ids = tx.formerIDs("time_ms >= (SELECT MIN(oldest) * 1000 FROM usage_queue WHERE export = $1)", export)
+		deletions := tx.deletions("updated_ms"+sinceOldest, "time_ms"+sinceOldest, export)
+		ids = tx.formerIDs(deletions, "time_ms"+sinceOldest, export)
 	})
 	return ids, err
 }
 
-// Customer is who pays for the usage of a tenant.
-type Customer struct {
-	Name      string // set by an operator, or else from the tenant's tokens
-	BillingID string // the present one; of a deleted tenant, its last one
+// Customers are those who have paid for the usage of one tenant. Each deletion ends one, and the next one begins.
+type Customers struct {
+	present   usage.Customer
+	deletions []Deletion
 	former    []formerID
 }
 
-// BillingIDAt returns the billing id for usage at a time: the one that applied then, or else the next one.
-func (c *Customer) BillingIDAt(at int64) string {
+// At returns the customer of a time, with its last name and billing id.
+func (c Customers) At(at time.Time) usage.Customer {
+	for _, d := range c.deletions {
+		if !d.At.Before(at) {
+			return usage.Customer{Name: d.Name, BillingID: d.BillingID}
+		}
+	}
+	return c.present
+}
+
+// BillingIDAt returns the billing id for usage at a time: the one that applied then, or else the next one of the same
+// customer.
+func (c Customers) BillingIDAt(at int64) string {
 	for _, former := range c.former {
 		if former.until >= at {
 			return former.id
 		}
 	}
-	return c.BillingID
+	return c.present.BillingID
 }
 
 // Customers returns the customers of tenants, which may have been deleted. Unknown tenants have the zero value.
-func (s *Store) Customers(ctx context.Context, tenants []string) (customers map[string]Customer, err error) {
+func (s *Store) Customers(ctx context.Context, tenants []string) (customers map[string]Customers, err error) {
 	err = s.inReadTransaction(ctx, func(tx *txn) {
-		customers = make(map[string]Customer, len(tenants))
+		customers = make(map[string]Customers, len(tenants))
 		for some := range slices.Chunk(tenants, statementRows) {
 			tx.readCustomers(some, customers)
 		}
@@ -106,40 +133,29 @@ func (s *Store) Customers(ctx context.Context, tenants []string) (customers map[
 	return customers, err
 }
 
-func (t *txn) readCustomers(tenants []string, customers map[string]Customer) {
+func (t *txn) readCustomers(tenants []string, customers map[string]Customers) {
 	args := anySlice(tenants)
 	among := "id IN " + placeholders(1, len(args))
+	names, settings := map[string]string{}, map[string]Tenant{}
 	var tenant, kind string
 	var body []byte
-	// Later rows win: the claims of tokens, then the last settings of a deleted tenant, then the present settings.
-	text := fmt.Sprintf(`SELECT id, kind, body FROM (
-		SELECT id, kind, body, 0 AS step FROM objects WHERE kind = 'claims' AND %[1]s
-		UNION ALL SELECT id, kind, before, n FROM audit WHERE kind = 'tenant' AND after IS NULL AND %[1]s
-		UNION ALL SELECT id, kind, body, revision FROM objects WHERE kind = 'tenant' AND %[1]s
-		) AS known WHERE body IS NOT NULL ORDER BY step`, among)
+	text := "SELECT id, kind, body FROM objects WHERE kind IN ('claims', 'tenant') AND " + among
 	for range t.rows(text, args, &tenant, &kind, &body) {
-		customer := customers[tenant]
-		customer.update(kind, body)
-		customers[tenant] = customer
+		if kind == KindClaims {
+			names[tenant] = nameInClaims(body)
+		} else {
+			settings[tenant] = settingsIn(body)
+		}
 	}
-	for tenant, former := range t.formerIDs(among, args...) {
-		customer := customers[tenant]
-		customer.former = former
-		customers[tenant] = customer
+	deletions := t.deletions(among, among, args...)
+	former := t.formerIDs(deletions, among, args...)
+	for _, tenant := range tenants {
+		own := settings[tenant]
+		customers[tenant] = Customers{
+			present:   usage.Customer{Name: cmp.Or(own.Name, names[tenant]), BillingID: own.BillingID},
+			deletions: deletions[tenant], former: former[tenant],
+		}
 	}
-}
-
-// update takes what the body of a tenant or of its claims says. A member of another type counts as absent.
-func (c *Customer) update(kind string, body []byte) {
-	if kind == KindClaims {
-		var claims struct{ Name struct{ Value string } }
-		_ = json.Unmarshal(body, &claims)
-		c.Name = claims.Name.Value
-		return
-	}
-	settings := settingsIn(body)
-	c.Name = cmp.Or(settings.Name, c.Name)
-	c.BillingID = settings.BillingID
 }
 
 func anySlice[T any](values []T) []any {

@@ -135,7 +135,7 @@ func (s *Store) classify(caller context.Context, err error) error {
 // isCallersFault reports whether a call has failed because of what it asked for.
 func isCallersFault(err error) bool {
 	return errors.Is(err, ErrChanged) || errors.Is(err, ErrAbsent) || errors.Is(err, usage.ErrTooLarge) ||
-		errors.Is(err, ErrRestored) || errors.Is(err, ErrTooMany)
+		errors.Is(err, ErrRestored)
 }
 
 // maxTries is how often a call that had no effect is tried. Each connection of the pool may have died with the

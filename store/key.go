@@ -31,14 +31,43 @@ type Key struct {
 	CreatedAt   time.Time      `json:"created_at,omitzero"`
 	CreatedBy   string         `json:"created_by,omitempty"`
 	Maker       *KeyMaker      `json:"maker,omitempty"` // nil: an operator made it; earlier versions ignore it
+	// RotatedBy has the customers who took it over by a rotation, the latest last. Earlier versions ignore it.
+	RotatedBy []KeyMaker `json:"rotated_by,omitempty"`
 	Update
 }
 
-// KeyMaker is an auth.KeyMaker in JSON: the customer who made a key by self-service.
+// KeyMaker is the customer who made a key by self-service.
 type KeyMaker struct {
 	Issuer  string `json:"issuer,omitempty"`
 	Subject string `json:"subject,omitempty"`
 	Key     string `json:"key,omitempty"`
+}
+
+// Holder returns the customer who got the text of the key last, or nil for a key that an operator made.
+func (k *Key) Holder() *KeyMaker {
+	if n := len(k.RotatedBy); n > 0 {
+		return &k.RotatedBy[n-1]
+	}
+	return k.Maker
+}
+
+// Subjects returns the subjects of all customers who have had the text of the key.
+func (k *Key) Subjects() (subjects []string) {
+	if k.Maker != nil {
+		subjects = append(subjects, k.Maker.Subject)
+	}
+	for _, holder := range k.RotatedBy {
+		subjects = append(subjects, holder.Subject)
+	}
+	return subjects
+}
+
+// MakerKey returns the id of the key that made this one, or "".
+func (k *Key) MakerKey() string {
+	if k.Maker == nil {
+		return ""
+	}
+	return k.Maker.Key
 }
 
 // Rotated is the text before the last rotation. It is accepted until a set time.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 )
@@ -85,37 +83,6 @@ func (s *Store) Put(
 	ctx context.Context, by Entry, match int64, kind, id string, body json.RawMessage,
 ) (now Object, err error) {
 	err = s.change(ctx, func(tx *txn) { now = tx.set(by, match, kind, id, body) })
-	if err == nil {
-		s.changed(by, []Object{now})
-	}
-	return now, err
-}
-
-// Allowance is how many keys, or how many domains, a tenant may have.
-type Allowance struct {
-	Tenant string
-	Max    int
-}
-
-// ErrTooMany says that a tenant has as many objects of a kind as it may have.
-var ErrTooMany = errors.New("too many objects")
-
-// PutWithin is [Store.Put] for a key or a domain. It fails with ErrTooMany if the tenant's other ones fill the
-// allowance. Writers queue, so this also holds when several nodes write at once.
-func (s *Store) PutWithin(
-	ctx context.Context, allowed Allowance, by Entry, match int64, kind, id string, body json.RawMessage,
-) (now Object, err error) {
-	from, tenant := s.byTenant(kind)
-	countOthers := fmt.Sprintf(
-		"SELECT count(*) FROM %s WHERE kind = '%s' AND body IS NOT NULL AND %s = $1 AND id <> $2", from, kind, tenant)
-	err = s.change(ctx, func(tx *txn) {
-		now = tx.set(by, match, kind, id, body)
-		var others int
-		tx.row(countOthers, []any{allowed.Tenant, id}, &others)
-		if others >= allowed.Max {
-			tx.fail(ErrTooMany)
-		}
-	})
 	if err == nil {
 		s.changed(by, []Object{now})
 	}

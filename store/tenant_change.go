@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"encoding/json"
+
+	"sluice/internal/must"
 )
 
 // TenantChange sets or deletes one tenant.
@@ -37,9 +39,9 @@ func (s *Store) ChangeTenants(ctx context.Context, by Entry, changes []TenantCha
 	return changed, err
 }
 
-// deleteTenant removes a tenant, if its revision is match, its API keys, its domains and its claims. It also removes
-// those of a tenant without settings; when there is none, it fails with ErrAbsent. It returns the tenant, and then the
-// others.
+// deleteTenant removes the settings of a tenant, if their revision is match, and all that it owns, and records that.
+// Only a suspension stays: tokens outlive the deletion, and nodes of all versions look for it in the settings. When
+// there is nothing to remove, it fails with ErrAbsent. It returns the tenant, and then the others.
 func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object {
 	n, tenant := tx.readNext(KindTenant, id)
 	if match > 0 && (tenant.Body == nil || match != tenant.Revision) {
@@ -48,7 +50,7 @@ func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object
 		tx.fail(ErrAbsent)
 	}
 	all := []Object{tenant}
-	for _, kind := range []string{KindKey, KindDomain} {
+	for _, kind := range []string{KindKey, KindDomain, KindDomainClaim} {
 		all = append(all, allRows(tx, (*Object).fields, s.ownedQuery(kind), id)...)
 	}
 	for _, kind := range []string{KindClaims, KindAccount} {
@@ -60,6 +62,7 @@ func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object
 	if tenant.Body == nil && len(all) == 1 {
 		tx.fail(ErrAbsent)
 	}
+	deletion := deletionOf(by.Time, all)
 	for i, o := range all {
 		if o.Body == nil || tx.err != nil {
 			continue
@@ -67,22 +70,21 @@ func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object
 		if n == 0 { // the first deletion has taken that of readNext
 			n = tx.next()
 		}
-		all[i], n = tx.write(n, by, o, nil), 0
+		var rest json.RawMessage
+		if o.Kind == KindTenant {
+			rest = suspensionIn(o.Body)
+		}
+		all[i], n = tx.write(n, by, o, rest), 0
 	}
+	tx.recordDeletion(id, by, deletion)
 	return all
 }
 
-// byTenant returns the table and the expression with which a query uses the index keys_by_tenant or domains_by_tenant.
-// Without the index, all objects of the kind would be read.
-func (s *Store) byTenant(kind string) (from, tenant string) {
-	if s.postgres {
-		return "objects", "CAST(body AS JSONB) ->> 'tenant'"
+// suspensionIn returns settings that have only the suspension of the given ones, or nil without one.
+func suspensionIn(settings json.RawMessage) json.RawMessage {
+	reason := settingsIn(settings).Suspended
+	if reason == "" {
+		return nil
 	}
-	return "objects INDEXED BY " + kind + "s_by_tenant", "body ->> '$.tenant'" // otherwise SQLite uses the index by kind
-}
-
-func (s *Store) ownedQuery(kind string) string {
-	from, of := s.byTenant(kind)
-	return "SELECT " + columns + " FROM " + from + " WHERE kind = '" + kind + "' AND body IS NOT NULL AND " + of +
-		" = $1 ORDER BY id"
+	return must.JSON(Tenant{Suspended: reason})
 }

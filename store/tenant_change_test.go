@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
+	"sluice/internal/must"
 	"sluice/internal/testkit/long"
 )
 
@@ -44,7 +46,8 @@ func TestTheKeysOfATenantEndWithIt(t *testing.T) {
 		if _, _, err := removeTenant(ctx, s, by, AnyRevision, odd); !errors.Is(err, ErrAbsent) {
 			t.Errorf("again: %v", err)
 		}
-		f.await(t, `map[globex:{} k3:{"id":"","name":"it's \"acme\"","tenant":"globex"} k4:{"id":"","name":"it's \"acme\"","tenant":"aXc_meX"}]`)
+		record := string(must.JSON(DeletedTenant{[]Deletion{{At: by.Time.UTC().Truncate(time.Millisecond)}}}))
+		f.await(t, `map[a'c_me%:`+record+` globex:{} k3:{"id":"","name":"it's \"acme\"","tenant":"globex"} k4:{"id":"","name":"it's \"acme\"","tenant":"aXc_meX"}]`)
 		auditLog, err := s.Audit(ctx, 0, 3, Filter{})
 		if err != nil {
 			t.Fatal(err)
@@ -61,7 +64,7 @@ func TestTheKeysOfATenantEndWithIt(t *testing.T) {
 		if err != nil || len(keys) != 1 {
 			t.Errorf("%+v %v", keys, err)
 		}
-		f.await(t, `map[globex:{} k3:{"id":"","name":"it's \"acme\"","tenant":"globex"}]`)
+		f.await(t, `map[a'c_me%:`+record+` aXc_meX:`+record+` globex:{} k3:{"id":"","name":"it's \"acme\"","tenant":"globex"}]`)
 	})
 }
 

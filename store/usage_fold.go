@@ -44,6 +44,7 @@ func (t *txn) rowCells(where string, args ...any) iter.Seq2[int64, []usage.Cell]
 			cells = t.decode(cells[:0], encoded)
 			for i := range cells {
 				cells[i].Tenant = tenant
+				cells[i].LastSec = uint16(cells[i].Start) // see startInRow
 			}
 			if !yield(start, cells) {
 				return
@@ -68,11 +69,17 @@ func (t *txn) addToRows(cells []usage.Cell, zone *time.Location) {
 		hour := usage.HourStart(start, zone)
 		periodsOf[start] = [2]period{{spanHour, hour}, {spanDay, t.dayOf(hour, zone)}}
 	}
+	var deletions map[string][]Deletion
+	if len(periodsOf) > 0 {
+		firstHour := usage.HourStart(slices.Min(slices.Collect(maps.Keys(periodsOf))), zone)
+		deletions = t.deletions("updated_ms >= $1", "time_ms >= $1", firstHour*1000)
+	}
 	more := map[period]map[string][]usage.Cell{} // by tenant
 	for _, c := range cells {
-		tenant, periods := c.Tenant, periodsOf[c.Start]
-		c.Tenant, c.Start = "", 0 // the row has them
-		for _, p := range periods {
+		tenant, last := c.Tenant, c.Last()
+		c.Tenant = "" // the row has it
+		for _, p := range periodsOf[c.Start] {
+			c.Start = startInRow(p, last, deletions[tenant])
 			if more[p] == nil {
 				more[p] = map[string][]usage.Cell{}
 			}
@@ -84,6 +91,18 @@ func (t *txn) addToRows(cells []usage.Cell, zone *time.Location) {
 			t.addToPeriod(p, some, tenants)
 		}
 	}
+}
+
+// startInRow returns the start that a cell has in a row. It is 0, because the row has the time. But usage that follows
+// a deletion of its tenant in the same hour is another customer's. It has the second of the hour from which that is so,
+// which keeps it in cells of its own. Earlier versions read them like any others.
+func startInRow(p period, last int64, deletions []Deletion) (second int64) {
+	for _, d := range deletions {
+		if at := d.At.Unix(); p.span == spanHour && p.start <= at && at < last {
+			second = at + 1 - p.start
+		}
+	}
+	return second
 }
 
 // dayOf returns the day to which an hour is added. The first node that asks decides it, so that a day is the sum of

@@ -70,6 +70,7 @@ func (r *usageReader) plan(hoursFrom, daysFrom int64) map[string]map[int64]int64
 		switch {
 		case !r.tally.Divides(first, last+usage.Hour-1):
 			plan[spanDay][day] = first
+		case first < hoursFrom && r.q.Strict && first < r.q.From:
 		case first < hoursFrom:
 			plan[spanDay][day] = hours[len(hours)/2]
 			r.note(usage.NoteCoarse, "", hoursFrom, "Before %s, usage is kept only by the day, in the time zone "+

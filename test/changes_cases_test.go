@@ -121,7 +121,7 @@ var changeCases = []*changeCase{
 	}},
 	{line: "POST keys/$keys/raise", input: aRaise, names: "keys/$keys/raise", mayDoNothing: true},
 	{line: "DELETE keys/$keys/raise", names: "keys/$keys/raise", mayDoNothing: true},
-	{line: "key rotate $keys --overlap 1h", names: "keys/$keys/rotated"},
+	{line: "key rotate $keys --overlap 1h", names: "keys/$keys/rotated", options: []string{"--revoke-made"}},
 	{line: "POST keys/$keys/rotate", names: "keys/$keys/rotated"},
 	{line: "key create --tenant $who --name n", names: "keys/+", options: keyOptions},
 	{line: "key import - --tenant $who", names: "keys/+", options: keyOptions,

@@ -82,6 +82,9 @@ func (s policyState) has(prefix string) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(s)), func(path string) bool { return isBelow(path, prefix) })
 }
 
+// decidesKeyStates matches the paths from which the state of a key follows: a suspension, a ban or an allowance.
+var decidesKeyStates = regexp.MustCompile(`^tenants/[^/]+(/suspended)?$|^(bans|allowances)/`)
+
 // mayChange reports whether a change that names these paths may change the value at path. It may also fill what it has
 // to create on the way to them. + stands for an object that is new.
 func (s policyState) mayChange(path string, names []string) bool {
@@ -90,7 +93,8 @@ func (s policyState) mayChange(path string, names []string) bool {
 	for _, name := range names {
 		stamp := slices.Contains([]string{"revision", "updated_at", "updated_by", "source"}, parts[2])
 		isNew := name == parts[0]+"/+" && !s.has(object)
-		if isBelow(path, name) || isNew || (stamp && isBelow(name, object)) {
+		followsFromIt := parts[0] == "keys" && strings.HasPrefix(parts[2], "state") && decidesKeyStates.MatchString(name)
+		if isBelow(path, name) || isNew || followsFromIt || (stamp && isBelow(name, object)) {
 			return true
 		}
 		for n := 2; n < len(parts); n++ {

@@ -38,6 +38,18 @@ func (d *difference) keptOthers() bool {
 	return true
 }
 
+// leftOnlySuspension reports whether this version has reduced the settings of a suspended tenant to its suspension.
+func (d *difference) leftOnlySuspension() bool {
+	for id, settings := range d.changed.tenants() {
+		members, _ := settings.(map[string]any)
+		was, _ := d.before.tenants()[id].(map[string]any)
+		if len(members) == 1 && members["suspended"] != nil && was["suspended"] != nil {
+			return true
+		}
+	}
+	return false
+}
+
 func (d *difference) isValidID() bool { return !strings.Contains(d.step.tenant, " ") }
 
 var corrections = []correction{
@@ -71,6 +83,21 @@ var corrections = []correction{
 		wrong: "The reported cost was more than the budget had counted.",
 		explains: func(d *difference) bool {
 			return d.step.text == meteredRequests && d.now.json == d.now.sentCost
+		},
+	},
+	{
+		releases: []int{v01, v02, v03, v04}, changelog: "`apply` keeps a suspension",
+		wrong: "An unchanged file resumed a suspended tenant, ended its raise, and removed its billing id.",
+		explains: func(d *difference) bool {
+			return d.step.has("apply") && d.now.ok() && strings.Contains(d.now.messages, "kept")
+		},
+	},
+	{
+		releases: []int{v01, v02, v03, v04}, changelog: "A suspension outlives a deletion",
+		wrong: "Deleting a suspended tenant let its tokens back in.",
+		explains: func(d *difference) bool {
+			deletes := d.step.has("tenant delete") || d.step.has("DELETE tenants/")
+			return deletes && d.now.ok() && d.leftOnlySuspension() && (d.keptOthers() || d.isName)
 		},
 	},
 	{

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/letsencrypt/challtestsrv"
+
 	"sluice/internal/issuer"
 	"sluice/internal/issuer/issuertest"
 	"sluice/internal/issuer/providertest"
@@ -55,7 +57,7 @@ routes:
 self_service:
   path: /account
   keys: {max: 8}
-  domains: {reserved: [platform.example], max: 2}
+  domains: {reserved: [platform.example], max: 2, resolvers: ["{{.Resolver}}"]}
   limit: {requests: {{.Calls}}, per: day}
   page: {name: Acme Cloud, logo: "{{.Shared}}/logo.svg", color: "#e8590c"}
 logs: {access: {file: "{{.Dir}}/access.log"}}
@@ -72,7 +74,9 @@ type portal struct {
 	t        *testing.T
 	nodes    []*testkit.Gateway
 	provider *providertest.Provider
+	records  *challtestsrv.ChallSrv
 	client   *testkit.Client // of the first node
+	shared   string          // the directory with the database
 	document []byte
 	contract *apicontract.Contract
 }
@@ -82,7 +86,10 @@ func startPortal(t *testing.T, nodes, calls int) *portal {
 	p := &portal{t: t, provider: providertest.Start(t)}
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "ok") }))
 	t.Cleanup(app.Close)
+	resolver := testkit.FreeAddr(t)
+	p.records = serveRecords(t, resolver)
 	shared := t.TempDir()
+	p.shared = shared
 	must.Do(os.WriteFile(filepath.Join(shared, "logo.svg"), []byte(selfServiceLogo), 0o600))
 	binds := make([]string, nodes)
 	for i := range binds {
@@ -90,7 +97,7 @@ func startPortal(t *testing.T, nodes, calls int) *portal {
 			binds[i] = testkit.FreeAddr(t)
 		}
 		p.nodes = append(p.nodes, testkit.StartGateway(t, selfServiceConfig, map[string]any{
-			"Name": i + 1, "Bind": binds[i], "Join": binds[0], "Shared": shared, "Calls": calls,
+			"Name": i + 1, "Bind": binds[i], "Join": binds[0], "Shared": shared, "Calls": calls, "Resolver": resolver,
 			"Issuer": p.provider.URL(), "Upstream": app.URL, "Closed": testkit.FreeAddr(t),
 		}))
 	}
@@ -161,6 +168,22 @@ func (p *portal) operate(method, path string, body any) *testkit.Response {
 		p.t.Fatalf("%s %s: %d %s", method, path, r.Status, r.Body)
 	}
 	return r
+}
+
+// addDomain claims a domain, and proves the claim.
+func (p *portal) addDomain(name string, by testkit.Option) {
+	p.t.Helper()
+	claim := func() *testkit.Response {
+		return p.client.Post("/account/api/v1/domains", by, testkit.JSON(object{"name": name}))
+	}
+	var claimed struct {
+		Records []struct{ Name, Value string }
+	}
+	claim().Want(201).JSON(&claimed)
+	p.records.AddDNSTXTRecord(claimed.Records[0].Name+".", claimed.Records[0].Value)
+	if r := claim().Want(200); !strings.Contains(string(r.Body), "is set up") {
+		p.t.Fatalf("with its proof, the domain is %s", r.Body)
+	}
 }
 
 type object = map[string]any

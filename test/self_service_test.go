@@ -23,7 +23,7 @@ func TestSelfServiceClosesEveryOperationToOthers(t *testing.T) {
 	p := startPortal(t, 1, 10_000)
 	owner, session := p.user("acme", "ann", mayAll...), p.session("acme", "ann", mayAll...)
 	key := p.makeKey(owner, object{"name": "secret name"})
-	p.call("POST", "/domains", object{"name": "secret.example.com"}, owner).Want(201)
+	p.addDomain("secret.example.com", owner)
 	p.client.Get("/items/secret", key.sent()).Want(200)
 	request := p.client.Get("/ruled", key.sent()).Want(403).Header.Get("X-Request-Id")
 	p.operate("POST", "/tenants/initech/suspend?create=true", object{"reason": "unpaid"})
@@ -336,7 +336,7 @@ func TestSelfServiceShowsTheTenantItsOwn(t *testing.T) {
 	p.call("GET", "/usage?format=invoice", nil, ann).Want(422) // it has the billing id
 
 	// Domains of the platform and of others cannot be taken.
-	p.client.Post("/account/api/v1/domains", rival, testkit.JSON(object{"name": "rival.example.com"})).Want(201)
+	p.addDomain("rival.example.com", rival)
 	taken := []string{"platform.example", "API.platform.example.", "www.platform.test", "rival.example.com"}
 	for _, name := range taken {
 		p.call("POST", "/domains", object{"name": name}, ann).Want(409)

@@ -97,7 +97,7 @@ func (e *Export) address(ctx context.Context, page []store.UsageEvent, now time.
 		if e.o.Now().Sub(began) > pageTimeout/3 { // lookups are slow; the rest comes with the next page
 			break
 		}
-		ev.presentID = customers[ev.Tenant].BillingID
+		ev.presentID = customers[ev.Tenant].At(time.Unix(ev.Stamp, 0)).BillingID
 		if ev.Unsure == 0 {
 			ev.Customer, err = e.customerOf(ctx, ev, customers[ev.Tenant], unknown)
 			if err != nil {
@@ -123,10 +123,12 @@ func (e *Export) address(ctx context.Context, page []store.UsageEvent, now time.
 }
 
 // customerOf returns the name of an event's tenant at the receiver, or "" if it has none. It adds to unknown.
-func (e *Export) customerOf(ctx context.Context, ev *event, c store.Customer, unknown map[string]bool) (string, error) {
+func (e *Export) customerOf(
+	ctx context.Context, ev *event, c store.Customers, unknown map[string]bool,
+) (string, error) {
 	id := c.BillingIDAt(ev.Stamp)
 	if ev.Reason == usage.WaitRefused { // the id may have been wrong, and corrected since
-		id = cmp.Or(c.BillingID, id)
+		id = cmp.Or(ev.presentID, id)
 	}
 	if id != "" || unknown[ev.Tenant] {
 		return id, nil

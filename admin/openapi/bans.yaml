@@ -212,6 +212,7 @@ components:
         strikes: {type: integer, description: How many times in a row a rule of the detector has matched the target.}
         bans: {type: array, items: {type: string}, description: "Of an allowance: the bans with which it ends."}
         except: {type: array, items: {type: string}, description: "Of a ban: the allowances that end with it."}
+        keys: {type: array, items: {type: string}, description: "Of a new ban: the API keys that it reaches because its target has made or rotated them."}
         hits: {type: integer, description: "Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node."}
     BanOnNodes:
       type: object

@@ -3,7 +3,7 @@ tags:
 paths:
   /api/v1/domains:
     get:
-      summary: The domains of tenants
+      summary: The domains of tenants, and after them the claims that are not proven yet
       x-role: viewer
       tags: [domains]
       parameters:
@@ -96,6 +96,8 @@ components:
         unicode: {type: string, description: An international name as people write it.}
         tenant: {type: string}
         proxied: {type: boolean}
+        claim_expires: {type: string, format: date-time, description: "Present while a customer has only claimed the domain by self-service, and must prove it until then. A claim reserves nothing."}
+        proven: {type: string, format: date-time, description: When the customer proved its claim.}
         status: {type: string, enum: [waiting_for_dns, queued, failed, active, given_up]}
         message: {type: string, description: "What is wrong and what to do, in words for the customer."}
         detail: {type: string, description: More for the operator. It may name internal systems.}
@@ -107,7 +109,7 @@ components:
             required: [name, type, value]
             properties:
               name: {type: string}
-              type: {type: string, enum: [CNAME, A, AAAA, ALIAS]}
+              type: {type: string, enum: [CNAME, A, AAAA, ALIAS, TXT]}
               value: {type: string}
         expected: {type: string, format: date-time, description: When a queued domain will have its certificate.}
         next_try: {type: string, format: date-time, description: After a failed order.}

@@ -29,7 +29,7 @@ paths:
       tags: [keys]
       parameters:
         - &dry {name: dry_run, in: query, description: "true: only check the change and return what would be written, without the text of a new key.", schema: {type: boolean}}
-        - {name: Idempotency-Key, in: header, description: "A text of the caller's choice. The same call again creates no second key, but returns 409 with the id of the first one.", schema: {type: string, maxLength: 200}}
+        - {name: Idempotency-Key, in: header, description: "A text of the caller's choice. The same call again creates no second key, but returns 409 with the id of the first one. After its revocation, the call creates a key with a new id.", schema: {type: string, maxLength: 200}}
       requestBody:
         required: true
         content:
@@ -85,7 +85,7 @@ paths:
         - *id
         - {$ref: "#/components/parameters/ifMatch"}
       responses:
-        "204": {description: The key is revoked.}
+        "204": {description: "The key is revoked, and so are the keys that it has made. The header X-Sluice-Warning names those."}
   /api/v1/keys/{id}/raise:
     post:
       summary: Give a key another limit for a while
@@ -132,6 +132,7 @@ paths:
               additionalProperties: false
               properties:
                 overlap: {type: string, description: "How long the old text stays valid, such as 24h; 30d at most. By default it becomes invalid at once."}
+                revoke_made: {type: boolean, description: "true: also revoke the keys that it has made. Whoever found it may have made some."}
                 reason: {type: string, maxLength: 300}
       responses:
         "200": *key
@@ -146,6 +147,14 @@ components:
         revision: {type: integer}
         name: {type: string}
         tenant: {type: string}
+        state: {enum: [active, expired, revoked, disabled, suspended, banned], description: "What requests with it get. expired, revoked and disabled: 401. suspended and banned: 403, or 429 for a challenge."}
+        state_reason: {type: string, description: Why it is not active.}
+        made_keys: {type: array, items: {type: string}, description: The ids of the keys that it has made by self-service. Only a GET of the key and its rotation have them.}
+        revoked_keys: {type: array, items: {type: string}, description: Those that a rotation with revoke_made has revoked.}
+        rotated_by:
+          type: array
+          description: The customers who took the key over by a rotation, the latest last. Rate limits by subject count the key as the last one, and a ban of any of them reaches it.
+          items: {type: object, additionalProperties: false, properties: {issuer: {type: string}, subject: {type: string}}}
         permissions: {type: array, items: {type: string}}
         routes: {type: array, items: {type: string}}
         addresses: {type: array, items: {type: string}}
@@ -162,7 +171,7 @@ components:
           additionalProperties: false
           properties:
             issuer: {type: string}
-            subject: {type: string, description: Rate limits by subject count the key as this subject.}
+            subject: {type: string, description: "Rate limits by subject count the key as this subject, unless rotated_by has another. An operator's ban of it reaches the key."}
             key: {type: string, description: "The id of the key that made this one. This key shares its rate limit, and is valid only as far as it is."}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}

@@ -100,6 +100,7 @@ paths:
         "201": *tenant
     delete:
       summary: Delete all settings of a tenant, and its API keys
+      description: It also deletes domains and credits. A suspension stays until it is resumed. Later usage is not billed to the tenant's billing id.
       x-role: admin
       tags: [tenants]
       parameters:

@@ -145,7 +145,7 @@ components:
         total: {$ref: "#/components/schemas/UsageSums"}
         customers:
           type: object
-          description: By tenant, when asked for. A deleted tenant has its last name and billing id.
+          description: By tenant, when asked for. The customer of its newest row; rows from before a deletion have their own in former.
           additionalProperties: {type: object, additionalProperties: false, properties: {name: {type: string}, billing_id: {type: string}}}
         closed_until: {type: string, format: date-time, description: The end of the last closed hour.}
         late: {type: integer, description: Requests that were added after their hours were closed.}
@@ -167,6 +167,12 @@ components:
       additionalProperties: false
       properties:
         of: {type: array, items: {type: string}, description: "Of a row: its values in the order of by. Empty: the requests have none."}
+        former:
+          type: object
+          description: Of a row in a report with customers, when its tenant was deleted afterwards. The last name and billing id of the customer of that time.
+          required: [deleted]
+          additionalProperties: false
+          properties: {name: {type: string}, billing_id: {type: string}, deleted: {type: string, format: date-time}}
         requests: {type: integer, description: "All, including refused ones and errors."}
         refused: {type: integer, description: "By the gateway, with 4xx."}
         errors: {type: integer, description: "Ended with 5xx, or the client left before any response."}

@@ -52,6 +52,7 @@ func (c *Check) Visit(route string, index int) Visit {
 	if who := c.caller; who.Identity.Authenticated() {
 		v.Tenant, v.Subject = who.Tenant, who.Identity.Subject
 		v.Key = who.KeyID()
+		v.Makers = bans.Makers(who.Makers())
 	}
 	return v
 }

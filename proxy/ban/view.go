@@ -31,6 +31,7 @@ type Visit struct {
 	Route                string
 	RouteIndex           int
 	Tenant, Subject, Key string // empty without a credential
+	Makers               bans.Makers
 }
 
 // denylisted stands in for a ban when a denylist rejects an address.
@@ -68,7 +69,9 @@ func (v *View) caller(visit *Visit) bans.Caller {
 
 // identity returns the caller's identity as bans name it.
 func (v *View) identity(visit *Visit) bans.Identity {
-	id := bans.Identity{Route: visit.Route, Tenant: visit.Tenant, Subject: visit.Subject, Key: visit.Key}
+	id := bans.Identity{
+		Route: visit.Route, Tenant: visit.Tenant, Subject: visit.Subject, Key: visit.Key, Makers: visit.Makers,
+	}
 	if v.bans.Combines() {
 		id.Caller = v.caller(visit)
 	}

@@ -148,14 +148,15 @@ func CompileKey(k *store.Key, superAdmin string) (*auth.Key, error) {
 		return nil, errors.New("the key has no hash or no tenant")
 	}
 	out := &auth.Key{
-		ID: k.ID, Hash: auth.KeyHash(k.Hash), Expires: k.Expires, Routes: k.Routes, Networks: k.Addresses,
+		ID: k.ID, Hash: auth.KeyHash(k.Hash), Created: k.CreatedAt, Expires: k.Expires,
+		Routes: k.Routes, Networks: k.Addresses,
 		Identity: auth.Identity{
-			Tenant: k.Tenant, TenantSource: auth.TenantFromKey, Subject: "key:" + k.ID, Method: auth.MethodKey,
+			Tenant: k.Tenant, TenantSource: auth.TenantFromKey, Subject: auth.KeySubjectPrefix + k.ID, Method: auth.MethodKey,
 			Permissions: k.Permissions, Expires: k.Expires,
 		},
 	}
-	if k.Maker != nil {
-		out.Maker = auth.KeyMaker(*k.Maker)
+	if holder := k.Holder(); holder != nil {
+		out.Maker = auth.KeyMaker{Issuer: holder.Issuer, Subject: holder.Subject, Subjects: k.Subjects(), Key: k.MakerKey()}
 	}
 	if superAdmin != "" {
 		out.Identity.SuperAdmin = out.Identity.Has(superAdmin)

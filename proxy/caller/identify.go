@@ -225,3 +225,11 @@ func rejectCredential(err error) *reject.Rejection {
 	}
 	return rej
 }
+
+// Makers returns who stands behind the caller's API key. It is zero for any other credential.
+func (x *Identification) Makers() auth.Makers {
+	if x.Key == nil {
+		return auth.Makers{}
+	}
+	return x.rules.Keys.MakersOf(x.Key)
+}

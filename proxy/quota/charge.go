@@ -220,9 +220,26 @@ func (r *Receipt) routeKey(rule *limiter.Rule, by string) limiter.Key {
 	case by == "subject" && r.caller.Identity != nil && r.caller.Identity.Subject != "":
 		return r.limiter.KeyString(rule, r.caller.Identity.Issuer, r.caller.Identity.Subject)
 	case by == "tenant" && r.tenant != "":
+		if count := r.selfServiceCount(); count != "" {
+			return r.limiter.KeyString(rule, r.tenant, count)
+		}
 		return r.limiter.KeyString(rule, r.tenant)
 	}
 	return r.limiter.KeyAddr(rule, r.caller.Address)
+}
+
+// selfServiceCount names a further count of the tenant in the rate limit of self-service, or returns "". Whoever can
+// revoke a key has another count than that key, which could otherwise prevent its own revocation.
+func (r *Receipt) selfServiceCount() string {
+	switch {
+	case !r.route.selfService || !r.caller.Identity.HasAll(r.limits.selfService.Keys.Require):
+		return ""
+	case r.caller.Key == nil:
+		return "people who manage keys"
+	case r.caller.Key.Maker.Key == "":
+		return "keys that manage keys"
+	}
+	return ""
 }
 
 // decide charges the limits, and returns the rejection if one is used up.

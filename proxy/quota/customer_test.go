@@ -102,7 +102,7 @@ func (c *customer) use(kind string, body any) {
 	default:
 		c.account = store.Object{Kind: kind, ID: "acme", UpdatedMS: atMS, Body: must.JSON(body)}
 	}
-	own, err := c.compiler().Tenant(&c.settings, atMS, c.account)
+	own, err := c.compiler().Tenant(&c.settings, atMS, c.account, store.Object{})
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -29,6 +29,8 @@ type Limits struct {
 	units    map[string]conf.Unit // by the name of a limit; absent: it counts requests
 	shadow   bool
 
+	selfService *conf.SelfService // nil: it is off
+
 	fileTiers  map[string]*tier
 	anonymous  *rateLimit // nil: no limit
 	perAddress *rateLimit // nil: no limit
@@ -47,6 +49,7 @@ func Compile(doc *conf.Document, node *Node, revision uint64) (Limits, conf.Prob
 	l := Limits{
 		node: node, revision: revision, units: unitsOf(doc), shadow: doc.Limits.Mode == "shadow",
 		fileTiers: make(map[string]*tier, len(doc.Tiers)), exempt: node.Metrics.Limit(exemptName),
+		selfService: doc.SelfService,
 	}
 	c := l.asOf(0)
 	var problems conf.Problems

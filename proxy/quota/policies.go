@@ -174,9 +174,9 @@ func (c *PolicyCompiler) limitOnRoute(route string, own store.Limit, atMS int64)
 // counts requests from before the change.
 const recentChange = 32 * 24 * time.Hour
 
-// Tenant compiles the settings t of a tenant, which were changed at a time in Unix milliseconds. account may be an
-// object without a body. The result is nil if the settings change nothing for the tenant's requests.
-func (c *PolicyCompiler) Tenant(t *store.Tenant, atMS int64, account store.Object) (*Tenant, error) {
+// Tenant compiles the settings t of a tenant, which were changed at a time in Unix milliseconds. account and the
+// record of its deletions may be objects without a body. The result is nil if nothing changes for its requests.
+func (c *PolicyCompiler) Tenant(t *store.Tenant, atMS int64, account, deletions store.Object) (*Tenant, error) {
 	out := new(Tenant)
 	if err := c.quotas(out, t, atMS); err != nil {
 		return nil, err
@@ -195,7 +195,7 @@ func (c *PolicyCompiler) Tenant(t *store.Tenant, atMS int64, account store.Objec
 		return nil, err
 	}
 	var err error
-	out.terms, err = c.terms(t, atMS, account)
+	out.terms, err = c.terms(t, atMS, account, lastWithBillingDay(deletions))
 	if err != nil {
 		return nil, err
 	}

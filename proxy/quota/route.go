@@ -14,13 +14,14 @@ import (
 
 // Route has the limit of one route, and the cost of its requests.
 type Route struct {
-	name, path string
-	limit      *routeLimit // nil: none
-	cost       price       // under the quotas
-	limitCost  price       // under the route's limit
-	meter      *routeMeter // nil: neither comes from the response
-	unbilled   bool        // its requests are not usage
-	rule       *ruleOwner  // nil: a route of the file
+	name, path  string
+	limit       *routeLimit // nil: none
+	cost        price       // under the quotas
+	limitCost   price       // under the route's limit
+	meter       *routeMeter // nil: neither comes from the response
+	unbilled    bool        // its requests are not usage
+	selfService bool
+	rule        *ruleOwner // nil: a route of the file
 }
 
 // ruleOwner keeps the rules of one Kubernetes namespace from using up the quotas of others.
@@ -60,7 +61,7 @@ func priceOf(c *conf.Cost) price {
 // CompileRoute compiles a route. limited is the result of [CountLimited]. A meter that has not changed is taken from
 // the previous routes, with the estimates that it has learned.
 func (l *Limits) CompileRoute(r *conf.Route, limited map[string]int, previous iter.Seq[*Route]) (*Route, error) {
-	out := &Route{name: r.Name, path: r.Path, unbilled: r.SelfService}
+	out := &Route{name: r.Name, path: r.Path, unbilled: r.SelfService, selfService: r.SelfService}
 	if r.Rule != nil {
 		out.rule = &ruleOwner{namespace: r.Rule.Namespace, chargesDomains: r.Rule.ChargesDomains}
 	}

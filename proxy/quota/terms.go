@@ -21,6 +21,7 @@ import (
 type terms struct {
 	changedMS  int64 // when the tenant or its account last changed, in Unix milliseconds
 	billingDay int
+	deletion   store.Deletion // that has removed a billing day lately; zero: none has
 	quota      *store.Limit
 	raise      *store.Raise
 	amounts    map[string]store.Amounts
@@ -39,10 +40,12 @@ type derivedLimit struct {
 }
 
 // terms compiles the terms of a tenant with the settings t. It returns nil if no limit needs them.
-func (c *PolicyCompiler) terms(t *store.Tenant, atMS int64, account store.Object) (*terms, error) {
+func (c *PolicyCompiler) terms(
+	t *store.Tenant, atMS int64, account store.Object, deletion store.Deletion,
+) (*terms, error) {
 	// After a deletion, too, the limits must be newer than those with the account's corrections.
 	hasAccount := account.Body != nil || time.Since(time.UnixMilli(account.UpdatedMS)) < recentChange
-	beyondQuota := hasAccount || t.BillingDay != 0 || len(t.Limits) > 0
+	beyondQuota := hasAccount || t.BillingDay != 0 || deletion.BillingDay != 0 || len(t.Limits) > 0
 	// The change may have removed a limit on a route, whose own limit must be the newer one then.
 	renewsRoutes := c.Limits.limitedRoutes && time.Since(time.UnixMilli(atMS)) < recentChange
 	if !beyondQuota && !c.Limits.listedTiers && !renewsRoutes {
@@ -52,7 +55,7 @@ func (c *PolicyCompiler) terms(t *store.Tenant, atMS int64, account store.Object
 		return nil, fmt.Errorf("billing_day: %d is outside 1 to 31", t.BillingDay)
 	}
 	out := &terms{
-		changedMS: max(atMS, account.UpdatedMS), billingDay: t.BillingDay,
+		changedMS: max(atMS, account.UpdatedMS), billingDay: t.BillingDay, deletion: deletion,
 		quota: t.Limit, raise: t.Raise, amounts: t.Limits, beyondQuota: beyondQuota,
 	}
 	if account.Body == nil {
@@ -64,6 +67,19 @@ func (c *PolicyCompiler) terms(t *store.Tenant, atMS int64, account store.Object
 		return nil, fmt.Errorf("account: %w", err)
 	}
 	return out, nil
+}
+
+// lastWithBillingDay returns the last deletion in a record that has removed a billing day, if that is recent.
+func lastWithBillingDay(record store.Object) store.Deletion {
+	if record.Body == nil {
+		return store.Deletion{}
+	}
+	for _, d := range slices.Backward(store.DeletionsIn(record.Body)) {
+		if d.BillingDay >= 1 && d.BillingDay <= 31 && time.Since(d.At) < recentChange {
+			return d
+		}
+	}
+	return store.Deletion{}
 }
 
 // derivation makes one limit on the terms of a tenant.
@@ -92,10 +108,10 @@ func (x *derivation) derive(p *rateLimit, t *tier) *rateLimit {
 	if corrected != 0 {
 		out.correct(corrected)
 	}
-	if x.terms.billingDay != 0 && out.period == conf.CalendarMonth {
+	if day := x.billingDay(); day != 0 && out.period == conf.CalendarMonth {
 		for part := out; part != nil; part = part.next {
-			part.rule = part.rule.FromDay(x.terms.billingDay)
-			part.billingDay = uint8(x.terms.billingDay)
+			part.rule = part.rule.FromDay(day)
+			part.billingDay = uint8(day)
 		}
 	}
 	for _, credit := range slices.Backward(x.account.Credits) {
@@ -105,6 +121,20 @@ func (x *derivation) derive(p *rateLimit, t *tier) *rateLimit {
 		}
 	}
 	return out
+}
+
+// billingDay returns the day on which the tenant's months begin, or 0. Another day begins another count, so the month
+// in which a tenant was deleted runs to its end: tokens outlive the deletion, and it must not refill their quota.
+func (x *derivation) billingDay() int {
+	d := x.terms.deletion
+	if x.terms.billingDay != 0 || d.BillingDay == 0 {
+		return x.terms.billingDay
+	}
+	zone := must.Get(conf.TimeZone(x.source.limit.TimeZone)) // it has been compiled
+	if _, ends := conf.MonthFrom(d.BillingDay, d.At, zone); x.inForce(ends) {
+		return d.BillingDay
+	}
+	return 0
 }
 
 // correct adds so many steps to the used amount of l. The limiter's count cannot be changed, so its limit moves
@@ -171,7 +201,7 @@ func (x *derivation) concerns(b *store.Booking) bool {
 
 // corrections returns the sum of the corrections that are in the limit's window, in steps.
 func (x *derivation) corrections() (sum int64) {
-	rule := must.Get(limiter.Compile(x.source.count, x.source.limit)).FromDay(x.terms.billingDay)
+	rule := must.Get(limiter.Compile(x.source.count, x.source.limit)).FromDay(x.billingDay())
 	countsUntil := rule.In(limiter.At(x.now)).CountsUntil(x.now)
 	for _, c := range x.account.Corrections {
 		if !x.concerns(&c.Booking) || !x.inForce(c.Until) || !c.Corrects(x.source.limit.Per, countsUntil) {

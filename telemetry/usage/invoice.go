@@ -85,6 +85,9 @@ func (r *Report) invoiceNames(row *Row) []string {
 		of[dimension] = row.Of[i]
 	}
 	customer := r.Customers[of["tenant"]]
+	if row.Former != nil {
+		customer = row.Former.Customer
+	}
 	names := []string{r.From.Format(hourLayout), r.To.Format(hourLayout), cmp.Or(of["hour"], of["day"], of["month"])}
 	written := []string{
 		of["tenant"], customer.Name, customer.BillingID, of["key"], of["route"], of["endpoint"], of["model"],

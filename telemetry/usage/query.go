@@ -30,6 +30,11 @@ type Query struct {
 	// AsClosed leaves out what was added after its hour was closed.
 	AsClosed bool `json:"as_closed,omitempty"`
 
+	// Strict leaves out a day that is no longer kept by the hour, and began before From.
+	Strict bool `json:"strict,omitempty"`
+	// Deletions has the times at which tenants were deleted, oldest first. The usage until each gets rows of its own.
+	Deletions map[string][]time.Time `json:"deletions,omitempty"`
+
 	// Only the node that has parsed the query needs these.
 	Customers bool `json:"-"` // the report is to have the names and billing ids of its tenants
 	Rounded   bool `json:"-"` // from or to was not the start of an hour
@@ -74,8 +79,17 @@ func ParseQuery(given url.Values, zone *time.Location, now time.Time) (*Query, e
 	q.From = HourStart(from, zone)
 	q.To = HourStart(to, zone)
 	q.Rounded = q.From != from || q.To != to
+	if after, err := strconv.ParseInt(given.Get(OnlyAfter), 10, 64); err == nil {
+		q.From = max(q.From, hourEnd(after, zone))
+		q.To = max(q.To, q.From)
+		q.Strict = true
+	}
 	return q, nil
 }
+
+// OnlyAfter is a parameter that the API does not take from its callers: a time in Unix seconds. The report has no
+// usage from until then, and so none of that hour.
+const OnlyAfter = "only_after"
 
 func parseBy(text string) ([]string, error) {
 	by := []string{}

@@ -27,10 +27,19 @@ type Customer struct {
 	BillingID string `json:"billing_id,omitempty"`
 }
 
+// FormerCustomer had the id of a tenant until it was deleted.
+type FormerCustomer struct {
+	Customer
+	Deleted time.Time `json:"deleted"`
+}
+
 // Row has the requests with the same values of the report's dimensions.
 type Row struct {
 	Of []string `json:"of"` // in the order of By; "": the requests have none
 	Sums
+
+	// Former is set in a report with customers, for usage from before the tenant was deleted.
+	Former *FormerCustomer `json:"former,omitempty"`
 
 	ofModels Costs // in a report by model: the part of Cost that the rows of models show instead
 }

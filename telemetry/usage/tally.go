@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 )
@@ -24,8 +25,11 @@ type Tally struct {
 	labels map[int64]*labels // by the start of a period
 }
 
-// rowKey has the values of a row's dimensions, in the order of the query.
-type rowKey [8]string
+// rowKey identifies a row.
+type rowKey struct {
+	of        [8]string // the values of its dimensions, in the order of the query
+	deletedMS int64     // when its tenant was deleted afterwards; 0: it was not
+}
 
 // labels name the periods that contain one time.
 type labels struct{ hour, day, month string }
@@ -36,7 +40,7 @@ func NewTally(q *Query) (*Tally, error) {
 	if err != nil {
 		return nil, fmt.Errorf("usage: %w", err)
 	}
-	if len(q.By) > len(rowKey{}) {
+	if len(q.By) > len(rowKey{}.of) {
 		return nil, fmt.Errorf("usage: a query has %d dimensions", len(q.By))
 	}
 	t := &Tally{q: q, zone: zone, rows: map[rowKey]*Row{}, labels: map[int64]*labels{}}
@@ -54,6 +58,12 @@ func (t *Tally) Has(unix int64) bool { return unix >= t.q.From && unix < t.q.To 
 func (t *Tally) Divides(a, b int64) bool {
 	if !t.Has(a) || !t.Has(b) {
 		return a < t.q.To && b >= t.q.From
+	}
+	isBetween := func(at time.Time) bool { return a <= at.Unix() && at.Unix() <= b }
+	for _, deletions := range t.q.Deletions {
+		if slices.ContainsFunc(deletions, isBetween) {
+			return true
+		}
 	}
 	return t.key(&Cell{Start: a}) != t.key(&Cell{Start: b})
 }
@@ -75,22 +85,28 @@ func (t *Tally) key(c *Cell) (k rowKey) {
 	for i, name := range t.q.By {
 		switch name {
 		case "tenant":
-			k[i] = c.Tenant
+			k.of[i] = c.Tenant
 		case "key":
-			k[i] = c.Key
+			k.of[i] = c.Key
 		case "route":
-			k[i] = c.Route
+			k.of[i] = c.Route
 		case "endpoint":
-			k[i] = c.Endpoint
+			k.of[i] = c.Endpoint
 		case "model":
 			detail, _ := DetailOf(c.Unit)
-			k[i] = detail.Model
+			k.of[i] = detail.Model
 		case "hour":
-			k[i] = t.labelsOf(c.Start).hour
+			k.of[i] = t.labelsOf(c.Start).hour
 		case "day":
-			k[i] = t.labelsOf(c.Start).day
+			k.of[i] = t.labelsOf(c.Start).day
 		case "month":
-			k[i] = t.labelsOf(c.Start).month
+			k.of[i] = t.labelsOf(c.Start).month
+		}
+	}
+	for _, at := range t.q.Deletions[c.Tenant] {
+		if c.Last() <= at.Unix() {
+			k.deletedMS = at.UnixMilli()
+			break
 		}
 	}
 	return k
@@ -102,7 +118,10 @@ func (t *Tally) row(k rowKey) (*Row, error) {
 		if len(t.rows) == MaxRows {
 			return nil, ErrTooLarge
 		}
-		row = &Row{Of: append([]string{}, k[:len(t.q.By)]...)}
+		row = &Row{Of: append([]string{}, k.of[:len(t.q.By)]...)}
+		if k.deletedMS != 0 {
+			row.Former = &FormerCustomer{Deleted: time.UnixMilli(k.deletedMS).UTC()}
+		}
 		t.rows[k] = row
 	}
 	return row, nil
@@ -146,7 +165,7 @@ func (t *Tally) addCell(c *Cell) error {
 		return nil
 	}
 	row.Cost.add(detail.Unit, c.Cost)
-	key[model] = ""
+	key.of[model] = ""
 	withoutModel, err := t.row(key)
 	if err != nil {
 		return err
@@ -159,7 +178,8 @@ func (t *Tally) addCell(c *Cell) error {
 func (t *Tally) AddReport(r *Report) error {
 	for i := range r.Rows {
 		var k rowKey
-		copy(k[:], r.Rows[i].Of)
+		copy(k.of[:], r.Rows[i].Of)
+		k.deletedMS = r.Rows[i].deletedMS()
 		row, err := t.row(k)
 		if err != nil {
 			return err
@@ -195,7 +215,7 @@ func (t *Tally) Report() *Report {
 	r := t.report
 	r.Rows = make([]Row, 0, len(t.rows))
 	for _, row := range t.rows {
-		shown := Row{Of: row.Of, Sums: row.Sums}
+		shown := Row{Of: row.Of, Sums: row.Sums, Former: row.Former}
 		if len(row.ofModels) > 0 {
 			shown.Cost = row.Cost.without(row.ofModels)
 		}
@@ -217,11 +237,19 @@ func (t *Tally) Report() *Report {
 		}
 	}
 	slices.SortFunc(r.Rows, func(a, b Row) int {
+		formerFirst := cmp.Compare(cmp.Or(a.deletedMS(), math.MaxInt64), cmp.Or(b.deletedMS(), math.MaxInt64))
 		if at < 0 {
-			return slices.Compare(a.Of, b.Of)
+			return cmp.Or(slices.Compare(a.Of, b.Of), formerFirst)
 		}
 		return cmp.Or(slices.Compare(a.Of[:at], b.Of[:at]), cmp.Compare(hours[a.Of[at]], hours[b.Of[at]]),
 			slices.Compare(a.Of[at:], b.Of[at:]))
 	})
 	return &r
+}
+
+func (r *Row) deletedMS() int64 {
+	if r.Former == nil {
+		return 0
+	}
+	return r.Former.Deleted.UnixMilli()
 }

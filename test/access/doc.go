@@ -21,6 +21,17 @@
 // No verdict depends on a clock. A reload has ended when the admin API responds. Objects have been applied when a later
 // object of the same kind has its status.
 //
+// # Lives
+//
+// A second test plays lives on two nodes with PostgreSQL: steps by which operators, people and API keys make, rotate,
+// ban and revoke keys, claim domains, and suspend, apply, delete and reuse tenants. After each step it checks:
+//
+//  4. Nothing that was ended works again, on any node.
+//  5. No tenant sees or changes what is another's, or was its id's before a deletion.
+//  6. The listed state of a key is what a request with it gets.
+//
+// The flag -life plays the steps that it prints again.
+//
 // # More callers
 //
 // A caller is a row in callers_test.go. A new kind of credential also needs an entry in credentials there, which

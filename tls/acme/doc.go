@@ -21,6 +21,7 @@
 //  3. Any node responds to any challenge, and nothing but the gateway's own listeners does.
 //  4. Nothing is ordered before [Manager.Run], so a process that takes over from another one leaves that to it.
 //  5. No handshake causes an order, and none for a certificate that the node has copied waits for another machine.
+//  6. A customer's claim to a domain becomes a domain only when DNS has the token of that claim (claims.go).
 //
 // # Failure
 //

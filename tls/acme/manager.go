@@ -44,20 +44,22 @@ type Manager struct {
 	// Domains has the tenant of each domain.
 	Domains auth.Domains
 
-	o          Options
-	db         *store.Store // nil: none
-	storage    *storage
-	locker     *locker
-	rateLimits *rateLimits
-	copies     *copies
-	connect    func(*setup) caClient
-	lookUpDNS  func(context.Context, *name) (acmedns.Finding, error)
-	dial       func(ctx context.Context, network, address string) (net.Conn, error) // for probes
-	issued     atomic.Uint64
-	failed     atomic.Uint64
+	o           Options
+	db          *store.Store // nil: none
+	storage     *storage
+	locker      *locker
+	rateLimits  *rateLimits
+	copies      *copies
+	connect     func(*setup) caClient
+	lookUpDNS   func(context.Context, *name) (acmedns.Finding, error)
+	lookUpProof func(context.Context, acmedns.Record) (bool, error)
+	dial        func(ctx context.Context, network, address string) (net.Conn, error) // for probes
+	issued      atomic.Uint64
+	failed      atomic.Uint64
 
 	wakeFollower wait.Signal // signals that settings, entries or the database have changed
 	wakeLeader   wait.Signal // signals that there may be work
+	wakeProver   wait.Signal // signals that there is a new claim
 
 	writeMu sync.Mutex // held while a row is written, so that jobs leave the other connections to operators
 
@@ -68,6 +70,8 @@ type Manager struct {
 	setups         []*setup          // the first one is for the domains of tenants
 	own            []*name           // in the order of the configuration
 	domains        map[string]*name  // of tenants; also removed ones that still have a row
+	claims         map[string]*claim // to domains, by the ids of their objects
+	proofResolvers []string          // none: those of acme
 	loaded         map[string]loaded // certificates of own names, by path
 	syncedAt       time.Time         // all rows from before this time are known
 	replaced       bool              // the database may be another one
@@ -84,6 +88,8 @@ func New(o Options) *Manager {
 		copies:       &copies{dir: o.Dir, reading: semaphore.NewWeighted(2)},
 		wakeFollower: wait.NewSignal(),
 		wakeLeader:   wait.NewSignal(),
+		wakeProver:   wait.NewSignal(),
+		claims:       make(map[string]*claim),
 		domains:      make(map[string]*name),
 		loaded:       make(map[string]loaded),
 	}
@@ -91,6 +97,7 @@ func New(o Options) *Manager {
 		m.locker.replicationDelay = replicationDelay
 	}
 	m.lookUpDNS = m.judgeRecords
+	m.lookUpProof = m.hasProof
 	m.dial = new(net.Dialer).DialContext
 	m.connect = func(s *setup) caClient { return &acmeClient{m: m, setup: s} }
 	return m
@@ -181,11 +188,12 @@ const (
 
 // Run keeps the certificates of this node up to date, and orders them while it is the leader, until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
+	var all sync.WaitGroup
+	defer all.Wait()
+	all.Go(func() { m.proveClaims(ctx) })
 	if !m.awaitSettings(ctx) {
 		return ctx.Err()
 	}
-	var all sync.WaitGroup
-	defer all.Wait()
 	all.Go(func() { m.followEntries(ctx) })
 	all.Go(func() { m.followDatabase(ctx) })
 	if m.o.Clustered && wait.Sleep(ctx, joinWait) != nil {

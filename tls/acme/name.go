@@ -28,6 +28,8 @@ type name struct {
 
 	tenant   string // "": it is an own name, or the domain was removed
 	proxied  bool
+	claimed  bool // a customer has added it, and no operator vouches for it
+	unproven bool // and has not proven it
 	covered  bool // a certificate of the configuration serves it
 	added    time.Time
 	revision int64 // of the domain's object
@@ -164,6 +166,8 @@ func (n *name) use(s *setup) {
 func (n *name) assign(d store.Domain) {
 	n.tenant = d.Tenant
 	n.proxied = d.Proxied
+	n.unproven = isUnproven(d)
+	n.claimed = n.unproven || !d.Proven.IsZero()
 	n.added = d.UpdatedAt
 	n.revision = d.Revision
 }
@@ -202,7 +206,7 @@ func (n *name) corrected() bool { return n.state.Failure.Setup != n.setup.hash }
 func (n *name) due(now time.Time) (at time.Time, ok bool) {
 	w := &n.state.DNS
 	waitsForDNS := !n.own() && !n.valid(now) && w.Verdict != acmedns.Right
-	if !n.managed() || !w.GivenUp.IsZero() || waitsForDNS {
+	if !n.managed() || !w.GivenUp.IsZero() || waitsForDNS || n.needsProof() {
 		return time.Time{}, false
 	}
 	at = n.renewal()

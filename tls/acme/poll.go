@@ -14,18 +14,22 @@ import (
 // never is later than all times that matter.
 var never = time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// dnsCheckInterval returns how often DNS is asked. While somebody is expected to change a record, that is every few
-// seconds at first, and less often the longer it takes.
+// eagerInterval returns how often DNS is asked while somebody is expected to change a record: every few seconds at
+// first, and less often the longer it takes.
+func eagerInterval(waited time.Duration) time.Duration {
+	return min(max(waited/30, 3*time.Second), 10*time.Minute)
+}
+
+// dnsCheckInterval returns how often DNS is asked.
 func (n *name) dnsCheckInterval(now time.Time) time.Duration {
 	w, f := &n.state.DNS, n.state.Failure
 	every := 6 * time.Hour
-	eager := func(since time.Time) time.Duration { return min(max(now.Sub(since)/30, 3*time.Second), 10*time.Minute) }
 	switch {
 	case !w.GivenUp.IsZero():
 	case f != nil && f.Challenge && f.Tries < manyTries:
-		every = eager(f.At)
+		every = eagerInterval(now.Sub(f.At))
 	case w.Verdict != acmedns.Right:
-		every = eager(latest(w.Since, n.added))
+		every = eagerInterval(now.Sub(latest(w.Since, n.added)))
 	}
 	return min(every, n.setup.GiveUp.Std()/4)
 }
@@ -62,7 +66,10 @@ func (l *leader) poll(ctx context.Context, n, v *name, forced bool) {
 	now := time.Now()
 	before := must.JSON(v.state)
 	isDue := func(at time.Time) bool { return at != never && (forced || !at.After(now)) }
-	if isDue(v.nextDNSCheckAt(now)) {
+	if v.needsProof() {
+		l.demandProof(ctx, v, "it was added by self-service without a proof")
+		v.dnsCheckedAt = time.Now()
+	} else if isDue(v.nextDNSCheckAt(now)) {
 		l.checkDNS(ctx, v, now)
 		v.dnsCheckedAt = time.Now()
 	}
@@ -143,6 +150,10 @@ func (l *leader) checkDNS(ctx context.Context, v *name, now time.Time) {
 	}
 	w.Seen = seen
 	if v.own() {
+		return
+	}
+	if v.claimed && !w.GivenUp.IsZero() && found.Verdict != acmedns.Elsewhere { // it may have a new owner
+		l.demandProof(ctx, v, "it was given up, and leads to the gateway again")
 		return
 	}
 	if found.Verdict != w.Verdict {

@@ -154,6 +154,9 @@ func (m *Manager) Reports(ctx context.Context, domains []store.Domain) []store.D
 	return reports
 }
 
+// dayLayout is that of times in messages for customers.
+const dayLayout = "2 January 2006, 15:04 UTC"
+
 // explain fills in the times and the words of a report.
 func (n *name) explain(r *store.DomainReport, now time.Time) {
 	w, f := &n.state.DNS, n.state.Failure
@@ -170,7 +173,6 @@ func (n *name) explain(r *store.DomainReport, now time.Time) {
 		r.Detail, r.NextTry = "The last order has failed: "+f.reason(), f.Next
 	}
 	shown := cmp.Or(r.Unicode, n.domain)
-	const day = "2 January 2006, 15:04 UTC"
 	switch {
 	case n.setup == nil:
 		r.Message = shown + " is set up."
@@ -180,13 +182,13 @@ func (n *name) explain(r *store.DomainReport, now time.Time) {
 		r.Detail = "A certificate of the configuration serves it, so sluice checks no records."
 	case r.Status == store.DomainGivenUp:
 		r.Message = fmt.Sprintf("We have given up %s, because it has not led to us since %s. %s%s", shown,
-			w.Since.Format(day), w.Problem, recordInstructions(r.Records))
+			w.Since.Format(dayLayout), w.Problem, recordInstructions(r.Records))
 	case n.unorderable != nil:
 		r.Message = "We cannot obtain a certificate for " + shown + "."
 		r.Detail = n.domain + " " + n.unorderable.Error() + "."
 	case r.Status == store.DomainActive && w.Verdict == acmedns.Elsewhere:
 		r.Message = fmt.Sprintf("%s%s Otherwise we give the domain up on %s.", w.Problem, recordInstructions(r.Records),
-			w.Since.Add(n.setup.GiveUp.Std()).Format(day))
+			w.Since.Add(n.setup.GiveUp.Std()).Format(dayLayout))
 	case r.Status == store.DomainActive && w.Verdict == acmedns.Flawed:
 		r.Message = w.Problem + " Otherwise the certificate may not be renewed."
 	case r.Status == store.DomainActive:

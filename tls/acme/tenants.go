@@ -24,6 +24,7 @@ func (m *Manager) UseDatabase(db *store.Store) { m.db, m.copies.db = db, db }
 func (m *Manager) UseObjects(objects []store.Object, all bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.useClaimsLocked(objects, all)
 	tenants, gone := make(map[string]string), make(map[string]bool)
 	if all {
 		for domain := range m.domains {

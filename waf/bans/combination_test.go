@@ -60,7 +60,7 @@ func TestACombinationNeedsAllItsConditions(t *testing.T) {
 	early, late := add(t, b, Banned, "agent=python and path=/api/login", time.Hour), add(t, b, Banned, "tenant=acme and 203.0.113.0/24", time.Hour)
 	inside, outside := netip.MustParseAddr("::ffff:203.0.113.7"), netip.MustParseAddr("192.0.2.1")
 	v, now := NewView(b, nil), time.Now()
-	for id, want := range map[Identity]string{
+	for id, want := range map[*Identity]string{
 		{Caller: Caller{Path: "/api/login", Agent: "Python-requests/2"}}: "before " + early.Value,
 		{Caller: Caller{Path: "/api/items", Agent: "Python-requests/2"}}: "",
 		{Caller: Caller{Path: "/api/login", Agent: "Firefox"}}:           "",
@@ -72,7 +72,7 @@ func TestACombinationNeedsAllItsConditions(t *testing.T) {
 		if e := v.BeforeAuth(&id.Caller, now); e != nil {
 			got += "before " + e.Value
 		}
-		if e := v.AfterAuth(&id, now); e != nil {
+		if e := v.AfterAuth(id, now); e != nil {
 			got += "after " + e.Value
 		}
 		if got != want {

@@ -21,6 +21,8 @@
 //  6. A tarpit, which only delays requests, never hides a ban that refuses them. There are two exceptions, by
 //     which an operator can soften a ban: a tarpit for a part of a banned network, and a tarpit instead of a ban
 //     of the detector.
+//  7. A ban by an operator or in the configuration reaches the API keys that its subject or key has made. Those of
+//     the detector do not, and neither does the allowlist.
 //
 // # Concurrency
 //

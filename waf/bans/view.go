@@ -124,6 +124,14 @@ func (v *View) BeforeAuth(c *Caller, now time.Time) *Entry {
 type Identity struct {
 	Tenant, Subject, Key, Route string
 	Caller                      // for bans that combine these with what was known before
+	Makers                      Makers
+}
+
+// Makers are those who stand behind an API key. An operator's ban of one of them reaches the key.
+type Makers struct {
+	Subjects        []string // of the customers who have had its text
+	Key, KeySubject string   // the id and the subject of the key that made it; "": none did
+	KeySubjects     []string // of the customers who have had that key's text
 }
 
 // AllowsIdentity reports whether the allowlist contains the identity.
@@ -150,5 +158,37 @@ func (v *View) AfterAuth(id *Identity, now time.Time) *Entry {
 			return e
 		}
 	}
+	if len(id.Makers.Subjects) == 0 {
+		return tarpit
+	}
+	// The detector's bans do not reach keys, or the mistakes of one employee would stop production.
+	for _, s := range [...]*Set{v.lists[Banned], v.configured} {
+		if e := s.ofMakers(id, ns, &tarpit); e != nil {
+			return e
+		}
+	}
 	return tarpit
+}
+
+// ofMakers is [refusing] for the entries that would match if one of the makers of a key had sent the request.
+func (s *Set) ofMakers(id *Identity, nowNS int64, tarpit **Entry) *Entry {
+	if s == nil {
+		return nil
+	}
+	m := &id.Makers
+	for _, subjects := range [...][]string{m.Subjects, {m.KeySubject}, m.KeySubjects} {
+		for _, subject := range subjects {
+			e := refusing(tarpit, s.name(Subject, subject, nowNS), s.name(Key, m.Key, nowNS))
+			if e == nil && s.has(All) {
+				maker := *id
+				maker.Subject = subject
+				maker.Key = m.Key
+				e = s.compare(&maker, true, nowNS, tarpit)
+			}
+			if e != nil {
+				return e
+			}
+		}
+	}
+	return nil
 }

@@ -1856,7 +1856,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The domains of tenants */
+        /** The domains of tenants, and after them the claims that are not proven yet */
         get: {
             parameters: {
                 query?: {
@@ -2377,7 +2377,7 @@ export interface paths {
                     reason?: components["parameters"]["reason"];
                 };
                 header?: {
-                    /** @description A text of the caller's choice. The same call again creates no second key, but returns 409 with the id of the first one. */
+                    /** @description A text of the caller's choice. The same call again creates no second key, but returns 409 with the id of the first one. After its revocation, the call creates a key with a new id. */
                     "Idempotency-Key"?: string;
                 };
                 path?: never;
@@ -2488,7 +2488,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The key is revoked. */
+                /** @description The key is revoked, and so are the keys that it has made. The header X-Sluice-Warning names those. */
                 204: {
                     headers: {
                         [name: string]: unknown;
@@ -2665,6 +2665,8 @@ export interface paths {
                         /** @description How long the old text stays valid, such as 24h; 30d at most. By default it becomes invalid at once. */
                         overlap?: string;
                         reason?: string;
+                        /** @description true: also revoke the keys that it has made. Whoever found it may have made some. */
+                        revoke_made?: boolean;
                     };
                 };
             };
@@ -4901,7 +4903,10 @@ export interface paths {
             };
         };
         post?: never;
-        /** Delete all settings of a tenant, and its API keys */
+        /**
+         * Delete all settings of a tenant, and its API keys
+         * @description It also deletes domains and credits. A suspension stays until it is resumed. Later usage is not billed to the tenant's billing id.
+         */
         delete: {
             parameters: {
                 query?: {
@@ -6338,6 +6343,8 @@ export interface components {
             except?: string[];
             /** @description Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node. */
             hits: number;
+            /** @description Of a new ban: the API keys that it reaches because its target has made or rotated them. */
+            keys?: string[];
             kind: components["schemas"]["BanKind"];
             reason: string;
             /** Format: date-time */
@@ -6366,6 +6373,8 @@ export interface components {
             except?: string[];
             /** @description Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node. */
             hits: number;
+            /** @description Of a new ban: the API keys that it reaches because its target has made or rotated them. */
+            keys?: string[];
             kind: components["schemas"]["BanKind"];
             /** @description Members that did not respond. */
             missing: string[];
@@ -6653,6 +6662,11 @@ export interface components {
             nodes_without: number;
         };
         Domain: {
+            /**
+             * Format: date-time
+             * @description Present while a customer has only claimed the domain by self-service, and must prove it until then. A claim reserves nothing.
+             */
+            claim_expires?: string;
             /** @description More for the operator. It may name internal systems. */
             detail?: string;
             /**
@@ -6674,12 +6688,17 @@ export interface components {
              * @description After a failed order.
              */
             next_try?: string;
+            /**
+             * Format: date-time
+             * @description When the customer proved its claim.
+             */
+            proven?: string;
             proxied?: boolean;
             /** @description The DNS records that the customer must set. */
             records: {
                 name: string;
                 /** @enum {string} */
-                type: "CNAME" | "A" | "AAAA" | "ALIAS";
+                type: "CNAME" | "A" | "AAAA" | "ALIAS" | "TXT";
                 value: string;
             }[];
             /**
@@ -6928,12 +6947,14 @@ export interface components {
              */
             last_used?: string;
             limit?: components["schemas"]["Limit"];
+            /** @description The ids of the keys that it has made by self-service. Only a GET of the key and its rotation have them. */
+            made_keys?: string[];
             /** @description The customer who made the key by self-service. Absent for a key that an operator made. */
             maker?: {
                 issuer?: string;
                 /** @description The id of the key that made this one. This key shares its rate limit, and is valid only as far as it is. */
                 key?: string;
-                /** @description Rate limits by subject count the key as this subject. */
+                /** @description Rate limits by subject count the key as this subject, unless rotated_by has another. An operator's ban of it reaches the key. */
                 subject?: string;
             };
             name: string;
@@ -6941,12 +6962,26 @@ export interface components {
             permissions?: string[];
             raise?: components["schemas"]["Raise"];
             revision?: number;
+            /** @description Those that a rotation with revoke_made has revoked. */
+            revoked_keys?: string[];
             /** @description The text before the last rotation is valid until then. */
             rotated?: {
                 /** Format: date-time */
                 until: string;
             };
+            /** @description The customers who took the key over by a rotation, the latest last. Rate limits by subject count the key as the last one, and a ban of any of them reaches it. */
+            rotated_by?: {
+                issuer?: string;
+                subject?: string;
+            }[];
             routes?: string[];
+            /**
+             * @description What requests with it get. expired, revoked and disabled: 401. suspended and banned: 403, or 429 for a challenge.
+             * @enum {unknown}
+             */
+            state?: "active" | "expired" | "revoked" | "disabled" | "suspended" | "banned";
+            /** @description Why it is not active. */
+            state_reason?: string;
             tenant: string;
             /** @description The tier of its tenant. Lists do not have it. */
             tier?: string;
@@ -7849,7 +7884,7 @@ export interface components {
              * @description The end of the last closed hour.
              */
             closed_until?: string;
-            /** @description By tenant, when asked for. A deleted tenant has its last name and billing id. */
+            /** @description By tenant, when asked for. The customer of its newest row; rows from before a deletion have their own in former. */
             customers?: {
                 [key: string]: {
                     billing_id?: string;
@@ -7900,6 +7935,13 @@ export interface components {
             /** @description The fixed cost of served requests whose measured cost has the same unit, by unit. It is no part of cost. */
             fixed?: {
                 [key: string]: number;
+            };
+            /** @description Of a row in a report with customers, when its tenant was deleted afterwards. The last name and billing id of the customer of that time. */
+            former?: {
+                billing_id?: string;
+                /** Format: date-time */
+                deleted: string;
+                name?: string;
             };
             /** @description Of a row: its values in the order of by. Empty: the requests have none. */
             of?: string[];

@@ -47,7 +47,7 @@ export function Domains({ offer }: { offer: Schema<"Offer"> }) {
       {adding && (
         <Dialog title="New domain" onClose={close}>
           <Form submit="Add domain" onSubmit={add} onCancel={close}>
-            <Field label="Name" name="name" placeholder="api.example.com" help="You then see the DNS record to set." required autoFocus />
+            <Field label="Name" name="name" placeholder="api.example.com" help="You then see the DNS records to set. One of them proves that the name is yours." required autoFocus />
           </Form>
         </Dialog>
       )}

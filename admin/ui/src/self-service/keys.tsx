@@ -29,7 +29,9 @@ export function Keys({ of: keys, offer, permissions }: KeysProps) {
     setStep(key && { is: "show", key });
     keys.reload();
   };
-  const count = keys.data?.items.length ?? 0;
+  const all = keys.data?.items ?? [];
+  const count = all.filter((key) => !hasEnded(key)).length;
+  const madeBy = (maker: Key) => all.filter((key) => key.created_by === `key:${maker.id}`).map((key) => key.name).join(", ");
   const controls = offer.may_manage && (
     <>
       <small>{count} of {offer.max}</small>
@@ -46,7 +48,7 @@ export function Keys({ of: keys, offer, permissions }: KeysProps) {
                 <About of={key} />
                 {offer.may_manage && (
                   <div class="actions">
-                    {key.created_by && <button type="button" aria-label={`Rotate ${key.name}`} onClick={() => setStep({ is: "rotate", key })}>Rotate</button>}
+                    {key.created_by && !hasEnded(key) && <button type="button" aria-label={`Rotate ${key.name}`} onClick={() => setStep({ is: "rotate", key })}>Rotate</button>}
                     <button type="button" aria-label={`Revoke ${key.name}`} onClick={() => setStep({ is: "revoke", key })}>Revoke</button>
                   </div>
                 )}
@@ -56,15 +58,16 @@ export function Keys({ of: keys, offer, permissions }: KeysProps) {
         )}
       </Loaded>
       {step?.is === "create" && <Create permissions={permissions} done={changed} close={close} />}
-      {step?.is === "rotate" && <Rotate of={step.key} done={changed} close={close} />}
-      {step?.is === "revoke" && <Revoke of={step.key} done={changed} close={close} />}
+      {step?.is === "rotate" && <Rotate of={step.key} made={madeBy(step.key)} done={changed} close={close} />}
+      {step?.is === "revoke" && <Revoke of={step.key} made={madeBy(step.key)} done={changed} close={close} />}
       {step?.is === "show" && <Secret of={step.key} header={offer.header ?? ""} close={close} />}
     </Section>
   );
 }
 
+const hasEnded = (key: Key) => key.state === "expired" || key.state === "revoked" || key.state === "disabled";
+
 function About({ of: key }: { of: Key }) {
-  const expired = key.expires !== undefined && Date.parse(key.expires) < Date.now();
   const bounds = [
     key.permissions.join(", ") || "no permissions",
     key.limit && `${exact(key.limit.requests)} ${perWords(key.limit.per)}`,
@@ -73,13 +76,15 @@ function About({ of: key }: { of: Key }) {
   ];
   return (
     <div>
-      <strong>{key.name}</strong> <code>{key.id}</code> {expired && <Badge state="bad">expired</Badge>}
+      <strong>{key.name}</strong> <code>{key.id}</code> {key.state_reason && <Badge state="bad">{key.state}</Badge>}
+      {key.state_reason && <div>{key.state_reason}</div>}
       <div>{bounds.filter(Boolean).join(" · ")}</div>
       <small>
         {key.last_used ? <>Last used <Time at={key.last_used} as="ago" /></> : "Not used yet"}
-        {key.expires && !expired && <> · expires <Time at={key.expires} as="ago" /></>}
+        {key.expires && !hasEnded(key) && <> · expires <Time at={key.expires} as="ago" /></>}
         {key.previous_until && <> · its old value ends <Time at={key.previous_until} as="ago" /></>}
         {` · made by ${key.created_by ?? "the platform"}`}
+        {key.rotated_by && ` · rotated by ${key.rotated_by}`}
       </small>
     </div>
   );
@@ -126,20 +131,29 @@ function Create({ permissions, done, close }: StepProps & { permissions: readonl
   );
 }
 
-function Rotate({ of: key, done, close }: StepProps & { of: Key }) {
-  const rotate = async ({ overlap }: Record<string, string>) => {
-    done(await ok(api.POST("/api/v1/keys/{id}/rotate", { params: { path: { id: key.id } }, body: { overlap } })));
+interface KeyStepProps extends StepProps {
+  of: Key;
+  /** The names of the keys that it has made. */
+  made: string;
+}
+
+const fates = [["keep", "stay valid"], ["revoke", "are revoked"]] as const;
+
+function Rotate({ of: key, made, done, close }: KeyStepProps) {
+  const rotate = async ({ overlap, made: theirFate }: Record<string, string>) => {
+    done(await ok(api.POST("/api/v1/keys/{id}/rotate", { params: { path: { id: key.id } }, body: { overlap, revoke_made: theirFate === "revoke" } })));
   };
   return (
     <Dialog title={`Rotate ${key.name}`} onClose={close}>
       <Form submit="Rotate key" onSubmit={rotate} onCancel={close}>
         <Field label="The old value stops working" name="overlap" options={overlaps} value="24h" help="If the key has leaked, choose “at once”." autoFocus />
+        {made && <Field label="The keys that it has made" name="made" options={fates} help={`${made}. If it has leaked, its finder may have made some.`} />}
       </Form>
     </Dialog>
   );
 }
 
-function Revoke({ of: key, done, close }: StepProps & { of: Key }) {
+function Revoke({ of: key, made, done, close }: KeyStepProps) {
   const revoke = async () => {
     await api.DELETE("/api/v1/keys/{id}", { params: { path: { id: key.id } } });
     toast(`Revoked ${key.name}`);
@@ -149,6 +163,7 @@ function Revoke({ of: key, done, close }: StepProps & { of: Key }) {
     <Dialog title={`Revoke ${key.name}?`} onClose={close}>
       <Form submit="Revoke key" look="danger" onSubmit={revoke} onCancel={close}>
         <p>Programs that use this key get 401 at once. This cannot be undone.</p>
+        {made && <p>The keys that it has made are revoked, too: {made}.</p>}
       </Form>
     </Dialog>
   );

@@ -32,8 +32,8 @@ export interface paths {
         get: operations["listDomains"];
         put?: never;
         /**
-         * Add a domain
-         * @description The call can be repeated. The response is 409 when the name is not available, or you have as many domains as you may.
+         * Claim a domain
+         * @description The domain is yours when DNS has the TXT record in the response. A repeated call looks for that record at once. The response is 409 when the name is not available, or you have as many domains as you may.
          */
         post: operations["addDomain"];
         delete?: never;
@@ -112,7 +112,7 @@ export interface paths {
         put?: never;
         /**
          * Replace the text of a key
-         * @description You need all permissions of the key. A key that the platform has made cannot be rotated here.
+         * @description You need all permissions of the key. A key that the platform has made cannot be rotated here, nor one that is expired, revoked or disabled.
          */
         post: operations["rotateKey"];
         delete?: never;
@@ -237,6 +237,11 @@ export interface components {
             usage: boolean;
         };
         Domain: {
+            /**
+             * Format: date-time
+             * @description Present until you have proven the domain by its TXT record. The claim is removed at that time.
+             */
+            claim_expires?: string;
             /** @description What is still to do. */
             message: string;
             /** @description In lower case and ASCII. */
@@ -270,6 +275,8 @@ export interface components {
              */
             last_used?: string;
             limit?: components["schemas"]["KeyLimit"];
+            /** @description After a rotation: the ids of the keys that it has made, which stay valid. */
+            made_keys?: string[];
             name: string;
             permissions: string[];
             /**
@@ -277,8 +284,19 @@ export interface components {
              * @description The text before the last rotation is valid until then.
              */
             previous_until?: string;
+            /** @description After a rotation with revoke_made: those that are revoked. */
+            revoked_keys?: string[];
+            /** @description The subject that has taken it over by a rotation. Its requests count as theirs. */
+            rotated_by?: string;
             /** @description Absent: all. */
             routes?: string[];
+            /**
+             * @description Only an active key is accepted. One that is expired, revoked or disabled does not count for max.
+             * @enum {unknown}
+             */
+            state?: "active" | "expired" | "revoked" | "disabled" | "suspended" | "banned";
+            /** @description Why it is not active. */
+            state_reason?: string;
         };
         /** @description A rate limit of the key, in addition to those of the plan. */
         KeyLimit: {
@@ -417,6 +435,13 @@ export interface components {
             /** @description The fixed cost of served requests whose measured cost has the same unit, by unit. It is no part of cost. */
             fixed?: {
                 [key: string]: number;
+            };
+            /** @description Of a row in a report with customers, when its tenant was deleted afterwards. The last name and billing id of the customer of that time. */
+            former?: {
+                billing_id?: string;
+                /** Format: date-time */
+                deleted: string;
+                name?: string;
             };
             /** @description Of a row: its values in the order of by. Empty: the requests have none. */
             of?: string[];
@@ -604,7 +629,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description A text of your choice. The same call again creates no second key, but returns 409 with the id of the first one. */
+                /** @description A text of your choice. The same call again creates no second key, but returns 409 with the id of the first one. After its revocation, the call creates a key with a new id. */
                 "Idempotency-Key"?: string;
             };
             path?: never;
@@ -651,7 +676,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The key is revoked. The keys that it has made stop working, too. */
+            /** @description The key is revoked, and so are the keys that it has made. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -714,6 +739,8 @@ export interface operations {
                 "application/json": {
                     /** @description How long the old text stays valid, such as 24h; 30d at most. By default it becomes invalid at once. */
                     overlap?: string;
+                    /** @description true: also revoke the keys that it has made. Whoever found it may have made some. */
+                    revoke_made?: boolean;
                 };
             };
         };

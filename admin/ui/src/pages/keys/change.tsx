@@ -64,17 +64,22 @@ export function NewKey({ tenant, onClose }: { tenant?: string | undefined; onClo
 
 const overlaps: [string, string][] = [["24h", "1 day"], ["1h", "1 hour"], ["7d", "7 days"], ["30d", "30 days"], ["0s", "no time: it has leaked"]];
 
+const fates: [string, string][] = [["keep", "stay valid"], ["revoke", "are revoked"]];
+
 /** Replaces the secret of a key. The old one stays valid for a while. */
 export function RotateKey({ of: k, onClose }: { of: Key; onClose: () => void }) {
   const [made, setMade] = useState<Key>();
   if (made) return <KeyText of={made} title={`New key for ${made.name}`} onClose={onClose} />;
-  const rotate = async ({ overlap = "", reason }: Record<string, string>) => {
-    setMade(await ok(api.POST("/api/v1/keys/{id}/rotate", { params: { path: { id: k.id } }, body: { overlap, ...(reason && { reason }) } })));
+  const rotate = async ({ overlap = "", reason, made: theirFate }: Record<string, string>) => {
+    setMade(await ok(api.POST("/api/v1/keys/{id}/rotate", { params: { path: { id: k.id } }, body: { overlap, revoke_made: theirFate === "revoke", ...(reason && { reason }) } })));
   };
   return (
     <Dialog title={`Rotate ${k.name}`} onClose={onClose}>
       <Form submit="Rotate" onSubmit={rotate} onCancel={onClose}>
         <Field label="The current key stays valid for" name="overlap" options={overlaps} help="Time to replace it with the new one." />
+        {k.made_keys && (
+          <Field label="The keys that it has made" name="made" options={fates} help={`${k.made_keys.join(", ")}. If it has leaked, its finder may have made some.`} />
+        )}
         <Field label="Reason" name="reason" help="For the audit log." />
       </Form>
     </Dialog>
@@ -90,6 +95,7 @@ export function RevokeKey({ of: k, onClose, onDone }: { of: Key; onClose: () => 
     <Dialog title={`Revoke ${k.name}`} onClose={onClose}>
       <Form submit="Revoke" look="danger" onSubmit={revoke} onCancel={onClose}>
         <p>Every node rejects requests with this key with 401 at once. This cannot be undone.</p>
+        {k.made_keys && <p>The keys that it has made are revoked, too: {k.made_keys.join(", ")}.</p>}
         <Field label="Reason" name="reason" autoFocus help="For the audit log." />
       </Form>
     </Dialog>

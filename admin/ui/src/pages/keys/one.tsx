@@ -50,6 +50,7 @@ function Facts({ of: k }: { of: Key }) {
   const href = useHref();
   const facts: [string, ComponentChildren][] = [
     ["State", <KeyState key="state" of={k} />],
+    ["Reason", k.state_reason],
     ["Tenant", <a key="tenant" href={href("/tenants", k.tenant)}><TenantName id={k.tenant} /></a>],
     ["Last used", k.last_used ? <Time at={k.last_used} as="ago" /> : "never"],
     ["Expires", k.expires ? <Time at={k.expires} /> : "never"],
@@ -59,6 +60,8 @@ function Facts({ of: k }: { of: Key }) {
     ["Limit", k.limit ? limitWords(k.limit) : "none; the tenant's limit applies"],
     ["Raised to", k.raise && <>{limitWords(k.raise.limit)} until <Time at={k.raise.until} />: {k.raise.reason}</>],
     ["Created", <>{k.created_at && <Time at={k.created_at} />} {k.created_by && <>by <Person name={k.created_by} /></>}</>],
+    ["Rotated by", k.rotated_by?.at(-1)?.subject],
+    ["Has made", k.made_keys?.map((id) => <span key={id}><a href={href("/keys", id)}>{id}</a> </span>)],
     ["Notes", k.notes],
   ];
   return (
