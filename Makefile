@@ -197,7 +197,7 @@ integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn 
 # Long tests, and those that build other programs, have the build tag drills, search or k6.
 .PHONY: nightly
 nightly: ## All tests at their full length, and the generators from new seeds (several hours).
-	$(MAKE) -k nightly-unit nightly-integration sim ledger differ access released upgrade-test fuzz
+	$(MAKE) -k nightly-unit nightly-integration sim ledger differ access released crowd upgrade-test fuzz
 
 .PHONY: nightly-unit
 nightly-unit: tested

@@ -103,7 +103,7 @@ var families = []Family{
 	{"sluice_policies", typeGauge, []string{"kind"}, "Policies in force, by kind: tenant, tier (with those of the configuration), key, address_list, security_rule and alert_rule."},
 	{"sluice_ready", typeGauge, nil, "1 when every readiness condition holds."},
 	{"sluice_redis_errors_total", typeCounter, nil, "Pipelines to which Redis did not respond in time, or returned an error."},
-	{"sluice_redis_problem", typeGauge, []string{"problem"}, "1 for the current problem of Redis: unreachable, timeout, tls, credentials, permission, read_only, out_of_memory, not_saving, loading, topology, format or other."},
+	{"sluice_redis_problem", typeGauge, []string{"problem"}, "1 for the current problem of Redis: unreachable, timeout, tls, credentials, permission, read_only, out_of_memory, not_saving, loading, topology, resharding, format or other."},
 	{"sluice_redis_seconds", typeHistogram, nil, "Time that Redis took to respond to one pipeline."},
 	{"sluice_redis_up", typeGauge, nil, "1 while Redis works: it responds and can write."},
 	{"sluice_request_bytes", typeHistogram, []string{"route"}, "Size of request bodies."},
