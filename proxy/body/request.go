@@ -72,9 +72,6 @@ func (b *Request) Length() int64 { return b.r.ContentLength }
 // Bytes returns what has been read ahead. The caller must not change it. It is invalid once forwarding has begun.
 func (b *Request) Bytes() []byte { return b.ahead.data }
 
-// InMemory reports whether Bytes has the whole body.
-func (b *Request) InMemory() bool { return b.complete }
-
 // Waited returns how long reading ahead has waited for the client.
 func (b *Request) Waited() time.Duration { return b.waited }
 
