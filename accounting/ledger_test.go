@@ -14,14 +14,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/testkit/long"
-
-	"sluice/internal/testkit/race"
-
 	"sluice/accounting/billing"
 	"sluice/conf"
 	"sluice/internal/must"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
+	"sluice/internal/testkit/race"
 	"sluice/store"
 	"sluice/telemetry/usage"
 )

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit/race"
 )
 

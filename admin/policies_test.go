@@ -11,9 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/must"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
 	"sluice/store"
 	"sluice/waf/bans"

@@ -16,13 +16,11 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
-	"sluice/internal/testkit/race"
-
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/must"
+	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/race"
 	"sluice/limiter"
 	"sluice/store"
 	"sluice/telemetry"

@@ -9,10 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
 	"sluice/internal/issuer"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
 )
 

@@ -8,9 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/cluster/simnet"
+	"sluice/internal/testkit/long"
 )
 
 // far is a link between regions, with one packet in a hundred lost.

@@ -7,9 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/cluster/simnet"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
 )
 

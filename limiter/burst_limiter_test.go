@@ -8,9 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
+	"sluice/internal/testkit/long"
 )
 
 // burstTest is a cluster of nodes without Redis, in a synctest bubble. Its rule has a large quota and a small

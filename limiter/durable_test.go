@@ -12,9 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
 	"sluice/limiter/journal"
 	"sluice/limiter/journal/journaltest"

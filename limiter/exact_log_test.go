@@ -6,9 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
 )
 

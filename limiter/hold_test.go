@@ -11,9 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
+	"sluice/internal/testkit/long"
 	"sluice/limiter/redis/redistest"
 )
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"sluice/internal/testkit/long"
-
 	"sluice/limiter/redis/redistest"
 )
 

@@ -7,9 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
+	"sluice/internal/testkit/long"
 )
 
 // request decides about one request of the tenant acme.

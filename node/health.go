@@ -8,11 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"sluice/internal/task"
-
 	"sluice/conf"
 	"sluice/internal/humanize"
 	"sluice/internal/resources"
+	"sluice/internal/task"
 	"sluice/internal/wait"
 	"sluice/telemetry"
 )

@@ -9,7 +9,6 @@ import (
 
 	"sluice/internal/humanize"
 	"sluice/internal/memory"
-
 	"sluice/internal/resources"
 	"sluice/telemetry"
 )

@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"sluice/internal/memory"
-
 	"sluice/proxy/reject"
 	"sluice/telemetry/payload"
 )

@@ -8,10 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/proxy/quota"
 	"sluice/store"
 )

@@ -4,7 +4,6 @@ import (
 	"net/http"
 
 	"sluice/internal/memory"
-
 	"sluice/proxy/body"
 	"sluice/proxy/firewall"
 	"sluice/proxy/forward"

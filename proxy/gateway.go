@@ -8,10 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sluice/internal/memory"
-
 	"sluice/auth"
 	"sluice/conf"
+	"sluice/internal/memory"
 	"sluice/limiter"
 	"sluice/login"
 	"sluice/proxy/ban"

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sluice/internal/testkit/long"
-
 	"sluice/telemetry/trace"
 )
 

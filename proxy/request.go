@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-
 	"sluice/proxy/ban"
 	"sluice/proxy/body"
 	"sluice/proxy/caller"

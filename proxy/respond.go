@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"sluice/internal/memory"
-
 	"sluice/proxy/body"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"

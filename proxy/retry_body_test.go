@@ -10,9 +10,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 func TestAnIdempotentRequestIsRetriedWithItsBody(t *testing.T) {
+	long.Test(t)
 	unavailable := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }
 	for name, c := range map[string]struct {
 		method  string

@@ -10,11 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/auth"
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/store"
 	"sluice/waf/bans"
 )

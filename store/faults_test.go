@@ -13,9 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
 )
 

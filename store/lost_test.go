@@ -10,9 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // byNow is an operator who makes a change now. No two changes have the same time.

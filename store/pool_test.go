@@ -7,9 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
 	"sluice/internal/wait"
 )

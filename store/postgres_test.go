@@ -10,10 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
 )
 

@@ -11,9 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
 )
 

@@ -15,12 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
-	"sluice/internal/testkit/race"
-
 	"sluice/conf"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
+	"sluice/internal/testkit/race"
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"

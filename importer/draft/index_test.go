@@ -7,13 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/importer/draft"
 	"sluice/importer/ingress"
 	"sluice/importer/kong"
 	"sluice/importer/nginx"
 	"sluice/importer/traefik"
+	"sluice/internal/testkit/long"
 )
 
 func TestIndexFindsEveryPatternThatOverlaps(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sluice/internal/testkit/long"
-
 	"sluice/limiter/core"
 )
 

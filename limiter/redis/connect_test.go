@@ -13,10 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/limiter/redis/redistest"
 )
 

@@ -10,10 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/limiter/core"
 	"sluice/limiter/lease"
 	"sluice/limiter/redis/redistest"

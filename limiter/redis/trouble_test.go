@@ -9,10 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/limiter/lease"
 	"sluice/limiter/redis/redistest"
 )

@@ -7,13 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/cluster"
 	"sluice/cluster/query"
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/task"
+	"sluice/internal/testkit/long"
 	"sluice/node/upgrade"
 )
 

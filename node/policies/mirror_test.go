@@ -10,10 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/cluster/replicated"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/store"
 	"sluice/waf/bans"
 )

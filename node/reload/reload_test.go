@@ -10,10 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
 	"sluice/internal/filewatch"
+	"sluice/internal/testkit/long"
 	"sluice/store"
 )
 

@@ -5,9 +5,8 @@ import (
 	"io"
 	"time"
 
-	"sluice/internal/memory"
-
 	"sluice/internal/allowance"
+	"sluice/internal/memory"
 )
 
 // Why a response body was not read to its end. What was read of it is still forwarded.

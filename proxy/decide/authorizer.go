@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-
 	"sluice/proxy/authz"
 	"sluice/proxy/body"
 	"sluice/proxy/inbound"

@@ -12,9 +12,8 @@ import (
 	"testing/iotest"
 	"time"
 
-	"sluice/internal/memory"
-
 	"sluice/conf/conftest"
+	"sluice/internal/memory"
 	"sluice/proxy/body"
 	"sluice/telemetry"
 	"sluice/telemetry/redact"

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-
 	"sluice/proxy/body"
 	"sluice/telemetry"
 	"sluice/waf/crs"

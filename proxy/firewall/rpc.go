@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-
 	"sluice/telemetry"
 	"sluice/waf/crs"
 	"sluice/wire/envelope"

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-
 	"sluice/proxy/rewrite"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"

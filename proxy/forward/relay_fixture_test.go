@@ -10,9 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/memory"
-
 	"sluice/conf/conftest"
+	"sluice/internal/memory"
 	"sluice/proxy/body"
 	"sluice/proxy/caller"
 	"sluice/proxy/inbound"

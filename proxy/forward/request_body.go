@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-
 	"sluice/proxy/body"
 	"sluice/proxy/reject"
 	"sluice/proxy/transform"

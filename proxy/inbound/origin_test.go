@@ -8,10 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/testkit/race"
-
 	"sluice/conf"
 	"sluice/internal/netset"
+	"sluice/internal/testkit/race"
 )
 
 func TestTheClientIsFoundBehindTrustedProxies(t *testing.T) {

@@ -7,10 +7,9 @@ import (
 	"math"
 	"net/http"
 
-	"sluice/internal/memory"
-
 	"sluice/conf"
 	"sluice/internal/decimal"
+	"sluice/internal/memory"
 	"sluice/limiter"
 	"sluice/proxy/body"
 	"sluice/proxy/meter"

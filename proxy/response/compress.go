@@ -6,9 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/memory"
-
 	"sluice/conf"
+	"sluice/internal/memory"
 	"sluice/proxy/body"
 	"sluice/proxy/cors"
 	"sluice/proxy/inbound"

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"sluice/internal/memory"
-
 	"sluice/proxy/reject"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
+	"sluice/internal/testkit/long"
 )
 
 // The oracle scans all routes by the rules of the package documentation. It shares no code with the router, and is

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"strings"
 
-	"sluice/internal/memory"
-
 	"sluice/internal/jsonedit"
+	"sluice/internal/memory"
 	"sluice/internal/problem"
 	"sluice/proxy/body"
 	"sluice/wire/coding"

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-
 	"sluice/wire/h1"
 )
 

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"sluice/internal/memory"
-
 	"sluice/wire/h1"
 )
 

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"sluice/internal/resources"
-
 	"sluice/wire/h1"
 )
 

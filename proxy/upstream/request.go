@@ -6,9 +6,8 @@ import (
 	"net/textproto"
 	"time"
 
-	"sluice/internal/memory"
-
 	"sluice/internal/fieldname"
+	"sluice/internal/memory"
 	"sluice/wire/h1"
 )
 

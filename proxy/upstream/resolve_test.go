@@ -18,10 +18,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // names is a resolver whose responses a test sets. Without addresses it says that the name does not exist.

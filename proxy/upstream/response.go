@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-
 	"sluice/wire/h1"
 )
 

@@ -16,11 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
 	"sluice/internal/rawsock"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 func TestConnectionClosedWhileIdleIsReplaced(t *testing.T) {

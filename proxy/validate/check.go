@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"sluice/internal/memory"
-
 	"sluice/internal/must"
 	"sluice/internal/problem"
 	"sluice/proxy/body"

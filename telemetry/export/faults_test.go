@@ -16,9 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // Invariants 1, 2 and 4: a receiver that hangs does not delay Offer. What fits neither in memory nor on disk

@@ -12,9 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 const banLine = `{"time":"2026-11-25T20:00:00.250Z","request_id":"r-1","tenant":"acme","route":"api","status":403,"client_ip":"203.0.113.7","kind":"ban","action":"block",` +

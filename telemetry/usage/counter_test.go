@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/race"
-
 	"sluice/telemetry"
 )
 

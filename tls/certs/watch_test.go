@@ -8,10 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/conf"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // followed runs s, and returns a function that waits until s serves a certificate.

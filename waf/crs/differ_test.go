@@ -7,10 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit/attacks"
 	"sluice/internal/testkit/crssuite"
+	"sluice/internal/testkit/long"
 )
 
 var (

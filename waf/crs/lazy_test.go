@@ -9,9 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit/crssuite"
+	"sluice/internal/testkit/long"
 	"sluice/waf/prefilter"
 )
 

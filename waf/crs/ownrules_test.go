@@ -11,9 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit/attacks"
+	"sluice/internal/testkit/long"
 )
 
 var (

@@ -8,11 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit/attacks"
 	"sluice/internal/testkit/benign"
 	"sluice/internal/testkit/crssuite"
+	"sluice/internal/testkit/long"
 )
 
 var showAt = flag.String("show", "", "print the attacks that pass, and the refused texts of the tuning half, at this position")

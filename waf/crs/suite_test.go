@@ -6,9 +6,8 @@ import (
 	"sync"
 	"testing"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit/crssuite"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
 )
 

@@ -5,9 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit/attacks"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
 )
 

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit/race"
 )
 

@@ -10,9 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit/attacks"
+	"sluice/internal/testkit/long"
 )
 
 // expensiveRequests returns requests that are made to be as expensive as possible.

@@ -8,10 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/race"
-
 	"sluice/conf"
 	"sluice/conf/conftest"
+	"sluice/internal/testkit/race"
 	"sluice/waf/bans"
 )
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sluice/internal/testkit/race"
-
 	"sluice/telemetry"
 	"sluice/telemetry/redact"
 )

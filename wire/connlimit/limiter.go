@@ -8,9 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/resources"
-
 	"sluice/internal/netset"
+	"sluice/internal/resources"
 )
 
 // Rules limit the connections of a listener. A bound of zero means no bound.

@@ -8,9 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // untilCanceled is a handler that waits until its request is cancelled.

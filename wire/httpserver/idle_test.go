@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit/race"
 )
 

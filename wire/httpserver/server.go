@@ -12,9 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/memory"
-
 	"sluice/internal/backoff"
+	"sluice/internal/memory"
 	"sluice/internal/wait"
 	"sluice/wire/h1"
 	"sluice/wire/serving"

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-
 	"sluice/wire/h1"
 )
 

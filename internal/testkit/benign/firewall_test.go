@@ -11,9 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit/benign"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
 	"sluice/waf/crs"
 )

@@ -15,9 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // Server is a PostgreSQL server on a free port of the loopback interface.

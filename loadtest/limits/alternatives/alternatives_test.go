@@ -5,9 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/testkit/long"
-
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/loadtest/limits/oracle"
 	"sluice/loadtest/limits/redisd"
 	"sluice/loadtest/limits/traffic"
