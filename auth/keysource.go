@@ -10,15 +10,18 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/internal/callout"
 	"sluice/internal/wait"
 	"sluice/internal/weburl"
 	"sluice/telemetry"
 )
 
-// fetchRetry is the delay after failed fetches: with its jitter, minRefresh on average at the end. Retry-After counts
-// for a minute at most, because tokens with a new key fail meanwhile.
-var fetchRetry = callout.Retry{Min: time.Second, Max: minRefresh * 4 / 3, MaxRetryAfter: time.Minute}
+// fetchBackoff is the delay after failed fetches.
+var fetchBackoff = backoff.Exponential{Min: time.Second, Max: minRefresh}
+
+// fetchRetry bounds Retry-After by a minute, because tokens with a new key fail meanwhile.
+var fetchRetry = callout.Retry{MaxRetryAfter: time.Minute}
 
 // keySource has the last good keys of one JWKS URL, and a goroutine that refreshes them. Requests only read
 // set, unless a key is missing.
@@ -250,7 +253,7 @@ func (s *keySource) backoff(err error) time.Duration {
 	if s.isFile() {
 		return filePoll
 	}
-	return fetchRetry.After(int(s.failuresInARow), err)
+	return max(jitter(fetchBackoff.After(int(s.failuresInARow))), fetchRetry.Asked(err))
 }
 
 // jitter shortens d by up to a tenth, so that nodes that started together do not keep fetching at the same
