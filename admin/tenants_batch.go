@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
@@ -98,19 +97,6 @@ func (c *call) changeTenants(changes []store.TenantChange) error {
 	}
 	c.audited = true
 	c.warnOfSuspensions(changes, changed)
+	c.warnOfExceptions(changes)
 	return c.noContent()
-}
-
-// warnOfSuspensions names the deleted tenants that stay suspended.
-func (c *call) warnOfSuspensions(changes []store.TenantChange, changed []store.Object) {
-	var suspended []string
-	for _, o := range changed {
-		isDeletion := func(change store.TenantChange) bool { return change.ID == o.ID && change.Body == nil }
-		if o.Kind == store.KindTenant && o.Body != nil && slices.ContainsFunc(changes, isDeletion) {
-			suspended = append(suspended, o.ID)
-		}
-	}
-	if len(suspended) > 0 {
-		c.warn("Tokens outlive a deletion, so the suspension of " + listed(suspended) + " holds until you resume it.")
-	}
 }

@@ -2,10 +2,12 @@ import { responding } from "../api/client";
 import { createStore, useStore } from "../store";
 import { Icon } from "./icon";
 
+type Tone = "ok" | "warning" | "bad";
+
 interface Toast {
   id: number;
   text: string;
-  bad: boolean;
+  tone: Tone;
   undo?: (() => unknown) | undefined;
 }
 
@@ -16,21 +18,29 @@ function close(id: number): void {
   toasts.set(toasts.get().filter((t) => t.id !== id));
 }
 
-function show(text: string, bad: boolean, undo?: () => unknown): void {
+function show(text: string, tone: Tone, undo?: () => unknown): void {
   const id = ++last;
-  toasts.set([...toasts.get(), { id, text, bad, undo }]);
-  setTimeout(() => close(id), bad || undo ? 15_000 : 5000);
+  toasts.set([...toasts.get(), { id, text, tone, undo }]);
+  setTimeout(() => close(id), tone !== "ok" || undo ? 15_000 : 5000);
 }
 
 /** Reports what was done, with a button to undo it if undo is given. */
 export function toast(text: string, undo?: () => unknown): void {
-  show(text, false, undo);
+  show(text, "ok", undo);
 }
 
 /** Reports why something was not done. */
 export function toastError(error: unknown): void {
-  show(error instanceof Error ? error.message : String(error), true);
+  show(error instanceof Error ? error.message : String(error), "bad");
 }
+
+/** Reports what a successful change has also done, or has left undone. */
+export function toastWarnings(response: Response): void {
+  // The browser joins repeated fields with commas, and each is a sentence.
+  for (const text of response.headers.get("X-Sluice-Warning")?.split(/(?<=\.), /) ?? []) show(text, "warning");
+}
+
+const toneClass = { ok: "toast", warning: "toast warn", bad: "toast bad" };
 
 export function Toasts() {
   const all = useStore(toasts);
@@ -41,8 +51,8 @@ export function Toasts() {
         <div class="toast bad"><Icon name="warning" /><span>The gateway does not answer. What you see is older. This page keeps trying.</span></div>
       )}
       {all.map((t) => (
-        <div key={t.id} class={t.bad ? "toast bad" : "toast"}>
-          <Icon name={t.bad ? "bad" : "ok"} />
+        <div key={t.id} class={toneClass[t.tone]}>
+          <Icon name={t.tone} />
           <span>{t.text}</span>
           <div class="buttons">
             {t.undo && (
