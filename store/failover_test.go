@@ -285,7 +285,7 @@ func (w *failoverWorld) detachStandby() {
 
 func (w *failoverWorld) failOver() {
 	w.primary.Kill()
-	w.ask(w.standby, "SELECT pg_promote()")
+	w.standby.Promote()
 	w.primary, w.standby = w.standby, w.primary
 }
 

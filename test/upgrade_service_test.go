@@ -233,3 +233,23 @@ func TestTwoUpgradesAtOnce(t *testing.T) {
 	awaitOne(t, g)
 	g.Client(t).Get("/x").Want(200)
 }
+
+func TestTheWatchdogIsResetAlsoAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	m := startManager(t)
+	command := testkit.Command{Path: testkit.Sluice(t), Env: []string{"NOTIFY_SOCKET=" + m.path, "WATCHDOG_USEC=900000"}}
+	g := testkit.StartGatewayWith(t, command, publicConfig,
+		map[string]any{"Upstream": everything(t).URL, "More": "", "Listener": "", "Listeners": ""})
+	awaitReset := func() {
+		for m.hears()["WATCHDOG"] != "1" {
+		}
+	}
+	awaitReset()
+	g.Signal(syscall.SIGHUP)
+	for m.hears()["STATUS"] != "serving, generation 2" {
+	}
+	g.Wait(testkit.Timeout)
+	for range 12 { // more than the socket can have queued from the first process
+		awaitReset()
+	}
+}

@@ -31,5 +31,13 @@ func (s *Server) Follow(primary *Server) {
 	s.Run()
 }
 
+// Promote makes a running standby a primary.
+func (s *Server) Promote() {
+	s.t.Helper()
+	if out, err := s.command("pg_ctl", "promote", "-D", filepath.Join(s.dir, "data")).CombinedOutput(); err != nil {
+		s.t.Fatalf("pgtest: pg_ctl promote: %v\n%s", err, out)
+	}
+}
+
 // Addr returns the server's host and port.
 func (s *Server) Addr() string { return "127.0.0.1:" + s.port }
