@@ -197,7 +197,7 @@ integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn 
 # Long tests, and those that build other programs, have the build tag drills, search or k6.
 .PHONY: nightly
 nightly: ## All tests at their full length, and the generators from new seeds (several hours).
-	$(MAKE) -k nightly-unit nightly-integration sim ledger differ access released crowd upgrade-test fuzz
+	$(MAKE) -k nightly-unit nightly-integration sim ledger failovers differ access released crowd upgrade-test fuzz
 
 .PHONY: nightly-unit
 nightly-unit: tested
@@ -216,7 +216,7 @@ access: tested ## Play generated configurations, objects and callers for SECONDS
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./access -seconds $(SECONDS) -seed $(SEED) -shrink 3m
 
 .PHONY: crowd
-crowd: tested ## Flood a node of 512 MiB with generated crowds and with STREAMS (10000) metered streams, which need ulimit -n 23000.
+crowd: tested ## Flood a node of 512 MiB with generated crowds and with STREAMS (10000) metered streams, which need ulimit -n 20000.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./crowd -limit 512 -clients 8000 -rounds 5 -streams $(or $(STREAMS),10000) -seed $(SEED)
 
 .PHONY: released
@@ -226,6 +226,10 @@ released: tested ## Play generated scripts for SECONDS (600) with each release a
 .PHONY: ledger
 ledger: ## Play MONTHS (200) generated months of usage and billing from SEED on, and check every invoice.
 	$(GO) test -count=1 -timeout 0 -run Ledger ./accounting -months $(or $(MONTHS),200) -scenes 60 -seed $(SEED) $(LEDGER_FLAGS)
+
+.PHONY: failovers
+failovers: ## Play FAILOVERS (100) failovers of PostgreSQL that lose writes, and check what every node enforces.
+	$(GO) test -count=1 -timeout 0 -run Failovers ./store -failovers $(or $(FAILOVERS),100) -failover-seed $(SEED)
 
 .PHONY: k6-test
 k6-test: tested $(K6) ## Test the k6 scripts against good and bad gateways. make test leaves them out, because k6 takes minutes to build.

@@ -493,13 +493,17 @@ func TestIncidents(t *testing.T) {
 func (n *incidentCluster) fillMemory(t *testing.T) {
 	defer holdConnections(t, n.nodes[2])()
 	var own, prometheus map[string]page
+	sheds := func(p page) bool { return strings.Contains(p.Annotations["summary"], "component overload") }
 	testkit.Eventually(t, testkit.Timeout, func() (err error) {
 		if own, prometheus, err = n.pages(); err != nil {
 			return err
 		}
+		if !sheds(own["degraded"]) {
+			return fmt.Errorf("no alert shows that the node sheds load: %v", own)
+		}
 		for _, list := range []map[string]page{own, prometheus} {
-			for rule := range list {
-				if !slices.Contains([]string{"memory", "auth_rise", "client_errors", "limit_violations"}, rule) {
+			for rule, p := range list {
+				if !sheds(p) && !slices.Contains([]string{"memory", "auth_rise", "client_errors", "limit_violations"}, rule) {
 					return fmt.Errorf("there is an alert of %s, which has no cause", rule)
 				}
 			}

@@ -19,12 +19,12 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// idle measures the memory of idle connections: keep-alive connections between requests, and WebSockets between
-// messages.
+// idle measures the memory of idle connections: keep-alive connections between requests, and WebSockets and event
+// streams between messages.
 func idle(ctx context.Context, args []string) error {
 	f := flag.NewFlagSet("idle", flag.ContinueOnError)
 	conns := f.Int("connections", 10_000, "idle keep-alive `connections`")
-	sockets := f.Int("websockets", 1_000, "`WebSockets`")
+	sockets := f.Int("websockets", 1_000, "`WebSockets`, and as many event streams")
 	only := f.String("only", "sluice-plain,sluice-full", "`names` of the rows to measure, separated by commas")
 	doc := f.String("doc", "", "put the table between the idle marks of this Markdown `file`")
 	var machine machineOptions
@@ -41,14 +41,15 @@ func idle(ctx context.Context, args []string) error {
 		return err
 	}
 	defer r.close()
-	echo := httptest.NewUnstartedServer(http.HandlerFunc(echoMessages))
+	echo := httptest.NewUnstartedServer(http.HandlerFunc(serveStreams))
 	echo.Start()
 	defer echo.Close()
 	responder := r.upstream
 
 	var table strings.Builder
 	out := io.MultiWriter(os.Stdout, &table)
-	fmt.Fprintln(out, "| proxy | idle connections | KiB each | WebSockets | KiB each | round trip p50 | p99 |\n| --- | --- | --- | --- | --- | --- | --- |")
+	fmt.Fprintf(out, "| KiB for each | of %d idle connections | of %d event streams | of %[2]d WebSockets "+
+		"| round trip p50 | p99 |\n| --- | --- | --- | --- | --- | --- |\n", *conns, *sockets)
 	for _, c := range chosen {
 		if c.program == "" {
 			continue
@@ -58,17 +59,21 @@ func idle(ctx context.Context, args []string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
-		fmt.Fprintf(out, "| %s | %d | %.1f |", c.label, *conns, kept)
+		fmt.Fprintf(out, "| %s | %.1f |", c.label, kept)
 		if c.noTunnels {
 			fmt.Fprintln(out, " – | – | – | – |")
 			continue
 		}
 		r.upstream = strings.TrimPrefix(echo.URL, "http://")
+		events, err := r.measureEvents(ctx, c, *sockets)
+		if err != nil {
+			return fmt.Errorf("%s: %w", c.name, err)
+		}
 		tunnels, err := r.measureSockets(ctx, c, *sockets)
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
-		fmt.Fprintf(out, " %d | %.1f | %v | %v |\n", *sockets, tunnels.each, tunnels.p50, tunnels.p99)
+		fmt.Fprintf(out, " %.1f | %.1f | %v | %v |\n", events, tunnels.each, tunnels.p50, tunnels.p99)
 	}
 	return replaceInDocument(*doc, "idle", table.String())
 }
@@ -162,6 +167,64 @@ func (run *running) settled(ctx context.Context) (int64, error) {
 	return u.RSS, err
 }
 
+// measureEvents returns the KiB of resident memory that one of n event streams costs after its first event.
+func (r *rig) measureEvents(ctx context.Context, c contestant, n int) (float64, error) {
+	run, err := r.start(ctx, c)
+	if err != nil {
+		return 0, err
+	}
+	defer run.process.Stop(5 * time.Second)
+	before, err := run.settled(ctx)
+	if err != nil {
+		return 0, err
+	}
+	open, closeAll := context.WithCancel(ctx)
+	defer closeAll()
+	for i := range n {
+		if err := run.openEvents(open); err != nil {
+			return 0, fmt.Errorf("stream %d: %w", i, err)
+		}
+	}
+	after, err := run.settled(ctx)
+	return float64(after-before) / float64(n) / 1024, err
+}
+
+const (
+	eventsPath = "/events"
+	firstEvent = "data: {}\n\n"
+)
+
+// openEvents opens an event stream, and reads its first event. The stream ends with ctx.
+func (run *running) openEvents(ctx context.Context) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+run.site.Address+eventsPath, nil)
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Authorization", "Bearer "+run.tokens[0])
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return err
+	}
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("the response is %s", resp.Status)
+	}
+	_, err = io.ReadFull(resp.Body, make([]byte, len(firstEvent)))
+	return err
+}
+
+// serveStreams is the upstream of event streams and WebSockets.
+func serveStreams(w http.ResponseWriter, req *http.Request) {
+	if req.URL.Path != eventsPath {
+		echoMessages(w, req)
+		return
+	}
+	w.Header().Set("Content-Type", "text/event-stream")
+	w.Header().Set("X-Accel-Buffering", "no") // for nginx
+	if _, err := io.WriteString(w, firstEvent); err == nil && http.NewResponseController(w).Flush() == nil {
+		<-req.Context().Done()
+	}
+}
+
 // tunnels has the cost of WebSockets through a proxy.
 type tunnels struct {
 	each     float64 // KiB
@@ -237,7 +300,7 @@ func (r *rig) measureSockets(ctx context.Context, c contestant, n int) (t tunnel
 	return t, nil
 }
 
-// echoMessages is the upstream of the WebSockets.
+// echoMessages returns each message of a WebSocket.
 func echoMessages(w http.ResponseWriter, req *http.Request) {
 	s, err := websocket.Accept(w, req, nil)
 	if err != nil {

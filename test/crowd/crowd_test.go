@@ -230,8 +230,9 @@ func TestMeteredStreamsAfterLongPromptsFit(t *testing.T) {
 	n := startNode(t, *limitMiB)
 	before := n.ownBytes()
 	c := newCrowd(t, 8)
-	for range *streams {
-		c.join(behaviours["stream after a prompt"](c.ctx, n.URL+"/h1/meter", "192.0.2.1"), c.http1, testkit.Timeout)
+	for i := range *streams {
+		over := []*http.Transport{c.http1, c.http2}[i%2]
+		c.join(behaviours["stream after a prompt"](c.ctx, n.URL+"/h1/meter", "192.0.2.1"), over, testkit.Timeout)
 	}
 	if statuses := c.settle(); statuses[http.StatusOK] != *streams {
 		t.Errorf("%d clients got %v", *streams, statuses)
