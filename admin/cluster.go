@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"time"
 
 	"sluice/conf"
 )
@@ -26,6 +27,20 @@ type Cluster interface {
 	Usage(ctx context.Context, tenant, tier string) []Usage
 	// Dependencies returns what the nodes depend on, as seen by all that respond.
 	Dependencies(ctx context.Context) Dependencies
+	// LiftLosses opens the quotas that the strict mode has closed because their counts were lost, on all nodes. It
+	// returns the time up to which losses are lifted.
+	LiftLosses() (time.Time, error)
+}
+
+// LiftedLosses is the response to an operator who lifts losses.
+type LiftedLosses struct {
+	Before time.Time `json:"before"`
+}
+
+func (s *Server) liftLosses(c *call) error {
+	c.setSubject("quota-loss", "")
+	before, err := s.deps.Cluster.LiftLosses()
+	return c.okOrConflict(LiftedLosses{before}, err)
 }
 
 func (s *Server) showQuota(c *call) error {

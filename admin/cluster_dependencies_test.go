@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -29,4 +30,8 @@ func TestDependenciesAndReceiversAreListed(t *testing.T) {
 			t.Errorf("%s: %d %s", path, w.Code, w.Body)
 		}
 	}
+}
+
+func (oneNode) LiftLosses() (time.Time, error) {
+	return time.Time{}, errors.New("this node is in no cluster")
 }

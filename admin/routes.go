@@ -36,6 +36,7 @@ func (s *Server) nodeRoutes() {
 	s.viewer("GET /api/v1/cluster", func(c *call) error { return c.okOrConflict(s.deps.Cluster.Status()) })
 	s.viewer("GET /api/v1/cluster/dependencies", s.showDependencies)
 	s.viewer("GET /api/v1/cluster/quotas/{tenant}", s.showQuota)
+	s.admin("POST /api/v1/cluster/losses:lift", s.liftLosses)
 	s.viewer("GET /api/v1/cluster/keys", func(c *call) error { return c.gossipKeys(KeyChange{}) })
 	s.admin("POST /api/v1/cluster/keys:install", s.installKey)
 	s.admin("POST /api/v1/cluster/keys:use", s.changeKey("use"))

@@ -45,6 +45,7 @@ func newCluster() *cobra.Command {
 		show("members", "Show only the members", printMembers),
 		newKeyring(oneOf(a, printKeyring)),
 		newQuota(oneOf(a, printQuota)),
+		newLoss(oneOf(a, printLifted)),
 	)
 	return cmd
 }

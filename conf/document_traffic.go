@@ -74,9 +74,8 @@ type Limits struct {
 	// Reason for the default: a limit that is not enforced protects nothing.
 	Mode string `yaml:"mode" enum:"enforce|shadow" default:"enforce"`
 
-	// Whether a node without cluster and redis keeps on disk what tenants, subjects and routes have used, so that no
-	// quota restarts after a crash or a restart. A crash loses at most 1 % of a quota. With a cluster or redis, the
-	// other nodes or Redis keep the counts.
+	// Whether a node keeps on disk what tenants, subjects and routes have used, so that no quota restarts after a crash
+	// or a restart, also of all nodes of a cluster. A power cut loses at most 1 % of a quota.
 	// Reason for the default: otherwise a client that can crash a node would get new quotas; the cost is a disk sync
 	// for every 300th part of a quota, which many tenants share.
 	Durable bool `yaml:"durable" default:"true"`

@@ -2,6 +2,7 @@ package limiter
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -73,6 +74,8 @@ type ClusterStats struct {
 	Tables    int    `json:"books"`     // keys whose allocation table, or a copy of it, is at this node
 	// Overadmission is that of lease.Node.
 	Overadmission float64 `json:"overadmission"`
+	// LostQuotas and RedisDiffers are those of lease.Node.
+	LostQuotas, RedisDiffers bool `json:"-"`
 
 	RedisUp      bool           `json:"redis_up"` // Redis may keep the allocation tables
 	RedisTrouble *redis.Trouble `json:"redis_trouble,omitempty"`
@@ -82,7 +85,7 @@ type ClusterStats struct {
 	lease.Counts
 }
 
-func newLeaseClient(clock func() Instant, o *ClusterOptions) *leaseClient {
+func newLeaseClient(clock func() Instant, o *ClusterOptions, saves bool) *leaseClient {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Waited == nil {
 		o.Waited = func(time.Duration) {}
@@ -107,11 +110,39 @@ func newLeaseClient(clock func() Instant, o *ClusterOptions) *leaseClient {
 	}
 	c.node = lease.NewNode(lease.Options{
 		Self: self, Redis: o.Redis != nil, Alone: o.Peers == nil, Nodes: o.Nodes, Available: o.Available,
-		Nonce: rand.Uint32,
+		Saves: saves, Nonce: rand.Uint32,
 	})
 	c.state.Store(&ClusterStats{Authority: "none"})
 	c.clocks.Store(&clocks{})
 	return c
+}
+
+// LiftLosses is lease.Node.LiftLosses for the losses before a time. ctx bounds the wait.
+func (l *Limiter) LiftLosses(ctx context.Context, before time.Time) error {
+	c := l.leases
+	if c == nil {
+		return nil
+	}
+	return c.withNode(ctx, func(n *lease.Node) {
+		now := c.now()
+		n.LiftLosses(now, time.Duration(max(0, now.UnixNS-before.UnixNano())))
+	})
+}
+
+// Recheck is lease.Node.Recheck. ctx bounds the wait.
+func (l *Limiter) Recheck(ctx context.Context) error {
+	if l.leases == nil {
+		return nil
+	}
+	return l.leases.withNode(ctx, (*lease.Node).Recheck)
+}
+
+// HighestInRedis is redis.Client.Highest. It returns own while Redis is not in use.
+func (l *Limiter) HighestInRedis(ctx context.Context, name string, own uint64, ttl time.Duration) (uint64, error) {
+	if l.leases == nil || !l.leases.state.Load().RedisUp {
+		return own, nil
+	}
+	return l.leases.redis.Highest(ctx, name, own, ttl)
 }
 
 // redisLog is what has been logged about Redis since it last worked.

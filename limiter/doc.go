@@ -20,7 +20,7 @@
 //	remote.go        get           A queues the request, which waits
 //	lease_client.go  run           A's goroutine for leases takes over
 //	lease/holder.go  Ask           A queues the key's lease
-//	                 Dispatch      A sends a take: what it has used, and what it wants (core/holder.go)
+//	                 nextTake      A sends a take: what it has used, and what it wants (lease/owner_client.go)
 //	lease/owner.go   serve         B grants from the allocation table (core/table.go), and sends C a copy
 //	                 storeCopies   C stores the copy, and sends A the reply
 //	lease/holder.go  answered      A adds the grant to the lease
@@ -106,9 +106,9 @@
 // With [Options].Cluster, the authority of a key is elsewhere: Redis or an owner node. A decision with a
 // local token costs the same, and notes the key for the lease client. That is one goroutine, which keeps a standing
 // lease of each key and refills the leases in batches. Without a token, the request waits in the bucket's queue for
-// the authority, for at most a second and four round trips. A refusal marks the key until used quota comes back, or
-// for half a second when other nodes hold tokens. Package lease has the state machine for this, and package redis
-// the client.
+// the authority, for at most a second and four round trips, unless it is postponed ([lease.PostponeFor]). A refusal
+// marks the key until used quota comes back, or for half a second when other nodes hold tokens. Package lease has the
+// state machine for this, and package redis the client.
 //
 // Each node leases a part of a burst limit, see burst_limiter.go. Client addresses are counted by each node
 // for itself.
@@ -121,8 +121,9 @@
 // # Restarts
 //
 // A node that is alone and has [Options].Durable keeps what is used over restarts, crashes and power cuts,
-// except for addresses. In a cluster the authority remembers it. Without either, a restart forgets
-// everything. An upgrade keeps everything: see [Handover].
+// except for addresses. In a cluster the authority remembers it, and with Durable so do the nodes' journals
+// (lease_journal.go). Without either, a restart forgets everything. An upgrade keeps everything: see [Handover].
+// Tokens that a crash leaves in doubt may be written off: see [Limiter.Waive].
 //
 // # What it does not do
 //

@@ -9,6 +9,7 @@ import (
 
 	"sluice/limiter/core"
 	"sluice/limiter/journal"
+	"sluice/limiter/lease"
 )
 
 // A node without a cluster is the only authority of its keys. If a crash made it forget, anyone who could
@@ -25,7 +26,7 @@ import (
 // Each record has the uses since the one before, and the number of tokens that are out. The first record of a
 // bucket in each generation of the journal has its whole log.
 
-// DurableOptions say where a Limiter without a cluster keeps what is used.
+// DurableOptions say where a Limiter keeps what is used.
 type DurableOptions struct {
 	// Dir is a directory for this purpose only. Empty: nothing is kept.
 	Dir    string
@@ -57,6 +58,12 @@ func newDurableStore(l *Limiter, o DurableOptions) *durableStore {
 // Recover loads what an earlier process has kept. Call it before any decision. After [ErrInUse] the limiter
 // must not be used. Other errors report damage; everything that could be read has been loaded.
 func (l *Limiter) Recover() error {
+	if j := l.leaseJournal(); j != nil {
+		return j.replay(func(f func(*lease.Node)) error {
+			f(l.leases.node) // Run has not begun
+			return nil
+		})
+	}
 	if l.durable == nil {
 		return nil
 	}
@@ -71,12 +78,20 @@ func (l *Limiter) Recover() error {
 }
 
 // Persist makes uses durable from now on. Run must be running. While the disk fails, decisions go on without
-// it; see [Stats].Durable.
+// it; see [Stats].Durable. In a cluster, Run does that itself.
 func (l *Limiter) Persist(ctx context.Context) error {
 	if l.durable == nil {
 		return nil
 	}
 	return l.durable.journal.Begin(ctx)
+}
+
+// leaseJournal returns the journal of a node that shares its limits, or nil.
+func (l *Limiter) leaseJournal() *leaseJournal {
+	if l.leases == nil {
+		return nil
+	}
+	return l.leases.journal
 }
 
 // run writes until ctx ends. Then it records that no tokens are out.

@@ -188,8 +188,9 @@ func (r *recovery) records(b []byte) error {
 	return nil
 }
 
-// apply adds the buckets to the table. Tokens that were out count as used now.
+// apply adds the buckets to the table. Tokens that were out count as used now, and as written off.
 func (r *recovery) apply() {
+	writtenOff := map[Key]*recovered{}
 	for key, b := range r.buckets {
 		b.advance(r.now)
 		tick, _ := b.rule.at(r.now)
@@ -198,6 +199,7 @@ func (r *recovery) apply() {
 		}
 		if b.held > 0 {
 			b.log.Add(tick+1, uint32(b.held), core.MaxRuns)
+			writtenOff[key] = b
 		}
 		if interval := b.rule.intervalNS; interval > 0 {
 			b.full = min(max(b.full, r.now.MonoNS)+min(b.held, b.rule.burst)*interval, r.now.MonoNS+b.rule.toleranceNS)
@@ -208,5 +210,9 @@ func (r *recovery) apply() {
 			continue
 		}
 		r.l.keys.importBucket(key, b.rule, r.now, b.full, b.log.Runs())
+	}
+	for key, b := range writtenOff {
+		tick, _ := b.rule.at(r.now)
+		r.l.keys.importBucket(writtenOffKey(key), b.rule, r.now, 0, []core.Run{{At: tick + 1, N: uint32(b.held)}})
 	}
 }

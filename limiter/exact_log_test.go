@@ -8,7 +8,6 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/testkit/long"
-	"sluice/internal/testkit/race"
 )
 
 // exactLog is an exact sliding log. It follows the definition of the limit, not the code.
@@ -43,20 +42,18 @@ func poisson(mean time.Duration) traffic {
 	return func(r *rand.Rand) time.Duration { return time.Duration(r.ExpFloat64() * float64(mean)) }
 }
 
-// Random traffic goes to a limiter and to two exact logs. One follows the limiter's decisions, and must never
-// exceed the limit. The other decides by itself, and shows what was possible.
-func TestNeverAboveTheLimitInAnyTrailingWindow(t *testing.T) {
-	long.Test(t)
-	type workload struct {
-		name    string
-		limit   int64
-		window  time.Duration
-		gaps    traffic
-		maxCost int64
-		windows int
-		atLeast float64 // least share of what the exact log admits
-		address bool
-	}
+type workload struct {
+	name    string
+	limit   int64
+	window  time.Duration
+	gaps    traffic
+	maxCost int64
+	windows int
+	atLeast float64 // least share of what the exact log admits
+	address bool
+}
+
+func workloads() []workload {
 	burstyHourly := func() traffic {
 		n := 0
 		return func(r *rand.Rand) time.Duration {
@@ -73,7 +70,7 @@ func TestNeverAboveTheLimitInAnyTrailingWindow(t *testing.T) {
 		}
 		return time.Duration(r.Int64N(int64(time.Second)))
 	}
-	for _, w := range []workload{
+	return []workload{
 		{"1.5 times the limit", 1000, time.Hour, poisson(2400 * time.Millisecond), 1, 40, 0.994, false},
 		{"1.5 times a large limit", 20_000, time.Hour, poisson(120 * time.Millisecond), 1, 8, 0.994, false},
 		{"20 times the limit", 1000, time.Hour, poisson(180 * time.Millisecond), 1, 20, 0.994, false},
@@ -87,48 +84,53 @@ func TestNeverAboveTheLimitInAnyTrailingWindow(t *testing.T) {
 		{"address at 1.5 times the limit", 100, time.Hour, poisson(24 * time.Second), 1, 100, 0.85, true},
 		{"address at 70 % of the limit", 100, time.Hour, poisson(time.Hour / 70), 1, 100, 0.995, true},
 		{"address bursts every hour", 1000, time.Hour, burstyHourly(), 1, 40, 0.85, true},
-	} {
-		t.Run(w.name, func(t *testing.T) {
-			if race.Enabled {
-				w.windows = max(3, w.windows/10)
+	}
+}
+
+// play sends random traffic to a limiter and to two exact logs. One follows the limiter's decisions, and must never
+// exceed the limit. The other decides by itself. It returns the share of what that admits that the limiter has admitted.
+func (w workload) play(t *testing.T) (share float64) {
+	seed := uint64(len(w.name))
+	rnd := rand.New(rand.NewPCG(seed, 7))
+	lim := newTestLimiter(t, Options{})
+	r := compile(t, "tenant", per(w.limit, w.window))
+	key := lim.KeyString(r, "acme")
+	if w.address {
+		key = key.asAddress()
+	}
+	follows := exactLog{limit: w.limit, window: int64(w.window)}
+	exact := exactLog{limit: w.limit, window: int64(w.window)}
+	var got, possible, offered int64
+	for now := start; now.MonoNS < start.MonoNS+int64(w.window)*int64(w.windows); now = now.after(w.gaps(rnd)) {
+		c := 1 + rnd.Int64N(w.maxCost)
+		offered += c
+		if exact.fits(now.MonoNS, c) {
+			exact.admit(now.MonoNS, c)
+			possible += c
+		}
+		d := lim.decide(now, Charge{Rule: r, Key: key, Cost: c})
+		room := follows.fits(now.MonoNS, c)
+		if d.Admitted {
+			if !room {
+				t.Fatalf("seed %d: admission %d of cost %d at %v is above the limit", seed, got, c, now.MonoNS)
 			}
-			seed := uint64(len(w.name))
-			rnd := rand.New(rand.NewPCG(seed, 7))
-			lim := newTestLimiter(t, Options{})
-			r := compile(t, "tenant", per(w.limit, w.window))
-			key := lim.KeyString(r, "acme")
-			if w.address {
-				key = key.asAddress()
-			}
-			follows := exactLog{limit: w.limit, window: int64(w.window)}
-			exact := exactLog{limit: w.limit, window: int64(w.window)}
-			var got, possible, offered int64
-			for now := start; now.MonoNS < start.MonoNS+int64(w.window)*int64(w.windows); now = now.after(w.gaps(rnd)) {
-				c := 1 + rnd.Int64N(w.maxCost)
-				offered += c
-				if exact.fits(now.MonoNS, c) {
-					exact.admit(now.MonoNS, c)
-					possible += c
-				}
-				d := lim.decide(now, Charge{Rule: r, Key: key, Cost: c})
-				room := follows.fits(now.MonoNS, c)
-				if d.Admitted {
-					if !room {
-						t.Fatalf("seed %d: admission %d of cost %d at %v is above the limit", seed, got, c, now.MonoNS)
-					}
-					follows.admit(now.MonoNS, c)
-					got += c
-				}
-				if d.Remaining > w.limit-follows.used {
-					t.Fatalf("seed %d: remaining %d, but %d of %d are used", seed, d.Remaining, follows.used, w.limit)
-				}
-			}
-			share := float64(got) / float64(possible)
-			t.Logf("offered %d, exact log admits %d, admitted %d (%.2f %%)", offered, possible, got, 100*share)
-			if share < w.atLeast && !race.Enabled {
-				t.Errorf("admitted %.4f of what an exact log admits, want at least %v", share, w.atLeast)
-			}
-		})
+			follows.admit(now.MonoNS, c)
+			got += c
+		}
+		if d.Remaining > w.limit-follows.used {
+			t.Fatalf("seed %d: remaining %d, but %d of %d are used", seed, d.Remaining, follows.used, w.limit)
+		}
+	}
+	share = float64(got) / float64(possible)
+	t.Logf("offered %d, exact log admits %d, admitted %d (%.2f %%)", offered, possible, got, 100*share)
+	return share
+}
+
+func TestNeverAboveTheLimitInAnyTrailingWindow(t *testing.T) {
+	long.Test(t)
+	for _, w := range workloads() {
+		w.windows = max(3, w.windows/10)
+		t.Run(w.name, func(t *testing.T) { w.play(t) })
 	}
 }
 

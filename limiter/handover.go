@@ -60,6 +60,9 @@ func (l *Limiter) BeginHandover() (*Handover, error) {
 	return h, nil
 }
 
+// HandedOver reports whether a handover has begun, and has not failed.
+func (l *Limiter) HandedOver() bool { return l.handover.Load() != nil }
+
 // Export takes every bucket out of the tables, and calls send with parts of them. Import needs the parts in
 // this order. After an error the caller must call Resume.
 func (h *Handover) Export(send func(chunk []byte) error) error {
@@ -81,6 +84,9 @@ func (h *Handover) Export(send func(chunk []byte) error) error {
 	}
 	if x.err == nil && l.durable != nil {
 		l.durable.close()
+	}
+	if j := l.leaseJournal(); j != nil {
+		j.close()
 	}
 	x.addresses()
 	x.holds(holds) // also after an error, because Resume needs them
@@ -115,10 +121,11 @@ func (c *leaseClient) returnAll() (state [][]byte) {
 		}
 		time.Sleep(giveBackPoll)
 		step = func(n *lease.Node) {
-			done = n.Flushed() || time.Now().After(end)
+			done = n.Flushed(c.now()) || time.Now().After(end)
 			if done {
 				c.paused.Store(true)
 				n.ExportState(c.now(), func(part []byte) { state = append(state, part) })
+				c.journal.save(true)
 			}
 		}
 	}
@@ -173,6 +180,11 @@ func (h *Handover) Resume() error {
 		ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 		defer cancel()
 		errs = append(errs, h.l.Persist(ctx))
+	}
+	if j := h.l.leaseJournal(); j != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+		defer cancel()
+		errs = append(errs, j.journal.Begin(ctx))
 	}
 	close(h.done)
 	return errors.Join(errs...)

@@ -18,6 +18,7 @@ import (
 type leaseClient struct {
 	options *ClusterOptions // with its defaults
 	noRule  *Rule           // of buckets that have been dropped
+	journal *leaseJournal   // nil: nothing is kept on disk
 
 	clock     func() Instant
 	bootClock func() int64  // bootNS
@@ -90,7 +91,13 @@ func (c *leaseClient) run(ctx context.Context) {
 	if c.redis != nil && c.options.Peers != nil {
 		worker.Go(func() { c.restore(ctx) })
 	}
+	running, ended := context.WithCancel(context.Background())
+	if c.journal != nil {
+		worker.Go(func() { c.journal.run(running) })
+	}
 	defer func() {
+		c.journal.save(true)
+		ended()
 		close(out)
 		worker.Wait()
 		if c.redis != nil {
@@ -109,17 +116,27 @@ func (c *leaseClient) run(ctx context.Context) {
 	var againNS int64 // when the timer will go off
 	stopping := ctx.Done()
 	var deadline <-chan time.Time
-	var backlog int // when the deadline was set
+	var backlog int          // when the deadline was set
+	var progressed time.Time // when the backlog last shrank
 	ticks := 0
 	for {
 		select {
 		case <-stopping:
 			// Local tokens go back, so that other nodes can use them at once.
 			stopping = nil
+			c.readBuckets()
 			c.node.Depart(c.now())
+			c.journal.save(true) // the process may be killed while it waits
+			progressed = time.Now()
 			backlog, deadline = c.node.Backlog(), time.After(returnWithin)
 		case <-deadline:
-			if c.node.Backlog() >= backlog-backlog/8 {
+			switch {
+			case c.node.Backlog() < backlog-backlog/8:
+				progressed = time.Now()
+			case !c.awaitsHeirs():
+				return
+			case time.Since(progressed) >= heirsWithin:
+				c.options.Logger.Warn("the other nodes have not confirmed this node's quotas, so its end counts as a crash")
 				return
 			}
 			backlog, deadline = c.node.Backlog(), time.After(returnWithin)
@@ -138,6 +155,7 @@ func (c *leaseClient) run(ctx context.Context) {
 			}
 			c.readBuckets()
 			c.node.Tick(c.now())
+			c.journal.save(false)
 		case <-again.C:
 			againNS = 0
 		case ask := <-c.inspect:
@@ -159,7 +177,7 @@ func (c *leaseClient) run(ctx context.Context) {
 		}
 		if calls := c.node.Calls(c.now(), c.pipelineKeys); calls != nil {
 			out <- &pipeline{calls: calls}
-		} else if stopping == nil && c.node.Flushed() {
+		} else if stopping == nil && c.node.Flushed(c.now()) && !c.awaitsHeirs() {
 			return
 		}
 	}
@@ -185,6 +203,12 @@ func (c *leaseClient) readBuckets() {
 // returnWithin is how long the end of the process waits for the authority. It waits again as long as more than an
 // eighth of the remaining leases has gone back in that time.
 const returnWithin = time.Second
+
+// heirsWithin is how long it waits for the nodes that stay, without such progress. One of them may have just started.
+const heirsWithin = 7 * time.Second
+
+// awaitsHeirs reports whether the process should wait for the nodes that stay. After an upgrade, its successor has all.
+func (c *leaseClient) awaitsHeirs() bool { return !c.paused.Load() && c.node.AwaitsHeirs(c.now()) }
 
 // send empties the outbox.
 func (c *leaseClient) send() {
@@ -237,6 +261,7 @@ func (c *leaseClient) publish() {
 		Fenced: c.fenced(here) || c.node.OnOwnShare(), Keys: c.node.Leases(),
 		Tables: c.node.Tables(), Overadmission: c.node.Overadmission(), RedisUp: c.node.RedisUp(), Counts: c.node.Counts(),
 		Garbled: c.garbled.Load(), Dropped: c.dropped.Load(),
+		LostQuotas: c.node.LostQuotas(), RedisDiffers: c.node.RedisDiffers(now),
 	}
 	if c.redis != nil {
 		s.RedisLatency = c.redis.Latency()

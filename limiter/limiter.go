@@ -25,7 +25,7 @@ type Options struct {
 	MaxAddresses int
 	// Clock is read by Run. Default: Now.
 	Clock func() Instant
-	// Durable says where a limiter without a cluster keeps what is used. Zero: nowhere.
+	// Durable says where the limiter keeps what is used. Zero: nowhere.
 	Durable DurableOptions
 	// Cluster says which nodes share the limits. Zero: none. All nodes need the same Secret; otherwise each
 	// counts for itself.
@@ -40,7 +40,7 @@ type Limiter struct {
 	keys      *table
 	addresses *addresses
 	leases    *leaseClient  // nil: the authority of every key is in this process
-	durable   *durableStore // nil: nothing is kept on disk
+	durable   *durableStore // nil: nothing is kept on disk, or leases does that
 
 	handover atomic.Pointer[Handover] // nil: this process decides; see Handover
 
@@ -70,7 +70,10 @@ func New(o Options) *Limiter {
 		importedRules: map[string]*Rule{},
 	}
 	if o.Cluster.any() {
-		l.leases = newLeaseClient(l.clock, &o.Cluster)
+		l.leases = newLeaseClient(l.clock, &o.Cluster, o.Durable.Dir != "")
+		if o.Durable.Dir != "" {
+			l.leases.journal = newLeaseJournal(l.leases, l.Fingerprint(), o.Durable)
+		}
 		l.keys.leases = l.leases
 	} else if o.Durable.Dir != "" {
 		l.durable = newDurableStore(l, o.Durable)
@@ -151,6 +154,9 @@ func (l *Limiter) Stats() Stats {
 	}
 	if l.durable != nil {
 		s.Durable = DurableStats{Enabled: true, Stats: l.durable.journal.Stats()}
+	}
+	if j := l.leaseJournal(); j != nil {
+		s.Durable = DurableStats{Enabled: true, Stats: j.journal.Stats()}
 	}
 	for i := range l.keys.shards {
 		c := &l.keys.shards[i].count

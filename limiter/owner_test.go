@@ -89,6 +89,12 @@ func inCluster(t *testing.T, n int, test func(t *testing.T, c *memoryCluster, no
 
 // startMemoryClusterIn is startMemoryCluster in the available or in the strict mode.
 func startMemoryClusterIn(t *testing.T, ctx context.Context, n int, available bool) (*memoryCluster, []*node) {
+	return startMemoryClusterOn(t, ctx, make([]string, n), available)
+}
+
+// startMemoryClusterOn has a node for each directory. One with the name "" keeps nothing.
+func startMemoryClusterOn(t *testing.T, ctx context.Context, dirs []string, available bool) (*memoryCluster, []*node) {
+	n := len(dirs)
 	before := runtime.GOMAXPROCS(1)
 	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
 	c := &memoryCluster{}
@@ -97,14 +103,18 @@ func startMemoryClusterIn(t *testing.T, ctx context.Context, n int, available bo
 	var nodes []*node
 	var run sync.WaitGroup
 	for i := range n {
-		s := &memoryPeer{cluster: c, self: lease.Member(i+1)<<32 | 1, in: make(chan delivery, 4096)}
+		s := &memoryPeer{cluster: c, self: lease.Member(i+1)<<32 | lease.Member(begin.Unix()&0xffff+1), in: make(chan delivery, 4096)}
 		c.mu.Lock()
 		c.members = append(c.members, s)
 		c.mu.Unlock()
 		o := Options{Clock: clock, Cluster: ClusterOptions{Peers: s, Nodes: n, Available: available}}
 		o.Secret[0] = 1
+		o.Durable = DurableOptions{Dir: dirs[i], create: createQuick}
 		l := New(o)
 		l.leases.bootClock = func() int64 { return clock().MonoNS }
+		if err := l.Recover(); err != nil {
+			t.Log(err)
+		}
 		own, cancel := context.WithCancel(ctx)
 		run.Go(func() {
 			for {

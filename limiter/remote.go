@@ -18,6 +18,7 @@ type lessee struct {
 	registered bool  // the lease client has a lease of the key
 	asked      bool  // the lease client was asked and will answer
 	unanswered bool  // no authority that grants has answered the last time
+	postponed  bool  // but one is expected: see lease.Postponed
 }
 
 // remoteSource is an authority that other nodes ask, too. The tokens that it has granted are in the bucket:
@@ -35,6 +36,7 @@ type remoteSource struct {
 	resetNS     int64  // when the next used token comes back, MonoNS; 0: none is used
 	incarnation uint32 // to which the tokens in the word belong
 	retryCost   int32  // retryNS does not hold for costs below this one
+	writtenOff  int32  // see lease.Response.WrittenOff
 
 	// Requests use these two without the mutex: see noteUse.
 	noted       atomic.Bool  // the lease client knows that there are new uses
@@ -155,7 +157,7 @@ func (s *remoteSource) Limit() lease.Limit {
 	if r == nil {
 		r = s.client.noRule
 	}
-	return lease.Limit{Tokens: r.limit.Tokens, Window: r.window, Fixed: r.fixed, Version: r.revision}
+	return lease.Limit{Tokens: r.limit.Tokens, Window: r.window, Fixed: r.fixed, Version: r.revision, Spent: r.spent}
 }
 
 // TakeUses implements lease.LocalBucket.
@@ -211,7 +213,8 @@ func (s *remoteSource) Deliver(then lease.Instant, a lease.Response) {
 	if r == nil {
 		return // nothing was granted: a bucket with a lease is not dropped
 	}
-	s.asked = a.Outcome == lease.Recalling
+	s.asked = !a.Outcome.Final()
+	s.postponed = a.Outcome == lease.Postponed
 	if a.Outcome == lease.Enough {
 		return
 	}
@@ -229,10 +232,11 @@ func (s *remoteSource) Deliver(then lease.Instant, a lease.Response) {
 	s.unanswered = a.Outcome > lease.Recalling
 	if a.Outcome <= lease.Recalling {
 		s.setFree(now, a.Free, a.Reset)
+		s.writtenOff = int32(min(a.WrittenOff, MaxRequests))
 	}
 	tokens := a.Granted + s.extra
 	s.extra = 0
-	refuses := a.Outcome != lease.Served && a.Outcome != lease.Recalling
+	refuses := a.Outcome != lease.Served && a.Outcome.Final() && a.Limit == s.Limit()
 	if a.RefillAfter > 0 {
 		local := min(tokensIn(b.word.Load())+tokens, maxTokens)
 		s.refillBelow.Store(int32(max(0, local-a.RefillAfter+1)))
@@ -241,8 +245,8 @@ func (s *remoteSource) Deliver(then lease.Instant, a lease.Response) {
 	s.extra = b.deposit(tokens)
 	if refuses {
 		s.markExhausted(r, now, a, least)
-	} else if s.retryCost > 1 && a.Pool >= int64(s.retryCost) {
-		s.retryNS = 0 // a smaller request has asked, and there is enough for the larger ones again
+	} else if s.retryCost > 0 && a.Pool >= int64(s.retryCost) {
+		s.retryNS = 0 // there is enough for the rejected requests again
 		b.refusedUntil.Store(0)
 	}
 	b.publishStatus(r, now)
@@ -327,18 +331,13 @@ func (s *remoteSource) refuses(now Instant, c int64) bool {
 // the wait.
 func (l *lessee) await(q *waitQueue, x *waiter, waited time.Duration) (served bool, _ time.Duration) {
 	b, c := l.b, l.client
-	b.mu.Unlock()
-	began, late := time.Now(), false
-	x.timer.Reset(c.budget + 4*c.clocks.Load().roundTrip - waited)
-	select {
-	case served = <-x.served:
-		x.timer.Stop()
-	case <-x.timer.C:
-		late = true
+	began := time.Now()
+	served, late := x.wait(b, c.budget+4*c.clocks.Load().roundTrip-waited)
+	if late && x.queued && l.postponed {
+		served, late = x.wait(b, lease.PostponeFor-waited-time.Since(began))
 	}
 	took := time.Since(began)
 	c.options.Waited(took)
-	b.mu.Lock()
 	switch {
 	case late && x.queued:
 		q.remove(x)
@@ -348,6 +347,20 @@ func (l *lessee) await(q *waitQueue, x *waiter, waited time.Duration) (served bo
 	}
 	c.waiters.Put(x)
 	return served, waited + took
+}
+
+// wait waits for the response, at most for a time. b.mu is held, but not during the wait.
+func (x *waiter) wait(b *bucket, most time.Duration) (served, late bool) {
+	b.mu.Unlock()
+	defer b.mu.Lock()
+	x.timer.Reset(most)
+	select {
+	case served = <-x.served:
+		x.timer.Stop()
+		return served, false
+	case <-x.timer.C:
+		return false, true
+	}
 }
 
 // waitQueue has the requests that wait for tokens, in the order of their arrival. The bucket's mu guards it.

@@ -36,6 +36,7 @@ type Rule struct {
 
 	limit    core.Limit
 	revision uint64 // of the configuration; see CompileRevision
+	spent    int64  // see WithSpent
 	unitNS   int64  // length of a tick: that of lease.Limit, or a whole fixed window
 
 	// Burst limit (GCRA); intervalNS is 0 when there is none.
@@ -50,7 +51,7 @@ func Compile(id string, l conf.Limit) (*Rule, error) { return CompileRevision(id
 
 // CompileRevision is Compile for nodes that may have different configurations for a while: of two limits of a
 // key, the authority uses the one with the higher revision. With equal revisions, each node uses its own
-// limit.
+// limit. A revision is a time in Unix milliseconds, and overrules lower ones for 31 days.
 func CompileRevision(id string, l conf.Limit, revision uint64) (*Rule, error) {
 	window := l.Per.Std()
 	if window == 0 {
@@ -128,6 +129,17 @@ func (r *Rule) compileBurst(b conf.Burst) error {
 	r.toleranceNS = size * interval
 	return nil
 }
+
+// WithSpent returns r for a key of which n tokens are known to be used, by a record that outlasts all nodes. An
+// authority of a cluster that counts fewer adds the rest before it grants.
+func (r *Rule) WithSpent(n int64) *Rule {
+	own := *r
+	own.spent = min(n, MaxRequests)
+	return &own
+}
+
+// Spent returns the argument of WithSpent, or 0.
+func (r *Rule) Spent() int64 { return r.spent }
 
 // Limit returns the requests per window.
 func (r *Rule) Limit() int64 { return r.limit.Tokens }

@@ -21,7 +21,6 @@ import (
 	"sluice/node/member"
 	"sluice/node/policies"
 	"sluice/node/reload"
-	"sluice/node/revision"
 	"sluice/node/signin"
 	"sluice/node/tlsfiles"
 	"sluice/node/upgrade"
@@ -152,7 +151,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	// The request pipeline.
 	traces := trace.NewMemory()
 	a.clock = clock.New(a.otherClocks)
-	revisions := revision.New(doc, a.replicated, a.clock, log)
+	revisions := a.newRevisions(doc)
 	a.gateway = proxy.New(proxy.Deps{
 		Usage: a.newMeter(doc), Limiter: a.limits, LimitsRevision: revisions.Of,
 		Keys: a.keys, Logins: a.logins, Domains: &a.certs.ACME.Domains, Challenge: a.certs.ACME.HTTPChallengeResponse,
@@ -174,7 +173,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Pools: &a.databases, Clock: a.clock,
 		Config: a.inFile, Bypasses: a.shared.Bypasses,
 		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
-		Successor: chain.HasPredecessor(), AlsoMirrored: sharedWithoutGossip(doc),
+		Successor: chain.HasPredecessor(),
 		Follow: func(objects []store.Object, all bool) {
 			revisions.Follow(objects, all)
 			a.alerts.useObjects(objects, all)
@@ -192,6 +191,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams,
 		Drains: a.shared.Drains, LastSeen: a.lastSeen, Traffic: a.traffic, Bans: a.bans, Detector: a.detector,
 		Traces: traces, AccessLog: a.logs.access, LogFile: a.logs.file, Log: log, Store: a.policies.Store,
+		Replicated: a.replicated,
 	}
 	a.cluster = view.NewCluster(shown)
 	a.tenancy = view.NewTenancy(shown)
@@ -227,9 +227,10 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("GeoIP", a.geo.Run, time.Second),
 		background("API descriptions", a.apiDocuments.Run, time.Second),
 		background("detector", a.detector.Run, time.Second),
-		background("limiter", a.runLimits, 5*time.Second), // stops before gossip, which it needs to return tokens
+		background("limiter", a.runLimits, limiterStopGrace), // stops before gossip, which it needs to return tokens
 		{"limits on disk", a.recoverLimits, nil, 0},
-		background("usage", a.runMeter, 5*time.Second), // stops after the last request
+		background("usage", a.runMeter, 5*time.Second),                                // stops after the last request
+		background("use of credits", a.tenancy.SaveCreditUse, 2*view.LastSaveTimeout), // stops after the last request, too
 		{"admin", a.startAdmin, a.stopAdmin, 2 * time.Second},
 		background("predecessor", func(ctx context.Context) error {
 			return chain.ServePredecessor(ctx, a.logins.Store.HandlePredecessor(a.limits.ServeForwarded), a.parts(), log)

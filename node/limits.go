@@ -47,13 +47,13 @@ func (a *app) newLimits(doc *conf.Document) (*limiter.Limiter, error) {
 	return limiter.New(o), nil
 }
 
-// sharedWithoutGossip returns the kinds of replicated entries that limits need on all nodes, if these share quotas
-// through Redis but form no cluster.
-func sharedWithoutGossip(doc *conf.Document) []string {
-	if doc.Redis == nil || doc.Cluster != nil {
-		return nil
+// newRevisions returns the numbers of limits. Nodes that share quotas but form no cluster agree on them through Redis.
+func (a *app) newRevisions(doc *conf.Document) *revision.Numbers {
+	numbers := revision.New(doc, a.replicated, a.clock, a.log)
+	if doc.Redis != nil && doc.Cluster == nil {
+		numbers.ShareThrough(a.limits.HighestInRedis)
 	}
-	return []string{revision.Kind}
+	return numbers
 }
 
 // limitsKeyFile has the key that was derived from the cluster's first secret. It stays the same when the
@@ -109,12 +109,16 @@ func (a *app) watchLimits(ctx context.Context) error {
 	began := time.Now()
 	started := a.chain.HasPredecessor() // it continues with its predecessor's state
 	var shares ownShareWatch
+	var lifts liftWatch
 	for range wait.Poll(ctx, limitsPoll) {
 		s := a.limits.Stats().Cluster
 		a.health.Degrade("limits shares", shares.update(time.Now(), s, a.log))
 		strangers := a.gossip.OtherLimitKeys(a.limits.Fingerprint())
 		a.health.Degrade("limits", limitsTrouble(s))
 		a.health.Degrade("limits key", strangers)
+		a.health.Degrade("limits lost", lossTrouble(s))
+		a.health.Degrade("limits redis", otherRedisTrouble(s))
+		lifts.update(ctx, view.LossesLifted(a.replicated), a.limits)
 		a.health.Degrade("versions", a.gossip.NewerMembers())
 		nameTaken := a.gossip.NameTaken()
 		a.health.Degrade("name", nameTaken)
@@ -199,3 +203,7 @@ func (a *app) runLimits(ctx context.Context) error {
 	}
 	return a.limits.Run(ctx)
 }
+
+// limiterStopGrace is how long the limiter may take to leave its allocation tables with the nodes that stay. It usually
+// needs less than a second.
+const limiterStopGrace = 20 * time.Second

@@ -16,13 +16,16 @@ import (
 // isStandalone reports whether doc's node is the only authority of its limits.
 func isStandalone(doc *conf.Document) bool { return doc.Cluster == nil && doc.Redis == nil }
 
-// durableOptions returns where a node saves the usage of limits when it is the only authority. Other nodes
-// get the usage from their peers or from Redis.
+// durableOptions returns where a node saves the usage of limits. One that shares them saves other records.
 func durableOptions(doc *conf.Document, log *slog.Logger) limiter.DurableOptions {
-	if !doc.Limits.Durable || !isStandalone(doc) {
+	if !doc.Limits.Durable {
 		return limiter.DurableOptions{}
 	}
-	return limiter.DurableOptions{Dir: filepath.Join(doc.Node.DataDir, "limits"), Logger: log}
+	dir := "leases"
+	if isStandalone(doc) {
+		dir = "limits"
+	}
+	return limiter.DurableOptions{Dir: filepath.Join(doc.Node.DataDir, dir), Logger: log}
 }
 
 // recoverLimits reads the usage that the previous process saved, unless a predecessor hands it over.

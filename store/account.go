@@ -42,7 +42,7 @@ type Credit struct {
 
 // SavedUse is what a cluster has spent of a credit, in its unit, in case the limiter forgets that.
 type SavedUse struct {
-	Count  int     `json:"count,omitempty"`  // how often the limiter has forgotten it, and a new count has begun
+	Count  int     `json:"count,omitempty"`  // how often earlier versions have begun a new count
 	Before float64 `json:"before,omitempty"` // spent in the earlier counts
 	Since  float64 `json:"since,omitempty"`  // spent in the present count, at least
 }

@@ -23,7 +23,7 @@ func (c *changeCase) isCall() bool { return c.line[0] <= 'Z' }
 
 // changesNoPolicy matches the calls and commands that only read, or that are about processes, files, sessions,
 // gossip keys, and changes that the database no longer has.
-var changesNoPolicy = regexp.MustCompile(`^GET |session|keys:(install|use|remove)$|generations/|:test$|/check$|` +
+var changesNoPolicy = regexp.MustCompile(`^GET |session|keys:(install|use|remove)$|losses:lift$|generations/|:test$|/check$|` +
 	`usage[: ](send|waiting)$|lost-change|` +
 	`(^| )(list|get|usage|status|test|check|queue|rules|silences|members|match|account)$|^cluster |` +
 	`^(serve|init|import|config|export|audit|ui|top|logs|explain|version|man|manual|login|logout|whoami)( |$)`)

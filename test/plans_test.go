@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"sluice/admin"
+	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/store"
 )
@@ -306,7 +307,7 @@ func (s *shop) aRefusalCostsNothing() {
 	s.await("initech", "tenant 100/100", "monthly 3/1000", "ai 0/5000")
 }
 
-// Without Redis, a cluster forgets its counts when all nodes are killed together.
+// Without Redis, a cluster forgets its counts when all nodes lose their disks together.
 func (s *shop) creditsOutlastTheCluster(acme testkit.Option) {
 	testkit.Await(s.t, "the database has what is spent of the credit", func() bool {
 		var account store.Account
@@ -315,6 +316,10 @@ func (s *shop) creditsOutlastTheCluster(acme testkit.Option) {
 	})
 	for _, m := range s.nodes {
 		m.process.Kill()
+		saved := must.Get(filepath.Glob(filepath.Join(m.dir, "*", "leases")))
+		if len(saved) != 1 || os.RemoveAll(saved[0]) != nil {
+			s.t.Fatalf("the counts of %s cannot be removed: %v", m.name, saved)
+		}
 	}
 	s.start()
 	s.await("acme", "ai 3000/245000", "ai-credits 100000/100000")

@@ -85,6 +85,25 @@ paths:
       tags: [cluster]
       requestBody: *named
       responses: *keys
+  /api/v1/cluster/losses:lift:
+    post:
+      summary: Open the quotas that are closed because their counts were lost
+      description: >-
+        In the mode strict, a quota counts as used up for one window when all nodes with its count are lost. After this
+        call it goes on with the counts that are known. A later loss closes it again.
+      x-role: admin
+      tags: [cluster]
+      responses:
+        "200":
+          description: All nodes apply it within seconds.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [before]
+                additionalProperties: false
+                properties: {before: {type: string, format: date-time, description: Losses before this time are lifted.}}
+        "409": {$ref: "#/components/responses/Problem"}
 components:
   schemas:
     Dependency:

@@ -29,7 +29,7 @@
 // Take any moment t, and the uses in (t−W, t]. A use that was reported is in U at t, by invariant 2. One that
 // was not is in some H at t, by invariant 3. No use is in both, so there are at most U + ΣH = L − P of them,
 // and P ≥ 0. This needs one authority at a time, and an incarnation must have stopped spending before it is
-// reclaimed. The caller ensures both.
+// reclaimed or written off. The caller ensures both.
 //
 // # Accuracy
 //

@@ -95,6 +95,11 @@ func (h *Holder) FullTake(now Stamp, want int64) Take {
 	return h.message(now, h.log.Used(), want, fullRuns)
 }
 
+// Portable returns the holder's row with all uses inside the window. It is no message, and changes nothing.
+func (h *Holder) Portable(now Stamp) PortableRow {
+	return PortableRow{Incarnation: h.Self, Row: h.Row(), Seq: h.seq, Uses: h.uses(now, h.log.Runs(), fullRuns)}
+}
+
 // CompleteTake returns t, which must be the last Take, with all uses inside the window that it covers: for a
 // receiver that may not know the takes before it.
 func (h *Holder) CompleteTake(now Stamp, t Take) Take {

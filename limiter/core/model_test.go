@@ -110,7 +110,7 @@ func (m *model) id() string {
 			if row.reply != nil {
 				reply(*row.reply)
 			}
-			b = append(b, flag(row.reclaimed))
+			b = append(b, flag(row.reclaimed), flag(row.writtenOff))
 		}
 		b = append(b, flag(h.reclaimed), flag(m.crashed[i]), '|')
 	}
@@ -203,7 +203,7 @@ func (m *model) next(yield func(string, *model)) {
 		if m.crashed[i] {
 			if !m.rowGone(i) {
 				c := m.clone()
-				c.table.Reclaim(c.now, c.limit, c.holders[i].Self, true, 4)
+				c.table.writeOff(c.now, c.holders[i].Self)
 				yield("reclaim", c)
 			}
 			continue
@@ -300,7 +300,14 @@ func (m *model) changeAuthority() {
 
 func (m *model) rowGone(i int) bool {
 	row := m.table.find(m.holders[i].Self)
-	return row != nil && row.reclaimed
+	return row == nil || row.reclaimed || row.writtenOff || row.Held() == 0
+}
+
+// writeOff does what a take does that needs the tokens of a dead incarnation.
+func (g *Table) writeOff(now Stamp, dead Incarnation) {
+	g.Dead = func(r Incarnation) bool { return r == dead }
+	g.reclaimDead(now, 0)
+	g.Dead = nil
 }
 
 func explore(t *testing.T, m *model, depth, maxStates int) {

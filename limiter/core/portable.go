@@ -60,8 +60,8 @@ func (g *Table) MergeRows(now Stamp, l Limit, rows []PortableRow, maxRuns int) {
 	}
 }
 
-// mergeRow merges the row of an incarnation that both know. In a row that was reclaimed, the held
-// tokens were counted as used or as returned, which the incarnation itself never reported. So two such
+// mergeRow merges the row of an incarnation that both know. In a row that was reclaimed, the held tokens were
+// counted as returned (by earlier versions, as used), which the incarnation itself never reported. So two such
 // rows, or one and the incarnation's last report, may add up to more than was granted. Granted is then
 // raised: too much may count as used, never too little.
 func (g *Table) mergeRow(now Stamp, l Limit, row *tableRow, r *PortableRow, maxRuns int) {
@@ -75,6 +75,7 @@ func (g *Table) mergeRow(now Stamp, l Limit, row *tableRow, r *PortableRow, maxR
 		next.Used = next.Granted - next.Returned
 	}
 	g.merge(now, l, row, Take{Row: next, Uses: r.Uses, Complete: !row.reclaimed}, maxRuns)
+	row.writtenOff = row.writtenOff && !row.reclaimed
 	row.seq = max(row.seq, r.Seq)
 }
 
@@ -96,17 +97,12 @@ func (g *Table) TakeOf(now Stamp, l Limit, from Incarnation) Take {
 // Rescale converts the logs to ticks of another length, see Log.Rescale.
 func (g *Table) Rescale(now, then Stamp, from, to int64) {
 	g.Log.Rescale(now, then, from, to)
+	if g.lost != nil {
+		g.lost.Rescale(now, then, from, to)
+	}
 	for _, row := range g.rows {
 		row.log.Rescale(now, then, from, to)
 		ago := int64(int32(now-row.seen)) * from / to
 		row.seen = then - Stamp(int32(ago))
-	}
-}
-
-// CountFreeAsUsed counts all free tokens as used at that time. An authority does so when it lacks the
-// allocation table of then and cannot get it, so that it does not know what is free.
-func (g *Table) CountFreeAsUsed(at Stamp, l Limit, maxRuns int) {
-	if p := g.Pool(l); p > 0 {
-		g.Log.Put(at+1, uint32(p), maxRuns)
 	}
 }

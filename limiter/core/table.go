@@ -1,6 +1,9 @@
 package core
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Incarnation names one run of a node, as a holder of tokens. A restarted node is a new incarnation, so that
 // nothing that the earlier one returned or lost can come back.
@@ -52,6 +55,9 @@ type Take struct {
 	Want int64
 	// Most bounds the share, but not Want. 0: there is no bound.
 	Most int64
+	// Spent is how much is used at least, by a record that outlasts all tables. The authority counts what it lacks of
+	// that before it grants.
+	Spent int64
 }
 
 // ReportOnly is the Want of a Take that only reports or returns.
@@ -86,10 +92,11 @@ type Reply struct {
 	Verdict Verdict
 	Granted int64 // the new Row.Granted
 	Pool    int64 // left in the pool
-	// Held is what all incarnations hold now; 0 when the authority does not say. Serve leaves it to its caller,
-	// because the stored reply to a repeated take would have an old number.
-	Held    int64
-	Holders []Incarnation // others that hold tokens, at most maxHolders; when less was granted than wanted, or no share
+	// Held and WrittenOff are the result of Table.Totals; 0 when the authority does not say. Serve leaves them to its
+	// caller, because the stored reply to a repeated take would have old numbers.
+	Held, WrittenOff int64
+	// Holders are others that could return tokens, at most maxHolders; when less was granted than wanted, or no share.
+	Holders []Incarnation
 	// Wait is the ticks until Want fits if nobody returns tokens. It is 0 when Want was granted, and when
 	// only returned tokens can help.
 	Wait Stamp
@@ -112,20 +119,23 @@ type Table struct {
 	rows   []*tableRow // one for each incarnation, in any order; there are few
 	// Closed is for how many ticks from now nothing is granted; 0: grants are allowed.
 	Closed Stamp
-	// Lenient returns reclaimed tokens to the pool instead of counting them as used.
+	// Lenient returns the tokens of a dead incarnation to the pool instead of writing them off.
 	Lenient bool
 	// Dead, if set, reports whether an incarnation certainly no longer spends. What it holds is reclaimed
-	// when others want it.
+	// or written off when others want it.
 	Dead func(Incarnation) bool
+
+	lost *Log // the part of the account's log that WriteOffFree has put there; nil: none
 }
 
 type tableRow struct {
 	incarnation Incarnation
 	Row
-	seq       uint64
-	reply     *Reply // the last one given here; nil when that was long ago
-	seen      Stamp
-	reclaimed bool
+	seq        uint64
+	reply      *Reply // the last one given here; nil when that was long ago
+	seen       Stamp  // or when its tokens were written off
+	reclaimed  bool
+	writtenOff bool // see write_off.go
 	// log has the incarnation's own part of the account's log, in fewer runs. Another authority gets it when
 	// the incarnation itself can no longer report.
 	log Log
@@ -140,6 +150,7 @@ const rowRuns = 32
 // older than what is known; it then gets no reply. maxRuns bounds the runs of the log.
 func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool) {
 	g.Expire(now, l)
+	g.endWriteOffs(now, l)
 	r = Reply{To: t.From, TermID: g.TermID, Seq: t.Seq}
 	if t.TermID != g.TermID {
 		r.Verdict = OtherTerm
@@ -155,6 +166,10 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 	case row.reclaimed:
 		r.Verdict = Reclaimed
 		return r, true
+	case t.Seq <= row.seq && t.Complete && row.Merge(t.Row) != row.Row:
+		// Several nodes report for an incarnation that has ended, and each may know something else.
+		g.merge(now, l, row, t, maxRuns)
+		return Reply{}, false
 	case t.Seq == row.seq && row.reply != nil && row.reply.Seq == t.Seq:
 		return *row.reply, true
 	case t.Seq <= row.seq: // or another authority has answered it
@@ -162,11 +177,15 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 	}
 	g.merge(now, l, row, t, maxRuns)
 	row.seq, row.seen = t.Seq, now
+	row.writtenOff = false
 	if g.Closed > 0 || t.Row.Granted < row.Granted {
 		t.Want, r.Verdict = ReportOnly, Closed
 	}
+	if t.Want != ReportOnly {
+		g.countSpent(now, t.Spent, maxRuns)
+	}
 	if t.Want > g.Pool(l) {
-		g.reclaimDead(now, l, t.From, maxRuns)
+		g.reclaimDead(now, t.From)
 	}
 	granted := int64(0)
 	if t.Want != ReportOnly {
@@ -182,6 +201,8 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 	if granted < t.Want {
 		if at, ok := g.Fits(l, t.Want-granted); ok {
 			r.Wait = l.Wait(now, at)
+		} else {
+			r.Wait = g.writeOffsEnd(now, l, t.Want-granted)
 		}
 	}
 	if r.Verdict == Closed && t.Row.Granted == row.Granted {
@@ -222,6 +243,7 @@ func (r *tableRow) stale(now Stamp, l Limit) bool {
 // Prune drops stale rows, and reports whether the table is empty.
 func (g *Table) Prune(now Stamp, l Limit) (empty bool) {
 	g.Expire(now, l)
+	g.endWriteOffs(now, l)
 	g.rows = slices.DeleteFunc(g.rows, func(row *tableRow) bool { return row.stale(now, l) })
 	return len(g.rows) == 0 && g.Log.Used() == 0
 }
@@ -236,16 +258,20 @@ func (g *Table) ForgetReplies(now Stamp, l Limit) {
 	}
 }
 
-// reclaimDead reclaims what dead incarnations hold.
-func (g *Table) reclaimDead(now Stamp, l Limit, except Incarnation, maxRuns int) {
-	if g.Dead == nil {
+// Recorded is the incarnation whose row has the uses that a table has learnt from Take.Spent. No node has its name.
+const Recorded Incarnation = 1
+
+// countSpent counts as used what the table lacks of so many uses. Held tokens may be unreported uses.
+func (g *Table) countSpent(now Stamp, spent int64, maxRuns int) {
+	lack := spent - g.Log.Used() - g.Held
+	if lack <= 0 {
 		return
 	}
-	for _, row := range g.rows {
-		if row.incarnation != except && !row.reclaimed && row.Held() > 0 && g.Dead(row.incarnation) {
-			g.Reclaim(now, l, row.incarnation, !g.Lenient, maxRuns)
-		}
-	}
+	row := g.row(Recorded)
+	row.Granted += lack
+	row.Used += lack
+	row.seen = now
+	g.put(row, now+1, lack, maxRuns)
 }
 
 func total(uses []Uses) (n int64) {
@@ -269,6 +295,8 @@ func (g *Table) Learn(now Stamp, l Limit, t Take, maxRuns int) {
 func (g *Table) merge(now Stamp, l Limit, row *tableRow, t Take, maxRuns int) {
 	row.log.Expire(now, l.Span)
 	next := row.Merge(t.Row)
+	// Tokens that were returned in the name of a dead incarnation may turn out to have been used.
+	next.Granted = max(next.Granted, next.Used+next.Returned)
 	// Tokens that the authority had forgotten, and that the incarnation has.
 	g.Held += next.Granted - row.Granted
 	fresh := next.Used - row.Used
@@ -304,26 +332,6 @@ func (g *Table) put(row *tableRow, at Stamp, n int64, maxRuns int) {
 	row.log.Put(at, uint32(n), min(maxRuns, rowRuns))
 }
 
-// Reclaim takes away all that an incarnation holds. When strict, the tokens count as used now, since the
-// incarnation may have used them. Otherwise they return to the pool, and what the incarnation has used
-// without reporting it exceeds the limit. The caller ensures that the incarnation no longer spends.
-func (g *Table) Reclaim(now Stamp, l Limit, from Incarnation, strict bool, maxRuns int) {
-	g.Expire(now, l)
-	row := g.row(from)
-	if row.reclaimed {
-		return
-	}
-	held := row.Held()
-	if strict {
-		g.use(row, now+1, held, maxRuns)
-		row.Used += held
-	} else {
-		g.Return(held)
-		row.Returned += held
-	}
-	row.reclaimed = true
-}
-
 // Row returns what is known of an incarnation.
 func (g *Table) Row(from Incarnation) Row {
 	if row := g.find(from); row != nil {
@@ -345,21 +353,27 @@ func (g *Table) row(from Incarnation) *tableRow {
 func (g *Table) activeHolders(now Stamp, l Limit) int {
 	n := 0
 	for _, row := range g.rows {
-		if !row.reclaimed && now-row.seen < l.recent() {
+		if !row.reclaimed && !row.writtenOff && now-row.seen < l.recent() {
 			n++
 		}
 	}
 	return n
 }
 
-// otherHolders lists incarnations other than from that hold tokens, in the order of their names.
-func (g *Table) otherHolders(from Incarnation) []Incarnation {
-	var list []Incarnation
+// otherHolders lists the incarnations other than from that hold the most tokens, in the order of their names.
+func (g *Table) otherHolders(from Incarnation) (list []Incarnation) {
+	var rows []*tableRow
 	for _, row := range g.rows {
-		if row.incarnation != from && !row.reclaimed && row.Held() != 0 {
-			list = append(list, row.incarnation)
+		if row.incarnation != from && !row.reclaimed && !row.writtenOff && row.Held() != 0 {
+			rows = append(rows, row)
 		}
 	}
+	slices.SortFunc(rows, func(a, b *tableRow) int {
+		return cmp.Or(cmp.Compare(b.Held(), a.Held()), cmp.Compare(a.incarnation, b.incarnation))
+	})
+	for _, row := range rows[:min(len(rows), maxHolders)] {
+		list = append(list, row.incarnation)
+	}
 	slices.Sort(list)
-	return list[:min(len(list), maxHolders)]
+	return list
 }

@@ -1,6 +1,10 @@
 package lease
 
-import "sluice/limiter/core"
+import (
+	"time"
+
+	"sluice/limiter/core"
+)
 
 // CallKind is the kind of a Call.
 type CallKind uint8
@@ -10,7 +14,7 @@ const (
 	CallTake  CallKind = iota // a take for one key
 	CallBeat                  // a sign of life, answered with the register
 	CallClaim                 // a new term
-	CallProbe                 // whether Redis works, while owners keep the allocation tables
+	CallProbe                 // whether Redis works, and its identity
 )
 
 // Call is one command to Redis. Either all calls of a pipeline are answered, or none.
@@ -34,8 +38,9 @@ type Call struct {
 	Alone     bool // no majority is needed
 
 	// Of CallClaim.
-	New    uint64
-	Expect []core.Incarnation
+	New      uint64
+	Expect   []core.Incarnation
+	HoldDown time.Duration // how long the term grants nothing although all of Expect have presented their rows
 
 	lease *lease // nil: the take is one of transfer.orphans
 }
@@ -52,6 +57,9 @@ type Result struct {
 	Before  uint64 // the number of the last beat before this one
 	Quorate bool
 	Alive   []Heartbeat
+
+	// Of CallProbe, with TermID: see redis_identity.go.
+	Identity uint64
 }
 
 // Heartbeat is when an incarnation last gave a sign of life.

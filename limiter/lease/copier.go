@@ -19,7 +19,6 @@ type copier struct {
 	unsent     batches // see flush
 	queue      queue   // leases whose copies may be behind
 	uncopiedNS int64   // when Redis was last told something that no copy has
-	toHandOn   int     // allocation tables that a leaving node has yet to copy to others: see Node.Depart
 }
 
 // copyUpdate is the last take of a lease that Redis has answered and the copies may lack.
@@ -52,13 +51,19 @@ func (c *copier) update(now Instant, l *lease, t core.Take, r core.Reply) {
 	if l.uncopied == nil {
 		l.uncopied, c.queue = &copyUpdate{}, append(c.queue, l)
 	}
-	owner, replica := place(c.members, l.key)
-	l.uncopied.take, l.uncopied.to = t, [2]Member{owner, replica}
+	l.uncopied.take = t
+	c.address(now, l)
+	c.sendUpdate(now, l)
+}
+
+// address makes the update of a lease due at the present keepers of its copies, and stores it if this node is one.
+func (c *copier) address(now Instant, l *lease) {
+	owner, replica := place(c.staying(), l.key)
+	l.uncopied.to = [2]Member{owner, replica}
 	if i := slices.Index(l.uncopied.to[:], c.o.Self); i >= 0 {
 		l.uncopied.to[i] = 0
-		c.tables.learn(now, copyItem(l.key, l.limit(), t))
+		c.tables.learn(now, copyItem(l.key, l.limit(), l.uncopied.take))
 	}
-	c.sendUpdate(now, l)
 }
 
 func (c *copier) sendUpdate(now Instant, l *lease) {
@@ -111,11 +116,11 @@ func (c *copier) resend(now Instant) {
 			return // the rest of the queue is about as young
 		}
 		l := c.queue.pop()
-		owner, replica := place(c.members, l.key)
-		for i, m := range l.uncopied.to {
-			if m != 0 && m != owner && m != replica {
-				c.uncopiedNS, l.uncopied.to[i] = now.MonoNS, 0 // the member is gone
-			}
+		owner, replica := place(c.staying(), l.key)
+		replaced := func(m Member) bool { return m != 0 && m != owner && m != replica }
+		if slices.ContainsFunc(l.uncopied.to[:], replaced) {
+			c.uncopiedNS = now.MonoNS
+			c.address(now, l)
 		}
 		if !l.copiesLack() || c.ownersRule() || c.leases.get(l.key) != l {
 			l.uncopied = nil
@@ -123,31 +128,5 @@ func (c *copier) resend(now Instant) {
 		}
 		c.queue = append(c.queue, l)
 		c.sendUpdate(now, l)
-	}
-}
-
-// handOn sends some copies of a leaving node to the members that will keep them when it has left.
-func (c *copier) handOn(now Instant) {
-	c.toHandOn = min(c.toHandOn, len(c.tables.list))
-	if c.toHandOn == 0 || len(c.peers) == 0 || c.ownersRule() {
-		c.toHandOn = 0
-		return
-	}
-	others := slices.DeleteFunc(slices.Clone(c.members), func(m Member) bool { return m == c.o.Self })
-	var copies batches
-	for range min(c.toHandOn, 256+len(c.tables.list)/16) {
-		c.toHandOn--
-		k := c.tables.list[c.toHandOn]
-		owner, replica := place(others, k.key)
-		for _, r := range k.rows(now, nil) {
-			it := copyItem(k.key, k.limit(), r.Take(c.termID))
-			copies.add(owner, it)
-			copies.add(replica, it)
-		}
-	}
-	for _, m := range others {
-		for part := range slices.Chunk(copies[m], itemsEach) {
-			c.post(Envelope{To: m, Reliable: true, Message: Message{Kind: MsgCopy, TermID: c.termID, Items: part}})
-		}
 	}
 }

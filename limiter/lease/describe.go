@@ -32,6 +32,9 @@ func (n *Node) Tables() int { return len(n.tables.list) }
 // it shows how much more was admitted.
 func (n *Node) Overadmission() float64 { return slices.Max(n.tables.overadmission[:]) }
 
+// LostQuotas reports whether this node owns quotas whose free tokens are written off, because uses may be unknown.
+func (n *Node) LostQuotas() bool { return n.tables.lost != [2]int{} }
+
 // Allocations says how many of a key's tokens each node holds, for operators.
 type Allocations struct {
 	Authority string `json:"authority"` // local, redis, home, none
@@ -43,7 +46,7 @@ type Allocations struct {
 	Known bool  `json:"known"`
 	Limit int64 `json:"limit"`
 	// Used is what was used inside the window and reported. Held is the sum of what nodes hold, including
-	// unreported uses. Limit - Used - Held is free.
+	// unreported uses, and what is written off. Limit - Used - Held is free.
 	Used  int64        `json:"used"`
 	Held  int64        `json:"held"`
 	Nodes []Allocation `json:"nodes"`
@@ -101,8 +104,8 @@ func (n *Node) Describe(now Instant, k Key) Allocations {
 		}
 		a.Known = true
 		a.Limit = t.limit().Tokens
-		a.Used = t.Log.Used()
-		a.Held = t.Held
+		a.Used = t.Log.Used() - t.Lost()
+		a.Held = t.Held + t.Lost()
 	}
 	return a
 }
@@ -120,6 +123,7 @@ type Count struct {
 	Own        int64 `json:"o,omitempty"` // by this node
 	Unreported int64 `json:"u,omitempty"` // of these, the ones that the authority may not know
 	Table      int64 `json:"t,omitempty"` // by all nodes, as far as reported; 0 also when the table is elsewhere
+	Lent       int64 `json:"l,omitempty"` // of this node's own share; the authority may not even know them as held
 }
 
 // Count returns what this node knows of the uses of a key.
@@ -128,13 +132,16 @@ func (n *Node) Count(now Instant, k Key) (c Count) {
 		l.sync(now)
 		c.Own = l.account.Used()
 		c.Unreported = min(c.Own, l.account.Unreported())
+		if l.share != nil {
+			c.Lent = l.share.lent
+		}
 		if l.presenting {
 			c.Unreported = 0 // most of them are in the tables of the last term
 		}
 	}
 	if t := n.currentTable(k); t != nil {
 		t.Expire(t.at(now))
-		c.Table = t.Log.Used()
+		c.Table = t.Log.Used() - t.Lost()
 	}
 	return c
 }

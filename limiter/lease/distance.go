@@ -26,9 +26,11 @@ func (d *distance) observe(took time.Duration) {
 func (v *view) survey() {
 	longest := v.redis.roundTrip
 	v.standing = !v.o.Alone
+	v.allKnowStatus = true
 	for _, p := range v.peers {
 		longest = max(longest, p.roundTrip)
 		v.standing = v.standing && !p.lacksTallies
+		v.allKnowStatus = v.allKnowStatus && p.knowsStatus
 	}
 	v.roundTrip = time.Duration(longest)
 }

@@ -16,7 +16,9 @@
 // A Node (node.go) passes each input on, and collects the messages. Each machine is in the file of its name, and
 // calls only those below it:
 //
-//	redisClient  pipelines to Redis and their results (redis.go)
+//	redisClient  the authority while Redis keeps the tables: pipelines and their results (redis.go, redis_identity.go)
+//	ownerClient  the authority while owners do: takes and their replies. Both implement authority.go
+//	departure    leaves the tables with the nodes that stay
 //	copier       copies of what Redis was told; restore.go reads them from Redis after a start
 //	holder       gets tokens for local buckets, one lease for each key (lease.go). It spends until its fence
 //	             (fence.go), keeps a stock (stock.go) and refills it (refill.go), lets requests wait (waiting.go),
@@ -28,18 +30,19 @@
 //	transfer     sends a new authority the rows that it lacks
 //	losses       remembers when rows may have been lost for good
 //	tables       the allocation tables at this node (owner.go)
+//	journal      what has yet to be written to disk; a start with what was (saved.go)
 //	view         the term that this node follows, and its majority (voters.go); pings, or roll calls in a large
 //	             cluster (roll_call.go); the distance to the others (distance.go)
 //	membership   the other members, and the ways to them (relay.go)
 //
-// The documentation of package limiter follows one decision through holder.go, node.go and owner.go.
+// The documentation of package limiter follows one decision through holder.go, owner_client.go and owner.go.
 //
 // # Invariants
 //
 //  1. One authority at a time grants tokens. Each term has one, and only the newest term that a
 //     majority follows is served.
 //  2. An incarnation that has not reached its authority, or a majority, for [FenceAfter] does not
-//     spend. What it held is reclaimed no earlier than [ReclaimAfter] after that contact. By then the
+//     spend. What it held is reclaimed or written off no earlier than [ReclaimAfter] after that contact. By then the
 //     node is another incarnation.
 //  3. An authority that is new, or has lost its memory, grants nothing before every incarnation that
 //     may hold tokens has presented them or has fenced itself.
@@ -64,8 +67,8 @@
 // and held before is in the allocation tables of the last term in which all nodes had sent all that they knew
 // ([Term].CompleteOwners). The owner has them, and so have the replica and the witness, because no
 // take is answered before they have it. If one is there, it has sent the row (5). If none is, nobody knows what is
-// free. In the strict mode, all tokens that seem free then count as used at that moment
-// ([core.Table.CountFreeAsUsed]), for a whole window and in each later term (losses.go). By induction over
+// free. In the strict mode, all tokens that seem free then are written off as of that moment
+// ([core.Table.WriteOffFree]), for a whole window and in each later term (losses.go). By induction over
 // the terms, nothing is ever missing.
 //
 // Redis may serve an incarnation that no other node hears, and nobody copies what that one uses. But the
@@ -86,8 +89,8 @@
 // node dies and Redis loses its memory, too, the grants of the node's last unacknowledged copy are forgotten:
 // those of a fraction of a second, at most one for each key. If the node had lost contact to the other nodes,
 // but not to Redis, what it used in the 1.5 seconds (3 with roll calls) until they noticed is forgotten as well. When all keepers
-// of a table die together in the available mode, the uses of dead incarnations are forgotten. When all nodes end,
-// and Redis before the next ones have read their copies from it, everything is.
+// of a table die together in the available mode, the uses of dead incarnations are forgotten. When all nodes end
+// and no Redis outlasts them, what their journals lack is.
 //
 // # Concurrency
 //

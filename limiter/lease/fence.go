@@ -38,7 +38,7 @@ func (f *fence) FenceNS() int64 {
 
 // Ready reports whether there is an authority that grants.
 func (h *holder) Ready(now Instant) bool {
-	_, refuses := h.refusal(now)
+	_, refuses := h.authority().rejection(now)
 	return h.reached && !h.onOwnShare && now.MonoNS < h.FenceNS() && !refuses
 }
 
@@ -47,22 +47,6 @@ func (h *holder) fallBack(now Instant) {
 	if h.o.Available && now.MonoNS >= h.FenceNS() {
 		h.newIncarnation(now) // from now on, others may get what it held
 		h.onOwnShare = true
-	}
-}
-
-// touchOwners notes when the owners, and a majority, were last in touch. What an owner has granted may be spent
-// only while the owner hears of this node.
-func (h *holder) touchOwners(now Instant) {
-	at := h.followedNS(now)
-	for _, m := range h.term.Owners {
-		if p := h.peer(m); p != nil {
-			at = min(at, p.echoNS)
-		} else if m != h.o.Self {
-			return
-		}
-	}
-	if at > h.contactNS && at > 0 {
-		h.contact(now, at)
 	}
 }
 
@@ -88,6 +72,7 @@ func (h *holder) newIncarnation(now Instant) {
 			l.repay(now, h.giveBack(l, allTokens))
 			l.endAccount(now)
 			h.push(l, false)
+			h.journal.leaseChanged(l, false)
 		}
 		l.account = core.Holder{Self: h.incarnation, TermID: h.termID}
 		l.sendComplete = false

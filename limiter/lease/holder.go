@@ -16,10 +16,10 @@ import (
 //	                └──────────────────────┘ the take was lost, or its reply asks for another one
 type holder struct {
 	*view
-	owner    *owner // of the keys that this node owns itself
-	takeover *takeover
-	transfer *transfer
-	tallies  tallies
+	authority func() authority // of the present term
+	journal   *journal
+	transfer  *transfer
+	tallies   tallies
 
 	// Patience is how long a local bucket waits for an authority that is near. It may be changed before the node is
 	// used.
@@ -36,13 +36,12 @@ type holder struct {
 	urgent    queue          // with a take to send that requests wait for
 	later     queue          // with another take to send
 	batch     queue          // with a take that can wait: see refill.go
-	sent      queue          // with a take in flight to an owner, oldest first
 	recalling queue          // that have recalled tokens, and will send another take
 	waiting   []waitingLease // whose local buckets wait for a reply, oldest first
 }
 
-func newHolder(v *view, owner *owner, takeover *takeover, transfer *transfer) *holder {
-	h := &holder{view: v, owner: owner, takeover: takeover, transfer: transfer, Patience: patienceStrict}
+func newHolder(v *view, authority func() authority, transfer *transfer, journal *journal) *holder {
+	h := &holder{view: v, authority: authority, transfer: transfer, journal: journal, Patience: patienceStrict}
 	h.tallies.view = v
 	if v.o.Available {
 		h.Patience, h.onOwnShare = patienceAvailable, true
@@ -69,10 +68,12 @@ func (h *holder) Ask(now Instant, k Key, b LocalBucket) {
 	}
 	// In the strict mode, a bucket that does not lack tokens yet gets no refusal, because it would then
 	// refuse requests.
-	a, refuses := h.refusal(now)
+	a, refuses := h.authority().rejection(now)
 	answerable := wanted > 0 || (h.o.Available && wanted == 0)
-	if refuses && answerable && !h.answersSoon(now) {
-		h.unanswered(now, l, a)
+	if refuses && answerable && !h.authority().answersSoon(now) {
+		if h.unanswered(now, l, a) {
+			h.push(l, true)
+		}
 		return
 	}
 	if l.retakeNS() == 0 {
@@ -120,21 +121,6 @@ func (h *holder) await(now Instant, l *lease) {
 	}
 }
 
-// refusal returns the response that says why asking makes no sense now, if that is so.
-func (h *holder) refusal(now Instant) (_ Response, refuses bool) {
-	switch {
-	case now.MonoNS < h.closedNS:
-		return Response{Outcome: Closed, Wait: -now.since(h.closedNS)}, true
-	case h.ownersRule():
-		wait := h.takeover.grantsIn(now)
-		return Response{Outcome: Closed, Wait: wait}, wait > 0
-	case h.termID == 0 && h.o.Redis && !h.redis.down && (h.o.Alone || h.counts.RedisOKs == 0):
-		return Response{}, false // Redis has not answered yet; a process that has just started waits for it
-	}
-	wait := max(time.Second, -now.since(h.redis.retryNS))
-	return Response{Outcome: Unavailable, Wait: wait}, h.termID == 0 || (h.o.Redis && h.redis.down)
-}
-
 // push queues a lease once. Urgent ones are taken first.
 func (h *holder) push(l *lease, urgent bool) {
 	queuedAlready := l.queued && (l.urgent || !urgent)
@@ -162,51 +148,12 @@ func (q *queue) next() *lease {
 	return nil
 }
 
-// Dispatch sends queued takes to the owners of their keys. Call it after each other input.
-func (h *holder) Dispatch(now Instant) {
-	h.askAgain(now)
-	if !h.ownersRule() {
-		return
-	}
-	var takes batches
-	for range 3 * itemsEach {
-		l := h.urgent.next()
-		if l == nil {
-			l = h.later.next()
-		}
-		if l == nil {
-			break
-		}
-		var t core.Take
-		t, now = h.nextTake(now, l) // a take to this node itself is served as of that moment
-		l.take = &openTake{from: t.From, seq: t.Seq, want: t.Want, sentNS: now.MonoNS}
-		h.sent = append(h.sent, l)
-		owner, _ := place(h.term.Owners, l.key)
-		takes.add(owner, Item{Key: l.key, Limit: l.limit(), Take: t})
-	}
-	for _, m := range h.term.Owners {
-		for items := range slices.Chunk(takes[m], itemsEach) {
-			if m == h.o.Self {
-				h.owner.serve(now, m, items)
-			} else {
-				h.send(m, Message{Kind: MsgTake, Items: items})
-			}
-		}
-	}
-}
-
-// openTake is a take that is in flight to an owner.
-type openTake struct {
-	from   core.Incarnation
-	seq    uint64
-	want   int64
-	sentNS int64
-}
-
 // nextTake makes the next take, and returns the moment that it describes: see sync.
 func (h *holder) nextTake(now Instant, l *lease) (core.Take, Instant) {
 	now = l.sync(now)
 	tick, limit := l.at(now)
+	l.newLimit = false
+	h.journal.leaseChanged(l, false)
 	if l.lowered {
 		l.lowered = false
 		h.giveBack(l, allTokens)
@@ -224,6 +171,7 @@ func (h *holder) nextTake(now Instant, l *lease) (core.Take, Instant) {
 	want, most := h.demand(now, l)
 	t := take(tick, want)
 	t.Most = most
+	t.Spent = l.limit().Spent
 	if want == core.ReportOnly {
 		h.counts.Reports++
 	} else {
@@ -250,20 +198,6 @@ func (h *holder) demand(now Instant, l *lease) (want, most int64) {
 		return 0, missing
 	}
 	return core.ReportOnly, 0
-}
-
-// receiveReplies processes replies that a keeper of their keys has sent. It ignores those that are late or
-// repeated: the next reply contains what they grant.
-func (h *holder) receiveReplies(now Instant, from Member, replies []Item) {
-	for i := range replies {
-		l, r := h.leases.get(replies[i].Key), replies[i].Reply
-		if l == nil || !l.inFlight || l.take == nil || r.Seq != l.take.seq || r.To != l.take.from {
-			continue
-		}
-		if top := rank(h.term.Owners, l.key); slices.Contains(top[:], from) {
-			h.answered(now, l, r, l.take.want)
-		}
-	}
 }
 
 // answered processes the reply to the take of a lease, and queues another take unless the reply is final.
@@ -295,9 +229,10 @@ func (h *holder) answered(now Instant, l *lease, r core.Reply, wanted int64) {
 	default:
 		l.sendComplete = false
 		h.presented(l)
+		l.sync(now)
 		h.apply(now, l, r, wanted)
 		if l.recallPending {
-			h.serveRecall(now, l)
+			h.serveRecall(now, l, l.recallAll)
 		}
 		if r.Verdict != core.Served {
 			return
@@ -325,25 +260,26 @@ func (h *holder) followUp(now Instant, l *lease) {
 // apply passes on what a reply grants, unless the node is fenced. The reply may then have been on its way for
 // long.
 func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
-	l.sync(now)
 	recalling := h.recall(now, l, r, wanted) // if so, the take is repeated without another Ask
 	before := l.account.Tokens()
 	l.account.Apply(r)
 	granted := l.account.Tokens() - before
 	h.counts.Granted += granted
+	h.journal.leaseChanged(l, granted > 0)
 	// An authority that has tokens left has granted all that was wanted. It may look like less, because what the node
 	// has taken of its own share in the meantime counts as a part of the grant.
 	short := granted < wanted && r.Pool == 0
 	if r.Verdict == core.Served {
 		l.pool, l.heardNS = r.Pool, now.MonoNS
 		l.served = true
+		l.overdue = 0
 		l.exhausted = short || (l.exhausted && wanted == core.ReportOnly)
 		l.share.reported()
 		h.count(now, l, r)
 	}
 	a := Response{
 		Granted: granted, Pool: r.Pool, Free: r.Pool, Reset: l.limit().duration(r.Reset),
-		HeldElsewhere: len(r.Holders) > 0,
+		HeldElsewhere: len(r.Holders) > 0, WrittenOff: h.writtenOff(now, l, r),
 	}
 	// At the end of a quota, what other nodes hold is about to be spent.
 	if l.tally != nil && !short && l.free() > l.limit().end() {
@@ -357,10 +293,14 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 		l.account.Return(granted) // nobody may spend them
 		h.counts.GivenBack += granted
 		a.Outcome, a.Granted = Unavailable, 0
-	case r.Verdict == core.Closed && h.ownersRule() && h.answersSoon(now):
+	case r.Verdict == core.Closed && h.authority().answersSoon(now):
 		return // requests wait, also those that come in the meantime: see askWaiting
 	case r.Verdict == core.Closed:
 		a.Outcome, a.Wait = Closed, l.limit().duration(r.Wait)
+	case short && l.newLimit: // the reply is about the former limit
+		a.Outcome = Recalling
+		h.await(now, l)
+		h.push(l, true)
 	case recalling:
 		a.Outcome = Recalling
 		h.await(now, l) // the bucket expects another answer, even if it had stopped waiting
@@ -376,11 +316,22 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 	h.endShare(now, l)
 }
 
+// writtenOff is the number of tokens of a key that are neither free nor known to be used, because they are written off
+// or their holder does not respond.
+func (h *holder) writtenOff(now Instant, l *lease, r core.Reply) int64 {
+	silent := func(holder core.Incarnation) bool { return !h.heardLately(now, holder) }
+	if !slices.ContainsFunc(r.Holders, silent) {
+		return r.WrittenOff
+	}
+	return r.WrittenOff + max(0, r.Held-l.account.Tokens()-l.account.Unreported())
+}
+
 // respond delivers a response to the local bucket.
 func (l *lease) respond(now Instant, a Response) {
-	if a.Outcome != Recalling {
+	if a.Outcome.Final() {
 		l.askedMS = 0
 	}
+	a.Limit = l.limit()
 	l.bucket.Deliver(now, a)
 }
 
@@ -391,6 +342,9 @@ const allTokens = 1 << 62
 func (h *holder) giveBack(l *lease, most int64) int64 {
 	back := l.former.payDebt(l.bucket.Withdraw(most))
 	l.account.Return(back)
+	if back > 0 {
+		h.journal.leaseChanged(l, false)
+	}
 	h.counts.GivenBack += back - min(back, l.share.held()) // no authority has granted those of the share
 	return back
 }
@@ -417,10 +371,8 @@ func (h *holder) returnAll(now Instant, l *lease) {
 	}
 }
 
-// quiet reports whether no take is queued, or in flight to an owner.
-func (h *holder) quiet() bool {
-	return len(h.urgent)+len(h.later) == 0 && !slices.ContainsFunc(h.sent, func(l *lease) bool { return l.inFlight })
-}
+// quiet reports whether no take is queued.
+func (h *holder) quiet() bool { return len(h.urgent)+len(h.later) == 0 }
 
 // queue is a first-in, first-out list of leases.
 type queue []*lease

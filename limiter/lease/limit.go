@@ -25,7 +25,17 @@ type Limit struct {
 	Tokens  int64
 	Window  time.Duration
 	Fixed   bool   // the count starts anew at wall-clock multiples of Window
-	Version uint64 // of two limits the one with the higher version applies; with equal versions, each node uses its own
+	Version uint64 // when the limit was set, in Unix milliseconds: see yieldsTo
+	Spent   int64  // see core.Take.Spent; messages have it there
+}
+
+// newestFor is how long a limit overrules those that were set before it. A day later, nodes no longer mark a tenant's
+// limits with the time of an operator's change.
+const newestFor = 31 * 24 * time.Hour
+
+// yieldsTo reports whether a table with the limit l takes that of a node. With equal versions, each node uses its own.
+func (l Limit) yieldsTo(other Limit, now Instant) bool {
+	return other.Version >= l.Version || now.UnixNS/1e6-int64(l.Version) >= newestFor.Milliseconds()
 }
 
 // longestWindow is the longest window that a message may have.

@@ -39,6 +39,7 @@ type LocalBucket interface {
 // Response is the result of Node.Ask, or of a take in the background.
 type Response struct {
 	Outcome Outcome
+	Limit   Limit         // that it is about; the bucket may have another one by now
 	Granted int64         // tokens to put in
 	Pool    int64         // free at the authority
 	Free    int64         // to be shown as left beside the local tokens: the pool, and what other nodes have not spent
@@ -50,6 +51,8 @@ type Response struct {
 	// until they may be asked again.
 	HeldElsewhere bool
 	Recall        time.Duration
+	// WrittenOff is the number of tokens that are not free although they may never have been used.
+	WrittenOff int64
 }
 
 // Outcome is the kind of a Response.
@@ -60,7 +63,11 @@ const (
 	Served      Outcome = iota
 	Exhausted           // the authority has less than was wanted
 	Recalling           // the same, but other nodes were asked for their tokens, and another answer will follow
+	Postponed           // no authority answers, but one is expected, and another answer will follow
 	Closed              // the authority is changing and grants nothing yet
 	Unavailable         // no authority answers
 	Enough              // no authority was asked: the local tokens are enough
 )
+
+// Final reports whether requests that the response does not serve are rejected. Otherwise they go on waiting.
+func (o Outcome) Final() bool { return o != Recalling && o != Postponed }

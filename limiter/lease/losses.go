@@ -10,8 +10,8 @@ import (
 	"sluice/limiter/core"
 )
 
-// losses remembers when the allocation tables may have missed uses. In the strict mode, an owner then counts all free
-// tokens of a key that may be concerned as used at that moment. It does so when it is first asked for the key. That
+// losses remembers when the allocation tables may have missed uses. In the strict mode, an owner then writes off all free
+// tokens of a key that may be concerned, as of that moment. It does so when it is first asked for the key. That
 // may be in a later term, in which another node owns the key. So losses are remembered for the longest window, and
 // each term begins with sending them to all owners, since one may have joined after the loss.
 //
@@ -23,6 +23,7 @@ type losses struct {
 	*view
 	list          []loss
 	partitionedNS map[core.Incarnation]int64 // when an incarnation last gave a sign of life to Redis only
+	liftedNS      int64                      // an operator has lifted the losses before this moment; 0: none
 }
 
 // loss is a loss of owners.
@@ -56,17 +57,34 @@ func (l *losses) tablesLost() bool {
 	return len(l.missingOwners()) >= 2+int(fields.Flag(l.term.CompleteWitnessed))
 }
 
+// missingSavedOwners returns the owners of the time before a cold start whose nodes have not sent what they had saved.
+func (l *losses) missingSavedOwners() []Member {
+	if !l.former.coldStart {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(l.former.owners), func(m Member) bool {
+		sent := func(p *peer) bool { return nodeOf(p.name) == nodeOf(m) && p.transferred == l.termID }
+		return nodeOf(m) == nodeOf(l.o.Self) || slices.ContainsFunc(l.peers, sent)
+	})
+}
+
 // note remembers which owners are missing when a term begins to grant.
 func (l *losses) note(now Instant) {
 	l.list = slices.DeleteFunc(l.list, func(old loss) bool { return now.since(old.atNS) > longestWindow })
 	if l.tablesLost() {
 		l.add(loss{l.term.CompleteOwners, l.missingOwners(), now.MonoNS})
 	}
+	if missing := l.missingSavedOwners(); len(missing) >= 2+int(fields.Flag(l.former.witnessed)) {
+		l.add(loss{l.former.owners, missing, now.MonoNS})
+	}
 }
 
 // add adds a loss unless it is known. Of two moments of the same loss it keeps the earlier one, since
 // both are late enough.
 func (l *losses) add(one loss) {
+	if l.lifted(one.atNS) {
+		return
+	}
 	for i := range l.list {
 		if known := &l.list[i]; slices.Equal(known.owners, one.owners) && slices.Equal(known.lost, one.lost) {
 			known.atNS = min(known.atNS, one.atNS)
@@ -74,6 +92,34 @@ func (l *losses) add(one loss) {
 		}
 	}
 	l.list = append(l.list, one)
+}
+
+// lifted reports whether an operator has lifted what was lost at a moment. Messages have its age in whole seconds.
+func (l *losses) lifted(atNS int64) bool { return l.liftedNS != 0 && atNS <= l.liftedNS+1e9 }
+
+// LiftLosses frees the tokens that were written off because of losses that are older than age. An operator has decided
+// that what was used unknown to anybody may be admitted again.
+func (n *Node) LiftLosses(now Instant, age time.Duration) {
+	l := n.takeover.losses
+	l.liftedNS = now.MonoNS - int64(age)
+	l.list = slices.DeleteFunc(l.list, func(one loss) bool { return l.lifted(one.atNS) })
+	maps.DeleteFunc(l.partitionedNS, func(_ core.Incarnation, atNS int64) bool { return l.lifted(atNS) })
+	for _, k := range n.tables.list {
+		if k.Lost() > 0 {
+			k.FreeLost(k.at(now))
+			k.countedFreeIn = 0 // a later loss still applies
+		}
+	}
+	n.tables.lost = [2]int{}
+}
+
+// Recheck asks the authority about all quotas that were used up, so that cached rejections end if tokens are free.
+func (h *holder) Recheck() {
+	for _, l := range h.leases.list {
+		if l.exhausted {
+			h.push(l, false)
+		}
+	}
 }
 
 // notePartitioned notes which incarnations are alive only to Redis.
@@ -148,7 +194,9 @@ func (l *losses) learn(now Instant, rows []core.PortableRow) {
 		}
 		atNS := now.MonoNS - int64(r.Uses[0].Age)*1e9
 		if r.Seq == 0 {
-			l.partitionedNS[r.Incarnation] = max(l.partitionedNS[r.Incarnation], atNS)
+			if !l.lifted(atNS) {
+				l.partitionedNS[r.Incarnation] = max(l.partitionedNS[r.Incarnation], atNS)
+			}
 			continue
 		}
 		one.owners = append(one.owners, r.Incarnation)

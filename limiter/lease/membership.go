@@ -20,6 +20,8 @@ type membership struct {
 	expected []Member // members that the predecessor of an upgrade knew, and the gossip has not found yet
 	expectNS int64    // they count as members until then
 
+	departing bool // this node is leaving: see departure.go
+
 	pingNS int64 // when the last pings were sent; 0: the next ones are due
 	out    []Envelope
 }
@@ -47,6 +49,12 @@ type peer struct {
 	roundTrip      distance
 	redisUp        bool
 	mayVote        bool
+
+	knowsStatus bool
+	redis       uint64 // see view.redisIdentity
+	completed   uint64 // the term in which it has seen all nodes send all that they know
+	leaving     bool   // see departure.go
+	released    bool   // it is leaving, and a complete term has all that it knew
 }
 
 // inTouch reports whether the member has answered a recent ping.

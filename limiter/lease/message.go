@@ -42,12 +42,23 @@ type Message struct {
 	Extended     bool             // the sender knows relays and witnesses
 	KnowsTallies bool             // the sender knows MsgTallies, MsgRollCall and core.Reply.Held
 	Witnessed    bool             // in this term, the sender uses witnesses
+	KnowsStatus  bool             // the sender knows Status and core.Reply.WrittenOff
+	Status       Status           // zero unless both nodes know it
+
+	All bool // of MsgRecall: half of the tokens are not enough
 
 	Term     *Term         // of MsgTerm
 	Relay    *Relay        // of MsgRelay
 	Tallies  []TallyUpdate // of MsgTallies
 	RollCall *RollCall     // of MsgRollCall and MsgRollReply
 	Items    []Item        // of the other kinds
+}
+
+// Status is what pings and pongs say beyond their flags.
+type Status struct {
+	Leaving  bool   // see departure.go
+	Complete bool   // the sender has seen all nodes send all that they know in this term
+	Redis    uint64 // see view.redisIdentity
 }
 
 // Relay is a message between two members that do not reach each other.

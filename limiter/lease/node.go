@@ -14,7 +14,7 @@ const (
 	// ReclaimAfter is how long an incarnation must have been silent before its tokens are reclaimed:
 	// FenceAfter, and 15 s for clocks that drift and for a machine that notices late.
 	ReclaimAfter = FenceAfter + 15*time.Second
-	// HoldDown is the least time that a new authority waits before it grants.
+	// HoldDown is how long a new authority waits before it grants, while a node is missing.
 	HoldDown = 3 * time.Second
 	// FenceDown is how long it waits for incarnations that have not presented their tokens.
 	FenceDown = FenceAfter + 2*time.Second
@@ -39,6 +39,8 @@ type Options struct {
 	// any half of the cluster goes on, and a node spends its own share of each limit when no authority
 	// answers: see own_share.go.
 	Available bool
+	// Saves says that the caller writes what Node.AppendUnsaved returns to a journal.
+	Saves bool
 	// Nonce returns the low 32 bits of the node's next incarnation.
 	Nonce func() uint32
 }
@@ -49,12 +51,15 @@ type Node struct {
 	*view
 	*holder
 	*redisClient
-	owner    *owner
-	proposer proposer
-	copier   *copier
-	takeover *takeover
-	transfer *transfer
-	tables   *tables
+	*ownerClient
+	departure *departure
+	journal   *journal
+	owner     *owner
+	proposer  proposer
+	copier    *copier
+	takeover  *takeover
+	transfer  *transfer
+	tables    *tables
 
 	inherited bool // the predecessor of an upgrade had sent all that it knew: see state.go
 }
@@ -62,16 +67,21 @@ type Node struct {
 // NewNode returns a Node that holds nothing and has no contact yet.
 func NewNode(o Options) *Node {
 	v := &view{membership: membership{o: o, incarnation: o.Self, heard: map[core.Incarnation]int64{}}}
-	n := &Node{view: v, tables: &tables{view: v}}
+	n := &Node{view: v, journal: &journal{view: v}}
+	n.tables = &tables{view: v, journal: n.journal}
 	lost := &losses{view: v, partitionedNS: map[core.Incarnation]int64{}}
 	n.transfer = &transfer{view: v, tables: n.tables, losses: lost}
 	n.takeover = &takeover{view: v, transfer: n.transfer, losses: lost}
-	n.owner = &owner{view: v, tables: n.tables, takeover: n.takeover, losses: lost}
+	n.owner = &owner{view: v, tables: n.tables, takeover: n.takeover, losses: lost, transfer: n.transfer}
 	n.proposer = proposer{view: v, takeover: n.takeover}
-	n.holder = newHolder(v, n.owner, n.takeover, n.transfer)
-	n.owner.replyHere = n.holder.receiveReplies
+	n.departure = &departure{view: v, tables: n.tables, transfer: n.transfer}
+	n.holder = newHolder(v, n.authority, n.transfer, n.journal)
+	n.ownerClient = &ownerClient{view: v, holder: n.holder, owner: n.owner, takeover: n.takeover, departure: n.departure}
+	n.owner.replyHere = n.ownerClient.receiveReplies
 	n.copier = &copier{view: v, tables: n.tables, leases: &n.holder.leases}
-	n.redisClient = &redisClient{view: v, holder: n.holder, copier: n.copier, transfer: n.transfer, losses: lost}
+	n.redisClient = &redisClient{
+		view: v, holder: n.holder, copier: n.copier, transfer: n.transfer, losses: lost, departure: n.departure,
+	}
 	return n
 }
 
@@ -92,16 +102,18 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 	case kind == MsgCopy && current && byOwners:
 		n.owner.storeCopies(now, from, m.Items)
 	case kind == MsgGrant && current && byOwners:
-		n.holder.receiveReplies(now, from, m.Items)
+		n.ownerClient.receiveReplies(now, from, m.Items)
 	case kind == MsgRecall:
-		n.holder.recalled(now, m.Items)
+		n.holder.recalled(now, m.Items, m.All)
 	case kind == MsgTallies:
 		n.holder.receiveTallies(now, p.incarnation, m.Tallies)
 
 	case kind == MsgCopy && current:
 		n.copier.store(now, from, m.Items)
+		n.departure.passOnCopies(m.Items)
 	case kind == MsgCopied && current:
 		n.copier.confirmed(from, m.Items)
+		n.transfer.confirmed(from, m.Items)
 
 	case kind == MsgRows && current && byOwners:
 		n.transfer.merge(now, from, m.Items)
@@ -109,14 +121,14 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 		n.transfer.confirmed(from, m.Items)
 
 	case kind == MsgPing || kind == MsgPong:
-		n.receivePing(now, p, via, m, n.transfer.progress())
+		n.receivePing(now, p, via, m, n.takeover.progress())
 		p.lacksTallies = !m.KnowsTallies
 		if kind == MsgPong {
 			p.roundTrip.observe(now.since(m.SentNS))
 		}
 		n.survey()
 	case kind == MsgRollCall || kind == MsgRollReply:
-		n.receiveRollCall(now, p, m, n.transfer.progress())
+		n.receiveRollCall(now, p, m, n.takeover.progress())
 	case kind == MsgTake && m.TermID < n.termID && byOwners:
 		n.sendTerm(from)
 	case kind == MsgTerm && m.Term != nil:
@@ -192,48 +204,30 @@ func (n *Node) Tick(now Instant) {
 	n.holder.respondOverdue(now)
 	n.holder.askWaiting(now)
 	if !n.o.Alone {
-		n.ping(now, n.transfer.progress())
+		n.ping(now, n.takeover.progress())
 		n.gainVote(now)
+		n.noteColdStart(now)
 		if next, ok := n.proposer.propose(now); ok {
 			n.receiveTerm(now, next)
 			n.redis.claim = n.redis.claim || next.By == ByRedis
 		}
-		if n.ownersRule() {
-			n.holder.touchOwners(now)
-			n.takeover.grantsIn(now) // the hold-down begins with the term, not with the first take
-		}
-		n.holder.replaceLostTakes(now)
-		n.transfer.advance(now)
+		n.authority().tick(now)
+		n.ownerClient.replaceLostTakes(now)
 		n.copier.resend(now)
-		n.copier.handOn(now)
-		n.tables.collectGarbage(now)
 		n.holder.tallies.tick(now)
 	}
+	n.transfer.advance(now)
+	n.tables.collectGarbage(now)
+	n.former.restored = n.former.restored || n.Ready(now)
 	n.holder.sweep(now)
 	n.holder.sendBatch(now)
 }
 
-// Depart is Leave for a node without a successor. While Redis keeps the allocation tables, the node also
-// sends its copies to others. Otherwise, after a rolling restart, nobody would have copies, and owners that
-// take over from Redis would grant used tokens again.
-func (n *Node) Depart(now Instant) {
-	n.Leave(now)
-	if !n.ownersRule() && !n.o.Alone {
-		n.copier.toHandOn = len(n.tables.list)
-	}
+// Backlog is the number of takes that are queued or in flight to owners, and of tables that others have yet to get.
+func (n *Node) Backlog() int {
+	return len(n.urgent) + len(n.later) + len(n.ownerClient.sent) + n.transfer.backlog() + n.departure.unsent
 }
-
-// Backlog is the number of takes that are queued, or in flight to owners.
-func (n *Node) Backlog() int { return len(n.urgent) + len(n.later) + len(n.sent) }
 
 // Flushed reports whether the authority and the copies know all that Leave had to say, or the authority does
 // not answer.
-func (n *Node) Flushed() bool {
-	switch {
-	case !n.ownersRule() && slices.ContainsFunc(n.copier.queue, (*lease).copiesLack):
-		return false
-	case !n.ownersRule() && n.redis.down:
-		return true
-	}
-	return !n.redisClient.inFlight && n.holder.quiet() && n.copier.toHandOn == 0
-}
+func (n *Node) Flushed(now Instant) bool { return n.authority().flushed(now) }

@@ -3,6 +3,7 @@ package lease
 import (
 	"math/bits"
 	"slices"
+	"time"
 
 	"sluice/limiter/core"
 )
@@ -21,6 +22,7 @@ type owner struct {
 	tables   *tables
 	takeover *takeover
 	losses   *losses
+	transfer *transfer
 
 	replyHere func(now Instant, from Member, replies []Item) // gets the replies to takes of this node
 }
@@ -70,14 +72,24 @@ func (o *owner) grant(now Instant, t *keyTable, take core.Take) (_ core.Reply, o
 		t.countedFreeIn = o.termID
 		if atNS := o.losses.forgottenNS(now, t.key, t.limit().Window); atNS != 0 {
 			t.Expire(tick, limit)
-			t.CountFreeAsUsed(tick-core.Stamp(now.since(atNS)/t.limit().Tick()), limit, core.MaxRuns)
+			t.WriteOffFree(tick-core.Stamp(now.since(atNS)/t.limit().Tick()), limit, core.MaxRuns)
+			o.tables.lost[0] += int(min(1, t.Lost()))
 		}
 	}
 	t.Dead = func(r core.Incarnation) bool { return o.dead(now, r) }
 	defer func() { t.Dead = nil }() // there may be millions of tables
+	recorded := t.Row(core.Recorded)
 	r, ok := t.Serve(tick, limit, take, core.MaxRuns)
+	if t.Row(core.Recorded) != recorded { // no node reports this row, so the copy of the take lacks it
+		o.transfer.queue(t.key, o.keepers(t.key))
+		o.tables.journal.drainedNS = never
+	}
+	held, writtenOff := t.Totals()
 	if o.standing {
-		r.Held = t.Held
+		r.Held = held
+	}
+	if o.allKnowStatus {
+		r.WrittenOff = writtenOff
 	}
 	return r, ok
 }
@@ -154,6 +166,8 @@ type tables struct {
 	transferredTo int        // position of the next table that the transfer of this term looks at
 	collectedTo   int        // position of the last table that collectGarbage has looked at
 	overadmission [2]float64 // of this round of collectGarbage and of the last one: see Node.Overadmission
+	lost          [2]int     // likewise: see Node.LostQuotas
+	journal       *journal
 }
 
 // keyTable is the allocation table of one key.
@@ -162,6 +176,7 @@ type keyTable struct {
 	limitHandle
 	core.Table
 	countedFreeIn uint64 // the last term in which its free tokens were checked against losses
+	unsaved       bool
 }
 
 func (k *keyTable) name() Key { return k.key }
@@ -183,14 +198,32 @@ func (t *tables) of(now Instant, key Key, limit Limit) *keyTable {
 		}
 		t.add(k)
 	}
-	if was := k.limit(); limit.Version >= was.Version && limit != was {
+	if was := k.limit(); limit != was && was.yieldsTo(limit, now) {
 		if limit.Tick() != was.Tick() {
 			was.rescale(now, limit, k)
 		}
 		k.setLimit(limit)
 	}
 	k.TermID, k.Lenient = t.termID, t.o.Available
+	t.journal.tableChanged(k)
 	return k
+}
+
+// merge adds what the rows of an item know to the table of its key.
+func (t *tables) merge(now Instant, it Item) {
+	k := t.of(now, it.Key, it.Limit)
+	if from, to := it.Limit.Tick(), k.limit().Tick(); from != to {
+		it.Rows = slices.Clone(it.Rows)
+		for i := range it.Rows {
+			uses := slices.Clone(it.Rows[i].Uses)
+			for j := range uses {
+				uses[j].Age = core.Stamp(min(time.Duration(uses[j].Age)*from/to, 1<<30))
+			}
+			it.Rows[i].Uses = uses
+		}
+	}
+	tick, limit := k.at(now)
+	k.MergeRows(tick, limit, it.Rows, core.MaxRuns)
 }
 
 // learn stores the copy of a take that an authority has answered, and of what the reply has granted.
@@ -206,11 +239,15 @@ func (t *tables) collectGarbage(now Instant) {
 	if t.transferredTo < len(t.list) {
 		return // the transfer needs the list in its order
 	}
+	if len(t.list) == 0 {
+		t.lost = [2]int{}
+	}
 	for range sweepPerTick(len(t.list)) {
 		t.collectedTo++
 		if t.collectedTo >= len(t.list) {
 			t.collectedTo = 0
 			t.overadmission = [2]float64{0, t.overadmission[0]}
+			t.lost = [2]int{0, t.lost[0]}
 		}
 		k := t.list[t.collectedTo]
 		tick, limit := k.at(now)
@@ -218,6 +255,9 @@ func (t *tables) collectGarbage(now Instant) {
 		k.ForgetReplies(tick, limit)
 		if limit.Tokens > 0 {
 			t.overadmission[0] = max(t.overadmission[0], float64(-k.Pool(limit))/float64(limit.Tokens))
+		}
+		if k.Lost() > 0 && t.ownersRule() && t.keepers(k.key)[0] == t.o.Self {
+			t.lost[0]++
 		}
 		if empty {
 			t.drop(t.collectedTo)

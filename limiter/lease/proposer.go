@@ -13,6 +13,7 @@ type proposer struct {
 	proposedNS           int64
 	behind               streak // a member is in a newer term
 	redisLost, redisBack streak // a majority lacks Redis; all nodes have it
+	redisDiffers         streak // see redis_identity.go
 }
 
 const (
@@ -120,6 +121,7 @@ func (p *proposer) nextTerm(now Instant, voters []uint32, first bool) Term {
 			next.Owners = append(next.Owners, other.name)
 		}
 	}
+	next.Owners = p.withoutLeaving(next.Owners)
 	slices.Sort(next.Owners)
 	// Earlier versions know no witnesses, and drop Term.Witnessed when they pass a term on.
 	next.Witnessed = len(next.Voters) >= witnessVoters && len(next.Owners) >= 3 &&
@@ -139,7 +141,7 @@ func (p *proposer) nextVoters(now Instant, voters []uint32) []uint32 {
 		return !p.isMember(node) && p.silence(now, node) > goneAfter
 	})
 	for _, other := range p.peers {
-		if !slices.Contains(next, nodeOf(other.name)) && other.established(now) {
+		if !slices.Contains(next, nodeOf(other.name)) && other.established(now) && !other.leaving {
 			next = append(next, nodeOf(other.name))
 			break
 		}
@@ -156,8 +158,11 @@ func (p *peer) established(now Instant) bool {
 // redisWanted reports whether Redis should keep the allocation tables. That changes only after a majority has
 // seen Redis differently for a while.
 func (p *proposer) redisWanted(now Instant, voters []uint32) bool {
+	differs := p.RedisDiffers(now)
+	differsFor := p.redisDiffers.observe(now, differs)
 	switch {
-	case !p.o.Redis:
+	case !p.o.Redis, differsFor > splitFor+2*p.roundTrip:
+		p.redisBack = 0
 		return false
 	case p.term.ID == 0 && p.termID == 0:
 		return !p.lackRedis(now, voters) || now.since(p.startNS) < countsAfter+redisGone
@@ -166,7 +171,7 @@ func (p *proposer) redisWanted(now Instant, voters []uint32) bool {
 		return p.redisLost.observe(now, p.lackRedis(now, voters)) < redisGone
 	}
 	// A node without contact to Redis could not present its tokens there.
-	all := p.RedisUp() && !slices.ContainsFunc(p.peers, func(other *peer) bool { return !other.redisUp })
+	all := p.RedisUp() && !differs && !slices.ContainsFunc(p.peers, func(other *peer) bool { return !other.redisUp })
 	return p.redisBack.observe(now, all) > redisBack
 }
 

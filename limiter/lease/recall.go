@@ -24,6 +24,7 @@ var recallBackoff = backoff.Exponential{Min: 50 * time.Millisecond, Max: 5 * tim
 type recall struct {
 	sentNS  int64 // when the last recall was sent
 	misses  int   // recalls in a row that have yielded nothing
+	missed  int64 // how many tokens the last of them was for
 	tries   int   // takes sent since, or to be sent
 	againNS int64 // when the next take is due; 0: none is
 }
@@ -68,6 +69,11 @@ func (h *holder) recall(now Instant, l *lease, r core.Reply, wanted int64) (agai
 	}
 	c := l.recall
 	granted := r.Granted - l.account.Row().Granted
+	if wanted > 0 && wanted+l.bucket.Tokens() < c.missed && !l.bucket.Reusable() {
+		c.misses, c.missed = 0, 0 // what was too little for a costly request may be enough for this one
+	}
+	repeatDue := c.tries == 4 || (c.tries == 2 && wanted > 1)
+	needsMore := !l.bucket.Reusable() && (granted > 0 || repeatDue)
 	switch {
 	case h.o.Alone || wanted <= 0 || r.Verdict != core.Served:
 	case granted > 0 && granted >= wanted:
@@ -77,8 +83,12 @@ func (h *holder) recall(now Instant, l *lease, r core.Reply, wanted int64) (agai
 	case len(r.Holders) == 0 || c.tries >= recallTries:
 		if c.tries > 0 {
 			c.misses++
+			c.missed = l.bucket.Wanted() + l.bucket.Tokens()
 		}
-	case c.tries > 0 || (now.since(c.sentNS) >= c.gap() && h.askHolders(now, l, r.Holders)):
+	case c.tries > 0 || (now.since(c.sentNS) >= c.gap() && h.askHolders(now, l, r.Holders, false)):
+		if c.tries > 0 && needsMore {
+			h.askHolders(now, l, r.Holders, true) // a costly request may need every token that is left
+		}
 		c.againNS = now.MonoNS + int64(recallWait<<c.tries+h.roundTrip/2)
 		h.recalling = append(h.recalling, l)
 		c.tries++
@@ -89,10 +99,10 @@ func (h *holder) recall(now Instant, l *lease, r core.Reply, wanted int64) (agai
 }
 
 // askHolders sends the recall, and reports whether any holder could be asked.
-func (h *holder) askHolders(now Instant, l *lease, holders []core.Incarnation) (asked bool) {
+func (h *holder) askHolders(now Instant, l *lease, holders []core.Incarnation, all bool) (asked bool) {
 	for _, p := range h.peers {
 		if slices.Contains(holders, p.incarnation) {
-			h.send(p.name, Message{Kind: MsgRecall, Items: []Item{{Key: l.key}}})
+			h.send(p.name, Message{Kind: MsgRecall, All: all, Items: []Item{{Key: l.key}}})
 			asked = true
 		}
 	}
@@ -132,25 +142,27 @@ func (h *holder) retake(now Instant, l *lease) {
 }
 
 // recalled processes the recall of another node.
-func (h *holder) recalled(now Instant, items []Item) {
+func (h *holder) recalled(now Instant, items []Item, all bool) {
 	for i := range items {
 		switch l := h.leases.get(items[i].Key); {
 		case l == nil:
 		case l.inFlight:
 			l.recallPending = true
+			l.recallAll = l.recallAll || all
 		default:
-			h.serveRecall(now, l)
+			h.serveRecall(now, l, all)
 		}
 	}
 }
 
-// serveRecall gives back all tokens of an idle key, otherwise half of them. In any case it reports the uses,
+// serveRecall gives back half of the tokens of a busy key, unless all are needed. In any case it reports the uses,
 // because unreported uses look like held tokens.
-func (h *holder) serveRecall(now Instant, l *lease) {
-	l.recallPending, l.refill = false, false
+func (h *holder) serveRecall(now Instant, l *lease, all bool) {
+	l.recallPending, l.recallAll = false, false
+	l.refill = false
 	l.sync(now)
 	tokens := l.bucket.Tokens()
-	if l.bucket.IdleFor(now) < time.Second {
+	if !all && l.bucket.IdleFor(now) < time.Second {
 		tokens = (tokens + 1) / 2
 	}
 	if h.giveBack(l, tokens) > 0 || l.account.Unreported() > 0 {

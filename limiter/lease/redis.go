@@ -20,6 +20,12 @@ type redisState struct {
 	alive     []Heartbeat
 	aliveNS   int64
 
+	quorate bool // a majority reached it at the last beat
+
+	identity     uint64 // see redis_identity.go; 0: it has not told one
+	identifiedNS int64  // when it first did
+	identify     bool   // the next pipeline asks for it
+
 	roundTrip distance
 }
 
@@ -30,15 +36,17 @@ func (v *view) RedisUp() bool { return v.redis.beat > 0 && !v.redis.down }
 // redisClient makes the pipelines for Redis, one at a time, and processes their results. It changes view.redis.
 type redisClient struct {
 	*view
-	holder   *holder
-	copier   *copier
-	transfer *transfer
-	losses   *losses
+	holder    *holder
+	copier    *copier
+	transfer  *transfer
+	losses    *losses
+	departure *departure
 
 	inFlight     bool
 	failures     int    // of pipelines, in a row
 	beatNS       int64  // when the last beat was sent
 	answeredBeat uint64 // the last beat that Redis has answered
+	claimed      bool   // this process has asked Redis for a term
 	presentedIn  uint64 // the term in which Redis was told that this node has presented everything
 	probation    probation
 }
@@ -61,21 +69,24 @@ func (r *redisClient) Calls(now Instant, most int) (calls []Call) {
 	}
 	r.probation.moved(now, r.ownersRule())
 	probe := Call{Kind: CallProbe, Self: r.incarnation}
-	beatDue := now.since(r.beatNS) >= beatEvery
+	beatDue := now.since(r.beatNS) >= beatEvery || (r.awaitsOpening(now) && now.since(r.beatNS) >= TickEvery)
 	joining := !r.o.Alone && !r.mayVote && r.termID == 0 && len(r.peers) > 0
 	if r.ownersRule() || joining {
-		if !beatDue {
+		if !beatDue && !r.redis.identify {
 			return nil
 		}
+		r.redis.identify = false
 		r.redis.beat++
 		r.beatNS = now.MonoNS
 		r.inFlight = true
 		return []Call{probe}
 	}
-	if !r.RedisUp() { // without a term, a beat writes nothing and so would not test writes
+	// Without a term, a beat writes nothing and so would not test writes.
+	if !r.RedisUp() || r.redis.identify || (beatDue && r.RedisDiffers(now)) {
+		r.redis.identify = false
 		calls = append(calls, probe)
 	}
-	if r.redis.claim {
+	if r.redis.claim && r.mayClaim(now) {
 		calls = append(calls, r.claim(now))
 	}
 	justPresented := r.presentedIn != r.termID && r.transfer.done()
@@ -94,7 +105,9 @@ func (r *redisClient) appendTakes(now Instant, calls []Call, most int) []Call {
 	// Requests wait for the pipeline before theirs, so it is only as long as a distant server makes necessary.
 	most = min(most, nearPipeline+int(time.Duration(r.redis.roundTrip)/roundTripPerTake))
 	calls = r.appendQueued(now, calls, most, &r.holder.urgent)
-	for t := r.transfer; len(calls) < most && len(t.orphans) > 0; t.orphans = t.orphans[1:] {
+	// There may be many orphans after a start, and refills must not wait for all of them.
+	mostOrphans := most - min(len(r.holder.later), most/2)
+	for t := r.transfer; len(calls) < mostOrphans && len(t.orphans) > 0; t.orphans = t.orphans[1:] {
 		it := t.orphans[0]
 		calls = append(calls, Call{Kind: CallTake, Key: it.Key, Limit: it.Limit, Take: it.Take, Lenient: r.o.Available})
 		t.orphansInFlight++
@@ -126,6 +139,9 @@ func (r *redisClient) beat(now Instant) Call {
 		Kind: CallBeat, Self: r.incarnation, Beat: r.redis.beat, Presented: r.presentedIn, VotersOf: r.termID,
 		Votes: r.o.Alone || r.mayVote, Alone: r.o.Alone,
 	}
+	if r.restoring(now) && !r.transfer.done() {
+		beat.Votes = false // so Redis has the saved counts of a majority before it grants
+	}
 	if r.knowsTerm() {
 		beat.Voters = r.electorate(now, r.term.Voters)
 	}
@@ -139,6 +155,9 @@ func (r *redisClient) claim(now Instant) Call {
 	if r.term.By == ByRedis && r.knowsTerm() && r.termID > r.redis.maxTermID {
 		claim.New = r.termID
 	}
+	if !r.allVotersInTouch(now) {
+		claim.HoldDown = HoldDown // otherwise no node is left to act for the former authority: see view
+	}
 	for _, p := range r.peers {
 		if p.incarnation != r.incarnation {
 			claim.Expect = append(claim.Expect, p.incarnation)
@@ -146,7 +165,9 @@ func (r *redisClient) claim(now Instant) Call {
 	}
 	for _, s := range r.redis.alive {
 		ageMS := s.AgeMS + now.since(r.redis.aliveNS).Milliseconds()
-		if !slices.Contains(claim.Expect, s.Incarnation) && ageMS < FenceDown.Milliseconds() {
+		node := nodeOf(s.Incarnation)
+		ended := r.hasLeft(node) || (r.o.Available && !r.o.Alone && r.isMember(node)) // members are expected as they are now
+		if !ended && !slices.Contains(claim.Expect, s.Incarnation) && ageMS < FenceDown.Milliseconds() {
 			claim.Expect = append(claim.Expect, s.Incarnation)
 		}
 	}
@@ -170,8 +191,10 @@ func (r *redisClient) Done(now Instant, sentNS int64, calls []Call, results []Re
 		switch call, got := &calls[i], &results[i]; call.Kind {
 		case CallClaim:
 			r.redis.claim, r.redis.termID = false, got.TermID
+			r.claimed = true
 		case CallProbe:
 			r.redis.termID = got.TermID
+			r.identified(now, got.Identity)
 		case CallBeat:
 			r.beatDone(now, sentNS, call, got)
 		case CallTake:
@@ -209,7 +232,12 @@ func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Resul
 		return // the beat was sent before owners kept the allocation tables
 	}
 	if got.TermID < r.termID || got.TermID == 0 {
+		r.redis.identify = r.redis.identify || !r.redis.claim
 		r.redis.claim = true // Redis has lost its memory
+		return
+	}
+	if !r.claimed && r.foundOtherRedis(got.Alive) {
+		r.redis.claim = true
 		return
 	}
 	// Without a majority that reaches Redis, this node must fence itself: the others may have another
@@ -217,12 +245,14 @@ func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Resul
 	if got.Quorate || r.o.Alone {
 		r.holder.contact(now, sentNS)
 	}
+	r.redis.quorate = got.Quorate
 	r.redis.alive, r.redis.aliveNS = got.Alive, now.MonoNS
 	r.losses.notePartitioned(now)
 	// A Redis that has lost its latest changes must hear of everything again, too.
 	lostChanges := got.Before < r.answeredBeat && call.Self == r.incarnation
 	if got.TermID > r.termID || lostChanges {
 		r.holder.enter(now, got.TermID)
+		r.redis.identify = true
 	}
 	r.answeredBeat = call.Beat
 	r.holder.closedNS = now.MonoNS + got.OpensMS*1e6
@@ -251,12 +281,48 @@ func (r *redisClient) failed(now Instant, calls []Call) {
 			}
 		}
 	}
-	if !r.ownersRule() && !r.holder.answersSoon(now) {
+	if !r.ownersRule() && !r.answersSoon(now) {
 		for _, l := range r.holder.urgent {
 			r.holder.unanswered(now, l, Response{Outcome: Unavailable})
 		}
 	}
 }
+
+func (r *redisClient) rejection(now Instant) (_ Response, rejects bool) {
+	if now.MonoNS < r.holder.closedNS {
+		return Response{Outcome: Closed, Wait: -now.since(r.holder.closedNS)}, true
+	}
+	if r.termID == 0 && r.o.Redis && !r.redis.down && (r.o.Alone || r.holder.counts.RedisOKs == 0) {
+		return Response{}, false // Redis has not answered yet; a process that has just started waits for it
+	}
+	wait := max(time.Second, -now.since(r.redis.retryNS))
+	return Response{Outcome: Unavailable, Wait: wait}, r.termID == 0 || (r.o.Redis && r.redis.down)
+}
+
+// answersSoon is true at the start of a term, and for a moment after a failure: Redis may have been late only once.
+func (r *redisClient) answersSoon(now Instant) bool {
+	if r.redis.down {
+		return now.since(r.redis.downNS) < r.holder.patience()
+	}
+	return r.termID != 0 && now.since(r.termNS) < r.holder.patience()
+}
+
+// awaitsOpening reports whether Redis may begin to grant in a new term at any moment.
+func (r *redisClient) awaitsOpening(now Instant) bool {
+	young := r.termID != 0 && now.since(r.termNS) < 2*r.holder.patience()
+	return young && !r.ownersRule() && now.MonoNS < r.holder.closedNS
+}
+
+func (r *redisClient) tick(Instant) { r.departure.handOnCopies() }
+
+func (r *redisClient) flushed(Instant) bool {
+	if slices.ContainsFunc(r.copier.queue, (*lease).copiesLack) {
+		return false
+	}
+	return r.redis.down || r.termID == 0 || (!r.inFlight && r.holder.quiet())
+}
+
+func (r *redisClient) awaitsHeirs(now Instant) bool { return r.departure.awaitsCopies(now) }
 
 // probation is how long Redis must work before it may keep the allocation tables again. A Redis whose memory
 // is full works until it gets the allocation tables, fails, and works again. Each time that it fails within

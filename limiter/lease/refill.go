@@ -28,6 +28,7 @@ func (h *holder) Used(now Instant, k Key) {
 	}
 	l.sync(now)
 	l.refill = true
+	h.journal.leaseUsed(l)
 	h.tallies.changed(l.tally)
 	h.schedule(now, l)
 }

@@ -56,7 +56,7 @@ func (n *Node) MayRestore(now Instant) bool {
 
 // KeepsCopy reports whether this node keeps a copy of a key's table while Redis is the authority.
 func (n *Node) KeepsCopy(k Key) bool {
-	owner, replica := place(n.members, k)
+	owner, replica := place(n.staying(), k)
 	return owner == n.o.Self || replica == n.o.Self
 }
 

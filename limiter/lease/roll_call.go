@@ -74,14 +74,14 @@ func (v *view) updateRoster(now Instant, own progress) {
 
 // currentRoster returns the hash of what all members have said in their pings, or 0 if pings are needed.
 func (v *view) currentRoster(now Instant, own progress) uint64 {
-	if len(v.members) < rollCallFrom || !v.mayVote || v.termID == 0 {
+	if len(v.members) < rollCallFrom || !v.mayVote || v.termID == 0 || v.departing {
 		return 0
 	}
 	self := v.pingMessage(MsgPing, 0, own)
 	sum := rosterEntry(v.o.Self, &self) // the sum does not depend on the order
 	for _, p := range v.peers {
 		linked := p.via == 0 && now.since(p.directNS) <= routeFor
-		if p.plain || !p.knowsRollCalls || !p.mayVote || p.termID != v.termID || !linked {
+		if p.plain || !p.knowsRollCalls || !p.mayVote || p.termID != v.termID || !linked || p.leaving {
 			return 0
 		}
 		sum += rosterEntry(p.name, &Message{

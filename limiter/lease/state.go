@@ -34,6 +34,7 @@ import (
 //	allocation tables: version (1)  'b'  and of each key until the end:
 //	       key (16)  limit  countedFreeIn  runs  rows: count, and of each:
 //	         incarnation (8)  row  seq  reply  seen  reclaimed (1)  runs
+//	losses: version (1)  'l'  monoNS  rows (see losses.rows)  and of each key until the end: key (16)  runs
 //	runs:  count, and of each: stamp  uses
 const (
 	stateVersion = 3 // wireVersion is 1
@@ -42,6 +43,7 @@ const (
 	stateWitnessed = 4
 	stateHead      = 'h'
 	stateTables    = 'b'
+	stateLosses    = 'l'
 )
 
 // chunkSize is about the length of one part of the exported state, in bytes.
@@ -73,6 +75,38 @@ func (n *Node) ExportState(now Instant, leave func(part []byte)) {
 		if len(b) >= chunkSize || i == len(n.tables.list)-1 {
 			leave(b)
 			b = nil
+		}
+	}
+	if part := n.appendLosses(now); part != nil {
+		leave(part)
+	}
+}
+
+// appendLosses returns the part of the state about losses, or nil. A successor that does not know it goes on without.
+func (n *Node) appendLosses(now Instant) []byte {
+	l := n.takeover.losses
+	if len(l.list) == 0 && !n.LostQuotas() {
+		return nil
+	}
+	b := binary.AppendVarint([]byte{n.stateVersion(), stateLosses}, now.MonoNS)
+	b = appendRows(b, l.rows(now))
+	for _, k := range n.tables.list {
+		if runs := k.LostRuns(); len(runs) > 0 {
+			b = appendRuns(appendKey(b, k.key), runs)
+		}
+	}
+	return b
+}
+
+func (n *Node) readLosses(r *wireReader) {
+	then := Instant{MonoNS: r.Varint()}
+	n.takeover.losses.learn(then, r.rows())
+	for !r.Bad() && len(r.Rest()) > 0 {
+		k := n.tables.get(r.key())
+		for _, run := range r.runs() {
+			if k != nil {
+				k.MarkLost(run)
+			}
 		}
 	}
 }
@@ -197,6 +231,8 @@ func (n *Node) ImportState(part []byte) error {
 			if n.inherited {
 				n.tables.transferredTo = len(n.tables.list)
 			}
+		case stateLosses:
+			n.readLosses(&r)
 		default:
 			return ErrMessage
 		}

@@ -55,7 +55,8 @@ func (t *takeover) opensNS(now Instant) int64 {
 	opens := t.quorateNS + int64(HoldDown)
 	// Nodes that are absent have fenced themselves by then. While a copy of each table is left, it says what
 	// every node holds.
-	if away && (len(t.term.CompleteOwners) == 0 || t.losses.tablesLost()) {
+	holdersUnknown := len(t.term.CompleteOwners) == 0 && !(t.o.Available && t.former.coldStart)
+	if away && (holdersUnknown || t.losses.tablesLost()) {
 		opens = t.quorateNS + int64(FenceDown)
 	}
 	switch {
@@ -68,8 +69,27 @@ func (t *takeover) opensNS(now Instant) int64 {
 		t.completeTermID = t.termID
 		raise(&t.witnessedTermID, t.termID, t.allUseWitnesses())
 		t.losses.note(now)
+		t.former.owners = nil
+	}
+	if t.completeTermID == t.termID {
+		t.release()
 	}
 	return opens
+}
+
+// release notes which leaving members no later term needs to wait for.
+func (t *takeover) release() {
+	for _, p := range t.peers {
+		if p.leaving && p.transferred == t.termID && !slices.Contains(t.term.Owners, p.name) {
+			p.released = true
+		}
+	}
+}
+
+// progress says how far this node is with the present term.
+func (t *takeover) progress() progress {
+	complete := t.termID != 0 && t.completeTermID == t.termID
+	return progress{presented: t.transfer.presenting == 0, transferred: t.transfer.done(), complete: complete}
 }
 
 // absent reports whether a node is away that may hold tokens, and whether a node in touch, or this one, has not yet
@@ -77,7 +97,7 @@ func (t *takeover) opensNS(now Instant) int64 {
 func (t *takeover) absent(now Instant) (away, waits bool) {
 	for _, p := range t.peers {
 		switch {
-		case p.termID == t.termID && p.transferred == t.termID:
+		case p.released, p.termID == t.termID && p.transferred == t.termID:
 		case p.inTouch(now):
 			waits = true
 		default:
@@ -89,7 +109,7 @@ func (t *takeover) absent(now Instant) (away, waits bool) {
 			away = true
 		}
 	}
-	away = away || t.losses.wasPartitioned(now, time.Minute)
+	away = away || t.losses.wasPartitioned(now, time.Minute) || len(t.losses.missingSavedOwners()) > 0
 	waits = waits || !t.transfer.done()
 	return away, waits
 }

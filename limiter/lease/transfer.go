@@ -35,11 +35,12 @@ type transfer struct {
 // unconfirmedKeys are the keys whose rows a member is to get and has not confirmed.
 type unconfirmedKeys struct {
 	keys   []Key
+	sent   int // so many of them, from the start, have been sent
 	sentNS int64
 }
 
 // progress is how far a node is with the transfer of a term.
-type progress struct{ presented, transferred bool }
+type progress struct{ presented, transferred, complete bool }
 
 const (
 	transferEvery = 250 * time.Millisecond // how often unconfirmed rows are sent again
@@ -47,8 +48,6 @@ const (
 	// does not reach the authority cannot present them.
 	presentMax = 4 * time.Second
 )
-
-func (t *transfer) progress() progress { return progress{t.presenting == 0, t.done()} }
 
 // done reports whether this node has sent all that it knows in this term.
 func (t *transfer) done() bool {
@@ -59,6 +58,15 @@ func (t *transfer) done() bool {
 	}
 	return t.presenting+len(t.orphans)+t.orphansInFlight == 0 && t.tables.transferredTo >= len(t.tables.list) &&
 		!t.owesLosses()
+}
+
+// backlog is the number of tables that have yet to be sent or confirmed.
+func (t *transfer) backlog() int {
+	n := len(t.tables.list) - t.tables.transferredTo
+	for _, u := range t.unconfirmed {
+		n += len(u.keys)
+	}
+	return n
 }
 
 // owesLosses reports whether the other owners have yet to get the losses.
@@ -82,7 +90,12 @@ func (v *view) unpresented(r core.Incarnation) bool {
 
 // advance continues the transfer: it looks at some more tables, and sends rows that are due.
 func (t *transfer) advance(now Instant) {
-	mayPresent := func(p *peer) bool { return p.presented != t.termID && now.since(p.heardNS) < QuorumFor }
+	if t.awaitsRedisIdentity() {
+		return
+	}
+	mayPresent := func(p *peer) bool {
+		return p.presented != t.termID && !p.released && now.since(p.heardNS) < QuorumFor
+	}
 	if now.since(t.termNS) >= presentMax || !slices.ContainsFunc(t.peers, mayPresent) {
 		if t.owesLosses() {
 			t.lossesSent = t.termID
@@ -97,13 +110,22 @@ func (t *transfer) advance(now Instant) {
 	for _, p := range t.peers {
 		if u := t.unconfirmed[p.name]; u != nil && len(u.keys) > 0 && now.since(u.sentNS) >= transferEvery {
 			u.sentNS = now.MonoNS
-			t.sendRows(now, p.name, u.keys[:min(len(u.keys), 24*itemsEach)])
+			keys := u.keys[:min(len(u.keys), 24*itemsEach)]
+			u.sent = len(keys)
+			if t.ownersRule() {
+				t.sendRows(now, p.name, keys)
+			} else {
+				t.sendCopies(now, p.name, keys)
+			}
 		}
 	}
 }
 
 // queueTable queues the rows of one key that their incarnations have not presented.
 func (t *transfer) queueTable(now Instant, k *keyTable) {
+	if t.o.Available {
+		t.releaseEnded(now, k)
+	}
 	rows := k.rows(now, t.unpresented)
 	if len(rows) > 0 && t.ownersRule() {
 		t.queue(k.key, t.keepers(k.key))
@@ -111,10 +133,33 @@ func (t *transfer) queueTable(now Instant, k *keyTable) {
 	}
 	// Other nodes may have the same rows, but this one cannot rely on them.
 	for _, r := range rows {
-		if r.Row.Held() > 0 || len(r.Uses) > 0 {
+		if t.redisLacks(r) {
 			t.orphans = append(t.orphans, Item{Key: k.key, Limit: k.limit(), Take: r.Take(t.termID)})
 		}
 	}
+}
+
+// releaseEnded returns the tokens of incarnations that ended long ago. A new authority has not seen them die, and would
+// wait for ReclaimAfter once more.
+func (t *transfer) releaseEnded(now Instant, k *keyTable) {
+	if k.Held == 0 {
+		return
+	}
+	ended := func(r core.Incarnation) bool {
+		heardNS, met := t.heard[r]
+		return met && !t.spends(r) && now.since(heardNS) > ReclaimAfter
+	}
+	for _, r := range k.rows(now, ended) {
+		k.Release(r.Incarnation, 0)
+	}
+}
+
+// redisLacks reports whether Redis may lack something of a row.
+func (t *transfer) redisLacks(r core.PortableRow) bool {
+	if slices.Contains(t.former.incarnations, r.Incarnation) {
+		return true // it may have ended with uses and returns that it had not reported
+	}
+	return !t.sameRedisAsBefore() && (r.Row.Held() > 0 || len(r.Uses) > 0)
 }
 
 // queue notes that the others of these members are to get the rows of a key.
@@ -148,6 +193,30 @@ func (t *transfer) sendRows(now Instant, to Member, all []Key) {
 	}
 }
 
+// sendCopies sends copies of whole tables while Redis is the authority: see departure.go.
+func (t *transfer) sendCopies(now Instant, to Member, all []Key) {
+	var items []Item
+	var empty []Item
+	for i, key := range all {
+		before := len(items)
+		if k := t.tables.get(key); k != nil {
+			for _, r := range k.rows(now, nil) {
+				items = append(items, copyItem(key, k.limit(), r.Take(t.termID)))
+			}
+		}
+		if len(items) == before {
+			empty = append(empty, Item{Key: key})
+		}
+		if len(items) >= itemsEach || (i == len(all)-1 && len(items) > 0) { // a confirmation is for all rows of a key
+			t.post(Envelope{To: to, Reliable: true, Message: Message{Kind: MsgCopy, TermID: t.termID, Items: items}})
+			items = nil
+		}
+	}
+	if len(empty) > 0 {
+		t.confirmed(to, empty)
+	}
+}
+
 // merge merges the rows that another node knows, and confirms them.
 func (t *transfer) merge(now Instant, from Member, items []Item) {
 	merged := make([]Item, len(items))
@@ -156,9 +225,7 @@ func (t *transfer) merge(now Instant, from Member, items []Item) {
 		if it.Key == lossesKey {
 			t.losses.learn(now, it.Rows)
 		} else if top := rank(t.term.Owners, it.Key); slices.Contains(top[:], t.o.Self) {
-			k := t.tables.of(now, it.Key, it.Limit)
-			tick, limit := k.at(now)
-			k.MergeRows(tick, limit, it.Rows, core.MaxRuns)
+			t.tables.merge(now, it)
 		}
 	}
 	t.send(from, Message{Kind: MsgMerged, Items: merged})
@@ -174,6 +241,9 @@ func (t *transfer) confirmed(from Member, items []Item) {
 	for i := range items {
 		had[items[i].Key] = true
 	}
-	u.keys = slices.DeleteFunc(u.keys, func(k Key) bool { return had[k] })
+	// A confirmation for a key that has not been sent is about another message.
+	waiting := slices.DeleteFunc(u.keys[:u.sent], func(k Key) bool { return had[k] })
+	u.keys = slices.Delete(u.keys, len(waiting), u.sent)
+	u.sent = len(waiting)
 	u.sentNS = 0 // send the rest at once
 }

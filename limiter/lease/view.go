@@ -25,8 +25,11 @@ type view struct {
 	mayVote bool
 	told    progress // in the last pings
 
-	roundTrip time.Duration // see survey
-	standing  bool
+	roundTrip     time.Duration // see survey
+	standing      bool
+	allKnowStatus bool
+
+	former formerLife // see saved.go
 
 	roll   rollCall
 	sparse bool // the last round of pings left peers to the roll call
@@ -50,7 +53,7 @@ func (v *view) Authority() string {
 }
 
 // Joined reports whether the cluster counts on the node, so that another node may leave: it has a vote, and
-// it is an owner if owners keep the allocation tables.
+// it is an owner if owners keep the allocation tables, or else a majority reaches Redis.
 func (v *view) Joined() bool {
 	if v.o.Alone {
 		return true
@@ -58,7 +61,10 @@ func (v *view) Joined() bool {
 	if !v.mayVote || !slices.Contains(v.term.Voters, nodeOf(v.o.Self)) {
 		return false
 	}
-	return !v.ownersRule() || slices.Contains(v.term.Owners, v.o.Self)
+	if v.ownersRule() {
+		return slices.Contains(v.term.Owners, v.o.Self)
+	}
+	return v.redis.quorate
 }
 
 // knowsTerm reports whether v.term describes the present term, of which Redis may have named only the ID.
@@ -113,7 +119,7 @@ func (v *view) ping(now Instant, own progress) {
 			p.directNS = min(p.directNS, p.anyNS) // so a relay is found before the peer is out of touch
 		}
 		v.chooseRoute(now, p)
-		v.send(p.name, v.pingMessage(MsgPing, now.MonoNS, own))
+		v.send(p.name, v.pingTo(p, MsgPing, now.MonoNS, own))
 		p.pingedNS, p.used = now.MonoNS, false
 	}
 }
@@ -122,8 +128,17 @@ func (v *view) pingMessage(kind MessageKind, sentNS int64, own progress) Message
 	return Message{
 		Kind: kind, TermID: v.termID, SentNS: sentNS, Incarnation: v.incarnation, RedisUp: v.RedisUp(),
 		MayVote: v.mayVote, Presented: own.presented, Transferred: own.transferred,
-		Extended: true, KnowsTallies: true, Witnessed: v.ownersRule() && v.term.Witnessed,
+		Extended: true, KnowsTallies: true, KnowsStatus: true, Witnessed: v.ownersRule() && v.term.Witnessed,
 	}
+}
+
+// pingTo is pingMessage with as much as the receiver can read.
+func (v *view) pingTo(p *peer, kind MessageKind, sentNS int64, own progress) Message {
+	m := v.pingMessage(kind, sentNS, own)
+	if p.knowsStatus {
+		m.Status = Status{Leaving: v.departing, Complete: own.complete, Redis: v.redisIdentity()}
+	}
+	return m
 }
 
 // receivePing processes a ping or a pong of p. via is the member that has relayed it, or 0.
@@ -136,8 +151,12 @@ func (v *view) receivePing(now Instant, p *peer, via Member, m *Message, own pro
 	raise(&p.witnessed, m.TermID, m.Witnessed)
 	raise(&p.presented, m.TermID, m.Presented)
 	raise(&p.transferred, m.TermID, m.Transferred)
+	raise(&p.completed, m.TermID, m.Status.Complete)
+	p.knowsStatus = m.KnowsStatus
+	p.leaving = p.leaving || m.Status.Leaving
+	v.noteRedisOf(p, m.Status.Redis)
 	if m.Kind == MsgPing {
-		v.postVia(via, Envelope{To: p.name, Message: v.pingMessage(MsgPong, m.SentNS, own)})
+		v.postVia(via, Envelope{To: p.name, Message: v.pingTo(p, MsgPong, m.SentNS, own)})
 	} else {
 		p.anyNS = max(p.anyNS, m.SentNS)
 		raise(&p.echoNS, m.SentNS, m.TermID == v.termID && m.MayVote)

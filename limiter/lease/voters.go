@@ -3,6 +3,8 @@ package lease
 import (
 	"slices"
 	"time"
+
+	"sluice/limiter/core"
 )
 
 // A term names its voters, and decisions need a majority of those that still have a vote, the electorate. A
@@ -76,6 +78,13 @@ func (v *view) nodesInTouch(now Instant) []uint32 {
 	return v.nodesWith(func(p *peer) bool { return p.mayVote && p.inTouch(now) })
 }
 
+// allVotersInTouch reports whether this node knows the voters, and all that have not left are in touch.
+func (v *view) allVotersInTouch(now Instant) bool {
+	here := v.nodesInTouch(now)
+	missing := func(node uint32) bool { return !slices.Contains(here, node) }
+	return len(v.term.Voters) > 0 && !slices.ContainsFunc(v.remainingVoters(v.term.Voters), missing)
+}
+
 // majorityNS is the latest moment at which a majority of the electorate was in touch. at gives the moment for
 // each peer.
 func (v *view) majorityNS(now Instant, voters []uint32, at func(*peer) int64) int64 {
@@ -110,6 +119,15 @@ func (v *view) followedNS(now Instant) int64 {
 
 // quorate reports whether a majority follows our term.
 func (v *view) quorate(now Instant) bool { return now.since(v.followedNS(now)) < QuorumFor }
+
+// heardLately reports whether an incarnation has given a sign of life, of which one may get lost.
+func (v *view) heardLately(now Instant, r core.Incarnation) bool {
+	if v.o.Alone {
+		beats := func(h Heartbeat) bool { return h.Incarnation == r && h.AgeMS <= routeFor.Milliseconds() }
+		return slices.ContainsFunc(v.redis.alive, beats)
+	}
+	return v.spends(r) && now.since(v.heard[r]) <= routeFor+v.roundTrip
+}
 
 // silence is the time since a node was last heard of, or since this one started.
 func (v *view) silence(now Instant, node uint32) time.Duration {

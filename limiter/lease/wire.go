@@ -13,7 +13,7 @@ import (
 // The format of a message, integers as varints unless a size is given:
 //
 //	version (1)  kind (1)  flags (1)  term ID
-//	pings and pongs: sentNS  incarnation (8)
+//	pings and pongs: sentNS  incarnation (8)  [status: flags (1)  identity of Redis (8)]
 //	term:            ID  by (1)  voters  previous voters  owners  complete owners
 //	relay:           from (8)  to (8)  a message of another kind
 //	tallies:         count, and of each: tag (6)  unreported and whether from the authority  [reported  age  reset]
@@ -27,7 +27,7 @@ import (
 //	limit:           tokens  version  window and whether it is fixed
 //	take:            from (8)  term ID  seq  row  want and whether complete  uses
 //	reply:           verdict and whether it goes to the sender of the take (1)  [to (8)]  term ID
-//	                 seq  granted  pool  wait  reset  holders  [held]
+//	                 seq  granted  pool  wait  reset  holders  [held]  [written off]
 //	uses:            count, and of each: age  n
 //
 // Most numbers are written as differences, to take one byte: term IDs from that of the message, the reply in a
@@ -35,8 +35,9 @@ import (
 //
 // A reader drops a message of another version or of an unknown kind, and ignores unknown flags. Relays go only to
 // nodes whose pings have flagExtended. core.Take.Most is written as the age of a last entry with no uses, which
-// changes nothing for a reader that does not know it. Tallies, roll calls, and replies with held go only to nodes whose
-// pings have flagTallies.
+// changes nothing for a reader that does not know it, and core.Take.Spent as another one before it. Tallies, roll
+// calls, and replies with held go only to nodes whose pings have flagTallies; a status and what is written off, only to
+// those whose pings have flagStatus.
 const wireVersion = 1
 
 const (
@@ -48,6 +49,15 @@ const (
 	flagWitnessed // of pings, pongs and terms
 	flagCompleteWitnessed
 	flagTallies
+
+	flagStatus = flagCompleteWitnessed // of pings and pongs
+	flagAll    = flagTransferred       // of recalls
+)
+
+// Flags of a status.
+const (
+	statusLeaving = 1 << iota
+	statusComplete
 )
 
 // Bounds of what is read, since a peer may run other software.
@@ -66,7 +76,7 @@ func (m *Message) Append(b []byte) []byte {
 	flags := fields.Flag(m.RedisUp)*flagRedisUp | fields.Flag(m.MayVote)*flagMayVote |
 		fields.Flag(m.Transferred)*flagTransferred | fields.Flag(m.Presented)*flagPresented |
 		fields.Flag(m.Extended)*flagExtended | fields.Flag(m.Witnessed)*flagWitnessed |
-		fields.Flag(m.KnowsTallies)*flagTallies
+		fields.Flag(m.KnowsTallies)*flagTallies | fields.Flag(m.KnowsStatus)*flagStatus | fields.Flag(m.All)*flagAll
 	if m.Kind == MsgTerm {
 		flags = fields.Flag(m.Term.Witnessed)*flagWitnessed | fields.Flag(m.Term.CompleteWitnessed)*flagCompleteWitnessed
 	}
@@ -75,7 +85,8 @@ func (m *Message) Append(b []byte) []byte {
 	switch m.Kind {
 	case MsgPing, MsgPong:
 		b = binary.AppendVarint(b, m.SentNS)
-		return binary.LittleEndian.AppendUint64(b, uint64(m.Incarnation))
+		b = binary.LittleEndian.AppendUint64(b, uint64(m.Incarnation))
+		return appendStatus(b, m.Status)
 	case MsgTallies:
 		return appendTallies(b, m.Tallies)
 	case MsgRollCall, MsgRollReply:
@@ -121,16 +132,28 @@ func (m *Message) Append(b []byte) []byte {
 			b = binary.LittleEndian.AppendUint64(b, uint64(it.Reply.To))
 			b = binary.AppendUvarint(b, it.Reply.Seq)
 		case MsgRows:
-			b = appendLimit(b, it.Limit)
-			b = binary.AppendUvarint(b, uint64(len(it.Rows)))
-			for _, r := range it.Rows {
-				b = binary.LittleEndian.AppendUint64(b, uint64(r.Incarnation))
-				b = appendRow(b, r.Row)
-				b = binary.AppendUvarint(b, r.Seq)
-				b = append(b, fields.Flag(r.Reclaimed))
-				b = appendUses(b, r.Uses)
-			}
+			b = appendRows(appendLimit(b, it.Limit), it.Rows)
 		}
+	}
+	return b
+}
+
+func appendStatus(b []byte, s Status) []byte {
+	if s == (Status{}) {
+		return b
+	}
+	b = append(b, fields.Flag(s.Leaving)*statusLeaving|fields.Flag(s.Complete)*statusComplete)
+	return binary.LittleEndian.AppendUint64(b, s.Redis)
+}
+
+func appendRows(b []byte, rows []core.PortableRow) []byte {
+	b = binary.AppendUvarint(b, uint64(len(rows)))
+	for _, r := range rows {
+		b = binary.LittleEndian.AppendUint64(b, uint64(r.Incarnation))
+		b = appendRow(b, r.Row)
+		b = binary.AppendUvarint(b, r.Seq)
+		b = append(b, fields.Flag(r.Reclaimed))
+		b = appendUses(b, r.Uses)
 	}
 	return b
 }
@@ -179,20 +202,25 @@ func appendTake(b []byte, t *core.Take, termID uint64) []byte {
 	b = binary.AppendUvarint(b, t.Seq)
 	b = appendRow(b, t.Row)
 	b = binary.AppendUvarint(b, uint64(t.Want-core.ReportOnly)<<1|uint64(fields.Flag(t.Complete)))
-	if t.Most > 0 {
-		return appendUses(b, append(slices.Clip(t.Uses), core.Uses{Age: core.Stamp(t.Most)}))
+	uses := slices.Clip(t.Uses)
+	if t.Spent > 0 {
+		uses = append(uses, core.Uses{Age: core.Stamp(t.Spent)})
 	}
-	return appendUses(b, t.Uses)
+	if t.Spent > 0 || t.Most > 0 {
+		uses = append(uses, core.Uses{Age: core.Stamp(t.Most)})
+	}
+	return appendUses(b, uses)
 }
 
 // Flags that are added to the verdict.
 const (
-	replyToTake  = 0x80 // the reply goes to the sender of the take
-	replyHasHeld = 0x40
+	replyToTake        = 0x80 // the reply goes to the sender of the take
+	replyHasHeld       = 0x40
+	replyHasWrittenOff = 0x20
 )
 
 func appendReply(b []byte, r *core.Reply, termID uint64, t *core.Take) []byte {
-	verdict := byte(r.Verdict) | fields.Flag(r.Held > 0)*replyHasHeld
+	verdict := byte(r.Verdict) | fields.Flag(r.Held > 0)*replyHasHeld | fields.Flag(r.WrittenOff > 0)*replyHasWrittenOff
 	if r.To == t.From {
 		b = append(b, verdict|replyToTake)
 	} else {
@@ -210,6 +238,9 @@ func appendReply(b []byte, r *core.Reply, termID uint64, t *core.Take) []byte {
 	if r.Held > 0 {
 		b = binary.AppendUvarint(b, uint64(r.Held))
 	}
+	if r.WrittenOff > 0 {
+		b = binary.AppendUvarint(b, uint64(r.WrittenOff))
+	}
 	return b
 }
 
@@ -224,7 +255,8 @@ func Parse(b []byte) (m Message, err error) {
 	m.RedisUp = flags&flagRedisUp != 0
 	m.MayVote = flags&flagMayVote != 0
 	m.Presented = flags&flagPresented != 0
-	m.Transferred = flags&flagTransferred != 0
+	m.Transferred = m.Kind != MsgRecall && flags&flagTransferred != 0
+	m.All = m.Kind == MsgRecall && flags&flagAll != 0
 	m.TermID = r.uvarint(1 << 62)
 	switch {
 	case m.Kind == MsgPing || m.Kind == MsgPong:
@@ -233,6 +265,10 @@ func Parse(b []byte) (m Message, err error) {
 		m.KnowsTallies = flags&flagTallies != 0
 		m.SentNS = r.Varint()
 		m.Incarnation = core.Incarnation(r.Uint64())
+		m.KnowsStatus = flags&flagStatus != 0
+		if m.KnowsStatus && len(r.Rest()) > 0 {
+			m.Status = r.status()
+		}
 	case m.Kind == MsgTerm:
 		m.Term = r.term()
 		m.Term.Witnessed = flags&flagWitnessed != 0
@@ -342,14 +378,23 @@ func (r *wireReader) item(kind MessageKind, termID uint64) (it Item) {
 		it.Reply.Seq = r.uvarint(1 << 62)
 	case MsgRows:
 		it.Limit = r.limit()
-		for range r.count(maxNames, 8) {
-			it.Rows = append(it.Rows, core.PortableRow{
-				Incarnation: Member(r.Uint64()), Row: r.row(), Seq: r.uvarint(1 << 62),
-				Reclaimed: r.bool(), Uses: r.uses(),
-			})
-		}
+		it.Rows = r.rows()
 	}
 	return it
+}
+
+func (r *wireReader) status() Status {
+	flags := r.Byte()
+	return Status{Leaving: flags&statusLeaving != 0, Complete: flags&statusComplete != 0, Redis: r.Uint64()}
+}
+
+func (r *wireReader) rows() (rows []core.PortableRow) {
+	for range r.count(maxNames, 8) {
+		rows = append(rows, core.PortableRow{
+			Incarnation: Member(r.Uint64()), Row: r.row(), Seq: r.uvarint(1 << 62), Reclaimed: r.bool(), Uses: r.uses(),
+		})
+	}
+	return rows
 }
 
 func (r *wireReader) limit() (l Limit) {
@@ -400,9 +445,11 @@ func (r *wireReader) take(termID uint64) (t core.Take) {
 	t.Complete = want&1 != 0
 	t.Want = int64(want>>1) + core.ReportOnly
 	t.Uses = r.uses()
-	if last := len(t.Uses) - 1; last >= 0 && t.Uses[last].N == 0 && t.Uses[last].Age > 0 {
-		t.Most = int64(t.Uses[last].Age)
-		t.Uses = t.Uses[:last]
+	for _, number := range []*int64{&t.Most, &t.Spent} {
+		if last := len(t.Uses) - 1; last >= 0 && t.Uses[last].N == 0 {
+			*number = int64(t.Uses[last].Age)
+			t.Uses = t.Uses[:last]
+		}
 	}
 	return t
 }
@@ -413,7 +460,7 @@ func (r *wireReader) reply(termID uint64, t *core.Take) (p core.Reply) {
 	if verdict&replyToTake == 0 {
 		p.To = core.Incarnation(r.Uint64())
 	}
-	p.Verdict = core.Verdict(verdict &^ (replyToTake | replyHasHeld))
+	p.Verdict = core.Verdict(verdict &^ (replyToTake | replyHasHeld | replyHasWrittenOff))
 	if p.Verdict > core.Reclaimed {
 		r.Fail()
 	}
@@ -429,6 +476,9 @@ func (r *wireReader) reply(termID uint64, t *core.Take) (p core.Reply) {
 	slices.Sort(p.Holders)
 	if verdict&replyHasHeld != 0 {
 		p.Held = r.tokens()
+	}
+	if verdict&replyHasWrittenOff != 0 {
+		p.WrittenOff = r.tokens()
 	}
 	return p
 }

@@ -20,7 +20,16 @@ func messages() []Message {
 	bounded.Want, bounded.Most = 1, 50
 	withHeld := reply
 	withHeld.Held = 90
+	writtenOff := reply
+	writtenOff.WrittenOff = 30
+	ofCredit, boundedOfCredit := take, bounded
+	ofCredit.Spent, boundedOfCredit.Spent = 600, 600
 	return []Message{
+		{Kind: MsgPing, KnowsStatus: true},
+		{Kind: MsgPong, KnowsStatus: true, Status: Status{Leaving: true, Complete: true, Redis: 1 << 63}},
+		{Kind: MsgGrant, Items: []Item{{Key: k, Reply: writtenOff}}},
+		{Kind: MsgTake, Items: []Item{{Key: k, Limit: limit, Take: ofCredit}, {Key: k, Limit: limit, Take: boundedOfCredit}}},
+		{Kind: MsgRecall, All: true, Items: []Item{{Key: k}}},
 		{Kind: MsgPing, KnowsTallies: true},
 		{Kind: MsgGrant, Items: []Item{{Key: k, Reply: withHeld}}},
 		{Kind: MsgTallies, Tallies: []TallyUpdate{
@@ -54,7 +63,8 @@ func TestMessagesComeBackAsTheyWere(t *testing.T) {
 			t.Errorf("kind %d: %v %s", m.Kind, err, diff)
 		}
 		for i := range b {
-			if _, err := Parse(b[:i]); err == nil {
+			withoutStatus := m.Status != Status{} && i == len(b)-9
+			if _, err := Parse(b[:i]); err == nil && !withoutStatus {
 				t.Errorf("kind %d: %d of %d bytes are a message", m.Kind, i, len(b))
 			}
 		}

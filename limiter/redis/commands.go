@@ -2,10 +2,12 @@ package redis
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/cespare/xxhash/v2"
 	goredis "github.com/redis/go-redis/v9"
 
 	"sluice/internal/fields"
@@ -109,16 +111,18 @@ func (c *Client) appendRegisterCommands(to []command, i int, call *lease.Call) [
 		toRegisters(beat, incarnation(call.Self), call.Beat, call.Presented, list, lease.QuorumFor.Milliseconds(),
 			call.VotersOf, fields.Flag(call.Votes))
 	case lease.CallProbe:
+		address := xxhash.Sum64String(fmt.Sprint(slices.Sorted(slices.Values(c.settings.Addresses)), c.settings.Master))
+		args := []any{address, rand.Uint64() | 1<<63} // small identities have other meanings
 		for tag := range c.tags {
 			keys := []string{c.register(tag), c.tagged(tag, "probe")}
-			to = append(to, command{program: probe, keys: keys, calls: []int{i}})
+			to = append(to, command{program: probe, keys: keys, args: args, calls: []int{i}})
 		}
 	case lease.CallClaim:
 		expect := make([]string, len(call.Expect))
 		for i, r := range call.Expect {
 			expect[i] = incarnation(r)
 		}
-		toRegisters(claim, call.New, lease.HoldDown.Milliseconds(), lease.FenceDown.Milliseconds(),
+		toRegisters(claim, call.New, call.HoldDown.Milliseconds(), lease.FenceDown.Milliseconds(),
 			strings.Join(expect, ","))
 	}
 	return to
@@ -128,7 +132,7 @@ func appendTakeArgs(args []any, call *lease.Call) []any {
 	t, l := &call.Take, &call.Limit
 	args = append(args, t.TermID, incarnation(t.From), t.Seq, t.Row.Granted, t.Row.Used, t.Row.Returned, t.Want,
 		fields.Flag(t.Complete), l.Version, l.Tokens, l.Window.Microseconds(), l.Tick().Microseconds(),
-		fields.Flag(l.Fixed), fields.Flag(call.Lenient), core.MaxRuns, t.Most, len(t.Uses))
+		fields.Flag(l.Fixed), fields.Flag(call.Lenient), core.MaxRuns, t.Most, t.Spent, len(t.Uses))
 	for _, u := range t.Uses {
 		args = append(args, uint32(u.Age), u.N)
 	}
@@ -146,7 +150,9 @@ func (cmd *command) parse(calls []lease.Call, results []lease.Result, again bool
 		return cmd.parseTakes(calls, results)
 	case lease.CallBeat:
 		r, err = parseBeat(cmd.reply)
-	case lease.CallClaim, lease.CallProbe:
+	case lease.CallProbe:
+		r, err = parseProbe(cmd.reply)
+	case lease.CallClaim:
 		var text string
 		text, err = cmd.reply.Text()
 		r.TermID = number(text)
@@ -193,7 +199,7 @@ func parseTake(text string, call *lease.Call) (r lease.Result, err error) {
 			reply.TermID = number(f[1])
 		}
 	case "served", "closed":
-		if len(f) != 9 {
+		if len(f) != 10 {
 			return r, fmt.Errorf("answer %q", text)
 		}
 		if f[0] == "closed" {
@@ -204,6 +210,7 @@ func parseTake(text string, call *lease.Call) (r lease.Result, err error) {
 		reply.Wait = core.Stamp(number(f[3]))
 		reply.Reset = core.Stamp(number(f[4]))
 		reply.Held = int64(number(f[8]))
+		reply.WrittenOff = int64(number(f[9]))
 		if f[7] != "" {
 			for id := range strings.SplitSeq(f[7], ",") {
 				reply.Holders = append(reply.Holders, parseIncarnation(id))
@@ -232,6 +239,20 @@ func parseBeat(cmd *goredis.Cmd) (r lease.Result, err error) {
 	for i := 4; i+1 < len(list); i += 2 {
 		r.Alive = append(r.Alive, lease.Heartbeat{Incarnation: parseIncarnation(list[i]), AgeMS: int64(number(list[i+1]))})
 	}
+	return r, nil
+}
+
+// parseProbe reads the reply of probe.lua.
+func parseProbe(cmd *goredis.Cmd) (r lease.Result, err error) {
+	list, err := cmd.StringSlice()
+	if err != nil {
+		return r, err
+	}
+	if len(list) != 2 {
+		return r, fmt.Errorf("answer %q", list)
+	}
+	r.TermID = number(list[0])
+	r.Identity = number(list[1])
 	return r, nil
 }
 

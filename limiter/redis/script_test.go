@@ -139,6 +139,9 @@ func (h *history) step() {
 		}
 	default:
 		if h.dead[n.Self] {
+			n.Expire(stamp, l)
+			saved := n.Portable(stamp) // as its journal has it
+			h.serve(saved.Take(7), nil)
 			return
 		}
 		n.Expire(stamp, l)
@@ -148,6 +151,9 @@ func (h *history) step() {
 			t = n.FullTake(stamp, 0)
 		}
 		t.Most = h.rnd.Int64N(2) * h.rnd.Int64N(h.limit.Tokens/4+2)
+		if h.rnd.IntN(8) == 0 {
+			t.Spent = h.rnd.Int64N(h.limit.Tokens + 1)
+		}
 		h.sent = append(h.sent, t)
 		switch h.rnd.IntN(6) {
 		case 0: // the take is lost
@@ -189,7 +195,7 @@ func (h *history) serve(t core.Take, to *core.Holder) {
 	}
 	if ok {
 		if want.Verdict <= core.Closed {
-			want.Held = h.table.Held
+			want.Held, want.WrittenOff = h.table.Totals()
 		}
 		if diff := cmp.Diff(want, got.Reply); diff != "" {
 			h.t.Fatalf("seed %d: %+v\ntable, script: %s", h.seed, t, diff)
@@ -275,7 +281,9 @@ func TestTheRegister(t *testing.T) {
 		t.Fatalf("an empty server has term %d", r.TermID)
 	}
 	claims := func(ms int64, termID uint64) uint64 {
-		return at(ms, lease.Call{Kind: lease.CallClaim, New: termID, Expect: []core.Incarnation{a, b}}).TermID
+		return at(ms, lease.Call{
+			Kind: lease.CallClaim, New: termID, Expect: []core.Incarnation{a, b}, HoldDown: lease.HoldDown,
+		}).TermID
 	}
 	if got := claims(10, 1<<16); got != 1<<16 {
 		t.Fatalf("claimed %d", got)

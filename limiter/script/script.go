@@ -1,6 +1,6 @@
 // Package script has the Lua scripts that run in Redis: core.Table.Serve for a batch of keys (take), the content of
-// tables (inspect), and the register of terms and incarnations (beat, claim, probe). They use the server's clock, and
-// the keys of one call are in one slot.
+// tables (inspect), and the register of terms and incarnations (beat, claim, probe), and shared numbers (highest). They
+// use the server's clock, and the keys of one call are in one slot.
 package script
 
 import _ "embed"
@@ -19,4 +19,6 @@ var (
 	Probe string
 	//go:embed inspect.lua
 	Inspect string
+	//go:embed highest.lua
+	Highest string
 )

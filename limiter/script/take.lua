@@ -7,11 +7,11 @@
 --       1 term  2 incarnation  3 seq  4 granted  5 used  6 returned  7 want (-1: report only)
 --       8 complete  9 version  10 tokens  11 window in microseconds  12 tick in microseconds
 --       13 fixed  14 lenient  15 most runs  16 largest share (0: any)
---       17 number of uses, then age and count of each
--- Returns: for each take, "verdict granted pool wait reset version tokens holders held"
+--       17 spent  18 number of uses, then age and count of each
+-- Returns: for each take, "verdict granted pool wait reset version tokens holders held written-off"
 --
 -- Fields of a bucket: "0" is {tick, version, tokens, window, fixed, held, log};
--- an incarnation's is {granted, used, returned, seq, seen, reclaimed, reply without held}.
+-- an incarnation's is {granted, used, returned, seq, seen, reclaimed, reply without totals, written off}.
 local unpack = table.unpack or unpack
 local function int(x) return string.format('%.0f', x) end
 
@@ -36,7 +36,8 @@ local function serve(bucket, term, me, arg)
   end
   if old then
     held, log = old[6], old[7]
-    if version < old[2] then version, tokens, window, fixed = old[2], old[3], old[4], old[5] end
+    -- See lease.Limit.yieldsTo.
+    if version < old[2] and ms - old[2] < 31 * 86400000 then version, tokens, window, fixed = old[2], old[3], old[4], old[5] end
     if old[1] ~= unit then -- a window of another length may have another tick
       local kept = {}
       for i = 1, #log, 2 do
@@ -85,62 +86,101 @@ local function serve(bucket, term, me, arg)
     return at + span - now
   end
 
-  local function save(mine, others)
-    local args = {'0', cmsgpack.pack({unit, version, tokens, window, fixed, held, log}), me, cmsgpack.pack(mine)}
-    for id, r in pairs(others) do args[#args + 1] = id; args[#args + 1] = cmsgpack.pack(r) end
+  local changed = {}
+  local function save(mine)
+    local args = {'0', cmsgpack.pack({unit, version, tokens, window, fixed, held, log})}
+    changed[me] = mine or changed[me]
+    for id, r in pairs(changed) do args[#args + 1] = id; args[#args + 1] = cmsgpack.pack(r) end
     redis.call('HSET', KEYS[bucket], unpack(args))
     -- An incarnation that holds tokens reports at least once in a window and half an hour.
     redis.call('PEXPIRE', KEYS[bucket], int(math.ceil(2 * window / 1000) + 3700000))
   end
 
+  local function holds(r) return r[1] - r[2] - r[3] end
+
+  local function reclaim(id, r) -- core.Table.reclaim
+    held = held - holds(r)
+    r[3], r[6], r[8] = r[3] + holds(r), 1, nil
+    changed[id] = r
+  end
+
+  local function writtenOff()
+    local n = 0
+    for _, r in pairs(rows) do
+      if r[8] then n = n + holds(r) end
+    end
+    return n
+  end
+
+  local function totals() return ' ' .. int(held - writtenOff()) .. ' ' .. int(writtenOff()) end
+
+  for id, r in pairs(rows) do -- core.Table.endWriteOffs
+    if r[8] and r[5] + 1 + span <= now then reclaim(id, r) end
+  end
+  if next(changed) then save() end
+
   -- Find the row of the incarnation.
   local row = rows[me]
   if row and row[1] - row[2] - row[3] == 0 and now - row[5] > span + ends + recent then
-    row, rows[me] = nil, nil
+    row, rows[me], changed[me] = nil, nil, nil
   end
   local uses = 0
-  for i = 1, arg[17] do uses = uses + arg[17 + 2 * i] end
+  for i = 1, arg[18] do uses = uses + arg[18 + 2 * i] end
+  local late = row and arg[3] <= row[4]
   if not row then
     if arg[8] == 0 and arg[5] > uses then return 'unknown' end
     row = {0, 0, 0, 0, 0, 0, ''}
     rows[me] = row
   elseif row[6] == 1 then return 'reclaimed'
-  elseif arg[3] == row[4] then return row[7] .. ' ' .. int(held)
-  elseif arg[3] < row[4] then return 'old' end
+  elseif late and arg[8] == 1 and (arg[4] > row[1] or arg[5] > row[2] or arg[6] > row[3]) then
+    -- Several nodes report for an incarnation that has ended, and each may know something else.
+  elseif arg[3] == row[4] and row[7] ~= '' then return row[7] .. totals()
+  elseif late then return 'old' end
 
   -- Merge.
   local g, s, r = math.max(row[1], arg[4]), math.max(row[2], arg[5]), math.max(row[3], arg[6])
+  g = math.max(g, s + r)
   held = held + g - row[1]
   local fresh = s - row[2]
   held = held - fresh
   local past = uses - fresh
-  for i = 1, arg[17] do
-    local n = arg[17 + 2 * i]
-    put(now + 1 - arg[16 + 2 * i], n - math.min(n, math.max(0, past)))
+  for i = 1, arg[18] do
+    local n = arg[18 + 2 * i]
+    put(now + 1 - arg[17 + 2 * i], n - math.min(n, math.max(0, past)))
     past = past - n
     fresh = fresh - n
   end
   if arg[8] == 0 then put(now + 1, fresh) end
   held = held - (r - row[3])
-  row[1], row[2], row[3], row[4], row[5] = g, s, r, arg[3], now
+  row[1], row[2], row[3] = g, s, r
+  if late then
+    save(row)
+    return 'old'
+  end
+  row[4], row[5], row[8] = arg[3], now, nil
 
-  local want, verdict, changed = arg[7], 'served', {}
+  local want, verdict = arg[7], 'served'
   local open = tonumber(reg[2] or '0')
   -- Tokens are granted only while a majority reaches this server: see beat.lua. An incarnation that does not
   -- know of all its grants gets none, either: see core.Closed.
   if ms < open or ms >= tonumber(reg[4] or '0') or arg[4] < row[1] then want, verdict = -1, 'closed' end
 
-  -- Reclaim the tokens of dead incarnations.
+  local forgotten = arg[17] - used - held -- core.Table.countSpent
+  if want >= 0 and forgotten > 0 then
+    local id = '0000000000000001'
+    local r = rows[id] or {0, 0, 0, 0, 0, 0, ''}
+    r[1], r[2], r[5] = r[1] + forgotten, r[2] + forgotten, now
+    rows[id], changed[id] = r, r
+    put(now + 1, forgotten)
+  end
+
+  -- Reclaim or write off the tokens of dead incarnations.
   if want > tokens - used - held and ms - tonumber(reg[3] or ms) > 25000 then
     for id, r in pairs(rows) do
-      local h = r[1] - r[2] - r[3]
-      if id ~= me and r[6] == 0 and h > 0 then
+      if id ~= me and r[6] == 0 and not r[8] and holds(r) > 0 then
         local beat = redis.call('HGET', KEYS[1], 'n:' .. id)
         if not beat or ms - tonumber(beat) > 25000 then
-          held = held - h
-          if arg[14] == 0 then put(now + 1, h); r[2] = r[2] + h else r[3] = r[3] + h end
-          r[6] = 1
-          changed[id] = r
+          if arg[14] == 1 then reclaim(id, r) else r[5], r[8], changed[id] = now, 1, r end
         end
       end
     end
@@ -152,7 +192,7 @@ local function serve(bucket, term, me, arg)
   if want >= 0 then
     local sharers = 0
     for _, r in pairs(rows) do
-      if r[6] == 0 and now - r[5] < recent then sharers = sharers + 1 end
+      if r[6] == 0 and not r[8] and now - r[5] < recent then sharers = sharers + 1 end
     end
     granted = want
     if pool > 2 * sharers then granted = math.max(granted, math.floor(pool / (2 * sharers))) end
@@ -167,10 +207,14 @@ local function serve(bucket, term, me, arg)
   if granted < want or want == 0 and granted == 0 then
     local list = {}
     for id, r in pairs(rows) do
-      if id ~= me and r[6] == 0 and r[1] - r[2] - r[3] ~= 0 then list[#list + 1] = id end
+      if id ~= me and r[6] == 0 and not r[8] and holds(r) ~= 0 then list[#list + 1] = id end
     end
-    table.sort(list)
+    table.sort(list, function(a, b)
+      if holds(rows[a]) ~= holds(rows[b]) then return holds(rows[a]) > holds(rows[b]) end
+      return a < b
+    end)
     while #list > 8 do table.remove(list) end
+    table.sort(list)
     holders = table.concat(list, ',')
   end
   if granted < want then
@@ -178,6 +222,11 @@ local function serve(bucket, term, me, arg)
     for i = 1, #log, 2 do
       lack = lack - log[i + 1]
       if lack <= 0 then left = wait(log[i]); break end
+    end
+    if lack > 0 and lack <= writtenOff() then -- core.Table.writeOffsEnd
+      for _, r in pairs(rows) do
+        if r[8] then left = math.max(left, wait(r[5] + 1)) end
+      end
     end
   end
   if verdict == 'closed' and arg[4] == row[1] then
@@ -189,15 +238,16 @@ local function serve(bucket, term, me, arg)
   for id, r in pairs(rows) do -- drop rows without tokens that have been silent for long
     if id ~= me and r[1] - r[2] - r[3] == 0 and now - r[5] > span + ends + recent then
       redis.call('HDEL', KEYS[bucket], id)
+      changed[id] = nil
     end
   end
-  save(row, changed)
-  return row[7] .. ' ' .. int(held)
+  save(row)
+  return row[7] .. totals()
 end
 
 local results, before = {}, 0
 for k = 2, #KEYS do
-  local arg, count = {}, 17 + 2 * tonumber(ARGV[before + 17])
+  local arg, count = {}, 18 + 2 * tonumber(ARGV[before + 18])
   for i = 3, count do arg[i] = tonumber(ARGV[before + i]) end
   results[k - 1] = serve(k, ARGV[before + 1], ARGV[before + 2], arg)
   before = before + count

@@ -26,17 +26,14 @@ func TestNobodyBelowTheQuotaIsRefused(t *testing.T) {
 		"redis forgets": func(int) []Fault { return []Fault{{Kind: Forget, At: at(50)}} },
 		"cut off":       func(int) []Fault { return []Fault{{Kind: CutAll, Node: 1, At: at(50), Until: at(90)}} },
 	}
-	loads := []float64{.8}
-	if *seeds > 100 { // make sim
-		loads = append(loads, .3)
-	}
+	loads := variants([]float64{.8, .3}, .8)
 	for name, of := range faults {
-		for _, nodes := range []int{2, 3, 5} {
+		for _, nodes := range variants([]int{2, 3, 5}, 3) {
 			for _, redis := range []bool{false, true} {
 				for _, load := range loads {
 					t.Run(fmt.Sprintf("%s, %d nodes, redis %v, %.0f %%", name, nodes, redis, 100*load), func(t *testing.T) {
 						o := Options{
-							Seed: 1, Nodes: nodes, Keys: 2, Limit: 4000, Window: 30 * time.Second, Redis: redis, For: 150 * time.Second,
+							Seed: 1, Nodes: nodes, Keys: 2, Limit: variants([]int64{4000}, 1000)[0], Window: 30 * time.Second, Redis: redis, For: 150 * time.Second,
 							Available: true, ReadyOnly: true, Faults: of(nodes),
 						}
 						o.Rate = load * float64(o.Keys) * float64(o.Limit) / o.Window.Seconds()

@@ -13,6 +13,10 @@ type bucket struct {
 	key         int
 	limit       lease.Limit
 	tokens      int64
+	returning   int64 // of a higher limit
+	writtenOff  int64
+	retryCost   int64
+	unanswered  bool
 	runs        []core.Run
 	overdraft   int64
 	waiting     []request
@@ -24,8 +28,38 @@ type bucket struct {
 	asked       bool
 }
 
-// request waits for a token until its deadline.
-type request struct{ deadline int64 }
+// request waits for tokens until its deadline.
+type request struct {
+	cost            int64
+	since, deadline int64
+	done            func(admitted bool) // may be nil
+}
+
+// end ends a request.
+func (b *bucket) end(q request, admitted bool) {
+	if !admitted {
+		b.n.w.refused(1)
+	}
+	if q.done != nil {
+		q.done(admitted)
+	}
+}
+
+// setLimit applies the limit that a request carries.
+func (b *bucket) setLimit(limit lease.Limit) {
+	was := b.limit
+	if limit == was {
+		return
+	}
+	b.limit = limit
+	b.retryNS = 0
+	b.free += limit.Tokens - was.Tokens
+	if limit.Tokens < was.Tokens {
+		b.returning += b.tokens
+		b.tokens = 0
+		b.n.node.Ask(b.n.clock(), key(b.key), b)
+	}
+}
 
 func (b *bucket) Limit() lease.Limit { return b.limit }
 
@@ -42,7 +76,11 @@ func (b *bucket) Wanted() int64 {
 	if len(b.waiting) == 0 {
 		return core.ReportOnly
 	}
-	return max(0, int64(len(b.waiting))-b.tokens)
+	var wanted int64
+	for _, q := range b.waiting {
+		wanted += q.cost
+	}
+	return max(0, wanted-b.tokens)
 }
 
 func (b *bucket) Tokens() int64 { return b.tokens }
@@ -52,6 +90,8 @@ func (b *bucket) Withdraw(n int64) int64 {
 	if !b.n.w.Bugs.DoubleReturn {
 		b.tokens -= k
 	}
+	k += b.returning
+	b.returning = 0
 	return k
 }
 
@@ -69,7 +109,7 @@ func (b *bucket) IdleFor(now lease.Instant) time.Duration {
 }
 
 func (b *bucket) Release() bool {
-	if len(b.waiting) > 0 || len(b.runs) > 0 || b.overdraft > 0 {
+	if len(b.waiting) > 0 || len(b.runs) > 0 || b.overdraft > 0 || b.returning > 0 {
 		return false
 	}
 	b.tokens = 0
@@ -77,23 +117,40 @@ func (b *bucket) Release() bool {
 }
 
 func (b *bucket) Deliver(now lease.Instant, a lease.Response) {
-	b.asked = a.Outcome == lease.Recalling
+	b.asked = !a.Outcome.Final()
 	if a.Outcome == lease.Enough {
 		return
 	}
 	b.tokens += a.Granted
 	if a.Outcome <= lease.Recalling {
 		b.free = a.Free
+		b.writtenOff = a.WrittenOff
+	}
+	b.unanswered = a.Outcome > lease.Recalling
+	if a.Outcome == lease.Postponed {
+		for i := range b.waiting {
+			b.waiting[i].deadline = b.waiting[i].since + int64(lease.PostponeFor)
+		}
 	}
 	if a.RefillAfter > 0 {
 		b.refillBelow = b.tokens - a.RefillAfter + 1
 	}
 	b.expire()
-	for len(b.waiting) > 0 && b.spend(now) {
+	for len(b.waiting) > 0 && b.spend(now, b.waiting[0].cost) {
+		b.end(b.waiting[0], true)
 		b.waiting = b.waiting[1:]
 	}
-	if a.Outcome != lease.Served && a.Outcome != lease.Recalling {
-		b.n.w.refused(len(b.waiting))
+	if a.Outcome == lease.Served && b.retryCost > 0 && a.Pool >= b.retryCost {
+		b.retryNS = 0
+	}
+	if a.Outcome != lease.Served && a.Outcome.Final() {
+		b.retryCost = 0
+		for _, q := range b.waiting {
+			b.end(q, false)
+			if a.Outcome == lease.Exhausted {
+				b.retryCost = q.cost
+			}
+		}
 		b.waiting = b.waiting[:0]
 		wait := 50 * time.Millisecond
 		if a.Outcome == lease.Exhausted {
@@ -122,19 +179,20 @@ func (b *bucket) SetFree(free int64, _ time.Duration) { b.free = free }
 // expire refuses requests that have waited too long.
 func (b *bucket) expire() {
 	for len(b.waiting) > 0 && b.waiting[0].deadline <= b.n.w.now {
+		b.unanswered = true
+		b.end(b.waiting[0], false)
 		b.waiting = b.waiting[1:]
-		b.n.w.refused(1)
 	}
 }
 
-// spend admits one request if there is a token for it, and the node may spend.
-func (b *bucket) spend(now lease.Instant) bool {
+// spend admits one request if there are tokens for it, and the node may spend.
+func (b *bucket) spend(now lease.Instant, cost int64) bool {
 	n := b.n
-	if b.tokens == 0 || (now.MonoNS >= n.node.FenceNS() && !n.w.Bugs.NoFence) {
+	if b.tokens < cost || (now.MonoNS >= n.node.FenceNS() && !n.w.Bugs.NoFence) {
 		return false
 	}
-	local := min(b.tokens, 1+n.w.Overdraw)
-	b.tokens, b.overdraft = b.tokens-local, b.overdraft+1+n.w.Overdraw-local
+	local := min(b.tokens, cost+n.w.Overdraw)
+	b.tokens, b.overdraft = b.tokens-local, b.overdraft+cost+n.w.Overdraw-local
 	at := b.limit.Stamp(now) + 1
 	if n.w.Bugs.EarlyStamp {
 		at -= core.Stamp(int64(b.limit.Window/5) / int64(b.limit.Tick()))
@@ -149,28 +207,38 @@ func (b *bucket) spend(now lease.Instant) bool {
 		b.noted = true
 		n.used = append(n.used, b.key)
 	}
-	n.w.admitted(b.key)
-	n.w.shown(b.key, b.tokens+b.free)
+	if b.key < len(n.w.admits) { // a life has a judge of its own
+		n.w.admitted(b.key)
+		n.w.shown(b.key, b.tokens+b.free)
+	}
 	return true
 }
 
 // request sends one request for the key to this node.
-func (b *bucket) request() {
+func (b *bucket) request(q request) {
 	now := b.n.clock()
-	if len(b.waiting) == 0 && b.spend(now) {
+	if len(b.waiting) == 0 && b.spend(now, q.cost) {
+		b.end(q, true)
 		if b.tokens < b.refillBelow {
 			b.refillBelow = 0
 			b.n.readUses()
 		}
 		return
 	}
-	if now.MonoNS < b.retryNS {
-		b.n.w.refused(1)
+	if q.cost > b.limit.Tokens {
+		b.unanswered = false
+		b.end(q, false)
+		return
+	}
+	if now.MonoNS < b.retryNS && q.cost >= b.retryCost {
+		b.end(q, false)
 		return
 	}
 	b.lastUsedNS = now.MonoNS
 	budget := time.Second + 4*b.n.node.RoundTrip()
-	b.waiting = append(b.waiting, request{b.n.w.now + int64(budget)})
+	q.since = b.n.w.now
+	q.deadline = q.since + int64(budget)
+	b.waiting = append(b.waiting, q)
 	if b.n.w.counts() {
 		b.n.w.Waited++
 	}

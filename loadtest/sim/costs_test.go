@@ -28,6 +28,9 @@ func TestWhatAQuotaCosts(t *testing.T) {
 			{3, 1_000_000, time.Minute, 0.5, 20 * time.Second, 0.001},
 			{10, 10_000, time.Minute, 0.8, 2 * time.Minute, 0.15},
 		} {
+			if c.nodes > 3 && !allVariants() {
+				continue
+			}
 			name := fmt.Sprintf("redis %v, %d nodes, %v of %d in %v", redis, c.nodes, c.load, c.limit, c.window)
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

@@ -11,27 +11,33 @@ import (
 // tiers are the hourly quotas of ten tenants.
 var tiers = []int64{1000, 1000, 1000, 1000, 1000, 1000, 1000, 5000, 5000, 10_000}
 
-// eachCluster runs f for three nodes with and without Redis, in both modes, near each other and far apart.
-func eachCluster(t *testing.T, f func(t *testing.T, o Options)) {
-	for _, distance := range []time.Duration{0, 300 * time.Millisecond} {
+// eachCluster runs f for three nodes with and without Redis, in both modes, near each other and far apart. A short run
+// has only few.
+func eachCluster(t *testing.T, few []Options, f func(t *testing.T, o Options)) {
+	var all []Options
+	for _, distance := range []time.Duration{0, far} {
 		for _, redis := range []bool{false, true} {
 			for _, available := range []bool{false, true} {
-				t.Run(fmt.Sprintf("%v apart, redis %v, available %v", distance, redis, available), func(t *testing.T) {
-					t.Parallel()
-					f(t, Options{
-						Seed: 1, Nodes: 3, Window: time.Hour, Calm: true,
-						Distance: distance, Redis: redis, Available: available,
-					})
-				})
+				all = append(all, Options{Distance: distance, Redis: redis, Available: available})
 			}
 		}
 	}
+	for _, o := range variants(all, few...) {
+		t.Run(fmt.Sprintf("%v apart, redis %v, available %v", o.Distance, o.Redis, o.Available), func(t *testing.T) {
+			t.Parallel()
+			o.Seed, o.Nodes, o.Window = 1, 3, time.Hour
+			o.Calm = true
+			f(t, o)
+		})
+	}
 }
+
+const far = 300 * time.Millisecond
 
 // On an ordinary day, requests do not wait for the network, and messages are few.
 func TestAnOrdinaryDay(t *testing.T) {
 	long.Test(t)
-	eachCluster(t, func(t *testing.T, o Options) {
+	eachCluster(t, []Options{{Available: true}}, func(t *testing.T, o Options) {
 		o.Keys, o.Day = 3000, &Day{Limits: tiers, Load: .8}
 		o.Grace, o.For = 100*time.Second, 160*time.Second
 		r := Run(o)
@@ -49,7 +55,7 @@ func TestAnOrdinaryDay(t *testing.T) {
 // Tenants stay at 80 % of their quotas for longer than a window, with page loads and uneven nodes.
 func TestLeasesStandForHours(t *testing.T) {
 	long.Test(t)
-	eachCluster(t, func(t *testing.T, o Options) {
+	eachCluster(t, []Options{{Available: true, Redis: true}}, func(t *testing.T, o Options) {
 		o.Keys, o.Day = 10, &Day{Limits: tiers, Load: .8, PageLoads: .1}
 		o.Spread, o.For = Zipf, 70*time.Minute
 		r := Run(o)
@@ -64,7 +70,7 @@ func TestLeasesStandForHours(t *testing.T) {
 // Tenants use up their quotas. They get every token, and see the last ones counted down exactly.
 func TestTheEndOfAQuotaIsExact(t *testing.T) {
 	long.Test(t)
-	eachCluster(t, func(t *testing.T, o Options) {
+	eachCluster(t, []Options{{}, {Distance: far, Redis: true}}, func(t *testing.T, o Options) {
 		for _, o.Spread = range []Spread{Even, Zipf} {
 			o.Keys, o.Day = 4, &Day{Limits: []int64{100, 1000}, Load: 4}
 			o.For = 20 * time.Minute

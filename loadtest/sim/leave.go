@@ -14,22 +14,27 @@ func (n *node) leave() {
 	n.ready, n.leaving = false, true
 	n.node.Depart(n.clock())
 	n.flush()
-	n.awaitFlush(n.name, n.w.now+int64(flushWithin))
+	n.awaitFlush(n.name, n.w.now)
 }
 
-// flushWithin is how long limiter lets a leaving node wait for the others.
-const flushWithin = time.Second
+// How long limiter lets a leaving node wait for the authority, and for the nodes that stay.
+const (
+	flushWithin = time.Second
+	heirsWithin = 7 * time.Second
+)
 
 // awaitFlush ends a leaving node as soon as the others know what it knew.
-func (n *node) awaitFlush(name lease.Member, deadline int64) {
+func (n *node) awaitFlush(name lease.Member, sinceNS int64) {
 	n.w.after(20*time.Millisecond, func() {
+		waited := time.Duration(n.w.now - sinceNS)
 		switch {
 		case n.name != name || !n.alive || n.paused:
 			return
-		case !n.node.Flushed() && n.w.now < deadline:
-			n.awaitFlush(name, deadline)
+		case !n.node.Flushed(n.clock()) && waited < flushWithin, n.node.AwaitsHeirs(n.clock()) && waited < heirsWithin:
+			n.awaitFlush(name, sinceNS)
 			return
 		}
+		n.save(true)
 		n.end()
 		for _, o := range n.w.nodes {
 			if o.alive && !o.paused && n.reaches(o) {

@@ -18,6 +18,7 @@ type Options struct {
 	Redis    bool
 	// Available is limits.partition: available. The bound is then twice the limit.
 	Available bool
+	Disks     bool          // nodes keep a journal, which outlasts their processes
 	Alone     bool          // the nodes know of each other only through Redis
 	ReadyOnly bool          // requests go only to nodes that are ready, as behind a load balancer
 	Rate      float64       // requests a second, in all
@@ -77,7 +78,7 @@ type FaultKind uint8
 
 // The kinds.
 const (
-	Die      FaultKind = iota // the node dies, and starts without state at Until
+	Die      FaultKind = iota // the node dies, and starts again at Until
 	Pause                     // it stops, and continues with its state at Until
 	Cut                       // it is cut off from the other nodes, but not from Redis
 	CutAll                    // from the other nodes and from Redis
@@ -87,7 +88,7 @@ const (
 	Forget                    // Redis loses its memory
 	Upgrade                   // the node's process is replaced by a successor
 	Step                      // its wall clock is ahead by stepAhead
-	Leave                     // the node stops in order, and starts without state at Until
+	Leave                     // the node stops in order, and starts again at Until
 	Join                      // a node with a new name joins, and stays
 	Roll                      // all nodes are replaced, one after the other: see Simulation.roll
 )

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -14,6 +16,7 @@ import (
 type redis struct {
 	w           *Simulation
 	up          bool
+	identity    uint64
 	termID      uint64
 	early, open int64 // ms
 	since, last int64
@@ -28,8 +31,10 @@ type redis struct {
 }
 
 func (r *redis) forget() {
+	r.w.servers++
 	*r = redis{
-		w: r.w, up: r.up, presented: map[core.Incarnation]uint64{}, beats: map[core.Incarnation]int64{},
+		w: r.w, up: r.up, identity: 100 + r.w.servers,
+		presented: map[core.Incarnation]uint64{}, beats: map[core.Incarnation]int64{},
 		numbers: map[core.Incarnation]uint64{}, votes: map[uint32]int64{}, buckets: map[lease.Key]*core.Table{},
 		limits: map[lease.Key]lease.Limit{},
 	}
@@ -48,10 +53,11 @@ func (r *redis) execute(calls []lease.Call) []lease.Result {
 		switch c := &calls[i]; c.Kind {
 		case lease.CallProbe:
 			out[i].TermID = r.termID
+			out[i].Identity = r.identity
 		case lease.CallClaim:
 			if r.termID < c.New {
 				r.termID = c.New
-				r.early = r.ms() + lease.HoldDown.Milliseconds()
+				r.early = r.ms() + c.HoldDown.Milliseconds()
 				r.open = r.ms() + lease.FenceDown.Milliseconds()
 				r.expect = slices.Clone(c.Expect)
 				r.since = r.ms()
@@ -127,16 +133,18 @@ func (r *redis) take(c *lease.Call) (out lease.Result) {
 		g = &core.Table{}
 		r.buckets[c.Key] = g
 	}
-	r.limits[c.Key] = c.Limit
+	if c.Limit.Version >= r.limits[c.Key].Version {
+		r.limits[c.Key] = c.Limit
+	}
 	g.TermID, g.Lenient = r.termID, c.Lenient
 	g.Closed = 0
 	if wait := max(r.open-ms, 100); ms < r.open || ms >= r.quorate {
 		g.Closed = core.Stamp(math.Ceil(float64(wait) * 1e6 / float64(c.Limit.Tick())))
 	}
 	g.Dead = func(id core.Incarnation) bool { return ms-r.since > 25000 && ms-r.beats[id] > 25000 }
-	l := limitOf(c.Limit)
+	l := limitOf(r.limits[c.Key])
 	reply, ok := g.Serve(c.Limit.Stamp(now), l, c.Take, core.MaxRuns)
-	reply.Held = g.Held
+	reply.Held, reply.WrittenOff = g.Totals()
 	out.Reply, out.Old = reply, !ok
 	return out
 }
@@ -165,13 +173,14 @@ func (r *redis) stored(k lease.Key) (t lease.StoredTable, found bool) {
 
 // restore reads the node's copies from Redis, once for each process.
 func (n *node) restore() {
-	r := &n.w.redis
-	if n.restored == n.node || !r.up || n.noRedis || !n.node.MayRestore(n.clock()) {
+	r := n.server
+	if r == nil || n.restored == n.node || !r.up || n.noRedis || !n.node.MayRestore(n.clock()) {
 		return
 	}
 	n.restored = n.node
-	for k := range n.w.admits {
-		if t, found := r.stored(key(k)); found && n.node.KeepsCopy(key(k)) {
+	byNumber := func(a, b lease.Key) int { return cmp.Compare(a[1], b[1]) }
+	for _, k := range slices.SortedFunc(maps.Keys(r.buckets), byNumber) {
+		if t, found := r.stored(k); found && n.node.KeepsCopy(k) {
 			n.node.Restore(n.clock(), t)
 		}
 	}

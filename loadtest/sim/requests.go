@@ -96,7 +96,7 @@ func (s *Simulation) sendTo(n *node, k int) {
 		p = &bucket{n: n, key: k, limit: limit}
 		n.buckets[k] = p
 	}
-	p.request()
+	p.request(request{cost: 1})
 	n.flush()
 }
 

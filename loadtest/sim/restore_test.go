@@ -14,7 +14,7 @@ func TestUsesOutlastAllNodesAndThenRedis(t *testing.T) {
 	long.Test(t)
 	for _, end := range []FaultKind{Die, Leave} {
 		for _, later := range []FaultKind{Forget, RedisOff} {
-			for _, nodes := range []int{3, 5} {
+			for _, nodes := range variants([]int{3, 5}, 3) {
 				t.Run(fmt.Sprintf("%d nodes %v, %v", nodes, end, later), func(t *testing.T) {
 					t.Parallel()
 					o := Options{

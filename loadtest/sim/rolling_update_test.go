@@ -12,7 +12,7 @@ import (
 func TestARollRefusesNobodyBelowTheQuota(t *testing.T) {
 	long.Test(t)
 	for how, name := range []string{"same names", "new names", "new names first"} {
-		for _, nodes := range []int{2, 3, 5} {
+		for _, nodes := range variants([]int{2, 3, 5}, 2, 3) {
 			for _, redis := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s, %d nodes, redis %v", name, nodes, redis), func(t *testing.T) {
 					o := Options{

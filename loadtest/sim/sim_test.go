@@ -11,9 +11,20 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 20, "how many random fault schedules to run; make sim runs thousands")
+	seeds = flag.Int("seeds", 6, "how many random fault schedules to run; make sim runs thousands")
 	seed  = flag.Uint64("seed", 0, "the first one, to replay a run")
 )
+
+// allVariants reports whether tests run all their variants, as in make sim. By default they run a few.
+func allVariants() bool { return *seeds > 100 }
+
+// variants returns all in a long run, and otherwise few.
+func variants[T any](all []T, few ...T) []T {
+	if allVariants() {
+		return all
+	}
+	return few
+}
 
 func calmOptions(o Options) Options {
 	return Options{Seed: 1, Nodes: 3, Keys: 1, Limit: 200, Window: 20 * time.Second, Redis: o.Redis, Rate: 15, For: 90 * time.Second}
@@ -175,6 +186,7 @@ func schedule(seed uint64) Options {
 	if o.Limit < 400 && rnd.IntN(3) == 0 {
 		o.Limit, o.Rate = o.Limit+400, o.Rate*float64(o.Limit+400)/float64(o.Limit) // so that leases stand
 	}
+	o.Disks = seed%2 == 1
 	if rnd.IntN(5) == 0 {
 		o.Distance = time.Duration(rnd.Int64N(int64(300 * time.Millisecond)))
 	}
@@ -243,8 +255,9 @@ func TestASeededBugIsFound(t *testing.T) {
 				o.Bugs = bugs
 				if bugs.NoFence {
 					// The node wakes up with tokens that were reclaimed while it slept.
+					o.Window = 20 * time.Second // it has a lease when it falls asleep, and the write-off ends in time
 					o.Limit, o.Rate, o.Burst = 4000, 6000*float64(o.Keys)/o.Window.Seconds(), 0
-					o.Faults = []Fault{{Kind: Pause, Node: int(s), At: 20 * time.Second, Until: 60 * time.Second}}
+					o.Faults = []Fault{{Kind: Pause, Node: int(s), At: 20 * time.Second, Until: 80 * time.Second}}
 				}
 				if found(o) {
 					t.Logf("found by seed %d", s)
@@ -264,7 +277,7 @@ func found(o Options) (yes bool) {
 
 func TestASeedGivesOneRun(t *testing.T) {
 	long.Test(t)
-	for s := range uint64(10) {
+	for s := range uint64(min(10, *seeds/2)) {
 		if a, b := Run(schedule(s)), Run(schedule(s)); fmt.Sprint(a) != fmt.Sprint(b) {
 			t.Errorf("seed %d: %+v, then %+v", s, a, b)
 		}

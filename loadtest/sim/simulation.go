@@ -27,6 +27,9 @@ type Simulation struct {
 	exact  [][]int64
 	firstX []int
 
+	configured *redis // of new nodes; nil: none
+	servers    uint64 // how many identities Redis servers have had
+
 	restartedNS []int64 // for processes that have ended: when they last spent of their own shares
 }
 
@@ -59,6 +62,10 @@ type node struct {
 	oneWay   map[int]bool
 	bornNS   int64
 	againNS  int64 // when the next take must be repeated
+
+	disk       []byte
+	server     *redis // of this process; nil: none
+	configured *redis // of the next process
 }
 
 func (n *node) clock() lease.Instant {
@@ -96,11 +103,17 @@ func (s *Simulation) after(d time.Duration, run func()) {
 }
 
 // Run simulates a cluster until For is over, or until the first violation.
-func Run(o Options) Result {
+func Run(o Options) Result { return start(o).run() }
+
+// start starts the nodes.
+func start(o Options) *Simulation {
 	w := &Simulation{Options: o, rnd: rand.New(rand.NewPCG(o.Seed, 42)), now: int64(time.Hour)}
 	w.redis = redis{w: w, up: true}
 	w.redis.forget()
 	w.redis.up = o.Redis
+	if o.Redis {
+		w.configured = &w.redis
+	}
 	keys := o.Keys
 	if o.Calendar {
 		keys *= 2 + int((o.For+stepAhead)/o.Window)
@@ -110,47 +123,58 @@ func Run(o Options) Result {
 	for range o.Nodes {
 		w.join()
 	}
+	return w
+}
+
+// step runs the next event, unless it is after endNS. It reports whether it did.
+func (s *Simulation) step(endNS int64) bool {
+	if len(s.events) == 0 || s.events[0].at > endNS {
+		return false
+	}
+	e := heap.Pop(&s.events).(event)
+	s.now = e.at
+	e.run()
+	return true
+}
+
+// run plays the traffic and the faults of the options.
+func (s *Simulation) run() Result {
+	o := s.Options
 	for _, f := range o.Faults {
-		w.after(f.At, func() { w.fault(f, true) })
+		s.after(f.At, func() { s.fault(f, true) })
 		if f.Until > f.At {
-			w.after(f.Until, func() { w.fault(f, false) })
+			s.after(f.Until, func() { s.fault(f, false) })
 		}
 	}
 	switch {
 	case o.Day != nil:
-		w.beginDay()
+		s.beginDay()
 	case o.Steady != nil:
 		for k, load := range o.Steady {
 			every := time.Duration(float64(o.Window) / (load * float64(o.Limit)))
-			w.after(warmUp+time.Duration(w.rnd.Int64N(int64(every))), func() { w.steady(k, every) })
+			s.after(warmUp+time.Duration(s.rnd.Int64N(int64(every))), func() { s.steady(k, every) })
 		}
 	case o.Burst > 0:
-		w.after(warmUp, w.burst)
+		s.after(warmUp, s.burst)
 	default:
-		w.after(warmUp, w.arrive)
+		s.after(warmUp, s.arrive)
 	}
 	var begun uint64
-	w.after(warmUp, func() { begun = w.nodes[0].node.TermID() })
-	end := w.now + int64(o.For)
-	for len(w.events) > 0 && w.Err == nil {
-		e := heap.Pop(&w.events).(event)
-		if e.at > end {
-			break
-		}
-		w.now = e.at
-		e.run()
+	s.after(warmUp, func() { begun = s.nodes[0].node.TermID() })
+	end := s.now + int64(o.For)
+	for s.Err == nil && s.step(end) {
 	}
-	for _, n := range w.nodes {
+	for _, n := range s.nodes {
 		c := n.node.Counts()
-		w.TakesSent += int64(c.Takes + c.Reports)
+		s.TakesSent += int64(c.Takes + c.Reports)
 	}
-	w.Terms = int(w.nodes[0].node.TermID()>>16) - int(begun>>16)
-	return w.Result
+	s.Terms = int(s.nodes[0].node.TermID()>>16) - int(begun>>16)
+	return s.Result
 }
 
 // join adds a node.
 func (s *Simulation) join() *node {
-	n := &node{w: s, id: len(s.nodes), nonce: uint32(len(s.nodes) + 1)}
+	n := &node{w: s, id: len(s.nodes), nonce: uint32(len(s.nodes) + 1), configured: s.configured}
 	n.plain = slices.Contains(s.Plain, n.id)
 	s.nodes = append(s.nodes, n)
 	n.boot()
@@ -158,7 +182,7 @@ func (s *Simulation) join() *node {
 	return n
 }
 
-// boot starts a node without state.
+// boot starts a node that has nothing but its disk.
 func (n *node) boot() {
 	w := n.w
 	n.nonce += 1000
@@ -168,19 +192,24 @@ func (n *node) boot() {
 	n.held = false
 	n.ready = false
 	n.leaving = false
-	n.offset = w.rnd.Int64N(int64(time.Hour))
-	n.drift = (w.rnd.Float64() - 0.5) * w.Drift
+	if n.disk == nil {
+		n.offset = w.rnd.Int64N(int64(time.Hour))
+		n.drift = (w.rnd.Float64() - 0.5) * w.Drift
+	}
+	n.server = n.configured
 	n.bornNS = w.now
 	n.buckets = map[int]*bucket{}
 	n.seen, n.left = map[int]int64{}, map[int]bool{}
 	n.oneWay = map[int]bool{}
 	n.node = n.newNode()
+	n.load()
 	n.gossip()
 }
 
 func (n *node) newNode() *lease.Node {
 	return lease.NewNode(lease.Options{
-		Self: n.name, Redis: n.w.Redis, Nodes: n.w.Nodes, Available: n.w.Available, Alone: n.w.Alone, Nonce: func() uint32 { n.nonce++; return n.nonce },
+		Self: n.name, Redis: n.server != nil, Nodes: n.w.Nodes, Available: n.w.Available, Alone: n.w.Alone,
+		Saves: n.w.Disks, Nonce: func() uint32 { n.nonce++; return n.nonce },
 	})
 }
 
@@ -228,6 +257,7 @@ func (n *node) tick() {
 		n.readUses()
 		n.node.Tick(n.clock())
 		n.flush()
+		n.save(false)
 		n.restore()
 		if lent := n.node.Counts().Lent; lent != n.lent {
 			n.lent, n.lentNS = lent, n.w.now
@@ -318,7 +348,7 @@ func (n *node) flush() {
 // call sends a pipeline to Redis. Redis may execute it and its response may get lost.
 func (n *node) call(calls []lease.Call) {
 	w := n.w
-	node := n.node
+	node, server := n.node, n.server
 	sent := n.clock().MonoNS
 	if w.counts() {
 		w.Pipelines++
@@ -338,15 +368,15 @@ func (n *node) call(calls []lease.Call) {
 		n.flush()
 	}
 	w.after(there, func() {
-		if !w.redis.up || n.noRedis {
+		if !server.up || n.noRedis {
 			return
 		}
-		results = w.redis.execute(calls)
+		results = server.execute(calls)
 		if w.rnd.Float64() < w.Loss/4 {
 			return
 		}
 		w.after(there, func() {
-			if w.redis.up && !n.noRedis {
+			if server.up && !n.noRedis {
 				finish(nil)
 			}
 		})

@@ -32,11 +32,13 @@ func (n *node) upgrade() {
 		for _, k := range w.keysOf(n) {
 			w.refused(len(n.buckets[k].waiting))
 		}
+		n.save(true)
 		n.forget()
 		n.nonce++
 		n.plain = false
 		n.name = lease.Member(uint64(n.id+1)<<32 | uint64(n.nonce))
 		n.buckets = map[int]*bucket{}
+		n.server = n.configured
 		n.node = n.newNode()
 		before.ExportState(n.clock(), func(part []byte) {
 			if err := n.node.ImportState(part); err != nil {
@@ -45,8 +47,11 @@ func (n *node) upgrade() {
 		})
 		n.name = n.node.Member()
 		n.againNS = 0
+		n.load()
 		gap := 20*time.Millisecond + time.Duration(w.rnd.ExpFloat64()*float64(150*time.Millisecond))
-		if !w.Calm && w.rnd.IntN(10) == 0 {
+		if w.Calm {
+			gap = min(gap, 500*time.Millisecond)
+		} else if w.rnd.IntN(10) == 0 {
 			gap += time.Duration(w.rnd.Int64N(int64(15 * time.Second)))
 		}
 		n.paused = true
@@ -69,7 +74,8 @@ func plain(m lease.Message) *lease.Message {
 		return nil
 	}
 	m.Extended, m.Witnessed = false, false
-	m.KnowsTallies = false
+	m.KnowsTallies, m.KnowsStatus = false, false
+	m.Status, m.All = lease.Status{}, false
 	m.Items = slices.Clone(m.Items)
 	for i := range m.Items {
 		m.Items[i].Take.Most = 0

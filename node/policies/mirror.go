@@ -25,7 +25,6 @@ type mirror struct {
 	store      *store.Store
 	replicated *replicated.Store
 	log        *slog.Logger
-	moreKinds  []string // that are copied beside mirroredKinds
 
 	mu         sync.Mutex
 	inDatabase map[[2]string]mirroredVersion // by kind and key; guarded by mu
@@ -43,8 +42,6 @@ var mirroredKinds = []string{
 	bans.Banned.StoreKind(), bans.Detected.StoreKind(), bans.Allowed.StoreKind(), admin.BypassKind,
 }
 
-func (m *mirror) kinds() []string { return slices.Concat(mirroredKinds, m.moreKinds) }
-
 // mirroredEntry is the body of an entry's object. Value is for people and their queries, and absent when
 // the entry was deleted. Entry is the encoded version, which nodes merge.
 type mirroredEntry struct {
@@ -55,13 +52,12 @@ type mirroredEntry struct {
 // merge merges objects of the database into the entries.
 func (m *mirror) merge(objects []store.Object, all bool) {
 	var entries []*replicated.Version
-	kinds := m.kinds()
 	m.mu.Lock()
 	if all {
 		m.inDatabase, m.syncedRoot = map[[2]string]mirroredVersion{}, 0
 	}
 	for _, o := range objects {
-		if !slices.Contains(kinds, o.Kind) || o.Body == nil {
+		if !slices.Contains(mirroredKinds, o.Kind) || o.Body == nil {
 			continue
 		}
 		var f mirroredEntry
@@ -111,7 +107,7 @@ func (m *mirror) missing(now time.Time) (list []store.Object) {
 		return nil
 	}
 	maps.DeleteFunc(m.inDatabase, func(_ [2]string, c mirroredVersion) bool { return c.until < now.UnixMilli() })
-	for _, kind := range m.kinds() {
+	for _, kind := range mirroredKinds {
 		for _, e := range m.replicated.VersionsOf(kind) {
 			endless := !e.Deleted && e.Expires().IsZero() // entries of these kinds always end
 			if h, ok := m.inDatabase[[2]string{kind, e.Key}]; !endless && !e.Forgettable(now) &&

@@ -60,8 +60,6 @@ type Options struct {
 	Health     *telemetry.Health
 	Metrics    *telemetry.Metrics
 	Log        *slog.Logger
-	// AlsoMirrored are further kinds of replicated entries that reach other nodes through the database.
-	AlsoMirrored []string
 	// Successor is true when a predecessor may have policies that this process cannot load.
 	Successor bool
 	// Follow is called with the objects that have changed, or with all, for those that the gateway does not apply.
@@ -92,7 +90,6 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	p.mirror.store = p.Store
 	p.mirror.replicated = o.Replicated
 	p.mirror.log = o.Log
-	p.mirror.moreKinds = o.AlsoMirrored
 	return p, nil
 }
 

@@ -81,12 +81,37 @@ const shareInterval = time.Second
 // Run shares the numbers with the other nodes until ctx ends. It calls recompile when limits need a higher number.
 func (n *Numbers) Run(ctx context.Context, recompile func()) error {
 	for range wait.Poll(ctx, shareInterval) {
+		n.exchange(ctx)
 		if n.share() {
 			recompile()
 		}
 	}
 	n.share() // saves the last change
 	return nil
+}
+
+// Highest returns the highest number that any node has passed with a name within ttl.
+type Highest func(ctx context.Context, name string, own uint64, ttl time.Duration) (uint64, error)
+
+// ShareThrough is for nodes that have no gossip. Call it before Run.
+func (n *Numbers) ShareThrough(highest Highest) { n.highest = highest }
+
+// exchange does for the numbers what gossip would do.
+func (n *Numbers) exchange(ctx context.Context) {
+	if n.highest == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, shareInterval)
+	defer cancel()
+	n.mu.Lock()
+	last := n.last
+	n.mu.Unlock()
+	for key, own := range map[string]uint64{last.Hash: last.Number, floorKey: last.Floor} {
+		// The limiter reports the faults of Redis, and the next round tries again.
+		if shared, err := n.highest(ctx, key, own, limitsRevisionTTL); err == nil && shared > own {
+			n.publish(key, shared)
+		}
+	}
 }
 
 // share makes the floor the highest of all nodes, and the number of this node's limits the highest that any node has

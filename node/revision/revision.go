@@ -37,6 +37,7 @@ type Numbers struct {
 	path       string // path of limitsRevisionFile
 	clock      clock.Clock
 	log        *slog.Logger
+	highest    Highest // nil: the replicated entries reach the other nodes
 
 	mu       sync.Mutex // guards the fields below
 	readOnce sync.Once

@@ -1,6 +1,7 @@
 package revision
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -116,4 +117,31 @@ func TestEqualLimitsGetOneNumberOnceNodesMeet(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNodesWithoutGossipAgreeOnEqualLimits(t *testing.T) {
+	doc := conftest.Document(t, withLimits+"1000}}")
+	synctest.Test(t, func(t *testing.T) {
+		shared := map[string]uint64{}
+		var nodes []*Numbers
+		for i := range 3 {
+			time.Sleep(time.Minute)
+			n := startNode(t.TempDir(), must.Get(replicated.Open(replicated.Options{Node: uint64(i + 1)})))
+			n.ShareThrough(func(_ context.Context, name string, own uint64, _ time.Duration) (uint64, error) {
+				shared[name] = max(shared[name], own)
+				return shared[name], nil
+			})
+			n.Of(doc)
+			nodes = append(nodes, n)
+		}
+		for range 2 {
+			for _, n := range nodes {
+				n.exchange(t.Context())
+				n.share()
+			}
+		}
+		if a, b := nodes[0].Of(doc), nodes[2].Of(doc); a != b {
+			t.Errorf("the same limits have the numbers %d and %d", a, b)
+		}
+	})
 }

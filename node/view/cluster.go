@@ -12,6 +12,7 @@ import (
 	"sluice/admin"
 	"sluice/cluster"
 	"sluice/cluster/query"
+	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/limiter"
 	"sluice/node/member"
@@ -34,21 +35,22 @@ type Cluster struct {
 
 // Deps are the components whose state operators see.
 type Deps struct {
-	Config    *conf.Document // at the start
-	Member    *member.Membership
-	Gateway   *proxy.Gateway
-	Limits    *limiter.Limiter
-	Store     *store.Store
-	Upstreams *upstream.Registry
-	Drains    admin.Temporary[admin.Drain]
-	LastSeen  *lastseen.Tenants
-	Traffic   *Traffic
-	Bans      *bans.Registry
-	Detector  *detector.Detector
-	Traces    *trace.Memory // of recent requests
-	AccessLog *telemetry.AccessLog
-	LogFile   func(log string) string // "": it is in no file
-	Log       *slog.Logger
+	Config     *conf.Document // at the start
+	Member     *member.Membership
+	Gateway    *proxy.Gateway
+	Limits     *limiter.Limiter
+	Store      *store.Store
+	Replicated *replicated.Store
+	Upstreams  *upstream.Registry
+	Drains     admin.Temporary[admin.Drain]
+	LastSeen   *lastseen.Tenants
+	Traffic    *Traffic
+	Bans       *bans.Registry
+	Detector   *detector.Detector
+	Traces     *trace.Memory // of recent requests
+	AccessLog  *telemetry.AccessLog
+	LogFile    func(log string) string // "": it is in no file
+	Log        *slog.Logger
 }
 
 // NewCluster returns the view of the cluster.

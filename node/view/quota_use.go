@@ -28,6 +28,17 @@ func (t *Tenancy) used(
 		used, err = t.d.Limits.Uses(ctx, buckets)
 		return used, nil, false, err
 	}
+	sums, missing, older, err := t.counts(ctx, buckets)
+	for _, sum := range sums {
+		used = append(used, usedOf(sum))
+	}
+	return used, missing, older, err
+}
+
+// counts is used for limits that nodes share, with the parts of each number.
+func (t *Tenancy) counts(
+	ctx context.Context, buckets []limiter.RuleKey,
+) (sums []limiter.Count, missing []string, older bool, err error) {
 	missing = recentlyDead(t.d.Member)
 	for part := range slices.Chunk(buckets, countsEach) {
 		keys := make([]limiter.Key, len(part))
@@ -45,9 +56,9 @@ func (t *Tenancy) used(
 		for _, a := range responses {
 			all, older = append(all, a.Counts), older || len(a.Counts) != len(keys)
 		}
-		used = append(used, sumCounts(len(keys), all)...)
+		sums = append(sums, sumCounts(len(keys), all)...)
 	}
-	return used, distinct(missing), older, ctx.Err()
+	return sums, distinct(missing), older, ctx.Err()
 }
 
 // deadMissingFor is how long the numbers name a dead member as missing. It may only be cut off, and spend its own
@@ -64,21 +75,24 @@ func recentlyDead(g *member.Membership) (names []string) {
 }
 
 // sumCounts adds up what nodes know of so many keys. Lists of another length do not count.
-func sumCounts(keys int, all [][]limiter.Count) []int64 {
-	used := make([]int64, keys)
-	for i := range used {
-		var sum limiter.Count
-		for _, counts := range all {
-			if len(counts) == keys {
-				sum.Own += counts[i].Own
-				sum.Unreported += counts[i].Unreported
-				sum.Table = max(sum.Table, counts[i].Table) // of the owner, or of a copy
-			}
+func sumCounts(keys int, all [][]limiter.Count) []limiter.Count {
+	sums := make([]limiter.Count, keys)
+	for _, counts := range all {
+		if len(counts) != keys {
+			continue
 		}
-		used[i] = max(sum.Own, sum.Table+sum.Unreported) // the table may be on its way to another owner
+		for i, c := range counts {
+			sums[i].Own += c.Own
+			sums[i].Unreported += c.Unreported
+			sums[i].Lent += c.Lent
+			sums[i].Table = max(sums[i].Table, c.Table) // of the owner, or of a copy
+		}
 	}
-	return used
+	return sums
 }
+
+// usedOf returns how much is used by a sum of counts. The table may be on its way to another owner.
+func usedOf(sum limiter.Count) int64 { return max(sum.Own, sum.Table+sum.Unreported) }
 
 // quotaUseInterval is how often the metrics of tenants' quotas are updated.
 const quotaUseInterval = 5 * time.Second
@@ -88,7 +102,6 @@ func (t *Tenancy) FollowQuotaUse(ctx context.Context, v *Cluster, live *telemetr
 	for range wait.Ticks(ctx, quotaUseInterval) {
 		t.updateQuotaUse(ctx, v, live)
 		t.updateBudgetUse(ctx)
-		t.saveCreditUse(ctx)
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ type TenantBucket struct {
 }
 
 // Used returns the used amount of the bucket with the operators' corrections, if the limiter has counted so much.
-func (b *Bucket) Used(counted int64) int64 { return max(0, counted+b.Corrected) }
+func (b *Bucket) Used(counted int64) int64 { return max(0, max(counted, b.Rule.Spent())+b.Corrected) }
 
 // newBucket returns the bucket of the limit l for a name.
 func (p *Plan) newBucket(l *rateLimit, name string) Bucket {

@@ -176,7 +176,7 @@ func (r *Receipt) settleInTurns(now limiter.Instant, i int, ch *limiter.Charge, 
 			taken += more
 		}
 		cost -= taken
-		r.countReserve(p, taken)
+		r.countReserve(now, t.first, p, taken)
 	}
 	if cost > 0 {
 		rule := t.first.rule.In(r.now)
@@ -205,18 +205,25 @@ func (r *Receipt) countFixedReserves() {
 	d := &r.decision
 	for i, p := range r.charged[:r.numCharges] {
 		if ch := &r.charges[i]; d.Admitted && ch.Hold.ID == 0 && d.WouldRefuse&(1<<i) == 0 {
-			r.countReserve(p, ch.Cost)
+			r.countReserve(limiter.Now(), r.turns[i].first, p, ch.Cost)
 		}
 	}
 }
 
-// countReserve counts so many steps for the invoice, if p is a reserve.
-func (r *Receipt) countReserve(p *rateLimit, steps int64) {
+// countReserve counts so many steps for the invoice, if p is a reserve of the limit first.
+func (r *Receipt) countReserve(now limiter.Instant, first, p *rateLimit, steps int64) {
 	if p.reserve == nil || steps == 0 || r.limits.node.Usage == nil {
 		return
 	}
-	if p.reserve.kind == usage.Overage && r.result != Served {
-		return // nobody is billed for a failure; credits are gone all the same
+	if p.reserve.kind == usage.Overage {
+		if r.result != Served {
+			return // nobody is billed for a failure; credits are gone all the same
+		}
+		// Nor is anybody billed for tokens that a crash has taken from the limit or from a credit.
+		for before := first; before != p && steps > 0; before = before.next {
+			rule := before.rule.In(r.now)
+			steps -= r.limiter.Waive(now, rule, r.limiter.KeyString(rule, r.tenant), steps)
+		}
 	}
 	r.countAmount(p.reserve.usageUnit, decimal.Float(steps, p.unit.Decimals))
 }

@@ -228,6 +228,9 @@ func (x *derivation) compileCredit(credit *store.Credit) *rateLimit {
 	if credit.Saved.Before > 0 {
 		p.correct(countable(credit.Saved.Before, s.unit))
 	}
+	if credit.Saved.Since > 0 {
+		p.rule = p.rule.WithSpent(countable(credit.Saved.Since, s.unit))
+	}
 	spent := credit.Saved.Before + credit.Saved.Since
 	p.reserve.spent = spent > 0 && countable(spent, s.unit) >= s.limit.Requests
 	p.policyField = strings.Replace(p.policyField, ";w="+itoa(header.Seconds(limiter.MaxWindow)), "", 1)

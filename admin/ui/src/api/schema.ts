@@ -1627,6 +1627,56 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/cluster/losses:lift": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Open the quotas that are closed because their counts were lost
+         * @description In the mode strict, a quota counts as used up for one window when all nodes with its count are lost. After this call it goes on with the counts that are known. A later loss closes it again.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description Reason for the audit log. A reason in the body of a POST has priority. */
+                    reason?: components["parameters"]["reason"];
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description All nodes apply it within seconds. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            /**
+                             * Format: date-time
+                             * @description Losses before this time are lifted.
+                             */
+                            before: string;
+                        };
+                    };
+                };
+                409: components["responses"]["Problem"];
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/cluster/nodes": {
         parameters: {
             query?: never;

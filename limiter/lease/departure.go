@@ -1,0 +1,115 @@
+package lease
+
+import "slices"
+
+// departure leaves all that a node knows with the nodes that stay, its heirs. Its pings say that it is leaving, so
+// several nodes can leave at once without relying on each other.
+//
+// While owners keep the allocation tables, the next term has only heirs as owners, and the usual transfer brings them
+// up to date. The node is released when they have all seen that term complete. It keeps its vote until it has left.
+// While Redis keeps the tables, the node sends its copies to the heirs until they confirm them.
+//
+// When no node stays, the tables are only in the nodes' journals: see saved.go.
+type departure struct {
+	*view
+	tables   *tables
+	transfer *transfer
+
+	heirs  []Member // for which the copies are being sent
+	sentIn uint64   // the term in which they are
+	unsent int      // tables that have yet to be queued, from the start of their list
+}
+
+// Depart is Leave for a node without a successor. It should go on until Flushed, and while AwaitsHeirs.
+func (n *Node) Depart(now Instant) {
+	n.Leave(now)
+	n.departing = true
+	n.pingNS = 0
+	n.departure.handOnCopies()
+}
+
+// AwaitsHeirs reports whether nodes stay that have not confirmed all that this one knows.
+func (n *Node) AwaitsHeirs(now Instant) bool { return n.authority().awaitsHeirs(now) }
+
+// stays reports whether a member is alive, and not leaving.
+func (p *peer) stays(now Instant) bool { return !p.leaving && now.since(p.heardNS) < QuorumFor }
+
+// hasHeirs reports whether any member stays.
+func (m *membership) hasHeirs(now Instant) bool {
+	return slices.ContainsFunc(m.peers, func(p *peer) bool { return p.stays(now) })
+}
+
+// leaves reports whether a member, which may be this node, is leaving.
+func (m *membership) leaves(name Member) bool {
+	if name == m.o.Self {
+		return m.departing
+	}
+	p := m.peer(name)
+	return p != nil && p.leaving
+}
+
+// withoutLeaving returns those of the members that are not leaving, or all if all are.
+func (m *membership) withoutLeaving(members []Member) []Member {
+	if !m.departing && !slices.ContainsFunc(m.peers, func(p *peer) bool { return p.leaving }) {
+		return members
+	}
+	staying := slices.DeleteFunc(slices.Clone(members), m.leaves)
+	if len(staying) == 0 {
+		return members
+	}
+	return staying
+}
+
+// staying returns the members that keep copies while Redis is the authority.
+func (m *membership) staying() []Member { return m.withoutLeaving(m.members) }
+
+// awaitsOwners is AwaitsHeirs while owners keep the allocation tables.
+func (d *departure) awaitsOwners(now Instant) bool {
+	if !d.allKnowStatus || !d.hasHeirs(now) { // earlier versions would keep this node as an owner
+		return false
+	}
+	incomplete := func(p *peer) bool { return p.stays(now) && p.completed != d.termID }
+	return slices.Contains(d.term.Owners, d.o.Self) || !d.transfer.done() || slices.ContainsFunc(d.peers, incomplete)
+}
+
+// awaitsCopies is AwaitsHeirs while Redis keeps the allocation tables.
+func (d *departure) awaitsCopies(now Instant) bool {
+	unconfirmed := func(p *peer) bool {
+		u := d.transfer.unconfirmed[p.name]
+		return p.stays(now) && u != nil && len(u.keys) > 0
+	}
+	return d.hasHeirs(now) && (d.unsent > 0 || slices.ContainsFunc(d.peers, unconfirmed))
+}
+
+// handOnCopies queues some copies for the heirs. It begins again when these or the term have changed.
+func (d *departure) handOnCopies() {
+	if !d.departing || d.ownersRule() {
+		return
+	}
+	if heirs := d.staying(); !slices.Equal(heirs, d.heirs) || d.sentIn != d.termID {
+		d.heirs = slices.Clone(heirs)
+		d.sentIn = d.termID
+		d.unsent = len(d.tables.list)
+		d.transfer.unconfirmed = nil
+	}
+	d.unsent = min(d.unsent, len(d.tables.list))
+	for range min(d.unsent, 256+len(d.tables.list)/16) {
+		d.unsent--
+		d.handOn(d.tables.list[d.unsent].key)
+	}
+}
+
+func (d *departure) handOn(k Key) {
+	owner, replica := place(d.heirs, k)
+	d.transfer.queue(k, []Member{owner, replica})
+}
+
+// passOnCopies hands on copies from a node that had not heard yet that this one is leaving.
+func (d *departure) passOnCopies(copies []Item) {
+	if len(d.heirs) == 0 || d.leaves(d.heirs[0]) {
+		return
+	}
+	for i := range copies {
+		d.handOn(copies[i].Key)
+	}
+}

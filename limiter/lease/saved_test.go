@@ -1,0 +1,61 @@
+package lease
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"sluice/limiter/core"
+)
+
+// savedNode returns the checkpoint of a node that has a table with 40 uses of half an hour ago and 2 of now.
+func savedNode(now Instant) []byte {
+	n := NewNode(Options{Self: 1<<32 | 7, Saves: true})
+	row := core.PortableRow{
+		Incarnation: 2<<32 | 1, Row: core.Row{Granted: 50, Used: 42}, Uses: []core.Uses{{Age: 180_000, N: 40}, {N: 2}},
+	}
+	n.tables.merge(now, Item{Key: Key{1, 2}, Limit: Limit{Tokens: 100, Window: time.Hour}, Rows: []core.PortableRow{row}})
+	chunks, _ := n.AppendCheckpoint(nil, now, &Checkpoint{})
+	return chunks
+}
+
+func TestSavedUsesAgeWhileNoProcessRuns(t *testing.T) {
+	chunks := savedNode(Instant{MonoNS: int64(time.Hour)})
+	now := Instant{MonoNS: int64(time.Second)} // the machine has started again
+	for passed, want := range map[time.Duration]int64{-time.Hour: 42, 29 * time.Minute: 42, 31 * time.Minute: 2, 2 * time.Hour: 0} {
+		n := NewNode(Options{Self: 1<<32 | 8})
+		if err := n.Load(now, chunks, func(Instant) time.Duration { return passed }); err != nil {
+			t.Fatal(err)
+		}
+		var got int64
+		for _, k := range n.tables.list {
+			k.Expire(k.at(now))
+			got += k.Log.Used()
+		}
+		if got != want {
+			t.Errorf("after %v, %d uses are left, want %d", passed, got, want)
+		}
+	}
+}
+
+func TestDamagedChunksLeaveConsistentTables(t *testing.T) {
+	now := Instant{MonoNS: int64(time.Hour)}
+	chunks := savedNode(now)
+	rnd := rand.New(rand.NewPCG(1, 2))
+	for range 300 {
+		damaged := slices.Concat(chunks, chunks)
+		damaged[rnd.IntN(len(damaged))] = byte(rnd.Uint32())
+		n := NewNode(Options{Self: 1<<32 | 8})
+		_ = n.Load(now, damaged[:len(damaged)-rnd.IntN(3)], func(Instant) time.Duration { return 0 }) // may or may not fail
+		for _, k := range n.tables.list {
+			var held int64
+			for _, r := range k.rows(now, nil) {
+				held += r.Row.Held()
+			}
+			if held != k.Held {
+				t.Fatalf("%x: the rows hold %d, and the table %d", damaged, held, k.Held)
+			}
+		}
+	}
+}

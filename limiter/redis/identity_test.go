@@ -1,0 +1,54 @@
+package redis
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/conf"
+	"sluice/limiter/lease"
+	"sluice/limiter/redis/redistest"
+)
+
+func clientOf(t *testing.T, address string) *Client {
+	c := New(conf.Redis{Addresses: []string{address}, Timeout: conf.Duration(time.Minute)}, Options{})
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
+func TestOtherDataHaveAnotherIdentity(t *testing.T) {
+	identity := func(c *Client) uint64 {
+		results, err := c.Execute(t.Context(), []lease.Call{{Kind: lease.CallProbe}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return results[0].Identity
+	}
+	address := redistest.Start(t).Address
+	one, two := clientOf(t, address), clientOf(t, address)
+	first := identity(one)
+	if first < 2 || identity(two) != first {
+		t.Errorf("two nodes of one server see %d and %d", first, identity(two))
+	}
+	// A copy of the data is reached by another address.
+	moved := identity(clientOf(t, strings.Replace(address, ":", ":0", 1)))
+	if moved == first || identity(one) != moved {
+		t.Errorf("after %d, a new address sees %d, and the old one %d", first, moved, identity(one))
+	}
+	one.client().FlushAll(t.Context())
+	if identity(one) == moved {
+		t.Error("a flushed server has kept its identity")
+	}
+}
+
+func TestNodesShareTheHighestNumber(t *testing.T) {
+	c := clientOf(t, redistest.Start(t).Address)
+	for _, step := range []struct {
+		name      string
+		own, want uint64
+	}{{"a", 1800000000005, 1800000000005}, {"a", 3, 1800000000005}, {"b", 0, 0}, {"a", 1800000000006, 1800000000006}} {
+		if got, err := c.Highest(t.Context(), step.name, step.own, time.Hour); got != step.want || err != nil {
+			t.Errorf("%+v: %d, %v", step, got, err)
+		}
+	}
+}

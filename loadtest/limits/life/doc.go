@@ -1,0 +1,13 @@
+// Package life generates the life of a cluster that sells quotas, plays it, and judges every response.
+//
+//	Generate ──▶ Life ──▶ Play ──▶ Cluster: simulated (loadtest/sim), or processes (the tests of this package)
+//	                       │
+//	                       └──▶ ledger
+//
+// Nodes and Redis come and go, tenants change tiers, and limits are edited, with requests before, during and after each
+// change. The ledger counts what was served, and shares no code with the limiter. Through planned changes it demands
+// exact counts, and that nobody below a quota is rejected. After a fault it allows what the manual allows in that
+// mode. Headers must agree with the decision, and no more overage may be billed than was served above the allowance.
+//
+// A life is shorter than its shortest window, so no use leaves a window.
+package life

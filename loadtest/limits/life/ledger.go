@@ -1,0 +1,197 @@
+package life
+
+import (
+	"fmt"
+	"slices"
+)
+
+// account is what the ledger knows of one tenant.
+type account struct {
+	Tenant
+	tokens   []string // the tier in each of its tokens, oldest first
+	operator string   // the tier that an operator has set; "": none
+
+	served int64
+	// before is its tier before the change that is in progress.
+	before Tier
+	// largest is the largest quota that it has had, which says how large its leases may be.
+	largest int64
+	// What faults allow: so many uses may be forgotten, and so many tokens may be written off.
+	forgotten, writtenOff int64
+	// unsure says that a fault may have moved requests between its limit and its overage.
+	unsure bool
+}
+
+// ledger judges the responses of one life.
+type ledger struct {
+	strict   bool
+	tiers    map[string]Tier
+	accounts []*account
+	nodes    int
+	redis    bool
+	change   Change // in progress; zero: none
+}
+
+func newLedger(l Life) *ledger {
+	g := &ledger{strict: l.Strict, tiers: Tiers(), nodes: l.Nodes, redis: l.Redis}
+	for _, t := range l.Tenants {
+		g.accounts = append(g.accounts, &account{Tenant: t, tokens: []string{t.Tier}})
+	}
+	g.settle()
+	return g
+}
+
+// tier returns the tier that applies: the operator's, or else that of the newest token.
+func (g *ledger) tier(a *account) Tier {
+	if a.operator != "" {
+		return g.tiers[a.operator]
+	}
+	return g.tiers[a.tokens[len(a.tokens)-1]]
+}
+
+// allowance is all that a tenant may be served in a tier.
+func (a *account) allowance(t Tier) int64 { return t.Requests + t.Overage + a.Credit }
+
+// perCount adds up a number for each count of the tenant: its quota, its overage and its credit.
+func (g *ledger) perCount(a *account, of func(size int64) int64) int64 {
+	return of(a.largest) + of(g.tier(a).Overage) + of(a.Credit)
+}
+
+// leaseOf is the most that one node holds of a count: 1 %, and room for a page load. Of a small one, it is the cost of
+// one request.
+func leaseOf(size int64) int64 { return max(min(size, 1), size/100+min(24, size/50)) }
+
+// percentOf is 1 % of a count, or one request.
+func percentOf(size int64) int64 { return max(min(size, 1), size/100) }
+
+// begin notes that a change has begun.
+func (g *ledger) begin(c Change) {
+	g.change = c
+	switch c.Kind {
+	case AddNodes:
+		g.nodes += len(c.Nodes)
+	case RemoveNodes:
+		g.nodes -= len(c.Nodes)
+	case AddRedis, RemoveRedis:
+		g.redis = c.Kind == AddRedis
+	case TierByToken:
+		a := g.accounts[c.Tenant]
+		a.tokens = append(a.tokens, c.Tier)
+	case TierByOperator:
+		g.accounts[c.Tenant].operator = c.Tier
+	case EditLimit:
+		t := g.tiers[c.Tier]
+		t.Requests = c.Requests
+		g.tiers[c.Tier] = t
+	}
+	for _, a := range g.accounts {
+		a.largest = max(a.largest, g.tier(a).Requests)
+		g.allowFor(a, c.Kind)
+		if g.forgetsAll(a) {
+			a.forgotten = a.served
+		}
+	}
+}
+
+// allowFor adds what the manual says that a fault may cost.
+func (g *ledger) allowFor(a *account, fault Kind) {
+	lease, percent := g.perCount(a, leaseOf), g.perCount(a, percentOf)
+	a.unsure = a.unsure || slices.Contains(faults, fault)
+	switch {
+	case fault == KillNode && g.strict:
+		a.writtenOff += lease
+	case fault == KillAll && g.strict && g.redis:
+		a.writtenOff += lease * int64(g.nodes)
+	case fault == KillAll && g.strict:
+		a.writtenOff += percent
+		a.forgotten += percent
+	case fault == KillNode, fault == KillAll:
+		a.forgotten += percent
+	case fault == ReplaceAll && !g.redis && a.Credit > 0:
+		a.forgotten += a.largest + percentOf(a.Credit) // the database has the credit
+	}
+}
+
+// forgetsAll reports whether the change in progress leaves nothing of a tenant's counts.
+func (g *ledger) forgetsAll(a *account) bool {
+	return g.change.Kind == ReplaceAll && !g.redis && a.Credit == 0
+}
+
+// settle notes that the change is complete.
+func (g *ledger) settle() {
+	g.change = Change{}
+	for _, a := range g.accounts {
+		a.before = g.tier(a)
+		a.largest = max(a.largest, a.before.Requests)
+	}
+}
+
+// judge enters a response, and returns what is wrong with it.
+func (g *ledger) judge(q Request, r Response) error {
+	a := g.accounts[q.Tenant]
+	now, before := g.tier(a), a.before
+	if g.change.Kind == TierByToken && q.Token == len(a.tokens)-1 {
+		before = now // the new token counts at once
+	}
+	least := min(a.allowance(now), a.allowance(before)) - a.writtenOff
+	most := max(a.allowance(now), a.allowance(before)) + a.forgotten
+	inFault := slices.Contains(faults, g.change.Kind)
+	if inFault && !g.strict {
+		most += a.allowance(now)
+		least -= g.perCount(a, leaseOf) * int64(g.nodes) // dead nodes may still hold theirs
+	}
+	wanted := a.served + q.Cost
+	var wrong string
+	switch {
+	case r.Status == Admitted && wanted > most:
+		wrong = fmt.Sprintf("admitted, although at most %d may be served", most)
+	case r.Status == Exceeded && wanted <= least:
+		wrong = fmt.Sprintf("rejected, although at least %d must be served", least)
+	case r.Status == Unknown && wanted <= least && !(inFault && g.strict):
+		wrong = "rejected for lack of an authority"
+	default:
+		wrong = headerFault(q, r, a, now, before)
+	}
+	if wrong != "" {
+		return fmt.Errorf("%s has been served %d; a request of cost %d with token %d of %v is %s: %+v",
+			a.Name, a.served, q.Cost, q.Token, a.tokens, wrong, r)
+	}
+	if r.Status == Admitted {
+		a.served = wanted
+		// A limit that is exceeded during a fault takes nothing from its reserves.
+		besideReserves := inFault && !g.strict && now.Overage+a.Credit > 0
+		if besideReserves || g.forgetsAll(a) {
+			a.forgotten += q.Cost
+		}
+	}
+	return nil
+}
+
+// headerFault says how the headers contradict the decision, or returns "".
+func headerFault(q Request, r Response, a *account, now, before Tier) string {
+	limits := []int64{now.Requests, before.Requests, now.Overage, a.Credit}
+	switch {
+	case r.Limit == 0 || !slices.Contains(limits, r.Limit):
+		return "shown another limit than its own"
+	case r.Remaining < 0 || r.Remaining > r.Limit:
+		return "shown a remainder outside its limit"
+	case r.Status == Exceeded && r.Remaining >= q.Cost:
+		return "rejected, and shown that enough is left"
+	case r.Status != Admitted && r.RetryAfter <= 0:
+		return "rejected without a time to retry"
+	}
+	return ""
+}
+
+// judgeBill returns what is wrong with the overage that a tenant is billed.
+func (g *ledger) judgeBill(tenant int, billed int64) error {
+	a := g.accounts[tenant]
+	above := max(0, a.served-g.tier(a).Requests-a.Credit)
+	if g.tier(a).Overage == 0 {
+		above = 0
+	}
+	if billed > above || (billed < above && !a.unsure) {
+		return fmt.Errorf("%s has been served %d above its allowance, and is billed %d", a.Name, above, billed)
+	}
+	return nil
+}

@@ -1,0 +1,341 @@
+package sim
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"sluice/limiter/lease"
+	"sluice/loadtest/limits/life"
+)
+
+// lifeCluster is a simulation as a life.Cluster. It stands in for what the gateway does around the limiter: the choice of
+// a tier, the turn to credits and overage, and the database.
+type lifeCluster struct {
+	*Simulation
+	tenants []*lifeTenant
+	running []*node
+	steps   []step // of the change in progress
+
+	tiers, formerTiers     map[string]life.Tier
+	version, formerVersion uint64
+	edited                 map[*node]bool // those with the edit; nil: all
+}
+
+// step is one part of a change. It is called until it returns true.
+type step func() bool
+
+type lifeTenant struct {
+	life.Tenant
+	tokens   []string
+	seen     map[*node]int // the newest token that a node has seen
+	stored   int           // the newest token in the database
+	operator string
+	version  uint64 // of the operator's change
+
+	savedCredit    int64 // in the database
+	waived, billed int64
+}
+
+// databaseLag is how long a change takes to reach other nodes through the database.
+const databaseLag = 500 * time.Millisecond
+
+func startLife(l life.Life) *lifeCluster {
+	c := &lifeCluster{tiers: life.Tiers()}
+	c.Simulation = start(Options{
+		Seed: l.Seed, Nodes: life.MinNodes, Redis: l.Redis, Available: !l.Strict, Calm: true, Disks: true,
+	})
+	for len(c.nodes) < l.Nodes {
+		c.join()
+	}
+	c.running = slices.Clone(c.nodes)
+	for _, t := range l.Tenants {
+		c.tenants = append(c.tenants, &lifeTenant{Tenant: t, tokens: []string{t.Tier}, seen: map[*node]int{}})
+	}
+	c.steps = []step{c.calmFor(time.Second)}
+	c.advance()
+	return c
+}
+
+func (c *lifeCluster) Wait(d time.Duration) {
+	end := c.now + int64(d)
+	for c.step(end) {
+	}
+	c.now = end
+}
+
+func (c *lifeCluster) Settled() (bool, error) { return len(c.steps) == 0, nil }
+
+func (c *lifeCluster) Billed(tenant int) (int64, error) { return c.tenants[tenant].billed, nil }
+
+// advance does the steps of a change, each as soon as the one before is done.
+func (c *lifeCluster) advance() {
+	for len(c.steps) > 0 && c.steps[0]() {
+		c.steps = c.steps[1:]
+	}
+	if len(c.steps) > 0 {
+		c.after(50*time.Millisecond, c.advance)
+	}
+}
+
+func (c *lifeCluster) then(steps ...step) { c.steps = append(c.steps, steps...) }
+
+func once(do func()) step {
+	return func() bool {
+		do()
+		return true
+	}
+}
+
+func (c *lifeCluster) pause(d time.Duration) step { return c.holdsFor(d, func() bool { return true }) }
+
+func (c *lifeCluster) holdsFor(d time.Duration, so func() bool) step {
+	var sinceNS int64
+	return func() bool {
+		if sinceNS == 0 || !so() {
+			sinceNS = c.now
+		}
+		return c.now-sinceNS >= int64(d)
+	}
+}
+
+// calmFor waits until the configured authority has granted at every node for a time.
+func (c *lifeCluster) calmFor(d time.Duration) step {
+	return c.holdsFor(d, func() bool {
+		return !slices.ContainsFunc(c.running, func(n *node) bool {
+			grants := n.ready && n.node.Ready(n.clock()) && n.node.Joined()
+			return !grants || (n.node.Authority() == "redis") != (c.configured != nil)
+		})
+	})
+}
+
+func (c *lifeCluster) nextVersion() uint64 { return uint64(c.now / 1e6) }
+
+func (c *lifeCluster) Begin(change life.Change) {
+	var chosen []*node
+	for _, i := range change.Nodes {
+		chosen = append(chosen, c.running[i%len(c.running)])
+	}
+	switch change.Kind {
+	case life.AddNodes:
+		for range chosen {
+			c.running = append(c.running, c.join())
+		}
+	case life.RemoveNodes:
+		c.running = slices.DeleteFunc(c.running, func(n *node) bool { return slices.Contains(chosen, n) })
+		c.stop(chosen...)
+	case life.ReplaceNodes:
+		for _, n := range chosen {
+			c.restart(true, n)
+		}
+	case life.Upgrade:
+		c.upgradeInTurn(chosen)
+	case life.RestartAll:
+		c.restart(false, c.running...)
+	case life.ReplaceAll:
+		c.saveCredits()
+		c.restart(true, c.running...)
+	case life.KillNode:
+		c.kill(chosen)
+	case life.KillAll:
+		c.kill(c.running)
+	case life.AddRedis, life.RemoveRedis, life.MoveRedis:
+		c.changeRedis(change)
+	case life.FlushRedis:
+		c.configured.forget()
+		c.then(c.pause(time.Second))
+	case life.KillRedis:
+		c.configured.up = false
+		c.configured.forget()
+		c.then(c.pause(4*time.Second), once(func() { c.configured.up = true }))
+	case life.TierByToken:
+		t := c.tenants[change.Tenant]
+		t.tokens = append(t.tokens, change.Tier)
+	case life.TierByOperator:
+		t := c.tenants[change.Tenant]
+		t.operator, t.version = change.Tier, c.nextVersion()
+	case life.EditLimit:
+		c.edit(change.Tier, change.Requests)
+	}
+	c.then(c.calmFor(2 * time.Second))
+	c.advance()
+}
+
+// stop stops nodes in order. Their signals come a moment apart.
+func (c *lifeCluster) stop(nodes ...*node) {
+	c.then(once(func() {
+		for _, n := range nodes {
+			n.ready, n.leaving = false, true
+			c.after(time.Duration(c.rnd.Int64N(int64(300*time.Millisecond))), func() {
+				c.when(func() bool { return !n.hasRequests() }, n.leave)
+			})
+		}
+	}))
+	c.then(func() bool { return !slices.ContainsFunc(nodes, func(n *node) bool { return n.alive }) })
+}
+
+func (n *node) hasRequests() bool {
+	for _, b := range n.buckets {
+		if len(b.waiting) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// bootAll starts nodes within a second, and waits until they are ready.
+func (c *lifeCluster) bootAll(emptyFolders bool, nodes []*node) {
+	c.then(once(func() {
+		for _, n := range nodes {
+			if emptyFolders {
+				n.disk = nil
+			}
+			c.after(time.Duration(c.rnd.Int64N(int64(time.Second))), n.boot)
+		}
+	}))
+	c.then(func() bool { return !slices.ContainsFunc(nodes, func(n *node) bool { return !n.alive || !n.ready }) })
+}
+
+func (c *lifeCluster) restart(emptyFolders bool, nodes ...*node) {
+	c.stop(nodes...)
+	c.bootAll(emptyFolders, nodes)
+}
+
+func (c *lifeCluster) kill(nodes []*node) {
+	for _, n := range nodes {
+		n.end()
+	}
+	c.then(c.pause(time.Duration(c.rnd.Int64N(int64(8 * time.Second)))))
+	c.bootAll(false, nodes)
+}
+
+func (c *lifeCluster) upgradeInTurn(nodes []*node) {
+	for _, n := range nodes {
+		c.then(func() bool { return !n.hasRequests() }, once(n.upgrade), c.pause(time.Second))
+		c.then(func() bool { return !n.paused })
+	}
+}
+
+func (c *lifeCluster) changeRedis(change life.Change) {
+	c.configured = nil
+	if change.Kind != life.RemoveRedis {
+		c.configured = &redis{w: c.Simulation, up: true}
+		c.configured.forget()
+	}
+	for _, n := range c.running {
+		n.configured = c.configured
+		if change.ByRestart {
+			c.restart(false, n)
+		} else {
+			c.upgradeInTurn([]*node{n})
+		}
+	}
+}
+
+func (c *lifeCluster) edit(name string, requests int64) {
+	c.formerTiers, c.formerVersion = c.tiers, c.version
+	c.tiers, c.version = maps.Clone(c.tiers), c.nextVersion()
+	t := c.tiers[name]
+	t.Requests = requests
+	c.tiers[name] = t
+	c.edited = map[*node]bool{c.running[0]: true}
+	c.then(c.pause(3*time.Second), once(func() { c.edited = nil }))
+}
+
+// The counts of a tenant.
+const (
+	quotaCount = iota
+	reserveCount
+	countsEach
+)
+
+// saveCredits saves what the nodes know to be used of each credit.
+func (c *lifeCluster) saveCredits() {
+	for i, t := range c.tenants {
+		k := key(i*countsEach + reserveCount)
+		var table, unreported int64
+		for _, n := range c.running {
+			count := n.node.Count(n.clock(), k)
+			table = max(table, count.Table)
+			unreported += count.Unreported - count.Lent
+		}
+		if t.Credit > 0 && c.configured == nil {
+			t.savedCredit = max(t.savedCredit, table+unreported)
+		}
+	}
+}
+
+// limitAt returns the limit of a tenant as a node knows it, and its tier.
+func (c *lifeCluster) limitAt(n *node, t *lifeTenant, token int) (lease.Limit, life.Tier) {
+	t.seen[n] = max(t.seen[n], token)
+	if token > t.stored {
+		c.after(databaseLag, func() { t.stored = max(t.stored, token) })
+	}
+	tiers, version := c.tiers, c.version
+	if c.edited != nil && !c.edited[n] {
+		tiers, version = c.formerTiers, c.formerVersion
+	}
+	tier := tiers[cmp.Or(t.operator, t.tokens[max(t.seen[n], t.stored)])]
+	limit := lease.Limit{Tokens: tier.Requests, Window: time.Hour, Version: max(version, t.version)}
+	if tier.Monthly {
+		limit.Window = 31 * 24 * time.Hour
+	}
+	return limit, tier
+}
+
+func (c *lifeCluster) Ask(q life.Request) (r life.Response, sent bool, err error) {
+	c.Wait(200 * time.Microsecond)
+	ready := slices.DeleteFunc(slices.Clone(c.running), func(n *node) bool {
+		return !n.alive || !n.ready || n.paused || n.held
+	})
+	if len(ready) == 0 {
+		return r, false, nil
+	}
+	n, t := ready[q.Node%len(ready)], c.tenants[q.Tenant]
+	limit, tier := c.limitAt(n, t, q.Token)
+	quota, r := c.charge(n, q.Tenant*countsEach+quotaCount, limit, q.Cost)
+	if r.Status != life.Exceeded || tier.Overage+t.Credit == 0 {
+		return r, true, nil
+	}
+	limit.Tokens, limit.Spent = tier.Overage+t.Credit, t.savedCredit
+	_, r = c.charge(n, q.Tenant*countsEach+reserveCount, limit, q.Cost)
+	switch {
+	case r.Status != life.Admitted || tier.Overage == 0:
+	case t.waived < quota.writtenOff:
+		t.waived++
+	default:
+		t.billed++
+	}
+	return r, true, nil
+}
+
+// charge has a node decide about one count, and waits for the decision.
+func (c *lifeCluster) charge(n *node, k int, limit lease.Limit, cost int64) (*bucket, life.Response) {
+	b := n.buckets[k]
+	if b == nil {
+		b = &bucket{n: n, key: k, limit: limit}
+		n.buckets[k] = b
+	}
+	b.setLimit(limit)
+	r := life.Response{Limit: limit.Tokens}
+	b.request(request{cost: cost, done: func(admitted bool) {
+		r.Remaining = min(max(0, b.tokens+b.free), limit.Tokens)
+		switch {
+		case admitted:
+			r.Status = life.Admitted
+		case b.unanswered:
+			r.Status, r.RetryAfter = life.Unknown, time.Second
+		default:
+			r.Status, r.RetryAfter = life.Exceeded, time.Second
+			r.Remaining = min(r.Remaining, limit.Tokens, cost-1)
+		}
+	}})
+	n.flush()
+	for r.Status == "" {
+		c.step(math.MaxInt64)
+		b.expire()
+	}
+	return b, r
+}

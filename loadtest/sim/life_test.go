@@ -1,0 +1,33 @@
+package sim
+
+import (
+	"flag"
+	"testing"
+
+	"sluice/internal/testkit/long"
+	"sluice/loadtest/limits/life"
+)
+
+var lives = flag.Int("lives", 24, "how many generated lives to play, from -seed on")
+
+func TestLives(t *testing.T) {
+	long.Test(t)
+	for s := *seed; s < *seed+uint64(*lives); s++ {
+		l := life.Generate(s)
+		if err := life.Play(l, startLife(l)); err != nil {
+			t.Errorf("seed %d, strict %v, %d nodes, Redis %v, %v:\n%v", s, l.Strict, l.Nodes, l.Redis, l.Changes, err)
+		}
+	}
+}
+
+// Otherwise the lives above prove nothing.
+func TestTheLedgerFindsASeededBug(t *testing.T) {
+	l := life.Generate(0)
+	l.Changes = []life.Change{{Kind: life.RestartAll}}
+	l.Redis = false
+	c := startLife(l)
+	c.Disks = false
+	if life.Play(l, c) == nil {
+		t.Error("nodes that forget all counts in a restart have passed")
+	}
+}
