@@ -95,7 +95,7 @@ type Reply struct {
 	// Held and WrittenOff are the result of Table.Totals; 0 when the authority does not say. Serve leaves them to its
 	// caller, because the stored reply to a repeated take would have old numbers.
 	Held, WrittenOff int64
-	// Holders are others that could return tokens, at most maxHolders; when less was granted than wanted, or no share.
+	// Holders are others that could return tokens, at most MaxHolders; when less was granted than wanted, or no share.
 	Holders []Incarnation
 	// Wait is the ticks until Want fits if nobody returns tokens. It is 0 when Want was granted, and when
 	// only returned tokens can help.
@@ -104,7 +104,8 @@ type Reply struct {
 	Reset Stamp
 }
 
-const maxHolders = 8
+// MaxHolders bounds Reply.Holders.
+const MaxHolders = 8
 
 // Table is the allocation table of one key at its authority: the account, and a row for each incarnation. A
 // node that is alone needs only the Account.
@@ -371,7 +372,7 @@ func (g *Table) otherHolders(from Incarnation) (list []Incarnation) {
 	slices.SortFunc(rows, func(a, b *tableRow) int {
 		return cmp.Or(cmp.Compare(b.Held(), a.Held()), cmp.Compare(a.incarnation, b.incarnation))
 	})
-	for _, row := range rows[:min(len(rows), maxHolders)] {
+	for _, row := range rows[:min(len(rows), MaxHolders)] {
 		list = append(list, row.incarnation)
 	}
 	slices.Sort(list)

@@ -345,7 +345,9 @@ func (h *holder) giveBack(l *lease, most int64) int64 {
 	if back > 0 {
 		h.journal.leaseChanged(l, false)
 	}
-	h.counts.GivenBack += back - min(back, l.share.held()) // no authority has granted those of the share
+	granted := back - min(back, l.share.held()) // no authority has granted those of the share
+	h.counts.GivenBack += granted
+	l.exhausted = l.exhausted && granted == 0 // they were too few only for a costly request
 	return back
 }
 

@@ -31,47 +31,20 @@ type share struct {
 // marginPart is the part of a limit that all nodes together may spend beyond what can be free.
 const marginPart = 6
 
-// unanswered answers a local bucket in place of an authority: from the node's own share, or with a when that
-// has nothing left. It reports whether requests go on waiting instead.
-func (h *holder) unanswered(now Instant, l *lease, a Response) (postponed bool) {
-	if lack := l.bucket.Wanted(); h.o.Available {
-		expected := lack > 0 && h.expectsAuthority(now, l)
-		delayed := expected && h.onlyDelayed(now, l)
-		if lack > 0 && !delayed {
-			a.Granted += h.lend(now, l, max(lack, h.pacedStock(l)))
-		}
-		if a.Granted >= lack {
-			a.Outcome, a.Reset = Served, l.resetAfter(now)
-			a.Pool, a.Free = l.pool, l.pool
-			if !l.served {
-				a.Free = max(0, l.limit().Tokens-l.limit().Spent-l.account.Used()-l.account.Tokens())
-			}
-		} else if delayed || (expected && !l.exhausted) {
-			// A third of a small quota is soon spent, and a late response is better for its tenant than a wrong 429.
-			a.Outcome = Postponed
-			h.await(now, l)
-		}
+// serveFromShare adds tokens of the node's own share to a response, and reports whether they are all that requests lack.
+func (h *holder) serveFromShare(now Instant, l *lease, a *Response, lack int64) bool {
+	if lack > 0 {
+		a.Granted += h.lend(now, l, max(lack, h.pacedStock(l)))
 	}
-	l.respond(now, a)
-	return a.Outcome == Postponed
-}
-
-// expectsAuthority reports whether requests of a key could wait for an authority, because one is to be expected soon.
-// In a window of seconds, they would wait for longer than a rejection lasts.
-func (h *holder) expectsAuthority(now Instant, l *lease) bool {
-	if h.o.Alone || l.bucket.Reusable() || l.limit().Window < time.Minute {
+	if a.Granted < lack {
 		return false
 	}
-	majority := isQuorum(len(h.nodesInTouch(now)), len(h.knownNodes()), true)
-	return h.restoring(now) || (majority && now.since(max(h.contactNS, h.startNS)) < FenceAfter)
-}
-
-// onlyDelayed reports whether nothing seems to have failed, as during a planned change. The share may exceed the limit,
-// so it is not used then.
-func (h *holder) onlyDelayed(now Instant, l *lease) bool {
-	silent := func(p *peer) bool { return !p.leaving && now.since(p.heardNS) > routeFor+h.roundTrip }
-	failed := (h.redis.down && !h.ownersRule()) || slices.ContainsFunc(h.peers, silent)
-	return h.restoring(now) || (!failed && l.overdue < overdueMost)
+	a.Outcome, a.Reset = Served, l.resetAfter(now)
+	a.Pool, a.Free = l.pool, l.pool
+	if !l.served {
+		a.Free = max(0, l.limit().Tokens-l.limit().Spent-l.account.Used()-l.account.Tokens())
+	}
+	return true
 }
 
 // pacedStock is the stock of a key while no authority answers: what its requests will use soon, and no more.

@@ -100,8 +100,10 @@ func (h *holder) recall(now Instant, l *lease, r core.Reply, wanted int64) (agai
 
 // askHolders sends the recall, and reports whether any holder could be asked.
 func (h *holder) askHolders(now Instant, l *lease, holders []core.Incarnation, all bool) (asked bool) {
+	ended := func(r core.Incarnation) bool { return !h.spends(r) }
+	crowdedOut := len(holders) == core.MaxHolders && slices.ContainsFunc(holders, ended) // as after a power cut
 	for _, p := range h.peers {
-		if slices.Contains(holders, p.incarnation) {
+		if crowdedOut || slices.Contains(holders, p.incarnation) {
 			h.send(p.name, Message{Kind: MsgRecall, All: all, Items: []Item{{Key: l.key}}})
 			asked = true
 		}

@@ -41,8 +41,11 @@ func (h *holder) schedule(now Instant, l *lease) {
 	}
 	stock := h.stock(now, l)
 	if stock < 2 {
-		// Each request asks. The single tokens of a few nodes that die together are more than 1 % of a small quota.
-		if limit := l.limit(); limit.Tokens < smallQuota && limit.Window >= time.Minute {
+		// Each request asks. One costly request may be more than 1 % of a quota, and so are the single tokens of a few
+		// nodes that die together if the quota is small.
+		limit := l.limit()
+		matters := limit.Tokens < smallQuota || unreported >= limit.Tokens/standingPart
+		if matters && limit.Window >= time.Minute {
 			h.push(l, false)
 		} else {
 			h.addToBatch(l)

@@ -1,6 +1,9 @@
 package lease
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // How long a local bucket waits for an authority. One that works answers within a millisecond, but processors may
 // be busy, the owner may be in an upgrade, or a term may have just begun. The strict mode waits longer, because
@@ -10,7 +13,7 @@ const (
 	patienceStrict    = 750 * time.Millisecond
 )
 
-// overdueMost is how often requests run out of patience before the own share is used although nothing seems to have
+// overdueMost is how often requests run out of patience before they get a response although nothing seems to have
 // failed.
 const overdueMost = 8
 
@@ -45,9 +48,9 @@ func (h *holder) respondOverdue(now Instant) {
 	}
 }
 
-// askWaiting asks again for local buckets that wait for the authority of a new term to begin.
+// askWaiting asks again for local buckets that wait for an authority, when it has begun or is about to.
 func (h *holder) askWaiting(now Instant) {
-	if now.since(h.termNS) > 2*h.patience() {
+	if len(h.waiting) == 0 || (now.since(h.termNS) > 2*h.patience() && !h.Ready(now)) {
 		return
 	}
 	for _, w := range h.waiting {
@@ -55,4 +58,42 @@ func (h *holder) askWaiting(now Instant) {
 			h.push(w.lease, true)
 		}
 	}
+}
+
+// unanswered responds to a local bucket in place of an authority: with a, unless the own share has enough or an
+// authority is worth waiting for. It reports whether requests go on waiting.
+func (h *holder) unanswered(now Instant, l *lease, a Response) (postponed bool) {
+	lack := l.bucket.Wanted()
+	expected := lack > a.Granted && h.expectsAuthority(now, l)
+	switch {
+	case expected && h.onlyDelayed(now, l):
+		a.Outcome = Postponed
+	case !h.o.Available || h.serveFromShare(now, l, &a, lack):
+	case expected && !l.exhausted:
+		// A third of a small quota is soon spent, and a late response is better for its tenant than a wrong 429.
+		a.Outcome = Postponed
+	}
+	if a.Outcome == Postponed {
+		h.await(now, l)
+	}
+	l.respond(now, a)
+	return a.Outcome == Postponed
+}
+
+// expectsAuthority reports whether requests of a key could wait for an authority, because one is to be expected soon.
+// In a window of seconds, they would wait for longer than a rejection lasts.
+func (h *holder) expectsAuthority(now Instant, l *lease) bool {
+	if h.o.Alone || l.bucket.Reusable() || l.limit().Window < time.Minute {
+		return false
+	}
+	majority := isQuorum(len(h.nodesInTouch(now)), len(h.knownNodes()), true)
+	return h.restoring(now) || (majority && now.since(max(h.contactNS, h.startNS)) < FenceAfter)
+}
+
+// onlyDelayed reports whether nothing seems to have failed, as during a planned change. Requests wait then: the strict
+// mode would reject them without need, and the own share may exceed the limit.
+func (h *holder) onlyDelayed(now Instant, l *lease) bool {
+	silent := func(p *peer) bool { return !p.leaving && now.since(p.heardNS) > routeFor+h.roundTrip }
+	failed := (h.redis.down && !h.ownersRule()) || slices.ContainsFunc(h.peers, silent)
+	return h.restoring(now) || (!failed && l.overdue < overdueMost)
 }

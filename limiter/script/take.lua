@@ -174,14 +174,18 @@ local function serve(bucket, term, me, arg)
     put(now + 1, forgotten)
   end
 
+  local function dead(id, r) -- lease.owner.dead
+    local signs = redis.call('HMGET', KEYS[1], 'n:' .. id, 'v:' .. string.sub(id, 1, 8))
+    local beat, vote = tonumber(signs[1] or '0'), tonumber(signs[2] or '0')
+    if ms - math.max(beat, tonumber(reg[3] or ms)) > 25000 then return true end
+    return arg[14] == 1 and vote - math.max(beat, r[5] * unit / 1000) >= 2000 -- its node has a newer incarnation
+  end
+
   -- Reclaim or write off the tokens of dead incarnations.
-  if want > tokens - used - held and ms - tonumber(reg[3] or ms) > 25000 then
+  if want > tokens - used - held then
     for id, r in pairs(rows) do
-      if id ~= me and r[6] == 0 and not r[8] and holds(r) > 0 then
-        local beat = redis.call('HGET', KEYS[1], 'n:' .. id)
-        if not beat or ms - tonumber(beat) > 25000 then
-          if arg[14] == 1 then reclaim(id, r) else r[5], r[8], changed[id] = now, 1, r end
-        end
+      if id ~= me and r[6] == 0 and not r[8] and holds(r) > 0 and dead(id, r) then
+        if arg[14] == 1 then reclaim(id, r) else r[5], r[8], changed[id] = now, 1, r end
       end
     end
   end

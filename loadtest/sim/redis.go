@@ -141,12 +141,23 @@ func (r *redis) take(c *lease.Call) (out lease.Result) {
 	if wait := max(r.open-ms, 100); ms < r.open || ms >= r.quorate {
 		g.Closed = core.Stamp(math.Ceil(float64(wait) * 1e6 / float64(c.Limit.Tick())))
 	}
-	g.Dead = func(id core.Incarnation) bool { return ms-r.since > 25000 && ms-r.beats[id] > 25000 }
+	g.Dead = func(id core.Incarnation) bool { return r.dead(id, c) }
 	l := limitOf(r.limits[c.Key])
 	reply, ok := g.Serve(c.Limit.Stamp(now), l, c.Take, core.MaxRuns)
 	reply.Held, reply.WrittenOff = g.Totals()
 	out.Reply, out.Old = reply, !ok
 	return out
+}
+
+// dead reports whether the tokens that an incarnation holds of a call's key may be reclaimed or written off.
+func (r *redis) dead(id core.Incarnation, c *lease.Call) bool {
+	if r.ms()-max(r.beats[id], r.since) > lease.ReclaimAfter.Milliseconds() {
+		return true
+	}
+	stored, _ := r.stored(c.Key)
+	row := stored.Rows[slices.IndexFunc(stored.Rows, func(row lease.StoredRow) bool { return row.Incarnation == id })]
+	heard := max(r.beats[id], r.ms()-row.Silent.Milliseconds())
+	return c.Lenient && r.votes[uint32(id>>32)]-heard >= lease.QuorumFor.Milliseconds()
 }
 
 // stored returns the table of a key, or false.

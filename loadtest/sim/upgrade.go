@@ -18,7 +18,11 @@ func (n *node) upgrade() {
 	n.held = true
 	n.node.Leave(n.clock())
 	n.flush()
-	w.after(time.Duration(w.rnd.Int64N(int64(40*time.Millisecond))), func() {
+	returning := time.Duration(w.rnd.Int64N(int64(40 * time.Millisecond)))
+	if w.Calm {
+		returning = max(returning, 10*time.Millisecond) // long enough for the authority's replies
+	}
+	w.after(returning, func() {
 		if n.node != before {
 			return // it has died and was started again in the meantime
 		}

@@ -53,8 +53,6 @@ const (
 	// betweenRequests is the pause between two requests during a change.
 	betweenRequests = 50 * time.Millisecond
 	settleWithin    = 3 * time.Minute
-	// reclaimedAfter is when Redis gives the lease of a dead node to others, by the manual.
-	reclaimedAfter = 25 * time.Second
 )
 
 type player struct {
@@ -149,7 +147,7 @@ func (p *player) send(q Request) (r Response, sent bool, err error) {
 
 // change makes a change while requests go on.
 func (p *player) change(c Change) error {
-	if c.Kind == KillAll || c.Kind == ReplaceAll {
+	if c.Kind == KillNode || c.Kind == KillAll || c.Kind == ReplaceAll {
 		p.Wait(100 * time.Millisecond) // requests here come far faster than 1 % of a quota in a write to the disk
 	}
 	p.Begin(c)
@@ -163,9 +161,6 @@ func (p *player) change(c Change) error {
 		_, _, err := p.send(p.request(p.rnd.IntN(len(p.life.Tenants))))
 		return err
 	})
-	if c.Kind == KillNode && p.ledger.redis && !p.life.Strict {
-		p.Wait(reclaimedAfter)
-	}
 	p.ledger.settle()
 	return err
 }
