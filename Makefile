@@ -187,8 +187,12 @@ unit-computing:
 	$(GO) test -C tools -vet=off ./...
 
 .PHONY: sim
-sim: ## Simulate a cluster with SEEDS random fault schedules, and check the limits after every admission.
-	$(GO) test -count 1 -timeout 0 -run 'Random|NobodyBelowTheQuotaIsRefused' ./loadtest/sim -seeds $(SEEDS)
+sim: ## Simulate SEEDS (2000) schedules of faults and as many lives of a cluster, and check every decision.
+	$(GO) test -count 1 -timeout 0 ./loadtest/sim -seeds $(SEEDS) -lives $(SEEDS)
+
+.PHONY: lives
+lives: tested ## Play LIVES (20) generated lives of a cluster of real processes, and one with nodes of the last release.
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags drills -count 1 -v -timeout 0 -parallel 3 ./loadtest/limits/life -lives $(or $(LIVES),20)
 
 .PHONY: integration
 integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn and real clients.

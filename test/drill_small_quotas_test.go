@@ -67,7 +67,7 @@ func replaceBy(nodes int, binary func(*testing.T) string) func(*testing.T, *rig.
 func thisSluice(t *testing.T) string { return testkit.Sluice(t) }
 
 // lastSluice is the last released version. releasedSluice is the one before, whose nodes have no own share.
-func lastSluice(t *testing.T) string { return sluiceOf(t, "ac9e0d1") }
+func lastSluice(t *testing.T) string { return testkit.Released(t, "ac9e0d1") }
 
 // restartWithClocksApart kills a node of a cluster whose clocks are apart, and starts it again.
 func restartWithClocksApart(_ *testing.T, c *rig.Cluster, _ *rig.Network) error {

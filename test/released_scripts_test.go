@@ -39,7 +39,7 @@ func TestReleasedScriptsKeepWorking(t *testing.T) {
 		if !slices.Contains(releases, commit) {
 			t.Fatalf("%s is none of the releases %s", commit, releases)
 		}
-		sluiceOf(t, commit)
+		testkit.Released(t, commit)
 	}
 	const fewest = 6
 	end := time.Now().Add(time.Duration(*scriptSeconds) * time.Second)
@@ -57,7 +57,7 @@ func TestReleasedScriptsKeepWorking(t *testing.T) {
 
 // compareScript plays one script until the states of the two gateways differ, and counts its steps by their result.
 func compareScript(t *testing.T, release int, seed uint64, tally map[string]int) {
-	then := startScripted(t, sluiceOf(t, releases[release]), release)
+	then := startScripted(t, testkit.Released(t, releases[release]), release)
 	now := startScripted(t, testkit.Sluice(t), release)
 	before := now.state()
 	var played []string

@@ -5,7 +5,6 @@ package test
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -23,49 +22,8 @@ import (
 // released is the commit of the released version from which upgrades must work.
 const released = "056493c"
 
-// builds has a *sync.Once for each commit.
-var builds sync.Map
-
 // releasedSluice returns the binary of the released version.
-func releasedSluice(t *testing.T) string { return sluiceOf(t, released) }
-
-// sluiceOf returns the binary of a released commit. The first call builds it from the repository's history, and
-// bin/released keeps it.
-func sluiceOf(t *testing.T, released string) string {
-	t.Helper()
-	root := testkit.Root(t)
-	binary := filepath.Join(root, "bin/released", released)
-	once, _ := builds.LoadOrStore(released, new(sync.Once))
-	once.(*sync.Once).Do(func() {
-		if _, err := os.Stat(binary); err == nil {
-			return
-		}
-		if err := os.MkdirAll(filepath.Dir(binary), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		tree := t.TempDir()
-		command := func(dir, name string, args ...string) {
-			cmd := exec.Command(name, args...)
-			cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Fatalf("%v: %v\n%s", cmd.Args, err, out)
-			}
-		}
-		if exec.Command("git", "-C", root, "cat-file", "-e", released+"^{commit}").Run() != nil {
-			t.Fatalf("commit %s, the released version, is missing here; git fetch --unshallow gets the whole history", released)
-		}
-		command(root, "git", "archive", "--output", filepath.Join(tree, "tree.tar"), released)
-		command(tree, "tar", "-xf", "tree.tar")
-		command(tree, "go", "build", "-pgo=off", "-ldflags=-s -w -X main.version="+released, "-o", binary+".new", "./cmd/sluice")
-		if err := os.Rename(binary+".new", binary); err != nil {
-			t.Fatal(err)
-		}
-	})
-	if _, err := os.Stat(binary); err != nil {
-		t.Fatalf("the released version was not built: %v", err)
-	}
-	return binary
-}
+func releasedSluice(t *testing.T) string { return testkit.Released(t, released) }
 
 const releasedConfig = `
 node: {name: gw-1, data_dir: "{{.Dir}}/data", drain_timeout: 1s}

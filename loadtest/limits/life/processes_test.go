@@ -9,14 +9,14 @@ import (
 	"os"
 	"testing"
 
+	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
 	"sluice/loadtest/limits/redisd"
 )
 
 var (
-	lives    = flag.Int("lives", 20, "how many generated lives to play")
-	seed     = flag.Uint64("seed", 0, "the first one")
-	released = flag.String("released", "", "a released binary, for the life of a cluster of two versions")
+	lives = flag.Int("lives", 20, "how many generated lives to play")
+	seed  = flag.Uint64("seed", 0, "the first one")
 )
 
 func TestMain(m *testing.M) {
@@ -39,9 +39,7 @@ func TestLivesOfProcesses(t *testing.T) {
 // Each upgrade takes a node to the other version. So the cluster goes from the release to this version and back, and
 // is mixed while a node is replaced and while one leaves.
 func TestALifeOfTwoVersions(t *testing.T) {
-	if *released == "" {
-		t.Fatal("-released must name a binary")
-	}
+	released := testkit.Released(t, "30eff10")
 	for _, l := range []Life{{Redis: true}, {}, {Redis: true, Strict: true}, {Strict: true}} {
 		t.Run(fmt.Sprintf("redis %v, strict %v", l.Redis, l.Strict), func(t *testing.T) {
 			t.Parallel()
@@ -52,7 +50,7 @@ func TestALifeOfTwoVersions(t *testing.T) {
 				{Kind: Upgrade, Nodes: []int{0, 1}}, {Kind: ReplaceNodes, Nodes: []int{0, 2}}, {Kind: Upgrade, Nodes: []int{2, 3}},
 				{Kind: Upgrade, Nodes: []int{3, 0}}, {Kind: RemoveNodes, Nodes: []int{1}}, {Kind: Upgrade, Nodes: []int{1}},
 			}
-			play(t, l, *released)
+			play(t, l, released)
 		})
 	}
 }
