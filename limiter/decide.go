@@ -69,7 +69,7 @@ func (l *Limiter) decide(now Instant, charges []Charge, d *Decision, onlyRefuse 
 	d.Zone = Green
 	d.Admitted = true
 	d.moved = false
-	d.waited = 0
+	d.waited.total = 0
 	if len(charges) == 0 {
 		d.Tightest = -1
 		d.Limit = 0

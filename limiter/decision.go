@@ -96,8 +96,14 @@ type Decision struct {
 	N      int
 	Quotas [MaxCharges]Quota
 
-	moved  bool          // the buckets have moved to another process: see Handover
-	waited time.Duration // time spent waiting for authorities
+	moved  bool // the buckets have moved to another process: see Handover
+	waited waitTime
+}
+
+// waitTime is how long a request has waited for authorities.
+type waitTime struct {
+	total time.Duration
+	brief bool // it ends with waitBudget, even if an authority is expected
 }
 
 // Forget makes d a decision without charges. It is cheaper than a zero Decision, because it leaves Quotas as they are.

@@ -191,7 +191,7 @@ func (s *durableSource) refresh(b *bucket, r *Rule, now Instant, c int64) core.S
 	return tick
 }
 
-func (s *durableSource) get(b *bucket, r *Rule, now Instant, c int64, waited time.Duration) (answer, time.Duration) {
+func (s *durableSource) get(b *bucket, r *Rule, now Instant, c int64, waited waitTime) (answer, waitTime) {
 	tick := b.tick(r, now)
 	if c > maxWordCost {
 		return s.getLarge(b, r, tick, c), waited

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"time"
 
 	"sluice/limiter/lease"
@@ -197,14 +198,28 @@ func (h *Handover) decide(charges []Charge, d *Decision) bool {
 	if h.roundTrip == nil {
 		return false
 	}
-	response, err := h.roundTrip(appendRequest(nil, charges))
-	if err == nil {
-		err = parseResponse(response, len(charges), d)
+	request, began := appendRequest(nil, charges), time.Now()
+	for {
+		asked := time.Now()
+		response, err := h.roundTrip(request)
+		if err == nil {
+			err = parseResponse(response, len(charges), d)
+		}
+		if err != nil {
+			d.unanswered(h.l.clock(), charges)
+			return true
+		}
+		// A successor that expects no authority responds sooner.
+		postponed := !d.Admitted && d.lacksAuthority() && time.Since(asked) >= waitBudget
+		if !postponed || time.Since(began) >= lease.PostponeFor {
+			return true
+		}
 	}
-	if err != nil {
-		d.unanswered(h.l.clock(), charges)
-	}
-	return true
+}
+
+// lacksAuthority reports whether no authority has replied about one of the charges.
+func (d *Decision) lacksAuthority() bool {
+	return slices.ContainsFunc(d.Quotas[:d.N], func(q Quota) bool { return q.Unanswered })
 }
 
 // settle passes a settlement that came during or after the handover on to the successor. It returns false when this

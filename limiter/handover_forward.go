@@ -62,7 +62,8 @@ func (l *Limiter) ServeForwarded(request []byte) ([]byte, error) {
 	if r.Bad() {
 		return nil, errFormat
 	}
-	var d Decision
+	// A predecessor that waits for two seconds takes this process for dead. It asks again instead: see Handover.decide.
+	d := Decision{waited: waitTime{brief: true}}
 	if kind == requestSettle {
 		l.Settle(l.clock(), &charges[0], cost)
 	} else {

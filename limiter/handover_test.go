@@ -7,9 +7,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 )
 
 // successor hands w over to a new limiter, which then decides for w's connections, too.
@@ -228,6 +230,41 @@ func TestDecisionsAreRefusedWhenTheSuccessorIsGone(t *testing.T) {
 	w.Decide(Now(), []Charge{{Rule: r, Key: w.KeyString(r, "acme"), Cost: 1}}, &d)
 	if d.Admitted || d.RetryAfter <= 0 || d.Limit != 10 || d.Remaining != 0 || !d.Quotas[0].Unanswered {
 		t.Errorf("%+v", d)
+	}
+}
+
+// The process of a successor must respond within two seconds, but its authority may take longer to begin.
+func TestAPredecessorAsksAgainWhileItsSuccessorWaitsForAnAuthority(t *testing.T) {
+	for _, c := range []struct {
+		late, asks int
+		takes      time.Duration
+		admitted   bool
+	}{{3, 4, waitBudget, true}, {100, 8, waitBudget, false}, {3, 1, waitBudget / 2, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			w, next := New(Options{}), New(Options{})
+			r := compile(t, "tenant", perHour(10))
+			charges := []Charge{{Rule: r, Key: w.KeyString(r, "acme"), Cost: 1}}
+			h := must.Get(w.BeginHandover())
+			if err := h.Export(next.Import); err != nil {
+				t.Fatal(err)
+			}
+			asks := 0
+			h.Forward(func(request []byte) ([]byte, error) {
+				asks++
+				if asks > c.late {
+					return next.ServeForwarded(request)
+				}
+				time.Sleep(c.takes)
+				var d Decision
+				d.unanswered(Now(), charges)
+				return d.append(nil), nil
+			})
+			var d Decision
+			w.Decide(Now(), charges, &d)
+			if d.Admitted != c.admitted || asks != c.asks {
+				t.Errorf("%+v: admitted %v after %d requests", c, d.Admitted, asks)
+			}
+		})
 	}
 }
 

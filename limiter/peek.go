@@ -28,7 +28,7 @@ func (l *Limiter) addressRefuses(now Instant, charges []Charge) bool {
 // that were refused for another reason. In a cluster it waits for the authority like Decide, but only when
 // this node has never asked about the key.
 func (l *Limiter) Peek(now Instant, charges []Charge, d *Decision) {
-	d.waited = 0
+	d.waited.total = 0
 	for i := range charges {
 		ch := &charges[i]
 		ch.Cost = 0

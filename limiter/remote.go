@@ -109,7 +109,7 @@ func (s *remoteSource) voidExpired(now Instant) {
 	}
 }
 
-func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited time.Duration) (answer, time.Duration) {
+func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited waitTime) (answer, waitTime) {
 	if c > r.limit.Tokens || s.waiting >= maxWaiters {
 		return gotNone, waited
 	}
@@ -329,12 +329,12 @@ func (s *remoteSource) refuses(now Instant, c int64) bool {
 // await waits until x has been served, or the request may not wait any longer. Then it sets unanswered. waited is
 // how long the request has waited before, and is returned with what this call adds. b.mu is held, but not during
 // the wait.
-func (l *lessee) await(q *waitQueue, x *waiter, waited time.Duration) (served bool, _ time.Duration) {
+func (l *lessee) await(q *waitQueue, x *waiter, waited waitTime) (served bool, _ waitTime) {
 	b, c := l.b, l.client
 	began := time.Now()
-	served, late := x.wait(b, c.budget+4*c.clocks.Load().roundTrip-waited)
-	if late && x.queued && l.postponed {
-		served, late = x.wait(b, lease.PostponeFor-waited-time.Since(began))
+	served, late := x.wait(b, c.budget+4*c.clocks.Load().roundTrip-waited.total)
+	if late && x.queued && l.postponed && !waited.brief {
+		served, late = x.wait(b, lease.PostponeFor-waited.total-time.Since(began))
 	}
 	took := time.Since(began)
 	c.options.Waited(took)
@@ -346,7 +346,8 @@ func (l *lessee) await(q *waitQueue, x *waiter, waited time.Duration) (served bo
 		served = <-x.served // it was served just now
 	}
 	c.waiters.Put(x)
-	return served, waited + took
+	waited.total += took
+	return served, waited
 }
 
 // wait waits for the response, at most for a time. b.mu is held, but not during the wait.

@@ -21,7 +21,7 @@ type source interface {
 	refresh(b *bucket, r *Rule, now Instant, c int64) core.Stamp
 	// get gets tokens for a request of cost c. waited is how long the request has waited for authorities, and is
 	// returned with what this call adds. The bucket has just been refreshed.
-	get(b *bucket, r *Rule, now Instant, c int64, waited time.Duration) (answer, time.Duration)
+	get(b *bucket, r *Rule, now Instant, c int64, waited waitTime) (answer, waitTime)
 	// use notes that n reserved tokens were spent at or before at.
 	use(b *bucket, at core.Stamp, n int64)
 	// giveBack notes that n reserved tokens, for which the word has no room, were not spent.
@@ -68,7 +68,7 @@ func (localSource) refresh(b *bucket, r *Rule, now Instant, _ int64) core.Stamp 
 	return tick
 }
 
-func (s localSource) get(b *bucket, r *Rule, now Instant, c int64, waited time.Duration) (answer, time.Duration) {
+func (s localSource) get(b *bucket, r *Rule, now Instant, c int64, waited waitTime) (answer, waitTime) {
 	if c > maxWordCost {
 		if s.reserveLarge(b, r, b.tick(r, now), c) {
 			return gotReserved, waited
