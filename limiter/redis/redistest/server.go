@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 
 	"github.com/redis/go-redis/v9"
@@ -58,20 +59,10 @@ func (s *Server) Try(args ...any) {
 func start(t testing.TB, args ...string) *Server {
 	t.Helper()
 	long.Needs(t, "Redis")
-	s := &Server{Address: free(t), t: t, args: args}
+	s := &Server{Address: testkit.FreeAddr(t), t: t, args: args}
 	s.Run()
 	t.Cleanup(s.Kill)
 	return s
-}
-
-func free(t testing.TB) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // Run starts the server at its address. It is empty, except for what a member of a Redis Cluster knows about

@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit"
 )
 
 // TLSName is the only name in the certificates of StartTLS. They have no IP address.
@@ -51,7 +53,7 @@ func StartTLS(t testing.TB, args ...string) *Secured {
 	}
 	writePEM(t, s.Key, "EC PRIVATE KEY", der)
 
-	at := free(t)
+	at := testkit.FreeAddr(t)
 	_, port, _ := net.SplitHostPort(at)
 	s.Server = start(t, append([]string{"--port", "0", "--tls-port", port, "--tls-ca-cert-file", s.CA,
 		"--tls-cert-file", s.Cert, "--tls-key-file", s.Key}, args...)...)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit"
+
 	"github.com/redis/go-redis/v9"
 )
 
@@ -58,7 +60,7 @@ func StartSentinel(t testing.TB, config string) *Server {
 	if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s := &Server{Address: free(t), t: t, config: path, args: []string{"--sentinel"}}
+	s := &Server{Address: testkit.FreeAddr(t), t: t, config: path, args: []string{"--sentinel"}}
 	s.Run()
 	t.Cleanup(s.Kill)
 	return s
@@ -113,7 +115,7 @@ func StartSharded(t testing.TB, n int) *Sharded {
 	c := &Sharded{}
 	var buses []string
 	for range n {
-		_, bus, _ := net.SplitHostPort(free(t))
+		_, bus, _ := net.SplitHostPort(testkit.FreeAddr(t))
 		buses = append(buses, bus)
 		// When a slot is not served, the others still are, as is usual in production.
 		c.Servers = append(c.Servers, start(t, "--cluster-enabled", "yes", "--cluster-port", bus,
