@@ -252,7 +252,8 @@ func TestAnOwnerThatDoesNotAnswerIsWaitedForOnce(t *testing.T) {
 			waited += time.Since(begin)
 			time.Sleep(10 * time.Millisecond)
 		}
-		if patience := nodes[0].leases.node.Patience; waited < patience || waited > 2*patience {
+		// The first request waits for a second round, because nothing seems to have failed after the first.
+		if round := nodes[0].leases.node.Patience; waited < round || waited > 2*(round+tickEvery) {
 			t.Errorf("requests waited %v in all", waited)
 		}
 	})

@@ -158,7 +158,8 @@ func TestARequestIsNotRefusedForAnEarlierOneThatWaitedInVain(t *testing.T) {
 	term := n.term
 	term.ID, term.CompleteOwners = term.ID+1<<16, term.Owners
 	n.receiveTerm(now, term)
-	k, p := Key{1, 2}, &fakeBucket{limit: Limit{Tokens: 100, Window: time.Hour}, lack: 1}
+	brief := Limit{Tokens: 100, Window: 30 * time.Second} // its requests are not postponed
+	k, p := Key{1, 2}, &fakeBucket{limit: brief, lack: 1}
 	n.Ask(now, k, p)
 	for range 250 {
 		n.Dispatch(now)
