@@ -93,7 +93,13 @@ func (h *holder) expectsAuthority(now Instant, l *lease) bool {
 // onlyDelayed reports whether nothing seems to have failed, as during a planned change. Requests wait then: the strict
 // mode would reject them without need, and the own share may exceed the limit.
 func (h *holder) onlyDelayed(now Instant, l *lease) bool {
-	silent := func(p *peer) bool { return !p.leaving && now.since(p.heardNS) > routeFor+h.roundTrip }
+	silent := func(p *peer) bool {
+		after := QuorumFor // one upgrade delays the roll calls, and so the signs of life of all members
+		if h.ownersRule() && slices.Contains(h.keepers(l.key), p.name) {
+			after = routeFor
+		}
+		return !p.leaving && now.since(p.heardNS) > after+h.roundTrip
+	}
 	failed := (h.redis.down && !h.ownersRule()) || slices.ContainsFunc(h.peers, silent)
 	return h.restoring(now) || (!failed && l.overdue < overdueMost)
 }
