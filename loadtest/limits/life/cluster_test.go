@@ -261,6 +261,7 @@ func (c *processes) Settled() (bool, error) {
 func (c *processes) Wait(d time.Duration) { time.Sleep(d) }
 
 func (c *processes) Begin(change Change) {
+	c.t.Logf("%s: %v, after %v requests", time.Now().Format(time.StampMilli), change, c.served)
 	if change.Kind == TierByToken {
 		c.issue(change.Tenant, change.Tier)
 	}
@@ -371,6 +372,9 @@ func (c *processes) Ask(q Request) (r Response, sent bool, err error) {
 	r, err = c.request(ready[q.Node%len(ready)], path, c.tokens[q.Tenant][q.Token])
 	if r.Status == Admitted {
 		c.served[q.Tenant]++
+	}
+	if r.Status == Admitted && q.Cost > 1 {
+		c.t.Logf("%s: %+v: %+v", time.Now().Format(time.StampMilli), q, r)
 	}
 	return r, true, err
 }
