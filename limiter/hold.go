@@ -18,7 +18,7 @@ import (
 // Hold asks for tokens for a request whose cost is not known yet.
 type Hold struct {
 	ID     uint64 // see NewHold; 0: there is no hold
-	Tokens int64  // the estimate
+	Tokens int64  // the estimate; 0: the charge holds its Cost, and will most likely use all of it
 	// Whole says that the charge does not fit unless all of Tokens are free. Otherwise it holds those that are.
 	Whole bool
 
@@ -45,6 +45,7 @@ type openHold struct {
 	tokens    int64
 	at        Instant
 	inherited bool
+	fixed     bool // this process has reserved it without an estimate
 }
 
 func (h *holds) add(id uint64, o openHold) {
@@ -114,14 +115,15 @@ func (l *Limiter) noteHold(now Instant, ch *Charge, s *step, q *Quota) {
 	defer h.mu.Unlock()
 	switch {
 	case s.state != reserved && s.state != burstTaken && s.state != charged:
-		if h.byKey[ch.Key] > 0 && q.Wait > 0 && !q.BurstRefused && s.cost <= q.Limit {
+		mayNeedFewer := h.byKey[ch.Key] > 0 && ch.Hold.Tokens > 0
+		if mayNeedFewer && q.Wait > 0 && !q.BurstRefused && s.cost <= q.Limit {
 			q.Wait = heldWait
 		}
 	case l.keys.closed.Load() && s.bucket != nil: // a handover has released the others
 		s.bucket.settleHold(now, s.cost, 0)
 	default:
 		q.Held = s.cost
-		h.add(ch.Hold.ID, openHold{ch.Rule, ch.Key, s.bucket, s.cost, now, ch.Hold.inherited})
+		h.add(ch.Hold.ID, openHold{ch.Rule, ch.Key, s.bucket, s.cost, now, ch.Hold.inherited, ch.Hold.Tokens == 0})
 	}
 }
 
@@ -150,6 +152,13 @@ func (l *Limiter) settle(now Instant, ch *Charge, cost int64) bool {
 	o, _ := h.remove(ch.Hold.ID) // a hold that was lost has no tokens
 	if ch.Key.ofAddress() {
 		l.addresses.settle(ch.Rule, ch.Key, now, o.at, o.tokens, cost)
+		return true
+	}
+	if o.fixed && cost == o.tokens && cost > 0 { // as Decide spends a charge: without the bucket's lock or the disk
+		o.bucket.commit(o.rule, now, cost)
+		if s := o.bucket.remote(); s != nil {
+			s.noteUse()
+		}
 		return true
 	}
 	for o.bucket == nil || !o.bucket.settleHold(now, o.tokens, cost) {

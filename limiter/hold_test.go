@@ -77,6 +77,23 @@ func TestAHoldIsSettledByTheRealCost(t *testing.T) {
 	}
 }
 
+func TestAHoldWithoutAnEstimateIsUsedOrGivenBack(t *testing.T) {
+	now := start
+	l, r := New(Options{Clock: frozen(&now)}), compile(t, "plan", perHour(3))
+	k := l.KeyString(r, "acme")
+	l.Settle(now, mustHold(t, l, r, k, 0, 1), 1)
+	failed, slow := mustHold(t, l, r, k, 0, 1), mustHold(t, l, r, k, 0, 1)
+	if _, d := hold(l, r, k, 0, false); d.Admitted || d.RetryAfter < time.Hour {
+		t.Fatalf("all is used or held: %+v, want the wait until the first use ends", d)
+	}
+	now = now.after(time.Minute)
+	l.Settle(now, slow, 1)
+	l.Settle(now, failed, 0)
+	wantUsed(t, l, r, k, 2)
+	now = now.after(time.Hour + time.Second)
+	wantUsed(t, l, r, k, 0)
+}
+
 func TestARefusedRequestHoldsNothing(t *testing.T) {
 	w := newTestLimiter(t, Options{Clock: frozen(&start)})
 	budget, quota := compile(t, "budget", perHour(1000)), compile(t, "quota", perHour(1))

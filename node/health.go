@@ -38,6 +38,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("proxies", a.gateway.ProxyTrouble(time.Now()))
 		a.health.Degrade("sessions", telemetry.Troubles(a.logins.Store.Trouble(), a.logins.Store.Full()))
 		a.health.Degrade("authorizers", a.gateway.AuthorizerTrouble(time.Now()))
+		a.health.Degrade("refunds", a.gateway.RefundTrouble(time.Now()))
 		a.health.Degrade("validation", a.gateway.ValidationTrouble())
 		a.health.Degrade("geoip", a.gateway.GeoIPTrouble())
 		a.health.Degrade("firewall", a.gateway.FirewallTrouble())

@@ -52,15 +52,20 @@ func rawUpstream(b *testing.B) *httptest.Server {
 // BenchmarkPipeline sends one request over loopback through the HTTP server, the pipeline and an upstream
 // connection, and back. full verifies a token (from the cache), charges a quota, sets the headers, counts and
 // logs; plain does only what no configuration can leave out. changed is plain with a new path and two new headers.
+// monthly is full with an allowance, which is held until the response has ended.
 // Client and upstream run in the same process. All processors are busy, so -cpu 1,2,4,8 shows what they share.
 func BenchmarkPipeline(b *testing.B) {
 	for _, c := range []struct {
 		name, path string
 		full       bool
-	}{{"plain", "/public/x", false}, {"full", "/api/x", true}, {"changed", "/changed/x", false}} {
+	}{{"plain", "/public/x", false}, {"full", "/api/x", true}, {"monthly", "/api/x", true}, {"changed", "/changed/x", false}} {
 		b.Run(c.name, func(b *testing.B) {
+			per := "1h"
+			if c.name == "monthly" {
+				per = "month"
+			}
 			g := newFixtureWithout(b, rawUpstream(b), `
-tiers: {standard: {requests: 2000000000, per: 1h}}
+tiers: {standard: {requests: 2000000000, per: `+per+`}}
 limits: {anonymous: {requests: 2000000000, per: 1h}}
 `+apiRoutes+`
   - path: /changed/{id}

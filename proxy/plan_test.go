@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"sluice/internal/issuer"
+	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/store"
 	"sluice/telemetry/usage"
@@ -161,4 +163,36 @@ func TestASpentBudgetAdmitsCallsThatCostNothing(t *testing.T) {
 		testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
 	}
 	g.spent("acme", "", 20)
+}
+
+func TestAnOutageTakesNothingFromAPlanButHangingUpDoes(t *testing.T) {
+	ctx, leave := context.WithCancel(t.Context())
+	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/error":
+			w.WriteHeader(http.StatusInternalServerError)
+		case "/reset":
+			panic(http.ErrAbortHandler)
+		case "/left":
+			leave()
+			<-r.Context().Done()
+		}
+	}), "tiers:\n  standard: {limits: [{requests: 100}, {name: plan, requests: 5, per: month, overage: 1}]}\n"+planRoutes)
+	c := &customer{fixture: g, credential: "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})}
+	hasText(t, c.expect("/error", 500, 500).Header.Get("RateLimit"), `"tenant";r=98;`, `"plan";r=5;`)
+	c.expect("/five", 200)
+	hasText(t, c.expect("/reset", 502).Header.Get("RateLimit"), `"plan-overage";r=1;`)
+	c.has("tenant 8/100, plan 5/5")
+
+	r := must.Get(http.NewRequestWithContext(ctx, http.MethodGet, g.server.URL+"/left", nil))
+	r.Header.Set("Authorization", g.token(issuer.Claims{Tenant: "acme"}))
+	if resp, err := http.DefaultTransport.RoundTrip(r); err == nil {
+		resp.Body.Close()
+		t.Fatal("the client that left got a response")
+	}
+	testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
+	c.expect("/", 429)
+	if got := c.invoice(usage.Overage, "plan", ""); got != "1" {
+		t.Errorf("overage %s, want 1 for the request whose client left", got)
+	}
 }

@@ -103,6 +103,8 @@ func (req *request) outcome() quota.Outcome {
 	}}
 	isRoutes := rec.Origin == response.FromUpstream || rec.Origin == response.FromRoute
 	switch {
+	case left && !w.WroteHead && o.Sent && !req.exchange.Unsent:
+		o.Result = quota.Abandoned
 	case rec.Status >= http.StatusInternalServerError, left && !w.WroteHead:
 		o.Result = quota.Failed
 	case rec.Status >= http.StatusBadRequest && !left && !isRoutes:

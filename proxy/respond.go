@@ -27,6 +27,9 @@ func (req *request) reject(rej *reject.Rejection) {
 	if rej.Cause != nil {
 		req.record.Error = rej.Cause.Error()
 	}
+	if rej.Code.Status >= http.StatusBadRequest {
+		req.receipt.Fail() // before the client has the response, and tries again
+	}
 	about := reject.Request{
 		HTTP: req.head.HTTP, ID: req.record.RequestID, Start: req.head.Start, ExplanationURL: req.explanationURL(rej),
 	}

@@ -75,6 +75,9 @@ func (g *Gateway) ProxyTrouble(now time.Time) error {
 	return errors.New(strings.Join(all, "; "))
 }
 
+// RefundTrouble returns a tenant whose failed requests have lately counted against what it has bought.
+func (g *Gateway) RefundTrouble(now time.Time) error { return g.quotas.RefundTrouble(now) }
+
 // PolicyTrouble returns the operators' policies that are not in force.
 func (g *Gateway) PolicyTrouble() error {
 	list := []error{g.live().security.idle}

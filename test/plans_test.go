@@ -61,9 +61,12 @@ func priceList(t *testing.T) (config string, commands [][]string) {
 	return blocks[1], commands
 }
 
-// pricedModel responds with as many tokens as the query says.
+// pricedModel responds with as many tokens as the query says, and fails if it says so.
 func pricedModel(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
+	if r.URL.Query().Has("fail") {
+		w.WriteHeader(http.StatusInternalServerError)
+	}
 	tokens, _ := strconv.Atoi(r.URL.Query().Get("tokens"))
 	fmt.Fprintf(w, `{"model":"m","usage":{"prompt_tokens":0,"completion_tokens":%d}}`, tokens)
 }
@@ -217,6 +220,7 @@ func TestThePriceListOfTheManualOnThreeNodes(t *testing.T) {
 	s.budgetThenCreditThenOverage(acme)
 	s.monthlyOverageEndsAtItsCap()
 	s.aRefusalCostsNothing()
+	s.anOutageCostsNothing()
 	s.commandsChangeOnlyWhatTheyName()
 	s.creditsOutlastTheCluster(acme)
 }
@@ -305,6 +309,18 @@ func (s *shop) aRefusalCostsNothing() {
 		hasParts(s.t, string(refused.Body), `"violated-policies":["tenant"]`)
 	}
 	s.await("initech", "tenant 100/100", "monthly 3/1000", "ai 0/5000")
+}
+
+func (s *shop) anOutageCostsNothing() {
+	s.command("tenant", "set", "umbrella", "--tier", "pro", "--limit", "monthly", "--requests", "6")
+	umbrella := s.key("umbrella")
+	for range 12 {
+		s.post(umbrella, "/items?fail").Want(http.StatusInternalServerError)
+	}
+	for range 6 {
+		s.post(umbrella, "/items").Want(http.StatusOK)
+	}
+	s.await("umbrella", "tenant 18/1000", "monthly 6/6", "monthly-overage 0/100000")
 }
 
 // Without Redis, a cluster forgets its counts when all nodes lose their disks together.

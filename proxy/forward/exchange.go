@@ -47,6 +47,7 @@ type progress struct {
 	Transfer time.Duration // for the transfer of the response, at the pace of client and service
 	Tunneled int64         // bytes from the client after 101
 	IsStream bool          // the response is or was a stream
+	Unsent   bool          // the client has left before its request was sent to the service
 
 	node    *Node
 	route   *Route

@@ -99,7 +99,11 @@ func (r *Receipt) Waited() {
 }
 
 // forgetCharges makes a later step collect the charges again.
-func (r *Receipt) forgetCharges() { r.numCharges, r.collected = 0, false }
+func (r *Receipt) forgetCharges() {
+	r.numCharges = 0
+	r.allowances = 0
+	r.collected = false
+}
 
 // collect lists a charge for every limit that applies to the request.
 func (r *Receipt) collect() {
@@ -114,6 +118,7 @@ func (r *Receipt) collect() {
 		p := r.quota()
 		rule := p.rule.In(r.now)
 		r.add(p, rule, r.limiter.KeyString(rule, r.tenant), cost)
+		r.noteAllowance(p)
 	case r.limits.anonymous != nil:
 		rule := r.limits.anonymous.rule.In(r.now)
 		r.add(r.limits.anonymous, rule, r.anonymousKey(rule), cost)
@@ -123,6 +128,9 @@ func (r *Receipt) collect() {
 		rule := p.rule.In(r.now)
 		r.add(p, rule, r.routeKey(rule, l.countBy), r.route.limitCost.tokens)
 		r.inTurns = r.inTurns || p.needsTurns()
+		if l.countBy == "tenant" && r.tenant != "" && !r.route.selfService {
+			r.noteAllowance(p)
+		}
 	}
 	key := r.caller.Key
 	if key == nil || cost == 0 {
@@ -149,6 +157,7 @@ func (r *Receipt) collectTier() {
 		rule := own.rule.In(r.now)
 		r.add(own, rule, r.limiter.KeyString(rule, r.tenant), cost)
 		r.inTurns = r.inTurns || own.needsTurns()
+		r.noteAllowance(own)
 	}
 }
 
@@ -171,6 +180,13 @@ func (r *Receipt) add(p *rateLimit, rule *limiter.Rule, key limiter.Key, cost in
 	r.charges[r.numCharges] = limiter.Charge{Rule: rule, Key: key, Cost: cost, Shadow: shadow}
 	r.charged[r.numCharges] = p
 	r.numCharges++
+}
+
+// noteAllowance notes whether the last charge, to a limit p that counts the tenant, is one to an allowance.
+func (r *Receipt) noteAllowance(p *rateLimit) {
+	if p.isAllowance() {
+		r.allowances.add(r.numCharges - 1)
+	}
 }
 
 // isBypassed reports whether an emergency bypass applies to the request.
@@ -244,10 +260,16 @@ func (r *Receipt) selfServiceCount() string {
 
 // decide charges the limits, and returns the rejection if one is used up.
 func (r *Receipt) decide() *reject.Rejection {
+	if r.allowances != 0 {
+		r.beginFixedHolds()
+	}
 	if r.inTurns {
 		r.decideInTurns()
 	} else {
 		r.limiter.Decide(r.now, r.charges[:r.numCharges], &r.decision)
+	}
+	if r.fixedHolds != 0 {
+		r.detachFixedHolds()
 	}
 	return r.recordDecision()
 }

@@ -127,6 +127,9 @@ func (r *Receipt) addHolds() {
 // MeterResponse shows the head of the service's response to the meter, before anything changes it. It returns the
 // writer for a copy of the body, or nil.
 func (r *Receipt) MeterResponse(status int, h http.Header) io.Writer {
+	if status >= http.StatusInternalServerError {
+		r.Fail()
+	}
 	if r.metering == nil {
 		return nil
 	}
@@ -191,19 +194,24 @@ func (r *Receipt) settleCost(steps int64) {
 	m, now := r.route.meter, limiter.Now()
 	for i, p := range r.charged[:r.numCharges] {
 		ch := r.charges[i]
-		if ch.Hold.ID == 0 {
+		tookNothing := r.decision.WouldRefuse&(1<<i) != 0 // in shadow mode, because it did not fit
+		if ch.Hold.ID == 0 || tookNothing {
 			continue
 		}
 		if r.metering.released {
 			ch.Cost, ch.Hold = 0, limiter.Hold{}
 		}
+		cost := m.stepsUnder(p, steps)
+		if cost > 0 && r.mayRefund(now, i, cost) {
+			r.showRefund(i, cost)
+			cost = 0
+		}
 		switch {
-		case r.decision.WouldRefuse&(1<<i) != 0: // in shadow mode, a charge that did not fit takes nothing
-		case ch.Cost == 0 && steps == 0:
+		case ch.Cost == 0 && cost == 0:
 		case r.inTurns && r.turns[i].first.next != nil:
-			r.settleInTurns(now, i, &ch, m.stepsUnder(p, steps))
+			r.settleInTurns(now, i, &ch, cost)
 		default:
-			r.limiter.Settle(now, &ch, m.stepsUnder(p, steps))
+			r.limiter.Settle(now, &ch, cost)
 		}
 	}
 	r.metering.released = true

@@ -122,7 +122,18 @@ func limits(a answer) string {
 }
 
 // call charges and settles a request. The service reports the parameter n as its cost.
-func (c *customer) call(target string) answer {
+func (c *customer) call(target string) answer { return c.callWith(target, served) }
+
+// ending is what becomes of an admitted request.
+type ending struct {
+	status int // of the service; 0: it does not respond
+	result Result
+	fails  bool // a stage calls Fail after the head has been sent
+}
+
+var served = ending{status: http.StatusOK}
+
+func (c *customer) callWith(target string, end ending) answer {
 	r, w := httptest.NewRequest(http.MethodGet, target, nil), httptest.NewRecorder()
 	head := &inbound.Head{HTTP: r, Path: r.URL.Path, Start: time.Now()}
 	i := slices.IndexFunc(c.routes, func(rt *Route) bool { return rt.path == head.Path })
@@ -140,9 +151,15 @@ func (c *customer) call(target string) answer {
 		receipt.Settle(Outcome{Result: Rejected})
 	} else {
 		w.Header().Set("X-Cost", r.URL.Query().Get("n"))
-		receipt.MeterResponse(http.StatusOK, w.Header())
-		receipt.SetHeaders(w.Header())
-		receipt.Settle(Outcome{Outcome: meter.Outcome{Sent: true, Complete: true}})
+		if end.status != 0 {
+			receipt.MeterResponse(end.status, w.Header())
+			receipt.SetHeaders(w.Header())
+			w.WriteHeader(end.status)
+		}
+		if end.fails {
+			receipt.Fail()
+		}
+		receipt.Settle(Outcome{Result: end.result, Outcome: meter.Outcome{Sent: true, Complete: end.status != 0}})
 	}
 	return answer{w.Code, w.Header().Clone(), w.Body.String()}
 }

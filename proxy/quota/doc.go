@@ -6,6 +6,7 @@
 //	Enter          the limits of requests in flight; Leave ends that
 //	Charge         the quotas of the tier, the route and the API key
 //	SetHeaders     X-RateLimit-* and RateLimit, on every response
+//	Fail           only for a request that its tenant does not pay for
 //	Settle         the cost that the response has reported, and the usage
 //
 // [Limits] are compiled from the configuration and from the operators' policies. A [Plan] has those of one tenant.
@@ -18,6 +19,7 @@
 //  2. Nodes count by the newest limit that any of them knows. So the limit that applies next, as after a raise, always
 //     has the higher revision.
 //  3. Nobody pays for credits or overage unless the limit is known to be used up.
+//  4. A failure or a rejection takes nothing from an allowance, a credit or overage, up to the bound in refunds.go.
 //
 // Source: draft-ietf-httpapi-ratelimit-headers.
 package quota

@@ -6,6 +6,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"sluice/conf"
@@ -46,6 +47,8 @@ type rateLimit struct {
 	reserve    *reserve        // nil: it is none
 	corrected  int64           // steps that operators have added to the use; the rule has so many fewer
 	billingDay uint8           // on which its months begin; 0: the tenant has none, or the window is no month
+
+	refunds atomic.Pointer[limiter.Rule] // see refundRule; nil: no request has failed yet
 }
 
 // limitSource has the inputs from which a limit is compiled.

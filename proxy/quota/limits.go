@@ -3,6 +3,7 @@ package quota
 import (
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 
 	"sluice/conf"
 	"sluice/limiter"
@@ -19,6 +20,9 @@ type Node struct {
 	Log     *slog.Logger
 
 	inFlight inflight.Counts // requests that count for limits with concurrent
+
+	unrefunded     atomic.Pointer[refundTrouble] // the last one; nil: none
+	refundWarnings telemetry.Throttle
 }
 
 // Limits are the compiled limits of a configuration and of the operators' policies. They do not change once a request

@@ -19,8 +19,9 @@ type Receipt struct {
 
 	// Only the elements that numCharges counts are valid, so they are not cleared.
 	charges  [limiter.MaxCharges]limiter.Charge
-	charged  [limiter.MaxCharges]*rateLimit // the limit of each charge
-	turns    [limiter.MaxCharges]turn       // with inTurns
+	charged  [limiter.MaxCharges]*rateLimit   // the limit of each charge
+	turns    [limiter.MaxCharges]turn         // with inTurns
+	holds    [limiter.MaxCharges]limiter.Hold // of fixedHolds
 	traces   [limiter.MaxCharges]trace.Charge
 	decision limiter.Decision
 
@@ -49,9 +50,21 @@ type progress struct {
 	metering   *metering // nil: the cost does not come from the response
 	result     Result    // Served until Settle
 
+	failed     bool      // the tenant does not pay for the request
+	allowances chargeSet // charges to what the tenant has bought
+	fixedHolds chargeSet // those of them that hold their fixed cost now
+	refunded   chargeSet // those whose fixed cost has gone back
+
 	counted    [limiter.MaxCharges + 1]*inflight.Count // where the request counts as in flight
 	numCounted int
 }
+
+// chargeSet has a bit for each charge of a request.
+type chargeSet uint8
+
+func (s chargeSet) has(i int) bool { return s&(1<<i) != 0 }
+
+func (s *chargeSet) add(i int) { *s |= 1 << i }
 
 // Open begins the receipt of a request. The caller is read when the request is charged, and decisions are written into
 // the record.
@@ -89,9 +102,10 @@ type Result uint8
 
 // Results of requests.
 const (
-	Served   Result = iota // its tenant pays for it
-	Failed                 // with 5xx, or its client left before any response
-	Rejected               // by the gateway
+	Served    Result = iota // its tenant pays for it
+	Failed                  // with 5xx, or its client left before it was sent to the service
+	Rejected                // by the gateway
+	Abandoned               // its client left while the service had it, before any response; it stays counted
 )
 
 // Outcome is the end of a request.
@@ -104,6 +118,13 @@ type Outcome struct {
 // record, and counts the usage.
 func (r *Receipt) Settle(o Outcome) {
 	r.result = o.Result
+	switch {
+	case o.Result == Failed || o.Result == Rejected:
+		r.failed = true
+	case r.failed:
+		r.result = Failed
+	}
+	r.endFixedHolds()
 	if r.collected && r.record.LimitResult != "" {
 		r.record.Cost = r.route.cost.tokens
 	}

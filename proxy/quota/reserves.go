@@ -204,7 +204,9 @@ func (r *Receipt) takeUpTo(now limiter.Instant, p *rateLimit, tokens int64) (tak
 func (r *Receipt) countFixedReserves() {
 	d := &r.decision
 	for i, p := range r.charged[:r.numCharges] {
-		if ch := &r.charges[i]; d.Admitted && ch.Hold.ID == 0 && d.WouldRefuse&(1<<i) == 0 {
+		ch := &r.charges[i]
+		taken := d.Admitted && d.WouldRefuse&(1<<i) == 0 && !r.refunded.has(i)
+		if taken && ch.Hold.ID == 0 {
 			r.countReserve(limiter.Now(), r.turns[i].first, p, ch.Cost)
 		}
 	}
@@ -216,8 +218,8 @@ func (r *Receipt) countReserve(now limiter.Instant, first, p *rateLimit, steps i
 		return
 	}
 	if p.reserve.kind == usage.Overage {
-		if r.result != Served {
-			return // nobody is billed for a failure; credits are gone all the same
+		if r.failed {
+			return // nobody is billed for a failure, not even beyond the bound of refunds
 		}
 		// Nor is anybody billed for tokens that a crash has taken from the limit or from a credit.
 		for before := first; before != p && steps > 0; before = before.next {

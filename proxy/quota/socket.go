@@ -15,6 +15,7 @@ type SocketMeter struct {
 
 // MeterSocket returns the meter for a request that has become a WebSocket, or nil if its messages have no cost.
 func (r *Receipt) MeterSocket() *SocketMeter {
+	r.endFixedHolds() // it has been served, and may stay open for days
 	if r.metering == nil {
 		return nil
 	}

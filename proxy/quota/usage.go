@@ -20,7 +20,7 @@ func (r *Receipt) countUsage() {
 	c := r.usageCell(cmp.Or(rec.Unit, quotaUnit))
 	c.Counts = usage.Counts{Requests: 1, BytesIn: rec.BytesIn, BytesOut: rec.BytesOut}
 	switch {
-	case r.result == Failed:
+	case r.result == Failed || r.result == Abandoned:
 		c.Errors = 1
 	case r.result == Rejected:
 		c.Refused = 1
