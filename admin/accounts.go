@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	steps "sluice/internal/decimal"
 	"sluice/store"
 )
 
@@ -70,6 +71,7 @@ func (c *call) updateAccount(tenant string, status int, change func(*store.Accou
 type bookingBody struct {
 	Limit, Reason string
 	Amount        float64
+	Reset         bool // of a correction, in place of Amount
 }
 
 // booking returns the booking that a body asks for, without its end, and the state of its limit.
@@ -88,7 +90,7 @@ func (c *call) booking(tenant string, body bookingBody) (store.Booking, Usage, e
 		return store.Booking{}, Usage{}, noSuchLimit(body.Limit, limits)
 	}
 	u := limits[at]
-	if _, err := u.unit().Steps(math.Abs(body.Amount)); err != nil {
+	if _, err := u.unit().Steps(math.Abs(body.Amount)); err != nil && !body.Reset {
 		return store.Booking{}, u, badMember("#/amount", asSentence(err))
 	}
 	b := store.Booking{
@@ -169,6 +171,9 @@ func (s *Server) addCorrection(c *call, tenant string) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
+	if body.Reset && body.Amount != 0 {
+		return badMember("#/amount", "Give either an amount or reset.")
+	}
 	b, u, err := c.booking(tenant, body)
 	if err != nil {
 		return err
@@ -177,7 +182,13 @@ func (s *Server) addCorrection(c *call, tenant string) error {
 	correction := store.Correction{Booking: b, Per: u.Period}
 	return c.updateAccount(tenant, http.StatusCreated, func(a *store.Account) (bool, error) {
 		at := slices.IndexFunc(a.Corrections, func(had store.Correction) bool { return had.ID == correction.ID })
-		switch used := u.usedWith(a.Corrections); {
+		used := u.usedWith(a.Corrections)
+		if body.Reset {
+			correction.Amount = -steps.Float(used, u.Decimals)
+		}
+		switch {
+		case body.Reset && (at >= 0 || used <= 0):
+			return false, nil
 		case at >= 0 && a.Corrections[at].Limit == b.Limit && a.Corrections[at].Amount == b.Amount:
 			return false, nil // the call is repeated
 		case at >= 0:

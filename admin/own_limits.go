@@ -75,6 +75,7 @@ func (c *call) prepareLimits(id string, t *store.Tenant, patch map[string]any) e
 		return err
 	}
 	if len(quota) > 0 && t.Limit == nil {
+		c.warnOfUnnamedLimit(limits, periodIn(quota))
 		t.Limit = new(copyOf(LimitOf(replacedBy(limits, periodIn(quota)).Limit)))
 		t.Limit.Concurrent = 0 // the tier's applies anyway
 	}
@@ -94,8 +95,11 @@ func (c *call) prepareLimits(id string, t *store.Tenant, patch map[string]any) e
 
 // routeLimitOf returns the limit that a tenant of a tier has on a route without a raise. The route must have one.
 func (s *Server) routeLimitOf(t *store.Tenant, route, tier string) store.Limit {
-	l := copyOf(*s.limitOnRoute(t, route))
+	l := *s.limitOnRoute(t, route)
 	_, hasOwn := t.Routes[route]
+	if !hasOwn {
+		l = copyOf(l)
+	}
 	if rt := s.routeNamed(route); !hasOwn && rt != nil && rt.Limit != nil && rt.Limit.Tiers[tier] != 0 {
 		l.Budget = float64(rt.Limit.Tiers[tier])
 		l.Requests = int64(math.Ceil(l.Budget))
@@ -145,10 +149,7 @@ func prepareLimit(l *store.Limit, change map[string]any) {
 // replaces.
 func amountsWithoutEffect(patch map[string]any, tier string, limits []conf.TierLimit, own *store.Limit) faultList {
 	var faults faultList
-	names := make([]string, len(limits))
-	for i := range limits {
-		names[i] = limits[i].Name
-	}
+	names := namesOf(limits)
 	for _, name := range slices.Sorted(maps.Keys(patch)) {
 		change, _ := patch[name].(map[string]any)
 		replaced := own != nil && replacedBy(limits, cmp.Or(own.Per, conf.Period(time.Hour))).Name == name
@@ -206,7 +207,7 @@ func (s *Server) checkRouteLimit(faults *faultList, at, route string, l store.Li
 
 // checkAmounts adds what is wrong with a tenant's own numbers for the limits of tiers. Its tokens may name any tier.
 func (c *call) checkAmounts(faults *faultList, t *store.Tenant) error {
-	if len(t.Limits) == 0 {
+	if len(t.Limits)+len(t.LimitRaises) == 0 {
 		return nil
 	}
 	all, err := c.tiersNow()
@@ -219,8 +220,7 @@ func (c *call) checkAmounts(faults *faultList, t *store.Tenant) error {
 			units[l.Name] = l.Unit
 		}
 	}
-	for name, own := range t.Limits {
-		at := pointer("limits", name)
+	check := func(at, name string, own store.Amounts) {
 		unit, exists := units[name]
 		var u conf.Unit
 		if unit != "" {
@@ -238,6 +238,16 @@ func (c *call) checkAmounts(faults *faultList, t *store.Tenant) error {
 			checkAmount(faults, at+"/budget", own.Budget, u)
 			checkAmount(faults, at+"/overage", *cmp.Or(own.Overage, new(0.0)), u)
 		}
+	}
+	for name, own := range t.Limits {
+		check(pointer("limits", name), name, own)
+	}
+	for name, raise := range t.LimitRaises {
+		own := store.Amounts{Budget: raise.Limit.Budget}
+		if own.Budget == 0 { // otherwise requests only repeats it
+			own.Requests = raise.Limit.Requests
+		}
+		check(pointer("limit_raises", name, "limit"), name, own)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"sluice/conf"
@@ -14,9 +15,9 @@ const maxRaise = 90 * 24 * time.Hour
 
 // raiseBody is the body of a call that raises a limit.
 type raiseBody struct {
-	Limit              store.Limit
-	Route, For, Reason string
-	Until              *time.Time
+	Limit                    store.Limit
+	Name, Route, For, Reason string
+	Until                    *time.Time
 }
 
 // raise returns the raise that the body asks for. What its limit leaves out is taken from usual: 200 requests an
@@ -35,7 +36,7 @@ func (s *Server) raise(b *raiseBody, usual *store.Limit) (*store.Raise, error) {
 	case b.Route != "":
 		s.checkRouteLimit(&faults, "#/limit", b.Route, l)
 	case l.Budget != 0:
-		faults.member("#/limit/budget", "A quota counts requests. Name the route whose budget is raised, or add a credit.")
+		faults.member("#/limit/budget", "A quota counts requests. Name the limit or the route whose budget is raised.")
 	default:
 		s.checkLimit(&faults, "#/limit", &l)
 	}
@@ -67,7 +68,12 @@ func (s *Server) raiseTenant(c *call, id string) error {
 		return err
 	}
 	return c.updateTenant(id, func(t *store.Tenant) error {
-		if body.Route == "" {
+		switch {
+		case body.Name != "" && body.Route != "":
+			return badMember("#/name", "Give either the name of a limit or a route.")
+		case body.Name != "":
+			return c.raiseNamedLimit(id, t, &body)
+		case body.Route == "":
 			return c.raiseQuota(id, t, &body)
 		}
 		usual := s.limitOnRoute(t, body.Route)
@@ -97,6 +103,9 @@ func (c *call) raiseQuota(id string, t *store.Tenant, body *raiseBody) error {
 	if err != nil {
 		return err
 	}
+	if t.Limit == nil {
+		c.warnOfUnnamedLimit(limits, body.Limit.Per)
+	}
 	replaced := replacedBy(limits, body.Limit.Per)
 	ofTier := LimitOf(replaced.Limit)
 	ofTier.Requests = cmp.Or(t.Limits[replaced.Name].Requests, ofTier.Requests)
@@ -109,6 +118,85 @@ func (c *call) raiseQuota(id string, t *store.Tenant, body *raiseBody) error {
 		usual = ofTier
 	}
 	c.neverBelow(t.Raise, usual)
+	return nil
+}
+
+// warnOfUnnamedLimit warns that a call without a limit's name or window changes only the first of several.
+func (c *call) warnOfUnnamedLimit(limits []conf.TierLimit, per conf.Period) {
+	if per != 0 || len(limits) == 1 {
+		return
+	}
+	c.warn(fmt.Sprintf("This changes only the limit %s, of %d per %v. For another one, give its name (--limit): %s.",
+		limits[0].Name, limits[0].Requests, limits[0].Per, listed(namesOf(limits[1:]))))
+}
+
+func namesOf(limits []conf.TierLimit) []string {
+	names := make([]string, len(limits))
+	for i := range limits {
+		names[i] = limits[i].Name
+	}
+	return names
+}
+
+// usualLimit returns one of the limits of a tier as the tenant has it without a raise.
+func usualLimit(t *store.Tenant, limits []conf.TierLimit, l *conf.TierLimit) store.Limit {
+	if t.Limit != nil && replacedBy(limits, cmp.Or(t.Limit.Per, conf.Period(time.Hour))) == l {
+		return *t.Limit
+	}
+	usual, own := LimitOf(l.Limit), t.Limits[l.Name]
+	usual.Requests = cmp.Or(own.Requests, usual.Requests)
+	usual.Budget = cmp.Or(own.Budget, float64(l.Budget))
+	return usual
+}
+
+// raiseNamedLimit sets the raise of one of the limits of a tenant's tier.
+func (c *call) raiseNamedLimit(id string, t *store.Tenant, body *raiseBody) error {
+	tier, limits, err := c.tierLimits(id, t)
+	if err != nil {
+		return err
+	}
+	names := namesOf(limits)
+	at := slices.Index(names, body.Name)
+	if at < 0 {
+		return badMember("#/name", fmt.Sprintf("The tenant's tier, %s, has no limit %q; %s.",
+			tier, body.Name, conf.DidYouMean(body.Name, "limits", names)))
+	}
+	size := store.Limit{Requests: body.Limit.Requests, Budget: body.Limit.Budget}
+	until, faults := parseEnd(body.For, body.Until, maxRaise)
+	switch unit := limits[at].Unit; {
+	case body.Limit != size:
+		faults.member("#/limit", "With a name, give only requests or a budget; the rest is as in the tier.")
+	case unit != "" && size.Budget == 0:
+		faults.member("#/limit/requests", "This limit counts "+unit+", so give a budget.")
+	case unit == "" && size.Budget != 0:
+		faults.member("#/limit/budget", "This limit counts requests, so give requests.")
+	}
+	if len(faults) > 0 {
+		return invalid(faults...)
+	}
+	usual := usualLimit(t, limits, &limits[at])
+	size.Per = cmp.Or(usual.Per, conf.Period(time.Hour))
+	raise := store.Raise{Limit: size, Until: until, Reason: body.Reason}
+	c.neverBelow(&raise, store.Limit{Requests: usual.Requests, Budget: usual.Budget, Per: size.Per})
+	if t.LimitRaises == nil {
+		t.LimitRaises = map[string]store.Raise{}
+	}
+	t.LimitRaises[body.Name] = raise
+	return nil
+}
+
+// warnOfLowRaise warns if the settings of a tenant have a raise that is below its quota. It is stored as it is written,
+// so that a file stays equal to it, and nodes apply the higher of the two.
+func (c *call) warnOfLowRaise(id string, t *store.Tenant) error {
+	if t.Raise == nil || !t.Raise.Until.After(time.Now()) {
+		return nil
+	}
+	_, limits, err := c.limitsOfTier(cmp.Or(t.Tier, c.s.deps.Tenancy.Facts(id, "").TokenTier))
+	if err != nil {
+		return err
+	}
+	raise := *t.Raise
+	c.neverBelow(&raise, usualLimit(t, limits, replacedBy(limits, cmp.Or(raise.Limit.Per, conf.Period(time.Hour)))))
 	return nil
 }
 

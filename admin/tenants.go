@@ -69,7 +69,9 @@ func readTenant(_ *call, o store.Object) (store.Tenant, error) {
 	if t.Raise != nil && !t.Raise.Until.After(time.Now()) {
 		t.Raise = nil
 	}
-	maps.DeleteFunc(t.RouteRaises, func(_ string, r store.Raise) bool { return !r.Until.After(time.Now()) })
+	hasEnded := func(_ string, r store.Raise) bool { return !r.Until.After(time.Now()) }
+	maps.DeleteFunc(t.RouteRaises, hasEnded)
+	maps.DeleteFunc(t.LimitRaises, hasEnded)
 	return t, err
 }
 
@@ -96,6 +98,9 @@ func (s *Server) putTenant(c *call, id string) error {
 		return err
 	}
 	if err := c.warnOfHourlyLimits(id, &body); err != nil {
+		return err
+	}
+	if err := c.warnOfLowRaise(id, &body); err != nil {
 		return err
 	}
 	return c.writeTenant(id, match, status, &body)

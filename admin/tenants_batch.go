@@ -68,6 +68,9 @@ func (s *Server) changeTenants(c *call) error {
 			if err := c.warnOfHourlyLimits(item.ID, t); err != nil {
 				return err
 			}
+			if err := c.warnOfLowRaise(item.ID, t); err != nil {
+				return err
+			}
 			changes[i].Body = must.JSON(store.Body(*t))
 		}
 	}

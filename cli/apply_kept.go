@@ -16,7 +16,7 @@ import (
 )
 
 // runTimeSettings are those of a tenant that the on-call or a billing system sets. A file that omits one keeps it.
-var runTimeSettings = []string{"suspended", "raise", "route_raises", "billing_id", "billing_day"}
+var runTimeSettings = []string{"suspended", "raise", "route_raises", "limit_raises", "billing_id", "billing_day"}
 
 // markRemovals gives body a nil for each run-time setting that the file has written as null or empty.
 func markRemovals(body, written map[string]any) {

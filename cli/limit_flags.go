@@ -40,6 +40,27 @@ func (a *amountFlag) Set(text string) error {
 	return nil
 }
 
+// addLimitChoice adds the flags by which a command chooses one of a tenant's limits.
+func addLimitChoice(cmd *cobra.Command, otherwise string) {
+	cmd.Flags().String("limit", "", "the limit, as sluice tenant usage names it; default: "+otherwise)
+	cmd.Flags().String("route", "", "in place of --limit: the limit of the route with this name")
+}
+
+// routeLimitPrefix begins the name of a route's limit.
+const routeLimitPrefix = "route:"
+
+// chosenLimit returns the name of the tier's limit, or that of the route, that the flags of addLimitChoice select.
+func chosenLimit(cmd *cobra.Command) (name, route string, err error) {
+	name, route = textOf(cmd, "limit"), textOf(cmd, "route")
+	if name != "" && route != "" {
+		return "", "", Usagef("use either --route or --limit")
+	}
+	if rest, ofRoute := strings.CutPrefix(name, routeLimitPrefix); ofRoute && rest != "" {
+		return "", rest, nil
+	}
+	return name, route, nil
+}
+
 // addBudgetFlags adds the flags of a limit that may count a cost.
 func addBudgetFlags(cmd *cobra.Command) {
 	addLimitFlags(cmd)
@@ -55,7 +76,8 @@ func limitPatch(cmd *cobra.Command) (members, error) {
 	if f.Changed("requests") && f.Changed("budget") {
 		return nil, Usagef("use either --requests or --budget")
 	}
-	if f.Changed("budget") && textOf(cmd, "budget") == "0" {
+	isTiers := cmd.Flag("unit") != nil
+	if f.Changed("budget") && textOf(cmd, "budget") == "0" && !isTiers {
 		return nil, Usagef("--budget must be above 0")
 	}
 	if f.Changed("concurrent") && textOf(cmd, "concurrent") == "0" {

@@ -20,10 +20,9 @@ import (
 func addOwnLimitFlags(cmd *cobra.Command) {
 	addBudgetFlags(cmd)
 	f := cmd.Flags()
-	f.String("route", "", "set only the limit of the route with this name")
-	f.String("limit", "", "set only the numbers of the tier's limit with this name")
+	addLimitChoice(cmd, "its quota")
 	f.Var(new(amountFlag), "overage", "with --limit: how much more it may use and be billed for; 0: nothing")
-	f.Bool("no-limit", false, "remove the tenant's own quota, or what it has with --route or --limit")
+	f.Bool("no-limit", false, "back to the tier's quota, or to its limit that --limit or --route names")
 	f.Int64("billing-day", 0, "day on which its months begin, 1 to 31; 0: as in the calendar")
 }
 
@@ -40,7 +39,11 @@ func patchOwnLimits(cmd *cobra.Command, body members) error {
 		return err
 	}
 	maps.Copy(limit, changed(cmd, "overage"))
-	if err := checkOwnLimitFlags(cmd, limit); err != nil {
+	name, route, err := chosenLimit(cmd)
+	if err != nil {
+		return err
+	}
+	if err := checkOwnLimitFlags(cmd, name, route, limit); err != nil {
 		return err
 	}
 	if isSet(cmd, "no-limit") {
@@ -48,7 +51,7 @@ func patchOwnLimits(cmd *cobra.Command, body members) error {
 	} else if len(limit) == 0 {
 		return nil
 	}
-	switch route, name := textOf(cmd, "route"), textOf(cmd, "limit"); {
+	switch {
 	case route != "":
 		body["routes"] = members{route: limit}
 	case name != "":
@@ -60,12 +63,9 @@ func patchOwnLimits(cmd *cobra.Command, body members) error {
 }
 
 // checkOwnLimitFlags returns an error for flags that do not go together. limit has those that describe the limit.
-func checkOwnLimitFlags(cmd *cobra.Command, limit members) error {
-	route, name := textOf(cmd, "route"), textOf(cmd, "limit")
+func checkOwnLimitFlags(cmd *cobra.Command, name, route string, limit members) error {
 	numbers := changed(cmd, "requests", "budget", "overage")
 	switch {
-	case route != "" && name != "":
-		return Usagef("use either --route or --limit")
 	case isSet(cmd, "no-limit") && len(limit) > 0:
 		return Usagef("use either --no-limit or --requests")
 	case name != "" && len(limit) > len(numbers):
@@ -78,6 +78,23 @@ func checkOwnLimitFlags(cmd *cobra.Command, limit members) error {
 	return nil
 }
 
+// patchEndedRaises adds --no-raise to the merge patch of a tenant.
+func patchEndedRaises(cmd *cobra.Command, body members) error {
+	name, route, err := chosenLimit(cmd)
+	switch {
+	case err != nil || !isSet(cmd, "no-raise"):
+	case route != "":
+		body["route_raises"] = members{route: nil}
+	case name != "":
+		body["limit_raises"] = members{name: nil}
+	default:
+		body["raise"] = nil
+		body["route_raises"] = nil
+		body["limit_raises"] = nil
+	}
+	return err
+}
+
 // raisedLimit returns the limit that the flags of addBudgetFlags describe.
 func raisedLimit(cmd *cobra.Command) (members, error) {
 	patch, err := limitPatch(cmd)
@@ -85,7 +102,7 @@ func raisedLimit(cmd *cobra.Command) (members, error) {
 		return nil, err
 	}
 	if patch["requests"] == nil && patch["budget"] == nil {
-		return nil, Usagef("--requests is required, or --budget with --route")
+		return nil, Usagef("--requests is required, or --budget with --limit or --route")
 	}
 	limit := members{}
 	merge(limit, patch)
@@ -104,6 +121,10 @@ func printOwnTerms(w io.Writer, t *store.Tenant) {
 			parts = append(parts, "overage "+conf.Amount(*own.Overage).String())
 		}
 		printField(w, "limit "+name, strings.Join(parts, ", "))
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.LimitRaises)) {
+		raise := t.LimitRaises[name]
+		printField(w, "raised "+name, "to "+raiseText(raise)+": "+raise.Reason)
 	}
 	if t.BillingDay != 0 {
 		printField(w, "billing day", fmt.Sprint(t.BillingDay))
@@ -136,27 +157,36 @@ func creditCreate(v view[store.Account]) *cobra.Command {
 func tenantCorrect(v view[store.Account]) *cobra.Command {
 	cmd := newCommand("correct TENANT", "Correct what a tenant has used of a limit")
 	cmd.Long = `correct adds an amount to what a tenant has used in the current window. A negative amount is
-a refund. Usage reports and billing exports do not change.`
-	cmd.Example = `  sluice tenant correct acme --limit ai --amount -4.20 --reason "our retries, incident 7"`
+a refund, and --reset refunds all. Usage reports and billing exports do not change.`
+	cmd.Example = `  sluice tenant correct acme --limit ai --amount -4.20 --reason "our retries, incident 7"
+  sluice tenant correct acme --limit monthly --reset --reason "their load test"`
 	cmd.Flags().Var(&amountFlag{signed: true}, "amount", "what is added, in the unit of the limit (required)")
-	return booking(v, cmd, "/corrections")
+	cmd.Flags().Bool("reset", false, "in place of --amount: set what it has used back to 0")
+	checkArgs := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, args []string) error { // it runs before required flags are checked
+		if isSet(cmd, "reset") {
+			delete(cmd.Flag("amount").Annotations, cobra.BashCompOneRequiredFlag)
+		}
+		return checkArgs(cmd, args)
+	}
+	return booking(v, cmd, "/corrections", "reset")
 }
 
 // booking makes cmd add its --amount to a tenant's account. more are further flags for the body.
 func booking(v view[store.Account], cmd *cobra.Command, collection string, more ...string) *cobra.Command {
 	must.Do(cmd.MarkFlagRequired("amount"))
-	cmd.Flags().String("limit", "", "the limit, as sluice tenant usage names it; default: the tenant's only one")
-	route := cmd.Flags().String("route", "", "in place of --limit: the limit of the route with this name")
+	addLimitChoice(cmd, "the tenant's only one")
 	addReason(cmd)
 	addCreate(cmd)
 	addDryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		body := given(cmd, append(more, "amount", "limit", "reason")...)
-		if *route != "" && body["limit"] != nil {
-			return Usagef("use either --route or --limit")
+		_, route, err := chosenLimit(cmd)
+		if err != nil {
+			return err
 		}
-		if *route != "" {
-			body["limit"] = "route:" + *route
+		if route != "" {
+			body["limit"] = routeLimitPrefix + route
 		}
 		return v.show(cmd, http.MethodPost, resource("tenants", args[0], collection), body)
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
-	"sluice/internal/must"
 	"sluice/store"
 )
 
@@ -92,7 +91,7 @@ func tenantSet(a view[store.Tenant]) *cobra.Command {
 	f.String("tier", "", "tier for all its credentials; '' uses the tier in its newest token")
 	f.String("notes", "", "notes")
 	f.String("billing-id", "", "its name in the billing system, such as a customer id of Stripe")
-	noRaise := f.Bool("no-raise", false, "end its raises (with --route, that on the route)")
+	f.Bool("no-raise", false, "end its raises, or that of the limit that --limit or --route names")
 	addClientFlags(cmd)
 	addCreate(cmd)
 	addDryRun(cmd)
@@ -102,12 +101,8 @@ func tenantSet(a view[store.Tenant]) *cobra.Command {
 		if err := patchOwnLimits(cmd, body); err != nil {
 			return err
 		}
-		route := must.Get(f.GetString("route"))
-		if *noRaise && route != "" {
-			body["route_raises"] = members{route: nil}
-		} else if *noRaise {
-			body["raise"] = nil
-			body["route_raises"] = nil
+		if err := patchEndedRaises(cmd, body); err != nil {
+			return err
 		}
 		header, err := changeClients(cmd, a.api, resource("tenants", args[0]), body)
 		if err != nil {
@@ -124,7 +119,9 @@ func tenantSet(a view[store.Tenant]) *cobra.Command {
 func tenantRaise(a view[store.Tenant]) *cobra.Command {
 	cmd := newCommand("raise TENANT", "Give a tenant a higher limit for some time")
 	addBudgetFlags(cmd)
-	cmd.Flags().String("route", "", "raise its limit on this route; window and burst stay unless given")
+	cmd.Example = `  sluice tenant raise acme --requests 100000 --for 2h --reason "launch day"
+  sluice tenant raise acme --limit monthly --requests 500000 --for 7d --reason "launch week"`
+	addLimitChoice(cmd, "its quota")
 	addEndFlags(cmd)
 	addCreate(cmd)
 	addReason(cmd)
@@ -133,7 +130,17 @@ func tenantRaise(a view[store.Tenant]) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		body := given(cmd, "for", "until", "route", "reason").with("limit", limit)
+		name, route, err := chosenLimit(cmd)
+		if err != nil {
+			return err
+		}
+		body := given(cmd, "for", "until", "reason").with("limit", limit)
+		if name != "" {
+			body["name"] = name
+		}
+		if route != "" {
+			body["route"] = route
+		}
 		return a.show(cmd, http.MethodPost, resource("tenants", args[0], "/raise"), body)
 	}
 	return cmd
@@ -152,6 +159,9 @@ var printTenants = tableOf("TENANT\tNAME\tTIER\tLIMIT\tSTATUS\tCHANGED", func(t 
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.RouteRaises)) {
 		limits = append(limits, name+" "+raiseText(t.RouteRaises[name]))
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.LimitRaises)) {
+		limits = append(limits, name+" "+raiseText(t.LimitRaises[name]))
 	}
 	if n := len(limits); n > 3 {
 		limits = append(limits[:2], fmt.Sprintf("%d more routes", n-2))

@@ -22,9 +22,10 @@ type TierLimit struct {
 	// Absent: tenant, which only the first limit may have.
 	Name string `yaml:"name"`
 
-	Limit `yaml:",inline"`
+	Limit `yaml:",inline" min:"0"`
 
-	// In place of requests: how much may be spent per window, in the unit.
+	// In place of requests: how much may be spent per window, in the unit. A budget or requests of 0 leave only credits
+	// and overage.
 	Budget Amount `yaml:"budget"`
 
 	// Unit of the budget, such as USD or tokens. The budget counts the cost of the routes whose cost has this unit.
@@ -59,6 +60,14 @@ func (t Tier) All() []TierLimit {
 // Covers reports whether the limit is for the route with this name.
 func (l *TierLimit) Covers(route string) bool {
 	return len(l.Routes) == 0 || slices.Contains(l.Routes, route)
+}
+
+// SizeKey returns the key that has the size of the limit, also if that is 0.
+func (l *TierLimit) SizeKey() string {
+	if l.Unit != "" {
+		return "budget"
+	}
+	return "requests"
 }
 
 // IsQuota reports whether the limit counts requests on all routes.

@@ -112,7 +112,7 @@ func (e encoder) section(v reflect.Value, path string) *yaml.Node {
 		fv := v.FieldByIndex(f.index)
 		at := keyPath(path, f.key)
 		besideList := v.Type() == tierType && f.key != "limits" && v.FieldByName("Limits").Len() > 0
-		if e.omits(f, fv) || besideList {
+		if (e.omits(f, fv) && !isSizeOfLimit(v, f)) || besideList {
 			continue
 		}
 		child := e.value(fv, at, f)
@@ -125,6 +125,15 @@ func (e encoder) section(v reflect.Value, path string) *yaml.Node {
 		n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: f.key}, child)
 	}
 	return n
+}
+
+// isSizeOfLimit reports whether f is the size of a tier's limit v, which must be written even if it is 0.
+func isSizeOfLimit(v reflect.Value, f field) bool {
+	if v.Type() != reflect.TypeFor[TierLimit]() {
+		return false
+	}
+	l := v.Interface().(TierLimit)
+	return f.key == l.SizeKey()
 }
 
 // omits reports whether the setting f with the value v counts as absent.

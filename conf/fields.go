@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"encoding"
 	"reflect"
 	"slices"
@@ -55,6 +56,9 @@ func fieldsOf(t reflect.Type) []field {
 		if option == "inline" {
 			for _, f := range fieldsOf(sf.Type) {
 				f.index = slices.Concat(sf.Index, f.index)
+				if f.need { // an inline struct can set another minimum for what it needs
+					f.min = cmp.Or(sf.Tag.Get("min"), f.min)
+				}
 				fs = append(fs, f)
 			}
 			continue

@@ -47,3 +47,19 @@ func TestFaultsOfAListOfLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheFirstLimitNeedsASize(t *testing.T) {
+	doc := Document{Routes: []Route{{Name: "chat", Cost: Cost{From: FromUsage, Unit: "USD"}}}}
+	quota := TierLimit{Limit: Limit{Requests: 5, Per: CalendarDay}}
+	for key, empty := range map[string]TierLimit{"requests": {Name: "paid"}, "budget": {Name: "paid", Unit: "USD"}} {
+		if faults := doc.CheckPlan([]TierLimit{quota, empty}, nil); len(faults) > 0 {
+			t.Errorf("%s of 0 in the second limit: %+v", key, faults)
+		}
+		if faults := doc.CheckPlan([]TierLimit{empty}, nil); len(faults) == 0 {
+			t.Errorf("%s of 0 in the first limit is accepted", key)
+		}
+		if text, _ := marshal(Part(empty)); !strings.Contains(string(text), key+": 0") {
+			t.Errorf("the limit is written without its %s: %s", key, text)
+		}
+	}
+}

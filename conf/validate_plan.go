@@ -99,13 +99,13 @@ func (c *planChecker) amounts(l *TierLimit) {
 	case l.Requests != 0 && l.Unit != "":
 		c.fault("unit", "write budget in place of requests, or remove the unit", "only a budget has a unit")
 		return
-	case l.Requests == 0 && l.Budget == 0:
-		c.fault("", "write requests or a budget above 0", "the limit admits nothing")
+	case l.Requests == 0 && l.Budget == 0 && c.index == 0:
+		c.fault("", "put a rate limit such as {requests: 1000, per: 1h} before it", "the first limit cannot be 0")
 		return
-	case l.Requests == 0 && l.Unit == "":
+	case l.Budget != 0 && l.Unit == "":
 		c.fault("budget", "add the unit of its routes' cost, such as unit: USD", "the budget has no unit")
 		return
-	case l.Requests == 0:
+	case l.Unit != "":
 		u = c.budget(l)
 	}
 	if l.Overage != 0 {
@@ -132,7 +132,9 @@ func (c *planChecker) budget(l *TierLimit) Unit {
 	if l.Burst != nil {
 		c.fault("burst", "move it to a limit of requests", "a budget has no burst")
 	}
-	c.countable("budget", l.Budget, u)
+	if l.Budget != 0 {
+		c.countable("budget", l.Budget, u)
+	}
 	return u
 }
 

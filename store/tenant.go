@@ -26,8 +26,9 @@ type Tenant struct {
 	Clients     []string         `json:"clients,omitempty"`    // whose machine tokens are its own; earlier versions ignore them
 
 	// Earlier versions ignore these.
-	BillingDay int                `json:"billing_day,omitempty"` // on which its months begin, 1 to 31; 0: the 1st
-	Limits     map[string]Amounts `json:"limits,omitempty"`      // by the name of one of its tier's limits
+	BillingDay  int                `json:"billing_day,omitempty"`  // on which its months begin, 1 to 31; 0: the 1st
+	Limits      map[string]Amounts `json:"limits,omitempty"`       // by the name of one of its tier's limits
+	LimitRaises map[string]Raise   `json:"limit_raises,omitempty"` // likewise; they change only its size
 	Update
 }
 

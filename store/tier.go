@@ -47,6 +47,24 @@ type TierLimit struct {
 	Overage float64  `json:"overage,omitempty"`
 }
 
+// MarshalJSON writes the size of the limit also if it is 0.
+func (l TierLimit) MarshalJSON() ([]byte, error) {
+	type plain TierLimit
+	switch {
+	case l.Requests != 0 || l.Budget != 0:
+		return json.Marshal(plain(l))
+	case l.Unit != "":
+		return json.Marshal(struct {
+			plain
+			Budget int `json:"budget"`
+		}{plain: plain(l)})
+	}
+	return json.Marshal(struct {
+		plain
+		Requests int `json:"requests"`
+	}{plain: plain(l)})
+}
+
 // Amounts are a tenant's own numbers for one of its tier's limits. What they leave out is as in the tier.
 type Amounts struct {
 	Requests int64    `json:"requests,omitempty"`

@@ -221,6 +221,7 @@ func TestThePriceListOfTheManualOnThreeNodes(t *testing.T) {
 	s.monthlyOverageEndsAtItsCap()
 	s.aRefusalCostsNothing()
 	s.anOutageCostsNothing()
+	s.aLimitIsRaisedResetAndLifted()
 	s.commandsChangeOnlyWhatTheyName()
 	s.creditsOutlastTheCluster(acme)
 }
@@ -321,6 +322,32 @@ func (s *shop) anOutageCostsNothing() {
 		s.post(umbrella, "/items").Want(http.StatusOK)
 	}
 	s.await("umbrella", "tenant 18/1000", "monthly 6/6", "monthly-overage 0/100000")
+}
+
+func (s *shop) aLimitIsRaisedResetAndLifted() {
+	s.command("tier", "set", "payg", "--requests", "100")
+	hasParts(s.t, s.command("tier", "set", "payg", "--limit", "paid", "--requests", "0", "--per", "month"), "paid 0/month")
+	s.command("tenant", "set", "wayne", "--tier", "payg")
+	wayne := s.key("wayne")
+	s.post(wayne, "/items").Want(http.StatusTooManyRequests)
+
+	raise := []string{"tenant", "raise", "wayne", "--for", "1h", "--reason", "trial", "--requests"}
+	_, warning, _ := run(s.t, append(raise, "200", "-c", s.nodes[0].config)...)
+	hasParts(s.t, warning, "changes only the limit tenant", "paid")
+	hasParts(s.t, s.command(append(raise, "2", "--limit", "paid")...), "raised paid to 2/month")
+	s.await("wayne", "tenant 0/200", "paid 0/2")
+	s.post(wayne, "/items").Want(http.StatusOK)
+	s.post(wayne, "/items").Want(http.StatusOK)
+	s.await("wayne", "paid 2/2")
+	s.command("tenant", "correct", "wayne", "--limit", "paid", "--reset", "--reason", "a new trial")
+	s.await("wayne", "tenant 2/200", "paid 0/2")
+
+	s.command("tier", "set", "unlimited", "--requests", "1000000000", "--per", "1m")
+	s.command("tenant", "set", "wayne", "--tier", "unlimited", "--no-raise")
+	wayne = s.key("wayne")
+	for range 6 {
+		s.post(wayne, "/items").Want(http.StatusOK)
+	}
 }
 
 // Without Redis, a cluster forgets its counts when all nodes lose their disks together.

@@ -291,7 +291,8 @@ func TestSelfServiceShowsTheTenantItsOwn(t *testing.T) {
 		{"/down", 502, "could not complete"},
 		{"/items/1", 200, "was accepted"},
 		{"/items/2", 200, "was accepted"},
-		{"/items/3", 429, "Your plan's quota"},
+		{"/items/3", 200, "was accepted"}, // the failure has been refunded
+		{"/items/4", 429, "Your plan's quota"},
 	} {
 		id := fmt.Sprint("request-", i)
 		r := p.client.Get(c.path, ann, testkit.Header("X-Request-ID", id)).Want(c.status)
@@ -329,7 +330,7 @@ func TestSelfServiceShowsTheTenantItsOwn(t *testing.T) {
 	const query = "by=day,endpoint,key&format=csv"
 	own := p.call("GET", "/usage?"+query, nil, ann).Body
 	invoice := p.operate("GET", "/usage/report?tenant=acme&"+query, nil).Body
-	if !bytes.Equal(own, invoice) || !bytes.Contains(own, []byte("total,,,6,3,1,")) {
+	if !bytes.Equal(own, invoice) || !bytes.Contains(own, []byte("total,,,7,3,1,")) {
 		t.Errorf("the tenant's usage is\n%s\nand the operators'\n%s", own, invoice)
 	}
 

@@ -63,10 +63,13 @@ paths:
           application/json:
             schema:
               type: object
-              required: [amount, reason]
+              required: [reason]
+              if: {not: {required: [reset]}}
+              then: {required: [amount]}
               additionalProperties: false
               properties:
                 limit: *limit
+                reset: {type: boolean, description: "true, in place of amount: refund all that is used."}
                 amount: {type: number, description: "What is added to the use, in the unit of the limit. A refund is negative, and at most what is used."}
                 reason: *reason
       responses:

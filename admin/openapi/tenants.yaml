@@ -151,6 +151,7 @@ paths:
               additionalProperties: false
               properties:
                 limit: {$ref: "#/components/schemas/LimitOnRoute"}
+                name: {type: string, description: "Raise the limit of the tier with this name instead of the quota. Then limit has only requests or budget."}
                 route: {type: string, description: "Raise the limit on this route instead of the quota. What limit leaves out stays as it is there. A raise of the quota keeps its window."}
                 for: {type: string, description: "Duration, such as 30m, 12h or 7d; 90d at most. Give either for or until."}
                 until: {type: string, format: date-time}
@@ -291,6 +292,7 @@ components:
         billing_day: {type: integer, minimum: 1, maximum: 31, description: "The day on which its months begin; in a shorter month, the last one. Default: 1"}
         raise: {$ref: "#/components/schemas/Raise"}
         route_raises: {type: object, description: Raises by the name of the route., additionalProperties: {$ref: "#/components/schemas/RaiseOnRoute"}}
+        limit_raises: {type: object, maxProperties: 100, description: "Raises by the name of a limit of its tier. They change only its size, and with per apply only while it has that window.", additionalProperties: {$ref: "#/components/schemas/RaiseOnRoute"}}
         suspended: {type: string, maxLength: 300, description: "Why its requests are refused; absent: the tenant is not suspended."}
         notes: {type: string, maxLength: 4000}
         billing_id: {type: string, maxLength: 255, description: "Its name in exported usage events, such as a customer id of Stripe. Default: its id"}

@@ -66,7 +66,7 @@ components:
         name: {type: string, description: Only in responses.}
         revision: {type: integer, description: "Only in responses, for tiers in the database."}
         source: {enum: [file, api], description: Only in responses.}
-        requests: &requests {type: integer, minimum: 1, maximum: 2147483647}
+        requests: {type: integer, minimum: 1, maximum: 2147483647}
         per: &per {type: string, format: sluice-period, description: "The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h"}
         time_zone: &time_zone {type: string, maxLength: 64, description: "Time zone of a day, week or month, such as Europe/Berlin. Default: UTC"}
         window: &window {enum: [sliding, fixed], description: A calendar window is always fixed.}
@@ -84,10 +84,12 @@ components:
       properties: *members
     TierLimit:
       type: object
+      if: {not: {required: [budget]}}
+      then: {required: [requests]}
       additionalProperties: false
       properties:
         name: {type: string, maxLength: 32, description: "Its name in headers, logs and usage reports. Default, only for the first: tenant"}
-        requests: *requests
+        requests: {type: integer, minimum: 0, maximum: 2147483647, description: "0, except in the first limit: only credits and overage can be used."}
         budget: {type: number, minimum: 0, description: "In place of requests: how much may be spent, in the unit."}
         unit: {type: string, maxLength: 24, description: "Of the budget, such as USD. It counts the cost of the routes whose cost has this unit."}
         routes: {type: array, minItems: 1, maxItems: 100, items: {type: string}, description: "Names of the routes that count together. Default: all"}

@@ -56,7 +56,7 @@ func (t *Tenancy) updateBudgetUse(ctx context.Context) {
 	for tenant, tier := range tiers {
 		for _, b := range t.d.Gateway.Buckets(tenant, tier) {
 			isBudget := b.Unit.Name != "" || b.Further || b.Reserve != ""
-			if isBudget && b.Credit == nil {
+			if isBudget && b.Credit == nil && b.Size > 0 {
 				size := b.Unit.Text(b.Size)
 				all = append(all, BudgetUse{Tenant: tenant, Limit: b.Name, Budget: size, tier: tier})
 				buckets = append(buckets, b)

@@ -58,6 +58,8 @@ type limitSource struct {
 	limit    conf.Limit // in steps of the unit
 	unit     conf.Unit
 	revision uint64
+
+	mayBeEmpty bool // its size may be 0, for a plan that is prepaid or billed from the first request
 }
 
 // shownUnit returns the unit of a decision's numbers if l has made it. A burst counts requests.
@@ -94,7 +96,11 @@ func (c *compiler) compileLimitCountedAs(id, count string, l conf.Limit, u conf.
 func (c *compiler) compileSource(s limitSource) (*rateLimit, error) {
 	id, l := s.name, s.limit
 	u := s.unit
-	rule, err := limiter.CompileRevision(s.count, l, s.revision)
+	counted := l
+	if s.mayBeEmpty {
+		counted.Requests = max(1, l.Requests) // see isClosed
+	}
+	rule, err := limiter.CompileRevision(s.count, counted, s.revision)
 	if err != nil {
 		return nil, err
 	}

@@ -28,8 +28,8 @@ func (l *Limits) PlanOf(tenant, tier string, at time.Time) Plan {
 func (p *Plan) quota() *rateLimit {
 	switch own := p.own; {
 	case own == nil:
-	case own.temporary != nil && p.at.Before(own.temporaryUntil):
-		return own.temporary
+	case own.raised != nil && p.at.Before(own.raisedUntil):
+		return cmp.Or(own.raised[p.tier.name], p.tier.rateLimit)
 	case own.quota != nil:
 		return own.quota
 	case own.byTier != nil:
@@ -48,7 +48,7 @@ func (p *Plan) limitOf(rt *Route) *routeLimit {
 		switch own := p.own.routes[rt.name]; {
 		case own == nil && rt.limit == nil:
 		case raise != nil && p.at.Before(raise.until):
-			return raise.limit
+			return raise.limit.of(p.tier)
 		case own != nil:
 			return own
 		case raise != nil && raise.after != nil:

@@ -183,3 +183,18 @@ func TestACorrectionEndsWithoutAChangeOfPolicies(t *testing.T) {
 			during.rule.Limit(), during.source.revision, after.rule.Limit(), after.source.revision)
 	}
 }
+
+func TestAnAllowanceOfZeroLeavesCreditsAndOverage(t *testing.T) {
+	c := newCustomer(t, "{requests: 100}, {name: paid, requests: 0, per: month}", "")
+	hasText(t, c.expect("/", 429).body, "has too few credits for the limit paid", `"limit":0`)
+	c.use(store.KindAccount, store.Account{Credits: []store.Credit{{Booking: booking("a", "paid", 2, "", time.Hour)}}})
+	hasText(t, c.expect("/", 200, 200, 429).body, "has too few credits for the limit paid")
+	c.has("tenant 2/100, paid-credits 2/2")
+
+	c = newCustomer(t, "{requests: 100}, {name: ai, budget: 0, unit: USD, per: month, overage: 2}", "")
+	c.expect("/chat?n=1", 200, 200, 429)
+	c.expect("/", 200)
+	if got := c.invoice(usage.Overage, "ai", "USD"); got != "2" {
+		t.Errorf("overage %s, want 2 from the first request on", got)
+	}
+}

@@ -24,13 +24,13 @@ type Policies struct {
 
 // Tenant has the limits that apply to one tenant instead of the configuration's. Absent parts change nothing.
 type Tenant struct {
-	quota          *rateLimit            // instead of the tier's
-	byTier         map[string]*rateLimit // the tiers' quotas, as newer limits than those that applied before
-	temporary      *rateLimit
-	temporaryUntil time.Time
-	routes         map[string]*routeLimit // by the route's name
-	routeRaises    map[string]*routeRaise // likewise
-	terms          *terms                 // nil: no limit needs them
+	quota       *rateLimit            // instead of the tier's
+	byTier      map[string]*rateLimit // the tiers' quotas, as newer limits than those that applied before
+	raised      map[string]*rateLimit // the quota during a raise, by tier
+	raisedUntil time.Time
+	routes      map[string]*routeLimit // by the route's name
+	routeRaises map[string]*routeRaise // likewise
+	terms       *terms                 // nil: no limit needs them
 }
 
 // Bypass is an emergency exemption from limits, for a tenant, a route, both, or everybody if it names neither.
@@ -199,7 +199,7 @@ func (c *PolicyCompiler) Tenant(t *store.Tenant, atMS int64, account, deletions 
 	if err != nil {
 		return nil, err
 	}
-	hasQuota := out.quota != nil || out.byTier != nil || out.temporary != nil
+	hasQuota := out.quota != nil || out.byTier != nil || out.raised != nil
 	hasRoutes := out.routes != nil || out.routeRaises != nil
 	if !hasQuota && !hasRoutes && !out.hasOwnTerms() && t.Suspended == "" {
 		return nil, nil
@@ -219,10 +219,9 @@ func (c *PolicyCompiler) quotas(out *Tenant, t *store.Tenant, at int64) (err err
 	base := at // the time of the limits that apply when no raise does
 	if t.Raise != nil {
 		base = max(at, t.Raise.Until.UnixMilli())
-		if out.temporary, err = c.limit(tenantLimitName, t.Raise.Limit.Conf(), at); err != nil {
-			return fmt.Errorf("raise: %w", err)
+		if err := c.quotaRaise(out, t, at); err != nil {
+			return err
 		}
-		out.temporaryUntil = t.Raise.Until
 	}
 	switch {
 	case t.Limit != nil:

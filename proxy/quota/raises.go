@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -10,6 +11,41 @@ import (
 
 // Nodes count by the newest limit that any of them knows. So the limit that follows a raise is compiled with the time
 // at which the raise ends.
+
+// admitsLess reports whether the limit a admits less than b in the long run. A raise never replaces a higher limit,
+// whether that was higher when the raise was written or has risen since.
+func admitsLess(a, b conf.Limit) bool {
+	seconds := func(l conf.Limit) float64 { return cmp.Or(l.Per.Std(), time.Hour).Seconds() }
+	return float64(a.Requests)*seconds(b) < float64(b.Requests)*seconds(a)
+}
+
+// higher returns a raise, or the usual limit if that is higher.
+func higher(raise, usual *rateLimit) *rateLimit {
+	if admitsLess(raise.source.limit, usual.source.limit) {
+		return usual
+	}
+	return raise
+}
+
+// quotaRaise compiles the raise of a tenant's quota, for each tier that its credentials may name.
+func (c *PolicyCompiler) quotaRaise(out *Tenant, t *store.Tenant, atMS int64) (err error) {
+	out.raised = make(map[string]*rateLimit, len(c.Limits.tiers))
+	out.raisedUntil = t.Raise.Until
+	for name, tier := range c.Limits.tiers {
+		l, usual := t.Raise.Limit.Conf(), tier.limit
+		if t.Limit != nil {
+			usual = t.Limit.Conf()
+		}
+		if admitsLess(l, usual) {
+			l = usual
+		}
+		out.raised[name], err = c.limit(tenantLimitName, l, max(atMS, tier.atMS))
+		if err != nil {
+			return fmt.Errorf("raise: %w", err)
+		}
+	}
+	return nil
+}
 
 // routeRaise replaces a tenant's limit on a route for a while.
 type routeRaise struct {
@@ -33,6 +69,9 @@ func (c *PolicyCompiler) routeRaises(out *Tenant, t *store.Tenant, atMS int64) e
 			afterRaise := c.Limits.asOf(max(atMS, raise.Until.UnixMilli()))
 			made.after, err = afterRaise.compileRouteLimit(rt, routeLimitPrefix+name)
 		}
+		if err == nil {
+			err = c.keepHigherOnRoute(made.limit, t, name, atMS)
+		}
 		if err != nil {
 			return fmt.Errorf("route_raises.%s: %w", name, err)
 		}
@@ -41,6 +80,29 @@ func (c *PolicyCompiler) routeRaises(out *Tenant, t *store.Tenant, atMS int64) e
 		}
 		out.routeRaises[name] = made
 	}
+	return nil
+}
+
+// keepHigherOnRoute gives the raise on a route the usual limit there, for the tiers for which that is higher.
+func (c *PolicyCompiler) keepHigherOnRoute(raise *routeLimit, t *store.Tenant, name string, atMS int64) (err error) {
+	usual := new(routeLimit)
+	own, hasOwn := t.Routes[name]
+	switch rt := c.onlyLimited(name); {
+	case hasOwn:
+		usual.rateLimit, err = c.limitOnRoute(name, own, atMS)
+	case rt != nil:
+		usual, err = c.Limits.asOf(atMS).compileRouteLimit(rt, routeLimitPrefix+name)
+	default:
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	raise.byTier = make(map[string]*routeLimit, len(usual.byTier))
+	for tier, l := range usual.byTier {
+		raise.byTier[tier] = &routeLimit{rateLimit: higher(raise.rateLimit, l.rateLimit), countBy: raise.countBy}
+	}
+	raise.rateLimit = higher(raise.rateLimit, usual.rateLimit)
 	return nil
 }
 
@@ -78,7 +140,11 @@ func (c *PolicyCompiler) Key(k *store.Key, atMS int64) (l *KeyLimit, err error) 
 	}
 	l = new(KeyLimit)
 	if k.Raise != nil {
-		l.raised, err = c.limit(keyLimitName, k.Raise.Limit.Conf(), atMS)
+		raised := k.Raise.Limit.Conf()
+		if admitsLess(raised, k.Limit.Conf()) {
+			raised = k.Limit.Conf()
+		}
+		l.raised, err = c.limit(keyLimitName, raised, atMS)
 		if err != nil {
 			return nil, fmt.Errorf("limit: %w", err)
 		}

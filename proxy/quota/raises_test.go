@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sluice/auth"
+	"sluice/conf"
 	"sluice/internal/shardmap"
 	"sluice/store"
 )
@@ -55,5 +56,38 @@ func TestARaiseOfAKeyEnds(t *testing.T) {
 		if got := limits(c.call("/")); got != step.want {
 			t.Errorf("a raise for %s: %s, want %s", step.lasts, got, step.want)
 		}
+	}
+}
+
+func TestARaiseNeverLowersALimit(t *testing.T) {
+	low := raiseFor(time.Hour, 1)
+	for _, listed := range []bool{false, true} {
+		c := newCustomer(t, "{requests: 10}", "")
+		c.limits.tiers["standard"].listed = listed
+		c.use(store.KindTenant, store.Tenant{Raise: &low})
+		if got := limits(c.call("/")); got != "200 9/10" {
+			t.Errorf("with a list %v: %s, want the tier's 10", listed, got)
+		}
+	}
+	c := newCustomer(t, "{requests: 100}", "  - {name: dump, path: /dump, service: app, limit: {requests: 2, tiers: {standard: 8}}}")
+	c.use(store.KindTenant, store.Tenant{RouteRaises: map[string]store.Raise{"dump": raiseFor(time.Hour, 4)}})
+	if got := limits(c.call("/dump")); got != "200 7/8" {
+		t.Errorf("on a route: %s, want the 8 of the tier there", got)
+	}
+}
+
+func TestARaiseWithANameChangesOnlyThatLimit(t *testing.T) {
+	c := newCustomer(t, "{requests: 10}, {name: monthly, requests: 20, per: month}, {name: ai, budget: 2, unit: USD}", "")
+	c.expect("/chat?n=1", 200)
+	until := time.Now().Add(time.Hour)
+	for want, raises := range map[string]map[string]store.Raise{
+		"monthly 1/50, ai 10000/20000": {"monthly": raiseFor(time.Hour, 50)},
+		"monthly 1/20, ai 10000/25000": {"monthly": raiseFor(time.Hour, 5), "ai": {Limit: store.Limit{Budget: 2.5}, Until: until}},
+		"monthly 1/20, ai 10000/20000": {
+			"monthly": raiseFor(-time.Second, 50), "ai": {Limit: store.Limit{Budget: 9, Per: conf.CalendarDay}, Until: until},
+		},
+	} {
+		c.use(store.KindTenant, store.Tenant{LimitRaises: raises})
+		c.has("tenant 1/10, " + want)
 	}
 }

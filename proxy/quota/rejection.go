@@ -51,6 +51,9 @@ func (r *Receipt) detail(used *rateLimit, d *limiter.Decision) string {
 		begins := time.Unix(d.ResetUnixSec, 0).UTC().Format(time.RFC3339)
 		wait = "; the next " + used.windowText + " begins at " + begins + "."
 	}
+	if used.isPrepaid() {
+		return "The tenant " + r.tenant + " has too few credits for the limit " + used.name + "."
+	}
 	amount := used.amountText()
 	burst := d.Quotas[d.Tightest].BurstRefused
 	if hold := r.charges[d.Tightest].Hold; hold.ID != 0 && !burst {
@@ -86,6 +89,17 @@ func (r *Receipt) detail(used *rateLimit, d *limiter.Decision) string {
 		return who + " sends faster than the limit " + used.name + " allows" + wait
 	}
 	return who + " has used its " + amount + wait
+}
+
+// isPrepaid reports whether only credits can pay for requests under l.
+func (l *rateLimit) isPrepaid() bool {
+	for p := l; p != nil; p = p.next {
+		isCredit := p.reserve != nil && p.reserve.credit != nil
+		if p.source.limit.Requests > 0 && !isCredit {
+			return false
+		}
+	}
+	return l.reserve == nil
 }
 
 // amountText returns in words the size of l, and its reserves.

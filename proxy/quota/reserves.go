@@ -40,7 +40,7 @@ type turn struct {
 }
 
 // needsTurns reports whether a charge to l may take more than one decision.
-func (l *rateLimit) needsTurns() bool { return l.next != nil || l.corrected != 0 }
+func (l *rateLimit) needsTurns() bool { return l.next != nil || l.corrected != 0 || l.isClosed() }
 
 // isClosed reports whether l is used up whatever the limiter counts. Its rule has at least one token all the same.
 func (l *rateLimit) isClosed() bool {

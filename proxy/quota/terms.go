@@ -25,6 +25,7 @@ type terms struct {
 	quota      *store.Limit
 	raise      *store.Raise
 	amounts    map[string]store.Amounts
+	raises     map[string]store.Raise // by the name of a limit of the tier
 	account    store.Account
 
 	// beyondQuota is true if there is more than a quota and a raise, which [Tenant] has for tiers without a list.
@@ -45,7 +46,7 @@ func (c *PolicyCompiler) terms(
 ) (*terms, error) {
 	// After a deletion, too, the limits must be newer than those with the account's corrections.
 	hasAccount := account.Body != nil || time.Since(time.UnixMilli(account.UpdatedMS)) < recentChange
-	beyondQuota := hasAccount || t.BillingDay != 0 || deletion.BillingDay != 0 || len(t.Limits) > 0
+	beyondQuota := hasAccount || t.BillingDay != 0 || deletion.BillingDay != 0 || len(t.Limits)+len(t.LimitRaises) > 0
 	// The change may have removed a limit on a route, whose own limit must be the newer one then.
 	renewsRoutes := c.Limits.limitedRoutes && time.Since(time.UnixMilli(atMS)) < recentChange
 	if !beyondQuota && !c.Limits.listedTiers && !renewsRoutes {
@@ -56,7 +57,7 @@ func (c *PolicyCompiler) terms(
 	}
 	out := &terms{
 		changedMS: max(atMS, account.UpdatedMS), billingDay: t.BillingDay, deletion: deletion,
-		quota: t.Limit, raise: t.Raise, amounts: t.Limits, beyondQuota: beyondQuota,
+		quota: t.Limit, raise: t.Raise, amounts: t.Limits, raises: t.LimitRaises, beyondQuota: beyondQuota,
 	}
 	if account.Body == nil {
 		return out, nil
@@ -101,6 +102,7 @@ func (x *derivation) derive(p *rateLimit, t *tier) *rateLimit {
 	if p.ofTier != nil {
 		x.useAmounts(p.ofTier)
 		x.useQuota(p, t)
+		x.useRaise(p.ofTier)
 	}
 	corrected := x.corrections()
 	out := must.Get(x.compileWithOverage(x.source, x.overage))
@@ -178,19 +180,33 @@ func (x *derivation) useAmounts(l *conf.TierLimit) {
 
 // useQuota applies the tenant's own quota and then its raise, if they replace the limit p of the tier t.
 func (x *derivation) useQuota(p *rateLimit, t *tier) {
-	replace := func(own *store.Limit) {
+	replace := func(own *store.Limit, isRaise bool) {
 		l := own.Conf()
 		l.Per = cmp.Or(l.Per, conf.Period(time.Hour))
 		l.Concurrent = cmp.Or(l.Concurrent, p.source.limit.Concurrent)
-		if t.replacedBy(l.Per) == p {
+		lowers := isRaise && admitsLess(l, x.source.limit)
+		if t.replacedBy(l.Per) == p && !lowers {
 			x.source.limit = l
 		}
 	}
 	if x.terms.quota != nil {
-		replace(x.terms.quota)
+		replace(x.terms.quota, false)
 	}
 	if x.terms.raise != nil && x.inForce(x.terms.raise.Until) {
-		replace(&x.terms.raise.Limit)
+		replace(&x.terms.raise.Limit, true)
+	}
+}
+
+// useRaise applies the raise that names the limit l of the tier. In another tier, the name may have another window.
+func (x *derivation) useRaise(l *conf.TierLimit) {
+	raise, found := x.terms.raises[l.Name]
+	if !found || !x.inForce(raise.Until) {
+		return
+	}
+	limit := &x.source.limit
+	if raise.Limit.Per == 0 || raise.Limit.Per == limit.Per {
+		size := cmp.Or(raise.Limit.Budget, float64(raise.Limit.Requests))
+		limit.Requests = max(limit.Requests, countable(size, x.source.unit))
 	}
 }
 
@@ -201,7 +217,7 @@ func (x *derivation) concerns(b *store.Booking) bool {
 
 // corrections returns the sum of the corrections that are in the limit's window, in steps.
 func (x *derivation) corrections() (sum int64) {
-	rule := must.Get(limiter.Compile(x.source.count, x.source.limit)).FromDay(x.billingDay())
+	rule := must.Get(x.compileSource(x.source)).rule.FromDay(x.billingDay())
 	countsUntil := rule.In(limiter.At(x.now)).CountsUntil(x.now)
 	for _, c := range x.account.Corrections {
 		if !x.concerns(&c.Booking) || !x.inForce(c.Until) || !c.Corrects(x.source.limit.Per, countsUntil) {

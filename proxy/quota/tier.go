@@ -26,9 +26,12 @@ func (c *compiler) compileTier(doc *conf.Document, name string, t conf.Tier) (*t
 		s := limitSource{name: l.Name, limit: l.Limit, unit: c.out.units[tenantLimitName], revision: c.revision}
 		if l.Unit != "" {
 			s.unit, _ = doc.BudgetUnit(l.Unit) // without such a route, the budget applies to no request
+		}
+		if l.Budget != 0 {
 			s.limit.Requests = countable(float64(l.Budget), s.unit)
 		}
 		s.count = countOf(l, i, s.unit)
+		s.mayBeEmpty = i > 0
 		p, err := c.compileWithOverage(s, float64(l.Overage))
 		if err != nil {
 			return out, err

@@ -5131,11 +5131,13 @@ export interface paths {
                 content: {
                     "application/json": {
                         /** @description What is added to the use, in the unit of the limit. A refund is negative, and at most what is used. */
-                        amount: number;
+                        amount?: number;
                         /** @description The limit as the tenant's usage names it, such as monthly or route:llm. Default: the tenant's only limit */
                         limit?: string;
                         /** @description why this is needed. */
                         reason: string;
+                        /** @description true, in place of amount: refund all that is used. */
+                        reset?: boolean;
                     };
                 };
             };
@@ -5381,6 +5383,8 @@ export interface paths {
                         /** @description Duration, such as 30m, 12h or 7d; 90d at most. Give either for or until. */
                         for?: string;
                         limit: components["schemas"]["LimitOnRoute"];
+                        /** @description Raise the limit of the tier with this name instead of the quota. Then limit has only requests or budget. */
+                        name?: string;
                         /** @description why this is needed. */
                         reason: string;
                         /** @description Raise the limit on this route instead of the quota. What limit leaves out stays as it is there. A raise of the quota keeps its window. */
@@ -7573,6 +7577,10 @@ export interface components {
             /** @description Only in responses. */
             id?: string;
             limit?: components["schemas"]["Limit"];
+            /** @description Raises by the name of a limit of its tier. They change only its size, and with per apply only while it has that window. */
+            limit_raises?: {
+                [key: string]: components["schemas"]["RaiseOnRoute"];
+            };
             /** @description Its own numbers for limits of its tier, by their name. What they leave out is as in the tier. */
             limits?: {
                 [key: string]: components["schemas"]["Amounts"];
@@ -7654,6 +7662,10 @@ export interface components {
             /** @description Only in responses. */
             id?: string;
             limit?: components["schemas"]["Limit"];
+            /** @description Raises by the name of a limit of its tier. They change only its size, and with per apply only while it has that window. */
+            limit_raises?: {
+                [key: string]: components["schemas"]["RaiseOnRoute"];
+            };
             /** @description Its own numbers for limits of its tier, by their name. What they leave out is as in the tier. */
             limits?: {
                 [key: string]: components["schemas"]["Amounts"];
@@ -7850,6 +7862,7 @@ export interface components {
              * @description The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h
              */
             per?: string;
+            /** @description 0, except in the first limit: only credits and overage can be used. */
             requests?: number;
             /** @description Names of the routes that count together. Default: all */
             routes?: string[];

@@ -23,13 +23,14 @@ const labels: Record<string, string> = {
   missing: "Not confirmed by",
   per: "Window",
   route_raises: "Raise on route",
+  limit_raises: "Raise of limit",
   suspended: "Suspended for",
   until: "Ends",
   window: "Kind of window",
 };
 
 /** Members whose own members have names that operators have chosen, such as those of routes. */
-const named = new Set(["routes", "route_raises", "limits", "labels"]);
+const named = new Set(["routes", "route_raises", "limit_raises", "limits", "labels"]);
 
 function labelOf(name: string): string {
   return labels[name] ?? capital(name.replaceAll("_", " "));

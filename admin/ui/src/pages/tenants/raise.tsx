@@ -4,7 +4,7 @@ import { api, ok, type Schema } from "../../api/client";
 import { Action, Dialog, exact, Field, Form, Loaded, Time, useLoad, whole, type Load } from "../../kit";
 import { may } from "../../session";
 import { budgetOf, LimitFields, limitOf, limitWords, type AnyLimit } from "../tiers/limit";
-import { quotaOf } from "../tiers/plan";
+import { limitsOf, quotaOf } from "../tiers/plan";
 import { Preview } from "./change";
 import { useTenantName } from "./name";
 
@@ -12,7 +12,7 @@ type Usage = Schema<"TenantUsage">["items"][number];
 
 /** A limit that applies to a tenant. */
 export interface Applied {
-  /** As the access log names it: tenant, route:NAME or key:ID. */
+  /** As the access log names it: tenant, the name of another limit of the tier, route:NAME or key:ID. */
   id: string;
   title: string;
   /** With its raise, if it has one. */
@@ -51,6 +51,10 @@ export function useApplied(id: string, tenant: Schema<"Tenant"> | undefined, tie
     const own = tiers.items.find((t) => t.name === tier);
     const ofTier = own && quotaOf(own);
     add("tenant", "its quota", tenant?.limit ? { concurrent: ofTier?.concurrent, ...tenant.limit } : ofTier, tenant?.raise);
+    for (const { name = "", requests, budget, per, unit } of own ? limitsOf(own).slice(1) : []) {
+      const size = tenant?.limits?.[name];
+      add(name, `the limit ${name}`, { requests: size?.requests ?? requests, budget: size?.budget ?? budget, per }, tenant?.limit_raises?.[name], unit);
+    }
     for (const r of routes.items) add(`route:${r.name}`, `the limit of the route ${r.name}`, tenant?.routes?.[r.name] ?? r.limit, tenant?.route_raises?.[r.name], r.limit?.unit);
     for (const k of keys.items) add(`key:${k.id}`, `the limit of the key ${k.name}`, k.limit, k.raise);
     return all;
@@ -114,7 +118,13 @@ export function Refusals({ tenant, refusers, applied, onRaise }: {
 export function endRaise(tenant: string, id: string): Promise<unknown> {
   const name = id.slice(id.indexOf(":") + 1);
   if (id.startsWith("key:")) return api.DELETE("/api/v1/keys/{id}/raise", { params: { path: { id: name } } });
-  return api.PATCH("/api/v1/tenants/{id}", { params: { path: { id: tenant } }, body: id === "tenant" ? { raise: null } : { route_raises: { [name]: null } } });
+  const body = id === "tenant" ? { raise: null } : { [isNamed(id) ? "limit_raises" : "route_raises"]: { [name]: null } };
+  return api.PATCH("/api/v1/tenants/{id}", { params: { path: { id: tenant } }, body });
+}
+
+/** Whether a limit is one of the tier's after the quota. Its raise changes only its size. */
+function isNamed(id: string): boolean {
+  return id !== "tenant" && !id.includes(":");
 }
 
 /** The raises in force. */
@@ -162,7 +172,7 @@ function RaiseForm({ tenant, all, refusers, first, usage, onClose, onDone }: Omi
   // A route may have another limit for the tenant's tier.
   const size = used ? used.limit / 10 ** (used.decimals ?? 0) : of.limit.budget ?? of.limit.requests ?? 0;
   const limit = { ...of.limit, budget: size, unit: used ? used.unit : of.limit.unit };
-  const isBudget = id.startsWith("route:") && limit.unit !== undefined;
+  const isBudget = isNamed(id) ? of.limit.unit !== undefined : id.startsWith("route:") && limit.unit !== undefined;
   const part = refusing.find((r) => r.id === id)?.part ?? "quota";
   const twice = (n: number, what: string) => (part === what ? 2 * n : n);
   const next = typed ?? { requests: twice(size, "quota"), per: limit.per ?? "1h" };
@@ -178,7 +188,11 @@ function RaiseForm({ tenant, all, refusers, first, usage, onClose, onDone }: Omi
     const body = { limit: { ...rest, ...asked }, for: v.for ?? "1h", reason: v.reason ?? "" };
     const name = id.slice(id.indexOf(":") + 1);
     if (id.startsWith("key:")) await api.POST("/api/v1/keys/{id}/raise", { params: { path: { id: name } }, body });
-    else await api.POST("/api/v1/tenants/{id}/raise", { params: { path: { id: tenant } }, body: { ...body, limit: { ...rest, ...budgetOf(v) ?? asked }, ...(id !== "tenant" && { route: name }) } });
+    else if (isNamed(id)) {
+      const { budget } = budgetOf(v) ?? {};
+      const size = { ...(budget ? { budget } : { requests: asked.requests }), ...(v.per !== limit.per && { per: v.per }) };
+      await api.POST("/api/v1/tenants/{id}/raise", { params: { path: { id: tenant } }, body: { ...body, name, limit: size } });
+    } else await api.POST("/api/v1/tenants/{id}/raise", { params: { path: { id: tenant } }, body: { ...body, limit: { ...rest, ...budgetOf(v) ?? asked }, ...(id !== "tenant" && { route: name }) } });
     onDone(of);
   };
   const choose = (chosen: string) => {
@@ -188,7 +202,7 @@ function RaiseForm({ tenant, all, refusers, first, usage, onClose, onDone }: Omi
   return (
     <Form submit="Raise" onSubmit={raise} onCancel={onClose}>
       <Field label="Limit" name="which" pointer="#/route" value={id} onInput={choose} help={`Now ${limitWords(limit)}.`}
-        options={all.map((a) => [a.id, `${a.title.replace("the limit of the ", "")}${refusing.some((r) => r.id === a.id) ? " (refuses)" : ""}`] as const)} />
+        options={all.map((a) => [a.id, `${a.title.replace(/^the limit (of the )?/, "")}${refusing.some((r) => r.id === a.id) ? " (refuses)" : ""}`] as const)} />
       <div key={id}>
         <LimitFields pointer="#/limit" limit={next} unit={limit.unit} budget={isBudget} required onInput={(l) => setTyped({ ...l })} />
         {limit.burst && (
