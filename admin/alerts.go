@@ -86,6 +86,19 @@ func (s *Server) testAlerts(c *call) error {
 	return c.ok(map[string]any{"deliveries": s.deps.Alerts.Test(c.r.Context())})
 }
 
+func (s *Server) testNotices(c *call) error {
+	c.setSubject("notice-test", "")
+	deliveries := []alert.Delivery{}
+	if settings := s.deps.InForce().Notices; settings != nil {
+		d := alert.Delivery{Receiver: "notices"}
+		if err := s.deps.TestNotices(c.r.Context(), settings); err != nil {
+			d.Error = err.Error()
+		}
+		deliveries = append(deliveries, d)
+	}
+	return c.ok(map[string]any{"deliveries": deliveries})
+}
+
 func (s *Server) listSilences(c *call) error {
 	key := func(x alert.Silence) []string { return []string{sortable(x.Until), x.ID} }
 	return respondWithPage(c, s.deps.Alerts.Silences(), "until", key)

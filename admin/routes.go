@@ -170,6 +170,7 @@ func (s *Server) trafficRoutes() {
 	s.viewer("GET /api/v1/alerts/rules", s.listAlertRules)
 	s.viewer("GET /api/v1/alerts/receivers", s.listReceivers)
 	s.operator("POST /api/v1/alerts:test", s.testAlerts)
+	s.operator("POST /api/v1/notices:test", s.testNotices)
 	s.viewer("GET /api/v1/silences", s.listSilences)
 	s.operator("POST /api/v1/silences", withBody(s.startSilence))
 	s.operator("DELETE /api/v1/silences/{id}", s.endSilence)

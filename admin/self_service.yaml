@@ -332,7 +332,7 @@ components:
         subject: {type: string}
         key: {type: string, description: The id of its API key.}
         limit: {type: string, description: The name of the limit that refused it.}
-        retry_at: {type: string, format: date-time, description: From when that limit had room again. Only recent requests have it.}
+        retry_at: {type: string, format: date-time, description: "From when that limit has room again. Absent: it has room now, or the time is not known."}
         title: {type: string}
         happened: {type: string, description: What happened.}
         action: {type: string, description: What to do.}

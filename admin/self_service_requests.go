@@ -3,12 +3,17 @@ package admin
 import (
 	"cmp"
 	"encoding/json"
+	"net/http"
 	"net/url"
+	"strings"
+	"sync"
 	"time"
 
 	"sluice/conf"
+	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
+	"sluice/telemetry/usage"
 )
 
 // loggedRequest has the fields of a line of the access log that self-service reads.
@@ -28,12 +33,22 @@ type loggedRequest struct {
 	Route  string `json:"route"`
 	Origin string `json:"origin"`
 	Limit  string `json:"limit"`
+	Cost   int64  `json:"cost"`
+	Cause  string `json:"error"` // never shown
+}
+
+func (l *loggedRequest) byBurst() bool { return l.Cause == telemetry.BurstRefused }
+
+// limitName returns the name of the limit that has decided, also if one of its reserves has.
+func (l *loggedRequest) limitName() string {
+	return strings.TrimSuffix(strings.TrimSuffix(l.Limit, "-"+usage.Credits), "-"+usage.Overage)
 }
 
 // ownLines selects the lines of one customer: those of its tenant since that was last deleted.
 type ownLines struct {
 	*call
 	deleted time.Time
+	limits  func() []Usage // of the tenant, as they are now
 }
 
 // withOwnLines returns a handler that passes on the caller's lines.
@@ -43,7 +58,7 @@ func withOwnLines(h func(ownLines) error) handler {
 		if err != nil {
 			return err
 		}
-		return h(ownLines{c, deleted})
+		return h(ownLines{c, deleted, sync.OnceValue(c.ownUsage)})
 	}
 }
 
@@ -71,7 +86,7 @@ type ownRequest struct {
 }
 
 // ownRequestOf returns what customers see of a request. limits are its decisions, if a node still remembers them.
-func ownRequestOf(line *loggedRequest, limits []trace.Limit) ownRequest {
+func (c ownLines) ownRequestOf(line *loggedRequest, limits []trace.Limit) ownRequest {
 	r := ownRequest{
 		ID: line.ID, Time: line.Time, Method: line.Method, Host: line.Host, Path: line.Path, Status: line.Status,
 		DurationMS: line.DurationMS, Address: line.Address, Subject: line.Subject, Key: line.Key,
@@ -88,8 +103,30 @@ func ownRequestOf(line *loggedRequest, limits []trace.Limit) ownRequest {
 			r.RetryAt = line.Time.Add(time.Duration(decided.Wait * float64(time.Second))).Round(time.Second)
 		}
 	}
-	r.advice = adviceForLimit(line.Limit, decided)
+	var today limitToday
+	if !line.byBurst() {
+		today = todayOf(line, c.limits())
+	}
+	switch {
+	case today.hasRoom || today.prepaid:
+		r.RetryAt = time.Time{}
+	case !today.renews.IsZero() && r.RetryAt.Before(time.Now()): // it has been used up again since
+		r.RetryAt = today.renews.Round(time.Second)
+	}
+	r.advice = adviceForLimit(line, decided, today)
 	return r
+}
+
+// ownExpiredKey returns the customer's key whose expiry has rejected a request, or nil. Such a request has no tenant.
+func (c ownLines) ownExpiredKey(line *loggedRequest) *store.Key {
+	if line.Tenant != "" || line.Key == "" || line.Status != http.StatusUnauthorized || !line.Time.After(c.deleted) {
+		return nil
+	}
+	k, err := load[store.Key](c.call, store.KindKey, line.Key)
+	if err != nil || k.Tenant != c.tenant() {
+		return nil
+	}
+	return &k
 }
 
 type ownRequests struct {
@@ -122,7 +159,7 @@ func listOwnRequests(c ownLines) error {
 	requests := ownRequests{Items: []ownRequest{}, Complete: len(page.Missing) == 0 && !page.Sample}
 	for _, text := range page.Items {
 		line, _ := c.ownLine(text)
-		requests.Items = append(requests.Items, ownRequestOf(&line, nil))
+		requests.Items = append(requests.Items, c.ownRequestOf(&line, nil))
 	}
 	return c.ok(requests)
 }
@@ -148,14 +185,20 @@ func explainOwnRequest(c ownLines) error {
 	if err != nil || x == nil {
 		return cmp.Or(err, error(unknown))
 	}
-	if line, own := c.ownLine(x.Request); own {
-		return c.ok(ownRequestOf(&line, x.Limits))
+	line, own := c.ownLine(x.Request)
+	if own {
+		return c.ok(c.ownRequestOf(&line, x.Limits))
+	}
+	if k := c.ownExpiredKey(&line); k != nil {
+		r := c.ownRequestOf(&line, nil)
+		r.advice = adviceForExpiredKey(k, time.Now())
+		return c.ok(r)
 	}
 	// Clients can choose ids, so another tenant may have used this one, too.
 	page, err := c.searchOwnLines(url.Values{"request_id": {id}}, 1, func(*loggedRequest) bool { return true })
 	if err != nil || len(page.Items) == 0 {
 		return cmp.Or(err, error(unknown))
 	}
-	line, _ := c.ownLine(page.Items[0])
-	return c.ok(ownRequestOf(&line, nil))
+	line, _ = c.ownLine(page.Items[0])
+	return c.ok(c.ownRequestOf(&line, nil))
 }

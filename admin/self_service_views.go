@@ -121,12 +121,23 @@ const routeLimitPrefix = "route:"
 // requestsUnit is the unit of a limit that counts no cost.
 const requestsUnit = "requests"
 
+// ownTier returns the tier in the credentials of the customer's tenant.
+func (c *call) ownTier() string {
+	id := c.customer.Identity
+	return cmp.Or(c.s.deps.Tenancy.Facts(id.Tenant, id.Tier).TokenTier, id.Tier)
+}
+
+// ownUsage returns the state of the limits of the customer's tenant.
+func (c *call) ownUsage() []Usage {
+	return c.s.deps.Cluster.Usage(c.r.Context(), c.tenant(), c.ownTier())
+}
+
 func showOwnLimits(c *call) error {
 	id := c.customer.Identity
 	facts := c.s.deps.Tenancy.Facts(id.Tenant, id.Tier)
 	limits := ownLimits{Plan: facts.Tier, Items: []ownLimit{}}
 	isHidden := func(route string) bool { return route == conf.SelfServiceRoute || !c.customer.HasRoute(route) }
-	for _, u := range c.s.deps.Cluster.Usage(c.r.Context(), id.Tenant, cmp.Or(facts.TokenTier, id.Tier)) {
+	for _, u := range c.ownUsage() {
 		route, ofRoute := strings.CutPrefix(cmp.Or(u.Of, u.Policy), routeLimitPrefix)
 		routes := slices.DeleteFunc(slices.Clone(u.Routes), isHidden)
 		if (ofRoute && isHidden(route)) || (len(u.Routes) > 0 && len(routes) == 0) {

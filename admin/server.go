@@ -46,6 +46,7 @@ type Deps struct {
 	Tenancy        Tenancy
 	Routing        Routing
 	Alerts         Alerts
+	TestNotices    func(context.Context, *conf.Notices) error // sends a sample to the receiver
 	Domains        Domains
 	Usage          UsageReports            // nil: usage is off
 	UsageExports   UsageExports            // likewise

@@ -273,7 +273,9 @@ func (r *Keyring) Check(prefix, text string, from netip.Addr, now time.Time) (*K
 	case !known || current|previous == 0:
 		return nil, invalidToken(ReasonUnknownAPIKey, "The API key is not known, or no longer", nil)
 	case k.hasExpired(now):
-		return nil, invalidToken(ReasonExpired, "The API key has expired", nil)
+		expired := invalidToken(ReasonExpired, "The API key has expired", nil)
+		expired.ExpiredKey = k.ID
+		return nil, expired
 	case !k.allowsAddress(from):
 		return nil, errKeyAddress
 	case k.Maker.Key != "":

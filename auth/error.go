@@ -46,6 +46,8 @@ type Error struct {
 	Reason      string   // one of the Reason constants
 	Scope       []string // the required permissions, with CodeInsufficientScope
 	Cause       error    // what the token has and what was expected, for operators; may be nil
+
+	ExpiredKey string // the id of the API key, if its text is right and it has expired
 }
 
 func (e *Error) Error() string {

@@ -26,7 +26,7 @@ sluice silence.`,
 	cmd.AddCommand(
 		alertsList(view[alert.View]{a, printAlerts}),
 		rules.listing(newCommand("rules", "List the rules in force and their sources"), "alerts/rules"),
-		alertsTest(view[alert.Delivery]{a, printDeliveries}),
+		receiverTest(a, "alerts", "Send a test to every receiver"),
 		formerly("silence", "silence create", silenceCreate(a)),
 		formerly("silences", "silence list", silenceList(a)),
 		formerly("unsilence SILENCE", "silence delete", silenceDelete(a)),
@@ -59,16 +59,27 @@ func alertsList(a view[alert.View]) *cobra.Command {
 	return cmd
 }
 
-// alertsTest returns the test command, which fails when a receiver was not reached.
-func alertsTest(a view[alert.Delivery]) *cobra.Command {
-	cmd := newCommand("test", "Send a test to every receiver")
+func newNotice() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "notice",
+		Short:   "Test the receiver of notices to customers",
+		Example: "  sluice notice test",
+	}
+	cmd.AddCommand(receiverTest(newAPI(Group(cmd)), "notices", "Send a signed sample to the receiver"))
+	return cmd
+}
+
+// receiverTest returns the test command for a section of the configuration. It fails when a receiver was not reached.
+func receiverTest(target api, section, summary string) *cobra.Command {
+	a := view[alert.Delivery]{target, printDeliveries}
+	cmd := newCommand("test", summary)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var result struct{ Deliveries []alert.Delivery }
-		if err := a.send(cmd, http.MethodPost, "/api/v1/alerts:test", nil, &result); err != nil {
+		if err := a.send(cmd, http.MethodPost, "/api/v1/"+section+":test", nil, &result); err != nil {
 			return err
 		}
 		if len(result.Deliveries) == 0 && a.out.format == "table" {
-			fmt.Fprintln(cmd.ErrOrStderr(), "There is no receiver: add one to alerts in the configuration.")
+			fmt.Fprintf(cmd.ErrOrStderr(), "There is no receiver: add one to %s in the configuration.\n", section)
 			return nil
 		}
 		if err := a.printAll(cmd, result.Deliveries); err != nil {

@@ -92,7 +92,7 @@ your services. It is configured in one YAML file:
 	group("Run a gateway", c.Demo, newInit(c.Compile), newImport(c.Compile), newCheck(c.Compile), newConfig(), c.Serve,
 		newReload(), c.Upgrade, c.Drain, newRoute(), newService(), newCluster(), c.Database)
 	group("Tenants and their limits", newTenant(), newTier(), newKey(), newUsage(), newSession(), newBypass(),
-		newExport(), newApply(), newAudit(), newLostChange())
+		newNotice(), newExport(), newApply(), newAudit(), newLostChange())
 	group("Stop attacks", newBan(), newAllow(), newAddressList(), newFirewall(), newRule())
 	group("See what happens", newStatus(), newUI(), newTop(), newLogs(), newExplain(), newCapture(), newAlertCommands(),
 		newSilence(), newAlertRule())

@@ -19,8 +19,8 @@ func (a *app) newAdmin() *admin.Server {
 		Status: a.status, Reload: a.reloader.Reload, Cluster: a.cluster, Routing: a.routing,
 		Store: a.policies.Store, Shared: a.shared, Gateway: a.gateway, Tenancy: a.tenancy, Domains: a.certs.ACME,
 		Bans: a.bans, ClusterBans: a.banNodes, DryRun: a.dryRunFirewall, FirewallRules: a.firewallRules,
-		EndGeneration: a.chain.EndStreams,
-		Live:          a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts, ActiveCaptures: a.captures.active,
+		EndGeneration: a.chain.EndStreams, TestNotices: a.notices.Test,
+		Live: a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts, ActiveCaptures: a.captures.active,
 		LogFile: a.logs.file, LogNodes: a.explainer.LogNodes, Explain: a.explainer.Explain, Replay: a.replay,
 		Sessions: admin.Sessions{
 			Store: a.logins.Store, Idle: own.Session.IdleTimeout.Std(), MaxAge: own.Session.MaxAge.Std(),

@@ -65,6 +65,9 @@ func (g *Gateway) end(req *request) {
 	rec.Overhead = max(0, rec.Duration-rec.Wait-req.waitedForOthers())
 	rec.BytesIn, rec.BytesOut = req.body.Received()+req.exchange.Tunneled, req.response.BodyBytes
 	req.receipt.Settle(req.outcome())
+	if rec.KeyID == "" { // only for the log, by which its tenant can look the request up
+		rec.KeyID = who.ExpiredKeyID()
+	}
 	if rec.Origin != response.FromEndpoint { // a proxy sends health checks for no client
 		req.listener.mismatches.Observe(&req.head, rec.ProxyMismatch, req.handler.address, g.deps.Log)
 	}

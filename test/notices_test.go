@@ -92,7 +92,8 @@ func TestNoticesComeOnceFromThreeNodes(t *testing.T) {
 	for _, m := range s.nodes {
 		s.postTo(m, acme, "/?tokens=3").Want(http.StatusOK)
 	}
-	first := []string{"limit.threshold acme ai 80", "key.expiring acme trial 0"}
+	hasParts(t, s.command("notice", "test"), "notices sent")
+	first := []string{"limit.threshold acme ai 80", "key.expiring acme trial 0", "limit.threshold sluice-test monthly 80"}
 	inbox.await(first...)
 
 	restarted := s.nodes[0]

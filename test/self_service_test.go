@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
@@ -353,4 +354,22 @@ func TestSelfServiceShowsTheTenantItsOwn(t *testing.T) {
 	}
 	p.call("GET", "/account", nil, ann).Want(429)
 	p.client.Get("/account/api/v1/account", rival).Want(200)
+}
+
+func TestACustomerLooksUpARequestWhoseKeyHadExpired(t *testing.T) {
+	t.Parallel()
+	p := startPortal(t, 1, 1000)
+	ann := p.user("acme", "ann", mayAll...)
+	key := p.makeKey(ann, object{"name": "trial"})
+	p.operate("PATCH", "/keys/"+key.ID, object{"expires": time.Now().Add(2 * time.Second).Format(time.RFC3339)})
+	var id string
+	testkit.Await(t, "the key has expired", func() bool {
+		r := p.call("GET", "/account", nil, key.sent())
+		id = r.Header.Get("X-Request-Id")
+		return r.Status == 401
+	})
+	testkit.Await(t, "the request is explained", func() bool {
+		return strings.Contains(string(p.call("GET", "/requests/"+id, nil, ann).Body), "“trial” had expired")
+	})
+	p.call("GET", "/requests/"+id, nil, p.user("globex", "bob", mayAll...)).Want(404)
 }

@@ -49,6 +49,7 @@ type notice struct {
 	Type      string    `json:"type"`
 	Timestamp time.Time `json:"timestamp"`
 	Data      any       `json:"data"`
+	Test      bool      `json:"test,omitempty"` // it is a sample
 
 	id      string
 	expires time.Time // until then, it is not raised again
@@ -90,6 +91,16 @@ func (l Limit) noticesOf(thresholds []conf.Percent, now time.Time) (list []notic
 		list = append(list, n)
 	}
 	return list
+}
+
+// sample returns a notice about a tenant that does not exist, by which an operator tries the receiver.
+func sample(now time.Time) notice {
+	_, ends := conf.CalendarMonth.Bounds(now, time.UTC)
+	l := Limit{Tenant: "sluice-test", Name: "monthly", Unit: "requests", Size: 1000, Used: 800, Ends: ends}
+	n := l.noticesOf([]conf.Percent{0.8}, now)[0]
+	n.Test = true
+	n.id = idOf(n.id, now.UnixNano())
+	return n
 }
 
 // due reports whether the key expires within ahead. A key that was made for a short time is due in its second half.

@@ -47,7 +47,11 @@ func (s *Service) sendAll(ctx context.Context) {
 // useTLS replaces the client.
 func (s *Service) useTLS(files conf.ReceiverTLS) {
 	s.clientTLS = files
-	s.client = callout.NewClient(callout.Options{TLS: callout.TLS(files), Conns: 1})
+	s.client = newClient(files)
+}
+
+func newClient(files conf.ReceiverTLS) *http.Client {
+	return callout.NewClient(callout.Options{TLS: callout.TLS(files), Conns: 1})
 }
 
 // sendDue sends the notices whose time has come, the oldest first. It stops at the first failure, so that a receiver
@@ -95,7 +99,7 @@ func (s *Service) send(ctx context.Context, c *conf.Notices, e entry) error {
 		return err
 	}
 	ctx = context.WithoutCancel(ctx)
-	postErr := s.post(ctx, c, e)
+	postErr := s.post(ctx, s.client, c, e)
 	if postErr == nil {
 		e = entry{id: e.id, revision: e.revision, expires: e.expires}
 	} else {
@@ -108,13 +112,21 @@ func (s *Service) send(ctx context.Context, c *conf.Notices, e entry) error {
 	return cmp.Or(postErr, err)
 }
 
-func (s *Service) post(ctx context.Context, c *conf.Notices, e entry) error {
+// Test sends a sample to the receiver of the settings c, once, and returns why that has not taken it.
+func (s *Service) Test(ctx context.Context, c *conf.Notices) error {
+	client := newClient(c.TLS.OrZero())
+	defer client.CloseIdleConnections()
+	n := sample(s.o.Now().UTC())
+	return s.post(ctx, client, c, entry{MessageID: "msg_" + n.id, Body: must.PlainJSON(n)})
+}
+
+func (s *Service) post(ctx context.Context, client *http.Client, c *conf.Notices, e entry) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	p := callout.Request{URL: c.URL.Reveal(), ContentType: "application/json", Body: e.Body, Header: http.Header{}}
 	key := must.Get(conf.SigningKey(c.Secret)) // conf has checked it
 	webhook.Sign(p.Header, key, e.MessageID, s.o.Now(), p.Body)
-	response, err := p.Send(ctx, s.client, 64<<10) // it is read so that the connection can be used again
+	response, err := p.Send(ctx, client, 64<<10) // it is read so that the connection can be used again
 	if err != nil || response.StatusCode/100 == 2 {
 		return err
 	}

@@ -73,7 +73,7 @@ paths:
       x-role: operator
       tags: [alerts]
       responses:
-        "200":
+        "200": &deliveries
           description: The result for each receiver.
           content:
             application/json:
@@ -90,6 +90,14 @@ paths:
                       properties:
                         receiver: {type: string}
                         error: {type: string, description: Absent when the receiver accepted the message.}
+  /api/v1/notices:test:
+    post:
+      summary: Send a signed sample to the receiver of notices
+      description: Its body has the member test. Without notices in the configuration, the list is empty.
+      x-role: operator
+      tags: [alerts]
+      responses:
+        "200": *deliveries
   /api/v1/silences:
     get:
       summary: The current silences

@@ -226,6 +226,14 @@ func rejectCredential(err error) *reject.Rejection {
 	return rej
 }
 
+// ExpiredKeyID returns the id of the request's API key if that has expired, or "".
+func (x *Identification) ExpiredKeyID() string {
+	if failed, ok := x.failure.(*auth.Error); ok {
+		return failed.ExpiredKey
+	}
+	return ""
+}
+
 // Makers returns who stands behind the caller's API key. It is zero for any other credential.
 func (x *Identification) Makers() auth.Makers {
 	if x.Key == nil {

@@ -3240,6 +3240,55 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/notices:test": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Send a signed sample to the receiver of notices
+         * @description Its body has the member test. Without notices in the configuration, the list is empty.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description Reason for the audit log. A reason in the body of a POST has priority. */
+                    reason?: components["parameters"]["reason"];
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The result for each receiver. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            deliveries: {
+                                /** @description Absent when the receiver accepted the message. */
+                                error?: string;
+                                receiver: string;
+                            }[];
+                        };
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/openapi.json": {
         parameters: {
             query?: never;

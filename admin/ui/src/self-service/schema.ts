@@ -384,7 +384,7 @@ export interface components {
             path: string;
             /**
              * Format: date-time
-             * @description From when that limit had room again. Only recent requests have it.
+             * @description From when that limit has room again. Absent: it has room now, or the time is not known.
              */
             retry_at?: string;
             status: number;

@@ -5,6 +5,7 @@ import { capital } from "../../kit";
 const nouns: Record<string, string> = {
   account: "credit or correction",
   "alert-test": "test notification",
+  "notice-test": "test notice",
   config: "reload by API",
   configuration: "configuration file",
   generation: "previous process",

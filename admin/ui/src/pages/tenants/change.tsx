@@ -104,9 +104,22 @@ export function RouteLimit({ id, route, own, usage, onClose, onDone }: ChangePro
 
 const day = 86_400;
 
+/** A tenant's traffic of 24 hours, in which each request counts with the cost of its route. */
+async function quotaHistory(id: string, signal: AbortSignal): Promise<Schema<"TenantHistory">> {
+  const routes = await ok(api.GET("/api/v1/routes", { signal }));
+  const byRoute = routes.items.some((r) => r.cost !== 1);
+  const history = await ok(api.GET("/api/v1/tenants/{id}/history", { params: { path: { id }, query: { window: "24h", by: byRoute ? "route" : "node" } }, signal }));
+  if (!byRoute) return history;
+  const items = history.items.map((item) => {
+    const cost = routes.items.find((r) => r.name === item.name)?.cost ?? 1;
+    return { ...item, steps: item.steps.map((s) => ({ ...s, requests: s.requests * cost })) };
+  });
+  return { ...history, items };
+}
+
 /** The effect of a new limit, judged by the current use and the last 24 hours. */
 export function Preview({ id, quota, next }: { id: string; quota: Usage; next: Pick<Limit, "requests" | "per"> }) {
-  const history = useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/history", { params: { path: { id }, query: { window: "24h", by: "node" } }, signal })), [id]);
+  const history = useLoad((signal) => quotaHistory(id, signal), [id]);
   const seconds = windowSeconds(next.per);
   const same = (quota.per ?? quota.window) === next.per || windowSeconds(quota.per ?? quota.window) === seconds;
   const peak = !quota.unit && history.data && seconds !== undefined && seconds >= history.data.step_seconds && seconds <= day ? busiest(history.data, seconds) : undefined;
@@ -122,7 +135,7 @@ export function Preview({ id, quota, next }: { id: string; quota: Usage; next: P
       {peak && peak.requests > 0 && (
         <p>
           Its traffic is known for the last {duration(peak.knownMs)}.{" "}
-          {partial ? "In that time it had" : <>Its busiest {windowWords(next.per)}, from <Time at={peak.from} />, had</>} {exact(peak.requests)}:{" "}
+          {partial ? "In that time it needed" : <>Its busiest {windowWords(next.per)}, from <Time at={peak.from} />, needed</>} {exact(peak.requests)}:{" "}
           {peak.requests > next.requests ? <strong>{exact(peak.requests - next.requests)} too many.</strong>
             : partial ? `that is too short to tell whether the new limit is enough for a whole ${windowWords(next.per)}.` : "the new limit allows that."}
         </p>
