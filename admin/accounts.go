@@ -2,38 +2,25 @@ package admin
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
+	"sluice/account"
 	"sluice/conf"
 	steps "sluice/internal/decimal"
 	"sluice/store"
+	"sluice/telemetry/usage"
 )
 
-const (
-	// maxCredit is how long a credit can last: less than the longest window, in which its uses are counted.
-	maxCredit = 365 * 24 * time.Hour
-	// maxBookings is how many credits an account can have at a time, and how many corrections.
-	maxBookings = 100
-	// accountTries is how often a change of an account is tried while others change it, too.
-	accountTries = 20
-)
+// maxCredit is how long a credit can last: less than the longest window, in which its uses are counted.
+const maxCredit = 365 * 24 * time.Hour
 
-var accounts = stored[store.Account]{store.KindAccount, readAccount}
-
-// readAccount returns an account without what has ended.
-func readAccount(_ *call, o store.Object) (store.Account, error) {
-	a, err := store.Parse[store.Account](o)
-	now := time.Now()
-	a.Credits = slices.DeleteFunc(a.Credits, func(c store.Credit) bool { return !c.Until.After(now) })
-	a.Corrections = slices.DeleteFunc(a.Corrections, func(c store.Correction) bool { return !c.Until.After(now) })
-	return a, err
-}
-
-// account returns a tenant's account. That of a tenant without one is empty, and has the revision 0.
+// account returns a tenant's account without what has ended. That of a tenant without one has the revision 0.
 func (c *call) account(tenant string) (store.Account, error) {
 	o, err := c.get(store.KindAccount, tenant)
 	if hasStatus(err, http.StatusNotFound) {
@@ -42,29 +29,32 @@ func (c *call) account(tenant string) (store.Account, error) {
 	if err != nil {
 		return store.Account{}, err
 	}
-	return readAccount(c, o)
+	a, err := store.Parse[store.Account](o)
+	account.DropEnded(&a, time.Now())
+	return a, err
 }
 
 func (s *Server) getAccount(c *call, tenant string) error { return c.result(c.account(tenant)) }
 
-// updateAccount reads an account, calls change, and writes the account if change reports that it differs. When somebody
-// else has changed it meanwhile, it tries again.
-func (c *call) updateAccount(tenant string, status int, change func(*store.Account) (differs bool, err error)) error {
+func (s *Server) keeper() account.Keeper {
+	return account.Keeper{Store: s.deps.Store, Measure: s.deps.Cluster.Credits}
+}
+
+// changeAccount calls change with a tenant's books, writes them if it reports that they differ, and responds. status is
+// that of the response then.
+func (c *call) changeAccount(tenant string, status int, change func(*account.Books, store.Entry) (bool, error)) error {
 	c.setSubject(store.KindAccount, tenant)
-	for try := 1; ; try++ {
-		a, err := c.account(tenant)
-		if err != nil {
-			return err
-		}
-		differs, err := change(&a)
-		if err != nil || !differs || c.dry {
-			return c.result(a, err)
-		}
-		err = accounts.write(c, tenant, cmp.Or(a.Revision, store.NoRevision), status, store.Body(a))
-		if !hasStatus(err, http.StatusPreconditionFailed) || try == accountTries {
-			return err
-		}
+	by := c.entryAt(time.Now(), status)
+	a, written, err := c.s.keeper().Change(c.r.Context(), tenant, by, func(b *account.Books) (bool, error) {
+		differ, err := change(b, by)
+		return differ && !c.dry, err
+	})
+	if !written {
+		return c.result(a, storeError(store.KindAccount, store.Object{}, tenant, err))
 	}
+	c.audited = true
+	c.etag(a.Revision)
+	return c.respond(status, a)
 }
 
 // bookingBody is what the bodies of credits and corrections have in common.
@@ -74,14 +64,18 @@ type bookingBody struct {
 	Reset         bool // of a correction, in place of Amount
 }
 
-// booking returns the booking that a body asks for, without its end, and the state of its limit.
-func (c *call) booking(tenant string, body bookingBody) (store.Booking, Usage, error) {
+// limitsOf returns the state of a tenant's limits and their reserves.
+func (c *call) limitsOf(tenant string) ([]Usage, error) {
 	t, err := load[store.Tenant](c, store.KindTenant, tenant)
 	if err != nil && !hasStatus(err, http.StatusNotFound) {
-		return store.Booking{}, Usage{}, err
+		return nil, err
 	}
-	limits := c.s.deps.Cluster.Usage(c.r.Context(), tenant, c.tierName(tenant, &t))
-	limits = slices.DeleteFunc(limits, func(u Usage) bool { return u.Reserve != "" })
+	return c.s.deps.Cluster.Usage(c.r.Context(), tenant, c.tierName(tenant, &t)), nil
+}
+
+// booking returns the booking that a body asks for, without its id and its end, and the state of its limit.
+func (c *call) booking(limits []Usage, body bookingBody) (store.Booking, Usage, error) {
+	limits = slices.DeleteFunc(slices.Clone(limits), func(u Usage) bool { return u.Reserve != "" })
 	at := slices.IndexFunc(limits, func(u Usage) bool { return u.Policy == body.Limit })
 	if body.Limit == "" && len(limits) == 1 {
 		at = 0
@@ -94,7 +88,7 @@ func (c *call) booking(tenant string, body bookingBody) (store.Booking, Usage, e
 		return store.Booking{}, u, badMember("#/amount", asSentence(err))
 	}
 	b := store.Booking{
-		ID: c.newID(), Limit: u.Policy, Amount: body.Amount, Unit: u.Unit,
+		Limit: u.Policy, Amount: body.Amount, Unit: u.Unit,
 		At: time.Now().UTC().Truncate(time.Millisecond), Reason: body.Reason, By: c.by.Name,
 	}
 	return b, u, nil
@@ -114,55 +108,101 @@ func noSuchLimit(name string, limits []Usage) error {
 	return badMember("#/limit", fmt.Sprintf("The tenant has no limit %q that counts it as a whole; %s.", name, instead))
 }
 
-func (s *Server) addCredit(c *call, tenant string) error {
-	var body struct {
-		bookingBody
-		ID, For string
-		Until   *time.Time
-	}
-	if err := c.decode(&body); err != nil {
-		return err
-	}
+// creditBody is the body of a call that grants a credit.
+type creditBody struct {
+	bookingBody
+	ID, For string
+	Until   *time.Time
+}
+
+// credit returns the credit that a body asks for.
+func (c *call) credit(limits []Usage, body creditBody) (store.Credit, error) {
 	if body.For == "" && body.Until == nil {
 		body.For = conf.Duration(maxCredit).String()
 	}
 	until, faults := parseEnd(body.For, body.Until, maxCredit)
 	if len(faults) > 0 {
-		return faults.err()
+		return store.Credit{}, faults.err()
 	}
-	b, _, err := c.booking(tenant, body.bookingBody)
+	b, u, err := c.booking(limits, body.bookingBody)
+	if err != nil {
+		return store.Credit{}, err
+	}
+	b.ID = body.ID
+	b.Until = until
+	credit := store.Credit{Booking: b, Routes: u.Routes}
+	if b.Limit == conf.QuotaName {
+		ofTier := tierLimitsIn(limits)
+		home, _ := account.Home(&credit, ofTier)
+		credit.Pinned = ofTier[home].Name != b.Limit
+	}
+	return credit, nil
+}
+
+// tierLimitsIn returns the limits of the tier among those of a tenant.
+func tierLimitsIn(limits []Usage) (list []account.Limit) {
+	for _, u := range limits {
+		switch {
+		case strings.HasPrefix(u.Policy, routeLimitPrefix):
+		case u.Reserve == usage.Overage: // it follows its limit
+			list[len(list)-1].HasOverage = true
+		case u.Reserve == "":
+			list = append(list, account.Limit{Name: u.Policy, Unit: u.Unit, Routes: u.Routes, Window: u.Period.Std()})
+		}
+	}
+	return list
+}
+
+func (s *Server) addCredit(c *call, tenant string) error {
+	var body creditBody
+	if err := c.decode(&body); err != nil {
+		return err
+	}
+	body.ID = cmp.Or(body.ID, c.newID())
+	limits, err := c.limitsOf(tenant)
 	if err != nil {
 		return err
 	}
-	b.Until = until
-	b.ID = cmp.Or(body.ID, b.ID)
-	credit := store.Credit{Booking: b}
-	return c.updateAccount(tenant, http.StatusCreated, func(a *store.Account) (bool, error) {
-		at := slices.IndexFunc(a.Credits, func(had store.Credit) bool { return had.ID == credit.ID })
+	// A repeated call succeeds even if its limit is gone, or its end has passed.
+	credit, wrong := c.credit(limits, body)
+	return c.changeAccount(tenant, http.StatusCreated, func(b *account.Books, _ store.Entry) (bool, error) {
+		repeated, err := b.Repeats(account.Grant, body.ID, body.Limit, body.Amount)
 		switch {
-		case at >= 0 && a.Credits[at].Limit == b.Limit && a.Credits[at].Amount == b.Amount:
-			return false, nil // the call is repeated
-		case at >= 0:
+		case repeated && err == nil:
+			c.warnIfEnded(b.Ended(body.ID))
+			return false, nil
+		case wrong != nil:
+			return false, wrong
+		case repeated:
 			return false, conflict("The tenant has another credit with this id. Nothing was added; use another id.")
-		case len(a.Credits) == maxBookings:
-			return false, conflict(fmt.Sprintf("The tenant has %d credits, which is the largest possible number. "+
-				"Delete those that are used up.", maxBookings))
 		}
-		a.Credits = append(a.Credits, credit)
-		slices.SortStableFunc(a.Credits, func(a, b store.Credit) int { return a.Until.Compare(b.Until) })
+		if err := b.Grant(credit); err != nil {
+			return false, conflict(fmt.Sprintf("The tenant has %d credits that are not used up, which is the largest "+
+				"possible number. Replace some of them by one.", account.MaxOpen))
+		}
 		return true, nil
 	})
 }
 
+// warnIfEnded warns that a repeated grant has been closed by an entry, unless that is nil.
+func (c *call) warnIfEnded(e *account.Entry) {
+	if e == nil {
+		return
+	}
+	ended := map[string]string{
+		account.Refund: "was refunded", account.Expiry: "has expired", account.Spent: "is used up",
+	}[e.Kind]
+	c.warn(fmt.Sprintf("The credit %s %s, and is not granted again. For a new one, use another id.", e.ID, ended))
+}
+
 func (s *Server) deleteCredit(c *call, tenant string) error {
 	id := c.path("credit")
-	return c.updateAccount(tenant, http.StatusOK, func(a *store.Account) (bool, error) {
-		at := slices.IndexFunc(a.Credits, func(had store.Credit) bool { return had.ID == id })
-		if at < 0 {
+	return c.changeAccount(tenant, http.StatusOK, func(b *account.Books, by store.Entry) (bool, error) {
+		changed, err := b.Refund(id, by)
+		if errors.Is(err, account.ErrNoGrant) {
 			return false, notFound("credit", id)
 		}
-		a.Credits = slices.Delete(a.Credits, at, at+1)
-		return true, nil
+		return changed, err
 	})
 }
 
@@ -174,33 +214,36 @@ func (s *Server) addCorrection(c *call, tenant string) error {
 	if body.Reset && body.Amount != 0 {
 		return badMember("#/amount", "Give either an amount or reset.")
 	}
-	b, u, err := c.booking(tenant, body)
+	limits, err := c.limitsOf(tenant)
 	if err != nil {
 		return err
 	}
-	b.Until = u.CountsUntil.UTC().Truncate(time.Millisecond)
-	correction := store.Correction{Booking: b, Per: u.Period}
-	return c.updateAccount(tenant, http.StatusCreated, func(a *store.Account) (bool, error) {
-		at := slices.IndexFunc(a.Corrections, func(had store.Correction) bool { return had.ID == correction.ID })
-		used := u.usedWith(a.Corrections)
+	booking, u, err := c.booking(limits, body)
+	if err != nil {
+		return err
+	}
+	booking.ID = c.newID()
+	booking.Until = u.CountsUntil.UTC().Truncate(time.Millisecond)
+	correction := store.Correction{Booking: booking, Per: u.Period}
+	return c.changeAccount(tenant, http.StatusCreated, func(b *account.Books, _ store.Entry) (bool, error) {
+		repeated, err := b.Repeats(account.Correction, booking.ID, booking.Limit, body.Amount)
+		used := u.usedWith(b.Account.Corrections)
 		if body.Reset {
 			correction.Amount = -steps.Float(used, u.Decimals)
 		}
 		switch {
-		case body.Reset && (at >= 0 || used <= 0):
-			return false, nil
-		case at >= 0 && a.Corrections[at].Limit == b.Limit && a.Corrections[at].Amount == b.Amount:
-			return false, nil // the call is repeated
-		case at >= 0:
+		case err != nil:
 			return false, conflict("This Idempotency-Key was used for another correction. Use another key.")
-		case used+u.steps(b.Amount) < 0:
+		case repeated || (body.Reset && used <= 0):
+			return false, nil
+		case used+u.steps(correction.Amount) < 0:
 			return false, badMember("#/amount", fmt.Sprintf("The tenant has used only %s of %s. "+
 				"To give it more than that, add a credit.", u.unit().Text(max(0, used)), u.Policy))
-		case len(a.Corrections) == maxBookings:
-			return false, conflict(fmt.Sprintf("The tenant has %d corrections in force, "+
-				"which is the largest possible number.", maxBookings))
 		}
-		a.Corrections = append(a.Corrections, correction)
+		if err := b.Correct(correction); err != nil {
+			return false, conflict(fmt.Sprintf("The tenant has %d corrections in force, "+
+				"which is the largest possible number.", account.MaxOpen))
+		}
 		return true, nil
 	})
 }

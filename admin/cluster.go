@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"sluice/account"
 	"sluice/conf"
+	"sluice/store"
 )
 
 // KeyChange is one step in a change of the gossip key. The zero value changes nothing.
@@ -25,6 +27,8 @@ type Cluster interface {
 	// Usage returns the state of all limits that count the tenant as a whole, its quota first. It never fails:
 	// what cannot be read across the cluster is this node's view.
 	Usage(ctx context.Context, tenant, tier string) []Usage
+	// Credits returns the state of these credits of a tenant. Like Usage, it never fails.
+	Credits(ctx context.Context, tenant string, credits []store.Credit) account.Uses
 	// Dependencies returns what the nodes depend on, as seen by all that respond.
 	Dependencies(ctx context.Context) Dependencies
 	// LiftLosses opens the quotas that the strict mode has closed because their counts were lost, on all nodes. It

@@ -89,6 +89,7 @@ func (s *Server) tenantRoutes() {
 	s.operator("POST /api/v1/tenants/{id}/raise", withTenant(s.raiseTenant))
 
 	s.viewer("GET /api/v1/tenants/{id}/account", withTenant(s.getAccount))
+	s.viewer("GET /api/v1/tenants/{id}/ledger", withTenant(s.getLedger))
 	s.operator("POST /api/v1/tenants/{id}/credits", withTenant(s.addCredit))
 	s.operator("DELETE /api/v1/tenants/{id}/credits/{credit}", withTenant(s.deleteCredit))
 	s.operator("POST /api/v1/tenants/{id}/corrections", withTenant(s.addCorrection))

@@ -57,6 +57,7 @@ func NewSelfService(s *Server) *SelfService {
 		"GET /api/v1/openapi.json":  serveCustomersDocument,
 		"GET /api/v1/account":       showAccount,
 		"GET /api/v1/limits":        showOwnLimits,
+		"GET /api/v1/balance":       inTurn(searches, showOwnBalance),
 		"GET /api/v1/usage":         inTurn(reports, showOwnUsage),
 		"GET /api/v1/requests":      inTurn(searches, withOwnLines(listOwnRequests)),
 		"GET /api/v1/requests/{id}": inTurn(searches, withOwnLines(explainOwnRequest)),

@@ -31,7 +31,7 @@ paths:
       x-needs: read
       responses:
         "200":
-          description: The limits. Credits and overage follow the limit that they continue.
+          description: The limits. Credits, as one sum, and overage follow the limit that they continue.
           content:
             application/json:
               schema:
@@ -41,6 +41,38 @@ paths:
                 properties:
                   plan: {type: string}
                   items: {type: array, items: {$ref: "#/components/schemas/Limit"}}
+  /api/v1/balance:
+    get:
+      operationId: getBalance
+      summary: What is left of your credits, and their history
+      x-needs: read
+      parameters: &page
+        - {name: limit, in: query, description: "Items on a page, 100 by default.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: after, in: query, description: next of the previous page., schema: {type: string}}
+      responses:
+        "200":
+          description: The balances, and the entries with the newest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [balances, items]
+                additionalProperties: false
+                properties:
+                  balances: {type: array, items: {$ref: "#/components/schemas/Balance"}}
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      required: [kind, at]
+                      additionalProperties: false
+                      properties:
+                        kind: {enum: [grant, refund, expiry, correction]}
+                        at: {type: string, format: date-time}
+                        amount: {type: number, description: "What is added to the balance; for a correction, to what you have used. Absent: it is not known."}
+                        unit: {type: string, description: "Absent: requests."}
+                        until: {type: string, format: date-time}
+                  next: {$ref: "#/components/schemas/Next"}
   /api/v1/usage:
     get:
       operationId: getUsage
@@ -98,9 +130,7 @@ paths:
       operationId: listKeys
       summary: Your API keys, without their texts
       x-needs: read
-      parameters: &page
-        - {name: limit, in: query, description: "Items on a page, 100 by default.", schema: {type: integer, minimum: 1, maximum: 1000}}
-        - {name: after, in: query, description: next of the previous page., schema: {type: string}}
+      parameters: *page
       responses:
         "200":
           description: The keys.
@@ -302,7 +332,7 @@ components:
         concurrent: {type: integer, description: How many requests may be in flight at once.}
         reserve: {enum: [credits, overage], description: It is used when the limit in of is used up.}
         of: {type: string}
-        expires: {type: string, format: date-time, description: Of credits.}
+        expires: {type: string, format: date-time, description: Of the credit that expires first.}
     Usage:
       type: object
       required: [from, to, time_zone, by, rows, total, complete]

@@ -15,7 +15,7 @@ import (
 var selfServiceYAML []byte
 
 // sharedSchemas are the schemas of the admin API that self-service has, too.
-var sharedSchemas = []string{"Next", "UsageSums"}
+var sharedSchemas = []string{"Next", "UsageSums", "Balance"}
 
 // selfServiceAPI returns the OpenAPI document of self-service, which is built at the first call.
 var selfServiceAPI = sync.OnceValue(func() *document {

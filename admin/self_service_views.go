@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/account"
 	"sluice/auth"
 	"sluice/conf"
 	steps "sluice/internal/decimal"
@@ -20,7 +21,7 @@ import (
 // API gains does not reach them unnoticed.
 func shownToCustomers(value any) any {
 	switch v := value.(type) {
-	case ownAccount, ownLimits, ownRequests, ownRequest:
+	case ownAccount, ownBalance, ownLimits, ownRequests, ownRequest:
 		return v
 	case Key:
 		return ownKeyOf(v)
@@ -75,23 +76,23 @@ type platform struct {
 func showAccount(c *call) error {
 	id, settings := c.customer.Identity, c.customer.Settings
 	facts := c.s.deps.Tenancy.Facts(id.Tenant, id.Tier)
-	account := ownAccount{
+	own := ownAccount{
 		Tenant: id.Tenant, Name: cmp.Or(id.TenantName, facts.TokenName), Plan: facts.Tier, Subject: id.Subject,
 		Permissions: NotNil(id.Permissions), Usage: c.s.deps.Usage != nil, LogoutURL: c.customer.LogoutURL,
 	}
 	if keys := c.s.deps.InForce().Auth.APIKeys; keys != nil {
-		account.Keys = &offer{Max: settings.Keys.Max, MayManage: c.checkCustomer(needsKeys) == nil, Header: keys.Header}
+		own.Keys = &offer{Max: settings.Keys.Max, MayManage: c.checkCustomer(needsKeys) == nil, Header: keys.Header}
 	}
 	if settings.Domains != nil {
-		account.Domains = &offer{Max: settings.Domains.Max, MayManage: c.checkCustomer(needsDomains) == nil}
+		own.Domains = &offer{Max: settings.Domains.Max, MayManage: c.checkCustomer(needsDomains) == nil}
 	}
 	if page := settings.Page; page != nil {
-		account.Platform = &platform{Name: page.Name, Color: page.Color}
+		own.Platform = &platform{Name: page.Name, Color: page.Color}
 		if page.Logo != "" {
-			account.Platform.LogoURL = settings.Path + "/logo"
+			own.Platform.LogoURL = settings.Path + "/logo"
 		}
 	}
-	return c.ok(account)
+	return c.ok(own)
 }
 
 type ownLimits struct {
@@ -132,15 +133,23 @@ func (c *call) ownUsage() []Usage {
 	return c.s.deps.Cluster.Usage(c.r.Context(), c.tenant(), c.ownTier())
 }
 
+// shownRoutes returns those of a limit's routes that the customer may know, and whether it may know the limit.
+func (c *call) shownRoutes(limit string, all []string) (routes []string, shown bool) {
+	isHidden := func(route string) bool { return route == conf.SelfServiceRoute || !c.customer.HasRoute(route) }
+	if route, ofRoute := strings.CutPrefix(limit, routeLimitPrefix); ofRoute && isHidden(route) {
+		return nil, false
+	}
+	routes = slices.DeleteFunc(slices.Clone(all), isHidden)
+	return routes, len(all) == 0 || len(routes) > 0
+}
+
 func showOwnLimits(c *call) error {
 	id := c.customer.Identity
 	facts := c.s.deps.Tenancy.Facts(id.Tenant, id.Tier)
 	limits := ownLimits{Plan: facts.Tier, Items: []ownLimit{}}
-	isHidden := func(route string) bool { return route == conf.SelfServiceRoute || !c.customer.HasRoute(route) }
-	for _, u := range c.ownUsage() {
-		route, ofRoute := strings.CutPrefix(cmp.Or(u.Of, u.Policy), routeLimitPrefix)
-		routes := slices.DeleteFunc(slices.Clone(u.Routes), isHidden)
-		if (ofRoute && isHidden(route)) || (len(u.Routes) > 0 && len(routes) == 0) {
+	for _, u := range WithBalances(c.ownUsage()) {
+		routes, shown := c.shownRoutes(cmp.Or(u.Of, u.Policy), u.Routes)
+		if !shown {
 			continue
 		}
 		limit := ownLimit{
@@ -155,6 +164,45 @@ func showOwnLimits(c *call) error {
 		limits.Items = append(limits.Items, limit)
 	}
 	return c.ok(limits)
+}
+
+// ownBalance is a [Ledger] without what operators have written.
+type ownBalance struct {
+	Balances []account.Balance `json:"balances"`
+	Items    []ownEntry        `json:"items"`
+	Next     string            `json:"next,omitempty"`
+}
+
+type ownEntry struct {
+	Kind   string    `json:"kind"`
+	At     time.Time `json:"at"`
+	Amount *float64  `json:"amount,omitempty"`
+	Unit   string    `json:"unit,omitempty"`
+	Until  time.Time `json:"until,omitzero"`
+}
+
+func showOwnBalance(c *call) error {
+	deleted, err := c.lastDeletion()
+	if err != nil {
+		return err
+	}
+	ledger, err := c.ledger(c.tenant(), func(e *account.Entry) bool { return cmp.Or(e.GrantedAt, e.At).After(deleted) })
+	if err != nil {
+		return err
+	}
+	own := ownBalance{Balances: []account.Balance{}, Items: []ownEntry{}, Next: ledger.Next}
+	for _, b := range ledger.Balances {
+		shown := account.Balance{Amount: b.Amount, Unit: b.Unit, Expiring: b.Expiring, Expires: b.Expires}
+		if routes, usable := c.shownRoutes(b.Limit, b.Routes); usable { // otherwise the plan has no use for it
+			shown.Limit = b.Limit
+			shown.Routes = routes
+		}
+		own.Balances = append(own.Balances, shown)
+	}
+	for _, e := range ledger.Items {
+		own.Items = append(own.Items, ownEntry{Kind: e.Kind, At: e.At, Amount: e.Amount, Unit: e.Unit, Until: e.Until})
+	}
+	return c.ok(own)
 }
 
 // ownUsage is a usage report without its notes, which name nodes.

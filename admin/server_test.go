@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/account"
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/must"
@@ -149,6 +150,14 @@ func (oneNode) Usage(_ context.Context, _, tier string) []Usage {
 		Policy: "tenant", Tier: tier, Scope: ScopeCluster, Limit: 10, Used: 3, Remaining: 7, Window: conf.Duration(time.Hour), Reset: time.Now().UTC(),
 		Nodes: []NodeUsage{{Node: "gw-1", Used: 3, Held: 2}},
 	}}
+}
+
+func (oneNode) Credits(_ context.Context, _ string, credits []store.Credit) account.Uses {
+	uses := account.Uses{}
+	for _, c := range credits {
+		uses[c.ID] = account.Use{Left: c.Amount, Exact: true, Limit: c.Limit}
+	}
+	return uses
 }
 
 func (oneNode) Quota(_ context.Context, tenant, _, route string) (QuotaStatus, error) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/account"
+	"sluice/admin"
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/store"
@@ -138,12 +141,74 @@ func accountCommands(a api) []*cobra.Command {
 		Use:   "credit",
 		Short: "Give a tenant credits that do not renew",
 		Long: `A credit is used when its limit is used up, and before overage. It expires after a year, or
-sooner. sluice tenant usage shows what is left of it.`,
+sooner, and outlasts a change of tier. sluice tenant account shows the balance.`,
 		Example: `  sluice tenant credit create acme --limit ai --amount 50 --id order-4711 --reason "bought"`,
 	}
-	show := newCommand("account TENANT", "Show a tenant's credits, and the corrections that are in force")
 	Group(credit).AddCommand(creditCreate(v), creditDelete(v))
-	return []*cobra.Command{credit, tenantCorrect(v), v.getting(show, itemIn("tenants", "/account"))}
+	return []*cobra.Command{credit, tenantCorrect(v), tenantAccount(a)}
+}
+
+// wholeAccount has a tenant's account with its balances and the newest entries of its ledger.
+type wholeAccount struct {
+	store.Account
+	Balances []account.Balance   `json:"balances,omitempty"`
+	Ledger   []admin.LedgerEntry `json:"ledger,omitempty"`
+}
+
+func tenantAccount(a api) *cobra.Command {
+	cmd := newCommand("account TENANT", "Show a tenant's balance, and its grants, refunds, expiries and corrections")
+	all := cmd.Flags().Bool("all", false, "the whole ledger, and not only its last 100 entries")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		var whole wholeAccount
+		if err := a.get(cmd.Context(), resource("tenants", args[0], "/account"), &whole.Account); err != nil {
+			return err
+		}
+		for after, more := "", true; more; more = *all && after != "" {
+			var page admin.Ledger
+			err := a.get(cmd.Context(), withQuery(resource("tenants", whole.Tenant, "/ledger"), "after", after), &page)
+			if err != nil && statusOf(err) != http.StatusNotFound { // earlier gateways have no ledger
+				return err
+			}
+			whole.Balances = page.Balances
+			whole.Ledger = append(whole.Ledger, page.Items...)
+			after = page.Next
+		}
+		return oneOf(a, printLedger).print(cmd, whole)
+	}
+	return cmd
+}
+
+func printLedger(w io.Writer, a *wholeAccount) {
+	if len(a.Ledger) == 0 {
+		printAccount(w, &a.Account)
+		return
+	}
+	size := func(n float64, unit string) string { return withUnit(conf.Amount(n).String(), unit) }
+	if len(a.Balances) > 0 {
+		fmt.Fprintln(w, "BALANCE\tAFTER THE LIMIT\tROUTES\tEXPIRES FIRST")
+	}
+	for _, b := range a.Balances {
+		expires := "-"
+		if !b.Expires.IsZero() {
+			expires = size(b.Expiring, b.Unit) + " on " + dateText(b.Expires)
+		}
+		routes := cmp.Or(strings.Join(b.Routes, ", "), "all")
+		row(w, size(b.Amount, cmp.Or(b.Unit, "requests")), cmp.Or(b.Limit, "none in this plan"), routes, expires)
+	}
+	if len(a.Balances) > 0 {
+		fmt.Fprintln(w)
+	}
+	fmt.Fprintln(w, "KIND\tID\tLIMIT\tAMOUNT\tUNTIL\tADDED\tREASON")
+	for _, e := range a.Ledger {
+		amount, until := "not known", "-"
+		if e.Amount != nil {
+			amount = size(*e.Amount, e.Unit)
+		}
+		if !e.Until.IsZero() {
+			until = dateText(e.Until)
+		}
+		row(w, e.Kind, e.ID, e.Limit, amount, until, relativeTimeBy(e.At, e.By), orDash(oneCell(e.Reason)))
+	}
 }
 
 func creditCreate(v view[store.Account]) *cobra.Command {

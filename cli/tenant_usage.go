@@ -129,6 +129,7 @@ func printUsageParts(w io.Writer, u *admin.UsageParts) {
 }
 
 func printUsage(w io.Writer, items []admin.Usage) {
+	items = admin.WithBalances(items)
 	bounded := slices.ContainsFunc(items, func(u admin.Usage) bool { return u.Concurrent > 0 })
 	head := "POLICY\tTIER\tLIMIT\tUSED\tREMAINING\tRESET"
 	if bounded {

@@ -141,6 +141,14 @@ func (l *Limiter) Settle(now Instant, ch *Charge, cost int64) {
 	}
 }
 
+// HasHolds reports whether requests in flight at this node hold tokens of k.
+func (l *Limiter) HasHolds(k Key) bool {
+	h := &l.keys.shard(k).holds
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.byKey[k] > 0
+}
+
 // settle is Settle in this process. It returns false, and has done nothing, when the buckets have moved.
 func (l *Limiter) settle(now Instant, ch *Charge, cost int64) bool {
 	h := &l.keys.shard(ch.Key).holds

@@ -251,6 +251,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("use of quotas", func(ctx context.Context) error {
 			return a.tenancy.FollowQuotaUse(ctx, a.cluster, a.metrics.Live())
 		}, time.Second),
+		background("ledgers", a.cluster.KeepLedgers, time.Second),
 		background("tenants", a.tenancy.Run, time.Second),
 		background("readiness", a.logReady, time.Second),
 	}

@@ -4,7 +4,9 @@ import (
 	"time"
 
 	"sluice/auth"
+	"sluice/internal/shardmap"
 	"sluice/proxy/quota"
+	"sluice/store"
 )
 
 // This file has the gateway's answers to operators about tenants and their limits.
@@ -45,11 +47,22 @@ func (g *Gateway) TenantQuotas() func(tenant, tier string) (quota.Bucket, bool) 
 	return func(tenant, tier string) (quota.Bucket, bool) { return snap.planOf(tenant, tier).Quota() }
 }
 
+// Accounts returns the tenants' accounts, as the store has them. One without a body was deleted.
+func (g *Gateway) Accounts() shardmap.Map[store.Object] {
+	g.policyMu.Lock()
+	defer g.policyMu.Unlock()
+	return g.policies.accounts
+}
+
+// CreditBuckets returns the buckets of a tenant's credits: see [quota.Plan.CreditBuckets].
+func (g *Gateway) CreditBuckets(tenant string, credits []store.Credit) []quota.Bucket {
+	snap := g.live()
+	return snap.planOf(tenant, "").CreditBuckets(credits, snap.quotaRoutes)
+}
+
 // Credits returns the buckets of the credits that tenants can use now.
 func (g *Gateway) Credits() (list []quota.TenantBucket) {
-	g.policyMu.Lock()
-	accounts := g.policies.accounts
-	g.policyMu.Unlock()
+	accounts := g.Accounts()
 	for tenant, o := range accounts.All() {
 		if o.Body == nil {
 			continue

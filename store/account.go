@@ -12,8 +12,8 @@ import (
 // KindAccount is the kind of accounts. An account has the id of its tenant.
 const KindAccount = "account"
 
-// Account has a tenant's credits, and the corrections of what it has used. It is not a part of [Tenant], because those
-// are settings: applying a file replaces them, and earlier versions drop the members that they do not know.
+// Account has the credits and corrections of a tenant that are in force; its ledger has all. It is not a part of
+// [Tenant], because applying a file replaces those, and earlier versions drop the members that they do not know.
 type Account struct {
 	Tenant      string       `json:"tenant,omitempty"`
 	Revision    int64        `json:"revision,omitempty"`
@@ -38,6 +38,10 @@ type Booking struct {
 type Credit struct {
 	Booking
 	Saved SavedUse `json:"saved,omitzero"`
+
+	// Earlier versions drop these when they change the account.
+	Routes []string `json:"routes,omitempty"` // of its limit when it was granted; absent: all, or not known
+	Pinned bool     `json:"pinned,omitempty"` // it was granted for the quota, although the tier had an allowance
 }
 
 // SavedUse is what a cluster has spent of a credit, in its unit, in case the limiter forgets that.

@@ -21,8 +21,8 @@ func (s *Store) Policies(ctx context.Context) (count int64, err error) {
 // copyBatch is how many rows one transaction of CopyTo writes.
 const copyBatch = 200
 
-// CopyTo copies the policies, the audit log, certificates and the last uses of keys to another database, which nodes
-// may be using.
+// CopyTo copies the policies, ledgers, the audit log, certificates and the last uses of keys to another database, which
+// nodes may be using.
 //
 // It returns the number of policies. It overwrites nothing: when the other database has changed or deleted
 // one of these policies, the result is ErrDiffers and nothing is copied. It can be repeated after a failure.
@@ -53,6 +53,9 @@ func (s *Store) CopyTo(ctx context.Context, to *Store) (int, error) {
 		if o.Kind == KindKey {
 			keys = append(keys, o.ID)
 		}
+	}
+	if err := s.copyLedgers(ctx, to); err != nil { // before the accounts, for which nodes would begin new ones
+		return 0, err
 	}
 	for part := range slices.Chunk(missing, copyBatch) {
 		if err := to.Mirror(ctx, part); err != nil {

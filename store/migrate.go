@@ -18,7 +18,7 @@ var migrations embed.FS
 
 const (
 	// schemaVersion is the number of the last migration.
-	schemaVersion = 9
+	schemaVersion = 10
 	// schemaUsable is the lowest version with which nodes can read and change policies. While a migration has to wait,
 	// only the calls fail that name one of its tables or columns. A migration that policies need must raise it.
 	schemaUsable = 5

@@ -27,6 +27,7 @@ func TestSelfServiceClosesEveryOperationToOthers(t *testing.T) {
 	p.addDomain("secret.example.com", owner)
 	p.client.Get("/items/secret", key.sent()).Want(200)
 	request := p.client.Get("/ruled", key.sent()).Want(403).Header.Get("X-Request-Id")
+	p.operate("POST", "/tenants/acme/credits", object{"limit": "exports", "amount": 4711, "reason": "hidden-reason"})
 	p.operate("POST", "/tenants/initech/suspend?create=true", object{"reason": "unpaid"})
 
 	// An example of each operation, and what shows that a response is about acme. Deletions are last.
@@ -39,6 +40,7 @@ func TestSelfServiceClosesEveryOperationToOthers(t *testing.T) {
 		{"GET /openapi.json", "/openapi.json", nil, ""},
 		{"GET /account", "/account", nil, "acme"},
 		{"GET /limits", "/limits", nil, `"remaining": 999`},
+		{"GET /balance", "/balance", nil, `"amount": 4711`},
 		{"GET /usage", "/usage?by=key", nil, key.ID},
 		{"GET /requests", "/requests", nil, request},
 		{"GET /requests/{id}", "/requests/" + request, nil, key.ID},

@@ -4,17 +4,36 @@ paths:
   /api/v1/tenants/{id}/account:
     get:
       summary: The credits of a tenant and the corrections that are in force
-      description: The tenant's usage says how much of each credit is left.
+      description: The ledger has the balance, and what has ended.
       x-role: viewer
       tags: [accounts]
       parameters:
         - &id {name: id, in: path, required: true, description: "The id as in credentials, or the name, escaped.", schema: {type: string}}
       responses:
         "200": &account {description: The account., content: {application/json: {schema: {$ref: "#/components/schemas/Account"}}}}
+  /api/v1/tenants/{id}/ledger:
+    get:
+      summary: The balance of a tenant, and all its grants, refunds, expiries and corrections
+      x-role: viewer
+      tags: [accounts]
+      parameters: [*id, {$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/after"}]
+      responses:
+        "200":
+          description: The balances, and the entries with the newest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [balances, items]
+                additionalProperties: false
+                properties:
+                  balances: {type: array, items: {$ref: "#/components/schemas/Balance"}}
+                  items: {type: array, items: {$ref: "#/components/schemas/LedgerEntry"}}
+                  next: {$ref: "#/components/schemas/Next"}
   /api/v1/tenants/{id}/credits:
     post:
       summary: Give a tenant an amount that it can use once, when a limit is used up
-      description: Credits are used before overage, the first to expire first. A call that is repeated with the same id or Idempotency-Key adds nothing, and returns 200.
+      description: Credits are used before overage, the first to expire first. A call that is repeated with the same id or Idempotency-Key adds nothing, and returns 200, also after the credit has ended.
       x-role: operator
       tags: [accounts]
       parameters:
@@ -88,6 +107,36 @@ components:
         corrections: {type: array, items: {$ref: "#/components/schemas/Booking"}}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}
+    Balance:
+      type: object
+      description: What is left of the credits in one unit that pay for the same requests.
+      required: [amount]
+      additionalProperties: false
+      properties:
+        amount: {type: number}
+        unit: {type: string, description: "Absent: requests."}
+        limit: {type: string, description: "The limit after which it is used. Absent: the plan has none for it."}
+        routes: {type: array, items: {type: string}, description: "For which it pays. Absent: all."}
+        expiring: {type: number, description: The part that expires first.}
+        expires: {type: string, format: date-time, description: When that part expires.}
+    LedgerEntry:
+      type: object
+      required: [n, kind, id, at, limit]
+      additionalProperties: false
+      properties:
+        n: {type: integer, description: Its place in the ledger.}
+        kind: {enum: [grant, refund, expiry, correction]}
+        id: {type: string, description: Of the grant or the correction.}
+        at: {type: string, format: date-time}
+        limit: {type: string, description: For which it was made.}
+        routes: {type: array, items: {type: string}}
+        amount: {type: number, description: "What is added to the balance; for a correction, to the use of its limit. Absent: it is not known what was left."}
+        unit: {type: string, description: "Absent: requests."}
+        until: {type: string, format: date-time}
+        granted_at: {type: string, format: date-time, description: Of the grant that a refund or an expiry ends.}
+        open: {type: boolean, description: The grant has neither expired nor been refunded.}
+        reason: {type: string}
+        by: {type: string, description: The operator.}
     Booking:
       type: object
       required: [id, limit, amount, at, until, reason, by]
@@ -101,6 +150,8 @@ components:
         until: {type: string, format: date-time, description: When it stops counting.}
         reason: {type: string}
         by: {type: string, description: The operator.}
+        routes: {type: array, items: {type: string}, description: "Of a credit: those of its limit when it was granted."}
+        pinned: {type: boolean, description: "The credit stays with the quota, although the tier has a longer limit or one with overage."}
         saved:
           type: object
           description: "Of a credit in a cluster: what the database has of its use, in case all nodes stop together. It lags by up to 1 %."

@@ -34,7 +34,7 @@ var layers = map[string]int{
 	"proxy/inbound": 4, "proxy/cors": 4,
 	"proxy/firewall": 4, "proxy/transform": 4, "proxy/weblogin": 4, "proxy/authz": 4, "proxy/meter": 4,
 	"proxy/reject": 3, "proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/rule": 3, "proxy/body": 3,
-	"proxy/sentfile": 2, "wire": 2, "login": 2, "importer": 2, "accounting": 2, "tls/acme": 2,
+	"proxy/sentfile": 2, "wire": 2, "login": 2, "importer": 2, "accounting": 2, "account": 2, "tls/acme": 2,
 	"alert": 1, "auth": 1, "limiter": 1, "cluster": 1, "waf": 1, "store": 1, "tls/acmedns": 1, "tls/certs": 1, "tls/tlsconfig": 1,
 	"conf": 0, "telemetry": 0, "internal": 0,
 }

@@ -22,7 +22,7 @@ type Bucket struct {
 	Size       int64         // as it was sold
 	Corrected  int64         // steps that operators have added to the use; the rule has so much less than Size
 	BillingDay int           // on which its month begins; 0: the tenant has none, or the window is no month
-	Routes     []string      // of a tier's limit; nil: all
+	Routes     []string      // of a tier's limit or a credit; nil: all
 	Further    bool          // it is a tier's limit, and not the first
 	Reserve    string        // usage.Credits or usage.Overage; "": it is a limit
 	Of         string        // the limit that a reserve continues
@@ -54,6 +54,7 @@ func (p *Plan) newBucket(l *rateLimit, name string) Bucket {
 	if r := l.reserve; r != nil {
 		b.Reserve, b.Of = r.kind, r.of
 		b.Credit = r.credit
+		b.Routes = r.routes
 	}
 	b.Rule, b.Key = rule, node.Limiter.KeyString(rule, name)
 	if c := p.concurrencyOf(l); c != nil {

@@ -71,8 +71,8 @@ func (p *Plan) onOwnTerms(l *rateLimit, byTenant bool) *rateLimit {
 			return d.limit
 		}
 	}
-	// Requests share the plan's limits, so the compiler gets others to write to.
-	x := derivation{compiler: compiler{out: &Limits{node: p.limits.node}}, terms: t, now: p.at, source: l.source}
+	x := p.newDerivation(l.source)
+	x.terms = t
 	if byTenant {
 		x.account = t.account
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/shardmap"
 	"sluice/store"
 	"sluice/telemetry/usage"
 )
@@ -197,4 +198,36 @@ func TestAnAllowanceOfZeroLeavesCreditsAndOverage(t *testing.T) {
 	if got := c.invoice(usage.Overage, "ai", "USD"); got != "2" {
 		t.Errorf("overage %s, want 2 from the first request on", got)
 	}
+}
+
+func TestACreditFollowsTheTenantThroughItsPlans(t *testing.T) {
+	c := newCustomer(t, "{requests: 5, per: month}", "")
+	plans := map[string]string{
+		"pro":  `[{"requests": 100}, {"name": "monthly", "requests": 6, "per": "month", "overage": 9}]`,
+		"team": `[{"requests": 100}, {"name": "large", "requests": 5, "per": "day", "routes": ["five"]}]`,
+	}
+	objects := map[string]store.Object{}
+	for name, limits := range plans {
+		objects[name] = store.Object{ID: name, Body: []byte(`{"limits": ` + limits + `}`)}
+	}
+	c.compiler().UseTiers(new(shardmap.Map[store.Object]).With(objects), nil, func(_ store.Object, err error) { t.Fatal(err) })
+	c.use(store.KindAccount, store.Account{Credits: []store.Credit{
+		{Booking: booking("of an earlier version", "large", 5, "", time.Hour)},
+		{Booking: booking("general", "tenant", 4, "", 2*time.Hour)},
+	}})
+	paidBy := func(tier, path string, want ...string) {
+		t.Helper()
+		c.caller.Tier = tier
+		for _, part := range want {
+			hasText(t, c.expect(path, 200).Header.Get("RateLimit"), part)
+		}
+	}
+	paidBy("standard", "/five", `"tenant";r=0`)
+	paidBy("standard", "/", `"tenant-credits";r=3`)
+	paidBy("pro", "/", `"monthly";r=0`, `"monthly-credits";r=2`)
+	paidBy("standard", "/", `"tenant-credits";r=1`)
+	paidBy("pro", "/", `"monthly-credits";r=0`, `"monthly-overage";r=8`)
+	paidBy("pro", "/five", `"monthly-credits";r=0`, `"monthly-overage";r=3`)
+	paidBy("team", "/five", `"large";r=0`)
+	c.expect("/five", 429)
 }

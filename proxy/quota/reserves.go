@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"slices"
 	"time"
 
 	"sluice/internal/decimal"
@@ -23,6 +24,7 @@ type reserve struct {
 	of        string        // name of the limit that it continues
 	usageUnit string        // under which usage reports count it
 	credit    *store.Credit // nil: it is overage
+	routes    []string      // for which the credit pays; nil: all of its limit
 	spent     bool          // the database has the credit as used up
 }
 
@@ -45,6 +47,16 @@ func (l *rateLimit) needsTurns() bool { return l.next != nil || l.corrected != 0
 // isClosed reports whether l is used up whatever the limiter counts. Its rule has at least one token all the same.
 func (l *rateLimit) isClosed() bool {
 	return l.corrected >= l.source.limit.Requests || (l.reserve != nil && l.reserve.spent)
+}
+
+// after returns the next reserve after p that pays for the request, or nil.
+func (r *Receipt) after(p *rateLimit) *rateLimit {
+	for p = p.next; p != nil; p = p.next {
+		if only := p.reserve.routes; only == nil || slices.Contains(only, r.route.name) {
+			break
+		}
+	}
+	return p
 }
 
 // maxRaces is how often a decision is repeated because the tokens that it lacked have come back meanwhile.
@@ -93,7 +105,7 @@ func (r *Receipt) turnTo(i int, p *rateLimit) {
 	r.charged[i] = p
 	ch.Rule = p.rule.In(r.now)
 	ch.Key = r.limiter.KeyString(ch.Rule, r.tenant)
-	ch.Shadow = t.shadow && p.next == nil
+	ch.Shadow = t.shadow && r.after(p) == nil
 	ch.Cost = t.cost
 	if p.isClosed() && t.cost > 0 {
 		ch.Cost = max(t.cost, ch.Rule.Limit()+1)
@@ -117,8 +129,8 @@ func (r *Receipt) nextTurn(i int) bool {
 	if t.soonest == nil || q.Wait < t.wait {
 		t.soonest, t.wait = p, q.Wait
 	}
-	if p.next != nil {
-		r.turnTo(i, p.next)
+	if next := r.after(p); next != nil {
+		r.turnTo(i, next)
 		return true
 	}
 	// All are used up. The rejection is that of the one that has room again first.
@@ -163,7 +175,7 @@ func (r *Receipt) showCorrections() {
 func (r *Receipt) settleInTurns(now limiter.Instant, i int, ch *limiter.Charge, cost int64) {
 	lim, t := r.limiter, &r.turns[i]
 	known := true // so far, each limit has given all that it has
-	for p := t.first; p != nil; p = p.next {
+	for p := t.first; p != nil; p = r.after(p) {
 		var taken int64
 		if p == r.charged[i] {
 			taken = min(cost, t.held)
@@ -222,7 +234,7 @@ func (r *Receipt) countReserve(now limiter.Instant, first, p *rateLimit, steps i
 			return // nobody is billed for a failure, not even beyond the bound of refunds
 		}
 		// Nor is anybody billed for tokens that a crash has taken from the limit or from a credit.
-		for before := first; before != p && steps > 0; before = before.next {
+		for before := first; before != p && steps > 0; before = r.after(before) {
 			rule := before.rule.In(r.now)
 			steps -= r.limiter.Waive(now, rule, r.limiter.KeyString(rule, r.tenant), steps)
 		}

@@ -55,7 +55,7 @@ func (r *Receipt) isBudgetSpent() bool {
 		hasRoom := r.hasRoom(now, ch.Rule, ch.Key)
 		if r.inTurns {
 			hasRoom = hasRoom || r.turns[i].shadow
-			for p := r.turns[i].first; p != nil && !hasRoom; p = p.next {
+			for p := r.turns[i].first; p != nil && !hasRoom; p = r.after(p) {
 				rule := p.rule.In(r.now)
 				key := r.limiter.KeyString(rule, r.tenant)
 				hasRoom = p != r.charged[i] && !p.isClosed() && r.hasRoom(now, rule, key)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -12,8 +11,6 @@ import (
 	"sluice/internal/must"
 	"sluice/limiter"
 	"sluice/store"
-	"sluice/telemetry/usage"
-	"sluice/wire/header"
 )
 
 // terms are the settings by which limits differ for one tenant. Its limits depend on its credential, the route and the
@@ -86,6 +83,7 @@ func lastWithBillingDay(record store.Object) store.Deletion {
 // derivation makes one limit on the terms of a tenant.
 type derivation struct {
 	compiler
+	plan    Plan
 	terms   *terms
 	account store.Account
 	now     time.Time
@@ -93,6 +91,11 @@ type derivation struct {
 	source  limitSource
 	overage float64
 	until   time.Time
+}
+
+func (p *Plan) newDerivation(s limitSource) *derivation {
+	// Requests share the plan's limits, so the compiler gets others to write to.
+	return &derivation{compiler: compiler{out: &Limits{node: p.limits.node}}, plan: *p, now: p.at, source: s}
 }
 
 // derive returns p for a tenant of the tier t. Its parts have been compiled before, and its numbers are capped at
@@ -116,12 +119,7 @@ func (x *derivation) derive(p *rateLimit, t *tier) *rateLimit {
 			part.billingDay = uint8(day)
 		}
 	}
-	for _, credit := range slices.Backward(x.account.Credits) {
-		if x.concerns(&credit.Booking) && x.inForce(credit.Until) {
-			part := x.compileCredit(&credit)
-			part.next, out.next = out.next, part
-		}
-	}
+	x.addCredits(out)
 	return out
 }
 
@@ -230,25 +228,4 @@ func (x *derivation) corrections() (sum int64) {
 		}
 	}
 	return sum
-}
-
-// compileCredit compiles a credit as a limit with the longest window. It expires before its first use comes back.
-func (x *derivation) compileCredit(credit *store.Credit) *rateLimit {
-	s := x.source
-	s.count = fmt.Sprintf("credit %q %d %d %s", credit.ID, credit.At.UnixMilli(), credit.Saved.Count, stepName(s.unit))
-	s.limit = conf.Limit{
-		Requests: countable(credit.Amount, s.unit), Per: conf.Period(limiter.MaxWindow), Burst: s.limit.Burst,
-	}
-	p := must.Get(x.compileReserve(s, usage.Credits))
-	p.reserve.credit = credit
-	if credit.Saved.Before > 0 {
-		p.correct(countable(credit.Saved.Before, s.unit))
-	}
-	if credit.Saved.Since > 0 {
-		p.rule = p.rule.WithSpent(countable(credit.Saved.Since, s.unit))
-	}
-	spent := credit.Saved.Before + credit.Saved.Since
-	p.reserve.spent = spent > 0 && countable(spent, s.unit) >= s.limit.Requests
-	p.policyField = strings.Replace(p.policyField, ";w="+itoa(header.Seconds(limiter.MaxWindow)), "", 1)
-	return p
 }

@@ -5104,7 +5104,7 @@ export interface paths {
         };
         /**
          * The credits of a tenant and the corrections that are in force
-         * @description The tenant's usage says how much of each credit is left.
+         * @description The ledger has the balance, and what has ended.
          */
         get: {
             parameters: {
@@ -5229,7 +5229,7 @@ export interface paths {
         put?: never;
         /**
          * Give a tenant an amount that it can use once, when a limit is used up
-         * @description Credits are used before overage, the first to expire first. A call that is repeated with the same id or Idempotency-Key adds nothing, and returns 200.
+         * @description Credits are used before overage, the first to expire first. A call that is repeated with the same id or Idempotency-Key adds nothing, and returns 200, also after the credit has ended.
          */
         post: {
             parameters: {
@@ -5383,6 +5383,57 @@ export interface paths {
                     };
                     content: {
                         "application/json": components["schemas"]["TenantHistory"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/tenants/{id}/ledger": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The balance of a tenant, and all its grants, refunds, expiries and corrections */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Items on a page, 100 by default. */
+                    limit?: components["parameters"]["limit"];
+                    /** @description next of the previous page. */
+                    after?: components["parameters"]["after"];
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                };
+                header?: never;
+                path: {
+                    /** @description The id as in credentials, or the name, escaped. */
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The balances, and the entries with the newest first. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            balances: components["schemas"]["Balance"][];
+                            items: components["schemas"]["LedgerEntry"][];
+                            next?: components["schemas"]["Next"];
+                        };
                     };
                 };
                 default: components["responses"]["Problem"];
@@ -6432,6 +6483,23 @@ export interface components {
             /** Format: date-time */
             time: string;
         };
+        /** @description What is left of the credits in one unit that pay for the same requests. */
+        Balance: {
+            amount: number;
+            /**
+             * Format: date-time
+             * @description When that part expires.
+             */
+            expires?: string;
+            /** @description The part that expires first. */
+            expiring?: number;
+            /** @description The limit after which it is used. Absent: the plan has none for it. */
+            limit?: string;
+            /** @description For which it pays. Absent: all. */
+            routes?: string[];
+            /** @description Absent: requests. */
+            unit?: string;
+        };
         Ban: {
             /**
              * @description Only for bans.
@@ -6554,7 +6622,11 @@ export interface components {
             limit: string;
             /** @description Of a correction: the window that the limit had. */
             per?: string;
+            /** @description The credit stays with the quota, although the tier has a longer limit or one with overage. */
+            pinned?: boolean;
             reason: string;
+            /** @description Of a credit: those of its limit when it was granted. */
+            routes?: string[];
             /** @description Of a credit in a cluster: what the database has of its use, in case all nodes stop together. It lags by up to 1 %. */
             saved?: {
                 /** @description Spent before the last loss. */
@@ -7092,6 +7164,35 @@ export interface components {
             /** Format: date-time */
             updated_at?: string;
             updated_by?: string;
+        };
+        LedgerEntry: {
+            /** @description What is added to the balance; for a correction, to the use of its limit. Absent: it is not known what was left. */
+            amount?: number;
+            /** Format: date-time */
+            at: string;
+            /** @description The operator. */
+            by?: string;
+            /**
+             * Format: date-time
+             * @description Of the grant that a refund or an expiry ends.
+             */
+            granted_at?: string;
+            /** @description Of the grant or the correction. */
+            id: string;
+            /** @enum {unknown} */
+            kind: "grant" | "refund" | "expiry" | "correction";
+            /** @description For which it was made. */
+            limit: string;
+            /** @description Its place in the ledger. */
+            n: number;
+            /** @description The grant has neither expired nor been refunded. */
+            open?: boolean;
+            reason?: string;
+            routes?: string[];
+            /** @description Absent: requests. */
+            unit?: string;
+            /** Format: date-time */
+            until?: string;
         };
         Limit: {
             burst?: components["schemas"]["Burst"];

@@ -6,6 +6,7 @@ import "../styles/kit.css";
 import { Loaded, useLoad } from "../kit/load";
 import { Toasts } from "../kit/toast";
 import { api, ok, type Schema } from "./api";
+import { Balance } from "./balance";
 import { Domains } from "./domains";
 import { Keys } from "./keys";
 import { Limits } from "./limits";
@@ -49,6 +50,7 @@ function Overview({ of: account }: { of: Schema<"Account"> }) {
     <>
       <h1>{account.name ?? account.tenant} <span class="plan">{account.plan} plan</span></h1>
       <Limits />
+      <Balance />
       {account.usage && <Usage keys={keys.data?.items ?? []} />}
       {account.keys && <Keys of={keys} offer={account.keys} permissions={account.permissions} />}
       <Requests />

@@ -21,6 +21,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/balance": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** What is left of your credits, and their history */
+        get: operations["getBalance"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/domains": {
         parameters: {
             query?: never;
@@ -236,6 +253,23 @@ export interface components {
             /** @description Whether the platform counts usage. */
             usage: boolean;
         };
+        /** @description What is left of the credits in one unit that pay for the same requests. */
+        Balance: {
+            amount: number;
+            /**
+             * Format: date-time
+             * @description When that part expires.
+             */
+            expires?: string;
+            /** @description The part that expires first. */
+            expiring?: number;
+            /** @description The limit after which it is used. Absent: the plan has none for it. */
+            limit?: string;
+            /** @description For which it pays. Absent: all. */
+            routes?: string[];
+            /** @description Absent: requests. */
+            unit?: string;
+        };
         Domain: {
             /**
              * Format: date-time
@@ -312,7 +346,7 @@ export interface components {
             concurrent?: number;
             /**
              * Format: date-time
-             * @description Of credits.
+             * @description Of the credit that expires first.
              */
             expires?: string;
             limit: number;
@@ -504,6 +538,47 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Account"];
+                };
+            };
+            default: components["responses"]["Problem"];
+        };
+    };
+    getBalance: {
+        parameters: {
+            query?: {
+                /** @description Items on a page, 100 by default. */
+                limit?: number;
+                /** @description next of the previous page. */
+                after?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The balances, and the entries with the newest first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        balances: components["schemas"]["Balance"][];
+                        items: {
+                            /** @description What is added to the balance; for a correction, to what you have used. Absent: it is not known. */
+                            amount?: number;
+                            /** Format: date-time */
+                            at: string;
+                            /** @enum {unknown} */
+                            kind: "grant" | "refund" | "expiry" | "correction";
+                            /** @description Absent: requests. */
+                            unit?: string;
+                            /** Format: date-time */
+                            until?: string;
+                        }[];
+                        next?: components["schemas"]["Next"];
+                    };
                 };
             };
             default: components["responses"]["Problem"];
@@ -766,7 +841,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The limits. Credits and overage follow the limit that they continue. */
+            /** @description The limits. Credits, as one sum, and overage follow the limit that they continue. */
             200: {
                 headers: {
                     [name: string]: unknown;

@@ -31,6 +31,22 @@ function titleOf(policy: string): string {
   return policy === "tenant" ? "all routes" : routeOf(policy) || policy;
 }
 
+/** Limits with one item for the credits that pay for the same requests. Used-up ones are left out, unless all are. */
+function withBalances(items: readonly Usage[]): Usage[] {
+  const list: Usage[] = [];
+  for (const u of items) {
+    const at = list.findIndex((had) => had.credit && had.policy === u.policy && String(had.routes) === String(u.routes));
+    const had = list[at];
+    if (!had) list.push(u);
+    else if (had.remaining === 0) list[at] = u;
+    else if (u.remaining > 0) list[at] = { ...had, limit: had.limit + u.limit, used: had.used + u.used, remaining: had.remaining + u.remaining };
+  }
+  return list;
+}
+
+/** How many entries of a ledger are shown at first. */
+const newestEntries = 5;
+
 type Doing = "credit" | "correct" | { route: string } | { limit: Usage } | undefined;
 
 interface PlanProps {
@@ -43,7 +59,7 @@ interface PlanProps {
 /** A tenant's limits with their credits, overage and corrections. */
 export function Plan({ id, tenant, usage, onDone }: PlanProps) {
   const [doing, setDoing] = useState<Doing>();
-  const account = useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/account", { params: { path: { id } }, signal })), [id]);
+  const account = useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/ledger", { params: { path: { id }, query: { limit: 1000 } }, signal })), [id]);
   const items = usage.data?.items ?? [];
   const close = () => setDoing(undefined);
   const done = (text: string) => {
@@ -66,8 +82,8 @@ export function Plan({ id, tenant, usage, onDone }: PlanProps) {
           </>
         )}
       </header>
-      <Loaded of={usage} lines={2}>{(u) => <Limits items={u.items} tenant={tenant} change={change} />}</Loaded>
-      {account.data && <Bookings account={account.data} onDone={done} />}
+      <Loaded of={usage} lines={2}>{(u) => <Limits items={withBalances(u.items)} tenant={tenant} change={change} />}</Loaded>
+      {account.data && <Ledger id={id} balances={account.data.balances} items={account.data.items} onDone={done} />}
       {tenant?.notes && <p class="tenant-quiet">{tenant.notes}</p>}
       {doing === "credit" && <AddCredit {...dialog} items={items} onDone={() => done(`${name} has got the credit`)} />}
       {doing === "correct" && <Correct {...dialog} items={items} onDone={() => done(`The use of ${name} is corrected`)} />}
@@ -94,7 +110,7 @@ function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Te
         <tbody>
           {items.map((u) => (
             <tr key={`${u.policy} ${u.credit ?? ""}`}>
-              {u.reserve ? <td class="tenant-reserve">then {u.credit ? `credit ${u.credit}` : "overage"}</td> : <td><LimitName limit={u} tenant={tenant} /></td>}
+              {u.reserve ? <td class="tenant-reserve">then {u.reserve}{u.routes && <small class="below">on {u.routes.join(", ")}</small>}</td> : <td><LimitName limit={u} tenant={tenant} /></td>}
               <td class="number">{amount(u.used, u)}
                 {u.corrected !== undefined && <small class="below">corrected by {amount(u.corrected, u)}</small>}
               </td>
@@ -131,35 +147,43 @@ function LimitName({ limit: u, tenant }: { limit: Usage; tenant: Tenant | undefi
   );
 }
 
-/** The credits of a tenant and the corrections in force, with their reasons. */
-function Bookings({ account, onDone }: { account: Schema<"Account">; onDone: (text: string) => void }) {
+/** The balance of a tenant, and the newest entries of its ledger with their reasons. */
+function Ledger({ id, balances, items, onDone }: { id: string; balances: Schema<"Balance">[]; items: Schema<"LedgerEntry">[]; onDone: (text: string) => void }) {
   const href = useHref();
-  const { tenant: id, credits = [], corrections = [] } = account;
-  if (credits.length + corrections.length === 0) return null;
+  const [all, setAll] = useState(false);
+  if (items.length === 0) return null;
   const remove = async (credit: string) => {
     await ok(api.DELETE("/api/v1/tenants/{id}/credits/{credit}", { params: { path: { id, credit } } }));
     onDone(`The credit ${credit} is taken away`);
   };
-  const line = (b: Schema<"Booking">, isCredit: boolean) => (
-    <tr key={`${String(isCredit)} ${b.id}`}>
-      <td>{isCredit ? `credit ${b.id}` : "correction"}<small class="below">{titleOf(b.limit)}</small></td>
-      <td class="number">{exact(b.amount, 9)} {b.unit}</td>
-      <td>{b.reason}<small class="below"><Person name={b.by} />, <Time at={b.at} /></small></td>
-      <td class="minor"><Time at={b.until} /></td>
-      <td class="tenant-action">{isCredit && may("operator") && <Withdraw credit={b.id} remove={remove} />}</td>
+  const line = (e: Schema<"LedgerEntry">) => (
+    <tr key={e.n}>
+      <td>{e.kind === "correction" ? e.kind : `${e.kind} ${e.id}`}<small class="below">{titleOf(e.limit)}</small></td>
+      <td class="number">{e.amount === undefined ? "not known" : `${exact(e.amount, 9)} ${e.unit ?? ""}`}</td>
+      <td>{e.reason}<small class="below">{e.by && <><Person name={e.by} />, </>}<Time at={e.at} /></small></td>
+      <td class="minor">{e.until && <Time at={e.until} />}</td>
+      <td class="tenant-action">{e.open && may("operator") && <Withdraw credit={e.id} remove={remove} />}</td>
     </tr>
   );
   return (
     <div class="tenant-scroll tenant-bookings">
+      {balances.map((b, i) => (
+        <p key={i}>
+          Balance: <strong>{exact(b.amount, 9)} {b.unit ?? "requests"}</strong>{b.routes && ` for ${b.routes.join(", ")}`}
+          {!b.limit && ", which no limit of its plan uses"}
+          {b.expires && <small> · {exact(b.expiring ?? 0, 9)} expire <Time at={b.expires} as="ago" /></small>}
+        </p>
+      ))}
       <table class="tenant-lines">
         <thead>
           <tr>
-            <th scope="col">Credits and corrections</th><th scope="col" class="number">Amount</th><th scope="col">Reason</th><th scope="col" class="minor">Until</th>
+            <th scope="col">Ledger</th><th scope="col" class="number">Amount</th><th scope="col">Reason</th><th scope="col" class="minor">Until</th>
             <th scope="col" class="number"><a href={href("/audit", undefined, { kind: "account", id })}>Audit log</a></th>
           </tr>
         </thead>
-        <tbody>{credits.map((b) => line(b, true))}{corrections.map((b) => line(b, false))}</tbody>
+        <tbody>{(all ? items : items.slice(0, newestEntries)).map(line)}</tbody>
       </table>
+      {!all && items.length > newestEntries && <button type="button" class="quiet" onClick={() => setAll(true)}>Show earlier entries</button>}
     </div>
   );
 }
@@ -203,7 +227,7 @@ function AddCredit({ id, name, items, onClose, onDone }: DialogProps & { items: 
   return (
     <Dialog title={`Credit for ${name}`} onClose={onClose}>
       <Form submit="Add" onSubmit={save} onCancel={onClose}>
-        <BookingFields items={items} help={() => "It is used when the limit is used up, and does not renew."} />
+        <BookingFields items={items} help={() => "It is used when the limit is used up, does not renew, and outlasts a change of tier."} />
         <Field label="Expires" name="for" value="365d" options={[["365d", "in a year"], ["90d", "in 90 days"], ["30d", "in 30 days"], ["7d", "in 7 days"]]} />
         <Field label="Order number" name="id" help="Optional. A credit with the same one is added only once." />
         <Field label="Reason" name="reason" required placeholder="Bought on 3 November" />

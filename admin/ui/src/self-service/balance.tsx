@@ -1,0 +1,38 @@
+import { useLoad } from "../kit/load";
+import { exact } from "../kit/numbers";
+import { Time } from "../kit/time";
+import { api, ok } from "./api";
+import { Section } from "./section";
+
+const kinds = { grant: "Credits added", refund: "Credits refunded", expiry: "Credits expired", correction: "Use corrected" };
+
+/** What is left of the credits, and their history. A customer who has never had any sees nothing. */
+export function Balance() {
+  const { data } = useLoad((signal) => ok(api.GET("/api/v1/balance", { params: { query: { limit: 10 } }, signal })), []);
+  if (!data?.items.length) return null;
+  return (
+    <Section title="Balance">
+      {data.balances.map((b, i) => (
+        <p key={i}>
+          <strong>{exact(b.amount, 6)} {b.unit ?? "requests"}</strong>{b.routes && ` for ${b.routes.join(", ")}`}
+          {!b.limit && ", which your plan does not use"}
+          {b.expires && <small> · {exact(b.expiring ?? 0, 6)} expire <Time at={b.expires} as="ago" /></small>}
+        </p>
+      ))}
+      <div class="table">
+        <table>
+          <thead><tr><th>Latest changes</th><th class="number">Amount</th><th>Time</th></tr></thead>
+          <tbody>
+            {data.items.map((e, i) => (
+              <tr key={i}>
+                <td>{kinds[e.kind]}</td>
+                <td class="number">{e.amount === undefined ? "the rest" : `${exact(e.amount, 6)} ${e.unit ?? "requests"}`}</td>
+                <td><Time at={e.at} /></td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </Section>
+  );
+}
