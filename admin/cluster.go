@@ -29,6 +29,8 @@ type Cluster interface {
 	Usage(ctx context.Context, tenant, tier string) []Usage
 	// Credits returns the state of these credits of a tenant. Like Usage, it never fails.
 	Credits(ctx context.Context, tenant string, credits []store.Credit) account.Uses
+	// Period returns the billing period of a tenant that contains t.
+	Period(tenant, tier string, t time.Time) (begins, ends time.Time)
 	// Dependencies returns what the nodes depend on, as seen by all that respond.
 	Dependencies(ctx context.Context) Dependencies
 	// LiftLosses opens the quotas that the strict mode has closed because their counts were lost, on all nodes. It

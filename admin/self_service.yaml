@@ -80,8 +80,9 @@ paths:
       description: Both bounds move back to the start of their hours. Calls of this API are not counted.
       x-needs: read
       parameters:
+        - {name: period, in: query, description: "A whole billing period, in place of month, from and to. Monthly limits renew with it.", schema: {type: string, enum: [current, last]}}
         - {name: month, in: query, description: "A whole month, such as 2026-11, in place of from and to.", schema: {type: string}}
-        - {name: from, in: query, description: "The start: 2026-11-01, 2026-11-01T13:00, or a time with its offset. Default: the start of the month", schema: {type: string}}
+        - {name: from, in: query, description: "The start: 2026-11-01, 2026-11-01T13:00, or a time with its offset. Default: the start of the billing period; with to or time_zone, of the month", schema: {type: string}}
         - {name: to, in: query, description: "The end, which is not included. Default: now", schema: {type: string}}
         - {name: by, in: query, description: "One row for each key, route, endpoint, model, hour, day or month; or several, such as day,endpoint.", schema: {type: string}}
         - {name: key, in: query, description: Only the API key with this id., schema: {type: string}}

@@ -238,11 +238,17 @@ func showOwnUsage(c *call) error {
 	if err != nil {
 		return err
 	}
+	given := c.r.URL.Query()
 	if !deleted.IsZero() {
-		given := c.r.URL.Query()
 		given.Set(usage.OnlyAfter, strconv.FormatInt(deleted.Unix(), 10))
-		c.r.URL.RawQuery = given.Encode()
 	}
+	namesRange := func(parameter string) bool { return given.Get(parameter) != "" }
+	if !slices.ContainsFunc([]string{"period", "month", "from", "to", "time_zone"}, namesRange) {
+		begins, ends := c.s.deps.Cluster.Period(c.tenant(), c.ownTier(), time.Now())
+		given.Set("from", begins.Format(time.RFC3339))
+		given.Set("time_zone", ends.Location().String())
+	}
+	c.r.URL.RawQuery = given.Encode()
 	return ofOwnTenant(c.s.usageReport)(c)
 }
 

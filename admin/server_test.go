@@ -160,6 +160,10 @@ func (oneNode) Credits(_ context.Context, _ string, credits []store.Credit) acco
 	return uses
 }
 
+func (oneNode) Period(_, _ string, t time.Time) (begins, ends time.Time) {
+	return conf.MonthFrom(17, t, time.UTC)
+}
+
 func (oneNode) Quota(_ context.Context, tenant, _, route string) (QuotaStatus, error) {
 	if route == "gone" {
 		return QuotaStatus{}, errors.New("there is no route gone")

@@ -39,6 +39,34 @@ func usageFailure(err error) error {
 	return err
 }
 
+// resolvePeriod replaces the parameter period by the range and the time zone of the tenant's billing period.
+func (c *call) resolvePeriod(parameters url.Values) error {
+	period, tenant := parameters.Get("period"), parameters.Get("tenant")
+	switch {
+	case period == "":
+		return nil
+	case tenant == "":
+		return badParameter("period", "needs a tenant, because each has its own; for all tenants, give a month")
+	case parameters.Get("month")+parameters.Get("from")+parameters.Get("to") != "":
+		return badParameter("period", "stands for month, from and to: leave them out, or period")
+	}
+	tier := c.s.deps.Tenancy.Facts(tenant, "").TokenTier
+	if c.customer != nil {
+		tier = c.ownTier()
+	}
+	begins, ends := c.s.deps.Cluster.Period(tenant, tier, time.Now())
+	if period == "last" {
+		begins, ends = c.s.deps.Cluster.Period(tenant, tier, begins.Add(-time.Second))
+	}
+	parameters.Del("period")
+	parameters.Set("from", begins.Format(time.RFC3339))
+	parameters.Set("to", ends.Format(time.RFC3339))
+	if parameters.Get("time_zone") == "" {
+		parameters.Set("time_zone", ends.Location().String())
+	}
+	return nil
+}
+
 func (s *Server) usageReport(c *call) error {
 	if s.deps.Usage == nil {
 		return conflict(usageIsOff)
@@ -50,9 +78,18 @@ func (s *Server) usageReport(c *call) error {
 	} else if decimalComma {
 		return badParameter("decimal_comma", "needs format=invoice")
 	}
+	if err := c.resolvePeriod(parameters); err != nil {
+		return err
+	}
 	report, err := s.deps.Usage(c.r.Context(), parameters)
 	if err != nil {
 		return usageFailure(err)
+	}
+	if isTrue(parameters.Get("customers")) {
+		report.Tiers = map[string]string{}
+		for _, tenant := range report.Tenants() {
+			report.Tiers[tenant] = s.deps.Tenancy.Facts(tenant, "").Tier
+		}
 	}
 	var table bytes.Buffer
 	switch format {

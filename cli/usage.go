@@ -29,6 +29,7 @@ What may be missing, such as the last seconds of a node that was killed, is said
 standard error; in JSON and YAML it is under notes.`,
 		Example: `  sluice usage --tenant acme --from 2026-11-01 --to 2026-12-01 --by route -o csv
   sluice usage --month 2026-11 -o invoice
+  sluice usage --tenant acme --period last -o invoice
   sluice usage --tenant acme --by day,endpoint`,
 	}
 	target := AddTarget(cmd)
@@ -43,6 +44,7 @@ standard error; in JSON and YAML it is under notes.`,
 		"from":      "the start, such as 2026-11-01 or 2026-11-01T13:00; default: that of the month",
 		"to":        "the end, which is not included; default: now",
 		"month":     "a whole month, such as 2026-11, in place of --from and --to",
+		"period":    "with --tenant: its current or last billing period, in place of --month",
 		"time-zone": "another time zone than usage.time_zone, such as Asia/Kolkata",
 	}
 	for name, help := range filters {

@@ -13,7 +13,7 @@ type Limit struct {
 	Per Period `yaml:"per" min:"1s" max:"366d" default:"1h"`
 
 	// Time zone in which a calendar day, week or month begins: a name of the IANA database, such as Europe/Berlin.
-	// Absent: UTC.
+	// Absent: for a month usage.time_zone, otherwise UTC.
 	TimeZone string `yaml:"time_zone" json:",omitempty"`
 
 	// sliding: any trailing window holds at most the limit; fixed: the count restarts when the clock reaches a multiple

@@ -7,7 +7,7 @@ type Usage struct {
 	Mode string `yaml:"mode" short:"true" enum:"on|off" default:"on"`
 
 	// Time zone of invoices, in which hours, days and months begin: a name of the IANA database, such as Europe/Berlin.
-	// Absent: UTC.
+	// Monthly limits without a time_zone follow it, from the end of their running month. Absent: UTC.
 	TimeZone string `yaml:"time_zone"`
 
 	// How long usage is kept by the hour.

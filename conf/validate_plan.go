@@ -167,6 +167,7 @@ func (v *validator) tier(path, name string) {
 	t := v.doc.Tiers[name]
 	if len(t.Limits) == 0 {
 		v.limit(path, &t.Limit)
+		v.monthOfInvoices(path, &t.Limit)
 		return
 	}
 	for _, key := range []string{"requests", "per", "time_zone", "window", "burst", "concurrent"} {
@@ -177,6 +178,7 @@ func (v *validator) tier(path, name string) {
 	for i := range t.Limits {
 		at := indexPath(path+".limits", i)
 		v.limit(at, &t.Limits[i].Limit)
+		v.monthOfInvoices(at, &t.Limits[i].Limit)
 		for at, route := range v.texts(at+".routes", t.Limits[i].Routes) {
 			v.planRoute(at, route)
 		}
@@ -198,6 +200,23 @@ func (v *validator) tier(path, name string) {
 			at = keyPath(at, f.Key)
 		}
 		v.errorf(at, f.Hint, "%s", f.Message)
+	}
+}
+
+// monthOfInvoices warns of a tier's monthly limit that renews at another time than the month of invoices begins.
+func (v *validator) monthOfInvoices(path string, l *Limit) {
+	invoices := v.doc.Usage.TimeZone
+	if l.Per != CalendarMonth || invoices == "" || v.broken("usage.time_zone") || v.broken(path+".time_zone") {
+		return
+	}
+	withoutDatabase := v.doc.Cluster != nil && v.doc.Store == nil
+	switch {
+	case l.TimeZone != "" && l.TimeZone != invoices:
+		v.warnf(path+".time_zone", "remove it, or make invoices with sluice usage --tenant ID --period last",
+			"the limit renews in the time zone %s, and the months of invoices begin in %s", l.TimeZone, invoices)
+	case l.TimeZone == "" && withoutDatabase && invoices != "UTC":
+		v.warnf(path+".per", "add time_zone: "+invoices+", or a store",
+			"in a cluster without a database the limit renews in UTC, and not in the time zone of invoices")
 	}
 }
 

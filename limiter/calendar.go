@@ -20,8 +20,9 @@ import (
 type calendar struct {
 	period  conf.Period
 	zone    *time.Location
-	day     int                  // on which a month begins; 0: the 1st
-	present atomic.Pointer[Rule] // the rule of the period that was used last
+	zones   *atomic.Pointer[conf.MonthZones] // in place of zone; nil: none
+	day     int                              // on which a month begins; 0: the 1st
+	present atomic.Pointer[Rule]             // the rule of the period that was used last
 }
 
 // periodSlack is how much longer than its period a bucket is kept. Nodes whose clocks are slow by less still
@@ -35,8 +36,27 @@ func (r *Rule) FromDay(day int) *Rule {
 		return r
 	}
 	own := *r
-	own.calendar = &calendar{period: conf.CalendarMonth, zone: r.calendar.zone, day: day}
+	own.calendar = &calendar{period: conf.CalendarMonth, zone: r.calendar.zone, zones: r.calendar.zones, day: day}
 	return &own
+}
+
+// InZones returns a rule whose months begin in the zones that the pointer has at the time, or r if it does not count by
+// the month.
+func (r *Rule) InZones(zones *atomic.Pointer[conf.MonthZones]) *Rule {
+	if r.calendar == nil || r.calendar.period != conf.CalendarMonth {
+		return r
+	}
+	own := *r
+	own.calendar = &calendar{period: conf.CalendarMonth, zone: r.calendar.zone, zones: zones, day: r.calendar.day}
+	return &own
+}
+
+// presentZones returns the zones of InZones, or nil.
+func (c *calendar) presentZones() *conf.MonthZones {
+	if c.zones == nil {
+		return nil
+	}
+	return c.zones.Load()
 }
 
 // CountsUntil returns when a use at the given time stops counting. r is a result of [Rule.In].
@@ -59,7 +79,8 @@ func (r *Rule) In(now Instant) *Rule {
 	if r.calendar == nil {
 		return r
 	}
-	if p := r.calendar.present.Load(); p != nil && p.beginsNS <= now.UnixNS && now.UnixNS < p.endsNS {
+	p := r.calendar.present.Load()
+	if p != nil && p.beginsNS <= now.UnixNS && now.UnixNS < p.endsNS && p.zones == r.calendar.presentZones() {
 		return p
 	}
 	return r.nextPeriod(now)
@@ -74,6 +95,10 @@ func (r *Rule) nextPeriod(now Instant) *Rule {
 		begins, ends = conf.MonthFrom(c.day, time.Unix(0, now.UnixNS), c.zone)
 	}
 	p := *r
+	p.zones = c.presentZones()
+	if p.zones != nil {
+		begins, ends = p.zones.Month(max(1, c.day), time.Unix(0, now.UnixNS))
+	}
 	p.calendar = nil
 	p.beginsNS = begins.UnixNano()
 	p.endsNS = ends.UnixNano()

@@ -31,8 +31,9 @@ type Rule struct {
 	window time.Duration
 	fixed  bool
 
-	calendar         *calendar // nil: the window has a fixed length
-	beginsNS, endsNS int64     // of a period of the calendar, Unix time; 0 and 0 otherwise
+	calendar         *calendar        // nil: the window has a fixed length
+	beginsNS, endsNS int64            // of a period of the calendar, Unix time; 0 and 0 otherwise
+	zones            *conf.MonthZones // by which that period was found; nil: none
 
 	limit    core.Limit
 	revision uint64 // of the configuration; see CompileRevision

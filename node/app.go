@@ -219,6 +219,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("replicated entries", a.replicated.Run, 2*time.Second),
 		background("operators' keys", a.oidc.Run, time.Second),
 		background("policies", a.policies.Run, 3*time.Second),
+		background("zone of months", a.followInvoiceZone, time.Second),
 		background("keys", a.keys.Run, time.Second),
 		background("upstreams", a.upstreams.Run, time.Second),
 		background("certificates", a.certs.Run, time.Second),

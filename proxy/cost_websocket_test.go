@@ -85,18 +85,18 @@ func TestAWebSocketIsChargedForEachResponse(t *testing.T) {
 }
 
 func TestAWebSocketEndsWithItsBudget(t *testing.T) {
-	for name, c := range map[string]struct{ configuration, overage string }{
-		"of a route": {"routes: [{path: /*, service: app, limit: {budget: 700, cost: {from: usage}}}]\n", ""},
+	for name, c := range map[string]struct{ configuration, byTier, overage string }{
+		"of a route": {"routes: [{path: /*, service: app, limit: {budget: 700, cost: {from: usage}}}]\n", "", ""},
 		"with overage": {`tiers: {standard: {limits: [{requests: 9}, {name: ai, budget: 300, unit: tokens, overage: 400, per: month}]}}
 routes: [{path: /*, service: app, cost: {from: usage, quota: false}}]
-`, `"overage":{"ai":400},`},
+`, `"by_tier":{"standard":{"overage":{"ai":400}}},`, `"overage":{"ai":400},`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newFixture(t, http.HandlerFunc(realtime), c.configuration)
 			if got := g.talk(websocket.CompressionDisabled, "one", "two", "wait"); got != websocket.StatusPolicyViolation {
 				t.Errorf("the connection ends with %v", got)
 			}
-			g.usageReport(1, "tenant", `acme: 1 served, {"cost":{"tokens":800,"units":1},`+c.overage+
+			g.usageReport(1, "tenant", `acme: 1 served, {`+c.byTier+`"cost":{"tokens":800,"units":1},`+c.overage+
 				`"tokens":{"voice":{"cache_read":100,"cache_write":0,"input":500,"output":200}}}`)
 		})
 	}

@@ -37,6 +37,7 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 	g.policyMu.Lock()
 	defer g.policyMu.Unlock()
 	g.forgetUnusable(objects, all)
+	g.quotas.UseMonthZones(objects, all)
 	changed := map[string]map[string]store.Object{store.KindTenant: {}, store.KindTier: {}, store.KindKey: {}}
 	for _, o := range objects {
 		if of := changed[o.Kind]; of != nil {

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"sluice/auth"
+	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/internal/shardmap"
 	"sluice/proxy/quota"
 	"sluice/store"
@@ -38,6 +40,13 @@ func (g *Gateway) Buckets(tenant, tier string) []quota.Bucket {
 func (g *Gateway) Bucket(tenant, tier, route string) (quota.Bucket, error) {
 	snap := g.live()
 	return snap.planOf(tenant, tier).Bucket(route, snap.quotaRoutes)
+}
+
+// Period returns the billing period of a tenant that contains t: see [quota.Plan.Period].
+func (g *Gateway) Period(tenant, tier string, t time.Time) (begins, ends time.Time) {
+	snap := g.live()
+	invoices := must.Get(conf.TimeZone(snap.doc.Usage.TimeZone)) // conf has checked it
+	return snap.planOf(tenant, tier).Period(t, snap.quotaRoutes, invoices)
 }
 
 // TenantQuotas returns a function that finds the quota of a tenant by the configuration of this moment. tier is that of

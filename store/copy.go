@@ -11,10 +11,10 @@ import (
 var ErrDiffers = errors.New("the other database has another policy of this name")
 
 // Policies returns how many objects operators have set. Bans and bypasses do not count: nodes replicate them.
-// Neither do claims, which the next token brings again.
+// Neither do claims, which the next token brings again, nor the zones of months.
 func (s *Store) Policies(ctx context.Context) (count int64, err error) {
-	const query = "SELECT COUNT(*) FROM objects WHERE body IS NOT NULL AND expires_ms = 0 AND kind <> $1"
-	err = s.queryRow(ctx, query, []any{KindClaims}, &count)
+	const query = "SELECT COUNT(*) FROM objects WHERE body IS NOT NULL AND expires_ms = 0 AND kind NOT IN ($1, $2)"
+	err = s.queryRow(ctx, query, []any{KindClaims, KindMonthZones}, &count)
 	return count, err
 }
 
@@ -47,6 +47,7 @@ func (s *Store) CopyTo(ctx context.Context, to *Store) (int, error) {
 		case !ok:
 			missing = append(missing, o)
 		case o.Kind == KindClaims: // the nodes of the other database have seen tokens, too
+		case o.Kind == KindMonthZones: // and they count by theirs
 		case other.UpdatedMS != o.UpdatedMS || !slices.Equal(other.Body, o.Body):
 			return 0, fmt.Errorf("%w: the %s %q", ErrDiffers, o.Kind, o.ID)
 		}

@@ -53,7 +53,7 @@ func TestUsageIsChargedReportedAndBilledAlike(t *testing.T) {
 		t.Errorf("%d requests are billed after %q, want 6", billing.total(), out)
 	}
 	invoice := run("usage", "--from", since(), "-o", "invoice")
-	if want := ",acme,Acme,customer-7,,,,,served,,requests,6,0\r\n"; !strings.Contains(invoice, want) {
+	if want := ",acme,Acme,customer-7,,,,,served,,requests,6,0,\r\n"; !strings.Contains(invoice, want) {
 		t.Errorf("the invoice lacks %q:\n%s", want, invoice)
 	}
 }

@@ -252,7 +252,7 @@ components:
       properties: &limit
         requests: &requests {type: integer, minimum: 1, maximum: 2147483647}
         per: {type: string, format: sluice-period, description: "The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h"}
-        time_zone: {type: string, maxLength: 64, description: "Time zone of a day, week or month, such as Europe/Berlin. Default: UTC"}
+        time_zone: {type: string, maxLength: 64, description: "Time zone of a day, week or month, such as Europe/Berlin. Default: for a month that of invoices, otherwise UTC"}
         window: {enum: [sliding, fixed], description: A calendar window is always fixed.}
         burst: {$ref: "#/components/schemas/Burst"}
         concurrent: {type: integer, minimum: 1, maximum: 1000000, description: "Most requests in flight at once, at each node. Default: for a tenant, that of its tier; otherwise any number"}

@@ -68,7 +68,7 @@ components:
         source: {enum: [file, api], description: Only in responses.}
         requests: {type: integer, minimum: 1, maximum: 2147483647}
         per: &per {type: string, format: sluice-period, description: "The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h"}
-        time_zone: &time_zone {type: string, maxLength: 64, description: "Time zone of a day, week or month, such as Europe/Berlin. Default: UTC"}
+        time_zone: &time_zone {type: string, maxLength: 64, description: "Time zone of a day, week or month, such as Europe/Berlin. Default: for a month that of invoices, otherwise UTC"}
         window: &window {enum: [sliding, fixed], description: A calendar window is always fixed.}
         burst: &burst {$ref: "#/components/schemas/Burst"}
         concurrent: &concurrent {type: integer, minimum: 1, maximum: 1000000, description: "Most requests in flight at once, at each node. Default: any number"}

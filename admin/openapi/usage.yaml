@@ -51,6 +51,7 @@ paths:
         - {name: from, in: query, description: "The start: 2026-11-01, 2026-11-01T13:00, or a time with its offset. Default: the start of the month", schema: {type: string}}
         - {name: to, in: query, description: "The end, which is not included. Default: now", schema: {type: string}}
         - {name: month, in: query, description: "A whole month, such as 2026-11, in place of from and to.", schema: {type: string}}
+        - {name: period, in: query, description: "With tenant: its whole billing period, in place of month, from and to.", schema: {type: string, enum: [current, last]}}
         - {name: by, in: query, description: "One row for each tenant, key, route, endpoint, model, hour, day or month; or several, such as day,route.", schema: {type: string}}
         - {name: time_zone, in: query, description: "Default: usage.time_zone of the configuration", schema: {type: string}}
         - {name: as_closed, in: query, description: Leave out what nodes added after an hour was closed., schema: {type: boolean}}
@@ -147,6 +148,8 @@ components:
           type: object
           description: By tenant, when asked for. The customer of its newest row; rows from before a deletion have their own in former.
           additionalProperties: {type: object, additionalProperties: false, properties: {name: {type: string}, billing_id: {type: string}}}
+        tiers: {type: object, description: "With customers: the present tier of each tenant.", additionalProperties: {type: string}}
+        limit_units: {type: object, description: The units of the limits in credits and overage., additionalProperties: {type: string}}
         closed_until: {type: string, format: date-time, description: The end of the last closed hour.}
         late: {type: integer, description: Requests that were added after their hours were closed.}
         notes:
@@ -181,10 +184,19 @@ components:
         cost: {type: object, description: "Of the served requests, by unit. The fixed cost of routes has the unit of the quotas, or else units.", additionalProperties: {type: number}}
         credits: {type: object, description: "What was taken from bought credits, by the name of the limit and in its unit.", additionalProperties: {type: number}}
         overage: {type: object, description: "What was used above a limit, by its name and in its unit.", additionalProperties: {type: number}}
+        by_tier:
+          type: object
+          description: Credits and overage by the tier that the tenant had then. It lacks what versions before 0.5.0 have counted.
+          additionalProperties:
+            type: object
+            additionalProperties: false
+            properties:
+              credits: {type: object, additionalProperties: {type: number}}
+              overage: {type: object, additionalProperties: {type: number}}
         estimated: {type: object, description: "The part of cost that is estimated, because responses did not say it.", additionalProperties: {type: number}}
         estimated_requests: {type: integer, description: Requests whose cost is estimated.}
         fixed: {type: object, description: "The fixed cost of served requests whose measured cost has the same unit, by unit. It is no part of cost.", additionalProperties: {type: number}}
-        unbilled: {type: object, description: "What limits were charged for requests that were not served, by unit. It is no part of cost.", additionalProperties: {type: number}}
+        unbilled: {type: object, description: "What requests that were not served would have cost, by unit. It is no part of cost.", additionalProperties: {type: number}}
         tokens:
           type: object
           description: Of the served requests, by the name of the language model.

@@ -90,6 +90,11 @@ func (v *Cluster) readAllocations(ctx context.Context, k limiter.Key) (limiter.A
 	return there, nil
 }
 
+// Period implements admin.Cluster.
+func (v *Cluster) Period(tenant, tier string, t time.Time) (begins, ends time.Time) {
+	return v.d.Gateway.Period(tenant, tier, t)
+}
+
 // maxUsageQueries is how many allocation tables are requested at the same time.
 const maxUsageQueries = 8
 

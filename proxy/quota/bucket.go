@@ -12,10 +12,11 @@ import (
 
 // Bucket identifies a bucket in which requests are counted.
 type Bucket struct {
-	Name string // as in RateLimit-Policy: tenant, route:NAME, or that of another limit of the tier
-	Tier string // of a tenant's quota
-	Per  conf.Period
-	Unit conf.Unit
+	Name     string // as in RateLimit-Policy: tenant, route:NAME, or that of another limit of the tier
+	Tier     string // of a tenant's quota
+	Per      conf.Period
+	TimeZone string // of a calendar period, if the limit names one
+	Unit     conf.Unit
 	// For a calendar period, it has the rule for the current day, week or month.
 	limiter.RuleKey
 
@@ -45,7 +46,7 @@ func (b *Bucket) Used(counted int64) int64 { return max(0, max(counted, b.Rule.S
 func (p *Plan) newBucket(l *rateLimit, name string) Bucket {
 	node, rule := p.limits.node, l.rule.In(limiter.Now())
 	b := Bucket{
-		Name: l.name, Per: l.period, Unit: l.unit,
+		Name: l.name, Per: l.period, TimeZone: l.source.limit.TimeZone, Unit: l.unit,
 		Size: l.source.limit.Requests, Corrected: l.corrected, BillingDay: int(l.billingDay),
 	}
 	if l.ofTier != nil {

@@ -91,7 +91,7 @@ func (x *derivation) compileCredit(credit *store.Credit) *rateLimit {
 	p := must.Get(x.compileReserve(s, usage.Credits))
 	p.reserve.credit = credit
 	if credit.Saved.Before > 0 {
-		p.correct(countable(credit.Saved.Before, s.unit))
+		x.correct(p, countable(credit.Saved.Before, s.unit))
 	}
 	if credit.Saved.Since > 0 {
 		p.rule = p.rule.WithSpent(countable(credit.Saved.Since, s.unit))

@@ -100,7 +100,7 @@ func (c *compiler) compileSource(s limitSource) (*rateLimit, error) {
 	if s.mayBeEmpty {
 		counted.Requests = max(1, l.Requests) // see isClosed
 	}
-	rule, err := limiter.CompileRevision(s.count, counted, s.revision)
+	rule, err := c.out.node.compileRule(s.count, counted, s.revision)
 	if err != nil {
 		return nil, err
 	}

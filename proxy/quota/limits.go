@@ -21,6 +21,8 @@ type Node struct {
 
 	inFlight inflight.Counts // requests that count for limits with concurrent
 
+	monthZones atomic.Pointer[conf.MonthZones] // of limits without a time zone; nil: UTC
+
 	unrefunded     atomic.Pointer[refundTrouble] // the last one; nil: none
 	refundWarnings telemetry.Throttle
 }

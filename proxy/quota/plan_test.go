@@ -3,11 +3,13 @@ package quota
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/internal/shardmap"
 	"sluice/store"
 	"sluice/telemetry/usage"
@@ -230,4 +232,30 @@ func TestACreditFollowsTheTenantThroughItsPlans(t *testing.T) {
 	paidBy("pro", "/five", `"monthly-credits";r=0`, `"monthly-overage";r=3`)
 	paidBy("team", "/five", `"large";r=0`)
 	c.expect("/five", 429)
+}
+
+func TestMonthsWithoutAZoneFollowThatOfInvoices(t *testing.T) {
+	c := newCustomer(t, `{requests: 10, per: month, overage: 5},
+    {name: own, requests: 9, per: month, time_zone: Asia/Tokyo, routes: [rest]}`, "")
+	c.use(store.KindTenant, store.Tenant{BillingDay: 17})
+	c.expect("/", 200)
+	zones := func(list conf.MonthZones) (ends []string) {
+		c.limits.node.UseMonthZones([]store.Object{{Kind: store.KindMonthZones, Body: must.JSON(list)}}, false)
+		plan := c.limits.PlanOf("acme", "standard", time.Now())
+		_, period := plan.Period(time.Now(), slices.Values(c.routes), time.UTC)
+		ends = []string{period.UTC().Format("2 15:04")}
+		for _, b := range c.buckets()[:3] {
+			ends = append(ends, b.Rule.CountsUntil(time.Now()).UTC().Format("2 15:04"))
+		}
+		return ends
+	}
+	moving := zones(conf.MonthZones{}.With("Asia/Kolkata", time.Now()))
+	if want := []string{"17 00:00", "17 00:00", "17 00:00", "16 15:00"}; !slices.Equal(moving, want) {
+		t.Errorf("in the month of the change: %q, want %q", moving, want)
+	}
+	c.has("tenant 1/10, own 1/9")
+	moved := zones(conf.MonthZones{{Name: "Asia/Kolkata"}})
+	if want := []string{"16 18:30", "16 18:30", "16 18:30", "16 15:00"}; !slices.Equal(moved, want) {
+		t.Errorf("afterwards: %q, want %q", moved, want)
+	}
 }

@@ -2,6 +2,7 @@ package quota
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"sluice/internal/decimal"
@@ -26,7 +27,11 @@ type reserve struct {
 	credit    *store.Credit // nil: it is overage
 	routes    []string      // for which the credit pays; nil: all of its limit
 	spent     bool          // the database has the credit as used up
+
+	lastTier atomic.Pointer[tierUnit] // see usageUnitIn
 }
+
+type tierUnit struct{ tier, unit string }
 
 // turn is the progress of one charge along a limit and its reserves.
 type turn struct {
@@ -239,5 +244,20 @@ func (r *Receipt) countReserve(now limiter.Instant, first, p *rateLimit, steps i
 			steps -= r.limiter.Waive(now, rule, r.limiter.KeyString(rule, r.tenant), steps)
 		}
 	}
-	r.countAmount(p.reserve.usageUnit, decimal.Float(steps, p.unit.Decimals))
+	amount := decimal.Float(steps, p.unit.Decimals)
+	r.countAmount(p.reserve.usageUnit, amount)
+	if r.tier != nil {
+		r.countAmount(p.reserve.usageUnitIn(r.tier.name), amount)
+	}
+}
+
+// usageUnitIn returns the unit under which reports count the reserve for a tier. It remembers the last one, because the
+// tier hardly ever differs.
+func (res *reserve) usageUnitIn(tier string) string {
+	last := res.lastTier.Load()
+	if last == nil || last.tier != tier {
+		last = &tierUnit{tier, usage.TierDetail(res.kind, res.of, tier).CellUnit()}
+		res.lastTier.Store(last)
+	}
+	return last.unit
 }

@@ -111,7 +111,7 @@ func (x *derivation) derive(p *rateLimit, t *tier) *rateLimit {
 	out := must.Get(x.compileWithOverage(x.source, x.overage))
 	out.ofTier = p.ofTier
 	if corrected != 0 {
-		out.correct(corrected)
+		x.correct(out, corrected)
 	}
 	if day := x.billingDay(); day != 0 && out.period == conf.CalendarMonth {
 		for part := out; part != nil; part = part.next {
@@ -130,8 +130,7 @@ func (x *derivation) billingDay() int {
 	if x.terms.billingDay != 0 || d.BillingDay == 0 {
 		return x.terms.billingDay
 	}
-	zone := must.Get(conf.TimeZone(x.source.limit.TimeZone)) // it has been compiled
-	if _, ends := conf.MonthFrom(d.BillingDay, d.At, zone); x.inForce(ends) {
+	if _, ends := x.out.node.month(x.source.limit.TimeZone, d.BillingDay, d.At); x.inForce(ends) {
 		return d.BillingDay
 	}
 	return 0
@@ -139,10 +138,10 @@ func (x *derivation) billingDay() int {
 
 // correct adds so many steps to the used amount of l. The limiter's count cannot be changed, so its limit moves
 // instead.
-func (l *rateLimit) correct(steps int64) {
+func (x *derivation) correct(l *rateLimit, steps int64) {
 	moved := l.source.limit
 	moved.Requests = min(max(1, moved.Requests-steps), limiter.MaxRequests)
-	l.rule = must.Get(limiter.CompileRevision(l.source.count, moved, l.source.revision))
+	l.rule = must.Get(x.out.node.compileRule(l.source.count, moved, l.source.revision))
 	l.corrected = steps
 }
 

@@ -14,7 +14,7 @@ type Detail struct {
 const (
 	DetailEstimated         = "estimated"          // the part of a cost that no response has said
 	DetailEstimatedRequests = "estimated_requests" // the number of requests with such a cost
-	DetailUnbilled          = "unbilled"           // what limits were charged for requests that were not served
+	DetailUnbilled          = "unbilled"           // what requests that were not served would have cost
 	DetailFixed             = "fixed"              // the fixed cost of requests whose measured cost has the same unit
 	DetailModelCost         = "cost"               // the part of a cost that is for the tokens of one model
 
@@ -77,6 +77,9 @@ func (s *Sums) addTokens(model string, more Tokens) {
 
 // addDetail adds the amount of a detail. It ignores the kinds of later versions.
 func (s *Sums) addDetail(d Detail, a Amount) {
+	if reserve, limit, tier, found := d.tier(); found {
+		s.addInTier(reserve, limit, tier, a)
+	}
 	switch d.Kind {
 	case DetailEstimated:
 		s.Estimated.add(d.Unit, a)

@@ -12,17 +12,17 @@ import (
 // invoiceColumns are the same in every report, whatever it is broken down by and whichever units it has.
 var invoiceColumns = []string{
 	"from", "to", "period", "tenant", "name", "billing_id", "key", "route", "endpoint", "model",
-	"item", "limit", "unit", "quantity", "estimated",
+	"item", "limit", "unit", "quantity", "estimated", "tier",
 }
 
 // invoiceItem is one number of a row.
 type invoiceItem struct {
-	name, limit, unit   string
-	quantity, estimated Amount
+	name, limit, unit, tier string
+	quantity, estimated     Amount
 }
 
 // invoiceItems returns the numbers that are not zero. No request is in two of the first three items.
-func (s *Sums) invoiceItems() (items []invoiceItem) {
+func (r *Report) invoiceItems(s *Row) (items []invoiceItem) {
 	count := func(name, unit string, n int64) {
 		if n != 0 {
 			items = append(items, invoiceItem{name: name, unit: unit, quantity: Amount{Whole: n}})
@@ -41,17 +41,39 @@ func (s *Sums) invoiceItems() (items []invoiceItem) {
 	for _, c := range s.Fixed {
 		items = append(items, invoiceItem{name: DetailFixed, unit: cmp.Or(c.unit, PlainUnit), quantity: c.amount})
 	}
-	for _, c := range s.Credits {
-		items = append(items, invoiceItem{name: Credits, limit: c.unit, quantity: c.amount})
-	}
-	for _, c := range s.Overage {
-		items = append(items, invoiceItem{name: Overage, limit: c.unit, quantity: c.amount})
-	}
+	items = append(items, r.reserveItems(Credits, s.Credits, s.ByTier)...)
+	items = append(items, r.reserveItems(Overage, s.Overage, s.ByTier)...)
 	tokens := s.AllTokens()
 	count(DetailInput, "tokens", tokens.Input)
 	count(DetailCacheRead, "tokens", tokens.CacheRead)
 	count(DetailCacheWrite, "tokens", tokens.CacheWrite)
 	count(DetailOutput, "tokens", tokens.Output)
+	for i := range items {
+		if tenant := slices.Index(r.By, "tenant"); items[i].limit == "" && tenant >= 0 && s.Former == nil {
+			items[i].tier = r.Tiers[s.Of[tenant]]
+		}
+	}
+	return items
+}
+
+// reserveItems returns the credits or the overage of each limit in each tier, and then the part that has no tier.
+func (r *Report) reserveItems(reserve string, all Costs, byTier map[string]Reserves) (items []invoiceItem) {
+	for _, c := range all {
+		add := func(tier string, a Amount) {
+			if a != (Amount{}) {
+				unit := r.LimitUnits[c.unit]
+				items = append(items, invoiceItem{name: reserve, limit: c.unit, unit: unit, tier: tier, quantity: a})
+			}
+		}
+		rest := c.amount
+		for _, tier := range slices.Sorted(maps.Keys(byTier)) {
+			inTier := byTier[tier]
+			part := inTier.of(reserve).Of(c.unit)
+			add(tier, part)
+			rest = rest.minus(part)
+		}
+		add("", rest)
+	}
 	return items
 }
 
@@ -69,9 +91,10 @@ func (r *Report) WriteInvoice(to io.Writer, decimalComma bool) error {
 	line(invoiceColumns)
 	for i := range r.Rows {
 		names := r.invoiceNames(&r.Rows[i])
-		for _, item := range r.Rows[i].invoiceItems() {
+		for _, item := range r.invoiceItems(&r.Rows[i]) {
 			line(slices.Concat(names, []string{
 				item.name, csvText(item.limit), csvText(item.unit), number(item.quantity), number(item.estimated),
+				csvText(item.tier),
 			}))
 		}
 	}

@@ -14,6 +14,11 @@ type Report struct {
 	// Customers has the tenants of the report that have a name or a billing id, when the query asks for them.
 	Customers map[string]Customer `json:"customers,omitempty"`
 
+	// Tiers then has the present tier of each tenant.
+	Tiers map[string]string `json:"tiers,omitempty"`
+	// LimitUnits has the unit of each limit with credits or overage.
+	LimitUnits map[string]string `json:"limit_units,omitempty"`
+
 	// ClosedUntil is the end of the last closed hour. Closed hours get only late additions.
 	ClosedUntil time.Time `json:"closed_until,omitzero"`
 	// Late is the number of requests that were added to closed hours. They are in Rows unless the query is AsClosed.
@@ -52,11 +57,13 @@ type Sums struct {
 	// What the requests took beyond their limits, by the name of the limit and in its unit.
 	Credits Costs `json:"credits,omitempty"`
 	Overage Costs `json:"overage,omitempty"`
+	// ByTier has them by the tier that the tenant had then, except for those that earlier versions have counted.
+	ByTier map[string]Reserves `json:"by_tier,omitempty"`
 
 	// The part of Cost that is estimated because responses did not say it, and the number of these requests.
 	Estimated         Costs `json:"estimated,omitempty"`
 	EstimatedRequests int64 `json:"estimated_requests,omitempty"`
-	// Unbilled is what limits were charged for requests that were not served. It is no part of Cost.
+	// Unbilled is what requests that were not served would have cost. It is no part of Cost.
 	Unbilled Costs `json:"unbilled,omitempty"`
 	// Fixed is the fixed cost of served requests whose measured cost has the same unit. It is no part of Cost.
 	Fixed Costs `json:"fixed,omitempty"`
@@ -95,6 +102,13 @@ func (s *Sums) addSums(more *Sums) {
 	}
 	for _, c := range more.Overage {
 		s.Overage.add(c.unit, c.amount)
+	}
+	for tier, inTier := range more.ByTier {
+		for _, reserve := range []string{Credits, Overage} {
+			for _, c := range *inTier.of(reserve) {
+				s.addInTier(reserve, c.unit, tier, c.amount)
+			}
+		}
 	}
 	for _, c := range more.Estimated {
 		s.Estimated.add(c.unit, c.amount)

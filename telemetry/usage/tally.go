@@ -156,7 +156,10 @@ func (t *Tally) addCell(c *Cell) error {
 		return err
 	}
 	row.addCell(c)
-	detail, _ := DetailOf(c.Unit)
+	detail, isDetail := DetailOf(c.Unit)
+	if kind, limit, unit := Reserve(c.Unit); kind != "" && !isDetail {
+		t.noteUnit(limit, cmp.Or(unit, requestsUnit))
+	}
 	if detail.Kind != DetailModelCost {
 		return nil
 	}
@@ -174,6 +177,20 @@ func (t *Tally) addCell(c *Cell) error {
 	return nil
 }
 
+// requestsUnit is the unit of a limit that counts no measured cost.
+const requestsUnit = "requests"
+
+// noteUnit notes the unit of a limit. One whose unit has changed within the report has none, because its sum has none.
+func (t *Tally) noteUnit(limit, unit string) {
+	if t.report.LimitUnits == nil {
+		t.report.LimitUnits = map[string]string{}
+	}
+	if had, known := t.report.LimitUnits[limit]; known && had != unit {
+		unit = ""
+	}
+	t.report.LimitUnits[limit] = unit
+}
+
 // AddReport adds the report of another database for the same query.
 func (t *Tally) AddReport(r *Report) error {
 	for i := range r.Rows {
@@ -185,6 +202,9 @@ func (t *Tally) AddReport(r *Report) error {
 			return err
 		}
 		row.addSums(&r.Rows[i].Sums)
+	}
+	for limit, unit := range r.LimitUnits {
+		t.noteUnit(limit, unit)
 	}
 	t.report.Late = sum(t.report.Late, r.Late)
 	if !r.ClosedUntil.IsZero() {

@@ -6010,6 +6010,8 @@ export interface paths {
                     to?: string;
                     /** @description A whole month, such as 2026-11, in place of from and to. */
                     month?: string;
+                    /** @description With tenant: its whole billing period, in place of month, from and to. */
+                    period?: "current" | "last";
                     /** @description One row for each tenant, key, route, endpoint, model, hour, day or month; or several, such as day,route. */
                     by?: string;
                     /** @description Default: usage.time_zone of the configuration */
@@ -7204,7 +7206,7 @@ export interface components {
              */
             per?: string;
             requests: number;
-            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: UTC */
+            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: for a month that of invoices, otherwise UTC */
             time_zone?: string;
             /**
              * @description A calendar window is always fixed.
@@ -7224,7 +7226,7 @@ export interface components {
              */
             per?: string;
             requests?: number;
-            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: UTC */
+            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: for a month that of invoices, otherwise UTC */
             time_zone?: string;
             /**
              * @description A calendar window is always fixed.
@@ -7758,7 +7760,7 @@ export interface components {
                      */
                     per?: string;
                     requests: number;
-                    /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: UTC */
+                    /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: for a month that of invoices, otherwise UTC */
                     time_zone?: string;
                     /**
                      * @description A calendar window is always fixed.
@@ -7986,7 +7988,7 @@ export interface components {
              * @enum {unknown}
              */
             source?: "file" | "api";
-            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: UTC */
+            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: for a month that of invoices, otherwise UTC */
             time_zone?: string;
             /** Format: date-time */
             updated_at?: string;
@@ -8016,7 +8018,7 @@ export interface components {
             requests?: number;
             /** @description Names of the routes that count together. Default: all */
             routes?: string[];
-            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: UTC */
+            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: for a month that of invoices, otherwise UTC */
             time_zone?: string;
             /** @description Of the budget, such as USD. It counts the cost of the routes whose cost has this unit. */
             unit?: string;
@@ -8048,7 +8050,7 @@ export interface components {
              * @enum {unknown}
              */
             source?: "file" | "api";
-            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: UTC */
+            /** @description Time zone of a day, week or month, such as Europe/Berlin. Default: for a month that of invoices, otherwise UTC */
             time_zone?: string;
             /** Format: date-time */
             updated_at?: string;
@@ -8108,6 +8110,10 @@ export interface components {
             from: string;
             /** @description Requests that were added after their hours were closed. */
             late: number;
+            /** @description The units of the limits in credits and overage. */
+            limit_units?: {
+                [key: string]: string;
+            };
             /** @description What may be missing, or counted at another time. */
             notes: {
                 /** @enum {unknown} */
@@ -8119,12 +8125,27 @@ export interface components {
             }[];
             /** @description In the order of their names and times. Periods without requests have none. */
             rows: components["schemas"]["UsageSums"][];
+            /** @description With customers: the present tier of each tenant. */
+            tiers?: {
+                [key: string]: string;
+            };
             time_zone: string;
             /** Format: date-time */
             to: string;
             total: components["schemas"]["UsageSums"];
         };
         UsageSums: {
+            /** @description Credits and overage by the tier that the tenant had then. It lacks what versions before 0.5.0 have counted. */
+            by_tier?: {
+                [key: string]: {
+                    credits?: {
+                        [key: string]: number;
+                    };
+                    overage?: {
+                        [key: string]: number;
+                    };
+                };
+            };
             /** @description Of request bodies. */
             bytes_in: number;
             /** @description Of response bodies. */
@@ -8177,7 +8198,7 @@ export interface components {
                     output: number;
                 };
             };
-            /** @description What limits were charged for requests that were not served, by unit. It is no part of cost. */
+            /** @description What requests that were not served would have cost, by unit. It is no part of cost. */
             unbilled?: {
                 [key: string]: number;
             };

@@ -446,6 +446,17 @@ export interface components {
             total: components["schemas"]["UsageSums"];
         };
         UsageSums: {
+            /** @description Credits and overage by the tier that the tenant had then. It lacks what versions before 0.5.0 have counted. */
+            by_tier?: {
+                [key: string]: {
+                    credits?: {
+                        [key: string]: number;
+                    };
+                    overage?: {
+                        [key: string]: number;
+                    };
+                };
+            };
             /** @description Of request bodies. */
             bytes_in: number;
             /** @description Of response bodies. */
@@ -498,7 +509,7 @@ export interface components {
                     output: number;
                 };
             };
-            /** @description What limits were charged for requests that were not served, by unit. It is no part of cost. */
+            /** @description What requests that were not served would have cost, by unit. It is no part of cost. */
             unbilled?: {
                 [key: string]: number;
             };
@@ -934,9 +945,11 @@ export interface operations {
     getUsage: {
         parameters: {
             query?: {
+                /** @description A whole billing period, in place of month, from and to. Monthly limits renew with it. */
+                period?: "current" | "last";
                 /** @description A whole month, such as 2026-11, in place of from and to. */
                 month?: string;
-                /** @description The start: 2026-11-01, 2026-11-01T13:00, or a time with its offset. Default: the start of the month */
+                /** @description The start: 2026-11-01, 2026-11-01T13:00, or a time with its offset. Default: the start of the billing period; with to or time_zone, of the month */
                 from?: string;
                 /** @description The end, which is not included. Default: now */
                 to?: string;

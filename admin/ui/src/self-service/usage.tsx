@@ -13,17 +13,22 @@ import { Section } from "./section";
 /** The most rows of the table. The file has all. */
 const most = 10;
 
-/** This month and the twelve before it, each as the API and as people write it. */
+/** The billing periods, then this month and the twelve before it, each as the API and as people write it. */
 function months(): [string, string][] {
   const now = new Date();
-  return Array.from({ length: 13 }, (_, i) => {
+  const calendar = Array.from({ length: 13 }, (_, i): [string, string] => {
     const first = new Date(Date.UTC(now.getFullYear(), now.getMonth() - i));
     return [first.toISOString().slice(0, 7), first.toLocaleDateString("en", { month: "long", year: "numeric", timeZone: "UTC" })];
   });
+  return [["current", "This billing period"], ["last", "Last billing period"], ...calendar];
+}
+
+function rangeOf(month: string): { period: "current" | "last" } | { month: string } {
+  return month === "current" || month === "last" ? { period: month } : { month };
 }
 
 async function loadReport(month: string, by: string, signal: AbortSignal): Promise<Schema<"Usage">> {
-  return (await ok(api.GET("/api/v1/usage", { params: { query: { month, by } }, signal }))) as Schema<"Usage">; // it is no CSV
+  return (await ok(api.GET("/api/v1/usage", { params: { query: { ...rangeOf(month), by } }, signal }))) as Schema<"Usage">; // it is no CSV
 }
 
 export function Usage({ keys }: { keys: readonly Schema<"Key">[] }) {
@@ -32,8 +37,8 @@ export function Usage({ keys }: { keys: readonly Schema<"Key">[] }) {
   const days = useLoad((signal) => loadReport(month, "day", signal), [month]);
   const parts = useLoad((signal) => loadReport(month, by, signal), [month, by]);
   const save = async () => {
-    const query = { month, by: "day,endpoint,key", format: "csv" } as const;
-    download(`usage-${month}.csv`, await ok(api.GET("/api/v1/usage", { params: { query }, parseAs: "text" })));
+    const query = { ...rangeOf(month), by: "day,endpoint,key", format: "csv" } as const;
+    download(`usage-${days.data?.from.slice(0, 7) ?? month}.csv`, await ok(api.GET("/api/v1/usage", { params: { query }, parseAs: "text" })));
   };
   const controls = (
     <>
@@ -46,7 +51,7 @@ export function Usage({ keys }: { keys: readonly Schema<"Key">[] }) {
   return (
     <Section title="Usage" controls={controls}>
       <Loaded of={days} lines={6}>
-        {(report) => report.rows.length === 0 ? <p class="none">There were no requests in this month.</p> : (
+        {(report) => report.rows.length === 0 ? <p class="none">There were no requests in this period.</p> : (
           <>
             <Days report={report} />
             <p><small>Days begin at midnight, {report.time_zone} time. {!report.complete && "Some requests may be missing, or counted at another time."}</small></p>

@@ -18,7 +18,12 @@ function periods(now = new Date()): [string, string][] {
     const first = new Date(Date.UTC(now.getFullYear(), now.getMonth() - 1 - i));
     return [first.toISOString().slice(0, 7), first.toLocaleDateString("en", { month: "long", year: "numeric", timeZone: "UTC" })];
   });
-  return [["", "This month"], ["dates", "Other dates"], ...months];
+  return [["", "This month"], ["dates", "Other dates"], ["current", "Its billing period"], ["last", "Its last billing period"], ...months];
+}
+
+/** The parameters for a month or a billing period. */
+function rangeOf(period: string): { period: "current" | "last" } | { month: string } {
+  return period === "current" || period === "last" ? { period } : { month: period };
 }
 
 /** The day after a date. People name the last day of a range, and the API the first one after it. */
@@ -34,7 +39,7 @@ export function UsageReport({ tenant }: { tenant: string }) {
   const query = useMemo(() => ({
     tenant,
     by: per,
-    ...(period === "dates" ? { ...(first && { from: first }), ...(last && { to: dayAfter(last) }) } : period && { month: period }),
+    ...(period === "dates" ? { ...(first && { from: first }), ...(last && { to: dayAfter(last) }) } : period && rangeOf(period)),
   }), [tenant, period, first, last, per]);
   const usage = useLoad(async (signal) => {
     const get = async (by: string) => await ok(api.GET("/api/v1/usage/report", { params: { query: { ...query, by } }, signal })) as Report;
@@ -50,7 +55,7 @@ export function UsageReport({ tenant }: { tenant: string }) {
     <section class="tenant-part usage" aria-busy={usage.busy}>
       <header>
         <h2>Usage <small>{shown && `days in ${shown.days.time_zone}, ${standing(shown.days)}`}</small></h2>
-        <Switch label="Recent periods" options={[["", "This month"], [options[2]?.[0] ?? "", "Last month"]]} value={period}
+        <Switch label="Recent periods" options={[["", "This month"], [options[4]?.[0] ?? "", "Last month"]]} value={period}
           onChange={(month) => setQuery({ period: month })} />
         <Choice name="period" label="Period" options={options} />
         {period === "dates" && <><Day name="first" label="First day" /><Day name="last" label="Last day" /></>}
