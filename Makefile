@@ -228,8 +228,9 @@ released: tested ## Play generated scripts for SECONDS (600) with each release a
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 -run ReleasedScripts . -releases all -seconds $(SECONDS) -seed $(SEED)
 
 .PHONY: ledger
-ledger: ## Play MONTHS (200) generated months of usage and billing from SEED on, and check every invoice.
+ledger: tested ## Play MONTHS (200) generated months of usage and billing from SEED on, and check every invoice; then generated customers on three nodes.
 	$(GO) test -count=1 -timeout 0 -run Ledger ./accounting -months $(or $(MONTHS),200) -scenes 60 -seed $(SEED) $(LEDGER_FLAGS)
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -timeout 0 -run CustomersPay . -ledger-steps 600 -ledger-seed $(SEED)
 
 .PHONY: failovers
 failovers: ## Play FAILOVERS (100) failovers of PostgreSQL that lose writes, and check what every node enforces.

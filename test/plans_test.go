@@ -78,23 +78,34 @@ type shop struct {
 	keys   int
 	next   atomic.Int64 // requests go to the nodes in turn
 	billed atomic.Int64 // cents of overage that the billing system has got
+
+	billedTo sync.Map // the same for each customer, as *atomic.Int64
+	binaries []string // of the nodes
 }
 
 func startShop(t *testing.T, prices string) *shop {
 	t.Helper()
-	s := &shop{t: t}
+	return startShopWith(t, prices+planNode, testkit.Sluice(t))
+}
+
+// startShopWith starts three nodes with a whole configuration. The last one has the given binary.
+func startShopWith(t *testing.T, config, lastBinary string) *shop {
+	t.Helper()
+	s := &shop{t: t, binaries: []string{testkit.Sluice(t), testkit.Sluice(t), lastBinary}}
 	api := httptest.NewServer(http.HandlerFunc(pricedModel))
 	t.Cleanup(api.Close)
 	var events sync.Map
 	billing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		dollars, _ := strconv.ParseFloat(r.FormValue("payload[value]"), 64)
 		if _, repeated := events.LoadOrStore(r.FormValue("identifier"), true); !repeated {
-			s.billed.Add(int64(dollars*100 + 0.5))
+			cents := int64(dollars*100 + 0.5)
+			s.billed.Add(cents)
+			s.centsOf(r.FormValue("payload[stripe_customer_id]")).Add(cents)
 		}
 		io.WriteString(w, "{}")
 	}))
 	t.Cleanup(billing.Close)
-	prices = strings.Replace(prices, "http://127.0.0.1:8000", api.URL, 1)
+	config = strings.Replace(config, "http://127.0.0.1:8000", api.URL, 1)
 	secret := make([]byte, 32)
 	rand.Read(secret)
 	var join []string
@@ -108,7 +119,7 @@ func startShop(t *testing.T, prices string) *shop {
 		listen, admin := testkit.FreeAddr(t), testkit.FreeAddr(t)
 		m.url, m.admin = "http://"+listen, "http://"+admin
 		m.config = filepath.Join(m.dir, "sluice.yaml")
-		testkit.WriteTemplate(t, m.config, prices+planNode, map[string]any{
+		testkit.WriteTemplate(t, m.config, config, map[string]any{
 			"Name": m.name, "Dir": m.dir, "Listen": listen, "Admin": admin, "Store": database, "Bind": m.bind,
 			"Join": strings.Join(join, ", "), "Secret": base64.StdEncoding.EncodeToString(secret), "Billing": billing.URL,
 		})
@@ -117,11 +128,16 @@ func startShop(t *testing.T, prices string) *shop {
 	return s
 }
 
+func (s *shop) centsOf(customer string) *atomic.Int64 {
+	cents, _ := s.billedTo.LoadOrStore(customer, new(atomic.Int64))
+	return cents.(*atomic.Int64)
+}
+
 func (s *shop) start() {
 	s.t.Helper()
-	for _, m := range s.nodes {
+	for i, m := range s.nodes {
 		m.process = testkit.Start(s.t, testkit.Command{
-			Path: testkit.Sluice(s.t), Args: []string{"serve", "--config", m.config}, Dir: m.dir,
+			Path: s.binaries[i], Args: []string{"serve", "--config", m.config}, Dir: m.dir,
 		})
 	}
 	for _, m := range s.nodes {
@@ -155,9 +171,10 @@ func (s *shop) command(args ...string) string {
 }
 
 // key returns a new API key of a tenant once all nodes know it, and with it all earlier changes.
-func (s *shop) key(tenant string) testkit.Option {
+func (s *shop) key(tenant string, flags ...string) testkit.Option {
 	s.t.Helper()
-	text := regexp.MustCompile(`slc_\w{50,}`).FindString(s.command("key", "create", "--tenant", tenant, "--name", "app"))
+	made := s.command(append([]string{"key", "create", "--tenant", tenant, "--name", "app"}, flags...)...)
+	text := regexp.MustCompile(`slc_\w{50,}`).FindString(made)
 	s.keys++
 	known := regexp.MustCompile(fmt.Sprintf(`(?m)^sluice_policies\{\w+="key"\} %d$`, s.keys))
 	for _, m := range s.nodes {
