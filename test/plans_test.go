@@ -238,6 +238,7 @@ func TestThePriceListOfTheManualOnThreeNodes(t *testing.T) {
 	s.monthlyOverageEndsAtItsCap()
 	s.aRefusalCostsNothing()
 	s.anOutageCostsNothing()
+	s.prepaidUsesOnlyItsCredits()
 	s.aLimitIsRaisedResetAndLifted()
 	s.commandsChangeOnlyWhatTheyName()
 	s.creditsOutlastTheCluster(acme)
@@ -365,6 +366,15 @@ func (s *shop) aLimitIsRaisedResetAndLifted() {
 	for range 6 {
 		s.post(wayne, "/items").Want(http.StatusOK)
 	}
+}
+
+func (s *shop) prepaidUsesOnlyItsCredits() {
+	s.command("tenant", "set", "stark", "--tier", "prepaid")
+	s.postTo(s.nodes[0], s.key("stark"), "/v1/chat/completions?tokens=1").Want(http.StatusTooManyRequests)
+	s.command("tenant", "credit", "create", "stark", "--limit", "ai", "--amount", "50", "--reason", "bought")
+	s.postTo(s.nodes[0], s.key("stark"), "/v1/chat/completions?tokens=125000").Want(http.StatusOK)
+	s.await("stark", "ai 0/0", "ai-credits 12500/500000")
+	hasParts(s.t, s.command("tenant", "account", "stark"), "48.75 USD ai chat, embed")
 }
 
 // Without Redis, a cluster forgets its counts when all nodes lose their disks together.
