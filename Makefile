@@ -138,8 +138,8 @@ unit unit-race unit-plain integration nightly differ: export PATH := $(PATH):/us
 # The recorded profile is for the released binary. Checks and tests compile each package without it: once for the race
 # detector, and once without cgo if the integration tests need it.
 # .ci/run sets GCFLAGS and RACE_GCFLAGS, with which an empty build cache is filled in half the time.
-check lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain unit-computing nightly integration differ access released k6-test upgrade-test drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
-check lint lint-go lint-helpers lint-macos lint-ui unit-plain unit-computing nightly integration differ access released k6-test upgrade-test drills drills-long limits storm bench: export CGO_ENABLED := 0
+check lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain unit-computing nightly integration differ access released k6-test upgrade-test mcp drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
+check lint lint-go lint-helpers lint-macos lint-ui unit-plain unit-computing nightly integration differ access released k6-test upgrade-test mcp drills drills-long limits storm bench: export CGO_ENABLED := 0
 
 TESTED := $(CURDIR)/$(BIN)/tested/sluice
 .PHONY: tested
@@ -201,7 +201,7 @@ integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn 
 # Long tests, and those that build other programs, have the build tag drills, search or k6.
 .PHONY: nightly
 nightly: ## All tests at their full length, and the generators from new seeds (several hours).
-	$(MAKE) -k nightly-unit nightly-integration sim ledger failovers differ access released crowd upgrade-test fuzz
+	$(MAKE) -k nightly-unit nightly-integration sim ledger failovers differ access released crowd upgrade-test mcp fuzz
 
 .PHONY: nightly-unit
 nightly-unit: tested
@@ -253,6 +253,21 @@ drills: tested ## Fault tests with a cluster of real processes in the mode PARTI
 login-providers: tested ## The log-in of browsers at real providers: npm's oidc-provider, and the example server of zitadel/oidc.
 	CGO_ENABLED=0 SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -run 'CertifiedProvider|LoginOnThreeNodes' .
 
+# Node and Python for the judges of MCP. The suite needs a newer Node than Debian has.
+MCP_TOOLS := $(CURDIR)/$(BIN)/mcp
+$(MCP_TOOLS)/installed: test/testdata/mcp/environment.yml test/testdata/mcp/package.json
+	@command -v micromamba >/dev/null || { echo "make mcp needs micromamba: https://mamba.readthedocs.io"; exit 1; }
+	rm -rf $(MCP_TOOLS)
+	micromamba create -q -y -p $(MCP_TOOLS) --override-channels -c conda-forge -f $<
+	cp test/testdata/mcp/package.json $(MCP_TOOLS)
+	PATH=$(MCP_TOOLS)/bin:$$PATH npm install --prefix $(MCP_TOOLS) --ignore-scripts --no-audit --no-fund
+	@touch $@
+
+.PHONY: mcp
+mcp: tested $(MCP_TOOLS)/installed ## MCP's official conformance suite, its Go, TypeScript and Python clients, and SPELLINGS (5000) generated messages (needs micromamba).
+	SLUICE_MCP_TOOLS=$(MCP_TOOLS) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags 'integration mcp' -count=1 -v -timeout 20m -run MCP . \
+	  -spellings $(or $(SPELLINGS),5000) -seed $(SEED)
+
 .PHONY: drills-long
 drills-long: tested ## The fault tests with TENANTS (40) at three times their quota, until TAIL (1m) after each fault: about a million decisions in all.
 	SLUICE_DRILL_PARTITION=$(PARTITION) SLUICE_DRILL_TENANTS=$(TENANTS) SLUICE_DRILL_TAIL=$(TAIL) SLUICE_TEST_BINARY=$(TESTED) \
@@ -263,7 +278,7 @@ lint: lint-go lint-helpers lint-macos lint-ui ## vet, staticcheck, unused functi
 
 # vet and staticcheck read compiled packages. With the race detector on, these are the packages of the unit tests, so
 # that each is compiled once for both.
-TAGS := integration drills search k6
+TAGS := integration drills search k6 mcp
 .PHONY: vet
 vet:
 	CGO_ENABLED=1 $(GO) vet -race $(RACE_GCFLAGS) -tags '$(TAGS)' ./...

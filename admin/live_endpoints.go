@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"sluice/telemetry/series"
 )
@@ -35,7 +36,9 @@ func (s *Server) liveEndpoints(c *call) error {
 		switch k.Kind {
 		case series.Operation:
 			e.Service, e.Operation = series.Parts(k.Name)
-			described[e.Service] = true
+			if strings.Contains(e.Operation, " /") { // the tools of an MCP server stand for none of its other routes
+				described[e.Service] = true
+			}
 		case series.Route:
 			e.Route, e.Service = k.Name, services[k.Name]
 		case series.TenantRoute:

@@ -357,6 +357,7 @@ components:
         method: {type: string}
         host: {type: string}
         path: {type: string}
+        operation: {type: string, description: "Such as GET /items/{id}, or tools/call search at an MCP server."}
         status: {type: integer}
         duration_ms: {type: number}
         address: {type: string, description: Of the client.}

@@ -42,6 +42,13 @@ var adviceByOrigin = map[string]advice{
 	},
 	"quota-unknown": {"Limit not checked", "The platform could not check your limit. Nothing was used.", tryAgain},
 	"blocked":       {"Rejected by a security rule", "A security rule of the platform rejected the request.", quoteID},
+	"not-available": {
+		"Not available", "The tool, prompt or resource is not part of your plan, or is closed.",
+		"Use one that the server lists for you. " + askSupport,
+	},
+	"no-session": {
+		"Session ended", "The MCP session had ended, or was that of another user.", "Connect again.",
+	},
 	"forbidden": {
 		"Permission missing", "The credential lacks a permission, or it is a key for other routes.",
 		"Use a credential that has the permissions for this path. The response names them in WWW-Authenticate.",
@@ -164,7 +171,10 @@ func adviceForLimit(line *loggedRequest, decided *trace.Limit, today limitToday)
 	name := line.limitName()
 	limit, more := "Your plan's limit “"+name+"”", askSupport
 	route, ofRoute := strings.CutPrefix(name, routeLimitPrefix)
+	kind, named, _ := strings.Cut(name, ":")
 	switch {
+	case named != "" && (kind == "tool" || kind == "prompt" || kind == "resource"):
+		limit = "The limit of the " + kind + " " + named
 	case ofRoute:
 		limit = "The limit of the route " + route
 	case name == "tenant":

@@ -23,6 +23,7 @@ type loggedRequest struct {
 	Method     string    `json:"method"`
 	Host       string    `json:"host"`
 	Path       string    `json:"path"`
+	Operation  string    `json:"operation"`
 	Status     int       `json:"status"`
 	DurationMS float64   `json:"duration_ms"`
 	Address    string    `json:"client_ip"`
@@ -75,6 +76,7 @@ type ownRequest struct {
 	Method     string    `json:"method"`
 	Host       string    `json:"host"`
 	Path       string    `json:"path"`
+	Operation  string    `json:"operation,omitempty"`
 	Status     int       `json:"status"`
 	DurationMS float64   `json:"duration_ms"`
 	Address    string    `json:"address"`
@@ -90,7 +92,7 @@ func (c ownLines) ownRequestOf(line *loggedRequest, limits []trace.Limit) ownReq
 	r := ownRequest{
 		ID: line.ID, Time: line.Time, Method: line.Method, Host: line.Host, Path: line.Path, Status: line.Status,
 		DurationMS: line.DurationMS, Address: line.Address, Subject: line.Subject, Key: line.Key,
-		advice: adviceFor(line),
+		Operation: line.Operation, advice: adviceFor(line),
 	}
 	if line.Origin != quotaExceeded {
 		return r

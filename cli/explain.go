@@ -52,7 +52,7 @@ func printExplained(w io.Writer, x *admin.Explained) {
 	for _, note := range x.Notes {
 		fmt.Fprintf(w, "note\t%s\n", note)
 	}
-	fieldsRow("route", "route", "service")
+	fieldsRow("route", "route", "service", "operation")
 	if x.Because != "" {
 		fmt.Fprintf(w, "service\t%s\n", x.Because)
 	}

@@ -46,6 +46,7 @@ func deriveDefaults(d *Document) {
 		rt := &d.Routes[i]
 		rt.Name = cmp.Or(rt.Name, routeName(rt))
 		d.deriveOwnResponse(indexPath("routes", i), rt)
+		d.deriveMCP(indexPath("routes", i)+".mcp", rt.MCP)
 		if rt.Limit != nil {
 			d.deriveLimit(indexPath("routes", i)+".limit", &rt.Limit.Limit)
 		}

@@ -97,6 +97,10 @@ type Route struct {
 	// Reason for the default: one request counts as one.
 	Cost Cost `yaml:"cost" role:"traffic" in:"file,policy" default:"1"`
 
+	// The service is an MCP server: mcp: {} gives discovery, sessions, readable rejections and usage by tool. Absent:
+	// requests are not read as MCP.
+	MCP *MCP `yaml:"mcp" role:"access,identity,traffic" in:"file" json:",omitempty"`
+
 	// How long the service may take to respond. Default: the service's timeout.request
 	Timeout Duration `yaml:"timeout" role:"none" in:"file,policy" min:"1ms"`
 

@@ -34,6 +34,7 @@ func validate(d *Document, dec *decoder) {
 	v.usage()
 	v.notices()
 	v.misreadRoutes()
+	v.mcp()
 	v.addressLists()
 	v.fallThrough()
 	v.unreachable()

@@ -66,6 +66,14 @@ routes:
   - {path: /api/*, service: echo}
   - {path: /api/admin/*, service: echo, require: [platform:admin]}
   - {path: /public/*, service: echo, auth: none}
+  - path: /mcp                              # an MCP server: tools have rights, a cost and limits
+    service: echo
+    mcp:
+      audience: [https://api.sluice.example, "{{.Gateway}}/mcp"]    # the first lets the API's tokens in, too
+      tools:
+        search:     {cost: 1}
+        export:     {cost: 20, tiers: [premium, enterprise], limit: {requests: 10, per: day}}
+        "delete_*": {require: [items:delete]}
 self_service:                               # what tenants see of themselves; refusals link to it
   path: /account
   page: {name: Echo Cloud, logo: "{{.Dir}}/logo.svg", color: "#0b7285"}

@@ -152,7 +152,7 @@ func (d *demo) run(ctx context.Context) error {
 	mux := http.NewServeMux() // the issuer's paths
 	mux.Handle("/", tokens)
 	mux.HandleFunc("GET "+uiPath, d.openUI)
-	handlers := map[int]http.Handler{d.issuerPort: mux, d.upstreamPort: http.HandlerFunc(echo)}
+	handlers := map[int]http.Handler{d.issuerPort: mux, d.upstreamPort: http.HandlerFunc(service)}
 	for port, handler := range handlers {
 		stop, err := serve(port, handler, fail)
 		if err != nil {

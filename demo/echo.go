@@ -13,7 +13,16 @@ import (
 	"sluice/internal/wait"
 )
 
-// echo is the demo's service. It returns what it received, after a delay if the query has one, as in
+// service is the demo's service.
+func service(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/mcp" {
+		serveMCP(w, r)
+		return
+	}
+	echo(w, r)
+}
+
+// echo returns what it received, after a delay if the query has one, as in
 // ?delay=40ms, and with the status in ?status=503. On a WebSocket, it returns each message.
 func echo(w http.ResponseWriter, r *http.Request) {
 	if strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {

@@ -19,6 +19,10 @@ func (d *demo) steps() []demoStep {
 	as := func(who, path string) string {
 		return fmt.Sprintf(`curl -i -H "Authorization: Bearer $%s" %s%s`, who, d.Gateway, path)
 	}
+	mcp := func(who, method, params string) string {
+		message := fmt.Sprintf(`{"jsonrpc": "2.0", "id": 1, "method": %q, "params": %s}`, method, params)
+		return as(who, "/mcp") + ` -H "Content-Type: application/json" -d '` + message + "'"
+	}
 	last := d.Nodes[len(d.Nodes)-1]
 	atLast := ""
 	applies := "The new limit applies to the next request"
@@ -120,6 +124,21 @@ func (d *demo) steps() []demoStep {
 			Title:   "A token for any tenant",
 			Command: fmt.Sprintf(`curl -s -X POST "%s/token?tenant=umbrella&tier=enterprise"`, d.Issuer),
 			Expect:  "access_token, token_type, expires_in",
+		},
+		{
+			Title:   "The tools of an MCP server, for acme",
+			Command: mcp("ACME", "tools/list", "{}"),
+			Expect:  "200 with only search, of three tools; lists cost nothing",
+		},
+		{
+			Title:   "A tool that is not in acme's plan",
+			Command: mcp("ACME", "tools/call", `{"name": "export"}`),
+			Expect:  "200 with isError, and a reason that a model can read",
+		},
+		{
+			Title:   "The same tool for globex",
+			Command: mcp("GLOBEX", "tools/call", `{"name": "export"}`),
+			Expect:  "200; it has cost 20 of the quota, and one of 10 calls a day",
 		},
 	}
 	if !d.Cluster() {

@@ -156,6 +156,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Usage: a.newMeter(doc), Limiter: a.limits, LimitsRevision: revisions.Of,
 		Keys: a.keys, Logins: a.logins, Domains: &a.certs.ACME.Domains, Challenge: a.certs.ACME.HTTPChallengeResponse,
 		Upstreams: a.upstreams, UpstreamTLS: a.certs.Service, OpenAPI: a.apiDocuments,
+		MCP:     a.newMCP(doc),
 		RuleSet: ruleSet, Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events,
 		Log: log, AccessLog: a.logs.access, Payloads: a.captures.recorder, Tracer: a.logs.tracer,
 		Metrics: a.metrics, Health: a.health, LastSeen: a.lastSeen, Traces: traces, SelfService: a.serveCustomer,

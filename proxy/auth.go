@@ -75,6 +75,9 @@ func (req *request) rejectWithoutRoute() *reject.Rejection {
 	if req.caller.Identity.Authenticated() {
 		return noRoute
 	}
+	if req.mcpGuard() != nil {
+		return caller.Missing
+	}
 	if reply := req.caller.OfferLogin(-1); reply != nil {
 		return req.sendLoginReply(reply)
 	}

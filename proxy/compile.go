@@ -154,6 +154,9 @@ func (c *compiler) auth() {
 	v, err := auth.Compile(c.doc.Auth, c.g.deps.Keys, options)
 	c.fault("auth", err)
 	c.out.callers.Verifier = v
+	if err == nil {
+		c.fault("auth", c.out.callers.CompileAudiences(c.doc, c.g.deps.Keys, options, &c.g.live().callers))
+	}
 }
 
 // errorPages reads the pages that replace the built-in one.
@@ -204,6 +207,10 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	var err error
 	out.quota, err = c.out.limits.CompileRoute(r, c.limited, c.g.live().quotaRoutes)
 	c.fault(path+".limit", err)
+
+	if r.MCP != nil {
+		c.addGuard(path, r, out)
+	}
 
 	var problems conf.Problems
 	out.deciders, problems = c.deciders.Route(c.doc, path, i, r)

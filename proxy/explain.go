@@ -100,6 +100,7 @@ func (req *request) explain(h http.Header) {
 	text, err := json.Marshal(struct {
 		Route   string `json:"route,omitempty"`
 		Service string `json:"service,omitempty"`
+		Op      string `json:"operation,omitempty"`
 		Tenant  string `json:"tenant,omitempty"`
 		Tier    string `json:"tier,omitempty"`
 		Auth    string `json:"auth,omitempty"`
@@ -107,7 +108,7 @@ func (req *request) explain(h http.Header) {
 		Zone    string `json:"zone,omitempty"`
 		*trace.Explanation
 	}{
-		rec.Route, rec.Service, rec.Tenant, rec.Tier, rec.Auth, rec.LimitResult, rec.Zone, x,
+		rec.Route, rec.Service, rec.Operation, rec.Tenant, rec.Tier, rec.Auth, rec.LimitResult, rec.Zone, x,
 	})
 	if err == nil && len(text) <= maxExplanation {
 		h[explainHeader] = []string{string(text)}

@@ -7,6 +7,7 @@ import (
 	"sluice/proxy/body"
 	"sluice/proxy/firewall"
 	"sluice/proxy/forward"
+	"sluice/proxy/mcp"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
 	"sluice/proxy/rewrite"
@@ -26,11 +27,18 @@ func (req *request) forward() {
 	if req.gateway.deps.Tracer != nil {
 		spans = &req.tracing.Trace
 	}
-	if rej := x.Send(req.delay, spans); rej != nil {
+	rej := x.Send(req.delay, spans)
+	if req.mcp != nil {
+		req.mcp.Forwarded(rej != nil || x.In.Status >= http.StatusInternalServerError)
+	}
+	if rej != nil {
 		req.reject(rej)
 		return
 	}
 	x.In.Tap = req.receipt.MeterResponse(x.In.Status, x.In.Header)
+	if req.mcp != nil {
+		x.In.Tap = req.mcp.Watch(x.In.Status, x.In.Header)
+	}
 	if x.In.Status == http.StatusSwitchingProtocols {
 		req.tunnel()
 		return
@@ -48,6 +56,9 @@ func (req *request) relay() {
 	err := req.inspectResponse(&b)
 	if err == nil {
 		err = req.rewrite.Response(in, &b, (*response.Fields)(&req.response))
+	}
+	if err == nil && req.mcp != nil {
+		err = req.mcp.Response(in.Status, in.Header, &b, x.Endpoint())
 	}
 	x.Transfer += b.Waited()
 	if err != nil {
@@ -79,6 +90,8 @@ func (req *request) withhold(err error) *reject.Rejection {
 		return err.Response()
 	case *transform.Error:
 		return rewrite.RejectionOf(err)
+	case *mcp.UnreadableList:
+		return err.Rejection()
 	}
 	if err == memory.ErrShort {
 		return shortMemory

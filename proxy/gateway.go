@@ -16,6 +16,7 @@ import (
 	"sluice/proxy/ban"
 	"sluice/proxy/firewall"
 	"sluice/proxy/forward"
+	"sluice/proxy/mcp"
 	"sluice/proxy/quota"
 	"sluice/proxy/stream"
 	"sluice/proxy/upstream"
@@ -64,6 +65,8 @@ type Deps struct {
 	// SelfService responds to a request whose path is relative to self_service.path. It may be nil without that
 	// setting.
 	SelfService func(http.ResponseWriter, *http.Request, Customer)
+
+	MCP *mcp.Node // may be nil without routes that have mcp
 
 	RuleSet *firewall.EarlyRuleSet // optional
 }

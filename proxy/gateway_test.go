@@ -22,6 +22,7 @@ import (
 	"sluice/internal/issuer"
 	"sluice/limiter"
 	"sluice/proxy/ban"
+	"sluice/proxy/mcp"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
@@ -119,6 +120,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 		Detector:  detector.New(detector.Options{Bans: banned, Report: ban.DetectorEvents(securityLog)}),
 		Usage:     usage.NewCounter(metrics.Stripes()),
 		Domains:   new(auth.Domains),
+		MCP:       mcp.NewNode(func() [32]byte { return [32]byte{1} }),
 		Challenge: func(token string) (string, bool) { return token + ".thumbprint", token == "known" },
 	})
 	trust := "never"

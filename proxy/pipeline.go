@@ -34,6 +34,7 @@ var pipeline = [...]stage{
 	{"capture", (*request).beginCapture},      // decides whether the payload is logged; rejects nothing
 	{"size", (*request).checkSize},            // before the quota, which a body that is too large must not cost
 	{"waf", (*request).inspect},               // the most expensive check, but a rejected request must not cost quota
+	{"mcp", (*request).guardMCP},              // before the stages whose rejections need the id of the message
 	{"decide", (*request).decide},             // the route's authorizer and rule, on the request as the client sent it
 	{"transform", (*request).transform},       // after the firewall, which inspects the client's own request
 	{"validate", (*request).validate},         // the transformed request, which the service's document describes

@@ -113,6 +113,9 @@ func (req *request) outcome() quota.Outcome {
 	case rec.Status >= http.StatusBadRequest && !left && !isRoutes:
 		o.Result = quota.Rejected
 	}
+	if req.mcp != nil {
+		req.endMCP(&o)
+	}
 	return o
 }
 

@@ -12,6 +12,7 @@ import (
 	"sluice/proxy/firewall"
 	"sluice/proxy/forward"
 	"sluice/proxy/inbound"
+	"sluice/proxy/mcp"
 	"sluice/proxy/quota"
 	"sluice/proxy/response"
 	"sluice/proxy/rewrite"
@@ -50,6 +51,7 @@ type request struct {
 	inspection     firewall.BodyInspection     // nil: the body is not inspected while it passes
 	pendingVerdict *firewall.PendingVerdict    // nil: the record is complete when the request ends
 	decision       *decide.Decision            // nil: the route has neither an authorizer nor a rule
+	mcp            *mcp.Exchange               // nil: the route has no guard, or that has not seen the request
 	operation      *telemetry.OperationMetrics // nil: no OpenAPI document mentions the request
 	delay          time.Duration               // time of waiting for authorizers and for self-service
 
@@ -89,11 +91,16 @@ func (req *request) useRoute(rt *route) {
 	req.route = rt
 	req.record.Route = rt.name // also for a rejection
 	req.rewrite.UseRoute(rt.rewrite)
+	req.useQuota(rt.quota)
+}
+
+// useQuota sets the limits and the cost of the request.
+func (req *request) useQuota(counted *quota.Route) {
 	var other *quota.Route
 	if req.otherRoute != nil {
 		other = req.otherRoute.quota
 	}
-	req.receipt.UseRoute(rt.quota, other, req.head.Preflight)
+	req.receipt.UseRoute(counted, other, req.head.Preflight)
 }
 
 // useService sets the chosen service, and records it with the caller.

@@ -10,6 +10,7 @@ import (
 
 	"sluice/internal/memory"
 	"sluice/proxy/body"
+	"sluice/proxy/mcp"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
 )
@@ -34,6 +35,7 @@ func (req *request) reject(rej *reject.Rejection) {
 		HTTP: req.head.HTTP, ID: req.record.RequestID, Start: req.head.Start, ExplanationURL: req.explanationURL(rej),
 	}
 	about.Next = req.caller.NextStep(rej, about.ExplanationURL)
+	rej = req.forMCPClient(rej, about)
 	prepared := rej.Prepare(w.Header(), about, req.snapshot.errorPages)
 	req.findCORSOfRejection()
 	req.setResponseHeaders()
@@ -64,6 +66,9 @@ func (req *request) setResponseHeaders() {
 	h := req.response.Header()
 	req.receipt.SetHeaders(h)
 	req.response.Set("X-Request-Id", req.record.RequestID)
+	if req.cors != nil && req.mcpGuard() != nil {
+		mcp.ExposeHeaders(h)
+	}
 	req.setCORS(h)
 	req.snapshot.headers.Apply(h, req.head.HTTP.TLS != nil)
 	req.choice.SetCookie(h, req.head.Origin.Scheme)

@@ -6,6 +6,7 @@ import (
 
 	"sluice/conf"
 	"sluice/proxy/cors"
+	"sluice/proxy/mcp"
 	"sluice/proxy/reject"
 	"sluice/proxy/router"
 )
@@ -21,6 +22,9 @@ func (req *request) matchRoute() *reject.Rejection {
 	snap, head := req.snapshot, &req.head
 	if snap.callers.IsMisdirected(head) {
 		return reject.New(reject.Misdirected)
+	}
+	if strings.HasPrefix(head.Path, mcp.MetadataPath) && req.serveMCPMetadata() {
+		return responded
 	}
 	if cors.IsPreflight(head.HTTP) && req.matchPreflight() {
 		return nil

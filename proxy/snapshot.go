@@ -13,6 +13,7 @@ import (
 	"sluice/proxy/firewall"
 	"sluice/proxy/forward"
 	"sluice/proxy/inbound"
+	"sluice/proxy/mcp"
 	"sluice/proxy/quota"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
@@ -122,6 +123,7 @@ type route struct {
 	access      *caller.Route
 	accept      *validate.Accept // nil: anything
 	deciders    *decide.Route    // nil: none
+	mcp         *mcp.Guard       // nil: the service is no MCP server
 	quota       *quota.Route
 	rewrite     *rewrite.Route
 	forward     *forward.Route

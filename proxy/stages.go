@@ -77,8 +77,12 @@ func (req *request) validate() *reject.Rejection {
 	if svc == nil || (svc.openAPI == nil && !req.route.accept.LimitsBodies()) {
 		return nil
 	}
+	document := svc.openAPI
+	if req.mcp != nil {
+		document = nil // it describes the service's other routes
+	}
 	check := validate.Check{
-		Accept: req.route.accept, Document: svc.openAPI, MaxBody: int(req.snapshot.doc.WAF.Limits.Body),
+		Accept: req.route.accept, Document: document, MaxBody: int(req.snapshot.doc.WAF.Limits.Body),
 		Request: &req.rewrite, Body: &req.body, ResponseHeader: req.response.Header(),
 		Events: req, SecurityLog: req.gateway.deps.SecurityLog, Metrics: req.gateway.deps.Metrics,
 	}
@@ -130,8 +134,14 @@ func (req *request) buildRequest() *reject.Rejection {
 	if req.decision != nil {
 		o.Authorized = req.decision.Fields
 	}
-	if rej := req.rewrite.Build(o); rej != nil || !body.Exists(req.head.HTTP) {
+	if rej := req.rewrite.Build(o); rej != nil {
 		return rej
+	}
+	if req.mcp != nil {
+		req.mcp.SetFields(&req.rewrite)
+	}
+	if !body.Exists(req.head.HTTP) {
+		return nil
 	}
 	req.bans.CopyTokenRequest(&req.body)
 	return req.exchange.PrepareBody()

@@ -27,7 +27,7 @@ type Record struct {
 	Host          string
 	Path          string // as received, without the query
 	Route         string // optional; empty when no route matched
-	Operation     string // optional: from the service's OpenAPI document, such as GET /items/{id}
+	Operation     string // optional: from the service's OpenAPI document, such as GET /items/{id}; or an MCP message
 	Service       string // optional: not forwarded
 	Upstream      string // optional: not forwarded
 	Address       string // upstream_address: the address used, of those that the upstream's name has; optional

@@ -59,6 +59,9 @@ func TestDemoDoesWhatItPrints(t *testing.T) {
 		`(?s)"id":\s*"acme".*"requests":\s*30000`,
 		`(?i)^(X-RateLimit-Limit: 30000\r\n){3}$`,
 		`(?s)"access_token":.*"token_type":\s*"Bearer".*"expires_in"`,
+		`(?s)HTTP/1.1 200 .*"tools":\[\{"description":"Finds[^\]]*"name":"search"\}\]`,
+		`(?s)HTTP/1.1 200 .*It needs the plan premium or enterprise.*"isError":true`,
+		`(?s)HTTP/1.1 200 .*"tool:export";r=9;.*anvil`,
 	}
 	if len(file.Steps) != len(wants) {
 		t.Fatalf("%d steps, want %d", len(file.Steps), len(wants))

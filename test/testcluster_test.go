@@ -73,7 +73,7 @@ redis: { {{- .Redis -}} }
 {{- if .Store}}
 store: {url: "{{.Store}}"}
 {{- end}}
-services: {app: {upstreams: ["{{.Upstream}}"]}}
+services: {app: {upstreams: ["{{.Upstream}}"]}{{.Services}}}
 routes: [{path: /*, service: app}{{.Routes}}]
 logs: {access: {file: "off"}}
 `
@@ -96,6 +96,7 @@ type testClusterOptions struct {
 	database      string       // shared by the nodes; empty: none
 	binary        string       // the program of the nodes; empty: this version
 	routes        string       // further ones, each after a comma
+	services      string       // likewise
 	more          string       // further lines of the section tiers, and further sections
 	service       http.Handler // nil: it answers ok
 }
@@ -144,7 +145,7 @@ func startTestClusterWith(t *testing.T, o testClusterOptions) *testCluster {
 		testkit.WriteTemplate(t, m.config, testClusterConfig, map[string]any{
 			"Name": m.name, "Dir": m.dir, "Listen": listen, "Admin": admin, "Issuer": f.issuer.URL(), "Bind": m.bind, "Gossip": m.gossip.Addr,
 			"Join": strings.Join(join, ", "), "Secret": f.secret, "Nodes": o.nodes, "Redis": o.redisSettings, "Upstream": up.URL, "Partition": o.partition, "Store": o.database,
-			"Hot": hotLimit, "Calm": calmLimit, "Routes": o.routes, "More": o.more,
+			"Hot": hotLimit, "Calm": calmLimit, "Routes": o.routes, "Services": o.services, "More": o.more,
 		})
 		f.launch(m)
 	}

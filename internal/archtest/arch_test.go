@@ -28,7 +28,7 @@ var layers = map[string]int{
 	"node/upgrade": partsOfTheBinary,
 	"kube":         9, "proxy": 9, "admin": 9,
 	"proxy/forward": 8,
-	"proxy/stream":  7, "proxy/decide": 7, "proxy/validate": 7,
+	"proxy/stream":  7, "proxy/decide": 7, "proxy/validate": 7, "proxy/mcp": 7,
 	"proxy/ban": 6, "proxy/quota": 6, "proxy/rewrite": 6, "proxy/split": 6,
 	"proxy/caller": 5, "proxy/response": 5,
 	"proxy/inbound": 4, "proxy/cors": 4,

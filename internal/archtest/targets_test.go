@@ -14,7 +14,7 @@ import (
 // testTargets are the targets of the Makefile that together must run every test.
 var testTargets = []string{
 	"unit-race", "unit-plain", "unit-computing", "integration", "nightly-unit", "nightly-integration",
-	"conformance", "conformance-drills", "screenshots",
+	"conformance", "conformance-drills", "screenshots", "mcp",
 }
 
 var (

@@ -108,7 +108,7 @@ func (i *Issuer) serveAuthorize(w http.ResponseWriter, r *http.Request) {
 		redirect:  q.Get("redirect_uri"),
 		challenge: q.Get("code_challenge"),
 		nonce:     q.Get("nonce"),
-		audience:  q.Get("audience"),
+		audience:  cmp.Or(q.Get("audience"), q.Get("resource")), // as Auth0 does; RFC 8707
 		until:     now.Add(codeTTL),
 	}
 	i.mu.Unlock()

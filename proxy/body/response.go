@@ -17,6 +17,8 @@ var (
 
 // Response is the body of a service's response. The caller of NewResponse must free it.
 type Response struct {
+	Filter ResponseFilter // nil: the client gets the body as it is
+
 	source io.Reader
 	length int64
 
@@ -27,6 +29,14 @@ type Response struct {
 	account  memory.Account
 	held     *allowance.Counter // see Limits.Held
 	reserved int64              // of held
+}
+
+// A ResponseFilter changes a body while it passes. The request's goroutine calls Begin, writes the body, and calls End.
+type ResponseFilter interface {
+	io.Writer
+	Begin(client io.Writer)
+	// End gets the error that has ended the body, or nil. It returns the bytes sent, and the first error.
+	End(error) (int64, error)
 }
 
 // NewResponse returns the owner of a body with a declared length, or -1.
@@ -48,6 +58,9 @@ func (b *Response) Free() {
 
 // Length returns the length of the body, or -1 if that is not known yet.
 func (b *Response) Length() int64 {
+	if b.Filter != nil {
+		return -1
+	}
 	if b.complete {
 		return int64(len(b.ahead.data))
 	}

@@ -30,6 +30,7 @@ type Identification struct {
 	location    auth.TokenLocation // where the credential was, if not in the header
 	subprotocol string             // the WebSocket subprotocol that was offered with it; "": none
 	failure     error              // why the credential is wrong; nil: it is right, or there is none
+	verifier    *auth.Verifier     // of the token, if routes differ in theirs
 	visitor     *auth.Identity     // of a tenant's domain; nil: the host is none
 	standing    *Standing          // of the tenant; nil: none
 	cookies     []string           // the Cookie field with the gateway's own cookies; nil: it had none
@@ -76,7 +77,7 @@ func (x *Identification) verify() (*auth.Identity, error) {
 			id, x.Key = &key.Identity, key
 		}
 	case c.Text != "":
-		id, err = rules.Verifier.Verify(c.Text, head.Start)
+		id, err = x.verifyToken(c.Text)
 		id = rules.withClientsTenant(id)
 	case rules.Logins != nil:
 		x.kind = telemetry.AuthSession
@@ -116,7 +117,7 @@ var Missing = rejectCredential(nil)
 func (x *Identification) Accept(rt, other *Route) *reject.Rejection {
 	x.route = rt
 	if x.failure == nil && rt.Mode != Ignored {
-		x.failure = x.checkLocation(rt)
+		x.failure = cmp.Or(x.checkLocation(rt), x.checkAudience(rt))
 		if x.failure == nil {
 			x.failure = x.useSession(rt, other)
 		}

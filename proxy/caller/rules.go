@@ -20,6 +20,8 @@ type Rules struct {
 	Routes   []*Route      // by the router's indexes
 	Directory
 
+	audiences map[string]*auth.Verifier // of the routes with audiences of their own; nil: none has
+
 	domains *auth.Domains // nil: none
 	metrics *telemetry.Metrics
 
@@ -99,6 +101,7 @@ type Route struct {
 	CORS  *cors.Policy  // nil: none
 
 	name, path      string
+	audience        string              // see audienceOf
 	locations       auth.TokenLocations // where credentials may be, besides the header
 	require         []string
 	insufficient    *auth.Error // rejects a caller without require
@@ -109,7 +112,7 @@ type Route struct {
 // CompileRoute compiles the conditions of a route that has a CORS policy, or nil. The caller adds it to Routes.
 func (r *Rules) CompileRoute(doc *conf.Document, settings *conf.Route, policy *cors.Policy) *Route {
 	rt := &Route{
-		CORS: policy, name: settings.Name, path: settings.Path,
+		CORS: policy, name: settings.Name, path: settings.Path, audience: audienceOf(settings),
 		locations: tokenLocations(settings), require: settings.Require,
 	}
 	switch {

@@ -56,8 +56,8 @@ func Compile(c *conf.CORS) *Policy {
 	return p
 }
 
-// allows reports whether scripts of origin may read responses.
-func (p *Policy) allows(origin string) bool {
+// Allows reports whether scripts of origin may read responses.
+func (p *Policy) Allows(origin string) bool {
 	origin = strings.ToLower(origin)
 	return p.any || p.exact[origin] || slices.ContainsFunc(p.wildcards, func(pattern string) bool {
 		scheme, suffix, _ := strings.Cut(pattern, "*")
@@ -71,7 +71,7 @@ func (p *Policy) Lists(origin string) bool { return p != nil && p.exact[strings.
 // SharesCookiesWith reports whether pages of origin may send a credential in a cookie. A wildcard without credentials
 // is for pages that bring their own tokens. p may be nil.
 func (p *Policy) SharesCookiesWith(origin string) bool {
-	coversWithCredentials := p != nil && p.credentials && !p.any && p.allows(origin)
+	coversWithCredentials := p != nil && p.credentials && !p.any && p.Allows(origin)
 	return coversWithCredentials || p.Lists(origin)
 }
 
@@ -117,7 +117,7 @@ func (p *Policy) exposeWith(lines []string) string {
 // is allowed.
 func (p *Policy) allowOrigin(h, asked http.Header) bool {
 	origins := asked["Origin"]
-	if len(origins) != 1 || !p.allows(origins[0]) {
+	if len(origins) != 1 || !p.Allows(origins[0]) {
 		return false
 	}
 	if p.any && !p.credentials { // only an HTTPRoute can ask for both

@@ -83,7 +83,7 @@ func (p *Policy) allowsRequest(asked http.Header) bool {
 	simple := method == http.MethodGet || method == http.MethodHead || method == http.MethodPost
 	listed := p.methods == "*" || slices.Contains(strings.Split(p.methods, ", "), method)
 	allowsMethod := simple || listed
-	if !allowsMethod || !p.allows(asked["Origin"][0]) {
+	if !allowsMethod || !p.Allows(asked["Origin"][0]) {
 		return false
 	}
 	for _, line := range asked["Access-Control-Request-Headers"] {

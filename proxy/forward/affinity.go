@@ -89,6 +89,9 @@ func compileHashKey(key string) hashKey {
 // the balancing chooses. It returns nil when all circuits are open.
 func (x *Exchange) pickEndpoint() *upstream.Endpoint {
 	svc := x.service
+	if x.pinned != nil {
+		return x.pinned
+	}
 	if svc.affinity.sticky == nil {
 		return svc.Pick(svc.Hash(x.Request), &x.tried)
 	}
@@ -101,6 +104,15 @@ func (x *Exchange) pickEndpoint() *upstream.Endpoint {
 	x.stickTo = svc.Pick(svc.Hash(x.Request), &x.tried)
 	return x.stickTo
 }
+
+// Pin sends all tries to the endpoint that has the request's session. It returns false if that endpoint is gone.
+func (x *Exchange) Pin(endpoint uint64) bool {
+	x.pinned = x.service.FindReachable(endpoint)
+	return x.pinned != nil
+}
+
+// Endpoint returns the id of the endpoint that has responded, for Pin.
+func (x *Exchange) Endpoint() uint64 { return x.last.ID() }
 
 // Hash returns the value by which balance: hash chooses an endpoint. Every node computes the same value,
 // before and after an upgrade.

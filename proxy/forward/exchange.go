@@ -60,6 +60,8 @@ type progress struct {
 	tried        upstream.Tried
 	numTries     int
 	stickTo      *upstream.Endpoint // for the client's sticky cookie; nil: it needs none
+	pinned       *upstream.Endpoint // the only one that can serve the request; nil: any can
+	last         *upstream.Endpoint // of the last try
 	bodyNotKept  bool               // there was no memory for the copy that a retry sends
 	wroteInterim bool
 }
@@ -112,6 +114,7 @@ func (x *Exchange) Send(delay time.Duration, t *Trace) *reject.Rejection {
 		x.Record.Upstream, x.Record.Address = ep.URL(), ep.Address()
 		x.Record.Attempts = attempt
 		x.tried.Add(ep)
+		x.last = ep
 		x.enterReplica(ep)
 		x.Request.SetDestination()
 		span, sent := x.setTrace(t), time.Since(start) // reads one clock, and time.Now two

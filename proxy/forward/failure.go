@@ -30,6 +30,9 @@ func (x *Exchange) Failure(err error) *reject.Rejection {
 	if !ok {
 		return reject.Because(reject.Internal, err)
 	}
+	if x.pinned != nil && (failed.Kind == upstream.Connect || failed.Kind == upstream.ConnectTimeout) {
+		return reject.Because(reject.NoSession, failed) // the client can begin a new one at another endpoint
+	}
 	switch failed.Kind {
 	case upstream.Connect, upstream.ConnectTimeout, upstream.Exhausted:
 		if failed.Kind == upstream.Exhausted || x.service.AllUnreachable() {

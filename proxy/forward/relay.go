@@ -80,6 +80,10 @@ func (x *Exchange) copyBody(b *body.Response) (err error) {
 		defer x.countTransfer(time.Now())
 	}
 	w := x.Response.Body()
+	if b.Filter != nil {
+		b.Filter.Begin(w)
+		w = b.Filter
+	}
 	var ahead int
 	var rest int64
 	if len(b.Bytes()) > 0 {
@@ -89,7 +93,11 @@ func (x *Exchange) copyBody(b *body.Response) (err error) {
 	if err == nil && !b.Complete() {
 		rest, err = x.In.WriteTo(w)
 	}
-	err = x.Response.EndBody(int64(ahead)+rest, err)
+	sent := int64(ahead) + rest
+	if b.Filter != nil {
+		sent, err = b.Filter.End(err)
+	}
+	err = x.Response.EndBody(sent, err)
 	if err == nil && x.Response.Capture != nil {
 		x.Response.Capture.ResponseEnded()
 	}

@@ -76,7 +76,7 @@ func (x *Exchange) tryAgain(attempt int, err error) bool {
 		if !ok || !x.mayRepeat(rules, failure) {
 			return false
 		}
-		if svc.CanTryAnother(&x.tried, err) {
+		if x.pinned == nil && svc.CanTryAnother(&x.tried, err) {
 			return true
 		}
 		sent = failure.Kind != upstream.Connect

@@ -123,7 +123,10 @@ func (r *Receipt) collect() {
 		rule := r.limits.anonymous.rule.In(r.now)
 		r.add(r.limits.anonymous, rule, r.anonymousKey(rule), cost)
 	}
-	if l := r.limitOf(r.route); l != nil {
+	if r.route.messageLimit != nil {
+		r.collectMessage()
+	}
+	if l := r.limitOf(r.route); l != nil && !r.route.unlimited {
 		p := r.routeLimitOnOwnTerms(l)
 		rule := p.rule.In(r.now)
 		r.add(p, rule, r.routeKey(rule, l.countBy), r.route.limitCost.tokens)

@@ -55,6 +55,9 @@ type progress struct {
 	fixedHolds chargeSet // those of them that hold their fixed cost now
 	refunded   chargeSet // those whose fixed cost has gone back
 
+	endpoint string // see CountAs
+	kept     bool   // see Keep
+
 	counted    [limiter.MaxCharges + 1]*inflight.Count // where the request counts as in flight
 	numCounted int
 }
@@ -117,6 +120,9 @@ type Outcome struct {
 // Settle ends the receipt of a finished request. It charges a cost that the response has reported, completes the
 // record, and counts the usage.
 func (r *Receipt) Settle(o Outcome) {
+	if r.kept {
+		o.Result = Served
+	}
 	r.result = o.Result
 	switch {
 	case o.Result == Failed || o.Result == Rejected:

@@ -26,7 +26,7 @@ func (l *rateLimit) isAllowance() bool { return l.next != nil || l.period.Std() 
 // before the client has the response, whose retry then finds the tokens. A WebSocket and the event stream of a GET have
 // paid their fixed cost once they are open.
 func (r *Receipt) Fail() {
-	r.failed = true
+	r.failed = !r.kept
 	r.endFixedHolds()
 }
 

@@ -67,6 +67,9 @@ func (r *Receipt) detail(used *rateLimit, d *limiter.Decision) string {
 				", and the limit " + used.name + " has " + left + " of its " + amount + " left."
 		}
 	}
+	if text := r.messageDetail(used, burst); text != "" {
+		return text + wait
+	}
 	who := "This caller"
 	var l *routeLimit
 	if r.route != nil {

@@ -22,6 +22,10 @@ type Route struct {
 	unbilled    bool        // its requests are not usage
 	selfService bool
 	rule        *ruleOwner // nil: a route of the file
+
+	// See [Message].
+	messageLimit *messageLimit // nil: none
+	unlimited    bool          // no limit of the route applies
 }
 
 // ruleOwner keeps the rules of one Kubernetes namespace from using up the quotas of others.
@@ -117,13 +121,16 @@ func countOfRoute(r *conf.Route, namesakes int) string {
 
 // compileRouteLimit compiles a route's limit, and those of its tiers, with one count.
 func (c *compiler) compileRouteLimit(r *conf.Route, count string) (*routeLimit, error) {
-	u := r.LimitCost().Counts()
+	return c.compileTieredLimit(routeLimitPrefix+r.Name, count, r.Limit, r.LimitCost().Counts())
+}
+
+func (c *compiler) compileTieredLimit(name, count string, l *conf.RouteLimit, u conf.Unit) (*routeLimit, error) {
 	compile := func(tier string) (*routeLimit, error) {
-		p, err := c.compileLimitCountedAs(routeLimitPrefix+r.Name, count, r.Limit.InSteps(tier, u), u)
-		return &routeLimit{rateLimit: p, countBy: r.Limit.By}, err
+		p, err := c.compileLimitCountedAs(name, count, l.InSteps(tier, u), u)
+		return &routeLimit{rateLimit: p, countBy: l.By}, err
 	}
 	out, err := compile("")
-	for tier := range r.Limit.Tiers {
+	for tier := range l.Tiers {
 		if out.byTier == nil {
 			out.byTier = make(map[string]*routeLimit)
 		}

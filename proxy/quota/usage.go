@@ -103,7 +103,7 @@ func (r *Receipt) usageCell(unit string) usage.Cell {
 	return usage.Cell{
 		Names: usage.Names{
 			Tenant: r.chargedTenant(), Key: rec.KeyID, Route: r.route.name,
-			Endpoint: cmp.Or(rec.Operation, r.route.path), Unit: unit,
+			Endpoint: cmp.Or(r.endpoint, rec.Operation, r.route.path), Unit: unit,
 		},
 		Start: (rec.Time.UnixNano() + int64(rec.Duration)) / 1e9,
 	}

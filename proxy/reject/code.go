@@ -73,6 +73,10 @@ var (
 		"The request is not as the service's API description says; see errors.")
 	NoOperation = newCode("no-operation", 404, "No such operation",
 		"The service's API description does not mention this path.")
+	Unavailable = newCode("not-available", 403, "Not available",
+		"The MCP tool, prompt or resource is not part of the caller's plan, or is closed.")
+	NoSession = newCode("no-session", 404, "No such session",
+		"The MCP session has ended, or is that of another caller; initialize a new one.")
 	HeaderTooLarge = newCode("header-too-large", 431, "Request header too large",
 		"The request line and header are larger than this listener accepts.")
 	ClientTimeout = newCode("client-timeout", 408, "Request not received in time",

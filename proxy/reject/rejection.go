@@ -18,11 +18,18 @@ type Rejection struct {
 	Link      Link          // where a browser logs in
 	Limit     *problem.Limit
 	Faults    []problem.Fault
+	Reply     *Reply // in place of the problem; nil: none
 	Cause     error
 
 	FastAPI bool // Faults are sent in the form of FastAPI, and not as a problem
 	NotRPC  bool // the body is no call of gRPC or Connect, whatever its media type
 	Unread  bool // see UnreadBody
+}
+
+// Reply is a rejection as a JSON message of the route's protocol. Logs and metrics still have the status of its code.
+type Reply struct {
+	Status int
+	JSON   []byte
 }
 
 // New returns a rejection without further details.

@@ -48,6 +48,9 @@ func (r *Rejection) Prepare(h http.Header, req Request, pages Pages) Response {
 		h.Set("X-Should-Retry", "false")
 	}
 	resp := Response{rejection: r, request: req}
+	if r.Reply != nil {
+		return resp
+	}
 	if !r.NotRPC {
 		resp.protocol, resp.media = rpcOf(req.HTTP)
 	}
@@ -73,6 +76,9 @@ func (r *Response) Write(w http.ResponseWriter) int {
 	}
 	head := req.HTTP.Method == http.MethodHead
 	switch {
+	case rej.Reply != nil:
+		w.Header().Set("Content-Type", "application/json")
+		return problem.WriteBody(w, rej.Reply.Status, rej.Reply.JSON, head)
 	case r.protocol != notRPC:
 		return r.protocol.write(w, r.media, p.Status, callStatus(p.Status, req.HTTP.Header, req.Start), p.Detail)
 	case r.page != nil:

@@ -30,7 +30,7 @@ export function Requests() {
               <li key={i}>
                 <Badge state={stateOf(r.status)}>{r.status}</Badge>
                 <a href={`?request=${encodeURIComponent(r.id)}`}>{r.title}</a>
-                <code>{r.method} {r.path}</code>
+                <code>{r.operation?.includes(" /") === false ? r.operation : `${r.method} ${r.path}`}</code>
                 <small><Time at={r.time} /></small>
               </li>
             ))}
@@ -71,6 +71,7 @@ function Explained({ of: r }: { of: Schema<"Request"> }) {
       <Section title="The request">
         <dl>
           <dt>Request</dt><dd><code>{r.method} {r.host}{r.path}</code></dd>
+          {r.operation && <><dt>Operation</dt><dd><code>{r.operation}</code></dd></>}
           <dt>Time</dt><dd><Time at={r.time} />, took {duration(r.duration_ms)}</dd>
           <dt>From</dt><dd>{r.address}</dd>
           {r.key ? <><dt>API key</dt><dd><code>{r.key}</code></dd></> : r.subject && <><dt>User</dt><dd>{r.subject}</dd></>}

@@ -415,6 +415,8 @@ export interface components {
             /** @description The name of the limit that refused it. */
             limit?: string;
             method: string;
+            /** @description Such as GET /items/{id}, or tools/call search at an MCP server. */
+            operation?: string;
             path: string;
             /**
              * Format: date-time

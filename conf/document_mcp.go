@@ -1,0 +1,77 @@
+package conf
+
+// MCP makes a route that of a server of the Model Context Protocol. docs/guides/mcp.md has examples.
+type MCP struct {
+	// Rules for tools, by name. A name may end in *. Only the most specific rule applies. A tool without a rule has the
+	// route's conditions and cost; "*": {deny: true} closes all such tools.
+	Tools map[string]MCPRule `yaml:"tools"`
+
+	// Rules for prompts, by name, like those for tools.
+	Prompts map[string]MCPRule `yaml:"prompts"`
+
+	// Rules for resources, by URI, like those for tools.
+	Resources map[string]MCPRule `yaml:"resources"`
+
+	// Audience of this route's tokens, or a list of them. It replaces that of each of auth.issuers, so tokens for other
+	// routes get 401 here, and the reverse. Absent: the audiences of auth.issuers.
+	Audience OneOrMore `yaml:"audience"`
+
+	// Methods of extensions that pass, too. Each request has the route's cost. Absent: other methods are rejected.
+	Methods []string `yaml:"methods"`
+
+	// Rate limit of the messages that cost nothing: setting up, lists, notifications and streams. Default: 600 requests
+	// a minute for each subject
+	// Reason for the default: enough for a hundred new connections a minute.
+	Limit *RouteLimit `yaml:"limit" default:"{requests: 600, per: 1m, by: subject}"`
+
+	// How a request is rejected. result: with status 200 and a text for the model. status: with the HTTP status, such
+	// as 429.
+	// Reason for the default: models see no status, and some clients disconnect after an HTTP error.
+	Rejections string `yaml:"rejections" enum:"result|status" default:"result"`
+}
+
+// MCPRule has the conditions and the cost of a tool, a prompt or a resource.
+type MCPRule struct {
+	// How much of the quota one call uses. Absent: the route's cost.
+	Cost *int64 `yaml:"cost" min:"0" max:"2147483647"`
+
+	// A further rate limit, which counts every forwarded call as one, also a failed one. The rule's names share it.
+	Limit *RouteLimit `yaml:"limit"`
+
+	// Only for these tenants.
+	Tenants []string `yaml:"tenants"`
+
+	// Only for tenants of these tiers.
+	Tiers []string `yaml:"tiers"`
+
+	// Permissions that the caller must have, all of them.
+	Require []string `yaml:"require"`
+
+	// Clients ask for these permissions only when a call needs them. Lists then show the name to tokens without them.
+	StepUp bool `yaml:"step_up"`
+
+	// Nobody may use it.
+	Deny bool `yaml:"deny"`
+}
+
+// ruleTables returns the tables of rules by their keys.
+func (m *MCP) ruleTables() map[string]map[string]MCPRule {
+	return map[string]map[string]MCPRule{"tools": m.Tools, "prompts": m.Prompts, "resources": m.Resources}
+}
+
+// deriveMCP fills in the defaults of the limits. m may be nil.
+func (d *Document) deriveMCP(path string, m *MCP) {
+	if m == nil {
+		return
+	}
+	if m.Limit != nil {
+		d.deriveLimit(path+".limit", &m.Limit.Limit)
+	}
+	for key, rules := range m.ruleTables() {
+		for name, rule := range rules {
+			if rule.Limit != nil {
+				d.deriveLimit(keyPath(path+"."+key, name)+".limit", &rule.Limit.Limit)
+			}
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package conf
+
+import "testing"
+
+func loadMCP(routes string) (*Document, Problems) {
+	text := `
+auth: {issuers: [{issuer: "https://id.example/", audience: api}]}
+tiers: {standard: {requests: 10}, pro: {requests: 100}}
+services: {tools: {upstreams: ["http://127.0.0.1:1"]}}
+routes: [{path: /mcp, service: tools, ` + routes + `}]`
+	return LoadText("sluice.yaml", []byte(text), func(string) (string, bool) { return "", false })
+}
+
+func TestMistakesInMCPAreNamedWhereTheyStand(t *testing.T) {
+	for route, path := range map[string]string{
+		`mcp: {tools: {"a*b": {}}}`:                               `.mcp.tools["a*b"]`,
+		`mcp: {tools: {a: {tiers: [gold]}}}`:                      ".mcp.tools.a.tiers[0]",
+		`mcp: {tools: {a: {cost: 20}}}`:                           ".mcp.tools.a.cost",
+		`mcp: {tools: {a: {step_up: true}}}`:                      ".mcp.tools.a.step_up",
+		`mcp: {prompts: {a: {limit: {budget: 5}}}}`:               ".mcp.prompts.a.limit.budget",
+		`mcp: {resources: {a: {require: [read]}}}, auth: none`:    ".mcp.resources.a.require",
+		`mcp: {audience: a}, auth: none`:                          ".mcp.audience",
+		`mcp: {methods: [Tools/Call]}`:                            ".mcp.methods[0]",
+		`mcp: {}, cost: {from: bytes}`:                            ".mcp",
+		`mcp: {}, request: {method: PUT}`:                         ".request",
+		`mcp: {audience: a}}, {path: /*, service: tools, cost: 1`: ".path",
+	} {
+		d, problems := loadMCP(route)
+		if d != nil || len(problems) != 1 || problems[0].Path != "routes[0]"+path {
+			t.Errorf("%s: %v, want one error at %s", route, problems, path)
+		}
+	}
+}
+
+func TestMCPWarnsOfProtectionThatDoesNotApply(t *testing.T) {
+	const api = `}, {path: /api/*, service: tools`
+	for route, path := range map[string]string{
+		`mcp: {tools: {"delete_*": {require: [w]}, delete_all: {cost: 2}}}`:     "routes[0].mcp.tools.delete_all",
+		`mcp: {tools: {"delete_*": {require: [w]}, delete_all: {require: []}}}`: "",
+		`mcp: {tools: {a: {cost: 20, tiers: [pro]}}}`:                           "",
+		`mcp: {}`:                    "",
+		`mcp: {}` + api:              "routes[0].mcp",
+		`mcp: {audience: api}` + api: "",
+	} {
+		d, problems := loadMCP(route)
+		var got string
+		for _, p := range problems {
+			got += p.Path
+		}
+		if d == nil || got != path {
+			t.Errorf("%s: %v, want a warning at %q", route, problems, path)
+		}
+	}
+}

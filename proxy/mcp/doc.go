@@ -1,0 +1,24 @@
+// Package mcp guards a server of the Model Context Protocol over Streamable HTTP.
+//
+// A [Guard] is the compiled setting mcp of one route. An [Exchange] follows one request:
+//
+//	Admit       reads the message, opens its session, checks the caller's rights, and selects limits and cost
+//	SetFields   gives the service its own id of the session
+//	Watch       reads in the passing response whether a call has failed
+//	Response    seals the id of a new session, and filters lists
+//	End         decides whether the call is billed, and under which name
+//
+// [Exchange.Translate] turns any rejection of the pipeline into one that an MCP client understands.
+// [Guard.Metadata] tells clients where to log in. Package quota does the counting.
+//
+// # Invariants
+//
+//  1. A body reaches the service only if it is exactly one message, in which every JSON parser finds the same method
+//     and the same name. It is never changed. Headers decide nothing; they must only agree with the body.
+//  2. Each call is checked, whatever a list has shown.
+//  3. No node stores a session. Its id opens only for the tenant and the subject that got it.
+//  4. A client cannot get a refund by cancelling a call, or by leaving.
+//  5. Arguments and URIs reach no log, metric or report from here. Names reach metrics and usage in bounded number.
+//
+// Sources: MCP 2025-03-26 to 2026-07-28; JSON-RPC 2.0; RFC 9728; RFC 6750; HTML, "Server-sent events".
+package mcp

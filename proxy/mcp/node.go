@@ -1,0 +1,29 @@
+package mcp
+
+import (
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"sync"
+
+	"sluice/internal/must"
+)
+
+// Node has the state that all guards share, and that outlives configurations. It is safe for concurrent use.
+type Node struct {
+	// TellOthers makes the other nodes call Cancelled, and waits briefly for that. nil: there are none.
+	TellOthers func(context.Context, Cancellation)
+
+	sealer        func() cipher.AEAD
+	cancellations cancellations
+}
+
+// NewNode returns a node that seals the ids of sessions with a key. All nodes must have the same one, also after a
+// restart. The function is called once, for the first session.
+func NewNode(key func() [32]byte) *Node {
+	return &Node{sealer: sync.OnceValue(func() cipher.AEAD {
+		secret := key()
+		block := must.Get(aes.NewCipher(secret[:]))
+		return must.Get(cipher.NewGCMWithRandomNonce(block))
+	})}
+}

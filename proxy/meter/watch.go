@@ -1,0 +1,48 @@
+package meter
+
+import (
+	"net/http"
+
+	"sluice/wire/coding"
+)
+
+// Watch shows a caller the values in a response of JSON or of events, while it passes. It holds no more than a few
+// hundred bytes of the response, and must not be copied.
+type Watch struct {
+	body         body
+	decompressor *decompressor // nil: the response is not compressed
+}
+
+// Value is a string, number or literal in a response. It is valid during the call that gets it.
+type Value struct{ scanner *scanner }
+
+// Below reports whether the value is anywhere within this member of the outermost object.
+func (v Value) Below(name string) bool { return v.scanner.is(0, name) }
+
+// Is reports whether the value has the path, and this text without quotes and escapes.
+func (v Value) Is(text string, path ...string) bool {
+	return v.scanner.at(path...) && string(v.scanner.text()) == text
+}
+
+// Begin begins to watch the response with the header h. The caller writes the body to w, and then calls End.
+func (w *Watch) Begin(h http.Header, onValue func(Value)) {
+	w.body.onValue = func(s *scanner) { onValue(Value{s}) }
+	if c := coding.Of(h); c.CanDecode() {
+		w.decompressor = newDecompressor(c.DecodeStream, &w.body)
+	}
+}
+
+// Write implements io.Writer. It never fails.
+func (w *Watch) Write(p []byte) (int, error) {
+	if w.decompressor != nil {
+		return w.decompressor.Write(p)
+	}
+	return w.body.Write(p)
+}
+
+// End shows the values that a decoder still has. It may be called without Begin.
+func (w *Watch) End() {
+	if w.decompressor != nil {
+		w.decompressor.end()
+	}
+}

@@ -1,0 +1,125 @@
+//go:build integration
+
+package test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"sluice/internal/issuer"
+	"sluice/internal/must"
+	"sluice/internal/testkit"
+)
+
+// startMCPServer starts a server of the official Go SDK, and returns its URL. Each tool returns its name, but wait
+// ends only when it is cancelled. /ran has the number of runs of each.
+func startMCPServer(t *testing.T, stateless bool) string {
+	var mu sync.Mutex // guards ran
+	ran := map[string]int{}
+	server := mcp.NewServer(&mcp.Implementation{Name: "test", Version: "1"}, nil)
+	for _, name := range []string{"search", "bulk", "wait", "delete_all"} {
+		run := func(ctx context.Context, _ *mcp.CallToolRequest) (*mcp.CallToolResult, error) {
+			mu.Lock()
+			ran[name]++
+			mu.Unlock()
+			if name == "wait" {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return &mcp.CallToolResult{Content: []mcp.Content{&mcp.TextContent{Text: name}}}, nil
+		}
+		server.AddTool(&mcp.Tool{Name: name, InputSchema: json.RawMessage(`{"type": "object"}`)}, run)
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/mcp", mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server },
+		&mcp.StreamableHTTPOptions{Stateless: stateless}))
+	mux.HandleFunc("/ran", func(w http.ResponseWriter, _ *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		json.NewEncoder(w).Encode(ran)
+	})
+	s := httptest.NewServer(mux)
+	t.Cleanup(func() {
+		for session := range server.Sessions() {
+			session.Close()
+		}
+		s.Close()
+	})
+	return s.URL
+}
+
+// toolRuns returns how often some servers have run a tool.
+func toolRuns(t *testing.T, tool string, servers ...string) (sum int) {
+	for _, server := range servers {
+		var ran map[string]int
+		testkit.NewClient(t, server).Get("/ran").Want(http.StatusOK).JSON(&ran)
+		sum += ran[tool]
+	}
+	return sum
+}
+
+// mcpScene is three nodes behind a balancer that takes them in turn. /sessions/mcp leads to two replicas that keep
+// sessions, and /stateless/mcp to two that have none. A tenant can afford one call of bulk.
+type mcpScene struct {
+	*testCluster
+	url      string   // of the balancer
+	replicas []string // those with sessions
+	changes  int
+}
+
+const mcpSceneRoute = `, {path: /%[1]s/mcp, strip: /%[1]s, service: %[1]s, mcp: {audience: "%[2]s/%[1]s/mcp",
+  tools: {bulk: {cost: 600, tiers: [plan]}, wait: {cost: 100, tiers: [plan]},
+    "delete_*": {require: ["items:delete"]}}}}`
+
+func startMCPScene(t *testing.T, replicas ...string) *mcpScene {
+	s := &mcpScene{replicas: replicas}
+	var turn atomic.Int64
+	balancer := httptest.NewUnstartedServer(&httputil.ReverseProxy{
+		Transport: &http.Transport{DisableKeepAlives: true},
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(must.Get(url.Parse(s.nodes[turn.Add(1)%3].url)))
+			r.Out.Host = r.In.Host
+		},
+	})
+	s.url = "http://" + balancer.Listener.Addr().String()
+	s.testCluster = startTestClusterWith(t, testClusterOptions{
+		nodes: 3, partition: "strict", more: "\n  plan: {requests: 1000, per: 30d}",
+		routes: fmt.Sprintf(mcpSceneRoute, "sessions", s.url) + fmt.Sprintf(mcpSceneRoute, "stateless", s.url),
+		services: fmt.Sprintf(", sessions: {upstreams: [%q, %q]}, stateless: {upstreams: [%q, %q]}",
+			replicas[0], replicas[1], startMCPServer(t, true), startMCPServer(t, true)),
+	})
+	balancer.Start()
+	t.Cleanup(func() {
+		balancer.CloseClientConnections()
+		balancer.Close()
+	})
+	return s
+}
+
+// token returns the token of a tenant for an endpoint.
+func (s *mcpScene) token(tenant, path string) string {
+	return token(s.t, s.issuer, issuer.Claims{Tenant: tenant, Tier: "plan", Audience: []string{s.url + path}})
+}
+
+// disturb reloads a changed configuration on every node, and then replaces its process.
+func (s *mcpScene) disturb(t *testing.T) {
+	s.changes++
+	for _, m := range s.nodes {
+		m.edit(t, "hot", hotLimit+s.changes)
+		for _, command := range []string{"reload", "upgrade"} {
+			if out, code := sluice(t, command, "-c", m.config); code != 0 {
+				t.Errorf("%s: exit %d: %s", command, code, out)
+			}
+		}
+	}
+}
