@@ -41,6 +41,7 @@ type Route struct {
 	Require    []string          `json:"require,omitempty"` // permissions
 	Authorizer string            `json:"authorizer,omitempty"`
 	Rule       string            `json:"rule,omitempty"` // allow, with the names of its variables
+	MCP        bool              `json:"mcp,omitempty"`
 	Limit      *RouteLimit       `json:"limit,omitempty"`
 	Cost       int64             `json:"cost"`
 	CostFrom   string            `json:"cost_from,omitempty"`

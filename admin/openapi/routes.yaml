@@ -171,6 +171,7 @@ components:
               share: {type: number, description: Share of the callers, from 0 to 1.}
               headers: {type: object, additionalProperties: {type: string}, description: "Requests with these headers get the service, too; * means any value."}
         answer: {$ref: "#/components/schemas/OwnAnswer"}
+        mcp: {type: boolean, description: "The service is an MCP server, whose tools may have rights, a cost and limits of their own."}
         https_only: {type: boolean, description: Plain requests are redirected to HTTPS.}
         auth: {enum: [required, optional, none]}
         require: {type: array, items: {type: string}, description: Permissions that callers need.}

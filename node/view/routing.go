@@ -91,7 +91,7 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 		Headers: doc.PublicHeaders(fmt.Sprintf("routes[%d].headers", i), c.Headers),
 		Tenants: c.Tenants, Tiers: c.Tiers, Service: c.Service, Auth: cmp.Or(c.Auth, "required"),
 		Require: c.Require, Cost: c.QuotaCost().Each, MaxBody: int64(c.MaxBody), Strip: c.Strip, Firewall: doc.WAF.Mode,
-		HTTPSOnly: c.HTTPSOnly, Authorizer: c.Authorizer,
+		HTTPSOnly: c.HTTPSOnly, Authorizer: c.Authorizer, MCP: c.MCP != nil,
 		Rule: doc.Written(fmt.Sprintf("routes[%d].allow", i), c.Allow),
 		Deny: conf.NetPrefixes(c.IP.Deny), Allow: conf.NetPrefixes(c.IP.Allow),
 		TimeoutMS: milliseconds(cmp.Or(c.Timeout, doc.Services[c.Service].Timeout.Request).Std()),

@@ -7467,6 +7467,8 @@ export interface components {
             };
             /** @description Absent: any size. */
             max_body_bytes?: number;
+            /** @description The service is an MCP server, whose tools may have rights, a cost and limits of their own. */
+            mcp?: boolean;
             /** @description Absent: any. */
             methods?: string[];
             /** @description Services that get copies of requests. */

@@ -72,6 +72,7 @@ function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: n
     ["Callers", <Callers key="callers" of={r} />],
     ["Credentials", r.auth === "none" && (r.authorizer ? `left to the authorizer ${r.authorizer}` : "not checked")],
     ["Rule", r.rule && <code key="rule">{r.rule}</code>],
+    ["MCP", r.mcp && "each message is checked; tools may have rights, a cost and limits of their own"],
     ["Limit", r.limit ? `${limitWords(r.limit)}, counted by ${r.limit.by}${r.cost > 0 ? `, in addition to ${quotas[r.auth]}` : ""}` : r.cost > 0 ? `only ${quotas[r.auth]}` : "none"],
     ["Cost of a request", r.cost_from ? `from its response: ${r.cost_from}` : r.cost > 0 && `${exact(r.cost)} of the quota`],
     ["Response", r.answer && `${responseWords(r.answer)}${r.answer.retry_after_seconds ? `; clients should try again after ${duration(r.answer.retry_after_seconds * 1000)}` : ""}`],
