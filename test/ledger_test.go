@@ -302,7 +302,7 @@ routes: [{name: api, path: /*, service: api}]
 tiers:
   standard: {requests: 2, per: month}
   pro: {limits: [{requests: 1000}, {name: ai, requests: 2, per: month}]}
-`+planNode, sluiceOf(t, "30eff10"))
+`+planNode, testkit.Released(t, "30eff10"))
 	operate := func(m *member, method, path string, body any) *testkit.Response {
 		return testkit.NewClient(t, m.admin).Do(method, "/api/v1/tenants/acme"+path, testkit.Bearer(planToken), testkit.JSON(body))
 	}
