@@ -17,11 +17,9 @@ import (
 	"sluice/telemetry"
 )
 
-// fetchBackoff is the delay after failed fetches.
-var fetchBackoff = backoff.Exponential{Min: time.Second, Max: minRefresh}
-
-// fetchRetry bounds Retry-After by a minute, because tokens with a new key fail meanwhile.
-var fetchRetry = callout.Retry{MaxRetryAfter: time.Minute}
+// fetchRetry is the delay after failed fetches. Retry-After counts for a minute at most, because tokens with a new key
+// fail meanwhile.
+var fetchRetry = callout.Retry{Min: time.Second, Max: minRefresh, MaxRetryAfter: time.Minute}
 
 // keySource has the last good keys of one JWKS URL, and a goroutine that refreshes them. Requests only read
 // set, unless a key is missing.
@@ -253,7 +251,8 @@ func (s *keySource) backoff(err error) time.Duration {
 	if s.isFile() {
 		return filePoll
 	}
-	return max(jitter(fetchBackoff.After(int(s.failuresInARow))), fetchRetry.Asked(err))
+	own := backoff.Exponential{Min: fetchRetry.Min, Max: fetchRetry.Max}.After(int(s.failuresInARow))
+	return max(jitter(own), fetchRetry.Asked(err)) // with less jitter than fetchRetry.After, so with fewer attempts
 }
 
 // jitter shortens d by up to a tenth, so that nodes that started together do not keep fetching at the same
