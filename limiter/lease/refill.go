@@ -56,6 +56,7 @@ func (h *holder) schedule(now Instant, l *lease) {
 	missing := stock - l.bucket.Tokens()
 	switch {
 	case unreported >= step || missing > max(step, stock/2):
+		l.refill = true // Used may not have been called yet for these uses
 		h.push(l, false)
 	case 4*max(unreported, missing) >= 3*step:
 		h.addToBatch(l)
