@@ -19,7 +19,9 @@ func TestNoticesSurviveWhatReceiversDo(t *testing.T) {
 			s.useTLS(files.OrZero())
 			t.Cleanup(s.client.CloseIdleConnections)
 			c := &conf.Notices{URL: conf.Secret(url), Secret: "0123456789abcdef"}
-			return func(ctx context.Context) error { return s.post(ctx, s.client, c, entry{MessageID: "msg_1", Body: []byte(`{}`)}) }
+			return func(ctx context.Context) error {
+				return s.post(ctx, s.client, c, entry{MessageID: "msg_1", Body: []byte(`{}`)})
+			}
 		},
 	})
 }
