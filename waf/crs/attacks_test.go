@@ -96,6 +96,12 @@ func TestEachRuleOfTheSecondOpinionFinds(t *testing.T) {
 			}
 		}
 	}
+	for _, value := range kitValues() { // some rules are only for the names of members
+		r := post("/api/files", typeJSON, string(attacks.JSON(map[string]string{value: "1"})))
+		for _, id := range ids(e.Inspect(r, set)) {
+			found[id] = found[id] || id == 770872 || id == 770873
+		}
+	}
 	n := 0
 	for id := range e.rules {
 		if !isOwnRule(id) {
