@@ -24,14 +24,6 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// mix spreads small numbers over all bits (splitmix64).
-func mix(x uint64) uint64 {
-	x += 0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
-}
-
 func TestKeysExpireWhenNothingInThemIsUsed(t *testing.T) {
 	w := newTestLimiter(t, Options{})
 	r := compile(t, "r", perHour(1000))
