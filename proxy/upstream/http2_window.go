@@ -63,7 +63,7 @@ type windows struct {
 	lastOpened uint32
 }
 
-// noteHeaders is told of each HEADERS frame that the transport writes.
+// noteHeaders is called for each HEADERS frame that the transport writes.
 func (ws *windows) noteHeaders(stream uint32) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
