@@ -18,11 +18,6 @@ const explainHeader = "X-Sluice-Explain"
 // maxExplanation bounds the header, in bytes, because some proxies reject longer ones.
 const maxExplanation = 4 << 10
 
-// maxStages bounds the pipeline, so that the request state has room for the times of all stages.
-const maxStages = 22
-
-const _ = uint(maxStages - len(pipeline)) // the pipeline fits
-
 // stageNames are the names of the pipeline's stages.
 func stageNames() (names []string) {
 	for i := range pipeline {
@@ -36,7 +31,6 @@ type tracing struct {
 	forward.Trace
 	parent      telemetry.SpanID // the client's span
 	spansWanted bool             // spans of stages are wanted
-	stagesDone  int
 }
 
 // begin finds the trace of a request. Its ids are in the log even if no span is exported.
@@ -77,7 +71,7 @@ func (g *Gateway) storeTrace(req *request) {
 		return
 	}
 	j := req.trace()
-	j.Stages, j.Marks = g.stageNames, req.stageEnds[:req.tracing.stagesDone]
+	j.Stages, j.Marks = g.stageNames, req.stageEnds
 	if g.deps.Tracer != nil {
 		j.Scheme, j.SentPath = req.head.Origin.Scheme, inbound.PathAlone(req.rewrite.Out.Target)
 	}

@@ -40,7 +40,7 @@ func (req *request) forward() {
 		x.In.Tap = req.mcp.Watch(x.In.Status, x.In.Header)
 	}
 	if x.In.Status == http.StatusSwitchingProtocols {
-		req.tunnel()
+		req.openTunnel()
 		return
 	}
 	req.relay()
@@ -100,25 +100,6 @@ func (req *request) withhold(err error) *reject.Rejection {
 		return reject.Because(reject.ClientGone, err)
 	}
 	return req.exchange.Failure(err)
-}
-
-// tunnel connects client and service after 101 Switching Protocols.
-func (req *request) tunnel() {
-	req.setRelayedHeaders()
-	req.caller.AcceptSubprotocol(req.response.Header())
-	req.endInFlight() // the tunnel may last for hours, and costs the service little
-	admission := req.admission()
-	req.leaveSnapshot()
-	rej := req.exchange.Tunnel(&req.gateway.streams, admission, func() stream.Meter {
-		if m := req.receipt.MeterSocket(); m != nil {
-			return m
-		}
-		return nil
-	})
-	if rej != nil {
-		req.rejoinSnapshot()
-		req.reject(rej)
-	}
 }
 
 // admission returns the record by which an open stream is reviewed.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/wire/coding"
 )
 
@@ -43,9 +44,7 @@ func jsonOfSize(n int) string { return `{"note":"` + strings.Repeat("good day ",
 func discardBody(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }
 
 func TestWorkThatNeedsTheBodyIsRejectedWithoutMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each rejection waits for a second")
-	}
+	long.Test(t) // each rejection waits for a second
 	const json = "Content-Type: application/json"
 	large := jsonOfSize(200 << 10)
 	compressed := coding.CompressGzip([]byte(large))
@@ -82,9 +81,7 @@ func TestWorkThatNeedsTheBodyIsRejectedWithoutMemory(t *testing.T) {
 }
 
 func TestOverloadPassForwardsABodyWithoutMemoryAndInspectsItsHead(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each request waits for a second")
-	}
+	long.Test(t) // each request waits for a second
 	t.Parallel()
 	g := newFixture(t, http.HandlerFunc(echo), strings.Replace(bodyReaders, "time: 1m", "time: 1m, overload: pass", 1))
 	g.occupyMemory(7 << 20)

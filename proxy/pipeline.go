@@ -53,7 +53,7 @@ func (l *listenerHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for i := range pipeline {
 		rej := pipeline[i].run(req)
 		if req.tracing.spansWanted {
-			req.stageEnds[i], req.tracing.stagesDone = time.Since(req.head.Start), i+1
+			req.stageEnds = append(req.stageEnds, time.Since(req.head.Start))
 		}
 		if rej != nil {
 			if rej != responded {

@@ -51,13 +51,26 @@ func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Reque
 	return req
 }
 
-// end completes the record, writes the access line and the metrics, and returns the request to the pool. It recovers
-// from a panic in a stage, so that this ends only the one request.
+// end ends the server's part of a request. It recovers from a panic in a stage, so that this ends only the one request.
 func (g *Gateway) end(req *request) {
-	req.rejoinSnapshot()
 	if cause := recover(); cause != nil {
 		g.recoverFrom(req, cause)
 	}
+	if req.tunnel != nil {
+		go g.serveTunnel(req)
+		return
+	}
+	abort := req.response.Aborted
+	g.finish(req)
+	if abort {
+		// The server breaks the connection off, which is the only way left to show that the response is incomplete.
+		panic(http.ErrAbortHandler)
+	}
+}
+
+// finish completes the record, writes the access line and the metrics, and returns the request to the pool.
+func (g *Gateway) finish(req *request) {
+	req.rejoinSnapshot()
 	req.endInFlight()
 	rec, who := &req.record, &req.caller
 	rec.Duration = time.Since(req.head.Start)
@@ -87,13 +100,8 @@ func (g *Gateway) end(req *request) {
 		g.deps.LastSeen.Note(who.Tenant, who.Identity.Tier, req.head.Start, rec.Status == http.StatusTooManyRequests)
 	}
 	g.countMetrics(req)
-	abort := req.response.Aborted
 	req.reset()
 	g.requests.Put(req)
-	if abort {
-		// The server breaks the connection off, which is the only way left to show that the response is incomplete.
-		panic(http.ErrAbortHandler)
-	}
 }
 
 // outcome returns how a finished request has ended.
@@ -150,9 +158,9 @@ func (g *Gateway) countMetrics(req *request) {
 // recoverFrom turns a panic into a 500 where that is still possible.
 func (g *Gateway) recoverFrom(req *request, cause any) {
 	if cause != http.ErrAbortHandler { // the server compares it by identity, too
-		g.deps.Log.Error("panic while serving a request", telemetry.KeyRequestID, req.record.RequestID,
-			telemetry.KeyError, fmt.Sprint(cause), "stack", string(debug.Stack()))
+		g.logPanic(req.record.RequestID, cause)
 	}
+	req.rejoinSnapshot()
 	req.exchange.In.Close()
 	req.response.Aborted = req.response.WroteHead || cause == http.ErrAbortHandler
 	if !req.response.Aborted {
@@ -161,4 +169,9 @@ func (g *Gateway) recoverFrom(req *request, cause any) {
 		return
 	}
 	req.record.Error = fmt.Sprintf("panic: %v", cause)
+}
+
+func (g *Gateway) logPanic(requestID string, cause any) {
+	g.deps.Log.Error("panic while serving a request", telemetry.KeyRequestID, requestID,
+		telemetry.KeyError, fmt.Sprint(cause), "stack", string(debug.Stack()))
 }

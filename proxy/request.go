@@ -18,13 +18,14 @@ import (
 	"sluice/proxy/rewrite"
 	"sluice/proxy/router"
 	"sluice/proxy/split"
+	"sluice/proxy/stream"
 	"sluice/proxy/weblogin"
 	"sluice/telemetry"
 	"sluice/waf/event"
 )
 
 // request is the state of one request: its head, its response, and the result of each feature. It belongs to the
-// goroutine that serves the request, and is reused after that has left ServeHTTP, so nothing may keep it.
+// goroutine that serves the request or its tunnel, and is reused afterwards, so nothing may keep it.
 type request struct {
 	gateway  *Gateway
 	handler  *listenerHandler
@@ -53,6 +54,7 @@ type request struct {
 	decision       *decide.Decision            // nil: the route has neither an authorizer nor a rule
 	mcp            *mcp.Exchange               // nil: the route has no guard, or that has not seen the request
 	operation      *telemetry.OperationMetrics // nil: no OpenAPI document mentions the request
+	tunnel         *stream.Tunnel              // nil: the service has not switched protocols
 	delay          time.Duration               // time of waiting for authorizers and for self-service
 
 	*storage
@@ -66,7 +68,7 @@ type storage struct {
 	exchange forward.Exchange
 	login    weblogin.State
 
-	stageEnds [maxStages]time.Duration // only those that tracing.stagesDone counts are valid
+	stageEnds []time.Duration // of the stages that are done, if their spans are wanted
 }
 
 // reset releases all that the request has borrowed, and overwrites its state. So no field can carry one tenant's data
@@ -83,6 +85,7 @@ func (req *request) reset() {
 	req.exchange.Reset()
 	req.match.Reset()
 	req.receipt.Reset()
+	req.stageEnds = req.stageEnds[:0]
 	*req = request{storage: req.storage}
 }
 

@@ -95,7 +95,7 @@ func (g *Gateway) recordAfterVerdict(req *request) {
 	cloneStrings(&seen)
 
 	trace := req.trace()
-	trace.Stages, trace.Marks = g.stageNames, req.stageEnds[:req.tracing.stagesDone]
+	trace.Stages, trace.Marks = g.stageNames, req.stageEnds
 	g.deps.Tracer.End(&req.record, &trace, req.tracing.spansWanted, req.tracing.parent)
 	trace.Charges = slices.Clone(trace.Charges)
 	trace.Tries = slices.Clone(trace.Tries)

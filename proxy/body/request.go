@@ -49,6 +49,9 @@ func (b *Request) Free() {
 	}
 }
 
+// Detach drops the server's request, of which nothing more is read.
+func (b *Request) Detach() { b.r, b.source = nil, nil }
+
 // SetAccount names the account for all memory that is held for the request. Nothing may have been read yet.
 func (b *Request) SetAccount(a memory.Account) {
 	b.account = a

@@ -34,9 +34,9 @@ type Exchange struct {
 	progress
 	In upstream.Response // after Send
 
-	tries     [maxTracedTries]trace.Try // only those that numTries counts are valid
-	interrupt func()                    // x.interruptBody, so that it is allocated once
-	interim   func(int, http.Header)    // likewise x.passInterim
+	tries     []trace.Try
+	interrupt func()                 // x.interruptBody, so that it is allocated once
+	interim   func(int, http.Header) // likewise x.passInterim
 }
 
 // progress is the part of an exchange that Reset clears.
@@ -58,7 +58,6 @@ type progress struct {
 	atReplica *inflight.Count // nil: it does not count at an endpoint of the service
 
 	tried        upstream.Tried
-	numTries     int
 	stickTo      *upstream.Endpoint // for the client's sticky cookie; nil: it needs none
 	pinned       *upstream.Endpoint // the only one that can serve the request; nil: any can
 	last         *upstream.Endpoint // of the last try
@@ -81,6 +80,7 @@ func (x *Exchange) Reset() {
 	x.In.Header, x.In.Trailer = nil, nil
 	x.In.Status, x.In.BodyLength = 0, 0
 	x.In.Tap = nil
+	x.tries = x.tries[:0]
 	x.progress = progress{}
 }
 

@@ -20,7 +20,7 @@ func (x *Exchange) setTrace(t *Trace) telemetry.SpanID {
 		return telemetry.SpanID{}
 	}
 	span := t.Context
-	if x.numTries < maxTracedTries { // later tries have no span
+	if len(x.tries) < maxTracedTries { // later tries have no span
 		span = span.Child()
 	}
 	x.Request.Set("Traceparent", span.String())
@@ -32,12 +32,11 @@ func (x *Exchange) setTrace(t *Trace) telemetry.SpanID {
 
 // recordTry remembers a try at an upstream. sent counts from the start of the request.
 func (x *Exchange) recordTry(url string, span telemetry.SpanID, sent, took time.Duration, err error) {
-	if x.numTries == len(x.tries) {
+	if len(x.tries) == maxTracedTries {
 		return // the number of attempts shows that there were more
 	}
-	t := &x.tries[x.numTries]
-	x.numTries++
-	*t = trace.Try{Upstream: url, Span: span, Start: sent, Duration: took}
+	x.tries = append(x.tries, trace.Try{Upstream: url, Span: span, Start: sent, Duration: took})
+	t := &x.tries[len(x.tries)-1]
 	t.Path, t.Method = x.Request.Changes()
 	if err != nil {
 		t.Error = err.Error()
@@ -50,4 +49,4 @@ func (x *Exchange) recordTry(url string, span telemetry.SpanID, sent, took time.
 }
 
 // Tries returns the tries for a request trace. They are valid until Reset.
-func (x *Exchange) Tries() []trace.Try { return x.tries[:x.numTries] }
+func (x *Exchange) Tries() []trace.Try { return x.tries }

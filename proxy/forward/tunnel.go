@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"time"
@@ -10,38 +11,43 @@ import (
 	"sluice/proxy/stream"
 )
 
-// Tunnel sends the service's 101 Switching Protocols, and joins the two connections until the tunnel ends. meter
-// returns the meter for a WebSocket, or nil.
-func (x *Exchange) Tunnel(streams *stream.Registry, a *stream.Admission, meter func() stream.Meter) *reject.Rejection {
+// OpenTunnel sends the service's 101 Switching Protocols, and takes over both connections. meter returns the meter for
+// a WebSocket, or nil. The caller joins and closes the tunnel. It is nil after a rejection, and if the client has gone.
+func (x *Exchange) OpenTunnel(
+	streams *stream.Registry, a *stream.Admission, meter func() stream.Meter,
+) (*stream.Tunnel, *reject.Rejection) {
 	w := x.Response
-	t := stream.Tunnel{WebSocket: strings.EqualFold(x.In.Header.Get("Upgrade"), "websocket")}
-	var err error
-	t.Upstream, err = x.In.Hijack()
+	x.In.Bind(context.Background()) // the tunnel outlasts the server's request
+	service, err := x.In.Hijack()
 	if err != nil {
 		clear(x.In.Header)
-		return reject.Because(reject.UpstreamMalformed, err)
+		return nil, reject.Because(reject.UpstreamMalformed, err)
 	}
-	defer t.Upstream.Close()
+	sides := stream.Sides{Upstream: service, WebSocket: strings.EqualFold(x.In.Header.Get("Upgrade"), "websocket")}
 	// The server writes the 101, because it knows how to write a head. Afterwards the connection is the gateway's.
 	w.Relay(x.In.Head())
 	w.WriteHead(http.StatusSwitchingProtocols, response.FromUpstream)
 	client, buffered, err := http.NewResponseController(w.HTTP).Hijack()
 	if err != nil {
+		service.Close()
 		x.Record.Error, w.Aborted = err.Error(), true
-		return nil
+		return nil, nil
 	}
-	defer client.Close()
-	t.Client = client
+	sides.Client = client
 	if n := buffered.Reader.Buffered(); n > 0 {
-		t.Early, _ = buffered.Reader.Peek(n) // buffered bytes can be read without a wait, and without an error
+		sides.Early, _ = buffered.Reader.Peek(n) // buffered bytes can be read without a wait, and without an error
 	}
-	if t.WebSocket {
-		t.Meter = meter()
+	if sides.WebSocket {
+		sides.Meter = meter()
 	}
 	x.IsStream = true
+	return streams.OpenTunnel(sides, a), nil
+}
+
+// Join passes the bytes of a tunnel until it ends, and counts them.
+func (x *Exchange) Join(t *stream.Tunnel) {
 	defer x.countTransfer(time.Now())
-	up, down := streams.Join(t, a, x.Record)
+	up, down := t.Join(x.Record)
 	x.Tunneled = up
-	w.BodyBytes += down
-	return nil
+	x.Response.BodyBytes += down
 }

@@ -54,6 +54,12 @@ func (h *Head) Open(w http.ResponseWriter, r *http.Request, now time.Time) {
 	}
 }
 
+// Detach drops the server's request and connection. Only the fields that are values stay valid.
+func (h *Head) Detach() {
+	h.HTTP, h.Layout = nil, nil
+	h.Conn, h.server = nil, nil
+}
+
 // Field returns the values of a field. name is canonical.
 func (h *Head) Field(name string) []string { return h.Layout.Values(h.HTTP.Header, name) }
 

@@ -180,7 +180,8 @@ func (r *Receipt) collectKey(id string) {
 
 func (r *Receipt) add(p *rateLimit, rule *limiter.Rule, key limiter.Key, cost int64) {
 	shadow := r.limits.shadow || r.isBypassed()
-	r.charges[r.numCharges] = limiter.Charge{Rule: rule, Key: key, Cost: cost, Shadow: shadow}
+	r.charges = append(r.charges[:r.numCharges], limiter.Charge{Rule: rule, Key: key, Cost: cost, Shadow: shadow})
+	r.turns = append(r.turns[:r.numCharges], turn{})
 	r.charged[r.numCharges] = p
 	r.numCharges++
 }

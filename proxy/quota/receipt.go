@@ -17,12 +17,13 @@ import (
 type Receipt struct {
 	progress
 
-	// Only the elements that numCharges counts are valid, so they are not cleared.
-	charges  [limiter.MaxCharges]limiter.Charge
-	charged  [limiter.MaxCharges]*rateLimit   // the limit of each charge
-	turns    [limiter.MaxCharges]turn         // with inTurns
-	holds    [limiter.MaxCharges]limiter.Hold // of fixedHolds
-	traces   [limiter.MaxCharges]trace.Charge
+	// Only the elements that numCharges counts are valid, so they are not cleared. The slices grow to the most charges
+	// that a request has had, mostly one or two, because every open stream keeps a receipt.
+	charges  []limiter.Charge
+	charged  [limiter.MaxCharges]*rateLimit // the limit of each charge
+	turns    []turn                         // with inTurns
+	holds    []limiter.Hold                 // of fixedHolds
+	traces   []trace.Charge
 	decision limiter.Decision
 
 	// Storage for results, so that they need no allocation. Each is overwritten before it is used.
@@ -159,5 +160,6 @@ func (r *Receipt) Trace() []trace.Charge {
 		}
 		list = append(list, c)
 	}
+	r.traces = list
 	return list
 }

@@ -45,11 +45,12 @@ func (r *Receipt) beginFixedHolds() {
 // with a measured cost.
 func (r *Receipt) detachFixedHolds() {
 	d := &r.decision
+	r.holds = r.holds[:0]
 	for i := range r.numCharges {
+		r.holds = append(r.holds, r.charges[i].Hold)
 		if !r.fixedHolds.has(i) {
 			continue
 		}
-		r.holds[i] = r.charges[i].Hold
 		r.charges[i].Hold = limiter.Hold{}
 		d.Quotas[i].Held = 0
 	}

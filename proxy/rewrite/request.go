@@ -37,8 +37,11 @@ type Request struct {
 	// Storage, so that a request needs no allocation.
 	setFields    []upstream.Field // empty; used as Out.Set
 	placeholders transform.Values
-	scratch      [512]byte
+	scratch      []byte // empty; nil until placeholders are needed
 }
+
+// scratchBytes is room for the usual text of a template.
+const scratchBytes = 512
 
 // UseRoute sets the route of the request.
 func (r *Request) UseRoute(rt *Route) { r.route = rt }
@@ -57,6 +60,13 @@ func (r *Request) Reset() {
 	r.sent = transform.Target{}
 }
 
+// Detach drops the fields of a request that has been sent, and the storage for them.
+func (r *Request) Detach() {
+	r.Out.Header, r.Out.Layout = nil, nil
+	r.Out.Set, r.setFields = nil, nil
+	r.placeholders = transform.Values{}
+}
+
 // forgetFields empties Out.Set, and keeps its storage.
 func (r *Request) forgetFields() {
 	if r.Out.Set != nil {
@@ -67,12 +77,15 @@ func (r *Request) forgetFields() {
 
 // Values returns the values of placeholders at this moment. They are valid until the next call.
 func (r *Request) Values() *transform.Values {
+	if r.scratch == nil {
+		r.scratch = make([]byte, 0, scratchBytes)
+	}
 	h := r.Head
 	tenant, tier := r.Caller.Forwarded()
 	r.placeholders = transform.Values{
 		HTTP: h.HTTP, Path: h.Path, Scheme: h.Origin.Scheme, Host: h.Origin.Host, Client: h.Origin.Client,
 		RequestID: r.Record.RequestID, Tenant: tenant, Tier: tier, Identity: r.Caller.Identity,
-		Preflight: h.Preflight, KeepsEncodedSlash: h.KeepsEncodedSlash, Scratch: r.scratch[:0],
+		Preflight: h.Preflight, KeepsEncodedSlash: h.KeepsEncodedSlash, Scratch: r.scratch,
 	}
 	return &r.placeholders
 }

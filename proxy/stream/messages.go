@@ -13,7 +13,7 @@ type Meter interface {
 // messageReader finds the messages in the frames that a service sends.
 type messageReader struct {
 	meter  Meter
-	tunnel *tunnel
+	tunnel *Tunnel
 	frames frameParser
 }
 

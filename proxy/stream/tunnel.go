@@ -11,25 +11,31 @@ import (
 	"sluice/telemetry"
 )
 
-// Tunnel describes two connections after 101 Switching Protocols.
-type Tunnel struct {
+// Sides are two connections after 101 Switching Protocols.
+type Sides struct {
 	Client, Upstream net.Conn
 	Early            []byte // that the client has sent before the 101
 	WebSocket        bool
 	Meter            Meter // of a WebSocket; may be nil
 }
 
-// Join passes bytes both ways, unchanged, until both sides have ended or the gateway ends the tunnel. It writes into
-// the record who has ended it, and returns the bytes of each direction.
-func (r *Registry) Join(o Tunnel, a *Admission, rec *telemetry.Record) (up, down int64) {
-	t := newTunnel(o.Client, o.Upstream, o.WebSocket)
-	if o.Meter != nil {
-		t.passedToClient = (&messageReader{meter: o.Meter, tunnel: t}).read
+// OpenTunnel registers a tunnel. The caller calls Join, and then Close.
+func (r *Registry) OpenTunnel(s Sides, a *Admission) *Tunnel {
+	t := newTunnel(s.Client, s.Upstream, s.WebSocket)
+	t.registry, t.admission = r, *a
+	t.early = s.Early
+	if s.Meter != nil {
+		t.passedToClient = (&messageReader{meter: s.Meter, tunnel: t}).read
 	}
-	t.admission = *a
 	r.add(t, &t.admission)
-	defer r.remove(t)
-	up, down = t.join(o.Early)
+	return t
+}
+
+// Join passes bytes both ways, unchanged, until both sides have ended or the gateway ends the tunnel. It closes both
+// connections, writes into the record who has ended the tunnel, and returns the bytes of each direction.
+func (t *Tunnel) Join(rec *telemetry.Record) (up, down int64) {
+	defer t.closeSides()
+	up, down = t.join(t.early)
 	if why := t.reason.Load(); why != nil {
 		why.record(rec)
 	} else {
@@ -38,9 +44,14 @@ func (r *Registry) Join(o Tunnel, a *Admission, rec *telemetry.Record) (up, down
 	return up, down
 }
 
-// tunnel is a client connection and an upstream connection that are joined. For a WebSocket it follows the frames,
+// Close removes the tunnel from the open streams.
+func (t *Tunnel) Close() { t.registry.remove(t) }
+
+// Tunnel is a client connection and an upstream connection that are joined. For a WebSocket it follows the frames,
 // to be able to close it properly.
-type tunnel struct {
+type Tunnel struct {
+	registry             *Registry
+	early                []byte
 	admission            Admission
 	client, upstream     net.Conn
 	toUpstream, toClient *frameWriter           // nil: not a WebSocket
@@ -50,16 +61,16 @@ type tunnel struct {
 	passedToClient       func([]byte)           // gets the bytes that the service has sent; may be nil
 }
 
-func newTunnel(client, upstream net.Conn, webSocket bool) *tunnel {
-	t := &tunnel{client: client, upstream: upstream}
+func newTunnel(client, upstream net.Conn, webSocket bool) *Tunnel {
+	t := &Tunnel{client: client, upstream: upstream}
 	if webSocket {
 		t.toUpstream, t.toClient = &frameWriter{dst: upstream}, &frameWriter{dst: client}
 	}
-	t.closeTimer = time.AfterFunc(1<<62, t.close)
+	t.closeTimer = time.AfterFunc(1<<62, t.closeSides)
 	return t
 }
 
-func (t *tunnel) kind() string {
+func (t *Tunnel) kind() string {
 	if t.toUpstream != nil {
 		return kindWebSocket
 	}
@@ -71,12 +82,12 @@ const closeGrace = 500 * time.Millisecond
 
 // end ends the tunnel. Both sides of a WebSocket get a close frame and have closeGrace to answer; any other
 // protocol is closed at once. The service is told that the client goes away.
-func (t *tunnel) end(why *Reason) {
+func (t *Tunnel) end(why *Reason) {
 	if !t.reason.CompareAndSwap(nil, why) {
 		return
 	}
 	if t.toUpstream == nil {
-		t.close()
+		t.closeSides()
 		return
 	}
 	t.closeTimer.Reset(closeGrace)
@@ -93,7 +104,7 @@ func (t *tunnel) end(why *Reason) {
 
 // join copies both ways until both directions have ended, and returns the bytes of each. When one side has ended
 // its half, the other side is told so; when a copy fails, both connections are closed.
-func (t *tunnel) join(early []byte) (up, down int64) {
+func (t *Tunnel) join(early []byte) (up, down int64) {
 	defer t.closeTimer.Stop()
 	var wg sync.WaitGroup
 	wg.Go(func() { up = t.pump(t.upstream, t.client, t.toUpstream, early) })
@@ -104,14 +115,14 @@ func (t *tunnel) join(early []byte) (up, down int64) {
 
 // The buffer of a direction is small until a read fills it, because most tunnels are quiet and there may be many.
 const (
-	idleBufferBytes = 1 << 10
+	idleBufferBytes = 512
 	bufferBytes     = 32 << 10
 )
 
 var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
 
 // pump copies from src to dst until src ends, and then ends the direction.
-func (t *tunnel) pump(dst, src net.Conn, ws *frameWriter, early []byte) (n int64) {
+func (t *Tunnel) pump(dst, src net.Conn, ws *frameWriter, early []byte) (n int64) {
 	n, err := int64(len(early)), t.pass(dst, ws, early)
 	quiet := make([]byte, idleBufferBytes)
 	var busy *[bufferBytes]byte // held as long as reads fill it
@@ -136,13 +147,13 @@ func (t *tunnel) pump(dst, src net.Conn, ws *frameWriter, early []byte) (n int64
 		ws.end() // src may have ended because of its close frame, before dst has got its own
 	}
 	if half, ok := dst.(interface{ CloseWrite() error }); !ok || err != io.EOF || half.CloseWrite() != nil {
-		t.close()
+		t.closeSides()
 	}
 	return n
 }
 
 // pass writes the bytes of one side to the other.
-func (t *tunnel) pass(dst net.Conn, ws *frameWriter, p []byte) error {
+func (t *Tunnel) pass(dst net.Conn, ws *frameWriter, p []byte) error {
 	if len(p) == 0 {
 		return nil
 	}
@@ -154,14 +165,14 @@ func (t *tunnel) pass(dst net.Conn, ws *frameWriter, p []byte) error {
 	if closes {
 		t.endedBy(dst == t.upstream) // the side that sent the first close frame ended it
 		if ws == t.toUpstream && t.reason.Load() != nil {
-			t.close() // the client has answered the gateway's close frame: there is nothing to wait for
+			t.closeSides() // the client has answered the gateway's close frame: there is nothing to wait for
 		}
 	}
 	return t.noteWriteError(dst, err)
 }
 
 // noteWriteError records a side that accepts no more data.
-func (t *tunnel) noteWriteError(dst net.Conn, err error) error {
+func (t *Tunnel) noteWriteError(dst net.Conn, err error) error {
 	if err != nil {
 		t.endedBy(dst == t.client)
 	}
@@ -171,7 +182,7 @@ func (t *tunnel) noteWriteError(dst net.Conn, err error) error {
 var byClient, byUpstream = telemetry.EndedByClient, telemetry.EndedByUpstream
 
 // endedBy records which side ended the tunnel. Only the first call counts.
-func (t *tunnel) endedBy(client bool) {
+func (t *Tunnel) endedBy(client bool) {
 	side := &byUpstream
 	if client {
 		side = &byClient
@@ -179,7 +190,7 @@ func (t *tunnel) endedBy(client bool) {
 	t.endedBySide.CompareAndSwap(nil, side)
 }
 
-func (t *tunnel) close() {
+func (t *Tunnel) closeSides() {
 	t.client.Close()
 	t.upstream.Close()
 }

@@ -73,8 +73,8 @@ func (in *Response) open(e *Endpoint) {
 	in.number = e.load.Add(loadBegin) >> loadBits
 }
 
-// Bind makes the rest of the exchange end with ctx, which must descend from the context that Do was given. It
-// is called after Do.
+// Bind makes the rest of the exchange end with ctx. It is called after Do. Unless the response is a 101, ctx must
+// descend from the context that Do was given.
 func (in *Response) Bind(ctx context.Context) {
 	w := in.activeWatchdog()
 	w.mu.Lock()

@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/http"
 	"sync"
+
+	"sluice/wire/h1"
 )
 
 // Hijack takes over the connection after status 101. Its Read first returns what the upstream has sent already.
@@ -22,6 +24,9 @@ func (in *Response) Hijack() (net.Conn, error) {
 	in.releaseReader()
 	return t, nil
 }
+
+// Detach drops the head of a response that was hijacked, and the storage for it.
+func (in *Response) Detach() { in.Header, in.m = nil, h1.Response{} }
 
 // tunnel is a connection that now carries another protocol. It still counts as a connection of its pool and as
 // an exchange in flight.

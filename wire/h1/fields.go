@@ -268,7 +268,7 @@ func (f *Fields) keep(scanned []byte) (head, respelt string) {
 func (f *Fields) fill(scanned []byte) (head string) {
 	head, respelt := f.keep(scanned)
 	if cap(f.values) < len(f.spans) {
-		f.values = make([]string, 0, max(len(f.spans), 24))
+		f.values = make([]string, 0, len(f.spans))
 	}
 	left := int32(0) // bytes of repeated values so far, which head leaves out
 	for i := range f.spans {
