@@ -87,8 +87,14 @@ func Build(dir string) (string, error) {
 	if path := os.Getenv("SLUICE_DRILL_BINARY"); path != "" {
 		return path, nil
 	}
+	// The caller may be in the module of the integration tests, which lacks most of the program's dependencies.
+	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "sluice").Output()
+	if err != nil {
+		return "", fmt.Errorf("finding the source of sluice: %w", err)
+	}
 	path := filepath.Join(dir, "sluice-drill")
-	cmd := exec.Command("go", "build", "-pgo=off", "-tags", "drill", "-o", path, "sluice/cmd/sluice")
+	cmd := exec.Command("go", "build", "-pgo=off", "-tags", "drill", "-o", path, "./cmd/sluice")
+	cmd.Dir = strings.TrimSpace(string(root))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%v: %w\n%s", cmd.Args, err, out)
 	}
