@@ -38,6 +38,8 @@ func (fakeGateway) Routes() map[string]string {
 	return map[string]string{"export": "/export/*", "/api/*": "/api/*"}
 }
 
+func (fakeGateway) CatchUp() {}
+
 func (fakeGateway) CheckExclusion(rule int, tag string) error {
 	if rule == 4711 {
 		return errors.New("the firewall has no rule with this id")

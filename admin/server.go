@@ -72,6 +72,8 @@ type Gateway interface {
 	GeoIP(netip.Addr) (country, asn string)
 	// CheckExclusion reports an error when the firewall has no such rule, or no rule with the tag.
 	CheckExclusion(rule int, tag string) error
+	// CatchUp makes logs, explanations and metrics include all requests that have ended. It may block briefly.
+	CatchUp()
 }
 
 // Server responds to the requests to the private listener. It is an http.Handler and safe for concurrent use.
@@ -135,7 +137,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case s.needsTLS(r):
 		tlsRequired("Other machines must call the admin listener with TLS: use https://"+shorten(r.Host)+".").
 			write(w, r, "")
+	case isProbe(r.URL.Path):
+		s.mux.ServeHTTP(w, r)
 	default:
+		s.deps.Gateway.CatchUp()
 		s.mux.ServeHTTP(w, r)
 	}
 }

@@ -161,7 +161,7 @@ func BenchmarkUses(b *testing.B) {
 			UsedRatio: float64(i*7919%100_000) / 100_000,
 		}
 	}
-	s := New(Deps{Token: token, Tenancy: fixed{all: all}})
+	s := New(Deps{Token: token, Gateway: fakeGateway{}, Tenancy: fixed{all: all}})
 	for _, query := range []string{"?sort=-used_ratio", "?sort=-used_ratio&above=0.8", "?q=99999", "?q=nobody"} {
 		b.Run(query, func(b *testing.B) {
 			for b.Loop() {

@@ -237,6 +237,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("predecessor", func(ctx context.Context) error {
 			return chain.ServePredecessor(ctx, a.logins.Store.HandlePredecessor(a.limits.ServeForwarded), a.parts(), log)
 		}, time.Second),
+		background("reports", a.gateway.RunBacklog, time.Second),
 		{"proxy", a.startProxy, a.drain, 0},                 // it has its own limit, node.drain_timeout
 		background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy responds to challenges
 		background("keys of issuers", a.finishKeys, time.Second),
@@ -292,7 +293,7 @@ func (a *app) drain(ctx context.Context) error {
 	err := a.listeners.Drain(ctx, min(a.idleGrace, limit/2))
 	a.gateway.Streams().Await(ctx)
 	if err == nil { // otherwise requests are still running, and end with the process
-		a.gateway.AwaitInspections()
+		a.gateway.AwaitReports()
 		a.gateway.EndMirrors()
 	}
 	return err

@@ -44,6 +44,7 @@ func (a *app) newAdmin() *admin.Server {
 
 // serveCustomer passes a request to self-service from the pipeline to package admin.
 func (a *app) serveCustomer(w http.ResponseWriter, r *http.Request, customer proxy.Customer) {
+	a.gateway.CatchUp()
 	a.selfService.Serve(w, r, admin.Customer(customer))
 }
 

@@ -113,6 +113,7 @@ func (req *request) admission() *stream.Admission {
 // leaveSnapshot drops the request's references to its snapshot, before it becomes a stream. That may outlast many
 // reloads, and keeps only its route, service and limits.
 func (req *request) leaveSnapshot() {
+	req.hastenInspection()
 	req.snapshot = nil
 	req.caller.UseRules(nil)
 	req.bans.UseRules(nil)

@@ -79,6 +79,7 @@ type Gateway struct {
 	policies policies   // guarded by policyMu
 	unusable sync.Map   // of error, by policyID
 	requests sync.Pool  // of *request
+	backlog  backlog
 
 	// The state of features that outlives configurations.
 	bans       ban.Node

@@ -160,7 +160,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 	t.Cleanup(func() {
 		server.Close()
 		<-served
-		g.AwaitInspections()
+		g.AwaitReports()
 		g.EndMirrors()
 		g.stopLog()
 		cancel()
@@ -271,7 +271,7 @@ func (f *fixture) awaitVerdicts() {
 		time.Sleep(time.Millisecond)
 	}
 	if f.serving.Load() == 0 {
-		f.AwaitInspections()
+		f.AwaitReports()
 		f.serving.Add(0) // shows the race detector that the next request comes after the wait
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"sluice/proxy/response"
 	"sluice/proxy/rewrite"
 	"sluice/telemetry"
+	"sluice/waf/detector"
 	"sluice/wire/header"
 )
 
@@ -68,7 +69,7 @@ func (g *Gateway) end(req *request) {
 	}
 }
 
-// finish completes the record, writes the access line and the metrics, and returns the request to the pool.
+// finish completes the record, settles the cost, and leaves the request to be reported.
 func (g *Gateway) finish(req *request) {
 	req.rejoinSnapshot()
 	req.endInFlight()
@@ -84,21 +85,43 @@ func (g *Gateway) finish(req *request) {
 	if rec.Origin != response.FromEndpoint { // a proxy sends health checks for no client
 		req.listener.mismatches.Observe(&req.head, rec.ProxyMismatch, req.handler.address, g.deps.Log)
 	}
-	if req.pendingVerdict != nil {
-		g.recordAfterVerdict(req)
-	} else {
-		g.deps.AccessLog.Write(rec)
-		if g.deps.Detector != nil {
-			seen := req.bans.Observation(&req.listener.proxies)
-			g.deps.Detector.Observe(&seen)
-		}
-		g.storeTrace(req)
+	if g.deps.Detector != nil {
+		req.observation = req.bans.Observation(&req.listener.proxies)
 	}
 	req.endCapture()
-
 	if who.Tenant != "" && g.deps.LastSeen != nil {
 		g.deps.LastSeen.Note(who.Tenant, who.Identity.Tier, req.head.Start, rec.Status == http.StatusTooManyRequests)
 	}
+	req.release()
+	if !g.backlog.add(req) {
+		req.conclude()
+	}
+}
+
+// conclude reports a finished request as soon as the firewall's verdict is there.
+func (req *request) conclude() {
+	if req.pendingVerdict != nil {
+		req.pendingVerdict.Then(req)
+		return
+	}
+	req.Report()
+}
+
+// Report writes the access line, the request trace and the metrics, informs the detector, and returns the request to
+// the pool. It implements [firewall.Finished].
+func (req *request) Report() {
+	g, rec := req.gateway, &req.record
+	if req.inBacklog {
+		defer g.backlog.reported.Add(1)
+	}
+	g.deps.AccessLog.Write(rec)
+	if g.deps.Detector != nil {
+		if rec.WAF != nil && rec.WAF.Attack { // even if the firewall only detects
+			req.observation.Signals |= detector.Attack
+		}
+		g.deps.Detector.Observe(&req.observation)
+	}
+	g.storeTrace(req)
 	g.countMetrics(req)
 	req.reset()
 	g.requests.Put(req)

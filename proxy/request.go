@@ -21,11 +21,13 @@ import (
 	"sluice/proxy/stream"
 	"sluice/proxy/weblogin"
 	"sluice/telemetry"
+	"sluice/waf/detector"
 	"sluice/waf/event"
 )
 
-// request is the state of one request: its head, its response, and the result of each feature. It belongs to the
-// goroutine that serves the request or its tunnel, and is reused afterwards, so nothing may keep it.
+// request is the state of one request: its head, its response, and the result of each feature. It belongs to one
+// goroutine at a time: the server's, that of its tunnel, and the one that reports it. Then it is reused, so nothing may
+// keep it.
 type request struct {
 	gateway  *Gateway
 	handler  *listenerHandler
@@ -49,13 +51,16 @@ type request struct {
 	permit         memory.Permit
 	captureDecided bool
 	captureMemory  memory.Reservation
-	inspection     firewall.BodyInspection     // nil: the body is not inspected while it passes
-	pendingVerdict *firewall.PendingVerdict    // nil: the record is complete when the request ends
+	inspection     firewall.Inspection         // nil: the firewall has done its work
+	pendingVerdict firewall.PendingVerdict     // nil: the record is complete when the request ends
 	decision       *decide.Decision            // nil: the route has neither an authorizer nor a rule
 	mcp            *mcp.Exchange               // nil: the route has no guard, or that has not seen the request
 	operation      *telemetry.OperationMetrics // nil: no OpenAPI document mentions the request
 	tunnel         *stream.Tunnel              // nil: the service has not switched protocols
 	delay          time.Duration               // time of waiting for authorizers and for self-service
+
+	observation detector.Observation // of a finished request
+	inBacklog   bool
 
 	*storage
 }
@@ -71,17 +76,24 @@ type storage struct {
 	stageEnds []time.Duration // of the stages that are done, if their spans are wanted
 }
 
-// reset releases all that the request has borrowed, and overwrites its state. So no field can carry one tenant's data
-// into another's request, or keep a retired snapshot alive.
+// release gives back what a finished request has borrowed: its memory, and the server's request and response.
+func (req *request) release() {
+	req.permit.Release()
+	req.captureMemory.Release()
+	req.response.Release()
+	req.response.HTTP = nil
+	req.body.Free()
+	req.body.Detach()
+	req.head.Detach()
+}
+
+// reset overwrites the state of a released request. So no field can carry one tenant's data into another's request, or
+// keep a retired snapshot alive.
 func (req *request) reset() {
 	if req.caller.Login != nil {
 		req.login = weblogin.State{}
 	}
-	req.permit.Release()
-	req.captureMemory.Release()
-	req.response.Release()
 	req.rewrite.Reset()
-	req.body.Free()
 	req.exchange.Reset()
 	req.match.Reset()
 	req.receipt.Reset()

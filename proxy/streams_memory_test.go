@@ -2,12 +2,14 @@ package proxy
 
 import (
 	"io"
+	"net"
 	"net/http"
 	"runtime"
 	"testing"
 	"weak"
 
 	"sluice/internal/testkit"
+	"sluice/wire/httpserver"
 )
 
 // silentStreams sends one event or switches protocols, and then waits for the client.
@@ -61,4 +63,41 @@ func TestAStopAbortsEventsOnlyInResponseToAPost(t *testing.T) {
 	if _, err := io.ReadAll(post.Body); err == nil {
 		t.Error("the response to a POST ends as if it were complete")
 	}
+}
+
+func TestATunnelKeepsNothingOfTheServersRequest(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(silentStreams), meteredStreams)
+	requests := make(chan weak.Pointer[http.Request], 1)
+	g.server.URL = startServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests <- weak.Make(r)
+		g.listenerHandler(":0").ServeHTTP(w, r)
+	}))
+	tunnel := g.beginStream("GET", http.Header{"Upgrade": {"websocket"}, "Connection": {"Upgrade"}})
+	request := <-requests
+	testkit.Await(t, "the server's request is collected", func() bool {
+		runtime.GC()
+		return request.Value() == nil
+	})
+	if _, err := tunnel.Body.(io.Writer).Write([]byte{0x81, 0x80, 0, 0, 0, 0}); err != nil {
+		t.Errorf("the tunnel has ended: %v", err)
+	}
+	if open := g.Streams().Count()["websocket"]; open != 1 {
+		t.Errorf("%d WebSockets are open", open)
+	}
+}
+
+// startServer serves with the gateway's own server until the test ends, and returns its URL.
+func startServer(t *testing.T, handler http.Handler) string {
+	socket, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &httpserver.Server{Handler: handler}
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(socket) }()
+	t.Cleanup(func() {
+		server.Close()
+		<-served
+	})
+	return "http://" + socket.Addr().String()
 }

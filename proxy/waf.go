@@ -1,16 +1,9 @@
 package proxy
 
 import (
-	"reflect"
-	"slices"
-	"strings"
-
 	"sluice/proxy/body"
 	"sluice/proxy/firewall"
 	"sluice/proxy/reject"
-	"sluice/telemetry"
-	"sluice/waf/detector"
-	"sluice/waf/event"
 )
 
 // inspect passes the request to the firewall.
@@ -23,6 +16,8 @@ func (req *request) inspect() *reject.Rejection {
 	if svc := req.service(); svc != nil && svc.openAPI != nil {
 		r.Formats = svc.openAPI.Formats(req.rewrite.Method(), req.rewrite.Path())
 	}
+	needsVerdict := req.capture() != nil || req.head.Field(explainHeader) != nil
+	r.MayPostpone = !needsVerdict && req.gateway.backlog.hasRoom()
 	var err error
 	req.inspection, err = req.gateway.firewall.InspectRequest(p, &r, req)
 	if err == nil {
@@ -68,64 +63,12 @@ func (req *request) endInspection() {
 	req.pendingVerdict = req.inspection.End(req)
 }
 
-// finished is the copy of a request's record that waits for the verdict of the firewall.
-type finished struct {
-	record telemetry.Record
-	event  event.Event // without kind, action and status
-}
-
-// AccessRecord implements [firewall.Exchange].
-func (f *finished) AccessRecord() *telemetry.Record { return &f.record }
-
-// SecurityEvent implements [firewall.Exchange].
-func (f *finished) SecurityEvent(kind, action string, status int) event.Event {
-	e := f.event
-	e.Kind, e.Action = kind, action
-	e.Status = status
-	return e
-}
-
-// recordAfterVerdict takes over the record of a request whose verdict is still to come. It writes the access line,
-// informs the detector and stores the request trace, in place of [Gateway.end].
-func (g *Gateway) recordAfterVerdict(req *request) {
-	later := &finished{record: req.record, event: req.SecurityEvent("", "", 0)}
-	cloneStrings(&later.event)
-	cloneStrings(&later.record)
-	seen := req.bans.Observation(&req.listener.proxies)
-	cloneStrings(&seen)
-
-	trace := req.trace()
-	trace.Stages, trace.Marks = g.stageNames, req.stageEnds
-	g.deps.Tracer.End(&req.record, &trace, req.tracing.spansWanted, req.tracing.parent)
-	trace.Charges = slices.Clone(trace.Charges)
-	trace.Tries = slices.Clone(trace.Tries)
-	trace.Marks = nil
-
-	req.pendingVerdict.Then(later, func() {
-		if found := later.record.WAF; found != nil && found.Attack {
-			seen.Signals |= detector.Attack
-		}
-		g.deps.AccessLog.Write(&later.record)
-		if g.deps.Detector != nil {
-			g.deps.Detector.Observe(&seen)
-		}
-		if g.deps.Traces != nil {
-			g.deps.Traces.Add(&later.record, &trace)
-		}
-	})
-}
-
-// cloneStrings copies the strings among the fields of a struct, which may point into the buffers of a connection.
-func cloneStrings[T any](of *T) {
-	for _, field := range reflect.ValueOf(of).Elem().Fields() {
-		if field.Kind() == reflect.String {
-			field.SetString(strings.Clone(field.String()))
-		}
+// hastenInspection does a postponed inspection now, because the request becomes a stream.
+func (req *request) hastenInspection() {
+	if req.inspection != nil {
+		req.inspection = req.inspection.Hasten(req)
 	}
 }
-
-// AwaitInspections waits until no inspection runs beside its request. The caller must have ended all requests.
-func (g *Gateway) AwaitInspections() { g.firewall.Wait() }
 
 // FirewallRules returns the rules of all current rule sets, sorted by id.
 func (g *Gateway) FirewallRules() []firewall.Rule { return g.live().firewall.List() }
@@ -137,6 +80,7 @@ func (g *Gateway) CheckExclusion(rule int, tag string) error {
 
 // ReplayRefused inspects a rejected request again, by its id. It returns nil if this node does not have it.
 func (g *Gateway) ReplayRefused(id string) *firewall.Replay {
+	g.CatchUp()
 	snap := g.live()
 	return g.firewall.Replay(&snap.firewall, id, snap.router.Has)
 }

@@ -49,6 +49,7 @@ func (x *Explainer) source(log string) admin.LogSource {
 	s := admin.LogSource{File: x.d.LogFile(log), GeoIP: x.d.Gateway.GeoIP}
 	if log == "access" {
 		s.Recent = func(each func(time.Time, []byte)) {
+			x.d.Gateway.CatchUp()
 			x.d.Traces.Each(func(r *telemetry.Record) { each(r.Time.Add(r.Duration), x.d.AccessLog.Line(r)) })
 		}
 	}
@@ -57,6 +58,7 @@ func (x *Explainer) source(log string) admin.LogSource {
 
 // local looks for a request in this node's memory.
 func (x *Explainer) local(id string) *trace.Explanation {
+	x.d.Gateway.CatchUp()
 	r, j, ok := x.d.Traces.Find(id)
 	if !ok {
 		return nil

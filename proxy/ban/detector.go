@@ -59,16 +59,8 @@ func (r *Rules) ObserveMalformed(rec *telemetry.Record, trust *inbound.Trust) {
 }
 
 // signals returns the signals of a finished request about its sender. A request that a ban rejected has no
-// new ones. A request that the firewall would reject is an attack, even if the firewall only detects.
-func (c *Check) signals() (s detector.Signal) {
-	if c.record.WAF != nil && c.record.WAF.Attack {
-		s = detector.Attack
-	}
-	return s | c.responseSignals()
-}
-
-// responseSignals returns the signals in the response.
-func (c *Check) responseSignals() detector.Signal {
+// new ones. The firewall's verdict may come later, so the caller adds [detector.Attack].
+func (c *Check) signals() detector.Signal {
 	rec := c.record
 	switch rec.Origin {
 	case reject.Blocked.Word, reject.AbnormalUsage.Word:

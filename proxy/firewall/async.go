@@ -211,11 +211,14 @@ func (a *asyncInspection) finish(v crs.Verdict, began time.Time) {
 	a.verdict <- v
 }
 
-// Rejection implements [BodyInspection].
+// Rejection implements [Inspection].
 func (a *asyncInspection) Rejection() *Rejection { return a.rejection }
 
-// End implements [BodyInspection].
-func (a *asyncInspection) End(x Exchange) *PendingVerdict {
+// Hasten implements [Inspection]. Nothing is postponed.
+func (a *asyncInspection) Hasten(Exchange) Inspection { return a }
+
+// End implements [Inspection].
+func (a *asyncInspection) End(x Exchange) PendingVerdict {
 	if !a.started { // the service has not read all of the body
 		if !a.isRPC {
 			a.drop() // only the head is inspected
@@ -233,29 +236,29 @@ func (a *asyncInspection) End(x Exchange) *PendingVerdict {
 		a.record(x, &v)
 		return nil
 	default:
-		return (*PendingVerdict)(a)
+		return a
 	}
 }
 
 func (a *asyncInspection) record(x Exchange, v *crs.Verdict) {
-	action := telemetry.WAFDetect
 	if a.rejection != nil {
-		action = telemetry.WAFBlock
+		a.firewall.recordFindings(x, a.policy, v, telemetry.WAFBlock)
+		return
 	}
-	if isNotable(v) {
-		a.firewall.recordFindings(x, a.policy, v, action)
-	}
+	a.firewall.recordDetected(x, a.policy, v)
 }
 
-// PendingVerdict is the verdict of detect mode about a request that has ended before it.
-type PendingVerdict asyncInspection
-
-// Then records the verdict in x when it comes, and calls done. It returns at once. x must outlive the request.
-func (p *PendingVerdict) Then(x Exchange, done func()) {
-	a := (*asyncInspection)(p)
-	a.firewall.background.Go(func() {
-		v := <-a.verdict
+// Then implements [PendingVerdict].
+func (a *asyncInspection) Then(x Finished) {
+	select {
+	case v := <-a.verdict:
 		a.record(x, &v)
-		done()
-	})
+		x.Report()
+	default:
+		a.firewall.background.Go(func() {
+			v := <-a.verdict
+			a.record(x, &v)
+			x.Report()
+		})
+	}
 }

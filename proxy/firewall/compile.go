@@ -121,6 +121,7 @@ func (c *compiler) requestPolicy(s *routeSettings, tenant string) *RequestPolicy
 		forwardsOnOverload: s.Engine.Overload == "pass",
 		modeGiven:          mode == "block" || own.Mode != "" || route.Mode != "" || c.doc.Given("waf.mode"),
 		exceptions:         exceptions,
+		postponedGate:      c.out.gate.Yielding(),
 		settings: crs.Settings{
 			Threshold:  cmp.Or(own.Threshold, route.Threshold, s.Threshold),
 			Exceptions: set.Except(exceptions), Gate: gate, Expects: route.Expects,

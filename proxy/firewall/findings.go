@@ -24,6 +24,13 @@ func (f *Firewall) accessRecord(action string, v *crs.Verdict) *telemetry.WAFRec
 	return rec
 }
 
+// recordDetected records a verdict that has rejected nothing, if it is notable.
+func (f *Firewall) recordDetected(x Exchange, p *RequestPolicy, v *crs.Verdict) {
+	if isNotable(v) {
+		f.recordFindings(x, p, v, telemetry.WAFDetect)
+	}
+}
+
 // recordFindings writes the findings into the access record, the metrics and the security log.
 func (f *Firewall) recordFindings(x Exchange, p *RequestPolicy, v *crs.Verdict, action string) {
 	ev := x.SecurityEvent(event.Firewall, action, 0)

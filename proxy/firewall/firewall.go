@@ -45,8 +45,8 @@ func (f *Firewall) Trouble() error { return f.overloaded.Trouble() }
 // take. The caller must have ended all requests.
 func (f *Firewall) Wait() { f.background.Wait() }
 
-// Exchange is a request in the pipeline. The firewall calls it only from the request's goroutine, and only when it has
-// found something.
+// Exchange is a request in the pipeline. The firewall calls it only when it has found something: from the request's
+// goroutine, or after the request has ended.
 type Exchange interface {
 	// AccessRecord returns the record for the access log, into which the firewall writes its findings.
 	AccessRecord() *telemetry.Record

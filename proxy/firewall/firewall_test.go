@@ -31,6 +31,8 @@ func (x *exchange) SecurityEvent(kind, action string, status int) event.Event {
 	return event.Event{Time: time.Now(), RequestID: "id", Route: "/*", Kind: kind, Action: action, Status: status}
 }
 
+func (*exchange) Report() {}
+
 func (*exchange) Reserves(string) bool { return false }
 
 // compile returns a firewall with the rules of one route.
@@ -93,7 +95,7 @@ func TestDetectModeRecordsWhatBlockModeRejects(t *testing.T) {
 			t.Errorf("%s in detect mode: the service gets %d of %d bytes, %v", c.what, len(forwarded), len(c.content), err)
 		}
 		if pending := inspection.End(&detected); pending != nil {
-			pending.Then(&detected, func() {})
+			pending.Then(&detected)
 		}
 		f.Wait()
 		if (detected.record.WAF == nil) != (c.want == nil) {

@@ -28,6 +28,7 @@ type RequestPolicy struct {
 	modeGiven          bool // the mode is configured, so findings count for the detector
 	settings           crs.Settings
 	exceptions         []crs.Exception // of settings
+	postponedGate      *crs.Gate       // postponed requests come in batches, so they must wait for each other
 }
 
 // exceededBody is the [crs.Verdict.Exceeded] of a body above the limit.

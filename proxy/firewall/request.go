@@ -21,6 +21,8 @@ type Request struct {
 	Client  netip.Addr
 	Formats crs.Formats // what the service's OpenAPI document says about the request; may be nil
 	Start   time.Time   // of the request
+
+	MayPostpone bool // detect mode may leave the inspection to [PendingVerdict.Then]
 }
 
 // head returns the request without its body. Its target is in origin form as it came, because rules look at what the
@@ -37,18 +39,38 @@ func (req *Request) head() crs.Request {
 	}
 }
 
-// BodyInspection inspects a body while it is forwarded.
-type BodyInspection interface {
+// Inspection goes on while its request is forwarded.
+type Inspection interface {
 	// Rejection returns why the inspection has ended the body with an error, or nil.
 	Rejection() *Rejection
+	// Hasten does what was postponed, for a request that may last long. It returns what is left to end, or nil.
+	Hasten(Exchange) Inspection
 	// End records the findings when nothing reads the body any more. If the verdict is still to come, it returns that.
-	End(Exchange) *PendingVerdict
+	End(Exchange) PendingVerdict
+}
+
+// PendingVerdict is the verdict of detect mode about a request that has ended before it.
+type PendingVerdict interface {
+	// Then records the verdict in x, and has x report itself. It does not wait for the engine: if that is needed, both
+	// happen later, in another goroutine.
+	Then(x Finished)
+}
+
+// Finished is a request that has ended, and waits for its verdict.
+type Finished interface {
+	Exchange
+	Report()
 }
 
 // InspectRequest inspects as much of a request as must be known before it is forwarded. If it returns an inspection for
 // the rest, the caller must end that. The error is a [*Rejection], that of reading the body, or that of the request's
 // context.
-func (f *Firewall) InspectRequest(p *RequestPolicy, req *Request, x Exchange) (BodyInspection, error) {
+func (f *Firewall) InspectRequest(p *RequestPolicy, req *Request, x Exchange) (Inspection, error) {
+	if req.MayPostpone && p.canPostpone(req) {
+		if c := f.postpone(p, req); c != nil {
+			return c, nil
+		}
+	}
 	if !body.Exists(req.HTTP) {
 		return nil, f.inspectHead(p, req, x)
 	}
@@ -83,7 +105,7 @@ func (f *Firewall) inspectHead(p *RequestPolicy, req *Request, x Exchange) error
 }
 
 // inspectWithBody reads the body if it is inspected, and inspects the request.
-func (f *Firewall) inspectWithBody(p *RequestPolicy, req *Request, x Exchange) (BodyInspection, error) {
+func (f *Firewall) inspectWithBody(p *RequestPolicy, req *Request, x Exchange) (Inspection, error) {
 	h := req.HTTP.Header
 	if !p.mayRead(h, nil) {
 		return nil, f.inspectHead(p, req, x)
@@ -145,7 +167,7 @@ func (p *RequestPolicy) readBody(h http.Header, b *body.Request) (body.Result, e
 
 // inspectLarge inspects a request with the beginning of a body above the limit. Files in a form do not count for the
 // limit, so the fields behind them are inspected while the form is forwarded.
-func (f *Firewall) inspectLarge(p *RequestPolicy, req *Request, x Exchange) (BodyInspection, error) {
+func (f *Firewall) inspectLarge(p *RequestPolicy, req *Request, x Exchange) (Inspection, error) {
 	began := time.Now()
 	r := req.head()
 	prefix := crs.NewCopy(r.Header, p.bodyLimit())

@@ -152,11 +152,14 @@ func (c *rpcInspection) passes(copied []byte) bool {
 	return true
 }
 
-// Rejection implements [BodyInspection].
+// Rejection implements [Inspection].
 func (c *rpcInspection) Rejection() *Rejection { return c.rejection.Load() }
 
-// End implements [BodyInspection].
-func (c *rpcInspection) End(x Exchange) *PendingVerdict {
+// Hasten implements [Inspection]. Nothing is postponed.
+func (c *rpcInspection) Hasten(Exchange) Inspection { return c }
+
+// End implements [Inspection].
+func (c *rpcInspection) End(x Exchange) PendingVerdict {
 	c.memory.Release()
 	v := c.worst.Load()
 	switch {

@@ -43,7 +43,7 @@ func (x *Exchange) OpenStream(streams *stream.Registry, kind body.Stream, a *str
 
 // SendBody sends the body and the trailer of the service's response. s is nil unless the response is a stream, and
 // inspection is nil unless the firewall reads the request's body while it passes.
-func (x *Exchange) SendBody(b *body.Response, s *stream.Response, inspection firewall.BodyInspection) {
+func (x *Exchange) SendBody(b *body.Response, s *stream.Response, inspection firewall.Inspection) {
 	err := x.copyBody(b)
 	if err == nil {
 		x.awaitUpload()

@@ -15,7 +15,7 @@ import (
 	"sluice/wire/serving"
 )
 
-// Head is the head of a client's request. Its strings belong to the connection, and are valid until the request ends.
+// Head is the head of a client's request. HTTP and Layout belong to the server, and are valid until the request ends.
 type Head struct {
 	HTTP   *http.Request
 	Layout *h1.Layout // of HTTP; nil if the server has none

@@ -8,12 +8,15 @@ type Gate struct {
 	slots       chan struct{}
 	time        time.Duration
 	nonBlocking bool // do not wait for a slot
+
+	turn   chan struct{} // held by the one yielding inspection that waits for a slot
+	yields bool
 }
 
 // NewGate returns a gate with slots for that many inspections. After the time within, including the wait for a
 // slot, an inspection is given up. Zero means no limit for either.
 func NewGate(slots int, within time.Duration) *Gate {
-	g := &Gate{time: within}
+	g := &Gate{time: within, turn: make(chan struct{}, 1)}
 	if slots > 0 {
 		g.slots = make(chan struct{}, slots)
 	}
@@ -23,6 +26,12 @@ func NewGate(slots int, within time.Duration) *Gate {
 // NonBlocking returns a gate with the same slots that does not wait. Without a free slot, the inspection is given
 // up.
 func (g *Gate) NonBlocking() *Gate { return &Gate{slots: g.slots, time: g.time, nonBlocking: true} }
+
+// Yielding returns a gate with the same slots, for inspections that no client waits for. They wait for a slot one at a
+// time, so that at most one of them is ahead of a client's.
+func (g *Gate) Yielding() *Gate {
+	return &Gate{slots: g.slots, time: g.time, turn: g.turn, yields: true}
+}
 
 // ClosedGate has no slots. An inspection that needs the engine, or has a large body, is given up at once.
 var ClosedGate = &Gate{slots: make(chan struct{}), nonBlocking: true}
@@ -55,6 +64,14 @@ func (g *Gate) enter(deadline time.Time, w Waiter) bool {
 	var late <-chan time.Time
 	if !deadline.IsZero() {
 		late = time.After(time.Until(deadline))
+	}
+	if g.yields {
+		select {
+		case g.turn <- struct{}{}:
+			defer func() { <-g.turn }()
+		case <-late:
+			return false
+		}
 	}
 	var gone <-chan struct{}
 	if w != nil {
