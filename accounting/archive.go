@@ -106,7 +106,7 @@ func newArchive(dir, databaseURL string) *archive {
 }
 
 // use sets the id of the database. The archive ignores files that were written for another database at another URL:
-// sluice database copy brings that usage.
+// sluice cluster database copy brings that usage.
 func (a *archive) use(database string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

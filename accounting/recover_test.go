@@ -38,7 +38,7 @@ func TestARestoreIsRepairedAndWhatIsGoneIsNamed(t *testing.T) {
 	m.collect(time.Now(), store.WriterEnded)
 	m.finish()
 	wantReport(t, newProcess(t, backUp(t, backup), "gw-1", dir), 3, "has written its usage")
-	wantReport(t, newProcess(t, sqliteURL(t), "gw-1", dir), 0) // another database gets it by sluice database copy
+	wantReport(t, newProcess(t, sqliteURL(t), "gw-1", dir), 0) // another database gets it by sluice cluster database copy
 
 	for _, s := range m.archive.segments()[:2] {
 		check(t, os.Remove(filepath.Join(m.archive.dir, s.name())))

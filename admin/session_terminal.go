@@ -66,7 +66,7 @@ func (s *Server) approveTerminal(c *call, body struct{ Code string }) error {
 		Address: c.from.String(), Until: time.Now().Add(approvalTime),
 	}, approval{by})
 	if err != nil {
-		return badMember("#/code", "This code has been used. Run sluice login for a new one.")
+		return badMember("#/code", "This code has been used. Run sluice auth login for a new one.")
 	}
 	for link.Record().Live(time.Now()) {
 		if err := wait.Sleep(ctx, 100*time.Millisecond); err != nil {
@@ -74,7 +74,7 @@ func (s *Server) approveTerminal(c *call, body struct{ Code string }) error {
 		}
 	}
 	if !link.Record().Ended {
-		return badMember("#/code", "No terminal waits with this code. Correct it, or run sluice login again.")
+		return badMember("#/code", "No terminal waits with this code. Correct it, or run sluice auth login again.")
 	}
 	return c.noContent()
 }

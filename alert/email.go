@@ -248,7 +248,7 @@ func mailMessage(n *Notification, from *mail.Address, to []*mail.Address) []byte
 	fmt.Fprintf(w, "severity  %s\r\nsent by   %s\r\n", n.Severity, n.Node)
 	if n.Status == "firing" {
 		fmt.Fprintf(w, "\r\nTo stop notifications for a while:\r\n")
-		fmt.Fprintf(w, "  sluice silence create --rule %s --for 1h --reason ...\r\n", n.Rule)
+		fmt.Fprintf(w, "  sluice alert silence create --rule %s --for 1h --reason ...\r\n", n.Rule)
 	}
 	_ = w.Close() // writing to a buffer cannot fail
 	return b.Bytes()

@@ -34,15 +34,15 @@ var guides = map[string]guide{
 	Budget:           {status: "429"},
 	Billing:          {command: "sluice usage waiting"},
 	BillingID:        {command: "sluice usage waiting"},
-	Bypass:           {command: "sluice bypass list"},
+	Bypass:           {command: "sluice tenant bypass list"},
 	Attacks:          {page: "security?kind=attack", command: "sluice logs security --since 15m"},
 	Bans:             {page: "security?kind=ban", command: "sluice ban list --source detector"},
 	CredentialBanned: {page: "security?kind=ban", command: "sluice ban lift --last 15m"},
 	UpstreamDown:     {page: "routes", status: ">=502"},
 	DomainGivenUp:    {page: "domains?status=given_up", command: "sluice tenant domain list --status given_up"},
-	NodeLost:         {page: "cluster", command: "sluice cluster status"},
-	RedisDown:        {page: "cluster", command: "sluice cluster status"},
-	LimitsAlone:      {page: "cluster", command: "sluice cluster status"},
+	NodeLost:         {page: "cluster", command: "sluice status"},
+	RedisDown:        {page: "cluster", command: "sluice status --verbose"},
+	LimitsAlone:      {page: "cluster", command: "sluice status --verbose"},
 	StoreDown:        {page: "cluster", command: "sluice status"},
 	ConfigRefused:    {page: "cluster", command: "sluice status"},
 	LogsDropped:      {page: "cluster", command: "sluice status"},
@@ -119,7 +119,7 @@ func (a *Alert) Command() string {
 	case a.Kind == Disk:
 		return "df -h " + argument(a.Labels["path"])
 	case g.status == "429" && a.filter("tenant") != "":
-		return "sluice tenant usage " + argument(a.filter("tenant"))
+		return "sluice tenant get " + argument(a.filter("tenant"))
 	case g.status != "":
 		return logs + " --status " + shellQuoted(g.status)
 	default:

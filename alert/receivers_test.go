@@ -265,7 +265,7 @@ func TestMailArrives(t *testing.T) {
 	if _, err := m.Header.AddressList("To"); err != nil {
 		t.Errorf("To: %v", err)
 	}
-	for _, want := range []string{"[FIRING] error_rate: p99 of tenant é", "since 2026-11-26 03:01:10 UTC", "severity  page", "sent by   gw-1", "sluice silence create"} {
+	for _, want := range []string{"[FIRING] error_rate: p99 of tenant é", "since 2026-11-26 03:01:10 UTC", "severity  page", "sent by   gw-1", "sluice alert silence create"} {
 		if !strings.Contains(string(body), want) {
 			t.Errorf("no %q in\n%s", want, body)
 		}

@@ -23,11 +23,11 @@ func newAddressList() *cobra.Command {
 		Use:   "address-list",
 		Short: "Lists of networks that are refused, or never refused, on every node",
 		Long: `An address list is in force until it is deleted, in addition to waf.ip in the configuration.
-For entries that expire, see sluice ban and sluice allow.`,
-		Example: `  sluice address-list set scanners --deny 203.0.113.0/24,2001:db8::/32 --reason "ticket 7"
-  sluice address-list set partners --route export --allow 198.51.100.0/28 --reason "contract"
-  sluice address-list set blocklist --deny @networks.txt --reason "daily feed"
-  sluice address-list set scanners --add 192.0.2.7`,
+For entries that expire, see sluice ban and sluice ban exception.`,
+		Example: `  sluice ban address-list set scanners --deny 203.0.113.0/24,2001:db8::/32 --reason "ticket 7"
+  sluice ban address-list set partners --route export --allow 198.51.100.0/28 --reason "contract"
+  sluice ban address-list set blocklist --deny @networks.txt --reason "daily feed"
+  sluice ban address-list set scanners --add 192.0.2.7`,
 	}
 	a := view[store.AddressList]{newAPI(Group(cmd)), printAddressLists}
 	a.addListGetDelete(cmd, "address-lists", "address list")
@@ -106,7 +106,7 @@ func formerListEdit(a view[store.AddressList], verb string) *cobra.Command {
 		}
 		return editAddressList(cmd, a, args[0], nil, args[1:])
 	}
-	return formerly(verb+" NAME NETWORK...", "address-list set --"+verb, cmd)
+	return formerly(verb+" NAME NETWORK...", "ban address-list set --"+verb, cmd)
 }
 
 // parseNetworks parses networks, ranges and single addresses.

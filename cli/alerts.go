@@ -16,20 +16,21 @@ func newAlertCommands() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "alert",
 		Aliases: []string{"alerts"},
-		Short:   "See alerts and their rules, and test the receivers",
+		Short:   "List and silence alerts, set their rules, and test the receivers",
 		Long: `Every node shows the alerts of the whole cluster. To stop notifications for a while, see
-sluice silence.`,
+sluice alert silence.`,
 		Example: "  sluice alert list\n  sluice alert test",
 	}
 	a := newAPI(Group(cmd))
 	rules := view[admin.AlertRule]{a, printAlertRules}
 	cmd.AddCommand(
 		alertsList(view[alert.View]{a, printAlerts}),
-		rules.listing(newCommand("rules", "List the rules in force and their sources"), "alerts/rules"),
+		newSilenceOrCreate(),
+		newAlertRule(),
 		receiverTest(a, "alerts", "Send a test to every receiver"),
-		formerly("silence", "silence create", silenceCreate(a)),
-		formerly("silences", "silence list", silenceList(a)),
-		formerly("unsilence SILENCE", "silence delete", silenceDelete(a)),
+		formerly("rules", "alert rule list", rules.listing(&cobra.Command{Args: NoArgs}, "alerts/rules")),
+		formerly("silences", "alert silence list", silenceList(a)),
+		formerly("unsilence SILENCE", "alert silence delete", silenceDelete(a)),
 	)
 	return cmd
 }
@@ -63,7 +64,7 @@ func newNotice() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "notice",
 		Short:   "Test the receiver of notices to customers",
-		Example: "  sluice notice test",
+		Example: "  sluice tenant notice test",
 	}
 	cmd.AddCommand(receiverTest(newAPI(Group(cmd)), "notices", "Send a signed sample to the receiver"))
 	return cmd

@@ -21,7 +21,7 @@ func newExport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "export",
 		Short:   "Print the tiers, tenants, address lists, security and alert rules, for version control",
-		Example: "  sluice export > policies.yaml",
+		Example: "  sluice config export > policies.yaml",
 		Args:    NoArgs,
 	}
 	a := newAPI(cmd)
@@ -79,11 +79,11 @@ A tenant keeps its suspension, raises, billing id and billing day when the file 
 null removes one. --prune also destroys the API keys, domains and credits of a tenant.
 
 With --dry-run it lists all that, and exits with 1 when there is a difference.`,
-		Example: `  sluice apply -f policies.yaml --dry-run
-  sluice apply -f policies.yaml --reason "pull request 12"`,
+		Example: `  sluice config apply -f policies.yaml --dry-run
+  sluice config apply -f policies.yaml --reason "pull request 12"`,
 	}
 	a := newAPI(cmd)
-	files := cmd.Flags().StringArrayP("file", "f", nil, "file in the format of sluice export; - for standard input")
+	files := cmd.Flags().StringArrayP("file", "f", nil, "file as sluice config export prints it; - for standard input")
 	must.Do(cmd.MarkFlagFilename("file", "yaml", "yml", "json"))
 	cmd.Flags().Bool("dry-run", false, "show and check the difference, and write nothing")
 	cmd.Flags().Bool("prune", false, "delete what the file does not name")

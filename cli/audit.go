@@ -16,10 +16,11 @@ import (
 
 func newAudit() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "audit",
-		Short:   "Show who changed what, newest first",
-		Args:    NoArgs,
-		Example: "  sluice audit --kind tenant --id acme -o yaml\n  sluice audit --since 24h --operator 'auth0|ann'",
+		Use:   "audit",
+		Short: "Show who changed what, newest first",
+		Args:  NoArgs,
+		Example: `  sluice config audit --kind tenant --id acme -o yaml
+  sluice config audit --since 24h --operator 'auth0|ann'`,
 	}
 	a := newAPI(cmd)
 	f := cmd.Flags()

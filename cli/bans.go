@@ -14,7 +14,7 @@ import (
 	"sluice/admin"
 )
 
-// banCommand has the differences between the commands ban and allow.
+// banCommand has the differences between bans and their exceptions.
 type banCommand struct {
 	word, collection string // collection is the name in the API
 	bans             bool
@@ -22,7 +22,7 @@ type banCommand struct {
 
 func newBan() *cobra.Command {
 	cmd := newEntryList(banCommand{word: "ban", collection: "bans", bans: true}, printBans)
-	cmd.Short = "Ban addresses, countries, tenants, keys, routes and more, on every node, for a time"
+	cmd.Short = "Ban addresses, countries, tenants, keys and more; exceptions and address lists"
 	cmd.Long = `A ban is in force on every node within a second, survives restarts and expires.
 TARGET is an address or a network, or one of
 
@@ -30,30 +30,31 @@ TARGET is an address or a network, or one of
   route=NAME  path=/api/export/*      agent=sqlmap
 
 or several that must all match: "path=/api/login and agent=curl".
-An allowance has priority over every ban; see sluice allow.`
+An exception has priority over every ban; see sluice ban exception.`
 	cmd.Example = `  sluice ban create 203.0.113.0/24 --for 1h --reason "credential stuffing, ticket 7"
   sluice ban create 192.0.2.0/24 198.51.100.0/24 --except tenant=acme --for 6h --reason "ticket 7"
   sluice ban list
   sluice ban delete 203.0.113.0/24
   sluice ban lift --last 15m --reason "bad deploy, ticket 8"`
+	cmd.AddCommand(newBanException(), newAddressList())
 	return cmd
 }
 
-func newAllow() *cobra.Command {
-	cmd := newEntryList(banCommand{word: "allow", collection: "allowances"}, printAllowances)
-	cmd.Short = "Allow an address, a network, a tenant, a subject or a key in spite of all bans"
-	cmd.Long = `An allowance has priority over every ban and denylist. An allowance for an identity, such as
+func newBanException() *cobra.Command {
+	cmd := newEntryList(banCommand{word: "exception", collection: "allowances"}, printAllowances)
+	cmd.Short = "Exempt an address, a network, a tenant, a subject or a key from all bans"
+	cmd.Long = `An exception has priority over every ban and denylist. An exception for an identity, such as
 tenant=acme, subject=auth0|7 or key=PUBLIC_PART, applies once the credential has been verified,
-even to requests from a banned address.`
-	cmd.Example = `  sluice allow create 198.51.100.0/28 --for 30d --reason "office"
-  sluice allow list`
+even to requests from a banned address. Rate limits still apply.`
+	cmd.Example = `  sluice ban exception create 198.51.100.0/28 --for 30d --reason "office"
+  sluice ban exception list`
 	return cmd
 }
 
 func newEntryList(l banCommand, table func(io.Writer, []admin.Ban)) *cobra.Command {
 	cmd := Group(&cobra.Command{Use: l.word})
 	a := view[admin.Ban]{newAPI(cmd), table}
-	remove := addByName(newCommand("delete TARGET", "End an entry before it expires", "remove", "rm"))
+	remove := addByName(newCommand("delete TARGET", "End one "+l.word+" before it expires", "remove", "rm"))
 	cmd.AddCommand(l.create(a), l.list(a), a.deleting(remove, itemIn(l.collection), saying("%s: it has ended")))
 	if l.bans {
 		cmd.AddCommand(banLift(oneOf(a.api, func(w io.Writer, all *liftedBans) { table(w, all.Lifted) })))
@@ -91,7 +92,7 @@ func (c banCommand) create(a view[admin.Ban]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "create TARGET...",
 		Aliases: []string{"add"},
-		Short:   "Start to " + c.word + " one or more targets",
+		Short:   "Create one " + c.word + " for each target",
 	}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if slices.Contains(args, "and") { // each condition would be a ban of its own
@@ -106,7 +107,7 @@ func (c banCommand) create(a view[admin.Ban]) *cobra.Command {
 	addReason(addCreate(cmd))
 	if c.bans {
 		f.String("action", "block", "block (403), challenge (429) or tarpit (delayed)")
-		f.StringArray("except", nil, "allow this target for as long as the ban lasts; may be repeated")
+		f.StringArray("except", nil, "exempt this target for as long as the ban lasts; may be repeated")
 		names = append(names, "action", "except")
 	} else {
 		f.String("ban", "", "instead of --for: for as long as the ban of this target lasts")
@@ -153,7 +154,7 @@ func (c banCommand) createAll(cmd *cobra.Command, a view[admin.Ban], targets []s
 }
 
 func (c banCommand) list(a view[admin.Ban]) *cobra.Command {
-	cmd := newCommand("list", "List the entries in force", "ls")
+	cmd := newCommand("list", "List the "+c.word+"s in force", "ls")
 	cmd.Flags().String("kind", "",
 		"only this kind: address, country, asn, tenant, subject, key, route, path, agent, all")
 	if !c.bans {

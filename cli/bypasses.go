@@ -15,9 +15,9 @@ func newBypass() *cobra.Command {
 		Short: "In an emergency, switch limits off for a while",
 		Long: `A bypass is in force on every node within a second, with or without the database, and expires.
 Requests are still counted, so the limits apply afterwards as if there had been no bypass.`,
-		Example: `  sluice bypass create --tenant acme --for 30m --reason "incident 7: their retry storm is our fault"
-  sluice bypass create --all --for 15m --reason "limits misconfigured"
-  sluice bypass delete k3v9q2xw7d`,
+		Example: `  sluice tenant bypass create --tenant acme --for 30m --reason "incident 7 is our fault"
+  sluice tenant bypass create --all --for 15m --reason "limits misconfigured"
+  sluice tenant bypass delete k3v9q2xw7d`,
 	}
 	a := view[admin.Bypass]{newAPI(Group(cmd)), printBypasses}
 	end := newCommand("delete BYPASS", "End a bypass", "off")

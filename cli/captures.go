@@ -16,9 +16,9 @@ func newCapture() *cobra.Command {
 		Short: "Log redacted headers and bodies of some requests for a while",
 		Long: `A capture is in force on every node and ends by itself, at most seven days after its start.
 The captured requests are in the payload log: sluice logs payload.`,
-		Example: `  sluice capture create acme-500s --tenant acme --status 5xx --for 15m --reason "ticket 4711"
+		Example: `  sluice logs capture create acme-500s --tenant acme --status 5xx --for 15m --reason "ticket 4711"
   sluice logs payload -f --tenant acme
-  sluice capture delete acme-500s`,
+  sluice logs capture delete acme-500s`,
 	}
 	a := view[admin.Capture]{newAPI(Group(cmd)), printCaptures}
 	stop := newCommand("delete CAPTURE", "End a capture", "stop")

@@ -70,7 +70,7 @@ func (t *Target) request(ctx context.Context, method, resource string, content i
 	if err != nil {
 		return nil, err
 	}
-	if t.secret != "" { // sluice login has none yet
+	if t.secret != "" { // sluice auth login has none yet
 		r.Header.Set("Authorization", "Bearer "+t.secret.Reveal())
 	}
 	switch {
@@ -186,8 +186,8 @@ func (t *Target) failure(resp *http.Response, body []byte, result any) error {
 	e := &apiError{Status: resp.StatusCode, Title: resp.Status}
 	switch {
 	case resp.StatusCode == http.StatusUnauthorized && t.signedIn:
-		return fmt.Errorf("your session at %s has ended; run sluice login, or sluice logout to use the token of "+
-			"the configuration", t.base)
+		return fmt.Errorf("your session at %s has ended; run sluice auth login, or sluice auth logout to use "+
+			"the token of the configuration", t.base)
 	case resp.StatusCode == http.StatusUnauthorized:
 		_ = json.Unmarshal(body, e) // otherwise the status is reported
 		return fmt.Errorf("the gateway on %s refused the operator's token; "+

@@ -21,36 +21,39 @@ type clusterStatus struct {
 	Troubles []trouble `json:"troubles,omitempty"`
 }
 
-func newCluster() *cobra.Command {
-	cmd := Group(newCommand("cluster", "Show the cluster and the leases of a quota, and change the gossip key"))
-	a := newAPI(cmd)
-	show := func(use, short string, table func(io.Writer, *clusterStatus)) *cobra.Command {
-		cmd := newCommand(use, short)
-		cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-			var s clusterStatus
-			if err := a.get(cmd.Context(), "/api/v1/cluster", &s); err != nil {
-				return err
-			}
-			troubles, err := a.troubles(cmd.Context(), false)
-			if err != nil {
-				return err
-			}
-			s.Troubles = troubles
-			return oneOf(a, table).print(cmd, s)
-		}
-		return cmd
-	}
+func newCluster(database *cobra.Command) *cobra.Command {
+	cmd := Group(newCommand("cluster", "Change the gossip key, move to a shared database, recover from a loss"))
+	cmd.Long = "For the state of the nodes, see sluice status --verbose."
+	newAPI(cmd) // the flags may stand before the subcommand
+	keepFlagsLocal(cmd)
 	cmd.AddCommand(
-		show("status", "Show members, clocks, gossip and the authority of limits, as this node sees them", printStatus),
-		show("members", "Show only the members", printMembers),
-		newKeyring(oneOf(a, printKeyring)),
-		newQuota(oneOf(a, printQuota)),
-		newLoss(oneOf(a, printLifted)),
+		newKeyring(), newQuota(), database, newLoss(), newLostChange(),
+		formerly("status", "status --verbose", clusterReport(printStatus)),
+		formerly("members", "status --verbose", clusterReport(printMembers)),
 	)
 	return cmd
 }
 
-func newKeyring(a view[[]admin.GossipKeys]) *cobra.Command {
+// clusterReport returns a command that prints one node's view of the cluster.
+func clusterReport(table func(io.Writer, *clusterStatus)) *cobra.Command {
+	cmd := &cobra.Command{Args: NoArgs}
+	a := oneOf(newAPI(cmd), table)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		var s clusterStatus
+		if err := a.get(cmd.Context(), "/api/v1/cluster", &s); err != nil {
+			return err
+		}
+		troubles, err := a.troubles(cmd.Context(), false)
+		if err != nil {
+			return err
+		}
+		s.Troubles = troubles
+		return a.print(cmd, s)
+	}
+	return cmd
+}
+
+func newKeyring() *cobra.Command {
 	keyring := &cobra.Command{
 		Use:   "keyring",
 		Short: "Show the members' gossip keys by fingerprint, and change the key",
@@ -59,9 +62,10 @@ func newKeyring(a view[[]admin.GossipKeys]) *cobra.Command {
 To change the key of a running cluster, install the new key, use it, write
 it into every node's configuration, and delete the old one.`,
 		Args: NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.show(cmd, http.MethodGet, "/api/v1/cluster/keys", nil)
-		},
+	}
+	a := oneOf(newAPI(keyring), printKeyring)
+	keyring.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.show(cmd, http.MethodGet, "/api/v1/cluster/keys", nil)
 	}
 	use := newCommand("use FINGERPRINT", "Make every member encrypt with an installed key")
 	forget := newCommand("delete FINGERPRINT", "Make every member forget a key", "remove")
@@ -115,11 +119,16 @@ func printMembers(w io.Writer, s *clusterStatus) {
 func printStatus(w io.Writer, s *clusterStatus) {
 	printMembers(w, s)
 	printTroubles(w, s.Troubles)
+	printGossip(w, &s.ClusterStatus, formerLimitsState(&s.Limits))
+}
+
+// printGossip prints the peers, the limits, whose state is given in words, and the gossip of one node.
+func printGossip(w io.Writer, s *admin.ClusterStatus, limitsState string) {
 	fmt.Fprintln(w, "\nPEER\tCLOCK AHEAD\tROUND TRIP")
 	for _, p := range s.Peers {
 		fmt.Fprintf(w, "%s\t%.1f ms\t%.1f ms\n", p.Name, p.SkewMS, p.RTTMS)
 	}
-	printLimits(w, &s.Limits)
+	printLimits(w, &s.Limits, limitsState)
 	fmt.Fprintf(w, "\nreplicated entries\t%d\n", s.Replicated)
 	fmt.Fprintf(w, "gossip received\t%d bytes\ngossip sent\t%d bytes\n", s.Gossip.BytesIn, s.Gossip.BytesOut)
 	for _, reason := range slices.Sorted(maps.Keys(s.Dropped)) {
@@ -129,8 +138,23 @@ func printStatus(w io.Writer, s *clusterStatus) {
 	}
 }
 
-// printLimits prints which authority has the allocation tables.
-func printLimits(w io.Writer, l *admin.LimitsStatus) {
+// limitsState says who keeps the counts of quotas, and whether that works.
+func limitsState(l *admin.LimitsStatus) string {
+	keeper := "the nodes"
+	if l.Authority == "redis" {
+		keeper = "Redis"
+	}
+	switch {
+	case l.Fenced && l.Term != 0:
+		return fmt.Sprintf("out of reach: this node uses only its own share, or none in strict mode (term %d)", l.Term)
+	case !l.Ready:
+		return fmt.Sprintf("not ready: nodes get no new shares of quotas at the moment (term %d)", l.Term)
+	}
+	return fmt.Sprintf("working: quotas are counted by %s (term %d)", keeper, l.Term)
+}
+
+// formerLimitsState is limitsState in the words that scripts know from the former command.
+func formerLimitsState(l *admin.LimitsStatus) string {
 	state := "grants"
 	switch {
 	case l.Fenced && l.Term != 0:
@@ -138,7 +162,11 @@ func printLimits(w io.Writer, l *admin.LimitsStatus) {
 	case !l.Ready:
 		state = "grants nothing at the moment"
 	}
-	fmt.Fprintf(w, "\nlimits\t%s, term %d, %s\n", l.Authority, l.Term, state)
+	return fmt.Sprintf("%s, term %d, %s", l.Authority, l.Term, state)
+}
+
+func printLimits(w io.Writer, l *admin.LimitsStatus, state string) {
+	fmt.Fprintf(w, "\nlimits\t%s\n", state)
 	fmt.Fprintf(w, "keys here\t%d, allocation tables %d\n", l.Keys, l.Tables)
 	fmt.Fprintf(w, "asked\t%d for tokens, %d to report; %d recalls, %d reclaims\n", l.Takes, l.Reports, l.Recalls,
 		l.Reclaims)

@@ -11,7 +11,9 @@ import (
 	"sluice/admin"
 )
 
-func newLoss(a view[admin.LiftedLosses]) *cobra.Command {
+func newLoss() *cobra.Command {
+	loss := Group(newCommand("loss", "Recover from a loss of the counts of quotas"))
+	a := oneOf(newAPI(loss), printLifted)
 	lift := newCommand("lift", "Open the quotas that are closed because their counts were lost")
 	lift.Long = `With limits.partition: strict, a quota counts as used up for one window when
 all nodes with its count are lost. lift lets such quotas go on with the counts
@@ -20,7 +22,6 @@ that are known, so what only the lost nodes knew may be admitted again.`
 	lift.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.show(cmd, http.MethodPost, "/api/v1/cluster/losses:lift", nil)
 	}
-	loss := Group(newCommand("loss", "Recover from a loss of the counts of quotas"))
 	loss.AddCommand(lift)
 	return loss
 }

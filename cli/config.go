@@ -10,12 +10,12 @@ import (
 	"sluice/conf"
 )
 
-func newConfig() *cobra.Command {
+func newConfig(compile func(*conf.Document) conf.Problems) *cobra.Command {
 	var onDisk bool
 	cmd := &cobra.Command{
 		Use:        "config",
-		Short:      "Show the configuration in force",
-		SuggestFor: []string{"dump", "show", "effective", "adapt"},
+		Short:      "Show the configuration in force; import one; export, apply and audit policies",
+		SuggestFor: []string{"dump", "show", "effective", "adapt", "migrate", "convert"},
 		Long: `config prints the configuration that the running gateway uses, as one document: with all included
 files, with the values of variables, and with every default, which a comment marks. Secrets are
 [redacted]. With --on-disk it prints in the same form what the files say now, like nginx -T, and
@@ -28,6 +28,8 @@ needs no gateway.`,
 	target := AddTarget(cmd)
 	out := AddOutput(cmd)
 	cmd.Flags().BoolVar(&onDisk, "on-disk", false, "read the files, and do not ask the gateway")
+	keepFlagsLocal(cmd)
+	cmd.AddCommand(newRoute(), newImport(compile), newExport(), newApply(), newAudit())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		read := configInForce
 		if onDisk {

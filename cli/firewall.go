@@ -21,17 +21,18 @@ import (
 func newFirewall() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "waf",
-		Short: "Test requests against the firewall, and exclude rules that refuse valid requests",
+		Short: "Test requests against the firewall, exclude its rules, and set its mode",
 		Example: `  sluice waf test '/api/items?q=1%27%20OR%201=1--'
   sluice waf test /notes/1 -H 'Content-Type: application/json' -d '{"note":"select a chair"}' --tenant acme
-  sluice waf allow 01JDCN3K5T8V7XQ2M4B6A9WZ0E --reason "a forum about SQL"
+  sluice waf exclude --request 01JDCN3K5T8V7XQ2M4B6A9WZ0E --reason "a forum about SQL"
   sluice waf exclude 942100 --route '/notes/*' --argument json.note --reason "a forum about SQL"`,
 	}
 	a := newAPI(Group(cmd))
 	cmd.AddCommand(
 		firewallTest(oneOf(a, printVerdict)),
-		firewallAllow(a),
 		firewallExclude(view[store.SecurityRule]{a, printSecurityRules}),
+		newRule(),
+		formerly("allow REQUEST_ID", "waf exclude --request", firewallAllow(a)),
 	)
 	return cmd
 }
@@ -131,17 +132,35 @@ func printVerdict(w io.Writer, v *admin.FirewallVerdict) {
 }
 
 func firewallExclude(a view[store.SecurityRule]) *cobra.Command {
-	cmd := newCommand("exclude RULE|TAG", "Exclude a rule, or all with a tag, for a route, a tenant or an argument")
-	cmd.Long = `exclude creates a security rule on every node. sluice rule list shows it, and sluice rule delete
-removes it. Without --name, its name is made from its conditions.`
+	cmd := &cobra.Command{
+		Use:   "exclude [RULE|TAG]",
+		Short: "Exclude a rule, all with a tag, or those that a valid request has matched",
+		Long: `exclude creates a security rule on every node. sluice waf rule list shows it, and
+sluice waf rule delete removes it. Without --name, its name is made from its conditions.
+
+With --request it excludes all rules that match that request, on its route and only for the parts
+in which they match. It tries the exclusions against the same request first, and shows which other
+requests of the last 24 hours would have passed.`,
+		Example: `  sluice waf exclude --request 01JDCN3K5T8V7XQ2M4B6A9WZ0E --dry-run
+  sluice waf exclude 942100 --route '/notes/*' --argument json.note --reason "a forum about SQL"`,
+		Args: excludeArgs,
+	}
 	f := cmd.Flags()
 	name := f.String("name", "", "name of the exclusion")
 	route := f.String("route", "", "only on the route with this name")
 	tenant := f.String("tenant", "", "only for this tenant")
 	argument := f.String("argument", "", "only for this argument, such as json.note")
-	addDryRun(cmd)
-	addReason(addCreate(cmd))
+	request := f.String("request", "", "in place of RULE: the id of a request that was taken for an attack")
+	f.Bool("tenant-only", false, "with --request: only for the tenant of the request")
+	f.String("reason", "", "reason, for other operators (required, except for --request with --dry-run)")
+	addDryRun(addCreate(cmd))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if f.Changed("request") {
+			return excludeForRequest(cmd, a.api, *request)
+		}
+		if !f.Changed("reason") {
+			return Usagef("--reason is required")
+		}
 		body := given(cmd, "route", "tenant", "argument", "reason")
 		if id, err := strconv.Atoi(args[0]); err == nil {
 			body["rule"] = id
@@ -152,6 +171,29 @@ removes it. Without --name, its name is made from its conditions.`
 		return a.put(cmd, resource("security-rules", id), body)
 	}
 	return cmd
+}
+
+// excludeArgs requires either a rule or --request, each with only its own flags.
+func excludeArgs(cmd *cobra.Command, args []string) error {
+	f := cmd.Flags()
+	if !f.Changed("request") {
+		if f.Changed("tenant-only") {
+			return Usagef("--tenant-only needs --request; for a rule, use --tenant")
+		}
+		return exactlyOne("RULE|TAG, or --request REQUEST_ID")(cmd, args)
+	}
+	if len(args) > 0 {
+		return Usagef("give either RULE|TAG or --request")
+	}
+	for _, name := range []string{"name", "route", "tenant", "argument", "create", "by-name"} {
+		if f.Changed(name) {
+			return Usagef("--%s does not go with --request: the request determines the exclusions", name)
+		}
+	}
+	if textOf(cmd, "request") == "" {
+		return Usagef("--request is empty; it takes the X-Request-ID of the response")
+	}
+	return nil
 }
 
 // exclusionName makes a name from the conditions of an exclusion, such as 942100-notes-json-note.

@@ -111,6 +111,14 @@ func addEndFlags(cmd *cobra.Command) {
 	cmd.Flags().String("until", "", "end time instead of --for, such as 2026-12-31 or '2026-12-31 18:00' (UTC)")
 }
 
+// keepFlagsLocal keeps the flags that cmd has so far from its subcommands, of which some call no gateway.
+func keepFlagsLocal(cmd *cobra.Command) {
+	own, shared := cmd.Flags(), cmd.PersistentFlags()
+	cmd.ResetFlags()
+	cmd.Flags().AddFlagSet(own)
+	cmd.Flags().AddFlagSet(shared)
+}
+
 // argsFrom requires from least to most arguments, which the error calls what.
 func argsFrom(least, most int, what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
@@ -155,18 +163,24 @@ func givenLimit(cmd *cobra.Command) (members, error) {
 	return limit, nil
 }
 
-// limitChange returns the limit as a member of a merge patch, in which --no-limit is null. changes is false when the
-// limit stays as it is.
+// limitChange returns the limit as a member of a merge patch, in which --reset-limit is null. changes is false when
+// the limit stays as it is.
 func limitChange(cmd *cobra.Command) (limit members, changes bool, err error) {
 	limit, err = givenLimit(cmd)
 	if err != nil {
 		return nil, false, err
 	}
-	remove := isSet(cmd, "no-limit")
+	remove := isSet(cmd, "reset-limit")
 	if remove && limit != nil {
-		return nil, false, Usagef("use either --no-limit or --requests")
+		return nil, false, Usagef("use either --reset-limit or --requests")
 	}
 	return limit, remove || limit != nil, nil
+}
+
+// addResetLimit adds the flag that removes an object's own limit.
+func addResetLimit(cmd *cobra.Command, usage string) {
+	cmd.Flags().Bool("reset-limit", false, usage)
+	addFormerFlag(cmd, "no-limit", "reset-limit")
 }
 
 // exactlyOne requires exactly one argument, which the error calls what.

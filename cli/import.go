@@ -18,16 +18,15 @@ import (
 
 func newImport(compile func(*conf.Document) conf.Problems) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:        "import",
-		SuggestFor: []string{"migrate", "convert"},
-		Short:      "Write a configuration from that of nginx, ingress-nginx, Kong or Traefik",
+		Use:   "import",
+		Short: "Write a configuration from that of nginx, ingress-nginx, Kong or Traefik",
 		Long: `import reads the configuration of another gateway and writes one for sluice, which passes
 sluice check. Comments in it say, with file and line, what could not be carried over.
 The exit code is 1 when that is a limit, a refusal or a credential. A route whose protection
 is not understood requires a credential.`,
-		Example: `  sluice import nginx /etc/nginx/nginx.conf
-  sluice import kong kong.yaml
-  sluice import traefik dynamic.yml`,
+		Example: `  sluice config import nginx /etc/nginx/nginx.conf
+  sluice config import kong kong.yaml
+  sluice config import traefik dynamic.yml`,
 	}
 	Group(cmd).Args = noProduct
 
@@ -80,7 +79,7 @@ func importCommand(
 			return err
 		}
 		d.Title = []string{
-			"Made from " + source + " by sluice import.",
+			"Made from " + source + " by sluice config import.",
 			"A comment with a file and a line says what is different, or could not be carried over.",
 			"sluice answers /healthz and /readyz itself, unless a route has exactly that path.",
 		}
@@ -97,10 +96,10 @@ func hasUpstreams(d *draft.Draft) bool {
 
 // importable names what import reads.
 const importable = `sluice imports these:
-  sluice import nginx FILE      nginx.conf, or one of the files that it includes
-  sluice import ingress PATH    Ingress objects for ingress-nginx, or their folder
-  sluice import kong FILE       a declarative configuration, such as decK writes
-  sluice import traefik PATH    the dynamic configuration, a Compose file with labels, IngressRoutes, or their folder`
+  sluice config import nginx FILE      nginx.conf, or one of the files that it includes
+  sluice config import ingress PATH    Ingress objects for ingress-nginx, or their folder
+  sluice config import kong FILE       a declarative configuration, such as decK writes
+  sluice config import traefik PATH    dynamic configuration, Compose labels, IngressRoutes, or their folder`
 
 // noProduct says what to write when the first argument of import is none of the products.
 func noProduct(_ *cobra.Command, args []string) error {
@@ -112,16 +111,16 @@ func noProduct(_ *cobra.Command, args []string) error {
 			return usageError{otherFormat(word, format)}
 		}
 	}
-	return Usagef("sluice import does not know what %q means\n%s", args[0], importable)
+	return Usagef("sluice config import does not know what %q means\n%s", args[0], importable)
 }
 
 // otherFormat returns the error for a file or a product that the command does not read.
 func otherFormat(word string, format draft.Format) error {
 	switch {
 	case format.Command != "" && exists(word):
-		return fmt.Errorf("%s is %s; write: sluice import %s %[1]s", word, format.Name, format.Command)
+		return fmt.Errorf("%s is %s; write: sluice config import %s %[1]s", word, format.Name, format.Command)
 	case format.Command != "":
-		return fmt.Errorf("for %s, write: sluice import %s FILE", word, format.Command)
+		return fmt.Errorf("for %s, write: sluice config import %s FILE", word, format.Command)
 	case exists(word):
 		return fmt.Errorf("%s is %s, which cannot be imported; %s\n%s", word, format.Name, format.Advice, importable)
 	}

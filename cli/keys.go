@@ -126,9 +126,9 @@ func keyCreate(a view[admin.Key]) *cobra.Command {
 func keySet(a view[admin.Key]) *cobra.Command {
 	cmd := newCommand("set KEY", "Change a key's settings; its text stays")
 	cmd.Example = `  sluice key set 7Hk2mPq9XbLs --route export --address 192.0.2.0/24
-  sluice key set 7Hk2mPq9XbLs --expires '' --no-limit`
+  sluice key set 7Hk2mPq9XbLs --expires '' --reset-limit`
 	addKeyFlags(cmd)
-	cmd.Flags().Bool("no-limit", false, "remove the key's own limit")
+	addResetLimit(cmd, "remove the key's own limit")
 	addDryRun(cmd)
 	addOptionalReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -42,7 +42,7 @@ func (a *amountFlag) Set(text string) error {
 
 // addLimitChoice adds the flags by which a command chooses one of a tenant's limits.
 func addLimitChoice(cmd *cobra.Command, otherwise string) {
-	cmd.Flags().String("limit", "", "the limit, as sluice tenant usage names it; default: "+otherwise)
+	cmd.Flags().String("limit", "", "the limit, as sluice tenant get names it; default: "+otherwise)
 	cmd.Flags().String("route", "", "in place of --limit: the limit of the route with this name")
 }
 

@@ -23,22 +23,29 @@ import (
 	"sluice/internal/wait"
 )
 
-// loginTime is how long sluice login waits for the operator.
+// loginTime is how long sluice auth login waits for the operator.
 const loginTime = 15 * time.Minute
+
+func newAuth() *cobra.Command {
+	cmd := Group(newCommand("auth", "Sign in to a gateway, for all further commands"))
+	cmd.SuggestFor = []string{"signin"}
+	cmd.AddCommand(newLogin(), newLogout(), newWhoAmI())
+	return cmd
+}
 
 func newLogin() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "login [URL]",
-		SuggestFor: []string{"auth", "signin"},
+		SuggestFor: []string{"signin"},
 		Short:      "Sign in to a gateway in the browser, for all further commands",
 		Long: `login shows a code and opens the admin UI at URL. Sign in there with your identity provider, and
 enter the code. The browser may be on another machine. Further commands then have your role, and
-the audit log has your name. The session ends after admin.session.max_age, or with sluice logout.
+the audit log has your name. The session ends after admin.session.max_age, or with sluice auth logout.
 
 Without URL it signs in to the gateway that other commands would call. The token is kept in
 sluice/logins.json of your configuration folder, such as ~/.config.`,
-		Example: `  sluice login https://sluice.example.com
-  sluice login https://sluice.example.com --with-token < token.txt`,
+		Example: `  sluice auth login https://sluice.example.com
+  sluice auth login https://sluice.example.com --with-token < token.txt`,
 		Args: argsFrom(0, 1, "at most one URL"),
 	}
 	a := newAPI(cmd)
@@ -78,7 +85,7 @@ func (t *Target) connectAnonymously() (savedLogin, error) {
 		return savedLogin{}, err
 	}
 	if t.namedAddress() == "" && saved.Latest == "" && !exists(FindConfigQuietly(t.Config)) {
-		return savedLogin{}, Usagef("which gateway? Run sluice login URL, with the address of its admin UI")
+		return savedLogin{}, Usagef("which gateway? Run sluice auth login URL, with the address of its admin UI")
 	}
 	if err := t.findAddress(saved.Latest); err != nil {
 		return savedLogin{}, err
@@ -184,7 +191,7 @@ func (a api) keepLogin(cmd *cobra.Command, login savedLogin) error {
 }
 
 func newLogout() *cobra.Command {
-	cmd := newCommand("logout", "End the session of sluice login, and forget its token")
+	cmd := newCommand("logout", "End the session of sluice auth login, and forget its token")
 	a := newAPI(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		saved, err := readLogins()

@@ -14,7 +14,7 @@ import (
 	"sluice/internal/textfile"
 )
 
-// logins is the file in which sluice login keeps its tokens.
+// logins is the file in which sluice auth login keeps its tokens.
 type logins struct {
 	Latest   string                `json:"latest,omitempty"` // one of Gateways
 	Gateways map[string]savedLogin `json:"gateways"`         // by the base URL of the admin listener
@@ -42,9 +42,9 @@ func readLogins() (logins, error) {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR):
 		// sudo may keep the home of another user, and that of a service may be /dev/null.
 	case err != nil:
-		return l, fmt.Errorf("read the tokens of sluice login: %w", err)
+		return l, fmt.Errorf("read the tokens of sluice auth login: %w", err)
 	case json.Unmarshal(text, &l) != nil:
-		return l, fmt.Errorf("%s is damaged; delete it, and run sluice login again", path)
+		return l, fmt.Errorf("%s is damaged; delete it, and run sluice auth login again", path)
 	}
 	return l, nil
 }

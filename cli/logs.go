@@ -40,11 +40,11 @@ var logConditions = map[string]string{
 func newLogs() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "logs [access|security|payload]",
-		Short: "Search and follow the logs, including compressed ones",
+		Short: "Search and follow the logs; capture headers and bodies",
 		Long: `logs prints the last lines that meet all conditions, oldest first, from all nodes of the
-cluster. With -f it continues with new lines of all nodes until Ctrl-C. With -o json every
-line is printed as it is in the log. With --file it reads a log on this machine, even when
-no gateway runs.`,
+cluster, including compressed files. With -f it continues with new lines of all nodes until
+Ctrl-C. With -o json every line is printed as it is in the log. With --file it reads a log on
+this machine, even when no gateway runs.`,
 		Example: `  sluice logs -f --status 5xx
   sluice logs --tenant acme --since 1h --slower-than 500ms
   sluice logs security --since 1d --grep sql -o json | jq .rule
@@ -58,6 +58,7 @@ no gateway runs.`,
 		},
 	}
 	a := newAPI(cmd)
+	cmd.AddCommand(newCapture())
 	f := cmd.Flags()
 	follow := f.BoolP("follow", "f", false, "continue with new lines")
 	limit := f.IntP("limit", "n", 100, "number of existing lines, at most 10000")

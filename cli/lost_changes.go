@@ -15,8 +15,8 @@ func newLostChange() *cobra.Command {
 		Long: `After a failover or a restore, the database may lack the revocation or rotation of a key, the
 suspension of a tenant, or denied networks. Nodes that had applied such a change keep enforcing
 it, and are degraded. Make the change again, or discard it. Ask a node that is degraded.`,
-		Example: `  sluice lost-change list
-  sluice lost-change discard tenant acme --reason "they have paid meanwhile"`,
+		Example: `  sluice cluster lost-change list
+  sluice cluster lost-change discard tenant acme --reason "they have paid meanwhile"`,
 	}
 	a := view[store.LostChange]{newAPI(Group(cmd)), printLostChanges}
 	discard := &cobra.Command{

@@ -10,17 +10,18 @@ import (
 )
 
 // newQuota returns the command sluice cluster key.
-func newQuota(a view[admin.QuotaStatus]) *cobra.Command {
+func newQuota() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "key TENANT",
-		Short: "Show the allocation table of a tenant's quota",
-		Long: `key shows the allocation table of a tenant's quota: how much is used in the window, what each
-node holds, and what is free. It is read from the authority: Redis, or the quota's owner node.
+		Short: "Show how a tenant's quota is shared among the nodes",
+		Long: `key shows how much of a tenant's quota is used in the window, how much each node holds, and how
+much is free. The numbers come from the authority: Redis, or the quota's owner node.
 
 With --route it shows the limit of that route instead.`,
 		Example: "  sluice cluster key acme\n  sluice cluster key acme --route /api/items/export",
 		Args:    exactlyOne("TENANT"),
 	}
+	a := oneOf(newAPI(cmd), printQuota)
 	addTierFlag(cmd)
 	cmd.Flags().String("route", "", "name of a route with its own limit")
 	return a.getting(cmd, itemIn("cluster/quotas"), "route", "tier")

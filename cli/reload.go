@@ -15,17 +15,54 @@ import (
 
 func newReload() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "reload",
-		Short: "Apply the configuration on disk to the running gateway",
+		Use:        "reload",
+		SuggestFor: []string{"restart"},
+		Short:      "Apply the configuration on disk; with --upgrade also a new binary",
 		Long: `reload tells the gateway that runs with this configuration file to apply it now, and prints the
-result. A file with errors is refused as a whole: the gateway keeps the current configuration, and
-reload exits with 1.`,
-		Args: NoArgs,
+result. A file with errors is rejected as a whole: the gateway keeps the current configuration, and
+reload exits with 1. Some settings, such as admin.token and redis, need an upgrade. reload names
+them, and never upgrades by itself, because an upgrade ends WebSockets and event streams.
+
+With --upgrade, a new process starts from the binary and the configuration on disk, and takes over
+all sockets and counts. No request is lost, and no quota starts again from zero. The old process
+finishes its requests, and ends its streams after node.drain_timeout. If the new process does not
+become ready, the old one keeps serving, and reload prints the reason and exits with 1. This works
+only on the gateway's machine: it sends HUP to the process in node.data_dir/sluice.pid.`,
+		Example: "  sluice reload\n  sluice reload --upgrade --config /etc/sluice/sluice.yaml",
+		Args:    NoArgs,
 	}
 	a := newAPI(cmd)
 	addOptionalReason(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return reload(cmd, a.Target, a.out) }
+	upgrades := cmd.Flags().Bool("upgrade", false, "replace the process, for a new binary and for all settings")
+	addUpgradeWait(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if *upgrades {
+			if err := checkLocalUpgrade(cmd, a.Target); err != nil {
+				return err
+			}
+			return runUpgrade(cmd, a.Config, a.out)
+		}
+		if cmd.Flags().Changed("wait") {
+			return Usagef("--wait needs --upgrade")
+		}
+		return reload(cmd, a.Target, a.out)
+	}
 	return cmd
+}
+
+// checkLocalUpgrade returns an error if the call means the admin API. Otherwise a command for a remote gateway would
+// upgrade the one on this machine.
+func checkLocalUpgrade(cmd *cobra.Command, target *Target) error {
+	const why = "--upgrade sends a signal to the gateway on this machine"
+	for _, name := range []string{"admin", "admin-ca", "token", "reason"} {
+		if cmd.Flags().Changed(name) {
+			return Usagef("%s, and does not go with --%s", why, name)
+		}
+	}
+	if target.namedAddress() != "" {
+		return Usagef("%s, not to that of $SLUICE_ADMIN; name its file with --config", why)
+	}
+	return nil
 }
 
 func reload(cmd *cobra.Command, target *Target, out *Output) error {

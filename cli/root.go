@@ -37,7 +37,8 @@ type Commands struct {
 	Build   telemetry.Build
 	Compile func(*conf.Document) conf.Problems // finds what is wrong with a valid document
 
-	Demo, Serve, Upgrade, Drain, Database *cobra.Command
+	Demo, Serve, Drain *cobra.Command
+	Database           func() *cobra.Command // called once for each spelling
 }
 
 // Run runs the command that args name, and returns the exit code of the process.
@@ -63,18 +64,9 @@ func New(c Commands) *cobra.Command {
 	cobra.EnableTraverseRunHooks = true
 	cobra.EnableCommandSorting = false // help lists the commands in the order in which they are usually needed
 	root := &cobra.Command{
-		Use:   "sluice",
-		Short: "An API gateway for multi-tenant platforms",
-		Long: `sluice routes, authenticates and limits the requests of many tenants in front of
-your services. It is configured in one YAML file:
-
-  sluice demo                       run a complete example on this machine
-  sluice init                       write a configuration to start from
-  sluice check sluice.yaml          show all problems of a configuration
-  sluice serve --config sluice.yaml run the gateway
-  sluice reload                     apply the changed configuration at once
-  sluice config                     show the configuration in force
-  sluice upgrade                    replace the running binary with a new one`,
+		Use:           "sluice",
+		Short:         "An API gateway for multi-tenant platforms",
+		Long:          "sluice routes, authenticates and limits the requests of many tenants. To try it: sluice demo",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Version:       c.Build.String(),
@@ -89,16 +81,14 @@ your services. It is configured in one YAML file:
 			root.AddCommand(cmd)
 		}
 	}
-	group("Run a gateway", c.Demo, newInit(c.Compile), newImport(c.Compile), newCheck(c.Compile), newConfig(), c.Serve,
-		newReload(), c.Upgrade, c.Drain, newRoute(), newService(), newCluster(), c.Database)
-	group("Tenants and their limits", newTenant(), newTier(), newKey(), newUsage(), newSession(), newBypass(),
-		newNotice(), newExport(), newApply(), newAudit(), newLostChange())
-	group("Stop attacks", newBan(), newAllow(), newAddressList(), newFirewall(), newRule())
-	group("See what happens", newStatus(), newUI(), newTop(), newLogs(), newExplain(), newCapture(), newAlertCommands(),
-		newSilence(), newAlertRule())
-	group("Sign in", newLogin(), newLogout(), newWhoAmI())
+	group("Run a gateway", c.Demo, newInit(c.Compile), newCheck(c.Compile), c.Serve, newReload(), c.Drain,
+		newConfig(c.Compile), newService(), newCluster(c.Database()))
+	group("Tenants and their limits", newTenant(), newTier(), newKey(), newUsage())
+	group("Security", newBan(), newFirewall(), newAuth())
+	group("See what happens", newStatus(), newUI(), newTop(), newLogs(), newExplain(), newAlertCommands())
 	root.AddCommand(newVersion(c.Build), newManual())
-	hideAliases(root)
+	root.AddCommand(formerCommands(c)...)
+	shortenHelp(root)
 	suggestVerbs(root)
 	completeNames(root)
 	return root

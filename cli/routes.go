@@ -17,19 +17,20 @@ func newRoute() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "route",
 		Short: "Show routes, and which one handles a request",
-		Example: `  sluice route list
-  sluice route match /api/items/7 --tenant acme`,
+		Example: `  sluice config route list
+  sluice config route match /api/items/7 --tenant acme`,
 	}
 	a := view[admin.Route]{newAPI(Group(cmd)), printRoutes}
 	list := newCommand("list", "List the routes in order of precedence, and what they do", "ls")
-	cmd.AddCommand(a.listingWhole(list, "routes"), routeMatch(oneOf(a.api, printRouteMatch)))
+	cmd.AddCommand(a.listingWhole(list, "routes"), routeMatch(a.api))
 	return cmd
 }
 
-func routeMatch(a view[admin.RouteMatch]) *cobra.Command {
+func routeMatch(target api) *cobra.Command {
 	cmd := newCommand("match URL", "Show which route and service would handle a request, without sending it")
 	cmd.Long = `match describes a request with curl's options. URL is a URL or a path. With -o json it also says which
 conditions of the other routes the request does not meet.`
+	a := oneOf(target, func(w io.Writer, m *admin.RouteMatch) { printRouteMatch(w, m, rejectedIn(cmd)) })
 	f := cmd.Flags()
 	method := f.StringP("request", "X", "", "method (default GET)")
 	headers := f.StringArrayP("header", "H", nil, "header, such as 'Name: value'; can be repeated")
@@ -84,7 +85,7 @@ func ownResponseText(a *admin.DirectResponse) string {
 	return fmt.Sprintf("%s, %d", a.Kind, a.Status)
 }
 
-func printRouteMatch(w io.Writer, a *admin.RouteMatch) {
+func printRouteMatch(w io.Writer, a *admin.RouteMatch, rejected string) {
 	printField(w, "route", a.Route)
 	printField(w, "service", a.Service)
 	printField(w, "because", a.ServiceReason)
@@ -93,6 +94,6 @@ func printRouteMatch(w io.Writer, a *admin.RouteMatch) {
 	}
 	printField(w, "tier", a.Tier)
 	if a.Status != 0 {
-		fmt.Fprintf(w, "refused\t%d: %s\n", a.Status, a.Reason)
+		fmt.Fprintf(w, "%s\t%d: %s\n", rejected, a.Status, a.Reason)
 	}
 }

@@ -19,8 +19,8 @@ func newRule() *cobra.Command {
 for all), or sets how the firewall works (--mode, --threshold). It applies to one route or all,
 and to one tenant or all. It is in force until it is deleted, in addition to waf in the
 configuration.`,
-		Example: `  sluice rule set notes --route /notes/* --rule 942100 --argument json.note --reason "a forum about SQL"
-  sluice rule set lab --tenant lab --mode detect --reason "they test their attacks here"`,
+		Example: `  sluice waf rule set notes --route /notes/* --rule 942100 --argument json.note --reason "SQL forum"
+  sluice waf rule set lab --tenant lab --mode detect --reason "they test their attacks here"`,
 	}
 	a := view[store.SecurityRule]{newAPI(Group(cmd)), printSecurityRules}
 	a.addListGetDelete(cmd, "security-rules", "security rule")

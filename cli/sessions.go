@@ -14,15 +14,14 @@ import (
 
 func newSession() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "session",
-		Aliases: []string{"sessions"},
-		Short:   "See and end the sessions of browsers",
+		Use:   "session",
+		Short: "See and end the sessions of browsers",
 		Long: `Users who log in at the gateway have sessions, and so do operators in the admin UI. A session that
 is ended is gone on every node at once, with its WebSockets. A user must then authenticate at the
 identity provider again.`,
-		Example: `  sluice session list --tenant acme
-  sluice session delete --subject ada@acme.example --reason "laptop stolen"
-  sluice session delete --operators --subject otto@example.com --reason "has left"`,
+		Example: `  sluice tenant session list --tenant acme
+  sluice tenant session delete --subject ada@acme.example --reason "laptop stolen"
+  sluice tenant session delete --operators --subject otto@example.com --reason "has left"`,
 	}
 	a := oneOf(newAPI(Group(cmd)), printEndedSessions)
 	renew := newCommand("renew-secret", "Replace the secret that seals cookies, which ends every session")

@@ -22,18 +22,48 @@ func newStatus() *cobra.Command {
 		Short: "Show whether every node serves, and its problems",
 		Long: `status asks one node, which asks all other nodes of its cluster. It shows whether they are ready,
 since when, their version and configuration, and their problems. It also shows which nodes do not
-answer. For more about a cluster, see sluice cluster status.`,
+respond.
+
+With --verbose it also shows the cluster as that node sees it: members, clocks, gossip, and the
+term and allocation tables of limits. JSON is then an object, with the list under nodes.`,
 		Args: NoArgs,
 	}
 	a := view[admin.Node]{newAPI(cmd), printNodes}
+	verbose := cmd.Flags().BoolP("verbose", "v", false, "also show members, clocks, gossip, terms and allocation tables")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		nodes, err := a.nodes(cmd.Context())
 		if err != nil {
 			return err
 		}
-		return a.printAll(cmd, nodes)
+		if !*verbose {
+			return a.printAll(cmd, nodes)
+		}
+		s := verboseStatus{Nodes: nodes, Troubles: troublesOf(nodes)}
+		err = a.get(cmd.Context(), "/api/v1/cluster", &s.ClusterStatus)
+		if err != nil && statusOf(err) != http.StatusConflict { // which means that the node is in no cluster
+			return err
+		}
+		return oneOf(a.api, printVerboseStatus).print(cmd, s)
 	}
 	return cmd
+}
+
+// verboseStatus has all nodes, and one node's view of their cluster.
+type verboseStatus struct {
+	Nodes                []admin.Node `json:"nodes"`
+	Troubles             []trouble    `json:"troubles,omitempty"`
+	*admin.ClusterStatus              // nil: the node is alone
+}
+
+func printVerboseStatus(w io.Writer, s *verboseStatus) {
+	printNodes(w, s.Nodes)
+	if s.ClusterStatus == nil {
+		fmt.Fprintln(w, "\nThe node is in no cluster.")
+		return
+	}
+	fmt.Fprintln(w)
+	printMembers(w, &clusterStatus{ClusterStatus: *s.ClusterStatus})
+	printGossip(w, s.ClusterStatus, limitsState(&s.Limits))
 }
 
 // nodes returns the state of every node of the cluster.

@@ -20,7 +20,7 @@ import (
 )
 
 // Target says which gateway a command calls, and with which token. The default is the gateway that runs on this
-// machine with the configuration that [FindConfig] finds, or without one that of the latest sluice login.
+// machine with the configuration that [FindConfig] finds, or without one that of the latest sluice auth login.
 type Target struct {
 	Config       string // path of the gateway's configuration file; a call that reads it fills in the default
 	admin, token string
@@ -33,7 +33,7 @@ type Target struct {
 	secret conf.Secret
 	http   *http.Client
 
-	signedIn bool // the token is that of sluice login
+	signedIn bool // the token is that of sluice auth login
 
 	notice string // in the response to the last change; "": it had none
 
@@ -51,7 +51,7 @@ func AddTarget(cmd *cobra.Command) *Target {
 	flags.StringVar(&f.ca, "admin-ca", "",
 		"PEM file with the CA of the admin listener's certificate; default: $SLUICE_ADMIN_CA, then the system's")
 	flags.StringVar(&f.token, "token", "",
-		"operator's token, or @FILE with it; default: $SLUICE_ADMIN_TOKEN or its _FILE, sluice login, as configured")
+		"operator's token, or @FILE with it; default: $SLUICE_ADMIN_TOKEN or its _FILE, auth login, as configured")
 	must.Do(cmd.MarkPersistentFlagFilename("config", "yaml", "yml"))
 	cmd.PersistentPreRun = func(called *cobra.Command, _ []string) {
 		f.operator = operatorOf(called)
@@ -150,7 +150,8 @@ func (t *Target) findAddress(latest string) error {
 		return Usagef("%q is not the address of an admin listener, such as 127.0.0.1:9090", address)
 	}
 	if fromFile && !named && latest != "" && latest != t.base {
-		fmt.Fprintf(os.Stderr, "Using the gateway of %s. For that of sluice login, add --admin %s\n", t.Config, latest)
+		fmt.Fprintf(os.Stderr, "Using the gateway of %s. For that of sluice auth login, add --admin %s\n",
+			t.Config, latest)
 	}
 	return nil
 }
@@ -160,7 +161,7 @@ func (t *Target) settings(needed ...string) (*conf.Document, error) {
 	t.Config = FindConfig(t.Config)
 	if !exists(t.Config) {
 		return nil, fmt.Errorf("%s does not exist; use --config for the gateway's configuration file, or from another "+
-			"machine sluice login, --admin and --token, or $SLUICE_ADMIN and $SLUICE_ADMIN_TOKEN", t.Config)
+			"machine sluice auth login, --admin and --token, or $SLUICE_ADMIN and $SLUICE_ADMIN_TOKEN", t.Config)
 	}
 	doc, err := LoadSettings(t.Config, needed...)
 	if errors.Is(err, ErrReported) {

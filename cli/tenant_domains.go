@@ -39,7 +39,7 @@ set, watches for it, and obtains the certificate. Each domain has a message that
 		one.getting(of("get", "Show a domain, and what is still to do"), domainPath("")),
 		one.posting(check, domainPath("/check")),
 		a.deleting(addByName(remove), domainPath(""), saying("%s is removed")),
-		domainQueue(a),
+		formerly("queue", "check --domains", domainQueue(a)),
 	)
 	return cmd
 }
@@ -132,7 +132,7 @@ func domainList(a view[store.DomainReport]) *cobra.Command {
 }
 
 func domainQueue(a api) *cobra.Command {
-	cmd := newCommand("queue", "Show how many certificates wait, and how long they take")
+	cmd := &cobra.Command{Long: "queue shows how many certificates wait, and how long they take.", Args: NoArgs}
 	more := cmd.Flags().Int("add", 0, "count so many more new domains")
 	v := oneOf(a, func(w io.Writer, q *store.DomainQueue) { printDomainQueue(w, q, *more) })
 	return v.getting(cmd, func([]string) string { return "/api/v1/domain-queue" }, "add")

@@ -25,8 +25,8 @@ func addOwnLimitFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	addLimitChoice(cmd, "its quota")
 	f.Var(new(amountFlag), "overage", "with --limit: how much more it may use and be billed for; 0: nothing")
-	f.Bool("no-limit", false, "back to the tier's quota, or to its limit that --limit or --route names")
-	f.Int64("billing-day", 0, "day on which its months begin, 1 to 31; 0: as in the calendar")
+	addResetLimit(cmd, "back to the tier's quota, or to its limit that --limit or --route names")
+	f.Int64("billing-day", 0, "first day of its billing period, 1 to 31; 0: calendar months")
 }
 
 // patchOwnLimits adds the flags of addOwnLimitFlags to the merge patch of a tenant.
@@ -49,7 +49,7 @@ func patchOwnLimits(cmd *cobra.Command, body members) error {
 	if err := checkOwnLimitFlags(cmd, name, route, limit); err != nil {
 		return err
 	}
-	if isSet(cmd, "no-limit") {
+	if isSet(cmd, "reset-limit") {
 		limit = nil
 	} else if len(limit) == 0 {
 		return nil
@@ -69,14 +69,14 @@ func patchOwnLimits(cmd *cobra.Command, body members) error {
 func checkOwnLimitFlags(cmd *cobra.Command, name, route string, limit members) error {
 	numbers := changed(cmd, "requests", "budget", "overage")
 	switch {
-	case isSet(cmd, "no-limit") && len(limit) > 0:
-		return Usagef("use either --no-limit or --requests")
+	case isSet(cmd, "reset-limit") && len(limit) > 0:
+		return Usagef("use either --reset-limit or --requests")
 	case name != "" && len(limit) > len(numbers):
 		return Usagef("--limit takes --requests, --budget and --overage; the rest is as in the tier")
 	case name == "" && limit["overage"] != nil:
 		return Usagef("--overage needs --limit with the name of a limit of the tier; its quota is called tenant")
 	case route == "" && name == "" && limit["budget"] != nil:
-		return Usagef("--budget needs --route or --limit; sluice tenant usage shows the tenant's budgets")
+		return Usagef("--budget needs --route or --limit; sluice tenant get shows the tenant's budgets")
 	}
 	return nil
 }

@@ -16,24 +16,16 @@ import (
 	"sluice/store"
 )
 
+// tenantUsage returns the former command that shows the usage without the settings.
 func tenantUsage(a api) *cobra.Command {
-	cmd := newCommand("usage TENANT", "Show how much of its limits a tenant has used, in the cluster and by node")
-	cmd.Long = `usage shows how much of its quota and of its limits on routes a tenant has used in the whole
-cluster, and on each node. It includes what nodes have not reported yet. VIEW is "node" when
-the numbers are only those of the node that is called: it is in no cluster, or cannot read the
-allocation tables at the moment.
-
-With --by it also counts the window's requests in the access logs of all nodes: by key,
-route, subject, address, agent (the client's software) or node.`
-	cmd.Example = "  sluice tenant usage acme\n  sluice tenant usage acme --by key,route"
-	addTierFlag(cmd)
-	cmd.Flags().String("by", "", "break the window down, such as by key,route")
+	cmd := &cobra.Command{Args: exactlyOne("TENANT")}
+	addUsageFlags(cmd)
 	v := oneOf(a, func(w io.Writer, l *admin.TenantLimits) {
 		printUsage(w, l.Items)
-		printUsageParts(w, l.UsageParts)
+		printUsageParts(w, l.UsageParts, rejectedIn(cmd))
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		used, err := readUsage(cmd, a, args[0], "tier", "by")
+		used, err := readUsage(cmd, a, args[0])
 		if err != nil {
 			return err
 		}
@@ -42,9 +34,9 @@ route, subject, address, agent (the client's software) or node.`
 	return cmd
 }
 
-// readUsage returns the limits of a tenant, with the named flags as parameters.
-func readUsage(cmd *cobra.Command, a api, tenant string, flags ...string) (used admin.TenantLimits, err error) {
-	err = a.get(cmd.Context(), withFlags(resource("tenants", tenant, "/usage"), cmd, flags...), &used)
+// readUsage returns the limits of a tenant, with the flags of addUsageFlags as parameters.
+func readUsage(cmd *cobra.Command, a api, tenant string) (used admin.TenantLimits, err error) {
+	err = a.get(cmd.Context(), withFlags(resource("tenants", tenant, "/usage"), cmd, "tier", "by"), &used)
 	if err == nil && used.Unknown != "" {
 		a.operator.warn(used.Unknown + " These are the limits that it would have.")
 	}
@@ -73,20 +65,39 @@ type tenantWhole struct {
 	store.Tenant
 	Applied admin.TenantFacts `json:"applied,omitzero"`
 	Usage   []admin.Usage     `json:"usage"`
+	UsageBy *admin.UsageParts `json:"usage_by,omitempty"`
 }
 
 func tenantGet(a api) *cobra.Command {
-	cmd := newCommand("get TENANT", "Show a tenant's settings and usage")
-	addTierFlag(cmd)
+	cmd := newCommand("get TENANT", "Show a tenant's settings, and how much of its limits it has used")
+	cmd.Long = `get shows a tenant's settings, and how much of each limit it has used in the current window: in
+the whole cluster, and on each node. VIEW is "node" when the numbers are only those of the node
+that is called: it is in no cluster, or cannot read the shared counts at the moment.
+
+With --by it also counts the window's requests in the access logs of all nodes: by key,
+route, subject, address, agent (the client's software) or node. For earlier periods, see
+sluice usage --tenant.`
+	cmd.Example = "  sluice tenant get acme\n  sluice tenant get acme --by key,route"
+	addUsageFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		used, err := readUsage(cmd, a, args[0], "tier")
+		used, err := readUsage(cmd, a, args[0])
 		if err != nil {
 			return err
 		}
-		t := tenantWhole{Tenant: store.Tenant{ID: used.Tenant}, Applied: used.TenantFacts, Usage: used.Items}
+		t := tenantWhole{
+			Tenant: store.Tenant{ID: used.Tenant}, Applied: used.TenantFacts,
+			Usage: used.Items, UsageBy: used.UsageParts,
+		}
+		printUsed := func(w io.Writer) {
+			printUsage(w, t.Usage)
+			printUsageParts(w, t.UsageBy, rejectedIn(cmd))
+		}
 		// A tenant has limits without any settings, too.
 		err = a.get(cmd.Context(), resource("tenants", used.Tenant), &t.Tenant)
 		if err != nil && statusOf(err) != http.StatusNotFound {
+			if a.out.format == "table" { // the usage is known while the database is down
+				return cmp.Or(a.out.print(cmd.OutOrStdout(), t, printUsed), err)
+			}
 			return err
 		}
 		return a.out.print(cmd.OutOrStdout(), t, func(w io.Writer) {
@@ -100,10 +111,15 @@ func tenantGet(a api) *cobra.Command {
 				printField(w, "set", "nothing: its credentials and the configuration determine its limits")
 			}
 			fmt.Fprintln(w)
-			printUsage(w, t.Usage)
+			printUsed(w)
 		})
 	}
 	return cmd
+}
+
+func addUsageFlags(cmd *cobra.Command) {
+	addTierFlag(cmd)
+	cmd.Flags().String("by", "", "break the window down, such as by key,route")
 }
 
 func addTierFlag(cmd *cobra.Command) {
@@ -111,11 +127,11 @@ func addTierFlag(cmd *cobra.Command) {
 }
 
 // printUsageParts prints the requests of the window by the criteria of --by. u is nil without --by.
-func printUsageParts(w io.Writer, u *admin.UsageParts) {
+func printUsageParts(w io.Writer, u *admin.UsageParts, rejected string) {
 	if u == nil {
 		return
 	}
-	fmt.Fprintf(w, "\n%s\tREQUESTS\tUSED\tREFUSED\n", strings.ToUpper(strings.Join(u.By, "\t")))
+	fmt.Fprintf(w, "\n%s\tREQUESTS\tUSED\t%s\n", strings.ToUpper(strings.Join(u.By, "\t")), strings.ToUpper(rejected))
 	for _, p := range u.Parts {
 		for _, of := range p.Of {
 			fmt.Fprintf(w, "%s\t", orDash(of))

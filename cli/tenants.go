@@ -18,7 +18,7 @@ import (
 func newTenant() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "tenant",
-		Short: "Show and set tenants' tiers and limits; suspend them",
+		Short: "Manage tenants: tiers, limits, suspensions, credits, domains and sessions",
 		Long: `Settings made here are in force on every node within a second. They have priority over a tenant's
 credentials and the configuration. Counts stay: a new limit does not reset what a tenant has
 used.
@@ -47,13 +47,14 @@ later usage is not.`
 		tenantSet(a),
 		a.posting(suspend, itemIn("tenants", "/suspend"), "reason"),
 		tenantRaise(a),
-		tenantUsage(a.api),
+		formerly("usage TENANT", "tenant get", tenantUsage(a.api)),
 		tenantGet(a.api),
 		tenantDomain(a.api),
 		a.posting(resume, itemIn("tenants", "/resume")),
 		a.deleting(remove, itemIn("tenants"), saying("%s has no settings any more; its API keys are revoked")),
 	)
 	cmd.AddCommand(accountCommands(a.api)...)
+	cmd.AddCommand(newBypass(), newSession(), newNotice())
 	return cmd
 }
 
@@ -84,7 +85,7 @@ func tenantSet(a view[store.Tenant]) *cobra.Command {
 	cmd.Example = `  sluice tenant set acme --tier premium
   sluice tenant set acme --requests 50 --route export
   sluice tenant set acme --limit ai --budget 49.90 --billing-day 17
-  sluice tenant set acme --no-limit --tier ''`
+  sluice tenant set acme --reset-limit --tier ''`
 	f := cmd.Flags()
 	addOwnLimitFlags(cmd)
 	f.String("name", "", "display name")

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"iter"
-	"regexp"
 
 	"github.com/spf13/cobra"
 )
@@ -22,22 +21,6 @@ func suggestVerbs(root *cobra.Command) {
 	for cmd := range commandsOf(root) {
 		cmd.SuggestFor = append(cmd.SuggestFor, synonyms[cmd.Name()]...)
 	}
-}
-
-// formerly turns cmd into the hidden spelling use of a command that is now in another place.
-func formerly(use, now string, cmd *cobra.Command) *cobra.Command {
-	cmd.Use = use
-	cmd.Aliases = nil
-	cmd.Short = "The former spelling of sluice " + now
-	cmd.Hidden = true
-	return cmd
-}
-
-var aliasesInHelp = regexp.MustCompile(`(?s)\{\{if gt \(len \.Aliases\) 0\}\}.*?\{\{end\}\}`)
-
-// hideAliases makes help show one spelling of each command.
-func hideAliases(root *cobra.Command) {
-	root.SetUsageTemplate(aliasesInHelp.ReplaceAllString(root.UsageTemplate(), ""))
 }
 
 // commandsOf yields root and all commands below it.

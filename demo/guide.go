@@ -101,7 +101,7 @@ func (d *demo) steps() []demoStep {
 			First:   !contained,
 			Title:   "Another limit for acme",
 			Command: fmt.Sprintf("%s tenant set acme --requests 20000 -c %s", d.command(), d.file("sluice.yaml")),
-			Expect:  "20000/1h; sluice audit shows who set it",
+			Expect:  "20000/1h; sluice config audit shows who set it",
 		},
 		{
 			Title:   applies,

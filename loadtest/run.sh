@@ -63,7 +63,7 @@ for script in "${scripts[@]}"; do
   rm -f "$result"
   args=(run --quiet --no-color --address '' -e DEMO="$dir/demo.json" -e OUT="$result")
   if [[ $script == upgrade ]]; then
-    (sleep 5 && "$sluice" upgrade --config "$dir/sluice.yaml") &
+    (sleep 5 && "$sluice" reload --upgrade --config "$dir/sluice.yaml") &
   fi
   if ! K6_NO_USAGE_REPORT=true "$k6" "${args[@]}" "$root/loadtest/k6/$script.js"; then
     failed=1

@@ -25,12 +25,13 @@ func (c *changeCase) isCall() bool { return c.line[0] <= 'Z' }
 // gossip keys, and changes that the database no longer has.
 var changesNoPolicy = regexp.MustCompile(`^GET |session|keys:(install|use|remove)$|losses:lift$|generations/|:test$|/check$|` +
 	`usage[: ](send|waiting)$|lost-change|` +
-	`(^| )(list|get|usage|status|test|check|queue|rules|silences|members|match|account)$|^cluster |` +
-	`^(serve|init|import|config|export|audit|ui|top|logs|explain|version|man|manual|login|logout|whoami)( |$)`)
+	`(^| )(list|get|usage|status|test|check|match|account)$|^cluster |` +
+	`^(serve|init|config (import|export|audit)|ui|top|explain|version|manual|auth)( |$)`)
 
 // flagsWithoutSetting say how a change is made, or how its input is read.
 var flagsWithoutSetting = []string{
 	"dry-run", "create", "by-name", "reason", "wait", "idempotency-key", "hash", "ignore-column",
+	"upgrade",
 }
 
 // limitOptions are the flags of the limit at a path, which is empty or ends with a slash.
@@ -60,12 +61,12 @@ const (
 var changeCases = []*changeCase{
 	{line: "tenant set $who", object: "tenants/$tenants", options: slices.Concat(limitOptions("limit/"), []string{
 		"--name $word => name", "--tier standard => tier", "--tier= => tier", "--notes $word => notes",
-		"--billing-id $word => billing_id", "--no-limit => limit", "--add-client $word => clients",
+		"--billing-id $word => billing_id", "--reset-limit => limit", "--add-client $word => clients",
 		"--remove-client $word => clients", "--no-raise => raise route_raises limit_raises",
 		"--billing-day 3 => billing_day",
 	})},
 	{line: "tenant set $who --route $route", object: "tenants/$tenants", options: append(limitOptions("routes/$route/"),
-		"--no-limit => routes/$route", "--no-raise => route_raises/$route")},
+		"--reset-limit => routes/$route", "--no-raise => route_raises/$route")},
 	{line: "tenant set $who --route llm --budget $n.25",
 		names: "tenants/$tenants/routes/llm/budget tenants/$tenants/routes/llm/requests"}, // released clients read requests
 	{line: "tenant set org_3 --tier plan", names: "tenants/org_3/tier"},
@@ -101,9 +102,9 @@ var changeCases = []*changeCase{
 	{line: "PUT tenants/$who", input: `"notes": "$word"`, names: "tenants/$tenants"},
 	{line: "POST tenants:change", input: `"items": [{"id": "$word", "tenant": {}}]`, names: "tenants/$word"},
 	{line: "POST tenants:change", input: `"items": [{"id": "$word", "tenant": {}}, {"id": "$tenants", "tenant": {}}]`},
-	{line: "apply --file -", input: "tenants: {$tenants: {notes: $word}}\naddress_lists: {$word: {action: deny, networks: [$ip], reason: r}}",
+	{line: "config apply --file -", input: "tenants: {$tenants: {notes: $word}}\naddress_lists: {$word: {action: deny, networks: [$ip], reason: r}}",
 		names: "tenants/$tenants address-lists/$word"},
-	{line: "apply - --prune", input: "tenants: {$word: {tier: gold}}"}, // it must be refused: gold would be deleted
+	{line: "config apply - --prune", input: "tenants: {$word: {tier: gold}}"}, // it must be refused: gold would be deleted
 
 	{line: "tier set $word", object: "tiers/$word", options: append(limitOptions(""), "--requests $n --notes n => requests notes")},
 	{line: "tier set gold", object: "tiers/gold", options: []string{
@@ -118,7 +119,7 @@ var changeCases = []*changeCase{
 	{line: "PUT tiers/$word", input: `"requests": $n`, names: "tiers/$word"},
 	{line: "DELETE tiers/$tiers", names: "tiers/$tiers", mayDoNothing: true},
 
-	{line: "key set $keys", object: "keys/$keys", options: append(slices.Clip(keyOptions), "--no-limit => limit")},
+	{line: "key set $keys", object: "keys/$keys", options: append(slices.Clip(keyOptions), "--reset-limit => limit")},
 	{line: "PATCH keys/$keys", object: "keys/$keys", options: []string{
 		`"notes": null => notes`, `"expires": "$date" => expires`, `"addresses": ["$ip"] => addresses`,
 	}},
@@ -134,18 +135,18 @@ var changeCases = []*changeCase{
 	{line: "key delete $keys", names: "keys/$keys"},
 	{line: "DELETE keys/$keys", names: "keys/$keys"},
 
-	{line: "address-list set $address-lists --deny $ip --reason r", names: "address-lists/$address-lists/networks " +
+	{line: "ban address-list set $address-lists --deny $ip --reason r", names: "address-lists/$address-lists/networks " +
 		"address-lists/$address-lists/action", object: "address-lists/$address-lists", options: []string{"--route $route => route"}},
-	{line: "address-list set $word --allow $ip --reason r", names: "address-lists/$word"},
-	{line: "address-list set $address-lists --add $ip", names: "address-lists/$address-lists/networks"},
-	{line: "address-list set $address-lists --remove $ip", names: "address-lists/$address-lists/networks"},
+	{line: "ban address-list set $word --allow $ip --reason r", names: "address-lists/$word"},
+	{line: "ban address-list set $address-lists --add $ip", names: "address-lists/$address-lists/networks"},
+	{line: "ban address-list set $address-lists --remove $ip", names: "address-lists/$address-lists/networks"},
 	{line: "address-list add $address-lists $ip", names: "address-lists/$address-lists/networks"},
 	{line: "address-list remove $address-lists $ip", names: "address-lists/$address-lists/networks"},
 	{line: "PUT address-lists/$word", input: `"action": "deny", "networks": ["$ip"], "reason": "r"`, names: "address-lists/$word"},
-	{line: "address-list delete $address-lists", names: "address-lists/$address-lists"},
+	{line: "ban address-list delete $address-lists", names: "address-lists/$address-lists"},
 	{line: "DELETE address-lists/$address-lists", names: "address-lists/$address-lists"},
 
-	{line: "rule set $security-rules --reason r", names: "security-rules/$security-rules/reason",
+	{line: "waf rule set $security-rules --reason r", names: "security-rules/$security-rules/reason",
 		object: "security-rules/$security-rules", options: []string{
 			"--route $route => route", "--tenant $who => tenant", "--mode off => mode rule tag argument",
 			"--threshold 7 => threshold rule tag argument", "--rule 942100 --argument a => rule argument tag mode threshold",
@@ -153,42 +154,42 @@ var changeCases = []*changeCase{
 		}},
 	{line: "waf exclude 942100 --name $word --route $route --tenant $who --argument a --reason r", names: "security-rules/$word"},
 	{line: "PUT security-rules/$word", input: `"tenant": "$who", "mode": "off", "reason": "r"`, names: "security-rules/$word"},
-	{line: "waf allow 01JDCN3K5T8V7XQ2M4B6A9WZ0E --tenant-only --reason r", names: "security-rules/+", mayDoNothing: true},
+	{line: "waf exclude --request 01JDCN3K5T8V7XQ2M4B6A9WZ0E --tenant-only --reason r", names: "security-rules/+", mayDoNothing: true},
 	{line: "POST requests/01JDCN3K5T8V7XQ2M4B6A9WZ0E/allow", input: `"reason": "r"`, names: "security-rules/+", mayDoNothing: true},
-	{line: "rule delete $security-rules", names: "security-rules/$security-rules"},
+	{line: "waf rule delete $security-rules", names: "security-rules/$security-rules"},
 	{line: "DELETE security-rules/$security-rules", names: "security-rules/$security-rules"},
 
-	{line: "alert-rule set traffic_low off --reason $word", names: "alert-rules/traffic_low"},
+	{line: "alert rule set traffic_low off --reason $word", names: "alert-rules/traffic_low"},
 	{line: "PUT alert-rules/error_rate", input: `"condition": "off", "reason": "$word"`, names: "alert-rules/error_rate"},
-	{line: "alert-rule delete $alert-rules", names: "alert-rules/$alert-rules"},
+	{line: "alert rule delete $alert-rules", names: "alert-rules/$alert-rules"},
 	{line: "DELETE alert-rules/$alert-rules", names: "alert-rules/$alert-rules"},
 
 	{line: "ban create $ip --for 1h --action tarpit --except subject=$word --reason r", names: "bans/$ip allowances/subject=$word"},
 	{line: "ban create tenant=$who --until $date --reason r", names: "bans/tenant=$tenants"},
 	{line: "POST bans", input: `"target": "agent=$word", ` + forAnHour, names: "bans/agent=$word"},
-	{line: "allow create subject=$word --ban $bans --reason r", names: "allowances/subject=$word bans/$bans/except"},
-	{line: "allow create key=$word --reason r", names: "allowances/key=$word", options: []string{"--for 1h", "--until $date"}},
+	{line: "ban exception create subject=$word --ban $bans --reason r", names: "allowances/subject=$word bans/$bans/except"},
+	{line: "ban exception create key=$word --reason r", names: "allowances/key=$word", options: []string{"--for 1h", "--until $date"}},
 	{line: "POST allowances", input: `"target": "subject=$word", ` + forAnHour, names: "allowances/subject=$word"},
 	{line: "ban lift --last 1h"},
 	{line: "POST bans:lift", input: `"last": "1h"`},
-	{line: "allow delete $allowances", names: "allowances/$allowances bans"}, // a ban lists its exceptions
+	{line: "ban exception delete $allowances", names: "allowances/$allowances bans"}, // a ban lists its exceptions
 	{line: "DELETE allowances/$allowances", names: "allowances/$allowances bans"},
 	{line: "ban delete $bans", names: "bans/$bans allowances"}, // they end with it
 	{line: "DELETE bans/$bans", names: "bans/$bans allowances"},
 
-	{line: "bypass create --for 1h --reason r", names: "bypasses/+", options: []string{"--tenant $who", "--route $route", "--all"}},
+	{line: "tenant bypass create --for 1h --reason r", names: "bypasses/+", options: []string{"--tenant $who", "--route $route", "--all"}},
 	{line: "POST bypasses", input: `"tenant": "$who", ` + forAnHour, names: "bypasses/+"},
-	{line: "bypass delete $bypasses", names: "bypasses/$bypasses"},
+	{line: "tenant bypass delete $bypasses", names: "bypasses/$bypasses"},
 	{line: "DELETE bypasses/$bypasses", names: "bypasses/$bypasses"},
-	{line: "capture create $word --tenant $who --route $route --status 5xx --sample 0.5 --for 1h --reason r", names: "captures/$word"},
+	{line: "logs capture create $word --tenant $who --route $route --status 5xx --sample 0.5 --for 1h --reason r", names: "captures/$word"},
 	{line: "POST captures", input: `"name": "$word", ` + forAnHour, names: "captures/$word"},
-	{line: "capture delete $captures", names: "captures/$captures"},
+	{line: "logs capture delete $captures", names: "captures/$captures"},
 	{line: "DELETE captures/$captures", names: "captures/$captures"},
-	{line: "silence create --rule p99 --label tenant=$who --for 1h --reason r", names: "silences/+"},
+	{line: "alert silence create --rule p99 --label tenant=$who --for 1h --reason r", names: "silences/+"},
 	{line: "alert silence --rule p99 --label tenant=$who --for 1h --reason r", names: "silences/+"},
 	{line: "alert unsilence $silences", names: "silences/$silences"},
 	{line: "POST silences", input: `"rule": "p99", ` + forAnHour, names: "silences/+"},
-	{line: "silence delete $silences", names: "silences/$silences"},
+	{line: "alert silence delete $silences", names: "silences/$silences"},
 	{line: "DELETE silences/$silences", names: "silences/$silences"},
 	{line: "service drain app http://127.0.0.1:1 --for 1h --reason r", names: "drains/+"},
 	{line: "service undrain $drains", names: "drains/$drains"},

@@ -246,7 +246,7 @@ func (w *changesWorld) call(request, body string, dry bool) (response string, ok
 
 func commandTree() *cobra.Command {
 	local := func() *cobra.Command { return &cobra.Command{Use: "serve", Run: func(*cobra.Command, []string) {}} }
-	return cli.New(cli.Commands{Demo: local(), Serve: local(), Upgrade: local(), Drain: local(), Database: local()})
+	return cli.New(cli.Commands{Demo: local(), Serve: local(), Drain: local(), Database: local})
 }
 
 // command runs a command in this process. A dry run that only reports a difference has succeeded.
@@ -414,6 +414,9 @@ func checkCasesAreComplete(t *testing.T) map[*changeCase]bool {
 	}
 	for commands := []*cobra.Command{commandTree()}; len(commands) > 0; commands = commands[1:] {
 		cmd := commands[0]
+		if strings.HasPrefix(cmd.Short, "The former spelling") {
+			continue // cmd/sluice tests that it makes the same calls as today's
+		}
 		commands = append(commands, cmd.Commands()...)
 		if cmd.HasSubCommands() {
 			continue
@@ -421,7 +424,8 @@ func checkCasesAreComplete(t *testing.T) map[*changeCase]bool {
 		name := strings.TrimPrefix(cmd.CommandPath(), "sluice ")
 		words := casesOf(name, "^"+name+"( |$)", cmd.Flag("dry-run") != nil)
 		cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
-			if words != nil && !slices.Contains(words, "--"+f.Name) && !slices.Contains(flagsWithoutSetting, f.Name) {
+			hasCase := slices.Contains(words, "--"+f.Name)
+			if words != nil && !hasCase && !f.Hidden && !slices.Contains(flagsWithoutSetting, f.Name) {
 				t.Errorf("changeCases lacks %s --%s", name, f.Name)
 			}
 		})

@@ -39,7 +39,7 @@ func (l laptop) says(line string, code int, want string) {
 	}
 }
 
-// signIn runs sluice login. enter gets the page and the code that it shows.
+// signIn runs sluice auth login. enter gets the page and the code that it shows.
 func (l laptop) signIn(url string, enter func(page, code string)) {
 	l.t.Helper()
 	login := l.command("login", url)
@@ -55,14 +55,14 @@ func (l laptop) signIn(url string, enter func(page, code string)) {
 		lines.Scan()
 		text, ok := strings.CutPrefix(lines.Text(), prefix)
 		if !ok {
-			l.t.Fatalf("sluice login says %q, want %q", lines.Text(), prefix)
+			l.t.Fatalf("sluice auth login says %q, want %q", lines.Text(), prefix)
 		}
 		return text
 	}
 	code := after("Your one-time code: ")
 	enter(after("Enter it at "), code)
 	if err := login.Wait(); err != nil {
-		l.t.Fatalf("sluice login: %v", err)
+		l.t.Fatalf("sluice auth login: %v", err)
 	}
 }
 
@@ -71,7 +71,7 @@ func TestAnOperatorSignsInFromTheCommandLine(t *testing.T) {
 	issuer := newIssuer(t)
 	g := testkit.StartGateway(t, signInConfig, map[string]any{"Issuer": issuer.URL()})
 	l := laptop{t, t.TempDir()}
-	l.says("login", 2, "sluice login URL")
+	l.says("login", 2, "sluice auth login URL")
 	var p *browser.Page
 	enter := func(page, code string) {
 		if p == nil {
@@ -102,14 +102,14 @@ func TestAnOperatorSignsInFromTheCommandLine(t *testing.T) {
 	}
 
 	l.says("logout", 0, "signed out of "+g.AdminURL)
-	l.says("status", 1, "sluice login")
+	l.says("status", 1, "sluice auth login")
 	l.says("whoami -c "+g.Config, 0, "bootstrap")
 
 	l.signIn(g.AdminURL, enter)
 	if out, code := sluice(t, "session", "delete", "--operators", "--all", "-c", g.Config); code != 0 {
 		t.Fatal(out)
 	}
-	l.says("status", 1, "has ended; run sluice login")
+	l.says("status", 1, "has ended; run sluice auth login")
 }
 
 // TestCommandsAgainstAGateway checks those conventions that need one. [TestAChangeChangesOnlyWhatItNames] has -o json

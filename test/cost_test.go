@@ -192,7 +192,7 @@ func TestABudgetHoldsUnderStreamingClients(t *testing.T) {
 	}
 }
 
-// awaitUsage waits until sluice tenant usage has a line that matches.
+// awaitUsage waits until sluice tenant get has a line that matches.
 func awaitUsage(t *testing.T, config, tenant, pattern string) {
 	t.Helper()
 	testkit.Eventually(t, testkit.Timeout, func() error {

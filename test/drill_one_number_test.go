@@ -104,7 +104,7 @@ func (o *oneNumber) read(m *member, path string, answer any) {
 	testkit.NewClient(o.t, m.admin).Get("/api/v1"+path, bearer).Want(http.StatusOK).JSON(answer)
 }
 
-// usageAnswer is the list of all tenants, or what the page of a tenant and `sluice tenant usage` show.
+// usageAnswer is the list of all tenants, or what the page of a tenant and `sluice tenant get` show.
 type usageAnswer struct {
 	Missing []string
 	Items   []struct {

@@ -361,7 +361,7 @@ func TestImportNamesWhatItReads(t *testing.T) {
 		}
 		for _, product := range [][]string{{}, {"nginx"}, {"kong"}, {"traefik"}, {strings.TrimSuffix(name, filepath.Ext(name))}} {
 			out, code := sluice(t, slices.Concat([]string{"import"}, product, []string{file})...)
-			if code == 0 || !strings.Contains(out, c.want) || !strings.Contains(out, "sluice import kong FILE") {
+			if code == 0 || !strings.Contains(out, c.want) || !strings.Contains(out, "sluice config import kong FILE") {
 				t.Errorf("import %s %s: exit code %d\n%s", product, name, code, out)
 			}
 		}
@@ -370,7 +370,7 @@ func TestImportNamesWhatItReads(t *testing.T) {
 	if err := os.WriteFile(file, []byte("_format_version: '3.0'\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, code := sluice(t, "import", "traefik", file); code != 1 || !strings.Contains(out, "write: sluice import kong "+file) {
+	if out, code := sluice(t, "import", "traefik", file); code != 1 || !strings.Contains(out, "write: sluice config import kong "+file) {
 		t.Errorf("a file of Kong for Traefik: exit code %d\n%s", code, out)
 	}
 }

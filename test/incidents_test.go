@@ -274,7 +274,7 @@ func (n *incidentCluster) reload(t *testing.T) {
 // answered.
 func (n *incidentCluster) checkQuota(t *testing.T) {
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		out := n.runCommand(t, "sluice tenant usage acme --by subject,route")
+		out := n.runCommand(t, "sluice tenant get acme --by subject,route")
 		return errors.Join(contains(out, "orders"), contains(out, "auth0|acme"))
 	})
 	r := testkit.NewClient(t, n.nodes[0].URL).Get("/search", testkit.Bearer(n.token("acme"))).Want(200)

@@ -241,7 +241,7 @@ func removeVolatile(value any) {
 	}
 }
 
-// scriptState has what sluice export prints, and the lists that it lacks.
+// scriptState has what sluice config export prints, and the lists that it lacks.
 type scriptState map[string]any
 
 func (s *scripted) state() scriptState {

@@ -61,8 +61,8 @@ routes: [{path: /*, service: items}]
 	alone.Stop()
 
 	add(fmt.Sprintf("cluster: {bind: %[1]q, join: [%[1]q], secret: MDEyMzQ1Njc4OWFiY2RlZg==}\n", testkit.FreeAddr(t)))
-	sluice(1, "sluice database copy", "check")
-	sluice(1, "sluice database copy", "serve")
+	sluice(1, "sluice cluster database copy", "check")
+	sluice(1, "sluice cluster database copy", "serve")
 	sluice(1, "names no database", "database", "copy")
 
 	add(fmt.Sprintf("store: {url: %q}\n", pgtest.Start(t).URL))

@@ -88,7 +88,7 @@ paths:
               type: object
               required: [code]
               additionalProperties: false
-              properties: {code: {type: string, maxLength: 64, writeOnly: true, description: The code that sluice login shows.}}
+              properties: {code: {type: string, maxLength: 64, writeOnly: true, description: The code that sluice auth login shows.}}
       responses:
         "204": {description: The command line has taken its token.}
         "409": {$ref: "#/components/responses/Problem"}

@@ -17,13 +17,14 @@ import (
 var (
 	// changing are the verbs of commands that change something through the admin API.
 	changing = strings.Fields(`create set delete apply reload drain undrain suspend resume raise correct rotate lift
-		exclude allow install use renew-secret send discard`)
+		exclude install use renew-secret send discard`)
 	// reading are the last words of commands that change nothing, or only files and processes of this machine.
-	reading = strings.Fields(`list get status usage account queue rules members key match test check explain audit logs
-		top ui config export version init nginx ingress kong traefik copy upgrade serve demo login logout whoami
-		waiting`)
+	reading = strings.Fields(`list get status usage account key match test check explain audit logs top ui config export
+		version init nginx ingress kong traefik copy serve demo login logout whoami waiting keyring`)
 	// alsoChanging are commands whose last word does not say so.
 	alsoChanging = []string{"sluice key import", "sluice tenant domain check"}
+	// withOwnResult have subcommands, and also do something without one.
+	withOwnResult = []string{"sluice config", "sluice usage", "sluice logs", "sluice cluster keyring"}
 	// withoutResult run until they are stopped.
 	withoutResult = []string{"sluice serve", "sluice demo"}
 )
@@ -60,7 +61,7 @@ func TestCommandsFollowTheConventions(t *testing.T) {
 		if cmd.Short == "" || strings.HasSuffix(cmd.Short, ".") {
 			t.Errorf("%s has the summary %q; want one without a period", path, cmd.Short)
 		}
-		if cmd.HasSubCommands() {
+		if cmd.HasSubCommands() && !slices.Contains(withOwnResult, path) {
 			if plural.MatchString(cmd.Name()) {
 				t.Errorf("%s: want a noun in the singular", path)
 			}
@@ -128,6 +129,16 @@ func TestAWrongCallSaysWhatWouldBeRight(t *testing.T) {
 		"tenant show acme":                       `did you mean "sluice tenant get"?`,
 		"tenant correct acme":                    "--amount and --reason are required",
 		"waf allow 01JDCN":                       "--reason is required, unless you give --dry-run",
+		"waf exclude --request 01JDCN":           "--reason is required, unless you give --dry-run",
+		"waf exclude 942100 --dry-run":           "--reason is required",
+		"waf exclude 942100 --request 01JDCN":    "either RULE|TAG or --request",
+		"waf exclude --request 01JDCN --route a": "--route does not go with --request",
+		"waf exclude 942100 --tenant-only":       "--tenant-only needs --request",
+		"alert silence --rule p99 --for 1h":      "--reason is required",
+		"logs access --sinse 1h":                 `did you mean "--since"?`,
+		"cluster database copy --admin gw:9090":  "there is no flag --admin",
+		"reload --wait 1m":                       "--wait needs --upgrade",
+		"reload --upgrade --admin gw:9090":       "does not go with --admin",
 		"session list --operators --tenant acme": "--operators does not go with --tenant",
 		"apply":                                  "takes one FILE, as in -f policies.yaml",
 		"apply -f a.yaml -f b.yaml":              "takes one FILE",
@@ -140,9 +151,14 @@ func TestAWrongCallSaysWhatWouldBeRight(t *testing.T) {
 
 var commandInText = regexp.MustCompile("sluice((?: [a-z][a-z-]*)+)")
 
+// keyDerivation matches the labels of derived keys, which look like commands and must never change.
+var keyDerivation = regexp.MustCompile(`hkdf\.Key\(.*`)
+
+func isFormer(cmd *cobra.Command) bool { return strings.HasPrefix(cmd.Short, "The former spelling") }
+
 // formerSpelling returns the first command in text that help does not show, or "".
 func formerSpelling(root *cobra.Command, text string) string {
-	for _, match := range commandInText.FindAllStringSubmatch(text, -1) {
+	for _, match := range commandInText.FindAllStringSubmatch(keyDerivation.ReplaceAllString(text, ""), -1) {
 		cmd := root
 		for word := range strings.FieldsSeq(match[1]) {
 			i := slices.IndexFunc(cmd.Commands(), func(c *cobra.Command) bool {
@@ -152,13 +168,27 @@ func formerSpelling(root *cobra.Command, text string) string {
 				break
 			}
 			cmd = cmd.Commands()[i]
-			isFormer := cmd.Name() != word || strings.HasPrefix(cmd.Short, "The former spelling")
-			if isFormer {
+			if cmd.Name() != word || isFormer(cmd) {
 				return match[0]
 			}
 		}
 	}
 	return ""
+}
+
+func TestTheOverviewFitsOneScreen(t *testing.T) {
+	root := newRoot()
+	text, _ := run(t, root, []string{"--help"})
+	lines := slices.Collect(strings.Lines(text))
+	if len(lines) > 40 || slices.ContainsFunc(lines, func(line string) bool { return len(line) > 100 }) {
+		t.Errorf("want at most 40 lines of 100 columns:\n%s", text)
+	}
+	for _, cmd := range root.Commands() {
+		named := regexp.MustCompile(`(?m)^  ` + cmd.Name() + ` |^Other commands:.* ` + cmd.Name() + `[,.]`)
+		if named.MatchString(text) == cmd.Hidden {
+			t.Errorf("%s is hidden: %v, but the overview is:\n%s", cmd.Name(), cmd.Hidden, text)
+		}
+	}
 }
 
 func TestHelpShowsOneSpelling(t *testing.T) {

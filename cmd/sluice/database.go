@@ -17,7 +17,7 @@ func newDatabase() *cobra.Command {
 		Long: `copy adds the tenants, tiers, API keys, lists, rules, audit log and usage of DATA_DIR/sluice.db to the
 database that the configuration names in store.url. Run it on the first node before that node
 joins a cluster. It overwrites nothing, leaves the file as it is, and can be repeated.`,
-		Example: "  sluice database copy --config sluice.yaml",
+		Example: "  sluice cluster database copy --config sluice.yaml",
 	}
 	out := cli.AddOutput(copyCmd)
 	copyCmd.RunE = func(cmd *cobra.Command, _ []string) error {

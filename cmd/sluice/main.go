@@ -29,8 +29,7 @@ func newRoot() *cobra.Command {
 		Compile:  node.Check,
 		Demo:     demo.Command(),
 		Serve:    newServe(),
-		Upgrade:  newUpgrade(),
 		Drain:    newDrain(),
-		Database: newDatabase(),
+		Database: newDatabase,
 	})
 }

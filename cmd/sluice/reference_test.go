@@ -22,7 +22,7 @@ func TestTheReferenceListsAllCommands(t *testing.T) {
 	var want strings.Builder
 	want.WriteString("| command | what it does |\n| --- | --- |\n")
 	for _, cmd := range shownCommands(newRoot()) {
-		if !cmd.HasSubCommands() || cmd.CommandPath() == "sluice usage" { // that has a result of its own
+		if !cmd.HasSubCommands() || slices.Contains(withOwnResult, cmd.CommandPath()) {
 			use := strings.TrimPrefix(cmd.Parent().CommandPath()+" "+cmd.Use, "sluice ")
 			fmt.Fprintf(&want, "| `%s` | %s |\n", strings.ReplaceAll(use, "|", `\|`), cmd.Short)
 		}

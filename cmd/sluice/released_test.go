@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -29,7 +30,10 @@ import (
 	"sluice/waf/event"
 )
 
-var record = flag.String("record", "", "write what this version offers to testdata/released/NAME instead of comparing")
+var (
+	record     = flag.String("record", "", "write what this version offers to testdata/released/NAME instead of comparing")
+	recordHelp = flag.String("record-help", "", "write the commands in the help of bin/released/NAME, then compare")
+)
 
 // offers has the features of a version by name, such as a flag or a metric. The details of each are what
 // users may rely on: accepted values, labels, or that it is optional.
@@ -46,7 +50,14 @@ func (o offers) add(name string, details ...string) { o[name] = append(o[name], 
 //	git worktree add /tmp/released 056493c && cp cmd/sluice/released_test.go /tmp/released/cmd/sluice
 //	(cd /tmp/released && go test ./cmd/sluice -run WhatWasReleased -record 056493c)
 //	cp -r /tmp/released/cmd/sluice/testdata/released/056493c cmd/sluice/testdata/released
+//
+// The list of commands alone can be read from a released binary, with -record-help 30eff10.
 func TestWhatWasReleasedIsOffered(t *testing.T) {
+	if *recordHelp != "" {
+		listed := offers{}
+		addHelpOffers(t, listed, filepath.Join("../../bin/released", *recordHelp), nil)
+		writeOffers(t, filepath.Join("testdata/released", *recordHelp, "commands.txt"), listed)
+	}
 	lists := map[string]offers{
 		"api": apiOffers(t), "commands": commandOffers(), "configuration": configurationOffers(t),
 		"errors": errorOffers(t), "logs": logOffers(t), "metrics": metricOffers(t),
@@ -147,6 +158,46 @@ func commandOffers() offers {
 	}
 	walk("sluice", newRoot())
 	return o
+}
+
+var (
+	commandsInHelp = regexp.MustCompile(`(?m)^(.*):\n((?:  [a-z][a-z-]* .*\n)+)`)
+	aliasesInHelp  = regexp.MustCompile(`(?m)^Aliases:\n  (.*)`)
+	flagInHelp     = regexp.MustCompile(`(?m)^  (?:(-\w),|   ) (--[a-z-]+)( \w+)?  `)
+)
+
+// addHelpOffers adds what a binary's help shows of the command with these words, and of those below it.
+func addHelpOffers(t *testing.T, o offers, binary string, words []string) {
+	out, err := exec.Command(binary, append(slices.Clip(words), "--help")...).Output()
+	if err != nil {
+		t.Fatalf("%s %s --help: %v", binary, words, err)
+	}
+	help, path := string(out), strings.Join(append([]string{"sluice"}, words...), " ")
+	o.add(path)
+	if m := aliasesInHelp.FindStringSubmatch(help); m != nil {
+		for alias := range strings.SplitSeq(m[1], ", ") {
+			o.add(strings.TrimSuffix(path, words[len(words)-1]) + alias)
+		}
+	}
+	for _, m := range flagInHelp.FindAllStringSubmatch(help, -1) {
+		if m[2] == "--version" { // Cobra adds it when it runs
+			continue
+		}
+		o.add(path+" "+m[2], strings.Fields(m[1])...)
+		if m[3] != "" {
+			o.add(path+" "+m[2], "value")
+		}
+	}
+	_, lists, _ := strings.Cut(help, "\nUsage:")
+	for _, m := range commandsInHelp.FindAllStringSubmatch(lists, -1) {
+		for line := range strings.Lines(m[2]) {
+			name := strings.Fields(line)[0]
+			isCommand := m[1] != "Examples" && !slices.Contains([]string{"sluice", "help", "completion"}, name)
+			if isCommand {
+				addHelpOffers(t, o, binary, append(slices.Clip(words), name))
+			}
+		}
+	}
 }
 
 // schemaOffers lists what a JSON Schema describes. Optional members of a request must stay optional, and

@@ -31,7 +31,7 @@ file changes. A file with errors is refused, and the configuration in force stay
 Signals: After TERM or INT, the gateway accepts no more requests, lets those in progress finish
 (at most node.drain_timeout) and exits. A second INT ends it at once. HUP replaces the process
 with a new one that uses the binary and the configuration on disk, without losing a request.
-sluice upgrade does the same and shows the result.`,
+sluice reload --upgrade does the same and shows the result.`,
 		Example: "  sluice serve --config /etc/sluice/sluice.yaml",
 		Args:    cli.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return serve(cmd.Context(), path, withStdin) },

@@ -152,7 +152,7 @@ groups:
         labels: {severity: info, rule: limit_violations}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests of {{ $labels.tenant }} are over a limit"
-          command: 'sluice tenant usage ''{{ reReplaceAll "''" "" $labels.tenant }}'''
+          command: 'sluice tenant get ''{{ reReplaceAll "''" "" $labels.tenant }}'''
           runbook_url: 'docs/alerts.md#limit_violations'
       - alert: SluiceUpstreamDown
         expr: |
@@ -170,7 +170,7 @@ groups:
         labels: {severity: page, rule: node_lost}
         annotations:
           summary: "node {{ $labels.about }} is lost"
-          command: 'sluice cluster status'
+          command: 'sluice status'
           runbook_url: 'docs/alerts.md#node_lost'
       - alert: SluiceRedisDown
         expr: |
@@ -179,7 +179,7 @@ groups:
         labels: {severity: ticket, rule: redis_down}
         annotations:
           summary: "Redis does not answer {{ $value }} nodes"
-          command: 'sluice cluster status'
+          command: 'sluice status --verbose'
           runbook_url: 'docs/alerts.md#redis_down'
       - alert: SluiceStoreDown
         expr: |
@@ -278,7 +278,7 @@ groups:
         labels: {severity: ticket, rule: bypass}
         annotations:
           summary: "rate limits have been bypassed for {{ $value | humanizeDuration }} ({{ $labels.about }})"
-          command: 'sluice bypass list'
+          command: 'sluice tenant bypass list'
           runbook_url: 'docs/alerts.md#bypass'
       - alert: SluiceMemoryFilling
         expr: |
@@ -325,7 +325,7 @@ groups:
         labels: {severity: ticket, rule: limits_alone}
         annotations:
           summary: "{{ $value }} nodes cannot reach the authority of limits: each admits its own share or, in the strict mode, nothing"
-          command: 'sluice cluster status'
+          command: 'sluice status --verbose'
           runbook_url: 'docs/alerts.md#limits_alone'
       - alert: SluiceBudgetNearlySpent
         expr: |
@@ -334,7 +334,7 @@ groups:
         labels: {severity: info, rule: budget}
         annotations:
           summary: "{{ $labels.tenant }} has spent {{ $value | humanizePercentage }} of the budget {{ $labels.limit }}"
-          command: 'sluice tenant usage ''{{ reReplaceAll "''" "" $labels.tenant }}'''
+          command: 'sluice tenant get ''{{ reReplaceAll "''" "" $labels.tenant }}'''
           runbook_url: 'docs/alerts.md#budget'
       - alert: SluiceDegraded
         expr: |

@@ -22,7 +22,7 @@ tests:
       - {eval_time: 25m, alertname: SluiceHighErrorRate, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceNodeLost
-        exp_alerts: [{exp_labels: {severity: page, rule: node_lost, about: gw-3}, exp_annotations: {summary: "node gw-3 is lost", command: "sluice cluster status", runbook_url: "docs/alerts.md#node_lost"}}]
+        exp_alerts: [{exp_labels: {severity: page, rule: node_lost, about: gw-3}, exp_annotations: {summary: "node gw-3 is lost", command: "sluice status", runbook_url: "docs/alerts.md#node_lost"}}]
       - {eval_time: 15m, alertname: SluiceNodeLost, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceUpstreamDown
@@ -88,7 +88,7 @@ tests:
       - {eval_time: 40m, alertname: SluiceMemoryFilling, exp_alerts: []}
       - eval_time: 18m
         alertname: SluiceLimitViolations
-        exp_alerts: [{exp_labels: {severity: info, rule: limit_violations, tenant: p}, exp_annotations: {summary: "50% of the requests of p are over a limit", command: "sluice tenant usage 'p'", runbook_url: "docs/alerts.md#limit_violations"}}]
+        exp_alerts: [{exp_labels: {severity: info, rule: limit_violations, tenant: p}, exp_annotations: {summary: "50% of the requests of p are over a limit", command: "sluice tenant get 'p'", runbook_url: "docs/alerts.md#limit_violations"}}]
       - {eval_time: 40m, alertname: SluiceLimitViolations, exp_alerts: []}
       - eval_time: 70m
         alertname: SluiceCertificateExpiring
@@ -96,7 +96,7 @@ tests:
       - {eval_time: 77m, alertname: SluiceCertificateExpiring, exp_alerts: []}
       - eval_time: 10m
         alertname: SluiceRedisDown
-        exp_alerts: [{exp_labels: {severity: ticket, rule: redis_down}, exp_annotations: {summary: "Redis does not answer 2 nodes", command: "sluice cluster status", runbook_url: "docs/alerts.md#redis_down"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: redis_down}, exp_annotations: {summary: "Redis does not answer 2 nodes", command: "sluice status --verbose", runbook_url: "docs/alerts.md#redis_down"}}]
       - {eval_time: 25m, alertname: SluiceRedisDown, exp_alerts: []}
       - eval_time: 10m
         alertname: SluiceStoreDown

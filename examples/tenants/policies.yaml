@@ -1,4 +1,4 @@
-# Settings of tenants and tiers, in the format of sluice export.
+# Settings of tenants and tiers, in the format of sluice config export.
 tiers:
   gold: {requests: 50000, per: 1h, burst: {rate: 200/s, size: 500}}
 tenants:

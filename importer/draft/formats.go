@@ -5,7 +5,7 @@ import "regexp"
 // Format is a kind of file that people have for their gateway.
 type Format struct {
 	Name    string // with its article
-	Command string // the word after sluice import, or "" when it cannot be imported
+	Command string // the word after sluice config import, or "" when it cannot be imported
 	Advice  string // for one that cannot
 
 	words, marks *regexp.Regexp // its names on the command line, and what only its files have

@@ -159,7 +159,7 @@ func (m *migration) together(port string) (kept []*server, err error) {
 			continue
 		}
 		why := fmt.Sprintf("it listens on port %s only, but sluice serves its routes on every listener; "+
-			"make a configuration of its own with: sluice import nginx --port %[1]s", s.sockets[0].port)
+			"make a configuration of its own with: sluice config import nginx --port %[1]s", s.sockets[0].port)
 		m.lose(m.draft, s.block, why)
 	}
 	m.confine(kept, groups)

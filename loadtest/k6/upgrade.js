@@ -1,4 +1,4 @@
-// Requests, long answers and WebSockets while the operator replaces the gateway's process (SIGHUP or sluice upgrade).
+// Requests, long answers and WebSockets while the operator replaces the gateway's process (SIGHUP or sluice reload --upgrade).
 // The test passes when nothing is lost.
 //
 //   BASE_URL=https://api.example.com TOKEN=… REQUEST_PATH=/items SLOW_PATH=/report WS_PATH=/ws k6 run upgrade.js
@@ -56,7 +56,7 @@ export function setup() {
   if (SOCKET) {
     connect(socketURL(SOCKET), caller, 'WS_PATH', DURATION);
   }
-  console.log(`Upgrade the gateway now, once or more: sluice upgrade, or kill -HUP. The test takes ${DURATION} s.`);
+  console.log(`Upgrade the gateway now, once or more: sluice reload --upgrade, or kill -HUP. The test takes ${DURATION} s.`);
 }
 
 export default function () {

@@ -33,7 +33,7 @@ func (s banStore) Set(kind, key string, value []byte, expires time.Time) error {
 	err := s.Store.Set(kind, key, value, expires)
 	if errors.Is(err, replicated.ErrFull) {
 		return fmt.Errorf("%w: it holds %d entries; remove some, name whole networks, or put the addresses into an "+
-			"address list (sluice address-list)", bans.ErrFull, replicated.MaxPerKind)
+			"address list (sluice ban address-list)", bans.ErrFull, replicated.MaxPerKind)
 	}
 	return err
 }

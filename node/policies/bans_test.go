@@ -28,7 +28,7 @@ func TestAFullListOfBansSaysWhatToDo(t *testing.T) {
 	if err := ban("203.0.113.1"); err != nil {
 		t.Fatal(err)
 	}
-	if err := ban("203.0.113.2"); !errors.Is(err, bans.ErrFull) || !strings.Contains(err.Error(), "sluice address-list") {
+	if err := ban("203.0.113.2"); !errors.Is(err, bans.ErrFull) || !strings.Contains(err.Error(), "sluice ban address-list") {
 		t.Errorf("%v, want a full list and the way out", err)
 	}
 }

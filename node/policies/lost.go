@@ -34,5 +34,5 @@ func lostError(changes []store.LostChange) error {
 		names = append(names, fmt.Sprintf("and %d more", more))
 	}
 	return fmt.Errorf("the database has lost %s, which this node still enforces; make each change again, or discard it: "+
-		"see sluice lost-change list", strings.Join(names, ", "))
+		"see sluice cluster lost-change list", strings.Join(names, ", "))
 }

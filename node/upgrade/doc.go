@@ -1,5 +1,5 @@
 // Package upgrade replaces a running gateway with a new process, without losing a request or a count. It also has the
-// commands sluice upgrade and sluice drain.
+// commands sluice reload --upgrade and sluice drain.
 //
 // A process belongs to a [Chain]: it may have taken over from a predecessor. An [Upgrader] starts its successor when
 // that is requested, and hands over the state, a [Part] for each component.

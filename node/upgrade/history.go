@@ -12,7 +12,7 @@ import (
 )
 
 // History is the content of upgrade.json in the data directory: requested upgrades and their
-// results. sluice upgrade reads it, because a signal has no response. The process that serves writes it.
+// results. sluice reload --upgrade reads it, because a signal has no response. The process that serves writes it.
 type History struct {
 	// Requested counts the requests over all generations.
 	Requested int `json:"requested"`

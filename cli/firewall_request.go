@@ -3,29 +3,31 @@ package cli
 import (
 	"fmt"
 	"io"
+	"net/http"
 
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
 )
 
-func firewallAllow(a api) *cobra.Command {
-	cmd := newCommand("allow REQUEST_ID", "Let a request pass that the firewall took for an attack")
-	cmd.Long = `allow excludes all rules that match the request, on its route and only for the parts in which they
-match. It tries them against the same request first, and shows which other requests of the last 24
-hours they would have let pass. sluice rule delete takes an exclusion back.`
-	f := cmd.Flags()
-	f.String("reason", "", "reason, for other operators (required without --dry-run)")
-	f.Bool("tenant-only", false, "only for the tenant of the request")
-	addDryRun(cmd)
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if !f.Changed("reason") && !isSet(cmd, "dry-run") {
-			return Usagef("--reason is required, unless you give --dry-run")
-		}
-		return nil
+// excludeForRequest excludes the rules that have matched a request.
+func excludeForRequest(cmd *cobra.Command, a api, id string) error {
+	dry := isSet(cmd, "dry-run")
+	if !cmd.Flags().Changed("reason") && !dry {
+		return Usagef("--reason is required, unless you give --dry-run")
 	}
-	v := oneOf(a, func(w io.Writer, x *admin.FalseAlarm) { printFalseAlarm(w, x, isSet(cmd, "dry-run")) })
-	return v.posting(cmd, itemIn("requests", "/allow"), "reason", "tenant-only")
+	v := oneOf(a, func(w io.Writer, x *admin.FalseAlarm) { printFalseAlarm(w, x, dry) })
+	return v.show(cmd, http.MethodPost, resource("requests", id, "/allow"), given(cmd, "reason", "tenant-only"))
+}
+
+// firewallAllow returns the former command for excludeForRequest.
+func firewallAllow(a api) *cobra.Command {
+	cmd := &cobra.Command{Args: exactlyOne("REQUEST_ID")}
+	cmd.Flags().String("reason", "", "reason, for other operators (required without --dry-run)")
+	cmd.Flags().Bool("tenant-only", false, "only for the tenant of the request")
+	addDryRun(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return excludeForRequest(cmd, a, args[0]) }
+	return cmd
 }
 
 func printFalseAlarm(w io.Writer, x *admin.FalseAlarm, dry bool) {

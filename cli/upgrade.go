@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/conf"
+	"sluice/internal/must"
+	"sluice/node/upgrade"
+)
+
+// newUpgrade returns the former command for reload --upgrade.
+func newUpgrade() *cobra.Command {
+	cmd := &cobra.Command{Args: NoArgs}
+	var path string
+	ConfigFlag(cmd, &path)
+	addUpgradeWait(cmd)
+	out := AddOutput(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return runUpgrade(cmd, path, out) }
+	return cmd
+}
+
+func addUpgradeWait(cmd *cobra.Command) {
+	cmd.Flags().Duration("wait", 3*time.Minute, "how long to wait for the upgrade, and for an earlier one to drain")
+}
+
+// runUpgrade upgrades the gateway on this machine that runs with the configuration at path. It needs no admin API, so
+// it also works when the address or the token of that have changed.
+func runUpgrade(cmd *cobra.Command, path string, out *Output) error {
+	ctx, cancel := context.WithTimeout(cmd.Context(), must.Get(cmd.Flags().GetDuration("wait")))
+	defer cancel()
+	done, err := requestUpgrade(ctx, out.Text(cmd), FindConfig(path))
+	if err != nil {
+		return err
+	}
+	return out.Result(cmd, done)
+}
+
+// requestUpgrade checks the configuration as the successor will read it, and then upgrades the gateway.
+func requestUpgrade(ctx context.Context, w io.Writer, path string) (*upgrade.Attempt, error) {
+	doc, err := LoadSettings(path, "node.data_dir")
+	if err != nil {
+		return nil, err
+	}
+	pid, err := upgrade.RunningPID(doc)
+	if err != nil {
+		return nil, err
+	}
+	doc, _, problems := conf.LoadSources(path, upgrade.VariablesOf(pid))
+	if problems.Err() != nil {
+		if err := PrintProblems(os.Stderr, path, problems); err != nil {
+			return nil, err
+		}
+		fmt.Fprintln(os.Stderr, "Nothing was changed: the running gateway goes on.")
+		return nil, ErrReported
+	}
+	return upgrade.Request(ctx, w, doc, pid)
+}
