@@ -13,6 +13,9 @@ type Reloaded struct {
 	Hash     string        `json:"hash"`     // of the current configuration
 	Changed  bool          `json:"changed"`  // false: the file is the same as the current configuration
 	Problems conf.Problems `json:"problems"` // warnings when it was applied, also errors when it was refused
+	// NeedsUpgrade has the settings whose values in the configuration are not those that the process started with,
+	// and that it cannot change while it runs.
+	NeedsUpgrade []string `json:"needs_upgrade,omitempty"`
 	// Replaced means that an upgrade has replaced this process, and nothing was checked.
 	Replaced bool `json:"-"`
 }

@@ -3,14 +3,18 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
 	"sluice/conf"
+	"sluice/node/upgrade"
 )
 
 func newReload() *cobra.Command {
@@ -83,6 +87,9 @@ func reload(cmd *cobra.Command, target *Target, out *Output) error {
 		if _, problems := conf.Load(config); problems.Err() != nil && target.Config != "" {
 			return cmp.Or(PrintProblems(os.Stderr, config, problems), err)
 		}
+		if statusOf(err) == 0 && target.namedAddress() == "" && isRunning(config) {
+			return fmt.Errorf("%w\nA change of admin.address, admin.tls or admin.token needs sluice reload --upgrade", err)
+		}
 		return err
 	}
 	outdated := outdatedVariables(config)
@@ -97,8 +104,30 @@ func reload(cmd *cobra.Command, target *Target, out *Output) error {
 		fmt.Fprintf(w, "restart needed: configuration %s is in force, but with the former variables\n", outcome.Hash)
 	case outcome.Changed:
 		fmt.Fprintf(w, "applied: configuration %s is in force\n", outcome.Hash)
-	default:
+	case len(outcome.NeedsUpgrade) == 0:
 		fmt.Fprintf(w, "nothing to do: configuration %s is in force already\n", outcome.Hash)
 	}
+	printNeededUpgrade(w, outcome.NeedsUpgrade)
 	return out.Result(cmd, outcome)
+}
+
+// printNeededUpgrade says how the settings that a reload cannot change get into force.
+func printNeededUpgrade(w io.Writer, settings []string) {
+	list := strings.Join(settings, ", ")
+	switch {
+	case slices.Contains(settings, "node.data_dir"):
+		fmt.Fprintf(w, "restart needed for %s: stop the gateway, move its data directory, and start it\n", list)
+	case len(settings) > 0:
+		fmt.Fprintf(w, "upgrade needed for %s: run sluice reload --upgrade, which ends open streams\n", list)
+	}
+}
+
+// isRunning reports whether a gateway on this machine runs with the configuration at path.
+func isRunning(path string) bool {
+	doc, _ := conf.LoadSettings(path, "node.data_dir")
+	if doc == nil {
+		return false
+	}
+	_, err := upgrade.RunningPID(doc)
+	return err == nil
 }

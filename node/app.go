@@ -167,7 +167,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		return nil, err
 	}
 	a.reloader = reload.New(reload.Options{
-		File: doc.File(), InForce: doc, Log: log, Apply: a.apply,
+		File: doc.File(), InForce: doc, Log: log, Apply: a.apply, NeedsUpgrade: a.needsUpgrade,
 		Audit: func(ctx context.Context, e store.Entry) { a.policies.RecordFile(ctx, e) },
 	})
 	a.policies, err = policies.New(doc, policies.Options{

@@ -2,6 +2,7 @@ package node
 
 import (
 	"reflect"
+	"slices"
 
 	"sluice/conf"
 	"sluice/proxy"
@@ -65,6 +66,15 @@ func (a *app) recompile() {
 
 // restartWarnings warns about changes that need a restart.
 func (a *app) restartWarnings(doc *conf.Document) (warnings conf.Problems) {
+	for _, path := range a.needsUpgrade(doc) {
+		warnings = append(warnings, warning(doc, path, "changed, which takes effect with the next start", ""))
+	}
+	warnings.Sort()
+	return warnings
+}
+
+// needsUpgrade returns the changed settings that only a new process applies.
+func (a *app) needsUpgrade(doc *conf.Document) (paths []string) {
 	was := a.startConfig
 	for path, same := range map[string]bool{
 		"node.name":        was.Node.Name == doc.Node.Name,
@@ -92,9 +102,9 @@ func (a *app) restartWarnings(doc *conf.Document) (warnings conf.Problems) {
 		"limits.partition": was.Limits.Partition == doc.Limits.Partition,
 	} {
 		if !same {
-			warnings = append(warnings, warning(doc, path, "changed, which takes effect with the next start", ""))
+			paths = append(paths, path)
 		}
 	}
-	warnings.Sort()
-	return warnings
+	slices.Sort(paths)
+	return paths
 }

@@ -115,6 +115,7 @@ components:
       properties:
         hash: {type: string, description: Hash of the current configuration.}
         changed: {type: boolean}
+        needs_upgrade: {type: array, items: {type: string}, description: "Changed settings that take effect only with an upgrade or a restart, such as admin.token; also those of earlier reloads."}
         problems:
           type: [array, "null"]
           items: {type: object}

@@ -41,6 +41,9 @@ type Options struct {
 	Log     *slog.Logger
 	Apply   func(*conf.Document) conf.Problems // after an error, nothing was applied
 	Audit   func(context.Context, store.Entry) // nil: results are not recorded
+
+	// NeedsUpgrade returns the settings of a document that this process cannot apply. nil: there are none.
+	NeedsUpgrade func(*conf.Document) []string
 }
 
 // New returns a reloader. It reads the file for the first time when it runs.
@@ -112,7 +115,11 @@ func (r *Reloader) emptied() string {
 func (r *Reloader) Reload(ctx context.Context) (admin.Reloaded, bool) {
 	was := r.InForce()
 	result, ok := r.reload()
-	if now := r.InForce(); r.o.Audit != nil && !result.Replaced && (result.Changed || !ok) {
+	now := r.InForce()
+	if ok && r.o.NeedsUpgrade != nil { // also without a change: the file was probably applied when it was saved
+		result.NeedsUpgrade = r.o.NeedsUpgrade(now)
+	}
+	if r.o.Audit != nil && !result.Replaced && (result.Changed || !ok) {
 		r.o.Audit(ctx, fileEntry(r.o.File, now.Node.Name, was, now, &result))
 	}
 	return result, ok
