@@ -75,8 +75,9 @@ the difference. Policies that the file does not name stay, unless --prune delete
 one of the changes is not valid, none is made. When somebody else changes a policy at the same
 time, apply does not overwrite that change, and fails.
 
-A tenant keeps its suspension, raises, billing id and billing day when the file omits them;
-null removes one. --prune also destroys the API keys, domains and credits of a tenant.
+A tenant that the file names is replaced as a whole, with its limits and clients. But it keeps
+its suspension, raises, billing id and billing day when the file omits them; null removes one.
+--prune also destroys the API keys, domains and credits of a tenant.
 
 With --dry-run it lists all that, and exits with 1 when there is a difference.`,
 		Example: `  sluice config apply -f policies.yaml --dry-run

@@ -38,6 +38,9 @@ var valuesOfFlags = map[string]string{
 // flagError returns the usage error for a flag that cannot be read.
 func flagError(cmd *cobra.Command, err error) error {
 	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		if e.GetFlag().Name == "requests" && conf.MeansUnlimited(e.GetValue()) {
+			return Usagef("--requests takes a number; for no limit in practice, use --requests 1000000000 --per 1m")
+		}
 		if takes := valuesOfFlags[e.GetFlag().Value.Type()]; takes != "" {
 			return Usagef("--%s takes %s, not %q", e.GetFlag().Name, takes, e.GetValue())
 		}

@@ -29,13 +29,19 @@ older requests it shows the line in the access log.`,
 			return nil
 		},
 	}
-	return oneOf(newAPI(cmd), printExplained).getting(cmd, itemIn("requests"))
+	verbose := cmd.Flags().BoolP("verbose", "v", false,
+		"also show each limit's zone: green was decided on the node, amber by the authority, red is used up")
+	v := oneOf(newAPI(cmd), func(w io.Writer, x *admin.Explained) { printExplained(w, x, *verbose) })
+	return v.getting(cmd, itemIn("requests"))
 }
 
 // printExplained prints what happened to the request, in order.
-func printExplained(w io.Writer, x *admin.Explained) {
+func printExplained(w io.Writer, x *admin.Explained, verbose bool) {
 	var line map[string]any
 	_ = json.Unmarshal(x.Request, &line) // without a line, its rows are left out
+	if !verbose {
+		delete(line, "zone")
+	}
 	fieldsRow := func(title string, fields ...string) {
 		var parts []string
 		for _, f := range fields {
@@ -73,13 +79,13 @@ func printExplained(w io.Writer, x *admin.Explained) {
 		}
 		fmt.Fprintf(w, "limit\t%s %s: %s of %s left", l.Policy, verdict,
 			amount(l.Remaining, l.Decimals, ""), amount(l.Limit, l.Decimals, l.Unit))
-		if l.BurstLimit > 0 {
-			fmt.Fprintf(w, ", burst %d of %d", l.BurstRemaining, l.BurstLimit)
+		if l.BurstLimit > 0 { // in a cluster, each node has a share of the burst
+			fmt.Fprintf(w, ", burst size %d with %d available on this node", l.BurstLimit, l.BurstRemaining)
 		}
 		for _, note := range termNotes(int(l.BillingDay), l.Corrected, l.Decimals, l.Unit) {
 			fmt.Fprintf(w, ", %s", note)
 		}
-		if l.Zone != "" {
+		if verbose && l.Zone != "" {
 			fmt.Fprintf(w, " (%s)", l.Zone)
 		}
 		fmt.Fprintln(w)

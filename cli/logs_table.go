@@ -37,7 +37,7 @@ var logColumns = map[string][]logColumn{
 		{"TENANT", "tenant", 16},
 		{"ROUTE", "route", 20},
 		{"REQUEST", "request", 40},
-		{"FROM", "origin", 10},
+		{"ORIGIN", "origin", 10},
 		{"REQUEST ID", "request_id", 26},
 		{"NODE", "node", 0},
 		{"KEY", "key_id", 0},

@@ -88,7 +88,8 @@ func reload(cmd *cobra.Command, target *Target, out *Output) error {
 			return cmp.Or(PrintProblems(os.Stderr, config, problems), err)
 		}
 		if statusOf(err) == 0 && target.namedAddress() == "" && isRunning(config) {
-			return fmt.Errorf("%w\nA change of admin.address, admin.tls or admin.token needs sluice reload --upgrade", err)
+			const hint = "A change of admin.address, admin.tls or admin.token needs sluice reload --upgrade."
+			return fmt.Errorf("%w\n%s", err, hint)
 		}
 		return err
 	}

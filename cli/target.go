@@ -88,6 +88,9 @@ func (t *Target) connect() error {
 	case ok:
 		token = conf.Secret(login.Token)
 		t.signedIn = true
+	case t.Config == "" && !exists(FindConfigQuietly("")):
+		return fmt.Errorf("there is no token for %s; run sluice auth login %[1]s, "+
+			"or give --token or $SLUICE_ADMIN_TOKEN", t.base)
 	default:
 		token, err = t.configuredToken()
 		if err != nil {

@@ -110,7 +110,11 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 			d.fill(v, path, map[string]bool{short.key: true})
 			return
 		}
-		d.wrongKind(n, path, "a group of settings", groupHint(t))
+		hint := groupHint(t)
+		if _, isLimit := fieldOf(t, "requests"); isLimit && MeansUnlimited(n.Value) {
+			hint = unlimitedHint
+		}
+		d.wrongKind(n, path, "a group of settings", hint)
 		return
 	}
 	given := map[string]bool{}

@@ -211,6 +211,13 @@ func (d *decoder) boolean(s scalarText, v reflect.Value, path string) {
 	v.SetBool(strings.EqualFold(s.text, "true"))
 }
 
+const unlimitedHint = "for no limit in practice, write {requests: 1000000000, per: 1m}"
+
+// MeansUnlimited reports whether text is a word that people try in place of a number of requests.
+func MeansUnlimited(text string) bool {
+	return slices.Contains([]string{"unlimited", "infinite", "infinity", "inf", "none"}, strings.ToLower(text))
+}
+
 func (d *decoder) integer(s scalarText, v reflect.Value, path string, f field) {
 	number := strings.ReplaceAll(s.text, "_", "")
 	value, err := strconv.ParseInt(number, 0, 64)
@@ -230,6 +237,8 @@ func (d *decoder) integer(s scalarText, v reflect.Value, path string, f field) {
 		d.at(d.pos(s.n), path, s.shown()+" begins with a zero", "remove the zero: YAML takes such a number as octal")
 	case errors.Is(err, strconv.ErrRange), err == nil && v.OverflowInt(value):
 		d.at(d.pos(s.n), path, s.shown()+" is too large", "write a smaller number")
+	case f.key == "requests" && MeansUnlimited(s.text):
+		d.wrong(s, path, "a whole number", unlimitedHint)
 	case err != nil || s.tag != "!!int":
 		d.wrong(s, path, "a whole number", "write digits only, such as 1000 or 1_000")
 	default:

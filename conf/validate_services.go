@@ -2,6 +2,7 @@ package conf
 
 import (
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -98,11 +99,18 @@ func (v *validator) upstreams(path string, s *Service) {
 	}
 }
 
+// foreignSocket matches a Unix socket as a bare path, or as nginx, Caddy, HAProxy and Python write it.
+var foreignSocket = regexp.MustCompile(`^(/.*\.sock(et)?$|http://unix:/|unix//|unix@/|http\+unix:)`)
+
 // upstream checks the URL of an upstream, and returns it in its normal form; "" if it cannot be read.
 func (v *validator) upstream(at, text string, s *Service) string {
 	if strings.HasPrefix(text, "unix:/") {
 		v.unixUpstream(at, text)
 		return text
+	}
+	if foreignSocket.MatchString(text) {
+		v.invalid(at, text, "is not a URL of an upstream", "write a Unix socket as unix:///run/app/app.sock")
+		return ""
 	}
 	u := v.url(at, text, "http", "https")
 	if u == nil {

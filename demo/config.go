@@ -31,7 +31,7 @@ cluster:
   label: demo
   nodes: {{len .Nodes}}
 {{- if .Redis}}
-redis: {addresses: ["{{.Redis}}"]}          # has the allocation tables of quotas; the nodes have them when it fails
+redis: {addresses: ["{{.Redis}}"]}          # has the counts of quotas; the nodes have them when it fails
 {{- end}}
 {{- else}}
 node: {name: demo, data_dir: "{{.Dir}}/data"}

@@ -90,7 +90,7 @@ copy. It writes its configuration, tokens and a longer guide into a directory. A
 is started again. Ctrl-C stops everything.
 
 If a Redis answers on 127.0.0.1:6379, the nodes use it, with keys that begin with
-"sluice:demo". Otherwise they keep the allocation tables of quotas themselves.`,
+"sluice:demo". Otherwise the nodes share their counts directly.`,
 		Example: "  sluice demo\n  sluice demo --nodes 1\n  sluice demo --dir /tmp/demo --port-base 18000",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {

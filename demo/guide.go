@@ -198,11 +198,11 @@ func (d *demo) everything() string {
 		fmt.Fprintf(&b, "%-8s %-24s %s\n", n.Name, n.Address, n.Admin)
 	}
 	if d.Cluster() {
-		tables := "The nodes have the allocation tables of quotas: Redis is off, or none answers on 127.0.0.1:6379."
+		counts := "The nodes have the counts of quotas: Redis is off, or none answers on 127.0.0.1:6379."
 		if d.Redis != "" {
-			tables = "Redis on " + d.Redis + " has the allocation tables of quotas."
+			counts = "Redis on " + d.Redis + " has the counts of quotas."
 		}
-		fmt.Fprintln(&b, tables)
+		fmt.Fprintln(&b, counts)
 	}
 	fmt.Fprintf(&b, "\nIn another terminal, load the tokens first\n. %s\n", d.file("tokens.env"))
 	for i, s := range d.Steps {

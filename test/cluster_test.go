@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,7 +32,7 @@ routes: [{path: /*, service: app, auth: none}]
 // members returns the state of each member as a node sees it, by the command.
 func members(t *testing.T, g *testkit.Gateway) map[string]string {
 	t.Helper()
-	out, _, code := run(t, "cluster", "members", "-o", "json", "-c", g.Config)
+	out, _, code := run(t, "status", "--verbose", "-o", "json", "-c", g.Config)
 	var s struct {
 		Members []struct {
 			Name, State string
@@ -111,6 +112,13 @@ func TestNodesFindEachOther(t *testing.T) {
 	see("map[gw-1:alive gw-2:left 2 gw-3:alive]", nodes[0], nodes[2])
 	nodes[2].Kill()
 	see("map[gw-1:alive gw-2:left 2 gw-3:dead]", nodes[0])
+
+	internals := []string{"GENERATION", "(term ", "allocation tables"}
+	says(t, 0, append(internals, "gw-3 is dead"), "status", "--verbose", "-c", nodes[0].Config)
+	plain, _ := sluice(t, "status", "-c", nodes[0].Config)
+	if slices.ContainsFunc(internals, func(text string) bool { return strings.Contains(plain, text) }) {
+		t.Errorf("status shows internals without --verbose:\n%s", plain)
+	}
 }
 
 func TestCommandsSayThatThereIsNoCluster(t *testing.T) {

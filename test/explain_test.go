@@ -84,7 +84,7 @@ func TestARequestIsExplainedAndTraced(t *testing.T) {
 	client.Get("/works", testkit.Header("X-Request-ID", "over")).Want(429)
 
 	for id, want := range map[string][]string{
-		"served": {"works", "app", "anonymous", "admits", "2 of 3 left (green)", "try 1", app.URL, "200", "gw-1, from its memory"},
+		"served": {"works", "app", "anonymous", "admits", "2 of 3 left\n", "try 1", app.URL, "200", "gw-1, from its memory"},
 		"over":   {"refuses", "0 of 3 left", "429", "quota-exceeded"},
 		"attack": {"firewall", "block", "rule 9", "403"},
 	} {
@@ -98,6 +98,10 @@ func TestARequestIsExplainedAndTraced(t *testing.T) {
 			return nil
 		})
 	}
+	if out, _, _ := run(t, "explain", "-c", g.Config, "served"); strings.Contains(out, "green") {
+		t.Errorf("the zone is shown without --verbose:\n%s", out)
+	}
+	says(t, 0, []string{"2 of 3 left (green)", "zone green"}, "explain", "-c", g.Config, "served", "--verbose")
 	if _, stderr, code := run(t, "explain", "-c", g.Config, "nobody"); code != 1 || !strings.Contains(stderr, "nobody") {
 		t.Errorf("exit %d: %s", code, stderr)
 	}

@@ -55,7 +55,9 @@ func TestReloadUpgradesOnlyWithItsFlag(t *testing.T) {
 		t.Fatalf("process %d has replaced %d without an upgrade", now, first)
 	}
 
-	says(t, 0, []string{"upgraded: process"}, "reload", "--upgrade", "-c", g.Config)
+	if out, code := sluice(t, "reload", "--upgrade", "-c", g.Config); code != 0 || !strings.Contains(out, "upgraded: process") {
+		t.Fatalf("exit %d: %s", code, out)
+	}
 	testkit.Await(t, "another process serves", func() bool { return pid() != first })
 	says(t, 0, []string{"nothing to do"}, "reload", "-c", g.Config)
 	says(t, 0, []string{"renamed", "in no cluster"}, "status", "--verbose", "-c", g.Config)

@@ -123,6 +123,7 @@ func TestAWrongCallSaysWhatWouldBeRight(t *testing.T) {
 	for line, want := range map[string]string{
 		"tenant set acme --reqests 5":            `did you mean "--requests"?`,
 		"tenant set acme --requests many":        `--requests takes a whole number, not "many"`,
+		"tenant set acme --requests unlimited":   "--requests 1000000000 --per 1m",
 		"top --every 3":                          `--every takes a duration, such as 30s, 5m or 2h, not "3"`,
 		"tier create gold --requests 5":          `did you mean "sluice tier set"?`,
 		"tenant remove acme":                     `did you mean "sluice tenant delete"?`,

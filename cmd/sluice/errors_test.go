@@ -41,6 +41,7 @@ func TestErrorsAreInPlainWords(t *testing.T) {
 		"status" + at(strings.Replace(site.URL, "http", "https", 1)): "write http://",
 		"status --admin-ca gone.pem" + at(secure.URL):                "gone.pem: no such file",
 		"status --token @gone --admin " + site.URL:                   "gone: no such file",
+		"status --admin " + site.URL:                                 "there is no token for " + site.URL,
 		"apply -f gone.yaml" + at(site.URL):                          "gone.yaml: no such file",
 		"apply -f ." + at(site.URL):                                  "folder",
 		"logs --file gone.log":                                       "gone.log: no such file",

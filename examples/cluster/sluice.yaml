@@ -10,7 +10,7 @@ cluster:
   join: ["${JOIN:-gw-1:7946}"]        # one or more nodes that are usually running; a node may name itself
   secret: "${SLUICE_GOSSIP_KEY}"      # openssl rand -base64 32, the same on all nodes
   nodes: 3                            # number of nodes, so that a partitioned node knows that it has no majority
-redis: {addresses: ["${REDIS:-redis:6379}"]}    # has the allocation tables of quotas; without it, the nodes have them
+redis: {addresses: ["${REDIS:-redis:6379}"]}    # has the counts of quotas; without it, the nodes have them
 
 services:
   app: {upstreams: ["${UPSTREAM:-http://127.0.0.1:8000}"]}

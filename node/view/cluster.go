@@ -141,5 +141,5 @@ func RedisTrouble(s limiter.ClusterStats) error {
 	case s.RedisTrouble != nil:
 		return errors.New(s.RedisTrouble.String())
 	}
-	return errors.New("it works, but does not have the allocation tables of limits yet")
+	return errors.New("it works, but does not have the counts of quotas yet")
 }

@@ -70,7 +70,7 @@ func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (admin.
 func (v *Cluster) readAllocations(ctx context.Context, k limiter.Key) (limiter.Allocations, error) {
 	h, err := v.d.Limits.Allocations(ctx, k)
 	if err != nil {
-		return h, fmt.Errorf("the allocation table of this quota cannot be read: %w", err)
+		return h, fmt.Errorf("the count of this quota cannot be read: %w", err)
 	}
 	here := func(owner uint64) bool { return cluster.NodeID(owner).Stable() == v.ID().Stable() }
 	if h.Known || h.Owner == 0 || here(h.Owner) {
@@ -85,7 +85,7 @@ func (v *Cluster) readAllocations(ctx context.Context, k limiter.Key) (limiter.A
 		there, err = v.allocationsAt(ctx, h.Replica, k)
 	}
 	if err != nil {
-		return h, fmt.Errorf("the allocation table is on %s, which does not respond: %w", v.nameOf(h.Owner), err)
+		return h, fmt.Errorf("the count of this quota is on %s, which does not respond: %w", v.nameOf(h.Owner), err)
 	}
 	return there, nil
 }
