@@ -60,11 +60,11 @@ func (c *call) auditRefusal(now time.Time, err error) {
 	}
 	c.s.refusals.failed(c.from)
 	c.by = Operator{Name: "unknown"}
-	c.entry = store.Entry{Reason: "refused: " + refused.Detail}
+	c.entry = store.Entry{Reason: "rejected: " + refused.Detail}
 	if signIn {
 		c.setSubject("session", "")
 	} else {
-		c.entry.Reason = "refused: it came from a page of " + shorten(cmp.Or(c.r.Header.Get("Origin"), "another site"))
+		c.entry.Reason = "rejected: it came from a page of " + shorten(cmp.Or(c.r.Header.Get("Origin"), "another site"))
 		if x := c.s.sessionOf(c.r); x != nil {
 			c.by = x.Operator
 		}

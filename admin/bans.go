@@ -189,6 +189,9 @@ func (s *Server) writeBan(e bans.Entry, exceptions []bans.Entry, dry bool) (bans
 	return written, s.saveBans()
 }
 
+// banWords has the words of messages for the kinds of the audit log.
+var banWords = map[string]string{"ban": "ban", "allowance": "ban exception"}
+
 // banError returns the API's error for one of writeBan.
 func banError(err error) *APIError {
 	if _, bad := errors.AsType[*bans.BadEntry](err); bad {
@@ -222,7 +225,7 @@ func (s *Server) remove(kind string, lists ...bans.List) handler {
 			if kind == "ban" && slices.ContainsFunc(s.deps.Gateway.FileBans(), same) {
 				return conflict("This ban is in the configuration file. Remove it there and reload.")
 			}
-			return notFound(kind, t.String())
+			return notFound(banWords[kind], t.String())
 		}
 		c.recordChange(kind, t.String(), before, nil)
 		if kind == "ban" {

@@ -101,7 +101,7 @@ func (s *Server) showBan(kind string, lists ...bans.List) handler {
 				BanNodes
 			}{b, s.deps.ClusterBans.NodesWith(c.r.Context(), l, t)})
 		}
-		return notFound(kind, t.String())
+		return notFound(banWords[kind], t.String())
 	}
 }
 

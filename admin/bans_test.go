@@ -46,7 +46,7 @@ func (fakeBans) Suspects(context.Context) ([]Suspect, []string) {
 	at := time.Date(2026, 12, 20, 3, 0, 0, 0, time.UTC)
 	return []Suspect{
 		{Target: "203.0.113.7", Rule: "brute_force", What: "failed authentications", Count: 12, Limit: 20, Seen: at},
-		{Target: "203.0.113.9", Rule: "scanning", What: "different paths refused or missing", Count: 9, Limit: 10, Seen: at},
+		{Target: "203.0.113.9", Rule: "scanning", What: "different paths rejected or missing", Count: 9, Limit: 10, Seen: at},
 		{Target: "203.0.113.7", Rule: "brute_force", What: "failed authentications", Count: 14, Limit: 20, Seen: at.Add(time.Second)},
 	}, nil
 }

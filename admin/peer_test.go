@@ -79,7 +79,7 @@ func TestForeignPagesAndInvalidLinksAreAudited(t *testing.T) {
 	}
 	foreign()
 	if e := log.last(t); e.Operator != "the admin" || e.Status != 403 || !strings.HasPrefix(e.Action, "DELETE ") ||
-		e.Reason != "refused: it came from a page of https://other.example" {
+		e.Reason != "rejected: it came from a page of https://other.example" {
 		t.Errorf("a change from another page: %+v", e)
 	}
 	for range 5 * loginBurst {

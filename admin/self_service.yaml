@@ -27,7 +27,7 @@ paths:
   /api/v1/limits:
     get:
       operationId: listLimits
-      summary: The limits of your plan, with what is used and left
+      summary: The limits of your tier, with what is used and left
       x-needs: read
       responses:
         "200":
@@ -99,7 +99,7 @@ paths:
   /api/v1/requests:
     get:
       operationId: listRequests
-      summary: Your refusals and errors of the last 7 days, the newest first
+      summary: Your rejections and errors of the last 7 days, the newest first
       description: A request whose credential was not accepted has no tenant, and is not listed.
       x-needs: read
       parameters:
@@ -363,14 +363,14 @@ components:
         address: {type: string, description: Of the client.}
         subject: {type: string}
         key: {type: string, description: The id of its API key.}
-        limit: {type: string, description: The name of the limit that refused it.}
+        limit: {type: string, description: The name of the limit that rejected it.}
         retry_at: {type: string, format: date-time, description: "From when that limit has room again. Absent: it has room now, or the time is not known."}
         title: {type: string}
         happened: {type: string, description: What happened.}
         action: {type: string, description: What to do.}
     KeyLimit:
       type: object
-      description: A rate limit of the key, in addition to those of the plan.
+      description: A rate limit of the key, in addition to those of the tier.
       required: [requests]
       additionalProperties: false
       properties:

@@ -43,7 +43,7 @@ var adviceByOrigin = map[string]advice{
 	"quota-unknown": {"Limit not checked", "The platform could not check your limit. Nothing was used.", tryAgain},
 	"blocked":       {"Rejected by a security rule", "A security rule of the platform rejected the request.", quoteID},
 	"not-available": {
-		"Not available", "The tool, prompt or resource is not part of your plan, or is closed.",
+		"Not available", "The tool, prompt or resource is not part of your tier, or is closed.",
 		"Use one that the server lists for you. " + askSupport,
 	},
 	"no-session": {
@@ -108,7 +108,7 @@ func adviceFor(line *loggedRequest) advice {
 		}
 	case line.Status == http.StatusTooManyRequests:
 		return advice{
-			"The API was busy", "The API itself asked you to slow down. No limit of your plan rejected the request.",
+			"The API was busy", "The API itself asked you to slow down. No limit of your tier rejected the request.",
 			"Wait as long as the Retry-After header says, or else a few seconds, and send it again.",
 		}
 	case line.Status == http.StatusRequestTimeout || line.Status == http.StatusTooEarly:
@@ -169,7 +169,7 @@ func todayOf(line *loggedRequest, limits []Usage) (today limitToday) {
 // adviceForLimit returns the advice for a rejection by a limit. decided is nil if its numbers are gone.
 func adviceForLimit(line *loggedRequest, decided *trace.Limit, today limitToday) advice {
 	name := line.limitName()
-	limit, more := "Your plan's limit “"+name+"”", askSupport
+	limit, more := "Your tier's limit “"+name+"”", askSupport
 	route, ofRoute := strings.CutPrefix(name, routeLimitPrefix)
 	kind, named, _ := strings.Cut(name, ":")
 	switch {
@@ -178,7 +178,7 @@ func adviceForLimit(line *loggedRequest, decided *trace.Limit, today limitToday)
 	case ofRoute:
 		limit = "The limit of the route " + route
 	case name == "tenant":
-		limit = "Your plan's quota"
+		limit = "Your tier's quota"
 	case name == "key":
 		limit, more = "The API key's own limit", "If you need more, create a key with a higher limit."
 	}

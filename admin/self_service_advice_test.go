@@ -49,7 +49,7 @@ func TestAdviceFollowsTheKindAndThePresentState(t *testing.T) {
 		{with(func(l *loggedRequest) { l.Cost = 5 }), []Usage{spent, credits}, "Wait as long", renews},
 		{with(func(l *loggedRequest) { l.Limit = "monthly-overage" }), []Usage{spent}, "“monthly” was used up", renews},
 		{with(func(l *loggedRequest) { l.Cause = telemetry.BurstRefused }), []Usage{spent}, "at this speed", time.Time{}},
-		{with(func(l *loggedRequest) { l.Origin = "upstream" }), nil, "No limit of your plan", time.Time{}},
+		{with(func(l *loggedRequest) { l.Origin = "upstream" }), nil, "No limit of your tier", time.Time{}},
 	} {
 		r := ownLines{limits: func() []Usage { return c.limits }}.ownRequestOf(&c.line, nil)
 		if said := r.Happened + " " + r.Action; !strings.Contains(said, c.want) || !r.RetryAt.Equal(c.retryAt) {

@@ -43,7 +43,7 @@ func (c *call) warnOfExceptions(changes []store.TenantChange) {
 		}
 	}
 	if len(targets) > 0 {
-		c.warn("These allowances stay, also for a new tenant with the same id: " + listed(targets) + ".")
+		c.warn("These ban exceptions stay, also for a new tenant with the same id: " + listed(targets) + ".")
 	}
 	switch rules, err := c.securityRulesOf(deleted); {
 	case err != nil:

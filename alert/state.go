@@ -233,7 +233,7 @@ func (a *Alert) finding() string {
 	case Traffic:
 		return "traffic is " + percent(a.Value) + " of what is usual at this hour"
 	case AuthFailures:
-		return amount + " of the requests" + of + " have credentials that are refused (401)"
+		return amount + " of the requests" + of + " have credentials that are rejected (401)"
 	case LimitViolations:
 		return amount + " of the requests" + of + " are over a limit (429)"
 	case UpstreamDown:
@@ -259,13 +259,13 @@ func (a *Alert) finding() string {
 	case ClientErrors:
 		return fmt.Sprintf("the share of answers with 4xx rose by %.1f points against the day before", a.Value*100)
 	case AuthRise:
-		return fmt.Sprintf("credentials are refused (401) %.0f times as often as in the day before", a.Value)
+		return fmt.Sprintf("credentials are rejected (401) %.0f times as often as in the day before", a.Value)
 	case Attacks:
-		return fmt.Sprintf("attackers are found or refused %.0f times a minute", a.Value)
+		return fmt.Sprintf("attackers are found or rejected %.0f times a minute", a.Value)
 	case Bans:
 		return fmt.Sprintf("the detector banned %.0f addresses within ten minutes", a.Value)
 	case CredentialBanned:
-		return "the detector banned the credential " + a.Labels["target"] + ": its customer is refused everywhere"
+		return "the detector banned the credential " + a.Labels["target"] + ": its customer is rejected everywhere"
 	case Bypass:
 		which := strings.TrimPrefix(a.Labels["bypass"], "of ")
 		return "rate limits have been bypassed for " + duration(a.Value) + " (bypass " + which + ")"
@@ -274,7 +274,7 @@ func (a *Alert) finding() string {
 	case OpenFiles:
 		return fmt.Sprintf("%s has %s of the files open that it may", a.Labels["node"], percent(a.Value))
 	case ConfigRefused:
-		return "the configuration was refused by " + nodes + ", which go on with the one before"
+		return "the configuration was rejected by " + nodes + ", which go on with the one before"
 	case LogsDropped:
 		return fmt.Sprintf("%s drops lines of the log %s: %.0f within a minute", a.Labels["node"], a.Labels["log"], a.Value)
 	case LimitsAlone:

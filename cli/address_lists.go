@@ -21,12 +21,12 @@ import (
 func newAddressList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "address-list",
-		Short: "Lists of networks that are refused, or never refused, on every node",
+		Short: "Lists of networks that are rejected, or never rejected, on every node",
 		Long: `An address list is in force until it is deleted, in addition to waf.ip in the configuration.
 For entries that expire, see sluice ban and sluice ban exception.`,
 		Example: `  sluice ban address-list set scanners --deny 203.0.113.0/24,2001:db8::/32 --reason "ticket 7"
   sluice ban address-list set partners --route export --allow 198.51.100.0/28 --reason "contract"
-  sluice ban address-list set blocklist --deny @networks.txt --reason "daily feed"
+  sluice ban address-list set feed --deny @networks.txt --reason "daily feed"
   sluice ban address-list set scanners --add 192.0.2.7`,
 	}
 	a := view[store.AddressList]{newAPI(Group(cmd)), printAddressLists}
@@ -38,8 +38,8 @@ For entries that expire, see sluice ban and sluice ban exception.`,
 func addressListSet(a view[store.AddressList]) *cobra.Command {
 	cmd := newCommand("set NAME", "Create a list, or replace, add or remove its networks")
 	f := cmd.Flags()
-	deny := f.StringSlice("deny", nil, "networks to refuse, or @FILE with a list of them (@-: standard input)")
-	allow := f.StringSlice("allow", nil, "networks that are never refused, or @FILE")
+	deny := f.StringSlice("deny", nil, "networks to reject, or @FILE with a list of them (@-: standard input)")
+	allow := f.StringSlice("allow", nil, "networks that are never rejected, or @FILE")
 	added := f.StringSlice("add", nil, "networks to add to an existing list, or @FILE")
 	removed := f.StringSlice("remove", nil, "networks to remove from an existing list, or @FILE")
 	f.String("route", "", "only for the route with this name; '' for all")

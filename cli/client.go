@@ -190,7 +190,7 @@ func (t *Target) failure(resp *http.Response, body []byte, result any) error {
 			"the token of the configuration", t.base)
 	case resp.StatusCode == http.StatusUnauthorized:
 		_ = json.Unmarshal(body, e) // otherwise the status is reported
-		return fmt.Errorf("the gateway on %s refused the operator's token; "+
+		return fmt.Errorf("the gateway on %s rejected the operator's token; "+
 			"does it run with another admin.token or data directory? (%v)", t.base, e)
 	case resp.Header.Get("Content-Type") == problem.ContentType:
 		_ = json.Unmarshal(body, e) // otherwise the status is reported

@@ -69,7 +69,7 @@ func configInForce(cmd *cobra.Command, target *Target) ([]byte, error) {
 	}
 	if !status.Config.ReloadOK {
 		fmt.Fprintf(printable{cmd.ErrOrStderr()},
-			"The gateway has refused the last change of %s; sluice reload says why.\n", status.Config.File)
+			"The gateway has rejected the last change of %s; sluice reload says why.\n", status.Config.File)
 	}
 	return text, nil
 }

@@ -168,7 +168,7 @@ func (f *newFile) draft(cmd *cobra.Command, d *draft.Draft, compile func(*conf.D
 	if len(remarks) == 0 {
 		return nil
 	}
-	fmt.Fprintf(out, "\nLimits, refusals and credentials that are missing or different. Look for %s in the file:\n",
+	fmt.Fprintf(out, "\nLimits, rejections and credentials that are missing or different. Look for %s in the file:\n",
 		draft.Protection)
 	for _, r := range remarks {
 		r.Protects = false // the headline says it

@@ -70,7 +70,7 @@ func printExplained(w io.Writer, x *admin.Explained, verbose bool) {
 		verdict := "admits"
 		switch {
 		case l.Refused:
-			verdict = fmt.Sprintf("refuses for %.1f s", l.Wait)
+			verdict = fmt.Sprintf("rejects for %.1f s", l.Wait)
 		case l.Wait > 0:
 			verdict = "is over, and only counts"
 		}

@@ -43,7 +43,7 @@ func firewallTest(a view[admin.FirewallVerdict]) *cobra.Command {
 	var data string
 	cmd := newCommand("test URL", "Show what the firewall would do with a request, without sending it")
 	cmd.Long = `test describes a request with curl's options. URL is a path and a query as in a request. It
-exits with 1 when the request would be refused. Nothing is forwarded or counted.`
+exits with 1 when the request would be rejected. Nothing is forwarded or counted.`
 	f := cmd.Flags()
 	f.StringVarP(&t.Method, "request", "X", "", "method (default GET, or POST with -d)")
 	f.StringArrayVarP(&headers, "header", "H", nil, "header, such as 'Name: value'; can be repeated")
@@ -113,9 +113,9 @@ func printVerdict(w io.Writer, v *admin.FirewallVerdict) {
 	case v.Limit == "overload":
 		word = "could not be inspected in time"
 	case v.Refused:
-		word = "is refused"
+		word = "is rejected"
 	case v.Attack:
-		word = "would be refused in block; passes in detect"
+		word = "would be rejected in mode block; passes in detect"
 	}
 	fmt.Fprintf(w, "the request %s: route %s, mode %s, score %d of %d\n", word, v.Route, v.Mode, v.Score, v.Threshold)
 	if v.Limit != "" && v.Limit != "overload" {

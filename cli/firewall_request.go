@@ -54,7 +54,7 @@ func printFalseAlarm(w io.Writer, x *admin.FalseAlarm, dry bool) {
 	case x.Limit != "":
 		fmt.Fprintf(w, "the request is beyond the limit %s, which no exclusion changes\n", x.Limit)
 	case x.Tried:
-		fmt.Fprintln(w, "tried again: the request is still refused")
+		fmt.Fprintln(w, "tried again: the request is still rejected")
 	default:
 		fmt.Fprintln(w,
 			"not tried: no node has the request any more, so the exclusions follow its line in the access log")

@@ -125,7 +125,7 @@ func (r *keyRun) cannotCheck(err error, first *oldKey) bool {
 		return false
 	}
 	if r.dry {
-		fmt.Fprintf(r.cmd.ErrOrStderr(), "only the file was checked, and the gateway may refuse more keys: %s\n",
+		fmt.Fprintf(r.cmd.ErrOrStderr(), "only the file was checked, and the gateway may reject more keys: %s\n",
 			inPlainWords(err))
 	}
 	return true

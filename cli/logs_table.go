@@ -42,7 +42,7 @@ var logColumns = map[string][]logColumn{
 		{"NODE", "node", 0},
 		{"KEY", "key_id", 0},
 		{"COST", "cost", 0},
-		{"REFUSED BY", "refused_by", 0},
+		{"REJECTED BY", "refused_by", 0},
 		{"UPSTREAM MS", "upstream_ms", 0},
 		{"ERROR", "error", 0},
 	},

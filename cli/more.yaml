@@ -11,5 +11,5 @@
 #   standard: {requests: 1000, per: 1h}
 #   premium:  {requests: 5000, per: 1h, burst: {rate: 50/s, size: 100}}
 
-# Refuse attacks. By default they are only logged.
+# Reject attacks. By default they are only logged.
 # waf: {mode: block}

@@ -37,7 +37,7 @@ func ruleSet(a view[store.SecurityRule]) *cobra.Command {
 	f.String("tag", "", "exclude all rules with this tag, such as attack-sqli")
 	f.String("argument", "", "only for this argument, such as json.note")
 	f.String("mode", "", "off, detect or block")
-	f.Int("threshold", 0, "score from which a request is refused")
+	f.Int("threshold", 0, "score from which a request is rejected")
 	addDryRun(cmd)
 	addReason(addCreate(cmd))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

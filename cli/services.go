@@ -75,7 +75,7 @@ func printServices(w io.Writer, list []admin.Service) {
 	if !slices.ContainsFunc(list, func(s admin.Service) bool { return s.Capacity != nil }) {
 		return
 	}
-	fmt.Fprintln(w, "\nSERVICE\tNODE\tCAPACITY\tIN FLIGHT\tWAITING\tREFUSED")
+	fmt.Fprintln(w, "\nSERVICE\tNODE\tCAPACITY\tIN FLIGHT\tWAITING\tREJECTED")
 	for _, s := range list {
 		for _, c := range s.Capacity {
 			row(w, s.Name, c.Node, c.Requests, c.InFlight, c.Waiting, c.Refused)

@@ -93,7 +93,7 @@ func printNodes(w io.Writer, nodes []admin.Node) {
 		if c := n.Config; c != nil {
 			configuration = c.Hash
 			if c.Refused {
-				configuration += ", a newer one was refused"
+				configuration += ", a newer one was rejected"
 			}
 		}
 		row(w, n.Name, n.State, relativeTime(n.Since), orDash(n.Version), configuration)

@@ -193,7 +193,7 @@ func printLedger(w io.Writer, a *wholeAccount) {
 			expires = size(b.Expiring, b.Unit) + " on " + dateText(b.Expires)
 		}
 		routes := cmp.Or(strings.Join(b.Routes, ", "), "all")
-		row(w, size(b.Amount, cmp.Or(b.Unit, "requests")), cmp.Or(b.Limit, "none in this plan"), routes, expires)
+		row(w, size(b.Amount, cmp.Or(b.Unit, "requests")), cmp.Or(b.Limit, "none in this tier"), routes, expires)
 	}
 	if len(a.Balances) > 0 {
 		fmt.Fprintln(w)

@@ -33,7 +33,7 @@ its newest token, or else limits.default_tier.`,
   sluice tenant suspend acme --reason "invoice 4711 unpaid"`,
 	}
 	a := oneOf(newAPI(Group(cmd)), printTenant)
-	suspend := newCommand("suspend TENANT", "Refuse all requests of a tenant, with 403 and the reason")
+	suspend := newCommand("suspend TENANT", "Reject all requests of a tenant, with 403 and the reason")
 	addReason(addCreate(suspend))
 	resume := newCommand("resume TENANT", "End a suspension")
 	addOptionalReason(resume)

@@ -102,7 +102,7 @@ const minuteLayout = "2006-01-02 15:04"
 
 func printReport(w io.Writer, r *usage.Report) {
 	line := func(fields ...[]string) { fmt.Fprintln(w, strings.Join(slices.Concat(fields...), "\t")) }
-	head := strings.ReplaceAll(strings.Join(r.Columns(), "\t"), "_", " ")
+	head := strings.NewReplacer("_", " ", "refused", "rejected").Replace(strings.Join(r.Columns(), "\t"))
 	fmt.Fprintln(w, strings.ToUpper(head))
 	names := make([]string, len(r.By))
 	if len(names) > 0 {

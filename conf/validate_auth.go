@@ -73,10 +73,10 @@ func (v *validator) algorithm(path, name string) {
 	switch upper := strings.ToUpper(name); {
 	case slices.Contains(signatureAlgorithms, name):
 	case strings.HasPrefix(upper, "HS"):
-		v.invalid(path, name, "is refused: its key would let sluice, and whoever reads its configuration, issue tokens",
+		v.invalid(path, name, "is rejected: its key would let sluice, and whoever reads its configuration, issue tokens",
 			hint)
 	case upper == "NONE":
-		v.invalid(path, name, "is refused: anybody could write a token without a signature", hint)
+		v.invalid(path, name, "is rejected: anybody could write a token without a signature", hint)
 	default:
 		if !v.expanded(path) {
 			hint = DidYouMean(name, "algorithms", signatureAlgorithms)

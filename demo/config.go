@@ -74,7 +74,7 @@ routes:
         search:     {cost: 1}
         export:     {cost: 20, tiers: [premium, enterprise], limit: {requests: 10, per: day}}
         "delete_*": {require: [items:delete]}
-self_service:                               # what tenants see of themselves; refusals link to it
+self_service:                               # what tenants see of themselves; rejections link to it
   path: /account
   page: {name: Echo Cloud, logo: "{{.Dir}}/logo.svg", color: "#0b7285"}
 logs: {access: {file: "{{if .Cluster}}{{.Dir}}/node-${NODE:-1}/access.log{{else}}{{.Dir}}/access.log{{end}}"}}

@@ -131,7 +131,7 @@ func (d *demo) steps() []demoStep {
 			Expect:  "200 with only search, of three tools; lists cost nothing",
 		},
 		{
-			Title:   "A tool that is not in acme's plan",
+			Title:   "A tool that is not in acme's tier",
 			Command: mcp("ACME", "tools/call", `{"name": "export"}`),
 			Expect:  "200 with isError, and a reason that a model can read",
 		},
@@ -189,7 +189,7 @@ func (d *demo) guide() error {
 func (d *demo) everything() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "The admin UI, signed in\n%s\n", d.UI)
-	fmt.Fprintf(&b, "What the tenant acme sees: its limits, usage, keys and refusals\n%s\n", d.Account)
+	fmt.Fprintf(&b, "What the tenant acme sees: its limits, usage, keys and rejections\n%s\n", d.Account)
 	if d.rate > 0 {
 		fmt.Fprint(&b, "The tenants hooli, stark and wayne send generated requests.\n")
 	}

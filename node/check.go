@@ -102,7 +102,7 @@ func checkCertificates(doc *conf.Document, path string, t *conf.TLS, certs *tlsf
 	}
 	for _, file := range store.Incomplete() {
 		warnings = append(warnings, warning(doc, path+".certificates",
-			file+" lacks the certificate of its issuer, so clients other than browsers refuse the connection",
+			file+" lacks the certificate of its issuer, so clients other than browsers reject the connection",
 			"append it to the file, or use the CA's fullchain.pem"))
 	}
 	return warnings

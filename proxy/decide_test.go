@@ -78,7 +78,7 @@ routes:
 	}
 	a := g.get("/claims", acme, "X-Sluice-Explain: 1")
 	if p := a.problem(t); !strings.HasSuffix(p.Type, "denied") || strings.Contains(a.body, "org_id") ||
-		!strings.Contains(a.Header.Get(explainHeader), `rule refused it: claims.org_id`) {
+		!strings.Contains(a.Header.Get(explainHeader), `rule rejected it: claims.org_id`) {
 		t.Errorf("got %s, explained by %s", a.body, a.Header.Get(explainHeader))
 	}
 }

@@ -286,7 +286,7 @@ func TestMCPNamesThatClientsInventAreNoRowsOfUsage(t *testing.T) {
 func TestMCPChecksTheRightsOfEachMessage(t *testing.T) {
 	a := newAgent(t)
 	for message, want := range map[string]string{
-		toolCall("export"):                            "It needs the plan pro",
+		toolCall("export"):                            "It needs the tier pro",
 		toolCall("debug"):                             "is not available",
 		toolCall("Delete_all"):                        "is not available",
 		rpc("prompts/get", `{"name":"secret"}`):       `"code":403`,

@@ -37,8 +37,8 @@ func TestAnUnusableURLIsReportedWithoutItsPassword(t *testing.T) {
 func TestFailedConnectionsAreExplained(t *testing.T) {
 	url := pgtest.Database(t)
 	for _, c := range []struct{ url, want string }{
-		{strings.Replace(url, "sslmode=disable", "sslmode=require", 1), "refuses: server refused TLS connection."},
-		{strings.Replace(url, "sluice@", "nobody@", 1), `refuses: role "nobody" does not exist.`},
+		{strings.Replace(url, "sslmode=disable", "sslmode=require", 1), "rejects the call: server refused TLS connection."},
+		{strings.Replace(url, "sluice@", "nobody@", 1), `rejects the call: role "nobody" does not exist.`},
 		{"postgres://sluice@/d?host=" + filepath.Join(t.TempDir(), "none"), "does not answer."},
 	} {
 		_, err := open(t, Options{URL: c.url}).Get(t.Context(), KindTenant, "acme")

@@ -87,7 +87,7 @@ func TestAnErrorNeverReplacesKnownPolicies(t *testing.T) {
 		"ALTER ROLE %[1]s SET lock_timeout = '50ms'")
 	const (
 		reads   = "cannot be read"
-		changes = "refuses changes"
+		changes = "rejects changes"
 	)
 	for _, c := range []struct {
 		name        string
@@ -335,7 +335,7 @@ func TestAFailingFileReplacesNoPolicies(t *testing.T) {
 	if _, err := tx.ExecContext(t.Context(), "BEGIN IMMEDIATE"); err != nil {
 		t.Fatal(err)
 	}
-	n.says(t, "refuses changes: database is locked", "map[acme:1]")
+	n.says(t, "rejects changes: database is locked", "map[acme:1]")
 	if _, err := tx.ExecContext(t.Context(), "ROLLBACK"); err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 
 // Errors of calls.
 var (
-	ErrDown    = errors.New("store: the database cannot be reached, or refuses")
+	ErrDown    = errors.New("store: the database cannot be reached, or rejects calls")
 	ErrChanged = errors.New("store: it has another revision by now")
 	ErrAbsent  = errors.New("store: there is no such object")
 	// ErrNoDatabase is the error of a store without a URL.
@@ -76,13 +76,14 @@ func (h *health) update(f *outcome, err error) (changed bool) {
 	var now error
 	switch reads, changes := h.reads.wrong, h.changes.wrong; {
 	case reads == noResponse:
-		now = errors.New("the database does not answer; the policies in force stay, changes are refused")
+		now = errors.New("the database does not answer; the policies in force stay, changes are rejected")
 	case reads != "":
-		now = fmt.Errorf("the policies in the database cannot be read: %s; those in force stay, changes are refused", reads)
+		now = fmt.Errorf("the policies in the database cannot be read: %s; those in force stay, changes are rejected",
+			reads)
 	case changes == noResponse:
 		now = errors.New("the database does not answer changes, as when a table is locked; policies are read")
 	case changes != "":
-		now = fmt.Errorf("the database refuses changes: %s; policies are read", changes)
+		now = fmt.Errorf("the database rejects changes: %s; policies are read", changes)
 	case h.migration.wrong != "":
 		now = fmt.Errorf("the migration of the database waits: %s; policies are read and changed", h.migration.wrong)
 	}
@@ -173,14 +174,14 @@ func Explain(err error) string {
 	case text == noResponse:
 		return "The database does not answer. Nothing was changed, and the current policies still apply."
 	default:
-		return "The database refuses: " + text + ". Nothing was changed, and the current policies still apply."
+		return "The database rejects the call: " + text + ". Nothing was changed, and the current policies still apply."
 	}
 }
 
 // Reason says why a read has failed with [ErrDown].
 func Reason(err error) string {
 	if text := publicText(err); text != noResponse {
-		return "the database refuses: " + text
+		return "the database rejects the call: " + text
 	}
 	return "the database does not answer"
 }

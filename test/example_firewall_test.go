@@ -23,7 +23,7 @@ func TestTheFirewallExample(t *testing.T) {
 		t.Fatalf("exit code %d", code)
 	}
 	want := regexp.MustCompile(`200 a search\n200 a name\n403 SQL injection\n403 cross-site scripting\n403 path traversal\n403 MongoDB operator\n` +
-		`== a request that is not sent\nthe request is refused: route notes, mode block, score \d+ of 5\n\nRULE +FAMILY +SEVERITY +WHERE +WHAT\n(?:.*\n)*942100 +sqli +critical +ARGS:json.note +SQL Injection(?:.*\n)*exit 1\n` +
+		`== a request that is not sent\nthe request is rejected: route notes, mode block, score \d+ of 5\n\nRULE +FAMILY +SEVERITY +WHERE +WHAT\n(?:.*\n)*942100 +sqli +critical +ARGS:json.note +SQL Injection(?:.*\n)*exit 1\n` +
 		`== an answer that tells too much\n\{.*response-withheld.*\}\n+in the response +block, score \d+ *\n +rule \d+ RESPONSE_BODY aaa.*\n` +
 		`== a forum about SQL\n403 before\nNAME.*\nattack-sqli-notes-json-note .*\n200 after\n403 in another argument\n403 on another route\ndone`)
 	if !want.MatchString(try.Output()) {

@@ -85,7 +85,7 @@ func TestARequestIsExplainedAndTraced(t *testing.T) {
 
 	for id, want := range map[string][]string{
 		"served": {"works", "app", "anonymous", "admits", "2 of 3 left\n", "try 1", app.URL, "200", "gw-1, from its memory"},
-		"over":   {"refuses", "0 of 3 left", "429", "quota-exceeded"},
+		"over":   {"rejects", "0 of 3 left", "429", "quota-exceeded"},
 		"attack": {"firewall", "block", "rule 9", "403"},
 	} {
 		testkit.Eventually(t, testkit.Timeout, func() error {

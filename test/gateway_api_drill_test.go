@@ -237,7 +237,7 @@ func TestGatewayAPIMemory(t *testing.T) {
 			}
 			g, client := startOnMock(t, api, mockSettings(t, api))
 			testkit.Eventually(t, 5*time.Minute, api.allRoutesHaveStatus)
-			testkit.Await(t, "the refusal", hasTrouble(t, g, "objects of the namespace app are refused"))
+			testkit.Await(t, "the refusal", hasTrouble(t, g, "objects of the namespace app are rejected"))
 			api.apply(redirectRoute, "last") // a second snapshot beside the first
 			testkit.Eventually(t, 5*time.Minute, api.allRoutesHaveStatus)
 			client.Get("/unknown").Want(404)

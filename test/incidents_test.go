@@ -404,7 +404,7 @@ func TestIncidents(t *testing.T) {
 			{"a configuration has a mistake", func(t *testing.T) func() {
 				n.configure(t, "/orders/*, methods: GET POST, timeout: soon")
 				return func() { n.configure(t, "/orders/*") }
-			}, "config_refused", []string{"gw-3: configuration: the file was refused at ", "soon"}},
+			}, "config_refused", []string{"gw-3: configuration: the file was rejected at ", "soon"}},
 
 			{"Redis is full", func(t *testing.T) func() {
 				c := redis.NewClient(&redis.Options{Addr: n.redis})

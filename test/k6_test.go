@@ -162,7 +162,7 @@ func TestLoadScripts(t *testing.T) {
 
 		{"baseline", bad(), 99, `(?s)FAILED: requests failed.*the connection ended before the answer was complete`},
 		{"tenants", bad("REQUEST_PATH", "/quota"), 99, `FAILED: .*got more than its quota`},
-		{"tenants", bad("REQUEST_PATH", "/endless"), 99, `(?s)tenant-1 +5 +10 +0 .*more than its quota.*never refused`},
+		{"tenants", bad("REQUEST_PATH", "/endless"), 99, `(?s)tenant-1 +5 +10 +0 .*more than its quota.*never rejected`},
 		{"tenants", bad("REQUEST_PATH", "/turn", "TOKENS", "a"), 99, `got more than its quota`},
 		{"tenants", bad("REQUEST_PATH", "/fixed", "TOKENS", "a", "VUS", "1"), 0, `(?s)tenant-1 +5 +9 +5 .*passed`},
 		{"spike", bad("REQUEST_PATH", "/breaks"), 99, `No recovery`},

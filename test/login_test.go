@@ -279,7 +279,7 @@ func TestBrowserLoginOnThreeNodes(t *testing.T) {
 	c.awaitEnd(cookie, "ban")
 	p.Sees("events ended", "socket closed 1008")
 	c.visit(p, "/app/orders")
-	p.Sees("Request refused")
+	p.Sees("Request rejected")
 
 	for _, g := range c.nodes {
 		for _, file := range []string{"access.log", "data/sessions.log"} {

@@ -295,7 +295,7 @@ func TestSelfServiceShowsTheTenantItsOwn(t *testing.T) {
 		{"/items/1", 200, "was accepted"},
 		{"/items/2", 200, "was accepted"},
 		{"/items/3", 200, "was accepted"}, // the failure has been refunded
-		{"/items/4", 429, "Your plan's quota"},
+		{"/items/4", 429, "Your tier's quota"},
 	} {
 		id := fmt.Sprint("request-", i)
 		r := p.client.Get(c.path, ann, testkit.Header("X-Request-ID", id)).Want(c.status)

@@ -78,7 +78,7 @@ waf: {mode: off}
 			t.Errorf("%s exits with %d:\n%s", command, code, out)
 		}
 	}
-	if out := remote("config"); !strings.Contains(out, "has refused the last change") || !strings.HasSuffix(out, inForce) {
+	if out := remote("config"); !strings.Contains(out, "has rejected the last change") || !strings.HasSuffix(out, inForce) {
 		t.Errorf("after a refused change:\n%s", out)
 	}
 }

@@ -203,7 +203,7 @@ func (e *Export) setResult(ev *event, d *delivery, now time.Time) {
 		if now.Sub(e.refusedAt) > time.Minute {
 			e.o.Log.Warn("a usage event was refused", telemetry.KeyName, e.id.Name, telemetry.KeyTenant, ev.Tenant,
 				telemetry.KeyError, refusal)
-			e.refusal = fmt.Errorf("an event of the tenant %q was refused: %w", ev.Tenant, refusal)
+			e.refusal = fmt.Errorf("an event of the tenant %q was rejected: %w", ev.Tenant, refusal)
 			e.refusedAt = now
 		}
 		ev.Unsure = 0

@@ -115,7 +115,7 @@ components:
       properties:
         amount: {type: number}
         unit: {type: string, description: "Absent: requests."}
-        limit: {type: string, description: "The limit after which it is used. Absent: the plan has none for it."}
+        limit: {type: string, description: "The limit after which it is used. Absent: the tier has none for it."}
         routes: {type: array, items: {type: string}, description: "For which it pays. Absent: all."}
         expiring: {type: number, description: The part that expires first.}
         expires: {type: string, format: date-time, description: When that part expires.}

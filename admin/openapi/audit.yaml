@@ -1,5 +1,5 @@
 tags:
-  - {name: audit, description: "Who changed what, when and from where. It has every call that may have changed something, including refused ones."}
+  - {name: audit, description: "Who changed what, when and from where. It has every call that may have changed something, including rejected ones."}
 paths:
   /api/v1/audit:
     get:

@@ -1,5 +1,5 @@
 tags:
-  - {name: bans, description: "Bans on all nodes, with their end and reason; and allowances, which exempt from bans."}
+  - {name: bans, description: "Bans on all nodes, with their end and reason; and their exceptions, at the path allowances."}
 paths:
   /api/v1/bans:
     get:
@@ -44,14 +44,14 @@ paths:
                 reason: &reason {type: string, pattern: '\S', maxLength: 300, description: why this is needed.}
                 for: &for {type: string, description: "Duration, such as 30m, 12h or 7d; a year at most. Give either for or until."}
                 until: &until {type: string, format: date-time}
-                except: {type: array, maxItems: 100, items: *target, description: Targets that are allowed for as long as this ban lasts.}
+                except: {type: array, maxItems: 100, items: *target, description: Targets that are exempt from bans for as long as this ban lasts.}
       responses:
         "200": &would {description: What would be written., content: {application/json: {schema: {$ref: "#/components/schemas/Ban"}}}}
         "201": &written {description: What was written., content: {application/json: {schema: {$ref: "#/components/schemas/Ban"}}}}
   /api/v1/bans:preview:
     get:
-      summary: Count the recent requests that a ban would have refused
-      description: Counts requests that were refused anyway, and good ones, from the access logs of all nodes. Nothing is written. Allowances are not considered.
+      summary: Count the recent requests that a ban would have rejected
+      description: Counts requests that were rejected anyway, and good ones, from the access logs of all nodes. Nothing is written. Ban exceptions are not considered.
       x-role: viewer
       tags: [bans]
       parameters:
@@ -140,13 +140,13 @@ paths:
         "204": {description: The ban has ended.}
   /api/v1/allowances:
     get:
-      summary: The allowances, which exempt from bans
+      summary: The ban exceptions
       x-role: viewer
       tags: [bans]
       parameters: *list
       responses:
         "200":
-          description: The allowances of operators. The configuration's waf.ip.allow is not included.
+          description: The ban exceptions of operators. The configuration's waf.ip.allow is not included.
           content:
             application/json:
               schema:
@@ -157,7 +157,7 @@ paths:
                   next: {$ref: "#/components/schemas/Next"}
     post:
       summary: Exempt an address, a network, a tenant, a subject or a key from bans
-      description: An allowance for an identity applies only after its credential was verified.
+      description: An exception for an identity applies only after its credential was verified.
       x-role: operator
       tags: [bans]
       parameters: *dry
@@ -174,25 +174,25 @@ paths:
                 reason: *reason
                 for: *for
                 until: *until
-                ban: {type: string, maxLength: 256, description: "Instead of for and until: the target of a ban, with which the allowance ends, also when the ban is changed or removed."}
+                ban: {type: string, maxLength: 256, description: "Instead of for and until: the target of a ban, with which the exception ends, also when the ban is changed or removed."}
       responses:
         "200": *would
         "201": *written
   /api/v1/allowances/{target}:
     get:
-      summary: An allowance, and the nodes on which it applies
+      summary: A ban exception, and the nodes on which it applies
       x-role: viewer
       tags: [bans]
       parameters: *item
       responses:
         "200": *onNodes
     delete:
-      summary: End an allowance on every node
+      summary: End a ban exception on every node
       x-role: operator
       tags: [bans]
       parameters: *item
       responses:
-        "204": {description: The allowance has ended.}
+        "204": {description: The exception has ended.}
 components:
   schemas:
     BanKind: {enum: [address, country, asn, tenant, subject, key, route, path, agent, all]}
@@ -210,8 +210,8 @@ components:
         since: {type: string, format: date-time}
         until: {type: string, format: date-time}
         strikes: {type: integer, description: How many times in a row a rule of the detector has matched the target.}
-        bans: {type: array, items: {type: string}, description: "Of an allowance: the bans with which it ends."}
-        except: {type: array, items: {type: string}, description: "Of a ban: the allowances that end with it."}
+        bans: {type: array, items: {type: string}, description: "Of an exception: the bans with which it ends."}
+        except: {type: array, items: {type: string}, description: "Of a ban: the exceptions that end with it."}
         keys: {type: array, items: {type: string}, description: "Of a new ban: the API keys that it reaches because its target has made or rotated them."}
         hits: {type: integer, description: "Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node."}
     BanOnNodes:

@@ -21,7 +21,7 @@ paths:
                   items: {type: array, items: {$ref: "#/components/schemas/Bypass"}}
                   next: {$ref: "#/components/schemas/Next"}
     post:
-      summary: Stop refusing requests because of limits for a while
+      summary: Stop rejecting requests because of limits for a while
       description: Requests are still counted, and responses still say how much is left.
       x-role: operator
       tags: [bypasses]

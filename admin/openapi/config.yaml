@@ -42,7 +42,7 @@ paths:
       tags: [node]
       responses:
         "200": {description: The configuration is applied., content: {application/json: {schema: {$ref: "#/components/schemas/Reloaded"}}}}
-        "422": {description: "The file was refused, and nothing was changed.", content: {application/json: {schema: {$ref: "#/components/schemas/Reloaded"}}}}
+        "422": {description: "The file was rejected, and nothing was changed.", content: {application/json: {schema: {$ref: "#/components/schemas/Reloaded"}}}}
         "503": {$ref: "#/components/responses/Problem"}
   /api/v1/generations/{generation}/drain:
     post:

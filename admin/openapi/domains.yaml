@@ -26,7 +26,7 @@ paths:
                   next: {$ref: "#/components/schemas/Next"}
     post:
       summary: Give a tenant a domain
-      description: The response has the DNS records to set. The call can be repeated. A domain of another tenant is refused with 409, unless it was given up.
+      description: The response has the DNS records to set. The call can be repeated. A domain of another tenant is rejected with 409, unless it was given up.
       x-role: admin
       tags: [domains]
       requestBody:

@@ -55,7 +55,7 @@ paths:
       summary: Let a request pass that the firewall took for an attack
       description: >-
         Writes a security rule for each rule that matches the request, for its route and the part in which the rule matches. The node that
-        got the request tries them against it first; if it is still refused, nothing is written and the response is 409. When no node has the
+        got the request tries them against it first; if it is still rejected, nothing is written and the response is 409. When no node has the
         request any more, the exclusions follow its line in the access log.
       x-role: admin
       tags: [firewall]

@@ -39,6 +39,6 @@ components:
           description: The current configuration. Nodes with the same file have the same hash.
           properties:
             hash: {type: string}
-            refused: {type: boolean, description: "The file has another configuration, which was refused."}
-            since: {type: string, format: date-time, description: "When it was applied or, if a file was refused, when that happened."}
-            error: {type: string, description: Why it was refused.}
+            refused: {type: boolean, description: "The file has another configuration, which was rejected."}
+            since: {type: string, format: date-time, description: "When it was applied or, if a file was rejected, when that happened."}
+            error: {type: string, description: Why it was rejected.}

@@ -6,7 +6,7 @@ paths:
       summary: Count requests over time and by common properties
       description: |
         Reads the access logs of all nodes, the newest lines first, for some seconds; complete says whether the time was enough. A node that
-        does not write the log to a file counts the requests in its memory: all refused ones, and some of the good ones. The filters are those of the logs.
+        does not write the log to a file counts the requests in its memory: all rejected ones, and some of the good ones. The filters are those of the logs.
       x-role: viewer
       tags: [requests]
       parameters:
@@ -85,8 +85,8 @@ components:
               burst_remaining: {type: integer}
               wait_seconds: {type: number, description: Time until the request would have been admitted.}
               refused: {type: boolean}
-              by_burst: {type: boolean, description: "The burst limit refused the request, not the quota."}
-              shadow: {type: boolean, description: The limit only counts and never refuses.}
+              by_burst: {type: boolean, description: "The burst limit rejected the request, not the quota."}
+              shadow: {type: boolean, description: The limit only counts and never rejects.}
               decided: {type: boolean, description: The response's headers have the numbers of this limit.}
         tries:
           type: array
@@ -144,10 +144,10 @@ components:
         refused: {type: integer, description: "The sum of auth, limit, attack, ban and invalid."}
         good: {type: integer, description: Responses with a status below 400.}
         failed: {type: integer, description: "Responses with 5xx, or cancelled by the client."}
-        auth: {type: integer, description: "Refused with 401 or 403 because credentials were missing, wrong or not sufficient."}
-        limit: {type: integer, description: Refused by a limit.}
+        auth: {type: integer, description: "Rejected with 401 or 403 because credentials were missing, wrong or not sufficient."}
+        limit: {type: integer, description: Rejected by a limit.}
         attack: {type: integer, description: The firewall found an attack. In the mode detect such requests were still served.}
-        ban: {type: integer, description: "Refused by a ban, an address list or a country."}
+        ban: {type: integer, description: "Rejected by a ban, an address list or a country."}
         invalid: {type: integer, description: "Malformed, or for something that does not exist: other 4xx."}
     TalliedItem:
       type: object
@@ -178,5 +178,5 @@ components:
       properties:
         target: {type: string}
         self: {type: boolean, description: Whether the ban would include the caller's own address.}
-        hit: {type: object, description: "Whose good requests it would have refused, by tenant, subject, key and address.", additionalProperties: {type: array, items: {$ref: "#/components/schemas/TalliedItem"}}}
+        hit: {type: object, description: "Whose good requests it would have rejected, by tenant, subject, key and address.", additionalProperties: {type: array, items: {$ref: "#/components/schemas/TalliedItem"}}}
         <<: *counted

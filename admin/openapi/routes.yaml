@@ -32,7 +32,7 @@ paths:
         - {name: tier, in: query, description: The tier in the tenant's token., schema: {type: string}}
       responses:
         "200":
-          description: The route or the refusal, and which conditions the request does not meet for each route.
+          description: The route or the rejection, and which conditions the request does not meet for each route.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/RouteMatch"}
@@ -121,8 +121,8 @@ components:
         service: {type: string}
         service_reason: {type: string, description: "Why it is this service, when the route has several."}
         answer: {$ref: "#/components/schemas/OwnAnswer"}
-        status: {type: integer, description: "Status of the refusal; absent: the route responds, if nothing else refuses the request."}
-        reason: {type: string, description: Reason of the refusal.}
+        status: {type: integer, description: "Status of the rejection; absent: the route responds, if nothing else rejects the request."}
+        reason: {type: string, description: Reason of the rejection.}
         items:
           type: array
           description: All routes, in order of precedence.

@@ -1,5 +1,5 @@
 tags:
-  - {name: security, description: "Refused networks and settings of the firewall, in addition to those of the configuration."}
+  - {name: security, description: "Rejected networks and settings of the firewall, in addition to those of the configuration."}
 paths:
   /api/v1/address-lists:
     get:
@@ -34,7 +34,7 @@ paths:
         "200": &list200 {description: The list., content: {application/json: {schema: {$ref: "#/components/schemas/AddressList"}}}}
     put:
       summary: Set an address list
-      description: It applies to new requests on every node within a second. No list refuses an allowed network. If the allow list is for every route, the network is never banned either.
+      description: It applies to new requests on every node within a second. No list rejects an allowed network. If the allow list is for every route, the network is never banned either.
       x-role: admin
       tags: [security]
       parameters: &put

@@ -110,7 +110,7 @@ paths:
         "204": {description: The settings are deleted.}
   /api/v1/tenants/{id}/suspend:
     post:
-      summary: Refuse all requests of a tenant with 403 and the reason
+      summary: Reject all requests of a tenant with 403 and the reason
       x-role: operator
       tags: [tenants]
       parameters: [*id, {$ref: "#/components/parameters/ifMatch"}]
@@ -204,7 +204,7 @@ components:
               of: {type: array, items: {type: string}, description: The values in the order of by; empty where the request has none.}
               requests: {type: integer}
               used: {type: integer, description: Tokens of the quota that were used.}
-              refused: {type: integer, description: Requests refused with 429.}
+              refused: {type: integer, description: Requests rejected with 429.}
         missing: {type: array, items: {type: string}, description: "Nodes whose access log could not be read."}
         items:
           type: array
@@ -293,7 +293,7 @@ components:
         raise: {$ref: "#/components/schemas/Raise"}
         route_raises: {type: object, description: Raises by the name of the route., additionalProperties: {$ref: "#/components/schemas/RaiseOnRoute"}}
         limit_raises: {type: object, maxProperties: 100, description: "Raises by the name of a limit of its tier. They change only its size, and with per apply only while it has that window.", additionalProperties: {$ref: "#/components/schemas/RaiseOnRoute"}}
-        suspended: {type: string, maxLength: 300, description: "Why its requests are refused; absent: the tenant is not suspended."}
+        suspended: {type: string, maxLength: 300, description: "Why its requests are rejected; absent: the tenant is not suspended."}
         notes: {type: string, maxLength: 4000}
         billing_id: {type: string, maxLength: 255, description: "Its name in exported usage events, such as a customer id of Stripe. Default: its id"}
         clients:

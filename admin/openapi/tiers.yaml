@@ -1,5 +1,5 @@
 tags:
-  - {name: tiers, description: Plans with a name. Each is one quota or a list of limits. Tiers that are set here replace those of the configuration.}
+  - {name: tiers, description: A tier has a name, and is one quota or a list of limits. Tiers that are set here replace those of the configuration.}
 paths:
   /api/v1/tiers:
     get:

@@ -176,7 +176,7 @@ components:
           required: [deleted]
           additionalProperties: false
           properties: {name: {type: string}, billing_id: {type: string}, deleted: {type: string, format: date-time}}
-        requests: {type: integer, description: "All, including refused ones and errors."}
+        requests: {type: integer, description: "All, including rejected ones and errors."}
         refused: {type: integer, description: "By the gateway, with 4xx."}
         errors: {type: integer, description: "Ended with 5xx, or the client left before any response."}
         bytes_in: {type: integer, description: Of request bodies.}
@@ -222,7 +222,7 @@ components:
         from: {type: string, format: date-time, description: Of the first event or request.}
         to: {type: string, format: date-time, description: Of the last one.}
         events: {type: integer, description: "0: the usage is not in events yet."}
-        requests: {type: integer, description: "All, including refused ones and errors."}
+        requests: {type: integer, description: "All, including rejected ones and errors."}
         refused: {type: integer}
         errors: {type: integer}
         bytes_in: {type: integer}
@@ -277,7 +277,7 @@ components:
         per: {type: string, description: "The window, such as 1h; or day, week or month."}
         used: {type: integer, description: Used in the window.}
         used_ratio: {type: number}
-        refused: {type: integer, description: Requests of the last hour that were refused with 429.}
+        refused: {type: integer, description: Requests of the last hour that were rejected with 429.}
         last_seen: {type: string, format: date-time, description: "Absent: the tenant has sent no requests since the nodes started."}
-        suspended: {type: string, description: "Why its requests are refused; absent: the tenant is not suspended."}
+        suspended: {type: string, description: "Why its requests are rejected; absent: the tenant is not suspended."}
         raised_until: {type: string, format: date-time}

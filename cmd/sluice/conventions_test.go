@@ -192,6 +192,27 @@ func TestTheOverviewFitsOneScreen(t *testing.T) {
 	}
 }
 
+var (
+	// retiredWords have given way to reject, ban, tier and ban exception.
+	retiredWords = regexp.MustCompile(`(?i)refus|\bplans?\b|allowance|\blets? (\w+ ){0,2}in\b|\bblock(s|ed|ing|list)\b`)
+	// internalWords belong only in the help of commands that show them with --verbose.
+	internalWords = regexp.MustCompile(`\bterms?\b|allocation table|\bamber\b`)
+)
+
+func TestHelpUsesOneWordForEachThing(t *testing.T) {
+	root := newRoot()
+	for _, cmd := range shownCommands(root) {
+		text, _ := run(t, root, wordsOf(cmd, "--help"))
+		found := retiredWords.FindAllString(text, -1)
+		if cmd.Flag("verbose") == nil {
+			found = append(found, internalWords.FindAllString(text, -1)...)
+		}
+		if len(found) > 0 {
+			t.Errorf("%s --help has %q", cmd.CommandPath(), found)
+		}
+	}
+}
+
 func TestHelpShowsOneSpelling(t *testing.T) {
 	root := newRoot()
 	for _, cmd := range shownCommands(root) {

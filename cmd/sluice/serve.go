@@ -26,7 +26,7 @@ func newServe() *cobra.Command {
 		SuggestFor: []string{"run", "start", "up"},
 		Short:      "Run the gateway",
 		Long: `serve runs the gateway until it is told to stop. It applies the configuration again whenever the
-file changes. A file with errors is refused, and the configuration in force stays.
+file changes. A file with errors is rejected, and the configuration in force stays.
 
 Signals: After TERM or INT, the gateway accepts no more requests, lets those in progress finish
 (at most node.drain_timeout) and exits. A second INT ends it at once. HUP replaces the process

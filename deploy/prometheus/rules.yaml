@@ -129,7 +129,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: ticket, rule: auth_rise}
         annotations:
-          summary: "credentials are refused {{ $value | humanize }} times as often as in the day before"
+          summary: "credentials are rejected {{ $value | humanize }} times as often as in the day before"
           command: 'sluice logs --since 15m --status 401'
           runbook_url: 'docs/alerts.md#auth_rise'
       - alert: SluiceAuthFailures
@@ -140,7 +140,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: ticket, rule: auth_failures}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests have credentials that are refused"
+          summary: "{{ $value | humanizePercentage }} of the requests have credentials that are rejected"
           command: 'sluice logs --since 15m --status 401'
           runbook_url: 'docs/alerts.md#auth_failures'
       - alert: SluiceLimitViolations
@@ -251,7 +251,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: ticket, rule: attacks}
         annotations:
-          summary: "attackers are found or refused {{ $value }} times a minute"
+          summary: "attackers are found or rejected {{ $value }} times a minute"
           command: 'sluice logs security --since 15m'
           runbook_url: 'docs/alerts.md#attacks'
       - alert: SluiceManyBans
@@ -269,7 +269,7 @@ groups:
           max by (about) (sluice_alert_signal{kind="credential_banned"}) > 0
         labels: {severity: page, rule: credential_banned}
         annotations:
-          summary: "the detector banned the credential {{ $labels.about }}: its customer is refused everywhere"
+          summary: "the detector banned the credential {{ $labels.about }}: its customer is rejected everywhere"
           command: 'sluice ban lift --last 15m'
           runbook_url: 'docs/alerts.md#credential_banned'
       - alert: SluiceBypassStaysOn
@@ -306,7 +306,7 @@ groups:
         for: 1m
         labels: {severity: ticket, rule: config_refused}
         annotations:
-          summary: "{{ $labels.instance }} refused its configuration and goes on with the one before"
+          summary: "{{ $labels.instance }} rejected its configuration and goes on with the one before"
           command: 'sluice status'
           runbook_url: 'docs/alerts.md#config_refused'
       - alert: SluiceLogsDropped

@@ -30,7 +30,7 @@ tests:
       - {eval_time: 15m, alertname: SluiceUpstreamDown, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceConfigRejected
-        exp_alerts: [{exp_labels: {severity: ticket, rule: config_refused}, exp_annotations: {summary: " refused its configuration and goes on with the one before", command: "sluice status", runbook_url: "docs/alerts.md#config_refused"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: config_refused}, exp_annotations: {summary: " rejected its configuration and goes on with the one before", command: "sluice status", runbook_url: "docs/alerts.md#config_refused"}}]
       - {eval_time: 15m, alertname: SluiceConfigRejected, exp_alerts: []}
   - interval: 30s
     input_series:
@@ -73,14 +73,14 @@ tests:
       - {eval_time: 40m, alertname: SluiceOverheadHigh, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceAuthFailures
-        exp_alerts: [{exp_labels: {severity: ticket, rule: auth_failures}, exp_annotations: {summary: "50% of the requests have credentials that are refused", command: "sluice logs --since 15m --status 401", runbook_url: "docs/alerts.md#auth_failures"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: auth_failures}, exp_annotations: {summary: "50% of the requests have credentials that are rejected", command: "sluice logs --since 15m --status 401", runbook_url: "docs/alerts.md#auth_failures"}}]
       - {eval_time: 40m, alertname: SluiceAuthFailures, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceTenantErrors
         exp_alerts: [{exp_labels: {severity: ticket, rule: tenant_errors, tenant: p, route: r}, exp_annotations: {summary: "50% of the responses of r to p are 5xx", command: "sluice logs --since 15m --tenant 'p' --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
       - eval_time: 5m
         alertname: SluiceCredentialBanned
-        exp_alerts: [{exp_labels: {severity: page, rule: credential_banned, about: key=k1}, exp_annotations: {summary: "the detector banned the credential key=k1: its customer is refused everywhere", command: "sluice ban lift --last 15m", runbook_url: "docs/alerts.md#credential_banned"}}]
+        exp_alerts: [{exp_labels: {severity: page, rule: credential_banned, about: key=k1}, exp_annotations: {summary: "the detector banned the credential key=k1: its customer is rejected everywhere", command: "sluice ban lift --last 15m", runbook_url: "docs/alerts.md#credential_banned"}}]
       - {eval_time: 40m, alertname: SluiceCredentialBanned, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceMemoryFilling

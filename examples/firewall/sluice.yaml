@@ -1,4 +1,4 @@
-# A gateway that refuses attacks, with exclusions for requests that only look like attacks.
+# A gateway that rejects attacks, with exclusions for requests that only look like attacks.
 node: {name: gw-1, data_dir: data}
 listeners:
   - address: "${LISTEN:-127.0.0.1:8080}"

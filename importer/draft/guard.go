@@ -12,7 +12,7 @@ import (
 const NotChecked = "sluice does not check this"
 
 // NotKnown is the reason for closing a route whose source has a part of which sluice knows nothing.
-const NotKnown = "this is not known to sluice, and may refuse callers"
+const NotKnown = "this is not known to sluice, and may reject callers"
 
 // Close makes a route require a credential, because a part of the source that is not carried over may protect it.
 func Close(e *Route, from Source, why string) {

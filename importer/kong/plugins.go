@@ -255,7 +255,7 @@ func keyAuth(m *migration, config draft.Value, e *draft.Route) {
 		e.Value.TokenFrom = []string{"query:" + name}
 	}
 	if anonymous := config.Get("anonymous"); anonymous.Text() != "" {
-		e.Remark(anonymous.Lost("callers without a key are refused; write auth: optional to admit them")...)
+		e.Remark(anonymous.Lost("callers without a key are rejected; write auth: optional to admit them")...)
 	}
 }
 

@@ -151,7 +151,7 @@ var harmlessModules = regexp.MustCompile(`^(?:brotli|pagespeed|passenger_|fancyi
 func guardReason(d *crossplane.Directive) string {
 	switch {
 	case d.Directive == "include":
-		return "this file cannot be read here, and may refuse callers"
+		return "this file cannot be read here, and may reject callers"
 	case d.Directive == "auth_jwt" || d.Directive == "auth_oidc":
 		return "sluice needs the issuer in auth.issuers"
 	case d.Directive == "modsecurity":

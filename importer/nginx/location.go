@@ -320,7 +320,7 @@ func (m *migration) vaguely(r request, l *location) []*draft.Route {
 	const why = "sluice has no pattern for these paths, so the other routes get their requests"
 	if l.hidesFiles() {
 		m.useAll(l.block)
-		m.draft.Warn(source(l.block), why+"; let the services refuse them")
+		m.draft.Warn(source(l.block), why+"; let the services reject them")
 		return nil
 	}
 	routes := slices.DeleteFunc(m.enter(r, l), func(e *draft.Route) bool { return e.Absent })

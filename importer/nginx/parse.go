@@ -21,7 +21,7 @@ import (
 const maxDepth = 100
 
 // missing says what it means that an included file is not here.
-const missing = "this file cannot be read here, and may limit or refuse callers"
+const missing = "this file cannot be read here, and may limit or reject callers"
 
 // maxDirectives limits the size of a configuration, in which a file counts each time that it is included.
 const maxDirectives = 1_000_000

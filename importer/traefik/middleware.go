@@ -88,7 +88,7 @@ func (c *chain) use(name string, from draft.Value, depth int) {
 	name, _, _ = strings.Cut(name, "@")
 	m := c.http.Get("middlewares").Get(name)
 	if !m.Exists() || depth > 10 {
-		draft.Close(c.element, from.Source(), name+" is not here"+elsewhere+", and may refuse callers")
+		draft.Close(c.element, from.Source(), name+" is not here"+elsewhere+", and may reject callers")
 		return
 	}
 	for _, kind := range m.Members() {

@@ -212,7 +212,7 @@ func (t *translation) isDeleted(key object.Key) bool {
 // Trouble returns which limit a namespace has reached, or nil.
 func (r *Result) Trouble() error {
 	if namespace := r.budget.refused; namespace != "" {
-		return fmt.Errorf("objects of the namespace %s are refused, because they need more than %d KiB of memory",
+		return fmt.Errorf("objects of the namespace %s are rejected, because they need more than %d KiB of memory",
 			namespace, r.budget.namespaceBytes>>10)
 	}
 	for b := range r.truncated {

@@ -191,7 +191,7 @@ export function handleSummary(data) {
     look: [
       ...rows
         .filter(({ quota, admitted, refused }) => admitted > quota && refused === 0)
-        .map(({ tenant }) => `${tenant} was never refused: is limits.mode shadow, or is a bypass on?`),
+        .map(({ tenant }) => `${tenant} was never rejected: is limits.mode shadow, or is a bypass on?`),
       ...failedChecks(data.root_group),
     ],
     result: { tenants: rows },

@@ -48,7 +48,7 @@ func tokenError(err error, isRefresh bool) error {
 		return &Outage{error: fmt.Errorf("the identity provider returns no token: %w", weburl.Error(err))}
 	}
 	status, code := refused.Response.StatusCode, refused.ErrorCode
-	err = fmt.Errorf("the identity provider refuses the token request (%d %.64s %.300s)",
+	err = fmt.Errorf("the identity provider rejects the token request (%d %.64s %.300s)",
 		status, cmp.Or(code, "without a reason"), refused.ErrorDescription)
 	fromProxy := code == "" // such as the page of a firewall in front of the provider
 	switch {

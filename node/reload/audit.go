@@ -24,7 +24,7 @@ func fileEntry(path, node string, was, now *conf.Document, result *admin.Reloade
 		Before: must.JSON(map[string]any{"hash": was.Hash()}),
 	}
 	if err := result.Problems.Err(); err != nil {
-		e.Status, e.Reason = http.StatusUnprocessableEntity, "refused: "+err.Error()
+		e.Status, e.Reason = http.StatusUnprocessableEntity, "rejected: "+err.Error()
 		return e
 	}
 	e.After = must.JSON(map[string]any{"hash": now.Hash(), "changed": changedSections(was, now)})

@@ -178,7 +178,7 @@ func (r *Reloader) Trouble() error {
 		return nil
 	}
 	at := r.refusedAt.Format(time.TimeOnly)
-	return fmt.Errorf("the file was refused at %s; what was in force before stays: %w", at, r.refusal)
+	return fmt.Errorf("the file was rejected at %s; what was in force before stays: %w", at, r.refusal)
 }
 
 // State returns the state of the configuration, for operators and other nodes.

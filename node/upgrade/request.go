@@ -94,7 +94,7 @@ func VariablesOf(pid int) func(string) (string, bool) {
 // report prints the result of an attempt, or returns it as an error.
 func (a Attempt) report(w io.Writer, doc *conf.Document) error {
 	if !a.OK && a.Reason == reasonStopping {
-		return fmt.Errorf("upgrade refused: process %d (%s) is stopping", a.From, a.FromVersion)
+		return fmt.Errorf("upgrade rejected: process %d (%s) is stopping", a.From, a.FromVersion)
 	}
 	if !a.OK {
 		return fmt.Errorf("upgrade failed: %s\nprocess %d (%s) goes on", a.Reason, a.From, a.FromVersion)

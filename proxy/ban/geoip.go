@@ -81,7 +81,7 @@ func geoBans[T string | int](kind bans.Kind, values []T) map[string]*bans.Entry 
 	m := make(map[string]*bans.Entry, len(values))
 	for _, value := range values {
 		v := fmt.Sprint(value)
-		m[v] = bans.FromConfig(bans.Target{Kind: kind, Value: v}, bans.Block, "refused by waf.geo", endOfTime)
+		m[v] = bans.FromConfig(bans.Target{Kind: kind, Value: v}, bans.Block, "rejected by waf.geo", endOfTime)
 	}
 	return m
 }

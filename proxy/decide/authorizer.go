@@ -131,7 +131,7 @@ func (d *Decision) ask(a *Authorizer, about *authz.Request) *authz.Result {
 // another response in its place.
 func (d *Decision) deny(a *Authorizer) *reject.Rejection {
 	result := d.result
-	cause := fmt.Errorf("the authorizer %s refused", a.Name)
+	cause := fmt.Errorf("the authorizer %s rejected the request", a.Name)
 	if result.Cause != nil {
 		cause = fmt.Errorf("the authorizer %s: %w", a.Name, result.Cause)
 	}

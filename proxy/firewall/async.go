@@ -49,7 +49,7 @@ type asyncInspection struct {
 const inlineBytes = 2 << 10
 
 // errRejectedBody ends a body whose rest is not forwarded.
-var errRejectedBody = errors.New("the firewall refuses the body")
+var errRejectedBody = errors.New("the firewall rejects the body")
 
 // inspectAsync has the body inspected from now on, while it is forwarded.
 func (f *Firewall) inspectAsync(p *RequestPolicy, req *Request, headInspected bool) *asyncInspection {

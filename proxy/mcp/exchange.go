@@ -151,7 +151,7 @@ func (x *Exchange) checkRights(t target, r *rule) *reject.Rejection {
 	case denied:
 		rej.Detail = what + " is not available to this caller."
 	case outsidePlan:
-		rej.Detail = what + " is not in this caller's plan. It needs the plan " + strings.Join(r.Tiers, " or ") + "."
+		rej.Detail = what + " is not in this caller's tier. It needs the tier " + strings.Join(r.Tiers, " or ") + "."
 	case needsLogin:
 		rej.Code, rej.Detail = reject.Unauthenticated, what+" needs a credential."
 		rej.Challenge = auth.Challenge(nil) + scopeParameter(scopesOf(x.guard.scopes, r.Require))

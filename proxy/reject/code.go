@@ -27,8 +27,8 @@ func newCode(word string, status int, title, detail string) *Code {
 var (
 	BadRequest = newCode("bad-request", 400, "Malformed request",
 		"The request could not be understood.")
-	Blocked = newCode("blocked", 403, "Request refused",
-		"The request was refused by a security rule. Quote the request id to support.")
+	Blocked = newCode("blocked", 403, "Request rejected",
+		"The request was rejected by a security rule. Quote the request id to support.")
 	NotInspected = newCode("not-inspected", 503, "Request not inspected",
 		"The gateway is too busy to inspect the request; try again.")
 	NoRoute = newCode("no-route", 404, "No such route",
@@ -74,7 +74,7 @@ var (
 	NoOperation = newCode("no-operation", 404, "No such operation",
 		"The service's API description does not mention this path.")
 	Unavailable = newCode("not-available", 403, "Not available",
-		"The MCP tool, prompt or resource is not part of the caller's plan, or is closed.")
+		"The MCP tool, prompt or resource is not part of the caller's tier, or is closed.")
 	NoSession = newCode("no-session", 404, "No such session",
 		"The MCP session has ended, or is that of another caller; initialize a new one.")
 	HeaderTooLarge = newCode("header-too-large", 431, "Request header too large",

@@ -127,7 +127,7 @@ func (b *bulk) inspect(body, lines []byte) (again []byte, refused int, err error
 			} else {
 				again = append(append(again, line...), '\n')
 			}
-			err = fmt.Errorf("document refused with %d: %s: %s", item.Status, item.Error.Type, item.Error.Reason)
+			err = fmt.Errorf("document rejected with %d: %s: %s", item.Status, item.Error.Type, item.Error.Reason)
 		}
 	}
 	for _, name := range learnt {

@@ -97,7 +97,7 @@ func inspectOTLP(body, lines []byte) (again []byte, refused int, err error) {
 		return nil, 0, nil
 	}
 	refused = int(min(rejected, countLines(lines))) // a line may have several spans
-	return nil, refused, fmt.Errorf("the collector refuses some: %s", field(partial, 2))
+	return nil, refused, fmt.Errorf("the collector rejects some: %s", field(partial, 2))
 }
 
 // field returns the content of the last field with that number: of a message, a text, or the bytes of a

@@ -124,22 +124,26 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 
 // notes says in words what was decided.
 func (d *Decision) notes() (notes []string) {
+	verdict := string(d.Verdict)
+	if d.Verdict == telemetry.Refused { // metrics and logs keep that word
+		verdict = "rejected"
+	}
 	switch who := "the authorizer " + d.Authorizer; {
 	case d.Authorizer == "":
 	case d.Cached:
-		notes = append(notes, fmt.Sprintf("%s %s it, by an answer from the cache", who, d.Verdict))
+		notes = append(notes, fmt.Sprintf("%s %s it, by an answer from the cache", who, verdict))
 	case d.Status == 0:
 		notes = append(notes, fmt.Sprintf("%s gave no answer that can be used, after %.1f ms", who, millis(d.Took)))
 	case d.Verdict == telemetry.Failed:
 		notes = append(notes, fmt.Sprintf("%s failed with %d, after %.1f ms", who, d.Status, millis(d.Took)))
 	default:
-		notes = append(notes, fmt.Sprintf("%s %s it with %d, after %.1f ms", who, d.Verdict, d.Status, millis(d.Took)))
+		notes = append(notes, fmt.Sprintf("%s %s it with %d, after %.1f ms", who, verdict, d.Status, millis(d.Took)))
 	}
 	switch {
 	case d.RuleHolds:
 		notes = append(notes, "the route's rule allowed it: "+d.Rule)
 	case d.Rule != "":
-		notes = append(notes, "the route's rule refused it: "+d.Rule)
+		notes = append(notes, "the route's rule rejected it: "+d.Rule)
 	}
 	return notes
 }

@@ -39,7 +39,7 @@ func WaitText(reason string) string {
 	case WaitBillingID:
 		return "tenants have no billing id"
 	case WaitRefused:
-		return "its receiver refuses them"
+		return "its receiver rejects them"
 	case WaitUnconfirmed:
 		return "its receiver has not confirmed them, and would take them twice"
 	case WaitRemoved:

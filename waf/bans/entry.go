@@ -171,7 +171,7 @@ func (e *Entry) check(now time.Time) error {
 	case e.Action >= numActions:
 		return bad("there is no such action")
 	case e.List == Allowed && !slices.Contains([]Kind{Address, Tenant, Subject, Key}, e.Kind):
-		return bad("%s cannot be allowed: only address, tenant, subject and key can", e.Kind)
+		return bad("%s cannot be exempt from bans: only address, tenant, subject and key can", e.Kind)
 	}
 	if len(e.By) > maxBy {
 		e.By = strings.ToValidUTF8(e.By[:maxBy], "")

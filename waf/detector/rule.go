@@ -32,7 +32,7 @@ func (r Rule) String() string { return ruleWords[r] }
 
 // countedThings describes what each rule counts, for the reason of a ban.
 var countedThings = [numWindows]string{
-	"failed authentications", "different credentials that failed", "different paths refused or missing",
+	"failed authentications", "different credentials that failed", "different paths rejected or missing",
 	"requests with an attack", "requests over a limit", "malformed requests",
 }
 

@@ -126,7 +126,7 @@ func surge(target bans.Target, x, usual float64) *Finding {
 
 // signalWords describe a tenant's failures, in the order of the signals.
 var signalWords = [numSignals]string{
-	"failed authentications", "refusals", "requests over a limit", "attacks", "malformed requests",
+	"failed authentications", "rejections", "requests over a limit", "attacks", "malformed requests",
 }
 
 // anomalyShare is the minimum of an anomaly, as a share of that of a surge.

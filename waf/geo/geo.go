@@ -177,7 +177,8 @@ func (d *Database) CheckSystems() error {
 	if d.hasSystems.Load() {
 		return nil
 	}
-	return fmt.Errorf("%s has no autonomous systems, so none is refused: name a database of them in waf.geo.asn", d.path)
+	return fmt.Errorf("%s has no autonomous systems, so none is rejected: name a database of them in waf.geo.asn",
+		d.path)
 }
 
 // Trouble returns why the present content of the file is not in use, or nil.

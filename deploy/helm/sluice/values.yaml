@@ -89,7 +89,7 @@ resources:
   limits: {memory: 512Mi}
 
 # A volume for each pod, with bans, certificates of ACME and the addresses of the other pods. Without volumes, they last as
-# long as one of the pods. An empty storageClass means the default one. Kubernetes refuses to change these values later.
+# long as one of the pods. An empty storageClass means the default one. Kubernetes rejects changes of these values later.
 persistence:
   enabled: true
   storageClass: ""
