@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -156,6 +157,21 @@ func TestCommandsAgainstAGateway(t *testing.T) {
 	} {
 		if out := stdout(line + " -o json"); !json.Valid([]byte(out)) {
 			t.Errorf("sluice %s -o json prints %q", line, out)
+		}
+	}
+
+	stdout("alert rule set traffic_low off --reason night")
+	stdout("alert rule set error_rate > 3% for 2m --reason noisy")
+	for line, want := range map[string]string{
+		"alert rule list":                  `(?s)error_rate +\w+ +database +> 3% for 2m +noisy\n.*node_lost +page +default .*traffic_low +- +database +off +night\n`,
+		"alert rule get node_lost -o json": `"source": "default"`,
+		"tenant get Acme --by route":       `(?s)^tenant +org_1\n.*\nROUTE +REQUESTS +USED +REJECTED\n`,
+		"tenant get Acme --by key -o json": `"usage_by": \{`,
+		"tenant usage Acme --by route":     `(?s)^POLICY .*\nROUTE +REQUESTS +USED +REFUSED\n`,
+		"status --verbose -o json":         `^\{\n  "nodes": \[`,
+	} {
+		if out := stdout(line); !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("sluice %s prints:\n%s\nwant %s", line, out, want)
 		}
 	}
 

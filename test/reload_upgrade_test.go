@@ -10,21 +10,13 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
-	"sluice/node/upgrade"
 )
 
 func TestReloadUpgradesOnlyWithItsFlag(t *testing.T) {
 	t.Parallel()
 	vars := map[string]any{"Upstream": "http://127.0.0.1:1", "More": "", "Listener": "", "Listeners": ""}
 	g := testkit.StartGateway(t, publicConfig, vars)
-	pid := func() int {
-		pid, err := upgrade.ReadPID(g.Dir + "/data/sluice.pid")
-		if err != nil {
-			t.Fatal(err)
-		}
-		return pid
-	}
-	first := pid()
+	first := gatewayPID(t, g)
 	says(t, 0, []string{"nothing to do"}, "reload", "-c", g.Config)
 
 	// The gateway applies a saved file by itself, so the command comes second.
@@ -51,14 +43,14 @@ func TestReloadUpgradesOnlyWithItsFlag(t *testing.T) {
 	if out, _ := remote.CombinedOutput(); remote.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), "$SLUICE_ADMIN") {
 		t.Errorf("with the address of a gateway in the environment: %s", out)
 	}
-	if now := pid(); now != first {
+	if now := gatewayPID(t, g); now != first {
 		t.Fatalf("process %d has replaced %d without an upgrade", now, first)
 	}
 
 	if out, code := sluice(t, "reload", "--upgrade", "-c", g.Config); code != 0 || !strings.Contains(out, "upgraded: process") {
 		t.Fatalf("exit %d: %s", code, out)
 	}
-	testkit.Await(t, "another process serves", func() bool { return pid() != first })
+	testkit.Await(t, "another process serves", func() bool { return gatewayPID(t, g) != first })
 	says(t, 0, []string{"nothing to do"}, "reload", "-c", g.Config)
 	says(t, 0, []string{"renamed", "in no cluster"}, "status", "--verbose", "-c", g.Config)
 }

@@ -70,7 +70,7 @@ func TestOneDecisionForOneFalseAlarm(t *testing.T) {
 		t.Errorf("the explanation is not redacted: %s", out)
 	}
 	allow := func(id string, flags ...string) []string {
-		return append([]string{"waf", "allow", "-c", g.Config, id}, flags...)
+		return append([]string{"waf", "exclude", "-c", g.Config, "--request", id}, flags...)
 	}
 	says(t, 0, []string{"would be excluded on the route notes", `"json.parts.*"`, `"json.title"`, "the request passes", "passed: 1,", "similar"},
 		allow("customer", "--dry-run")...)

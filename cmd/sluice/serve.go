@@ -28,7 +28,7 @@ func newServe() *cobra.Command {
 		Long: `serve runs the gateway until it is told to stop. It applies the configuration again whenever the
 file changes. A file with errors is rejected, and the configuration in force stays.
 
-Signals: After TERM or INT, the gateway accepts no more requests, lets those in progress finish
+Signals: After TERM or INT, the gateway accepts no more requests, finishes those in progress
 (at most node.drain_timeout) and exits. A second INT ends it at once. HUP replaces the process
 with a new one that uses the binary and the configuration on disk, without losing a request.
 sluice reload --upgrade does the same and shows the result.`,
