@@ -12,6 +12,9 @@ import (
 	"sluice/store"
 )
 
+// NoDatabase begins the detail of the error for a policy in a cluster that has no shared database.
+const NoDatabase = "This node has no database."
+
 // put writes an object and the call's entry in the audit log in one transaction. status is the status of the
 // respond. A nil body deletes the object.
 func (c *call) put(kind, id string, match int64, status int, body any) (store.Object, error) {
@@ -116,8 +119,7 @@ func storeError(kind string, now store.Object, id string, err error) error {
 	case errors.Is(err, store.ErrDown):
 		return unavailable(store.Explain(err))
 	case errors.Is(err, store.ErrNoDatabase):
-		return unavailable("This node has no database. " +
-			"Set store.url to one that all nodes of the cluster share, such as PostgreSQL.")
+		return unavailable(NoDatabase + " Set store.url to one that all nodes of the cluster share, such as PostgreSQL.")
 	}
 	return err
 }

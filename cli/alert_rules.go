@@ -64,7 +64,7 @@ func readAlertRules(cmd *cobra.Command, t *Target) ([]alertRule, error) {
 		return nil, err
 	}
 	stored, err := listAll[store.AlertRule](cmd.Context(), t, "/api/v1/alert-rules")
-	if err != nil { // rules are in force while the database is down
+	if err != nil && !lacksDatabase(err) { // rules are in force while the database is down
 		t.operator.warn("reasons and rules that are off are missing: " + inPlainWords(err))
 	}
 	for _, s := range stored {

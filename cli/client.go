@@ -54,6 +54,12 @@ func statusOf(err error) int {
 	return 0
 }
 
+// lacksDatabase reports whether err is that of a node whose cluster has no database, and so no stored policies.
+func lacksDatabase(err error) bool {
+	e, ok := errors.AsType[*apiError](err)
+	return ok && strings.HasPrefix(e.Detail, admin.NoDatabase)
+}
+
 // memberName converts a JSON pointer to the usual notation, such as limit.requests.
 func memberName(pointer string) string {
 	pointer = strings.TrimPrefix(pointer, "#")

@@ -94,7 +94,8 @@ sluice usage --tenant.`
 		}
 		// A tenant has limits without any settings, too.
 		err = a.get(cmd.Context(), resource("tenants", used.Tenant), &t.Tenant)
-		if err != nil && statusOf(err) != http.StatusNotFound {
+		hasNone := statusOf(err) == http.StatusNotFound || lacksDatabase(err)
+		if err != nil && !hasNone {
 			if a.out.format == "table" { // the usage is known while the database is down
 				return cmp.Or(a.out.print(cmd.OutOrStdout(), t, printUsed), err)
 			}
