@@ -63,8 +63,8 @@ func CheckOwnDatabase(doc *conf.Document) conf.Problems {
 		return conf.Problems{{
 			Position: doc.Pos("store.url"), Path: "store.url", Severity: conf.SeverityWarning,
 			Message: file + " has " + what + ", and is not the database in use",
-			Hint: fmt.Sprintf("sluice cluster database copy adds %s to this one; afterwards, or if you do not need %[1]s, "+
-				"move the file away", them),
+			Hint: fmt.Sprintf("sluice cluster database copy adds %s to this one; afterwards, "+
+				"or if you do not need %[1]s, move the file away", them),
 		}}
 	}
 	severity := conf.SeverityError
@@ -75,8 +75,9 @@ func CheckOwnDatabase(doc *conf.Document) conf.Problems {
 		Position: doc.Pos("cluster"), Path: "cluster", Severity: severity,
 		Message: fmt.Sprintf("the API keys, tenants or other policies in %s (%d) would be lost: "+
 			"nodes of a cluster need a common database", file, count),
-		Hint: fmt.Sprintf(`add store: {url: "postgres://…"} and run sluice cluster database copy; for nodes on one machine, `+
-			`add store: {url: "sqlite://%s"}; if you do not need them, move the file away`, file),
+		Hint: fmt.Sprintf(`add store: {url: "postgres://…"} and run sluice cluster database copy; `+
+			`for nodes on one machine, add store: {url: "sqlite://%s"}; `+
+			`if you do not need them, move the file away`, file),
 	}}
 }
 
