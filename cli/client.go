@@ -54,6 +54,12 @@ func statusOf(err error) int {
 	return 0
 }
 
+// lacksDatabase reports whether err is that of a node whose cluster has no database, and so no stored policies.
+func lacksDatabase(err error) bool {
+	e, ok := errors.AsType[*apiError](err)
+	return ok && strings.HasPrefix(e.Detail, admin.NoDatabase)
+}
+
 // memberName converts a JSON pointer to the usual notation, such as limit.requests.
 func memberName(pointer string) string {
 	pointer = strings.TrimPrefix(pointer, "#")
@@ -70,7 +76,7 @@ func (t *Target) request(ctx context.Context, method, resource string, content i
 	if err != nil {
 		return nil, err
 	}
-	if t.secret != "" { // sluice login has none yet
+	if t.secret != "" { // sluice auth login has none yet
 		r.Header.Set("Authorization", "Bearer "+t.secret.Reveal())
 	}
 	switch {
@@ -186,11 +192,11 @@ func (t *Target) failure(resp *http.Response, body []byte, result any) error {
 	e := &apiError{Status: resp.StatusCode, Title: resp.Status}
 	switch {
 	case resp.StatusCode == http.StatusUnauthorized && t.signedIn:
-		return fmt.Errorf("your session at %s has ended; run sluice login, or sluice logout to use the token of "+
-			"the configuration", t.base)
+		return fmt.Errorf("your session at %s has ended; run sluice auth login, or sluice auth logout to use "+
+			"the token of the configuration", t.base)
 	case resp.StatusCode == http.StatusUnauthorized:
 		_ = json.Unmarshal(body, e) // otherwise the status is reported
-		return fmt.Errorf("the gateway on %s refused the operator's token; "+
+		return fmt.Errorf("the gateway on %s rejected the operator's token; "+
 			"does it run with another admin.token or data directory? (%v)", t.base, e)
 	case resp.Header.Get("Content-Type") == problem.ContentType:
 		_ = json.Unmarshal(body, e) // otherwise the status is reported

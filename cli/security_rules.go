@@ -19,8 +19,8 @@ func newRule() *cobra.Command {
 for all), or sets how the firewall works (--mode, --threshold). It applies to one route or all,
 and to one tenant or all. It is in force until it is deleted, in addition to waf in the
 configuration.`,
-		Example: `  sluice rule set notes --route /notes/* --rule 942100 --argument json.note --reason "a forum about SQL"
-  sluice rule set lab --tenant lab --mode detect --reason "they test their attacks here"`,
+		Example: `  sluice waf rule set notes --route /notes/* --rule 942100 --argument json.note --reason "SQL forum"
+  sluice waf rule set lab --tenant lab --mode detect --reason "they test their attacks here"`,
 	}
 	a := view[store.SecurityRule]{newAPI(Group(cmd)), printSecurityRules}
 	a.addListGetDelete(cmd, "security-rules", "security rule")
@@ -37,7 +37,7 @@ func ruleSet(a view[store.SecurityRule]) *cobra.Command {
 	f.String("tag", "", "exclude all rules with this tag, such as attack-sqli")
 	f.String("argument", "", "only for this argument, such as json.note")
 	f.String("mode", "", "off, detect or block")
-	f.Int("threshold", 0, "score from which a request is refused")
+	f.Int("threshold", 0, "score from which a request is rejected")
 	addDryRun(cmd)
 	addReason(addCreate(cmd))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

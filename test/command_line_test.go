@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -39,7 +40,7 @@ func (l laptop) says(line string, code int, want string) {
 	}
 }
 
-// signIn runs sluice login. enter gets the page and the code that it shows.
+// signIn runs sluice auth login. enter gets the page and the code that it shows.
 func (l laptop) signIn(url string, enter func(page, code string)) {
 	l.t.Helper()
 	login := l.command("login", url)
@@ -55,14 +56,14 @@ func (l laptop) signIn(url string, enter func(page, code string)) {
 		lines.Scan()
 		text, ok := strings.CutPrefix(lines.Text(), prefix)
 		if !ok {
-			l.t.Fatalf("sluice login says %q, want %q", lines.Text(), prefix)
+			l.t.Fatalf("sluice auth login says %q, want %q", lines.Text(), prefix)
 		}
 		return text
 	}
 	code := after("Your one-time code: ")
 	enter(after("Enter it at "), code)
 	if err := login.Wait(); err != nil {
-		l.t.Fatalf("sluice login: %v", err)
+		l.t.Fatalf("sluice auth login: %v", err)
 	}
 }
 
@@ -71,7 +72,7 @@ func TestAnOperatorSignsInFromTheCommandLine(t *testing.T) {
 	issuer := newIssuer(t)
 	g := testkit.StartGateway(t, signInConfig, map[string]any{"Issuer": issuer.URL()})
 	l := laptop{t, t.TempDir()}
-	l.says("login", 2, "sluice login URL")
+	l.says("login", 2, "sluice auth login URL")
 	var p *browser.Page
 	enter := func(page, code string) {
 		if p == nil {
@@ -102,14 +103,14 @@ func TestAnOperatorSignsInFromTheCommandLine(t *testing.T) {
 	}
 
 	l.says("logout", 0, "signed out of "+g.AdminURL)
-	l.says("status", 1, "sluice login")
+	l.says("status", 1, "sluice auth login")
 	l.says("whoami -c "+g.Config, 0, "bootstrap")
 
 	l.signIn(g.AdminURL, enter)
 	if out, code := sluice(t, "session", "delete", "--operators", "--all", "-c", g.Config); code != 0 {
 		t.Fatal(out)
 	}
-	l.says("status", 1, "has ended; run sluice login")
+	l.says("status", 1, "has ended; run sluice auth login")
 }
 
 // TestCommandsAgainstAGateway checks those conventions that need one. [TestAChangeChangesOnlyWhatItNames] has -o json
@@ -156,6 +157,21 @@ func TestCommandsAgainstAGateway(t *testing.T) {
 	} {
 		if out := stdout(line + " -o json"); !json.Valid([]byte(out)) {
 			t.Errorf("sluice %s -o json prints %q", line, out)
+		}
+	}
+
+	stdout("alert rule set traffic_low off --reason night")
+	stdout("alert rule set error_rate > 3% for 2m --reason noisy")
+	for line, want := range map[string]string{
+		"alert rule list":                  `(?s)error_rate +\w+ +database +> 3% for 2m +noisy\n.*node_lost +page +default .*traffic_low +- +database +off +night\n`,
+		"alert rule get node_lost -o json": `"source": "default"`,
+		"tenant get Acme --by route":       `(?s)^tenant +org_1\n.*\nROUTE +REQUESTS +USED +REJECTED\n`,
+		"tenant get Acme --by key -o json": `"usage_by": \{`,
+		"tenant usage Acme --by route":     `(?s)^POLICY .*\nROUTE +REQUESTS +USED +REFUSED\n`,
+		"status --verbose -o json":         `^\{\n  "nodes": \[`,
+	} {
+		if out := stdout(line); !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("sluice %s prints:\n%s\nwant %s", line, out, want)
 		}
 	}
 

@@ -42,7 +42,7 @@ paths:
       tags: [node]
       responses:
         "200": {description: The configuration is applied., content: {application/json: {schema: {$ref: "#/components/schemas/Reloaded"}}}}
-        "422": {description: "The file was refused, and nothing was changed.", content: {application/json: {schema: {$ref: "#/components/schemas/Reloaded"}}}}
+        "422": {description: "The file was rejected, and nothing was changed.", content: {application/json: {schema: {$ref: "#/components/schemas/Reloaded"}}}}
         "503": {$ref: "#/components/responses/Problem"}
   /api/v1/generations/{generation}/drain:
     post:
@@ -115,6 +115,7 @@ components:
       properties:
         hash: {type: string, description: Hash of the current configuration.}
         changed: {type: boolean}
+        needs_upgrade: {type: array, items: {type: string}, description: "Changed settings that take effect only with an upgrade or a restart, such as admin.token; also those of earlier reloads."}
         problems:
           type: [array, "null"]
           items: {type: object}

@@ -22,7 +22,7 @@ tests:
       - {eval_time: 25m, alertname: SluiceHighErrorRate, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceNodeLost
-        exp_alerts: [{exp_labels: {severity: page, rule: node_lost, about: gw-3}, exp_annotations: {summary: "node gw-3 is lost", command: "sluice cluster status", runbook_url: "docs/alerts.md#node_lost"}}]
+        exp_alerts: [{exp_labels: {severity: page, rule: node_lost, about: gw-3}, exp_annotations: {summary: "node gw-3 is lost", command: "sluice status", runbook_url: "docs/alerts.md#node_lost"}}]
       - {eval_time: 15m, alertname: SluiceNodeLost, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceUpstreamDown
@@ -30,7 +30,7 @@ tests:
       - {eval_time: 15m, alertname: SluiceUpstreamDown, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceConfigRejected
-        exp_alerts: [{exp_labels: {severity: ticket, rule: config_refused}, exp_annotations: {summary: " refused its configuration and goes on with the one before", command: "sluice status", runbook_url: "docs/alerts.md#config_refused"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: config_refused}, exp_annotations: {summary: " rejected its configuration and goes on with the one before", command: "sluice status", runbook_url: "docs/alerts.md#config_refused"}}]
       - {eval_time: 15m, alertname: SluiceConfigRejected, exp_alerts: []}
   - interval: 30s
     input_series:
@@ -73,14 +73,14 @@ tests:
       - {eval_time: 40m, alertname: SluiceOverheadHigh, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceAuthFailures
-        exp_alerts: [{exp_labels: {severity: ticket, rule: auth_failures}, exp_annotations: {summary: "50% of the requests have credentials that are refused", command: "sluice logs --since 15m --status 401", runbook_url: "docs/alerts.md#auth_failures"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: auth_failures}, exp_annotations: {summary: "50% of the requests have credentials that are rejected", command: "sluice logs --since 15m --status 401", runbook_url: "docs/alerts.md#auth_failures"}}]
       - {eval_time: 40m, alertname: SluiceAuthFailures, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceTenantErrors
         exp_alerts: [{exp_labels: {severity: ticket, rule: tenant_errors, tenant: p, route: r}, exp_annotations: {summary: "50% of the responses of r to p are 5xx", command: "sluice logs --since 15m --tenant 'p' --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
       - eval_time: 5m
         alertname: SluiceCredentialBanned
-        exp_alerts: [{exp_labels: {severity: page, rule: credential_banned, about: key=k1}, exp_annotations: {summary: "the detector banned the credential key=k1: its customer is refused everywhere", command: "sluice ban lift --last 15m", runbook_url: "docs/alerts.md#credential_banned"}}]
+        exp_alerts: [{exp_labels: {severity: page, rule: credential_banned, about: key=k1}, exp_annotations: {summary: "the detector banned the credential key=k1: its customer is rejected everywhere", command: "sluice ban lift --last 15m", runbook_url: "docs/alerts.md#credential_banned"}}]
       - {eval_time: 40m, alertname: SluiceCredentialBanned, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceMemoryFilling
@@ -88,7 +88,7 @@ tests:
       - {eval_time: 40m, alertname: SluiceMemoryFilling, exp_alerts: []}
       - eval_time: 18m
         alertname: SluiceLimitViolations
-        exp_alerts: [{exp_labels: {severity: info, rule: limit_violations, tenant: p}, exp_annotations: {summary: "50% of the requests of p are over a limit", command: "sluice tenant usage 'p'", runbook_url: "docs/alerts.md#limit_violations"}}]
+        exp_alerts: [{exp_labels: {severity: info, rule: limit_violations, tenant: p}, exp_annotations: {summary: "50% of the requests of p are over a limit", command: "sluice tenant get 'p'", runbook_url: "docs/alerts.md#limit_violations"}}]
       - {eval_time: 40m, alertname: SluiceLimitViolations, exp_alerts: []}
       - eval_time: 70m
         alertname: SluiceCertificateExpiring
@@ -96,7 +96,7 @@ tests:
       - {eval_time: 77m, alertname: SluiceCertificateExpiring, exp_alerts: []}
       - eval_time: 10m
         alertname: SluiceRedisDown
-        exp_alerts: [{exp_labels: {severity: ticket, rule: redis_down}, exp_annotations: {summary: "Redis does not answer 2 nodes", command: "sluice cluster status", runbook_url: "docs/alerts.md#redis_down"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: redis_down}, exp_annotations: {summary: "Redis does not answer 2 nodes", command: "sluice status --verbose", runbook_url: "docs/alerts.md#redis_down"}}]
       - {eval_time: 25m, alertname: SluiceRedisDown, exp_alerts: []}
       - eval_time: 10m
         alertname: SluiceStoreDown
