@@ -5,8 +5,9 @@ package conf
 // Document is one configuration as pure data. [Load] decodes it, fills in the defaults and checks it; other
 // packages compile it into a snapshot.
 //
-// The strict decoder, the JSON Schema and docs/reference/settings.md follow from the types in the files document*.go. The comment
-// above a field is the description that users read. If there is a default, the comment ends with a line that begins
+// The strict decoder, the JSON Schema and the manual's tables of settings follow from the types in the files
+// document*.go. The comment above a field is the description that users read. A last sentence that begins "Absent:" or
+// "Default:" fills the table's column of defaults. If the tag has a default, the comment ends with a line that begins
 // "Reason for the default:". The tags are:
 //
 //	yaml      the key
@@ -20,14 +21,14 @@ package conf
 //	file      "true": the value names files; see [fileFinder]
 //	soon      the setting is checked but has no effect yet; the description says so, and check and serve warn
 type Document struct {
-	// This process: its name, its data, and how it stops.
+	// The node's name, data directory, memory and shutdown.
 	Node Node `yaml:"node"`
 
 	// The addresses that accept client traffic. Absent: one plain listener on :8080.
-	// Reason for the default: a first try needs no privileged port and no certificate.
+	// Reason for the default: you can try it without a privileged port or a certificate.
 	Listeners []Listener `yaml:"listeners" empty:"add one, such as {address: \":8080\"}" default:"[{address: \":8080\"}]"`
 
-	// The private listener: metrics, health checks and control.
+	// The private listener for the admin API, the admin UI, metrics and health checks.
 	Admin Admin `yaml:"admin"`
 
 	// The database of tenants, keys and policies. Absent: SQLite in node.data_dir; with a cluster, none.
@@ -39,12 +40,12 @@ type Document struct {
 	// Membership and gossip between nodes, which share quotas and bans.
 	Cluster *Cluster `yaml:"cluster"`
 
-	// Who may call: token issuers, API keys, the tenant header.
+	// Authentication: token issuers, browser login, API keys and the tenant header.
 	Auth Auth `yaml:"auth"`
 
-	// Files with your own CAs. All connections that sluice makes trust them beside those of the system, unless they
-	// have a ca of their own: to issuers, ACME CAs, services, webhooks, mail servers, receivers of logs, Redis and the
-	// database. Read at the start. Absent: only those of the system.
+	// PEM files with your own CAs, read at the start. Outgoing connections trust them in addition to the system's CAs,
+	// unless they have their own ca setting. This covers issuers, ACME CAs, services, webhooks, mail servers, log
+	// receivers, Redis and the database. Absent: only the system's CAs.
 	TrustedCA OneOrMore `yaml:"trusted_ca" file:"true"`
 
 	// Quotas, or lists of limits, by tier name. Absent: standard, premium and enterprise at 1,000, 5,000 and 10,000
@@ -52,62 +53,61 @@ type Document struct {
 	// Reason for the default: three common sizes; your own tiers replace them all.
 	Tiers map[string]Tier `yaml:"tiers" default:"{standard: {requests: 1000}, premium: {requests: 5000}, enterprise: {requests: 10000}}"`
 
-	// Which rate limits apply to whom.
+	// The default tier, rate limits for anonymous callers and addresses, and the behaviour in a fault.
 	Limits Limits `yaml:"limits"`
 
 	// Upstream services by name.
 	Services map[string]Service `yaml:"services"`
 
-	// Services that decide whether a request may pass, by name.
+	// External authorization services by name, such as OPA or a forward auth server.
 	Authorizers map[string]Authorizer `yaml:"authorizers"`
 
-	// Which requests go to which service. The most specific route applies; the order in the file does not matter.
+	// The routes, which send requests to services. The most specific route applies; the order in the file does not
+	// matter.
 	Routes []Route `yaml:"routes"`
 
 	// An API and a page where tenants see their own limits, usage and requests, and manage their keys. Absent: none.
 	SelfService *SelfService `yaml:"self_service"`
 
-	// What requests may look like, on routes without their own accept. Absent: anything that is HTTP.
+	// Limits on the content type, size and encoding of requests, for routes without their own accept. Absent: any valid
+	// HTTP.
 	Accept *Accept `yaml:"accept"`
 
-	// Cross-origin rules for browsers, on routes without their own cors. Absent: the CORS headers of services are not
-	// changed.
+	// CORS rules for routes without their own cors. Absent: the services' CORS headers pass unchanged.
 	CORS *CORS `yaml:"cors"`
 
-	// Compression of responses, on routes without their own compress: on, off, or a mapping. Absent: responses are not
-	// changed.
+	// Response compression for routes without their own compress: on, off, or a mapping. Absent: off.
 	Compress *Compress `yaml:"compress"`
 
 	// Security headers on responses.
 	Headers Headers `yaml:"headers"`
 
-	// HTML files for sluice's own errors, by status or class: {404: missing.html, 5xx: trouble.html}. Browsers get them
-	// when a person opens a page; other clients get problem+json. Absent: a built-in page.
+	// HTML files for sluice's own errors, by status or class: {404: missing.html, 5xx: trouble.html}. Only page loads
+	// in a browser get them; other clients get problem+json. Absent: a built-in page.
 	ErrorPage map[string]string `yaml:"error_pages" file:"true"`
 
-	// The web application firewall and the address lists.
+	// The web application firewall, bans and address lists.
 	WAF WAF `yaml:"waf"`
 
-	// Access and payload logs.
+	// The operational, access, security and payload logs.
 	Logs Logs `yaml:"logs"`
 
-	// Where the spans of requests are exported to.
+	// Export of traces to an OpenTelemetry collector.
 	Traces *Traces `yaml:"traces"`
 
-	// Conditions that raise an alert, and who is notified.
+	// Alert rules and their receivers.
 	Alerts Alerts `yaml:"alerts"`
 
 	// Usage by tenant, key, route and endpoint for invoices, and its export to billing: on, off, or a mapping.
 	Usage Usage `yaml:"usage"`
 
-	// A webhook for the platform when a customer nears a limit, or an API key is about to expire. Absent: none.
+	// A webhook that is called when a tenant nears a limit, or an API key is about to expire. Absent: none.
 	Notices *Notices `yaml:"notices"`
 
-	// Further files with settings: a file, a folder, a pattern such as conf.d/*.yaml, or a list of them.
+	// More configuration files: a file, a folder, a pattern such as conf.d/*.yaml, or a list of them.
 	Include OneOrMore `yaml:"include"` // nil after loading
 
-	// Serve the Gateways and routes of a Kubernetes cluster, beside those of this file. Absent: no connection to
-	// Kubernetes.
+	// Serve the Gateways and routes of a Kubernetes cluster, in addition to those of this file. Absent: none.
 	Kubernetes *Kubernetes `yaml:"kubernetes"`
 
 	file string
@@ -121,28 +121,27 @@ type Node struct {
 	Name string `yaml:"name"`
 
 	// Directory for data that must survive a restart.
-	// Reason for the default: next to the process, so that a first start needs no rights elsewhere.
+	// Reason for the default: a first start needs no permissions outside the working directory.
 	DataDir string `yaml:"data_dir" default:"./data"`
 
-	// How long a process that was told to stop still accepts connections while /readyz already returns 503, so that
-	// load balancers take it out before it refuses connections. Not used in upgrades.
-	// Reason for the default: without a load balancer in front, a node can stop at once; otherwise use the time that
-	// the balancer takes to notice.
+	// How long a stopping process still accepts connections while /readyz returns 503. This gives load balancers time
+	// to remove the node, so set it to the time that yours needs. Upgrades do not use it.
+	// Reason for the default: without a load balancer in front, a node can stop at once.
 	DrainDelay Duration `yaml:"drain_delay" default:"0s"`
 
-	// How long requests in flight, WebSockets and event streams may continue after the process was told to stop or was
-	// replaced by an upgrade.
-	// Reason for the default: service managers wait at least this long; a transfer that takes longer is cut off.
+	// How long requests in flight, WebSockets and event streams may continue after a shutdown or an upgrade. Longer
+	// ones are cut off.
+	// Reason for the default: service managers wait at least this long.
 	DrainTimeout Duration `yaml:"drain_timeout" default:"30s"`
 
-	// How long a new process may take to become ready before the upgrade is abandoned.
-	// Reason for the default: many times what a healthy start takes with certificates, key sets and caches; the old
-	// process serves meanwhile.
+	// How long a new process may take to become ready before the upgrade is abandoned. The old process serves
+	// meanwhile.
+	// Reason for the default: a healthy start, with certificates, key sets and caches, takes a fraction of this.
 	UpgradeTimeout Duration `yaml:"upgrade_timeout" default:"30s"`
 
-	// Memory for all that the node holds for requests: bodies that are inspected, validated, metered or transformed,
-	// copies for retries and mirrors, compressors, and HTTP/2 windows. When it is short, optional copies are skipped,
-	// and then requests get 503. Absent: a third of GOMEMLIMIT, from 48MiB to 1GiB.
+	// Total memory for requests: bodies that are inspected, validated, metered or transformed, copies for retries and
+	// mirrors, compressors, and HTTP/2 windows. When it runs low, sluice first skips optional copies, and then rejects
+	// requests with 503. Absent: a third of GOMEMLIMIT, from 48MiB to 1GiB.
 	RequestMemory Size `yaml:"request_memory" min:"8MiB"`
 }
 
@@ -151,24 +150,23 @@ type Listener struct {
 	// host:port to listen on; an empty host means every address.
 	Address string `yaml:"address" need:"true"`
 
-	// Respond with a permanent redirect to HTTPS, unless one of trusted_proxies says that the request came by HTTPS.
+	// Redirect requests permanently to HTTPS, unless a trusted proxy reports that the client used HTTPS.
 	Redirect string `yaml:"redirect" enum:"https"`
 
 	// Networks whose forwarding headers (trusted_headers) and PROXY protocol headers are trusted. Default: none.
 	TrustedProxies []Prefix `yaml:"trusted_proxies"`
 
-	// Which of these headers trusted_proxies write themselves. The others are ignored, because a proxy passes on what
-	// the client sent in a header that it does not write. Absent: the first four are trusted, and X-Forwarded-For
-	// before Forwarded.
+	// The forwarding headers that your trusted proxies set. sluice ignores the others, because a client could have
+	// forged them. Absent: the first four, with X-Forwarded-For preferred to Forwarded.
 	TrustedHeaders []string `yaml:"trusted_headers" enum:"X-Forwarded-For|X-Forwarded-Proto|X-Forwarded-Host|Forwarded|X-Real-IP|X-Client-IP|True-Client-IP|CF-Connecting-IP|Fastly-Client-IP|Fly-Client-IP|DO-Connecting-IP|X-Azure-SocketIP|X-Envoy-External-Address|CloudFront-Viewer-Address|CloudFront-Forwarded-Proto|X-Forwarded-Scheme|X-Forwarded-Ssl|Front-End-Https"`
 
-	// How many addresses at the end of X-Forwarded-For are those of your own proxies, whatever they are: 1 behind
-	// Google's load balancer, or behind a CDN and a balancer. Only if every request comes that way. Absent: none but
-	// those in trusted_proxies.
+	// Number of addresses at the end of X-Forwarded-For that belong to your own proxies, whatever their values. Use 1
+	// behind Google's load balancer, or behind a CDN and a load balancer. Set it only if every request takes that path.
+	// Absent: only addresses in trusted_proxies are skipped.
 	TrustedHops int `yaml:"trusted_hops" min:"0" max:"8"`
 
-	// Connections from trusted_proxies must begin with a PROXY protocol header, version 1 or 2, which has the client's
-	// address; those without one are closed. Other connections must not have one.
+	// Require a PROXY protocol header (version 1 or 2) from trusted_proxies, and take the client's address from it.
+	// Their connections are closed if they lack the header. Other connections must not send it.
 	ProxyProtocol bool `yaml:"proxy_protocol"`
 
 	// Serve HTTP/3 on the same UDP port.
@@ -177,31 +175,32 @@ type Listener struct {
 	// Serve TLS. Absent: plain HTTP.
 	TLS *TLS `yaml:"tls"`
 
-	// Has no effect: both values mean sluice's own server.
+	// Has no effect. Both values select sluice's own HTTP server.
 	// Reason for the default: there is one server.
 	Engine string `yaml:"engine" enum:"auto|nethttp" default:"auto"`
 
-	// What happens to a path with %2F or %5C, which some services read as a slash: same_route accepts it if the same
-	// route matches either way, or one that has all rules of the other, and otherwise returns 400; refuse always
-	// returns 400; keep matches and forwards it unchanged.
+	// Handling of %2F and %5C in a path, which some services decode to a slash. same_route accepts the path if both
+	// readings match the same route, or if one route has all rules of the other, and otherwise returns 400. refuse
+	// always returns 400. keep matches and forwards the path unchanged.
 	// Reason for the default: GitLab, npm and others have such paths, and no service gets a path that belongs to
 	// another route.
 	EncodedSlash string `yaml:"encoded_slash" enum:"same_route|refuse|keep" default:"same_route"`
 
-	// How long a client may take.
+	// Timeouts for slow and idle clients.
 	Timeout ListenerTimeouts `yaml:"timeout"`
 
 	// Largest size of request line and header together; larger ones get 431.
 	// Reason for the default: tokens with many permissions fit, and a client that sends no body holds little memory.
 	MaxHeader Size `yaml:"max_header" min:"1KiB" max:"16MiB" default:"64KiB"`
 
-	// Lowest rate of a request body in bytes a second, on average over the time that sluice waits for it; slower ones
-	// get 408. It also holds for a client that reads its response. Absent: 240B with timeout.body, else any rate.
+	// Minimum rate of a request body in bytes per second, averaged over the time that sluice waits for it. Slower
+	// requests get 408. The same rate applies to a client that reads a response. Absent: 240B if timeout.body is set,
+	// otherwise none.
 	MinRate Size `yaml:"min_rate" min:"1B" max:"1MiB"`
 
-	// Requests in flight on one HTTP/2 connection; the client's further ones wait. A gRPC client has one connection, on
-	// which each open stream counts.
-	// Reason for the default: as in nginx; each stream may hold 64KiB of a body that its service has not read.
+	// Maximum concurrent streams on one HTTP/2 connection; more requests wait. A gRPC client uses one connection, so
+	// each of its open streams counts.
+	// Reason for the default: as in nginx; each stream can buffer 64KiB of a body that the service has not read.
 	MaxStreams int `yaml:"max_streams" min:"1" max:"10000" default:"128"`
 
 	// Limits on the number of connections.
@@ -212,12 +211,12 @@ type Listener struct {
 
 // ListenerConnections limits the number of connections.
 type ListenerConnections struct {
-	// Open connections; further ones are closed. Absent: three quarters of the files that the process may have open,
-	// shared evenly among the listeners.
+	// Maximum open connections; more are closed. Absent: three quarters of the open file limit, divided among the
+	// listeners.
 	Max int `yaml:"max" min:"1"`
 
-	// Open connections from one client address (IPv6: from one /64). Connections from trusted_proxies count by the
-	// address in their PROXY header, or not at all. Absent: 4096, and any number from the machine itself.
+	// Maximum open connections from one client address (IPv6: one /64). Connections from trusted_proxies count by the
+	// address in their PROXY header, and are exempt without one. Absent: 4096; unlimited from the same machine.
 	PerAddress int `yaml:"per_address" min:"1"`
 }
 
@@ -227,11 +226,11 @@ type ListenerTimeouts struct {
 	// Reason for the default: as long as nginx waits; small devices need many seconds for a TLS handshake.
 	Header Duration `yaml:"header" min:"1ms" default:"60s"`
 
-	// How long sluice waits for a body before min_rate applies. Absent: 10s with min_rate.
+	// How long sluice waits for a body before min_rate applies. Absent: 10s if min_rate is set.
 	Body Duration `yaml:"body" min:"1ms"`
 
 	// How long one write of a response may wait for a client that does not read.
-	// Reason for the default: a client that has lost its network comes back within that, or not at all.
+	// Reason for the default: a client that has lost its network rarely returns later.
 	Write Duration `yaml:"write" min:"1ms" default:"60s"`
 
 	// How long a kept-alive connection may wait for its next request.
@@ -242,19 +241,19 @@ type ListenerTimeouts struct {
 
 // TLS has the certificates of a listener and its oldest TLS version.
 type TLS struct {
-	// Certificate and key files. The name that the client asks for (SNI) selects one; without a name, the first is
-	// used.
+	// Certificate and key files. sluice selects one by the client's server name (SNI). A client without SNI gets the
+	// first.
 	Certificates []Certificate `yaml:"certificates"`
 
 	// Obtain and renew certificates by ACME. A file in certificates takes precedence for its names.
 	ACME *ACME `yaml:"acme"`
 
 	// Oldest TLS version accepted.
-	// Reason for the default: RFC 8996 forbids older ones; 1.3 alone still shuts out some clients.
+	// Reason for the default: RFC 8996 forbids older versions, and some clients still lack 1.3.
 	MinVersion string `yaml:"min_version" enum:"1.2|1.3" default:"\"1.2\""`
 
-	// Also accept old clients: cipher suites of TLS 1.2 with RSA key exchange or CBC. Clients that have better ones
-	// still use those.
+	// Also accept old clients, with TLS 1.2 cipher suites that use RSA key exchange or CBC. Modern clients still use
+	// stronger ones.
 	Legacy bool `yaml:"legacy"`
 
 	// Ask clients for certificates (mTLS). Absent: none.
@@ -266,19 +265,18 @@ type ClientTLS struct {
 	// PEM file with the CAs that issue the certificates; reloaded when it changes.
 	CA string `yaml:"ca" file:"true" need:"true"`
 
-	// File with their revocation lists, in PEM, or with one in DER; reloaded when it changes.
+	// File with certificate revocation lists: several in PEM, or one in DER. It is reloaded when it changes.
 	CRL string `yaml:"crl" file:"true"`
 
-	// required: clients without a certificate cannot connect; optional: they can. A wrong certificate is always
-	// rejected.
-	// Reason for the default: whoever asks for certificates usually wants nobody without one.
+	// Whether a client needs a certificate to connect. An invalid certificate is rejected in both modes.
+	// Reason for the default: mTLS is usually meant to keep other clients out.
 	Mode string `yaml:"mode" enum:"required|optional" default:"required"`
 
-	// Field of the certificate that names the tenant. Absent: the certificate names none.
+	// Certificate field that names the tenant. Absent: none.
 	Tenant string `yaml:"tenant" enum:"common_name|organization|organizational_unit|dns|email|uri"`
 
-	// Field of the certificate that names the caller. With tenant or subject, the certificate is a credential like a
-	// token; without both, it only admits the connection.
+	// Certificate field that names the caller. If tenant or subject is set, the certificate is a credential like a
+	// token. If neither is set, it only admits the connection.
 	Subject string `yaml:"subject" enum:"common_name|organization|organizational_unit|dns|email|uri"`
 }
 
@@ -293,48 +291,47 @@ type Certificate struct {
 
 // Admin is the private listener.
 type Admin struct {
-	// host:port for metrics, health checks and control.
-	// Reason for the default: only this machine has control until you decide otherwise.
+	// host:port for the admin API, the admin UI, metrics and health checks.
+	// Reason for the default: other machines cannot reach it until you decide so.
 	Address string `yaml:"address" default:"127.0.0.1:9090"`
 
-	// Public names by which the admin listener is reached, such as sluice.example.com or *.ops.example.com. IP
-	// addresses, the name in address, names without a dot and private ones (.local, .internal, .svc) need not be
-	// listed.
+	// Public host names of the admin listener, such as sluice.example.com or *.ops.example.com. You need not list IP
+	// addresses, the name in address, names without a dot, or private names (.local, .internal, .svc).
 	Hosts []string `yaml:"hosts"`
 
 	// Public URL of the admin UI, such as https://sluice.example.com; alerts link to it. Its name need not be in hosts.
 	URL string `yaml:"url"`
 
-	// Bearer token of the bootstrap operator. Absent: sluice makes one at the first start and keeps it in
-	// DATA_DIR/admin.token, which only the owner can read.
+	// The admin token: the bearer token of the bootstrap operator. Without one, sluice generates it at the first start,
+	// in a file that only the owner can read. Absent: the token in DATA_DIR/admin.token.
 	Token Secret `yaml:"token"`
 
 	// OpenID Connect provider whose access tokens identify operators, in addition to the token.
 	OIDC *AdminOIDC `yaml:"oidc"`
 
-	// The audit log of what operators did.
+	// The audit log of operators' actions.
 	Audit AdminAudit `yaml:"audit"`
 
 	// How long operators stay signed in to the admin UI.
 	Session AdminSession `yaml:"session"`
 
-	// Serve TLS with this certificate, which is reloaded when its files change. Without TLS, other machines then get
-	// only /healthz, /readyz and /metrics. Absent: plain HTTP.
+	// Serve TLS with this certificate, which is reloaded when its files change. Plain HTTP requests from other machines
+	// can then reach only /healthz, /readyz and /metrics. Absent: plain HTTP.
 	TLS *Certificate `yaml:"tls"`
 
-	// Networks of proxies in front of the admin listener. Their X-Forwarded-For names the operator's address, for the
-	// audit log and the limit on wrong tokens. Absent: none.
+	// Networks of proxies in front of the admin listener. sluice takes the operator's address from their
+	// X-Forwarded-For, for the audit log and the limit on wrong tokens. Absent: none.
 	TrustedProxies []Prefix `yaml:"trusted_proxies"`
 }
 
 // AdminSession bounds the sessions of the admin UI.
 type AdminSession struct {
-	// How long a session lasts while the operator does not use the page.
-	// Reason for the default: after that time without use, the operator has probably left.
+	// How long a session lasts without activity.
+	// Reason for the default: by then, the operator has probably left.
 	IdleTimeout Duration `yaml:"idle_timeout" min:"1m" max:"7d" default:"1h"`
 
-	// How long a session lasts at most.
-	// Reason for the default: one sign-in for the longest shift.
+	// Maximum lifetime of a session.
+	// Reason for the default: one sign-in lasts for a whole shift.
 	MaxAge Duration `yaml:"max_age" min:"1m" max:"30d" default:"12h"`
 }
 
@@ -353,7 +350,7 @@ type AdminOIDC struct {
 	// Client id of the admin UI. The provider must know ADMIN/ui/signin as a redirect (callback) URL of this client.
 	ClientID string `yaml:"client_id" need:"true"`
 
-	// Secret of that client. Absent: it is a public client, which the provider verifies by PKCE alone.
+	// Client secret. Without one, sluice is a public client, which the provider verifies by PKCE alone.
 	ClientSecret Secret `yaml:"client_secret"`
 
 	// Scopes that the login asks for in addition to openid. Absent: profile and email.
@@ -366,7 +363,7 @@ type AdminOIDC struct {
 	// of several claims are combined. Absent: permissions.
 	RolesClaim OneOrMore `yaml:"roles_claim"`
 
-	// Claim that names the operator in the audit log, such as email. People must not be able to change it themselves.
+	// Claim that names the operator in the audit log, such as email. Choose one that users cannot change themselves.
 	// Absent: sub.
 	NameClaim string `yaml:"name_claim"`
 }
@@ -384,8 +381,8 @@ type Cluster struct {
 	// Reason for the default: the usual port of the gossip library.
 	Bind string `yaml:"bind" default:"0.0.0.0:7946"`
 
-	// IP address, with or without a port, at which other nodes reach this one. Absent: the bound address, or that of
-	// the default route.
+	// IP address, with or without a port, at which other nodes reach this one. Absent: the bound address, or the
+	// address of the default route.
 	Advertise string `yaml:"advertise"`
 
 	// Addresses or DNS names of other nodes.
@@ -394,16 +391,15 @@ type Cluster struct {
 	// Key that encrypts and authenticates gossip: 16, 24 or 32 bytes, base64.
 	Secret Secret `yaml:"secret" need:"true"`
 
-	// Further keys that are accepted from other nodes while keys are changed; at most two.
+	// Up to two more keys that are accepted from other nodes during a key rotation.
 	AcceptSecrets []Secret `yaml:"accept_secrets"`
 
 	// Name of the cluster; nodes with another label are rejected.
-	// Reason for the default: keeps other users of the gossip library on the network apart.
+	// Reason for the default: it keeps out other programs on the network that use the same gossip library.
 	Label string `yaml:"label" default:"sluice"`
 
-	// How many nodes the cluster has. A node that has just started does not become the owner of quotas before it sees
-	// more than half of them. Absent: as many as it sees, which is right unless nodes start while they cannot see each
-	// other.
+	// Expected number of nodes. A starting node does not become the owner of quotas until it sees more than half of
+	// them. Set it if nodes may start while they cannot reach each other. Absent: the number of nodes that it sees.
 	Nodes int `yaml:"nodes" min:"1"`
 }
 
@@ -412,10 +408,10 @@ type Auth struct {
 	// Token issuers.
 	Issuers []Issuer `yaml:"issuers"`
 
-	// Applications by name whose users log in at the gateway with their browsers.
+	// Browser login: applications, by name, whose users log in at the gateway.
 	Logins map[string]Login `yaml:"logins" json:",omitempty"`
 
-	// Keys for external integrations.
+	// API keys for external integrations.
 	APIKeys *APIKeys `yaml:"api_keys"`
 
 	// Whether a header may name the tenant.
@@ -425,48 +421,47 @@ type Auth struct {
 	SuperAdminPermission string `yaml:"super_admin_permission"`
 
 	// How many verified tokens are cached.
-	// Reason for the default: for most platforms, all callers of an hour.
+	// Reason for the default: on most platforms, it holds the tokens of a whole hour.
 	CacheTokens int `yaml:"cache_tokens" min:"0" default:"100000"`
 
-	// What happens to a WebSocket or an event stream when the token that it began with expires: end closes it; keep
-	// leaves it open until one side closes it.
-	// Reason for the default: a token's permissions end with it; clients open the stream again with their next one.
+	// Handling of a WebSocket or an event stream whose token expires. end closes it. keep leaves it open until one side
+	// closes it.
+	// Reason for the default: permissions end with the token, and clients reconnect with a new one.
 	ExpiredStreams string `yaml:"expired_streams" enum:"end|keep" default:"end"`
 }
 
 // Issuer is one OpenID Connect or OAuth 2.0 provider, such as an Auth0 tenant.
 type Issuer struct {
-	// Exact value of the iss claim, including the trailing slash of Auth0's. {tenantid} in an issuer of Entra ID stands
-	// for every organization.
+	// Exact value of the iss claim, including Auth0's trailing slash. For Entra ID, {tenantid} matches every
+	// organization.
 	Issuer string `yaml:"issuer" need:"true"`
 
-	// Value that must be in the aud claim, or, in a token without aud such as those of Cognito, in client_id or azp.
+	// Value that must be in the aud claim. In tokens without aud, such as Cognito's, it must be in client_id or azp.
 	Audience string `yaml:"audience" need:"true"`
 
-	// URL of the keys: https, http or file:///… Absent: the one in the issuer's .well-known/openid-configuration, or
-	// else its .well-known/jwks.json.
+	// URL of the signing keys (JWKS), with https, http or file. Absent: from the issuer's
+	// .well-known/openid-configuration, or else its .well-known/jwks.json.
 	JWKSURL string `yaml:"jwks_url"`
 
 	// Accepted signature algorithms.
-	// Reason for the default: what identity providers sign with; add others only when you know why.
+	// Reason for the default: identity providers sign with these; add others only if yours needs them.
 	Algorithms []string `yaml:"algorithms" empty:"remove the key for RS256, ES256 and EdDSA" default:"[RS256, ES256, EdDSA]"`
 
-	// Claim with the tenant. It is first looked up as a literal name, then as a dotted path, in which * is the only
-	// member of an object.
-	// Reason for the default: where Auth0 puts the organization.
+	// Claim with the tenant. It is looked up as a literal name, and then as a dotted path. In a path, * selects the
+	// only member of an object.
+	// Reason for the default: Auth0 puts the organization there.
 	TenantClaim string `yaml:"tenant_claim" default:"org_id"`
 
 	// Claim with the tier. Absent: the default tier.
 	TierClaim string `yaml:"tier_claim"`
 
-	// Claim with the permissions, a list or a space-separated text. The permissions of several claims, such as [scp,
+	// Claim with the permissions, as a list or separated by spaces. The permissions of several claims, such as [scp,
 	// roles], are combined.
-	// Reason for the default: where Auth0 puts the permissions.
+	// Reason for the default: Auth0 puts the permissions there.
 	PermissionsClaim OneOrMore `yaml:"permissions_claim" default:"permissions"`
 
-	// Clock difference allowed in exp and nbf.
-	// Reason for the default: clocks with NTP differ by less than a second, but those of virtual machines that were
-	// resumed by more.
+	// Clock skew tolerated in exp and nbf.
+	// Reason for the default: NTP keeps clocks within a second, but a resumed virtual machine can be further off.
 	Leeway Duration `yaml:"leeway" max:"10m" default:"30s"`
 }
 
@@ -486,12 +481,12 @@ type APIKeys struct {
 
 // TenantHeader says whether a header may name the tenant of a request.
 type TenantHeader struct {
-	// Name of the header, to services and from trusted proxies.
+	// Name of the tenant header, which sluice sends to services and reads from trusted proxies.
 	// Reason for the default: the usual name.
 	Name string `yaml:"name" default:"X-Tenant-ID"`
 
-	// Whose header names the tenant when the credential names none. A request whose header contradicts its token is
-	// rejected.
+	// Who may set the tenant by this header when the credential names none. A request whose header contradicts its
+	// token is rejected.
 	// Reason for the default: a header is not a credential.
 	Trust string `yaml:"trust" enum:"never|trusted_proxies" default:"never"`
 }

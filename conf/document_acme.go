@@ -2,45 +2,45 @@ package conf
 
 // ACME is an account at a CA that issues certificates automatically.
 type ACME struct {
-	// Contact of the account, which stays the same account when this changes. Absent: it has none.
+	// Contact address of the ACME account. Changing it keeps the account. Absent: none.
 	Email string `yaml:"email"`
 
-	// Your own names, wildcards and IP addresses, each with a certificate of its own; at most 500. Domains of tenants
-	// are in the database.
+	// Up to 500 of your own names, wildcards and IP addresses. Each gets its own certificate. Tenants' domains are in
+	// the database instead.
 	Domains []string `yaml:"domains"`
 
-	// Directory of the CA.
+	// Directory URL of the CA.
 	// Reason for the default: Let's Encrypt, whose certificates every browser accepts.
 	URL string `yaml:"url" default:"https://acme-v02.api.letsencrypt.org/directory"`
 
-	// PEM file with the CAs that verify the certificate of the directory. Absent: those of the system.
+	// PEM file with the CAs that verify the directory's certificate. Absent: the system's CAs.
 	CA string `yaml:"ca" file:"true"`
 
-	// Credentials from the CA's website or API, which some ask for, such as ZeroSSL and Google (external account
-	// binding). Absent: none.
+	// External account binding (EAB), which CAs such as ZeroSSL and Google require. Get the credentials from the CA's
+	// website or API. Absent: none.
 	EAB ACMEEAB `yaml:"eab"`
 
-	// Kind of certificates, as the CA names it, such as tlsserver or shortlived. Absent: the CA chooses.
+	// Certificate profile of the CA, such as tlsserver or shortlived. Absent: the CA's default.
 	Profile string `yaml:"profile"`
 
-	// Name of the gateway, to which the domains of tenants must lead (CNAME). Absent: the first host name in domains.
+	// The gateway's host name, to which tenants point their domains by CNAME. Absent: the first host name in domains.
 	Target string `yaml:"target"`
 
-	// Public IP addresses of the gateway, for domains of tenants that cannot have a CNAME record. Absent: those of
+	// The gateway's public IP addresses, for tenants' domains that cannot have a CNAME record. Absent: the addresses of
 	// target.
 	Addresses []string `yaml:"addresses"`
 
-	// How long a domain of a tenant may lead elsewhere before it is given up.
+	// How long a tenant's domain may point elsewhere before sluice gives it up.
 	// Reason for the default: a mistake is noticed within a week, also during holidays.
 	GiveUp Duration `yaml:"give_up" min:"1s" default:"7d"`
 
-	// DNS servers that are asked for the records of domains, as IP or IP:port. Absent: those of the system.
+	// DNS servers for looking up domains, as IP or IP:port. Absent: the system's resolvers.
 	Resolvers []string `yaml:"resolvers"`
 
-	// The rate limits of the CA, which orders stay within.
+	// The CA's rate limits. sluice keeps its orders within them.
 	Limits ACMELimits `yaml:"limits"`
 
-	// How TXT records are set for the DNS challenge, which wildcards need. Absent: there are no wildcards.
+	// How sluice sets TXT records for the DNS challenge, which wildcard certificates need. Absent: no wildcards.
 	DNS *ACMEDNS `yaml:"dns"`
 }
 
@@ -68,10 +68,10 @@ type ACMELimits struct {
 
 // ACMELimit is a token bucket.
 type ACMELimit struct {
-	// How many are allowed at once.
+	// Size of the token bucket: how many are possible at once.
 	Count int `yaml:"count" need:"true" min:"1" max:"1000000"`
 
-	// The time in which that allowance refills, one by one.
+	// Time in which an empty bucket refills, one token at a time.
 	Per Duration `yaml:"per" need:"true" min:"1s" max:"366d"`
 }
 
@@ -93,8 +93,8 @@ type ACMEDNS struct {
 	// Use the DNS challenge for all names in domains, not only for wildcards. The CA then need not reach the gateway.
 	Always bool `yaml:"always"`
 
-	// Your zone to which tenants delegate the challenges of their wildcards by CNAME, such as acme.example.net. Absent:
-	// their wildcards must be in your own zones.
+	// Your DNS zone, such as acme.example.net, to which tenants delegate the challenges for their wildcards by CNAME.
+	// Without it, their wildcards must be in your own zones.
 	Delegation string `yaml:"delegation"`
 }
 
@@ -103,7 +103,7 @@ type DNSUpdate struct {
 	// Primary name server, as host or host:port.
 	Server string `yaml:"server" need:"true"`
 
-	// Zone of the records. Absent: the server is asked for it.
+	// Zone of the records. Absent: looked up at the server.
 	Zone string `yaml:"zone"`
 
 	// Name of the TSIG key.
@@ -113,7 +113,7 @@ type DNSUpdate struct {
 	Key Secret `yaml:"key" need:"true"`
 
 	// Algorithm of the TSIG key.
-	// Reason for the default: what tsig-keygen and keymgr choose.
+	// Reason for the default: tsig-keygen and keymgr use it.
 	Algorithm string `yaml:"algorithm" enum:"hmac-sha1|hmac-sha224|hmac-sha256|hmac-sha384|hmac-sha512" default:"hmac-sha256"`
 }
 

@@ -22,40 +22,42 @@ type Authorizer struct {
 	// Reason for the default: small authorizers respond on every path.
 	Path string `yaml:"path" default:"/"`
 
-	// How it is asked: as by Traefik's forwardAuth and Caddy's forward_auth, by nginx's auth_request, by Envoy's
-	// ext_authz over HTTP, or by the data API of Open Policy Agent.
-	// Reason for the default: most authorizers speak it, and it leaves the refusal to them.
+	// Protocol of the authorizer. forward_auth is Traefik's forwardAuth and Caddy's forward_auth, auth_request is
+	// nginx's, ext_authz is Envoy's over HTTP, and opa is the data API of Open Policy Agent.
+	// Reason for the default: most authorizers support it, and it lets them write the rejection.
 	Protocol string `yaml:"protocol" enum:"forward_auth|auth_request|ext_authz|opa" default:"forward_auth"`
 
-	// How long the whole response may take. After that the request gets 503.
-	// Reason for the default: enough to renew a session at an identity provider; every request waits this long for one
-	// that hangs.
+	// Timeout for the authorizer's whole response. After it, the request gets 503.
+	// Reason for the default: it is enough to renew a session at an identity provider, and every request waits this
+	// long if the authorizer hangs.
 	Timeout Duration `yaml:"timeout" min:"1ms" max:"10m" default:"5s"`
 
-	// Headers of the client that the authorizer gets. A name may end with *. Absent: all.
+	// Request headers that are sent to the authorizer. A name may end with *. Absent: all.
 	SendHeaders []string `yaml:"send_headers"`
 
-	// Further headers for the authorizer. They may have {placeholders}; an empty value removes one.
+	// Additional headers for the authorizer. They may have {placeholders}; an empty value removes one.
 	SetHeaders map[string]string `yaml:"set_headers"`
 
 	// Use the client's method instead of GET. ext_authz always does.
 	KeepMethod bool `yaml:"keep_method"`
 
-	// The authorizer gets the body, which may be this large; larger ones get 413. Absent: it gets no body.
+	// Send the request body to the authorizer, up to this size. Larger bodies get 413. Absent: no body is sent.
 	Body Size `yaml:"body" min:"1B" max:"64MiB"`
 
-	// Headers to copy from the authorizer's response to the service. It never gets them from a client. A name may
-	// end with *.
+	// Headers to copy from the authorizer's response to the service. sluice removes them from the client's request. A
+	// name may end with *.
 	CopyHeaders []string `yaml:"copy_headers"`
 
-	// Cookies that the authorizer may set at the client when it allows. A name may end with *, and * alone means all.
+	// Cookies that the authorizer may set on the client when it allows a request. A name may end with *, and * alone
+	// means all.
 	Cookies []string `yaml:"cookies"`
 
-	// Where clients are sent with 302 when the authorizer returns 401: a path or URL with {placeholders}, such as
-	// /oauth2/start?rd={uri}; or the word location, for the Location of the response. Absent: they get the 401.
+	// Redirect clients here with 302 when the authorizer returns 401. Write a path or URL with {placeholders}, such as
+	// /oauth2/start?rd={uri}, or the word location to use the authorizer's Location header. Absent: clients get the
+	// 401.
 	SignIn string `yaml:"sign_in"`
 
-	// Cache decisions for each verified caller, as in cache: 30s. Absent: the authorizer is asked about every request.
+	// Cache decisions for each verified caller, as in cache: 30s. Absent: no cache.
 	Cache *AuthorizerCache `yaml:"cache"`
 }
 
@@ -64,8 +66,8 @@ type AuthorizerCache struct {
 	// How long a decision is cached.
 	For Duration `yaml:"for" need:"true" short:"true" min:"1ms" max:"24h"`
 
-	// request: a cached decision holds for the same credential, address, method, URL, headers and body; caller: for all
-	// requests with the same credential on the route, which is right only if the authorizer looks at nothing else.
-	// Reason for the default: a decision about one request must not open another.
+	// The cache key. request: credential, address, method, URL, headers and body. caller: credential and route, which
+	// is safe only if the authorizer looks at nothing else.
+	// Reason for the default: a decision about one request must not allow another.
 	By string `yaml:"by" enum:"request|caller" default:"request"`
 }

@@ -2,7 +2,7 @@ package conf
 
 // Sticky keeps a client at one endpoint of a service by a cookie.
 type Sticky struct {
-	// Name of the cookie. Absent: sluice- and eight characters that differ from service to service.
+	// Name of the cookie. Absent: sluice- and eight characters that differ for each service.
 	Cookie string `yaml:"cookie" short:"true"`
 
 	// How long the client keeps the cookie (Max-Age). Absent: until the browser is closed.
@@ -12,14 +12,14 @@ type Sticky struct {
 	// Reason for the default: all routes to the service share the session.
 	Path string `yaml:"path" default:"/"`
 
-	// Domain of the cookie. Absent: only the host that set it gets it.
+	// Domain of the cookie. Absent: only the host that set it.
 	Domain string `yaml:"domain"`
 
-	// SameSite of the cookie; none is for pages of other sites.
+	// SameSite attribute of the cookie. Use none for pages on other sites.
 	// Reason for the default: a link from another site leads to the same session.
 	SameSite string `yaml:"same_site" enum:"lax|strict|none" default:"lax"`
 
-	// Mark the cookie Secure even when the request is not known to have come by https.
+	// Always mark the cookie Secure, even if sluice cannot tell that the client used HTTPS.
 	Secure bool `yaml:"secure"`
 
 	// Hide the cookie from scripts.
@@ -44,7 +44,7 @@ type Mirror struct {
 	// Reason for the default: a copy is held in memory, and larger bodies are uploads.
 	MaxBody Size `yaml:"max_body" min:"1B" max:"16MiB" default:"1MiB"`
 
-	// Maximum copies in flight at once, at each node; further requests are not copied.
-	// Reason for the default: a mirror that hangs holds no more connections than that.
+	// Maximum copies in flight on each node. Above it, requests are not copied.
+	// Reason for the default: it limits the connections that a hanging mirror holds.
 	Concurrent int `yaml:"concurrent" min:"1" max:"10000" default:"256"`
 }

@@ -12,38 +12,38 @@ import (
 
 // Cost is what a request costs: a fixed number, or what its response says.
 type Cost struct {
-	// What each request costs. With from, it is added to what the response says. Absent: 0.
+	// Fixed cost of each request. With from, it is added to the reported cost. Absent: 0.
 	Each int64 `yaml:"each" short:"true" min:"0" max:"2147483647"`
 
-	// What is counted in the response: usage (the tokens of a language model, as its provider reports them),
-	// header:NAME (a header or trailer), json:PATH (a member, such as json:meta.rows), or bytes (of the body that the
-	// client is sent). Absent: nothing.
+	// Where the response reports its cost: usage (the tokens that an LLM provider reports), header:NAME (a header or
+	// trailer), json:PATH (a JSON member, such as json:meta.rows), or bytes (the size of the body sent to the client).
+	// Absent: only the fixed cost.
 	From string `yaml:"from"`
 
 	// Name of the unit of cost, such as credits or USD. Absent: tokens for usage, bytes for bytes, otherwise units.
 	Unit string `yaml:"unit"`
 
-	// Decimal places of the unit that a route's limit counts. With each place, the largest budget, 2147483647, is ten
-	// times smaller. Absent: 4 for a currency (three capital letters), otherwise 0.
+	// Decimal places with which a route's limit counts the unit. Each place divides the largest budget, 2147483647, by
+	// ten. Absent: 4 for a currency (three capital letters), otherwise 0.
 	Decimals *int `yaml:"decimals" min:"0" max:"9"`
 
-	// Price of what is counted, in the unit. With prices, it is for the models that are not listed. Absent: 1; with
+	// Price of the reported amount, in the unit. With prices, it applies to models that are not listed. Absent: 1; with
 	// prices, the highest of them.
 	Price *Amount `yaml:"price"`
 
 	// With from: usage, the prices by model. A name may end in *.
 	Prices map[string]Prices `yaml:"prices"`
 
-	// For how many tokens, bytes or other things the prices are, such as 1_000_000. Absent: 1.
+	// The quantity that a price is for, such as 1_000_000 tokens. Absent: 1.
 	Per int64 `yaml:"per" min:"1" max:"1000000000000"`
 
-	// What is held until the response ends. recent: what the caller's requests have cost of late, or the rest of the
-	// budget. max_tokens: the most that the request can cost, with from: usage. A number: so much of the unit. With the
-	// last two, a request that does not fit is rejected. Absent: recent.
+	// The amount reserved until the response ends. recent: the cost of the caller's recent requests, or the rest of the
+	// budget. max_tokens: the request's highest possible cost, with from: usage. A number: that amount of the unit.
+	// With max_tokens or a number, a request is rejected if the amount does not fit. Absent: recent.
 	Hold string `yaml:"hold"`
 
-	// With from: whether limits of requests, such as quotas, count this cost. With false, they count the request as one,
-	// and only budgets count the cost. Absent: true, unless the unit has decimals.
+	// With from: whether the reported cost also counts against request limits, such as quotas. If false, they count
+	// each request as one, and only budgets count the cost. Absent: true, unless the unit has decimals.
 	Quota *bool `yaml:"quota" json:",omitempty"`
 }
 
@@ -55,13 +55,13 @@ type Prices struct {
 	// Price of tokens of the response, including reasoning. Absent: 0.
 	Output Amount `yaml:"output"`
 
-	// Price of tokens of the prompt that came from the cache. Absent: as input.
+	// Price of prompt tokens that were read from the cache. Absent: same as input.
 	CacheRead *Amount `yaml:"cache_read"`
 
-	// Price of tokens of the prompt that were written to the cache. Absent: as input.
+	// Price of prompt tokens that were written to the cache. Absent: same as input.
 	CacheWrite *Amount `yaml:"cache_write"`
 
-	// Price of those that were written to Anthropic's cache for an hour. Absent: as cache_write; if that is above
+	// Price of prompt tokens that were written to Anthropic's one-hour cache. Absent: cache_write; if that is above
 	// input, at least twice input.
 	CacheWrite1h *Amount `yaml:"cache_write_1h" json:",omitempty"`
 }

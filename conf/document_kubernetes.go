@@ -9,29 +9,29 @@ type Kubernetes struct {
 	// Reason for the default: the name in the chart's GatewayClass.
 	Controller string `yaml:"controller" default:"sluice.dev/gateway-controller"`
 
-	// Namespace of sluice's pods, in which it keeps a Lease and a Service for each Gateway. Absent: that of the service
-	// account.
+	// Namespace of sluice's pods, in which it keeps a Lease and a Service for each Gateway. Absent: the service
+	// account's namespace.
 	Namespace string `yaml:"namespace"`
 
-	// The API server. Absent: that of the cluster in which the pod runs.
+	// URL of the API server. Absent: the API server of the pod's cluster.
 	URL string `yaml:"url"`
 
-	// File with the token for the API server; read again for each request. Absent: that of the service account.
+	// File with the token for the API server; read again for each request. Absent: the service account's token.
 	TokenFile string `yaml:"token_file" file:"true"`
 
-	// PEM file with the CAs that verify the API server. Absent: that of the service account.
+	// PEM file with the CAs that verify the API server. Absent: the service account's CA.
 	CA string `yaml:"ca" file:"true"`
 
 	// IP address on which the ports of Gateways are opened. Absent: every address.
 	Bind string `yaml:"bind"`
 
-	// How much memory the routes, backends and CAs of one namespace may need, by sluice's estimate. Its younger routes
-	// are not accepted beyond that. Its objects may have half as much.
+	// Memory limit for the routes, backends and CAs of one namespace, by sluice's estimate. Above it, the namespace's
+	// newest routes are not accepted. The namespace's objects may take half as much.
 	// Reason for the default: 5,000 routes with a Service each fit, in a pod with the chart's 512 MiB.
 	NamespaceMemory Size `yaml:"namespace_memory" min:"1MiB" default:"64MiB"`
 
-	// Namespaces on whose routes a request to a tenant's domain counts for that tenant's quota and usage, although it
-	// has no credential. Absent: none, because any namespace can write a route for any host.
+	// Namespaces whose routes charge requests without a credential to the quota and usage of the tenant that owns the
+	// domain. List only namespaces that you trust, because any namespace can write a route for any host. Absent: none.
 	ChargeDomains []string `yaml:"charge_domains"`
 
 	// The Service that sluice makes for each Gateway.
@@ -44,7 +44,8 @@ type GatewayService struct {
 	// Reason for the default: a Gateway is for clients outside the cluster.
 	Type string `yaml:"type" enum:"LoadBalancer|NodePort|ClusterIP" default:"LoadBalancer"`
 
-	// Local keeps the addresses of clients, and sends connections only to machines with a pod of sluice.
+	// The externalTrafficPolicy. Local preserves client addresses, and sends connections only to machines that run a
+	// sluice pod.
 	// Reason for the default: it works with every load balancer.
 	ExternalTrafficPolicy string `yaml:"external_traffic_policy" enum:"Cluster|Local" default:"Cluster"`
 

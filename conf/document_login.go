@@ -8,27 +8,28 @@ import (
 
 // Login is an application whose users log in at the gateway with their browsers.
 type Login struct {
-	// The OpenID Connect provider, as in auth.issuers. If it is listed there, its settings hold here, too.
+	// Issuer URL of the OpenID Connect provider. If it is also in auth.issuers, those settings apply.
 	Issuer string `yaml:"issuer" need:"true"`
 
 	// Id of the application at the provider, which must know https://HOST/oauth2/callback as a redirect (callback) URL.
 	ClientID string `yaml:"client_id" need:"true"`
 
-	// Secret of the application. Absent: it is a public client, which the provider verifies by PKCE alone.
+	// Client secret of the application. Without one, it is a public client, which the provider verifies by PKCE alone.
 	ClientSecret Secret `yaml:"client_secret"`
 
-	// Names or paths of the routes that accept a session. Absent: all that no other application names.
+	// Names or paths of the routes that accept this application's sessions. Absent: all routes that no other
+	// application names.
 	Routes OneOrMore `yaml:"routes" empty:"remove the key for all routes"`
 
-	// The API that access tokens must be for; tenant, tier and permissions then come from the access token. Absent: the
-	// first audience of the issuer in auth.issuers. Without any, they come from the ID token.
+	// Audience of the access token, which then supplies the tenant, tier and permissions. Without any audience, the ID
+	// token supplies them. Absent: the issuer's first audience in auth.issuers.
 	Audience string `yaml:"audience"`
 
 	// Scopes to ask for in addition to openid. Absent: profile and email, and offline_access where the provider needs
 	// it for refresh tokens.
 	Scopes OneOrMore `yaml:"scopes"`
 
-	// Further parameters of every login at the provider, such as organization, connection or prompt.
+	// Additional parameters of every login at the provider, such as organization, connection or prompt.
 	Parameters map[string]string `yaml:"parameters"`
 
 	// Claim with the tenant. Absent: as in auth.issuers, or org_id.
@@ -41,7 +42,7 @@ type Login struct {
 	PermissionsClaim OneOrMore `yaml:"permissions_claim"`
 
 	// Which token services get in Authorization: the access token, the ID token, or none.
-	// Reason for the default: it is the token that is meant for services.
+	// Reason for the default: access tokens are meant for services.
 	SendToken string `yaml:"send_token" enum:"access|id|none" default:"access"`
 
 	// Prefix of the paths that the gateway serves itself on the hosts of the routes: login, callback, logout,
@@ -49,7 +50,7 @@ type Login struct {
 	// Reason for the default: as oauth2-proxy, whose callback URL the provider may know already.
 	Path string `yaml:"path" default:"/oauth2"`
 
-	// issuer: a logout ends the session at the provider, too; local: only at the gateway.
+	// issuer: a logout also ends the session at the provider. local: it ends only the gateway's session.
 	// Reason for the default: otherwise the next visit logs the same person in again without a prompt.
 	Logout string `yaml:"logout" enum:"issuer|local" default:"issuer"`
 
@@ -58,15 +59,15 @@ type Login struct {
 	AfterLogout string `yaml:"after_logout"`
 
 	// How long a session lasts without a request or an open stream.
-	// Reason for the default: longer than a meeting or a lunch.
+	// Reason for the default: it outlasts a meeting or a lunch.
 	IdleTimeout Duration `yaml:"idle_timeout" min:"1s" max:"30d" default:"2h"`
 
-	// How long a session lasts at most.
-	// Reason for the default: the provider is asked again each day.
+	// Maximum lifetime of a session.
+	// Reason for the default: the provider checks each user again every day.
 	MaxAge Duration `yaml:"max_age" min:"1s" max:"30d" default:"24h"`
 
-	// URL of the provider's metadata, if sluice reaches it by another address than browsers do. Absent:
-	// .well-known/openid-configuration below the issuer.
+	// URL of the provider's metadata, if sluice reaches the provider at another address than browsers do. Absent: the
+	// issuer's .well-known/openid-configuration.
 	DiscoveryURL string `yaml:"discovery_url"`
 }
 

@@ -3,7 +3,7 @@ package conf
 // MCP makes a route that of a server of the Model Context Protocol. docs/guides/mcp.md has examples.
 type MCP struct {
 	// Rules for tools, by name. A name may end in *. Only the most specific rule applies. A tool without a rule has the
-	// route's conditions and cost; "*": {deny: true} closes all such tools.
+	// route's conditions and cost; "*": {deny: true} denies all such tools.
 	Tools map[string]MCPRule `yaml:"tools"`
 
 	// Rules for prompts, by name, like those for tools.
@@ -12,20 +12,19 @@ type MCP struct {
 	// Rules for resources, by URI, like those for tools.
 	Resources map[string]MCPRule `yaml:"resources"`
 
-	// Audience of this route's tokens, or a list of them. It replaces that of each of auth.issuers, so tokens for other
-	// routes get 401 here, and the reverse. Absent: the audiences of auth.issuers.
+	// Audience of this route's tokens, or a list of them. It replaces the audiences in auth.issuers. Tokens for other
+	// routes then get 401 here, and this route's tokens get 401 elsewhere. Absent: the audiences in auth.issuers.
 	Audience OneOrMore `yaml:"audience"`
 
-	// Methods of extensions that pass, too. Each request has the route's cost. Absent: other methods are rejected.
+	// Extension methods that are also forwarded, at the route's cost. Other unknown methods are rejected. Absent: none.
 	Methods []string `yaml:"methods"`
 
-	// Rate limit of the messages that cost nothing: setting up, lists, notifications and streams. Default: 600 requests
-	// a minute for each subject
+	// Rate limit for free messages: initialization, lists, notifications and streams. Default: 600 requests a minute
+	// for each subject
 	// Reason for the default: enough for a hundred new connections a minute.
 	Limit *RouteLimit `yaml:"limit" default:"{requests: 600, per: 1m, by: subject}"`
 
-	// How a request is rejected. result: with status 200 and a text for the model. status: with the HTTP status, such
-	// as 429.
+	// Form of a rejection. result: status 200 with a text for the model. status: the HTTP status, such as 429.
 	// Reason for the default: models see no status, and some clients disconnect after an HTTP error.
 	Rejections string `yaml:"rejections" enum:"result|status" default:"result"`
 }
@@ -35,7 +34,8 @@ type MCPRule struct {
 	// How much of the quota one call uses. Absent: the route's cost.
 	Cost *int64 `yaml:"cost" min:"0" max:"2147483647"`
 
-	// A further rate limit, which counts every forwarded call as one, also a failed one. The rule's names share it.
+	// An additional rate limit. Every forwarded call counts as one, even if it fails. All names that match the rule
+	// share it.
 	Limit *RouteLimit `yaml:"limit"`
 
 	// Only for these tenants.
@@ -47,10 +47,11 @@ type MCPRule struct {
 	// Permissions that the caller must have, all of them.
 	Require []string `yaml:"require"`
 
-	// Clients ask for these permissions only when a call needs them. Lists then show the name to tokens without them.
+	// List the name even to callers that lack the required permissions, so that clients can ask for them when a call
+	// needs them.
 	StepUp bool `yaml:"step_up"`
 
-	// Nobody may use it.
+	// Reject all calls.
 	Deny bool `yaml:"deny"`
 }
 

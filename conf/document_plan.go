@@ -7,36 +7,36 @@ import (
 
 // Tiers and their limits. docs/guides/plans.md has examples.
 
-// Tier is a plan: one quota, or a list of limits.
+// Tier has one quota, or a list of limits.
 type Tier struct {
 	Limit `yaml:",inline"`
 
-	// In place of requests and the keys that go with it: up to 6 limits, all of which a request must fit. The first is
-	// the tenant's quota, which counts requests on all routes. Absent: the tier has only its quota.
+	// Up to 6 limits, instead of requests and its related keys. A request must fit all of them. The first is the
+	// tenant's quota, which counts requests on all routes. Absent: only the quota.
 	Limits []TierLimit `yaml:"limits" json:",omitempty" empty:"add a limit, such as {requests: 1000, per: 1h}"`
 }
 
 // TierLimit is one of the limits of a tier. It counts each tenant separately.
 type TierLimit struct {
-	// Name in headers, logs, usage reports and commands: up to 32 small letters, digits, dashes and underscores.
-	// Absent: tenant, which only the first limit may have.
+	// Name in headers, logs, usage reports and commands: up to 32 lowercase letters, digits, dashes and underscores.
+	// Only the first limit may have the name tenant. Absent: tenant.
 	Name string `yaml:"name"`
 
 	Limit `yaml:",inline" min:"0"`
 
-	// In place of requests: how much may be spent per window, in the unit. A budget or requests of 0 leave only credits
-	// and overage.
+	// Amount that may be spent per window, in the unit; use it instead of requests. If budget or requests is 0, only
+	// credits and overage can be used.
 	Budget Amount `yaml:"budget"`
 
-	// Unit of the budget, such as USD or tokens. The budget counts the cost of the routes whose cost has this unit.
-	// Absent: the limit counts requests.
+	// Unit of the budget, such as USD or tokens. The budget counts the routes whose cost has this unit. Absent:
+	// requests.
 	Unit string `yaml:"unit"`
 
-	// Names of the routes that count together in this limit. Absent: all.
+	// Names of the routes that share this limit. Absent: all.
 	Routes []string `yaml:"routes" empty:"name a route, or remove the key for all routes"`
 
-	// How much more may be used per window when the limit and the tenant's credits are used up. Usage reports count it
-	// separately. Absent: nothing.
+	// Extra amount that may be used per window after the limit and the tenant's credits are used up. Usage reports list
+	// it separately. Absent: none.
 	Overage Amount `yaml:"overage"`
 }
 

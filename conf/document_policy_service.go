@@ -11,19 +11,20 @@ type PolicyOpenAPI struct {
 	// Reason for the default: FastAPI serves it there.
 	URL string `yaml:"url" short:"true" default:"auto"`
 
-	// What happens to a request that does not match the document, as for a service.
-	// Reason for the default: a document may lag behind its service, so first read what would be rejected.
+	// Handling of a request that does not match the document, as in a service's openapi.validate.
+	// Reason for the default: a document can lag behind its service, so check the reports before you enforce it.
 	Validate string `yaml:"validate" enum:"off|report|enforce|requests" default:"report"`
 
-	// What enforce does with a path or method that is not in the document: refuse returns 404 or 405; pass forwards it.
-	// Reason for the default: a path that nobody documented may be open by mistake.
+	// With enforce, the handling of a path or method that is not in the document. refuse returns 404 or 405. pass
+	// forwards the request.
+	// Reason for the default: an undocumented path may be exposed by mistake.
 	Undocumented string `yaml:"undocumented" enum:"refuse|pass" default:"refuse"`
 
 	// Form of a 422: problem (RFC 9457), or fastapi, in which detail is the list of errors. Absent: problem.
 	Errors string `yaml:"errors" enum:"problem|fastapi"`
 
 	// How often sluice checks whether the document has changed.
-	// Reason for the default: the new document of a deployed service applies soon after.
+	// Reason for the default: a new document applies soon after a deployment.
 	Refresh Duration `yaml:"refresh" min:"10s" max:"24h" default:"30s"`
 }
 

@@ -8,7 +8,7 @@ type Redis struct {
 	// Name of the primary, when the addresses are sentinels.
 	Master string `yaml:"master"`
 
-	// The addresses are nodes of a Redis Cluster, or its configuration endpoint.
+	// Set it if the addresses are nodes of a Redis Cluster, or its configuration endpoint.
 	Cluster bool `yaml:"cluster"`
 
 	// Number of the database; a Redis Cluster has only 0.
@@ -24,13 +24,13 @@ type Redis struct {
 	// ACL user of the sentinels.
 	SentinelUsername string `yaml:"sentinel_username"`
 
-	// Password of the sentinels; that of the servers is not used for them. Absent: they need none.
+	// Password of the sentinels. The servers' password is not used for them. Absent: none.
 	SentinelPassword Secret `yaml:"sentinel_password"`
 
-	// Use TLS, also with the sentinels; {} is enough for a certificate of a public CA. Absent: no TLS.
+	// Connect with TLS, also to the sentinels. Write {} for a certificate from a public CA. Absent: no TLS.
 	TLS *RedisTLS `yaml:"tls"`
 
-	// Longest wait for a response; a new connection may take a second more.
+	// Timeout for a response. A new connection may take one second more.
 	// Reason for the default: far above a healthy round trip, and too short for a client to notice.
 	Timeout Duration `yaml:"timeout" min:"1ms" default:"50ms"`
 }

@@ -5,11 +5,11 @@ package conf
 // Redirect sends clients to another address.
 type Redirect struct {
 	// Path or URL, such as /new/{path.*} or https://docs.example.com/. It may have {placeholders}. The client's query
-	// is added, unless to has a ?.
+	// is appended, unless the value contains a question mark.
 	To string `yaml:"to" need:"true" short:"true"`
 
 	// 308 and 301 are permanent: browsers remember them. 307 and 308 keep the method and the body; 303 makes it a GET.
-	// Reason for the default: a permanent redirect cannot be taken back from browsers that know it.
+	// Reason for the default: browsers cache a permanent redirect, so you cannot take it back.
 	Status string `yaml:"status" enum:"301|302|303|307|308" default:"307"`
 }
 
@@ -25,14 +25,14 @@ type Respond struct {
 	// Body of the response.
 	Text string `yaml:"text" short:"true" lines:"true"`
 
-	// File with the body, in place of text; at most 8 MiB, and read again when it changes.
+	// File with the body, instead of text; at most 8 MiB, and read again when it changes.
 	File string `yaml:"file" file:"true"`
 
-	// Media type of the body. Absent: by the name of the file; text/plain for text.
+	// Media type of the body. Absent: from the file name; text/plain for text.
 	Type string `yaml:"type"`
 }
 
-// Maintenance refuses requests for some time.
+// Maintenance rejects requests for some time.
 type Maintenance struct {
 	// When clients should try again, such as 30m; they get it as Retry-After.
 	RetryAfter Duration `yaml:"retry_after" need:"true" short:"true" min:"1s" max:"366d"`

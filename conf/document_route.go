@@ -20,7 +20,7 @@ type Route struct {
 	// /exact, /prefix/*, or with {segments}: /orgs/{org}/items/*.
 	Path string `yaml:"path" role:"none" in:"file" need:"true"`
 
-	// Host name, *.example.com for every name below, or a list of them. Absent: any.
+	// Host name, *.example.com for all subdomains, or a list of them. Absent: any.
 	Hosts Hosts `yaml:"host" role:"none" in:"file" empty:"name a host, or remove the key for any host"`
 
 	// Methods. Absent: any.
@@ -38,19 +38,19 @@ type Route struct {
 	// The service that gets the requests. Required, unless the route has redirect, respond or maintenance.
 	Service string `yaml:"service" role:"destination" in:"file"`
 
-	// Sends clients to another path or URL.
+	// Redirect clients to another path or URL.
 	Redirect *Redirect `yaml:"redirect" role:"traffic" in:"file"`
 
 	// A fixed response.
 	Respond *Respond `yaml:"respond" role:"traffic" in:"file"`
 
-	// Returns 503 to everybody, as in maintenance: 30m. The service may stay in the route meanwhile.
+	// Return 503 to all callers, as in maintenance: 30m. The route can keep its service meanwhile.
 	Maintained *Maintenance `yaml:"maintenance" role:"traffic" in:"file"`
 
 	// Another service for some tenants or tiers.
 	ServiceFor ServiceFor `yaml:"service_for" role:"destination" in:"file"`
 
-	// Other services for a part of the callers, such as a new version. The assignment is sticky.
+	// Send a share of the callers to other services, such as a canary. The assignment is sticky.
 	Split []Split `yaml:"split" role:"destination" in:"file"`
 
 	// Services that get a copy of each request, after the real one. Their responses are discarded, and no client waits
@@ -60,56 +60,56 @@ type Route struct {
 	// Prefix removed from the path; the service gets it in X-Forwarded-Prefix.
 	Strip string `yaml:"strip" role:"destination" in:"file"`
 
-	// Which of the service's own addresses in its responses are changed into those that clients use: redirects
-	// (Location, Content-Location, Refresh) by host, scheme and strip; cookies (their Path) by strip.
+	// Rewrite the service's own addresses in responses to the public ones. redirects changes host, scheme and stripped
+	// prefix in Location, Content-Location and Refresh. cookies adds the stripped prefix to a cookie's Path.
 	// Reason for the default: a client that follows a redirect must reach the service again.
 	Rewrites []string `yaml:"rewrite_response" role:"none" in:"file" enum:"redirects|cookies" default:"[redirects]"`
 
-	// Requests that did not come by HTTPS get a permanent redirect to it, as from a listener with redirect. For a
-	// listener on which other routes serve plain requests.
+	// Redirect plain HTTP requests permanently to HTTPS. Use it if other routes on the listener serve plain HTTP;
+	// otherwise set the listener's redirect.
 	HTTPSOnly bool `yaml:"https_only" role:"transport" in:"file,policy" json:",omitempty"`
 
-	// required: 401 without a valid credential; optional: a missing credential is accepted, an invalid one gets 401;
-	// none: credentials are not checked. A route without a service and without conditions for callers has none.
+	// required: a request without a valid credential gets 401. optional: a missing credential is accepted, an invalid
+	// one gets 401. none: credentials are not checked. A route without a service and without conditions for callers
+	// defaults to none.
 	// Reason for the default: a route is open only by an explicit decision.
 	Auth string `yaml:"auth" role:"access" in:"file,policy" enum:"required|optional|none" default:"required"`
 
-	// Where a credential may be besides the header, because pages cannot set a header for a WebSocket or an
-	// EventSource: subprotocol, query or cookie, with a name as in query:token, or without one for access_token.
-	// Default: [subprotocol] with auth: required, else none.
+	// Other places for the credential, because browsers cannot set a header on a WebSocket or an EventSource:
+	// subprotocol, query or cookie. Add a name as in query:token; without one, the name is access_token. Default:
+	// [subprotocol] with auth: required, else none.
 	TokenFrom []string `yaml:"token_from" role:"identity" in:"file,policy"`
 
 	// Permissions that the caller must have, all of them.
 	Require []string `yaml:"require" role:"access,identity" in:"file,policy"`
 
-	// The authorizer that is asked whether a request may pass.
+	// Name of the authorizer that must allow each request.
 	Authorizer string `yaml:"authorizer" role:"access" in:"file,policy" json:",omitempty"`
 
-	// Rule in CEL that must be true, or the request gets 403. It knows tenant, tier, subject, permissions, claims,
+	// CEL rule that must be true, or the request gets 403. It can use tenant, tier, subject, permissions, claims,
 	// request.method, request.host, request.path and request.headers.
 	Allow string `yaml:"allow" role:"access" in:"file,policy" json:",omitempty" lines:"true"`
 
-	// A further rate limit for this route.
+	// An additional rate limit for this route.
 	Limit *RouteLimit `yaml:"limit" role:"traffic" in:"file,policy"`
 
-	// How much of the quota one request uses: a number, or where its response says it. 0 uses nothing, which holds for
-	// routes without a service.
+	// How much of the quota one request uses: a number, or a mapping that reads the cost from the response. 0 is free,
+	// and is the default for routes without a service.
 	// Reason for the default: one request counts as one.
 	Cost Cost `yaml:"cost" role:"traffic" in:"file,policy" default:"1"`
 
-	// The service is an MCP server: mcp: {} gives discovery, sessions, readable rejections and usage by tool. Absent:
-	// requests are not read as MCP.
+	// Treat the service as an MCP server. mcp: {} enables discovery, sessions, readable rejections and usage by tool.
+	// Absent: none.
 	MCP *MCP `yaml:"mcp" role:"access,identity,traffic" in:"file" json:",omitempty"`
 
 	// How long the service may take to respond. Default: the service's timeout.request
 	Timeout Duration `yaml:"timeout" role:"none" in:"file,policy" min:"1ms"`
 
-	// When a failed request of this route is retried. It replaces the service's retry completely. Absent: as the
-	// service says.
+	// Retry settings that replace the service's completely. Absent: the service's retry.
 	Retry *Retry `yaml:"retry" role:"none" in:"file,policy"`
 
-	// Address lists of this route. allow alone admits only its networks. Beside deny, it names the exceptions; no
-	// other allow list admits an address that is denied here.
+	// IP allow and deny lists of this route. With only allow, all other addresses are rejected. With deny, allow lists
+	// the exceptions. No other allow list overrides this deny.
 	IP IPLists `yaml:"ip" role:"access" in:"file,policy"`
 
 	// Largest request body; larger ones get 413. Absent: any size.
@@ -127,22 +127,21 @@ type Route struct {
 	// Firewall settings of this route.
 	WAF *RouteWAF `yaml:"waf" role:"traffic" in:"file,policy"`
 
-	// What a request may look like. Absent: the top-level accept.
+	// Limits on the content type, size and encoding of requests. Absent: the top-level accept.
 	Accept *Accept `yaml:"accept" role:"traffic" in:"file,policy"`
 
-	// Cross-origin rules of this route, which replace the top-level ones completely. Absent: the top-level cors;
-	// origins: [] for none.
+	// CORS rules that replace the top-level ones completely. origins: [] allows no origin. Absent: the top-level cors.
 	CORS *CORS `yaml:"cors" role:"traffic" in:"file,policy"`
 
 	// Compression of this route's responses: on, off, or settings that replace the top-level ones completely. Absent:
 	// the top-level compress.
 	Compress *Compress `yaml:"compress" role:"none" in:"file,policy"`
 
-	// Only in a RoutePolicy: the capacity of each Service behind its targets. A file has it at the service.
+	// Only in a RoutePolicy: the capacity of each Service behind its targets. In a file, set it on the service.
 	Capacity *Capacity `yaml:"capacity" role:"none" in:"policy" json:",omitempty"`
 
-	// Only in a RoutePolicy: the OpenAPI document of each Service behind its targets: auto, a path, or a mapping. A
-	// file has it at the service.
+	// Only in a RoutePolicy: the OpenAPI document of each Service behind its targets: auto, a path, or a mapping. In a
+	// file, set it on the service.
 	OpenAPI *PolicyOpenAPI `yaml:"openapi" role:"none" in:"policy" json:",omitempty"`
 
 	Rule *Rule `json:"-" role:"none"` // nil: a route of the file
@@ -164,11 +163,11 @@ type Split struct {
 	// The service that gets them.
 	Service string `yaml:"service" need:"true"`
 
-	// Share of the callers: tenants, or subjects without a tenant, or anonymous browsers, which get a cookie. A larger
-	// share keeps all callers of the smaller one. Absent: none.
+	// Share of the callers. They are assigned by tenant, by subject if they have no tenant, and by a cookie if they are
+	// anonymous browsers. Raising the share keeps the callers that are already assigned. Absent: none.
 	Weight Percent `yaml:"weight"`
 
-	// Requests with these headers get the service, too, whoever sends them; * means any value.
+	// Requests with these headers also go to the service, from any caller. * matches any value.
 	Headers map[string]string `yaml:"headers"`
 }
 

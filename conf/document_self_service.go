@@ -9,11 +9,11 @@ type SelfService struct {
 	// Reason for the default: few services have such a path.
 	Path string `yaml:"path" default:"/self-service"`
 
-	// Host name, *.example.com for every name below, or a list of them. Absent: any.
+	// Host name, *.example.com for all subdomains, or a list of them. Absent: any.
 	Hosts Hosts `yaml:"host" empty:"name a host, or remove the key for any host"`
 
-	// Permissions that every caller needs, all of them. With [], every credential of a tenant may read.
-	// Reason for the default: usage and requests show what a tenant's other users do.
+	// Permissions that every caller needs, all of them. With [], any credential of a tenant has read access.
+	// Reason for the default: usage and requests reveal the activity of a tenant's other users.
 	Require []string `yaml:"require" default:"['account:read']"`
 
 	// Who may manage API keys, and how many. It needs auth.api_keys.
@@ -22,44 +22,44 @@ type SelfService struct {
 	// Who may manage domains, and how many. Absent: nobody.
 	Domains *SelfServiceDomains `yaml:"domains"`
 
-	// Rate limit of each tenant. People who may manage keys have a count of their own, and so do API keys that may.
-	// These requests use no quota.
-	// Reason for the default: enough for some people and a dashboard, too little to slow the database down.
+	// Rate limit of each tenant. Users who may manage keys are counted separately, and so are API keys with that
+	// permission. These requests use no quota.
+	// Reason for the default: it serves a few users and a dashboard, and cannot slow the database down.
 	Limit *Limit `yaml:"limit" default:"{requests: 300, per: 1m}"`
 
 	// Cross-origin rules, which replace the top-level ones completely. Absent: the top-level cors.
 	CORS *CORS `yaml:"cors"`
 
-	// A page for browsers, to which refusals link. It needs an application in auth.logins. Absent: only the API.
+	// A page for browsers, to which rejections link. It needs an application in auth.logins. Absent: only the API.
 	Page *SelfServicePage `yaml:"page"`
 }
 
 // SelfServiceKeys says who may manage a tenant's API keys.
 type SelfServiceKeys struct {
-	// Further permissions needed to create, change, rotate and revoke keys, all of them.
-	// Reason for the default: a key outlives the session of its maker.
+	// Additional permissions needed to create, change, rotate and revoke keys, all of them.
+	// Reason for the default: a key outlives the session of the user who created it.
 	Require []string `yaml:"require" default:"['account:keys']"`
 
-	// How many keys a tenant may have before it can create no more. Those of operators count; expired ones do not.
+	// Number of keys at which a tenant can create no more. Keys that operators created count; expired keys do not.
 	// Reason for the default: one for each integration and environment of most customers.
 	Max int `yaml:"max" min:"1" max:"1000" default:"20"`
 }
 
 // SelfServiceDomains says who may manage a tenant's domains.
 type SelfServiceDomains struct {
-	// Your own domains, such as acme.example. No tenant can add one of them, or a name below.
+	// Your own domains, such as acme.example. Tenants cannot add them or their subdomains.
 	Reserved []string `yaml:"reserved" need:"true" empty:"name your own domains, such as [acme.example]"`
 
-	// Further permissions needed to add and remove domains, all of them.
-	// Reason for the default: a domain takes all requests to its name.
+	// Additional permissions needed to add and remove domains, all of them.
+	// Reason for the default: a domain decides where all requests to that name go.
 	Require []string `yaml:"require" default:"['account:domains']"`
 
-	// How many domains a tenant may have before it can add no more.
+	// Number of domains at which a tenant can add no more.
 	// Reason for the default: each one uses the CA's rate limits, which all tenants share.
 	Max int `yaml:"max" min:"1" max:"1000" default:"5"`
 
-	// DNS servers that are asked for the TXT record by which a tenant proves a domain, as IP or IP:port. Absent: those
-	// of acme.resolvers, or else those of the system.
+	// DNS servers for looking up the TXT record that proves ownership of a domain, as IP or IP:port. Absent:
+	// acme.resolvers, or else the system's resolvers.
 	Resolvers []string `yaml:"resolvers"`
 }
 
@@ -68,11 +68,10 @@ type SelfServicePage struct {
 	// Name of your platform.
 	Name string `yaml:"name" short:"true" need:"true"`
 
-	// Image file that stands before the name: SVG, PNG, JPEG or WebP. Absent: none.
+	// Logo file, shown before the name: SVG, PNG, JPEG or WebP. Absent: none.
 	Logo string `yaml:"logo" file:"true"`
 
-	// Colour of links and buttons, such as "#0b7285". The page makes it darker or lighter where the contrast needs
-	// that. Absent: blue.
+	// Colour of links and buttons, such as "#0b7285". The page adjusts its lightness for contrast. Absent: blue.
 	Color string `yaml:"color"`
 }
 

@@ -5,7 +5,7 @@ package conf
 // Logs are the log streams.
 type Logs struct {
 	// Level of the operational log on standard error.
-	// Reason for the default: starts, stops and what people must know.
+	// Reason for the default: it shows starts, stops and events that operators must know about.
 	Level string `yaml:"level" enum:"debug|info|warn|error" default:"info"`
 
 	// Form of the operational log; auto is text on a terminal and json elsewhere.
@@ -21,11 +21,11 @@ type Logs struct {
 	// Redacted headers and bodies, for debugging. Off by default; when on, only until a set time.
 	Payload PayloadLog `yaml:"payload"`
 
-	// What is removed from every log before it is written.
+	// Redaction of secrets and personal data in all logs.
 	Redact Redact `yaml:"redact"`
 
-	// Where logs go in addition to their files, by name. An output that is slow or down delays no request and no other
-	// output.
+	// Log destinations in addition to the files, by name. A slow or unreachable output delays neither requests nor
+	// other outputs.
 	Outputs map[string]LogOutput `yaml:"outputs"`
 }
 
@@ -36,7 +36,7 @@ type AccessLog struct {
 	File string `yaml:"file" default:"stdout"`
 
 	// How long rotated files are kept.
-	// Reason for the default: a fortnight covers most investigations, and is acceptable for data protection.
+	// Reason for the default: two weeks cover most investigations, and are acceptable for data protection.
 	Keep Duration `yaml:"keep" min:"1m" default:"14d"`
 
 	// Total size of the files.
@@ -72,7 +72,7 @@ type PayloadLog struct {
 	MaxSize Size `yaml:"max_size" min:"1MiB" default:"1GiB"`
 
 	// How much of each body is kept, after redaction.
-	// Reason for the default: most bodies are smaller, and the beginning of the others says most.
+	// Reason for the default: most bodies are smaller, and the beginning of a larger one is usually enough.
 	MaxBody Size `yaml:"max_body" min:"1B" max:"1MiB" default:"16KiB"`
 
 	// Share of all requests that are captured; needs until.
@@ -82,8 +82,8 @@ type PayloadLog struct {
 	// When sampling ends, at most 7d ahead.
 	Until Time `yaml:"until"`
 
-	// Further requests to capture, by a name of your choice. The admin API can also start captures, without a change of
-	// the file.
+	// More requests to capture, by a name of your choice. sluice logs capture and the admin API start captures without
+	// a change to the file.
 	Capture map[string]Capture `yaml:"capture"`
 }
 
@@ -108,8 +108,8 @@ type Capture struct {
 
 // Redact says what is removed from logs before they are written.
 type Redact struct {
-	// What replaces a removed value: mask writes its kind; hash writes its kind and a keyed hash, which is the same for
-	// equal values; drop writes nothing.
+	// Replacement for a redacted value. mask writes its kind. hash writes its kind and a keyed hash, so equal values
+	// can be matched. drop writes nothing.
 	// Reason for the default: nothing of the value is kept.
 	Mode string `yaml:"mode" enum:"mask|hash|drop" default:"mask"`
 
@@ -125,7 +125,7 @@ type Redact struct {
 	// Regular expressions by name; text that matches is removed.
 	Patterns map[string]string `yaml:"patterns"`
 
-	// Detectors that are not used.
+	// Detectors to turn off.
 	Off []string `yaml:"off" enum:"field|email|phone|card|iban|id|ip|jwt|key|password|entropy"`
 }
 
@@ -139,8 +139,8 @@ type LogOutput struct {
 	// Reason for the default: no part of a line is lost.
 	Format string `yaml:"format" enum:"json|cef" default:"json"`
 
-	// For syslog, rfc5424 or rfc3164; for otlp, http/protobuf or grpc. Absent: rfc3164 for the system's log and for
-	// Unix stream sockets, grpc for port 4317, otherwise the first.
+	// For syslog, rfc5424 or rfc3164; for otlp, http/protobuf or grpc. By default, syslog uses rfc5424, but rfc3164 for
+	// the system log and Unix stream sockets. otlp uses http/protobuf, but grpc for port 4317.
 	Protocol string `yaml:"protocol" enum:"rfc5424|rfc3164|http/protobuf|grpc"`
 
 	// Destination: udp://, tcp://, tls:// or unix:// for syslog, http:// or https:// for the others, with the path that
@@ -171,22 +171,22 @@ type LogOutput struct {
 	Token Secret `yaml:"token"`
 
 	// Key that signs the requests of a webhook as Standard Webhooks specifies: at least 16 characters, or whsec_ and
-	// base64. Absent: they are not signed.
+	// base64. Absent: unsigned.
 	Secret Secret `yaml:"secret"`
 
 	// Longest time for one delivery.
 	// Reason for the default: a slower receiver counts as down.
 	Timeout Duration `yaml:"timeout" min:"10ms" default:"10s"`
 
-	// Memory for lines that wait.
-	// Reason for the default: about 16,000 lines, which are seconds of a busy node.
+	// Memory for queued lines.
+	// Reason for the default: it holds about 16,000 lines, a few seconds of a busy node.
 	Buffer Size `yaml:"buffer" min:"64KiB" default:"8MiB"`
 
-	// Disk space in node.data_dir for lines that wait when the memory is full; 0 drops them instead.
+	// Disk space in node.data_dir for queued lines when the buffer is full. With 0, they are dropped.
 	// Reason for the default: half a million lines, enough for a restart of the receiver.
 	Spill Size `yaml:"spill" default:"256MiB"`
 
-	// A private CA, or a client certificate. Absent: the CAs of the system and of trusted_ca apply.
+	// A private CA, or a client certificate. Absent: the system's CAs and trusted_ca.
 	TLS *ReceiverTLS `yaml:"tls"`
 }
 
@@ -206,22 +206,22 @@ type Traces struct {
 	// Reason for the default: enough to see patterns, at little cost.
 	Sample Percent `yaml:"sample" default:"1%"`
 
-	// A private CA, or a client certificate. Absent: the CAs of the system and of trusted_ca apply.
+	// A private CA, or a client certificate. Absent: the system's CAs and trusted_ca.
 	TLS *ReceiverTLS `yaml:"tls"`
 }
 
 // Alerts has the conditions that raise an alert, and who is notified.
 type Alerts struct {
 	// How often rules are evaluated.
-	// Reason for the default: soon enough for people, at a hundredth of a processor at most.
+	// Reason for the default: it is soon enough for people, and takes at most 1 % of a CPU.
 	Interval Duration `yaml:"interval" min:"100ms" default:"10s"`
 
-	// How long an alert waits for others of its rule, so that they are sent together.
+	// How long an alert waits for more alerts of the same rule, so that they are sent together.
 	// Reason for the default: things that fail together are reported together.
 	GroupWait Duration `yaml:"group_wait" default:"10s"`
 
-	// How often a receiver is notified again of an alert that lasts.
-	// Reason for the default: often enough that nobody forgets it, and not every hour.
+	// How often a receiver is reminded of an alert that is still firing.
+	// Reason for the default: the alert is not forgotten, and does not interrupt every hour.
 	Repeat Duration `yaml:"repeat" min:"1s" default:"4h"`
 
 	// Conditions by name, in addition to the default rules; off disables the default rule of that name.
@@ -254,18 +254,18 @@ type Webhook struct {
 	Key Secret `yaml:"key"`
 
 	// Key that signs the requests as Standard Webhooks specifies: at least 16 characters, or whsec_ and base64. Absent:
-	// they are not signed.
+	// unsigned.
 	Secret Secret `yaml:"secret"`
 
-	// Lowest severity of the alerts that it gets.
-	// Reason for the default: all alerts.
+	// Lowest severity that is sent to this receiver.
+	// Reason for the default: it gets all alerts.
 	Severity string `yaml:"severity" enum:"info|ticket|page" default:"info"`
 
 	// Longest wait for a response.
 	// Reason for the default: chat services can take that long on a bad day.
 	Timeout Duration `yaml:"timeout" min:"100ms" default:"10s"`
 
-	// A private CA, or a client certificate. Absent: the CAs of the system and of trusted_ca apply.
+	// A private CA, or a client certificate. Absent: the system's CAs and trusted_ca.
 	TLS *ReceiverTLS `yaml:"tls"`
 }
 
@@ -286,7 +286,7 @@ type Alertmanager struct {
 	// Bearer token.
 	Token Secret `yaml:"token"`
 
-	// Lowest severity of the alerts that it gets.
+	// Lowest severity that is sent to this receiver.
 	// Reason for the default: it routes alerts itself.
 	Severity string `yaml:"severity" enum:"info|ticket|page" default:"info"`
 
@@ -294,7 +294,7 @@ type Alertmanager struct {
 	// Reason for the default: the same as for webhooks.
 	Timeout Duration `yaml:"timeout" min:"100ms" default:"10s"`
 
-	// A private CA, or a client certificate. Absent: the CAs of the system and of trusted_ca apply.
+	// A private CA, or a client certificate. Absent: the system's CAs and trusted_ca.
 	TLS *ReceiverTLS `yaml:"tls"`
 }
 
@@ -319,20 +319,20 @@ type Email struct {
 	// Password at the mail server.
 	Password Secret `yaml:"password"`
 
-	// Logs in with an access token instead of a password (XOAUTH2), as Exchange Online requires. Without username, the
-	// mailbox is that of from.
+	// Log in with an access token instead of a password (XOAUTH2), as Exchange Online requires. Without username, the
+	// mailbox is the from address.
 	OAuth *MailOAuth `yaml:"oauth"`
 
-	// Lowest severity of the alerts that it gets.
-	// Reason for the default: all alerts.
+	// Lowest severity that is sent to this receiver.
+	// Reason for the default: it gets all alerts.
 	Severity string `yaml:"severity" enum:"info|ticket|page" default:"info"`
 
 	// Longest time that sending may take.
 	// Reason for the default: mail servers delay unknown senders.
 	Timeout Duration `yaml:"timeout" min:"100ms" default:"30s"`
 
-	// A private CA, a client certificate, or another name to verify. Absent: the CAs of the system and of trusted_ca
-	// apply, but a relay at a loopback address that needs no log-in may have any certificate.
+	// A private CA, a client certificate, or another name to verify. Without it, a relay at a loopback address that
+	// needs no login may have any certificate. Absent: the system's CAs and trusted_ca.
 	TLS *ReceiverTLS `yaml:"tls"`
 }
 

@@ -7,25 +7,25 @@ type Limit struct {
 	// Requests per window.
 	Requests int64 `yaml:"requests" need:"true" or:"budget|limits" min:"1" max:"2147483647"`
 
-	// Length of the window; or day, week or month for a calendar window, whose count restarts at midnight, on Monday or
-	// on the 1st.
+	// Length of the window, or day, week or month for a calendar window. A calendar window resets at midnight, on
+	// Monday or on the 1st.
 	// Reason for the default: quotas are sold by the hour.
 	Per Period `yaml:"per" min:"1s" max:"366d" default:"1h"`
 
-	// Time zone in which a calendar day, week or month begins: a name of the IANA database, such as Europe/Berlin.
-	// Absent: for a month usage.time_zone, otherwise UTC.
+	// Time zone in which a calendar day, week or month begins: an IANA name, such as Europe/Berlin. Absent:
+	// usage.time_zone for a month, otherwise UTC.
 	TimeZone string `yaml:"time_zone" json:",omitempty"`
 
-	// sliding: any trailing window holds at most the limit; fixed: the count restarts when the clock reaches a multiple
-	// of the window. A calendar window is always fixed.
-	// Reason for the default: a fixed window admits twice the limit around its edge.
+	// sliding: no trailing window exceeds the limit. fixed: the count resets when the clock reaches a multiple of the
+	// window. A calendar window is always fixed.
+	// Reason for the default: a fixed window admits twice the limit around its reset.
 	Window string `yaml:"window" enum:"sliding|fixed" default:"sliding"`
 
-	// How fast the quota may be used. Absent: at any speed.
+	// A burst limit: how fast the quota may be used. Absent: none.
 	Burst *Burst `yaml:"burst"`
 
-	// Maximum requests in flight, at each node; further ones get 429. WebSockets and other streams no longer count
-	// once their response has begun. Absent: any number.
+	// Maximum requests in flight on each node; more get 429. A WebSocket or other stream stops counting once its
+	// response has begun. Absent: unlimited.
 	Concurrent int64 `yaml:"concurrent" json:",omitempty" min:"1" max:"1000000"`
 }
 
@@ -42,18 +42,19 @@ type Burst struct {
 type RouteLimit struct {
 	Limit `yaml:",inline"`
 
-	// What is counted separately: each tenant (an anonymous caller counts by address), each subject, each client
-	// address, or the route as a whole.
+	// The key by which requests are counted: tenant (anonymous callers count by address), subject, client address, or
+	// the route as a whole.
 	// Reason for the default: one tenant must not use up another's share.
 	By string `yaml:"by" enum:"tenant|subject|address|route" default:"tenant"`
 
-	// In place of requests: how much may be spent per window, in the unit of the cost.
+	// Amount that may be spent per window, in the unit of the cost; use it instead of requests.
 	Budget Amount `yaml:"budget" json:",omitempty"`
 
 	// Another budget, or number of requests, for tenants of these tiers.
 	Tiers map[string]Amount `yaml:"tiers" json:",omitempty"`
 
-	// What a request takes from this limit alone: a number, or where its response says it. Absent: the route's cost.
+	// Cost of a request for this limit only: a number, or a mapping that reads the cost from the response. Absent: the
+	// route's cost.
 	Cost *Cost `yaml:"cost" json:",omitempty"`
 }
 
@@ -74,21 +75,21 @@ type Limits struct {
 	// Reason for the default: a limit that is not enforced protects nothing.
 	Mode string `yaml:"mode" enum:"enforce|shadow" default:"enforce"`
 
-	// Whether a node keeps on disk what tenants, subjects and routes have used, so that no quota restarts after a crash
-	// or a restart, also of all nodes of a cluster. A power cut loses at most 1 % of a quota.
-	// Reason for the default: otherwise a client that can crash a node would get new quotas; the cost is a disk sync
-	// for every 300th part of a quota, which many tenants share.
+	// Store the used quota of tenants, subjects and routes on disk, so that it survives a crash or a restart, even of
+	// the whole cluster. A power cut loses at most 1 % of a quota. It costs one disk sync for every 300th of a quota,
+	// and many tenants share a sync.
+	// Reason for the default: otherwise a client that can crash a node would get a new quota.
 	Durable bool `yaml:"durable" default:"true"`
 
-	// What happens when nodes of a cluster fail or are cut off: available still serves callers that are below their
-	// quota, and meanwhile admits up to twice a limit in a window; strict never admits more than a limit, and rejects
+	// Behaviour when cluster nodes fail or are cut off. available keeps serving callers that are below their quota, and
+	// admits up to twice a limit per window during the fault. strict never admits more than a limit, and rejects
 	// requests instead.
 	// Reason for the default: a fault of the limiter must not reject good traffic.
 	Partition string `yaml:"partition" enum:"strict|available" default:"available"`
 
-	// Key that hashes the names under which nodes count: the same on all nodes, at least 16 characters. With another
-	// key, all counts restart. Absent: derived from the cluster's first secret and kept in limits.key in the data
-	// directory; required when nodes share Redis without a cluster section.
+	// Secret for hashing the keys of counters: at least 16 characters, and the same on all nodes. Changing it resets
+	// all counts. It is required when nodes share Redis without a cluster section. Absent: derived from the cluster's
+	// first secret, and stored in DATA_DIR/limits.key.
 	Key Secret `yaml:"key"`
 }
 
@@ -97,17 +98,17 @@ type Service struct {
 	// Base URLs.
 	Upstreams []Upstream `yaml:"upstreams" need:"true" empty:"add one, such as \"http://127.0.0.1:8000\""`
 
-	// auto: HTTP/1.1, or what TLS negotiates; h2c: HTTP/2 without TLS, for gRPC.
+	// auto: HTTP/1.1, or the protocol that TLS negotiates. h2c: HTTP/2 without TLS, for gRPC.
 	// Reason for the default: nearly every service supports it.
 	Protocol string `yaml:"protocol" enum:"auto|h2c" default:"auto"`
 
-	// How an upstream is chosen. hash keeps requests with the same hash_on at one upstream.
+	// Load balancing policy. hash sends requests with the same hash_on value to the same upstream.
 	// Reason for the default: a slow upstream gets fewer requests automatically.
 	Balance string `yaml:"balance" enum:"round_robin|least_request|two_choices|hash" default:"least_request"`
 
-	// What balance: hash looks at: tenant, subject, address, host, path, uri (path and query), header:NAME, cookie:NAME
-	// or query:NAME. Of a list, the first that the request has counts; without any, the client's address. Absent:
-	// tenant.
+	// The key for balance: hash. One of tenant, subject, address, host, path, uri (path and query), header:NAME,
+	// cookie:NAME or query:NAME. With a list, sluice uses the first key that the request has. If it has none, sluice
+	// uses the client's address. Absent: tenant.
 	HashOn OneOrMore `yaml:"hash_on"`
 
 	// Sticky sessions: a cookie keeps a client at the upstream that served it first. Write {}, the name of the cookie,
@@ -117,35 +118,34 @@ type Service struct {
 	// Host header that the upstream gets. Default: the client's.
 	Host string `yaml:"host"`
 
-	// Whether requests get Via: 1.1 sluice, as RFC 9110 requires of gateways. Some servers, such as nginx, do not
-	// compress responses to requests that have it, unless gzip_proxied says so.
-	// Reason for the default: nginx and HAProxy send none, and nginx as a service does not compress for requests that
-	// have it.
+	// Add Via: 1.1 sluice to requests, as RFC 9110 requires of gateways.
+	// Reason for the default: nginx and HAProxy send none, and an nginx upstream does not compress responses to such
+	// requests unless gzip_proxied is set.
 	Via bool `yaml:"via" default:"false"`
 
-	// How long the upstream may take.
+	// Timeouts for the upstreams.
 	Timeout ServiceTimeouts `yaml:"timeout"`
 
-	// When a failed request is retried.
+	// Retries of failed requests.
 	Retry Retry `yaml:"retry"`
 
 	// Active health checks. Absent: none.
 	Health *Health `yaml:"health"`
 
-	// A simpler spelling of breaker, which does not compare upstreams: it takes one out of service after errors in a
-	// row. Absent: never.
+	// A simpler form of breaker, which does not compare upstreams. It ejects an upstream after consecutive errors.
+	// Absent: none.
 	Eject *Eject `yaml:"eject"`
 
-	// Circuit breaker of each upstream, in place of eject. When the circuits of all upstreams are open, requests get
-	// 503 at once. Absent: none.
+	// Circuit breaker of each upstream, instead of eject. When the circuits of all upstreams are open, requests get 503
+	// at once. Absent: none.
 	Breaker *Breaker `yaml:"breaker"`
 
-	// Maximum connections to each upstream, including those of streams and WebSockets; further requests wait for one.
-	// Absent: half of the files that the process may have open.
+	// Maximum connections to each upstream, including streams and WebSockets. More requests wait for a free one.
+	// Absent: half of the open file limit.
 	MaxConns int `yaml:"max_connections" min:"1"`
 
-	// Requests that the service can work on at once. When there are more, they wait, and tenants are served in turn.
-	// WebSockets and other streams no longer count once their response has begun. Absent: no bound.
+	// Number of requests that the service can handle at once. More requests wait in a fair queue, which serves tenants
+	// in turn. A WebSocket or other stream stops counting once its response has begun. Absent: unlimited.
 	Capacity *Capacity `yaml:"capacity"`
 
 	// Maximum idle connections to each upstream.
@@ -163,15 +163,15 @@ type Service struct {
 
 // Capacity is how much a service can do at once.
 type Capacity struct {
-	// Maximum requests of each node at the service at once, over all its upstreams.
+	// Maximum requests in flight from each node to the service, over all its upstreams.
 	Requests int `yaml:"requests" need:"true" or:"per_replica" short:"true" min:"1" max:"1000000"`
 
-	// Requests that one replica of the service can work on at once, in place of requests. The gateway multiplies it by
-	// the healthy endpoints, and divides the result among the live nodes.
+	// Requests that one replica can handle at once; use it instead of requests. sluice multiplies it by the number of
+	// healthy endpoints, and divides the result among the live nodes.
 	PerReplica int `yaml:"per_replica" min:"1" max:"1000000" json:",omitempty"`
 
-	// How long a request waits in the queue before it gets 503. The first request of the tenant that has the fewest at
-	// the service waits up to the route's timeout.
+	// How long a request waits in the queue before it gets 503. For the tenant with the fewest requests in flight, the
+	// first queued request waits up to the route's timeout.
 	// Reason for the default: an interactive client that waits longer has usually given up or tried again.
 	Wait Duration `yaml:"wait" min:"1ms" max:"1h" default:"1s"`
 }
@@ -185,32 +185,32 @@ type Upstream struct {
 	// Reason for the default: equal shares.
 	Weight int `yaml:"weight" min:"1" max:"1000000" default:"1"`
 
-	// It gets requests only while no other upstream is available, and those that have failed at all others.
+	// Use this upstream only when no other is available, or when a request has failed at all others.
 	Backup bool `yaml:"backup"`
 }
 
 // ServiceTimeouts limits the stages of one exchange with an upstream.
 type ServiceTimeouts struct {
-	// Time to connect, TCP and TLS together. Absent: the same as request, but 1s for TCP while another upstream can be
-	// tried.
+	// Timeout for connecting, TCP and TLS together. Absent: same as request, but 1s for TCP while another upstream can
+	// be tried.
 	Connect Duration `yaml:"connect" min:"1ms"`
 
 	// Time from the end of the request, including its body, to the end of the response's header. Default: the same as
 	// request
 	Header Duration `yaml:"header" min:"1ms"`
 
-	// How long the service may take until the header of its response is complete, over all attempts. Time in which the
-	// request's body is being sent does not count. What follows the header may last as long as data flows: see idle.
-	// Reason for the default: as long as nginx waits; long polls are made to end before that.
+	// Timeout for the complete response header, over all attempts. The time spent sending the request body does not
+	// count. The response body may take any time while data flows: see idle.
+	// Reason for the default: as in nginx; long polls are designed to end sooner.
 	Request Duration `yaml:"request" min:"1ms" default:"60s"`
 
-	// Longest silence of either side during a body or a tunnel, which may itself last any time.
+	// Longest time without data during a body or a tunnel. The total time is unlimited.
 	// Reason for the default: event streams usually send something more often than that.
 	Idle Duration `yaml:"idle" min:"1ms" default:"60s"`
 
-	// How long an idle connection to the upstream may be reused. Set it below the time after which the service closes
-	// idle connections. Absent: one second less than its Keep-Alive header says; without that header 4s, and 750ms for
-	// requests that cannot be repeated, such as POST.
+	// How long an idle connection to the upstream may be reused. Set it below the service's own idle timeout. By
+	// default it is one second less than the service's Keep-Alive header. Without that header it is 4s, or 750ms for
+	// requests that cannot be retried, such as POST.
 	Keepalive Duration `yaml:"keepalive" min:"1ms"`
 }
 
@@ -220,29 +220,30 @@ type Retry struct {
 	// Reason for the default: the second try finds another upstream; a third would add load to a service in trouble.
 	Attempts int `yaml:"attempts" min:"1" max:"10" default:"2"`
 
-	// Maximum retries, as a share of the requests to the service; more than 20% counts as 20%. Attempts that could not
-	// connect do not count.
+	// Maximum retries, as a share of the requests to the service. Values above 20% count as 20%. Attempts that could
+	// not connect do not count.
 	// Reason for the default: a failing service must not get twice the load.
 	Budget Percent `yaml:"budget" default:"20%"`
 
-	// Delay before a retry at an upstream that has already failed. It is an exponential backoff with
-	// jitter, up to 1s; Retry-After of a 503 extends it up to 2s. Another upstream is tried at once.
+	// Delay before a retry at an upstream that has already failed: exponential backoff with jitter, up to 1s. The
+	// Retry-After of a 503 extends it up to 2s. A retry at another upstream has no delay.
 	// Reason for the default: long enough for a worker to restart its event loop, too short to notice.
 	Backoff Duration `yaml:"backoff" min:"1ms" max:"1s" default:"25ms"`
 
-	// Which failures are retried: connect (nothing was sent) for every method, the others for idempotent methods whose
-	// body is still complete.
+	// Failures that are retried. connect (nothing was sent) applies to every method. The others apply to idempotent
+	// methods, if sluice still has the whole body.
 	// Reason for the default: in both cases the upstream has not responded.
 	On []string `yaml:"on" enum:"connect|500|502|503|504|reset|timeout" default:"[connect, reset]"`
 }
 
 // Health is an active health check.
 type Health struct {
-	// Path that returns 2xx or 3xx when the upstream is healthy. A gRPC server is asked by its standard health service.
+	// Path that returns 2xx or 3xx when the upstream is healthy. For a gRPC server, sluice uses the standard health
+	// service.
 	// Reason for the default: the usual path.
 	Path string `yaml:"path" default:"/health"`
 
-	// The service whose status a gRPC server is asked for, such as shop.Cart. Absent: the server as a whole.
+	// Service name for a gRPC health check, such as shop.Cart. Absent: the whole server.
 	GRPCService string `yaml:"grpc_service"`
 
 	// Time between checks.
@@ -279,27 +280,27 @@ type Eject struct {
 
 // Breaker opens the circuit of an upstream that fails, and closes it after good responses while it is half-open.
 type Breaker struct {
-	// Failures in a row (no connection, reset, timeout, 5xx) that open the circuit of an upstream, unless the others
-	// fail as often. As many good responses in a row close it.
+	// Consecutive failures (no connection, reset, timeout, 5xx) that open an upstream's circuit, unless the other
+	// upstreams fail as often. The same number of consecutive successes closes it.
 	// Reason for the default: five failures in a row are not chance.
 	Errors int `yaml:"errors" min:"1" default:"5"`
 
-	// Share of failed requests from which the circuit opens, unless the others fail as often.
+	// Failure rate that opens the circuit, unless the other upstreams fail as often.
 	// Reason for the default: an upstream that fails half of its requests is found within seconds.
 	Failures Percent `yaml:"failures" default:"25%"`
 
-	// Minimum requests to an upstream in the window before the share in failures applies.
-	// Reason for the default: fewer say little about a share.
+	// Minimum requests to an upstream in the window before the failure rate applies.
+	// Reason for the default: a rate from fewer requests is unreliable.
 	Requests int `yaml:"requests" min:"1" default:"20"`
 
-	// The window for the share in failures. An upstream that has not given one good response for as long is taken out
-	// even if it is the last.
-	// Reason for the default: long enough for a judgement, short enough to forget a hiccup.
+	// Window for the failure rate. An upstream without any success in a whole window is taken out, even if it is the
+	// last one.
+	// Reason for the default: it is long enough to measure a rate, and short enough to forget a brief fault.
 	Window Duration `yaml:"window" min:"1s" max:"10m" default:"10s"`
 
-	// How long a circuit is open before it is half-open and admits a few requests. The time doubles each time that one
-	// of these fails, up to ten times this value, but not when the circuits of all upstreams are open.
-	// Reason for the default: a half-open circuit fails at most one request, so it may come soon.
+	// How long a circuit stays open before it becomes half-open and admits a few requests. The time doubles whenever
+	// one of these fails, up to ten times this value. It does not double while the circuits of all upstreams are open.
+	// Reason for the default: a half-open circuit fails at most one request, so trying early is cheap.
 	For Duration `yaml:"for" min:"100ms" default:"5s"`
 
 	// EjectOnly marks a breaker that was written as eject. It counts neither a share of failures nor other
@@ -333,9 +334,8 @@ type UpstreamTLS struct {
 	// Name to verify and to send as SNI. Default: the URL's host
 	ServerName string `yaml:"server_name"`
 
-	// Also accept old servers, as nginx does: a certificate that has its name in the common name alone, cipher suites
-	// with RSA key exchange or CBC when the server has no others, and renegotiation. With ca it is true unless you set
-	// it.
+	// Also accept old servers, as nginx does: certificates with the name only in the common name, cipher suites with
+	// RSA key exchange or CBC if the server has no others, and renegotiation. If ca is set, it defaults to true.
 	// Reason for the default: servers with a public certificate have not needed it for years.
 	Legacy bool `yaml:"legacy" default:"false"`
 
@@ -350,30 +350,31 @@ type OpenAPI struct {
 	// URL of the document; auto: /openapi.json of the service's upstreams, as FastAPI serves it.
 	URL string `yaml:"url" short:"true"`
 
-	// File with the document, in place of a URL, as JSON or YAML; read again when it is replaced.
+	// File with the document, instead of a URL, as JSON or YAML; read again when it is replaced.
 	File string `yaml:"file" file:"true"`
 
-	// What happens to a request that does not match the document: report writes it to the security log and forwards it;
-	// enforce, or requests, also rejects it; off uses only the names of operations.
-	// Reason for the default: a document may lag behind its service, so first read what would be rejected.
+	// Handling of a request that does not match the document. report logs it in the security log and forwards it.
+	// enforce (or requests) also rejects it. off uses the document only for the names of operations.
+	// Reason for the default: a document can lag behind its service, so check the reports before you enforce it.
 	Validate string `yaml:"validate" enum:"off|report|enforce|requests" default:"report"`
 
-	// What enforce does with a path or method that is not in the document: refuse returns 404 or 405; pass forwards it.
-	// Reason for the default: a path that nobody documented may be open by mistake.
+	// With enforce, the handling of a path or method that is not in the document. refuse returns 404 or 405. pass
+	// forwards the request.
+	// Reason for the default: an undocumented path may be exposed by mistake.
 	Undocumented string `yaml:"undocumented" enum:"refuse|pass" default:"refuse"`
 
 	// Form of a 422: problem (RFC 9457), or fastapi, in which detail is the list of errors. Absent: problem.
 	Errors string `yaml:"errors" enum:"problem|fastapi"`
 
 	// How often sluice checks whether the document has changed.
-	// Reason for the default: the new document of a deployed service applies soon after.
+	// Reason for the default: a new document applies soon after a deployment.
 	Refresh Duration `yaml:"refresh" min:"1s" max:"24h" default:"30s"`
 }
 
 // Compress says which responses are compressed.
 type Compress struct {
-	// on: with gzip or zstd, as the client accepts; off: not at all.
-	// Reason for the default: whoever writes the section wants it.
+	// on: compress with gzip or zstd, whichever the client accepts. off: do not compress.
+	// Reason for the default: adding the section turns it on.
 	Mode string `yaml:"mode" short:"true" enum:"on|off" default:"on"`
 
 	// Media types that are compressed, such as application/json or text/*. application/json includes types that end
@@ -381,7 +382,7 @@ type Compress struct {
 	// Reason for the default: other common types are compressed already.
 	Types []string `yaml:"types" default:"[text/*, application/json, application/xml, application/javascript, application/wasm]"`
 
-	// Smallest response that is compressed; one whose size is not known before its end is compressed, too.
+	// Smallest response that is compressed. Responses of unknown length are also compressed.
 	// Reason for the default: a smaller response fits in one packet either way.
 	MinSize Size `yaml:"min_size" min:"1B" default:"1KiB"`
 }
@@ -392,8 +393,7 @@ type Accept struct {
 	// get 415. Absent: any.
 	ContentTypes []string `yaml:"content_types"`
 
-	// Longest request-target, path and query together; longer ones get 414. Absent: what the listener's max_header
-	// allows.
+	// Longest request target, path and query together; longer ones get 414. Absent: the listener's max_header.
 	URL Size `yaml:"url" min:"16B" max:"1MiB"`
 
 	// Largest size of the names and values of all header fields together; larger ones get 431. Absent: the listener's
@@ -415,14 +415,14 @@ type Accept struct {
 
 // CORS says what browsers on other origins may do.
 type CORS struct {
-	// Exact origins, https://*.example.com for every name below, or * alone without credentials.
+	// Exact origins, https://*.example.com for all subdomains, or * alone without credentials.
 	Origins []string `yaml:"origins" need:"true"`
 
-	// Methods.
-	// Reason for the default: what APIs use.
+	// Allowed methods.
+	// Reason for the default: APIs use these.
 	Methods []string `yaml:"methods" default:"[GET, HEAD, POST, PUT, PATCH, DELETE]"`
 
-	// Request headers; * means all, including Authorization. Default: those that the browser asks for.
+	// Allowed request headers; * means all, including Authorization. Default: those that the browser asks for.
 	Headers []string `yaml:"headers"`
 
 	// Response headers that scripts may read.
@@ -441,8 +441,8 @@ type CORS struct {
 
 // Headers are the security headers on responses.
 type Headers struct {
-	// api: HSTS (on TLS), nosniff, frame-ancestors none, no-referrer, no camera, microphone, geolocation, payment or
-	// usb, and no Server header.
+	// api sets HSTS (on TLS), nosniff, frame-ancestors none and no-referrer. It also disables camera, microphone,
+	// geolocation, payment and usb, and removes the Server header.
 	// Reason for the default: services' responses are not changed.
 	Preset string `yaml:"preset" enum:"api|none" default:"none"`
 

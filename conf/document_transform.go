@@ -4,13 +4,13 @@ package conf
 
 // RequestChanges say what a service gets in place of what the client sent.
 type RequestChanges struct {
-	// Path for the service, in place of the client's and of strip.
+	// Path sent to the service. It replaces the client's path, and overrides strip.
 	Path *Rewrite `yaml:"path"`
 
-	// Method for the service.
+	// Method sent to the service.
 	Method string `yaml:"method"`
 
-	// Host header for the service, in place of that of the service or the client. It may have {placeholders}.
+	// Host header sent to the service. It overrides the service's host and the client's. It may have {placeholders}.
 	Host string `yaml:"host"`
 
 	// Changes to headers.
@@ -25,10 +25,11 @@ type RequestChanges struct {
 
 // ResponseChanges say what a client gets in place of what the service returned.
 type ResponseChanges struct {
-	// New status by the service's: a number such as 404, or 5xx for all others of a class.
+	// Maps the service's status to a new one. A key is a status such as 404, or a class such as 5xx for the rest of
+	// that class.
 	Status map[string]int `yaml:"status"`
 
-	// The Location header, in place of rewrite_response.
+	// Rewrites the Location header, instead of rewrite_response.
 	Location *Rewrite `yaml:"location"`
 
 	// Attributes of the service's cookies.
@@ -46,8 +47,8 @@ type Rewrite struct {
 	// The new text. It may have {placeholders}.
 	To string `yaml:"to" need:"true" short:"true"`
 
-	// Regular expression (RE2) for the whole text; others stay unchanged. {match.1} in to is its first group, and
-	// {match.id} the group (?<id>…). Absent: any text.
+	// Regular expression (RE2) that must match the whole text; other texts stay unchanged. In to, {match.1} is its
+	// first group, and {match.id} the group (?<id>…). Absent: any text.
 	Match string `yaml:"match"`
 }
 
@@ -65,17 +66,17 @@ type FieldChanges struct {
 	// Names to remove.
 	Remove []string `yaml:"remove"`
 
-	// New names by the old ones. What has the new name already is replaced.
+	// Maps old names to new ones. An existing value under the new name is replaced.
 	Rename map[string]string `yaml:"rename"`
 
-	// Values by name, in place of all that are there. They may have {placeholders}; without a value for one of them,
+	// Values by name, which replace all existing values. They may have {placeholders}. If a placeholder has no value,
 	// the name is removed.
 	Set map[string]string `yaml:"set"`
 
-	// Values for names that are not there.
+	// Values that are set only if the name is missing.
 	Add map[string]string `yaml:"add"`
 
-	// Values in addition to those that are there.
+	// Values that are added after the existing ones.
 	Append map[string]string `yaml:"append"`
 }
 
@@ -85,19 +86,18 @@ type BodyChanges struct {
 	// Members to remove, such as customer.id or items.*.price.
 	Remove []string `yaml:"remove"`
 
-	// New names by the old ones.
+	// Maps old names to new ones.
 	Rename map[string]string `yaml:"rename"`
 
-	// Values by member: a number, true, false, or a text, which may have {placeholders}. Without a value for one of
-	// them, the member is removed.
+	// Values by member: a number, true, false, or a text, which may have {placeholders}. If a placeholder has no value,
+	// the member is removed.
 	Set map[string]JSONValue `yaml:"set"`
 
-	// Largest body that is changed, also when it is unpacked.
-	// Reason for the default: larger bodies are uploads and exports, whose members nobody changes.
+	// Largest body that is changed, also after decompression.
+	// Reason for the default: larger bodies are uploads and exports, which are rarely transformed.
 	Max Size `yaml:"max" min:"1KiB" max:"64MiB" default:"1MiB"`
 
-	// What happens to a JSON body that cannot be changed, because it is larger or malformed: refuse responds with an
-	// error; pass forwards it unchanged.
-	// Reason for the default: a member that must not pass does not pass in a large body either.
+	// Handling of a JSON body that is too large or malformed. refuse returns an error. pass forwards it unchanged.
+	// Reason for the default: a member that must be removed cannot slip through in a large body.
 	Over string `yaml:"over" enum:"refuse|pass" default:"refuse"`
 }

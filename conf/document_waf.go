@@ -4,57 +4,57 @@ package conf
 
 // WAF is the firewall.
 type WAF struct {
-	// off: no inspection; detect: only log; block: reject.
-	// Reason for the default: the log shows what would be rejected before anything is rejected.
+	// off: no inspection. detect: log attacks. block: reject them.
+	// Reason for the default: you can check the log for false positives before anything is blocked.
 	Mode string `yaml:"mode" enum:"off|detect|block" default:"detect"`
 
-	// What the Core Rule Set is tuned for: api, where strings in JSON are data; or web, the rule set's own defaults,
+	// Tuning of the Core Rule Set. api treats strings in JSON as data. web uses the rule set's own defaults, which are
 	// made for web sites.
-	// Reason for the default: services get data, which contains file names, prose and code.
+	// Reason for the default: API data often contains file names, prose and code.
 	Profile string `yaml:"profile" enum:"api|web" default:"api"`
 
-	// Core Rule Set paranoia level, 1 to 4.
-	// Reason for the default: no false alarms on ordinary APIs.
+	// Paranoia level of the Core Rule Set.
+	// Reason for the default: it has no false positives on ordinary APIs.
 	Paranoia int `yaml:"paranoia" min:"1" max:"4" default:"1"`
 
 	// Anomaly score from which a request is rejected; a critical rule scores 5.
 	// Reason for the default: one critical rule is enough, as the rule set intends.
 	Threshold int `yaml:"threshold" min:"1" max:"10000" default:"5"`
 
-	// Rules of sluice in addition to the Core Rule Set, for what paranoia 1 misses: NoSQL, LDAP, mail, templates, XML,
-	// GraphQL and more.
-	// Reason for the default: of 10,000 ordinary requests they refuse none that the rule set lets pass.
+	// Add sluice's own rules for attacks that the Core Rule Set misses at paranoia 1: NoSQL, LDAP, mail, templates,
+	// XML, GraphQL and more.
+	// Reason for the default: in 10,000 ordinary requests, they add no false positive.
 	Second bool `yaml:"second_opinion" default:"true"`
 
 	// Files with rules of your own in SecLang, in order.
 	Rules []string `yaml:"rules" file:"true"`
 
-	// What an inspected request may contain. A request above a limit is rejected, except for limits.body: see over.
+	// Size limits for inspected requests. A request above a limit is rejected; for limits.body, limits.over decides.
 	Limits WAFLimits `yaml:"limits"`
 
-	// How much of the machine inspections may use at once.
+	// Limits on the CPU use of inspections.
 	Engine WAFEngine `yaml:"engine"`
 
-	// Rules that do not apply to some routes, tenants or arguments.
+	// Exclusions: rules that do not apply to some routes, tenants or arguments.
 	Exclude []WAFExclusion `yaml:"exclude"`
 
 	// Settings for single tenants.
 	Tenants map[string]WAFTenant `yaml:"tenants"`
 
-	// Whether responses of services are also inspected, for information that they should not reveal.
+	// Inspection of the services' responses for data leaks.
 	Responses WAFResponses `yaml:"responses"`
 
-	// Address lists.
+	// IP allow and deny lists for all routes.
 	IP IPLists `yaml:"ip"`
 
-	// Who or what is banned for a time, in addition to the bans of operators and of the detector.
+	// Temporary bans, in addition to those that operators and the detector create.
 	Bans []Ban `yaml:"bans"`
 
-	// Finds callers that behave like attackers, and bans them for a time. For subjects and keys it needs five times as
-	// many failures as for addresses. Failures that most callers have lead to no ban.
+	// Automatic, temporary bans for callers that behave like attackers. Subjects and keys need five times as many
+	// failures as addresses. A failure that affects most callers causes no ban.
 	Detector Detector `yaml:"detector"`
 
-	// Countries and autonomous systems of addresses, and which of them are rejected.
+	// GeoIP lookup, and filters by country and autonomous system (ASN).
 	Geo *Geo `yaml:"geo"`
 }
 
@@ -64,13 +64,13 @@ type WAFLimits struct {
 	// Reason for the default: larger bodies are mostly files and exports.
 	Body Size `yaml:"body" min:"1KiB" max:"16MiB" default:"1MiB"`
 
-	// What happens to a body above limits.body whose type is inspected: pass inspects the beginning, forwards the body
-	// if that has no attack, and says so in the log; deny returns 413.
-	// Reason for the default: large requests are ordinary, and the log tells which had more than was inspected.
+	// Handling of a body that has an inspected type and exceeds limits.body. pass inspects its beginning, forwards it
+	// if that is clean, and logs the partial inspection. deny returns 413.
+	// Reason for the default: large requests are common, and the log shows which ones were partly inspected.
 	Over string `yaml:"over" enum:"deny|pass" default:"pass"`
 
 	// Maximum values in query and body together.
-	// Reason for the default: more than lists of thousands of records have; limits.cpu bounds the work for them.
+	// Reason for the default: lists with thousands of records fit, and limits.cpu bounds the work.
 	Arguments int `yaml:"arguments" min:"1" max:"100000" default:"100000"`
 
 	// Longest name of an argument, with its path.
@@ -85,28 +85,28 @@ type WAFLimits struct {
 	// Reason for the default: the most that Starlette and FastAPI read.
 	Parts int `yaml:"parts" min:"1" max:"10000" default:"1000"`
 
-	// Approximate processor time that the inspection of one request may take, for each 32 KiB of its body. It is
-	// counted in units of work, so that the result is the same on every machine.
-	// Reason for the default: twice what ordinary texts need; many more expensive requests would be a denial of
-	// service.
+	// Approximate CPU time for inspecting a request, per 32 KiB of its body. It is counted in units of work, so the
+	// result is the same on every machine.
+	// Reason for the default: it is twice the need of ordinary text, and a higher limit would invite denial of service.
 	CPU Duration `yaml:"cpu" min:"1ms" max:"10s" default:"20ms"`
 
-	// What happens to XML with a document type declaration, which can declare entities and external documents.
+	// Handling of XML with a document type declaration (DTD), which can declare entities and external documents.
 	// Reason for the default: no API needs one, and every attack on XML parsers does.
 	DTD string `yaml:"dtd" enum:"deny|pass" default:"deny"`
 }
 
 // WAFEngine limits how much of the machine inspections use.
 type WAFEngine struct {
-	// Maximum inspections at once that need the engine or have a large body. 0, or absent: half of the processors.
+	// Maximum concurrent inspections that need the rule engine or have a large body. 0 means the default. Absent: half
+	// of the CPUs.
 	Concurrency int `yaml:"concurrency" min:"0" max:"4096"`
 
-	// Longest time from the beginning of the wait for an inspection to its end.
+	// Timeout for an inspection, including its time in the queue.
 	// Reason for the default: several large requests at once may wait for each other.
 	Time Duration `yaml:"time" min:"1ms" max:"1m" default:"5s"`
 
-	// What happens to a request that was not inspected in that time: refuse returns 503; pass forwards it without
-	// inspection and says so in the log.
+	// Handling of a request whose inspection times out. refuse returns 503. pass forwards it without inspection, and
+	// logs that.
 	// Reason for the default: a request that is not inspected may contain anything.
 	Overload string `yaml:"overload" enum:"refuse|pass" default:"refuse"`
 }
@@ -126,19 +126,19 @@ type WAFTenant struct {
 // WAFResponses says how responses of services are inspected.
 type WAFResponses struct {
 	// off: no inspection; detect: only log; block: withhold the response, so that the client gets 502.
-	// Reason for the default: it delays responses, and is for services that may reveal too much.
+	// Reason for the default: it delays responses, and only services that may leak data need it.
 	Mode string `yaml:"mode" enum:"off|detect|block" default:"off"`
 
 	// Anomaly score from which a response is withheld; most rules for responses score 4.
 	// Reason for the default: one rule is enough, as the rule set intends.
 	Threshold int `yaml:"threshold" min:"1" max:"10000" default:"4"`
 
-	// Largest body that is inspected, also after decompression. It is held in memory until then.
+	// Largest body that is inspected, also after decompression. It is held in memory until the inspection ends.
 	// Reason for the default: information that leaks by mistake is in small responses.
 	Body Size `yaml:"body" min:"1KiB" max:"16MiB" default:"512KiB"`
 
-	// What happens to a response that cannot be inspected completely, because it is larger, partial (206), or has an
-	// unknown coding: pass forwards it and says so in the log; block withholds it.
+	// Handling of a response that cannot be inspected completely, because it is too large, partial (206), or in an
+	// unknown encoding. pass forwards it, and logs that. block withholds it.
 	// Reason for the default: a large response is usually what the client asked for.
 	Over string `yaml:"over" enum:"pass|block" default:"pass"`
 
@@ -149,16 +149,16 @@ type WAFResponses struct {
 
 // RouteResponses has the settings of one route or tenant for the inspection of responses.
 type RouteResponses struct {
-	// Absent: waf.responses.mode.
+	// Mode for these responses. Absent: waf.responses.mode.
 	Mode string `yaml:"mode" enum:"off|detect|block"`
 
-	// Absent: waf.responses.threshold.
+	// Anomaly score from which a response is withheld. Absent: waf.responses.threshold.
 	Threshold int `yaml:"threshold" min:"1" max:"10000"`
 
-	// Absent: waf.responses.body.
+	// Largest body that is inspected. Absent: waf.responses.body.
 	Body Size `yaml:"body" min:"1KiB" max:"16MiB"`
 
-	// Absent: waf.responses.over.
+	// Handling of a response that cannot be inspected completely. Absent: waf.responses.over.
 	Over string `yaml:"over" enum:"pass|block"`
 }
 
@@ -176,11 +176,11 @@ type RouteWAF struct {
 	// How much of a body is inspected. Absent: waf.limits.body.
 	Body Size `yaml:"body" min:"1KiB" max:"16MiB"`
 
-	// What happens to larger bodies. Absent: waf.limits.over.
+	// Handling of larger bodies. Absent: waf.limits.over.
 	Over string `yaml:"over" enum:"deny|pass"`
 
-	// The query language that the service speaks. Queries in it do not count as injection. Absent: the path, the names
-	// of arguments and the OpenAPI document tell.
+	// The query language that the service accepts. Queries in it do not count as injection. Absent: inferred from the
+	// path, the argument names and the OpenAPI document.
 	Expects string `yaml:"expects" enum:"sql|influxql|promql|logql"`
 
 	// Settings for responses. Absent: waf.responses.
@@ -227,34 +227,35 @@ type Ban struct {
 
 // Detector says what is suspicious, and what is done about it.
 type Detector struct {
-	// observe reports in the security log and the metrics whom it would ban; enforce bans.
-	// Reason for the default: shows first whom it would ban.
+	// observe reports the bans that it would create, in the security log and the metrics. enforce creates them.
+	// Reason for the default: you can check the bans before they take effect.
 	Mode string `yaml:"mode" enum:"off|observe|enforce" default:"observe"`
 
 	// Longest ban. Each further ban of the same target lasts twice as long as the one before.
 	// Reason for the default: addresses change owners within a day.
 	MaxFor Duration `yaml:"max_for" min:"1m" max:"365d" default:"24h"`
 
-	// Paths of the services' own logins, each with the statuses by which a POST there fails, as in
-	// {/accounts/login: [200]}. 401 always counts. Other paths whose names suggest a login have 400, 403 and 422.
+	// Login paths of your services, each with the statuses of a failed POST, as in {/accounts/login: [200]}. 401 always
+	// counts as a failure. On other paths that look like a login, 400, 403 and 422 count.
 	Logins map[string][]int `yaml:"logins"`
 
-	// Failed authentications from one address, at sluice or at a service. Absent: 20 per 10m, block for 15m.
+	// Failed authentications from one address, at sluice or at a service. Absent: 20 per 10m; action block for 15m.
 	BruteForce DetectorRule `yaml:"brute_force"`
 
-	// Different failed credentials from one address. Absent: 10 per 10m, block for 30m.
+	// Distinct failed credentials from one address. Absent: 10 per 10m; action block for 30m.
 	CredentialStuffing DetectorRule `yaml:"credential_stuffing"`
 
-	// Different paths for which one address or subject got 401, 403, 404 or 405. Absent: 30 per 1m, block for 15m.
+	// Distinct paths for which one address or subject got 401, 403, 404 or 405. Absent: 30 per 1m; action block for
+	// 15m.
 	Scanning DetectorRule `yaml:"scanning"`
 
-	// Requests of one address, subject or key in which the firewall found something. Absent: 10 per 10m, block for 30m.
+	// Requests from one address, subject or key that matched a firewall rule. Absent: 10 per 10m; action block for 30m.
 	Attacks DetectorRule `yaml:"attacks"`
 
-	// Requests of one address, subject or key that a limit rejected. Absent: 1000 per 1m, challenge for 5m.
+	// Requests from one address, subject or key that a limit rejected. Absent: 1000 per 1m; action challenge for 5m.
 	Throttled DetectorRule `yaml:"throttled"`
 
-	// Requests of one address that are malformed (400) or not HTTP. Absent: 30 per 1m, block for 15m.
+	// Requests from one address that are malformed (400) or not HTTP. Absent: 30 per 1m; action block for 15m.
 	Malformed DetectorRule `yaml:"malformed"`
 
 	// A rate far above the usual one of an address, subject, key or tenant.
@@ -263,13 +264,13 @@ type Detector struct {
 
 // DetectorRule limits one kind of behaviour.
 type DetectorRule struct {
-	// Number from which the rule applies. Different values are told apart up to about 1000.
+	// Number of events that triggers the rule. Distinct values are counted up to about 1000.
 	Count int `yaml:"count" min:"1" max:"1000000"`
 
-	// Time in which they are counted.
+	// Window in which the events are counted.
 	Per Duration `yaml:"per" min:"1s" max:"24h"`
 
-	// observe only reports; the others ban, as in waf.bans.
+	// observe only reports. The other actions create a ban, as in waf.bans.
 	Action string `yaml:"action" enum:"observe|tarpit|challenge|block"`
 
 	// How long the first ban lasts.
@@ -278,16 +279,16 @@ type DetectorRule struct {
 
 // DetectorSurge compares a rate with the usual one.
 type DetectorSurge struct {
-	// How many times the usual rate is a surge.
+	// Multiple of the usual rate that counts as a surge.
 	// Reason for the default: campaigns and the morning peak multiply traffic by less.
 	Factor int `yaml:"factor" min:"2" max:"1000" default:"10"`
 
-	// Up to this rate nothing is a surge.
+	// Rates up to this one never count as a surge.
 	// Reason for the default: a browser that opens a page can send this for a moment.
 	Floor Rate `yaml:"floor" default:"20/s"`
 
 	// Action against an address, subject or key; surges of tenants are only reported.
-	// Reason for the default: sudden success looks like a surge.
+	// Reason for the default: legitimate growth can look like a surge.
 	Action string `yaml:"action" enum:"observe|tarpit|challenge|block" default:"observe"`
 
 	// How long the first ban lasts.
@@ -295,12 +296,12 @@ type DetectorSurge struct {
 	For Duration `yaml:"for" min:"1s" max:"365d" default:"5m"`
 }
 
-// IPLists refuse or always admit addresses.
+// IPLists deny or allow addresses.
 type IPLists struct {
 	// Networks that are rejected with 403.
 	Deny []Prefix `yaml:"deny"`
 
-	// Networks that deny does not reject.
+	// Networks that are allowed even if deny contains them.
 	Allow []Prefix `yaml:"allow"`
 }
 
@@ -310,14 +311,14 @@ type Geo struct {
 	// is replaced.
 	Database string `yaml:"database" file:"true" need:"true"`
 
-	// MMDB file with autonomous systems. Absent: database, if it has them.
+	// MMDB file with autonomous systems. Absent: the file in database, if it has them.
 	ASN string `yaml:"asn" file:"true"`
 
 	// ISO 3166 country codes to reject.
 	Deny []string `yaml:"deny"`
 
-	// If given, only these countries are served. An address whose country is unknown, such as a private one, is then
-	// rejected unless waf.ip.allow has it.
+	// Allow only these countries. An address with an unknown country, such as a private one, is then rejected unless it
+	// is in waf.ip.allow.
 	Allow []string `yaml:"allow"`
 
 	// Numbers of autonomous systems to reject.
