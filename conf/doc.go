@@ -6,8 +6,9 @@
 //	           └────────────────────┴──── Problems ◀─────────────────┘
 //	                                (all of them, with line, column and what would be right)
 //
-// The strict decoder, the JSON Schema ([Schema]) and docs/reference/settings.md are generated from the tags and comments of the
-// fields in document*.go. These also have every constant default with its reason; defaults.go derives the others.
+// The strict decoder, the JSON Schema ([Schema]) and the manual's tables of settings are generated from the tags and
+// comments of the fields in document*.go. These also have every constant default with its reason; defaults.go derives
+// the others.
 //
 // # Invariants
 //

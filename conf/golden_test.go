@@ -13,7 +13,7 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-var update = flag.Bool("update", false, "rewrite what is generated: the expected problems and docs/reference/settings.md")
+var update = flag.Bool("update", false, "rewrite what is generated: the expected problems and the tables of settings in the manual")
 
 // canary is the secret in the broken documents. It must never appear in the output.
 const canary = "hunter2"

@@ -1,8 +1,6 @@
 package conf
 
 import (
-	"bytes"
-	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -17,15 +15,6 @@ import (
 	"sluice/internal/must"
 )
 
-const referenceFile = "../docs/reference/settings.md"
-
-// referenceMark separates the text written by hand from the generated text.
-const referenceMark = "<!-- From here on generated from conf/document.go: go generate ./conf -->\n"
-
-func TestReferenceIsCurrent(t *testing.T) {
-	checkGenerated(t, referenceFile, referenceMark, newReference().write())
-}
-
 // checkGenerated compares the part of a file behind mark with want. With -update it writes the file.
 func checkGenerated(t *testing.T, file, mark, want string) {
 	t.Helper()
@@ -33,15 +22,21 @@ func checkGenerated(t *testing.T, file, mark, want string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	byHand, generated, ok := strings.Cut(string(text), mark)
+	byHand, _, ok := strings.Cut(string(text), mark)
 	if !ok {
 		t.Fatalf("%s has lost the line %q", file, mark)
 	}
+	checkFile(t, file, string(text), byHand+mark+want)
+}
+
+// checkFile compares the text of a file with want. With -update it writes the file.
+func checkFile(t *testing.T, file, text, want string) {
+	t.Helper()
 	if *update {
-		if err := os.WriteFile(file, []byte(byHand+mark+want), 0o644); err != nil {
+		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
-	} else if diff := cmp.Diff(want, generated); diff != "" {
+	} else if diff := cmp.Diff(want, text); diff != "" {
 		t.Errorf("%s is out of date; run go generate ./conf (-want +got):\n%s", file, diff)
 	}
 }
@@ -50,7 +45,7 @@ func checkGenerated(t *testing.T, file, mark, want string) {
 // issuer, and values for its variables.
 func TestManualExamplesLoad(t *testing.T) {
 	pages, _ := filepath.Glob("../docs/*/*.md") // the pattern is valid
-	pages = append(pages, "../README.md")
+	pages = append(pages, "../README.md", "../docs/alerts.md")
 	loaded := 0
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
@@ -117,151 +112,8 @@ func completeExample(text string) string {
 	return text
 }
 
-// reference writes one table for each struct, in the order of the document.
-type reference struct {
-	out    bytes.Buffer
-	titles map[reflect.Type]string // of the tables, by type
-}
-
-func newReference() *reference { return &reference{titles: map[reflect.Type]string{}} }
-
-func (r *reference) write() string {
-	r.table("Top level", reflect.TypeFor[Document]())
-	return r.out.String()
-}
-
-// table writes the table of t and then those of the structs in it.
-func (r *reference) table(title string, t reflect.Type) {
-	fmt.Fprintf(&r.out, "\n## %s\n\n", title)
-	if f, ok := shortField(t); ok {
-		kind := "text"
-		if f.typ.Kind() == reflect.Int {
-			kind = "number"
-		}
-		fmt.Fprintf(&r.out, "A plain %s stands for `%s` alone.\n\n", kind, f.key)
-	}
-	if t == reflect.TypeFor[Route]() {
-		keys := strings.Join(PolicyKeys, "`, `")
-		fmt.Fprintf(&r.out, "A [`RoutePolicy`](../guides/gateway-api.md#policies) may have `%s`.\n\n", keys)
-	}
-	r.out.WriteString("| key | type | default | meaning |\n| --- | --- | --- | --- |\n")
-	base := strings.Trim(title, "`")
-	if t == reflect.TypeFor[Document]() {
-		base = ""
-	}
-	type child struct {
-		title string
-		typ   reflect.Type
-	}
-	var children []child
-	for _, f := range fieldsOf(t) {
-		path, inner := strings.TrimPrefix(base+"."+f.key, "."), f.typ
-		for inner.Kind() == reflect.Pointer || inner.Kind() == reflect.Slice || inner.Kind() == reflect.Map {
-			switch inner.Kind() {
-			case reflect.Slice:
-				path += "[]"
-			case reflect.Map:
-				path += ".NAME"
-			}
-			inner = inner.Elem()
-		}
-		if _, known := r.titles[inner]; isSection(inner) && !known {
-			r.titles[inner] = "`" + path + "`"
-			children = append(children, child{"`" + path + "`", inner})
-		}
-		value, meaning := defaultAndMeaning(f)
-		fmt.Fprintf(&r.out, "| `%s` | %s | %s | %s |\n", f.key, r.typeName(f.typ, f), cell(value), cell(meaning))
-	}
-	for _, c := range children {
-		r.table(c.title, c.typ)
-	}
-}
-
-func (r *reference) typeName(t reflect.Type, f field) string {
-	switch {
-	case t.Kind() == reflect.Pointer:
-		return r.typeName(t.Elem(), f)
-	case isSection(t):
-		return "[" + r.titles[t] + "](#" + anchor(r.titles[t]) + ")"
-	case oneOrMore(t):
-		return "text, or list of texts"
-	case t.Kind() == reflect.Slice:
-		switch name := r.typeName(t.Elem(), f); name {
-		case "text", "network":
-			return "list of " + name + "s"
-		default:
-			return "list of " + name
-		}
-	case t.Kind() == reflect.Map:
-		return "name to " + r.typeName(t.Elem(), f)
-	case t == secretType:
-		return "secret"
-	case isUnit(t):
-		return strings.SplitN(unitForms[t].noun, " ", 2)[1]
-	case t.Kind() == reflect.Bool:
-		return "true or false"
-	case f.enum != nil:
-		return "`" + strings.Join(f.enum, "`, `") + "`"
-	case t.Kind() == reflect.String:
-		return "text"
-	}
-	return "number"
-}
-
-// defaultAndMeaning splits the description of f into the texts of two columns.
-func defaultAndMeaning(f field) (value, meaning string) {
-	description, reason := f.comment()
-	meaning = literal(description)
-	if before, after, ok := strings.Cut(meaning, "Default: "); ok {
-		meaning = strings.TrimSpace(before)
-		var more string
-		value, more, _ = strings.Cut(after, "; ")
-		value = strings.TrimSuffix(value, ".")
-		if more != "" {
-			meaning += " " + strings.ToUpper(more[:1]) + more[1:]
-		}
-	}
-	if f.preset != nil {
-		value = "`" + presetOf(f) + "`: " + literal(reason)
-	}
-	if f.need {
-		value = "required"
-	} else if value == "" && f.typ.Kind() == reflect.Bool {
-		value = "`false`"
-	}
-	if f.min != "" || f.max != "" {
-		meaning += " " + bounds(f)
-	}
-	if f.soon != "" {
-		meaning += " **Accepted, but in this version " + f.soon + ".**"
-	}
-	return value, meaning
-}
-
 // presetOf returns the default of f as a file would have it.
 func presetOf(f field) string { return strings.Trim(string(must.Get(yaml.Marshal(f.preset))), "\"\n") }
-
-// literal escapes characters that Markdown would interpret.
-func literal(text string) string {
-	return strings.NewReplacer("*", `\*`, "_", `\_`, "<", "&lt;").Replace(text)
-}
-
-func bounds(f field) string {
-	switch {
-	case f.max == "":
-		return "At least " + f.min + "."
-	case f.min == "":
-		return "At most " + f.max + "."
-	}
-	return "From " + f.min + " to " + f.max + "."
-}
-
-func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
-
-// anchor returns the fragment that a heading has in rendered Markdown.
-func anchor(title string) string {
-	return regexp.MustCompile(`[^a-z0-9_-]`).ReplaceAllString(strings.ToLower(title), "")
-}
 
 // derived are the defaults that are not constants: deriveDefaults or the component that uses the setting fills
 // them in.
