@@ -22,12 +22,16 @@ var (
 // releasedPaths are the pages that released versions name in the program and in the files that users install.
 var releasedPaths = []string{
 	"docs/kubernetes.md", "docs/load-tests.md", "docs/metrics.md", "docs/settings.md", "docs/waf.md",
+	// From 0.4.0 on.
+	"docs/guides/kubernetes.md", "docs/guides/load-tests.md", "docs/guides/waf.md", "docs/reference/metrics.md",
+	"docs/reference/settings.md",
 }
 
 // releasedRunbooks are the anchors in docs/alerts.md to which the alerts of released versions link.
-var releasedRunbooks = strings.Fields(`acme attacks auth_failures auth_rise bans budget bypass certificate client_errors
-	config_refused credential_banned disk domain_given_up error_rate error_rise latency_rise limit_violations limits_alone
-	logs_dropped memory node_lost open_files p50-p90-p95-p99 redis_down store_down traffic upstream_down`)
+var releasedRunbooks = strings.Fields(`acme attacks auth_failures auth_rise bans billing billing_id budget bypass
+	certificate client_errors config_refused credential_banned degraded disk domain_given_up error_rate error_rise
+	latency_rise limit_violations limits_alone logs_dropped memory node_lost open_files p50-p90-p95-p99 redis_down
+	store_down traffic upstream_down`)
 
 // manual finds pages and their headings.
 type manual struct {
