@@ -112,6 +112,19 @@ ui: $(MODULES) ## Build the web UI's types and bundle from its sources (needs No
 screenshots: tested $(MODULES) ## Screenshots of every page of the web UI, light and dark, desktop and phone, in out/screenshots; PAGES="overview tenants" for some.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration screenshots' -count=1 -run 'Screenshots|UIJobs' .
 
+SITE_MODULES := tools/site/node_modules/.package-lock.json
+$(SITE_MODULES): tools/site/package.json tools/site/package-lock.json
+	npm ci --prefix tools/site --ignore-scripts --no-audit --no-fund
+	@touch $@
+
+.PHONY: site
+site: $(SITE_MODULES) ## Build the manual as a static site with search in out/site (needs Node). A dead link fails the build.
+	tools/site/node_modules/.bin/vitepress build tools/site --outDir $(CURDIR)/out/site
+
+.PHONY: site-preview
+site-preview: site ## Build the site, and serve it at http://127.0.0.1:4173.
+	tools/site/node_modules/.bin/vite preview --outDir $(CURDIR)/out/site --host 127.0.0.1 --port 4173
+
 .PHONY: demo
 demo: build ## Run a gateway, an upstream and a token issuer on this machine; Ctrl-C stops all.
 	$(BIN)/sluice demo $(DEMO_FLAGS)

@@ -32,6 +32,46 @@ jobs:
       - if: github.event_name == 'schedule'
         run: make nightly
 
+  site:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: read
+      pages: read
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - if: vars.PUBLISH_SITE == 'true' && github.event_name == 'push'
+        id: pages
+        uses: actions/configure-pages@v5
+      - run: make site
+        env:
+          SITE_BASE: ${{ steps.pages.outputs.base_path }}
+          SITE_SOURCE: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.sha }}
+      - uses: actions/upload-pages-artifact@v4
+        with:
+          path: out/site
+
+  publish-site:
+    if: vars.PUBLISH_SITE == 'true' && github.event_name == 'push' && github.ref == 'refs/heads/main'
+    needs: [test, site]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    concurrency: pages
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - id: deploy
+        uses: actions/deploy-pages@v4
+
   release:
     if: startsWith(github.ref, 'refs/tags/v')
     needs: test
