@@ -108,10 +108,10 @@ func (a aspects) describe(prefix string, got *received, sent *message, from, to 
 // changedAnyway has the aspects that the manual's table names.
 var changedAnyway map[string]bool
 
-// readTable reads the table of docs/reference/forwarding.md. Its first column says request or response, and its
+// readTable reads the table of docs/guides/connections.md. Its first column says request or response, and its
 // second one is a list of aspects.
 func readTable(t *testing.T) map[string]bool {
-	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs/reference/forwarding.md"))
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs/guides/connections.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
