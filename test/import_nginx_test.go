@@ -352,7 +352,7 @@ func (d *doors) send(t *testing.T, p sample) reply {
 	return a
 }
 
-// differenceOf returns "same", the name of a difference that docs/reference/import.md has, or "".
+// differenceOf returns "same", the name of a difference that docs/guides/import.md has, or "".
 func differenceOf(p sample, nginx, got reply, config string, declarations [][]string) string {
 	// sluice always sends forwarding headers; those that nginx sends must be the same.
 	got.got = maps.Clone(got.got)
