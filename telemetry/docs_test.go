@@ -125,7 +125,7 @@ var labelValue = regexp.MustCompile(`(\w+)="[^"]*"`)
 
 // TestEveryLogFieldIsDocumented takes the fields from a line that has all of them.
 func TestEveryLogFieldIsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../docs/reference/logs.md")
+	page, err := os.ReadFile("../docs/guides/logs.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,10 +145,10 @@ func TestEveryLogFieldIsDocumented(t *testing.T) {
 		}
 		fields[part] = true
 		if !strings.Contains(doc, "\n| `"+part+"` |") {
-			t.Errorf("docs/reference/logs.md has no row for %s", part)
+			t.Errorf("docs/guides/logs.md has no row for %s", part)
 		}
 	}
 	if rows := strings.Count(doc, "\n| `"); rows != len(fields) {
-		t.Errorf("docs/reference/logs.md has %d rows, a line has %d fields", rows, len(fields))
+		t.Errorf("docs/guides/logs.md has %d rows, a line has %d fields", rows, len(fields))
 	}
 }

@@ -351,7 +351,7 @@ func (w *lineWriter) Write(line []byte) { w.line = bytes.Clone(line) }
 
 func logOffers(t *testing.T) offers {
 	o := offers{}
-	for _, row := range rows(t, "reference/logs.md", "\n## Fields\n") {
+	for _, row := range rows(t, "guides/logs.md", "\n## Fields\n") {
 		if within, ok := strings.CutPrefix(row[1], "within "); ok {
 			row[0] = within + "." + row[0]
 		}
