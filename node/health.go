@@ -20,7 +20,7 @@ import (
 const troubleInterval = time.Second
 
 // watchTrouble reports what is switched on and does not work. From there it reaches /readyz, sluice status, the admin UI,
-// the metrics and the alert degraded. None of it makes this node unready. docs/reference/live.md lists them all.
+// the metrics and the alert degraded. None of it makes this node unready. docs/reference/metrics.md lists them.
 func (a *app) watchTrouble(ctx context.Context) error {
 	liveMemory := task.Start(a.gateway.Memory().Watch) // it checks more often, and sheds load
 	var lost droppedLines
