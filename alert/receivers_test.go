@@ -63,9 +63,9 @@ func server(t *testing.T, status int) (url string, got chan asked) {
 	return s.URL, got
 }
 
-// TestBodiesAreThoseOfTheManual compares the bodies with the examples in docs/reference/alerts.md.
+// TestBodiesAreThoseOfTheManual compares the bodies with the examples in docs/alerts.md.
 func TestBodiesAreThoseOfTheManual(t *testing.T) {
-	page, err := os.ReadFile("../docs/reference/alerts.md")
+	page, err := os.ReadFile("../docs/alerts.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,10 +84,10 @@ func TestBodiesAreThoseOfTheManual(t *testing.T) {
 		shown, tail, closed := strings.Cut(rest, end)
 		switch {
 		case !ok || !closed:
-			t.Errorf("docs/reference/alerts.md has no example of %s", marker)
+			t.Errorf("docs/alerts.md has no example of %s", marker)
 		case shown != body.String() && *update:
 			page = []byte(head + begin + body.String() + end + tail)
-			if err := os.WriteFile("../docs/reference/alerts.md", page, 0o644); err != nil {
+			if err := os.WriteFile("../docs/alerts.md", page, 0o644); err != nil {
 				t.Fatal(err)
 			}
 		case shown != body.String():

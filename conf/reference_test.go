@@ -50,7 +50,7 @@ func checkGenerated(t *testing.T, file, mark, want string) {
 // issuer, and values for its variables.
 func TestManualExamplesLoad(t *testing.T) {
 	pages, _ := filepath.Glob("../docs/*/*.md") // the pattern is valid
-	pages = append(pages, "../README.md")
+	pages = append(pages, "../README.md", "../docs/alerts.md")
 	loaded := 0
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
