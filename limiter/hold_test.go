@@ -310,7 +310,7 @@ func (run *budgetRun) locked(f func() bool) bool {
 	return f()
 }
 
-// The bound is that of docs/internals/budgets.md.
+// The bound is that of docs/internals/leases.md.
 func TestABudgetHoldsOverThreeNodes(t *testing.T) {
 	long.Test(t)
 	for i := range 8 {

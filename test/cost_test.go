@@ -136,7 +136,7 @@ func (c *budgetClients) run(f *testCluster, bearer string, rnd *rand.Rand) {
 	}
 }
 
-// The bounds are those of docs/internals/budgets.md.
+// The bounds are those of docs/internals/leases.md.
 func TestABudgetHoldsUnderStreamingClients(t *testing.T) {
 	t.Parallel()
 	for _, d := range budgetDrills {

@@ -29,7 +29,7 @@ func TestOnlyPassedFeaturesAreClaimed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	manual, err := os.ReadFile("../../docs/internals/conformance.md")
+	manual, err := os.ReadFile("../../docs/internals/measurements.md")
 	if err != nil {
 		t.Fatal(err)
 	}

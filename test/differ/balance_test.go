@@ -82,7 +82,7 @@ func (t *tally) String() string {
 
 // balancing plays histories and judges them.
 type balancing struct {
-	manual string // docs/internals/upstreams.md
+	manual string // docs/internals/measurements.md
 
 	mu        sync.Mutex // guards the following
 	histories int
@@ -93,7 +93,7 @@ type balancing struct {
 }
 
 func newBalancing(t *testing.T) *balancing {
-	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs/internals/upstreams.md"))
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs/internals/measurements.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@
 //
 //	seed ─▶ setup ─▶ history ─▶ phases ─▶ [nginx | HAProxy | sluice] ─▶ replicas ─▶ tallies
 //
-// In each phase, sluice must fail no more requests than the better peer, unless the table in docs/internals/upstreams.md names
+// In each phase, sluice must fail no more requests than the better peer, unless the table in docs/internals/measurements.md names
 // the reason, and give each replica the share that a peer gives it. Histories that depend on time are played only
 // with -seconds.
 package differ
