@@ -144,7 +144,7 @@ func compareAuthorizers(t *testing.T, product, pattern string, start func(*testi
 }
 
 // differences returns what sluice did otherwise than the other gateway, but for what
-// docs/internals/authorization.md says.
+// docs/internals/measurements.md says.
 func differences(other, sluice map[string]string) (all []string) {
 	for name := range sluice {
 		other[name] += ""

@@ -83,7 +83,7 @@ func drillSluice(t *testing.T) string {
 	return binary
 }
 
-// smallQuotaDrills have the goals of docs/internals/cluster.md. Nodes of released versions refuse for seconds at each change of
+// smallQuotaDrills have the goals of docs/internals/measurements.md. Nodes of released versions refuse for seconds at each change of
 // a cluster, in the strict mode and when they have no own share. No other node can prevent that.
 var smallQuotaDrills = []smallQuotaDrill{
 	{"one-way link", "strict", 3, false, thisSluice, 5 * time.Second, oneWayLink},

@@ -308,7 +308,7 @@ func rows(t *testing.T, page, after string) (cells [][]string) {
 
 func errorOffers(t *testing.T) offers {
 	o := offers{}
-	for _, row := range rows(t, "reference/errors.md", "\n| word |") {
+	for _, row := range rows(t, "reference/errors.md", "\n| code |") {
 		o.add(row[0], row[1])
 	}
 	return o

@@ -1,6 +1,6 @@
 // Command fairness measures what three usual tenants notice of a greedy one, at a FastAPI service that is saturated:
 // without protection, and with the limits that share a service. It prints the table of
-// docs/internals/rate-limits.md.
+// docs/internals/measurements.md.
 //
 //	go run ./loadtest/fairness [-seconds 20]
 //

@@ -5,5 +5,5 @@
 //	          ├─▶ rig: sluice × 3, no Redis   ──▶ decisions ──┼─▶ oracle ──▶ tables
 //	          └─▶ alternatives                ──▶ decisions ──┘
 //
-// See loadtest/README.md for how to run it, and docs/internals/limits-contest.md for the results.
+// See loadtest/README.md for how to run it, and docs/internals/measurements.md for the results.
 package main

@@ -104,7 +104,7 @@ func refusedAt(e *RuleSet, p *position, values []string, step int, each func(str
 }
 
 // No position stops fewer of the well-known attacks than the plain rule set, but for sentences, which stop three
-// quarters. The log has the table of docs/internals/firewall.md.
+// quarters. The log has the table of docs/internals/measurements.md.
 func TestAttacksAreStoppedAtEveryPosition(t *testing.T) {
 	long.Test(t)
 	ours, plain := ruleSetOf(t, Profile{Paranoia: 1, Second: true}), ruleSetOf(t, Profile{Paranoia: 1, Web: true})
@@ -136,7 +136,7 @@ func TestAttacksAreStoppedAtEveryPosition(t *testing.T) {
 	}
 }
 
-// Texts that people wrote pass. The log has the table of docs/internals/firewall.md.
+// Texts that people wrote pass. The log has the table of docs/internals/measurements.md.
 func TestHarmlessTextsPass(t *testing.T) {
 	long.Test(t)
 	all, err := benign.Texts()
