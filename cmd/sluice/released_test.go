@@ -359,7 +359,7 @@ func rows(t *testing.T, page, after string) (cells [][]string) {
 
 func errorOffers(t *testing.T) offers {
 	o := offers{}
-	for _, row := range rows(t, "reference/errors.md", "\n| word |") {
+	for _, row := range rows(t, "reference/errors.md", "\n| code |") {
 		o.add(row[0], row[1])
 	}
 	return o
@@ -402,7 +402,7 @@ func (w *lineWriter) Write(line []byte) { w.line = bytes.Clone(line) }
 
 func logOffers(t *testing.T) offers {
 	o := offers{}
-	for _, row := range rows(t, "reference/logs.md", "\n## Fields\n") {
+	for _, row := range rows(t, "guides/logs.md", "\n## Fields\n") {
 		if within, ok := strings.CutPrefix(row[1], "within "); ok {
 			row[0] = within + "." + row[0]
 		}
