@@ -23,6 +23,13 @@ func (v *validator) admin() {
 		v.warnf("admin.address", "write 127.0.0.1:9090 or a private address",
 			"%s is reachable from outside", v.quote("admin.address", a.Address))
 	}
+	onNetwork := err == nil && !loopback(host)
+	proxyTerminatesTLS := len(a.TrustedProxies) > 0
+	if onNetwork && a.TLS == nil && !proxyTerminatesTLS && !v.broken("admin.tls") {
+		v.warnf("admin.address", "add tls: {cert: FILE, key: FILE} to admin; with the Helm chart, set adminTLS=true",
+			"the admin API accepts operators' tokens from the network in plain HTTP")
+	}
+	v.trustedProxies("admin.trusted_proxies", a.TrustedProxies)
 	for at, name := range v.texts("admin.hosts", a.Hosts) {
 		v.syntax(at, name, hostPattern(name))
 	}

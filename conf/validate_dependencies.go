@@ -119,6 +119,10 @@ func (v *validator) redis() {
 	}
 	if t := r.TLS; t != nil {
 		v.keyPair("redis.tls", t.Cert, t.Key)
+		if t.InsecureSkipVerify {
+			v.warnf("redis.tls.insecure_skip_verify", "name the CA in tls.ca instead",
+				"whoever stands between can read and change everything")
+		}
 	}
 }
 

@@ -28,12 +28,8 @@ func (v *validator) listeners() {
 			v.errorf(path+".proxy_protocol", "name the load balancer's networks in trusted_proxies",
 				"nobody is trusted to send a PROXY header")
 		}
-		for j, p := range l.TrustedProxies {
-			if p.IsValid() && p.Bits() == 0 {
-				v.warnf(indexPath(path+".trusted_proxies", j), "name the networks of your load balancers",
-					"everybody is trusted, so any client can forge its address")
-			}
-		}
+		v.trustedProxies(path+".trusted_proxies", l.TrustedProxies)
+		v.passedThrough(path, l)
 		if l.TrustedHops > 0 && len(l.TrustedProxies) == 0 && !v.broken(path+".trusted_proxies") {
 			v.errorf(path+".trusted_hops", "name the nearest proxy in trusted_proxies",
 				"nobody is trusted to send X-Forwarded-For")
@@ -41,6 +37,28 @@ func (v *validator) listeners() {
 		v.listenerTLS(path+".tls", l.TLS)
 	}
 	v.bindings()
+}
+
+func (v *validator) trustedProxies(path string, networks []Prefix) {
+	for i, p := range networks {
+		if p.IsValid() && p.Bits() == 0 {
+			v.warnf(indexPath(path, i), "name the networks of your load balancers",
+				"everybody is trusted, so any client can forge its address")
+		}
+	}
+}
+
+// passedThrough warns when a listener may trust headers that no proxy could write: a load balancer that passes TLS
+// through cannot. One that terminates TLS and encrypts again looks the same here, unless the file names its headers.
+func (v *validator) passedThrough(path string, l *Listener) {
+	proxyWritesHeaders := len(l.TrustedHeaders) > 0 || l.TrustedHops > 0
+	if l.TLS == nil || len(l.TrustedProxies) == 0 || l.ProxyProtocol || proxyWritesHeaders {
+		return
+	}
+	v.warnf(path+".trusted_proxies",
+		"add proxy_protocol: true, here and in the load balancer; "+
+			"only if it terminates TLS, name the headers that it writes in trusted_headers instead",
+		"if the load balancer passes TLS through, any client can forge its address with X-Forwarded-For")
 }
 
 func (v *validator) listenerTLS(path string, t *TLS) {

@@ -2,6 +2,7 @@ node: {name: gw-2, drain_timeout: 1m}
 listeners:
   - address: "[::]:8443"
     trusted_proxies: [10.0.0.0/8, "::1", "2001:db8::/32"]
+    proxy_protocol: true
     encoded_slash: keep
     tls:
       min_version: 1.3
