@@ -26,7 +26,7 @@ import (
 //go:embed start.yaml
 var startingFile []byte
 
-// moreSettings end every file that sluice init writes: examples in comments.
+// moreSettings end every file that sluice init writes: the security headers, and examples in comments.
 //
 //go:embed more.yaml
 var moreSettings []byte
@@ -182,9 +182,9 @@ func newInit(compile func(*conf.Document) conf.Problems) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init [OPENAPI]",
 		Short: "Write a configuration to start from",
-		Long: `init writes sluice.yaml with comments: a service, a route and a quota. OPENAPI is the file or the
-URL of an OpenAPI document, or of a service that has one. Then the file has a route for each path
-in it, and one for all other paths. Health checks use no quota.`,
+		Long: `init writes sluice.yaml with comments: a service, a route, a quota and security headers. OPENAPI
+is the file or the URL of an OpenAPI document, or of a service that has one. Then the file has a
+route for each path in it, and one for all other paths. Health checks use no quota.`,
 		Example: "  sluice init\n  sluice init http://127.0.0.1:8000/openapi.json",
 		Args:    argsFrom(0, 1, "at most one OPENAPI"),
 		RunE: func(cmd *cobra.Command, args []string) error {

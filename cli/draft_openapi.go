@@ -10,14 +10,12 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"sluice/conf"
-	"sluice/importer/draft"
 	"sluice/importer/openapi"
 	waf "sluice/waf/openapi"
 )
@@ -44,25 +42,17 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 	if err != nil {
 		return fmt.Errorf("read the OpenAPI document: %w", err)
 	}
-	name := from
 	var healthChecks []string
 	if served {
 		healthChecks = findHealthChecks(cmd.Context(), from)
-	} else {
-		name = f.nameOf(from)
 	}
-	d, notes, err := openapi.Read(name, text, healthChecks)
+	d, notes, err := openapi.Read(from, text, healthChecks)
 	if err != nil {
 		return err
 	}
 	d.Title = []string{"The routes of " + from + "."}
 	if !f.forService() {
 		d.Title[0] += " Change this file, and start the gateway with: sluice serve"
-	} else if service := d.Services[0]; filepath.IsAbs(name) {
-		service.Value.OpenAPI = nil // the service cannot read the files of users
-		why := fmt.Sprintf("to check requests against %s, copy it to %s, and add openapi: {file: %s}",
-			from, filepath.Dir(systemConfig), filepath.Base(from))
-		service.Remark(draft.Remark{Why: why})
 	}
 	if err := f.draft(cmd, d, compile); err != nil {
 		return err
@@ -71,25 +61,6 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 		fmt.Fprintln(cmd.ErrOrStderr(), noControls(note))
 	}
 	return nil
-}
-
-// nameOf returns the name of a file in the configuration: relative to it if the file lies in its folder, or below.
-func (f *newFile) nameOf(file string) string {
-	if f.path == "-" {
-		return file
-	}
-	config, err := filepath.Abs(f.path)
-	if err != nil {
-		return file
-	}
-	path, err := filepath.Abs(file)
-	if err != nil {
-		return file
-	}
-	if name, err := filepath.Rel(filepath.Dir(config), path); err == nil && filepath.IsLocal(name) {
-		return name
-	}
-	return path
 }
 
 // readDocument returns the content of a file or, if it is served, of a URL.

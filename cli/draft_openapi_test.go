@@ -49,8 +49,11 @@ func TestInitFromService(t *testing.T) {
 	if problems.Err() != nil {
 		t.Fatal(problems)
 	}
-	if got := doc.Services["Items-v1"]; got.OpenAPI == nil || got.OpenAPI.URL != "auto" || got.Upstreams[0].URL != service.URL {
+	if got := doc.Services["Items-v1"]; got.OpenAPI != nil || got.Upstreams[0].URL != service.URL {
 		t.Errorf("service %+v", got)
+	}
+	if doc.Headers.Preset != "api" {
+		t.Errorf("no security headers: %+v", doc.Headers)
 	}
 	for from, want := range map[string]string{
 		service.URL + "/docs":                      "FastAPI has the document at /openapi.json",
@@ -94,35 +97,21 @@ func TestInitNamesTheLineOfAWrongEncoding(t *testing.T) {
 	}
 }
 
-// TestInitFromFile makes configurations in other folders than that of the document.
+// The system's service cannot read the files of users, so a configuration must load without its document.
 func TestInitFromFile(t *testing.T) {
-	dir := t.TempDir()
-	document := filepath.Join(dir, "api", "openapi.json")
-	for _, folder := range []string{"api", "conf", "etc/sluice"} {
-		if err := os.MkdirAll(filepath.Join(dir, folder), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
+	document := filepath.Join(t.TempDir(), "openapi.json")
 	if err := os.WriteFile(document, []byte(openAPIDocument), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for folder, want := range map[string]string{
-		".":          "openapi: {file: api/openapi.json,",
-		"api":        "openapi: {file: openapi.json,",
-		"conf":       "file: " + document,
-		"etc/sluice": "copy it to /etc/sluice, and add openapi: {file: openapi.json}", // the service cannot read it elsewhere
-	} {
-		file := filepath.Join(dir, folder, "sluice.yaml")
-		if said, err := initialize(t, "--config", file, document); err != nil {
-			t.Errorf("%s: %v\n%s", folder, err, said)
-			continue
-		}
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if flat := strings.Join(strings.Fields(strings.ReplaceAll(string(text), "#", "")), " "); !strings.Contains(flat, want) {
-			t.Errorf("%s: not %s in\n%s", folder, want, text)
-		}
+	file := filepath.Join(t.TempDir(), "sluice.yaml")
+	if said, err := initialize(t, "--config", file, document); err != nil {
+		t.Fatalf("%v\n%s", err, said)
+	}
+	doc, problems := conf.Load(file)
+	if problems.Err() != nil {
+		t.Fatal(problems)
+	}
+	if got := doc.Services["Items-v1"]; got.OpenAPI != nil || len(doc.Routes) != 2 {
+		t.Errorf("service %+v, routes %+v", got, doc.Routes)
 	}
 }

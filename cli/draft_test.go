@@ -19,6 +19,8 @@ func TestStartingFileWithItsExamples(t *testing.T) {
 			t.Errorf("%v in\n%s", problems, text)
 		} else if len(doc.Routes) == 0 {
 			t.Errorf("no route in\n%s", text)
+		} else if doc.Headers.Preset != "api" {
+			t.Errorf("no security headers in\n%s", text)
 		}
 	}
 }

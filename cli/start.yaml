@@ -1,5 +1,5 @@
 # A gateway in front of one service. Check this file with: sluice check
-# The running gateway applies a changed file by itself. docs/reference/settings.md and sluice check --schema have all keys.
+# The running gateway applies a changed file by itself.
 
 listeners:
   - address: "127.0.0.1:8080"      # ":8080" accepts requests from other machines
@@ -7,7 +7,7 @@ listeners:
 services:
   app:
     upstreams: ["http://127.0.0.1:8000"]
-    # health: {path: /health}      # leave out an upstream that does not answer
+    # health: {path: /health}      # skip upstreams that fail this check
 
 routes:
   - {path: /*, service: app, auth: none}

@@ -38,11 +38,8 @@ func Read(from string, text []byte, healthChecks []string) (d *draft.Draft, note
 		{Heading: `":8080" accepts requests from other machines`, Value: conf.Listener{Address: "127.0.0.1:8080"}},
 	}
 	d.Settings.Limits.Anonymous = &conf.Limit{Requests: 100, Per: conf.Period(time.Hour)}
-	service, base := upstream(from, root)
-	service.OpenAPI.Undocumented = "pass"
-	if root.Get("components").Get("schemas").Get("HTTPValidationError").Get("title").Text() != "" {
-		service.OpenAPI.Errors = "fastapi" // its clients are made for that form
-	}
+	origin := originOf(from)
+	service, base := upstream(origin, root)
 	name := d.Service(cmp.Or(root.Get("info").Get("title").Text(), "service"), service)
 
 	routes := documentedRoutes(root, base)
@@ -71,7 +68,7 @@ func Read(from string, text []byte, healthChecks []string) (d *draft.Draft, note
 	if len(open) > 0 {
 		open[0].Heading = "Operations that need no credential."
 	}
-	if service.OpenAPI.URL != "" {
+	if origin != "" {
 		notes = append(notes, leaveToService(protected)...)
 	} else {
 		notes = append(notes, requireToken(protected, rest)...)
@@ -211,22 +208,22 @@ func needs(security draft.Value, otherwise string) string {
 	return ""
 }
 
-// upstream returns the service of a document, and the path below which its paths are.
-func upstream(from string, root draft.Value) (s conf.Service, base string) {
-	address := "http://127.0.0.1:8000"
-	if at, err := url.Parse(from); err == nil && at.Host != "" {
-		address = at.Scheme + "://" + at.Host
-		s.OpenAPI = &conf.OpenAPI{URL: from}
-		if at.Path == "/openapi.json" && at.RawQuery == "" {
-			s.OpenAPI.URL = "auto"
-		}
-	} else {
-		s.OpenAPI = &conf.OpenAPI{File: from}
+// originOf returns the scheme and the host of a document's URL, or "" for a file.
+func originOf(from string) string {
+	at, err := url.Parse(from)
+	if err != nil || at.Host == "" {
+		return ""
 	}
+	return at.Scheme + "://" + at.Host
+}
+
+// upstream returns the service of a document, and the path below which its paths are.
+func upstream(origin string, root draft.Value) (s conf.Service, base string) {
+	address := cmp.Or(origin, "http://127.0.0.1:8000")
 	if servers := root.Get("servers").List(); len(servers) > 0 {
 		if u, err := url.Parse(servers[0].Get("url").Text()); err == nil && !strings.Contains(u.Path, "{") {
 			base = strings.TrimRight(u.Path, "/")
-			if u.Host != "" && s.OpenAPI.File != "" {
+			if u.Host != "" && origin == "" {
 				address = u.Scheme + "://" + u.Host
 			}
 		}
