@@ -23,8 +23,12 @@ the file can be applied, even with warnings, and otherwise with 1. A token or ke
 take over the gateway is an error here, although serve only warns of it.
 
 With --without-secrets, a missing variable, secret file, certificate or private key is no error.
-check then lists what it could not check.`,
+check then lists what it could not check.
+
+With --production, check also lists the settings that a production cluster needs and the file
+lacks, each with the lines to add. It then exits with 1 if one is missing, or if there is a warning.`,
 		Example: `  sluice check /etc/sluice/sluice.yaml
+  sluice check --production
   sluice check --without-secrets -o json sluice.yaml
   sluice check --schema > sluice.schema.json`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -40,6 +44,7 @@ check then lists what it could not check.`,
 	out.addFormerJSONFlag(cmd)
 	f := cmd.Flags()
 	withoutSecrets := f.Bool("without-secrets", false, "for CI: check all that does not need a missing secret")
+	production := f.Bool("production", false, "also list what is missing for production, with the lines to add")
 	domains := f.Int("domains", 0, "say how long the certificates for so many domains of tenants take")
 	schema := f.Bool("schema", false, "print the JSON Schema of the configuration, for editors")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -53,6 +58,10 @@ check then lists what it could not check.`,
 		result := check(FindConfig(path), *withoutSecrets, compile)
 		if err := result.print(out.Text(cmd), *domains); err != nil {
 			return err
+		}
+		if *production && result.OK {
+			result.checkProduction()
+			result.printProduction(out.Text(cmd))
 		}
 		if err := out.Result(cmd, result); err != nil || result.OK {
 			return err
@@ -68,6 +77,7 @@ type checked struct {
 	OK         bool          `json:"ok"`
 	Problems   conf.Problems `json:"problems"`
 	NotChecked conf.Problems `json:"not_checked,omitempty"`
+	Missing    []gap         `json:"missing,omitzero"` // only with --production
 
 	doc     *conf.Document
 	sources *conf.Sources

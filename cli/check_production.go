@@ -1,0 +1,184 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"strings"
+
+	"sluice/conf"
+)
+
+// gap is something that examples/production has, and a configuration lacks.
+type gap struct {
+	Section  string   `json:"section"` // such as admin or listeners[0]
+	Reason   string   `json:"reason"`
+	Add      []string `json:"add"`      // lines of YAML for that section
+	Optional bool     `json:"optional"` // a sound setup may do without it, so the check passes
+}
+
+func required(section, reason string, add ...string) gap {
+	return gap{Section: section, Reason: reason, Add: add}
+}
+
+func optional(section, reason string, add ...string) gap {
+	return gap{Section: section, Reason: reason, Add: add, Optional: true}
+}
+
+// checkProduction adds the gaps to a check without errors. Warnings fail it, too: the unsafe settings are among them.
+func (c *checked) checkProduction() {
+	c.Missing = []gap{} // a list in JSON
+	for i := range c.doc.Listeners {
+		c.Missing = append(c.Missing, listenerGaps(c.doc, i)...)
+	}
+	c.Missing = append(c.Missing, clusterGaps(c.doc)...)
+	c.Missing = append(c.Missing, operationGaps(c.doc)...)
+	c.Missing = append(c.Missing, protectionGaps(c.doc)...)
+	c.OK = c.countRequired() == 0 && len(c.Problems) == 0
+}
+
+func (c *checked) countRequired() (n int) {
+	for _, g := range c.Missing {
+		if !g.Optional {
+			n++
+		}
+	}
+	return n
+}
+
+func (c *checked) printProduction(w io.Writer) {
+	if len(c.Missing) > 0 {
+		fmt.Fprintln(w, "\nFor production, set these lines in their sections, with your own addresses and files:")
+	}
+	section := ""
+	for _, g := range c.Missing {
+		if g.Section != section {
+			section = g.Section
+			fmt.Fprintf(w, "\n%s:\n", section)
+		}
+		reason := g.Reason
+		if g.Optional {
+			reason = "Optional. " + reason
+		}
+		fmt.Fprintf(w, "  # %s\n  %s\n", reason, strings.Join(g.Add, "\n  "))
+	}
+	if len(c.Missing) > 0 {
+		fmt.Fprintln(w)
+	}
+	if c.OK {
+		fmt.Fprintf(w, "%s: ready for production\n", c.File)
+		return
+	}
+	fmt.Fprintf(w, "%s: not ready for production: %d missing, %s\n", c.File, c.countRequired(),
+		plural(len(c.Problems), "warning"))
+}
+
+func listenerGaps(d *conf.Document, i int) (gaps []gap) {
+	l := &d.Listeners[i]
+	section := fmt.Sprintf("listeners[%d]", i)
+	if l.Redirect != "" {
+		return nil
+	}
+	const addTLS = "tls: {certificates: [{cert: api.pem, key: api-key.pem}]}"
+	behindProxy := len(l.TrustedProxies) > 0
+	host, port, _ := net.SplitHostPort(l.Address) // it is valid, or its variable is missing
+	onLoopback := host == "localhost" || net.ParseIP(host).IsLoopback()
+	if onLoopback && !behindProxy {
+		gaps = append(gaps, required(section, "Only this machine can connect.", `address: ":`+port+`"`))
+	} else if !d.Given("listeners") {
+		gaps = append(gaps, required(section, "The file has no listener of its own.", `address: ":8080"`))
+	}
+	switch {
+	case l.TLS != nil:
+	case behindProxy:
+		gaps = append(gaps, optional(section, "Clients have no TLS, unless the load balancer terminates it.", addTLS))
+	default:
+		gaps = append(gaps, required(section, "Clients connect without TLS.", addTLS))
+	}
+	namesHeaders := len(l.TrustedHeaders) > 0
+	switch {
+	case !d.Given(section + ".trusted_proxies"):
+		gaps = append(gaps, required(section,
+			"Behind a load balancer, all clients have its address. If you have none, write trusted_proxies: [].",
+			"trusted_proxies: [10.0.0.2]", "proxy_protocol: true"))
+	case behindProxy && l.TLS == nil && !l.ProxyProtocol && !namesHeaders: // with TLS, there is a warning
+		gaps = append(gaps, required(section,
+			"Clients can forge headers that the load balancer does not write. A TCP one needs proxy_protocol instead.",
+			"trusted_headers: [X-Forwarded-For, X-Forwarded-Proto]"))
+	}
+	return gaps
+}
+
+func clusterGaps(d *conf.Document) (gaps []gap) {
+	switch {
+	case d.Cluster == nil:
+		gaps = append(gaps, required("cluster", "When this node fails, no other one serves.",
+			`join: ["gw-1:7946", "gw-2:7946", "gw-3:7946"]`, `secret: "${SLUICE_GOSSIP_KEY}"`, "nodes: 3"))
+	case !d.Given("cluster.nodes"):
+		gaps = append(gaps, required("cluster",
+			"A node that starts while it is cut off does not know that it has no majority.", "nodes: 3"))
+	case d.Cluster.Nodes == 1 || d.Cluster.Nodes == 2: // 0: its variable is missing
+		gaps = append(gaps, required("cluster", "When one node fails, no majority remains.", "nodes: 3"))
+	}
+	if d.Store == nil || strings.HasPrefix(d.Store.URL.Reveal(), "sqlite:") {
+		gaps = append(gaps, required("store", "Nodes on several machines need PostgreSQL for tenants, keys and usage.",
+			`url: "postgres://gateway:${DB_PASSWORD}@db.internal/sluice?sslmode=verify-full"`))
+	}
+	const addPassword = `password: "${REDIS_PASSWORD}"`
+	switch {
+	case d.Redis == nil:
+		gaps = append(gaps, optional("redis", "With Redis, quotas survive the loss of all nodes' disks.",
+			`addresses: ["redis.internal:6379"]`, addPassword, "tls: {}"))
+	case !d.Given("redis.password") && !d.Given("redis.tls.cert"):
+		gaps = append(gaps, required("redis", "Whoever reaches Redis can change quotas.", addPassword))
+	}
+	return gaps
+}
+
+// operationGaps asks for a decision where the default suits only a first try. Any value in the file is one.
+func operationGaps(d *conf.Document) (gaps []gap) {
+	if !d.Given("admin.address") {
+		add := []string{`address: "${NODE_IP}:9090"`}
+		if d.Admin.TLS == nil {
+			add = append(add, "tls: {cert: admin.pem, key: admin-key.pem}")
+		}
+		gaps = append(gaps, required("admin", "Prometheus and operators on other machines cannot connect.", add...))
+	}
+	if !d.Given("admin.token") {
+		gaps = append(gaps, required("admin", "Each node generates its own token, which the other nodes reject.",
+			`token: "${ADMIN_TOKEN}"`))
+	}
+	if !d.Given("node.data_dir") {
+		gaps = append(gaps, required("node", "The node's data depends on the working directory.",
+			"data_dir: /var/lib/sluice"))
+	}
+	if !d.Given("node.drain_delay") {
+		gaps = append(gaps, required("node", "A node that stops closes its port before the load balancer notices.",
+			"drain_delay: 5s"))
+	}
+	if !d.Given("logs.access.file") && len(d.Logs.Outputs) == 0 {
+		gaps = append(gaps, required("logs",
+			"sluice logs cannot search standard output, and journald drops lines. In a container, write file: stdout.",
+			"access: {file: /var/log/sluice/access.log}"))
+	}
+	if len(d.Alerts.Webhooks)+len(d.Alerts.Alertmanagers)+len(d.Alerts.Email) == 0 {
+		gaps = append(gaps, optional("alerts", "Nobody is notified of alerts, unless Prometheus evaluates the rules.",
+			`webhooks: [{name: ops, url: "${ALERT_WEBHOOK}"}]`))
+	}
+	return gaps
+}
+
+func protectionGaps(d *conf.Document) (gaps []gap) {
+	if d.Headers.Preset == "none" && len(d.Headers.Set) == 0 {
+		gaps = append(gaps, required("headers", "Responses have no security headers, such as HSTS.", "preset: api"))
+	}
+	if d.WAF.Mode != "block" {
+		gaps = append(gaps, required("waf",
+			"The firewall blocks nothing. First look for false positives in detect mode: sluice logs security.",
+			"mode: block"))
+	}
+	if d.Limits.Mode == "shadow" {
+		gaps = append(gaps, required("limits", "Rate limits only count, and reject nothing.", "mode: enforce"))
+	}
+	return gaps
+}

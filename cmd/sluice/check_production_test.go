@@ -1,0 +1,165 @@
+package main
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"sluice/conf"
+)
+
+type productionResult struct {
+	OK       bool
+	Problems conf.Problems
+	Missing  []struct {
+		Section  string
+		Add      []string
+		Optional bool
+	}
+}
+
+// checkProduction checks a file without its secrets and certificates, as CI does.
+func checkProduction(t *testing.T, file map[string]any) (result productionResult, code int) {
+	t.Helper()
+	text, err := yaml.Marshal(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := t.TempDir() + "/sluice.yaml"
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, code := run(t, newRoot(), []string{"check", "--production", "--without-secrets", "-o", "json", path})
+	if err := json.Unmarshal([]byte(out), &result); err != nil {
+		t.Fatalf("%v in %s", err, out)
+	}
+	if result.OK != (code == 0) {
+		t.Errorf("ok is %t, with the exit code %d", result.OK, code)
+	}
+	return result, code
+}
+
+func mapping(t *testing.T, text string) (m map[string]any) {
+	t.Helper()
+	if err := yaml.Unmarshal([]byte(text), &m); err != nil {
+		t.Fatalf("%v in %s", err, text)
+	}
+	return m
+}
+
+// sectionOf returns a section of a file, and adds it if it is absent.
+func sectionOf(file map[string]any, name string) map[string]any {
+	if name == "listeners[0]" {
+		if file["listeners"] == nil {
+			file["listeners"] = []any{map[string]any{}}
+		}
+		return file["listeners"].([]any)[0].(map[string]any)
+	}
+	if file[name] == nil {
+		file[name] = map[string]any{}
+	}
+	return file[name].(map[string]any)
+}
+
+func TestTheLinesOfCheckProductionMakeAFilePass(t *testing.T) {
+	first, _ := run(t, newRoot(), []string{"init", "--config", "-"})
+	const route = "routes: [{path: /, respond: hello}]\n"
+	for _, text := range []string{
+		first,
+		route,
+		route + `
+listeners: [{address: ":8080", trusted_proxies: [10.0.0.2]}]
+cluster: {secret: "${SLUICE_GOSSIP_KEY}", nodes: 2}
+store: {url: "sqlite://sluice.db"}
+redis: {addresses: ["redis.internal:6379"]}
+limits: {mode: shadow}`,
+	} {
+		file := mapping(t, text)
+		before, code := checkProduction(t, file)
+		if code != 1 || len(before.Missing) == 0 {
+			t.Errorf("exit code %d and %+v for\n%s", code, before, text)
+		}
+		for _, g := range before.Missing {
+			maps.Copy(sectionOf(file, g.Section), mapping(t, strings.Join(g.Add, "\n")))
+		}
+		if after, code := checkProduction(t, file); code != 0 || len(after.Missing) > 0 {
+			t.Errorf("with the lines, exit code %d and %+v for\n%v", code, after, file)
+		}
+	}
+}
+
+func TestCheckProductionNoticesEachPartOfTheExample(t *testing.T) {
+	example, err := os.ReadFile("../../examples/production/sluice.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("BALANCER_IP", "10.0.0.2")
+	t.Setenv("NODE_IP", "10.0.0.5")
+	t.Setenv("ADMIN_PORT", "9090")
+	for _, c := range []struct {
+		section, without string // "": without the whole section
+		want             string // the section of the gap, or the path of the warning
+		code             int
+	}{
+		{"absent", "", "", 0},
+		{"listeners[0]", "proxy_protocol", "listeners[0].trusted_proxies", 1},
+		{"listeners[0]", "proxy_protocol trusted_proxies", "listeners[0]", 1},
+		{"listeners[0]", "tls", "listeners[0]", 0},
+		{"admin", "tls", "admin.address", 1},
+		{"admin", "address", "admin", 1},
+		{"admin", "token", "admin", 1},
+		{"node", "drain_delay", "node", 1},
+		{"node", "data_dir", "node", 1},
+		{"cluster", "", "cluster", 1},
+		{"cluster", "nodes", "cluster", 1},
+		{"store", "", "store", 1},
+		{"redis", "", "redis", 0},
+		{"redis", "password", "redis", 1},
+		{"logs", "", "logs", 1},
+		{"alerts", "", "alerts", 0},
+		{"headers", "", "headers", 1},
+		{"waf", "", "waf", 1},
+	} {
+		file := mapping(t, string(example))
+		if c.without == "" {
+			delete(file, c.section)
+		}
+		for key := range strings.FieldsSeq(c.without) {
+			delete(sectionOf(file, c.section), key)
+		}
+		result, code := checkProduction(t, file)
+		var got []string
+		for _, g := range result.Missing {
+			got = append(got, g.Section)
+		}
+		for _, p := range result.Problems {
+			got = append(got, p.Path)
+		}
+		if code != c.code || !slices.Equal(got, strings.Fields(c.want)) {
+			t.Errorf("without %s %s: exit code %d, %+v; want %d, %q", c.section, c.without, code, result, c.code, c.want)
+		}
+	}
+}
+
+func TestCheckProductionAcceptsDecisionsAgainstItsLines(t *testing.T) {
+	result, code := checkProduction(t, mapping(t, `
+listeners:
+  - {address: ":80", redirect: https}
+  - {address: ":443", trusted_proxies: [], tls: {certificates: [{cert: api.pem, key: api-key.pem}]}}
+admin: {address: "127.0.0.1:9090", token: "${ADMIN_TOKEN}"}
+node: {data_dir: /data, drain_delay: 0s}
+cluster: {secret: "${SLUICE_GOSSIP_KEY}", nodes: "${NODES}"}
+store: {url: "${NO_DATABASE_URL}"}
+logs: {access: {file: stdout}}
+headers: {set: {Strict-Transport-Security: max-age=300}}
+waf: {mode: block}
+routes: [{path: /, respond: "${NO_TEXT}"}]`))
+	if code != 0 {
+		t.Errorf("exit code %d, %+v", code, result)
+	}
+}
