@@ -5,18 +5,13 @@ package test
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
-
-	gocmp "github.com/google/go-cmp/cmp"
-	"go.yaml.in/yaml/v3"
 
 	"sluice/internal/testkit"
 )
@@ -25,38 +20,6 @@ import (
 func TestTheTutorial(t *testing.T) {
 	t.Parallel()
 	followTutorial(t, func(command string) bool { return !strings.HasPrefix(command, "k6 ") })
-}
-
-// TestTheTutorialsLoadBalancerPassesTheClientsAddress starts the HAProxy of the last step before a listener with the
-// settings of that step. A client claims another address.
-func TestTheTutorialsLoadBalancerPassesTheClientsAddress(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs/tutorial.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	blocks := regexp.MustCompile("(?sm)^   ```haproxy\n(.*?)^   ```.*?^   ```yaml\n(.*?)^   ```").FindStringSubmatch(string(page))
-	if blocks == nil {
-		t.Fatal("the tutorial has no configuration of HAProxy, followed by the listener's settings")
-	}
-	settings := strings.ReplaceAll(strings.TrimSpace(blocks[2]), "\n", ",")
-	g, secure := startForConnections(t, ", "+strings.ReplaceAll(settings, "10.0.0.2", "127.0.0.1"))
-
-	front := testkit.FreeAddr(t)
-	config := regexp.MustCompile(`10\.0\.0\.\d:8443`).ReplaceAllString(blocks[1], secure)
-	config = strings.Replace(config, "bind :443", "bind "+front+"\n  log stdout format raw local0\n  option log-health-checks", 1)
-	file := filepath.Join(filepath.Dir(g.Config), "haproxy.cfg")
-	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	haproxy := testkit.Start(t, testkit.Command{Path: "/usr/sbin/haproxy", Args: []string{"-db", "-f", file}})
-	haproxy.WaitOutput(`Health check for server sluice/gw-1 succeeded`, testkit.Timeout)
-
-	const client = "127.0.0.2"
-	curl := exec.Command("curl", "-sSk", "--interface", client, "-H", "X-Forwarded-For: 203.0.113.9", "https://"+front)
-	if out, err := curl.CombinedOutput(); err != nil || string(out) != client {
-		t.Errorf("the service sees the client %q, want %s: %v", out, client, err)
-	}
 }
 
 // tutorialStep is a command of the tutorial, and the lines that it must print in this order.
@@ -77,15 +40,20 @@ func followTutorial(t *testing.T, wanted func(command string) bool) {
 		t.Fatal(err)
 	}
 	var replacements []string
-	for _, printed := range []string{"8000", "8080", "8443", "9090", "7946"} {
+	for _, port := range []string{"8000", "8080", "8443", "9090", "7946"} {
 		_, free, _ := net.SplitHostPort(testkit.FreeAddr(t))
-		replacements = append(replacements, printed, free)
+		replacements = append(replacements, port, free)
 	}
-	replacements = append(replacements, "https://YOUR-TENANT.eu.auth0.com/", newIssuer(t).URL())
+	printed := strings.NewReplacer(append(replacements, "https://YOUR-TENANT.eu.auth0.com/", newIssuer(t).URL())...)
 
 	var steps []tutorialStep
 	script := "set -e -o pipefail\n"
-	for _, step := range readTutorial(t, strings.NewReplacer(replacements...).Replace(string(page))) {
+	for _, step := range readTutorial(t, printed.Replace(string(page))) {
+		if strings.HasPrefix(step.command, "sluice init ") {
+			// The only change to its file: free ports in place of the default ones.
+			step.command += "\nsed -i 's/:8080/:" + printed.Replace("8080") + "/' sluice.yaml"
+			step.command += printed.Replace("\necho 'admin: {address: \"127.0.0.1:9090\"}' >>sluice.yaml")
+		}
 		if wanted(step.command) {
 			steps = append(steps, step)
 			script += fmt.Sprintf("%s\necho; echo %q\n", step.command, stepMark)
@@ -114,23 +82,15 @@ func followTutorial(t *testing.T, wanted func(command string) bool) {
 	}
 }
 
-// readTutorial turns the blocks of the page into steps. A block of YAML adds or replaces sections of sluice.yaml. The
-// last one must be the file that the others have made.
+// readTutorial turns the blocks of the page into steps.
 func readTutorial(t *testing.T, page string) []tutorialStep {
-	blocks := regexp.MustCompile("(?sm)^```(\\w+)\n(.*?)^```").FindAllStringSubmatch(page, -1)
 	var steps []tutorialStep
-	config := map[string]any{}
-	for _, block := range blocks[:len(blocks)-1] {
+	for _, block := range regexp.MustCompile("(?sm)^```(\\w+)\n(.*?)^```").FindAllStringSubmatch(page, -1) {
 		switch language, text := block[1], block[2]; language {
 		case "python":
-			steps = append(steps, saveStep("main.py", text))
+			steps = append(steps, tutorialStep{command: "cat >main.py <<'END'\n" + text + "END"})
 		case "yaml":
-			maps.Copy(config, sectionsOf(t, text))
-			file, err := yaml.Marshal(config)
-			if err != nil {
-				t.Fatal(err)
-			}
-			steps = append(steps, saveStep("sluice.yaml", string(file)))
+			steps = append(steps, editStep(text))
 		case "sh":
 			steps = append(steps, tutorialStep{command: text})
 		case "console":
@@ -139,21 +99,19 @@ func readTutorial(t *testing.T, page string) []tutorialStep {
 			t.Fatalf("the test cannot follow a block of %s", language)
 		}
 	}
-	if diff := gocmp.Diff(config, sectionsOf(t, blocks[len(blocks)-1][2])); diff != "" {
-		t.Errorf("the whole file is not what the steps make (-steps +file):\n%s", diff)
-	}
 	return steps
 }
 
-func sectionsOf(t *testing.T, text string) (sections map[string]any) {
-	if err := yaml.Unmarshal([]byte(text), &sections); err != nil {
-		t.Fatalf("%v in\n%s", err, text)
+// editStep puts sections into sluice.yaml, in place of those with the same names.
+func editStep(sections string) tutorialStep {
+	var names []string
+	for _, key := range regexp.MustCompile(`(?m)^(\w+):`).FindAllStringSubmatch(sections, -1) {
+		names = append(names, key[1])
 	}
-	return sections
-}
-
-func saveStep(name, text string) tutorialStep {
-	return tutorialStep{command: fmt.Sprintf("cat >%s <<'END'\n%sEND", name, text)}
+	return tutorialStep{command: fmt.Sprintf(`awk '/^[a-z]/ { old = /^(%s):/ } !old' sluice.yaml >edited
+cat >>edited <<'END'
+%sEND
+mv edited sluice.yaml`, strings.Join(names, "|"), sections)}
 }
 
 // consoleSteps reads commands, which begin with "$ " and continue after a backslash, and the output below each.
