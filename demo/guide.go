@@ -101,7 +101,7 @@ func (d *demo) steps() []demoStep {
 			First:   !contained,
 			Title:   "Another limit for acme",
 			Command: fmt.Sprintf("%s tenant set acme --requests 20000 -c %s", d.command(), d.file("sluice.yaml")),
-			Expect:  "20000/1h; sluice audit shows who set it",
+			Expect:  "20000/1h; sluice config audit shows who set it",
 		},
 		{
 			Title:   applies,
@@ -131,7 +131,7 @@ func (d *demo) steps() []demoStep {
 			Expect:  "200 with only search, of three tools; lists cost nothing",
 		},
 		{
-			Title:   "A tool that is not in acme's plan",
+			Title:   "A tool that is not in acme's tier",
 			Command: mcp("ACME", "tools/call", `{"name": "export"}`),
 			Expect:  "200 with isError, and a reason that a model can read",
 		},
@@ -189,7 +189,7 @@ func (d *demo) guide() error {
 func (d *demo) everything() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "The admin UI, signed in\n%s\n", d.UI)
-	fmt.Fprintf(&b, "What the tenant acme sees: its limits, usage, keys and refusals\n%s\n", d.Account)
+	fmt.Fprintf(&b, "What the tenant acme sees: its limits, usage, keys and rejections\n%s\n", d.Account)
 	if d.rate > 0 {
 		fmt.Fprint(&b, "The tenants hooli, stark and wayne send generated requests.\n")
 	}
@@ -198,11 +198,11 @@ func (d *demo) everything() string {
 		fmt.Fprintf(&b, "%-8s %-24s %s\n", n.Name, n.Address, n.Admin)
 	}
 	if d.Cluster() {
-		tables := "The nodes have the allocation tables of quotas: Redis is off, or none answers on 127.0.0.1:6379."
+		counts := "The nodes have the counts of quotas: Redis is off, or none answers on 127.0.0.1:6379."
 		if d.Redis != "" {
-			tables = "Redis on " + d.Redis + " has the allocation tables of quotas."
+			counts = "Redis on " + d.Redis + " has the counts of quotas."
 		}
-		fmt.Fprintln(&b, tables)
+		fmt.Fprintln(&b, counts)
 	}
 	fmt.Fprintf(&b, "\nIn another terminal, load the tokens first\n. %s\n", d.file("tokens.env"))
 	for i, s := range d.Steps {

@@ -274,7 +274,7 @@ func (n *incidentCluster) reload(t *testing.T) {
 // answered.
 func (n *incidentCluster) checkQuota(t *testing.T) {
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		out := n.runCommand(t, "sluice tenant usage acme --by subject,route")
+		out := n.runCommand(t, "sluice tenant get acme --by subject,route")
 		return errors.Join(contains(out, "orders"), contains(out, "auth0|acme"))
 	})
 	r := testkit.NewClient(t, n.nodes[0].URL).Get("/search", testkit.Bearer(n.token("acme"))).Want(200)
@@ -404,7 +404,7 @@ func TestIncidents(t *testing.T) {
 			{"a configuration has a mistake", func(t *testing.T) func() {
 				n.configure(t, "/orders/*, methods: GET POST, timeout: soon")
 				return func() { n.configure(t, "/orders/*") }
-			}, "config_refused", []string{"gw-3: configuration: the file was refused at ", "soon"}},
+			}, "config_refused", []string{"gw-3: configuration: the file was rejected at ", "soon"}},
 
 			{"Redis is full", func(t *testing.T) func() {
 				c := redis.NewClient(&redis.Options{Addr: n.redis})
