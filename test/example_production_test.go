@@ -228,7 +228,8 @@ func (p *production) checkAdministration() {
 		return cmd
 	}
 	for _, n := range p.nodes {
-		p.awaitMetrics(n, `sluice_cluster_members\{state="alive"\} 3$`, `sluice_store_up 1$`, `sluice_redis_up 1$`)
+		p.awaitMetrics(n, `sluice_cluster_members\{state="alive"\} 3$`,
+			`sluice_store_up\{engine="postgres"\} 1$`, `sluice_redis_up 1$`)
 	}
 	p.output(call(p.nodes[0], "tenant", "set", "acme", "--tier", "enterprise"))
 	for _, n := range p.nodes[1:] {
