@@ -125,6 +125,6 @@ func TestAStreamIsInspectedWhenItOpens(t *testing.T) {
 	g.beginStream("GET", http.Header{"X-Note": attack})
 	g.beginStream("GET", http.Header{"X-Note": attack, "Upgrade": {"websocket"}, "Connection": {"Upgrade"}})
 	testkit.Await(t, "both attacks are in the security log", func() bool {
-		return strings.Count(g.events.text(), `"firewall"`) == 2
+		return strings.Count(g.events.text(), "944150") == 2
 	})
 }
