@@ -12,8 +12,21 @@ import (
 	"sluice/telemetry/segment"
 )
 
-// OutcomeCounts has the number of requests by outcome, in the order of Outcomes.
-type OutcomeCounts [numOutcomes]int64
+// OutcomeCounts has the number of requests by outcome, in the order of Outcomes, and then how many of the invalid ones
+// are benign. A node of version 0.4 neither sends nor reads that last number, and its sums are still right.
+type OutcomeCounts [numOutcomes + 1]int64
+
+// benignCount is the place of the benign requests in OutcomeCounts.
+const benignCount = numOutcomes
+
+// countsOf returns the counts of one request.
+func countsOf(l *logFields) (c OutcomeCounts) {
+	c[l.outcome()] = 1
+	if l.isBenign() {
+		c[benignCount] = 1
+	}
+	return c
+}
 
 func (c *OutcomeCounts) add(more *OutcomeCounts) {
 	for i, n := range more {
@@ -22,7 +35,7 @@ func (c *OutcomeCounts) add(more *OutcomeCounts) {
 }
 
 func (c *OutcomeCounts) sum() (all, refused int64) {
-	for i, n := range c {
+	for i, n := range c[:numOutcomes] {
 		all += n
 		if isRefused(i) {
 			refused += n
@@ -31,7 +44,7 @@ func (c *OutcomeCounts) sum() (all, refused int64) {
 	return all, refused
 }
 
-// of returns the number of requests that an order names: one of Outcomes, refused, suspect, or requests for all.
+// of returns the number of requests that an order names: one of Outcomes, a group of them, or requests for all.
 func (c *OutcomeCounts) of(order string) int64 {
 	all, refused := c.sum()
 	switch i := slices.Index(Outcomes, order); {
@@ -41,6 +54,8 @@ func (c *OutcomeCounts) of(order string) int64 {
 		return all
 	case order == anySuspect:
 		return refused - c[outcomeLimit]
+	case order == anyHostile:
+		return c.of(anySuspect) - c[benignCount]
 	}
 	return refused
 }
@@ -132,8 +147,8 @@ func (c *counter) count(line []byte) {
 		return
 	}
 	l := readFields(line)
-	kind := l.outcome()
-	c.result.Steps.at(at - at%c.step)[kind]++
+	one := countsOf(&l)
+	c.result.Steps.at(at - at%c.step).add(&one)
 	if c.result.First == 0 || at < c.result.First {
 		c.result.First = at
 	}
@@ -141,26 +156,26 @@ func (c *counter) count(line []byte) {
 		switch name {
 		case "rule":
 			for _, id := range l.rules() {
-				values.at(strconv.Itoa(id))[kind]++
+				values.at(strconv.Itoa(id)).add(&one)
 			}
 		case "network":
-			countValue(values, c.address(l.client).network, kind)
+			countValue(values, c.address(l.client).network, &one)
 		case "country":
-			countValue(values, c.address(l.client).country, kind)
+			countValue(values, c.address(l.client).country, &one)
 		case "asn":
-			countValue(values, c.address(l.client).asn, kind)
+			countValue(values, c.address(l.client).asn, &one)
 		default:
-			countValue(values, l.value(name), kind)
+			countValue(values, l.value(name), &one)
 		}
 	}
 }
 
 // countValue counts a value in the encoding of the log.
-func countValue(values counts[string], value []byte, kind int) {
+func countValue(values counts[string], value []byte, one *OutcomeCounts) {
 	if n := values[string(value)]; n != nil { // this makes no copy of the value
-		n[kind]++
+		n.add(one)
 	} else if len(value) > 0 {
-		values.at(string(value))[kind]++
+		values.at(string(value)).add(one)
 	}
 }
 
@@ -251,8 +266,8 @@ func (s *Server) countRequests(c *call) error {
 	top, by := faults.wholeNumber(conditions, "top", countTop, 1, maxCount), faults.words(conditions, "by",
 		dimensionNames)
 	order := conditions.Get("order")
-	if !slices.Contains(append([]string{"", orderRequests, anyRefused, anySuspect}, Outcomes...), order) {
-		faults.parameter("order", "is none of requests, refused, suspect, "+strings.Join(Outcomes, ", "))
+	if !slices.Contains(append([]string{"", orderRequests, anyRefused, anySuspect, anyHostile}, Outcomes...), order) {
+		faults.parameter("order", "is none of requests, refused, suspect, hostile, "+strings.Join(Outcomes, ", "))
 	}
 	if q.Until.IsZero() {
 		q.Until = now

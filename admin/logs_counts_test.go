@@ -127,6 +127,31 @@ func TestRequestsAreCountedByOutcome(t *testing.T) {
 	}
 }
 
+// A service's 404s to its tenants are no attack. The released counts and filters include them as before.
+func TestAServicesOwnErrorsToTenantsAreNotHostile(t *testing.T) {
+	const ofAcme = `,"origin":"upstream","tenant":"acme"`
+	text := strings.Repeat(accessLine(time.Minute, "192.0.2.1", 404, ofAcme), 5) +
+		accessLine(time.Minute, "192.0.2.1", 422, ofAcme) +
+		accessLine(time.Minute, "192.0.2.2", 404, ofAcme+`,"waf":{"action":"detect","score":5,"rules":[930120]}`) +
+		strings.Repeat(accessLine(time.Minute, "203.0.113.7", 404, `,"origin":"upstream"`), 2) + // a scan
+		accessLine(time.Minute, "192.0.2.3", 404, `,"origin":"no-operation","tenant":"globex"`)
+	s, _ := newServer(t, new(bool))
+	s.deps.LogNodes = func() []LogNode { return []LogNode{memoryNode{name: "gw-1", text: text}.node()} }
+	want := Tally{Requests: 10, Refused: 10, Attack: 1, Invalid: 9, Benign: 6}
+	for group, first := range map[string]string{"suspect": "192.0.2.1", "hostile": "203.0.113.7"} {
+		got := get[LogSummary](t, s, "/api/v1/requests:count?by=address&top=1&order="+group)
+		if got.Total != want || got.By["address"][0].Value != first {
+			t.Errorf("order=%s: %+v and %+v, want %+v and %s first", group, got.Total, got.By, want, first)
+		}
+	}
+	for group, lines := range map[string]int{"suspect": 10, "invalid": 9, "hostile": 4} {
+		page := get[LogPage](t, s, "/api/v1/logs/access?scope=cluster&memory=true&since=15m&kind="+group)
+		if len(page.Items) != lines {
+			t.Errorf("kind=%s: %d lines, want %d", group, len(page.Items), lines)
+		}
+	}
+}
+
 // A filter selects the requests to which a ban of the same target would apply.
 func TestRequestsAreFilteredByTheTargetsOfBans(t *testing.T) {
 	s := attacked(t)

@@ -143,6 +143,12 @@ func (f *logFields) outcome() int {
 	return outcomeGood
 }
 
+// isBenign reports whether a request is invalid only because the service said so to a tenant, as with 404 for an item
+// that was deleted. That is ordinary use of an API. Without a tenant, it may be a scan.
+func (f *logFields) isBenign() bool {
+	return len(f.tenant) > 0 && string(f.origin) == "upstream" && f.outcome() == outcomeInvalid
+}
+
 // rejectedBy returns what responded with 429, or nil: quota, burst or concurrent, a space and the limit, such as
 // tenant, route:NAME or key:ID. It is service and a route when the service did, and ban for a ban.
 func (f *logFields) rejectedBy() []byte {

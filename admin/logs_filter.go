@@ -46,12 +46,12 @@ func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(paramet
 	}
 	f.kind = v.Get("kind")
 	switch {
-	case f.kind == "", f.kind == anyRefused, f.kind == anySuspect, slices.Contains(Outcomes, f.kind):
+	case f.kind == "", f.kind == anyRefused, f.kind == anySuspect, f.kind == anyHostile, slices.Contains(Outcomes, f.kind):
 	case slices.Contains(eventKinds, f.kind):
 		q.Texts = append(q.Texts, `"kind":"`+f.kind+`"`)
 		f.kind = ""
 	default:
-		fault("kind", "is not one of "+strings.Join(Outcomes, ", ")+", "+anySuspect+" or "+anyRefused+
+		fault("kind", "is not one of "+strings.Join(Outcomes, ", ")+", "+anySuspect+", "+anyHostile+" or "+anyRefused+
 			"; and, in the security log, not one of "+strings.Join(eventKinds, ", "))
 	}
 	if text := v.Get("rule"); text != "" {
@@ -79,7 +79,7 @@ func (f *lineFilter) add(t bans.Target) {
 func (f *lineFilter) matches(line []byte) bool {
 	l := readFields(line)
 	switch {
-	case f.kind != "" && !isOf(l.outcome(), f.kind):
+	case f.kind != "" && !isOf(&l, f.kind):
 		return false
 	case f.rule > 0 && !slices.Contains(l.rules(), f.rule):
 		return false
@@ -118,10 +118,12 @@ const (
 
 	anyRefused = "refused"
 	anySuspect = "suspect" // refused, but not by a limit: a customer over its quota is no attacker
+	anyHostile = "hostile" // suspect, and not benign
 )
 
-// isOf reports whether an outcome has that name, or belongs to that group.
-func isOf(outcome int, name string) bool {
+// isOf reports whether the outcome of a request has that name, or belongs to that group.
+func isOf(l *logFields, name string) bool {
+	outcome := l.outcome()
 	switch name {
 	case Outcomes[outcome]:
 		return true
@@ -129,6 +131,8 @@ func isOf(outcome int, name string) bool {
 		return isRefused(outcome)
 	case anySuspect:
 		return isRefused(outcome) && outcome != outcomeLimit
+	case anyHostile:
+		return isOf(l, anySuspect) && !l.isBenign()
 	}
 	return false
 }

@@ -21,6 +21,7 @@ type Tally struct {
 	Attack   int64 `json:"attack"`
 	Ban      int64 `json:"ban"`
 	Invalid  int64 `json:"invalid"`
+	Benign   int64 `json:"benign"` // a part of Invalid
 }
 
 func tallyOf(c *OutcomeCounts) Tally {
@@ -28,7 +29,7 @@ func tallyOf(c *OutcomeCounts) Tally {
 	return Tally{
 		Requests: all, Refused: refused, Good: c[outcomeGood], Failed: c[outcomeFailed],
 		Auth: c[outcomeAuth], Limit: c[outcomeLimit],
-		Attack: c[outcomeAttack], Ban: c[outcomeBan], Invalid: c[outcomeInvalid],
+		Attack: c[outcomeAttack], Ban: c[outcomeBan], Invalid: c[outcomeInvalid], Benign: c[benignCount],
 	}
 }
 

@@ -14,7 +14,7 @@ paths:
         - {name: until, in: query, description: "The same. Default: now", schema: {type: string}}
         - {name: by, in: query, description: "Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, subject, key, rule, node, limit. limit is what responded with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban.", schema: {type: string}}
         - {name: top, in: query, description: "Values of each dimension, 8 by default.", schema: {type: integer, minimum: 1, maximum: 100}}
-        - {name: order, in: query, description: "What the values are sorted by: refused (the default), suspect, requests, or one of the outcomes.", schema: {type: string}}
+        - {name: order, in: query, description: "What the values are sorted by: refused (the default), suspect, hostile, requests, or one of the outcomes.", schema: {type: string}}
         - {name: tenant, in: query, description: Only requests of this tenant., schema: {type: string}}
         - {name: route, in: query, description: Name of the route., schema: {type: string}}
         - {name: status, in: query, description: "503, 5xx or >=400.", schema: {type: string}}
@@ -28,7 +28,7 @@ paths:
         - {name: subject, in: query, description: Only requests with this subject in their token., schema: {type: string}}
         - {name: key, in: query, description: "Only requests with this API key, by its public part.", schema: {type: string}}
         - {name: rule, in: query, description: "Only requests that this rule of the firewall matched, by its number.", schema: {type: string}}
-        - {name: kind, in: query, description: "The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, or suspect for these without limit.", schema: {type: string}}
+        - {name: kind, in: query, description: "The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, suspect for these without limit, or hostile for suspect without a service's own 4xx to a tenant.", schema: {type: string}}
       responses:
         "200":
           description: The counts.
@@ -138,7 +138,7 @@ components:
                   match: {type: string}
     Tally:
       type: object
-      required: &tally [requests, refused, good, failed, auth, limit, attack, ban, invalid]
+      required: &tally [requests, refused, good, failed, auth, limit, attack, ban, invalid, benign]
       properties: &tallies
         requests: {type: integer, description: All requests.}
         refused: {type: integer, description: "The sum of auth, limit, attack, ban and invalid."}
@@ -149,9 +149,10 @@ components:
         attack: {type: integer, description: The firewall found an attack. In the mode detect such requests were still served.}
         ban: {type: integer, description: "Refused by a ban, an address list or a country."}
         invalid: {type: integer, description: "Malformed, or for something that does not exist: other 4xx."}
+        benign: {type: integer, description: "The part of invalid that a service itself returned to a tenant, such as its 404s."}
     TalliedItem:
       type: object
-      required: [value, requests, refused, good, failed, auth, limit, attack, ban, invalid]
+      required: [value, requests, refused, good, failed, auth, limit, attack, ban, invalid, benign]
       properties: {value: {type: string}, <<: *tallies}
     RequestCounts:
       type: object
@@ -169,7 +170,7 @@ components:
           type: array
           items:
             type: object
-            required: [time, requests, refused, good, failed, auth, limit, attack, ban, invalid]
+            required: [time, requests, refused, good, failed, auth, limit, attack, ban, invalid, benign]
             properties: {time: {type: string, format: date-time}, <<: *tallies}
         by: {type: object, description: Counts by dimension., additionalProperties: {type: array, items: {$ref: "#/components/schemas/TalliedItem"}}}
     BanPreview:
