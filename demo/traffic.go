@@ -18,7 +18,7 @@ import (
 type demoTenant struct {
 	tenant, tier    string
 	share           float64 // of the requests
-	initialRequests int     // sent at once, so that part of the quota is used
+	initialRequests int     // sent without pauses, so that part of the quota is used
 }
 
 var demoTenants = []demoTenant{
@@ -27,10 +27,10 @@ var demoTenants = []demoTenant{
 	{"wayne", "standard", .15, 780},
 }
 
-// demoPaths are the requested paths, the most frequent first.
+// demoPaths are the requested paths, the most frequent first. Only one is missing, as many would look like a scan.
 var demoPaths = []string{
 	"/api/items/%d", "/api/items?page=%d", "/api/orders/%d?delay=40ms", "/api/orders/%d?delay=180ms",
-	"/api/items/%d?status=404", "/api/orders/%d?status=500",
+	"/api/items/gone?status=404&page=%d", "/api/orders/%d?status=500",
 }
 
 // traffic sends requests at the demo's rate, spread over all nodes, until ctx ends.
@@ -57,7 +57,7 @@ func (d *demo) traffic(ctx context.Context, tokens *issuer.Issuer) {
 	for _, v := range demoTenants {
 		sending.Go(func() {
 			for i := 0; i < v.initialRequests && ctx.Err() == nil; i++ {
-				send(v, demoPaths[0])
+				send(v, randomPath()) // alerts take these requests as the usual traffic
 			}
 		})
 	}
