@@ -43,7 +43,7 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 	page.Go(balancer.URL + "/account")
 	page.Fill("Username:", "ann")
 	follow(page, "Login")
-	page.Sees("Acme Cloud", "Acme Robotics", "requests per month", "There are no keys yet", "no recent refusals")
+	page.Sees("Acme Cloud", "Acme Robotics", "requests per month", "No API keys yet", "No failed requests recently")
 	picture(t, page, "self-service-empty")
 
 	// She makes a key for three requests.
@@ -55,7 +55,7 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 	page.Accessible()
 	picture(t, page, "self-service-new-key")
 	page.Click("Create key")
-	page.Sees("It is not shown again")
+	page.Sees("You cannot view it again")
 	key := madeKey{Key: regexp.MustCompile(`slc_live_\w+`).FindString(page.Text())}
 	picture(t, page, "self-service-key")
 	page.Press("\x1b")
@@ -84,7 +84,7 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 
 	// She follows the link of the 429.
 	page.Go(refusal.Explanation)
-	page.Sees("Limit reached", "The API key's own limit of 3 requests was used up", "has room again", "/items/42")
+	page.Sees("Limit reached", "The API key's own limit of 3 requests was used up", "You can retry in", "/items/42")
 	page.Accessible()
 	picture(t, page, "self-service-explanation")
 
@@ -107,6 +107,13 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 		t.Errorf("the file is\n%s\nwant\n%s", file, want)
 	}
 
+	// She reads how a program does the same.
+	follow(page, "API reference")
+	page.Sees("/account/api/v1/limits", "Download OpenAPI document")
+	page.Accessible()
+	picture(t, page, "self-service-reference")
+	follow(page, "Your account")
+
 	// She adds a domain, and uses a phone in the dark.
 	page.Click("New domain")
 	page.Fill("Name", "api.acme-robotics.example.com")
@@ -123,7 +130,7 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 	}
 	page.Click("Revoke <b>nightly</b> export")
 	page.Click("Revoke key")
-	page.Sees("There are no keys yet")
+	page.Sees("No API keys yet")
 	for _, node := range p.nodes {
 		testkit.Await(t, "401 on each node", func() bool {
 			return node.Client(t).Get("/items/42", key.sent()).Status == 401

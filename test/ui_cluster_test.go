@@ -30,11 +30,11 @@ logs: {access: {file: "off"}}
 func TestUILiveFiguresSurviveAnUpgrade(t *testing.T) {
 	t.Parallel()
 	p, g := openCluster(t, "/ui/")
-	p.Sees("Everything works")
+	p.Sees("All systems operational")
 	browser.Eval[any](p, `window.connected = fetch; window.fetch = () => Promise.reject(new TypeError("no connection")); 0`)
-	p.Sees("The gateway does not answer. What you see is older.")
+	p.Sees("Cannot reach the gateway. Data may be out of date.")
 	browser.Eval[any](p, `window.fetch = connected; 0`)
-	p.Gone("The gateway does not answer")
+	p.Gone("Cannot reach the gateway")
 	browser.Eval[bool](p, `(() => {
 		window.seconds = new Map();
 		const source = new EventSource("/api/v1/live/stream");
@@ -77,14 +77,14 @@ func TestUILiveFiguresSurviveAnUpgrade(t *testing.T) {
 	send(20)
 	counted(sent)
 	p.Go("/ui/cluster")
-	p.Sees("The node serves.", "process 2 since its start") // the session is still valid
+	p.Sees("The node is up.", "since upgrade 1") // the session is still valid
 }
 
 // TestUIAlertsAndAudit silences a rule, tests a receiver, adds a rule, and finds the changes in the audit log.
 func TestUIAlertsAndAudit(t *testing.T) {
 	t.Parallel()
 	p, _ := openCluster(t, "/ui/alerts")
-	p.Sees("No alert is firing")
+	p.Sees("No alerts are firing")
 	p.Accessible()
 
 	p.Click("Silences")
@@ -96,7 +96,7 @@ func TestUIAlertsAndAudit(t *testing.T) {
 	p.Sees(`<img src=x onerror=`, "bootstrap")
 
 	p.Click("Receivers")
-	p.Click("Send a test to all receivers")
+	p.Click("Send test notification")
 	p.Sees("ops", "test delivered")
 	p.Accessible()
 
@@ -109,17 +109,17 @@ func TestUIAlertsAndAudit(t *testing.T) {
 	p.Sees("“Fires when” has no number after")
 	p.Fill("Fires when", "error_rate by route > 3% for 1m")
 	p.Click("Save")
-	p.Sees("error_rate_app is in force on every node.", "set here")
+	p.Sees("error_rate_app saved", "UI or API")
 
 	p.Click("Audit")
-	p.Choose("Kind", "Silence")
+	p.Choose("Type", "Silence")
 	p.Sees(`<img src=x onerror=`, "Create silence")
 	p.Gone("error_rate_app")
 	p.Accessible()
 	p.Go("/ui/audit?id=error_rate_app")
 	p.Sees("orders matter", "Fires when error_rate by route > 3% for 1m")
 	p.Go("/ui/cluster")
-	p.Sees("The node serves.", "sqlite", "No listener has TLS.")
+	p.Sees("The node is up.", "sqlite", "No listener uses TLS.")
 	p.Accessible()
 }
 

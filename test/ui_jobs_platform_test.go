@@ -64,6 +64,8 @@ func startJobsPlatform(t *testing.T) *jobsPlatform {
 			fmt.Fprint(w, shopDocument)
 		case r.URL.Path == "/login":
 			w.WriteHeader(http.StatusUnauthorized)
+		case r.URL.Path == "/shop/gone":
+			w.WriteHeader(http.StatusNotFound)
 		case r.URL.Path == "/shop/search" && j.slow.Load():
 			select {
 			case <-time.After(3 * time.Second):

@@ -40,8 +40,8 @@ func (d *desk) choose(label, option string) {
 
 // find goes to a result of the search.
 func (d *desk) find(text, result string) {
-	d.click("Find")
-	d.Fill("Find", text)
+	d.click("Search")
+	d.Fill("Search", text)
 	d.click(result)
 }
 
@@ -66,37 +66,37 @@ func TestUIJobs(t *testing.T) {
 	j := startJobsPlatform(t)
 	d := &desk{jobsPlatform: j, Page: (&ui{Gateway: j.nodes[0], token: operator}).open(t, "/ui/")}
 	for _, job := range []func(*testing.T){
-		d.raiseWhatRefuses, d.rotateAKey, d.banFiveNetworks, d.readYesterday, d.changeARoute, d.addAnAdministrator,
+		d.raiseWhatRejects, d.rotateAKey, d.banFiveNetworks, d.readYesterday, d.changeARoute, d.addAnAdministrator,
 		d.downloadAMonth, d.findWhatIsSlow, d.findADeadNode,
 	} {
 		job(t)
 	}
 }
 
-func (d *desk) raiseWhatRefuses(t *testing.T) {
+func (d *desk) raiseWhatRejects(t *testing.T) {
 	acme := testkit.Bearer(d.token(t, "acme"))
 	d.await(t, 429, "/export", acme)
 	d.begin()
 	d.find("acme", "acme tenant")
-	d.Sees("Why it gets 429", "refused by the limit of the route export: 5 per hour", "recent 429s")
+	d.Sees("Rate-limited requests", "rejected by the limit on route export: 5 per hour", "recent 429s")
 	counts := browser.Eval[[]string](d.Page,
-		`[".tenant-summary > :nth-child(3) .value", ".tenant-refusals strong"].map(s => document.querySelector(s).innerText)`)
+		`[".tenant-summary > :nth-child(3) .value", ".tenant-rejections strong"].map(s => document.querySelector(s).innerText)`)
 	if counts[0] != counts[1] {
 		t.Errorf("the summary counts %s responses with 429, and their causes %s", counts[0], counts[1])
 	}
 	picture(t, d.Page, "job-429")
-	d.click("Raise for a while")
-	d.Sees("Now 5 per hour.")
+	d.click("Raise temporarily")
+	d.Sees("Currently 5 per hour.")
 	d.Fill("Requests", "500")
-	d.choose("For", "7 days")
+	d.choose("Duration", "7 days")
 	d.Fill("Reason", "Their migration")
 	picture(t, d.Page, "job-raise")
 	d.click("Raise")
-	d.Sees("the limit of the route export: 500 per hour until")
+	d.Sees("the limit on route export: 500 per hour until")
 	d.done(t, "why a customer gets 429, and its limit raised for a week", 6)
 	d.await(t, 200, "/export", acme)
 	d.Accessible()
-	d.Click("End it")
+	d.Click("End raise")
 	d.await(t, 429, "/export", acme)
 }
 
@@ -109,11 +109,11 @@ func (d *desk) rotateAKey(t *testing.T) {
 	}
 	d.begin()
 	d.click("API keys", "Partner portal", "Rotate")
-	d.Sees("The current key stays valid for")
+	d.Sees("Current key expires")
 	d.click("Rotate")
-	d.Sees("It is shown only once")
+	d.Sees("You cannot view it again")
 	text := browser.Eval[string](d.Page, `document.querySelector("dialog .command code").textContent`)
-	d.click("Copy the key", "Done")
+	d.click("Copy key", "Done")
 	d.done(t, "a partner's key, rotated", 6)
 	d.await(t, 200, "/shop/items", testkit.Bearer(text))
 	d.await(t, 200, "/shop/items", testkit.Bearer(key.Key))
@@ -127,7 +127,8 @@ func (d *desk) banFiveNetworks(t *testing.T) {
 	for i := range 60 {
 		c := d.nodes[i%3].Client(t)
 		c.Get("/login", at(i%5, i), testkit.Header("User-Agent", "python-requests/2.31")).Want(401)
-		c.Get("/export", at(99, 1), greedy) // more refusals than any attacker has
+		c.Get("/export", at(99, 1), greedy) // more rejections than any attacker has
+		c.Get("/shop/gone", at(99, 2), customer).Want(404)
 	}
 	d.await(t, 200, "/shop/items", at(2, 200), customer)
 	testkit.Await(t, "the logs have the attack", func() bool {
@@ -136,29 +137,29 @@ func (d *desk) banFiveNetworks(t *testing.T) {
 	})
 	d.begin()
 	d.click("Security")
-	d.Sees("Block 5 networks")
+	d.Sees("Ban 5 networks")
 	if strings.Contains(d.Text(), "198.18.99.") {
-		t.Error("the customer over its limit is listed among the attackers")
+		t.Error("a customer that is over its limit, or gets the service's 404, is listed among the attackers")
 	}
 	picture(t, d.Page, "job-attack")
-	d.click("Block 5 networks 100 %")
-	d.Sees("tenant globex, 3 good")
-	d.click("Let in")
-	d.Sees("Let in while the ban lasts")
+	d.click("Ban 5 networks 100%")
+	d.Sees("tenant globex, 3 successful")
+	d.click("Exempt")
+	d.Sees("Exempt until the ban ends")
 	d.Accessible()
 	picture(t, d.Page, "job-ban")
-	d.click("Block")
+	d.click("Ban")
 	testkit.Await(t, "all bans are on all nodes", func() bool { return strings.Count(d.Text(), "In force on 3 of 3 nodes") == 5 })
 	d.click("Done")
-	d.done(t, "five networks banned, one customer let in", 5)
+	d.done(t, "five networks banned, one customer exempt", 5)
 	d.await(t, 403, "/login", at(4, 250))
 	d.await(t, 200, "/shop/items", at(2, 200), customer)
 
 	// The attack moves to other networks. The filters say what is banned: this program on this path.
 	visit(d.Page, "/ui/security?path=/login&agent=python-requests")
-	d.Click("Block this")
-	d.Sees("refused or failed anyway")
-	d.Click("Block")
+	d.Click("Ban…")
+	d.Sees("unsuccessful requests")
+	d.Click("Ban")
 	d.Sees("path=/login and agent=python-requests", "In force on 3 of 3 nodes")
 	d.Click("Done")
 	program := testkit.Header("User-Agent", "python-requests/2.31")
@@ -191,18 +192,18 @@ func (d *desk) readYesterday(t *testing.T) {
 	d.Sees("ann@example.com", "Name Initech → Initech Ltd")
 	d.done(t, "who changed what yesterday", 3)
 	picture(t, d.Page, "job-audit")
-	d.Choose("Time range", "day and hour…")
+	d.Choose("Time range", "custom range…")
 	d.Sees("In your time zone")
 	d.Accessible()
 	d.Click("Cancel")
 	d.Click("Overview")
-	d.Sees("This time was not measured")
+	d.Sees("No data for this time range")
 }
 
 func (d *desk) changeARoute(t *testing.T) {
 	d.begin()
 	d.find("shop", "shop route")
-	d.Sees("Change this route", "path: /shop/*", "timeout: 2m")
+	d.Sees("Edit this route", "path: /shop/*", "timeout: 2m")
 	for i, g := range d.nodes {
 		d.vars[i]["More"] = ", timeout: 2m"
 		g.WriteConfig(t, jobsConfig, d.vars[i])
@@ -246,7 +247,7 @@ func (d *desk) findADeadNode(t *testing.T) {
 		return strings.Contains(string(nodes.Body), `"dead"`)
 	})
 	d.begin()
-	d.Sees("gw-3 has failed or cannot be reached", "p95 of operation")
+	d.Sees("gw-3 is down or unreachable", "p95 of operation")
 	if first := browser.Eval[string](d.Page, `document.querySelector(".verdict li").innerText`); !strings.Contains(first, "gw-3") {
 		t.Errorf("the first line is %q, and not the dead node", first)
 	}

@@ -18,16 +18,17 @@ func TestUIOffersWhatEachRoleMayDo(t *testing.T) {
 		`admin: {address: "{{.Admin}}", oidc: {issuer: "{{.Issuer}}", client_id: sluice-ui, audience: https://sluice.example/admin}}`, 1))
 	roles := []string{"viewer", "operator", "admin"}
 	offers := []struct{ path, button, role string }{
-		{"/ui/tenants", "Set up a tenant", "operator"},
+		{"/ui/tenants", "New tenant", "operator"},
 		{"/ui/tenants/acme", "Change limits", "operator"},
-		{"/ui/tenants/acme", "Raise for a while", "operator"},
+		{"/ui/tenants/acme", "Raise temporarily", "operator"},
+		{"/ui/tenants/acme", "Edit details", "operator"},
 		{"/ui/tenants/acme", "Suspend", "operator"},
 		{"/ui/tenants/acme?tab=keys", "New key", "admin"},
 		{"/ui/tiers", "New tier", "admin"},
 		{"/ui/keys", "New key", "admin"},
 		{"/ui/routes", "Drain", "operator"},
-		{"/ui/security?tab=bans", "Ban", "operator"},
-		{"/ui/security?tab=lists", "Address list", "admin"},
+		{"/ui/security?tab=bans", "New ban", "operator"},
+		{"/ui/security?tab=lists", "New address list", "admin"},
 		{"/ui/alerts?tab=silences", "New silence", "operator"},
 		{"/ui/alerts?tab=rules", "New rule", "admin"},
 	}

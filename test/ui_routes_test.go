@@ -37,8 +37,8 @@ func TestUIDrainsAnEndpoint(t *testing.T) {
 	p.Accessible()
 	p.Fill("URL or path", "https://api.example.com/public/%2e%2e/api/x")
 	p.Fill("Tenant", "acme")
-	p.Click("Ask")
-	p.Sees("by the route /api/*, service items, with the quota of standard")
+	p.Click("Test")
+	p.Sees("by the route /api/*, service items, tier standard")
 	p.Sees("redirect 307 to /public/{path.*}", "maintenance, 503", "instead of items")
 	if !strings.Contains(p.Address(), "tenant=acme") {
 		t.Errorf("the address lacks the question: %s", p.Address())
@@ -50,18 +50,18 @@ func TestUIDrainsAnEndpoint(t *testing.T) {
 	p.Click("Drain " + a)
 	p.Fill("Reason", "A new kernel")
 	p.Click("Drain")
-	p.Sees("it can be switched off", "A new kernel, bootstrap")
+	p.Sees("safe to shut down", "A new kernel, bootstrap")
 	if who := answering(); who != "map[b:true]" {
 		t.Errorf("%s answer while a is drained", who)
 	}
-	p.Gone(a + " gets no new requests") // the message may cover the next button
+	p.Gone("Draining " + a) // the message may cover the next button
 	p.Click("Drain " + b)
 	p.Fill("Reason", "Both")
 	p.Click("Drain")
 	p.Sees("the last endpoint of items")
 	p.Click("Cancel")
 	p.Click("End drain")
-	p.Sees("gets requests again")
+	p.Sees("is back in rotation")
 	testkit.Eventually(t, testkit.Timeout, func() error {
 		if who := answering(); who != "map[a:true b:true]" {
 			return fmt.Errorf("%s answer after the drain has ended", who)
@@ -69,12 +69,12 @@ func TestUIDrainsAnEndpoint(t *testing.T) {
 		return nil
 	})
 	p.Click("/public/*")
-	p.Sees("everybody", "not checked", "only the anonymous quota", "sluice.yaml:")
+	p.Sees("anyone", "not checked", "only the anonymous quota", "sluice.yaml:")
 	p.Accessible()
 	p.Go("/ui/routes?url=/old/x")
 	p.Sees("by the route /old/*, redirect 307 to /public/{path.*}")
 	p.Go("/ui/requests?status=418&since=2026-01-02T03:04:05Z")
-	p.Sees("No request since ")
+	p.Sees("No requests since ")
 }
 
 const operationsConfig = `

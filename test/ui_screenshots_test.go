@@ -27,6 +27,7 @@ var moreViews = []struct{ name, path string }{
 	{"sessions", "/ui/sessions"},
 	{"route", "/ui/routes/%2Fapi%2F*"},
 	{"security-bans", "/ui/security?tab=bans"},
+	{"security-other", "/ui/security?kind=invalid"},
 	{"security-events", "/ui/security?tab=events"},
 	{"alerts-rules", "/ui/alerts?tab=rules"},
 }

@@ -24,14 +24,14 @@ func TestUIListsAHundredThousandTenants(t *testing.T) {
 	u.readToken(t)
 	u.Client(t).Get("/api/items", testkit.Bearer(token(t, u.issuer, issuer.Claims{Tenant: "acme"}))) // makes acme known; the status does not matter
 	p := u.open(t, "/ui/tenants")
-	p.Sees("100\u202f001", "acme")
+	p.Sees("100,001", "acme")
 	if n := browser.Eval[int](p, `document.querySelectorAll("tbody tr").length`); n != 50 {
 		t.Errorf("the page has %d rows", n)
 	}
-	p.Fill("Id or name", "Company 99999")
+	p.Fill("ID or name", "Company 99999")
 	p.Sees("tenant-099999")
 	p.Gone("acme")
-	p.Fill("Id or name", "")
+	p.Fill("ID or name", "")
 	p.Sees("acme")
 	p.Click("Tenant")
 	p.Sees("tenant-000049")

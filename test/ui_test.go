@@ -126,9 +126,9 @@ func TestUIByKeyboard(t *testing.T) {
 	t.Logf("first paint after %.0f ms", browser.Eval[float64](p, `performance.getEntriesByName("first-contentful-paint")[0].startTime`))
 
 	p.Press("?")
-	p.Sees("find a tenant, a user, a request, an address or a route")
+	p.Sees("Search tenants, users, requests, IP addresses and routes")
 	p.Press(kb.Escape)
-	p.Gone("find a tenant, a user")
+	p.Gone("Search tenants, users")
 
 	p.Press("/")
 	p.Press("acm")
@@ -167,11 +167,11 @@ func TestUIShowsEmergencies(t *testing.T) {
 
 	// A phone shows one filter, and the others on demand.
 	p.Resize(browser.Phone)
-	p.Choose("Kind", "Bypass")
+	p.Choose("Type", "Bypass")
 	p.Sees("Start bypass", "Tenant acme", "Ends ")
-	p.Gone("Id or name")
+	p.Gone("ID or name")
 	p.Click("Filters")
-	p.Has("Id or name")
+	p.Has("ID or name")
 
 	p.Resize(browser.Desktop)
 	p.Click("End bypass")

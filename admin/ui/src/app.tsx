@@ -40,7 +40,7 @@ function View() {
       {shown && (
         <Frame key={shown.name} at={page?.path ?? ""} hidden={!who}>
           {page ? <Guarded key={`${page.path}/${id ?? ""}`}><page.view id={id} /></Guarded> : (
-            <Empty title="This page does not exist"><p><a href="/ui/">Go to the overview</a></p></Empty>
+            <Empty title="Page not found"><p><a href="/ui/">Go to the overview</a></p></Empty>
           )}
         </Frame>
       )}

@@ -41,7 +41,7 @@ function open(): void {
   };
 }
 
-/** Opens the stream again. It was refused, either by a process that is stopping or because the session has ended. */
+/** Opens the stream again. It was rejected, either by a process that is stopping or because the session has ended. */
 function reopen(): void {
   again = setTimeout(() => {
     if (!operator.get()) reopen();

@@ -45,7 +45,7 @@ export const groups: readonly { title?: string; pages: readonly Page[] }[] = [
     pages: [
       { path: "/routes", title: "Routes", icon: "fork", view: Routes, words: "services upstreams endpoints configuration yaml" },
       { path: "/requests", title: "Requests", icon: "list", view: Requests },
-      { path: "/security", title: "Security", icon: "shield", view: Security, words: "bans block attacks firewall waf" },
+      { path: "/security", title: "Security", icon: "shield", view: Security, words: "bans block exceptions attacks firewall waf" },
     ],
   },
   {

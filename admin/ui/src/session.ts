@@ -46,7 +46,7 @@ async function call<T>(method: string, path: string, body?: object): Promise<T |
       ...(body && { body: JSON.stringify(body) }),
     });
   } catch {
-    throw new Error("The gateway does not respond. It may be restarting, or the connection is lost.");
+    throw new Error("Cannot reach the gateway. It may be restarting, or your connection may be down.");
   }
   if (response.status === 204) return undefined;
   const result = (await response.json()) as unknown;

@@ -2,7 +2,7 @@
 // reader reads.
 //
 //	page := browser.Open(t, gateway.Admin+"/ui/tenants")
-//	page.Fill("Id or name", "acme")
+//	page.Fill("ID or name", "acme")
 //	page.Click("acme")
 //	page.Sees("Use of the quota")
 //

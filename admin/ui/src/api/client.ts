@@ -48,7 +48,7 @@ export async function send(request: Request): Promise<Response> {
   } catch (error) {
     if (request.signal.aborted) throw error;
     responding.set(false);
-    throw new ApiError(0, "No response", "The gateway does not respond. It may be restarting, or the connection is lost.");
+    throw new ApiError(0, "No response", "Cannot reach the gateway. It may be restarting, or your connection may be down.");
   }
 }
 
@@ -89,7 +89,7 @@ export async function problem(response: Response): Promise<ApiError> {
   const wait = Number(response.headers.get("Retry-After")) || 0;
   try {
     const p = (await response.json()) as Schema<"Problem"> | Schema<"Reloaded">;
-    if ("problems" in p) return new ApiError(response.status, "The file was refused", `The file was refused: ${(p.problems ?? []).map((x) => x.message).join("; ")}`);
+    if ("problems" in p) return new ApiError(response.status, "Invalid configuration", `The configuration was rejected: ${(p.problems ?? []).map((x) => x.message).join("; ")}`);
     return new ApiError(response.status, p.title, p.detail, p.errors ?? [], p.request_id ?? "", wait);
   } catch {
     return new ApiError(response.status, `The gateway returned ${response.status} ${response.statusText}`, "", [], "", wait);

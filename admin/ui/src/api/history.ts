@@ -47,5 +47,5 @@ export function stepTimes(range: Range, measured: number, step: number): number[
 export function measuredWords(range: Range, measured: number): string {
   const length = ((range.until ? Date.parse(range.until) : Date.now()) - startOf(range)) / 1000;
   if (measured >= length * 0.98) return range.within;
-  return measured > 0 ? `in the ${duration(Math.round(measured) * 1000)} measured` : "not measured";
+  return measured > 0 ? `in ${duration(Math.round(measured) * 1000)} of data` : "no data";
 }

@@ -3009,7 +3009,7 @@ export interface paths {
                     key?: string;
                     /** @description Only requests that this rule of the firewall matched, by its number. */
                     rule?: string;
-                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, or suspect for these without limit. In the security log, the kind of the event. */
+                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, suspect for these without limit, or hostile for suspect without a service's own 4xx to a tenant. In the security log, the kind of the event. */
                     kind?: string;
                     /** @description Lines on a page, 100 by default. When following, the number of past lines that come first, 0 by default. */
                     limit?: number;
@@ -3120,7 +3120,7 @@ export interface paths {
                     key?: string;
                     /** @description Only requests that this rule of the firewall matched, by its number. */
                     rule?: string;
-                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, or suspect for these without limit. In the security log, the kind of the event. */
+                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, suspect for these without limit, or hostile for suspect without a service's own 4xx to a tenant. In the security log, the kind of the event. */
                     kind?: string;
                     /** @description Lines on a page, 100 by default. When following, the number of past lines that come first, 0 by default. */
                     limit?: number;
@@ -3723,7 +3723,7 @@ export interface paths {
                     by?: string;
                     /** @description Values of each dimension, 8 by default. */
                     top?: number;
-                    /** @description What the values are sorted by: refused (the default), suspect, requests, or one of the outcomes. */
+                    /** @description What the values are sorted by: refused (the default), suspect, hostile, requests, or one of the outcomes. */
                     order?: string;
                     /** @description Only requests of this tenant. */
                     tenant?: string;
@@ -3751,7 +3751,7 @@ export interface paths {
                     key?: string;
                     /** @description Only requests that this rule of the firewall matched, by its number. */
                     rule?: string;
-                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, or suspect for these without limit. */
+                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, suspect for these without limit, or hostile for suspect without a service's own 4xx to a tenant. */
                     kind?: string;
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
                     by_name?: components["parameters"]["byName"];
@@ -6594,6 +6594,8 @@ export interface components {
                 auth: number;
                 /** @description Refused by a ban, an address list or a country. */
                 ban: number;
+                /** @description The part of invalid that a service itself returned to a tenant, such as its 404s. */
+                benign: number;
                 /** @description Responses with 5xx, or cancelled by the client. */
                 failed: number;
                 /** @description Responses with a status below 400. */
@@ -7400,6 +7402,8 @@ export interface components {
                 auth: number;
                 /** @description Refused by a ban, an address list or a country. */
                 ban: number;
+                /** @description The part of invalid that a service itself returned to a tenant, such as its 404s. */
+                benign: number;
                 /** @description Responses with 5xx, or cancelled by the client. */
                 failed: number;
                 /** @description Responses with a status below 400. */
@@ -7687,6 +7691,8 @@ export interface components {
             auth: number;
             /** @description Refused by a ban, an address list or a country. */
             ban: number;
+            /** @description The part of invalid that a service itself returned to a tenant, such as its 404s. */
+            benign: number;
             /** @description Responses with 5xx, or cancelled by the client. */
             failed: number;
             /** @description Responses with a status below 400. */
@@ -7708,6 +7714,8 @@ export interface components {
             auth: number;
             /** @description Refused by a ban, an address list or a country. */
             ban: number;
+            /** @description The part of invalid that a service itself returned to a tenant, such as its 404s. */
+            benign: number;
             /** @description Responses with 5xx, or cancelled by the client. */
             failed: number;
             /** @description Responses with a status below 400. */

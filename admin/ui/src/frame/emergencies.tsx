@@ -16,11 +16,11 @@ export function Emergencies() {
   if (bypassed.length + networks.length === 0) return null;
   const end = async (id: string) => {
     await ok(api.DELETE("/api/v1/bypasses/{id}", { params: { path: { id } } }));
-    toast("The bypass has ended");
+    toast("Bypass ended");
     bypasses.reload();
   };
   const [first] = networks;
-  const showBans = <a href={href("/security", undefined, { tab: "bans" })}>Show<span class="minor"> bans</span></a>;
+  const showBans = <a href={href("/security", undefined, { tab: "bans" })}>View<span class="minor"> bans</span></a>;
   return (
     <aside class="emergencies" aria-label="Emergency measures in force">
       {bypassed.map((b) => (

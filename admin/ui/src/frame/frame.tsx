@@ -28,7 +28,7 @@ export function Frame({ at, hidden, children }: FrameProps) {
   useEffect(() => setOpen(false), [at]);
   return (
     <div class="frame" hidden={hidden}>
-      <a class="skip" href="#main">Skip to the page</a>
+      <a class="skip" href="#main">Skip to content</a>
       <header>
         <button type="button" class="quiet menu" aria-label="Pages" aria-expanded={open} onClick={() => setOpen(!open)}><Icon name="menu" /></button>
         <a class="brand" href={href("/")}>sluice</a>

@@ -2,10 +2,10 @@ import { useEffect, useState } from "preact/hooks";
 import { Dialog } from "../kit";
 
 const keys = [
-  ["/", "find a tenant, a user, a request, an address or a route"],
-  ["?", "this help"],
-  ["Esc", "close the dialog or list"],
-  ["Tab", "go to the next link, button or field"],
+  ["/", "Search tenants, users, requests, IP addresses and routes"],
+  ["?", "Show this help"],
+  ["Esc", "Close the dialog or list"],
+  ["Tab", "Go to the next link, button or field"],
 ] as const;
 
 /** Focuses the search box on "/" and opens the help on "?", unless the viewer is typing. */
@@ -27,8 +27,8 @@ export function Help({ find }: { find: () => void }) {
   return (
     <Dialog title="Help" onClose={() => setOpen(false)}>
       <dl class="keys">{keys.map(([key, does]) => <><dt><kbd>{key}</kbd></dt><dd>{does}</dd></>)}</dl>
-      <p>The address of a view includes its filters, so you can share it. Drag over a chart to zoom in on a time range.</p>
-      <p>Scripts can do the same with the <a href="/api/v1/reference" target="_blank" rel="noreferrer">admin API</a>.</p>
+      <p>To share a view with its filters, copy its URL. To zoom in on a chart, drag across it.</p>
+      <p>Everything here is also available in the <a href="/api/v1/reference" target="_blank" rel="noreferrer">admin API</a>.</p>
     </Dialog>
   );
 }

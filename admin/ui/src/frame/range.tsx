@@ -3,8 +3,8 @@ import { namedRanges, ranges, startOf, useQuery, useRange } from "../address";
 import { ApiError } from "../api/client";
 import { Dialog, Field, Form } from "../kit";
 
-const other = "day and hour…";
-const always = "any time";
+const other = "custom range…";
+const always = "all time";
 
 /** The choice of the time range. With open, no choice means no bound. */
 export function TimeRange({ open }: { open: boolean }) {
@@ -24,8 +24,8 @@ export function TimeRange({ open }: { open: boolean }) {
     } else set(named[name] ?? (name === always ? {} : { range: name }));
   };
   const show = ({ since = "", until }: Record<string, string>) => {
-    if (until && until <= since) throw new ApiError(422, "Invalid range", "", [{ pointer: "#/until", detail: "is not after the start; choose a later time, or none" }]);
-    if (Date.parse(since) > Date.now()) throw new ApiError(422, "Invalid range", "", [{ pointer: "#/since", detail: "is in the future; choose an earlier time" }]);
+    if (until && until <= since) throw new ApiError(422, "Invalid range", "", [{ pointer: "#/until", detail: "must be after the start" }]);
+    if (Date.parse(since) > Date.now()) throw new ApiError(422, "Invalid range", "", [{ pointer: "#/since", detail: "must be in the past" }]);
     set({ since: new Date(since).toISOString(), until: until ? new Date(until).toISOString() : undefined });
     setAsking(false);
   };
@@ -39,9 +39,9 @@ export function TimeRange({ open }: { open: boolean }) {
       </select>
       {asking && (
         <Dialog title="Time range" onClose={() => setAsking(false)}>
-          <Form submit="Show" onSubmit={show} onCancel={() => setAsking(false)}>
+          <Form submit="Apply" onSubmit={show} onCancel={() => setAsking(false)}>
             <Field label="From" name="since" type="datetime-local" value={local(startOf(range))} required autoFocus help="In your time zone." />
-            <Field label="To" name="until" type="datetime-local" value={range.until && local(Date.parse(range.until))} help="Empty: until now." />
+            <Field label="To" name="until" type="datetime-local" value={range.until && local(Date.parse(range.until))} help="Leave blank to include everything up to now." />
           </Form>
         </Dialog>
       )}

@@ -70,12 +70,12 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
   return (
     <div class="search">
       <Icon name="search" />
-      <input ref={box} type="text" enterkeyhint="search" value={text} placeholder="Find tenant, e-mail, request id, address, route" aria-label="Find"
+      <input ref={box} type="text" enterkeyhint="search" value={text} placeholder="Search tenant, email, request ID, IP or route" aria-label="Search"
         role="combobox" aria-expanded={shown} aria-controls={id} aria-autocomplete="list" aria-activedescendant={shown ? `${id}-${at}` : undefined}
         autocomplete="off" spellcheck={false}
         onInput={(e) => setText(e.currentTarget.value)} onFocus={() => setOpen(true)} onBlur={() => setOpen(false)} onKeyDown={pressed} />
       <kbd aria-hidden="true">/</kbd>
-      <ul id={id} role="listbox" aria-label="Found" hidden={!shown}>
+      <ul id={id} role="listbox" aria-label="Results" hidden={!shown}>
         {hits.map((h, i) => (
           <li key={`${h.text} ${h.href}`} id={`${id}-${i}`} role="option" aria-selected={i === at}
             onMouseDown={(e) => e.preventDefault()} onClick={() => go(h)}>
@@ -84,7 +84,7 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
         ))}
       </ul>
       {open && text && text === searched && hits.length === 0 && (
-        <p role="status">Nothing found.{text.includes("@") && " Users are found by e-mail address while they are logged in."}</p>
+        <p role="status">No results.{text.includes("@") && " Search by email finds only users who are logged in."}</p>
       )}
     </div>
   );

@@ -19,7 +19,7 @@ export function Badge({ state, children }: { state: State; children: ComponentCh
 export function Meter({ value, of, label }: { value: number; of: number; label: string }) {
   const share = of > 0 ? value / of : 0;
   const state = share >= 1 ? "bad" : share >= 0.8 ? "warn" : "good";
-  const text = share > 0 && share < 0.01 ? "< 1\u202f%" : `${Math.floor(share * 100)}\u202f%`;
+  const text = share > 0 && share < 0.01 ? "<1%" : `${Math.floor(share * 100)}%`;
   return (
     <span class={`meter ${state}`} role="meter" aria-label={label} aria-valuemin={0} aria-valuemax={of} aria-valuenow={Math.min(value, of)} aria-valuetext={text}>
       <span class="bar"><span style={{ width: `${Math.min(share, 1) * 100}%` }} /></span>

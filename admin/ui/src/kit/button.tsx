@@ -61,5 +61,5 @@ async function toClipboard(text: string): Promise<void> {
   // eslint-disable-next-line @typescript-eslint/no-deprecated -- there is no alternative there
   const done = document.execCommand("copy");
   area.remove();
-  if (!done) throw new Error("The browser does not allow this page to copy. Select the text instead.");
+  if (!done) throw new Error("Could not copy. Select the text and copy it manually.");
 }

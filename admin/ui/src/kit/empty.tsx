@@ -13,5 +13,5 @@ export function Empty({ title, children }: { title: string; children?: Component
 
 /** A command with a button to copy it. */
 export function Command({ text }: { text: string }) {
-  return <div class="command"><code>{text}</code><Copy text={text} label="Copy the command" /></div>;
+  return <div class="command"><code>{text}</code><Copy text={text} label="Copy command" /></div>;
 }

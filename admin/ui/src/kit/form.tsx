@@ -107,7 +107,7 @@ export function Field({ label, name, pointer = `#/${name}`, help, type = "text",
     "aria-describedby": `${id}-more`,
     onInvalid: (e: Event) => {
       const input = e.currentTarget as HTMLInputElement;
-      if (input.validity.valueMissing) input.setCustomValidity(`“${label}” is empty. Fill it in${rest.placeholder ? `, as in “${rest.placeholder}”` : ""}.`);
+      if (input.validity.valueMissing) input.setCustomValidity(`“${label}” is required.${rest.placeholder ? ` For example: ${rest.placeholder}` : ""}`);
     },
     onInput: (e: Event) => {
       const input = e.currentTarget as HTMLInputElement;

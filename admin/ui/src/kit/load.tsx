@@ -111,8 +111,8 @@ export function Failure({ error, retry, stale = false }: { error: Error; retry?:
       <div>
         <strong>{title}.</strong> {error.message !== title && error.message}
         {faults.length > 0 && <ul>{faults.map((f) => <li key={f.detail}>{(f.parameter ?? f.pointer ?? "").replace(/^#\/?/, "").replaceAll(/[/_]/g, " ")}: {f.detail}</li>)}</ul>}
-        {stale && <> The data shown is older.</>}
-        {error instanceof ApiError && error.requestId && <small> Request {error.requestId}</small>}
+        {stale && <> The data shown may be out of date.</>}
+        {error instanceof ApiError && error.requestId && <small> Request ID: {error.requestId}</small>}
       </div>
       {retry && <button type="button" onClick={retry}>Try again</button>}
     </div>

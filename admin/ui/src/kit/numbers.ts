@@ -14,12 +14,12 @@ export function short(n: number): string {
 function digits(n: number): string {
   const size = Math.abs(n);
   const places = size >= 100 || Number.isInteger(n) ? 0 : size >= 10 ? 1 : 2;
-  return n.toLocaleString("en", { maximumFractionDigits: places }).replaceAll(",", space);
+  return n.toLocaleString("en", { maximumFractionDigits: places });
 }
 
-/** Formats a number with all digits, in groups: 12 400. */
+/** Formats a number with all digits, in groups: 12,400. */
 export function exact(n: number, decimals = 3): string {
-  return n.toLocaleString("en", { maximumFractionDigits: decimals }).replaceAll(",", space);
+  return n.toLocaleString("en", { maximumFractionDigits: decimals });
 }
 
 /** Reads a whole number above zero, also with its digits in groups: 2.000, 2,000 or 2 000. NaN: it is none. */
@@ -28,11 +28,11 @@ export function whole(text: string): number {
   return n > 0 ? n : NaN;
 }
 
-/** Formats a share as 0.8 %. A share above zero is never shown as 0 %. */
+/** Formats a share as 0.8%. A share above zero is never shown as 0%. */
 export function percent(share: number): string {
   const p = share * 100;
-  if (p > 0 && p < 0.01) return `< 0.01${space}%`;
-  return `${p.toLocaleString("en", { maximumFractionDigits: p >= 10 ? 0 : p >= 1 ? 1 : 2 })}${space}%`;
+  if (p > 0 && p < 0.01) return "<0.01%";
+  return `${p.toLocaleString("en", { maximumFractionDigits: p >= 10 ? 0 : p >= 1 ? 1 : 2 })}%`;
 }
 
 /** Formats a rate as 12.4/s. */

@@ -83,7 +83,7 @@ export function Table<Row>({ name, columns, load, deps, id, empty, order, every 
       next = part.next;
     } while (next && lines.length <= exported);
     download(`${name}.csv`, csv(lines));
-    if (next) toast(`The file has only the first ${lines.length - 1} ${name}. Set a filter to export the others.`);
+    if (next) toast(`Exported the first ${lines.length - 1} ${name}. Use filters to export the rest.`);
   };
 
   const items = rows.data?.items ?? [];

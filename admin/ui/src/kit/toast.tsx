@@ -48,7 +48,7 @@ export function Toasts() {
   return (
     <div class="toasts" role="status" aria-live="polite">
       {!responds && (
-        <div class="toast bad"><Icon name="warning" /><span>The gateway does not answer. What you see is older. This page keeps trying.</span></div>
+        <div class="toast bad"><Icon name="warning" /><span>Cannot reach the gateway. Data may be out of date. Retrying…</span></div>
       )}
       {all.map((t) => (
         <div key={t.id} class={toneClass[t.tone]}>

@@ -4,7 +4,7 @@ import { Time } from "../kit/time";
 import { api, ok } from "./api";
 import { Section } from "./section";
 
-const kinds = { grant: "Credits added", refund: "Credits refunded", expiry: "Credits expired", correction: "Use corrected" };
+const kinds = { grant: "Credits added", refund: "Credits refunded", expiry: "Credits expired", correction: "Usage adjusted" };
 
 /** What is left of the credits, and their history. A customer who has never had any sees nothing. */
 export function Balance() {
@@ -15,18 +15,18 @@ export function Balance() {
       {data.balances.map((b, i) => (
         <p key={i}>
           <strong>{exact(b.amount, 6)} {b.unit ?? "requests"}</strong>{b.routes && ` for ${b.routes.join(", ")}`}
-          {!b.limit && ", which your plan does not use"}
+          {!b.limit && " (not used by your current tier)"}
           {b.expires && <small> · {exact(b.expiring ?? 0, 6)} expire <Time at={b.expires} as="ago" /></small>}
         </p>
       ))}
       <div class="table">
         <table>
-          <thead><tr><th>Latest changes</th><th class="number">Amount</th><th>Time</th></tr></thead>
+          <thead><tr><th>Recent activity</th><th class="number">Amount</th><th>Time</th></tr></thead>
           <tbody>
             {data.items.map((e, i) => (
               <tr key={i}>
                 <td>{kinds[e.kind]}</td>
-                <td class="number">{e.amount === undefined ? "the rest" : `${exact(e.amount, 6)} ${e.unit ?? "requests"}`}</td>
+                <td class="number">{e.amount === undefined ? "remaining balance" : `${exact(e.amount, 6)} ${e.unit ?? "requests"}`}</td>
                 <td><Time at={e.at} /></td>
               </tr>
             ))}

@@ -11,11 +11,11 @@ import { Section } from "./section";
 type Domain = Schema<"Domain">;
 
 const states: Record<Domain["status"], [State, string]> = {
-  waiting_for_dns: ["warn", "waits for DNS"],
-  queued: ["info", "waits for its certificate"],
+  waiting_for_dns: ["warn", "waiting for DNS"],
+  queued: ["info", "issuing certificate"],
   failed: ["bad", "failed"],
   active: ["good", "active"],
-  given_up: ["idle", "given up"],
+  given_up: ["idle", "abandoned"],
 };
 
 export function Domains({ offer }: { offer: Schema<"Offer"> }) {
@@ -33,7 +33,7 @@ export function Domains({ offer }: { offer: Schema<"Offer"> }) {
   return (
     <Section title="Domains" controls={controls}>
       <Loaded of={domains} lines={2}>
-        {({ items }) => items.length === 0 ? <p class="none">There are no domains yet. With one, the API is served under your own name.</p> : (
+        {({ items }) => items.length === 0 ? <p class="none">No domains yet. Add one to use the API on your own domain.</p> : (
           <ul class="rows">
             {items.map((d) => (
               <li key={d.name}>
@@ -47,14 +47,14 @@ export function Domains({ offer }: { offer: Schema<"Offer"> }) {
       {adding && (
         <Dialog title="New domain" onClose={close}>
           <Form submit="Add domain" onSubmit={add} onCancel={close}>
-            <Field label="Name" name="name" placeholder="api.example.com" help="You then see the DNS records to set. One of them proves that the name is yours." required autoFocus />
+            <Field label="Name" name="name" placeholder="api.example.com" help="Next, you add DNS records that verify ownership and route traffic." required autoFocus />
           </Form>
         </Dialog>
       )}
       {removing && (
         <Dialog title={`Remove ${removing}?`} onClose={close}>
           <Form submit="Remove domain" look="danger" onSubmit={() => remove(removing)} onCancel={close}>
-            <p>Requests to this name stop working.</p>
+            <p>Requests to this domain will stop working.</p>
           </Form>
         </Dialog>
       )}

@@ -41,7 +41,7 @@ export function Keys({ of: keys, offer, permissions }: KeysProps) {
   return (
     <Section title="API keys" controls={controls}>
       <Loaded of={keys} lines={2}>
-        {({ items }) => items.length === 0 ? <p class="none">There are no keys yet. A key lets a program call the API without a log-in.</p> : (
+        {({ items }) => items.length === 0 ? <p class="none">No API keys yet. Create one to call the API from your code.</p> : (
           <ul class="rows">
             {items.toSorted((a, b) => (b.created_at ?? "").localeCompare(a.created_at ?? "")).map((key) => (
               <li key={key.id}>
@@ -80,10 +80,10 @@ function About({ of: key }: { of: Key }) {
       {key.state_reason && <div>{key.state_reason}</div>}
       <div>{bounds.filter(Boolean).join(" · ")}</div>
       <small>
-        {key.last_used ? <>Last used <Time at={key.last_used} as="ago" /></> : "Not used yet"}
+        {key.last_used ? <>Last used <Time at={key.last_used} as="ago" /></> : "Never used"}
         {key.expires && !hasEnded(key) && <> · expires <Time at={key.expires} as="ago" /></>}
-        {key.previous_until && <> · its old value ends <Time at={key.previous_until} as="ago" /></>}
-        {` · made by ${key.created_by ?? "the platform"}`}
+        {key.previous_until && <> · previous key expires <Time at={key.previous_until} as="ago" /></>}
+        {` · created by ${key.created_by ?? "the platform"}`}
         {key.rotated_by && ` · rotated by ${key.rotated_by}`}
       </small>
     </div>
@@ -98,7 +98,7 @@ interface StepProps {
 
 const lifetimes = [["30d", "in 30 days"], ["90d", "in 90 days"], ["365d", "in a year"], ["", "never"]] as const;
 const periods = [["1m", "minute"], ["1h", "hour"], ["day", "day"], ["month", "month"]] as const;
-const overlaps = [["0s", "at once"], ["1h", "in an hour"], ["24h", "in a day"], ["7d", "in a week"]] as const;
+const overlaps = [["0s", "now"], ["1h", "in an hour"], ["24h", "in a day"], ["7d", "in a week"]] as const;
 
 function Create({ permissions, done, close }: StepProps & { permissions: readonly string[] }) {
   const create = async (values: Record<string, string>) => done(await ok(api.POST("/api/v1/keys", {
@@ -122,10 +122,10 @@ function Create({ permissions, done, close }: StepProps & { permissions: readonl
         )}
         <Field label="Expires" name="for" options={lifetimes} value="90d" />
         <div class="pair">
-          <Field label="Request limit" name="requests" pointer="#/limit" type="whole" help="Empty: only the limits of your plan." />
+          <Field label="Request limit" name="requests" pointer="#/limit" type="whole" help="Optional. Applies in addition to your account's limits." />
           <Field label="Per" name="per" options={periods} value="1h" />
         </div>
-        <Field label="Only from these addresses" name="addresses" help="Such as 192.0.2.7, 198.51.100.0/24. Empty: from anywhere." />
+        <Field label="Allowed IP addresses" name="addresses" help="For example, 192.0.2.7, 198.51.100.0/24. Leave blank to allow any address." />
       </Form>
     </Dialog>
   );
@@ -137,7 +137,7 @@ interface KeyStepProps extends StepProps {
   made: string;
 }
 
-const fates = [["keep", "stay valid"], ["revoke", "are revoked"]] as const;
+const fates = [["keep", "Keep"], ["revoke", "Revoke"]] as const;
 
 function Rotate({ of: key, made, done, close }: KeyStepProps) {
   const rotate = async ({ overlap, made: theirFate }: Record<string, string>) => {
@@ -146,8 +146,8 @@ function Rotate({ of: key, made, done, close }: KeyStepProps) {
   return (
     <Dialog title={`Rotate ${key.name}`} onClose={close}>
       <Form submit="Rotate key" onSubmit={rotate} onCancel={close}>
-        <Field label="The old value stops working" name="overlap" options={overlaps} value="24h" help="If the key has leaked, choose “at once”." autoFocus />
-        {made && <Field label="The keys that it has made" name="made" options={fates} help={`${made}. If it has leaked, its finder may have made some.`} />}
+        <Field label="Current key expires" name="overlap" options={overlaps} value="24h" help="Both keys work until then. If the key has leaked, choose “now”." autoFocus />
+        {made && <Field label="Keys created with this key" name="made" options={fates} help={`${made}. If the key has leaked, an attacker may have created them.`} />}
       </Form>
     </Dialog>
   );
@@ -156,14 +156,14 @@ function Rotate({ of: key, made, done, close }: KeyStepProps) {
 function Revoke({ of: key, made, done, close }: KeyStepProps) {
   const revoke = async () => {
     await api.DELETE("/api/v1/keys/{id}", { params: { path: { id: key.id } } });
-    toast(`Revoked ${key.name}`);
+    toast(`${key.name} revoked`);
     done();
   };
   return (
     <Dialog title={`Revoke ${key.name}?`} onClose={close}>
       <Form submit="Revoke key" look="danger" onSubmit={revoke} onCancel={close}>
-        <p>Programs that use this key get 401 at once. This cannot be undone.</p>
-        {made && <p>The keys that it has made are revoked, too: {made}.</p>}
+        <p>Requests with this key are rejected with 401 immediately. This cannot be undone.</p>
+        {made && <p>Keys created with this key are also revoked: {made}.</p>}
       </Form>
     </Dialog>
   );
@@ -172,9 +172,9 @@ function Revoke({ of: key, made, done, close }: KeyStepProps) {
 function Secret({ of: key, header, close }: { of: Key; header: string; close: () => void }) {
   return (
     <Dialog title={`Your key ${key.name}`} onClose={close}>
-      <p>Copy it now. It is not shown again.</p>
-      <div class="command"><code>{key.key}</code><Copy text={key.key ?? ""} label="Copy the key" /></div>
-      <p><small>Send it in the header <code>{header}</code>.</small></p>
+      <p>Copy this key now. You cannot view it again.</p>
+      <div class="command"><code>{key.key}</code><Copy text={key.key ?? ""} label="Copy key" /></div>
+      <p><small>Send it in the <code>{header}</code> header.</small></p>
       <div class="buttons"><button type="button" class="main" onClick={close}>Done</button></div>
     </Dialog>
   );

@@ -35,13 +35,13 @@ function One({ of: l }: { of: Limit }) {
   return (
     <li>
       <h3>{title} <small>{exact(l.limit, 6)} {l.unit} {l.per && perWords(l.per)}</small></h3>
-      <p class="left"><strong>{exact(l.remaining, 6)}</strong> {l.unit} left</p>
+      <p class="left"><strong>{exact(l.remaining, 6)}</strong> {l.unit} remaining</p>
       <Meter value={l.used} of={l.limit} label={`${title}, used`} />
       <small>
         {exact(l.used, 6)} used
-        {l.reset && l.used > 0 && <> · {calendar.includes(l.per ?? "") ? "resets" : "some come back"} <Time at={l.reset} as="ago" /></>}
+        {l.reset && l.used > 0 && <> · {calendar.includes(l.per ?? "") ? "resets" : "starts to free up"} <Time at={l.reset} as="ago" /></>}
         {l.expires && <> · expires <Time at={l.expires} as="ago" /></>}
-        {l.concurrent && ` · ${l.concurrent} at once`}
+        {l.concurrent && ` · ${l.concurrent} concurrent`}
         {l.routes && ` · only for ${l.routes.join(", ")}`}
       </small>
     </li>

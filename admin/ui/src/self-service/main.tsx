@@ -10,6 +10,7 @@ import { Balance } from "./balance";
 import { Domains } from "./domains";
 import { Keys } from "./keys";
 import { Limits } from "./limits";
+import { Reference } from "./reference";
 import { Explanation, Requests } from "./requests";
 import { Usage } from "./usage";
 import "./self-service.css";
@@ -26,20 +27,23 @@ function App() {
 
 function Account({ of: account }: { of: Schema<"Account"> }) {
   const { name = "", color, logo_url: logo } = account.platform ?? {};
-  const request = new URLSearchParams(location.search).get("request")?.trim();
+  const query = new URLSearchParams(location.search);
+  const request = query.get("request")?.trim();
+  const reference = query.has("reference");
+  const title = request ? "Request" : reference ? "API reference" : "Your account";
   useEffect(() => {
-    document.title = `${request ? "Request" : "Your account"} · ${name}`;
+    document.title = `${title} · ${name}`;
     if (color) document.documentElement.style.setProperty("--brand", color);
     if (logo) document.querySelector("link[rel=icon]")?.setAttribute("href", logo);
-  }, [name, color, logo, request]);
+  }, [name, color, logo, title]);
   return (
     <>
       <header>
         <a class="brand" href=".">{logo && <img src={logo} alt="" />}{name}</a>
         {account.logout_url && <a href={account.logout_url}>Log out</a>}
       </header>
-      <main>{request ? <Explanation id={request} /> : <Overview of={account} />}</main>
-      <footer><a href="api/v1/openapi.json">The API of this page</a></footer>
+      <main>{request ? <Explanation id={request} /> : reference ? <Reference /> : <Overview of={account} />}</main>
+      <footer><a href="?reference">API reference</a></footer>
     </>
   );
 }
@@ -48,7 +52,7 @@ function Overview({ of: account }: { of: Schema<"Account"> }) {
   const keys = useLoad((signal) => ok(api.GET("/api/v1/keys", { params: { query: { limit: 1000 } }, signal })), []);
   return (
     <>
-      <h1>{account.name ?? account.tenant} <span class="plan">{account.plan} plan</span></h1>
+      <h1>{account.name ?? account.tenant} <span class="tier">{account.plan} tier</span></h1>
       <Limits />
       <Balance />
       {account.usage && <Usage keys={keys.data?.items ?? []} />}

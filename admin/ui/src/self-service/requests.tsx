@@ -17,14 +17,14 @@ export function Requests() {
   const requests = useLoad((signal) => ok(api.GET("/api/v1/requests", { params: { query: { limit: 10 } }, signal })), []);
   const find = (
     <form action="." role="search">
-      <input name="request" aria-label="Request id" placeholder="Request id" required autocomplete="off" spellcheck={false} />
-      <button type="submit">Explain</button>
+      <input name="request" aria-label="Request ID" placeholder="Request ID" required autocomplete="off" spellcheck={false} />
+      <button type="submit">Look up</button>
     </form>
   );
   return (
-    <Section title="Refusals and errors" controls={find}>
+    <Section title="Failed requests" controls={find}>
       <Loaded of={requests} lines={2}>
-        {({ items }) => items.length === 0 ? <p class="none">There are no recent refusals or errors.</p> : (
+        {({ items }) => items.length === 0 ? <p class="none">No failed requests recently.</p> : (
           <ul class="rows requests">
             {items.map((r, i) => (
               <li key={i}>
@@ -63,19 +63,19 @@ function Explained({ of: r }: { of: Schema<"Request"> }) {
         <div class="advice">
           <h2>What to do</h2>
           {r.retry_at && (Date.parse(r.retry_at) > now
-            ? <p>The limit has room again <strong><Time at={r.retry_at} as="ago" /></strong>, at <Time at={r.retry_at} />.</p>
-            : <p>The time to wait is over, so you can send the request again.</p>)}
+            ? <p>You can retry <strong><Time at={r.retry_at} as="ago" /></strong>, at <Time at={r.retry_at} />.</p>
+            : <p>You can retry now.</p>)}
           <p>{r.action}</p>
         </div>
       )}
-      <Section title="The request">
+      <Section title="Details">
         <dl>
           <dt>Request</dt><dd><code>{r.method} {r.host}{r.path}</code></dd>
           {r.operation && <><dt>Operation</dt><dd><code>{r.operation}</code></dd></>}
           <dt>Time</dt><dd><Time at={r.time} />, took {duration(r.duration_ms)}</dd>
-          <dt>From</dt><dd>{r.address}</dd>
+          <dt>IP address</dt><dd>{r.address}</dd>
           {r.key ? <><dt>API key</dt><dd><code>{r.key}</code></dd></> : r.subject && <><dt>User</dt><dd>{r.subject}</dd></>}
-          <dt>Request id</dt><dd><code>{r.id}</code><Copy text={r.id} label="Copy the request id" /></dd>
+          <dt>Request ID</dt><dd><code>{r.id}</code><Copy text={r.id} label="Copy request ID" /></dd>
         </dl>
       </Section>
       {r.limit && r.limit !== "key" && <Limits />}

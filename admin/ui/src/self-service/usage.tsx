@@ -51,11 +51,11 @@ export function Usage({ keys }: { keys: readonly Schema<"Key">[] }) {
   return (
     <Section title="Usage" controls={controls}>
       <Loaded of={days} lines={6}>
-        {(report) => report.rows.length === 0 ? <p class="none">There were no requests in this period.</p> : (
+        {(report) => report.rows.length === 0 ? <p class="none">No requests in this period.</p> : (
           <>
             <Days report={report} />
-            <p><small>Days begin at midnight, {report.time_zone} time. {!report.complete && "Some requests may be missing, or counted at another time."}</small></p>
-            <Switch label="The table shows" options={[["endpoint", "By endpoint"], ["key", "By key"]]} value={by} onChange={setBy} />
+            <p><small>Dates are in {report.time_zone}. {!report.complete && "Some requests may be missing or recorded late."}</small></p>
+            <Switch label="Group by" options={[["endpoint", "By endpoint"], ["key", "By key"]]} value={by} onChange={setBy} />
             <Loaded of={parts}>{(p) => <Parts of={p} keys={keys} />}</Loaded>
           </>
         )}
@@ -66,7 +66,7 @@ export function Usage({ keys }: { keys: readonly Schema<"Key">[] }) {
 
 function Parts({ of: report, keys }: { of: Schema<"Usage">; keys: readonly Schema<"Key">[] }) {
   const byKey = report.by[0] === "key";
-  const nameOf = (id = "") => (byKey ? keys.find((k) => k.id === id)?.name ?? (id || "without a key") : id);
+  const nameOf = (id = "") => (byKey ? keys.find((k) => k.id === id)?.name ?? (id || "no key") : id);
   const units = Object.keys(report.total.cost).filter((unit) => unit !== "units");
   const rows = report.rows.toSorted((a, b) => b.requests - a.requests);
   return (
@@ -75,7 +75,7 @@ function Parts({ of: report, keys }: { of: Schema<"Usage">; keys: readonly Schem
         <thead>
           <tr>
             <th>{byKey ? "Key" : "Endpoint"}</th>
-            <th class="number">Requests</th><th class="number">Refused</th><th class="number minor">Errors</th>
+            <th class="number">Requests</th><th class="number">Rejected</th><th class="number minor">Errors</th>
             {units.map((unit) => <th key={unit} class="number">{unit}</th>)}
           </tr>
         </thead>
@@ -89,7 +89,7 @@ function Parts({ of: report, keys }: { of: Schema<"Usage">; keys: readonly Schem
           ))}
         </tbody>
       </table>
-      {rows.length > most && <p><small>The CSV file has the other {rows.length - most}.</small></p>}
+      {rows.length > most && <p><small>Download the CSV to see {rows.length - most} more.</small></p>}
     </div>
   );
 }

@@ -10,7 +10,7 @@ type Alert = Schema<"Alert">;
 
 const severity: Record<Alert["severity"], [State, string]> = { page: ["bad", "page"], ticket: ["warn", "ticket"], info: ["info", "info"] };
 const weight: Record<Alert["severity"], number> = { page: 0, ticket: 1, info: 2 };
-const states: Record<Alert["state"], string> = { firing: "has been firing since", recovering: "is recovering; it fired at", pending: "has been pending since", resolved: "was resolved at" };
+const states: Record<Alert["state"], string> = { firing: "has been firing since", recovering: "is recovering. It fired at", pending: "has been pending since", resolved: "was resolved at" };
 
 /** Alerts that fire, the most severe first, then pending ones and those resolved since yesterday. */
 export function Now() {
@@ -30,7 +30,7 @@ export function Now() {
         const over = items.filter((a) => a.state === "resolved");
         return (
           <>
-            {active.length === 0 ? <Empty title="No alert is firing"><p>No rule's condition is met on any node.</p></Empty> : list(causes)}
+            {active.length === 0 ? <Empty title="No alerts are firing"><p>Alerts appear here when a rule's condition is met on any node.</p></Empty> : list(causes)}
             {effects.length > 0 && <><h2>Caused by other alerts</h2>{list(effects)}</>}
             {soon.length > 0 && <><h2>Pending</h2>{list(soon)}</>}
             {over.length > 0 && <><h2>Resolved in the last 24 hours</h2>{list(over)}</>}
@@ -75,10 +75,10 @@ function Places({ alert: { labels = {}, kind, fired, since } }: { alert: Alert }
   const from = new Date(Date.parse(fired ?? since) - 15 * 60_000).toISOString();
   const query = { range: undefined, since: from };
   const links: [string, string][] = [];
-  if (labels.tenant) links.push(["Show the tenant", href("/tenants", labels.tenant, query)]);
-  if (labels.route) links.push(["Show the requests", href("/requests", undefined, { ...query, route: labels.route })]);
-  if (labels.service) links.push(["Show the service", href("/routes", undefined, { ...query, service: labels.service })]);
-  if (["attacks", "bans", "credential_banned", "auth_failures", "auth_rise"].includes(kind)) links.push(["Show the attack", href("/security", undefined, query)]);
-  if (labels.node || /^(redis|store|certificate|disk|memory|node|config|open_files|limits_alone|degraded)/.test(kind)) links.push(["Show the cluster", href("/cluster")]);
+  if (labels.tenant) links.push(["View tenant", href("/tenants", labels.tenant, query)]);
+  if (labels.route) links.push(["View requests", href("/requests", undefined, { ...query, route: labels.route })]);
+  if (labels.service) links.push(["View service", href("/routes", undefined, { ...query, service: labels.service })]);
+  if (["attacks", "bans", "credential_banned", "auth_failures", "auth_rise"].includes(kind)) links.push(["View attack", href("/security", undefined, query)]);
+  if (labels.node || /^(redis|store|certificate|disk|memory|node|config|open_files|limits_alone|degraded)/.test(kind)) links.push(["View cluster", href("/cluster")]);
   return <>{links.map(([text, to]) => <a key={to} class="alerts-place" href={to}>{text}</a>)}</>;
 }

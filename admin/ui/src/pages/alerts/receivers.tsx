@@ -17,12 +17,12 @@ export function Receivers() {
     <Loaded of={load} lines={4}>
       {({ items }) => items.length === 0 ? (
         <Empty title="No receivers">
-          <p>Alerts are shown on this page only. To get notifications, add a webhook, an Alertmanager or a mail address to the configuration:</p>
+          <p>To get notified of alerts, add a webhook, Alertmanager or email address to the configuration:</p>
           <Command text={'alerts: {webhooks: [{url: "https://hooks.example.com/…"}]}'} />
         </Empty>
       ) : (
         <>
-          {may("operator") && <p><Action look="main" run={test}>Send a test to all receivers</Action></p>}
+          {may("operator") && <p><Action look="main" run={test}>Send test notification</Action></p>}
           <ul class="alerts-list">{items.map((r) => <One key={r.name} receiver={r} test={tested?.[r.name]} />)}</ul>
         </>
       )}
@@ -45,7 +45,7 @@ function One({ receiver: r, test }: { receiver: Receiver; test: string | undefin
               <tr key={d.rule}>
                 <td><Time at={d.time} /></td>
                 <td>{d.error ? <Badge state="bad">failed</Badge> : <Badge state="good">delivered</Badge>}</td>
-                <td>{d.summary}{d.error && <div><small>{d.error}; it will be retried.</small></div>}</td>
+                <td>{d.summary}{d.error && <div><small>{d.error}. Delivery will be retried.</small></div>}</td>
               </tr>
             ))}
           </tbody>

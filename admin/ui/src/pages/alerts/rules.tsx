@@ -13,7 +13,7 @@ interface Rule {
 }
 
 const severity: Record<Rule["severity"], State> = { page: "bad", ticket: "warn", info: "info" };
-const sources: Record<Rule["source"], string> = { default: "built in", file: "configuration file", database: "set here" };
+const sources: Record<Rule["source"], string> = { default: "built in", file: "configuration file", database: "UI or API" };
 
 /** The alert rules in force, and how to change them. */
 export function Rules() {
@@ -24,8 +24,8 @@ export function Rules() {
     { title: "Rule", cell: (r) => <code>{r.name}</code>, text: (r) => r.name },
     { title: "Fires when", cell: (r) => r.condition, text: (r) => r.condition },
     { title: "Severity", cell: (r) => <Badge state={severity[r.severity]}>{r.severity}</Badge>, text: (r) => r.severity, minor: true }, // the condition names it, too
-    { title: "From", cell: (r) => sources[r.source], text: (r) => r.source, minor: true },
-    { title: "", cell: (r) => may("admin") && <button type="button" onClick={() => setEdited(r.name)}>Change</button> },
+    { title: "Source", cell: (r) => sources[r.source], text: (r) => r.source, minor: true },
+    { title: "", cell: (r) => may("admin") && <button type="button" onClick={() => setEdited(r.name)}>Edit</button> },
   ];
   return (
     <>
@@ -50,10 +50,10 @@ function Off({ turn, onDone }: { turn: number; onDone: () => void }) {
   if (off.length === 0) return null;
   return (
     <section>
-      <h2>Switched off</h2>
+      <h2>Disabled rules</h2>
       <ul>{off.map((r) => (
         <li key={r.name}>
-          <code>{r.name}</code> by <Person name={r.updated_by ?? ""} />: {r.reason} {may("admin") && <Action look="quiet" run={() => restore(r.name ?? "", onDone)}>Switch on</Action>}
+          <code>{r.name}</code> by <Person name={r.updated_by ?? ""} />: {r.reason} {may("admin") && <Action look="quiet" run={() => restore(r.name ?? "", onDone)}>Enable</Action>}
         </li>
       ))}</ul>
     </section>
@@ -63,7 +63,7 @@ function Off({ turn, onDone }: { turn: number; onDone: () => void }) {
 async function restore(name: string, onDone: () => void): Promise<void> {
   await api.DELETE("/api/v1/alert-rules/{name}", { params: { path: { name }, query: {} } });
   onDone();
-  toast(`${name} is as in the configuration again.`);
+  toast(`${name} reset to its default`);
 }
 
 interface FormProps {
@@ -93,10 +93,10 @@ function RuleForm({ name, onClose, onDone }: FormProps) {
     }));
     onClose();
     onDone();
-    toast(condition === "off" ? `${as} is switched off.` : `${as} is in force on every node.`);
+    toast(condition === "off" ? `${as} disabled` : `${as} saved`);
   };
   return (
-    <Dialog title={name ? `Change ${name}` : "New rule"} onClose={onClose}>
+    <Dialog title={name ? `Edit ${name}` : "New rule"} onClose={onClose}>
       <Loaded of={load} lines={4}>
         {({ rule, etag, reason }) => (
           <Form submit="Save" onCancel={onClose} onSubmit={(v) => put(name || (v.name ?? ""), v.off ? "off" : (v.condition ?? ""), v.reason ?? "")}>
@@ -104,11 +104,11 @@ function RuleForm({ name, onClose, onDone }: FormProps) {
             <Field name="condition" label="Fires when" required value={rule?.condition}
               help={<>For example <code>error_rate by route &gt; 2% for 2m until &lt; 1% for 5m severity page</code></>} />
             <Field name="reason" label="Reason" required value={reason} />
-            {name && <label class="alerts-off"><input type="checkbox" name="off" value="yes" /> Switch this rule off</label>}
+            {name && <label class="alerts-off"><input type="checkbox" name="off" value="yes" /> Disable this rule</label>}
             {etag && <p><Action look="quiet" run={async () => {
               await restore(name, onDone);
               onClose();
-            }}>Reset to the configuration</Action></p>}
+            }}>Reset to default</Action></p>}
           </Form>
         )}
       </Loaded>

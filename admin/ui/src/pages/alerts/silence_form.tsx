@@ -20,18 +20,18 @@ export function SilenceForm({ about, rules = [], onClose, onDone }: Props) {
     const made = await ok(api.POST("/api/v1/silences", { body: { rule: about?.rule ?? rule, labels, for: lasts, reason } }));
     onClose();
     onDone();
-    toast("No notifications are sent until the silence ends.", async () => {
+    toast("Silence created", async () => {
       await api.DELETE("/api/v1/silences/{id}", { params: { path: { id: made.id } } });
       onDone();
     });
   };
   return (
     <Dialog title={about ? `Silence ${about.rule}` : "New silence"} onClose={onClose}>
-      {about && <p>Receivers get no notifications about <code>{about.rule}</code>{what && <> for {what}</>}. The alert stays on this page.</p>}
+      {about && <p>This pauses notifications for <code>{about.rule}</code>{what && <> ({what})</>}. The alert stays on this page.</p>}
       <Form submit="Silence" onSubmit={send} onCancel={onClose}>
         {!about && <Field name="rule" label="Rule" options={rules.map((r) => [r, r] as const)} />}
-        <Field name="for" label="For" value="1h" options={[["15m", "15 minutes"], ["1h", "1 hour"], ["4h", "4 hours"], ["1d", "1 day"], ["7d", "7 days"]]} />
-        <Field name="reason" label="Reason" required autoFocus help="For other operators and the audit log." />
+        <Field name="for" label="Duration" value="1h" options={[["15m", "15 minutes"], ["1h", "1 hour"], ["4h", "4 hours"], ["1d", "1 day"], ["7d", "7 days"]]} />
+        <Field name="reason" label="Reason" required autoFocus help="Shown to other operators and in the audit log." />
       </Form>
     </Dialog>
   );

@@ -15,13 +15,13 @@ export function Silences() {
   const end = async (s: Silence) => {
     await api.DELETE("/api/v1/silences/{id}", { params: { path: { id: s.id } } });
     again();
-    toast("The silence has ended on every node.");
+    toast("Silence ended");
   };
   const labels = (s: Silence) => Object.entries(s.labels ?? {}).map(([name, value]) => `${name} ${value}`).join(", ");
   const columns: Column<Silence>[] = [
-    { title: "What", cell: (s) => <>{s.rule ? <code>{s.rule}</code> : "every rule"} {labels(s)}</>, text: (s) => `${s.rule ?? ""} ${labels(s)}`.trim() },
-    { title: "Why", cell: (s) => s.reason, text: (s) => s.reason },
-    { title: "By", cell: (s) => <Person name={s.by} />, text: (s) => s.by, minor: true },
+    { title: "Rule", cell: (s) => <>{s.rule ? <code>{s.rule}</code> : "All rules"} {labels(s)}</>, text: (s) => `${s.rule ?? ""} ${labels(s)}`.trim() },
+    { title: "Reason", cell: (s) => s.reason, text: (s) => s.reason },
+    { title: "Created by", cell: (s) => <Person name={s.by} />, text: (s) => s.by, minor: true },
     { title: "Ends", cell: (s) => <Time at={s.until} as="ago" />, text: (s) => s.until },
     { title: "", cell: (s) => may("operator") && <Action run={() => end(s)}>End</Action> },
   ];
@@ -31,7 +31,7 @@ export function Silences() {
       <p>{make}</p>
       <Table name="silences" columns={columns} id={(s) => s.id} deps={[turn]} every={10_000}
         load={({ limit, after }, signal) => ok(api.GET("/api/v1/silences", { params: { query: { limit, ...(after && { after }) } }, signal }))}
-        empty={<Empty title="Nothing is silenced"><p>During maintenance, a silence prevents notifications about expected failures.</p></Empty>} />
+        empty={<Empty title="No silences"><p>Create a silence to pause notifications, for example during maintenance.</p></Empty>} />
       {open && <SilenceForm rules={rules.data?.items.map((r) => r.name) ?? []} onClose={() => setOpen(false)} onDone={again} />}
     </>
   );

@@ -14,7 +14,7 @@ const bookkeeping = new Set(["revision", "updated_at", "updated_by", "created_at
 const labels: Record<string, string> = {
   billing_id: "Billing ID",
   changed: "Changed sections",
-  concurrent: "Requests at once",
+  concurrent: "Concurrent requests",
   condition: "Fires when",
   endpoint: "Upstream",
   ended: "Sessions ended",
@@ -23,10 +23,10 @@ const labels: Record<string, string> = {
   missing: "Not confirmed by",
   per: "Window",
   route_raises: "Raise on route",
-  limit_raises: "Raise of limit",
-  suspended: "Suspended for",
+  limit_raises: "Raise on limit",
+  suspended: "Suspension reason",
   until: "Ends",
-  window: "Kind of window",
+  window: "Window type",
 };
 
 /** Members whose own members have names that operators have chosen, such as those of routes. */

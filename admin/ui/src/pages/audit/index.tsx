@@ -17,9 +17,9 @@ export function Audit() {
   const people = new Map([...(operator ? [[operator, operator] as const] : []), ...usePeople()]);
   const kinds = useLoad((signal) => ok(api.GET("/api/v1/audit/kinds", { signal })), [], { every: 15_000 });
   const columns: Column<Entry>[] = [
-    { title: "When", cell: (e) => <Time at={e.time} />, text: (e) => e.time },
+    { title: "Time", cell: (e) => <Time at={e.time} />, text: (e) => e.time },
     {
-      title: "Who",
+      title: "Operator",
       cell: (e) => (
         <>
           <a href={href("/audit", undefined, { operator: e.operator })}><Person name={e.operator} /></a>
@@ -29,9 +29,9 @@ export function Audit() {
       text: (e) => e.operator,
     },
     {
-      title: "What",
+      title: "Action",
       cell: (e) => <Deed of={e} />,
-      text: (e) => [`${deed(e, Boolean(e.id))} ${e.id ?? ""}`.trim(), e.status >= 400 && `refused with ${e.status}`, e.reason].filter(Boolean).join("; "),
+      text: (e) => [`${deed(e, Boolean(e.id))} ${e.id ?? ""}`.trim(), e.status >= 400 && `rejected with ${e.status}`, e.reason].filter(Boolean).join("; "),
     },
     { title: "Changes", cell: (e) => <Changes of={e} />, text: (e) => changes(e.before, e.after, e.reason).map((c) => `${c.label}: ${c.before} → ${c.after}`).join("; ") },
   ];
@@ -39,9 +39,9 @@ export function Audit() {
     <div class="audit">
       <h1>Audit</h1>
       <Filters>
-        <Choice name="kind" label="Kind" options={[["", "everything"], ...kindOptions([...kinds.data?.items ?? [], ...(kind ? [kind] : [])])]} />
-        <Choice name="operator" label="Operator" options={[["", "everybody"], ...people]} />
-        <Find name="id" label="Id or name" />
+        <Choice name="kind" label="Type" options={[["", "All"], ...kindOptions([...kinds.data?.items ?? [], ...(kind ? [kind] : [])])]} />
+        <Choice name="operator" label="Operator" options={[["", "All"], ...people]} />
+        <Find name="id" label="ID or name" />
       </Filters>
       <Table name="audit" columns={columns} id={(e) => String(e.n)} deps={[operator, kind, id, range.chosen, range.since, range.until]} every={15_000}
         load={({ limit, after }, signal) => ok(api.GET("/api/v1/audit", {
@@ -55,9 +55,9 @@ export function Audit() {
         }))}
         empty={operator || kind || id || range.chosen ? (
           <Empty title={`No matching entries${range.chosen ? ` ${range.within}` : ""}`}>
-            <p><button type="button" onClick={() => setQuery({ operator: undefined, kind: undefined, id: undefined, range: undefined, since: undefined, until: undefined })}>Show everything</button></p>
+            <p><button type="button" onClick={() => setQuery({ operator: undefined, kind: undefined, id: undefined, range: undefined, since: undefined, until: undefined })}>Clear filters</button></p>
           </Empty>
-        ) : <Empty title="No changes yet"><p>Every change that an operator makes here, with the command line or with the API is listed with its reason.</p></Empty>} />
+        ) : <Empty title="No changes yet"><p>Changes made in the UI, the command line or the API appear here.</p></Empty>} />
     </div>
   );
 }
@@ -67,7 +67,7 @@ export function Deed({ of: e, short = false }: { of: Entry; short?: boolean }) {
   return (
     <div>
       {deed(e, !short && Boolean(e.id))} {!short && <Subject of={e} />}
-      {e.status >= 400 && <> <Badge state={e.status >= 500 ? "bad" : "warn"}>{e.status >= 500 ? "failed" : "refused"} ({e.status})</Badge></>}
+      {e.status >= 400 && <> <Badge state={e.status >= 500 ? "bad" : "warn"}>{e.status >= 500 ? "failed" : "rejected"} ({e.status})</Badge></>}
       {e.reason && <div class="audit-reason">{e.reason}</div>}
     </div>
   );

@@ -4,13 +4,14 @@ import { capital } from "../../kit";
 /** The names of kinds, where they are not the API's with spaces. */
 const nouns: Record<string, string> = {
   account: "credit or correction",
+  allowance: "ban exception",
   "alert-test": "test notification",
   "notice-test": "test notice",
   config: "reload by API",
   configuration: "configuration file",
   generation: "previous process",
   key: "API key",
-  request: "false alarm",
+  request: "false positive",
   "security-rule": "firewall rule",
   session: "sign-in",
 };
@@ -33,7 +34,7 @@ const deeds: Record<string, string> = {
   "POST session": "Sign in",
   "DELETE session": "Sign out",
   "POST session:link": "Create a sign-in link",
-  "POST sessions:renew-secret": "Renew the secret of sessions",
+  "POST sessions:renew-secret": "Renew the session secret",
   "POST sessions:end": "End the sessions of",
   "POST operator-sessions:end": "End the sessions of",
   "DELETE sessions/{id}": "End session",
@@ -48,7 +49,7 @@ const deeds: Record<string, string> = {
   "POST tenants/{id}/raise": "Raise a limit of tenant",
   "POST tenants/{id}/credits": "Add a credit for",
   "DELETE tenants/{id}/credits/{credit}": "Remove a credit of",
-  "POST tenants/{id}/corrections": "Correct the use of",
+  "POST tenants/{id}/corrections": "Correct the usage of",
 };
 
 const verbs: Record<string, string> = { PUT: "set", PATCH: "change", DELETE: "delete", POST: "create" };

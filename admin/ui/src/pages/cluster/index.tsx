@@ -7,12 +7,12 @@ import "./cluster.css";
 type Node = Schema<"Node">;
 
 const states: Record<Node["state"], [State, string]> = {
-  ready: ["good", "serves"],
+  ready: ["good", "ready"],
   unready: ["bad", "not ready"],
-  silent: ["warn", "does not respond"],
-  dead: ["bad", "lost"],
+  silent: ["warn", "not responding"],
+  dead: ["bad", "down"],
   left: ["idle", "stopped"],
-  alive: ["good", "responds"],
+  alive: ["good", "responding"],
 };
 
 /** The state of the nodes, whether they agree, and the state of their dependencies. */
@@ -33,12 +33,12 @@ export function Cluster() {
 function verdict(list: readonly Node[]): [State, string] {
   const there = list.filter((n) => n.state !== "left");
   const away = there.filter((n) => n.state !== "ready" && n.state !== "alive");
-  if (away.length > 0) return ["bad", `${away.map((n) => n.name).join(", ")} ${away.length > 1 ? "do" : "does"} not serve; ${there.length - away.length} of ${there.length} nodes do.`];
-  const serve = there.length === 1 ? "The node serves" : `All ${there.length} nodes serve`;
-  if (there.some((n) => n.config?.refused)) return ["warn", `${serve}, but a configuration was refused: the previous one stays in force.`];
-  if (new Set(there.map((n) => n.config?.hash).filter(Boolean)).size > 1) return ["warn", `${serve}, but with different configurations.`];
-  if (new Set(there.map((n) => n.version)).size > 1) return ["warn", `${serve}, but with different versions: an upgrade is in progress or was not completed.`];
-  if (there.some((n) => n.degraded.length > 0)) return ["warn", `${serve}, but there are problems.`];
+  if (away.length > 0) return ["bad", `${away.map((n) => n.name).join(", ")} ${away.length > 1 ? "are" : "is"} not serving traffic. ${there.length - away.length} of ${there.length} nodes are up.`];
+  const serve = there.length === 1 ? "The node is up" : `All ${there.length} nodes are up`;
+  if (there.some((n) => n.config?.refused)) return ["warn", `${serve}, but a configuration was rejected. The previous one is still active.`];
+  if (new Set(there.map((n) => n.config?.hash).filter(Boolean)).size > 1) return ["warn", `${serve}, but their configurations differ.`];
+  if (new Set(there.map((n) => n.version)).size > 1) return ["warn", `${serve}, but their versions differ. An upgrade is in progress or incomplete.`];
+  if (there.some((n) => n.degraded.length > 0)) return ["warn", `${serve}, but degraded.`];
   return ["good", `${serve}.`];
 }
 
@@ -84,7 +84,7 @@ function Nodes({ list }: { list: readonly Node[] }) {
 }
 
 function troubles(n: Node): string[] {
-  return [...n.reasons, ...n.degraded].map((r) => r.reason).concat(n.config?.refused ? `Its configuration file was refused: ${n.config.error ?? ""}` : []);
+  return [...n.reasons, ...n.degraded].map((r) => r.reason).concat(n.config?.refused ? `Configuration rejected: ${n.config.error ?? ""}` : []);
 }
 
 function mostly(values: readonly (string | undefined)[]): string | undefined {
@@ -99,9 +99,9 @@ function Pulse() {
   const wait = <small>…</small>;
   return (
     <div class="stats" aria-busy={!connected}>
-      <Stat title="Requests, last minute" value={now ? <>{short(now.total.rate)} <small>/s</small></> : wait} more={now && `of ${now.nodes.length} ${now.nodes.length > 1 ? "nodes" : "node"}${connected ? "" : "; reconnecting"}`} trend={trend((t) => t.requests)} />
-      <Stat title="Errors" value={now ? percent(now.total.error_ratio) : wait} more="responses with 5xx" trend={trend((t) => t.error_ratio)} />
-      <Stat title="Latency" value={now ? duration(now.total.p95_ms) : wait} more="95 % are faster" trend={trend((t) => t.p95_ms)} />
+      <Stat title="Requests, last minute" value={now ? <>{short(now.total.rate)} <small>/s</small></> : wait} more={now && `on ${now.nodes.length} ${now.nodes.length > 1 ? "nodes" : "node"}${connected ? "" : "; reconnecting"}`} trend={trend((t) => t.requests)} />
+      <Stat title="Errors" value={now ? percent(now.total.error_ratio) : wait} more="5xx responses" trend={trend((t) => t.error_ratio)} />
+      <Stat title="Latency" value={now ? duration(now.total.p95_ms) : wait} more="95th percentile" trend={trend((t) => t.p95_ms)} />
     </div>
   );
 }
@@ -116,14 +116,14 @@ function Dependencies() {
             <h2>Dependencies</h2>
             <dl>
               <dt>Redis</dt>
-              <dd>{redis ? <Down nodes={redis.nodes_without} fine="responds" bad="the nodes count quotas themselves until it does" /> : <Badge state="idle">none: the nodes count quotas themselves</Badge>}</dd>
+              <dd>{redis ? <Down nodes={redis.nodes_without} fine="connected" bad="Nodes enforce quotas without it for now." /> : <Badge state="idle">not configured: nodes enforce quotas without it</Badge>}</dd>
               <dt>Database</dt>
-              <dd>{database ? <><Down nodes={database.nodes_without} fine="responds" bad="settings stay in force, but cannot be changed" /> <small>{database.engine}</small></> : <Badge state="idle">none</Badge>}</dd>
+              <dd>{database ? <><Down nodes={database.nodes_without} fine="connected" bad="Settings still apply, but cannot be changed." /> <small>{database.engine}</small></> : <Badge state="idle">not configured</Badge>}</dd>
             </dl>
           </section>
           <section>
             <h2>Certificates</h2>
-            {certificates.length === 0 ? <p>No listener has TLS.</p> : (
+            {certificates.length === 0 ? <p>No listener uses TLS.</p> : (
               <dl>{certificates.map((c) => <Certificate key={c.name} {...c} />)}</dl>
             )}
           </section>
@@ -138,7 +138,7 @@ function Dependencies() {
 }
 
 function Down({ nodes, fine, bad }: { nodes: number; fine: string; bad: string }) {
-  return nodes === 0 ? <Badge state="good">{fine}</Badge> : <Badge state="bad">does not respond to {exact(nodes)} {nodes > 1 ? "nodes" : "node"}; {bad}</Badge>;
+  return nodes === 0 ? <Badge state="good">{fine}</Badge> : <Badge state="bad">Unreachable from {exact(nodes)} {nodes > 1 ? "nodes" : "node"}. {bad}</Badge>;
 }
 
 const day = 86_400_000;
@@ -149,7 +149,7 @@ function Certificate({ name, not_after: end }: Schema<"Certificate">) {
   return (
     <>
       <dt>{name}</dt>
-      <dd><Badge state={state}>{left < 0 ? "has expired" : `${duration(left)} left`}</Badge> <small>until <Time at={end} /></small></dd>
+      <dd><Badge state={state}>{left < 0 ? "expired" : `${duration(left)} left`}</Badge> <small>until <Time at={end} /></small></dd>
     </>
   );
 }
@@ -159,7 +159,7 @@ function Upgrade() {
   const load = useLoad((signal) => ok(api.GET("/api/v1/status", { signal })), [], { every: 5000 });
   const end = async (generation: number) => {
     await ok(api.POST("/api/v1/generations/{generation}/drain", { params: { path: { generation } } }));
-    toast("The previous process is closing its streams.");
+    toast("The previous process is closing its streams");
     load.reload();
   };
   return (
@@ -170,16 +170,16 @@ function Upgrade() {
         return (
           <section>
             <h2>Upgrades</h2>
-            <p>{s.node} runs version {s.build.version}, process {exact(s.generation)} since its start, for {s.uptime}.</p>
+            <p>{s.node} runs version {s.build.version}. Uptime: {s.uptime}{s.generation > 1 && `, since upgrade ${exact(s.generation - 1)}`}.</p>
             {predecessor && (
               <p>
                 <Badge state="info">The previous process is finishing its requests</Badge>{" "}
                 {streams.length > 0 && <>{streams.map(([kind, n]) => `${exact(n)} ${kind}`).join(", ")} </>}
-                {may("operator") && <Action run={() => end(s.generation - 1)}>Close its streams now</Action>}
+                {may("operator") && <Action run={() => end(s.generation - 1)}>Close streams now</Action>}
               </p>
             )}
-            <p>To replace the binary without losing a request, install the new one and run this on the node:</p>
-            <Command text="sluice upgrade" />
+            <p>To upgrade without dropping requests, install the new binary and run this on the node:</p>
+            <Command text="sluice reload --upgrade" />
           </section>
         );
       }}

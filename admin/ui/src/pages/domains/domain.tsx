@@ -12,7 +12,7 @@ export const statuses: Record<Domain["status"], [string, State]> = {
   queued: ["queued", "info"],
   failed: ["failed", "bad"],
   active: ["active", "good"],
-  given_up: ["given up", "idle"],
+  given_up: ["abandoned", "idle"],
 };
 
 export function DomainStatus({ of: d }: { of: Domain }) {
@@ -22,10 +22,10 @@ export function DomainStatus({ of: d }: { of: Domain }) {
 
 /** What happens next to a domain, in a few words. */
 export function DomainNext({ of: d }: { of: Domain }) {
-  if (d.status === "waiting_for_dns") return <>the customer sets a record</>;
-  if (d.expected) return <>certificate <Time at={d.expected} as="ago" /></>;
-  if (d.next_try) return <>next try <Time at={d.next_try} as="ago" /></>;
-  return d.renews ? <>renewal <Time at={d.renews} as="ago" /></> : null;
+  if (d.status === "waiting_for_dns") return <>customer adds a DNS record</>;
+  if (d.expected) return <>certificate expected <Time at={d.expected} as="ago" /></>;
+  if (d.next_try) return <>retries <Time at={d.next_try} as="ago" /></>;
+  return d.renews ? <>renews <Time at={d.renews} as="ago" /></> : null;
 }
 
 /** The name of a domain, which opens it. */
@@ -46,8 +46,8 @@ export function AddDomain({ tenant, onClose }: { tenant?: string | undefined; on
       <Form submit="Add" onSubmit={add} onCancel={onClose}>
         <Field label="Tenant" name="tenant" value={tenant} required autoFocus={!tenant} />
         <Field label="Domain" name="name" required autoFocus={Boolean(tenant)} placeholder="api.acme.com"
-          help="Requests to it are those of the tenant. The next step shows the DNS record that it needs." />
-        <Field label="It leads here" name="proxied" options={[["", "directly"], ["yes", "through a CDN or another proxy"]]} />
+          help="Requests to this domain belong to the tenant. The next step shows the DNS record to add." />
+        <Field label="Traffic arrives" name="proxied" options={[["", "directly"], ["yes", "through a CDN or another proxy"]]} />
       </Form>
     </Dialog>
   );
@@ -64,15 +64,15 @@ export function OneDomain({ name, onClose }: { name: string; onClose: () => void
   };
   const remove = async ({ reason }: Record<string, string>) => {
     await ok(api.DELETE("/api/v1/domains/{name}", { params: { ...params, query: { ...(reason && { reason }) } } }));
-    toast(`${name} is removed`);
+    toast(`${name} removed`);
     onClose();
   };
   return (
     <Dialog title={domain.data?.unicode ?? name} onClose={onClose}>
       {removing ? (
         <Form submit="Remove" look="danger" onSubmit={remove} onCancel={() => setRemoving(false)}>
-          <p>Every node stops serving its certificate at once, and its requests are no longer the tenant's.</p>
-          <Field label="Reason" name="reason" autoFocus help="For the audit log." />
+          <p>All nodes stop serving its certificate immediately, and the domain no longer belongs to the tenant.</p>
+          <Field label="Reason" name="reason" autoFocus help="Shown in the audit log." />
         </Form>
       ) : (
         <Loaded of={domain} lines={5}>
@@ -81,13 +81,13 @@ export function OneDomain({ name, onClose }: { name: string; onClose: () => void
               <p class="tenant-states"><DomainStatus of={d} /><TenantName id={d.tenant} /><span><DomainNext of={d} /></span></p>
               <div class="domain-message">
                 <p aria-live="polite">{d.message}</p>
-                <Copy text={d.message} label="Copy the message for the customer" />
+                <Copy text={d.message} label="Copy message for the customer" />
               </div>
               {d.records.map((r) => (
                 <dl key={r.name + r.value} class="domain-record">
-                  <dt>Name</dt><dd><code>{r.name}</code><Copy text={r.name} label="Copy the name" /></dd>
+                  <dt>Name</dt><dd><code>{r.name}</code><Copy text={r.name} label="Copy name" /></dd>
                   <dt>Type</dt><dd><code>{r.type}</code></dd>
-                  <dt>Value</dt><dd><code>{r.value}</code><Copy text={r.value} label="Copy the value" /></dd>
+                  <dt>Value</dt><dd><code>{r.value}</code><Copy text={r.value} label="Copy value" /></dd>
                 </dl>
               ))}
               {d.detail && <p class="tenant-quiet below">{d.detail}</p>}

@@ -24,7 +24,7 @@ export function Domains() {
     { title: "Domain", cell: (d) => <DomainName of={d} open={setOpen} />, text: (d) => d.name, sort: "id" },
     { title: "Tenant", cell: (d) => <a href={href("/tenants", d.tenant)}><TenantName id={d.tenant} /></a>, text: (d) => d.tenant, minor: true },
     { title: "Status", cell: (d) => <DomainStatus of={d} />, text: (d) => d.status },
-    { title: "Next", cell: (d) => <DomainNext of={d} />, text: (d) => d.message, minor: true },
+    { title: "Next step", cell: (d) => <DomainNext of={d} />, text: (d) => d.message, minor: true },
   ];
   return (
     <>
@@ -36,16 +36,16 @@ export function Domains() {
       <Filters>
         <Find name="q" label="Name" />
         <Find name="tenant" label="Tenant" />
-        <Choice name="status" label="Status" options={[["", "all"], ...Object.entries(statuses).map(([value, [words]]): [string, string] => [value, words])]} />
+        <Choice name="status" label="Status" options={[["", "All"], ...Object.entries(statuses).map(([value, [words]]): [string, string] => [value, words])]} />
       </Filters>
       <Table
         name="domains" columns={columns} id={(d) => d.name} deps={[q, tenant, status, turn]} every={10_000} order="id"
         load={(page, signal) => ok(api.GET("/api/v1/domains", {
           params: { query: { ...page, ...(q && { q }), ...(tenant && { tenant }), ...(status && { status }) } }, signal,
         }))}
-        empty={q || tenant || status ? <Empty title="No matching domains"><p><a href={href("/domains")}>Show all</a></p></Empty> : (
-          <Empty title="No tenant has a domain yet">
-            <p>Customers can use domains of their own. sluice obtains the certificates.</p>
+        empty={q || tenant || status ? <Empty title="No matching domains"><p><a href={href("/domains")}>Clear filters</a></p></Empty> : (
+          <Empty title="No domains yet">
+            <p>Serve your API on your customers' own domains. sluice obtains and renews the certificates.</p>
             <Command text="sluice tenant domain create acme api.acme.com" />
           </Empty>
         )}
@@ -67,21 +67,22 @@ function about(seconds: number): string {
 function Queue() {
   const [add, setAdd] = useState(0);
   const { data: queue } = useLoad((signal) => ok(api.GET("/api/v1/domain-queue", { params: { query: { add } }, signal })), [add], { every: 5000 });
-  const count = (status: Domain["status"]) => exact(queue?.domains[status] ?? 0);
+  if (!queue || !Object.values(queue.domains).some(Boolean)) return null;
+  const count = (status: Domain["status"]) => exact(queue.domains[status] ?? 0);
   return (
     <>
       <div class="stats">
-        <Stat title="Active" value={queue ? count("active") : "–"} state={queue?.domains.failed ? "warn" : undefined}
-          more={queue && `${count("waiting_for_dns")} waiting for DNS, ${count("failed")} failed`} />
-        <Stat title="Certificates to order" value={queue ? exact(queue.renewals + queue.new) : "–"}
-          more={queue && (queue.limit ? `at ${queue.limit}, renewals first` : "no limit of orders is set")} />
-        <Stat title="Time to order them" value={queue?.seconds ? about(queue.seconds) : "–"} more={
+        <Stat title="Active" value={count("active")} state={queue.domains.failed ? "warn" : undefined}
+          more={`${count("waiting_for_dns")} waiting for DNS, ${count("failed")} failed`} />
+        <Stat title="Queued certificates" value={exact(queue.renewals + queue.new)}
+          more={queue.limit ? `limited to ${queue.limit}, renewals first` : "no order limit"} />
+        <Stat title="Estimated wait" value={queue.seconds ? about(queue.seconds) : "–"} more={
           <label class="domain-more">
-            with <input inputmode="numeric" aria-label="New domains" placeholder="0" onInput={(e) => setAdd(Math.min(whole(e.currentTarget.value) || 0, 1_000_000))} /> new domains
+            if you add <input inputmode="numeric" aria-label="New domains" placeholder="0" onInput={(e) => setAdd(Math.min(whole(e.currentTarget.value) || 0, 1_000_000))} /> domains
           </label>
         } />
       </div>
-      {queue?.paused && <p class="tenant-preview bad below" role="status">The CA takes no orders {queue.paused}</p>}
+      {queue.paused && <p class="tenant-preview bad below" role="status">The CA is not accepting orders {queue.paused}</p>}
     </>
   );
 }

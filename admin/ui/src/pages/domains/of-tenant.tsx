@@ -23,9 +23,9 @@ export function TenantDomains({ tenant }: { tenant: string }) {
         {may("admin") && <button type="button" onClick={() => setAdding(true)}><Icon name="plus" /> Add domain</button>}
       </header>
       <Loaded of={domains} lines={2}>
-        {({ items, next }) => items.length === 0 ? <Empty title="No domains"><p>Add a domain of the customer, and sluice obtains its certificate.</p></Empty> : (
+        {({ items, next }) => items.length === 0 ? <Empty title="No domains"><p>Add the customer's domain. sluice obtains and renews its certificate.</p></Empty> : (
           <table class="tenant-lines">
-            <thead><tr><th scope="col">Domain</th><th scope="col" class="minor">Next</th><th scope="col">Status</th></tr></thead>
+            <thead><tr><th scope="col">Domain</th><th scope="col" class="minor">Next step</th><th scope="col">Status</th></tr></thead>
             <tbody>
               {items.map((d) => (
                 <tr key={d.name}>
@@ -34,7 +34,7 @@ export function TenantDomains({ tenant }: { tenant: string }) {
                   <td><DomainStatus of={d} /></td>
                 </tr>
               ))}
-              {next && <tr><td colSpan={3}><a href={href("/domains", undefined, { tenant })}>All its domains</a></td></tr>}
+              {next && <tr><td colSpan={3}><a href={href("/domains", undefined, { tenant })}>View all domains</a></td></tr>}
             </tbody>
           </table>
         )}

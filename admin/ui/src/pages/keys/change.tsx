@@ -12,12 +12,12 @@ function KeyText({ of: k, title, onClose }: { of: Key; title: string; onClose: (
   const close = () => (copied || warned ? onClose() : setWarned(true));
   return (
     <Dialog title={title} onClose={close}>
-      <p>This is the key. It is shown only once and cannot be recovered. Anyone who has it can send requests as {k.tenant}.</p>
-      {k.tier && <p>It has the tier of its tenant: {k.tier}, {tierSourceWords(k.tier_source)}.</p>}
+      <p>Copy this key now. You cannot view it again. Anyone who has it can send requests as {k.tenant}.</p>
+      {k.tier && <p>It uses the tenant's tier, {k.tier} ({tierSourceWords(k.tier_source)}).</p>}
       <div class="command" onClickCapture={() => setCopied(true)} onCopy={() => setCopied(true)}>
-        <code>{k.key}</code><Copy text={k.key ?? ""} label="Copy the key" />
+        <code>{k.key}</code><Copy text={k.key ?? ""} label="Copy key" />
       </div>
-      {warned && !copied && <p role="alert"><strong>You have not copied it yet.</strong> Close again to continue without it.</p>}
+      {warned && !copied && <p role="alert"><strong>You have not copied the key.</strong> Select Done again to close anyway.</p>}
       <div class="buttons"><button type="button" class="main" onClick={close}>Done</button></div>
     </Dialog>
   );
@@ -46,15 +46,15 @@ export function NewKey({ tenant, onClose }: { tenant?: string | undefined; onClo
   return (
     <Dialog title="New API key" onClose={onClose}>
       <Form submit="Create key" onSubmit={create} onCancel={onClose}>
-        <Field label="Tenant" name="tenant" value={tenant} required autoFocus={!tenant} help="Its id. The key gets its tier." />
+        <Field label="Tenant" name="tenant" value={tenant} required autoFocus={!tenant} help="The tenant's ID. The key uses the tenant's tier." />
         <Field label="Name" name="name" required autoFocus={Boolean(tenant)} placeholder="Nightly export" />
         <Field label="Expires after" name="for" options={lives} value="90d" />
         <details>
-          <summary>What it may do</summary>
-          <Field label="Permissions" name="permissions" placeholder="items:read items:write" help="Separated by spaces. Empty: none." />
-          <Field label="Routes" name="routes" placeholder="/api/export/*" help="Names or paths, separated by commas. Empty: all." />
-          <Field label="From addresses" name="addresses" placeholder="192.0.2.0/24" help="Empty: any address." />
-          <LimitFields pointer="#/limit" help="A limit for this key. Empty: only the tenant's limit applies." />
+          <summary>Permissions and restrictions</summary>
+          <Field label="Permissions" name="permissions" placeholder="items:read items:write" help="Separate with spaces. Leave blank for none." />
+          <Field label="Routes" name="routes" placeholder="/api/export/*" help="Route names or paths, separated by commas. Leave blank for all routes." />
+          <Field label="Allowed IP addresses" name="addresses" placeholder="192.0.2.0/24" help="Leave blank to allow any address." />
+          <LimitFields pointer="#/limit" help="Optional. Applies in addition to the tenant's limits." />
           <Field label="Notes" name="notes" type="area" />
         </details>
       </Form>
@@ -62,9 +62,9 @@ export function NewKey({ tenant, onClose }: { tenant?: string | undefined; onClo
   );
 }
 
-const overlaps: [string, string][] = [["24h", "1 day"], ["1h", "1 hour"], ["7d", "7 days"], ["30d", "30 days"], ["0s", "no time: it has leaked"]];
+const overlaps: [string, string][] = [["24h", "in 1 day"], ["1h", "in 1 hour"], ["7d", "in 7 days"], ["30d", "in 30 days"], ["0s", "now"]];
 
-const fates: [string, string][] = [["keep", "stay valid"], ["revoke", "are revoked"]];
+const fates: [string, string][] = [["keep", "Keep"], ["revoke", "Revoke"]];
 
 /** Replaces the secret of a key. The old one stays valid for a while. */
 export function RotateKey({ of: k, onClose }: { of: Key; onClose: () => void }) {
@@ -76,11 +76,11 @@ export function RotateKey({ of: k, onClose }: { of: Key; onClose: () => void }) 
   return (
     <Dialog title={`Rotate ${k.name}`} onClose={onClose}>
       <Form submit="Rotate" onSubmit={rotate} onCancel={onClose}>
-        <Field label="The current key stays valid for" name="overlap" options={overlaps} help="Time to replace it with the new one." />
+        <Field label="Current key expires" name="overlap" options={overlaps} help="Both keys work until then. If the key has leaked, choose “now”." />
         {k.made_keys && (
-          <Field label="The keys that it has made" name="made" options={fates} help={`${k.made_keys.join(", ")}. If it has leaked, its finder may have made some.`} />
+          <Field label="Keys created with this key" name="made" options={fates} help={`${k.made_keys.join(", ")}. If the key has leaked, an attacker may have created them.`} />
         )}
-        <Field label="Reason" name="reason" help="For the audit log." />
+        <Field label="Reason" name="reason" help="Shown in the audit log." />
       </Form>
     </Dialog>
   );
@@ -94,9 +94,9 @@ export function RevokeKey({ of: k, onClose, onDone }: { of: Key; onClose: () => 
   return (
     <Dialog title={`Revoke ${k.name}`} onClose={onClose}>
       <Form submit="Revoke" look="danger" onSubmit={revoke} onCancel={onClose}>
-        <p>Every node rejects requests with this key with 401 at once. This cannot be undone.</p>
-        {k.made_keys && <p>The keys that it has made are revoked, too: {k.made_keys.join(", ")}.</p>}
-        <Field label="Reason" name="reason" autoFocus help="For the audit log." />
+        <p>Requests with this key are rejected with 401 immediately. This cannot be undone.</p>
+        {k.made_keys && <p>Keys created with this key are also revoked: {k.made_keys.join(", ")}.</p>}
+        <Field label="Reason" name="reason" autoFocus help="Shown in the audit log." />
       </Form>
     </Dialog>
   );

@@ -24,7 +24,7 @@ function KeyList() {
     keyColumns.name(href),
     { title: "Tenant", cell: (k) => <a href={href("/tenants", k.tenant)}><TenantName id={k.tenant} /></a>, text: (k) => k.tenant },
     keyColumns.used, keyColumns.expires,
-    { title: "State", cell: (k) => <KeyState of={k} /> },
+    { title: "Status", cell: (k) => <KeyState of={k} /> },
   ];
   return (
     <>
@@ -33,15 +33,15 @@ function KeyList() {
         {may("admin") && <button type="button" class="main" onClick={() => setMaking(true)}><Icon name="plus" /> New key</button>}
       </header>
       <Filters>
-        <Find name="q" label="Id or name" />
+        <Find name="q" label="ID or name" />
         <Find name="tenant" label="Tenant" />
       </Filters>
       <Table
         name="keys" columns={columns} id={(k) => k.id} deps={[q, tenant, turn]}
         load={(page, signal) => ok(api.GET("/api/v1/keys", { params: { query: { ...page, ...(q && { q }), ...(tenant && { tenant }) } }, signal }))}
-        empty={q || tenant ? <Empty title="No matching keys"><p><a href={href("/keys")}>Show all</a></p></Empty> : (
-          <Empty title="There are no API keys yet">
-            <p>API keys are for integrations that cannot obtain a token.</p>
+        empty={q || tenant ? <Empty title="No matching keys"><p><a href={href("/keys")}>Clear filters</a></p></Empty> : (
+          <Empty title="No API keys yet">
+            <p>Create an API key for an integration that cannot obtain a token.</p>
             <Command text="sluice key create --tenant acme --name 'Nightly export'" />
           </Empty>
         )}

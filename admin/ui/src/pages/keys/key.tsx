@@ -28,5 +28,5 @@ export function KeyState({ of: k }: { of: Key }) {
   if (left <= 0) return <Badge state="bad">expired</Badge>;
   if (k.rotated) return <Badge state="info">old key valid until <Time at={k.rotated.until} /></Badge>;
   if (left < soon) return <Badge state="warn">expires soon</Badge>;
-  return <Badge state="good">valid</Badge>;
+  return <Badge state="good">active</Badge>;
 }

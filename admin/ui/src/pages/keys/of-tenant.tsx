@@ -18,9 +18,9 @@ export function TenantKeys({ tenant }: { tenant: string }) {
         {may("admin") && <button type="button" onClick={() => setMaking(true)}><Icon name="plus" /> New key</button>}
       </header>
       <Loaded of={keys} lines={2}>
-        {({ items, next }) => items.length === 0 ? <Empty title="No API keys"><p>Its requests need a token.</p></Empty> : (
+        {({ items, next }) => items.length === 0 ? <Empty title="No API keys"><p>This tenant authenticates with tokens only.</p></Empty> : (
           <table class="tenant-lines">
-            <thead><tr><th scope="col">Key</th><th scope="col" class="minor">Last used</th><th scope="col">State</th></tr></thead>
+            <thead><tr><th scope="col">Key</th><th scope="col" class="minor">Last used</th><th scope="col">Status</th></tr></thead>
             <tbody>
               {items.map((k) => (
                 <tr key={k.id}>
@@ -29,7 +29,7 @@ export function TenantKeys({ tenant }: { tenant: string }) {
                   <td><KeyState of={k} /></td>
                 </tr>
               ))}
-              {next && <tr><td colSpan={3}><a href={href("/keys", undefined, { tenant })}>All its keys</a></td></tr>}
+              {next && <tr><td colSpan={3}><a href={href("/keys", undefined, { tenant })}>View all keys</a></td></tr>}
             </tbody>
           </table>
         )}

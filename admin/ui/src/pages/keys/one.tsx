@@ -37,7 +37,7 @@ export function OneKey({ id }: { id: string }) {
             key.reload();
           }} />}
           {doing === "revoke" && <RevokeKey of={k} onClose={() => setDoing(undefined)} onDone={() => {
-            toast(`${k.name} is revoked`);
+            toast(`${k.name} revoked`);
             route(href("/keys"));
           }} />}
         </>
@@ -49,19 +49,19 @@ export function OneKey({ id }: { id: string }) {
 function Facts({ of: k }: { of: Key }) {
   const href = useHref();
   const facts: [string, ComponentChildren][] = [
-    ["State", <KeyState key="state" of={k} />],
+    ["Status", <KeyState key="state" of={k} />],
     ["Reason", k.state_reason],
     ["Tenant", <a key="tenant" href={href("/tenants", k.tenant)}><TenantName id={k.tenant} /></a>],
     ["Last used", k.last_used ? <Time at={k.last_used} as="ago" /> : "never"],
     ["Expires", k.expires ? <Time at={k.expires} /> : "never"],
     ["Permissions", k.permissions?.join(", ") ?? "none"],
     ["Routes", k.routes?.join(", ") ?? "all"],
-    ["From", k.addresses?.join(", ") ?? "anywhere"],
-    ["Limit", k.limit ? limitWords(k.limit) : "none; the tenant's limit applies"],
+    ["Allowed IP addresses", k.addresses?.join(", ") ?? "any"],
+    ["Limit", k.limit ? limitWords(k.limit) : "only the tenant's limits"],
     ["Raised to", k.raise && <>{limitWords(k.raise.limit)} until <Time at={k.raise.until} />: {k.raise.reason}</>],
     ["Created", <>{k.created_at && <Time at={k.created_at} />} {k.created_by && <>by <Person name={k.created_by} /></>}</>],
     ["Rotated by", k.rotated_by?.at(-1)?.subject],
-    ["Has made", k.made_keys?.map((id) => <span key={id}><a href={href("/keys", id)}>{id}</a> </span>)],
+    ["Keys created", k.made_keys?.map((id) => <span key={id}><a href={href("/keys", id)}>{id}</a> </span>)],
     ["Notes", k.notes],
   ];
   return (
@@ -79,9 +79,9 @@ function Used({ id }: { id: string }) {
   })), [id, since, until], { every: 15_000 });
   return (
     <section class="tenant-part">
-      <header><h2>Latest requests with it</h2><a href={href("/requests", undefined, { key: id })}>All</a></header>
+      <header><h2>Recent requests</h2><a href={href("/requests", undefined, { key: id })}>View all</a></header>
       <Loaded of={load} lines={4}>
-        {({ items }) => items.length > 0 ? <RequestLines lines={items as unknown as Line[]} /> : <p class="tenant-quiet">None in this time range.</p>}
+        {({ items }) => items.length > 0 ? <RequestLines lines={items as unknown as Line[]} /> : <p class="tenant-quiet">No requests in this time range.</p>}
       </Loaded>
     </section>
   );

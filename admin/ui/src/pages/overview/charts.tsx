@@ -7,7 +7,7 @@ interface ChartsProps {
   step: number;
 }
 
-/** Rate, errors, latency and refusals over time. */
+/** Rate, errors, latency and rejections over time. */
 export function TrafficCharts({ steps, step }: ChartsProps) {
   const times = steps.map((s) => Date.parse(s.time) / 1000);
   const to = times.at(-1) ?? 0;
@@ -26,9 +26,9 @@ export function TrafficCharts({ steps, step }: ChartsProps) {
       <Chart {...axis} label="Error rate" unit="share of responses" format={percent} series={[
         { label: "5xx", values: ofRequests((s) => s.error_ratio), color: "bad", area: true },
       ]} />
-      <Chart {...axis} label="Refused requests" unit="per second" format={perSecond} series={occurring([
-        { label: "429 limit", values: rate((s) => s.limited), color: 2, area: true },
-        { label: "401 credential", values: rate((s) => s.unauthenticated), color: 3 },
+      <Chart {...axis} label="Rejected requests" unit="per second" format={perSecond} series={occurring([
+        { label: "429 rate limited", values: rate((s) => s.limited), color: 2, area: true },
+        { label: "401 unauthenticated", values: rate((s) => s.unauthenticated), color: 3 },
         { label: "403 forbidden", values: rate((s) => s.forbidden), color: 5 },
       ])} />
     </div>

@@ -23,7 +23,7 @@ export function Overview() {
 
   const { step = 1, steps = [], seconds = 0 } = range.data ?? {};
   const within = measuredWords(chosen, seconds);
-  const refused = (t: Traffic) => t.limited + t.unauthenticated + t.forbidden;
+  const rejected = (t: Traffic) => t.limited + t.unauthenticated + t.forbidden;
   const total = seconds > 0 ? range.data?.total : undefined;
 
   return (
@@ -38,21 +38,21 @@ export function Overview() {
               more={total && `${short(total.requests)} ${within}`} />
             <Stat title="Errors, last minute" href={href("/requests", undefined, { status: "5xx" })}
               value={t.requests > 0 ? percent(t.error_ratio) : "–"} state={t.error_ratio >= 0.05 ? "bad" : t.error_ratio >= 0.01 ? "warn" : undefined}
-              more={total?.requests ? `${percent(total.error_ratio)} ${within}` : "responses with 5xx"} />
+              more={total?.requests ? `${percent(total.error_ratio)} ${within}` : "5xx responses"} />
             <Stat title="Latency, last minute"
               state={range.data?.routes.some((r) => slower({ route: r.name })) ? "warn" : undefined}
               value={t.requests > 0 ? <>{duration(t.p95_ms)} <small>p95</small></> : "–"}
               more={t.requests > 0 ? figures([`p50 ${duration(t.p50_ms)}`, `p99 ${duration(t.p99_ms)}`]) : "no requests in the last minute"} />
-            <Stat title="Refused, last minute" href={href("/security")}
-              value={<>{short(refused(t))} <small>requests</small></>}
+            <Stat title="Rejected, last minute" href={href("/security")}
+              value={<>{short(rejected(t))} <small>requests</small></>}
               more={figures([`429: ${short(t.limited)}`, `401: ${short(t.unauthenticated)}`, `403: ${short(t.forbidden)}`])} />
           </div>
         )}
       </Loaded>
       {range.error && !now.error && <Failure error={range.error} retry={range.reload} stale={range.data !== undefined} />}
       {!range.data ? !range.error && <Skeleton lines={8} /> : !total && chosen.until ? (
-        <Empty title="This time was not measured">
-          <p>The nodes keep figures for 24 hours since their start. The <a href={href("/requests")}>requests in the logs</a> reach further back.</p>
+        <Empty title="No data for this time range">
+          <p>Nodes keep up to 24 hours of metrics, starting when they start. For older data, <a href={href("/requests")}>search the request logs</a>.</p>
         </Empty>
       ) : range.data.total.requests === 0 ? <FirstRequest /> : (
         <>
@@ -82,7 +82,7 @@ function FirstRequest() {
   const address = bound?.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, location.hostname);
   return (
     <Empty title="No requests in this time range">
-      {address && <><p>Send the first one:</p><Command text={`curl -i http://${address}/`} /></>}
+      {address && <><p>Send a test request:</p><Command text={`curl -i http://${address}/`} /></>}
     </Empty>
   );
 }

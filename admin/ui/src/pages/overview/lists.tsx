@@ -8,14 +8,14 @@ export function BusiestTenants() {
   const use = useLoad((signal) => ok(api.GET("/api/v1/usage", { params: { query: { sort: "-used_ratio", limit: 8 } }, signal })), [], { every: 15_000 });
   return (
     <section>
-      <h2><a href={href("/tenants", undefined, { sort: "-used_ratio" })}>Tenants by use of their quota</a></h2>
+      <h2><a href={href("/tenants", undefined, { sort: "-used_ratio" })}>Tenants by quota used</a></h2>
       <Loaded of={use} lines={5}>
-        {({ items }) => items.length === 0 ? <p class="none">No tenant has sent a request yet.</p> : (
+        {({ items }) => items.length === 0 ? <p class="none">No tenant traffic yet.</p> : (
           <ul>
             {items.map((t) => (
               <li key={t.tenant}>
                 <a href={href("/tenants", t.tenant)} title={t.tenant}><bdi>{t.name ?? t.tenant}</bdi></a>
-                <Meter value={t.used} of={t.limit} label={`${t.tenant}: used of its quota`} />
+                <Meter value={t.used} of={t.limit} label={`${t.tenant}: quota used`} />
               </li>
             ))}
           </ul>

@@ -58,15 +58,15 @@ export function Verdict({ traffic, missing }: VerdictProps) {
   if (lines.length === 0 && traffic.error_ratio >= 0.01) {
     lines.push({
       key: "errors", level: "ticket",
-      title: "Some requests fail", href: href("/requests", undefined, { status: "5xx" }),
-      detail: `${percent(traffic.error_ratio)} of the responses in the last minute were 5xx. No alert is firing.`,
+      title: "Some requests are failing", href: href("/requests", undefined, { status: "5xx" }),
+      detail: `${percent(traffic.error_ratio)} of responses in the last minute were 5xx. No alerts are firing.`,
     });
   }
   if (lines.length === 0 && missing.length > 0) {
-    lines.push({ key: "missing", level: "ticket", title: "Figures are incomplete", detail: `${missing.join(", ")} did not respond.`, href: href("/cluster") });
+    lines.push({ key: "missing", level: "ticket", title: "Data is incomplete", detail: `${missing.join(", ")} did not respond.`, href: href("/cluster") });
   }
   if (lines.length === 0) {
-    return <p class="verdict good"><Icon name="ok" /> <span>Everything works: no alert is firing, and every node serves requests.</span></p>;
+    return <p class="verdict good"><Icon name="ok" /> <span>All systems operational. No alerts are firing, and all nodes are up.</span></p>;
   }
   lines.sort((a, b) => levels.indexOf(a.level) - levels.indexOf(b.level));
   if (lines.length > shown + 1) {
@@ -106,7 +106,7 @@ function problemsOf(nodes: readonly Schema<"Node">[]): Map<string, Problem> {
 }
 
 const words: Partial<Record<Schema<"Node">["state"], string>> = {
-  unready: "is not ready", silent: "does not respond", dead: "has failed or cannot be reached",
+  unready: "is not ready", silent: "is not responding", dead: "is down or unreachable",
 };
 
 /** The page that shows the cause of an alert. */

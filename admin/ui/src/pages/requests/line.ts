@@ -44,20 +44,25 @@ export function stateOf(status: number): State {
 
 /** Explains responses of sluice itself. Other origins are shown as they are. */
 const origins: Record<string, string> = {
-  blocked: "refused by a security rule",
-  "quota-exceeded": "over its quota",
-  "quota-unknown": "its quota could not be checked",
-  "too-many-at-once": "too many requests at once",
-  "service-busy": "the service was busy",
-  "abnormal-usage": "banned temporarily",
-  unauthenticated: "no valid credential",
-  forbidden: "permission missing",
-  "no-route": "no route matches",
-  "no-upstream": "no endpoint available",
-  "connect-failed": "the endpoint cannot be reached",
-  "upstream-timeout": "the endpoint did not respond in time",
+  blocked: "rejected by a security rule",
+  "quota-exceeded": "rate limit exceeded",
+  "quota-unknown": "quota could not be checked",
+  "too-many-at-once": "too many concurrent requests",
+  "service-busy": "service busy",
+  "abnormal-usage": "temporarily banned",
+  unauthenticated: "no valid credentials",
+  forbidden: "missing permission",
+  "no-route": "no matching route",
+  "no-upstream": "no upstream available",
+  "connect-failed": "upstream unreachable",
+  "upstream-timeout": "upstream timed out",
 };
 
 export function originWords(origin: string): string {
-  return origin === "upstream" ? "answered by the service" : origins[origin] ?? origin.replaceAll("-", " ");
+  return origin === "upstream" ? "returned by the service" : origins[origin] ?? origin.replaceAll("-", " ");
+}
+
+/** Who has sent a request, as targets of bans, the narrowest first. */
+export function identitiesOf({ key_id: key, subject, tenant }: Line): string[] {
+  return Object.entries({ key, subject, tenant }).flatMap(([kind, value]) => (value ? [`${kind}=${value}`] : []));
 }

@@ -2,13 +2,12 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Badge, bytes, Copy, duration, exact, Loaded, Meter, Time, useLoad } from "../../kit";
+import { Badge, bytes, capital, Copy, duration, exact, Loaded, Meter, Time, useLoad } from "../../kit";
 import { may } from "../../session";
-import { AllowDialog, BanDialog } from "../security/ban";
 import { Exclude } from "../security/exclude";
-import { FalseAlarm } from "../security/false-alarm";
 import { useRuleWords } from "../security/rulewords";
 import { type Line, originWords, stateOf } from "./line";
+import { BanCaller, NextStep } from "./next-step";
 import { tierSourceWords } from "../tenants/tier";
 
 type Explanation = Schema<"Explanation">;
@@ -28,39 +27,40 @@ export function One({ id }: { id: string }) {
 
 function Told({ x, line }: { x: Explanation; line: Line }) {
   const href = useHref();
-  const [dialog, setDialog] = useState<"ban" | "allow" | "false alarm">();
+  const [banning, setBanning] = useState(false);
+  const served = line.origin === "upstream" && line.status < 500 && line.status !== 429 && !x.firewall?.findings.length;
   const [rule, setRule] = useState<{ id: number; argument?: string | undefined }>();
-  const caller = [line.key_id && `key=${line.key_id}`, line.subject && `subject=${line.subject}`, line.tenant && `tenant=${line.tenant}`].filter((t): t is string => Boolean(t));
   return (
     <>
       <h1><span class="method">{line.method}</span> {line.path}</h1>
       <p class="verdict">
-        <Badge state={stateOf(line.status)}>{line.status}</Badge> {originWords(line.origin)}{line.error && <>: {line.error}</>}
-        {" "}after {duration(line.duration_ms)}, <Time at={line.time} />
+        <Badge state={stateOf(line.status)}>{line.status}</Badge> {capital(originWords(line.origin))}{line.error && <>: {line.error}</>}
+        {" "}<small>{duration(line.duration_ms)} · <Time at={line.time} /></small>
       </p>
-      {x.notes?.map((n) => <p key={n}><Badge state="warn">Note</Badge> {n}</p>)}
+      <NextStep x={x} line={line} />
+      {x.notes?.map((n) => <p key={n}><Badge state="warn">Note</Badge> {capital(n)}</p>)}
       <ol class="steps">
-        <Step title="Came from">
-          <a href={href("/security", undefined, { address: line.client_ip })}>{line.client_ip}</a>{line.peer_ip && <> through {line.peer_ip}</>}
-          {" "}by {line.protocol}{line.tls && `, ${line.tls}`} to {line.host}
+        <Step title="Client">
+          <a href={href("/security", undefined, { address: line.client_ip })}>{line.client_ip}</a>{line.peer_ip && <> via {line.peer_ip}</>}
+          {" "}over {line.protocol}{line.tls && `, ${line.tls}`} to {line.host}
           {line.user_agent && <div><small>{line.user_agent}</small></div>}
         </Step>
         <Step title="Route">
-          {line.route ? <>{line.route}{line.service && <> to the service {line.service}</>}{line.operation && <small> {line.operation}</small>}</> : "No route matched, or the request was refused before that."}
+          {line.route ? <>{line.route}{line.service && <> to service {line.service}</>}{line.operation && <small> {line.operation}</small>}</> : "No route matched, or the request was rejected before routing."}
         </Step>
         <Step title="Caller">
           {line.tenant ? <><a href={href("/tenants", line.tenant)}>{line.tenant}</a>{line.tier && `, tier ${line.tier}`}{x.tier_source && ` (${tierSourceWords(x.tier_source)})`}</> : "No tenant"}
-          {" "}<small>{[line.auth, line.tenant_source && `tenant by ${line.tenant_source}`, line.subject, line.key_id].filter(Boolean).join(" · ")}</small>
+          {" "}<small>{[line.auth, line.tenant_source && `tenant from ${line.tenant_source}`, line.subject, line.key_id].filter(Boolean).join(" · ")}</small>
         </Step>
-        {x.firewall && <Found title="Firewall" found={x.firewall} onExclude={setRule} onAllow={() => setDialog("false alarm")} />}
+        {x.firewall && <Found title="Firewall" found={x.firewall} onExclude={setRule} />}
         {(x.limits ?? []).length > 0 && (
           <Step title="Limits">
             {x.limits?.map((l) => (
               <div key={l.policy} class="limit">
-                <span>{l.policy} <small>{[l.remaining, l.limit].map((n) => exact(n / 10 ** (l.decimals ?? 0), l.decimals)).join(" of ")}{l.unit && ` ${l.unit}`} left{l.wait_seconds ? `, again in ${duration(l.wait_seconds * 1000)}` : ""}
-                  {l.billing_day && `, month from day ${l.billing_day}`}{l.corrected && `, corrected by ${exact(l.corrected / 10 ** (l.decimals ?? 0), l.decimals)}`}</small></span>
-                <Meter value={l.limit - l.remaining} of={l.limit} label={`Use of ${l.policy}`} />
-                <Badge state={l.refused ? "bad" : l.shadow ? "info" : "good"}>{l.refused ? "Refused" : l.shadow ? "Only counted" : "Allowed"}</Badge>
+                <span>{l.policy} <small>{[l.remaining, l.limit].map((n) => exact(n / 10 ** (l.decimals ?? 0), l.decimals)).join(" of ")}{l.unit && ` ${l.unit}`} remaining{l.wait_seconds ? `, retry in ${duration(l.wait_seconds * 1000)}` : ""}
+                  {l.billing_day && `, resets on day ${l.billing_day}`}{l.corrected && `, adjusted by ${exact(l.corrected / 10 ** (l.decimals ?? 0), l.decimals)}`}</small></span>
+                <Meter value={l.limit - l.remaining} of={l.limit} label={`Usage of ${l.policy}`} />
+                <Badge state={l.refused ? "bad" : l.shadow ? "info" : "good"}>{l.refused ? "Exceeded" : l.shadow ? "Counted only" : "Within limit"}</Badge>
               </div>
             ))}
           </Step>
@@ -74,23 +74,16 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
             ))}
           </Step>
         )}
-        {x.firewall_response && <Found title="Firewall, response" found={x.firewall_response} onExclude={setRule} />}
+        {x.firewall_response && <Found title="Response firewall" found={x.firewall_response} onExclude={setRule} />}
         <Step title="Response">
-          {line.status}, {bytes(line.bytes_out)}; {duration(line.overhead_ms)} of {duration(line.duration_ms)} were spent in sluice
+          {line.status}, {bytes(line.bytes_out)}. sluice added {duration(line.overhead_ms)} of the total {duration(line.duration_ms)}.
         </Step>
       </ol>
-      {may("operator") && (
-        <div class="buttons">
-          <button type="button" class="danger" onClick={() => setDialog("ban")}>Block…</button>
-          <button type="button" onClick={() => setDialog("allow")}>Let in…</button>
-        </div>
-      )}
-      <p class="known"><small>Request {line.request_id}</small><Copy text={line.request_id} label="Copy the request id" />
-        <small>Source: {x.node}, {x.source === "memory" ? "from memory" : "from the access log, which does not have each limit and attempt"}.</small></p>
+      {served && may("operator") && <p><button type="button" onClick={() => setBanning(true)}>Ban caller…</button></p>}
+      <p class="known"><small>Request ID: {line.request_id}</small><Copy text={line.request_id} label="Copy request ID" />
+        <small>Source: {x.node}, {x.source === "memory" ? "from memory" : "from the access log, which omits limit and retry details"}.</small></p>
       <details><summary>Access log entry</summary><pre>{JSON.stringify(line, null, 2)}</pre></details>
-      {dialog === "ban" && <BanDialog targets={[line.client_ip, ...caller, `path=${line.path}`]} why={`Request ${line.request_id}`} onClose={() => setDialog(undefined)} />}
-      {dialog === "allow" && <AllowDialog targets={[...caller, line.client_ip]} onClose={() => setDialog(undefined)} />}
-      {dialog === "false alarm" && <FalseAlarm id={line.request_id} tenant={line.tenant} onClose={() => setDialog(undefined)} />}
+      {banning && <BanCaller line={line} onClose={() => setBanning(false)} />}
       {rule && <Exclude rule={rule.id} argument={rule.argument} tenant={line.tenant} route={line.route} onClose={() => setRule(undefined)} />}
     </>
   );
@@ -104,19 +97,14 @@ interface FoundProps {
   title: string;
   found: Firewall;
   onExclude: (rule: { id: number; argument?: string | undefined }) => void;
-  /** Allows the whole request. A response has only exclusions of single rules. */
-  onAllow?: () => void;
 }
 
-function Found({ title, found, onExclude, onAllow }: FoundProps) {
+function Found({ title, found, onExclude }: FoundProps) {
   const words = useRuleWords(found.findings.length > 0);
   return (
     <Step title={title}>
-      <Badge state={found.action === "block" ? "bad" : "warn"}>{found.action === "block" ? "Refused" : "Detected, not blocked"}</Badge> score {found.score}
-      {found.limit && <>, above the limit {found.limit}</>}
-      {onAllow && may("admin") && found.findings.length > 0 && (
-        <> <button type="button" onClick={onAllow}>False alarm? Allow this request…</button></>
-      )}
+      <Badge state={found.action === "block" ? "bad" : "warn"}>{found.action === "block" ? "Blocked" : "Detected, not blocked"}</Badge> score {found.score}
+      {found.limit && <>, exceeds the limit {found.limit}</>}
       {[...new Set(found.findings.map((f) => f.part))].map((part) => {
         const findings = found.findings.filter((f) => f.part === part);
         const text = findings[0]?.text ?? findings[0]?.match;

@@ -3,14 +3,13 @@ import { useHref, useQuery, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Badge, Choice, duration, Empty, exact, Filters, Find, Icon, Name, Skeleton, Table, Time, useLoad } from "../../kit";
 import { TenantName } from "../tenants/name";
-import { filters, filtersOf } from "../security/words";
+import { filters, filtersOf, kinds } from "../security/words";
 import { type Line, originWords, stateOf } from "./line";
 import { CountsChart } from "./over";
 
 const outcomes = [
-  ["", "All"], ["good", "Good"], ["failed", "Failed (5xx)"], ["refused", "Refused"], ["suspect", "Refused, not by a limit"],
-  ["auth", "Refused: sign-in"], ["limit", "Refused: limit"],
-  ["attack", "Firewall"], ["ban", "Banned"], ["invalid", "Not found, malformed"],
+  ["", "All"], ["good", "Succeeded"], ["failed", "Failed (5xx)"], ["refused", "Rejected or 4xx"], ["hostile", "Suspicious"],
+  ...kinds,
 ] as const;
 
 /** Searches the access logs of all nodes, newest first. It can follow new requests live. */
@@ -35,16 +34,16 @@ export function Search() {
         <Choice name="kind" label="Outcome" options={outcomes} />
         <Find name="status" label="Status" />
         <Find name="tenant" label="Tenant" />
-        <Find name="address" label="Address or network" />
+        <Find name="address" label="IP address or network" />
         <Find name="path" label="Path" />
-        <Find name="slower_than" label="Slower than, in ms" />
-        <Find name="q" label="Text" />
+        <Find name="slower_than" label="Slower than (ms)" />
+        <Find name="q" label="Contains" />
         <button type="button" class="live" aria-pressed={live} onClick={() => setLive(!live)}><Icon name={live ? "ok" : "clock"} /> {live ? "Live" : "Follow live"}</button>
       </Filters>
       {hidden.length > 0 && (
         <div class="chips" role="group" aria-label="More filters">
           {hidden.map(([name, words]) => (
-            <button key={name} type="button" aria-label={`Remove the filter ${words} ${query[name] ?? ""}`} onClick={() => setQuery({ [name]: undefined }, "push")}>
+            <button key={name} type="button" aria-label={`Remove filter ${words} ${query[name] ?? ""}`} onClick={() => setQuery({ [name]: undefined }, "push")}>
               <small>{words}</small> <span>{query[name]}</span> <Icon name="close" />
             </button>
           ))}
@@ -52,12 +51,12 @@ export function Search() {
       )}
       {(sample || missing.length > 0) && (
         <p><Badge state="warn">Incomplete</Badge> {missing.length > 0 && `${missing.join(", ")} did not respond. `}
-          {sample && "The access log is not written to a file, so these are only the latest requests, which the nodes keep in memory. Set logs.access.file to search further back."}</p>
+          {sample && "Only recent requests are shown, because the access log is not written to a file. Set logs.access.file to search further back."}</p>
       )}
       {!counts.error && (!counts.data ? <Skeleton lines={6} /> : counts.data.total.requests > 0 && (
         <CountsChart counts={counts.data} label="Requests" note={<Counted counts={counts.data} />} series={[
           { label: "all", of: (t) => t.requests, area: true },
-          { label: "refused", of: (t) => t.refused, color: 2 },
+          { label: "rejected", of: (t) => t.refused - t.benign, color: 2 },
           { label: "failed", of: (t) => t.failed, color: "bad" },
         ]} />
       ))}
@@ -76,7 +75,7 @@ export function Search() {
         }}
         empty={
           <Empty title="No matching requests">
-            <p>No request {range.within} matches all filters. Remove a filter, or choose a longer time range above.</p>
+            <p>No requests {range.within} match these filters. Remove a filter or choose a longer time range.</p>
           </Empty>
         }
         columns={[
@@ -84,7 +83,7 @@ export function Search() {
           { title: "Status", cell: (l) => <span title={originWords(l.origin)}><Badge state={stateOf(l.status)}>{l.status}</Badge></span>, text: (l) => l.status },
           { title: "Request", cell: (l) => <><span class="method">{l.method}</span> <span class="path">{l.path}</span></>, text: (l) => `${l.method} ${l.path}` },
           { title: "Tenant", cell: (l) => l.tenant && <a href={href("/tenants", l.tenant)}><TenantName id={l.tenant} /></a>, text: (l) => l.tenant, minor: true },
-          { title: "Address", cell: (l) => <a class="address" href={href("/requests", undefined, { ...query, address: l.client_ip })}>{l.client_ip}</a>, text: (l) => l.client_ip, minor: true },
+          { title: "IP address", cell: (l) => <a class="address" href={href("/requests", undefined, { ...query, address: l.client_ip })}>{l.client_ip}</a>, text: (l) => l.client_ip, minor: true },
           { title: "Route", cell: (l) => l.route && <Name>{l.route}</Name>, text: (l) => l.route, minor: true },
           { title: "Served by", cell: (l) => (l.origin === "upstream" ? <Name title={l.upstream}>{l.upstream?.replace(/^\w+:\/\//, "") ?? ""}</Name> : originWords(l.origin)), text: (l) => l.origin, minor: true },
           { title: "Duration", cell: (l) => duration(l.duration_ms), text: (l) => l.duration_ms, number: true },
@@ -96,5 +95,5 @@ export function Search() {
 /** How many requests there are in all, and in which time. */
 function Counted({ counts: { total, complete, since } }: { counts: Schema<"RequestCounts"> }) {
   const { within } = useRange();
-  return <>; {exact(total.requests)} {complete ? within : <>since <Time at={since} />, and too many to count the earlier ones</>}</>;
+  return <> · {exact(total.requests)} {complete ? within : <>since <Time at={since} /> (earlier requests not counted)</>}</>;
 }

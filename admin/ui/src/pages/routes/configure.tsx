@@ -4,7 +4,7 @@ import { may } from "../../session";
 
 /** A piece of the configuration, with a button to copy it. */
 export function Yaml({ text }: { text: string }) {
-  return <div class="yaml"><pre tabIndex={0}>{text}</pre><Copy text={text} label="Copy the settings" /></div>;
+  return <div class="yaml"><pre tabIndex={0}>{text}</pre><Copy text={text} label="Copy settings" /></div>;
 }
 
 /** A setting as it is in force on this node, without defaults and secrets: routes/export. */
@@ -16,31 +16,31 @@ export function Piece({ part }: { part: string }) {
 /** Settings that are changed most often: what for, and what to write. */
 const recipes = {
   routes: [
-    ["Wait longer for the service", "timeout: 2m"],
-    ["Limit each tenant here", "limit: {requests: 100, per: 1m}"],
+    ["Increase the timeout", "timeout: 2m"],
+    ["Add a rate limit per tenant", "limit: {requests: 100, per: 1m}"],
     ["Require a permission", "require: [orders:write]"],
     ["Send requests to another service", "service: orders-next"],
     ["Return 503 during maintenance", "maintenance: 30m"],
   ],
   services: [
     ["Add or remove an upstream", `upstreams: ["http://10.0.0.7:8000", "http://10.0.0.8:8000"]`],
-    ["Check the health of the upstreams", "health: {path: /healthz}"],
-    ["Measure each operation", "openapi: auto"],
+    ["Add health checks", "health: {path: /healthz}"],
+    ["Get metrics per operation", "openapi: auto"],
   ],
 } as const;
 
-const applying = <>A node applies a saved file by itself, unless it is wrong: <code>sluice check</code> says why.</>;
+const applying = <>Valid changes apply automatically when you save. Run <code>sluice check</code> to find errors.</>;
 
 /** How to change a route or a service, which only the file can do. */
 export function Configure({ section, name, place }: { section: keyof typeof recipes; name: string; place: string }) {
   return (
     <section class="tenant-part">
-      <header><h2>Change this {section.slice(0, -1)}</h2><Reload /></header>
-      <p>It is set in <code>{place}</code>. Edit the file on every node. {applying}</p>
+      <header><h2>Edit this {section.slice(0, -1)}</h2><Reload /></header>
+      <p>Defined in <code>{place}</code>. Edit the file on every node. {applying}</p>
       <div class="configure">
         <Piece part={`${section}/${name}`} />
         <table class="tenant-lines">
-          <thead><tr><th scope="col">To</th><th scope="col">write</th></tr></thead>
+          <thead><tr><th scope="col">To</th><th scope="col">Add</th></tr></thead>
           <tbody>{recipes[section].map(([what, text]) => <tr key={what}><td>{what}</td><td><code>{text}</code></td></tr>)}</tbody>
         </table>
       </div>
@@ -61,7 +61,7 @@ export function Add() {
   return (
     <section class="tenant-part">
       <header><h2>Add a route or a service</h2><Reload /></header>
-      <p>Write it into <code>sluice.yaml</code> on every node. {applying}</p>
+      <p>Add it to <code>sluice.yaml</code> on every node. {applying}</p>
       <Yaml text={example} />
     </section>
   );
@@ -70,7 +70,7 @@ export function Add() {
 function Reload() {
   const reload = async () => {
     const { changed } = await ok(api.POST("/api/v1/config:reload"));
-    toast(changed ? "This node has applied its file" : "The file of this node is already in force");
+    toast(changed ? "Configuration reloaded" : "Configuration is already up to date");
   };
   return may("operator") ? <Action run={reload}>Reload this node</Action> : null;
 }

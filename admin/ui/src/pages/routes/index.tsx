@@ -30,9 +30,9 @@ function All() {
       <h1>Routes and services</h1>
       <Tester />
       <section class="tenant-part">
-        <header><h2>Routes</h2><span class="tenant-quiet">the first match wins{live.data && `; figures ${measuredWords(range, live.data.seconds)}`}</span></header>
+        <header><h2>Routes</h2><span class="tenant-quiet">Sorted by precedence: the most specific route wins.{live.data?.seconds ? ` Traffic ${measuredWords(range, live.data.seconds)}.` : ""}</span></header>
         <Loaded of={routes} lines={6}>
-          {({ items }) => items.length > 0 ? <RouteTable items={items} traffic={live.data?.routes ?? []} /> : <Empty title="There are no routes"><p>See below how to add one.</p></Empty>}
+          {({ items }) => items.length > 0 ? <RouteTable items={items} traffic={live.data?.routes ?? []} /> : <Empty title="No routes yet"><p>Use the example below to add one.</p></Empty>}
         </Loaded>
       </section>
       <Services />
@@ -87,7 +87,7 @@ function Figures({ of: t }: { of: Schema<"Traffic"> | undefined }) {
 /** What a route does with a request, in one line and a note. */
 function Does({ of: r }: { of: Route }) {
   const changes = [...(r.request_changes ? ["requests"] : []), ...(r.response_changes ? ["responses"] : [])].join(" and ");
-  const notes = r.answer ? [r.service && `instead of ${r.service}`] : [...(r.split ?? []).map((s) => splitWords(s)), r.service_for && "others for some callers", changes && `changes ${changes}`];
+  const notes = r.answer ? [r.service && `instead of ${r.service}`] : [...(r.split ?? []).map((s) => splitWords(s)), r.service_for && "other services for some callers", changes && `changes ${changes}`];
   const note = notes.filter(Boolean).join("; ");
   return (
     <>

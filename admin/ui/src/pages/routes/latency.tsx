@@ -49,14 +49,14 @@ export function Latency({ of = {} }: { of?: { tenant?: string; route?: string; s
   const rise = (e: Endpoint) => slower(e) ?? (of.tenant ? slower({ route: e.route }) : undefined);
   const rank = (e: Endpoint) => (of.route && !e.tenant && !e.operation ? 0 : rise(e) ? 1 : e.tenant && !of.tenant ? 3 : 2);
   const items = (load.data?.items ?? []).toSorted((a, b) => rank(a) - rank(b));
-  const name = (e: Endpoint) => e.operation ?? (!of.route ? e.route ?? "" : e.tenant ? `tenant ${tenants.get(e.tenant) ?? e.tenant}` : "all its requests");
+  const name = (e: Endpoint) => e.operation ?? (!of.route ? e.route ?? "" : e.tenant ? `tenant ${tenants.get(e.tenant) ?? e.tenant}` : "all requests");
   const link = (e: Endpoint) => (e.operation ? href("/requests", undefined, { path: e.operation.replace(/^\S+ /, "*").replaceAll(/\{[^}]*\}/g, "*") })
     : e.tenant || of.route ? href("/requests", undefined, { route: e.route, tenant: e.tenant }) : href("/routes", e.route));
   return (
     <section class="tenant-part">
       <header><h2>Endpoints <small>{load.data && measuredWords(range, load.data.seconds)}</small></h2></header>
       <Loaded of={load} lines={8}>
-        {({ seconds }) => items.length === 0 ? <p class="tenant-quiet">No requests were measured {range.within}.</p> : (
+        {({ seconds }) => items.length === 0 ? <p class="tenant-quiet">No requests {range.within}.</p> : (
           <>
             <Lines of={items.slice(0, lines).map((e) => ({ label: name(e), subject: subjectOf(e) })).sort((a, b) => a.label.localeCompare(b.label))} measured={seconds} />
             <div class="tenant-scroll">
@@ -87,7 +87,7 @@ export function Latency({ of = {} }: { of?: { tenant?: string; route?: string; s
             </div>
             {!all && items.length > rows && <button type="button" class="quiet" onClick={() => setAll(true)}>Show all {items.length}</button>}
             {of.route && !items.some((e) => e.operation) && (
-              <p class="tenant-quiet"><small>With <code>openapi</code> at its service, each operation has a line of its own.</small></p>
+              <p class="tenant-quiet"><small>To see each operation separately, set <code>openapi</code> on the service.</small></p>
             )}
           </>
         )}

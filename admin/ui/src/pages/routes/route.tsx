@@ -17,7 +17,7 @@ export function OneRoute({ name }: { name: string }) {
     <>
       <header class="tenants-head">
         <h1>{name}</h1>
-        <a href={href("/requests", undefined, { route: name })}>Its requests</a>
+        <a href={href("/requests", undefined, { route: name })}>View requests</a>
       </header>
       <Traffic name={name} />
       <Latency of={{ route: name }} />
@@ -26,7 +26,7 @@ export function OneRoute({ name }: { name: string }) {
           const at = items.findIndex((r) => r.name === name);
           const r = items[at];
           return r ? <><Facts of={r} at={at + 1} count={items.length} /><Configure section="routes" name={name} place={r.place} /></> : (
-            <Empty title="This route does not exist any more"><p><a href={href("/routes")}>All routes</a></p></Empty>
+            <Empty title="Route not found"><p><a href={href("/routes")}>All routes</a></p></Empty>
           );
         }}
       </Loaded>
@@ -48,9 +48,9 @@ function Traffic({ name }: { name: string }) {
     <>
       <div class="stats">
         <Stat title="Requests" value={count(now?.requests)} more={measuredWords(range, live.seconds)} />
-        <Stat title="Errors" value={now ? percent(now.error_ratio) : "–"} more="responses with 5xx" state={now && now.error_ratio >= 0.01 ? (now.error_ratio >= 0.05 ? "bad" : "warn") : undefined} />
+        <Stat title="Errors" value={now ? percent(now.error_ratio) : "–"} more="5xx responses" state={now && now.error_ratio >= 0.01 ? (now.error_ratio >= 0.05 ? "bad" : "warn") : undefined} />
         <Stat title="Latency" value={now ? <>{duration(now.p95_ms)} <small>p95</small></> : "–"} more={now && `p50 ${duration(now.p50_ms)} · p99 ${duration(now.p99_ms)}`} />
-        <Stat title="Refused by limits" value={count(now?.limited)} more="responses with 429" />
+        <Stat title="Rate limited" value={count(now?.limited)} more="429 responses" />
       </div>
       {steps.length > 1 && <TrafficCharts steps={steps} step={step} />}
     </>
@@ -60,7 +60,7 @@ function Traffic({ name }: { name: string }) {
 /** Which requests another service gets: 10 % of callers and X-Canary: 1 to items-next. */
 export function splitWords(s: NonNullable<Schema<"Route">["split"]>[number]) {
   const headers = Object.entries(s.headers ?? {}).map(([name, value]) => (value === "*" ? name : `${name}: ${value}`));
-  return `${[...(s.share > 0 ? [`${percent(s.share)} of callers`] : []), ...headers].join(" and ") || "nobody"} to ${s.service}`;
+  return `${[...(s.share > 0 ? [`${percent(s.share)} of callers`] : []), ...headers].join(" and ") || "no traffic"} to ${s.service}`;
 }
 
 function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: number }) {
@@ -68,25 +68,25 @@ function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: n
   const services = [...Object.entries(r.service_for?.tenants ?? {}), ...Object.entries(r.service_for?.tiers ?? {}).map(([tier, s]) => [`tier ${tier}`, s])];
   const facts: [string, ComponentChildren][] = [
     ["Requests", <Request key="request" of={r} />],
-    ["Order", `${exact(at)} of ${exact(count)}; the first match wins`],
+    ["Precedence", `${exact(at)} of ${exact(count)} (the most specific route wins)`],
     ["Callers", <Callers key="callers" of={r} />],
-    ["Credentials", r.auth === "none" && (r.authorizer ? `left to the authorizer ${r.authorizer}` : "not checked")],
+    ["Credentials", r.auth === "none" && (r.authorizer ? `checked by the authorizer ${r.authorizer}` : "not checked")],
     ["Rule", r.rule && <code key="rule">{r.rule}</code>],
-    ["MCP", r.mcp && "each message is checked; tools may have rights, a cost and limits of their own"],
+    ["MCP", r.mcp && "every message is checked; tools can have their own permissions, costs and limits"],
     ["Limit", r.limit ? `${limitWords(r.limit)}, counted by ${r.limit.by}${r.cost > 0 ? `, in addition to ${quotas[r.auth]}` : ""}` : r.cost > 0 ? `only ${quotas[r.auth]}` : "none"],
-    ["Cost of a request", r.cost_from ? `from its response: ${r.cost_from}` : r.cost > 0 && `${exact(r.cost)} of the quota`],
-    ["Response", r.answer && `${responseWords(r.answer)}${r.answer.retry_after_seconds ? `; clients should try again after ${duration(r.answer.retry_after_seconds * 1000)}` : ""}`],
+    ["Cost per request", r.cost_from ? `reported in the response: ${r.cost_from}` : r.cost > 0 && `${exact(r.cost)} quota ${r.cost === 1 ? "unit" : "units"}`],
+    ["Response", r.answer && `${responseWords(r.answer)}${r.answer.retry_after_seconds ? `, retry after ${duration(r.answer.retry_after_seconds * 1000)}` : ""}`],
     ["Service", r.service && <a href={href("/routes", undefined, { service: r.service })}>{r.service}</a>],
-    ["Other services for", services.map(([who, s]) => `${who ?? ""}: ${s ?? ""}`).join(", ")],
+    ["Service overrides", services.map(([who, s]) => `${who ?? ""}: ${s ?? ""}`).join(", ")],
     ["Split", r.split?.map((s) => splitWords(s)).join("; ")],
-    ["Changes to requests", r.request_changes?.join(", ")],
-    ["Changes to responses", r.response_changes?.join(", ")],
+    ["Request changes", r.request_changes?.join(", ")],
+    ["Response changes", r.response_changes?.join(", ")],
     ["Compression", r.compress && (!r.answer || r.answer.kind === "respond") && "on"],
-    ["Time-out", !r.answer && duration(r.timeout_ms)],
-    ["Largest body", r.max_body_bytes ? bytes(r.max_body_bytes) : "any"],
+    ["Timeout", !r.answer && duration(r.timeout_ms)],
+    ["Maximum body size", r.max_body_bytes ? bytes(r.max_body_bytes) : "unlimited"],
     ["Stripped prefix", r.strip],
     ["Firewall", r.firewall],
-    ["Refused networks", r.deny?.join(", ")],
+    ["Denied networks", r.deny?.join(", ")],
     ["Allowed networks", r.allow?.join(", ")],
     ["CORS origins", r.cors_origins?.join(", ")],
   ];

@@ -21,7 +21,7 @@ export function OneService({ name }: { name: string }) {
         {({ items }) => {
           const s = items.find((x) => x.name === name);
           return s ? <><Latency of={{ service: name }} /><Services only={name} /><Configure section="services" name={name} place={s.place} /></> : (
-            <Empty title="This service does not exist any more"><p><a href={href("/routes")}>All routes and services</a></p></Empty>
+            <Empty title="Service not found"><p><a href={href("/routes")}>All routes and services</a></p></Empty>
           );
         }}
       </Loaded>
@@ -36,7 +36,7 @@ export function Services({ only }: { only?: string }) {
   const href = useHref();
   const back = async (id: string, url: string) => {
     await ok(api.DELETE("/api/v1/drains/{id}", { params: { path: { id } } }));
-    toast(`${url} gets requests again`);
+    toast(`${url} is back in rotation`);
     services.reload();
   };
   return (
@@ -46,24 +46,24 @@ export function Services({ only }: { only?: string }) {
         {({ items, missing }) => (
           <>
             {missing.length > 0 && <p><Badge state="warn">{missing.join(", ")} did not respond</Badge></p>}
-            {items.length === 0 && <Empty title="There are no services"><p>See below how to add one.</p></Empty>}
+            {items.length === 0 && <Empty title="No services yet"><p>Use the example below to add one.</p></Empty>}
             {items.filter((s) => !only || s.name === only).map((s) => (
               <div key={s.name} class="routes-service">
                 {!only && <h3><a href={href("/routes", undefined, { service: s.name })}>{s.name}</a></h3>}
                 <div class="tenant-quiet">
-                  for {s.routes.map((r, i) => <span key={r}>{i > 0 && ", "}<a href={href("/routes", r)}>{r}</a></span>)}{s.routes.length === 0 && "no route"}
-                  {!s.health_checked && "; without health checks, so only failing requests show that an upstream is down"}
+                  Used by {s.routes.map((r, i) => <span key={r}>{i > 0 && ", "}<a href={href("/routes", r)}>{r}</a></span>)}{s.routes.length === 0 && "no route"}.
+                  {!s.health_checked && " No health checks: outages are detected only from failed requests."}
                 </div>
                 {s.capacity?.map((c) => (
                   <p key={c.node}>
-                    <Badge state={c.waiting > 0 ? "warn" : "good"}>{exact(c.under_way)} of {exact(c.requests)} places taken</Badge>
+                    <Badge state={c.waiting > 0 ? "warn" : "good"}>{exact(c.under_way)} of {exact(c.requests)} slots in use</Badge>
                     {s.capacity && s.capacity.length > 1 && ` on ${c.node}`}
-                    {c.waiting > 0 && `, ${exact(c.waiting)} requests wait`}{c.refused > 0 && `, ${exact(c.refused)} refused`}
+                    {c.waiting > 0 && `, ${exact(c.waiting)} queued`}{c.refused > 0 && `, ${exact(c.refused)} rejected`}
                   </p>
                 ))}
                 <div class="tenant-scroll">
                   <table class="tenant-lines">
-                    <thead><tr><th scope="col">Upstream</th><th scope="col">State</th><th scope="col" class="number minor">In progress</th><th scope="col" class="number minor">Requests</th><th scope="col" class="number minor">Failures</th>{may("operator") && <th scope="col">Actions</th>}</tr></thead>
+                    <thead><tr><th scope="col">Upstream</th><th scope="col">Status</th><th scope="col" class="number minor">In flight</th><th scope="col" class="number minor">Requests</th><th scope="col" class="number minor">Failures</th>{may("operator") && <th scope="col">Actions</th>}</tr></thead>
                     <tbody>
                       {s.endpoints.map((e) => (
                         <tr key={e.url}>
@@ -107,7 +107,7 @@ function StateOf({ of: e }: { of: Endpoint }) {
     <>
       <Badge state={sick.length === all ? "bad" : "warn"}>{sick[0]?.state}{all > 1 && ` on ${sick.length} of ${all} nodes`}</Badge>
       <small class="below">{sick.length < all && `${sick.map((n) => n.node).join(", ")}: `}{sick.find((n) => n.last_error)?.last_error}</small>
-      {until && <small class="below">{Date.parse(until) > Date.now() ? <>tried again <Time at={until} as="ago" /></> : "the next request tries it again"}</small>}
+      {until && <small class="below">{Date.parse(until) > Date.now() ? <>retries <Time at={until} as="ago" /></> : "retries with the next request"}</small>}
     </>
   );
   if (!e.drain) return health;
@@ -115,8 +115,8 @@ function StateOf({ of: e }: { of: Endpoint }) {
   const draining = e.nodes.filter((n) => n.drained).length;
   return (
     <>
-      {draining < all ? <Badge state="warn">draining on {draining} of {all} nodes</Badge> : left > 0 ? <Badge state="warn">draining</Badge> : <Badge state="idle">drained: it can be switched off</Badge>}
-      <small class="below">{e.drain.reason}, <Person name={e.drain.by} />; {e.drain.until ? <>ends <Time at={e.drain.until} as="ago" /></> : "until somebody ends it"}</small>
+      {draining < all ? <Badge state="warn">draining on {draining} of {all} nodes</Badge> : left > 0 ? <Badge state="warn">draining</Badge> : <Badge state="idle">drained: safe to shut down</Badge>}
+      <small class="below">{e.drain.reason}, <Person name={e.drain.by} />; {e.drain.until ? <>ends <Time at={e.drain.until} as="ago" /></> : "no end time"}</small>
     </>
   );
 }
@@ -124,15 +124,15 @@ function StateOf({ of: e }: { of: Endpoint }) {
 function DrainEndpoint({ service, endpoint, onClose, onDone }: { service: string; endpoint: string; onClose: () => void; onDone: () => void }) {
   const drain = async (v: Record<string, string>) => {
     await ok(api.POST("/api/v1/drains", { body: { service, endpoint, reason: v.reason ?? "", ...(v.for && { for: v.for }) } }));
-    toast(`${endpoint} gets no new requests`);
+    toast(`Draining ${endpoint}`);
     onDone();
   };
   return (
     <Dialog title={`Drain ${endpoint}`} onClose={onClose}>
       <Form submit="Drain" onSubmit={drain} onCancel={onClose}>
-        <p>New requests go to the other endpoints of {service}, on every node. Requests in progress are finished.</p>
-        <Field label="For" name="for" value="1h" options={[["1h", "1 hour"], ["15m", "15 minutes"], ["4h", "4 hours"], ["24h", "1 day"], ["", "until somebody ends it"]]} />
-        <Field label="Reason" name="reason" required autoFocus placeholder="A new kernel" />
+        <p>All nodes send new requests to the other upstreams of {service}. Requests in flight finish normally.</p>
+        <Field label="Duration" name="for" value="1h" options={[["1h", "1 hour"], ["15m", "15 minutes"], ["4h", "4 hours"], ["24h", "1 day"], ["", "Until ended manually"]]} />
+        <Field label="Reason" name="reason" required autoFocus placeholder="Kernel upgrade" />
       </Form>
     </Dialog>
   );

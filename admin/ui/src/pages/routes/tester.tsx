@@ -16,11 +16,11 @@ export function Tester() {
   return (
     <section class="routes-ask">
       <h2>Which route matches?</h2>
-      <Form submit="Ask" onSubmit={(v) => setQuery({ url: v.url, method: v.method === "GET" ? undefined : v.method, tenant: v.tenant, tier: v.tier })}>
+      <Form submit="Test" onSubmit={(v) => setQuery({ url: v.url, method: v.method === "GET" ? undefined : v.method, tenant: v.tenant, tier: v.tier })}>
         <Field label="Method" name="method" options={methods.map((m): [string, string] => [m, m])} value={method} />
         <Field label="URL or path" name="url" value={url} required placeholder="https://api.example.com/items/7" />
         <Field label="Tenant" name="tenant" value={tenant} placeholder="anonymous" />
-        <Field label="Tier in the token" name="tier" value={tier} placeholder="none" />
+        <Field label="Tier in token" name="tier" value={tier} placeholder="none" />
       </Form>
       {url && <Loaded of={match} lines={2}>{(a) => a && <Verdict of={a} />}</Loaded>}
     </section>
@@ -28,8 +28,8 @@ export function Tester() {
 }
 
 const conditions: Record<Match["items"][number]["misses"][number], string> = {
-  host: "it is for another host", path: "its path differs", methods: "it is for other methods", headers: "it needs other headers",
-  tenants: "it is for other tenants", tiers: "it is for other tiers",
+  host: "different host", path: "different path", methods: "different method", headers: "different headers",
+  tenants: "different tenant", tiers: "different tier",
 };
 
 function Verdict({ of: a }: { of: Match }) {
@@ -44,17 +44,17 @@ function Verdict({ of: a }: { of: Match }) {
       <div class="routes-verdict">
         {a.status ? <Badge state="bad">{a.status}</Badge> : <Badge state="good">served</Badge>}
         <span>
-          {a.route && <>by the route {link(a.route)}{a.service && <>, service <strong>{a.service}</strong>{a.service_reason && ` (${a.service_reason})`}</>}{a.answer && `, ${responseWords(a.answer)}`}{a.tier && <>, with the quota of {a.tier}</>}. </>}
+          {a.route && <>by the route {link(a.route)}{a.service && <>, service <strong>{a.service}</strong>{a.service_reason && ` (${a.service_reason})`}</>}{a.answer && `, ${responseWords(a.answer)}`}{a.tier && <>, tier {a.tier}</>}. </>}
           {a.reason}
         </span>
       </div>
       {near.length > 0 && (
         <>
-          <span class="tenant-quiet">These routes come first, but do not match:</span>
+          <span class="tenant-quiet">These routes have higher precedence but do not match:</span>
           <ol>{near.slice(0, 8).map((i) => <li key={i.place + i.route}>{link(i.route)}: {i.misses.map((m) => conditions[m]).join(", ")} <small>{i.place}</small></li>)}</ol>
         </>
       )}
-      {behind.length > 0 && <p class="tenant-quiet">Without this route, {link(behind[0]?.route ?? "")} would match{behind.length > 1 && `, and ${exact(behind.length - 1)} more could`}.</p>}
+      {behind.length > 0 && <p class="tenant-quiet">Without this route, {link(behind[0]?.route ?? "")} would match{behind.length > 1 && `, followed by ${exact(behind.length - 1)} more`}.</p>}
     </div>
   );
 }

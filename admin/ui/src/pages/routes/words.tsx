@@ -21,11 +21,11 @@ export function responseWords(a: Schema<"OwnAnswer">): string {
   return a.kind === "respond" ? `fixed response ${a.status}` : `maintenance, ${a.status}`;
 }
 
-const callers: Record<Route["auth"], string> = { required: "with a credential", optional: "everybody", none: "everybody" };
+const callers: Record<Route["auth"], string> = { required: "authenticated", optional: "anyone", none: "anyone" };
 
 /** The quota that applies to each request of a route. */
 export const quotas: Record<Route["auth"], string> = {
-  required: "the tenant's quota", optional: "the quota of the tenant, or the anonymous quota", none: "the anonymous quota",
+  required: "the tenant's quota", optional: "the tenant's quota or the anonymous quota", none: "the anonymous quota",
 };
 
 export function Callers({ of: r }: { of: Route }) {
@@ -36,7 +36,7 @@ export function Callers({ of: r }: { of: Route }) {
     <>
       {only.length > 0 ? <Badge state="info">{only.length > 3 ? `${exact(only.length)} tenants and tiers` : only.join(", ")}</Badge> : open ? `allowed by ${deciders}` : callers[r.auth]}
       {deciders && (only.length > 0 || !open) && <small class="below">allowed by {deciders}</small>}
-      {r.require && <small class="below">needs {r.require.join(", ")}</small>}
+      {r.require && <small class="below">requires {r.require.join(", ")}</small>}
     </>
   );
 }

@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { api, ApiError, ok, type Schema } from "../../api/client";
-import { Action, Badge, Dialog, exact, Field, Form, Icon, Loaded, useLoad } from "../../kit";
+import { Action, Badge, Dialog, exact, Field, Form, Icon, Loaded, toast, useLoad } from "../../kit";
 import { changed } from "./changes";
 
 type Preview = Schema<"BanPreview">;
@@ -14,13 +14,13 @@ interface DialogProps {
   onClose: () => void;
 }
 
-/** Creates bans. It shows what they would have refused, and then on how many nodes they are in force. */
+/** Creates bans. It shows what they would have rejected, and then on how many nodes they are in force. */
 export function BanDialog({ targets, chosen: first = targets, why, onClose }: DialogProps & { chosen?: readonly string[]; why: string }) {
   const [chosen, setChosen] = useState(first);
   const [except, setExcept] = useState<readonly string[]>([]);
   const [made, setMade] = useState(false);
   const ban = async (values: Record<string, string>) => {
-    if (chosen.length === 0) throw new ApiError(422, "Nothing is chosen", "Tick what to block.");
+    if (chosen.length === 0) throw new ApiError(422, "Nothing selected", "Select at least one target to ban.");
     const body = { for: values.for ?? "1h", reason: values.reason ?? "", except: [...except] };
     try {
       // One after the other, because each ban adds itself to the exceptions. When one is not valid, none is made.
@@ -32,16 +32,16 @@ export function BanDialog({ targets, chosen: first = targets, why, onClose }: Di
     }
     setMade(true);
   };
-  const letIn = async (target: string, yes: boolean) => {
-    if (made && !yes) await disallow(target);
-    for (const of of made && yes ? chosen : []) await api.POST("/api/v1/allowances", { body: { target, ban: of, reason: `excepted from the ban of ${of}` } });
+  const exempt = async (target: string, yes: boolean) => {
+    if (made && !yes) await removeException(target);
+    for (const of of made && yes ? chosen : []) await api.POST("/api/v1/allowances", { body: { target, ban: of, reason: `exempt from the ban of ${of}` } });
     if (made) changed();
     setExcept(yes ? [...except, target] : except.filter((t) => t !== target));
   };
-  const hits = <Hits targets={chosen} done={made} except={except} letIn={letIn} />;
+  const hits = <Hits targets={chosen} done={made} except={except} exempt={exempt} />;
   if (made) {
     return (
-      <Dialog title="Blocked" onClose={onClose}>
+      <Dialog title="Ban created" onClose={onClose}>
         {chosen.map((target) => <Spread key={target} kind="bans" target={target} />)}
         {hits}
         <div class="buttons">
@@ -55,10 +55,10 @@ export function BanDialog({ targets, chosen: first = targets, why, onClose }: Di
     );
   }
   return (
-    <Dialog title="Block this?" onClose={onClose}>
-      <Form submit="Block" look="danger" onSubmit={ban} onCancel={onClose}>
+    <Dialog title="Create ban" onClose={onClose}>
+      <Form submit="Ban" look="danger" onSubmit={ban} onCancel={onClose}>
         {targets.length < 2 ? <p class="target"><code>{targets[0]}</code></p> : (
-          <div class="targets" role="group" aria-label="What to block">
+          <div class="targets" role="group" aria-label="Targets to ban">
             {targets.map((t) => (
               <label key={t}>
                 <input type="checkbox" checked={chosen.includes(t)} onChange={(e) => setChosen(targets.filter((x) => (x === t ? e.currentTarget.checked : chosen.includes(x))))} />
@@ -68,47 +68,47 @@ export function BanDialog({ targets, chosen: first = targets, why, onClose }: Di
           </div>
         )}
         {chosen.length > 0 && hits}
-        <Field label="For" name="for" options={lengths} value="1h" />
-        <Field label="Reason" name="reason" value={why} required help="Shown to other operators with the ban." />
+        <Field label="Duration" name="for" options={lengths} value="1h" />
+        <Field label="Reason" name="reason" value={why} required help="Shown to other operators." />
       </Form>
     </Dialog>
   );
 }
 
 /** Exempts a target from all bans, for as long as one of them lasts or for a while. */
-export function AllowDialog({ targets, onClose }: DialogProps) {
+export function ExceptionDialog({ targets, onClose }: DialogProps) {
   const [target, setTarget] = useState(targets[0] ?? "");
   const [made, setMade] = useState(false);
   const bans = useLoad((signal) => ok(api.GET("/api/v1/bans", { params: { query: { source: "operator", sort: "-until", limit: 20 } }, signal })), []);
   if (made) {
     return (
-      <Dialog title="Let in" onClose={onClose}>
+      <Dialog title="Ban exception created" onClose={onClose}>
         <Spread kind="allowances" target={target} />
         <div class="buttons">
           <button type="button" class="main" onClick={onClose}>Done</button>
           <Action run={async () => {
-            await disallow(target);
+            await removeException(target);
             onClose();
           }}>Undo</Action>
         </div>
       </Dialog>
     );
   }
-  const allow = async ({ for: length = "24h", reason = "" }: Record<string, string>) => {
+  const save = async ({ for: length = "24h", reason = "" }: Record<string, string>) => {
     await api.POST("/api/v1/allowances", { body: { target, reason, ...(length.startsWith("ban ") ? { ban: length.slice(4) } : { for: length }) } });
     changed();
     setMade(true);
   };
   return (
-    <Dialog title="Let in?" onClose={onClose}>
-      <p>Bans and address lists for all routes then no longer apply to it. Credentials and limits still do.</p>
+    <Dialog title="Exempt from bans" onClose={onClose}>
+      <p>Bans and global address lists will not apply to this caller. Authentication and rate limits still apply.</p>
       <Loaded of={bans} lines={4}>
         {({ items }) => (
-          <Form submit="Let in" onCancel={onClose} onSubmit={allow}>
+          <Form submit="Exempt" onCancel={onClose} onSubmit={save}>
             <Target targets={targets} value={target} onInput={setTarget} />
-            <Field label="For" name="for" value={items[0] ? `ban ${items[0].target}` : "24h"}
-              options={[...items.map((b) => [`ban ${b.target}`, `as long as the ban of ${b.target}`] as const), ...lengths]} />
-            <Field label="Reason" name="reason" value="A customer who was blocked by mistake" required />
+            <Field label="Duration" name="for" value={items[0] ? `ban ${items[0].target}` : "24h"}
+              options={[...items.map((b) => [`ban ${b.target}`, `until the ban of ${b.target} ends`] as const), ...lengths]} />
+            <Field label="Reason" name="reason" value="Customer banned by mistake" required />
           </Form>
         )}
       </Loaded>
@@ -118,18 +118,18 @@ export function AllowDialog({ targets, onClose }: DialogProps) {
 
 function Target({ targets, value, onInput }: { targets: readonly string[]; value: string; onInput: (value: string) => void }) {
   if (targets.length < 2) return <p class="target"><code>{value}</code></p>;
-  return <Field label="What" name="target" options={targets.map((t) => [t, t] as const)} value={value} onInput={onInput} help="One target at a time." />;
+  return <Field label="Caller" name="target" options={targets.map((t) => [t, t] as const)} value={value} onInput={onInput} />;
 }
 
 interface HitsProps {
   targets: readonly string[];
   done: boolean;
-  /** Who is let in for as long as the bans last. */
+  /** Who is exempt for as long as the bans last. */
   except: readonly string[];
-  letIn: (target: string, yes: boolean) => Promise<void>;
+  exempt: (target: string, yes: boolean) => Promise<void>;
 }
 
-/** What the bans would have refused in the last 15 minutes. */
+/** What the bans would have rejected in the last 15 minutes. */
 function Hits({ targets, ...rest }: HitsProps) {
   const previews = useLoad(
     (signal) => Promise.all(targets.map((target) => ok(api.GET("/api/v1/bans:preview", { params: { query: { target } }, signal })))),
@@ -152,25 +152,25 @@ function customers(previews: readonly Preview[]): { kind: string; value: string;
   return [...all.values()].sort((a, b) => b.good - a.good);
 }
 
-function Verdict({ previews, done, except, letIn }: Omit<HitsProps, "targets"> & { previews: readonly Preview[] }) {
+function Verdict({ previews, done, except, exempt }: Omit<HitsProps, "targets"> & { previews: readonly Preview[] }) {
   const sum = (of: (t: Schema<"Tally">) => number) => previews.reduce((n, p) => n + of(p.total), 0);
   const good = sum((t) => t.good);
   const partial = previews.find((p) => p.sample || !p.complete || p.missing.length > 0);
   return (
     <>
-      {previews.some((p) => p.self) && <p><Badge state="bad">This includes you</Badge> Your own address would be blocked.</p>}
-      <p>{done ? "In the last 15 minutes, the blocked callers sent" : "In the last 15 minutes it would have refused"}</p>
+      {previews.some((p) => p.self) && <p><Badge state="bad">This includes you</Badge> Your own IP address matches this ban.</p>}
+      <p>{done ? "In the last 15 minutes, the banned callers sent:" : "In the last 15 minutes, this ban would have rejected:"}</p>
       <dl>
-        <div><dd>{exact(sum((t) => t.refused + t.failed))}</dd><dt>{done ? "requests refused or failed" : "refused or failed anyway"}</dt></div>
-        <div class={good > 0 ? "warn" : "fine"}><dd>{exact(good)}</dd><dt>good requests</dt></div>
+        <div><dd>{exact(sum((t) => t.refused + t.failed))}</dd><dt>unsuccessful requests</dt></div>
+        <div class={good > 0 ? "warn" : "fine"}><dd>{exact(good)}</dd><dt>successful requests</dt></div>
       </dl>
       <ul>
         {customers(previews).map((c) => (
           <li key={c.target}>
-            <span>{c.kind} <strong>{c.value}</strong>, {exact(c.good)} good</span>
+            <span>{c.kind} <strong>{c.value}</strong>, {exact(c.good)} successful</span>
             {except.includes(c.target) ? ( // a toast would be covered by the dialog, so the button to undo is here
-              <span class="letin"><Badge state="good">Let in while the ban lasts</Badge><Action look="quiet" run={() => letIn(c.target, false)}>Not this one</Action></span>
-            ) : <Action title={`Let ${c.target} in for as long as the ban lasts`} run={() => letIn(c.target, true)}>Let in</Action>}
+              <span class="exempt"><Badge state="good">Exempt until the ban ends</Badge><Action look="quiet" run={() => exempt(c.target, false)}>Remove</Action></span>
+            ) : <Action title={`Exempt ${c.target} until the ban ends`} run={() => exempt(c.target, true)}>Exempt</Action>}
           </li>
         ))}
       </ul>
@@ -180,11 +180,11 @@ function Verdict({ previews, done, except, letIn }: Omit<HitsProps, "targets"> &
 }
 
 function gaps(p: Preview): string {
-  if (p.missing.length > 0) return `The numbers do not include ${p.missing.join(", ")}, which did not respond.`;
-  return p.sample ? "Only the latest requests that the nodes keep in memory are counted. There may be more good ones." : "There were too many requests to count them all.";
+  if (p.missing.length > 0) return `These numbers exclude ${p.missing.join(", ")}, which did not respond.`;
+  return p.sample ? "Only recent requests in memory are counted. More successful requests may be affected." : "There were too many requests to count. The actual numbers are higher.";
 }
 
-/** On how many nodes a ban or an allowance is in force. It reloads until all nodes have it. */
+/** On how many nodes a ban or an exception is in force. It reloads until all nodes have it. */
 function Spread({ kind, target }: { kind: "bans" | "allowances"; target: string }) {
   const [done, setDone] = useState(false);
   const where = useLoad(
@@ -207,7 +207,7 @@ function Spread({ kind, target }: { kind: "bans" | "allowances"; target: string 
             <code>{target}</code><br />
             <Badge state={nodes.length === all ? "good" : "warn"}>In force on {nodes.length} of {all} {all === 1 ? "node" : "nodes"}</Badge>{" "}
             until {new Date(until).toLocaleString([], { dateStyle: "medium", timeStyle: "short" })}
-            {missing.length > 0 && <><br /><Icon name="warning" /> {missing.join(", ")} did not respond; they get it when they are back.</>}
+            {missing.length > 0 && <><br /><Icon name="warning" /> {missing.join(", ")} did not respond, and will apply it after reconnecting.</>}
           </p>
         );
       }}
@@ -215,12 +215,18 @@ function Spread({ kind, target }: { kind: "bans" | "allowances"; target: string 
   );
 }
 
-export async function disallow(target: string): Promise<void> {
-  await api.DELETE("/api/v1/allowances/{target}", { params: { path: { target }, query: { reason: "undone in the web UI" } } });
+export async function removeException(target: string): Promise<void> {
+  await api.DELETE("/api/v1/allowances/{target}", { params: { path: { target }, query: { reason: "ended in the admin UI" } } });
   changed();
 }
 
-export async function unban(target: string): Promise<void> {
-  await api.DELETE("/api/v1/bans/{target}", { params: { path: { target }, query: { reason: "undone in the web UI" } } });
+/** Lifts a ban, and offers to undo that. */
+export async function lift({ target, reason, until, action, except }: Schema<"Ban">): Promise<void> {
+  await unban(target);
+  toast(`Ban of ${target} lifted`, () => api.POST("/api/v1/bans", { body: { target, reason, until, action, except } }).then(changed));
+}
+
+async function unban(target: string): Promise<void> {
+  await api.DELETE("/api/v1/bans/{target}", { params: { path: { target }, query: { reason: "ended in the admin UI" } } });
   changed();
 }

@@ -4,55 +4,53 @@ import { api, ok, type Schema } from "../../api/client";
 import { Action, Badge, Choice, Dialog, Empty, exact, Field, Filters, Form, Icon, Loaded, short, Table, Time, toast, useLoad, type Column } from "../../kit";
 import { may } from "../../session";
 import { useStore } from "../../store";
-import { AllowDialog, BanDialog, disallow, unban } from "./ban";
+import { BanDialog, ExceptionDialog, lift, removeException } from "./ban";
 import { changed, changes } from "./changes";
 import { Person } from "../operators/person";
 
 type Ban = Schema<"Ban">;
 
-const actions: Record<string, string> = { block: "refused", challenge: "refused for a time", tarpit: "slowed down" };
+const actions: Record<string, string> = { block: "Reject with 403", challenge: "Reject with 429", tarpit: "Delay" };
 
-function End({ ban, kind }: { ban: Ban; kind: "ban" | "allowance" }) {
+function End({ ban, kind }: { ban: Ban; kind: "ban" | "exception" }) {
   if (!may("operator")) return null;
-  if (ban.source === "file") return <small>in the configuration</small>;
-  const again = () => api.POST(kind === "ban" ? "/api/v1/bans" : "/api/v1/allowances", {
-    body: { target: ban.target, reason: ban.reason, until: ban.until, ...(kind === "ban" && { action: ban.action, except: ban.except }) },
-  }).then(changed);
-  return (
-    <Action run={async () => {
-      await (kind === "ban" ? unban(ban.target) : disallow(ban.target));
-      toast(kind === "ban" ? `${ban.target} is no longer banned.` : `${ban.target} is no longer let in.`, again);
-    }}>Undo</Action>
-  );
+  if (ban.source === "file") return <small>set in the configuration</small>;
+  if (kind === "ban") return <Action run={() => lift(ban)}>Lift</Action>;
+  const { target, reason, until } = ban;
+  const remove = async () => {
+    await removeException(target);
+    toast(`Exception for ${target} removed`, () => api.POST("/api/v1/allowances", { body: { target, reason, until } }).then(changed));
+  };
+  return <Action run={remove}>Remove</Action>;
 }
 
 const latest = { sort: "-since", limit: 6 };
 
-/** The latest bans and allowances, each with its end. */
+/** The latest bans and exceptions, each with its end. */
 export function InForce() {
   const href = useHref();
   const bans = useLoad((signal) => ok(api.GET("/api/v1/bans", { params: { query: latest }, signal })), [], { every: 15_000 });
-  const allowed = useLoad((signal) => ok(api.GET("/api/v1/allowances", { params: { query: latest }, signal })), [], { every: 15_000 });
+  const exceptions = useLoad((signal) => ok(api.GET("/api/v1/allowances", { params: { query: latest }, signal })), [], { every: 15_000 });
   const { reload: reloadBans } = bans;
-  const { reload: reloadAllowed } = allowed;
+  const { reload: reloadExceptions } = exceptions;
   useEffect(() => changes.subscribe(() => {
     reloadBans();
-    reloadAllowed();
-  }), [reloadBans, reloadAllowed]);
+    reloadExceptions();
+  }), [reloadBans, reloadExceptions]);
   const all = [
     ...(bans.data?.items ?? []).map((ban) => ({ ban, kind: "ban" as const })),
-    ...(allowed.data?.items ?? []).map((ban) => ({ ban, kind: "allowance" as const })),
+    ...(exceptions.data?.items ?? []).map((ban) => ({ ban, kind: "exception" as const })),
   ];
   return (
     <section class="inforce">
-      <h2>In force</h2>
+      <h2>Active bans and exceptions</h2>
       <Loaded of={bans} lines={2}>
-        {() => all.length === 0 ? <p>Nobody is banned. Choose a value above to block it.</p> : (
+        {() => all.length === 0 ? <p>No active bans. To ban a caller, select a value above.</p> : (
           <ul>
             {all.map(({ ban, kind }) => (
               <li key={`${kind} ${ban.target} ${ban.source}`}>
                 <div>
-                  <Badge state={kind === "ban" ? "bad" : "good"}>{kind === "ban" ? "Banned" : "Let in"}</Badge> <code>{ban.target}</code>
+                  <Badge state={kind === "ban" ? "bad" : "good"}>{kind === "ban" ? "Banned" : "Exempt"}</Badge> <code>{ban.target}</code>
                   <small> ends {ban.bans && "with its ban, "}<Time at={ban.until} as="ago" />{kind === "ban" && <> · {short(ban.hits)} hits</>} · {ban.reason}{ban.by && <> (<Person name={ban.by} />)</>}</small>
                 </div>
                 <End ban={ban} kind={kind} />
@@ -61,22 +59,22 @@ export function InForce() {
           </ul>
         )}
       </Loaded>
-      {bans.data?.next && <p><a href={href("/security", undefined, { tab: "bans" })}>All bans</a></p>}
+      {bans.data?.next && <p><a href={href("/security", undefined, { tab: "bans" })}>View all bans</a></p>}
     </section>
   );
 }
 
-/** All bans and allowances, and the callers that the detector watches. */
+/** All bans and exceptions, and the callers that the detector watches. */
 export function Bans() {
   const turn = useStore(changes);
-  const [adding, setAdding] = useState<"ban" | "allow">();
+  const [adding, setAdding] = useState<"ban" | "exception">();
   const [targets, setTargets] = useState<string[]>();
-  const columns = (kind: "ban" | "allowance"): Column<Ban>[] => [
+  const columns = (kind: "ban" | "exception"): Column<Ban>[] => [
     { title: "Target", cell: (b) => <code>{b.target}</code>, text: (b) => b.target, sort: "target" },
-    ...(kind === "ban" ? [{ title: "Requests are", cell: (b: Ban) => actions[b.action ?? ""] ?? b.action, text: (b: Ban) => b.action, minor: true }] : []),
+    ...(kind === "ban" ? [{ title: "Action", cell: (b: Ban) => actions[b.action ?? ""] ?? b.action, text: (b: Ban) => b.action, minor: true }] : []),
     { title: "Reason", cell: (b) => b.reason, text: (b) => b.reason },
-    { title: "By", cell: (b) => <Person name={b.by ?? b.source} />, text: (b) => b.by ?? b.source, minor: true },
-    { title: "Since", cell: (b) => b.since && <Time at={b.since} />, text: (b) => b.since, sort: "since", minor: true },
+    { title: "Created by", cell: (b) => <Person name={b.by ?? b.source} />, text: (b) => b.by ?? b.source, minor: true },
+    { title: "Created", cell: (b) => b.since && <Time at={b.since} />, text: (b) => b.since, sort: "since", minor: true },
     { title: "Ends", cell: (b) => <><Time at={b.until} as="ago" />{b.bans && <small class="below">with its ban</small>}</>, text: (b) => b.until, sort: "until" },
     ...(kind === "ban" ? [{ title: "Hits", minor: true, cell: (b: Ban) => exact(b.hits), text: (b: Ban) => b.hits, sort: "hits", number: true }] : []),
     { title: "", cell: (b) => <End ban={b} kind={kind} /> },
@@ -85,26 +83,26 @@ export function Bans() {
     <>
       {may("operator") && (
         <div class="actions">
-          <button type="button" class="main" onClick={() => setAdding("ban")}><Icon name="plus" /> Ban</button>
-          <button type="button" onClick={() => setAdding("allow")}><Icon name="plus" /> Let in</button>
+          <button type="button" class="main" onClick={() => setAdding("ban")}><Icon name="plus" /> New ban</button>
+          <button type="button" onClick={() => setAdding("exception")}><Icon name="plus" /> New exception</button>
           <Lift />
         </div>
       )}
       <Filters>
-        <Choice name="by" label="Made by" options={[["", "Everybody"], ["operator", "Operators"], ["detector", "The detector"], ["file", "The configuration"]]} />
+        <Choice name="by" label="Source" options={[["", "All"], ["operator", "Operators"], ["detector", "Detector"], ["file", "Configuration"]]} />
       </Filters>
       <BanTable turn={turn} columns={columns("ban")} />
-      <h2>Let in despite bans</h2>
-      <Table name="allowances" prefix="a." order="until" columns={columns("allowance")} deps={[turn]} every={15_000} id={(b) => b.target}
+      <h2>Ban exceptions</h2>
+      <Table name="ban exceptions" prefix="a." order="until" columns={columns("exception")} deps={[turn]} every={15_000} id={(b) => b.target}
         load={(page, signal) => ok(api.GET("/api/v1/allowances", { params: { query: page }, signal }))}
-        empty={<p class="none">Nobody. Add customers who are banned by mistake, or your office.</p>} />
+        empty={<p class="none">No exceptions. Add one for your office network, or for a customer who was banned by mistake.</p>} />
       <Suspects onBan={(t) => {
         setTargets([t]);
         setAdding("ban");
       }} />
-      {adding && !targets && <Ask title={adding === "ban" ? "New ban" : "New allowance"} ban={adding === "ban"} onClose={() => setAdding(undefined)} onTargets={setTargets} />}
+      {adding && !targets && <Ask title={adding === "ban" ? "New ban" : "New ban exception"} ban={adding === "ban"} onClose={() => setAdding(undefined)} onTargets={setTargets} />}
       {adding === "ban" && targets && <BanDialog targets={targets} why="" onClose={close} />}
-      {adding === "allow" && targets && <AllowDialog targets={targets} onClose={close} />}
+      {adding === "exception" && targets && <ExceptionDialog targets={targets} onClose={close} />}
     </>
   );
 
@@ -119,7 +117,7 @@ function BanTable({ turn, columns }: { turn: number; columns: Column<Ban>[] }) {
   return (
     <Table name="bans" order="until" columns={columns} deps={[turn, by]} every={15_000} id={(b) => `${b.source} ${b.target}`}
       load={(page, signal) => ok(api.GET("/api/v1/bans", { params: { query: { ...page, ...(by && { source: by as "operator" }) } }, signal }))}
-      empty={<Empty title="Nobody is banned"><p>Under Attacks, choose what attackers have in common, and block it.</p></Empty>} />
+      empty={<Empty title="No active bans"><p>Use the Attacks tab to find and ban an attacker.</p></Empty>} />
   );
 }
 
@@ -135,32 +133,36 @@ function Ask({ title, ban, onTargets, onClose }: { title: string; ban: boolean; 
         onTargets([...new Set(would.map((b) => b.target))]);
       }}>
         <Field label="Target" name="target" type={ban ? "area" : "text"} required autoFocus placeholder="203.0.113.0/24"
-          help={ban ? <>One or more, each on a line: an address or a network, country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap.
-            Conditions that must all match go on one line: <code>path=/api/login and agent=curl</code></> : "An address or a network, tenant=, subject= or key=."} />
+          help={ban ? <>One per line: an IP address or network, country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap.
+            To combine conditions, put them on one line: <code>path=/api/login and agent=curl</code></> : "An IP address or network, tenant=, subject= or key=."} />
       </Form>
     </Dialog>
   );
 }
 
-/** Ends the detector's latest bans. After a bad deployment, customers can look like attackers. */
+function banCount(bans: readonly Ban[]): string {
+  return bans.length === 1 ? "1 ban" : `${exact(bans.length)} bans`;
+}
+
+/** Lifts the detector's latest bans. After a bad deployment, customers can look like attackers. */
 function Lift() {
   const [found, setFound] = useState<Ban[]>();
-  const lift = (dry: boolean) => ok(api.POST("/api/v1/bans:lift", { params: { query: { dry_run: dry } }, body: { last: "15m", reason: "a false alarm" } }));
+  const liftRecent = (dry: boolean) => ok(api.POST("/api/v1/bans:lift", { params: { query: { dry_run: dry } }, body: { last: "15m", reason: "false positive" } }));
   return (
     <>
-      <Action run={async () => setFound((await lift(true)).lifted)}>End the detector's latest bans</Action>
+      <Action run={async () => setFound((await liftRecent(true)).lifted)}>Lift recent automatic bans</Action>
       {found && (
-        <Dialog title="End the detector's latest bans?" onClose={() => setFound(undefined)}>
-          <p>{found.length === 0 ? "The detector banned nobody in the last 15 minutes." : `Made in the last 15 minutes: ${found.length}. These may be false alarms.`}</p>
+        <Dialog title="Lift recent automatic bans?" onClose={() => setFound(undefined)}>
+          <p>{found.length === 0 ? "The detector created no bans in the last 15 minutes." : `The detector created ${banCount(found)} in the last 15 minutes.`}</p>
           <ul>{found.slice(0, 10).map((b) => <li key={b.target}><code>{b.target}</code> <small>{b.reason}</small></li>)}</ul>
           <div class="buttons">
             {found.length > 0 && (
               <Action look="main" run={async () => {
-                const { lifted } = await lift(false);
+                const { lifted } = await liftRecent(false);
                 changed();
                 setFound(undefined);
-                toast(`${lifted.length} bans have ended.`);
-              }}>End {found.length}</Action>
+                toast(`${banCount(lifted)} lifted`);
+              }}>Lift {banCount(found)}</Action>
             )}
             <button type="button" onClick={() => setFound(undefined)}>Cancel</button>
           </div>
@@ -176,12 +178,12 @@ function Suspects({ onBan }: { onBan: (target: string) => void }) {
   const href = useHref();
   return (
     <section class="suspects">
-      <h2>The detector watches</h2>
+      <h2>Close to an automatic ban</h2>
       <Loaded of={suspects} lines={3}>
         {({ items, missing }) => (
           <>
             {missing.length > 0 && <p><Badge state="warn">Incomplete</Badge> {missing.join(", ")} did not respond.</p>}
-            {items.length === 0 ? <p class="none">No caller has had several violations lately.</p> : (
+            {items.length === 0 ? <p class="none">No callers have repeated violations.</p> : (
               <ul>
                 {items.slice(0, 20).map((s) => (
                   <li key={`${s.target} ${s.rule}`}>

@@ -1,6 +1,6 @@
 import { createStore } from "../../store";
 
-/** A counter that grows with each change of bans and allowances, so that lists of them reload. */
+/** A counter that grows with each change of bans and their exceptions, so that lists of them reload. */
 export const changes = createStore(0);
 
 export function changed(): void {

@@ -21,12 +21,12 @@ interface Event {
 }
 
 const kinds = [
-  ["", "All"], ["ban", "Banned requests"], ["ban_made", "Bans made"], ["ban_over", "Bans ended"], ["detector", "Findings of the detector"],
-  ["waf", "Attacks found by the firewall"], ["waf_response", "Leaks in responses"], ["validation", "Failed validation"], ["connection", "Connections"],
+  ["", "All"], ["ban", "Banned requests"], ["ban_made", "Bans created"], ["ban_over", "Bans ended"], ["detector", "Detector findings"],
+  ["waf", "Firewall detections"], ["waf_response", "Leaks in responses"], ["validation", "Failed validation"], ["connection", "Connections"],
 ] as const;
 
 const words: Record<string, string> = {
-  ban: "Banned request", ban_made: "Ban made", ban_over: "Ban ended", detector: "Detector", waf: "Attack", waf_response: "Leak", validation: "Failed validation", connection: "Connection",
+  ban: "Banned request", ban_made: "Ban created", ban_over: "Ban ended", detector: "Detector", waf: "Attack", waf_response: "Leak", validation: "Failed validation", connection: "Connection",
 };
 
 function state(e: Event): State {
@@ -44,10 +44,10 @@ export function Events() {
   return (
     <>
       <Filters>
-        <Choice name="event" label="Kind" options={kinds} />
-        <Find name="address" label="Address or network" />
+        <Choice name="event" label="Type" options={kinds} />
+        <Find name="address" label="IP address or network" />
         <Find name="tenant" label="Tenant" />
-        <Find name="q" label="Text" />
+        <Find name="q" label="Contains" />
       </Filters>
       <Table<Event> name="events" deps={[event, address, tenant, q, range.since, range.until]} every={10_000} prefix="e."
         id={(e) => `${e.time} ${e.request_id ?? ""} ${e.kind} ${e.target ?? ""} ${e.client_ip ?? ""}`}
@@ -64,13 +64,13 @@ export function Events() {
           }));
           return { items: page.items as unknown as Event[], next: page.next };
         }}
-        empty={<Empty title="No events"><p>No event of this kind {range.within}.</p></Empty>}
+        empty={<Empty title="No events"><p>No matching events {range.within}.</p></Empty>}
         columns={[
           { title: "Time", cell: (e) => <Time at={e.time} />, text: (e) => e.time },
           { title: "Event", cell: (e) => <Badge state={state(e)}>{words[e.kind] ?? e.kind}</Badge>, text: (e) => e.kind },
-          { title: "Who", cell: (e) => e.client_ip ? <a class="address" href={href("/security", undefined, { address: e.client_ip })}>{e.client_ip}</a> : <code>{e.target}</code>, text: (e) => e.client_ip ?? e.target },
+          { title: "Caller", cell: (e) => e.client_ip ? <a class="address" href={href("/security", undefined, { address: e.client_ip })}>{e.client_ip}</a> : <code>{e.target}</code>, text: (e) => e.client_ip ?? e.target },
           { title: "Tenant", cell: (e) => e.tenant && <TenantName id={e.tenant} />, text: (e) => e.tenant, minor: true },
-          { title: "What", cell: (e) => [e.reason, e.rule, e.client_ip && e.target].filter(Boolean).join(" · "), text: (e) => e.reason },
+          { title: "Details", cell: (e) => [e.reason, e.rule, e.client_ip && e.target].filter(Boolean).join(" · "), text: (e) => e.reason },
           { title: "Request", cell: (e) => e.request_id && <a href={href("/requests", e.request_id)}>{e.method} {e.path}</a>, text: (e) => e.request_id, minor: true },
         ]} />
     </>

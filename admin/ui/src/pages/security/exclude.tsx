@@ -28,21 +28,21 @@ export function Exclude({ rule, onClose, ...given }: Props) {
       body: { rule, reason: v.reason ?? "", ...(tenant && { tenant }), ...(route && { route }), ...(v.argument && { argument: v.argument }) },
     });
     changed();
-    toast(`Rule ${rule} is excluded, on every node within a second.`, async () => {
+    toast(`Rule ${rule} excluded`, async () => {
       await api.DELETE("/api/v1/security-rules/{name}", { params: { path: { name } } });
       changed();
     });
     onClose();
   };
   return (
-    <Dialog title={`Exclude rule ${rule}?`} onClose={onClose}>
+    <Dialog title={`Exclude rule ${rule}`} onClose={onClose}>
       <p>{about.data?.items[0]?.message}</p>
       <Form submit="Exclude" onSubmit={save} onCancel={onClose}>
-        <Field label="On the route" name="route" value={route} onInput={setRoute} help="Empty: on every route." />
-        <Field label="For the tenant" name="tenant" value={tenant} onInput={setTenant} help="Empty: for everybody." />
-        <Field label="In the argument" name="argument" value={given.argument} help="For example json.note. Empty: the whole request." />
+        <Field label="Route" name="route" value={route} onInput={setRoute} help="Leave blank for all routes." />
+        <Field label="Tenant" name="tenant" value={tenant} onInput={setTenant} help="Leave blank for all callers." />
+        <Field label="Argument" name="argument" value={given.argument} help="For example, json.note. Leave blank for the whole request." />
         <Trial rule={rule} tenant={tenant.trim()} route={route.trim()} />
-        <Field label="Reason" name="reason" required placeholder="a forum about SQL" />
+        <Field label="Reason" name="reason" required placeholder="Forum posts contain SQL" />
       </Form>
     </Dialog>
   );
@@ -61,9 +61,9 @@ function Trial({ rule, tenant, route }: { rule: number; tenant: string; route: s
       <Loaded of={trial} lines={2}>
         {({ total, by }) => (
           <>
-            <p>In the last 24 hours, the rule matched in <strong>{exact(total.requests)}</strong> {total.requests === 1 ? "request" : "requests"} there.</p>
+            <p>In the last 24 hours, this rule matched <strong>{exact(total.requests)}</strong> {total.requests === 1 ? "request" : "requests"} in this scope.</p>
             {total.requests > 0 && (
-              <p><small>Most came from {(by.tenant?.length ? by.tenant : by.address ?? []).map((i) => `${i.value} (${exact(i.requests)})`).join(", ")}. If these are customers, exclude the rule. If not, this may be an attack.</small></p>
+              <p><small>Most came from {(by.tenant?.length ? by.tenant : by.address ?? []).map((i) => `${i.value} (${exact(i.requests)})`).join(", ")}. Exclude the rule only if you trust these callers.</small></p>
             )}
           </>
         )}

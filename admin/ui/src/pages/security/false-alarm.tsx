@@ -8,7 +8,7 @@ import { useRuleWords } from "./rulewords";
 type Trial = Schema<"FalseAlarm">;
 
 /**
- * Allows a request that the firewall took for an attack. It first shows the exclusions, whether the same request
+ * Excludes the rules that took a request for an attack. It first shows the exclusions, whether the same request
  * passes with them, and what else would have passed.
  */
 export function FalseAlarm({ id, tenant, onClose }: { id: string; tenant: string | undefined; onClose: () => void }) {
@@ -21,25 +21,25 @@ export function FalseAlarm({ id, tenant, onClose }: { id: string; tenant: string
   const save = async (v: Record<string, string>) => {
     const { exclusions } = await ok(api.POST(path, { params: { path: { id } }, body: { tenant_only: tenantOnly, reason: v.reason ?? "" } }));
     changed();
-    toast("Such requests are allowed, on every node within a second.", async () => {
+    toast("Rules excluded", async () => {
       for (const { name } of exclusions) await api.DELETE("/api/v1/security-rules/{name}", { params: { path: { name } } });
       changed();
     });
     onClose();
   };
   return (
-    <Dialog title="Allow this request?" onClose={onClose}>
+    <Dialog title="Exclude matching rules" onClose={onClose}>
       <Loaded of={trial} lines={6}>
         {(x) => x.exclusions.length === 0 || (x.tried && !x.passes) ? <Outcome x={x} /> : (
-          <Form submit="Allow" onSubmit={save} onCancel={onClose}>
+          <Form submit="Exclude" onSubmit={save} onCancel={onClose}>
             <Exclusions x={x} />
             <Outcome x={x} />
             <Others others={x.others} onLeave={onClose} />
             {tenant && (
-              <Field label="For" name="tenant_only" options={[["", "Everybody"], ["yes", `Only the tenant ${tenant}`]]}
+              <Field label="Applies to" name="tenant_only" options={[["", "All callers"], ["yes", `Only the tenant ${tenant}`]]}
                 value={tenantOnly ? "yes" : ""} onInput={(value) => setTenantOnly(value !== "")} />
             )}
-            <Field label="Reason" name="reason" required placeholder="a forum about SQL" />
+            <Field label="Reason" name="reason" required placeholder="Forum posts contain SQL" />
           </Form>
         )}
       </Loaded>
@@ -53,7 +53,7 @@ function Exclusions({ x }: { x: Trial }) {
     <>
       {[...new Set(x.exclusions.map((e) => e.argument))].map((argument) => (
         <div key={argument}>
-          <p>On the route <code>{x.route}</code>, these rules no longer check <code>{argument}</code>:</p>
+          <p>On the route <code>{x.route}</code>, these rules will skip <code>{argument}</code>:</p>
           <ul>
             {x.exclusions.filter((e) => e.argument === argument).map((e) => (
               <li key={e.rule}>{words?.get(String(e.rule))?.message} <small>rule {e.rule}</small></li>
@@ -68,22 +68,22 @@ function Exclusions({ x }: { x: Trial }) {
 /** What became of the same request with the exclusions. */
 function Outcome({ x }: { x: Trial }) {
   if (x.passes) {
-    return <p><Badge state="good">Tried</Badge> The same request passes {x.exclusions.length > 0 ? "then" : "already"}.</p>;
+    return <p><Badge state="good">Tested</Badge> This request {x.exclusions.length > 0 ? "passes with these exclusions" : "already passes"}.</p>;
   }
   if (x.limit && (x.tried || x.exclusions.length === 0)) {
-    return <p><Badge state="bad">Still refused</Badge> It is above the limit {x.limit}. No exclusion changes that.</p>;
+    return <p><Badge state="bad">Still blocked</Badge> The request exceeds the firewall limit {x.limit}. Exclusions do not change limits.</p>;
   }
   if (x.tried || x.exclusions.length === 0) {
-    return <p><Badge state="bad">Still refused</Badge> Its rules must be excluded for the whole route.</p>;
+    return <p><Badge state="bad">Still blocked</Badge> Exclude each rule for the whole route instead.</p>;
   }
-  return <p><Badge state="warn">Not tried</Badge> No node has the request any more. The exclusions follow its line in the access log.</p>;
+  return <p><Badge state="warn">Not tested</Badge> The request is no longer in memory. These exclusions are based on its access log entry.</p>;
 }
 
 function Others({ others, onLeave }: { others: Trial["others"]; onLeave: () => void }) {
   const href = useHref();
   const { requests, clients, complete, latest } = others;
   return (
-    <section class="hits" aria-label="Other requests of the last 24 hours">
+    <section class="hits" aria-label="Other requests in the last 24 hours">
       <p>
         In the last 24 hours, {!complete && "at least "}<strong>{exact(requests)}</strong> other {requests === 1 ? "request" : "requests"} would
         have passed{requests > 0 && `, from ${exact(clients)} ${clients === 1 ? "address" : "addresses"}`}.

@@ -14,9 +14,9 @@ type StoredRule = Schema<"SecurityRule">;
 
 /** What the families of rules look for, for people who do not know the Core Rule Set. */
 const families = [
-  ["", "All"], ["sqli", "SQL injection"], ["xss", "Scripts in pages"], ["rce", "Commands"], ["lfi", "System files"], ["rfi", "Remote files"], ["php", "PHP"],
-  ["injection-php", "PHP code"], ["injection-java", "Java code"], ["injection-generic", "Code"], ["nosql", "NoSQL injection"], ["ssrf", "Requests to internal hosts"], ["ssti", "Templates"], ["ldap", "LDAP"], ["protocol", "Broken protocol"],
-  ["disclosure", "Leaks in responses"], ["mail", "Mail"], ["reputation-scanner", "Scanners"], ["own", "Other"],
+  ["", "All"], ["sqli", "SQL injection"], ["xss", "Cross-site scripting"], ["rce", "Command injection"], ["lfi", "Local file inclusion"], ["rfi", "Remote file inclusion"], ["php", "PHP"],
+  ["injection-php", "PHP injection"], ["injection-java", "Java injection"], ["injection-generic", "Code injection"], ["nosql", "NoSQL injection"], ["ssrf", "Server-side request forgery"], ["ssti", "Template injection"], ["ldap", "LDAP injection"], ["protocol", "Protocol violations"],
+  ["disclosure", "Leaks in responses"], ["mail", "Mail injection"], ["reputation-scanner", "Scanners"], ["own", "Other"],
 ] as const;
 
 /** Exclusions and settings made by operators, and all firewall rules with what they detect. */
@@ -34,18 +34,18 @@ export function Rules() {
       <Matched items={hits.data?.by.rule ?? []} />
       <h2>All firewall rules</h2>
       <Filters>
-        <Find name="q" label="Number, text or tag" />
-        <Choice name="family" label="Against" options={families} />
+        <Find name="q" label="Rule ID, text or tag" />
+        <Choice name="family" label="Category" options={families} />
       </Filters>
       <Table<Rule> name="rules" prefix="r." deps={[q, family]} id={(r) => String(r.id)}
         load={(page, signal) => ok(api.GET("/api/v1/firewall-rules", { params: { query: { ...page, ...(q && { q }), ...(family && { family }) } }, signal }))}
-        empty={<Empty title="No matching rules"><p>The firewall may be off on every route (waf.mode), or a filter hides the rules.</p></Empty>}
+        empty={<Empty title="No matching rules"><p>Clear the filters, or check that the firewall is enabled (waf.mode).</p></Empty>}
         columns={[
           { title: "Rule", cell: (r) => <code>{r.id}</code>, text: (r) => r.id, sort: "id" },
-          { title: "Finds", cell: (r) => r.message, text: (r) => r.message },
-          { title: "Against", cell: (r) => families.find(([f]) => f === r.family)?.[1] ?? r.family, text: (r) => r.family, minor: true },
+          { title: "Description", cell: (r) => r.message, text: (r) => r.message },
+          { title: "Category", cell: (r) => families.find(([f]) => f === r.family)?.[1] ?? r.family, text: (r) => r.family, minor: true },
           { title: "Paranoia", cell: (r) => r.paranoia || "–", text: (r) => r.paranoia, number: true, minor: true },
-          { title: "Last 24 h", number: true, text: (r) => matched.get(String(r.id)) ?? 0,
+          { title: "Matches (24 h)", number: true, text: (r) => matched.get(String(r.id)) ?? 0,
             cell: (r) => matched.has(String(r.id)) ? <a href={href("/security", undefined, { rule: String(r.id), range: "24h" })}>{exact(matched.get(String(r.id)) ?? 0)}</a> : "–" },
           { title: "", cell: (r) => may("admin") && <button type="button" class="quiet" onClick={() => {
             setChosen(r.id);
@@ -91,7 +91,7 @@ function StoredRules() {
     const name = r.name ?? "";
     await api.DELETE("/api/v1/security-rules/{name}", { params: { path: { name } } });
     changed();
-    toast(`${name} is no longer in force.`, async () => {
+    toast(`${name} removed`, async () => {
       await api.PUT("/api/v1/security-rules/{name}", { params: { path: { name } }, body: settingOf(r) });
       changed();
     });
@@ -100,16 +100,16 @@ function StoredRules() {
     <section class="inforce">
       <h2>Exclusions and settings</h2>
       <Loaded of={rules} lines={2}>
-        {({ items }) => items.length === 0 ? <p>No exclusions. When a rule treats requests of your customers as attacks, exclude it for their route or tenant.</p> : (
+        {({ items }) => items.length === 0 ? <p>No exclusions. If a rule matches legitimate requests, exclude it for that route or tenant.</p> : (
           <ul>
             {items.map((r) => (
               <li key={r.name}>
                 <div>
-                  {r.mode ? <Badge state="info">Firewall: {r.mode}</Badge> : r.threshold ? <Badge state="info">Threshold {r.threshold}</Badge> : <><Icon name="shield" /> Without <code>{r.rule ?? r.tag}</code></>}
-                  {" "}for {r.tenant ?? "everybody"} on {r.route ?? "every route"}{r.argument && <> in <code>{r.argument}</code></>}
+                  {r.mode ? <Badge state="info">Firewall: {r.mode}</Badge> : r.threshold ? <Badge state="info">Threshold {r.threshold}</Badge> : <><Icon name="shield" /> Excluded <code>{r.rule ?? r.tag}</code></>}
+                  {" "}for {r.tenant ?? "all callers"} on {r.route ?? "all routes"}{r.argument && <> in <code>{r.argument}</code></>}
                   <small> · {r.reason} · <Person name={r.updated_by ?? ""} />{r.updated_at && <>, <Time at={r.updated_at} as="ago" /></>}</small>
                 </div>
-                {may("admin") && <Action run={() => end(r)}>Undo</Action>}
+                {may("admin") && <Action run={() => end(r)}>Remove</Action>}
               </li>
             ))}
           </ul>

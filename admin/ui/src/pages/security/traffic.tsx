@@ -3,18 +3,18 @@ import { useHref, useQuery, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Badge, Empty, exact, Icon, Loaded, short, useLoad } from "../../kit";
 import { may } from "../../session";
-import { AllowDialog, BanDialog } from "./ban";
+import { BanDialog, ExceptionDialog } from "./ban";
 import { InForce } from "./bans";
 import { CountsChart } from "../requests/over";
 import { TenantName } from "../tenants/name";
 import { useRuleWords } from "./rulewords";
-import { allowTargets, banTargets, count, dimensions, filters, filtersOf, type Kind, kindOf, kinds, kindWords, mostlyBad, shareOf, standsOut, type Tally } from "./words";
+import { banTargets, count, dimensions, dimensionsOf, exceptionTargets, filters, filtersOf, type Kind, isHarmless, kindOf, kinds, kindWords, mostlyBad, shareOf, standsOut, type Tally } from "./words";
 
 type Counts = Schema<"RequestCounts">;
 
 const shown = 8;
 
-/** Refused requests over time, and their common properties. Each value is a filter. */
+/** Rejected requests over time, and their common properties. Each value is a filter. */
 export function Traffic() {
   const [query, setQuery] = useQuery();
   const range = useRange();
@@ -29,10 +29,10 @@ export function Traffic() {
     [key, range.since, range.until, kind, by],
     { every: range.seconds > 900 ? 60_000 : 15_000 },
   );
-  const [dialog, setDialog] = useState<"allow" | { targets: string[]; chosen: string[] }>();
+  const [dialog, setDialog] = useState<"exception" | { targets: string[]; chosen: string[] }>();
   const bans = banTargets(asked);
-  const allowances = allowTargets(asked);
-  const blockNetworks = (data: Counts) => {
+  const exceptions = exceptionTargets(asked);
+  const banNetworks = (data: Counts) => {
     const networks = (data.by.network ?? []).filter((n) => count(n, kind) > 0);
     const target = (n: { value: string }) => banTargets({ ...asked, address: n.value })[0] ?? n.value;
     setDialog({ targets: networks.map(target), chosen: networks.filter((n) => mostlyBad(n, data.total, kind)).map(target) });
@@ -47,25 +47,27 @@ export function Traffic() {
             <Coverage counts={data} />
             {data.total.requests === 0 ? <Nothing filtered={key !== "{}"} /> : (
               <>
-                <StandOut counts={data} kind={kind} onBlock={() => blockNetworks(data)} />
+                {kind === "hostile" && count(data.total, kind) === 0 && <p class="none">No suspicious requests {range.within}.</p>}
+                {kind === "invalid" && <p class="none">This includes your services' own 4xx responses, such as 404, which are rarely attacks.</p>}
+                <StandOut counts={data} kind={kind} onBan={() => banNetworks(data)} />
                 <Over counts={data} kind={kind} />
               </>
             )}
             <div class="dimensions">
-              {dimensions.map((d) => <Dimension key={d.name} {...d} counts={data} kind={kind} />)}
+              {dimensionsOf(kind).map((d) => <Dimension key={d.name} {...d} counts={data} kind={kind} />)}
             </div>
           </>
         )}
       </Loaded>
-      {may("operator") && (bans.length > 0 || allowances.length > 0) && (
+      {may("operator") && (bans.length > 0 || exceptions.length > 0) && (
         <div class="act">
-          {bans.length > 0 && <button type="button" class="danger" onClick={() => setDialog({ targets: bans, chosen: bans.slice(0, 1) })}><Icon name="shield" /> Block this</button>}
-          {allowances.length > 0 && <button type="button" onClick={() => setDialog("allow")}>Let in</button>}
+          {bans.length > 0 && <button type="button" class="danger" onClick={() => setDialog({ targets: bans, chosen: bans.slice(0, 1) })}><Icon name="shield" /> Ban…</button>}
+          {exceptions.length > 0 && <button type="button" onClick={() => setDialog("exception")}>Exempt from bans…</button>}
           <button type="button" class="quiet" onClick={() => setQuery(Object.fromEntries(filters.map(([name]) => [name, undefined])), "push")}>Clear filters</button>
         </div>
       )}
       {typeof dialog === "object" && <BanDialog {...dialog} why={why(kind, counts.data?.total)} onClose={() => setDialog(undefined)} />}
-      {dialog === "allow" && <AllowDialog targets={allowances} onClose={() => setDialog(undefined)} />}
+      {dialog === "exception" && <ExceptionDialog targets={exceptions} onClose={() => setDialog(undefined)} />}
       <InForce />
     </>
   );
@@ -75,14 +77,14 @@ function why(kind: Kind, total: Tally | undefined): string {
   return total ? `${kindWords[kind]}: ${exact(count(total, kind))} requests` : "";
 }
 
-/** How many requests were refused for each reason. A click filters by the reason. */
+/** How many requests were rejected for each reason. A click filters by the reason. */
 function Kinds({ total, at }: { total: Tally; at: Kind }) {
   const [, setQuery] = useQuery();
-  const all: readonly (readonly [Kind, string])[] = [["suspect", "All but limits"], ...kinds.filter(([kind]) => kind === at || count(total, kind) > 0)];
+  const all: readonly (readonly [Kind, string])[] = [["hostile", kindWords.hostile], ...kinds.filter(([kind]) => kind === at || count(total, kind) > 0)];
   return (
-    <div class="kinds" role="group" aria-label="Refused for">
+    <div class="kinds" role="group" aria-label="Request type">
       {all.map(([kind, words]) => (
-        <button key={kind} type="button" aria-pressed={kind === at} onClick={() => setQuery({ kind: kind === "suspect" ? undefined : kind }, "push")}>
+        <button key={kind} type="button" aria-pressed={kind === at} onClick={() => setQuery({ kind: kind === "hostile" ? undefined : kind }, "push")}>
           <span>{words}</span> <strong>{short(count(total, kind))}</strong>
         </button>
       ))}
@@ -94,17 +96,17 @@ function Kinds({ total, at }: { total: Tally; at: Kind }) {
 function Coverage({ counts }: { counts: Counts }) {
   const notes = [
     counts.missing.length > 0 && `${counts.missing.join(", ")} did not respond.`,
-    !counts.complete && `There were too many requests to count: the numbers begin at ${new Date(counts.since).toLocaleTimeString([], { hourCycle: "h23" })}.`,
-    counts.sample && "The access log is not written to a file, so only the latest requests that the nodes keep in memory are counted, and not all good ones.",
+    !counts.complete && `There were too many requests to count, so the numbers start at ${new Date(counts.since).toLocaleTimeString([], { hourCycle: "h23" })}.`,
+    counts.sample && "The access log is not written to a file, so only a sample of recent requests is counted.",
   ].filter(Boolean);
   return notes.length > 0 ? <p class="coverage"><Badge state="warn">Incomplete</Badge> {notes.join(" ")}</p> : null;
 }
 
 function Over({ counts, kind }: { counts: Counts; kind: Kind }) {
   return (
-    <CountsChart counts={counts} label="Refused and good requests" series={[
-      { label: kindWords[kind], of: (t) => count(t, kind), color: kind === "limit" ? 2 : "bad", area: true },
-      { label: "Good", of: (t) => t.good, color: 1 },
+    <CountsChart counts={counts} label="Requests" series={[
+      { label: kindWords[kind], of: (t) => count(t, kind), color: isHarmless(kind) ? 2 : "bad", area: true },
+      { label: "Successful", of: (t) => t.good, color: 1 },
     ]} />
   );
 }
@@ -119,11 +121,11 @@ function Filtered() {
   return (
     <div class="chips" role="group" aria-label="Filters">
       {given.map(([name, words]) => (
-        <button key={name} type="button" aria-label={`Remove the filter ${words} ${asked[name] ?? ""}`} onClick={() => setQuery({ [name]: undefined }, "push")}>
+        <button key={name} type="button" aria-label={`Remove filter ${words} ${asked[name] ?? ""}`} onClick={() => setQuery({ [name]: undefined }, "push")}>
           <small>{words}</small> <span>{asked[name]}</span> <Icon name="close" />
         </button>
       ))}
-      <a href={href("/requests", undefined, { ...asked, kind: kindOf(query.kind) })}>Show these requests</a>
+      <a href={href("/requests", undefined, { ...asked, kind: kindOf(query.kind) })}>View requests</a>
     </div>
   );
 }
@@ -131,39 +133,39 @@ function Filtered() {
 function Nothing({ filtered }: { filtered: boolean }) {
   return (
     <Empty title={filtered ? "No requests match these filters" : "No requests in this time range"}>
-      <p>{filtered ? "Remove a filter, or choose a longer time range above." : "Choose a longer time range above."}</p>
+      <p>{filtered ? "Remove a filter or choose a longer time range." : "Choose a longer time range."}</p>
     </Empty>
   );
 }
 
 /**
- * Values that most refused requests have in common, but few good ones. A value that is already a filter stays
+ * Values that most rejected requests have in common, but few good ones. A value that is already a filter stays
  * in its place, so that nobody clicks on another one by mistake.
  */
-function StandOut({ counts, kind, onBlock }: { counts: Counts; kind: Kind; onBlock: () => void }) {
+function StandOut({ counts, kind, onBan }: { counts: Counts; kind: Kind; onBan: () => void }) {
   const [query, setQuery] = useQuery();
-  const found = dimensions.flatMap((d) => {
+  const found = dimensionsOf(kind).flatMap((d) => {
     const first = counts.by[d.name]?.[0];
     return first && standsOut(first, counts.total, kind) ? [{ ...d, first }] : [];
   }).slice(0, 3);
   const networks = (counts.by.network ?? []).filter((n) => mostlyBad(n, counts.total, kind));
   const together = networks.length > 1 ? networks.reduce((sum, n) => sum + shareOf(n, counts.total, kind), 0) : 0;
-  if (kind === "limit") return <p class="none">These are customers over a limit. The page of a tenant says which limit it is, and raises it.</p>;
+  if (kind === "limit") return <p class="none">These callers exceeded a rate limit, which is rarely an attack. To raise a limit, open the tenant's page.</p>;
   if (found.length === 0 && together < 0.4) return null;
   return (
-    <section class="standout" aria-label="What stands out">
-      <h2><Icon name="warning" /> Stands out</h2>
+    <section class="standout" aria-label="Patterns">
+      <h2><Icon name="warning" /> Patterns</h2>
       {found.map(({ name, one, filter, first }) => {
         const on = query[filter] === first.value;
         return (
           <button key={name} type="button" aria-pressed={on} onClick={() => setQuery({ [filter]: on ? undefined : first.value }, "push")}>
             <small>{one}</small> <span>{first.value}</span>{" "}
-            <strong>{Math.round(shareOf(first, counts.total, kind) * 100)} %</strong>
+            <strong>{Math.round(shareOf(first, counts.total, kind) * 100)}%</strong>
           </button>
         );
       })}
       {together >= 0.4 && may("operator") && (
-        <button type="button" onClick={onBlock}><Icon name="shield" /> <span>Block {networks.length} networks</span> <strong>{Math.round(together * 100)} %</strong></button>
+        <button type="button" onClick={onBan}><Icon name="shield" /> <span>Ban {networks.length} networks</span> <strong>{Math.round(together * 100)}%</strong></button>
       )}
     </section>
   );
@@ -175,8 +177,8 @@ function Dimension({ name, title, filter, counts, kind }: (typeof dimensions)[nu
   const items = (counts.by[name] ?? []).filter((i) => count(i, kind) > 0);
   if (items.length === 0) return null;
   return (
-    <section class="dimension" aria-label={title}>
-      <h2>{title} <small>{kindWords[kind].toLowerCase()} · good</small></h2>
+    <section class={isHarmless(kind) ? "dimension harmless" : "dimension"} aria-label={title}>
+      <h2>{title} <small>{kindWords[kind].toLowerCase()} · successful</small></h2>
       <ul>
         {items.map((i) => (
           <li key={i.value}>
@@ -184,7 +186,7 @@ function Dimension({ name, title, filter, counts, kind }: (typeof dimensions)[nu
               <span class="share" style={{ width: `${Math.min(shareOf(i, counts.total, kind), 1) * 100}%` }} />
               <span class="value" title={i.value}>{name === "rule" && words ? <>{words.get(i.value)?.message ?? "Rule"} <small>{i.value}</small></> : name === "tenant" ? <TenantName id={i.value} /> : i.value}</span>{" "}
               <span class="count" title={`${exact(count(i, kind))} ${kindWords[kind].toLowerCase()}`}>{short(count(i, kind))}</span>{" "}
-              <span class="good" title={`${exact(i.good)} good`}>{short(i.good)}</span>
+              <span class="good" title={`${exact(i.good)} successful`}>{short(i.good)}</span>
             </button>
           </li>
         ))}

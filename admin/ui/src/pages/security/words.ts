@@ -4,32 +4,37 @@ import type { Schema } from "../../api/client";
 export type Tally = Schema<"Tally">;
 export type Item = Schema<"TalliedItem">;
 
-/** Reasons for which requests are refused, as the API names them. */
+/** Reasons for which requests are rejected, as the API names them. */
 export const kinds = [
-  ["auth", "Sign-in"],
-  ["limit", "Over a limit"],
+  ["auth", "Authentication"],
+  ["limit", "Rate limited"],
   ["attack", "Firewall"],
   ["ban", "Banned"],
-  ["invalid", "Not found, malformed"],
+  ["invalid", "Other 4xx"],
 ] as const;
 
-/** suspect: refused, but not by a limit. A customer over its quota is no attacker. */
-export type Kind = "suspect" | (typeof kinds)[number][0];
+/** hostile: all of them, except what customers do every day: exceed a limit, or get a service's own 404. */
+export type Kind = "hostile" | (typeof kinds)[number][0];
 
 export function kindOf(text: string | undefined): Kind {
-  return kinds.find(([kind]) => kind === text)?.[0] ?? "suspect";
+  return kinds.find(([kind]) => kind === text)?.[0] ?? "hostile";
 }
 
 /** How many of the requests are of a kind. */
 export function count(t: Tally, kind: Kind): number {
-  return kind === "suspect" ? t.refused - t.limit : t[kind];
+  return kind === "hostile" ? t.refused - t.limit - t.benign : t[kind];
 }
 
-export const kindWords: Record<Kind, string> = { suspect: "Suspect", ...(Object.fromEntries(kinds) as Record<Exclude<Kind, "suspect">, string>) };
+/** Whether requests of a kind are usually no attack, so that they are not shown in red. */
+export function isHarmless(kind: Kind): boolean {
+  return kind === "limit" || kind === "invalid";
+}
 
-/** Properties that refused requests can have in common. Each value can be a filter in the view's address. */
+export const kindWords: Record<Kind, string> = { hostile: "Suspicious", ...(Object.fromEntries(kinds) as Record<Exclude<Kind, "hostile">, string>) };
+
+/** Properties that rejected requests can have in common. Each value can be a filter in the view's address. */
 export const dimensions = [
-  { name: "address", title: "Addresses", one: "address", filter: "address" },
+  { name: "address", title: "IP addresses", one: "address", filter: "address" },
   { name: "network", title: "Networks", one: "network", filter: "address" },
   { name: "path", title: "Paths", one: "path", filter: "path" },
   { name: "agent", title: "User agents", one: "user agent", filter: "agent" },
@@ -41,9 +46,14 @@ export const dimensions = [
   { name: "subject", title: "Subjects", one: "subject", filter: "subject" },
 ] as const;
 
+/** The dimensions by which a kind is ranked. Customers are not ranked by the 404s that they get. */
+export function dimensionsOf(kind: Kind): readonly (typeof dimensions)[number][] {
+  return dimensions.filter((d) => kind !== "invalid" || !["tenant", "key", "subject"].includes(d.name));
+}
+
 /** Filters that the pages Security and Requests share, with their labels. */
 export const filters = [
-  ["address", "Address or network"],
+  ["address", "IP address or network"],
   ["path", "Path"],
   ["agent", "User agent"],
   ["tenant", "Tenant"],
@@ -64,9 +74,9 @@ export function filtersOf(query: Query): Partial<Record<FilterName, string>> {
 
 /** Filters that can be the target of a ban, the most specific first. */
 const bannable: FilterName[] = ["key", "subject", "address", "agent", "path", "tenant", "asn", "country", "route"];
-const allowable: FilterName[] = ["key", "subject", "tenant", "address"];
+const exemptable: FilterName[] = ["key", "subject", "tenant", "address"];
 
-/** The target of a ban or an allowance for a filter: path=/login. */
+/** The target of a ban or an exception for a filter: path=/login. */
 export function target(name: FilterName, value: string): string {
   return name === "address" ? value : `${name}=${value}`;
 }
@@ -77,8 +87,8 @@ export function banTargets(query: Query): string[] {
   return each.length > 1 ? [each.join(" and "), ...each] : each;
 }
 
-export function allowTargets(query: Query): string[] {
-  return targetsOf(allowable, query);
+export function exceptionTargets(query: Query): string[] {
+  return targetsOf(exemptable, query);
 }
 
 function targetsOf(names: FilterName[], query: Query): string[] {
@@ -88,7 +98,7 @@ function targetsOf(names: FilterName[], query: Query): string[] {
   });
 }
 
-/** Whether a value stands out: many refused requests have it, and a much smaller share of the good ones. */
+/** Whether a value stands out: many rejected requests have it, and a much smaller share of the good ones. */
 export function standsOut(item: Tally, total: Tally, kind: Kind): boolean {
   return shareOf(item, total, kind) >= 0.4 && mostlyBad(item, total, kind);
 }

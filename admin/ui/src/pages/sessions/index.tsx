@@ -33,7 +33,7 @@ export function UserSessions({ tenant, turn, onTotal }: UserSessionsProps) {
   const [ended, setEnded] = useState<string>();
   const end = async (id: string) => {
     await ok(api.DELETE("/api/v1/sessions/{id}", { params: { path: { id } } }));
-    toast("The session has ended");
+    toast("Session ended");
     setEnded(id);
   };
   const ofTenant: Column<Session> = {
@@ -52,14 +52,14 @@ export function UserSessions({ tenant, turn, onTotal }: UserSessionsProps) {
     },
     ...(tenant ? [] : [ofTenant]),
     { title: "Application", minor: true, cell: (s) => s.application, text: (s) => s.application },
-    { title: "From", minor: true, cell: (s) => <span title={s.user_agent}>{s.address}</span>, text: (s) => s.address },
-    { title: "Began", sort: "began", minor: true, cell: (s) => <Time at={s.began} as="ago" />, text: (s) => s.began },
+    { title: "IP address", minor: true, cell: (s) => <span title={s.user_agent}>{s.address}</span>, text: (s) => s.address },
+    { title: "Started", sort: "began", minor: true, cell: (s) => <Time at={s.began} as="ago" />, text: (s) => s.began },
     { title: "Last used", minor: !tenant, cell: (s) => <Time at={s.last_seen} as="ago" />, text: (s) => s.last_seen },
     { title: "", number: true, cell: (s) => may("operator") && <Action run={() => end(s.id)}>End</Action> },
   ];
   return (
     <>
-      <Filters><Find name="q" label="E-mail address or subject" /></Filters>
+      <Filters><Find name="q" label="Email or subject" /></Filters>
       <Table name="sessions" columns={columns} id={(s) => s.id} deps={[q, tenant, turn, ended]} order="-began" every={15_000}
         load={async ({ sort, ...page }, signal) => {
           const query = { ...page, sort: sort === "began" ? "began" as const : "-began" as const, ...(q && { q }), ...(tenant && { tenant }) };
@@ -68,8 +68,8 @@ export function UserSessions({ tenant, turn, onTotal }: UserSessionsProps) {
           return result;
         }}
         empty={(
-          <Empty title={q ? "No matching sessions" : "Nobody is logged in"}>
-            <p>Users are listed while they are logged in through <code>auth.logins</code>. Callers with a token or an API key have no session.</p>
+          <Empty title={q ? "No matching sessions" : "No active sessions"}>
+            <p>Users appear here while they are logged in through <code>auth.logins</code>. Callers with a token or an API key have no session.</p>
           </Empty>
         )} />
     </>

@@ -45,14 +45,14 @@ export function SignIn() {
       if (location.pathname === "/ui/signin") route("/ui/", true);
     }}>
       <Field name="token" label="Token" type="password" required autoFocus={!provider}
-        help={<><code>admin.token</code> of the configuration or the data directory. On a node, <code>sluice ui</code> prints a link to sign in without it.</>} />
+        help={<>Enter <code>admin.token</code> from the configuration or the data directory. Or run <code>sluice ui</code> on a node to get a sign-in link.</>} />
     </Form>
   );
   return (
     <main class="signin">
       <h1>sluice</h1>
       {error ? <p class="signin-why bad" role="alert">{error}</p> : last && (
-        <p class="signin-why" role="alert">Your session has ended. Sign in to continue where you were.</p>
+        <p class="signin-why" role="alert">Your session has ended. Sign in to continue where you left off.</p>
       )}
       {logout && <p class="signin-why">You are still signed in at {new URL(logout).hostname}. <a href={logout}>Sign out there</a></p>}
       {!ways && <button type="button" class="main" onClick={() => location.reload()}>Try again</button>}
@@ -74,7 +74,7 @@ function said(error: unknown): string {
 async function arrive(route: (url: string, replace?: boolean) => void): Promise<void> {
   const query = new URLSearchParams(location.search);
   const link = new URLSearchParams(location.hash.slice(1)).get("link");
-  const [code, state, refused] = ["code", "state", "error"].map((name) => query.get(name));
+  const [code, state, rejected] = ["code", "state", "error"].map((name) => query.get(name));
   if (location.pathname !== "/ui/signin" || !(link ?? state)) {
     return look();
   }
@@ -82,7 +82,7 @@ async function arrive(route: (url: string, replace?: boolean) => void): Promise<
   const next = sessionStorage.getItem(wanted) ?? "/ui/";
   sessionStorage.removeItem(wanted);
   try {
-    if (refused) throw new Error(`The provider refused the sign-in: ${query.get("error_description") ?? refused}`);
+    if (rejected) throw new Error(`The identity provider rejected the sign-in: ${query.get("error_description") ?? rejected}`);
     await signIn(link ? { link } : { code: code ?? "", state: state ?? "" });
     if (next === nowhere) close();
     route(next.startsWith("/ui/") ? next : "/ui/", true);

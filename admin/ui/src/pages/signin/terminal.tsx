@@ -5,7 +5,7 @@ import { operator } from "../../session";
 import { useStore } from "../../store";
 import "./signin.css";
 
-/** The page that sluice login opens. It is not in the navigation. */
+/** The page that sluice auth login opens. It is not in the navigation. */
 export const terminal = { path: "/terminal", title: "Sign in a terminal", view: Terminal };
 
 function Terminal() {
@@ -21,8 +21,8 @@ function Terminal() {
       {done ? <p role="status">Your terminal is signed in. You can close this tab.</p> : (
         <Form submit="Sign in the terminal" onSubmit={approve}>
           <p>
-            The terminal will act as <strong>{who?.display_name}</strong> with the role {who?.role}. Enter only a code
-            that you got by running <code>sluice login</code> yourself, and never one that somebody has sent you.
+            The terminal will act as <strong>{who?.display_name}</strong> with the {who?.role} role. Only enter a code
+            that you got by running <code>sluice auth login</code> yourself. Never enter a code that someone sent you.
           </p>
           <Field name="code" label="Code" placeholder="XXXX-XXXX-XXXX" required autoFocus />
         </Form>

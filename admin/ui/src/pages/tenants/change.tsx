@@ -31,8 +31,30 @@ export function ChangeLimits({ id, tenant, etag, quota, tokenTier, onClose, onDo
   const nextTier = tier ? all.find((t) => t.name === tier) : fromToken;
   const next = own.requests > 0 ? own : nextTier && quotaOf(nextTier);
   const save = async (values: Record<string, string>) => {
+    const body = { tier: values.tier || null, limit: limitOf(values) ?? null };
+    await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id }, header: etag ? { "If-Match": etag } : {} }, body }));
+    onDone();
+  };
+  const name = useTenantName(id);
+  return (
+    <Dialog title={`Change limits for ${name}`} onClose={onClose}>
+      <Form submit="Save" onSubmit={save} onCancel={onClose}>
+        {all.length > 0 && (
+          <Field label="Tier" name="tier" value={tier} onInput={setTier}
+            options={[["", fromToken?.name ? `From the token (${fromToken.name})` : "From the token"], ...all.map((t): [string, string] => [t.name ?? "", `${t.name ?? ""}: ${tierWords(t)}`])]} />
+        )}
+        <LimitFields pointer="#/limit" limit={tenant.limit ?? { per }} help="Overrides the tier's quota. Leave blank to use the tier's." onInput={(l) => setOwn({ ...l })} />
+        {next && quota && <Preview id={id} quota={quota} next={next} />}
+      </Form>
+    </Dialog>
+  );
+}
+
+/** Sets a tenant's name, billing details and notes. */
+export function EditDetails({ id, tenant, etag, onClose, onDone }: ChangeProps & { tenant: Schema<"Tenant">; etag: string }) {
+  const save = async (values: Record<string, string>) => {
     const body = {
-      tier: values.tier || null, limit: limitOf(values) ?? null, name: values.name || null, notes: values.notes || null,
+      name: values.name || null, notes: values.notes || null,
       billing_id: values.billing_id || null, billing_day: values.billing_day ? whole(values.billing_day) : null,
     };
     await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id }, header: etag ? { "If-Match": etag } : {} }, body }));
@@ -40,18 +62,12 @@ export function ChangeLimits({ id, tenant, etag, quota, tokenTier, onClose, onDo
   };
   const name = useTenantName(id);
   return (
-    <Dialog title={`Limits of ${name}`} onClose={onClose}>
-      <Form submit="Apply" onSubmit={save} onCancel={onClose}>
-        {all.length > 0 && (
-          <Field label="Tier" name="tier" value={tier} onInput={setTier}
-            options={[["", fromToken?.name ? `from its token (${fromToken.name})` : "from its token"], ...all.map((t): [string, string] => [t.name ?? "", `${t.name ?? ""}: ${tierWords(t)}`])]} />
-        )}
-        <LimitFields pointer="#/limit" limit={tenant.limit ?? { per }} help="For this tenant. Empty: the tier's limit." onInput={(l) => setOwn({ ...l })} />
-        {next && quota && <Preview id={id} quota={quota} next={next} />}
-        <Field label="Name" name="name" value={tenant.name} />
-        <Field label="Billing ID" name="billing_id" value={tenant.billing_id} help="In the billing system that gets its usage. Empty: its own id." />
-        <Field label="Billing day" name="billing_day" type="whole" value={tenant.billing_day} help="On which its months begin, 1 to 31. A change begins a new count. Empty: the 1st." />
-        <Field label="Notes" name="notes" type="area" value={tenant.notes} help="For other operators." />
+    <Dialog title={`Edit ${name}`} onClose={onClose}>
+      <Form submit="Save" onSubmit={save} onCancel={onClose}>
+        <Field label="Name" name="name" value={tenant.name} autoFocus help="Defaults to org_name in the tenant's tokens." />
+        <Field label="Billing ID" name="billing_id" value={tenant.billing_id} help="The customer's ID in your billing system. Defaults to the tenant ID." />
+        <Field label="Billing day" name="billing_day" type="whole" value={tenant.billing_day} help="The day of the month (1 to 31) when the billing period starts. Defaults to 1. Changing it resets monthly counts." />
+        <Field label="Notes" name="notes" type="area" value={tenant.notes} help="Visible only to operators." />
       </Form>
     </Dialog>
   );
@@ -66,8 +82,8 @@ export function Suspend({ id, onClose, onDone }: ChangeProps) {
   return (
     <Dialog title={`Suspend ${name}`} onClose={onClose}>
       <Form submit="Suspend" look="danger" onSubmit={suspend} onCancel={onClose}>
-        <p>All requests of {name} are rejected with 403 on every node, until you resume it.</p>
-        <Field label="Reason" name="reason" required autoFocus help="Its callers see it, too." placeholder="Unpaid since November" />
+        <p>All requests from {name} will be rejected with 403 until you resume the tenant.</p>
+        <Field label="Reason" name="reason" required autoFocus help="The tenant sees this reason in error responses." placeholder="Unpaid since November" />
       </Form>
     </Dialog>
   );
@@ -88,13 +104,13 @@ export function RouteLimit({ id, route, own, usage, onClose, onDone }: ChangePro
   };
   const tenant = useTenantName(id);
   return (
-    <Dialog title={route ? `${tenant} on ${route}` : `Limit of ${tenant} on a route`} onClose={onClose}>
+    <Dialog title={route ? `Limit for ${tenant} on ${route}` : `Add a route limit for ${tenant}`} onClose={onClose}>
       <Loaded of={routes} lines={3}>
         {() => (
-          <Form submit="Apply" onSubmit={save} onCancel={onClose}>
+          <Form submit="Save" onSubmit={save} onCancel={onClose}>
             {!route && <Field label="Route" name="route" pointer="#/routes" value={name} onInput={setChosen} options={all.map((r): [string, string] => [r.name, r.name])} />}
             <LimitFields key={name} pointer={`#/routes/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`} limit={limit ?? { per: usual?.per }} required={!limit}
-              unit={unit} budget={unit !== undefined} help={limit ? "Empty: the route's own limit applies again." : "Replaces the route's own limit."} />
+              unit={unit} budget={unit !== undefined} help={limit ? "Leave blank to use the route's limit." : "Overrides the route's limit for this tenant."} />
           </Form>
         )}
       </Loaded>
@@ -128,23 +144,26 @@ export function Preview({ id, quota, next }: { id: string; quota: Usage; next: P
   return (
     <div class={`tenant-preview ${over ? "bad" : ""}`} role="status">
       <p>
-        {exact(quota.used)} are used now, {percent(quota.used / quota.limit)} of {exact(quota.limit)}.{" "}
-        {same && next.requests !== quota.limit && (over ? <strong>With {exact(next.requests)} its requests are refused from now on, until use has fallen below that.</strong>
-          : <>With {exact(next.requests)} it is {percent(quota.used / next.requests)}.</>)}
+        Current usage: {exact(quota.used)} of {exact(quota.limit)} ({percent(quota.used / quota.limit)}).{" "}
+        {same && next.requests !== quota.limit && (over ? <strong>New requests will be rejected until usage drops below {exact(next.requests)}.</strong>
+          : <>That is {percent(quota.used / next.requests)} of the new limit.</>)}
       </p>
-      {peak && peak.requests > 0 && (
-        <p>
-          Its traffic is known for the last {duration(peak.knownMs)}.{" "}
-          {partial ? "In that time it needed" : <>Its busiest {windowWords(next.per)}, from <Time at={peak.from} />, needed</>} {exact(peak.requests)}:{" "}
-          {peak.requests > next.requests ? <strong>{exact(peak.requests - next.requests)} too many.</strong>
-            : partial ? `that is too short to tell whether the new limit is enough for a whole ${windowWords(next.per)}.` : "the new limit allows that."}
-        </p>
-      )}
+      {peak && peak.requests > 0 && <p><PeakEffect peak={peak} next={next} partial={partial} /></p>}
     </div>
   );
 }
 
-/** The window with the most requests. Refused ones count too, since the tenant needed them. */
+/** What a limit would have done to the busiest window. partial: the known traffic is shorter than one window. */
+function PeakEffect({ peak, next, partial }: { peak: ReturnType<typeof busiest>; next: Pick<Limit, "requests" | "per">; partial: boolean }) {
+  const window = windowWords(next.per);
+  const when = partial ? `In the last ${duration(peak.knownMs)}`
+    : <>In the busiest {window} of the last {duration(peak.knownMs)} (from <Time at={peak.from} as="minute" />)</>;
+  const requests = `${exact(peak.requests)} ${peak.requests === 1 ? "request" : "requests"}`;
+  if (peak.requests > next.requests) return <>{when}, this limit would have <strong>rejected {exact(peak.requests - next.requests)}</strong> of {requests}.</>;
+  return <>{when}, this limit would have covered the tenant's {requests}.{partial && ` There is no data for a full ${window} yet.`}</>;
+}
+
+/** The window with the most requests. Rejected ones count too, since the tenant needed them. */
 function busiest(h: Schema<"TenantHistory">, seconds: number): { from: string; requests: number; knownMs: number } {
   const step = h.step_seconds;
   const counts = new Map<number, number>();

@@ -6,13 +6,13 @@ import { amount } from "./usage-chart";
 type Waiting = Schema<"WaitingUsage">;
 
 const reasons: Record<Waiting["reason"], [State, string]> = {
-  next_round: ["info", "waits for the next round"],
-  sending: ["info", "is being sent"],
-  receiver: ["warn", "the receiver fails"],
-  no_billing_id: ["warn", "needs a billing ID"],
+  next_round: ["info", "scheduled"],
+  sending: ["info", "sending"],
+  receiver: ["warn", "receiver failing"],
+  no_billing_id: ["warn", "billing ID missing"],
   refused: ["bad", "rejected by the receiver"],
   unconfirmed: ["bad", "not confirmed"],
-  removed: ["warn", "its export was removed"],
+  removed: ["warn", "export removed"],
 };
 
 /** What a tenant has used and the billing systems do not have yet. If nothing waits, there is no section. */
@@ -21,9 +21,9 @@ export function NotExported({ tenant }: { tenant: string }) {
   const send = async () => {
     const left = await ok(api.POST("/api/v1/usage:send", { body: { tenant } }));
     waiting.reload();
-    if (left.missing.length > 0) throw new Error(`The latest usage of ${left.missing.join(", ")} was not sent.`);
-    if (left.waiting.some((w) => w.reason !== "next_round")) throw new Error("Some usage was not sent. The table says why.");
-    toast("The usage is exported");
+    if (left.missing.length > 0) throw new Error(`Recent usage from ${left.missing.join(", ")} was not exported.`);
+    if (left.waiting.some((w) => w.reason !== "next_round")) throw new Error("Some usage was not exported. See the table for details.");
+    toast("Usage exported");
   };
   const usageIsOff = waiting.error instanceof ApiError && waiting.error.status === 409; // the report says so
   if (waiting.error && !usageIsOff) return <Failure error={waiting.error} retry={waiting.reload} />;
@@ -32,7 +32,7 @@ export function NotExported({ tenant }: { tenant: string }) {
   return (
     <section class="tenant-part">
       <header><h2>Waiting for export</h2>{may("operator") && <Action run={send}>Export now</Action>}</header>
-      <div class="tenant-scroll" tabIndex={0} role="region" aria-label="Usage that waits for export">
+      <div class="tenant-scroll" tabIndex={0} role="region" aria-label="Usage waiting for export">
         <table class="tenant-lines">
           <thead>
             <tr>
@@ -62,8 +62,8 @@ function Why({ of: w }: { of: Waiting }) {
       <Badge state={state}>{words}</Badge>
       {w.detail && <small class="below">{w.detail}</small>}
       {w.reason === "unconfirmed" ? (
-        <small class="below">The receiver may have it, so it is not sent again. If it does not: <code>sluice usage send --unconfirmed</code></small>
-      ) : w.given_up && <small class="below">It is tried again only when you export now.</small>}
+        <small class="below">Not retried, because the receiver may already have it. To resend it, run <code>sluice usage send --unconfirmed</code></small>
+      ) : w.given_up && <small class="below">Automatic retries have stopped. Select Export now to retry.</small>}
     </>
   );
 }

@@ -26,7 +26,7 @@ export function Traffic({ tenant }: { tenant: string }) {
         <Chart label="Requests" unit={`${per}, ${within}`} controls={controls} times={times} series={series} />
       ) : (
         <Panel title="Requests">
-          <p class="tenant-quiet">No traffic {range.within}, or none that was counted over time: each node does that for 200 tenants. Its requests are listed below.</p>
+          <p class="tenant-quiet">No traffic recorded {range.within}. Each node charts up to 200 tenants. Individual requests are listed below.</p>
         </Panel>
       )}
     </Loaded>
@@ -50,7 +50,7 @@ function lines(h: History, times: readonly number[]): Series[] {
   };
   const series: Series[] = h.items.slice(0, most).sort((a, b) => a.name.localeCompare(b.name)).map((item) => ({ label: item.name, values: counts([item], (s) => s.requests), area: h.items.length === 1 }));
   if (h.items.length > most) series.push({ label: `${short(h.items.length - most)} others`, values: counts(h.items.slice(most), (s) => s.requests) });
-  const refused = counts(h.items, (s) => s.limited);
-  if (refused.some((n) => n > 0)) series.push({ label: "refused with 429", values: refused, color: "bad" });
+  const limited = counts(h.items, (s) => s.limited);
+  if (limited.some((n) => n > 0)) series.push({ label: "rate limited", values: limited, color: "bad" });
   return series;
 }

@@ -23,7 +23,7 @@ export interface Line {
 function Part({ title, all, children }: { title: string; all: string; children: ComponentChildren }) {
   return (
     <section class="tenant-part">
-      <header><h2>{title}</h2><a href={all}>All</a></header>
+      <header><h2>{title}</h2><a href={all}>View all</a></header>
       {children}
     </section>
   );
@@ -50,7 +50,7 @@ export function Requests({ tenant }: { tenant: string }) {
       {load.data && load.data.failed.length > 0 && (
         <Part title="Errors" all={href("/requests", undefined, { tenant, status: "5xx" })}><RequestLines lines={load.data.failed} /></Part>
       )}
-      <Part title="Latest requests" all={href("/requests", undefined, { tenant })}>
+      <Part title="Recent requests" all={href("/requests", undefined, { tenant })}>
         <Loaded of={load} lines={4}>
           {({ latest }) => latest.length > 0 ? <RequestLines lines={latest} /> : <p class="tenant-quiet">None in this time range.</p>}
         </Loaded>
@@ -64,7 +64,7 @@ export function RequestLines({ lines }: { lines: readonly Line[] }) {
   return (
     <div class="tenant-scroll">
       <table class="tenant-lines">
-        <thead><tr><th scope="col">Time</th><th scope="col">Status</th><th scope="col">Request</th><th scope="col" class="number">Duration</th><th scope="col" class="minor">From</th></tr></thead>
+        <thead><tr><th scope="col">Time</th><th scope="col">Status</th><th scope="col">Request</th><th scope="col" class="number">Duration</th><th scope="col" class="minor">IP address</th></tr></thead>
         <tbody>
           {lines.map((r) => (
             <tr key={r.request_id}>
@@ -90,12 +90,12 @@ export function Events({ tenant }: { tenant: string }) {
   })), [tenant, since, until], { every: 15_000 });
   const lines = (load.data?.items ?? []) as unknown as Line[];
   return (
-    <Part title="Attacks and other events" all={href("/security", undefined, { tenant })}>
+    <Part title="Security events" all={href("/security", undefined, { tenant })}>
       <Loaded of={load} lines={2}>
         {() => lines.length === 0 ? <p class="tenant-quiet">None in this time range.</p> : (
           <div class="tenant-scroll">
             <table class="tenant-lines">
-              <thead><tr><th scope="col">Time</th><th scope="col">Kind</th><th scope="col">Request</th><th scope="col" class="minor">From</th></tr></thead>
+              <thead><tr><th scope="col">Time</th><th scope="col">Type</th><th scope="col">Request</th><th scope="col" class="minor">IP address</th></tr></thead>
               <tbody>
                 {lines.map((e, i) => (
                   <tr key={`${e.request_id ?? ""}${i}`}>
@@ -121,7 +121,7 @@ export function Changes({ tenant }: { tenant: string }) {
   return (
     <Part title="Changes" all={href("/audit", undefined, { kind: "tenant", id: tenant })}>
       <Loaded of={load} lines={2}>
-        {({ items }) => items.length === 0 ? <p class="tenant-quiet">Nobody has changed anything. Its tokens and the configuration apply.</p> : (
+        {({ items }) => items.length === 0 ? <p class="tenant-quiet">No changes yet. This tenant's settings come from its tokens and the configuration.</p> : (
           <table class="tenant-lines tenant-changes">
             <tbody>
               {items.map((e) => (

@@ -32,22 +32,22 @@ export function TenantList() {
     { title: "Tier", cell: (t) => <TierOf tenant={t} />, text: (t) => t.tier, minor: true },
     { title: "429s, last hour", sort: "refused", number: true, minor: true, cell: (t) => exact(t.refused), text: (t) => t.refused },
     { title: "Last seen", sort: "last_seen", minor: true, cell: (t) => (t.last_seen ? <Time at={t.last_seen} as="ago" /> : <small>not recently</small>), text: (t) => t.last_seen },
-    { title: "State", cell: (t) => <TenantState of={t} />, text: (t) => (t.suspended ? `suspended: ${t.suspended}` : stateWord(t)) },
+    { title: "Status", cell: (t) => <TenantState of={t} />, text: (t) => (t.suspended ? `suspended: ${t.suspended}` : stateWord(t)) },
   ];
   const filtered = q ?? above ?? tier ?? state;
   return (
     <div class="tenants">
       <header class="tenants-head">
         <h1>Tenants {seen && <small>{exact(seen.total)}</small>}</h1>
-        {may("operator") && <button type="button" onClick={() => setAdding(true)}><Icon name="plus" /> Set up a tenant</button>}
+        {may("operator") && <button type="button" onClick={() => setAdding(true)}><Icon name="plus" /> New tenant</button>}
       </header>
       <Filters>
-        <Find name="q" label="Id or name" />
-        <Choice name="above" label="Quota used" options={[["", "any"], ["0.5", "above 50 %"], ["0.8", "above 80 %"], ["0.999999", "all of it"]]} />
-        <Choice name="tier" label="Tier" options={[["", "all"], ...(tiers.data?.items ?? []).map((t): [string, string] => [t.name ?? "", t.name ?? ""])]} />
-        <Choice name="state" label="State" options={[["", "all"], ["suspended", "suspended"], ["raised", "limit raised"], ["unknown", "not set up"]]} />
+        <Find name="q" label="ID or name" />
+        <Choice name="above" label="Quota used" options={[["", "Any"], ["0.5", "Over 50%"], ["0.8", "Over 80%"], ["0.999999", "100%"]]} />
+        <Choice name="tier" label="Tier" options={[["", "All"], ...(tiers.data?.items ?? []).map((t): [string, string] => [t.name ?? "", t.name ?? ""])]} />
+        <Choice name="state" label="Status" options={[["", "All"], ["suspended", "Suspended"], ["raised", "Limit raised"], ["unknown", "Not configured"]]} />
       </Filters>
-      {seen && seen.missing.length > 0 && <p role="status"><Badge state="warn">{seen.missing.join(", ")} did not respond: the figures do not include it</Badge></p>}
+      {seen && seen.missing.length > 0 && <p role="status"><Badge state="warn">{seen.missing.join(", ")} did not respond, so these numbers are incomplete</Badge></p>}
       <Table
         name="tenants" columns={columns} id={(t) => t.tenant} deps={[q, above, tier, state]} order="-used_ratio" every={10_000}
         load={async (page, signal) => {
@@ -57,9 +57,9 @@ export function TenantList() {
           setSeen({ total: result.total, missing: result.missing });
           return result;
         }}
-        empty={filtered ? <Empty title="No matching tenants"><p><a href={href("/tenants")}>Show all</a></p></Empty> : (
+        empty={filtered ? <Empty title="No matching tenants"><p><a href={href("/tenants")}>Clear filters</a></p></Empty> : (
           <Empty title="No tenants yet">
-            <p>Tenants are listed after their first request. To set one up before that:</p>
+            <p>Tenants appear after their first request. To create one in advance:</p>
             <Command text="sluice tenant set acme --tier premium" />
           </Empty>
         )}
@@ -84,11 +84,11 @@ function NewTenant({ tiers, onClose }: { tiers: readonly string[]; onClose: () =
     route(href("/tenants", id));
   };
   return (
-    <Dialog title="Set up a tenant" onClose={onClose}>
-      <Form submit="Set up" onSubmit={create} onCancel={onClose}>
-        <Field label="Id" name="id" required autoFocus placeholder="org_8Yx2" help="Exactly as in its tokens." />
-        <Field label="Name" name="name" placeholder="Acme Corporation" help="Lists and searches show it. Empty: the org_name of its tokens." />
-        <Field label="Tier" name="tier" options={[["", "from its token"], ...tiers.map((t): [string, string] => [t, t])]} />
+    <Dialog title="New tenant" onClose={onClose}>
+      <Form submit="Create" onSubmit={create} onCancel={onClose}>
+        <Field label="ID" name="id" required autoFocus placeholder="org_8Yx2" help="Must match the tenant ID in its tokens exactly." />
+        <Field label="Name" name="name" placeholder="Acme Corporation" help="Defaults to org_name in the tenant's tokens." />
+        <Field label="Tier" name="tier" options={[["", "From the token"], ...tiers.map((t): [string, string] => [t, t])]} />
       </Form>
     </Dialog>
   );

@@ -76,22 +76,22 @@ export function Plan({ id, tenant, usage, onDone }: PlanProps) {
         <h2>Limits</h2>
         {may("operator") && (
           <>
-            <button type="button" onClick={() => setDoing({ route: "" })}><Icon name="plus" /> Limit on a route</button>
-            <button type="button" disabled={!usage.data} onClick={() => setDoing("credit")}><Icon name="plus" /> Credit</button>
-            <button type="button" disabled={!usage.data} onClick={() => setDoing("correct")}>Correct use</button>
+            <button type="button" onClick={() => setDoing({ route: "" })}><Icon name="plus" /> Add route limit</button>
+            <button type="button" disabled={!usage.data} onClick={() => setDoing("credit")}><Icon name="plus" /> Add credit</button>
+            <button type="button" disabled={!usage.data} onClick={() => setDoing("correct")}>Adjust usage</button>
           </>
         )}
       </header>
       <Loaded of={usage} lines={2}>{(u) => <Limits items={withBalances(u.items)} tenant={tenant} change={change} />}</Loaded>
       {account.data && <Ledger id={id} balances={account.data.balances} items={account.data.items} onDone={done} />}
       {tenant?.notes && <p class="tenant-quiet">{tenant.notes}</p>}
-      {doing === "credit" && <AddCredit {...dialog} items={items} onDone={() => done(`${name} has got the credit`)} />}
-      {doing === "correct" && <Correct {...dialog} items={items} onDone={() => done(`The use of ${name} is corrected`)} />}
+      {doing === "credit" && <AddCredit {...dialog} items={items} onDone={() => done(`Credit added for ${name}`)} />}
+      {doing === "correct" && <Correct {...dialog} items={items} onDone={() => done(`Usage adjusted for ${name}`)} />}
       {typeof doing === "object" && "route" in doing && (
-        <RouteLimit {...dialog} route={doing.route} own={tenant?.routes} usage={items} onDone={() => done("The limit on the route has changed")} />
+        <RouteLimit {...dialog} route={doing.route} own={tenant?.routes} usage={items} onDone={() => done("Route limit updated")} />
       )}
       {typeof doing === "object" && "limit" in doing && (
-        <OwnAmounts {...dialog} limit={doing.limit} own={tenant?.limits?.[doing.limit.policy]} onDone={() => done(`${doing.limit.policy} has changed for ${name}`)} />
+        <OwnAmounts {...dialog} limit={doing.limit} own={tenant?.limits?.[doing.limit.policy]} onDone={() => done(`Limit updated for ${name}`)} />
       )}
     </section>
   );
@@ -106,17 +106,17 @@ function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Te
   return (
     <div class="tenant-scroll">
       <table class="tenant-lines tenant-limits">
-        <thead><tr><th scope="col">On</th><th scope="col" class="number">Used</th><th scope="col" class="number">Limit</th><th scope="col">Share</th><th scope="col" class="minor">By node</th><td /></tr></thead>
+        <thead><tr><th scope="col">Applies to</th><th scope="col" class="number">Used</th><th scope="col" class="number">Limit</th><th scope="col">% used</th><th scope="col" class="minor">By node</th><td /></tr></thead>
         <tbody>
           {items.map((u) => (
             <tr key={`${u.policy} ${u.credit ?? ""}`}>
               {u.reserve ? <td class="tenant-reserve">then {u.reserve}{u.routes && <small class="below">on {u.routes.join(", ")}</small>}</td> : <td><LimitName limit={u} tenant={tenant} /></td>}
               <td class="number">{amount(u.used, u)}
-                {u.corrected !== undefined && <small class="below">corrected by {amount(u.corrected, u)}</small>}
+                {u.corrected !== undefined && <small class="below">adjusted by {amount(u.corrected, u)}</small>}
               </td>
-              <td class="number">{amount(u.limit, u)} <small>{u.credit ? "once" : `/ ${windowWords(u.per ?? u.window)}`}</small>
-                {u.billing_day && !u.reserve && <small class="below">from day {u.billing_day}</small>}
-                {u.concurrent && <small class="below">{exact(u.under_way ?? 0)} of {exact(u.concurrent)} at once</small>}
+              <td class="number">{amount(u.limit, u)} <small>{u.credit ? "one-time" : `/ ${windowWords(u.per ?? u.window)}`}</small>
+                {u.billing_day && !u.reserve && <small class="below">resets on day {u.billing_day}</small>}
+                {u.concurrent && <small class="below">{exact(u.under_way ?? 0)} of {exact(u.concurrent)} concurrent</small>}
               </td>
               <td><Meter value={u.used} of={u.limit} label={`Used on ${titleOf(u.policy)}`} /></td>
               <td class="minor">
@@ -124,7 +124,7 @@ function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Te
                 {u.silent && <Badge state="warn">{u.silent.join(", ")} did not respond</Badge>}
               </td>
               <td class="tenant-action">
-                {changeable(u) && <button type="button" class="quiet" aria-label={`Change ${titleOf(u.policy)}`} onClick={() => change(u)}>Change</button>}
+                {changeable(u) && <button type="button" class="quiet" aria-label={`Edit ${titleOf(u.policy)}`} onClick={() => change(u)}>Edit</button>}
               </td>
             </tr>
           ))}
@@ -142,7 +142,7 @@ function LimitName({ limit: u, tenant }: { limit: Usage; tenant: Tenant | undefi
     <>
       {route ? <a href={href("/routes", route)}>{route}</a> : titleOf(u.policy)}
       {u.routes && <small class="below">on {u.routes.join(", ")}</small>}
-      {own && <small class="below">its own limit</small>}
+      {own && <small class="below">custom limit</small>}
     </>
   );
 }
@@ -154,12 +154,12 @@ function Ledger({ id, balances, items, onDone }: { id: string; balances: Schema<
   if (items.length === 0) return null;
   const remove = async (credit: string) => {
     await ok(api.DELETE("/api/v1/tenants/{id}/credits/{credit}", { params: { path: { id, credit } } }));
-    onDone(`The credit ${credit} is taken away`);
+    onDone(`Credit ${credit} removed`);
   };
   const line = (e: Schema<"LedgerEntry">) => (
     <tr key={e.n}>
       <td>{e.kind === "correction" ? e.kind : `${e.kind} ${e.id}`}<small class="below">{titleOf(e.limit)}</small></td>
-      <td class="number">{e.amount === undefined ? "not known" : `${exact(e.amount, 9)} ${e.unit ?? ""}`}</td>
+      <td class="number">{e.amount === undefined ? "unknown" : `${exact(e.amount, 9)} ${e.unit ?? ""}`}</td>
       <td>{e.reason}<small class="below">{e.by && <><Person name={e.by} />, </>}<Time at={e.at} /></small></td>
       <td class="minor">{e.until && <Time at={e.until} />}</td>
       <td class="tenant-action">{e.open && may("operator") && <Withdraw credit={e.id} remove={remove} />}</td>
@@ -170,14 +170,14 @@ function Ledger({ id, balances, items, onDone }: { id: string; balances: Schema<
       {balances.map((b, i) => (
         <p key={i}>
           Balance: <strong>{exact(b.amount, 9)} {b.unit ?? "requests"}</strong>{b.routes && ` for ${b.routes.join(", ")}`}
-          {!b.limit && ", which no limit of its plan uses"}
+          {!b.limit && " (not used by any limit of this tier)"}
           {b.expires && <small> · {exact(b.expiring ?? 0, 9)} expire <Time at={b.expires} as="ago" /></small>}
         </p>
       ))}
       <table class="tenant-lines">
         <thead>
           <tr>
-            <th scope="col">Ledger</th><th scope="col" class="number">Amount</th><th scope="col">Reason</th><th scope="col" class="minor">Until</th>
+            <th scope="col">Ledger</th><th scope="col" class="number">Amount</th><th scope="col">Reason</th><th scope="col" class="minor">Expires</th>
             <th scope="col" class="number"><a href={href("/audit", undefined, { kind: "account", id })}>Audit log</a></th>
           </tr>
         </thead>
@@ -191,8 +191,8 @@ function Ledger({ id, balances, items, onDone }: { id: string; balances: Schema<
 /** Takes a credit away after a second click, because that cannot be undone. */
 function Withdraw({ credit, remove }: { credit: string; remove: (credit: string) => Promise<void> }) {
   const [asked, setAsked] = useState(false);
-  if (asked) return <Action look="danger" run={() => remove(credit)}>Take the rest away</Action>;
-  return <button type="button" class="quiet" aria-label={`Remove the credit ${credit}`} onClick={() => setAsked(true)}>Remove</button>;
+  if (asked) return <Action look="danger" run={() => remove(credit)}>Remove remaining credit</Action>;
+  return <button type="button" class="quiet" aria-label={`Remove credit ${credit}`} onClick={() => setAsked(true)}>Remove</button>;
 }
 
 interface DialogProps {
@@ -212,7 +212,7 @@ function BookingFields({ items, help }: { items: readonly Usage[]; help: (limit:
     <>
       <Field label="Limit" name="limit" value={name} onInput={setName}
         options={limits.map((u) => [u.policy, `${titleOf(u.policy)}: ${amount(u.limit, u)} per ${windowWords(u.per ?? u.window)}`] as const)} />
-      <Field label={`Amount, in ${chosen?.unit ?? "requests"}`} name="amount" required help={chosen && help(chosen)} />
+      <Field label={`Amount (${chosen?.unit ?? "requests"})`} name="amount" required help={chosen && help(chosen)} />
     </>
   );
 }
@@ -225,11 +225,11 @@ function AddCredit({ id, name, items, onClose, onDone }: DialogProps & { items: 
     onDone();
   };
   return (
-    <Dialog title={`Credit for ${name}`} onClose={onClose}>
+    <Dialog title={`Add credit for ${name}`} onClose={onClose}>
       <Form submit="Add" onSubmit={save} onCancel={onClose}>
-        <BookingFields items={items} help={() => "It is used when the limit is used up, does not renew, and outlasts a change of tier."} />
+        <BookingFields items={items} help={() => "Spent after the limit is reached. Credit does not renew, and is kept if the tier changes."} />
         <Field label="Expires" name="for" value="365d" options={[["365d", "in a year"], ["90d", "in 90 days"], ["30d", "in 30 days"], ["7d", "in 7 days"]]} />
-        <Field label="Order number" name="id" help="Optional. A credit with the same one is added only once." />
+        <Field label="Order number" name="id" help="Optional. Prevents adding the same credit twice." />
         <Field label="Reason" name="reason" required placeholder="Bought on 3 November" />
       </Form>
     </Dialog>
@@ -245,11 +245,11 @@ function Correct({ id, name, items, onClose, onDone }: DialogProps & { items: re
     onDone();
   };
   return (
-    <Dialog title={`Correct the use of ${name}`} onClose={onClose}>
-      <Form submit="Correct" onSubmit={save} onCancel={onClose}>
-        <Field label="Correction" name="direction" value="refund" options={[["refund", "Refund: it has used less"], ["charge", "Charge: it has used more"]]} />
-        <BookingFields items={items} help={(u) => `It has used ${amount(u.used, u)}. Usage reports and billing exports do not change.`} />
-        <Field label="Reason" name="reason" required placeholder="Our retries in incident 7" help="For the audit log." />
+    <Dialog title={`Adjust usage for ${name}`} onClose={onClose}>
+      <Form submit="Adjust" onSubmit={save} onCancel={onClose}>
+        <Field label="Correction" name="direction" value="refund" options={[["refund", "Refund: decrease usage"], ["charge", "Charge: increase usage"]]} />
+        <BookingFields items={items} help={(u) => `Current usage: ${amount(u.used, u)}. Usage reports and billing exports are not affected.`} />
+        <Field label="Reason" name="reason" required placeholder="Our retries in incident 7" help="Shown in the audit log." />
       </Form>
     </Dialog>
   );
@@ -269,13 +269,13 @@ function OwnAmounts({ id, name, limit, own, onClose, onDone }: DialogProps & { l
   const at = `#/limits/${limit.policy}`;
   const unit = limit.unit ?? "requests";
   return (
-    <Dialog title={`${name} on ${titleOf(limit.policy)}`} onClose={onClose}>
+    <Dialog title={`Limit for ${name} on ${titleOf(limit.policy)}`} onClose={onClose}>
       <Loaded of={tiers} lines={4}>
         {() => (
-          <Form submit="Apply" onSubmit={save} onCancel={onClose}>
-            <Field label={`Limit, in ${unit} per ${windowWords(limit.per ?? limit.window)}`} name="size" pointer={`${at}/${member}`} value={own?.[member]} autoFocus
-              help={`Now ${amount(limit.limit, limit)}. Empty: as in its tier. What it has used stays.`} />
-            <Field label={`Overage, in ${unit}`} name="overage" pointer={`${at}/overage`} value={own?.overage} help="0: none. Empty: as in its tier." />
+          <Form submit="Save" onSubmit={save} onCancel={onClose}>
+            <Field label={`Limit (${unit} per ${windowWords(limit.per ?? limit.window)})`} name="size" pointer={`${at}/${member}`} value={own?.[member]} autoFocus
+              help={`Currently ${amount(limit.limit, limit)}. Leave blank to use the tier's limit. Usage is not reset.`} />
+            <Field label={`Overage (${unit})`} name="overage" pointer={`${at}/overage`} value={own?.overage} help="Enter 0 for no overage. Leave blank to use the tier's." />
           </Form>
         )}
       </Loaded>

@@ -21,15 +21,15 @@ export interface Applied {
 }
 
 /** What has rejected some of a tenant's requests with 429. */
-export interface Refuser {
+export interface Cause {
   /** quota, burst or concurrent of a limit; or service, or ban. */
   part: string;
   id: string;
   requests: number;
 }
 
-export interface Refusers {
-  items: readonly Refuser[];
+export interface Rejections {
+  items: readonly Cause[];
   /** The logs do not have all requests. */
   sample: boolean;
 }
@@ -50,19 +50,19 @@ export function useApplied(id: string, tenant: Schema<"Tenant"> | undefined, tie
     };
     const own = tiers.items.find((t) => t.name === tier);
     const ofTier = own && quotaOf(own);
-    add("tenant", "its quota", tenant?.limit ? { concurrent: ofTier?.concurrent, ...tenant.limit } : ofTier, tenant?.raise);
+    add("tenant", "the quota", tenant?.limit ? { concurrent: ofTier?.concurrent, ...tenant.limit } : ofTier, tenant?.raise);
     for (const { name = "", requests, budget, per, unit } of own ? limitsOf(own).slice(1) : []) {
       const size = tenant?.limits?.[name];
       add(name, `the limit ${name}`, { requests: size?.requests ?? requests, budget: size?.budget ?? budget, per }, tenant?.limit_raises?.[name], unit);
     }
-    for (const r of routes.items) add(`route:${r.name}`, `the limit of the route ${r.name}`, tenant?.routes?.[r.name] ?? r.limit, tenant?.route_raises?.[r.name], r.limit?.unit);
-    for (const k of keys.items) add(`key:${k.id}`, `the limit of the key ${k.name}`, k.limit, k.raise);
+    for (const r of routes.items) add(`route:${r.name}`, `the limit on route ${r.name}`, tenant?.routes?.[r.name] ?? r.limit, tenant?.route_raises?.[r.name], r.limit?.unit);
+    for (const k of keys.items) add(`key:${k.id}`, `the limit on key ${k.name}`, k.limit, k.raise);
     return all;
   }, [id, tenant, tier]);
 }
 
-/** What has refused a tenant's requests in the time range, the most frequent first. */
-export function useRefusers(tenant: string): Load<Refusers> {
+/** What has rejected a tenant's requests in the time range, the most frequent first. */
+export function useRejections(tenant: string): Load<Rejections> {
   const { since, until } = useRange();
   return useLoad(async (signal) => {
     const counts = await ok(api.GET("/api/v1/requests:count", {
@@ -76,34 +76,34 @@ export function useRefusers(tenant: string): Load<Refusers> {
   }, [tenant, since, until], { every: 15_000 });
 }
 
-function partWords({ part }: Refuser, limit: Applied["limit"]): string {
-  if (part === "burst" && limit.burst) return `faster than its burst of ${limit.burst.rate}`;
-  if (part === "concurrent" && limit.concurrent) return `more than ${exact(limit.concurrent)} at once`;
+function partWords({ part }: Cause, limit: Applied["limit"]): string {
+  if (part === "burst" && limit.burst) return `burst rate of ${limit.burst.rate}`;
+  if (part === "concurrent" && limit.concurrent) return `${exact(limit.concurrent)} concurrent requests`;
   return limitWords({ requests: limit.requests, budget: limit.budget, per: limit.per, unit: limit.unit });
 }
 
 /** Says which limits reject requests with 429, each with a button to raise it. */
-export function Refusals({ tenant, refusers, applied, onRaise }: {
+export function RejectionCauses({ tenant, rejections, applied, onRaise }: {
   tenant: string;
-  refusers: Refusers;
+  rejections: Rejections;
   applied: readonly Applied[];
-  onRaise: (of: Refuser) => void;
+  onRaise: (of: Cause) => void;
 }) {
   const href = useHref();
   const { within } = useRange();
-  if (refusers.items.length === 0) return null;
+  if (rejections.items.length === 0) return null;
   return (
-    <section class="tenant-refusals" aria-label="Why it gets 429">
-      <header><h2>Why it gets 429 <small>{within}</small></h2><a href={href("/requests", undefined, { tenant, status: "429" })}>These requests</a></header>
+    <section class="tenant-rejections" aria-label="Rate-limited requests">
+      <header><h2>Rate-limited requests <small>{within}</small></h2><a href={href("/requests", undefined, { tenant, status: "429" })}>View requests</a></header>
       <ul>
-        {refusers.items.map((r) => {
+        {rejections.items.map((r) => {
           const of = r.part === "service" ? undefined : applied.find((a) => a.id === r.id);
-          const other = { service: `the service behind ${r.id.replace("route:", "the route ")}, not by sluice`, ban: "a ban; see Security" }[r.part];
+          const other = { service: `the service behind ${r.id.replace("route:", "route ")} (not by sluice)`, ban: "a ban (see Security)" }[r.part];
           return (
             <li key={r.part + r.id}>
               <span>
-                {refusers.sample && "At least "}<strong>{exact(r.requests)}</strong> refused by{" "}
-                {of ? <><strong>{of.title}</strong>{of.raise ? ", which is raised now" : `: ${partWords(r, of.limit)}`}</> : other ?? `the limit ${r.id}`}
+                {rejections.sample && "At least "}<strong>{exact(r.requests)}</strong> rejected by{" "}
+                {of ? <><strong>{of.title}</strong>{of.raise ? " (now raised)" : `: ${partWords(r, of.limit)}`}</> : other ?? `the limit ${r.id}`}
               </span>
               {of && may("operator") && <button type="button" aria-label={`Raise ${of.title}`} onClick={() => onRaise(r)}>Raise</button>}
             </li>
@@ -134,7 +134,7 @@ export function Raises({ tenant, applied, onEnded }: { tenant: string; applied: 
       {applied.map(({ id, title, limit, raise }) => raise && (
         <div key={id} class="tenant-preview tenant-raise">
           <p><strong>Raised</strong> {title}: {limitWords(limit)} until <Time at={raise.until} as="minute" />. Reason: “<bdi>{raise.reason}</bdi>”</p>
-          {may("operator") && <Action run={() => endRaise(tenant, id).then(onEnded)}>End it</Action>}
+          {may("operator") && <Action run={() => endRaise(tenant, id).then(onEnded)}>End raise</Action>}
         </div>
       ))}
     </>
@@ -144,27 +144,27 @@ export function Raises({ tenant, applied, onEnded }: { tenant: string; applied: 
 interface RaiseProps {
   tenant: string;
   applied: Load<Applied[]>;
-  refusers: readonly Refuser[];
-  /** The refusal that the operator wants to end. undefined: the most frequent one. */
-  first: Refuser | undefined;
+  rejections: readonly Cause[];
+  /** The cause that the operator wants to end. undefined: the most frequent one. */
+  first: Cause | undefined;
   usage: readonly Usage[];
   onClose: () => void;
   onDone: (raised: Applied) => void;
 }
 
-/** Raises one of a tenant's limits until a given time. It proposes twice as much of what refuses. */
+/** Raises one of a tenant's limits until a given time. It proposes twice as much of the limit that rejects. */
 export function RaiseLimit({ applied, ...rest }: RaiseProps) {
   const name = useTenantName(rest.tenant);
   return (
-    <Dialog title={`Raise a limit of ${name}`} onClose={rest.onClose}>
+    <Dialog title={`Raise a limit for ${name}`} onClose={rest.onClose}>
       <Loaded of={applied} lines={6}>{(all) => all.length > 0 && <RaiseForm {...rest} all={all} />}</Loaded>
     </Dialog>
   );
 }
 
-function RaiseForm({ tenant, all, refusers, first, usage, onClose, onDone }: Omit<RaiseProps, "applied"> & { all: readonly Applied[] }) {
-  const refusing = [...(first ? [first] : []), ...refusers].filter((r) => r.part !== "service" && all.some((a) => a.id === r.id));
-  const [id, setId] = useState(refusing[0]?.id ?? "tenant");
+function RaiseForm({ tenant, all, rejections, first, usage, onClose, onDone }: Omit<RaiseProps, "applied"> & { all: readonly Applied[] }) {
+  const exceeded = [...(first ? [first] : []), ...rejections].filter((r) => r.part !== "service" && all.some((a) => a.id === r.id));
+  const [id, setId] = useState(exceeded[0]?.id ?? "tenant");
   const [typed, setTyped] = useState<{ requests: number; per: string }>();
   const of = all.find((a) => a.id === id) ?? all[0];
   if (!of) return null;
@@ -173,7 +173,7 @@ function RaiseForm({ tenant, all, refusers, first, usage, onClose, onDone }: Omi
   const size = used ? used.limit / 10 ** (used.decimals ?? 0) : of.limit.budget ?? of.limit.requests ?? 0;
   const limit = { ...of.limit, budget: size, unit: used ? used.unit : of.limit.unit };
   const isBudget = isNamed(id) ? of.limit.unit !== undefined : id.startsWith("route:") && limit.unit !== undefined;
-  const part = refusing.find((r) => r.id === id)?.part ?? "quota";
+  const part = exceeded.find((r) => r.id === id)?.part ?? "quota";
   const twice = (n: number, what: string) => (part === what ? 2 * n : n);
   const next = typed ?? { requests: twice(size, "quota"), per: limit.per ?? "1h" };
   const [rate = "", unit = "s"] = limit.burst?.rate.split("/") ?? [];
@@ -201,18 +201,18 @@ function RaiseForm({ tenant, all, refusers, first, usage, onClose, onDone }: Omi
   };
   return (
     <Form submit="Raise" onSubmit={raise} onCancel={onClose}>
-      <Field label="Limit" name="which" pointer="#/route" value={id} onInput={choose} help={`Now ${limitWords(limit)}.`}
-        options={all.map((a) => [a.id, `${a.title.replace(/^the limit (of the )?/, "")}${refusing.some((r) => r.id === a.id) ? " (refuses)" : ""}`] as const)} />
+      <Field label="Limit" name="which" pointer="#/route" value={id} onInput={choose} help={`Currently ${limitWords(limit)}.`}
+        options={all.map((a) => [a.id, `${a.title.replace(/^the (limit (on )?)?/, "")}${exceeded.some((r) => r.id === a.id) ? " (exceeded)" : ""}`] as const)} />
       <div key={id}>
         <LimitFields pointer="#/limit" limit={next} unit={limit.unit} budget={isBudget} required onInput={(l) => setTyped({ ...l })} />
         {limit.burst && (
-          <Field label={`Burst, in requests per ${{ s: "second", m: "minute", h: "hour" }[unit] ?? unit}`} name="burst" pointer="#/limit/burst" required value={twice(Number(rate), "burst")} />
+          <Field label={`Burst rate (requests per ${{ s: "second", m: "minute", h: "hour" }[unit] ?? unit})`} name="burst" pointer="#/limit/burst" required value={twice(Number(rate), "burst")} />
         )}
-        {limit.concurrent && <Field label="Requests at once" name="concurrent" type="whole" pointer="#/limit/concurrent" required value={twice(limit.concurrent, "concurrent")} />}
+        {limit.concurrent && <Field label="Concurrent requests" name="concurrent" type="whole" pointer="#/limit/concurrent" required value={twice(limit.concurrent, "concurrent")} />}
       </div>
       {used && id === "tenant" && next.requests > 0 && <Preview id={tenant} quota={used} next={next} />}
-      <Field label="For" name="for" value="1h" options={[["1h", "1 hour"], ["4h", "4 hours"], ["24h", "1 day"], ["7d", "7 days"], ["30d", "30 days"]]}
-        help="After that, the previous limit applies again." />
+      <Field label="Duration" name="for" value="1h" options={[["1h", "1 hour"], ["4h", "4 hours"], ["24h", "1 day"], ["7d", "7 days"], ["30d", "30 days"]]}
+        help="The previous limit is restored automatically." />
       <Field label="Reason" name="reason" required autoFocus placeholder="Import of last year's orders" />
     </Form>
   );

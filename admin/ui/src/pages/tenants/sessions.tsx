@@ -15,7 +15,7 @@ export function TenantSessions({ tenant }: { tenant: string }) {
   const name = useTenantName(tenant);
   const endAll = async ({ reason = "" }: Record<string, string>) => {
     const { ended } = await ok(api.POST("/api/v1/sessions:end", { body: { tenant, reason } }));
-    toast(ended === 1 ? "1 session has ended" : `${exact(ended)} sessions have ended`);
+    toast(ended === 1 ? "1 session ended" : `${exact(ended)} sessions ended`);
     setAsking(false);
     setTurn(turn + 1);
   };
@@ -27,9 +27,9 @@ export function TenantSessions({ tenant }: { tenant: string }) {
       </header>
       <UserSessions tenant={tenant} turn={turn} onTotal={setTotal} />
       {asking && (
-        <Dialog title={`End all sessions of ${name}`} onClose={() => setAsking(false)}>
-          <Form submit="End them" look="danger" onSubmit={endAll} onCancel={() => setAsking(false)}>
-            <p>All its users are logged out on every node, and their WebSockets close. They can log in again, unless you suspend the tenant.</p>
+        <Dialog title={`End all sessions for ${name}`} onClose={() => setAsking(false)}>
+          <Form submit="End sessions" look="danger" onSubmit={endAll} onCancel={() => setAsking(false)}>
+            <p>This logs out all of the tenant's users and closes their WebSockets. They can log in again unless you suspend the tenant.</p>
             <Field label="Reason" name="reason" autoFocus />
           </Form>
         </Dialog>
@@ -47,7 +47,7 @@ export function OperatorSessions() {
   };
   return (
     <section class="tenant-part">
-      <header><h2>Who is signed in now</h2></header>
+      <header><h2>Active sessions</h2></header>
       <Loaded of={load} lines={2}>{({ items }) => <SessionLines items={items} end={may("admin") ? end : undefined} />}</Loaded>
     </section>
   );
@@ -59,8 +59,8 @@ function SessionLines({ items, end }: { items: readonly Session[]; end: ((id: st
       <table class="tenant-lines">
         <thead>
           <tr>
-            <th scope="col">Person</th><th scope="col" class="minor">Role</th><th scope="col" class="minor">From</th>
-            <th scope="col" class="minor">Began</th><th scope="col">Last used</th><td />
+            <th scope="col">Operator</th><th scope="col" class="minor">Role</th><th scope="col" class="minor">IP address</th>
+            <th scope="col" class="minor">Started</th><th scope="col">Last used</th><td />
           </tr>
         </thead>
         <tbody>
@@ -72,7 +72,7 @@ function SessionLines({ items, end }: { items: readonly Session[]; end: ((id: st
               <td class="minor"><Time at={s.began} as="ago" /></td>
               <td>{s.link ? <Badge state="warn">unused link</Badge> : <Time at={s.last_seen} as="ago" />}</td>
               <td class="number">
-                {s.current ? <small>this session</small> : end && <Action look="quiet" run={() => end(s.id).then(() => toast("The session has ended"))}>End</Action>}
+                {s.current ? <small>this session</small> : end && <Action look="quiet" run={() => end(s.id).then(() => toast("Session ended"))}>End</Action>}
               </td>
             </tr>
           ))}

@@ -9,7 +9,7 @@ function stateOf(t: Facts): [State, string] {
   if (t.used >= t.limit) return [t.refused > 0 ? "bad" : "warn", "quota used up"];
   if (t.raised_until) return ["info", "limit raised"];
   if (t.refused > 0) return ["warn", "recent 429s"];
-  return ["good", "served"];
+  return ["good", "active"];
 }
 
 /** The state of a tenant in a word, for its page and for lists. */

@@ -4,7 +4,7 @@ import type { Schema } from "../../api/client";
 import { exact, Meter, Time } from "../../kit";
 import { windowWords } from "../tiers/limit";
 import { amount } from "./plan";
-import type { Refusers } from "./raise";
+import type { Rejections } from "./raise";
 import { tierSourceWords } from "./tier";
 
 interface SummaryProps {
@@ -12,36 +12,36 @@ interface SummaryProps {
   usage: Schema<"TenantUsage"> | undefined;
   /** Its row in the list of tenants. null: it has none. undefined: that is not known yet. */
   listed: Schema<"TenantUse"> | null | undefined;
-  refusers: Refusers | undefined;
+  rejections: Rejections | undefined;
 }
 
-/** A tenant's plan and how it fares, above the tabs of its page. */
-export function Summary({ tenant, usage, listed, refusers }: SummaryProps) {
+/** A tenant's tier and how it fares, above the tabs of its page. */
+export function Summary({ tenant, usage, listed, rejections }: SummaryProps) {
   const quota = usage?.items[0];
   return (
     <dl class="tenant-summary">
-      <Fact title="Plan" value={quota?.tier}>
-        {usage && tierSourceWords(usage.tier_source, usage.token_tier)}{tenant?.limit && "; with a limit of its own"}
+      <Fact title="Tier" value={quota?.tier}>
+        {usage && tierSourceWords(usage.tier_source, usage.token_tier)}{tenant?.limit && ", custom quota"}
       </Fact>
       <Fact title="Quota used" value={quota && <>{exact(quota.used)} <small>of {amount(quota.limit, quota)} / {windowWords(quota.per ?? quota.window)}</small></>}>
         {quota && <Meter value={quota.used} of={quota.limit} label="Quota used" />}
-        {quota?.reset && quota.used >= quota.limit && <div>more available <Time at={quota.reset} as="ago" /></div>}
+        {quota?.reset && quota.used >= quota.limit && <div>frees up <Time at={quota.reset} as="ago" /></div>}
       </Fact>
-      <Limited refusers={refusers} lastHour={listed?.refused ?? 0} />
+      <Limited rejections={rejections} lastHour={listed?.refused ?? 0} />
       <Fact title="Last request" value={listed?.last_seen && <Time at={listed.last_seen} as="ago" />}>
-        {listed === null && "never seen, and not set up"}
-        {listed && (listed.last_seen ? <Time at={listed.last_seen} /> : "not seen since the nodes started")}
+        {listed === null && "never seen or configured"}
+        {listed && (listed.last_seen ? <Time at={listed.last_seen} /> : "none since the nodes started")}
       </Fact>
     </dl>
   );
 }
 
-/** The sum of what "Why it gets 429" lists. Where the logs do not have all requests, the nodes' count. */
-function Limited({ refusers, lastHour }: { refusers: Refusers | undefined; lastHour: number }) {
+/** The sum of what "Rate-limited requests" lists. Where the logs do not have all requests, the nodes' count. */
+function Limited({ rejections, lastHour }: { rejections: Rejections | undefined; lastHour: number }) {
   const { within } = useRange();
-  const count = refusers?.sample ? lastHour : refusers?.items.reduce((sum, r) => sum + r.requests, 0);
+  const count = rejections?.sample ? lastHour : rejections?.items.reduce((sum, r) => sum + r.requests, 0);
   return (
-    <Fact title="Refused with 429" value={count !== undefined && exact(count)}>{refusers?.sample ? "in the last hour" : within}</Fact>
+    <Fact title="Rate limited" value={count !== undefined && exact(count)}>{rejections?.sample ? "in the last hour" : within}</Fact>
   );
 }
 

@@ -7,13 +7,13 @@ import { may } from "../../session";
 import { TenantDomains } from "../domains/of-tenant";
 import { TenantKeys } from "../keys/of-tenant";
 import { Latency } from "../routes/latency";
-import { ChangeLimits, Suspend } from "./change";
+import { ChangeLimits, EditDetails, Suspend } from "./change";
 import { NotExported } from "./export";
 import { Traffic } from "./history";
 import { Changes, Events, Requests } from "./lately";
 import { rememberName } from "./name";
 import { Plan } from "./plan";
-import { endRaise, RaiseLimit, Raises, Refusals, useApplied, useRefusers, type Refuser } from "./raise";
+import { endRaise, RaiseLimit, Raises, RejectionCauses, useApplied, useRejections, type Cause } from "./raise";
 import { TenantSessions } from "./sessions";
 import { TenantState } from "./state";
 import { Summary } from "./summary";
@@ -22,7 +22,7 @@ import { UsageReport } from "./usage";
 type Tenant = Schema<"Tenant">;
 
 /** The settings of a tenant. They are empty if nobody has set it up. */
-async function fetchTenant(id: string, signal: AbortSignal): Promise<{ data: Tenant; etag: string }> {
+export async function fetchTenant(id: string, signal: AbortSignal): Promise<{ data: Tenant; etag: string }> {
   try {
     return await tagged(api.GET("/api/v1/tenants/{id}", { params: { path: { id } }, signal }));
   } catch (error) {
@@ -44,7 +44,7 @@ function useTab(): (typeof tabs)[number][0] {
   return tabs.find(([name]) => name === (missing ?? query.tab))?.[0] ?? "";
 }
 
-type Doing = "limits" | "raise" | "suspend" | undefined;
+type Doing = "details" | "limits" | "raise" | "suspend" | undefined;
 
 export function OneTenant({ id }: { id: string }) {
   const href = useHref();
@@ -67,10 +67,10 @@ export function OneTenant({ id }: { id: string }) {
     if (known) rememberName(id, name);
   }, [id, name, title, known]);
   const applied = useApplied(id, t, quota?.tier);
-  const refusers = useRefusers(id);
-  const [refuser, setRefuser] = useState<Refuser>();
-  const raise = (of?: Refuser) => {
-    setRefuser(of);
+  const rejections = useRejections(id);
+  const [cause, setCause] = useState<Cause>();
+  const raise = (of?: Cause) => {
+    setCause(of);
     setDoing("raise");
   };
   const reload = () => {
@@ -92,25 +92,26 @@ export function OneTenant({ id }: { id: string }) {
             <h1><Name>{title}</Name></h1>
             {listed && t && <TenantState of={{ ...listed, ...(quota && { used: quota.used, limit: quota.limit }), suspended: t.suspended }} />}
           </div>
-          <p><a href={href("/tenants")}>All tenants</a> / <code><Name>{id}</Name></code><Copy text={id} label="Copy the id" /></p>
+          <p><a href={href("/tenants")}>All tenants</a> / <code><Name>{id}</Name></code><Copy text={id} label="Copy ID" /></p>
         </div>
         {may("operator") && (
           <div class="tenant-doing">
+            <button type="button" disabled={!t} onClick={() => setDoing("details")}>Edit details</button>
             <button type="button" disabled={!t} onClick={() => setDoing("limits")}>Change limits</button>
-            <button type="button" onClick={() => raise()}>Raise for a while</button>
-            {t?.suspended ? <Action look="main" run={() => resume().then(() => done(`${title} is served again`))}>Resume</Action>
+            <button type="button" onClick={() => raise()}>Raise temporarily</button>
+            {t?.suspended ? <Action look="main" run={() => resume().then(() => done(`${title} resumed`))}>Resume</Action>
               : <button type="button" onClick={() => setDoing("suspend")}>Suspend</button>}
           </div>
         )}
       </header>
       {tenant.error && <Failure error={tenant.error} retry={tenant.reload} stale={t !== undefined} />}
-      {t?.suspended && <p class="tenant-preview bad">All its requests are rejected with 403. It is suspended: <bdi>{t.suspended}</bdi></p>}
-      <Raises tenant={id} applied={applied.data ?? []} onEnded={() => done("The raise has ended")} />
-      <Summary tenant={t} usage={usage.data} listed={listed} refusers={refusers.data} />
+      {t?.suspended && <p class="tenant-preview bad">This tenant is suspended, and all its requests are rejected with 403. Reason: <bdi>{t.suspended}</bdi></p>}
+      <Raises tenant={id} applied={applied.data ?? []} onEnded={() => done("Raise ended")} />
+      <Summary tenant={t} usage={usage.data} listed={listed} rejections={rejections.data} />
       <Tabs label="Views of the tenant" tabs={tabs} at={tab} href={(to) => href("/tenants", id, { tab: to })} />
       {tab === "" && (
         <>
-          {refusers.data && applied.data && <Refusals tenant={id} refusers={refusers.data} applied={applied.data} onRaise={raise} />}
+          {rejections.data && applied.data && <RejectionCauses tenant={id} rejections={rejections.data} applied={applied.data} onRaise={raise} />}
           <Plan id={id} tenant={t} usage={usage} onDone={done} />
           <Changes key={t?.revision} tenant={id} />
         </>
@@ -120,15 +121,18 @@ export function OneTenant({ id }: { id: string }) {
       {tab === "keys" && <TenantKeys tenant={id} />}
       {tab === "domains" && <TenantDomains tenant={id} />}
       {tab === "sessions" && <TenantSessions tenant={id} />}
+      {doing === "details" && tenant.data && (
+        <EditDetails id={id} tenant={tenant.data.data} etag={tenant.data.etag} onClose={close} onDone={() => done("Details updated")} />
+      )}
       {doing === "limits" && tenant.data && (
         <ChangeLimits id={id} tenant={tenant.data.data} etag={tenant.data.etag} quota={quota} tokenTier={listed?.token_tier}
-          onClose={close} onDone={() => done(`The limits of ${title} have changed`)} />
+          onClose={close} onDone={() => done(`Limits updated for ${title}`)} />
       )}
-      {doing === "raise" && (refusers.data ?? refusers.error) && (
-        <RaiseLimit tenant={id} applied={applied} refusers={refusers.data?.items ?? []} first={refuser} usage={usage.data?.items ?? []}
-          onClose={close} onDone={(of) => done(`${title}: ${of.title} is raised`, () => endRaise(id, of.id))} />
+      {doing === "raise" && (rejections.data ?? rejections.error) && (
+        <RaiseLimit tenant={id} applied={applied} rejections={rejections.data?.items ?? []} first={cause} usage={usage.data?.items ?? []}
+          onClose={close} onDone={(of) => done(`Limit raised for ${title}`, () => endRaise(id, of.id))} />
       )}
-      {doing === "suspend" && <Suspend id={id} onClose={close} onDone={() => done(`${title} is suspended`, resume)} />}
+      {doing === "suspend" && <Suspend id={id} onClose={close} onDone={() => done(`${title} suspended`, resume)} />}
     </div>
   );
 }

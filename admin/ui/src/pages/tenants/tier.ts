@@ -4,11 +4,11 @@ import type { Schema } from "../../api/client";
 export function tierSourceWords(source: Schema<"TierSource"> | undefined, token?: string): string {
   switch (source) {
     case "operator":
-      return token ? `set by an operator; its token says ${token}` : "set by an operator";
+      return token ? `set by an operator, overriding ${token} in the token` : "set by an operator";
     case "token":
-      return "from its newest token";
+      return "from the latest token";
     case "default":
-      return token ? `the default tier; its token says ${token}, which is not configured` : "the default tier";
+      return token ? `default, because the token's tier ${token} does not exist` : "default tier";
     default:
       return "";
   }

@@ -29,7 +29,7 @@ function measures(r: Report): Measure[] {
   return [
     { name: "Requests", format: exact, parts: [
       { label: "served", color: "series-1", of: (s) => s.requests - s.refused - s.errors },
-      { label: "refused", color: "warn", of: (s) => s.refused },
+      { label: "rejected", color: "warn", of: (s) => s.refused },
       { label: "errors", color: "bad", of: (s) => s.errors },
     ] },
     { name: "Bytes", format: bytes, parts: [
@@ -69,7 +69,7 @@ export function Days({ report }: { report: Report }) {
   const days = dates(report);
   const legend = pointed ? byDate.get(pointed) : report.total;
   const tick = (n: number) => (measure.format === exact ? short(n) : measure.format(n));
-  const controls = <Switch label="The chart shows" options={all.map((m) => [m.name, m.name])} value={measure.name} onChange={choose} />;
+  const controls = <Switch label="Chart metric" options={all.map((m) => [m.name, m.name])} value={measure.name} onChange={choose} />;
   return (
     <Panel title={measure.name} unit="per day" controls={controls}>
       <div class="usage-chart">

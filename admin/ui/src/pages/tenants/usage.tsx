@@ -18,7 +18,7 @@ function periods(now = new Date()): [string, string][] {
     const first = new Date(Date.UTC(now.getFullYear(), now.getMonth() - 1 - i));
     return [first.toISOString().slice(0, 7), first.toLocaleDateString("en", { month: "long", year: "numeric", timeZone: "UTC" })];
   });
-  return [["", "This month"], ["dates", "Other dates"], ["current", "Its billing period"], ["last", "Its last billing period"], ...months];
+  return [["", "This month"], ["dates", "Custom dates"], ["current", "Current billing period"], ["last", "Last billing period"], ...months];
 }
 
 /** The parameters for a month or a billing period. */
@@ -54,19 +54,19 @@ export function UsageReport({ tenant }: { tenant: string }) {
   return (
     <section class="tenant-part usage" aria-busy={usage.busy}>
       <header>
-        <h2>Usage <small>{shown && `days in ${shown.days.time_zone}, ${standing(shown.days)}`}</small></h2>
+        <h2>Usage <small>{shown && `${shown.days.time_zone} · ${standing(shown.days)}`}</small></h2>
         <Switch label="Recent periods" options={[["", "This month"], [options[4]?.[0] ?? "", "Last month"]]} value={period}
           onChange={(month) => setQuery({ period: month })} />
         <Choice name="period" label="Period" options={options} />
         {period === "dates" && <><Day name="first" label="First day" /><Day name="last" label="Last day" /></>}
-        <Choice name="per" label="One row per" options={dimensions} />
+        <Choice name="per" label="Group by" options={dimensions} />
         {shown && <Action disabled={shown.query !== query} run={() => save(shown.query, shown.table)}><Icon name="download" /> Download CSV</Action>}
       </header>
       <Loaded of={{ ...usage, data: shown }} lines={6}>
         {({ days, table }) => (
           <>
             {table.total.requests > 0 ? <><Days report={days} /><Rows report={table} /><Tokens of={table.total} /></> : <p class="tenant-quiet">No requests in this period.</p>}
-            {table.late > 0 && <p class="tenant-preview">{exact(table.late)} of these requests were added after their hours were closed.</p>}
+            {table.late > 0 && <p class="tenant-preview">{exact(table.late)} of these requests were recorded late, after their hour had closed.</p>}
             {table.notes.map((n) => <p key={n.text} class="tenant-preview usage-note">{n.text}</p>)}
           </>
         )}
@@ -76,7 +76,7 @@ export function UsageReport({ tenant }: { tenant: string }) {
 }
 
 function standing(r: Report): string {
-  return r.closed_until && Date.parse(r.closed_until) >= Date.parse(r.to) ? "closed" : "still open";
+  return r.closed_until && Date.parse(r.closed_until) >= Date.parse(r.to) ? "period closed" : "period open";
 }
 
 function Day({ name, label }: { name: string; label: string }) {
@@ -115,16 +115,16 @@ function Rows({ report: r }: { report: Report }) {
           <tr>
             <th scope="col" class="usage-of">{by === "key" ? "API key" : by}</th>
             <th scope="col" class="number">Requests</th>
-            {["Refused", "Errors", "Received", "Sent"].map((title) => <th key={title} scope="col" class="number minor">{title}</th>)}
+            {["Rejected", "Errors", "Received", "Sent"].map((title) => <th key={title} scope="col" class="number minor">{title}</th>)}
             {units.map((unit) => <th key={unit} scope="col" class="number">{costTitle(unit)}</th>)}
             {reserves.map(({ kind, limit }) => <th key={`${kind} ${limit}`} scope="col" class="number">{kind === "credits" ? "Credits" : "Overage"} of {limit}</th>)}
           </tr>
         </thead>
         <tbody>
           {rows.slice(0, most).map((row) => (
-            <tr key={row.of?.[0]}><td>{row.of?.[0] ? <Name>{row.of[0]}</Name> : <small>{by === "model" ? "no model" : "without a key"}</small>}</td>{figures(row)}</tr>
+            <tr key={row.of?.[0]}><td>{row.of?.[0] ? <Name>{row.of[0]}</Name> : <small>{by === "model" ? "no model" : "no key"}</small>}</td>{figures(row)}</tr>
           ))}
-          {rows.length > most && <tr><td colSpan={6 + units.length + reserves.length}><small>The file has {exact(rows.length - most)} more rows.</small></td></tr>}
+          {rows.length > most && <tr><td colSpan={6 + units.length + reserves.length}><small>Download the CSV to see {exact(rows.length - most)} more rows.</small></td></tr>}
         </tbody>
         <tfoot><tr><td>Total</td>{figures(r.total)}</tr></tfoot>
       </table>
@@ -139,8 +139,8 @@ function Cost({ of: s, unit }: { of: Sums; unit: string }) {
   return (
     <>
       {amount(s.cost[unit] ?? 0)}
-      {estimated ? <small class="below" title="The responses did not say their cost.">{amount(estimated)} estimated</small> : null}
-      {unbilled ? <small class="below" title="Limits were charged for requests that were not served.">+ {amount(unbilled)} not billed</small> : null}
+      {estimated ? <small class="below" title="These responses reported no cost.">{amount(estimated)} estimated</small> : null}
+      {unbilled ? <small class="below" title="The cost of requests that were not served.">+ {amount(unbilled)} not billed</small> : null}
     </>
   );
 }
@@ -157,7 +157,7 @@ function Tokens({ of: { tokens = {} } }: { of: Sums }) {
         <tbody>
           {Object.entries(tokens).map(([model, counts]) => (
             <tr key={model}>
-              <td>{model ? <Name>{model}</Name> : <small>not named</small>}</td>
+              <td>{model ? <Name>{model}</Name> : <small>unknown</small>}</td>
               {tokenKinds.map(([kind]) => <td key={kind} class="number">{exact(counts[kind])}</td>)}
             </tr>
           ))}

@@ -3,13 +3,13 @@ import { useHref } from "../../address";
 import { api, ok } from "../../api/client";
 import { Command, Dialog, Empty, exact, Field, Form, Icon, Loaded, Table, toast, useLoad, whole, type Column } from "../../kit";
 import { may } from "../../session";
-import { amountIn, LimitFields } from "./limit";
+import { amountIn, BurstFields, burstOf, LimitFields } from "./limit";
 import { ChangeTierLimit, limitsOf, mostLimits, quotaOf, saveTier, tierLimitWords, tierWords, withWindow, type Tier } from "./plan";
 import { Person } from "../operators/person";
 import "../tenants/tenants.css";
 import "./tiers.css";
 
-/** The tiers, which are named plans. */
+/** The tiers and their limits. */
 export function Tiers() {
   const [doing, setDoing] = useState<{ change?: Tier; remove?: Tier; limit?: [Tier, number] }>();
   const [turn, setTurn] = useState(0);
@@ -23,14 +23,14 @@ export function Tiers() {
     { title: "Tier", sort: "name", cell: (t) => <strong>{t.name}</strong>, text: (t) => t.name },
     { title: "Limits", cell: (t) => <TierLimits tier={t} change={(index) => setDoing({ limit: [t, index] })} />, text: tierWords },
     { title: "Tenants", number: true, cell: (t) => <TenantsOf key={turn} tier={t.name ?? ""} href={href("/tenants", undefined, { tier: t.name })} /> },
-    { title: "Set in", minor: true, cell: (t) => (t.source === "file" ? "the configuration" : <>here, by <Person name={t.updated_by ?? "an operator"} /></>), text: (t) => t.source },
+    { title: "Source", minor: true, cell: (t) => (t.source === "file" ? "configuration file" : <>set by <Person name={t.updated_by ?? "an operator"} /></>), text: (t) => t.source },
     { title: "Notes", minor: true, cell: (t) => t.notes, text: (t) => t.notes },
   ];
   if (may("admin")) columns.push({
     title: "Actions",
     cell: (t) => (
       <span class="tenant-doing">
-        <button type="button" aria-label={`Change ${t.name ?? ""}`} onClick={() => setDoing({ change: t })}>Change</button>
+        <button type="button" aria-label={`Edit ${t.name ?? ""}`} onClick={() => setDoing({ change: t })}>Edit</button>
         {limitsOf(t).length < mostLimits && (
           <button type="button" class="quiet" aria-label={`Add limit to ${t.name ?? ""}`} onClick={() => setDoing({ limit: [t, limitsOf(t).length] })}>Add limit</button>
         )}
@@ -44,11 +44,11 @@ export function Tiers() {
         <h1>Tiers</h1>
         {may("admin") && <button type="button" class="main" onClick={() => setDoing({ change: { requests: 1000 } })}><Icon name="plus" /> New tier</button>}
       </header>
-      <p class="tenant-quiet">A tenant has the limits of the tier that its tokens name, unless an operator has set another one for it.</p>
+      <p class="tenant-quiet">A tier is a set of limits. Each tenant uses the tier in its token, unless you assign a different one.</p>
       <Table
         name="tiers" columns={columns} id={(t) => t.name ?? ""} deps={[turn]} order="name"
         load={(page, signal) => ok(api.GET("/api/v1/tiers", { params: { query: page }, signal }))}
-        empty={<Empty title="There are no tiers"><Command text="sluice tier set premium --requests 5000 --per 1h" /></Empty>}
+        empty={<Empty title="No tiers yet"><Command text="sluice tier set premium --requests 5000 --per 1h" /></Empty>}
       />
       {doing?.change && <ChangeTier tier={doing.change} onClose={() => setDoing(undefined)} onDone={done} />}
       {doing?.limit && <ChangeTierLimit tier={doing.limit[0]} index={doing.limit[1]} onClose={() => setDoing(undefined)} onDone={done} />}
@@ -65,7 +65,7 @@ function TierLimits({ tier, change }: { tier: Tier; change: (index: number) => v
         const name = limit.name ?? "quota";
         return (
           <div key={name} class="tiers-limit">
-            {may("admin") ? <button type="button" aria-label={`Change ${name} of ${tier.name ?? ""}`} onClick={() => change(index)}>{name}</button> : <small>{name}</small>}
+            {may("admin") ? <button type="button" aria-label={`Edit ${name} of ${tier.name ?? ""}`} onClick={() => change(index)}>{name}</button> : <small>{name}</small>}
             <span>{tierLimitWords(limit)}</span>
           </div>
         );
@@ -95,28 +95,30 @@ function ChangeTier({ tier, onClose, onDone }: TierProps) {
     const changed = {
       ...withWindow(first, values.per ?? "1h"),
       requests: whole(values.requests ?? ""),
+      burst: burstOf(values),
       concurrent: values.concurrent ? whole(values.concurrent) : undefined,
       overage: values.overage ? amountIn(values.overage) : first.overage,
     };
     await saveTier(name, tier, [changed, ...others], values.notes);
-    onDone(tier.name ? `${name} has changed on every node` : `${name} was created`);
+    onDone(tier.name ? `${name} updated` : `${name} created`);
   };
   return (
-    <Dialog title={tier.name ? `Change ${tier.name}` : "New tier"} onClose={onClose}>
-      <Form submit={tier.name ? "Apply" : "Create"} onSubmit={save} onCancel={onClose}>
-        {!tier.name && <Field label="Name" name="name" required autoFocus placeholder="premium" help="As in the tokens." />}
+    <Dialog title={tier.name ? `Edit ${tier.name}` : "New tier"} onClose={onClose}>
+      <Form submit={tier.name ? "Save" : "Create"} onSubmit={save} onCancel={onClose}>
+        {!tier.name && <Field label="Name" name="name" required autoFocus placeholder="premium" help="Must match the tier name in your tokens." />}
         <LimitFields pointer={at} limit={quota} required onInput={(l) => setNext({ ...l })} />
-        <Field label="Requests at once" name="concurrent" type="whole" pointer={`${at}/concurrent`} value={quota.concurrent}
-          help="Most that are in flight for one tenant, at each node. Empty: any number." />
+        <BurstFields pointer={`${at}/burst`} burst={quota.burst} />
+        <Field label="Concurrent requests" name="concurrent" type="whole" pointer={`${at}/concurrent`} value={quota.concurrent}
+          help="Maximum requests in flight per tenant on each node. Leave blank for no limit." />
         {tier.name && <Concerned tier={tier.name} requests={next.requests} />}
-        {!tier.limits && <Field label="Overage" name="overage" pointer="#/limits/0/overage" help="How much more a tenant may use. Usage reports count it separately. Empty: nothing." />}
+        {!tier.limits && <Field label="Overage" name="overage" pointer="#/limits/0/overage" help="Extra usage beyond the limit, reported separately. Leave blank for none." />}
         <Field label="Notes" name="notes" type="area" value={tier.notes} />
       </Form>
     </Dialog>
   );
 }
 
-/** How many tenants a change affects, and how many would be refused at once. */
+/** How many tenants a change affects, and how many would be rejected at once. */
 function Concerned({ tier, requests }: { tier: string; requests: number }) {
   const load = useLoad(async (signal) => {
     const [all, most] = await Promise.all([
@@ -131,8 +133,8 @@ function Concerned({ tier, requests }: { tier: string; requests: number }) {
         const over = used.filter((n) => n >= requests).length;
         return (
           <div class={`tenant-preview ${over > 0 ? "bad" : ""}`} role="status">
-            <p>It applies to {exact(total)} {total === 1 ? "tenant" : "tenants"}.{" "}
-              {over > 0 && <strong>{exact(over)}{over === 1000 ? " or more" : ""} of them would be refused at once.</strong>}</p>
+            <p>This change affects {exact(total)} {total === 1 ? "tenant" : "tenants"}.{" "}
+              {over > 0 && <strong>{exact(over)}{over === 1000 ? " or more" : ""} would be rate limited immediately.</strong>}</p>
           </div>
         );
       }}
@@ -144,13 +146,13 @@ function RemoveTier({ tier, onClose, onDone }: TierProps) {
   const name = tier.name ?? "";
   const remove = async ({ reason }: Record<string, string>) => {
     await ok(api.DELETE("/api/v1/tiers/{name}", { params: { path: { name }, query: { ...(reason && { reason }) } } }));
-    onDone(`${name} was removed`);
+    onDone(`${name} removed`);
   };
   return (
     <Dialog title={`Remove ${name}`} onClose={onClose}>
       <Form submit="Remove" look="danger" onSubmit={remove} onCancel={onClose}>
-        <p>The configuration's tier {name} applies again. If there is none, tenants whose tokens name it get the default tier.</p>
-        <Field label="Reason" name="reason" autoFocus help="For the audit log." />
+        <p>If the configuration file defines {name}, that definition applies again. Otherwise its tenants move to the default tier.</p>
+        <Field label="Reason" name="reason" autoFocus help="Shown in the audit log." />
       </Form>
     </Dialog>
   );

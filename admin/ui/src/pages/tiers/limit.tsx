@@ -24,16 +24,16 @@ export function isCalendar(per = "1h"): boolean {
 /** Reads an amount that may have decimals: 49.90, 49,90 or 1 000. It throws for a text that is none, or could mean two. */
 export function amountIn(text: string): number {
   const digits = text.replace(/[\s_'’]/g, "");
-  if (/^[1-9]\d{0,2},\d{3}$/.test(digits)) throw new Error(`“${text}” could mean two amounts. Write it without the comma, or with a point.`);
-  if (!/^\d+([.,]\d+)?$/.test(digits)) throw new Error(`“${text}” is not an amount. Write it as 20 or 49.90.`);
+  if (/^[1-9]\d{0,2},\d{3}$/.test(digits)) throw new Error(`“${text}” is ambiguous. Remove the comma, or use a decimal point.`);
+  if (!/^\d+([.,]\d+)?$/.test(digits)) throw new Error(`“${text}” is not a valid amount. Enter a number such as 20 or 49.90.`);
   return Number(digits.replace(",", "."));
 }
 
-/** A limit as text: 1 000 per hour, 50/s at most, 20 at once. */
+/** A limit as text: 1,000 per hour, burst 50/s, 20 concurrent. */
 export function limitWords(limit: AnyLimit): string {
   const words = [`${exact(limit.budget ?? limit.requests ?? 0, 9)}${limit.unit ? ` ${limit.unit}` : ""} per ${windowWords(limit.per)}`];
-  if (limit.burst) words.push(`${limit.burst.rate} at most`);
-  if (limit.concurrent) words.push(`${exact(limit.concurrent)} at once`);
+  if (limit.burst) words.push(`burst ${limit.burst.rate}`);
+  if (limit.concurrent) words.push(`${exact(limit.concurrent)} concurrent`);
   return words.join(", ");
 }
 
@@ -64,7 +64,7 @@ export function LimitFields({ pointer, limit, required = false, help, unit, budg
   const changed = (change: Partial<typeof now>) => onInput?.(Object.assign(now, change));
   const options: [string, string][] = Object.entries(windows).filter(([per]) => per !== "1d").map(([per, words]) => [per, `per ${words}`]);
   if (!(now.per in windows)) options.push([now.per, `per ${now.per}`]);
-  const label = unit ? `Budget, in ${unit}` : "Requests";
+  const label = unit ? `Budget (${unit})` : "Requests";
   return (
     <div class="limit-fields">
       {budget ? (
@@ -77,6 +77,22 @@ export function LimitFields({ pointer, limit, required = false, help, unit, budg
         onInput={(per) => changed({ per })} />
     </div>
   );
+}
+
+/** The fields of a burst limit. burstOf reads their values. */
+export function BurstFields({ pointer, burst }: { pointer: string; burst: Limit["burst"] }) {
+  return (
+    <div class="limit-fields">
+      <Field label="Burst rate" name="burst_rate" pointer={`${pointer}/rate`} value={burst?.rate} help="Such as 50/s or 600/m. Leave blank for no burst limit." />
+      <Field label="Burst size" name="burst_size" type="whole" pointer={`${pointer}/size`} value={burst?.size} help="Requests accepted before the rate applies. Defaults to one second's worth." />
+    </div>
+  );
+}
+
+/** Reads the values of BurstFields. A rate without a unit is per second. undefined: there is no burst limit. */
+export function burstOf({ burst_rate: rate, burst_size: size }: Record<string, string>): Limit["burst"] {
+  if (!rate) return undefined;
+  return { rate: rate.replace(/^[\d.]+$/, "$&/s"), ...(size && { size: whole(size) }) };
 }
 
 /** Reads the values of LimitFields. undefined: no limit is given. */

@@ -65,7 +65,7 @@ export function ChangeTierLimit({ tier, index, onClose, onDone }: ChangeLimitPro
   const at = `#/limits/${index}`;
   const replace = async (next: TierLimit[]) => {
     await saveTier(name, tier, limits.toSpliced(index, 1, ...next), tier.notes);
-    onDone(`${name} has changed on every node`);
+    onDone(`${name} updated`);
   };
   const save = (values: Record<string, string>) => {
     const routes = (values.routes ?? "").split("\n").map((route) => route.trim()).filter(Boolean);
@@ -80,17 +80,17 @@ export function ChangeTierLimit({ tier, index, onClose, onDone }: ChangeLimitPro
     }]);
   };
   return (
-    <Dialog title={was ? `${was.name ?? "Quota"} of ${name}` : `New limit of ${name}`} onClose={onClose}>
-      <Form submit="Apply" onSubmit={save} onCancel={onClose}>
-        {!was && <Field label="Name" name="name" pointer={`${at}/name`} required autoFocus placeholder="monthly" help="In headers, logs and usage reports." />}
+    <Dialog title={was ? `Edit ${was.name ?? "quota"} of ${name}` : `Add a limit to ${name}`} onClose={onClose}>
+      <Form submit="Save" onSubmit={save} onCancel={onClose}>
+        {!was && <Field label="Name" name="name" pointer={`${at}/name`} required autoFocus placeholder="monthly" help="Shown in headers, logs and usage reports." />}
         {index > 0 && (
           <Field label="Unit" name="unit" pointer={`${at}/unit`} value={was?.unit} onInput={(text) => setUnit(text.trim())}
-            help="Of the routes' cost, such as USD or tokens. Empty: it counts requests." />
+            help="The unit of the routes' cost, such as USD or tokens. Leave blank to count requests." />
         )}
         <LimitFields pointer={at} limit={was ?? { per: "month" }} unit={unit || undefined} budget={unit !== ""} required />
-        {index > 0 && <Field label="Routes" name="routes" type="area" pointer={`${at}/routes`} value={was?.routes?.join("\n")} help="One name a line. They count together. Empty: all routes." />}
+        {index > 0 && <Field label="Routes" name="routes" type="area" pointer={`${at}/routes`} value={was?.routes?.join("\n")} help="One route name per line. The routes share this limit. Leave blank for all routes." />}
         <Field label="Overage" name="overage" pointer={`${at}/overage`} value={was?.overage}
-          help="How much more a tenant may use. Usage reports count it separately. Empty: nothing." />
+          help="Extra usage beyond the limit, reported separately. Leave blank for none." />
         {was && index > 0 && <p><Action look="quiet" run={() => replace([])}>Remove this limit</Action></p>}
       </Form>
     </Dialog>

@@ -1,0 +1,87 @@
+import { useState } from "preact/hooks";
+import { useHref } from "../../address";
+import { api, ok, type Schema } from "../../api/client";
+import { Action, Loaded, Time, toast, useLoad } from "../../kit";
+import { may } from "../../session";
+import { useTenantName } from "../tenants/name";
+import { endRaise, RaiseLimit, useApplied, type Cause } from "../tenants/raise";
+import { fetchTenant } from "../tenants/tenant";
+import { limitWords } from "../tiers/limit";
+import type { Line } from "./line";
+import { Offer } from "./offer";
+
+/** The next step for a request that a rate limit has rejected. */
+export function Limited({ x, line }: { x: Schema<"Explanation">; line: Line }) {
+  const cause = causeOf(x, line);
+  return line.tenant ? <Raise tenant={line.tenant} cause={cause} line={line} /> : <InConfiguration cause={cause} line={line} />;
+}
+
+/** The limit that has rejected a request, and its part. */
+function causeOf(x: Schema<"Explanation">, line: Line): Cause {
+  const name = (line.limit ?? "").replace(/-(concurrent|credits|overage)$/, "");
+  // An explanation from the access log has no limits, but its error names the burst.
+  const byBurst = x.limits?.some((l) => l.refused && l.by_burst) ?? line.error?.includes("burst");
+  const part = line.origin === "too-many-at-once" ? "concurrent" : byBurst ? "burst" : "quota";
+  return { part, id: name === "key" ? `key:${line.key_id ?? ""}` : name, requests: 1 };
+}
+
+/** A limit that cannot be raised for one tenant. */
+function InConfiguration({ cause, line: { route } }: { cause: Cause; line: Line }) {
+  const href = useHref();
+  if (cause.id === "anonymous") {
+    return <Offer text={<>This caller has no tenant, so the anonymous quota applies. To raise it, change <code>limits.anonymous</code> in the configuration.</>} />;
+  }
+  return (
+    <Offer text={<>This request exceeded the limit <code>{cause.id}</code>. To raise it, change the configuration.</>}>
+      {route && <a href={href("/routes", route)}>View route</a>}
+    </Offer>
+  );
+}
+
+const parts: Record<string, string> = { burst: "the burst rate of ", concurrent: "the concurrency of " };
+
+function Raise({ tenant, cause, line }: { tenant: string; cause: Cause; line: Line }) {
+  const href = useHref();
+  const name = useTenantName(tenant);
+  const [raising, setRaising] = useState(false);
+  const state = useLoad(async (signal) => {
+    const [settings, usage] = await Promise.all([
+      fetchTenant(tenant, signal),
+      ok(api.GET("/api/v1/tenants/{id}/usage", { params: { path: { id: tenant } }, signal })),
+    ]);
+    return { settings: settings.data, usage: usage.items };
+  }, [tenant]);
+  const applied = useApplied(tenant, state.data?.settings, state.data?.usage[0]?.tier ?? line.tier);
+  const end = (id: string) => endRaise(tenant, id).then(state.reload);
+  return (
+    <Loaded of={state} lines={2}>
+      {({ usage }) => (
+        <Loaded of={applied} lines={2}>
+          {(all) => {
+            const limit = all.find((a) => a.id === cause.id);
+            if (!limit) return <InConfiguration cause={cause} line={line} />;
+            const now = limit.raise ? <>It is now raised to {limitWords(limit.limit)} until <Time at={limit.raise.until} as="minute" />.</>
+              : `It is set to ${limitWords(limit.limit)}.`;
+            return (
+              <>
+                <Offer text={<><bdi>{name}</bdi> exceeded {parts[cause.part]}{limit.title}. {now}</>}>
+                  {may("operator") && <button type="button" class={limit.raise ? undefined : "main"} onClick={() => setRaising(true)}>Raise limit…</button>}
+                  {may("operator") && limit.raise && <Action run={() => end(limit.id)}>End raise</Action>}
+                  <a href={href("/tenants", tenant)}>View tenant</a>
+                </Offer>
+                {raising && (
+                  <RaiseLimit tenant={tenant} applied={applied} rejections={[]} first={cause} usage={usage} onClose={() => setRaising(false)}
+                    onDone={({ id }) => {
+                      setRaising(false);
+                      toast(`Limit raised for ${name}`, () => end(id));
+                      state.reload();
+                    }} />
+                )}
+              </>
+            );
+          }}
+        </Loaded>
+      )}
+    </Loaded>
+  );
+}
