@@ -108,11 +108,13 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 	}
 
 	// She reads how a program does the same.
+	page.Go("/account/") // links work again
 	follow(page, "API reference")
 	page.Sees("/account/api/v1/limits", "Download OpenAPI document")
 	page.Accessible()
 	picture(t, page, "self-service-reference")
 	follow(page, "Your account")
+	page.Sees("Failed requests")
 
 	// She adds a domain, and uses a phone in the dark.
 	page.Click("New domain")

@@ -23,11 +23,11 @@ func TestUIShowsAndChangesAPlan(t *testing.T) {
 	p.Click("Add")
 	p.Sees("4,321", "bought in the shop")
 
-	p.Click("Adjust usage")
+	p.Click("Add correction")
 	p.Choose("Correction", "Charge: increase usage")
 	p.Fill("Amount (requests)", "1000")
 	p.Fill("Reason", "batch job")
-	p.Click("Adjust")
+	p.Click("Add")
 	p.Sees("1,020", "batch job")
 	p.Accessible()
 	picture(t, p, "tenant-plan")

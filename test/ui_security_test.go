@@ -53,7 +53,7 @@ func TestUISecurity(t *testing.T) {
 	p.Click("Ban")
 	p.Sees("In force on 1 of 1 node")
 	p.Click("Done")
-	p.Sees("a scan", "Close to an automatic ban")
+	p.Sees("a scan", "Repeated violations")
 	p.Accessible()
 
 	visit(p, "/ui/security?tab=lists")

@@ -4,7 +4,7 @@ import { Time } from "../kit/time";
 import { api, ok } from "./api";
 import { Section } from "./section";
 
-const kinds = { grant: "Credits added", refund: "Credits refunded", expiry: "Credits expired", correction: "Usage adjusted" };
+const kinds = { grant: "Credits added", refund: "Credits refunded", expiry: "Credits expired", correction: "Usage corrected" };
 
 /** What is left of the credits, and their history. A customer who has never had any sees nothing. */
 export function Balance() {

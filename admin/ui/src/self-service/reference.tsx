@@ -12,7 +12,7 @@ interface Document {
 interface Operation {
   summary: string;
   description?: string;
-  parameters?: { name: string; description?: string }[];
+  parameters?: { name: string; in: string; description?: string }[];
   requestBody?: { content: Record<string, { schema: { properties?: Record<string, { description?: string }> } }> };
 }
 
@@ -42,7 +42,7 @@ export function Reference() {
 
 function One({ method, path, of: o }: { method: string; path: string; of: Operation }) {
   const body = Object.entries(o.requestBody?.content["application/json"]?.schema.properties ?? {});
-  const inputs = [...o.parameters ?? [], ...body.map(([name, { description }]) => ({ name, description }))];
+  const inputs = [...(o.parameters ?? []).filter((p) => p.in !== "path"), ...body.map(([name, { description }]) => ({ name, description }))];
   return (
     <li>
       <code><strong>{method.toUpperCase()}</strong>{path}</code>

@@ -33,9 +33,9 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
   return (
     <>
       <h1><span class="method">{line.method}</span> {line.path}</h1>
-      <p class="verdict">
-        <Badge state={stateOf(line.status)}>{line.status}</Badge> {capital(originWords(line.origin))}{line.error && <>: {line.error}</>}
-        {" "}<small>{duration(line.duration_ms)} · <Time at={line.time} /></small>
+      <p class="requests-outcome">
+        <Badge state={stateOf(line.status)}>{line.status}</Badge> {capital(originWords(line.origin))}
+        <small><Time at={line.time} /> · {duration(line.duration_ms)}{line.error && ` · ${line.error}`}</small>
       </p>
       <NextStep x={x} line={line} />
       {x.notes?.map((n) => <p key={n}><Badge state="warn">Note</Badge> {capital(n)}</p>)}
@@ -58,7 +58,7 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
             {x.limits?.map((l) => (
               <div key={l.policy} class="limit">
                 <span>{l.policy} <small>{[l.remaining, l.limit].map((n) => exact(n / 10 ** (l.decimals ?? 0), l.decimals)).join(" of ")}{l.unit && ` ${l.unit}`} remaining{l.wait_seconds ? `, retry in ${duration(l.wait_seconds * 1000)}` : ""}
-                  {l.billing_day && `, resets on day ${l.billing_day}`}{l.corrected && `, adjusted by ${exact(l.corrected / 10 ** (l.decimals ?? 0), l.decimals)}`}</small></span>
+                  {l.billing_day && `, resets on day ${l.billing_day}`}{l.corrected && `, corrected by ${exact(l.corrected / 10 ** (l.decimals ?? 0), l.decimals)}`}</small></span>
                 <Meter value={l.limit - l.remaining} of={l.limit} label={`Usage of ${l.policy}`} />
                 <Badge state={l.refused ? "bad" : l.shadow ? "info" : "good"}>{l.refused ? "Exceeded" : l.shadow ? "Counted only" : "Within limit"}</Badge>
               </div>

@@ -178,7 +178,7 @@ function Suspects({ onBan }: { onBan: (target: string) => void }) {
   const href = useHref();
   return (
     <section class="suspects">
-      <h2>Close to an automatic ban</h2>
+      <h2>Repeated violations</h2>
       <Loaded of={suspects} lines={3}>
         {({ items, missing }) => (
           <>

@@ -78,7 +78,7 @@ export function Plan({ id, tenant, usage, onDone }: PlanProps) {
           <>
             <button type="button" onClick={() => setDoing({ route: "" })}><Icon name="plus" /> Add route limit</button>
             <button type="button" disabled={!usage.data} onClick={() => setDoing("credit")}><Icon name="plus" /> Add credit</button>
-            <button type="button" disabled={!usage.data} onClick={() => setDoing("correct")}>Adjust usage</button>
+            <button type="button" disabled={!usage.data} onClick={() => setDoing("correct")}><Icon name="plus" /> Add correction</button>
           </>
         )}
       </header>
@@ -86,7 +86,7 @@ export function Plan({ id, tenant, usage, onDone }: PlanProps) {
       {account.data && <Ledger id={id} balances={account.data.balances} items={account.data.items} onDone={done} />}
       {tenant?.notes && <p class="tenant-quiet">{tenant.notes}</p>}
       {doing === "credit" && <AddCredit {...dialog} items={items} onDone={() => done(`Credit added for ${name}`)} />}
-      {doing === "correct" && <Correct {...dialog} items={items} onDone={() => done(`Usage adjusted for ${name}`)} />}
+      {doing === "correct" && <Correct {...dialog} items={items} onDone={() => done(`Usage corrected for ${name}`)} />}
       {typeof doing === "object" && "route" in doing && (
         <RouteLimit {...dialog} route={doing.route} own={tenant?.routes} usage={items} onDone={() => done("Route limit updated")} />
       )}
@@ -112,7 +112,7 @@ function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Te
             <tr key={`${u.policy} ${u.credit ?? ""}`}>
               {u.reserve ? <td class="tenant-reserve">then {u.reserve}{u.routes && <small class="below">on {u.routes.join(", ")}</small>}</td> : <td><LimitName limit={u} tenant={tenant} /></td>}
               <td class="number">{amount(u.used, u)}
-                {u.corrected !== undefined && <small class="below">adjusted by {amount(u.corrected, u)}</small>}
+                {u.corrected !== undefined && <small class="below">corrected by {amount(u.corrected, u)}</small>}
               </td>
               <td class="number">{amount(u.limit, u)} <small>{u.credit ? "one-time" : `/ ${windowWords(u.per ?? u.window)}`}</small>
                 {u.billing_day && !u.reserve && <small class="below">resets on day {u.billing_day}</small>}
@@ -245,8 +245,8 @@ function Correct({ id, name, items, onClose, onDone }: DialogProps & { items: re
     onDone();
   };
   return (
-    <Dialog title={`Adjust usage for ${name}`} onClose={onClose}>
-      <Form submit="Adjust" onSubmit={save} onCancel={onClose}>
+    <Dialog title={`Add a usage correction for ${name}`} onClose={onClose}>
+      <Form submit="Add" onSubmit={save} onCancel={onClose}>
         <Field label="Correction" name="direction" value="refund" options={[["refund", "Refund: decrease usage"], ["charge", "Charge: increase usage"]]} />
         <BookingFields items={items} help={(u) => `Current usage: ${amount(u.used, u)}. Usage reports and billing exports are not affected.`} />
         <Field label="Reason" name="reason" required placeholder="Our retries in incident 7" help="Shown in the audit log." />

@@ -8,7 +8,7 @@ export function tierSourceWords(source: Schema<"TierSource"> | undefined, token?
     case "token":
       return "from the latest token";
     case "default":
-      return token ? `default, because the token's tier ${token} does not exist` : "default tier";
+      return token ? `default, because the token's tier ${token} does not exist` : "by default";
     default:
       return "";
   }
