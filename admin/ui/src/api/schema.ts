@@ -89,7 +89,7 @@ export interface paths {
         };
         /**
          * Set an address list
-         * @description It applies to new requests on every node within a second. No list refuses an allowed network. If the allow list is for every route, the network is never banned either.
+         * @description It applies to new requests on every node within a second. No list rejects an allowed network. If the allow list is for every route, the network is never banned either.
          */
         put: {
             parameters: {
@@ -541,7 +541,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The allowances, which exempt from bans */
+        /** The ban exceptions */
         get: {
             parameters: {
                 query?: {
@@ -562,7 +562,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The allowances of operators. The configuration's waf.ip.allow is not included. */
+                /** @description The ban exceptions of operators. The configuration's waf.ip.allow is not included. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -580,7 +580,7 @@ export interface paths {
         put?: never;
         /**
          * Exempt an address, a network, a tenant, a subject or a key from bans
-         * @description An allowance for an identity applies only after its credential was verified.
+         * @description An exception for an identity applies only after its credential was verified.
          */
         post: {
             parameters: {
@@ -601,7 +601,7 @@ export interface paths {
             requestBody: {
                 content: {
                     "application/json": {
-                        /** @description Instead of for and until: the target of a ban, with which the allowance ends, also when the ban is changed or removed. */
+                        /** @description Instead of for and until: the target of a ban, with which the exception ends, also when the ban is changed or removed. */
                         ban?: string;
                         /** @description Duration, such as 30m, 12h or 7d; a year at most. Give either for or until. */
                         for?: string;
@@ -649,7 +649,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** An allowance, and the nodes on which it applies */
+        /** A ban exception, and the nodes on which it applies */
         get: {
             parameters: {
                 query?: {
@@ -679,7 +679,7 @@ export interface paths {
         };
         put?: never;
         post?: never;
-        /** End an allowance on every node */
+        /** End a ban exception on every node */
         delete: {
             parameters: {
                 query?: {
@@ -697,7 +697,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The allowance has ended. */
+                /** @description The exception has ended. */
                 204: {
                     headers: {
                         [name: string]: unknown;
@@ -878,7 +878,7 @@ export interface paths {
                          * @enum {unknown}
                          */
                         action?: "block" | "challenge" | "tarpit";
-                        /** @description Targets that are allowed for as long as this ban lasts. */
+                        /** @description Targets that are exempt from bans for as long as this ban lasts. */
                         except?: string[];
                         /** @description Duration, such as 30m, 12h or 7d; a year at most. Give either for or until. */
                         for?: string;
@@ -1053,8 +1053,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Count the recent requests that a ban would have refused
-         * @description Counts requests that were refused anyway, and good ones, from the access logs of all nodes. Nothing is written. Allowances are not considered.
+         * Count the recent requests that a ban would have rejected
+         * @description Counts requests that were rejected anyway, and good ones, from the access logs of all nodes. Nothing is written. Ban exceptions are not considered.
          */
         get: {
             parameters: {
@@ -1131,7 +1131,7 @@ export interface paths {
         };
         put?: never;
         /**
-         * Stop refusing requests because of limits for a while
+         * Stop rejecting requests because of limits for a while
          * @description Requests are still counted, and responses still say how much is left.
          */
         post: {
@@ -1840,7 +1840,7 @@ export interface paths {
                         "application/json": components["schemas"]["Reloaded"];
                     };
                 };
-                /** @description The file was refused, and nothing was changed. */
+                /** @description The file was rejected, and nothing was changed. */
                 422: {
                     headers: {
                         [name: string]: unknown;
@@ -1949,7 +1949,7 @@ export interface paths {
         put?: never;
         /**
          * Give a tenant a domain
-         * @description The response has the DNS records to set. The call can be repeated. A domain of another tenant is refused with 409, unless it was given up.
+         * @description The response has the DNS records to set. The call can be repeated. A domain of another tenant is rejected with 409, unless it was given up.
          */
         post: {
             parameters: {
@@ -3654,7 +3654,7 @@ export interface paths {
         put?: never;
         /**
          * Let a request pass that the firewall took for an attack
-         * @description Writes a security rule for each rule that matches the request, for its route and the part in which the rule matches. The node that got the request tries them against it first; if it is still refused, nothing is written and the response is 409. When no node has the request any more, the exclusions follow its line in the access log.
+         * @description Writes a security rule for each rule that matches the request, for its route and the part in which the rule matches. The node that got the request tries them against it first; if it is still rejected, nothing is written and the response is 409. When no node has the request any more, the exclusions follow its line in the access log.
          */
         post: {
             parameters: {
@@ -3710,7 +3710,7 @@ export interface paths {
         /**
          * Count requests over time and by common properties
          * @description Reads the access logs of all nodes, the newest lines first, for some seconds; complete says whether the time was enough. A node that
-         *     does not write the log to a file counts the requests in its memory: all refused ones, and some of the good ones. The filters are those of the logs.
+         *     does not write the log to a file counts the requests in its memory: all rejected ones, and some of the good ones. The filters are those of the logs.
          */
         get: {
             parameters: {
@@ -3857,7 +3857,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The route or the refusal, and which conditions the request does not meet for each route. */
+                /** @description The route or the rejection, and which conditions the request does not meet for each route. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -4228,7 +4228,7 @@ export interface paths {
             requestBody: {
                 content: {
                     "application/json": {
-                        /** @description The code that sluice login shows. */
+                        /** @description The code that sluice auth login shows. */
                         code: string;
                     };
                 };
@@ -5581,7 +5581,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Refuse all requests of a tenant with 403 and the reason */
+        /** Reject all requests of a tenant with 403 and the reason */
         post: {
             parameters: {
                 query?: {
@@ -6495,7 +6495,7 @@ export interface components {
             expires?: string;
             /** @description The part that expires first. */
             expiring?: number;
-            /** @description The limit after which it is used. Absent: the plan has none for it. */
+            /** @description The limit after which it is used. Absent: the tier has none for it. */
             limit?: string;
             /** @description For which it pays. Absent: all. */
             routes?: string[];
@@ -6508,11 +6508,11 @@ export interface components {
              * @enum {unknown}
              */
             action?: "block" | "challenge" | "tarpit";
-            /** @description Of an allowance: the bans with which it ends. */
+            /** @description Of an exception: the bans with which it ends. */
             bans?: string[];
             /** @description Name of the operator, or the rule of the detector. */
             by?: string;
-            /** @description Of a ban: the allowances that end with it. */
+            /** @description Of a ban: the exceptions that end with it. */
             except?: string[];
             /** @description Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node. */
             hits: number;
@@ -6538,11 +6538,11 @@ export interface components {
              * @enum {unknown}
              */
             action?: "block" | "challenge" | "tarpit";
-            /** @description Of an allowance: the bans with which it ends. */
+            /** @description Of an exception: the bans with which it ends. */
             bans?: string[];
             /** @description Name of the operator, or the rule of the detector. */
             by?: string;
-            /** @description Of a ban: the allowances that end with it. */
+            /** @description Of a ban: the exceptions that end with it. */
             except?: string[];
             /** @description Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node. */
             hits: number;
@@ -6573,7 +6573,7 @@ export interface components {
             };
             /** @description false: there was no time to count the requests before since. */
             complete: boolean;
-            /** @description Whose good requests it would have refused, by tenant, subject, key and address. */
+            /** @description Whose good requests it would have rejected, by tenant, subject, key and address. */
             hit: {
                 [key: string]: components["schemas"]["TalliedItem"][];
             };
@@ -6590,9 +6590,9 @@ export interface components {
             steps: {
                 /** @description The firewall found an attack. In the mode detect such requests were still served. */
                 attack: number;
-                /** @description Refused with 401 or 403 because credentials were missing, wrong or not sufficient. */
+                /** @description Rejected with 401 or 403 because credentials were missing, wrong or not sufficient. */
                 auth: number;
-                /** @description Refused by a ban, an address list or a country. */
+                /** @description Rejected by a ban, an address list or a country. */
                 ban: number;
                 /** @description The part of invalid that a service itself returned to a tenant, such as its 404s. */
                 benign: number;
@@ -6602,7 +6602,7 @@ export interface components {
                 good: number;
                 /** @description Malformed, or for something that does not exist: other 4xx. */
                 invalid: number;
-                /** @description Refused by a limit. */
+                /** @description Rejected by a limit. */
                 limit: number;
                 /** @description The sum of auth, limit, attack, ban and invalid. */
                 refused: number;
@@ -6981,7 +6981,7 @@ export interface components {
                 billing_day?: number;
                 burst_limit?: number;
                 burst_remaining?: number;
-                /** @description The burst limit refused the request, not the quota. */
+                /** @description The burst limit rejected the request, not the quota. */
                 by_burst?: boolean;
                 /** @description What operators have added to the use, in those decimal places. A refund is negative. */
                 corrected?: number;
@@ -6995,7 +6995,7 @@ export interface components {
                 remaining: number;
                 /** @description Time until some of the quota becomes free. */
                 reset_seconds: number;
-                /** @description The limit only counts and never refuses. */
+                /** @description The limit only counts and never rejects. */
                 shadow?: boolean;
                 /** @description Of limit and remaining, such as tokens or USD; absent: requests. */
                 unit?: string;
@@ -7289,14 +7289,14 @@ export interface components {
             address?: string;
             /** @description The current configuration. Nodes with the same file have the same hash. */
             config?: {
-                /** @description Why it was refused. */
+                /** @description Why it was rejected. */
                 error?: string;
                 hash: string;
-                /** @description The file has another configuration, which was refused. */
+                /** @description The file has another configuration, which was rejected. */
                 refused: boolean;
                 /**
                  * Format: date-time
-                 * @description When it was applied or, if a file was refused, when that happened.
+                 * @description When it was applied or, if a file was rejected, when that happened.
                  */
                 since?: string;
             };
@@ -7378,6 +7378,8 @@ export interface components {
             changed: boolean;
             /** @description Hash of the current configuration. */
             hash: string;
+            /** @description Changed settings that take effect only with an upgrade or a restart, such as admin.token; also those of earlier reloads. */
+            needs_upgrade?: string[];
             problems: Record<string, never>[] | null;
         };
         RequestCounts: {
@@ -7398,9 +7400,9 @@ export interface components {
             steps: {
                 /** @description The firewall found an attack. In the mode detect such requests were still served. */
                 attack: number;
-                /** @description Refused with 401 or 403 because credentials were missing, wrong or not sufficient. */
+                /** @description Rejected with 401 or 403 because credentials were missing, wrong or not sufficient. */
                 auth: number;
-                /** @description Refused by a ban, an address list or a country. */
+                /** @description Rejected by a ban, an address list or a country. */
                 ban: number;
                 /** @description The part of invalid that a service itself returned to a tenant, such as its 404s. */
                 benign: number;
@@ -7410,7 +7412,7 @@ export interface components {
                 good: number;
                 /** @description Malformed, or for something that does not exist: other 4xx. */
                 invalid: number;
-                /** @description Refused by a limit. */
+                /** @description Rejected by a limit. */
                 limit: number;
                 /** @description The sum of auth, limit, attack, ban and invalid. */
                 refused: number;
@@ -7529,14 +7531,14 @@ export interface components {
             }[];
             /** @description The path after normalisation. */
             path: string;
-            /** @description Reason of the refusal. */
+            /** @description Reason of the rejection. */
             reason?: string;
             /** @description The route that responds; absent: none. */
             route?: string;
             service?: string;
             /** @description Why it is this service, when the route has several. */
             service_reason?: string;
-            /** @description Status of the refusal; absent: the route responds, if nothing else refuses the request. */
+            /** @description Status of the rejection; absent: the route responds, if nothing else rejects the request. */
             status?: number;
             /** @description The tier that applies to the tenant. */
             tier?: string;
@@ -7687,9 +7689,9 @@ export interface components {
         TalliedItem: {
             /** @description The firewall found an attack. In the mode detect such requests were still served. */
             attack: number;
-            /** @description Refused with 401 or 403 because credentials were missing, wrong or not sufficient. */
+            /** @description Rejected with 401 or 403 because credentials were missing, wrong or not sufficient. */
             auth: number;
-            /** @description Refused by a ban, an address list or a country. */
+            /** @description Rejected by a ban, an address list or a country. */
             ban: number;
             /** @description The part of invalid that a service itself returned to a tenant, such as its 404s. */
             benign: number;
@@ -7699,7 +7701,7 @@ export interface components {
             good: number;
             /** @description Malformed, or for something that does not exist: other 4xx. */
             invalid: number;
-            /** @description Refused by a limit. */
+            /** @description Rejected by a limit. */
             limit: number;
             /** @description The sum of auth, limit, attack, ban and invalid. */
             refused: number;
@@ -7710,9 +7712,9 @@ export interface components {
         Tally: {
             /** @description The firewall found an attack. In the mode detect such requests were still served. */
             attack: number;
-            /** @description Refused with 401 or 403 because credentials were missing, wrong or not sufficient. */
+            /** @description Rejected with 401 or 403 because credentials were missing, wrong or not sufficient. */
             auth: number;
-            /** @description Refused by a ban, an address list or a country. */
+            /** @description Rejected by a ban, an address list or a country. */
             ban: number;
             /** @description The part of invalid that a service itself returned to a tenant, such as its 404s. */
             benign: number;
@@ -7722,7 +7724,7 @@ export interface components {
             good: number;
             /** @description Malformed, or for something that does not exist: other 4xx. */
             invalid: number;
-            /** @description Refused by a limit. */
+            /** @description Rejected by a limit. */
             limit: number;
             /** @description The sum of auth, limit, attack, ban and invalid. */
             refused: number;
@@ -7779,7 +7781,7 @@ export interface components {
                     window?: "sliding" | "fixed";
                 };
             };
-            /** @description Why its requests are refused; absent: the tenant is not suspended. */
+            /** @description Why its requests are rejected; absent: the tenant is not suspended. */
             suspended?: string;
             /** @description It replaces the tier in the tenant's tokens. */
             tier?: string;
@@ -7845,7 +7847,7 @@ export interface components {
             routes?: {
                 [key: string]: components["schemas"]["LimitOnRoute"];
             };
-            /** @description Why its requests are refused; absent: the tenant is not suspended. */
+            /** @description Why its requests are rejected; absent: the tenant is not suspended. */
             suspended?: string;
             /** @description It replaces the tier in the tenant's tokens. */
             tier?: string;
@@ -7925,7 +7927,7 @@ export interface components {
             parts?: {
                 /** @description The values in the order of by; empty where the request has none. */
                 of: string[];
-                /** @description Requests refused with 429. */
+                /** @description Requests rejected with 429. */
                 refused: number;
                 requests: number;
                 /** @description Tokens of the quota that were used. */
@@ -7962,9 +7964,9 @@ export interface components {
             per: string;
             /** Format: date-time */
             raised_until?: string;
-            /** @description Requests of the last hour that were refused with 429. */
+            /** @description Requests of the last hour that were rejected with 429. */
             refused: number;
-            /** @description Why its requests are refused; absent: the tenant is not suspended. */
+            /** @description Why its requests are rejected; absent: the tenant is not suspended. */
             suspended?: string;
             tenant: string;
             /** @description The tier that applies. */
@@ -8195,7 +8197,7 @@ export interface components {
             };
             /** @description By the gateway, with 4xx. */
             refused: number;
-            /** @description All, including refused ones and errors. */
+            /** @description All, including rejected ones and errors. */
             requests: number;
             /** @description Of the served requests, by the name of the language model. */
             tokens?: {
@@ -8244,7 +8246,7 @@ export interface components {
             /** @enum {unknown} */
             reason: "next_round" | "sending" | "receiver" | "no_billing_id" | "refused" | "unconfirmed" | "removed";
             refused: number;
-            /** @description All, including refused ones and errors. */
+            /** @description All, including rejected ones and errors. */
             requests: number;
             tenant: string;
             /**

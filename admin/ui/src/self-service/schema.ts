@@ -145,7 +145,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The limits of your plan, with what is used and left */
+        /** The limits of your tier, with what is used and left */
         get: operations["listLimits"];
         put?: never;
         post?: never;
@@ -180,7 +180,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Your refusals and errors of the last 7 days, the newest first
+         * Your rejections and errors of the last 7 days, the newest first
          * @description A request whose credential was not accepted has no tenant, and is not listed.
          */
         get: operations["listRequests"];
@@ -263,7 +263,7 @@ export interface components {
             expires?: string;
             /** @description The part that expires first. */
             expiring?: number;
-            /** @description The limit after which it is used. Absent: the plan has none for it. */
+            /** @description The limit after which it is used. Absent: the tier has none for it. */
             limit?: string;
             /** @description For which it pays. Absent: all. */
             routes?: string[];
@@ -332,7 +332,7 @@ export interface components {
             /** @description Why it is not active. */
             state_reason?: string;
         };
-        /** @description A rate limit of the key, in addition to those of the plan. */
+        /** @description A rate limit of the key, in addition to those of the tier. */
         KeyLimit: {
             /**
              * Format: sluice-period
@@ -412,7 +412,7 @@ export interface components {
             id: string;
             /** @description The id of its API key. */
             key?: string;
-            /** @description The name of the limit that refused it. */
+            /** @description The name of the limit that rejected it. */
             limit?: string;
             method: string;
             /** @description Such as GET /items/{id}, or tools/call search at an MCP server. */
@@ -498,7 +498,7 @@ export interface components {
             };
             /** @description By the gateway, with 4xx. */
             refused: number;
-            /** @description All, including refused ones and errors. */
+            /** @description All, including rejected ones and errors. */
             requests: number;
             /** @description Of the served requests, by the name of the language model. */
             tokens?: {
