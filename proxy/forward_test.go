@@ -177,6 +177,7 @@ func TestAnswersWithoutBodies(t *testing.T) {
 
 func TestPanicEndsOneRequest(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), apiRoutes)
+	g.panics = true
 	broken := *g.current.Load()
 	broken.routes = append([]*route(nil), broken.routes...)
 	one := *broken.routes[0]

@@ -50,6 +50,7 @@ type fixture struct {
 	text     string  // the configuration that it began with
 	stopLog  func()
 	serving  atomic.Int64 // requests
+	panics   bool         // the test causes a panic in the gateway; any other one fails it
 }
 
 // lineWriter makes an [io.Writer] from a function that takes lines.
@@ -166,6 +167,9 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 		cancel()
 		<-ended
 		<-ended
+		if log := g.log.text(); strings.Contains(log, "panic while serving") && !g.panics {
+			t.Errorf("the gateway has survived a panic:\n%s", log)
+		}
 	})
 	return g
 }
@@ -267,7 +271,10 @@ func (f *fixture) get(path string, headers ...string) answer {
 
 // awaitVerdicts waits for the requests in flight, and for the inspections that their lines wait for.
 func (f *fixture) awaitVerdicts() {
-	for end := time.Now().Add(time.Second); f.serving.Load() > 0 && time.Now().Before(end); {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	f.Streams().Await(ctx) // a tunnel outlives its handler
+	for f.serving.Load() > 0 && ctx.Err() == nil {
 		time.Sleep(time.Millisecond)
 	}
 	if f.serving.Load() == 0 {

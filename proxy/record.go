@@ -8,13 +8,13 @@ import (
 	"runtime/debug"
 	"time"
 
+	"sluice/proxy/ban"
 	"sluice/proxy/meter"
 	"sluice/proxy/quota"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
 	"sluice/proxy/rewrite"
 	"sluice/telemetry"
-	"sluice/waf/detector"
 	"sluice/wire/header"
 )
 
@@ -116,9 +116,7 @@ func (req *request) Report() {
 	}
 	g.deps.AccessLog.Write(rec)
 	if g.deps.Detector != nil {
-		if rec.WAF != nil && rec.WAF.Attack { // even if the firewall only detects
-			req.observation.Signals |= detector.Attack
-		}
+		ban.AddVerdict(&req.observation, rec)
 		g.deps.Detector.Observe(&req.observation)
 	}
 	g.storeTrace(req)

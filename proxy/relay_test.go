@@ -161,6 +161,7 @@ func (p panicky) Unwrap() http.ResponseWriter { return p.ResponseWriter }
 func TestPanicInAnAnswerBreaksItOff(t *testing.T) {
 	url, _ := rawService(t, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 	g := forwardFixture(t, fmt.Sprintf("{upstreams: [%q]}", url))
+	g.panics = true
 	own := &httpserver.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		g.listenerHandler(":0").ServeHTTP(panicky{w}, r)
 	})}

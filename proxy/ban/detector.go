@@ -46,6 +46,14 @@ func (c *Check) Observation(trust *inbound.Trust) detector.Observation {
 	return o
 }
 
+// AddVerdict adds the firewall's verdict, which may come after the observation. An attack counts even if it is only
+// detected.
+func AddVerdict(o *detector.Observation, rec *telemetry.Record) {
+	if rec.WAF != nil && rec.WAF.Attack {
+		o.Signals |= detector.Attack
+	}
+}
+
 // ObserveMalformed reports to the detector a request whose head the server could not parse. If it came through a
 // trusted proxy, its client is unknown, and it is not reported.
 func (r *Rules) ObserveMalformed(rec *telemetry.Record, trust *inbound.Trust) {
@@ -59,7 +67,7 @@ func (r *Rules) ObserveMalformed(rec *telemetry.Record, trust *inbound.Trust) {
 }
 
 // signals returns the signals of a finished request about its sender. A request that a ban rejected has no
-// new ones. The firewall's verdict may come later, so the caller adds [detector.Attack].
+// new ones. The head of a tunnel is detached by now.
 func (c *Check) signals() detector.Signal {
 	rec := c.record
 	switch rec.Origin {
@@ -92,7 +100,7 @@ func (c *Check) signals() detector.Signal {
 
 // isFailedLogin reports whether a service's own log-in has rejected the request.
 func (c *Check) isFailedLogin() bool {
-	if c.head.HTTP.Method != http.MethodPost || c.record.Origin != response.FromUpstream {
+	if c.record.Method != http.MethodPost || c.record.Origin != response.FromUpstream {
 		return false
 	}
 	if !c.rules.detector.IsFailedLogin(c.head.Path, c.record.Status, !c.caller.Identity.Authenticated()) {

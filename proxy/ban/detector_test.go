@@ -1,7 +1,6 @@
 package ban
 
 import (
-	"net/http"
 	"testing"
 
 	"sluice/proxy/inbound"
@@ -25,9 +24,11 @@ func TestDetectorSignalsOfARequest(t *testing.T) {
 		{telemetry.Record{Status: 400, Origin: "bad-request"}, detector.Malformed},
 		{telemetry.Record{Status: 400, Origin: "upstream"}, 0},
 	} {
-		check := &Check{record: &c.rec, head: &inbound.Head{HTTP: &http.Request{Method: http.MethodGet}}}
-		if got := check.signals(); got != c.want {
-			t.Errorf("%+v: got %b, want %b", c.rec, got, c.want)
+		check := &Check{record: &c.rec, head: new(inbound.Head)}
+		o := detector.Observation{Signals: check.signals()}
+		AddVerdict(&o, &c.rec)
+		if o.Signals != c.want {
+			t.Errorf("%+v: got %b, want %b", c.rec, o.Signals, c.want)
 		}
 	}
 }
