@@ -51,7 +51,7 @@ func runDay(ctx context.Context, o options, rows []dayRow) (*report.Day, []cpuPr
 	// The load's thread must find a free processor of Go after each system call, however busy the relays are.
 	runtime.GOMAXPROCS(runtime.NumCPU() + relayProcs)
 	defer runtime.SetDefaultGOMAXPROCS()
-	run := &dayRun{options: o, rig: r, day: day.New(), entries: map[string]*dayEntry{}}
+	run := &dayRun{options: o, rig: r, day: day.New(o.dayCrowd), entries: map[string]*dayEntry{}}
 	defer func() {
 		for _, e := range run.entries {
 			e.stop()
@@ -117,6 +117,7 @@ func (r *dayRun) enter(ctx context.Context, rows []dayRow) (all, fresh []*dayEnt
 		}
 		e := &dayEntry{deployment: d, greedyAdmitted: map[string]int64{}, result: report.DayRow{
 			Name: row.name, Label: row.label, HAProxy: row.sibling(dayHAProxy), Cluster: row.cluster, Redis: row.redis,
+			Direct: row.program == "",
 		}}
 		if row.program != "haproxy" {
 			e.result.Alone = row.sibling(dayAlone)

@@ -39,9 +39,7 @@ func gentle(rtt time.Duration) load.Pools {
 func (d *deployment) play(
 	ctx context.Context, pools load.Pools, plan day.Plan, during func(time.Time) error,
 ) ([]load.Outcome, error) {
-	for _, node := range d.nodes {
-		pools.Addresses = append(pools.Addresses, node.site.Address)
-	}
+	pools.Addresses = d.addresses
 	player, err := load.NewPlayer(pools)
 	if err != nil {
 		return nil, err
@@ -118,6 +116,9 @@ func (e *dayEntry) note(format string, args ...any) {
 
 // judge returns the row of the table, with notes where it did not do all that it claims.
 func (e *dayEntry) judge() report.DayRow {
+	if e.result.Direct {
+		return e.result
+	}
 	e.result.Logged = e.logged.Requests
 	if e.row.cluster { // a node alone is also amber when it refills its bucket
 		e.result.Waited = e.logged.Amber

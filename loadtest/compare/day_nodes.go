@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"sluice/internal/wait"
@@ -19,8 +20,8 @@ import (
 
 // daySite has the values that only the templates of the day need.
 type daySite struct {
-	Tiers  []day.Tier
-	Strict bool
+	Tiers        []day.Tier
+	Strict, Bare bool
 
 	Bind, Advertise, Join string // empty: no cluster
 	Secret, Store         string
@@ -31,10 +32,11 @@ type daySite struct {
 
 // deployment is the running nodes of a dayRow, with their network and Redis.
 type deployment struct {
-	row   dayRow
-	dir   string
-	nodes []*running
-	logs  [day.Nodes]logTail
+	row       dayRow
+	dir       string
+	nodes     []*running // none in the row without a proxy
+	addresses []string   // that the load calls
+	logs      [day.Nodes]logTail
 
 	gossip   *wan.Network // between the nodes; also without delay, because it counts the messages
 	redis    *redisServer // nil: none
@@ -43,10 +45,14 @@ type deployment struct {
 
 // deploy starts the processes of a row. They may not be ready yet. stop ends them.
 func (r *rig) deploy(ctx context.Context, row dayRow) (_ *deployment, err error) {
-	if p := r.programs[row.program]; p.path == "" {
+	if p := r.programs[row.program]; row.program != "" && p.path == "" {
 		return nil, fmt.Errorf("%w: %s", errMissing, p.hint)
 	}
 	d := &deployment{row: row, dir: filepath.Join(r.dir, row.name), gossip: wan.New(row.rtt), farRedis: wan.New(row.rtt)}
+	if row.program == "" {
+		d.addresses = slices.Repeat([]string{r.upstream}, day.Nodes)
+		return d, nil
+	}
 	defer func() {
 		if err != nil {
 			d.stop()
@@ -63,7 +69,9 @@ func (r *rig) deploy(ctx context.Context, row dayRow) (_ *deployment, err error)
 	}
 	secret := base64.StdEncoding.EncodeToString([]byte(rand.Text()[:24]))
 	for i := range day.Nodes {
-		settings := daySite{Tiers: day.Tiers, Strict: row.strict, Secret: secret, Store: filepath.Join(d.dir, "store.db")}
+		settings := daySite{
+			Tiers: day.Tiers, Strict: row.strict, Bare: row.bare, Secret: secret, Store: filepath.Join(d.dir, "store.db"),
+		}
 		if err := d.connect(i, &settings); err != nil {
 			return nil, err
 		}
@@ -72,6 +80,7 @@ func (r *rig) deploy(ctx context.Context, row dayRow) (_ *deployment, err error)
 			return nil, err
 		}
 		d.nodes = append(d.nodes, node)
+		d.addresses = append(d.addresses, node.site.Address)
 	}
 	return d, nil
 }

@@ -11,7 +11,7 @@ import (
 // dayRow is one row of the ordinary day: three nodes of a program.
 type dayRow struct {
 	name, label string
-	program     string // key in programs
+	program     string // key in programs; empty: requests go directly to the upstream
 	before      bool   // a row of --before
 
 	// group names the rows that run at the same time and take turns. Rows without one take part in every group of
@@ -19,11 +19,13 @@ type dayRow struct {
 	group string
 
 	cluster, redis, strict bool
+	bare                   bool          // without the firewall
 	rtt                    time.Duration // between the nodes, and from all but the first to Redis
 }
 
 // The rows with which the others compare.
 const (
+	dayDirect  = "day-direct"
 	dayHAProxy = "day-haproxy"
 	dayAlone   = "day-alone"
 )
@@ -35,9 +37,12 @@ const (
 
 // dayRows in the order of the table.
 var dayRows = []dayRow{
+	{name: dayDirect, label: "no proxy"},
 	{name: dayHAProxy, label: "HAProxy: verify, count locally, log", program: "haproxy"},
+	{name: "day-control", label: "HAProxy again (control)", program: "haproxy"},
 	{name: dayAlone, label: "sluice, no cluster", program: "sluice"},
 	inCluster(dayRow{name: "day-cluster", label: "**sluice, cluster**", group: "owners"}),
+	inCluster(dayRow{name: "day-bare", label: "cluster without the firewall", group: "owners", bare: true}),
 	inCluster(dayRow{name: "day-redis", label: "**sluice, cluster with Redis**", group: "redis", redis: true}),
 	inCluster(dayRow{name: "day-cluster-strict", label: "cluster, `strict`", group: "strict", strict: true}),
 	inCluster(dayRow{name: "day-redis-strict", label: "with Redis, `strict`", group: "strict", redis: true,
@@ -74,8 +79,8 @@ func dayGoals() []report.DayGoal {
 		add("messages and Redis round trips per 1,000 requests", report.MessagesPerThousand, "", 50)
 		if row.rtt == 0 {
 			add("CPU time / no cluster", report.CPURatio, dayAlone, 1.1)
-			add("CPU time / HAProxy", report.CPURatio, dayHAProxy, 1.4)
-			add("p99 / HAProxy", report.P99Ratio, dayHAProxy, 2)
+			add("CPU time / HAProxy", report.CPURatio, dayHAProxy, row.cpuGoal())
+			add("p99 / HAProxy", report.P99Ratio, dayHAProxy, 1.2)
 			continue
 		}
 		near := slices.IndexFunc(dayRows, func(r dayRow) bool { return r.group == row.group && r.rtt == 0 })
@@ -83,6 +88,17 @@ func dayGoals() []report.DayGoal {
 		add("p99 / without delay", report.P99Ratio, dayRows[near].name, sameLatency)
 	}
 	return goals
+}
+
+// cpuGoal returns the CPU time that a cluster should not exceed, as a multiple of HAProxy's.
+func (r dayRow) cpuGoal() float64 {
+	switch {
+	case r.bare:
+		return 1
+	case r.redis:
+		return 1.25
+	}
+	return 1.2
 }
 
 // sibling returns the name of a row in the same half of the table.

@@ -85,7 +85,8 @@ func TestTheConfigurationsOfTheDayAreValid(t *testing.T) {
 	for name, settings := range map[string]daySite{
 		"alone": {Tiers: day.Tiers},
 		"everything": {
-			Tiers: day.Tiers, Strict: true, Bind: "127.0.0.1:7946", Advertise: "127.0.0.1:7947", Join: "127.0.0.1:7948",
+			Tiers: day.Tiers, Strict: true, Bare: true,
+			Bind: "127.0.0.1:7946", Advertise: "127.0.0.1:7947", Join: "127.0.0.1:7948",
 			Secret: "TDNRN1pLMlY1WEo0TkJSNldZQ0hEUEZB", Store: "/tmp/store.db",
 			Redis: "127.0.0.1:6379", RedisTimeout: 900 * time.Millisecond,
 		},

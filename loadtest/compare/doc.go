@@ -27,7 +27,9 @@
 //     counts the tenant's requests, and writes its log.
 //  3. Rounds are interleaved and their order changes. Ratios compare the same rounds. A row with a failed request
 //     shows no figures.
-//  4. Everything listens on free ports of loopback, with configurations in a temporary directory. Every process is
+//  4. HAProxy runs twice. A difference within the range of that control is noise. No table goes into a document unless
+//     the row without a proxy shows a quiet host.
+//  5. Everything listens on free ports of loopback, with configurations in a temporary directory. Every process is
 //     stopped by its PID.
 //
 // The configurations are in configs/. Compare does not measure many cores.

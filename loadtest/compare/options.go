@@ -16,6 +16,7 @@ type options struct {
 	rate              float64
 	connections       int
 	dayRounds         int
+	dayCrowd          int
 	daySlice, dayWarm time.Duration
 	only              string
 	machine           machineOptions
@@ -36,6 +37,7 @@ func parseOptions(args []string) (o options, err error) {
 	f.IntVar(&o.dayRounds, "day-rounds", 5, "interleaved `rounds` of the ordinary day; a third as many for --before")
 	f.DurationVar(&o.daySlice, "day-slice", 2*time.Second, "`length` of a measured slice of the ordinary day")
 	f.DurationVar(&o.dayWarm, "day-warm", 0, "`length` of the ordinary day that each row gets after its short warm-up")
+	f.IntVar(&o.dayCrowd, "day-crowd", 1, "so many `times` the 3,000 tenants share the requests of the ordinary day")
 	f.IntVar(&o.rounds, "rounds", 5, "interleaved `rounds` of the saturated tables")
 	f.DurationVar(&o.slice, "slice", 2*time.Second,
 		"`length` of a saturated slice, in whole seconds; the other slices are half as long")
@@ -47,7 +49,8 @@ func parseOptions(args []string) (o options, err error) {
 	f.StringVar(&o.machine.before, "before", "",
 		"another gateway `binary`, measured in the same rounds to show the effect of a change")
 	f.StringVar(&o.json, "json", "", "write every sample to this `file`")
-	f.StringVar(&o.doc, "doc", "", "put the tables between the day marks and the compare marks of this Markdown `file`")
+	f.StringVar(&o.doc, "doc", "",
+		"put the tables between the day marks and the compare marks of this Markdown `file`, unless the host is noisy")
 	f.StringVar(&o.profileDir, "profile", "",
 		"after the rounds, write CPU profiles of sluice under its load to this `directory`")
 	f.StringVar(&o.pgo, "pgo", "",
@@ -58,8 +61,8 @@ func parseOptions(args []string) (o options, err error) {
 	if f.NArg() > 0 || o.rounds < 1 || o.slice < time.Second || o.connections < 1 || o.rate < 0 {
 		return o, errors.New("compare: want no arguments, at least one round and one connection, slices of at least a second")
 	}
-	if o.dayRounds < 1 || o.daySlice < time.Second || o.dayWarm < 0 {
-		return o, errors.New("compare: want at least one round of the day, with slices of at least a second")
+	if o.dayRounds < 1 || o.daySlice < time.Second || o.dayWarm < 0 || o.dayCrowd < 1 {
+		return o, errors.New("compare: want at least one round and one crowd of the day, and slices of at least a second")
 	}
 	f.Visit(func(given *flag.Flag) {
 		if !slices.Contains([]string{"json", "doc", "profile", "pgo", "sluice", "before"}, given.Name) {

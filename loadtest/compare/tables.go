@@ -97,6 +97,9 @@ func publishDay(o options, rep report.Report) error {
 		return err
 	}
 	fmt.Println()
+	if err := rep.Day.Noise(); err != nil && o.doc != "" {
+		return fmt.Errorf("%s is unchanged: %w", o.doc, err)
+	}
 	return replaceInDocument(o.doc, "day", text.String())
 }
 
@@ -108,6 +111,9 @@ func publishSaturated(o options, rep report.Report, judged []report.Goal) error 
 	var text strings.Builder
 	if err := errors.Join(rep.Markdown(os.Stdout, bases, judged), rep.Markdown(&text, bases, nil)); err != nil {
 		return err
+	}
+	if err := rep.Noise(); err != nil && o.doc != "" {
+		return fmt.Errorf("%s is unchanged: %w", o.doc, err)
 	}
 	return replaceInDocument(o.doc, "compare", text.String())
 }

@@ -20,6 +20,9 @@ logs: {access: {file: {{.Log}}}}
 store: {url: "sqlite://{{.Store}}"}
 cluster: {bind: "{{.Bind}}", advertise: "{{.Advertise}}", join: ["{{.Join}}"], nodes: 3, secret: "{{.Secret}}"}
 {{- end}}
+{{- if .Bare}}
+waf: {mode: "off"}
+{{- end}}
 {{- if .Strict}}
 limits: {partition: strict}
 {{- end}}

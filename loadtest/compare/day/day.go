@@ -7,7 +7,8 @@
 //
 // # Invariants
 //
-//  1. An ordinary tenant's mean rate is 80 % of its quota, page loads included. Arrivals are a Poisson process.
+//  1. An ordinary tenant's mean rate is 80 % of its quota, divided by the crowd. Page loads are included. Arrivals
+//     are a Poisson process.
 //  2. No path of an item and no body repeats, so no cache of a proxy knows a request.
 //  3. The same calls give the same plans, apart from the tokens.
 //
@@ -83,11 +84,12 @@ type Day struct {
 	random           *rand.Rand
 }
 
-// New returns a day whose tenants have no tokens yet; see Renew.
-func New() *Day {
+// New returns a day whose tenants have no tokens yet; see Renew. It has crowd times the tenants of the tiers, who share
+// the same number of requests.
+func New(crowd int) *Day {
 	d := &Day{random: rand.New(rand.NewPCG(1, 2))}
 	for _, tier := range Tiers {
-		for range tier.Tenants {
+		for range crowd * tier.Tenants {
 			tenant := &Tenant{Name: fmt.Sprintf("org_%04d", len(d.ordinary)), Tier: tier}
 			d.ordinary = append(d.ordinary, tenant)
 			d.lottery = append(d.lottery, slices.Repeat([]*Tenant{tenant}, tier.PerHour/1000)...)

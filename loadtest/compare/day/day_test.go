@@ -29,7 +29,7 @@ func near(t *testing.T, what string, got, want, tolerance float64) {
 
 func TestTenantsSendFourFifthsOfTheirQuotasToUnevenNodes(t *testing.T) {
 	const secs = 40
-	plan := New().Next(secs * time.Second)
+	plan := New(1).Next(secs * time.Second)
 	byTier, greedy := map[string]float64{}, 0.0
 	var byNode [Nodes]float64
 	for i, tenant := range plan.Tenants {
@@ -54,7 +54,7 @@ func TestTenantsSendFourFifthsOfTheirQuotasToUnevenNodes(t *testing.T) {
 }
 
 func TestATenthOfTheRequestsArePageLoads(t *testing.T) {
-	plan := New().Next(20 * time.Second)
+	plan := New(1).Next(20 * time.Second)
 	type moment struct {
 		due    time.Duration
 		tenant *Tenant
@@ -84,7 +84,7 @@ func countingRenewal(now *time.Time, signed *atomic.Int64) Renewal {
 }
 
 func TestRequestsAreValidAndNew(t *testing.T) {
-	d, now := New(), time.Unix(0, 0)
+	d, now := New(1), time.Unix(0, 0)
 	if err := d.Renew(now, countingRenewal(&now, new(atomic.Int64))); err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func TestRequestsAreValidAndNew(t *testing.T) {
 }
 
 func TestWarmUpShowsEveryTenantToEveryNodeAndStaysWithinQuotas(t *testing.T) {
-	plan := New().WarmUp()
+	plan := New(1).WarmUp()
 	requestsAt, greedy := map[string]int{}, map[string]int{}
 	for i, tenant := range plan.Tenants {
 		if IsGreedy(tenant.Name) {
@@ -140,7 +140,7 @@ func TestWarmUpShowsEveryTenantToEveryNodeAndStaysWithinQuotas(t *testing.T) {
 }
 
 func TestTokensAreRenewedEvenlyAndBeforeTheyExpire(t *testing.T) {
-	d, now := New(), time.Unix(0, 0)
+	d, now := New(1), time.Unix(0, 0)
 	var signed atomic.Int64
 	renewal := countingRenewal(&now, &signed)
 	for minute := range 12 {
@@ -206,5 +206,13 @@ func TestLoggedCountsOnlyOrdinaryTenants(t *testing.T) {
 	}
 	if err := got.Add(strings.NewReader("starting\n")); err == nil {
 		t.Error("a line that is not JSON was accepted")
+	}
+}
+
+func TestACrowdSharesTheSameRequests(t *testing.T) {
+	usual, crowd := New(1), New(10)
+	if len(crowd.ordinary) != 10*len(usual.ordinary) || crowd.perSec != usual.perSec {
+		t.Errorf("%d tenants send %.0f requests a second, want %d and %.0f",
+			len(crowd.ordinary), crowd.perSec, 10*len(usual.ordinary), usual.perSec)
 	}
 }

@@ -20,6 +20,7 @@ type DayRow struct {
 	Label   string      `json:"label"`
 	HAProxy string      `json:"haproxy"`         // the row of the column "× HAProxy"
 	Alone   string      `json:"alone,omitempty"` // the row of the same binary without a cluster
+	Direct  bool        `json:"direct"`          // there is no proxy
 	Cluster bool        `json:"cluster"`
 	Redis   bool        `json:"redis"`
 	Logged  int64       `json:"logged"` // ordinary requests in the access logs
@@ -68,7 +69,7 @@ func (r DayRow) invalid() string {
 	if slices.ContainsFunc(r.Samples, func(s DaySample) bool { return s.Responses == 0 }) {
 		return "invalid: a slice without a single response"
 	}
-	if r.Logged == 0 {
+	if r.Logged == 0 && !r.Direct {
 		return "invalid: no access log"
 	}
 	return ""
@@ -82,8 +83,6 @@ func (r DayRow) Total() DaySample {
 		t.CPU += s.CPU
 		t.Messages += s.Messages
 		t.RedisRoundTrips += s.RedisRoundTrips
-		t.RedisScripts += s.RedisScripts
-		t.RedisCommands += s.RedisCommands
 		t.Ordinary += s.Ordinary
 		t.Rejected += s.Rejected
 		t.Failed += s.Failed

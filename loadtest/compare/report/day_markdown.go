@@ -8,8 +8,8 @@ import (
 )
 
 var dayColumns = []string{
-	"three nodes", "CPU µs per request", "× HAProxy", "× no cluster", "p50 µs", "p99 µs", "waited",
-	"rejected below quota", "messages per 1,000", "of them to Redis", "Redis scripts (commands) per 1,000",
+	"three nodes", "CPU µs per request", "× HAProxy", "p50 µs", "p99 µs", "p99 × HAProxy", "waited",
+	"rejected below quota", "messages per 1,000",
 }
 
 // DayMarkdown writes the ordinary day as a document section: facts, table, goals, notes.
@@ -42,34 +42,37 @@ func (d Day) cells(row DayRow) []string {
 		return append([]string{row.Label, reason}, make([]string, len(dayColumns)-2)...)
 	}
 	total := row.Total()
+	cpu, cpuRatio := "–", "–"
+	if !row.Direct {
+		cpu = fmt.Sprintf("%.0f", total.cpuPerRequest())
+		cpuRatio = d.ratioCell(row, CPURatio, DaySample.cpuPerRequest)
+	}
 	waited, messages := "–", "–"
 	if row.Cluster {
 		waited = fmt.Sprintf("%.2f %%", WaitedPercent(row, DayRow{}))
 		messages = fmt.Sprintf("%.0f", MessagesPerThousand(row, DayRow{}))
 	}
-	roundTrips, scripts := "–", "–"
 	if row.Redis {
-		roundTrips = fmt.Sprintf("%.0f", total.perThousand(total.RedisRoundTrips))
-		scripts = fmt.Sprintf("%.0f (%.0f)", total.perThousand(total.RedisScripts), total.perThousand(total.RedisCommands))
+		messages += fmt.Sprintf(" (%.0f to Redis)", total.perThousand(total.RedisRoundTrips))
 	}
 	return []string{
-		row.Label, fmt.Sprintf("%.0f", total.cpuPerRequest()),
-		d.ratioCell(row.Name, row.HAProxy), d.ratioCell(row.Name, row.Alone),
-		fmt.Sprintf("%.0f", SpreadOf(row.of(p50)).Median), spread(row.of(p99), "%.0f"),
-		waited, fmt.Sprintf("%d of %d", total.Rejected, total.Ordinary), messages, roundTrips, scripts,
+		row.Label, cpu, cpuRatio,
+		fmt.Sprintf("%.0f", SpreadOf(row.of(p50)).Median), spread(row.of(p99), "%.0f"), d.ratioCell(row, P99Ratio, p99),
+		waited, fmt.Sprintf("%d of %d", total.Rejected, total.Ordinary), messages,
 	}
 }
 
-func (d Day) ratioCell(name, baseName string) string {
-	if name == baseName {
+// ratioCell shows a row's ratio to HAProxy, with the range of a value's ratio in the rounds.
+func (d Day) ratioCell(row DayRow, ratio DayFigure, value func(DaySample) float64) string {
+	if row.Name == row.HAProxy {
 		return "1"
 	}
-	row, base, ok := d.pair(name, baseName)
+	row, base, ok := d.pair(row.Name, row.HAProxy)
 	if !ok {
 		return "–"
 	}
-	rounds := ratios(row, base, DaySample.cpuPerRequest)
-	return fmt.Sprintf("%.2f (%.2f–%.2f)", CPURatio(row, base), rounds.Min, rounds.Max)
+	rounds := ratios(row, base, value)
+	return fmt.Sprintf("%.2f (%.2f–%.2f)", ratio(row, base), rounds.Min, rounds.Max)
 }
 
 // writeGoals leaves out the goals whose rows have no figures.

@@ -17,8 +17,6 @@ func exampleDay() Report {
 	cluster.Samples[0].Messages = 100
 	cluster.Samples[0].Rejected = 2
 	cluster.Samples[1].RedisRoundTrips = 60
-	cluster.Samples[1].RedisScripts = 400
-	cluster.Samples[1].RedisCommands = 2000
 	broken := DayRow{Name: "alone", Label: "alone", Logged: 1, Samples: []DaySample{{Responses: 1, Failed: 3}}}
 	haproxy := DayRow{
 		Name: "haproxy", Label: "HAProxy", HAProxy: "haproxy", Logged: 9000,
@@ -42,10 +40,10 @@ func TestDayFiguresAndGoals(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"| HAProxy | 433 | 1 | – | 300 | 2000 (1000–9000) | – | 0 of 9000 | – | – | – |\n",
+		"| HAProxy | 433 | 1 | 300 | 2000 (1000–9000) | 1 | – | 0 of 9000 | – |\n",
 		"| alone | invalid: 3 requests failed |",
-		"| **cluster** | 210 | 1.40 (1.20–1.50) | – | 300 | 3250 (1500–5000) " +
-			"| 1.50 % | 2 of 6000 | 40 | 15 | 100 (500) |\n",
+		"| **cluster** | 210 | 1.40 (1.20–1.50) | 300 | 3250 (1500–5000) | 2.00 (1.50–2.50) " +
+			"| 1.50 % | 2 of 6000 | 40 (15 to Redis) |\n",
 		"| cluster | CPU | 1.40 | 1.5 | reached |\n",
 		"| cluster | p99 | 2.00 | 1.9 | **missed** |\n",
 		"| cluster | waited | 1.50 | 1 | **missed** |\n",
