@@ -61,6 +61,11 @@
 //   - A key set without any signature keys is valid: the issuer has withdrawn all keys. A key set whose
 //     signature keys are all unusable counts as unreachable.
 //
+// # Cost
+//
+// Most of the time for a new token is RSA's. Another JSON parser would save 2 of 40 µs, which is not worth a second
+// parser of credentials.
+//
 // # What it does not do
 //
 // It knows no routes, limits or HTTP responses. It does not query a database, introspect opaque tokens or

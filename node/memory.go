@@ -18,7 +18,7 @@ import (
 const memoryShare = 0.8
 
 // limitMemory makes the garbage collector run as often as necessary near the memory limit, unless the operator has set
-// GOMEMLIMIT.
+// GOMEMLIMIT. GOGC keeps its default: a request leaves so little garbage that adjusting it gains nothing.
 func limitMemory(log *slog.Logger) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return

@@ -11,7 +11,7 @@
 //  2. A rejected request takes nothing from a quota. The exception is the limit by address, which exists to count
 //     rejected requests.
 //  3. Every request has exactly one access line and is counted once.
-//  4. Nothing keeps a request after ServeHTTP has returned.
+//  4. Nothing keeps the server's request after ServeHTTP has returned. The backlog and tunnels keep only what is ours.
 //  5. However a service reads host, method and path, the rules of their route were applied (route.go). If the route
 //     itself changes them, no value from the client reaches beyond its placeholder.
 //
@@ -20,6 +20,17 @@
 // A document is compiled into an immutable snapshot behind an atomic pointer. Compiling starts nothing. Applying
 // replaces the pointer and tells the registries which key sets and upstreams are in use. Requests in flight finish with
 // the snapshot that they began with.
+//
+// # Cost
+//
+// Half of a request's time is in the kernel. The rest runs through about 145 KB of code, four times a processor's
+// instruction cache, and no function has more than 1 % of it. The goroutine of a request reads the service's response
+// itself, so that no other must wake. These designs were measured, and do not pay:
+//
+//   - Beginning requests in turns, so that fewer are in flight: HTTP/2 gains 3 to 9 %, HTTP/1.1 loses up to 11 %.
+//   - Passing all ready requests through one stage before the next: the switches cost as much as the cache saves.
+//   - Holding writes back until the other ready requests have run: a sixth less under saturation, nothing below it.
+//   - Inlining all calls of the recorded profile gains 1 to 2 %. Huge pages for the program cost 5 %.
 //
 // # Failure
 //

@@ -27,6 +27,10 @@
 // One goroutine reads, one writes, and each running handler has one. Conn.mu guards what they share, and is never
 // held during a read, a write or a handler. A handler encodes its head without it, because the encoder has no state.
 // While several streams are open, the writer lets their handlers run first, so that one system call serves many.
+// Streams that arrive together begin one after the other, while their heads are in the processor's cache.
+//
+// The library decodes HPACK, and allocates each field that is not in its table. Decoded heads are not cached, because
+// equal bytes mean other fields once the dynamic table has changed.
 //
 // # What it does not do
 //
