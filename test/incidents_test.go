@@ -390,7 +390,12 @@ func TestIncidents(t *testing.T) {
 			}, "certificate", []string{"api.example"}},
 
 			{"the disk of the logs is full", func(t *testing.T) func() {
-				if err := os.WriteFile(n.disk, make([]byte, 45<<20), 0o600); err != nil {
+				var disk syscall.Statfs_t
+				if err := syscall.Statfs(filepath.Dir(n.disk), &disk); err != nil {
+					t.Fatal(err)
+				}
+				free := int64(disk.Bavail) * disk.Bsize
+				if err := os.WriteFile(n.disk, make([]byte, free-3<<20), 0o600); err != nil {
 					t.Fatal(err)
 				}
 				return func() {
