@@ -1,0 +1,56 @@
+//go:build integration && drills
+
+package test
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"sluice/internal/issuer"
+	"sluice/internal/testkit"
+)
+
+// Three of seven nodes die, and with them all copies of some quotas.
+func TestStrictClosesLostQuotasUntilAnOperatorLiftsTheLoss(t *testing.T) {
+	c := startTestClusterWith(t, testClusterOptions{
+		nodes: 7, partition: "strict", more: "\n  hourly: {requests: 1000, per: 1h}",
+	})
+	var tenants []testkit.Option
+	for i := range 300 {
+		claims := issuer.Claims{Tenant: fmt.Sprint("org-", i), Tier: "hourly", Subject: "s"}
+		tenants = append(tenants, testkit.Bearer(token(t, c.issuer, claims)))
+	}
+	client := testkit.NewClient(t, c.nodes[0].url)
+	isServed := func(tenant testkit.Option) bool { return client.Get("/", tenant).Status == http.StatusOK }
+	reportsLoss := func(m *member) bool {
+		return strings.Contains(string(testkit.NewClient(t, m.admin).Get("/readyz").Body), "limits lost")
+	}
+
+	survivors := c.nodes[:4]
+	for _, m := range c.nodes[4:] {
+		c.kill(m)
+	}
+	next := 0
+	testkit.Await(t, "a node reports the loss", func() bool {
+		isServed(tenants[next%len(tenants)]) // an owner closes a quota when it is first asked for it
+		next++
+		return slices.ContainsFunc(survivors, reportsLoss)
+	})
+	c.awaitAuthority("home", testkit.Timeout, survivors...)
+	closed := slices.DeleteFunc(slices.Clone(tenants), isServed)
+	if len(closed) == 0 || len(closed) == len(tenants) {
+		t.Fatalf("%d of %d quotas are closed, want only those that were lost", len(closed), len(tenants))
+	}
+	t.Logf("%d of %d quotas are closed", len(closed), len(tenants))
+
+	if out, code := sluice(t, "cluster", "loss", "lift", "-c", survivors[1].config); code != 0 {
+		t.Fatalf("exit %d: %s", code, out)
+	}
+	for _, tenant := range closed {
+		testkit.Await(t, "a closed quota opens", func() bool { return isServed(tenant) })
+	}
+	testkit.Await(t, "no node reports the loss", func() bool { return !slices.ContainsFunc(survivors, reportsLoss) })
+}
