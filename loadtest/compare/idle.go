@@ -180,10 +180,13 @@ func (r *rig) measureEvents(ctx context.Context, c contestant, n int) (float64, 
 	}
 	open, closeAll := context.WithCancel(ctx)
 	defer closeAll()
-	for i := range n {
-		if err := run.openEvents(open); err != nil {
-			return 0, fmt.Errorf("stream %d: %w", i, err)
-		}
+	var group errgroup.Group
+	group.SetLimit(64) // HAProxy holds back a first event for 200 ms
+	for range n {
+		group.Go(func() error { return run.openEvents(open) })
+	}
+	if err := group.Wait(); err != nil {
+		return 0, fmt.Errorf("open event streams: %w", err)
 	}
 	after, err := run.settled(ctx)
 	return float64(after-before) / float64(n) / 1024, err
