@@ -87,8 +87,7 @@ func (s *Simulation) sendTo(n *node, k int) {
 	}
 	limit := lease.Limit{Tokens: s.limit(k), Window: s.Window}
 	if s.Calendar {
-		// Nodes whose clocks are slow still count in the last period.
-		k, limit.Window = n.periodKey(k), s.Window+time.Second
+		k, limit.Window = n.periodKey(k), s.Window+periodSlack
 	}
 	s.expect(k)
 	p := n.buckets[k]
@@ -99,6 +98,10 @@ func (s *Simulation) sendTo(n *node, k int) {
 	p.request(request{cost: 1})
 	n.flush()
 }
+
+// periodSlack is how much longer than its period a token stays used; limiter has an hour. Nodes whose clocks are slow
+// still count in the last period, and so does a request that waits beyond its end.
+const periodSlack = 10 * time.Second
 
 // periodKey is the key of k in the present period, by the node's wall clock. The nodes' clocks differ a
 // little.
