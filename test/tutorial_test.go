@@ -54,8 +54,8 @@ func followTutorial(t *testing.T, wanted func(command string) bool) {
 			step.command += "\nsed -i 's/:8080/:" + printed.Replace("8080") + "/' sluice.yaml"
 			step.command += printed.Replace("\necho 'admin: {address: \"127.0.0.1:9090\"}' >>sluice.yaml")
 		}
-		if strings.HasPrefix(step.command, "sluice logs ") || strings.HasPrefix(step.command, "sluice explain ") {
-			// A request is recorded after its response, which is sooner than a person types, but not than a script.
+		if strings.HasPrefix(step.command, "sluice logs ") {
+			// A line reaches its file up to 150 ms after the response. A person types slower, but a script does not.
 			step.command = "until " + step.command + " | grep .; do sleep 0.1; done"
 		}
 		if wanted(step.command) {
