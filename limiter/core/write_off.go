@@ -42,6 +42,15 @@ func (g *Table) Release(from Incarnation, keep int64) {
 	row.Returned += back
 }
 
+// Disclaim returns in advance, in the name of an incarnation that has ended, up to n tokens that another copy of its row
+// may have granted without the incarnation's having heard of it.
+func (g *Table) Disclaim(from Incarnation, n int64) {
+	if row := g.find(from); row != nil {
+		row.Granted += n
+		row.Returned += n
+	}
+}
+
 // endWriteOffs frees tokens that were written off a window ago. If they were used, these uses have left the window.
 func (g *Table) endWriteOffs(now Stamp, l Limit) {
 	for _, row := range g.rows {

@@ -330,6 +330,7 @@ func (n *Node) releaseFormer(keep func(Limit) int64) {
 	for _, k := range n.tables.list {
 		for _, r := range n.former.incarnations {
 			k.Release(r, keep(k.limit()))
+			k.Disclaim(r, k.limit().Tokens) // a grant may have been on its way at the end
 		}
 	}
 }
