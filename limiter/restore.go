@@ -18,22 +18,26 @@ const (
 	restoreEach = 32
 )
 
-// restore reads the allocation tables from Redis of which this node keeps copies: see lease.Node.Restore. It tries
-// until it has succeeded once, or ctx ends.
+// restore reads the allocation tables from Redis of which this node keeps copies: see lease.Node.Restore. It does
+// so whenever that is due, until ctx ends.
 func (c *leaseClient) restore(ctx context.Context) {
 	logged := false
 	for range wait.Ticks(ctx, restorePoll) {
-		var ready bool
-		if c.withNode(ctx, func(n *lease.Node) { ready = n.MayRestore(c.now()) }) != nil || !ready {
+		began := c.now()
+		var due bool
+		if c.withNode(ctx, func(n *lease.Node) { due = n.RestoreDue(c.now()) }) != nil || !due {
 			continue
 		}
 		err := c.redis.Keys(ctx, func(keys []lease.Key) error { return c.restoreKeys(ctx, keys) })
+		if err == nil {
+			err = c.withNode(ctx, func(n *lease.Node) { n.Restored(began) })
+		}
 		if ctx.Err() != nil {
 			return
 		}
 		if err == nil {
 			c.options.Logger.Info("quotas have been read from redis")
-			return
+			continue
 		}
 		if !logged {
 			c.options.Logger.Warn("quotas cannot be read from redis: if it fails, uses from before the last restart "+

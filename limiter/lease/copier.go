@@ -108,6 +108,16 @@ func (c *copier) confirmed(from Member, stored []Item) {
 	}
 }
 
+// awaitsHeirs reports whether a member that stays has yet to confirm a copy.
+func (c *copier) awaitsHeirs(now Instant) bool {
+	stays := func(m Member) bool {
+		p := c.peer(m)
+		return p != nil && p.stays(now)
+	}
+	lacks := func(l *lease) bool { return l.uncopied != nil && slices.ContainsFunc(l.uncopied.to[:], stays) }
+	return slices.ContainsFunc(c.queue, lacks)
+}
+
 // resend repeats unconfirmed copies.
 func (c *copier) resend(now Instant) {
 	defer c.flush()

@@ -19,7 +19,7 @@
 //	redisClient  the authority while Redis keeps the tables: pipelines and their results (redis.go, redis_identity.go)
 //	ownerClient  the authority while owners do: takes and their replies. Both implement authority.go
 //	departure    leaves the tables with the nodes that stay
-//	copier       copies of what Redis was told; restore.go reads them from Redis after a start
+//	copier       copies of what Redis was told; restore.go reads what they lack from Redis
 //	holder       gets tokens for local buckets, one lease for each key (lease.go). It spends until its fence
 //	             (fence.go), keeps a stock (stock.go) and refills it (refill.go), lets requests wait (waiting.go),
 //	             asks others for their tokens (recall.go), and goes on without an authority (own_share.go)
@@ -74,7 +74,7 @@
 // Redis may serve an incarnation that no other node hears, and nobody copies what that one uses. But the
 // others read in Redis's register that it is alive. From then on, owners know that their allocation tables
 // are incomplete, as above, until the incarnation is back and has presented its rows, or a window has passed
-// (losses.go).
+// (losses.go). If it ends while Redis works, they read its rows from there (restore.go).
 //
 // In the available mode, a node also spends its own share of each limit, which has an account of its own. No
 // window has more uses of it than the share, and all shares together are the limit. So at most the limit is

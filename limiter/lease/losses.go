@@ -149,6 +149,18 @@ func (l *losses) wasPartitioned(now Instant, window time.Duration) bool {
 	return false
 }
 
+// partitionedEnded reports whether an incarnation that was alive only to Redis has fallen silent there, too, since a
+// moment.
+func (l *losses) partitionedEnded(sinceNS int64) bool {
+	for r, at := range l.partitionedNS {
+		silentNS := at + int64(QuorumFor)
+		if sinceNS < silentNS && silentNS <= l.redis.aliveNS && !l.spends(r) {
+			return true
+		}
+	}
+	return false
+}
+
 // forgottenNS is the moment before which tokens of a key may have been used without anybody knowing; 0: no
 // such use is inside the window.
 func (l *losses) forgottenNS(now Instant, k Key, window time.Duration) (atNS int64) {

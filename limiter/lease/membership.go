@@ -49,6 +49,7 @@ type peer struct {
 	roundTrip      distance
 	redisUp        bool
 	mayVote        bool
+	startedToo     bool // it had no vote at a time when this node had none
 
 	knowsStatus bool
 	redis       uint64 // see view.redisIdentity

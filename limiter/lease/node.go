@@ -61,7 +61,8 @@ type Node struct {
 	transfer  *transfer
 	tables    *tables
 
-	inherited bool // the predecessor of an upgrade had sent all that it knew: see state.go
+	restoredNS int64 // when the node last began to read its copies from Redis; 0: it has not: see restore.go
+	inherited  bool  // the predecessor of an upgrade had sent all that it knew: see state.go
 }
 
 // NewNode returns a Node that holds nothing and has no contact yet.

@@ -322,7 +322,9 @@ func (r *redisClient) flushed(Instant) bool {
 	return r.redis.down || r.termID == 0 || (!r.inFlight && r.holder.quiet())
 }
 
-func (r *redisClient) awaitsHeirs(now Instant) bool { return r.departure.awaitsCopies(now) }
+func (r *redisClient) awaitsHeirs(now Instant) bool {
+	return r.departure.awaitsCopies(now) || r.copier.awaitsHeirs(now)
+}
 
 // probation is how long Redis must work before it may keep the allocation tables again. A Redis whose memory
 // is full works until it gets the allocation tables, fails, and works again. Each time that it fails within

@@ -10,8 +10,13 @@ import (
 
 // While Redis keeps the allocation tables, nodes have copies of what they have told it (copier.go). When all nodes that
 // keep the copies of a key end together, only Redis knows what their incarnations have used, and a quota by the month
-// would be full again on the day on which Redis fails. So every process reads the tables of its keys from Redis once,
-// and adds the rows that its copies lack.
+// would be full again on the day on which Redis fails. So every process reads the tables of its keys from Redis when it
+// has started, and adds what its copies lack. It does so again when an incarnation has ended that reached only Redis,
+// and so had no copies.
+//
+// Redis has one log for all incarnations. Which of its uses are whose is therefore a guess, unless none has left the
+// window. Of two equal rows, a table keeps the uses of the first, so a guess would hide the exact copy of another node.
+// A node guesses only when no such copy is likely to exist.
 
 // StoredTable is an allocation table as Redis has it.
 type StoredTable struct {
@@ -49,10 +54,16 @@ func (t *StoredTable) Allocations() Allocations {
 	return a
 }
 
-// MayRestore reports whether Redis grants, and this node knows of which keys it keeps copies.
-func (n *Node) MayRestore(now Instant) bool {
+// RestoreDue reports whether the node should read its tables from Redis now, and pass them to Restore.
+func (n *Node) RestoreDue(now Instant) bool {
+	if n.restoredNS != 0 && !n.takeover.losses.partitionedEnded(n.restoredNS) {
+		return false
+	}
 	return !n.o.Alone && n.Authority() == "redis" && n.Joined() && n.Ready(now)
 }
+
+// Restored says that all tables have been read, from a moment on.
+func (n *Node) Restored(began Instant) { n.restoredNS = began.MonoNS }
 
 // KeepsCopy reports whether this node keeps a copy of a key's table while Redis is the authority.
 func (n *Node) KeepsCopy(k Key) bool {
@@ -60,7 +71,7 @@ func (n *Node) KeepsCopy(k Key) bool {
 	return owner == n.o.Self || replica == n.o.Self
 }
 
-// Restore adds the rows of ended incarnations that Redis has and this node's copy lacks.
+// Restore adds what Redis has of ended incarnations and this node's copy lacks.
 func (n *Node) Restore(now Instant, stored StoredTable) {
 	if stored.Limit.Tokens == 0 {
 		return
@@ -69,17 +80,52 @@ func (n *Node) Restore(now Instant, stored StoredTable) {
 	tick, limit := t.at(now)
 	t.Expire(tick, limit)
 
-	var unknown []StoredRow
-	missing := stored.Used - t.Log.Used()
+	var behind []lackingRow
+	var onTheWay int64
 	for _, r := range stored.Rows {
 		known := t.Row(r.Incarnation)
-		if known == (core.Row{}) && !n.spends(r.Incarnation) {
-			unknown = append(unknown, r)
-		} else {
-			missing -= max(0, r.Row.Used-known.Used) // their copies are on the way
+		uses := max(0, r.Row.Used-known.Used)
+		if n.spends(r.Incarnation) {
+			onTheWay += uses
+		} else if known.Merge(r.Row) != known {
+			behind = append(behind, lackingRow{r, uses})
 		}
 	}
-	t.MergeRows(tick, limit, shareOut(unknown, stored.Log, missing, t.limit().Tick()), core.MaxRuns)
+	missing := stored.Used - t.Log.Used()
+	switch {
+	case stored.hasAllUses():
+		missing = stored.Used
+	case n.restoredNS == 0 && n.startedWithOthers():
+		missing -= onTheWay
+	default:
+		behind = slices.DeleteFunc(behind, func(r lackingRow) bool {
+			_, partitioned := n.takeover.losses.partitionedNS[r.Incarnation]
+			return r.uses > 0 && (!partitioned || n.o.Available)
+		})
+	}
+	t.MergeRows(tick, limit, shareOut(behind, stored.Log, missing, t.limit().Tick()), core.MaxRuns)
+}
+
+// hasAllUses reports whether the log has all uses of the rows, and keeps them for so long that their ages hardly matter.
+// That is so for periods of the calendar.
+func (t *StoredTable) hasAllUses() bool {
+	var used int64
+	for _, r := range t.Rows {
+		used += r.Row.Used
+	}
+	return used <= t.Used && t.Limit.Window > 24*time.Hour
+}
+
+// startedWithOthers reports whether at most one member was running when this node started.
+func (m *membership) startedWithOthers() bool {
+	running := m.nodesWith(func(p *peer) bool { return !p.startedToo })
+	return len(running) <= 2 // with this one
+}
+
+// lackingRow is a row in Redis that is newer than its copy.
+type lackingRow struct {
+	StoredRow
+	uses int64 // that the copy lacks, inside the window or not
 }
 
 // spends reports whether an incarnation is that of this node or of another member.
@@ -87,19 +133,19 @@ func (m *membership) spends(r core.Incarnation) bool {
 	return r == m.incarnation || slices.ContainsFunc(m.peers, func(p *peer) bool { return p.incarnation == r })
 }
 
-// shareOut returns the rows with n uses of the log between them. Redis has one log for all incarnations. So each row
-// gets the youngest uses that can be its own, and the sum is right although a single row may not be.
-func shareOut(rows []StoredRow, log []StoredRun, n int64, tick time.Duration) (out []core.PortableRow) {
+// shareOut returns the rows with n uses of the log between them. Each row gets the youngest uses that can be its own, so
+// the sum is right although a single row may not be.
+func shareOut(rows []lackingRow, log []StoredRun, n int64, tick time.Duration) (out []core.PortableRow) {
 	if len(rows) == 0 {
 		return nil
 	}
-	slices.SortFunc(rows, func(a, b StoredRow) int {
+	slices.SortFunc(rows, func(a, b lackingRow) int {
 		return cmp.Or(cmp.Compare(a.Silent, b.Silent), cmp.Compare(a.Incarnation, b.Incarnation))
 	})
 	log = runsBefore(log, rows[0].Silent, n)
 	for _, r := range rows {
 		var uses []core.Uses
-		for left := min(n, r.Row.Used); left > 0 && len(log) > 0; {
+		for left := min(n, r.uses); left > 0 && len(log) > 0; {
 			youngest := &log[len(log)-1]
 			taken := min(left, youngest.N)
 			uses = append(uses, core.Uses{Age: core.Stamp(youngest.Age / tick), N: taken})

@@ -145,6 +145,7 @@ func (v *view) pingTo(p *peer, kind MessageKind, sentNS int64, own progress) Mes
 func (v *view) receivePing(now Instant, p *peer, via Member, m *Message, own progress) {
 	p.incarnation, p.termID = m.Incarnation, m.TermID
 	p.redisUp, p.mayVote = m.RedisUp, m.MayVote
+	p.startedToo = p.startedToo || (!m.MayVote && !v.mayVote)
 	p.plain, p.knowsRollCalls = !m.Extended, m.KnowsTallies
 	p.heardNS = now.MonoNS
 	v.heard[m.Incarnation] = now.MonoNS

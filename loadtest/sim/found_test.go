@@ -100,6 +100,20 @@ func TestFoundSchedules(t *testing.T) {
 				{Kind: Leave, At: 24556027516, Node: 1},
 			},
 		},
+		// A node reached only Redis and then stopped, so only Redis knew its last uses. Redis lost them later.
+		"uses of a partitioned node that has ended": {
+			Nodes: 5, Keys: 3, Limit: 2112, Window: 55 * time.Second, Redis: true, Rate: 181.27, For: 70 * time.Second,
+			Faults: []Fault{
+				{Kind: Roll, At: 23070 * time.Millisecond, Other: SameNames},
+				{Kind: Cut, At: 24270 * time.Millisecond, Until: 62280 * time.Millisecond, Node: 1},
+				{Kind: Forget, At: 48720 * time.Millisecond},
+			},
+		},
+		// New nodes guessed from Redis's log what ended ones had used, and the guess hid the copies that were handed on.
+		"a guess hides an exact copy": {
+			Nodes: 4, Keys: 30, Limit: 30, Window: 2 * time.Minute, Redis: true, Rate: 9.75, For: 450 * time.Second, Calm: true,
+			Faults: []Fault{{Kind: Roll, At: 400 * time.Second, Other: SameNames}, {Kind: Forget, At: 425 * time.Second}},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if r := Run(o); r.Err != nil {

@@ -13,10 +13,21 @@ var lives = flag.Int("lives", 24, "how many generated lives to play, from -seed 
 func TestLives(t *testing.T) {
 	long.Test(t)
 	for s := *seed; s < *seed+uint64(*lives); s++ {
-		l := life.Generate(s)
-		if err := life.Play(l, startLife(l)); err != nil {
-			t.Errorf("seed %d, strict %v, %d nodes, Redis %v, %v:\n%v", s, l.Strict, l.Nodes, l.Redis, l.Changes, err)
-		}
+		playLife(t, s)
+	}
+}
+
+func TestFoundLives(t *testing.T) {
+	long.Test(t)
+	playLife(t, 275)  // a grant that was on its way when all nodes stopped stayed written off
+	playLife(t, 1028) // a journal lacked a return that Redis had, and Redis was lost
+}
+
+func playLife(t *testing.T, seed uint64) {
+	t.Helper()
+	l := life.Generate(seed)
+	if err := life.Play(l, startLife(l)); err != nil {
+		t.Errorf("seed %d, strict %v, %d nodes, Redis %v, %v:\n%v", seed, l.Strict, l.Nodes, l.Redis, l.Changes, err)
 	}
 }
 

@@ -182,13 +182,13 @@ func (r *redis) stored(k lease.Key) (t lease.StoredTable, found bool) {
 	return t, true
 }
 
-// restore reads the node's copies from Redis, once for each process.
+// restore reads the node's copies from Redis when that is due.
 func (n *node) restore() {
 	r := n.server
-	if r == nil || n.restored == n.node || !r.up || n.noRedis || !n.node.MayRestore(n.clock()) {
+	if r == nil || !r.up || n.noRedis || !n.node.RestoreDue(n.clock()) {
 		return
 	}
-	n.restored = n.node
+	defer n.node.Restored(n.clock())
 	byNumber := func(a, b lease.Key) int { return cmp.Compare(a[1], b[1]) }
 	for _, k := range slices.SortedFunc(maps.Keys(r.buckets), byNumber) {
 		if t, found := r.stored(k); found && n.node.KeepsCopy(k) {

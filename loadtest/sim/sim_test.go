@@ -190,6 +190,11 @@ func schedule(seed uint64) Options {
 	if rnd.IntN(5) == 0 {
 		o.Distance = time.Duration(rnd.Int64N(int64(300 * time.Millisecond)))
 	}
+	if o.Limit < 400 && rnd.IntN(3) == 0 {
+		// Many quiet tenants, at nodes that are older than a window: copies are rarely renewed, and lack early uses.
+		o.Keys, o.Limit, o.Window = 20, 8+o.Limit/20, 8*time.Second+o.Window/4
+		o.Rate = 1.3 * float64(o.Keys) * float64(o.Limit) / o.Window.Seconds()
+	}
 	return o
 }
 

@@ -35,33 +35,32 @@ type Simulation struct {
 
 // node is one gateway.
 type node struct {
-	w        *Simulation
-	id       int
-	name     lease.Member
-	node     *lease.Node
-	buckets  map[int]*bucket
-	used     []int       // keys with new uses
-	restored *lease.Node // the process that has read its copies from Redis
-	alive    bool
-	paused   bool
-	held     bool // about to be upgraded: requests wait
-	leaving  bool // it will not come back by itself
-	ticks    int
-	lent     int64        // tokens of its own shares that the process has spent
-	lentNS   int64        // when it last did
-	ready    bool         // it gets requests
-	left     map[int]bool // other nodes that have left
-	offset   int64
-	drift    float64
-	stepNS   int64         // of the wall clock
-	seen     map[int]int64 // when another node was last reachable
-	nonce    uint32
-	cut      bool // cut off from the other nodes
-	noRedis  bool
-	plain    bool // see Options.Plain
-	oneWay   map[int]bool
-	bornNS   int64
-	againNS  int64 // when the next take must be repeated
+	w       *Simulation
+	id      int
+	name    lease.Member
+	node    *lease.Node
+	buckets map[int]*bucket
+	used    []int // keys with new uses
+	alive   bool
+	paused  bool
+	held    bool // about to be upgraded: requests wait
+	leaving bool // it will not come back by itself
+	ticks   int
+	lent    int64        // tokens of its own shares that the process has spent
+	lentNS  int64        // when it last did
+	ready   bool         // it gets requests
+	left    map[int]bool // other nodes that have left
+	offset  int64
+	drift   float64
+	stepNS  int64         // of the wall clock
+	seen    map[int]int64 // when another node was last reachable
+	nonce   uint32
+	cut     bool // cut off from the other nodes
+	noRedis bool
+	plain   bool // see Options.Plain
+	oneWay  map[int]bool
+	bornNS  int64
+	againNS int64 // when the next take must be repeated
 
 	disk       []byte
 	server     *redis // of this process; nil: none
