@@ -179,3 +179,11 @@ func TestThereIsNoAssemblyAndNoLinkname(t *testing.T) {
 		}
 	}
 }
+
+// Every part of the limiter depends on the members and the term, so all changes to them are in one place.
+func TestOnlyTheViewOfALeaseNodeChangesItself(t *testing.T) {
+	changes := regexp.MustCompile(`(?m)^\s*(\S+, )*\w+\.view\.[\w.]+(\[.*\])?(, \S+)*( [-+|]?= |\+\+|--).*`)
+	for _, line := range changes.FindAllString(strings.Join(contents(t, "limiter/lease/*.go", ":!*_test.go"), ""), -1) {
+		t.Errorf("use a method of the view: %s", strings.TrimSpace(line))
+	}
+}

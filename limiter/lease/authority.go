@@ -10,6 +10,8 @@ type authority interface {
 	rejection(now Instant) (_ Response, rejects bool)
 	// answersSoon reports whether it is worth waiting in spite of a rejection.
 	answersSoon(now Instant) bool
+	// seemsFailed reports whether it, or a node, has stopped responding. Otherwise a late reply for the key will come.
+	seemsFailed(now Instant, k Key) bool
 	// tick does what is due without input.
 	tick(now Instant)
 	// flushed reports whether the authority and its copies have all takes, or it does not answer.

@@ -12,7 +12,8 @@ import (
 // answered, and repeated until both nodes confirm it. When a node and Redis end together, only what that node
 // was told in its last moments is forgotten.
 type copier struct {
-	*view
+	o      *Options
+	view   *view
 	tables *tables
 	leases *keyMap[*lease]
 
@@ -42,7 +43,7 @@ func copyItem(k Key, limit Limit, t core.Take) Item {
 
 // update sends a take that Redis has answered to the key's copies.
 func (c *copier) update(now Instant, l *lease, t core.Take, r core.Reply) {
-	if len(c.peers) == 0 {
+	if len(c.view.peers) == 0 {
 		c.uncopiedNS = now.MonoNS
 		return
 	}
@@ -58,7 +59,7 @@ func (c *copier) update(now Instant, l *lease, t core.Take, r core.Reply) {
 
 // address makes the update of a lease due at the present keepers of its copies, and stores it if this node is one.
 func (c *copier) address(now Instant, l *lease) {
-	owner, replica := place(c.staying(), l.key)
+	owner, replica := place(c.view.staying(), l.key)
 	l.uncopied.to = [2]Member{owner, replica}
 	if i := slices.Index(l.uncopied.to[:], c.o.Self); i >= 0 {
 		l.uncopied.to[i] = 0
@@ -77,9 +78,9 @@ func (c *copier) sendUpdate(now Instant, l *lease) {
 
 // flush sends the updates, in one message for each member as far as they fit.
 func (c *copier) flush() {
-	for _, m := range c.members {
+	for _, m := range c.view.members {
 		for items := range slices.Chunk(c.unsent[m], itemsEach) {
-			c.send(m, Message{Kind: MsgCopy, Items: items})
+			c.view.send(m, Message{Kind: MsgCopy, Items: items})
 		}
 	}
 	clear(c.unsent)
@@ -92,7 +93,7 @@ func (c *copier) store(now Instant, from Member, copies []Item) {
 		c.tables.learn(now, it)
 		stored = append(stored, Item{Key: it.Key, Reply: core.Reply{To: it.Take.From, Seq: it.Take.Seq}})
 	}
-	c.send(from, Message{Kind: MsgCopied, Items: stored})
+	c.view.send(from, Message{Kind: MsgCopied, Items: stored})
 }
 
 // confirmed notes which copies are up to date.
@@ -111,7 +112,7 @@ func (c *copier) confirmed(from Member, stored []Item) {
 // awaitsHeirs reports whether a member that stays has yet to confirm a copy.
 func (c *copier) awaitsHeirs(now Instant) bool {
 	stays := func(m Member) bool {
-		p := c.peer(m)
+		p := c.view.peer(m)
 		return p != nil && p.stays(now)
 	}
 	lacks := func(l *lease) bool { return l.uncopied != nil && slices.ContainsFunc(l.uncopied.to[:], stays) }
@@ -122,17 +123,17 @@ func (c *copier) awaitsHeirs(now Instant) bool {
 func (c *copier) resend(now Instant) {
 	defer c.flush()
 	for range min(copiesPerTick, len(c.queue)) {
-		if l := c.queue[0]; l.copiesLack() && now.since(l.uncopied.sentNS) < copyEvery+c.roundTrip {
+		if l := c.queue[0]; l.copiesLack() && now.since(l.uncopied.sentNS) < copyEvery+c.view.roundTrip {
 			return // the rest of the queue is about as young
 		}
 		l := c.queue.pop()
-		owner, replica := place(c.staying(), l.key)
+		owner, replica := place(c.view.staying(), l.key)
 		replaced := func(m Member) bool { return m != 0 && m != owner && m != replica }
 		if slices.ContainsFunc(l.uncopied.to[:], replaced) {
 			c.uncopiedNS = now.MonoNS
 			c.address(now, l)
 		}
-		if !l.copiesLack() || c.ownersRule() || c.leases.get(l.key) != l {
+		if !l.copiesLack() || c.view.ownersRule() || c.leases.get(l.key) != l {
 			l.uncopied = nil
 			continue
 		}

@@ -11,7 +11,8 @@ import "slices"
 //
 // When no node stays, the tables are only in the nodes' journals: see saved.go.
 type departure struct {
-	*view
+	o        *Options
+	view     *view
 	tables   *tables
 	transfer *transfer
 
@@ -24,7 +25,7 @@ type departure struct {
 func (n *Node) Depart(now Instant) {
 	n.Leave(now)
 	n.departing = true
-	n.pingNS = 0
+	n.pingSoon()
 	n.departure.handOnCopies()
 }
 
@@ -60,16 +61,26 @@ func (m *membership) withoutLeaving(members []Member) []Member {
 	return staying
 }
 
+// releaseLeaving notes which leaving members no later term needs to wait for. The present term must be complete.
+func (v *view) releaseLeaving() {
+	for _, p := range v.peers {
+		if p.leaving && p.transferred == v.termID && !slices.Contains(v.term.Owners, p.name) {
+			p.released = true
+		}
+	}
+}
+
 // staying returns the members that keep copies while Redis is the authority.
 func (m *membership) staying() []Member { return m.withoutLeaving(m.members) }
 
 // awaitsOwners is AwaitsHeirs while owners keep the allocation tables.
 func (d *departure) awaitsOwners(now Instant) bool {
-	if !d.allKnowStatus || !d.hasHeirs(now) { // earlier versions would keep this node as an owner
+	if !d.view.allKnowStatus || !d.view.hasHeirs(now) { // earlier versions would keep this node as an owner
 		return false
 	}
-	incomplete := func(p *peer) bool { return p.stays(now) && p.completed != d.termID }
-	return slices.Contains(d.term.Owners, d.o.Self) || !d.transfer.done() || slices.ContainsFunc(d.peers, incomplete)
+	incomplete := func(p *peer) bool { return p.stays(now) && p.completed != d.view.termID }
+	owns := slices.Contains(d.view.term.Owners, d.o.Self)
+	return owns || !d.transfer.done() || slices.ContainsFunc(d.view.peers, incomplete)
 }
 
 // awaitsCopies is AwaitsHeirs while Redis keeps the allocation tables.
@@ -78,17 +89,17 @@ func (d *departure) awaitsCopies(now Instant) bool {
 		u := d.transfer.unconfirmed[p.name]
 		return p.stays(now) && u != nil && len(u.keys) > 0
 	}
-	return d.hasHeirs(now) && (d.unsent > 0 || slices.ContainsFunc(d.peers, unconfirmed))
+	return d.view.hasHeirs(now) && (d.unsent > 0 || slices.ContainsFunc(d.view.peers, unconfirmed))
 }
 
 // handOnCopies queues some copies for the heirs. It begins again when these or the term have changed.
 func (d *departure) handOnCopies() {
-	if !d.departing || d.ownersRule() {
+	if !d.view.departing || d.view.ownersRule() {
 		return
 	}
-	if heirs := d.staying(); !slices.Equal(heirs, d.heirs) || d.sentIn != d.termID {
+	if heirs := d.view.staying(); !slices.Equal(heirs, d.heirs) || d.sentIn != d.view.termID {
 		d.heirs = slices.Clone(heirs)
-		d.sentIn = d.termID
+		d.sentIn = d.view.termID
 		d.unsent = len(d.tables.list)
 		d.transfer.unconfirmed = nil
 	}
@@ -106,7 +117,7 @@ func (d *departure) handOn(k Key) {
 
 // passOnCopies hands on copies from a node that had not heard yet that this one is leaving.
 func (d *departure) passOnCopies(copies []Item) {
-	if len(d.heirs) == 0 || d.leaves(d.heirs[0]) {
+	if len(d.heirs) == 0 || d.view.leaves(d.heirs[0]) {
 		return
 	}
 	for i := range copies {

@@ -11,29 +11,37 @@
 // messages to be sent are in its outbox. In production one goroutine drives it. In loadtest/sim an event queue
 // drives a hundred nodes.
 //
-// # State machines
+// # Parts
 //
-// A Node (node.go) passes each input on, and collects the messages. Each machine is in the file of its name, and
-// calls only those below it:
+// A Node (node.go) passes each input on to one of three parts, and collects the messages. Each state machine is in the
+// file of its name.
 //
-//	redisClient  the authority while Redis keeps the tables: pipelines and their results (redis.go, redis_identity.go)
-//	ownerClient  the authority while owners do: takes and their replies. Both implement authority.go
-//	departure    leaves the tables with the nodes that stay
-//	copier       copies of what Redis was told; restore.go reads what they lack from Redis
+// Who has the authority in this term. Only the view's methods and the Node change the view:
+//
+//	view         the term that this node follows, and its majority (voters.go); pings, or roll calls in a large
+//	             cluster (roll_call.go); the distance to the others (distance.go)
+//	membership   the other members, and the ways to them (relay.go)
+//	proposer     proposes the next term
+//
+// The node's leases. They know the other two parts only by the interfaces in cluster.go and authority.go:
+//
 //	holder       gets tokens for local buckets, one lease for each key (lease.go). It spends until its fence
 //	             (fence.go), keeps a stock (stock.go) and refills it (refill.go), lets requests wait (waiting.go),
 //	             asks others for their tokens (recall.go), and goes on without an authority (own_share.go)
 //	tallies      gossips how much of each limit is used (tally.go)
+//	journal      what has yet to be written to disk; a start with what was (saved.go)
+//
+// The authority, with two implementations and the allocation tables that both use:
+//
+//	redisClient  while Redis keeps the tables: pipelines and their results (redis.go, redis_identity.go)
+//	copier       copies of what Redis was told; restore.go reads what they lack from Redis
+//	ownerClient  while owners keep the tables: takes and their replies
 //	owner        serves takes, and stores copies as a replica or witness
-//	proposer     proposes the next term
 //	takeover     says when the owners of a new term begin to grant
+//	tables       the allocation tables at this node (owner.go)
 //	transfer     sends a new authority the rows that it lacks
 //	losses       remembers when rows may have been lost for good
-//	tables       the allocation tables at this node (owner.go)
-//	journal      what has yet to be written to disk; a start with what was (saved.go)
-//	view         the term that this node follows, and its majority (voters.go); pings, or roll calls in a large
-//	             cluster (roll_call.go); the distance to the others (distance.go)
-//	membership   the other members, and the ways to them (relay.go)
+//	departure    leaves the tables with the nodes that stay
 //
 // The documentation of package limiter follows one decision through holder.go, owner_client.go and owner.go.
 //

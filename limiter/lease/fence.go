@@ -65,7 +65,7 @@ func (h *holder) contact(now Instant, sentNS int64) {
 func (h *holder) newIncarnation(now Instant) {
 	h.incarnations++
 	h.counts.Lives++
-	h.nextIncarnation()
+	h.cluster.nextIncarnation()
 	for _, l := range h.leases.list {
 		if l.account.Row() != (core.Row{}) {
 			now := l.sync(now)
@@ -74,19 +74,17 @@ func (h *holder) newIncarnation(now Instant) {
 			h.push(l, false)
 			h.journal.leaseChanged(l, false)
 		}
-		l.account = core.Holder{Self: h.incarnation, TermID: h.termID}
+		l.account = h.newAccount()
 		l.sendComplete = false
 	}
 }
 
-// enter begins a new term, whose authority must hear of every lease.
-func (h *holder) enter(now Instant, termID uint64) {
-	h.termID = termID
-	h.termNS = now.MonoNS
+// present tells the authority of a new term of every lease. With dropTakes, no replies to takes in flight will come.
+func (h *holder) present(dropTakes bool) {
+	termID := h.cluster.TermID()
 	h.closedNS = 0
-	h.transfer.presenting = 0
+	h.presenting = 0
 	h.counts.Terms++
-	h.transfer.restart()
 	for _, l := range h.leases.list {
 		if l.retakeNS() != 0 {
 			h.push(l, true)
@@ -95,8 +93,8 @@ func (h *holder) enter(now Instant, termID uint64) {
 		l.recallPending = false
 		l.unanswered = false
 		l.account.EnterTerm(termID)
-		if h.term.By == ByOwners {
-			l.inFlight, l.take = false, nil // a reply would be of an older term
+		if dropTakes {
+			l.inFlight, l.take = false, nil
 		}
 		if l.askedMS != 0 {
 			h.push(l, true)
@@ -107,7 +105,7 @@ func (h *holder) enter(now Instant, termID uint64) {
 		}
 		l.presenting = l.account.Row() != (core.Row{}) || l.former.next() != nil
 		if l.presenting {
-			h.transfer.presenting++
+			h.presenting++
 			l.sendComplete = true
 			h.push(l, false)
 		}
@@ -118,6 +116,6 @@ func (h *holder) enter(now Instant, termID uint64) {
 func (h *holder) presented(l *lease) {
 	if l.presenting {
 		l.presenting = false
-		h.transfer.presenting--
+		h.presenting--
 	}
 }

@@ -15,10 +15,10 @@ import (
 //	                ▲                      │
 //	                └──────────────────────┘ the take was lost, or its reply asks for another one
 type holder struct {
-	*view
+	o         *Options
+	cluster   cluster
 	authority func() authority // of the present term
 	journal   *journal
-	transfer  *transfer
 	tallies   tallies
 
 	// Patience is how long a local bucket waits for an authority that is near. It may be changed before the node is
@@ -26,12 +26,13 @@ type holder struct {
 	Patience time.Duration
 
 	fence
-	leases   keyMap[*lease]
-	sweptTo  int   // position in leases
-	closedNS int64 // until when Redis is known to grant nothing
-	batchNS  int64 // when the last batch was sent
-	leaving  bool  // see Leave
-	counts   Counts
+	leases     keyMap[*lease]
+	sweptTo    int   // position in leases
+	closedNS   int64 // until when Redis is known to grant nothing
+	batchNS    int64 // when the last batch was sent
+	leaving    bool  // see Leave
+	presenting int   // leases that have yet to be presented in this term
+	counts     Counts
 
 	urgent    queue          // with a take to send that requests wait for
 	later     queue          // with another take to send
@@ -40,10 +41,10 @@ type holder struct {
 	waiting   []waitingLease // whose local buckets wait for a reply, oldest first
 }
 
-func newHolder(v *view, authority func() authority, transfer *transfer, journal *journal) *holder {
-	h := &holder{view: v, authority: authority, transfer: transfer, journal: journal, Patience: patienceStrict}
-	h.tallies.view = v
-	if v.o.Available {
+func newHolder(o *Options, c cluster, authority func() authority, journal *journal) *holder {
+	h := &holder{o: o, cluster: c, authority: authority, journal: journal, Patience: patienceStrict}
+	h.tallies.cluster = c
+	if o.Available {
 		h.Patience, h.onOwnShare = patienceAvailable, true
 	}
 	return h
@@ -55,7 +56,7 @@ func (h *holder) Ask(now Instant, k Key, b LocalBucket) {
 	h.fallBack(now) // after a pause, requests come before the next tick
 	l := h.leases.get(k)
 	if l == nil {
-		l = &lease{key: k, account: core.Holder{Self: h.incarnation, TermID: h.termID}, heardNS: now.MonoNS}
+		l = &lease{key: k, account: h.newAccount(), heardNS: now.MonoNS}
 		h.leases.add(l)
 	}
 	l.bucket = b // the lease may have been idle
@@ -83,6 +84,11 @@ func (h *holder) Ask(now Instant, k Key, b LocalBucket) {
 	if l.unanswered {
 		h.unanswered(now, l, Response{Outcome: Unavailable}) // earlier requests have waited without a reply
 	}
+}
+
+// newAccount returns an empty account of the present incarnation.
+func (h *holder) newAccount() core.Holder {
+	return core.Holder{Self: h.cluster.spender(), TermID: h.cluster.TermID()}
 }
 
 // sync moves uses from the local bucket into the account. It returns the moment at which it did: now, or
@@ -205,16 +211,13 @@ func (h *holder) answered(now Instant, l *lease, r core.Reply, wanted int64) {
 	l.inFlight, l.unanswered = false, false
 	l.take = nil
 	switch former := l.former.next(); {
-	case former != nil && r.TermID == h.termID && r.To == former.Self:
+	case former != nil && r.TermID == h.cluster.TermID() && r.To == former.Self:
 		if former.ApplyEnded(r) {
 			l.former.due--
 		}
-	case r.To != l.account.Self, r.Verdict != core.OtherTerm && r.TermID != h.termID:
+	case r.To != l.account.Self, r.Verdict != core.OtherTerm && r.TermID != h.cluster.TermID():
 		// The reply is to an earlier incarnation or term.
-	case r.Verdict == core.OtherTerm:
-		if r.TermID > h.termID {
-			h.enter(now, r.TermID)
-		}
+	case r.Verdict == core.OtherTerm: // the take is repeated in the newer term
 	case r.Verdict == core.Unknown:
 		l.sendComplete = true
 	case r.Verdict == core.Reclaimed:
@@ -319,7 +322,7 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 // writtenOff is the number of tokens of a key that are neither free nor known to be used, because they are written off
 // or their holder does not respond.
 func (h *holder) writtenOff(now Instant, l *lease, r core.Reply) int64 {
-	silent := func(holder core.Incarnation) bool { return !h.heardLately(now, holder) }
+	silent := func(holder core.Incarnation) bool { return !h.cluster.heardLately(now, holder) }
 	if !slices.ContainsFunc(r.Holders, silent) {
 		return r.WrittenOff
 	}

@@ -21,7 +21,7 @@ type lease struct {
 	refill        bool  // the next take asks for what the stock lacks
 	unanswered    bool  // a request has waited in vain for the take that is queued or in flight
 	sendComplete  bool  // the next take carries the whole log
-	presenting    bool  // counted in transfer.presenting
+	presenting    bool  // counted in holder.presenting
 	lowered       bool  // the limit is lower now: tokens of the former limit go back with the next take
 	recallPending bool  // other nodes have asked for tokens while a take was in flight
 	recallAll     bool  // for all of them

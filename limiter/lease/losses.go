@@ -20,7 +20,8 @@ import (
 // that, because Redis had told them that the incarnation was alive while they did not hear it. They grant nothing
 // before it has fenced itself. The loss lasts until the incarnation is back and has presented its rows.
 type losses struct {
-	*view
+	o             *Options
+	view          *view
 	list          []loss
 	partitionedNS map[core.Incarnation]int64 // when an incarnation last gave a sign of life to Redis only
 	liftedNS      int64                      // an operator has lifted the losses before this moment; 0: none
@@ -41,30 +42,30 @@ const partitionedAfter = 3 * pingEvery
 
 // missing reports whether a member has not sent all that it knows in this term.
 func (l *losses) missing(m Member) bool {
-	p := l.peer(m)
-	return p == nil || p.transferred != l.termID
+	p := l.view.peer(m)
+	return p == nil || p.transferred != l.view.termID
 }
 
 // missingOwners returns the missing ones of Term.CompleteOwners. Each may have known something that nobody
 // else knows.
 func (l *losses) missingOwners() []Member {
 	here := func(m Member) bool { return m == l.o.Self || !l.missing(m) }
-	return slices.DeleteFunc(slices.Clone(l.term.CompleteOwners), here)
+	return slices.DeleteFunc(slices.Clone(l.view.term.CompleteOwners), here)
 }
 
 // tablesLost reports whether so many owners are missing that all copies of a table may be gone.
 func (l *losses) tablesLost() bool {
-	return len(l.missingOwners()) >= 2+int(fields.Flag(l.term.CompleteWitnessed))
+	return len(l.missingOwners()) >= 2+int(fields.Flag(l.view.term.CompleteWitnessed))
 }
 
 // missingSavedOwners returns the owners of the time before a cold start whose nodes have not sent what they had saved.
 func (l *losses) missingSavedOwners() []Member {
-	if !l.former.coldStart {
+	if !l.view.former.coldStart {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(l.former.owners), func(m Member) bool {
-		sent := func(p *peer) bool { return nodeOf(p.name) == nodeOf(m) && p.transferred == l.termID }
-		return nodeOf(m) == nodeOf(l.o.Self) || slices.ContainsFunc(l.peers, sent)
+	return slices.DeleteFunc(slices.Clone(l.view.former.owners), func(m Member) bool {
+		sent := func(p *peer) bool { return nodeOf(p.name) == nodeOf(m) && p.transferred == l.view.termID }
+		return nodeOf(m) == nodeOf(l.o.Self) || slices.ContainsFunc(l.view.peers, sent)
 	})
 }
 
@@ -72,10 +73,10 @@ func (l *losses) missingSavedOwners() []Member {
 func (l *losses) note(now Instant) {
 	l.list = slices.DeleteFunc(l.list, func(old loss) bool { return now.since(old.atNS) > longestWindow })
 	if l.tablesLost() {
-		l.add(loss{l.term.CompleteOwners, l.missingOwners(), now.MonoNS})
+		l.add(loss{l.view.term.CompleteOwners, l.missingOwners(), now.MonoNS})
 	}
-	if missing := l.missingSavedOwners(); len(missing) >= 2+int(fields.Flag(l.former.witnessed)) {
-		l.add(loss{l.former.owners, missing, now.MonoNS})
+	if missing := l.missingSavedOwners(); len(missing) >= 2+int(fields.Flag(l.view.former.witnessed)) {
+		l.add(loss{l.view.former.owners, missing, now.MonoNS})
 	}
 }
 
@@ -100,7 +101,7 @@ func (l *losses) lifted(atNS int64) bool { return l.liftedNS != 0 && atNS <= l.l
 // LiftLosses frees the tokens that were written off because of losses that are older than age. An operator has decided
 // that what was used unknown to anybody may be admitted again.
 func (n *Node) LiftLosses(now Instant, age time.Duration) {
-	l := n.takeover.losses
+	l := n.losses
 	l.liftedNS = now.MonoNS - int64(age)
 	l.list = slices.DeleteFunc(l.list, func(one loss) bool { return l.lifted(one.atNS) })
 	maps.DeleteFunc(l.partitionedNS, func(_ core.Incarnation, atNS int64) bool { return l.lifted(atNS) })
@@ -124,13 +125,13 @@ func (h *holder) Recheck() {
 
 // notePartitioned notes which incarnations are alive only to Redis.
 func (l *losses) notePartitioned(now Instant) {
-	for _, s := range l.redis.alive {
+	for _, s := range l.view.redis.alive {
 		if l.o.Alone || nodeOf(s.Incarnation) == nodeOf(l.o.Self) {
 			continue
 		}
 		at := now.MonoNS - s.AgeMS*1e6
-		if heard, met := l.heard[s.Incarnation]; !met {
-			l.heard[s.Incarnation] = at // a new incarnation reports to Redis first
+		if heard, met := l.view.heard[s.Incarnation]; !met {
+			l.view.noteAlive(s.Incarnation, at) // a new incarnation reports to Redis first
 		} else if at-heard > int64(partitionedAfter) {
 			l.partitionedNS[s.Incarnation] = max(l.partitionedNS[s.Incarnation], at)
 		}
@@ -142,7 +143,7 @@ func (l *losses) notePartitioned(now Instant) {
 // presented its rows in this term.
 func (l *losses) wasPartitioned(now Instant, window time.Duration) bool {
 	for r, at := range l.partitionedNS {
-		if now.since(at) < window && l.unpresented(r) {
+		if now.since(at) < window && l.view.unpresented(r) {
 			return true
 		}
 	}
@@ -154,7 +155,7 @@ func (l *losses) wasPartitioned(now Instant, window time.Duration) bool {
 func (l *losses) partitionedEnded(sinceNS int64) bool {
 	for r, at := range l.partitionedNS {
 		silentNS := at + int64(QuorumFor)
-		if sinceNS < silentNS && silentNS <= l.redis.aliveNS && !l.spends(r) {
+		if sinceNS < silentNS && silentNS <= l.view.redis.aliveNS && !l.view.spends(r) {
 			return true
 		}
 	}

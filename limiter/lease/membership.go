@@ -9,7 +9,7 @@ import (
 
 // membership knows who is in the cluster, what each member has said last, and how messages reach it (relay.go).
 type membership struct {
-	o           Options
+	o           *Options
 	incarnation core.Incarnation // the one that spends at this node
 
 	members []Member                   // sorted, with this node
@@ -93,6 +93,12 @@ func (m *membership) SetMembers(now Instant, members []Member) {
 // SetLeft says which nodes have left, by the halves of their names that stay the same over restarts. Those
 // that are members again do not count as left.
 func (m *membership) SetLeft(nodes []uint32) { m.left = slices.Clone(nodes) }
+
+// pingSoon makes the next pings due, because they have news.
+func (m *membership) pingSoon() { m.pingNS = 0 }
+
+// noteAlive notes a sign of life of an incarnation that has not come with a ping.
+func (m *membership) noteAlive(r core.Incarnation, atNS int64) { m.heard[r] = atNS }
 
 // Member is the name by which the other nodes know this one.
 func (m *membership) Member() Member { return m.o.Self }

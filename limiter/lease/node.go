@@ -48,40 +48,48 @@ type Options struct {
 // Node passes each input to the state machine that it is for, and collects their messages.
 // See the package documentation.
 type Node struct {
+	o *Options
 	*view
 	*holder
-	*redisClient
-	*ownerClient
-	departure *departure
-	journal   *journal
-	owner     *owner
-	proposer  proposer
-	copier    *copier
-	takeover  *takeover
-	transfer  *transfer
-	tables    *tables
+	redisClient *redisClient
+	ownerClient *ownerClient
+	departure   *departure
+	journal     *journal
+	owner       *owner
+	proposer    proposer
+	copier      *copier
+	takeover    *takeover
+	transfer    *transfer
+	tables      *tables
+	losses      *losses
 
 	restoredNS int64 // when the node last began to read its copies from Redis; 0: it has not: see restore.go
 	inherited  bool  // the predecessor of an upgrade had sent all that it knew: see state.go
 }
 
 // NewNode returns a Node that holds nothing and has no contact yet.
-func NewNode(o Options) *Node {
-	v := &view{membership: membership{o: o, incarnation: o.Self, heard: map[core.Incarnation]int64{}}}
-	n := &Node{view: v, journal: &journal{view: v}}
-	n.tables = &tables{view: v, journal: n.journal}
-	lost := &losses{view: v, partitionedNS: map[core.Incarnation]int64{}}
-	n.transfer = &transfer{view: v, tables: n.tables, losses: lost}
-	n.takeover = &takeover{view: v, transfer: n.transfer, losses: lost}
-	n.owner = &owner{view: v, tables: n.tables, takeover: n.takeover, losses: lost, transfer: n.transfer}
-	n.proposer = proposer{view: v, takeover: n.takeover}
-	n.departure = &departure{view: v, tables: n.tables, transfer: n.transfer}
-	n.holder = newHolder(v, n.authority, n.transfer, n.journal)
-	n.ownerClient = &ownerClient{view: v, holder: n.holder, owner: n.owner, takeover: n.takeover, departure: n.departure}
+func NewNode(options Options) *Node {
+	o, redis := &options, &redisState{}
+	v := &view{redis: redis, membership: membership{o: o, incarnation: o.Self, heard: map[core.Incarnation]int64{}}}
+	n := &Node{o: o, view: v, journal: &journal{o: o, cluster: v}}
+	n.holder = newHolder(o, v, n.authority, n.journal)
+
+	n.tables = &tables{o: o, view: v, journal: n.journal}
+	n.losses = &losses{o: o, view: v, partitionedNS: map[core.Incarnation]int64{}}
+	n.transfer = &transfer{o: o, view: v, holder: n.holder, tables: n.tables, losses: n.losses}
+	n.takeover = &takeover{o: o, view: v, transfer: n.transfer, losses: n.losses}
+	n.proposer = proposer{o: o, view: v, takeover: n.takeover}
+	n.departure = &departure{o: o, view: v, tables: n.tables, transfer: n.transfer}
+
+	n.owner = &owner{o: o, view: v, tables: n.tables, takeover: n.takeover, losses: n.losses, transfer: n.transfer}
+	n.ownerClient = &ownerClient{
+		o: o, view: v, holder: n.holder, owner: n.owner, takeover: n.takeover, departure: n.departure,
+	}
 	n.owner.replyHere = n.ownerClient.receiveReplies
-	n.copier = &copier{view: v, tables: n.tables, leases: &n.holder.leases}
+	n.copier = &copier{o: o, view: v, tables: n.tables, leases: &n.holder.leases}
 	n.redisClient = &redisClient{
-		view: v, holder: n.holder, copier: n.copier, transfer: n.transfer, losses: lost, departure: n.departure,
+		o: o, view: v, redis: redis,
+		holder: n.holder, copier: n.copier, transfer: n.transfer, losses: n.losses, departure: n.departure,
 	}
 	return n
 }
@@ -185,13 +193,13 @@ func (n *Node) receiveTerm(now Instant, t Term) {
 		n.adopt(t)
 		n.takeover.quorateNS = 0 // a majority must say again that it follows
 		if newer {
-			n.holder.enter(now, t.ID)
+			n.transfer.begin(now, t.ID)
 		} else {
 			n.transfer.restart() // the owners may be others than before
 		}
 		n.announceTerm()
 	case same && t.By == ByRedis && !slices.Equal(t.Voters, n.term.Voters):
-		n.term = t // Redis still keeps the allocation tables, with other voters
+		n.changeVoters(t)
 	}
 }
 
@@ -210,7 +218,7 @@ func (n *Node) Tick(now Instant) {
 		n.noteColdStart(now)
 		if next, ok := n.proposer.propose(now); ok {
 			n.receiveTerm(now, next)
-			n.redis.claim = n.redis.claim || next.By == ByRedis
+			n.redisClient.mustClaim = n.redisClient.mustClaim || next.By == ByRedis
 		}
 		n.authority().tick(now)
 		n.ownerClient.replaceLostTakes(now)
@@ -222,6 +230,23 @@ func (n *Node) Tick(now Instant) {
 	n.former.restored = n.former.restored || n.Ready(now)
 	n.holder.sweep(now)
 	n.holder.sendBatch(now)
+}
+
+// Calls returns the next pipeline for Redis, with at most most calls. It returns nil while a pipeline is in
+// flight, and when there is nothing to send. Done must follow.
+func (n *Node) Calls(now Instant, most int) []Call { return n.redisClient.calls(now, most) }
+
+// Done processes the results of calls, which were sent at sentNS, or the error.
+func (n *Node) Done(now Instant, sentNS int64, calls []Call, results []Result, err error) {
+	n.redisClient.done(now, sentNS, calls, results, err)
+}
+
+// Dispatch sends queued takes to the owners of their keys. Call it after each other input.
+func (n *Node) Dispatch(now Instant) {
+	n.holder.askAgain(now)
+	if n.ownersRule() {
+		n.ownerClient.dispatch(now)
+	}
 }
 
 // Backlog is the number of takes that are queued or in flight to owners, and of tables that others have yet to get.

@@ -2,7 +2,6 @@ package lease
 
 import (
 	"slices"
-	"time"
 
 	"sluice/limiter/core"
 )
@@ -79,7 +78,7 @@ func (h *holder) partOfFree(now Instant, l *lease) int64 {
 	limit := l.limit()
 	since := now.since(l.heardNS)
 	windowPassed := since >= limit.duration(limit.core(now).Span)
-	neverServed := !l.served && now.since(max(h.contactNS, h.startNS)) > FenceAfter
+	neverServed := !l.served && now.since(max(h.contactNS, h.cluster.startedNS())) > FenceAfter
 	if windowPassed || neverServed {
 		return limit.Tokens // nothing is known of this window, and no authority is about to say it
 	}
@@ -87,9 +86,10 @@ func (h *holder) partOfFree(now Instant, l *lease) int64 {
 	if !l.exhausted {
 		free += limit.Tokens / marginPart
 	}
-	nodes := int64(max(len(h.knownNodes()), h.o.Nodes))
+	nodes := int64(max(len(h.cluster.knownNodes()), h.o.Nodes))
 	if !h.o.Alone {
-		nodes = max(nodes/2+1, int64(len(h.nodesInTouch(now)))) // these get the requests of those that have died
+		// These get the requests of those that have died.
+		nodes = max(nodes/2+1, int64(len(h.cluster.nodesInTouch(now))))
 	}
 	return (free + nodes - 1) / nodes
 }
@@ -97,7 +97,7 @@ func (h *holder) partOfFree(now Instant, l *lease) int64 {
 // ownShare is this node's share of a limit. When a limit has fewer tokens than the cluster has nodes, the
 // first nodes have one token each.
 func (h *holder) ownShare(tokens int64) int64 {
-	names := h.knownNodes()
+	names := h.cluster.knownNodes()
 	if size := int64(max(len(names), h.o.Nodes)); tokens >= size {
 		return tokens / size
 	}
@@ -105,19 +105,6 @@ func (h *holder) ownShare(tokens int64) int64 {
 		return 1
 	}
 	return 0
-}
-
-// knownNodes returns the nodes that exist, or existed recently.
-func (h *holder) knownNodes() []uint32 {
-	names := append(h.memberNodes(), h.remainingVoters(h.term.Voters)...)
-	for _, s := range h.redis.alive {
-		if h.o.Alone && s.AgeMS < time.Minute.Milliseconds() {
-			names = append(names, nodeOf(s.Incarnation))
-		}
-	}
-	names = append(names, nodeOf(h.o.Self))
-	slices.Sort(names)
-	return slices.Compact(names)
 }
 
 // endShare gives back the tokens of the share, because an authority has answered.

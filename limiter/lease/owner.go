@@ -18,7 +18,8 @@ import (
 // tokens again. So the last of them sends the reply, which also saves a message. In the available mode, the owner
 // replies at once.
 type owner struct {
-	*view
+	o        *Options
+	view     *view
 	tables   *tables
 	takeover *takeover
 	losses   *losses
@@ -33,7 +34,7 @@ func (o *owner) serve(now Instant, from Member, takes []Item) {
 	var replies []Item // that need not wait for copies
 	for i := range takes {
 		it := &takes[i]
-		owner, replica := place(o.term.Owners, it.Key)
+		owner, replica := place(o.view.term.Owners, it.Key)
 		if owner != o.o.Self {
 			continue
 		}
@@ -63,13 +64,13 @@ func (o *owner) serve(now Instant, from Member, takes []Item) {
 
 // grant has an allocation table serve a take. ok is false when the take is older than what the table knows.
 func (o *owner) grant(now Instant, t *keyTable, take core.Take) (_ core.Reply, ok bool) {
-	o.heard[take.From] = now.MonoNS // a new incarnation may ask before its first ping arrives
+	o.view.noteAlive(take.From, now.MonoNS) // a new incarnation may ask before its first ping arrives
 	tick, limit := t.at(now)
 	t.Closed = 0
 	if wait := o.takeover.grantsIn(now); wait > 0 {
 		t.Closed = core.Stamp(wait/t.limit().Tick() + 1)
-	} else if t.countedFreeIn != o.termID && !o.o.Available {
-		t.countedFreeIn = o.termID
+	} else if t.countedFreeIn != o.view.termID && !o.o.Available {
+		t.countedFreeIn = o.view.termID
 		if atNS := o.losses.forgottenNS(now, t.key, t.limit().Window); atNS != 0 {
 			t.Expire(tick, limit)
 			t.WriteOffFree(tick-core.Stamp(now.since(atNS)/t.limit().Tick()), limit, core.MaxRuns)
@@ -81,14 +82,14 @@ func (o *owner) grant(now Instant, t *keyTable, take core.Take) (_ core.Reply, o
 	recorded := t.Row(core.Recorded)
 	r, ok := t.Serve(tick, limit, take, core.MaxRuns)
 	if t.Row(core.Recorded) != recorded { // no node reports this row, so the copy of the take lacks it
-		o.transfer.queue(t.key, o.keepers(t.key))
+		o.transfer.queue(t.key, o.view.keepers(t.key))
 		o.tables.journal.drainedNS = never
 	}
 	held, writtenOff := t.Totals()
-	if o.standing {
+	if o.view.standing {
 		r.Held = held
 	}
-	if o.allKnowStatus {
+	if o.view.allKnowStatus {
 		r.WrittenOff = writtenOff
 	}
 	return r, ok
@@ -100,13 +101,13 @@ func (o *owner) storeCopies(now Instant, from Member, copies []Item) {
 	var onward batches
 	var replies []Item
 	for _, it := range copies {
-		top := rank(o.term.Owners, it.Key)
+		top := rank(o.view.term.Owners, it.Key)
 		replica := from == top[0] && o.o.Self == top[1]
 		if witness := from == top[1] && o.o.Self == top[2]; !replica && !witness {
 			continue
 		}
 		o.tables.learn(now, it)
-		if replica && o.term.Witnessed {
+		if replica && o.view.term.Witnessed {
 			onward.add(top[2], it)
 		} else if it.Reply.To != 0 {
 			replies = append(replies, Item{Key: it.Key, Reply: it.Reply})
@@ -114,15 +115,15 @@ func (o *owner) storeCopies(now Instant, from Member, copies []Item) {
 	}
 	o.sendCopies(onward)
 	if len(replies) > 0 {
-		o.reply(now, o.memberOf(replies[0].Reply.To), replies) // all takes of a message are from one node
+		o.reply(now, o.view.memberOf(replies[0].Reply.To), replies) // all takes of a message are from one node
 	}
 }
 
 // sendCopies sends copies to owners, in the order of their names.
 func (o *owner) sendCopies(copies batches) {
-	for _, m := range o.term.Owners {
+	for _, m := range o.view.term.Owners {
 		if items := copies[m]; items != nil {
-			o.send(m, Message{Kind: MsgCopy, Items: items})
+			o.view.send(m, Message{Kind: MsgCopy, Items: items})
 		}
 	}
 }
@@ -134,18 +135,18 @@ func (o *owner) reply(now Instant, to Member, replies []Item) {
 	case to == o.o.Self:
 		o.replyHere(now, to, replies)
 	default:
-		o.send(to, Message{Kind: MsgGrant, Items: replies})
+		o.view.send(to, Message{Kind: MsgGrant, Items: replies})
 	}
 }
 
 // dead reports whether an incarnation certainly no longer spends. Its fence counts from a reply of ours, so
 // what matters is when we last heard of it, or that it has left.
 func (o *owner) dead(now Instant, r core.Incarnation) bool {
-	if r == o.incarnation {
+	if r == o.view.incarnation {
 		return false
 	}
-	silent := now.since(max(o.heard[r], o.termNS)) > ReclaimAfter
-	if silent || o.hasLeft(nodeOf(r)) {
+	silent := now.since(max(o.view.heard[r], o.view.termNS)) > ReclaimAfter
+	if silent || o.view.hasLeft(nodeOf(r)) {
 		return true
 	}
 	return o.o.Available && o.replaced(now, r)
@@ -154,14 +155,18 @@ func (o *owner) dead(now Instant, r core.Incarnation) bool {
 // replaced reports whether the same node has a newer incarnation, and this one had time to send its last
 // takes.
 func (o *owner) replaced(now Instant, r core.Incarnation) bool {
-	newer := func(p *peer) bool { return nodeOf(p.incarnation) == nodeOf(r) && o.heard[p.incarnation] > o.heard[r] }
-	return now.since(o.heard[r]) >= QuorumFor && (nodeOf(r) == nodeOf(o.o.Self) || slices.ContainsFunc(o.peers, newer))
+	newer := func(p *peer) bool {
+		return nodeOf(p.incarnation) == nodeOf(r) && o.view.heard[p.incarnation] > o.view.heard[r]
+	}
+	hasNewer := nodeOf(r) == nodeOf(o.o.Self) || slices.ContainsFunc(o.view.peers, newer)
+	return hasNewer && now.since(o.view.heard[r]) >= QuorumFor
 }
 
 // tables are the allocation tables that this node keeps as the owner, the replica or the witness of their keys. While
 // Redis is the authority, they are copies of what each node has told Redis.
 type tables struct {
-	*view
+	o    *Options
+	view *view
 	keyMap[*keyTable]
 	transferredTo int        // position of the next table that the transfer of this term looks at
 	collectedTo   int        // position of the last table that collectGarbage has looked at
@@ -204,7 +209,7 @@ func (t *tables) of(now Instant, key Key, limit Limit) *keyTable {
 		}
 		k.setLimit(limit)
 	}
-	k.TermID, k.Lenient = t.termID, t.o.Available
+	k.TermID, k.Lenient = t.view.termID, t.o.Available
 	t.journal.tableChanged(k)
 	return k
 }
@@ -256,7 +261,7 @@ func (t *tables) collectGarbage(now Instant) {
 		if limit.Tokens > 0 {
 			t.overadmission[0] = max(t.overadmission[0], float64(-k.Pool(limit))/float64(limit.Tokens))
 		}
-		if k.Lost() > 0 && t.ownersRule() && t.keepers(k.key)[0] == t.o.Self {
+		if k.Lost() > 0 && t.view.ownersRule() && t.view.keepers(k.key)[0] == t.o.Self {
 			t.lost[0]++
 		}
 		if empty {

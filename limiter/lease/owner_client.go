@@ -9,7 +9,8 @@ import (
 
 // ownerClient sends the takes of this node to the owners of their keys, and processes the replies.
 type ownerClient struct {
-	*view
+	o         *Options
+	view      *view
 	holder    *holder
 	owner     *owner // of the keys that this node owns itself
 	takeover  *takeover
@@ -27,7 +28,11 @@ func (c *ownerClient) rejection(now Instant) (_ Response, rejects bool) {
 }
 
 // answersSoon is true at the start of a term. When no node is missing, owners begin a moment later.
-func (c *ownerClient) answersSoon(now Instant) bool { return now.since(c.termNS) < c.holder.patience() }
+func (c *ownerClient) answersSoon(now Instant) bool { return c.view.termAge(now) < c.holder.patience() }
+
+func (c *ownerClient) seemsFailed(now Instant, k Key) bool {
+	return c.view.missesPeer(now, c.view.keepers(k))
+}
 
 func (c *ownerClient) tick(now Instant) {
 	c.touchOwners(now)
@@ -35,7 +40,7 @@ func (c *ownerClient) tick(now Instant) {
 }
 
 func (c *ownerClient) flushed(now Instant) bool {
-	if c.departing && !c.hasHeirs(now) {
+	if c.view.departing && !c.view.hasHeirs(now) {
 		return true // nobody will remember it
 	}
 	return c.holder.quiet() && !slices.ContainsFunc(c.sent, func(l *lease) bool { return l.inFlight })
@@ -43,12 +48,8 @@ func (c *ownerClient) flushed(now Instant) bool {
 
 func (c *ownerClient) awaitsHeirs(now Instant) bool { return c.departure.awaitsOwners(now) }
 
-// Dispatch sends queued takes to the owners of their keys. Call it after each other input.
-func (c *ownerClient) Dispatch(now Instant) {
-	c.holder.askAgain(now)
-	if !c.ownersRule() {
-		return
-	}
+// dispatch sends queued takes to the owners of their keys.
+func (c *ownerClient) dispatch(now Instant) {
 	var takes batches
 	for range 3 * itemsEach {
 		l := c.holder.urgent.next()
@@ -62,15 +63,15 @@ func (c *ownerClient) Dispatch(now Instant) {
 		t, now = c.holder.nextTake(now, l) // a take to this node itself is served as of that moment
 		l.take = &openTake{from: t.From, seq: t.Seq, want: t.Want, sentNS: now.MonoNS}
 		c.sent = append(c.sent, l)
-		owner, _ := place(c.term.Owners, l.key)
+		owner, _ := place(c.view.term.Owners, l.key)
 		takes.add(owner, Item{Key: l.key, Limit: l.limit(), Take: t})
 	}
-	for _, m := range c.term.Owners {
+	for _, m := range c.view.term.Owners {
 		for items := range slices.Chunk(takes[m], itemsEach) {
 			if m == c.o.Self {
 				c.owner.serve(now, m, items)
 			} else {
-				c.send(m, Message{Kind: MsgTake, Items: items})
+				c.view.send(m, Message{Kind: MsgTake, Items: items})
 			}
 		}
 	}
@@ -92,7 +93,7 @@ func (c *ownerClient) receiveReplies(now Instant, from Member, replies []Item) {
 		if l == nil || !l.inFlight || l.take == nil || r.Seq != l.take.seq || r.To != l.take.from {
 			continue
 		}
-		if top := rank(c.term.Owners, l.key); slices.Contains(top[:], from) {
+		if top := rank(c.view.term.Owners, l.key); slices.Contains(top[:], from) {
 			c.holder.answered(now, l, r, l.take.want)
 		}
 	}
@@ -101,9 +102,9 @@ func (c *ownerClient) receiveReplies(now Instant, from Member, replies []Item) {
 // touchOwners notes when the owners, and a majority, were last in touch. What an owner has granted may be spent
 // only while the owner hears of this node.
 func (c *ownerClient) touchOwners(now Instant) {
-	at := c.followedNS(now)
-	for _, m := range c.term.Owners {
-		if p := c.peer(m); p != nil {
+	at := c.view.followedNS(now)
+	for _, m := range c.view.term.Owners {
+		if p := c.view.peer(m); p != nil {
 			at = min(at, p.echoNS)
 		} else if m != c.o.Self {
 			return
@@ -118,7 +119,7 @@ func (c *ownerClient) touchOwners(now Instant) {
 func (c *ownerClient) replaceLostTakes(now Instant) {
 	for len(c.sent) > 0 {
 		l := c.sent[0]
-		if l.take != nil && now.since(l.take.sentNS) < lostAfter+2*c.roundTrip {
+		if l.take != nil && now.since(l.take.sentNS) < lostAfter+2*c.view.roundTrip {
 			return
 		}
 		c.sent.pop()

@@ -7,7 +7,8 @@ import (
 
 // proposer proposes a term when one is needed. Only the first voter in touch does so, to avoid competing proposals.
 type proposer struct {
-	*view
+	o        *Options
+	view     *view
 	takeover *takeover
 
 	proposedNS           int64
@@ -43,50 +44,52 @@ func (s *streak) observe(now Instant, holds bool) time.Duration {
 
 // propose returns a term with a new ID, if this node leads and one is needed.
 func (p *proposer) propose(now Instant) (_ Term, ok bool) {
-	if !p.mayVote {
+	if !p.view.mayVote {
 		return Term{}, false
 	}
-	left := func(m Member) bool { return slices.Contains(p.left, nodeOf(m)) && !slices.Contains(p.members, m) }
+	left := func(m Member) bool {
+		return slices.Contains(p.view.left, nodeOf(m)) && !slices.Contains(p.view.members, m)
+	}
 	justProposed := now.since(p.proposedNS) < time.Second
-	if justProposed && !slices.ContainsFunc(p.term.Owners, left) {
+	if justProposed && !slices.ContainsFunc(p.view.term.Owners, left) {
 		return Term{}, false
 	}
-	voters := p.term.Voters
+	voters := p.view.term.Voters
 	if len(voters) == 0 {
-		voters = p.memberNodes()
+		voters = p.view.memberNodes()
 	}
 	if !p.leads(now, voters) {
 		p.redisLost, p.redisBack = 0, 0
 		return Term{}, false
 	}
-	highest := p.termID
-	for _, other := range p.peers {
+	highest := p.view.termID
+	for _, other := range p.view.peers {
 		raise(&highest, other.termID, now.since(other.heardNS) < silentFor)
 	}
-	behind := highest > p.termID
+	behind := highest > p.view.termID
 	behindFor := p.behind.observe(now, behind)
 	if behind && behindFor < time.Second {
 		return Term{}, false // another proposal is on its way; a second one would delay all nodes again
 	}
-	first := p.term.ID == 0 || !p.knowsTerm()
+	first := p.view.term.ID == 0 || !p.view.knowsTerm()
 	next := p.nextTerm(now, voters, first)
-	changed := behind || next.By != p.term.By || next.Witnessed != p.term.Witnessed ||
-		!slices.Equal(next.Owners, p.term.Owners) || !slices.Equal(next.Voters, p.term.Voters)
+	changed := behind || next.By != p.view.term.By || next.Witnessed != p.view.term.Witnessed ||
+		!slices.Equal(next.Owners, p.view.term.Owners) || !slices.Equal(next.Voters, p.view.term.Voters)
 	if !first && !changed {
 		return Term{}, false
 	}
-	if next.By == ByRedis && p.termID == 0 && p.redis.termID == 0 {
+	if next.By == ByRedis && p.view.termID == 0 && p.view.redis.termID == 0 {
 		return Term{}, false // Redis has yet to name a term
 	}
 	p.proposedNS = now.MonoNS
-	if next.By == ByRedis && (first || p.term.By == ByRedis) && !behind {
+	if next.By == ByRedis && (first || p.view.term.By == ByRedis) && !behind {
 		// Redis keeps the allocation tables and its term. Only the voters change.
-		next.ID = p.termID
-		p.term = next
-		p.announceTerm()
+		next.ID = p.view.termID
+		p.view.changeVoters(next)
+		p.view.announceTerm()
 		return Term{}, false
 	}
-	next.ID = p.termIDAfter(highest)
+	next.ID = p.view.termIDAfter(highest)
 	return next, true
 }
 
@@ -97,50 +100,50 @@ func (v *view) termIDAfter(termID uint64) uint64 {
 
 // leads reports whether a majority is in touch, and this node is the first of them.
 func (p *proposer) leads(now Instant, voters []uint32) bool {
-	if now.since(p.majorityNS(now, voters, func(other *peer) int64 { return other.anyNS })) > QuorumFor {
+	if now.since(p.view.majorityNS(now, voters, func(other *peer) int64 { return other.anyNS })) > QuorumFor {
 		return false
 	}
-	voters, here := p.electorate(now, voters), p.nodesInTouch(now)
+	voters, here := p.view.electorate(now, voters), p.view.nodesInTouch(now)
 	i := slices.IndexFunc(here, func(node uint32) bool { return slices.Contains(voters, node) })
 	return i >= 0 && here[i] == nodeOf(p.o.Self)
 }
 
 // nextTerm returns the term that the cluster should have, without an ID.
 func (p *proposer) nextTerm(now Instant, voters []uint32, first bool) Term {
-	next := Term{By: ByRedis, PreviousVoters: p.term.Voters, Voters: voters}
-	if !first && (p.term.By == ByRedis || p.quorate(now)) {
+	next := Term{By: ByRedis, PreviousVoters: p.view.term.Voters, Voters: voters}
+	if !first && (p.view.term.By == ByRedis || p.view.quorate(now)) {
 		next.Voters = p.nextVoters(now, voters)
 	}
-	if p.redisWanted(now, p.electorate(now, voters)) {
+	if p.redisWanted(now, p.view.electorate(now, voters)) {
 		return next
 	}
 	next.By, next.Owners = ByOwners, []Member{p.o.Self}
-	for _, other := range p.peers {
-		stays := slices.Contains(p.term.Owners, other.name) && other.mayVote && now.since(other.anyNS) < silentFor
+	for _, other := range p.view.peers {
+		stays := slices.Contains(p.view.term.Owners, other.name) && other.mayVote && now.since(other.anyNS) < silentFor
 		if stays || other.established(now) {
 			next.Owners = append(next.Owners, other.name)
 		}
 	}
-	next.Owners = p.withoutLeaving(next.Owners)
+	next.Owners = p.view.withoutLeaving(next.Owners)
 	slices.Sort(next.Owners)
 	// Earlier versions know no witnesses, and drop Term.Witnessed when they pass a term on.
 	next.Witnessed = len(next.Voters) >= witnessVoters && len(next.Owners) >= 3 &&
-		!slices.ContainsFunc(p.peers, func(other *peer) bool { return other.plain })
-	next.CompleteOwners = p.term.CompleteOwners
-	next.CompleteWitnessed = p.term.CompleteWitnessed && p.term.Witnessed
-	if p.ownersRule() && p.takeover.completeTermID == p.termID {
-		next.CompleteOwners = p.term.Owners
-		next.CompleteWitnessed = p.takeover.witnessedTermID == p.termID
+		!slices.ContainsFunc(p.view.peers, func(other *peer) bool { return other.plain })
+	next.CompleteOwners = p.view.term.CompleteOwners
+	next.CompleteWitnessed = p.view.term.CompleteWitnessed && p.view.term.Witnessed
+	if p.view.ownersRule() && p.takeover.completeTermID == p.view.termID {
+		next.CompleteOwners = p.view.term.Owners
+		next.CompleteWitnessed = p.takeover.witnessedTermID == p.view.termID
 	}
 	return next
 }
 
 // nextVoters removes nodes that have lost their vote, and adds an established member: one at a time.
 func (p *proposer) nextVoters(now Instant, voters []uint32) []uint32 {
-	next := slices.DeleteFunc(p.remainingVoters(voters), func(node uint32) bool {
-		return !p.isMember(node) && p.silence(now, node) > goneAfter
+	next := slices.DeleteFunc(p.view.remainingVoters(voters), func(node uint32) bool {
+		return !p.view.isMember(node) && p.view.silence(now, node) > goneAfter
 	})
-	for _, other := range p.peers {
+	for _, other := range p.view.peers {
 		if !slices.Contains(next, nodeOf(other.name)) && other.established(now) && !other.leaving {
 			next = append(next, nodeOf(other.name))
 			break
@@ -158,33 +161,34 @@ func (p *peer) established(now Instant) bool {
 // redisWanted reports whether Redis should keep the allocation tables. That changes only after a majority has
 // seen Redis differently for a while.
 func (p *proposer) redisWanted(now Instant, voters []uint32) bool {
-	differs := p.RedisDiffers(now)
+	differs := p.view.RedisDiffers(now)
 	differsFor := p.redisDiffers.observe(now, differs)
 	switch {
-	case !p.o.Redis, differsFor > splitFor+2*p.roundTrip:
+	case !p.o.Redis, differsFor > splitFor+2*p.view.roundTrip:
 		p.redisBack = 0
 		return false
-	case p.term.ID == 0 && p.termID == 0:
-		return !p.lackRedis(now, voters) || now.since(p.startNS) < countsAfter+redisGone
-	case p.term.By == ByRedis:
+	case p.view.term.ID == 0 && p.view.termID == 0:
+		return !p.lackRedis(now, voters) || now.since(p.view.startNS) < countsAfter+redisGone
+	case p.view.term.By == ByRedis:
 		p.redisBack = 0
 		return p.redisLost.observe(now, p.lackRedis(now, voters)) < redisGone
 	}
 	// A node without contact to Redis could not present its tokens there.
-	all := p.RedisUp() && !differs && !slices.ContainsFunc(p.peers, func(other *peer) bool { return !other.redisUp })
+	lacks := func(other *peer) bool { return !other.redisUp }
+	all := p.view.RedisUp() && !differs && !slices.ContainsFunc(p.view.peers, lacks)
 	return p.redisBack.observe(now, all) > redisBack
 }
 
 // lackRedis reports whether a majority of the voters cannot use Redis.
 func (p *proposer) lackRedis(now Instant, voters []uint32) bool {
-	if len(p.peers) == 0 {
-		return !p.RedisUp()
+	if len(p.view.peers) == 0 {
+		return !p.view.RedisUp()
 	}
 	lacking := 0
 	for _, node := range voters {
 		lacks := func(other *peer) bool { return nodeOf(other.name) == node && other.inTouch(now) && !other.redisUp }
-		selfLacks := node == nodeOf(p.o.Self) && !p.RedisUp()
-		if selfLacks || slices.ContainsFunc(p.peers, lacks) {
+		selfLacks := node == nodeOf(p.o.Self) && !p.view.RedisUp()
+		if selfLacks || slices.ContainsFunc(p.view.peers, lacks) {
 			lacking++
 		}
 	}

@@ -89,7 +89,7 @@ func (h *holder) recall(now Instant, l *lease, r core.Reply, wanted int64) (agai
 		if c.tries > 0 && needsMore {
 			h.askHolders(now, l, r.Holders, true) // a costly request may need every token that is left
 		}
-		c.againNS = now.MonoNS + int64(recallWait<<c.tries+h.roundTrip/2)
+		c.againNS = now.MonoNS + int64(recallWait<<c.tries+h.cluster.RoundTrip()/2)
 		h.recalling = append(h.recalling, l)
 		c.tries++
 		return true
@@ -100,14 +100,10 @@ func (h *holder) recall(now Instant, l *lease, r core.Reply, wanted int64) (agai
 
 // askHolders sends the recall, and reports whether any holder could be asked.
 func (h *holder) askHolders(now Instant, l *lease, holders []core.Incarnation, all bool) (asked bool) {
-	ended := func(r core.Incarnation) bool { return !h.spends(r) }
+	ended := func(r core.Incarnation) bool { return !h.cluster.spends(r) }
 	crowdedOut := len(holders) == core.MaxHolders && slices.ContainsFunc(holders, ended) // as after a power cut
-	for _, p := range h.peers {
-		if crowdedOut || slices.Contains(holders, p.incarnation) {
-			h.send(p.name, Message{Kind: MsgRecall, All: all, Items: []Item{{Key: l.key}}})
-			asked = true
-		}
-	}
+	mayHold := func(r core.Incarnation) bool { return crowdedOut || slices.Contains(holders, r) }
+	asked = h.cluster.sendToSpenders(mayHold, Message{Kind: MsgRecall, All: all, Items: []Item{{Key: l.key}}})
 	if asked {
 		l.recall.sentNS = now.MonoNS
 		h.counts.Recalls++

@@ -8,18 +8,13 @@ import (
 	"sluice/limiter/core"
 )
 
-// redisState is what this node knows of Redis.
+// redisState is what this node knows of Redis, as far as the choice of a term depends on it.
 type redisState struct {
-	down      bool  // the last pipeline failed, or Redis has not passed its probation since
-	downNS    int64 // since when
-	retryNS   int64 // no pipeline is sent before this moment
-	beat      uint64
-	termID    uint64 // Redis's term
-	maxTermID uint64 // the greatest term that Redis had; if Redis loses it, it is not used again
-	claim     bool   // Redis has no term or an old one, so a new one must be claimed
-	alive     []Heartbeat
-	aliveNS   int64
-
+	asked   bool   // it has been sent a beat or a probe
+	down    bool   // the last pipeline failed, or Redis has not passed its probation since
+	termID  uint64 // Redis's term
+	alive   []Heartbeat
+	aliveNS int64
 	quorate bool // a majority reached it at the last beat
 
 	identity     uint64 // see redis_identity.go; 0: it has not told one
@@ -31,19 +26,27 @@ type redisState struct {
 
 // RedisUp reports whether Redis may keep the allocation tables: it has answered the last pipeline, and has
 // passed its probation.
-func (v *view) RedisUp() bool { return v.redis.beat > 0 && !v.redis.down }
+func (v *view) RedisUp() bool { return v.redis.asked && !v.redis.down }
 
-// redisClient makes the pipelines for Redis, one at a time, and processes their results. It changes view.redis.
+// redisClient makes the pipelines for Redis, one at a time, and processes their results.
 type redisClient struct {
-	*view
+	o         *Options
+	view      *view
 	holder    *holder
 	copier    *copier
 	transfer  *transfer
 	losses    *losses
 	departure *departure
 
+	redis *redisState
+
 	inFlight     bool
 	failures     int    // of pipelines, in a row
+	downNS       int64  // since when Redis is down
+	retryNS      int64  // no pipeline is sent before this moment
+	maxTermID    uint64 // the greatest term that Redis had; if Redis loses it, it is not used again
+	mustClaim    bool   // Redis has no term or an old one
+	lastBeat     uint64
 	beatNS       int64  // when the last beat was sent
 	answeredBeat uint64 // the last beat that Redis has answered
 	claimed      bool   // this process has asked Redis for a term
@@ -61,39 +64,37 @@ const (
 	roundTripPerTake = 300 * time.Microsecond
 )
 
-// Calls returns the next pipeline for Redis, with at most most calls. It returns nil while a pipeline is in
-// flight, and when there is nothing to send. Done must follow.
-func (r *redisClient) Calls(now Instant, most int) (calls []Call) {
-	if !r.o.Redis || r.inFlight || now.MonoNS < r.redis.retryNS {
+// calls is Node.Calls.
+func (r *redisClient) calls(now Instant, most int) (calls []Call) {
+	if !r.o.Redis || r.inFlight || now.MonoNS < r.retryNS {
 		return nil
 	}
-	r.probation.moved(now, r.ownersRule())
-	probe := Call{Kind: CallProbe, Self: r.incarnation}
+	r.probation.moved(now, r.view.ownersRule())
+	probe := Call{Kind: CallProbe, Self: r.view.incarnation}
 	beatDue := now.since(r.beatNS) >= beatEvery || (r.awaitsOpening(now) && now.since(r.beatNS) >= TickEvery)
-	joining := !r.o.Alone && !r.mayVote && r.termID == 0 && len(r.peers) > 0
-	if r.ownersRule() || joining {
+	joining := !r.o.Alone && !r.view.mayVote && r.view.termID == 0 && len(r.view.peers) > 0
+	if r.view.ownersRule() || joining {
 		if !beatDue && !r.redis.identify {
 			return nil
 		}
 		r.redis.identify = false
-		r.redis.beat++
-		r.beatNS = now.MonoNS
+		r.countBeat(now)
 		r.inFlight = true
 		return []Call{probe}
 	}
 	// Without a term, a beat writes nothing and so would not test writes.
-	if !r.RedisUp() || r.redis.identify || (beatDue && r.RedisDiffers(now)) {
+	if !r.view.RedisUp() || r.redis.identify || (beatDue && r.view.RedisDiffers(now)) {
 		r.redis.identify = false
 		calls = append(calls, probe)
 	}
-	if r.redis.claim && r.mayClaim(now) {
+	if r.mustClaim && r.view.mayClaim(now) {
 		calls = append(calls, r.claim(now))
 	}
-	justPresented := r.presentedIn != r.termID && r.transfer.done()
+	justPresented := r.presentedIn != r.view.termID && r.transfer.done()
 	if beatDue || len(calls) > 0 || justPresented {
 		calls = append(calls, r.beat(now))
 	}
-	if !r.redis.down && !r.redis.claim && r.termID != 0 && r.redis.termID == r.termID {
+	if !r.redis.down && !r.mustClaim && r.view.termID != 0 && r.redis.termID == r.view.termID {
 		calls = r.appendTakes(now, calls, most)
 	}
 	r.inFlight = len(calls) > 0
@@ -132,41 +133,50 @@ func (r *redisClient) appendQueued(now Instant, calls []Call, most int, q *queue
 // beat is the next sign of life.
 func (r *redisClient) beat(now Instant) Call {
 	if r.transfer.done() {
-		r.presentedIn = r.termID
+		r.presentedIn = r.view.termID
 	}
-	r.redis.beat, r.beatNS = r.redis.beat+1, now.MonoNS
+	r.countBeat(now)
 	beat := Call{
-		Kind: CallBeat, Self: r.incarnation, Beat: r.redis.beat, Presented: r.presentedIn, VotersOf: r.termID,
-		Votes: r.o.Alone || r.mayVote, Alone: r.o.Alone,
+		Kind: CallBeat, Self: r.view.incarnation, Beat: r.lastBeat, Presented: r.presentedIn, VotersOf: r.view.termID,
+		Votes: r.o.Alone || r.view.mayVote, Alone: r.o.Alone,
 	}
-	if r.restoring(now) && !r.transfer.done() {
+	if r.view.restoring(now) && !r.transfer.done() {
 		beat.Votes = false // so Redis has the saved counts of a majority before it grants
 	}
-	if r.knowsTerm() {
-		beat.Voters = r.electorate(now, r.term.Voters)
+	if r.view.knowsTerm() {
+		beat.Voters = r.view.electorate(now, r.view.term.Voters)
 	}
 	return beat
+}
+
+func (r *redisClient) countBeat(now Instant) {
+	r.lastBeat++
+	r.beatNS = now.MonoNS
+	r.redis.asked = true
 }
 
 // claim asks Redis to begin a term: the one that made Redis the authority, or one above all known ones.
 func (r *redisClient) claim(now Instant) Call {
 	r.holder.counts.Claims++
-	claim := Call{Kind: CallClaim, New: r.termIDAfter(r.termID), Expect: []core.Incarnation{r.incarnation}}
-	if r.term.By == ByRedis && r.knowsTerm() && r.termID > r.redis.maxTermID {
-		claim.New = r.termID
+	claim := Call{
+		Kind: CallClaim, New: r.view.termIDAfter(r.view.termID), Expect: []core.Incarnation{r.view.incarnation},
 	}
-	if !r.allVotersInTouch(now) {
+	if r.view.term.By == ByRedis && r.view.knowsTerm() && r.view.termID > r.maxTermID {
+		claim.New = r.view.termID
+	}
+	if !r.view.allVotersInTouch(now) {
 		claim.HoldDown = HoldDown // otherwise no node is left to act for the former authority: see view
 	}
-	for _, p := range r.peers {
-		if p.incarnation != r.incarnation {
+	for _, p := range r.view.peers {
+		if p.incarnation != r.view.incarnation {
 			claim.Expect = append(claim.Expect, p.incarnation)
 		}
 	}
 	for _, s := range r.redis.alive {
 		ageMS := s.AgeMS + now.since(r.redis.aliveNS).Milliseconds()
 		node := nodeOf(s.Incarnation)
-		ended := r.hasLeft(node) || (r.o.Available && !r.o.Alone && r.isMember(node)) // members are expected as they are now
+		// Members are expected as they are now.
+		ended := r.view.hasLeft(node) || (r.o.Available && !r.o.Alone && r.view.isMember(node))
 		if !ended && !slices.Contains(claim.Expect, s.Incarnation) && ageMS < FenceDown.Milliseconds() {
 			claim.Expect = append(claim.Expect, s.Incarnation)
 		}
@@ -174,27 +184,28 @@ func (r *redisClient) claim(now Instant) Call {
 	return claim
 }
 
-// Done processes the results of calls, which were sent at sentNS, or the error.
-func (r *redisClient) Done(now Instant, sentNS int64, calls []Call, results []Result, err error) {
+// done is Node.Done.
+func (r *redisClient) done(now Instant, sentNS int64, calls []Call, results []Result, err error) {
 	r.inFlight = false
 	if err != nil {
 		r.failed(now, calls)
 		return
 	}
 	r.holder.counts.RedisOKs++
-	r.failures, r.redis.retryNS = 0, 0
+	r.failures, r.retryNS = 0, 0
 	r.redis.roundTrip.observe(now.since(sentNS))
 	if r.redis.down && r.probation.over(now) {
-		r.redis.down, r.pingNS = false, 0 // tell the other nodes at once
+		r.redis.down = false
+		r.view.pingSoon()
 	}
 	for i := range calls {
 		switch call, got := &calls[i], &results[i]; call.Kind {
 		case CallClaim:
-			r.redis.claim, r.redis.termID = false, got.TermID
+			r.mustClaim, r.redis.termID = false, got.TermID
 			r.claimed = true
 		case CallProbe:
 			r.redis.termID = got.TermID
-			r.identified(now, got.Identity)
+			r.view.identified(now, got.Identity)
 		case CallBeat:
 			r.beatDone(now, sentNS, call, got)
 		case CallTake:
@@ -208,36 +219,39 @@ func (r *redisClient) takeDone(now Instant, call *Call, got *Result) {
 	switch l := call.lease; {
 	case l == nil:
 		r.transfer.orphansInFlight-- // a new term collects its orphans anew
-	case r.ownersRule(): // the lease has asked the owner in the meantime
+	case r.view.ownersRule(): // the lease has asked the owner in the meantime
 	case got.Old:
 		l.inFlight = false
 		r.holder.push(l, true) // the next take is newer
 	default:
 		if got.Reply.Verdict == core.OtherTerm {
 			r.redis.termID = got.Reply.TermID
-			r.redis.claim = r.redis.claim || got.Reply.TermID < r.termID
+			r.mustClaim = r.mustClaim || got.Reply.TermID < r.view.termID
 		}
-		if got.Reply.TermID == r.termID && got.Reply.Verdict <= core.Closed && !r.o.Alone {
+		if got.Reply.TermID == r.view.termID && got.Reply.Verdict <= core.Closed && !r.o.Alone {
 			r.copier.update(now, l, call.Take, got.Reply)
 		}
 		r.holder.answered(now, l, got.Reply, call.Take.Want)
+		if got.Reply.TermID > r.view.termID {
+			r.transfer.begin(now, got.Reply.TermID)
+		}
 	}
 }
 
 // beatDone processes the register.
 func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Result) {
 	r.redis.termID = got.TermID
-	r.redis.maxTermID = max(r.redis.maxTermID, got.TermID)
-	if r.ownersRule() {
+	r.maxTermID = max(r.maxTermID, got.TermID)
+	if r.view.ownersRule() {
 		return // the beat was sent before owners kept the allocation tables
 	}
-	if got.TermID < r.termID || got.TermID == 0 {
-		r.redis.identify = r.redis.identify || !r.redis.claim
-		r.redis.claim = true // Redis has lost its memory
+	if got.TermID < r.view.termID || got.TermID == 0 {
+		r.redis.identify = r.redis.identify || !r.mustClaim
+		r.mustClaim = true // Redis has lost its memory
 		return
 	}
-	if !r.claimed && r.foundOtherRedis(got.Alive) {
-		r.redis.claim = true
+	if !r.claimed && r.view.foundOtherRedis(got.Alive) {
+		r.mustClaim = true
 		return
 	}
 	// Without a majority that reaches Redis, this node must fence itself: the others may have another
@@ -249,9 +263,9 @@ func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Resul
 	r.redis.alive, r.redis.aliveNS = got.Alive, now.MonoNS
 	r.losses.notePartitioned(now)
 	// A Redis that has lost its latest changes must hear of everything again, too.
-	lostChanges := got.Before < r.answeredBeat && call.Self == r.incarnation
-	if got.TermID > r.termID || lostChanges {
-		r.holder.enter(now, got.TermID)
+	lostChanges := got.Before < r.answeredBeat && call.Self == r.view.incarnation
+	if got.TermID > r.view.termID || lostChanges {
+		r.transfer.begin(now, got.TermID)
 		r.redis.identify = true
 	}
 	r.answeredBeat = call.Beat
@@ -263,25 +277,26 @@ func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Resul
 func (r *redisClient) failed(now Instant, calls []Call) {
 	r.holder.counts.RedisFails++
 	if !r.redis.down {
-		r.pingNS, r.redis.downNS = 0, now.MonoNS
+		r.downNS = now.MonoNS
+		r.view.pingSoon()
 	}
 	r.failures++
 	r.redis.down = true
-	r.redis.retryNS = now.MonoNS + int64(redisBackoff.After(r.failures))
+	r.retryNS = now.MonoNS + int64(redisBackoff.After(r.failures))
 	r.probation.works = 0
 	for _, call := range calls {
-		if l := call.lease; l != nil && !r.ownersRule() {
+		if l := call.lease; l != nil && !r.view.ownersRule() {
 			l.inFlight = false
 			l.refill = l.refill || call.Take.Want != core.ReportOnly
 			r.holder.push(l, l.askedMS != 0)
 		} else if l == nil && call.Kind == CallTake {
 			r.transfer.orphansInFlight--
-			if call.Take.TermID == r.termID {
+			if call.Take.TermID == r.view.termID {
 				r.transfer.orphans = append(r.transfer.orphans, Item{Key: call.Key, Limit: call.Limit, Take: call.Take})
 			}
 		}
 	}
-	if !r.ownersRule() && !r.answersSoon(now) {
+	if !r.view.ownersRule() && !r.answersSoon(now) {
 		for _, l := range r.holder.urgent {
 			r.holder.unanswered(now, l, Response{Outcome: Unavailable})
 		}
@@ -292,25 +307,29 @@ func (r *redisClient) rejection(now Instant) (_ Response, rejects bool) {
 	if now.MonoNS < r.holder.closedNS {
 		return Response{Outcome: Closed, Wait: -now.since(r.holder.closedNS)}, true
 	}
-	if r.termID == 0 && r.o.Redis && !r.redis.down && (r.o.Alone || r.holder.counts.RedisOKs == 0) {
+	if r.view.termID == 0 && r.o.Redis && !r.redis.down && (r.o.Alone || r.holder.counts.RedisOKs == 0) {
 		return Response{}, false // Redis has not answered yet; a process that has just started waits for it
 	}
-	wait := max(time.Second, -now.since(r.redis.retryNS))
-	return Response{Outcome: Unavailable, Wait: wait}, r.termID == 0 || (r.o.Redis && r.redis.down)
+	wait := max(time.Second, -now.since(r.retryNS))
+	return Response{Outcome: Unavailable, Wait: wait}, r.view.termID == 0 || (r.o.Redis && r.redis.down)
 }
 
 // answersSoon is true at the start of a term, and for a moment after a failure: Redis may have been late only once.
 func (r *redisClient) answersSoon(now Instant) bool {
 	if r.redis.down {
-		return now.since(r.redis.downNS) < r.holder.patience()
+		return now.since(r.downNS) < r.holder.patience()
 	}
-	return r.termID != 0 && now.since(r.termNS) < r.holder.patience()
+	return r.view.termID != 0 && r.view.termAge(now) < r.holder.patience()
 }
 
 // awaitsOpening reports whether Redis may begin to grant in a new term at any moment.
 func (r *redisClient) awaitsOpening(now Instant) bool {
-	young := r.termID != 0 && now.since(r.termNS) < 2*r.holder.patience()
-	return young && !r.ownersRule() && now.MonoNS < r.holder.closedNS
+	young := r.view.termID != 0 && r.view.termAge(now) < 2*r.holder.patience()
+	return young && !r.view.ownersRule() && now.MonoNS < r.holder.closedNS
+}
+
+func (r *redisClient) seemsFailed(now Instant, _ Key) bool {
+	return r.redis.down || r.view.missesPeer(now, nil)
 }
 
 func (r *redisClient) tick(Instant) { r.departure.handOnCopies() }
@@ -319,7 +338,7 @@ func (r *redisClient) flushed(Instant) bool {
 	if slices.ContainsFunc(r.copier.queue, (*lease).copiesLack) {
 		return false
 	}
-	return r.redis.down || r.termID == 0 || (!r.inFlight && r.holder.quiet())
+	return r.redis.down || r.view.termID == 0 || (!r.inFlight && r.holder.quiet())
 }
 
 func (r *redisClient) awaitsHeirs(now Instant) bool {

@@ -56,7 +56,7 @@ func (t *StoredTable) Allocations() Allocations {
 
 // RestoreDue reports whether the node should read its tables from Redis now, and pass them to Restore.
 func (n *Node) RestoreDue(now Instant) bool {
-	if n.restoredNS != 0 && !n.takeover.losses.partitionedEnded(n.restoredNS) {
+	if n.restoredNS != 0 && !n.losses.partitionedEnded(n.restoredNS) {
 		return false
 	}
 	return !n.o.Alone && n.Authority() == "redis" && n.Joined() && n.Ready(now)
@@ -99,7 +99,7 @@ func (n *Node) Restore(now Instant, stored StoredTable) {
 		missing -= onTheWay
 	default:
 		behind = slices.DeleteFunc(behind, func(r lackingRow) bool {
-			_, partitioned := n.takeover.losses.partitionedNS[r.Incarnation]
+			_, partitioned := n.losses.partitionedNS[r.Incarnation]
 			return r.uses > 0 && (!partitioned || n.o.Available)
 		})
 	}

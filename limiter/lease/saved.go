@@ -49,7 +49,8 @@ const (
 
 // journal knows what has changed since it was written.
 type journal struct {
-	*view
+	o              *Options
+	cluster        cluster
 	urgent, leases queue
 	tables         []*keyTable
 	drainedNS      int64 // when nothing was left to write
@@ -81,6 +82,9 @@ func (v *view) restoring(now Instant) bool {
 	return v.former.loaded && !v.former.restored && now.since(v.former.loadedNS) < restoreWithin
 }
 
+// forgetFormerOwners is called when the first term after a start is complete.
+func (v *view) forgetFormerOwners() { v.former.owners = nil }
+
 // leaseChanged notes that the row of a lease has changed.
 func (j *journal) leaseChanged(l *lease, urgent bool) {
 	switch {
@@ -101,8 +105,8 @@ func (j *journal) leaseUsed(l *lease) {
 }
 
 // unsavedMost is this node's part of the 1 % of a quota that a power cut may cost.
-func (v *view) unsavedMost(limit Limit) int64 {
-	return limit.Tokens / 100 / int64(max(1, len(v.members), v.o.Nodes))
+func (j *journal) unsavedMost(limit Limit) int64 {
+	return limit.Tokens / 100 / int64(max(1, j.cluster.size(), j.o.Nodes))
 }
 
 func (j *journal) tableChanged(k *keyTable) {
@@ -318,7 +322,7 @@ func (n *Node) noteColdStart(now Instant) {
 	majority := isQuorum(len(inTouch), max(n.o.Nodes, len(n.members)), false)
 	if f.noTerm.observe(now, majority && !remembers) > routeFor { // a node with a term has answered by then
 		f.coldStart = true
-		n.releaseFormer(n.unsavedMost)
+		n.releaseFormer(n.journal.unsavedMost)
 	}
 }
 

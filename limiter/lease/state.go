@@ -84,7 +84,7 @@ func (n *Node) ExportState(now Instant, leave func(part []byte)) {
 
 // appendLosses returns the part of the state about losses, or nil. A successor that does not know it goes on without.
 func (n *Node) appendLosses(now Instant) []byte {
-	l := n.takeover.losses
+	l := n.losses
 	if len(l.list) == 0 && !n.LostQuotas() {
 		return nil
 	}
@@ -100,7 +100,7 @@ func (n *Node) appendLosses(now Instant) []byte {
 
 func (n *Node) readLosses(r *wireReader) {
 	then := Instant{MonoNS: r.Varint()}
-	n.takeover.losses.learn(then, r.rows())
+	n.losses.learn(then, r.rows())
 	for !r.Bad() && len(r.Rest()) > 0 {
 		k := n.tables.get(r.key())
 		for _, run := range r.runs() {
@@ -147,7 +147,7 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 	b = append(b, term...)
 	b = append(b, fields.Flag(transferred))
 	b = binary.AppendUvarint(b, n.takeover.completeTermID)
-	b = binary.AppendUvarint(b, n.redis.maxTermID)
+	b = binary.AppendUvarint(b, n.redisClient.maxTermID)
 	contactNS := n.contactNS
 	if !n.reached {
 		contactNS = 0
@@ -172,7 +172,7 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 		b = binary.AppendUvarint(b, p.transferred)
 		b = append(b, fields.Flag(p.redisUp)*flagRedisUp|fields.Flag(p.mayVote)*flagMayVote|fields.Flag(!p.plain)*flagExtended)
 	}
-	for _, moments := range []map[core.Incarnation]int64{n.heard, n.takeover.losses.partitionedNS} {
+	for _, moments := range []map[core.Incarnation]int64{n.heard, n.losses.partitionedNS} {
 		b = binary.AppendUvarint(b, uint64(len(moments)))
 		for r, at := range moments {
 			b = le.AppendUint64(b, uint64(r))
@@ -268,7 +268,7 @@ func (n *Node) readHead(r *wireReader) {
 	n.mayVote = true
 	n.inherited = r.bool()
 	n.takeover.completeTermID = r.uvarint(1 << 62)
-	n.redis.maxTermID = r.uvarint(1 << 62)
+	n.redisClient.maxTermID = r.uvarint(1 << 62)
 	for _, at := range []*int64{&n.takeover.quorateNS, &n.termNS, &n.startNS, &n.contactNS} {
 		*at = r.Varint()
 	}
@@ -293,7 +293,7 @@ func (n *Node) readHead(r *wireReader) {
 		n.peers = append(n.peers, p)
 		n.expected = append(n.expected, m)
 	}
-	for _, moments := range []map[core.Incarnation]int64{n.heard, n.takeover.losses.partitionedNS} {
+	for _, moments := range []map[core.Incarnation]int64{n.heard, n.losses.partitionedNS} {
 		for range r.count(1<<20, 9) {
 			replica := core.Incarnation(r.Uint64())
 			moments[replica] = r.Varint()

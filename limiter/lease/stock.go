@@ -72,7 +72,7 @@ func (h *holder) stock(now Instant, l *lease) int64 {
 	}
 	paced := min(limit.Tokens/pacedPart, h.partOf(l, l.free()-min(limit.end(), lastTokens)))
 	stock := min(l.pace.recent(), max(paced, h.usesPerRefill(limit)))
-	if h.standing && now.since(l.usedNS) < min(max(limit.Window, standsMin), standsMax) {
+	if h.cluster.leasesStand() && now.since(l.usedNS) < min(max(limit.Window, standsMin), standsMax) {
 		standing := limit.Tokens/standingPart + min(pageLoad, limit.Tokens/pageLoadPart)
 		stock = max(stock, min(standing, h.partOf(l, l.spare())))
 	}
@@ -86,7 +86,7 @@ func (l *lease) spare() int64 { return max(0, l.free()-l.limit().end()) }
 func (h *holder) partOf(l *lease, tokens int64) int64 {
 	sharers := int64(2) // this node, and one that it has not heard of
 	if l.tally != nil {
-		sharers = int64(max(1, min(2+len(l.tally.others), len(h.members))))
+		sharers = int64(max(1, min(2+len(l.tally.others), h.cluster.size())))
 	}
 	if tokens < 2*sharers {
 		return 0
@@ -96,7 +96,7 @@ func (h *holder) partOf(l *lease, tokens int64) int64 {
 
 // usesPerRefill is how many uses a limit allows, on average, while a node waits for more tokens.
 func (h *holder) usesPerRefill(limit Limit) int64 {
-	takes := min(refillTakes+h.roundTrip, limit.Window)
+	takes := min(refillTakes+h.cluster.RoundTrip(), limit.Window)
 	return limit.Tokens * int64(takes) / int64(limit.Window)
 }
 
@@ -117,7 +117,7 @@ func (h *holder) surplus(now Instant, l *lease) int64 {
 	tokens := l.bucket.Tokens()
 	if l.bucket.Reusable() {
 		stays := reusableStays
-		if h.standing {
+		if h.cluster.leasesStand() {
 			stays = reusableStands
 		}
 		if l.bucket.IdleFor(now) > stays {

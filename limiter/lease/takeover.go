@@ -12,7 +12,8 @@ import (
 // The hold-down lasts HoldDown, or FenceDown when a node is away whose tokens nobody may know. It ends early when no
 // node is missing.
 type takeover struct {
-	*view
+	o        *Options
+	view     *view
 	transfer *transfer
 	losses   *losses
 
@@ -30,9 +31,9 @@ type takeover struct {
 // grantsIn is the time until this node grants; not above 0: it does. It is computed once in 50 ms: what changes in
 // between is far less than HoldDown − QuorumFor.
 func (t *takeover) grantsIn(now Instant) time.Duration {
-	if t.asOfTermID != t.termID || now.since(t.asOfNS) > 50*time.Millisecond {
+	if t.asOfTermID != t.view.termID || now.since(t.asOfNS) > 50*time.Millisecond {
 		t.opens = t.opensNS(now)
-		t.asOfTermID = t.termID
+		t.asOfTermID = t.view.termID
 		t.asOfNS = now.MonoNS
 	}
 	return -now.since(t.opens)
@@ -40,7 +41,7 @@ func (t *takeover) grantsIn(now Instant) time.Duration {
 
 func (t *takeover) opensNS(now Instant) int64 {
 	notYet := now.MonoNS + int64(100*time.Millisecond)
-	if !t.quorate(now) {
+	if !t.view.quorate(now) {
 		t.quorateNS = 0
 		return notYet
 	}
@@ -55,57 +56,48 @@ func (t *takeover) opensNS(now Instant) int64 {
 	opens := t.quorateNS + int64(HoldDown)
 	// Nodes that are absent have fenced themselves by then. While a copy of each table is left, it says what
 	// every node holds.
-	holdersUnknown := len(t.term.CompleteOwners) == 0 && !(t.o.Available && t.former.coldStart)
+	holdersUnknown := len(t.view.term.CompleteOwners) == 0 && !(t.o.Available && t.view.former.coldStart)
 	if away && (holdersUnknown || t.losses.tablesLost()) {
 		opens = t.quorateNS + int64(FenceDown)
 	}
 	switch {
-	case t.completeTermID == t.termID:
+	case t.completeTermID == t.view.termID:
 		// Once this node grants, it goes on: a node that comes back later has been fenced in the meantime, and
 		// what it held is in the allocation tables.
 	case waits:
 		return max(opens, notYet)
 	case opens <= now.MonoNS:
-		t.completeTermID = t.termID
-		raise(&t.witnessedTermID, t.termID, t.allUseWitnesses())
+		t.completeTermID = t.view.termID
+		raise(&t.witnessedTermID, t.view.termID, t.allUseWitnesses())
 		t.losses.note(now)
-		t.former.owners = nil
+		t.view.forgetFormerOwners()
 	}
-	if t.completeTermID == t.termID {
-		t.release()
+	if t.completeTermID == t.view.termID {
+		t.view.releaseLeaving()
 	}
 	return opens
 }
 
-// release notes which leaving members no later term needs to wait for.
-func (t *takeover) release() {
-	for _, p := range t.peers {
-		if p.leaving && p.transferred == t.termID && !slices.Contains(t.term.Owners, p.name) {
-			p.released = true
-		}
-	}
-}
-
 // progress says how far this node is with the present term.
 func (t *takeover) progress() progress {
-	complete := t.termID != 0 && t.completeTermID == t.termID
-	return progress{presented: t.transfer.presenting == 0, transferred: t.transfer.done(), complete: complete}
+	complete := t.view.termID != 0 && t.completeTermID == t.view.termID
+	return progress{presented: t.transfer.holder.presenting == 0, transferred: t.transfer.done(), complete: complete}
 }
 
 // absent reports whether a node is away that may hold tokens, and whether a node in touch, or this one, has not yet
 // sent all that it knows.
 func (t *takeover) absent(now Instant) (away, waits bool) {
-	for _, p := range t.peers {
+	for _, p := range t.view.peers {
 		switch {
-		case p.released, p.termID == t.termID && p.transferred == t.termID:
+		case p.released, p.termID == t.view.termID && p.transferred == t.view.termID:
 		case p.inTouch(now):
 			waits = true
 		default:
 			away = true
 		}
 	}
-	for _, node := range t.remainingVoters(t.term.Voters) {
-		if !t.isMember(node) && t.silence(now, node) < time.Minute {
+	for _, node := range t.view.remainingVoters(t.view.term.Voters) {
+		if !t.view.isMember(node) && t.view.silence(now, node) < time.Minute {
 			away = true
 		}
 	}
@@ -116,11 +108,11 @@ func (t *takeover) absent(now Instant) (away, waits bool) {
 
 // allUseWitnesses reports whether all owners use witnesses in this term, and all other nodes that have sent rows.
 func (t *takeover) allUseWitnesses() bool {
-	for _, m := range t.term.Owners {
-		if p := t.peer(m); m != t.o.Self && (p == nil || p.witnessed != t.termID) {
+	for _, m := range t.view.term.Owners {
+		if p := t.view.peer(m); m != t.o.Self && (p == nil || p.witnessed != t.view.termID) {
 			return false
 		}
 	}
-	return t.term.Witnessed &&
-		!slices.ContainsFunc(t.peers, func(p *peer) bool { return p.transferred == t.termID && p.witnessed != t.termID })
+	usesNone := func(p *peer) bool { return p.transferred == t.view.termID && p.witnessed != t.view.termID }
+	return t.view.term.Witnessed && !slices.ContainsFunc(t.view.peers, usesNone)
 }

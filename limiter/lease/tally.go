@@ -85,7 +85,7 @@ func (t *tally) resetAfter(now Instant) time.Duration {
 
 // tallies has the tallies of all keys, and gossips them.
 type tallies struct {
-	*view
+	cluster cluster
 	keyMap[*tally]
 
 	unsent  []*tally // that have changed since the last gossip
@@ -145,7 +145,7 @@ func (all *tallies) setReported(t *tally, reported, atNS int64, reset time.Durat
 		t.resetNS = atNS + int64(reset)
 	}
 	// An incarnation that has ended has reported its uses, or never will.
-	t.others = slices.DeleteFunc(t.others, func(other unreportedUses) bool { return !all.spends(other.by) })
+	t.others = slices.DeleteFunc(t.others, func(other unreportedUses) bool { return !all.cluster.spends(other.by) })
 }
 
 // replied notes what the authority has told this node.
@@ -174,13 +174,7 @@ func (all *tallies) outdated(now Instant, l *lease) bool {
 
 // tick does what is due.
 func (all *tallies) tick(now Instant) {
-	sum := all.incarnation
-	for _, p := range all.peers {
-		if p.inTouch(now) {
-			sum += p.incarnation
-		}
-	}
-	if sum != all.peersSum {
+	if sum := all.cluster.sumInTouch(now); sum != all.peersSum {
 		all.peersSum, all.peersChangedNS = sum, now.MonoNS
 	}
 	if now.MonoNS >= all.dueNS {
@@ -197,7 +191,7 @@ func (all *tallies) tick(now Instant) {
 // gossipAfterReplies moves the next gossip to the moment at which takes that are sent now will have been answered.
 // Another node that hears from the authority in between counts the reported uses twice, until the gossip arrives.
 func (all *tallies) gossipAfterReplies(now Instant) {
-	all.dueNS = now.MonoNS + int64(3*all.roundTrip/2+10*time.Millisecond)
+	all.dueNS = now.MonoNS + int64(3*all.cluster.RoundTrip()/2+10*time.Millisecond)
 }
 
 // gossip sends the tallies that have changed to all other nodes.
@@ -213,11 +207,7 @@ func (all *tallies) gossip(now Instant) {
 	clear(all.unsent)
 	all.unsent = all.unsent[:0]
 	for _, part := range splitTallies(updates) {
-		for _, p := range all.peers {
-			if !p.lacksTallies {
-				all.send(p.name, Message{Kind: MsgTallies, Tallies: part})
-			}
-		}
+		all.cluster.sendTallies(part)
 	}
 }
 
@@ -251,7 +241,7 @@ func (all *tallies) merge(now Instant, from core.Incarnation, u TallyUpdate) *le
 	if u.FromAuthority {
 		atNS := now.MonoNS - int64(u.Age)
 		lead := time.Duration(atNS - t.reportedNS)
-		margin := sameMoment + all.roundTrip
+		margin := sameMoment + all.cluster.RoundTrip()
 		// Of two counts of about the same moment, the higher one is the later one.
 		if lead > margin || (lead > -margin && u.Reported > t.reported) {
 			all.setReported(t, u.Reported, atNS, u.Reset)
@@ -278,7 +268,7 @@ func (h *holder) receiveTallies(now Instant, from core.Incarnation, updates []Ta
 // count passes a reply on to the tally of its key. Near the end of a quota, the other nodes get it at once if they hold
 // more than their part, and then give that back.
 func (h *holder) count(now Instant, l *lease, r core.Reply) {
-	if !h.standing || l.bucket.Reusable() || l.limit().Tokens < smallQuota {
+	if !h.cluster.leasesStand() || l.bucket.Reusable() || l.limit().Tokens < smallQuota {
 		h.tallies.detach(l)
 		return
 	}

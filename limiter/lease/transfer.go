@@ -10,7 +10,7 @@ import (
 // transfer brings the authority of a new term up to date. That knows nothing for certain, and learns the rows from
 // two sides.
 //
-// Every node presents its own rows and uses: see holder.enter. An incarnation that has died or is cut off
+// Every node presents its own rows and uses: see holder.present. An incarnation that has died or is cut off
 // cannot. Its rows are in the allocation tables of earlier owners, in the copies of their replicas, and in
 // the copies of what Redis was told. Every node that has such a row sends it to the key's owner and replica,
 // and repeats it until they confirm. Then it says in its pings that it has sent all that it knows. Owners
@@ -21,11 +21,12 @@ import (
 // term may die before. So the other nodes wait until it says so (Message.Presented) or is silent. Only then
 // do they send what they know of it.
 type transfer struct {
-	*view
+	o      *Options
+	view   *view
+	holder *holder
 	tables *tables
 	losses *losses
 
-	presenting      int // leases of this node that have yet to be presented
 	unconfirmed     map[Member]*unconfirmedKeys
 	lossesSent      uint64 // the term whose owners get the losses, or have them
 	orphans         []Item // takes to be presented to Redis for incarnations that cannot present them
@@ -56,7 +57,7 @@ func (t *transfer) done() bool {
 			return false
 		}
 	}
-	return t.presenting+len(t.orphans)+t.orphansInFlight == 0 && t.tables.transferredTo >= len(t.tables.list) &&
+	return t.holder.presenting+len(t.orphans)+t.orphansInFlight == 0 && t.tables.transferredTo >= len(t.tables.list) &&
 		!t.owesLosses()
 }
 
@@ -71,8 +72,15 @@ func (t *transfer) backlog() int {
 
 // owesLosses reports whether the other owners have yet to get the losses.
 func (t *transfer) owesLosses() bool {
-	return t.lossesSent != t.termID && t.ownersRule() && !t.o.Available &&
+	return t.lossesSent != t.view.termID && t.view.ownersRule() && !t.o.Available &&
 		len(t.losses.list)+len(t.losses.partitionedNS) > 0
+}
+
+// begin enters a new term, and begins its transfer.
+func (t *transfer) begin(now Instant, termID uint64) {
+	t.view.enter(now, termID)
+	t.restart()
+	t.holder.present(t.view.term.By == ByOwners) // a reply of an owner would be of an older term
 }
 
 // restart begins again with the first allocation table, because of a new term.
@@ -90,16 +98,16 @@ func (v *view) unpresented(r core.Incarnation) bool {
 
 // advance continues the transfer: it looks at some more tables, and sends rows that are due.
 func (t *transfer) advance(now Instant) {
-	if t.awaitsRedisIdentity() {
+	if t.view.awaitsRedisIdentity() {
 		return
 	}
 	mayPresent := func(p *peer) bool {
-		return p.presented != t.termID && !p.released && now.since(p.heardNS) < QuorumFor
+		return p.presented != t.view.termID && !p.released && now.since(p.heardNS) < QuorumFor
 	}
-	if now.since(t.termNS) >= presentMax || !slices.ContainsFunc(t.peers, mayPresent) {
+	if t.view.termAge(now) >= presentMax || !slices.ContainsFunc(t.view.peers, mayPresent) {
 		if t.owesLosses() {
-			t.lossesSent = t.termID
-			t.queue(lossesKey, t.term.Owners)
+			t.lossesSent = t.view.termID
+			t.queue(lossesKey, t.view.term.Owners)
 		}
 		rest := t.tables.list[t.tables.transferredTo:]
 		for _, k := range rest[:min(len(rest), 256+len(t.tables.list)/64)] {
@@ -107,12 +115,12 @@ func (t *transfer) advance(now Instant) {
 			t.tables.transferredTo++
 		}
 	}
-	for _, p := range t.peers {
+	for _, p := range t.view.peers {
 		if u := t.unconfirmed[p.name]; u != nil && len(u.keys) > 0 && now.since(u.sentNS) >= transferEvery {
 			u.sentNS = now.MonoNS
 			keys := u.keys[:min(len(u.keys), 24*itemsEach)]
 			u.sent = len(keys)
-			if t.ownersRule() {
+			if t.view.ownersRule() {
 				t.sendRows(now, p.name, keys)
 			} else {
 				t.sendCopies(now, p.name, keys)
@@ -126,15 +134,15 @@ func (t *transfer) queueTable(now Instant, k *keyTable) {
 	if t.o.Available {
 		t.releaseEnded(now, k)
 	}
-	rows := k.rows(now, t.unpresented)
-	if len(rows) > 0 && t.ownersRule() {
-		t.queue(k.key, t.keepers(k.key))
+	rows := k.rows(now, t.view.unpresented)
+	if len(rows) > 0 && t.view.ownersRule() {
+		t.queue(k.key, t.view.keepers(k.key))
 		return
 	}
 	// Other nodes may have the same rows, but this one cannot rely on them.
 	for _, r := range rows {
 		if t.redisLacks(r) {
-			t.orphans = append(t.orphans, Item{Key: k.key, Limit: k.limit(), Take: r.Take(t.termID)})
+			t.orphans = append(t.orphans, Item{Key: k.key, Limit: k.limit(), Take: r.Take(t.view.termID)})
 		}
 	}
 }
@@ -146,8 +154,8 @@ func (t *transfer) releaseEnded(now Instant, k *keyTable) {
 		return
 	}
 	ended := func(r core.Incarnation) bool {
-		heardNS, met := t.heard[r]
-		return met && !t.spends(r) && now.since(heardNS) > ReclaimAfter
+		heardNS, met := t.view.heard[r]
+		return met && !t.view.spends(r) && now.since(heardNS) > ReclaimAfter
 	}
 	for _, r := range k.rows(now, ended) {
 		k.Release(r.Incarnation, 0)
@@ -156,10 +164,10 @@ func (t *transfer) releaseEnded(now Instant, k *keyTable) {
 
 // redisLacks reports whether Redis may lack something of a row.
 func (t *transfer) redisLacks(r core.PortableRow) bool {
-	if slices.Contains(t.former.incarnations, r.Incarnation) {
+	if slices.Contains(t.view.former.incarnations, r.Incarnation) {
 		return true // it may have ended with uses and returns that it had not reported
 	}
-	return !t.sameRedisAsBefore() && (r.Row.Held() > 0 || len(r.Uses) > 0)
+	return !t.view.sameRedisAsBefore() && (r.Row.Held() > 0 || len(r.Uses) > 0)
 }
 
 // queue notes that the others of these members are to get the rows of a key.
@@ -186,10 +194,10 @@ func (t *transfer) sendRows(now Instant, to Member, all []Key) {
 				valid := Limit{Tokens: 1, Window: time.Second} // receivers read no item without a limit
 				items = append(items, Item{Key: key, Limit: valid, Rows: t.losses.rows(now)})
 			} else if k := t.tables.get(key); k != nil {
-				items = append(items, Item{Key: key, Limit: k.limit(), Rows: k.rows(now, t.unpresented)})
+				items = append(items, Item{Key: key, Limit: k.limit(), Rows: k.rows(now, t.view.unpresented)})
 			}
 		}
-		t.send(to, Message{Kind: MsgRows, Items: items})
+		t.view.send(to, Message{Kind: MsgRows, Items: items})
 	}
 }
 
@@ -201,14 +209,15 @@ func (t *transfer) sendCopies(now Instant, to Member, all []Key) {
 		before := len(items)
 		if k := t.tables.get(key); k != nil {
 			for _, r := range k.rows(now, nil) {
-				items = append(items, copyItem(key, k.limit(), r.Take(t.termID)))
+				items = append(items, copyItem(key, k.limit(), r.Take(t.view.termID)))
 			}
 		}
 		if len(items) == before {
 			empty = append(empty, Item{Key: key})
 		}
 		if len(items) >= itemsEach || (i == len(all)-1 && len(items) > 0) { // a confirmation is for all rows of a key
-			t.post(Envelope{To: to, Reliable: true, Message: Message{Kind: MsgCopy, TermID: t.termID, Items: items}})
+			copies := Message{Kind: MsgCopy, TermID: t.view.termID, Items: items}
+			t.view.post(Envelope{To: to, Reliable: true, Message: copies})
 			items = nil
 		}
 	}
@@ -224,11 +233,11 @@ func (t *transfer) merge(now Instant, from Member, items []Item) {
 		merged[i].Key = it.Key
 		if it.Key == lossesKey {
 			t.losses.learn(now, it.Rows)
-		} else if top := rank(t.term.Owners, it.Key); slices.Contains(top[:], t.o.Self) {
+		} else if top := rank(t.view.term.Owners, it.Key); slices.Contains(top[:], t.o.Self) {
 			t.tables.merge(now, it)
 		}
 	}
-	t.send(from, Message{Kind: MsgMerged, Items: merged})
+	t.view.send(from, Message{Kind: MsgMerged, Items: merged})
 }
 
 // confirmed removes the keys that a member has confirmed.

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// view is what this node knows of the cluster: its members, and the term that it follows. All other state
-// machines read it.
+// view is what this node knows of the cluster: its members, and the term that it follows. The machines of the
+// authority read it, and leases see a part of it: see cluster.
 //
 // A term needs no election. Any node may propose one, with an ID above all that it knows of. Nodes follow
 // the newest term that they hear of, and say so in their pongs. An authority acts only while a majority of
@@ -16,7 +16,7 @@ import (
 // ended. It need not wait when every node has said that it follows: then none is left to act for the older one.
 type view struct {
 	membership
-	redis redisState
+	redis *redisState // redisClient keeps it up to date
 
 	term    Term
 	termID  uint64 // that of the term, or a newer one that Redis has named
@@ -83,6 +83,15 @@ func (v *view) adopt(t Term) {
 		}
 	}
 }
+
+// changeVoters makes t the term. It has the same ID as before, and Redis still keeps the allocation tables.
+func (v *view) changeVoters(t Term) { v.term = t }
+
+// enter makes a newer ID that of the present term.
+func (v *view) enter(now Instant, termID uint64) { v.termID, v.termNS = termID, now.MonoNS }
+
+// termAge is the time since this node entered the present term.
+func (v *view) termAge(now Instant) time.Duration { return now.since(v.termNS) }
 
 func (v *view) sendTerm(to Member) {
 	t := v.term

@@ -137,3 +137,27 @@ func (v *view) silence(now Instant, node uint32) time.Duration {
 	}
 	return now.since(latest)
 }
+
+// knownNodes returns the nodes that exist, or existed recently.
+func (v *view) knownNodes() []uint32 {
+	names := append(v.memberNodes(), v.remainingVoters(v.term.Voters)...)
+	for _, s := range v.redis.alive {
+		if v.o.Alone && s.AgeMS < time.Minute.Milliseconds() {
+			names = append(names, nodeOf(s.Incarnation))
+		}
+	}
+	names = append(names, nodeOf(v.o.Self))
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// missesPeer reports whether a member that is not leaving has fallen silent. Those that are needed have less time.
+func (v *view) missesPeer(now Instant, needed []Member) bool {
+	return slices.ContainsFunc(v.peers, func(p *peer) bool {
+		after := QuorumFor // one upgrade delays the roll calls, and so the signs of life of all members
+		if slices.Contains(needed, p.name) {
+			after = routeFor
+		}
+		return !p.leaving && now.since(p.heardNS) > after+v.roundTrip
+	})
+}

@@ -1,9 +1,6 @@
 package lease
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // How long a local bucket waits for an authority. One that works answers within a millisecond, but processors may
 // be busy, the owner may be in an upgrade, or a term may have just begun. The strict mode waits longer, because
@@ -23,7 +20,7 @@ const PostponeFor = silentFor + HoldDown + 2*time.Second
 
 // patience is how long a local bucket waits for an authority. A reply may come through two copies of the allocation
 // table, and a take may have to be repeated.
-func (h *holder) patience() time.Duration { return h.Patience + 4*h.roundTrip }
+func (h *holder) patience() time.Duration { return h.Patience + 4*h.cluster.RoundTrip() }
 
 // waitingLease is a lease whose local bucket waits for a reply, and since when.
 type waitingLease struct {
@@ -50,7 +47,7 @@ func (h *holder) respondOverdue(now Instant) {
 
 // askWaiting asks again for local buckets that wait for an authority, when it has begun or is about to.
 func (h *holder) askWaiting(now Instant) {
-	if len(h.waiting) == 0 || (now.since(h.termNS) > 2*h.patience() && !h.Ready(now)) {
+	if len(h.waiting) == 0 || (h.cluster.termAge(now) > 2*h.patience() && !h.Ready(now)) {
 		return
 	}
 	for _, w := range h.waiting {
@@ -86,20 +83,13 @@ func (h *holder) expectsAuthority(now Instant, l *lease) bool {
 	if h.o.Alone || l.bucket.Reusable() || l.limit().Window < time.Minute {
 		return false
 	}
-	majority := isQuorum(len(h.nodesInTouch(now)), len(h.knownNodes()), true)
-	return h.restoring(now) || (majority && now.since(max(h.contactNS, h.startNS)) < FenceAfter)
+	majority := isQuorum(len(h.cluster.nodesInTouch(now)), len(h.cluster.knownNodes()), true)
+	return h.cluster.restoring(now) || (majority && now.since(max(h.contactNS, h.cluster.startedNS())) < FenceAfter)
 }
 
 // onlyDelayed reports whether nothing seems to have failed, as during a planned change. Requests wait then: the strict
 // mode would reject them without need, and the own share may exceed the limit.
 func (h *holder) onlyDelayed(now Instant, l *lease) bool {
-	silent := func(p *peer) bool {
-		after := QuorumFor // one upgrade delays the roll calls, and so the signs of life of all members
-		if h.ownersRule() && slices.Contains(h.keepers(l.key), p.name) {
-			after = routeFor
-		}
-		return !p.leaving && now.since(p.heardNS) > after+h.roundTrip
-	}
-	failed := (h.redis.down && !h.ownersRule()) || slices.ContainsFunc(h.peers, silent)
-	return h.restoring(now) || (!failed && l.overdue < overdueMost)
+	failed := h.authority().seemsFailed(now, l.key)
+	return h.cluster.restoring(now) || (!failed && l.overdue < overdueMost)
 }
