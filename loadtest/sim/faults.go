@@ -68,9 +68,10 @@ func (s *Simulation) fault(f Fault, on bool) {
 	}
 }
 
+// keysOf returns the keys for which a node has a bucket, and may get requests now.
 func (s *Simulation) keysOf(n *node) (keys []int) {
 	for k := range s.admits {
-		if n.buckets[k] != nil && (!s.Calendar || k >= n.periodKey(0)) {
+		if n.buckets[k] != nil && (!s.Calendar || k == n.periodKey(k%s.Keys)) {
 			keys = append(keys, k)
 		}
 	}
