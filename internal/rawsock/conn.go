@@ -7,7 +7,7 @@ import (
 )
 
 // Conn is a connected socket for the layer above it, usually TLS. It behaves like the [net.Conn] that it wraps, but
-// reads and writes with Recv and Send. Only one goroutine may read at a time, and one write.
+// reads and writes with Recv and a Sender. Only one goroutine may read at a time, and one write.
 type Conn struct {
 	net.Conn
 	raw syscall.RawConn
@@ -19,6 +19,7 @@ type Conn struct {
 	n       int    // how much it has read
 	readErr error
 
+	sender   Sender
 	out      []byte // what send has not written yet
 	writeErr error
 }
@@ -78,7 +79,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 
 func (c *Conn) trySend(fd uintptr) (done bool) {
 	for len(c.out) > 0 {
-		n, err := Send(fd, c.out)
+		n, err := c.sender.Send(fd, c.out)
 		if err == syscall.EAGAIN {
 			return false
 		}

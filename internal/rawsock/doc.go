@@ -3,6 +3,8 @@
 // these calls never block (MSG_DONTWAIT). It relies on Linux, and on no internals of Go. On macOS
 // it makes ordinary calls.
 //
+// Under load, a [Sender] makes the writes of several goroutines together.
+//
 // Measured on loopback at saturation: the whole gateway needs 0.95 of the CPU per request that it needs
 // with syscall.Read and Write.
 //

@@ -1,6 +1,10 @@
 package rawsock
 
-import "syscall"
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
 
 // Recv reads what has arrived on the socket into p. It returns 0 and no error at the end of the stream or
 // for an empty p, and EAGAIN when nothing has arrived.
@@ -19,6 +23,15 @@ func call(transfer func(int, []byte) (int, error), fd uintptr, p []byte) (int, e
 		n, err := transfer(int(fd), p)
 		if err != syscall.EINTR {
 			return max(n, 0), err
+		}
+	}
+}
+
+// poll is poll(2) without waiting.
+func poll(fds []unix.PollFd) (ok bool) {
+	for {
+		if _, err := unix.Poll(fds, 0); err != unix.EINTR {
+			return err == nil
 		}
 	}
 }

@@ -3,6 +3,8 @@ package rawsock
 import (
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // Recv reads what has arrived on the socket into p. It returns 0 and no error at the end of the stream or
@@ -31,6 +33,19 @@ func call(number, fd uintptr, p []byte, flags uintptr) (int, error) {
 			return 0, syscall.EAGAIN // a constant: boxing errno would allocate
 		default:
 			return 0, errno
+		}
+	}
+}
+
+// poll is poll(2) without waiting. Like call, it does not inform Go's scheduler, whose monitor would then wake every
+// 20 µs for a while.
+func poll(fds []unix.PollFd) (ok bool) {
+	for {
+		var now unix.Timespec
+		_, _, errno := unix.RawSyscall6(unix.SYS_PPOLL,
+			uintptr(unsafe.Pointer(&fds[0])), uintptr(len(fds)), uintptr(unsafe.Pointer(&now)), 0, 0, 0)
+		if errno != unix.EINTR {
+			return errno == 0
 		}
 	}
 }

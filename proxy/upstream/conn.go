@@ -25,9 +25,13 @@ type conn struct {
 	sock     net.Conn        // the socket itself
 	raw      syscall.RawConn // of sock; nil when sock is not a socket (in tests)
 	plain    bool            // nc is sock, and raw is usable
+	sender   rawsock.Sender
 	watchdog watchdog
 
-	stepFunc func(fd uintptr) bool // doStep, stored once to avoid allocation
+	// doStep, sendInBatch and trySend, stored once to avoid allocation.
+	stepFunc  func(fd uintptr) bool
+	batchFunc func(silent bool)
+	sendFunc  func(fd uintptr)
 
 	keepaliveHint time.Duration // how long the upstream says that it keeps the connection; -1: unknown
 	idleSince     int64         // by the registry's coarse clock
@@ -38,7 +42,7 @@ type conn struct {
 	login         *login        // not nil: it serves one caller only
 	total         uint64
 
-	// State of the current exchange, written only by its goroutine.
+	// State of the current exchange, written only by its goroutine, or by the batch that sends its message.
 	wrote    int    // bytes of the request that were sent
 	before   uint64 // total when the exchange began
 	received bool   // a byte of the response has come
@@ -75,6 +79,7 @@ func newConn(p *pool, nc, sock net.Conn) *conn {
 	}
 	c.plain = c.raw != nil && nc == sock
 	c.stepFunc = c.doStep
+	c.batchFunc, c.sendFunc = c.sendInBatch, c.trySend
 	c.watchdog.abort = func() { c.sock.Close() }
 	return c
 }
@@ -106,8 +111,8 @@ func (c *conn) send(message *buffer) error {
 
 // sendAndRead is send. On a plain socket it also waits for the response and reads what has arrived into in, all in one
 // visit to the poller and three system calls: a read that finds nothing, a write and a read. The first read is the
-// check and also arms the poller. No buffer is held while the upstream works, so the few that are in use stay in the
-// processor's cache.
+// check and also arms the poller. Under load, a batch checks and writes instead. No buffer is held while the upstream
+// works, so the few that are in use stay in the processor's cache.
 func (c *conn) sendAndRead(message *buffer, in *Response) error {
 	if !c.plain {
 		return c.send(message)
@@ -132,6 +137,7 @@ func (c *conn) sendAndRead(message *buffer, in *Response) error {
 // step runs doStep until it is done.
 func (c *conn) step() (int, error) {
 	err := c.raw.Read(c.stepFunc)
+	c.sender.Wait() // the socket may have been closed while the message was in a batch
 	n, err := c.n, cmp.Or(c.err, err)
 	c.stepState = stepState{}
 	return n, err
@@ -142,6 +148,10 @@ func (c *conn) step() (int, error) {
 func (c *conn) doStep(fd uintptr) (done bool) {
 	switch c.stage {
 	case stageProbe:
+		if c.sender.Later(fd, c.batchFunc) {
+			c.stage = stageRead
+			return false
+		}
 		var stray [1]byte
 		if _, err := rawsock.Recv(fd, stray[:]); err != syscall.EAGAIN {
 			c.err = errIdleClosed // closed, an error, or unexpected bytes
@@ -153,6 +163,10 @@ func (c *conn) doStep(fd uintptr) (done bool) {
 		c.stage = stageRead
 		return c.err != nil
 	case stageRead, stageAwait:
+		c.sender.Wait()
+		if c.err != nil {
+			return true
+		}
 		c.in = c.response.r.Room()
 	}
 	n, err := rawsock.Recv(fd, c.in)
@@ -181,6 +195,19 @@ func (c *conn) trySend(fd uintptr) {
 		c.err = errFull
 	} else {
 		c.message.release()
+	}
+}
+
+// sendInBatch is trySend for a batch, which has looked at the idle connection. The goroutine of the exchange waits in
+// the poller for the response. If none can come, a deadline wakes it.
+func (c *conn) sendInBatch(silent bool) {
+	if !silent {
+		c.err = errIdleClosed
+	} else if err := c.raw.Control(c.sendFunc); err != nil {
+		c.err = err
+	}
+	if c.err != nil {
+		_ = c.sock.SetReadDeadline(time.Unix(1, 0)) // if it cannot be set, the socket is closed, which wakes it, too
 	}
 }
 

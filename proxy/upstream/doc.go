@@ -23,9 +23,10 @@
 //
 // The head, and a body of up to 32 KiB, are written into one pooled buffer directly from the client's header,
 // in its order and spelling. Then the exchange needs three system calls and one wait in the poller: a read that
-// checks that the idle connection is silent and arms the poller, the write, and the read of the response. A
-// response that has arrived completely releases its connection before anything is written to the client. A larger
-// request body is sent by a helper goroutine, so that both directions flow at the same time.
+// checks that the idle connection is silent and arms the poller, the write, and the read of the response. Under
+// load, a batch of package rawsock checks several connections with one call, and writes to them. A response that
+// has arrived completely releases its connection before anything is written to the client. A larger request body
+// is sent by a helper goroutine, so that both directions flow at the same time.
 //
 // Timeouts and contexts need no timer, deadline or goroutine for each exchange. The exchange increments a
 // counter whenever data moves. The registry's ticker ends exchanges whose counter stands still, whose deadline

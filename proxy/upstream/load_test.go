@@ -15,7 +15,7 @@ import (
 	"sluice/internal/testkit"
 )
 
-// underLoad is the number of requests that are ready at once.
+// underLoad is so many requests at once that most of them are sent by batches.
 const underLoad = 100
 
 // onIdleConns prepares underLoad idle connections to a server that echoes bodies. Then it makes as many requests ready
@@ -52,6 +52,8 @@ func onIdleConns(t *testing.T, prepare func(c *conn, peer *net.TCPConn), request
 		e.pool.put(c)
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	runtime.GC() // twice, which empties the pools: no batch remembers that the processor was idle
+	runtime.GC()
 	for i := range underLoad {
 		all.Go(func() { request(e, i) })
 	}

@@ -80,6 +80,7 @@ type conn struct {
 	sending   []byte                // what trySend has to write; afterwards the rest
 	sendErr   error                 // result of trySend
 	waitErr   error                 // result of tryRead
+	sender    rawsock.Sender        // of a plain connection
 	firstByte [1]byte               // the byte that wait reads from TLS
 }
 
@@ -246,7 +247,7 @@ func (c *conn) write(p []byte) error {
 
 // trySend writes what the socket accepts immediately.
 func (c *conn) trySend(fd uintptr) {
-	n, err := rawsock.Send(fd, c.sending)
+	n, err := c.sender.Send(fd, c.sending)
 	if err == syscall.EAGAIN {
 		err = nil
 	}
