@@ -51,14 +51,15 @@ func (req *request) relay() {
 	x, in := &req.exchange, &req.exchange.In
 	defer in.Close()
 	defer req.abortOnPanic()
-	b := body.NewResponse(in, in.BodyLength, req.body.Account())
+	req.responseBody = body.NewResponse(in, in.BodyLength, req.body.Account())
+	b := &req.responseBody
 	defer b.Free()
-	err := req.inspectResponse(&b)
+	err := req.inspectResponse(b)
 	if err == nil {
-		err = req.rewrite.Response(in, &b, (*response.Fields)(&req.response))
+		err = req.rewrite.Response(in, b, (*response.Fields)(&req.response))
 	}
 	if err == nil && req.mcp != nil {
-		err = req.mcp.Response(in.Status, in.Header, &b, x.Endpoint())
+		err = req.mcp.Response(in.Status, in.Header, b, x.Endpoint())
 	}
 	x.Transfer += b.Waited()
 	if err != nil {
@@ -79,7 +80,7 @@ func (req *request) relay() {
 		defer s.Close(&req.record, in.Status)
 		req.leaveSnapshot()
 	}
-	x.SendBody(&b, s, req.inspection)
+	x.SendBody(b, s, req.inspection)
 }
 
 // withhold returns the rejection in place of a response that could not be inspected or transformed.

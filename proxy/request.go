@@ -39,6 +39,8 @@ type request struct {
 	response response.Writer
 	record   telemetry.Record
 
+	responseBody body.Response // of the service
+
 	cors         *cors.Policy // of all routes, then of the first candidate, then of the route; nil: none
 	ownPreflight bool         // the gateway responds to the preflight, not the service
 	route        *route
@@ -84,6 +86,7 @@ func (req *request) release() {
 	req.response.HTTP = nil
 	req.body.Free()
 	req.body.Detach()
+	req.responseBody = body.Response{}
 	req.head.Detach()
 }
 
