@@ -88,7 +88,7 @@ func (g *Gateway) workOffBacklog() {
 	b.mu.Lock()
 	b.batch, b.queue = b.queue, b.batch[:0]
 	b.mu.Unlock()
-	for _, req := range b.batch {
+	for _, req := range wait.InSlices(b.batch) {
 		g.concludeSafely(req)
 	}
 	clear(b.batch)

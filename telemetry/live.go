@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/telemetry/series"
 )
 
@@ -288,7 +289,7 @@ func (m *Metrics) collectLive(t int64) {
 	l.mu.Unlock()
 
 	var total series.Point
-	for _, b := range blocks {
+	for _, b := range wait.InSlices(blocks) {
 		l.collect(t, b, &total)
 	}
 	crowded := l.collect(t, l.otherTenants, &total)

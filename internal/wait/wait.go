@@ -1,5 +1,5 @@
 // Package wait has the ways in which a goroutine waits: for some time, for each tick, and for a signal, which all end
-// with a context.
+// with a context, and between slices of background work.
 package wait
 
 import (

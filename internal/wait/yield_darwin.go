@@ -1,0 +1,6 @@
+package wait
+
+import "runtime"
+
+// yieldCPU lets other goroutines run. Go offers no call for threads on macOS.
+func yieldCPU() { runtime.Gosched() }
