@@ -95,7 +95,7 @@ func (n *Node) Restore(now Instant, stored StoredTable) {
 	switch {
 	case stored.hasAllUses():
 		missing = stored.Used
-	case n.restoredNS == 0 && n.startedWithOthers():
+	case n.restoredNS == 0 && n.bothCopiesMayBeGone(now):
 		missing -= onTheWay
 	default:
 		behind = slices.DeleteFunc(behind, func(r lackingRow) bool {
@@ -116,10 +116,18 @@ func (t *StoredTable) hasAllUses() bool {
 	return used <= t.Used && t.Limit.Window > 24*time.Hour
 }
 
-// startedWithOthers reports whether at most one member was running when this node started.
-func (m *membership) startedWithOthers() bool {
-	running := m.nodesWith(func(p *peer) bool { return !p.startedToo })
-	return len(running) <= 2 // with this one
+// bothCopiesMayBeGone reports whether two nodes were down together when this one started, or hardly any were running.
+func (v *view) bothCopiesMayBeGone(now Instant) bool {
+	ranThrough := v.nodesWith(func(p *peer) bool { return p.inTouch(now) && !p.startedToo })
+	others := len(ranThrough) - 1
+	down := len(v.knownNodes()) - len(ranThrough)
+	isPredecessor := func(h Heartbeat) bool {
+		return nodeOf(h.Incarnation) == nodeOf(v.o.Self) && h.Incarnation != v.incarnation
+	}
+	if slices.ContainsFunc(v.redis.alive, isPredecessor) {
+		down++
+	}
+	return down >= 2 || others <= 1
 }
 
 // lackingRow is a row in Redis that is newer than its copy.

@@ -37,3 +37,21 @@ func TestUsesOutlastAllNodesAndThenRedis(t *testing.T) {
 		}
 	}
 }
+
+// Two of five nodes die together and come back without their disks. They had both copies of some tables.
+func TestUsesOutlastBothCopiesAndThenRedis(t *testing.T) {
+	long.Test(t)
+	for _, secondIsBack := range []time.Duration{25 * time.Second, 35 * time.Second} {
+		o := Options{
+			Seed: 1, Nodes: 5, Keys: 40, Limit: 100, Window: 2 * time.Minute, Redis: true, Calm: true, Rate: 80,
+			For: 90 * time.Second, Faults: []Fault{
+				{Kind: Die, Node: 1, At: 20 * time.Second, Until: 25 * time.Second},
+				{Kind: Die, Node: 2, At: 20 * time.Second, Until: secondIsBack},
+				{Kind: Forget, At: 50 * time.Second},
+			},
+		}
+		if r := Run(o); r.Err != nil {
+			t.Errorf("the second is back at %v: %v", secondIsBack, r.Err)
+		}
+	}
+}
