@@ -39,40 +39,43 @@ func pack(t *testing.T, files map[string]string) (dir string) {
 	return dir
 }
 
-// machine is a copy of this machine's files in its own namespaces. Nothing in it changes this machine. Its process 1
-// stands for systemd.
+// machine is a root with this machine's programs, in its own namespaces. Nothing in it can change this machine. Its
+// process 1 is a stub of systemd; systemd_test.go tests the unit under the real one.
 type machine struct {
 	*testkit.Process
 	t   *testing.T
 	pid int
 }
 
-func startMachine(t *testing.T, files string) *machine {
+func startMachine(t *testing.T, packages string) *machine {
 	t.Helper()
-	stub := filepath.Join(testkit.Root(t), "test/testdata/packages/systemd")
-	p := testkit.Start(t, testkit.Command{Path: "unshare", Args: allUsers("--mount", "--net", "--pid", "--fork", "--kill-child", "sh", "-ec", `
-		ip link set lo up
-		mount -t tmpfs none "$1"
-		cd "$1"
-		mkdir upper work root
-		mount -t overlay none root -o lowerdir=/,upperdir=upper,workdir=work
-		cd root
-		for dir in dev sys; do mount --rbind /$dir $dir; done
-		mount -t proc none proc
-		mount -t tmpfs none run
-		mkdir -p run/systemd/system run/packages
-		mount --bind "$2" run/packages
-		mv usr/bin/systemctl usr/bin/systemctl.real
-		cp "$3" usr/bin/systemctl
-		cp "$3" usr/bin/systemd
-		rm -f usr/sbin/policy-rc.d var/lib/man-db/auto-update # that would take most of the time
-		exec chroot . /usr/bin/systemd`, "sh", t.TempDir(), files, stub)})
-	p.WaitOutput("running", testkit.Timeout)
-	m := &machine{Process: p, t: t, pid: child(t, p.PID())}
-	if out, err := m.try("dpkg", "--purge", "sluice"); err != nil { // a developer may use it
-		t.Fatalf("%v\n%s", err, out)
+	script := filepath.Join(testkit.Root(t), "test/testdata/packages/machine")
+	p := testkit.Start(t, testkit.Command{
+		Path: "unshare", Env: []string{"PATH=" + machinePath},
+		Args: allUsers("--mount", "--net", "--pid", "--fork", "--kill-child", script, t.TempDir(), packages),
+	})
+	p.WaitOutput("the stub is running", testkit.Timeout)
+	return &machine{Process: p, t: t, pid: child(t, p.PID())}
+}
+
+const machinePath = "/usr/sbin:/usr/bin"
+
+// TestTheRootOfPackageTestsIsSeparate checks that the root runs the stub, and shares nothing that it can write to.
+func TestTheRootOfPackageTestsIsSeparate(t *testing.T) {
+	t.Parallel()
+	m := startMachine(t, pack(t, nil))
+	if first := m.run("cat", "/proc/1/cmdline"); !strings.Contains(first, "/machine/stubs/systemd") {
+		t.Errorf("process 1 is %q, want the stub", first)
 	}
-	return m
+	for line := range strings.Lines(m.run("findmnt", "--list", "--noheadings", "--output", "TARGET,FSTYPE,VFS-OPTIONS")) {
+		fields := strings.Fields(line)
+		target, kind, options := fields[0], fields[1], fields[2]
+		isOwn := target == "/" || target == "/proc" || (target == "/usr" && kind == "overlay")
+		isDevice := slices.Contains([]string{"/dev/null", "/dev/zero", "/dev/random", "/dev/urandom"}, target)
+		if !isOwn && !isDevice && !strings.HasPrefix(options, "ro") {
+			t.Errorf("the root can write to this machine: %s", line)
+		}
+	}
 }
 
 // allUsers returns the arguments of unshare(1) that run a program with all users, of whom packages make some.
@@ -84,7 +87,8 @@ func allUsers(args ...string) []string {
 }
 
 func (m *machine) command(args ...string) testkit.Command {
-	return testkit.Command{Path: "nsenter", Args: into(m.pid, append([]string{"--mount", "--net", "--pid", "--root", "--wd"}, args...)...)}
+	enter := []string{"--mount", "--net", "--pid", "--root", "--wd", "/usr/bin/env", "-i", "HOME=/root", "PATH=" + machinePath}
+	return testkit.Command{Path: "nsenter", Args: into(m.pid, append(enter, args...)...)}
 }
 
 func (m *machine) try(args ...string) (string, error) {
