@@ -116,10 +116,13 @@ func (t *table) add(r *rule) {
 }
 
 // find returns the rule for a name. Servers differ in which names they take for the same. So a name that is not listed
-// itself must have the same rule in its loose reading.
+// itself must have the same rule in its loose reading, and no dot segment if it is a URI that rules may restrict.
 func (t *table) find(name string) *rule {
 	if r := t.written.exact[name]; r != nil {
 		return r
+	}
+	if t.kind == resource && t.restricts && hasDotSegment(name) {
+		return unclear
 	}
 	if t.written.exact == nil && t.written.prefixes == nil {
 		return t.unlisted
@@ -156,6 +159,21 @@ func (t *table) looseReading(name string) string {
 	}
 	whole := path.Join("/", authority, path.Clean("/"+rest))
 	return scheme + ":" + strings.TrimSuffix(whole, "/") + "/"
+}
+
+// hasDotSegment reports whether some server may find the segment . or .. in a URI. No single reading predicts where
+// such a URI leads: servers differ in whether they decode before they remove these segments, in whether an empty
+// segment counts, and in what ends one. A framework may decode a URI, and its handler decode it again.
+func hasDotSegment(uri string) bool {
+	decoded := unescape(unescape(uri))
+	_, afterScheme, _ := strings.Cut(decoded, ":")
+	endsSegment := func(c rune) bool { return strings.ContainsRune(`/\?#;`, c) }
+	for segment := range strings.FieldsFuncSeq(decoded+"/"+afterScheme, endsSegment) {
+		if dots := strings.TrimSpace(segment); dots == "." || dots == ".." {
+			return true
+		}
+	}
+	return false
 }
 
 func fold(name string) string { return strings.ToLower(strings.ToUpper(name)) }
