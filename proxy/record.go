@@ -131,7 +131,7 @@ func (req *request) outcome() quota.Outcome {
 	left := rec.Status == reject.ClientGone.Status
 	o := quota.Outcome{Outcome: meter.Outcome{
 		Sent: rec.Attempts > 0, Complete: rec.Origin == response.FromUpstream && rec.Error == "" && !w.Aborted,
-		Left: left, Bytes: w.BodyBytes, Trailer: req.exchange.In.Trailer,
+		Left: left, Relayed: w.Relayed, Bytes: w.BodyBytes, Trailer: req.exchange.In.Trailer,
 	}}
 	isRoutes := rec.Origin == response.FromUpstream || rec.Origin == response.FromRoute
 	switch {

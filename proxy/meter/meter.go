@@ -222,6 +222,7 @@ type Outcome struct {
 	Sent     bool // to a service, or that was tried
 	Complete bool // the whole response has passed
 	Left     bool // the client has not waited for that
+	Relayed  bool // the client has got the head of the service's response, with a status below 500
 	Bytes    int64
 	Trailer  http.Header
 }
@@ -233,6 +234,7 @@ type Cost struct {
 	Estimated bool
 	Estimate  float64 // the part of Amount that is
 	Missing   bool    // a complete and successful response did not say it
+	Delivered bool    // it was measured in a response that has reached the client, at least in part
 	Models    []ModelUse
 	Unpriced  string // a model for which the prices are a guess; "": none
 }
@@ -251,6 +253,7 @@ func (r *Reading) End(o Outcome) Cost {
 	m, c := r.m, &r.cost
 	r.useWholePrompt()
 	r.measure(o)
+	c.Delivered = r.delivered(o)
 	c.Missing = c.Estimated && o.Complete
 	// An estimate of money is made from the average, so it must not become a part of it.
 	teaches := !c.Estimated || m.kind == conf.FromUsage || m.decimals == 0
@@ -295,6 +298,21 @@ func (r *Reading) measure(o Outcome) {
 	case worked:
 		c.Amount, c.Estimated = r.unsaidAmount(o), true
 	}
+}
+
+// delivered reports whether the client has got something that the cost was measured in. A head alone is not enough,
+// and neither is an estimate that rests only on the request.
+func (r *Reading) delivered(o Outcome) bool {
+	if !o.Relayed || o.Bytes == 0 || r.status >= http.StatusInternalServerError {
+		return false
+	}
+	switch r.m.kind {
+	case conf.FromBytes:
+		return true
+	case conf.FromUsage:
+		return r.usage.reported || r.hasText()
+	}
+	return r.said
 }
 
 // unsaidAmount estimates the cost of a response that lacks its number. That is a quantity of 1, unless the unit has

@@ -110,6 +110,13 @@ func (r *Reading) generatedTokens() float64 {
 	return max(float64(b.events), ceilTokens(u.otherBytes))
 }
 
+// hasText reports whether the response has brought generated text. A known format names its model, and has events
+// without text. In any other, all data counts, but comments do not.
+func (r *Reading) hasText() bool {
+	u, b := &r.usage, &r.body
+	return u.pieces > 0 || (u.model == "" && b.data > 0)
+}
+
 // ranNoModel reports whether a response without numbers is known to be the work of no model.
 func (r *Reading) ranNoModel(complete bool) bool {
 	u := &r.usage

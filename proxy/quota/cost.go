@@ -202,7 +202,7 @@ func (r *Receipt) settleCost(steps int64) {
 			ch.Cost, ch.Hold = 0, limiter.Hold{}
 		}
 		cost := m.stepsUnder(p, steps)
-		if cost > 0 && r.mayRefund(now, i, cost) {
+		if cost > 0 && !r.metering.cost.Delivered && r.mayRefund(now, i, cost) {
 			r.showRefund(i, cost)
 			cost = 0
 		}

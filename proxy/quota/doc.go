@@ -20,6 +20,7 @@
 //     has the higher revision.
 //  3. Nobody pays for credits or overage unless the limit is known to be used up.
 //  4. A failure or a rejection takes nothing from an allowance, a credit or overage, up to the bound in refunds.go.
+//     Only a measured cost that has reached the client stays charged.
 //
 // Source: draft-ietf-httpapi-ratelimit-headers.
 package quota

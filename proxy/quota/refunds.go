@@ -16,6 +16,8 @@ import (
 //
 //	Charge ──▶ held ──Fail, or Settle of a failure──▶ free again, on every node
 //	             └────Settle, or past the bound─────▶ used
+//
+// A measured cost that has reached the client is used however the request ends: see [meter.Cost].
 
 // isAllowance reports whether a limit that counts a tenant is something that the tenant has bought. All other limits
 // only protect, and count failures like any request.

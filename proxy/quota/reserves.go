@@ -193,7 +193,7 @@ func (r *Receipt) settleInTurns(now limiter.Instant, i int, ch *limiter.Charge, 
 			taken += more
 		}
 		cost -= taken
-		r.countReserve(now, t.first, p, taken)
+		r.countReserve(now, t.first, p, taken, !r.failed || r.metering.cost.Delivered)
 	}
 	if cost > 0 {
 		rule := t.first.rule.In(r.now)
@@ -224,18 +224,19 @@ func (r *Receipt) countFixedReserves() {
 		ch := &r.charges[i]
 		taken := d.Admitted && d.WouldRefuse&(1<<i) == 0 && !r.refunded.has(i)
 		if taken && ch.Hold.ID == 0 {
-			r.countReserve(limiter.Now(), r.turns[i].first, p, ch.Cost)
+			r.countReserve(limiter.Now(), r.turns[i].first, p, ch.Cost, !r.failed)
 		}
 	}
 }
 
-// countReserve counts so many steps for the invoice, if p is a reserve of the limit first.
-func (r *Receipt) countReserve(now limiter.Instant, first, p *rateLimit, steps int64) {
+// countReserve counts so many steps for the invoice, if p is a reserve of the limit first. owed is false for a cost
+// that the tenant does not pay, because the request has failed.
+func (r *Receipt) countReserve(now limiter.Instant, first, p *rateLimit, steps int64, owed bool) {
 	if p.reserve == nil || steps == 0 || r.limits.node.Usage == nil {
 		return
 	}
 	if p.reserve.kind == usage.Overage {
-		if r.failed {
+		if !owed {
 			return // nobody is billed for a failure, not even beyond the bound of refunds
 		}
 		// Nor is anybody billed for tokens that a crash has taken from the limit or from a credit.

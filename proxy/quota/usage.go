@@ -12,32 +12,40 @@ import (
 // an hour that is closed.
 //
 // A request has up to two costs: the one that its response has reported, and a fixed one that the quota has taken.
-// They are billed only if the request was served.
+// They are billed if the request was served. The first is also billed if the request failed after it had been delivered.
 func (r *Receipt) countUsage() {
 	rec := r.record
 	quotaUnit := r.limits.units[tenantLimitName].Name
 	fixed := r.fixedCost()
 	c := r.usageCell(cmp.Or(rec.Unit, quotaUnit))
 	c.Counts = usage.Counts{Requests: 1, BytesIn: rec.BytesIn, BytesOut: rec.BytesOut}
-	switch {
-	case r.result == Failed || r.result == Abandoned:
+	switch r.result {
+	case Failed, Abandoned:
 		c.Errors = 1
-	case r.result == Rejected:
+	case Rejected:
 		c.Refused = 1
-	case r.metering != nil:
+	}
+	served := r.result == Served
+	billsMeasured := r.metering != nil && (served || r.metering.cost.Delivered)
+	switch {
+	case billsMeasured:
 		c.Cost = usage.AmountOf(rec.Amount)
-	default:
+	case served:
 		c.Cost.Whole = fixed
 	}
 	r.limits.node.Usage.Add(&c)
 
 	switch {
-	case r.result != Served:
+	case !served:
 		r.countDetail(usage.Detail{Kind: usage.DetailUnbilled, Unit: quotaUnit}, float64(fixed))
-		r.countDetail(usage.Detail{Kind: usage.DetailUnbilled, Unit: rec.Unit}, rec.Amount)
 	case r.metering != nil:
 		r.countAmount(fixedCellUnit(quotaUnit, rec.Unit), float64(fixed))
+	}
+	switch {
+	case billsMeasured:
 		r.countCostDetails(&r.metering.cost)
+	case !served:
+		r.countDetail(usage.Detail{Kind: usage.DetailUnbilled, Unit: rec.Unit}, rec.Amount)
 	}
 	if r.inTurns {
 		r.countFixedReserves()
@@ -65,7 +73,7 @@ func (r *Receipt) fixedCost() int64 {
 	return rec.Cost
 }
 
-// countCostDetails counts which part of a served request's cost is estimated, and the tokens of its models.
+// countCostDetails counts which part of a billed cost is estimated, and the tokens of its models.
 func (r *Receipt) countCostDetails(cost *meter.Cost) {
 	unit := r.record.Unit
 	if cost.Estimated {

@@ -26,6 +26,7 @@ type Writer struct {
 	Capture *payload.Capture // nil: the payload is not logged
 
 	WroteHead bool
+	Relayed   bool  // the head is that of a service's response, with a status below 500
 	Aborted   bool  // the response cannot be completed, so the connection must be broken
 	BodyBytes int64 // sent so far
 
@@ -62,6 +63,7 @@ func (w *Writer) WriteHead(status int, origin string) {
 func (w *Writer) RecordHead(status int, origin string) {
 	w.record.Status, w.record.Origin = status, origin
 	w.WroteHead = true
+	w.Relayed = origin == FromUpstream && status < http.StatusInternalServerError
 }
 
 // relayer is a server that can keep the order and the spelling of a service's fields. Relay does not block.
