@@ -3,6 +3,7 @@ package limiter
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"sluice/internal/wait"
 	"sluice/limiter/lease"
 	"sluice/limiter/redis"
+	"sluice/telemetry"
 )
 
 // leaseClient drives the lease.Node of a Limiter whose authority is elsewhere. One goroutine owns the Node,
@@ -47,6 +49,7 @@ type leaseClient struct {
 	node         *lease.Node
 	redis        *redis.Client
 	redisLog     redisLog
+	tooLargeLog  telemetry.Throttle
 	pipelineKeys int    // see redis.Client.PipelineSize
 	members      int    // of the cluster
 	wire         []byte // reused
@@ -217,6 +220,12 @@ func (c *leaseClient) send() {
 		if c.options.Peers.Send(e.To, c.wire, e.Reliable) != nil {
 			c.dropped.Add(1) // the node treats it like a lost message
 		}
+	}
+	for _, quota := range c.node.TooLarge() {
+		c.tooLargeLog.Warn(c.options.Logger, "so many processes have used a quota that its counts do not fit into a message; "+
+			"with limits.partition strict it is closed, otherwise some of its uses may be forgotten",
+			slog.Int64("limit", quota.Limit.Tokens), slog.String("window", quota.Limit.Window.String()),
+			slog.Int("processes", quota.Rows))
 	}
 }
 

@@ -13,8 +13,8 @@ func lossTrouble(s limiter.ClusterStats) error {
 	if !s.LostQuotas {
 		return nil
 	}
-	return errors.New("some quotas count as used up for one window, because all nodes with their counts were lost; " +
-		"sluice cluster loss lift opens them with the counts that are known")
+	return errors.New("some quotas count as used up for one window, because all nodes with their counts were lost, " +
+		"or the counts were too large to send; sluice cluster loss lift opens them with the counts that are known")
 }
 
 // otherRedisTrouble says that the nodes do not use the same Redis, or returns nil.

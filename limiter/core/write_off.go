@@ -51,6 +51,22 @@ func (g *Table) Disclaim(from Incarnation, n int64) {
 	}
 }
 
+// Unsent is the incarnation that holds the tokens of HoldAll. No node has its name.
+const Unsent Incarnation = 2
+
+// HoldAll closes a table of which another node gets only some rows. Unsent holds the whole limit from now on. Every
+// authority that gets that row grants nothing, and writes its tokens off like those of any dead incarnation, so they
+// never count as uses.
+func (g *Table) HoldAll(now Stamp, l Limit) {
+	row := g.row(Unsent)
+	more := max(0, l.Tokens-row.Held())
+	row.Granted += more
+	g.Held += more
+	if more > 0 {
+		row.seen = now
+	}
+}
+
 // endWriteOffs frees tokens that were written off a window ago. If they were used, these uses have left the window.
 func (g *Table) endWriteOffs(now Stamp, l Limit) {
 	for _, row := range g.rows {

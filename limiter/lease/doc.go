@@ -39,7 +39,7 @@
 //	owner        serves takes, and stores copies as a replica or witness
 //	takeover     says when the owners of a new term begin to grant
 //	tables       the allocation tables at this node (owner.go)
-//	transfer     sends a new authority the rows that it lacks
+//	transfer     sends a new authority the rows that it lacks, in messages of bounded size (transfer_messages.go)
 //	losses       remembers when rows may have been lost for good
 //	departure    leaves the tables with the nodes that stay
 //

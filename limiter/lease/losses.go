@@ -106,6 +106,10 @@ func (n *Node) LiftLosses(now Instant, age time.Duration) {
 	l.list = slices.DeleteFunc(l.list, func(one loss) bool { return l.lifted(one.atNS) })
 	maps.DeleteFunc(l.partitionedNS, func(_ core.Incarnation, atNS int64) bool { return l.lifted(atNS) })
 	for _, k := range n.tables.list {
+		if k.Row(core.Unsent).Held() > 0 {
+			k.Release(core.Unsent, 0)
+			n.journal.tableChanged(k)
+		}
 		if k.Lost() > 0 {
 			k.FreeLost(k.at(now))
 			k.countedFreeIn = 0 // a later loss still applies
@@ -195,7 +199,7 @@ func (l *losses) rows(now Instant) (rows []core.PortableRow) {
 	for _, r := range slices.SortedFunc(maps.Keys(l.partitionedNS), newest) {
 		row(0, r, false, l.partitionedNS[r])
 	}
-	return rows[:min(len(rows), maxNames)] // receivers read no more
+	return rows[:min(len(rows), maxNames)] // earlier versions read no more
 }
 
 // learn adds the losses in the rows of another node.

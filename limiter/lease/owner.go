@@ -258,10 +258,11 @@ func (t *tables) collectGarbage(now Instant) {
 		tick, limit := k.at(now)
 		empty := k.Prune(tick, limit)
 		k.ForgetReplies(tick, limit)
+		unsent := k.Row(core.Unsent).Held()
 		if limit.Tokens > 0 {
-			t.overadmission[0] = max(t.overadmission[0], float64(-k.Pool(limit))/float64(limit.Tokens))
+			t.overadmission[0] = max(t.overadmission[0], float64(-k.Pool(limit)-unsent)/float64(limit.Tokens))
 		}
-		if k.Lost() > 0 && t.view.ownersRule() && t.view.keepers(k.key)[0] == t.o.Self {
+		if k.Lost()+unsent > 0 && t.view.ownersRule() && t.view.keepers(k.key)[0] == t.o.Self {
 			t.lost[0]++
 		}
 		if empty {

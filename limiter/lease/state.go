@@ -310,7 +310,7 @@ func (n *Node) readTable(r *wireReader) {
 	b.setLimit(r.limit())
 	b.countedFreeIn = r.uvarint(1 << 62)
 	s := core.State{Log: r.runs()}
-	for range r.count(maxNames, 16) {
+	for range r.count(maxRows, 16) {
 		s.Rows = append(s.Rows, core.RowState{
 			Incarnation: Member(r.Uint64()), Row: r.row(), Seq: r.uvarint(1 << 62), Reply: r.reply(0, &core.Take{}),
 			Seen: core.Stamp(r.uvarint(1<<32 - 1)), Reclaimed: r.bool(), Log: r.runs(),

@@ -31,6 +31,9 @@ type transfer struct {
 	lossesSent      uint64 // the term whose owners get the losses, or have them
 	orphans         []Item // takes to be presented to Redis for incarnations that cannot present them
 	orphansInFlight int
+
+	tooLarge []TooLarge // see Node.TooLarge
+	encoded  []byte     // reused to measure messages
 }
 
 // unconfirmedKeys are the keys whose rows a member is to get and has not confirmed.
@@ -118,13 +121,7 @@ func (t *transfer) advance(now Instant) {
 	for _, p := range t.view.peers {
 		if u := t.unconfirmed[p.name]; u != nil && len(u.keys) > 0 && now.since(u.sentNS) >= transferEvery {
 			u.sentNS = now.MonoNS
-			keys := u.keys[:min(len(u.keys), 24*itemsEach)]
-			u.sent = len(keys)
-			if t.view.ownersRule() {
-				t.sendRows(now, p.name, keys)
-			} else {
-				t.sendCopies(now, p.name, keys)
-			}
+			t.sendRound(now, p.name, u)
 		}
 	}
 }
@@ -183,46 +180,6 @@ func (t *transfer) queue(k Key, members []Member) {
 			t.unconfirmed[m] = &unconfirmedKeys{}
 		}
 		t.unconfirmed[m].keys = append(t.unconfirmed[m].keys, k)
-	}
-}
-
-func (t *transfer) sendRows(now Instant, to Member, all []Key) {
-	for keys := range slices.Chunk(all, itemsEach) {
-		var items []Item
-		for _, key := range keys {
-			if key == lossesKey {
-				valid := Limit{Tokens: 1, Window: time.Second} // receivers read no item without a limit
-				items = append(items, Item{Key: key, Limit: valid, Rows: t.losses.rows(now)})
-			} else if k := t.tables.get(key); k != nil {
-				items = append(items, Item{Key: key, Limit: k.limit(), Rows: k.rows(now, t.view.unpresented)})
-			}
-		}
-		t.view.send(to, Message{Kind: MsgRows, Items: items})
-	}
-}
-
-// sendCopies sends copies of whole tables while Redis is the authority: see departure.go.
-func (t *transfer) sendCopies(now Instant, to Member, all []Key) {
-	var items []Item
-	var empty []Item
-	for i, key := range all {
-		before := len(items)
-		if k := t.tables.get(key); k != nil {
-			for _, r := range k.rows(now, nil) {
-				items = append(items, copyItem(key, k.limit(), r.Take(t.view.termID)))
-			}
-		}
-		if len(items) == before {
-			empty = append(empty, Item{Key: key})
-		}
-		if len(items) >= itemsEach || (i == len(all)-1 && len(items) > 0) { // a confirmation is for all rows of a key
-			copies := Message{Kind: MsgCopy, TermID: t.view.termID, Items: items}
-			t.view.post(Envelope{To: to, Reliable: true, Message: copies})
-			items = nil
-		}
-	}
-	if len(empty) > 0 {
-		t.confirmed(to, empty)
 	}
 }
 

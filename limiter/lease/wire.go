@@ -66,6 +66,7 @@ const (
 	maxUses   = 1024
 	maxNames  = 4096
 	maxTokens = 1 << 40
+	maxRows   = 1 << 20 // of a table, which in a journal or a handover may be larger than any message
 )
 
 // ErrMessage says that bytes are not a message of this version.
@@ -389,7 +390,7 @@ func (r *wireReader) status() Status {
 }
 
 func (r *wireReader) rows() (rows []core.PortableRow) {
-	for range r.count(maxNames, 8) {
+	for range r.count(maxRows, 8) {
 		rows = append(rows, core.PortableRow{
 			Incarnation: Member(r.Uint64()), Row: r.row(), Seq: r.uvarint(1 << 62), Reclaimed: r.bool(), Uses: r.uses(),
 		})
