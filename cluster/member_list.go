@@ -101,6 +101,11 @@ func (l *memberList) restore(h *handover) {
 
 func (l *memberList) others() []*peer { return l.view.Load().others }
 
+// hasAddress reports whether another member is at this IP address.
+func (l *memberList) hasAddress(ip netip.Addr) bool {
+	return slices.ContainsFunc(l.others(), func(p *peer) bool { return p.node.Load().Addr.Equal(ip.AsSlice()) })
+}
+
 // byID returns the peer with that id: a member, or a peer that the predecessor knew and that has not been
 // confirmed yet.
 func (l *memberList) byID(id NodeID) *peer {

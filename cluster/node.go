@@ -125,7 +125,7 @@ func New(o Options) (*Node, error) {
 				return nil, err
 			}
 		}
-		n.sockets = newSocketTransport(o.Sockets, id.advertise, n.log)
+		n.sockets = newSocketTransport(o.Sockets, id.advertise, n.members.hasAddress, n.log)
 		n.transport = n.sockets
 	}
 	n.replicated.OnChange(n.pending.add)

@@ -63,11 +63,7 @@ func listenError(at, network string, err error) error {
 // Close closes this process's descriptors of both sockets.
 func (s *Sockets) Close() error { return errors.Join(s.TCP.Close(), s.UDP.Close()) }
 
-// Limits for what outsiders can make the transport hold.
 const (
-	maxStreams   = 256              // open at once, in each direction
-	maxPerSource = 64               // opened by one address
-	streamLimit  = 30 * time.Second // no exchange of messages between nodes takes longer
 	dialLimit    = 5 * time.Second
 	receiveBytes = 2 << 20 // the kernel's queue of packets
 )
@@ -77,6 +73,7 @@ const (
 type socketTransport struct {
 	sockets   *Sockets
 	advertise netip.AddrPort
+	isMember  func(netip.Addr) bool // whether another member has this address; it does not block
 	log       *slog.Logger
 
 	packets           chan *memberlist.Packet
@@ -89,13 +86,16 @@ type socketTransport struct {
 	stop   atomic.Bool // tells the readers to end
 	loops  sync.WaitGroup
 
-	mu    sync.Mutex
-	conns map[*stream]struct{}
+	mu       sync.Mutex // guards the fields below, and the counts of each stream
+	conns    map[*stream]struct{}
+	received int // the bytes that all of conns have read
 }
 
-func newSocketTransport(s *Sockets, advertise netip.AddrPort, log *slog.Logger) *socketTransport {
+func newSocketTransport(
+	s *Sockets, advertise netip.AddrPort, isMember func(netip.Addr) bool, log *slog.Logger,
+) *socketTransport {
 	t := &socketTransport{
-		sockets: s, advertise: advertise, log: log,
+		sockets: s, advertise: advertise, isMember: isMember, log: log,
 		packets: make(chan *memberlist.Packet), streams: make(chan net.Conn),
 		conns: map[*stream]struct{}{},
 	}
@@ -258,64 +258,4 @@ func (t *socketTransport) Shutdown() error {
 	t.mu.Unlock()
 	t.loops.Wait()
 	return err
-}
-
-// track counts a connection and sets its deadline, because the library sets none where it only writes. It
-// returns nil when there are too many connections. Incoming ones have their own limit, so outsiders cannot
-// use up those that this node opens.
-func (t *socketTransport) track(c net.Conn, incoming bool) *stream {
-	s := &stream{Conn: c, t: t, incoming: incoming, source: c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()}
-	t.mu.Lock()
-	full := t.ctx.Err() != nil || !t.hasRoom(s)
-	if !full {
-		t.conns[s] = struct{}{}
-	}
-	t.mu.Unlock()
-	if full {
-		t.refused.Add(1)
-		c.Close()
-		return nil
-	}
-	c.SetDeadline(time.Now().Add(streamLimit))
-	return s
-}
-
-// hasRoom reports whether s is within the limits of open streams. The caller holds mu.
-func (t *socketTransport) hasRoom(s *stream) bool {
-	sameWay, sameSource := 0, 0
-	for open := range t.conns {
-		if open.incoming == s.incoming {
-			sameWay++
-			if open.source == s.source {
-				sameSource++
-			}
-		}
-	}
-	return sameWay < maxStreams && (!s.incoming || sameSource < maxPerSource)
-}
-
-type stream struct {
-	net.Conn
-	t        *socketTransport
-	incoming bool
-	source   netip.Addr
-}
-
-func (s *stream) Read(b []byte) (int, error) {
-	n, err := s.Conn.Read(b)
-	s.t.bytesIn.Add(uint64(n))
-	return n, err
-}
-
-func (s *stream) Write(b []byte) (int, error) {
-	n, err := s.Conn.Write(b)
-	s.t.bytesOut.Add(uint64(n))
-	return n, err
-}
-
-func (s *stream) Close() error {
-	s.t.mu.Lock()
-	delete(s.t.conns, s)
-	s.t.mu.Unlock()
-	return s.Conn.Close()
 }
