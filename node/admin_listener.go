@@ -38,6 +38,10 @@ func (a *app) startAdmin(context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", doc.Pos("admin.address"), err)
 	}
+	if err := a.chain.PassOn("tcp", doc.Admin.Address, socket); err != nil {
+		socket.Close()
+		return fmt.Errorf("%s: %w", doc.Pos("admin.address"), err)
+	}
 	api := a.newAdmin()
 	a.adminSocket = socket
 	a.adminServer = &http.Server{

@@ -162,7 +162,8 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Metrics: a.metrics, Health: a.health, LastSeen: a.lastSeen, Traces: traces, SelfService: a.serveCustomer,
 	})
 	a.replay = view.NewReplay(a.gateway, a.gossip)
-	a.listeners = proxy.NewListeners(a.gateway, proxy.Sockets{Listen: chain.Listen, TLS: a.certs.Listener}, log)
+	sockets := proxy.Sockets{Listen: chain.Listen, PassOn: chain.PassOn, TLS: a.certs.Listener}
+	a.listeners = proxy.NewListeners(a.gateway, sockets, log)
 	if a.served, err = newServed(a, doc); err != nil {
 		return nil, err
 	}

@@ -21,6 +21,9 @@ import (
 type Sockets struct {
 	// Listen opens a socket, or takes over an inherited one.
 	Listen func(network, address string) (net.Listener, error)
+	// PassOn is called with each socket of Listen when its revision is applied, so that an upgrade hands it over. It may
+	// be nil.
+	PassOn func(network, address string, socket net.Listener) error
 	// TLS makes the configuration of a TLS listener. It may be called for every
 	// revision; the files that it loads must outlive the revision.
 	TLS func(conf.TLS) (*tls.Config, error)
@@ -135,6 +138,9 @@ func (l *Listeners) Commit(p *Prepared) {
 			continue
 		}
 		named[c.Address] = true
+		if fresh := p.opened[c.Address]; fresh != nil {
+			l.passOn(fresh)
+		}
 		o := cmp.Or(p.opened[c.Address], l.open[c.Address])
 		if needsNewServer(o.conf, c) { // the old one keeps its settings for the connections that it has
 			var err error
@@ -162,6 +168,16 @@ func (l *Listeners) Commit(p *Prepared) {
 			l.retire(o)
 			l.log.Info("listener closed", telemetry.KeyListener, address)
 		}
+	}
+}
+
+func (l *Listeners) passOn(o *listener) {
+	if l.sockets.PassOn == nil {
+		return
+	}
+	if err := l.sockets.PassOn("tcp", o.conf.Address, o.socket); err != nil {
+		l.log.Error("an upgrade cannot hand this listener over and will fail; restart instead",
+			telemetry.KeyListener, o.conf.Address, telemetry.KeyError, err)
 	}
 }
 

@@ -9,7 +9,10 @@ import (
 
 // socket is a listening TCP socket that can be duplicated, so that a new server can take over an address
 // without an interruption.
-type socket struct{ *net.TCPListener }
+type socket struct {
+	*net.TCPListener
+	inherited bool // from the predecessor, so successors inherit it in any case
+}
 
 // Duplicate returns another listener on the same kernel socket.
 func (s socket) Duplicate() (net.Listener, error) {
@@ -22,7 +25,7 @@ func (s socket) Duplicate() (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	return socket{l.(*net.TCPListener)}, nil
+	return socket{TCPListener: l.(*net.TCPListener)}, nil
 }
 
 // Unlisten makes the kernel refuse connections, even when others have duplicates of the socket. tableflip
@@ -36,20 +39,33 @@ func (s socket) Unlisten() {
 	_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RDWR) })
 }
 
-// Listen opens a TCP socket, or uses the predecessor's. For common problems, the error says what to do.
-func (c *Chain) Listen(network, address string) (net.Listener, error) {
-	fds := c.upgrades.Fds
-	// The same address may be written differently before and after an upgrade.
-	key := address
-	if host, port, err := net.SplitHostPort(address); err == nil && host == "" {
-		key = net.JoinHostPort("::", port)
+// listens reports whether the socket accepts connections, which it no longer does after Unlisten in any process.
+func (s socket) listens() bool {
+	raw, err := s.SyscallConn()
+	if err != nil {
+		return false
 	}
-	inherited, err := fds.Listener(network, key)
+	unlistened := false
+	_ = raw.Control(func(fd uintptr) {
+		accepts, err := syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_ACCEPTCONN)
+		unlistened = err == nil && accepts == 0 // macOS has neither this option nor Unlisten
+	})
+	return !unlistened
+}
+
+// Listen opens a TCP socket, or uses the predecessor's. For common problems, the error says what to do. A new socket
+// has no duplicate before PassOn, so closing it frees its port.
+func (c *Chain) Listen(network, address string) (net.Listener, error) {
+	inherited, err := c.upgrades.Fds.Listener(network, socketKey(address))
 	if err != nil {
 		return nil, err
 	}
 	if inherited != nil {
-		return socket{inherited.(*net.TCPListener)}, nil
+		s := socket{TCPListener: inherited.(*net.TCPListener), inherited: true}
+		if s.listens() {
+			return s, nil
+		}
+		s.Close() // a reload of the predecessor has removed this listener
 	}
 	opened, err := net.Listen(network, address)
 	switch {
@@ -60,10 +76,24 @@ func (c *Chain) Listen(network, address string) (net.Listener, error) {
 	case err != nil:
 		return nil, err
 	}
-	tcp := opened.(*net.TCPListener)
-	if err := fds.AddListener(network, key, tcp); err != nil {
-		tcp.Close()
-		return nil, err
+	return socket{TCPListener: opened.(*net.TCPListener)}, nil
+}
+
+// PassOn makes successors inherit the socket that Listen has returned for an address. It cannot be undone, so call it
+// only when it is certain that the socket will be used.
+func (c *Chain) PassOn(network, address string, l net.Listener) error {
+	s := l.(socket)
+	if s.inherited {
+		return nil
 	}
-	return socket{tcp}, nil
+	return c.upgrades.Fds.AddListener(network, socketKey(address), s.TCPListener)
+}
+
+// socketKey returns the name under which a socket is inherited. The same address may be written differently before and
+// after an upgrade.
+func socketKey(address string) string {
+	if host, port, err := net.SplitHostPort(address); err == nil && host == "" {
+		return net.JoinHostPort("::", port)
+	}
+	return address
 }
