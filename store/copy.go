@@ -83,7 +83,7 @@ func (s *Store) allObjects(ctx context.Context) ([]Object, error) {
 	if _, err := s.readHead(ctx, changeID{}); err != nil {
 		return nil, err
 	}
-	return s.objectsAfter(ctx, 0)
+	return s.objectsAfter(ctx, 0, func(int) {})
 }
 
 // copyAudit appends the entries of the audit log that the other database does not have.

@@ -26,7 +26,7 @@
 // # Failure
 //
 // An error never replaces known policies: while the database cannot be read, Follow reports nothing and keeps
-// trying. A node that starts in that time has the objects that it knew last.
+// trying. A node that starts in that time has the objects that it knew last (first_read.go).
 //
 // The schema is checked first, and migrated only when it is older. Migration runs under a lock: an advisory
 // lock of PostgreSQL, or the write lock of SQLite. While it cannot run, as during a backup, policies are still read

@@ -27,7 +27,8 @@ var pollBackoff = backoff.Exponential{Min: pollInterval, Max: maxRetryInterval}
 
 // Follow calls f with all objects, and then with those that change, until ctx ends; it then returns nil.
 // Deleted objects have a nil body. The calls do not overlap. While the database cannot be read, the objects stay
-// valid. Only when no objects are known yet, f gets those in the file of last known objects, if there is one.
+// valid. Only when no objects are known yet and the database is down or slow, f gets those in the file of last known
+// objects, if there is one.
 // Restrictions that the database has lost stay in the objects: see [LostChange].
 func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) error {
 	var helpers sync.WaitGroup
@@ -37,6 +38,8 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 	}
 	helpers.Go(func() { s.probeWrites(ctx) })
 	r := &reader{s: s, report: f, unsaved: wait.NewSignal(), readAt: time.Now()}
+	r.first.began = time.Now()
+	defer r.first.stop()
 	helpers.Go(func() { s.saveOnChange(ctx, r.unsaved) })
 	defer close(r.unsaved)
 	s.setFollowing(true)
@@ -53,7 +56,7 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 			failed = 0
 		} else {
 			failed++
-			r.goOnWithoutDatabase(ctx, failed == 1)
+			r.goOnWithoutDatabase(ctx)
 		}
 		select {
 		case <-ctx.Done():
@@ -74,6 +77,7 @@ type reader struct {
 	readAt     time.Time // of the last response
 	comparedAt time.Time // zero: not since the database last failed
 	reported   bool      // report has been called with all objects
+	first      firstRead
 }
 
 // read reports what has changed. It reads everything when the database may have another history than the one that was
@@ -89,6 +93,7 @@ func (r *reader) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.first.respond()
 	if now.n < r.n || now.server != r.server || now.lacksChange {
 		r.n = 0
 	}
@@ -116,7 +121,7 @@ func (r *reader) read(ctx context.Context) error {
 func (r *reader) readObjects(ctx context.Context) error {
 	s := r.s
 	all := r.n == 0
-	fresh, err := s.objectsAfter(ctx, r.n)
+	fresh, err := s.objectsAfter(ctx, r.n, r.pageRead)
 	if err != nil {
 		return err
 	}
@@ -155,13 +160,11 @@ func (r *reader) compare(ctx context.Context) {
 }
 
 // goOnWithoutDatabase follows a read that has failed.
-func (r *reader) goOnWithoutDatabase(ctx context.Context, firstFailure bool) {
+func (r *reader) goOnWithoutDatabase(ctx context.Context) {
 	s := r.s
-	if firstFailure && !r.reported && (s.hasLastKnown() || s.recall()) {
-		had := s.allLastKnown()
-		s.log.Warn("policies are those of the last snapshot until the database can be read", "count", len(had))
-		r.report(had, true)
-		r.reported = true
+	r.reportFile()
+	if !r.reported {
+		r.first.fail(s)
 	}
 	r.enforceConfirmed(s.unreadConfirmed())
 	r.comparedAt = time.Time{}
@@ -189,7 +192,8 @@ func (s *Store) Wake() { s.wakeup.Send() }
 const pageSize = 5000
 
 // objectsAfter returns the changes after number n, in order; with 0, all objects. With an error it returns nothing.
-func (s *Store) objectsAfter(ctx context.Context, n int64) (list []Object, err error) {
+// Between two pages, it calls progress with the number of objects so far.
+func (s *Store) objectsAfter(ctx context.Context, n int64, progress func(objects int)) (list []Object, err error) {
 	until := time.Now().UnixMilli()
 	deletedAfter := int64(math.MinInt64) // a node that follows learns of every deletion, whatever the clocks show
 	if n == 0 {
@@ -208,6 +212,7 @@ func (s *Store) objectsAfter(ctx context.Context, n int64) (list []Object, err e
 			return list, nil
 		}
 		n = part[len(part)-1].Revision
+		progress(len(list))
 	}
 }
 

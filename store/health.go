@@ -104,6 +104,15 @@ func (h *health) update(f *outcome, err error) (changed bool) {
 	return true
 }
 
+// reportSlow reports that the first read takes too long. The result of that read replaces the report.
+func (h *health) reportSlow() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.onChange != nil {
+		h.onChange(errSlow)
+	}
+}
+
 // databaseError describes a fault of the database in words of this package.
 type databaseError struct {
 	text  string

@@ -70,7 +70,7 @@ func TestChangesKeepTheirOrderWhenClocksDiffer(t *testing.T) {
 		noError(t, err)
 		_, err = s.Put(ctx, atTime(longAgo.Add(-time.Hour)), AnyRevision, KindTenant, "acme", nil)
 		noError(t, err)
-		changes, err := s.objectsAfter(ctx, first.Revision)
+		changes, err := s.objectsAfter(ctx, first.Revision, func(int) {})
 		if err != nil || len(changes) != 1 || changes[0].UpdatedMS != first.UpdatedMS {
 			t.Errorf("a node that follows gets %+v, %v; want the deletion at %d", changes, err, first.UpdatedMS)
 		}

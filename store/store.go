@@ -25,6 +25,7 @@ type Store struct {
 	changed    func(Entry, []Object)
 	lost       func([]LostChange)
 	took       func(time.Duration)
+	giveUp     func() // Options.Unavailable
 	errors     atomic.Uint64
 	health     health
 	unsaved    telemetry.Recent // the file could not be written
@@ -34,6 +35,8 @@ type Store struct {
 	clock      atomic.Pointer[serverTime]
 
 	compareInterval time.Duration
+	slowAfter       time.Duration
+	downAfter       time.Duration
 	migrationRetry  time.Duration
 	timeout         time.Duration // of one call
 
@@ -62,6 +65,9 @@ type Options struct {
 	// Lost is called while Follow runs, when the result of [Store.LostChanges] has changed. It must not block. It may
 	// be nil.
 	Lost func([]LostChange)
+	// Unavailable is called at most once while Follow runs: when the database is down, and there is no file of last
+	// known objects either. It must not block. It may be nil.
+	Unavailable func()
 	// Took is called with the duration of each call. It must not block. It may be nil.
 	Took func(time.Duration)
 	// Timeout limits one call. Default: 5 seconds
@@ -76,6 +82,10 @@ func Open(o Options) (*Store, error) {
 		log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), file: o.File, took: o.Took, changed: o.Changed,
 		timeout: cmp.Or(o.Timeout, callTimeout), compareInterval: compareInterval, migrationRetry: migrationRetry,
 		wakeup: wait.NewSignal(), probeNow: wait.NewSignal(), lost: o.Lost,
+		giveUp: func() {}, slowAfter: slowAfter, downAfter: downAfter,
+	}
+	if o.Unavailable != nil {
+		s.giveUp = sync.OnceFunc(o.Unavailable)
 	}
 	if s.took == nil {
 		s.took = func(time.Duration) {}
