@@ -151,8 +151,8 @@ unit unit-race unit-plain integration nightly differ: export PATH := $(PATH):/us
 # The recorded profile is for the released binary. Checks and tests compile each package without it: once for the race
 # detector, and once without cgo if the integration tests need it.
 # .ci/run sets GCFLAGS and RACE_GCFLAGS, with which an empty build cache is filled in half the time.
-check lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain unit-computing nightly integration differ access released k6-test upgrade-test mcp drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
-check lint lint-go lint-helpers lint-macos lint-ui unit-plain unit-computing nightly integration differ access released k6-test upgrade-test mcp drills drills-long limits storm bench: export CGO_ENABLED := 0
+check lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain unit-computing nightly integration differ access released k6-test upgrade-test systemd-test mcp drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
+check lint lint-go lint-helpers lint-macos lint-ui unit-plain unit-computing nightly integration differ access released k6-test upgrade-test systemd-test mcp drills drills-long limits storm bench: export CGO_ENABLED := 0
 
 TESTED := $(CURDIR)/$(BIN)/tested/sluice
 .PHONY: tested
@@ -204,7 +204,7 @@ sim: ## Simulate SEEDS (2000) schedules of faults and as many lives of a cluster
 	$(GO) test -count 1 -timeout 0 ./loadtest/sim -seeds $(SEEDS) -lives $(SEEDS)
 
 .PHONY: lives
-lives: tested ## Play LIVES (20) generated lives of a cluster of real processes, and one with nodes of the last release.
+lives: tested ## Play LIVES (20) generated lives of a cluster of real processes, and some with nodes of the last two releases.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags drills -count 1 -v -timeout 0 -parallel 3 ./loadtest/limits/life -lives $(or $(LIVES),20)
 
 .PHONY: integration
@@ -256,6 +256,10 @@ k6-test: tested $(K6) ## Test the k6 scripts against good and bad gateways. make
 .PHONY: upgrade-test
 upgrade-test: tested ## Test UPGRADES (50) upgrades at full load; make test makes four.
 	SLUICE_UPGRADES=$(UPGRADES) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 20m -run Upgrade .
+
+.PHONY: systemd-test
+systemd-test: tested ## Stops, upgrades and crashes with the shipped unit under the real systemd (needs root and cgroup v2).
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -run UnderSystemd .
 
 .PHONY: drills
 drills: tested ## Fault tests with a cluster of real processes in the mode PARTITION (available or strict; about 20 minutes; make test has some of them).

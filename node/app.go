@@ -98,6 +98,10 @@ type app struct {
 	keysLater      bool             // finishKeys waits for the keys of issuers
 	idleGrace      time.Duration    // how long idle connections may still send a request during a drain
 
+	stopRequested <-chan struct{}    // closed by a signal to stop that arrives during the start
+	draining      context.Context    // a drain ends at once when this does
+	cutDrain      context.CancelFunc // ends draining
+
 	components []component
 }
 
@@ -108,6 +112,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		version: version, started: time.Now(), startConfig: doc, log: log, level: level, chain: chain,
 		idleGrace: stopIdleGrace, joined: make(chan struct{}),
 	}
+	a.draining, a.cutDrain = context.WithCancel(context.Background())
 
 	ruleSet := firewall.BeginRuleSet(doc)
 
@@ -270,32 +275,4 @@ func background(name string, run func(context.Context) error, grace time.Duratio
 		func(context.Context) error { r = task.Start(run); return nil },
 		func(ctx context.Context) error { return r.Stop(ctx) },
 		grace}
-}
-
-// Limits of a drain.
-const (
-	// stopIdleGrace and upgradeIdleGrace are how long an idle connection may still send a request, but at
-	// most half of node.drain_timeout. After an upgrade it may take longer, because clients that are asked
-	// to reconnect reach the successor.
-	stopIdleGrace    = time.Second
-	upgradeIdleGrace = 5 * time.Second
-	// drainMargin is the time after node.drain_timeout in which streams can end as their protocol
-	// specifies.
-	drainMargin = 2 * time.Second
-)
-
-// drain stops accepting requests and lets those in progress finish.
-func (a *app) drain(ctx context.Context) error {
-	limit := a.reloader.InForce().Node.DrainTimeout.Std()
-	end := time.AfterFunc(limit, a.gateway.Streams().EndAll)
-	defer end.Stop()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit+drainMargin)
-	defer cancel()
-	err := a.listeners.Drain(ctx, min(a.idleGrace, limit/2))
-	a.gateway.Streams().Await(ctx)
-	if err == nil { // otherwise requests are still running, and end with the process
-		a.gateway.AwaitReports()
-		a.gateway.EndMirrors()
-	}
-	return err
 }

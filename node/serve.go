@@ -60,9 +60,13 @@ func Run(ctx context.Context, doc *conf.Document, o Options) error {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	defer signal.Stop(signals)
-	if err := startAll(ctx, a.components); err != nil {
+	if err := a.start(ctx); err != nil {
 		upgrade.RemovePID(upgrade.PIDFile(doc))
-		return chain.Fail(err)
+		if errors.Is(chain.Fail(err), errStoppedEarly) {
+			log.Info("stopped before the policies were loaded")
+			return nil
+		}
+		return err
 	}
 	upgrade.NotifyReady(log, chain.Generation)
 	chain.ReportServing()
@@ -173,12 +177,32 @@ func (a *app) drainReplaced(signals <-chan os.Signal, s *upgrade.Successor) erro
 	a.idleGrace = upgradeIdleGrace
 	ctx, cancel := context.WithCancel(context.Background())
 	reports := task.Start(func(context.Context) error { s.ReportStreams(ctx); return nil })
+	crash := task.Start(func(context.Context) error { return a.endIfCrashed(ctx, s) })
 	// The admin address belongs to the successor now.
 	go a.adminServer.Shutdown(ctx) // stopAdmin does it again and says so
 	err := a.shutDown(signals, 2, 0)
 	cancel()
 	<-reports.Done()
-	return err
+	return errors.Join(<-crash.Done(), err)
+}
+
+// crashGrace is how long requests in flight may still take when the successor has crashed.
+const crashGrace = 3 * time.Second
+
+// endIfCrashed shortens the drain if the successor crashes before ctx ends, and returns an error then. Nothing accepts
+// connections any more, and a service manager restarts the gateway only when this process has ended, too.
+func (a *app) endIfCrashed(ctx context.Context, s *upgrade.Successor) error {
+	if !s.AwaitCrash(ctx, upgrade.PIDFile(a.startConfig)) {
+		return nil
+	}
+	a.log.Error("the new process has crashed; this one ends early, so that the gateway can be restarted",
+		"successor", s.PID, "within", crashGrace.String())
+	upgrade.NotifySuccessorCrashed(a.log)
+	a.gateway.Streams().EndAll()
+	if wait.Sleep(ctx, crashGrace) == nil {
+		a.cutDrain()
+	}
+	return fmt.Errorf("process %d, which had taken over, has crashed", s.PID)
 }
 
 // shutDown stops the components in reverse order after a delay. It returns early after interruptsLeft

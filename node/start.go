@@ -3,12 +3,51 @@ package node
 import (
 	"context"
 	"errors"
+	"os/signal"
+	"sync"
+	"syscall"
 	"time"
 
+	"sluice/internal/task"
 	"sluice/internal/wait"
 	"sluice/node/upgrade"
 	"sluice/telemetry"
 )
+
+// start starts all components. A signal to stop interrupts only the wait for policies, which can take minutes.
+func (a *app) start(ctx context.Context) error {
+	signalled, unregister := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGINT)
+	defer unregister()
+	a.stopRequested = signalled.Done()
+	return startAll(ctx, a.components)
+}
+
+var errStoppedEarly = errors.New("the process was told to stop while it loaded its policies")
+
+// awaitPolicies waits until the policies are in force, or cannot be had: see [policies.Policies.Loaded].
+func (a *app) awaitPolicies() error {
+	a.chain.ReportWaiting("tenants and rules from the database")
+	select {
+	case <-a.policies.Loaded():
+		return nil
+	case <-a.stopRequested:
+		return errStoppedEarly
+	}
+}
+
+// longStartInterval is how often a start that takes long is reported.
+const longStartInterval = 5 * time.Second
+
+// reportLongStart tells the log and the service manager that the node is still loading, until ctx ends.
+func (a *app) reportLongStart(ctx context.Context) error {
+	for range wait.Ticks(ctx, longStartInterval) {
+		a.log.Info("still loading the policies; requests are served when they are in force")
+		if !a.chain.HasPredecessor() { // otherwise node.upgrade_timeout is the limit
+			upgrade.NotifyStillStarting(a.log, 6*longStartInterval)
+		}
+	}
+	return nil
+}
 
 // keyWait is how long a node waits for the issuers' keys before it is ready. It should not refuse the first tokens, but
 // it must also become ready when an issuer is down.
@@ -35,6 +74,9 @@ func (a *app) finishKeys(ctx context.Context) error {
 // startProxy makes this process serve requests. When everything else works, it takes over from the
 // predecessor, if there is one, and starts to accept connections.
 func (a *app) startProxy(ctx context.Context) (err error) {
+	reports := task.Start(a.reportLongStart)
+	endReports := sync.OnceFunc(func() { _ = reports.Stop(context.Background()) }) // it never fails
+	defer endReports()
 	doc := a.reloader.InForce()
 	a.served.mu.Lock()
 	prepared, problems := a.use(doc)
@@ -55,10 +97,10 @@ func (a *app) startProxy(ctx context.Context) (err error) {
 		a.chain.ReportWaiting("the keys of issuers")
 		a.awaitKeys(ctx)
 	}
-	a.chain.ReportWaiting("tenants and rules from the database")
-	if err := a.policies.AwaitLoaded(ctx); err != nil {
+	if err := a.awaitPolicies(); err != nil {
 		return err
 	}
+	endReports()
 	if a.chain.HasPredecessor() { // health must be ready for the takeover, which replaces this reason
 		a.health.Set("starting", nil)
 	}

@@ -26,6 +26,8 @@ type manager struct {
 	t    *testing.T
 	conn *net.UnixConn
 	path string
+
+	hearsExtensions bool // of the start's timeout
 }
 
 func startManager(t *testing.T) *manager {
@@ -54,7 +56,11 @@ func (m *manager) hears() map[string]string {
 	if err != nil {
 		m.t.Fatalf("the service manager got no message: %v", err)
 	}
-	return assignments(buf[:n])
+	message := assignments(buf[:n])
+	if message["EXTEND_TIMEOUT_USEC"] != "" && !m.hearsExtensions { // any start can take long on a slow machine
+		return m.hears()
+	}
+	return message
 }
 
 // heard returns the assignments of the next message, which must have arrived already.

@@ -1,5 +1,5 @@
 # Three gateways that share quotas and bans by gossip. docs/guides/kubernetes.md explains them, and the Helm chart from which
-# make chart writes this file (chart 38ee1af481e3a4c1; its values are in values.yaml).
+# make chart writes this file (chart 4f911c27e4110f50; its values are in values.yaml).
 #
 #   kubectl create secret generic sluice --from-literal=gossip="$(openssl rand -base64 32)" --from-literal=token="$(openssl rand -hex 24)"
 #   kubectl apply -f sluice.yaml
@@ -93,7 +93,6 @@ spec:
     - name: http
       port: 80
       targetPort: http
-
 ---
 # Source: sluice/templates/services.yaml
 # The pods find each other through this service, ready or not. Prometheus finds them, too.
@@ -174,6 +173,13 @@ spec:
           ports:
             - {name: http, containerPort: 8080}
             - {name: admin, containerPort: 9090}
+          startupProbe:
+            failureThreshold: 600
+            httpGet:
+              path: /healthz
+              port: admin
+            periodSeconds: 1
+            timeoutSeconds: 10
           readinessProbe:
             failureThreshold: 3
             httpGet:

@@ -29,7 +29,7 @@ type Policies struct {
 
 	mirror mirror
 
-	loaded     chan struct{} // closed when the policies are in force, or could not be loaded in time
+	loaded     chan struct{} // see Loaded
 	markLoaded func()        // closes loaded, once
 }
 
@@ -74,7 +74,7 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	var err error
 	p.Store, err = store.Open(store.Options{
 		URL: storeURL(doc), File: filepath.Join(doc.Node.DataDir, "policies.json"), Log: o.Log, Changed: p.announce,
-		Pools: o.Pools, Lost: p.reportLost,
+		Pools: o.Pools, Lost: p.reportLost, Unavailable: p.startWithout,
 		State: func(err error) { o.Health.Degrade("store", err) }, Took: o.Metrics.Timing("sluice_store_seconds"),
 	})
 	if err != nil || !p.Store.Configured() {
@@ -93,9 +93,13 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	return p, nil
 }
 
-// policyTimeout is how long the start waits for the database when no policies are on the disk. A node that
-// is ready should know the API keys, but it must also start when the database is down.
-const policyTimeout = 5 * time.Second
+// startWithout lets the node start although it has no policies, because the database is down and none are on the disk.
+func (p *Policies) startWithout() {
+	if !p.o.Successor { // a successor waits, because its predecessor has the policies
+		p.o.Log.Warn("this node starts without policies: API keys get 503, and suspensions and address lists do not apply")
+	}
+	p.markLoaded()
+}
 
 // Run applies changes of the policies to the gateway until ctx ends.
 func (p *Policies) Run(ctx context.Context) error {
@@ -109,7 +113,6 @@ func (p *Policies) Run(ctx context.Context) error {
 	background.Go(func() { p.saveClaims(ctx) })
 	background.Go(func() { p.prune(ctx) })
 	background.Go(func() { p.mirror.Run(ctx) })
-	defer time.AfterFunc(policyTimeout, p.markLoaded).Stop()
 	return p.Store.Follow(ctx, func(objects []store.Object, all bool) {
 		p.loadClaims(objects, all)
 		p.o.Gateway.UsePolicies(objects, all)
@@ -181,8 +184,9 @@ func (p *Policies) saveKeyUses(ctx context.Context) {
 	save(last)
 }
 
-// AwaitLoaded waits until the policies are in force, or could not be loaded in time.
-func (p *Policies) AwaitLoaded(ctx context.Context) error { return wait.For(ctx, p.loaded) }
+// Loaded returns a channel that is closed when the policies are in force, however long that takes. It is also closed
+// when the database is down and no policies are on the disk, because a node must start then, too.
+func (p *Policies) Loaded() <-chan struct{} { return p.loaded }
 
 // Collect emits metrics of the policies and the database.
 func (p *Policies) Collect(emit telemetry.Emit) {

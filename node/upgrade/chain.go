@@ -251,6 +251,15 @@ func (c *Chain) ServePredecessor(
 	return nil
 }
 
+// AwaitPredecessor waits until the process that this one has replaced has exited, or ctx ends. Call it only after this
+// process has taken over.
+//
+// A process that stops must outlast its predecessor. The predecessor's last requests need its decisions. And until the
+// predecessor exits, this process is its child, so a service manager would not learn that it has ended with success.
+func (c *Chain) AwaitPredecessor(ctx context.Context) {
+	_ = c.upgrades.WaitForParent(ctx) // an error says only that the wait is over
+}
+
 // PredecessorDrains reports whether the process that this one replaced still runs.
 func (c *Chain) PredecessorDrains() bool { return c.wire != nil && !c.predecessorEnded.Load() }
 

@@ -55,6 +55,17 @@ func WatchdogInterval(isSuccessor bool) time.Duration {
 // NotifyAlive resets the watchdog.
 func NotifyAlive(log *slog.Logger) { notify(log, "WATCHDOG=1\n") }
 
+// NotifyStillStarting asks the service manager to let the start take at least so much longer.
+func NotifyStillStarting(log *slog.Logger, more time.Duration) {
+	notify(log, fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d\nSTATUS=loading policies\n", more.Microseconds()))
+}
+
+// NotifySuccessorCrashed makes this process the main one again, so that its exit code becomes the result of the
+// service. The service manager has not seen the successor's, because that was a child of this process.
+func NotifySuccessorCrashed(log *slog.Logger) {
+	notify(log, fmt.Sprintf("MAINPID=%d\nSTATUS=the new process has crashed\n", os.Getpid()))
+}
+
 // NotifyStopping reports that this process drains and then ends.
 func NotifyStopping(log *slog.Logger) { notify(log, "STOPPING=1\nSTATUS=draining\n") }
 

@@ -268,6 +268,21 @@ func (s *Successor) ForwardTERM() {
 	}
 }
 
+// crashPoll is how often AwaitCrash looks for the successor.
+const crashPoll = 100 * time.Millisecond
+
+// AwaitCrash waits until the successor has ended or ctx ends, and reports whether the successor has crashed. Only a
+// process that stops in order removes the pid file.
+func (s *Successor) AwaitCrash(ctx context.Context, pidFile string) bool {
+	for range wait.Poll(ctx, crashPoll) {
+		if errors.Is(syscall.Kill(s.PID, 0), syscall.ESRCH) { // tableflip waits for it, so it leaves no zombie
+			_, err := os.Stat(pidFile)
+			return err == nil
+		}
+	}
+	return false
+}
+
 // askTimeout bounds a request: the successor responds in microseconds unless it has ended.
 const askTimeout = 2 * time.Second
 

@@ -180,7 +180,7 @@ func (o *objects) links() error {
 		for _, m := range c.VolumeMounts {
 			need(volumes[m.Name], "there is no volume %s for %s", m.Name, m.MountPath)
 		}
-		for _, p := range []*corev1.Probe{c.ReadinessProbe, c.LivenessProbe} {
+		for _, p := range []*corev1.Probe{c.StartupProbe, c.ReadinessProbe, c.LivenessProbe} {
 			need(ports[p.HTTPGet.Port.StrVal], "a probe uses the port %s", p.HTTPGet.Port.StrVal)
 		}
 	}

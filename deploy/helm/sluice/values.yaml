@@ -102,6 +102,13 @@ readinessProbe:
   periodSeconds: 5
   timeoutSeconds: 5
   failureThreshold: 3
+# A pod has ten minutes to read its data before /healthz responds. Loading the policies comes after that, and may take
+# longer: the pod is alive meanwhile, but not ready.
+startupProbe:
+  httpGet: {path: /healthz, port: admin}
+  periodSeconds: 1
+  timeoutSeconds: 10
+  failureThreshold: 600
 livenessProbe:
   httpGet: {path: /healthz, port: admin}
   periodSeconds: 10

@@ -57,6 +57,9 @@ spec:
             - {name: {{ $port }}, containerPort: {{ $at.containerPort }}}
             {{- end }}
             - {name: admin, containerPort: 9090}
+          {{- with .Values.startupProbe }}
+          startupProbe: {{- toYaml . | nindent 12 }}
+          {{- end }}
           readinessProbe: {{- toYaml .Values.readinessProbe | nindent 12 }}
           livenessProbe: {{- toYaml .Values.livenessProbe | nindent 12 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}

@@ -1,0 +1,43 @@
+package node
+
+import (
+	"context"
+	"time"
+)
+
+// Limits of a drain.
+const (
+	// stopIdleGrace and upgradeIdleGrace are how long an idle connection may still send a request, but at
+	// most half of node.drain_timeout. After an upgrade it may take longer, because clients that are asked
+	// to reconnect reach the successor.
+	stopIdleGrace    = time.Second
+	upgradeIdleGrace = 5 * time.Second
+	// drainMargin is the time after node.drain_timeout in which streams can end as their protocol
+	// specifies.
+	drainMargin = 2 * time.Second
+	// predecessorMargin is the time after that in which a predecessor that was draining, too, can exit.
+	predecessorMargin = 3 * time.Second
+)
+
+// drain stops accepting requests and lets those in progress finish, also those of the predecessor. It has its own
+// limit, node.drain_timeout.
+func (a *app) drain(context.Context) error {
+	limit := a.reloader.InForce().Node.DrainTimeout.Std()
+	end := time.AfterFunc(limit, a.gateway.Streams().EndAll)
+	defer end.Stop()
+	whole, cancelWhole := context.WithTimeout(a.draining, limit+drainMargin+predecessorMargin)
+	defer cancelWhole()
+	ctx, cancel := context.WithTimeout(whole, limit+drainMargin)
+	defer cancel()
+	err := a.listeners.Drain(ctx, min(a.idleGrace, limit/2))
+	a.gateway.Streams().Await(ctx)
+	if err == nil { // otherwise requests are still running, and end with the process
+		a.gateway.AwaitReports()
+		a.gateway.EndMirrors()
+	}
+	if a.chain.PredecessorDrains() {
+		a.log.Info("waiting for the predecessor to finish its requests")
+	}
+	a.chain.AwaitPredecessor(whole)
+	return err
+}
