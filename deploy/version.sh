@@ -1,6 +1,6 @@
 #!/bin/sh
 # Prints the version of this source: its tag, or else a development version of the next release, such as
-# v0.5.0-dev.20261227103000.g0123456. A build without make gets the same one from telemetry/buildinfo.go.
+# v0.6.0-dev.20261227103000.g0123456. A build without make gets the same one from telemetry/buildinfo.go.
 set -eu
 cd "$(dirname "$0")/.."
 

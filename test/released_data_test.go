@@ -119,11 +119,18 @@ func TestReleasedDataIsRead(t *testing.T) {
 	}
 }
 
-// TestDataOfVersion04IsRead starts this version with a data folder that has usage, a plan, a credit and a correction.
-func TestDataOfVersion04IsRead(t *testing.T) {
+// TestReleasedPlansAreRead starts this version with data folders that have usage, a plan, a credit and a correction.
+func TestReleasedPlansAreRead(t *testing.T) {
 	t.Parallel()
+	// At these times, their usage and credits begin to expire.
+	for commit, expiry := range map[string]string{"30eff10": "2027-12-27T00:00:00Z", "35aad04": "2027-12-29T00:00:00Z"} {
+		t.Run(commit, func(t *testing.T) { readReleasedPlans(t, commit, expiry) })
+	}
+}
+
+func readReleasedPlans(t *testing.T, commit, expiry string) {
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/released/30eff10")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("testdata/released/"+commit)); err != nil {
 		t.Fatal(err)
 	}
 	read := func(name string) string {
@@ -138,10 +145,14 @@ func TestDataOfVersion04IsRead(t *testing.T) {
 	).Replace(read("sluice.yaml")), map[string]any{"Dir": dir})
 
 	printed := map[string]string{"EXPORT.yaml": "export"}
-	if before("2027-12-27T00:00:00Z") { // then usage and credits begin to expire
+	if before(expiry) {
 		printed["USAGE.csv"] = "usage --from 2026-01-01 --to 2027-01-01 --by day,tenant,route -o csv"
 		if out, _, _ := run(t, "tenant", "account", "initech", "-c", g.Config); !strings.Contains(out, "order-4711") {
 			t.Errorf("the credit is lost: %s", out)
+		}
+		out, _, _ := run(t, "tenant", "usage", "initech", "-o", "json", "-c", g.Config)
+		if got, want := yearlyUse(t, out), yearlyUse(t, read("PLAN.json")); len(want) != 3 || !maps.Equal(got, want) {
+			t.Errorf("the yearly limit and its reserves have used %v, want %v", got, want)
 		}
 	}
 	for file, command := range printed {
@@ -152,6 +163,27 @@ func TestDataOfVersion04IsRead(t *testing.T) {
 	for _, file := range []string{"KEY", "KEY2"} {
 		g.Client(t).Get("/api/items/1", testkit.Header("X-API-Key", strings.TrimSpace(read(file)))).Want(http.StatusOK)
 	}
+}
+
+// yearlyUse returns what the JSON of sluice tenant usage shows as used of the limit yearly, its credit and its overage.
+func yearlyUse(t *testing.T, text string) map[string]int64 {
+	t.Helper()
+	var usage struct {
+		Items []struct {
+			Policy string
+			Used   int64
+		}
+	}
+	if err := json.Unmarshal([]byte(text), &usage); err != nil {
+		t.Fatalf("%v: %s", err, text)
+	}
+	used := map[string]int64{}
+	for _, item := range usage.Items {
+		if strings.HasPrefix(item.Policy, "yearly") {
+			used[item.Policy] = item.Used
+		}
+	}
+	return used
 }
 
 // before reports whether a time is in the future.

@@ -39,13 +39,19 @@ func TestLivesOfProcesses(t *testing.T) {
 // Each upgrade takes a node to the other version. So the cluster goes from the release to this version and back, and
 // is mixed while a node is replaced and while one leaves.
 func TestALifeOfTwoVersions(t *testing.T) {
-	released := testkit.Released(t, "30eff10")
+	for _, commit := range []string{"30eff10", "35aad04"} {
+		t.Run(commit, func(t *testing.T) { playWithRelease(t, commit) })
+	}
+}
+
+func playWithRelease(t *testing.T, commit string) {
+	released := testkit.Released(t, commit)
 	for _, l := range []Life{{Redis: true}, {}, {Redis: true, Strict: true}, {Strict: true}} {
 		t.Run(fmt.Sprintf("redis %v, strict %v", l.Redis, l.Strict), func(t *testing.T) {
 			t.Parallel()
 			l.Nodes = 4
 			l.Tenants = []Tenant{{Name: "hourly", Tier: "premium"}, {Name: "monthly", Tier: "pro"}}
-			l.OnlyCheap = true // the release rejects the last costly request
+			l.OnlyCheap = commit == "30eff10" // that release rejects the last costly request
 			l.Changes = []Change{
 				{Kind: Upgrade, Nodes: []int{0, 1}}, {Kind: ReplaceNodes, Nodes: []int{0, 2}}, {Kind: Upgrade, Nodes: []int{2, 3}},
 				{Kind: Upgrade, Nodes: []int{3, 0}}, {Kind: RemoveNodes, Nodes: []int{1}}, {Kind: Upgrade, Nodes: []int{1}},
