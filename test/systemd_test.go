@@ -12,7 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -31,11 +31,10 @@ type unit struct {
 	env     []string
 }
 
-// otherPlaces are the settings of the unit that need the user sluice or its folders. The test leaves them out.
-var otherPlaces = []string{
-	"After", "Wants", "EnvironmentFile", "User", "Group", "StateDirectory", "LogsDirectory", "WorkingDirectory",
-	"LimitNOFILE", "ProtectSystem", "ProtectHome", "PrivateTmp", "RemoveIPC",
-}
+// needsSystemManager matches the settings of the unit that need the user sluice, its folders, or mounts. The test leaves
+// them out.
+var needsSystemManager = regexp.MustCompile(
+	`(?m)^(After|Wants|EnvironmentFile|User|Group|\w+Directory|LimitNOFILE|Protect\w+|Private\w+|RemoveIPC)=.*$`)
 
 func startUnit(t *testing.T, program string) *unit {
 	t.Helper()
@@ -83,15 +82,11 @@ func (u *unit) writeUnits(dir string) {
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	lines := slices.DeleteFunc(slices.Collect(strings.Lines(string(shipped))), func(line string) bool {
-		name, _, _ := strings.Cut(line, "=")
-		return slices.Contains(otherPlaces, name)
-	})
 	const alone = "[Unit]\nDefaultDependencies=no\n"
 	text := strings.NewReplacer(
 		"/usr/local/bin/sluice", u.binary, "/etc/sluice/sluice.yaml", u.gateway.Config,
 		"[Unit]\n", alone, "[Service]\n", "[Service]\nStandardOutput=append:"+dir+"/log\n",
-	).Replace(strings.Join(lines, ""))
+	).Replace(needsSystemManager.ReplaceAllString(string(shipped), ""))
 	testkit.WriteTemplate(u.t, dir+"/sluice.service", text, nil)
 	testkit.WriteTemplate(u.t, dir+"/default.target", alone, nil)
 }
