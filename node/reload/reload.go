@@ -20,7 +20,8 @@ import (
 // Reloader applies the configuration file when it changes, and on request. One reload runs at a time. A
 // file with errors is refused as a whole, and the configuration in force stays.
 type Reloader struct {
-	o Options
+	o         Options
+	lookupEnv func(string) (string, bool)
 
 	paused sync.Mutex // locked while a successor starts, which reads the file itself
 
@@ -48,7 +49,7 @@ type Options struct {
 
 // New returns a reloader. It reads the file for the first time when it runs.
 func New(o Options) *Reloader {
-	return &Reloader{o: o, inForce: o.InForce, sources: o.InForce.Sources()}
+	return &Reloader{o: o, inForce: o.InForce, sources: o.InForce.Sources(), lookupEnv: os.LookupEnv}
 }
 
 // Pause stops reloads until resume is called. resume(true) stops them for good, because another process
@@ -81,8 +82,16 @@ func (r *Reloader) load() (doc *conf.Document, problems, unfit conf.Problems) {
 		return conf.Problems{{Position: conf.Position{File: file}, Message: message, Hint: hint}}
 	}
 	before := r.watch.State()
-	doc, r.sources, problems = conf.LoadSources(r.o.File, os.LookupEnv)
+	doc, r.sources, problems = conf.LoadSources(r.o.File, r.lookupEnv)
 	after := r.watch.State()
+	if after != before && !after.Writing {
+		// The last event of a save can come late, even after an atomic one: a child of the writing process may have
+		// inherited the open file for a moment. The content is the same then.
+		_, again, _ := conf.LoadSources(r.o.File, r.lookupEnv)
+		if again.Digest() == r.sources.Digest() {
+			before, after = after, r.watch.State()
+		}
+	}
 	r.watch.Replace(r.sources.Paths)
 	switch emptied := r.emptied(); {
 	case (after.Writing || after != before) && len(r.sources.Files()) > 1:

@@ -7,11 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"sluice/conf"
 	"sluice/internal/filewatch"
+	"sluice/internal/must"
 	"sluice/internal/testkit/long"
 	"sluice/store"
 )
@@ -98,6 +100,29 @@ func TestAFileIsAppliedWhenItIsWhole(t *testing.T) {
 	}
 	if d := f.next(t); d.Limits.Anonymous.Requests != 7 {
 		t.Errorf("applied with %d requests", d.Limits.Anonymous.Requests)
+	}
+}
+
+func TestAnEventDuringAReadRejectsOnlyAFileThatHasChanged(t *testing.T) {
+	const first = oneRoute + "node: {name: '${NAME}'}\n"
+	for text, want := range map[string]bool{first: true, first + "logs: {level: debug}\n": false} {
+		path := filepath.Join(t.TempDir(), "sluice.yaml")
+		save(t, path, oneRoute)
+		doc, _ := conf.Load(path)
+		r := New(Options{
+			File: path, Log: slog.New(slog.DiscardHandler), InForce: doc, Apply: func(*conf.Document) conf.Problems { return nil },
+		})
+		r.watch = must.Get(filewatch.Open(doc.Sources().Paths))
+		defer r.watch.Close()
+		save(t, path, first)
+		saveOnce := sync.OnceFunc(func() { save(t, path, text) })
+		r.lookupEnv = func(string) (string, bool) { // it is called while the file is read
+			saveOnce()
+			return "gw-1", true
+		}
+		if result, got := r.Reload(t.Context()); got != want {
+			t.Errorf("saved meanwhile as %q: applied is %v, want %v: %v", text, got, want, result.Problems)
+		}
 	}
 }
 
