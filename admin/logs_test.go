@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,31 +19,12 @@ import (
 	"sluice/internal/testkit/long"
 )
 
-// theLogs is a directory with an access log and a payload log, but no security log.
-var theLogs = sync.OnceValue(func() string {
-	dir, err := os.MkdirTemp("", "sluice-logs-") // for all tests of the package
-	if err != nil {
-		panic(err)
-	}
-	for name, text := range map[string]string{
-		"access.log": `{"time":"2026-11-25T08:00:00.000Z","request_id":"one","status":200,"duration_ms":3.000,"tenant":"acme"}
-{"time":"2026-11-25T08:00:01.000Z","request_id":"two","status":503,"duration_ms":700.000,"tenant":"we \"quote\""}
-{"time":"2026-11-25T08:00:02.000Z","request_id":"three","status":404,"duration_ms":1.000,"tenant":"acme"}
-`,
-		"payload.log": `{"time":"2026-11-25T08:00:00.000Z","request_id":"one","status":200,"request_body":"x"}` + "\n",
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			panic(err)
-		}
-	}
-	return dir
-})
-
+// logFile returns the file of a log. There is an access log and a payload log, but no security log.
 func logFile(log string) string {
 	if log == "security" {
 		return ""
 	}
-	return filepath.Join(theLogs(), log+".log")
+	return filepath.Join("testdata/logs", log+".log")
 }
 
 func TestLogsAreSearched(t *testing.T) {

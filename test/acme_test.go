@@ -359,7 +359,9 @@ func TestCertificatesByACME(t *testing.T) {
 			"--ignore-certificate-errors-spki-list=" + c.pinned, "--dump-dom", "https://api.gateway.test:" + c.secure + "/"}, "hello"},
 	} {
 		testkit.Eventually(t, testkit.Timeout, func() error {
-			out, err := exec.Command(client.name, client.args...).CombinedOutput()
+			cmd := exec.Command(client.name, client.args...)
+			cmd.Env = testkit.OwnHome(t)
+			out, err := cmd.CombinedOutput()
 			if err != nil || !strings.Contains(string(out), client.want) {
 				return fmt.Errorf("%s: %v, %s", client.name, err, out)
 			}

@@ -51,12 +51,13 @@ func instruction(t *testing.T, name string) (words []string) {
 const readOnlyRoot = `
 	root=$0 user=$1; shift
 	cd "$root"; mount --bind . .; mount --bind data data; cd "$root"; mount -o remount,bind,ro .
-	exec chroot "$user" . "$@"`
+	exec chroot ${user:+"$user"} . "$@"`
 
-// asUser returns the option of chroot(1) that changes the user. Without root, the user has no name anyway.
+// asUser returns the option of chroot(1) that changes the user. Without root there is none, because the namespace has
+// only one user.
 func asUser(user string) string {
 	if os.Geteuid() != 0 {
-		return "--groups="
+		return ""
 	}
 	return "--userspec=" + user
 }

@@ -198,6 +198,10 @@ func newDoors(t *testing.T) *doors {
 		map[string]*http.Client{}}
 }
 
+// nginxTempPaths keeps nginx in its own folder. By default, it creates these folders in /var/lib/nginx.
+const nginxTempPaths = "client_body_temp_path body; proxy_temp_path proxy; " +
+	"fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;\n"
+
 func startNginxWith(t *testing.T, text string) *doors {
 	d, dir := newDoors(t), t.TempDir()
 	text = strings.NewReplacer("listen 80", "listen "+d.addresses["http"], "listen 443",
@@ -205,7 +209,7 @@ func startNginxWith(t *testing.T, text string) *doors {
 	for name, text := range map[string]string{
 		"proxy_params": "proxy_set_header Host $http_host;\n",
 		"nginx.conf": "daemon off; master_process off; pid nginx.pid; error_log stderr; events {}\n" +
-			"http { access_log off; client_body_temp_path body; proxy_temp_path proxy;\n" + text + "}\n",
+			"http { access_log off; " + nginxTempPaths + text + "}\n",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -124,7 +124,8 @@ func TestImportFromNginx_MeansTheSame(t *testing.T) {
 		vars[name] = address
 	}
 	testkit.WriteTemplate(t, dir+"/sites.conf", nginxSites, vars)
-	testkit.WriteTemplate(t, dir+"/nginx.conf", "daemon off; pid nginx.pid; error_log stderr; events {}\nhttp { access_log off; include *.conf.d; include sites.conf; }\n", nil)
+	testkit.WriteTemplate(t, dir+"/nginx.conf", "daemon off; pid nginx.pid; error_log stderr; events {}\n"+
+		"http { access_log off; "+nginxTempPaths+"include *.conf.d; include sites.conf; }\n", nil)
 	testkit.Start(t, testkit.Command{Path: "nginx", Args: []string{"-e", "stderr", "-p", dir, "-c", "nginx.conf"}})
 	nginx := "http://" + vars["Listen"].(string)
 

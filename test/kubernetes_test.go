@@ -112,9 +112,9 @@ func TestKubernetesManifest(t *testing.T) {
 // ingress forwards requests as ingress-nginx does by default (its template nginx.tmpl). It is also the service behind
 // the gateway.
 const ingress = `
-daemon off; pid nginx.pid; error_log stderr; events {}
+daemon off; pid nginx.pid; error_log stderr; user root; events {}
 http {
-  access_log off;
+  access_log off; ` + nginxTempPaths + `
   server { listen 127.0.0.1:8000; return 200 "client $http_x_forwarded_for"; }
   server {
     listen 80;
@@ -165,9 +165,9 @@ func service(pods ...*pod) string {
 		endpoints += "server [" + p.address + "]:8080 max_fails=0; "
 	}
 	return `
-daemon off; pid nginx.pid; error_log stderr; events {}
+daemon off; pid nginx.pid; error_log stderr; user root; events {}
 http {
-  access_log off;
+  access_log off; ` + nginxTempPaths + `
   server { listen 127.0.0.1:8000; return 200 "client $http_x_forwarded_for"; }
   upstream pods { ` + endpoints + `}
   server {

@@ -17,7 +17,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -42,17 +41,6 @@ routes: [{path: "/*", service: app, auth: none, cost: 0}]
 // traces is down, and then ends these faults. No request may fail.
 func TestLogsThatCannotBeWrittenCostNoRequest(t *testing.T) {
 	t.Parallel()
-	disk := t.TempDir()
-	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=40m"); err != nil {
-		t.Fatalf("mount a small disk: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(disk, syscall.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
-	filler := filepath.Join(disk, "filler")
-
 	var hangs atomic.Bool
 	heal := make(chan struct{})
 	var loki leakCollector
@@ -70,7 +58,14 @@ func TestLogsThatCannotBeWrittenCostNoRequest(t *testing.T) {
 	app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(app.Close)
 	collectorAddr := testkit.FreeAddr(t)
-	g := testkit.StartGateway(t, logsDrillConfig, map[string]any{"Disk": disk, "Collector": collectorAddr, "Loki": receiver.URL, "Upstream": app.URL})
+	// Only the gateway's mount namespace has the small disk.
+	mountPoint := t.TempDir()
+	command := testkit.Command{Path: "unshare", Args: namespaces("--mount", "sh", "-ec",
+		`mount -t tmpfs -o size=40m tmpfs "$0"; exec "$@"`, mountPoint, testkit.Sluice(t))}
+	g := testkit.StartGatewayWith(t, command, logsDrillConfig,
+		map[string]any{"Disk": mountPoint, "Collector": collectorAddr, "Loki": receiver.URL, "Upstream": app.URL})
+	disk := fmt.Sprintf("/proc/%d/root%s", g.PID(), mountPoint)
+	filler := filepath.Join(disk, "filler")
 
 	agent := strings.Repeat("a long story ", 40)
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}

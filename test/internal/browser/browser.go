@@ -46,7 +46,12 @@ type Size struct{ Width, Height int64 }
 
 // shared is the browser of this test binary. The first page starts it.
 var shared = sync.OnceValues(func() (context.Context, error) {
+	home, err := os.MkdirTemp("", "home")
+	if err != nil {
+		return nil, err
+	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
+		chromedp.Env(testkit.HomeIn(home)...),
 		chromedp.NoSandbox, // tests may run as root
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"),
 	)
@@ -56,6 +61,7 @@ var shared = sync.OnceValues(func() (context.Context, error) {
 		_ = chromedp.Cancel(ctx) // waits until it has ended
 		endBrowser()
 		endAllocator()
+		os.RemoveAll(home)
 	})
 	return ctx, chromedp.Do(ctx)
 })
