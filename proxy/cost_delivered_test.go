@@ -41,6 +41,11 @@ func TestAMeasuredCostThatReachedTheClientStaysCharged(t *testing.T) {
 		"a member that is to come": {"json:rows", 200, `data: {"other":30}` + "\n\n", 0},
 		"reported tokens":          {"usage", 200, opened + text + counts, 50},
 		"generated text":           {"usage", 200, opened + text, 11 + 3},
+		"events of plain text":     {"usage", 200, "data: eleven byte\n\n", 11 + 3},
+		"prose in another member":  {"usage", 200, `data: {"said":"twelve bytes"}` + "\n\n", 11 + 3},
+		"a ping":                   {"usage", 200, `data: {"type":"ping"}` + "\n\n", 0},
+		"an error":                 {"usage", 200, `data: {"error":{"message":"the model is overloaded"}}` + "\n\n", 0},
+		"a filter's verdict":       {"usage", 200, `data: {"model":"","prompt_filter_results":[{"severity":"safe"}]}` + "\n\n", 0},
 		"no text yet":              {"usage", 200, opened, 0},
 	} {
 		for failure, idle := range map[string]string{"falls quiet": "1s", "breaks": "1m"} {

@@ -110,11 +110,11 @@ func (r *Reading) generatedTokens() float64 {
 	return max(float64(b.events), ceilTokens(u.otherBytes))
 }
 
-// hasText reports whether the response has brought generated text. A known format names its model, and has events
-// without text. In any other, all data counts, but comments do not.
+// hasText reports whether the response has brought generated text: in a known member, as prose in another one, or as
+// events that are no JSON. Pings and the events that open a stream have none.
 func (r *Reading) hasText() bool {
 	u, b := &r.usage, &r.body
-	return u.pieces > 0 || (u.model == "" && b.data > 0)
+	return u.pieces > 0 || u.otherBytes > 0 || (b.data > 0 && !b.hasMembers)
 }
 
 // ranNoModel reports whether a response without numbers is known to be the work of no model.
