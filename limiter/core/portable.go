@@ -87,6 +87,22 @@ func (r *PortableRow) Take(termID uint64) Take {
 	}
 }
 
+// Coarsen merges uses that are less than step apart under the youngest of their ages. So they stay in the window less
+// than step longer, and never shorter.
+func (r *PortableRow) Coarsen(step Stamp) {
+	var merged []Uses
+	var oldest Stamp // the age of the first uses in the last of merged
+	for _, u := range r.Uses {
+		if last := len(merged) - 1; last >= 0 && oldest-u.Age < step {
+			merged[last] = Uses{Age: u.Age, N: merged[last].N + u.N}
+			continue
+		}
+		merged = append(merged, u)
+		oldest = u.Age
+	}
+	r.Uses = merged
+}
+
 // TakeOf is what the table knows of an incarnation, as a report that the incarnation would send to an
 // authority that does not know it. The receiver needs no earlier message.
 func (g *Table) TakeOf(now Stamp, l Limit, from Incarnation) Take {

@@ -1,6 +1,38 @@
 package core
 
-import "testing"
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+func TestCoarseUsesNeverLeaveEarlyAndHardlyLate(t *testing.T) {
+	youngerThan := func(uses []Uses, age Stamp) (n int64) {
+		for _, u := range uses {
+			if u.Age < age {
+				n += u.N
+			}
+		}
+		return n
+	}
+	rnd := rand.New(rand.NewPCG(1, 2))
+	for range 100 {
+		var row PortableRow
+		for age := Stamp(200); age >= 0; age -= Stamp(1 + rnd.IntN(20)) {
+			row.Uses = append(row.Uses, Uses{Age: age, N: 1 + rnd.Int64N(9)})
+		}
+		exact, step := slices.Clone(row.Uses), Stamp(1+rnd.IntN(60))
+		row.Coarsen(step)
+		if len(row.Uses) > int(200/step)+1 {
+			t.Fatalf("%d runs are left with a step of %d", len(row.Uses), step)
+		}
+		for age := range Stamp(202) {
+			if got := youngerThan(row.Uses, age); got < youngerThan(exact, age) || got > youngerThan(exact, age+step) {
+				t.Fatalf("%v with a step of %d has %d uses younger than %d: %v", exact, step, got, age, row.Uses)
+			}
+		}
+	}
+}
 
 // All incarnations that have used a key end, one after the other, as in a rolling update. The next authority knows
 // their uses only from a snapshot. At no moment may it count many more than are inside the window.

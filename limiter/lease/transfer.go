@@ -51,6 +51,9 @@ const (
 	// presentMax is how long nodes in touch have to present their rows before others do it for them. A node that
 	// does not reach the authority cannot present them.
 	presentMax = 4 * time.Second
+	// manyRows is the number of rows above which they have far more runs than the log in Redis can keep. Its script
+	// takes long to merge them, and a Redis that is late counts as down, so the node merges them before.
+	manyRows = 16
 )
 
 // done reports whether this node has sent all that it knows in this term.
@@ -139,6 +142,9 @@ func (t *transfer) queueTable(now Instant, k *keyTable) {
 	// Other nodes may have the same rows, but this one cannot rely on them.
 	for _, r := range rows {
 		if t.redisLacks(r) {
+			if len(rows) > manyRows {
+				r.Coarsen(k.limit().core(now).Span / core.MaxRuns)
+			}
 			t.orphans = append(t.orphans, Item{Key: k.key, Limit: k.limit(), Take: r.Take(t.view.termID)})
 		}
 	}
