@@ -15,8 +15,6 @@ const (
 	// drainMargin is the time after node.drain_timeout in which streams can end as their protocol
 	// specifies.
 	drainMargin = 2 * time.Second
-	// predecessorMargin is the time after that in which a predecessor that was draining, too, can exit.
-	predecessorMargin = 3 * time.Second
 )
 
 // drain stops accepting requests and lets those in progress finish, also those of the predecessor. It has its own
@@ -25,9 +23,7 @@ func (a *app) drain(context.Context) error {
 	limit := a.reloader.InForce().Node.DrainTimeout.Std()
 	end := time.AfterFunc(limit, a.gateway.Streams().EndAll)
 	defer end.Stop()
-	whole, cancelWhole := context.WithTimeout(a.draining, limit+drainMargin+predecessorMargin)
-	defer cancelWhole()
-	ctx, cancel := context.WithTimeout(whole, limit+drainMargin)
+	ctx, cancel := context.WithTimeout(a.draining, limit+drainMargin)
 	defer cancel()
 	err := a.listeners.Drain(ctx, min(a.idleGrace, limit/2))
 	a.gateway.Streams().Await(ctx)
@@ -38,6 +34,6 @@ func (a *app) drain(context.Context) error {
 	if a.chain.PredecessorDrains() {
 		a.log.Info("waiting for the predecessor to finish its requests")
 	}
-	a.chain.AwaitPredecessor(whole)
+	a.chain.AwaitPredecessor(a.draining)
 	return err
 }

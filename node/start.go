@@ -38,13 +38,15 @@ func (a *app) awaitPolicies() error {
 // longStartInterval is how often a start that takes long is reported.
 const longStartInterval = 5 * time.Second
 
-// reportLongStart tells the log and the service manager that the node is still loading, until ctx ends.
+// reportLongStart tells the log, health checks and the service manager that the node is still loading, until ctx ends.
 func (a *app) reportLongStart(ctx context.Context) error {
 	for range wait.Ticks(ctx, longStartInterval) {
-		a.log.Info("still loading the policies; requests are served when they are in force")
-		if !a.chain.HasPredecessor() { // otherwise node.upgrade_timeout is the limit
+		if !a.chain.HasPredecessor() { // otherwise that one serves, and node.upgrade_timeout is the limit
+			a.health.Set("starting", errors.New("the node is loading its policies"))
+			a.writePIDFile() // so that sluice drain finds this process
 			upgrade.NotifyStillStarting(a.log, 6*longStartInterval)
 		}
+		a.log.Info("still loading the policies; requests are served when they are in force")
 	}
 	return nil
 }
@@ -91,9 +93,7 @@ func (a *app) startProxy(ctx context.Context) (err error) {
 	}()
 	needsKeys := len(doc.Auth.Issuers)+len(doc.Auth.Logins) > 0
 	a.keysLater = needsKeys && !a.chain.HasPredecessor()
-	if a.keysLater {
-		a.health.Set("keys", errors.New("waiting for the keys of issuers"))
-	} else { // there are none, or the predecessor serves meanwhile
+	if !a.keysLater { // there are none, or the predecessor serves meanwhile
 		a.chain.ReportWaiting("the keys of issuers")
 		a.awaitKeys(ctx)
 	}
@@ -101,6 +101,9 @@ func (a *app) startProxy(ctx context.Context) (err error) {
 		return err
 	}
 	endReports()
+	if a.keysLater {
+		a.health.Set("keys", errors.New("waiting for the keys of issuers"))
+	}
 	if a.chain.HasPredecessor() { // health must be ready for the takeover, which replaces this reason
 		a.health.Set("starting", nil)
 	}

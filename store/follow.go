@@ -58,9 +58,13 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 			failed++
 			r.goOnWithoutDatabase(ctx)
 		}
+		pause := pollBackoff.After(failed + 1)
+		if !r.reported && time.Now().Before(r.first.downAt) {
+			pause = pollInterval // so that a database that starts at the same time is not taken for one that is down
+		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(pollBackoff.After(failed + 1)):
+		case <-time.After(pause):
 		case <-s.wakeup:
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -49,7 +48,7 @@ func TestANodeServesNothingBeforeItsPoliciesAreInForce(t *testing.T) {
 	loading := map[string]string{"EXTEND_TIMEOUT_USEC": "30000000", "STATUS": "loading policies"}
 	stopped := testkit.Start(t, serve)
 	m.wants(loading)
-	stopped.Signal(syscall.SIGTERM)
+	says(t, 0, []string{"drained: "}, "drain", "-c", node.Config)
 	if code := stopped.Wait(testkit.Timeout); code != 0 || strings.Contains(stopped.Output(), `"listening"`) {
 		t.Errorf("a node that is stopped while it loads: exit %d: %s", code, stopped.Output())
 	}
@@ -57,7 +56,9 @@ func TestANodeServesNothingBeforeItsPoliciesAreInForce(t *testing.T) {
 	node.Process = testkit.Start(t, serve)
 	node.WaitOutput(`(?s)still loading.*still loading`, testkit.Timeout+10*time.Second)
 	admin := testkit.NewClient(t, node.AdminURL)
-	admin.Get("/readyz").Want(http.StatusServiceUnavailable)
+	if err := contains(string(admin.Get("/readyz").Want(http.StatusServiceUnavailable).Body), "loading its policies"); err != nil {
+		t.Error(err)
+	}
 	admin.Get("/healthz").Want(http.StatusOK)
 	must.Get(db.Exec("UPDATE pause SET seconds = 0"))
 	if status, _ := p.get(node, "/items/1", "Authorization", p.acme); status != http.StatusForbidden {

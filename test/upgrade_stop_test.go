@@ -73,10 +73,11 @@ func (s *heldService) hold(t *testing.T, gatewayURL string) <-chan int {
 	return status
 }
 
-// A WebSocket keeps the predecessor alive for its drain_timeout. The successor has nothing to wait for but that.
+// A WebSocket keeps the predecessor alive for its drain_timeout, which is much longer than the successor's.
 func TestAProcessThatStopsOutlastsItsPredecessor(t *testing.T) {
 	t.Parallel()
-	g := testkit.StartGateway(t, publicConfig, startHeldService(t).vars())
+	withTimeout := func(d string) string { return strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: "+d, 1) }
+	g := testkit.StartGateway(t, withTimeout("8s"), startHeldService(t).vars())
 	ws, _, err := websocket.Dial(t.Context(), strings.Replace(g.URL, "http", "ws", 1)+"/ws", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +85,7 @@ func TestAProcessThatStopsOutlastsItsPredecessor(t *testing.T) {
 	defer ws.CloseNow()
 	ws.CloseRead(t.Context())
 	upgrade(t, g)
-	g.WriteConfig(t, patientConfig, nil)
+	g.WriteConfig(t, withTimeout("1s"), nil)
 	says(t, 0, nil, "reload", "-c", g.Config)
 
 	says(t, 0, []string{"drained: "}, "drain", "-c", g.Config)

@@ -34,6 +34,7 @@ type Chain struct {
 	streamCounts     atomic.Pointer[map[string]int]
 	tookOver         chan struct{} // closed when this process has taken over and can respond to the predecessor's requests
 	predecessorEnded atomic.Bool   // the predecessor process has ended
+	messages         atomic.Uint64 // counts what the predecessor has sent while it drains
 	requestUpgrade   func()        // called when an operator asked the predecessor for another upgrade
 }
 
@@ -223,6 +224,7 @@ func (c *Chain) ServePredecessor(
 		if err != nil {
 			break
 		}
+		c.messages.Add(1)
 		switch kind {
 		case msgRequest:
 			var text []byte
@@ -251,13 +253,25 @@ func (c *Chain) ServePredecessor(
 	return nil
 }
 
-// AwaitPredecessor waits until the process that this one has replaced has exited, or ctx ends. Call it only after this
-// process has taken over.
+// predecessorSilence is how long a predecessor may send nothing before it counts as hanging. One that drains reports
+// its streams twice a second.
+const predecessorSilence = 10 * time.Second
+
+// AwaitPredecessor waits until the process that this one has replaced has exited or hangs, or ctx ends. That process has
+// its own node.drain_timeout. Call it only after this process has taken over.
 //
 // A process that stops must outlast its predecessor. The predecessor's last requests need its decisions. And until the
 // predecessor exits, this process is its child, so a service manager would not learn that it has ended with success.
 func (c *Chain) AwaitPredecessor(ctx context.Context) {
-	_ = c.upgrades.WaitForParent(ctx) // an error says only that the wait is over
+	for {
+		heard := c.messages.Load()
+		bounded, cancel := context.WithTimeout(ctx, predecessorSilence)
+		err := c.upgrades.WaitForParent(bounded)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) || c.messages.Load() == heard {
+			return
+		}
+	}
 }
 
 // PredecessorDrains reports whether the process that this one replaced still runs.
