@@ -18,8 +18,8 @@ func TestCoarseUsesNeverLeaveEarlyAndHardlyLate(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for range 100 {
 		var row PortableRow
-		for age := Stamp(200); age >= 0; age -= Stamp(1 + rnd.IntN(20)) {
-			row.Uses = append(row.Uses, Uses{Age: age, N: 1 + rnd.Int64N(9)})
+		for age := 200; age >= 0; age -= 1 + rnd.IntN(20) {
+			row.Uses = append(row.Uses, Uses{Age: Stamp(age), N: 1 + rnd.Int64N(9)})
 		}
 		exact, step := slices.Clone(row.Uses), Stamp(1+rnd.IntN(60))
 		row.Coarsen(step)
