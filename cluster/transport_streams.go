@@ -93,9 +93,9 @@ func (t *socketTransport) count(s *stream, n int) error {
 	return nil
 }
 
-// victim returns the stream to close when the streams together have delivered too much: the oldest large one, and one of
-// a member only if there is no other. A real message is complete in a moment, so the oldest is one that stalls. Closing
-// the newest instead would let whoever fills the limit keep all others out. The caller holds mu.
+// victim returns the stream to close when the streams together have delivered too much: the oldest large one, and one
+// of a member only if there is no other. A real message is complete in a moment, so the oldest is one that stalls.
+// Closing the newest instead would let whoever fills the limit keep all others out. The caller holds mu.
 func (t *socketTransport) victim() (found *stream) {
 	for s := range t.conns {
 		switch {

@@ -222,8 +222,9 @@ func (c *leaseClient) send() {
 		}
 	}
 	for _, quota := range c.node.TooLarge() {
-		c.tooLargeLog.Warn(c.options.Logger, "so many processes have used a quota that its counts do not fit into a message; "+
-			"with limits.partition strict it is closed, otherwise some of its uses may be forgotten",
+		c.tooLargeLog.Warn(c.options.Logger,
+			"so many processes have used a quota that its counts do not fit into a message; "+
+				"with limits.partition strict it is closed, otherwise some of its uses may be forgotten",
 			slog.Int64("limit", quota.Limit.Tokens), slog.String("window", quota.Limit.Window.String()),
 			slog.Int("processes", quota.Rows))
 	}

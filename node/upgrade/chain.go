@@ -257,8 +257,8 @@ func (c *Chain) ServePredecessor(
 // its streams twice a second.
 const predecessorSilence = 10 * time.Second
 
-// AwaitPredecessor waits until the process that this one has replaced has exited or hangs, or ctx ends. That process has
-// its own node.drain_timeout. Call it only after this process has taken over.
+// AwaitPredecessor waits until the process that this one has replaced has exited or hangs, or ctx ends. That process
+// has its own node.drain_timeout. Call it only after this process has taken over.
 //
 // A process that stops must outlast its predecessor. The predecessor's last requests need its decisions. And until the
 // predecessor exits, this process is its child, so a service manager would not learn that it has ended with success.

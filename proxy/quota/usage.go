@@ -12,7 +12,7 @@ import (
 // an hour that is closed.
 //
 // A request has up to two costs: the one that its response has reported, and a fixed one that the quota has taken.
-// They are billed if the request was served. The first is also billed if the request failed after it had been delivered.
+// They are billed if the request was served. The reported one is also billed if it reached the client before a failure.
 func (r *Receipt) countUsage() {
 	rec := r.record
 	quotaUnit := r.limits.units[tenantLimitName].Name
