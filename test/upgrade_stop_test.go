@@ -76,7 +76,9 @@ func (s *heldService) hold(t *testing.T, gatewayURL string) <-chan int {
 // A WebSocket keeps the predecessor alive for its drain_timeout, which is much longer than the successor's.
 func TestAProcessThatStopsOutlastsItsPredecessor(t *testing.T) {
 	t.Parallel()
-	withTimeout := func(d string) string { return strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: "+d, 1) }
+	withTimeout := func(d string) string {
+		return strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: "+d, 1)
+	}
 	g := testkit.StartGateway(t, withTimeout("8s"), startHeldService(t).vars())
 	ws, _, err := websocket.Dial(t.Context(), strings.Replace(g.URL, "http", "ws", 1)+"/ws", nil)
 	if err != nil {
