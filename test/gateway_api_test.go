@@ -145,6 +145,15 @@ func TestGatewayAPI(t *testing.T) {
 		t.Errorf("with one of two backends missing: %v, want about as many 200 as 500", statuses)
 	}
 
+	// The start ends with a translation, which a cooldown may delay. It is over when a later change is in force.
+	api.apply(`
+httproutes/later:
+  spec:
+    parentRefs: [{kind: Gateway, name: edge}]
+    rules: [{matches: [{path: {value: /later}}], backendRefs: [{kind: Service, name: shop, port: 80}]}]
+`)
+	testkit.Await(t, "the later route", func() bool { return client.Get("/later").Status == 200 })
+
 	// A pod goes while it has a request.
 	admin := testkit.NewClient(t, g.AdminURL)
 	operator := testkit.Bearer(operatorOfMock)
