@@ -29,6 +29,7 @@
 //
 // # What it does not do
 //
-// It reserves no port: [FreeAddr] finds a free port outside the range that the kernel uses for outgoing connections,
-// and the caller has to listen on it. Unit tests use testing/synctest and httptest instead of this package.
+// It reserves a port only against other tests: [FreeAddr] finds a free port outside the range that the kernel uses for
+// outgoing connections, and the caller has to listen on it. Unit tests use testing/synctest and httptest instead of
+// this package.
 package testkit

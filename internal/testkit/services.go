@@ -6,15 +6,11 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"sync"
-	"syscall"
 	"testing"
 	"text/template"
 	"time"
@@ -25,55 +21,6 @@ import (
 // startGrace is how long a service may take to become ready. Several test packages may share two cores, and on a busy
 // machine even a Python interpreter takes half a minute.
 const startGrace = 2 * time.Minute
-
-// Ports are below the range of outgoing connections (from 32768, ip_local_port_range), so that no client of another
-// test gets the same port.
-const (
-	firstPort = 20000
-	lastPort  = 32000
-)
-
-var ports struct {
-	sync.Mutex
-	given map[int]bool
-}
-
-// FreeAddr returns an address on 127.0.0.1 whose port is free for TCP and UDP. It returns each port once in a test
-// binary.
-func FreeAddr(t testing.TB) string {
-	t.Helper()
-	ports.Lock()
-	defer ports.Unlock()
-	if ports.given == nil {
-		ports.given = make(map[int]bool)
-	}
-	for range 1000 {
-		port := firstPort + rand.IntN(lastPort-firstPort)
-		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-		if !ports.given[port] && isFree(addr) {
-			ports.given[port] = true
-			return addr
-		}
-	}
-	t.Fatal("testkit: no free port")
-	return ""
-}
-
-func isFree(addr string) bool {
-	// A process that is forked meanwhile would hold the port until it executes its program.
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		return false
-	}
-	defer l.Close()
-	c, err := net.ListenPacket("udp", addr)
-	if err != nil {
-		return false
-	}
-	return c.Close() == nil
-}
 
 // WaitReady waits until GET of the URL returns 200. It fails when the process has ended.
 func (p *Process) WaitReady(url string) {
