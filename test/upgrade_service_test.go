@@ -151,11 +151,16 @@ func TestUnitFile(t *testing.T) {
 	if err := os.WriteFile(unit, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("systemd-analyze", "--man=no", "verify", unit).CombinedOutput(); err != nil || len(bytes.TrimSpace(out)) > 0 {
+	analyze := func(args ...string) ([]byte, error) {
+		const withOwnRun = `mount -t tmpfs tmpfs /run; exec systemd-analyze "$@"` // as root, it writes to /run/systemd
+		shell := namespaces("--mount", "sh", "-ec", withOwnRun, "sh")
+		return exec.Command("unshare", append(shell, args...)...).CombinedOutput()
+	}
+	if out, err := analyze("--man=no", "verify", unit); err != nil || len(bytes.TrimSpace(out)) > 0 {
 		t.Errorf("%v\n%s", err, out)
 	}
 	// The scale is 0 to 100, and 100 means no protection.
-	if out, err := exec.Command("systemd-analyze", "security", "--offline=true", "--threshold=25", unit).CombinedOutput(); err != nil {
+	if out, err := analyze("security", "--offline=true", "--threshold=25", unit); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -60,8 +60,11 @@ func wellFormed(r *Request) error {
 		if err != nil {
 			return err
 		}
-		_, err = multipart.NewReader(bytes.NewReader(r.Body), params["boundary"]).ReadForm(1 << 20)
-		return err
+		form, err := multipart.NewReader(bytes.NewReader(r.Body), params["boundary"]).ReadForm(1 << 20)
+		if err != nil {
+			return err
+		}
+		return form.RemoveAll() // large parts are in temporary files
 	}
 	return nil
 }
