@@ -79,6 +79,23 @@ type recovered struct {
 	atNS int64 // of the last record, MonoNS
 }
 
+// replayRuns is the size of a log while it is replayed. With [core.MaxRuns] it would merge other runs than the original
+// did, so uses that had left the window before the crash could count again after it.
+const replayRuns = 4 * core.MaxRuns
+
+// shrink gives the log the size of every other log.
+func (r *recovered) shrink() {
+	runs := r.log.Runs()
+	if cap(runs) <= core.MaxRuns {
+		return
+	}
+	var small core.Log
+	for _, run := range runs {
+		small.Add(run.At, run.N, core.MaxRuns)
+	}
+	r.log = small
+}
+
 // frameSpan is longer than the time between the first and the last record of a frame.
 const frameSpan = 5 * journal.Patience
 
@@ -180,7 +197,7 @@ func (r *recovery) records(b []byte) error {
 		known.rule = rule
 		known.full = full
 		known.held = int64(held)
-		known.log.Add(core.Stamp(stamp)+ticks, uint32(uses), core.MaxRuns)
+		known.log.Add(core.Stamp(stamp)+ticks, uint32(uses), replayRuns)
 	}
 	if in.Bad() {
 		return errFormat
@@ -197,6 +214,7 @@ func (r *recovery) apply() {
 		if b.rule.fixed {
 			b.log.Expire(tick, b.rule.limit.Span)
 		}
+		b.shrink()
 		if b.held > 0 {
 			b.log.Add(tick+1, uint32(b.held), core.MaxRuns)
 			writtenOff[key] = b

@@ -15,7 +15,6 @@ import (
 	"sluice/conf"
 	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
-	"sluice/limiter/core"
 	"sluice/limiter/journal"
 	"sluice/limiter/journal/journaltest"
 )
@@ -158,13 +157,6 @@ func TestCrashesGiveNothingAway(t *testing.T) {
 				most := max(1, c.limit.Requests/100)
 				if more := writtenOff() - writtenOffBefore; more > most {
 					t.Fatalf("crash %d wrote off %d of %d", crashes, more, c.limit.Requests)
-				}
-				// A full log merges its runs, and a recovered one merges others than the original did. So its oldest run
-				// can leave a little later. That is the accuracy of every log, and no cost of the crash.
-				twoRuns := 2 * time.Duration(c.limit.Per) / core.MaxRuns
-				after := p.Usage(r, p.KeyString(r, "acme"))
-				if after.Used-before > most && after.ResetAfter <= twoRuns {
-					u.ns.Add(int64(after.ResetAfter))
 				}
 				lost := used() - before
 				worst = max(worst, lost)
