@@ -25,7 +25,7 @@ import (
 // TestDemoDoesWhatItPrints runs the demo, and then each command that it prints in a shell.
 func TestDemoDoesWhatItPrints(t *testing.T) {
 	dir := t.TempDir()
-	demo := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"demo", "--redis", "off", "--dir", dir, "--port-base", strconv.Itoa(freePorts(t, 11))}})
+	demo := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"demo", "--redis", "off", "--dir", dir, "--port-base", strconv.Itoa(testkit.FreePorts(t, 11))}})
 	demo.WaitOutput("Ctrl-C stops everything", time.Minute)
 	var file struct {
 		Steps []struct{ Title, Command, Expect string }
@@ -157,7 +157,7 @@ func pidOf(t *testing.T, path string) int {
 }
 
 func TestDemoSaysWhichPortsAreTaken(t *testing.T) {
-	base := freePorts(t, 11)
+	base := testkit.FreePorts(t, 11)
 	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(base+1))
 	if err != nil {
 		t.Fatal(err)
@@ -167,35 +167,4 @@ func TestDemoSaysWhichPortsAreTaken(t *testing.T) {
 	if err == nil || !strings.Contains(string(out), "port "+strconv.Itoa(base+1)) || !strings.Contains(string(out), "--port-base") {
 		t.Errorf("%v: %s", err, out)
 	}
-}
-
-// freePorts finds n ports in a row that are free.
-func freePorts(t *testing.T, n int) int {
-	t.Helper()
-	for range 100 {
-		_, text, err := net.SplitHostPort(testkit.FreeAddr(t))
-		if err != nil {
-			t.Fatal(err)
-		}
-		base, err := strconv.Atoi(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if rowIsFree(base, n) {
-			return base
-		}
-	}
-	t.Fatal("no free ports in a row")
-	return 0
-}
-
-func rowIsFree(base, n int) bool {
-	for i := range n {
-		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(base+i))
-		if err != nil {
-			return false
-		}
-		l.Close()
-	}
-	return true
 }

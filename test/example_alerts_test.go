@@ -16,7 +16,7 @@ func TestTheAlertsExample(t *testing.T) {
 	t.Parallel()
 	dir := testkit.Example(t, "alerts", "try", "sluice.yaml", "receiver.py")
 	try := testkit.Start(t, testkit.Command{
-		Path: filepath.Join(dir, "try"), Dir: dir, Env: []string{"SLUICE=" + testkit.Sluice(t), "PORT=" + strconv.Itoa(freePorts(t, 4))},
+		Path: filepath.Join(dir, "try"), Dir: dir, Env: []string{"SLUICE=" + testkit.Sluice(t), "PORT=" + strconv.Itoa(testkit.FreePorts(t, 4))},
 	})
 	if code := try.Wait(testkit.Timeout); code != 0 {
 		t.Fatalf("exit code %d", code)

@@ -20,7 +20,7 @@ import (
 func TestTheClusterExample(t *testing.T) {
 	t.Parallel()
 	dir := testkit.Example(t, "cluster", "up", "sluice.yaml")
-	base := freePorts(t, 11)
+	base := testkit.FreePorts(t, 11)
 	up := testkit.Start(t, testkit.Command{
 		Path: filepath.Join(dir, "up"), Dir: dir, Env: []string{"SLUICE=" + testkit.Sluice(t), "PORT=" + strconv.Itoa(base)},
 	})

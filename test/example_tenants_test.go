@@ -16,7 +16,7 @@ func TestTheTenantsExample(t *testing.T) {
 	t.Parallel()
 	dir := testkit.Example(t, "tenants", "try", "sluice.yaml", "policies.yaml")
 	try := testkit.Start(t, testkit.Command{
-		Path: filepath.Join(dir, "try"), Dir: dir, Env: []string{"SLUICE=" + testkit.Sluice(t), "PORT=" + strconv.Itoa(freePorts(t, 3))},
+		Path: filepath.Join(dir, "try"), Dir: dir, Env: []string{"SLUICE=" + testkit.Sluice(t), "PORT=" + strconv.Itoa(testkit.FreePorts(t, 3))},
 	})
 	if code := try.Wait(testkit.Timeout); code != 0 {
 		t.Fatalf("exit code %d", code)

@@ -139,7 +139,7 @@ func TestScreenshotsOfStates(t *testing.T) {
 // startDemo runs a demo until the test ends, and returns its folder when the demo has some traffic.
 func startDemo(t *testing.T) string {
 	dir := t.TempDir()
-	demo := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"demo", "--redis", "off", "--dir", dir, "--port-base", strconv.Itoa(freePorts(t, 11))}})
+	demo := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"demo", "--redis", "off", "--dir", dir, "--port-base", strconv.Itoa(testkit.FreePorts(t, 11))}})
 	demo.WaitOutput("Ctrl-C stops everything", time.Minute)
 	return dir
 }

@@ -32,24 +32,37 @@ var ports portPool
 // one of the test binaries that run at the same time.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
-	addr, ok := ports.take()
-	if !ok {
-		t.Fatal("testkit: no free port")
-	}
-	return addr
+	return loopback(FreePorts(t, 1))
 }
 
-func (p *portPool) take() (addr string, ok bool) {
+// FreePorts returns the first of n consecutive ports, each of which is like that of [FreeAddr]. Use it for a program
+// that derives its ports from one: the port after that of FreeAddr belongs to another test.
+func FreePorts(t testing.TB, n int) int {
+	t.Helper()
+	first, ok := ports.take(n)
+	if !ok {
+		t.Fatalf("testkit: no %d consecutive ports are free", n)
+	}
+	return first
+}
+
+// take returns the first of n consecutive free ports.
+func (p *portPool) take(n int) (first int, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for p.next < p.end || p.takeBlock() {
-		addr = loopback(p.next)
-		p.next++
-		if isFree(addr) {
-			return addr, true
+	for found := 0; found < n; p.next++ {
+		if p.next == p.end {
+			if !p.takeBlock() {
+				return 0, false
+			}
+			found = 0
+		}
+		found++
+		if !isFree(loopback(p.next)) {
+			found = 0
 		}
 	}
-	return "", false
+	return p.next - n, true
 }
 
 // takeBlock takes a random block that no pool has, and reports whether there was one.

@@ -4,7 +4,7 @@ import "testing"
 
 // Each pool stands for a test binary. Two random choices of so many ports would have about 20 in common.
 func TestPoolsShareNoPort(t *testing.T) {
-	given := map[string]bool{}
+	given := map[int]bool{}
 	for range 2 {
 		var pool portPool
 		t.Cleanup(func() {
@@ -12,12 +12,18 @@ func TestPoolsShareNoPort(t *testing.T) {
 				mark.Close()
 			}
 		})
-		for range 500 {
-			addr, ok := pool.take()
-			if !ok || given[addr] {
-				t.Fatalf("after %d addresses: got %q, want a new one", len(given), addr)
+		for i := range 90 {
+			n := 1 + i%11
+			first, ok := pool.take(n)
+			if !ok {
+				t.Fatalf("no %d ports after %d", n, len(given))
 			}
-			given[addr] = true
+			for port := first; port < first+n; port++ {
+				if given[port] || !isFree(loopback(port)) {
+					t.Fatalf("port %d was given before, or is in use", port)
+				}
+				given[port] = true
+			}
 		}
 	}
 }
