@@ -11,7 +11,7 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 REPOSITORY := git.example/sluice
 PREFIX  ?= /usr/local
 DIST    := out/dist
-MODULES := admin/ui/node_modules/.package-lock.json
+MODULES := node/admin/ui/node_modules/.package-lock.json
 K6      := $(BIN)/k6
 FUZZTIME ?= 20s
 DEMO_FLAGS ?=
@@ -50,7 +50,7 @@ dist: dist-amd64 dist-arm64 ## Build packages, archives, OCI images, bills of ma
 # The times of all files are that of the commit, so that the same commit gives the same files.
 dist-%: export SOURCE_DATE_EPOCH = $(shell git log -1 --format=%ct)
 dist-%: build $(MODULES)
-	$(GO) build -C tools -o $(CURDIR)/$(BIN)/dist ./dist
+	$(GO) build -C test/tools -o $(CURDIR)/$(BIN)/dist ./dist
 	rm -rf $(DIST)/$* $(DIST)/*-$*.*
 	GOARCH=$* $(RELEASE) -o $(DIST)/$*/sluice ./cmd/sluice
 	PREFIX=/usr DESTDIR=$(DIST)/$*/package deploy/install.sh $(DIST)/$*/sluice $(BIN)/sluice
@@ -96,8 +96,8 @@ conformance-drills: tested ## In such a cluster: the chart's rights and policies
 	$(IN_CLUSTER) -skip TestConformance .
 
 # The node modules of the web UI, in the versions of its lock file.
-$(MODULES): admin/ui/package.json admin/ui/package-lock.json
-	npm ci --prefix admin/ui --no-audit --no-fund
+$(MODULES): node/admin/ui/package.json node/admin/ui/package-lock.json
+	npm ci --prefix node/admin/ui --no-audit --no-fund
 	@touch $@
 
 .PHONY: modules
@@ -105,25 +105,25 @@ modules: $(MODULES)
 
 .PHONY: ui
 ui: $(MODULES) ## Build the web UI's types and bundle from its sources (needs Node; make build does not).
-	$(GO) run -C tools ./ui
-	cd admin/ui && node_modules/.bin/tsc --noEmit
+	$(GO) run -C test/tools ./ui
+	cd node/admin/ui && node_modules/.bin/tsc --noEmit
 
 .PHONY: screenshots
 screenshots: tested $(MODULES) ## Screenshots of every page of the web UI, light and dark, desktop and phone, in out/screenshots; PAGES="overview tenants" for some.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration screenshots' -count=1 -run 'Screenshots|UIJobs' .
 
-SITE_MODULES := tools/site/node_modules/.package-lock.json
-$(SITE_MODULES): tools/site/package.json tools/site/package-lock.json
-	npm ci --prefix tools/site --ignore-scripts --no-audit --no-fund
+SITE_MODULES := test/tools/site/node_modules/.package-lock.json
+$(SITE_MODULES): test/tools/site/package.json test/tools/site/package-lock.json
+	npm ci --prefix test/tools/site --ignore-scripts --no-audit --no-fund
 	@touch $@
 
 .PHONY: site
 site: $(SITE_MODULES) ## Build the manual as a static site with search in out/site (needs Node). A dead link fails the build.
-	tools/site/node_modules/.bin/vitepress build tools/site --outDir $(CURDIR)/out/site
+	test/tools/site/node_modules/.bin/vitepress build test/tools/site --outDir $(CURDIR)/out/site
 
 .PHONY: site-preview
 site-preview: site ## Build the site, and serve it at http://127.0.0.1:4173.
-	tools/site/node_modules/.bin/vite preview --outDir $(CURDIR)/out/site --host 127.0.0.1 --port 4173
+	test/tools/site/node_modules/.bin/vite preview --outDir $(CURDIR)/out/site --host 127.0.0.1 --port 4173
 
 .PHONY: demo
 demo: build ## Run a gateway, an upstream and a token issuer on this machine; Ctrl-C stops all.
@@ -172,12 +172,12 @@ unit: unit-race unit-plain unit-computing ## All unit tests: under the race dete
 PACKAGES := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
 # The tests of these packages compute in one goroutine. The race detector would find nothing, and take ten times as long.
-COMPUTING := ./loadtest/sim ./waf/crs ./internal/testkit/benign ./limiter/core ./limiter/lease ./conf ./importer/... \
-  ./kube/translate ./proxy/router ./telemetry/redact ./waf/prefilter ./waf/transform ./internal/archtest
+COMPUTING := ./loadtest/sim ./waf/crs ./internal/testkit/benign ./limiter/core ./limiter/lease ./conf ./cmd/importer/... \
+  ./node/kube/translate ./proxy/router ./telemetry/redact ./waf/prefilter ./waf/transform ./internal/archtest
 
 # tests-in PATTERN,PACKAGES: the arguments of go test for the tests in the files of these packages that match a pattern.
 # A test thus states in its own file how it must run. internal/archtest checks that every test runs in some target.
-files-with = $(filter %_test.go,$(shell git grep -lE '$(1)' -- $(foreach p,$(subst /...,,$(2)),'$(p)') ':!test' ':!tools'))
+files-with = $(filter %_test.go,$(shell git grep -lE '$(1)' -- $(foreach p,$(subst /...,,$(2)),'$(p)') ':!test'))
 tests-of = -run '^($(shell grep -ohE '^func Test[[:alnum:]_]+' $(1) | cut -c 6- | sort -u | paste -sd '|' -))$$' \
   $(sort $(addprefix ./,$(dir $(1))))
 tests-in = $(call tests-of,$(call files-with,$(1),$(2)))
@@ -197,7 +197,7 @@ unit-plain:
 .PHONY: unit-computing
 unit-computing:
 	$(GO) test -vet=off -timeout 30m -shuffle=$(SHUFFLE) $(COMPUTING)
-	$(GO) test -C tools -vet=off ./...
+	$(GO) test -C test/tools -vet=off ./...
 
 .PHONY: sim
 sim: ## Simulate SEEDS (2000) schedules of faults and as many lives of a cluster, and check every decision.
@@ -242,12 +242,12 @@ released: tested ## Play generated scripts for SECONDS (600) with each release a
 
 .PHONY: ledger
 ledger: tested ## Play MONTHS (200) generated months of usage and billing from SEED on, and check every invoice; then generated customers on three nodes.
-	$(GO) test -count=1 -timeout 0 -run Ledger ./accounting -months $(or $(MONTHS),200) -scenes 60 -seed $(SEED) $(LEDGER_FLAGS)
+	$(GO) test -count=1 -timeout 0 -run Ledger ./tenant/consumption -months $(or $(MONTHS),200) -scenes 60 -seed $(SEED) $(LEDGER_FLAGS)
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -timeout 0 -run CustomersPay . -ledger-steps 600 -ledger-seed $(SEED)
 
 .PHONY: failovers
 failovers: ## Play FAILOVERS (100) failovers of PostgreSQL that lose writes, and check what every node enforces.
-	$(GO) test -count=1 -timeout 0 -run Failovers ./store -failovers $(or $(FAILOVERS),100) -failover-seed $(SEED)
+	$(GO) test -count=1 -timeout 0 -run Failovers ./tenant/store -failovers $(or $(FAILOVERS),100) -failover-seed $(SEED)
 
 .PHONY: k6-test
 k6-test: tested $(K6) ## Test the k6 scripts against good and bad gateways. make test leaves them out, because k6 takes minutes to build.
@@ -301,7 +301,7 @@ vet:
 	CGO_ENABLED=1 $(GO) vet -race $(RACE_GCFLAGS) -tags '$(TAGS)' ./...
 
 # The integration tests and the tools are modules of their own, so that go.mod has only what the product needs.
-HELPERS := test tools
+HELPERS := test test/tools
 
 .PHONY: tidy
 tidy: ## Tidy go.mod, and carry its versions over to the modules of the tests and tools.
@@ -309,7 +309,7 @@ tidy: ## Tidy go.mod, and carry its versions over to the modules of the tests an
 
 .PHONY: lint-helpers
 lint-helpers:
-	staticcheck=$$($(GO) tool -C tools -n staticcheck); for module in $(HELPERS); do \
+	staticcheck=$$($(GO) tool -C test/tools -n staticcheck); for module in $(HELPERS); do \
 	  (cd $$module && $(GO) vet -tags '$(TAGS)' ./... && $$staticcheck -tags '$(TAGS)' ./... && $(GO) mod tidy -diff); done
 
 # Without optimisation, this takes half the time.
@@ -317,8 +317,8 @@ lint-helpers:
 lint-macos:
 	GOOS=darwin GOARCH=arm64 $(GO) build '-gcflags=all=-N -l -dwarf=false' -o /dev/null ./cmd/sluice
 
-# deadcode sees one module, and tools/ui calls these functions.
-FOR_TOOLS := ^admin/.* func: (Document|SelfServiceDocument|HandlerOf)$$
+# deadcode sees one module, and test/tools/ui calls these functions.
+FOR_TOOLS := ^node/admin/.* func: (Document|SelfServiceDocument|HandlerOf)$$
 
 .PHONY: formatted
 formatted:
@@ -326,8 +326,8 @@ formatted:
 
 .PHONY: lint-go
 lint-go: vet formatted
-	staticcheck=$$($(GO) tool -C tools -n staticcheck); CGO_ENABLED=1 GOFLAGS="$$GOFLAGS -race $(RACE_GCFLAGS)" $$staticcheck -tags '$(TAGS)' ./...
-	@deadcode=$$($(GO) tool -C tools -n deadcode); dead=$$($$deadcode -tags drill ./...); \
+	staticcheck=$$($(GO) tool -C test/tools -n staticcheck); CGO_ENABLED=1 GOFLAGS="$$GOFLAGS -race $(RACE_GCFLAGS)" $$staticcheck -tags '$(TAGS)' ./...
+	@deadcode=$$($(GO) tool -C test/tools -n deadcode); dead=$$($$deadcode -tags drill ./...); \
 	  dead=$$(grep -vE '^(internal/testkit|cluster/simnet|loadtest/sim|loadtest/limits/life)/|/(issuer|provider|journal|redis|conf)test/|$(FOR_TOOLS)' <<<"$$dead" || true); \
 	  test -z "$$dead" || { echo "only tests call:"; echo "$$dead"; exit 1; }
 	$(GO) test -vet=off -count=1 ./internal/archtest
@@ -336,9 +336,9 @@ lint-go: vet formatted
 
 .PHONY: lint-ui
 lint-ui: $(MODULES)
-	cd admin/ui && node_modules/.bin/tsc --noEmit && node_modules/.bin/eslint --max-warnings 0 .
-	admin/ui/node_modules/.bin/eslint --max-warnings 0 --config loadtest/k6/eslint.config.js loadtest/k6
-	$(GO) run -C tools ./ui -check
+	cd node/admin/ui && node_modules/.bin/tsc --noEmit && node_modules/.bin/eslint --max-warnings 0 .
+	node/admin/ui/node_modules/.bin/eslint --max-warnings 0 --config loadtest/k6/eslint.config.js loadtest/k6
+	$(GO) run -C test/tools ./ui -check
 
 .PHONY: fmt
 fmt: ## Format all Go files.
@@ -346,7 +346,7 @@ fmt: ## Format all Go files.
 
 .PHONY: bench
 bench: ## Benchmarks of the hot path: ns/op, B/op, allocs/op.
-	$(GO) test -run '^$$' -bench . -benchmem ./auth ./limiter/... ./telemetry ./proxy/... ./wire/...
+	$(GO) test -run '^$$' -bench . -benchmem ./tenant/auth ./limiter/... ./telemetry ./proxy/...
 
 .PHONY: overhead
 overhead: ## CPU time per request with and without logs, metrics, live series and traces of 1 %, in one run.

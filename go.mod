@@ -5,7 +5,7 @@ go 1.26.8
 // Old CAs wrote such numbers. They say nothing about trust, and OpenSSL accepts them.
 godebug x509negativeserial=1
 
-ignore ./admin/ui/node_modules
+ignore ./node/admin/ui/node_modules
 
 require (
 	cel.dev/cel-go v0.33.4

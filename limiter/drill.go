@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/internal/decisionlog"
 	"sluice/limiter/core"
+	"sluice/loadtest/limits/decisionlog"
 )
 
 // drill says that this binary takes part in drills. It writes its decisions to a file, for the oracle of

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"time"
 
+	"sluice/proxy/wire/connlimit"
 	"sluice/telemetry"
-	"sluice/wire/connlimit"
 )
 
 // Limits of the admin listener. Its connections use file descriptors that the clients' listeners leave

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"maps"
 
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // changedRules returns the conditions of alert rules by name after some objects have changed, or all. A rule that

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"testing"
 
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 func TestAlertRulesArePassedOnWhole(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"sluice/alert"
 	"sluice/cluster"
 	"sluice/internal/resources"
+	"sluice/telemetry/alert"
 	"sluice/telemetry/series"
 	"sluice/waf/bans"
 )

@@ -9,15 +9,15 @@ import (
 	"sync"
 	"time"
 
-	"sluice/admin"
-	"sluice/alert"
 	"sluice/cluster"
 	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/node/admin"
 	"sluice/node/view"
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/telemetry/alert"
 	"sluice/telemetry/series"
+	"sluice/tenant/store"
 )
 
 // alerts connects the alert evaluator with the configuration, the cluster and this node's state. It

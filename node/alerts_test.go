@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"sluice/alert"
+	"sluice/telemetry/alert"
 	"sluice/telemetry/series"
 )
 

@@ -8,16 +8,12 @@ import (
 	"net/http"
 	"time"
 
-	"sluice/accounting"
-	"sluice/accounting/notices"
-	"sluice/admin"
-	"sluice/auth"
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/clock"
 	"sluice/internal/task"
 	"sluice/limiter"
-	"sluice/login"
+	"sluice/node/admin"
 	"sluice/node/member"
 	"sluice/node/policies"
 	"sluice/node/reload"
@@ -28,10 +24,14 @@ import (
 	"sluice/proxy"
 	"sluice/proxy/firewall"
 	"sluice/proxy/upstream"
-	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/lastseen"
 	"sluice/telemetry/trace"
+	"sluice/tenant/auth"
+	"sluice/tenant/consumption"
+	"sluice/tenant/consumption/notices"
+	"sluice/tenant/login"
+	"sluice/tenant/store"
 	"sluice/waf/bans"
 	"sluice/waf/detector"
 	"sluice/waf/event"
@@ -72,7 +72,7 @@ type app struct {
 	clock        clock.Clock
 	databases    store.Pools // shared by policies and meter
 	policies     *policies.Policies
-	meter        *accounting.Meter // nil: usage is off
+	meter        *consumption.Meter // nil: usage is off
 	logins       *login.Service
 	oidc         *signin.Operators
 	traffic      *view.Traffic

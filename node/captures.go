@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"sluice/admin"
 	"sluice/conf"
+	"sluice/node/admin"
 	"sluice/telemetry/payload"
 )
 

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"os"
 
-	"sluice/admin"
 	"sluice/conf"
 	"sluice/internal/atomicfile"
+	"sluice/node/admin"
 )
 
 // openDataDir creates the data directory, readable only by its owner. An existing directory keeps its mode,

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/admin"
+	"sluice/node/admin"
 	"sluice/waf/crs"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/wait"
-	"sluice/kube"
+	"sluice/node/kube"
 	"sluice/telemetry"
 )
 

@@ -3,8 +3,8 @@ package node
 import (
 	"strconv"
 
-	"sluice/admin"
 	"sluice/limiter/redis"
+	"sluice/node/admin"
 	"sluice/telemetry"
 )
 

@@ -3,10 +3,10 @@ package node
 import (
 	"net/http"
 
-	"sluice/admin"
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/limiter"
+	"sluice/node/admin"
 	"sluice/proxy"
 )
 

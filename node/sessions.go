@@ -7,8 +7,8 @@ import (
 
 	"sluice/cluster/query"
 	"sluice/conf"
-	"sluice/login"
-	"sluice/login/session"
+	"sluice/tenant/login"
+	"sluice/tenant/login/session"
 )
 
 // newLogins opens the sessions of browsers, those of users and of operators, and connects them with the cluster.

@@ -3,12 +3,12 @@ package node
 import (
 	"time"
 
-	"sluice/admin"
-	"sluice/auth"
 	"sluice/limiter"
+	"sluice/node/admin"
 	"sluice/node/upgrade"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
 )
 
 // status is the response of GET /api/v1/status.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
-	"sluice/accounting"
-	"sluice/alert"
 	"sluice/conf"
 	"sluice/node/policies"
 	"sluice/telemetry"
+	"sluice/telemetry/alert"
 	"sluice/telemetry/usage"
+	"sluice/tenant/consumption"
 )
 
 // newMeter builds what keeps usage, and returns the counter for requests. It returns nil when usage is off, or has no
@@ -20,7 +20,7 @@ func (a *app) newMeter(doc *conf.Document) *usage.Counter {
 	}
 	counter := usage.NewCounter(a.metrics.Stripes())
 	var err error
-	a.meter, err = accounting.New(accounting.Options{
+	a.meter, err = consumption.New(consumption.Options{
 		Counter: counter, Node: doc.Node, URL: policies.UsageURL(doc), Member: a.gossip, Health: a.health, Log: a.log,
 		Pools: &a.databases, Clock: a.clock,
 		Config: func() *conf.Document { return a.reloader.InForce() }, // the reloader is made later

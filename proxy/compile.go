@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/proxy/authz"
 	"sluice/proxy/ban"
@@ -26,6 +25,7 @@ import (
 	"sluice/proxy/transform"
 	"sluice/proxy/validate"
 	"sluice/proxy/weblogin"
+	"sluice/tenant/auth"
 )
 
 // compiler turns a document into a snapshot and collects the problems.

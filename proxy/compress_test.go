@@ -13,8 +13,8 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
+	"sluice/proxy/wire/coding"
 	"sluice/telemetry/payload"
-	"sluice/wire/coding"
 )
 
 // asAsked answers with the status, header fields (h=Name:value) and size that the query says.

@@ -12,7 +12,7 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 	"sluice/proxy/quota"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // slowService answers requests to /slow one by one, when the test says so, and others at once.

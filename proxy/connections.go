@@ -6,9 +6,9 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/netset"
+	"sluice/proxy/wire/connlimit"
 	"sluice/telemetry"
 	"sluice/waf/event"
-	"sluice/wire/connlimit"
 )
 
 // defaultPerAddress is the default limit of connections from one address to a listener. An office behind one

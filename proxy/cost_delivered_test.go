@@ -13,8 +13,8 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
-	"sluice/store"
 	"sluice/telemetry/usage"
+	"sluice/tenant/store"
 )
 
 // TestAMeasuredCostThatReachedTheClientStaysCharged lets responses fail after they have begun. The tenant has a monthly

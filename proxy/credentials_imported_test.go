@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/auth"
 	"sluice/internal/issuer"
-	"sluice/store"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 func TestAnImportedKeyCountsWhereItsOwnerSendsIt(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"sluice/auth"
 	"sluice/internal/issuer"
-	"sluice/store"
 	"sluice/telemetry/payload"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 // withKeys returns a gateway that accepts API keys, and a key of the tenant acme.

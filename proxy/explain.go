@@ -6,9 +6,9 @@ import (
 
 	"sluice/proxy/forward"
 	"sluice/proxy/inbound"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
-	"sluice/wire/header"
 )
 
 // explainHeader asks for the explanation of a response, and contains it in the response. Only callers with

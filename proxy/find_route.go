@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"time"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/proxy/caller"
 	"sluice/proxy/reject"
 	"sluice/proxy/router"
+	"sluice/tenant/auth"
 )
 
 // RouteQuery describes a request that was not sent, and its caller.

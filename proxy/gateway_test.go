@@ -17,22 +17,22 @@ import (
 	"testing"
 	"time"
 
-	"sluice/auth"
 	"sluice/conf/conftest"
 	"sluice/internal/issuer"
 	"sluice/limiter"
 	"sluice/proxy/ban"
 	"sluice/proxy/mcp"
 	"sluice/proxy/upstream"
+	"sluice/proxy/wire/httpserver"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
 	"sluice/telemetry/redact"
 	"sluice/telemetry/trace"
 	"sluice/telemetry/usage"
+	"sluice/tenant/auth"
 	"sluice/waf/detector"
 	"sluice/waf/event"
 	"sluice/waf/geo"
-	"sluice/wire/httpserver"
 )
 
 // fixture is a gateway with its components, an issuer and an upstream, in this process and with real sockets.

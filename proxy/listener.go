@@ -12,9 +12,9 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/resources"
+	"sluice/proxy/wire/connlimit"
+	"sluice/proxy/wire/httpserver"
 	"sluice/telemetry"
-	"sluice/wire/connlimit"
-	"sluice/wire/httpserver"
 )
 
 // Sockets opens listeners and makes their TLS configurations.

@@ -8,16 +8,16 @@ import (
 	"slices"
 	"time"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/problem"
-	"sluice/login"
-	"sluice/login/session"
 	"sluice/proxy/caller"
 	"sluice/proxy/reject"
 	"sluice/proxy/stream"
 	"sluice/proxy/weblogin"
+	"sluice/tenant/auth"
+	"sluice/tenant/login"
+	"sluice/tenant/login/session"
 )
 
 // compileLogins compiles the applications, and gives the routes theirs.

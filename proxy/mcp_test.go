@@ -19,10 +19,10 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
-	"sluice/store"
+	"sluice/proxy/wire/coding"
 	"sluice/telemetry/payload"
 	"sluice/telemetry/usage"
-	"sluice/wire/coding"
+	"sluice/tenant/store"
 )
 
 // toolServer is an MCP server whose responses the query chooses.

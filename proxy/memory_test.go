@@ -9,7 +9,7 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
-	"sluice/wire/coding"
+	"sluice/proxy/wire/coding"
 )
 
 // occupyMemory lets another caller hold n bytes of the budget, until release is called.

@@ -11,8 +11,8 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
-	"sluice/store"
 	"sluice/telemetry/usage"
+	"sluice/tenant/store"
 )
 
 const planRoutes = `

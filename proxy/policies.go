@@ -6,7 +6,7 @@ import (
 	"sluice/internal/shardmap"
 	"sluice/proxy/caller"
 	"sluice/proxy/quota"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // policies are the objects that operators keep in the database, uncompiled. Each new configuration compiles them

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/auth"
-	"sluice/store"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 // As long as the API keys are not known, for example after a start without the database, no key may be called

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 
-	"sluice/auth"
 	"sluice/internal/shardmap"
 	"sluice/proxy/caller"
 	"sluice/proxy/quota"
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 // compilePolicies compiles all policies for snap. One that cannot be compiled stays as in before, if that is not nil.

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/issuer"
 	"sluice/proxy/quota"
-	"sluice/store"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 const keyRoutes = `

@@ -8,7 +8,7 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/limiter"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // The quota that is shown for a tenant is the one that applies to its requests.

@@ -14,8 +14,8 @@ import (
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
 	"sluice/proxy/rewrite"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry"
-	"sluice/wire/header"
 )
 
 // begin prepares the state and the record of a request.

@@ -16,7 +16,7 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
-	"sluice/wire/httpserver"
+	"sluice/proxy/wire/httpserver"
 )
 
 // rawService answers each request with these bytes and then closes the connection. n counts the requests.

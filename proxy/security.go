@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"sluice/conf"
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 	"sluice/waf/bans"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"sluice/internal/issuer"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 func networks(list ...string) []netip.Prefix {

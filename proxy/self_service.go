@@ -11,12 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/proxy/body"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
+	"sluice/tenant/auth"
 )
 
 // Customer is the verified caller of a request to self-service.

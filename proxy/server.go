@@ -10,9 +10,9 @@ import (
 
 	"sluice/proxy/inbound"
 	"sluice/proxy/reject"
+	"sluice/proxy/wire/h1"
+	"sluice/proxy/wire/httpserver"
 	"sluice/telemetry"
-	"sluice/wire/h1"
-	"sluice/wire/httpserver"
 )
 
 // newServer makes the server of o by the listener's settings.

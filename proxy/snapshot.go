@@ -3,7 +3,6 @@ package proxy
 import (
 	"iter"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/shardmap"
 	"sluice/proxy/ban"
@@ -23,6 +22,7 @@ import (
 	"sluice/proxy/validate"
 	"sluice/proxy/weblogin"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
 )
 
 // snapshot is one compiled configuration. It is immutable. A request loads it once and sees one configuration

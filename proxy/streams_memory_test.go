@@ -9,7 +9,7 @@ import (
 	"weak"
 
 	"sluice/internal/testkit"
-	"sluice/wire/httpserver"
+	"sluice/proxy/wire/httpserver"
 )
 
 // silentStreams sends one event or switches protocols, and then waits for the client.

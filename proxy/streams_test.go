@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"sluice/auth"
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
-	"sluice/store"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 	"sluice/waf/bans"
 )
 

@@ -3,12 +3,12 @@ package proxy
 import (
 	"time"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/shardmap"
 	"sluice/proxy/quota"
-	"sluice/store"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 // This file has the gateway's answers to operators about tenants and their limits.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // The methods of this file return the protections that are switched on and do not work, or nil.

@@ -11,7 +11,7 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/geofile"
-	"sluice/store"
+	"sluice/tenant/store"
 	"sluice/waf/bans"
 	"sluice/waf/openapi"
 )

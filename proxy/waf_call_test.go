@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/wire/envelope"
+	"sluice/proxy/wire/envelope"
 )
 
 const (

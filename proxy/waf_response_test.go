@@ -18,7 +18,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"sluice/internal/issuer"
-	"sluice/wire/coding"
+	"sluice/proxy/wire/coding"
 )
 
 const traceback = "Traceback (most recent call last):\n  File \"/app/main.py\", line 7, in read\n"

@@ -77,7 +77,7 @@ func TestMetricsInTheManualExist(t *testing.T) {
 		name, _, _ = strings.Cut(name, "{")
 		library[name] = true
 	}
-	migrations, err := filepath.Glob("../store/migrations/*.sql")
+	migrations, err := filepath.Glob("../tenant/store/migrations/*.sql")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,11 +20,11 @@ import (
 	"testing"
 	"time"
 
-	"sluice/alert"
 	"sluice/cluster/replicated"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
 	"sluice/limiter/redis/redistest"
+	"sluice/telemetry/alert"
 )
 
 const alertsConfig = `

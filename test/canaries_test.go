@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/admin"
 	"sluice/internal/testkit"
+	"sluice/node/admin"
 )
 
 const canariesConfig = `

@@ -18,10 +18,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"sluice/admin"
-	"sluice/cli"
+	"sluice/cmd/cli"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/node/admin"
 )
 
 var (

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/admin"
 	"sluice/internal/testkit"
+	"sluice/node/admin"
 )
 
 // TestDemoDoesWhatItPrints runs the demo, and then each command that it prints in a shell.

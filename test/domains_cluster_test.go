@@ -18,7 +18,7 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // TestCustomerDomainsInACluster adds domains on three nodes while clients visit those that are finished. The node that

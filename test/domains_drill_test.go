@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // TestCustomerDomainsTenThousand prints what 10,000 finished domains cost a node, beside a node with one. The

@@ -29,7 +29,7 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 const domainsNode = `

@@ -18,7 +18,7 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
-	"sluice/store"
+	"sluice/tenant/store"
 	"sluice/test/internal/browser"
 )
 

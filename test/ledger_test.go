@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"sluice/admin"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/node/admin"
 )
 
 var (

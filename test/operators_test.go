@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/admin"
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/apicontract"
+	"sluice/node/admin"
 )
 
 const operatorsConfig = `

@@ -25,7 +25,7 @@ import (
 func pack(t *testing.T, files map[string]string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	root, dist := testkit.Root(t), testkit.Build(t, "./tools/dist")
+	root, dist := testkit.Root(t), testkit.Build(t, "./test/tools/dist")
 	install := exec.Command(filepath.Join(root, "deploy/install.sh"), testkit.Sluice(t))
 	install.Env = append(os.Environ(), "PREFIX=/usr", "DESTDIR="+dir+"/tree", "SOURCE_DATE_EPOCH=0")
 	if out, err := install.CombinedOutput(); err != nil {

@@ -19,10 +19,10 @@ import (
 	"testing"
 	"time"
 
-	"sluice/admin"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
-	"sluice/store"
+	"sluice/node/admin"
+	"sluice/tenant/store"
 )
 
 // planNode is what a node of the cluster needs beside the price list of the manual.

@@ -15,11 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
-	"sluice/store"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 // TestHundredThousandTenants measures a node with 100,000 tenants and as many API keys: its start, its memory, a page

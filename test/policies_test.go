@@ -19,12 +19,12 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"sluice/admin"
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
+	"sluice/node/admin"
+	"sluice/tenant/auth"
 )
 
 // policyConfig is for a node with its policies in a database.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
-	"sluice/store"
+	"sluice/tenant/store"
 	"sluice/test/internal/browser"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/store"
 	"sluice/telemetry/usage"
+	"sluice/tenant/store"
 	"sluice/test/internal/browser"
 )
 

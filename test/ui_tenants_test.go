@@ -14,7 +14,7 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
-	"sluice/store"
+	"sluice/tenant/store"
 	"sluice/test/internal/browser"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"sluice/cli"
+	"sluice/cmd/cli"
 )
 
 // The tests of this file hold every command to docs/reference/cli.md. A new last word of a command must be added to one

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/cli"
+	"sluice/cmd/cli"
 	"sluice/conf"
 	"sluice/node/policies"
 )

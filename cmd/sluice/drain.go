@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/admin"
-	"sluice/cli"
+	"sluice/cmd/cli"
+	"sluice/node/admin"
 	"sluice/node/upgrade"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/cli"
-	"sluice/demo"
+	"sluice/cmd/cli"
+	"sluice/cmd/demo"
 	"sluice/node"
 	"sluice/telemetry"
 )

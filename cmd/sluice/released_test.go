@@ -22,8 +22,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"sluice/admin"
 	"sluice/conf"
+	"sluice/node/admin"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
 	"sluice/telemetry/redact"

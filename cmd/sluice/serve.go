@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/cli"
+	"sluice/cmd/cli"
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/node"

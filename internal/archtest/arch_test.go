@@ -23,10 +23,10 @@ const (
 // layers has the layer of every package. Sub-packages without an entry belong to the package above them.
 var layers = map[string]int{
 	"cmd": programs, "test": programs, "loadtest": programs, "examples": programs, "deploy": programs,
-	"demo": 12,
-	"node": 11, "cli": 11,
+	"cmd/demo": 12,
+	"node":     11, "cmd/cli": 11,
 	"node/upgrade": partsOfTheBinary,
-	"kube":         9, "proxy": 9, "admin": 9,
+	"node/kube":    9, "proxy": 9, "node/admin": 9,
 	"proxy/forward": 8,
 	"proxy/stream":  7, "proxy/decide": 7, "proxy/validate": 7, "proxy/mcp": 7,
 	"proxy/ban": 6, "proxy/quota": 6, "proxy/rewrite": 6, "proxy/split": 6,
@@ -34,9 +34,11 @@ var layers = map[string]int{
 	"proxy/inbound": 4, "proxy/cors": 4,
 	"proxy/firewall": 4, "proxy/transform": 4, "proxy/weblogin": 4, "proxy/authz": 4, "proxy/meter": 4,
 	"proxy/reject": 3, "proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/rule": 3, "proxy/body": 3,
-	"proxy/sentfile": 2, "wire": 2, "login": 2, "importer": 2, "accounting": 2, "account": 2, "tls/acme": 2,
-	"alert": 1, "auth": 1, "limiter": 1, "cluster": 1, "waf": 1, "store": 1, "tls/acmedns": 1, "tls/certs": 1, "tls/tlsconfig": 1,
-	"conf": 0, "telemetry": 0, "internal": 0,
+	"proxy/sentfile": 2, "proxy/wire": 2, "cmd/importer": 2, "tls/acme": 2,
+	"tenant/login": 2, "tenant/consumption": 2, "tenant/account": 2,
+	"tenant/auth": 1, "tenant/store": 1, "telemetry/alert": 1, "limiter": 1, "cluster": 1, "waf": 1,
+	"tls/acmedns": 1, "tls/certs": 1, "tls/tlsconfig": 1,
+	"conf": 0, "telemetry": 0, "internal": 0, "proxy/allowance": 0,
 }
 
 type listed struct {
@@ -65,7 +67,7 @@ func violation(from, to string) string {
 	case a == b:
 		return ""
 	case layers[b] == programs:
-		return "nothing imports cmd, test, loadtest, examples or deploy"
+		return "nothing imports cmd/sluice, test, loadtest, examples or deploy"
 	case layers[b] >= partsOfTheBinary && layers[a] == programs && a != "cmd":
 		return "tests and tools run the binary, and do not import its parts"
 	case layers[b] > layers[a]:
@@ -110,13 +112,13 @@ func TestImportsGoDownOnly(t *testing.T) {
 // TestTheCommandLineUsesTheAPI checks that commands ask a gateway instead of computing what it would do. It includes
 // indirect imports.
 func TestTheCommandLineUsesTheAPI(t *testing.T) {
-	out, err := exec.Command("go", "list", "-pgo=off", "-deps", "sluice/cli").Output()
+	out, err := exec.Command("go", "list", "-pgo=off", "-deps", "sluice/cmd/cli").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
 	packages := strings.Fields(string(out))
-	if !slices.Contains(packages, "sluice/admin") {
-		t.Fatalf("the list of %d packages is not complete: it has no sluice/admin", len(packages))
+	if !slices.Contains(packages, "sluice/node/admin") {
+		t.Fatalf("the list of %d packages is not complete: it has no sluice/node/admin", len(packages))
 	}
 	for _, p := range packages {
 		if strings.HasPrefix(p+"/", "sluice/proxy/") || strings.HasPrefix(p+"/", "sluice/limiter/") {
@@ -130,12 +132,12 @@ func TestViolationsAreSeen(t *testing.T) {
 		from, to string
 		bad      bool
 	}{
-		{"sluice/proxy", "sluice/auth", false},
-		{"sluice/proxy/upstream", "sluice/wire/h1", false},
+		{"sluice/proxy", "sluice/tenant/auth", false},
+		{"sluice/proxy/upstream", "sluice/proxy/wire/h1", false},
 		{"sluice/limiter", "sluice/limiter/core", false},
-		{"sluice/auth", "sluice/limiter", true},
-		{"sluice/auth", "sluice/proxy", true},
-		{"sluice/proxy", "sluice/admin", true},
+		{"sluice/tenant/auth", "sluice/limiter", true},
+		{"sluice/tenant/auth", "sluice/proxy", true},
+		{"sluice/proxy", "sluice/node/admin", true},
 		{"sluice/conf", "sluice/telemetry", true},
 		{"sluice/proxy/router", "sluice/proxy/upstream", true},
 		{"sluice/proxy/firewall", "sluice/proxy/body", false},
@@ -145,12 +147,12 @@ func TestViolationsAreSeen(t *testing.T) {
 		{"sluice/proxy/new", "sluice/proxy", true},
 		{"sluice/proxy", "sluice/cmd/sluice", true},
 		{"sluice/proxy", "sluice/nowhere", true},
-		{"sluice/cmd/sluice", "sluice/cli", false},
-		{"sluice/demo", "sluice/node/upgrade", false},
-		{"sluice/node/policies", "sluice/cli", true},
-		{"sluice/cli", "sluice/node", true},
-		{"sluice/cli", "sluice/cmd/sluice", true},
-		{"sluice/test", "sluice/cli", true},
+		{"sluice/cmd/sluice", "sluice/cmd/cli", false},
+		{"sluice/cmd/demo", "sluice/node/upgrade", false},
+		{"sluice/node/policies", "sluice/cmd/cli", true},
+		{"sluice/cmd/cli", "sluice/node", true},
+		{"sluice/cmd/cli", "sluice/cmd/sluice", true},
+		{"sluice/test", "sluice/cmd/cli", true},
 		{"sluice/cmd/sluice", "sluice/loadtest/sim", true},
 	} {
 		if got := violation(c.from, c.to); (got != "") != c.bad {

@@ -115,7 +115,7 @@ func parseTestCommand(line string) testCommand {
 }
 
 // modules are the directories with a go.mod of their own, inner ones first.
-var modules = []string{"deploy/helm/check", "test/conformance", "test", "tools"}
+var modules = []string{"deploy/helm/check", "test/conformance", "test/tools", "test"}
 
 // runs reports whether the command runs a test of a file with this text.
 func (c testCommand) runs(file, text, name string) bool {

@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"sync"
 
-	"sluice/internal/rawsock"
+	"sluice/proxy/wire/rawsock"
 )
 
 // relayCommand runs a program that copies bytes and knows nothing about HTTP. Its row shows what goroutines and system

@@ -1,5 +1,5 @@
 // The rules for the k6 scripts. make lint runs them with the web UI's ESLint.
-import js from '../../admin/ui/node_modules/@eslint/js/src/index.js';
+import js from '../../node/admin/ui/node_modules/@eslint/js/src/index.js';
 
 export default [
   js.configs.recommended,

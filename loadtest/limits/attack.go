@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"sluice/internal/decisionlog"
+	"sluice/loadtest/limits/decisionlog"
 	"sluice/loadtest/limits/rig"
 	"sluice/loadtest/limits/traffic"
 )

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"sluice/internal/decisionlog"
+	"sluice/loadtest/limits/decisionlog"
 	"sluice/loadtest/limits/oracle"
 	"sluice/loadtest/limits/rig"
 	"sluice/loadtest/limits/traffic"

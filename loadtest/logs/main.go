@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/admin"
+	"sluice/node/admin"
 	"sluice/telemetry"
 	"sluice/telemetry/redact"
 	"sluice/telemetry/segment"

@@ -13,12 +13,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/admin"
 	"sluice/cluster"
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/task"
 	"sluice/limiter"
+	"sluice/node/admin"
 	"sluice/node/upgrade"
 	"sluice/telemetry"
 	"sluice/waf/detector"

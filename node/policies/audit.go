@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // Record writes an operator's action to the log and, if there is a database, to the audit log there. It implements

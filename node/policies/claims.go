@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"time"
 
-	"sluice/auth"
 	"sluice/internal/must"
 	"sluice/internal/wait"
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // namedLostChanges is how many lost changes the node's problem names.

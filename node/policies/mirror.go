@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"sluice/admin"
 	"sluice/cluster/replicated"
 	"sluice/internal/must"
 	"sluice/internal/wait"
-	"sluice/store"
+	"sluice/node/admin"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 	"sluice/waf/bans"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
-	"sluice/store"
+	"sluice/tenant/store"
 	"sluice/waf/bans"
 )
 

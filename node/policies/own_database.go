@@ -12,7 +12,7 @@ import (
 
 	"sluice/conf"
 	"sluice/node/member"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // ownDatabase is the file of the database that a node has by default, while it is in no cluster.

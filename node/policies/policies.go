@@ -10,15 +10,15 @@ import (
 	"sync"
 	"time"
 
-	"sluice/admin"
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/clock"
 	"sluice/internal/wait"
+	"sluice/node/admin"
 	"sluice/proxy"
 	"sluice/proxy/quota"
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // Policies are the settings of tenants, tiers and keys that operators change at run time. The store keeps

@@ -9,10 +9,10 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"sluice/admin"
 	"sluice/conf"
 	"sluice/internal/must"
-	"sluice/store"
+	"sluice/node/admin"
+	"sluice/tenant/store"
 )
 
 // fileEntry returns the audit entry for a changed configuration file: which sections changed, or why it was

@@ -10,11 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"sluice/admin"
 	"sluice/conf"
-	"sluice/internal/filewatch"
-	"sluice/store"
+	"sluice/node/admin"
+	"sluice/node/reload/filewatch"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // Reloader applies the configuration file when it changes, and on request. One reload runs at a time. A

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/internal/filewatch"
 	"sluice/internal/must"
 	"sluice/internal/testkit/long"
-	"sluice/store"
+	"sluice/node/reload/filewatch"
+	"sluice/tenant/store"
 )
 
 const oneRoute = "services: {a: {upstreams: ['http://127.0.0.1:1']}}\nroutes: [{path: /*, service: a, auth: none}]\n"

@@ -8,8 +8,8 @@ import (
 
 	"sluice/internal/clock"
 	"sluice/internal/wait"
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // A quota's authority keeps the limit with the highest number that it has seen, and the numbers of policies are the

@@ -10,7 +10,7 @@ import (
 	"sluice/conf/conftest"
 	"sluice/internal/clock"
 	"sluice/internal/must"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 func startNode(dir string, known *replicated.Store) *Numbers {

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"sluice/admin"
-	"sluice/auth"
 	"sluice/conf"
-	"sluice/login"
-	"sluice/login/oidc"
+	"sluice/node/admin"
+	"sluice/tenant/auth"
+	"sluice/tenant/login"
+	"sluice/tenant/login/oidc"
 )
 
 // Operators authenticates operators with an identity provider, by their tokens or by a log-in. It implements

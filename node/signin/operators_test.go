@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"sluice/admin"
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/issuer"
 	"sluice/internal/issuer/issuertest"
+	"sluice/node/admin"
+	"sluice/tenant/auth"
 )
 
 // start returns the operators of a provider, whose keys have been read. It fetches keys until the test ends.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"sluice/admin"
-	"sluice/auth"
-	"sluice/login/oidc"
+	"sluice/node/admin"
+	"sluice/tenant/auth"
+	"sluice/tenant/login/oidc"
 )
 
 // Issuer implements [admin.Provider].

@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"sluice/admin"
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/issuer"
 	"sluice/internal/issuer/issuertest"
-	"sluice/login"
-	"sluice/login/oidc"
+	"sluice/node/admin"
+	"sluice/tenant/auth"
+	"sluice/tenant/login"
+	"sluice/tenant/login/oidc"
 )
 
 var nonce = new(login.Attempt).Request("key", "").Nonce

@@ -15,8 +15,8 @@ import (
 
 	"github.com/cloudflare/tableflip"
 
-	"sluice/admin"
 	"sluice/internal/wait"
+	"sluice/node/admin"
 	"sluice/telemetry"
 )
 

@@ -7,12 +7,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"sluice/account"
-	"sluice/admin"
 	"sluice/internal/decimal"
 	"sluice/internal/wait"
-	"sluice/store"
+	"sluice/node/admin"
 	"sluice/telemetry"
+	"sluice/tenant/account"
+	"sluice/tenant/store"
 )
 
 // Credits implements admin.Cluster.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"sluice/admin"
 	"sluice/cluster/query"
+	"sluice/node/admin"
 	"sluice/waf/bans"
 )
 

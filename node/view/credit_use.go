@@ -9,7 +9,7 @@ import (
 	"sluice/internal/wait"
 	"sluice/limiter"
 	"sluice/proxy/quota"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // A cluster without Redis forgets its counts when all data directories are replaced together. A quota then begins anew,

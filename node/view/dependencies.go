@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"sluice/admin"
-	"sluice/alert"
+	"sluice/node/admin"
+	"sluice/telemetry/alert"
 )
 
 // Dependencies implements [admin.Cluster]. It uses the signals that the nodes report for alerts.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"sluice/admin"
-	"sluice/auth"
+	"sluice/node/admin"
 	"sluice/telemetry/lastseen"
+	"sluice/tenant/auth"
 )
 
 // KnownHere implements [admin.Directory].

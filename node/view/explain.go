@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"time"
 
-	"sluice/admin"
 	"sluice/cluster"
 	"sluice/cluster/query"
+	"sluice/node/admin"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
 )

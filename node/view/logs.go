@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"sluice/admin"
 	"sluice/cluster"
 	"sluice/cluster/query"
+	"sluice/node/admin"
 	"sluice/node/member"
 )
 

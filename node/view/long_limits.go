@@ -5,11 +5,11 @@ import (
 	"context"
 	"time"
 
-	"sluice/accounting/notices"
 	"sluice/internal/decimal"
 	"sluice/limiter"
 	"sluice/proxy/quota"
 	"sluice/telemetry/lastseen"
+	"sluice/tenant/consumption/notices"
 )
 
 // activeFor is how long a tenant's limits are read after the start of its last request. A stream is charged when it

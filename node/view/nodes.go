@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"sluice/admin"
 	"sluice/cluster"
+	"sluice/node/admin"
 	"sluice/node/member"
 	"sluice/telemetry"
 )

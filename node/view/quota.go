@@ -10,10 +10,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"sluice/admin"
 	"sluice/cluster"
 	"sluice/conf"
 	"sluice/limiter"
+	"sluice/node/admin"
 	"sluice/node/member"
 	"sluice/proxy/quota"
 	"sluice/telemetry"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"sluice/admin"
+	"sluice/node/admin"
 )
 
 func TestARestartedNodeHasOneEntry(t *testing.T) {

@@ -3,8 +3,8 @@ package view
 import (
 	"context"
 
-	"sluice/admin"
 	"sluice/cluster/query"
+	"sluice/node/admin"
 	"sluice/node/member"
 	"sluice/proxy"
 	"sluice/telemetry/trace"

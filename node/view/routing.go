@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strconv"
 
-	"sluice/admin"
 	"sluice/cluster/query"
 	"sluice/conf"
+	"sluice/node/admin"
 	"sluice/proxy"
 	"sluice/proxy/inflight"
 	"sluice/proxy/upstream"

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"testing"
 
-	"sluice/admin"
 	"sluice/conf/conftest"
+	"sluice/node/admin"
 )
 
 // Operators see what a route does beside passing requests on.

@@ -10,15 +10,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/admin"
 	"sluice/cluster/query"
 	"sluice/internal/shardmap"
 	"sluice/internal/wait"
 	"sluice/limiter"
+	"sluice/node/admin"
 	"sluice/proxy/quota"
-	"sluice/store"
 	"sluice/telemetry/lastseen"
 	"sluice/telemetry/series"
+	"sluice/tenant/store"
 )
 
 // Tenancy lists all tenants with their usage in the cluster, when they were last seen, and their settings.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"sluice/admin"
-	"sluice/alert"
 	"sluice/cluster/query"
+	"sluice/node/admin"
 	"sluice/node/member"
+	"sluice/telemetry/alert"
 	"sluice/telemetry/series"
 )
 

@@ -9,9 +9,9 @@ import (
 	"sluice/proxy/inbound"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry"
 	"sluice/waf/detector"
-	"sluice/wire/header"
 )
 
 // Observation returns the detector's view of a finished request. Clients on an allowlist do not count, nor does the

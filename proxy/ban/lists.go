@@ -6,7 +6,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/netset"
 	"sluice/proxy/router"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // addressLists are networks that are denied, and networks that are never denied, however many lists deny them.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"sluice/conf"
-	"sluice/internal/allowance"
+	"sluice/proxy/allowance"
 	"sluice/proxy/router"
 	"sluice/waf/bans"
 	"sluice/waf/detector"

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/proxy/wire/coding"
+	"sluice/proxy/wire/h1"
+	"sluice/proxy/wire/header"
 	"sluice/waf/crs"
-	"sluice/wire/coding"
-	"sluice/wire/h1"
-	"sluice/wire/header"
 )
 
 // Codings is what the header says about the codings of a request body.

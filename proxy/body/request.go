@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-	"sluice/wire/coding"
+	"sluice/proxy/wire/coding"
 )
 
 // ErrMaxBody is the error of reading a request body beyond the size that SetMax allows.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/wire/coding"
+	"sluice/proxy/wire/coding"
 )
 
 // pieces returns a text in reads of random sizes.

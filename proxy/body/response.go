@@ -5,8 +5,8 @@ import (
 	"io"
 	"time"
 
-	"sluice/internal/allowance"
 	"sluice/internal/memory"
+	"sluice/proxy/allowance"
 )
 
 // Why a response body was not read to its end. What was read of it is still forwarded.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/auth"
 	"sluice/conf"
+	"sluice/tenant/auth"
 )
 
 // A route may have audiences of its own. Its tokens then have a verifier of their own, so that no other route accepts

@@ -4,8 +4,8 @@ import (
 	"hash/maphash"
 	"net/netip"
 
-	"sluice/auth"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
 )
 
 // Caller is who has sent a request.

@@ -4,10 +4,10 @@ import (
 	"net/http"
 	"strings"
 
-	"sluice/auth"
 	"sluice/proxy/inbound"
-	"sluice/wire/h1"
-	"sluice/wire/header"
+	"sluice/proxy/wire/h1"
+	"sluice/proxy/wire/header"
+	"sluice/tenant/auth"
 )
 
 // findCredential finds the credential of a request: in its header, or in a place that one of the candidate routes

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"log/slog"
 
-	"sluice/auth"
 	"sluice/internal/shardmap"
 	"sluice/proxy/reject"
-	"sluice/store"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 // Directory has the operators' policies about callers. Its maps are immutable, so a copy can be changed.

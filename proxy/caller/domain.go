@@ -3,8 +3,8 @@ package caller
 import (
 	"strings"
 
-	"sluice/auth"
 	"sluice/proxy/inbound"
+	"sluice/tenant/auth"
 )
 
 // AdmitAtDomain gives the caller of a tenant's domain that tenant. It returns the new identity, and an error if id is

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"sluice/auth"
-	"sluice/login"
 	"sluice/proxy/inbound"
 	"sluice/proxy/reject"
 	"sluice/proxy/router"
 	"sluice/proxy/weblogin"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
+	"sluice/tenant/login"
 )
 
 // Identification finds the caller of one request. The zero value is an anonymous caller.

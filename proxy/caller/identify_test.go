@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"sluice/auth"
 	"sluice/conf/conftest"
 	"sluice/internal/must"
 	"sluice/internal/shardmap"
@@ -15,8 +14,9 @@ import (
 	"sluice/proxy/reject"
 	"sluice/proxy/router"
 	"sluice/proxy/weblogin"
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 // keyHolder is the tenant acme with one API key, at a gateway with three routes.

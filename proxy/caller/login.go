@@ -5,12 +5,12 @@ import (
 	"net/url"
 	"time"
 
-	"sluice/auth"
-	"sluice/login"
 	"sluice/proxy/cors"
 	"sluice/proxy/reject"
 	"sluice/proxy/router"
 	"sluice/proxy/weblogin"
+	"sluice/tenant/auth"
+	"sluice/tenant/login"
 )
 
 // MatchLogin reports whether the request is for an endpoint of an application's log-in.

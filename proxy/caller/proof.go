@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"time"
 
-	"sluice/auth"
 	"sluice/proxy/weblogin"
+	"sluice/tenant/auth"
 )
 
 // Proof is the part of an identification that an open stream keeps, so that its credential can be checked again.

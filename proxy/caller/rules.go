@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/proxy/cors"
 	"sluice/proxy/weblogin"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
 )
 
 // Rules are the compiled settings by which callers are identified. They do not change once a request sees them.

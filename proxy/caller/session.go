@@ -4,11 +4,11 @@ import (
 	"net/http"
 	"strings"
 
-	"sluice/auth"
-	"sluice/login"
 	"sluice/proxy/cors"
 	"sluice/proxy/weblogin"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
+	"sluice/tenant/auth"
+	"sluice/tenant/login"
 )
 
 // beginLogin makes the request one of an application.

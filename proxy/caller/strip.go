@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/auth"
-	"sluice/login"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
+	"sluice/tenant/auth"
+	"sluice/tenant/login"
 )
 
 // StripCredentials removes the credentials that are only for the gateway: API keys, wherever they are, its own cookies,

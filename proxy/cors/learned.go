@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"sluice/internal/shardmap"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // Learned remembers which origins may read the responses of a service that has no CORS policy in the gateway.

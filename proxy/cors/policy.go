@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"sluice/conf"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // Policy is a compiled CORS policy (Fetch standard, §3.2 "CORS protocol").

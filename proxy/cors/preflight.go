@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"sluice/proxy/body"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // IsPreflight reports whether r is a CORS preflight, which the browser sends on its own before the page's request.

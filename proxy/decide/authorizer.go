@@ -16,9 +16,9 @@ import (
 	"sluice/proxy/reject"
 	"sluice/proxy/rewrite"
 	"sluice/proxy/transform"
+	"sluice/proxy/wire/coding"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry"
-	"sluice/wire/coding"
-	"sluice/wire/header"
 )
 
 // Authorizer is a compiled service that decides about requests.

@@ -15,8 +15,8 @@ import (
 	"sluice/proxy/response"
 	"sluice/proxy/rewrite"
 	"sluice/proxy/rule"
+	"sluice/proxy/wire/h1"
 	"sluice/telemetry/trace"
-	"sluice/wire/h1"
 )
 
 // Request is the request about which a route decides.

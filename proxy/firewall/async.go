@@ -8,9 +8,9 @@ import (
 
 	"sluice/internal/memory"
 	"sluice/proxy/body"
+	"sluice/proxy/wire/envelope"
 	"sluice/telemetry"
 	"sluice/waf/crs"
-	"sluice/wire/envelope"
 )
 
 // asyncInspection copies a body while it is forwarded, and inspects the copy.

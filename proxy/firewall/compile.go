@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 	"sluice/waf/crs"
 )
 

@@ -1,8 +1,8 @@
 package firewall
 
 import (
+	"sluice/proxy/wire/envelope"
 	"sluice/waf/crs"
-	"sluice/wire/envelope"
 )
 
 // DryRun is the result of the firewall for a request that is not sent.

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"sluice/internal/allowance"
+	"sluice/proxy/allowance"
 	"sluice/telemetry"
 	"sluice/telemetry/redact"
 	"sluice/waf/crs"

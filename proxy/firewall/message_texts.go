@@ -10,10 +10,10 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"sluice/proxy/wire/coding"
+	"sluice/proxy/wire/envelope"
+	"sluice/proxy/wire/header"
 	"sluice/waf/crs"
-	"sluice/wire/coding"
-	"sluice/wire/envelope"
-	"sluice/wire/header"
 )
 
 // messageTexts collects the texts in the messages of a call, as the rules get them.

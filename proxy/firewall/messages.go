@@ -6,9 +6,9 @@ import (
 	"net/http"
 
 	"sluice/proxy/body"
+	"sluice/proxy/wire/envelope"
+	"sluice/proxy/wire/header"
 	"sluice/waf/crs"
-	"sluice/wire/envelope"
-	"sluice/wire/header"
 )
 
 // messages follows the body of a call of gRPC or Connect, and copies what is inspected: messages that may be JSON, with

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"sluice/proxy/body"
+	"sluice/proxy/wire/coding"
+	"sluice/proxy/wire/header"
 	"sluice/waf/crs"
-	"sluice/wire/coding"
-	"sluice/wire/header"
 )
 
 // Policy says how the firewall inspects one route, or one tenant on it. nil means not at all.

@@ -9,8 +9,8 @@ import (
 
 	"sluice/internal/memory"
 	"sluice/proxy/body"
+	"sluice/proxy/wire/envelope"
 	"sluice/waf/crs"
-	"sluice/wire/envelope"
 )
 
 // postponed is the copy of a small request that detect mode inspects after the response.

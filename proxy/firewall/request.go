@@ -8,10 +8,10 @@ import (
 
 	"sluice/internal/memory"
 	"sluice/proxy/body"
+	"sluice/proxy/wire/coding"
+	"sluice/proxy/wire/envelope"
 	"sluice/telemetry"
 	"sluice/waf/crs"
-	"sluice/wire/coding"
-	"sluice/wire/envelope"
 )
 
 // Request is what the firewall inspects.

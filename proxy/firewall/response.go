@@ -8,8 +8,8 @@ import (
 
 	"sluice/internal/memory"
 	"sluice/proxy/body"
+	"sluice/proxy/wire/coding"
 	"sluice/waf/crs"
-	"sluice/wire/coding"
 )
 
 // ResponsePolicy says how responses are inspected.

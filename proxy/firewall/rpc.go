@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"sluice/internal/memory"
+	"sluice/proxy/wire/envelope"
 	"sluice/telemetry"
 	"sluice/waf/crs"
-	"sluice/wire/envelope"
 )
 
 // rpcInspection filters the body of a call of gRPC or Connect in block mode. It passes a message on when that is known

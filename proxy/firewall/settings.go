@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"sluice/conf"
-	"sluice/store"
+	"sluice/tenant/store"
 	"sluice/waf/crs"
 )
 

@@ -10,12 +10,12 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/proxy/response"
 	"sluice/proxy/rewrite"
 	"sluice/proxy/transform"
 	"sluice/proxy/upstream"
+	"sluice/tenant/auth"
 )
 
 // affinity selects the requests to a service that belong at the same endpoint.

@@ -19,8 +19,8 @@ import (
 	"sluice/internal/memory"
 	"sluice/proxy/rewrite"
 	"sluice/proxy/upstream"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry"
-	"sluice/wire/header"
 )
 
 // A mirror gets copies of a route's requests. No request ever waits for it: the body is recorded while it passes to

@@ -12,7 +12,7 @@ import (
 	"sluice/proxy/response"
 	"sluice/proxy/stream"
 	"sluice/proxy/upstream"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 var chunked = []string{"chunked"}

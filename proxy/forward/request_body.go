@@ -10,7 +10,7 @@ import (
 	"sluice/proxy/reject"
 	"sluice/proxy/transform"
 	"sluice/proxy/upstream"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // PrepareBody gives the request to the service its body. The request must have one.

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"sluice/auth"
-	"sluice/wire/h1"
-	"sluice/wire/header"
-	"sluice/wire/serving"
+	"sluice/proxy/wire/h1"
+	"sluice/proxy/wire/header"
+	"sluice/proxy/wire/serving"
+	"sluice/tenant/auth"
 )
 
 // Head is the head of a client's request. HTTP and Layout belong to the server, and are valid until the request ends.

@@ -7,8 +7,8 @@ import (
 
 	"sluice/proxy/reject"
 	"sluice/proxy/router"
+	"sluice/proxy/wire/h1"
 	"sluice/telemetry"
-	"sluice/wire/h1"
 )
 
 // Normalize fixes host, method and path once, before anything depends on them, and writes them into the record.

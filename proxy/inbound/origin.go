@@ -6,8 +6,8 @@ import (
 	"net/netip"
 
 	"sluice/internal/netset"
-	"sluice/wire/connlimit"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/connlimit"
+	"sluice/proxy/wire/h1"
 )
 
 // Origin is where a request came from, as far as trusted proxies report it.

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/auth"
 	"sluice/proxy/body"
 	"sluice/proxy/caller"
 	"sluice/proxy/inbound"
 	"sluice/proxy/quota"
 	"sluice/proxy/reject"
 	"sluice/proxy/rewrite"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry"
-	"sluice/wire/header"
+	"sluice/tenant/auth"
 )
 
 // Request has the parts of a request that the guard uses.

@@ -9,7 +9,7 @@ import (
 	"sluice/proxy/body"
 	"sluice/proxy/inbound"
 	"sluice/proxy/reject"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // Fields of the protocol, in their canonical spelling.

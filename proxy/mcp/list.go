@@ -9,8 +9,8 @@ import (
 	"sluice/internal/memory"
 	"sluice/proxy/body"
 	"sluice/proxy/reject"
-	"sluice/wire/coding"
-	"sluice/wire/header"
+	"sluice/proxy/wire/coding"
+	"sluice/proxy/wire/header"
 )
 
 // maxListBytes bounds a page of a list, and an event of a stream that may have one.

@@ -9,7 +9,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/proxy/reject"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // Translate returns a rejection in the form in which the request's client can go on. The request need not have reached

@@ -9,7 +9,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/decimal"
-	"sluice/wire/coding"
+	"sluice/proxy/wire/coding"
 )
 
 // Meter measures the cost of the requests of one route. Any goroutine may use it.

@@ -3,7 +3,7 @@ package meter
 import (
 	"net/http"
 
-	"sluice/wire/coding"
+	"sluice/proxy/wire/coding"
 )
 
 // Watch shows a caller the values in a response of JSON or of events, while it passes. It holds no more than a few

@@ -7,7 +7,7 @@ import (
 
 	"sluice/conf"
 	"sluice/limiter"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // Bucket identifies a bucket in which requests are counted.

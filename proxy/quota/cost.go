@@ -14,9 +14,9 @@ import (
 	"sluice/proxy/body"
 	"sluice/proxy/meter"
 	"sluice/proxy/reject"
+	"sluice/proxy/wire/coding"
+	"sluice/proxy/wire/envelope"
 	"sluice/telemetry"
-	"sluice/wire/coding"
-	"sluice/wire/envelope"
 )
 
 // routeMeter measures the cost of a route's requests in their responses.

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/account"
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/limiter"
-	"sluice/store"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry/usage"
-	"sluice/wire/header"
+	"sluice/tenant/account"
+	"sluice/tenant/store"
 )
 
 // homeOf returns the name of the limit that a credit continues in the plan, or "". With routes, it pays only for those.

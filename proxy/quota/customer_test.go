@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/conf/conftest"
 	"sluice/internal/must"
@@ -20,9 +19,10 @@ import (
 	"sluice/proxy/inbound"
 	"sluice/proxy/meter"
 	"sluice/proxy/reject"
-	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 const planRoutes = `

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"sluice/internal/decimal"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // SetHeaders sets the rate-limit headers: X-RateLimit-* for the tightest limit, and the IETF fields for all

@@ -12,8 +12,8 @@ import (
 	"sluice/conf"
 	"sluice/internal/decimal"
 	"sluice/limiter"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry"
-	"sluice/wire/header"
 )
 
 // Names of limits, in headers and metrics.

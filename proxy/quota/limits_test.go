@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // A change of Kubernetes objects compiles the file's limits again, and keeps those of the operators.

@@ -9,7 +9,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/limiter"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // UseMonthZones takes the zones of months from objects of the store. If all is true, there are no other objects.

@@ -11,8 +11,8 @@ import (
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/shardmap"
-	"sluice/store"
 	"sluice/telemetry/usage"
+	"sluice/tenant/store"
 )
 
 func hasText(t *testing.T, text string, parts ...string) {

@@ -9,7 +9,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/shardmap"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // Policies are the limits that operators have set at run time.

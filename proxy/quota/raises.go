@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // Nodes count by the newest limit that any of them knows. So the limit that follows a raise is compiled with the time

@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/shardmap"
-	"sluice/store"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 func raiseFor(d time.Duration, requests int64) store.Raise {

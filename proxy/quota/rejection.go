@@ -11,8 +11,8 @@ import (
 	"sluice/internal/problem"
 	"sluice/limiter"
 	"sluice/proxy/reject"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry"
-	"sluice/wire/header"
 )
 
 var errBurst = errors.New(telemetry.BurstRefused)

@@ -7,9 +7,9 @@ import (
 
 	"sluice/internal/decimal"
 	"sluice/limiter"
-	"sluice/store"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry/usage"
-	"sluice/wire/header"
+	"sluice/tenant/store"
 )
 
 // A limit may have reserves, which are charged in its place when it is used up:

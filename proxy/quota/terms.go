@@ -10,7 +10,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/limiter"
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 // terms are the settings by which limits differ for one tenant. Its limits depend on its credential, the route and the

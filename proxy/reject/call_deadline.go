@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // callStatus returns the status of a call that fails with an HTTP status. A service cancels a call whose time is up.

@@ -17,7 +17,7 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/problem"
 	"sluice/proxy/sentfile"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // Page is a page for people, in place of problem+json.

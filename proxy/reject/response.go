@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sluice/internal/problem"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // Request is the request that a rejection answers.

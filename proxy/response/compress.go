@@ -11,9 +11,9 @@ import (
 	"sluice/proxy/body"
 	"sluice/proxy/cors"
 	"sluice/proxy/inbound"
-	"sluice/wire/coding"
-	"sluice/wire/h1"
-	"sluice/wire/header"
+	"sluice/proxy/wire/coding"
+	"sluice/proxy/wire/h1"
+	"sluice/proxy/wire/header"
 )
 
 // Compression has the settings by which the responses of a route are compressed.

@@ -7,10 +7,10 @@ import (
 
 	"sluice/internal/memory"
 	"sluice/proxy/reject"
+	"sluice/proxy/wire/coding"
+	"sluice/proxy/wire/h1"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
-	"sluice/wire/coding"
-	"sluice/wire/h1"
 )
 
 // Origins of responses in the access log. That of a rejection is the word of its code.

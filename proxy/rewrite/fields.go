@@ -11,7 +11,7 @@ import (
 	"sluice/proxy/inbound"
 	"sluice/proxy/transform"
 	"sluice/proxy/upstream"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // setForwarded writes the forwarding fields: that of RFC 7239, and the older ones.

@@ -9,7 +9,7 @@ import (
 	"sluice/proxy/inbound"
 	"sluice/proxy/router"
 	"sluice/proxy/transform"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // rewriting selects the addresses in a response that are changed from the service's to those that clients use.

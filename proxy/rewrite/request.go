@@ -13,8 +13,8 @@ import (
 	"sluice/proxy/router"
 	"sluice/proxy/transform"
 	"sluice/proxy/upstream"
+	"sluice/proxy/wire/coding"
 	"sluice/telemetry"
-	"sluice/wire/coding"
 )
 
 // Source is the client's request from which the service's is built.

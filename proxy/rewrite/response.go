@@ -6,7 +6,7 @@ import (
 	"sluice/proxy/body"
 	"sluice/proxy/transform"
 	"sluice/proxy/upstream"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // Response applies the route's changes to the service's response, whose header is that of w. The error is a

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"sluice/conf"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // Method returns the spelling in which a method is matched and must be forwarded: in capitals, unless a route

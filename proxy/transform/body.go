@@ -9,8 +9,8 @@ import (
 	"sluice/internal/memory"
 	"sluice/internal/problem"
 	"sluice/proxy/body"
-	"sluice/wire/coding"
-	"sluice/wire/header"
+	"sluice/proxy/wire/coding"
+	"sluice/proxy/wire/header"
 )
 
 // BodyFields are the fields that describe the bytes of a body, and are wrong for a changed one.

@@ -8,7 +8,7 @@ import (
 
 	"sluice/proxy/body"
 	"sluice/proxy/router"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // Request says what the service of a route gets in place of what the client sent.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"sluice/proxy/body"
-	"sluice/wire/coding"
-	"sluice/wire/header"
+	"sluice/proxy/wire/coding"
+	"sluice/proxy/wire/header"
 )
 
 // Response says what the client of a route gets in place of the service's response.

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"sluice/proxy/body"
-	"sluice/wire/envelope"
+	"sluice/proxy/wire/envelope"
 )
 
 var errNotRPC = errors.New("the body is JSON with the media type of gRPC, so the route could not change it")

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/auth"
 	"sluice/proxy/router"
+	"sluice/tenant/auth"
 )
 
 // Values are what placeholders say about a request. One goroutine uses them.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"sluice/internal/fieldname"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"sluice/internal/rawsock"
+	"sluice/proxy/wire/rawsock"
 )
 
 // errIdleClosed says that an idle connection was closed, or had received unexpected bytes.

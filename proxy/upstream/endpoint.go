@@ -18,7 +18,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/wait"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // Endpoint is one upstream of a service, with its connections, its health and its counters. It outlives the

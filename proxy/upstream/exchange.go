@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 var (

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // canned is a connection on which the response has already arrived. A Read returns at most piece bytes.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // http2Client sends requests over HTTP/2, by client connections of net/http. They are not in the pool, because each

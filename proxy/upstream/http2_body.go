@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"sluice/internal/memory"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // maxReplayBody is how much of a body is buffered until the response begins. An upstream that does not process a stream

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"sluice/internal/resources"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // errUnprocessed says that the upstream reported that it did not process a request, by GOAWAY or REFUSED_STREAM

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // Services close connections that were idle for some time, and few announce how long. A request that is sent at

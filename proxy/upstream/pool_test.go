@@ -15,7 +15,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/race"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 func TestConnectionsAreLimitedAndWaitedFor(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"sluice/internal/fieldname"
 	"sluice/internal/memory"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // Field is one header field line. Name is in canonical form.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // Response is the response of an upstream. Its owner makes one, uses it for one exchange after another, and

@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/internal/rawsock"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/proxy/wire/rawsock"
 )
 
 func TestConnectionClosedWhileIdleIsReplaced(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // Hijack takes over the connection after status 101. Its Read first returns what the upstream has sent already.

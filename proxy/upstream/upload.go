@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"sluice/internal/wait"
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"sluice/conf"
 	"sluice/proxy/body"
 	"sluice/proxy/reject"
-	"sluice/wire/header"
+	"sluice/proxy/wire/header"
 )
 
 // Accept limits the form of requests on one route. A bound of zero means no bound.

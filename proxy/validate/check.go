@@ -12,10 +12,10 @@ import (
 	"sluice/proxy/body"
 	"sluice/proxy/reject"
 	"sluice/proxy/rewrite"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry"
 	"sluice/waf/event"
 	"sluice/waf/openapi"
-	"sluice/wire/header"
 )
 
 // Events describes a request for the security log. The request's own goroutine calls it.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"sluice/conf"
-	"sluice/login"
 	"sluice/proxy/router"
+	"sluice/tenant/login"
 )
 
 // App is an application whose users log in at the gateway.

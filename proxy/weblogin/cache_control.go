@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/wire/h1"
+	"sluice/proxy/wire/h1"
 )
 
 // MarkPrivate keeps shared caches from storing a service's response to a session. They do not store responses to

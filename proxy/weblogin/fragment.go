@@ -7,7 +7,7 @@ import (
 	"html/template"
 	"net/http"
 
-	"sluice/login"
+	"sluice/tenant/login"
 )
 
 // Browsers do not send the fragment of a link, and forget it at the provider's form. Only a script can save it. So a

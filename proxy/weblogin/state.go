@@ -4,9 +4,9 @@ import (
 	"strconv"
 	"time"
 
-	"sluice/auth"
-	"sluice/login"
-	"sluice/login/session"
+	"sluice/tenant/auth"
+	"sluice/tenant/login"
+	"sluice/tenant/login/session"
 )
 
 // State is the part of a request that belongs to the log-in of an application.

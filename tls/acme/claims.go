@@ -13,8 +13,8 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/wait"
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 	"sluice/tls/acmedns"
 )
 

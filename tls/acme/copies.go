@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"sluice/store"
+	"sluice/tenant/store"
 )
 
 const (

@@ -12,12 +12,12 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"sluice/auth"
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/wait"
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
 	"sluice/tls/acmedns"
 )
 

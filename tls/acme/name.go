@@ -12,7 +12,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"sluice/internal/backoff"
-	"sluice/store"
+	"sluice/tenant/store"
 	"sluice/tls/acmedns"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/humanize"
 	"sluice/internal/wait"
-	"sluice/store"
+	"sluice/tenant/store"
 	"sluice/tls/acmedns"
 )
 

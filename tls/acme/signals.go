@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // Failure describes a name whose last tries have failed.

@@ -11,8 +11,8 @@ import (
 
 	"sluice/cluster/replicated"
 	"sluice/internal/wait"
-	"sluice/store"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // UseDatabase names the database with the certificates of tenants. It is called once, before anything runs. db may be

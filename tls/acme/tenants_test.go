@@ -17,7 +17,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/task"
-	"sluice/store"
+	"sluice/tenant/store"
 	"sluice/tls/acmedns"
 )
 

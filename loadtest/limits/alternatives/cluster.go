@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/decisionlog"
 	"sluice/limiter"
+	"sluice/loadtest/limits/decisionlog"
 	"sluice/loadtest/limits/oracle"
 	"sluice/loadtest/limits/traffic"
 )

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/decisionlog"
+	"sluice/loadtest/limits/decisionlog"
 	"sluice/loadtest/limits/oracle"
 )
 

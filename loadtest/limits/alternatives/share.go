@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"sluice/internal/decisionlog"
+	"sluice/loadtest/limits/decisionlog"
 	"sluice/loadtest/limits/oracle"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sort"
 	"time"
 
-	"sluice/internal/decisionlog"
+	"sluice/loadtest/limits/decisionlog"
 )
 
 // Decision is one decision about one key, at one node.

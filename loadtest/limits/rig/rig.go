@@ -19,10 +19,10 @@ import (
 	"text/template"
 	"time"
 
-	"sluice/internal/decisionlog"
 	"sluice/internal/issuer"
 	"sluice/loadtest/compare/proc"
 	"sluice/loadtest/compare/responder"
+	"sluice/loadtest/limits/decisionlog"
 	"sluice/loadtest/limits/oracle"
 	"sluice/loadtest/limits/redisd"
 	"sluice/loadtest/limits/traffic"

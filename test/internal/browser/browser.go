@@ -312,7 +312,7 @@ func (p *Page) Screenshot(path string) {
 // Accessible fails the test if axe finds a serious accessibility problem on the page.
 func (p *Page) Accessible() {
 	p.t.Helper()
-	axe, err := os.ReadFile(filepath.Join(testkit.Root(p.t), "admin/ui/node_modules/axe-core/axe.min.js"))
+	axe, err := os.ReadFile(filepath.Join(testkit.Root(p.t), "node/admin/ui/node_modules/axe-core/axe.min.js"))
 	if err != nil {
 		p.t.Fatalf("browser: %v: run make ui", err)
 	}

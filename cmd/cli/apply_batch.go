@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"iter"
+	"maps"
+	"net/http"
+	"strings"
+
+	"sluice/node/admin"
+)
+
+// tenantPrefix begins the names of tenants' changes.
+const tenantPrefix = "tenants."
+
+func (c change) isTenant() bool { return strings.HasPrefix(c.name, tenantPrefix) }
+
+// batches yields the changes in their order: those of tenants as many as one call takes, and the others one by one.
+func batches(changes []change) iter.Seq[[]change] {
+	return func(yield func([]change) bool) {
+		for len(changes) > 0 {
+			n := 0
+			for n < min(len(changes), admin.MaxTenantChanges) && changes[n].isTenant() {
+				n++
+			}
+			n = max(n, 1)
+			if !yield(changes[:n]) {
+				return
+			}
+			changes = changes[n:]
+		}
+	}
+}
+
+// writeTenants makes several changes of tenants in one call, and reports whether it did. Otherwise the caller makes
+// them one by one: that tells which are wrong, and works with a gateway of an earlier version.
+func writeTenants(ctx context.Context, t *Target, batch []change, dry bool, want *policyFile) bool {
+	if len(batch) < 2 {
+		return false
+	}
+	items := make([]members, len(batch))
+	for i, c := range batch {
+		id := strings.TrimPrefix(c.name, tenantPrefix)
+		items[i] = members{"id": id, "tenant": c.body(dry, want)}
+		if c.after == nil {
+			items[i] = members{"id": id, "delete": true}
+		}
+		if c.etag != "" {
+			items[i]["revision"] = json.Number(strings.Trim(c.etag, `"`))
+		}
+	}
+	return t.Call(ctx, http.MethodPost, dryRun("/api/v1/tenants:change", dry), members{"items": items}, nil) == nil
+}
+
+// body returns the new object. For a dry run, it leaves out a tier that an earlier change may create.
+func (c change) body(dry bool, want *policyFile) map[string]any {
+	body := c.after
+	if tier, _ := body["tier"].(string); dry && want.Tiers[tier] != nil {
+		body = maps.Clone(body)
+		delete(body, "tier")
+		if limit, _ := body["limit"].(map[string]any); limit != nil && limit["per"] == nil {
+			body["limit"] = members(maps.Clone(limit)).with("per", "1h") // a warning would be about another tier
+		}
+	}
+	return body
+}

@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"sluice/node/admin"
+)
+
+func newBypass() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "bypass",
+		Short: "In an emergency, switch limits off for a while",
+		Long: `A bypass is in force on every node within a second, with or without the database, and expires.
+Requests are still counted, so the limits apply afterwards as if there had been no bypass.`,
+		Example: `  sluice tenant bypass create --tenant acme --for 30m --reason "incident 7 is our fault"
+  sluice tenant bypass create --all --for 15m --reason "limits misconfigured"
+  sluice tenant bypass delete k3v9q2xw7d`,
+	}
+	a := view[admin.Bypass]{newAPI(Group(cmd)), printBypasses}
+	end := newCommand("delete BYPASS", "End a bypass", "off")
+	cmd.AddCommand(
+		bypassCreate(a),
+		a.deleting(end, itemIn("bypasses"), saying("limits hold again")),
+		a.listing(newCommand("list", "List the bypasses in force", "ls", "status"), "bypasses"),
+	)
+	return cmd
+}
+
+func bypassCreate(a view[admin.Bypass]) *cobra.Command {
+	cmd := newCommand("create", "Start a bypass for a tenant, a route, both, or all requests", "on")
+	f := cmd.Flags()
+	f.String("tenant", "", "for this tenant")
+	f.String("route", "", "for the route with this name")
+	f.Bool("all", false, "for all requests")
+	lasts := f.String("for", "", "how long, such as 15m or 2h; at most 24h (required)")
+	addReason(addCreate(cmd))
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if *lasts == "" {
+			return Usagef("--for is required, such as --for 15m")
+		}
+		return a.show(cmd, http.MethodPost, "/api/v1/bypasses", given(cmd, "tenant", "route", "all", "for", "reason"))
+	}
+	return cmd
+}
+
+var printBypasses = tableOf("BYPASS\tTENANT\tROUTE\tENDS\tBY\tREASON", func(b admin.Bypass) []any {
+	return []any{b.ID, cmp.Or(b.Tenant, "all"), cmp.Or(b.Route, "all"), relativeTime(b.Until), b.By, b.Reason}
+})

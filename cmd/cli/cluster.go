@@ -1,0 +1,184 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/internal/textfile"
+	"sluice/node/admin"
+)
+
+// clusterStatus is what the command prints: one node's view of the cluster, and the problems of all nodes.
+type clusterStatus struct {
+	admin.ClusterStatus
+	Troubles []trouble `json:"troubles,omitempty"`
+}
+
+func newCluster(database *cobra.Command) *cobra.Command {
+	cmd := Group(newCommand("cluster", "Change the gossip key, move to a shared database, recover from a loss"))
+	cmd.Long = "For the state of the nodes, see sluice status --verbose."
+	newAPI(cmd) // the flags may stand before the subcommand
+	keepFlagsLocal(cmd)
+	cmd.AddCommand(
+		newKeyring(), newQuota(), database, newLoss(), newLostChange(),
+		formerly("status", "status --verbose", clusterReport(printStatus)),
+		formerly("members", "status --verbose", clusterReport(printMembers)),
+	)
+	return cmd
+}
+
+// clusterReport returns a command that prints one node's view of the cluster.
+func clusterReport(table func(io.Writer, *clusterStatus)) *cobra.Command {
+	cmd := &cobra.Command{Args: NoArgs}
+	a := oneOf(newAPI(cmd), table)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		var s clusterStatus
+		if err := a.get(cmd.Context(), "/api/v1/cluster", &s); err != nil {
+			return err
+		}
+		troubles, err := a.troubles(cmd.Context(), false)
+		if err != nil {
+			return err
+		}
+		s.Troubles = troubles
+		return a.print(cmd, s)
+	}
+	return cmd
+}
+
+func newKeyring() *cobra.Command {
+	keyring := &cobra.Command{
+		Use:   "keyring",
+		Short: "Show the members' gossip keys by fingerprint, and change the key",
+		Long: `Without a subcommand, keyring asks every member which keys it has.
+
+To change the key of a running cluster, install the new key, use it, write
+it into every node's configuration, and delete the old one.`,
+		Args: NoArgs,
+	}
+	a := oneOf(newAPI(keyring), printKeyring)
+	keyring.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.show(cmd, http.MethodGet, "/api/v1/cluster/keys", nil)
+	}
+	use := newCommand("use FINGERPRINT", "Make every member encrypt with an installed key")
+	forget := newCommand("delete FINGERPRINT", "Make every member forget a key", "remove")
+	keyring.AddCommand(keyringInstall(a), keyringAction(a, use, "use"), keyringAction(a, forget, "remove"))
+	return keyring
+}
+
+func keyringInstall(a view[[]admin.GossipKeys]) *cobra.Command {
+	cmd := newCommand("install", "Give every member another key, read from standard input")
+	addOptionalReason(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		// The key is not an argument, because all users of the machine can see arguments.
+		text, err := textfile.ReadFrom(cmd.InOrStdin(), 1<<10)
+		if err != nil {
+			return err
+		}
+		body := members{"secret": strings.TrimSpace(string(text))}
+		return a.show(cmd, http.MethodPost, "/api/v1/cluster/keys:install", body)
+	}
+	return cmd
+}
+
+// keyringAction makes cmd call an action of the API for an installed key.
+func keyringAction(a view[[]admin.GossipKeys], cmd *cobra.Command, action string) *cobra.Command {
+	cmd.Args = exactlyOne("FINGERPRINT, as sluice cluster keyring lists it")
+	addOptionalReason(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return a.show(cmd, http.MethodPost, "/api/v1/cluster/keys:"+action, members{"fingerprint": args[0]})
+	}
+	return cmd
+}
+
+func printKeyring(w io.Writer, list *[]admin.GossipKeys) {
+	fmt.Fprintln(w, "MEMBER\tUSES\tACCEPTS\tERROR")
+	for _, k := range *list {
+		row(w, k.Name, k.Primary, strings.Join(k.Keys, " "), k.Error)
+	}
+}
+
+func printMembers(w io.Writer, s *clusterStatus) {
+	fmt.Fprintln(w, "MEMBER\tSTATE\tADDRESS\tSINCE\tVERSION\tGENERATION")
+	for _, m := range s.Members {
+		name := m.Name
+		if m.Self {
+			name += " (this node)"
+		}
+		row(w, name, m.State, m.Address, m.Since.Format(time.RFC3339), m.Version, m.Generation)
+	}
+}
+
+func printStatus(w io.Writer, s *clusterStatus) {
+	printMembers(w, s)
+	printTroubles(w, s.Troubles)
+	printGossip(w, &s.ClusterStatus, formerLimitsState(&s.Limits))
+}
+
+// printGossip prints the peers, the limits, whose state is given in words, and the gossip of one node.
+func printGossip(w io.Writer, s *admin.ClusterStatus, limitsState string) {
+	fmt.Fprintln(w, "\nPEER\tCLOCK AHEAD\tROUND TRIP")
+	for _, p := range s.Peers {
+		fmt.Fprintf(w, "%s\t%.1f ms\t%.1f ms\n", p.Name, p.SkewMS, p.RTTMS)
+	}
+	printLimits(w, &s.Limits, limitsState)
+	fmt.Fprintf(w, "\nreplicated entries\t%d\n", s.Replicated)
+	fmt.Fprintf(w, "gossip received\t%d bytes\ngossip sent\t%d bytes\n", s.Gossip.BytesIn, s.Gossip.BytesOut)
+	for _, reason := range slices.Sorted(maps.Keys(s.Dropped)) {
+		if n := s.Dropped[reason]; n > 0 {
+			fmt.Fprintf(w, "dropped: %s\t%d\n", reason, n)
+		}
+	}
+}
+
+// limitsState says who keeps the counts of quotas, and whether that works.
+func limitsState(l *admin.LimitsStatus) string {
+	keeper := "the nodes"
+	if l.Authority == "redis" {
+		keeper = "Redis"
+	}
+	switch {
+	case l.Fenced && l.Term != 0:
+		return fmt.Sprintf("out of reach: this node uses only its own share, or none in strict mode (term %d)", l.Term)
+	case !l.Ready:
+		return fmt.Sprintf("not ready: nodes get no new shares of quotas at the moment (term %d)", l.Term)
+	}
+	return fmt.Sprintf("working: quotas are counted by %s (term %d)", keeper, l.Term)
+}
+
+// formerLimitsState is limitsState in the words that scripts know from the former command.
+func formerLimitsState(l *admin.LimitsStatus) string {
+	state := "grants"
+	switch {
+	case l.Fenced && l.Term != 0:
+		state = "no authority answers: this node spends its own share, or nothing in strict mode"
+	case !l.Ready:
+		state = "grants nothing at the moment"
+	}
+	return fmt.Sprintf("%s, term %d, %s", l.Authority, l.Term, state)
+}
+
+func printLimits(w io.Writer, l *admin.LimitsStatus, state string) {
+	fmt.Fprintf(w, "\nlimits\t%s\n", state)
+	fmt.Fprintf(w, "keys here\t%d, allocation tables %d\n", l.Keys, l.Tables)
+	fmt.Fprintf(w, "asked\t%d for tokens, %d to report; %d recalls, %d reclaims\n", l.Takes, l.Reports, l.Recalls,
+		l.Reclaims)
+	if r := l.Redis; r != nil {
+		up := "answers"
+		if !r.Up {
+			up = "does not work"
+		}
+		fmt.Fprintf(w, "redis\t%s %s, last in %.1f ms, %d errors\n", strings.Join(r.Addresses, " "), up, r.LatencyMS,
+			r.Errors)
+		if r.Trouble != "" {
+			fmt.Fprintf(w, "\t%s\n", r.Trouble)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"sluice/node/admin"
+)
+
+// excludeForRequest excludes the rules that have matched a request.
+func excludeForRequest(cmd *cobra.Command, a api, id string) error {
+	dry := isSet(cmd, "dry-run")
+	if !cmd.Flags().Changed("reason") && !dry {
+		return Usagef("--reason is required, unless you give --dry-run")
+	}
+	v := oneOf(a, func(w io.Writer, x *admin.FalseAlarm) { printFalseAlarm(w, x, dry) })
+	return v.show(cmd, http.MethodPost, resource("requests", id, "/allow"), given(cmd, "reason", "tenant-only"))
+}
+
+// firewallAllow returns the former command for excludeForRequest.
+func firewallAllow(a api) *cobra.Command {
+	cmd := &cobra.Command{Args: exactlyOne("REQUEST_ID")}
+	cmd.Flags().String("reason", "", "reason, for other operators (required without --dry-run)")
+	cmd.Flags().Bool("tenant-only", false, "only for the tenant of the request")
+	addDryRun(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return excludeForRequest(cmd, a, args[0]) }
+	return cmd
+}
+
+func printFalseAlarm(w io.Writer, x *admin.FalseAlarm, dry bool) {
+	if len(x.Exclusions) > 0 {
+		done, whom := "excluded", "everybody"
+		if dry {
+			done = "would be excluded"
+		}
+		if x.Tenant != "" {
+			whom = "the tenant " + x.Tenant
+		}
+		fmt.Fprintf(w, "%s on the route %s, for %s:\n\nRULE\tIN\tNAME\n", done, x.Route, whom)
+		for _, e := range x.Exclusions {
+			fmt.Fprintf(w, "%d\t%q\t%s\n", e.Rule, e.Argument, e.Name)
+		}
+		fmt.Fprintln(w)
+	}
+	switch {
+	case x.Passes && len(x.Exclusions) == 0:
+		fmt.Fprintln(w, "tried again: the request passes already")
+		return
+	case x.Passes:
+		fmt.Fprintln(w, "tried again: the request passes")
+	case x.Limit != "":
+		fmt.Fprintf(w, "the request is beyond the limit %s, which no exclusion changes\n", x.Limit)
+	case x.Tried:
+		fmt.Fprintln(w, "tried again: the request is still rejected")
+	default:
+		fmt.Fprintln(w,
+			"not tried: no node has the request any more, so the exclusions follow its line in the access log")
+	}
+	atLeast := ""
+	if !x.Others.Complete {
+		atLeast = "at least "
+	}
+	fmt.Fprintf(w, "other requests of the last 24 hours that would have passed: %s%d, addresses: %d\n", atLeast,
+		x.Others.Requests, x.Others.Clients)
+	for _, r := range x.Others.Latest {
+		row(w, r.ID, relativeTime(r.Time), r.Client, orDash(r.Tenant), r.Path)
+	}
+}

@@ -1,0 +1,99 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"sluice/conf"
+	"sluice/node/admin"
+)
+
+func newRoute() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "route",
+		Short: "Show routes, and which one handles a request",
+		Example: `  sluice config route list
+  sluice config route match /api/items/7 --tenant acme`,
+	}
+	a := view[admin.Route]{newAPI(Group(cmd)), printRoutes}
+	list := newCommand("list", "List the routes in order of precedence, and what they do", "ls")
+	cmd.AddCommand(a.listingWhole(list, "routes"), routeMatch(a.api))
+	return cmd
+}
+
+func routeMatch(target api) *cobra.Command {
+	cmd := newCommand("match URL", "Show which route and service would handle a request, without sending it")
+	cmd.Long = `match describes a request with curl's options. URL is a URL or a path. With -o json it also says which
+conditions of the other routes the request does not meet.`
+	a := oneOf(target, func(w io.Writer, m *admin.RouteMatch) { printRouteMatch(w, m, rejectedIn(cmd)) })
+	f := cmd.Flags()
+	method := f.StringP("request", "X", "", "method (default GET)")
+	headers := f.StringArrayP("header", "H", nil, "header, such as 'Name: value'; can be repeated")
+	f.String("tenant", "", "ask for a request of this tenant")
+	f.String("tier", "", "tier in the tenant's token")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		path := "/api/v1/routes/match?" + url.Values{"header": *headers}.Encode()
+		path = withQuery(path, "url", args[0], "method", *method)
+		return a.show(cmd, http.MethodGet, withFlags(path, cmd, "tenant", "tier"), nil)
+	}
+	return cmd
+}
+
+var printRoutes = tableOf("ROUTE\tHANDLED BY\tCHANGES\tCONFIGURED AT", func(r admin.Route) []any {
+	var changes []string
+	for _, part := range r.RequestChanges {
+		changes = append(changes, "request "+part)
+	}
+	for _, part := range r.ResponseChanges {
+		changes = append(changes, "response "+part)
+	}
+	return []any{r.Name, routeTarget(&r), orDash(strings.Join(changes, ", ")), r.Location}
+})
+
+// routeTarget returns the services of a route with their shares, or the gateway's own response.
+func routeTarget(r *admin.Route) string {
+	if r.Answer != nil {
+		return ownResponseText(r.Answer)
+	}
+	text := r.Service
+	for _, s := range r.Split {
+		text += fmt.Sprintf(", %s %v", s.Service, conf.Percent(s.Share))
+	}
+	if r.ServiceFor != nil {
+		text += ", others for some callers"
+	}
+	for _, m := range r.Mirrors {
+		text += ", a copy to " + m
+	}
+	return text
+}
+
+func ownResponseText(a *admin.DirectResponse) string {
+	switch a.Kind {
+	case "redirect":
+		return fmt.Sprintf("redirect %d to %s", a.Status, a.To)
+	case "self_service":
+		return "self-service"
+	case "respond":
+		return fmt.Sprintf("fixed response %d", a.Status)
+	}
+	return fmt.Sprintf("%s, %d", a.Kind, a.Status)
+}
+
+func printRouteMatch(w io.Writer, a *admin.RouteMatch, rejected string) {
+	printField(w, "route", a.Route)
+	printField(w, "service", a.Service)
+	printField(w, "because", a.ServiceReason)
+	if a.Answer != nil {
+		printField(w, "response", ownResponseText(a.Answer))
+	}
+	printField(w, "tier", a.Tier)
+	if a.Status != 0 {
+		fmt.Fprintf(w, "%s\t%d: %s\n", rejected, a.Status, a.Reason)
+	}
+}

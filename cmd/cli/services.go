@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"sluice/node/admin"
+)
+
+func newService() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "service",
+		Short: "Show services and their endpoints, and drain an endpoint",
+		Example: `  sluice service list
+  sluice service drain items http://10.0.0.7:8000 --for 1h --reason "a new kernel"
+  sluice service undrain k3v9q2xw7d`,
+	}
+	a := view[admin.Service]{newAPI(Group(cmd)), printServices}
+	list := newCommand("list", "List the services, and their endpoints as every node sees them", "ls")
+	undrain := newCommand("undrain DRAIN", "End the drain of an endpoint")
+	cmd.AddCommand(
+		a.listingWhole(list, "services"),
+		serviceDrain(view[admin.Drain]{a.api, printDrains}),
+		a.deleting(undrain, itemIn("drains"), saying("it gets requests again")),
+	)
+	return cmd
+}
+
+func serviceDrain(a view[admin.Drain]) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "drain SERVICE ENDPOINT",
+		Short: "Stop sending new requests to an endpoint, on every node",
+		Long: `Requests in progress finish; list shows when none is left. With --for the drain ends by itself,
+otherwise after undrain. Reloads, restarts and upgrades do not end it.`,
+		Args: argsFrom(2, 2, "a SERVICE and an ENDPOINT, such as items http://10.0.0.7:8000"),
+	}
+	cmd.Flags().String("for", "", "how long, such as 15m, 2h or 7d. Default: until undrain")
+	addReason(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		body := given(cmd, "for", "reason").with("service", args[0]).with("endpoint", args[1])
+		return a.show(cmd, http.MethodPost, "/api/v1/drains", body)
+	}
+	return cmd
+}
+
+func printServices(w io.Writer, list []admin.Service) {
+	fmt.Fprintln(w, "SERVICE\tENDPOINT\tSTATE\tIN FLIGHT\tREQUESTS\tFAILURES\tDRAIN")
+	for _, s := range list {
+		for _, e := range s.Endpoints {
+			var inFlight int
+			var requests, failures uint64
+			states := map[string]int{}
+			for _, n := range e.Nodes {
+				states[n.State]++
+				inFlight += n.Inflight
+				requests += n.Requests
+				failures += n.Failures
+			}
+			words := stateWords(states, len(e.Nodes))
+			if e.Backup {
+				words = append(words, "backup")
+			}
+			drain := "-"
+			if e.Drain != nil {
+				drain = e.Drain.ID
+			}
+			row(w, s.Name, e.URL, orDash(strings.Join(words, ", ")), inFlight, requests, failures, drain)
+		}
+	}
+	if !slices.ContainsFunc(list, func(s admin.Service) bool { return s.Capacity != nil }) {
+		return
+	}
+	fmt.Fprintln(w, "\nSERVICE\tNODE\tCAPACITY\tIN FLIGHT\tWAITING\tREJECTED")
+	for _, s := range list {
+		for _, c := range s.Capacity {
+			row(w, s.Name, c.Node, c.Requests, c.InFlight, c.Waiting, c.Refused)
+		}
+	}
+}
+
+// stateWords describes an endpoint by how many of the nodes see it in each state.
+func stateWords(states map[string]int, nodes int) (words []string) {
+	for _, state := range admin.EndpointStates {
+		if n := states[state]; n == nodes {
+			words = append(words, state)
+		} else if n > 0 {
+			words = append(words, fmt.Sprintf("%s on %d of %d", state, n, nodes))
+		}
+	}
+	return words
+}
+
+var printDrains = tableOf("DRAIN\tSERVICE\tENDPOINT\tENDS\tBY\tREASON", func(d admin.Drain) []any {
+	return []any{d.ID, d.Service, d.Endpoint, relativeTime(d.Until), d.By, d.Reason}
+})

@@ -1,0 +1,167 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/node/admin"
+	"sluice/telemetry"
+)
+
+func newStatus() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show whether every node serves, and its problems",
+		Long: `status asks one node, which asks all other nodes of its cluster. It shows whether they are ready,
+since when, their version and configuration, and their problems. It also shows which nodes do not
+respond.
+
+With --verbose it also shows the cluster as that node sees it: members, clocks, gossip, and the
+term and allocation tables of limits. JSON is then an object, with the list under nodes.`,
+		Args: NoArgs,
+	}
+	a := view[admin.Node]{newAPI(cmd), printNodes}
+	verbose := cmd.Flags().BoolP("verbose", "v", false, "also show members, clocks, gossip, terms and allocation tables")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		nodes, err := a.nodes(cmd.Context())
+		if err != nil {
+			return err
+		}
+		if !*verbose {
+			return a.printAll(cmd, nodes)
+		}
+		s := verboseStatus{Nodes: nodes, Troubles: troublesOf(nodes)}
+		err = a.get(cmd.Context(), "/api/v1/cluster", &s.ClusterStatus)
+		if err != nil && statusOf(err) != http.StatusConflict { // which means that the node is in no cluster
+			return err
+		}
+		return oneOf(a.api, printVerboseStatus).print(cmd, s)
+	}
+	return cmd
+}
+
+// verboseStatus has all nodes, and one node's view of their cluster.
+type verboseStatus struct {
+	Nodes                []admin.Node `json:"nodes"`
+	Troubles             []trouble    `json:"troubles,omitempty"`
+	*admin.ClusterStatus              // nil: the node is alone
+}
+
+func printVerboseStatus(w io.Writer, s *verboseStatus) {
+	printNodes(w, s.Nodes)
+	if s.ClusterStatus == nil {
+		fmt.Fprintln(w, "\nThe node is in no cluster.")
+		return
+	}
+	fmt.Fprintln(w)
+	printMembers(w, &clusterStatus{ClusterStatus: *s.ClusterStatus})
+	printGossip(w, s.ClusterStatus, limitsState(&s.Limits))
+}
+
+// nodes returns the state of every node of the cluster.
+func (t *Target) nodes(ctx context.Context) ([]admin.Node, error) {
+	var result struct{ Nodes []admin.Node }
+	err := t.get(ctx, "/api/v1/cluster/nodes", &result)
+	return result.Nodes, err
+}
+
+// troubles returns the problems of all nodes, or with own only those of the node that is called. Earlier
+// versions do not support it; for them it returns none.
+func (t *Target) troubles(ctx context.Context, own bool) ([]trouble, error) {
+	nodes, err := t.nodes(ctx)
+	if statusOf(err) == http.StatusNotFound {
+		return []trouble{}, nil
+	}
+	if own {
+		nodes = slices.DeleteFunc(nodes, func(n admin.Node) bool { return !n.Self })
+	}
+	return troublesOf(nodes), err
+}
+
+func printNodes(w io.Writer, nodes []admin.Node) {
+	fmt.Fprintln(w, "NODE\tSTATE\tSINCE\tVERSION\tCONFIGURATION")
+	for _, n := range nodes {
+		configuration := "-"
+		if c := n.Config; c != nil {
+			configuration = c.Hash
+			if c.Refused {
+				configuration += ", a newer one was rejected"
+			}
+		}
+		row(w, n.Name, n.State, relativeTime(n.Since), orDash(n.Version), configuration)
+	}
+	printTroubles(w, troublesOf(nodes))
+}
+
+// printTroubles prints problems below a table.
+func printTroubles(w io.Writer, list []trouble) {
+	if len(list) > 0 {
+		fmt.Fprintln(w)
+	}
+	for _, t := range list {
+		fmt.Fprintln(w, t.String())
+	}
+}
+
+// trouble is a problem, and the nodes that have it.
+type trouble struct {
+	Nodes []string        `json:"nodes"`
+	State admin.NodeState `json:"state"`
+	telemetry.Reason
+}
+
+// String returns the problem as one line.
+func (t *trouble) String() string {
+	text := strings.Join(t.Nodes, " ")
+	switch t.State {
+	case admin.NodeDead, admin.NodeSilent:
+		since := t.Since.Local().Format(time.DateTime)
+		return fmt.Sprintf("%s is %s since %s: %s", text, t.State, since, t.Reason.Reason)
+	case admin.NodeUnready:
+		text += " not ready"
+	}
+	return fmt.Sprintf("%s: %s: %s", text, t.Name, t.Reason.Reason)
+}
+
+// troublesOf lists the problems, the worst first. It lists a problem of several nodes once.
+func troublesOf(nodes []admin.Node) []trouble {
+	list := []trouble{}
+	add := func(node string, state admin.NodeState, r telemetry.Reason) {
+		i := slices.IndexFunc(list, func(t trouble) bool {
+			return t.State == state && t.Name == r.Name && t.Reason.Reason == r.Reason && state != admin.NodeDead
+		})
+		if i < 0 {
+			list = append(list, trouble{Nodes: []string{node}, State: state, Reason: r})
+			return
+		}
+		t := &list[i]
+		if !slices.Contains(t.Nodes, node) {
+			t.Nodes = append(t.Nodes, node)
+		}
+		if r.Since.Before(t.Since) {
+			t.Since = r.Since
+		}
+	}
+	for _, n := range nodes {
+		for _, r := range n.Reasons {
+			add(n.Name, n.State, r)
+		}
+		for _, r := range n.Degraded {
+			same := func(why telemetry.Reason) bool { return why.Name == r.Name && why.Reason == r.Reason }
+			if r.Name != "nodes" && !slices.ContainsFunc(n.Reasons, same) { // dead nodes have their own entries
+				add(n.Name, admin.NodeReady, r)
+			}
+		}
+	}
+	worst := map[admin.NodeState]int{admin.NodeDead: -3, admin.NodeSilent: -2, admin.NodeUnready: -1}
+	slices.SortStableFunc(list, func(a, b trouble) int { return cmp.Compare(worst[a.State], worst[b.State]) })
+	return list
+}

@@ -1,0 +1,167 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"sluice/conf"
+	"sluice/node/admin"
+)
+
+func newTier() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "tier",
+		Short: "Show and set tiers",
+		Long: `A tier that is set here replaces the tier of the same name in the configuration, on every node
+within a second, until it is deleted here.`,
+		Example: "  sluice tier list\n  sluice tier set premium --requests 8000 --per 1h",
+	}
+	a := view[admin.Tier]{newAPI(Group(cmd)), printTiers}
+	remove := newCommand("delete TIER", "Delete a tier; the configuration's tier of that name applies again")
+	cmd.AddCommand(
+		a.listing(newCommand("list", "List the tiers in force", "ls"), "tiers"),
+		a.getting(newCommand("get TIER", "Show a tier"), itemIn("tiers")),
+		a.deleting(remove, itemIn("tiers"), saying("%s is deleted; the configuration's tier applies, if there is one")),
+		tierSet(a))
+	return cmd
+}
+
+func tierSet(a view[admin.Tier]) *cobra.Command {
+	cmd := newCommand("set TIER", "Set a tier's quota, or another of its limits; the rest stays")
+	cmd.Example = `  sluice tier set pro --requests 1000 --per 1h
+  sluice tier set pro --limit monthly --requests 200000 --per month --overage 100000
+  sluice tier set pro --limit ai --budget 20 --unit USD --per month --routes chat,embed
+  sluice tier set pro --limit ai --remove`
+	addBudgetFlags(cmd)
+	f := cmd.Flags()
+	f.String("limit", "", "name of the limit that is changed or added; default: the first")
+	f.String("unit", "", "unit of the budget, such as USD")
+	f.StringSlice("routes", nil, "names of the routes that count together; '' for all")
+	f.Var(new(amountFlag), "overage", "how much more a tenant may use and be billed for; 0: nothing")
+	f.Bool("remove", false, "remove the limit that --limit names")
+	f.String("notes", "", "notes")
+	addDryRun(cmd)
+	addOptionalReason(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		patch, err := tierLimitPatch(cmd)
+		if err != nil {
+			return err
+		}
+		path := resource("tiers", args[0])
+		var now admin.Tier
+		if err := a.get(cmd.Context(), path, &now); err != nil && statusOf(err) != http.StatusNotFound {
+			return err
+		}
+		limits, err := changeLimits(cmd, limitsOf(&now), patch)
+		if err != nil {
+			return err
+		}
+		body := tierBody(limits, len(now.Limits) > 0)
+		if now.Notes != "" {
+			body["notes"] = now.Notes
+		}
+		merge(body, changed(cmd, "notes"))
+		return a.show(cmd, http.MethodPut, path, body, unlessChanged(now.Revision)...)
+	}
+	return cmd
+}
+
+// tierLimitPatch returns the flags as a merge patch of one of a tier's limits.
+func tierLimitPatch(cmd *cobra.Command) (members, error) {
+	patch, err := limitPatch(cmd)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(patch, changed(cmd, "unit", "routes", "overage"))
+	if cmd.Flags().Changed("overage") && textOf(cmd, "overage") == "0" {
+		patch["overage"] = nil
+	}
+	if routes, named := patch["routes"].([]string); named && len(routes) == 0 {
+		patch["routes"] = nil
+	}
+	switch remove := isSet(cmd, "remove"); {
+	case remove && (len(patch) > 0 || textOf(cmd, "limit") == ""):
+		return nil, Usagef("--remove takes --limit, and no settings of the limit")
+	case !remove && len(patch) == 0 && !cmd.Flags().Changed("notes"):
+		return nil, Usagef("say what to set: --requests, --budget, --per, --overage, --notes …")
+	}
+	return patch, nil
+}
+
+// limitsOf returns the limits of a tier; none if it does not exist.
+func limitsOf(t *admin.Tier) (limits []members) {
+	if t.Requests > 0 && len(t.Limits) == 0 {
+		limits = append(limits, membersOf(t.Limit))
+	}
+	for _, l := range t.Limits {
+		limits = append(limits, membersOf(l))
+	}
+	return limits
+}
+
+// changeLimits applies a patch to the limit that --limit names, or adds or removes that limit.
+func changeLimits(cmd *cobra.Command, limits []members, patch members) ([]members, error) {
+	names := make([]string, len(limits))
+	for i, l := range limits {
+		name, _ := l["name"].(string)
+		names[i] = cmp.Or(name, conf.QuotaName)
+	}
+	name := textOf(cmd, "limit")
+	at := slices.Index(names, name)
+	if name == "" && len(limits) > 0 {
+		at = 0
+	}
+	hasSize := patch["requests"] != nil || patch["budget"] != nil
+	switch {
+	case at < 0 && !hasSize && len(limits) == 0:
+		return nil, Usagef("--requests is required for a new tier")
+	case at < 0 && !hasSize:
+		return nil, Usagef("the tier has no limit %q; %s. A new one needs --requests or --budget",
+			name, conf.DidYouMean(name, "limits", names))
+	case isSet(cmd, "remove") && len(limits) == 1:
+		return nil, Usagef("this is the tier's only limit; sluice tier delete removes the tier")
+	case isSet(cmd, "remove"):
+		return slices.Delete(limits, at, at+1), nil
+	case at < 0:
+		at = len(limits)
+		limits = append(limits, members{})
+		if name != "" {
+			limits[at]["name"] = name
+		}
+	}
+	patchLimit(limits[at], patch)
+	return limits, nil
+}
+
+// tierBody returns a tier with these limits. One that needs no list, and had none, gets none.
+func tierBody(limits []members, hadList bool) members {
+	onlyInList := func(member string) bool { return limits[0][member] != nil }
+	needsList := len(limits) > 1 || slices.ContainsFunc([]string{"name", "budget", "unit", "routes", "overage"}, onlyInList)
+	if hadList || needsList {
+		return members{"limits": limits}
+	}
+	return limits[0]
+}
+
+func printTiers(w io.Writer, tiers []admin.Tier) {
+	fmt.Fprintln(w, "TIER\tLIMIT\tSOURCE\tCHANGED\tBY")
+	for _, t := range tiers {
+		var texts []string
+		for i := range t.Limits {
+			texts = append(texts, tierLimitText(&t.Limits[i]))
+		}
+		if len(texts) == 0 {
+			texts = append(texts, limitText(&t.Limit))
+		}
+		row(w, t.Name, texts[0], t.Source, relativeTime(t.UpdatedAt), orDash(t.UpdatedBy))
+		for _, text := range texts[1:] {
+			row(w, "", text, "", "", "")
+		}
+	}
+}

@@ -1,0 +1,307 @@
+package nginx
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	crossplane "github.com/nginxinc/nginx-go-crossplane"
+
+	"sluice/cmd/importer/draft"
+	"sluice/conf"
+)
+
+// site is the routes of a host: a name, a wildcard, or "" for all others.
+type site struct {
+	host   string
+	server *server // that says most about it
+	routes []*draft.Route
+}
+
+// routes makes the routes of the servers. A host gets its own where nginx treats it differently from those around it.
+func (m *migration) routes(servers []*server, config crossplane.Directives) {
+	hosts := []string{""}
+	for _, s := range servers {
+		m.prepare(s)
+		hosts = append(hosts, s.hosts...)
+	}
+	secure, plain := newTable(servers, true), newTable(servers, false)
+	for _, s := range servers {
+		inherit(s, plain, secure)
+	}
+	hosts = append(hosts, mentionedHosts(config)...)
+	slices.SortStableFunc(hosts, func(a, b string) int { return conf.HostPrecision(a) - conf.HostPrecision(b) })
+	var sites []site
+	routes := map[string][]*draft.Route{} // of the sites
+	seen := map[string]bool{}
+	for _, host := range hosts {
+		if seen[host] {
+			continue
+		}
+		seen[host] = true
+		own := m.site(secure, plain, host)
+		if around, ok := lookUp(routes, host); !ok || !draft.SameRoutes(around, own.routes) {
+			sites = append(sites, own)
+			routes[host] = own.routes
+		}
+	}
+	slices.SortStableFunc(sites, func(a, b site) int { return a.server.index - b.server.index })
+	for _, s := range sites {
+		m.add(s)
+	}
+	for _, s := range servers {
+		m.draft.Remark(s.remarks...)
+	}
+}
+
+// inherit closes the default server where it gets the requests of s, whose names sluice cannot write, and passes them
+// to a service that s protects.
+func inherit(s *server, tables ...table) {
+	if !s.unnamed || !protects(s.block) {
+		return
+	}
+	for _, t := range tables {
+		other, _ := t.find("")
+		if other != nil && other != s && shareService(s, other) {
+			other.addUnsupportedGuard(s.scope.one("server_name"),
+				"sluice has no pattern for these names, and without it the default server gets their requests")
+		}
+	}
+}
+
+// shareService reports whether two servers proxy to the same host.
+func shareService(a, b *server) bool {
+	theirs := services(b.block)
+	return slices.ContainsFunc(services(a.block), func(host string) bool { return slices.Contains(theirs, host) })
+}
+
+// services returns the hosts in the proxy_pass directives within a block.
+func services(d *crossplane.Directive) (all []string) {
+	for _, d := range flat(d.Block) {
+		if d.Directive == "proxy_pass" {
+			parts := strings.Split(strings.Join(d.Args, ""), "/")
+			all = append(all, parts[min(2, len(parts)-1)])
+		}
+	}
+	return all
+}
+
+// lookUp returns the value of the most precise pattern that has a host.
+func lookUp[T any](byPattern map[string]T, host string) (value T, ok bool) {
+	if value, ok := byPattern[host]; ok {
+		return value, true
+	}
+	for i := range len(host) {
+		if value, ok := byPattern["*"+host[i:]]; ok {
+			return value, true
+		}
+	}
+	value, ok = byPattern[""]
+	return value, ok
+}
+
+// site returns the routes of a host, from the server that has it with TLS and the one that has it without.
+func (m *migration) site(withTLS, without table, host string) site {
+	secure, secureNamed := withTLS.find(host)
+	plain, plainNamed := without.find(host)
+	https := m.routesOf(secure, host, "https")
+	http := m.routesOf(plain, host, "http")
+	plainOnly := secure == nil
+	upgrades := slices.ContainsFunc(http, func(e *draft.Route) bool { return e.Value.HTTPSOnly })
+	switch {
+	case plainOnly || upgrades:
+	case !secureNamed:
+		// With TLS, the host only reaches the default server, which may be meant for other hosts.
+		serves := slices.ContainsFunc(http, func(e *draft.Route) bool { return e.Value.Service != "" })
+		forOtherHosts := len(secure.hosts) > 0 && secure != plain
+		plainOnly = plainNamed || (serves && forOtherHosts)
+	case !plainNamed && secure != plain:
+		http = nil // another site gets them
+	}
+	if plainOnly {
+		return site{host: host, server: plain, routes: m.draft.Schemes(nil, http)}
+	}
+	return site{host: host, server: secure, routes: m.draft.Schemes(https, http)}
+}
+
+// table has the servers that listen with TLS, or those that listen without.
+type table struct {
+	named     map[string]*server // the first one with each pattern
+	otherwise *server
+}
+
+func newTable(servers []*server, secure bool) table {
+	t := table{named: map[string]*server{}}
+	var first *server
+	for _, s := range servers {
+		if s.port(secure) == "" {
+			continue
+		}
+		first = cmp.Or(first, s)
+		if slices.ContainsFunc(s.sockets, func(sock socket) bool { return sock.tls == secure && sock.isDefault }) {
+			t.otherwise = cmp.Or(t.otherwise, s)
+		}
+		for _, name := range s.hosts {
+			t.named[name] = cmp.Or(t.named[name], s)
+		}
+	}
+	t.otherwise = cmp.Or(t.otherwise, first)
+	return t
+}
+
+// find returns the server that nginx takes for a host, or nil. named is false when that is the default one.
+func (t table) find(host string) (s *server, named bool) {
+	s, named = lookUp(t.named, host)
+	return cmp.Or(s, t.otherwise), named
+}
+
+// routesOf returns the routes of a server, which may be nil, for a host and a scheme.
+func (m *migration) routesOf(s *server, host, scheme string) []*draft.Route {
+	if s == nil {
+		return nil
+	}
+	if routes, ok := s.routes[scheme]; ok {
+		return routes
+	}
+	m.dependsOnHost = false
+	m.divisions = 0
+	r := request{
+		server:     s,
+		host:       host,
+		scheme:     scheme,
+		route:      conf.Route{Path: "/*"},
+		path:       "/{path.*}",
+		scope:      s.scope,
+		from:       s.block,
+		credential: s.scope.value(m, "ssl_verify_client") == "on",
+
+		unsupportedGuards: s.unsupportedGuards,
+	}
+	routes := m.draft.Guard(m.run(r, s.block.Block))
+	m.passOver(s.block.Block)
+	if !m.dependsOnHost {
+		s.routes[scheme] = routes
+	}
+	return routes
+}
+
+// add adds the routes of a site to the draft.
+func (m *migration) add(s site) {
+	var own []*draft.Route
+	for _, e := range s.routes {
+		one := *e
+		one.Value.Hosts = conf.OneHost(s.host)
+		path, below := strings.CutSuffix(e.Value.Path, "/*")
+		isProbe := path == "/healthz" || path == "/readyz"
+		if below && isProbe && e.Value.Redirect == nil {
+			exact := one // sluice serves these itself, unless a route has exactly the path
+			exact.Value.Path = path
+			own = append(own, &exact)
+		}
+		own = append(own, &one)
+	}
+	own, remarks := draft.Arrange(own)
+	m.draft.Remark(remarks...)
+	own = slices.DeleteFunc(own, func(e *draft.Route) bool {
+		if e.Vague && (e.Value.Service == "" || m.shown[e.From]) {
+			m.draft.Remark(e.Remarks...)
+			return true
+		}
+		m.shown[e.From] = true
+		return s.host == "" && isDefault404(e)
+	})
+	if len(own) > 0 {
+		title := strings.TrimSpace("server " + strings.Join(s.server.names, " "))
+		own[0].Heading = title + ", " + source(s.server.block).String()
+	}
+	m.draft.Routes = append(m.draft.Routes, own...)
+}
+
+// isDefault404 reports whether a route only does what sluice does for requests without one.
+func isDefault404(e *draft.Route) bool {
+	catchAll := e.Value.Path == "/*" && len(e.Value.Methods) == 0 && len(e.Value.Headers) == 0
+	return catchAll && e.Absent && len(e.Remarks) == 0
+}
+
+// prepare finds the locations and the hosts of a server.
+func (m *migration) prepare(s *server) {
+	m.use(s.block)
+	m.errorPages(s)
+	s.locations = locationsOf(s.scope)
+	s.entries = s.locations.entries("/*", nil, false)
+	for _, e := range s.entries {
+		s.patterns.Add(e.pattern)
+	}
+	s.routes = map[string][]*draft.Route{}
+	verify := s.scope.one("ssl_verify_client")
+	verifies := verify != nil && slices.Equal(verify.Args, []string{"on"})
+	if verifies && s.scope.one("ssl_client_certificate") == nil {
+		s.addUnsupportedGuard(verify,
+			"sluice checks certificates of clients by ssl_client_certificate, which is not here")
+	}
+	for _, name := range s.names {
+		if lost := s.addHosts(name); lost != "" {
+			at := draft.Source{File: s.block.File, Line: s.block.Line, Text: "server_name " + name}
+			s.remarks = append(s.remarks, draft.Remark{Source: at, Why: lost})
+		}
+	}
+}
+
+// addHosts adds the host patterns for an argument of server_name. It returns what is lost.
+func (s *server) addHosts(name string) (lost string) {
+	switch {
+	case name == "" || name == "_":
+	case strings.HasPrefix(name, "~"):
+		patterns, exact, ok := draft.Hosts(name[1:])
+		s.hosts = append(s.hosts, patterns...)
+		if !ok {
+			s.addInvalidHost("name-the-host-" + strconv.Itoa(s.block.Line))
+			return "sluice has no regular expressions for hosts, so the default server gets these; " +
+				"name them in its place"
+		}
+		if !exact {
+			return "the routes are for " + strings.Join(patterns, " and ") + " in place of the expression"
+		}
+	case strings.HasSuffix(name, "*"):
+		if begin, ok := strings.CutSuffix(name, ".*"); ok {
+			s.addInvalidHost(begin)
+		}
+		return "sluice has * at the beginning of names only, so the default server gets these; write the whole names"
+	case strings.HasPrefix(name, "."):
+		s.hosts = append(s.hosts, strings.ToLower(name[1:]), "*"+strings.ToLower(name))
+	default:
+		s.hosts = append(s.hosts, strings.ToLower(name))
+	}
+	return ""
+}
+
+// addInvalidHost adds a host for the user to complete, in place of a name for which sluice has no pattern.
+func (s *server) addInvalidHost(name string) {
+	s.hosts = append(s.hosts, name+".invalid")
+	s.unnamed = true
+}
+
+// mentionedHosts returns the hosts that ifs and maps tell from others.
+func mentionedHosts(block crossplane.Directives) (hosts []string) {
+	for _, d := range flat(block) {
+		var conditions []condition
+		switch {
+		case d.Directive == "if":
+			conditions = []condition{parseCondition(d.Args)}
+		case d.Directive == "map" && len(d.Args) == 2:
+			conditions, _, _ = entriesOf(d)
+		}
+		for _, c := range conditions {
+			switch {
+			case !isHost(c.subject):
+			case c.operator == "~":
+				patterns, _, _ := draft.Hosts(c.value)
+				hosts = append(hosts, patterns...)
+			case constant(c.value) && !strings.Contains(c.value, ":"):
+				hosts = append(hosts, c.value)
+			}
+		}
+	}
+	return hosts
+}

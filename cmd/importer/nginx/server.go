@@ -1,0 +1,209 @@
+package nginx
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	crossplane "github.com/nginxinc/nginx-go-crossplane"
+
+	"sluice/cmd/importer/draft"
+)
+
+// server is a server block.
+type server struct {
+	block   *crossplane.Directive
+	scope   *scope
+	index   int // among all servers
+	names   []string
+	sockets []socket
+	hosts   []string // patterns for the names
+	unnamed bool     // there is none for some of them
+
+	locations locations
+	entries   []entry
+	patterns  draft.Index                   // of the entries
+	routes    map[string][]*draft.Route     // by scheme, where they are the same for all hosts
+	order     map[*crossplane.Directive]int // the place of a directive's routes: that in the files
+	remarks   []draft.Remark
+
+	unsupportedGuards []draft.Remark // what may reject any request, and is not understood
+}
+
+// port returns the first port on which the server listens with TLS, or without, or "".
+func (s *server) port(secure bool) string {
+	if i := slices.IndexFunc(s.sockets, func(sock socket) bool { return sock.tls == secure }); i >= 0 {
+		return s.sockets[i].port
+	}
+	return ""
+}
+
+// addUnsupportedGuard notes that a directive may reject any request to the server, which closes its routes.
+func (s *server) addUnsupportedGuard(d *crossplane.Directive, why string) {
+	s.unsupportedGuards = append(s.unsupportedGuards, draft.Remark{Source: source(d), Why: why})
+}
+
+// plainlyNamed reports whether the first name of the server is neither a wildcard nor an expression.
+func (s *server) plainlyNamed() bool {
+	return len(s.hosts) > 0 && s.hosts[0] == s.names[0] && !strings.Contains(s.hosts[0], "*")
+}
+
+// socket is an address that a server listens on.
+type socket struct {
+	host, port string
+	tls, proxy bool
+	isDefault  bool // default_server
+}
+
+func newServer(m *migration, d *crossplane.Directive, s *scope) *server {
+	srv := &server{block: d, scope: s, index: len(m.servers), order: map[*crossplane.Directive]int{}}
+	for i, inner := range append(flat(d.Block), d) {
+		srv.order[inner] = i
+	}
+	for _, n := range s.own("server_name") {
+		m.use(n)
+		srv.names = append(srv.names, n.Args...)
+	}
+	legacy := s.one("ssl") // ssl on; of old versions
+	allTLS := legacy != nil && slices.Contains(legacy.Args, "on")
+	for _, l := range s.own("listen") {
+		if sock, ok := parseListen(l.Args); ok {
+			m.use(l)
+			sock.tls = sock.tls || allTLS
+			srv.sockets = append(srv.sockets, sock)
+		} else if slices.Contains(l.Args, "quic") {
+			m.use(l) // clients fall back to the TCP port beside it
+		} else {
+			m.lose(m.draft, l, "sluice listens on TCP ports only")
+		}
+	}
+	m.use(legacy)
+	if len(srv.sockets) == 0 {
+		srv.sockets = []socket{{port: "80"}}
+		if l := s.one("listen"); l != nil && strings.HasPrefix(strings.Join(l.Args, ""), "unix:") {
+			srv.sockets = []socket{{host: "127.0.0.1", port: "8000"}} // for this machine alone, too
+		}
+	}
+
+	return srv
+}
+
+// parseListen reads the arguments of listen.
+func parseListen(args []string) (s socket, ok bool) {
+	if len(args) == 0 || strings.HasPrefix(args[0], "unix:") || slices.Contains(args, "quic") {
+		return socket{}, false
+	}
+	s.port = "80"
+	address := args[0]
+	if _, err := strconv.Atoi(address); err == nil {
+		s.port = address
+	} else if host, port, err := net.SplitHostPort(address); err == nil {
+		s.host, s.port = host, port
+	} else {
+		s.host = strings.Trim(address, "[]")
+	}
+	if s.host == "*" || s.host == "0.0.0.0" || s.host == "::" {
+		s.host = ""
+	}
+	if n, err := strconv.Atoi(s.port); err != nil || n < 1 || n > 65535 {
+		return socket{}, false
+	}
+	s.tls = slices.Contains(args, "ssl")
+	s.proxy = slices.Contains(args, "proxy_protocol")
+	s.isDefault = slices.Contains(args, "default_server") || slices.Contains(args, "default")
+	return s, true
+}
+
+// web stands for the ports 80 and 443, which browsers take for one site.
+const web = "80 or 443"
+
+// group returns the name of what can be reached together with s.
+func (s socket) group() string {
+	switch {
+	case s.host == "localhost" || net.ParseIP(s.host).IsLoopback():
+		return s.host + ":" + s.port
+	case s.port == "80" || s.port == "443":
+		return web
+	case s.port == "8443" && s.tls:
+		return "8080" // as in containers without privileges
+	}
+	return s.port
+}
+
+// together returns the servers that can be reached together with the port, and says of each other one why it is not
+// there.
+func (m *migration) together(port string) (kept []*server, err error) {
+	var groups []string
+	switch {
+	case port != "":
+		for _, s := range m.servers {
+			for _, sock := range s.sockets {
+				if sock.port == port {
+					draft.Add(&groups, sock.group())
+				}
+			}
+		}
+		if len(groups) == 0 {
+			return nil, fmt.Errorf("no server listens on port %s", port)
+		}
+	case slices.ContainsFunc(m.servers, func(s *server) bool { return s.in(web) }):
+		groups = []string{web}
+	default:
+		groups = []string{m.servers[0].sockets[0].group()}
+	}
+	for _, s := range m.servers {
+		if s.in(groups...) {
+			kept = append(kept, s)
+			continue
+		}
+		why := fmt.Sprintf("it listens on port %s only, but sluice serves its routes on every listener; "+
+			"make a configuration of its own with: sluice config import nginx --port %[1]s", s.sockets[0].port)
+		m.lose(m.draft, s.block, why)
+	}
+	m.confine(kept, groups)
+	return kept, nil
+}
+
+// confine sees to it that no server can be reached from further away than before.
+func (m *migration) confine(servers []*server, groups []string) {
+	secure, public := map[string]bool{}, false
+	isPublic := func(sock socket) bool { return !net.ParseIP(sock.host).IsPrivate() }
+	for _, s := range servers {
+		for _, sock := range s.sockets {
+			secure[sock.port] = secure[sock.port] || sock.tls
+			public = public || isPublic(sock)
+		}
+	}
+	for _, s := range servers {
+		var kept []socket
+		for _, sock := range s.sockets {
+			if slices.Contains(groups, web) || slices.Contains(groups, sock.group()) || allIn(servers, sock.group()) {
+				kept = append(kept, sock)
+				continue
+			}
+			m.draft.Note(source(s.block), "other servers do not listen on port "+sock.port+
+				", and routes are served on every listener; import it with --port")
+		}
+		s.sockets = kept
+	}
+	for _, s := range servers {
+		for i := range s.sockets { // one ssl is enough for a port
+			s.sockets[i].tls = secure[s.sockets[i].port]
+		}
+		if public && !slices.ContainsFunc(s.sockets, isPublic) {
+			s.addUnsupportedGuard(s.scope.one("listen"),
+				"this is for a private network, but sluice serves its routes on every listener")
+		}
+	}
+}
+
+// allIn reports whether all servers listen in a group.
+func allIn(servers []*server, group string) bool {
+	return !slices.ContainsFunc(servers, func(s *server) bool { return !s.in(group) })
+}
+
+func (s *server) in(groups ...string) bool {
+	return slices.ContainsFunc(s.sockets, func(sock socket) bool { return slices.Contains(groups, sock.group()) })
+}

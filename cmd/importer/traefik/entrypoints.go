@@ -1,0 +1,253 @@
+package traefik
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"sluice/cmd/importer/draft"
+	"sluice/conf"
+)
+
+// entryPoint is an entry point: an address on which Traefik listens.
+type entryPoint struct {
+	name      string
+	address   string
+	source    draft.Value
+	tls       bool
+	redirects bool // to HTTPS, for all routers
+	isDefault bool // routers that name no entry point have this one
+	used      bool // a router is served on it
+
+	middlewares, options draft.Value // for all of its routers
+}
+
+// usual are the addresses of entry points with the names of Traefik's guides. Their addresses are in the static
+// configuration, which may be another file.
+var usual = map[string]string{"web": ":80", "http": ":80", "websecure": ":443", "https": ":443", "web-secure": ":443"}
+
+// entryPoints finds the entry points that routers use. Those of the web are one site; otherwise it is the first.
+func (m *migration) entryPoints(routers []draft.Value) {
+	m.points = map[string]*entryPoint{}
+	static := m.root.Get("entryPoints")
+	add := func(name string) {
+		name = strings.ToLower(name)
+		if m.points[name] == nil {
+			m.points[name] = m.entryPoint(name, static.Get(name))
+		}
+	}
+	for _, entry := range static.Members() {
+		add(entry.Key())
+	}
+	for _, r := range routers {
+		for _, name := range r.Get("entryPoints").Texts() {
+			add(name)
+		}
+	}
+	if len(m.points) == 0 {
+		add("web")
+	}
+	m.main = m.pointsWhere((*entryPoint).site)
+	if len(m.main) == 0 {
+		m.main = m.pointsOf(routers[0])
+	}
+}
+
+// entryPoint returns the entry point with these static settings, which may be absent.
+func (m *migration) entryPoint(name string, v draft.Value) *entryPoint {
+	address := strings.TrimSuffix(v.Get("address").Text(), "/tcp")
+	address = cmp.Or(address, usual[name])
+	http := v.Get("http")
+	defer http.Done()
+	tls := http.Get("tls")
+	m.resolver = cmp.Or(m.resolver, tls.Get("certResolver").Text())
+	return &entryPoint{
+		name:        name,
+		address:     address,
+		source:      v,
+		tls:         enabled(tls) || strings.HasSuffix(address, ":443"),
+		redirects:   http.Get("redirections").Get("entryPoint").Exists(),
+		isDefault:   v.Get("asDefault").Bool(false),
+		middlewares: http.Get("middlewares"),
+		options:     tls.Get("options"),
+	}
+}
+
+// enabled reports whether a section is there. A label can turn it off with false.
+func enabled(section draft.Value) bool { return section.Exists() && section.Text() != "false" }
+
+// trusts reports whether an entry point names the proxies in front of it.
+func (m *migration) trusts() bool {
+	for _, p := range m.points {
+		if len(p.source.Get("forwardedHeaders").Get("trustedIPs").Texts()) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// site reports whether the entry point is for browsers and API clients in general.
+func (p *entryPoint) site() bool {
+	return strings.HasSuffix(p.address, ":80") || strings.HasSuffix(p.address, ":443")
+}
+
+// pointsWhere returns the entry points that meet a condition, by name.
+func (m *migration) pointsWhere(meets func(*entryPoint) bool) (points []*entryPoint) {
+	for _, name := range slices.Sorted(maps.Keys(m.points)) {
+		if p := m.points[name]; meets(p) {
+			points = append(points, p)
+		}
+	}
+	return points
+}
+
+// pointsOf returns the entry points that a router names, or else the default ones, or else all but Traefik's own.
+func (m *migration) pointsOf(r draft.Value) (points []*entryPoint) {
+	for _, name := range r.Get("entryPoints").Texts() {
+		points = append(points, m.points[strings.ToLower(name)])
+	}
+	if len(points) == 0 {
+		points = m.pointsWhere(func(p *entryPoint) bool { return p.isDefault })
+	}
+	if len(points) == 0 {
+		points = m.pointsWhere(func(p *entryPoint) bool { return p.name != "traefik" })
+	}
+	return points
+}
+
+// reach returns the entry points on which a router is served with TLS and without. The routes of sluice are served on
+// every listener, so a router that is only on another port than those of the web is a comment.
+func (m *migration) reach(r draft.Value, e *draft.Route) (secure, plain []*entryPoint) {
+	points := m.pointsOf(r)
+	if !slices.ContainsFunc(points, func(p *entryPoint) bool { return slices.Contains(m.main, p) }) {
+		e.Off = true
+		e.Note(r.Get("entryPoints").Source(),
+			"sluice serves its routes on every listener; put this one into a configuration of its own if "+
+				"others must not reach it")
+	}
+	tls := enabled(r.Get("tls"))
+	for _, p := range points {
+		if !e.Off {
+			p.used = true
+			// The static configuration, which says whether an entry point has TLS, may be missing.
+			looksSecure := !p.redirects && strings.Contains(p.name, "secure")
+			if tls && (len(points) == 1 || looksSecure) {
+				p.tls = true
+			}
+		}
+		switch {
+		case p.tls:
+			secure = append(secure, p)
+		case !tls:
+			plain = append(plain, p)
+		}
+	}
+	if len(secure)+len(plain) == 0 {
+		secure = points
+	}
+	return secure, plain
+}
+
+// listeners makes the listeners for the entry points that are used.
+func (m *migration) listeners() {
+	certificates := m.certificates()
+	for _, name := range slices.Sorted(maps.Keys(m.points)) {
+		p := m.points[name]
+		if !p.used && !p.redirects {
+			continue
+		}
+		e := &draft.Element[conf.Listener]{Value: conf.Listener{Address: p.address}}
+		if p.address == "" {
+			e.Off = true
+			e.Value.Address = ":8080"
+			e.Remark(draft.Remark{Why: "write the address of the entry point " + name + elsewhere})
+		}
+		switch {
+		case p.tls:
+			e.Value.TLS = &conf.TLS{Certificates: certificates, Client: m.client, ACME: m.acme()}
+		case p.redirects:
+			e.Value.Redirect = "https"
+		}
+		for _, text := range p.source.Get("forwardedHeaders").Get("trustedIPs").Texts() {
+			if prefix, err := conf.ParsePrefix(text); err == nil {
+				e.Value.TrustedProxies = append(e.Value.TrustedProxies, prefix)
+			}
+		}
+		m.draft.Listeners = append(m.draft.Listeners, e)
+	}
+}
+
+// acme returns how certificates are obtained when a router or an entry point names a resolver for that.
+func (m *migration) acme() *conf.ACME {
+	if m.resolver == "" {
+		return nil
+	}
+	from := m.root.Get("certificatesResolvers").Get(m.resolver).Get("acme")
+	a := &conf.ACME{Email: from.Get("email").Text(), URL: from.Get("caServer").Text()}
+	if !strings.Contains(a.Email, "@") { // a variable without a value
+		a.Email = ""
+	}
+	for _, e := range m.draft.Routes {
+		if host := e.Value.Hosts.First(); !e.Off && isPublicName(host) {
+			draft.Add(&a.Domains, host)
+		}
+	}
+	m.root.Get("certificatesResolvers").Done()
+	if len(a.Domains) == 0 {
+		return nil
+	}
+	return a
+}
+
+// isPublicName reports whether a host is one name for which a public CA may issue a certificate.
+func isPublicName(host string) bool {
+	if strings.HasSuffix(host, ".invalid") || strings.HasSuffix(host, ".localhost") {
+		return false
+	}
+	return strings.Contains(host, ".") && !strings.HasPrefix(host, "*")
+}
+
+func (m *migration) certificates() (list []conf.Certificate) {
+	tls := m.root.Get("tls")
+	all := tls.Get("certificates").List()
+	for _, store := range tls.Get("stores").Members() {
+		all = append(all, store.Get("defaultCertificate"))
+	}
+	for _, c := range all {
+		if cert, key := c.Get("certFile").Text(), c.Get("keyFile").Text(); cert != "" && key != "" {
+			list = append(list, conf.Certificate{Cert: cert, Key: key})
+		}
+		c.Get("stores").Done()
+	}
+	return list
+}
+
+// certificate carries over that a router asks clients for certificates. The listener makes a credential of them, which
+// its routes require.
+func (m *migration) certificate(r draft.Value, points []*entryPoint, e *draft.Route) {
+	named := r.Get("tls").Get("options")
+	for _, p := range points {
+		if !named.Exists() {
+			named = p.options
+		}
+	}
+	name, _, _ := strings.Cut(cmp.Or(named.Text(), "default"), "@")
+	options := m.root.Get("tls").Get("options").Get(name)
+	if !options.Exists() && name != "default" {
+		draft.Close(e, named.Source(), "these options are not here"+elsewhere+", and may ask for certificates")
+	}
+	auth := options.Get("clientAuth")
+	kind := auth.Get("clientAuthType").Text()
+	if !strings.HasPrefix(kind, "Require") {
+		return
+	}
+	e.Value.Auth = "required"
+	ca := auth.Get("caFiles").Texts()
+	verifies := kind == "RequireAndVerifyClientCert" && len(ca) > 0
+	if verifies && (m.client == nil || m.client.CA == ca[0]) {
+		m.client = &conf.ClientTLS{CA: ca[0], Mode: "optional", Subject: "common_name"}
+		return
+	}
+	draft.Close(e, auth.Source(), "sluice checks certificates of clients by one CA file")
+}

@@ -1,0 +1,178 @@
+package traefik
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/cmd/importer/draft"
+	"sluice/conf"
+)
+
+// part is a service that gets a share of the requests.
+type part struct {
+	name    string
+	share   float64
+	service conf.Service
+	mirrors []part // with the share of the requests that they get
+}
+
+// service carries over a service. Others may consist of it. That with the largest share comes first.
+func (m *migration) service(name string, share float64, depth int) (parts []part, ok bool) {
+	name, _, _ = strings.Cut(name, "@")
+	v := m.http.Get("services").Get(name)
+	if !v.Exists() || depth > 10 {
+		return nil, false
+	}
+	if mirroring := v.Get("mirroring"); mirroring.Exists() {
+		return m.mirroring(mirroring, share, depth)
+	}
+	if f := v.Get("failover"); f.Exists() {
+		return m.failover(f, share, depth)
+	}
+	weighted := v.Get("weighted")
+	if !weighted.Exists() {
+		p := part{name: name, share: share}
+		p.service.Upstreams = m.balancer(v.Get("loadBalancer"), &p.service)
+		return []part{p}, true
+	}
+	list := weighted.Get("services").List()
+	total := 0.0
+	weight := func(w draft.Value) float64 {
+		if n := w.Get("weight"); n.Exists() {
+			return float64(max(n.Int(), 0))
+		}
+		return 1
+	}
+	for _, w := range list {
+		total += weight(w)
+	}
+	for _, w := range list {
+		if n := weight(w); n > 0 {
+			inner, _ := m.service(w.Get("name").Text(), share*n/total, depth+1)
+			parts = append(parts, inner...)
+		}
+	}
+	weighted.Done() // a caller stays at its service, with and without a sticky cookie
+	slices.SortStableFunc(parts, func(a, b part) int { return cmp.Compare(b.share, a.share) })
+	return parts, len(parts) > 0
+}
+
+// mirroring carries over a service whose requests others get, too.
+func (m *migration) mirroring(v draft.Value, share float64, depth int) ([]part, bool) {
+	parts, ok := m.service(v.Get("service").Text(), share, depth+1)
+	for _, mirror := range v.Get("mirrors").List() {
+		mirror.Done()
+		percent := min(mirror.Get("percent").Int(), 100)
+		copies, _ := m.service(mirror.Get("name").Text(), float64(percent)/100, depth+1)
+		switch {
+		case percent <= 0: // Traefik's default
+		case ok && len(copies) > 0:
+			parts[0].mirrors = append(parts[0].mirrors, copies...)
+		default:
+			m.draft.Remark(mirror.Get("name").Lost("the service is not here" + elsewhere)...)
+		}
+	}
+	if body := v.Get("mirrorBody"); !body.Bool(true) {
+		m.draft.Remark(body.Lost("write body: false in mirror")...)
+	}
+	v.Done()
+	return parts, ok
+}
+
+// failover carries over a service for when another one fails: its servers become the backups of that.
+func (m *migration) failover(v draft.Value, share float64, depth int) ([]part, bool) {
+	parts, ok := m.service(v.Get("service").Text(), share, depth+1)
+	others, found := m.service(v.Get("fallback").Text(), 1, depth+1)
+	if !found {
+		m.draft.Remark(v.Get("fallback").Lost("the service is not here" + elsewhere)...)
+	}
+	for i := range parts {
+		for _, other := range others {
+			for _, u := range other.service.Upstreams {
+				u.Backup = true
+				parts[i].service.Upstreams = append(parts[i].service.Upstreams, u)
+			}
+		}
+	}
+	v.Get("healthCheck").Done()
+	return parts, ok
+}
+
+// sticky returns the cookie that keeps a client at one server, or nil.
+func sticky(v draft.Value) *conf.Sticky {
+	defer v.Done()
+	c := v.Get("cookie")
+	if !v.Exists() || v.Text() == "false" || c.Text() == "false" {
+		return nil
+	}
+	return &conf.Sticky{
+		Cookie:   c.Get("name").Text(),
+		Path:     c.Get("path").Text(),
+		Domain:   c.Get("domain").Text(),
+		SameSite: strings.ToLower(c.Get("sameSite").Text()),
+		Secure:   c.Get("secure").Bool(false),
+		For:      duration(c.Get("maxAge")),
+	}
+}
+
+// noLimit stands for a time that Traefik does not limit.
+const noLimit = conf.Duration(time.Hour)
+
+func (m *migration) balancer(v draft.Value, s *conf.Service) (list []conf.Upstream) {
+	for _, server := range v.Get("servers").List() {
+		address := server.Get("url").Text()
+		u, err := url.Parse(address)
+		if err != nil || u.Host == "" {
+			m.draft.Remark(server.Get("url").Lost("this is not a URL")...)
+			continue
+		}
+		if u.Scheme == "h2c" {
+			u.Scheme = "http"
+			s.Protocol = "h2c"
+		}
+		if !server.Get("preservePath").Bool(v.Get("preservePath").Bool(false)) {
+			u.Path, u.RawPath = "", "" // Traefik ignores it
+		}
+		list = append(list, conf.Upstream{URL: u.String(), Weight: int(server.Get("weight").Int())})
+		if !v.Get("passHostHeader").Bool(true) {
+			s.Host = u.Host
+		}
+	}
+	if h := v.Get("healthCheck"); h.Exists() {
+		s.Health = &conf.Health{
+			Path:     h.Get("path").Text(),
+			Interval: duration(h.Get("interval")),
+			Timeout:  duration(h.Get("timeout")),
+		}
+	}
+	s.Sticky = sticky(v.Get("sticky"))
+	transport, _, _ := strings.Cut(v.Get("serversTransport").Text(), "@")
+	serversTransport(m.http.Get("serversTransports").Get(transport), s)
+	return list
+}
+
+// serversTransport carries over the settings of connections to a service, which may be absent.
+func serversTransport(t draft.Value, s *conf.Service) {
+	tls := conf.UpstreamTLS{
+		ServerName:         t.Get("serverName").Text(),
+		InsecureSkipVerify: t.Get("insecureSkipVerify").Bool(false),
+	}
+	if ca := t.Get("rootCAs").Texts(); len(ca) > 0 {
+		tls.CA = ca[0]
+	}
+	if own := t.Get("certificates").List(); len(own) > 0 {
+		tls.Cert = own[0].Get("certFile").Text()
+		tls.Key = own[0].Get("keyFile").Text()
+	}
+	if tls != (conf.UpstreamTLS{}) {
+		s.TLS = &tls
+	}
+	s.MaxIdle = int(max(t.Get("maxIdleConnsPerHost").Int(), 0))
+	s.Timeout.Request = cmp.Or(duration(t.Get("forwardingTimeouts").Get("responseHeaderTimeout")), noLimit)
+	s.Timeout.Connect = duration(t.Get("forwardingTimeouts").Get("dialTimeout"))
+}
+
+func duration(v draft.Value) conf.Duration { return draft.Duration(v.Text()) }

@@ -1,0 +1,72 @@
+package traefik
+
+import (
+	"cmp"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"sluice/cmd/importer/draft"
+)
+
+// Labels and objects are put into the tree that a file of Traefik would have.
+
+// find returns the value at a path, or nil.
+func find(n *yaml.Node, path ...string) *yaml.Node {
+	for _, name := range path {
+		var next *yaml.Node
+		for i := 0; i+1 < len(n.Content) && n.Kind == yaml.MappingNode; i += 2 {
+			if strings.EqualFold(n.Content[i].Value, name) {
+				next = n.Content[i+1]
+			}
+		}
+		if next == nil {
+			return nil
+		}
+		n = next
+	}
+	return n
+}
+
+// set puts a text at a path and returns its node, or the node that is there already.
+func set(n *yaml.Node, path []string, text string, line int) *yaml.Node {
+	for i, name := range path {
+		next := find(n, name)
+		if next == nil {
+			next = draft.Mapping(line)
+			if i == len(path)-1 {
+				next = &yaml.Node{Kind: yaml.ScalarNode, Tag: draft.ListTag, Value: text, Line: line}
+			}
+			if n.Kind != yaml.MappingNode { // a=x after a.b=y
+				n.Kind = yaml.MappingNode
+				n.Tag = "!!map"
+				n.Content = nil
+			}
+			n.Content = append(n.Content, draft.Scalar(line, name), next)
+		}
+		n = next
+	}
+	return n
+}
+
+// put puts a value at a path, in place of one that is there. It does nothing for nil.
+func put(n, value *yaml.Node, path ...string) {
+	if value != nil {
+		*set(n, path, "", value.Line) = *value
+	}
+}
+
+// text returns the text at a path, or "".
+func text(n *yaml.Node, path ...string) string { return cmp.Or(find(n, path...), new(yaml.Node)).Value }
+
+// items returns the elements of the list at a path.
+func items(n *yaml.Node, path ...string) []*yaml.Node {
+	return cmp.Or(find(n, path...), new(yaml.Node)).Content
+}
+
+// server returns a server of a load balancer.
+func server(url string, line int) *yaml.Node {
+	n := draft.Mapping(line)
+	set(n, []string{"url"}, url, line)
+	return n
+}

@@ -1,4 +1,0 @@
-// Package importer holds what `sluice config import` and `sluice init` use to write a configuration from another. The
-// packages nginx, ingress, kong, traefik and openapi each read one format into a [sluice/importer/draft.Draft]. A
-// running gateway uses none of them.
-package importer

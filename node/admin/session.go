@@ -1,0 +1,162 @@
+package admin
+
+import (
+	"cmp"
+	"crypto/subtle"
+	"net/http"
+	"strings"
+	"time"
+
+	"sluice/tenant/login"
+	"sluice/tenant/login/session"
+)
+
+// Sessions configures how operators sign in to the admin UI, and for how long.
+type Sessions struct {
+	Store        *session.Store // has the sessions of users, too
+	Idle, MaxAge time.Duration
+	Provider     Provider // nil: operators sign in only with a token
+}
+
+const (
+	defaultMaxAge = 12 * time.Hour
+	idleHeader    = "X-Sluice-Idle"
+	// sessionCookie is followed by the id of the cluster's secret, because a browser may reach several clusters
+	// under one name.
+	sessionCookie = login.SessionCookie + "."
+)
+
+// grant is the sealed content of an operator's session or link.
+type grant struct {
+	Operator Operator `json:"operator"`
+	// Source says what vouched for the operator: the digest of the bootstrap token, or the provider's issuer.
+	Source []byte `json:"source"`
+	Logout string `json:"logout,omitempty"` // where to end the session at the provider
+}
+
+// operatorSession is the session of a call.
+type operatorSession struct {
+	*session.Session
+	grant
+	cookie string // its name
+}
+
+// sourceOf returns what vouches for such an operator now. Sessions and links end when that changes.
+func (s *Server) sourceOf(by Operator) []byte {
+	if by.Method == MethodToken {
+		return s.token[:]
+	}
+	if p := s.deps.Sessions.Provider; p != nil {
+		return []byte(p.Issuer())
+	}
+	return nil
+}
+
+// findGrant returns the valid session or link that a text stands for, or nil.
+func (s *Server) findGrant(r *http.Request, kind, text string) *operatorSession {
+	x := &operatorSession{Session: s.deps.Sessions.Store.Find(r.Context(), kind, text, time.Now())}
+	if x.Session == nil || !x.Read(x.Record(), &x.grant) {
+		return nil
+	}
+	isGrant := x.Operator.Method != "" // an approval has none
+	if !isGrant || subtle.ConstantTimeCompare(x.Source, s.sourceOf(x.Operator)) != 1 {
+		return nil
+	}
+	return x
+}
+
+// maxSessionCookies is how many cookies of a request are tried. Each may cost a request to the other nodes.
+const maxSessionCookies = 8
+
+// sessionOf returns the valid session in a request's cookies, or nil. Its operator may have no role.
+func (s *Server) sessionOf(r *http.Request) *operatorSession {
+	tried := 0
+	for _, cookie := range r.Cookies() {
+		if !strings.HasPrefix(strings.TrimPrefix(cookie.Name, login.SecurePrefix), sessionCookie) {
+			continue
+		}
+		if x := s.findGrant(r, session.Operators, cookie.Value); x != nil {
+			x.cookie = cookie.Name
+			return x
+		}
+		tried++
+		if tried == maxSessionCookies {
+			break
+		}
+	}
+	return nil
+}
+
+// beginGrant stores a session or link that lasts at most as long as the operator's token.
+func (s *Server) beginGrant(
+	c *call, kind string, g grant, idle, lasts time.Duration,
+) (*operatorSession, string, error) {
+	by, until := g.Operator, time.Now().Add(lasts).Truncate(time.Second)
+	if !by.Expires.IsZero() && by.Expires.Before(until) {
+		until = by.Expires
+	}
+	g.Source = s.sourceOf(by)
+	x, text, err := s.deps.Sessions.Store.Begin(c.r.Context(), session.Record{
+		App: kind, Subject: by.Name, Name: displayName(by), Role: by.Role.String(),
+		Address: c.from.String(), Agent: c.r.UserAgent(), Idle: idle, Until: until,
+	}, g)
+	if err != nil {
+		return nil, "", unauthenticated("The token has expired.")
+	}
+	return &operatorSession{Session: x, grant: g}, text, nil
+}
+
+// beginSession gives the browser a session in place of the one that it has.
+func (s *Server) beginSession(c *call, g grant) (*operatorSession, error) {
+	o := &s.deps.Sessions
+	x, text, err := s.beginGrant(c, session.Operators, g, cmp.Or(o.Idle, time.Hour), cmp.Or(o.MaxAge, defaultMaxAge))
+	if err != nil {
+		return nil, err
+	}
+	s.endSession(c)
+	c.setCookie(sessionCookie+session.SecretOf(text), text, time.Until(x.Record().Until))
+	return x, nil
+}
+
+// endSession ends the browser's session on every node, and returns it, or nil.
+func (s *Server) endSession(c *call) *operatorSession {
+	x := s.sessionOf(c.r)
+	if x != nil {
+		x.End(c.r.Context())
+		name, secure := strings.CutPrefix(x.cookie, login.SecurePrefix)
+		http.SetCookie(c.w, login.Cookie(name, "", secure, http.SameSiteStrictMode, 0))
+	}
+	return x
+}
+
+// setCookie sets a cookie that scripts cannot read and other sites' pages do not send.
+func (c *call) setCookie(name, value string, age time.Duration) {
+	http.SetCookie(c.w, login.Cookie(name, value, origin(c.r).Scheme == "https", http.SameSiteStrictMode, age))
+}
+
+// resumeSession identifies the caller by the session's cookie.
+//
+// SameSite=Strict stops the cookie for other sites, but not for other ports of this host. So calls that change
+// something must come from a page of this listener.
+func (s *Server) resumeSession(c *call) error {
+	x := s.sessionOf(c.r)
+	if x == nil || x.Operator.Role == RoleNone {
+		return unauthenticated("An operator's bearer token, or a session of the admin UI, is required.")
+	}
+	if err := sameOrigin(c.r); err != nil {
+		return err
+	}
+	if c.r.Header.Get(idleHeader) != "true" {
+		x.Touch(time.Now())
+	}
+	c.by, c.session = x.Operator, x
+	return nil
+}
+
+func sameOrigin(r *http.Request) error {
+	if new(http.CrossOriginProtection).Check(r) != nil {
+		return crossOrigin("A page of another origin made this call with the operator's session. " +
+			"A proxy in front of this listener must pass on the Host header.")
+	}
+	return nil
+}

@@ -1,0 +1,130 @@
+package admin
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base32"
+	"net/http"
+	"strings"
+	"time"
+
+	"sluice/internal/wait"
+	"sluice/tenant/login/session"
+)
+
+// A command line signs in as a device does in RFC 8628, with the admin UI as the page of verification. So the provider
+// needs no further client, and the browser may be on another machine. Unlike there, the code is a digest of the
+// command's own secret. So nothing is stored before an operator has approved, and who sees the code gains nothing.
+
+const (
+	// TerminalPath is the page on which an operator enters the code.
+	TerminalPath = "/ui/terminal"
+	// terminalPrefix begins the bearer token of a command line. The text of its session follows.
+	terminalPrefix = "sluice_session_"
+
+	codeAlphabet = "0123456789ABCDEFGHJKMNPQRSTVWXYZ" // Crockford's, without letters that look like others
+	codeLength   = 12                                 // 60 bits
+	// approvalTime is how long an approval waits for its command line, which asks every second.
+	approvalTime = 15 * time.Second
+)
+
+// TerminalCode returns the code for the secret of a command line, such as 7K2M-Q9XD-41BT.
+func TerminalCode(secret string) string {
+	sum := sha256.Sum256([]byte(secret))
+	code := base32.NewEncoding(codeAlphabet).EncodeToString(sum[:])
+	return code[:4] + "-" + code[4:8] + "-" + code[8:codeLength]
+}
+
+var asCode = strings.NewReplacer("-", "", " ", "", "O", "0", "I", "1", "L", "1")
+
+// approvalName returns the text under which the approval of a code is stored. ok is false if it is no code.
+func approvalName(typed string) (name string, ok bool) {
+	code := asCode.Replace(strings.ToUpper(typed))
+	return "terminal " + code, len(code) == codeLength && strings.Trim(code, codeAlphabet) == ""
+}
+
+// approval is the sealed content of a link for a command line. It is no [grant], so it signs in no browser.
+type approval struct {
+	For Operator `json:"for"`
+}
+
+// approveTerminal lets the command line with a code act as the caller, at most as long as the caller's session could.
+func (s *Server) approveTerminal(c *call, body struct{ Code string }) error {
+	if c.session == nil {
+		return conflict("Only a session of the admin UI can approve a code, not a token.")
+	}
+	name, ok := approvalName(body.Code)
+	if !ok {
+		return badMember("#/code", "A code has twelve letters and digits, such as 7K2M-Q9XD-41BT.")
+	}
+	c.setSubject("session", "")
+	by := c.by
+	by.Expires = c.session.Record().Until
+	ctx := c.r.Context()
+	link, err := s.deps.Sessions.Store.BeginNamed(ctx, name, session.Record{
+		App: session.Links, Subject: by.Name, Name: displayName(by), Role: by.Role.String(),
+		Address: c.from.String(), Until: time.Now().Add(approvalTime),
+	}, approval{by})
+	if err != nil {
+		return badMember("#/code", "This code has been used. Run sluice auth login for a new one.")
+	}
+	for link.Record().Live(time.Now()) {
+		if err := wait.Sleep(ctx, 100*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	if !link.Record().Ended {
+		return badMember("#/code", "No terminal waits with this code. Correct it, or run sluice auth login again.")
+	}
+	return c.noContent()
+}
+
+// signInTerminal gives the first who knows the secret of an approved code a session, at whichever node.
+func (s *Server) signInTerminal(c *call, body struct{ Secret string }) error {
+	o, ctx := &s.deps.Sessions, c.r.Context()
+	name, _ := approvalName(TerminalCode(body.Secret))
+	link := o.Store.Find(ctx, session.Links, name, time.Now())
+	var approved approval
+	if link == nil || !link.Read(link.Record(), &approved) || !link.TryLock(ctx, 1, session.NewHolder()) {
+		return c.noContent()
+	}
+	link.End(ctx)
+	lasts := cmp.Or(o.MaxAge, defaultMaxAge)
+	_, text, err := s.beginGrant(c, session.Operators, grant{Operator: approved.For}, 0, lasts)
+	if err != nil {
+		return err
+	}
+	c.by = approved.For
+	c.setSubject("session", "")
+	return c.respond(http.StatusCreated, map[string]string{"token": terminalPrefix + text})
+}
+
+// terminalSession returns the valid session that the bearer token of a command line stands for, or nil.
+func (s *Server) terminalSession(r *http.Request, token string) *operatorSession {
+	text, ok := strings.CutPrefix(token, terminalPrefix)
+	if !ok {
+		return nil
+	}
+	return s.findGrant(r, session.Operators, text)
+}
+
+// operatorOfTerminal returns the operator of a command line's token. Nothing that this token begins outlasts it.
+func (s *Server) operatorOfTerminal(r *http.Request, token string) (Operator, error) {
+	x := s.terminalSession(r, token)
+	if x == nil {
+		return Operator{}, ErrStaleToken
+	}
+	by := x.Operator
+	by.Expires = x.Record().Until
+	return by, nil
+}
+
+// endTerminalSession ends the session of a command line on every node, and returns it, or nil.
+func (s *Server) endTerminalSession(c *call) *operatorSession {
+	_, token, _ := strings.Cut(c.r.Header.Get("Authorization"), " ")
+	x := s.terminalSession(c.r, token)
+	if x != nil {
+		x.End(c.r.Context())
+	}
+	return x
+}

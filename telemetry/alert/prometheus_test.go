@@ -1,0 +1,196 @@
+package alert
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/conf"
+)
+
+// prometheusRule is the equivalent of a default rule in Prometheus. In the expression, BOUND stands for the
+// rule's operator and value.
+type prometheusRule struct {
+	rule, name, expr, summary string
+	labels                    string // labels of the alert that its command contains
+	keep                      bool   // it keeps firing for as long as the default rule needs to clear
+}
+
+// shareExpr returns an expression for the share of requests that match of, by labels.
+func shareExpr(by, of, among, counted string) string {
+	sum := "sum"
+	if by != "" {
+		sum = "sum by (" + by + ")"
+	}
+	return fmt.Sprintf("%s (rate(%s[5m])) / %s (rate(%s[5m])) BOUND\nand %s (increase(%s[5m])) >= 20", sum, of, sum, among, sum, counted)
+}
+
+const trafficExpr = "sum(rate(sluice_requests_total[5m])) / sum(sluice:requests:usual) BOUND and sum(sluice:requests:usual) * 300 >= 20"
+
+// Parts of the expressions that compare with the last day.
+const (
+	refused = `sluice_route_refusals_total{status="401"}`
+	enough  = "and sum(increase(sluice_requests_total[5m])) >= 20"
+)
+
+// otherErrors returns the share of 4xx in a time range, without refused credentials and exceeded limits.
+func otherErrors(over string) string {
+	return "((sum(rate(sluice_requests_total{class=\"4xx\"}" + over + ")) or vector(0)) - (sum(rate(sluice_route_refusals_total{status=~\"401|429\"}" + over +
+		")) or vector(0))) / sum(rate(sluice_requests_total" + over + "))"
+}
+
+func failedShare(over string) string {
+	const sum = "sum by (tenant, route) (rate(sluice_tenant_route_requests_total"
+	return sum + `{class="5xx"}` + over + ")) / " + sum + over + "))"
+}
+
+func p95Of(over string) string {
+	return "histogram_quantile(0.95, sum by (le, route) (rate(sluice_request_seconds_bucket" + over + ")))"
+}
+
+var prometheusRules = []prometheusRule{
+	{"error_rate", "SluiceHighErrorRate", shareExpr("service, route", `sluice_requests_total{class="5xx"}`, "sluice_requests_total", "sluice_requests_total"),
+		"{{ $value | humanizePercentage }} of the responses of {{ $labels.route }} are 5xx", "route", true},
+	{"tenant_errors", "SluiceTenantErrors", shareExpr("tenant, route", `sluice_tenant_route_requests_total{class="5xx"}`,
+		"sluice_tenant_route_requests_total", "sluice_tenant_route_requests_total"),
+		"{{ $value | humanizePercentage }} of the responses of {{ $labels.route }} to {{ $labels.tenant }} are 5xx", "tenant route", true},
+	{"operation_errors", "SluiceOperationErrors", shareExpr("service, operation", `sluice_operation_requests_total{class="5xx"}`,
+		"sluice_operation_requests_total", "sluice_operation_requests_total"),
+		"{{ $value | humanizePercentage }} of the responses of {{ $labels.operation }} of {{ $labels.service }} are 5xx", "", true},
+	{"p99", "SluiceSlowResponses", "histogram_quantile(0.99, sum by (le, route) (rate(sluice_request_seconds_bucket[5m]))) BOUND\n" +
+		"and sum by (route) (increase(sluice_request_seconds_count[5m])) >= 20",
+		"p99 of {{ $labels.route }} is {{ $value | humanizeDuration }}", "route", true},
+	{"error_rise", "SluiceErrorsRise", failedShare("[5m]") + "\n/ clamp_min(" + failedShare("[1d] offset 5m") + "\nor 0 * " +
+		failedShare("[5m]") + ", 0.002) BOUND\n" +
+		`and sum by (tenant, route) (increase(sluice_tenant_route_requests_total{class="5xx"}[5m])) >= 5`,
+		"{{ $labels.route }} fails {{ $value | humanize }} times as often as usual for {{ $labels.tenant }}", "tenant route", false},
+	{"latency_rise", "SluiceLatencyRise", p95Of("[5m]") + "\n/ clamp_min(" + p95Of("[1d] offset 5m") + ", 0.05) BOUND\n" +
+		"and sum by (route) (increase(sluice_request_seconds_count[5m])) >= 20",
+		"p95 of {{ $labels.route }} is {{ $value | humanize }} times the usual", "route", false},
+	{"traffic_high", "SluiceTrafficHigh", trafficExpr, "traffic is {{ $value | humanizePercentage }} of what is usual at this hour", "", true},
+	{"traffic_low", "SluiceTrafficLow", trafficExpr, "traffic is {{ $value | humanizePercentage }} of what is usual at this hour", "", true},
+	{"client_errors", "SluiceClientErrors", otherErrors("[5m]") + "\n- " + otherErrors("[1d] offset 5m") + " BOUND\n" + enough,
+		"the share of answers with 4xx rose by {{ $value | humanizePercentage }} against the day before", "", true},
+	{"auth_rise", "SluiceAuthRise", "sum(rate(" + refused + "[5m])) * 60\n" +
+		"/ clamp_min((sum(rate(" + refused + "[1d] offset 5m)) or vector(0)) / sum(rate(sluice_requests_total[1d] offset 5m))" +
+		" * sum(rate(sluice_requests_total[5m])) * 60, 5) BOUND",
+		"credentials are rejected {{ $value | humanize }} times as often as in the day before", "", true},
+	{"auth_failures", "SluiceAuthFailures", shareExpr("", `sluice_route_refusals_total{status="401"}`, "sluice_requests_total", "sluice_requests_total"),
+		"{{ $value | humanizePercentage }} of the requests have credentials that are rejected", "", true},
+	{"limit_violations", "SluiceLimitViolations", shareExpr("tenant", `sluice_tenant_responses_total{status="429"}`,
+		"sluice_tenant_responses_total", "sluice_tenant_responses_total"),
+		"{{ $value | humanizePercentage }} of the requests of {{ $labels.tenant }} are over a limit", "tenant", true},
+	{"upstream_down", "SluiceUpstreamDown", `sum by (service, upstream) (sluice_upstream_state{state!="healthy"}) BOUND`,
+		"{{ $labels.upstream }} of {{ $labels.service }} is not healthy, as seen by {{ $value }} nodes", "", false},
+	{"node_lost", "SluiceNodeLost", signalOf("max by (about)", "node_lost"), "node {{ $labels.about }} is lost", "", false},
+	{"redis_down", "SluiceRedisDown", "count(sluice_redis_up == 0) BOUND", "Redis does not answer {{ $value }} nodes", "", false},
+	{"store_down", "SluiceStoreDown", "count by (engine) (sluice_store_up == 0) BOUND",
+		"the database ({{ $labels.engine }}) does not answer {{ $value }} nodes", "", false},
+	{"certificate", "SluiceCertificateExpiring", "min by (name) (sluice_certificate_not_after_seconds) - time() BOUND",
+		"the certificate of {{ $labels.name }} expires in {{ $value | humanizeDuration }}", "", false},
+	{"acme", "SluiceCertificateNotIssued", signalOf("max by (about)", "acme"),
+		"no certificate for {{ $labels.about }} by ACME; failed orders: {{ $value }}", "", false},
+	{"domain_given_up", "SluiceDomainGivenUp", signalOf("max by (about)", "domain_given_up"),
+		"the domain {{ $labels.about }} was given up, because it does not lead to the gateway", "", false},
+	{"billing", "SluiceUsageNotBilled", signalOf("max by (about)", "billing"),
+		"usage does not reach a billing system: {{ $labels.about }}", "", false},
+	{"billing_id", "SluiceBillingIDMissing", signalOf("max by (about)", "billing_id"),
+		"usage waits for the billing ids of its tenants: {{ $labels.about }}", "", false},
+	{"disk", "SluiceDiskFilling", "max by (instance, path) (sluice_disk_used_ratio) BOUND",
+		"the disk of {{ $labels.path }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full", "path", true},
+	{"attacks", "SluiceAttacks", signalOf("sum", "attacks"), "attackers are found or rejected {{ $value }} times a minute", "", true},
+	{"bans", "SluiceManyBans", signalOf("max", "bans"), "the detector banned {{ $value }} addresses within ten minutes", "", true},
+	{"credential_banned", "SluiceCredentialBanned", signalOf("max by (about)", "credential_banned"),
+		"the detector banned the credential {{ $labels.about }}: its customer is rejected everywhere", "", false},
+	{"bypass", "SluiceBypassStaysOn", signalOf("max by (about)", "bypass"),
+		"rate limits have been bypassed for {{ $value | humanizeDuration }} ({{ $labels.about }})", "", false},
+	{"memory", "SluiceMemoryFilling", signalOf("max by (instance)", "memory"), "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory", "", true},
+	{"open_files", "SluiceOpenFiles", signalOf("max by (instance)", "open_files"),
+		"{{ $labels.instance }} has {{ $value | humanizePercentage }} of the files open that it may", "", true},
+	{"config_refused", "SluiceConfigRejected", "1 - sluice_config_last_reload_success BOUND",
+		"{{ $labels.instance }} rejected its configuration and goes on with the one before", "", false},
+	{"logs_dropped", "SluiceLogsDropped", "rate(sluice_log_dropped_total[5m]) BOUND", "{{ $labels.sink }} drops lines", "", false},
+	{"limits_alone", "SluiceLimitsAlone", signalOf("sum", "limits_alone"), "{{ $value }} nodes cannot reach the authority of limits: each admits its own share or, in the strict mode, nothing", "", false},
+	{"budget", "SluiceBudgetNearlySpent", "max by (tenant, limit) (sluice_budget_used_ratio) BOUND",
+		"{{ $labels.tenant }} has spent {{ $value | humanizePercentage }} of the budget {{ $labels.limit }}", "tenant", false},
+	{"degraded", "SluiceDegraded", signalOf("sum by (about)", "degraded"),
+		"the component {{ $labels.about }} does not work as it should on {{ $value }} nodes", "", false},
+}
+
+func signalOf(sum, kind string) string {
+	return sum + ` (sluice_alert_signal{kind="` + kind + `"}) BOUND`
+}
+
+// text returns the rule as it is in the file, made from the default rule of the same name.
+func (p *prometheusRule) text(t *testing.T) string {
+	r, err := conf.ParseAlertRule(p.rule, conf.DefaultAlertRules[p.rule])
+	if err != nil {
+		t.Fatalf("%s: %v", p.rule, err)
+	}
+	op := ">"
+	if r.Fire.Below {
+		op = "<"
+	}
+	a := Alert{Kind: r.Kind, Value: r.Fire.Value, Labels: map[string]string{}}
+	for _, label := range strings.Fields(p.labels) {
+		a.Labels[label] = "LABEL-" + label // a placeholder without characters that would end the surrounding quotes
+	}
+	command := a.Command()
+	for label := range a.Labels {
+		command = strings.ReplaceAll(command, "LABEL-"+label, `'{{ reReplaceAll "'" "" $labels.`+label+` }}'`)
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "      - alert: %s\n", p.name)
+	expr := strings.ReplaceAll(p.expr, "BOUND", op+" "+strconv.FormatFloat(r.Fire.Value, 'f', -1, 64))
+	fmt.Fprintf(&b, "        expr: |\n          %s\n", strings.ReplaceAll(expr, "\n", "\n            "))
+	if r.Fire.For > 0 {
+		fmt.Fprintf(&b, "        for: %s\n", minutes(r.Fire.For))
+	}
+	if p.keep {
+		fmt.Fprintf(&b, "        keep_firing_for: %s\n", minutes(r.Clear.For))
+	}
+	fmt.Fprintf(&b, "        labels: {severity: %s, rule: %s}\n        annotations:\n", r.Severity, p.rule)
+	fmt.Fprintf(&b, "          summary: %q\n          command: %s\n          runbook_url: %s\n", p.summary, single(command), single(a.Runbook()))
+	return b.String()
+}
+
+func minutes(d time.Duration) string { return strconv.Itoa(int(d/time.Minute)) + "m" }
+
+func single(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+
+// TestPrometheusHasTheSameAlerts compares the rules for Prometheus with the default rules. Run it with
+// -update to rewrite them.
+func TestPrometheusHasTheSameAlerts(t *testing.T) {
+	const file, begin, end = "../../deploy/prometheus/rules.yaml", "  - name: sluice\n    rules:\n", "\n      # For Prometheus alone.\n"
+	have, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	head, rest, ok := strings.Cut(string(have), begin)
+	_, tail, closed := strings.Cut(rest, end)
+	if !ok || !closed {
+		t.Fatalf("%s has no marks for the generated part", file)
+	}
+	written := map[string]bool{}
+	want := head + begin
+	for i := range prometheusRules {
+		written[prometheusRules[i].rule] = true
+		want += prometheusRules[i].text(t)
+	}
+	want += end + tail
+	for name := range conf.DefaultAlertRules {
+		if !written[name] {
+			t.Errorf("Prometheus has no rule %s", name)
+		}
+	}
+	if *update {
+		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if string(have) != want {
+		t.Errorf("%s is stale: go test ./telemetry/alert -run SameAlerts -update", file)
+	}
+}
