@@ -19,7 +19,7 @@ folders=$(git ls-files '*.go' | cut -d/ -f1 | sort -u | paste -sd'|')
 
 git grep -lzF "$address" | xargs -0 perl -pi -e "s#\Q$address\E#$new#g"
 git ls-files -z '*.go' | xargs -0 perl -pi -e "s#\"\Q$module\E/(?=($folders)[/.\"])#\"$new/#g"
-perl -pi -e "s#\"\Q$module\E/#\"$new/#g" internal/archtest/arch_test.go
+perl -pi -e "s#\"\Q$module\E/#\"$new/#g" internal/archtest/*_test.go
 git ls-files -z '*go.mod' | xargs -0 perl -pi -e "s#^(module |replace |require |\\t)\Q$module\E(?=[/\\s])#\$1$new#"
 git ls-files -z '*.go' | xargs -0 gofmt -w
 
