@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"sluice/internal/sniff"
 	"sluice/proxy/wire/coding"
 	"sluice/proxy/wire/envelope"
 	"sluice/proxy/wire/header"
@@ -78,7 +79,7 @@ func (t *messageTexts) decompress(message []byte, complete bool) ([]byte, bool) 
 // fromWebText returns the messages in a body of gRPC-Web in Base64, or nil if it is none. Each message may have its
 // own padding.
 func fromWebText(h http.Header, text []byte) (plain []byte) {
-	if !strings.HasPrefix(crs.MediaOf(header.Single(h["Content-Type"])), "application/grpc-web-text") {
+	if !strings.HasPrefix(sniff.MediaOf(header.Single(h["Content-Type"])), "application/grpc-web-text") {
 		return nil
 	}
 	for len(text) > 0 {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/http"
 
+	"sluice/internal/sniff"
 	"sluice/proxy/body"
 	"sluice/proxy/wire/envelope"
 	"sluice/proxy/wire/header"
@@ -62,7 +63,7 @@ func (m *messages) mayBeJSON(flags byte, begin []byte) bool {
 	if m.declaredJSON {
 		return true
 	}
-	return flags&envelope.Compressed == 0 && crs.MayBeJSON(begin)
+	return flags&envelope.Compressed == 0 && sniff.MayBeJSON(begin)
 }
 
 // dropComplete forgets the complete messages.

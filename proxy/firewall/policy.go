@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/sniff"
 	"sluice/proxy/body"
 	"sluice/proxy/wire/coding"
 	"sluice/proxy/wire/header"
@@ -173,5 +174,5 @@ func (p *RequestPolicy) mayRead(h http.Header, begin []byte) bool {
 // isFile reports whether a body begins like a picture, an archive or another file whose type is not inspected. Most
 // clients send files without a type unless they are told one, for example curl -T.
 func isFile(b []byte) bool {
-	return !crs.MayBeJSON(b) && !strings.HasPrefix(http.DetectContentType(b), "text/")
+	return !sniff.MayBeJSON(b) && !strings.HasPrefix(http.DetectContentType(b), "text/")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"sluice/internal/sniff"
 	"sluice/waf/prefilter"
 )
 
@@ -82,7 +83,7 @@ func (in *inspection) readBody(r *Request, set *Settings) (x limitName, complete
 		}
 		if p.kind == KindText && in.e.byContext && (!mayBeForm(p.contentType, body) || in.setting.file) {
 			p.ownParsing = true
-			return in.readText(body, MediaOf(p.contentType), &set.Limits)
+			return in.readText(body, sniff.MediaOf(p.contentType), &set.Limits)
 		}
 		p.post = p.texts.appendQuery(p.post, body)
 		s.Value(prefilter.Body, "", body)
@@ -194,7 +195,7 @@ func (in *inspection) prefilterText(body string) {
 // mayBeForm reports whether a service may read a body of another type as a form: it begins with a name and a value.
 // A text type with a format of its own is never a form.
 func mayBeForm(contentType, body string) bool {
-	media := MediaOf(contentType)
+	media := sniff.MediaOf(contentType)
 	if media != "text/plain" && isTextType(media) {
 		return false
 	}

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"sluice/internal/sniff"
 )
 
 // Copy keeps what is inspected of a body that may be larger than the limit: its beginning, or a multipart form without
@@ -64,8 +66,8 @@ func (c *Copy) Text(ended bool) []byte {
 	}
 	c.dropFiles()
 	if c.border == "" {
-		if MayBeJSON(c.kept) {
-			b := asUTF8(c.kept)
+		if sniff.MayBeJSON(c.kept) {
+			b := sniff.AsUTF8(c.kept)
 			return completeJSON(b[:min(len(b), c.limit)])
 		}
 		return c.kept
@@ -125,7 +127,7 @@ func (c *Copy) appendPart(out, part []byte, whole bool) []byte {
 	if headIncomplete || len(content) <= stays {
 		return append(out, part...)
 	}
-	smallJSON := len(content) <= smallFile && MayBeJSON(content)
+	smallJSON := len(content) <= smallFile && sniff.MayBeJSON(content)
 	if smallJSON || !isFilePart(text(part[len(c.border):begin])) {
 		return append(out, part...)
 	}

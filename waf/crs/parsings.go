@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/internal/sniff"
+
 	"github.com/tidwall/gjson"
 )
 
@@ -53,7 +55,7 @@ func (p *parsed) alternativeParsings(out []pair, r *Request, limits *Limits, tex
 		return out, ""
 	}
 	body := text(r.Body)
-	if MayBeJSON(r.Body) {
+	if sniff.MayBeJSON(r.Body) {
 		var exceeded limitName
 		out, exceeded = p.appendAsJSON(out, r.Body, limits, textsOnly)
 		if exceeded != "" {
@@ -79,7 +81,7 @@ func (p *parsed) alternativeParsings(out []pair, r *Request, limits *Limits, tex
 
 // appendAsJSON appends the values of a body of another media type, if it is JSON.
 func (p *parsed) appendAsJSON(out []pair, body []byte, limits *Limits, textsOnly bool) ([]pair, limitName) {
-	plain := asUTF8(body)
+	plain := sniff.AsUTF8(body)
 	values, deep := measureJSON(plain, limits.Depth, textsOnly)
 	if deep != nil {
 		if gjson.ValidBytes(repairJSON(deep)) {

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+
+	"sluice/internal/sniff"
 )
 
 // Request is a request to inspect. It is only read.
@@ -41,7 +43,7 @@ const (
 // KindOf returns how a body of this content type is read. It ignores case and white space, so that no type that a
 // service accepts is missed. A body without a type is inspected.
 func KindOf(contentType string) Kind {
-	media := MediaOf(contentType)
+	media := sniff.MediaOf(contentType)
 	major, minor, _ := strings.Cut(media, "/")
 	switch {
 	case media == "application/x-www-form-urlencoded":
@@ -62,20 +64,11 @@ func KindOf(contentType string) Kind {
 	return KindText // an unknown type may be read as anything
 }
 
-// MediaOf returns the media type of a Content-Type, in lower case. PHP ends it at a comma or a space, too.
-func MediaOf(contentType string) string {
-	media := strings.TrimSpace(contentType)
-	if i := strings.IndexAny(media, ";, \t"); i >= 0 {
-		media = media[:i]
-	}
-	return strings.ToLower(media)
-}
-
 // ReadsAll reports whether every body of this content type is inspected. For other types, see [RuleSet.Reads].
 func (s *RuleSet) ReadsAll(contentType string) bool {
 	kind := KindOf(contentType)
 	// The rule set's defaults and the operator's rules may have something to say about any body.
-	return kind != KindNone && (kind != KindText || !s.textsOnly || isTextType(MediaOf(contentType)))
+	return kind != KindNone && (kind != KindText || !s.textsOnly || isTextType(sniff.MediaOf(contentType)))
 }
 
 // Reads reports whether a body of this content type is inspected, as far as its beginning tells. Services may ignore
@@ -86,9 +79,9 @@ func (s *RuleSet) Reads(contentType string, begin []byte) bool {
 	case contentType == "", s.ReadsAll(contentType):
 		return true
 	case KindOf(contentType) == KindNone:
-		return s.profile.Second && MayBeJSON(begin)
+		return s.profile.Second && sniff.MayBeJSON(begin)
 	}
-	return MayBeJSON(begin) || mayBeMarkupOrForm().Match(begin[:min(len(begin), 512)])
+	return sniff.MayBeJSON(begin) || mayBeMarkupOrForm().Match(begin[:min(len(begin), 512)])
 }
 
 var mayBeMarkupOrForm = expression(`^(?:\x{feff}?\s*<|[\w.%&\[\]$+-]*(?:=|$))`)

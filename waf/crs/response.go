@@ -8,6 +8,7 @@ import (
 
 	"github.com/corazawaf/coraza/v3/types"
 
+	"sluice/internal/sniff"
 	"sluice/waf/prefilter"
 )
 
@@ -37,7 +38,7 @@ func ReadsResponse(contentTypes []string) bool {
 }
 
 func responseType(contentType string) bool {
-	major, minor, _ := strings.Cut(MediaOf(contentType), "/")
+	major, minor, _ := strings.Cut(sniff.MediaOf(contentType), "/")
 	switch {
 	case major == "":
 		return true

@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"strings"
 
+	"sluice/internal/sniff"
 	"sluice/proxy/wire/header"
-	"sluice/waf/crs"
 )
 
 // Size is the length of an envelope.
@@ -29,7 +29,7 @@ func MessageSize(b []byte) int64 { return Size + int64(binary.BigEndian.Uint32(b
 
 // Declared reports whether the media type says that the body has envelopes. That is only the sender's word.
 func Declared(h http.Header) bool {
-	media := crs.MediaOf(header.Single(h["Content-Type"]))
+	media := sniff.MediaOf(header.Single(h["Content-Type"]))
 	return strings.HasPrefix(media, "application/grpc") || strings.HasPrefix(media, "application/connect+")
 }
 
@@ -52,7 +52,7 @@ func FormOf(b []byte) Form {
 		return Other
 	case len(b) < Size:
 		return Undecided
-	case b[0] != 0 || !crs.MayBeJSON(b[:4]):
+	case b[0] != 0 || !sniff.MayBeJSON(b[:4]):
 		return Messages
 	case b[1] != 0: // UTF-16
 		return Other
