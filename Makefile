@@ -318,7 +318,7 @@ lint-macos:
 	GOOS=darwin GOARCH=arm64 $(GO) build '-gcflags=all=-N -l -dwarf=false' -o /dev/null ./cmd/sluice
 
 # deadcode sees one module, and test/tools/ui calls these functions.
-FOR_TOOLS := ^node/admin/.* func: (Document|SelfServiceDocument|HandlerOf)$$
+FOR_TOOLS := ^node/admin/.* func: (Document|HandlerOf)$$
 
 .PHONY: formatted
 formatted:

@@ -46,7 +46,7 @@ func (a *alerts) localSignals(now time.Time, add func(kind string, value float64
 	if app.limits.Shared() {
 		add(alert.LimitsAlone, number(app.limits.Stats().Cluster.Authority == "none"), nil)
 	}
-	for _, b := range app.shared.Bypasses.List() {
+	for _, b := range app.bypasses.List() {
 		of := "of " + b.ID
 		if b.Tenant != "" {
 			of += ", tenant " + b.Tenant

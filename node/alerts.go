@@ -12,7 +12,7 @@ import (
 	"sluice/cluster"
 	"sluice/cluster/replicated"
 	"sluice/conf"
-	"sluice/node/admin"
+	"sluice/node/admin/logapi"
 	"sluice/node/view"
 	"sluice/telemetry"
 	"sluice/telemetry/alert"
@@ -21,7 +21,7 @@ import (
 )
 
 // alerts connects the alert evaluator with the configuration, the cluster and this node's state. It
-// implements admin.Alerts.
+// implements alertapi.Alerts.
 type alerts struct {
 	*alert.Evaluator
 	app    *app
@@ -37,7 +37,7 @@ type alerts struct {
 
 func newAlerts(a *app, doc *conf.Document) *alerts {
 	al := &alerts{app: a, mounts: []string{doc.Node.DataDir}}
-	for _, log := range admin.LogNames {
+	for _, log := range logapi.Names {
 		if file := a.logs.file(log); file != "" {
 			al.mounts = append(al.mounts, filepath.Dir(file))
 		}

@@ -13,7 +13,12 @@ import (
 	"sluice/internal/clock"
 	"sluice/internal/task"
 	"sluice/limiter"
-	"sluice/node/admin"
+	"sluice/node/admin/api"
+	"sluice/node/admin/configapi"
+	"sluice/node/admin/firewallapi"
+	"sluice/node/admin/logapi"
+	"sluice/node/admin/selfservice"
+	"sluice/node/admin/tenantapi"
 	"sluice/node/member"
 	"sluice/node/policies"
 	"sluice/node/reload"
@@ -53,7 +58,8 @@ type app struct {
 	lastSeen     *lastseen.Tenants
 	logs         *logs
 	replicated   *replicated.Store
-	shared       admin.Shared
+	bypasses     api.Temporary[tenantapi.Bypass]
+	drains       api.Temporary[configapi.Drain]
 	captures     *captures
 	bans         *bans.Registry
 	detector     *detector.Detector
@@ -81,14 +87,14 @@ type app struct {
 	alerts       *alerts
 	notices      *notices.Service
 	explainer    *view.Explainer
-	replay       func(context.Context, string) *admin.Replay
+	replay       func(context.Context, string) *firewallapi.Replay
 	banNodes     *view.BanNodes
 	cluster      *view.Cluster
 
 	adminSocket net.Listener
 	adminTLS    *tls.Config // nil: none
 	adminServer *http.Server
-	selfService *admin.SelfService // set before the proxy starts
+	selfService *selfservice.Handler // set before the proxy starts
 
 	chain          *upgrade.Chain
 	limitsHandover *limiter.Handover // in progress; nil: none
@@ -135,8 +141,9 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	if a.replicated, err = openReplicated(doc, chain, log); err != nil {
 		return nil, err
 	}
-	a.shared = admin.NewShared(a.replicated, log)
-	a.captures = newCaptures(doc, a.logs, a.shared.Captures)
+	a.bypasses = tenantapi.NewBypasses(a.replicated, log)
+	a.drains = configapi.NewDrains(a.replicated, log)
+	a.captures = newCaptures(doc, a.logs, logapi.NewCaptures(a.replicated, log))
 	a.newSecurity(doc)
 	a.keys = auth.NewKeyStore(auth.KeyStoreOptions{Logger: log})
 	a.gossip = member.New(doc, a.replicated, chain, version, log)
@@ -178,7 +185,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	})
 	a.policies, err = policies.New(doc, policies.Options{
 		Pools: &a.databases, Clock: a.clock,
-		Config: a.inFile, Bypasses: a.shared.Bypasses,
+		Config: a.inFile, Bypasses: a.bypasses,
 		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
 		Successor: chain.HasPredecessor(),
 		Follow: func(objects []store.Object, all bool) {
@@ -196,7 +203,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	}
 	shown := &view.Deps{
 		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams,
-		Drains: a.shared.Drains, LastSeen: a.lastSeen, Traffic: a.traffic, Bans: a.bans, Detector: a.detector,
+		Drains: a.drains, LastSeen: a.lastSeen, Traffic: a.traffic, Bans: a.bans, Detector: a.detector,
 		Traces: traces, AccessLog: a.logs.access, LogFile: a.logs.file, Log: log, Store: a.policies.Store,
 		Replicated: a.replicated,
 	}

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/node/admin"
+	"sluice/node/admin/api"
+	"sluice/node/admin/logapi"
 	"sluice/telemetry/payload"
 )
 
@@ -16,16 +17,16 @@ import (
 // operators; the latter are replicated to every node.
 type captures struct {
 	recorder    *payload.Recorder
-	byOperators admin.Temporary[admin.Capture]
+	byOperators api.Temporary[logapi.Capture]
 
 	mu  sync.Mutex
 	doc *conf.Document // guarded by mu; the current configuration
 }
 
-func newCaptures(doc *conf.Document, l *logs, byOperators admin.Temporary[admin.Capture]) *captures {
+func newCaptures(doc *conf.Document, l *logs, byOperators api.Temporary[logapi.Capture]) *captures {
 	o := payload.Options{Writer: l.payload, Redact: l.redactor, MaxBody: int(doc.Logs.Payload.MaxBody)}
 	c := &captures{recorder: payload.New(o), byOperators: byOperators, doc: doc}
-	byOperators.Watch(func(all []admin.Capture) {
+	byOperators.Watch(func(all []logapi.Capture) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.useOperatorRulesLocked(all)
@@ -68,7 +69,7 @@ func routeNames(doc *conf.Document, route string) []string {
 	return names
 }
 
-func (c *captures) useOperatorRulesLocked(all []admin.Capture) {
+func (c *captures) useOperatorRulesLocked(all []logapi.Capture) {
 	var rules []payload.Rule
 	for _, m := range all {
 		rules = append(rules, payload.Rule{
@@ -80,15 +81,15 @@ func (c *captures) useOperatorRulesLocked(all []admin.Capture) {
 }
 
 // active returns the rules in force.
-func (c *captures) active() (all []admin.Capture) {
+func (c *captures) active() (all []logapi.Capture) {
 	made := c.byOperators.List()
 	for _, r := range c.recorder.Active(time.Now()) {
-		same := func(m admin.Capture) bool { return m.Name == r.Name && m.Until.Equal(r.Until) }
+		same := func(m logapi.Capture) bool { return m.Name == r.Name && m.Until.Equal(r.Until) }
 		if i := slices.IndexFunc(made, same); i >= 0 {
 			all = append(all, made[i])
 			continue
 		}
-		all = append(all, admin.Capture{
+		all = append(all, logapi.Capture{
 			Name: r.Name, Route: strings.Join(r.Routes[:min(len(r.Routes), 1)], ""), Tenant: r.Tenant, Status: r.Status,
 			Sample: r.Sample, Until: r.Until.UTC(), Source: "file",
 		})

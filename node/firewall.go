@@ -7,12 +7,12 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/node/admin"
+	"sluice/node/admin/firewallapi"
 	"sluice/waf/crs"
 )
 
 // dryRunFirewall inspects a request that an operator describes.
-func (a *app) dryRunFirewall(t admin.FirewallRequest) (admin.FirewallVerdict, error) {
+func (a *app) dryRunFirewall(t firewallapi.Request) (firewallapi.Verdict, error) {
 	r := crs.Request{
 		Client: netip.IPv4Unspecified(), Method: t.Method, Target: t.URL, Proto: "HTTP/1.1",
 		Host:   cmp.Or(t.Host, "api.example.com"),
@@ -26,19 +26,19 @@ func (a *app) dryRunFirewall(t admin.FirewallRequest) (admin.FirewallVerdict, er
 	}
 	found, err := a.gateway.DryRunFirewall(&r, t.Tenant)
 	if err != nil {
-		return admin.FirewallVerdict{}, err
+		return firewallapi.Verdict{}, err
 	}
-	v := admin.FirewallVerdict{
+	v := firewallapi.Verdict{
 		Route: found.Route, Mode: found.Mode, Paranoia: found.Paranoia, Threshold: found.Threshold,
 		Score:  found.Verdict.Score,
 		Attack: found.Verdict.Refused, Refused: found.Refused, Limit: found.Verdict.Exceeded,
-		Findings: []admin.FirewallFinding{},
+		Findings: []firewallapi.Finding{},
 	}
 	if found.Verdict.Overload {
 		v.Attack, v.Limit = false, "overload"
 	}
 	for i, x := range found.Verdict.Findings {
-		v.Findings = append(v.Findings, admin.FirewallFinding{
+		v.Findings = append(v.Findings, firewallapi.Finding{
 			Rule: x.Rule, Family: found.Families[i], Severity: x.Severity, Message: x.Message, Part: x.Part, Match: x.Match,
 		})
 	}
@@ -46,11 +46,11 @@ func (a *app) dryRunFirewall(t admin.FirewallRequest) (admin.FirewallVerdict, er
 }
 
 // firewallRules returns the rules in force, for operators.
-func (a *app) firewallRules() []admin.FirewallRule {
+func (a *app) firewallRules() []firewallapi.Rule {
 	rules := a.gateway.FirewallRules()
-	out := make([]admin.FirewallRule, len(rules))
+	out := make([]firewallapi.Rule, len(rules))
 	for i, r := range rules {
-		out[i] = admin.FirewallRule{ID: r.ID, Message: r.Message, Family: r.Family, Severity: r.Severity, Tags: r.Tags}
+		out[i] = firewallapi.Rule{ID: r.ID, Message: r.Message, Family: r.Family, Severity: r.Severity, Tags: r.Tags}
 		for _, t := range r.Tags {
 			if level, ok := strings.CutPrefix(t, "paranoia-level/"); ok {
 				out[i].Paranoia, _ = strconv.Atoi(level)

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"sluice/limiter/redis"
-	"sluice/node/admin"
+	"sluice/node/admin/configapi"
 	"sluice/telemetry"
 )
 
@@ -42,12 +42,12 @@ func (a *app) collectUpstreams(emit telemetry.Emit) {
 			emit("sluice_upstream_failures_total", float64(e.Failures), s.Name, e.URL)
 			emit("sluice_upstream_ejections_total", float64(e.Ejections), s.Name, e.URL)
 			emit("sluice_upstream_inflight", float64(e.Inflight), s.Name, e.URL)
-			for _, state := range admin.EndpointStates {
+			for _, state := range configapi.EndpointStates {
 				emit("sluice_upstream_state", number(e.State == state), s.Name, e.URL, state)
 			}
 			for _, a := range e.Addresses {
 				emit("sluice_upstream_address_exchanges_total", float64(a.Exchanges), s.Name, e.URL, a.Address)
-				for _, state := range admin.EndpointStates {
+				for _, state := range configapi.EndpointStates {
 					emit("sluice_upstream_address_state", number(a.State == state), s.Name, e.URL, a.Address, state)
 				}
 			}

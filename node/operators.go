@@ -7,45 +7,113 @@ import (
 	"sluice/internal/must"
 	"sluice/limiter"
 	"sluice/node/admin"
+	"sluice/node/admin/alertapi"
+	"sluice/node/admin/api"
+	"sluice/node/admin/auditapi"
+	"sluice/node/admin/banapi"
+	"sluice/node/admin/clusterapi"
+	"sluice/node/admin/configapi"
+	"sluice/node/admin/domainapi"
+	"sluice/node/admin/firewallapi"
+	"sluice/node/admin/keyapi"
+	"sluice/node/admin/liveapi"
+	"sluice/node/admin/logapi"
+	"sluice/node/admin/selfservice"
+	"sluice/node/admin/sessionapi"
+	"sluice/node/admin/tenantapi"
+	"sluice/node/admin/tenantref"
+	"sluice/node/admin/usageapi"
 	"sluice/proxy"
 )
 
-// newAdmin builds the admin listener's handler and connects it with the other components.
+// newAdmin builds the admin listener's handler and self-service, and connects them with the other components.
 func (a *app) newAdmin() *admin.Server {
+	tenants := a.newTenantResolver()
+	groups, customers := a.newAdminGroups(tenants)
 	own := &a.startConfig.Admin
 	deps := admin.Deps{
-		Token: a.token, InForce: a.inForce, Audit: a.policies, Metrics: a.metrics, Health: a.health, Log: a.log,
-		File:   a.inFile,
-		Status: a.status, Reload: a.reloader.Reload, Cluster: a.cluster, Routing: a.routing,
-		Store: a.policies.Store, Shared: a.shared, Gateway: a.gateway, Tenancy: a.tenancy, Domains: a.certs.ACME,
-		Bans: a.bans, ClusterBans: a.banNodes, DryRun: a.dryRunFirewall, FirewallRules: a.firewallRules,
-		EndGeneration: a.chain.EndStreams, TestNotices: a.notices.Test,
-		Live: a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts, ActiveCaptures: a.captures.active,
-		LogFile: a.logs.file, LogNodes: a.explainer.LogNodes, Explain: a.explainer.Explain, Replay: a.replay,
+		Groups: groups, Tenants: tenants, Token: a.token, TLS: own.TLS != nil, Config: a.inFile,
 		Sessions: admin.Sessions{
 			Store: a.logins.Store, Idle: own.Session.IdleTimeout.Std(), MaxAge: own.Session.MaxAge.Std(),
 		},
-		TLS:        own.TLS != nil,
-		Config:     func() []byte { return must.Get(conf.Public(a.reloader.InForce())) },
-		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
+		Store: a.policies.Store, Audit: a.policies, Metrics: a.metrics, Health: a.health, Log: a.log,
+		CatchUp: a.gateway.CatchUp,
 	}
 	if a.oidc != nil {
 		deps.Operators, deps.Sessions.Provider = a.oidc, a.oidc
 	}
-	if a.meter != nil {
-		deps.Usage = a.meter.Report
-		deps.UsageExports = a.meter
-	}
 	s := admin.New(deps)
 	a.metrics.Collect(s.Collect)
-	a.selfService = admin.NewSelfService(s)
+	a.selfService = selfservice.New(customers)
 	return s
 }
 
-// serveCustomer passes a request to self-service from the pipeline to package admin.
+func (a *app) newTenantResolver() *tenantref.Resolver {
+	r := &tenantref.Resolver{
+		Directory: a.tenancy, Store: a.policies.Store, Sessions: a.logins.Store, Bans: a.bans,
+		LogNodes: a.explainer.LogNodes,
+	}
+	if a.meter != nil {
+		r.Reports = a.meter.Report
+	}
+	return r
+}
+
+// newAdminGroups returns the admin API's groups of resources, and the dependencies of self-service, which uses three.
+func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservice.Deps) {
+	db, logNodes := a.policies.Store, a.explainer.LogNodes
+	checkLimit := func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err }
+	tenants := &tenantapi.Group{
+		InForce: a.inForce, Store: db, CheckLimit: checkLimit, RouteNames: a.gateway.Routes, Routes: a.routing.Routes,
+		KnownTenants: a.tenancy.Known, Facts: a.tenancy.Facts, TierOf: names.TierOf, Bypasses: a.bypasses, Bans: a.bans,
+	}
+	keys := &keyapi.Group{
+		InForce: a.inForce, Store: db, CheckLimit: checkLimit, RouteNames: a.gateway.Routes, Facts: a.tenancy.Facts,
+		KeysUsed: a.gateway.KeysUsed, Bans: a.bans, FileBans: a.gateway.FileBans, Raise: tenants.Raise,
+	}
+	domains := &domainapi.Group{Tracker: a.certs.ACME}
+	usage := &usageapi.Group{
+		Limits: a.cluster.Usage, Credits: a.cluster.Credits, Period: a.cluster.Period, Uses: a.tenancy.Uses,
+		Facts: a.tenancy.Facts, TierOf: names.TierOf, UnknownText: names.UnknownText, LogNodes: logNodes, Store: db,
+	}
+	if a.meter != nil {
+		usage.Reports = a.meter.Report
+		usage.Exports = a.meter
+	}
+	groups := []api.Group{
+		tenants, keys, domains, usage,
+		&alertapi.Group{Alerts: a.alerts, TestNotices: a.notices.Test, InForce: a.inForce, Store: db},
+		&auditapi.Group{Store: db},
+		&banapi.Group{
+			Bans: a.bans, Cluster: a.banNodes, FileBans: a.gateway.FileBans, Save: a.replicated.Save,
+			KeysReachedBy: keys.ReachedBy, InForce: a.inForce, LogNodes: logNodes,
+		},
+		&clusterapi.Group{Cluster: a.cluster, Nodes: a.traffic.Nodes, TierOf: names.TierOf},
+		&configapi.Group{
+			Status: a.status, Config: func() []byte { return must.Get(conf.Public(a.reloader.InForce())) },
+			Reload: a.reloader.Reload, Routing: a.routing, Drains: a.drains, EndGeneration: a.chain.EndStreams,
+		},
+		&firewallapi.Group{
+			Rules: a.firewallRules, CheckExclusion: a.gateway.CheckExclusion, DryRun: a.dryRunFirewall, Store: db,
+			Replay: a.replay, Explain: a.explainer.Explain, LogNodes: logNodes, RouteNames: a.gateway.Routes,
+		},
+		&liveapi.Group{Source: a.traffic, Routing: a.routing, Alerts: a.alerts.List, TenantHistory: a.tenancy.History},
+		&logapi.Group{
+			File: a.logs.file, Nodes: logNodes, GeoIP: a.gateway.GeoIP, RouteNames: a.gateway.Routes, Log: a.log,
+			Captures: a.captures.byOperators, ActiveCaptures: a.captures.active,
+		},
+		&sessionapi.Group{Sessions: a.logins.Store},
+	}
+	return groups, selfservice.Deps{
+		Keys: keys, Domains: domains, Usage: usage, InForce: a.inForce, Facts: a.tenancy.Facts,
+		LogNodes: logNodes, Explain: a.explainer.Explain, Store: db, Audit: a.policies, Log: a.log,
+	}
+}
+
+// serveCustomer passes a request to self-service from the pipeline to package selfservice.
 func (a *app) serveCustomer(w http.ResponseWriter, r *http.Request, customer proxy.Customer) {
 	a.gateway.CatchUp()
-	a.selfService.Serve(w, r, admin.Customer(customer))
+	a.selfService.Serve(w, r, api.Customer(customer))
 }
 
 // clientAudiences returns the audiences of clients' tokens that come from the operators' provider.

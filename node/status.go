@@ -4,7 +4,8 @@ import (
 	"time"
 
 	"sluice/limiter"
-	"sluice/node/admin"
+	"sluice/node/admin/api"
+	"sluice/node/admin/clusterapi"
 	"sluice/node/upgrade"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
@@ -56,14 +57,14 @@ func (a *app) status() any {
 }
 
 // localNode returns the state of this node.
-func (a *app) localNode() *admin.Node {
+func (a *app) localNode() *clusterapi.Node {
 	ready, reasons := a.health.Ready()
-	n := &admin.Node{
-		Name: a.startConfig.Node.Name, State: admin.NodeReady, Since: a.health.Since(), Version: a.version,
-		Reasons: admin.NotNil(reasons), Degraded: admin.NotNil(a.health.Degraded()), Config: a.reloader.State(),
+	n := &clusterapi.Node{
+		Name: a.startConfig.Node.Name, State: clusterapi.NodeReady, Since: a.health.Since(), Version: a.version,
+		Reasons: api.NotNil(reasons), Degraded: api.NotNil(a.health.Degraded()), Config: a.reloader.State(),
 	}
 	if !ready {
-		n.State = admin.NodeUnready
+		n.State = clusterapi.NodeUnready
 	}
 	if n.Config.Since.IsZero() {
 		n.Config.Since = a.started.UTC().Truncate(time.Second)

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
-	"sluice/node/admin"
+	"sluice/node/admin/usageapi"
 )
 
 // TestDemoDoesWhatItPrints runs the demo, and then each command that it prints in a shell.
@@ -92,7 +92,7 @@ func TestDemoDoesWhatItPrints(t *testing.T) {
 	// The count of the cluster is the sum of the counts of all nodes.
 	testkit.Eventually(t, testkit.Timeout, func() error {
 		out, code := sluice(t, "tenant", "usage", "acme", "-o", "json", "-c", filepath.Join(dir, "sluice.yaml"))
-		var used struct{ Items []admin.Usage }
+		var used struct{ Items []usageapi.Usage }
 		if err := json.Unmarshal([]byte(out), &used); err != nil || code != 0 || len(used.Items) == 0 {
 			return fmt.Errorf("exit %d: %s", code, out)
 		}
@@ -102,7 +102,7 @@ func TestDemoDoesWhatItPrints(t *testing.T) {
 				return fmt.Errorf("usage: %s has no part: %s", n.Node, out)
 			}
 		}
-		if u.Scope != admin.ScopeCluster || u.Limit != 30000 || len(u.Nodes) != 3 || u.Used != parts || u.Used < 1000 || u.Used > 1100 || u.Used+u.Remaining != u.Limit || u.Reset.IsZero() {
+		if u.Scope != usageapi.ScopeCluster || u.Limit != 30000 || len(u.Nodes) != 3 || u.Used != parts || u.Used < 1000 || u.Used > 1100 || u.Used+u.Remaining != u.Limit || u.Reset.IsZero() {
 			return fmt.Errorf("usage: %s", out)
 		}
 		return nil

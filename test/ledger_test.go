@@ -17,7 +17,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
-	"sluice/node/admin"
+	"sluice/node/admin/usageapi"
 )
 
 var (
@@ -165,9 +165,9 @@ func (b *buyer) awaitLimits() {
 	want := fmt.Sprintf(form, b.plan+b.suffix, b.allowance, plan.allowance, renews.Unix(), b.balance(), open, overage)
 	for _, m := range b.nodes {
 		testkit.Eventually(b.t, testkit.Timeout, func() error {
-			var limits admin.TenantLimits
+			var limits usageapi.TenantLimits
 			testkit.NewClient(b.t, m.admin).Get("/api/v1/tenants/"+b.tenant+"/usage", testkit.Bearer(planToken)).JSON(&limits)
-			var monthly admin.Usage
+			var monthly usageapi.Usage
 			var left, credits, overage int64
 			for _, u := range limits.Items {
 				switch {

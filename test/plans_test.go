@@ -21,7 +21,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
-	"sluice/node/admin"
+	"sluice/node/admin/usageapi"
 	"sluice/tenant/store"
 )
 
@@ -145,9 +145,9 @@ func (s *shop) start() {
 	}
 	for _, m := range s.nodes {
 		m.process.Eventually(testkit.Timeout, func() error {
-			var status struct{ Items []admin.Usage }
+			var status struct{ Items []usageapi.Usage }
 			s.ask(m, "/api/v1/tenants/anybody/usage", &status)
-			if u := status.Items[0]; u.Scope != admin.ScopeCluster || len(u.Silent) > 0 {
+			if u := status.Items[0]; u.Scope != usageapi.ScopeCluster || len(u.Silent) > 0 {
 				return fmt.Errorf("%s does not reach the others: %+v", m.name, u)
 			}
 			return nil
@@ -189,7 +189,7 @@ func (s *shop) await(tenant string, want ...string) {
 	s.t.Helper()
 	for _, m := range s.nodes {
 		testkit.Eventually(s.t, testkit.Timeout, func() error {
-			var usage admin.TenantLimits
+			var usage usageapi.TenantLimits
 			s.ask(m, "/api/v1/tenants/"+tenant+"/usage", &usage)
 			got := "\n"
 			for _, u := range usage.Items {
@@ -268,7 +268,7 @@ func (s *shop) budgetThenCreditThenOverage(acme testkit.Option) {
 		refused := s.post(acme, "/v1/embeddings?tokens=1").Want(http.StatusTooManyRequests)
 		hasParts(t, string(refused.Body), `"tenant":"acme"`)
 	}
-	var usage admin.TenantLimits
+	var usage usageapi.TenantLimits
 	s.ask(s.nodes[0], "/api/v1/tenants/acme/usage", &usage)
 	if renews := usage.Items[1].Reset.Round(time.Minute); renews.Day() != 17 || renews.Hour() != 0 {
 		t.Errorf("the month of acme ends at %v, want the 17th", renews)

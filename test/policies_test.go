@@ -23,7 +23,7 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
-	"sluice/node/admin"
+	"sluice/node/admin/alertapi"
 	"sluice/tenant/auth"
 )
 
@@ -120,11 +120,11 @@ func (p *policyCluster) alertRule(name, condition, source string) {
 	for _, n := range p.nodes {
 		testkit.Eventually(p.t, testkit.Timeout, func() error {
 			out, code := sluice(p.t, "alerts", "rules", "-o", "json", "-c", n.Config)
-			var rules []admin.AlertRule
+			var rules []alertapi.Rule
 			if err := json.Unmarshal([]byte(out), &rules); err != nil || code != 0 {
 				return fmt.Errorf("exit %d: %s", code, out)
 			}
-			var found admin.AlertRule
+			var found alertapi.Rule
 			for _, r := range rules {
 				if r.Name == name {
 					found = r

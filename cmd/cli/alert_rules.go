@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/alertapi"
 	"sluice/tenant/store"
 )
 
@@ -53,7 +53,7 @@ disables a rule.`,
 
 // alertRule is a rule in force, or one that the database switches off. Only those of the database have a reason.
 type alertRule struct {
-	admin.AlertRule
+	alertapi.Rule
 	Reason string `json:"reason,omitempty"`
 	store.Update
 }
@@ -71,8 +71,8 @@ func readAlertRules(cmd *cobra.Command, t *Target) ([]alertRule, error) {
 		i := slices.IndexFunc(rules, func(r alertRule) bool { return r.Name == s.Name })
 		if i < 0 {
 			i = len(rules)
-			off := admin.AlertRule{Name: s.Name, Condition: s.Condition, Source: "database"}
-			rules = append(rules, alertRule{AlertRule: off})
+			off := alertapi.Rule{Name: s.Name, Condition: s.Condition, Source: "database"}
+			rules = append(rules, alertRule{Rule: off})
 		}
 		rules[i].Reason = s.Reason
 		rules[i].Update = s.Update

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/alertapi"
 	"sluice/telemetry/alert"
 )
 
@@ -22,7 +22,7 @@ sluice alert silence.`,
 		Example: "  sluice alert list\n  sluice alert test",
 	}
 	a := newAPI(Group(cmd))
-	rules := view[admin.AlertRule]{a, printAlertRules}
+	rules := view[alertapi.Rule]{a, printAlertRules}
 	cmd.AddCommand(
 		alertsList(view[alert.View]{a, printAlerts}),
 		newSilenceOrCreate(),
@@ -109,6 +109,6 @@ var printAlerts = tableOf("RULE\tSEVERITY\tSTATE\tSINCE\tSUMMARY\tNEXT", func(a 
 	return []any{a.Rule, a.Severity, state, relativeTime(a.Since.Local()), a.Summary, orDash(a.Command)}
 })
 
-var printAlertRules = tableOf("RULE\tSEVERITY\tFROM\tCONDITION", func(r admin.AlertRule) []any {
+var printAlertRules = tableOf("RULE\tSEVERITY\tFROM\tCONDITION", func(r alertapi.Rule) []any {
 	return []any{r.Name, r.Severity, r.Source, r.Condition}
 })

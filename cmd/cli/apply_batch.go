@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"sluice/node/admin"
+	"sluice/node/admin/tenantapi"
 )
 
 // tenantPrefix begins the names of tenants' changes.
@@ -21,7 +21,7 @@ func batches(changes []change) iter.Seq[[]change] {
 	return func(yield func([]change) bool) {
 		for len(changes) > 0 {
 			n := 0
-			for n < min(len(changes), admin.MaxTenantChanges) && changes[n].isTenant() {
+			for n < min(len(changes), tenantapi.MaxTenantChanges) && changes[n].isTenant() {
 				n++
 			}
 			n = max(n, 1)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/node/admin"
+	"sluice/node/admin/keyapi"
 	"sluice/tenant/store"
 )
 
@@ -66,7 +66,7 @@ func (k keptSettings) print(w io.Writer) {
 
 // holdings are what the deletion of a tenant destroys beside its settings.
 type holdings struct {
-	Keys    []admin.Key          `json:"keys,omitempty"`
+	Keys    []keyapi.Key         `json:"keys,omitempty"`
 	Domains []store.DomainReport `json:"domains,omitempty"`
 	Credits []store.Credit       `json:"credits,omitempty"`
 }
@@ -76,7 +76,7 @@ func (h *holdings) isEmpty() bool { return len(h.Keys)+len(h.Domains)+len(h.Cred
 func readHoldings(ctx context.Context, t *Target, tenant string) (*holdings, error) {
 	var h holdings
 	var err error
-	h.Keys, err = listAll[admin.Key](ctx, t, withQuery("/api/v1/keys", "tenant", tenant))
+	h.Keys, err = listAll[keyapi.Key](ctx, t, withQuery("/api/v1/keys", "tenant", tenant))
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/node/admin"
+	"sluice/node/admin/tenantref"
+	"sluice/node/admin/usageapi"
 	"sluice/tenant/auth"
 )
 
@@ -24,15 +25,15 @@ func resolveTenants(
 	if len(texts) == 0 {
 		return nil, nil
 	}
-	listed, err := listAll[admin.TenantUsage](ctx, t, "/api/v1/usage")
+	listed, err := listAll[usageapi.TenantUsage](ctx, t, "/api/v1/usage")
 	if err != nil {
 		return nil, err
 	}
-	var known []admin.KnownTenant
-	isID, withName := map[string]bool{}, map[string][]admin.KnownTenant{}
+	var known []tenantref.KnownTenant
+	isID, withName := map[string]bool{}, map[string][]tenantref.KnownTenant{}
 	for _, l := range listed {
 		storedName, _ := now.file.Tenants[l.Tenant]["name"].(string)
-		k := admin.KnownTenant{ID: l.Tenant, Name: cmp.Or(storedName, l.Name)}
+		k := tenantref.KnownTenant{ID: l.Tenant, Name: cmp.Or(storedName, l.Name)}
 		known = append(known, k)
 		isID[k.ID] = true
 		name := strings.ToLower(k.Name)
@@ -59,7 +60,7 @@ func resolveTenants(
 		if len(candidates) == 0 && len(newIDs)*len(known) <= maxComparisons {
 			candidates = known
 		}
-		if warning := admin.Lookalike(candidates, id); warning != "" {
+		if warning := tenantref.Lookalike(candidates, id); warning != "" {
 			warnings = append(warnings, warning)
 		}
 	}
@@ -80,7 +81,7 @@ func tenantsWithoutSettings(now *currentPolicies, want *policyFile) []string {
 }
 
 // replaceName writes the id of the only tenant with a name in place of that name. Without any, the API reports it.
-func (f *policyFile) replaceName(name string, tenants []admin.KnownTenant, now *currentPolicies) error {
+func (f *policyFile) replaceName(name string, tenants []tenantref.KnownTenant, now *currentPolicies) error {
 	var ids []string
 	for _, t := range tenants {
 		ids = append(ids, t.ID)

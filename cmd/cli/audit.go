@@ -10,7 +10,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/timetext"
-	"sluice/node/admin"
+	"sluice/node/admin/auditapi"
 	"sluice/tenant/store"
 )
 
@@ -61,7 +61,7 @@ func newAudit() *cobra.Command {
 
 // displayNames returns what to write after an operator's name: the name that the admin UI shows, if it is another.
 func displayNames(ctx context.Context, t *Target) map[string]string {
-	var seen struct{ Items []admin.SeenOperator }
+	var seen struct{ Items []auditapi.SeenOperator }
 	_ = t.get(ctx, "/api/v1/operators", &seen) // an earlier version knows none
 	names := map[string]string{}
 	for _, o := range seen.Items {

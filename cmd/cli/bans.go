@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/banapi"
 )
 
 // banCommand has the differences between bans and their exceptions.
@@ -51,9 +51,9 @@ even to requests from a banned address. Rate limits still apply.`
 	return cmd
 }
 
-func newEntryList(l banCommand, table func(io.Writer, []admin.Ban)) *cobra.Command {
+func newEntryList(l banCommand, table func(io.Writer, []banapi.Ban)) *cobra.Command {
 	cmd := Group(&cobra.Command{Use: l.word})
-	a := view[admin.Ban]{newAPI(cmd), table}
+	a := view[banapi.Ban]{newAPI(cmd), table}
 	remove := addByName(newCommand("delete TARGET", "End one "+l.word+" before it expires", "remove", "rm"))
 	cmd.AddCommand(l.create(a), l.list(a), a.deleting(remove, itemIn(l.collection), saying("%s: it has ended")))
 	if l.bans {
@@ -64,7 +64,7 @@ func newEntryList(l banCommand, table func(io.Writer, []admin.Ban)) *cobra.Comma
 
 // liftedBans is the response of POST /api/v1/bans:lift.
 type liftedBans struct {
-	Lifted []admin.Ban `json:"lifted"`
+	Lifted []banapi.Ban `json:"lifted"`
 }
 
 func banLift(a view[liftedBans]) *cobra.Command {
@@ -88,7 +88,7 @@ Bans made by operators stay.`,
 	return cmd
 }
 
-func (c banCommand) create(a view[admin.Ban]) *cobra.Command {
+func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "create TARGET...",
 		Aliases: []string{"add"},
@@ -127,12 +127,12 @@ func (c banCommand) create(a view[admin.Ban]) *cobra.Command {
 }
 
 // createAll creates an entry for each target. When one of them is not valid, it creates none.
-func (c banCommand) createAll(cmd *cobra.Command, a view[admin.Ban], targets []string, body members) error {
+func (c banCommand) createAll(cmd *cobra.Command, a view[banapi.Ban], targets []string, body members) error {
 	if err := a.connect(); err != nil {
 		return err
 	}
 	path := selecting(cmd, "/api/v1/"+c.collection)
-	entries := make([]admin.Ban, len(targets))
+	entries := make([]banapi.Ban, len(targets))
 	post := func(i int, dry bool) error {
 		body["target"] = targets[i]
 		return a.Call(cmd.Context(), http.MethodPost, dryRun(path, dry), body, &entries[i])
@@ -153,7 +153,7 @@ func (c banCommand) createAll(cmd *cobra.Command, a view[admin.Ban], targets []s
 	return a.printAll(cmd, entries)
 }
 
-func (c banCommand) list(a view[admin.Ban]) *cobra.Command {
+func (c banCommand) list(a view[banapi.Ban]) *cobra.Command {
 	cmd := newCommand("list", "List the "+c.word+"s in force", "ls")
 	cmd.Flags().String("kind", "",
 		"only this kind: address, country, asn, tenant, subject, key, route, path, agent, all")
@@ -164,10 +164,10 @@ func (c banCommand) list(a view[admin.Ban]) *cobra.Command {
 	return a.listing(cmd, c.collection, "kind", "source")
 }
 
-var printBans = tableOf("TARGET\tACTION\tLEFT\tHITS\tBY\tREASON", func(b admin.Ban) []any {
+var printBans = tableOf("TARGET\tACTION\tLEFT\tHITS\tBY\tREASON", func(b banapi.Ban) []any {
 	return []any{b.Target, b.Action, time.Until(b.Until).Round(time.Second), b.Hits, cmp.Or(b.By, b.Source), b.Reason}
 })
 
-var printAllowances = tableOf("TARGET\tLEFT\tBY\tREASON", func(b admin.Ban) []any {
+var printAllowances = tableOf("TARGET\tLEFT\tBY\tREASON", func(b banapi.Ban) []any {
 	return []any{b.Target, time.Until(b.Until).Round(time.Second), cmp.Or(b.By, b.Source), b.Reason}
 })

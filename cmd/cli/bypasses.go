@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/tenantapi"
 )
 
 func newBypass() *cobra.Command {
@@ -19,7 +19,7 @@ Requests are still counted, so the limits apply afterwards as if there had been 
   sluice tenant bypass create --all --for 15m --reason "limits misconfigured"
   sluice tenant bypass delete k3v9q2xw7d`,
 	}
-	a := view[admin.Bypass]{newAPI(Group(cmd)), printBypasses}
+	a := view[tenantapi.Bypass]{newAPI(Group(cmd)), printBypasses}
 	end := newCommand("delete BYPASS", "End a bypass", "off")
 	cmd.AddCommand(
 		bypassCreate(a),
@@ -29,7 +29,7 @@ Requests are still counted, so the limits apply afterwards as if there had been 
 	return cmd
 }
 
-func bypassCreate(a view[admin.Bypass]) *cobra.Command {
+func bypassCreate(a view[tenantapi.Bypass]) *cobra.Command {
 	cmd := newCommand("create", "Start a bypass for a tenant, a route, both, or all requests", "on")
 	f := cmd.Flags()
 	f.String("tenant", "", "for this tenant")
@@ -46,6 +46,6 @@ func bypassCreate(a view[admin.Bypass]) *cobra.Command {
 	return cmd
 }
 
-var printBypasses = tableOf("BYPASS\tTENANT\tROUTE\tENDS\tBY\tREASON", func(b admin.Bypass) []any {
+var printBypasses = tableOf("BYPASS\tTENANT\tROUTE\tENDS\tBY\tREASON", func(b tenantapi.Bypass) []any {
 	return []any{b.ID, cmp.Or(b.Tenant, "all"), cmp.Or(b.Route, "all"), relativeTime(b.Until), b.By, b.Reason}
 })

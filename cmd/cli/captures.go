@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/logapi"
 )
 
 func newCapture() *cobra.Command {
@@ -20,7 +20,7 @@ The captured requests are in the payload log: sluice logs payload.`,
   sluice logs payload -f --tenant acme
   sluice logs capture delete acme-500s`,
 	}
-	a := view[admin.Capture]{newAPI(Group(cmd)), printCaptures}
+	a := view[logapi.Capture]{newAPI(Group(cmd)), printCaptures}
 	stop := newCommand("delete CAPTURE", "End a capture", "stop")
 	cmd.AddCommand(
 		captureCreate(a),
@@ -30,7 +30,7 @@ The captured requests are in the payload log: sluice logs payload.`,
 	return cmd
 }
 
-func captureCreate(a view[admin.Capture]) *cobra.Command {
+func captureCreate(a view[logapi.Capture]) *cobra.Command {
 	cmd := newCommand("create NAME", "Start a capture of requests that meet all conditions", "start")
 	f := cmd.Flags()
 	f.String("tenant", "", "only requests of this tenant")
@@ -50,7 +50,7 @@ func captureCreate(a view[admin.Capture]) *cobra.Command {
 }
 
 var printCaptures = tableOf("CAPTURE\tTENANT\tROUTE\tSTATUS\tSAMPLE\tENDS\tSOURCE\tBY\tREASON",
-	func(c admin.Capture) []any {
+	func(c logapi.Capture) []any {
 		return []any{c.Name, cmp.Or(c.Tenant, "any"), cmp.Or(c.Route, "any"), cmp.Or(c.Status, "any"),
 			fmt.Sprint(c.Sample*100, "%"), relativeTime(c.Until), c.Source, c.By, c.Reason}
 	})

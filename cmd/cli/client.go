@@ -16,7 +16,8 @@ import (
 	"time"
 
 	"sluice/internal/problem"
-	"sluice/node/admin"
+	adminapi "sluice/node/admin/api"
+	"sluice/node/admin/tenantref"
 )
 
 // apiError is a response that reports no success.
@@ -57,7 +58,7 @@ func statusOf(err error) int {
 // lacksDatabase reports whether err is that of a node whose cluster has no database, and so no stored policies.
 func lacksDatabase(err error) bool {
 	e, ok := errors.AsType[*apiError](err)
-	return ok && strings.HasPrefix(e.Detail, admin.NoDatabase)
+	return ok && strings.HasPrefix(e.Detail, adminapi.NoDatabase)
 }
 
 // memberName converts a JSON pointer to the usual notation, such as limit.requests.
@@ -65,7 +66,7 @@ func memberName(pointer string) string {
 	pointer = strings.TrimPrefix(pointer, "#")
 	names := strings.Split(strings.TrimPrefix(pointer, "/"), "/")
 	for i := range names {
-		names[i] = admin.Unescape(names[i])
+		names[i] = adminapi.Unescape(names[i])
 	}
 	return strings.Join(names, ".")
 }
@@ -81,9 +82,9 @@ func (t *Target) request(ctx context.Context, method, resource string, content i
 	}
 	switch {
 	case t.onlyReads:
-		r.Header.Set("Prefer", admin.PreferNames)
+		r.Header.Set("Prefer", tenantref.PreferNames)
 	case t.operator.canBeAsked():
-		r.Header.Set("Prefer", admin.PreferStrict)
+		r.Header.Set("Prefer", tenantref.PreferStrict)
 	}
 	return r, nil
 }
@@ -95,7 +96,7 @@ func doubtAboutTenant(err error) string {
 		return ""
 	}
 	for _, f := range append([]problem.Fault{{Detail: e.Detail}}, e.Errors...) {
-		if doubt, found := strings.CutSuffix(f.Detail, " "+admin.CreateHint); found {
+		if doubt, found := strings.CutSuffix(f.Detail, " "+tenantref.CreateHint); found {
 			return doubt
 		}
 	}
@@ -156,8 +157,8 @@ func (t *Target) callOnce(ctx context.Context, method, resource string, body, re
 	if resp.StatusCode >= 300 {
 		return t.failure(resp, text, result)
 	}
-	t.operator.warn(resp.Header[admin.WarningHeader]...)
-	if notice := resp.Header.Get(admin.NoticeHeader); method != http.MethodGet {
+	t.operator.warn(resp.Header[adminapi.WarningHeader]...)
+	if notice := resp.Header.Get(adminapi.NoticeHeader); method != http.MethodGet {
 		t.notice = notice
 	}
 	if result == nil || len(text) == 0 {

@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/internal/textfile"
-	"sluice/node/admin"
+	"sluice/node/admin/clusterapi"
 )
 
 // clusterStatus is what the command prints: one node's view of the cluster, and the problems of all nodes.
 type clusterStatus struct {
-	admin.ClusterStatus
+	clusterapi.Status
 	Troubles []trouble `json:"troubles,omitempty"`
 }
 
@@ -73,7 +73,7 @@ it into every node's configuration, and delete the old one.`,
 	return keyring
 }
 
-func keyringInstall(a view[[]admin.GossipKeys]) *cobra.Command {
+func keyringInstall(a view[[]clusterapi.GossipKeys]) *cobra.Command {
 	cmd := newCommand("install", "Give every member another key, read from standard input")
 	addOptionalReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -89,7 +89,7 @@ func keyringInstall(a view[[]admin.GossipKeys]) *cobra.Command {
 }
 
 // keyringAction makes cmd call an action of the API for an installed key.
-func keyringAction(a view[[]admin.GossipKeys], cmd *cobra.Command, action string) *cobra.Command {
+func keyringAction(a view[[]clusterapi.GossipKeys], cmd *cobra.Command, action string) *cobra.Command {
 	cmd.Args = exactlyOne("FINGERPRINT, as sluice cluster keyring lists it")
 	addOptionalReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -98,7 +98,7 @@ func keyringAction(a view[[]admin.GossipKeys], cmd *cobra.Command, action string
 	return cmd
 }
 
-func printKeyring(w io.Writer, list *[]admin.GossipKeys) {
+func printKeyring(w io.Writer, list *[]clusterapi.GossipKeys) {
 	fmt.Fprintln(w, "MEMBER\tUSES\tACCEPTS\tERROR")
 	for _, k := range *list {
 		row(w, k.Name, k.Primary, strings.Join(k.Keys, " "), k.Error)
@@ -119,11 +119,11 @@ func printMembers(w io.Writer, s *clusterStatus) {
 func printStatus(w io.Writer, s *clusterStatus) {
 	printMembers(w, s)
 	printTroubles(w, s.Troubles)
-	printGossip(w, &s.ClusterStatus, formerLimitsState(&s.Limits))
+	printGossip(w, &s.Status, formerLimitsState(&s.Limits))
 }
 
 // printGossip prints the peers, the limits, whose state is given in words, and the gossip of one node.
-func printGossip(w io.Writer, s *admin.ClusterStatus, limitsState string) {
+func printGossip(w io.Writer, s *clusterapi.Status, limitsState string) {
 	fmt.Fprintln(w, "\nPEER\tCLOCK AHEAD\tROUND TRIP")
 	for _, p := range s.Peers {
 		fmt.Fprintf(w, "%s\t%.1f ms\t%.1f ms\n", p.Name, p.SkewMS, p.RTTMS)
@@ -139,7 +139,7 @@ func printGossip(w io.Writer, s *admin.ClusterStatus, limitsState string) {
 }
 
 // limitsState says who keeps the counts of quotas, and whether that works.
-func limitsState(l *admin.LimitsStatus) string {
+func limitsState(l *clusterapi.LimitsStatus) string {
 	keeper := "the nodes"
 	if l.Authority == "redis" {
 		keeper = "Redis"
@@ -154,7 +154,7 @@ func limitsState(l *admin.LimitsStatus) string {
 }
 
 // formerLimitsState is limitsState in the words that scripts know from the former command.
-func formerLimitsState(l *admin.LimitsStatus) string {
+func formerLimitsState(l *clusterapi.LimitsStatus) string {
 	state := "grants"
 	switch {
 	case l.Fenced && l.Term != 0:
@@ -165,7 +165,7 @@ func formerLimitsState(l *admin.LimitsStatus) string {
 	return fmt.Sprintf("%s, term %d, %s", l.Authority, l.Term, state)
 }
 
-func printLimits(w io.Writer, l *admin.LimitsStatus, state string) {
+func printLimits(w io.Writer, l *clusterapi.LimitsStatus, state string) {
 	fmt.Fprintf(w, "\nlimits\t%s\n", state)
 	fmt.Fprintf(w, "keys here\t%d, allocation tables %d\n", l.Keys, l.Tables)
 	fmt.Fprintf(w, "asked\t%d for tokens, %d to report; %d recalls, %d reclaims\n", l.Takes, l.Reports, l.Recalls,

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/clusterapi"
 )
 
 func newLoss() *cobra.Command {
@@ -26,6 +26,6 @@ that are known, so what only the lost nodes knew may be admitted again.`
 	return loss
 }
 
-func printLifted(w io.Writer, l *admin.LiftedLosses) {
+func printLifted(w io.Writer, l *clusterapi.LiftedLosses) {
 	fmt.Fprintf(w, "Losses before %s are lifted. All nodes open these quotas within seconds.\n", l.Before.Format(time.RFC3339))
 }

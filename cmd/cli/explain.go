@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/internal/decimal"
-	"sluice/node/admin"
+	"sluice/node/admin/firewallapi"
 	"sluice/telemetry/trace"
 )
 
@@ -31,12 +31,12 @@ older requests it shows the line in the access log.`,
 	}
 	verbose := cmd.Flags().BoolP("verbose", "v", false,
 		"also show each limit's zone: green was decided on the node, amber by the authority, red is used up")
-	v := oneOf(newAPI(cmd), func(w io.Writer, x *admin.Explained) { printExplained(w, x, *verbose) })
+	v := oneOf(newAPI(cmd), func(w io.Writer, x *firewallapi.Explained) { printExplained(w, x, *verbose) })
 	return v.getting(cmd, itemIn("requests"))
 }
 
 // printExplained prints what happened to the request, in order.
-func printExplained(w io.Writer, x *admin.Explained, verbose bool) {
+func printExplained(w io.Writer, x *firewallapi.Explained, verbose bool) {
 	var line map[string]any
 	_ = json.Unmarshal(x.Request, &line) // without a line, its rows are left out
 	if !verbose {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/firewallapi"
 	"sluice/tenant/store"
 )
 
@@ -37,8 +37,8 @@ func newFirewall() *cobra.Command {
 	return cmd
 }
 
-func firewallTest(a view[admin.FirewallVerdict]) *cobra.Command {
-	var t admin.FirewallRequest
+func firewallTest(a view[firewallapi.Verdict]) *cobra.Command {
+	var t firewallapi.Request
 	var headers []string
 	var data string
 	cmd := newCommand("test URL", "Show what the firewall would do with a request, without sending it")
@@ -72,7 +72,7 @@ exits with 1 when the request would be rejected. Nothing is forwarded or counted
 			t.Body = base64.StdEncoding.EncodeToString(body)
 			t.Base64 = true
 		}
-		var v admin.FirewallVerdict
+		var v firewallapi.Verdict
 		if err := a.send(cmd, http.MethodPost, "/api/v1/waf:test", t, &v); err != nil {
 			return err
 		}
@@ -105,7 +105,7 @@ func dataOf(stdin io.Reader, data string) ([]byte, error) {
 	return os.ReadFile(name)
 }
 
-func printVerdict(w io.Writer, v *admin.FirewallVerdict) {
+func printVerdict(w io.Writer, v *firewallapi.Verdict) {
 	word := "passes"
 	switch {
 	case v.Mode == "off":

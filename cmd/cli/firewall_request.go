@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/firewallapi"
 )
 
 // excludeForRequest excludes the rules that have matched a request.
@@ -16,7 +16,7 @@ func excludeForRequest(cmd *cobra.Command, a api, id string) error {
 	if !cmd.Flags().Changed("reason") && !dry {
 		return Usagef("--reason is required, unless you give --dry-run")
 	}
-	v := oneOf(a, func(w io.Writer, x *admin.FalseAlarm) { printFalseAlarm(w, x, dry) })
+	v := oneOf(a, func(w io.Writer, x *firewallapi.FalseAlarm) { printFalseAlarm(w, x, dry) })
 	return v.show(cmd, http.MethodPost, resource("requests", id, "/allow"), given(cmd, "reason", "tenant-only"))
 }
 
@@ -30,7 +30,7 @@ func firewallAllow(a api) *cobra.Command {
 	return cmd
 }
 
-func printFalseAlarm(w io.Writer, x *admin.FalseAlarm, dry bool) {
+func printFalseAlarm(w io.Writer, x *firewallapi.FalseAlarm, dry bool) {
 	if len(x.Exclusions) > 0 {
 		done, whom := "excluded", "everybody"
 		if dry {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/node/admin"
+	"sluice/node/admin/firewallapi"
 )
 
 // The API refuses texts with control characters, which attacks may have.
@@ -17,9 +17,9 @@ func TestABodyThatIsNoTextIsTestedInBase64(t *testing.T) {
 	for body, encoded := range map[string]bool{
 		"a=1 \t\r\nü": false, "a.php\x00.jpg": true, "\x1b[2J": true, "\u0085": true, "\uffff": true, "\xff": true,
 	} {
-		sent := make(chan admin.FirewallRequest, 1)
+		sent := make(chan firewallapi.Request, 1)
 		server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			var got admin.FirewallRequest
+			var got firewallapi.Request
 			if err := json.NewDecoder(r.Body).Decode(&got); err != nil {
 				t.Error(err)
 			}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/keyapi"
 	"sluice/tenant/auth"
 )
 
@@ -29,7 +29,7 @@ only once, because sluice stores only a hash.`,
 		keyCreate(a),
 		keyImport(a.api),
 		keySet(a),
-		keyList(view[admin.Key]{a.api, printKeys}),
+		keyList(view[keyapi.Key]{a.api, printKeys}),
 		keyRotate(a),
 		keyDelete(a.api),
 		a.getting(newCommand("get KEY", "Show a key, and when it was last used"), keyPath("")),
@@ -103,7 +103,7 @@ func keySettings(cmd *cobra.Command) (members, error) {
 	return body, nil
 }
 
-func keyCreate(a view[admin.Key]) *cobra.Command {
+func keyCreate(a view[keyapi.Key]) *cobra.Command {
 	cmd := newCommand("create", "Create a key, and print its text once", "add")
 	tenant := cmd.Flags().String("tenant", "", "the id of the key's tenant (required)")
 	once := cmd.Flags().String("idempotency-key", "", "with the same text, a repeated command creates no new key")
@@ -123,7 +123,7 @@ func keyCreate(a view[admin.Key]) *cobra.Command {
 	return cmd
 }
 
-func keySet(a view[admin.Key]) *cobra.Command {
+func keySet(a view[keyapi.Key]) *cobra.Command {
 	cmd := newCommand("set KEY", "Change a key's settings; its text stays")
 	cmd.Example = `  sluice key set 7Hk2mPq9XbLs --route export --address 192.0.2.0/24
   sluice key set 7Hk2mPq9XbLs --expires '' --reset-limit`
@@ -153,14 +153,14 @@ func keyDelete(a api) *cobra.Command {
 	return cmd
 }
 
-func keyList(a view[admin.Key]) *cobra.Command {
+func keyList(a view[keyapi.Key]) *cobra.Command {
 	cmd := newCommand("list", "List the keys", "ls")
 	cmd.Flags().String("tenant", "", "only keys of this tenant")
 	cmd.Flags().StringP("query", "q", "", "part of the id or name")
 	return a.listing(cmd, "keys", "tenant", "query")
 }
 
-func keyRotate(a view[admin.Key]) *cobra.Command {
+func keyRotate(a view[keyapi.Key]) *cobra.Command {
 	cmd := newCommand("rotate KEY", "Give a key a new text, and print it once")
 	cmd.Long = `rotate names the keys that the key has made by self-service. They stay valid, and if the key
 has leaked, its finder may have made some. --revoke-made revokes them; a person at a terminal is
@@ -193,7 +193,7 @@ func wantsMadeKeysRevoked(cmd *cobra.Command, a api, path string) (bool, error) 
 	if cmd.Flags().Changed("revoke-made") || !a.operator.canBeAsked() {
 		return isSet(cmd, "revoke-made"), nil
 	}
-	var k admin.Key
+	var k keyapi.Key
 	if err := a.get(cmd.Context(), path, &k); err != nil || len(k.MadeKeys) == 0 {
 		return false, err
 	}
@@ -202,7 +202,7 @@ func wantsMadeKeysRevoked(cmd *cobra.Command, a api, path string) (bool, error) 
 	return a.operator.agrees(question), nil
 }
 
-var printKeys = tableOf("KEY\tTENANT\tNAME\tROUTES\tLIMIT\tEXPIRES\tLAST USED\tSTATE", func(k admin.Key) []any {
+var printKeys = tableOf("KEY\tTENANT\tNAME\tROUTES\tLIMIT\tEXPIRES\tLAST USED\tSTATE", func(k keyapi.Key) []any {
 	return []any{k.ID, k.Tenant, k.Name, orAll(k.Routes), limitText(k.Limit), expiryText(k.Expires),
 		relativeTime(k.LastUsed), orDash(k.State)}
 })
@@ -223,7 +223,7 @@ func orAll[T any](list []T) string {
 }
 
 // printKey prints everything about a key. A new key has its text.
-func printKey(w io.Writer, k *admin.Key) {
+func printKey(w io.Writer, k *keyapi.Key) {
 	printField(w, "key", k.ID)
 	printField(w, "name", k.Name)
 	printField(w, "tenant", k.Tenant)

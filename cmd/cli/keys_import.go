@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/internal/problem"
-	"sluice/node/admin"
+	"sluice/node/admin/keyapi"
 	"sluice/tenant/auth"
 )
 
@@ -133,7 +133,7 @@ func (r *keyRun) cannotCheck(err error, first *oldKey) bool {
 
 // send imports a key, or with dry only has it checked, and notes the result in k. The error is not the key's fault.
 func (r *keyRun) send(k *oldKey, dry, create bool) error {
-	var made admin.Key
+	var made keyapi.Key
 	path := creating(dryRun("/api/v1/keys", dry), create)
 	path = byName(path, !create && isSet(r.cmd, "by-name")) // with create, the name has been replaced by its id
 	err := r.api.Call(r.cmd.Context(), http.MethodPost, path, k.body(r.common), &made)
@@ -212,7 +212,7 @@ func (r *keyRun) finish(keys []oldKey) error {
 // isExistingKey reports whether an error says that the gateway has the key already.
 func isExistingKey(err error) bool {
 	e, ok := errors.AsType[*apiError](err)
-	return ok && e.Status == http.StatusConflict && strings.HasPrefix(e.Detail, admin.KeyExists)
+	return ok && e.Status == http.StatusConflict && strings.HasPrefix(e.Detail, keyapi.KeyExists)
 }
 
 // guessable reports whether the key, or its hash, is too short.

@@ -21,6 +21,7 @@ import (
 	"sluice/internal/textfile"
 	"sluice/internal/wait"
 	"sluice/node/admin"
+	adminapi "sluice/node/admin/api"
 )
 
 // loginTime is how long sluice auth login waits for the operator.
@@ -181,7 +182,7 @@ func (a api) keepLogin(cmd *cobra.Command, login savedLogin) error {
 	if err != nil {
 		return fmt.Errorf("save the token: %w", err)
 	}
-	if who.Method == admin.MethodToken {
+	if who.Method == adminapi.MethodToken {
 		cmd.PrintErrln("The audit log will say bootstrap. For your name, sign in with the provider of admin.oidc.")
 	}
 	if given, _ := a.givenToken(); given != "" { // other commands report an error in it

@@ -21,7 +21,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	adminapi "sluice/node/admin/api"
+	"sluice/node/admin/logapi"
 	"sluice/telemetry/segment"
 )
 
@@ -49,9 +50,9 @@ this machine, even when no gateway runs.`,
   sluice logs --tenant acme --since 1h --slower-than 500ms
   sluice logs security --since 1d --grep sql -o json | jq .rule
   sluice logs --file data/access.log --request-id 01JDCN3K5T8V7XQ2M4B6A9WZ0E`,
-		ValidArgs: admin.LogNames,
+		ValidArgs: logapi.Names,
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 1 || (len(args) == 1 && !slices.Contains(admin.LogNames, args[0])) {
+			if len(args) > 1 || (len(args) == 1 && !slices.Contains(logapi.Names, args[0])) {
 				return Usagef("%q is not a log; use access, security or payload", strings.Join(args, " "))
 			}
 			return nil
@@ -111,7 +112,7 @@ func openLog(target *Target, log, file string, v url.Values) (logSource, error) 
 	if _, err := os.Stat(file); err != nil {
 		return nil, err
 	}
-	q, faults := admin.ParseLogQuery(v, time.Now(), nil)
+	q, faults := logapi.ParseQuery(v, time.Now(), nil)
 	if len(faults) > 0 {
 		return nil, Usagef("--%s: %s", strings.ReplaceAll(faults[0].Parameter, "_", "-"), faults[0].Detail)
 	}
@@ -151,7 +152,7 @@ type gatewayLog struct {
 }
 
 func (l gatewayLog) search(ctx context.Context) ([]json.RawMessage, error) {
-	var page admin.LogPage
+	var page logapi.Page
 	err := l.get(ctx, l.resource+"?"+l.query, &page)
 	if len(page.Missing) > 0 {
 		fmt.Fprintf(os.Stderr, "no answer from %s: their lines are missing\n", strings.Join(page.Missing, ", "))
@@ -173,7 +174,7 @@ func (l gatewayLog) follow(ctx context.Context, emit func([]byte) bool) error {
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20)) // otherwise the status is reported
 		return l.failure(resp, text, nil)
 	}
-	l.operator.warn(resp.Header[admin.WarningHeader]...)
+	l.operator.warn(resp.Header[adminapi.WarningHeader]...)
 	lines := bufio.NewScanner(resp.Body)
 	lines.Buffer(make([]byte, 64<<10), 16<<20) // lines of the payload log are long
 	for lines.Scan() {
@@ -191,7 +192,7 @@ type fileLog struct {
 }
 
 func (f fileLog) search(ctx context.Context) (lines []json.RawMessage, err error) {
-	_, err = segment.Search(ctx, f.path, f.query, admin.InLog, func(line []byte) bool {
+	_, err = segment.Search(ctx, f.path, f.query, logapi.InLog, func(line []byte) bool {
 		lines = append(lines, slices.Clone(line))
 		return true
 	})
@@ -199,5 +200,5 @@ func (f fileLog) search(ctx context.Context) (lines []json.RawMessage, err error
 }
 
 func (f fileLog) follow(ctx context.Context, emit func([]byte) bool) error {
-	return segment.Follow(ctx, f.path, f.query, admin.InLog, emit)
+	return segment.Follow(ctx, f.path, f.query, logapi.InLog, emit)
 }

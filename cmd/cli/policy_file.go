@@ -13,7 +13,8 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/must"
-	"sluice/node/admin"
+	adminapi "sluice/node/admin/api"
+	"sluice/node/admin/tenantapi"
 	"sluice/tenant/store"
 )
 
@@ -44,7 +45,7 @@ type policyKind struct {
 // of a kind follows from this table.
 func (f *policyFile) groups() []policyKind {
 	return []policyKind{
-		kindOf[admin.Tier]("tiers", "name", &f.Tiers),
+		kindOf[tenantapi.Tier]("tiers", "name", &f.Tiers),
 		kindOf[store.Tenant]("tenants", "id", &f.Tenants),
 		kindOf[store.AddressList]("address-lists", "name", &f.AddressLists),
 		kindOf[store.SecurityRule]("security-rules", "name", &f.SecurityRules),
@@ -85,7 +86,7 @@ func (k policyKind) normalize(body map[string]any) {
 // readValues writes the times and networks of body as the API reads them.
 func (k policyKind) readValues(body map[string]any) {
 	pattern := "PUT /api/v1/" + k.collection + "/{" + k.id + "}"
-	must.Do(json.Unmarshal(admin.Canonical(pattern, must.JSON(body)), &body))
+	must.Do(json.Unmarshal(adminapi.Canonical(pattern, must.JSON(body)), &body))
 }
 
 // called returns an object's name for messages.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/clusterapi"
 )
 
 // newQuota returns the command sluice cluster key.
@@ -27,7 +27,7 @@ With --route it shows the limit of that route instead.`,
 	return a.getting(cmd, itemIn("cluster/quotas"), "route", "tier")
 }
 
-func printQuota(w io.Writer, q *admin.QuotaStatus) {
+func printQuota(w io.Writer, q *clusterapi.QuotaStatus) {
 	var authority string
 	switch q.Authority {
 	case "local":

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/conf"
-	"sluice/node/admin"
+	"sluice/node/admin/configapi"
 	"sluice/node/upgrade"
 )
 
@@ -75,7 +75,7 @@ func reload(cmd *cobra.Command, target *Target, out *Output) error {
 		return err
 	}
 	config := FindConfigQuietly(target.Config)
-	var outcome admin.Reloaded
+	var outcome configapi.Reloaded
 	err := target.Call(ctx, http.MethodPost, "/api/v1/config:reload", nil, &outcome)
 	for tries := 20; tries > 0 && statusOf(err) == http.StatusServiceUnavailable; tries-- {
 		time.Sleep(100 * time.Millisecond) // the process is being replaced by an upgrade

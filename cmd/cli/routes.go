@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/conf"
-	"sluice/node/admin"
+	"sluice/node/admin/configapi"
 )
 
 func newRoute() *cobra.Command {
@@ -20,7 +20,7 @@ func newRoute() *cobra.Command {
 		Example: `  sluice config route list
   sluice config route match /api/items/7 --tenant acme`,
 	}
-	a := view[admin.Route]{newAPI(Group(cmd)), printRoutes}
+	a := view[configapi.Route]{newAPI(Group(cmd)), printRoutes}
 	list := newCommand("list", "List the routes in order of precedence, and what they do", "ls")
 	cmd.AddCommand(a.listingWhole(list, "routes"), routeMatch(a.api))
 	return cmd
@@ -30,7 +30,7 @@ func routeMatch(target api) *cobra.Command {
 	cmd := newCommand("match URL", "Show which route and service would handle a request, without sending it")
 	cmd.Long = `match describes a request with curl's options. URL is a URL or a path. With -o json it also says which
 conditions of the other routes the request does not meet.`
-	a := oneOf(target, func(w io.Writer, m *admin.RouteMatch) { printRouteMatch(w, m, rejectedIn(cmd)) })
+	a := oneOf(target, func(w io.Writer, m *configapi.RouteMatch) { printRouteMatch(w, m, rejectedIn(cmd)) })
 	f := cmd.Flags()
 	method := f.StringP("request", "X", "", "method (default GET)")
 	headers := f.StringArrayP("header", "H", nil, "header, such as 'Name: value'; can be repeated")
@@ -44,7 +44,7 @@ conditions of the other routes the request does not meet.`
 	return cmd
 }
 
-var printRoutes = tableOf("ROUTE\tHANDLED BY\tCHANGES\tCONFIGURED AT", func(r admin.Route) []any {
+var printRoutes = tableOf("ROUTE\tHANDLED BY\tCHANGES\tCONFIGURED AT", func(r configapi.Route) []any {
 	var changes []string
 	for _, part := range r.RequestChanges {
 		changes = append(changes, "request "+part)
@@ -56,7 +56,7 @@ var printRoutes = tableOf("ROUTE\tHANDLED BY\tCHANGES\tCONFIGURED AT", func(r ad
 })
 
 // routeTarget returns the services of a route with their shares, or the gateway's own response.
-func routeTarget(r *admin.Route) string {
+func routeTarget(r *configapi.Route) string {
 	if r.Answer != nil {
 		return ownResponseText(r.Answer)
 	}
@@ -73,7 +73,7 @@ func routeTarget(r *admin.Route) string {
 	return text
 }
 
-func ownResponseText(a *admin.DirectResponse) string {
+func ownResponseText(a *configapi.DirectResponse) string {
 	switch a.Kind {
 	case "redirect":
 		return fmt.Sprintf("redirect %d to %s", a.Status, a.To)
@@ -85,7 +85,7 @@ func ownResponseText(a *admin.DirectResponse) string {
 	return fmt.Sprintf("%s, %d", a.Kind, a.Status)
 }
 
-func printRouteMatch(w io.Writer, a *admin.RouteMatch, rejected string) {
+func printRouteMatch(w io.Writer, a *configapi.RouteMatch, rejected string) {
 	printField(w, "route", a.Route)
 	printField(w, "service", a.Service)
 	printField(w, "because", a.ServiceReason)

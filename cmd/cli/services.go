@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/configapi"
 )
 
 func newService() *cobra.Command {
@@ -20,18 +20,18 @@ func newService() *cobra.Command {
   sluice service drain items http://10.0.0.7:8000 --for 1h --reason "a new kernel"
   sluice service undrain k3v9q2xw7d`,
 	}
-	a := view[admin.Service]{newAPI(Group(cmd)), printServices}
+	a := view[configapi.Service]{newAPI(Group(cmd)), printServices}
 	list := newCommand("list", "List the services, and their endpoints as every node sees them", "ls")
 	undrain := newCommand("undrain DRAIN", "End the drain of an endpoint")
 	cmd.AddCommand(
 		a.listingWhole(list, "services"),
-		serviceDrain(view[admin.Drain]{a.api, printDrains}),
+		serviceDrain(view[configapi.Drain]{a.api, printDrains}),
 		a.deleting(undrain, itemIn("drains"), saying("it gets requests again")),
 	)
 	return cmd
 }
 
-func serviceDrain(a view[admin.Drain]) *cobra.Command {
+func serviceDrain(a view[configapi.Drain]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain SERVICE ENDPOINT",
 		Short: "Stop sending new requests to an endpoint, on every node",
@@ -48,7 +48,7 @@ otherwise after undrain. Reloads, restarts and upgrades do not end it.`,
 	return cmd
 }
 
-func printServices(w io.Writer, list []admin.Service) {
+func printServices(w io.Writer, list []configapi.Service) {
 	fmt.Fprintln(w, "SERVICE\tENDPOINT\tSTATE\tIN FLIGHT\tREQUESTS\tFAILURES\tDRAIN")
 	for _, s := range list {
 		for _, e := range s.Endpoints {
@@ -72,7 +72,7 @@ func printServices(w io.Writer, list []admin.Service) {
 			row(w, s.Name, e.URL, orDash(strings.Join(words, ", ")), inFlight, requests, failures, drain)
 		}
 	}
-	if !slices.ContainsFunc(list, func(s admin.Service) bool { return s.Capacity != nil }) {
+	if !slices.ContainsFunc(list, func(s configapi.Service) bool { return s.Capacity != nil }) {
 		return
 	}
 	fmt.Fprintln(w, "\nSERVICE\tNODE\tCAPACITY\tIN FLIGHT\tWAITING\tREJECTED")
@@ -85,7 +85,7 @@ func printServices(w io.Writer, list []admin.Service) {
 
 // stateWords describes an endpoint by how many of the nodes see it in each state.
 func stateWords(states map[string]int, nodes int) (words []string) {
-	for _, state := range admin.EndpointStates {
+	for _, state := range configapi.EndpointStates {
 		if n := states[state]; n == nodes {
 			words = append(words, state)
 		} else if n > 0 {
@@ -95,6 +95,6 @@ func stateWords(states map[string]int, nodes int) (words []string) {
 	return words
 }
 
-var printDrains = tableOf("DRAIN\tSERVICE\tENDPOINT\tENDS\tBY\tREASON", func(d admin.Drain) []any {
+var printDrains = tableOf("DRAIN\tSERVICE\tENDPOINT\tENDS\tBY\tREASON", func(d configapi.Drain) []any {
 	return []any{d.ID, d.Service, d.Endpoint, relativeTime(d.Until), d.By, d.Reason}
 })

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/sessionapi"
 )
 
 func newSession() *cobra.Command {
@@ -27,7 +27,7 @@ identity provider again.`,
 	renew := newCommand("renew-secret", "Replace the secret that seals cookies, which ends every session")
 	addOptionalReason(renew)
 	cmd.AddCommand(
-		sessionList(view[admin.BrowserSession]{a.api, printSessions}),
+		sessionList(view[sessionapi.BrowserSession]{a.api, printSessions}),
 		sessionDelete(a),
 		a.posting(renew, func([]string) string { return "/api/v1/sessions:renew-secret" }, "reason"),
 	)
@@ -55,7 +55,7 @@ func addSessionFlags(cmd *cobra.Command) (collection func() string) {
 	}
 }
 
-func sessionList(a view[admin.BrowserSession]) *cobra.Command {
+func sessionList(a view[sessionapi.BrowserSession]) *cobra.Command {
 	cmd := newCommand("list", "List sessions", "ls")
 	collection := addSessionFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -64,7 +64,7 @@ func sessionList(a view[admin.BrowserSession]) *cobra.Command {
 	return cmd
 }
 
-func sessionDelete(a view[admin.EndedSessions]) *cobra.Command {
+func sessionDelete(a view[sessionapi.EndedSessions]) *cobra.Command {
 	cmd := newCommand("delete [SESSION]", "End one session, or those of a tenant, a person or everybody", "end")
 	collection := addSessionFlags(cmd)
 	all := cmd.Flags().Bool("all", false, "those of everybody")
@@ -92,7 +92,7 @@ func sessionDelete(a view[admin.EndedSessions]) *cobra.Command {
 	return cmd
 }
 
-func printSessions(w io.Writer, list []admin.BrowserSession) {
+func printSessions(w io.Writer, list []sessionapi.BrowserSession) {
 	where := "APPLICATION\tTENANT"
 	if len(list) > 0 && list[0].Role != "" {
 		where = "KIND\tROLE"
@@ -109,14 +109,14 @@ func printSessions(w io.Writer, list []admin.BrowserSession) {
 	}
 }
 
-func printEndedSessions(w io.Writer, e *admin.EndedSessions) {
+func printEndedSessions(w io.Writer, e *sessionapi.EndedSessions) {
 	fmt.Fprintf(w, "sessions ended: %d\n", e.Ended)
 	if missing := e.Missing; len(missing) > 0 {
 		fmt.Fprintf(w, "not confirmed by %s, which will follow when they are back\n", strings.Join(missing, ", "))
 	}
 }
 
-func printEndedSessionsOfPerson(w io.Writer, e *admin.EndedSessions) {
+func printEndedSessionsOfPerson(w io.Writer, e *sessionapi.EndedSessions) {
 	printEndedSessions(w, e)
 	fmt.Fprintln(w, "if a device is lost, end the person's sessions at the identity provider, too")
 }

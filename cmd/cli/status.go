@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/clusterapi"
 	"sluice/telemetry"
 )
 
@@ -28,7 +28,7 @@ With --verbose it also shows the cluster as that node sees it: members, clocks, 
 term and allocation tables of limits. JSON is then an object, with the list under nodes.`,
 		Args: NoArgs,
 	}
-	a := view[admin.Node]{newAPI(cmd), printNodes}
+	a := view[clusterapi.Node]{newAPI(cmd), printNodes}
 	verbose := cmd.Flags().BoolP("verbose", "v", false, "also show members, clocks, gossip, terms and allocation tables")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		nodes, err := a.nodes(cmd.Context())
@@ -39,7 +39,7 @@ term and allocation tables of limits. JSON is then an object, with the list unde
 			return a.printAll(cmd, nodes)
 		}
 		s := verboseStatus{Nodes: nodes, Troubles: troublesOf(nodes)}
-		err = a.get(cmd.Context(), "/api/v1/cluster", &s.ClusterStatus)
+		err = a.get(cmd.Context(), "/api/v1/cluster", &s.Status)
 		if err != nil && statusOf(err) != http.StatusConflict { // which means that the node is in no cluster
 			return err
 		}
@@ -50,25 +50,25 @@ term and allocation tables of limits. JSON is then an object, with the list unde
 
 // verboseStatus has all nodes, and one node's view of their cluster.
 type verboseStatus struct {
-	Nodes                []admin.Node `json:"nodes"`
-	Troubles             []trouble    `json:"troubles,omitempty"`
-	*admin.ClusterStatus              // nil: the node is alone
+	Nodes              []clusterapi.Node `json:"nodes"`
+	Troubles           []trouble         `json:"troubles,omitempty"`
+	*clusterapi.Status                   // nil: the node is alone
 }
 
 func printVerboseStatus(w io.Writer, s *verboseStatus) {
 	printNodes(w, s.Nodes)
-	if s.ClusterStatus == nil {
+	if s.Status == nil {
 		fmt.Fprintln(w, "\nThe node is in no cluster.")
 		return
 	}
 	fmt.Fprintln(w)
-	printMembers(w, &clusterStatus{ClusterStatus: *s.ClusterStatus})
-	printGossip(w, s.ClusterStatus, limitsState(&s.Limits))
+	printMembers(w, &clusterStatus{Status: *s.Status})
+	printGossip(w, s.Status, limitsState(&s.Limits))
 }
 
 // nodes returns the state of every node of the cluster.
-func (t *Target) nodes(ctx context.Context) ([]admin.Node, error) {
-	var result struct{ Nodes []admin.Node }
+func (t *Target) nodes(ctx context.Context) ([]clusterapi.Node, error) {
+	var result struct{ Nodes []clusterapi.Node }
 	err := t.get(ctx, "/api/v1/cluster/nodes", &result)
 	return result.Nodes, err
 }
@@ -81,12 +81,12 @@ func (t *Target) troubles(ctx context.Context, own bool) ([]trouble, error) {
 		return []trouble{}, nil
 	}
 	if own {
-		nodes = slices.DeleteFunc(nodes, func(n admin.Node) bool { return !n.Self })
+		nodes = slices.DeleteFunc(nodes, func(n clusterapi.Node) bool { return !n.Self })
 	}
 	return troublesOf(nodes), err
 }
 
-func printNodes(w io.Writer, nodes []admin.Node) {
+func printNodes(w io.Writer, nodes []clusterapi.Node) {
 	fmt.Fprintln(w, "NODE\tSTATE\tSINCE\tVERSION\tCONFIGURATION")
 	for _, n := range nodes {
 		configuration := "-"
@@ -113,8 +113,8 @@ func printTroubles(w io.Writer, list []trouble) {
 
 // trouble is a problem, and the nodes that have it.
 type trouble struct {
-	Nodes []string        `json:"nodes"`
-	State admin.NodeState `json:"state"`
+	Nodes []string             `json:"nodes"`
+	State clusterapi.NodeState `json:"state"`
 	telemetry.Reason
 }
 
@@ -122,21 +122,21 @@ type trouble struct {
 func (t *trouble) String() string {
 	text := strings.Join(t.Nodes, " ")
 	switch t.State {
-	case admin.NodeDead, admin.NodeSilent:
+	case clusterapi.NodeDead, clusterapi.NodeSilent:
 		since := t.Since.Local().Format(time.DateTime)
 		return fmt.Sprintf("%s is %s since %s: %s", text, t.State, since, t.Reason.Reason)
-	case admin.NodeUnready:
+	case clusterapi.NodeUnready:
 		text += " not ready"
 	}
 	return fmt.Sprintf("%s: %s: %s", text, t.Name, t.Reason.Reason)
 }
 
 // troublesOf lists the problems, the worst first. It lists a problem of several nodes once.
-func troublesOf(nodes []admin.Node) []trouble {
+func troublesOf(nodes []clusterapi.Node) []trouble {
 	list := []trouble{}
-	add := func(node string, state admin.NodeState, r telemetry.Reason) {
+	add := func(node string, state clusterapi.NodeState, r telemetry.Reason) {
 		i := slices.IndexFunc(list, func(t trouble) bool {
-			return t.State == state && t.Name == r.Name && t.Reason.Reason == r.Reason && state != admin.NodeDead
+			return t.State == state && t.Name == r.Name && t.Reason.Reason == r.Reason && state != clusterapi.NodeDead
 		})
 		if i < 0 {
 			list = append(list, trouble{Nodes: []string{node}, State: state, Reason: r})
@@ -157,11 +157,13 @@ func troublesOf(nodes []admin.Node) []trouble {
 		for _, r := range n.Degraded {
 			same := func(why telemetry.Reason) bool { return why.Name == r.Name && why.Reason == r.Reason }
 			if r.Name != "nodes" && !slices.ContainsFunc(n.Reasons, same) { // dead nodes have their own entries
-				add(n.Name, admin.NodeReady, r)
+				add(n.Name, clusterapi.NodeReady, r)
 			}
 		}
 	}
-	worst := map[admin.NodeState]int{admin.NodeDead: -3, admin.NodeSilent: -2, admin.NodeUnready: -1}
+	worst := map[clusterapi.NodeState]int{
+		clusterapi.NodeDead: -3, clusterapi.NodeSilent: -2, clusterapi.NodeUnready: -1,
+	}
 	slices.SortStableFunc(list, func(a, b trouble) int { return cmp.Compare(worst[a.State], worst[b.State]) })
 	return list
 }

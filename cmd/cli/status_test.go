@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/node/admin"
+	"sluice/node/admin/clusterapi"
 	"sluice/telemetry"
 )
 
@@ -16,11 +16,11 @@ func TestEachTroubleIsListedOnceWorstFirst(t *testing.T) {
 		return telemetry.Reason{Name: name, Reason: text, Since: at.Add(time.Duration(after) * time.Second)}
 	}
 	redis, limits := why("redis", "OOM", 9), why("limits", "no majority", 0)
-	list := troublesOf([]admin.Node{
-		{Name: "gw-1", State: admin.NodeReady, Degraded: []telemetry.Reason{why("nodes", "dead: gw-4", 0), redis}},
-		{Name: "gw-2", State: admin.NodeUnready, Reasons: []telemetry.Reason{limits}, Degraded: []telemetry.Reason{limits, why("redis", "OOM", 5)}},
-		{Name: "gw-3", State: admin.NodeReady},
-		{Name: "gw-4", State: admin.NodeDead, Reasons: []telemetry.Reason{why("cluster", "no member reaches it", 0)}},
+	list := troublesOf([]clusterapi.Node{
+		{Name: "gw-1", State: clusterapi.NodeReady, Degraded: []telemetry.Reason{why("nodes", "dead: gw-4", 0), redis}},
+		{Name: "gw-2", State: clusterapi.NodeUnready, Reasons: []telemetry.Reason{limits}, Degraded: []telemetry.Reason{limits, why("redis", "OOM", 5)}},
+		{Name: "gw-3", State: clusterapi.NodeReady},
+		{Name: "gw-4", State: clusterapi.NodeDead, Reasons: []telemetry.Reason{why("cluster", "no member reaches it", 0)}},
 	})
 	var lines []string
 	for _, t := range list {

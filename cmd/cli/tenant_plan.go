@@ -14,7 +14,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/must"
-	"sluice/node/admin"
+	"sluice/node/admin/usageapi"
 	"sluice/tenant/account"
 	"sluice/tenant/store"
 )
@@ -151,8 +151,8 @@ sooner, and outlasts a change of tier. sluice tenant account shows the balance.`
 // wholeAccount has a tenant's account with its balances and the newest entries of its ledger.
 type wholeAccount struct {
 	store.Account
-	Balances []account.Balance   `json:"balances,omitempty"`
-	Ledger   []admin.LedgerEntry `json:"ledger,omitempty"`
+	Balances []account.Balance      `json:"balances,omitempty"`
+	Ledger   []usageapi.LedgerEntry `json:"ledger,omitempty"`
 }
 
 func tenantAccount(a api) *cobra.Command {
@@ -164,7 +164,7 @@ func tenantAccount(a api) *cobra.Command {
 			return err
 		}
 		for after, more := "", true; more; more = *all && after != "" {
-			var page admin.Ledger
+			var page usageapi.Ledger
 			err := a.get(cmd.Context(), withQuery(resource("tenants", whole.Tenant, "/ledger"), "after", after), &page)
 			if err != nil && statusOf(err) != http.StatusNotFound { // earlier gateways have no ledger
 				return err

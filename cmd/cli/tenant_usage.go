@@ -11,7 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/logapi"
+	"sluice/node/admin/tenantref"
+	"sluice/node/admin/usageapi"
 	"sluice/tenant/auth"
 	"sluice/tenant/store"
 )
@@ -20,7 +22,7 @@ import (
 func tenantUsage(a api) *cobra.Command {
 	cmd := &cobra.Command{Args: exactlyOne("TENANT")}
 	addUsageFlags(cmd)
-	v := oneOf(a, func(w io.Writer, l *admin.TenantLimits) {
+	v := oneOf(a, func(w io.Writer, l *usageapi.TenantLimits) {
 		printUsage(w, l.Items)
 		printUsageParts(w, l.UsageParts, rejectedIn(cmd))
 	})
@@ -35,7 +37,7 @@ func tenantUsage(a api) *cobra.Command {
 }
 
 // readUsage returns the limits of a tenant, with the flags of addUsageFlags as parameters.
-func readUsage(cmd *cobra.Command, a api, tenant string) (used admin.TenantLimits, err error) {
+func readUsage(cmd *cobra.Command, a api, tenant string) (used usageapi.TenantLimits, err error) {
 	err = a.get(cmd.Context(), withFlags(resource("tenants", tenant, "/usage"), cmd, "tier", "by"), &used)
 	if err == nil && used.Unknown != "" {
 		a.operator.warn(used.Unknown + " These are the limits that it would have.")
@@ -63,9 +65,9 @@ func tierText(tier, source, tokenTier string) string {
 // tenantWhole has a tenant's settings and its usage.
 type tenantWhole struct {
 	store.Tenant
-	Applied admin.TenantFacts `json:"applied,omitzero"`
-	Usage   []admin.Usage     `json:"usage"`
-	UsageBy *admin.UsageParts `json:"usage_by,omitempty"`
+	Applied tenantref.Facts    `json:"applied,omitzero"`
+	Usage   []usageapi.Usage   `json:"usage"`
+	UsageBy *logapi.UsageParts `json:"usage_by,omitempty"`
 }
 
 func tenantGet(a api) *cobra.Command {
@@ -85,7 +87,7 @@ sluice usage --tenant.`
 			return err
 		}
 		t := tenantWhole{
-			Tenant: store.Tenant{ID: used.Tenant}, Applied: used.TenantFacts,
+			Tenant: store.Tenant{ID: used.Tenant}, Applied: used.Facts,
 			Usage: used.Items, UsageBy: used.UsageParts,
 		}
 		printUsed := func(w io.Writer) {
@@ -128,7 +130,7 @@ func addTierFlag(cmd *cobra.Command) {
 }
 
 // printUsageParts prints the requests of the window by the criteria of --by. u is nil without --by.
-func printUsageParts(w io.Writer, u *admin.UsageParts, rejected string) {
+func printUsageParts(w io.Writer, u *logapi.UsageParts, rejected string) {
 	if u == nil {
 		return
 	}
@@ -145,9 +147,9 @@ func printUsageParts(w io.Writer, u *admin.UsageParts, rejected string) {
 	}
 }
 
-func printUsage(w io.Writer, items []admin.Usage) {
-	items = admin.WithBalances(items)
-	bounded := slices.ContainsFunc(items, func(u admin.Usage) bool { return u.Concurrent > 0 })
+func printUsage(w io.Writer, items []usageapi.Usage) {
+	items = usageapi.WithBalances(items)
+	bounded := slices.ContainsFunc(items, func(u usageapi.Usage) bool { return u.Concurrent > 0 })
 	head := "POLICY\tTIER\tLIMIT\tUSED\tREMAINING\tRESET"
 	if bounded {
 		head += "\tIN FLIGHT"
@@ -184,7 +186,7 @@ func printUsage(w io.Writer, items []admin.Usage) {
 }
 
 // printUsageNotes prints what the table has no columns for.
-func printUsageNotes(w io.Writer, items []admin.Usage) {
+func printUsageNotes(w io.Writer, items []usageapi.Usage) {
 	var lines []string
 	for _, u := range items {
 		var notes []string

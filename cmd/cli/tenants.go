@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin"
+	"sluice/node/admin/usageapi"
 	"sluice/tenant/store"
 )
 
@@ -69,13 +69,13 @@ func tenantList(a view[store.Tenant]) *cobra.Command {
 		if !*all {
 			return withSettings(cmd, args)
 		}
-		known := view[admin.TenantUsage]{a.api, printKnownTenants}
+		known := view[usageapi.TenantUsage]{a.api, printKnownTenants}
 		return known.list(cmd, withFlags("/api/v1/usage", cmd, "query", "tier", "suspended"))
 	}
 	return cmd
 }
 
-var printKnownTenants = tableOf("TENANT\tNAME\tTIER\tTIER FROM\tSTATUS\tLAST SEEN", func(t admin.TenantUsage) []any {
+var printKnownTenants = tableOf("TENANT\tNAME\tTIER\tTIER FROM\tSTATUS\tLAST SEEN", func(t usageapi.TenantUsage) []any {
 	status := tenantStatus(&store.Tenant{Suspended: t.Suspended})
 	return []any{t.Tenant, orDash(t.Name), t.Tier, orDash(t.TierSource), status, relativeTime(t.LastSeen)}
 })

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/conf"
-	"sluice/node/admin"
+	"sluice/node/admin/tenantapi"
 )
 
 func newTier() *cobra.Command {
@@ -22,7 +22,7 @@ func newTier() *cobra.Command {
 within a second, until it is deleted here.`,
 		Example: "  sluice tier list\n  sluice tier set premium --requests 8000 --per 1h",
 	}
-	a := view[admin.Tier]{newAPI(Group(cmd)), printTiers}
+	a := view[tenantapi.Tier]{newAPI(Group(cmd)), printTiers}
 	remove := newCommand("delete TIER", "Delete a tier; the configuration's tier of that name applies again")
 	cmd.AddCommand(
 		a.listing(newCommand("list", "List the tiers in force", "ls"), "tiers"),
@@ -32,7 +32,7 @@ within a second, until it is deleted here.`,
 	return cmd
 }
 
-func tierSet(a view[admin.Tier]) *cobra.Command {
+func tierSet(a view[tenantapi.Tier]) *cobra.Command {
 	cmd := newCommand("set TIER", "Set a tier's quota, or another of its limits; the rest stays")
 	cmd.Example = `  sluice tier set pro --requests 1000 --per 1h
   sluice tier set pro --limit monthly --requests 200000 --per month --overage 100000
@@ -54,7 +54,7 @@ func tierSet(a view[admin.Tier]) *cobra.Command {
 			return err
 		}
 		path := resource("tiers", args[0])
-		var now admin.Tier
+		var now tenantapi.Tier
 		if err := a.get(cmd.Context(), path, &now); err != nil && statusOf(err) != http.StatusNotFound {
 			return err
 		}
@@ -95,7 +95,7 @@ func tierLimitPatch(cmd *cobra.Command) (members, error) {
 }
 
 // limitsOf returns the limits of a tier; none if it does not exist.
-func limitsOf(t *admin.Tier) (limits []members) {
+func limitsOf(t *tenantapi.Tier) (limits []members) {
 	if t.Requests > 0 && len(t.Limits) == 0 {
 		limits = append(limits, membersOf(t.Limit))
 	}
@@ -149,7 +149,7 @@ func tierBody(limits []members, hadList bool) members {
 	return limits[0]
 }
 
-func printTiers(w io.Writer, tiers []admin.Tier) {
+func printTiers(w io.Writer, tiers []tenantapi.Tier) {
 	fmt.Fprintln(w, "TIER\tLIMIT\tSOURCE\tCHANGED\tBY")
 	for _, t := range tiers {
 		var texts []string

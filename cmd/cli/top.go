@@ -16,12 +16,12 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"sluice/node/admin"
+	"sluice/node/admin/liveapi"
 )
 
 // topView has the data for one update of sluice top.
 type topView struct {
-	admin.LiveTraffic
+	liveapi.LiveTraffic
 	Bans   []topBan   `json:"bans"`
 	Alerts []topAlert `json:"alerts"`
 
@@ -215,7 +215,7 @@ func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, err
 	if err := target.get(ctx, "/api/v1/live?"+q.Encode(), v); err != nil {
 		return nil, err
 	}
-	var past admin.TrafficHistory
+	var past liveapi.TrafficHistory
 	q = url.Values{"window": {v.curveTime.String()}, "scope": {scope}}
 	if err := target.get(ctx, "/api/v1/live/history?"+q.Encode(), &past); err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"sluice/internal/humanize"
-	"sluice/node/admin"
+	"sluice/node/admin/liveapi"
 )
 
 // topScreen draws a topView.
@@ -27,17 +27,17 @@ type topScreen struct {
 // topOrders are the numbers by which routes and tenants can be sorted, highest first.
 var topOrders = []struct {
 	name string
-	of   func(*admin.Traffic) float64
+	of   func(*liveapi.Traffic) float64
 }{
-	{"requests", func(t *admin.Traffic) float64 { return float64(t.Requests) }},
-	{"errors", func(t *admin.Traffic) float64 { return float64(t.Status["5xx"]) }},
-	{"limited", func(t *admin.Traffic) float64 { return float64(t.Limited) }},
-	{"p99", func(t *admin.Traffic) float64 { return t.P99 }},
+	{"requests", func(t *liveapi.Traffic) float64 { return float64(t.Requests) }},
+	{"errors", func(t *liveapi.Traffic) float64 { return float64(t.Status["5xx"]) }},
+	{"limited", func(t *liveapi.Traffic) float64 { return float64(t.Limited) }},
+	{"p99", func(t *liveapi.Traffic) float64 { return t.P99 }},
 }
 
 // topRow is the traffic of a route or a tenant, or all traffic, in so many seconds.
 type topRow struct {
-	*admin.Traffic
+	*liveapi.Traffic
 	seconds float64
 }
 
@@ -190,9 +190,9 @@ func (s *topScreen) curve(v *topView) string {
 }
 
 // visibleRows returns the routes or tenants that fit the screen, in order.
-func (s *topScreen) visibleRows(list []admin.Traffic) []admin.Traffic {
+func (s *topScreen) visibleRows(list []liveapi.Traffic) []liveapi.Traffic {
 	list = slices.Clone(list)
-	slices.SortStableFunc(list, func(a, b admin.Traffic) int {
+	slices.SortStableFunc(list, func(a, b liveapi.Traffic) int {
 		return cmp.Compare(topOrders[s.order].of(&b), topOrders[s.order].of(&a))
 	})
 	list = list[:min(len(list), s.rows)]
@@ -203,7 +203,7 @@ func (s *topScreen) visibleRows(list []admin.Traffic) []admin.Traffic {
 }
 
 // traffic returns a table of routes or tenants, and a blank line. all is how many there are, shown or not.
-func (s *topScreen) traffic(title string, shown []admin.Traffic, all, name int, seconds float64) []string {
+func (s *topScreen) traffic(title string, shown []liveapi.Traffic, all, name int, seconds float64) []string {
 	if len(shown) == 0 {
 		return nil
 	}

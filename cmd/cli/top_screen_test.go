@@ -5,22 +5,22 @@ import (
 	"testing"
 	"time"
 
-	"sluice/node/admin"
+	"sluice/node/admin/liveapi"
 	"sluice/telemetry"
 )
 
 func TestTopFitsTheTerminal(t *testing.T) {
 	v := &topView{curveTime: time.Minute, rates: make([]float64, 60)}
-	v.LiveTraffic = admin.LiveTraffic{Time: time.Now(), Seconds: 10, Nodes: []string{"gw-1"}, Missing: []string{"gw-2"}}
+	v.LiveTraffic = liveapi.LiveTraffic{Time: time.Now(), Seconds: 10, Nodes: []string{"gw-1"}, Missing: []string{"gw-2"}}
 	v.rates[59] = 7
 	for range 50 {
-		v.Routes = append(v.Routes, admin.Traffic{Name: "/a/long/path/of/a/route/with/" + strings.Repeat("x", 60), Rate: 12345, Limited: 1, Requests: 2, P99: 12.5, ErrorRatio: .5})
+		v.Routes = append(v.Routes, liveapi.Traffic{Name: "/a/long/path/of/a/route/with/" + strings.Repeat("x", 60), Rate: 12345, Limited: 1, Requests: 2, P99: 12.5, ErrorRatio: .5})
 		v.Bans = append(v.Bans, topBan{Target: "203.0.113.9", Reason: strings.Repeat("long ", 40)})
 		v.Alerts = append(v.Alerts, topAlert{Rule: "p99", Summary: strings.Repeat("long ", 40)})
 	}
 	refused := telemetry.Reason{Name: "configuration", Reason: "was refused: " + strings.Repeat("long ", 40)}
 	v.Degraded = []trouble{{Nodes: []string{"gw-1", "gw-3"}, Reason: refused}}
-	v.Tenants = []admin.Traffic{{Name: "acme\x1b[2J\nor"}}
+	v.Tenants = []liveapi.Traffic{{Name: "acme\x1b[2J\nor"}}
 	for _, size := range [][2]int{{24, 80}, {50, 200}, {10, 30}, {5, 12}} {
 		s := topScreen{colour: true, keys: true}
 		lines := strings.Split(s.draw(v, size[0], size[1]), "\x1b[K\r\n")

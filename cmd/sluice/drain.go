@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/cli"
-	"sluice/node/admin"
+	"sluice/node/admin/configapi"
 	"sluice/node/upgrade"
 )
 
@@ -61,8 +61,8 @@ node.drain_timeout. GET /api/v1/status shows how many it has.`,
 }
 
 // drainGeneration makes a predecessor end its streams.
-func drainGeneration(ctx context.Context, w io.Writer, target *cli.Target, generation int) (admin.Drained, error) {
-	var d admin.Drained
+func drainGeneration(ctx context.Context, w io.Writer, target *cli.Target, generation int) (configapi.Drained, error) {
+	var d configapi.Drained
 	path := "/api/v1/generations/" + strconv.Itoa(generation) + "/drain"
 	if err := target.Call(ctx, http.MethodPost, path, nil, &d); err != nil {
 		return d, err

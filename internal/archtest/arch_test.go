@@ -41,6 +41,42 @@ var layers = map[string]int{
 	"conf": 0, "telemetry": 0, "internal": 0, "proxy/allowance": 0,
 }
 
+// adminImports has the packages below node/admin, each with the others that it may import besides api. None may import
+// the listener. A group that needs only a function of another one has a field for it, which node sets.
+var adminImports = map[string][]string{
+	"api": nil, "ui": nil,
+	"alertapi": nil, "auditapi": nil, "clusterapi": nil, "configapi": nil, "domainapi": nil, "logapi": nil,
+	"sessionapi":  nil,
+	"banapi":      {"logapi"},                 // a preview counts requests in the logs
+	"firewallapi": {"logapi"},                 // a false alarm is compared with the logs
+	"tenantref":   {"logapi"},                 // the logs know tenants and their tiers
+	"liveapi":     {"configapi"},              // traffic is listed by route
+	"usageapi":    {"logapi", "tenantref"},    // usage is split by the logs
+	"tenantapi":   {"configapi", "tenantref"}, // tenants have limits on routes
+	"keyapi":      {"tenantapi", "tenantref"}, // a key's limit is raised like a tenant's
+	"selfservice": {"domainapi", "keyapi", "logapi", "tenantref", "ui", "usageapi"},
+}
+
+// adminViolation is violation for two packages that are node/admin or below it.
+func adminViolation(from, to string) string {
+	const listener = "sluice/node/admin"
+	a, b := strings.TrimPrefix(from, listener+"/"), strings.TrimPrefix(to, listener+"/")
+	allowed, isListed := adminImports[a]
+	switch {
+	case to == listener:
+		return "a group does not import the listener: move what it needs to node/admin/api"
+	case from == listener && b != "api" && b != "ui":
+		return "the listener imports no group: node passes the groups to it"
+	case from == listener:
+		return ""
+	case !isListed:
+		return "is not in adminImports: add it"
+	case b != "api" && !slices.Contains(allowed, b):
+		return "groups import each other only as adminImports says"
+	}
+	return ""
+}
+
 type listed struct {
 	ImportPath string
 	Imports    []string
@@ -64,6 +100,8 @@ func violation(from, to string) string {
 		return "is in no layer: add it to layers"
 	case a == "proxy" && from != "sluice/proxy":
 		return "is a feature without a layer, and could import the pipeline: add it to layers"
+	case a == "node/admin" && b == a:
+		return adminViolation(from, to)
 	case a == b:
 		return ""
 	case layers[b] == programs:
@@ -138,6 +176,14 @@ func TestViolationsAreSeen(t *testing.T) {
 		{"sluice/tenant/auth", "sluice/limiter", true},
 		{"sluice/tenant/auth", "sluice/proxy", true},
 		{"sluice/proxy", "sluice/node/admin", true},
+		{"sluice/node/admin", "sluice/node/admin/api", false},
+		{"sluice/node/admin", "sluice/node/admin/keyapi", true},
+		{"sluice/node/admin/keyapi", "sluice/node/admin", true},
+		{"sluice/node/admin/keyapi", "sluice/node/admin/tenantapi", false},
+		{"sluice/node/admin/keyapi", "sluice/node/admin/banapi", true},
+		{"sluice/node/admin/api", "sluice/node/admin/logapi", true},
+		{"sluice/node/admin/new", "sluice/node/admin/api", true},
+		{"sluice/node/admin/keyapi", "sluice/proxy", true},
 		{"sluice/conf", "sluice/telemetry", true},
 		{"sluice/proxy/router", "sluice/proxy/upstream", true},
 		{"sluice/proxy/firewall", "sluice/proxy/body", false},

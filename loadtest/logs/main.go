@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/node/admin"
+	"sluice/node/admin/logapi"
 	"sluice/telemetry"
 	"sluice/telemetry/redact"
 	"sluice/telemetry/segment"
@@ -91,7 +91,7 @@ func search(file, what string, q segment.Query) error {
 	for range repeats {
 		found = 0
 		began := time.Now()
-		if _, err := segment.Search(context.Background(), file, q, admin.InLog, func([]byte) bool { found++; return true }); err != nil {
+		if _, err := segment.Search(context.Background(), file, q, logapi.InLog, func([]byte) bool { found++; return true }); err != nil {
 			return err
 		}
 		took = append(took, time.Since(began))

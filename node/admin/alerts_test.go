@@ -21,10 +21,13 @@ func (*fakeAlerts) List() []alert.View {
 	over.ID, over.State, over.Ended = "02", alert.Resolved, at
 	return []alert.View{{Alert: a, Condition: "> 90% for 5s", Summary: a.Summary()}, {Alert: over, Summary: over.Summary()}}
 }
+
 func (*fakeAlerts) Rules() []alert.Rule {
 	return []alert.Rule{{AlertRule: conf.AlertRule{Name: "disk", Kind: "disk", Text: "> 90% for 5s", Severity: "page"}, Source: "file"}}
 }
+
 func (a *fakeAlerts) Silences() []alert.Silence { return a.silences }
+
 func (a *fakeAlerts) Silence(s *alert.Silence) error {
 	if s.Labels["node"] == "long" {
 		return alert.ErrTooLong
@@ -40,6 +43,7 @@ func (a *fakeAlerts) EndSilence(id string) (bool, error) {
 	a.silences = nil
 	return true, nil
 }
+
 func (*fakeAlerts) Test(context.Context) []alert.Delivery {
 	return []alert.Delivery{{Receiver: "ops"}, {Receiver: "mail", Error: "returned 500"}}
 }
@@ -84,7 +88,7 @@ func TestAlertsAreListedAndSilenced(t *testing.T) {
 	if w := send(t, s, "POST", "/api/v1/silences", "Bearer oidc-viewer", `{"rule":"disk","for":"1h","reason":"x"}`); w.Code != 403 {
 		t.Errorf("a viewer silences: %d", w.Code)
 	}
-	silences := s.deps.Alerts.Silences()
+	silences := s.alerts.Alerts.Silences()
 	if len(silences) != 2 || silences[0].By != "the operator" {
 		t.Fatalf("silences: %+v", silences)
 	}

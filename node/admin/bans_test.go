@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/node/admin/banapi"
 	"sluice/waf/bans"
 )
 
@@ -35,16 +36,16 @@ func newFakeBans() fakeBans {
 	return fakeBans{s.book}
 }
 
-func (b fakeBans) NodesWith(_ context.Context, l bans.List, t bans.Target) BanNodes {
+func (b fakeBans) NodesWith(_ context.Context, l bans.List, t bans.Target) banapi.Nodes {
 	if b.Find(l, t) == nil {
-		return BanNodes{Nodes: []string{}, Waiting: []string{"gw-1"}, Missing: []string{"gw-2"}}
+		return banapi.Nodes{Nodes: []string{}, Waiting: []string{"gw-1"}, Missing: []string{"gw-2"}}
 	}
-	return BanNodes{Nodes: []string{"gw-1"}, Waiting: []string{}, Missing: []string{"gw-2"}}
+	return banapi.Nodes{Nodes: []string{"gw-1"}, Waiting: []string{}, Missing: []string{"gw-2"}}
 }
 
-func (fakeBans) Suspects(context.Context) ([]Suspect, []string) {
+func (fakeBans) Suspects(context.Context) ([]banapi.Suspect, []string) {
 	at := time.Date(2026, 12, 20, 3, 0, 0, 0, time.UTC)
-	return []Suspect{
+	return []banapi.Suspect{
 		{Target: "203.0.113.7", Rule: "brute_force", What: "failed authentications", Count: 12, Limit: 20, Seen: at},
 		{Target: "203.0.113.9", Rule: "scanning", What: "different paths rejected or missing", Count: 9, Limit: 10, Seen: at},
 		{Target: "203.0.113.7", Rule: "brute_force", What: "failed authentications", Count: 14, Limit: 20, Seen: at.Add(time.Second)},
@@ -59,7 +60,7 @@ func TestBansAreMadeListedAndEnded(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	const asOperator, asViewer = "Bearer oidc-operator", "Bearer oidc-viewer"
 	journal := s.deps.Audit.(*journal)
-	book := s.deps.Bans
+	book := s.bans.Bans
 
 	w := send(t, s, "POST", "/api/v1/bans?dry_run=true", asOperator, `{"target":"203.0.113.77/24","for":"1h","reason":"scan"}`)
 	if w.Code != http.StatusOK || len(book.Entries(bans.Banned)) != 0 {
@@ -79,7 +80,7 @@ func TestBansAreMadeListedAndEnded(t *testing.T) {
 	}
 	targets := func(query string) string {
 		w := ask(t, s, "GET", "/api/v1/bans?"+query, asViewer)
-		var page struct{ Items []Ban }
+		var page struct{ Items []banapi.Ban }
 		if err := json.Unmarshal(w.Body.Bytes(), &page); err != nil || w.Code != http.StatusOK {
 			t.Fatal(w.Code, w.Body)
 		}
@@ -118,7 +119,7 @@ func TestBansAreMadeListedAndEnded(t *testing.T) {
 func TestBansOfTheDetectorAreLiftedTogether(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	const asOperator = "Bearer oidc-operator"
-	book := s.deps.Bans
+	book := s.bans.Bans
 	now := time.Now()
 	for target, list := range map[string]bans.List{"key=k1": bans.Detected, "203.0.113.7": bans.Detected, "203.0.113.8": bans.Banned} {
 		at, err := bans.ParseTarget(target)
@@ -141,7 +142,7 @@ func TestBansOfTheDetectorAreLiftedTogether(t *testing.T) {
 		{"", `{"last":"5m","reason":"bad deploy"}`, 200, 0, "203.0.113.7 key=k1", "bad deploy"},
 	} {
 		w := send(t, s, "POST", "/api/v1/bans:lift"+c.query, asOperator, c.body)
-		var response struct{ Lifted []Ban }
+		var response struct{ Lifted []banapi.Ban }
 		if err := json.Unmarshal(w.Body.Bytes(), &response); err != nil {
 			t.Fatal(err)
 		}
@@ -207,7 +208,7 @@ func TestAllowancesAreForWhoCanBeVerified(t *testing.T) {
 
 func TestABanThatWouldStopNoRequestIsRefused(t *testing.T) {
 	s, _ := newServer(t, new(bool))
-	s.deps.InForce().Routes = []conf.Route{{Name: "export"}}
+	s.doc.Routes = []conf.Route{{Name: "export"}}
 	for target, want := range map[string]int{
 		"route=export": 201, "route=exprot": 422, "route=exprot and agent=curl": 422, "country=KP": 422, "asn=64496": 422,
 	} {

@@ -11,6 +11,7 @@ import (
 
 	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
+	"sluice/node/admin/api"
 )
 
 // A page that points its own name at the listener can read nothing and try no token.
@@ -55,9 +56,9 @@ func TestTheCostOfABodyIsBoundedByItsSize(t *testing.T) {
 		path, body string
 		status     int
 	}{
-		"nested lists":        {"/api/v1/tenants/x", `{"name":` + strings.Repeat("[", maxDepth) + strings.Repeat("]", maxDepth) + `}`, 400},
+		"nested lists":        {"/api/v1/tenants/x", `{"name":` + strings.Repeat("[", api.MaxDepth) + strings.Repeat("]", api.MaxDepth) + `}`, 400},
 		"far too nested":      {"/api/v1/tenants/x", strings.Repeat(`{"a":`, 800_000), 400},
-		"a quote, not nested": {"/api/v1/tenants/x", `{"notes":"` + strings.Repeat(`[{\"`, maxDepth+1) + `"}`, 201},
+		"a quote, not nested": {"/api/v1/tenants/x", `{"notes":"` + strings.Repeat(`[{\"`, api.MaxDepth+1) + `"}`, 201},
 		"unknown members":     {"/api/v1/tenants/x", `{"name":"x"` + members(200_000, "m", "1") + `}`, 422},
 		"odd characters":      {"/api/v1/tenants/x", `{"name":"x"` + members(100_000, `\u0007`, `"\u0007"`) + `}`, 422},
 		"unknown routes":      {"/api/v1/tenants/y", `{"routes":{"x":{"requests":1}` + members(99, "r", `{"requests":1}`) + `}}`, 422},
@@ -65,8 +66,8 @@ func TestTheCostOfABodyIsBoundedByItsSize(t *testing.T) {
 		"networks that are none": {
 			"/api/v1/address-lists/x", `{"reason":"r","networks":["x"` + strings.Repeat(`,"10.0.0.x"`, 19_999) + `]}`, 422,
 		},
-		"too many values": {"/api/v1/address-lists/x", `{"networks":[1` + strings.Repeat(",1", maxValues) + `]}`, 400},
-		"too large":       {"/api/v1/tenants/x", `{"notes":"` + strings.Repeat("n", maxBody) + `"}`, 413},
+		"too many values": {"/api/v1/address-lists/x", `{"networks":[1` + strings.Repeat(",1", api.MaxValues) + `]}`, 400},
+		"too large":       {"/api/v1/tenants/x", `{"notes":"` + strings.Repeat("n", api.MaxBody) + `"}`, 413},
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)

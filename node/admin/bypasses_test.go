@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"sluice/node/admin/tenantapi"
 )
 
 func TestBypassesAreMadeOnceAndEnded(t *testing.T) {
 	s, _ := newServer(t, new(bool))
-	var made Bypass
+	var made tenantapi.Bypass
 	if err := json.Unmarshal([]byte(expect(t, send(t, s, "POST", "/api/v1/bypasses", asOperator, `{"tenant":"acme","for":"15m","reason":"incident 7"}`), 201)), &made); err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +37,7 @@ func TestBypassesAreMadeOnceAndEnded(t *testing.T) {
 	}
 	const bypass, silence = `{"tenant":"acme","for":"15m","reason":"incident 8"}`, `{"rule":"disk","for":"1h","reason":"x"}`
 	first := again(asOperator, "/api/v1/bypasses", bypass, 201)
-	if second := again(asOperator, "/api/v1/bypasses", bypass, 200); second != first || len(s.deps.Bypasses.List()) != 1 {
+	if second := again(asOperator, "/api/v1/bypasses", bypass, 200); second != first || len(s.tenants.Bypasses.List()) != 1 {
 		t.Errorf("the same call makes %v after %v", second, first)
 	}
 	if other := again(asAdmin, "/api/v1/bypasses", bypass, 201); other == first {

@@ -5,12 +5,14 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"sluice/node/admin/logapi"
 )
 
 func TestCapturesAreMadeAndEnd(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	w := send(t, s, http.MethodPost, "/api/v1/captures", "Bearer oidc-operator", `{"name":"acme","tenant":"acme","status":"5xx","for":"15m","reason":"ticket 7"}`)
-	var made Capture
+	var made logapi.Capture
 	if err := json.Unmarshal(w.Body.Bytes(), &made); err != nil || w.Code != http.StatusCreated {
 		t.Fatal(w.Code, w.Body, err)
 	}

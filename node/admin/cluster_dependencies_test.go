@@ -7,14 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"sluice/node/admin/clusterapi"
 	"sluice/telemetry/alert"
 )
 
-func (oneNode) Dependencies(context.Context) Dependencies {
-	return Dependencies{
-		Database:     &Dependency{Engine: "sqlite"},
-		Certificates: []Certificate{{Name: "api.acme.example", NotAfter: time.Unix(1_800_000_000, 0).UTC()}},
-		Disks:        []Disk{{Node: "gw-1", Path: "/data", Used: .5}},
+func (oneNode) Dependencies(context.Context) clusterapi.Dependencies {
+	return clusterapi.Dependencies{
+		Database:     &clusterapi.Dependency{Engine: "sqlite"},
+		Certificates: []clusterapi.Certificate{{Name: "api.acme.example", NotAfter: time.Unix(1_800_000_000, 0).UTC()}},
+		Disks:        []clusterapi.Disk{{Node: "gw-1", Path: "/data", Used: .5}},
 	}
 }
 

@@ -11,40 +11,44 @@ import (
 	"testing"
 
 	"sluice/conf"
+	"sluice/node/admin/api"
+	"sluice/node/admin/configapi"
 	"sluice/tenant/store"
 )
 
 // oneRoute is a gateway with one route to a service with two endpoints.
-type oneRoute struct{ drains Temporary[Drain] }
+type oneRoute struct {
+	drains api.Temporary[configapi.Drain]
+}
 
-func (*oneRoute) Routes() []Route {
-	return []Route{{
+func (*oneRoute) Routes() []configapi.Route {
+	return []configapi.Route{{
 		Name: "/items/*", Location: "sluice.yaml:7", Path: "/items/*", Service: "items", Auth: "required",
 		Cost: 1, TimeoutMS: 30_000, Firewall: "detect",
-		Limit: &RouteLimit{Limit: store.Limit{Requests: 10}, By: "tenant"}, RequestChanges: []string{"path"}, ResponseChanges: []string{"body", "status"}, Compress: true,
+		Limit: &configapi.RouteLimit{Limit: store.Limit{Requests: 10}, By: "tenant"}, RequestChanges: []string{"path"}, ResponseChanges: []string{"body", "status"}, Compress: true,
 	}, {
 		Name: "/old", Location: "sluice.yaml:8", Path: "/old", Auth: "none", Firewall: "detect",
-		Answer: &DirectResponse{Kind: "redirect", Status: 307, To: "/items"},
+		Answer: &configapi.DirectResponse{Kind: "redirect", Status: 307, To: "/items"},
 	}}
 }
 
-func (*oneRoute) Which(q *RouteQuery) RouteMatch {
-	v := RouteVerdict{Route: "/items/*", Location: "sluice.yaml:7", Misses: []string{}}
+func (*oneRoute) Which(q *configapi.RouteQuery) configapi.RouteMatch {
+	v := configapi.RouteVerdict{Route: "/items/*", Location: "sluice.yaml:7", Misses: []string{}}
 	if q.Path == "/items/7" {
-		return RouteMatch{Path: q.Path, Tier: q.Tier, Route: v.Route, Service: "items", Items: []RouteVerdict{v}}
+		return configapi.RouteMatch{Path: q.Path, Tier: q.Tier, Route: v.Route, Service: "items", Items: []configapi.RouteVerdict{v}}
 	}
 	if q.Path == "/old" {
-		return RouteMatch{Path: q.Path, Route: "/old", Answer: &DirectResponse{Kind: "redirect", Status: 307, To: "/items"}, Items: []RouteVerdict{}}
+		return configapi.RouteMatch{Path: q.Path, Route: "/old", Answer: &configapi.DirectResponse{Kind: "redirect", Status: 307, To: "/items"}, Items: []configapi.RouteVerdict{}}
 	}
 	v.Misses = []string{"path"}
 	said := q.Host + " " + q.Method + " " + strings.Join(q.Header["X-A"], "|")
-	return RouteMatch{Path: q.Path, Status: 404, Reason: said, Items: []RouteVerdict{v}}
+	return configapi.RouteMatch{Path: q.Path, Status: 404, Reason: said, Items: []configapi.RouteVerdict{v}}
 }
 
-func (o *oneRoute) Services(context.Context) (all []Service, nodes, missing []string) {
-	s := Service{Name: "items", Location: "sluice.yaml:3", Balance: "least_request", Routes: []string{"/items/*"}}
+func (o *oneRoute) Services(context.Context) (all []configapi.Service, nodes, missing []string) {
+	s := configapi.Service{Name: "items", Location: "sluice.yaml:3", Balance: "least_request", Routes: []string{"/items/*"}}
 	for _, url := range []string{"http://a", "http://b"} {
-		e := Endpoint{URL: url, Weight: 1, Nodes: []EndpointSeen{{Node: "gw-1", State: "healthy"}}}
+		e := configapi.Endpoint{URL: url, Weight: 1, Nodes: []configapi.EndpointSeen{{Node: "gw-1", State: "healthy"}}}
 		for _, d := range o.drains.List() {
 			if d.Endpoint == url {
 				e.Drain = &d
@@ -52,7 +56,7 @@ func (o *oneRoute) Services(context.Context) (all []Service, nodes, missing []st
 		}
 		s.Endpoints = append(s.Endpoints, e)
 	}
-	return []Service{s}, []string{"gw-1"}, nil
+	return []configapi.Service{s}, []string{"gw-1"}, nil
 }
 
 func TestRoutesAndWhichWouldServe(t *testing.T) {
@@ -125,7 +129,7 @@ func compact(t *testing.T, w *httptest.ResponseRecorder) string {
 // Operators must see every setting by which a route turns callers away.
 func TestTheRouteViewHasEverySettingThatRejectsCallers(t *testing.T) {
 	shown := map[string]bool{}
-	for f := range reflect.TypeFor[Route]().Fields() {
+	for f := range reflect.TypeFor[configapi.Route]().Fields() {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		shown[name] = true
 	}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"encoding/json"
 	"flag"
 	"fmt"
 	"net/http"
@@ -10,8 +11,10 @@ import (
 	"sync"
 	"testing"
 
+	"sluice/internal/must"
 	"sluice/internal/testkit/apicontract"
 	"sluice/internal/testkit/pgtest"
+	"sluice/node/admin/api"
 )
 
 // contract checks every response in these tests against the document.
@@ -28,9 +31,9 @@ func TestMain(m *testing.M) {
 	}
 	code := pgtest.Main(m)
 	if only := flag.Lookup("test.run").Value.String(); code == 0 && only == "" && flag.Lookup("test.list").Value.String() == "" {
-		for o := range openAPI().operations {
-			if !contract.Seen(o.pattern()) {
-				fmt.Printf("FAIL: no test has seen a response of %s\n", o.pattern())
+		for pattern := range documentedRoles() {
+			if !contract.Seen(pattern) {
+				fmt.Printf("FAIL: no test has seen a response of %s\n", pattern)
 				code = 1
 			}
 		}
@@ -38,8 +41,25 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+// documentedRoles returns the x-role of every operation in the document, by the pattern of its route.
+func documentedRoles() map[string]string {
+	var document struct {
+		Paths map[string]map[string]struct {
+			Role string `json:"x-role"`
+		}
+	}
+	must.Do(json.Unmarshal(Document(), &document))
+	roles := map[string]string{}
+	for path, operations := range document.Paths {
+		for method, o := range operations {
+			roles[strings.ToUpper(method)+" "+path] = o.Role
+		}
+	}
+	return roles
+}
+
 // do serves r and checks the response against the document.
-func do(t testing.TB, s *Server, r *http.Request) *httptest.ResponseRecorder {
+func do(t testing.TB, s *fixture, r *http.Request) *httptest.ResponseRecorder {
 	t.Helper()
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, r)
@@ -57,10 +77,7 @@ func do(t testing.TB, s *Server, r *http.Request) *httptest.ResponseRecorder {
 // Invariant 6.
 func TestEveryRouteIsInTheDocumentAndNothingElse(t *testing.T) {
 	s, _ := newServer(t, new(bool))
-	documented := map[string]string{}
-	for o := range openAPI().operations {
-		documented[o.pattern()], _ = o.tree["x-role"].(string)
-	}
+	documented := documentedRoles()
 	for pattern, needed := range s.routes {
 		if strings.Contains(pattern, " /debug/") {
 			continue
@@ -71,7 +88,7 @@ func TestEveryRouteIsInTheDocumentAndNothingElse(t *testing.T) {
 			continue
 		}
 		want := needed.String()
-		if needed == RoleNone {
+		if needed == api.RoleNone {
 			want = ""
 		}
 		if role != want {
@@ -82,39 +99,6 @@ func TestEveryRouteIsInTheDocumentAndNothingElse(t *testing.T) {
 	for pattern := range documented {
 		t.Errorf("%s is in the document, but the server does not have it", pattern)
 	}
-}
-
-func TestEveryOperationIsDescribed(t *testing.T) {
-	tags := map[any]bool{}
-	list, _ := openAPI().tree["tags"].([]any)
-	for _, tag := range list {
-		m, _ := tag.(map[string]any)
-		tags[m["name"]] = true
-	}
-	for o := range openAPI().operations {
-		if summary, _ := o.tree["summary"].(string); summary == "" {
-			t.Errorf("%s has no summary", o.pattern())
-		}
-		of, _ := o.tree["tags"].([]any)
-		if len(of) != 1 || !tags[of[0]] {
-			t.Errorf("%s has tags %v, want one of those at the top", o.pattern(), of)
-		}
-		for _, segment := range strings.Split(o.path, "/") {
-			if name, ok := strings.CutPrefix(segment, "{"); ok && !openAPI().hasParameter(o, strings.TrimSuffix(name, "}")) {
-				t.Errorf("%s does not describe %s", o.pattern(), segment)
-			}
-		}
-	}
-}
-
-func (d *document) hasParameter(o operation, name string) bool {
-	list, _ := o.tree["parameters"].([]any)
-	for _, p := range list {
-		if m := d.resolve(p); m["in"] == "path" && m["name"] == name {
-			return true
-		}
-	}
-	return false
 }
 
 // TestTheContractIsHeld shows that do notices responses that do not match the document.

@@ -5,18 +5,14 @@
 //	GET  /api/v1/reference             the same document as a page
 //	GET  /debug/pprof/…                profiles of the process
 //
-// A call passes these steps: login, check of the role, handler, and the audit log if it may have changed
-// something. A handler gets a call, and responds or returns an error. An [*APIError] is sent to the caller as it
-// is.
-//
-// [SelfService] is a second door to some of these handlers, for the customers of one tenant. The pipeline of the public
-// listeners verifies its callers. self_service.go says what holds there.
+// A call passes these steps: login, check of the role, handler, and the audit log if it may have changed something.
+// This package has the listener and the login, and package api has what all handlers share. The handlers are in groups
+// of resources, such as package keyapi. Package node gives each group its dependencies, and passes the groups to [New].
 //
 // # To add a resource
 //
-// Put its handlers into a file of their own, its routes into routes.go, and its part of the document into a file in
-// openapi/. The contract tests fail when routes and document differ, or when a response does not match the document.
-// Request bodies are validated against their schemas in the document; body_faults.go words the errors.
+// Put its handlers into a group, its routes into that group's AddRoutes, and its part of the document into a file in
+// api/openapi. The contract tests fail when routes and document differ, or when a response does not match the document.
 //
 // # Invariants
 //
@@ -28,14 +24,12 @@
 //  3. An address may send ten wrong tokens, and one more every six seconds. After that, no token
 //     from that address is checked.
 //  4. Every call by an operator that may have changed something is in the audit log, including
-//     refused ones.
+//     rejected ones.
 //  5. The listener shares no queue with client traffic, so it responds while the data path is
 //     saturated.
 //  6. The document has exactly the routes of the API, each with its role.
 //  7. Except for probes, the listener responds only to names that nobody else can point at it.
 //  8. Pages of other origins cannot use a session: its cookie is strict, and calls that change
 //     something must come from this listener's own page.
-//  9. The time and memory for a request are bounded by its size: see bounds.go.
-//
-// admin imports no package of the data path. Package node passes functions that respond.
+//  9. The time and memory for a request are bounded by its size: see api/bounds.go.
 package admin

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/internal/must"
+	"sluice/node/admin/api"
 	"sluice/tenant/store"
 )
 
@@ -22,7 +23,7 @@ func TestOperatorsSeeClaimsAfterTheDomains(t *testing.T) {
 	for _, sort := range []string{"id", "updated"} {
 		got := ""
 		for after, more := "", true; more; more = after != "" {
-			var page list[store.DomainReport]
+			var page api.List[store.DomainReport]
 			must.Do(json.Unmarshal([]byte(expect(t, ask(t, s, "GET", "/api/v1/domains?limit=1&sort="+sort+"&after="+after, asViewer), 200)), &page))
 			d := page.Items[0]
 			got += fmt.Sprintf("%.1s %s %t, ", d.Name, d.Tenant, !d.ClaimExpires.IsZero())

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/node/admin/firewallapi"
 	"sluice/telemetry/trace"
 )
 
@@ -38,13 +39,13 @@ func TestARequestIsExplained(t *testing.T) {
 }
 
 // replay knows the request "one".
-func replay(_ context.Context, id string) *Replay {
+func replay(_ context.Context, id string) *firewallapi.Replay {
 	if id != "one" {
 		return nil
 	}
-	return &Replay{
+	return &firewallapi.Replay{
 		Route: "/api/*", Findings: []trace.Finding{{Rule: 942100, Match: "a' aa 9=9", Text: "x' or 1=1"}},
-		Needed: []Exclusion{{Rule: 942100, Argument: "q"}}, Passes: true,
+		Needed: []firewallapi.Exclusion{{Rule: 942100, Argument: "q"}}, Passes: true,
 	}
 }
 

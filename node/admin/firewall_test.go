@@ -7,25 +7,27 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"sluice/node/admin/firewallapi"
 )
 
 // oneRule is a firewall with two rules and the route /api/*.
 type oneRule struct{}
 
-func (oneRule) DryRun(t FirewallRequest) (FirewallVerdict, error) {
+func (oneRule) DryRun(t firewallapi.Request) (firewallapi.Verdict, error) {
 	if !strings.HasPrefix(t.URL, "/api/") {
-		return FirewallVerdict{}, errors.New("no route matches this method and URL")
+		return firewallapi.Verdict{}, errors.New("no route matches this method and URL")
 	}
-	v := FirewallVerdict{Route: "/api/*", Mode: "block", Paranoia: 1, Threshold: 5, Findings: []FirewallFinding{}}
+	v := firewallapi.Verdict{Route: "/api/*", Mode: "block", Paranoia: 1, Threshold: 5, Findings: []firewallapi.Finding{}}
 	if strings.Contains(t.URL+t.Body, "attack") {
 		v.Score, v.Attack, v.Refused = 5, true, true
-		v.Findings = append(v.Findings, FirewallFinding{Rule: 942100, Family: "sqli", Severity: "critical", Message: t.Method, Part: "ARGS:q", Match: "aaa"})
+		v.Findings = append(v.Findings, firewallapi.Finding{Rule: 942100, Family: "sqli", Severity: "critical", Message: t.Method, Part: "ARGS:q", Match: "aaa"})
 	}
 	return v, nil
 }
 
-func (oneRule) Rules() []FirewallRule {
-	return []FirewallRule{
+func (oneRule) Rules() []firewallapi.Rule {
+	return []firewallapi.Rule{
 		{ID: 770850, Message: "The path of a file that holds secrets of a system", Family: "lfi", Severity: "critical", Paranoia: 1, Tags: []string{"attack-lfi"}},
 		{ID: 942100, Message: "SQL Injection Attack Detected via libinjection", Family: "sqli", Severity: "critical", Paranoia: 1, Tags: []string{"attack-sqli"}},
 	}
@@ -34,7 +36,7 @@ func (oneRule) Rules() []FirewallRule {
 func TestRulesAreFoundByTheirText(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	for query, want := range map[string]string{"": "770850 942100", "?q=sql": "942100", "?q=7708": "770850", "?family=sqli": "942100", "?q=attack-lfi": "770850", "?q=nothing": "", "?limit=1": "770850"} {
-		var page struct{ Items []FirewallRule }
+		var page struct{ Items []firewallapi.Rule }
 		w := ask(t, s, http.MethodGet, "/api/v1/firewall-rules"+query, "Bearer oidc-viewer")
 		if err := json.Unmarshal(w.Body.Bytes(), &page); err != nil || w.Code != http.StatusOK {
 			t.Fatal(w.Code, w.Body)
@@ -66,7 +68,7 @@ func TestTheFirewallsDryRun(t *testing.T) {
 		{`{"url":"/api/items","tenant":"a b"}`, 422, ""},
 	} {
 		w := send(t, s, http.MethodPost, "/api/v1/waf:test", "Bearer oidc-operator", c.body)
-		var v FirewallVerdict
+		var v firewallapi.Verdict
 		if w.Code != c.status {
 			t.Errorf("%s: %d, want %d: %s", c.body, w.Code, c.status, w.Body)
 			continue

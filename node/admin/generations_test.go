@@ -5,16 +5,18 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"sluice/node/admin/configapi"
 )
 
 // oldGeneration is a node whose second generation drains.
 type oldGeneration struct{}
 
-func (oldGeneration) EndStreams(generation int) (Drained, bool, error) {
+func (oldGeneration) EndStreams(generation int) (configapi.Drained, bool, error) {
 	if generation == 9 {
-		return Drained{}, true, errors.New("it does not answer")
+		return configapi.Drained{}, true, errors.New("it does not answer")
 	}
-	return Drained{Generation: 2, PID: 4711, Streams: map[string]int{"websocket": 3}}, generation == 2, nil
+	return configapi.Drained{Generation: 2, PID: 4711, Streams: map[string]int{"websocket": 3}}, generation == 2, nil
 }
 
 func TestAGenerationIsToldToEndItsStreams(t *testing.T) {

@@ -6,8 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-
-	"sluice/conf"
 )
 
 // Private names, which nobody outside can point at this machine: those of the special-use registry (RFC 6761,
@@ -30,7 +28,7 @@ func (s *Server) allowsHost(host string) bool {
 	if slices.ContainsFunc(privateNames, func(end string) bool { return strings.HasSuffix(host, end) }) {
 		return true
 	}
-	own := &s.settings().Admin
+	own := &s.deps.Config().Admin
 	if page, err := url.Parse(own.URL); err == nil && strings.ToLower(page.Hostname()) == host {
 		return true
 	}
@@ -47,11 +45,3 @@ func (s *Server) allowsHost(host string) bool {
 
 // isProbe reports whether the path is for load balancers, which may use any name.
 func isProbe(path string) bool { return path == "/healthz" || path == "/readyz" }
-
-// settings returns the configuration for what every request needs, probes too.
-func (s *Server) settings() *conf.Document {
-	if s.deps.File != nil {
-		return s.deps.File()
-	}
-	return s.deps.InForce()
-}

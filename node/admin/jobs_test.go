@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/node/admin/configapi"
+	"sluice/node/admin/liveapi"
 	"sluice/telemetry/series"
 	"sluice/tenant/store"
 	"sluice/waf/bans"
@@ -27,7 +29,7 @@ func TestAnExceptionLastsAsLongAsItsBans(t *testing.T) {
 	want := func(when, want string) {
 		t.Helper()
 		var got []string
-		for _, e := range s.deps.Bans.Entries(bans.Allowed) {
+		for _, e := range s.bans.Bans.Entries(bans.Allowed) {
 			got = append(got, fmt.Sprint(e.Value, " ", time.Until(e.Until).Round(time.Hour).Hours()))
 		}
 		if strings.Join(got, ", ") != want {
@@ -107,56 +109,19 @@ func TestARaiseOnARouteKeepsTheRestOfItsLimit(t *testing.T) {
 	}
 }
 
-func TestTheLimitThatRefusesIsNamed(t *testing.T) {
-	for line, want := range map[string]string{
-		`"status":429,"origin":"quota-exceeded","limit":"tenant"`:                                           "quota tenant",
-		`"status":429,"origin":"quota-exceeded","limit":"route:a b","error":"faster than the burst allows"`: "burst route:a b",
-		`"status":429,"origin":"too-many-at-once","limit":"key-concurrent","key_id":"k1"`:                   "concurrent key:k1",
-		`"status":429,"origin":"upstream","route":"api","limit":"tenant"`:                                   "service route:api",
-		`"status":200,"origin":"upstream","limit":"tenant"`:                                                 "",
-	} {
-		if f := readFields([]byte("{" + line + "}")); string(f.rejectedBy()) != want {
-			t.Errorf("%s: %q, want %q", line, f.rejectedBy(), want)
-		}
-	}
-}
-
-func TestAPartOfTheConfigurationHasNoDefaults(t *testing.T) {
-	const effective = `
-routes:
-  - name: /api/* # default
-    path: /api/*
-    limit:
-      requests: 5
-      per: 1h # default
-    retry:
-      attempts: 2 # default
-  - {name: other, path: /other}
-`
-	got, err := configPart([]byte(effective), "routes//api/*")
-	if want := "routes:\n  - path: /api/*\n    limit:\n      requests: 5\n"; err != nil || string(got) != want {
-		t.Errorf("%q, %v; want %q", got, err, want)
-	}
-	for _, part := range []string{"routes/gone", "admin/oidc", "routes"} {
-		if _, err := configPart([]byte(effective), part); err == nil {
-			t.Errorf("%s is found", part)
-		}
-	}
-}
-
 // twoServices has the traffic of a service with an OpenAPI document, and of one without.
 type twoServices struct {
 	noTraffic
-	Routing
+	configapi.Routing
 }
 
-func (twoServices) Routes() []Route {
-	return []Route{{Name: "shop", Service: "shop"}, {Name: "login", Service: "accounts"}}
+func (twoServices) Routes() []configapi.Route {
+	return []configapi.Route{{Name: "shop", Service: "shop"}, {Name: "login", Service: "accounts"}}
 }
 
-func (twoServices) Which(*RouteQuery) RouteMatch { return RouteMatch{} }
+func (twoServices) Which(*configapi.RouteQuery) configapi.RouteMatch { return configapi.RouteMatch{} }
 
-func (twoServices) Window(_ context.Context, d, skip time.Duration, _ bool) LiveWindow {
+func (twoServices) Window(_ context.Context, d, skip time.Duration, _ bool) liveapi.Window {
 	r := &series.Report{Covered: d - skip.Round(time.Minute), Series: map[series.Key]*series.Point{}}
 	for i, k := range []series.Key{
 		{Kind: series.Route, Name: "none"}, {Kind: series.Route, Name: "login"}, {Kind: series.Route, Name: "shop"},
@@ -167,12 +132,12 @@ func (twoServices) Window(_ context.Context, d, skip time.Duration, _ bool) Live
 		p.Classes[series.Class2xx], p.Latency[series.Index(time.Millisecond<<i)] = 1, 1
 		r.Series[k] = p
 	}
-	return LiveWindow{Report: r}
+	return liveapi.Window{Report: r}
 }
 
 func TestEndpointsAreOperationsOrElseRoutes(t *testing.T) {
 	s, _ := newServer(t, new(bool))
-	s.deps.Live, s.deps.Routing = twoServices{}, twoServices{}
+	s.live.Source, s.live.Routing = twoServices{}, twoServices{}
 	for query, want := range map[string]string{
 		"window=1h":        "3600: GET /search; login",
 		"service=accounts": "60: login",
@@ -181,7 +146,7 @@ func TestEndpointsAreOperationsOrElseRoutes(t *testing.T) {
 	} {
 		var response struct {
 			Seconds float64
-			Items   []endpointTraffic
+			Items   []liveapi.EndpointTraffic
 		}
 		err := json.Unmarshal(ask(t, s, "GET", "/api/v1/live/endpoints?"+query, asOperator).Body.Bytes(), &response)
 		var names []string

@@ -8,13 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/node/admin/keyapi"
 	"sluice/tenant/auth"
 	"sluice/tenant/store"
 )
 
-func aKeysTextIsShownOnce(t *testing.T, s *Server) {
+func aKeysTextIsShownOnce(t *testing.T, s *fixture) {
 	desk := s.deps.Store
-	key := func(w *httptest.ResponseRecorder, status int) (k Key) {
+	key := func(w *httptest.ResponseRecorder, status int) (k keyapi.Key) {
 		t.Helper()
 		if err := json.Unmarshal([]byte(expect(t, w, status)), &k); err != nil {
 			t.Fatal(err)
@@ -73,7 +74,7 @@ func aKeysTextIsShownOnce(t *testing.T, s *Server) {
 	}
 }
 
-func aKeyIsImportedOnce(t *testing.T, s *Server) {
+func aKeyIsImportedOnce(t *testing.T, s *fixture) {
 	const text, hash = "The quick brown fox jumps over the lazy dog", "d7a8fbb307d7809469ca9abcb0082e4f8d5651e46d3cdb762d02d0bf37c9e592"
 	post := func(members string) *httptest.ResponseRecorder {
 		return send(t, s, "POST", "/api/v1/keys", asAdmin, `{"name":"old","tenant":"acme",`+members+`}`)

@@ -9,20 +9,21 @@ import (
 	"testing"
 	"time"
 
+	"sluice/node/admin/liveapi"
 	"sluice/telemetry/series"
 )
 
 // noTraffic is a gateway with two routes, one of which has an error.
 type noTraffic struct{}
 
-func (noTraffic) Window(_ context.Context, d, skip time.Duration, cluster bool) LiveWindow {
+func (noTraffic) Window(_ context.Context, d, skip time.Duration, cluster bool) liveapi.Window {
 	a, b := new(series.Point), new(series.Point)
 	a.Classes[series.Class2xx], a.Latency[series.Index(time.Second)] = 3, 3
 	b.Classes[series.Class5xx], b.Latency[series.Index(time.Millisecond)], b.Limited = 1, 1, 1
 	total := new(series.Point)
 	total.Merge(a)
 	total.Merge(b)
-	w := LiveWindow{Report: &series.Report{Covered: d - skip, Series: map[series.Key]*series.Point{
+	w := liveapi.Window{Report: &series.Report{Covered: d - skip, Series: map[series.Key]*series.Point{
 		{Kind: series.Total}: total, {Kind: series.Route, Name: "/a"}: a, {Kind: series.Route, Name: "/b"}: b, {Kind: series.Tenant, Name: "acme"}: a,
 	}}, Nodes: []string{"gw-1"}}
 	if cluster {
@@ -31,11 +32,11 @@ func (noTraffic) Window(_ context.Context, d, skip time.Duration, cluster bool) 
 	return w
 }
 
-func (noTraffic) History(_ context.Context, k series.Key, _ time.Duration, _ bool) LiveHistory {
+func (noTraffic) History(_ context.Context, k series.Key, _ time.Duration, _ bool) liveapi.History {
 	if k.Name == "nobody" {
-		return LiveHistory{Nodes: []string{"gw-1"}}
+		return liveapi.History{Nodes: []string{"gw-1"}}
 	}
-	return LiveHistory{Starts: []int64{1_800_000_000}, Points: []*series.Point{new(series.Point)}, Nodes: []string{"gw-1"}}
+	return liveapi.History{Starts: []int64{1_800_000_000}, Points: []*series.Point{new(series.Point)}, Nodes: []string{"gw-1"}}
 }
 
 func TestTrafficIsListedByRouteAndTenant(t *testing.T) {

@@ -1,8 +1,6 @@
 package admin
 
-import (
-	"testing"
-)
+import "testing"
 
 // A provider that is down must not lock anybody out, because a token that cannot be verified is not a guess.
 func TestTokensThatCannotBeVerifiedAreNotThrottled(t *testing.T) {

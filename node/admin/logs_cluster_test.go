@@ -12,18 +12,20 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/node/admin/logapi"
 )
 
-func logNodes() []LogNode { return []LogNode{loggedNode("gw-1", logFile("access"))} }
+func logNodes() []logapi.Node { return []logapi.Node{loggedNode("gw-1", logFile("access"))} }
 
 // loggedNode returns a node whose log is in a file. Without a file, the node does not respond.
-func loggedNode(name, file string) LogNode {
-	return LogNode{Name: name, Search: func(ctx context.Context, q LogQuery) (*LogSlice, error) {
+func loggedNode(name, file string) logapi.Node {
+	return logapi.Node{Name: name, Search: func(ctx context.Context, q logapi.Query) (*logapi.Slice, error) {
 		if file == "" {
 			return nil, errors.New("no answer")
 		}
-		return SearchSlice(ctx, LogSource{File: file, GeoIP: where}, q)
-	}, Tail: func(context.Context, TailQuery) (*TailSlice, error) { return new(TailSlice), nil }}
+		return logapi.SearchSlice(ctx, logapi.Source{File: file, GeoIP: where}, q)
+	}, Tail: func(context.Context, logapi.TailQuery) (*logapi.TailSlice, error) { return new(logapi.TailSlice), nil }}
 }
 
 func TestLogsOfAllNodesAreMergedByTimeInPages(t *testing.T) {
@@ -38,7 +40,7 @@ func TestLogsOfAllNodesAreMergedByTimeInPages(t *testing.T) {
 		want = append(want, fmt.Sprint("r-", i))
 	}
 	slices.Reverse(want)
-	nodes := []LogNode{loggedNode("gone", "")}
+	nodes := []logapi.Node{loggedNode("gone", "")}
 	for i := range logs {
 		file := filepath.Join(dir, fmt.Sprint("gw-", i))
 		if err := os.WriteFile(file, []byte(logs[i].String()), 0o600); err != nil {
@@ -46,11 +48,11 @@ func TestLogsOfAllNodesAreMergedByTimeInPages(t *testing.T) {
 		}
 		nodes = append(nodes, loggedNode(fmt.Sprint("gw-", i), file))
 	}
-	q := LogQuery{Log: "access", Conditions: url.Values{"limit": {"700"}}}
+	q := logapi.Query{Log: "access", Conditions: url.Values{"limit": {"700"}}}
 	var got []string
 	after := ""
 	for pages := 0; ; pages++ {
-		page, err := SearchNodes(t.Context(), nodes, q, 700, after)
+		page, err := logapi.SearchNodes(t.Context(), nodes, q, 700, after)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -76,7 +78,7 @@ func TestLogsOfAllNodesAreMergedByTimeInPages(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("%d lines, want %d; or not in their order: %.200v", len(got), len(want), got)
 	}
-	if _, err := SearchNodes(t.Context(), nodes, q, 1, "1:2"); err == nil {
+	if _, err := logapi.SearchNodes(t.Context(), nodes, q, 1, "1:2"); err == nil {
 		t.Error("the cursor of a single node's page is accepted")
 	}
 }

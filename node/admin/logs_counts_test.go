@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -16,6 +15,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/node/admin/banapi"
+	"sluice/node/admin/logapi"
 )
 
 // accessLine returns a line of the access log with the fields that are counted.
@@ -30,9 +32,9 @@ type memoryNode struct {
 	old        bool
 }
 
-func (n memoryNode) node() LogNode { return LogNode{Name: n.name, Search: n.Search} }
+func (n memoryNode) node() logapi.Node { return logapi.Node{Name: n.name, Search: n.Search} }
 
-func (n memoryNode) Search(ctx context.Context, q LogQuery) (*LogSlice, error) {
+func (n memoryNode) Search(ctx context.Context, q logapi.Query) (*logapi.Slice, error) {
 	if n.old { // it does not know the new conditions, and returns all lines
 		q.Count, q.Conditions = nil, maps.Clone(q.Conditions)
 		for name := range q.Conditions {
@@ -41,14 +43,14 @@ func (n memoryNode) Search(ctx context.Context, q LogQuery) (*LogSlice, error) {
 			}
 		}
 		file := filepath.Join(n.text, "old")
-		return SearchSlice(ctx, LogSource{File: file}, q)
+		return logapi.SearchSlice(ctx, logapi.Source{File: file}, q)
 	}
 	recent := func(each func(time.Time, []byte)) {
 		for i, line := range strings.Split(strings.TrimSpace(n.text), "\n") {
 			each(time.Unix(int64(i), 0), []byte(line))
 		}
 	}
-	return SearchSlice(ctx, LogSource{Recent: recent, GeoIP: where}, q)
+	return logapi.SearchSlice(ctx, logapi.Source{Recent: recent, GeoIP: where}, q)
 }
 
 func where(a netip.Addr) (country, asn string) {
@@ -60,7 +62,7 @@ func where(a netip.Addr) (country, asn string) {
 
 // attacked returns a server whose cluster has four nodes: one with a log, one without, one of an earlier
 // version and one that does not respond.
-func attacked(t *testing.T) *Server {
+func attacked(t *testing.T) *fixture {
 	t.Helper()
 	dir := t.TempDir()
 	login := `,"origin":"upstream","user_agent":"python-requests/2.31"`
@@ -77,15 +79,15 @@ func attacked(t *testing.T) *Server {
 		}
 	}
 	s, _ := newServer(t, new(bool))
-	nodes := []LogNode{
+	nodes := []logapi.Node{
 		loggedNode("gw-1", filepath.Join(dir, "gw-1")), loggedNode("gone", ""), memoryNode{name: "gw-old", text: dir, old: true}.node(),
 		memoryNode{name: "gw-2", text: accessLine(time.Minute, "203.0.113.7", 429, `,"origin":"quota-exceeded","tenant":"globex"`)}.node(),
 	}
-	s.deps.LogNodes = func() []LogNode { return nodes }
+	s.logNodes = func() []logapi.Node { return nodes }
 	return s
 }
 
-func get[T any](t *testing.T, s *Server, path string) (response T) {
+func get[T any](t *testing.T, s *fixture, path string) (response T) {
 	t.Helper()
 	w := ask(t, s, http.MethodGet, path, "Bearer oidc-viewer")
 	if err := json.Unmarshal(w.Body.Bytes(), &response); err != nil || w.Code != http.StatusOK {
@@ -96,8 +98,8 @@ func get[T any](t *testing.T, s *Server, path string) (response T) {
 
 func TestRequestsAreCountedByOutcome(t *testing.T) {
 	s := attacked(t)
-	got := get[LogSummary](t, s, "/api/v1/requests:count?by=address,network,country,agent,rule,tenant,node")
-	want := Tally{Requests: 12, Refused: 9, Good: 2, Failed: 1, Auth: 5, Limit: 1, Attack: 1, Ban: 1, Invalid: 1}
+	got := get[logapi.Summary](t, s, "/api/v1/requests:count?by=address,network,country,agent,rule,tenant,node")
+	want := logapi.Tally{Requests: 12, Refused: 9, Good: 2, Failed: 1, Auth: 5, Limit: 1, Attack: 1, Ban: 1, Invalid: 1}
 	if got.Total != want {
 		t.Errorf("total %+v\nwant  %+v", got.Total, want)
 	}
@@ -118,11 +120,11 @@ func TestRequestsAreCountedByOutcome(t *testing.T) {
 			t.Errorf("%s: %s %d stands out, want %s", name, first.Value, first.Requests, value)
 		}
 	}
-	if byLimit := get[LogSummary](t, s, "/api/v1/requests:count?by=tenant,address&order=good&top=1"); byLimit.By["tenant"][0].Value != "acme" ||
+	if byLimit := get[logapi.Summary](t, s, "/api/v1/requests:count?by=tenant,address&order=good&top=1"); byLimit.By["tenant"][0].Value != "acme" ||
 		len(byLimit.By["address"]) != 1 {
 		t.Errorf("in the order of the good ones: %+v", byLimit.By)
 	}
-	if !slices.ContainsFunc(got.By["agent"], func(i TalliedItem) bool { return i.Value == `Mozilla/5.0 "quoted"` }) {
+	if !slices.ContainsFunc(got.By["agent"], func(i logapi.TalliedItem) bool { return i.Value == `Mozilla/5.0 "quoted"` }) {
 		t.Errorf("agents %+v: want the text without the log's escapes", got.By["agent"])
 	}
 }
@@ -136,16 +138,16 @@ func TestAServicesOwnErrorsToTenantsAreNotHostile(t *testing.T) {
 		strings.Repeat(accessLine(time.Minute, "203.0.113.7", 404, `,"origin":"upstream"`), 2) + // a scan
 		accessLine(time.Minute, "192.0.2.3", 404, `,"origin":"no-operation","tenant":"globex"`)
 	s, _ := newServer(t, new(bool))
-	s.deps.LogNodes = func() []LogNode { return []LogNode{memoryNode{name: "gw-1", text: text}.node()} }
-	want := Tally{Requests: 10, Refused: 10, Attack: 1, Invalid: 9, Benign: 6}
+	s.logNodes = func() []logapi.Node { return []logapi.Node{memoryNode{name: "gw-1", text: text}.node()} }
+	want := logapi.Tally{Requests: 10, Refused: 10, Attack: 1, Invalid: 9, Benign: 6}
 	for group, first := range map[string]string{"suspect": "192.0.2.1", "hostile": "203.0.113.7"} {
-		got := get[LogSummary](t, s, "/api/v1/requests:count?by=address&top=1&order="+group)
+		got := get[logapi.Summary](t, s, "/api/v1/requests:count?by=address&top=1&order="+group)
 		if got.Total != want || got.By["address"][0].Value != first {
 			t.Errorf("order=%s: %+v and %+v, want %+v and %s first", group, got.Total, got.By, want, first)
 		}
 	}
 	for group, lines := range map[string]int{"suspect": 10, "invalid": 9, "hostile": 4} {
-		page := get[LogPage](t, s, "/api/v1/logs/access?scope=cluster&memory=true&since=15m&kind="+group)
+		page := get[logapi.Page](t, s, "/api/v1/logs/access?scope=cluster&memory=true&since=15m&kind="+group)
 		if len(page.Items) != lines {
 			t.Errorf("kind=%s: %d lines, want %d", group, len(page.Items), lines)
 		}
@@ -159,8 +161,8 @@ func TestRequestsAreFilteredByTheTargetsOfBans(t *testing.T) {
 		"address=203.0.113.7": 6, "address=203.0.113.0/24": 7, "country=kp": 7, "asn=AS64496": 7, "agent=Python-Requests": 5, "path=/api/*": 12, "path=/api": 0,
 		"kind=auth": 5, "kind=refused": 9, "kind=good": 2, "rule=942200": 1, "rule=9422": 0, "tenant=acme": 1, "address=203.0.113.0/24&kind=good": 1,
 	} {
-		got := get[LogSummary](t, s, "/api/v1/requests:count?"+query)
-		page := get[LogPage](t, s, "/api/v1/logs/access?scope=cluster&memory=true&since=15m&"+query)
+		got := get[logapi.Summary](t, s, "/api/v1/requests:count?"+query)
+		page := get[logapi.Page](t, s, "/api/v1/logs/access?scope=cluster&memory=true&since=15m&"+query)
 		if lines := int64(len(page.Items)); got.Total.Requests != want || lines != want {
 			t.Errorf("%s: %d counted, %d lines, want %d", query, got.Total.Requests, lines, want)
 		}
@@ -177,17 +179,17 @@ func TestRequestsAreFilteredByTheTargetsOfBans(t *testing.T) {
 
 func TestABanIsPreviewed(t *testing.T) {
 	s := attacked(t)
-	got := get[banPreview](t, s, "/api/v1/bans:preview?target=203.0.113.9/24")
+	got := get[banapi.Preview](t, s, "/api/v1/bans:preview?target=203.0.113.9/24")
 	if got.Target != "203.0.113.0/24" || got.Total.Refused != 6 || got.Total.Good != 1 || got.Self {
 		t.Errorf("%+v", got)
 	}
 	if hit := got.Hit["tenant"]; len(hit) != 1 || hit[0].Value != "acme" {
 		t.Errorf("it would hit %+v, want acme", hit)
 	}
-	if got := get[banPreview](t, s, "/api/v1/bans:preview?target=192.0.2.0/24&window=1h"); !got.Self {
+	if got := get[banapi.Preview](t, s, "/api/v1/bans:preview?target=192.0.2.0/24&window=1h"); !got.Self {
 		t.Error("the preview does not say that it includes the operator's own address")
 	}
-	if got := get[banPreview](t, s, "/api/v1/bans:preview?target=country%3DKP"); got.Total.Requests != 7 {
+	if got := get[banapi.Preview](t, s, "/api/v1/bans:preview?target=country%3DKP"); got.Total.Requests != 7 {
 		t.Errorf("of the country %d requests", got.Total.Requests)
 	}
 	for _, query := range []string{"", "?target=house%3D1", "?target=203.0.113.7&window=2d"} {
@@ -207,7 +209,7 @@ func TestABanIsShownWithItsNodes(t *testing.T) {
 		}
 	}
 	for _, path := range []string{"/api/v1/bans/203.0.113.0%2F24", "/api/v1/allowances/tenant=acme"} {
-		if got := get[BanNodes](t, s, path); !slices.Equal(got.Nodes, []string{"gw-1"}) || !slices.Equal(got.Missing, []string{"gw-2"}) {
+		if got := get[banapi.Nodes](t, s, path); !slices.Equal(got.Nodes, []string{"gw-1"}) || !slices.Equal(got.Missing, []string{"gw-2"}) {
 			t.Errorf("%s: %+v", path, got)
 		}
 	}
@@ -218,7 +220,7 @@ func TestABanIsShownWithItsNodes(t *testing.T) {
 
 func TestSuspectsOfAllNodesAreOneList(t *testing.T) {
 	s, _ := newServer(t, new(bool))
-	got := get[struct{ Items []Suspect }](t, s, "/api/v1/suspects").Items
+	got := get[struct{ Items []banapi.Suspect }](t, s, "/api/v1/suspects").Items
 	if len(got) != 2 || got[0].Target != "203.0.113.9" || got[1].Count != 14 || got[1].Seen.Second() != 1 {
 		t.Errorf("%+v", got)
 	}
@@ -229,77 +231,21 @@ var errTooSlow = errors.New("no answer in time")
 // slowNode has more lines than it can search in the time.
 type slowNode struct{ asked int }
 
-func (n *slowNode) Search(ctx context.Context, _ LogQuery) (*LogSlice, error) {
+func (n *slowNode) Search(ctx context.Context, _ logapi.Query) (*logapi.Slice, error) {
 	if n.asked++; n.asked > 2 {
 		<-ctx.Done()
 		return nil, errTooSlow
 	}
 	at := time.Now().Add(-time.Duration(n.asked) * time.Minute).UnixMilli()
-	slice := &LogSlice{Counts: &LogCounts{Steps: map[int64]*OutcomeCounts{at / 15000 * 15000: {1}}, First: at}}
+	slice := &logapi.Slice{Counts: &logapi.Counts{Steps: map[int64]*logapi.OutcomeCounts{at / 15000 * 15000: {1}}, First: at}}
 	slice.Scanned.Next = "1:1"
 	return slice, nil
 }
 
 func TestACountSaysHowFarItCame(t *testing.T) {
 	now := time.Now()
-	got := countNodes(t.Context(), []LogNode{{Name: "slow", Search: new(slowNode).Search}}, url.Values{}, CountQuery{StepMS: 15000}, now.Add(-15*time.Minute), now, 1, 50*time.Millisecond)
+	got := logapi.CountNodes(t.Context(), []logapi.Node{{Name: "slow", Search: new(slowNode).Search}}, url.Values{}, logapi.CountQuery{StepMS: 15000}, now.Add(-15*time.Minute), now, 1, 50*time.Millisecond)
 	if got.Complete || got.Total.Good != 2 || now.Sub(got.Since) > 3*time.Minute {
 		t.Errorf("%+v", got)
-	}
-}
-
-// The fields of a line are those that a JSON parser finds, whatever clients have sent.
-func TestFieldsAreReadLikeAJSONParser(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
-	pieces := []string{`"`, `\`, `,"tenant":"evil"`, "{", "}", "]", "a", "/", "é", "\n", ":", ",", " "}
-	text := func() string {
-		var b strings.Builder
-		for range r.IntN(6) {
-			b.WriteString(pieces[r.IntN(len(pieces))])
-		}
-		return b.String()
-	}
-	for range 3000 {
-		type firewall struct {
-			Action string `json:"action"`
-			Score  int    `json:"score"`
-			Rules  []int  `json:"rules"`
-			Match  string `json:"match"`
-		}
-		want := struct {
-			Time   string    `json:"time"`
-			Client string    `json:"client_ip"`
-			Path   string    `json:"path"`
-			Status int       `json:"status"`
-			Took   float64   `json:"duration_ms"`
-			Tenant string    `json:"tenant"`
-			WAF    *firewall `json:"waf,omitempty"`
-			Agent  string    `json:"user_agent"`
-			Node   string    `json:"node"`
-		}{"t", "203.0.113.7", text(), 200 + r.IntN(300), r.Float64(), text(), nil, text(), text()}
-		if r.IntN(2) == 0 {
-			want.WAF = &firewall{text(), 5, []int{942100, 1}, text()}
-		}
-		line, err := json.Marshal(want)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := readFields(line)
-		if unquoted(got.path) != want.Path || unquoted(got.tenant) != want.Tenant || unquoted(got.agent) != want.Agent ||
-			unquoted(got.node) != want.Node || got.status != want.Status || string(got.client) != want.Client ||
-			(want.WAF != nil) != slices.Equal(got.rules(), []int{942100, 1}) {
-			t.Fatalf("%s\nis read as %+v", line, got)
-		}
-		readFields(line[:r.IntN(len(line))]) // an incomplete line, which is still being written
-	}
-}
-
-func BenchmarkCount(b *testing.B) {
-	line := []byte(strings.TrimSpace(accessLine(time.Second, "203.0.113.7", 401, `,"origin":"upstream","tenant":"acme","route":"api","user_agent":"python-requests/2.31","node":"gw-1"`)))
-	c := newCounter(&CountQuery{By: []string{"address", "network", "path", "agent", "tenant", "rule", "route", "key", "subject"}, StepMS: 15000}, where)
-	b.SetBytes(int64(len(line)))
-	b.ReportAllocs()
-	for b.Loop() {
-		c.count(line)
 	}
 }

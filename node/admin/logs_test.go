@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit/long"
+	"sluice/node/admin/api"
 )
 
 // logFile returns the file of a log. There is an access log and a payload log, but no security log.
@@ -117,7 +118,7 @@ func TestPagesOfALogHaveEveryLineOnce(t *testing.T) {
 func TestALogIsFollowedUntilTheServerStops(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	dir := t.TempDir()
-	s.deps.LogFile = func(string) string { return filepath.Join(dir, "access.log") }
+	s.logs.File = func(string) string { return filepath.Join(dir, "access.log") }
 	add := func(line string) {
 		f, err := os.OpenFile(filepath.Join(dir, "access.log"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 		if err != nil {
@@ -181,7 +182,7 @@ type leavingOperators struct {
 	gone atomic.Bool
 }
 
-func (l *leavingOperators) Operator(ctx context.Context, token string) (Operator, error) {
+func (l *leavingOperators) Operator(ctx context.Context, token string) (api.Operator, error) {
 	if l.gone.Load() {
 		return l.fakeOperators.Operator(ctx, "stale")
 	}

@@ -6,16 +6,17 @@ import (
 	"testing"
 	"time"
 
+	"sluice/node/admin/clusterapi"
 	"sluice/telemetry"
 )
 
-func threeNodes(context.Context) []Node {
+func threeNodes(context.Context) []clusterapi.Node {
 	since := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 	reason := []telemetry.Reason{{Name: "redis", Reason: "OOM", Since: since}}
-	return []Node{
-		{Name: "gw-1", Self: true, State: NodeReady, Since: since, Version: "1", Reasons: []telemetry.Reason{}, Degraded: reason, Config: &NodeConfig{Hash: "h"}},
-		{Name: "gw-2", State: NodeUnready, Reasons: reason, Degraded: []telemetry.Reason{}, Config: &NodeConfig{"h", true, since, "no such key"}},
-		{Name: "gw-3", State: NodeDead, Since: since, Reasons: reason, Degraded: []telemetry.Reason{}},
+	return []clusterapi.Node{
+		{Name: "gw-1", Self: true, State: clusterapi.NodeReady, Since: since, Version: "1", Reasons: []telemetry.Reason{}, Degraded: reason, Config: &clusterapi.NodeConfig{Hash: "h"}},
+		{Name: "gw-2", State: clusterapi.NodeUnready, Reasons: reason, Degraded: []telemetry.Reason{}, Config: &clusterapi.NodeConfig{Hash: "h", Refused: true, Since: since, Error: "no such key"}},
+		{Name: "gw-3", State: clusterapi.NodeDead, Since: since, Reasons: reason, Degraded: []telemetry.Reason{}},
 	}
 }
 

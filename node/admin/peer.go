@@ -14,7 +14,7 @@ import (
 // one in X-Forwarded-For that is not theirs. What stands before that may be the caller's own invention.
 func (s *Server) addressOf(r *http.Request) netip.Addr {
 	from := parseAddress(r.RemoteAddr)
-	proxies := conf.NetPrefixes(s.settings().Admin.TrustedProxies)
+	proxies := conf.NetPrefixes(s.deps.Config().Admin.TrustedProxies)
 	for _, hop := range slices.Backward(strings.Split(strings.Join(r.Header["X-Forwarded-For"], ","), ",")) {
 		next := parseAddress(strings.TrimSpace(hop))
 		if !next.IsValid() || !slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(from) }) {

@@ -14,7 +14,7 @@ import (
 
 func TestTheOperatorsAddressComesOnlyFromTrustedProxies(t *testing.T) {
 	s, _ := newServer(t, new(bool))
-	s.deps.InForce().Admin.TrustedProxies = []conf.Prefix{{Prefix: netip.MustParsePrefix("10.0.0.0/8")}}
+	s.doc.Admin.TrustedProxies = []conf.Prefix{{Prefix: netip.MustParsePrefix("10.0.0.0/8")}}
 	for _, c := range []struct{ peer, forwarded, want string }{
 		{"192.0.2.1", "203.0.113.7", "192.0.2.1"},
 		{"10.0.0.1", "", "10.0.0.1"},

@@ -3,7 +3,6 @@ package admin
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -14,6 +13,7 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
+	"sluice/node/admin/api"
 	"sluice/tenant/store"
 	"sluice/waf/bans"
 )
@@ -30,8 +30,10 @@ func openStore(t testing.TB, url string) *store.Store {
 	return s
 }
 
-func (fakeGateway) KeysUsed() map[string]time.Time           { return nil }
-func (fakeGateway) FileBans() []*bans.Entry                  { return fileBans() }
+func (fakeGateway) KeysUsed() map[string]time.Time { return nil }
+
+func (fakeGateway) FileBans() []*bans.Entry { return fileBans() }
+
 func (fakeGateway) GeoIP(a netip.Addr) (country, asn string) { return where(a) }
 
 func (fakeGateway) Routes() map[string]string {
@@ -50,7 +52,7 @@ func (fakeGateway) CheckExclusion(rule int, tag string) error {
 const asAdmin, asOperator, asViewer = "Bearer oidc-admin", "Bearer oidc-operator", "Bearer oidc-viewer"
 
 // with sends a request with header fields in the form "Name: value".
-func with(t testing.TB, s *Server, method, path, authorization, body string, header ...string) *httptest.ResponseRecorder {
+func with(t testing.TB, s *fixture, method, path, authorization, body string, header ...string) *httptest.ResponseRecorder {
 	t.Helper()
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Header.Set("Authorization", authorization)
@@ -92,7 +94,7 @@ func TestPoliciesHoldOnBothDatabases(t *testing.T) {
 	long.Test(t)
 	for _, c := range []struct {
 		name string
-		test func(*testing.T, *Server)
+		test func(*testing.T, *fixture)
 	}{
 		{"tenants are changed by revision", tenantsAreChangedByRevision},
 		{"all faults of a tenant are returned", allFaultsOfATenantAreReturned},
@@ -112,8 +114,7 @@ func TestPoliciesHoldOnBothDatabases(t *testing.T) {
 			c.test(t, s)
 		})
 		t.Run("postgres/"+c.name, func(t *testing.T) {
-			s, _ := newServer(t, new(bool))
-			s.deps.Store = openStore(t, pgtest.Database(t))
+			s := newFixture(t, openStore(t, pgtest.Database(t)))
 			c.test(t, s)
 		})
 	}
@@ -176,7 +177,7 @@ func TestPoliciesNeedARole(t *testing.T) {
 	}
 }
 
-func eachFieldsErrorsAreSaid(t *testing.T, s *Server) {
+func eachFieldsErrorsAreSaid(t *testing.T, s *fixture) {
 	for _, c := range []struct{ method, path, body, want string }{
 		{"PUT", "tenants/a", `{"tier":"gold","limit":{"requests":0},"routes":{"nope":{"requests":1}},"x":1}`, "#/x #/limit/requests #/tier #/routes/nope"},
 		{"PUT", "tenants/a", `{"tier":"gold","limit":{"requests":5,"per":"1ms"},"routes":{"nope":{"requests":1,"burst":{"rate":"1/s","size":2147483647}}}}`, "#/limit #/tier #/routes/nope #/routes/nope"},
@@ -230,31 +231,13 @@ func TestChangesAreRefusedWhileTheDatabaseIsDown(t *testing.T) {
 	if expect(t, w, 503); w.Header().Get("Retry-After") == "" {
 		t.Errorf("%v", w.Header())
 	}
-	if err := storeError("tenant", store.Object{}, "x", store.ErrNoDatabase); !strings.Contains(err.Error(), "store.url") || errors.Is(err, store.ErrNoDatabase) {
+	if err := api.StoreError("tenant", store.Object{}, "x", store.ErrNoDatabase); !strings.Contains(err.Error(), "store.url") || errors.Is(err, store.ErrNoDatabase) {
 		t.Error(err)
 	}
 }
 
-func FuzzMergePatch(f *testing.F) {
-	f.Add(`{"a":"b"}`, `{"a":null,"c":{"d":null}}`)
-	f.Add(`{"a":{"b":1}}`, `{"a":{"b":{"c":null}}}`)
-	f.Fuzz(func(t *testing.T, target, patch string) {
-		var a, b map[string]any
-		if json.Unmarshal([]byte(target), &a) != nil || json.Unmarshal([]byte(patch), &b) != nil || a == nil {
-			return
-		}
-		mergePatch(a, b)
-		once := fmt.Sprint(a)
-		mergePatch(a, b)
-		if again := fmt.Sprint(a); again != once {
-			t.Errorf("applied twice it gives %s, once %s", again, once)
-		}
-	})
-}
-
 func TestANodeWithoutADatabaseSaysSoAndHasTheTiersOfItsFile(t *testing.T) {
-	s, _ := newServer(t, new(bool))
-	s.deps.Store = must.Get(store.Open(store.Options{}))
+	s := newFixture(t, must.Get(store.Open(store.Options{})))
 	for _, call := range []string{"GET tenants", "GET audit", "PUT tenants/acme", "DELETE tenants/acme", "DELETE keys/k"} {
 		method, path, _ := strings.Cut(call, " ")
 		if got := expect(t, send(t, s, method, "/api/v1/"+path, asAdmin, `{}`), 503); !strings.Contains(got, "store.url") {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/long"
+	"sluice/node/admin/api"
 )
 
 func TestAddressListsAreChanged(t *testing.T) {
@@ -78,7 +79,7 @@ func TestTheNumberOfAddressListsIsLimited(t *testing.T) {
 	put := func(name string) *httptest.ResponseRecorder {
 		return with(t, s, "PUT", "/api/v1/address-lists/"+name, asAdmin, `{"action":"deny","networks":["203.0.113.0/24"],"reason":"r"}`, "If-None-Match: *")
 	}
-	for i := range maxAddressLists {
+	for i := range api.MaxAddressLists {
 		expect(t, put(fmt.Sprint("n", i)), 201)
 	}
 	expect(t, put("more"), 409)

@@ -1,93 +1,61 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http"
-	"net/netip"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"sluice/conf"
+	"sluice/node/admin/api"
 	"sluice/telemetry"
-	"sluice/telemetry/trace"
 	"sluice/tenant/store"
-	"sluice/waf/bans"
 )
 
-// Deps are the functions and interfaces that connect admin to the rest of the process. All are required except
-// Operators.
+// Deps are the dependencies of the listener itself. All are required except Operators.
 type Deps struct {
-	Shared
-	Token          conf.Secret
-	InForce        func() *conf.Document
-	File           func() *conf.Document // InForce without the rules of Kubernetes, which is cheaper; nil: InForce
-	Gateway        Gateway
-	TLS            bool      // other machines must use it
-	Operators      Operators // nil: only the bootstrap token is accepted
-	Sessions       Sessions  // of the admin UI
-	Audit          Audit
-	Metrics        io.WriterTo
-	Health         *telemetry.Health
-	Status         func() any                             // sent as JSON; must not block
-	Config         func() []byte                          // the effective configuration, redacted
-	Reload         func(context.Context) (Reloaded, bool) // false: refused, and the old one still applies
-	Cluster        Cluster
-	ActiveCaptures func() []Capture // including those of the configuration
-	Bans           *bans.Registry
-	ClusterBans    ClusterBans
-	Store          *store.Store
-	CheckLimit     func(conf.Limit) error // joins all faults of a limit
-	Live           Live
-	Nodes          func(context.Context) []Node // every node of the cluster
-	Tenancy        Tenancy
-	Routing        Routing
-	Alerts         Alerts
-	TestNotices    func(context.Context, *conf.Notices) error // sends a sample to the receiver
-	Domains        Domains
-	Usage          UsageReports            // nil: usage is off
-	UsageExports   UsageExports            // likewise
-	LogFile        func(log string) string // the file of one of LogNames; "": none
-	LogNodes       func() []LogNode        // this node, and the others of its cluster
-	// EndGeneration tells the draining process of a generation to end its streams now; false: no such process drains.
-	EndGeneration func(generation int) (Drained, bool, error)
-	// Explain returns how a request came to its response; nil: no node knows the request.
-	Explain func(ctx context.Context, requestID string) (x *trace.Explanation, missing []string, err error)
-	// Replay inspects a refused request again; nil: no node has it.
-	Replay func(ctx context.Context, requestID string) *Replay
-	// DryRun has the firewall inspect a request without sending it. An error says why it cannot.
-	DryRun        func(FirewallRequest) (FirewallVerdict, error)
-	FirewallRules func() []FirewallRule // by their ids; the list belongs to the caller
-	Log           *slog.Logger
+	Groups  []api.Group // each has its own dependencies
+	Tenants TenantResolver
+
+	Token     conf.Secret
+	Operators Operators // nil: only the bootstrap token is accepted
+	Sessions  Sessions  // of the admin UI
+	TLS       bool      // other machines must use it
+	// Config returns the configuration, of which the section admin is read. Every request calls it, also probes.
+	Config func() *conf.Document
+
+	Store   *store.Store
+	Audit   api.Audit
+	Metrics io.WriterTo
+	Health  *telemetry.Health
+	// CatchUp makes logs, explanations and metrics include all requests that have ended. It may block briefly.
+	CatchUp func()
+	Log     *slog.Logger
 }
 
-// Gateway is the request pipeline. All methods are safe for concurrent use.
-type Gateway interface {
-	Routes() map[string]string      // the current ones: names with their paths
-	KeysUsed() map[string]time.Time // when each was last used on this node
-	FileBans() []*bans.Entry        // those of the current configuration
-	GeoIP(netip.Addr) (country, asn string)
-	// CheckExclusion reports an error when the firewall has no such rule, or no rule with the tag.
-	CheckExclusion(rule int, tag string) error
-	// CatchUp makes logs, explanations and metrics include all requests that have ended. It may block briefly.
-	CatchUp()
+// TenantResolver replaces the names of tenants in a call by their ids, before the handler reads them. It may block.
+type TenantResolver interface {
+	ResolveAddress(*api.Call) error // in the path and the query
+	ResolveBody(c *api.Call, body []byte) ([]byte, error)
 }
 
 // Server responds to the requests to the private listener. It is an http.Handler and safe for concurrent use.
 type Server struct {
 	deps     Deps
+	env      api.Env
 	token    [sha256.Size]byte
 	mux      *http.ServeMux
-	routes   map[string]Role // who may use them, by pattern; RoleNone: everybody
+	routes   map[string]api.Role // who may use them, by pattern; RoleNone: everybody
 	throttle *loginThrottle
 	refusals *loginThrottle // bounds the entries in the audit log about callers who are not signed in
-	live     liveFeed
 	failures atomic.Uint64
 
-	streaming  context.Context // for streams, which have no end of their own
 	endStreams context.CancelFunc
 }
 
@@ -95,61 +63,42 @@ type Server struct {
 func New(deps Deps) *Server {
 	s := &Server{
 		deps: deps, token: sha256.Sum256([]byte(deps.Token.Reveal())), mux: http.NewServeMux(),
-		throttle: newLoginThrottle(time.Now), refusals: newLoginThrottle(time.Now), routes: map[string]Role{},
+		throttle: newLoginThrottle(time.Now), refusals: newLoginThrottle(time.Now), routes: map[string]api.Role{},
 	}
-	s.streaming, s.endStreams = context.WithCancel(context.Background())
-	s.nodeRoutes()
-	s.operatorRoutes()
-	s.tenantRoutes()
-	s.securityRoutes()
-	s.trafficRoutes()
+	s.env = api.Env{
+		Document: api.AdminDocument, Store: deps.Store, Audit: deps.Audit, Log: deps.Log,
+		ResolveBody: deps.Tenants.ResolveBody, StillAuthorized: s.stillAuthorized,
+	}
+	s.env.Streaming, s.endStreams = context.WithCancel(context.Background())
+	s.addRoutes(s.route)
+	for _, group := range deps.Groups {
+		group.AddRoutes(s.route)
+	}
 	s.mux.HandleFunc("/", s.unrouted)
 	return s
 }
 
-// public, viewer, operator and admin add a route for everybody, or for operators with at least that role.
-// pattern is a pattern of http.ServeMux with a method.
-func (s *Server) public(pattern string, h handler)   { s.route(pattern, RoleNone, h) }
-func (s *Server) viewer(pattern string, h handler)   { s.route(pattern, RoleViewer, h) }
-func (s *Server) operator(pattern string, h handler) { s.route(pattern, RoleOperator, h) }
-func (s *Server) admin(pattern string, h handler)    { s.route(pattern, RoleAdmin, h) }
-
-func (s *Server) route(pattern string, needed Role, h handler) {
+func (s *Server) route(pattern string, needed api.Role, h api.Handler) {
 	s.routes[pattern] = needed
 	s.mux.Handle(pattern, s.serve(pattern, needed, h))
 }
 
-// plain turns a handler of net/http into one of this package.
-func plain(h http.HandlerFunc) handler {
-	return func(c *call) error {
-		h(c.w, c.r)
-		return nil
-	}
-}
-
 // ServeHTTP responds to one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	setSecurityHeaders(w.Header())
+	api.SetSecurityHeaders(w.Header())
 	switch {
 	case !isProbe(r.URL.Path) && !s.allowsHost(r.Host):
-		unknownHost("The admin listener does not respond to the name "+shorten(r.Host)+
-			": use the machine's address, or add the name to admin.hosts of the configuration.").write(w, r, "")
+		api.UnknownHost("The admin listener does not respond to the name "+api.Shorten(r.Host)+
+			": use the machine's address, or add the name to admin.hosts of the configuration.").Write(w, r, "")
 	case s.needsTLS(r):
-		tlsRequired("Other machines must call the admin listener with TLS: use https://"+shorten(r.Host)+".").
-			write(w, r, "")
+		api.TLSRequired("Other machines must call the admin listener with TLS: use https://"+api.Shorten(r.Host)+".").
+			Write(w, r, "")
 	case isProbe(r.URL.Path):
 		s.mux.ServeHTTP(w, r)
 	default:
-		s.deps.Gateway.CatchUp()
+		s.deps.CatchUp()
 		s.mux.ServeHTTP(w, r)
 	}
-}
-
-func setSecurityHeaders(h http.Header) {
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Cache-Control", "no-store")
-	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
-	h.Set("Referrer-Policy", "no-referrer")
 }
 
 // Collect emits the server's metrics. Pass it to [telemetry.Metrics.Collect].
@@ -159,35 +108,82 @@ func (s *Server) Collect(emit telemetry.Emit) {
 
 // unrouted responds to requests without a route.
 func (s *Server) unrouted(w http.ResponseWriter, r *http.Request) {
-	refuseUnrouted(w, r, s.mux, "The admin listener has no such path.")
-}
-
-// refuseUnrouted responds with 405 if mux has the path for other methods, and otherwise with 404 and the detail.
-func refuseUnrouted(w http.ResponseWriter, r *http.Request, mux *http.ServeMux, detail string) {
-	var allowed []string
-	for _, method := range methods {
-		other := &http.Request{Method: strings.ToUpper(method), URL: r.URL, Host: r.Host}
-		if _, pattern := mux.Handler(other); pattern != "/" {
-			allowed = append(allowed, other.Method)
-		}
-	}
-	if len(allowed) == 0 {
-		absent(detail).write(w, r, "")
-		return
-	}
-	w.Header().Set("Allow", strings.Join(allowed, ", "))
-	wrongMethod("The path exists, but not for this method; see the Allow header.").write(w, r, "")
-}
-
-// toPage sends a browser to the admin UI. A script gets an error that it can read.
-func toPage(w http.ResponseWriter, r *http.Request) {
-	if strings.Contains(r.Header.Get("Accept"), "text/html") {
-		http.Redirect(w, r, "/ui/", http.StatusFound)
-		return
-	}
-	absent("The admin UI is at /ui/, the API's reference at /api/v1/reference.").write(w, r, "")
+	api.RefuseUnrouted(w, r, s.mux, "The admin listener has no such path.")
 }
 
 // EndStreams ends streams that have no end of their own, such as a log that is followed. Pass it to
 // [http.Server.RegisterOnShutdown].
 func (s *Server) EndStreams() { s.endStreams() }
+
+// serve passes a request through login, check of the role, handler and audit log, in this order.
+func (s *Server) serve(pattern string, needed api.Role, h api.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		now := time.Now()
+		c := s.env.NewCall(w, r, pattern)
+		c.From = s.addressOf(r)
+		c.RequestID = r.Header.Get("X-Request-Id")
+		if !telemetry.ValidRequestID(c.RequestID) {
+			c.RequestID = telemetry.NewRequestID(now)
+		}
+		w.Header().Set("X-Request-Id", c.RequestID)
+		if api.Mutates(r.Method) {
+			c.Entry.Reason = c.Query("reason")
+		}
+		err := s.admit(c, needed)
+		if err == nil {
+			err = h(c)
+		}
+		if err != nil {
+			c.WriteError(err)
+		}
+		if c.By.Role != api.RoleNone && api.Mutates(r.Method) && !c.DryRun {
+			c.Record(now)
+		} else if api.Mutates(r.Method) {
+			s.auditRefusal(c, now, err)
+		}
+	})
+}
+
+func (s *Server) admit(c *api.Call, needed api.Role) error {
+	if needed == api.RoleNone {
+		return nil
+	}
+	if err := s.login(c); err != nil {
+		return err
+	}
+	if c.By.Role < needed {
+		return api.Forbidden(c.By, needed)
+	}
+	if !strings.HasPrefix(c.R.URL.Path, "/api/") { // profiles: their tools know the parameters
+		return nil
+	}
+	c.DryRun = api.Mutates(c.R.Method) && api.IsTrue(c.Query("dry_run"))
+	if err := c.CheckQuery(); err != nil {
+		return err
+	}
+	return s.deps.Tenants.ResolveAddress(c)
+}
+
+// auditRefusal records a call that was rejected before its operator was known, if it looks like an attack: a cross-site
+// change, or a sign-in with an invalid link, token or code. Anybody can cause these, so they are throttled by address.
+func (s *Server) auditRefusal(c *api.Call, now time.Time, err error) {
+	refused, ok := errors.AsType[*api.Error](err)
+	signIn := c.Pattern == "POST /api/v1/session" && api.HasStatus(err, http.StatusUnauthorized)
+	suspicious := ok && (signIn || refused.Word == "cross-origin")
+	if !suspicious || s.refusals.wait(c.From) > 0 {
+		return
+	}
+	s.refusals.failed(c.From)
+	c.By = api.Operator{Name: "unknown"}
+	c.Entry = store.Entry{Reason: "rejected: " + refused.Detail}
+	if signIn {
+		c.SetSubject("session", "")
+	} else {
+		page := cmp.Or(c.R.Header.Get("Origin"), "another site")
+		c.Entry.Reason = "rejected: it came from a page of " + api.Shorten(page)
+		if x := s.sessionOf(c.R); x != nil {
+			c.By = x.Operator
+		}
+	}
+	c.Record(now)
+}

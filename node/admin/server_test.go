@@ -6,22 +6,21 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"sluice/cluster/replicated"
 	"sluice/conf"
-	"sluice/internal/must"
 	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
-	"sluice/limiter"
+	"sluice/node/admin/api"
+	"sluice/node/admin/clusterapi"
+	"sluice/node/admin/configapi"
+	"sluice/node/admin/usageapi"
 	"sluice/telemetry"
 	"sluice/tenant/account"
 	"sluice/tenant/store"
@@ -36,45 +35,17 @@ func (t textWriter) WriteTo(w io.Writer) (int64, error) {
 	return int64(n), err
 }
 
-// newServer returns a server that refuses a reload while refused is true.
-func newServer(t *testing.T, refused *bool) (*Server, *telemetry.Health) {
-	t.Helper()
-	health := new(telemetry.Health)
-	log, book := slog.New(slog.DiscardHandler), newFakeBans()
-	shared, doc := NewShared(must.Get(replicated.Open(replicated.Options{})), log), new(conf.Document)
-	doc.Admin.Hosts, doc.Auth.APIKeys = []string{"example.com", "*.ops.example.org"}, &conf.APIKeys{Prefix: "slc"}
-	doc.Tiers = map[string]conf.Tier{
-		"standard": {Limit: conf.Limit{Requests: 1000, Per: conf.Period(time.Hour)}},
-		"premium":  {Limit: conf.Limit{Requests: 5000, Per: conf.Period(time.Hour)}},
-	}
-	return New(Deps{
-		Sessions: Sessions{Store: newSessionStore(t)}, Domains: waitingDomains{},
-		Token: token, InForce: func() *conf.Document { return doc }, Metrics: textWriter("sluice_x 1\n"), Health: health, Log: log,
-		Audit: new(journal), Cluster: oneNode{}, EndGeneration: oldGeneration{}.EndStreams, Operators: fakeOperators{}, Shared: shared, ActiveCaptures: shared.Captures.List, Live: noTraffic{}, Nodes: threeNodes, Tenancy: fewTenants{}, Routing: &oneRoute{shared.Drains}, Alerts: new(fakeAlerts), Bans: book.Registry, ClusterBans: book, LogFile: logFile, LogNodes: logNodes, Explain: explain, Replay: replay, Gateway: fakeGateway{}, Store: openStore(t, "sqlite://"+filepath.Join(t.TempDir(), "s.db")), DryRun: oneRule{}.DryRun, FirewallRules: oneRule{}.Rules,
-		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
-		Status: func() any {
-			return map[string]any{
-				"node": "gw-1", "build": map[string]string{"version": "1", "go": "go"}, "started": time.Now(), "uptime": "1s", "ready": true,
-				"config": map[string]any{"file": "f", "hash": "h", "last_reload_ok": true}, "listeners": map[string]string{}, "generation": 1,
-			}
-		},
-		Config: func() []byte { return []byte("node: {name: gw-1}\n") },
-		Reload: func(context.Context) (Reloaded, bool) {
-			if *refused {
-				return Reloaded{Hash: "old", Problems: conf.Problems{{Message: "wrong", Position: conf.Position{File: "f", Line: 3, Column: 5}}}}, false
-			}
-			return Reloaded{Hash: "new", Changed: true}, true
-		},
-	}), health
-}
-
 // waitingDomains admits every domain, and none of them gets its record.
 type waitingDomains struct{}
 
-func (waitingDomains) Admit(store.Domain) error              { return nil }
-func (waitingDomains) Status(store.Domain) string            { return "waiting_for_dns" }
-func (waitingDomains) Owns(string) bool                      { return false }
+func (waitingDomains) Admit(store.Domain) error { return nil }
+
+func (waitingDomains) Status(store.Domain) string { return "waiting_for_dns" }
+
+func (waitingDomains) Owns(string) bool { return false }
+
 func (waitingDomains) Recheck(context.Context, string) error { return nil }
+
 func (waitingDomains) Queue(int) store.DomainQueue {
 	return store.DomainQueue{Domains: map[string]int{}}
 }
@@ -121,34 +92,34 @@ func (j *journal) last(t *testing.T) store.Entry {
 // fakeOperators are operators whose tokens name their role.
 type fakeOperators struct{}
 
-func (fakeOperators) Operator(_ context.Context, token string) (Operator, error) {
+func (fakeOperators) Operator(_ context.Context, token string) (api.Operator, error) {
 	if token == "stale" {
-		return Operator{}, fmt.Errorf("test: %w", ErrStaleToken)
+		return api.Operator{}, fmt.Errorf("test: %w", ErrStaleToken)
 	}
 	if token == "early" {
-		return Operator{}, fmt.Errorf("test: %w", ErrNoKeys)
+		return api.Operator{}, fmt.Errorf("test: %w", ErrNoKeys)
 	}
 	role, ok := strings.CutPrefix(token, "oidc-")
 	if !ok {
-		return Operator{}, errors.New("no such token")
+		return api.Operator{}, errors.New("no such token")
 	}
-	return Operator{Name: "the " + role, Role: ParseRole(role), Method: MethodOIDC}, nil
+	return api.Operator{Name: "the " + role, Role: api.ParseRole(role), Method: api.MethodOIDC}, nil
 }
 
 type oneNode struct{}
 
-func (oneNode) Status() (ClusterStatus, error) {
-	return ClusterStatus{
-		Node: "gw-1", Address: "127.0.0.1:1", Members: []ClusterMember{}, Peers: []ClusterPeer{},
-		Gossip: GossipTraffic{BytesIn: 1, BytesOut: 2, LagMS: 0.5},
-		Limits: LimitsStatus{Authority: "home", Term: 1, Epoch: 1, Ready: true},
+func (oneNode) Status() (clusterapi.Status, error) {
+	return clusterapi.Status{
+		Node: "gw-1", Address: "127.0.0.1:1", Members: []clusterapi.Member{}, Peers: []clusterapi.Peer{},
+		Gossip: clusterapi.GossipTraffic{BytesIn: 1, BytesOut: 2, LagMS: 0.5},
+		Limits: clusterapi.LimitsStatus{Authority: "home", Term: 1, Epoch: 1, Ready: true},
 	}, nil
 }
 
-func (oneNode) Usage(_ context.Context, _, tier string) []Usage {
-	return []Usage{{
-		Policy: "tenant", Tier: tier, Scope: ScopeCluster, Limit: 10, Used: 3, Remaining: 7, Window: conf.Duration(time.Hour), Reset: time.Now().UTC(),
-		Nodes: []NodeUsage{{Node: "gw-1", Used: 3, Held: 2}},
+func (oneNode) Usage(_ context.Context, _, tier string) []usageapi.Usage {
+	return []usageapi.Usage{{
+		Policy: "tenant", Tier: tier, Scope: usageapi.ScopeCluster, Limit: 10, Used: 3, Remaining: 7, Window: conf.Duration(time.Hour), Reset: time.Now().UTC(),
+		Nodes: []usageapi.NodeUsage{{Node: "gw-1", Used: 3, Held: 2}},
 	}}
 }
 
@@ -164,29 +135,29 @@ func (oneNode) Period(_, _ string, t time.Time) (begins, ends time.Time) {
 	return conf.MonthFrom(17, t, time.UTC)
 }
 
-func (oneNode) Quota(_ context.Context, tenant, _, route string) (QuotaStatus, error) {
+func (oneNode) Quota(_ context.Context, tenant, _, route string) (clusterapi.QuotaStatus, error) {
 	if route == "gone" {
-		return QuotaStatus{}, errors.New("there is no route gone")
+		return clusterapi.QuotaStatus{}, errors.New("there is no route gone")
 	}
-	return QuotaStatus{
+	return clusterapi.QuotaStatus{
 		Tenant: tenant, Name: "tenant", Known: true, Authority: "home", Owner: "gw-1", Limit: 10, Used: 3, Leased: 2, Free: 5,
-		Nodes: []Allocation{{Node: "gw-1", Incarnation: "0a", Leased: 2, Used: 3}},
+		Nodes: []clusterapi.Allocation{{Node: "gw-1", Incarnation: "0a", Leased: 2, Used: 3}},
 	}, nil
 }
 
-func (oneNode) Keys(_ context.Context, change KeyChange) ([]GossipKeys, error) {
+func (oneNode) Keys(_ context.Context, change clusterapi.KeyChange) ([]clusterapi.GossipKeys, error) {
 	if change.Fingerprint == "gone" {
 		return nil, errors.New("no member has it")
 	}
-	return []GossipKeys{{Name: "gw-1", Primary: "ab", Keys: []string{"ab"}}}, nil
+	return []clusterapi.GossipKeys{{Name: "gw-1", Primary: "ab", Keys: []string{"ab"}}}, nil
 }
 
-func ask(t testing.TB, s *Server, method, path, authorization string) *httptest.ResponseRecorder {
+func ask(t testing.TB, s *fixture, method, path, authorization string) *httptest.ResponseRecorder {
 	t.Helper()
 	return send(t, s, method, path, authorization, "")
 }
 
-func send(t testing.TB, s *Server, method, path, authorization, body string) *httptest.ResponseRecorder {
+func send(t testing.TB, s *fixture, method, path, authorization, body string) *httptest.ResponseRecorder {
 	t.Helper()
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	if authorization != "" {
@@ -245,13 +216,13 @@ func TestReloadReportsItsResult(t *testing.T) {
 	var refused bool
 	s, _ := newServer(t, &refused)
 	w := ask(t, s, "POST", "/api/v1/config:reload", "Bearer "+token)
-	var got Reloaded
+	var got configapi.Reloaded
 	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != 200 || !got.Changed || got.Hash != "new" {
 		t.Errorf("%d %v %s", w.Code, err, w.Body)
 	}
 	refused = true
 	w = ask(t, s, "POST", "/api/v1/config:reload", "Bearer "+token)
-	got = Reloaded{}
+	got = configapi.Reloaded{}
 	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusUnprocessableEntity || got.Hash != "old" ||
 		len(got.Problems) != 1 || got.Problems[0].Error() != "f:3:5: wrong" {
 		t.Errorf("refused: %d %v %s", w.Code, err, w.Body)
@@ -272,7 +243,7 @@ func TestRolesLimitOperators(t *testing.T) {
 			continue // they take too long
 		}
 		path = strings.NewReplacer("{", "", "}", "").Replace(path)
-		for role := RoleNone; role <= RoleAdmin; role++ {
+		for role := api.RoleNone; role <= api.RoleAdmin; role++ {
 			w := ask(t, s, method, path, "Bearer oidc-"+role.String())
 			if forbidden := w.Code == http.StatusForbidden; forbidden != (role < needed) {
 				t.Errorf("%s as %s: %d %s", pattern, role, w.Code, w.Body)
@@ -356,7 +327,7 @@ func TestEveryMutatingCallIsAudited(t *testing.T) {
 	r.Header.Set("X-Request-ID", "0123456789abcdef")
 	w := do(t, s, r)
 	e := j.last(t)
-	if e.Operator != "the operator" || e.Role != "operator" || e.Method != MethodOIDC || e.Address != "192.0.2.7" ||
+	if e.Operator != "the operator" || e.Role != "operator" || e.Method != api.MethodOIDC || e.Address != "192.0.2.7" ||
 		e.Action != "POST /api/v1/config:reload" || e.Kind != "config" || e.ID != "new" || e.Status != 200 || !strings.Contains(string(e.After), `"changed":true`) {
 		t.Errorf("%+v", e)
 	}
@@ -400,7 +371,7 @@ func TestBodiesAreCheckedAgainstTheDocument(t *testing.T) {
 		{"use", `[]`, 422, `"pointer":"#"`},
 		{"use", `{"fingerprint":"ab","a/b~c":1}`, 422, `"pointer":"#/a~1b~0c"`},
 		{"install", `{"fingerprint":"ab"}`, 422, `"pointer":"#/secret"`},
-		{"install", `{"secret":"` + strings.Repeat("x", maxBody) + `"}`, 413, `/body-too-large`},
+		{"install", `{"secret":"` + strings.Repeat("x", api.MaxBody) + `"}`, 413, `/body-too-large`},
 	} {
 		w := send(t, s, "POST", "/api/v1/cluster/keys:"+c.path, "Bearer "+token, c.body)
 		if w.Code != c.status || !strings.Contains(strings.ReplaceAll(w.Body.String(), `\u0026`, "&"), c.want) {
@@ -461,7 +432,7 @@ func TestUnknownPathsAreProblems(t *testing.T) {
 
 func TestAReplacedProcessReloadsNothing(t *testing.T) {
 	s, _ := newServer(t, new(bool))
-	s.deps.Reload = func(context.Context) (Reloaded, bool) { return Reloaded{Replaced: true}, false }
+	s.config.Reload = func(context.Context) (configapi.Reloaded, bool) { return configapi.Reloaded{Replaced: true}, false }
 	w := send(t, s, "POST", "/api/v1/config:reload", asOperator, "")
 	if expect(t, w, 503); w.Header().Get("Retry-After") == "" {
 		t.Error("no Retry-After")

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/node/admin/api"
 	"sluice/tenant/login"
 	"sluice/tenant/login/session"
 )
@@ -28,7 +29,7 @@ const (
 
 // grant is the sealed content of an operator's session or link.
 type grant struct {
-	Operator Operator `json:"operator"`
+	Operator api.Operator `json:"operator"`
 	// Source says what vouched for the operator: the digest of the bootstrap token, or the provider's issuer.
 	Source []byte `json:"source"`
 	Logout string `json:"logout,omitempty"` // where to end the session at the provider
@@ -41,9 +42,10 @@ type operatorSession struct {
 	cookie string // its name
 }
 
-// sourceOf returns what vouches for such an operator now. Sessions and links end when that changes.
-func (s *Server) sourceOf(by Operator) []byte {
-	if by.Method == MethodToken {
+// sourceOf returns the current source of an operator's login: the digest of the bootstrap token, or the provider's
+// issuer. Sessions and links end when it changes.
+func (s *Server) sourceOf(by api.Operator) []byte {
+	if by.Method == api.MethodToken {
 		return s.token[:]
 	}
 	if p := s.deps.Sessions.Provider; p != nil {
@@ -89,73 +91,73 @@ func (s *Server) sessionOf(r *http.Request) *operatorSession {
 
 // beginGrant stores a session or link that lasts at most as long as the operator's token.
 func (s *Server) beginGrant(
-	c *call, kind string, g grant, idle, lasts time.Duration,
+	c *api.Call, kind string, g grant, idle, lasts time.Duration,
 ) (*operatorSession, string, error) {
 	by, until := g.Operator, time.Now().Add(lasts).Truncate(time.Second)
 	if !by.Expires.IsZero() && by.Expires.Before(until) {
 		until = by.Expires
 	}
 	g.Source = s.sourceOf(by)
-	x, text, err := s.deps.Sessions.Store.Begin(c.r.Context(), session.Record{
+	x, text, err := s.deps.Sessions.Store.Begin(c.R.Context(), session.Record{
 		App: kind, Subject: by.Name, Name: displayName(by), Role: by.Role.String(),
-		Address: c.from.String(), Agent: c.r.UserAgent(), Idle: idle, Until: until,
+		Address: c.From.String(), Agent: c.R.UserAgent(), Idle: idle, Until: until,
 	}, g)
 	if err != nil {
-		return nil, "", unauthenticated("The token has expired.")
+		return nil, "", api.Unauthenticated("The token has expired.")
 	}
 	return &operatorSession{Session: x, grant: g}, text, nil
 }
 
 // beginSession gives the browser a session in place of the one that it has.
-func (s *Server) beginSession(c *call, g grant) (*operatorSession, error) {
+func (s *Server) beginSession(c *api.Call, g grant) (*operatorSession, error) {
 	o := &s.deps.Sessions
 	x, text, err := s.beginGrant(c, session.Operators, g, cmp.Or(o.Idle, time.Hour), cmp.Or(o.MaxAge, defaultMaxAge))
 	if err != nil {
 		return nil, err
 	}
 	s.endSession(c)
-	c.setCookie(sessionCookie+session.SecretOf(text), text, time.Until(x.Record().Until))
+	setCookie(c, sessionCookie+session.SecretOf(text), text, time.Until(x.Record().Until))
 	return x, nil
 }
 
 // endSession ends the browser's session on every node, and returns it, or nil.
-func (s *Server) endSession(c *call) *operatorSession {
-	x := s.sessionOf(c.r)
+func (s *Server) endSession(c *api.Call) *operatorSession {
+	x := s.sessionOf(c.R)
 	if x != nil {
-		x.End(c.r.Context())
+		x.End(c.R.Context())
 		name, secure := strings.CutPrefix(x.cookie, login.SecurePrefix)
-		http.SetCookie(c.w, login.Cookie(name, "", secure, http.SameSiteStrictMode, 0))
+		http.SetCookie(c.W, login.Cookie(name, "", secure, http.SameSiteStrictMode, 0))
 	}
 	return x
 }
 
 // setCookie sets a cookie that scripts cannot read and other sites' pages do not send.
-func (c *call) setCookie(name, value string, age time.Duration) {
-	http.SetCookie(c.w, login.Cookie(name, value, origin(c.r).Scheme == "https", http.SameSiteStrictMode, age))
+func setCookie(c *api.Call, name, value string, age time.Duration) {
+	http.SetCookie(c.W, login.Cookie(name, value, origin(c.R).Scheme == "https", http.SameSiteStrictMode, age))
 }
 
 // resumeSession identifies the caller by the session's cookie.
 //
 // SameSite=Strict stops the cookie for other sites, but not for other ports of this host. So calls that change
 // something must come from a page of this listener.
-func (s *Server) resumeSession(c *call) error {
-	x := s.sessionOf(c.r)
-	if x == nil || x.Operator.Role == RoleNone {
-		return unauthenticated("An operator's bearer token, or a session of the admin UI, is required.")
+func (s *Server) resumeSession(c *api.Call) error {
+	x := s.sessionOf(c.R)
+	if x == nil || x.Operator.Role == api.RoleNone {
+		return api.Unauthenticated("An operator's bearer token, or a session of the admin UI, is required.")
 	}
-	if err := sameOrigin(c.r); err != nil {
+	if err := sameOrigin(c.R); err != nil {
 		return err
 	}
-	if c.r.Header.Get(idleHeader) != "true" {
+	if c.R.Header.Get(idleHeader) != "true" {
 		x.Touch(time.Now())
 	}
-	c.by, c.session = x.Operator, x
+	c.By, c.Session = x.Operator, x.Session
 	return nil
 }
 
 func sameOrigin(r *http.Request) error {
 	if new(http.CrossOriginProtection).Check(r) != nil {
-		return crossOrigin("A page of another origin made this call with the operator's session. " +
+		return api.CrossOrigin("A page of another origin made this call with the operator's session. " +
 			"A proxy in front of this listener must pass on the Host header.")
 	}
 	return nil

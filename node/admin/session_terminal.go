@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/internal/wait"
+	"sluice/node/admin/api"
 	"sluice/tenant/login/session"
 )
 
@@ -45,28 +46,28 @@ func approvalName(typed string) (name string, ok bool) {
 
 // approval is the sealed content of a link for a command line. It is no [grant], so it signs in no browser.
 type approval struct {
-	For Operator `json:"for"`
+	For api.Operator `json:"for"`
 }
 
 // approveTerminal lets the command line with a code act as the caller, at most as long as the caller's session could.
-func (s *Server) approveTerminal(c *call, body struct{ Code string }) error {
-	if c.session == nil {
-		return conflict("Only a session of the admin UI can approve a code, not a token.")
+func (s *Server) approveTerminal(c *api.Call, body struct{ Code string }) error {
+	if c.Session == nil {
+		return api.Conflict("Only a session of the admin UI can approve a code, not a token.")
 	}
 	name, ok := approvalName(body.Code)
 	if !ok {
-		return badMember("#/code", "A code has twelve letters and digits, such as 7K2M-Q9XD-41BT.")
+		return api.BadMember("#/code", "A code has twelve letters and digits, such as 7K2M-Q9XD-41BT.")
 	}
-	c.setSubject("session", "")
-	by := c.by
-	by.Expires = c.session.Record().Until
-	ctx := c.r.Context()
+	c.SetSubject("session", "")
+	by := c.By
+	by.Expires = c.Session.Record().Until
+	ctx := c.R.Context()
 	link, err := s.deps.Sessions.Store.BeginNamed(ctx, name, session.Record{
 		App: session.Links, Subject: by.Name, Name: displayName(by), Role: by.Role.String(),
-		Address: c.from.String(), Until: time.Now().Add(approvalTime),
+		Address: c.From.String(), Until: time.Now().Add(approvalTime),
 	}, approval{by})
 	if err != nil {
-		return badMember("#/code", "This code has been used. Run sluice auth login for a new one.")
+		return api.BadMember("#/code", "This code has been used. Run sluice auth login for a new one.")
 	}
 	for link.Record().Live(time.Now()) {
 		if err := wait.Sleep(ctx, 100*time.Millisecond); err != nil {
@@ -74,19 +75,19 @@ func (s *Server) approveTerminal(c *call, body struct{ Code string }) error {
 		}
 	}
 	if !link.Record().Ended {
-		return badMember("#/code", "No terminal waits with this code. Correct it, or run sluice auth login again.")
+		return api.BadMember("#/code", "No terminal waits with this code. Correct it, or run sluice auth login again.")
 	}
-	return c.noContent()
+	return c.NoContent()
 }
 
 // signInTerminal gives the first who knows the secret of an approved code a session, at whichever node.
-func (s *Server) signInTerminal(c *call, body struct{ Secret string }) error {
-	o, ctx := &s.deps.Sessions, c.r.Context()
+func (s *Server) signInTerminal(c *api.Call, body struct{ Secret string }) error {
+	o, ctx := &s.deps.Sessions, c.R.Context()
 	name, _ := approvalName(TerminalCode(body.Secret))
 	link := o.Store.Find(ctx, session.Links, name, time.Now())
 	var approved approval
 	if link == nil || !link.Read(link.Record(), &approved) || !link.TryLock(ctx, 1, session.NewHolder()) {
-		return c.noContent()
+		return c.NoContent()
 	}
 	link.End(ctx)
 	lasts := cmp.Or(o.MaxAge, defaultMaxAge)
@@ -94,9 +95,9 @@ func (s *Server) signInTerminal(c *call, body struct{ Secret string }) error {
 	if err != nil {
 		return err
 	}
-	c.by = approved.For
-	c.setSubject("session", "")
-	return c.respond(http.StatusCreated, map[string]string{"token": terminalPrefix + text})
+	c.By = approved.For
+	c.SetSubject("session", "")
+	return c.Respond(http.StatusCreated, map[string]string{"token": terminalPrefix + text})
 }
 
 // terminalSession returns the valid session that the bearer token of a command line stands for, or nil.
@@ -109,10 +110,10 @@ func (s *Server) terminalSession(r *http.Request, token string) *operatorSession
 }
 
 // operatorOfTerminal returns the operator of a command line's token. Nothing that this token begins outlasts it.
-func (s *Server) operatorOfTerminal(r *http.Request, token string) (Operator, error) {
+func (s *Server) operatorOfTerminal(r *http.Request, token string) (api.Operator, error) {
 	x := s.terminalSession(r, token)
 	if x == nil {
-		return Operator{}, ErrStaleToken
+		return api.Operator{}, ErrStaleToken
 	}
 	by := x.Operator
 	by.Expires = x.Record().Until
@@ -120,11 +121,11 @@ func (s *Server) operatorOfTerminal(r *http.Request, token string) (Operator, er
 }
 
 // endTerminalSession ends the session of a command line on every node, and returns it, or nil.
-func (s *Server) endTerminalSession(c *call) *operatorSession {
-	_, token, _ := strings.Cut(c.r.Header.Get("Authorization"), " ")
-	x := s.terminalSession(c.r, token)
+func (s *Server) endTerminalSession(c *api.Call) *operatorSession {
+	_, token, _ := strings.Cut(c.R.Header.Get("Authorization"), " ")
+	x := s.terminalSession(c.R, token)
 	if x != nil {
-		x.End(c.r.Context())
+		x.End(c.R.Context())
 	}
 	return x
 }

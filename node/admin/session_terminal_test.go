@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sluice/node/admin/api"
 )
 
 const terminalSecret = "0123456789ABCDEFGHIJKLMNOP"
@@ -73,7 +75,7 @@ func TestATerminalActsAsItsOperatorUntilItsSessionEnds(t *testing.T) {
 		first, second := signedInTerminal(t, b, terminalSecret), signedInTerminal(t, b, terminalSecret+"2")
 		expect(t, terminal.call("GET", "/api/v1/status", "", first...), 200)
 		expect(t, terminal.call("POST", "/api/v1/config:reload", "", first...), 403)
-		if e := s.deps.Audit.(*journal).last(t); e.Operator != who.Operator.Name || e.Method != MethodOIDC {
+		if e := s.deps.Audit.(*journal).last(t); e.Operator != who.Operator.Name || e.Method != api.MethodOIDC {
 			t.Errorf("in the audit log: %+v, want %s", e, who.Operator.Name)
 		}
 

@@ -14,11 +14,13 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/node/admin/api"
+	"sluice/node/admin/sessionapi"
 	"sluice/tenant/login/oidc"
 	"sluice/tenant/login/session"
 )
 
-func newSessionStore(t *testing.T) *session.Store {
+func newSessionStore(t testing.TB) *session.Store {
 	store, err := session.New(session.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -30,12 +32,12 @@ func newSessionStore(t *testing.T) *session.Store {
 // browser is a browser with its cookies, on a page of the listener.
 type browser struct {
 	t       *testing.T
-	s       *Server
+	s       *fixture
 	origin  string
 	cookies map[string]*http.Cookie
 }
 
-func newBrowser(t *testing.T, s *Server) *browser {
+func newBrowser(t *testing.T, s *fixture) *browser {
 	return &browser{t: t, s: s, origin: "http://127.0.0.1:9090", cookies: map[string]*http.Cookie{}}
 }
 
@@ -43,7 +45,7 @@ func (b *browser) call(method, path, body string, headers ...string) *httptest.R
 	b.t.Helper()
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Host = "127.0.0.1:9090"
-	if mutates(method) {
+	if api.Mutates(method) {
 		r.Header.Set("Origin", b.origin)
 		r.Header.Set("Sec-Fetch-Site", "same-origin")
 	}
@@ -91,7 +93,7 @@ func TestASessionHasTheRightsOfItsToken(t *testing.T) {
 	}
 	expect(t, b.call("GET", "/api/v1/status", ""), 200)
 	expect(t, b.call("POST", "/api/v1/config:reload", ""), 200)
-	if e := s.deps.Audit.(*journal).last(t); e.Operator != "bootstrap" || e.Method != MethodToken {
+	if e := s.deps.Audit.(*journal).last(t); e.Operator != "bootstrap" || e.Method != api.MethodToken {
 		t.Errorf("in the audit: %+v", e)
 	}
 
@@ -162,15 +164,15 @@ func endsWhenIdleAndOld(t *testing.T) {
 func TestASessionEndsWithWhatVouchedForIt(t *testing.T) {
 	one, _ := newServer(t, new(bool))
 	one.deps.Sessions.Provider = provider{}
-	other := func(bootstrap conf.Secret, change func(*Sessions)) *Server {
+	other := func(bootstrap conf.Secret, change func(*Sessions)) *fixture {
 		deps := one.deps
 		deps.Token = bootstrap
 		change(&deps.Sessions)
-		return New(deps)
+		return listenerWith(deps)
 	}
 	for _, c := range []struct {
 		what      string
-		other     *Server
+		other     *fixture
 		byToken   int
 		byAccount int
 	}{
@@ -194,7 +196,7 @@ func TestASessionEndsWithWhatVouchedForIt(t *testing.T) {
 }
 
 // makeLink returns the body that signs in with a new link.
-func makeLink(t *testing.T, s *Server, bearer, body string) string {
+func makeLink(t *testing.T, s *fixture, bearer, body string) string {
 	t.Helper()
 	w := send(t, s, "POST", "/api/v1/session:link", "Bearer "+bearer, body)
 	expect(t, w, 201)
@@ -230,8 +232,8 @@ func TestALinkSignsInOnce(t *testing.T) {
 // shortTokens accepts every token, for two minutes.
 type shortTokens struct{}
 
-func (shortTokens) Operator(context.Context, string) (Operator, error) {
-	return Operator{Name: "ci", Role: RoleAdmin, Method: MethodOIDC, Expires: time.Now().Add(2 * time.Minute)}, nil
+func (shortTokens) Operator(context.Context, string) (api.Operator, error) {
+	return api.Operator{Name: "ci", Role: api.RoleAdmin, Method: api.MethodOIDC, Expires: time.Now().Add(2 * time.Minute)}, nil
 }
 
 func TestNoSessionOutlivesItsToken(t *testing.T) {
@@ -275,9 +277,9 @@ func TestOperatorsSeeAndEndSessions(t *testing.T) {
 	expect(t, chief.call("POST", "/api/v1/session", `{"token":"`+token+`"}`), 200)
 	expect(t, viewer.call("POST", "/api/v1/session", `{"token":"oidc-viewer"}`), 200)
 	link := makeLink(t, s, "oidc-viewer", `{}`)
-	listed := func(path string, want int) []BrowserSession {
+	listed := func(path string, want int) []sessionapi.BrowserSession {
 		t.Helper()
-		var got list[BrowserSession]
+		var got api.List[sessionapi.BrowserSession]
 		w := chief.call("GET", "/api/v1/"+path, "")
 		if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || len(got.Items) != want {
 			t.Fatalf("%s: %v %s, want %d sessions", path, err, w.Body, want)
@@ -322,16 +324,16 @@ func (p provider) Authorize(_ context.Context, a *oidc.Request) (string, error) 
 	return "https://id.example/authorize?" + url.Values{"state": {a.State}, "redirect_uri": {a.Redirect}}.Encode(), nil
 }
 
-func (provider) Redeem(_ context.Context, a *oidc.Request, code string) (Operator, string, error) {
+func (provider) Redeem(_ context.Context, a *oidc.Request, code string) (api.Operator, string, error) {
 	switch {
 	case a.Verifier == "" || a.Nonce == "":
-		return Operator{}, "", errors.New("the login is not complete")
+		return api.Operator{}, "", errors.New("the login is not complete")
 	case code == "stranger":
-		return Operator{Name: "u2", Display: "bob@example.com", Method: MethodOIDC}, "https://id.example/logout?u2", nil
+		return api.Operator{Name: "u2", Display: "bob@example.com", Method: api.MethodOIDC}, "https://id.example/logout?u2", nil
 	case code != "good":
-		return Operator{}, "", errors.New("the identity provider refuses to give a token")
+		return api.Operator{}, "", errors.New("the identity provider refuses to give a token")
 	}
-	return Operator{Name: "u1", Display: "ada@example.com", Role: RoleOperator, Method: MethodOIDC}, "https://id.example/logout?u1", nil
+	return api.Operator{Name: "u1", Display: "ada@example.com", Role: api.RoleOperator, Method: api.MethodOIDC}, "https://id.example/logout?u1", nil
 }
 
 func TestTheProvidersLogInBeginsASession(t *testing.T) {
@@ -339,10 +341,10 @@ func TestTheProvidersLogInBeginsASession(t *testing.T) {
 	deps := plain.deps
 	expect(t, newBrowser(t, plain).call("POST", "/api/v1/session:authorize", ""), 409)
 	deps.Sessions.Provider = provider{down: true}
-	expect(t, newBrowser(t, New(deps)).call("POST", "/api/v1/session:authorize", ""), 503)
+	expect(t, newBrowser(t, listenerWith(deps)).call("POST", "/api/v1/session:authorize", ""), 503)
 
 	deps.Sessions.Provider = provider{}
-	s := New(deps)
+	s := listenerWith(deps)
 	b := newBrowser(t, s)
 	b.origin = "https://sluice.example.com" // behind a proxy that terminates TLS
 	begin := func() (state string) {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/long"
+	"sluice/node/admin/api"
+	"sluice/node/admin/tenantref"
 )
 
 func TestByNameWorksWhereverATenantIsAskedFor(t *testing.T) {
@@ -35,7 +37,7 @@ func TestByNameWorksWhereverATenantIsAskedFor(t *testing.T) {
 			{"GET", "audit?kind=tenant&id=NAME", ""},
 		} {
 			path := "/api/v1/" + strings.ReplaceAll(c.path, "NAME", escaped)
-			header := "Prefer: " + PreferNames
+			header := "Prefer: " + tenantref.PreferNames
 			if !strings.HasPrefix(c.path, "audit") {
 				header = "Prefer: none"
 				path += map[bool]string{false: "?", true: "&"}[strings.Contains(path, "?")] + "by_name=true"
@@ -63,15 +65,15 @@ func TestAValidIDIsThatID(t *testing.T) {
 		// Another tenant has this name.
 		{"PATCH", "tenants/initrode", notes, "", 201, `"id": "initrode"`, isAName},
 		{"PUT", "tenants/initrode", notes, "", 201, `"id": "initrode"`, isAName},
-		{"PATCH", "tenants/initrode?create=true", notes, PreferStrict, 201, `"id": "initrode"`, ""},
-		{"PATCH", "tenants/initrode", notes, PreferStrict, 409, "--create", ""},
+		{"PATCH", "tenants/initrode?create=true", notes, tenantref.PreferStrict, 201, `"id": "initrode"`, ""},
+		{"PATCH", "tenants/initrode", notes, tenantref.PreferStrict, 409, "--create", ""},
 		{"DELETE", "tenants/initrode", "", "", 404, isAName, isAName},
 		{"POST", "keys", `{"tenant": "initrode", "name": "x"}`, "", 201, `"tenant": "initrode"`, isAName},
 		{"POST", "allowances", `{"target": "tenant=initrode", "for": "1h", "reason": "x"}`, "", 201, "tenant=initrode", isAName},
 		{"POST", "bans", `{"target": "path=/x", "except": ["tenant=initrode"], "for": "1h", "reason": "x"}`, "", 201, "tenant=initrode", isAName},
 		{"GET", "tenants/initrode/usage", "", "", 200, `"tenant": "initrode"`, isAName},
-		{"GET", "tenants/initrode/usage", "", PreferNames, 200, `"tenant": "org_Gx3n"`, chosen},
-		{"PATCH", "tenants/initrode", notes, PreferNames, 201, `"id": "initrode"`, isAName},
+		{"GET", "tenants/initrode/usage", "", tenantref.PreferNames, 200, `"tenant": "org_Gx3n"`, chosen},
+		{"PATCH", "tenants/initrode", notes, tenantref.PreferNames, 201, `"id": "initrode"`, isAName},
 		{"POST", "tenants/initrode/suspend", reason, "", 201, `"id": "org_Gx3n"`, chosen},
 		{"POST", "tenants/initrode/suspend?create=true", reason, "", 201, `"id": "initrode"`, ""},
 		{"POST", "bans", `{"target": "tenant=initrode", "for": "1h", "reason": "x"}`, "", 201, "tenant=org_Gx3n", chosen},
@@ -88,15 +90,15 @@ func TestAValidIDIsThatID(t *testing.T) {
 		{"POST", "tenants/Init%20rodee/suspend", reason, "", 404, "did you mean", ""},
 
 		// An unknown id is a new tenant.
-		{"POST", "tenants/umbrella/suspend", reason, PreferStrict, 201, "umbrella", ""},
+		{"POST", "tenants/umbrella/suspend", reason, tenantref.PreferStrict, 201, "umbrella", ""},
 		{"POST", "bypasses", `{"tenant": "umbrella", "for": "1h", "reason": "x"}`, "", 201, "umbrella", ""},
 		{"POST", "sessions:end", `{"tenant": "umbrella"}`, "", 200, "ended", ""},
 		{"GET", "tenants/umbrella/usage", "", "", 200, `"unknown": "There is no tenant`, ""},
 		{"PATCH", "tenants/customer-18", notes, "", 201, "customer-18", ""},
 		{"PATCH", "tenants/team-b", notes, "", 201, "team-b", ""},
-		{"PATCH", "tenants/gamna", notes, PreferStrict, 201, "gamna", ""}, // another node knows it
+		{"PATCH", "tenants/gamna", notes, tenantref.PreferStrict, 201, "gamna", ""}, // another node knows it
 		{"PATCH", "tenants/ACME", notes, "", 201, "ACME", "resembles the tenant acme"},
-		{"PATCH", "tenants/amce", notes, PreferStrict, 409, "resembles the tenant acme", ""},
+		{"PATCH", "tenants/amce", notes, tenantref.PreferStrict, 409, "resembles the tenant acme", ""},
 		{"POST", "keys", `{"tenant": "intirode", "name": "x"}`, "", 201, "intirode", "resembles the tenant org_Gx3n"},
 		{"GET", "keys?tenant=intirode", "", "", 200, "[]", "resembles the tenant org_Gx3n"},
 	} {
@@ -106,7 +108,7 @@ func TestAValidIDIsThatID(t *testing.T) {
 		if w.Code != c.status || !strings.Contains(w.Body.String(), c.says) {
 			t.Errorf("%s %s: got %d, want %d with %s: %s", c.method, c.path, w.Code, c.status, c.says, w.Body)
 		}
-		if got := w.Header().Get(WarningHeader); (got == "") != (c.warns == "") || !strings.Contains(got, c.warns) {
+		if got := w.Header().Get(api.WarningHeader); (got == "") != (c.warns == "") || !strings.Contains(got, c.warns) {
 			t.Errorf("%s %s: the warning is %q, want %q", c.method, c.path, got, c.warns)
 		}
 	}
@@ -126,7 +128,7 @@ func TestOnAMonthlyTierARaiseNeverLowersAndAnHourlyLimitWarns(t *testing.T) {
 		{"PUT", "zeta", `{"tier": "premium", "limit": {"requests": 7}}`, `"requests": 7`, ""},
 	} {
 		w := with(t, s, c.method, "/api/v1/tenants/"+c.path, asAdmin, c.body)
-		warning := w.Header().Get(WarningHeader)
+		warning := w.Header().Get(api.WarningHeader)
 		if !strings.Contains(w.Body.String(), c.says) || (warning == "") != (c.warns == "") || !strings.Contains(warning, c.warns) {
 			t.Errorf("%s: got the warning %q, want %q and %s: %s", c.body, warning, c.warns, c.says, w.Body)
 		}
@@ -147,7 +149,7 @@ func TestAClientHasOneTenant(t *testing.T) {
 func TestASettingThatHasBecomeWrongDoesNotPreventASuspension(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	expect(t, with(t, s, "PATCH", "/api/v1/tenants/acme", asAdmin, `{"tier": "premium"}`), 201)
-	delete(s.deps.InForce().Tiers, "premium")
+	delete(s.doc.Tiers, "premium")
 	body := expect(t, with(t, s, "POST", "/api/v1/tenants/acme/suspend", asAdmin, `{"reason": "unpaid"}`), 200)
 	if !strings.Contains(body, "premium") {
 		t.Errorf("the tier is lost: %s", body)

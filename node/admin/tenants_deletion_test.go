@@ -3,6 +3,8 @@ package admin
 import (
 	"strings"
 	"testing"
+
+	"sluice/node/admin/api"
 )
 
 func TestADeletionNamesTheExceptionsThatStay(t *testing.T) {
@@ -16,7 +18,7 @@ func TestADeletionNamesTheExceptionsThatStay(t *testing.T) {
 	}
 	w := ask(t, s, "DELETE", "/api/v1/tenants/acme", asAdmin)
 	expect(t, w, 204)
-	got := strings.Join(w.Header()[WarningHeader], " ")
+	got := strings.Join(w.Header()[api.WarningHeader], " ")
 	if !strings.Contains(got, "lab-acme") || !strings.Contains(got, "tenant=acme") || strings.Contains(got, "globex") {
 		t.Errorf("the warnings are %q", got)
 	}

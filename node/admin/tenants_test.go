@@ -10,11 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"sluice/node/admin/api"
 	"sluice/tenant/store"
 )
 
 // All faults of a body are returned at once: wrong types, unknown names, and what a patch leaves incomplete.
-func allFaultsOfATenantAreReturned(t *testing.T, s *Server) {
+func allFaultsOfATenantAreReturned(t *testing.T, s *fixture) {
 	for _, c := range []struct{ method, path, body, want string }{
 		{"PATCH", "/api/v1/tenants/some", `{"tier":"nosuch","limit":{"requests":-1}}`, "#/limit/requests #/tier"},
 		{"PATCH", "/api/v1/tenants/some", `{"routes":{"a/b":{"requests":5}},"limit":{"per":"1h"}}`, "#/limit/requests #/routes/a~1b"},
@@ -29,7 +30,7 @@ func allFaultsOfATenantAreReturned(t *testing.T, s *Server) {
 	}
 }
 
-func tenantsAreChangedByRevision(t *testing.T, s *Server) {
+func tenantsAreChangedByRevision(t *testing.T, s *fixture) {
 	w := send(t, s, "PUT", "/api/v1/tenants/acme", asOperator, `{"name":"Acme","tier":"premium"}`)
 	expect(t, w, 201)
 	tag := w.Header().Get("ETag")
@@ -104,7 +105,7 @@ func TestTenantsAreSuspendedAndRaised(t *testing.T) {
 }
 
 // Names that look like code are plain data. Names that no credential can have are refused.
-func namesOfTenantsAreData(t *testing.T, s *Server) {
+func namesOfTenantsAreData(t *testing.T, s *fixture) {
 	for _, id := range []string{"a'--", "%", "_", "org_1|x", "a/b", "..", "$1", "A=B&c=d"} {
 		path := "/api/v1/tenants/" + strings.ReplaceAll(url.PathEscape(id), "..", "%2E%2E")
 		expect(t, send(t, s, "PUT", path, asOperator, `{"name":"'; DROP TABLE objects; -- Zoë \u2028 🚀"}`), 201)
@@ -119,7 +120,7 @@ func namesOfTenantsAreData(t *testing.T, s *Server) {
 	}
 }
 
-func listsOfTenantsArePaged(t *testing.T, s *Server) {
+func listsOfTenantsArePaged(t *testing.T, s *fixture) {
 	for i := range 25 {
 		tier := []string{"standard", "premium"}[i%2]
 		expect(t, send(t, s, "PUT", fmt.Sprintf("/api/v1/tenants/t-%02d", i*7%25), asOperator, fmt.Sprintf(`{"tier":%q,"name":"Name %d"}`, tier, i)), 201)
@@ -160,7 +161,7 @@ func listsOfTenantsArePaged(t *testing.T, s *Server) {
 }
 
 // When many operators change one tenant at once, none overwrites another's change unnoticed.
-func operatorsAtOnceDoNotUndoEachOther(t *testing.T, s *Server) {
+func operatorsAtOnceDoNotUndoEachOther(t *testing.T, s *fixture) {
 	expect(t, send(t, s, "PUT", "/api/v1/tenants/acme", asOperator, `{"notes":"0"}`), 201)
 	var all sync.WaitGroup
 	var mu sync.Mutex
@@ -198,7 +199,7 @@ func operatorsAtOnceDoNotUndoEachOther(t *testing.T, s *Server) {
 }
 
 // A repeated deletion does nothing, whatever was changed in between.
-func deletionsAreMadeOnce(t *testing.T, s *Server) {
+func deletionsAreMadeOnce(t *testing.T, s *fixture) {
 	const path = "/api/v1/tenants/acme"
 	tag := func(w *httptest.ResponseRecorder, status int) string {
 		t.Helper()
@@ -242,8 +243,8 @@ func deletionsAreMadeOnce(t *testing.T, s *Server) {
 	}
 }
 
-func pagesAreAsLargeAsAskedFor(t *testing.T, s *Server) {
-	const many = maxPage + 3
+func pagesAreAsLargeAsAskedFor(t *testing.T, s *fixture) {
+	const many = api.MaxPage + 3
 	desk := s.deps.Store
 	for i := range many {
 		if _, err := desk.Put(t.Context(), store.Entry{Time: time.Now()}, store.NoRevision, store.KindTenant, fmt.Sprintf("t-%04d", i), json.RawMessage(`{"name":"Zoë"}`)); err != nil {
@@ -262,10 +263,10 @@ func pagesAreAsLargeAsAskedFor(t *testing.T, s *Server) {
 		}
 		return len(page.Items)
 	}
-	if n := read("limit=1000"); n != maxPage || page.Next == "" {
+	if n := read("limit=1000"); n != api.MaxPage || page.Next == "" {
 		t.Errorf("a page has %d, next %q", n, page.Next)
 	}
-	if n := read("limit=1000&after=" + page.Next); n != many-maxPage || page.Next != "" {
+	if n := read("limit=1000&after=" + page.Next); n != many-api.MaxPage || page.Next != "" {
 		t.Errorf("the page after it has %d, next %q", n, page.Next)
 	}
 	if n := read("limit=2&sort=-updated&q=ZO%C3%AB"); n != 2 || page.Items[0].ID != fmt.Sprintf("t-%04d", many-1) {

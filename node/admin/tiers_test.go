@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func tiersAreSeededByTheFile(t *testing.T, s *Server) {
+func tiersAreSeededByTheFile(t *testing.T, s *fixture) {
 	if got := expect(t, ask(t, s, "GET", "/api/v1/tiers", asViewer), 200); strings.Count(got, `"source": "file"`) != 2 {
 		t.Error(got)
 	}
@@ -31,7 +31,7 @@ func tiersAreSeededByTheFile(t *testing.T, s *Server) {
 	expect(t, ask(t, s, "DELETE", "/api/v1/tiers/gold", asAdmin), 204)
 }
 
-func limitsAreCountedByTheCalendar(t *testing.T, s *Server) {
+func limitsAreCountedByTheCalendar(t *testing.T, s *fixture) {
 	const plan = `{"requests":10000,"per":"month","time_zone":"Europe/Berlin"}`
 	expect(t, send(t, s, "PUT", "/api/v1/tiers/plan", asAdmin, plan), 201)
 	got := expect(t, ask(t, s, "GET", "/api/v1/tiers/plan", asViewer), 200)

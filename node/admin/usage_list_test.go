@@ -10,7 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/must"
+	"sluice/node/admin/liveapi"
+	"sluice/node/admin/tenantref"
+	"sluice/node/admin/usageapi"
 	"sluice/telemetry/series"
+	"sluice/tenant/store"
 )
 
 // fewTenants are some tenants, one with a name that browsers and spreadsheets could interpret.
@@ -18,8 +23,8 @@ type fewTenants struct{}
 
 var seenAt = time.Date(2027, 1, 15, 8, 0, 0, 0, time.UTC)
 
-func (fewTenants) Uses(context.Context) (*TenantUsages, error) {
-	return &TenantUsages{At: seenAt, Nodes: []string{"gw-1"}, Missing: []string{"gw-2"}, Tenants: []TenantUsage{
+func (fewTenants) Uses(context.Context) (*usageapi.TenantUsages, error) {
+	return &usageapi.TenantUsages{At: seenAt, Nodes: []string{"gw-1"}, Missing: []string{"gw-2"}, Tenants: []usageapi.TenantUsage{
 		{
 			Tenant: "acme", Name: "<b>Acme</b>", Configured: true, Tier: "gold",
 			Limit: 100, Per: "1h", Used: 90, UsedRatio: .9, Refused: 3, LastSeen: seenAt,
@@ -36,8 +41,8 @@ func (fewTenants) Uses(context.Context) (*TenantUsages, error) {
 	}}, nil
 }
 
-func (f fewTenants) Known() []KnownTenant {
-	return []KnownTenant{
+func (f fewTenants) Known() []tenantref.KnownTenant {
+	return []tenantref.KnownTenant{
 		{ID: "acme", Name: "<b>Acme</b>"}, {ID: "beta"}, {ID: "gamma"}, {ID: "zeta"},
 		{ID: "org_Gx3n", TokenName: "initrode"}, {ID: "org_7Yq1", TokenName: "twin"}, {ID: "org_8Zr2", TokenName: "twin"},
 		{ID: "globex"}, {ID: "office"}, {ID: "customer-17"}, {ID: "team-a"},
@@ -45,21 +50,21 @@ func (f fewTenants) Known() []KnownTenant {
 }
 
 func (f fewTenants) KnownHere(id string) bool {
-	return slices.ContainsFunc(f.Known(), func(t KnownTenant) bool { return t.ID == id })
+	return slices.ContainsFunc(f.Known(), func(t tenantref.KnownTenant) bool { return t.ID == id })
 }
 
 func (fewTenants) KnownInCluster(_ context.Context, id string) bool { return id == "gamna" }
 
-func (fewTenants) Facts(string, string) TenantFacts {
-	return TenantFacts{Tier: "standard", TierSource: "default"}
+func (fewTenants) Facts(string, string) tenantref.Facts {
+	return tenantref.Facts{Tier: "standard", TierSource: "default"}
 }
 
-func (fewTenants) History(_ context.Context, tenant string, _ time.Duration, byNode bool) TenantHistory {
+func (fewTenants) History(_ context.Context, tenant string, _ time.Duration, byNode bool) liveapi.TenantHistory {
 	p := new(series.Point)
 	p.Classes[series.Class2xx], p.Classes[series.Class5xx], p.Limited = 7, 1, 2
 	name := map[bool]string{true: "gw-1", false: "/items/*"}[byNode]
-	steps := LiveHistory{Starts: []int64{seenAt.Unix()}, Points: []*series.Point{p}}
-	h := TenantHistory{Series: map[string]LiveHistory{name: steps}, Nodes: []string{"gw-1"}}
+	steps := liveapi.History{Starts: []int64{seenAt.Unix()}, Points: []*series.Point{p}}
+	h := liveapi.TenantHistory{Series: map[string]liveapi.History{name: steps}, Nodes: []string{"gw-1"}}
 	if tenant == "nobody" {
 		h.Series = nil
 	}
@@ -67,12 +72,12 @@ func (fewTenants) History(_ context.Context, tenant string, _ time.Duration, byN
 }
 
 // usesOf returns the tenants of a page, in its order, with the page's cursor and total.
-func usesOf(t *testing.T, s *Server, query string) (tenants, next string, total int) {
+func usesOf(t *testing.T, s *fixture, query string) (tenants, next string, total int) {
 	t.Helper()
 	w := ask(t, s, "GET", "/api/v1/usage"+query, "Bearer oidc-viewer")
 	var got struct {
 		Total int
-		Items []TenantUsage
+		Items []usageapi.TenantUsage
 		Next  string
 	}
 	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != 200 {
@@ -154,14 +159,15 @@ func TestATenantHasAHistory(t *testing.T) {
 
 // BenchmarkUses measures a page of 100,000 tenants when the list is in memory.
 func BenchmarkUses(b *testing.B) {
-	all := &TenantUsages{Tenants: make([]TenantUsage, 100_000)}
+	all := &usageapi.TenantUsages{Tenants: make([]usageapi.TenantUsage, 100_000)}
 	for i := range all.Tenants {
-		all.Tenants[i] = TenantUsage{
+		all.Tenants[i] = usageapi.TenantUsage{
 			Tenant: fmt.Sprintf("tenant-%06d", i), Name: "Company of the year",
 			UsedRatio: float64(i*7919%100_000) / 100_000,
 		}
 	}
-	s := New(Deps{Token: token, Gateway: fakeGateway{}, Tenancy: fixed{all: all}})
+	s := newFixture(b, must.Get(store.Open(store.Options{})))
+	s.usage.Uses = func(context.Context) (*usageapi.TenantUsages, error) { return all, nil }
 	for _, query := range []string{"?sort=-used_ratio", "?sort=-used_ratio&above=0.8", "?q=99999", "?q=nobody"} {
 		b.Run(query, func(b *testing.B) {
 			for b.Loop() {
@@ -175,10 +181,3 @@ func BenchmarkUses(b *testing.B) {
 		})
 	}
 }
-
-type fixed struct {
-	fewTenants
-	all *TenantUsages
-}
-
-func (f fixed) Uses(context.Context) (*TenantUsages, error) { return f.all, nil }

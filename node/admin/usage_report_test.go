@@ -26,7 +26,7 @@ func TestUsageReportsKeepToTheDocument(t *testing.T) {
 	get("", http.StatusConflict, "usage.mode")
 
 	var failure error
-	s.deps.Usage = func(_ context.Context, given url.Values) (*usage.Report, error) {
+	s.usage.Reports = func(_ context.Context, given url.Values) (*usage.Report, error) {
 		q, err := usage.ParseQuery(given, time.UTC, time.Now())
 		if err != nil {
 			return nil, err

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/node/admin/logapi"
+	"sluice/node/admin/usageapi"
 )
 
 func TestAQuotaIsBrokenDownByTheLogsOfAllNodes(t *testing.T) {
@@ -31,7 +34,7 @@ func TestAQuotaIsBrokenDownByTheLogsOfAllNodes(t *testing.T) {
 			`","status":401,"tenant":"acme","tier":"premium","auth":"jwt","route":"/a"}` + "\n" +
 			line(0, "acme", "k1", "/a", "refuse", 1),
 	}
-	nodes := []LogNode{loggedNode("gone", "")}
+	nodes := []logapi.Node{loggedNode("gone", "")}
 	for i, text := range logs {
 		file := filepath.Join(dir, fmt.Sprint(i))
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -40,11 +43,11 @@ func TestAQuotaIsBrokenDownByTheLogsOfAllNodes(t *testing.T) {
 		nodes = append(nodes, loggedNode(fmt.Sprint("gw-", i), file))
 	}
 	s, _ := newServer(t, new(bool))
-	s.deps.LogNodes = func() []LogNode { return nodes }
+	s.logNodes = func() []logapi.Node { return nodes }
 	w := ask(t, s, http.MethodGet, "/api/v1/tenants/acme/usage?by=key,route", "Bearer oidc-viewer")
 	var got struct {
-		Items []Usage
-		UsageParts
+		Items []usageapi.Usage
+		logapi.UsageParts
 	}
 	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusOK {
 		t.Fatalf("%d %v %s", w.Code, err, w.Body)

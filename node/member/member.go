@@ -18,7 +18,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/task"
 	"sluice/limiter"
-	"sluice/node/admin"
+	"sluice/node/admin/clusterapi"
 	"sluice/node/upgrade"
 	"sluice/telemetry"
 	"sluice/waf/detector"
@@ -265,8 +265,8 @@ func (g *Membership) Members() []cluster.Member {
 	return nil
 }
 
-// Keys lists or changes the gossip keys of all members. It implements admin.Cluster.
-func (g *Membership) Keys(ctx context.Context, change admin.KeyChange) ([]admin.GossipKeys, error) {
+// Keys lists or changes the gossip keys of all members. It implements clusterapi.Cluster.
+func (g *Membership) Keys(ctx context.Context, change clusterapi.KeyChange) ([]clusterapi.GossipKeys, error) {
 	n := g.Current()
 	switch {
 	case g.conf == nil:
@@ -286,9 +286,9 @@ func (g *Membership) Keys(ctx context.Context, change admin.KeyChange) ([]admin.
 	case "remove":
 		list, err = n.RemoveKey(ctx, change.Fingerprint)
 	}
-	out := make([]admin.GossipKeys, len(list))
+	out := make([]clusterapi.GossipKeys, len(list))
 	for i, k := range list {
-		out[i] = admin.GossipKeys{Name: k.Name, Primary: k.Primary, Keys: k.Keys}
+		out[i] = clusterapi.GossipKeys{Name: k.Name, Primary: k.Primary, Keys: k.Keys}
 		if k.Err != nil {
 			out[i].Error = k.Err.Error()
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 // Record writes an operator's action to the log and, if there is a database, to the audit log there. It implements
-// [admin.Audit].
+// [api.Audit].
 func (p *Policies) Record(ctx context.Context, e store.Entry) {
 	logCall(p.o.Log, &e)
 	if err := p.Store.Record(ctx, e); isUnexpected(err) {

@@ -12,7 +12,7 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/internal/must"
 	"sluice/internal/wait"
-	"sluice/node/admin"
+	"sluice/node/admin/tenantapi"
 	"sluice/telemetry"
 	"sluice/tenant/store"
 	"sluice/waf/bans"
@@ -39,7 +39,7 @@ type mirroredVersion struct {
 
 // mirroredKinds are the kinds of entries that are copied to the database.
 var mirroredKinds = []string{
-	bans.Banned.StoreKind(), bans.Detected.StoreKind(), bans.Allowed.StoreKind(), admin.BypassKind,
+	bans.Banned.StoreKind(), bans.Detected.StoreKind(), bans.Allowed.StoreKind(), tenantapi.BypassKind,
 }
 
 // mirroredEntry is the body of an entry's object. Value is for people and their queries, and absent when

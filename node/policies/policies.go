@@ -14,7 +14,8 @@ import (
 	"sluice/conf"
 	"sluice/internal/clock"
 	"sluice/internal/wait"
-	"sluice/node/admin"
+	"sluice/node/admin/api"
+	"sluice/node/admin/tenantapi"
 	"sluice/proxy"
 	"sluice/proxy/quota"
 	"sluice/telemetry"
@@ -56,7 +57,7 @@ type Options struct {
 	Clock      clock.Clock
 	Gateway    *proxy.Gateway
 	Replicated *replicated.Store
-	Bypasses   admin.Temporary[admin.Bypass]
+	Bypasses   api.Temporary[tenantapi.Bypass]
 	Health     *telemetry.Health
 	Metrics    *telemetry.Metrics
 	Log        *slog.Logger
@@ -224,7 +225,7 @@ func (p *Policies) announce(by store.Entry, objects []store.Object) {
 }
 
 // useBypasses applies the bypasses that operators have started on any node to the gateway.
-func (p *Policies) useBypasses(all []admin.Bypass) {
+func (p *Policies) useBypasses(all []tenantapi.Bypass) {
 	var list []quota.Bypass
 	for _, b := range all {
 		list = append(list, quota.Bypass{Tenant: b.Tenant, Route: b.Route, Until: b.Until})

@@ -11,13 +11,13 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/must"
-	"sluice/node/admin"
+	"sluice/node/admin/configapi"
 	"sluice/tenant/store"
 )
 
 // fileEntry returns the audit entry for a changed configuration file: which sections changed, or why it was
 // refused.
-func fileEntry(path, node string, was, now *conf.Document, result *admin.Reloaded) store.Entry {
+func fileEntry(path, node string, was, now *conf.Document, result *configapi.Reloaded) store.Entry {
 	e := store.Entry{
 		Time: time.Now(), Operator: "configuration file", Method: "file", Address: node,
 		Action: "reload", Kind: "configuration", ID: path, Status: http.StatusOK,

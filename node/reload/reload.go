@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/node/admin"
+	"sluice/node/admin/clusterapi"
+	"sluice/node/admin/configapi"
 	"sluice/node/reload/filewatch"
 	"sluice/telemetry"
 	"sluice/tenant/store"
@@ -121,7 +122,7 @@ func (r *Reloader) emptied() string {
 }
 
 // Reload applies the file on disk. It returns false when the file was refused.
-func (r *Reloader) Reload(ctx context.Context) (admin.Reloaded, bool) {
+func (r *Reloader) Reload(ctx context.Context) (configapi.Reloaded, bool) {
 	was := r.InForce()
 	result, ok := r.reload()
 	now := r.InForce()
@@ -134,13 +135,13 @@ func (r *Reloader) Reload(ctx context.Context) (admin.Reloaded, bool) {
 	return result, ok
 }
 
-func (r *Reloader) reload() (admin.Reloaded, bool) {
+func (r *Reloader) reload() (configapi.Reloaded, bool) {
 	r.paused.Lock()
 	defer r.paused.Unlock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.replaced {
-		return admin.Reloaded{Replaced: true}, false
+		return configapi.Reloaded{Replaced: true}, false
 	}
 	doc, problems, unusable := r.load()
 	if unusable != nil {
@@ -148,7 +149,7 @@ func (r *Reloader) reload() (admin.Reloaded, bool) {
 	}
 	if problems.Err() == nil && doc.Same(r.inForce) {
 		r.inForce, r.refusal = doc, nil // the settings may be in other files now
-		return admin.Reloaded{Hash: doc.Hash(), Problems: problems}, true
+		return configapi.Reloaded{Hash: doc.Hash(), Problems: problems}, true
 	}
 	if problems.Err() == nil {
 		problems = append(problems, r.o.Apply(doc)...)
@@ -157,7 +158,7 @@ func (r *Reloader) reload() (admin.Reloaded, bool) {
 	if err := problems.Err(); err != nil {
 		r.refusal, r.refusedAt = err, time.Now()
 		r.o.Log.Error("configuration refused; the one in force stays", telemetry.KeyFile, r.o.File, telemetry.KeyError, err)
-		return admin.Reloaded{Hash: r.inForce.Hash(), Problems: problems}, false
+		return configapi.Reloaded{Hash: r.inForce.Hash(), Problems: problems}, false
 	}
 	r.inForce = doc
 	r.refusal = nil
@@ -166,7 +167,7 @@ func (r *Reloader) reload() (admin.Reloaded, bool) {
 	for _, p := range problems {
 		r.o.Log.Warn("configuration warning", telemetry.KeyPath, p.Path, "warning", p.Error())
 	}
-	return admin.Reloaded{Hash: doc.Hash(), Changed: true, Problems: problems}, true
+	return configapi.Reloaded{Hash: doc.Hash(), Changed: true, Problems: problems}, true
 }
 
 // InForce returns the configuration in force.
@@ -191,10 +192,10 @@ func (r *Reloader) Trouble() error {
 }
 
 // State returns the state of the configuration, for operators and other nodes.
-func (r *Reloader) State() *admin.NodeConfig {
+func (r *Reloader) State() *clusterapi.NodeConfig {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := &admin.NodeConfig{Hash: r.inForce.Hash(), Since: r.appliedAt.UTC().Truncate(time.Second)}
+	c := &clusterapi.NodeConfig{Hash: r.inForce.Hash(), Since: r.appliedAt.UTC().Truncate(time.Second)}
 	if r.refusal != nil {
 		c.Refused = true
 		c.Error = r.refusal.Error()

@@ -11,6 +11,7 @@ import (
 
 	"sluice/conf"
 	"sluice/node/admin"
+	"sluice/node/admin/api"
 	"sluice/tenant/auth"
 	"sluice/tenant/login"
 	"sluice/tenant/login/oidc"
@@ -67,19 +68,19 @@ func (o *Operators) Run(ctx context.Context) error {
 }
 
 // Operator implements [admin.Operators].
-func (o *Operators) Operator(_ context.Context, token string) (admin.Operator, error) {
+func (o *Operators) Operator(_ context.Context, token string) (api.Operator, error) {
 	id, err := o.verifier.Verify(token, time.Now())
 	switch {
 	case err != nil && auth.Reason(err) == auth.ReasonExpired:
-		return admin.Operator{}, fmt.Errorf("%w: %w", admin.ErrStaleToken, err)
+		return api.Operator{}, fmt.Errorf("%w: %w", admin.ErrStaleToken, err)
 	case err != nil && auth.Reason(err) == auth.ReasonKeysUnavailable:
-		return admin.Operator{}, fmt.Errorf("%w: %w", admin.ErrNoKeys, err)
+		return api.Operator{}, fmt.Errorf("%w: %w", admin.ErrNoKeys, err)
 	case err != nil:
-		return admin.Operator{}, err
+		return api.Operator{}, err
 	}
 	claims := auth.UnverifiedClaims(token)
 	if login.FromLogin(claims) {
-		return admin.Operator{}, errors.New("the ID token of a browser's log-in is no bearer token")
+		return api.Operator{}, errors.New("the ID token of a browser's log-in is no bearer token")
 	}
 	by := o.operator(id, claims)
 	by.Expires = id.Expires
@@ -87,13 +88,13 @@ func (o *Operators) Operator(_ context.Context, token string) (admin.Operator, e
 }
 
 // operator returns the operator to whom a verified token belongs.
-func (o *Operators) operator(id *auth.Identity, claims map[string]any) admin.Operator {
-	by := admin.Operator{Name: id.Subject, Method: admin.MethodOIDC}
+func (o *Operators) operator(id *auth.Identity, claims map[string]any) api.Operator {
+	by := api.Operator{Name: id.Subject, Method: api.MethodOIDC}
 	if name, _ := claims[o.conf.NameClaim].(string); name != "" {
 		by.Name = name
 	}
 	for _, word := range id.Permissions {
-		by.Role = max(by.Role, admin.ParseRole(strings.TrimPrefix(word, "sluice:")))
+		by.Role = max(by.Role, api.ParseRole(strings.TrimPrefix(word, "sluice:")))
 	}
 	return by
 }

@@ -10,6 +10,7 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/issuer/issuertest"
 	"sluice/node/admin"
+	"sluice/node/admin/api"
 	"sluice/tenant/auth"
 )
 
@@ -36,14 +37,14 @@ func TestOperatorsOfAnIdentityProvider(t *testing.T) {
 	s := start(t, &conf.AdminOIDC{Issuer: idp.URL(), ClientID: "sluice-admin", RolesClaim: conf.OneOrMore{"https://acme.example/roles"}})
 	for what, c := range map[string]struct {
 		claims issuer.Claims
-		want   admin.Role
+		want   api.Role
 		err    error // the expected error; nil with want 0: any
 	}{
-		"an admin":                  {issuer.Claims{Subject: "auth0|ann", Extra: map[string]any{"https://acme.example/roles": []string{"viewer", "admin"}}}, admin.RoleAdmin, nil},
-		"a viewer by permission":    {issuer.Claims{Extra: map[string]any{"https://acme.example/roles": "sluice:viewer"}}, admin.RoleViewer, nil},
-		"an operator with a tenant": {issuer.Claims{Tenant: "acme", Extra: map[string]any{"https://acme.example/roles": []string{"operator"}}}, admin.RoleOperator, nil},
-		"somebody without a role":   {issuer.Claims{Permissions: []string{"admin"}}, admin.RoleNone, nil},
-		"a token that has expired":  {issuer.Claims{TTL: -time.Hour, Extra: map[string]any{"https://acme.example/roles": "admin"}}, admin.RoleNone, admin.ErrStaleToken},
+		"an admin":                  {issuer.Claims{Subject: "auth0|ann", Extra: map[string]any{"https://acme.example/roles": []string{"viewer", "admin"}}}, api.RoleAdmin, nil},
+		"a viewer by permission":    {issuer.Claims{Extra: map[string]any{"https://acme.example/roles": "sluice:viewer"}}, api.RoleViewer, nil},
+		"an operator with a tenant": {issuer.Claims{Tenant: "acme", Extra: map[string]any{"https://acme.example/roles": []string{"operator"}}}, api.RoleOperator, nil},
+		"somebody without a role":   {issuer.Claims{Permissions: []string{"admin"}}, api.RoleNone, nil},
+		"a token that has expired":  {issuer.Claims{TTL: -time.Hour, Extra: map[string]any{"https://acme.example/roles": "admin"}}, api.RoleNone, admin.ErrStaleToken},
 	} {
 		token, err := idp.Token(c.claims)
 		if err != nil {
@@ -53,7 +54,7 @@ func TestOperatorsOfAnIdentityProvider(t *testing.T) {
 		if by.Role != c.want || !errors.Is(err, c.err) {
 			t.Errorf("%s: %+v %v", what, by, err)
 		}
-		if what == "an admin" && (by.Name != "auth0|ann" || by.Method != admin.MethodOIDC) {
+		if what == "an admin" && (by.Name != "auth0|ann" || by.Method != api.MethodOIDC) {
 			t.Errorf("%+v", by)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"sluice/node/admin"
+	"sluice/node/admin/api"
 	"sluice/tenant/auth"
 	"sluice/tenant/login/oidc"
 )
@@ -17,14 +17,14 @@ import (
 func (o *Operators) Issuer() string { return o.conf.Issuer }
 
 // Redeem implements [admin.Provider].
-func (o *Operators) Redeem(ctx context.Context, r *oidc.Request, code string) (admin.Operator, string, error) {
+func (o *Operators) Redeem(ctx context.Context, r *oidc.Request, code string) (api.Operator, string, error) {
 	tokens, err := o.Provider.Redeem(ctx, r, code)
 	if err != nil {
-		return admin.Operator{}, "", err
+		return api.Operator{}, "", err
 	}
 	id, err := o.idTokens.Identify(tokens.ID)
 	if err != nil {
-		return admin.Operator{}, "", err
+		return api.Operator{}, "", err
 	}
 	claims := auth.UnverifiedClaims(tokens.ID)
 	by := o.operator(id, claims)

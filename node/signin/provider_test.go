@@ -12,7 +12,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/issuer"
 	"sluice/internal/issuer/issuertest"
-	"sluice/node/admin"
+	"sluice/node/admin/api"
 	"sluice/tenant/auth"
 	"sluice/tenant/login"
 	"sluice/tenant/login/oidc"
@@ -22,7 +22,7 @@ var nonce = new(login.Attempt).Request("key", "").Nonce
 
 // logIn logs in at a provider as a browser does. tokens, unless nil, returns the response of the token
 // endpoint in place of the issuer's.
-func logIn(t *testing.T, o conf.AdminOIDC, clients []string, tokens func(i *issuer.Issuer, nonce string) map[string]string) (admin.Operator, error) {
+func logIn(t *testing.T, o conf.AdminOIDC, clients []string, tokens func(i *issuer.Issuer, nonce string) map[string]string) (api.Operator, error) {
 	t.Helper()
 	server := httptest.NewUnstartedServer(nil)
 	o.Issuer = "http://" + server.Listener.Addr().String() + "/"
@@ -117,21 +117,21 @@ func TestTheLogInFindsTheOperatorsRole(t *testing.T) {
 		o       conf.AdminOIDC
 		clients []string
 		tokens  func(*issuer.Issuer, string) map[string]string
-		want    admin.Operator
+		want    api.Operator
 	}{
-		{"the demo's issuer", conf.AdminOIDC{}, nil, nil, admin.Operator{Name: "demo|otto", Display: "otto@sluice.example", Role: admin.RoleOperator}},
+		{"the demo's issuer", conf.AdminOIDC{}, nil, nil, api.Operator{Name: "demo|otto", Display: "otto@sluice.example", Role: api.RoleOperator}},
 		{"Keycloak", conf.AdminOIDC{RolesClaim: conf.OneOrMore{"realm_access.roles"}, NameClaim: "preferred_username"}, nil, keycloak,
-			admin.Operator{Name: "ada", Display: "ada@acme.example", Role: admin.RoleOperator}},
+			api.Operator{Name: "ada", Display: "ada@acme.example", Role: api.RoleOperator}},
 		{"Auth0", conf.AdminOIDC{Audience: "https://sluice.acme.example", ClientSecret: "x"}, nil, auth0("https://sluice.acme.example"),
-			admin.Operator{Name: "f81d4fae", Display: "ada@acme.example", Role: admin.RoleAdmin}},
+			api.Operator{Name: "f81d4fae", Display: "ada@acme.example", Role: api.RoleAdmin}},
 		{"a client's permission of the same name", conf.AdminOIDC{}, []string{"https://api.acme.example"}, auth0("https://api.acme.example"),
-			admin.Operator{Name: "f81d4fae", Display: "ada@acme.example", Role: admin.RoleNone}},
+			api.Operator{Name: "f81d4fae", Display: "ada@acme.example", Role: api.RoleNone}},
 		{"an access token that nobody can read", conf.AdminOIDC{RolesClaim: conf.OneOrMore{"groups"}, NameClaim: "email"}, nil, opaque,
-			admin.Operator{Name: "ada@acme.example", Display: "ada@acme.example", Role: admin.RoleViewer}},
+			api.Operator{Name: "ada@acme.example", Display: "ada@acme.example", Role: api.RoleViewer}},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			t.Parallel()
-			c.o.ClientID, c.want.Method = "sluice-ui", admin.MethodOIDC
+			c.o.ClientID, c.want.Method = "sluice-ui", api.MethodOIDC
 			if by, err := logIn(t, c.o, c.clients, c.tokens); err != nil || by != c.want {
 				t.Errorf("%+v %v, want %+v", by, err, c.want)
 			}

@@ -16,7 +16,7 @@ import (
 	"github.com/cloudflare/tableflip"
 
 	"sluice/internal/wait"
-	"sluice/node/admin"
+	"sluice/node/admin/configapi"
 	"sluice/telemetry"
 )
 
@@ -278,11 +278,11 @@ func (c *Chain) AwaitPredecessor(ctx context.Context) {
 func (c *Chain) PredecessorDrains() bool { return c.wire != nil && !c.predecessorEnded.Load() }
 
 // EndStreams implements admin.Generations.
-func (c *Chain) EndStreams(generation int) (admin.Drained, bool, error) {
+func (c *Chain) EndStreams(generation int) (configapi.Drained, bool, error) {
 	if !c.PredecessorDrains() || generation != c.predecessor.Generation {
-		return admin.Drained{}, false, nil
+		return configapi.Drained{}, false, nil
 	}
-	d := admin.Drained{Generation: generation, PID: c.predecessor.PID, Streams: c.PredecessorStreams()}
+	d := configapi.Drained{Generation: generation, PID: c.predecessor.PID, Streams: c.PredecessorStreams()}
 	if err := c.wire.send(msgEnd, nil); err != nil && c.PredecessorDrains() {
 		return d, true, fmt.Errorf("process %d cannot be reached: %w", d.PID, err)
 	}

@@ -9,13 +9,13 @@ import (
 
 	"sluice/internal/decimal"
 	"sluice/internal/wait"
-	"sluice/node/admin"
+	"sluice/node/admin/usageapi"
 	"sluice/telemetry"
 	"sluice/tenant/account"
 	"sluice/tenant/store"
 )
 
-// Credits implements admin.Cluster.
+// Credits implements [usageapi.Group.Credits].
 func (v *Cluster) Credits(ctx context.Context, tenant string, credits []store.Credit) account.Uses {
 	ctx, cancel := context.WithTimeout(ctx, quotaTimeout)
 	defer cancel()
@@ -29,7 +29,7 @@ func (v *Cluster) Credits(ctx context.Context, tenant string, credits []store.Cr
 			u := v.usage(ctx, b)
 			list[i] = account.Use{
 				Left: decimal.Float(u.Remaining, u.Decimals), Limit: b.Of, Routes: b.Routes,
-				Exact: u.Scope == admin.ScopeCluster || !v.d.Limits.Shared(),
+				Exact: u.Scope == usageapi.ScopeCluster || !v.d.Limits.Shared(),
 				Held:  held || v.d.Limits.HasHolds(b.Key),
 			}
 			return nil

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"sluice/cluster/query"
-	"sluice/node/admin"
+	"sluice/node/admin/api"
+	"sluice/node/admin/banapi"
 	"sluice/waf/bans"
 )
 
@@ -39,8 +40,8 @@ type banRequest struct {
 }
 
 type banResponse struct {
-	InForce  bool            `json:"in_force"`
-	Suspects []admin.Suspect `json:"suspects,omitempty"`
+	InForce  bool             `json:"in_force"`
+	Suspects []banapi.Suspect `json:"suspects,omitempty"`
 }
 
 // nodeSuspects is how many suspects one node returns, at most.
@@ -53,7 +54,7 @@ func (n *BanNodes) local(_ context.Context, q *banRequest) *banResponse {
 	}
 	if q.Suspects {
 		for _, s := range n.d.Detector.Suspects(time.Now(), nodeSuspects) {
-			a.Suspects = append(a.Suspects, admin.Suspect{
+			a.Suspects = append(a.Suspects, banapi.Suspect{
 				Target: s.Target.String(), Kind: s.Target.Kind, Rule: s.Rule.String(), What: s.What,
 				Count: math.Round(s.Count), Limit: s.Limit, Seen: s.Seen.UTC(),
 				Banned: n.d.Bans.Find(bans.Detected, s.Target) != nil || n.d.Bans.Find(bans.Banned, s.Target) != nil,
@@ -64,9 +65,9 @@ func (n *BanNodes) local(_ context.Context, q *banRequest) *banResponse {
 }
 
 // NodesWith returns the nodes on which a target is on a list.
-func (n *BanNodes) NodesWith(ctx context.Context, l bans.List, t bans.Target) admin.BanNodes {
+func (n *BanNodes) NodesWith(ctx context.Context, l bans.List, t bans.Target) banapi.Nodes {
 	responses, missing := n.topic.Ask(ctx, &banRequest{List: l, Target: &t})
-	b := admin.BanNodes{Nodes: []string{}, Waiting: []string{}, Missing: admin.NotNil(missing)}
+	b := banapi.Nodes{Nodes: []string{}, Waiting: []string{}, Missing: api.NotNil(missing)}
 	for name, a := range responses {
 		if a.InForce {
 			b.Nodes = append(b.Nodes, name)
@@ -80,7 +81,7 @@ func (n *BanNodes) NodesWith(ctx context.Context, l bans.List, t bans.Target) ad
 }
 
 // Suspects returns the suspects of all detectors, and the nodes that did not respond.
-func (n *BanNodes) Suspects(ctx context.Context) (items []admin.Suspect, missing []string) {
+func (n *BanNodes) Suspects(ctx context.Context) (items []banapi.Suspect, missing []string) {
 	responses, missing := n.topic.Ask(ctx, &banRequest{Suspects: true})
 	for _, a := range responses {
 		items = append(items, a.Suspects...)

@@ -14,7 +14,9 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/limiter"
-	"sluice/node/admin"
+	"sluice/node/admin/api"
+	"sluice/node/admin/clusterapi"
+	"sluice/node/admin/configapi"
 	"sluice/node/member"
 	"sluice/proxy"
 	"sluice/proxy/upstream"
@@ -26,7 +28,7 @@ import (
 	"sluice/waf/detector"
 )
 
-// Cluster returns information about the cluster to operators. It implements admin.Cluster.
+// Cluster returns information about the cluster to operators. It implements clusterapi.Cluster.
 type Cluster struct {
 	*member.Membership
 	d     *Deps
@@ -42,7 +44,7 @@ type Deps struct {
 	Store      *store.Store
 	Replicated *replicated.Store
 	Upstreams  *upstream.Registry
-	Drains     admin.Temporary[admin.Drain]
+	Drains     api.Temporary[configapi.Drain]
 	LastSeen   *lastseen.Tenants
 	Traffic    *Traffic
 	Bans       *bans.Registry
@@ -63,10 +65,10 @@ func NewCluster(d *Deps) *Cluster {
 	return v
 }
 
-// Status implements admin.Cluster.
-func (v *Cluster) Status() (admin.ClusterStatus, error) {
-	s := admin.ClusterStatus{Node: v.d.Config.Node.Name, Limits: v.limits()}
-	s.Members, s.Peers = []admin.ClusterMember{}, []admin.ClusterPeer{}
+// Status implements clusterapi.Cluster.
+func (v *Cluster) Status() (clusterapi.Status, error) {
+	s := clusterapi.Status{Node: v.d.Config.Node.Name, Limits: v.limits()}
+	s.Members, s.Peers = []clusterapi.Member{}, []clusterapi.Peer{}
 	n := v.Current()
 	switch {
 	case n != nil:
@@ -79,34 +81,37 @@ func (v *Cluster) Status() (admin.ClusterStatus, error) {
 	return s, nil
 }
 
-func (v *Cluster) fill(s *admin.ClusterStatus, n *cluster.Node) {
+func (v *Cluster) fill(s *clusterapi.Status, n *cluster.Node) {
 	stats := n.Stats()
 	s.Node = n.Name()
 	s.Address = n.Addr().String()
 	s.Dropped = stats.Dropped
 	s.Replicated = stats.Replicated.Live
 	s.ReplicatedAlias = s.Replicated
-	s.Gossip = admin.GossipTraffic{BytesIn: stats.BytesIn, BytesOut: stats.BytesOut, LagMS: milliseconds(stats.Lag)}
+	s.Gossip = clusterapi.GossipTraffic{
+		BytesIn: stats.BytesIn, BytesOut: stats.BytesOut, LagMS: milliseconds(stats.Lag),
+	}
 	for _, m := range n.Members() {
-		s.Members = append(s.Members, admin.ClusterMember{
+		s.Members = append(s.Members, clusterapi.Member{
 			Name: m.Name, Address: m.Address.String(), State: m.State.String(), Self: m.Self, Since: m.Since,
 			Version: m.Version, Generation: m.Generation,
 		})
 	}
 	for _, p := range stats.Peers {
-		s.Peers = append(s.Peers, admin.ClusterPeer{Name: p.Name, SkewMS: milliseconds(p.Skew), RTTMS: milliseconds(p.RTT)})
+		s.Peers = append(s.Peers,
+			clusterapi.Peer{Name: p.Name, SkewMS: milliseconds(p.Skew), RTTMS: milliseconds(p.RTT)})
 	}
 }
 
-func (v *Cluster) limits() admin.LimitsStatus {
+func (v *Cluster) limits() clusterapi.LimitsStatus {
 	c := v.d.Limits.Stats().Cluster
-	s := admin.LimitsStatus{
+	s := clusterapi.LimitsStatus{
 		Authority: c.Authority, Term: c.TermID, Ready: c.Ready, Fenced: c.Fenced, Keys: c.Keys, Tables: c.Tables,
 		Takes: c.Takes, Reports: c.Reports, Recalls: c.Recalls, Reclaims: c.Reclaimed,
 		Epoch: c.TermID, TablesAlias: c.Tables,
 	}
 	if r := v.d.Config.Redis; r != nil {
-		s.Redis = &admin.RedisStatus{
+		s.Redis = &clusterapi.RedisStatus{
 			Up: c.RedisUp, Addresses: r.Addresses, LatencyMS: milliseconds(c.RedisLatency), Errors: c.RedisFails,
 		}
 		if err := RedisTrouble(c); err != nil {

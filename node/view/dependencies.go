@@ -6,14 +6,14 @@ import (
 	"slices"
 	"time"
 
-	"sluice/node/admin"
+	"sluice/node/admin/clusterapi"
 	"sluice/telemetry/alert"
 )
 
-// Dependencies implements [admin.Cluster]. It uses the signals that the nodes report for alerts.
-func (v *Cluster) Dependencies(ctx context.Context) admin.Dependencies {
+// Dependencies implements [clusterapi.Cluster]. It uses the signals that the nodes report for alerts.
+func (v *Cluster) Dependencies(ctx context.Context) clusterapi.Dependencies {
 	now := time.Now().UTC().Truncate(time.Second)
-	d := admin.Dependencies{Certificates: []admin.Certificate{}, Disks: []admin.Disk{}}
+	d := clusterapi.Dependencies{Certificates: []clusterapi.Certificate{}, Disks: []clusterapi.Disk{}}
 	ends := map[string]time.Time{}
 	responses, _, _ := v.d.Traffic.Ask(ctx, &TrafficRequest{Signals: true}, true)
 	for _, a := range responses {
@@ -21,12 +21,12 @@ func (v *Cluster) Dependencies(ctx context.Context) admin.Dependencies {
 			switch s.Kind {
 			case alert.RedisDown:
 				if d.Redis == nil {
-					d.Redis = new(admin.Dependency)
+					d.Redis = new(clusterapi.Dependency)
 				}
 				d.Redis.Without += int(s.Value)
 			case alert.StoreDown:
 				if d.Database == nil {
-					d.Database = &admin.Dependency{Engine: s.Labels["engine"]}
+					d.Database = &clusterapi.Dependency{Engine: s.Labels["engine"]}
 				}
 				d.Database.Without += int(s.Value)
 			case alert.Certificate:
@@ -35,17 +35,18 @@ func (v *Cluster) Dependencies(ctx context.Context) admin.Dependencies {
 					ends[name] = end
 				}
 			case alert.Disk:
-				d.Disks = append(d.Disks, admin.Disk{Node: s.Labels["node"], Path: s.Labels["path"], Used: s.Value})
+				d.Disks = append(d.Disks,
+					clusterapi.Disk{Node: s.Labels["node"], Path: s.Labels["path"], Used: s.Value})
 			}
 		}
 	}
 	for name, end := range ends {
-		d.Certificates = append(d.Certificates, admin.Certificate{Name: name, NotAfter: end})
+		d.Certificates = append(d.Certificates, clusterapi.Certificate{Name: name, NotAfter: end})
 	}
-	slices.SortFunc(d.Certificates, func(a, b admin.Certificate) int {
+	slices.SortFunc(d.Certificates, func(a, b clusterapi.Certificate) int {
 		return cmp.Or(a.NotAfter.Compare(b.NotAfter), cmp.Compare(a.Name, b.Name))
 	})
-	slices.SortFunc(d.Disks, func(a, b admin.Disk) int {
+	slices.SortFunc(d.Disks, func(a, b clusterapi.Disk) int {
 		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Path, b.Path))
 	})
 	return d

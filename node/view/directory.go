@@ -4,17 +4,17 @@ import (
 	"context"
 	"time"
 
-	"sluice/node/admin"
+	"sluice/node/admin/tenantref"
 	"sluice/telemetry/lastseen"
 	"sluice/tenant/auth"
 )
 
-// KnownHere implements [admin.Directory].
+// KnownHere implements [tenantref.Directory].
 func (t *Tenancy) KnownHere(id string) bool {
 	return t.d.LastSeen.Has(id) || t.d.Gateway.TenantClaims().Of(id) != auth.Claimed{}
 }
 
-// KnownInCluster implements [admin.Directory].
+// KnownInCluster implements [tenantref.Directory].
 func (t *Tenancy) KnownInCluster(ctx context.Context, id string) bool {
 	responses, _ := t.topic.Ask(ctx, &tenancyRequest{Knows: id})
 	for _, a := range responses {
@@ -25,8 +25,8 @@ func (t *Tenancy) KnownInCluster(ctx context.Context, id string) bool {
 	return false
 }
 
-// Known implements [admin.Directory].
-func (t *Tenancy) Known() []admin.KnownTenant {
+// Known implements [tenantref.Directory].
+func (t *Tenancy) Known() []tenantref.KnownTenant {
 	settings := t.readOverrides(t.d.Gateway.TenantPolicies())
 	claims := t.d.Gateway.TenantClaims()
 	ids := t.d.Gateway.TenantsOfKeys()
@@ -41,15 +41,16 @@ func (t *Tenancy) Known() []admin.KnownTenant {
 			ids[seen.Name] = struct{}{}
 		}
 	}
-	known := make([]admin.KnownTenant, 0, len(ids))
+	known := make([]tenantref.KnownTenant, 0, len(ids))
 	for id := range ids {
-		known = append(known, admin.KnownTenant{ID: id, Name: settings[id].name, TokenName: claims.Of(id).Name.Value})
+		known = append(known,
+			tenantref.KnownTenant{ID: id, Name: settings[id].name, TokenName: claims.Of(id).Name.Value})
 	}
 	return known
 }
 
-// Facts implements [admin.Directory].
-func (t *Tenancy) Facts(id, tier string) (facts admin.TenantFacts) {
+// Facts implements [tenantref.Directory].
+func (t *Tenancy) Facts(id, tier string) (facts tenantref.Facts) {
 	claimed := t.d.Gateway.TenantClaims().Of(id)
 	facts.TokenTier = claimed.Tier.Value
 	facts.TokenName = claimed.Name.Value

@@ -9,7 +9,8 @@ import (
 
 	"sluice/cluster"
 	"sluice/cluster/query"
-	"sluice/node/admin"
+	"sluice/node/admin/api"
+	"sluice/node/admin/logapi"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
 )
@@ -21,7 +22,7 @@ const explainTopic = "explain"
 // or the access logs.
 type Explainer struct {
 	d        *Deps
-	LogNodes func() []admin.LogNode                // this node and the others
+	LogNodes func() []logapi.Node                  // this node and the others
 	topic    *query.Topic[string, json.RawMessage] // the payload is a request ID
 }
 
@@ -45,8 +46,8 @@ func NewExplainer(d *Deps) *Explainer {
 
 // source returns where to find a log's lines on this node. For the access log, this includes the requests
 // in memory.
-func (x *Explainer) source(log string) admin.LogSource {
-	s := admin.LogSource{File: x.d.LogFile(log), GeoIP: x.d.Gateway.GeoIP}
+func (x *Explainer) source(log string) logapi.Source {
+	s := logapi.Source{File: x.d.LogFile(log), GeoIP: x.d.Gateway.GeoIP}
 	if log == "access" {
 		s.Recent = func(each func(time.Time, []byte)) {
 			x.d.Gateway.CatchUp()
@@ -77,7 +78,7 @@ func (x *Explainer) respond(_ context.Context, id *string) *json.RawMessage {
 	return (*json.RawMessage)(&text)
 }
 
-// Explain implements [admin.Deps].
+// Explain implements [logapi.Explain].
 func (x *Explainer) Explain(ctx context.Context, id string) (e *trace.Explanation, missing []string, err error) {
 	if e := x.local(id); e != nil {
 		return e, nil, nil
@@ -95,9 +96,9 @@ func (x *Explainer) Explain(ctx context.Context, id string) (e *trace.Explanatio
 
 // fromLogs looks for a request in the access logs of all nodes.
 func (x *Explainer) fromLogs(ctx context.Context, id string) (e *trace.Explanation, missing []string, err error) {
-	q := admin.LogQuery{Log: "access", Conditions: url.Values{"request_id": {id}, "limit": {"1"}}}
-	page, err := admin.SearchNodes(ctx, x.LogNodes(), q, 1, "")
-	if _, ok := errors.AsType[*admin.APIError](err); ok {
+	q := logapi.Query{Log: "access", Conditions: url.Values{"request_id": {id}, "limit": {"1"}}}
+	page, err := logapi.SearchNodes(ctx, x.LogNodes(), q, 1, "")
+	if _, ok := errors.AsType[*api.Error](err); ok {
 		return nil, nil, nil // no node writes the log to a file
 	} else if err != nil {
 		return nil, nil, err

@@ -7,7 +7,7 @@ import (
 
 	"sluice/cluster"
 	"sluice/cluster/query"
-	"sluice/node/admin"
+	"sluice/node/admin/logapi"
 	"sluice/node/member"
 )
 
@@ -22,31 +22,31 @@ const (
 const logQueryTimeout = 3 * time.Second
 
 // newLogNodes returns a function that returns this node, whose logs are in source, and the others.
-func newLogNodes(node string, source func(log string) admin.LogSource, g *member.Membership) func() []admin.LogNode {
-	own := admin.LogNode{
+func newLogNodes(node string, source func(log string) logapi.Source, g *member.Membership) func() []logapi.Node {
+	own := logapi.Node{
 		Name: node,
-		Search: func(ctx context.Context, q admin.LogQuery) (*admin.LogSlice, error) {
-			return admin.SearchSlice(ctx, source(q.Log), q)
+		Search: func(ctx context.Context, q logapi.Query) (*logapi.Slice, error) {
+			return logapi.SearchSlice(ctx, source(q.Log), q)
 		},
-		Tail: func(_ context.Context, q admin.TailQuery) (*admin.TailSlice, error) {
-			return admin.ReadTail(source(q.Log), q)
+		Tail: func(_ context.Context, q logapi.TailQuery) (*logapi.TailSlice, error) {
+			return logapi.ReadTail(source(q.Log), q)
 		},
 	}
-	search := query.Add(g, query.Options[admin.LogQuery, admin.LogSlice]{
+	search := query.Add(g, query.Options[logapi.Query, logapi.Slice]{
 		Name: logsTopic, Timeout: logQueryTimeout, Local: respondWith(own.Search),
 	})
-	tail := query.Add(g, query.Options[admin.TailQuery, admin.TailSlice]{
+	tail := query.Add(g, query.Options[logapi.TailQuery, logapi.TailSlice]{
 		Name: logTailTopic, Local: respondWith(own.Tail),
 	})
-	return func() []admin.LogNode {
-		nodes := []admin.LogNode{own}
+	return func() []logapi.Node {
+		nodes := []logapi.Node{own}
 		for _, m := range search.Others() {
 			if m.Name != node { // during an upgrade, two processes have the same files
-				nodes = append(nodes, admin.LogNode{Name: m.Name, Search: asking(search, m), Tail: asking(tail, m)})
+				nodes = append(nodes, logapi.Node{Name: m.Name, Search: asking(search, m), Tail: asking(tail, m)})
 			}
 		}
 		for _, m := range g.Dead() {
-			if !slices.ContainsFunc(nodes, func(n admin.LogNode) bool { return n.Name == m.Name }) {
+			if !slices.ContainsFunc(nodes, func(n logapi.Node) bool { return n.Name == m.Name }) {
 				nodes = append(nodes, deadLogNode(m.Name))
 			}
 		}
@@ -55,11 +55,11 @@ func newLogNodes(node string, source func(log string) admin.LogSource, g *member
 }
 
 // deadLogNode returns a node that never responds, so that searches say whose lines they lack.
-func deadLogNode(name string) admin.LogNode {
-	return admin.LogNode{
+func deadLogNode(name string) logapi.Node {
+	return logapi.Node{
 		Name:   name,
-		Search: func(context.Context, admin.LogQuery) (*admin.LogSlice, error) { return nil, query.ErrNoResponse },
-		Tail:   func(context.Context, admin.TailQuery) (*admin.TailSlice, error) { return nil, query.ErrNoResponse },
+		Search: func(context.Context, logapi.Query) (*logapi.Slice, error) { return nil, query.ErrNoResponse },
+		Tail:   func(context.Context, logapi.TailQuery) (*logapi.TailSlice, error) { return nil, query.ErrNoResponse },
 	}
 }
 

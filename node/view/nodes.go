@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"sluice/cluster"
-	"sluice/node/admin"
+	"sluice/node/admin/api"
+	"sluice/node/admin/clusterapi"
 	"sluice/node/member"
 	"sluice/telemetry"
 )
@@ -16,9 +17,9 @@ import (
 func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 // Nodes returns the state of every node of the cluster, sorted by name.
-func (t *Traffic) Nodes(ctx context.Context) []admin.Node {
+func (t *Traffic) Nodes(ctx context.Context) []clusterapi.Node {
 	responses, responding, _ := t.Ask(ctx, &TrafficRequest{Node: true}, true)
-	responded, lost := map[string]*admin.Node{}, map[string]admin.Node{}
+	responded, lost := map[string]*clusterapi.Node{}, map[string]clusterapi.Node{}
 	for _, response := range responses {
 		if response.Node != nil {
 			responded[response.Node.Name] = response.Node
@@ -32,7 +33,7 @@ func (t *Traffic) Nodes(ctx context.Context) []admin.Node {
 	if g := t.member.Current(); g != nil {
 		self.Address = g.Addr().String()
 	}
-	list := []admin.Node{self}
+	list := []clusterapi.Node{self}
 	for _, m := range t.member.Members() {
 		delete(lost, m.Name)
 		if !m.Self {
@@ -43,13 +44,13 @@ func (t *Traffic) Nodes(ctx context.Context) []admin.Node {
 	for _, n := range lost {
 		list = append(list, n)
 	}
-	slices.SortFunc(list, func(x, y admin.Node) int { return cmp.Compare(x.Name, y.Name) })
+	slices.SortFunc(list, func(x, y clusterapi.Node) int { return cmp.Compare(x.Name, y.Name) })
 	return list
 }
 
 // nodeOf returns the state of another member: its own report or, without one, what the gossip knows.
-func nodeOf(m *cluster.Member, reported *admin.Node, responded bool) admin.Node {
-	n := admin.Node{
+func nodeOf(m *cluster.Member, reported *clusterapi.Node, responded bool) clusterapi.Node {
+	n := clusterapi.Node{
 		Name: m.Name, Address: m.Address.String(), Since: m.Since.UTC().Truncate(time.Second), Version: m.Version,
 		Reasons: []telemetry.Reason{}, Degraded: []telemetry.Reason{},
 	}
@@ -58,27 +59,27 @@ func nodeOf(m *cluster.Member, reported *admin.Node, responded bool) admin.Node 
 	}
 	switch {
 	case m.State == cluster.Left:
-		n.State = admin.NodeLeft
+		n.State = clusterapi.NodeLeft
 	case m.State == cluster.Dead:
-		n.State = admin.NodeDead
+		n.State = clusterapi.NodeDead
 		because("no member reaches it: it has died, hangs, or is cut off")
 	case reported != nil:
 		n.State = reported.State
 		n.Since = reported.Since
 		n.Config = reported.Config
-		n.Reasons = admin.NotNil(reported.Reasons)
-		n.Degraded = admin.NotNil(reported.Degraded)
+		n.Reasons = api.NotNil(reported.Reasons)
+		n.Degraded = api.NotNil(reported.Degraded)
 	case responded:
-		n.State = admin.NodeAlive
+		n.State = clusterapi.NodeAlive
 	default:
-		n.State, n.Since = admin.NodeSilent, m.Heard.UTC().Truncate(time.Second)
+		n.State, n.Since = clusterapi.NodeSilent, m.Heard.UTC().Truncate(time.Second)
 		because("it did not respond within a second: it has just ended, hangs, or is overloaded")
 	}
 	return n
 }
 
 // deadNodes returns the members that have failed.
-func deadNodes(g *member.Membership) (list []admin.Node) {
+func deadNodes(g *member.Membership) (list []clusterapi.Node) {
 	for _, m := range g.Dead() {
 		list = append(list, nodeOf(&m, nil, false))
 	}

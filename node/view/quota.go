@@ -13,7 +13,8 @@ import (
 	"sluice/cluster"
 	"sluice/conf"
 	"sluice/limiter"
-	"sluice/node/admin"
+	"sluice/node/admin/clusterapi"
+	"sluice/node/admin/usageapi"
 	"sluice/node/member"
 	"sluice/proxy/quota"
 	"sluice/telemetry"
@@ -26,13 +27,13 @@ const (
 	quotaTimeout      = 4 * quotaQueryTimeout
 )
 
-// Quota implements admin.Cluster.
-func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (admin.QuotaStatus, error) {
+// Quota implements clusterapi.Cluster.
+func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (clusterapi.QuotaStatus, error) {
 	q, err := v.d.Gateway.Bucket(tenant, tier, route)
 	if err != nil {
-		return admin.QuotaStatus{}, err
+		return clusterapi.QuotaStatus{}, err
 	}
-	s := admin.QuotaStatus{Tenant: tenant, Name: q.Name, Nodes: []admin.Allocation{}}
+	s := clusterapi.QuotaStatus{Tenant: tenant, Name: q.Name, Nodes: []clusterapi.Allocation{}}
 	if !v.d.Limits.Shared() {
 		u := v.d.Limits.Usage(q.Rule, q.Key)
 		s.Authority = "local"
@@ -57,12 +58,12 @@ func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (admin.
 	s.OwnerAlias, s.ReplicaAlias = s.Owner, s.Replica
 	s.Free = max(0, h.Limit-h.Used-h.Held)
 	for _, n := range h.Nodes {
-		s.Nodes = append(s.Nodes, admin.Allocation{
+		s.Nodes = append(s.Nodes, clusterapi.Allocation{
 			Node: v.nameOf(n.Incarnation), Incarnation: fmt.Sprintf("%08x", uint32(n.Incarnation)),
 			Leased: n.Held, Used: n.Used, Reclaimed: n.Reclaimed,
 		})
 	}
-	slices.SortStableFunc(s.Nodes, func(a, b admin.Allocation) int { return int(b.Leased - a.Leased) })
+	slices.SortStableFunc(s.Nodes, func(a, b clusterapi.Allocation) int { return int(b.Leased - a.Leased) })
 	return s, nil
 }
 
@@ -90,7 +91,7 @@ func (v *Cluster) readAllocations(ctx context.Context, k limiter.Key) (limiter.A
 	return there, nil
 }
 
-// Period implements admin.Cluster.
+// Period implements [usageapi.Group.Period].
 func (v *Cluster) Period(tenant, tier string, t time.Time) (begins, ends time.Time) {
 	return v.d.Gateway.Period(tenant, tier, t)
 }
@@ -98,12 +99,12 @@ func (v *Cluster) Period(tenant, tier string, t time.Time) (begins, ends time.Ti
 // maxUsageQueries is how many allocation tables are requested at the same time.
 const maxUsageQueries = 8
 
-// Usage implements admin.Cluster.
-func (v *Cluster) Usage(ctx context.Context, tenant, tier string) []admin.Usage {
+// Usage implements [usageapi.Group.Limits].
+func (v *Cluster) Usage(ctx context.Context, tenant, tier string) []usageapi.Usage {
 	ctx, cancel := context.WithTimeout(ctx, quotaTimeout)
 	defer cancel()
 	quotas := v.d.Gateway.Buckets(tenant, tier)
-	list := make([]admin.Usage, len(quotas))
+	list := make([]usageapi.Usage, len(quotas))
 	var asking errgroup.Group
 	asking.SetLimit(maxUsageQueries)
 	for i, q := range quotas {
@@ -114,7 +115,7 @@ func (v *Cluster) Usage(ctx context.Context, tenant, tier string) []admin.Usage 
 }
 
 // usage returns the state of a bucket as its plan has it.
-func (v *Cluster) usage(ctx context.Context, q quota.Bucket) admin.Usage {
+func (v *Cluster) usage(ctx context.Context, q quota.Bucket) usageapi.Usage {
 	u := v.counted(ctx, q)
 	u.Limit = q.Size
 	u.Counted = u.Used
@@ -132,11 +133,12 @@ func (v *Cluster) usage(ctx context.Context, q quota.Bucket) admin.Usage {
 }
 
 // counted returns the state of a bucket as the limiter has it.
-func (v *Cluster) counted(ctx context.Context, q quota.Bucket) admin.Usage {
+func (v *Cluster) counted(ctx context.Context, q quota.Bucket) usageapi.Usage {
 	here := v.d.Limits.Usage(q.Rule, q.Key)
-	u := admin.Usage{
-		Policy: q.Name, Tier: q.Tier, Scope: admin.ScopeNode, Limit: here.Limit, Used: here.Used, Remaining: here.Remaining,
-		Window: conf.Duration(q.Rule.Window()), Nodes: []admin.NodeUsage{},
+	u := usageapi.Usage{
+		Policy: q.Name, Tier: q.Tier, Scope: usageapi.ScopeNode,
+		Limit: here.Limit, Used: here.Used, Remaining: here.Remaining,
+		Window: conf.Duration(q.Rule.Window()), Nodes: []usageapi.NodeUsage{},
 		Concurrent: q.Concurrent, InFlight: q.InFlight, Unit: q.Unit.Name, Decimals: q.Unit.Decimals,
 	}
 	if q.Per.Calendar() {
@@ -156,7 +158,7 @@ func (v *Cluster) counted(ctx context.Context, q quota.Bucket) admin.Usage {
 		v.d.Log.Warn("a tenant's usage is known only for this node", telemetry.KeyError, err.Error())
 		return u
 	}
-	u.Scope = admin.ScopeCluster
+	u.Scope = usageapi.ScopeCluster
 	soonest, silent := v.addUnreported(ctx, q.Key, &h)
 	soonest = q.Rule.ResetAfter(limiter.Now(), soonest)
 	u.Silent = silent
@@ -169,15 +171,15 @@ func (v *Cluster) counted(ctx context.Context, q quota.Bucket) admin.Usage {
 		if n.Reclaimed && n.Used == 0 {
 			continue
 		}
-		u.Nodes = append(u.Nodes, admin.NodeUsage{Node: v.nameOf(n.Incarnation), Used: n.Used, Held: n.Held})
+		u.Nodes = append(u.Nodes, usageapi.NodeUsage{Node: v.nameOf(n.Incarnation), Used: n.Used, Held: n.Held})
 	}
 	u.Nodes = byNode(u.Nodes)
 	return u
 }
 
 // byNode sorts the entries of an allocation table by node, and adds up those of a node that has been restarted.
-func byNode(entries []admin.NodeUsage) []admin.NodeUsage {
-	slices.SortStableFunc(entries, func(a, b admin.NodeUsage) int { return strings.Compare(a.Node, b.Node) })
+func byNode(entries []usageapi.NodeUsage) []usageapi.NodeUsage {
+	slices.SortStableFunc(entries, func(a, b usageapi.NodeUsage) int { return strings.Compare(a.Node, b.Node) })
 	sums := entries[:0]
 	for _, e := range entries {
 		if last := len(sums) - 1; last >= 0 && sums[last].Node == e.Node {

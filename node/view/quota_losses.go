@@ -15,7 +15,7 @@ const (
 	liftKey  = "lifted"
 )
 
-// LiftLosses implements admin.Cluster.
+// LiftLosses implements clusterapi.Cluster.
 func (v *Cluster) LiftLosses() (time.Time, error) {
 	if !v.Configured() {
 		return time.Time{}, errors.New("this node is in no cluster, so no quota is closed because of a loss")

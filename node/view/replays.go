@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"sluice/cluster/query"
-	"sluice/node/admin"
+	"sluice/node/admin/firewallapi"
 	"sluice/node/member"
 	"sluice/proxy"
 	"sluice/telemetry/trace"
@@ -19,19 +19,19 @@ type (
 		ID string `json:"id"`
 	}
 	replayResponse struct {
-		Replay *admin.Replay `json:"replay,omitempty"`
+		Replay *firewallapi.Replay `json:"replay,omitempty"`
 	}
 )
 
-// NewReplay returns a function that has a refused request inspected again by the node that keeps it, for [admin.Deps].
-func NewReplay(gateway *proxy.Gateway, g *member.Membership) func(ctx context.Context, id string) *admin.Replay {
+// NewReplay returns a function that has a refused request inspected again by the node that keeps it.
+func NewReplay(gateway *proxy.Gateway, g *member.Membership) func(ctx context.Context, id string) *firewallapi.Replay {
 	topic := query.Add(g, query.Options[replayRequest, replayResponse]{
 		Name: replayTopic,
 		Local: func(_ context.Context, q *replayRequest) *replayResponse {
 			return &replayResponse{replay(gateway, q.ID)}
 		},
 	})
-	return func(ctx context.Context, id string) *admin.Replay {
+	return func(ctx context.Context, id string) *firewallapi.Replay {
 		if own := replay(gateway, id); own != nil {
 			return own
 		}
@@ -45,17 +45,17 @@ func NewReplay(gateway *proxy.Gateway, g *member.Membership) func(ctx context.Co
 	}
 }
 
-func replay(gateway *proxy.Gateway, id string) *admin.Replay {
+func replay(gateway *proxy.Gateway, id string) *firewallapi.Replay {
 	found := gateway.ReplayRefused(id)
 	if found == nil {
 		return nil
 	}
-	x := &admin.Replay{Route: found.Route, Tenant: found.Tenant, Passes: found.Passes, Limit: found.Limit}
+	x := &firewallapi.Replay{Route: found.Route, Tenant: found.Tenant, Passes: found.Passes, Limit: found.Limit}
 	for _, f := range found.Findings {
 		x.Findings = append(x.Findings, trace.Finding{Rule: f.Rule, Part: f.Part, Match: f.Match, Text: f.Text})
 	}
 	for _, needed := range found.Needed {
-		x.Needed = append(x.Needed, admin.Exclusion{Rule: needed.Rule, Argument: needed.Argument})
+		x.Needed = append(x.Needed, firewallapi.Exclusion{Rule: needed.Rule, Argument: needed.Argument})
 	}
 	return x
 }

@@ -13,7 +13,9 @@ import (
 
 	"sluice/cluster/query"
 	"sluice/conf"
-	"sluice/node/admin"
+	"sluice/node/admin/api"
+	"sluice/node/admin/configapi"
+	"sluice/node/admin/tenantapi"
 	"sluice/proxy"
 	"sluice/proxy/inflight"
 	"sluice/proxy/upstream"
@@ -21,7 +23,7 @@ import (
 )
 
 // Routing shows routes and services to operators, and applies the drains of endpoints that they start. It
-// implements admin.Routing.
+// implements configapi.Routing.
 type Routing struct {
 	d     *Deps
 	topic *query.Topic[servicesRequest, servicesResponse]
@@ -44,7 +46,7 @@ func NewRouting(d *Deps) *Routing {
 			return &servicesResponse{d.Upstreams.Status(), d.Gateway.Capacities()}
 		},
 	})
-	d.Drains.Watch(func(drains []admin.Drain) {
+	d.Drains.Watch(func(drains []configapi.Drain) {
 		var list []upstream.EndpointName
 		for _, d := range drains {
 			list = append(list, upstream.EndpointName{Service: d.Service, URL: d.Endpoint})
@@ -73,19 +75,19 @@ func routeLocation(doc *conf.Document, i int) string {
 	return configLocation(doc, fmt.Sprintf("routes[%d]", i))
 }
 
-// Routes implements admin.Routing.
-func (r *Routing) Routes() []admin.Route {
+// Routes implements configapi.Routing.
+func (r *Routing) Routes() []configapi.Route {
 	doc, order := r.d.Gateway.RoutesInOrder()
-	list := make([]admin.Route, 0, len(order))
+	list := make([]configapi.Route, 0, len(order))
 	for _, i := range order {
 		list = append(list, routeOf(doc, i))
 	}
 	return list
 }
 
-func routeOf(doc *conf.Document, i int) admin.Route {
+func routeOf(doc *conf.Document, i int) configapi.Route {
 	c := &doc.Routes[i]
-	out := admin.Route{
+	out := configapi.Route{
 		Name: c.Name, Location: routeLocation(doc, i),
 		Host: c.Hosts.String(), Path: c.Path, Methods: c.Methods,
 		Headers: doc.PublicHeaders(fmt.Sprintf("routes[%d].headers", i), c.Headers),
@@ -112,18 +114,18 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	compress := cmp.Or(c.Compress, doc.Compress)
 	out.Compress = compress != nil && compress.Mode != "off"
 	if len(c.ServiceFor.Tenants)+len(c.ServiceFor.Tiers) > 0 {
-		out.ServiceFor = &admin.ServiceFor{Tenants: c.ServiceFor.Tenants, Tiers: c.ServiceFor.Tiers}
+		out.ServiceFor = &configapi.ServiceFor{Tenants: c.ServiceFor.Tenants, Tiers: c.ServiceFor.Tiers}
 	}
 	for j, s := range c.Split {
 		headers := doc.PublicHeaders(fmt.Sprintf("routes[%d].split[%d].headers", i, j), s.Headers)
-		out.Split = append(out.Split, admin.Split{Service: s.Service, Share: float64(s.Weight), Headers: headers})
+		out.Split = append(out.Split, configapi.Split{Service: s.Service, Share: float64(s.Weight), Headers: headers})
 	}
 	for _, m := range c.Mirror {
 		out.Mirrors = append(out.Mirrors, m.Service)
 	}
 	out.CostFrom = cmp.Or(c.Cost.From, c.LimitCost().From)
 	if l := c.Limit; l != nil {
-		out.Limit = &admin.RouteLimit{Limit: admin.LimitOf(l.Limit), By: cmp.Or(l.By, "tenant")}
+		out.Limit = &configapi.RouteLimit{Limit: tenantapi.LimitOf(l.Limit), By: cmp.Or(l.By, "tenant")}
 		out.Limit.Requests = cmp.Or(l.Requests, int64(math.Ceil(float64(l.Budget))))
 		out.Limit.Budget = float64(l.Budget)
 		out.Limit.Unit = c.LimitCost().Counts().Name
@@ -138,18 +140,18 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 }
 
 // directResponse returns the response that the gateway sends in place of a service, or nil.
-func directResponse(c *conf.Route) *admin.DirectResponse {
+func directResponse(c *conf.Route) *configapi.DirectResponse {
 	switch {
 	case c.Maintained != nil:
 		after := c.Maintained.RetryAfter.Std().Seconds()
-		return &admin.DirectResponse{Kind: "maintenance", Status: http.StatusServiceUnavailable, RetryAfter: after}
+		return &configapi.DirectResponse{Kind: "maintenance", Status: http.StatusServiceUnavailable, RetryAfter: after}
 	case c.Redirect != nil:
 		status, _ := strconv.Atoi(c.Redirect.Status) // conf has checked it
-		return &admin.DirectResponse{Kind: "redirect", Status: status, To: c.Redirect.To}
+		return &configapi.DirectResponse{Kind: "redirect", Status: status, To: c.Redirect.To}
 	case c.SelfService:
-		return &admin.DirectResponse{Kind: "self_service", Status: http.StatusOK}
+		return &configapi.DirectResponse{Kind: "self_service", Status: http.StatusOK}
 	case c.Respond != nil:
-		return &admin.DirectResponse{Kind: "respond", Status: c.Respond.Status}
+		return &configapi.DirectResponse{Kind: "respond", Status: c.Respond.Status}
 	}
 	return nil
 }
@@ -172,13 +174,13 @@ func used(names map[string]bool) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// Which implements admin.Routing.
-func (r *Routing) Which(q *admin.RouteQuery) admin.RouteMatch {
+// Which implements configapi.Routing.
+func (r *Routing) Which(q *configapi.RouteQuery) configapi.RouteMatch {
 	w := r.d.Gateway.FindRoute((*proxy.RouteQuery)(q))
 	doc := w.Document
-	a := admin.RouteMatch{
+	a := configapi.RouteMatch{
 		Path: w.Path, Tier: w.Tier, Service: w.Service, ServiceReason: w.Because, Status: w.Status, Reason: w.Reason,
-		Items: []admin.RouteVerdict{},
+		Items: []configapi.RouteVerdict{},
 	}
 	if w.Index >= 0 {
 		a.Route = doc.Routes[w.Index].Name
@@ -187,15 +189,15 @@ func (r *Routing) Which(q *admin.RouteQuery) admin.RouteMatch {
 		}
 	}
 	for _, v := range w.Verdicts {
-		a.Items = append(a.Items, admin.RouteVerdict{
-			Route: doc.Routes[v.Index].Name, Misses: admin.NotNil(v.Misses), Location: routeLocation(doc, v.Index),
+		a.Items = append(a.Items, configapi.RouteVerdict{
+			Route: doc.Routes[v.Index].Name, Misses: api.NotNil(v.Misses), Location: routeLocation(doc, v.Index),
 		})
 	}
 	return a
 }
 
 // Services implements admin.Services.
-func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, missing []string) {
+func (r *Routing) Services(ctx context.Context) (all []configapi.Service, nodes, missing []string) {
 	doc, order := r.d.Gateway.RoutesInOrder()
 	responses, missing := r.topic.Ask(ctx, new(servicesRequest))
 	nodes = slices.Sorted(maps.Keys(responses))
@@ -211,20 +213,20 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 			users[name] = append(users[name], doc.Routes[i].Name)
 		}
 	}
-	all = []admin.Service{}
+	all = []configapi.Service{}
 	for _, name := range slices.Sorted(maps.Keys(doc.Services)) {
 		s := doc.Services[name]
-		one := admin.Service{
+		one := configapi.Service{
 			Name: name, Location: configLocation(doc, "services."+name),
 			Balance: cmp.Or(s.Balance, "least_request"), Checked: s.Health != nil,
-			Routes: admin.NotNil(users[name]), Endpoints: []admin.Endpoint{},
+			Routes: api.NotNil(users[name]), Endpoints: []configapi.Endpoint{},
 		}
 		if s.Discovered {
 			one.Location = "EndpointSlices"
 		}
 		for _, node := range nodes {
 			if c, ok := responses[node].Capacities[name]; ok {
-				one.Capacity = append(one.Capacity, admin.CapacitySeen{
+				one.Capacity = append(one.Capacity, configapi.CapacitySeen{
 					Node: node, Requests: c.Capacity, InFlight: c.InFlight, Waiting: c.Waiting, Refused: c.Full + c.Late,
 				})
 			}
@@ -242,18 +244,18 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 }
 
 // addEndpointView adds a node's report about an endpoint.
-func addEndpointView(s *admin.Service, node string, e *upstream.EndpointStatus, drains []admin.Drain) {
-	i := slices.IndexFunc(s.Endpoints, func(known admin.Endpoint) bool { return known.URL == e.URL })
+func addEndpointView(s *configapi.Service, node string, e *upstream.EndpointStatus, drains []configapi.Drain) {
+	i := slices.IndexFunc(s.Endpoints, func(known configapi.Endpoint) bool { return known.URL == e.URL })
 	if i < 0 {
 		i = len(s.Endpoints)
-		s.Endpoints = append(s.Endpoints, admin.Endpoint{URL: e.URL, Weight: e.Weight, Backup: e.Backup})
+		s.Endpoints = append(s.Endpoints, configapi.Endpoint{URL: e.URL, Weight: e.Weight, Backup: e.Backup})
 		for _, d := range drains {
 			if d.Service == s.Name && d.Endpoint == e.URL {
 				s.Endpoints[i].Drain = &d
 			}
 		}
 	}
-	one := admin.EndpointSeen{
+	one := configapi.EndpointSeen{
 		Node: node, State: e.State, Drained: e.Drained, Inflight: e.Inflight, Requests: e.Exchanges, Failures: e.Failures,
 		EjectedUntil: e.EjectedUntil, LastError: e.LastError,
 	}

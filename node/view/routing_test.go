@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"sluice/conf/conftest"
-	"sluice/node/admin"
+	"sluice/node/admin/configapi"
 )
 
 // Operators see what a route does beside passing requests on.
@@ -33,10 +33,10 @@ routes:
 	} {
 		r := routeOf(doc, i)
 		text, err := json.Marshal(struct {
-			Answer   *admin.DirectResponse `json:"answer,omitempty"`
-			Request  []string              `json:"request_changes,omitempty"`
-			Response []string              `json:"response_changes,omitempty"`
-			Compress bool                  `json:"compress,omitempty"`
+			Answer   *configapi.DirectResponse `json:"answer,omitempty"`
+			Request  []string                  `json:"request_changes,omitempty"`
+			Response []string                  `json:"response_changes,omitempty"`
+			Compress bool                      `json:"compress,omitempty"`
 		}{r.Answer, r.RequestChanges, r.ResponseChanges, r.Compress})
 		if err != nil || string(text) != "{"+want {
 			t.Errorf("%s: %s, %v, want %s", r.Name, text, err, want)

@@ -14,7 +14,8 @@ import (
 	"sluice/internal/shardmap"
 	"sluice/internal/wait"
 	"sluice/limiter"
-	"sluice/node/admin"
+	"sluice/node/admin/liveapi"
+	"sluice/node/admin/usageapi"
 	"sluice/proxy/quota"
 	"sluice/telemetry/lastseen"
 	"sluice/telemetry/series"
@@ -34,7 +35,7 @@ type Tenancy struct {
 	wanted wait.Signal // the list is requested
 
 	mu              sync.Mutex
-	latest          *admin.TenantUsages        // guarded by mu; nil: not requested for a while
+	latest          *usageapi.TenantUsages     // guarded by mu; nil: not requested for a while
 	latestOverrides shardmap.Map[store.Object] // guarded by mu; the settings in latest
 	built           chan struct{}              // guarded by mu; closed when the next list is ready
 	lastAsked       time.Time                  // guarded by mu
@@ -131,9 +132,9 @@ const (
 	tenantListTimeout  = time.Second      // how long a request waits for a list with the latest settings
 )
 
-// Uses implements [admin.Tenancy]. It waits only for the first list and, for a short time, when settings
+// Uses implements [usageapi.Group]. It waits only for the first list and, for a short time, when settings
 // have changed since the latest list. So operators see the changes that they have made.
-func (t *Tenancy) Uses(ctx context.Context) (*admin.TenantUsages, error) {
+func (t *Tenancy) Uses(ctx context.Context) (*usageapi.TenantUsages, error) {
 	timeout := time.NewTimer(tenantListTimeout)
 	defer timeout.Stop()
 	for began, waiting := time.Now(), true; ; {
@@ -192,7 +193,7 @@ func (t *Tenancy) Run(ctx context.Context) error {
 }
 
 // build makes the list from the reports of all nodes and the settings.
-func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[store.Object]) *admin.TenantUsages {
+func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[store.Object]) *usageapi.TenantUsages {
 	began := time.Now()
 	all := map[string]*localTenantUse{}
 	var nodes, missing []string
@@ -217,7 +218,7 @@ func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[store.Object
 		from += parts
 	}
 	nodes = slices.DeleteFunc(nodes, func(name string) bool { return slices.Contains(missing, name) })
-	u := &admin.TenantUsages{At: began, Nodes: distinct(nodes), Missing: missing}
+	u := &usageapi.TenantUsages{At: began, Nodes: distinct(nodes), Missing: missing}
 	t.fill(ctx, u, all, t.readOverrides(overrides))
 	return u
 }
@@ -275,16 +276,16 @@ func (t *Tenancy) readOverrides(objects shardmap.Map[store.Object]) map[string]t
 }
 
 func (t *Tenancy) fill(
-	ctx context.Context, u *admin.TenantUsages, all map[string]*localTenantUse, overrides map[string]tenantOverride,
+	ctx context.Context, u *usageapi.TenantUsages, all map[string]*localTenantUse, overrides map[string]tenantOverride,
 ) {
 	quotaOf, now := t.d.Gateway.TenantQuotas(), time.Now()
-	u.Tenants = make([]admin.TenantUsage, 0, len(all)+len(overrides))
+	u.Tenants = make([]usageapi.TenantUsage, 0, len(all)+len(overrides))
 	var counted []int // indices of the tenants in buckets
 	var buckets []limiter.RuleKey
 	corrected := map[string]int64{}
 	add := func(id string, here *localTenantUse) {
 		d, configured := overrides[id]
-		one := admin.TenantUsage{Tenant: id, Name: d.name, Configured: configured, Suspended: d.suspended}
+		one := usageapi.TenantUsage{Tenant: id, Name: d.name, Configured: configured, Suspended: d.suspended}
 		if d.raised.After(now) {
 			one.RaisedUntil = d.raised
 		}
@@ -341,7 +342,7 @@ func (t *Tenancy) fill(
 			one.UsedRatio = float64(one.Used) / float64(one.Limit)
 		}
 	}
-	slices.SortFunc(u.Tenants, func(a, b admin.TenantUsage) int { return strings.Compare(a.Tenant, b.Tenant) })
+	slices.SortFunc(u.Tenants, func(a, b usageapi.TenantUsage) int { return strings.Compare(a.Tenant, b.Tenant) })
 }
 
 // localHistory returns a tenant's traffic on this node.
@@ -362,11 +363,11 @@ func (t *Tenancy) localHistory(q *tenantRequest) map[string][]series.Step {
 	return out
 }
 
-// History implements [admin.Tenancy].
-func (t *Tenancy) History(ctx context.Context, tenant string, d time.Duration, byNode bool) admin.TenantHistory {
+// History implements [liveapi.Group.TenantHistory].
+func (t *Tenancy) History(ctx context.Context, tenant string, d time.Duration, byNode bool) liveapi.TenantHistory {
 	q := &tenantRequest{Tenant: tenant, Window: d, Whole: byNode}
 	responses, missing := t.topic.Ask(ctx, &tenancyRequest{History: q})
-	h := admin.TenantHistory{Series: map[string]admin.LiveHistory{}, Missing: missing}
+	h := liveapi.TenantHistory{Series: map[string]liveapi.History{}, Missing: missing}
 	parts := map[string][][]series.Step{}
 	for node, a := range responses {
 		h.Nodes = append(h.Nodes, node)
@@ -383,7 +384,7 @@ func (t *Tenancy) History(ctx context.Context, tenant string, d time.Duration, b
 		if err != nil { // a node has another version: show the data of the others
 			continue
 		}
-		h.Series[name] = admin.LiveHistory{Starts: starts, Points: points}
+		h.Series[name] = liveapi.History{Starts: starts, Points: points}
 	}
 	return h
 }

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"sluice/cluster/query"
-	"sluice/node/admin"
+	"sluice/node/admin/clusterapi"
+	"sluice/node/admin/liveapi"
 	"sluice/node/member"
 	"sluice/telemetry/alert"
 	"sluice/telemetry/series"
@@ -25,7 +26,7 @@ type Traffic struct {
 	// Signals returns this node's state for alerts, except its requests.
 	Signals func() []alert.Signal
 	hits    func() map[string]uint64 // of bans, by target
-	State   func() *admin.Node       // returns the state of this node
+	State   func() *clusterapi.Node  // returns the state of this node
 }
 
 // NewTraffic returns the traffic of this node, whose series are in store.
@@ -62,8 +63,8 @@ type TrafficResponse struct {
 
 	Hits   map[string]uint64 `json:"hits,omitempty"`
 	Totals [][]byte          `json:"totals,omitempty"`
-	Node   *admin.Node       `json:"node,omitempty"` // nil from versions without it
-	Lost   []admin.Node      `json:"lost,omitempty"`
+	Node   *clusterapi.Node  `json:"node,omitempty"` // nil from versions without it
+	Lost   []clusterapi.Node `json:"lost,omitempty"`
 }
 
 func (t *Traffic) local(_ context.Context, q *TrafficRequest) *TrafficResponse {
@@ -113,8 +114,8 @@ func (t *Traffic) Ask(
 	return responses, nodes, missing
 }
 
-// Window implements [admin.Live].
-func (t *Traffic) Window(ctx context.Context, d, skip time.Duration, others bool) admin.LiveWindow {
+// Window implements [liveapi.Source].
+func (t *Traffic) Window(ctx context.Context, d, skip time.Duration, others bool) liveapi.Window {
 	return t.window(ctx, &TrafficRequest{Windows: []time.Duration{d}, Skip: skip}, others)
 }
 
@@ -124,25 +125,25 @@ func (t *Traffic) Report(ctx context.Context, d time.Duration, kinds []series.Ki
 }
 
 // window merges the reports of the one window in q.
-func (t *Traffic) window(ctx context.Context, q *TrafficRequest, others bool) admin.LiveWindow {
+func (t *Traffic) window(ctx context.Context, q *TrafficRequest, others bool) liveapi.Window {
 	responses, nodes, missing := t.Ask(ctx, q, others)
-	w := admin.LiveWindow{Report: new(series.Report), Nodes: nodes, Missing: missing}
+	w := liveapi.Window{Report: new(series.Report), Nodes: nodes, Missing: missing}
 	for _, a := range responses {
 		w.Report.Merge(a.Windows[0])
 	}
 	return w
 }
 
-// History implements [admin.Live].
-func (t *Traffic) History(ctx context.Context, k series.Key, d time.Duration, others bool) admin.LiveHistory {
+// History implements [liveapi.Source].
+func (t *Traffic) History(ctx context.Context, k series.Key, d time.Duration, others bool) liveapi.History {
 	q := &TrafficRequest{History: &historyRequest{string(rune(k.Kind)), k.Name, d}}
 	responses, nodes, missing := t.Ask(ctx, q, others)
 	return mergeHistories(t.node, responses, nodes, missing)
 }
 
 // mergeHistories adds the histories of the nodes. The first response is that of node, which asked.
-func mergeHistories(node string, responses []*TrafficResponse, nodes, missing []string) admin.LiveHistory {
-	h := admin.LiveHistory{Nodes: nodes, Missing: missing}
+func mergeHistories(node string, responses []*TrafficResponse, nodes, missing []string) liveapi.History {
+	h := liveapi.History{Nodes: nodes, Missing: missing}
 	histories := make([][]series.Step, len(responses))
 	for i, a := range responses {
 		histories[i] = a.History

@@ -27,6 +27,7 @@ import (
 	"sluice/internal/atomicfile"
 	"sluice/internal/must"
 	"sluice/node/admin"
+	"sluice/node/admin/selfservice"
 	"sluice/node/admin/ui"
 )
 
@@ -42,7 +43,7 @@ type app struct {
 
 var (
 	adminUI     = app{"src", "src/api/schema.ts", admin.Document, "."}
-	selfService = app{"src/self-service", "src/self-service/schema.ts", admin.SelfServiceDocument, ui.SelfServiceDir}
+	selfService = app{"src/self-service", "src/self-service/schema.ts", selfservice.Document, ui.SelfServiceDir}
 )
 
 func main() {

@@ -1,0 +1,132 @@
+package api
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Limits of a call. docs/reference/security.md has them, too.
+const (
+	MaxBody        = 4 << 20 // bytes of a body
+	MaxDepth       = 32      // nesting of lists and objects; no call needs more than 6
+	MaxValues      = 500_000 // in the lists and objects of a body; the validator needs memory for each invalid one
+	maxFaults      = 50      // in one response
+	MaxDetailBytes = 500     // bytes of one of them
+)
+
+// checkedBody rejects a body whose parsing would take too much time or memory, and removes a byte-order mark. The body
+// must be UTF-8, be nested no deeper than MaxDepth, and have at most MaxValues values.
+func checkedBody(body []byte) ([]byte, error) {
+	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
+	for at, r := range string(body) {
+		if r == utf8.RuneError && !bytes.HasPrefix(body[at:], []byte("\uFFFD")) {
+			line := 1 + bytes.Count(body[:at], []byte("\n"))
+			return nil, fmt.Errorf("line %d: byte %d, 0x%X, is not UTF-8; send the text in this encoding",
+				line, at, body[at])
+		}
+	}
+	var depth, commas int
+	for rest := body; len(rest) > 0; rest = rest[tokenLength(rest):] {
+		switch rest[0] {
+		case '[', '{':
+			depth++
+			if depth > MaxDepth {
+				return nil, fmt.Errorf("it is nested more than %d levels deep", MaxDepth)
+			}
+		case ']', '}':
+			depth--
+		case ',':
+			commas++
+			if commas >= MaxValues {
+				return nil, fmt.Errorf("it has more than %d values", MaxValues)
+			}
+		}
+	}
+	return body, nil
+}
+
+// unprintable returns the first character that no name or reason needs and that files, terminals or databases
+// cannot handle: a control character that is neither a tab nor the end of a line, or a noncharacter.
+func unprintable(text string) (r rune, found bool) {
+	for _, r := range text {
+		control := unicode.IsControl(r) && r != '\t' && r != '\n' && r != '\r'
+		noncharacter := r&0xfffe == 0xfffe
+		if control || noncharacter {
+			return r, true
+		}
+	}
+	return 0, false
+}
+
+// unprintableTexts adds a fault for each text with characters that some databases, terminals or files cannot
+// handle.
+func unprintableTexts(faults Faults, value any, at ...string) Faults {
+	if tooManyFaults(faults) {
+		return faults
+	}
+	odd := func(text, has string) bool {
+		r, found := unprintable(text)
+		if found {
+			faults.Member(Pointer(at...), fmt.Sprintf("%s the character U+%04X in it; leave it out", has, r))
+		}
+		return found
+	}
+	switch v := value.(type) {
+	case string:
+		odd(v, "has")
+	case []any:
+		for i, item := range v {
+			faults = unprintableTexts(faults, item, append(slices.Clip(at), strconv.Itoa(i))...)
+		}
+	case map[string]any:
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			if !odd(name, "has a member whose name has") {
+				faults = unprintableTexts(faults, v[name], append(slices.Clip(at), name)...)
+			}
+		}
+	}
+	return faults
+}
+
+// boundedFaults returns the first faults, each with a limited length.
+func boundedFaults(faults []Fault) []Fault {
+	var shown []Fault
+	for _, f := range faults[:min(len(faults), maxFaults)] {
+		f.Pointer = Shorten(f.Pointer)
+		f.Parameter = Shorten(f.Parameter)
+		f.Detail = Shorten(f.Detail)
+		shown = append(shown, f)
+	}
+	if tooManyFaults(faults) {
+		shown = append(shown, Fault{Pointer: "#", Detail: "There are more faults; these are the first ones."})
+	}
+	return shown
+}
+
+// Shorten cuts a text from the caller to a length that errors and logs can carry.
+func Shorten(text string) string {
+	if len(text) <= MaxDetailBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:MaxDetailBytes], "") + "…"
+}
+
+// tooManyFaults reports whether there are more faults than are returned, so that the search can stop.
+func tooManyFaults(faults []Fault) bool { return len(faults) > maxFaults }
+
+// Limits of lists and rules. Every change compiles all of them for every route.
+const (
+	MaxAddressLists  = 200
+	MaxSecurityRules = 500
+)
+
+// LookupTimeout limits each search for a tenant outside this node's memory. Bans and bypasses must not wait long for a
+// database that is down.
+const LookupTimeout = time.Second

@@ -1,0 +1,138 @@
+package api
+
+import (
+	"bytes"
+	"encoding/json"
+	"math/big"
+	"net/netip"
+	"regexp"
+	"strings"
+	"time"
+
+	"sluice/internal/jsonedit"
+	"sluice/internal/must"
+	"sluice/internal/netset"
+	"sluice/internal/timetext"
+)
+
+// Canonical returns the body of the call with this pattern, with its times in the form of RFC 3339 and its networks
+// with a prefix length. So the API reads them as commands and files do. What cannot be read stays, for the schema to
+// report.
+func Canonical(pattern string, body []byte) []byte { return AdminDocument().canonical(pattern, body) }
+
+func (d *Document) canonical(pattern string, body []byte) []byte {
+	var value any
+	dec := json.NewDecoder(bytes.NewReader(body))
+	dec.UseNumber()
+	if !json.Valid(body) || dec.Decode(&value) != nil {
+		return body
+	}
+	r := rewriter{document: d}
+	value = r.value(d.byPattern[pattern].body(), value)
+	if !r.changed {
+		return body
+	}
+	return must.JSON(value)
+}
+
+// rewriter walks a value and its schema together.
+type rewriter struct {
+	document *Document
+	changed  bool
+}
+
+func (r *rewriter) value(schema object, value any) any {
+	schema = r.document.resolve(map[string]any(schema))
+	if schema == nil {
+		return value
+	}
+	switch v := value.(type) {
+	case map[string]any:
+		for name, member := range v {
+			of := schema.object("properties", name)
+			if of == nil {
+				of = schema.object("additionalProperties")
+			}
+			v[name] = r.value(of, member)
+		}
+	case []any:
+		return r.items(schema.object("items"), v)
+	case string:
+		if schema.text("format") == "date-time" {
+			return r.time(v)
+		}
+	}
+	return value
+}
+
+func (r *rewriter) items(schema object, items []any) []any {
+	out := make([]any, 0, len(items))
+	for _, item := range items {
+		if text, ok := item.(string); ok && schema.text("format") == "sluice-network" {
+			out = r.appendNetworks(out, text)
+		} else {
+			out = append(out, r.value(schema, item))
+		}
+	}
+	return out
+}
+
+func (r *rewriter) time(text string) string {
+	at, err := timetext.Parse(text)
+	if err != nil {
+		return text
+	}
+	canonical := at.Format(time.RFC3339Nano)
+	r.changed = r.changed || canonical != text
+	return canonical
+}
+
+// appendNetworks appends the networks that an address, a range or a network with a mask stands for.
+func (r *rewriter) appendNetworks(list []any, text string) []any {
+	if _, err := netip.ParsePrefix(text); err == nil {
+		return append(list, text)
+	}
+	networks, wrong := netset.Parse(strings.TrimSpace(text))
+	if wrong != nil {
+		return append(list, text)
+	}
+	r.changed = true
+	for _, network := range networks {
+		list = append(list, network.String())
+	}
+	return list
+}
+
+// smallFloat matches a number that is short enough to be computed.
+var smallFloat = regexp.MustCompile(`^-?(?:0|[1-9][0-9]{0,19})(?:\.[0-9]{1,20})?(?:[eE][-+]?0?[0-9]{1,2})?$`)
+
+// wholeNumbers returns body with 1000.0 and 1e3 written as 1000. For JSON Schema they are integers, and Python,
+// Terraform and spreadsheets write them so, but encoding/json does not read them into one.
+func wholeNumbers(body []byte) []byte {
+	out := make([]byte, 0, len(body))
+	for len(body) > 0 {
+		token := body[:tokenLength(body)]
+		body = body[len(token):]
+		if token[0] != '"' && bytes.ContainsAny(token, ".eE") && smallFloat.Match(token) {
+			if n, ok := new(big.Rat).SetString(string(token)); ok && n.IsInt() && n.Num().IsInt64() {
+				token = n.Num().Append(nil, 10)
+			}
+		}
+		out = append(out, token...)
+	}
+	return out
+}
+
+// tokenLength returns the length of the text or number with which b begins, and else 1.
+func tokenLength(b []byte) int {
+	switch c := b[0]; {
+	case c == '"':
+		if end := jsonedit.StringEnd(b, 0); end > 0 {
+			return end
+		}
+		return len(b)
+	case c == '-', '0' <= c && c <= '9':
+		return len(b) - len(bytes.TrimLeft(b, "-+.eE0123456789"))
+	}
+	return 1
+}

@@ -1,0 +1,36 @@
+package api
+
+import (
+	"encoding/json"
+
+	"sluice/internal/must"
+)
+
+// Patched applies patch to was, and reads the result into now as the body of the operation with this pattern.
+// check is that of [addFaultsOfOthers].
+func Patched[T any](c *Call, pattern string, was any, patch map[string]any, now *T, check func(*T) []Fault) error {
+	var whole map[string]any
+	must.Do(json.Unmarshal(must.JSON(was), &whole))
+	mergePatch(whole, patch)
+	text := must.JSON(whole)
+	return addFaultsOfOthers(c.decodeAs(pattern, text, now), text, check)
+}
+
+// mergePatch applies patch to target (RFC 7396).
+func mergePatch(target, patch map[string]any) {
+	for name, value := range patch {
+		inner, isMap := value.(map[string]any)
+		switch was, _ := target[name].(map[string]any); {
+		case value == nil:
+			delete(target, name)
+		case isMap:
+			if was == nil {
+				was = map[string]any{}
+			}
+			mergePatch(was, inner)
+			target[name] = was
+		default:
+			target[name] = value
+		}
+	}
+}

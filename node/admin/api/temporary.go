@@ -1,0 +1,83 @@
+package api
+
+import (
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"sluice/cluster/replicated"
+	"sluice/internal/must"
+	"sluice/telemetry"
+)
+
+// Temporary has the objects of one kind that operators start on every node for a while, such as bypasses. They are
+// replicated state of the cluster and not in the database, because the database may be down in an emergency. It is safe
+// for concurrent use.
+type Temporary[T any] struct {
+	kind    string // of the entries, and in the audit log
+	entries *replicated.Store
+	log     *slog.Logger
+	id      func(T) string
+}
+
+// NewTemporary returns the objects in the entries of a kind. id returns the key of an object's entry.
+func NewTemporary[T any](kind string, entries *replicated.Store, log *slog.Logger, id func(T) string) Temporary[T] {
+	return Temporary[T]{kind, entries, log, id}
+}
+
+// List returns the objects in force, sorted by id.
+func (t Temporary[T]) List() (list []T) {
+	for _, e := range t.entries.List(t.kind) {
+		var v T
+		if err := json.Unmarshal(e.Value, &v); err != nil || t.id(v) != e.Key {
+			t.log.Warn("an entry of another node cannot be read", "kind", t.kind, telemetry.KeyName, e.Key,
+				telemetry.KeyError, err)
+			continue
+		}
+		list = append(list, v)
+	}
+	return list
+}
+
+// Watch calls f with all objects whenever one starts or ends on any node. f must not block.
+func (t Temporary[T]) Watch(f func([]T)) {
+	t.entries.Watch(t.kind, func([]replicated.Change) { f(t.List()) })
+}
+
+// Find returns the object with that id, or nil.
+func (t Temporary[T]) Find(id string) any {
+	return First(t.List(), func(v T) bool { return t.id(v) == id })
+}
+
+// Start puts v in force on every node, in place of one with its id, and responds. A zero until is for ever.
+func (t Temporary[T]) Start(c *Call, v T, until time.Time) error {
+	if err := t.entries.Set(t.kind, t.id(v), must.JSON(v), until); err != nil {
+		return Unavailable(AsSentence(err))
+	}
+	c.RecordChange(t.kind, t.id(v), nil, v)
+	return c.Respond(http.StatusCreated, v)
+}
+
+// End ends an object on every node, and responds.
+func (t Temporary[T]) End(c *Call, id string) error {
+	return c.EndTemporary(t.kind, id, t.Find(id), func(id string) (bool, error) {
+		if _, ok := t.entries.Get(t.kind, id); !ok {
+			return false, nil
+		}
+		return true, t.entries.Delete(t.kind, id)
+	})
+}
+
+// EndTemporary ends an object that is not in the store, by calling stop. was is the object for the audit log.
+func (c *Call) EndTemporary(kind, id string, was any, stop func(id string) (bool, error)) error {
+	c.SetSubject(kind, id)
+	switch there, err := stop(id); {
+	case err != nil:
+		return Unavailable(AsSentence(err))
+	case !there:
+		return NotFound(kind, id)
+	}
+	c.RecordChange(kind, id, was, nil)
+	return c.NoContent()
+}

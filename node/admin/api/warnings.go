@@ -1,0 +1,58 @@
+package api
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// maxWarnings bounds the head of a response, which may be about many tenants.
+const maxWarnings = 10
+
+// Warn adds a sentence to the response. It must be ASCII.
+func (c *Call) Warn(text string) {
+	h := c.W.Header()
+	if c.Customer != nil || slices.Contains(h[WarningHeader], text) {
+		return
+	}
+	switch n := len(h[WarningHeader]); {
+	case n < maxWarnings:
+		h.Add(WarningHeader, text)
+	case n == maxWarnings:
+		h.Add(WarningHeader, "There are more warnings.")
+	}
+}
+
+// maxListed is how many ids one warning has.
+const maxListed = 100
+
+// Listed returns ids for a warning.
+func Listed(ids []string) string {
+	if len(ids) <= maxListed {
+		return strings.Join(ids, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(ids[:maxListed], ", "), len(ids)-maxListed)
+}
+
+// ASCIIOnly escapes the characters that a header cannot have.
+func ASCIIOnly(text string) string {
+	quoted := strconv.QuoteToASCII(text)
+	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
+}
+
+// Headers of a response that have sentences for the operator.
+const (
+	// NoticeHeader says that a change was about a tenant that nobody knew.
+	NoticeHeader = "X-Sluice-Notice"
+	// WarningHeader says that the call may not have done what its caller meant. It may be repeated.
+	WarningHeader = "X-Sluice-Warning"
+)
+
+// noteNewTenant tells the caller of a successful change that it was about a tenant that nobody knew.
+func (c *Call) noteNewTenant(status int) {
+	if c.NewTenant != "" && Mutates(c.R.Method) && status < http.StatusMultipleChoices {
+		c.W.Header().Set(NoticeHeader, fmt.Sprintf("No tenant had the id %+q: it is taken as a new one.", c.NewTenant))
+	}
+}

@@ -1,0 +1,361 @@
+package banapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"sluice/conf"
+	"sluice/node/admin/api"
+	"sluice/node/admin/logapi"
+	"sluice/waf/bans"
+)
+
+// Group has the dependencies of the handlers. They must be safe for concurrent use.
+type Group struct {
+	Bans          *bans.Registry
+	Cluster       Cluster
+	FileBans      func() []*bans.Entry                           // the bans of the current configuration
+	Save          func() error                                   // writes the replicated entries to disk
+	KeysReachedBy func(*api.Call, bans.Target) ([]string, error) // the ids of the API keys that a target has made
+	InForce       func() *conf.Document
+	LogNodes      func() []logapi.Node
+}
+
+// AddRoutes implements [api.Group].
+func (g *Group) AddRoutes(r api.Router) {
+	r.Viewer("GET /api/v1/bans", g.listBans)
+	r.Operator("POST /api/v1/bans", g.add("ban", bans.Banned))
+	r.Viewer("GET /api/v1/bans/{target}", g.showBan("ban", bans.Banned, bans.Detected))
+	r.Viewer("GET /api/v1/bans:preview", g.previewBan)
+	r.Viewer("GET /api/v1/suspects", g.listSuspects)
+	r.Operator("POST /api/v1/bans:lift", api.WithBody(g.liftBans))
+	r.Operator("DELETE /api/v1/bans/{target}", g.remove("ban", bans.Banned, bans.Detected, bans.RecentlyBanned))
+	r.Viewer("GET /api/v1/allowances", g.listAllowances)
+	r.Viewer("GET /api/v1/allowances/{target}", g.showBan("allowance", bans.Allowed))
+	r.Operator("POST /api/v1/allowances", g.add("allowance", bans.Allowed))
+	r.Operator("DELETE /api/v1/allowances/{target}", g.remove("allowance", bans.Allowed))
+}
+
+// Cluster asks all nodes about bans. All methods are safe for concurrent use.
+type Cluster interface {
+	Hits(context.Context) map[string]uint64 // by target, on all nodes that respond
+	NodesWith(context.Context, bans.List, bans.Target) Nodes
+	Suspects(context.Context) (items []Suspect, missing []string) // of all nodes that respond
+}
+
+// Ban is a ban or an allowlist entry in the API.
+type Ban struct {
+	Target  string    `json:"target"`
+	Kind    bans.Kind `json:"kind"`
+	Action  string    `json:"action,omitempty"`
+	Reason  string    `json:"reason"`
+	By      string    `json:"by,omitempty"`
+	Source  string    `json:"source"` // operator, detector or file
+	Since   time.Time `json:"since,omitzero"`
+	Until   time.Time `json:"until"`
+	Strikes int       `json:"strikes,omitempty"`
+	Bans    []string  `json:"bans,omitempty"`   // with which an allowance ends
+	Except  []string  `json:"except,omitempty"` // the allowances that end with a ban
+	Keys    []string  `json:"keys,omitempty"`   // that the target has made; only in the response to a new ban
+	Hits    uint64    `json:"hits"`             // on all nodes; for a ban of the configuration only on this one
+}
+
+func banOf(e *bans.Entry) Ban {
+	b := Ban{
+		Target: e.Target.String(), Kind: e.Kind, Action: e.Action.String(), Reason: e.Reason, By: e.By,
+		Source: e.List.Source(),
+		Since:  e.Since, Until: e.Until, Strikes: e.Strikes, Bans: e.Bans, Hits: e.Count(),
+	}
+	if e.List == bans.Allowed {
+		b.Action = ""
+	}
+	return b
+}
+
+func (g *Group) listBans(c *api.Call) error {
+	b := g.Bans
+	return g.listEntries(c, slices.Concat(b.Entries(bans.Banned), b.Entries(bans.Detected), g.FileBans()))
+}
+
+func (g *Group) listAllowances(c *api.Call) error {
+	return g.listEntries(c, g.Bans.Entries(bans.Allowed))
+}
+
+func (g *Group) listEntries(c *api.Call, entries []*bans.Entry) error {
+	p, err := c.Page("target", "until", "since", "hits")
+	if err != nil {
+		return err
+	}
+	kind, source := c.Query("kind"), c.Query("source")
+	if _, err := bans.ParseKind(kind); kind != "" && err != nil {
+		return api.BadParameter("kind", err.Error()+".")
+	}
+	items := make([]Ban, 0, len(entries))
+	now, hits := time.Now(), g.Cluster.Hits(c.R.Context())
+	exceptions := g.exceptions()
+	for _, e := range entries {
+		b := banOf(e)
+		if e.List != bans.Allowed {
+			b.Except = exceptions[b.Target]
+		}
+		b.Hits = max(b.Hits, hits[b.Target])
+		if (kind == "" || b.Kind.String() == kind) && (source == "" || b.Source == source) && b.Until.After(now) {
+			items = append(items, b)
+		}
+	}
+	return c.OK(api.Paginate(items, p, func(b Ban) []string {
+		var key string
+		switch p.Sort {
+		case "until":
+			key = api.Sortable(b.Until)
+		case "since":
+			key = api.Sortable(b.Since)
+		case "hits":
+			key = strconv.FormatUint(1<<63+b.Hits, 16) // of fixed width, so that it sorts as text
+		}
+		return []string{cmp.Or(key, b.Target), b.Target, b.Source}
+	}))
+}
+
+type banBody struct {
+	Target, Action, Reason, For, Ban string
+	Except                           []string
+	Until                            *time.Time
+}
+
+// add writes an entry to a list on every node, and replaces an existing entry of the target.
+func (g *Group) add(kind string, l bans.List) api.Handler {
+	return api.WithBody(func(c *api.Call, body banBody) error {
+		e, exceptions, faults := g.parseBanBody(&body, l, c.By.Name)
+		if len(faults) > 0 {
+			return api.Invalid(faults...)
+		}
+		var before any
+		if was := g.Bans.Find(l, e.Target); was != nil {
+			before = banOf(was)
+		}
+		e, err := g.writeBan(e, exceptions, c.DryRun)
+		if err != nil {
+			return banError(err)
+		}
+		written := banOf(&e)
+		for _, x := range exceptions {
+			written.Except = append(written.Except, x.Target.String())
+		}
+		if l == bans.Banned {
+			g.addReachedKeys(c, &written, &e)
+		}
+		if c.DryRun {
+			return c.OK(written)
+		}
+		c.RecordChange(kind, e.Target.String(), before, written)
+		return c.Respond(http.StatusCreated, written)
+	})
+}
+
+// parseBanBody returns the entry that an operator asks for, and the allowances that are exceptions from it.
+func (g *Group) parseBanBody(body *banBody, l bans.List, operator string) (bans.Entry, []bans.Entry, api.Faults) {
+	e := bans.Entry{Reason: body.Reason, By: operator, List: l}
+	var faults api.Faults
+	var ban *bans.Entry // from which e is an exception
+	if body.Ban == "" {
+		e.Until, faults = api.ParseEnd(body.For, body.Until, bans.MaxFor)
+	} else {
+		ban = g.findBan(body.Ban)
+		if ban == nil || body.For != "" || body.Until != nil {
+			faults.Member("#/ban", "Name a ban that is in force, and give neither for nor until.")
+		}
+	}
+	var err error
+	e.Target, err = bans.ParseTarget(body.Target)
+	if err == nil {
+		err = e.Target.Misread()
+	}
+	if err != nil {
+		faults.Member("#/target", api.AsSentence(err))
+	}
+	e.Action, err = bans.ParseAction(body.Action)
+	if err != nil {
+		faults.Member("#/action", api.AsSentence(err))
+	}
+	if ban != nil {
+		e = g.exception(e, ban)
+	}
+	exceptions, exceptionFaults := g.newExceptions(&e, body.Except)
+	return e, exceptions, append(faults, exceptionFaults...)
+}
+
+// writeBan writes an entry and its exceptions, and returns the entry as it is in force. A dry run only checks them.
+func (g *Group) writeBan(e bans.Entry, exceptions []bans.Entry, dry bool) (bans.Entry, error) {
+	if err := g.checkBan(e); err != nil {
+		return e, err
+	}
+	write := g.Bans.Add
+	if dry {
+		write = g.Bans.Check
+	}
+	for _, exception := range exceptions { // first, so that the ban never applies to them
+		if _, err := write(exception); err != nil {
+			return e, err
+		}
+	}
+	written, err := write(e)
+	if err != nil || dry {
+		return written, err
+	}
+	if e.List == bans.Banned {
+		if err := g.followBan(written.Target, &written); err != nil {
+			return written, err
+		}
+	}
+	return written, g.saveBans()
+}
+
+// banWords has the words of messages for the kinds of the audit log.
+var banWords = map[string]string{"ban": "ban", "allowance": "ban exception"}
+
+// banError returns the API's error for one of writeBan.
+func banError(err error) *api.Error {
+	if _, bad := errors.AsType[*bans.BadEntry](err); bad {
+		return api.BadMember("#/target", api.AsSentence(err))
+	}
+	if errors.Is(err, bans.ErrFull) {
+		return api.Conflict(api.AsSentence(err))
+	}
+	return api.Unavailable(api.AsSentence(err))
+}
+
+// remove removes a target from lists on every node. Removing it from those recently banned resets its strikes.
+func (g *Group) remove(kind string, lists ...bans.List) api.Handler {
+	return func(c *api.Call) error {
+		t, err := bans.ParseTarget(c.Path("target"))
+		if err != nil {
+			return api.BadParameter("target", api.AsSentence(err))
+		}
+		c.SetSubject(kind, t.String())
+		var before any
+		for _, l := range lists {
+			if was := g.Bans.Find(l, t); was != nil && l != bans.RecentlyBanned {
+				before = banOf(was)
+			}
+			if _, err := g.Bans.Remove(l, t); err != nil {
+				return api.Unavailable(api.AsSentence(err))
+			}
+		}
+		if before == nil {
+			same := func(e *bans.Entry) bool { return e.Target == t }
+			if kind == "ban" && slices.ContainsFunc(g.FileBans(), same) {
+				return api.Conflict("This ban is in the configuration file. Remove it there and reload.")
+			}
+			return api.NotFound(banWords[kind], t.String())
+		}
+		c.RecordChange(kind, t.String(), before, nil)
+		if kind == "ban" {
+			err = g.followBan(t, nil)
+		}
+		if err = cmp.Or(err, g.saveBans()); err != nil {
+			return api.Unavailable(api.AsSentence(err))
+		}
+		return c.NoContent()
+	}
+}
+
+// liftBans ends the detector's recent bans on every node, for example after a deployment that made customers
+// look like attackers.
+func (g *Group) liftBans(c *api.Call, body struct{ Last, Reason string }) error {
+	last, err := conf.ParseDuration(body.Last)
+	if err != nil || last <= 0 {
+		return api.BadMember("#/last", "Say how far back, such as 15m or 2h.")
+	}
+	since := time.Now().Add(-last.Std())
+	lifted := []Ban{}
+	for _, e := range g.Bans.Entries(bans.Detected) {
+		if e.Since.Before(since.Truncate(time.Second)) {
+			continue
+		}
+		for _, l := range []bans.List{bans.Detected, bans.RecentlyBanned} { // also resets the strikes
+			if c.DryRun {
+				break
+			}
+			if _, err := g.Bans.Remove(l, e.Target); err != nil {
+				return api.Unavailable(api.AsSentence(err))
+			}
+		}
+		lifted = append(lifted, banOf(e))
+	}
+	if len(lifted) > 0 && !c.DryRun {
+		c.RecordChange("ban", "of the detector, last "+body.Last, lifted[:min(len(lifted), maxLiftedAudited)], nil)
+		if err := g.saveBans(); err != nil {
+			return api.Unavailable(api.AsSentence(err))
+		}
+	}
+	return c.OK(map[string]any{"lifted": lifted})
+}
+
+// maxLiftedAudited limits the bans that one entry of the audit log contains.
+const maxLiftedAudited = 100
+
+// saveBans puts an operator's change on disk before it is acknowledged, so that it survives any end of this process.
+// The detector's bans are written within a second.
+func (g *Group) saveBans() error {
+	if err := g.Save(); err != nil {
+		return fmt.Errorf("the change is in force, but is not saved and would be lost by a restart: %w", err)
+	}
+	return nil
+}
+
+// checkBan returns why an entry cannot be added, or would stop no request.
+func (g *Group) checkBan(e bans.Entry) error {
+	_, err := g.Bans.Check(e)
+	return cmp.Or(checkTarget(g.InForce(), e.Target), err)
+}
+
+// checkTarget returns why a ban of t would stop no request, or nil.
+func checkTarget(doc *conf.Document, t bans.Target) error {
+	switch t.Kind {
+	case bans.All:
+		for _, part := range t.Parts() {
+			if err := checkTarget(doc, part); err != nil {
+				return err
+			}
+		}
+	case bans.Route:
+		names := make([]string, len(doc.Routes))
+		for i := range doc.Routes {
+			names[i] = doc.Routes[i].Name
+		}
+		if !slices.Contains(names, t.Value) {
+			return &bans.BadEntry{Message: fmt.Sprintf("no route is called %q; %s", t.Value,
+				conf.DidYouMean(t.Value, "routes", names))}
+		}
+	case bans.Country, bans.ASN:
+		if doc.WAF.Geo == nil {
+			return &bans.BadEntry{Message: "the location of addresses is not known, so this ban would have " +
+				"no effect: set waf.geo.database first"}
+		}
+	}
+	return nil
+}
+
+// addReachedKeys names the API keys that a ban reaches because its subject or key has made or rotated them. A ban must
+// work without the database, so a failure is only a warning.
+func (g *Group) addReachedKeys(c *api.Call, b *Ban, e *bans.Entry) {
+	ctx, cancel := context.WithTimeout(c.R.Context(), api.LookupTimeout)
+	defer cancel()
+	brief := *c
+	brief.R = c.R.WithContext(ctx)
+	var err error
+	b.Keys, err = g.KeysReachedBy(&brief, e.Target)
+	switch {
+	case err != nil:
+		c.Warn("The ban also reaches the API keys that its target has made. They cannot be listed at the moment.")
+	case len(b.Keys) > 0:
+		c.Warn("The ban also reaches these API keys, which its target has made or rotated: " + api.Listed(b.Keys) + ".")
+	}
+}

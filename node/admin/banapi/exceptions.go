@@ -1,0 +1,126 @@
+package banapi
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"sluice/node/admin/api"
+	"sluice/waf/bans"
+)
+
+// An exception is an allowance that lasts as long as the bans that it was made for.
+
+// findBan returns the ban of a target that ends last, or nil.
+func (g *Group) findBan(target string) (last *bans.Entry) {
+	t, err := bans.ParseTarget(target)
+	if err != nil {
+		return nil
+	}
+	made := []*bans.Entry{g.Bans.Find(bans.Banned, t), g.Bans.Find(bans.Detected, t)}
+	for _, e := range append(made, g.FileBans()...) {
+		if e != nil && e.Target == t && e.Until.After(time.Now()) && (last == nil || e.Until.After(last.Until)) {
+			last = e
+		}
+	}
+	return last
+}
+
+// exceptions returns the targets of the exceptions, by the target of their ban.
+func (g *Group) exceptions() map[string][]string {
+	all := map[string][]string{}
+	for _, e := range g.Bans.Entries(bans.Allowed) {
+		for _, ban := range e.Bans {
+			all[ban] = append(all[ban], e.Target.String())
+		}
+	}
+	return all
+}
+
+// exception returns the allowance e so that it lasts at least as long as ban. It never shortens the allowance that the
+// target already has, and one with an end of its own does not become an exception.
+func (g *Group) exception(e bans.Entry, ban *bans.Entry) bans.Entry {
+	e.Until = allowedUntil(ban)
+	e.Bans = []string{ban.Target.String()}
+	was := g.Bans.Find(bans.Allowed, e.Target)
+	if was == nil {
+		return e
+	}
+	if was.Until.After(e.Until) {
+		e.Until = was.Until
+	}
+	e.Reason = was.Reason
+	e.Bans = slices.Compact(slices.Sorted(slices.Values(append(e.Bans, was.Bans...))))
+	size := 0
+	for _, target := range e.Bans {
+		size += len(target) + len(`"",`)
+	}
+	if len(was.Bans) == 0 || size > maxBansText {
+		e.Bans = nil
+	}
+	return e
+}
+
+// maxBansText bounds the bans of an exception in bytes, so that it fits into a replicated entry. With more, it keeps
+// its end and no longer follows them.
+const maxBansText = 300
+
+// allowedUntil returns the end of a ban, or the latest end of an allowance: a ban of the file may be for ever.
+func allowedUntil(ban *bans.Entry) time.Time {
+	if last := time.Now().Add(bans.MaxFor); ban.Until.After(last) {
+		return last
+	}
+	return ban.Until
+}
+
+// newExceptions returns the allowances for the targets that a new ban leaves out.
+func (g *Group) newExceptions(ban *bans.Entry, targets []string) (list []bans.Entry, faults []api.Fault) {
+	for i, text := range targets {
+		t, err := bans.ParseTarget(text)
+		e := bans.Entry{Target: t, List: bans.Allowed, By: ban.By, Until: time.Now().Add(time.Hour)}
+		e.Reason = "excepted from the ban of " + ban.Target.String()
+		if err == nil { // with any end: the ban's is checked with the ban
+			err = g.checkBan(e)
+		}
+		if err != nil {
+			faults = append(faults, api.Fault{Pointer: "#/except/" + strconv.Itoa(i), Detail: api.AsSentence(err)})
+			continue
+		}
+		list = append(list, g.exception(e, ban))
+	}
+	return list, faults
+}
+
+// followBan updates the exceptions from the ban of t, which has changed to now or, if now is nil, was removed. Each
+// exception then ends with the last of its bans, and one without a ban is removed.
+func (g *Group) followBan(t bans.Target, now *bans.Entry) error {
+	for _, was := range g.Bans.Entries(bans.Allowed) {
+		if !slices.Contains(was.Bans, t.String()) {
+			continue
+		}
+		e := bans.Entry{Target: was.Target, List: bans.Allowed, Reason: was.Reason, By: was.By}
+		for _, target := range was.Bans {
+			ban := now
+			if target != t.String() {
+				ban = g.findBan(target)
+			}
+			if ban == nil {
+				continue
+			}
+			e.Bans = append(e.Bans, target)
+			if allowedUntil(ban).After(e.Until) {
+				e.Until = allowedUntil(ban)
+			}
+		}
+		var err error
+		if len(e.Bans) == 0 {
+			_, err = g.Bans.Remove(bans.Allowed, e.Target)
+		} else if !e.Until.Equal(was.Until) || len(e.Bans) < len(was.Bans) {
+			_, err = g.Bans.Add(e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,147 @@
+package banapi
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/conf"
+	"sluice/node/admin/api"
+	"sluice/node/admin/logapi"
+	"sluice/waf/bans"
+)
+
+// Nodes says on which nodes an entry applies.
+type Nodes struct {
+	Nodes   []string `json:"nodes"`   // on which it applies
+	Waiting []string `json:"waiting"` // on which it does not apply yet
+	Missing []string `json:"missing"` // that did not respond
+}
+
+// Suspect is a target for which the detector counts faults.
+type Suspect struct {
+	Target string    `json:"target"`
+	Kind   bans.Kind `json:"kind"`
+	Rule   string    `json:"rule"`  // of the detector
+	What   string    `json:"what"`  // what is counted
+	Count  float64   `json:"count"` // recent
+	Limit  float64   `json:"limit"` // from which the rule applies
+	Seen   time.Time `json:"seen"`  // the last fault
+	Banned bool      `json:"banned"`
+}
+
+// Limits of a preview.
+const (
+	previewSpan = 15 * time.Minute
+	previewTop  = 5
+	maxPreview  = 24 * time.Hour
+)
+
+// Preview is the effect that a ban would have had.
+type Preview struct {
+	Target string `json:"target"`
+	// Self says that the ban would include the address of the caller.
+	Self bool `json:"self"`
+	*logapi.Summary
+	Hit map[string][]logapi.TalliedItem `json:"hit"` // whose good requests it would have refused
+}
+
+// previewBan counts the recent requests that a ban would have refused: those that were refused anyway, and good
+// ones.
+func (g *Group) previewBan(c *api.Call) error {
+	t, err := bans.ParseTarget(c.Query("target"))
+	if err != nil {
+		return api.BadParameter("target", api.AsSentence(err))
+	}
+	window := previewSpan
+	if text := c.Query("window"); text != "" {
+		d, err := conf.ParseDuration(text)
+		window = d.Std()
+		if err != nil || window <= 0 || window > maxPreview {
+			return api.BadParameter("window", "is not how long, from 1s to 24h, such as 15m")
+		}
+	}
+	now := time.Now()
+	by := []string{"tenant", "subject", "key", "address"}
+	q := logapi.CountQuery{By: by, StepMS: logapi.StepFor(window).Milliseconds()}
+	conditions := url.Values{}
+	for _, part := range t.Parts() {
+		conditions.Set(part.Kind.String(), part.Value) // a filter has the name of the kind
+	}
+	p := Preview{Target: t.String(), Self: t.Contains(c.From), Hit: map[string][]logapi.TalliedItem{}}
+	nodes, since, top := g.LogNodes(), now.Add(-window), 2*logapi.SliceValues
+	p.Summary = logapi.CountNodes(c.R.Context(), nodes, conditions, q, since, now, top, logapi.CountTime)
+	for name, items := range p.By {
+		items = slices.DeleteFunc(items, func(i logapi.TalliedItem) bool { return i.Good == 0 })
+		slices.SortFunc(items, func(a, b logapi.TalliedItem) int {
+			return cmp.Or(cmp.Compare(b.Good, a.Good), strings.Compare(a.Value, b.Value))
+		})
+		p.Hit[name] = items[:min(len(items), previewTop)]
+	}
+	p.By = map[string][]logapi.TalliedItem{}
+	return c.OK(p)
+}
+
+// showBan responds with the entry of a target, and the nodes on which it applies.
+func (g *Group) showBan(kind string, lists ...bans.List) api.Handler {
+	return func(c *api.Call) error {
+		t, err := bans.ParseTarget(c.Path("target"))
+		if err != nil {
+			return api.BadParameter("target", api.AsSentence(err))
+		}
+		for _, l := range lists {
+			e := g.Bans.Find(l, t)
+			if e == nil {
+				continue
+			}
+			b := banOf(e)
+			b.Hits = max(b.Hits, g.Cluster.Hits(c.R.Context())[b.Target])
+			return c.OK(struct {
+				Ban
+				Nodes
+			}{b, g.Cluster.NodesWith(c.R.Context(), l, t)})
+		}
+		return api.NotFound(banWords[kind], t.String())
+	}
+}
+
+// listSuspects returns the targets that the detectors of all nodes watch. The target nearest to a ban comes
+// first.
+func (g *Group) listSuspects(c *api.Call) error {
+	items, missing := g.Cluster.Suspects(c.R.Context())
+	return c.OK(struct {
+		Items   []Suspect `json:"items"`
+		Missing []string  `json:"missing"`
+	}{mergeSuspects(items), api.NotNil(missing)})
+}
+
+// maxSuspects limits the list.
+const maxSuspects = 100
+
+// mergeSuspects combines the lists of several nodes. For the same target and rule it takes the highest count,
+// because nodes share their faults.
+func mergeSuspects(items []Suspect) []Suspect {
+	type who struct{ target, rule string }
+	all := map[who]Suspect{}
+	for _, x := range items {
+		key := who{x.Target, x.Rule}
+		if was, ok := all[key]; ok {
+			x.Count, x.Banned = max(x.Count, was.Count), x.Banned || was.Banned
+			if was.Seen.After(x.Seen) {
+				x.Seen = was.Seen
+			}
+		}
+		all[key] = x
+	}
+	out := api.NotNil(slices.Collect(maps.Values(all)))
+	slices.SortFunc(out, func(a, b Suspect) int {
+		return cmp.Or(
+			cmp.Compare(b.Count/b.Limit, a.Count/a.Limit),
+			strings.Compare(a.Target, b.Target), strings.Compare(a.Rule, b.Rule),
+		)
+	})
+	return out[:min(len(out), maxSuspects)]
+}

@@ -1,0 +1,109 @@
+package configapi
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+
+	"go.yaml.in/yaml/v3"
+
+	"sluice/conf"
+	"sluice/node/admin/api"
+)
+
+// Group has the dependencies of the handlers. They must be safe for concurrent use.
+type Group struct {
+	Status  func() any                             // sent as JSON; must not block
+	Config  func() []byte                          // the effective configuration, redacted
+	Reload  func(context.Context) (Reloaded, bool) // false: it was rejected, and the old one still applies
+	Routing Routing
+	Drains  api.Temporary[Drain]
+	// EndGeneration tells the draining process of a generation to end its streams now. It returns false if no such
+	// process drains.
+	EndGeneration func(generation int) (Drained, bool, error)
+}
+
+// AddRoutes implements [api.Group].
+func (g *Group) AddRoutes(r api.Router) {
+	r.Viewer("GET /api/v1/status", func(c *api.Call) error { return c.OK(g.Status()) })
+	r.Viewer("GET /api/v1/config", g.config)
+	r.Operator("POST /api/v1/config:reload", g.reload)
+	r.Operator("POST /api/v1/generations/{generation}/drain", g.drainGeneration)
+	r.Viewer("GET /api/v1/routes", func(c *api.Call) error { return c.OK(api.List[Route]{Items: g.Routing.Routes()}) })
+	r.Viewer("GET /api/v1/routes/match", g.matchRoute)
+	r.Viewer("GET /api/v1/services", g.listServices)
+	r.Viewer("GET /api/v1/drains", g.listDrains)
+	r.Operator("POST /api/v1/drains", api.WithBody(g.startDrain))
+	r.Operator("DELETE /api/v1/drains/{id}", g.endDrain)
+}
+
+// Reloaded is the outcome of applying the configuration on disk.
+type Reloaded struct {
+	Hash     string        `json:"hash"`     // of the current configuration
+	Changed  bool          `json:"changed"`  // false: the file is the same as the current configuration
+	Problems conf.Problems `json:"problems"` // warnings when it was applied, also errors when it was refused
+	// NeedsUpgrade has the settings whose values in the configuration are not those that the process started with,
+	// and that it cannot change while it runs.
+	NeedsUpgrade []string `json:"needs_upgrade,omitempty"`
+	// Replaced means that an upgrade has replaced this process, and nothing was checked.
+	Replaced bool `json:"-"`
+}
+
+// config responds with the configuration in the form of a file, or as JSON.
+func (g *Group) config(c *api.Call) error {
+	text := g.Config()
+	if part := c.Query("part"); part != "" {
+		var err error
+		if text, err = configPart(text, part); err != nil {
+			return err
+		}
+	}
+	switch c.Query("format") {
+	case "", "yaml":
+		return c.Text("application/yaml", text)
+	case "json":
+		var tree map[string]any
+		if err := yaml.Unmarshal(text, &tree); err != nil {
+			return err
+		}
+		return c.OK(tree)
+	}
+	return api.BadParameter("format", "is not yaml or json")
+}
+
+func (g *Group) reload(c *api.Call) error {
+	outcome, ok := g.Reload(c.R.Context())
+	if outcome.Replaced {
+		return api.Unavailable("An upgrade has replaced this process. Try again: the new process responds.")
+	}
+	c.RecordChange("config", outcome.Hash, nil, outcome)
+	if !ok {
+		return c.Respond(http.StatusUnprocessableEntity, outcome)
+	}
+	return c.OK(outcome)
+}
+
+// Drained is a process that was replaced and told to end its streams.
+type Drained struct {
+	Generation int            `json:"generation"`
+	PID        int            `json:"pid"`
+	Streams    map[string]int `json:"streams"` // the number that it had, by kind
+}
+
+func (g *Group) drainGeneration(c *api.Call) error {
+	text := c.Path("generation")
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		return api.NotFound("generation", text)
+	}
+	c.SetSubject("generation", text)
+	switch drained, there, err := g.EndGeneration(n); {
+	case err != nil:
+		return api.Unavailable(err.Error())
+	case !there:
+		return api.Conflict("No process of generation " + text + " drains: it has ended, or is the one that serves.")
+	default:
+		c.RecordChange("generation", text, nil, drained)
+		return c.Respond(http.StatusAccepted, drained)
+	}
+}

@@ -1,0 +1,167 @@
+package configapi
+
+import (
+	"crypto/sha256"
+	"encoding/base32"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/cluster/replicated"
+	"sluice/conf"
+	"sluice/node/admin/api"
+)
+
+// Service is a service with its endpoints.
+type Service struct {
+	Name      string     `json:"name"`
+	Location  string     `json:"place"` // file and line in the configuration
+	Balance   string     `json:"balance"`
+	Checked   bool       `json:"health_checked"`
+	Routes    []string   `json:"routes"` // that lead to this service
+	Endpoints []Endpoint `json:"endpoints"`
+
+	Capacity []CapacitySeen `json:"capacity,omitempty"` // absent: the service has none
+}
+
+// CapacitySeen is the capacity of a service on one node.
+type CapacitySeen struct {
+	Node     string `json:"node"`
+	Requests int    `json:"requests"` // most requests at the service
+	InFlight int    `json:"under_way"`
+	Waiting  int    `json:"waiting"`
+	Refused  uint64 `json:"refused"` // because the service was busy, since the node started or the capacity was added
+}
+
+// Endpoint is one endpoint of a service, as seen by each node.
+type Endpoint struct {
+	URL    string         `json:"url"`
+	Weight int            `json:"weight"`
+	Backup bool           `json:"backup,omitempty"`
+	Drain  *Drain         `json:"drain,omitempty"`
+	Nodes  []EndpointSeen `json:"nodes"`
+}
+
+// EndpointStates are the values of [EndpointSeen.State].
+var EndpointStates = []string{"healthy", "unhealthy", "ejected"}
+
+// EndpointSeen is the state of an endpoint on one node.
+type EndpointSeen struct {
+	Node         string    `json:"node"`
+	State        string    `json:"state"` // one of EndpointStates
+	Drained      bool      `json:"drained,omitempty"`
+	Inflight     int       `json:"inflight"` // current requests, including WebSockets
+	Requests     uint64    `json:"requests"` // since the node started
+	Failures     uint64    `json:"failures"`
+	EjectedUntil time.Time `json:"ejected_until,omitzero"`
+	LastError    string    `json:"last_error,omitempty"`
+	Addresses    []string  `json:"addresses,omitempty"` // healthy addresses of its host name
+}
+
+// Drain stops new requests to an endpoint on every node.
+type Drain struct {
+	ID       string    `json:"id"`
+	Service  string    `json:"service"`
+	Endpoint string    `json:"endpoint"` // its URL
+	Reason   string    `json:"reason"`
+	By       string    `json:"by"`
+	Since    time.Time `json:"since"`
+	Until    time.Time `json:"until,omitzero"` // absent: until an operator ends it
+}
+
+func (g *Group) listServices(c *api.Call) error {
+	all, nodes, missing := g.Routing.Services(c.R.Context())
+	return c.OK(struct {
+		Nodes   []string  `json:"nodes"`
+		Missing []string  `json:"missing"`
+		Items   []Service `json:"items"`
+	}{nodes, api.NotNil(missing), all})
+}
+
+// NewDrains returns the drains that are in entries.
+func NewDrains(entries *replicated.Store, log *slog.Logger) api.Temporary[Drain] {
+	return api.NewTemporary("drain", entries, log, func(d Drain) string { return d.ID })
+}
+
+func (g *Group) listDrains(c *api.Call) error {
+	key := func(d Drain) []string { return []string{api.Sortable(d.Since), d.ID} }
+	return api.RespondWithPage(c, g.Drains.List(), "since", key)
+}
+
+// maxDrain is how long a drain with an end can last.
+const maxDrain = 90 * 24 * time.Hour
+
+type drainBody struct {
+	Service, Endpoint, For, Reason string
+	Until                          *time.Time
+}
+
+func (g *Group) startDrain(c *api.Call, body drainBody) error {
+	c.SetSubject("drain", body.Service+" "+body.Endpoint)
+	d := Drain{
+		Service: body.Service, Endpoint: body.Endpoint, Reason: body.Reason, By: c.By.Name,
+		Since: time.Now().UTC().Truncate(time.Second),
+	}
+	var faults []api.Fault
+	if body.For != "" || body.Until != nil {
+		d.Until, faults = api.ParseEnd(body.For, body.Until, maxDrain)
+	}
+	all, _, _ := g.Routing.Services(c.R.Context())
+	left, wrong := undrained(all, &d)
+	faults = append(faults, wrong...)
+	if len(faults) > 0 {
+		return api.Invalid(faults...)
+	}
+	if left == 0 {
+		return api.Conflict(fmt.Sprintf("%s is the last endpoint of %s that is not drained, so it would still get "+
+			"requests. End another drain first, or add an endpoint to the configuration.", d.Endpoint, d.Service))
+	}
+	if c.DryRun {
+		return c.OK(d)
+	}
+	// An endpoint has at most one drain, because the id depends only on service and endpoint.
+	sum := sha256.Sum256([]byte(d.Service + "\x00" + d.Endpoint))
+	d.ID = strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:10])
+	was := g.Drains.Find(d.ID)
+	err := g.Drains.Start(c, d, d.Until)
+	if err == nil {
+		c.RecordChange("drain", d.Service+" "+d.Endpoint, was, d)
+	}
+	return err
+}
+
+// undrained returns how many endpoints of the service still get requests when d applies, too, or what is wrong
+// with d.
+func undrained(all []Service, d *Drain) (left int, faults []api.Fault) {
+	i := slices.IndexFunc(all, func(s Service) bool { return s.Name == d.Service })
+	if i < 0 {
+		var names []string
+		for _, s := range all {
+			names = append(names, s.Name)
+		}
+		detail := fmt.Sprintf("There is no service %q; %s.", d.Service, conf.DidYouMean(d.Service, "services", names))
+		return 0, []api.Fault{{Pointer: "#/service", Detail: detail}}
+	}
+	var urls []string
+	for _, e := range all[i].Endpoints {
+		urls = append(urls, e.URL)
+		if e.URL != d.Endpoint && e.Drain == nil {
+			left++
+		}
+	}
+	if !slices.Contains(urls, d.Endpoint) {
+		instead := conf.DidYouMean(d.Endpoint, "endpoints", urls)
+		detail := fmt.Sprintf("%s has no endpoint %q; %s.", d.Service, d.Endpoint, instead)
+		return 0, []api.Fault{{Pointer: "#/endpoint", Detail: detail}}
+	}
+	return left, nil
+}
+
+func (g *Group) endDrain(c *api.Call) error {
+	if d, ok := g.Drains.Find(c.Path("id")).(Drain); ok {
+		defer c.SetSubject("drain", d.Service+" "+d.Endpoint) // in place of its id, which says nothing later
+	}
+	return g.Drains.End(c, c.Path("id"))
+}

@@ -1,0 +1,192 @@
+package domainapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"sluice/conf"
+	"sluice/node/admin/api"
+	"sluice/tenant/auth"
+	"sluice/tenant/store"
+)
+
+// Group has the dependencies of the handlers. They must be safe for concurrent use.
+type Group struct {
+	Tracker Tracker
+}
+
+// AddRoutes implements [api.Group].
+func (g *Group) AddRoutes(r api.Router) {
+	r.Viewer("GET /api/v1/domains", g.List)
+	r.Admin("POST /api/v1/domains", api.WithBody(g.addDomain))
+	r.Viewer("GET /api/v1/domains/{name}", g.withClaim(g.getClaim, g.withDomain(true, g.getDomain)))
+	r.Admin("DELETE /api/v1/domains/{name}", g.Remove)
+	r.Operator("POST /api/v1/domains/{name}/check", g.withClaim(g.CheckClaim, g.withDomain(true, g.checkDomain)))
+	r.Viewer("GET /api/v1/domain-queue", g.domainQueue)
+}
+
+// Tracker knows how far the domains of tenants have come. All methods are safe for concurrent use.
+type Tracker interface {
+	// Admit returns why a tenant cannot have a domain, as the rest of a sentence that begins with its name.
+	Admit(store.Domain) error
+	// Reports may ask DNS for the gateway's addresses. A domain without a tenant is a name of the configuration.
+	Reports(context.Context, []store.Domain) []store.DomainReport
+	ReportClaim(context.Context, store.DomainClaim) store.DomainReport
+	// Prove asks DNS for the proof of a claim now, and makes the domain if it is there.
+	Prove(context.Context, store.DomainClaim) error
+	Status(store.Domain) string
+	Owns(name string) bool // whether the name is in acme.domains
+	// Recheck asks DNS and the CA now, and waits some seconds for the result.
+	Recheck(ctx context.Context, name string) error
+	Queue(more int) store.DomainQueue
+}
+
+// List lists the domains, and after them the claims.
+func (g *Group) List(c *api.Call) error {
+	tenant := c.Query("tenant")
+	status := c.Query("status")
+	q := strings.ToLower(c.Query("q"))
+	if name, err := conf.DomainName(q); err == nil {
+		q = name
+	}
+	wanted := func(o store.Object) (store.Object, bool, error) {
+		d, err := store.Parse[store.Domain](o)
+		d.Name, _, _ = strings.Cut(d.Name, " ") // the id of a claim has its tenant, too
+		if err != nil || !strings.Contains(d.Name, q) || (tenant != "" && d.Tenant != tenant) {
+			return o, false, err
+		}
+		if o.Kind == store.KindDomainClaim {
+			return o, status == "" || status == store.DomainWaiting, nil
+		}
+		return o, status == "" || g.Tracker.Status(d) == status, nil
+	}
+	page, err := api.ObjectsOf(c, store.Query{Kind: store.KindDomain, Tenant: tenant}, wanted, store.KindDomainClaim)
+	if err != nil {
+		return err
+	}
+	var domains []store.Domain
+	var claims []store.DomainReport
+	for _, o := range page.Items { // they have been read before
+		if o.Kind == store.KindDomain {
+			d, _ := store.Parse[store.Domain](o)
+			domains = append(domains, d)
+		} else {
+			claim, _ := store.Parse[store.DomainClaim](o)
+			claims = append(claims, g.Tracker.ReportClaim(c.R.Context(), claim))
+		}
+	}
+	reports := append(g.Tracker.Reports(c.R.Context(), domains), claims...)
+	return c.OK(api.List[store.DomainReport]{Items: reports, Next: page.Next})
+}
+
+type domainBody struct {
+	Name, Tenant string
+	Proxied      *bool
+}
+
+func (g *Group) addDomain(c *api.Call, body domainBody) error {
+	name, err := conf.DomainName(body.Name)
+	c.SetSubject(store.KindDomain, name)
+	d := store.Domain{Name: name, Tenant: body.Tenant, Proxied: body.Proxied != nil && *body.Proxied}
+	switch {
+	case !auth.ValidTenant(d.Tenant):
+		return api.BadMember("#/tenant", "is not a name that a credential can give a tenant")
+	case err != nil:
+		return api.BadMember("#/name", err.Error())
+	}
+	match, status := int64(store.NoRevision), http.StatusCreated
+	switch was, err := api.Load[store.Domain](c, store.KindDomain, name); {
+	case api.HasStatus(err, http.StatusNotFound):
+		if err := g.Tracker.Admit(d); err != nil {
+			return api.BadMember("#/name", err.Error())
+		}
+	case err != nil:
+		return err
+	case was.Tenant == d.Tenant && (body.Proxied == nil || was.Proxied == d.Proxied):
+		return g.RespondWithDomain(c, http.StatusOK, was)
+	case was.Tenant != d.Tenant && g.Tracker.Status(was) != store.DomainGivenUp:
+		return api.Conflict(fmt.Sprintf("%s belongs to the tenant %s. Remove it there first.", name, was.Tenant))
+	default:
+		match, status = was.Revision, http.StatusOK
+	}
+	c.Steps = append(c.Steps, func(tx *store.Tx) (err error) { // an operator needs no proof
+		if claim := tx.Get(store.KindDomainClaim, store.DomainClaimID(name, d.Tenant)); claim.Body != nil {
+			_, err = tx.Put(claim.Revision, claim.Kind, claim.ID, nil)
+		}
+		return err
+	})
+	o, err := c.Put(store.KindDomain, name, match, status, store.Domain{Tenant: d.Tenant, Proxied: d.Proxied})
+	if api.HasStatus(err, http.StatusPreconditionFailed) {
+		return api.Conflict(name + " was added or changed by another call at the same time.")
+	} else if err != nil {
+		return err
+	}
+	if d, err = store.Parse[store.Domain](o); err != nil {
+		return err
+	}
+	return g.RespondWithDomain(c, status, d)
+}
+
+// withDomain returns a handler that passes on the domain in the path, if it is that of the tenant in the query. With
+// orOwn, it may also be a name of the configuration.
+func (g *Group) withDomain(orOwn bool, h func(*api.Call, store.Domain) error) api.Handler {
+	return func(c *api.Call) error {
+		name := domainInPath(c)
+		c.SetSubject(store.KindDomain, name)
+		d, err := api.Load[store.Domain](c, store.KindDomain, name)
+		if err != nil && orOwn && g.Tracker.Owns(name) {
+			d = store.Domain{Name: name}
+		} else if err != nil {
+			return err
+		}
+		if tenant := c.Query("tenant"); tenant != "" && tenant != d.Tenant {
+			return api.NotFound("domain of the tenant "+tenant+" called", name)
+		}
+		return h(c, d)
+	}
+}
+
+// domainInPath returns the name in the path as it is stored.
+func domainInPath(c *api.Call) string {
+	name, err := conf.DomainName(c.Path("name"))
+	if err != nil {
+		return strings.ToLower(c.Path("name"))
+	}
+	return name
+}
+
+// RespondWithDomain responds with the current report about a domain.
+func (g *Group) RespondWithDomain(c *api.Call, status int, d store.Domain) error {
+	return c.Respond(status, g.Tracker.Reports(c.R.Context(), []store.Domain{d})[0])
+}
+
+func (g *Group) getDomain(c *api.Call, d store.Domain) error {
+	return g.RespondWithDomain(c, http.StatusOK, d)
+}
+
+// Remove removes the domain in the path, or else the claim to it.
+func (g *Group) Remove(c *api.Call) error {
+	return g.withClaim(g.removeClaim, g.withDomain(false, g.removeDomain))(c)
+}
+
+func (g *Group) removeDomain(c *api.Call, d store.Domain) error {
+	return c.Remove(store.KindDomain, d.Name, d.Revision)
+}
+
+func (g *Group) checkDomain(c *api.Call, d store.Domain) error {
+	if err := g.Tracker.Recheck(c.R.Context(), d.Name); err != nil {
+		return api.Unavailable(api.AsSentence(err))
+	}
+	return g.RespondWithDomain(c, http.StatusOK, d)
+}
+
+func (g *Group) domainQueue(c *api.Call) error {
+	var faults api.Faults
+	more := faults.WholeNumber(c.R.URL.Query(), "add", 0, 0, 1_000_000)
+	if len(faults) > 0 {
+		return api.Invalid(faults...)
+	}
+	return c.OK(g.Tracker.Queue(more))
+}

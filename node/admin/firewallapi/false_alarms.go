@@ -1,0 +1,264 @@
+package firewallapi
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/node/admin/api"
+	"sluice/node/admin/logapi"
+	"sluice/telemetry/trace"
+	"sluice/tenant/store"
+	"sluice/waf/crs"
+)
+
+// Replay is the result of inspecting a refused request again. It goes between nodes.
+type Replay struct {
+	Route    string          `json:"route"`
+	Tenant   string          `json:"tenant,omitempty"`
+	Findings []trace.Finding `json:"findings"` // of then, with the texts that matched
+	Needed   []Exclusion     `json:"needed"`   // besides those in force
+	Passes   bool            `json:"passes"`   // with these
+	Limit    string          `json:"limit,omitempty"`
+}
+
+// Exclusion is a rule of the firewall that does not apply to a part of requests.
+type Exclusion struct {
+	Name     string `json:"name,omitempty"` // of its security rule
+	Rule     int    `json:"rule"`
+	Argument string `json:"argument"`
+}
+
+// FalseAlarm is what it takes to allow a request, and what that lets in besides.
+type FalseAlarm struct {
+	Route      string      `json:"route"`
+	Tenant     string      `json:"tenant,omitempty"` // for whom the exclusions are; "": everybody
+	Exclusions []Exclusion `json:"exclusions"`
+	Tried      bool        `json:"tried"` // a node still had the request
+	Passes     bool        `json:"passes"`
+	Limit      string      `json:"limit,omitempty"`
+	Others     Others      `json:"others"`
+}
+
+// Others are the other requests of the last day that the exclusions would have let pass.
+type Others struct {
+	Requests int            `json:"requests"`
+	Clients  int            `json:"clients"`  // different addresses
+	Complete bool           `json:"complete"` // the logs of all nodes were read to the end
+	Latest   []OtherRequest `json:"latest"`
+}
+
+// OtherRequest is a line of the access log.
+type OtherRequest struct {
+	ID     string    `json:"request_id"`
+	Time   time.Time `json:"time"`
+	Client string    `json:"client_ip"`
+	Tenant string    `json:"tenant,omitempty"`
+	Path   string    `json:"path"`
+}
+
+// firewallLine is a line of the access log with what it says about the firewall.
+type firewallLine struct {
+	OtherRequest
+	Route string `json:"route"`
+	WAF   *struct {
+		Action, Limit, Part, Match string
+		Score                      int
+		Rules                      []int
+	} `json:"waf"`
+}
+
+// Bounds of the search for other requests.
+const (
+	othersSpan   = 24 * time.Hour
+	othersLines  = 5000
+	othersListed = 5
+)
+
+// allowRequest excludes all rules that match a request, for its route and the parts in which they match.
+func (g *Group) allowRequest(c *api.Call) error {
+	var given struct {
+		Reason     string `json:"reason"`
+		TenantOnly bool   `json:"tenant_only"`
+	}
+	id := c.Path("id")
+	c.SetSubject("request", id)
+	if err := c.Decode(&given); err != nil {
+		return err
+	}
+	if given.Reason == "" && !c.DryRun {
+		return api.BadMember("#/reason", "Say why this request is no attack.")
+	}
+	x, err := g.falseAlarm(c, id)
+	switch {
+	case err != nil:
+		return err
+	case !given.TenantOnly:
+		x.Tenant = ""
+	case x.Tenant == "":
+		return api.BadMember("#/tenant_only", "The request has no tenant.")
+	}
+	for i := range x.Exclusions {
+		x.Exclusions[i].Name = x.nameOf(x.Exclusions[i])
+	}
+	if x.Others, err = g.othersOf(c.R.Context(), x, id); err != nil {
+		return err
+	}
+	if !c.DryRun {
+		if err := g.writeExclusions(c, x, given.Reason); err != nil {
+			return err
+		}
+	}
+	return c.OK(x)
+}
+
+// falseAlarm finds the exclusions for a request: by trying them, or else by its line in the access log.
+func (g *Group) falseAlarm(c *api.Call, id string) (*FalseAlarm, error) {
+	if r := g.Replay(c.R.Context(), id); r != nil {
+		return &FalseAlarm{Route: r.Route, Tenant: r.Tenant, Exclusions: append([]Exclusion{}, r.Needed...),
+			Tried: true, Passes: r.Passes, Limit: r.Limit}, nil
+	}
+	explained, _, err := g.explanationOf(c, id)
+	if err != nil {
+		return nil, err
+	}
+	var line firewallLine
+	if json.Unmarshal(explained.Request, &line) != nil || line.WAF == nil {
+		return nil, api.Conflict("The firewall found nothing in this request.")
+	}
+	x := &FalseAlarm{Route: line.Route, Tenant: line.Tenant, Exclusions: []Exclusion{}, Limit: line.WAF.Limit}
+	// This is the argument of the first rule. Mostly, the others match there, too.
+	if argument := crs.ArgumentOf(line.WAF.Part); argument != "" {
+		for _, rule := range line.WAF.Rules {
+			x.Exclusions = append(x.Exclusions, Exclusion{Rule: rule, Argument: argument})
+		}
+	}
+	return x, nil
+}
+
+var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+
+// nameOf returns the name of the security rule for an exclusion, such as 942100-notes-json-note-3f2a1c. The same
+// exclusion always has the same name.
+func (a *FalseAlarm) nameOf(e Exclusion) string {
+	text := fmt.Sprint(e.Rule, " ", a.Route, " ", a.Tenant, " ", e.Argument)
+	words, sum := notInNames.ReplaceAllString(strings.ToLower(text), "-"), sha256.Sum256([]byte(text))
+	return fmt.Sprintf("%s-%x", strings.TrimRight(words[:min(len(words), 56)], "-"), sum[:3])
+}
+
+// writeExclusions writes the security rules that do not exist yet, unless they would not help.
+func (g *Group) writeExclusions(c *api.Call, x *FalseAlarm, reason string) error {
+	switch {
+	case x.Limit != "" && !x.Passes && (x.Tried || len(x.Exclusions) == 0):
+		return api.Conflict("The request is beyond the limit " + x.Limit + " of the firewall. " +
+			"No exclusion changes that: see waf.limits.")
+	case x.Tried && !x.Passes, !x.Tried && len(x.Exclusions) == 0:
+		return api.Conflict("Exclusions for single parts do not let this request pass. " +
+			"Exclude its rules for the whole route.")
+	}
+	all, err := g.Store.List(c.R.Context(), store.Query{Kind: store.KindSecurityRule, Limit: api.MaxSecurityRules})
+	if err == nil && len(all)+len(x.Exclusions) > api.MaxSecurityRules {
+		return api.Conflict(fmt.Sprintf("There may be %d security rules. There are %d, and this needs %d.",
+			api.MaxSecurityRules, len(all), len(x.Exclusions)))
+	}
+	rules := make([]store.SecurityRule, len(x.Exclusions))
+	for i, e := range x.Exclusions {
+		rules[i] = store.SecurityRule{Route: x.Route, Tenant: x.Tenant, Rule: e.Rule, Argument: e.Argument, Reason: reason}
+		if faults := g.checkRule(c, e.Name, &rules[i]); len(faults) > 0 {
+			return api.Conflict("The configuration has changed since this request. " + faults[0].Detail)
+		}
+	}
+	for i, e := range x.Exclusions {
+		if _, err := g.Store.Get(c.R.Context(), store.KindSecurityRule, e.Name); err == nil {
+			continue
+		}
+		if _, err := c.Put(store.KindSecurityRule, e.Name, store.NoRevision, http.StatusOK, rules[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// othersOf searches the access logs for other attacks on the route whose rules are all excluded. A line has only the
+// part in which its first rule matched, so that stands for all.
+func (g *Group) othersOf(ctx context.Context, x *FalseAlarm, id string) (Others, error) {
+	others := Others{Complete: true, Latest: []OtherRequest{}}
+	if len(x.Exclusions) == 0 {
+		return others, nil
+	}
+	q := logapi.Query{Log: "access", Conditions: url.Values{
+		"route": {x.Route}, "kind": {"attack"}, "memory": {"true"},
+		"since": {time.Now().Add(-othersSpan).UTC().Format(time.RFC3339)},
+	}}
+	if x.Tenant != "" {
+		q.Conditions.Set("tenant", x.Tenant)
+	}
+	ctx, cancel := context.WithTimeout(ctx, logapi.CountTime)
+	defer cancel()
+	clients := map[string]bool{}
+	for read, after := 0, ""; read == 0 || after != ""; read += othersLines / 10 {
+		page, err := logapi.SearchNodes(ctx, g.LogNodes(), q, othersLines/10, after)
+		if read == othersLines || ctx.Err() != nil {
+			others.Complete = false
+			break
+		} else if err != nil {
+			return others, err
+		}
+		after, others.Complete = page.Next, others.Complete && len(page.Missing) == 0 && !page.Sample
+		for _, item := range page.Items {
+			var line firewallLine
+			if json.Unmarshal(item, &line) != nil || line.ID == id || !x.covers(&line) {
+				continue
+			}
+			others.Requests++
+			if len(others.Latest) < othersListed {
+				others.Latest = append(others.Latest, line.OtherRequest)
+			}
+			clients[line.Client] = true
+		}
+	}
+	others.Clients = len(clients)
+	return others, nil
+}
+
+// covers reports whether the exclusions have all rules of a line, and the first one for its part.
+func (a *FalseAlarm) covers(line *firewallLine) bool {
+	if line.WAF == nil || len(line.WAF.Rules) == 0 {
+		return false
+	}
+	for i, rule := range line.WAF.Rules {
+		if !slices.ContainsFunc(a.Exclusions, func(e Exclusion) bool {
+			return e.Rule == rule && (i > 0 || strings.EqualFold(e.Argument, crs.ArgumentOf(line.WAF.Part)))
+		}) {
+			return false
+		}
+	}
+	return true
+}
+
+// addFindings completes the findings of an explanation: from its line if it has none, and from the request itself if
+// a node still has that. Only operators get the texts that matched, as only they read the payload log.
+func (g *Group) addFindings(c *api.Call, id string, x *trace.Explanation) {
+	var line firewallLine
+	if json.Unmarshal(x.Request, &line) == nil && line.WAF != nil && x.Firewall == nil {
+		w := line.WAF
+		x.Firewall = &trace.Firewall{Action: w.Action, Score: w.Score, Limit: w.Limit, Findings: []trace.Finding{}}
+		for _, rule := range w.Rules {
+			x.Firewall.Findings = append(x.Firewall.Findings, trace.Finding{Rule: rule, Part: w.Part, Match: w.Match})
+			w.Part, w.Match = "", ""
+		}
+	}
+	if x.Firewall == nil || len(x.Firewall.Findings) == 0 || c.By.Role < api.RoleOperator {
+		return
+	}
+	if r := g.Replay(c.R.Context(), id); r != nil {
+		x.Firewall.Findings = r.Findings
+	}
+}

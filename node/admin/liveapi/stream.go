@@ -1,0 +1,98 @@
+package liveapi
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"sluice/internal/must"
+	"sluice/internal/wait"
+	"sluice/node/admin/api"
+	"sluice/telemetry/alert"
+	"sluice/telemetry/series"
+)
+
+// Constants of the stream of live figures.
+const (
+	liveSpan  = time.Minute // that each event covers, and that a caller may have missed
+	liveTop   = 20
+	liveDelay = 2 * time.Second // after which every node has counted a complete second
+	liveStall = 10 * time.Second
+)
+
+// Event is the event that a page gets each second.
+type Event struct {
+	LiveTraffic
+	Steps  []historyStep `json:"steps"`
+	Alerts int           `json:"alerts_firing"`
+}
+
+// feed queries the cluster once a second, however many pages are open.
+type feed struct {
+	mu     sync.Mutex // held during the query, for which the others wait
+	second int64
+	now    Event // with all steps of liveSpan
+}
+
+// at returns the figures of a second, or newer ones.
+func (f *feed) at(ctx context.Context, second int64, g *Group) Event {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.second >= second {
+		return f.now
+	}
+	var asked sync.WaitGroup
+	var h History
+	asked.Go(func() { h = g.Source.History(ctx, series.Key{Kind: series.Total}, liveSpan, true) })
+	f.now = Event{LiveTraffic: liveOf(g.Source.Window(ctx, liveSpan, 0, true), liveTop)}
+	asked.Wait()
+	f.now.Steps = stepsOf(h, series.StepFor(liveSpan))
+	for _, a := range g.Alerts() {
+		if a.State == alert.Firing {
+			f.now.Alerts++
+		}
+	}
+	f.second = second
+	return f.now
+}
+
+// since removes the seconds that a page already has, and those that are not complete.
+func (e *Event) since(last int64, now time.Time) int64 {
+	complete := now.Add(-liveDelay).Unix()
+	unwanted := func(s historyStep) bool { return s.Time.Unix() <= last || s.Time.Unix() > complete }
+	e.Steps = slices.DeleteFunc(slices.Clone(e.Steps), unwanted)
+	return max(last, complete)
+}
+
+func (g *Group) liveStream(c *api.Call) error {
+	// last is 0 when the id is not from this stream.
+	last, _ := strconv.ParseInt(cmp.Or(c.R.Header.Get("Last-Event-ID"), c.Query("after")), 10, 64)
+
+	c.W.Header().Set("X-Accel-Buffering", "no") // otherwise nginx would buffer the stream
+	ctx, cancel := c.Stream("text/event-stream")
+	defer cancel()
+	out := http.NewResponseController(c.W)
+	if _, err := fmt.Fprint(c.W, "retry: 1000\n\n"); err != nil {
+		return nil // the caller has gone
+	}
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		now := time.Now()
+		e := g.feed.at(c.StreamsContext(), now.Unix(), g)
+		last = e.since(last, now)
+		text := must.JSON(e)
+		_ = out.SetWriteDeadline(now.Add(liveStall)) // a test's recorder has no deadline
+		if _, err := fmt.Fprintf(c.W, "id: %d\nevent: traffic\ndata: %s\n\n", last, text); err != nil || out.Flush() != nil {
+			return nil // the caller has gone
+		}
+		if wait.For(ctx, tick.C) != nil || !c.StillAuthorized("the stream of live figures has ended") {
+			return nil
+		}
+	}
+}

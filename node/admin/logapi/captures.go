@@ -1,0 +1,54 @@
+package logapi
+
+import (
+	"log/slog"
+	"time"
+
+	"sluice/cluster/replicated"
+	"sluice/conf"
+	"sluice/node/admin/api"
+)
+
+// Capture is a rule that logs the redacted payloads of some requests.
+type Capture struct {
+	Name   string    `json:"name"`
+	Route  string    `json:"route,omitempty"`
+	Tenant string    `json:"tenant,omitempty"`
+	Status string    `json:"status,omitempty"`
+	Sample float64   `json:"sample"`
+	Until  time.Time `json:"until"`
+	Source string    `json:"source"` // file or api
+	By     string    `json:"by,omitempty"`
+	Reason string    `json:"reason,omitempty"`
+}
+
+// NewCaptures returns the captures that are in entries.
+func NewCaptures(entries *replicated.Store, log *slog.Logger) api.Temporary[Capture] {
+	return api.NewTemporary("capture", entries, log, func(c Capture) string { return c.Name })
+}
+
+func (g *Group) listCaptures(c *api.Call) error {
+	key := func(r Capture) []string { return []string{r.Name, r.Source} }
+	return api.RespondWithPage(c, g.ActiveCaptures(), "name", key)
+}
+
+func (g *Group) startCapture(c *api.Call) error {
+	body := struct {
+		Name, Route, Tenant, Status, For, Reason string
+		Sample                                   float64
+	}{Sample: 1}
+	if err := c.Decode(&body); err != nil {
+		return err
+	}
+	until, faults := api.ParseEnd(body.For, nil, conf.MaxCapture)
+	faults.CheckOptionalRoute(g.RouteNames, body.Route)
+	if len(faults) > 0 {
+		return api.Invalid(faults...)
+	}
+	return g.Captures.Start(c, Capture{
+		Name: body.Name, Route: body.Route, Tenant: body.Tenant, Status: body.Status, Sample: body.Sample,
+		Until: until, Source: "api", By: c.By.Name, Reason: body.Reason,
+	}, until)
+}
+
+func (g *Group) stopCapture(c *api.Call) error { return g.Captures.End(c, c.Path("name")) }

@@ -1,0 +1,123 @@
+package logapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"sluice/internal/wait"
+	"sluice/node/admin/api"
+	"sluice/telemetry/segment"
+)
+
+// TailQuery asks a node for the lines after a position. "" is the end of its log. Fields may be added, but
+// never removed or changed.
+type TailQuery struct {
+	Query
+	Position string `json:"place"`
+}
+
+// TailSlice is the response to a TailQuery: lines, with the oldest first, and the position after them.
+type TailSlice struct {
+	Lines    []json.RawMessage `json:"lines"`
+	Position string            `json:"place"`
+}
+
+// Intervals for following the logs of all nodes.
+const (
+	tailInterval = 300 * time.Millisecond
+	tailRetry    = 5 * time.Second // for a node that did not respond, such as one of an earlier version
+)
+
+// ReadTail responds to a query from the file of a log.
+func ReadTail(log Source, q TailQuery) (*TailSlice, error) {
+	s := &TailSlice{Lines: []json.RawMessage{}}
+	if log.File == "" {
+		return s, nil
+	}
+	query, faults := ParseQuery(q.Conditions, time.Now(), log.GeoIP)
+	if len(faults) > 0 {
+		return nil, api.Invalid(faults...)
+	}
+	lines, next, err := segment.Tail(log.File, query, InLog, q.Position, sliceBytes)
+	for _, line := range lines {
+		if json.Valid(line) {
+			s.Lines = append(s.Lines, line)
+		}
+	}
+	s.Position = next
+	return s, err
+}
+
+// tailedNode is the state of one node while the logs of all are followed.
+type tailedNode struct {
+	position  string
+	notBefore time.Time // time of the next query
+}
+
+// next returns the lines that the node has written since the last call.
+func (t *tailedNode) next(ctx context.Context, n Node, q Query) []json.RawMessage {
+	if time.Now().Before(t.notBefore) {
+		return nil
+	}
+	slice, err := n.Tail(ctx, TailQuery{q, t.position})
+	if err != nil {
+		t.notBefore = time.Now().Add(tailRetry)
+		return nil
+	}
+	t.position = slice.Position
+	return slice.Lines
+}
+
+// followNodes calls emit with every line that a node writes to a log from now on, until emit returns false or
+// ctx ends. A node that did not respond for a while continues at its last position. A new node begins with its
+// first query.
+func (g *Group) followNodes(ctx context.Context, q Query, emit func(line []byte) bool) error {
+	nodes := map[string]*tailedNode{}
+	for range wait.Poll(ctx, tailInterval) {
+		all := g.Nodes()
+		for _, n := range all {
+			nodes[n.Name] = cmp.Or(nodes[n.Name], new(tailedNode))
+		}
+		next := func(n Node) []json.RawMessage { return nodes[n.Name].next(ctx, n, q) }
+		lines := slices.Concat(askNodes(all, next)...)
+		slices.SortStableFunc(lines, func(a, b json.RawMessage) int {
+			x, _ := segment.Time(a)
+			y, _ := segment.Time(b)
+			return cmp.Compare(x, y)
+		})
+		for _, line := range lines {
+			if !emit(line) {
+				return nil
+			}
+		}
+	}
+	return nil
+}
+
+// follow passes on the new lines of a log: those of this node or, with scope=cluster, of all nodes. Past lines
+// come first, as many as limit says.
+func (g *Group) follow(
+	ctx context.Context, c *api.Call, name, path string, q segment.Query, emit func(line []byte) bool,
+) error {
+	if c.Query("scope") != "cluster" {
+		return segment.Follow(ctx, path, q, InLog, emit)
+	}
+	conditions := c.R.URL.Query()
+	conditions.Del("after")
+	query := Query{Log: name, Conditions: conditions}
+	if q.Limit > 0 {
+		page, err := SearchNodes(ctx, g.Nodes(), query, q.Limit, "")
+		if err != nil {
+			return err
+		}
+		for _, line := range slices.Backward(page.Items) {
+			if !emit(line) {
+				return nil
+			}
+		}
+	}
+	return g.followNodes(ctx, query, emit)
+}

@@ -1,0 +1,153 @@
+package tenantapi
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"sluice/conf"
+	"sluice/node/admin/api"
+	"sluice/tenant/store"
+)
+
+// Tier is a tier in the API.
+type Tier struct {
+	store.Tier
+	Source string `json:"source"` // file or api
+}
+
+var tiers = api.Stored[Tier]{Kind: store.KindTier, Read: func(_ *api.Call, o store.Object) (Tier, error) {
+	t, err := store.Parse[store.Tier](o)
+	return Tier{t, "api"}, err
+}}
+
+// tiersNow returns the tiers in the database, and those of the configuration that they do not replace.
+func (g *Group) tiersNow(c *api.Call) (map[string]Tier, error) {
+	if all, cached := c.Cache.(map[string]Tier); cached {
+		return all, nil
+	}
+	out := map[string]Tier{}
+	for name, t := range g.InForce().Tiers {
+		out[name] = Tier{tierOfFile(name, t), "file"}
+	}
+	if !g.Store.Configured() {
+		return out, nil
+	}
+	for o, err := range c.Objects(store.Query{Kind: store.KindTier}) {
+		if err != nil {
+			return nil, err
+		}
+		if out[o.ID], err = tiers.Read(c, o); err != nil {
+			return nil, err
+		}
+	}
+	c.Cache = out
+	return out, nil
+}
+
+// tierOfFile returns a tier of the configuration in the form of the API.
+func tierOfFile(name string, t conf.Tier) store.Tier {
+	out := store.Tier{Name: name}
+	out.Limit = LimitOf(t.Limit)
+	for _, l := range t.Limits {
+		limit := copyOf(LimitOf(l.Limit))
+		limit.Budget = float64(l.Budget)
+		out.Limits = append(out.Limits, store.TierLimit{
+			Name: l.Name, Limit: limit, Unit: l.Unit, Routes: l.Routes, Overage: float64(l.Overage),
+		})
+	}
+	if len(out.Limits) > 0 {
+		out.Limit = out.Limits[0].Limit
+	}
+	return out
+}
+
+// LimitOf returns a limit of the configuration in the form of the API.
+func LimitOf(l conf.Limit) store.Limit {
+	return store.Limit{Requests: l.Requests, Per: l.Per, TimeZone: l.TimeZone, Window: l.Window,
+		Burst: (*store.Burst)(l.Burst), Concurrent: l.Concurrent}
+}
+
+func (g *Group) listTiers(c *api.Call) error {
+	all, err := g.tiersNow(c)
+	if err != nil {
+		return err
+	}
+	key := func(t Tier) []string { return []string{t.Name} }
+	return api.RespondWithPage(c, slices.Collect(maps.Values(all)), "name", key)
+}
+
+func (g *Group) getTier(c *api.Call) error {
+	all, err := g.tiersNow(c)
+	if err != nil {
+		return err
+	}
+	t, ok := all[c.Path("name")]
+	if !ok {
+		return api.NotFound("tier", c.Path("name"))
+	}
+	if t.Revision > 0 {
+		c.ETag(t.Revision)
+	}
+	return c.OK(t)
+}
+
+func (g *Group) putTier(c *api.Call) error {
+	name, err := c.ObjectName(store.KindTier)
+	if err != nil {
+		return err
+	}
+	var body Tier
+	if err := c.Decode(&body); err != nil {
+		return err
+	}
+	var faults api.Faults
+	if len(body.Limits) == 0 {
+		faults.CheckLimit(g.CheckLimit, "#", &body.Limit)
+		body.Per = cmp.Or(body.Per, conf.Period(time.Hour))
+	} else if err := g.checkTierLimits(c, &faults, name, &body.Tier); err != nil {
+		return err
+	}
+	if len(faults) > 0 {
+		return api.Invalid(faults...)
+	}
+	match, status, err := c.PutRevision(store.KindTier, name)
+	if err != nil {
+		return err
+	}
+	if len(body.Limits) > 0 {
+		body.Limit = body.Limits[0].Limit
+	}
+	if c.DryRun {
+		body.Name, body.Source = name, "api"
+		return c.OK(body)
+	}
+	t := store.Tier{Limit: body.Limit, Limits: body.Limits, Notes: body.Notes}
+	return tiers.Write(c, name, match, status, t)
+}
+
+// deleteTier deletes a tier in the database, so that the one in the configuration applies again. If there is
+// none, no tenant may still have the tier.
+func (g *Group) deleteTier(c *api.Call, name string, match int64) error {
+	_, inFile := g.InForce().Tiers[name]
+	switch o, err := g.Store.Get(c.R.Context(), store.KindTier, name); {
+	case errors.Is(err, store.ErrAbsent) && inFile:
+		return api.Conflict("This tier is in the configuration file. Remove it there and reload.")
+	case err != nil:
+		return api.StoreError(store.KindTier, o, name, err)
+	}
+	if !inFile {
+		for o, err := range c.Objects(store.Query{Kind: store.KindTenant}) {
+			if err != nil {
+				return err
+			}
+			if t, err := store.Parse[store.Tenant](o); err == nil && t.Tier == name {
+				return api.Conflict("The tenant " + t.ID + " has this tier. " +
+					"First change the tier of all tenants that have it.")
+			}
+		}
+	}
+	return c.Remove(store.KindTier, name, match)
+}

@@ -1,0 +1,86 @@
+package tenantref
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"time"
+
+	"sluice/node/admin/api"
+	"sluice/node/admin/logapi"
+	"sluice/telemetry/usage"
+	"sluice/tenant/login/session"
+	"sluice/tenant/store"
+	"sluice/waf/bans"
+)
+
+// Resolver replaces the names of tenants in calls by ids. It is safe for concurrent use.
+type Resolver struct {
+	Directory Directory
+	Store     *store.Store
+	Sessions  *session.Store
+	Bans      *bans.Registry
+	LogNodes  func() []logapi.Node
+	Reports   func(context.Context, url.Values) (*usage.Report, error) // nil when usage is off
+}
+
+// Directory knows the tenants without asking the database.
+type Directory interface {
+	// KnownHere reports whether a tenant has sent a request to this node, or its tokens are remembered.
+	KnownHere(id string) bool
+	// KnownInCluster is KnownHere on any node that responds.
+	KnownInCluster(ctx context.Context, id string) bool
+	// Known returns the tenants that this node knows, in no order: also those with settings or API keys.
+	Known() []KnownTenant
+	// Facts returns what applies to a tenant. tier is that of its credentials, for a tenant whose tokens are not
+	// remembered.
+	Facts(id, tier string) Facts
+}
+
+// KnownTenant is a tenant with its names, which may be empty.
+type KnownTenant struct {
+	ID        string
+	Name      string // an operator's
+	TokenName string
+}
+
+// Facts says which tier applies to a tenant and why, and what its tokens say.
+type Facts struct {
+	Tier       string `json:"tier,omitempty"`
+	TierSource string `json:"tier_source,omitempty"` // one of the constants auth.TierFrom
+	TokenTier  string `json:"token_tier,omitempty"`  // in its newest token that names one
+	TokenName  string `json:"token_name,omitempty"`
+}
+
+// UnknownText returns why the tenant in the path of the call is unknown, or "" if it is known.
+func (r *Resolver) UnknownText(c *api.Call, id string) string {
+	if c.NewTenant != id || r.knownElsewhere(c, id) || r.inAccessLogs(c, id) {
+		return ""
+	}
+	return noSuchTenant(id, nearestTenants(r.Directory.Known(), id))
+}
+
+// tierWait limits the search for a tenant's tier in the logs, and tierSince the age of what it finds.
+const (
+	tierWait  = time.Second
+	tierSince = "7d"
+)
+
+// TierOf returns the tier in a tenant's credentials: the one that the nodes remember, or else the one that the caller
+// gives, or else that of its last token in the access logs, or "" when it is unknown. The last two are for tokens that
+// only earlier versions have seen. A tier set by an operator replaces it.
+func (r *Resolver) TierOf(c *api.Call, tenant string) string {
+	if tier := cmp.Or(r.Directory.Facts(tenant, "").TokenTier, c.Query("tier")); tier != "" {
+		return tier
+	}
+	ctx, cancel := context.WithTimeout(c.R.Context(), tierWait)
+	defer cancel()
+	q := logapi.Query{Log: "access", Conditions: url.Values{
+		"tenant": {tenant}, "since": {tierSince}, "grep": {`"tier":".*"auth":"(jwt|session)"`}, "limit": {"1"},
+	}}
+	page, _ := logapi.SearchNodes(ctx, r.LogNodes(), q, 1, "") // a partial result is good enough
+	if page == nil || len(page.Items) == 0 {
+		return ""
+	}
+	return logapi.TierIn(page.Items[0])
+}

@@ -1,0 +1,141 @@
+package usageapi
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"sluice/conf"
+	"sluice/node/admin/api"
+	"sluice/node/admin/logapi"
+	"sluice/node/admin/tenantref"
+	"sluice/tenant/account"
+	"sluice/tenant/store"
+)
+
+// Group has the dependencies of the handlers. They must be safe for concurrent use.
+type Group struct {
+	// Limits returns the state of all limits that count the tenant as a whole, its quota first. It never fails: where
+	// the cluster cannot be read, it returns this node's view.
+	Limits func(ctx context.Context, tenant, tier string) []Usage
+	// Credits returns the state of these credits of a tenant. Like Limits, it never fails.
+	Credits func(ctx context.Context, tenant string, credits []store.Credit) account.Uses
+	// Period returns the billing period of a tenant that contains t.
+	Period func(tenant, tier string, t time.Time) (begins, ends time.Time)
+	// Uses returns the tenants that sent requests or have settings. It may block when nobody has asked for a while.
+	Uses func(context.Context) (*TenantUsages, error)
+
+	Reports     Reports // nil when usage is off
+	Exports     Exports // nil when usage is off
+	Facts       func(id, tier string) tenantref.Facts
+	TierOf      func(c *api.Call, tenant string) string // the tier in a tenant's credentials
+	UnknownText func(c *api.Call, tenant string) string // why a tenant is unknown, or ""
+	LogNodes    func() []logapi.Node
+	Store       *store.Store
+}
+
+// AddRoutes implements [api.Group].
+func (g *Group) AddRoutes(r api.Router) {
+	r.Viewer("GET /api/v1/tenants/{id}/account", api.WithTenant(g.getAccount))
+	r.Viewer("GET /api/v1/tenants/{id}/ledger", api.WithTenant(g.getLedger))
+	r.Operator("POST /api/v1/tenants/{id}/credits", api.WithTenant(g.addCredit))
+	r.Operator("DELETE /api/v1/tenants/{id}/credits/{credit}", api.WithTenant(g.deleteCredit))
+	r.Operator("POST /api/v1/tenants/{id}/corrections", api.WithTenant(g.addCorrection))
+	r.Viewer("GET /api/v1/tenants/{id}/usage", api.WithTenant(g.tenantUsage))
+	r.Viewer("GET /api/v1/usage", g.listTenantUsages)
+	r.Viewer("GET /api/v1/usage/report", g.ServeReport)
+	r.Viewer("GET /api/v1/usage/waiting", g.listWaitingUsage)
+	r.Operator("POST /api/v1/usage:send", api.WithBody(g.sendUsage))
+}
+
+// Usage is the state of one limit of a tenant. Used + Remaining = Limit, unless the limit was lowered below
+// what is used.
+type Usage struct {
+	Policy    string        `json:"policy"` // as in RateLimit-Policy
+	Tier      string        `json:"tier,omitempty"`
+	Scope     string        `json:"scope"` // ScopeCluster or ScopeNode
+	Limit     int64         `json:"limit"`
+	Used      int64         `json:"used"` // in the window
+	Remaining int64         `json:"remaining"`
+	Window    conf.Duration `json:"window"`
+	Per       string        `json:"per,omitempty"`    // day, week or month, whose length Window is; otherwise absent
+	Reset     time.Time     `json:"reset,omitzero"`   // when some becomes free; absent: none is used, or it is not known
+	Nodes     []NodeUsage   `json:"nodes"`            // of the cluster, each once for each of its incarnations
+	Silent    []string      `json:"silent,omitempty"` // nodes that did not report their latest use
+
+	Unit     string `json:"unit,omitempty"`     // what the limit counts; absent: requests
+	Decimals uint8  `json:"decimals,omitempty"` // the numbers are in so many decimal places of Unit
+
+	Routes     []string `json:"routes,omitempty"`      // of a tier's limit; absent: all
+	BillingDay int      `json:"billing_day,omitempty"` // on which its month begins
+	Corrected  int64    `json:"corrected,omitempty"`   // the part of Used that operators have added; a refund is negative
+
+	Reserve string    `json:"reserve,omitempty"` // credits or overage; absent: it is a limit
+	Of      string    `json:"of,omitempty"`      // the limit that the reserve continues
+	Credit  string    `json:"credit,omitempty"`  // its id
+	Expires time.Time `json:"expires,omitzero"`  // of the credit
+
+	Counted     int64       `json:"-"` // Used without the corrections
+	Period      conf.Period `json:"-"`
+	CountsUntil time.Time   `json:"-"` // when a use of this moment leaves the window
+
+	Concurrent int64 `json:"concurrent,omitempty"` // most requests in flight at each node; absent: any number
+	InFlight   int64 `json:"under_way,omitempty"`  // of these, at the responding node
+}
+
+// Scopes of a usage.
+const (
+	ScopeCluster = "cluster" // read from the allocation table of the limit
+	ScopeNode    = "node"    // what the responding node knows, because it is alone or cannot reach the allocation table
+)
+
+// NodeUsage is the part of one incarnation of a node.
+type NodeUsage struct {
+	Node string `json:"node"`
+	Used int64  `json:"used"` // since the incarnation began
+	Held int64  `json:"held"` // tokens that it may spend without asking
+}
+
+// TenantLimits is the response to GET /api/v1/tenants/{id}/usage.
+type TenantLimits struct {
+	Tenant string  `json:"tenant"`
+	Items  []Usage `json:"items"`
+	tenantref.Facts
+	Unknown string `json:"unknown,omitempty"` // says that nobody knows the tenant, and names the nearest ones
+	*logapi.UsageParts
+}
+
+func (g *Group) tenantUsage(c *api.Call, id string) (err error) {
+	var faults api.Faults
+	by := faults.Words(c.R.URL.Query(), "by", logapi.PartNames)
+	if len(faults) > 0 {
+		return api.Invalid(faults...)
+	}
+	tier := g.TierOf(c, id)
+	response := TenantLimits{Tenant: id, Items: g.Limits(c.R.Context(), id, tier)}
+	response.Facts = g.Facts(id, c.Query("tier"))
+	response.Unknown = g.UnknownText(c, id)
+	if len(by) > 0 && len(response.Items) > 0 {
+		ctx, cancel := context.WithTimeout(c.R.Context(), logapi.MaxSearch)
+		defer cancel()
+		response.UsageParts, err = logapi.CountParts(ctx, g.LogNodes(), id, by, response.Items[0].since(time.Now()))
+	}
+	return c.Result(response, logapi.SearchError(err))
+}
+
+// since returns when the window began.
+func (u *Usage) since(now time.Time) time.Time {
+	if u.Per != "" && !u.Reset.IsZero() {
+		return u.Reset.Add(-u.Window.Std())
+	}
+	return now.Add(-u.Window.Std())
+}
+
+// CustomersTier returns the tier in the credentials of a customer's tenant.
+func (g *Group) CustomersTier(customer *api.Customer) string {
+	id := customer.Identity
+	return cmp.Or(g.Facts(id.Tenant, id.Tier).TokenTier, id.Tier)
+}
+
+// RouteLimitPrefix begins the name of a route's limit.
+const RouteLimitPrefix = "route:"
