@@ -109,3 +109,9 @@ export function liveQuery(range: Range): { window: string; until?: string } {
   const seconds = Math.round((Date.now() - startOf(range)) / 1000);
   return { window: `${Math.min(Math.max(seconds, 60), day)}s`, ...(range.until && { until: new Date(range.until).toISOString() }) };
 }
+
+/** The properties that a page gets from its address. */
+export interface PageProps {
+  /** The part of the address after the page, unescaped: acme in /ui/tenants/acme. */
+  id: string | undefined;
+}

@@ -1,4 +1,5 @@
 import type { ComponentType } from "preact";
+import type { PageProps } from "./address";
 import type { IconName } from "./kit";
 import { Alerts } from "./pages/alerts";
 import { Audit } from "./pages/audit";
@@ -13,11 +14,6 @@ import { Security } from "./pages/security";
 import { Sessions } from "./pages/sessions";
 import { Tenants } from "./pages/tenants";
 import { Tiers } from "./pages/tiers";
-
-export interface PageProps {
-  /** The part of the address after the page, unescaped: acme in /ui/tenants/acme. */
-  id: string | undefined;
-}
 
 interface Page {
   path: string;

@@ -1,8 +1,7 @@
 import { useState } from "preact/hooks";
-import { useHref, useQuery } from "../../address";
+import { type PageProps, useHref, useQuery } from "../../address";
 import { api, ok } from "../../api/client";
 import { Command, Empty, Filters, Find, Icon, Table, type Column } from "../../kit";
-import type { PageProps } from "../../pages";
 import { may } from "../../session";
 import { NewKey } from "./change";
 import { KeyState, keyColumns, type Key } from "./key";

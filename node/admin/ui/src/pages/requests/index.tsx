@@ -1,4 +1,4 @@
-import type { PageProps } from "../../pages";
+import type { PageProps } from "../../address";
 import { One } from "./one";
 import { Search } from "./search";
 import "./requests.css";

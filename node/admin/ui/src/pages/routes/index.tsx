@@ -1,8 +1,7 @@
-import { liveQuery, useHref, useQuery, useRange } from "../../address";
+import { type PageProps, liveQuery, useHref, useQuery, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { measuredWords } from "../../api/history";
 import { Badge, duration, Empty, exact, Loaded, short, useLoad } from "../../kit";
-import type { PageProps } from "../../pages";
 import { limitWords } from "../tiers/limit";
 import { Add } from "./configure";
 import { Errors, Slower, useSlower } from "./latency";

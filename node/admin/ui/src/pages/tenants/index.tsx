@@ -1,4 +1,4 @@
-import type { PageProps } from "../../pages";
+import type { PageProps } from "../../address";
 import { TenantList } from "./list";
 import { OneTenant } from "./tenant";
 import "./tenants.css";
