@@ -1,5 +1,5 @@
-// Package cluster connects the processes of a cluster: membership, messages between nodes, replicated
-// entries, and a gossip that continues while the binary is replaced.
+// Package cluster connects the processes of a cluster: membership, messages between nodes, replicated entries, and a
+// gossip protocol that keeps running during a hot upgrade of the binary.
 //
 //	Topic ─ Send, Broadcast ───┐                    ┌─ Subscribe
 //	Replicated ─ Set, Delete ──┤                    ├─ Watch
@@ -20,11 +20,11 @@
 //
 // # Invariants
 //
-//  1. A node accepts only data that was encrypted with a key of the cluster, under its label.
+//  1. A node accepts only data that was encrypted with a key of the cluster and carries the cluster's memberlist label.
 //  2. A frame is accepted once, by the incarnation that it is addressed to, from an incarnation that is
 //     a member. A recorded frame is useless later, on another node, and after a restart.
 //  3. No packet is longer than 1,400 bytes.
-//  4. What the gossip library calls never waits for a subscriber, a disk or another node. Every queue
+//  4. A callback from the gossip library (memberlist) never waits for a subscriber, a disk or another node. Every queue
 //     has a limit, and the messages that it drops are counted.
 //  5. Two processes never read one socket: [Node.Handover] returns when this process has stopped.
 //  6. When [Node.Run] has returned, no goroutine of this package runs.
@@ -38,12 +38,11 @@
 //
 // # Failure
 //
-// A node that finds no other node is a cluster of one and keeps trying, at least four times a minute. A
-// member that does not respond is suspect to this node after four seconds of silence ([SuspectAfter]).
-// It is dead to all nodes when the library's members agree, after four seconds or more. No safety may
-// depend on that alone. Dead members are tried again until they are replaced. The name of a dead member
-// can move to another address: the node that waits for it applies every second. Two living nodes with one name are
-// reported, and the first keeps it.
+// A node that finds no other node is a cluster of one and keeps trying, at least four times a minute. A member that
+// does not respond is suspect to this node after four seconds of silence ([SuspectAfter]). It is dead to all nodes when
+// the library's members agree, after four seconds or more. No safety may depend on that alone. Dead members are tried
+// again until they are replaced. The name of a dead member can move to another address: a new node that wants the name
+// retries its join every second. Two living nodes with one name are reported, and the first keeps it.
 //
 // Datagrams are sometimes lost, broadcasts rarely. A lost entry is soon repaired: digests are compared
 // with every clock probe and at push/pull. A message by stream is tried three times.

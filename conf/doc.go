@@ -4,18 +4,18 @@
 //	bytes ─ syntax ─▶ YAML tree ─ decode ─▶ Document ─ derive ─▶ ─ validate ─▶ *Document
 //	           │                    │                                │
 //	           └────────────────────┴──── Problems ◀─────────────────┘
-//	                                (all of them, with line, column and what would be right)
+//	                                (all of them, with line, column and the valid values)
 //
 // The strict decoder, the JSON Schema ([Schema]) and the manual's tables of settings are generated from the tags and
-// comments of the fields in document*.go. These also have every constant default with its reason; defaults.go derives
-// the others.
+// comments of the fields in document*.go. Every constant default is written there, too, with its reason. Defaults that
+// depend on other settings are computed in defaults.go.
 //
 // # Invariants
 //
 //  1. [Load] returns a document exactly when no problem is an error. Such a document is
 //     complete: every default is filled in, and whatever its names refer to exists.
-//  2. All problems are reported at once, each with the position of the wrong value and with
-//     what would be right. One cause gives one problem.
+//  2. All problems are reported at once, each with the position of the wrong value and a description of the valid
+//     values. One cause gives one problem.
 //  3. No input causes a panic, and memory is bounded: size, nesting and the expansion of
 //     aliases are limited.
 //  4. A [Secret] is never printed. Neither problems nor excerpts quote a secret or anything
@@ -30,9 +30,9 @@
 //
 // # What it does not do
 //
-// It opens only the file that it is given and those that this names by include or ${file:…}, and no connection. A
-// missing certificate or an unreachable issuer is found by the package that needs it, which reports the position by
-// [Document.Pos]. conf applies nothing and watches nothing.
+// It opens only the file that it is given and the files that it refers to by include or ${file:…}. It opens no network
+// connection. A missing certificate or an unreachable issuer is found by the package that needs it, which reports the
+// position by [Document.Pos]. conf applies nothing and watches nothing.
 //
 // # Sources
 //

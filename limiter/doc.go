@@ -6,16 +6,17 @@
 //
 // # One decision
 //
-// The stage limit (proxy/quota) lists the charges of a request. Then, on the node A that has the request:
+// The stage limit (proxy/quota) lists the charges of a request: for each limit that applies, a key and a cost. Then, on
+// the node A that has the request:
 //
 //	decide.go        Decide        all charges together: precheck, reserve, then commit or roll back
 //	table.go         find          the bucket of a key
 //	bucket.go        spend         takes a local token by one compare-and-swap
 //
-// Most decisions end here, without a lock and without allocating. Otherwise the bucket asks its source: its own
-// account on a node that is alone (source.go), which the disk may have to record first (durable.go), or an
-// authority that other nodes ask, too. That is rare, because leases are refilled in the background. Say that A has
-// its first request of a key, that node B owns the key, and that C is its replica:
+// Most decisions end here, without a lock and without allocating. Otherwise the bucket asks its source: its own account
+// on a node that is alone (source.go), which the disk may have to record first (durable.go), or the key's authority,
+// which grants tokens to all nodes. That is rare, because a node leases tokens in advance and refills its leases in the
+// background. Say that A has its first request of a key, that node B owns the key, and that C is its replica:
 //
 //	remote.go        get           A queues the request, which waits
 //	lease_client.go  run           A's goroutine for leases takes over
@@ -31,7 +32,7 @@
 //
 //	lease/node.go         send    Receive   the outbox; the choice of a state machine
 //	lease_client.go       send    receive   bytes (lease/wire.go)
-//	node/member/peers.go  Send    attach    the member of the cluster that has a limiter
+//	node/member/peers.go  Send    attach    the adapter between the limiter and the cluster
 //	cluster/topic.go      Send    receive   frames, which the gossip library encrypts
 //
 // Limits are compiled in rule.go. Client addresses have a table of their own (address.go).
@@ -45,8 +46,8 @@
 //
 // # Zones
 //
-// Green: there were enough local tokens. Amber: the bucket had to ask for more. Red: the bucket is marked,
-// because it is known until when nothing fits. It refuses after one check, and nothing is written.
+// Green: there were enough local tokens. Amber: the bucket had to ask for more. Red: no tokens will be free before a
+// known time, and the bucket is marked with that time. Until then it rejects after one check, and nothing is written.
 //
 // # Invariants
 //
@@ -58,8 +59,8 @@
 //  4. 0 ≤ Remaining ≤ Limit, and Remaining is never more than an exact log has left. In a cluster it may
 //     lack the uses of the last second at other nodes, except at the end of a quota.
 //  5. A refusal for a cost says nothing about smaller costs.
-//  6. What is used survives a change of rule, of limit and of window. Each request is judged by the rule
-//     that it carries. A raised limit ends marks, and a lowered one takes back local tokens.
+//  6. What is used survives a change of rule, of limit and of window. Each request is judged by the rule that it
+//     carries. Raising a limit clears the marks of the red zone, and lowering it takes back local tokens.
 //  7. Only buckets in which nothing is used leave the table of keys. The table of addresses never grows
 //     beyond its size, and never takes room from tenants.
 //
@@ -90,9 +91,10 @@
 // each rule, with that rule's own limit. Each key stays within its limit; together they may get less. A
 // bucket that is made later starts with what the shared one has used, since its key may have used it.
 //
-// An address whose set is full replaces the one that was seen least. A replaced address that comes back
-// starts anew. So during a flood of different addresses, the bound holds for those that keep coming. The log
-// of an address has eight runs instead of 128: the bound is as hard, but tokens come back less exactly.
+// The table of addresses is set-associative, like a CPU cache. A new address whose set is full replaces the one that
+// was seen least. A replaced address that comes back starts anew. So during a flood of different addresses, the bound
+// holds for those that keep coming. The log of an address has eight runs instead of 128: the bound is as hard, but
+// tokens come back less exactly.
 //
 // # Concurrency
 //
@@ -103,20 +105,20 @@
 //
 // # Clusters
 //
-// With [Options].Cluster, the authority of a key is elsewhere: Redis or an owner node. A decision with a
-// local token costs the same, and notes the key for the lease client. That is one goroutine, which keeps a standing
-// lease of each key and refills the leases in batches. Without a token, the request waits in the bucket's queue for
-// the authority, for at most a second and four round trips, unless it is postponed ([lease.PostponeFor]). A refusal
-// marks the key until used quota comes back, or for half a second when other nodes hold tokens. Package lease has the
-// state machine for this, and package redis the client.
+// With [Options].Cluster, the authority of a key is elsewhere: Redis or an owner node. A decision with a local token
+// costs the same, and notes the key for the lease client. That is one goroutine, which keeps a small lease for each
+// key, even while the key is idle, and refills the leases in batches. Without a token, the request waits in the
+// bucket's queue for the authority, for at most a second and four round trips, or up to [lease.PostponeFor] if an
+// authority is expected to respond soon. A refusal marks the key until used quota comes back, or for half a second when
+// other nodes hold tokens. Package lease has the state machine for this, and package redis the client.
 //
 // Each node leases a part of a burst limit, see burst_limiter.go. Client addresses are counted by each node
 // for itself.
 //
-// While the authority does not answer, nodes spend the tokens that they have, for at most 10 s after their
-// last contact ([lease.FenceAfter]). In the strict mode they then refuse. In the available mode they have a
-// share of each limit, see lease/own_share.go. An authority that has lost its memory grants nothing until the
-// nodes have reported what they know.
+// While the authority does not answer, nodes spend the tokens that they have, for at most 10 s after their last contact
+// ([lease.FenceAfter]). With the setting partition: strict they then reject requests. With partition: available each
+// node may spend a share of each limit, see lease/own_share.go. An authority that has lost its memory grants nothing
+// until the nodes have reported what they know.
 //
 // # Restarts
 //
@@ -132,7 +134,7 @@
 //
 // # Sources
 //
-// GCRA: ITU-T I.371 annex A. SipHash: Aumasson and Bernstein 2012. Escrow of tokens: O'Neil, "The escrow
-// transactional method", 1986; bounded counters: Balegas et al., "Extending eventually consistent cloud
-// databases for enforcing numeric invariants", 2015. Tags beside slots: Abseil's Swiss tables.
+// GCRA: ITU-T I.371 annex A. SipHash: Aumasson and Bernstein 2012. Escrow of tokens: O'Neil, "The escrow transactional
+// method", 1986; bounded counters: Balegas et al., "Extending eventually consistent cloud databases for enforcing
+// numeric invariants", 2015. Hash tags beside the slots of a table: Abseil's Swiss tables.
 package limiter

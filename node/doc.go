@@ -7,6 +7,6 @@
 //	apply.go      a new configuration
 //	serve.go      signals, and the end of the process
 //
-// The packages below it have what a node needs beside requests: its place in the cluster, policies, certificates,
-// reloads and upgrades, and the responses for operators.
+// The packages below it have the parts of a node outside the request path: cluster membership, policies, certificates,
+// reloads and upgrades, the Kubernetes controller, and the admin API and UI.
 package node

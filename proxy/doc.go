@@ -7,13 +7,16 @@
 //
 // # Invariants
 //
-//  1. A request sees one configuration: it loads the snapshot once. Only a stream leaves it, when its head is sent.
+//  1. A request sees one configuration: it loads the snapshot once. Only a long-lived stream releases the snapshot
+//     early, when its response header is sent, because it may outlast many reloads.
 //  2. A rejected request takes nothing from a quota. The exception is the limit by address, which exists to count
 //     rejected requests.
 //  3. Every request has exactly one access line and is counted once.
-//  4. Nothing keeps the server's request after ServeHTTP has returned. The backlog and tunnels keep only what is ours.
-//  5. However a service reads host, method and path, the rules of their route were applied (route.go). If the route
-//     itself changes them, no value from the client reaches beyond its placeholder.
+//  4. Nothing refers to the server's http.Request after ServeHTTP has returned. Tunnels and the backlog (finished
+//     requests that are logged and counted later, in a batch) keep only data that the gateway owns.
+//  5. In whichever way a service interprets host, method and path, the rules of the route for that interpretation have
+//     been applied (route.go). If the route rewrites them, a value from the client can fill a placeholder of the
+//     template, but cannot change anything around it.
 //
 // # Configuration
 //
@@ -27,9 +30,10 @@
 // instruction cache, and no function has more than 1 % of it. The goroutine of a request reads the service's response
 // itself, so that no other must wake. These designs were measured, and do not pay:
 //
-//   - Beginning requests in turns, so that fewer are in flight: HTTP/2 gains 3 to 9 %, HTTP/1.1 loses up to 11 %.
+//   - Staggering the start of requests, so that fewer are in flight: HTTP/2 gains 3 to 9 %, HTTP/1.1 loses up to 11 %.
 //   - Passing all ready requests through one stage before the next: the switches cost as much as the cache saves.
-//   - Holding writes back until the other ready requests have run: a sixth less under saturation, nothing below it.
+//   - Holding writes back until the other ready requests have run: a sixth less time under saturation, and no gain at
+//     lower load.
 //   - Inlining all calls of the recorded profile gains 1 to 2 %. Huge pages for the program cost 5 %.
 //
 // # Failure

@@ -26,16 +26,17 @@
 //
 // # Concurrency
 //
-// Everything is safe for concurrent use. Counters and log buffers exist once per stripe. A request uses the
-// stripe of the processor that it runs on (see striper), so that cores do not contend for cache lines. After
-// a garbage collection or a migration, two processors may share a stripe for a moment. That costs time, but
-// no count is lost.
+// Everything is safe for concurrent use. Counters and log buffers are striped: they have several copies, the stripes,
+// so that each processor can use its own. A request uses the stripe of the processor that it runs on (see striper), so
+// that cores do not contend for cache lines. After a garbage collection or a migration, two processors may share a
+// stripe for a moment. That costs time, but no count is lost.
 //
 // # Counters and cells
 //
 // What is counted rarely, or with one addition per request, is a plain atomic counter. All processors share the one
 // mutex of a histogram of VictoriaMetrics/metrics, which is too slow for the request path: [Metrics.Observe] adds to
-// five histograms. Histograms and the counters beside them are therefore cells of this package.
+// five histograms. Histograms and the counters beside them are therefore cells: this package's blocks of atomic
+// counters, with one copy per stripe.
 //
 //	ns                                       1 processor   2 processors
 //	Observe: five histograms, live series         42            38
@@ -58,8 +59,8 @@
 //
 // # Out of scope
 //
-// The package does not know the configuration's types; cmd translates them into the Options here. Spans are
-// in telemetry/trace, alerts in the package alert.
+// The package does not know the configuration's types; package node translates them into the Options here. Spans are in
+// telemetry/trace, alerts in telemetry/alert.
 //
 // # Sources
 //

@@ -2,7 +2,7 @@
 // which calls them in the stages ban, waf and validate.
 //
 //	geo           the country and the autonomous system of an address
-//	bans          bans and allowances, shared by all nodes
+//	bans          bans and the allowlist, shared by all nodes
 //	detector      finds callers who attack, and bans them
 //	crs           the Core Rule Set on Coraza, with a limit of work
 //	prefilter     excludes rules that cannot match a request, so that most requests need no engine

@@ -6,14 +6,14 @@
 //	       OnChange ▼   │ Merge              the other nodes
 //	             gossip, digests
 //
-// An entry is a value under a kind and a key. Of two versions of an entry, the one with the larger
-// [Stamp] wins. A stamp is the time of a hybrid logical clock, with the node as tie-break.
+// An entry is a value under a kind (a namespace, such as that of bans) and a key. Of two versions of an entry, the one
+// with the larger [Stamp] wins. A stamp is the time of a hybrid logical clock, with the node as tie-break.
 //
 // # Invariants
 //
-//  1. Merging is commutative, associative and idempotent: nodes that have merged the same versions have
-//     the same entries. There is one exception: a version that has already ended is not stored where
-//     the key is unknown. Two stores that have exchanged all their versions agree all the same.
+//  1. Merging is commutative, associative and idempotent: nodes that have merged the same versions have the same
+//     entries. There is one exception: a node that does not know the key does not store a version that has already
+//     expired. Two stores that have exchanged all their versions agree all the same.
 //  2. [Store.Get] returns what [Store.Set] or [Store.Delete] wrote, until a newer version is merged or
 //     the entry expires.
 //  3. An entry is never returned after its expiry.
@@ -23,7 +23,7 @@
 //  5. A stamp more than [MaxAhead] ahead of the wall clock is refused, so that one wrong clock cannot
 //     move the others.
 //  6. Memory is bounded: by kinds, by entries per kind, and by bytes per entry.
-//  7. A file is either complete or refused. Writing one replaces the former file atomically.
+//  7. A file of saved entries is loaded completely or not at all. Writing one replaces the former file atomically.
 //  8. Only one process of a node writes the entries. In another process [Store.Set] fails with
 //     [ErrFrozen], because its changes would be lost.
 //
@@ -39,9 +39,9 @@
 //
 // # Failure
 //
-// A full kind refuses new keys from this node with [ErrFull]. From other nodes it accepts up to twice as
-// many, because several nodes may have filled the kind at the same time. A node that was partitioned for
-// longer than a day may bring back an entry that was deleted in the meantime. A damaged file is
+// A kind that has reached its maximum number of entries refuses new keys from this node with [ErrFull]. From other
+// nodes it accepts up to twice as many, because several nodes may have filled the kind at the same time. A node that
+// was partitioned for longer than a day may bring back an entry that was deleted in the meantime. A damaged file is
 // renamed to .bad.
 //
 // # What it does not do

@@ -9,5 +9,6 @@
 // # Out of scope
 //
 // It sets no clock, and no request waits for it. A node without a cluster and without PostgreSQL has nothing to compare
-// with; there, only the store's second look at large deletions protects the data.
+// with; there, the only protection is that package store postpones an unusually large deletion of expired rows, and
+// checks a day later whether it is still due.
 package clock

@@ -7,11 +7,11 @@
 //
 // # Invariants
 //
-//  1. After a change, every reader of the text sees it. So names match in any case, as Go and .NET read them, in any
-//     spelling of their characters, and all of several equal names are changed.
+//  1. Every JSON parser sees a change. So names match case-insensitively, as in Go and .NET, and however their
+//     characters are escaped. If an object has duplicate names, all of them are changed.
 //  2. The time is linear in the length of the text, and nesting in the text costs no stack.
-//  3. The result is JSON if the text was. A text that is not JSON is rejected where a change applies; elsewhere
-//     it is copied.
+//  3. The result is JSON if the text was. The syntax of objects and lists on the path of a change is checked. Other
+//     values are copied, and are rejected only if their end is in doubt, as with a comment or an unclosed string.
 //
 // Sources: RFC 8259.
 package jsonedit

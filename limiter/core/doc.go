@@ -8,10 +8,11 @@
 //	  │  └─────────────────┘                 Expire                 │
 //	  └─────────────────────────────────────────────────────────────┘
 //
-// An [Account] has the sums of a key at its authority: the uses inside the window as a [Log], and the number
-// of tokens that nodes hold. A [Table] is an account with a [Row] for each incarnation. A [Holder] is the
-// incarnation's side of a row. Holder and Table exchange [Take] and [Reply]. [Burst] is the generic cell rate
-// algorithm, for limits of speed.
+// A limit of L requests in a window W is L tokens. The authority of a key grants them: it is Redis or one node. An
+// [Account] has the authority's sums for a key: the uses inside the window as a [Log], and the number of tokens that
+// nodes hold. A [Table] is an account with a [Row] for each incarnation, which is one run of a node from start to exit.
+// A [Holder] is the incarnation's side of a row. It sends a [Take], which reports uses and asks for tokens, and the
+// Table returns a [Reply]. [Burst] is the generic cell rate algorithm, for limits of speed.
 //
 // # Invariants
 //
@@ -22,14 +23,15 @@
 //  3. The tokens that an incarnation can spend, and those that it has spent and not reported, are
 //     together at most what the authority holds for it. The numbers of a row only grow. So a message
 //     that is lost, repeated, late or overtaken changes nothing, or moves tokens from spendable to used.
-//  4. A log has at most as many runs as its owner allows. Merging moves uses only to a later stamp.
+//  4. A log consists of runs, each a number of uses with one timestamp, and has at most as many as its caller allows.
+//     Merging two runs moves uses only to a later stamp.
 //
 // # Why the limit holds
 //
-// Take any moment t, and the uses in (t−W, t]. A use that was reported is in U at t, by invariant 2. One that
-// was not is in some H at t, by invariant 3. No use is in both, so there are at most U + ΣH = L − P of them,
-// and P ≥ 0. This needs one authority at a time, and an incarnation must have stopped spending before it is
-// reclaimed or written off. The caller ensures both.
+// Take any moment t, and the uses in (t−W, t]. A use that was reported is in U at t, by invariant 2. One that was not
+// is in some H at t, by invariant 3. No use is in both, so there are at most U + ΣH = L − P of them, and P ≥ 0. This
+// needs one authority at a time, and an incarnation must have stopped spending before its tokens are reclaimed (freed)
+// or written off (counted as used). The caller ensures both.
 //
 // # Accuracy
 //

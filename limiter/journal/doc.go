@@ -8,7 +8,7 @@
 //	Append ──┘  (records that come while one frame is synced are in the next)
 //
 //	DIR/lock            held by the process that writes
-//	DIR/00000007.lease  segment: magic, then frames, the first one the head
+//	DIR/00000007.lease  segment: magic, then frames, the first of which is a header ([Options].Head)
 //	DIR/00000008.lease  the next one, which replaces it once its checkpoint is complete
 //
 // A frame is length (4), CRC-32C of the content (4), content; little endian.
@@ -24,12 +24,11 @@
 //
 // # Failure
 //
-// When the disk is full or broken, or does not respond for [Patience], the journal becomes inactive: batches
-// are done without being on disk. The owner reports that ([Journal.Stats]). With an exponential backoff from a
-// second to a minute, the journal tries to begin a new segment with a new checkpoint. Once that succeeds it is
-// active again. A segment is never written again after a write or sync has failed,
-// because after a failed fsync nobody knows what is on disk (Rebello et al., "Can applications recover from
-// fsync failures?", USENIX ATC 2020).
+// When the disk is full or broken, or does not respond for [Patience], the journal becomes inactive: batches are done
+// without being on disk. The limiter reports that ([Journal.Stats]). With an exponential backoff from a second to a
+// minute, the journal tries to begin a new segment with a new checkpoint. Once that succeeds it is active again. A
+// segment is never written again after a write or sync has failed, because after a failed fsync nobody knows what is on
+// disk (Rebello et al., "Can applications recover from fsync failures?", USENIX ATC 2020).
 //
 // # Concurrency
 //

@@ -11,6 +11,15 @@
 // messages to be sent are in its outbox. In production one goroutine drives it. In loadtest/sim an event queue
 // drives a hundred nodes.
 //
+// # Words
+//
+// The authority grants the tokens of a key. It is Redis, or else the node that owns the key. Its allocation table says
+// how many tokens are used, and has a row with the leased tokens of each incarnation (one run of a node, from start to
+// exit). A replica, and from five nodes on also a witness, keep copies of an owner's table. A take is the message in
+// which a node reports its uses and asks for tokens. Each change of authority begins a new term, as a change of leader
+// does in Raft. A node that has lost contact fences itself: it stops spending its leases. It then rejects requests in
+// the strict mode, and spends a share of each limit in the available mode.
+//
 // # Parts
 //
 // A Node (node.go) passes each input on to one of three parts, and collects the messages. Each state machine is in the
@@ -18,9 +27,9 @@
 //
 // Who has the authority in this term. Only the view's methods and the Node change the view:
 //
-//	view         the term that this node follows, and its majority (voters.go); pings, or roll calls in a large
-//	             cluster (roll_call.go); the distance to the others (distance.go)
-//	membership   the other members, and the ways to them (relay.go)
+//	view         the term that this node follows, and its majority (voters.go); pings, which in a large cluster
+//	             one node collects in a roll call (roll_call.go); round-trip times to the others (distance.go)
+//	membership   the other members, and relays to those that cannot be reached directly (relay.go)
 //	proposer     proposes the next term
 //
 // The node's leases. They know the other two parts only by the interfaces in cluster.go and authority.go:
@@ -29,7 +38,7 @@
 //	             (fence.go), keeps a stock (stock.go) and refills it (refill.go), lets requests wait (waiting.go),
 //	             asks others for their tokens (recall.go), and goes on without an authority (own_share.go)
 //	tallies      gossips how much of each limit is used (tally.go)
-//	journal      what has yet to be written to disk; a start with what was (saved.go)
+//	journal      the changes that are not on disk yet; restores the saved state at a start (saved.go)
 //
 // The authority, with two implementations and the allocation tables that both use:
 //
@@ -61,7 +70,7 @@
 //     another, which may have died and know nothing.
 //  6. A copy of a row that may get lost has all that is known of the window, so its receiver needs no
 //     earlier copy.
-//  7. A node that stops in order leaves all that it knows with others: see [Node.Depart].
+//  7. A node that shuts down gracefully leaves all that it knows with others: see [Node.Depart].
 //
 // # Why the limit holds
 //
@@ -69,18 +78,17 @@
 // that no longer spend. What is left to show is that a change of authority preserves both. Take a key, and
 // the moment at which a new owner grants for the first time (3, 5).
 //
-// An incarnation that is in touch has presented its row and its uses. Only the incarnation itself changes
-// them, so nothing is missing. One that is not in touch has spent nothing since its fence (2): a term begins
-// after a majority has left the older one, and Redis keeps only those in touch that are quorate. What it used
-// and held before is in the allocation tables of the last term in which all nodes had sent all that they knew
-// ([Term].CompleteOwners). The owner has them, and so have the replica and the witness, because no
-// take is answered before they have it. If one is there, it has sent the row (5). If none is, nobody knows what is
-// free. In the strict mode, all tokens that seem free then are written off as of that moment
-// ([core.Table.WriteOffFree]), for a whole window and in each later term (losses.go). By induction over
-// the terms, nothing is ever missing.
+// An incarnation that is in touch has presented its row and its uses. Only the incarnation itself changes them, so
+// nothing is missing. One that is not in touch has spent nothing since its fence (2): a term begins after a majority
+// has left the older one, and contact with Redis counts only while a majority of the voters sends it heartbeats. What
+// it used and held before is in the allocation tables of the last term in which all nodes had sent all that they knew
+// ([Term].CompleteOwners). The owner has them, and so have the replica and the witness, because no take is answered
+// before they have it. If one is there, it has sent the row (5). If none is, nobody knows what is free. In the strict
+// mode, all tokens that seem free then are written off as of that moment ([core.Table.WriteOffFree]), for a whole
+// window and in each later term (losses.go). By induction over the terms, nothing is ever missing.
 //
-// Redis may serve an incarnation that no other node hears, and nobody copies what that one uses. But the
-// others read in Redis's register that it is alive. From then on, owners know that their allocation tables
+// Redis may serve an incarnation that no other node hears, and nobody copies what that one uses. But the others read in
+// the register, Redis's list of heartbeats, that it is alive. From then on, owners know that their allocation tables
 // are incomplete, as above, until the incarnation is back and has presented its rows, or a window has passed
 // (losses.go). If it ends while Redis works, they read its rows from there (restore.go).
 //
@@ -93,12 +101,12 @@
 // A voter that has left may come back under its name and meet only nodes that have not heard that it left.
 // With them it may form a majority, while the other nodes form one without it.
 //
-// While Redis keeps the allocation tables, replicas learn of a grant after the node that asked. So when a
-// node dies and Redis loses its memory, too, the grants of the node's last unacknowledged copy are forgotten:
-// those of a fraction of a second, at most one for each key. If the node had lost contact to the other nodes,
-// but not to Redis, what it used in the 1.5 seconds (3 with roll calls) until they noticed is forgotten as well. When all keepers
-// of a table die together in the available mode, the uses of dead incarnations are forgotten. When all nodes end
-// and no Redis outlasts them, what their journals lack is.
+// While Redis keeps the allocation tables, replicas learn of a grant after the node that asked. So when a node dies and
+// Redis loses its memory, too, the grants of the node's last unacknowledged copy are forgotten: those of a fraction of
+// a second, at most one for each key. If the node had lost contact to the other nodes, but not to Redis, what it used
+// in the 1.5 seconds (3 with roll calls) until they noticed is forgotten as well. When all keepers of a table die
+// together in the available mode, the uses of dead incarnations are forgotten. When all nodes end and no Redis outlasts
+// them, the uses that their journals lack are forgotten.
 //
 // # Concurrency
 //

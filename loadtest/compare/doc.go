@@ -5,7 +5,7 @@
 //	go run ./loadtest/compare soak         memory and goroutines under load over time
 //	go run ./loadtest/compare idle         memory of idle connections and of WebSockets
 //
-// The first table is an ordinary day (day*.go). Nothing is pinned:
+// The first table is an ordinary day (day*.go). No process is pinned to a CPU. The responder is the upstream service:
 //
 //	3,000 tenants ──▶ three nodes ──▶ a responder that does nothing else
 //	                    │     └─ relays that delay and count ─▶ the other nodes

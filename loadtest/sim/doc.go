@@ -11,6 +11,6 @@
 // After every admission, the simulation checks that no trailing window has more admissions of a key than its
 // limit; for a quota by the calendar, that no period has.
 //
-// It does not cover the token word and the locks (tests of package limiter), the wire format (limiter/lease),
-// and the scripts (limiter/redis, with a real server).
+// It does not cover a bucket's atomic token counter and the locks (tests of package limiter), the wire format
+// (limiter/lease), and the scripts (limiter/redis, with a real server).
 package sim

@@ -9,7 +9,7 @@
 //
 // # Invariants
 //
-//  1. Only a response that the protocol defines as allowing allows. All else denies or fails.
+//  1. A request is allowed only by a response in the column "allows". Any other response is a denial or an error.
 //  2. No field of a subrequest that describes the request comes from the client.
 //  3. A [Result] is immutable and shares no memory with a request, so it can be cached.
 //

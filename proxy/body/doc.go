@@ -10,7 +10,7 @@
 // # Invariants
 //
 //  1. The service gets the bytes that the client sent, however much was read ahead, unless [Request.Replace] is called.
-//  2. Filters see what the client sent, also of a body that is replaced.
-//  3. Memory from the pool belongs to one body until it is forwarded, or until Free.
+//  2. Filters see the client's original bytes, even if the body is replaced.
+//  3. A pooled buffer belongs to one body until that body has been forwarded, or until Free is called.
 //  4. All that is read ahead, decoded or kept counts against the node's memory budget, until its last reader is done.
 package body

@@ -4,13 +4,14 @@
 // steps, and the pipeline selects the route after the first:
 //
 //	Authenticate  verifies the token, API key, session or certificate, if a candidate route wants one
-//	Accept        checks that the selected route takes the credential from where it came, and strips it
+//	Accept        checks that the selected route allows the credential's location (such as a header), and strips it
 //	Authorize     checks permissions, the routes of a key, and that the tenant is not suspended
 //
 // # Invariants
 //
 //  1. No header makes a client a tenant, unless a trusted proxy wrote it.
-//  2. A tenant that only a domain names is not proven: it opens no route and reaches no service as a credential.
+//  2. A tenant that is known only from the request's host name is not authenticated. It gives access to no route, and
+//     is not passed to a service as a credential.
 //  3. API keys and the gateway's cookies reach no service, log or firewall rule.
 //
 // Package auth verifies credentials, and package login keeps sessions. Sources: RFC 6750, RFC 6455 §10.2.

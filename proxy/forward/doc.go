@@ -2,7 +2,7 @@
 //
 // An [Exchange] has these steps:
 //
-//	Enter, Wait   takes a place at a service with a capacity, or waits in its queue
+//	Enter, Wait   takes a slot at a service that limits concurrent requests, or waits in its queue
 //	PrepareBody   decides how the body is framed, and whether it is kept for a retry
 //	Send          chooses an endpoint, and tries again where that is safe
 //	SendHead,     relay the response, with its trailer; after 101, Tunnel does

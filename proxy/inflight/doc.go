@@ -1,10 +1,11 @@
 // Package inflight counts the requests that are in flight, and bounds them: those of one caller, and those at one
-// service. When a service is full, its callers get its places in turn.
+// service. A service has a number of places, which are slots for one request in flight each. When all are taken,
+// requests wait in a queue that is fair between callers.
 //
 //	Counts ── Take ──▶ Count ── Release       the requests of one caller, up to a limit
 //	Places ── TryEnter, Enter ──▶ Count       a place at a service, perhaps after a wait
 //	       ── Leave                           the place goes to the next caller in turn
-//	       ── Scale, EnterReplica             places that follow the replicas of a service
+//	       ── Scale, EnterReplica             the number of places scales with the replicas of a service
 //
 // Callers are keys that the user of the package has hashed from a tenant or an address.
 //
@@ -20,11 +21,11 @@
 // # Invariants
 //
 //  1. There are never more requests at a service than it has places, except after the number was lowered.
-//  2. Nobody waits who may have one of the free places.
+//  2. No request waits while there is a free place that its caller is allowed to take.
 //  3. When the queue is full, the caller with the most requests loses its last one. A caller is never rejected in
 //     favour of one that has more.
-//  4. A request that has waited for its time is rejected, unless it is the first of a caller that has the fewest
-//     requests at the service. It then waits up to a second, longer time.
+//  4. A request is rejected when its queue timeout expires, unless it is the first waiting request of a caller that has
+//     the fewest requests at the service. That request may wait until a longer timeout (maxTimeout of [Places.Enter]).
 //
 // # Concurrency
 //

@@ -2,10 +2,10 @@
 //
 // A [Guard] is the compiled setting mcp of one route. An [Exchange] follows one request:
 //
-//	Admit       reads the message, opens its session, checks the caller's rights, and selects limits and cost
+//	Admit       reads the message, unseals its session id, checks the caller's rights, and selects limits and cost
 //	SetFields   gives the service its own id of the session
 //	Watch       reads in the passing response whether a call has failed
-//	Response    seals the id of a new session, and filters lists
+//	Response    seals the id of a new session (binds it to the caller), and filters lists such as tools/list
 //	End         decides whether the call is billed, and under which name
 //
 // [Exchange.Translate] turns any rejection of the pipeline into one that an MCP client understands.
@@ -15,10 +15,12 @@
 //
 //  1. A body reaches the service only if it is exactly one message, in which every JSON parser finds the same method
 //     and the same name. It is never changed. Headers decide nothing; they must only agree with the body.
-//  2. Each call is checked, whatever a list has shown.
-//  3. No node stores a session. Its id opens only for the tenant and the subject that got it.
+//  2. Each call is authorized, whether or not an earlier response to tools/list or a similar method showed its name.
+//  3. No node stores a session. The client holds a sealed session id, which is valid only for the tenant and the
+//     subject that got it.
 //  4. A client cannot get a refund by cancelling a call, or by leaving.
-//  5. Arguments and URIs reach no log, metric or report from here. Names reach metrics and usage in bounded number.
+//  5. Arguments and URIs reach no log, metric or report from here. Names, such as those of tools, appear in metrics and
+//     usage, but the number of different names is bounded.
 //
 // Sources: MCP 2025-03-26 to 2026-07-28; JSON-RPC 2.0; RFC 9728; RFC 6750; HTML, "Server-sent events".
 package mcp

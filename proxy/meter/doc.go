@@ -1,18 +1,21 @@
-// Package meter finds out what a response costs while it passes, and estimates that before it comes.
+// Package meter measures the cost of a response, such as its LLM tokens or bytes, while it is relayed. It also
+// estimates the cost before the response arrives.
 //
 //	Meter.Begin ──▶ Reading.Hold ──▶ Reading.Head ──▶ its writer … ─────▶ Reading.End
 //	the request     the estimate     status, header   parts of the body   the cost
 //
-// meter.go has the rules for responses that do not say their cost, and recent.go what requests have cost of late. For
-// language models, prompt.go reads the request, usage.go the response, and model.go makes a cost of both by prices.go.
-// decompress.go, events.go and json.go read a body, in this order, and socket.go the messages of a WebSocket.
+// meter.go has the rules for responses that do not report their cost, and recent.go keeps moving averages of recent
+// costs. For language models, prompt.go reads the request, usage.go the response, and model.go makes a cost of both by
+// prices.go. decompress.go, events.go and json.go read a body, in this order, and socket.go the messages of a
+// WebSocket.
 //
 // # Invariants
 //
 //  1. A Reading keeps nothing of a body but a few numbers and names. Its memory does not depend on the length of the
 //     body, except for the window of a compressed one, which is at most 16 MiB.
 //  2. The cost does not depend on how a body is cut into parts.
-//  3. Only members at their place count. Text within a string, which a caller may have chosen, is never a number.
+//  3. A JSON member counts only at its expected path. Text within a string, which a caller may have chosen, is never a
+//     number.
 //
 // It does not know limits, and changes neither request nor response.
 package meter

@@ -16,11 +16,13 @@
 //
 //  1. A request is charged to all of its limits, or to none. The exception is the limit by address, which exists to
 //     count rejected requests.
-//  2. Nodes count by the newest limit that any of them knows. So the limit that applies next, as after a raise, always
-//     has the higher revision.
-//  3. Nobody pays for credits or overage unless the limit is known to be used up.
-//  4. A failure or a rejection takes nothing from an allowance, a credit or overage, up to the bound in refunds.go.
-//     Only a measured cost that has reached the client stays charged.
+//  2. When nodes know different versions of a limit, the one with the highest revision is enforced. So a limit that
+//     replaces another, as when a temporary raise ends, always has the higher revision.
+//  3. A request is charged to credits (prepaid units) or overage (billed use above a limit) only if the limit is known
+//     to be used up.
+//  4. A failed or rejected request takes nothing from an allowance (a quota that the tenant has bought), a credit or
+//     overage, up to the daily cap on refunds in refunds.go. Only the measured cost of a response that has reached the
+//     client stays charged.
 //
 // Source: draft-ietf-httpapi-ratelimit-headers.
 package quota

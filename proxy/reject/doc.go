@@ -5,7 +5,7 @@
 //
 // # Invariants
 //
-//  1. The word of a [Code] never changes, because clients and log queries compare it.
+//  1. The string of a [Code] never changes, because clients and log queries compare it.
 //  2. [Rejection.Cause] reaches only the access log, never the client.
 //  3. Writing a rejection does not change it, so one value can serve many requests without an allocation.
 package reject

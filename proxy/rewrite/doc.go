@@ -1,4 +1,5 @@
-// Package rewrite builds the request that a service gets, and maps the addresses in its response back to the client's.
+// Package rewrite builds the request that a service gets, and maps URLs in the response, as in Location, back to those
+// that the client uses.
 //
 // The service gets a new request, not the client's with changes: a [Request] has the target, the host and the fields
 // that the gateway sets, and names the client's fields that are dropped.

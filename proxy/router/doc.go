@@ -42,11 +42,11 @@
 //
 // # Scopes
 //
-// A route that comes from a rule of the Gateway API is in the scopes of the listeners to which it is attached, and a
-// search sees one scope ([Match.Scope]). There that API's rules hold: after host and path come the method, the number
-// of headers and the number of parameters of the query; GET does not serve HEAD; another method is NotFound; and of
-// two equal routes the older applies. Tenants and tiers choose no route there: the user of this package refuses other
-// callers.
+// A scope is the set of routes that are attached to one listener of a Kubernetes Gateway. A lookup searches one scope
+// ([Match.Scope]). Within it, the Gateway API's precedence applies: after host and path come the method, the number of
+// headers and the number of parameters of the query; GET does not serve HEAD; a method that no route accepts gives
+// NotFound (404, not 405); and of two equal routes the older applies. Tenants and tiers choose no route there: the
+// pipeline rejects callers that the matched route does not list.
 //
 // # Before and after identity
 //
@@ -56,18 +56,17 @@
 // is not among the tenants of /items/* gets /*, as if /items/* did not exist. A caller for whom no route is meant
 // gets none.
 //
-// The user of this package therefore identifies the client if any candidate requires that, then calls
-// [Match.Select], and then checks what the selected route requires. Checking only the requirements of the first
-// candidate would be a security hole: an anonymous client could get from a route where credentials are optional to
-// one where they are required.
+// The pipeline therefore identifies the client if any candidate requires that, then calls [Match.Select], and then
+// checks what the selected route requires. Checking only the requirements of the first candidate would be a security
+// hole: an anonymous client could get from a route where credentials are optional to one where they are required.
 //
 // # Requests that services read differently
 //
-// Servlet containers drop path parameters: they read /admin;a=b/x as /admin/x, while others read a segment of its
-// own. Some frameworks let a POST name another method in a field. If two readings of a request lead to different
-// routes, it is [Ambiguous], so that nobody can choose the weaker rules; [Match.Other] lets the caller choose the
-// stricter ones. If they lead to the same routes, it passes unchanged. A pattern that has a semicolon itself is
-// matched literally. [Router.Compare] says whether a service may get the path as it was written.
+// Servlet containers drop path parameters: they read /admin;a=b/x as /admin/x, while others read a segment of its own.
+// Some frameworks let a POST override its method in a header field. If two interpretations of a request lead to
+// different routes, it is [Ambiguous], so that nobody can choose the weaker rules; [Match.Other] lets the pipeline
+// choose the stricter ones. If they lead to the same routes, it passes unchanged. A pattern that has a semicolon itself
+// is matched literally. [Router.Compare] says whether a service may get the path as it was written.
 //
 // # Invariants
 //
@@ -78,8 +77,8 @@
 //  4. However a service reads host, path and method of a request that is Found, they lead to the same routes.
 //  5. [Normalize] is idempotent, and what it returns has one meaning: no dot segments, no empty segments, one
 //     spelling of every byte.
-//  6. A Router that [Router.With] has changed matches as one that was compiled from the same routes, and the one before
-//     it matches as before.
+//  6. The Router that [Router.With] returns matches like one that was compiled from the same routes. The original
+//     Router is unchanged.
 //
 // # Concurrency
 //

@@ -1,7 +1,8 @@
 // Package stream keeps the open streams and tunnels of a node, and ends each as its protocol requires.
 //
-// A stream outlasts the checks of its request. So it keeps an [Admission], and the [Registry] checks that again
-// whenever something is decided: a revoked key, an expired token, a log-out, a suspension or a ban ends the stream.
+// A stream outlasts the checks of its request. So it keeps a record of why it was admitted ([Admission]), and the
+// [Registry] checks that again whenever access is withdrawn: a revoked key, an expired token, a log-out, a suspension
+// or a ban ends the stream.
 //
 // # Invariants
 //

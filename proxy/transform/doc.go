@@ -7,9 +7,9 @@
 //
 // # Invariants
 //
-//  1. No value from the client reaches beyond its place: each is escaped for the header, cookie, URL or JSON text that
-//     it goes into.
-//  2. However a service reads the new path, it is one that the route's text describes.
+//  1. No value from the client can change anything outside its placeholder: each is escaped for the header, cookie, URL
+//     or JSON text that it goes into.
+//  2. In whichever way a service interprets the rewritten path, it still fits the route's template.
 //  3. A body that is to be changed is changed or rejected, whatever its media type says, unless the route says that such
 //     bodies pass.
 package transform

@@ -10,14 +10,14 @@
 // [Service.Pick] chooses an [Endpoint], and [Endpoint.Do] makes one try. The caller decides whether to try
 // again, by the [Error], [Service.CanTryAnother] and the [Budget].
 //
-// When the host of a URL is a name, each address of the name has its own endpoint after the first lookup. The
-// endpoint of the name keeps the counters of removed addresses.
+// When the host of a URL is a name, each address of the name has its own endpoint after the first lookup. The endpoint
+// that stands for the name itself keeps the counters of removed addresses.
 //
 // # Circuits
 //
-// Each endpoint has a circuit, which is closed, open or half-open. What an exchange says about an endpoint is in
-// verdict.go, when the service's breaker opens a circuit in breaker.go and outlier.go, and how it closes again in
-// circuit.go. An exchange that goes well costs one atomic load.
+// Each endpoint has a circuit, which is closed, open or half-open. verdict.go decides whether an exchange counts as a
+// success or a failure of the endpoint. breaker.go and outlier.go decide when a circuit opens, and circuit.go how it
+// closes again. An exchange that goes well costs one atomic load.
 //
 // # One exchange
 //
@@ -42,27 +42,29 @@
 //  2. No header field can add a line to a request: the lines are counted before anything is sent.
 //  3. Reading a body returns io.EOF only where its framing ends it. A truncated body is an [Error], so that the
 //     caller can cut off its own response.
-//  4. A request is sent a second time only when the upstream certainly did not see it; or when it is
-//     idempotent, its connection had been idle, no byte of a response has come (RFC 9112 §9.3.1), and the
-//     [Budget] allows it. It is certain when the idle connection was found closed, when it ended without having
-//     acknowledged a byte of the request, or when the upstream says so by HTTP/2. Other requests use no connection
-//     that may be about to close.
+//  4. A request is sent a second time only when the upstream certainly did not see it; or when it is idempotent, its
+//     connection had been idle, no byte of a response has come (RFC 9112 §9.3.1), and the [Budget] allows it. It is
+//     certain when the idle connection was found closed, when it ended without having acknowledged a byte of the
+//     request, or when the upstream says so by HTTP/2. A request that cannot be retried gets no idle connection that
+//     the upstream may be about to close.
 //  5. After Do has failed or Close has returned, nothing accesses the Request, its body, its header or its
 //     context. They can be pooled.
 //  6. Only an endpoint's own failures count against it: not a full pool, and nothing that a client causes by
 //     leaving, by being slow or by a deadline of its own.
-//  7. Outlier detection opens the last circuit only when there was no good response for a whole window. A breaker
-//     without it opens no more than its configured share, unless a backup takes over.
-//  8. An endpoint never has more than max_connections, tunnels included. Health checks use connections of their
-//     own, which do not count, and neither do those that wait in [Logins].
+//  7. Outlier detection opens the circuit of a service's last endpoint only when there was no good response for a whole
+//     window. Without outlier detection, the breaker opens no more than the configured share of the circuits, unless a
+//     backup takes over.
+//  8. An endpoint never has more than max_connections, tunnels included. Health checks use connections of their own,
+//     which do not count, and neither do idle connections that [Logins] reserves for a caller who has authenticated on
+//     them.
 //  9. A connection that has carried a log-in of NTLM or Negotiate never serves another caller.
 //
 // # Concurrency
 //
-// Registry, Service, Endpoint and Budget are safe for concurrent use. A Request and a Response belong to one
-// goroutine. Idle connections are in shards, by the number of cores, and Pick reads immutable data. A request
-// shares with other cores only the endpoint's counter of exchanges (two additions) and, for round_robin and
-// least_request, the turn. Lock order: Registry.mu, Service.mu, state.mu; pool.waitMu before a shard's.
+// Registry, Service, Endpoint and Budget are safe for concurrent use. A Request and a Response belong to one goroutine.
+// Idle connections are in shards, by the number of cores, and Pick reads immutable data. A request shares with other
+// cores only the endpoint's counter of exchanges (two additions) and, for round_robin and least_request, the counter
+// that selects the next endpoint. Lock order: Registry.mu, Service.mu, state.mu; pool.waitMu before a shard's.
 //
 // # Failure
 //

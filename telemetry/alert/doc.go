@@ -10,7 +10,8 @@
 // the results into the replicated state. There is no other state, so the next leader continues where the last
 // one stopped.
 //
-// An alert is one rule on one set of labels, such as a route:
+// An alert is one rule on one set of labels, such as a route. In the diagram, "beyond" means that the value is beyond
+// the rule's threshold, and "for" and "clear.for" are the times for which a condition must hold:
 //
 //	           beyond                  for               clear              clear.for
 //	nothing ──────────► pending ──────────────► firing ────────► recovering ──────────► resolved
@@ -39,7 +40,7 @@
 //
 // # Out of scope
 //
-// The package measures nothing itself: cmd collects the measurements of the nodes. An alert that has ended is
+// The package measures nothing itself: package node collects the measurements of the nodes. An alert that has ended is
 // kept for a day; there is no longer history.
 //
 // Sources: Prometheus's alerting rules (for, keep_firing_for) and Alertmanager (grouping, silences, API v2)

@@ -12,9 +12,9 @@
 //
 // # Invariants
 //
-//  1. The output contains nothing but parts of the input and marks. No byte of a value that a detector
-//     recognises is in the output, whatever the sizes of the pieces in which it came and whatever JSON or
-//     percent escapes it has.
+//  1. The output contains nothing but parts of the input and placeholders for the removed values. No byte of a value
+//     that a detector recognises is in the output, whatever the sizes of the pieces in which it came and whatever JSON
+//     or percent escapes it has.
 //  2. A malformed or incomplete document is redacted as text. A value that is cut in the middle is removed as
 //     a whole, because half a secret has no valid check digits.
 //  3. JSON stays JSON: a redacted value is replaced by a string.

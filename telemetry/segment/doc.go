@@ -4,8 +4,8 @@
 //	access-20261125T201500.000.log.zst      zstd frames, one for each block of lines
 //	access-20261125T201500.000.log.zst.idx  for each block: position, times, and a Bloom filter of its keys
 //
-// The command zstd can read compressed segments: zstd -dc access-*.log.zst. A segment without an index is
-// searched completely.
+// The keys of a line are its request id, tenant, route and status. The command zstd can read compressed segments: zstd
+// -dc access-*.log.zst. A segment without an index is searched completely.
 //
 // # Invariants
 //

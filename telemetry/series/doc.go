@@ -14,8 +14,8 @@
 //  1. A quantile is within 1/16 (6.25 %) of the duration with that rank, for durations from 65.536 µs
 //     ([Shortest]) to 68.7 s ([Longest]). Shorter ones count as Shortest, longer ones as Longest.
 //  2. Merging is associative and commutative: the order of seconds, routes and nodes does not matter.
-//  3. Memory is bounded by the maximum numbers in [Options], the slots of each level, and the maximum length
-//     of an encoded point. What is over a maximum counts as other.
+//  3. Memory is bounded by the maximum numbers in [Options], the slots of each level, and the maximum length of an
+//     encoded point. Routes and tenants beyond a maximum are counted together as "other".
 //  4. Decoders accept any input: they return an error, never panic, and allocate memory at most in proportion
 //     to the input.
 //
@@ -24,8 +24,8 @@
 //	step      1 s     10 s     1 min    10 min
 //	reaches   1 min   10 min   1 h      24 h
 //
-// A point is added to every level. Slots with traffic are kept in the short form, with 40 to 150 bytes each (700 at
-// most). A series with traffic all day takes 20 to 60 KB.
+// A point is added to every level. Slots with traffic are kept in a compact varint encoding ([Point.Append]), with 40
+// to 150 bytes each (700 at most). A series with traffic all day takes 20 to 60 KB.
 //
 // # Concurrency
 //

@@ -1,7 +1,7 @@
 // Package trace keeps request traces: how a request came to its response, with the decisions of the limits, the
 // tries at upstreams, and the time of each stage.
 //
-//	Record + Request ──┬─> Memory   the last requests, for explain
+//	Record + Request ──┬─> Memory   the last requests, for the command sluice explain
 //	                   └─> Tracer   spans of those that are sampled, for a collector
 //
 // # Invariants
@@ -37,9 +37,9 @@ type Charge struct {
 	InHeaders      bool   // its values are in the headers of the response
 	Zone           string // see telemetry.ZoneGreen
 	Unit           string // what the limit counts; "": requests
-	Decimals       uint8  // Limit and Remaining are in so many decimal places of Unit
-	Reserve        string // credits or overage, with which Name ends; "": it is a limit
-	Corrected      int64  // what operators have added to the use, in those places; a refund is negative
+	Decimals       uint8  // Limit and Remaining are fixed-point numbers with this many decimal places
+	Reserve        string // "credits" or "overage", which is also the suffix of Name; "": an ordinary limit
+	Corrected      int64  // operators' correction of the used quota, scaled by Decimals; a refund is negative
 	BillingDay     uint8  // on which the month begins; 0: the tenant has no such day, or the window is no month
 }
 
@@ -81,6 +81,6 @@ type Request struct {
 	TierSource    string          // operator, token or default; does not change
 	UnknownTier   string          // the tier that the tenant's tokens name, if it is not configured; does not change
 	OverruledTier string          // the tier that the credential names, if another one applies; does not change
-	Client        string          // of a machine token without a tenant; does not change
+	Client        string          // the OAuth client of a machine token without a tenant; does not change
 	Marks         []time.Duration // end of each completed stage, since the request began; empty: not measured
 }

@@ -3,11 +3,12 @@
 //	end of a request ──► Counter ── Collect ──► cells ── Encode ──► spool, database
 //	                                            cells ──► Tally ──► Report ──► JSON, CSV
 //
-// A [Cell] has the counts of all requests with the same tenant, API key, route, endpoint and unit of cost. Cells
-// are merged by addition, in any order. Nodes count by the quarter of an hour, because the hours of every time zone
-// begin at one; so counts that wait on a disk do not depend on the zone of invoices.
+// A [Cell] has the counts of all requests with the same tenant, API key, route, endpoint and unit of cost. Cells are
+// merged by addition, in any order. Nodes count by the quarter of an hour, because every time zone's offset is a
+// multiple of 15 minutes. So counts that wait on a disk do not depend on the time zone of invoices.
 //
-// A request is in one cell. Its cost in a second unit, its reserves and its [Detail]s are in cells without requests.
+// A request is counted in one cell. Its cost in a second unit, its use of credits and overage ([Reserves]) and its
+// [Detail]s go into further cells, whose request count is zero.
 //
 // # Invariants
 //
@@ -18,5 +19,5 @@
 //
 // # Out of scope
 //
-// The package has no clock, file or database. Package store has the tables, and accounting fills them.
+// The package has no clock, file or database. Package store has the tables, and package consumption fills them.
 package usage

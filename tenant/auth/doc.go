@@ -18,16 +18,16 @@
 //
 // # Invariants
 //
-//  1. A token is accepted only with a valid signature by a key that the token's own issuer lists now. The
-//     algorithm must be the only one of that key, and the configuration must accept it for that issuer. It is
-//     never none or a MAC. Keys and addresses of keys in the token are ignored.
+//  1. A token is accepted only with a valid signature by a key that the token's own issuer lists now. Each key is used
+//     with one algorithm only. The token must name that algorithm, and the configuration must accept it for that
+//     issuer. It is never none or a MAC. Keys and key URLs in the token's header (jwk, jku, x5c, x5u) are ignored.
 //  2. An identity's texts are safe for headers, logs and metric labels. A token with an unsafe tenant or
 //     subject is refused. An unsafe tier counts as none, and an unsafe permission grants nothing.
 //  3. A cached token is never accepted after exp and leeway, after the issuer stopped listing its key, or with
 //     another configuration of the issuers.
 //  4. One token is never mistaken for another: see tokenCache.
-//  5. Any number of forged tokens causes at most one fetch from the issuer per cool-down after a burst, makes no
-//     valid token count as invalid, evicts none from the cache, and uses a limited amount of memory.
+//  5. Forged tokens, however many, cause at most one JWKS fetch per cool-down period after an initial burst. They make
+//     no valid token count as invalid, evict none from the cache, and use a limited amount of memory.
 //  6. The last response of an issuer stays in force while it cannot be reached.
 //  7. The public fields of an Error have no content of the token. Its cause quotes at most 100 bytes of each claim.
 //

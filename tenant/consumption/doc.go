@@ -5,7 +5,7 @@
 //
 // A batch that the database has confirmed moves from the spool to the archive, DATA_DIR/usage-archive/. That also has
 // the journal of the events that exports have sent. Before each write, a process compares the archive with the
-// database, and writes again the batches that a restore has taken back.
+// database, and writes again the batches that the database has lost by a restore from a backup.
 //
 // Each process is a writer with an id of its own, and numbers its batches. An upgrade therefore hands nothing over:
 // the old process writes until its last request has ended, beside the new one. A process holds a lock on its spool;

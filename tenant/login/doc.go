@@ -10,13 +10,13 @@
 //
 //  1. A browser has at most three cookies of an application, however many log-ins it begins. Only the gateway's own
 //     responses set them, which are never cached.
-//  2. A code counts only from the browser that began the log-in.
+//  2. An authorization code is accepted only from the browser that began the log-in.
 //  3. After a log-in, a browser goes to a path of the same host.
 //  4. A log-in that fails ends on a page. It begins again by itself at most once for each reason: a lost cookie, an
 //     authentication from before an operator ended a session, and a missing consent.
 //  5. A refresh token is used once, by the node that holds the session's lock. What the provider returns is stored
 //     even if the request that caused it has gone.
 //  6. An outage of the provider ends no session. Only its refusal of the refresh token does.
-//  7. While a provider asks for a pause, no node renews a token there.
+//  7. While a provider asks clients to back off, as by Retry-After, no node refreshes a token there.
 //  8. Every page of a failure has a link by which the person can get on, with another account if need be.
 package login

@@ -4,7 +4,7 @@
 //	admin ──► Put, Delete ──► database ──► Follow ──► policies in memory ──► requests
 //	             │  one transaction: sequence, object, audit      │
 //	                                                              └──► policies.json, for
-//	                                                                   a start without it
+//	                                                                   a start while the database is down
 //
 // Objects of all kinds share one table with JSON bodies. Nodes read all policies into memory and never query
 // single ones by a column.
@@ -15,7 +15,7 @@
 //     Numbers become visible in their order, so a reader that has read up to n has missed
 //     nothing.
 //  2. A change and its entry in the audit log are in one transaction.
-//  3. A change for another revision than the current one changes nothing.
+//  3. A change that expects a revision other than the object's current one has no effect (optimistic locking).
 //  4. Deleting a tenant deletes its API keys and domains in the same transaction, each with an
 //     entry in the audit log.
 //  5. No request waits for the database. While it is down, changes fail with ErrDown and

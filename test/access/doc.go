@@ -4,13 +4,13 @@
 //	seed ─▶ case ─┬─▶ file, API server ─▶ sluice ─▶ services ─▶ outcomes
 //	              └─▶ model ──────────────────────────────────▶ verdicts
 //
-// A case is a world, changes to it, the way in which these arrive, and requests that each of its callers sends before,
-// during and after the changes.
+// A case is a world (a configuration file and Kubernetes objects), changes to it, the way in which these arrive, and
+// requests that each of its callers sends before, during and after the changes.
 //
 // # Properties
 //
-//  1. No caller reaches what its owner closed, also not during a change. Everybody else reaches the right service,
-//     under the right name.
+//  1. No caller reaches a service from which its owner has excluded that caller, not even during a change. Everybody
+//     else reaches the right service, with the right identity.
 //  2. Objects of one namespace change nothing for another's hosts, quotas or connections.
 //  3. A setting that protects has an effect, or a warning or the status of its object says that it has none.
 //
@@ -23,11 +23,12 @@
 //
 // # Lives
 //
-// A second test plays lives on two nodes with PostgreSQL: steps by which operators, people and API keys make, rotate,
-// ban and revoke keys, claim domains, and suspend, apply, delete and reuse tenants. After each step it checks:
+// A second test runs generated scenarios, called lives, on two nodes with PostgreSQL. They consist of steps by which
+// operators, people and API keys make, rotate, ban and revoke keys, claim domains, and suspend, apply, delete and reuse
+// tenants. After each step it checks:
 //
 //  4. Nothing that was ended works again, on any node.
-//  5. No tenant sees or changes what is another's, or was its id's before a deletion.
+//  5. No tenant sees or changes the data of another tenant, or of a deleted tenant that had the same id.
 //  6. The listed state of a key is what a request with it gets.
 //
 // The flag -life plays the steps that it prints again.

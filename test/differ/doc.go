@@ -15,17 +15,18 @@
 //
 // # Time
 //
-// No clock is compared. A late step of an exchange waits until all earlier ones have arrived at the other side. If
-// they do not, the proxy holds something back.
+// No clock is compared. A step of an exchange that is marked as late waits until all earlier ones have arrived at the
+// other side. If they do not, the proxy holds something back.
 //
 // # Replicas
 //
-// A second test plays histories of a service through the three proxies, each with replicas of its own: load rises,
-// replicas start, drain, hang, fail and die, clients leave, streams stay silent. A seed chooses weights and settings.
+// A second test plays histories (generated scenarios) of a service through the three proxies, each with replicas of its
+// own: load rises, replicas start, drain, hang, fail and die, clients leave, streams stay silent. A seed chooses
+// weights and settings.
 //
 //	seed ─▶ setup ─▶ history ─▶ phases ─▶ [nginx | HAProxy | sluice] ─▶ replicas ─▶ tallies
 //
-// In each phase, sluice must fail no more requests than the better peer, unless the table in docs/internals/measurements.md names
-// the reason, and give each replica the share that a peer gives it. Histories that depend on time are played only
-// with -seconds.
+// In each phase, sluice must fail no more requests than the better of nginx and HAProxy, unless the table in
+// docs/internals/measurements.md names the reason, and give each replica the share that one of these two gives it.
+// Histories that depend on time are played only with -seconds.
 package differ

@@ -3,9 +3,9 @@
 //
 // # Invariants
 //
-//  1. A DNS server that fails or does not respond gives the verdict [Unknown], never [Elsewhere]. So does a target
-//     without addresses, because that is the operator's fault. But where one address family has addresses, a failure
-//     of the other does not count, as for the CA.
+//  1. A DNS server that fails or does not respond gives the verdict [Unknown], never [Elsewhere]. So does a CNAME
+//     target (the gateway's own DNS name) without addresses, because that is the operator's fault. But where one
+//     address family has addresses, a failure of the other does not count, as for the CA.
 //  2. A problem is told in words for the owner of the domain, and says what to change.
 //  3. No connection is made to the addresses that a domain has.
 //

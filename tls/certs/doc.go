@@ -9,13 +9,13 @@
 //
 //  1. A handshake reads one immutable set and takes no lock.
 //
-//  2. A pair of files that is broken, does not match or has expired never replaces a certificate that is in
-//     use. There is one warning for each content, and the files are checked again when they change.
+//  2. A pair of files that is broken, does not match or has expired never replaces a certificate that is in use. There
+//     is one warning for each version of the files, and the files are checked again when they change.
 //
-//  3. The certificate for a name covers it exactly, or else by a wildcard of one label. Otherwise it is the
-//     default certificate, which the client may refuse. Among several, one is preferred that the client
-//     supports and that has not expired, and ECDSA before RSA, because signing costs a fraction. Those of an
-//     CA are used after those from files, and [Options].Others after both.
+//  3. The certificate for a name covers it exactly, or else by a wildcard of one label. Otherwise it is the default
+//     certificate, which the client may refuse. Among several, one is preferred that the client supports and that has
+//     not expired, and ECDSA before RSA, because signing costs a fraction. Certificates obtained by ACME are used after
+//     those from files, and [Options].Others after both.
 //
 //  4. A client's certificate is verified in each handshake by the CAs and revocation lists of that moment.
 //     Sessions are not resumed there.

@@ -16,13 +16,14 @@
 //     it uses.
 //  2. An entry does not apply at or after its end, on any node, even when it has not been removed yet.
 //  3. When [Registry.Add] returns, the entry applies on this node.
-//  4. Bans of the detector cannot displace those of an operator: each list has its own capacity.
+//  4. Bans of the detector cannot displace those of an operator: the two kinds are in separate lists, each with its own
+//     capacity.
 //  5. A [View] is immutable, and a lookup allocates nothing.
 //  6. A tarpit, which only delays requests, never hides a ban that refuses them. There are two exceptions, by
 //     which an operator can soften a ban: a tarpit for a part of a banned network, and a tarpit instead of a ban
 //     of the detector.
-//  7. A ban by an operator or in the configuration reaches the API keys that its subject or key has made. Those of
-//     the detector do not, and neither does the allowlist.
+//  7. A ban by an operator or in the configuration also covers the API keys that the banned subject or key has created.
+//     Bans of the detector do not, and neither does the allowlist.
 //
 // # Concurrency
 //

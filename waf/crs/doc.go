@@ -12,8 +12,8 @@
 //
 // # Invariants
 //
-//  1. Only the engine (Coraza) has findings, so only the engine or a structural limit refuses. The prefilter only
-//     excludes rules.
+//  1. Only the engine (Coraza) reports rule matches (findings), so only the engine or a structural limit refuses. The
+//     prefilter only excludes rules.
 //  2. With the prefilter, the engine reports the same rules for each request as without it. This is tested with the
 //     rule set's own regression tests and a corpus that was not used in development, and fuzzed.
 //  3. No content is cut off during inspection. What exceeds a limit is refused. Only the caller may pass the first part
@@ -23,7 +23,8 @@
 //
 // # Failure
 //
-// A request whose inspection would exceed its budget is refused. A body that the engine cannot parse is a finding.
+// A request whose inspection would exceed its budget of computation is refused. A body that the engine cannot parse is
+// a finding.
 //
 // # What it does not do
 //

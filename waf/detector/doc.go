@@ -3,7 +3,7 @@
 //	request ends ──► Observe ──┬─ a fault ─► windows by address, subject, key ─► over a limit ─► Finding ─► ban
 //	                           └─ every request ─► counts ─► tick: far above the usual count ─► Finding
 //
-// The rules:
+// A fault is a request that counts for one of the rules from brute_force to malformed. The rules are:
 //
 //	brute_force          failed authentications, here or at the service (401, see also login.go), by one address
 //	credential_stuffing  different credentials that failed, by one address
@@ -31,12 +31,12 @@
 //  8. Nobody is banned for faults that most callers of a route have: those are the fault of the service or of the
 //     configuration. Callers that never got a good response do not count as such callers. Otherwise an attack from
 //     many addresses would look like a broken service.
-//  9. A verified credential, and the address from which it is used, are banned only after five times as many faults
-//     as a stranger, and only while others get good responses from the same route.
+//  9. A verified credential, and the address from which it is used, are banned only after five times as many faults as
+//     an unauthenticated client, and only while others get good responses from the same route.
 //  10. An address is not banned when two other credentials get good responses from it.
 //
-// Clients that rules 8 to 10 spare are reported, too, with the reason why they are not banned. A caller that had
-// good responses until a moment ago is judged after five seconds, when it is known what others get.
+// Clients that rules 8 to 10 spare are reported, too, with the reason why they are not banned. A caller that had good
+// responses until a moment ago is judged after five seconds, when it is known whether other callers fail, too.
 //
 // # Concurrency
 //
@@ -50,7 +50,6 @@
 //
 // # Sources
 //
-// Sliding windows of two buckets, as rate limiters use them. Count-min sketch: Cormode and Muthukrishnan (2005).
-// The weight of a new bit that makes distinct counts unbiased: Ting, Streamed Approximate Counting of Distinct
-// Elements (2014).
+// Sliding windows of two buckets, as rate limiters use them. Count-min sketch: Cormode and Muthukrishnan (2005). The
+// unbiased estimate of distinct counts from a bitmap: Ting, Streamed Approximate Counting of Distinct Elements (2014).
 package detector

@@ -6,7 +6,7 @@
 //	value ─ in the cache: no rule matched it before ───────────────────── done
 //	      └ apply the rules' transformations: most change nothing,
 //	        so there are few different texts
-//	        └ the kinds of bytes in each text, and a small filter, find what the rules need
+//	        └ byte classes and a small Bloom filter find the bytes and literals that the rules require
 //	          └ run the operators of the rules whose bytes and literals are all there
 //	            └ none matches ────────────────────────────────────────── done
 //	              one matches ─ the rule is a candidate

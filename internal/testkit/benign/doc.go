@@ -10,6 +10,6 @@
 // # Invariants
 //
 //  1. The same data give the same requests, in the same order, on every machine.
-//  2. About a fifth of the shapes of each group, and of the texts, is Unseen. Other
-//     requests have none of them, so they can judge rules that were tuned on the others.
+//  2. About a fifth of the shapes of each group, and of the texts, is a hold-out set, marked Unseen. No other request
+//     uses these shapes and texts, so they can evaluate rules that were tuned on the rest.
 package benign

@@ -1,4 +1,5 @@
-// Package life generates the life of a cluster that sells quotas, plays it, and judges every response.
+// Package life generates a random scenario, called a life, for a cluster that enforces paid quotas. It runs the
+// scenario and checks every response.
 //
 //	Generate ──▶ Life ──▶ Play ──▶ Cluster: simulated (loadtest/sim), or processes (the tests of this package)
 //	                       │

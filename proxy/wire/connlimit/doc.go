@@ -1,9 +1,9 @@
 // Package connlimit limits the connections between a listening socket and its server, and learns from load
 // balancers which client a connection belongs to.
 //
-//	Accept ─▶ too many on the listener? ─▶ a load balancer's? ─no──▶ too many of the address? ─▶ server
+//	Accept ─▶ too many on the listener? ─▶ a load balancer's? ─no──▶ too many from this IP? ─▶ server
 //	                                            │ yes
-//	                                            └─▶ server ─ RemoteAddr ─▶ PROXY header ─▶ too many of the address?
+//	                                            └─▶ server ─ RemoteAddr ─▶ PROXY header ─▶ too many from this IP?
 //
 // Invariants:
 //

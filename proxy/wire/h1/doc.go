@@ -1,6 +1,5 @@
-// Package h1 reads and writes the wire format of HTTP/1.1, strictly and in place. It serves both the server
-// side (wire/httpserver) and the client side (proxy/upstream). It has no handlers, no connection pool and no
-// clock.
+// Package h1 reads and writes the wire format of HTTP/1.1, strictly and in place. It serves both the server side
+// (proxy/wire/httpserver) and the client side (proxy/upstream). It has no handlers, no connection pool and no clock.
 //
 //	connection ──▶ Reader ──head──▶ ParseRequest / ParseResponse ──▶ Request, Response
 //	                 │                                                   │ Framing
@@ -24,9 +23,9 @@
 //
 // # Memory
 //
-// A head allocates one string, and one for each long value that is not among the recent ones. Maps, slices and buffers
-// are reused. A released [Reader] holds no buffer, so an idle connection costs only its struct. Header maps of up to
-// 64 fields are kept, larger ones dropped.
+// A head allocates one string, and one for each long field value that is not in a cache of recently seen values. Maps,
+// slices and buffers are reused. A released [Reader] holds no buffer, so an idle connection costs only its struct.
+// Header maps of up to 64 fields are kept, larger ones dropped.
 //
 // # Concurrency
 //

@@ -16,10 +16,11 @@
 //
 //  1. A head passes package h1, like one of HTTP/1.1. So both versions have the same rules, and the gateway knows
 //     one form of a request.
-//  2. At most maxStreams handlers run for a connection, with those of reset streams.
+//  2. At most maxStreams handlers run for a connection, including those of streams that were reset.
 //  3. What a client can make the server store has a limit: heads, unread bodies (connWindow), acknowledgements of
 //     control frames, output (outBytes), queued streams.
-//  4. A stream is reused only when its handler has returned normally, and no longer stands in Conn.streams.
+//  4. A stream is reused only when its handler has returned normally, and the stream has been removed from
+//     Conn.streams.
 //  5. When Serve has returned, every goroutine of the connection has ended.
 //
 // # Concurrency
@@ -29,8 +30,8 @@
 // While several streams are open, the writer lets their handlers run first, so that one system call serves many.
 // Streams that arrive together begin one after the other, while their heads are in the processor's cache.
 //
-// The library decodes HPACK, and allocates each field that is not in its table. Decoded heads are not cached, because
-// equal bytes mean other fields once the dynamic table has changed.
+// golang.org/x/net/http2/hpack decodes HPACK, and allocates each field that is not in its table. Decoded heads are not
+// cached, because equal bytes mean other fields once the dynamic table has changed.
 //
 // # What it does not do
 //

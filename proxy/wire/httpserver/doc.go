@@ -33,12 +33,12 @@
 //
 // # Concurrency
 //
-// The connection's goroutine owns conn and exchange. The sweeper and Shutdown read only atomics, and share one
-// decision with that goroutine. They close an idle connection by changing its state word from idle to closed;
-// the goroutine takes a request by changing it from idle to head. Only one of the two succeeds. The sweeper
-// cancels a request's context under the context's lock, which the end of the request also takes, so it never
-// cancels the wrong request. The registry's lock is taken when a connection begins or ends, never by a request.
-// A body may be read by another goroutine than the handler's.
+// The connection's goroutine owns conn and exchange. The sweeper and Shutdown read only atomics, and race with that
+// goroutine at one point only. They close an idle connection by changing its state word from idle to closed; the
+// goroutine takes a request by changing it from idle to head. Only one of the two succeeds. The sweeper cancels a
+// request's context under the context's lock, which the end of the request also takes, so it never cancels the wrong
+// request. The registry's lock is taken when a connection begins or ends, never by a request. A body may be read by
+// another goroutine than the handler's.
 //
 // # Clients that disconnect
 //

@@ -1,4 +1,7 @@
-// Package billing sends usage to billing systems: OpenMeter, Lago, Stripe, and others that take CloudEvents.
+// Package billing sends usage to billing systems: OpenMeter, Lago, Stripe, and others that take CloudEvents. An export
+// is one configured destination. In each round, the usage in its queue is sealed, that is, turned into immutable
+// events. Each node also records sent events in a journal on its own disk, because a database that is restored from a
+// backup forgets them.
 //
 //	queue of the export ── seal, each round ──► events in the database ── send ──► receiver
 //	                                                   ▲                             │

@@ -12,8 +12,10 @@
 //
 // # Invariants
 //
-//  1. Merging records is commutative, associative and idempotent. An end wins over everything else.
-//  2. Ending a session needs no room, because the end replaces the record, on a full disk also in the file.
+//  1. Merging records is commutative, associative and idempotent. The end of a session, as by a log-out, wins over
+//     every other change.
+//  2. Ending a session needs no additional space, because a tombstone replaces the record. If the disk is full, it
+//     overwrites the record in the file.
 //  3. [Session.TryLock] succeeds once for each version of a record, among nodes that reach each other.
 //  4. Memory is bounded: by [MaxPerPerson] records of one person, and by [MaxSessions] sessions of users.
 //  5. [Store.Find] takes no mutex for a known session.
