@@ -28,8 +28,9 @@
 //  5. The listener shares no queue with client traffic, so it responds while the data path is
 //     saturated.
 //  6. The document has exactly the routes of the API, each with its role.
-//  7. Except for probes, the listener responds only to names that nobody else can point at it.
-//  8. Pages of other origins cannot use a session: its cookie is strict, and calls that change
-//     something must come from this listener's own page.
+//  7. Except for probes, the listener accepts only Host names that an outsider cannot make resolve
+//     to it. This prevents DNS rebinding.
+//  8. Pages of other origins cannot use a session: its cookie is SameSite=Strict, and calls that
+//     change something must come from this listener's own page.
 //  9. The time and memory for a request are bounded by its size: see api/bounds.go.
 package admin

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Private names, which nobody outside can point at this machine: those of the special-use registry (RFC 6761,
-// RFC 6762, RFC 8375), .internal, and services of Kubernetes.
+// privateNames are DNS suffixes that no outsider can make resolve to this machine: special-use domains (RFC 6761, RFC
+// 6762, RFC 8375), .internal, and the suffix of Kubernetes services.
 var privateNames = []string{".localhost", ".local", ".internal", ".home.arpa", ".svc"}
 
 // allowsHost reports whether the listener responds to a Host. A page in an operator's browser can point its own

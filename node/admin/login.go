@@ -102,9 +102,9 @@ func (s *Server) stillAuthorized(c *api.Call, message string) bool {
 }
 
 // Operators authenticates the operators of an identity provider. Operator is called for every token except the
-// bootstrap token. It may wait for the provider's keys until ctx ends. The login throttle does not count two
-// kinds of errors: one that wraps ErrStaleToken, because the token was valid before, and one that wraps
-// ErrNoKeys, because the token cannot be verified.
+// bootstrap token and the session tokens of the CLI. It may wait for the provider's keys until ctx ends. The login
+// throttle does not count two kinds of errors: one that wraps ErrStaleToken, because the token was valid before, and
+// one that wraps ErrNoKeys, because the token cannot be verified.
 type Operators interface {
 	Operator(ctx context.Context, token string) (api.Operator, error)
 }

@@ -10,8 +10,8 @@ import (
 	"sluice/conf"
 )
 
-// addressOf returns the address of the caller: that of the connection's other end, or behind trusted proxies the last
-// one in X-Forwarded-For that is not theirs. What stands before that may be the caller's own invention.
+// addressOf returns the client's address. That is the peer of the connection or, behind trusted proxies, the rightmost
+// address in X-Forwarded-For that is not a trusted proxy. The client may have forged the addresses to its left.
 func (s *Server) addressOf(r *http.Request) netip.Addr {
 	from := parseAddress(r.RemoteAddr)
 	proxies := conf.NetPrefixes(s.deps.Config().Admin.TrustedProxies)
@@ -35,8 +35,8 @@ func parseAddress(text string) netip.Addr {
 	return a.Unmap().WithZone("")
 }
 
-// needsTLS reports whether a request came in clear from another machine, although the listener has TLS. Monitoring
-// needs no token, and goes on without a change.
+// needsTLS reports whether a request came in plain text from another machine, although the listener has TLS. Health
+// probes and /metrics are exempt: they carry no token, and monitoring keeps working when TLS is turned on.
 func (s *Server) needsTLS(r *http.Request) bool {
 	if !s.deps.TLS || r.TLS != nil || isProbe(r.URL.Path) || r.URL.Path == "/metrics" {
 		return false

@@ -26,7 +26,7 @@ type Deps struct {
 	Token     conf.Secret
 	Operators Operators // nil: only the bootstrap token is accepted
 	Sessions  Sessions  // of the admin UI
-	TLS       bool      // other machines must use it
+	TLS       bool      // clients on other machines must use TLS
 	// Config returns the configuration, of which the section admin is read. Every request calls it, also probes.
 	Config func() *conf.Document
 
@@ -41,7 +41,7 @@ type Deps struct {
 
 // TenantResolver replaces the names of tenants in a call by their ids, before the handler reads them. It may block.
 type TenantResolver interface {
-	ResolveAddress(*api.Call) error // in the path and the query
+	ResolveAddress(*api.Call) error // resolves the names in the URL's path and query
 	ResolveBody(c *api.Call, body []byte) ([]byte, error)
 }
 

@@ -14,7 +14,7 @@ import (
 
 // Sessions configures how operators sign in to the admin UI, and for how long.
 type Sessions struct {
-	Store        *session.Store // has the sessions of users, too
+	Store        *session.Store // also holds the sessions of end users
 	Idle, MaxAge time.Duration
 	Provider     Provider // nil: operators sign in only with a token
 }
@@ -22,12 +22,12 @@ type Sessions struct {
 const (
 	defaultMaxAge = 12 * time.Hour
 	idleHeader    = "X-Sluice-Idle"
-	// sessionCookie is followed by the id of the cluster's secret, because a browser may reach several clusters
-	// under one name.
+	// sessionCookie is the prefix of the cookie's name. The id of the cluster's session secret follows it, because a
+	// browser may reach several clusters under one host name.
 	sessionCookie = login.SessionCookie + "."
 )
 
-// grant is the sealed content of an operator's session or link.
+// grant is the encrypted content of an operator's session, or of a one-time login link.
 type grant struct {
 	Operator api.Operator `json:"operator"`
 	// Source says what vouched for the operator: the digest of the bootstrap token, or the provider's issuer.
@@ -54,13 +54,13 @@ func (s *Server) sourceOf(by api.Operator) []byte {
 	return nil
 }
 
-// findGrant returns the valid session or link that a text stands for, or nil.
+// findGrant returns the valid session or login link whose secret is text, or nil.
 func (s *Server) findGrant(r *http.Request, kind, text string) *operatorSession {
 	x := &operatorSession{Session: s.deps.Sessions.Store.Find(r.Context(), kind, text, time.Now())}
 	if x.Session == nil || !x.Read(x.Record(), &x.grant) {
 		return nil
 	}
-	isGrant := x.Operator.Method != "" // an approval has none
+	isGrant := x.Operator.Method != "" // false for the approval of a CLI login, which is stored as a link, too
 	if !isGrant || subtle.ConstantTimeCompare(x.Source, s.sourceOf(x.Operator)) != 1 {
 		return nil
 	}

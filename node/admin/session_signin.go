@@ -15,7 +15,7 @@ import (
 	"sluice/tenant/login/session"
 )
 
-// Provider is the login of the operators' identity provider.
+// Provider runs the OpenID Connect authorization code flow with the operators' identity provider.
 type Provider interface {
 	Issuer() string
 	// Authorize returns the URL at which the operator logs in.
@@ -90,7 +90,7 @@ func fromOwnPage(h api.Handler) api.Handler {
 	}
 }
 
-// signIn begins a session in one of three ways.
+// signIn begins a session from a bearer token, a one-time login link, or an OpenID Connect authorization code.
 func (s *Server) signIn(c *api.Call, body struct{ Token, Link, Code, State string }) error {
 	var g grant
 	var err error
@@ -109,7 +109,7 @@ func (s *Server) signIn(c *api.Call, body struct{ Token, Link, Code, State strin
 	}
 	by := g.Operator
 	var x *operatorSession
-	if by.Role != api.RoleNone || g.Logout != "" { // a person without a role gets one only to sign out at the provider
+	if by.Role != api.RoleNone || g.Logout != "" { // without a role, a session is only for signing out at the provider
 		if x, err = s.beginSession(c, g); err != nil {
 			return err
 		}
@@ -163,7 +163,7 @@ func origin(r *http.Request) *url.URL {
 var errNoProvider = api.Conflict("The configuration has no identity provider for operators (admin.oidc). " +
 	"Sign in with the token.")
 
-// browserKey returns the key to which the browser's log-ins are bound, or "".
+// browserKey returns the value of the cookie that binds OpenID Connect logins to this browser, or "".
 func browserKey(r *http.Request) string {
 	name := login.BrowserCookie
 	if origin(r).Scheme == "https" {
@@ -240,7 +240,7 @@ func (s *Server) makeLink(c *api.Call) error {
 	return c.Respond(http.StatusCreated, map[string]any{"path": path, "until": l.Record().Until})
 }
 
-// useLink returns the operator of a link to the first who asks, at whichever node.
+// useLink redeems a one-time login link, and returns its operator. Only the first attempt in the cluster succeeds.
 func (s *Server) useLink(c *api.Call, text string) (api.Operator, error) {
 	l := s.findGrant(c.R, session.Links, text)
 	if l == nil || !l.TryLock(c.R.Context(), 1, session.NewHolder()) {

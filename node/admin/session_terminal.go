@@ -13,14 +13,15 @@ import (
 	"sluice/tenant/login/session"
 )
 
-// A command line signs in as a device does in RFC 8628, with the admin UI as the page of verification. So the provider
-// needs no further client, and the browser may be on another machine. Unlike there, the code is a digest of the
-// command's own secret. So nothing is stored before an operator has approved, and who sees the code gains nothing.
+// The CLI signs in much as in the device authorization grant (RFC 8628), with the admin UI as the verification page.
+// The identity provider therefore needs no additional OAuth client, and the browser may be on another machine. Unlike
+// in the RFC, the user code is a digest of a secret that the CLI generates. So nothing is stored before an operator has
+// approved the code, and somebody who sees the code gains nothing.
 
 const (
 	// TerminalPath is the page on which an operator enters the code.
 	TerminalPath = "/ui/terminal"
-	// terminalPrefix begins the bearer token of a command line. The text of its session follows.
+	// terminalPrefix begins the bearer token that the CLI gets. The secret of its session follows.
 	terminalPrefix = "sluice_session_"
 
 	codeAlphabet = "0123456789ABCDEFGHJKMNPQRSTVWXYZ" // Crockford's, without letters that look like others
@@ -38,13 +39,14 @@ func TerminalCode(secret string) string {
 
 var asCode = strings.NewReplacer("-", "", " ", "", "O", "0", "I", "1", "L", "1")
 
-// approvalName returns the text under which the approval of a code is stored. ok is false if it is no code.
+// approvalName returns the storage key for the approval of a user code. ok is false if typed is not a well-formed code.
 func approvalName(typed string) (name string, ok bool) {
 	code := asCode.Replace(strings.ToUpper(typed))
 	return "terminal " + code, len(code) == codeLength && strings.Trim(code, codeAlphabet) == ""
 }
 
-// approval is the sealed content of a link for a command line. It is no [grant], so it signs in no browser.
+// approval is the encrypted record that an operator has approved a CLI login. It is stored like a login link, but it is
+// not a [grant], so a browser cannot sign in with it.
 type approval struct {
 	For api.Operator `json:"for"`
 }
@@ -80,7 +82,8 @@ func (s *Server) approveTerminal(c *api.Call, body struct{ Code string }) error 
 	return c.NoContent()
 }
 
-// signInTerminal gives the first who knows the secret of an approved code a session, at whichever node.
+// signInTerminal issues a session token to the CLI that presents the secret behind an approved code. Only the first
+// attempt in the cluster succeeds.
 func (s *Server) signInTerminal(c *api.Call, body struct{ Secret string }) error {
 	o, ctx := &s.deps.Sessions, c.R.Context()
 	name, _ := approvalName(TerminalCode(body.Secret))
@@ -109,7 +112,7 @@ func (s *Server) terminalSession(r *http.Request, token string) *operatorSession
 	return s.findGrant(r, session.Operators, text)
 }
 
-// operatorOfTerminal returns the operator of a command line's token. Nothing that this token begins outlasts it.
+// operatorOfTerminal returns the operator of a CLI token. Sessions and links that are made with it expire no later.
 func (s *Server) operatorOfTerminal(r *http.Request, token string) (api.Operator, error) {
 	x := s.terminalSession(r, token)
 	if x == nil {

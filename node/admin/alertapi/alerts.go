@@ -37,8 +37,8 @@ func (g *Group) AddRoutes(r api.Router) {
 	api.NamedRoutes(r, "alert-rules", store.KindAlertRule, maxAlertRules, g.checkAlertRule)
 }
 
-// Alerts gives access to the alerts of the whole cluster. They and their silences are replicated state and not in the
-// database, because an alert may report that the database is down. All methods are safe for concurrent use.
+// Alerts gives access to the alerts of the whole cluster. Alerts and silences are replicated between the nodes, not
+// stored in the database, because an alert may report that it is down. All methods are safe for concurrent use.
 type Alerts interface {
 	List() []alert.View
 	Rules() []alert.Rule
@@ -49,7 +49,7 @@ type Alerts interface {
 	Receivers() []alert.ReceiverStatus
 }
 
-// Rule is an active condition.
+// Rule is an alert rule that is in effect.
 type Rule struct {
 	Name      string `json:"name"`
 	Kind      string `json:"kind"`
@@ -193,7 +193,7 @@ func (g *Group) checkAlertRule(c *api.Call, name string, r *store.AlertRule) []a
 		return nil
 	}
 	if _, err := g.Store.Get(c.R.Context(), store.KindAlertRule, name); err == nil {
-		return nil // this rule already disables another one
+		return nil // a stored rule has this name; it already disables the intended one
 	}
 	return fault(fmt.Sprintf("There is no rule %q to disable; there are %s and those of the configuration.",
 		name, strings.Join(slices.Sorted(maps.Keys(conf.DefaultAlertRules)), ", ")))

@@ -18,8 +18,8 @@ type Audit interface {
 // SetSubject names the subject of the call for the audit log.
 func (c *Call) SetSubject(kind, id string) { c.Entry.Kind, c.Entry.ID = kind, id }
 
-// RecordChange stores what the call changed for the audit log. nil means that there was, or is, nothing. Values
-// must not contain secrets.
+// RecordChange notes the old and the new value of an object for the audit log. before is nil for a new object, and
+// after is nil for a deleted one. The values must not contain secrets.
 func (c *Call) RecordChange(kind, id string, before, after any) {
 	c.SetSubject(kind, id)
 	c.Entry.Before, c.Entry.After = AsJSON(before), AsJSON(after)
@@ -35,7 +35,7 @@ func AsJSON(v any) json.RawMessage {
 // auditGrace is how long Audit may take to store an entry after the caller has gone.
 const auditGrace = 5 * time.Second
 
-// Record records the call, unless the change was recorded in the same transaction in which it was made.
+// Record writes the call to the audit log, unless the transaction that made the change has already done so.
 func (c *Call) Record(now time.Time) {
 	if c.Audited {
 		return
@@ -62,8 +62,8 @@ func (c *Call) EntryAt(now time.Time, status int) store.Entry {
 	return e
 }
 
-// SignedIn is what the audit log keeps of a sign-in. Its entries have the name that a person cannot change; this
-// connects that name with the one by which people know the person.
+// SignedIn is the audit log's record of a sign-in. Audit entries identify an operator by the token's subject, which the
+// person cannot change. This record adds the display name that belongs to that subject.
 type SignedIn struct {
 	Display string `json:"display_name"`
 }

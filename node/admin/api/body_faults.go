@@ -45,7 +45,7 @@ func (d *Document) compileBodySchemas() map[string]*jsonschema.Schema {
 	return schemas
 }
 
-// stringFormat returns the format of the strings that parse accepts.
+// stringFormat returns a JSON Schema format under which a string is valid if parse accepts it.
 func stringFormat[T any](name string, parse func(string) (T, error)) *jsonschema.Format {
 	return &jsonschema.Format{Name: name, Validate: func(value any) error {
 		text, ok := value.(string)
@@ -105,7 +105,7 @@ type violation struct {
 	*jsonschema.ValidationError
 	path []string // orders the violations, because the validator visits the members of an object in random order
 
-	document *Document // that has the schema
+	document *Document // the OpenAPI document that contains the schema
 }
 
 // appendViolations appends the leaves below err. Each unknown member is a violation of its own.

@@ -16,9 +16,9 @@ import (
 const (
 	MaxBody        = 4 << 20 // bytes of a body
 	MaxDepth       = 32      // nesting of lists and objects; no call needs more than 6
-	MaxValues      = 500_000 // in the lists and objects of a body; the validator needs memory for each invalid one
-	maxFaults      = 50      // in one response
-	MaxDetailBytes = 500     // bytes of one of them
+	MaxValues      = 500_000 // JSON values in a body; the validator needs memory for each invalid one
+	maxFaults      = 50      // validation errors in one response
+	MaxDetailBytes = 500     // bytes in the detail of one validation error
 )
 
 // checkedBody rejects a body whose parsing would take too much time or memory, and removes a byte-order mark. The body
@@ -65,8 +65,8 @@ func unprintable(text string) (r rune, found bool) {
 	return 0, false
 }
 
-// unprintableTexts adds a fault for each text with characters that some databases, terminals or files cannot
-// handle.
+// unprintableTexts adds a fault for each JSON string or member name in value that contains characters which some
+// databases, terminals or files cannot handle.
 func unprintableTexts(faults Faults, value any, at ...string) Faults {
 	if tooManyFaults(faults) {
 		return faults
@@ -110,7 +110,7 @@ func boundedFaults(faults []Fault) []Fault {
 	return shown
 }
 
-// Shorten cuts a text from the caller to a length that errors and logs can carry.
+// Shorten truncates a string from the client to MaxDetailBytes, so that it can be quoted in errors and logs.
 func Shorten(text string) string {
 	if len(text) <= MaxDetailBytes {
 		return text
@@ -121,7 +121,7 @@ func Shorten(text string) string {
 // tooManyFaults reports whether there are more faults than are returned, so that the search can stop.
 func tooManyFaults(faults []Fault) bool { return len(faults) > maxFaults }
 
-// Limits of lists and rules. Every change compiles all of them for every route.
+// The maximum numbers of address lists and security rules. Every change recompiles all of them for every route.
 const (
 	MaxAddressLists  = 200
 	MaxSecurityRules = 500

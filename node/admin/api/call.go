@@ -26,7 +26,7 @@ type Env struct {
 	Audit    Audit
 	Log      *slog.Logger
 
-	// ResolveBody replaces the names of tenants in a body that matches its schema. It is nil for self-service.
+	// ResolveBody replaces tenant names by tenant ids in a body that has passed validation. It is nil for self-service.
 	ResolveBody func(c *Call, body []byte) ([]byte, error)
 	// Filter returns the part of a JSON response that the caller may see. It is nil for the admin API.
 	Filter func(value any) any
@@ -47,10 +47,10 @@ type Call struct {
 	R         *http.Request
 	Pattern   string // of the route
 	RequestID string
-	From      netip.Addr // the caller's address, behind trusted proxies
+	From      netip.Addr // the client's address; behind trusted proxies, from X-Forwarded-For
 	By        Operator
 	Session   *session.Session // nil unless a cookie has authenticated the operator
-	Customer  *Customer        // nil unless the call is one of self-service
+	Customer  *Customer        // nil unless the call came through the self-service API
 	DryRun    bool             // respond with what would be written, but write nothing
 
 	Entry   store.Entry // for the audit log
@@ -59,7 +59,7 @@ type Call struct {
 	// Steps run in the transaction of [Call.Put], before it writes its object.
 	Steps []Step
 
-	NewTenant  string // an id in the call that no known tenant has, or ""
+	NewTenant  string // a tenant id in the request that belongs to no known tenant, or ""
 	TenantName string // the name by which the call has selected a tenant, or "" if it gave the id
 	Cache      any    // belongs to the handler, for data that it reads only once
 
@@ -135,7 +135,7 @@ func (c *Call) Send(status int, contentType string, body []byte) error {
 	return nil
 }
 
-// Stream begins a response that has no end of its own. Its context ends when the caller leaves or the listener stops.
+// Stream begins an open-ended response. The returned context ends when the client disconnects or the listener stops.
 func (c *Call) Stream(contentType string) (context.Context, context.CancelFunc) {
 	c.W.Header().Set("Content-Type", contentType)
 	c.W.WriteHeader(http.StatusOK)
@@ -147,7 +147,7 @@ func (c *Call) Stream(contentType string) (context.Context, context.CancelFunc) 
 // StreamsContext returns the context that ends when the listener stops, for work that several streams share.
 func (c *Call) StreamsContext() context.Context { return c.env.Streaming }
 
-// StillAuthorized reports whether the operator who began a stream could begin it now. If not, it logs message.
+// StillAuthorized checks the credential and the role of a stream's operator again. If that fails, it logs message.
 func (c *Call) StillAuthorized(message string) bool { return c.env.StillAuthorized(c, message) }
 
 // Decode reads the body into v, which is a pointer. The body must match its schema in the document; every
@@ -160,7 +160,7 @@ func (c *Call) Decode(v any) error {
 	return c.decodeAs(c.Pattern, body, v)
 }
 
-// WithBody returns a handler that calls [Call.Decode] for h.
+// WithBody returns a handler that decodes the request body with [Call.Decode] and passes the result to h.
 func WithBody[T any](h func(*Call, T) error) Handler {
 	return func(c *Call) error {
 		var body T
@@ -171,7 +171,8 @@ func WithBody[T any](h func(*Call, T) error) Handler {
 	}
 }
 
-// decodeAs reads body into v by the schema of the operation with this pattern. It keeps the reason for the audit log.
+// decodeAs validates body against the schema of the operation with this pattern, and decodes it into v. It copies the
+// member "reason" of a POST into the audit entry.
 func (c *Call) decodeAs(pattern string, body []byte, v any) error {
 	body, err := checkedBody(body)
 	if err != nil {
@@ -185,7 +186,7 @@ func (c *Call) decodeAs(pattern string, body []byte, v any) error {
 	if len(faults) > 0 {
 		return Invalid(faults...)
 	}
-	if pattern == c.Pattern && c.env.ResolveBody != nil { // in the result of a patch, the names have been replaced
+	if pattern == c.Pattern && c.env.ResolveBody != nil { // a patched object already has tenant ids instead of names
 		body, err = c.env.ResolveBody(c, body)
 		if err != nil {
 			return err
@@ -197,7 +198,7 @@ func (c *Call) decodeAs(pattern string, body []byte, v any) error {
 		return malformedError(err)
 	}
 	var given struct{ Reason string }
-	if c.R.Method == http.MethodPost && json.Unmarshal(body, &given) == nil { // that of a PUT is part of its object
+	if c.R.Method == http.MethodPost && json.Unmarshal(body, &given) == nil { // a PUT stores "reason" in its object
 		c.Entry.Reason = cmp.Or(given.Reason, c.Entry.Reason)
 	}
 	return nil

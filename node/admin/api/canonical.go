@@ -15,9 +15,9 @@ import (
 	"sluice/internal/timetext"
 )
 
-// Canonical returns the body of the call with this pattern, with its times in the form of RFC 3339 and its networks
-// with a prefix length. So the API reads them as commands and files do. What cannot be read stays, for the schema to
-// report.
+// Canonical normalizes a request body for the route with this pattern: times become RFC 3339, and networks become CIDR
+// prefixes. The API thereby accepts the same notations as the CLI and the configuration file. A value that cannot be
+// parsed is left unchanged, so that schema validation reports it.
 func Canonical(pattern string, body []byte) []byte { return AdminDocument().canonical(pattern, body) }
 
 func (d *Document) canonical(pattern string, body []byte) []byte {
@@ -103,11 +103,11 @@ func (r *rewriter) appendNetworks(list []any, text string) []any {
 	return list
 }
 
-// smallFloat matches a number that is short enough to be computed.
+// smallFloat matches a JSON number with so few digits, and so small an exponent, that exact evaluation is cheap.
 var smallFloat = regexp.MustCompile(`^-?(?:0|[1-9][0-9]{0,19})(?:\.[0-9]{1,20})?(?:[eE][-+]?0?[0-9]{1,2})?$`)
 
-// wholeNumbers returns body with 1000.0 and 1e3 written as 1000. For JSON Schema they are integers, and Python,
-// Terraform and spreadsheets write them so, but encoding/json does not read them into one.
+// wholeNumbers returns body with 1000.0 and 1e3 written as 1000. They are integers for JSON Schema, and Python,
+// Terraform and spreadsheets write integers that way, but encoding/json does not decode them into a Go integer.
 func wholeNumbers(body []byte) []byte {
 	out := make([]byte, 0, len(body))
 	for len(body) > 0 {
@@ -123,7 +123,7 @@ func wholeNumbers(body []byte) []byte {
 	return out
 }
 
-// tokenLength returns the length of the text or number with which b begins, and else 1.
+// tokenLength returns the length of the JSON string or number at the start of b, or 1 if b starts with anything else.
 func tokenLength(b []byte) int {
 	switch c := b[0]; {
 	case c == '"':

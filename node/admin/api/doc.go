@@ -1,6 +1,6 @@
 // Package api has what all handlers of the admin API and of self-service share: the [Call], roles, errors, pagination,
 // the OpenAPI document, and access to stored objects. A [Handler] decodes a call, and then responds or returns an
-// error. Its own dependencies are fields of its [Group]; a call does not lead to them.
+// error. A handler's own dependencies are fields of its [Group]; they cannot be reached through the Call.
 //
 // # Invariants
 //

@@ -33,7 +33,7 @@ type Document struct {
 	bodySchemas func() map[string]*jsonschema.Schema // of request bodies, by pattern; compiled at the first call
 }
 
-// object is a part of the document, in the types of encoding/json. Its methods return the zero value for what it lacks.
+// object is a JSON object in the OpenAPI document. Its methods return the zero value for a missing member.
 type object map[string]any
 
 // object returns the object to which the names lead.
@@ -102,8 +102,8 @@ func (d *Document) finish() {
 	d.bodySchemas = sync.OnceValue(d.compileBodySchemas)
 }
 
-// mergeInto adds part to tree. Maps are merged down to the level of names: paths, and schemas and other
-// components by their kind. Both must not define the same thing. at has the keys that lead to them.
+// mergeInto merges the fragment part into tree, and concatenates lists. It panics if both define the same value. at is
+// the path of keys from the root of the document to tree.
 func mergeInto(tree, part map[string]any, at []string) {
 	for key, value := range part {
 		a, isMap := tree[key].(map[string]any)
@@ -132,7 +132,7 @@ type operation struct {
 // pattern returns the operation's route in the form of http.ServeMux.
 func (o operation) pattern() string { return strings.ToUpper(o.method) + " " + o.path }
 
-// Text returns a member of the operation that is a string, such as x-needs, or "".
+// Text returns the operation's string member with this name, such as the OpenAPI extension x-needs, or "".
 func (o operation) Text(name string) string { return o.tree.text(name) }
 
 // body returns the schema of the request's body, or nil.
@@ -178,8 +178,8 @@ func (c *Call) CheckQuery() error {
 	return faults.Err()
 }
 
-// addImplied adds what applies to all operations: errors are problems, the caller needs a role, a change
-// takes a reason, and one that names a tenant may create it.
+// addImplied adds the parts that the YAML files do not repeat for each operation: the default error response (RFC
+// 9457), an empty security requirement if no role is needed, and the query parameters by_name, create and reason.
 func (d *Document) addImplied() {
 	for o := range d.operations {
 		if responses := o.tree.object("responses"); responses["default"] == nil {
@@ -222,7 +222,8 @@ func (d *Document) selectsTenants(o operation) bool {
 	return o.CreatesTenants() || strings.Contains(o.path, "/tenants/{id}")
 }
 
-// CreatesTenants reports whether an operation takes the parameter create: it stores something about a tenant.
+// CreatesTenants reports whether an operation stores something about a tenant, and so may introduce a new tenant id.
+// Such an operation takes the query parameter "create", with which the client confirms that the id is new.
 func (o operation) CreatesTenants() bool {
 	if o.method == "get" || o.method == "delete" {
 		return false

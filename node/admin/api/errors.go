@@ -9,7 +9,7 @@ import (
 	"sluice/internal/problem"
 )
 
-// Fault is one error in a request.
+// Fault is one validation error in a request. It names the wrong parameter, or the wrong member of the body.
 type Fault = problem.Fault
 
 // Error is an error that is sent to the caller as it is. Handlers return it. Any other error is logged and
@@ -78,7 +78,7 @@ func Invalid(faults ...Fault) *Error {
 	}
 }
 
-// BadParameter and BadMember are invalid for one fault: in a parameter, or in the body.
+// BadParameter and BadMember return [Invalid] with a single fault, in a parameter or in the body respectively.
 func BadParameter(name, detail string) *Error {
 	return Invalid(Fault{Parameter: name, Detail: detail})
 }
@@ -93,7 +93,7 @@ func HasStatus(err error, status int) bool {
 	return ok && refused.Status == status
 }
 
-// Write responds to a request with the error. requestID is empty for one that has not become a call.
+// Write responds to a request with the error. requestID is empty if the request was rejected before it reached a route.
 func (e *Error) Write(w http.ResponseWriter, r *http.Request, requestID string) {
 	switch e.Status {
 	case http.StatusUnauthorized:

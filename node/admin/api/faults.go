@@ -26,8 +26,8 @@ func DecodeAndCheck[T any](c *Call, v any, check func(*T) []Fault) error {
 	return addFaultsOfOthers(c.decodeAs(c.Pattern, body, v), body, check)
 }
 
-// addFaultsOfOthers adds to the schema errors of some members what check finds in the others, so that a caller
-// sees all faults at once.
+// addFaultsOfOthers runs check on the members of body that passed schema validation, and adds its faults to the schema
+// errors in err, so that the client sees all faults at once.
 func addFaultsOfOthers[T any](err error, body []byte, check func(*T) []Fault) error {
 	refused, ok := errors.AsType[*Error](err)
 	if !ok || len(refused.Faults) == 0 {
@@ -55,7 +55,7 @@ func memberOf(f Fault) string {
 	return Unescape(name)
 }
 
-// WholeNumber reads a parameter that must be a number from least to most. If it is absent, the result is usual.
+// WholeNumber reads a parameter that must be an integer between least and most, inclusive. usual is its default.
 func (l *Faults) WholeNumber(v url.Values, name string, usual, least, most int) int {
 	n, err := strconv.Atoi(cmp.Or(v.Get(name), strconv.Itoa(usual)))
 	if err != nil || n < least || n > most {
@@ -110,7 +110,7 @@ func (l *Faults) CheckLimit(check func(conf.Limit) error, pointer string, limit 
 		return
 	}
 	err := errors.Unwrap(check(limit.Conf()))
-	if joined, ok := err.(interface{ Unwrap() []error }); ok { // the joined error itself is wanted
+	if joined, ok := err.(interface{ Unwrap() []error }); ok { // only the top-level joined error is split
 		for _, e := range joined.Unwrap() {
 			l.Member(pointer, AsSentence(e))
 		}
@@ -119,7 +119,7 @@ func (l *Faults) CheckLimit(check func(conf.Limit) error, pointer string, limit 
 	}
 }
 
-// CheckNetworks adds a fault for each network whose address is not its first one.
+// CheckNetworks adds a fault for each prefix that has host bits set, such as 192.0.2.7/24.
 func (l *Faults) CheckNetworks(pointer string, networks []netip.Prefix) {
 	for i, p := range networks {
 		if p != p.Masked() {
@@ -141,14 +141,15 @@ func (l *Faults) CheckRoute(current RouteNames, pointer, name string, orPath boo
 	}
 }
 
-// CheckOptionalRoute checks the member route of a body, which is absent, a name or a path.
+// CheckOptionalRoute checks the member "route" of a body. It may be absent, or be the name or the path of a route.
 func (l *Faults) CheckOptionalRoute(current RouteNames, name string) {
 	if name != "" {
 		l.CheckRoute(current, "#/route", name, true)
 	}
 }
 
-// ParseEnd returns the end that a body sets with for or until.
+// ParseEnd returns the expiry time that a body gives either as a duration (lasts, from the member "for") or as a time
+// (until). The expiry must be in the future, and no further away than most.
 func ParseEnd(lasts string, until *time.Time, most time.Duration) (at time.Time, faults Faults) {
 	now, pointer := time.Now(), "#/for"
 	switch d, err := conf.ParseDuration(lasts); {

@@ -12,7 +12,7 @@ import (
 type named[T any, P store.Policy[T]] struct {
 	Stored[T]
 	most  int                                      // the largest number of objects
-	check func(c *Call, name string, v *T) []Fault // what the schema cannot
+	check func(c *Call, name string, v *T) []Fault // validation that the schema cannot express
 }
 
 // NamedRoutes adds the routes that list, read, replace and delete the objects of a kind by name. Only admins can write.
@@ -66,7 +66,7 @@ func (n named[T, P]) put(c *Call) error {
 	return n.Write(c, name, match, status, store.Body[T, P](given))
 }
 
-// WithObject returns a handler that passes on the id in a wildcard of the path, and the revision that the call is for.
+// WithObject returns a handler that calls h with the id from the path wildcard, and with the revision from If-Match.
 func WithObject(kind, wildcard string, h func(c *Call, id string, match int64) error) Handler {
 	return func(c *Call) error {
 		c.SetSubject(kind, c.Path(wildcard))
@@ -112,7 +112,7 @@ func (c *Call) PutRevision(kind, id string) (match int64, status int, err error)
 			`Confirm this with If-Match: "%d", or with If-Match: * for any revision.`, kind, id, now.Revision))
 	case !there: // RFC 9110 §13.1.1: * needs an existing object
 		return 0, 0, changedMeanwhile(fmt.Sprintf("There is no %s %q.", kind, id))
-	case c.DryRun && !now.Matches(match): // otherwise the store finds it
+	case c.DryRun && !now.Matches(match): // in a real write, the store detects the mismatch
 		return 0, 0, stale(kind, id, now.Revision)
 	}
 	return match, http.StatusOK, nil

@@ -13,7 +13,7 @@ import (
 	"sluice/tenant/store"
 )
 
-// NoDatabase begins the detail of the error for a policy in a cluster that has no shared database.
+// NoDatabase begins the error detail for a call that needs the database, in a cluster that has no shared database.
 const NoDatabase = "This node has no database."
 
 // Step checks or changes other objects in the transaction of [Call.Put]. It may run more than once.
@@ -81,7 +81,7 @@ func (c *Call) Objects(q store.Query) iter.Seq2[store.Object, error] {
 	}
 }
 
-// objectsOfKinds is [Call.Objects] for one kind after the other. The position in q is one in the first kind.
+// objectsOfKinds is [Call.Objects] for several kinds in turn. The cursor in q applies only to the first kind.
 func (c *Call) objectsOfKinds(q store.Query, kinds []string) iter.Seq2[store.Object, error] {
 	return func(yield func(store.Object, error) bool) {
 		for _, q.Kind = range kinds {
@@ -102,7 +102,7 @@ func (c *Call) Get(kind, id string) (store.Object, error) {
 	return o, StoreError(kind, o, id, err)
 }
 
-// Load reads a policy.
+// Load reads a stored object, such as a tenant or an API key, and parses it into T.
 func Load[T any, P store.Policy[T]](c *Call, kind, id string) (policy T, _ error) {
 	o, err := c.Get(kind, id)
 	if err != nil {
@@ -173,8 +173,8 @@ func (s Stored[T]) Write(c *Call, id string, match int64, status int, body any) 
 	return s.respond(c, status, o)
 }
 
-// ObjectsOf returns a page of the stored objects that keep accepts. q is only a coarse filter, which saves reading most
-// of the others. The objects of further kinds follow those of q.
+// ObjectsOf returns a page of the stored objects that keep accepts. q is a coarse filter that the database applies
+// first, so that keep sees fewer objects. The objects of furtherKinds are listed after those of q.Kind.
 func ObjectsOf[T any](
 	c *Call, q store.Query, keep func(store.Object) (T, bool, error), furtherKinds ...string,
 ) (*List[T], error) {
@@ -224,12 +224,13 @@ func ObjectsOf[T any](
 	return out, nil
 }
 
-// PlainWords returns the words for which the text of a stored object can be searched.
+// PlainWords keeps the words that pass [PlainWord], because only those can be searched for in the JSON of an object.
 func PlainWords(words ...string) []string {
 	return slices.DeleteFunc(words, func(word string) bool { return !PlainWord(word) })
 }
 
-// PlainWord reports whether JSON writes s unchanged.
+// PlainWord reports whether s is non-empty and has only ASCII letters, digits, spaces and ._-, which JSON never
+// escapes.
 func PlainWord(s string) bool {
 	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._- "
 	return s != "" && strings.Trim(s, plain) == ""

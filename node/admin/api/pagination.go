@@ -44,7 +44,7 @@ func (c *Call) Page(sorts ...string) (Page, error) {
 	return p, faults.Err()
 }
 
-// NotNext is the detail of the fault for a cursor that no page has returned.
+// NotNext is the error detail for a parameter "after" that is not a cursor returned by a previous page.
 const NotNext = "is not the next of a page with this order"
 
 func (p *Page) Order() string {
@@ -77,7 +77,7 @@ func DecodeCursor(text string, v any) bool {
 // List is one page of a response.
 type List[T any] struct {
 	Items []T    `json:"items"`
-	Next  string `json:"next,omitempty"` // the after of the next page; absent: this is the last one
+	Next  string `json:"next,omitempty"` // cursor for the parameter "after"; absent on the last page
 }
 
 // Paginate returns a page of items that are all in memory. key returns an item's sort key and its id.
@@ -97,8 +97,8 @@ func Paginate[T any](items []T, p Page, key func(T) []string) List[T] {
 	return List[T]{wanted[:p.Limit], p.Next(key(wanted[p.Limit-1])...)}
 }
 
-// RespondWithPage responds with the page that the call asks for, of a list with one sort key. key is that of
-// [Paginate].
+// RespondWithPage responds with the requested page of a list that has only one sort order, named sort. key returns an
+// item's sort key and its id.
 func RespondWithPage[T any](c *Call, items []T, sort string, key func(T) []string) error {
 	p, err := c.Page(sort)
 	if err != nil {

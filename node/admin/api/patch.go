@@ -6,8 +6,8 @@ import (
 	"sluice/internal/must"
 )
 
-// Patched applies patch to was, and reads the result into now as the body of the operation with this pattern.
-// check is that of [addFaultsOfOthers].
+// Patched applies a JSON merge patch to was, validates the result as a request body of the route with this pattern, and
+// decodes it into now. If validation fails, check adds the faults of the other members: see [addFaultsOfOthers].
 func Patched[T any](c *Call, pattern string, was any, patch map[string]any, now *T, check func(*T) []Fault) error {
 	var whole map[string]any
 	must.Do(json.Unmarshal(must.JSON(was), &whole))

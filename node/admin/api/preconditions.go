@@ -11,8 +11,8 @@ import (
 	"sluice/tenant/store"
 )
 
-// Results of IfMatch besides revisions, which begin at 1. For calls that change an object without replacing it,
-// both mean the same: the change applies to any revision.
+// Special results of [Call.IfMatch]; real revisions begin at 1. For calls that change an object without replacing it,
+// both mean that the change applies to any revision.
 const (
 	AnyRevision = store.AnyRevision // If-Match: *
 	noIfMatch   = -2                // there is no If-Match

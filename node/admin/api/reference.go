@@ -45,7 +45,7 @@ type response struct {
 
 // value describes in words which values a schema allows.
 type value struct {
-	Type    string   // text, number from 1, list of; without the name of a schema
+	Type    string   // such as "text", "number from 1" or "list of"; Schema follows it
 	Schema  string   // its name in the document; "": none
 	Members []member // of an object without a name
 }

@@ -52,12 +52,12 @@ func Forbidden(by Operator, needed Role) *Error {
 type Customer struct {
 	Identity  *auth.Identity // its credential names a tenant, and has the permissions to read
 	KeyID     string         // "": the credential is no API key
-	KeyHash   auth.KeyHash   // of that key's newest text, as far as this node knows
+	KeyHash   auth.KeyHash   // hash of that key's current secret, as far as this node knows
 	Address   netip.Addr
 	RequestID string
 	LogoutURL string // "": the caller has no session
 	Settings  *conf.SelfService
-	// HasRoute reports whether a route with this name or path is for the tenant. It must not learn of the others.
+	// HasRoute reports whether the tenant may use a route with this name or path. Other routes are hidden from it.
 	HasRoute func(name string) bool
 }
 

@@ -11,17 +11,17 @@ import (
 	"sluice/telemetry"
 )
 
-// Temporary has the objects of one kind that operators start on every node for a while, such as bypasses. They are
-// replicated state of the cluster and not in the database, because the database may be down in an emergency. It is safe
-// for concurrent use.
+// Temporary holds the objects of one kind that operators put into effect on every node for a limited time, such as rate
+// limit bypasses. They are replicated between the nodes and not stored in the database, because the database may be
+// down in an emergency. It is safe for concurrent use.
 type Temporary[T any] struct {
-	kind    string // of the entries, and in the audit log
+	kind    string // the kind of the replicated entries, also used in the audit log
 	entries *replicated.Store
 	log     *slog.Logger
 	id      func(T) string
 }
 
-// NewTemporary returns the objects in the entries of a kind. id returns the key of an object's entry.
+// NewTemporary returns a Temporary that stores its objects in entries, under kind. id returns the key of an object.
 func NewTemporary[T any](kind string, entries *replicated.Store, log *slog.Logger, id func(T) string) Temporary[T] {
 	return Temporary[T]{kind, entries, log, id}
 }

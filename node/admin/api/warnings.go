@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// maxWarnings bounds the head of a response, which may be about many tenants.
+// maxWarnings limits the warning headers of one response, because a call may concern many tenants.
 const maxWarnings = 10
 
-// Warn adds a sentence to the response. It must be ASCII.
+// Warn adds text, which must be ASCII, to the response as a [WarningHeader]. Self-service responses get no warnings.
 func (c *Call) Warn(text string) {
 	h := c.W.Header()
 	if c.Customer != nil || slices.Contains(h[WarningHeader], text) {
@@ -44,13 +44,13 @@ func ASCIIOnly(text string) string {
 
 // Headers of a response that have sentences for the operator.
 const (
-	// NoticeHeader says that a change was about a tenant that nobody knew.
+	// NoticeHeader says that a change named a tenant id that the gateway had not seen before.
 	NoticeHeader = "X-Sluice-Notice"
 	// WarningHeader says that the call may not have done what its caller meant. It may be repeated.
 	WarningHeader = "X-Sluice-Warning"
 )
 
-// noteNewTenant tells the caller of a successful change that it was about a tenant that nobody knew.
+// noteNewTenant sets [NoticeHeader] if a successful change named a tenant id that the gateway had not seen before.
 func (c *Call) noteNewTenant(status int) {
 	if c.NewTenant != "" && Mutates(c.R.Method) && status < http.StatusMultipleChoices {
 		c.W.Header().Set(NoticeHeader, fmt.Sprintf("No tenant had the id %+q: it is taken as a new one.", c.NewTenant))

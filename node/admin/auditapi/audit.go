@@ -119,7 +119,7 @@ type SeenOperator struct {
 	SignedIn time.Time `json:"signed_in,omitzero"`
 }
 
-// maxOperatorEntries is how many of the latest sign-ins, and of all entries, are searched for operators.
+// maxOperatorEntries is how many recent audit entries listOperators reads: this many sign-ins, and as many of any kind.
 const maxOperatorEntries = 2000
 
 // listOperators lists who has signed in or changed something, the latest first. The gateway has no accounts: the

@@ -22,7 +22,7 @@ type Group struct {
 	Cluster       Cluster
 	FileBans      func() []*bans.Entry                           // the bans of the current configuration
 	Save          func() error                                   // writes the replicated entries to disk
-	KeysReachedBy func(*api.Call, bans.Target) ([]string, error) // the ids of the API keys that a target has made
+	KeysReachedBy func(*api.Call, bans.Target) ([]string, error) // see keyapi.Group.ReachedBy
 	InForce       func() *conf.Document
 	LogNodes      func() []logapi.Node
 }
@@ -49,7 +49,7 @@ type Cluster interface {
 	Suspects(context.Context) (items []Suspect, missing []string) // of all nodes that respond
 }
 
-// Ban is a ban or an allowlist entry in the API.
+// Ban is a ban or an allowance (an allowlist entry) in the API. An allowance that is tied to a ban is an exception.
 type Ban struct {
 	Target  string    `json:"target"`
 	Kind    bans.Kind `json:"kind"`
@@ -60,9 +60,9 @@ type Ban struct {
 	Since   time.Time `json:"since,omitzero"`
 	Until   time.Time `json:"until"`
 	Strikes int       `json:"strikes,omitempty"`
-	Bans    []string  `json:"bans,omitempty"`   // with which an allowance ends
-	Except  []string  `json:"except,omitempty"` // the allowances that end with a ban
-	Keys    []string  `json:"keys,omitempty"`   // that the target has made; only in the response to a new ban
+	Bans    []string  `json:"bans,omitempty"`   // of an exception: the targets of its bans
+	Except  []string  `json:"except,omitempty"` // of a ban: the targets of its exceptions
+	Keys    []string  `json:"keys,omitempty"`   // API keys that a new ban also blocks; only in its response
 	Hits    uint64    `json:"hits"`             // on all nodes; for a ban of the configuration only on this one
 }
 
@@ -159,7 +159,7 @@ func (g *Group) add(kind string, l bans.List) api.Handler {
 	})
 }
 
-// parseBanBody returns the entry that an operator asks for, and the allowances that are exceptions from it.
+// parseBanBody returns the ban or allowlist entry in a request, and the allowlist entries for its member "except".
 func (g *Group) parseBanBody(body *banBody, l bans.List, operator string) (bans.Entry, []bans.Entry, api.Faults) {
 	e := bans.Entry{Reason: body.Reason, By: operator, List: l}
 	var faults api.Faults
@@ -217,10 +217,10 @@ func (g *Group) writeBan(e bans.Entry, exceptions []bans.Entry, dry bool) (bans.
 	return written, g.saveBans()
 }
 
-// banWords has the words of messages for the kinds of the audit log.
+// banWords maps the kinds in the audit log to the nouns that error messages use.
 var banWords = map[string]string{"ban": "ban", "allowance": "ban exception"}
 
-// banError returns the API's error for one of writeBan.
+// banError converts an error of writeBan into an API error.
 func banError(err error) *api.Error {
 	if _, bad := errors.AsType[*bans.BadEntry](err); bad {
 		return api.BadMember("#/target", api.AsSentence(err))
@@ -231,7 +231,8 @@ func banError(err error) *api.Error {
 	return api.Unavailable(api.AsSentence(err))
 }
 
-// remove removes a target from lists on every node. Removing it from those recently banned resets its strikes.
+// remove returns a handler that removes a target from lists on every node. Removing it from bans.RecentlyBanned resets
+// its strikes, which count how many times in a row the detector has banned it.
 func (g *Group) remove(kind string, lists ...bans.List) api.Handler {
 	return func(c *api.Call) error {
 		t, err := bans.ParseTarget(c.Path("target"))
@@ -301,8 +302,8 @@ func (g *Group) liftBans(c *api.Call, body struct{ Last, Reason string }) error 
 // maxLiftedAudited limits the bans that one entry of the audit log contains.
 const maxLiftedAudited = 100
 
-// saveBans puts an operator's change on disk before it is acknowledged, so that it survives any end of this process.
-// The detector's bans are written within a second.
+// saveBans writes an operator's change to disk before it is acknowledged, so that it survives a crash or a restart. The
+// detector's bans are written within a second.
 func (g *Group) saveBans() error {
 	if err := g.Save(); err != nil {
 		return fmt.Errorf("the change is in force, but is not saved and would be lost by a restart: %w", err)
@@ -343,8 +344,8 @@ func checkTarget(doc *conf.Document, t bans.Target) error {
 	return nil
 }
 
-// addReachedKeys names the API keys that a ban reaches because its subject or key has made or rotated them. A ban must
-// work without the database, so a failure is only a warning.
+// addReachedKeys lists the API keys that a ban also blocks, because the banned subject or key has created or rotated
+// them. A ban must work without the database, so a failed lookup is only a warning.
 func (g *Group) addReachedKeys(c *api.Call, b *Ban, e *bans.Entry) {
 	ctx, cancel := context.WithTimeout(c.R.Context(), api.LookupTimeout)
 	defer cancel()

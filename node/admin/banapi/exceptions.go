@@ -9,7 +9,7 @@ import (
 	"sluice/waf/bans"
 )
 
-// An exception is an allowance that lasts as long as the bans that it was made for.
+// An exception is an allowance (an allowlist entry) that is tied to one or more bans, and expires with the last one.
 
 // findBan returns the ban of a target that ends last, or nil.
 func (g *Group) findBan(target string) (last *bans.Entry) {
@@ -37,8 +37,8 @@ func (g *Group) exceptions() map[string][]string {
 	return all
 }
 
-// exception returns the allowance e so that it lasts at least as long as ban. It never shortens the allowance that the
-// target already has, and one with an end of its own does not become an exception.
+// exception ties the allowance e to ban, so that it lasts at least as long. It never shortens an allowance that the
+// target already has. If that allowance has its own expiry, it may be extended, but is not tied to the ban.
 func (g *Group) exception(e bans.Entry, ban *bans.Entry) bans.Entry {
 	e.Until = allowedUntil(ban)
 	e.Bans = []string{ban.Target.String()}
@@ -61,11 +61,12 @@ func (g *Group) exception(e bans.Entry, ban *bans.Entry) bans.Entry {
 	return e
 }
 
-// maxBansText bounds the bans of an exception in bytes, so that it fits into a replicated entry. With more, it keeps
-// its end and no longer follows them.
+// maxBansText limits the bytes of the list of bans in an exception, so that it fits into a replicated entry. An
+// exception with a longer list keeps its expiry, and is no longer tied to its bans.
 const maxBansText = 300
 
-// allowedUntil returns the end of a ban, or the latest end of an allowance: a ban of the file may be for ever.
+// allowedUntil returns the expiry of an exception from ban. It is capped at bans.MaxFor from now, because a ban in the
+// configuration file may be permanent.
 func allowedUntil(ban *bans.Entry) time.Time {
 	if last := time.Now().Add(bans.MaxFor); ban.Until.After(last) {
 		return last
@@ -79,7 +80,7 @@ func (g *Group) newExceptions(ban *bans.Entry, targets []string) (list []bans.En
 		t, err := bans.ParseTarget(text)
 		e := bans.Entry{Target: t, List: bans.Allowed, By: ban.By, Until: time.Now().Add(time.Hour)}
 		e.Reason = "excepted from the ban of " + ban.Target.String()
-		if err == nil { // with any end: the ban's is checked with the ban
+		if err == nil { // e has a dummy expiry here; the real one is checked with the ban
 			err = g.checkBan(e)
 		}
 		if err != nil {
@@ -91,8 +92,8 @@ func (g *Group) newExceptions(ban *bans.Entry, targets []string) (list []bans.En
 	return list, faults
 }
 
-// followBan updates the exceptions from the ban of t, which has changed to now or, if now is nil, was removed. Each
-// exception then ends with the last of its bans, and one without a ban is removed.
+// followBan updates the exceptions from the ban of t after a change. now is the new ban, or nil if it was removed. Each
+// exception then expires with the last of its bans, and an exception that has no ban left is removed.
 func (g *Group) followBan(t bans.Target, now *bans.Entry) error {
 	for _, was := range g.Bans.Entries(bans.Allowed) {
 		if !slices.Contains(was.Bans, t.String()) {

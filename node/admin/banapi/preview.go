@@ -21,15 +21,15 @@ type Nodes struct {
 	Missing []string `json:"missing"` // that did not respond
 }
 
-// Suspect is a target for which the detector counts faults.
+// Suspect is a client whose recent offenses the abuse detector is counting, and that it may ban.
 type Suspect struct {
 	Target string    `json:"target"`
 	Kind   bans.Kind `json:"kind"`
 	Rule   string    `json:"rule"`  // of the detector
 	What   string    `json:"what"`  // what is counted
-	Count  float64   `json:"count"` // recent
-	Limit  float64   `json:"limit"` // from which the rule applies
-	Seen   time.Time `json:"seen"`  // the last fault
+	Count  float64   `json:"count"` // the number of recent offenses
+	Limit  float64   `json:"limit"` // the count at which the rule takes action
+	Seen   time.Time `json:"seen"`  // the time of the last offense
 	Banned bool      `json:"banned"`
 }
 
@@ -46,7 +46,7 @@ type Preview struct {
 	// Self says that the ban would include the address of the caller.
 	Self bool `json:"self"`
 	*logapi.Summary
-	Hit map[string][]logapi.TalliedItem `json:"hit"` // whose good requests it would have refused
+	Hit map[string][]logapi.TalliedItem `json:"hit"` // by dimension, the top callers whose good requests it would block
 }
 
 // previewBan counts the recent requests that a ban would have refused: those that were refused anyway, and good
@@ -69,7 +69,7 @@ func (g *Group) previewBan(c *api.Call) error {
 	q := logapi.CountQuery{By: by, StepMS: logapi.StepFor(window).Milliseconds()}
 	conditions := url.Values{}
 	for _, part := range t.Parts() {
-		conditions.Set(part.Kind.String(), part.Value) // a filter has the name of the kind
+		conditions.Set(part.Kind.String(), part.Value) // each kind of target is also a log search parameter
 	}
 	p := Preview{Target: t.String(), Self: t.Contains(c.From), Hit: map[string][]logapi.TalliedItem{}}
 	nodes, since, top := g.LogNodes(), now.Add(-window), 2*logapi.SliceValues
@@ -121,8 +121,8 @@ func (g *Group) listSuspects(c *api.Call) error {
 // maxSuspects limits the list.
 const maxSuspects = 100
 
-// mergeSuspects combines the lists of several nodes. For the same target and rule it takes the highest count,
-// because nodes share their faults.
+// mergeSuspects combines the lists of several nodes. For the same target and rule it takes the highest count, not the
+// sum, because the nodes tell each other about the offenses that they see.
 func mergeSuspects(items []Suspect) []Suspect {
 	type who struct{ target, rule string }
 	all := map[who]Suspect{}

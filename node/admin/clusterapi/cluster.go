@@ -12,7 +12,7 @@ import (
 type Group struct {
 	Cluster Cluster
 	Nodes   func(context.Context) []Node            // every node of the cluster
-	TierOf  func(c *api.Call, tenant string) string // the tier in a tenant's credentials
+	TierOf  func(c *api.Call, tenant string) string // the tier that the tenant's credentials name
 }
 
 // AddRoutes implements [api.Group].
@@ -40,17 +40,17 @@ type Cluster interface {
 	Status() (Status, error)
 	// Keys makes the change on every member, and returns the keys of each.
 	Keys(ctx context.Context, change KeyChange) ([]GossipKeys, error)
-	// Quota returns who has which part of a tenant's quota or, if route is given, of a route's limit. tier is
-	// the tier in the tenant's credentials.
+	// Quota returns how a tenant's quota or, if route is given, a route's rate limit is divided among the nodes. tier
+	// is the tier that the tenant's credentials name.
 	Quota(ctx context.Context, tenant, tier, route string) (QuotaStatus, error)
 	// Dependencies returns what the nodes depend on, as seen by all that respond.
 	Dependencies(ctx context.Context) Dependencies
-	// LiftLosses opens the quotas that the strict mode has closed because their counts were lost, on all nodes. It
-	// returns the time up to which losses are lifted.
+	// LiftLosses unblocks quotas on all nodes after a loss of their counters. In strict mode, tokens whose use is no
+	// longer known count as used; this call frees them again. It applies to all losses before the returned time.
 	LiftLosses() (time.Time, error)
 }
 
-// LiftedLosses is the response to an operator who lifts losses.
+// LiftedLosses is the response that reports the result of [Cluster.LiftLosses].
 type LiftedLosses struct {
 	Before time.Time `json:"before"`
 }

@@ -58,7 +58,7 @@ type Status struct {
 	Gossip     GossipTraffic     `json:"gossip"`
 	Limits     LimitsStatus      `json:"limits"`
 
-	// ReplicatedAlias is Replicated under its clear name. Like the other aliases, nodes of earlier versions lack it.
+	// ReplicatedAlias repeats Replicated under a clearer JSON name. Earlier versions send none of the Alias fields.
 	ReplicatedAlias int `json:"replicated_entries"`
 }
 
@@ -84,16 +84,17 @@ type Peer struct {
 type GossipTraffic struct {
 	BytesIn  uint64  `json:"bytes_in"`
 	BytesOut uint64  `json:"bytes_out"`
-	LagMS    float64 `json:"lag_ms"` // largest age of an entry on arrival, within the last one to two minutes
+	LagMS    float64 `json:"lag_ms"` // longest replication delay of an entry in the last one to two minutes
 }
 
-// LimitsStatus is the authority of limits, and the node's state as its client.
+// LimitsStatus is the state of this node's rate limiter. Nodes lease rate limit tokens from an authority, which is
+// Redis or the node that owns the quota ("home"). The authority records the leases in an allocation table per quota.
 type LimitsStatus struct {
 	Authority string       `json:"authority"` // redis, home, none
 	Term      uint64       `json:"term"`
-	Ready     bool         `json:"ready"` // the authority grants tokens
+	Ready     bool         `json:"ready"` // the authority is granting rate limit tokens
 	Fenced    bool         `json:"fenced"`
-	Keys      int          `json:"keys"`  // with tokens or uses on this node
+	Keys      int          `json:"keys"`  // rate limit keys with tokens or usage on this node
 	Tables    int          `json:"books"` // allocation tables on this node, including copies
 	Takes     uint64       `json:"takes"`
 	Reports   uint64       `json:"reports"`
@@ -101,11 +102,11 @@ type LimitsStatus struct {
 	Reclaims  uint64       `json:"reclaims"`
 	Redis     *RedisStatus `json:"redis,omitempty"`
 
-	Epoch       uint64 `json:"epoch"` // the released name of Term
+	Epoch       uint64 `json:"epoch"` // Term under the name that earlier releases use
 	TablesAlias int    `json:"allocation_tables"`
 }
 
-// RedisStatus is the Redis that can be the authority of limits.
+// RedisStatus is the state of the Redis server that, while it is usable, grants rate limit tokens to the nodes.
 type RedisStatus struct {
 	Up        bool     `json:"up"`
 	Addresses []string `json:"addresses"`
@@ -122,7 +123,8 @@ type GossipKeys struct {
 	Error   string   `json:"error,omitempty"`
 }
 
-// QuotaStatus is the response of GET /api/v1/cluster/quotas/{tenant}.
+// QuotaStatus is the response of GET /api/v1/cluster/quotas/{tenant}. It shows the quota's allocation table, which
+// records how many rate limit tokens each node has leased, and how many are used or free.
 type QuotaStatus struct {
 	Tenant    string       `json:"tenant"`
 	Name      string       `json:"policy"`
@@ -132,7 +134,7 @@ type QuotaStatus struct {
 	Replica   string       `json:"standby,omitempty"`
 	Limit     int64        `json:"limit"`
 	Used      int64        `json:"used"` // in the window, as reported
-	Leased    int64        `json:"held"` // by nodes, including what they have used and not reported
+	Leased    int64        `json:"held"` // tokens that nodes hold, including used ones not yet reported
 	Free      int64        `json:"free"`
 	Nodes     []Allocation `json:"nodes"`
 
@@ -167,7 +169,7 @@ type Dependency struct {
 // Certificate is the certificate for a name by which clients reach the gateway.
 type Certificate struct {
 	Name     string    `json:"name"`
-	NotAfter time.Time `json:"not_after"` // the earliest of all nodes
+	NotAfter time.Time `json:"not_after"` // the earliest expiry among all nodes
 }
 
 // Disk is a disk that a node writes to.

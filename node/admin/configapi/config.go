@@ -18,8 +18,8 @@ type Group struct {
 	Reload  func(context.Context) (Reloaded, bool) // false: it was rejected, and the old one still applies
 	Routing Routing
 	Drains  api.Temporary[Drain]
-	// EndGeneration tells the draining process of a generation to end its streams now. It returns false if no such
-	// process drains.
+	// EndGeneration tells an old process, which an upgrade has replaced and which is draining, to end its streams now.
+	// Each upgrade increments the generation number. It returns false if no process of that generation is draining.
 	EndGeneration func(generation int) (Drained, bool, error)
 }
 
@@ -42,8 +42,8 @@ type Reloaded struct {
 	Hash     string        `json:"hash"`     // of the current configuration
 	Changed  bool          `json:"changed"`  // false: the file is the same as the current configuration
 	Problems conf.Problems `json:"problems"` // warnings when it was applied, also errors when it was refused
-	// NeedsUpgrade has the settings whose values in the configuration are not those that the process started with,
-	// and that it cannot change while it runs.
+	// NeedsUpgrade lists the settings that have changed since the process started, and that a reload cannot apply. They
+	// take effect when a new process starts.
 	NeedsUpgrade []string `json:"needs_upgrade,omitempty"`
 	// Replaced means that an upgrade has replaced this process, and nothing was checked.
 	Replaced bool `json:"-"`

@@ -41,7 +41,7 @@ type Route struct {
 	Auth       string            `json:"auth"`
 	Require    []string          `json:"require,omitempty"` // permissions
 	Authorizer string            `json:"authorizer,omitempty"`
-	Rule       string            `json:"rule,omitempty"` // allow, with the names of its variables
+	Rule       string            `json:"rule,omitempty"` // the route's "allow" expression, with variables not expanded
 	MCP        bool              `json:"mcp,omitempty"`
 	Limit      *RouteLimit       `json:"limit,omitempty"`
 	Cost       int64             `json:"cost"`
@@ -67,7 +67,7 @@ type DirectResponse struct {
 	RetryAfter float64 `json:"retry_after_seconds,omitempty"`
 }
 
-// ServiceFor has other services for some tenants and tiers.
+// ServiceFor maps tenants and tiers to the services that get their requests instead of the route's own service.
 type ServiceFor struct {
 	Tenants map[string]string `json:"tenants,omitempty"`
 	Tiers   map[string]string `json:"tiers,omitempty"`

@@ -23,13 +23,13 @@ type Service struct {
 	Routes    []string   `json:"routes"` // that lead to this service
 	Endpoints []Endpoint `json:"endpoints"`
 
-	Capacity []CapacitySeen `json:"capacity,omitempty"` // absent: the service has none
+	Capacity []CapacitySeen `json:"capacity,omitempty"` // absent: the service has no concurrency limit
 }
 
-// CapacitySeen is the capacity of a service on one node.
+// CapacitySeen is the state of a service's concurrency limit and queue on one node.
 type CapacitySeen struct {
 	Node     string `json:"node"`
-	Requests int    `json:"requests"` // most requests at the service
+	Requests int    `json:"requests"` // the maximum number of requests in flight
 	InFlight int    `json:"under_way"`
 	Waiting  int    `json:"waiting"`
 	Refused  uint64 `json:"refused"` // because the service was busy, since the node started or the capacity was added
@@ -80,7 +80,7 @@ func (g *Group) listServices(c *api.Call) error {
 	}{nodes, api.NotNil(missing), all})
 }
 
-// NewDrains returns the drains that are in entries.
+// NewDrains returns the set of endpoint drains, which is kept in the replicated store entries.
 func NewDrains(entries *replicated.Store, log *slog.Logger) api.Temporary[Drain] {
 	return api.NewTemporary("drain", entries, log, func(d Drain) string { return d.ID })
 }
@@ -132,8 +132,8 @@ func (g *Group) startDrain(c *api.Call, body drainBody) error {
 	return err
 }
 
-// undrained returns how many endpoints of the service still get requests when d applies, too, or what is wrong
-// with d.
+// undrained returns how many endpoints of the service would still get requests if d were added. It returns faults if
+// the service or the endpoint of d does not exist.
 func undrained(all []Service, d *Drain) (left int, faults []api.Fault) {
 	i := slices.IndexFunc(all, func(s Service) bool { return s.Name == d.Service })
 	if i < 0 {
@@ -161,7 +161,7 @@ func undrained(all []Service, d *Drain) (left int, faults []api.Fault) {
 
 func (g *Group) endDrain(c *api.Call) error {
 	if d, ok := g.Drains.Find(c.Path("id")).(Drain); ok {
-		defer c.SetSubject("drain", d.Service+" "+d.Endpoint) // in place of its id, which says nothing later
+		defer c.SetSubject("drain", d.Service+" "+d.Endpoint) // the id alone would mean nothing in the audit log
 	}
 	return g.Drains.End(c, c.Path("id"))
 }

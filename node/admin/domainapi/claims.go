@@ -11,7 +11,8 @@ import (
 	"sluice/tenant/store"
 )
 
-// withClaim returns a handler that calls h with the claim to the name in the path, when ofDomain finds no domain.
+// withClaim returns a handler that first tries ofDomain. If that finds no domain, it calls h with the pending claim for
+// the name in the path.
 func (g *Group) withClaim(h func(*api.Call, store.DomainClaim) error, ofDomain api.Handler) api.Handler {
 	return func(c *api.Call) error {
 		noDomain := ofDomain(c)
@@ -42,7 +43,7 @@ func (g *Group) withClaim(h func(*api.Call, store.DomainClaim) error, ofDomain a
 	}
 }
 
-// claimsTo returns the claims to a name: that of a tenant, or all.
+// claimsTo returns the pending claims for a domain name: that of the given tenant or, if tenant is "", all of them.
 func claimsTo(c *api.Call, name, tenant string) (claims []store.DomainClaim, _ error) {
 	q := store.Query{Kind: store.KindDomainClaim, Words: api.PlainWords(strings.ToLower(name))}
 	for o, err := range c.Objects(q) {
@@ -68,7 +69,8 @@ func (g *Group) removeClaim(c *api.Call, claim store.DomainClaim) error {
 // proofTimeout bounds the wait for DNS in a call.
 const proofTimeout = 10 * time.Second
 
-// CheckClaim looks for the proof now. It responds with the domain if the tenant has it then, and else with the claim.
+// CheckClaim looks up the claim's TXT record now. It responds with the domain if the tenant then owns it, and otherwise
+// with the claim.
 func (g *Group) CheckClaim(c *api.Call, claim store.DomainClaim) error {
 	ctx, cancel := context.WithTimeout(c.R.Context(), proofTimeout)
 	defer cancel()

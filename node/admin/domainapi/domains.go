@@ -27,14 +27,16 @@ func (g *Group) AddRoutes(r api.Router) {
 	r.Viewer("GET /api/v1/domain-queue", g.domainQueue)
 }
 
-// Tracker knows how far the domains of tenants have come. All methods are safe for concurrent use.
+// Tracker knows the DNS and certificate status of the tenants' domains. All methods are safe for concurrent use.
 type Tracker interface {
-	// Admit returns why a tenant cannot have a domain, as the rest of a sentence that begins with its name.
+	// Admit returns why a tenant cannot have a domain, or nil. The error completes a sentence that begins with the
+	// domain name.
 	Admit(store.Domain) error
-	// Reports may ask DNS for the gateway's addresses. A domain without a tenant is a name of the configuration.
+	// Reports returns the status of domains, and may resolve the gateway's addresses in DNS to do so. A domain without
+	// a tenant stands for a name in acme.domains.
 	Reports(context.Context, []store.Domain) []store.DomainReport
 	ReportClaim(context.Context, store.DomainClaim) store.DomainReport
-	// Prove asks DNS for the proof of a claim now, and makes the domain if it is there.
+	// Prove looks up the claim's TXT record now. If the record is there, the tenant gets the domain.
 	Prove(context.Context, store.DomainClaim) error
 	Status(store.Domain) string
 	Owns(name string) bool // whether the name is in acme.domains
@@ -68,7 +70,7 @@ func (g *Group) List(c *api.Call) error {
 	}
 	var domains []store.Domain
 	var claims []store.DomainReport
-	for _, o := range page.Items { // they have been read before
+	for _, o := range page.Items { // wanted has already parsed them, so Parse cannot fail
 		if o.Kind == store.KindDomain {
 			d, _ := store.Parse[store.Domain](o)
 			domains = append(domains, d)
@@ -129,8 +131,8 @@ func (g *Group) addDomain(c *api.Call, body domainBody) error {
 	return g.RespondWithDomain(c, status, d)
 }
 
-// withDomain returns a handler that passes on the domain in the path, if it is that of the tenant in the query. With
-// orOwn, it may also be a name of the configuration.
+// withDomain returns a handler that calls h with the domain in the path. If the query names a tenant, the domain must
+// belong to it. With orOwn, the name may also be one of the gateway's own, from acme.domains.
 func (g *Group) withDomain(orOwn bool, h func(*api.Call, store.Domain) error) api.Handler {
 	return func(c *api.Call) error {
 		name := domainInPath(c)

@@ -23,25 +23,26 @@ import (
 type Replay struct {
 	Route    string          `json:"route"`
 	Tenant   string          `json:"tenant,omitempty"`
-	Findings []trace.Finding `json:"findings"` // of then, with the texts that matched
-	Needed   []Exclusion     `json:"needed"`   // besides those in force
-	Passes   bool            `json:"passes"`   // with these
+	Findings []trace.Finding `json:"findings"` // the original matches, with the matched text
+	Needed   []Exclusion     `json:"needed"`   // the exclusions needed in addition to the existing ones
+	Passes   bool            `json:"passes"`   // the request passes with the exclusions in Needed
 	Limit    string          `json:"limit,omitempty"`
 }
 
-// Exclusion is a rule of the firewall that does not apply to a part of requests.
+// Exclusion turns off one firewall rule for one argument of a request, such as a query parameter or a JSON member.
 type Exclusion struct {
 	Name     string `json:"name,omitempty"` // of its security rule
 	Rule     int    `json:"rule"`
 	Argument string `json:"argument"`
 }
 
-// FalseAlarm is what it takes to allow a request, and what that lets in besides.
+// FalseAlarm describes a false positive of the firewall: the exclusions that would let the request pass, and the other
+// requests that they would let pass, too.
 type FalseAlarm struct {
 	Route      string      `json:"route"`
 	Tenant     string      `json:"tenant,omitempty"` // for whom the exclusions are; "": everybody
 	Exclusions []Exclusion `json:"exclusions"`
-	Tried      bool        `json:"tried"` // a node still had the request
+	Tried      bool        `json:"tried"` // a node still had the request, and replayed it
 	Passes     bool        `json:"passes"`
 	Limit      string      `json:"limit,omitempty"`
 	Others     Others      `json:"others"`
@@ -82,7 +83,8 @@ const (
 	othersListed = 5
 )
 
-// allowRequest excludes all rules that match a request, for its route and the parts in which they match.
+// allowRequest creates an exclusion for each firewall rule that matched a request. Each exclusion is limited to the
+// request's route, and to the argument in which the rule matched.
 func (g *Group) allowRequest(c *api.Call) error {
 	var given struct {
 		Reason     string `json:"reason"`
@@ -119,7 +121,8 @@ func (g *Group) allowRequest(c *api.Call) error {
 	return c.OK(x)
 }
 
-// falseAlarm finds the exclusions for a request: by trying them, or else by its line in the access log.
+// falseAlarm finds the exclusions that a request needs. It replays the request if a node still has it, and otherwise
+// derives them from the request's line in the access log.
 func (g *Group) falseAlarm(c *api.Call, id string) (*FalseAlarm, error) {
 	if r := g.Replay(c.R.Context(), id); r != nil {
 		return &FalseAlarm{Route: r.Route, Tenant: r.Tenant, Exclusions: append([]Exclusion{}, r.Needed...),
@@ -134,7 +137,7 @@ func (g *Group) falseAlarm(c *api.Call, id string) (*FalseAlarm, error) {
 		return nil, api.Conflict("The firewall found nothing in this request.")
 	}
 	x := &FalseAlarm{Route: line.Route, Tenant: line.Tenant, Exclusions: []Exclusion{}, Limit: line.WAF.Limit}
-	// This is the argument of the first rule. Mostly, the others match there, too.
+	// The log has only the argument in which the first rule matched. The other rules usually match there, too.
 	if argument := crs.ArgumentOf(line.WAF.Part); argument != "" {
 		for _, rule := range line.WAF.Rules {
 			x.Exclusions = append(x.Exclusions, Exclusion{Rule: rule, Argument: argument})
@@ -186,8 +189,8 @@ func (g *Group) writeExclusions(c *api.Call, x *FalseAlarm, reason string) error
 	return nil
 }
 
-// othersOf searches the access logs for other attacks on the route whose rules are all excluded. A line has only the
-// part in which its first rule matched, so that stands for all.
+// othersOf searches the access logs for other attacks on the route that the exclusions would let pass. A log line has
+// only the argument in which its first rule matched, so the other rules are assumed to have matched there, too.
 func (g *Group) othersOf(ctx context.Context, x *FalseAlarm, id string) (Others, error) {
 	others := Others{Complete: true, Latest: []OtherRequest{}}
 	if len(x.Exclusions) == 0 {
@@ -228,7 +231,7 @@ func (g *Group) othersOf(ctx context.Context, x *FalseAlarm, id string) (Others,
 	return others, nil
 }
 
-// covers reports whether the exclusions have all rules of a line, and the first one for its part.
+// covers reports whether every rule that matched in a log line is excluded, the first one for the logged argument.
 func (a *FalseAlarm) covers(line *firewallLine) bool {
 	if line.WAF == nil || len(line.WAF.Rules) == 0 {
 		return false
@@ -243,8 +246,8 @@ func (a *FalseAlarm) covers(line *firewallLine) bool {
 	return true
 }
 
-// addFindings completes the findings of an explanation: from its line if it has none, and from the request itself if
-// a node still has that. Only operators get the texts that matched, as only they read the payload log.
+// addFindings adds the matches of the firewall to an explanation: from the access log line if it has none, and from a
+// replay if a node still has the request. Viewers do not get the matched text, as they cannot read the payload log.
 func (g *Group) addFindings(c *api.Call, id string, x *trace.Explanation) {
 	var line firewallLine
 	if json.Unmarshal(x.Request, &line) == nil && line.WAF != nil && x.Firewall == nil {

@@ -13,7 +13,7 @@ import (
 	"sluice/tenant/store"
 )
 
-// keysMadeBy returns the ids of the keys that a key has made.
+// keysMadeBy returns the ids of the API keys that were created through self-service with maker as the credential.
 func keysMadeBy(c *api.Call, maker *store.Key) (ids []string, _ error) {
 	q := store.Query{Kind: store.KindKey, Tenant: maker.Tenant, Words: api.PlainWords(strings.ToLower(maker.ID))}
 	for o, err := range c.Objects(q) {
@@ -32,7 +32,7 @@ func keysMadeBy(c *api.Call, maker *store.Key) (ids []string, _ error) {
 func (g *Group) Revoke(c *api.Call, id string, match int64) error {
 	var revoked []string
 	c.Steps = append(c.Steps, func(tx *store.Tx) error {
-		k, _ := store.Parse[store.Key](tx.Get(store.KindKey, id)) // the deletion reports one that is absent
+		k, _ := store.Parse[store.Key](tx.Get(store.KindKey, id)) // if the key is missing, Put reports that below
 		if k.ID != "" {
 			revoked = tx.RevokeKeysOf(&k)
 		}
@@ -47,7 +47,7 @@ func (g *Group) Revoke(c *api.Call, id string, match int64) error {
 	return c.NoContent()
 }
 
-// maxOverlap is how long the old text of a rotated key can stay valid.
+// maxOverlap is how long the old secret of a rotated key can stay valid.
 const maxOverlap = 30 * 24 * time.Hour
 
 // RotationBody is the body of a call that rotates a key.
@@ -65,13 +65,14 @@ func (g *Group) rotateKey(c *api.Call, body RotationBody) error {
 	})
 }
 
-// EndedError is the error for the rotation of a key whose new text would not be accepted.
+// EndedError is the error for rotating a key that is expired, revoked or disabled, so that a new secret would not work.
 func EndedError(k *store.Key, end auth.KeyEnd) error {
 	_, reason := stateOfEnded(k, end)
 	return api.Conflict(reason + " A new text would not be accepted either; create a new key.")
 }
 
-// Rotate gives the key in the path a new text. admit gets the key and why it has ended, if it has, and may change it.
+// Rotate gives the key in the path a new secret. It first calls admit with the key and the reason why the key is no
+// longer valid, which is 0 for a valid key. admit may change the key, or return an error to stop the rotation.
 func (g *Group) Rotate(c *api.Call, body RotationBody, admit func(*store.Key, auth.KeyEnd) error) error {
 	overlap, err := conf.ParseDuration(cmp.Or(body.Overlap, "0s"))
 	if err != nil || overlap < 0 || overlap.Std() > maxOverlap {
@@ -111,7 +112,7 @@ func (g *Group) Rotate(c *api.Call, body RotationBody, admit func(*store.Key, au
 	})
 }
 
-// replaceText gives a key a new text. The old one stays valid for the overlap.
+// replaceText gives a key a new secret. The old one stays valid for the overlap.
 func replaceText(k *store.Key, text string, overlap time.Duration) {
 	k.Rotated = nil
 	if overlap > 0 {
@@ -122,7 +123,7 @@ func replaceText(k *store.Key, text string, overlap time.Duration) {
 	k.Hash = hash[:]
 }
 
-// warnOfRotation says what a rotation has not ended, and when the new text is of no use.
+// warnOfRotation warns of access that survives a rotation, and of a new secret that the gateway does not accept yet.
 func warnOfRotation(c *api.Call, k *Key) {
 	if len(k.MadeKeys) > 0 {
 		c.Warn("The keys that it has made stay valid: " + api.Listed(k.MadeKeys) + ". If it has leaked, " +

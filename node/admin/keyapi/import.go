@@ -53,8 +53,8 @@ func (g *Group) importKey(c *api.Call, k *store.Key, prefix string, body *newKey
 	return err
 }
 
-// rejectPlaceholder returns the error for a text that stands in place of a key. id is the one that it would get, and
-// under which an earlier version may have stored it.
+// rejectPlaceholder returns the error for importing a placeholder, such as a masked key, instead of a real key. id is
+// the id that the placeholder would get, and under which an earlier version may have stored it.
 func rejectPlaceholder(c *api.Call, kind, id string) error {
 	detail := "This is not a key, but " + kind + ". Import the real key or its SHA-256, or create a new key."
 	if stored, err := api.Load[store.Key](c, store.KindKey, id); err == nil {

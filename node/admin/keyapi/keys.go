@@ -30,7 +30,7 @@ type Group struct {
 	KeysUsed   func() map[string]time.Time // when each key was last used on this node
 	Bans       *bans.Registry
 	FileBans   func() []*bans.Entry // the bans of the current configuration
-	// Raise returns the raise that a body asks for, by the same rules as for tenants.
+	// Raise returns the temporary increase of a rate limit that a body asks for, by the same rules as for tenants.
 	Raise func(b *tenantapi.RaiseBody, usual *store.Limit) (*store.Raise, error)
 }
 
@@ -50,11 +50,11 @@ func (g *Group) AddRoutes(r api.Router) {
 type Key struct {
 	store.Key
 	LastUsed time.Time `json:"last_used,omitzero"`
-	Text     string    `json:"key,omitempty"` // only in the response to the call that makes or rotates it
+	Text     string    `json:"key,omitempty"` // the secret; only in the response that creates or rotates it
 
-	State       string `json:"state,omitempty"`        // one of the constants Key…
+	State       string `json:"state,omitempty"`        // one of the constants in state.go, such as Active
 	StateReason string `json:"state_reason,omitempty"` // of a key that is not active
-	// The keys that it has made, and those that a rotation has revoked. Lists do not have them.
+	// The keys that were created with this key, and those of them that a rotation has revoked. Lists omit both.
 	MadeKeys    []string `json:"made_keys,omitempty"`
 	RevokedKeys []string `json:"revoked_keys,omitempty"`
 
@@ -122,7 +122,7 @@ func (g *Group) View(text string) api.Stored[Key] {
 		one := []Key{k}
 		g.addLastUse(c, one)
 		err = g.addStates(c, one)
-		if api.Mutates(c.R.Method) { // the change is made, and a new text must not be lost
+		if api.Mutates(c.R.Method) { // the change is committed, and an error would lose the new secret
 			err = nil
 		}
 		return one[0], err
@@ -235,11 +235,11 @@ func (g *Group) createKey(c *api.Call) error {
 	return g.Generate(c, &k, prefix)
 }
 
-// idempotentPart is how many of the 12 characters of a key's id follow from an Idempotency-Key. By these, a repeated
-// call finds the key. The others are random, so that no key gets the id of one that was revoked.
+// idempotentPart is how many of the 12 characters of a key's id are derived from the Idempotency-Key. A repeated call
+// finds the key by this prefix. The rest is random, so that a new key never gets the id of a revoked one.
 const idempotentPart = 8
 
-// Generate stores k with a new text.
+// Generate stores k with a new id and a new secret, and responds with them.
 func (g *Group) Generate(c *api.Call, k *store.Key, prefix string) error {
 	id := auth.NewKeyID()
 	if sum, ok := c.IdempotencyHash(); ok {
@@ -255,7 +255,8 @@ func (g *Group) Generate(c *api.Call, k *store.Key, prefix string) error {
 	return g.addKey(c, id, text, k)
 }
 
-// rejectRepetition makes the call fail if the id of a key begins with part.
+// rejectRepetition makes the call fail with 409 if an earlier call with the same Idempotency-Key has created a key.
+// part is the prefix that the id of such a key has.
 func rejectRepetition(c *api.Call, part string) error {
 	repeated := func(id string) error {
 		if !strings.HasPrefix(id, part) {
@@ -293,7 +294,7 @@ func (g *Group) respondWithUnwritten(c *api.Call, id string, k *store.Key) error
 	return c.Result(g.View("").Read(c, o))
 }
 
-// Update reads a key, calls change, writes the key and responds with it, unless the call is a DELETE.
+// Update reads a key, calls change, and writes the key. It responds with the key or, for a DELETE, with 204.
 func (g *Group) Update(c *api.Call, view api.Stored[Key], change func(*store.Key) error) error {
 	id := c.Path("id")
 	match, err := c.IfMatchOrAny()

@@ -15,8 +15,8 @@ import (
 // The states of a key. Restrictions to some routes or addresses, and bans with such conditions, leave it active.
 const (
 	Active    = "active"
-	Expired   = "expired"   // 401; also when the key that made it has
-	Revoked   = "revoked"   // 401: an earlier version has revoked the key that made it, and left this one
+	Expired   = "expired"   // 401; also when the key that created it has expired
+	Revoked   = "revoked"   // 401: an earlier version revoked the key that created it, but did not delete this one
 	Disabled  = "disabled"  // 401 while the key that made it lacks one of its permissions or routes
 	Suspended = "suspended" // 403
 	Banned    = "banned"    // 403 or 429
@@ -31,7 +31,7 @@ func AsVerified(k *store.Key) *auth.Key {
 	}
 }
 
-// makersOf returns the keys that have made some keys, by their ids.
+// makersOf returns, by id, the parent keys with which the given keys were created.
 func (g *Group) makersOf(c *api.Call, keys []Key) (map[string]*auth.Key, error) {
 	var ids []string
 	for i := range keys {
@@ -97,7 +97,7 @@ func stateOfEnded(k *store.Key, end auth.KeyEnd) (state, reason string) {
 	return Expired, "The key has expired."
 }
 
-// banIdentity returns a key as bans name it. maker is the key that made it, or nil.
+// banIdentity returns the identity of a key against which bans are matched. maker is the key that created it, or nil.
 func banIdentity(k, maker *auth.Key) *bans.Identity {
 	return &bans.Identity{
 		Tenant: k.Identity.Tenant, Subject: k.Identity.Subject, Key: k.ID, Makers: bans.Makers(k.Makers(maker)),
@@ -157,7 +157,8 @@ func (g *Group) ReachedBy(c *api.Call, t bans.Target) (ids []string, _ error) {
 	return ids, nil
 }
 
-// keysNear returns at least the keys that mention a subject or an id, and those that they made, by their ids.
+// keysNear returns, by id, the candidate keys for a ban of maker, which is a subject or a key id. The result includes
+// all keys that mention maker and the keys that were created with those. It may include others.
 func keysNear(c *api.Call, maker string) (map[string]*auth.Key, error) {
 	words := strings.FieldsFunc(strings.ToLower(maker), func(r rune) bool { return !api.PlainWord(string(r)) })
 	keys, tenants := map[string]*auth.Key{}, map[string]bool{}

@@ -21,7 +21,8 @@ type EndpointTraffic struct {
 	Traffic
 }
 
-// liveEndpoints lists the finest parts of the traffic that are measured, the slowest first.
+// liveEndpoints lists the traffic per API operation or, where a service has none, per route. With the parameter
+// "tenant", it lists that tenant's traffic per route. The highest p95 latency comes first.
 func (g *Group) liveEndpoints(c *api.Call) error {
 	w, err := g.liveReport(c)
 	if err != nil {
@@ -40,7 +41,7 @@ func (g *Group) liveEndpoints(c *api.Call) error {
 		switch k.Kind {
 		case series.Operation:
 			e.Service, e.Operation = series.Parts(k.Name)
-			if strings.Contains(e.Operation, " /") { // the tools of an MCP server stand for none of its other routes
+			if strings.Contains(e.Operation, " /") { // HTTP operations replace a service's routes; MCP tools do not
 				described[e.Service] = true
 			}
 		case series.Route:
@@ -49,7 +50,7 @@ func (g *Group) liveEndpoints(c *api.Call) error {
 			e.Tenant, e.Route = series.Parts(k.Name)
 			e.Service = services[e.Route]
 		}
-		// Left out: requests without a route, and the series for what is over a maximum.
+		// Skip requests that matched no route, and the overflow series that collect traffic beyond the series limit.
 		if _, routed := services[e.Route]; routed || e.Operation != "" {
 			e.Traffic = traffic("", p, w.Report.Covered)
 			all = append(all, e)
@@ -89,8 +90,8 @@ func (g *Group) liveEndpoints(c *api.Call) error {
 var pathParameter = regexp.MustCompile(`\{[^}]*\}`)
 
 // isOperationOf reports whether the requests for an operation, such as GET /items/{id}, take the route with that name.
-// routes are those of the operation's service. Operations are measured by service, so it asks the router. If no route
-// is found to lead to the operation, as when the path is rewritten, any of them may.
+// routes are the routes of the operation's service. Operations are measured per service, not per route, so the router
+// has to be asked. If no route leads to the operation, as when the path is rewritten, all of them count as a match.
 func (g *Group) isOperationOf(name, operation string, routes []configapi.Route) bool {
 	at := slices.IndexFunc(routes, func(r configapi.Route) bool { return r.Name == name })
 	if at < 0 {

@@ -37,7 +37,7 @@ func (g *Group) AddRoutes(r api.Router) {
 // Source gives access to the traffic of the last day. With cluster, it covers every node that responds within a
 // second; the others are returned as missing.
 type Source interface {
-	// Window covers the time d up to now, without its last part, whose length is skip.
+	// Window returns the traffic from d ago until skip ago.
 	Window(ctx context.Context, d, skip time.Duration, cluster bool) Window
 	History(ctx context.Context, k series.Key, d time.Duration, cluster bool) History
 }
@@ -48,7 +48,7 @@ type Window struct {
 	Nodes, Missing []string
 }
 
-// History is the traffic of one series in steps. Steps without traffic are left out.
+// History is one time series of traffic, in time buckets ("steps"). Buckets without traffic are left out.
 type History struct {
 	Starts         []int64 // Unix seconds
 	Points         []*series.Point
@@ -247,7 +247,7 @@ func stepsOf(h History, step time.Duration) []historyStep {
 
 // TenantHistory is a tenant's traffic by the names of routes or nodes.
 type TenantHistory struct {
-	Series         map[string]History // without nodes
+	Series         map[string]History // their own Nodes and Missing are not set
 	Nodes, Missing []string
 }
 

@@ -19,13 +19,13 @@ import (
 
 // Constants of the stream of live figures.
 const (
-	liveSpan  = time.Minute // that each event covers, and that a caller may have missed
+	liveSpan  = time.Minute // the period that each event covers, and how far back a client can resume
 	liveTop   = 20
 	liveDelay = 2 * time.Second // after which every node has counted a complete second
 	liveStall = 10 * time.Second
 )
 
-// Event is the event that a page gets each second.
+// Event is the server-sent event that the admin UI receives each second.
 type Event struct {
 	LiveTraffic
 	Steps  []historyStep `json:"steps"`
@@ -39,7 +39,7 @@ type feed struct {
 	now    Event // with all steps of liveSpan
 }
 
-// at returns the figures of a second, or newer ones.
+// at returns the event for a Unix second. It queries the cluster unless the cached event is at least that recent.
 func (f *feed) at(ctx context.Context, second int64, g *Group) Event {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -61,7 +61,8 @@ func (f *feed) at(ctx context.Context, second int64, g *Group) Event {
 	return f.now
 }
 
-// since removes the seconds that a page already has, and those that are not complete.
+// since drops the steps up to the Unix second last, which the client already has, and the steps that are not complete
+// yet. It returns the new value of last.
 func (e *Event) since(last int64, now time.Time) int64 {
 	complete := now.Add(-liveDelay).Unix()
 	unwanted := func(s historyStep) bool { return s.Time.Unix() <= last || s.Time.Unix() > complete }

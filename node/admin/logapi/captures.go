@@ -22,7 +22,7 @@ type Capture struct {
 	Reason string    `json:"reason,omitempty"`
 }
 
-// NewCaptures returns the captures that are in entries.
+// NewCaptures returns the set of payload captures, which is kept in the replicated store entries.
 func NewCaptures(entries *replicated.Store, log *slog.Logger) api.Temporary[Capture] {
 	return api.NewTemporary("capture", entries, log, func(c Capture) string { return c.Name })
 }

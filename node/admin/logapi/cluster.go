@@ -18,12 +18,12 @@ import (
 // Node reads the logs of a node, this one or another one. An error means that the node does not respond.
 type Node struct {
 	Name   string
-	Search func(context.Context, Query) (*Slice, error) // for a short time
+	Search func(context.Context, Query) (*Slice, error) // searches briefly; the caller continues with the cursor
 	Tail   func(context.Context, TailQuery) (*TailSlice, error)
 }
 
-// Query is the query that one node sends to another: a log, the parameters of GET /api/v1/logs/{log}, and,
-// in after, the end of its last response. Fields may be added, but never removed or changed.
+// Query is a log search that one node sends to another. Conditions are the parameters of GET /api/v1/logs/{log}, where
+// "after" is the cursor from the previous response. Fields may be added, but never removed or changed.
 type Query struct {
 	Log        string     `json:"log"`
 	Conditions url.Values `json:"conditions"`
@@ -31,8 +31,8 @@ type Query struct {
 
 	Count *CountQuery `json:"count,omitempty"` // count them over time and by dimension; nil: return them
 
-	// Matches reports whether a line matches; nil: all do. It is needed because nodes of earlier versions do
-	// not know every condition.
+	// Matches, unless nil, filters the returned lines again on the node that asked. It is needed because nodes of
+	// earlier versions do not know every condition.
 	Matches func(line []byte) bool `json:"-"`
 }
 
@@ -45,10 +45,10 @@ type Source struct {
 	GeoIP  GeoIP
 }
 
-// Slice is a part of a node's response, with the newest lines first.
+// Slice is a node's response to one [Query]: the next part of the search results, with the newest lines first.
 type Slice struct {
 	Lines     []Line         `json:"lines"`
-	Scanned   segment.Result `json:"scanned"` // its next is the position to continue from; empty: the search is complete
+	Scanned   segment.Result `json:"scanned"` // Scanned.Next is the cursor; it is empty when the search is complete
 	Parts     []UsagePart    `json:"parts,omitempty"`
 	NotInFile bool           `json:"off,omitempty"`
 	Gone      bool           `json:"gone,omitempty"` // the cursor's file was removed because of its age
@@ -68,7 +68,7 @@ func askNodes[T any](nodes []Node, ask func(Node) T) []T {
 	return responses
 }
 
-// from returns the query that continues after a position. It does not change the conditions, which nodes share.
+// from returns a copy of the query that continues at a cursor. It clones Conditions, which all nodes' queries share.
 func (q Query) from(after string) Query {
 	q.Conditions = maps.Clone(q.Conditions)
 	q.Conditions.Set("after", after)
@@ -83,11 +83,11 @@ type Line struct {
 
 const (
 	sliceTime  = 250 * time.Millisecond
-	sliceBytes = 400 << 10 // of lines, so that a response with their cursors is smaller than the largest message
-	sliceParts = 1000      // each with at most six texts of a line
+	sliceBytes = 400 << 10 // bytes of log lines in a Slice; with their cursors they must fit into one cluster message
+	sliceParts = 1000      // groups in Slice.Parts; each has at most six field values of a log line
 )
 
-// SearchSlice responds to a query from a log.
+// SearchSlice runs a query against a log of this node, and returns the next part of the results.
 func SearchSlice(ctx context.Context, log Source, query Query) (*Slice, error) {
 	s := &Slice{Lines: []Line{}}
 	remembered := log.Recent != nil && api.IsTrue(query.Conditions.Get("memory"))
@@ -194,8 +194,8 @@ func (s *nodeLog) fill(ctx context.Context, scanned *segment.Result, mu *sync.Mu
 	}
 }
 
-// SearchNodes merges the newest lines of all nodes. Each time it takes the newest line of any node, as far as
-// the order in each log allows.
+// SearchNodes searches the logs of all nodes, and merges the results, newest first. It keeps the order of the lines
+// within each node's log, even where their timestamps are out of order.
 func SearchNodes(ctx context.Context, nodes []Node, q Query, limit int, after string) (*Page, error) {
 	var positions map[string]string // of each node
 	if after != "" && !api.DecodeCursor(after, &positions) {
@@ -257,6 +257,6 @@ func SearchNodes(ctx context.Context, nodes []Node, q Query, limit int, after st
 	return page, ctx.Err()
 }
 
-// Explain returns how a request came to its response, and the nodes that did not respond. x is nil if no node knows
-// the request.
+// Explain returns the trace of a request, which shows how the gateway arrived at its response, and the nodes that did
+// not respond. x is nil if no node knows the request.
 type Explain func(ctx context.Context, requestID string) (x *trace.Explanation, missing []string, err error)

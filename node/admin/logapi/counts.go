@@ -13,8 +13,9 @@ import (
 	"sluice/telemetry/segment"
 )
 
-// OutcomeCounts has the number of requests by outcome, in the order of Outcomes, and then how many of the invalid ones
-// are benign. A node of version 0.4 neither sends nor reads that last number, and its sums are still right.
+// OutcomeCounts has the number of requests per outcome, in the order of Outcomes. The last element counts the invalid
+// requests that are ordinary API use: see [logFields.isBenign]. A node of version 0.4 neither sends nor reads that
+// element, and its sums are still right.
 type OutcomeCounts [numOutcomes + 1]int64
 
 // benignCount is the place of the benign requests in OutcomeCounts.
@@ -45,7 +46,8 @@ func (c *OutcomeCounts) sum() (all, refused int64) {
 	return all, refused
 }
 
-// of returns the number of requests that an order names: one of Outcomes, a group of them, or requests for all.
+// of returns the count that a sort order selects: one of Outcomes, a group of them such as "suspect", or "requests" for
+// the total. Any other order selects the rejected requests.
 func (c *OutcomeCounts) of(order string) int64 {
 	all, refused := c.sum()
 	switch i := slices.Index(Outcomes, order); {
@@ -66,14 +68,14 @@ const orderRequests = "requests"
 // CountQuery asks a node to count the matching lines instead of returning them.
 type CountQuery struct {
 	By     []string `json:"by,omitempty"`    // of dimensionNames
-	Order  string   `json:"order,omitempty"` // which values count as the largest: see OutcomeCounts.of
+	Order  string   `json:"order,omitempty"` // the count by which values are ranked: see OutcomeCounts.of
 	StepMS int64    `json:"step_ms"`
 }
 
 // Counts is the result of a node for its part of a search.
 type Counts struct {
 	Steps counts[int64]             `json:"steps"` // by their start in Unix milliseconds
-	By    map[string]counts[string] `json:"by"`    // by dimension and value: the largest
+	By    map[string]counts[string] `json:"by"`    // by dimension, then by value; only the top values
 	First int64                     `json:"first"` // time of the oldest line, in Unix milliseconds
 }
 
@@ -107,15 +109,15 @@ func (c *Counts) add(more *Counts) {
 	c.First = cmp.Or(more.First, c.First)
 }
 
-// dimensionNames are the properties by which requests can be grouped. Except for limit, a filter with the same
-// name selects one value.
+// dimensionNames are the properties by which requests can be grouped. For each of them except "limit", a search
+// parameter of the same name filters by one value.
 var dimensionNames = []string{
 	"address", "network", "country", "asn", "path", "agent", "tenant", "route", "subject", "key", "rule", "node",
 	"limit",
 }
 
-// SliceValues is how many values of each dimension a node returns in one slice. With 13 dimensions they fit
-// into a message. Values that are left out are small on every node.
+// SliceValues is how many top values of each dimension a node returns in one [Slice], for each of the two rankings of
+// [largest]. With 13 dimensions they fit into a cluster message. Omitted values have low counts on every node.
 const SliceValues = 200
 
 // counter counts lines.
@@ -127,7 +129,7 @@ type counter struct {
 	addresses map[string]addressLocation
 }
 
-// addressLocation has the locations of an address.
+// addressLocation has the network prefix, the country and the autonomous system of a client address.
 type addressLocation struct{ network, country, asn []byte }
 
 func newCounter(q *CountQuery, geoIP GeoIP) *counter {
@@ -180,7 +182,7 @@ func countValue(values counts[string], value []byte, one *OutcomeCounts) {
 	}
 }
 
-// networkOf returns the network by which an address is counted. In most cases it belongs to one owner.
+// networkOf returns the /24 (IPv4) or /48 (IPv6) that contains an address. Such a network usually has one owner.
 func networkOf(a netip.Addr) []byte {
 	bits := 24
 	if a.Is6() {

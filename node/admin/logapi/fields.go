@@ -11,8 +11,8 @@ import (
 	"sluice/telemetry/segment"
 )
 
-// logFields are the fields of a line by which requests are grouped, in the encoding of the log. They are parts
-// of the line, and one pass finds them all, because an attack produces very many lines.
+// logFields are the fields of a log line by which requests are grouped. They are subslices of the line, still
+// JSON-escaped. One pass over the line finds them all, because an attack produces very many lines.
 type logFields struct {
 	status                                                 int
 	client, path, agent, tenant, route, subject, key, node []byte
@@ -149,8 +149,9 @@ func (f *logFields) isBenign() bool {
 	return len(f.tenant) > 0 && string(f.origin) == "upstream" && f.outcome() == outcomeInvalid
 }
 
-// rejectedBy returns what responded with 429, or nil: quota, burst or concurrent, a space and the limit, such as
-// tenant, route:NAME or key:ID. It is service and a route when the service did, and ban for a ban.
+// rejectedBy returns a label for the cause of a 429, or nil. For a rate limit, the label is "quota", "burst" or
+// "concurrent", a space, and the limit, such as "tenant", "route:NAME" or "key:ID". It is "service route:NAME" if the
+// upstream service sent the 429, and "ban" for a ban.
 func (f *logFields) rejectedBy() []byte {
 	switch origin := string(f.origin); {
 	case f.status != http.StatusTooManyRequests:

@@ -15,15 +15,15 @@ import (
 // GeoIP returns the country and the autonomous system of an address, "" when unknown. It may be nil.
 type GeoIP func(netip.Addr) (country, asn string)
 
-// lineTargets are the kinds of bans' targets that are parameters of a search, so that a filter and a ban made from it
-// apply to the same requests.
+// lineTargets are the kinds of ban target that are also search parameters. Searches match them with the code of bans,
+// so that a ban made from a search filter applies to the same requests as the filter.
 var lineTargets = []bans.Kind{bans.Address, bans.Country, bans.ASN, bans.Subject, bans.Key, bans.Path, bans.Agent}
 
 // lineFilter selects the lines of a log that match targets, an outcome and a rule.
 type lineFilter struct {
-	targets    []bans.View // each with the entry of one target
+	targets    []bans.View // one ban list per condition; a line must match them all
 	needsGeoIP bool        // a target needs the location of the address
-	kind       string      // of Outcomes, or refused
+	kind       string      // one of Outcomes, or refused, suspect or hostile
 	rule       int
 	geoIP      GeoIP
 }
@@ -67,7 +67,7 @@ func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(paramet
 	}
 }
 
-// forever is when the entries of a filter end.
+// forever is the expiry of the ban entries that a lineFilter uses for matching.
 var forever = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func (f *lineFilter) add(t bans.Target) {
@@ -103,7 +103,7 @@ func (f *lineFilter) matches(line []byte) bool {
 	return true
 }
 
-// Outcomes are the outcomes of a request in the access log. All from auth on are refusals.
+// Outcomes classify the requests in the access log. "auth" and all outcomes after it are rejections.
 var Outcomes = []string{"good", "failed", "auth", "limit", "attack", "ban", "invalid"}
 
 const (

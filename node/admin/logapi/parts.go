@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// UsageParts has a tenant's requests in the window, from the access logs.
+// UsageParts breaks down a tenant's requests in the current quota window, as counted from the access logs.
 type UsageParts struct {
 	Since   time.Time   `json:"since"`
 	By      []string    `json:"by"`
@@ -20,7 +20,7 @@ type UsageParts struct {
 
 // UsagePart has the requests with the same values of the requested properties.
 type UsagePart struct {
-	Of       []string `json:"of"`       // in the order of by; "": the request has none
+	Of       []string `json:"of"`       // the values, in the order of By; "" if a request has none
 	Requests int64    `json:"requests"` // all, including those that used nothing
 	Used     int64    `json:"used"`     // of the quota
 	Refused  int64    `json:"refused"`  // with 429

@@ -41,7 +41,7 @@ func (g *Group) AddRoutes(r api.Router) {
 	r.Operator("DELETE /api/v1/captures/{name}", g.stopCapture)
 }
 
-// Names are the logs that can be searched. Payloads need the role that may also start captures.
+// Names are the logs that can be searched. The payload log needs the operator role, as starting a capture does.
 var Names = []string{"access", "security", "payload"}
 
 // Limits of a search.
@@ -88,7 +88,7 @@ func ParseQuery(v url.Values, now time.Time, geoIP GeoIP) (segment.Query, api.Fa
 	return q, faults
 }
 
-// InLog encodes a text in the way of the log.
+// InLog escapes a string as the log does, so that it can be compared with raw log lines.
 func InLog(s string) string { return string(telemetry.AppendText(nil, s, 1<<10)) }
 
 // logQuery reads the log's name and the conditions of a search.
@@ -167,7 +167,7 @@ func SearchError(err error) error {
 func (g *Group) searchLogs(ctx context.Context, c *api.Call) error {
 	conditions := c.R.URL.Query()
 	after := conditions.Get("after")
-	conditions.Del("after") // it has a position for the log of each node
+	conditions.Del("after") // this cursor holds one position per node, so it is not passed on as it is
 	name, q, err := g.logQuery(c, conditions)
 	if err != nil {
 		return err

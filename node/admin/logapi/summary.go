@@ -21,7 +21,7 @@ type Tally struct {
 	Attack   int64 `json:"attack"`
 	Ban      int64 `json:"ban"`
 	Invalid  int64 `json:"invalid"`
-	Benign   int64 `json:"benign"` // a part of Invalid
+	Benign   int64 `json:"benign"` // those of Invalid that are a service's 4xx response to a tenant
 }
 
 func tallyOf(c *OutcomeCounts) Tally {
@@ -38,7 +38,7 @@ type Summary struct {
 	Since    time.Time                `json:"since"`
 	Until    time.Time                `json:"until"`
 	Seconds  float64                  `json:"step_seconds"`
-	Complete bool                     `json:"complete"` // false: there was no time to count the requests before since
+	Complete bool                     `json:"complete"` // false: time ran out, and counts cover only Since to Until
 	Sample   bool                     `json:"sample"`   // a node without a log file counted those in its memory
 	Nodes    []string                 `json:"nodes"`
 	Missing  []string                 `json:"missing"`
@@ -130,7 +130,7 @@ func CountNodes(
 	return s
 }
 
-// fill sets the result, with one step for each part of the time.
+// fill sets the totals, the counts of each time bucket from Since to Until, and the top values of each dimension.
 func (s *Summary) fill(all *Counts, q CountQuery, top int) {
 	slices.Sort(s.Nodes)
 	slices.Sort(s.Missing)

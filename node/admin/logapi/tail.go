@@ -71,9 +71,9 @@ func (t *tailedNode) next(ctx context.Context, n Node, q Query) []json.RawMessag
 	return slice.Lines
 }
 
-// followNodes calls emit with every line that a node writes to a log from now on, until emit returns false or
-// ctx ends. A node that did not respond for a while continues at its last position. A new node begins with its
-// first query.
+// followNodes calls emit with every line that any node writes to a log from now on, until emit returns false or ctx
+// ends. A node that was unreachable for a while is resumed at its last position. A node that joins is followed from the
+// moment at which it is first queried.
 func (g *Group) followNodes(ctx context.Context, q Query, emit func(line []byte) bool) error {
 	nodes := map[string]*tailedNode{}
 	for range wait.Poll(ctx, tailInterval) {

@@ -13,14 +13,14 @@ import (
 	"sluice/tenant/store"
 )
 
-// advice says to a customer what happened to a request, and what to do. It never has a cause from the log.
+// advice tells a customer what happened to a request, and what to do. It never quotes the field "error" of the log.
 type advice struct {
 	Title    string `json:"title"`
 	Happened string `json:"happened"`
 	Action   string `json:"action,omitempty"`
 }
 
-// quotaExceeded is the origin of a refusal by a rate limit.
+// quotaExceeded is the value of the access log's field "origin" for a request that a rate limit has rejected.
 const quotaExceeded = "quota-exceeded"
 
 const (
@@ -31,7 +31,8 @@ const (
 	quoteID    = "If you think that this is a mistake, give the request id to the platform's support."
 )
 
-// adviceByOrigin has each kind of rejection that is no fault of the platform, by its origin in the access log.
+// adviceByOrigin has the advice for each rejection that is not the platform's fault, by the access log's field
+// "origin".
 var adviceByOrigin = map[string]advice{
 	"too-many-at-once": {
 		"Too many requests at once", "As many of your requests were in flight as your limit allows.",
@@ -56,7 +57,7 @@ var adviceByOrigin = map[string]advice{
 	},
 	"unauthenticated": {"Credential missing", "The request had no valid credential.", "Send a token or an API key."},
 	"denied":          {"Access denied", "The platform's access rules do not allow this request.", quoteID},
-	"tenant-suspended": { // a tenant that is still suspended cannot ask
+	"tenant-suspended": { // the suspension is over, because a suspended tenant cannot call this API
 		"Account suspended", "Your account was suspended at that time.", "It is active now, so send it again.",
 	},
 	"tenant-mismatch": {
@@ -137,9 +138,9 @@ func adviceForExpiredKey(k *store.Key, now time.Time) advice {
 	return a
 }
 
-// limitToday is the present state of a limit with its credits and overage.
+// limitToday is the current state of a rate limit, including prepaid credits and permitted overage.
 type limitToday struct {
-	hasRoom bool      // for the request that it has rejected
+	hasRoom bool      // the rejected request would be admitted now
 	prepaid bool      // only credits give it room
 	renews  time.Time // zero: that is not known
 }
@@ -167,7 +168,8 @@ func todayOf(line *loggedRequest, limits []usageapi.Usage) (today limitToday) {
 	return today
 }
 
-// adviceForLimit returns the advice for a rejection by a limit. decided is nil if its numbers are gone.
+// adviceForLimit returns the advice for a request that a rate limit has rejected. decided is the limiter's decision
+// from the request's trace, or nil if no node has that trace any more.
 func adviceForLimit(line *loggedRequest, decided *trace.Limit, today limitToday) advice {
 	name := line.limitName()
 	limit, more := "Your tier's limit “"+name+"”", askSupport

@@ -3,8 +3,8 @@
 //
 // # Invariants
 //
-//  1. The tenant is that of the verified credential. No operation has a parameter for it, and the document is checked
-//     before each handler runs.
+//  1. The tenant is that of the verified credential. No operation has a parameter for it, and the query is checked
+//     against the OpenAPI document before each handler runs.
 //  2. An object of another tenant gets the same response as one that does not exist.
 //  3. Every value in a response passes [shownToCustomers], and every error passes [errorForCustomers].
 //  4. No call gives a key more rights than its maker has, or more than it had.

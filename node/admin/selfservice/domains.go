@@ -18,7 +18,7 @@ func (s *Handler) addOwnDomain(c *api.Call, body struct{ Name string }) error {
 	if err != nil {
 		return api.BadMember("#/name", err.Error())
 	}
-	if strings.HasPrefix(name, "*") { // it would keep other tenants from all names below
+	if strings.HasPrefix(name, "*") { // a wildcard would block all its subdomains for other tenants
 		return api.BadMember("#/name", "Is a wildcard; give one name, such as api.example.com.")
 	}
 	// One response for all reasons, because these name other tenants and the platform's settings.
@@ -71,8 +71,8 @@ func (s *Handler) addClaim(c *api.Call, claim store.DomainClaim, match int64) er
 	return c.Respond(http.StatusCreated, s.deps.Domains.Tracker.ReportClaim(c.R.Context(), claim))
 }
 
-// isPlatformsName reports whether a name is reserved, or is the host of a route. It already leads to the gateway, and
-// the tenant that had it would shut all others out.
+// isPlatformsName reports whether a domain name is reserved, or is the host of a route. Such a name already points at
+// the gateway, and a tenant that owned it would lock all other tenants out of it.
 func (s *Handler) isPlatformsName(c *api.Call, name string) bool {
 	isReserved := func(domain string) bool {
 		domain, _ = conf.DomainName(domain) // conf has checked it

@@ -48,7 +48,8 @@ func (s *Handler) createOwnKey(c *api.Call, body ownKeyBody) error {
 	return s.deps.Keys.Generate(c, &k, prefix)
 }
 
-// callerAsKey returns the most that a key of the caller may have, and the caller as its maker.
+// callerAsKey returns the caller's own rights in the form of a key, as the upper bound for the keys that it creates.
+// maker identifies the caller as the creator of such keys.
 func callerAsKey(c *api.Call) (bound store.Key, maker *store.KeyMaker, err error) {
 	id := c.Customer.Identity
 	maker = &store.KeyMaker{Issuer: id.Issuer, Subject: id.Subject, Key: c.Customer.KeyID}
@@ -59,7 +60,7 @@ func callerAsKey(c *api.Call) (bound store.Key, maker *store.KeyMaker, err error
 	if err != nil || bound.Maker == nil {
 		return bound, maker, err
 	}
-	if bound.Maker.Key != "" { // a request checks the one key that made its key, and no chain
+	if bound.Maker.Key != "" { // authentication checks only a key's direct parent, so chains are not allowed
 		return bound, nil, api.NotPermitted("A key that another key has made cannot make keys.")
 	}
 	maker.Issuer, maker.Subject = bound.Holder().Issuer, bound.Holder().Subject
@@ -137,7 +138,8 @@ func withOwnKey(h func(*api.Call, *store.Key) error) api.Handler {
 	}
 }
 
-// restrictOwnKey changes a key. It cannot widen it, whatever the caller has, because somebody else may hold its text.
+// restrictOwnKey changes a key, but never adds rights to it, even rights that the caller has, because somebody else may
+// hold the key's secret.
 func (s *Handler) restrictOwnKey(c *api.Call, was *store.Key) error {
 	var body ownKeyBody
 	if err := c.Decode(&body); err != nil {
@@ -148,9 +150,9 @@ func (s *Handler) restrictOwnKey(c *api.Call, was *store.Key) error {
 	})
 }
 
-// rotateOwnKey gives the caller the new text of a key, so it must not have more than they do.
+// rotateOwnKey rotates a key. The caller gets the new secret, so it must already have all permissions of the key.
 func (s *Handler) rotateOwnKey(c *api.Call, k *store.Key) error {
-	if k.Maker == nil { // rules and services may trust it by its id
+	if k.Maker == nil { // an operator created it, and rules and services may trust its id
 		return api.NotPermitted("The platform has made this key. Create a new key, and then revoke this one.")
 	}
 	if !c.Customer.Identity.HasAll(k.Permissions) {
@@ -172,10 +174,11 @@ func (s *Handler) rotateOwnKey(c *api.Call, k *store.Key) error {
 	})
 }
 
-// maxHolders is how many customers can take one key over. Each request with it looks for their bans.
+// maxHolders is how many different people can rotate one key. Each request with the key is checked against their bans.
 const maxHolders = 10
 
-// handOver notes who gets the new text of a key. Those who had it before stay noted, so that no rotation escapes a ban.
+// handOver records who receives the new secret of a key. Earlier holders stay on record, so that a ban of one of them
+// cannot be escaped by rotating the key.
 func handOver(k *store.Key, to store.KeyMaker) error {
 	if holder := k.Holder(); holder.Issuer == to.Issuer && holder.Subject == to.Subject {
 		return nil
@@ -192,8 +195,9 @@ func (s *Handler) revokeOwnKey(c *api.Call, k *store.Key) error {
 	return s.deps.Keys.Revoke(c, k.ID, k.Revision)
 }
 
-// within sets the properties of k from the body, and returns an error if it then has more than bound. Absent
-// restrictions are those of bound, and absent permissions stay as they are. whose names bound in errors.
+// within sets the properties of k from the body, and returns an error if k then has more rights than bound.
+// Restrictions that the body omits are copied from bound, and omitted permissions stay as they are. whose is the phrase
+// that describes bound in error messages.
 func (s *Handler) within(c *api.Call, bound *store.Key, whose string, k *store.Key, body *ownKeyBody) error {
 	b := keyapi.BodyOf(bound)
 	b.Tenant = c.Customer.Tenant()
@@ -227,7 +231,7 @@ func (s *Handler) within(c *api.Call, bound *store.Key, whose string, k *store.K
 	if len(faults) > 0 {
 		return faults.Err()
 	}
-	k.Routes, k.Expires = b.Routes, bound.Expires // what it inherits is not checked again
+	k.Routes, k.Expires = b.Routes, bound.Expires // so that ApplyBody does not validate inherited values again
 	if faults := s.deps.Keys.ApplyBody(k, &b); len(faults) > 0 {
 		return faults.Err()
 	}
@@ -237,7 +241,7 @@ func (s *Handler) within(c *api.Call, bound *store.Key, whose string, k *store.K
 	return faults.Err()
 }
 
-// excesses returns pointers to all in which k has more than bound.
+// excesses returns a JSON pointer for each property in which k allows more than bound.
 func excesses(k, bound *store.Key) (pointers []string) {
 	for i, permission := range k.Permissions {
 		if !slices.Contains(bound.Permissions, permission) {

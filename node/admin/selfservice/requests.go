@@ -43,7 +43,7 @@ type loggedRequest struct {
 
 func (l *loggedRequest) byBurst() bool { return l.Cause == telemetry.BurstRefused }
 
-// limitName returns the name of the limit that has decided, also if one of its reserves has.
+// limitName returns the name of the rate limit that decided on the request, without a suffix for credits or overage.
 func (l *loggedRequest) limitName() string {
 	return strings.TrimSuffix(strings.TrimSuffix(l.Limit, "-"+usage.Credits), "-"+usage.Overage)
 }
@@ -93,7 +93,8 @@ type ownRequest struct {
 	advice
 }
 
-// ownRequestOf returns what customers see of a request. limits are its decisions, if a node still remembers them.
+// ownRequestOf returns the customer's view of a request. limits are the rate limit decisions from the request's trace,
+// if a node still has it.
 func (c ownLines) ownRequestOf(line *loggedRequest, limits []trace.Limit) ownRequest {
 	r := ownRequest{
 		ID: line.ID, Time: line.Time, Method: line.Method, Host: line.Host, Path: line.Path, Status: line.Status,
@@ -149,7 +150,8 @@ const (
 	ownRequestsSince   = "7d"
 )
 
-// listOwnRequests lists refusals and errors. It has no cursor, because that of the logs names the nodes.
+// listOwnRequests lists the tenant's rejected and failed requests. It has no pagination, because a log cursor would
+// reveal the names of the nodes.
 func listOwnRequests(c ownLines) error {
 	var faults api.Faults
 	most := faults.WholeNumber(c.R.URL.Query(), "limit", defaultOwnRequests, 1, maxOwnRequests)

@@ -53,7 +53,7 @@ func New(deps Deps) *Handler {
 	s.env = api.Env{
 		Document: selfServiceAPI, Store: deps.Store, Audit: deps.Audit, Log: deps.Log, Filter: shownToCustomers,
 	}
-	// Customers have only a share of the database and of the logs, so that operators and billing need not wait.
+	// Limit the customers' concurrent reports and searches, so that operators and billing need not wait for them.
 	reports, searches := semaphore.NewWeighted(1), semaphore.NewWeighted(2)
 	handlers := map[string]api.Handler{
 		"GET /api/v1/openapi.json":  serveCustomersDocument,
@@ -123,7 +123,7 @@ func (s *Handler) serve(pattern string, h api.Handler) http.Handler {
 	})
 }
 
-// What an operation needs, as x-needs in the document says.
+// The values of x-needs, an extension in the OpenAPI document that names the access which an operation requires.
 const (
 	needsRead    = "read"
 	needsKeys    = "keys"
@@ -139,7 +139,7 @@ func (s *Handler) admitCustomer(c *api.Call) error {
 	return c.CheckQuery()
 }
 
-// checkCustomer returns an error unless the platform offers something, and the caller may use it.
+// checkCustomer returns an error unless the feature that needs names is enabled, and the caller has its permissions.
 func (s *Handler) checkCustomer(c *api.Call, needs string) error {
 	settings := c.Customer.Settings
 	var required []string
@@ -187,7 +187,7 @@ func ofOwnTenant(h api.Handler) api.Handler {
 	}
 }
 
-// maxCustomersCall bounds a report or a search, with the wait for its turn.
+// maxCustomersCall is the timeout of a customer's report or search, including the wait for the semaphore.
 const maxCustomersCall = 20 * time.Second
 
 // inTurn calls h when the semaphore has a free place.
@@ -206,7 +206,7 @@ func inTurn(places *semaphore.Weighted, h api.Handler) api.Handler {
 	}
 }
 
-// releasingWriter frees a place when the response begins, so that a client that reads slowly does not keep it.
+// releasingWriter releases the semaphore when the response begins, so that a client that reads slowly does not hold it.
 type releasingWriter struct {
 	http.ResponseWriter
 	release func()

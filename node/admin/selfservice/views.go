@@ -62,14 +62,14 @@ type ownAccount struct {
 	LogoutURL   string    `json:"logout_url,omitempty"`
 }
 
-// offer is something of which a tenant can have a number.
+// offer says how many API keys or domains a tenant may have, and whether the caller may manage them.
 type offer struct {
 	Max       int    `json:"max"`
 	MayManage bool   `json:"may_manage"`
 	Header    string `json:"header,omitempty"` // that carries an API key
 }
 
-// platform is the look of the page.
+// platform is the branding of the self-service page.
 type platform struct {
 	Name    string `json:"name"`
 	LogoURL string `json:"logo_url,omitempty"`
@@ -127,7 +127,7 @@ func (s *Handler) ownUsage(c *api.Call) []usageapi.Usage {
 	return s.deps.Usage.Limits(c.R.Context(), c.Customer.Tenant(), s.deps.Usage.CustomersTier(c.Customer))
 }
 
-// shownRoutes returns those of a limit's routes that the customer may know, and whether it may know the limit.
+// shownRoutes returns the routes of a rate limit that are visible to the customer, and whether the limit itself is.
 func shownRoutes(c *api.Call, limit string, all []string) (routes []string, shown bool) {
 	isHidden := func(route string) bool { return route == conf.SelfServiceRoute || !c.Customer.HasRoute(route) }
 	if route, ofRoute := strings.CutPrefix(limit, usageapi.RouteLimitPrefix); ofRoute && isHidden(route) {
@@ -152,7 +152,7 @@ func (s *Handler) showOwnLimits(c *api.Call) error {
 			Remaining: steps.Float(u.Remaining, u.Decimals), Reset: u.Reset,
 			Reserve: u.Reserve, Of: u.Of, Expires: u.Expires,
 		}
-		if u.Credit == "" { // credits never come back
+		if u.Credit == "" { // a credit does not renew, so it has no period
 			limit.Per = cmp.Or(u.Per, u.Window.String())
 		}
 		limits.Items = append(limits.Items, limit)
@@ -188,7 +188,7 @@ func (s *Handler) showOwnBalance(c *api.Call) error {
 	own := ownBalance{Balances: []account.Balance{}, Items: []ownEntry{}, Next: ledger.Next}
 	for _, b := range ledger.Balances {
 		shown := account.Balance{Amount: b.Amount, Unit: b.Unit, Expiring: b.Expiring, Expires: b.Expires}
-		if routes, usable := shownRoutes(c, b.Limit, b.Routes); usable { // otherwise the plan has no use for it
+		if routes, usable := shownRoutes(c, b.Limit, b.Routes); usable { // otherwise only the amount is shown
 			shown.Limit = b.Limit
 			shown.Routes = routes
 		}
@@ -226,7 +226,7 @@ func (s *Handler) showOwnUsage(c *api.Call) error {
 	if s.deps.Usage.Reports == nil {
 		return api.Conflict("This platform does not count usage.")
 	}
-	if !slices.Contains([]string{"", "json", "csv"}, c.Query("format")) { // others have the operators' names and ids
+	if !slices.Contains([]string{"", "json", "csv"}, c.Query("format")) { // others show names and ids set by operators
 		return api.BadParameter("format", "is neither json nor csv")
 	}
 	deleted, err := s.lastDeletion(c)

@@ -27,7 +27,7 @@ func (g *Group) AddRoutes(r api.Router) {
 	r.Admin("POST /api/v1/sessions:renew-secret", api.WithBody(g.renewSessionSecret))
 }
 
-// BrowserSession is a session of a user or an operator, or an operator's link that has not been used.
+// BrowserSession is a session of an end user or an operator, or an operator's unused one-time login link.
 type BrowserSession struct {
 	ID          string    `json:"id"`
 	Application string    `json:"application,omitempty"`
@@ -163,7 +163,7 @@ func (g *Group) renewSessionSecret(c *api.Call, _ struct{ Reason string }) error
 	return c.OK(result)
 }
 
-// endsSaved returns an error for the operator if a session that has ended would come back.
+// endsSaved returns an error if the revocation of sessions could not be saved, so that a restart would undo it.
 func endsSaved(store *session.Store) error {
 	if err := store.EndsSaved(); err != nil {
 		return fmt.Errorf("the sessions have ended, but that is not saved and would be lost by a restart: %w", err)

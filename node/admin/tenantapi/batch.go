@@ -39,7 +39,7 @@ func (g *Group) changeTenants(c *api.Call) error {
 	for _, item := range body.Items {
 		ids = append(ids, item.ID)
 	}
-	owners := map[string]string{} // the tenant of each client
+	owners := map[string]string{} // maps each OAuth client to its tenant
 	for i, item := range body.Items {
 		at := "#/items/" + strconv.Itoa(i)
 		changes[i] = store.TenantChange{ID: item.ID, Match: cmp.Or(item.Revision, store.NoRevision)}

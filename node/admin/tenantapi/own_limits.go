@@ -15,8 +15,8 @@ import (
 	"sluice/tenant/store"
 )
 
-// A tenant's own limit replaces one of its tier or of a route. It begins as a copy of that one, so that a change of its
-// number leaves its window and its burst as they are.
+// A limit that is set for one tenant overrides a limit of its tier or of a route. It begins as a copy of the overridden
+// limit, so that changing only the number of requests keeps the window and the burst.
 
 // tierName returns the tier that an operator or else the credentials give the tenant with the settings t.
 func (g *Group) tierName(c *api.Call, id string, t *store.Tenant) string {
@@ -58,8 +58,8 @@ func copyOf(l store.Limit) store.Limit {
 	return l
 }
 
-// prepareLimits prepares a tenant and a merge patch, so that the patch changes only what it names of the limits that
-// apply to the tenant.
+// prepareLimits runs before a merge patch is applied to a tenant. It copies the inherited limits that the patch touches
+// into t, so that the members which the patch omits keep their effective values. It may also change patch.
 func (g *Group) prepareLimits(c *api.Call, id string, t *store.Tenant, patch map[string]any) error {
 	quota, _ := patch["limit"].(map[string]any)
 	routes, _ := patch["routes"].(map[string]any)
@@ -78,7 +78,7 @@ func (g *Group) prepareLimits(c *api.Call, id string, t *store.Tenant, patch map
 	if len(quota) > 0 && t.Limit == nil {
 		warnOfUnnamedLimit(c, limits, periodIn(quota))
 		t.Limit = new(copyOf(LimitOf(replacedBy(limits, periodIn(quota)).Limit)))
-		t.Limit.Concurrent = 0 // the tier's applies anyway
+		t.Limit.Concurrent = 0 // the tier's concurrency limit applies without being copied
 	}
 	if len(quota) > 0 {
 		prepareLimit(t.Limit, quota)
@@ -130,7 +130,8 @@ func periodIn(change map[string]any) conf.Period {
 	return per
 }
 
-// prepareLimit clears the members of a limit that would contradict a merge patch, such as a budget beside new requests.
+// prepareLimit clears the members of a limit that would contradict a merge patch. For example, it clears the budget if
+// the patch sets "requests".
 func prepareLimit(l *store.Limit, change map[string]any) {
 	if _, named := change["requests"]; named {
 		l.Budget = 0
@@ -146,8 +147,8 @@ func prepareLimit(l *store.Limit, change map[string]any) {
 	}
 }
 
-// amountsWithoutEffect returns a fault for each limit in a patch that the tier lacks, or that the tenant's own quota
-// replaces.
+// amountsWithoutEffect returns a fault for each named limit in a patch that would have no effect, because the tier has
+// no such limit, or because the tenant's own quota overrides it.
 func amountsWithoutEffect(patch map[string]any, tier string, limits []conf.TierLimit, own *store.Limit) api.Faults {
 	var faults api.Faults
 	names := namesOf(limits)
@@ -207,7 +208,8 @@ func (g *Group) checkRouteLimit(faults *api.Faults, at, route string, l store.Li
 	faults.CheckLimit(g.CheckLimit, at, new(l.WithRequests()))
 }
 
-// checkAmounts adds what is wrong with a tenant's own numbers for the limits of tiers. Its tokens may name any tier.
+// checkAmounts validates the amounts with which a tenant overrides or raises named limits. It accepts the limits of all
+// tiers, because the tenant's tokens may name any tier.
 func (g *Group) checkAmounts(c *api.Call, faults *api.Faults, t *store.Tenant) error {
 	if len(t.Limits)+len(t.LimitRaises) == 0 {
 		return nil
@@ -246,7 +248,7 @@ func (g *Group) checkAmounts(c *api.Call, faults *api.Faults, t *store.Tenant) e
 	}
 	for name, raise := range t.LimitRaises {
 		own := store.Amounts{Budget: raise.Limit.Budget}
-		if own.Budget == 0 { // otherwise requests only repeats it
+		if own.Budget == 0 { // with a budget, Requests is only derived from it
 			own.Requests = raise.Limit.Requests
 		}
 		check(api.Pointer("limit_raises", name, "limit"), name, own)
@@ -292,7 +294,8 @@ func (g *Group) checkTierLimits(c *api.Call, faults *api.Faults, name string, t 
 	return nil
 }
 
-// warnOfHourlyLimits warns of a tenant's limits without a window, which are hourly, where they replace one that is not.
+// warnOfHourlyLimits warns of each limit of a tenant that omits "per", and so defaults to an hour, although the limit
+// that it overrides has another window.
 func (g *Group) warnOfHourlyLimits(c *api.Call, id string, t *store.Tenant) error {
 	for name, l := range t.Routes {
 		if usual := g.limitOnRoute(new(store.Tenant), name); usual != nil {

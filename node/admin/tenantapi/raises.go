@@ -47,8 +47,8 @@ func (g *Group) Raise(b *RaiseBody, usual *store.Limit) (*store.Raise, error) {
 	return &store.Raise{Limit: l, Until: until, Reason: b.Reason}, nil
 }
 
-// NeverBelow gives a raise the size and the window of the limit that it replaces, if it would admit less in the long
-// run. The call does not fail, because scripts raise tenants without knowing their tiers.
+// NeverBelow keeps a raise from lowering a limit. If r has a lower average rate than usual, it gets the size and the
+// window of usual, with a warning. The call does not fail, because scripts raise limits without knowing the tier.
 func NeverBelow(c *api.Call, r *store.Raise, usual store.Limit) {
 	size := func(l store.Limit) float64 { return cmp.Or(l.Budget, float64(l.Requests)) }
 	window := func(l store.Limit) conf.Period { return cmp.Or(l.Per, conf.Period(time.Hour)) }
@@ -115,7 +115,7 @@ func (g *Group) raiseQuota(c *api.Call, id string, t *store.Tenant, body *RaiseB
 	if err != nil {
 		return err
 	}
-	if body.Limit.Per != 0 && replacedBy(limits, usual.Per) != replaced { // its own quota replaces another limit
+	if body.Limit.Per != 0 && replacedBy(limits, usual.Per) != replaced { // its own quota overrides a different limit
 		usual = ofTier
 	}
 	NeverBelow(c, t.Raise, usual)
@@ -186,8 +186,8 @@ func (g *Group) raiseNamedLimit(c *api.Call, id string, t *store.Tenant, body *R
 	return nil
 }
 
-// warnOfLowRaise warns if the settings of a tenant have a raise that is below its quota. It is stored as it is written,
-// so that a file stays equal to it, and nodes apply the higher of the two.
+// warnOfLowRaise warns if the settings of a tenant have a raise that is below its quota. The raise is stored unchanged,
+// so that the stored tenant still equals the file from which it was applied. Nodes enforce the higher of the two.
 func (g *Group) warnOfLowRaise(c *api.Call, id string, t *store.Tenant) error {
 	if t.Raise == nil || !t.Raise.Until.After(time.Now()) {
 		return nil
@@ -217,8 +217,8 @@ func (g *Group) limitOnRoute(t *store.Tenant, route string) *store.Limit {
 // endedRaiseTTL is longer than any window that still counts requests from before the end of a raise.
 const endedRaiseTTL = 32 * 24 * time.Hour
 
-// keepEndedRaises keeps the raises on routes that the stored tenant has and t lacks, as ended ones. By these, nodes
-// know that the route's own limit is newer than the raise.
+// keepEndedRaises copies the route raises that an update removes from the stored tenant into t, as expired raises.
+// Their expiry tells the nodes when the route's usual limit took effect again.
 func keepEndedRaises(t *store.Tenant, stored store.Object) {
 	was, _ := store.Parse[store.Tenant](stored) // it has been read before, or there is none
 	now := time.Now().UTC().Truncate(time.Second)

@@ -27,7 +27,7 @@ type Group struct {
 	Facts        func(id, tier string) tenantref.Facts
 	TierOf       func(c *api.Call, tenant string) string // the tier in a tenant's credentials
 	Bypasses     api.Temporary[Bypass]
-	Bans         *bans.Registry // only read, for the exceptions that outlast a tenant
+	Bans         *bans.Registry // only read, to warn of the ban exceptions of a deleted tenant
 }
 
 // AddRoutes implements [api.Group].
@@ -71,7 +71,7 @@ func (g *Group) listTenants(c *api.Call) error {
 	}))
 }
 
-// withTokenName returns the tenants whose tokens have a name with this part, which is in lower case.
+// withTokenName returns the ids of the tenants whose name in their tokens contains part, which is in lower case.
 func (g *Group) withTokenName(part string) map[string]bool {
 	if part == "" {
 		return nil
@@ -263,7 +263,8 @@ func (g *Group) resumeTenant(c *api.Call, id string) error {
 	return g.updateTenant(c, id, func(t *store.Tenant) error { t.Suspended = ""; return nil })
 }
 
-// clientFaults refuses clients that another tenant has. The tenants in changing are written by the same call.
+// clientFaults returns a fault for each OAuth client that already belongs to another tenant. It ignores the tenants in
+// changing, which the same call overwrites.
 func clientFaults(c *api.Call, clients []string, changing ...string) (faults api.Faults, _ error) {
 	for i, client := range clients {
 		q := store.Query{Kind: store.KindTenant, Words: append(api.PlainWords(strings.ToLower(client)), `"clients":`)}

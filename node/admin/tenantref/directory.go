@@ -26,21 +26,21 @@ type Resolver struct {
 
 // Directory knows the tenants without asking the database.
 type Directory interface {
-	// KnownHere reports whether a tenant has sent a request to this node, or its tokens are remembered.
+	// KnownHere reports whether a tenant has sent a request to this node, or the claims of its tokens are on record.
 	KnownHere(id string) bool
 	// KnownInCluster is KnownHere on any node that responds.
 	KnownInCluster(ctx context.Context, id string) bool
 	// Known returns the tenants that this node knows, in no order: also those with settings or API keys.
 	Known() []KnownTenant
-	// Facts returns what applies to a tenant. tier is that of its credentials, for a tenant whose tokens are not
-	// remembered.
+	// Facts returns the tier that applies to a tenant, and the claims of its tokens. tier is the tier in the tenant's
+	// credentials. It is used if no claims are on record.
 	Facts(id, tier string) Facts
 }
 
 // KnownTenant is a tenant with its names, which may be empty.
 type KnownTenant struct {
 	ID        string
-	Name      string // an operator's
+	Name      string // the name that an operator has set
 	TokenName string
 }
 
@@ -66,9 +66,9 @@ const (
 	tierSince = "7d"
 )
 
-// TierOf returns the tier in a tenant's credentials: the one that the nodes remember, or else the one that the caller
-// gives, or else that of its last token in the access logs, or "" when it is unknown. The last two are for tokens that
-// only earlier versions have seen. A tier set by an operator replaces it.
+// TierOf returns the tier that a tenant's credentials name, or "". It tries the tier that the nodes have on record,
+// then the query parameter "tier", and then the tenant's last token in the access logs. The two fallbacks are for
+// tokens that only earlier versions have seen. A tier that an operator has set overrides the result.
 func (r *Resolver) TierOf(c *api.Call, tenant string) string {
 	if tier := cmp.Or(r.Directory.Facts(tenant, "").TokenTier, c.Query("tier")); tier != "" {
 		return tier

@@ -16,8 +16,9 @@ import (
 	"sluice/tenant/store"
 )
 
-// selection says how a text selects a tenant. A tenant may choose its name itself, in its tokens, and another one may
-// have the same text as its id. So a name selects only where a mistake gives nothing away.
+// selection says whether a string in a request is taken as the id or the name of a tenant. A tenant can choose its own
+// name in its tokens, and that name may equal another tenant's id. So the modes differ by the harm of a mistake: a call
+// that creates an API key or assigns a domain accepts a name only with the parameter by_name.
 type selection uint8
 
 const (
@@ -29,7 +30,7 @@ const (
 
 // Values of the header Prefer (RFC 7240). Earlier versions ignore it, while they reject an unknown parameter.
 const (
-	// PreferNames lets a call that only reads take an unknown id for a name.
+	// PreferNames lets a read-only call treat an unknown tenant id as a tenant name.
 	PreferNames = "tenant-names"
 	// PreferStrict makes a change fail with [CreateHint] when its new id is a name or resembles a known tenant.
 	PreferStrict = "handling=strict"
@@ -80,7 +81,8 @@ func (r *Resolver) tenantID(c *api.Call, text string, by selection) (string, *un
 	return text, takeAsNew(c, text, warning)
 }
 
-// takeAsNew notes an id that no known tenant has. warning is that of [Lookalike].
+// takeAsNew records in c that id belongs to no known tenant. warning is the result of [Lookalike]. It is sent as a
+// warning or, with [PreferStrict], makes a change fail.
 func takeAsNew(c *api.Call, id, warning string) *unresolved {
 	c.NewTenant = id
 	if warning == "" {
@@ -114,7 +116,8 @@ func (r *Resolver) tenantWithoutID(c *api.Call, text string, by selection) (stri
 	return "", &unresolved{detail: noSuchTenant(text, nearest)}
 }
 
-// NameGivesNoAccess returns the error for a name where a key, a client or a domain is given out.
+// NameGivesNoAccess returns the error detail for a call that assigns an API key, an OAuth client or a domain to a
+// tenant by its name instead of its id.
 func NameGivesNoAccess(name string, ids []string) string {
 	return fmt.Sprintf("%q is a name, and keys, clients and domains are given to an id. "+
 		"Write the id, %s, or add --by-name (in the API: ?by_name=true).", name, someOf(ids))

@@ -21,7 +21,7 @@ var (
 		"POST /api/v1/tenants/{id}/suspend", "POST /api/v1/tenants/{id}/resume", "POST /api/v1/sessions:end",
 		"POST /api/v1/bans", "GET /api/v1/bans:preview", "GET /api/v1/bans/{target}", "DELETE /api/v1/bans/{target}",
 	}
-	// grantingCalls give access to a tenant. So do clients in its settings: see [CheckNewClients].
+	// grantingCalls grant access on behalf of a tenant. So does adding an OAuth client to it: see [CheckNewClients].
 	grantingCalls = []string{"POST /api/v1/keys", "POST /api/v1/domains"}
 )
 
@@ -49,7 +49,7 @@ func prefers(c *api.Call, value string) bool {
 	return false
 }
 
-// CheckNewClients returns an error when a tenant that was selected by a bare name would get another client.
+// CheckNewClients returns an error if a call adds an OAuth client to a tenant that it selected by name without by_name.
 func CheckNewClients(c *api.Call, id string, clients []string) error {
 	if c.TenantName == "" || selectionOf(c) == byName || len(clients) == 0 {
 		return nil
@@ -93,7 +93,7 @@ func (r *Resolver) ResolveAddress(c *api.Call) error {
 func (r *Resolver) resolveQuery(c *api.Call) error {
 	given := c.R.URL.Query()
 	names := []string{"tenant", "target"}
-	if given.Get("kind") == store.KindTenant { // the audit log and series of traffic
+	if given.Get("kind") == store.KindTenant { // in queries of the audit log and the traffic history
 		names = append(names, "id", "name")
 	}
 	for _, name := range names {
@@ -123,7 +123,7 @@ func (r *Resolver) ResolveBody(c *api.Call, body []byte) ([]byte, error) {
 	}
 	var members map[string]json.RawMessage
 	if json.Unmarshal(body, &given) != nil || json.Unmarshal(body, &members) != nil {
-		return body, nil // in this call, the members mean something else
+		return body, nil // members of other types do not refer to tenants
 	}
 	var faults api.Faults
 	replaced := false
@@ -192,7 +192,8 @@ func (r *Resolver) exceptionWithID(c *api.Call, text string, by selection) (stri
 	return r.targetWithID(c, text, by)
 }
 
-// existingTarget is [Resolver.targetWithID] for an entry that exists. One with exactly this target comes first.
+// existingTarget is [Resolver.targetWithID] for an existing ban or allowance. If one has exactly this target, the
+// target is returned unchanged.
 func (r *Resolver) existingTarget(c *api.Call, text string) string {
 	target, err := bans.ParseTarget(text)
 	if err != nil {

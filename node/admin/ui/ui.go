@@ -2,7 +2,7 @@
 // make ui builds them from src, and they are compiled into the binary.
 //
 // The page uses only the admin API, so a script can do everything that the page can. The page of self-service is built
-// from the same kit, and uses only the API of self-service.
+// from the same UI components, and uses only the API of self-service.
 package ui
 
 import (
@@ -45,7 +45,7 @@ type file struct {
 	contentType string
 	plain       []byte
 	zipped      []byte
-	policy      string // of the page
+	policy      string // the Content-Security-Policy; only index.html has one
 }
 
 // SelfServiceDir is the folder in dist with the page of self-service.

@@ -18,10 +18,12 @@ import (
 	"sluice/tenant/store"
 )
 
-// maxCredit is how long a credit can last: less than the longest window, in which its uses are counted.
+// maxCredit is the longest lifetime of a credit. Its use is counted in the rate limiter's longest window, so it must be
+// shorter than that.
 const maxCredit = 365 * 24 * time.Hour
 
-// accountOf returns a tenant's account without expired credits and corrections. A missing account has the revision 0.
+// accountOf returns a tenant's account, with the credits and corrections that have not expired. If the tenant has no
+// account, it returns an empty one with revision 0.
 func accountOf(c *api.Call, tenant string) (store.Account, error) {
 	o, err := c.Get(store.KindAccount, tenant)
 	if api.HasStatus(err, http.StatusNotFound) {
@@ -60,14 +62,14 @@ func (g *Group) changeAccount(
 	return c.Respond(status, a)
 }
 
-// bookingBody is what the bodies of credits and corrections have in common.
+// bookingBody has the members that the requests for a credit and for a usage correction have in common.
 type bookingBody struct {
 	Limit, Reason string
 	Amount        float64
-	Reset         bool // of a correction, in place of Amount
+	Reset         bool // only for a correction: reset the usage to zero, instead of adding Amount
 }
 
-// limitsOf returns the state of a tenant's limits and their reserves.
+// limitsOf returns the state of a tenant's limits, and of the credits and overage that extend them.
 func (g *Group) limitsOf(c *api.Call, tenant string) ([]Usage, error) {
 	t, err := api.Load[store.Tenant](c, store.KindTenant, tenant)
 	if err != nil && !api.HasStatus(err, http.StatusNotFound) {
@@ -152,7 +154,7 @@ func tierLimitsIn(limits []Usage) (list []account.Limit) {
 	for _, u := range limits {
 		switch {
 		case strings.HasPrefix(u.Policy, RouteLimitPrefix):
-		case u.Reserve == usage.Overage: // it follows its limit
+		case u.Reserve == usage.Overage: // an overage item comes after the item of its limit
 			list[len(list)-1].HasOverage = true
 		case u.Reserve == "":
 			list = append(list, account.Limit{Name: u.Policy, Unit: u.Unit, Routes: u.Routes, Window: u.Period.Std()})
@@ -192,7 +194,8 @@ func (g *Group) addCredit(c *api.Call, tenant string) error {
 	})
 }
 
-// warnIfEnded warns that a repeated grant has been closed by an entry, unless that is nil.
+// warnIfEnded warns that a repeated call names a credit that was refunded, has expired or is used up. e is the ledger
+// entry that says so, or nil if the credit is still open.
 func warnIfEnded(c *api.Call, e *account.Entry) {
 	if e == nil {
 		return
@@ -267,7 +270,7 @@ func (u *Usage) usedWith(corrections []store.Correction) int64 {
 	return used
 }
 
-// steps returns an amount of the limit's unit as the limit counts it.
+// steps converts an amount in the limit's unit into the fixed-point integer that the limiter counts.
 func (u *Usage) steps(amount float64) int64 {
 	return int64(math.Round(amount * math.Pow10(int(u.Decimals))))
 }

@@ -57,8 +57,8 @@ func (g *Group) getLedger(c *api.Call, tenant string) error {
 	return c.Result(g.Ledger(c, tenant, func(*account.Entry) bool { return true }))
 }
 
-// WithBalances returns limits with one item for the credits that pay for the same requests. It leaves out those that
-// are used up, unless all are.
+// WithBalances returns limits, with the credits for the same limit and routes summed up into one item. Credits that are
+// used up are left out of the sum, unless all are used up.
 func WithBalances(limits []Usage) (list []Usage) {
 	for _, u := range limits {
 		at := slices.IndexFunc(list, func(had Usage) bool {

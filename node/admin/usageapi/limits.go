@@ -58,20 +58,20 @@ type Usage struct {
 	Used      int64         `json:"used"` // in the window
 	Remaining int64         `json:"remaining"`
 	Window    conf.Duration `json:"window"`
-	Per       string        `json:"per,omitempty"`    // day, week or month, whose length Window is; otherwise absent
-	Reset     time.Time     `json:"reset,omitzero"`   // when some becomes free; absent: none is used, or it is not known
-	Nodes     []NodeUsage   `json:"nodes"`            // of the cluster, each once for each of its incarnations
+	Per       string        `json:"per,omitempty"`    // day, week or month for a calendar window; otherwise absent
+	Reset     time.Time     `json:"reset,omitzero"`   // when usage next leaves the window; absent: none, or unknown
+	Nodes     []NodeUsage   `json:"nodes"`            // one item per run of each node: see NodeUsage
 	Silent    []string      `json:"silent,omitempty"` // nodes that did not report their latest use
 
 	Unit     string `json:"unit,omitempty"`     // what the limit counts; absent: requests
-	Decimals uint8  `json:"decimals,omitempty"` // the numbers are in so many decimal places of Unit
+	Decimals uint8  `json:"decimals,omitempty"` // amounts are fixed-point: 150 with 2 means 1.50
 
 	Routes     []string `json:"routes,omitempty"`      // of a tier's limit; absent: all
 	BillingDay int      `json:"billing_day,omitempty"` // on which its month begins
 	Corrected  int64    `json:"corrected,omitempty"`   // the part of Used that operators have added; a refund is negative
 
-	Reserve string    `json:"reserve,omitempty"` // credits or overage; absent: it is a limit
-	Of      string    `json:"of,omitempty"`      // the limit that the reserve continues
+	Reserve string    `json:"reserve,omitempty"` // credits or overage; absent for an ordinary limit
+	Of      string    `json:"of,omitempty"`      // the limit that these credits or this overage extend
 	Credit  string    `json:"credit,omitempty"`  // its id
 	Expires time.Time `json:"expires,omitzero"`  // of the credit
 
@@ -80,16 +80,16 @@ type Usage struct {
 	CountsUntil time.Time   `json:"-"` // when a use of this moment leaves the window
 
 	Concurrent int64 `json:"concurrent,omitempty"` // most requests in flight at each node; absent: any number
-	InFlight   int64 `json:"under_way,omitempty"`  // of these, at the responding node
+	InFlight   int64 `json:"under_way,omitempty"`  // requests now in flight at the responding node
 }
 
 // Scopes of a usage.
 const (
-	ScopeCluster = "cluster" // read from the allocation table of the limit
+	ScopeCluster = "cluster" // read from the cluster-wide counters of the limit (its allocation table)
 	ScopeNode    = "node"    // what the responding node knows, because it is alone or cannot reach the allocation table
 )
 
-// NodeUsage is the part of one incarnation of a node.
+// NodeUsage is the usage of one incarnation of a node. A node begins a new one when it starts, and after a partition.
 type NodeUsage struct {
 	Node string `json:"node"`
 	Used int64  `json:"used"` // since the incarnation began

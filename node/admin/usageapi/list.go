@@ -30,8 +30,8 @@ type TenantUsage struct {
 	RaisedUntil time.Time `json:"raised_until,omitzero"`
 }
 
-// TenantUsages are all tenants at one moment. They are immutable, except for the orders, which are computed
-// when they are first needed.
+// TenantUsages is a snapshot of the usage of all tenants. It is immutable, except for the sort orders, which are
+// computed and cached when they are first needed.
 type TenantUsages struct {
 	At             time.Time
 	Tenants        []TenantUsage // by their ids
@@ -98,7 +98,7 @@ func (u *TenantUsages) order(p *api.Page) []int32 {
 // usageFilter selects tenants.
 type usageFilter struct {
 	q, tier, tenant               string
-	above                         float64 // below 0: all
+	above                         float64 // only tenants with a higher UsedRatio; negative: all
 	configured, suspended, raised string  // booleans; "": all
 }
 
