@@ -20,7 +20,7 @@
 //     bearer token or has a session of the admin UI. The bootstrap token is compared in constant
 //     time. Health, metrics and the document of the API need no token and contain no secrets.
 //  2. Every error is application/problem+json (RFC 9457). An error about a body has a pointer
-//     to the wrong member.
+//     to the wrong member. Only a rejected reload returns its result, with the problems of the file, as plain JSON.
 //  3. An address may send ten wrong tokens, and one more every six seconds. After that, no token
 //     from that address is checked.
 //  4. Every call by an operator that may have changed something is in the audit log, including
