@@ -30,7 +30,7 @@ var (
 		undone: func(from, to []byte) bool {
 			return from != nil && to != nil && !bytes.Equal(decoded[Key](from).Hash, decoded[Key](to).Hash)
 		},
-		restore: func(known, stored []byte) []byte { return withMembers(stored, known, "hash", "rotated") },
+		restore: func(known, stored []byte) []byte { return withMembers(stored, known, "hash", "rotated", "rotated_by") },
 	}
 	suspension = &restriction{
 		name: "suspension",

@@ -33,8 +33,8 @@ func TestEachFieldIsPartOfARestrictionOrNotOnPurpose(t *testing.T) {
 		kept, followTheDatabase string
 	}{
 		{
-			reflect.TypeFor[Key](), "Hash Rotated",
-			"ID Name Tenant Permissions Routes Addresses Limit Raise Expires Notes CreatedAt CreatedBy Maker RotatedBy",
+			reflect.TypeFor[Key](), "Hash Rotated RotatedBy",
+			"ID Name Tenant Permissions Routes Addresses Limit Raise Expires Notes CreatedAt CreatedBy Maker",
 		},
 		{
 			reflect.TypeFor[Tenant](), "Suspended",
