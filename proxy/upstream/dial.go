@@ -9,7 +9,11 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
+
+	"sluice/internal/backoff"
+	"sluice/internal/wait"
 )
 
 // tlsConfigs are the configurations for the handshakes with one upstream.
@@ -96,9 +100,26 @@ func (e *Endpoint) open(ctx context.Context, t Timeouts) (net.Conn, error) {
 	ctx, cancel := within(ctx, t.Reach)
 	defer cancel()
 	if e.isUnix {
-		return e.reg.opts.Dial(ctx, "unix", e.addr)
+		return e.openUnix(ctx)
 	}
 	return e.reg.opts.Dial(ctx, "tcp", e.addr)
+}
+
+// queuePoll has the pauses between attempts to enter the full listen queue of a Unix socket.
+var queuePoll = backoff.Exponential{Min: 2 * time.Millisecond, Max: 100 * time.Millisecond}
+
+// openUnix waits for a place in the listen queue, as TCP does by repeating its SYN. Linux reports a full queue of a Unix
+// socket with EAGAIN, and has no way to wait for it without blocking a thread (connect(2)).
+func (e *Endpoint) openUnix(ctx context.Context) (net.Conn, error) {
+	for attempt := 1; ; attempt++ {
+		sock, err := e.reg.opts.Dial(ctx, "unix", e.addr)
+		if !errors.Is(err, syscall.EAGAIN) {
+			return sock, err
+		}
+		if wait.Sleep(ctx, backoff.Jitter(queuePoll.After(attempt))) != nil {
+			return nil, fmt.Errorf("the listen queue is full: %w", err)
+		}
+	}
 }
 
 // within bounds a context by a time, unless that is 0.

@@ -1,12 +1,15 @@
 package upstream
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 
 	"sluice/conf"
@@ -39,4 +42,34 @@ func TestAServiceMayListenOnAUnixSocket(t *testing.T) {
 	if _, err := NewRegistry(Options{}).Service("pods", discovered); err == nil || !strings.Contains(err.Error(), "only the configuration file") {
 		t.Errorf("a socket that Kubernetes names: %v", err)
 	}
+}
+
+func TestARequestWaitsForAPlaceInTheListenQueue(t *testing.T) {
+	dir := must.Get(os.MkdirTemp("", "unix"))
+	defer os.RemoveAll(dir)
+	socket := filepath.Join(dir, "app.sock")
+	listener := must.Get(net.ListenUnix("unix", &net.UnixAddr{Name: socket}))
+	must.Do(must.Get(listener.SyscallConn()).Control(func(fd uintptr) { must.Do(syscall.Listen(int(fd), 1)) }))
+	server := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+	defer server.Close()
+
+	// The service accepts nothing until the kernel has turned a connection away.
+	serve := sync.OnceFunc(func() { go server.Serve(listener) })
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err != nil {
+			serve()
+		}
+		return c, err
+	}
+	s := use(t, running(t, Options{Dial: dial}), conf.Service{}, "unix://"+socket)
+	var requests sync.WaitGroup
+	for range 20 {
+		requests.Go(func() {
+			if _, err := exchange(s.Pick(0, nil), get("/"), new(Response)); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	requests.Wait()
 }
