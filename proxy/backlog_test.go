@@ -7,7 +7,9 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -104,6 +106,22 @@ func TestAttacksOfOneBatchWaitForTheEngine(t *testing.T) {
 	g.awaitVerdicts()
 	if found := strings.Count(g.events.text(), "942100"); found != attacks {
 		t.Errorf("%d of %d attacks are in the security log", found, attacks)
+	}
+}
+
+func TestGuessesDoNotWaitInTheBacklog(t *testing.T) {
+	var guesses atomic.Int64
+	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		guesses.Add(1)
+		w.WriteHeader(http.StatusUnauthorized)
+	}), "waf: {detector: {mode: enforce, brute_force: {count: 5}}}\n"+openRoute, "trusted_proxies: [127.0.0.1]")
+	g.backlog.setTimer(time.NewTimer(time.Hour)) // it takes requests, and nobody reports them
+	for range 20 {
+		g.do("POST", "/otp", nil, "X-Forwarded-For: 203.0.113.1")
+		testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
+	}
+	if guesses.Load() != 5 {
+		t.Errorf("%d guesses have reached the service, want 5", guesses.Load())
 	}
 }
 

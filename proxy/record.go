@@ -85,15 +85,18 @@ func (g *Gateway) finish(req *request) {
 	if rec.Origin != response.FromEndpoint { // a proxy sends health checks for no client
 		req.listener.mismatches.Observe(&req.head, rec.ProxyMismatch, req.handler.address, g.deps.Log)
 	}
-	if g.deps.Detector != nil {
+	mayBan := false
+	if d := g.deps.Detector; d != nil {
 		req.observation = req.bans.Observation(&req.listener.proxies)
+		ban.AddVerdict(&req.observation, rec)
+		mayBan = req.observation.Signals != 0 && d.Enforces()
 	}
 	req.endCapture()
 	if who.Tenant != "" && g.deps.LastSeen != nil {
 		g.deps.LastSeen.Note(who.Tenant, who.Identity.Tier, req.head.Start, rec.Status == http.StatusTooManyRequests)
 	}
 	req.release()
-	if !g.backlog.add(req) {
+	if mayBan || !g.backlog.add(req) { // a client could make many more attempts while its fault waits there
 		req.conclude()
 	}
 }

@@ -119,6 +119,9 @@ func New(o Options) *Detector {
 // Use sets the settings. Counts are kept.
 func (d *Detector) Use(s *Settings) { d.settings.Store(s) }
 
+// Enforces reports whether the detector bans.
+func (d *Detector) Enforces() bool { return d.settings.Load().enforce }
+
 // Observe counts a request that has ended. It may ban the sender.
 func (d *Detector) Observe(o *Observation) {
 	s := d.settings.Load()
