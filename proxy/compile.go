@@ -21,6 +21,7 @@ import (
 	"sluice/proxy/response"
 	"sluice/proxy/rewrite"
 	"sluice/proxy/router"
+	"sluice/proxy/sentfile"
 	"sluice/proxy/split"
 	"sluice/proxy/transform"
 	"sluice/proxy/validate"
@@ -84,6 +85,7 @@ func (g *Gateway) newCompiler(doc *conf.Document) *compiler {
 	out := &snapshot{
 		doc: doc, callers: caller.NewRules(&doc.Auth, g.deps.Domains, g.deps.Metrics),
 		cors: cors.Compile(doc.CORS), headers: response.CompileHeaders(doc.Headers),
+		files: map[string]*sentfile.File[[]byte]{},
 	}
 	c := &compiler{
 		g: g, doc: doc, out: out, limited: quota.CountLimited(doc.Routes),

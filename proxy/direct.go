@@ -54,13 +54,24 @@ func (c *compiler) maintenance(path string, m *conf.Maintenance) directResponse 
 	return func(*request) *reject.Rejection { return rej }
 }
 
+// sentFile opens the file of a fixed response. One that is unchanged is shared with the configuration in force, or a
+// reload would need the memory for all files twice.
+func (c *compiler) sentFile(path string) (file *sentfile.File[[]byte], err error) {
+	file = c.g.live().files[path]
+	if !file.IsCurrent() {
+		file, err = sentfile.Open(path, func(text []byte) ([]byte, error) { return text, nil }, c.g.deps.Log)
+	}
+	c.out.files[path] = file
+	return file, err
+}
+
 // fixedResponse compiles a response from the configuration.
 func (c *compiler) fixedResponse(path string, a *conf.Respond) directResponse {
 	body := func() []byte { return nil }
 	media := a.Type
 	switch {
 	case a.File != "":
-		file, err := sentfile.Open(a.File, func(text []byte) ([]byte, error) { return text, nil }, c.g.deps.Log)
+		file, err := c.sentFile(a.File)
 		c.fault(path+".file", err)
 		body = file.Content
 		if media == "" {

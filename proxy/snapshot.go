@@ -18,6 +18,7 @@ import (
 	"sluice/proxy/response"
 	"sluice/proxy/rewrite"
 	"sluice/proxy/router"
+	"sluice/proxy/sentfile"
 	"sluice/proxy/split"
 	"sluice/proxy/validate"
 	"sluice/proxy/weblogin"
@@ -49,6 +50,7 @@ type snapshot struct {
 	cors       *cors.Policy // for routes that have no policy of their own; nil: none
 	headers    response.Headers
 	errorPages reject.Pages
+	files      map[string]*sentfile.File[[]byte] // of fixed responses, by path
 }
 
 // allRoutes yields the routes that have not been removed.
