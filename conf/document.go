@@ -140,8 +140,8 @@ type Node struct {
 	UpgradeTimeout Duration `yaml:"upgrade_timeout" default:"30s"`
 
 	// Total memory for requests: bodies that are inspected, validated, metered or transformed, copies for retries and
-	// mirrors, compressors, and HTTP/2 windows. When it runs low, sluice first skips optional copies, and then rejects
-	// requests with 503. Absent: a third of GOMEMLIMIT, from 48MiB to 1GiB.
+	// mirrors, compressors, and HTTP/2 windows. sluice uses less if the memory limit leaves less. When it runs low, sluice
+	// first skips optional copies, then ends the slowest uploads, and then rejects requests with 503. Absent: 1GiB.
 	RequestMemory Size `yaml:"request_memory" min:"8MiB"`
 }
 

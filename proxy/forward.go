@@ -95,7 +95,7 @@ func (req *request) withhold(err error) *reject.Rejection {
 		return err.Rejection()
 	}
 	if err == memory.ErrShort {
-		return shortMemory
+		return responseWithoutMemory
 	}
 	if err == req.head.HTTP.Context().Err() { // while the response waited for the firewall
 		return reject.Because(reject.ClientGone, err)

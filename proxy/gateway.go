@@ -125,7 +125,7 @@ func (g *Gateway) Apply(r *Revision) {
 	for _, s := range r.snapshot.services.All() {
 		groups = append(groups, s.Service.Service)
 	}
-	g.memory.SetSize(requestMemory(r.snapshot.doc))
+	g.memory.SetMaxSize(RequestMemory(r.snapshot.doc))
 	g.deps.Keys.Use(r.snapshot.callers.KeySets()...)
 	g.policyMu.Lock()
 	if live := g.current.Load(); r.snapshot.differsOnlyInObjects(live) {

@@ -2,19 +2,27 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"sluice/internal/issuer"
+	"sluice/internal/memory"
+	"sluice/internal/task"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/proxy/caller"
 	"sluice/proxy/wire/coding"
 )
 
 // occupyMemory lets another caller hold n bytes of the budget, until release is called.
 func (f *fixture) occupyMemory(n int64) (release func()) {
-	r := f.memory.Account(1).Reservation()
+	r := f.memory.Account(1, memory.Tenant).Reservation()
 	r.Set(n)
 	return r.Release
 }
@@ -98,6 +106,116 @@ func TestOverloadPassForwardsABodyWithoutMemoryAndInspectsItsHead(t *testing.T) 
 	}
 }
 
+// stall sends the beginning of a body with a declared length, and no more. The channel is closed when it has a response.
+func (f *fixture) stall(client *http.Client, media, begin string, length int64) <-chan struct{} {
+	rest, open := io.Pipe()
+	f.t.Cleanup(func() { open.Close() })
+	r, _ := http.NewRequest("POST", f.server.URL+"/block", io.MultiReader(strings.NewReader(begin), rest))
+	r.Header.Set("Content-Type", media)
+	r.ContentLength = length
+	responded := make(chan struct{})
+	go func() {
+		defer close(responded)
+		if resp, err := client.Do(r); err == nil {
+			open.Close() // or closing the response waits for the request's body
+			resp.Body.Close()
+		}
+	}()
+	return responded
+}
+
+func TestAnAnnouncedLengthReservesNothing(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(discardBody), bodyReaders)
+	for _, client := range g.servers() {
+		for range 10 {
+			g.stall(client, "application/json", `{"note":"`, 1_000_000)
+		}
+	}
+	g.awaitMemory(int64(len(g.servers())) * 10 * 4 << 10)
+}
+
+func TestAStalledUploadMakesRoomForATenant(t *testing.T) {
+	long.Test(t)
+	begin := jsonOfSize(1_000_000)[:900_000]
+	for _, c := range []struct {
+		media, begin string
+		held         int64 // bytes, when it has arrived
+		want         float64
+	}{
+		{"application/json", begin, 1_000_000, http.StatusServiceUnavailable},
+		// The service has the head of a call, so its client is not told to try again.
+		{"application/connect+json", "\x00\x00\x0f\x00\x00" + begin, 2 * (5 + 900_000), http.StatusRequestTimeout},
+	} {
+		g := newFixture(t, http.HandlerFunc(discardBody), bodyReaders+"  - {path: /own, service: app, waf: {mode: block}}\n")
+		watch := task.Start(g.memory.Watch)
+		defer watch.Stop(context.Background())
+		acme := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
+		for _, client := range g.servers() {
+			others := g.memory.Account(1, memory.Tenant).Reservation()
+			others.Set(4 << 20) // so the upload gets no optional buffers
+			responded := g.stall(client, c.media, c.begin, 1_000_000)
+			testkit.Await(t, "the upload has arrived", func() bool { return g.memory.Stats().UsedBytes >= others.Bytes()+c.held })
+			others.Set(7 << 20)
+			testkit.Await(t, "the tenant is served", func() bool { // a slow machine may need more than one wait
+				return g.do("POST", "/own", strings.NewReader(jsonOfSize(300_000)), acme, "Content-Type: application/json").StatusCode == 200
+			})
+			<-responded
+			others.Release()
+			g.awaitMemory(0)
+		}
+		var statuses []any // as in the log, because Connect sends every error with 200
+		for _, line := range g.lines() {
+			if line["path"] == "/block" {
+				statuses = append(statuses, line["status"])
+			}
+		}
+		if !slices.Equal(statuses, []any{c.want, c.want}) {
+			t.Errorf("%s: the stalled uploads get %v, want %v", c.media, statuses, c.want)
+		}
+	}
+}
+
+func TestNoClientIsToldToRetryWhatTheServiceHasDone(t *testing.T) {
+	long.Test(t) // a response waits for a second
+	var orders atomic.Int64
+	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		orders.Add(1)
+		w.Header().Set("Content-Type", "application/json")
+		content := []byte(`{"secret":1,` + jsonOfSize(900_000)[1:])
+		if r.URL.RawQuery == "gzip" {
+			w.Header().Set("Content-Encoding", "gzip")
+			content = coding.CompressGzip(content)
+		}
+		_, _ = w.Write(content)
+	}), bodyReaders+"  - {path: /orders, service: app, response: {body: {remove: [secret]}}}\n")
+	acme := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
+	own := g.memory.Account((&caller.Caller{Tenant: "acme"}).Hash(), memory.Tenant).Reservation()
+	for _, c := range []struct {
+		what        string
+		others, own int64 // MiB of a budget of 8
+		status      int
+		orders      int64
+		retryAfter  string
+	}{
+		{"a full budget", 8, 0, http.StatusOK, 1, "none"},
+		{"an overdrawn budget", 10, 0, http.StatusBadGateway, 1, "none"},
+		{"a caller that holds most", 0, 6, http.StatusServiceUnavailable, 0, "1"},
+	} {
+		release := g.occupyMemory(c.others << 20)
+		own.Set(c.own << 20)
+		for _, query := range []string{"", "gzip"} {
+			orders.Store(0)
+			a := g.do("POST", "/orders?"+query, nil, acme)
+			retryAfter := cmp.Or(a.Header.Get("Retry-After"), "none")
+			if a.StatusCode != c.status || orders.Load() != c.orders || retryAfter != c.retryAfter || strings.Contains(a.body, "secret") {
+				t.Errorf("%+v %s: %d with Retry-After %s, after %d orders", c, query, a.StatusCode, retryAfter, orders.Load())
+			}
+			g.awaitMemory((c.others + c.own) << 20)
+		}
+		release()
+	}
+}
+
 // A model may think for minutes before the head of its response, and stream for minutes after it.
 func TestABodyIsReleasedWhenItsLastReaderIsDone(t *testing.T) {
 	arrived, proceed := make(chan struct{}), make(chan struct{})
@@ -136,6 +254,11 @@ func TestABodyIsReleasedWhenItsLastReaderIsDone(t *testing.T) {
 	}
 }
 
+// crowded returns the load of a node with many clients, whose live memory has a percentage of the limit.
+func crowded(percent int64) memory.Load {
+	return memory.Load{LimitBytes: 400 << 20, RestBytes: percent * 4 << 20, Goroutines: 5000, Confirmed: true}
+}
+
 func TestLoadIsShedForTheCallerWhoPilesUpWork(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/stream" {
@@ -153,7 +276,7 @@ func TestLoadIsShedForTheCallerWhoPilesUpWork(t *testing.T) {
 		t.Cleanup(func() { resp.Body.Close() })
 		return resp
 	}
-	g.memory.Observe(90, 100)
+	g.memory.Observe(crowded(90))
 	resp := openStream()
 	for opened := 1; resp.StatusCode == http.StatusOK && opened < 100; opened++ {
 		resp = openStream()
@@ -166,10 +289,17 @@ func TestLoadIsShedForTheCallerWhoPilesUpWork(t *testing.T) {
 			t.Fatalf("a quiet caller: %d %s", a.StatusCode, a.body)
 		}
 	}
+	for what, fields := range map[string][]string{
+		"a tunnel": {"Connection: Upgrade", "Upgrade: websocket"}, "a stream": {"Accept: text/event-stream"},
+	} {
+		if a := g.get("/x", append(fields, "X-Forwarded-For: 192.0.2.7")...); a.StatusCode != http.StatusServiceUnavailable {
+			t.Errorf("%s of the quiet caller: %d", what, a.StatusCode)
+		}
+	}
 	if a := g.get("/healthz"); a.StatusCode != http.StatusOK {
 		t.Errorf("the health check: %d", a.StatusCode)
 	}
-	g.memory.Observe(50, 100)
+	g.memory.Observe(crowded(50))
 	if resp := openStream(); resp.StatusCode != http.StatusOK {
 		t.Errorf("afterwards: %d", resp.StatusCode)
 	}

@@ -49,7 +49,7 @@ func (req *request) explainUnreadBody(err error) *reject.Rejection {
 	switch {
 	case req.inspection != nil && req.inspection.Rejection() != nil:
 		return req.inspection.Rejection().Response()
-	case errors.Is(err, memory.ErrShort):
+	case errors.Is(err, memory.ErrShort) && req.record.Attempts == 0: // only then may the client try again
 		return shortMemory
 	case errors.Is(err, body.ErrMaxBody) || req.body.ExceededMax():
 		return reject.BodyOver(req.route.maxBody)

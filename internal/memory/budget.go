@@ -8,9 +8,10 @@ import (
 // Use is what memory is reserved for.
 type Use uint8
 
-// The uses. A request can do without all but Required.
+// The uses. A request can do without all but Required and Response.
 const (
-	Required    Use = iota // a body that must be inspected, validated, metered or transformed
+	Required    Use = iota // a request's body that must be inspected, validated, metered or transformed
+	Response               // the same for a response. The service has acted, so it may overdraw the budget.
 	Retry                  // the copy of a body for another try
 	Mirror                 // the copy of a request for a mirror
 	Detect                 // a body that the firewall inspects in detect mode
@@ -21,52 +22,72 @@ const (
 	numUses
 )
 
+// useNames are the labels of the uses in metrics.
+var useNames = [numUses]string{
+	"required", "required", "retry", "mirror", "detect", "capture", "length", "compression", "transfer",
+}
+
+func (u Use) isOptional() bool { return u > Response }
+
+// Percentages of the memory limit that the live memory of the process may reach.
+const (
+	budgetPercent = 80  // by large bodies and optional uses; the garbage collector needs the rest
+	shedPercent   = 85  // before the node sheds load
+	fullPercent   = 105 // by anything. The limit is soft, and a container has a quarter more.
+)
+
+// leastPercent of the memory limit is always there for requests, whatever else fills the memory. Less than that is no
+// danger: rejecting requests would free too little.
+const leastPercent = 5
+
 // smallBytes is the size up to which a reservation has the higher ceiling of its use.
 const smallBytes = 64 << 10
 
-// uses has the name of each use in metrics, and its ceilings in eighths of the budget.
-var uses = [numUses]struct {
-	name         string
-	large, small int64
-}{
-	Required:    {"required", 7, 8},
-	Retry:       {"retry", 4, 7},
-	Mirror:      {"mirror", 4, 7},
-	Detect:      {"detect", 4, 7},
-	Capture:     {"capture", 4, 7},
-	Length:      {"length", 4, 7},
-	Compression: {"compression", 4, 4},
-	Transfer:    {"transfer", 2, 2},
-}
-
 // Budget bounds the bytes that a node holds for requests. It is safe for concurrent use. The zero value has the size 0.
 type Budget struct {
-	// admitted counts the requests that have begun since load shedding did, and are in flight; nil: no load is shed.
-	admitted atomic.Pointer[pool]
-	size     atomic.Int64
-	_        [64]byte // every request reads the fields above, so they do not share a cache line with counters
+	shedding atomic.Pointer[admitted] // nil: no load is shed
+	most     atomic.Int64             // the configured bound of the size
+	limit    atomic.Int64             // the memory limit of the process; 0: it has not been observed
+	rest     atomic.Int64             // the live memory of the process without the reservations
+	_        [64]byte                 // every request reads the fields above, so they share no cache line with counters
 
-	bytes   pool
-	waiting atomic.Int64
-	denied  [numUses]atomic.Uint64
-	shed    atomic.Uint64
-	live    atomic.Int64 // bytes, as Watch has last seen them
+	goroutines atomic.Int64
+	bytes      pool
+	waiting    waiting
+	denied     [numUses]atomic.Uint64
+	shed       atomic.Uint64
 }
-
-// Bounds of the default size. The smallest has room for the largest body that the firewall can inspect.
-const (
-	minDefaultBytes = 48 << 20
-	maxDefaultBytes = 1 << 30
-)
 
 // Limit returns how many bytes Go's runtime may use: GOMEMLIMIT, or the value that the process has set in its place.
 func Limit() int64 { return debug.SetMemoryLimit(-1) }
 
-// DefaultSize returns the size of a budget for a process with this limit.
-func DefaultSize(limit int64) int64 { return min(max(limit/3, minDefaultBytes), maxDefaultBytes) }
+// SetMaxSize bounds the size of the budget. Reservations beyond a smaller size stay.
+func (b *Budget) SetMaxSize(bytes int64) { b.most.Store(bytes) }
 
-// SetSize sets the size in bytes. Reservations beyond a smaller one stay.
-func (b *Budget) SetSize(bytes int64) { b.size.Store(bytes) }
+// size returns the size of the budget at this moment.
+func (b *Budget) size() int64 { return b.room(b.most.Load(), budgetPercent) }
+
+// room returns how many bytes may be reserved until live memory reaches a percentage of the limit, and at most most.
+func (b *Budget) room(most, percent int64) int64 {
+	limit := b.limit.Load()
+	if limit == 0 {
+		return most
+	}
+	left := percentOf(limit, percent) - b.rest.Load()
+	return min(most, max(left, percentOf(limit, leastPercent)))
+}
+
+// percentOf does not overflow for a process without a limit, which the runtime reports as the largest number.
+func percentOf(limit, percent int64) int64 { return min(limit, 1<<50) * percent / 100 }
+
+// Largest returns the size of the largest body that an otherwise empty process with this memory limit can hold for any
+// caller, if its budget has at most the size most.
+func Largest(most, limit int64) int64 {
+	var b Budget
+	b.most.Store(most)
+	b.limit.Store(limit)
+	return b.Account(0, Anonymous).ceiling(Required, most)
+}
 
 // Stats is the state of a budget.
 type Stats struct {
@@ -81,36 +102,81 @@ type Stats struct {
 // Stats returns the state of this moment.
 func (b *Budget) Stats() Stats {
 	s := Stats{
-		SizeBytes: b.size.Load(), UsedBytes: b.bytes.used.Load(), Denied: make(map[string]uint64, numUses),
-		LiveBytes: b.live.Load(), Shedding: b.admitted.Load() != nil, Shed: b.shed.Load(),
+		SizeBytes: b.size(), UsedBytes: b.bytes.used.Load(), Denied: make(map[string]uint64, numUses),
+		LiveBytes: b.live(), Shedding: b.shedding.Load() != nil, Shed: b.shed.Load(),
 	}
 	for use := range numUses {
-		s.Denied[uses[use].name] = b.denied[use].Load()
+		s.Denied[useNames[use]] += b.denied[use].Load()
 	}
 	return s
 }
 
-// ceiling returns up to how many bytes the budget may be filled for a reservation of n.
-func (b *Budget) ceiling(use Use, n int64) int64 {
-	eighths := uses[use].large
-	if n <= smallBytes {
-		eighths = uses[use].small
-	}
-	isDispensable := eighths <= 4
-	if isDispensable && b.admitted.Load() != nil {
-		return 0
-	}
-	return b.size.Load() / 8 * eighths
-}
+// CountDenied counts work that was rejected for lack of room, although it has not asked for any yet.
+func (b *Budget) CountDenied(use Use) { b.denied[use].Add(1) }
 
-// Account is an owner's access to a budget. The zero value has no bound.
+// live estimates the live memory of the process.
+func (b *Budget) live() int64 { return b.rest.Load() + b.bytes.used.Load() }
+
+// Class says whether a caller is known.
+type Class uint8
+
+// Anybody can have many addresses, so against tenants all anonymous callers count as one.
+const (
+	Tenant Class = iota
+	Anonymous
+)
+
+// Account is a caller's access to a budget. The zero value has no bound.
 type Account struct {
 	budget *Budget
 	owner  uint64
+	class  Class
 }
 
 // Account returns the account of an owner, which is the hash of a tenant or an address. b may be nil.
-func (b *Budget) Account(owner uint64) Account { return Account{b, owner} }
+func (b *Budget) Account(owner uint64, class Class) Account { return Account{b, owner, class} }
 
 // Reservation returns an empty reservation.
 func (a Account) Reservation() Reservation { return Reservation{account: a} }
+
+// ceiling returns up to how many bytes the budget may be filled for a reservation of n.
+func (a Account) ceiling(use Use, n int64) int64 {
+	b := a.budget
+	most, isSmall := b.most.Load(), n <= smallBytes
+	switch {
+	case use == Response:
+		return b.room(most+most/4, fullPercent)
+	case use == Required && isSmall:
+		return b.room(most, fullPercent)
+	case use == Required && a.class == Tenant:
+		return b.size()
+	case use == Transfer:
+		return b.size() / 4
+	case use == Required || isSmall:
+		return b.size() / 8 * 7
+	}
+	return b.size() / 2
+}
+
+// lacks returns how many bytes must be released before a reservation of n fits, or 0 or less if it fits. used and own
+// are what all callers and its own one would hold with it.
+func (a Account) lacks(use Use, n, used, own int64) int64 {
+	keptFree := own / 8
+	switch {
+	case use.isOptional():
+		keptFree = own
+	case used <= n: // the only request may have all
+		keptFree = 0
+	}
+	return used + keptFree - a.ceiling(use, n)
+}
+
+// Exceeds reports whether the caller holds more than is still free for a use. Whoever can shrink then should, and
+// work that would need more should not begin.
+func (a Account) Exceeds(use Use) bool {
+	if a.budget == nil {
+		return false
+	}
+	used, own := a.budget.bytes.load(a.owner)
+	return own > 0 && own > a.ceiling(use, own)-used
+}

@@ -1,8 +1,10 @@
 package memory
 
 import (
+	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,12 +15,15 @@ const mebibyte = 1 << 20
 
 func newBudget(size int64) *Budget {
 	b := new(Budget)
-	b.SetSize(size)
+	b.SetMaxSize(size)
 	return b
 }
 
 // tenant returns the account of the i-th owner, whose slots are its own.
-func tenant(b *Budget, i uint64) Account { return b.Account(i<<32 | i) }
+func tenant(b *Budget, i uint64) Account { return b.Account(i<<32|i, Tenant) }
+
+// address is tenant for an anonymous caller.
+func address(b *Budget, i uint64) Account { return b.Account(i<<32|i, Anonymous) }
 
 // fill takes reservations of one size until one is denied.
 func fill(a Account, size int64, use Use) (held []*Reservation) {
@@ -31,36 +36,95 @@ func fill(a Account, size int64, use Use) (held []*Reservation) {
 	}
 }
 
-func TestAnOwnerGetsHalfOfWhatTheOthersLeave(t *testing.T) {
-	b := newBudget(128 * mebibyte) // large bodies may fill 112
-	for i, want := range []int{56, 28, 14, 7, 3, 2, 1, 1, 0} {
-		if got := len(fill(tenant(b, uint64(i)), mebibyte, Required)); got != want {
-			t.Errorf("owner %d got %d MiB, want %d", i, got, want)
+func TestAnOwnerLeavesRoomForOthers(t *testing.T) {
+	for _, c := range []struct {
+		use  Use
+		want []int // MiB for one owner after the other
+	}{
+		{Required, []int{113, 13, 1, 0}}, // each leaves an eighth of what it holds
+		{Retry, []int{32, 16, 8, 4, 2, 1, 0}},
+	} {
+		b := newBudget(128 * mebibyte)
+		for i, want := range c.want {
+			if got := len(fill(tenant(b, uint64(i)), mebibyte, c.use)); got != want {
+				t.Errorf("%s: owner %d got %d MiB, want %d", useNames[c.use], i, got, want)
+			}
 		}
 	}
 }
 
-func TestOptionalUsesAreDeniedFirstAndSmallRequestsLast(t *testing.T) {
+func TestOptionalUsesAreDeniedFirstAndResponsesLast(t *testing.T) {
 	b := newBudget(64 * mebibyte)
 	others := tenant(b, 1).Reservation()
 	for _, c := range []struct {
 		size       int64
 		use        Use
+		class      Class
 		deniedFrom int64 // MiB in use
 	}{
-		{64 << 10, Transfer, 16}, {256 << 10, Retry, 32}, {256 << 10, Mirror, 32}, {256 << 10, Detect, 32},
-		{256 << 10, Required, 56}, {4 << 10, Detect, 56}, {4 << 10, Required, 64},
+		{64 << 10, Transfer, Tenant, 16}, {256 << 10, Retry, Tenant, 32}, {256 << 10, Mirror, Tenant, 32},
+		{256 << 10, Detect, Tenant, 32}, {4 << 10, Detect, Tenant, 56},
+		{256 << 10, Required, Anonymous, 56}, {256 << 10, Required, Tenant, 64}, {4 << 10, Required, Anonymous, 64},
+		{256 << 10, Response, Anonymous, 80},
 	} {
-		r := tenant(b, 2).Reservation()
+		r := b.Account(2<<32|2, c.class).Reservation()
 		others.Set((c.deniedFrom - 1) * mebibyte)
 		if !r.Resize(c.size, c.use) {
 			t.Errorf("%+v: denied with 1 MiB less", c)
 		}
 		r.Release()
 		others.Set(c.deniedFrom * mebibyte)
-		before := b.Stats().Denied[uses[c.use].name]
-		if r.Resize(c.size, c.use) || b.Stats().Denied[uses[c.use].name] != before+1 {
+		before := b.Stats().Denied[useNames[c.use]]
+		if r.Resize(c.size, c.use) || b.Stats().Denied[useNames[c.use]] != before+1 {
 			t.Errorf("%+v: granted or not counted: %+v", c, b.Stats())
+		}
+	}
+}
+
+func TestTheBudgetIsWhatTheRestOfTheProcessLeaves(t *testing.T) {
+	b := newBudget(500 * mebibyte)
+	for _, c := range []struct{ limit, rest, want int64 }{
+		{400, 20, 300}, {400, 200, 120}, {400, 340, 20}, {400, 900, 20}, {4000, 20, 500},
+	} {
+		b.Observe(Load{LimitBytes: c.limit * mebibyte, RestBytes: c.rest * mebibyte})
+		if got := b.Stats().SizeBytes; got != c.want*mebibyte {
+			t.Errorf("%+v: the size is %d MiB", c, got/mebibyte)
+		}
+	}
+}
+
+func TestAnIdleNodeHoldsTheLargestBody(t *testing.T) {
+	b := newBudget(16 * mebibyte)
+	largest := Largest(16*mebibyte, math.MaxInt64)
+	if r := address(b, 1).Reservation(); largest != 14*mebibyte || r.Resize(largest+1, Required) || !r.Resize(largest, Required) {
+		t.Errorf("the largest body has %d bytes, and %d were granted", largest, r.Bytes())
+	}
+}
+
+// Whatever the order in which bodies grow, one of them can always be completed.
+func TestGrowingBodiesNeverWaitInACircle(t *testing.T) {
+	for seed := range uint64(200) {
+		random := rand.New(rand.NewPCG(seed, 3))
+		b := newBudget(8 * mebibyte)
+		type upload struct {
+			Reservation
+			whole int64
+		}
+		var open []*upload
+		for range 2 + random.IntN(60) {
+			a := b.Account(random.Uint64N(8)*(1<<32+1), Class(seed%2))
+			open = append(open, &upload{a.Reservation(), 128 << 10 << random.IntN(5)})
+		}
+		for len(open) > 0 {
+			random.Shuffle(len(open), func(i, j int) { open[i], open[j] = open[j], open[i] })
+			i := slices.IndexFunc(open, func(u *upload) bool { return u.resize(max(4<<10, 2*u.bytes), u.whole, Required) })
+			if i < 0 {
+				t.Fatalf("seed %d: none of %d bodies can grow; %+v", seed, len(open), b.Stats())
+			}
+			if open[i].bytes == open[i].whole {
+				open[i].Release()
+				open = slices.Delete(open, i, i+1)
+			}
 		}
 	}
 }
@@ -93,10 +157,11 @@ func TestConcurrentReservationsNeverExceedTheBudget(t *testing.T) {
 	for seed := range uint64(32) {
 		owners.Go(func() {
 			random := rand.New(rand.NewPCG(seed, 68))
-			r := b.Account(random.Uint64()).Reservation()
+			r := b.Account(random.Uint64(), Class(seed%2)).Reservation()
 			for range 500 {
 				n := random.Int64N(1 << random.IntN(23))
-				if !r.Resize(n, Use(random.IntN(int(numUses)))) {
+				use := Use(random.IntN(int(numUses)))
+				if use == Response || !r.Resize(n, use) { // a response may overdraw
 					continue
 				}
 				mu.Lock()
@@ -116,44 +181,5 @@ func TestConcurrentReservationsNeverExceedTheBudget(t *testing.T) {
 	owners.Wait()
 	if used := b.Stats().UsedBytes; used != 0 {
 		t.Errorf("%d bytes are still in use", used)
-	}
-}
-
-func TestLoadSheddingSparesQuietOwners(t *testing.T) {
-	b := newBudget(64 * mebibyte)
-	admitted := func(a Account) (n int) {
-		for ; n < 10_000; n++ {
-			if _, ok := a.Admit(); !ok {
-				break
-			}
-		}
-		return n
-	}
-	for _, c := range []struct {
-		live int64
-		want bool
-	}{{84, false}, {86, true}, {81, true}, {79, false}, {84, false}, {99, true}} {
-		if got := b.Observe(c.live, 100); got != c.want {
-			t.Errorf("at %d %%: shedding is %v", c.live, got)
-		}
-	}
-	for i := range uint64(20) {
-		if n := admitted(tenant(b, i)); n == 0 || n > 56 {
-			t.Errorf("busy owner %d got %d requests in, want 1 to 56", i, n)
-		}
-	}
-	for range 1000 {
-		permit, ok := tenant(b, 99).Admit()
-		if !ok {
-			t.Fatal("a request of a quiet owner is rejected")
-		}
-		permit.Release()
-	}
-	if r := tenant(b, 99).Reservation(); r.Resize(mebibyte, Retry) {
-		t.Error("a large optional copy is granted")
-	}
-	b.Observe(10, 100)
-	if n := admitted(tenant(b, 0)); n != 10_000 || b.Stats().Shed != 20 {
-		t.Errorf("afterwards %d requests get in, and %d count as shed", n, b.Stats().Shed)
 	}
 }

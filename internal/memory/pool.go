@@ -2,7 +2,8 @@ package memory
 
 import "sync/atomic"
 
-const poolSlots = 1024
+// poolSlots is so large that 1,000 busy owners share both slots with one quiet owner in 300.
+const poolSlots = 16384
 
 // pool counts how much is in use, in all and by each owner. It needs no lock and no entry for an owner: each counts in
 // two slots, of which the lower one applies (a count-min sketch). So an owner is taken for a busy one only if it shares

@@ -2,83 +2,121 @@ package memory
 
 import (
 	"errors"
+	"fmt"
+	"io"
+	"os"
 	"time"
+
+	"sluice/internal/backoff"
 )
 
 // ErrShort is the error of work that the budget has no room for.
 var ErrShort = errors.New("the node's memory for requests is in use: see node.request_memory")
 
+// ErrEnded is the error of an upload that was ended to make room. It is both an ErrShort and a passed deadline.
+var ErrEnded = fmt.Errorf("%w; this upload was the slowest: %w", ErrShort, os.ErrDeadlineExceeded)
+
 // Reservation is a part of a budget. One goroutine uses it at a time, and releases it. The zero value has no bound.
 type Reservation struct {
 	account Account
 	bytes   int64
+	upload  *waiter // nil: Read has not waited for a client
 }
+
+// Account returns the account to which the reservation belongs.
+func (r *Reservation) Account() Account { return r.account }
 
 // Bytes returns the size of the reservation.
 func (r *Reservation) Bytes() int64 { return r.bytes }
 
 // Resize makes the reservation n bytes, and reports whether there is room for that. Otherwise it stays as it is.
 func (r *Reservation) Resize(n int64, use Use) bool {
-	if r.resize(n, use) {
+	if r.resize(n, n, use) {
 		return true
 	}
 	r.account.budget.denied[use].Add(1)
 	return false
 }
 
-func (r *Reservation) resize(n int64, use Use) bool {
-	b := r.account.budget
-	if b == nil || n <= r.bytes {
+// resize makes the reservation n bytes if there is room for whole bytes.
+func (r *Reservation) resize(n, whole int64, use Use) bool {
+	a := r.account
+	if a.budget == nil || n <= r.bytes {
 		r.Set(n)
 		return true
 	}
-	ceiling := b.ceiling(use, n)
-	fits := func(used, own int64) bool {
-		if use == Required && own <= n { // one request is a fair share, however large
-			return used <= ceiling
-		}
-		return own <= ceiling-used
-	}
-	if !b.bytes.take(r.account.owner, n-r.bytes, fits) {
+	toCome := whole - n
+	fits := func(used, own int64) bool { return a.lacks(use, whole, used+toCome, own+toCome) <= 0 }
+	if !a.budget.bytes.take(a.owner, n-r.bytes, fits) {
 		return false
 	}
 	r.bytes = n
 	return true
 }
 
-// Bounds of the wait for memory. A request that waits needs memory, too.
-const (
-	maxWait    = time.Second
-	waitPoll   = 20 * time.Millisecond
-	maxWaiting = 256
-)
+// maxWait is how long a request waits for room.
+const maxWait = time.Second
 
-// Await is Resize, but if the use is Required it waits briefly for room. The error is ErrShort.
-func (r *Reservation) Await(n int64, use Use) error {
-	if r.resize(n, use) {
+// waitPoll has the pauses of that wait. Requests poll, so that a release has nobody to wake and needs no lock.
+var waitPoll = backoff.Exponential{Min: 5 * time.Millisecond, Max: watchInterval}
+
+// Await is Resize, but unless the use is optional it waits briefly for room. The error is ErrShort.
+func (r *Reservation) Await(n int64, use Use) error { return r.AwaitPart(n, n, use) }
+
+// AwaitPart is Await for the first n bytes of a body that will grow to whole bytes. It reserves only n, but waits until
+// the whole would fit. So the body that has grown last can always be completed.
+func (r *Reservation) AwaitPart(n, whole int64, use Use) error {
+	whole = max(whole, n)
+	if r.resize(n, whole, use) {
 		return nil
 	}
-	if use == Required && r.wait(n) {
+	if !use.isOptional() && r.wait(n, whole, use) {
 		return nil
 	}
 	r.account.budget.denied[use].Add(1)
 	return ErrShort
 }
 
-// wait polls, so that a release has nobody to wake and needs no lock.
-func (r *Reservation) wait(n int64) bool {
-	b := r.account.budget
-	defer b.waiting.Add(-1)
-	if b.waiting.Add(1) > maxWaiting {
-		return false
-	}
-	for deadline := time.Now().Add(maxWait); time.Now().Before(deadline); {
-		time.Sleep(waitPoll)
-		if r.resize(n, Required) {
+func (r *Reservation) wait(n, whole int64, use Use) bool {
+	w := &waiter{account: r.account, bytes: r.bytes, wants: whole, use: use}
+	waiting := &r.account.budget.waiting
+	waiting.add(w)
+	defer waiting.remove(w)
+	for polls, deadline := 1, time.Now().Add(maxWait); time.Now().Before(deadline); polls++ {
+		time.Sleep(min(waitPoll.After(polls), time.Until(deadline)))
+		if r.resize(n, whole, use) {
 			return true
 		}
 	}
 	return false
+}
+
+// A Client is the sender of an upload. Any goroutine may set its deadline.
+type Client interface {
+	SetReadDeadline(time.Time) error
+}
+
+// Read reads more of the upload that r holds. source may wait for the client. If others need the room meanwhile, the
+// client's deadline passes, and the error is ErrEnded. A nil client is never interrupted.
+func (r *Reservation) Read(source io.Reader, p []byte, client Client) (int, error) {
+	b := r.account.budget
+	if b == nil || client == nil || r.bytes == 0 {
+		return source.Read(p)
+	}
+	now := time.Now()
+	if r.upload == nil {
+		r.upload = &waiter{account: r.account, client: client, began: now}
+	}
+	w := r.upload
+	w.bytes, w.since = r.bytes, now
+	b.waiting.add(w)
+	n, err := source.Read(p)
+	b.waiting.remove(w)
+	if w.ended {
+		b.denied[Required].Add(1)
+		return 0, ErrEnded
+	}
+	return n, err
 }
 
 // Set makes the reservation n bytes, whether or not there is room. It is for memory that is allocated already.
@@ -99,16 +137,6 @@ func (r *Reservation) Release() {
 // Move returns a reservation with the bytes of r, which is empty afterwards.
 func (r *Reservation) Move() Reservation {
 	moved := *r
-	r.bytes = 0
+	r.bytes, r.upload = 0, nil
 	return moved
-}
-
-// Short reports whether the owner has more than the budget would grant it now for a use. Whoever can shrink should.
-func (r *Reservation) Short(use Use) bool {
-	b := r.account.budget
-	if b == nil {
-		return false
-	}
-	used, own := b.bytes.load(r.account.owner)
-	return own > b.ceiling(use, r.bytes)-used
 }

@@ -1,143 +1,108 @@
 package memory
 
 import (
-	"context"
 	"errors"
-	"runtime"
-	"runtime/debug"
-	"runtime/metrics"
-	"time"
-
-	"sluice/internal/wait"
+	"sync"
 )
 
 // ErrShed is the error of a request that is not admitted.
 var ErrShed = errors.New("the node's live memory is near its limit")
 
-// A node that sheds load still admits a few requests. Most end soon and leave nothing behind, so a quiet caller is
-// served while one that piles up streams or uploads is not. And if the configuration alone fills the memory, rejecting
-// everything would free nothing.
-const (
-	// maxAdmitted is how many of them may be in flight.
-	maxAdmitted = 512
-	// admittedShare says that an owner may have one for so many that are left.
-	admittedShare = 8
-)
+// admitted counts the requests that have begun since load shedding did, and are in flight.
+type admitted struct {
+	mu      sync.Mutex // guards the fields below
+	byOwner map[uint64]int64
+	all     int64
+}
 
 // Permit is the admission of one request. The zero value needs no release.
 type Permit struct {
-	admitted *pool
+	admitted *admitted
 	owner    uint64
 }
 
-// Admit reports whether a new request may begin. The caller releases the permit when that has ended.
-func (a Account) Admit() (Permit, bool) {
-	admitted := a.budget.admitted.Load()
-	if admitted == nil {
+// Sheds reports whether the node sheds load.
+func (b *Budget) Sheds() bool { return b.shedding.Load() != nil }
+
+// Admit reports whether a new request may begin. stays says that it is known to last long or to be large. The caller
+// releases the permit when the request has ended.
+//
+// A node that sheds load admits no request that stays. Most others end soon and leave nothing behind, so they pass
+// unless their caller has many in flight. That also bounds the streams that only their response reveals.
+func (a Account) Admit(stays bool) (Permit, bool) {
+	in := a.budget.shedding.Load()
+	if in == nil {
 		return Permit{}, true
 	}
-	fits := func(used, own int64) bool { return own*admittedShare <= maxAdmitted-used }
-	if !admitted.take(a.owner, 1, fits) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if stays || in.byOwner[a.owner] >= a.allowance(in.all) {
 		a.budget.shed.Add(1)
 		return Permit{}, false
 	}
-	return Permit{admitted, a.owner}, true
+	in.byOwner[a.owner]++
+	in.all++
+	return Permit{in, a.owner}, true
+}
+
+// allowance returns how many requests the caller may have in flight, while all callers together have so many.
+func (a Account) allowance(all int64) int64 {
+	least := max(1, percentOf(a.budget.limit.Load(), leastPercent))
+	// All callers share room for some requests, however full the memory is. Each may take an eighth of what is left.
+	shared := (least/goroutineBytes - all) / 8
+
+	// However many callers there are, each has a few. They become fewer as the memory fills, down to none.
+	free := percentOf(a.budget.limit.Load(), fullPercent) - a.budget.live()
+	own := (free + least - 1) / least
+	if a.class == Anonymous {
+		own -= 2 // so they stop filling the memory before tenants have to
+	}
+	return max(shared, own)
 }
 
 // Release ends the request. It is called once.
 func (p Permit) Release() {
-	if p.admitted != nil {
-		p.admitted.add(p.owner, -1)
+	in := p.admitted
+	if in == nil {
+		return
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.all--
+	in.byOwner[p.owner]--
+	if in.byOwner[p.owner] == 0 {
+		delete(in.byOwner, p.owner)
 	}
 }
 
-// Load is shed from one share of the limit on, until live memory is below the other. The garbage collector needs the
-// rest: the nearer live memory is to the limit, the more often it runs.
-const (
-	shedAbove = 0.85
-	shedUntil = 0.80
-)
+// goroutineBytes is the memory that is assumed for a goroutine, with the buffers of its connection.
+const goroutineBytes = 32 << 10
 
-// Observe starts or stops load shedding for so many live bytes of a limit. One goroutine calls it.
-func (b *Budget) Observe(live, limit int64) (shedding bool) {
-	b.live.Store(live)
-	switch share := float64(live) / float64(limit); {
-	case share > shedAbove && b.admitted.Load() == nil:
-		b.admitted.Store(new(pool))
-	case share < shedUntil:
-		b.admitted.Store(nil)
+// Load is the state of the process's memory.
+type Load struct {
+	LimitBytes int64
+	RestBytes  int64 // live memory without the budget's reservations
+	Goroutines int64
+	Confirmed  bool // a garbage collection has just measured RestBytes
+}
+
+// Observe sets the size of the budget by a load, and starts or stops load shedding. It reports whether the node is in
+// danger: its live memory is near the limit, and traffic has a part in that. Below the limit itself, shedding starts
+// only when that is confirmed. One goroutine calls Observe.
+func (b *Budget) Observe(l Load) (inDanger bool) {
+	b.limit.Store(l.LimitBytes)
+	b.rest.Store(l.RestBytes)
+	b.goroutines.Store(l.Goroutines)
+	live := b.live()
+	inDanger = live > percentOf(l.LimitBytes, shedPercent) && b.Traffic() > percentOf(l.LimitBytes, leastPercent)
+	switch {
+	case !inDanger:
+		b.shedding.Store(nil)
+	case !b.Sheds() && (l.Confirmed || live > l.LimitBytes):
+		b.shedding.Store(&admitted{byOwner: map[uint64]int64{}})
 	}
-	return b.admitted.Load() != nil
+	return inDanger
 }
 
-const (
-	watchInterval = 50 * time.Millisecond
-	// staleAfter is when the result of a garbage collection is too old to shed load by. An idle process would not
-	// collect for two minutes.
-	staleAfter = 3 * time.Second
-	// goroutineBytes is the heap that is assumed for each goroutine that no garbage collection has seen yet.
-	goroutineBytes = 32 << 10
-	// crowdGoroutines is from how many on their end is worth returning memory to the system.
-	crowdGoroutines = 1000
-)
-
-// Watch follows the live memory of the process until ctx ends. It sheds load near the [Limit], and returns memory to
-// the system after a crowd has left.
-func (b *Budget) Watch(ctx context.Context) error {
-	var (
-		meter     = newLiveMeter()
-		collected sample // the first one after the last garbage collection
-		peak      int64  // of goroutines, since memory was last returned
-		freed     time.Time
-	)
-	for range wait.Poll(ctx, watchInterval) {
-		now := meter.read()
-		if now.collections != collected.collections {
-			collected = now
-		}
-		unseen := max(0, now.goroutines-collected.goroutines)
-		shedding := b.Observe(now.liveBytes+unseen*goroutineBytes, Limit())
-
-		peak = max(peak, now.goroutines)
-		crowdHasLeft := peak >= crowdGoroutines && now.goroutines < peak/4
-		switch {
-		case crowdHasLeft && now.at.Sub(freed) > staleAfter:
-			runtime.GC() // it takes two collections to empty a sync.Pool
-			debug.FreeOSMemory()
-			peak, freed = now.goroutines, time.Now()
-		case shedding && now.at.Sub(collected.at) > staleAfter:
-			runtime.GC()
-		}
-	}
-	return nil
-}
-
-// sample is the state of Go's runtime.
-type sample struct {
-	at          time.Time
-	liveBytes   int64 // the heap that the last garbage collection has found in use, stacks, and the runtime's own
-	goroutines  int64
-	collections int64
-}
-
-// liveMeter reads samples without stopping the world.
-type liveMeter []metrics.Sample
-
-func newLiveMeter() liveMeter {
-	return liveMeter{
-		{Name: "/gc/cycles/total:gc-cycles"},
-		{Name: "/gc/heap/live:bytes"},
-		{Name: "/memory/classes/heap/stacks:bytes"},
-		{Name: "/memory/classes/metadata/other:bytes"},
-		{Name: "/memory/classes/metadata/mspan/inuse:bytes"},
-	}
-}
-
-func (m liveMeter) read() sample {
-	metrics.Read(m)
-	s := sample{at: time.Now(), goroutines: int64(runtime.NumGoroutine()), collections: int64(m[0].Value.Uint64())}
-	for _, part := range m[1:] {
-		s.liveBytes += int64(part.Value.Uint64())
-	}
-	return s
-}
+// Traffic estimates how many bytes would be free without clients.
+func (b *Budget) Traffic() int64 { return b.goroutines.Load()*goroutineBytes + b.bytes.used.Load() }

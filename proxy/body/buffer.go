@@ -1,6 +1,7 @@
 package body
 
 import (
+	"math/bits"
 	"sync"
 
 	"sluice/internal/memory"
@@ -18,39 +19,75 @@ const (
 	maxPooledBuffer = 64 << 10 // a larger one is left to the garbage collector
 )
 
-var buffers = sync.Pool{New: func() any { return new(make([]byte, 0, minBuffer)) }}
+// buffers has a pool for each power of two from minBuffer to maxPooledBuffer.
+var buffers [5]sync.Pool
 
-// grow makes room for n bytes in all. The error is memory.ErrShort.
-func (b *buffer) grow(n int, use memory.Use) error {
-	n = max(n, minBuffer)
+// poolFor returns the pool of the smallest buffers that have room for n bytes, and their size.
+func poolFor(n int) (*sync.Pool, int) {
+	doublings := bits.Len(uint(n-1) / minBuffer)
+	return &buffers[doublings], minBuffer << doublings
+}
+
+// grow makes room for n bytes in all, of a body that will need whole. The error is memory.ErrShort.
+func (b *buffer) grow(n, whole int, use memory.Use) error {
 	if n <= cap(b.data) {
 		return nil
 	}
-	if err := b.memory.Await(int64(n), use); err != nil {
+	var pool *sync.Pool
+	if n <= maxPooledBuffer {
+		pool, n = poolFor(n)
+	}
+	if err := b.memory.AwaitPart(int64(n), int64(whole), use); err != nil {
 		return err
 	}
-	if b.data == nil && n <= maxPooledBuffer {
-		b.pooled = buffers.Get().(*[]byte)
-		b.data = (*b.pooled)[:0]
+	if pool == nil {
+		b.moveTo(make([]byte, 0, n), nil)
+		return nil
 	}
-	if n > cap(b.data) {
-		b.data = append(make([]byte, 0, n), b.data...)
+	pooled, _ := pool.Get().(*[]byte)
+	if pooled == nil {
+		pooled = new(make([]byte, 0, n))
 	}
-	b.memory.Set(int64(cap(b.data)))
+	b.moveTo(*pooled, pooled)
 	return nil
 }
 
-// nextSize returns the capacity that the next read needs. length is that of the body, or -1. At most limit bytes are
-// wanted. A body of known length gets all its room at once, so that no two wait for each other's memory.
-func (b *buffer) nextSize(length int64, limit int) int {
-	enough := limit + 1 // the last byte is for the read that finds the end
-	switch {
-	case length >= 0 && int64(len(b.data)) <= min(length, int64(limit)):
-		return int(min(length+1, int64(enough)))
-	case len(b.data) < cap(b.data):
-		return cap(b.data)
+// moveTo copies the data into an empty slice, and returns the old one to its pool.
+func (b *buffer) moveTo(larger []byte, pooled *[]byte) {
+	b.data = append(larger, b.data...)
+	b.unpool()
+	b.pooled = pooled
+}
+
+func (b *buffer) unpool() {
+	if b.pooled != nil {
+		pool, _ := poolFor(cap(*b.pooled))
+		pool.Put(b.pooled)
+		b.pooled = nil
 	}
-	return max(min(2*len(b.data), enough), len(b.data)+1)
+}
+
+// sizes returns the capacity that the next read needs if the buffer grows with what arrives, and the capacity that the
+// whole body needs. length is that of the body, or -1. At most limit bytes are wanted.
+func (b *buffer) sizes(length int64, limit int) (next, whole int) {
+	size := len(b.data)
+	isKnown := length >= int64(size)
+	if isKnown {
+		limit = int(min(length, int64(limit)))
+	}
+	enough := max(limit, size) + 1 // the last byte is for the read that finds the end
+	switch {
+	case size < cap(b.data):
+		next = cap(b.data)
+	case max(2*size, minBuffer) >= limit:
+		next = enough
+	default:
+		next = max(2*size, minBuffer)
+	}
+	if isKnown {
+		return next, enough
+	}
+	return next, next
 }
 
 // readOnce appends what one call of read returns. There must be room.
@@ -68,12 +105,7 @@ func (b *buffer) replace(content []byte) {
 
 // free gives the memory back.
 func (b *buffer) free() {
-	if b.pooled != nil {
-		if cap(b.data) <= maxPooledBuffer {
-			*b.pooled = b.data[:0]
-		}
-		buffers.Put(b.pooled)
-	}
-	b.data, b.pooled = nil, nil
+	b.unpool()
+	b.data = nil
 	b.memory.Release()
 }

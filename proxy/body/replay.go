@@ -102,10 +102,7 @@ func (r *Replay) makeRoom() bool {
 	if r.passed <= cap(r.kept) {
 		return true
 	}
-	size := r.limit
-	if r.length < 0 {
-		size = min(2*r.passed, r.limit)
-	}
+	size := min(2*r.passed, r.limit)
 	if !r.memory.Resize(int64(size), memory.Retry) {
 		r.denied.Store(true)
 		return false

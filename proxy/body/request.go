@@ -26,6 +26,7 @@ type Request struct {
 	waited   time.Duration
 
 	account       memory.Account
+	client        memory.Client // nil: a read cannot be interrupted
 	decodedMemory memory.Reservation
 	replay        *Replay // nil: the body is not kept for a retry
 
@@ -50,16 +51,21 @@ func (b *Request) Free() {
 }
 
 // Detach drops the server's request, of which nothing more is read.
-func (b *Request) Detach() { b.r, b.source = nil, nil }
+func (b *Request) Detach() { b.r, b.source, b.client = nil, nil, nil }
 
-// SetAccount names the account for all memory that is held for the request. Nothing may have been read yet.
-func (b *Request) SetAccount(a memory.Account) {
+// SetAccount names the account for all memory that is held for the request. Nothing may have been read yet. Through
+// w, an upload can be ended when others need its memory.
+func (b *Request) SetAccount(a memory.Account, w http.ResponseWriter) {
 	b.account = a
+	b.client, _ = w.(memory.Client)
 	b.ahead.memory, b.decodedMemory = a.Reservation(), a.Reservation()
 }
 
 // Account returns the account of the request.
 func (b *Request) Account() memory.Account { return b.account }
+
+// Client returns the sender of the body, for a filter that holds parts of it. It may be nil.
+func (b *Request) Client() memory.Client { return b.client }
 
 // SetMax makes reads fail with ErrMaxBody beyond n bytes. -1 means no limit.
 func (b *Request) SetMax(n int64) { b.maxSize = n }
@@ -72,7 +78,8 @@ func Exists(r *http.Request) bool {
 // Length returns the length that the client has declared, or -1.
 func (b *Request) Length() int64 { return b.r.ContentLength }
 
-// Bytes returns what has been read ahead. The caller must not change it. It is invalid once forwarding has begun.
+// Bytes returns what has been read ahead. The caller must not change it. It is invalid once more is read ahead, or
+// forwarding has begun.
 func (b *Request) Bytes() []byte { return b.ahead.data }
 
 // Waited returns how long reading ahead has waited for the client.
@@ -90,7 +97,8 @@ const (
 )
 
 // ReadAll reads the whole body ahead, if it has at most limit bytes. It reads nothing of one that is declared to be
-// larger. An error is ErrMaxBody or [memory.ErrShort], or comes from the client's connection or a source filter.
+// larger. An error is ErrMaxBody, [memory.ErrShort] or [memory.ErrEnded], or comes from the client's connection or a
+// source filter. After ErrShort, the body can still be forwarded.
 func (b *Request) ReadAll(limit int) (Result, error) {
 	if !b.complete && b.r.ContentLength > int64(limit) {
 		return TooLarge, nil
@@ -107,18 +115,26 @@ func (b *Request) ReadPrefix(limit int, wanted func(begin []byte) bool) (Result,
 	if b.complete {
 		return Complete, nil
 	}
+	var client memory.Client
 	if b.mayWait() {
+		client = b.client
 		defer b.countWait(time.Now())
 	}
+	read := func(p []byte) (int, error) { return b.ahead.memory.Read(b.source, p, client) }
 	for {
 		length := b.r.ContentLength
 		if wanted != nil {
 			length = -1 // the rest may stay unread
 		}
-		if err := b.ahead.grow(b.ahead.nextSize(length, limit), memory.Required); err != nil {
+		next, whole := b.ahead.sizes(length, limit)
+		if err := b.ahead.grow(next, whole, memory.Required); err != nil {
 			return 0, err
 		}
-		err := b.ahead.readOnce(b.source.Read)
+		err := b.ahead.readOnce(read)
+		if err == memory.ErrEnded {
+			b.ahead.free() // at once, because its client may not read the rejection either
+			return 0, err
+		}
 		size := len(b.ahead.data)
 		if wanted != nil && !wanted(b.ahead.data) {
 			return Stopped, nil
@@ -165,7 +181,8 @@ func (b *Request) ReadFor(wait time.Duration, limit int, use memory.Use) (comple
 	deadline := began.Add(wait)
 	read := func(p []byte) (int, error) { return source.ReadBefore(p, deadline) }
 	for len(b.ahead.data) <= limit && time.Now().Before(deadline) {
-		if err := b.ahead.grow(b.ahead.nextSize(b.r.ContentLength, limit), use); err != nil {
+		next, whole := b.ahead.sizes(b.r.ContentLength, limit)
+		if err := b.ahead.grow(next, whole, use); err != nil {
 			return false, err
 		}
 		err := b.ahead.readOnce(read)
@@ -187,16 +204,16 @@ func (b *Request) Decode(limit int) ([]byte, error) {
 		return b.decoded, nil
 	}
 	// The size of the result is not known, and a small body must not need the memory of the largest.
-	likely := max(maxPooledBuffer, usualRatio*len(b.ahead.data))
-	err := b.decodeWithin(min(likely, limit))
-	if errors.Is(err, coding.ErrTooLarge) && likely < limit {
-		err = b.decodeWithin(limit)
+	for size := maxPooledBuffer; ; size *= 4 {
+		if size < len(b.ahead.data) && size < limit {
+			continue
+		}
+		err := b.decodeWithin(min(size, limit))
+		if size >= limit || !errors.Is(err, coding.ErrTooLarge) {
+			return b.decoded, err
+		}
 	}
-	return b.decoded, err
 }
-
-// usualRatio is how much larger than a compressed body its content is at most, as a rule.
-const usualRatio = 16
 
 func (b *Request) decodeWithin(limit int) (err error) {
 	if err := b.decodedMemory.Await(int64(limit), memory.Required); err != nil {

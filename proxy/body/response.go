@@ -7,6 +7,7 @@ import (
 
 	"sluice/internal/memory"
 	"sluice/proxy/allowance"
+	"sluice/proxy/wire/coding"
 )
 
 // Why a response body was not read to its end. What was read of it is still forwarded.
@@ -86,7 +87,7 @@ func (b *Response) Replace(content []byte) { b.ahead.replace(content) }
 type Limits struct {
 	Size     int
 	Deadline time.Time // after which no further read begins; zero: none
-	Use      memory.Use
+	Detects  bool      // the body is read only for detect mode, so it gets memory only if there is plenty
 
 	// Held, unless it is nil, counts the bodies that are too large for the pool, up to MaxHeld bytes together.
 	Held    *allowance.Counter
@@ -122,9 +123,18 @@ func (b *Response) ReadAll(l Limits) error {
 	return ErrTooLarge
 }
 
+// Decode reads the content of a complete body in a coding into decoded, which the caller must free. The error is that
+// of ReadAll, or says that the body does not match the coding.
+func (b *Response) Decode(c coding.Coding, l Limits, decoded *Response) error {
+	return c.Decode(b.Bytes(), func(r io.Reader) error {
+		*decoded = NewResponse(r, -1, b.account)
+		return decoded.ReadAll(l)
+	})
+}
+
 // makeRoom makes room for the next read. The error is memory.ErrShort.
 func (b *Response) makeRoom(l *Limits) error {
-	size := b.ahead.nextSize(b.length, l.Size)
+	_, size := b.ahead.sizes(b.length, l.Size) // a service sends the length that it announces
 	if more := int64(size) - b.reserved; l.Held != nil && size > maxPooledBuffer && more > 0 {
 		if !l.Held.Take(more, l.MaxHeld) {
 			return memory.ErrShort
@@ -132,5 +142,9 @@ func (b *Response) makeRoom(l *Limits) error {
 		b.held = l.Held
 		b.reserved += more
 	}
-	return b.ahead.grow(size, l.Use)
+	use := memory.Response
+	if l.Detects {
+		use = memory.Detect
+	}
+	return b.ahead.grow(size, size, use)
 }

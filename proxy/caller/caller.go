@@ -63,6 +63,11 @@ func (c *Caller) Hash() uint64 {
 	if c.Tenant != "" {
 		return maphash.String(hashSeed, c.Tenant)
 	}
+	return c.AddressHash()
+}
+
+// AddressHash identifies the caller's address within this process.
+func (c *Caller) AddressHash() uint64 {
 	a := c.Address
 	if a.Is6() { // one customer has a whole /64
 		network, _ := a.Prefix(64) // never fails for IPv6

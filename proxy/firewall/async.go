@@ -29,7 +29,8 @@ type asyncInspection struct {
 	headInspected bool
 
 	source io.Reader
-	length int64 // -1: not known
+	client memory.Client // nil in detect mode, whose copy must not cost the request
+	length int64         // -1: not known
 	read   int64
 
 	isRPC    bool
@@ -62,6 +63,9 @@ func (f *Firewall) inspectAsync(p *RequestPolicy, req *Request, headInspected bo
 	if a.isRPC {
 		a.messages = newMessages(h)
 	}
+	if p.blocks {
+		a.client = req.Body.Client()
+	}
 	if !p.blocks && !headInspected {
 		a.detach()
 	}
@@ -77,10 +81,10 @@ func (a *asyncInspection) SetSource(r io.Reader) { a.source = r }
 
 // Read implements [body.Filter].
 func (a *asyncInspection) Read(b []byte) (int, error) {
-	n, err := a.source.Read(b)
 	if a.started || a.dropped {
-		return n, err
+		return a.source.Read(b)
 	}
+	n, err := a.memory.Read(a.source, b, a.client)
 	full, wanted := a.copy(b[:n])
 	if !wanted {
 		a.drop()

@@ -85,8 +85,8 @@ func TestDetectModeRecordsWhatBlockModeRejects(t *testing.T) {
 
 		req := post(c.content)
 		var budget memory.Budget
-		budget.SetSize(8 << 20)
-		req.Body.SetAccount(budget.Account(1))
+		budget.SetMaxSize(8 << 20)
+		req.Body.SetAccount(budget.Account(1, memory.Tenant), nil)
 		inspection, err := f.InspectRequest(rules.Policy(0, "acme").Requests, req, &detected)
 		if err != nil {
 			t.Fatalf("%s in detect mode: %v", c.what, err)

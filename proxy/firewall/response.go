@@ -2,7 +2,6 @@ package firewall
 
 import (
 	"errors"
-	"io"
 	"net/http"
 	"time"
 
@@ -21,6 +20,9 @@ type ResponsePolicy struct {
 	maxMemory         int64 // for all held bodies together, in bytes
 	settings          crs.Settings
 }
+
+// Blocks reports whether responses may be withheld. p may be nil.
+func (p *ResponsePolicy) Blocks() bool { return p != nil && p.blocks }
 
 // Response is a service's response, of which nothing has been forwarded.
 type Response struct {
@@ -94,9 +96,7 @@ func (f *Firewall) readResponse(
 
 	limits := body.Limits{
 		Size: p.maxBody, Deadline: time.Now().Add(resp.Timeout), Held: &f.responseBodies, MaxHeld: p.maxMemory,
-	}
-	if !p.blocks {
-		limits.Use = memory.Detect
+		Detects: !p.blocks,
 	}
 	err = resp.Body.ReadAll(limits)
 	if why := exceededLimit(err); why != "" {
@@ -110,10 +110,7 @@ func (f *Firewall) readResponse(
 	}
 
 	limits.Deadline = time.Time{}
-	err = c.Decode(resp.Body.Bytes(), func(r io.Reader) error {
-		*decoded = body.NewResponse(r, -1, resp.Body.Account())
-		return decoded.ReadAll(limits)
-	})
+	err = resp.Body.Decode(c, limits, decoded)
 	if why := exceededLimit(err); why != "" {
 		return nil, why, nil
 	}

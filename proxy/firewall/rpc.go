@@ -19,6 +19,7 @@ type rpcInspection struct {
 	request  crs.Request
 
 	source   io.Reader
+	client   memory.Client
 	messages messages
 	unsent   []byte             // read and not passed on
 	cleared  int                // how much of unsent may pass
@@ -33,7 +34,7 @@ type rpcInspection struct {
 // inspectMessages has the body of a call inspected from now on, for whichever stage reads it.
 func (f *Firewall) inspectMessages(p *RequestPolicy, req *Request) *rpcInspection {
 	c := &rpcInspection{firewall: f, policy: p, request: req.head(), messages: newMessages(req.HTTP.Header)}
-	c.memory = req.Body.Account().Reservation()
+	c.memory, c.client = req.Body.Account().Reservation(), req.Body.Client()
 	req.Body.FilterSource(c)
 	return c
 }
@@ -45,7 +46,7 @@ func (c *rpcInspection) SetSource(r io.Reader) { c.source = r }
 func (c *rpcInspection) Read(b []byte) (int, error) {
 	for c.cleared == 0 && c.err == nil && len(b) > 0 {
 		var n int
-		n, c.err = c.source.Read(b)
+		n, c.err = c.memory.Read(c.source, b, c.client)
 		c.messages.add(b[:n])
 		if len(c.unsent) == 0 && len(c.messages.copied) == 0 {
 			return n, c.err // nothing to inspect, as with Protobuf

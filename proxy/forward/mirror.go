@@ -127,9 +127,9 @@ func (c *mirrorCopy) makeRoom(n int) bool {
 	if needed <= int64(cap(c.body)) {
 		return true
 	}
-	size := c.length
-	if size < needed {
-		size = min(2*needed, c.maxBody)
+	size := min(2*needed, c.maxBody)
+	if c.length >= needed {
+		size = min(2*needed, c.length)
 	}
 	if !c.memory.Resize(size, memory.Mirror) {
 		return false

@@ -59,7 +59,7 @@ func (f *eventFilter) hold(part []byte) error {
 	if size > maxListBytes {
 		return &UnreadableList{body.ErrTooLarge}
 	}
-	if err := f.memory.Await(int64(copies*size), memory.Required); err != nil {
+	if err := f.memory.Await(int64(copies*size), memory.Response); err != nil {
 		return err
 	}
 	f.line = append(f.line, part...)

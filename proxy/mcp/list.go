@@ -1,6 +1,7 @@
 package mcp
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/http"
@@ -61,7 +62,7 @@ func (x *Exchange) filterResponse(h http.Header, b *body.Response) error {
 	}
 	held := b.Account().Reservation()
 	defer held.Release()
-	if err := held.Await(int64(len(b.Bytes())), memory.Required); err != nil {
+	if err := held.Await(int64(len(b.Bytes())), memory.Response); err != nil {
 		return err
 	}
 	filtered, err := x.filterMessage(b.Bytes())
@@ -74,7 +75,7 @@ func (x *Exchange) filterResponse(h http.Header, b *body.Response) error {
 }
 
 func readList(b *body.Response) error {
-	err := b.ReadAll(body.Limits{Size: maxListBytes, Use: memory.Required})
+	err := b.ReadAll(body.Limits{Size: maxListBytes})
 	if err == body.ErrTooLarge {
 		return &UnreadableList{err}
 	}
@@ -90,16 +91,16 @@ func (x *Exchange) decompress(h http.Header, b *body.Response) error {
 	if err := readList(b); err != nil {
 		return err
 	}
-	held := b.Account().Reservation()
-	defer held.Release()
-	if err := held.Await(maxListBytes, memory.Required); err != nil {
+	var plain body.Response
+	defer plain.Free()
+	err := b.Decode(c, body.Limits{Size: maxListBytes}, &plain)
+	if err == memory.ErrShort {
 		return err
 	}
-	plain, err := c.Decompress(b.Bytes(), maxListBytes)
 	if err != nil {
 		return &UnreadableList{err}
 	}
-	b.Replace(plain)
+	b.Replace(bytes.Clone(plain.Bytes()))
 	delete(h, "Content-Encoding")
 	return nil
 }

@@ -9,6 +9,9 @@ import (
 	"sluice/proxy/wire/header"
 )
 
+// ChangesResponseBody reports whether the route reads responses ahead to change them.
+func (rt *Route) ChangesResponseBody() bool { return rt.response.ChangesBody() }
+
 // Response applies the route's changes to the service's response, whose header is that of w. The error is a
 // [*transform.Error], or that of reading the body.
 func (r *Request) Response(in *upstream.Response, b *body.Response, w transform.Fields) error {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"sluice/internal/memory"
 	"sluice/proxy/body"
 	"sluice/proxy/wire/coding"
 	"sluice/proxy/wire/header"
@@ -78,6 +79,9 @@ func (c *Response) ChangeCookies(v *Values, h http.Header) {
 	})
 }
 
+// ChangesBody reports whether responses are read ahead to be changed. c may be nil.
+func (c *Response) ChangesBody() bool { return c != nil && c.body != nil }
+
 // ChangeBody changes a JSON body and the fields that describe it, and reports whether it has replaced the body. Then h
 // has no Content-Length. The error is an [*Error], or that of reading the body.
 func (c *Response) ChangeBody(v *Values, status int, h http.Header, b *body.Response) (replaced bool, err error) {
@@ -106,10 +110,16 @@ func (c *Response) ChangeBody(v *Values, status int, h http.Header, b *body.Resp
 
 	text, in := b.Bytes(), coding.Of(h)
 	if in != coding.Identity {
-		text, err = in.Decompress(text, c.body.max)
+		var plain body.Response
+		defer plain.Free()
+		err = b.Decode(in, body.Limits{Size: c.body.max}, &plain)
+		if err == memory.ErrShort {
+			return false, err
+		}
 		if err != nil {
 			return false, c.withheld("the response cannot be decompressed")
 		}
+		text = plain.Bytes()
 	}
 	changed, err := c.body.change(v, text)
 	if err != nil {

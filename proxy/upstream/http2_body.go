@@ -122,7 +122,7 @@ func (b *streamBody) beginFetch() {
 
 // reserveFetch reports whether there is memory to read large parts. They are copied once. b.mu is held.
 func (b *streamBody) reserveFetch() bool {
-	return !b.memory.Short(memory.Transfer) && b.memory.Resize(b.memory.Bytes()+2*size64K, memory.Transfer)
+	return !b.memory.Account().Exceeds(memory.Transfer) && b.memory.Resize(b.memory.Bytes()+2*size64K, memory.Transfer)
 }
 
 // fetch reads once from the client's body.

@@ -15,9 +15,10 @@ const (
 	minWindow = 64 << 10
 	maxWindow = 4 << 20
 
-	// A window that is used up within growWithin may be what limits the stream, and doubles. One that lasts for
-	// shrinkAfter is halved.
-	growWithin  = 250 * time.Millisecond
+	// A window that is used up within growWithin may be what limits the stream, and grows by the factor growth. Each
+	// step costs a round trip, so there are only two. A window that lasts for shrinkAfter is halved.
+	growth      = 16
+	growWithin  = 500 * time.Millisecond
 	shrinkAfter = time.Second
 )
 
@@ -43,9 +44,9 @@ func (w *window) update(n int64, now time.Time) int64 {
 	if w.read >= size || took >= shrinkAfter {
 		w.read, w.began = 0, now
 		switch {
-		case took >= shrinkAfter || w.loan.Short(memory.Transfer):
+		case took >= shrinkAfter || w.loan.Account().Exceeds(memory.Transfer):
 			w.excess = min(loan, size/2)
-		case took < growWithin && w.loan.Resize(min(2*size, maxWindow)-minWindow, memory.Transfer):
+		case took < growWithin && w.grow(size):
 			w.excess = 0
 			return n + w.loan.Bytes() - loan
 		}
@@ -54,6 +55,16 @@ func (w *window) update(n int64, now time.Time) int64 {
 	w.excess -= taken
 	w.loan.Set(loan - taken)
 	return n - taken
+}
+
+// grow makes a window of this size as large as the budget allows, and reports whether it has changed.
+func (w *window) grow(size int64) bool {
+	for larger := min(growth*size, maxWindow); larger > size; larger /= 2 {
+		if w.loan.Resize(larger-minWindow, memory.Transfer) {
+			return true
+		}
+	}
+	return false
 }
 
 // windows has the windows of a connection's streams. It is safe for concurrent use.

@@ -10,8 +10,8 @@ import (
 // The test follows the window as the upstream computes it: from the updates that it gets.
 func TestAWindowFollowsItsReaderAndTheBudget(t *testing.T) {
 	var budget memory.Budget
-	budget.SetSize(128 << 20)
-	w := window{loan: budget.Account(1).Reservation()}
+	budget.SetMaxSize(128 << 20)
+	w := window{loan: budget.Account(1, memory.Tenant).Reservation()}
 	size, now := int64(64<<10), time.Now()
 	read := func(bytes, bytesPerSec int64) {
 		const part = 16 << 10
@@ -37,8 +37,30 @@ func TestAWindowFollowsItsReaderAndTheBudget(t *testing.T) {
 	read(16<<20, 50_000)
 	expect("a reader that has become slow", 64<<10)
 	read(16<<20, 100_000_000)
-	others := budget.Account(2).Reservation()
+	others := budget.Account(2, memory.Tenant).Reservation()
 	others.Set(64 << 20)
 	read(32<<20, 100_000_000)
 	expect("a fast reader without memory", 64<<10)
+}
+
+// The upstream sends one window in each round trip, and the client reads that at once.
+func TestAFarUpstreamNeedsFewRoundTrips(t *testing.T) {
+	for _, c := range []struct{ budget, bytes, want int64 }{
+		{128 << 20, 1_000_000, 2}, {128 << 20, 4_000_000, 3}, {8 << 20, 4_000_000, 5},
+	} {
+		for _, roundTrip := range []time.Duration{time.Millisecond, 100 * time.Millisecond, 300 * time.Millisecond} {
+			var budget memory.Budget
+			budget.SetMaxSize(c.budget)
+			w := window{loan: budget.Account(1, memory.Tenant).Reservation()}
+			var trips int64
+			for left, open, now := c.bytes, int64(minWindow), time.Now(); left > 0; trips++ {
+				now = now.Add(roundTrip)
+				left -= open
+				open = w.update(open, now)
+			}
+			if trips > c.want {
+				t.Errorf("%+v at %v: %d round trips", c, roundTrip, trips)
+			}
+		}
+	}
 }

@@ -116,7 +116,7 @@ func newConn(base *serving.Conn, seen []byte) *Conn {
 	c := &Conn{
 		Conn: base, streams: make(map[uint32]*stream),
 		maxStreams: cmp.Or(base.MaxStreams, defaultMaxStreams),
-		lent:       base.Memory.Account(ownerOf(base.Remote)).Reservation(),
+		lent:       base.Memory.Account(ownerOf(base.Remote), memory.Anonymous).Reservation(),
 		sendWindow: 1<<16 - 1, initialWindow: 1<<16 - 1, frameSize: maxFrameBytes,
 	}
 	if len(seen) > 0 {

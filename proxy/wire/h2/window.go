@@ -73,7 +73,7 @@ func (c *Conn) returnWindow(s *stream, n int) {
 	if keepsUp := s.unread.len() <= streamWindow/4; !keepsUp {
 		change = min(change, 0)
 	}
-	if c.lent.Short(memory.Transfer) {
+	if c.lent.Account().Exceeds(memory.Transfer) {
 		change = -min(s.borrowed, s.returned)
 	}
 	if !c.lent.Resize(c.lent.Bytes()+int64(change), memory.Transfer) {
