@@ -97,6 +97,7 @@ type app struct {
 	selfService *selfservice.Handler // set before the proxy starts
 
 	chain          *upgrade.Chain
+	memoryLimit    memoryLimit
 	limitsHandover *limiter.Handover // in progress; nil: none
 	upgrader       *upgrade.Upgrader
 	history        *upgrade.History // what the predecessor recorded
@@ -221,7 +222,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	})
 	a.upgrader = upgrade.New(upgrade.Options{
 		Chain: chain, DataDir: doc.Node.DataDir, Started: a.started, Log: log,
-		Parts: a.parts, Pause: a.reloader.Pause,
+		Parts: a.parts, Pause: a.prepareUpgrade, CheckRoom: a.checkRoom,
 		Streams: a.gateway.Streams().Count, EndStreams: a.gateway.Streams().EndAll,
 	})
 	chain.ImportEarly(a.parts(), log)

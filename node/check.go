@@ -74,7 +74,7 @@ func Check(doc *conf.Document) conf.Problems {
 		refuse(path, err)
 	}
 	refuse("redis.tls", checkRedis(doc, certs))
-	return problems
+	return append(problems, checkBodySizes(doc)...)
 }
 
 func warning(doc *conf.Document, path, text, hint string) conf.Problem {

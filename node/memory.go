@@ -2,37 +2,16 @@ package node
 
 import (
 	"fmt"
-	"log/slog"
-	"os"
-	"runtime/debug"
+	"maps"
+	"slices"
 	"time"
 
+	"sluice/conf"
 	"sluice/internal/humanize"
 	"sluice/internal/memory"
-	"sluice/internal/resources"
+	"sluice/proxy"
 	"sluice/telemetry"
 )
-
-// memoryShare is the part of the machine's or the container's memory that Go's runtime may use. The rest is for the
-// pages of the program, SQLite and the kernel's socket buffers.
-const memoryShare = 0.8
-
-// limitMemory makes the garbage collector run as often as necessary near the memory limit, unless the operator has set
-// GOMEMLIMIT. GOGC keeps its default: a request leaves so little garbage that adjusting it gains nothing.
-func limitMemory(log *slog.Logger) {
-	if os.Getenv("GOMEMLIMIT") != "" {
-		return
-	}
-	available, err := resources.MemoryLimit()
-	if err != nil {
-		log.Debug("memory limit not read", telemetry.KeyError, err)
-	}
-	if available > 0 {
-		limit := int64(float64(available) * memoryShare)
-		debug.SetMemoryLimit(limit)
-		log.Debug("memory limit set", telemetry.KeyBytes, limit)
-	}
-}
 
 func (a *app) collectMemory(emit telemetry.Emit) {
 	s := a.gateway.Memory().Stats()
@@ -45,6 +24,41 @@ func (a *app) collectMemory(emit telemetry.Emit) {
 	for use, n := range s.Denied {
 		emit("sluice_request_memory_denied_total", float64(n), use)
 	}
+}
+
+// checkBodySizes warns about settings that allow a body for which even an idle node on this machine has no room.
+func checkBodySizes(doc *conf.Document) (warnings conf.Problems) {
+	limit, _ := readMemoryLimit() // serve logs the error
+	largest := conf.Size(memory.Largest(proxy.RequestMemory(doc), limit.soft))
+	check := func(path string, size conf.Size) {
+		if size < largest {
+			return
+		}
+		text := fmt.Sprintf("a body of %s never fits into the memory for requests, which has room for one of %s at most",
+			size, humanize.Bytes(float64(largest)))
+		warnings = append(warnings, warning(doc, path, text, "lower it, or raise node.request_memory or the memory limit"))
+	}
+	check("waf.limits.body", doc.WAF.Limits.Body)
+	check("waf.responses.body", doc.WAF.Responses.Body)
+	for _, name := range slices.Sorted(maps.Keys(doc.Authorizers)) {
+		check("authorizers."+name+".body", doc.Authorizers[name].Body)
+	}
+	for i, r := range doc.Routes {
+		path := fmt.Sprintf("routes[%d]", i)
+		if r.WAF != nil {
+			check(path+".waf.body", r.WAF.Body)
+		}
+		if r.WAF != nil && r.WAF.Responses != nil {
+			check(path+".waf.responses.body", r.WAF.Responses.Body)
+		}
+		if r.Request != nil && r.Request.Body != nil {
+			check(path+".request.body.max", r.Request.Body.Max)
+		}
+		if r.Response != nil && r.Response.Body != nil {
+			check(path+".response.body.max", r.Response.Body.Max)
+		}
+	}
+	return warnings
 }
 
 // overloadReportTime is how long requests that lacked memory are reported. Load shedding comes and goes within seconds,
@@ -70,8 +84,9 @@ func (w *overloadWatch) update(s memory.Stats, now time.Time) error {
 		return fmt.Errorf("the node sheds load near its memory limit of %s: %d requests got 503, the last at %s",
 			humanize.Bytes(float64(memory.Limit())), w.shed, w.shedAt.Format(time.TimeOnly))
 	case now.Sub(w.deniedAt) < overloadReportTime:
-		return fmt.Errorf("%d bodies found no room in the %s of node.request_memory, the last at %s",
-			w.denied, humanize.Bytes(float64(s.SizeBytes)), w.deniedAt.Format(time.TimeOnly))
+		return fmt.Errorf("%d bodies found no room in the budget for requests, the last at %s; "+
+			"node.request_memory and the memory limit leave %s for it",
+			w.denied, w.deniedAt.Format(time.TimeOnly), humanize.Bytes(float64(s.SizeBytes)))
 	}
 	return nil
 }

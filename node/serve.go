@@ -50,13 +50,16 @@ func Run(ctx context.Context, doc *conf.Document, o Options) error {
 	redis.SetLogger(redisLog{log})
 	// The reader of the log may end. That must not end the gateway.
 	signal.Ignore(syscall.SIGPIPE)
-	limitMemory(log)
+	limit := limitMemory(log)
+	sharing := task.Start(func(ctx context.Context) error { return limit.shareWithPredecessor(ctx, chain) })
+	defer sharing.Stop(context.WithoutCancel(ctx))
 
 	chain.ReportWaiting("its own start: loading its data and compiling the configuration")
 	a, err := newApp(doc, log, level, o)
 	if err != nil {
 		return chain.Fail(err)
 	}
+	a.memoryLimit = limit
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	defer signal.Stop(signals)
@@ -178,11 +181,13 @@ func (a *app) drainReplaced(signals <-chan os.Signal, s *upgrade.Successor) erro
 	ctx, cancel := context.WithCancel(context.Background())
 	reports := task.Start(func(context.Context) error { s.ReportStreams(ctx); return nil })
 	crash := task.Start(func(context.Context) error { return a.endIfCrashed(ctx, s) })
+	sharing := task.Start(func(context.Context) error { a.memoryLimit.shareWith(ctx, s.PID, func(error) {}); return nil })
 	// The admin address belongs to the successor now.
 	go a.adminServer.Shutdown(ctx) // stopAdmin does it again and says so
 	err := a.shutDown(signals, 2, 0)
 	cancel()
 	<-reports.Done()
+	<-sharing.Done()
 	return errors.Join(<-crash.Done(), err)
 }
 

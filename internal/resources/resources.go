@@ -38,8 +38,13 @@ func Share(parts, most int64) int64 {
 
 // MemoryUsed returns the process's memory in bytes, without pages of files such as its binary, which the kernel can
 // drop. It returns false when the memory is not known.
-func MemoryUsed() (uint64, bool) {
-	text, err := os.ReadFile("/proc/self/statm")
+func MemoryUsed() (uint64, bool) { return memoryOf("self") }
+
+// MemoryUsedBy is MemoryUsed for another process.
+func MemoryUsedBy(pid int) (uint64, bool) { return memoryOf(strconv.Itoa(pid)) }
+
+func memoryOf(process string) (uint64, bool) {
+	text, err := os.ReadFile("/proc/" + process + "/statm")
 	fields := bytes.Fields(text)
 	if err != nil || len(fields) < 3 {
 		return 0, false

@@ -35,6 +35,7 @@ type Chain struct {
 	tookOver         chan struct{} // closed when this process has taken over and can respond to the predecessor's requests
 	predecessorEnded atomic.Bool   // the predecessor process has ended
 	messages         atomic.Uint64 // counts what the predecessor has sent while it drains
+	decided          atomic.Bool   // this process takes over or has given up, so it cannot do the other
 	requestUpgrade   func()        // called when an operator asked the predecessor for another upgrade
 }
 
@@ -95,6 +96,15 @@ func (c *Chain) Fail(err error) error {
 		_ = c.wire.send(msgFailed, []byte(err.Error())) // the predecessor notices our end in any case
 	}
 	return err
+}
+
+// Abandon reports to the predecessor why this process cannot take over, and exits at once, whatever the start is doing.
+// The predecessor continues as after a crash. Abandon does nothing once the takeover can no longer be undone.
+func (c *Chain) Abandon(reason error) {
+	if c.decided.CompareAndSwap(false, true) {
+		_ = c.Fail(reason) // it returns its argument
+		os.Exit(1)
+	}
 }
 
 // ImportEarly restores the early parts of the predecessor's state, which the components need to compile the
@@ -173,6 +183,9 @@ func (c *Chain) TakeOver(parts []Part, log *slog.Logger) (past *History, err err
 	})
 	if err != nil {
 		return nil, err
+	}
+	if !c.decided.CompareAndSwap(false, true) {
+		return nil, errAborted
 	}
 	if err := c.upgrades.Ready(); err != nil {
 		return nil, err

@@ -77,10 +77,15 @@ const failureWait = 200 * time.Millisecond
 
 // giveUp makes this process continue after its successor has ended or was killed.
 func (s *Successor) giveUp(upgradeErr error) error {
-	// The successor's end of the socket is open in this process, too, so only the deadline ends a read or a write.
-	_ = s.wire.conn.SetDeadline(time.Now().Add(failureWait))
+	// The successor's end of the socket is open in this process, too, so neither a read nor a write ends by itself. A
+	// deadline for reads could pass before a busy process has read why the successor failed; a shutdown leaves that.
+	_ = s.wire.conn.SetWriteDeadline(time.Now().Add(failureWait))
+	select {
+	case <-s.done:
+	case <-time.After(failureWait):
+	}
+	s.wire.closeRead()
 	<-s.done
-	_ = s.wire.conn.SetDeadline(time.Now().Add(failureWait / 10)) // what it sent last is there, if anything
 	defer s.wire.conn.Close()
 	return errors.Join(s.failure(upgradeErr), s.abort())
 }
@@ -146,6 +151,10 @@ func (s *Successor) sendState() error {
 		return errors.New(string(content))
 	case kind != msgReady || json.Unmarshal(content, &s.introduction) != nil:
 		return fmt.Errorf("unexpected message %q from the successor instead of ready", kind)
+	}
+	if err := o.CheckRoom(s.PID); err != nil {
+		s.kill()
+		return err
 	}
 	s.pausedAt, s.pauseTimer = time.Now(), time.AfterFunc(pauseTimeout, s.kill)
 	for _, p := range s.parts {

@@ -44,6 +44,8 @@ type Options struct {
 	// Pause keeps the configuration as it is until resume is called, which is never nil. replaced tells whether a
 	// successor serves from now on. After an error there is no upgrade.
 	Pause func() (resume func(replaced bool), err error)
+	// CheckRoom returns an error if a successor that is ready has too little memory to serve beside this process.
+	CheckRoom func(pid int) error
 
 	Streams    func() map[string]int // the open streams, by kind
 	EndStreams func()

@@ -111,6 +111,13 @@ func (w *wire) send(kind byte, content []byte) error {
 	return err
 }
 
+// closeRead makes receive end with an error once it has returned what has already arrived.
+func (w *wire) closeRead() {
+	if socket, ok := w.conn.(*net.UnixConn); !ok || socket.CloseRead() != nil {
+		_ = w.conn.Close() // that ends receive, too
+	}
+}
+
 func (w *wire) sendJSON(kind byte, v any) error { return w.send(kind, must.JSON(v)) }
 
 // sendPart sends a piece of the part called name.
