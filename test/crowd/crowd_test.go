@@ -7,12 +7,9 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"maps"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -21,154 +18,106 @@ import (
 )
 
 var (
-	clients  = flag.Int("clients", 400, "clients of a crowd")
+	clients  = flag.Int("clients", 400, "clients of the largest crowd")
 	streams  = flag.Int("streams", 300, "metered streams after long prompts")
-	limitMiB = flag.Int("limit", 128, "memory limit of the gateway, in MiB")
-	rounds   = flag.Int("rounds", 1, "crowds, one after the other")
+	limitMiB = flag.Int64("limit", 128, "memory of the gateway's container, in MiB")
+	rounds   = flag.Uint64("rounds", 3, "crowds, each at a new node")
 	seed     = flag.Uint64("seed", 1, "seed of their mixes")
+	compare  = flag.Bool("compare", false, "play each mix of which a part was rejected with release 0.4.0, too")
+	recovery = flag.Duration("recovery", testkit.Timeout, "time after a crowd from which nothing may be rejected")
 )
 
-const (
-	samplePeriod = 20 * time.Millisecond
-	fileParts    = 2000 // 30 MB
-	// A client arrives when an earlier one has its response, or has waited for so long.
-	arrivingAtOnce = 256
-	patience       = time.Second
-)
+// unprotectedRelease is 0.4.0, which rejects nothing for lack of memory.
+const unprotectedRelease = "30eff10"
 
-func document(size int) string {
-	return `{"model":"large","prompt":"` + strings.Repeat("The committee met. ", size/19) + `"}`
-}
-
-var upload, prompt, small = document(900_000), document(500_000), document(500)
-
-// stalled is the rest of a body that never comes.
-type stalled struct{ ctx context.Context }
-
-func (s stalled) Read([]byte) (int, error) {
-	<-s.ctx.Done()
-	return 0, s.ctx.Err()
-}
-
-func newRequest(ctx context.Context, method, url, from string, body io.Reader) *http.Request {
-	r, _ := http.NewRequestWithContext(ctx, method, url, body)
-	r.Header.Set("X-Forwarded-For", from)
-	r.Header.Set("Accept", "*/*")
-	r.Header.Set("Accept-Encoding", "gzip")
-	if body != nil {
-		r.Header.Set("Content-Type", "application/json")
+func TestANodeHoldsACrowd(t *testing.T) {
+	for round := range *rounds {
+		t.Run(fmt.Sprint(round), func(t *testing.T) {
+			m := generate(*seed, round, *clients)
+			t.Log(m)
+			if rejected := judge(t, m); rejected > 0 && *compare && m.files == 0 {
+				judgeByRelease(t, m, rejected)
+			}
+		})
 	}
-	return r
 }
 
-// behaviours make the requests of clients that stay until ctx ends. route is a URL.
-var behaviours = map[string]func(ctx context.Context, route, from string) *http.Request{
-	"upload to a slow service": func(ctx context.Context, route, from string) *http.Request {
-		return newRequest(ctx, "PUT", route+"/store", from, strings.NewReader(upload))
-	},
-	"unfinished upload": func(ctx context.Context, route, from string) *http.Request {
-		body := io.MultiReader(strings.NewReader(upload[:len(upload)*9/10]), stalled{ctx})
-		r := newRequest(ctx, "POST", route+"/store", from, body)
-		r.ContentLength = int64(len(upload))
-		return r
-	},
-	"unfinished upload without a length": func(ctx context.Context, route, from string) *http.Request {
-		return newRequest(ctx, "PUT", route+"/store", from, io.MultiReader(strings.NewReader(prompt), stalled{ctx}))
-	},
-	"slow reader": func(ctx context.Context, route, from string) *http.Request {
-		return newRequest(ctx, "GET", route+"/file", from, nil)
-	},
-	"stream after a prompt": func(ctx context.Context, route, from string) *http.Request {
-		return newRequest(ctx, "POST", route+"/stream", from, strings.NewReader(prompt))
-	},
-	"tunnel": func(ctx context.Context, route, from string) *http.Request {
-		r := newRequest(ctx, "GET", route+"/socket", from, nil)
-		r.Header.Set("Connection", "Upgrade")
-		r.Header.Set("Upgrade", "websocket")
-		return r
-	},
-}
-
-// crowd is clients that stay until it leaves.
-type crowd struct {
-	ctx          context.Context
-	cancel       context.CancelFunc
-	http1, http2 *http.Transport
-	staying      sync.WaitGroup
-	arriving     chan struct{}
-
-	mu       sync.Mutex
-	statuses map[int]int // guarded by mu; 0: an error
-}
-
-func newCrowd(t *testing.T, atOnce int) *crowd {
-	c := &crowd{http1: newTransport(false), http2: newTransport(true), statuses: map[int]int{}}
-	c.ctx, c.cancel = context.WithCancel(t.Context())
-	c.arriving = make(chan struct{}, atOnce)
-	t.Cleanup(c.leave)
-	return c
-}
-
-// join lets a client send its request. It never reads the body of the response.
-func (c *crowd) join(r *http.Request, over *http.Transport, patience time.Duration) {
-	c.arriving <- struct{}{}
-	arrived := sync.OnceFunc(func() { <-c.arriving })
-	time.AfterFunc(patience, arrived)
-	c.staying.Go(func() {
-		status := 0
-		resp, err := over.RoundTrip(r)
-		if err == nil {
-			defer resp.Body.Close()
-			status = resp.StatusCode
-		}
-		c.mu.Lock()
-		c.statuses[status]++
-		c.mu.Unlock()
-		arrived()
-		if err == nil && status <= http.StatusOK {
-			<-c.ctx.Done()
-		}
-	})
-}
-
-// settle waits until all clients have arrived, and returns the statuses that they have got so far.
-func (c *crowd) settle() map[int]int {
-	for range cap(c.arriving) {
-		c.arriving <- struct{}{}
+// judge plays a mix with the binary of this tree, and returns how many clients were rejected.
+func judge(t *testing.T, m mix) (rejected int) {
+	n := startNode(t, testkit.Sluice(t), m)
+	defer n.Kill()
+	before := n.ownBytes()
+	stopQuiet := beQuiet(n, m)
+	c := m.play(n, func() bool { return true })
+	statuses := c.settle()
+	if m.event == "upgrade" {
+		t.Log(n.WaitOutput(`replaced: requests|two processes do not fit|upgrade failed.*`, testkit.Timeout)[0])
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return maps.Clone(c.statuses)
+	quiet := stopQuiet()
+	for status := range statuses {
+		// A client that is rejected while it sends may get an error. One whose upload is ended on its way gets 408.
+		if !slices.Contains([]int{0, 101, 200, 408, 503}, status) && m.files == 0 {
+			t.Errorf("clients got %d: %v", status, statuses)
+		}
+	}
+	if statuses[http.StatusOK] == 0 {
+		t.Errorf("the gateway has served nobody: %v", statuses)
+	}
+
+	c.leave()
+	left := time.Now()
+	testkit.Eventually(t, *recovery, func() error { return servesEverything(n) })
+	recovered := time.Since(left).Round(100 * time.Millisecond)
+	after := n.awaitReturn(before)
+	n.checkPeak()
+	t.Logf("statuses %v, %d quiet requests, all served again after %v; MiB: %d before, %d at most, %d after",
+		statuses, quiet, recovered, before/mebibyte, n.peakBytes.Load()/mebibyte, after/mebibyte)
+	return rejectedOf(statuses)
 }
 
-func (c *crowd) leave() {
-	c.cancel()
-	c.staying.Wait()
-	c.http1.CloseIdleConnections()
-	c.http2.CloseIdleConnections()
+func rejectedOf(statuses map[int]int) int {
+	return statuses[http.StatusRequestTimeout] + statuses[http.StatusServiceUnavailable]
+}
+
+// judgeByRelease fails if the release serves a mix within 80 % of the memory limit.
+func judgeByRelease(t *testing.T, m mix, rejected int) {
+	n := startNode(t, testkit.Released(t, unprotectedRelease), m)
+	defer n.Kill()
+	fits := func() bool { return n.peakBytes.Load() <= limitBytes()*8/10 }
+	c := m.play(n, fits)
+	defer c.leave()
+	if statuses := c.settle(); fits() && rejectedOf(statuses) == 0 {
+		t.Errorf("%d clients were rejected, but 0.4.0 serves all in %d MiB: %v", rejected, n.peakBytes.Load()/mebibyte, statuses)
+	}
 }
 
 // beQuiet sends the small requests of a quiet tenant to every route, until stop is called. That returns their number.
-func beQuiet(t *testing.T, n *node) (stop func() int) {
+func beQuiet(n *node, m mix) (stop func() int) {
+	t, quiet := n.t, n.tenant("quiet")
 	ctx, cancel := context.WithCancel(t.Context())
 	transport, count := newTransport(false), make(chan int, 1)
-	send := func(url string) {
-		resp, err := transport.RoundTrip(newRequest(t.Context(), "POST", url, "198.51.100.1", strings.NewReader(small)))
+	send := func(url string) error {
+		resp, err := transport.RoundTrip(newRequest(t.Context(), "POST", url, quiet, strings.NewReader(small)))
 		if err != nil {
-			t.Errorf("the quiet tenant at %s: %v", url, err)
-			return
+			return err
 		}
 		defer resp.Body.Close()
 		if text, err := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK || err != nil {
-			t.Errorf("the quiet tenant at %s: %d %s, %v", url, resp.StatusCode, text, err)
+			return fmt.Errorf("%d %s, %v", resp.StatusCode, text, err)
 		}
+		return nil
 	}
+	// Each client may need two descriptors, and the listener leaves a quarter of them to others.
+	lacksFiles := m.files > 0 && 2*m.clients > m.files*3/4
 	go func() {
 		defer transport.CloseIdleConnections()
 		sent := 0
 		for range wait.Poll(ctx, 10*samplePeriod) {
 			for feature := range features {
-				send(fmt.Sprintf("%s/h%d/%s/small", n.URL, 1+sent%2, feature))
+				url := fmt.Sprintf("%s/h%d/%s/small", n.URL, 1+sent%2, feature)
+				if err := send(url); err != nil && (!lacksFiles || strings.Contains(err.Error(), "memory")) {
+					t.Errorf("the quiet tenant at %s: %v", url, err)
+				}
 				sent++
 			}
 		}
@@ -180,59 +129,29 @@ func beQuiet(t *testing.T, n *node) (stop func() int) {
 	}
 }
 
-// pick returns a function that chooses among the keys of m, with weights that differ from crowd to crowd.
-func pick[V any](random *rand.Rand, m map[string]V) func() string {
-	var weighted []string
-	for _, key := range slices.Sorted(maps.Keys(m)) {
-		weighted = append(weighted, slices.Repeat([]string{key}, 1<<random.IntN(5))...)
+// servesEverything reports an error unless a tenant can open some tunnels and streams, and send large bodies.
+func servesEverything(n *node) error {
+	const each = 3
+	c, from := newCrowd(n.t, 1), n.tenant("later")
+	defer c.leave()
+	for _, behaviour := range []string{"quick upload", "tunnel", "stream after a prompt"} {
+		for range each {
+			c.join(behaviours[behaviour](c.ctx, n.URL+"/h1/block", from), c.http1, testkit.Timeout)
+		}
 	}
-	return func() string { return weighted[random.IntN(len(weighted))] }
-}
-
-func TestANodeHoldsACrowd(t *testing.T) {
-	n := startNode(t, *limitMiB)
-	before := n.ownBytes()
-	for round := range uint64(*rounds) {
-		random := rand.New(rand.NewPCG(*seed, round))
-		behaviour, feature := pick(random, behaviours), pick(random, features)
-		tenants := 1 + random.IntN(8)
-		c, stopQuiet := newCrowd(t, arrivingAtOnce), beQuiet(t, n)
-		for range *clients {
-			route := fmt.Sprintf("%s/h%d/%s", n.URL, 1+random.IntN(2), feature())
-			r := behaviours[behaviour()](c.ctx, route, fmt.Sprint("192.0.2.", 1+random.IntN(tenants)))
-			if r.Header["Upgrade"] == nil && random.IntN(2) == 0 {
-				c.join(r, c.http2, patience)
-			} else {
-				c.join(r, c.http1, patience)
-			}
-		}
-		statuses, quiet := c.settle(), stopQuiet()
-		shed := n.metric("sluice_memory_shed_requests_total")
-		for status := range statuses {
-			// A client that is rejected while it sends may get an error.
-			if !slices.Contains([]int{0, 101, 200, 503}, status) {
-				t.Errorf("clients got %d: %v", status, statuses)
-			}
-		}
-		if statuses[http.StatusOK] == 0 || n.metric("sluice_request_memory_bytes") == 0 {
-			t.Errorf("the gateway holds nothing of the crowd: %v", statuses)
-		}
-		c.leave()
-		after := n.awaitReturn(before)
-		t.Logf("seed %d, round %d: %d clients of %d tenants got %v, %.0f were shed so far, %d quiet requests; "+
-			"MiB: %d before, %d at most, %d after", *seed, round, *clients, tenants, statuses, shed, quiet,
-			before/mebibyte, n.peakBytes.Load()/mebibyte, after/mebibyte)
+	if statuses := c.settle(); statuses[http.StatusOK]+statuses[http.StatusSwitchingProtocols] != 3*each {
+		return fmt.Errorf("after the crowd, a tenant gets %v", statuses)
 	}
-	n.checkPeak()
+	return nil
 }
 
 func TestMeteredStreamsAfterLongPromptsFit(t *testing.T) {
-	n := startNode(t, *limitMiB)
+	n := startNode(t, testkit.Sluice(t), mix{})
 	before := n.ownBytes()
 	c := newCrowd(t, 8)
 	for i := range *streams {
 		over := []*http.Transport{c.http1, c.http2}[i%2]
-		c.join(behaviours["stream after a prompt"](c.ctx, n.URL+"/h1/meter", "192.0.2.1"), over, testkit.Timeout)
+		c.join(behaviours["stream after a prompt"](c.ctx, n.URL+"/h1/meter", caller{address: "192.0.2.1"}), over, testkit.Timeout)
 	}
 	if statuses := c.settle(); statuses[http.StatusOK] != *streams {
 		t.Errorf("%d clients got %v", *streams, statuses)
@@ -243,17 +162,20 @@ func TestMeteredStreamsAfterLongPromptsFit(t *testing.T) {
 }
 
 func (n *node) checkPeak() {
-	if peak := n.peakBytes.Load(); peak >= int64(*limitMiB)*mebibyte {
+	if peak := n.peakBytes.Load(); peak == 0 || peak >= *limitMiB*mebibyte {
 		n.t.Errorf("the gateway took %d MiB of %d", peak/mebibyte, *limitMiB)
 	}
 }
+
+// smallCrowdBytes is the memory of a crowd, and of its garbage, that a node need not hurry to return.
+const smallCrowdBytes = 48 * mebibyte
 
 // awaitReturn waits until the gateway holds nothing for requests, and has returned two thirds of what a crowd took.
 func (n *node) awaitReturn(before int64) (after int64) {
 	testkit.Eventually(n.t, testkit.Timeout, func() error {
 		after = n.ownBytes()
 		held, shedding := n.metric("sluice_request_memory_bytes"), n.metric("sluice_memory_shedding")
-		if peak := n.peakBytes.Load(); held != 0 || shedding != 0 || after-before > (peak-before)/3 {
+		if peak := n.peakBytes.Load(); held != 0 || shedding != 0 || after-before > max((peak-before)/3, smallCrowdBytes) {
 			return fmt.Errorf("%.0f bytes are held, shedding is %.0f; MiB: %d before, %d at most, %d now",
 				held, shedding, before/mebibyte, peak/mebibyte, after/mebibyte)
 		}

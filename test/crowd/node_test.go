@@ -10,19 +10,30 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
+	"sluice/internal/issuer"
+	"sluice/internal/issuer/issuertest"
 	"sluice/internal/testkit"
 	"sluice/internal/wait"
 )
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-const mebibyte = 1 << 20
+const (
+	mebibyte     = 1 << 20
+	samplePeriod = 20 * time.Millisecond
+	fileParts    = 2000 // 30 MB
+)
+
+// limitBytes returns the memory limit that the gateway takes for itself in its container.
+func limitBytes() int64 { return *limitMiB * mebibyte * 8 / 10 }
 
 // features has the settings of a route for each feature that reads a body.
 var features = map[string]string{
@@ -38,31 +49,38 @@ var features = map[string]string{
 }
 
 const config = `
-node: {data_dir: "{{.Dir}}/data", drain_timeout: 1s}
+node: {data_dir: "{{.Dir}}/data", drain_timeout: 10m, upgrade_timeout: 3m}
 listeners: [{address: "{{.Listen}}", trusted_proxies: [127.0.0.1/32], timeout: {write: 10m, idle: 10m}}]
 admin: {address: "{{.Admin}}"}
 logs: {access: {file: "off"}}
 waf: {engine: {time: 1m}}
-limits: {anonymous: {requests: 100000000, per: 1h}}
+auth: {issuers: [{issuer: "{{.Issuer.URL}}", audience: "{{.Issuer.Audience}}"}]}
+tiers: {standard: {requests: 100000000, per: 1h}}
+limits: {default_tier: standard, anonymous: {requests: 100000000, per: 1h}}
 services:
   h1: {upstreams: ["{{.Service}}"], timeout: {request: 10m, idle: 10m}}
   h2: {upstreams: ["{{.Service}}"], timeout: {request: 10m, idle: 10m}, protocol: h2c}
   shadow: {upstreams: ["{{.Service}}"]}
 routes:
 {{- range $name, $settings := .Features}}
-  - {path: /h1/{{$name}}/*, service: h1, auth: none, {{$settings}} }
-  - {path: /h2/{{$name}}/*, service: h2, auth: none, {{$settings}} }
+  - {path: /h1/{{$name}}/*, service: h1, auth: optional, {{$settings}} }
+  - {path: /h2/{{$name}}/*, service: h2, auth: optional, {{$settings}} }
 {{- end}}
+{{- range $i, $file := .Ballast}}
+  - {path: /ballast/{{$i}}, auth: none, respond: {file: "{{$file}}"} }
+{{- end}}
+  - {path: /revision/{{.Revision}}, service: h1}
 `
 
 // node is a gateway with a memory limit, in front of a service.
 type node struct {
 	*testkit.Gateway
 	t         *testing.T
+	issuer    *issuer.Issuer
 	peakBytes atomic.Int64
 }
 
-func startNode(t *testing.T, limitMiB int) *node {
+func startNode(t *testing.T, binary string, m mix) *node {
 	service := httptest.NewUnstartedServer(http.HandlerFunc(serve))
 	service.Config.Protocols = protocols(true, true)
 	service.Config.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
@@ -72,10 +90,15 @@ func startNode(t *testing.T, limitMiB int) *node {
 	service.Start()
 	t.Cleanup(service.Close)
 
-	// In a container, the gateway gives the runtime this share by itself.
-	command := testkit.Command{Path: testkit.Sluice(t), Env: []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", limitMiB*4/5)}}
-	vars := map[string]any{"Service": service.URL, "Features": features}
-	n := &node{Gateway: testkit.StartGatewayWith(t, command, config, vars), t: t}
+	var before string
+	if m.files > 0 {
+		before = fmt.Sprint("ulimit -n ", m.files)
+	}
+	n := &node{t: t, issuer: issuertest.Start(t, issuer.Options{})}
+	n.Gateway = testkit.StartGatewayWith(t, testkit.InControlGroup(binary, *limitMiB*mebibyte, before), config, map[string]any{
+		"Service": service.URL, "Features": features, "Issuer": n.issuer, "Revision": 1,
+		"Ballast": writeBallast(t, limitBytes()*int64(m.restingPercent)/100-emptyNodeBytes),
+	})
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
@@ -87,15 +110,42 @@ func startNode(t *testing.T, limitMiB int) *node {
 	return n
 }
 
-// ownBytes returns the resident memory of the process without the pages of files, as the kernel counts it.
-func (n *node) ownBytes() int64 {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.PID()))
-	_, rest, _ := strings.Cut(string(status), "RssAnon:")
-	var kibibytes int64
-	if _, err := fmt.Sscan(rest, &kibibytes); err != nil {
-		n.t.Errorf("the memory of the gateway cannot be read: %v", err)
+// emptyNodeBytes is about the live memory of a node without ballast.
+const emptyNodeBytes = 22 * mebibyte
+
+// writeBallast writes files of fixed responses, which stand for a large configuration.
+func writeBallast(t *testing.T, bytes int64) (files []string) {
+	dir := t.TempDir()
+	for part := int64(mebibyte); bytes > 0; bytes -= part {
+		file := filepath.Join(dir, fmt.Sprint(len(files), ".bin"))
+		if err := os.WriteFile(file, make([]byte, min(part-4096, bytes)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, file)
 	}
-	return kibibytes << 10
+	return files
+}
+
+func (n *node) tenant(name string) caller {
+	claims := issuer.Claims{Tenant: name, Subject: name, Algorithm: "EdDSA"}
+	return caller{address: "192.0.2.1", token: issuertest.Token(n.t, n.issuer, claims)}
+}
+
+// ownBytes returns the resident memory of the node's processes without the pages of files, as the kernel counts it.
+func (n *node) ownBytes() (sum int64) {
+	processes, _ := os.ReadDir("/proc")
+	for _, process := range processes {
+		pid, _ := strconv.Atoi(process.Name())
+		if group, err := syscall.Getpgid(pid); pid == 0 || err != nil || group != n.PID() {
+			continue
+		}
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		_, rest, _ := strings.Cut(string(status), "RssAnon:")
+		var kibibytes int64
+		_, _ = fmt.Sscan(rest, &kibibytes) // a process that has just ended has none
+		sum += kibibytes << 10
+	}
+	return sum
 }
 
 func (n *node) metric(name string) float64 {
