@@ -5,7 +5,6 @@ package test
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -13,12 +12,14 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -156,7 +157,7 @@ listeners:
     tls: {acme: {email: ops@gateway.test, domains: [api.gateway.test, www.gateway.test], url: "{{.URL}}", ca: "{{.CA}}", resolvers: ["{{.DNS}}"]{{.EAB}}}}
 {{- end}}
 admin: {address: "{{.Admin}}"}
-cluster: {bind: "{{.Host}}:{{.Gossip}}", join: ["{{.Join}}:{{.Gossip}}"], secret: "{{.Secret}}"}
+cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}
 limits: {anonymous: {requests: 10000000, per: 1h}}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes: [{path: /*, service: app, auth: none}]
@@ -166,28 +167,24 @@ logs: {access: {file: "off"}}
 // acmeCluster has nodes with the same ports, each on a loopback address of its own, and their authority.
 type acmeCluster struct {
 	*pebble
-	hosts               []net.IP
-	plain, secure, port string // the ports; the last one is that of gossip
-	secret, upstream    string
-	eab                 string         // the setting, if the authority asks for credentials
-	roots               *x509.CertPool // of the issued certificates
+	nodes         []*testkit.Gateway
+	hosts         []net.IP
+	plain, secure string         // the ports
+	roots         *x509.CertPool // of the issued certificates
 }
 
-var acmeClusters atomic.Int32
-
-// newACMEHosts chooses the addresses and ports of a cluster.
-func newACMEHosts(t *testing.T, upstream string) *acmeCluster {
+// newACMEHosts chooses the addresses and ports of three nodes.
+func newACMEHosts(t *testing.T, config, upstream string) *acmeCluster {
 	t.Helper()
-	port := func() string {
-		_, port, _ := strings.Cut(testkit.FreeAddr(t), ":")
-		return port
+	c := &acmeCluster{plain: strconv.Itoa(testkit.FreePorts(t, 1)), secure: strconv.Itoa(testkit.FreePorts(t, 1))}
+	c.nodes = testkit.NewCluster(t, testkit.ClusterOptions{
+		Nodes: 3, Config: config, OwnHosts: true,
+		Vars: map[string]any{"HTTP": c.plain, "TLS": c.secure, "Upstream": upstream},
+	}).Nodes
+	for _, g := range c.nodes {
+		c.hosts = append(c.hosts, net.ParseIP(g.Host))
 	}
-	secret, subnet := make([]byte, 32), byte(acmeClusters.Add(1))
-	rand.Read(secret)
-	return &acmeCluster{
-		hosts: []net.IP{net.IPv4(127, 88, subnet, 1), net.IPv4(127, 88, subnet, 2), net.IPv4(127, 88, subnet, 3)},
-		plain: port(), secure: port(), port: port(), secret: base64.StdEncoding.EncodeToString(secret), upstream: upstream,
-	}
+	return c
 }
 
 // newACMECluster starts an authority whose certificates are valid for some seconds, and a service.
@@ -195,32 +192,18 @@ func newACMECluster(t *testing.T, seconds int, eab bool) *acmeCluster {
 	t.Helper()
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hello") }))
 	t.Cleanup(up.Close)
-	c := newACMEHosts(t, up.URL)
+	c := newACMEHosts(t, acmeNode, up.URL)
 	c.pebble = startPebble(t, seconds, eab, c.plain, c.secure)
+	vars := map[string]any{"URL": c.url, "CA": c.ca, "DNS": c.dns, "Released": false, "EAB": ""}
 	if eab {
-		c.eab = ", eab: {key_id: " + eabKeyID + ", mac_key: " + eabKey + "}"
+		vars["EAB"] = ", eab: {key_id: " + eabKeyID + ", mac_key: " + eabKey + "}"
+	}
+	for _, g := range c.nodes {
+		maps.Copy(g.Vars, vars)
 	}
 	c.leadTo(c.hosts...)
 	c.roots = poolOf(t, c.root)
 	return c
-}
-
-// start starts a node, which joins the first one. The released version has no certificates.
-func (c *acmeCluster) start(t *testing.T, i int, released bool) (node *testkit.Process, ready func()) {
-	t.Helper()
-	dir, admin, binary := t.TempDir(), testkit.FreeAddr(t), filepath.Join(t.TempDir(), "sluice")
-	from := testkit.Sluice(t)
-	if released {
-		from = releasedSluice(t)
-	}
-	testkit.CopyProgram(t, from, binary)
-	config := filepath.Join(dir, "sluice.yaml")
-	testkit.WriteTemplate(t, config, acmeNode, map[string]any{
-		"Name": fmt.Sprintf("gw-%d", i+1), "Dir": dir, "Host": c.hosts[i], "HTTP": c.plain, "TLS": c.secure, "Gossip": c.port, "Admin": admin,
-		"Join": c.hosts[0], "Secret": c.secret, "URL": c.url, "CA": c.ca, "DNS": c.dns, "Upstream": c.upstream, "Released": released, "EAB": c.eab,
-	})
-	node = testkit.Start(t, testkit.Command{Path: binary, Args: []string{"serve", "--config", config}, Dir: dir})
-	return node, func() { t.Helper(); node.WaitReady("http://" + admin + "/readyz") }
 }
 
 func (c *acmeCluster) address(i int) string { return net.JoinHostPort(c.hosts[i].String(), c.secure) }
@@ -307,16 +290,13 @@ func TestCertificatesByACME(t *testing.T) {
 	t.Parallel()
 	c := newACMECluster(t, 9, false)
 	var serials sync.Map
-	nodes, ready, clients := make([]*testkit.Process, len(c.hosts)), make([]func(), len(c.hosts)), make([]steadyClients, len(c.hosts))
+	nodes, clients := c.nodes, make([]steadyClients, len(c.nodes))
 	c.leadTo(c.hosts[0]) // until the others listen, too
-	for i := range nodes {
-		nodes[i], ready[i] = c.start(t, i, false)
-		if i == 0 {
-			ready[i]()
-		}
-	}
+	nodes[0].Start()
+	nodes[1].Launch()
+	nodes[2].Launch()
 	for i, node := range nodes {
-		ready[i]()
+		node.AwaitReady()
 		for _, name := range []string{"api.gateway.test", "www.gateway.test"} {
 			node.Eventually(testkit.Timeout, func() error {
 				_, err := c.serial(i, name)
@@ -389,16 +369,19 @@ func TestCertificatesByACME(t *testing.T) {
 func TestANewNodeGetsTheCertificates(t *testing.T) {
 	t.Parallel()
 	c := newACMECluster(t, 90*86400, true)
-	c.start(t, 0, true)
+	old, first, second := c.nodes[0], c.nodes[1], c.nodes[2]
+	old.Command.Path = releasedSluice(t)
+	old.Vars["Released"] = true
+	old.Launch()
 	c.leadTo(c.hosts[1])
-	first, _ := c.start(t, 1, false)
+	first.Launch()
 	var want string
 	first.Eventually(testkit.Timeout, func() (err error) {
 		want, err = c.serial(1, "api.gateway.test")
 		return err
 	})
 	first.Stop()
-	second, _ := c.start(t, 2, false)
+	second.Launch()
 	second.Eventually(testkit.Timeout, func() error {
 		got, err := c.serial(2, "api.gateway.test")
 		if err == nil && got != want {

@@ -3,8 +3,6 @@
 package test
 
 import (
-	"crypto/rand"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,7 +33,7 @@ listeners:
 waf: {mode: off}
 admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
 logs: {access: {file: "off"}}
-cluster: {bind: "{{.Gossip}}", join: [{{.Join}}], secret: "{{.Secret}}"}
+cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}
 redis: {addresses: ["{{.Redis}}"]}
 store: {url: "{{.Store}}"}
 auth: {api_keys: {}}
@@ -192,7 +190,6 @@ type alertCluster struct {
 	mail         *testkit.Process // prints the mail that it receives
 	certs        string
 	disk         string // a file on the first node's disk, by its path for this process
-	start        func(i int) *testkit.Gateway
 }
 
 func newAlertCluster(t *testing.T) *alertCluster {
@@ -226,30 +223,24 @@ func newAlertCluster(t *testing.T) *alertCluster {
 	mail := testkit.FreeAddr(t)
 	a.mail = testkit.Start(t, testkit.Command{Path: "/usr/bin/python3", Args: []string{"-u", "-m", "aiosmtpd", "-n", "-l", mail, "-c", "aiosmtpd.handlers.Debugging", "stdout"}})
 
-	secret := make([]byte, 32)
-	rand.Read(secret)
-	vars := make([]map[string]any, 2)
-	for i := range vars {
-		vars[i] = map[string]any{
-			"Name": fmt.Sprint("gw-", i+1), "Dir": t.TempDir(), "Listen": testkit.FreeAddr(t), "Admin": testkit.FreeAddr(t), "TLS": testkit.FreeAddr(t), "Gossip": testkit.FreeAddr(t),
-			"Secret": base64.StdEncoding.EncodeToString(secret), "Redis": a.redis.Addr, "Store": a.database.URL, "Upstream": up.URL, "Frail": a.storeProxy.Addr,
+	c := testkit.NewCluster(t, testkit.ClusterOptions{
+		Nodes: 2, Config: alertsConfig,
+		Vars: map[string]any{
+			"Redis": a.redis.Addr, "Store": a.database.URL, "Upstream": up.URL, "Frail": a.storeProxy.Addr,
 			"Certs": a.certs, "Hook": hooks.URL, "Manager": a.alertmanager, "Mail": mail,
-		}
-	}
-	for i := range vars {
-		vars[i]["Join"] = fmt.Sprintf("%q", vars[1-i]["Gossip"])
-	}
-	a.start = func(i int) *testkit.Gateway {
+		},
 		// Each has a disk of its own: the machine's may be full, and the first one's is to be.
-		c := testkit.Command{Path: "unshare", Args: []string{"--user", "--map-root-user", "--mount", "sh", "-c",
-			`mkdir -p data kept && mount -t tmpfs -o size=32m tmpfs data && cp -r kept/. data && exec "$0" "$@"`, testkit.Sluice(t)}}
-		return testkit.StartGatewayWith(t, c, alertsConfig, vars[i])
+		Command: testkit.Command{Path: "unshare", Args: []string{"--user", "--map-root-user", "--mount", "sh", "-c",
+			`mkdir -p data kept && mount -t tmpfs -o size=32m tmpfs data && cp -r kept/. data && exec "$0" "$@"`,
+			testkit.Sluice(t)}},
+	})
+	a.nodes = c.Nodes
+	for _, g := range a.nodes {
+		g.Vars["TLS"] = testkit.FreeAddr(t)
 	}
-	usualTraffic(t, filepath.Join(vars[0]["Dir"].(string), "kept"))
-	for i := range vars {
-		a.nodes = append(a.nodes, a.start(i))
-	}
-	a.disk = fmt.Sprintf("/proc/%d/root%s/data/filler", a.nodes[0].PID(), vars[0]["Dir"])
+	usualTraffic(t, filepath.Join(a.nodes[0].Dir, "kept"))
+	c.Start()
+	a.disk = fmt.Sprintf("/proc/%d/root%s/data/filler", a.nodes[0].PID(), a.nodes[0].Dir)
 	return a
 }
 
@@ -436,7 +427,7 @@ func TestEachAlertFiresAndEnds(t *testing.T) {
 	// A node fails and comes back.
 	a.nodes[1].Kill()
 	testkit.Eventually(t, within, func() error { return a.wantLastWith("firing", "node_lost", "gw-2") })
-	a.nodes[1] = a.start(1)
+	a.nodes[1].Start()
 	testkit.Eventually(t, within, func() error { return a.wantLastWith("resolved", "node_lost", "gw-2") })
 	if n := a.firings("upstream_down") - received; n != 0 {
 		t.Errorf("%d notifications of a silenced alert", n)

@@ -3,8 +3,6 @@
 package test
 
 import (
-	"crypto/rand"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,15 +25,15 @@ import (
 
 // bansConfig is for a node behind a load balancer, so that tests can send from any address. It may be in a cluster.
 const bansConfig = `
-node: {name: "{{.Name}}", data_dir: "{{.Data}}"}
+node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}", trusted_proxies: [127.0.0.1]}]
 admin: {address: "{{.Admin}}", token: "0123456789abcdef0123456789"}
-{{if .Gossip}}cluster: {bind: "{{.Gossip}}", join: ["{{.Join}}"], secret: "{{.Secret}}"}{{end}}
+{{if .Peers}}cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}{{end}}
 auth:
   issuers:
     - {issuer: "{{.Issuer}}", audience: https://api.acme.example}
   api_keys: {}
-{{if .Gossip}}store: {url: "sqlite://{{.Shared}}/sluice.db"}{{end}}
+{{if .Peers}}store: {url: "sqlite://{{.Shared}}/sluice.db"}{{end}}
 limits: {default_tier: big, anonymous: {requests: 100000}}
 tiers: {big: {requests: 1000000}}
 services: {items: {upstreams: ["{{.Upstream}}"]}}
@@ -51,13 +49,8 @@ logs: {access: {file: "off"}}
 
 const operator = "0123456789abcdef0123456789"
 
-type banNode struct {
-	*testkit.Gateway
-	vars map[string]any
-}
-
 // startBanNodes starts nodes with the FastAPI example. A single node has no cluster.
-func startBanNodes(t *testing.T, n int) ([]*banNode, *issuer.Issuer) {
+func startBanNodes(t *testing.T, n int) ([]*testkit.Gateway, *issuer.Issuer) {
 	t.Helper()
 	i := newIssuer(t)
 	api := testkit.StartFastAPI(t)
@@ -68,39 +61,17 @@ func startBanNodes(t *testing.T, n int) ([]*banNode, *issuer.Issuer) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	secret := make([]byte, 32)
-	rand.Read(secret)
-	var nodes []*banNode
-	seed, shared := "", t.TempDir()
-	for k := range n {
-		vars := map[string]any{
-			"Name": fmt.Sprint("gw-", k+1), "Data": t.TempDir(), "Issuer": i.URL(), "Upstream": api.URL, "Geo": geo, "Bans": "", "Gossip": "", "Shared": shared,
-			"Secret": base64.StdEncoding.EncodeToString(secret),
-		}
-		if n > 1 {
-			gossip := testkit.FreeAddr(t)
-			if k == 0 {
-				seed = gossip
-			}
-			vars["Gossip"], vars["Join"] = gossip, seed
-		}
-		nodes = append(nodes, &banNode{testkit.StartGateway(t, bansConfig, vars), vars})
-	}
+	c := testkit.StartCluster(t, testkit.ClusterOptions{Nodes: n, Config: bansConfig, Vars: map[string]any{
+		"Issuer": i.URL(), "Upstream": api.URL, "Geo": geo, "Bans": "", "Shared": t.TempDir(),
+	}})
 	if n > 1 {
-		for _, g := range nodes {
-			testkit.Eventually(t, testkit.Timeout, func() error {
-				if got := members(t, g.Gateway); len(got) != n {
-					return fmt.Errorf("sees %v", got)
-				}
-				return nil
-			})
-		}
+		awaitMembers(t, c.Nodes)
 	}
-	return nodes, i
+	return c.Nodes, i
 }
 
 // curl sends a request with curl and these options, and returns the status.
-func curl(t *testing.T, g *banNode, path string, options ...string) int {
+func curl(t *testing.T, g *testkit.Gateway, path string, options ...string) int {
 	t.Helper()
 	out, err := exec.Command("curl", append([]string{"-sS", "-o", os.DevNull, "-w", "%{http_code}", "--max-time", "20", g.URL + path}, options...)...).Output()
 	if err != nil {
@@ -122,13 +93,13 @@ func bearer(t *testing.T, i *issuer.Issuer, c issuer.Claims) []string {
 }
 
 // awaitOnAll waits until all nodes answer a request with this status. It returns how long that took.
-func awaitOnAll(t *testing.T, nodes []*banNode, want int, path string, options ...string) time.Duration {
+func awaitOnAll(t *testing.T, nodes []*testkit.Gateway, want int, path string, options ...string) time.Duration {
 	t.Helper()
 	began := time.Now()
 	for _, g := range nodes {
 		testkit.Eventually(t, testkit.Timeout, func() error {
 			if got := curl(t, g, path, options...); got != want {
-				return fmt.Errorf("%s on %s: got %d, want %d", path, g.vars["Name"], got, want)
+				return fmt.Errorf("%s on %s: got %d, want %d", path, g.Name, got, want)
 			}
 			return nil
 		})
@@ -140,14 +111,14 @@ func awaitOnAll(t *testing.T, nodes []*banNode, want int, path string, options .
 func TestBansHoldOnEveryNode(t *testing.T) {
 	t.Parallel()
 	nodes, i := startBanNodes(t, 3)
-	t.Run("twenty failed log-ins", func(sub *testing.T) { failedLoginsBan(sub, t, nodes, i) })
+	t.Run("twenty failed log-ins", func(t *testing.T) { failedLoginsBan(t, nodes, i) })
 	t.Run("twenty failed log-ins at three nodes", func(t *testing.T) { spreadLoginsBan(t, nodes) })
 	t.Run("every kind of ban", func(t *testing.T) { eachKindOfBan(t, nodes, i) })
 }
 
 // failedLoginsBan checks that failed log-ins ban an address on every node. A client with a valid token behind the
 // same address gets access when an operator allows it.
-func failedLoginsBan(t, whole *testing.T, nodes []*banNode, i *issuer.Issuer) {
+func failedLoginsBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	nat := from("203.0.113.7")
 	good := append(bearer(t, i, issuer.Claims{Tenant: "acme", Subject: "auth0|ann"}), nat...)
 	// On a busy machine, a node may refuse a tenant's first request, because the owner of its quota needs longer than
@@ -178,7 +149,7 @@ func failedLoginsBan(t, whole *testing.T, nodes []*banNode, i *issuer.Issuer) {
 
 	// A node that was killed gets the ban from the others.
 	nodes[2].Kill()
-	nodes[2].Gateway = testkit.StartGateway(whole, bansConfig, nodes[2].vars)
+	nodes[2].Start()
 	awaitOnAll(t, nodes, 403, "/open/health", nat...)
 	out, _, code := run(t, "ban", "list", "-o", "json", "-c", nodes[2].Config)
 	var list []struct {
@@ -198,7 +169,7 @@ func failedLoginsBan(t, whole *testing.T, nodes []*banNode, i *issuer.Issuer) {
 }
 
 // spreadLoginsBan checks that the nodes add up the failed log-ins that each of them sees.
-func spreadLoginsBan(t *testing.T, nodes []*banNode) {
+func spreadLoginsBan(t *testing.T, nodes []*testkit.Gateway) {
 	const address = "203.0.113.77"
 	for n := range 20 {
 		if got := curl(t, nodes[n%len(nodes)], "/api/health", append(from(address), "-H", fmt.Sprintf("Authorization: Bearer guess.%d.x", n%3))...); got != 401 {
@@ -213,7 +184,7 @@ func spreadLoginsBan(t *testing.T, nodes []*banNode) {
 		if err != nil {
 			t.Error(err)
 		}
-		t.Logf("%s bans it %v after the last", g.vars["Name"], at.Sub(last))
+		t.Logf("%s bans it %v after the last", g.Name, at.Sub(last))
 	}
 	if out, code := sluice(t, "ban", "remove", address, "-c", nodes[0].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
@@ -222,10 +193,10 @@ func spreadLoginsBan(t *testing.T, nodes []*banNode) {
 }
 
 // securityLine returns the first line of a node's security log that holds text.
-func securityLine(t *testing.T, g *banNode, text string) (line map[string]any) {
+func securityLine(t *testing.T, g *testkit.Gateway, text string) (line map[string]any) {
 	t.Helper()
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		log, err := os.ReadFile(filepath.Join(g.vars["Data"].(string), "security.log"))
+		log, err := os.ReadFile(filepath.Join(g.Dir, "data/security.log"))
 		if err != nil {
 			return err
 		}
@@ -247,7 +218,7 @@ func TestABanSurvivesARestartOfALoneNode(t *testing.T) {
 	}
 	awaitOnAll(t, nodes, 403, "/open/health", from("203.0.113.9")...)
 	nodes[0].Stop()
-	nodes[0].Gateway = testkit.StartGateway(t, bansConfig, nodes[0].vars)
+	nodes[0].Start()
 	if got := curl(t, nodes[0], "/open/health", from("203.0.113.9")...); got != 403 {
 		t.Errorf("after the restart: %d", got)
 	}
@@ -256,7 +227,7 @@ func TestABanSurvivesARestartOfALoneNode(t *testing.T) {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	nodes[0].Kill()
-	nodes[0].Gateway = testkit.StartGateway(t, bansConfig, nodes[0].vars)
+	nodes[0].Start()
 	if got := curl(t, nodes[0], "/open/health", from("198.51.100.9")...); got != 403 {
 		t.Errorf("after kill -9: %d", got)
 	}
@@ -264,14 +235,14 @@ func TestABanSurvivesARestartOfALoneNode(t *testing.T) {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	nodes[0].Kill()
-	nodes[0].Gateway = testkit.StartGateway(t, bansConfig, nodes[0].vars)
+	nodes[0].Start()
 	if got := curl(t, nodes[0], "/open/health", from("198.51.100.9")...); got != 200 {
 		t.Errorf("the ban was removed before kill -9: %d", got)
 	}
 }
 
 // eachKindOfBan bans each kind of target in three ways, checks the ban on every node, and removes it.
-func eachKindOfBan(t *testing.T, nodes []*banNode, i *issuer.Issuer) {
+func eachKindOfBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	// Each request matches one of these bans and no other.
 	zoe := bearer(t, i, issuer.Claims{Tenant: "initech", Subject: "auth0|zoe"})
 	by := func(more ...string) []string { return append(slices.Clone(zoe), more...) }
@@ -297,14 +268,14 @@ func eachKindOfBan(t *testing.T, nodes []*banNode, i *issuer.Issuer) {
 		"path=/api/hea*":    {"/api/health", zoe},
 		"agent=sqlmap":      {"/api/echo", by("-A", "sqlmap/1.8 (https://sqlmap.org)")},
 	}
-	check := func(way string, want int, nodes []*banNode) {
+	check := func(way string, want int, nodes []*testkit.Gateway) {
 		t.Helper()
 		awaitOnAll(t, nodes, 200, "/api/echo", zoe...)
 		for target, s := range targets {
 			for _, g := range nodes {
 				testkit.Eventually(t, testkit.Timeout, func() error {
 					if got := curl(t, g, s.path, s.options...); got != want {
-						return fmt.Errorf("%s by %s on %s: got %d, want %d", target, way, g.vars["Name"], got, want)
+						return fmt.Errorf("%s by %s on %s: got %d, want %d", target, way, g.Name, got, want)
 					}
 					return nil
 				})
@@ -326,7 +297,7 @@ func eachKindOfBan(t *testing.T, nodes []*banNode, i *issuer.Issuer) {
 	}
 	check("the command, and its removal", 200, nodes)
 
-	api := func(g *banNode, method, path, body string, want int) {
+	api := func(g *testkit.Gateway, method, path, body string, want int) {
 		t.Helper()
 		r, err := http.NewRequest(method, g.AdminURL+path, strings.NewReader(body))
 		if err != nil {
@@ -359,14 +330,13 @@ func eachKindOfBan(t *testing.T, nodes []*banNode, i *issuer.Issuer) {
 	}
 	reload := func(list string) {
 		t.Helper()
-		file.vars["Bans"] = list
-		file.WriteConfig(t, bansConfig, file.vars)
+		file.WriteConfig(t, bansConfig, map[string]any{"Bans": list})
 		if out, code := sluice(t, "reload", "-c", file.Config); code != 0 {
 			t.Fatalf("reload: exit %d: %s", code, out)
 		}
 	}
 	reload(strings.Join(lines, ", "))
-	check("the file", 403, []*banNode{file})
+	check("the file", 403, []*testkit.Gateway{file})
 	check("the file of another node", 200, nodes[:1])
 	reload("")
 	check("the file, and its removal", 200, nodes)

@@ -50,7 +50,7 @@ func TestInputAboveALimitIsRefusedCheaply(t *testing.T) {
 	t.Cleanup(keys.Close)
 	g := testkit.StartGateway(t, boundsConfig, map[string]any{"Upstream": service.URL, "Keys": keys.URL})
 	client, admin := testkit.NewClient(t, g.URL), testkit.NewClient(t, g.AdminURL)
-	token, err := os.ReadFile(filepath.Join(filepath.Dir(g.Config), "data", "admin.token"))
+	token, err := os.ReadFile(filepath.Join(g.Dir, "data", "admin.token"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -275,7 +275,7 @@ func checkNoCanary(t *testing.T, mode string) {
 
 	// When the last request is in the logs, all others are, too.
 	ask("GET", g.URL+"/echo/?last=yes", "", http.Header{"X-Request-Id": {"the-last-one"}})
-	dir := filepath.Dir(g.Config)
+	dir := g.Dir
 	for _, log := range []string{"access.log", "payload.log"} {
 		testkit.Eventually(t, testkit.Timeout, func() error {
 			text, err := os.ReadFile(filepath.Join(dir, log))

@@ -17,7 +17,7 @@ node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}"}]
 waf: {mode: off}
 admin: {address: "{{.Admin}}"}
-cluster: {bind: "{{.Gossip}}", join: ["{{.Join}}"], secret: "MDEyMzQ1Njc4OWFiY2RlZg=="}
+cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}
 services:
   app:
     upstreams: ["{{.Steady}}", "{{.Failing}}"]
@@ -37,12 +37,10 @@ func TestCapacityFollowsPodsAndNodes(t *testing.T) {
 		}
 	}))
 	t.Cleanup(failing.Close)
-	seed := testkit.FreeAddr(t)
-	start := func(name, gossip string) *testkit.Gateway {
-		return testkit.StartGateway(t, scalingConfig, map[string]any{
-			"Name": name, "Gossip": gossip, "Join": seed, "Steady": steady.URL, "Failing": failing.URL,
-		})
-	}
+	c := testkit.NewCluster(t, testkit.ClusterOptions{
+		Nodes: 3, Config: scalingConfig, Vars: map[string]any{"Steady": steady.URL, "Failing": failing.URL},
+	})
+	one, two, three := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	want := func(shares string, nodes ...*testkit.Gateway) {
 		t.Helper()
 		testkit.Eventually(t, testkit.Timeout, func() error {
@@ -56,9 +54,10 @@ func TestCapacityFollowsPodsAndNodes(t *testing.T) {
 			return nil
 		})
 	}
-	one := start("gw-1", seed)
+	one.Start()
 	want("[22]", one)
-	two, three := start("gw-2", testkit.FreeAddr(t)), start("gw-3", testkit.FreeAddr(t))
+	two.Start()
+	three.Start()
 	want("[8 7 7]", one, two, three)
 	fails.Store(true)
 	want("[4 4 3]", one, two, three)

@@ -3,8 +3,6 @@
 package test
 
 import (
-	"crypto/rand"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -24,7 +22,7 @@ node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}"}]
 waf: {mode: off}
 admin: {address: "{{.Admin}}"}
-cluster: {bind: "{{.Gossip}}", join: ["{{.Join}}"], secret: "{{.Secret}}"{{if .Nodes}}, nodes: {{.Nodes}}{{end}}}
+cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"{{if .KnowsSize}}, nodes: {{.Nodes}}{{end}}}
 services: {app: {upstreams: ["http://127.0.0.1:9"]}}
 routes: [{path: /*, service: app, auth: none}]
 `
@@ -52,18 +50,19 @@ func members(t *testing.T, g *testkit.Gateway) map[string]string {
 	return got
 }
 
+// awaitMembers waits until each node knows all of them.
+func awaitMembers(t *testing.T, nodes []*testkit.Gateway) {
+	t.Helper()
+	for _, g := range nodes {
+		testkit.Await(t, g.Name+" knows all nodes", func() bool { return len(members(t, g)) == len(nodes) })
+	}
+}
+
 func TestNodesFindEachOther(t *testing.T) {
 	t.Parallel()
-	secret := make([]byte, 32)
-	rand.Read(secret)
-	vars := func(name, gossip, join string) map[string]any {
-		return map[string]any{"Name": name, "Gossip": gossip, "Join": join, "Secret": base64.StdEncoding.EncodeToString(secret), "Nodes": 0}
-	}
-	seed := testkit.FreeAddr(t)
-	nodes := []*testkit.Gateway{testkit.StartGateway(t, clusterConfig, vars("gw-1", seed, seed))}
-	for _, name := range []string{"gw-2", "gw-3"} {
-		nodes = append(nodes, testkit.StartGateway(t, clusterConfig, vars(name, testkit.FreeAddr(t), seed)))
-	}
+	nodes := testkit.StartCluster(t, testkit.ClusterOptions{
+		Nodes: 3, Config: clusterConfig, Vars: map[string]any{"KnowsSize": false},
+	}).Nodes
 	see := func(want string, by ...*testkit.Gateway) {
 		t.Helper()
 		for _, g := range by {
@@ -79,15 +78,14 @@ func TestNodesFindEachOther(t *testing.T) {
 
 	// The first node joins only itself. After a restart it finds the others from its saved peers.
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		text, err := os.ReadFile(filepath.Join(filepath.Dir(nodes[0].Config), "data/peers.json"))
+		text, err := os.ReadFile(filepath.Join(nodes[0].Dir, "data/peers.json"))
 		if n := strings.Count(string(text), `"name"`); n != 2 {
 			return fmt.Errorf("%d peers saved: %s %w", n, text, err)
 		}
 		return nil
 	})
 	nodes[0].Kill()
-	nodes[0].Process = testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"serve", "--config", nodes[0].Config}, Dir: filepath.Dir(nodes[0].Config)})
-	nodes[0].WaitReady(nodes[0].AdminURL + "/readyz")
+	nodes[0].Start()
 	see("map[gw-1:alive gw-2:alive gw-3:alive]", nodes...)
 
 	// An upgrade updates a member. No peer suspects it.
@@ -131,19 +129,16 @@ func TestCommandsSayThatThereIsNoCluster(t *testing.T) {
 // TestTheLogSaysReadyWhenTheNodeIs: a node without its cluster has no authority for limits, so it is not ready.
 func TestTheLogSaysReadyWhenTheNodeIs(t *testing.T) {
 	t.Parallel()
-	dir, admin := t.TempDir(), testkit.FreeAddr(t)
-	config := filepath.Join(dir, "sluice.yaml")
-	testkit.WriteTemplate(t, config, clusterConfig, map[string]any{
-		"Name": "gw-1", "Dir": dir, "Listen": testkit.FreeAddr(t), "Admin": admin, "Gossip": testkit.FreeAddr(t), "Join": testkit.FreeAddr(t),
-		"Secret": base64.StdEncoding.EncodeToString(make([]byte, 32)), "Nodes": 3,
-	})
-	p := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"serve", "--config", config}, Dir: dir})
+	p := testkit.NewCluster(t, testkit.ClusterOptions{
+		Nodes: 3, Config: clusterConfig, Vars: map[string]any{"KnowsSize": true},
+	}).Nodes[1]
+	p.Launch()
 	said := p.WaitOutput(`.*not ready yet.*`, 20*time.Second)
 	if !strings.Contains(said[0], "limits: no authority of limits is known") {
 		t.Errorf("%s", said[0])
 	}
 	log := p.Output() // before the request below
-	resp, err := http.Get("http://" + admin + "/readyz")
+	resp, err := http.Get(p.AdminURL + "/readyz")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -53,7 +53,7 @@ func startForConnections(t *testing.T, listener string) (g *testkit.Gateway, sec
 func wantLogged(t *testing.T, g *testkit.Gateway, text string) {
 	t.Helper()
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		log, err := os.ReadFile(filepath.Join(filepath.Dir(g.Config), "security.log"))
+		log, err := os.ReadFile(filepath.Join(g.Dir, "security.log"))
 		if err == nil && !bytes.Contains(log, []byte(text)) {
 			err = fmt.Errorf("the security log has no %s: %s", text, log)
 		}
@@ -67,7 +67,7 @@ func TestPROXYHeadersNameTheClient(t *testing.T) {
 	t.Parallel()
 	g, secure := startForConnections(t, ", proxy_protocol: true, trusted_proxies: [127.0.0.1/32]")
 	plain := strings.TrimPrefix(g.URL, "http://")
-	dir := filepath.Dir(g.Config)
+	dir := g.Dir
 	ports := [4]string{testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t)}
 	config := fmt.Sprintf(`
 defaults

@@ -103,7 +103,7 @@ func (c *budgetClients) run(f *testCluster, bearer string, rnd *rand.Rand) {
 			continue
 		}
 		events := 1 + rnd.IntN(mostTokens/eventTokens)
-		resp, err := askModel(m.url, bearer, events)
+		resp, err := askModel(m.URL, bearer, events)
 		if err != nil {
 			continue
 		}
@@ -142,7 +142,7 @@ func TestABudgetHoldsUnderStreamingClients(t *testing.T) {
 	for _, d := range budgetDrills {
 		t.Run(fmt.Sprintf("%s,%s,kill=%v,redis=%v", d.partition, d.hold, d.kill, d.redis), func(t *testing.T) {
 			service := &model{pause: func() { time.Sleep(40 * time.Millisecond) }}
-			f := startTestClusterWith(t, testClusterOptions{
+			f := startTestCluster(t, testClusterOptions{
 				nodes: 3, redis: d.redis, partition: d.partition, service: service,
 				routes: fmt.Sprintf(", {name: llm, path: /v1/*, service: app, cost: 0, "+
 					"limit: {budget: %d, cost: {from: usage, hold: %s}}}", drillBudget, d.hold),
@@ -240,11 +240,11 @@ func TestCostIsSettledAcrossAnUpgrade(t *testing.T) {
 				}
 			}}
 			if nodes > 1 {
-				f := startTestClusterWith(t, testClusterOptions{nodes: nodes, partition: "strict", service: service, routes: pricedRoute})
+				f := startTestCluster(t, testClusterOptions{nodes: nodes, partition: "strict", service: service, routes: pricedRoute})
 				bearer := token(t, f.issuer, issuer.Claims{Tenant: "acme"})
-				settleAcrossUpgrade(t, f.nodes[0].url, f.nodes[0].config, bearer, goOn)
+				settleAcrossUpgrade(t, f.nodes[0].URL, f.nodes[0].Config, bearer, goOn)
 				testkit.Eventually(t, testkit.Timeout, func() error { // nothing stays held, so all of the rest is free
-					out, _ := sluice(t, "cluster", "key", "acme", "--route", "llm", "-c", f.nodes[1].config)
+					out, _ := sluice(t, "cluster", "key", "acme", "--route", "llm", "-c", f.nodes[1].Config)
 					if !strings.Contains(out, "95000 used + 0 held + 5000 free") {
 						return fmt.Errorf("%s", out)
 					}
@@ -295,14 +295,14 @@ func TestReleasedNodesCountOverdrafts(t *testing.T) {
 	t.Parallel()
 	binary := filepath.Join(t.TempDir(), "sluice")
 	testkit.CopyProgram(t, releasedSluice(t), binary)
-	f := startTestClusterWith(t, testClusterOptions{nodes: 3, partition: "strict", binary: binary, service: &model{pause: func() {}}})
+	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict", binary: binary, service: &model{pause: func() {}}})
 	testkit.CopyProgram(t, testkit.Sluice(t), binary)
 	for _, m := range f.nodes[:2] {
-		text, err := os.ReadFile(m.config)
+		text, err := os.ReadFile(m.Config)
 		if err == nil {
-			err = atomicfile.Write(m.config, []byte(strings.Replace(string(text), "service: app}", "service: app}"+pricedRoute, 1)), 0o600)
+			err = atomicfile.Write(m.Config, []byte(strings.Replace(string(text), "service: app}", "service: app}"+pricedRoute, 1)), 0o600)
 		}
-		if out, code := sluice(t, "upgrade", "-c", m.config); err != nil || code != 0 {
+		if out, code := sluice(t, "upgrade", "-c", m.Config); err != nil || code != 0 {
 			t.Fatalf("%v, exit %d: %s", err, code, out)
 		}
 	}
@@ -312,21 +312,21 @@ func TestReleasedNodesCountOverdrafts(t *testing.T) {
 		status := func(m *member, events, want int) {
 			t.Helper()
 			testkit.Eventually(t, testkit.Timeout, func() error {
-				resp, err := askModel(m.url, bearer, events)
+				resp, err := askModel(m.URL, bearer, events)
 				if err != nil {
 					return err
 				}
 				if readTokens(resp, allEvents); resp.StatusCode != want {
-					return fmt.Errorf("%s at %s", resp.Status, m.name)
+					return fmt.Errorf("%s at %s", resp.Status, m.Name)
 				}
 				return nil
 			})
 		}
 		status(f.nodes[0], 120, http.StatusOK)
-		awaitUsage(t, f.nodes[1].config, tenant, `10 USD/1h +12.2 USD +0 USD`)
+		awaitUsage(t, f.nodes[1].Config, tenant, `10 USD/1h +12.2 USD +0 USD`)
 		status(f.nodes[1], 1, http.StatusTooManyRequests)
-		awaitUsage(t, f.nodes[1].config, tenant, `10 USD/1h +12.2 USD +0 USD`)
-		out, _ := sluice(t, "cluster", "key", tenant, "--route", "llm", "-c", f.nodes[1].config)
+		awaitUsage(t, f.nodes[1].Config, tenant, `10 USD/1h +12.2 USD +0 USD`)
+		out, _ := sluice(t, "cluster", "key", tenant, "--route", "llm", "-c", f.nodes[1].Config)
 		if regexp.MustCompile(`authority +gw-3`).MatchString(out) {
 			owned++
 		} else if i > 60 {

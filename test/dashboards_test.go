@@ -3,8 +3,6 @@
 package test
 
 import (
-	"crypto/rand"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -15,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -33,7 +32,7 @@ listeners:
   - {address: "{{.Listen}}"}
   - {address: "{{.TLS}}", tls: {certificates: [{cert: "{{.Certs}}/api.pem", key: "{{.Certs}}/api-key.pem"}]}}
 admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
-{{if .Gossip}}cluster: {bind: "{{.Gossip}}", join: [{{.Join}}], secret: "{{.Secret}}"}
+{{if .Peers}}cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}
 redis: {addresses: ["{{.Redis}}"]}{{end}}
 store: {url: "{{.Store}}"}
 auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `}]}
@@ -106,20 +105,18 @@ func startMonitored(t *testing.T) *monitored {
 	t.Cleanup(up.Close)
 	certs, tokens := t.TempDir(), newIssuer(t)
 	writeCert(t, certs, "api", 1, "api.example")
-	secret := make([]byte, 32)
-	rand.Read(secret)
-	redis, database := redistest.Start(t).Address, pgtest.Start(t).URL
-	gossip := []string{testkit.FreeAddr(t), testkit.FreeAddr(t)}
-	w := &monitored{t: t, answers: map[responseKey]int{}}
-	start := func(name, gossip, join, database string) {
-		w.nodes = append(w.nodes, testkit.StartGateway(t, dashboardsConfig, map[string]any{
-			"Name": name, "TLS": testkit.FreeAddr(t), "Gossip": gossip, "Join": strconv.Quote(join), "Secret": base64.StdEncoding.EncodeToString(secret),
-			"Redis": redis, "Store": database, "Issuer": tokens.URL(), "Upstream": up.URL, "Certs": certs,
-		}))
+	vars := map[string]any{
+		"Redis": redistest.Start(t).Address, "Store": pgtest.Start(t).URL, "Issuer": tokens.URL(), "Upstream": up.URL,
+		"Certs": certs,
 	}
-	start("gw-1", gossip[0], gossip[1], database)
-	start("gw-2", gossip[1], gossip[0], database)
-	start("alone", "", "", "postgres://nobody@"+testkit.FreeAddr(t)+"/none")
+	pair := testkit.NewCluster(t, testkit.ClusterOptions{Nodes: 2, Config: dashboardsConfig, Vars: vars})
+	vars["Name"], vars["Store"] = "alone", "postgres://nobody@"+testkit.FreeAddr(t)+"/none"
+	alone := testkit.NewCluster(t, testkit.ClusterOptions{Config: dashboardsConfig, Vars: vars})
+	w := &monitored{t: t, nodes: slices.Concat(pair.Nodes, alone.Nodes), answers: map[responseKey]int{}}
+	for _, g := range w.nodes {
+		g.Vars["TLS"] = testkit.FreeAddr(t)
+		g.Start()
+	}
 	for _, args := range [][]string{
 		{"ban", "add", "203.0.113.9", "--for", "1h", "--reason", "test"},
 		{"allow", "add", "203.0.113.10", "--for", "1h", "--reason", "test"},

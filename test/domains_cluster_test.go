@@ -37,12 +37,12 @@ func TestCustomerDomainsInACluster(t *testing.T) {
 		// A node that starts while the database is down serves all domains.
 		n := v.nodes[0]
 		testkit.Await(t, "the copies of all certificates", func() bool {
-			copies, _ := filepath.Glob(filepath.Join(n.dir, "data/certificates/*.pem"))
+			copies, _ := filepath.Glob(filepath.Join(n.Dir, "data/certificates/*.pem"))
 			return len(copies) == customerDomains
 		})
 		n.Stop()
 		database.Kill()
-		n.start()
+		n.Start()
 		for _, d := range v.finished {
 			n.serves("200 tenant "+d.Tenant, d.Name, "/free")
 		}

@@ -33,14 +33,14 @@ func TestCustomerDomainsTenThousand(t *testing.T) {
 			p := newPlatform(t)
 			n := p.node(0, "", "")
 			n.Stop()
-			fillDomains(t, p, filepath.Join(n.dir, "data/sluice.db"), count)
-			n.start()
+			fillDomains(t, p, filepath.Join(n.Dir, "data/sluice.db"), count)
+			n.Start()
 			testkit.Await(t, "the copies", func() bool {
-				copies, _ := os.ReadDir(filepath.Join(n.dir, "data/certificates"))
+				copies, _ := os.ReadDir(filepath.Join(n.Dir, "data/certificates"))
 				return len(copies) == count
 			})
 			n.Stop()
-			n.start()
+			n.Start()
 			start := processorTime(t, n.PID())
 			handshakes := func(names int) time.Duration {
 				const rounds = 10_000
@@ -59,7 +59,7 @@ func TestCustomerDomainsTenThousand(t *testing.T) {
 				return (processorTime(t, n.PID()) - before) / rounds
 			}
 			same, each := handshakes(1), handshakes(count)
-			heap := testkit.NewClient(t, "http://"+n.admin).Get("/debug/pprof/heap?debug=1&gc=1", testkit.Bearer(domainsToken))
+			heap := testkit.NewClient(t, n.AdminURL).Get("/debug/pprof/heap?debug=1&gc=1", testkit.Bearer(domainsToken))
 			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.PID()))
 			t.Logf("processor time: start %s, handshake for one name %s, for each name in turn %s; then %s, %s", start, same,
 				each, regexp.MustCompile(`HeapAlloc = \d+`).Find(heap.Body), regexp.MustCompile(`VmRSS:.*`).Find(status))

@@ -12,12 +12,12 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -41,7 +41,7 @@ listeners:
       acme: {target: edge.platform.test, url: "{{.URL}}", ca: "{{.CA}}", resolvers: ["{{.DNS}}"], {{.ACME}}}
 admin: {address: "{{.Admin}}", token: "{{.Token}}"}
 {{- if .Store}}
-cluster: {bind: "{{.Host}}:{{.Gossip}}", join: ["{{.Join}}:{{.Gossip}}"], secret: "{{.Secret}}"}
+cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}
 store: {url: "{{.Store}}"}
 {{- end}}
 auth: {issuers: [{issuer: "{{.Issuer}}", audience: "{{.Audience}}"}]}
@@ -77,7 +77,7 @@ func newPlatform(t *testing.T) *platform {
 		io.WriteString(w, "tenant "+r.Header.Get("X-Tenant-ID")+r.Header.Get("X-Customer"))
 	}))
 	t.Cleanup(up.Close)
-	p := &platform{acmeCluster: newACMEHosts(t, up.URL), t: t, issuer: newIssuer(t)}
+	p := &platform{acmeCluster: newACMEHosts(t, domainsNode, up.URL), t: t, issuer: newIssuer(t)}
 	p.pebble = &pebble{dns: testkit.FreeAddr(t)}
 	p.records = serveRecords(t, p.dns)
 	p.records.AddDNSARecord("edge.platform.test", []string{p.hosts[0].String()})
@@ -115,31 +115,21 @@ func serveRecords(t *testing.T, address string) *challtestsrv.ChallSrv {
 
 // domainNode is a gateway of the platform.
 type domainNode struct {
-	*testkit.Process
-	p                   *platform
-	address, admin, dir string
+	*testkit.Gateway
+	p       *platform
+	address string // of its HTTPS listener
 }
 
 // node starts a node with more settings of acme. Without a database it is in no cluster.
 func (p *platform) node(i int, database, settings string) *domainNode {
 	p.t.Helper()
-	n := &domainNode{p: p, address: p.address(i), admin: testkit.FreeAddr(p.t), dir: p.t.TempDir()}
-	testkit.WriteTemplate(p.t, filepath.Join(n.dir, "sluice.yaml"), domainsNode, map[string]any{
-		"Name": fmt.Sprintf("gw-%d", i+1), "Dir": n.dir, "Host": p.hosts[i], "HTTP": p.plain, "TLS": p.secure,
-		"URL": p.audit.url, "CA": p.ca, "DNS": p.dns, "ACME": settings, "Admin": n.admin, "Token": domainsToken,
-		"Store": database, "Gossip": p.port, "Join": p.hosts[0], "Secret": p.secret,
-		"Issuer": p.issuer.URL(), "Audience": audience, "Upstream": p.upstream,
+	n := &domainNode{Gateway: p.nodes[i], p: p, address: p.address(i)}
+	maps.Copy(n.Vars, map[string]any{
+		"URL": p.audit.url, "CA": p.ca, "DNS": p.dns, "ACME": settings, "Token": domainsToken, "Store": database,
+		"Issuer": p.issuer.URL(), "Audience": audience,
 	})
-	n.start()
+	n.Start()
 	return n
-}
-
-func (n *domainNode) start() {
-	n.p.t.Helper()
-	n.Process = testkit.Start(n.p.t, testkit.Command{
-		Path: testkit.Sluice(n.p.t), Args: []string{"serve", "--config", filepath.Join(n.dir, "sluice.yaml")}, Dir: n.dir,
-	})
-	n.WaitReady("http://" + n.admin + "/readyz")
 }
 
 // api calls the admin API, and reads the answer into v unless that is nil.
@@ -148,7 +138,7 @@ func (n *domainNode) api(method, path string, body, v any) error {
 	if err != nil {
 		return err
 	}
-	req, err := http.NewRequest(method, "http://"+n.admin+"/api/v1"+path, bytes.NewReader(text))
+	req, err := http.NewRequest(method, n.AdminURL+"/api/v1"+path, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}
@@ -171,8 +161,7 @@ func (n *domainNode) api(method, path string, body, v any) error {
 // domain runs sluice tenant domain, and fails the test unless the output has want.
 func (n *domainNode) domain(want string, args ...string) {
 	n.p.t.Helper()
-	config := filepath.Join(n.dir, "sluice.yaml")
-	out, _ := sluice(n.p.t, slices.Concat([]string{"tenant", "domain"}, args, []string{"--config", config})...)
+	out, _ := sluice(n.p.t, slices.Concat([]string{"tenant", "domain"}, args, []string{"--config", n.Config})...)
 	if n.p.t.Logf("$ sluice tenant domain %s\n%s", strings.Join(args, " "), out); !strings.Contains(out, want) {
 		n.p.t.Fatalf("the output lacks %q", want)
 	}

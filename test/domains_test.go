@@ -80,7 +80,7 @@ func TestCustomerDomainsFromAddToRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.Eventually(testkit.Timeout, func() error {
-		log, _ := os.ReadFile(filepath.Join(n.dir, "access.log"))
+		log, _ := os.ReadFile(filepath.Join(n.Dir, "access.log"))
 		got, _, err := n.visit("api.globex.test", "/")
 		if !strings.HasPrefix(got, "429") || !strings.Contains(string(log), `"tenant":"globex","tenant_source":"domain"`) {
 			return fmt.Errorf("%q, %v; want the tenant's limit, and the tenant in the log:\n%s", got, err, log)
@@ -106,7 +106,7 @@ func TestCustomerDomainsFromAddToRequest(t *testing.T) {
 	}
 	testkit.Await(t, "the end of a deleted tenant's domain", func() bool {
 		_, _, err := n.visit("api.acme.test", "/")
-		copies, _ := os.ReadDir(filepath.Join(n.dir, "data/certificates"))
+		copies, _ := os.ReadDir(filepath.Join(n.Dir, "data/certificates"))
 		return err != nil && len(copies) == 1
 	})
 }
@@ -199,7 +199,7 @@ func TestUIDomains(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t)
 	n := p.node(0, "", "limits: {orders: {count: 300, per: 3h}}")
-	page := browser.Open(t, "http://"+n.admin+"/ui/tenants/acme?tab=domains")
+	page := browser.Open(t, n.AdminURL+"/ui/tenants/acme?tab=domains")
 	page.Fill("Token", domainsToken)
 	page.Click("Sign in")
 	page.Click("Add domain")
@@ -213,7 +213,7 @@ func TestUIDomains(t *testing.T) {
 	p.records.AddDNSCNAMERecord("api.acme.test", "edge.platform.test")
 	page.Click("Check now")
 	page.Sees("is ready for HTTPS")
-	page.Go("http://" + n.admin + "/ui/domains")
+	page.Go(n.AdminURL + "/ui/domains")
 	page.Fill("New domains", "2000")
 	page.Sees("api.acme.test", "about 17 hours") // 1,700 more than the 300 at once, one in 36 seconds
 	page.Accessible()
@@ -236,13 +236,12 @@ func TestTheAccountIsShownAndOutlastsItsEmailAddress(t *testing.T) {
 	first := account()
 
 	n.Stop()
-	config := filepath.Join(n.dir, "sluice.yaml")
-	text, err := os.ReadFile(config)
+	text, err := os.ReadFile(n.Config)
 	if err != nil {
 		t.Fatal(err)
 	}
-	replace(t, config, []byte(strings.Replace(string(text), "ann@", "bob@", 1)))
-	n.start()
+	replace(t, n.Config, []byte(strings.Replace(string(text), "ann@", "bob@", 1)))
+	n.Start()
 	if second := account(); second != first {
 		t.Errorf("the account was %s, and is %s", first, second)
 	}

@@ -26,7 +26,7 @@ var availabilityDrills = func() (list []availabilityDrill) {
 				},
 				"one is stopped": func(_ *testing.T, f *testCluster) {
 					f.nodes[1].down.Store(true)
-					f.nodes[1].process.Stop()
+					f.nodes[1].Stop()
 				},
 			} {
 				list = append(list, availabilityDrill{fmt.Sprintf("%d nodes, redis %v, %s", nodes, redis, name), nodes, redis, fault})

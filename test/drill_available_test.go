@@ -27,8 +27,8 @@ type availabilityDrill struct {
 func replaceAll(t *testing.T, f *testCluster) {
 	for _, m := range f.nodes {
 		m.down.Store(true)
-		m.process.Stop()
-		m.rename(t, m.name+"-next")
+		m.Stop()
+		m.rename(t, m.Name+"-next")
 		f.restart(m)
 	}
 }
@@ -36,18 +36,18 @@ func replaceAll(t *testing.T, f *testCluster) {
 // rename turns a stopped node into a new one with another name and no data.
 func (m *member) rename(t *testing.T, name string) {
 	t.Helper()
-	text, err := os.ReadFile(m.config)
+	text, err := os.ReadFile(m.Config)
 	if err != nil {
 		t.Fatal(err)
 	}
-	renamed := strings.Replace(string(text), `name: "`+m.name+`"`, `name: "`+name+`"`, 1)
-	if err := os.WriteFile(m.config, []byte(renamed), 0o600); err != nil {
+	renamed := strings.Replace(string(text), `name: "`+m.Name+`"`, `name: "`+name+`"`, 1)
+	if err := os.WriteFile(m.Config, []byte(renamed), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.RemoveAll(filepath.Join(m.dir, "data")); err != nil {
+	if err := os.RemoveAll(filepath.Join(m.Dir, "data")); err != nil {
 		t.Fatal(err)
 	}
-	m.name = name
+	m.Name = name
 }
 
 // mostNearQuota is the largest share of its requests that a tenant near its quota may lose in a drill, because the next
@@ -59,7 +59,7 @@ func TestDrillsRefuseNobodyBelowTheQuota(t *testing.T) {
 	for _, d := range availabilityDrills {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
-			f := startTestCluster(t, d.nodes, d.redis, "available")
+			f := startTestCluster(t, testClusterOptions{nodes: d.nodes, redis: d.redis, partition: "available"})
 			// The third tenant uses all that it can get, up to the bound of this mode.
 			l := f.send(
 				flow{"hot", hotLimit, .3 * hotLimit / 10}, flow{"hot", hotLimit, .8 * hotLimit / 10},
@@ -82,7 +82,7 @@ func TestDrillsRefuseNobodyBelowTheQuota(t *testing.T) {
 					continue
 				}
 				refused[a.tenant]++
-				t.Logf("tenant %d at %s after %v: status %d, %v", a.tenant, a.node.name, (a.from - began).Round(time.Second), a.status, a.err)
+				t.Logf("tenant %d at %s after %v: status %d, %v", a.tenant, a.node.Name, (a.from - began).Round(time.Second), a.status, a.err)
 				if a.status != http.StatusTooManyRequests {
 					t.Errorf("a request failed with status %d", a.status)
 				}

@@ -49,7 +49,7 @@ func editDrill() drill {
 func rollOut(t *testing.T, f *testCluster, limit int) {
 	for _, m := range f.nodes {
 		m.edit(t, "hot", limit)
-		if out, code := sluice(t, "upgrade", "-c", m.config); code != 0 {
+		if out, code := sluice(t, "upgrade", "-c", m.Config); code != 0 {
 			t.Fatalf("exit %d: %s", code, out)
 		}
 	}

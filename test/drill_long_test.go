@@ -13,19 +13,20 @@ import (
 
 // cutGossip separates the first node from the gossip of the others.
 func cutGossip(f *testCluster) {
-	testkit.Partition([]*testkit.FaultProxy{f.nodes[0].gossip}, []*testkit.FaultProxy{f.nodes[1].gossip, f.nodes[2].gossip})
+	majority := []*testkit.FaultProxy{f.nodes[1].GossipProxy, f.nodes[2].GossipProxy}
+	testkit.Partition([]*testkit.FaultProxy{f.nodes[0].GossipProxy}, majority)
 }
 
 // healGossip ends the partition.
 func healGossip(f *testCluster) {
-	testkit.Partition([]*testkit.FaultProxy{f.nodes[0].gossip, f.nodes[1].gossip, f.nodes[2].gossip})
+	testkit.Partition([]*testkit.FaultProxy{f.nodes[0].GossipProxy, f.nodes[1].GossipProxy, f.nodes[2].GossipProxy})
 }
 
 // awaitFence waits until a node is fenced, and so spends no tokens.
 func awaitFence(t *testing.T, m *member) {
 	testkit.Eventually(t, takeover, func() error {
 		if v, err := m.authority(); err != nil || !v.Fenced {
-			return fmt.Errorf("%s: %+v, %v; want fenced", m.name, v, err)
+			return fmt.Errorf("%s: %+v, %v; want fenced", m.Name, v, err)
 		}
 		return nil
 	})
@@ -129,7 +130,7 @@ func TestLongDrills(t *testing.T) { runDrills(t, longDrills) }
 // after it is fenced.
 func TestTheStrictModeRefusesOnTheSmallerSide(t *testing.T) {
 	t.Parallel()
-	f := startTestCluster(t, 3, false, "strict")
+	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict"})
 	l := f.send(flow{"hot", hotLimit, 1.5 * hotLimit / 10})
 	l.awaitAdmissions(t, 20)
 	cutGossip(f)
@@ -149,7 +150,7 @@ func TestTheStrictModeRefusesOnTheSmallerSide(t *testing.T) {
 // partition.
 func TestTheAvailableModeServesOnTheSmallerSide(t *testing.T) {
 	t.Parallel()
-	f := startTestCluster(t, 3, false, "available")
+	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "available"})
 	l := f.send(flow{"hot", 2 * hotLimit, 3 * hotLimit / 10}) // verdict allows twice the limit
 	l.awaitAdmissions(t, 20)
 	cutGossip(f)

@@ -15,7 +15,7 @@ import (
 
 // Three of seven nodes die, and with them all copies of some quotas.
 func TestStrictClosesLostQuotasUntilAnOperatorLiftsTheLoss(t *testing.T) {
-	c := startTestClusterWith(t, testClusterOptions{
+	c := startTestCluster(t, testClusterOptions{
 		nodes: 7, partition: "strict", more: "\n  hourly: {requests: 1000, per: 1h}",
 	})
 	var tenants []testkit.Option
@@ -23,10 +23,10 @@ func TestStrictClosesLostQuotasUntilAnOperatorLiftsTheLoss(t *testing.T) {
 		claims := issuer.Claims{Tenant: fmt.Sprint("org-", i), Tier: "hourly", Subject: "s"}
 		tenants = append(tenants, testkit.Bearer(token(t, c.issuer, claims)))
 	}
-	client := testkit.NewClient(t, c.nodes[0].url)
+	client := c.nodes[0].Client(t)
 	isServed := func(tenant testkit.Option) bool { return client.Get("/", tenant).Status == http.StatusOK }
 	reportsLoss := func(m *member) bool {
-		return strings.Contains(string(testkit.NewClient(t, m.admin).Get("/readyz").Body), "limits lost")
+		return strings.Contains(string(testkit.NewClient(t, m.AdminURL).Get("/readyz").Body), "limits lost")
 	}
 
 	survivors := c.nodes[:4]
@@ -46,7 +46,7 @@ func TestStrictClosesLostQuotasUntilAnOperatorLiftsTheLoss(t *testing.T) {
 	}
 	t.Logf("%d of %d quotas are closed", len(closed), len(tenants))
 
-	if out, code := sluice(t, "cluster", "loss", "lift", "-c", survivors[1].config); code != 0 {
+	if out, code := sluice(t, "cluster", "loss", "lift", "-c", survivors[1].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	for _, tenant := range closed {

@@ -42,7 +42,7 @@ func TestDrillsShowOneNumber(t *testing.T) {
 	for _, redis := range []bool{false, true} {
 		t.Run(fmt.Sprint("redis ", redis), func(t *testing.T) {
 			t.Parallel()
-			f := startTestClusterWith(t, testClusterOptions{
+			f := startTestCluster(t, testClusterOptions{
 				nodes: 3, redis: redis, partition: drillPartition, routes: oneNumberRoute, more: oneNumberMore,
 				service: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 					w.Header().Set("X-Cost", "1")
@@ -78,16 +78,16 @@ func TestDrillsShowOneNumber(t *testing.T) {
 				o.compare(fault.name)
 			}
 			f.freeze(f.nodes[2])
-			o.wantMissing(f.nodes[0], f.nodes[2].name)
+			o.wantMissing(f.nodes[0], f.nodes[2].Name)
 			time.Sleep(10 * time.Second) // now the others regard it as dead
-			o.wantMissing(f.nodes[0], f.nodes[2].name)
+			o.wantMissing(f.nodes[0], f.nodes[2].Name)
 			f.thaw(f.nodes[2])
 		})
 	}
 }
 
 func (o *oneNumber) request(m *member) *testkit.Response {
-	r := testkit.NewClient(o.t, m.url).Get("/paid", o.bearer)
+	r := m.Client(o.t).Get("/paid", o.bearer)
 	if r.Status == http.StatusOK {
 		o.admitted++
 	}
@@ -96,12 +96,12 @@ func (o *oneNumber) request(m *member) *testkit.Response {
 
 // read decodes an answer of a node's admin API.
 func (o *oneNumber) read(m *member, path string, answer any) {
-	secret, err := os.ReadFile(filepath.Join(m.dir, "data/admin.token"))
+	secret, err := os.ReadFile(filepath.Join(m.Dir, "data/admin.token"))
 	if err != nil {
 		o.t.Fatal(err)
 	}
 	bearer := testkit.Bearer(strings.TrimSpace(string(secret)))
-	testkit.NewClient(o.t, m.admin).Get("/api/v1"+path, bearer).Want(http.StatusOK).JSON(answer)
+	testkit.NewClient(o.t, m.AdminURL).Get("/api/v1"+path, bearer).Want(http.StatusOK).JSON(answer)
 }
 
 // usageAnswer is the list of all tenants, or what the page of a tenant and `sluice tenant get` show.
@@ -122,7 +122,7 @@ func (o *oneNumber) compare(after string) {
 	agrees := func(m *member, where string, used, limit int64) {
 		off := max(used-o.admitted, o.admitted-used)
 		if furthest = max(furthest, off); 100*off > limit || limit != oneNumberQuota && where != "the alert" {
-			o.t.Errorf("%s: %s of %s says %d of %d; the client has counted %d", after, where, m.name, used, limit, o.admitted)
+			o.t.Errorf("%s: %s of %s says %d of %d; the client has counted %d", after, where, m.Name, used, limit, o.admitted)
 		}
 	}
 	number := func(text string) float64 {
@@ -136,11 +136,11 @@ func (o *oneNumber) compare(after string) {
 		for where, path := range map[string]string{"the list": "/usage", "the usage": usageOfAcme} {
 			var u usageAnswer
 			if o.read(m, path, &u); len(u.Items) == 0 {
-				o.t.Fatalf("%s: %s of %s is empty", after, where, m.name)
+				o.t.Fatalf("%s: %s of %s is empty", after, where, m.Name)
 			}
 			agrees(m, where, u.Items[0].Used, u.Items[0].Limit)
 		}
-		metrics := string(testkit.NewClient(o.t, m.admin).Get("/metrics").Want(http.StatusOK).Body)
+		metrics := string(testkit.NewClient(o.t, m.AdminURL).Get("/metrics").Want(http.StatusOK).Body)
 		_, sample, _ := strings.Cut(metrics, `sluice_tenant_quota_used_ratio{tenant="acme"} `)
 		sample, _, _ = strings.Cut(sample, "\n")
 		agrees(m, "the metric", int64(math.Round(number(sample)*oneNumberQuota)), oneNumberQuota)
@@ -169,7 +169,7 @@ func (o *oneNumber) compare(after string) {
 		}
 		o.read(o.nodes[1], "/requests/"+h.Get("X-Request-ID"), &explained)
 		if !slices.Contains(explained.Limits, struct{ Limit, Remaining int64 }{limit, left}) {
-			o.t.Errorf("%s: explain says %+v, the header of %s %d of %d left", after, explained.Limits, m.name, left, limit)
+			o.t.Errorf("%s: explain says %+v, the header of %s %d of %d left", after, explained.Limits, m.Name, left, limit)
 		}
 	}
 	o.t.Logf("%s: no number is further than %d from the %d that the client has counted", after, furthest, o.admitted)

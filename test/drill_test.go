@@ -58,7 +58,7 @@ func untilOwnersTakeOver(what func(f *testCluster)) func(*testing.T, *testCluste
 // ownerOf returns the owner of the allocation table of the busy tenant.
 func ownerOf(t *testing.T, f *testCluster) *member {
 	t.Helper()
-	out, stderr, code := run(t, "cluster", "key", "hot-0", "-o", "json", "-c", f.nodes[0].config)
+	out, stderr, code := run(t, "cluster", "key", "hot-0", "-o", "json", "-c", f.nodes[0].Config)
 	var q struct {
 		Home string
 		quotaView
@@ -70,7 +70,7 @@ func ownerOf(t *testing.T, f *testCluster) *member {
 		t.Errorf("the allocation tables do not add up: %+v", q)
 	}
 	for _, m := range f.nodes {
-		if m.name == q.Home {
+		if m.Name == q.Home {
 			return m
 		}
 	}
@@ -104,7 +104,7 @@ var shortDrills = []drill{
 			time.Sleep(4 * time.Second) // a new term would have begun by then
 			for _, m := range f.nodes {
 				if now := m.epoch(t); now != epoch {
-					t.Errorf("%s: epoch %d after the upgrades, %d before", m.name, now, epoch)
+					t.Errorf("%s: epoch %d after the upgrades, %d before", m.Name, now, epoch)
 				}
 			}
 		},
@@ -136,7 +136,7 @@ func fixKilled(_ *testing.T, f *testCluster) {
 func restartAll(_ *testing.T, f *testCluster) {
 	for _, m := range f.nodes {
 		m.down.Store(true)
-		m.process.Stop()
+		m.Stop()
 		f.restart(m)
 	}
 }
@@ -146,7 +146,7 @@ func (m *member) epoch(t *testing.T) uint64 {
 	t.Helper()
 	v, err := m.authority()
 	if err != nil || v.Epoch == 0 {
-		t.Fatalf("%s: %+v, %v", m.name, v, err)
+		t.Fatalf("%s: %+v, %v", m.Name, v, err)
 	}
 	return v.Epoch
 }
@@ -154,7 +154,7 @@ func (m *member) epoch(t *testing.T) uint64 {
 // upgradeAll upgrades every process, one after the other.
 func upgradeAll(t *testing.T, f *testCluster) {
 	for _, m := range f.nodes {
-		if out, code := sluice(t, "upgrade", "-c", m.config); code != 0 {
+		if out, code := sluice(t, "upgrade", "-c", m.Config); code != 0 {
 			t.Fatalf("exit %d: %s", code, out)
 		}
 	}
@@ -187,7 +187,7 @@ func runDrills(t *testing.T, drills []drill) {
 			if d.redisSettings != nil {
 				o.redisSettings = d.redisSettings(t)
 			}
-			f := startTestClusterWith(t, o)
+			f := startTestCluster(t, o)
 			flows := []flow{{"hot", hotLimit, 3 * hotLimit / 10}, {"calm", calmLimit, .3 * calmLimit / 10}}
 			for range drillTenants - 1 {
 				flows = append(flows, flows[0])

@@ -164,7 +164,7 @@ func TestADeletionRefillsNoQuotaAndEndsTheBill(t *testing.T) {
 func TestAReleasedNodeEndsWhatThisOneHasEnded(t *testing.T) {
 	t.Parallel()
 	p := startPortal(t, 1, 10_000)
-	released := testkit.StartGatewayFrom(t, testkit.Released(t, releases[v04]), `
+	released := testkit.StartGatewayWith(t, testkit.Command{Path: testkit.Released(t, releases[v04])}, `
 node: {data_dir: "{{.Dir}}/data", drain_timeout: 1s}
 listeners: [{address: "{{.Listen}}"}]
 admin: {address: "{{.Admin}}", token: the-operator-of-this-test}

@@ -148,7 +148,7 @@ func TestARequestIsExplainedAndTraced(t *testing.T) {
 	// After a restart, the explanation comes from the log.
 	g.Stop()
 	later := testkit.StartGateway(t, strings.Replace(explainConfig, "{{.Dir}}/access.log", "{{.Log}}", 1), map[string]any{
-		"Upstream": app.URL, "Collector": spans.URL, "Log": filepath.Join(filepath.Dir(g.Config), "access.log"),
+		"Upstream": app.URL, "Collector": spans.URL, "Log": filepath.Join(g.Dir, "access.log"),
 	})
 	if out, stderr, code := run(t, "explain", "-c", later.Config, "served"); code != 0 || !strings.Contains(out, "gw-1, from its log") || !strings.Contains(out, app.URL) {
 		t.Errorf("exit %d: %s %s", code, out, stderr)
@@ -160,7 +160,9 @@ func TestAnyNodeExplains(t *testing.T) {
 	t.Parallel()
 	app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(app.Close)
-	nodes := startPair(t, app.URL)
+	nodes := testkit.StartCluster(t, testkit.ClusterOptions{
+		Nodes: 2, Config: topConfig, Vars: map[string]any{"Upstream": app.URL},
+	}).Nodes
 	testkit.NewClient(t, nodes[1].URL).Get("/works", testkit.Header("X-Request-ID", "elsewhere")).Want(200)
 	explained := func(code int, wants ...string) {
 		t.Helper()

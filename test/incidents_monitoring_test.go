@@ -55,7 +55,11 @@ func defaultRules() string {
 var slowRules = regexp.MustCompile(`(?s)      - alert: (SluiceOverheadHigh|SluiceRedisSlow)\n.*?\n(      - alert|\z)`)
 
 // startMonitoring starts an Alertmanager, and a Prometheus that scrapes the nodes, with the shipped configurations.
-func (n *incidentCluster) startMonitoring(addresses []string) {
+func (n *incidentCluster) startMonitoring() {
+	var addresses []string
+	for _, g := range n.nodes {
+		addresses = append(addresses, strings.TrimPrefix(g.AdminURL, "http://"))
+	}
 	dir, manager, prometheus := n.t.TempDir(), testkit.FreeAddr(n.t), testkit.FreeAddr(n.t)
 	n.alertmanager = "http://" + manager
 	shipped := func(name string) string {

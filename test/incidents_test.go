@@ -4,8 +4,6 @@ package test
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -38,7 +36,7 @@ listeners:
   - {address: "{{.TLS}}", tls: {certificates: [{cert: "{{.Certs}}/api.pem", key: "{{.Certs}}/api-key.pem"}]}}
 waf: {mode: off}
 admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
-cluster: {bind: "{{.Gossip}}", join: [{{.Join}}], secret: "{{.Secret}}"}
+cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}
 redis: {addresses: ["{{.Redis}}"]}
 auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `, tier_claim: "` + issuer.TierClaim + `"}]}
 tiers: {standard: {requests: 1000000, per: 1h}, trial: {requests: 5, per: 1h}}
@@ -64,7 +62,6 @@ alerts:
 type incidentCluster struct {
 	t            *testing.T
 	nodes        []*testkit.Gateway
-	vars         []map[string]any
 	tokens       *issuer.Issuer
 	redis        string
 	alertmanager string
@@ -102,41 +99,32 @@ func newIncidentCluster(t *testing.T) *incidentCluster {
 	}))
 	t.Cleanup(up.Close)
 	writeCertFor(t, n.certs, "api", 1, 100*24*time.Hour, "api.example")
-	secret := make([]byte, 32)
-	rand.Read(secret)
-	gossip := []string{testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t)}
-	admin := []string{testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t)}
-	n.startMonitoring(admin)
-	for i := range gossip {
-		n.vars = append(n.vars, map[string]any{
-			"Name": fmt.Sprint("gw-", i+1), "Dir": t.TempDir(), "Listen": testkit.FreeAddr(t), "Admin": admin[i], "TLS": testkit.FreeAddr(t),
-			"Gossip": gossip[i], "Join": fmt.Sprintf("%q", gossip[(i+1)%3]), "Secret": base64.StdEncoding.EncodeToString(secret),
-			"Redis": n.redis, "Upstream": up.URL, "Certs": n.certs, "Manager": n.alertmanager, "Issuer": n.tokens.URL(), "Orders": "/orders/*",
-			"Rules": defaultRules(),
-		})
+	c := testkit.NewCluster(t, testkit.ClusterOptions{Nodes: 3, Config: incidentsConfig, Vars: map[string]any{
+		"Redis": n.redis, "Upstream": up.URL, "Certs": n.certs, "Issuer": n.tokens.URL(), "Orders": "/orders/*",
+		"Rules": defaultRules(),
+	}})
+	n.nodes = c.Nodes
+	n.startMonitoring()
+	for i, g := range n.nodes {
+		g.Vars["TLS"], g.Vars["Manager"] = testkit.FreeAddr(t), n.alertmanager
+		script := incidentMounts[i] + "\n" + `exec "$0" "$@"`
+		g.Command = testkit.Command{Path: "unshare", Args: namespaces("--mount", "sh", "-ec", script, testkit.Sluice(t))}
 	}
-	n.nodes = make([]*testkit.Gateway, len(n.vars))
-	for i := range n.vars {
-		n.nodes[i] = n.start(i)
-	}
-	n.disk = fmt.Sprintf("/proc/%d/root%s/data/filler", n.nodes[0].PID(), n.vars[0]["Dir"])
+	c.Start()
+	n.disk = fmt.Sprintf("/proc/%d/root%s/data/filler", n.nodes[0].PID(), n.nodes[0].Dir)
 	return n
 }
 
 // smallMemory is the memory limit in the third node's control group.
 const smallMemory = 224 << 20
 
-// start starts a node.
-func (n *incidentCluster) start(i int) *testkit.Gateway {
-	before := []string{
-		`mkdir -p data; mount -t tmpfs -o size=48m tmpfs data`,
-		``,
-		fmt.Sprintf(`mount -t tmpfs none /sys/fs/cgroup; mkdir /sys/fs/cgroup/sluice; echo %d >/sys/fs/cgroup/sluice/memory.max
-			echo 0::/sluice >/sys/fs/cgroup/group; echo "30 24 0:26 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw" >/sys/fs/cgroup/mounts
-			mount --bind /sys/fs/cgroup/group /proc/$$/cgroup; mount --bind /sys/fs/cgroup/mounts /proc/$$/mountinfo`, smallMemory),
-	}[i]
-	args := namespaces("--mount", "sh", "-ec", before+"\n"+`exec "$0" "$@"`, testkit.Sluice(n.t))
-	return testkit.StartGatewayWith(n.t, testkit.Command{Path: "unshare", Args: args}, incidentsConfig, n.vars[i])
+// incidentMounts has the commands that prepare the mount namespace of each node.
+var incidentMounts = []string{
+	`mkdir -p data; mount -t tmpfs -o size=48m tmpfs data`,
+	``,
+	fmt.Sprintf(`mount -t tmpfs none /sys/fs/cgroup; mkdir /sys/fs/cgroup/sluice; echo %d >/sys/fs/cgroup/sluice/memory.max
+		echo 0::/sluice >/sys/fs/cgroup/group; echo "30 24 0:26 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw" >/sys/fs/cgroup/mounts
+		mount --bind /sys/fs/cgroup/group /proc/$$/cgroup; mount --bind /sys/fs/cgroup/mounts /proc/$$/mountinfo`, smallMemory),
 }
 
 // runCommand runs the command that an alert names, as an operator would who pastes it.
@@ -254,9 +242,8 @@ func (n *incidentCluster) token(tenant string) string {
 // themselves.
 func (n *incidentCluster) configure(t *testing.T, orders string) {
 	t.Helper()
-	for i, g := range n.nodes {
-		n.vars[i]["Orders"] = orders
-		g.WriteConfig(t, incidentsConfig, n.vars[i])
+	for _, g := range n.nodes {
+		g.WriteConfig(t, incidentsConfig, map[string]any{"Orders": orders})
 	}
 }
 
@@ -305,14 +292,14 @@ func (n *incidentCluster) upgradeWithWebSocket(t *testing.T) {
 // searchOldLogs changes the logs of two nodes to those of the day before, and asks the other node for their requests.
 func (n *incidentCluster) searchOldLogs(t *testing.T) {
 	ids := map[string]string{}
-	for i, g := range n.nodes[1:] {
-		name := fmt.Sprint(n.vars[i+1]["Name"])
+	for _, g := range n.nodes[1:] {
+		name := g.Name
 		ids[name] = testkit.NewClient(t, g.URL).Get("/files").Want(200).Header.Get("X-Request-ID")
 		testkit.Eventually(t, testkit.Timeout, func() error { return contains(n.runCommand(t, "sluice logs --request-id "+ids[name]), ids[name]) })
 	}
-	for i, g := range n.nodes[1:] {
+	for _, g := range n.nodes[1:] {
 		g.Stop()
-		dir := fmt.Sprint(n.vars[i+1]["Dir"], "/data")
+		dir := g.Dir + "/data"
 		file := dir + "/access.log"
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -323,8 +310,8 @@ func (n *incidentCluster) searchOldLogs(t *testing.T) {
 		if err := errors.Join(os.WriteFile(file, []byte(days.Replace(string(text))), 0o600), os.Chtimes(file, then, then)); err != nil {
 			t.Fatal(err)
 		}
-		n.nodes[i+1] = n.start(i + 1)
-		testkit.NewClient(t, n.nodes[i+1].URL).Get("/files").Want(200) // its log line begins a new file
+		g.Start()
+		testkit.NewClient(t, g.URL).Get("/files").Want(200) // its log line begins a new file
 		testkit.Eventually(t, testkit.Timeout, func() error {
 			if found, _ := filepath.Glob(dir + "/access-*.zst"); len(found) == 0 {
 				return errors.New("the log of yesterday is not compressed yet")

@@ -89,9 +89,9 @@ func (c *clients) verdict(t *testing.T, answers []answer, lost int) {
 		switch {
 		case a.down:
 		case a.err != nil:
-			bad[fmt.Sprintf("%s: %v", a.node.name, a.err)]++
+			bad[fmt.Sprintf("%s: %v", a.node.Name, a.err)]++
 		case a.status != http.StatusOK && a.status != http.StatusTooManyRequests:
-			bad[fmt.Sprintf("%s: status %d", a.node.name, a.status)]++
+			bad[fmt.Sprintf("%s: status %d", a.node.Name, a.status)]++
 		}
 	}
 	for what, n := range bad {

@@ -29,7 +29,7 @@ type keyring struct {
 // changeKeys runs sluice cluster keyring. It returns the keys of every member, or the error.
 func changeKeys(t *testing.T, m *member, input string, args ...string) (list []keyring, refused string) {
 	t.Helper()
-	cmd := exec.Command(testkit.Sluice(t), append(append([]string{"cluster", "keyring"}, args...), "-o", "json", "-c", m.config)...)
+	cmd := exec.Command(testkit.Sluice(t), append(append([]string{"cluster", "keyring"}, args...), "-o", "json", "-c", m.Config)...)
 	cmd.Stdin = strings.NewReader(input)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
@@ -46,7 +46,7 @@ func changeKeys(t *testing.T, m *member, input string, args ...string) (list []k
 // them.
 func TestTheGossipKeyChangesWhileClientsSend(t *testing.T) {
 	t.Parallel()
-	f := startTestCluster(t, 3, false, "strict")
+	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict"})
 	first, third := f.nodes[0], f.nodes[2]
 	l := f.send(flow{"hot", hotLimit, 1.5 * hotLimit / 10})
 	l.awaitAdmissions(t, 20)
@@ -83,37 +83,37 @@ func TestTheGossipKeyChangesWhileClientsSend(t *testing.T) {
 	all(step("", "use", next), next, 2)
 	all(step("", "remove", old), next, 1)
 	for _, m := range f.nodes {
-		if log := m.process.Output(); strings.Contains(log, text) || strings.Contains(log, f.secret) {
-			t.Errorf("%s: the log contains a key", m.name)
+		if log := m.Output(); strings.Contains(log, text) || strings.Contains(log, f.secret) {
+			t.Errorf("%s: the log contains a key", m.Name)
 		}
 	}
 	l.awaitAdmissions(t, 20)
 
 	// A node that restarts with the old key cannot join, and its packets are counted.
 	third.down.Store(true)
-	third.process.Stop()
-	f.launch(third)
+	third.Stop()
+	third.Launch()
 	testkit.Eventually(t, takeover, func() error {
 		if n := dropped(t, first, "wrong_key"); n == 0 {
 			return fmt.Errorf("no packet with a wrong key was counted")
 		}
 		return nil
 	})
-	if s := memberStates(t, first)[third.name]; s == "alive" {
-		t.Errorf("with the old key, %s is %s", third.name, s)
+	if s := memberStates(t, first)[third.Name]; s == "alive" {
+		t.Errorf("with the old key, %s is %s", third.Name, s)
 	}
-	third.process.Stop()
-	config, err := os.ReadFile(third.config)
+	third.Stop()
+	config, err := os.ReadFile(third.Config)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(third.config, bytes.ReplaceAll(config, []byte(f.secret), []byte(text)), 0o600); err != nil {
+	if err := os.WriteFile(third.Config, bytes.ReplaceAll(config, []byte(f.secret), []byte(text)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f.launch(third)
+	third.Launch()
 	testkit.Eventually(t, recovery, func() error {
-		if s := memberStates(t, first)[third.name]; s != "alive" {
-			return fmt.Errorf("with the new key, %s is %s", third.name, s)
+		if s := memberStates(t, first)[third.Name]; s != "alive" {
+			return fmt.Errorf("with the new key, %s is %s", third.Name, s)
 		}
 		return nil
 	})
@@ -126,7 +126,7 @@ func TestTheGossipKeyChangesWhileClientsSend(t *testing.T) {
 // memberStates returns the states of all members as a node sees them.
 func memberStates(t *testing.T, m *member) map[string]string {
 	t.Helper()
-	out, stderr, code := run(t, "cluster", "members", "-o", "json", "-c", m.config)
+	out, stderr, code := run(t, "cluster", "members", "-o", "json", "-c", m.Config)
 	var s struct {
 		Members []struct{ Name, State string }
 	}
@@ -145,7 +145,7 @@ var droppedSample = regexp.MustCompile(`(?m)^sluice_gossip_dropped_total\{reason
 // dropped returns how many packets and frames a node has dropped for a reason. An empty reason means all.
 func dropped(t *testing.T, m *member, reason string) (sum float64) {
 	t.Helper()
-	for _, s := range droppedSample.FindAllStringSubmatch(string(testkit.NewClient(t, m.admin).Get("/metrics").Want(200).Body), -1) {
+	for _, s := range droppedSample.FindAllStringSubmatch(string(testkit.NewClient(t, m.AdminURL).Get("/metrics").Want(200).Body), -1) {
 		if n, err := strconv.ParseFloat(s[2], 64); err == nil && (reason == "" || s[1] == reason) {
 			sum += n
 		}
@@ -157,7 +157,7 @@ func dropped(t *testing.T, m *member, reason string) (sum float64) {
 // over UDP and TCP.
 func TestGarbageOnTheGossipPortIsCountedAndChangesNothing(t *testing.T) {
 	t.Parallel()
-	f := startTestCluster(t, 3, false, "strict")
+	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict"})
 	l := f.send(flow{"hot", hotLimit, 1.5 * hotLimit / 10})
 	l.awaitAdmissions(t, 20)
 	target := f.nodes[0]
@@ -169,7 +169,7 @@ func TestGarbageOnTheGossipPortIsCountedAndChangesNothing(t *testing.T) {
 		garbage = append(garbage, append(head, garbage[1][:300]...))
 	}
 	send := func(network string, b []byte) {
-		c, err := net.Dial(network, target.bind)
+		c, err := net.Dial(network, target.Gossip)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -72,7 +72,7 @@ type buyer struct {
 // changes of plan, top-ups, refunds and repeated webhooks.
 func TestCustomersPayForWhatWasServed(t *testing.T) {
 	t.Parallel()
-	s := startShopWith(t, ledgerConfig(), testkit.Sluice(t))
+	s := startShop(t, ledgerConfig(), testkit.Sluice(t))
 	for i, zone := range ledgerZones {
 		b := &buyer{shop: s, tenant: fmt.Sprint("cus_", i), suffix: strconv.Itoa(i), random: rand.New(rand.NewPCG(*ledgerSeed, uint64(i)))}
 		b.purse = purse{
@@ -98,7 +98,7 @@ func TestCustomersPayForWhatWasServed(t *testing.T) {
 	}
 }
 
-func (b *buyer) anyNode() *member { return b.nodes[b.random.IntN(len(b.nodes))] }
+func (b *buyer) anyNode() *testkit.Gateway { return b.Nodes[b.random.IntN(len(b.Nodes))] }
 
 func (b *buyer) operate(method, path string, body any) *testkit.Response {
 	b.story = append(b.story, fmt.Sprint(method, " ", path, " ", body))
@@ -106,7 +106,7 @@ func (b *buyer) operate(method, path string, body any) *testkit.Response {
 	if body != nil {
 		options = append(options, testkit.JSON(body))
 	}
-	return testkit.NewClient(b.t, b.anyNode().admin).Do(method, "/api/v1/tenants/"+b.tenant+path, options...)
+	return testkit.NewClient(b.t, b.anyNode().AdminURL).Do(method, "/api/v1/tenants/"+b.tenant+path, options...)
 }
 
 func (b *buyer) webhook(order *boughtCredit) *testkit.Response {
@@ -143,8 +143,8 @@ func (b *buyer) step() {
 func (b *buyer) sendSome(path string, status int) {
 	for range 1 + b.random.IntN(5) {
 		node := b.anyNode()
-		b.story = append(b.story, node.name+path)
-		testkit.NewClient(b.t, node.url).Get(path, b.key).Want(b.send(status))
+		b.story = append(b.story, node.Name+path)
+		node.Client(b.t).Get(path, b.key).Want(b.send(status))
 	}
 }
 
@@ -163,10 +163,10 @@ func (b *buyer) awaitLimits() {
 	_, renews := b.period(time.Now(), 0)
 	const form = "%s: %d of %d until %d, %d left in %d credits, overage %d"
 	want := fmt.Sprintf(form, b.plan+b.suffix, b.allowance, plan.allowance, renews.Unix(), b.balance(), open, overage)
-	for _, m := range b.nodes {
+	for _, m := range b.Nodes {
 		testkit.Eventually(b.t, testkit.Timeout, func() error {
 			var limits usageapi.TenantLimits
-			testkit.NewClient(b.t, m.admin).Get("/api/v1/tenants/"+b.tenant+"/usage", testkit.Bearer(planToken)).JSON(&limits)
+			testkit.NewClient(b.t, m.AdminURL).Get("/api/v1/tenants/"+b.tenant+"/usage", testkit.Bearer(planToken)).JSON(&limits)
 			var monthly usageapi.Usage
 			var left, credits, overage int64
 			for _, u := range limits.Items {
@@ -182,7 +182,7 @@ func (b *buyer) awaitLimits() {
 			}
 			renews := monthly.Reset.Round(time.Minute).Unix()
 			if got := fmt.Sprintf(form, monthly.Tier, monthly.Used, monthly.Limit, renews, left, credits, overage); got != want {
-				return fmt.Errorf("%s shows %s\nwant %s", m.name, got, want)
+				return fmt.Errorf("%s shows %s\nwant %s", m.Name, got, want)
 			}
 			return nil
 		})
@@ -198,7 +198,7 @@ func sumOf(byPlan map[string]int) (sum int) {
 
 // own calls self-service.
 func (b *buyer) own(path string, into any) {
-	testkit.NewClient(b.t, b.anyNode().url).Get("/account/api/v1"+path, b.key).Want(http.StatusOK).JSON(into)
+	b.anyNode().Client(b.t).Get("/account/api/v1"+path, b.key).Want(http.StatusOK).JSON(into)
 }
 
 // checkAgreement compares the customer's page, the invoice and the export with the judge, and so with each other.
@@ -275,7 +275,7 @@ func (b *buyer) checkBalance() {
 
 // invoice returns the quantities of the invoice for the present period, by item, unit and tier.
 func (b *buyer) invoice(begins, ends time.Time) map[string]string {
-	out, errs, _ := run(b.t, "usage", "--tenant", b.tenant, "--period", "current", "-o", "invoice", "-c", b.nodes[1].config)
+	out, errs, _ := run(b.t, "usage", "--tenant", b.tenant, "--period", "current", "-o", "invoice", "-c", b.Nodes[1].Config)
 	lines, err := csv.NewReader(strings.NewReader(out)).ReadAll()
 	if err != nil || len(lines) == 0 {
 		b.t.Fatalf("the invoice cannot be read: %s", cmp.Or(errs, out))
@@ -295,7 +295,7 @@ func (b *buyer) invoice(begins, ends time.Time) map[string]string {
 
 func TestACreditIsSpentOnceBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
-	s := startShopWith(t, `
+	s := startShop(t, `
 auth: {api_keys: {}}
 services: {api: {upstreams: ["http://127.0.0.1:8000"]}}
 routes: [{name: api, path: /*, service: api}]
@@ -303,14 +303,15 @@ tiers:
   standard: {requests: 2, per: month}
   pro: {limits: [{requests: 1000}, {name: ai, requests: 2, per: month}]}
 `+planNode, testkit.Released(t, "30eff10"))
-	operate := func(m *member, method, path string, body any) *testkit.Response {
-		return testkit.NewClient(t, m.admin).Do(method, "/api/v1/tenants/acme"+path, testkit.Bearer(planToken), testkit.JSON(body))
+	operate := func(m *testkit.Gateway, method, path string, body any) *testkit.Response {
+		client := testkit.NewClient(t, m.AdminURL)
+		return client.Do(method, "/api/v1/tenants/acme"+path, testkit.Bearer(planToken), testkit.JSON(body))
 	}
 	order := func(id string) object { return object{"id": id, "limit": "tenant", "amount": 6, "reason": "paid"} }
-	current, old := s.nodes[0], s.nodes[2]
+	current, old := s.Nodes[0], s.Nodes[2]
 	s.command("tenant", "set", "acme", "--name", "Acme")
 	operate(old, "POST", "/credits", order("refunded")).Want(http.StatusCreated)
-	testkit.NewClient(t, old.admin).Do("DELETE", "/api/v1/tenants/acme/credits/refunded", testkit.Bearer(planToken)).Want(http.StatusOK)
+	testkit.NewClient(t, old.AdminURL).Do("DELETE", "/api/v1/tenants/acme/credits/refunded", testkit.Bearer(planToken)).Want(http.StatusOK)
 	operate(current, "POST", "/credits", order("refunded")).Want(http.StatusOK)
 	operate(current, "POST", "/credits", order("new")).Want(http.StatusCreated)
 	operate(old, "POST", "/credits", order("old")).Want(http.StatusCreated)
@@ -323,11 +324,11 @@ tiers:
 	s.command("tenant", "set", "acme", "--tier", "pro")
 	acme = s.key("acme")
 	for i := range 4 {
-		s.postTo(s.nodes[i%2], acme, "/items").Want(http.StatusOK)
+		s.postTo(s.Nodes[i%2], acme, "/items").Want(http.StatusOK)
 	}
 	s.command("tenant", "set", "acme", "--tier", "standard")
 	acme = s.key("acme")
-	for range s.nodes {
+	for range s.Nodes {
 		s.post(acme, "/items").Want(http.StatusTooManyRequests)
 	}
 	hasParts(t, s.command("tenant", "account", "acme"), "0 requests tenant", "grant old", "grant new", "refund refunded")

@@ -4,7 +4,6 @@ package test
 
 import (
 	"database/sql"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -22,7 +21,7 @@ const limitOrderConfig = `
 node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}"}]
 admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
-cluster: {bind: "{{.Gossip}}", join: ["{{.Join}}"], secret: MDEyMzQ1Njc4OWFiY2RlZg==}
+cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}
 store: {url: "sqlite://{{.Database}}"}
 waf: {mode: off}
 auth: {issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `}]}
@@ -39,14 +38,11 @@ func TestALimitThatIsGoneIsNotEnforcedInACluster(t *testing.T) {
 	t.Parallel()
 	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer service.Close()
-	tokens, seed, database := newIssuer(t), testkit.FreeAddr(t), filepath.Join(t.TempDir(), "db")
+	tokens, database := newIssuer(t), filepath.Join(t.TempDir(), "db")
 	p := &policyCluster{t: t, acme: "Bearer " + token(t, tokens, issuer.Claims{Tenant: "acme"})}
-	for i, gossip := range []string{seed, testkit.FreeAddr(t)} {
-		p.nodes = append(p.nodes, testkit.StartGateway(t, limitOrderConfig, map[string]any{
-			"Name": fmt.Sprint("gw-", i+1), "Gossip": gossip, "Join": seed, "Database": database, "Issuer": tokens.URL(),
-			"Upstream": service.URL,
-		}))
-	}
+	p.nodes = testkit.StartCluster(t, testkit.ClusterOptions{Nodes: 2, Config: limitOrderConfig, Vars: map[string]any{
+		"Database": database, "Issuer": tokens.URL(), "Upstream": service.URL,
+	}}).Nodes
 	db := must.Get(sql.Open("sqlite", "file:"+database+"?_pragma=busy_timeout(30000)"))
 	defer db.Close()
 	expect := func(path string, status int, limit string) {

@@ -68,7 +68,7 @@ func TestBrowserLoginOnRoutes(t *testing.T) {
 	g := testkit.StartGateway(t, loginRoutesConfig, map[string]any{
 		"Issuer": provider.URL(), "Upstream": app.URL, "Until": time.Now().Add(time.Hour).Format(time.RFC3339),
 	})
-	c, with, dir := g.Client(t), testkit.Header, filepath.Dir(g.Config)
+	c, with, dir := g.Client(t), testkit.Header, g.Dir
 	cookie, code := logInWithoutBrowser(t, c, "ada", "acme")
 	session := with("Cookie", "theme=dark; "+cookie+"; sluice-login-portal=K")
 
@@ -130,8 +130,7 @@ func TestBrowserLoginOnRoutes(t *testing.T) {
 
 	// A crash, the provider's back channel, and a suspension.
 	g.Kill()
-	g.Process = testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"serve", "--config", g.Config}, Dir: dir})
-	g.WaitReady(g.AdminURL + "/readyz")
+	g.Start()
 	c = g.Client(t)
 	c.Get("/api/me", session).Want(200)
 	form := testkit.Body("application/x-www-form-urlencoded", []byte(provider.LogoutToken(map[string]any{"sub": "ada"})))

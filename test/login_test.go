@@ -4,7 +4,6 @@ package test
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -33,7 +32,7 @@ const loginClusterConfig = `
 node: {name: {{.Name}}, data_dir: "{{.Dir}}/data", drain_timeout: 2s}
 listeners: [{address: "{{.Listen}}", trusted_proxies: [127.0.0.1/32]}]
 admin: {address: "{{.Admin}}"}
-cluster: {bind: "{{.Bind}}", join: ["{{.Join}}"], secret: c2x1aWNlLWxvZ2luLXRlc3QtZ29zc2lwLWtleS0zMmI=}
+cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}
 waf: {mode: off}
 headers: {preset: api}
 auth:
@@ -65,12 +64,9 @@ func startLoginCluster(t *testing.T) *loginCluster {
 	c.url = balancer.URL
 	c.issuer, c.username, c.subject = startLoginProvider(t, c.url+"/oauth2/callback")
 	app := testkit.StartASGI(t, filepath.Join(testkit.Root(t), "test", "testdata"), "portal:app")
-	binds := []string{testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t)}
-	for i, bind := range binds {
-		c.nodes = append(c.nodes, testkit.StartGateway(t, loginClusterConfig, map[string]any{
-			"Name": fmt.Sprint("gw-", i+1), "Bind": bind, "Join": binds[0], "Issuer": c.issuer, "Upstream": app.URL,
-		}))
-	}
+	c.nodes = testkit.StartCluster(t, testkit.ClusterOptions{
+		Nodes: 3, Config: loginClusterConfig, Vars: map[string]any{"Issuer": c.issuer, "Upstream": app.URL},
+	}).Nodes
 	testkit.Await(t, "three members", func() bool { return c.sum(`sluice_cluster_members{state="alive"}`) == 9 })
 	return c
 }
@@ -283,7 +279,7 @@ func TestBrowserLoginOnThreeNodes(t *testing.T) {
 
 	for _, g := range c.nodes {
 		for _, file := range []string{"access.log", "data/sessions.log"} {
-			text, err := os.ReadFile(filepath.Join(filepath.Dir(g.Config), file))
+			text, err := os.ReadFile(filepath.Join(g.Dir, file))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -38,7 +38,7 @@ func TestLogsAreSearchedAndFollowed(t *testing.T) {
 	}))
 	t.Cleanup(app.Close)
 	g := testkit.StartGateway(t, logsConfig, map[string]any{"Upstream": app.URL})
-	client, file := testkit.NewClient(t, g.URL), filepath.Join(filepath.Dir(g.Config), "access.log")
+	client, file := testkit.NewClient(t, g.URL), filepath.Join(g.Dir, "access.log")
 	for _, id := range []string{"works-0", "works-1", "works-2", "fails-0"} {
 		client.Get("/"+id[:5], testkit.Header("X-Request-ID", id))
 		testkit.Eventually(t, testkit.Timeout, func() error { // lines are written a little later, in any order

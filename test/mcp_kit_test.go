@@ -87,12 +87,12 @@ func startMCPScene(t *testing.T, replicas ...string) *mcpScene {
 	balancer := httptest.NewUnstartedServer(&httputil.ReverseProxy{
 		Transport: &http.Transport{DisableKeepAlives: true},
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(must.Get(url.Parse(s.nodes[turn.Add(1)%3].url)))
+			r.SetURL(must.Get(url.Parse(s.nodes[turn.Add(1)%3].URL)))
 			r.Out.Host = r.In.Host
 		},
 	})
 	s.url = "http://" + balancer.Listener.Addr().String()
-	s.testCluster = startTestClusterWith(t, testClusterOptions{
+	s.testCluster = startTestCluster(t, testClusterOptions{
 		nodes: 3, partition: "strict", more: "\n  plan: {requests: 1000, per: 30d}",
 		routes: fmt.Sprintf(mcpSceneRoute, "sessions", s.url) + fmt.Sprintf(mcpSceneRoute, "stateless", s.url),
 		services: fmt.Sprintf(", sessions: {upstreams: [%q, %q]}, stateless: {upstreams: [%q, %q]}",
@@ -117,7 +117,7 @@ func (s *mcpScene) disturb(t *testing.T) {
 	for _, m := range s.nodes {
 		m.edit(t, "hot", hotLimit+s.changes)
 		for _, command := range []string{"reload", "upgrade"} {
-			if out, code := sluice(t, command, "-c", m.config); code != 0 {
+			if out, code := sluice(t, command, "-c", m.Config); code != 0 {
 				t.Errorf("%s: exit %d: %s", command, code, out)
 			}
 		}

@@ -139,7 +139,7 @@ func (s *mcpScene) cancelThroughAnotherNode(t *testing.T) {
 	}
 	send := func(node int, message string) (*testkit.Response, error) {
 		body := testkit.Body("application/json", []byte(`{"jsonrpc": "2.0", `+message+`}`))
-		return testkit.NewClient(t, s.nodes[node].url).Try(http.MethodPost, path, append(slices.Clip(options), body)...)
+		return testkit.NewClient(t, s.nodes[node].URL).Try(http.MethodPost, path, append(slices.Clip(options), body)...)
 	}
 	post := func(node int, message string, status int) *testkit.Response {
 		t.Helper()

@@ -83,26 +83,24 @@ func TestNoticesComeOnceFromThreeNodes(t *testing.T) {
 	inbox := &noticeInbox{t: t}
 	platform := httptest.NewServer(inbox)
 	t.Cleanup(platform.Close)
-	s := startShop(t, fmt.Sprintf(withNotices, platform.URL, base64.StdEncoding.EncodeToString([]byte(noticeKey))))
+	prices := fmt.Sprintf(withNotices, platform.URL, base64.StdEncoding.EncodeToString([]byte(noticeKey)))
+	s := startShop(t, prices+planNode, testkit.Sluice(t))
 	acme, globex := s.key("acme"), s.key("globex")
 	soon := time.Now().Add(20 * time.Second).Format(time.RFC3339)
 	s.command("key", "create", "--tenant", "acme", "--name", "trial", "--expires", soon)
 
 	// No node has served 80 % by itself. The hourly limit is used up, too, and has no notice.
-	for _, m := range s.nodes {
+	for _, m := range s.Nodes {
 		s.postTo(m, acme, "/?tokens=3").Want(http.StatusOK)
 	}
 	hasParts(t, s.command("notice", "test"), "notices sent")
 	first := []string{"limit.threshold acme ai 80", "key.expiring acme trial 0", "limit.threshold sluice-test monthly 80"}
 	inbox.await(first...)
 
-	restarted := s.nodes[0]
-	restarted.process.Signal(syscall.SIGTERM)
-	restarted.process.Wait(testkit.Timeout)
-	restarted.process = testkit.Start(t, testkit.Command{
-		Path: testkit.Sluice(t), Args: []string{"serve", "--config", restarted.config}, Dir: restarted.dir,
-	})
-	restarted.process.WaitReady(restarted.admin + "/readyz")
+	restarted := s.Nodes[0]
+	restarted.Signal(syscall.SIGTERM)
+	restarted.Wait(testkit.Timeout)
+	restarted.Start()
 	s.postTo(restarted, acme, "/?tokens=0")
 	s.postTo(restarted, globex, "/?tokens=10").Want(http.StatusOK)
 	inbox.await(append(first, "limit.threshold globex ai 80", "limit.threshold globex ai 100")...)

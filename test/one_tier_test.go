@@ -4,7 +4,6 @@ package test
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -21,12 +20,12 @@ import (
 // TestATenantHasOneTierOnEveryNode shows a token to one node, and uses the tenant's other credentials at the others.
 func TestATenantHasOneTierOnEveryNode(t *testing.T) {
 	t.Parallel()
-	c := startTestClusterWith(t, testClusterOptions{
+	c := startTestCluster(t, testClusterOptions{
 		nodes: 3, partition: "strict", database: "sqlite://" + filepath.Join(t.TempDir(), "shared.db"),
 	})
 	command := func(args ...string) string {
 		t.Helper()
-		out, code := sluice(t, append(args, "-c", c.nodes[1].config)...)
+		out, code := sluice(t, append(args, "-c", c.nodes[1].Config)...)
 		if code != 0 {
 			t.Fatalf("%q: exit %d: %s", args, code, out)
 		}
@@ -35,11 +34,11 @@ func TestATenantHasOneTierOnEveryNode(t *testing.T) {
 	awaitLimit := func(limit int, credential testkit.Option, nodes ...*member) (last *testkit.Response) {
 		t.Helper()
 		for _, m := range nodes {
-			client := testkit.NewClient(t, m.url)
+			client := m.Client(t)
 			testkit.Eventually(t, testkit.Timeout, func() error {
 				last = client.Get("/x", credential)
 				if got := last.Header.Get("X-RateLimit-Limit"); last.Status != http.StatusOK || got != fmt.Sprint(limit) {
-					return fmt.Errorf("%s: status %d with the limit %q, want %d", m.name, last.Status, got, limit)
+					return fmt.Errorf("%s: status %d with the limit %q, want %d", m.Name, last.Status, got, limit)
 				}
 				return nil
 			})
@@ -52,7 +51,7 @@ func TestATenantHasOneTierOnEveryNode(t *testing.T) {
 	}
 	awaitLimit(calmLimit, user("calm", time.Minute), c.nodes[0])
 	testkit.Await(t, "another node knows the name", func() bool {
-		out, _ := sluice(t, "tenant", "get", "Globex", "-c", c.nodes[1].config)
+		out, _ := sluice(t, "tenant", "get", "Globex", "-c", c.nodes[1].Config)
 		return strings.Contains(out, "calm, from the tenant's newest token")
 	})
 	made := command("key", "create", "--tenant", "Globex", "--by-name", "--name", "partner")
@@ -67,7 +66,7 @@ func TestATenantHasOneTierOnEveryNode(t *testing.T) {
 	c.restart(c.nodes[2])
 	id := awaitLimit(calmLimit, key, c.nodes[2]).Header.Get("X-Request-Id")
 	testkit.Await(t, "explain names the source of the tier", func() bool {
-		out, _ := sluice(t, "explain", id, "-c", c.nodes[2].config)
+		out, _ := sluice(t, "explain", id, "-c", c.nodes[2].Config)
 		return strings.Contains(out, "calm, from the tenant's newest token")
 	})
 
@@ -84,12 +83,12 @@ func TestATierInANewTokenAppliesOnEveryNode(t *testing.T) {
 	for _, redis := range []bool{false, true} {
 		t.Run(fmt.Sprintf("redis=%v", redis), func(t *testing.T) {
 			t.Parallel()
-			c := startTestClusterWith(t, testClusterOptions{
+			c := startTestCluster(t, testClusterOptions{
 				nodes: 3, redis: redis, partition: "available", more: "\n  five: {requests: 5, per: 1h}\n  premium: {requests: 5000, per: 1h}",
 			})
 			var urls []string
 			for _, m := range c.nodes {
-				urls = append(urls, m.url)
+				urls = append(urls, m.URL)
 			}
 			wantUpgradesOnEachNode(t, c.issuer, urls)
 		})
@@ -117,9 +116,8 @@ routes: [{path: /*, service: app}]
 		"Upstream": everything(t).URL,
 	}
 	var urls []string
-	for _, name := range []string{"gw-1", "gw-2"} {
-		vars["Name"] = name
-		urls = append(urls, testkit.StartGateway(t, config, maps.Clone(vars)).URL)
+	for _, g := range testkit.StartCluster(t, testkit.ClusterOptions{Nodes: 2, Config: config, Vars: vars}).Nodes {
+		urls = append(urls, g.URL)
 	}
 	wantUpgradesOnEachNode(t, idp, urls)
 }

@@ -3,8 +3,6 @@
 package test
 
 import (
-	"crypto/rand"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -32,7 +30,7 @@ listeners: [{address: "{{.Listen}}"}]
 admin: {address: "{{.Admin}}", token: ` + planToken + `}
 waf: {mode: off}
 store: {url: "{{.Store}}"}
-cluster: {bind: "{{.Bind}}", join: [{{.Join}}], secret: "{{.Secret}}", nodes: 3}
+cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}", nodes: 3}
 usage:
   exports:
     extra: {type: stripe, url: "{{.Billing}}", token: sk_example, value: overage, limit: ai, every: 1s}
@@ -73,25 +71,19 @@ func pricedModel(w http.ResponseWriter, r *http.Request) {
 
 // shop is three nodes with the price list.
 type shop struct {
+	*testkit.Cluster
 	t      *testing.T
-	nodes  []*member
 	keys   int
 	next   atomic.Int64 // requests go to the nodes in turn
 	billed atomic.Int64 // cents of overage that the billing system has got
 
 	billedTo sync.Map // the same for each customer, as *atomic.Int64
-	binaries []string // of the nodes
 }
 
-func startShop(t *testing.T, prices string) *shop {
+// startShop starts three nodes with a configuration that ends with planNode. The last one has the given binary.
+func startShop(t *testing.T, config, lastBinary string) *shop {
 	t.Helper()
-	return startShopWith(t, prices+planNode, testkit.Sluice(t))
-}
-
-// startShopWith starts three nodes with a whole configuration. The last one has the given binary.
-func startShopWith(t *testing.T, config, lastBinary string) *shop {
-	t.Helper()
-	s := &shop{t: t, binaries: []string{testkit.Sluice(t), testkit.Sluice(t), lastBinary}}
+	s := &shop{t: t}
 	api := httptest.NewServer(http.HandlerFunc(pricedModel))
 	t.Cleanup(api.Close)
 	var events sync.Map
@@ -106,24 +98,10 @@ func startShopWith(t *testing.T, config, lastBinary string) *shop {
 	}))
 	t.Cleanup(billing.Close)
 	config = strings.Replace(config, "http://127.0.0.1:8000", api.URL, 1)
-	secret := make([]byte, 32)
-	rand.Read(secret)
-	var join []string
-	for i := range 3 {
-		m := &member{name: fmt.Sprintf("gw-%d", i+1), dir: t.TempDir(), bind: testkit.FreeAddr(t)}
-		s.nodes = append(s.nodes, m)
-		join = append(join, strconv.Quote(m.bind))
-	}
-	database := "sqlite://" + filepath.Join(t.TempDir(), "sluice.db")
-	for _, m := range s.nodes {
-		listen, admin := testkit.FreeAddr(t), testkit.FreeAddr(t)
-		m.url, m.admin = "http://"+listen, "http://"+admin
-		m.config = filepath.Join(m.dir, "sluice.yaml")
-		testkit.WriteTemplate(t, m.config, config, map[string]any{
-			"Name": m.name, "Dir": m.dir, "Listen": listen, "Admin": admin, "Store": database, "Bind": m.bind,
-			"Join": strings.Join(join, ", "), "Secret": base64.StdEncoding.EncodeToString(secret), "Billing": billing.URL,
-		})
-	}
+	s.Cluster = testkit.NewCluster(t, testkit.ClusterOptions{Nodes: 3, Config: config, Vars: map[string]any{
+		"Store": "sqlite://" + filepath.Join(t.TempDir(), "sluice.db"), "Billing": billing.URL,
+	}})
+	s.Nodes[2].Command.Path = lastBinary
 	s.start()
 	return s
 }
@@ -135,35 +113,28 @@ func (s *shop) centsOf(customer string) *atomic.Int64 {
 
 func (s *shop) start() {
 	s.t.Helper()
-	for i, m := range s.nodes {
-		m.process = testkit.Start(s.t, testkit.Command{
-			Path: s.binaries[i], Args: []string{"serve", "--config", m.config}, Dir: m.dir,
-		})
-	}
-	for _, m := range s.nodes {
-		m.process.WaitReady(m.admin + "/readyz")
-	}
-	for _, m := range s.nodes {
-		m.process.Eventually(testkit.Timeout, func() error {
+	s.StartTogether()
+	for _, m := range s.Nodes {
+		m.Eventually(testkit.Timeout, func() error {
 			var status struct{ Items []usageapi.Usage }
 			s.ask(m, "/api/v1/tenants/anybody/usage", &status)
 			if u := status.Items[0]; u.Scope != usageapi.ScopeCluster || len(u.Silent) > 0 {
-				return fmt.Errorf("%s does not reach the others: %+v", m.name, u)
+				return fmt.Errorf("%s does not reach the others: %+v", m.Name, u)
 			}
 			return nil
 		})
 	}
 }
 
-func (s *shop) ask(m *member, path string, into any) {
+func (s *shop) ask(m *testkit.Gateway, path string, into any) {
 	s.t.Helper()
-	testkit.NewClient(s.t, m.admin).Get(path, testkit.Bearer(planToken)).Want(http.StatusOK).JSON(into)
+	testkit.NewClient(s.t, m.AdminURL).Get(path, testkit.Bearer(planToken)).Want(http.StatusOK).JSON(into)
 }
 
 // command runs a command, and returns its output with single spaces.
 func (s *shop) command(args ...string) string {
 	s.t.Helper()
-	out, errs, code := run(s.t, append(args, "-c", s.nodes[0].config)...)
+	out, errs, code := run(s.t, append(args, "-c", s.Nodes[0].Config)...)
 	if code != 0 {
 		s.t.Fatalf("sluice %s: exit %d: %s%s", strings.Join(args, " "), code, out, errs)
 	}
@@ -177,9 +148,9 @@ func (s *shop) key(tenant string, flags ...string) testkit.Option {
 	text := regexp.MustCompile(`slc_\w{50,}`).FindString(made)
 	s.keys++
 	known := regexp.MustCompile(fmt.Sprintf(`(?m)^sluice_policies\{\w+="key"\} %d$`, s.keys))
-	for _, m := range s.nodes {
-		metrics := testkit.NewClient(s.t, m.admin)
-		testkit.Await(s.t, m.name+" knows the key", func() bool { return known.Match(metrics.Get("/metrics").Body) })
+	for _, m := range s.Nodes {
+		metrics := testkit.NewClient(s.t, m.AdminURL)
+		testkit.Await(s.t, m.Name+" knows the key", func() bool { return known.Match(metrics.Get("/metrics").Body) })
 	}
 	return testkit.Bearer(text)
 }
@@ -187,7 +158,7 @@ func (s *shop) key(tenant string, flags ...string) testkit.Option {
 // await waits until all nodes show these lines of a tenant's usage: the name of a limit, and used/limit in steps.
 func (s *shop) await(tenant string, want ...string) {
 	s.t.Helper()
-	for _, m := range s.nodes {
+	for _, m := range s.Nodes {
 		testkit.Eventually(s.t, testkit.Timeout, func() error {
 			var usage usageapi.TenantLimits
 			s.ask(m, "/api/v1/tenants/"+tenant+"/usage", &usage)
@@ -197,7 +168,7 @@ func (s *shop) await(tenant string, want ...string) {
 			}
 			for _, line := range want {
 				if !strings.Contains(got, "\n"+line+"\n") {
-					return fmt.Errorf("%s has%swant %s", m.name, got, line)
+					return fmt.Errorf("%s has%swant %s", m.Name, got, line)
 				}
 			}
 			return nil
@@ -208,12 +179,12 @@ func (s *shop) await(tenant string, want ...string) {
 // post sends a request to the next node.
 func (s *shop) post(key testkit.Option, path string) *testkit.Response {
 	s.t.Helper()
-	return s.postTo(s.nodes[s.next.Add(1)%3], key, path)
+	return s.postTo(s.Nodes[s.next.Add(1)%3], key, path)
 }
 
-func (s *shop) postTo(m *member, key testkit.Option, path string) *testkit.Response {
+func (s *shop) postTo(m *testkit.Gateway, key testkit.Option, path string) *testkit.Response {
 	s.t.Helper()
-	return testkit.NewClient(s.t, m.url).Post(path, key, testkit.JSON(map[string]any{"model": "m"}))
+	return m.Client(s.t).Post(path, key, testkit.JSON(map[string]any{"model": "m"}))
 }
 
 func hasParts(t *testing.T, text string, parts ...string) {
@@ -228,7 +199,7 @@ func hasParts(t *testing.T, text string, parts ...string) {
 func TestThePriceListOfTheManualOnThreeNodes(t *testing.T) {
 	t.Parallel()
 	prices, commands := priceList(t)
-	s := startShop(t, prices)
+	s := startShop(t, prices+planNode, testkit.Sluice(t))
 	for _, args := range commands {
 		s.command(args...)
 	}
@@ -249,36 +220,36 @@ func TestThePriceListOfTheManualOnThreeNodes(t *testing.T) {
 func (s *shop) budgetThenCreditThenOverage(acme testkit.Option) {
 	t := s.t
 	s.await("acme", "ai 45000/245000", "ai-credits 0/100000", "ai-overage 0/300000")
-	first := s.postTo(s.nodes[0], acme, "/v1/chat/completions?tokens=1500000").Want(http.StatusOK)
+	first := s.postTo(s.Nodes[0], acme, "/v1/chat/completions?tokens=1500000").Want(http.StatusOK)
 	hasParts(t, first.Header.Get("RateLimit-Policy"), `"tenant";q=1000;w=3600, "monthly";q=200000;`, `"ai";q=245000;qu="0.0001 USD"`)
 	s.await("acme", "ai 195000/245000")
-	s.postTo(s.nodes[0], acme, "/v1/embeddings?tokens=80000000").Want(http.StatusOK)
+	s.postTo(s.Nodes[0], acme, "/v1/embeddings?tokens=80000000").Want(http.StatusOK)
 	s.await("acme", "ai 245000/245000", "ai-credits 30000/100000", "ai-overage 0/300000")
 
-	onCredit := s.postTo(s.nodes[0], acme, "/v1/chat/completions?tokens=900000").Want(http.StatusOK)
+	onCredit := s.postTo(s.Nodes[0], acme, "/v1/chat/completions?tokens=900000").Want(http.StatusOK)
 	hasParts(t, onCredit.Header.Get("RateLimit"), `"ai-credits";r=`)
 	s.await("acme", "ai-credits 100000/100000", "ai-overage 20000/300000")
-	last := s.postTo(s.nodes[0], acme, "/v1/chat/completions?tokens=2800000").Want(http.StatusOK)
+	last := s.postTo(s.Nodes[0], acme, "/v1/chat/completions?tokens=2800000").Want(http.StatusOK)
 	hasParts(t, last.Header.Get("RateLimit"), `"ai-overage";r=`)
 	s.await("acme", "ai 245000/245000", "ai-overage 300000/300000", "tenant 4/1000", "monthly 4/200000")
 	hasParts(t, s.command("explain", last.Header.Get("X-Request-Id")),
 		"the limit ai is used up, so the request counts in its overage", "ai-overage admits", "the month begins on day 17")
 
-	for range s.nodes {
+	for range s.Nodes {
 		refused := s.post(acme, "/v1/embeddings?tokens=1").Want(http.StatusTooManyRequests)
 		hasParts(t, string(refused.Body), `"tenant":"acme"`)
 	}
 	var usage usageapi.TenantLimits
-	s.ask(s.nodes[0], "/api/v1/tenants/acme/usage", &usage)
+	s.ask(s.Nodes[0], "/api/v1/tenants/acme/usage", &usage)
 	if renews := usage.Items[1].Reset.Round(time.Minute); renews.Day() != 17 || renews.Hour() != 0 {
 		t.Errorf("the month of acme ends at %v, want the 17th", renews)
 	}
 	s.post(acme, "/items").Want(http.StatusOK)
-	testkit.NewClient(t, s.nodes[1].url).Get("/v1/chat/completions/stored", acme).Want(http.StatusOK)
+	testkit.NewClient(t, s.Nodes[1].URL).Get("/v1/chat/completions/stored", acme).Want(http.StatusOK)
 
 	s.command("tenant", "correct", "acme", "--limit", "ai", "--amount", "-4.20", "--reason", "our retries")
 	s.await("acme", "ai 203000/245000")
-	for range s.nodes {
+	for range s.Nodes {
 		s.post(acme, "/v1/chat/completions?tokens=100000").Want(http.StatusOK)
 	}
 	s.await("acme", "ai 233000/245000", "ai-overage 300000/300000")
@@ -350,7 +321,7 @@ func (s *shop) aLimitIsRaisedResetAndLifted() {
 	s.post(wayne, "/items").Want(http.StatusTooManyRequests)
 
 	raise := []string{"tenant", "raise", "wayne", "--for", "1h", "--reason", "trial", "--requests"}
-	_, warning, _ := run(s.t, append(raise, "200", "-c", s.nodes[0].config)...)
+	_, warning, _ := run(s.t, append(raise, "200", "-c", s.Nodes[0].Config)...)
 	hasParts(s.t, warning, "changes only the limit tenant", "paid")
 	hasParts(s.t, s.command(append(raise, "2", "--limit", "paid")...), "raised paid to 2/month")
 	s.await("wayne", "tenant 0/200", "paid 0/2")
@@ -370,9 +341,9 @@ func (s *shop) aLimitIsRaisedResetAndLifted() {
 
 func (s *shop) prepaidUsesOnlyItsCredits() {
 	s.command("tenant", "set", "stark", "--tier", "prepaid")
-	s.postTo(s.nodes[0], s.key("stark"), "/v1/chat/completions?tokens=1").Want(http.StatusTooManyRequests)
+	s.postTo(s.Nodes[0], s.key("stark"), "/v1/chat/completions?tokens=1").Want(http.StatusTooManyRequests)
 	s.command("tenant", "credit", "create", "stark", "--limit", "ai", "--amount", "50", "--reason", "bought")
-	s.postTo(s.nodes[0], s.key("stark"), "/v1/chat/completions?tokens=125000").Want(http.StatusOK)
+	s.postTo(s.Nodes[0], s.key("stark"), "/v1/chat/completions?tokens=125000").Want(http.StatusOK)
 	s.await("stark", "ai 0/0", "ai-credits 12500/500000")
 	hasParts(s.t, s.command("tenant", "account", "stark"), "48.75 USD ai chat, embed")
 }
@@ -381,14 +352,14 @@ func (s *shop) prepaidUsesOnlyItsCredits() {
 func (s *shop) creditsOutlastTheCluster(acme testkit.Option) {
 	testkit.Await(s.t, "the database has what is spent of the credit", func() bool {
 		var account store.Account
-		s.ask(s.nodes[0], "/api/v1/tenants/acme/account", &account)
+		s.ask(s.Nodes[0], "/api/v1/tenants/acme/account", &account)
 		return account.Credits[0].Saved.Before+account.Credits[0].Saved.Since == 10
 	})
-	for _, m := range s.nodes {
-		m.process.Kill()
-		saved := must.Get(filepath.Glob(filepath.Join(m.dir, "*", "leases")))
+	for _, m := range s.Nodes {
+		m.Kill()
+		saved := must.Get(filepath.Glob(filepath.Join(m.Dir, "*", "leases")))
 		if len(saved) != 1 || os.RemoveAll(saved[0]) != nil {
-			s.t.Fatalf("the counts of %s cannot be removed: %v", m.name, saved)
+			s.t.Fatalf("the counts of %s cannot be removed: %v", m.Name, saved)
 		}
 	}
 	s.start()
@@ -404,7 +375,7 @@ func (s *shop) commandsChangeOnlyWhatTheyName() {
 		"tenant 900/day, burst 5/s", "ai 7.5 USD/month, overage 2 USD")
 	hasParts(s.t, s.command("tenant", "set", "hooli", "--tier", "team", "--requests", "950"), "950/day, burst 5/s")
 	hasParts(s.t, s.command("tenant", "raise", "hooli", "--requests", "999", "--for", "1h", "--reason", "launch"), "999/day")
-	exported, _, _ := run(s.t, "export", "-c", s.nodes[0].config)
+	exported, _, _ := run(s.t, "export", "-c", s.Nodes[0].Config)
 	hasParts(s.t, exported, "ten seats")
 	file := filepath.Join(s.t.TempDir(), "policies.yaml")
 	if err := os.WriteFile(file, []byte(exported), 0o600); err != nil {

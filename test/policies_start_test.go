@@ -36,24 +36,22 @@ func TestANodeServesNothingBeforeItsPoliciesAreInForce(t *testing.T) {
 		CREATE FUNCTION paused() RETURNS boolean LANGUAGE sql AS 'SELECT pg_sleep(seconds) IS NOT NULL FROM pause';
 		ALTER TABLE objects RENAME TO stored;
 		CREATE VIEW objects AS SELECT * FROM stored WHERE (SELECT paused())`))
-	if err := os.Remove(filepath.Join(filepath.Dir(node.Config), "data/policies.json")); err != nil {
+	if err := os.Remove(filepath.Join(node.Dir, "data/policies.json")); err != nil {
 		t.Fatal(err)
 	}
 
 	m := startManager(t)
 	m.hearsExtensions = true
-	serve := testkit.Command{
-		Path: testkit.Sluice(t), Args: []string{"serve", "-c", node.Config}, Env: []string{"NOTIFY_SOCKET=" + m.path},
-	}
+	node.Command.Env = []string{"NOTIFY_SOCKET=" + m.path}
 	loading := map[string]string{"EXTEND_TIMEOUT_USEC": "30000000", "STATUS": "loading policies"}
-	stopped := testkit.Start(t, serve)
+	node.Launch()
 	m.wants(loading)
 	says(t, 0, []string{"drained: "}, "drain", "-c", node.Config)
-	if code := stopped.Wait(testkit.Timeout); code != 0 || strings.Contains(stopped.Output(), `"listening"`) {
-		t.Errorf("a node that is stopped while it loads: exit %d: %s", code, stopped.Output())
+	if code := node.Wait(testkit.Timeout); code != 0 || strings.Contains(node.Output(), `"listening"`) {
+		t.Errorf("a node that is stopped while it loads: exit %d: %s", code, node.Output())
 	}
 
-	node.Process = testkit.Start(t, serve)
+	node.Launch()
 	node.WaitOutput(`(?s)still loading.*still loading`, testkit.Timeout+10*time.Second)
 	admin := testkit.NewClient(t, node.AdminURL)
 	if err := contains(string(admin.Get("/readyz").Want(http.StatusServiceUnavailable).Body), "loading its policies"); err != nil {

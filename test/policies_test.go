@@ -49,7 +49,6 @@ logs: {access: {file: "off"}}
 type policyCluster struct {
 	t          *testing.T
 	nodes      []*testkit.Gateway
-	start      func(name string) *testkit.Gateway
 	acme       string // a token of the tenant acme
 	briefToken string // a token of the tenant brief
 }
@@ -63,10 +62,9 @@ func newPolicyCluster(t *testing.T, url string) *policyCluster {
 		t:    t,
 		acme: "Bearer " + token(t, tokens, issuer.Claims{Tenant: "acme", TTL: time.Hour}), briefToken: "Bearer " + token(t, tokens, issuer.Claims{Tenant: "brief", TTL: time.Hour}),
 	}
-	p.start = func(name string) *testkit.Gateway {
-		return testkit.StartGateway(t, policyConfig, map[string]any{"Name": name, "Store": url, "Issuer": tokens.URL(), "Upstream": up.URL})
-	}
-	p.nodes = []*testkit.Gateway{p.start("gw-1"), p.start("gw-2")}
+	p.nodes = testkit.StartCluster(t, testkit.ClusterOptions{
+		Nodes: 2, Config: policyConfig, Vars: map[string]any{"Store": url, "Issuer": tokens.URL(), "Upstream": up.URL},
+	}).Nodes
 	return p
 }
 
@@ -364,7 +362,7 @@ func TestADatabaseOutageFailsNoRequest(t *testing.T) {
 	p.awaitOnAll("/items/1", "Authorization", p.acme, 200, "1000000")
 	second := p.nodes[1]
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		text, err := os.ReadFile(filepath.Join(filepath.Dir(second.Config), "data/policies.json"))
+		text, err := os.ReadFile(filepath.Join(second.Dir, "data/policies.json"))
 		if err == nil && !strings.Contains(string(text), "1000000") {
 			err = fmt.Errorf("the snapshot does not have the tenant yet")
 		}
@@ -404,18 +402,7 @@ func TestADatabaseOutageFailsNoRequest(t *testing.T) {
 		t.Errorf("the list lacks the known tenants: %s", out)
 	}
 	second.Stop()
-	again := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"serve", "--config", second.Config}, Dir: filepath.Dir(second.Config)})
-	testkit.Eventually(t, testkit.Timeout, func() error {
-		resp, err := http.Get(second.AdminURL + "/readyz")
-		if err != nil {
-			return err
-		}
-		resp.Body.Close()
-		if resp.StatusCode != 200 {
-			return fmt.Errorf("%s\n%s", resp.Status, again.Output())
-		}
-		return nil
-	})
+	second.Start()
 	if status, limit := p.get(second, "/items/1", "Authorization", p.acme); status != 200 || limit != "1000000" {
 		t.Errorf("a node that starts without the database: %d, limit %s", status, limit)
 	}

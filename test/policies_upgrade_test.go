@@ -25,7 +25,7 @@ func TestAnUpgradeWaitsForThePolicies(t *testing.T) {
 	p.awaitOnAll("/items/1", "X-API-Key", key.Key, 200, "1000")
 	node := p.nodes[0]
 	db.Kill()
-	snapshot := filepath.Join(filepath.Dir(node.Config), "data/policies.json")
+	snapshot := filepath.Join(node.Dir, "data/policies.json")
 	if err := os.Remove(snapshot); err != nil {
 		t.Fatal(err)
 	}

@@ -107,9 +107,9 @@ func TestReleasedDataIsRead(t *testing.T) {
 	if err := os.WriteFile(path, []byte(newer), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	again := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"serve", "-c", g.Config}, Dir: dir})
-	if code := again.Wait(testkit.Timeout); code != 1 || !strings.Contains(again.Output(), "data/facts.snap (format 2)") {
-		t.Errorf("serve with newer data: exit %d: %s", code, again.Output())
+	g.Launch()
+	if code := g.Wait(testkit.Timeout); code != 1 || !strings.Contains(g.Output(), "data/facts.snap (format 2)") {
+		t.Errorf("serve with newer data: exit %d: %s", code, g.Output())
 	}
 	if read("data/facts.snap") != newer {
 		t.Error("newer data were changed")

@@ -118,7 +118,8 @@ func startScripted(t *testing.T, binary string, release int) *scripted {
 	}))
 	t.Cleanup(up.Close)
 	vars := map[string]any{"Upstream": up.URL, "Calendar": release >= v02, "Costs": release >= v03}
-	s := &scripted{Gateway: testkit.StartGatewayFrom(t, binary, scriptConfig, vars), t: t, binary: binary}
+	g := testkit.StartGatewayWith(t, testkit.Command{Path: binary}, scriptConfig, vars)
+	s := &scripted{Gateway: g, t: t, binary: binary}
 	for _, id := range slices.Sorted(maps.Keys(scriptTenants)) {
 		s.call("PUT", "tenants/"+id, scriptTenants[id]).Want(http.StatusCreated)
 	}

@@ -76,7 +76,8 @@ func TestUpgradeFromTheReleasedVersion(t *testing.T) {
 			old, binary := releasedSluice(t), filepath.Join(t.TempDir(), "sluice")
 			testkit.CopyProgram(t, old, binary)
 			up := everything(t)
-			g := testkit.StartGatewayFrom(t, binary, releasedConfig, map[string]any{"Upstream": up.URL, "More": more})
+			vars := map[string]any{"Upstream": up.URL, "More": more}
+			g := testkit.StartGatewayWith(t, testkit.Command{Path: binary}, releasedConfig, vars)
 			token := "released-token-released-token-released"
 			command := func(args ...string) string {
 				t.Helper()
@@ -146,9 +147,7 @@ func TestUpgradeFromTheReleasedVersion(t *testing.T) {
 			for i, version := range []string{old, testkit.Sluice(t)} {
 				g.Stop()
 				testkit.CopyProgram(t, version, binary)
-				again := testkit.Command{Path: binary, Args: []string{"serve", "--config", g.Config}, Dir: filepath.Dir(g.Config)}
-				g.Process = testkit.Start(t, again)
-				g.WaitReady(g.AdminURL + "/readyz")
+				g.Start()
 				wantAll(t, before, readCollections(t, g, token, policyCollections...))
 				testkit.Await(t, fmt.Sprintf("admitted after restart %d", i+1), func() bool { return calm.ask(t) == http.StatusOK })
 				greedy.ask(t)
@@ -205,13 +204,13 @@ func TestUpgradeOfAClusterFromTheReleasedVersion(t *testing.T) {
 			if redis {
 				o.database = pgtest.Start(t).URL
 			}
-			f := startTestClusterWith(t, o)
+			f := startTestCluster(t, o)
 			l := f.send(flow{"hot", hotLimit, 3 * hotLimit / 10}, flow{"hot", hotLimit, .3 * hotLimit / 10})
 			l.awaitAdmissions(t, 20)
 			for round, version := range []string{testkit.Sluice(t), releasedSluice(t)} {
 				testkit.CopyProgram(t, version, binary)
 				for i, m := range f.nodes {
-					if out, code := sluice(t, "upgrade", "-c", m.config); code != 0 {
+					if out, code := sluice(t, "upgrade", "-c", m.Config); code != 0 {
 						t.Fatalf("exit %d: %s", code, out)
 					}
 					l.awaitAdmissions(t, 10) // from nodes of both versions
@@ -235,7 +234,7 @@ func TestUpgradeOfAClusterFromTheReleasedVersion(t *testing.T) {
 			}
 			l.verdict(t, answers, hotLimit) // a second quota, if a busy machine delays the authority
 			checkNoMemberFailed(t, f)
-			if slices.ContainsFunc(f.nodes, func(m *member) bool { return redisWasLate(m.process) }) {
+			if slices.ContainsFunc(f.nodes, func(m *member) bool { return redisWasLate(m.Process) }) {
 				t.Log("Redis was late, so refusals are not checked: the machine is too busy")
 				return
 			}
@@ -248,7 +247,7 @@ func TestUpgradeOfAClusterFromTheReleasedVersion(t *testing.T) {
 				case a.to-a.from >= tokenWait: // the machine paused, or the released version took over
 					late++
 				default:
-					t.Errorf("%s refused a tenant far below its quota, at %v, after %v", a.node.name, a.from, a.to-a.from)
+					t.Errorf("%s refused a tenant far below its quota, at %v, after %v", a.node.Name, a.from, a.to-a.from)
 				}
 			}
 			if late > admitted/50 {
@@ -261,12 +260,12 @@ func TestUpgradeOfAClusterFromTheReleasedVersion(t *testing.T) {
 // spreads runs a command on the first node and waits until the other nodes list the result.
 func (c *testCluster) spreads(t *testing.T, what string, command ...string) {
 	t.Helper()
-	if out, code := sluice(t, append(command, "-c", c.nodes[0].config)...); code != 0 {
+	if out, code := sluice(t, append(command, "-c", c.nodes[0].Config)...); code != 0 {
 		t.Fatalf("%q: exit %d: %s", command, code, out)
 	}
 	for _, other := range c.nodes[1:] {
-		testkit.Await(t, other.name+" knows "+what, func() bool {
-			out, _ := sluice(t, command[0], "list", "-c", other.config)
+		testkit.Await(t, other.Name+" knows "+what, func() bool {
+			out, _ := sluice(t, command[0], "list", "-c", other.Config)
 			return strings.Contains(out, what)
 		})
 	}

@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -21,46 +19,36 @@ import (
 // after the way that they name, keys, tenants and the audit log are as before.
 func TestANodeThatJoinsAClusterKeepsItsPolicies(t *testing.T) {
 	t.Parallel()
-	dir, listen, admin := t.TempDir(), testkit.FreeAddr(t), testkit.FreeAddr(t)
 	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(service.Close)
-	config := filepath.Join(dir, "sluice.yaml")
-	text := fmt.Sprintf(`node: {name: gw-1, data_dir: %q}
-listeners: [{address: %q}]
-admin: {address: %q}
+	text := `node: {name: gw-1, data_dir: "{{.Dir}}/data"}
+listeners: [{address: "{{.Listen}}"}]
+admin: {address: "{{.Admin}}"}
 waf: {mode: off}
 auth: {api_keys: {}}
-services: {items: {upstreams: [%q]}}
+services: {items: {upstreams: ["{{.Upstream}}"]}}
 routes: [{path: /*, service: items}]
-`, filepath.Join(dir, "data"), listen, admin, service.URL)
+`
+	g := testkit.StartGateway(t, text, map[string]any{"Upstream": service.URL})
 	add := func(lines string) {
 		text += lines
-		if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		g.WriteConfig(t, text, nil)
 	}
 	sluice := func(code int, want string, args ...string) string {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), testkit.Sluice(t), append(args, "--config", config)...)
+		cmd := exec.CommandContext(t.Context(), testkit.Sluice(t), append(args, "--config", g.Config)...)
 		out, _ := cmd.CombinedOutput()
 		if cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
 			t.Fatalf("%v: exit code %d, want %d and %q:\n%s", args, cmd.ProcessState.ExitCode(), code, want, out)
 		}
 		return string(out)
 	}
-	serve := func() *testkit.Process {
-		p := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"serve", "--config", config}, Dir: dir})
-		p.WaitReady("http://" + admin + "/readyz")
-		return p
-	}
 
-	add("")
-	alone := serve()
 	key := regexp.MustCompile(`slc_live_\w+`).FindString(sluice(0, "slc_live_", "key", "create", "--tenant", "acme", "--name", "shop"))
 	sluice(0, "", "tenant", "set", "acme", "--requests", "77", "--per", "1h")
-	alone.Stop()
+	g.Stop()
 
-	add(fmt.Sprintf("cluster: {bind: %[1]q, join: [%[1]q], secret: MDEyMzQ1Njc4OWFiY2RlZg==}\n", testkit.FreeAddr(t)))
+	add(`cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}` + "\n")
 	sluice(1, "sluice cluster database copy", "check")
 	sluice(1, "sluice cluster database copy", "serve")
 	sluice(1, "names no database", "database", "copy")
@@ -70,8 +58,8 @@ routes: [{path: /*, service: items}]
 	for range 2 {
 		sluice(0, "policies copied: 2", "database", "copy")
 	}
-	serve()
-	answer := testkit.NewClient(t, "http://"+listen).Get("/x", testkit.Header("X-API-Key", key)).Want(200)
+	g.Start()
+	answer := g.Client(t).Get("/x", testkit.Header("X-API-Key", key)).Want(200)
 	if limit := answer.Header.Get("X-RateLimit-Limit"); limit != "77" {
 		t.Errorf("the limit is %q, want the tenant's own of 77", limit)
 	}

@@ -29,7 +29,7 @@ node: {name: hidden-{{.Name}}, data_dir: "{{.Dir}}/data", drain_timeout: 1s}
 listeners: [{address: "{{.Listen}}", trusted_proxies: [127.0.0.1/32]}]
 admin: {address: "{{.Admin}}", token: the-operator-of-this-test}
 store: {url: "sqlite://{{.Shared}}/sluice.db"}
-{{with .Bind}}cluster: {bind: "{{.}}", join: ["{{$.Join}}"], secret: c2x1aWNlLWxvZ2luLXRlc3QtZ29zc2lwLWtleS0zMmI=}{{end}}
+{{if .Peers}}cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}{{end}}
 waf: {mode: off}
 cors: {origins: ["https://app.platform.test", "https://*.customers.test"], credentials: true}
 auth:
@@ -91,16 +91,11 @@ func startPortal(t *testing.T, nodes, calls int) *portal {
 	shared := t.TempDir()
 	p.shared = shared
 	must.Do(os.WriteFile(filepath.Join(shared, "logo.svg"), []byte(selfServiceLogo), 0o600))
-	binds := make([]string, nodes)
-	for i := range binds {
-		if nodes > 1 {
-			binds[i] = testkit.FreeAddr(t)
-		}
-		p.nodes = append(p.nodes, testkit.StartGateway(t, selfServiceConfig, map[string]any{
-			"Name": i + 1, "Bind": binds[i], "Join": binds[0], "Shared": shared, "Calls": calls, "Resolver": resolver,
-			"Issuer": p.provider.URL(), "Upstream": app.URL, "Closed": testkit.FreeAddr(t),
-		}))
+	vars := map[string]any{
+		"Shared": shared, "Calls": calls, "Resolver": resolver, "Issuer": p.provider.URL(), "Upstream": app.URL,
+		"Closed": testkit.FreeAddr(t),
 	}
+	p.nodes = testkit.StartCluster(t, testkit.ClusterOptions{Nodes: nodes, Config: selfServiceConfig, Vars: vars}).Nodes
 	p.client = p.nodes[0].Client(t)
 	p.document = p.client.Get("/account/api/v1/openapi.json", p.user("readers", "rita", "account:read")).Want(200).Body
 	p.contract = must.Get(apicontract.New(p.document))

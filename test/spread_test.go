@@ -28,8 +28,8 @@ import (
 func TestPoliciesReachTenNodes(t *testing.T) {
 	t.Parallel()
 	const promised = time.Second
-	f := startTestClusterWith(t, testClusterOptions{nodes: 10, partition: "strict", database: pgtest.Start(t).URL})
-	operator, err := os.ReadFile(filepath.Join(f.nodes[0].dir, "data/admin.token"))
+	f := startTestCluster(t, testClusterOptions{nodes: 10, partition: "strict", database: pgtest.Start(t).URL})
+	operator, err := os.ReadFile(filepath.Join(f.nodes[0].Dir, "data/admin.token"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func TestPoliciesReachTenNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		req, err := http.NewRequest(method, f.nodes[0].admin+path, bytes.NewReader(text))
+		req, err := http.NewRequest(method, f.nodes[0].AdminURL+path, bytes.NewReader(text))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -122,7 +122,7 @@ func TestPoliciesReachTenNodes(t *testing.T) {
 				})
 				for _, m := range f.nodes {
 					if r, err := ask(m, bearer); err != nil || s.isApplied(r, i) {
-						t.Fatalf("%s: %+v, %v before the change", m.name, r, err)
+						t.Fatalf("%s: %+v, %v before the change", m.Name, r, err)
 					}
 				}
 				began := time.Now()
@@ -163,7 +163,7 @@ func (c *testCluster) awaitAll(began time.Time, bearer string, holds func(respon
 					return
 				}
 				if time.Since(began) > patience {
-					errs[i] = fmt.Errorf("%s still answers %+v, %w after %v", m.name, r, err, patience)
+					errs[i] = fmt.Errorf("%s still answers %+v, %w after %v", m.Name, r, err, patience)
 					return
 				}
 				time.Sleep(20 * time.Millisecond) // exact enough, and leaves the processors to the nodes
@@ -182,7 +182,7 @@ type response struct {
 
 // ask sends one request to a node.
 func ask(m *member, bearer string) (r response, err error) {
-	req, err := http.NewRequest(http.MethodGet, m.url+"/", nil)
+	req, err := http.NewRequest(http.MethodGet, m.URL+"/", nil)
 	if err != nil {
 		return r, err
 	}

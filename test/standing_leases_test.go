@@ -36,7 +36,7 @@ func newMonthlyTenants(t *testing.T, f *testCluster, n int) *monthlyTenants {
 func (m *monthlyTenants) request(times int) {
 	var clients []*testkit.Client
 	for _, node := range m.nodes {
-		clients = append(clients, testkit.NewClient(m.t, node.url))
+		clients = append(clients, node.Client(m.t))
 	}
 	for tenant, bearer := range m.bearers {
 		for i := range times {
@@ -65,7 +65,7 @@ func (m *monthlyTenants) wantExactQuotas() {
 // Standing leases go back when nodes are upgraded. In the strict mode they would count as used otherwise.
 func TestUpgradesCostNoQuota(t *testing.T) {
 	t.Parallel()
-	f := startTestClusterWith(t, testClusterOptions{nodes: 3, partition: "strict", more: monthlyTier})
+	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict", more: monthlyTier})
 	tenants := newMonthlyTenants(t, f, 2)
 	tenants.request(100)
 	upgradeAll(t, f)
@@ -76,19 +76,19 @@ func TestUpgradesCostNoQuota(t *testing.T) {
 // restart and the day on which Redis loses its memory.
 func TestQuotasOutlastARestartOfAllNodesAndThenRedis(t *testing.T) {
 	t.Parallel()
-	f := startTestClusterWith(t, testClusterOptions{nodes: 3, redis: true, partition: "strict", more: monthlyTier})
+	f := startTestCluster(t, testClusterOptions{nodes: 3, redis: true, partition: "strict", more: monthlyTier})
 	tenants := newMonthlyTenants(t, f, 2)
 	tenants.request(100)
 	upgradeAll(t, f)
 	tenants.request(100)
 	for _, m := range f.nodes {
-		m.process.Stop()
+		m.Stop()
 	}
 	for _, m := range f.nodes {
-		f.launch(m)
+		m.Launch()
 	}
 	for _, m := range f.nodes {
-		m.process.WaitOutput("quotas have been read from redis", recovery)
+		m.WaitOutput("quotas have been read from redis", recovery)
 	}
 	tenants.bearers = tenants.bearers[:1]
 	tenants.request(100)

@@ -49,7 +49,8 @@ func startUnit(t *testing.T, program string) *unit {
 	}}
 	testkit.CopyProgram(t, program, u.binary)
 	listen, admin := testkit.FreeAddr(t), testkit.FreeAddr(t)
-	u.gateway = &testkit.Gateway{Service: testkit.Service{URL: "http://" + listen}, Config: dir + "/sluice.yaml"}
+	u.gateway = &testkit.Gateway{Dir: dir, Config: dir + "/sluice.yaml"}
+	u.gateway.URL = "http://" + listen
 	vars := u.service.vars()
 	vars["Dir"], vars["Listen"], vars["Admin"] = dir, listen, admin
 	testkit.WriteTemplate(t, u.gateway.Config, patientConfig, vars)

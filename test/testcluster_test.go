@@ -4,8 +4,6 @@ package test
 
 import (
 	"bytes"
-	"crypto/rand"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -27,28 +25,22 @@ import (
 	"sluice/limiter/redis/redistest"
 )
 
-// testCluster is a cluster of real processes. Each has a proxy in front of its gossip port. There may be a shared
-// Redis, also with a proxy.
+// testCluster is the cluster of the drills, with tiers whose window is short. Each node has a proxy in front of its
+// gossip port. There may be a shared Redis, also with a proxy.
 type testCluster struct {
-	t        *testing.T
-	nodes    []*member
-	server   *redistest.Server   // nil: none
-	redis    *testkit.FaultProxy // nil: none
-	issuer   *issuer.Issuer
-	upstream string
-	secret   string
-	binary   string   // the program of the nodes
-	clients  *clients // of the last send
+	t       *testing.T
+	nodes   []*member
+	server  *redistest.Server   // nil: none
+	redis   *testkit.FaultProxy // nil: none
+	issuer  *issuer.Issuer
+	secret  string
+	clients *clients // of the last send
 }
 
 // member is one node of a cluster.
 type member struct {
-	name, dir, config, admin string
-	url                      string
-	gossip                   *testkit.FaultProxy
-	bind                     string
-	process                  *testkit.Process
-	down                     atomic.Bool // killed or stopped, so requests may fail
+	*testkit.Gateway
+	down atomic.Bool // killed or stopped, so requests may fail
 }
 
 const testClusterConfig = `
@@ -66,7 +58,7 @@ tiers:
 {{- .More}}
 limits: {default_tier: hot, partition: {{.Partition}}}
 cluster:
-  {bind: "{{.Bind}}", advertise: "{{.Gossip}}", join: [{{.Join}}], secret: "{{.Secret}}", nodes: {{.Nodes}}}
+  {bind: "{{.Gossip}}", advertise: "{{.Advertise}}", join: [{{.Peers}}], secret: "{{.Secret}}", nodes: {{.Nodes}}}
 {{- if .Redis}}
 redis: { {{- .Redis -}} }
 {{- end}}
@@ -85,8 +77,6 @@ const (
 	calmLimit  = 600
 )
 
-var clustersStarted atomic.Int32
-
 // testClusterOptions describe a cluster.
 type testClusterOptions struct {
 	nodes         int
@@ -102,96 +92,65 @@ type testClusterOptions struct {
 }
 
 // startTestCluster starts a cluster and waits until all nodes are ready.
-func startTestCluster(t *testing.T, nodes int, withRedis bool, partition string) *testCluster {
-	t.Helper()
-	return startTestClusterWith(t, testClusterOptions{nodes: nodes, redis: withRedis, partition: partition})
-}
-
-func startTestClusterWith(t *testing.T, o testClusterOptions) *testCluster {
+func startTestCluster(t *testing.T, o testClusterOptions) *testCluster {
 	t.Helper()
 	if o.service == nil {
 		o.service = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok") })
 	}
 	up := httptest.NewServer(o.service)
 	t.Cleanup(up.Close)
-	key := make([]byte, 32)
-	rand.Read(key)
-	f := &testCluster{t: t, issuer: newIssuer(t), upstream: up.URL, secret: base64.StdEncoding.EncodeToString(key), binary: o.binary}
-	if f.binary == "" {
-		f.binary = testkit.Sluice(t)
-	}
+	f := &testCluster{t: t, issuer: newIssuer(t)}
 	if o.redis {
 		f.server = redistest.Start(t)
 		f.redis = testkit.StartFaultProxy(t, f.server.Address)
 		o.redisSettings = fmt.Sprintf("addresses: [%q], timeout: 250ms", f.redis.Addr) // a busy machine is no fault
 	}
-	// Each node has its own loopback address, so that the proxies can recognise the sender.
-	subnet := clustersStarted.Add(1)
-	for i := range o.nodes {
-		_, port, _ := strings.Cut(testkit.FreeAddr(t), ":")
-		m := &member{name: fmt.Sprintf("gw-%d", i+1), dir: t.TempDir(), bind: fmt.Sprintf("127.77.%d.%d:%s", subnet, i+1, port)}
-		m.gossip = testkit.StartFaultProxy(t, m.bind)
-		f.nodes = append(f.nodes, m)
-	}
-	for _, m := range f.nodes {
-		listen, admin := testkit.FreeAddr(t), testkit.FreeAddr(t)
-		m.url, m.admin, m.config = "http://"+listen, "http://"+admin, filepath.Join(m.dir, "sluice.yaml")
-		var join []string
-		for _, other := range f.nodes {
-			if other != m {
-				join = append(join, strconv.Quote(other.gossip.Addr))
-			}
-		}
-		testkit.WriteTemplate(t, m.config, testClusterConfig, map[string]any{
-			"Name": m.name, "Dir": m.dir, "Listen": listen, "Admin": admin, "Issuer": f.issuer.URL(), "Bind": m.bind, "Gossip": m.gossip.Addr,
-			"Join": strings.Join(join, ", "), "Secret": f.secret, "Nodes": o.nodes, "Redis": o.redisSettings, "Upstream": up.URL, "Partition": o.partition, "Store": o.database,
-			"Hot": hotLimit, "Calm": calmLimit, "Routes": o.routes, "Services": o.services, "More": o.more,
-		})
-		f.launch(m)
-	}
-	for _, m := range f.nodes {
-		m.process.WaitReady(m.admin + "/readyz")
+	c := testkit.NewCluster(t, testkit.ClusterOptions{
+		Nodes: o.nodes, Config: testClusterConfig, Command: testkit.Command{Path: o.binary}, GossipProxies: true,
+		Vars: map[string]any{
+			"Issuer": f.issuer.URL(), "Redis": o.redisSettings, "Upstream": up.URL, "Partition": o.partition,
+			"Store": o.database, "Hot": hotLimit, "Calm": calmLimit, "Routes": o.routes, "Services": o.services,
+			"More": o.more,
+		},
+	})
+	c.StartTogether()
+	f.secret = c.Secret
+	for _, g := range c.Nodes {
+		f.nodes = append(f.nodes, &member{Gateway: g})
 	}
 	return f
-}
-
-// launch starts the process of a node.
-func (c *testCluster) launch(m *member) {
-	c.t.Helper()
-	m.process = testkit.Start(c.t, testkit.Command{Path: c.binary, Args: []string{"serve", "--config", m.config}, Dir: m.dir})
 }
 
 // kill ends a node as a crash would.
 func (c *testCluster) kill(m *member) {
 	c.t.Helper()
 	m.down.Store(true)
-	m.process.Kill()
+	m.Kill()
 }
 
 // restart starts a node that was killed.
 func (c *testCluster) restart(m *member) {
 	c.t.Helper()
-	c.launch(m)
-	m.process.WaitReady(m.admin + "/readyz")
+	m.Start()
 	m.down.Store(false)
 }
 
 // freeze pauses the process of a node, and thaw continues it.
 func (c *testCluster) freeze(m *member) {
 	m.down.Store(true)
-	m.process.Signal(syscall.SIGSTOP)
-	c.t.Cleanup(func() { syscall.Kill(m.process.PID(), syscall.SIGCONT) })
+	m.Signal(syscall.SIGSTOP)
+	c.t.Cleanup(func() { syscall.Kill(m.PID(), syscall.SIGCONT) })
 }
 
 func (c *testCluster) thaw(m *member) {
-	m.process.Signal(syscall.SIGCONT)
+	m.Signal(syscall.SIGCONT)
 	m.down.Store(false)
 }
 
 // edit changes the limit of a tier in a node's configuration, atomically.
 func (m *member) edit(t *testing.T, tier string, requests int) {
 	t.Helper()
-	text, err := os.ReadFile(m.config)
+	text, err := os.ReadFile(m.Config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,7 +160,7 @@ func (m *member) edit(t *testing.T, tier string, requests int) {
 			lines[i] = fmt.Sprintf("  %s: {requests: %d, per: 10s}", tier, requests)
 		}
 	}
-	if err := atomicfile.Write(m.config, []byte(strings.Join(lines, "\n")), 0o600); err != nil {
+	if err := atomicfile.Write(m.Config, []byte(strings.Join(lines, "\n")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -215,11 +174,11 @@ type authorityView struct {
 }
 
 func (m *member) authority() (v authorityView, err error) {
-	token, err := os.ReadFile(filepath.Join(m.dir, "data/admin.token"))
+	token, err := os.ReadFile(filepath.Join(m.Dir, "data/admin.token"))
 	if err != nil {
 		return v, err
 	}
-	req, err := http.NewRequest(http.MethodGet, m.admin+"/api/v1/cluster", nil)
+	req, err := http.NewRequest(http.MethodGet, m.AdminURL+"/api/v1/cluster", nil)
 	if err != nil {
 		return v, err
 	}
@@ -243,7 +202,7 @@ func (c *testCluster) awaitAuthority(authority string, within time.Duration, nod
 	testkit.Eventually(c.t, within, func() error {
 		for _, m := range nodes {
 			if v, err := m.authority(); err != nil || v.Authority != authority || !v.Ready || v.Fenced {
-				return fmt.Errorf("%s: %+v, %v; want the authority %s, ready", m.name, v, err, authority)
+				return fmt.Errorf("%s: %+v, %v; want the authority %s, ready", m.Name, v, err, authority)
 			}
 		}
 		return nil
@@ -254,7 +213,7 @@ func (c *testCluster) awaitAuthority(authority string, within time.Duration, nod
 func (c *testCluster) metric(name string) (sum float64) {
 	c.t.Helper()
 	for _, m := range c.nodes {
-		text := string(testkit.NewClient(c.t, m.admin).Get("/metrics").Want(200).Body)
+		text := string(testkit.NewClient(c.t, m.AdminURL).Get("/metrics").Want(200).Body)
 		for line := range strings.Lines(text) {
 			if rest, ok := strings.CutPrefix(strings.TrimSpace(line), name); ok && strings.HasPrefix(rest, " ") {
 				v, err := strconv.ParseFloat(strings.TrimSpace(rest), 64)
@@ -327,7 +286,7 @@ func (c *clients) run(tenant int, m *member, bearer string, every time.Duration)
 		case <-tick.C:
 		}
 		a := answer{tenant: tenant, node: m, down: m.down.Load(), from: time.Since(c.began)}
-		req, err := http.NewRequest(http.MethodGet, m.url+"/", nil)
+		req, err := http.NewRequest(http.MethodGet, m.URL+"/", nil)
 		if err != nil {
 			panic(err)
 		}

@@ -3,8 +3,6 @@
 package test
 
 import (
-	"crypto/rand"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -22,7 +20,7 @@ listeners: [{address: "{{.Listen}}"}]
 waf: {mode: off}
 admin: {address: "{{.Admin}}"}
 logs: {access: {file: "off"}}
-cluster: {bind: "{{.Gossip}}", join: ["{{.Join}}"], secret: "{{.Secret}}"}
+cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes:
   - {name: works, path: /works, service: app, auth: none}
@@ -43,20 +41,6 @@ type topLook struct {
 	Bans           []struct{ Target string }
 }
 
-// startPair starts the nodes gw-1 and gw-2 of one cluster.
-func startPair(t *testing.T, upstream string) (nodes []*testkit.Gateway) {
-	t.Helper()
-	secret := make([]byte, 32)
-	rand.Read(secret)
-	seed := testkit.FreeAddr(t)
-	for i, gossip := range []string{seed, testkit.FreeAddr(t)} {
-		nodes = append(nodes, testkit.StartGateway(t, topConfig, map[string]any{
-			"Name": fmt.Sprint("gw-", i+1), "Gossip": gossip, "Join": seed, "Secret": base64.StdEncoding.EncodeToString(secret), "Upstream": upstream,
-		}))
-	}
-	return nodes
-}
-
 // TestTopShowsTheTrafficOfTheCluster sends requests through two nodes, upgrades one, and asks the other.
 func TestTopShowsTheTrafficOfTheCluster(t *testing.T) {
 	t.Parallel()
@@ -67,7 +51,9 @@ func TestTopShowsTheTrafficOfTheCluster(t *testing.T) {
 		}
 	}))
 	t.Cleanup(app.Close)
-	nodes := startPair(t, app.URL)
+	nodes := testkit.StartCluster(t, testkit.ClusterOptions{
+		Nodes: 2, Config: topConfig, Vars: map[string]any{"Upstream": app.URL},
+	}).Nodes
 	for _, g := range nodes {
 		for i := range 20 {
 			path := "/works"

@@ -4,8 +4,6 @@ package test
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,10 +18,10 @@ import (
 )
 
 const jobsConfig = `
-node: {name: "{{.Name}}", data_dir: "{{.Data}}"}
+node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}", trusted_proxies: [127.0.0.1]}]
 admin: {address: "{{.Admin}}", token: "` + operator + `"}
-cluster: {bind: "{{.Gossip}}", join: ["{{.Join}}"], secret: "{{.Secret}}"}
+cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}
 store: {url: "{{.Store}}"}
 auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `}]}
 tiers: {standard: {requests: 100000}}
@@ -36,7 +34,7 @@ routes:
   - {name: export, path: /export, service: accounts, limit: {requests: 5, per: 1h}}
   - {name: login, path: /login, service: accounts, auth: none}
   - {name: shop, path: /shop/*, service: shop{{.More}}}
-logs: {access: {file: "{{.Data}}/access.log"}}
+logs: {access: {file: "{{.Dir}}/data/access.log"}}
 alerts:
   interval: 500ms
   rules: {latency_rise: "> 1000% for 1s until < 500% for 1s over 3s"} # the latest second may not be counted yet
@@ -49,7 +47,6 @@ const shopDocument = `{"openapi": "3.1.0", "info": {"title": "shop", "version": 
 // jobsPlatform is a cluster of three nodes with customers.
 type jobsPlatform struct {
 	nodes    []*testkit.Gateway
-	vars     []map[string]any
 	tokens   *issuer.Issuer
 	database string
 	slow     atomic.Bool // /shop/search
@@ -74,20 +71,10 @@ func startJobsPlatform(t *testing.T) *jobsPlatform {
 		}
 	}))
 	t.Cleanup(up.Close)
-	secret := make([]byte, 32)
-	rand.Read(secret)
-	seed := testkit.FreeAddr(t)
-	for i, gossip := range []string{seed, testkit.FreeAddr(t), testkit.FreeAddr(t)} {
-		j.vars = append(j.vars, map[string]any{
-			"Name": fmt.Sprint("gw-", i+1), "Data": t.TempDir(), "Listen": testkit.FreeAddr(t), "Admin": testkit.FreeAddr(t),
-			"Gossip": gossip, "Join": seed, "Secret": base64.StdEncoding.EncodeToString(secret), "Store": j.database,
-			"Issuer": j.tokens.URL(), "Upstream": up.URL, "More": "",
-		})
-		j.nodes = append(j.nodes, testkit.StartGateway(t, jobsConfig, j.vars[i]))
-	}
-	for _, g := range j.nodes {
-		testkit.Await(t, "the nodes see each other", func() bool { return len(members(t, g)) == len(j.nodes) })
-	}
+	j.nodes = testkit.StartCluster(t, testkit.ClusterOptions{Nodes: 3, Config: jobsConfig, Vars: map[string]any{
+		"Store": j.database, "Issuer": j.tokens.URL(), "Upstream": up.URL, "More": "",
+	}}).Nodes
+	awaitMembers(t, j.nodes)
 	j.shop(t)
 	return j
 }

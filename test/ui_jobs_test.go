@@ -204,9 +204,8 @@ func (d *desk) changeARoute(t *testing.T) {
 	d.begin()
 	d.find("shop", "shop route")
 	d.Sees("Edit this route", "path: /shop/*", "timeout: 2m")
-	for i, g := range d.nodes {
-		d.vars[i]["More"] = ", timeout: 2m"
-		g.WriteConfig(t, jobsConfig, d.vars[i])
+	for _, g := range d.nodes {
+		g.WriteConfig(t, jobsConfig, map[string]any{"More": ", timeout: 2m"})
 	}
 	testkit.Await(t, "the page shows the change", func() bool { return strings.Count(d.Text(), "timeout: 2m") == 2 })
 	d.done(t, "a route changed", 2)

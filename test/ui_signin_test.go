@@ -63,7 +63,7 @@ func TestUISignsInByEachWay(t *testing.T) {
 	p.Sees("nick@sluice.example is known to the provider, but has none of the roles", "You are still signed in at 127.0.0.1")
 
 	// With the token.
-	text, err := os.ReadFile(filepath.Join(filepath.Dir(g.Config), "data/admin.token"))
+	text, err := os.ReadFile(filepath.Join(g.Dir, "data/admin.token"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,13 +15,13 @@ const tokenWait = 50 * time.Millisecond
 // wait for tokens and are not refused. The test does not run in parallel, because tokens come within a few
 // milliseconds only if Redis and the nodes get a processor.
 func TestUpgradesRefuseNobody(t *testing.T) {
-	f := startTestCluster(t, 3, true, "strict")
+	f := startTestCluster(t, testClusterOptions{nodes: 3, redis: true, partition: "strict"})
 	l := f.send(flow{"calm", calmLimit, .3 * calmLimit / 10}, flow{"calm", calmLimit, .1 * calmLimit / 10})
 	l.awaitAdmissions(t, 20)
 	late := 0
 	for _, m := range f.nodes {
 		began := l.now()
-		out, code := sluice(t, "upgrade", "-c", m.config)
+		out, code := sluice(t, "upgrade", "-c", m.Config)
 		if code != 0 {
 			t.Fatalf("exit %d: %s", code, out)
 		}
@@ -31,7 +31,7 @@ func TestUpgradesRefuseNobody(t *testing.T) {
 				continue
 			}
 			waited := a.to - a.from
-			t.Logf("tenant %d: %s answers %d after %v, %v after an upgrade was asked for", a.tenant, m.name, a.status,
+			t.Logf("tenant %d: %s answers %d after %v, %v after an upgrade was asked for", a.tenant, m.Name, a.status,
 				waited.Round(time.Millisecond), (a.from - began).Round(time.Millisecond))
 			if a.status != http.StatusTooManyRequests || waited < tokenWait {
 				t.Error("the request did not wait for tokens")

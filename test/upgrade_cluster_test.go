@@ -26,12 +26,12 @@ func TestUpgradesKeepQuotasOfACluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			const upgrades = 5
-			f := startTestCluster(t, 3, redis, "strict")
+			f := startTestCluster(t, testClusterOptions{nodes: 3, redis: redis, partition: "strict"})
 			l := f.send(flow{"hot", hotLimit, 10 * hotLimit / tierWindow.Seconds()})
 			l.awaitAdmissions(t, 20)
 			for i := range upgrades {
 				m := f.nodes[i%len(f.nodes)]
-				out, code := sluice(t, "upgrade", "-c", m.config)
+				out, code := sluice(t, "upgrade", "-c", m.Config)
 				if code != 0 {
 					t.Fatalf("exit %d: %s", code, out)
 				}
@@ -66,21 +66,21 @@ func checkNoMemberFailed(t *testing.T, f *testCluster) {
 	t.Helper()
 	for _, m := range f.nodes {
 		updates := 0
-		for _, event := range regexp.MustCompile(`"member ([a-z ]+)"`).FindAllStringSubmatch(m.process.Output(), -1) {
+		for _, event := range regexp.MustCompile(`"member ([a-z ]+)"`).FindAllStringSubmatch(m.Output(), -1) {
 			switch event[1] {
 			case "updated":
 				updates++
 			case "joined":
 			default:
-				t.Errorf("%s reports a member as %s during upgrades", m.name, event[1])
+				t.Errorf("%s reports a member as %s during upgrades", m.Name, event[1])
 			}
 		}
 		if updates == 0 {
-			t.Errorf("%s saw no upgrade", m.name)
+			t.Errorf("%s saw no upgrade", m.Name)
 		}
-		text := string(testkit.NewClient(t, m.admin).Get("/metrics").Want(200).Body)
+		text := string(testkit.NewClient(t, m.AdminURL).Get("/metrics").Want(200).Body)
 		if want := fmt.Sprintf("\nsluice_cluster_members{state=\"alive\"} %d\n", len(f.nodes)); !strings.Contains(text, want) {
-			t.Errorf("%s does not see all members alive", m.name)
+			t.Errorf("%s does not see all members alive", m.Name)
 		}
 	}
 }

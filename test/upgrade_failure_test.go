@@ -21,7 +21,7 @@ func replaceable(t *testing.T, config string, vars map[string]any) (g *testkit.G
 	t.Helper()
 	binary = filepath.Join(t.TempDir(), "sluice")
 	testkit.CopyProgram(t, testkit.Sluice(t), binary)
-	g = testkit.StartGatewayFrom(t, binary, config, vars)
+	g = testkit.StartGatewayWith(t, testkit.Command{Path: binary}, config, vars)
 	return g, binary
 }
 

@@ -33,7 +33,7 @@ func TestUpgradesLoseNoLogLine(t *testing.T) {
 	// A file is rotated at one megabyte.
 	g := testkit.StartGateway(t, strings.Replace(publicConfig, `/access.log"`, `/access.log", max_size: 10MiB`, 1),
 		map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
-	log := filepath.Join(filepath.Dir(g.Config), "access.log")
+	log := filepath.Join(g.Dir, "access.log")
 	addr, path := strings.TrimPrefix(g.URL, "http://"), "/"+strings.Repeat("long/", 300)
 
 	var mu sync.Mutex

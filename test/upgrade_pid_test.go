@@ -30,7 +30,7 @@ func TestReplacedProcessLeavesThePidFile(t *testing.T) {
 	defer ws.CloseNow()
 	upgrade(t, g) // the WebSocket keeps the first process running
 	successor := gatewayPID(t, g)
-	file := filepath.Join(filepath.Dir(g.Config), "data/sluice.pid")
+	file := filepath.Join(g.Dir, "data/sluice.pid")
 	if err := os.WriteFile(file, []byte(strconv.Itoa(g.PID())+"\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}

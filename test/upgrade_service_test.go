@@ -215,7 +215,7 @@ func TestStopDuringAnUpgrade(t *testing.T) {
 			}
 			return nil
 		})
-		if _, err := os.Stat(filepath.Join(filepath.Dir(g.Config), "data/sluice.pid")); !os.IsNotExist(err) {
+		if _, err := os.Stat(filepath.Join(g.Dir, "data/sluice.pid")); !os.IsNotExist(err) {
 			t.Errorf("the pid file is left: %v", err)
 		}
 	}

@@ -38,7 +38,7 @@ func upgradesOr(short int) int {
 // gatewayPID returns the id of the process that serves, from the pid file.
 func gatewayPID(t *testing.T, g *testkit.Gateway) int {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(filepath.Dir(g.Config), "data/sluice.pid"))
+	text, err := os.ReadFile(filepath.Join(g.Dir, "data/sluice.pid"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -397,7 +397,7 @@ func TestStopEndsStreamsProperly(t *testing.T) {
 	if code := g.Wait(10 * time.Second); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	if _, err := os.Stat(filepath.Join(filepath.Dir(g.Config), "data/sluice.pid")); !os.IsNotExist(err) {
+	if _, err := os.Stat(filepath.Join(g.Dir, "data/sluice.pid")); !os.IsNotExist(err) {
 		t.Errorf("the pid file is left: %v", err)
 	}
 }

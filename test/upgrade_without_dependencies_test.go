@@ -29,7 +29,7 @@ auth:
   api_keys: {}
   issuers: [{issuer: "{{.Issuer}}", jwks_url: "http://{{.Keys}}/.well-known/jwks.json", audience: ` + audience + `}]
 tiers: {standard: {requests: 1000, per: 1h}}
-cluster: {bind: "{{.Bind}}", secret: "kRp3nY0qGv1w0Jm0b8m0cQ5l6qkYd8yq3rX2s7t9u1A=", nodes: 1}
+cluster: {bind: "{{.Gossip}}", secret: "{{.Secret}}", nodes: 1}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes: [{path: /*, service: app}]
 logs: {access: {file: "off"}}
@@ -48,7 +48,7 @@ func TestUpgradesNeedNobody(t *testing.T) {
 	store, redis, keys := behind(at.Host), behind(redistest.Start(t).Address), behind(strings.Trim(strings.TrimPrefix(tokens.URL(), "http:"), "/"))
 	at.Host = store.Addr
 	g := testkit.StartGateway(t, dependentConfig, map[string]any{
-		"Store": at, "Redis": redis.Addr, "Bind": testkit.FreeAddr(t), "Issuer": tokens.URL(), "Keys": keys.Addr, "Upstream": everything(t).URL,
+		"Store": at, "Redis": redis.Addr, "Issuer": tokens.URL(), "Keys": keys.Addr, "Upstream": everything(t).URL,
 	})
 	var key struct{ Key string }
 	if out, stderr, code := run(t, "key", "create", "--tenant", "acme", "--name", "old", "-o", "json", "-c", g.Config); code != 0 || json.Unmarshal([]byte(out), &key) != nil {

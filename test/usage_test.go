@@ -4,12 +4,10 @@ package test
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -42,16 +40,16 @@ services: {items: {upstreams: ["{{.Service}}"], openapi: auto}}
 routes:
   - {name: items, path: /items/*, service: items}
   - {name: "=export", path: /export/*, service: items, cost: 10, limit: {requests: 10}}
+{{if .Peers}}cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}{{end}}
 {{.More}}
 `
 
 // usagePlatform is some nodes in front of a service that answers with the status at the end of the path.
 type usagePlatform struct {
 	*testing.T
-	vars   map[string]any
-	nodes  []*testkit.Gateway
-	starts []map[string]any // of each node
-	acme   testkit.Option
+	vars  map[string]any
+	nodes []*testkit.Gateway
+	acme  testkit.Option
 }
 
 func newUsagePlatform(t *testing.T) *usagePlatform {
@@ -76,16 +74,8 @@ func newUsagePlatform(t *testing.T) *usagePlatform {
 
 // start starts so many nodes with more settings. Several are a cluster.
 func (p *usagePlatform) start(nodes int, more string) {
-	var seed string
-	for i := range nodes {
-		vars := maps.Clone(p.vars)
-		vars["Name"], vars["Dir"], vars["More"] = fmt.Sprint("gw-", i), p.TempDir(), more
-		if bind := testkit.FreeAddr(p); nodes > 1 {
-			seed = cmp.Or(seed, bind)
-			vars["More"] = fmt.Sprintf("%s\ncluster: {bind: %q, join: [%q], secret: MDEyMzQ1Njc4OWFiY2RlZg==}", more, bind, seed)
-		}
-		p.starts, p.nodes = append(p.starts, vars), append(p.nodes, testkit.StartGateway(p, usageConfig, vars))
-	}
+	p.vars["More"] = more
+	p.nodes = testkit.StartCluster(p, testkit.ClusterOptions{Nodes: nodes, Config: usageConfig, Vars: p.vars}).Nodes
 }
 
 // sluice runs a command against the first node.
@@ -226,13 +216,13 @@ func TestUsageSurvivesAnUpgradeAKillAndTheDatabase(t *testing.T) {
 	sent := time.Now().Unix()
 	testkit.Await(t, "the third node's counts on its disk", func() bool {
 		var state struct{ Through int64 }
-		files, _ := filepath.Glob(fmt.Sprint(p.starts[2]["Dir"], "/data/usage/*/state"))
+		files, _ := filepath.Glob(p.nodes[2].Dir + "/data/usage/*/state")
 		text, _ := os.ReadFile(strings.Join(files, ""))
 		return json.Unmarshal(text, &state) == nil && state.Through > sent
 	})
 	p.nodes[2].Kill()
 	db.Run()
-	p.nodes[2] = testkit.StartGateway(t, usageConfig, p.starts[2])
+	p.nodes[2].Start()
 	p.awaitUsage(70, usage.NoteKilled)
 	p.nodes[0].Eventually(2*time.Minute, func() error { // a killed node may own the export for a minute
 		if n := billing.total(); n != 70 {
@@ -251,6 +241,6 @@ func TestNodesWithoutACommonDatabaseAddUpTheirUsage(t *testing.T) {
 	p.awaitUsage(7, usage.NoteSeparate)
 	p.nodes[1].Stop()
 	p.awaitUsage(3, usage.NoteSeparate)
-	p.nodes[1] = testkit.StartGateway(t, usageConfig, p.starts[1])
+	p.nodes[1].Start()
 	p.awaitUsage(7, usage.NoteSeparate)
 }

@@ -102,11 +102,11 @@ func TestRequestsAreValidatedByFastAPIsDocument(t *testing.T) {
 	// After a restart without the service, the gateway uses its copy of the document.
 	g.Stop() // writes the last lines of the log
 	api.Kill()
-	log, err := os.ReadFile(filepath.Join(filepath.Dir(g.Config), "access.log"))
+	log, err := os.ReadFile(filepath.Join(g.Dir, "access.log"))
 	if err != nil || !strings.Contains(string(log), `"operation":"POST /items"`) {
 		t.Errorf("%v; the access log has no operation: %s", err, log)
 	}
-	vars := map[string]any{"Issuer": i.URL(), "Upstream": api.URL, "Dir": filepath.Dir(g.Config), "Listen": testkit.FreeAddr(t), "Admin": testkit.FreeAddr(t)}
+	vars := map[string]any{"Issuer": i.URL(), "Upstream": api.URL, "Dir": g.Dir, "Listen": testkit.FreeAddr(t), "Admin": testkit.FreeAddr(t)}
 	again := testkit.StartGateway(t, validationConfig, vars)
 	client = again.Client(t)
 	if a := client.Do(http.MethodGet, "/api/items?limit=0", who); a.Status != http.StatusUnprocessableEntity {

@@ -89,7 +89,7 @@ func TestOneDecisionForOneFalseAlarm(t *testing.T) {
 
 	// After a restart, only the access log has the request.
 	g.Stop()
-	testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"serve", "--config", g.Config}}).WaitReady(g.AdminURL + "/readyz")
+	g.Start()
 	says(t, 0, []string{"not tried", `"json.owner"`}, allow("other-member", "--reason", "the same forum")...)
 	testkit.Await(t, "the member is allowed", func() bool {
 		return client.Post("/notes", testkit.JSON(map[string]any{"owner": sql})).Status == 200
@@ -99,11 +99,11 @@ func TestOneDecisionForOneFalseAlarm(t *testing.T) {
 // Any node answers for a request that another one keeps.
 func TestAFalseAlarmOfAnotherNode(t *testing.T) {
 	t.Parallel()
-	f := startTestCluster(t, 2, false, "available")
+	f := startTestCluster(t, testClusterOptions{nodes: 2, partition: "available"})
 	first, second := f.nodes[0], f.nodes[1]
-	text, err := os.ReadFile(first.config)
+	text, err := os.ReadFile(first.Config)
 	if err == nil {
-		err = atomicfile.Write(first.config, bytes.Replace(text, []byte("waf: {mode: off}"), []byte("waf: {mode: block}"), 1), 0o600)
+		err = atomicfile.Write(first.Config, bytes.Replace(text, []byte("waf: {mode: off}"), []byte("waf: {mode: block}"), 1), 0o600)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -111,8 +111,8 @@ func TestAFalseAlarmOfAnotherNode(t *testing.T) {
 	bearer := testkit.Bearer(token(t, f.issuer, issuer.Claims{Tenant: "acme", Tier: "calm", Subject: "s"}))
 	// The node finds the change by itself. An upgrade could end the process that remembers the request.
 	testkit.Await(t, "the firewall blocks", func() bool {
-		return testkit.NewClient(t, first.url).Get("/?q=1%27%20OR%201=1--", bearer, testkit.Header("X-Request-ID", "one")).Status == 403
+		return first.Client(t).Get("/?q=1%27%20OR%201=1--", bearer, testkit.Header("X-Request-ID", "one")).Status == 403
 	})
-	says(t, 0, []string{"1' OR 1=1--"}, "explain", "-c", second.config, "one")
-	says(t, 0, []string{"for the tenant acme", "the request passes"}, "waf", "allow", "-c", second.config, "one", "--dry-run", "--tenant-only")
+	says(t, 0, []string{"1' OR 1=1--"}, "explain", "-c", second.Config, "one")
+	says(t, 0, []string{"for the tenant acme", "the request passes"}, "waf", "allow", "-c", second.Config, "one", "--dry-run", "--tenant-only")
 }

@@ -55,7 +55,7 @@ func TestLeakyResponsesAreWithheld(t *testing.T) {
 	}
 	for _, name := range []string{"access.log", "security.log"} {
 		testkit.Eventually(t, testkit.Timeout, func() error {
-			text, err := os.ReadFile(filepath.Join(filepath.Dir(g.Config), name))
+			text, err := os.ReadFile(filepath.Join(g.Dir, name))
 			if err != nil {
 				return err
 			}
@@ -66,7 +66,7 @@ func TestLeakyResponsesAreWithheld(t *testing.T) {
 			}
 			return nil
 		})
-		if text, err := os.ReadFile(filepath.Join(filepath.Dir(g.Config), name)); err != nil || bytes.Contains(text, []byte("geheim")) {
+		if text, err := os.ReadFile(filepath.Join(g.Dir, name)); err != nil || bytes.Contains(text, []byte("geheim")) {
 			t.Errorf("%s quotes a response, or cannot be read: %v", name, err)
 		}
 	}

@@ -84,7 +84,7 @@ func TestTheRuleSetsOwnTestsThroughTheGateway(t *testing.T) {
 	group.Wait()
 	g.Stop()
 
-	rules := loggedRules(t, filepath.Join(filepath.Dir(g.Config), "access.log"))
+	rules := loggedRules(t, filepath.Join(g.Dir, "access.log"))
 	stock, err := crs.NewRuleSet(crs.Profile{Paranoia: 1, Web: true})
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,9 @@
 //		...
 //	}
 //
+// A [Cluster] has one gateway or several; [StartGateway] is its short form for one. Redis and PostgreSQL come from the
+// packages redistest and pgtest, and their addresses are variables of the configuration.
+//
 // [FaultProxy] forwards to a service and simulates failures of networks and hosts.
 //
 // # Invariants

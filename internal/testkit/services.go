@@ -5,12 +5,10 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"text/template"
 	"time"
@@ -82,54 +80,6 @@ func StartASGI(t testing.TB, dir, application string, args ...string) *Service {
 	})
 	s.WaitReady(s.URL + "/health")
 	return s
-}
-
-// Gateway is a running sluice.
-type Gateway struct {
-	Service
-	AdminURL string // base URL of the private listener
-	Config   string // path of the configuration file
-	vars     map[string]any
-}
-
-// StartGateway starts sluice with a configuration and waits until it is ready. The configuration is a text/template
-// over vars. Defaults are added to vars: Listen and Admin (addresses), Dir (a directory of the test).
-func StartGateway(t testing.TB, config string, vars map[string]any) *Gateway {
-	t.Helper()
-	return StartGatewayFrom(t, Sluice(t), config, vars)
-}
-
-// StartGatewayFrom is [StartGateway] with another binary than that of [Sluice].
-func StartGatewayFrom(t testing.TB, binary, config string, vars map[string]any) *Gateway {
-	t.Helper()
-	return StartGatewayWith(t, Command{Path: binary}, config, vars)
-}
-
-// StartGatewayWith is [StartGateway] with another command. The arguments of sluice are added to its arguments, and it
-// runs in the directory of the configuration.
-func StartGatewayWith(t testing.TB, c Command, config string, vars map[string]any) *Gateway {
-	t.Helper()
-	all := map[string]any{"Listen": FreeAddr(t), "Admin": FreeAddr(t), "Dir": t.TempDir()}
-	maps.Copy(all, vars)
-	g := &Gateway{
-		Service:  Service{URL: fmt.Sprintf("http://%v", all["Listen"])},
-		AdminURL: fmt.Sprintf("http://%v", all["Admin"]),
-		Config:   filepath.Join(fmt.Sprint(all["Dir"]), "sluice.yaml"),
-		vars:     all,
-	}
-	g.WriteConfig(t, config, nil)
-	c.Args, c.Dir = append(slices.Clone(c.Args), "serve", "--config", g.Config), filepath.Dir(g.Config)
-	g.Process = Start(t, c)
-	g.WaitReady(g.AdminURL + "/readyz")
-	return g
-}
-
-// WriteConfig replaces the configuration file. vars are added to those that the gateway was started with. It does not
-// reload the gateway.
-func (g *Gateway) WriteConfig(t testing.TB, config string, vars map[string]any) {
-	t.Helper()
-	maps.Copy(g.vars, vars)
-	WriteTemplate(t, g.Config, config, g.vars)
 }
 
 // WriteTemplate writes a text/template to a file atomically: a reader never sees a part of it. A missing variable

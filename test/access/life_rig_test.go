@@ -19,11 +19,11 @@ import (
 )
 
 const lifeConfig = `
-node: {name: gw-{{.Name}}, data_dir: "{{.Dir}}/data", drain_delay: 0s}
+node: {name: {{.Name}}, data_dir: "{{.Dir}}/data", drain_delay: 0s}
 listeners: [{address: "{{.Listen}}"}]
 admin: {address: "{{.Admin}}", token: ` + operator + `}
 store: {url: "{{.Database}}"}
-cluster: {bind: "{{.Bind}}", join: ["{{.Join}}"], secret: c2x1aWNlLWxvZ2luLXRlc3QtZ29zc2lwLWtleS0zMmI=}
+cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}
 waf: {mode: off, detector: {mode: off}}
 auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: "` + audience + `"}]}
 tiers: {standard: &plenty {requests: 2000000000, per: 1h}}
@@ -61,11 +61,7 @@ func startLifeRig(t *testing.T) *lifeRig {
 		"Database": pgtest.Start(t).URL, "Issuer": p.provider.URL(), "Upstream": app.String(), "Resolver": p.zone.serve(t),
 		"MaxKeys": model.MaxKeys, "MaxDomains": model.MaxDomains,
 	}
-	binds := []string{testkit.FreeAddr(t), testkit.FreeAddr(t)}
-	for i, bind := range binds {
-		vars["Name"], vars["Bind"], vars["Join"] = i, bind, binds[0]
-		p.nodes = append(p.nodes, testkit.StartGateway(t, lifeConfig, vars))
-	}
+	p.nodes = testkit.StartCluster(t, testkit.ClusterOptions{Nodes: 2, Config: lifeConfig, Vars: vars}).Nodes
 	t.Cleanup(p.transport.CloseIdleConnections)
 	return p
 }
