@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path"
 	"regexp"
 	"strconv"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/kubetest"
 )
 
 var routeCounts = flag.String("routes", "100,5000,40000", "the numbers of routes among which a change is measured")
@@ -89,17 +89,13 @@ func startChangeBench(t *testing.T, routes int) *changeBench {
 	return b
 }
 
-// put stores an object that is written in JSON, in which # stands for its generation.
+// put stores an object that is written in JSON.
 func (b *changeBench) put(name, format string, args ...any) {
-	b.api.mu.Lock()
-	defer b.api.mu.Unlock()
-	generation := len(b.api.events) + 1
-	var o map[string]any
-	text := strings.ReplaceAll(fmt.Sprintf(format, args...), "#", strconv.Itoa(generation))
-	if err := json.Unmarshal([]byte(text), &o); err != nil {
+	var o kubetest.Object
+	if err := json.Unmarshal(fmt.Appendf(nil, format, args...), &o); err != nil {
 		b.Fatal(err)
 	}
-	b.api.putLocked(name, o, generation)
+	b.api.Apply(keyInApp(name), o)
 }
 
 func (b *changeBench) putService(i int) {
@@ -116,7 +112,7 @@ func (b *changeBench) putSlice(i, pod int) {
 
 func (b *changeBench) putRoute(i int, path string, withStatus bool) {
 	const parent = `{"group": "gateway.networking.k8s.io", "kind": "Gateway", "name": "edge"}`
-	const holds = `{"type": %q, "reason": %[1]q, "status": "True", "observedGeneration": #}`
+	const holds = `{"type": %q, "reason": %[1]q, "status": "True", "observedGeneration": 1}`
 	status := "null"
 	if withStatus {
 		status = fmt.Sprintf(`{"parents": [{"parentRef": %s, "controllerName": "sluice.dev/gateway-controller",
@@ -134,19 +130,9 @@ func (b *changeBench) get(route int, path string) string {
 
 // awaitServed waits for the status first, so that the gateway's time has few requests in it.
 func (b *changeBench) awaitServed(route int, path string) {
-	deadline := time.After(time.Minute)
-	for {
-		b.api.mu.Lock()
-		hasStatus, changed := b.api.objects[fmt.Sprint("httproutes/r", route)]["status"] != nil, b.api.changed
-		b.api.mu.Unlock()
-		if hasStatus {
-			break
-		}
-		select {
-		case <-changed:
-		case <-deadline:
-			b.Fatalf("the route %d gets no status", route)
-		}
+	k := keyInApp(fmt.Sprint("httproutes/r", route))
+	if !b.api.Await(time.Minute, func() bool { return len(kubetest.Conditions(b.api.Get(k))) > 0 }) {
+		b.Fatalf("the route %d gets no status", route)
 	}
 	testkit.Await(b.T, "the route", func() bool { return b.get(route, path) == "0" })
 }
@@ -185,11 +171,9 @@ func residentKiB(t *testing.T, g *testkit.Gateway, field string) int {
 }
 
 func (m *apiServerMock) allRoutesHaveStatus() error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for name, o := range m.objects {
-		if path.Dir(name) == "httproutes" && o["status"] == nil {
-			return fmt.Errorf("%s has no status", name)
+	for _, o := range m.List("httproutes") {
+		if o["status"] == nil {
+			return fmt.Errorf("%s has no status", kubetest.Metadata(o)["name"])
 		}
 	}
 	return nil

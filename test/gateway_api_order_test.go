@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/kubetest"
 )
 
 // redirectRoute is a route that responds with 302 at /NAME, and needs no pod.
@@ -45,17 +46,18 @@ func TestGatewayAPIRouteIsNeverOpenWhileAWatchIsStuck(t *testing.T) {
 	api.apply(gatewayAPIObjects)
 	g, client := startOnMock(t, api, mockSettings(t, api))
 
-	api.disturb("routepolicies", "")
+	api.Disturb(kubetest.Trouble{Resource: "routepolicies", Fault: kubetest.Late})
 	api.apply(officePolicy, "pay")
 	api.apply(redirectRoute, "pay")
 	awaitClosed(t, client, "pay", 404, hasTrouble(t, g, "not delivered the state of RoutePolicy app/pay"))
-	api.disturb("", "")
+	api.Disturb(kubetest.Trouble{})
 	awaitClosed(t, client, "pay", 403, nil)
 
-	api.disturb("httproutes", "")
-	api.remove("httproutes/pay", "routepolicies/pay")
+	api.Disturb(kubetest.Trouble{Resource: "httproutes", Fault: kubetest.Late})
+	api.Delete(keyInApp("httproutes/pay"))
+	api.Delete(keyInApp("routepolicies/pay"))
 	awaitClosed(t, client, "pay", 403, hasTrouble(t, g, "not delivered the state of HTTPRoute app/pay"))
-	api.disturb("", "")
+	api.Disturb(kubetest.Trouble{})
 	awaitClosed(t, client, "pay", 404, nil)
 }
 
@@ -69,23 +71,23 @@ func TestGatewayAPIOnlyClosesWhileAWatchIsRefused(t *testing.T) {
 	g, client := startOnMock(t, api, vars)
 	client.Get("/blog").Want(302)
 
-	api.disturb("", "grpcroutes")
+	api.Disturb(kubetest.Trouble{Resource: "grpcroutes", Fault: kubetest.Ended})
 	testkit.Await(t, "the trouble", hasTrouble(t, g, "GRPCRoute"))
 	api.apply(officePolicy, "blog")
 	testkit.Await(t, "the policy", func() bool { return client.Get("/blog").Status == 403 })
-	api.remove("httproutes/wiki")
+	api.Delete(keyInApp("httproutes/wiki"))
 	testkit.Await(t, "the deletion", func() bool { return client.Get("/wiki").Status == 500 })
-	api.disturb("", "")
+	api.Disturb(kubetest.Trouble{})
 	awaitClosed(t, client, "wiki", 404, nil)
 
 	// A start from the stored objects, with a route whose policy cannot be listed.
 	g.Stop()
-	api.disturb("", "routepolicies")
+	api.Disturb(kubetest.Trouble{Resource: "routepolicies", Fault: kubetest.Ended})
 	api.apply(officePolicy, "pay")
 	api.apply(redirectRoute, "pay")
 	g, client = startOnMock(t, api, vars)
 	awaitClosed(t, client, "blog", 403, nil)
 	awaitClosed(t, client, "pay", 404, hasTrouble(t, g, "RoutePolicy"))
-	api.disturb("", "")
+	api.Disturb(kubetest.Trouble{})
 	awaitClosed(t, client, "pay", 403, nil)
 }

@@ -29,8 +29,8 @@ kubernetes:
   pods: {app: sluice}
   namespace: app
   url: "{{.API}}"
-  token_file: "{{.Account}}/token"
-  ca: "{{.Account}}/ca.crt"
+  token_file: "{{.Token}}"
+  ca: "{{.CA}}"
   bind: "{{.Bind}}"
   namespace_memory: {{.NamespaceMemory}}
   service: {type: ClusterIP}
@@ -74,8 +74,8 @@ func mockSettings(t *testing.T, api *apiServerMock) map[string]any {
 	provider.Start()
 	t.Cleanup(provider.Close)
 	return map[string]any{
-		"Data": t.TempDir(), "API": api.URL, "Account": api.dir, "Bind": bind, "Text": "one", "Issuer": tokens.URL(),
-		"NamespaceMemory": "64MiB",
+		"Data": t.TempDir(), "API": api.URL, "Token": api.TokenFile, "CA": api.CAFile, "Bind": bind, "Text": "one",
+		"Issuer": tokens.URL(), "NamespaceMemory": "64MiB",
 	}
 }
 
@@ -185,7 +185,7 @@ httproutes/later:
 	testkit.Await(t, "the changed file", func() bool { return string(g.Client(t).Get("/file").Body) == "two" })
 	awaitPod("second")
 
-	api.setAway(true)
+	api.SetAway(true)
 	g.WaitOutput("trouble with Kubernetes", time.Minute)
 	awaitPod("second")
 	g.Stop()
@@ -193,7 +193,7 @@ httproutes/later:
 	awaitPod("second")
 	client.Get("/shop?view=private").Want(401)
 	usePod("third")
-	api.setAway(false)
+	api.SetAway(false)
 	awaitPod("third")
 
 	g.Signal(syscall.SIGHUP)

@@ -7,12 +7,8 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
-	"encoding/json"
 	"encoding/pem"
 	"fmt"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -20,37 +16,25 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/test/access/model"
+	"sluice/test/internal/kubetest"
 )
 
 // cluster is an API server with the objects that all cases share, and those of the current case.
 type cluster struct {
-	*apiServer
+	*kubetest.Server
 	t       *testing.T
-	url     string
-	dir     string // with the files token and ca.crt
 	current []model.Object
 	round   int // of settle
 }
 
 func startCluster(t *testing.T) *cluster {
-	c := &cluster{apiServer: newAPIServer(), t: t, dir: t.TempDir()}
-	server := httptest.NewUnstartedServer(c.apiServer)
-	server.EnableHTTP2 = true
-	server.StartTLS()
-	t.Cleanup(server.Close)
-	c.url = server.URL
-	files := map[string][]byte{"token": []byte("token"), "ca.crt": asPEM("CERTIFICATE", server.Certificate().Raw)}
-	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(c.dir, name), text, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	c := &cluster{Server: kubetest.Start(t), t: t}
 	class := object{"controllerName": "sluice.dev/gateway-controller"}
-	c.apply(key{"gatewayclasses", "", "sluice"}, object{"spec": class})
+	c.Apply(key("gatewayclasses", "", "sluice"), object{"spec": class})
 	certificate := certificateSecret(t)
 	for _, namespace := range namespaces {
-		c.apply(key{"namespaces", "", namespace}, object{})
-		c.apply(key{"secrets", namespace, "certificate"}, certificate)
+		c.Apply(key("namespaces", "", namespace), object{})
+		c.Apply(key("secrets", namespace, "certificate"), certificate)
 	}
 	c.addBackends()
 	c.replace(nil)
@@ -59,8 +43,8 @@ func startCluster(t *testing.T) *cluster {
 
 func (c *cluster) settings(bind string) object {
 	return object{
-		"pods": object{"app": "sluice"}, "namespace": "sluice", "url": c.url, "bind": bind,
-		"token_file": filepath.Join(c.dir, "token"), "ca": filepath.Join(c.dir, "ca.crt"),
+		"pods": object{"app": "sluice"}, "namespace": "sluice", "url": c.URL, "bind": bind,
+		"token_file": c.TokenFile, "ca": c.CAFile,
 		"service": object{"type": "ClusterIP"},
 	}
 }
@@ -105,7 +89,7 @@ func (c *cluster) addBackends() {
 			port["appProtocol"] = "https"
 		case model.TLSByPolicy:
 			missing := []object{{"group": "", "kind": "ConfigMap", "name": "missing"}}
-			c.apply(key{"backendtlspolicies", namespace, name}, object{"spec": object{
+			c.Apply(key("backendtlspolicies", namespace, name), object{"spec": object{
 				"targetRefs": target, "validation": object{"hostname": "pod.invalid", "caCertificateRefs": missing},
 			}})
 		case model.Granted:
@@ -114,10 +98,10 @@ func (c *cluster) addBackends() {
 				from = append(from, object{"group": gatewayGroup, "kind": model.HTTPRoute, "namespace": other})
 				from = append(from, object{"group": gatewayGroup, "kind": model.GRPCRoute, "namespace": other})
 			}
-			c.apply(key{"referencegrants", namespace, name}, object{"spec": object{"from": from, "to": target}})
+			c.Apply(key("referencegrants", namespace, name), object{"spec": object{"from": from, "to": target}})
 		}
-		c.apply(key{"services", namespace, name}, object{"spec": object{"ports": []object{port}}})
-		c.apply(key{"endpointslices", namespace, name}, slice)
+		c.Apply(key("services", namespace, name), object{"spec": object{"ports": []object{port}}})
+		c.Apply(key("endpointslices", namespace, name), slice)
 	}
 }
 
@@ -127,11 +111,11 @@ func (c *cluster) change(change model.Change) {
 	ref := model.Subject(change)
 	switch {
 	case change.Apply != nil:
-		c.apply(keyFor(ref), manifest(*change.Apply))
+		c.Apply(keyFor(ref), manifest(*change.Apply))
 	case ref.Kind == model.Gateway:
-		c.apply(keyFor(ref), manifest(model.Object{Kind: model.Gateway}))
+		c.Apply(keyFor(ref), manifest(model.Object{Kind: model.Gateway}))
 	default:
-		c.delete(keyFor(ref))
+		c.Delete(keyFor(ref))
 	}
 }
 
@@ -152,7 +136,7 @@ func (c *cluster) replace(objects []model.Object) {
 // for their status: a watch keeps the order of its events.
 func (c *cluster) settle() {
 	c.round++
-	var keys []key
+	var keys []kubetest.Key
 	parents := []model.Ref{{Kind: model.Gateway, Namespace: platform, Name: gatewayName, Section: anchor}}
 	rules := []model.Rule{{Name: fmt.Sprint("round-", c.round), Backend: platform + "/web"}}
 	for _, o := range []model.Object{
@@ -161,67 +145,43 @@ func (c *cluster) settle() {
 		{Kind: model.RoutePolicy, Defaults: &model.Guard{Cost: 1 + c.round%1000},
 			Targets: []model.Ref{{Kind: model.HTTPRoute, Name: anchor}}},
 	} {
-		k := key{resources[o.Kind], platform, anchor}
-		c.apply(k, manifest(o))
+		k := key(resources[o.Kind], platform, anchor)
+		c.Apply(k, manifest(o))
 		keys = append(keys, k)
 	}
 	for _, namespace := range gatewayOwners {
-		keys = append(keys, key{resources[model.Gateway], namespace, gatewayName})
+		keys = append(keys, key(resources[model.Gateway], namespace, gatewayName))
 	}
 	for _, k := range keys {
-		if !c.await(testkit.Timeout, c.hasStatus(k)) {
+		if !c.Await(testkit.Timeout, c.hasStatus(k)) {
 			c.t.Fatalf("%v gets no status", k)
 		}
 	}
 }
 
-// hasStatus returns a condition for await, which reads each version of the object once.
-func (c *cluster) hasStatus(k key) func() bool {
+// hasStatus returns a condition for Await, which reads each version of the object once.
+func (c *cluster) hasStatus(k kubetest.Key) func() bool {
 	var read any
 	return func() bool {
-		version := metadata(c.objects[k])["resourceVersion"]
+		o := c.Get(k)
+		version := kubetest.Metadata(o)["resourceVersion"]
 		if version == read {
 			return false
 		}
 		read = version
-		return len(conditionsOf(c.objects[k])) > 0
+		return len(kubetest.Conditions(o)) > 0
 	}
 }
 
-type condition struct {
-	Type, Status, Reason, Message string
-	ObservedGeneration            int
-}
-
-// conditionsOf returns the conditions that are about the current spec of an object.
-func conditionsOf(o object) []condition {
-	var status struct {
-		Conditions         []condition
-		Parents, Ancestors []struct{ Conditions []condition }
-	}
-	if err := json.Unmarshal(encode(o["status"]), &status); err != nil {
-		panic(err)
-	}
-	all := status.Conditions
-	for _, parent := range slices.Concat(status.Parents, status.Ancestors) {
-		all = append(all, parent.Conditions...)
-	}
-	return slices.DeleteFunc(all, func(c condition) bool { return c.ObservedGeneration != metadata(o)["generation"] })
-}
-
-func (c *cluster) conditions(r model.Ref) []condition {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return conditionsOf(c.objects[keyFor(r)])
+func (c *cluster) conditions(r model.Ref) []kubetest.Condition {
+	return kubetest.Conditions(c.Get(keyFor(r)))
 }
 
 // podPort returns the port to which the Service of a namespace's Gateway leads, or "" if there is none yet.
 func (c *cluster) podPort(namespace string, port int) string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for k, o := range c.objects {
-		labels, _ := metadata(o)["labels"].(object)
-		if k.resource != "services" || labels["sluice.dev/gateway-namespace"] != namespace {
+	for _, o := range c.List("services") {
+		labels, _ := kubetest.Metadata(o)["labels"].(object)
+		if labels["sluice.dev/gateway-namespace"] != namespace {
 			continue
 		}
 		for _, p := range o["spec"].(object)["ports"].([]any) {

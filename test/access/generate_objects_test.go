@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"sluice/test/access/model"
+	"sluice/test/internal/kubetest"
 )
 
 // The platform team runs a Gateway for all. The team lab has one of its own, too.
@@ -41,9 +42,9 @@ func generateCluster(seed uint64) scenario {
 		s.Changes = append(s.Changes, d.changes(model.After(s.World, s.Changes...), team)...)
 	}
 	if d.chance(12) {
-		s.Trouble = &trouble{
+		s.Trouble = &kubetest.Trouble{
 			Resource: resources[pick(d, model.RoutePolicy, model.RoutePolicy, model.HTTPRoute, model.Gateway)],
-			Fault:    pick(d, failed, expired, ended, late),
+			Fault:    pick(d, kubetest.Failed, kubetest.Expired, kubetest.Ended, kubetest.Late),
 		}
 		if d.chance(30) {
 			s.Changes = append(s.Changes, model.Change{File: &s.File})

@@ -10,15 +10,16 @@ import (
 	"strconv"
 
 	"sluice/test/access/model"
+	"sluice/test/internal/kubetest"
 )
 
 // scenario is one case.
 type scenario struct {
 	model.World
-	Changes  []model.Change  `json:"changes,omitempty"`
-	Trouble  *trouble        `json:"trouble,omitempty"` // while the changes are made
-	Requests []model.Request `json:"requests"`
-	Callers  []string        `json:"callers"` // each sends each request, in this order
+	Changes  []model.Change    `json:"changes,omitempty"`
+	Trouble  *kubetest.Trouble `json:"trouble,omitempty"` // while the changes are made
+	Requests []model.Request   `json:"requests"`
+	Callers  []string          `json:"callers"` // each sends each request, in this order
 }
 
 const office = "198.51.100.0/24"

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/test/access/model"
+	"sluice/test/internal/kubetest"
 )
 
 const (
@@ -25,7 +26,11 @@ var resources = map[string]string{
 	model.RoutePolicy: "routepolicies",
 }
 
-func keyFor(r model.Ref) key { return key{resources[r.Kind], r.Namespace, r.Name} }
+func key(resource, namespace, name string) kubetest.Key {
+	return kubetest.Key{Resource: resource, Namespace: namespace, Name: name}
+}
+
+func keyFor(r model.Ref) kubetest.Key { return key(resources[r.Kind], r.Namespace, r.Name) }
 
 func portOf(secure bool) int {
 	if secure {

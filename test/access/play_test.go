@@ -13,6 +13,7 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/test/access/model"
+	"sluice/test/internal/kubetest"
 )
 
 // play is one case on a rig.
@@ -168,7 +169,7 @@ func (p *play) makeChanges() (warnings []problem, applied bool) {
 	}
 	if p.Trouble != nil {
 		time.Sleep(exposure)
-		p.cluster.disturb(trouble{})
+		p.cluster.Disturb(kubetest.Trouble{})
 	}
 	if p.cluster != nil {
 		p.cluster.settle()
@@ -178,9 +179,9 @@ func (p *play) makeChanges() (warnings []problem, applied bool) {
 
 func (p *play) beginTrouble() {
 	p.tally["troubled watches"]++
-	p.cluster.disturb(*p.Trouble)
-	if p.Trouble.Fault != late {
-		p.cluster.await(testkit.Timeout, func() bool { return p.cluster.watching[p.Trouble.Resource] == 0 })
+	p.cluster.Disturb(*p.Trouble)
+	if p.Trouble.Fault != kubetest.Late {
+		p.cluster.Await(testkit.Timeout, func() bool { return p.cluster.Watches(p.Trouble.Resource) == 0 })
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"sluice/test/access/model"
+	"sluice/test/internal/kubetest"
 )
 
 // warns reports whether there is a warning about one of these keys of a route.
@@ -85,8 +86,8 @@ func (p *play) checkReport(policy model.Object, why string) {
 	}
 }
 
-func complains(c condition) bool { return c.Status != "True" || c.Message != "" }
+func complains(c kubetest.Condition) bool { return c.Status != "True" || c.Message != "" }
 
-func looksHealthy(conditions []condition) bool {
+func looksHealthy(conditions []kubetest.Condition) bool {
 	return len(conditions) > 0 && !slices.ContainsFunc(conditions, complains)
 }
