@@ -23,6 +23,7 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
+	"sluice/limiter/redis/redistest"
 )
 
 // productionClient is the address from which clients of the production example connect.
@@ -102,8 +103,8 @@ func startProduction(t *testing.T) *production {
 	p.prepare()
 
 	p.installPostgreSQL(database)
-	redis := testkit.Start(t, testkit.Command{Path: "redis-server", Args: []string{"redis.conf"}, Dir: p.folder("redis")})
-	redis.WaitOutput("Ready to accept connections", testkit.Timeout)
+	redisAddress := net.JoinHostPort(p.values["REDIS_IP"], p.values["REDIS_PORT"])
+	redistest.StartFile(t, filepath.Join(p.folder("redis"), "redis.conf"), redisAddress)
 	for i := 1; i <= 3; i++ {
 		p.startNode(i)
 	}

@@ -2,19 +2,16 @@
 package redistest
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"net"
-	"os"
-	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"sluice/internal/testkit"
-	"sluice/internal/testkit/long"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -23,23 +20,31 @@ import (
 type Server struct {
 	Address string
 	t       testing.TB
-	cmd     *exec.Cmd
-	dir     string
-	config  string   // a configuration file, before all arguments; empty: none
-	args    []string // in addition to the usual ones
+	process *testkit.Process
+	command testkit.Command
 }
 
 // Start runs a server on a free port of the loopback interface until the test ends. Without redis-server, the
 // test fails.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	return start(t)
+	return StartWith(t)
 }
 
 // StartWith is Start with further arguments of redis-server, which take precedence over the usual ones.
 func StartWith(t testing.TB, args ...string) *Server {
 	t.Helper()
-	return start(t, args...)
+	return start(t, "", args)
+}
+
+// StartFile runs a server with the settings of a configuration file and no others, in the directory of that file.
+// address is the one at which the file makes it listen.
+func StartFile(t testing.TB, path, address string) *Server {
+	t.Helper()
+	s := &Server{Address: address, t: t}
+	s.command = testkit.Command{Path: "redis-server", Args: []string{path}, Dir: filepath.Dir(path)}
+	s.Run()
+	return s
 }
 
 // Do runs one command, as the default user.
@@ -55,13 +60,17 @@ func (s *Server) Try(args ...any) {
 	rdb.Do(context.Background(), args...)
 }
 
-// start is Start with further arguments.
-func start(t testing.TB, args ...string) *Server {
+// start runs a server with a configuration file, which may be empty for none, the usual arguments and further ones.
+func start(t testing.TB, config string, args []string) *Server {
 	t.Helper()
-	long.Needs(t, "Redis")
-	s := &Server{Address: testkit.FreeAddr(t), t: t, args: args}
+	s := &Server{Address: testkit.FreeAddr(t), t: t, command: testkit.Command{Path: "redis-server"}}
+	if config != "" {
+		s.command.Args = []string{config}
+	}
+	_, port, _ := net.SplitHostPort(s.Address)
+	usual := []string{"--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", t.TempDir()}
+	s.command.Args = slices.Concat(s.command.Args, usual, args)
 	s.Run()
-	t.Cleanup(s.Kill)
 	return s
 }
 
@@ -69,58 +78,19 @@ func start(t testing.TB, args ...string) *Server {
 // the cluster.
 func (s *Server) Run() {
 	s.t.Helper()
-	if s.dir == "" {
-		s.dir = s.t.TempDir()
-	}
-	_, port, _ := net.SplitHostPort(s.Address)
-	var args []string
-	if s.config != "" {
-		args = append(args, s.config)
-	}
-	args = append(args, "--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", s.dir)
-	s.cmd = exec.Command("redis-server", append(args, s.args...)...)
-	out, err := s.cmd.StdoutPipe()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.cmd.Stderr = os.Stderr
-	if err := s.cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	ready := make(chan bool, 1)
-	go func() {
-		lines := bufio.NewScanner(out)
-		for lines.Scan() {
-			if strings.Contains(lines.Text(), "eady to accept connections") || strings.Contains(lines.Text(), "Sentinel ID is") {
-				ready <- true
-			}
-		}
-		close(ready)
-	}()
-	select {
-	case ok := <-ready:
-		if ok {
-			return
-		}
-	case <-time.After(10 * time.Second):
-	}
-	s.t.Fatal("redis-server did not start")
+	s.process = testkit.Start(s.t, s.command)
+	s.t.Cleanup(s.process.Kill) // a suspended server would ignore SIGTERM
+	s.process.WaitOutput("eady to accept connections|Sentinel ID is", testkit.Timeout)
 }
 
 // Kill kills the server.
-func (s *Server) Kill() {
-	if s.cmd != nil {
-		s.cmd.Process.Kill()
-		s.cmd.Wait()
-		s.cmd = nil
-	}
-}
+func (s *Server) Kill() { s.process.Kill() }
 
 // Stop suspends the server: it accepts connections and does not answer.
-func (s *Server) Stop() { s.cmd.Process.Signal(syscall.SIGSTOP) }
+func (s *Server) Stop() { s.process.Signal(syscall.SIGSTOP) }
 
 // Continue ends Stop.
-func (s *Server) Continue() { s.cmd.Process.Signal(syscall.SIGCONT) }
+func (s *Server) Continue() { s.process.Signal(syscall.SIGCONT) }
 
 // Open sets a term that grants at once, as if the cluster had been running.
 func (s *Server) Open(prefix string, termID uint64) {

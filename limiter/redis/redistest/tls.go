@@ -55,7 +55,7 @@ func StartTLS(t testing.TB, args ...string) *Secured {
 
 	at := testkit.FreeAddr(t)
 	_, port, _ := net.SplitHostPort(at)
-	s.Server = start(t, append([]string{"--port", "0", "--tls-port", port, "--tls-ca-cert-file", s.CA,
+	s.Server = StartWith(t, append([]string{"--port", "0", "--tls-port", port, "--tls-ca-cert-file", s.CA,
 		"--tls-cert-file", s.Cert, "--tls-key-file", s.Key}, args...)...)
 	s.Address = at
 	return s

@@ -31,7 +31,7 @@ func StartGuarded(t testing.TB) *Guarded {
 	g := &Guarded{}
 	primary := Start(t)
 	host, port, _ := net.SplitHostPort(primary.Address)
-	replica := start(t, "--replicaof", host, port)
+	replica := StartWith(t, "--replicaof", host, port)
 	g.Servers = []*Server{primary, replica}
 	for range 3 {
 		g.Sentinels = append(g.Sentinels, StartSentinel(t, fmt.Sprintf(`sentinel monitor %[1]s %s %s 2
@@ -60,10 +60,7 @@ func StartSentinel(t testing.TB, config string) *Server {
 	if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s := &Server{Address: testkit.FreeAddr(t), t: t, config: path, args: []string{"--sentinel"}}
-	s.Run()
-	t.Cleanup(s.Kill)
-	return s
+	return start(t, path, []string{"--sentinel"})
 }
 
 // Addresses returns the addresses of the sentinels.
@@ -118,7 +115,7 @@ func StartSharded(t testing.TB, n int) *Sharded {
 		_, bus, _ := net.SplitHostPort(testkit.FreeAddr(t))
 		buses = append(buses, bus)
 		// When a slot is not served, the others still are, as is usual in production.
-		c.Servers = append(c.Servers, start(t, "--cluster-enabled", "yes", "--cluster-port", bus,
+		c.Servers = append(c.Servers, StartWith(t, "--cluster-enabled", "yes", "--cluster-port", bus,
 			"--cluster-node-timeout", "1000"))
 	}
 	for i, s := range c.Servers {
