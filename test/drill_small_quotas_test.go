@@ -166,9 +166,6 @@ func TestDrillsWithSmallQuotas(t *testing.T) {
 
 func (d *smallQuotaDrill) start(t *testing.T) (*rig.Cluster, *rig.Network) {
 	network := rig.Detect(d.nodes, false)
-	for try := 0; try < 3 && !network.Namespaces(); try++ {
-		network = rig.Detect(d.nodes, false) // another drill may have chosen the same name
-	}
 	t.Cleanup(network.Close)
 	o := rig.Options{
 		Binary: d.begin(t), Dir: t.TempDir(), Network: network, Nodes: d.nodes, Partition: d.partition,

@@ -60,12 +60,11 @@ func namespaces(nodes int) (_ *Network, err error) {
 			return nil, err
 		}
 	}
-	// Choose a name and a network that no other rig on the machine uses.
-	id := 1 + rand.IntN(250)
-	subnet := fmt.Sprintf("10.213.%d.", id)
-	if _, err := net.InterfaceByName(fmt.Sprintf("slbr%d", id)); err == nil {
-		return nil, errors.New("the bridge is there already; try again")
+	id, err := addBridge()
+	if err != nil {
+		return nil, err
 	}
+	subnet := fmt.Sprintf("10.213.%d.", id)
 	n := &Network{
 		Host: subnet + "1", Redis: subnet + "2", bridge: fmt.Sprintf("slbr%d", id), rules: map[int][]string{}, seen: map[int]bool{},
 	}
@@ -74,9 +73,6 @@ func namespaces(nodes int) (_ *Network, err error) {
 			n.Close()
 		}
 	}()
-	if err := run("ip", "link", "add", n.bridge, "type", "bridge"); err != nil {
-		return nil, err
-	}
 	for _, args := range []string{
 		"ip addr add " + n.Host + "/24 dev " + n.bridge,
 		"ip addr add " + n.Redis + "/24 dev " + n.bridge,
@@ -114,6 +110,23 @@ func namespaces(nodes int) (_ *Network, err error) {
 		n.Kind += "; no netem in this kernel"
 	}
 	return n, n.filter(0)
+}
+
+// addBridge creates a bridge with a number that no other rig on the machine has. The kernel gives each name to only one
+// of the rigs that ask for it at the same time.
+func addBridge() (id int, err error) {
+	for _, i := range rand.Perm(250) {
+		id = i + 1
+		name := fmt.Sprintf("slbr%d", id)
+		err = run("ip", "link", "add", name, "type", "bridge")
+		if err == nil {
+			return id, nil
+		}
+		if _, absent := net.InterfaceByName(name); absent != nil {
+			return 0, err // the reason is not another rig
+		}
+	}
+	return 0, err
 }
 
 // run runs a short command.
@@ -220,7 +233,7 @@ func (n *Network) Close() {
 		run("ip", "netns", "del", space) // with it go its links
 	}
 	if n.bridge != "" {
-		run("ip", "link", "del", n.bridge) // may not have been made
+		run("ip", "link", "del", n.bridge)
 	}
 }
 
