@@ -5,7 +5,6 @@ package test
 import (
 	"fmt"
 	"testing"
-	"time"
 )
 
 // availabilityDrills are all faults with 2, 3 and 5 nodes, with and without Redis. The strict mode has no such
@@ -22,7 +21,7 @@ var availabilityDrills = func() (list []availabilityDrill) {
 				"upgraded":              upgradeAll,
 				"one is killed": func(_ *testing.T, f *testCluster) {
 					f.kill(f.nodes[1])
-					time.Sleep(3 * tierWindow) // until its lease has been reclaimed
+					f.stayDead(f.nodes[1], 3*tierWindow) // longer than its leases last
 				},
 				"one is stopped": func(_ *testing.T, f *testCluster) {
 					f.nodes[1].down.Store(true)

@@ -32,6 +32,24 @@ func awaitFence(t *testing.T, m *member) {
 	})
 }
 
+// awaitDead waits until all other nodes have declared a node dead.
+func (c *testCluster) awaitDead(dead *member) {
+	c.t.Helper()
+	for _, m := range c.others(dead) {
+		testkit.Await(c.t, m.Name+" declares "+dead.Name+" dead", func() bool {
+			return memberStates(c.t, m)[dead.Name] == "dead"
+		})
+	}
+}
+
+// stayDead lets the fault of a node last until the others have declared it dead, and for at least the given time.
+func (c *testCluster) stayDead(m *member, atLeast time.Duration) {
+	c.t.Helper()
+	until := time.Now().Add(atLeast)
+	c.awaitDead(m)
+	time.Sleep(time.Until(until))
+}
+
 // longDrills take several minutes. make drills runs them.
 var longDrills = []drill{
 	{name: "redis refuses", redis: true, break_: untilOwnersTakeOver(func(f *testCluster) { f.redis.Set(testkit.Refuse) }), fix: fixRedis},
@@ -50,7 +68,7 @@ var longDrills = []drill{
 		name: "gossip is cut, redis is up", redis: true,
 		break_: func(_ *testing.T, f *testCluster) {
 			cutGossip(f)
-			time.Sleep(15 * time.Second) // longer than a member needs to be declared dead, and a node to be fenced
+			f.stayDead(f.nodes[0], 15*time.Second) // longer than a node needs to be fenced
 			f.awaitAuthority("redis", takeover, f.nodes...)
 		},
 		fix: func(t *testing.T, f *testCluster) {
@@ -89,7 +107,7 @@ var longDrills = []drill{
 		name: "a node is killed, redis is up", redis: true,
 		break_: func(_ *testing.T, f *testCluster) {
 			f.kill(f.nodes[2])
-			time.Sleep(10 * time.Second)
+			f.stayDead(f.nodes[2], 10*time.Second)
 		},
 		fix: func(_ *testing.T, f *testCluster) {
 			f.restart(f.nodes[2])
@@ -101,7 +119,7 @@ var longDrills = []drill{
 		break_: func(t *testing.T, f *testCluster) {
 			victim := f.others(ownerOf(t, f))[0]
 			f.kill(victim)
-			time.Sleep(20 * time.Second) // until it is declared dead and its leases are reclaimed
+			f.stayDead(victim, 20*time.Second) // longer than its leases last
 			f.awaitAuthority("home", takeover, f.others(victim)...)
 		},
 		fix: fixKilled,
@@ -119,7 +137,7 @@ var longDrills = []drill{
 // pauseFor20s pauses a node that has leases until the others have declared it dead.
 func pauseFor20s(_ *testing.T, f *testCluster) {
 	f.freeze(f.nodes[1])
-	time.Sleep(20 * time.Second)
+	f.stayDead(f.nodes[1], 20*time.Second)
 	f.thaw(f.nodes[1])
 }
 

@@ -74,12 +74,12 @@ func TestDrillsShowOneNumber(t *testing.T) {
 						return nil
 					})
 				}
-				time.Sleep(time.Until(due))
+				time.Sleep(time.Until(due)) // the numbers must agree by then, so polling would loosen the test
 				o.compare(fault.name)
 			}
 			f.freeze(f.nodes[2])
 			o.wantMissing(f.nodes[0], f.nodes[2].Name)
-			time.Sleep(10 * time.Second) // now the others regard it as dead
+			f.awaitDead(f.nodes[2])
 			o.wantMissing(f.nodes[0], f.nodes[2].Name)
 			f.thaw(f.nodes[2])
 		})

@@ -170,7 +170,7 @@ type authorityView struct {
 	Authority     string
 	Epoch         uint64
 	Ready, Fenced bool
-	Redis         *struct{ Up bool }
+	Redis         struct{ Errors int } // calls that Redis has failed
 }
 
 func (m *member) authority() (v authorityView, err error) {

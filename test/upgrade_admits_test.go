@@ -4,8 +4,11 @@ package test
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit"
 )
 
 // tokenWait is how long a request waits for tokens before it is refused.
@@ -25,7 +28,10 @@ func TestUpgradesRefuseNobody(t *testing.T) {
 		if code != 0 {
 			t.Fatalf("exit %d: %s", code, out)
 		}
-		time.Sleep(time.Second)
+		upgraded := l.now()
+		testkit.Await(t, "the new process has answered requests for a second", func() bool {
+			return slices.ContainsFunc(l.since(upgraded+time.Second), func(a answer) bool { return a.node == m })
+		})
 		for _, a := range l.since(began) {
 			if a.node != m || a.status == http.StatusOK {
 				continue

@@ -23,8 +23,10 @@ import (
 func TestUpgradesLoseNoLogLine(t *testing.T) {
 	t.Parallel()
 	const upgrades, slow = 3, 100
+	var arrived atomic.Int64 // slow requests
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("X-Slow") != "" { // the old process answers it
+			arrived.Add(1)
 			time.Sleep(time.Second)
 		}
 		io.WriteString(w, "ok")
@@ -72,7 +74,7 @@ func TestUpgradesLoseNoLogLine(t *testing.T) {
 				send(&c, fmt.Sprintf("slow-%d-%d", u, i), "X-Slow: 1\r\n")
 			})
 		}
-		time.Sleep(200 * time.Millisecond) // most of them are active now
+		testkit.Await(t, "the slow requests arrive", func() bool { return arrived.Load() >= int64((u+1)*slow) })
 		upgrade(t, g)
 	}
 	slows.Wait()

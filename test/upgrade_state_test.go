@@ -11,9 +11,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"sluice/internal/testkit"
 )
@@ -112,7 +112,14 @@ func TestLastConnectionsAskTheSuccessor(t *testing.T) {
 // fails or is repeated, and the next one uses a new connection.
 func TestClientsAreAskedToReconnect(t *testing.T) {
 	t.Parallel()
-	up := everything(t)
+	var served sync.Map // the names of the clients that have sent some requests
+	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.RawQuery == "5" {
+			served.Store(r.UserAgent(), true)
+		}
+		fmt.Fprint(w, "ok")
+	}))
+	t.Cleanup(up.Close)
 	dir, secure := t.TempDir(), testkit.FreeAddr(t)
 	writeCert(t, dir, "api", 1, "gateway.example")
 	// The time-out is long enough that no connection is closed as idle.
@@ -133,12 +140,18 @@ func TestClientsAreAskedToReconnect(t *testing.T) {
 		go func() {
 			// curl sends ten requests a second.
 			args := append([]string{"--silent", "--show-error", "--verbose", "--insecure", "--fail", "--rate", "600/m",
-				"--output", "/dev/null", "--write-out", "code=%{http_code} new=%{num_connects}\n"}, args...)
+				"--user-agent", name, "--output", "/dev/null",
+				"--write-out", "code=%{http_code} new=%{num_connects}\n"}, args...)
 			out, err := exec.Command("curl", args...).CombinedOutput()
 			outcomes <- outcome{name, out, err}
 		}()
 	}
-	time.Sleep(time.Second) // each connection gets some requests
+	for name := range tries {
+		testkit.Await(t, "some requests by "+name, func() bool {
+			_, ok := served.Load(name)
+			return ok
+		})
+	}
 	upgrade(t, g)
 	for range tries {
 		o := <-outcomes
