@@ -1,4 +1,4 @@
-# Tasks for the development of sluice. `make` without a target lists them.
+# Tasks for the development of sluice. `make` lists the main ones, and `make help-all` all of them.
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
@@ -24,9 +24,30 @@ TAIL ?= 1m
 PARTITION ?= available
 DECISIONS ?= 10000000
 
+# The long generated runs. Each is also a target.
+SUITES := sim lives ledger failovers access differ released crowd mcp
+
+# group TITLE,TARGETS: a command that prints these targets with the texts after their ##.
+group = printf '\n%s\n' '$(1)'; for target in $(2); do \
+  printf '  %-18s %s\n' $$target "$$(sed -n "s/^$$target:.*\#\# //p" $(MAKEFILE_LIST))"; done
+
 .PHONY: help
-help: ## List these targets.
-	@awk 'BEGIN {FS = ":.*## "; print "sluice: make TARGET\n"} /^[a-z0-9-]+:.*## / {printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+help: ## List the main targets.
+	@echo 'sluice: make TARGET'
+	@$(call group,Build and try,build demo install)
+	@$(call group,Test,check test lint long nightly)
+	@$(call group,Write generated files,generate ui chart)
+	@$(call group,More,help-all)
+
+.PHONY: help-all
+help-all: help ## List the other targets, too.
+	@$(call group,Parts of make test,unit integration)
+	@$(call group,Suites of make long,$(SUITES))
+	@$(call group,Faults and upgrades,drills drills-long storm upgrade-test systemd-test fuzz)
+	@$(call group,Tests with other programs,conformance conformance-drills login-providers k6-test)
+	@$(call group,Measure,bench bench-waf compare overhead limits loadtest logs-size pgo)
+	@$(call group,Manual and admin UI,site site-preview screenshots)
+	@$(call group,Maintain and release,fmt tidy vuln dist clean help)
 
 .PHONY: build
 build: ## Build bin/sluice (static, with the recorded profile).
@@ -38,7 +59,7 @@ $(BIN)/sluice:
 	$(MAKE) build
 
 .PHONY: install
-install: $(BIN)/sluice ## Install bin/sluice with manual pages, completions and a systemd unit below PREFIX (/usr/local) of DESTDIR.
+install: $(BIN)/sluice ## Install it with manual pages, completions and a systemd unit in DESTDIR and PREFIX (/usr/local).
 	PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' deploy/install.sh $(BIN)/sluice
 
 .PHONY: dist
@@ -135,7 +156,7 @@ check: formatted ## Format, vet, the layer rules and the quick unit tests. It ne
 	$(GO) test -vet=off -short -p $(PACKAGES) ./...
 
 .PHONY: test
-test: needs unit-race unit-plain $(MODULES) ## Install what tests need (Debian, Ubuntu), and run all checks that must pass: unit and integration tests, and lint.
+test: needs unit-race unit-plain $(MODULES) ## Install what tests need (Debian, Ubuntu), and run lint and all unit and integration tests.
 	@# Integration tests wait a lot. What only computes uses what they leave of the processors, and prints at the end.
 	@log=$$(mktemp); nice -n 19 $(MAKE) -j 3 -O --no-print-directory lint unit-computing >"$$log" 2>&1 & others=$$!; failed=0; \
 	  $(MAKE) --no-print-directory integration || failed=1; \
@@ -199,13 +220,27 @@ unit-computing:
 	$(GO) test -vet=off -timeout 30m -shuffle=$(SHUFFLE) $(COMPUTING)
 	$(GO) test -C test/tools -vet=off ./...
 
+.PHONY: long
+long: ## One long generated run: make long SUITE=access SEED=17 SECONDS=600. Without SUITE, list them.
+ifeq ($(words $(SUITE)) $(filter $(SUITES),$(SUITE)),1 $(SUITE))
+	@seed=$(SEED); echo "To repeat this run: make long SUITE=$(SUITE) SEED=$$seed"; \
+	  $(MAKE) --no-print-directory $(SUITE) SEED=$$seed
+else
+	@{ echo '$(if $(SUITE),There is no suite "$(SUITE)". )Usage: make long SUITE=NAME [SEED=NUMBER] [SECONDS=NUMBER]'; \
+	  echo 'The default SEED is a new one. A suite that does not mention SECONDS below plays a fixed number of cases.'; \
+	  $(call group,Suites,$(SUITES)); exit 2; } >&2
+endif
+
+# These two begin with seed 0, unless the caller gives a SEED.
+GIVEN_SEED = $(if $(filter-out file,$(origin SEED)),-seed $(SEED))
+
 .PHONY: sim
 sim: ## Simulate SEEDS (2000) schedules of faults and as many lives of a cluster, and check every decision.
-	$(GO) test -count 1 -timeout 0 ./loadtest/sim -seeds $(SEEDS) -lives $(SEEDS)
+	$(GO) test -count 1 -timeout 0 ./loadtest/sim -seeds $(SEEDS) -lives $(SEEDS) $(GIVEN_SEED)
 
 .PHONY: lives
 lives: tested ## Play LIVES (20) generated lives of a cluster of real processes, and some with nodes of the last two releases.
-	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags drills -count 1 -v -timeout 0 -parallel 3 ./loadtest/limits/life -lives $(or $(LIVES),20)
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags drills -count 1 -v -timeout 0 -parallel 3 ./loadtest/limits/life -lives $(or $(LIVES),20) $(GIVEN_SEED)
 
 .PHONY: integration
 integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn and real clients.
@@ -243,11 +278,11 @@ released: tested ## Play generated scripts for SECONDS (600) with each release a
 .PHONY: ledger
 ledger: tested ## Play MONTHS (200) generated months of usage and billing from SEED on, and check every invoice; then generated customers on three nodes.
 	$(GO) test -count=1 -timeout 0 -run Ledger ./tenant/consumption -months $(or $(MONTHS),200) -scenes 60 -seed $(SEED) $(LEDGER_FLAGS)
-	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -timeout 0 -run CustomersPay . -ledger-steps 600 -ledger-seed $(SEED)
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -timeout 0 -run CustomersPay . -ledger-steps 600 -seed $(SEED)
 
 .PHONY: failovers
 failovers: ## Play FAILOVERS (100) failovers of PostgreSQL that lose writes, and check what every node enforces.
-	$(GO) test -count=1 -timeout 0 -run Failovers ./tenant/store -failovers $(or $(FAILOVERS),100) -failover-seed $(SEED)
+	$(GO) test -count=1 -timeout 0 -run Failovers ./tenant/store -failovers $(or $(FAILOVERS),100) -seed $(SEED)
 
 .PHONY: k6-test
 k6-test: tested $(K6) ## Test the k6 scripts against good and bad gateways. make test leaves them out, because k6 takes minutes to build.
@@ -291,7 +326,7 @@ drills-long: tested ## The fault tests with TENANTS (40) at three times their qu
 	  $(GO) test -C test -tags 'integration drills' -count=1 -v -timeout 0 -parallel 1 -run 'Drills' .
 
 .PHONY: lint
-lint: lint-go lint-helpers lint-macos lint-ui ## vet, staticcheck, unused functions, formatting, layers, tidy modules, a build for macOS; the web UI's types, style and bundle; the k6 scripts.
+lint: lint-go lint-helpers lint-macos lint-ui ## vet, staticcheck, dead code, format, layers, modules, a macOS build, the admin UI and k6 scripts.
 
 # vet and staticcheck read compiled packages. With the race detector on, these are the packages of the unit tests, so
 # that each is compiled once for both.

@@ -20,10 +20,7 @@ import (
 	"sluice/node/admin/usageapi"
 )
 
-var (
-	ledgerSteps = flag.Int("ledger-steps", 40, "how many steps each customer of the generated ledger takes")
-	ledgerSeed  = flag.Uint64("ledger-seed", 1, "the seed of the generated ledger")
-)
+var ledgerSteps = flag.Int("ledger-steps", 40, "how many steps each customer of the generated ledger takes")
 
 // ledgerZones are the zones of the plans. Those of the first have no time_zone, and follow the invoices.
 var ledgerZones = []string{"America/Los_Angeles", "Asia/Kolkata", "Pacific/Auckland"}
@@ -74,7 +71,8 @@ func TestCustomersPayForWhatWasServed(t *testing.T) {
 	t.Parallel()
 	s := startShop(t, ledgerConfig(), testkit.Sluice(t))
 	for i, zone := range ledgerZones {
-		b := &buyer{shop: s, tenant: fmt.Sprint("cus_", i), suffix: strconv.Itoa(i), random: rand.New(rand.NewPCG(*ledgerSeed, uint64(i)))}
+		random := rand.New(rand.NewPCG(*firstSeed, uint64(i)))
+		b := &buyer{shop: s, tenant: fmt.Sprint("cus_", i), suffix: strconv.Itoa(i), random: random}
 		b.purse = purse{
 			plan: "free", zone: must.Get(time.LoadLocation(zone)), credits: map[string]int{}, overage: map[string]int{},
 			billingDay: min(28, time.Now().AddDate(0, 0, 10+3*i).Day()), // no period ends during the test
@@ -86,7 +84,7 @@ func TestCustomersPayForWhatWasServed(t *testing.T) {
 			b.t = t
 			defer func() {
 				if t.Failed() {
-					t.Logf("seed %d: %s", *ledgerSeed, strings.Join(b.story, "; "))
+					t.Logf("seed %d: %s", *firstSeed, strings.Join(b.story, "; "))
 				}
 			}()
 			b.awaitLimits()

@@ -4,6 +4,7 @@ package test
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"net/http/httptest"
 	"os"
@@ -16,6 +17,8 @@ import (
 )
 
 func TestMain(m *testing.M) { testkit.Main(m) }
+
+var firstSeed = flag.Uint64("seed", 1, "the seed of the first generated script, customer or MCP message")
 
 const audience = "https://api.acme.example"
 

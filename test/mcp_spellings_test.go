@@ -130,7 +130,7 @@ func playSpellings(t *testing.T, server string) {
 	gateway := testkit.StartGateway(t, spellingsConfig, map[string]any{"Issuer": tokens.URL(), "Server": server})
 	bearer := testkit.Bearer(token(t, tokens, issuer.Claims{Tenant: "acme"}))
 	play := func(client *testkit.Client, see func(description string, response *testkit.Response)) {
-		s := speller{rand.New(rand.NewPCG(*scriptSeed, 73))}
+		s := speller{rand.New(rand.NewPCG(*firstSeed, 73))}
 		for range *spellings {
 			tools := []string{"search", "delete_all"}
 			first := s.IntN(2)
@@ -168,7 +168,7 @@ func playSpellings(t *testing.T, server string) {
 	play(testkit.NewClient(t, server), func(string, *testkit.Response) {})
 	unguarded := toolRuns(t, "delete_all", server)
 	t.Logf("seed %d, %d messages: search ran %d times, %d attempts were counted; delete_all ran %d times, "+
-		"and %d times without the guard", *scriptSeed, *spellings, ran, attempts, forbidden, unguarded)
+		"and %d times without the guard", *firstSeed, *spellings, ran, attempts, forbidden, unguarded)
 	if ran < *spellings/10 || unguarded < *spellings/10 {
 		t.Error("too few of the messages make the server run a tool")
 	}

@@ -23,7 +23,6 @@ import (
 
 var (
 	scriptSeconds  = flag.Int("seconds", 0, "play scripts for this long, in place of a fixed number")
-	scriptSeed     = flag.Uint64("seed", 1, "the seed of the first script")
 	scriptReleases = flag.String("releases", releases[len(releases)-1], "commits to compare with, with commas between them; or all")
 )
 
@@ -45,7 +44,7 @@ func TestReleasedScriptsKeepWorking(t *testing.T) {
 	end := time.Now().Add(time.Duration(*scriptSeconds) * time.Second)
 	tally := map[string]int{}
 	for n := 0; n < fewest || time.Now().Before(end); n++ {
-		commit, seed := commits[n%len(commits)], *scriptSeed+uint64(n)
+		commit, seed := commits[n%len(commits)], *firstSeed+uint64(n)
 		t.Run(fmt.Sprintf("%s,seed=%d", commit, seed), func(t *testing.T) {
 			compareScript(t, slices.Index(releases, commit), seed, tally)
 		})

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -36,13 +37,20 @@ func TestMakeTargetsInDocumentsExist(t *testing.T) {
 		targets = append(targets, strings.ReplaceAll(m[1], "%", ".+"))
 	}
 	target := regexp.MustCompile("^(" + strings.Join(targets, "|") + ")$")
-	calls := makeCall.FindAllStringSubmatch(strings.Join(contents(t, "*.md", ":!CHANGELOG.md"), ""), -1)
+	documents := strings.Join(contents(t, "*.md", ":!CHANGELOG.md"), "")
+	calls := makeCall.FindAllStringSubmatch(documents, -1)
 	if len(calls) < 20 {
 		t.Fatalf("saw %d calls of make; the documents have more", len(calls))
 	}
 	for _, m := range calls {
 		if !target.MatchString(m[1]) {
 			t.Errorf("a document says make %s, and the Makefile has no such target", m[1])
+		}
+	}
+	suites := strings.Fields(regexp.MustCompile(`(?m)^SUITES := (.*)`).FindStringSubmatch(content(t, "Makefile"))[1])
+	for _, m := range regexp.MustCompile(`SUITE=([a-z-]+)`).FindAllStringSubmatch(documents, -1) {
+		if !slices.Contains(suites, m[1]) {
+			t.Errorf("a document says SUITE=%s, and the suites are %v", m[1], suites)
 		}
 	}
 }

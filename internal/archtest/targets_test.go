@@ -1,6 +1,7 @@
 package archtest
 
 import (
+	"fmt"
 	"go/build/constraint"
 	"os/exec"
 	"path"
@@ -43,6 +44,47 @@ func TestEveryTestRunsInSomeTarget(t *testing.T) {
 	}
 }
 
+func TestHelpListsEveryDescribedTarget(t *testing.T) {
+	help, err := runMake("help-all")
+	if err != nil {
+		t.Fatalf("%v: %s", err, help)
+	}
+	for _, m := range regexp.MustCompile(`(?m)^([a-z0-9-]+):.*## (.+)`).FindAllStringSubmatch(content(t, "Makefile"), -1) {
+		if line := fmt.Sprintf("\n  %-18s %s\n", m[1], m[2]); !strings.Contains(help, line) {
+			t.Errorf("make help-all lacks the target %s", m[1])
+		}
+	}
+}
+
+func TestEachSuiteOfTheLongRunsGetsTheSeed(t *testing.T) {
+	var usage string
+	for _, suite := range []string{"", "clean", "sim access"} {
+		var err error
+		usage, err = runMake("long", "SUITE="+suite, "MAKE=true")
+		if err == nil || !strings.Contains(usage, "Usage: make long") {
+			t.Fatalf("SUITE=%s: %v: %s; want a failure with the usage", suite, err, usage)
+		}
+	}
+	suites := regexp.MustCompile(`(?m)^  (\S+)`).FindAllStringSubmatch(usage, -1)
+	if len(suites) == 0 {
+		t.Fatalf("the usage has no suites: %s", usage)
+	}
+	for _, m := range suites {
+		out, err := runMake("--dry-run", "long", "SUITE="+m[1], "SEED=4711")
+		if tests := strings.Count(out, "go test "); err != nil || tests == 0 || strings.Count(out, " -seed 4711") != tests {
+			t.Errorf("SUITE=%s: %v: %s; want -seed 4711 in each go test", m[1], err, out)
+		}
+	}
+}
+
+// runMake returns all that make prints.
+func runMake(args ...string) (string, error) {
+	cmd := exec.Command("make", append([]string{"-C", root}, args...)...)
+	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=") // those of a make that runs this test
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
 func TestACommandRunsOnlyTheTestsThatItSelects(t *testing.T) {
 	c := parseTestCommand(`A=b go test -C test -race -tags 'integration k6' -run Load -skip '^TestLoadAll$' . ./access/...`)
 	for _, test := range []struct {
@@ -75,13 +117,11 @@ type testCommand struct {
 // testCommands returns the calls of go test that make would run for the targets.
 func testCommands(t *testing.T) (commands []testCommand) {
 	t.Helper()
-	dryRun := exec.Command("make", append([]string{"-C", root, "--dry-run"}, testTargets...)...)
-	dryRun.Env = append(dryRun.Environ(), "MAKEFLAGS=") // those of a make that runs this test
-	out, err := dryRun.Output()
+	out, err := runMake(append([]string{"--dry-run"}, testTargets...)...)
 	if err != nil {
-		t.Fatalf("%v: %v", dryRun, err)
+		t.Fatalf("%v: %s", err, out)
 	}
-	for line := range strings.Lines(strings.ReplaceAll(string(out), "\\\n", " ")) {
+	for line := range strings.Lines(strings.ReplaceAll(out, "\\\n", " ")) {
 		if strings.Contains(line, "go test ") {
 			commands = append(commands, parseTestCommand(line))
 		}

@@ -21,7 +21,7 @@ import (
 
 var (
 	failovers    = flag.Int("failovers", 2, "how many failovers TestFailovers plays")
-	failoverSeed = flag.Uint64("failover-seed", 1, "the seed of TestFailovers")
+	failoverSeed = flag.Uint64("seed", 1, "the seed of TestFailovers")
 )
 
 // TestFailovers plays changes, restarts of nodes, nodes that vanish in a change, locks, and failovers that lose
