@@ -41,7 +41,7 @@ help: ## List the main targets.
 
 .PHONY: help-all
 help-all: help ## List the other targets, too.
-	@$(call group,Parts of make test,unit integration)
+	@$(call group,Parts of make test,unit integration slowest)
 	@$(call group,Suites of make long,$(SUITES))
 	@$(call group,Faults and upgrades,drills drills-long storm upgrade-test systemd-test fuzz)
 	@$(call group,Tests with other programs,conformance conformance-drills login-providers k6-test)
@@ -160,7 +160,24 @@ test: needs unit-race unit-plain $(MODULES) ## Install what tests need (Debian, 
 	@# Integration tests wait a lot. What only computes uses what they leave of the processors, and prints at the end.
 	@log=$$(mktemp); nice -n 19 $(MAKE) -j 3 -O --no-print-directory lint unit-computing >"$$log" 2>&1 & others=$$!; failed=0; \
 	  $(MAKE) --no-print-directory integration || failed=1; \
-	  wait $$others || failed=1; cat "$$log"; rm "$$log"; exit $$failed
+	  wait $$others || failed=1; cat "$$log"; rm "$$log"; \
+	  $(MAKE) --no-print-directory slowest || true; exit $$failed
+
+# timed NAME: goes before a go test with -json. It prints a line for each package and then the output of the tests that
+# failed, exits as go test does, and keeps the times of all tests in a file.
+GOTESTSUM := $(BIN)/gotestsum
+TIMES := $(BIN)/test-times
+timed = $(GOTESTSUM) --format pkgname --format-icons text --format-hide-empty-pkg --hide-summary skipped \
+  --jsonfile $(TIMES)/$(1).json --raw-command --
+
+$(GOTESTSUM): test/tools/go.mod
+	CGO_ENABLED=0 $(GO) build -C test/tools -o $(CURDIR)/$@ gotest.tools/gotestsum
+	@touch $@
+
+.PHONY: slowest
+slowest: $(GOTESTSUM) ## Print the twenty slowest tests of the latest unit and integration tests, as make test does at its end.
+	@printf '\nThe twenty slowest tests:\n'
+	@cat $(TIMES)/*.json | $(GOTESTSUM) tool slowest --num 20
 
 .PHONY: needs
 needs:
@@ -204,21 +221,24 @@ tests-of = -run '^($(shell grep -ohE '^func Test[[:alnum:]_]+' $(1) | cut -c 6- 
 tests-in = $(call tests-of,$(call files-with,$(1),$(2)))
 
 .PHONY: unit-race
-unit-race: tested
-	CGO_ENABLED=1 SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -timeout 30m -p $(PACKAGES) -race $(RACE_GCFLAGS) -shuffle=$(SHUFFLE) \
+unit-race: tested $(GOTESTSUM)
+	CGO_ENABLED=1 SLUICE_TEST_BINARY=$(TESTED) $(call timed,race) \
+	  $(GO) test -json -vet=off -timeout 30m -p $(PACKAGES) -race $(RACE_GCFLAGS) -shuffle=$(SHUFFLE) \
 	  $(patsubst sluice/%,./%,$(filter-out $(shell $(GO) list $(COMPUTING)),$(shell $(GO) list ./...)))
-	CGO_ENABLED=1 $(GO) test -vet=off -race $(RACE_GCFLAGS) $(call tests-in,^//go:build race,$(COMPUTING))
+	CGO_ENABLED=1 $(call timed,race-only) \
+	  $(GO) test -json -vet=off -race $(RACE_GCFLAGS) $(call tests-in,^//go:build race,$(COMPUTING))
 
 # The files with tests that the race detector disturbs, such as those that count allocations.
 .PHONY: unit-plain
-unit-plain:
-	$(GO) test -vet=off -timeout 30m $(call tests-in,^//go:build !race|race\.(Enabled|Skip),. $(addprefix :!,$(COMPUTING)))
+unit-plain: $(GOTESTSUM)
+	$(call timed,plain) \
+	  $(GO) test -json -vet=off -timeout 30m $(call tests-in,^//go:build !race|race\.(Enabled|Skip),. $(addprefix :!,$(COMPUTING)))
 
 # Nothing here depends on time, so it may run while others need the processors.
 .PHONY: unit-computing
-unit-computing:
-	$(GO) test -vet=off -timeout 30m -shuffle=$(SHUFFLE) $(COMPUTING)
-	$(GO) test -C test/tools -vet=off ./...
+unit-computing: $(GOTESTSUM)
+	$(call timed,computing) $(GO) test -json -vet=off -timeout 30m -shuffle=$(SHUFFLE) $(COMPUTING)
+	$(call timed,tools) $(GO) test -C test/tools -json -vet=off ./...
 
 .PHONY: long
 long: ## One long generated run: make long SUITE=access SEED=17 SECONDS=600. Without SUITE, list them.
@@ -243,8 +263,9 @@ lives: tested ## Play LIVES (20) generated lives of a cluster of real processes,
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags drills -count 1 -v -timeout 0 -parallel 3 ./loadtest/limits/life -lives $(or $(LIVES),20) $(GIVEN_SEED)
 
 .PHONY: integration
-integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn and real clients.
-	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags integration -count=1 -timeout 30m -parallel 4 ./...
+integration: tested $(MODULES) $(GOTESTSUM) ## Test the built binary with FastAPI on uvicorn and real clients.
+	SLUICE_TEST_BINARY=$(TESTED) $(call timed,integration) \
+	  $(GO) test -C test -json -vet=off -tags integration -count=1 -timeout 30m -parallel 4 ./...
 
 # Long tests, and those that build other programs, have the build tag drills, search or k6.
 .PHONY: nightly
