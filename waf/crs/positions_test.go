@@ -14,6 +14,8 @@ import (
 	"sluice/internal/testkit/long"
 )
 
+var tables = flag.Bool("tables", false, "also compute the rows of the manual's tables that no test judges")
+
 var showAt = flag.String("show", "", "print the attacks that pass, and the refused texts of the tuning half, at this position")
 
 // position is a place in a request for a value.
@@ -122,7 +124,7 @@ func TestAttacksAreStoppedAtEveryPosition(t *testing.T) {
 		got, all := refusedAt(ours, p, kit, step, show)
 		want, _ := refusedAt(plain, p, kit, step, nil)
 		row := fmt.Sprintf("%-14s of %d well-known attacks %3d, plain %3d", p.name, all, got, want)
-		if testing.Verbose() {
+		if *tables {
 			got, _ := refusedAt(ours, p, suite, 1, show)
 			want, _ := refusedAt(plain, p, suite, 1, nil)
 			row += fmt.Sprintf("; of the rule set's %d values %4d, plain %4d", len(suite), got, want)
@@ -161,7 +163,7 @@ func TestHarmlessTextsPass(t *testing.T) {
 		if share > p.texts && step == 1 {
 			t.Errorf("%s: %.2f %% of the judging half are refused, want %.1f %% at most", p.name, share, p.texts)
 		}
-		if !testing.Verbose() {
+		if !*tables {
 			continue
 		}
 		tuning, of := refusedAt(ours, p, halves[false], step, func(text string, v *Verdict) {
