@@ -66,7 +66,10 @@ export function Chart({ label, unit, controls, times, series, format = short, he
     };
     // eslint-disable-next-line react-hooks/exhaustive-deps -- kinds stands for the series, whose values are set by the effect below
   }, [kinds, height, format, dark]);
-  useLayoutEffect(() => plot.current?.setData(latest.current.data), [times, series]);
+  useLayoutEffect(() => {
+    // A plot with other series is about to be replaced, and would fail on this data.
+    if (plot.current?.series.length === latest.current.data.length) plot.current.setData(latest.current.data);
+  }, [times, series]);
 
   const words = (value: number | null | undefined) => (value == null ? "–" : format(value));
   const last = (s: Series) => words(s.values.findLast((v) => v !== null));
