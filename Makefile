@@ -289,8 +289,8 @@ access: tested ## Play generated configurations, objects and callers for SECONDS
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./access -seconds $(SECONDS) -seed $(SEED) -shrink 3m
 
 .PHONY: crowd
-crowd: tested ## Flood a node of 512 MiB with generated crowds and with STREAMS (10000) metered streams, which need ulimit -n 20000.
-	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./crowd -limit 512 -clients 8000 -rounds 5 -streams $(or $(STREAMS),10000) -seed $(SEED)
+crowd: tested ## Flood a node of 512 MiB with ROUNDS (30) generated crowds and with STREAMS (10000) metered streams, which need ulimit -n 20000.
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./crowd -limit 512 -clients 8000 -rounds $(or $(ROUNDS),30) -compare -recovery 10s -streams $(or $(STREAMS),10000) -seed $(SEED)
 
 .PHONY: released
 released: tested ## Play generated scripts for SECONDS (600) with each release and with this tree, and show where they differ.

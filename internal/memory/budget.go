@@ -33,7 +33,7 @@ func (u Use) isOptional() bool { return u > Response }
 const (
 	budgetPercent = 80  // by large bodies and optional uses; the garbage collector needs the rest
 	shedPercent   = 85  // before the node sheds load
-	fullPercent   = 105 // by anything. The limit is soft, and a container has a quarter more.
+	fullPercent   = 110 // by small requests. The limit is soft, and a container has a quarter more.
 )
 
 // leastPercent of the memory limit is always there for requests, whatever else fills the memory. Less than that is no
@@ -145,7 +145,7 @@ func (a Account) ceiling(use Use, n int64) int64 {
 	most, isSmall := b.most.Load(), n <= smallBytes
 	switch {
 	case use == Response:
-		return b.room(most+most/4, fullPercent)
+		return b.room(most+most/4, 100)
 	case use == Required && isSmall:
 		return b.room(most, fullPercent)
 	case use == Required && a.class == Tenant:

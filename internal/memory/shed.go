@@ -45,19 +45,22 @@ func (a Account) Admit(stays bool) (Permit, bool) {
 	return Permit{in, a.owner}, true
 }
 
+// lastingBytes is the memory that is assumed for a request that turns out to last, such as a slow download.
+const lastingBytes = 128 << 10
+
 // allowance returns how many requests the caller may have in flight, while all callers together have so many.
 func (a Account) allowance(all int64) int64 {
-	least := max(1, percentOf(a.budget.limit.Load(), leastPercent))
+	limit, live := a.budget.limit.Load(), a.budget.live()
 	// All callers share room for some requests, however full the memory is. Each may take an eighth of what is left.
-	shared := (least/goroutineBytes - all) / 8
-
-	// However many callers there are, each has a few. They become fewer as the memory fills, down to none.
-	free := percentOf(a.budget.limit.Load(), fullPercent) - a.budget.live()
-	own := (free + least - 1) / least
-	if a.class == Anonymous {
-		own -= 2 // so they stop filling the memory before tenants have to
+	shared := (percentOf(limit, leastPercent)/lastingBytes - all) / 8
+	// However many callers there are, each has a few more at first. The last memory is for one request of each tenant.
+	switch {
+	case live < percentOf(limit, shedPercent+leastPercent):
+		return max(shared, 4)
+	case live < percentOf(limit, fullPercent) && a.class == Tenant:
+		return max(shared, 1)
 	}
-	return max(shared, own)
+	return shared
 }
 
 // Release ends the request. It is called once.

@@ -45,8 +45,8 @@ func TestLoadSheddingSparesQuietTenants(t *testing.T) {
 	b := newBudget(64 * mebibyte)
 	b.Observe(crowded(88))
 	for i := range uint64(5000) {
-		if n := admit(b.Account(i, Class(i%2))); n == 0 || n > 80 {
-			t.Fatalf("busy owner %d got %d requests in, want 1 to 80", i, n)
+		if n := admit(b.Account(i, Class(i%2))); n == 0 || n > 20 {
+			t.Fatalf("busy owner %d got %d requests in, want 1 to 20", i, n)
 		}
 	}
 	quiet, stranger := b.Account(1<<40, Tenant), b.Account(1<<41, Anonymous)
@@ -56,7 +56,7 @@ func TestLoadSheddingSparesQuietTenants(t *testing.T) {
 	for _, c := range []struct {
 		percent          int64
 		quiet, anonymous bool
-	}{{88, true, true}, {99, true, false}, {104, true, false}, {106, false, false}, {50, true, true}} {
+	}{{88, true, true}, {91, true, false}, {109, true, false}, {111, false, false}, {50, true, true}} {
 		b.Observe(crowded(c.percent))
 		for a, want := range map[Account]bool{quiet: c.quiet, stranger: c.anonymous} {
 			for range 100 {
@@ -74,7 +74,7 @@ func TestLoadSheddingSparesQuietTenants(t *testing.T) {
 func TestAFullNodeStillServesSomeRequests(t *testing.T) {
 	b := newBudget(64 * mebibyte)
 	b.Observe(crowded(200))
-	if n := admit(address(b, 1)); n < 50 || n > 80 {
-		t.Errorf("%d requests get in, want 50 to 80", n)
+	if n := admit(address(b, 1)); n < 10 || n > 20 {
+		t.Errorf("%d requests get in, want 10 to 20", n)
 	}
 }
