@@ -26,7 +26,6 @@ type File[T any] struct {
 type version[T any] struct {
 	content T
 	info    os.FileInfo
-	isStale bool // content is from before info, because the changed file cannot be used
 }
 
 // maxBytes bounds a file, because it is held in memory.
@@ -62,7 +61,7 @@ func (f *File[T]) read() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.path, err)
 	}
-	f.current.Store(&version[T]{content: content, info: info})
+	f.current.Store(&version[T]{content, info})
 	return nil
 }
 
@@ -74,7 +73,7 @@ func (f *File[T]) Content() T {
 		info, err := os.Stat(f.path)
 		if err == nil && isChanged(was.info, info) {
 			if err = f.read(); err != nil {
-				was = &version[T]{content: was.content, info: info, isStale: true} // warns only once
+				was = &version[T]{was.content, info} // warns only once
 				f.current.Store(was)
 				f.log.Warn("a changed file cannot be used; its last version is sent",
 					telemetry.KeyFile, f.path, telemetry.KeyError, err)
@@ -82,16 +81,6 @@ func (f *File[T]) Content() T {
 		}
 	}
 	return f.current.Load().content
-}
-
-// IsCurrent reports whether Content has the version that is on the disk now. f may be nil.
-func (f *File[T]) IsCurrent() bool {
-	if f == nil {
-		return false
-	}
-	v := f.current.Load()
-	info, err := os.Stat(f.path)
-	return err == nil && !v.isStale && !isChanged(v.info, info)
 }
 
 func isChanged(before, after os.FileInfo) bool {

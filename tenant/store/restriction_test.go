@@ -30,23 +30,33 @@ func TestEachKindOfObjectIsARestrictionOrNotOnPurpose(t *testing.T) {
 func TestEachFieldIsPartOfARestrictionOrNotOnPurpose(t *testing.T) {
 	for _, c := range []struct {
 		policy                  reflect.Type
+		restriction             *restriction // nil: it keeps the whole object
 		kept, followTheDatabase string
 	}{
 		{
-			reflect.TypeFor[Key](), "Hash Rotated RotatedBy",
+			reflect.TypeFor[Key](), rotation, "Hash Rotated RotatedBy",
 			"ID Name Tenant Permissions Routes Addresses Limit Raise Expires Notes CreatedAt CreatedBy Maker",
 		},
 		{
-			reflect.TypeFor[Tenant](), "Suspended",
+			reflect.TypeFor[Tenant](), suspension, "Suspended",
 			"ID Name Tier Limit Routes Raise RouteRaises Notes BillingID Clients BillingDay Limits LimitRaises",
 		},
-		{reflect.TypeFor[AddressList](), "Action Networks Route Reason", "Name"},
+		{reflect.TypeFor[AddressList](), nil, "Action Networks Route Reason", "Name"},
 	} {
 		decided := strings.Fields(c.kept + " " + c.followTheDatabase + " Revision Update")
 		for field := range c.policy.Fields() {
 			if !slices.Contains(decided, field.Name) {
 				t.Errorf("%v.%s is new: if it ends access, add it to restriction.go; then list it in this test",
 					c.policy, field.Name)
+			}
+			if c.restriction == nil {
+				continue
+			}
+			member, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+			known := must.JSON(map[string]string{member: "known"})
+			isKept := strings.Contains(string(c.restriction.restore(known, []byte("{}"))), "known")
+			if want := slices.Contains(strings.Fields(c.kept), field.Name); isKept != want {
+				t.Errorf("%v.%s is kept: %v, want %v", c.policy, field.Name, isKept, want)
 			}
 		}
 	}
