@@ -26,6 +26,7 @@ DECISIONS ?= 10000000
 
 # The long generated runs. Each is also a target.
 SUITES := sim lives ledger failovers access differ released crowd mcp
+TIMED_SUITES := access differ released
 
 # group TITLE,TARGETS: a command that prints these targets with the texts after their ##.
 group = printf '\n%s\n' '$(1)'; for target in $(2); do \
@@ -176,6 +177,7 @@ $(GOTESTSUM): test/tools/go.mod
 
 .PHONY: slowest
 slowest: $(GOTESTSUM) ## Print the twenty slowest tests of the latest unit and integration tests, as make test does at its end.
+	@test -d $(TIMES) || { echo 'There are no times yet: run make test first.' >&2; exit 1; }
 	@printf '\nThe twenty slowest tests:\n'
 	@cat $(TIMES)/*.json | $(GOTESTSUM) tool slowest --num 20
 
@@ -243,7 +245,9 @@ unit-computing: $(GOTESTSUM)
 .PHONY: long
 long: ## One long generated run: make long SUITE=access SEED=17 SECONDS=600. Without SUITE, list them.
 ifeq ($(words $(SUITE)) $(filter $(SUITES),$(SUITE)),1 $(SUITE))
-	@seed=$(SEED); echo "To repeat this run: make long SUITE=$(SUITE) SEED=$$seed"; \
+	@$(if $(and $(filter command,$(origin SECONDS)),$(filter-out $(TIMED_SUITES),$(SUITE))), \
+	  echo 'SECONDS has no effect on this suite: it plays a number of cases.' >&2; $(call group,,$(SUITE)) >&2; echo >&2)
+	@seed=$(SEED); echo "To repeat this run: make long $(filter-out SEED=%,$(MAKEOVERRIDES)) SEED=$$seed"; \
 	  $(MAKE) --no-print-directory $(SUITE) SEED=$$seed
 else
 	@{ echo '$(if $(SUITE),There is no suite "$(SUITE)". )Usage: make long SUITE=NAME [SEED=NUMBER] [SECONDS=NUMBER]'; \
@@ -270,7 +274,7 @@ integration: tested $(MODULES) $(GOTESTSUM) ## Test the built binary with FastAP
 # Long tests, and those that build other programs, have the build tag drills, search or k6.
 .PHONY: nightly
 nightly: ## All tests at their full length, and the generators from new seeds (several hours).
-	$(MAKE) -k nightly-unit nightly-integration sim ledger failovers differ access released crowd upgrade-test mcp fuzz
+	$(MAKE) -k SEED=$(SEED) nightly-unit nightly-integration sim ledger failovers differ access released crowd upgrade-test mcp fuzz
 
 .PHONY: nightly-unit
 nightly-unit: tested

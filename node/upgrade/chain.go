@@ -290,7 +290,7 @@ func (c *Chain) AwaitPredecessor(ctx context.Context) {
 // PredecessorDrains reports whether the process that this one replaced still runs.
 func (c *Chain) PredecessorDrains() bool { return c.wire != nil && !c.predecessorEnded.Load() }
 
-// EndStreams implements admin.Generations.
+// EndStreams tells the draining process of a generation to end its streams now. It reports whether there is one.
 func (c *Chain) EndStreams(generation int) (configapi.Drained, bool, error) {
 	if !c.PredecessorDrains() || generation != c.predecessor.Generation {
 		return configapi.Drained{}, false, nil

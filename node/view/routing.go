@@ -196,7 +196,7 @@ func (r *Routing) Which(q *configapi.RouteQuery) configapi.RouteMatch {
 	return a
 }
 
-// Services implements admin.Services.
+// Services returns the services as all nodes see them, and which nodes have responded and which have not.
 func (r *Routing) Services(ctx context.Context) (all []configapi.Service, nodes, missing []string) {
 	doc, order := r.d.Gateway.RoutesInOrder()
 	responses, missing := r.topic.Ask(ctx, new(servicesRequest))
