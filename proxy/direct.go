@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"maps"
 	"mime"
 	"net/http"
@@ -54,15 +55,18 @@ func (c *compiler) maintenance(path string, m *conf.Maintenance) directResponse 
 	return func(*request) *reject.Rejection { return rej }
 }
 
-// sentFile opens the file of a fixed response. One that is unchanged is shared with the configuration in force, or a
-// reload would need the memory for all files twice.
-func (c *compiler) sentFile(path string) (file *sentfile.File[[]byte], err error) {
-	file = c.g.live().files[path]
-	if !file.IsCurrent() {
-		file, err = sentfile.Open(path, func(text []byte) ([]byte, error) { return text, nil }, c.g.deps.Log)
+// sentFile opens the file of a fixed response. Unchanged content is shared with the configuration in force, or a reload
+// would need the memory for all files twice.
+func (c *compiler) sentFile(path string) (*sentfile.File[[]byte], error) {
+	file, err := sentfile.Open(path, func(text []byte) ([]byte, error) { return text, nil }, c.g.deps.Log)
+	if err != nil {
+		return file, err
+	}
+	if old := c.g.live().files[path]; old != nil && bytes.Equal(old.Content(), file.Content()) {
+		file = old
 	}
 	c.out.files[path] = file
-	return file, err
+	return file, nil
 }
 
 // fixedResponse compiles a response from the configuration.

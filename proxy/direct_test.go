@@ -5,6 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
+
+	"sluice/internal/must"
 )
 
 func TestRoutesAnswerThemselves(t *testing.T) {
@@ -71,5 +74,25 @@ routes:
 	}
 	if origins["answer"] != 46 || origins["maintenance"] != 2 || origins["unauthenticated"] != 9 || origins["no-route"] != 9 {
 		t.Errorf("the access log has the origins %v", origins)
+	}
+}
+
+func TestAReloadSharesOnlyFilesWithTheSameContent(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "page.txt")
+	write := func(text string) { // its size and time never change
+		must.Do(os.WriteFile(file, []byte(text), 0o600))
+		must.Do(os.Chtimes(file, time.Unix(1, 0), time.Unix(1, 0)))
+	}
+	write("one")
+	g := newFixture(t, http.HandlerFunc(echo), "routes: [{path: /*, auth: none, respond: {file: "+file+"}}]\n")
+	first := g.live().files[file]
+	g.apply(g.text)
+	if g.live().files[file] != first {
+		t.Error("an unchanged file is held twice")
+	}
+	write("two")
+	g.apply(g.text)
+	if a := g.get("/"); a.body != "two" {
+		t.Errorf("after a reload, the response is %q", a.body)
 	}
 }
