@@ -34,7 +34,7 @@ func checkBodySizes(doc *conf.Document) (warnings conf.Problems) {
 		if size < largest {
 			return
 		}
-		text := fmt.Sprintf("a body of %s never fits into the memory for requests, which has room for one of %s at most",
+		text := fmt.Sprintf("a body of %s never fits into the memory for requests, which holds only bodies below %s",
 			size, humanize.Bytes(float64(largest)))
 		warnings = append(warnings, warning(doc, path, text, "lower it, or raise node.request_memory or the memory limit"))
 	}

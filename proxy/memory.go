@@ -34,8 +34,7 @@ func (req *request) admit() *reject.Rejection {
 	req.permit = permit
 	req.body.SetAccount(account, req.response.HTTP)
 	// Once the service has acted, it is too late to tell the client to try again.
-	if req.holdsResponse() && account.Exceeds(memory.Response) {
-		budget.CountDenied(memory.Response)
+	if req.holdsResponse() && !account.ExpectResponse() {
 		return shortMemory
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -176,16 +177,17 @@ func TestAStalledUploadMakesRoomForATenant(t *testing.T) {
 }
 
 func TestNoClientIsToldToRetryWhatTheServiceHasDone(t *testing.T) {
-	long.Test(t) // a response waits for a second
+	long.Test(t) // a response waits for some seconds
 	var orders atomic.Int64
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		orders.Add(1)
 		w.Header().Set("Content-Type", "application/json")
-		content := []byte(`{"secret":1,` + jsonOfSize(900_000)[1:])
+		content := []byte(`{"secret":1,` + jsonOfSize(200_000)[1:])
 		if r.URL.RawQuery == "gzip" {
 			w.Header().Set("Content-Encoding", "gzip")
 			content = coding.CompressGzip(content)
 		}
+		w.Header().Set("Content-Length", strconv.Itoa(len(content)))
 		_, _ = w.Write(content)
 	}), bodyReaders+"  - {path: /orders, service: app, response: {body: {remove: [secret]}}}\n")
 	acme := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})

@@ -1,6 +1,8 @@
 package memory
 
 import (
+	"cmp"
+	"math"
 	"runtime/debug"
 	"sync/atomic"
 )
@@ -33,12 +35,16 @@ func (u Use) isOptional() bool { return u > Response }
 const (
 	budgetPercent = 80  // by large bodies and optional uses; the garbage collector needs the rest
 	shedPercent   = 85  // before the node sheds load
-	fullPercent   = 110 // by small requests. The limit is soft, and a container has a quarter more.
+	crowdPercent  = 90  // by short requests of anonymous callers, and by several at once of a tenant
+	fullPercent   = 110 // by one short request of each tenant. The limit is soft, and a container has a quarter more.
 )
 
 // leastPercent of the memory limit is always there for requests, whatever else fills the memory. Less than that is no
 // danger: rejecting requests would free too little.
 const leastPercent = 5
+
+// bodyPercent of the memory limit is the largest body, and is there for the bodies of tenants until the limit is reached.
+const bodyPercent = 40
 
 // smallBytes is the size up to which a reservation has the higher ceiling of its use.
 const smallBytes = 64 << 10
@@ -80,14 +86,9 @@ func (b *Budget) room(most, percent int64) int64 {
 // percentOf does not overflow for a process without a limit, which the runtime reports as the largest number.
 func percentOf(limit, percent int64) int64 { return min(limit, 1<<50) * percent / 100 }
 
-// Largest returns the size of the largest body that an otherwise empty process with this memory limit can hold for any
-// caller, if its budget has at most the size most.
-func Largest(most, limit int64) int64 {
-	var b Budget
-	b.most.Store(most)
-	b.limit.Store(limit)
-	return b.Account(0, Anonymous).ceiling(Required, most)
-}
+// Largest returns the size above which a process with this memory limit never holds a body, if its budget has at most
+// the size most.
+func Largest(most, limit int64) int64 { return min(most, percentOf(limit, bodyPercent)) }
 
 // Stats is the state of a budget.
 type Stats struct {
@@ -110,9 +111,6 @@ func (b *Budget) Stats() Stats {
 	}
 	return s
 }
-
-// CountDenied counts work that was rejected for lack of room, although it has not asked for any yet.
-func (b *Budget) CountDenied(use Use) { b.denied[use].Add(1) }
 
 // live estimates the live memory of the process.
 func (b *Budget) live() int64 { return b.rest.Load() + b.bytes.used.Load() }
@@ -139,44 +137,72 @@ func (b *Budget) Account(owner uint64, class Class) Account { return Account{b, 
 // Reservation returns an empty reservation.
 func (a Account) Reservation() Reservation { return Reservation{account: a} }
 
-// ceiling returns up to how many bytes the budget may be filled for a reservation of n.
+// ceiling returns up to how many bytes the budget may be filled for a reservation of n. It is lower for large
+// reservations than for small ones, and for anonymous callers than for tenants, so the former never shut out the latter.
 func (a Account) ceiling(use Use, n int64) int64 {
 	b := a.budget
 	most, isSmall := b.most.Load(), n <= smallBytes
 	switch {
-	case use == Response:
-		return b.room(most+most/4, 100)
-	case use == Required && isSmall:
-		return b.room(most, fullPercent)
-	case use == Required && a.class == Tenant:
-		return b.size()
 	case use == Transfer:
 		return b.size() / 4
-	case use == Required || isSmall:
+	case use.isOptional() && !isSmall:
+		return b.size() / 2
+	case use.isOptional(), a.class == Anonymous && !isSmall:
 		return b.size() / 8 * 7
+	case a.class == Anonymous:
+		return b.room(most, crowdPercent)
+	case isSmall:
+		return b.room(most+most/4, fullPercent)
 	}
-	return b.size() / 2
+	// A crowd of connections shrinks the budget. It must not take from tenants the room for their bodies.
+	return max(b.size(), b.room(min(most, percentOf(b.limit.Load(), bodyPercent)), 100))
 }
 
 // lacks returns how many bytes must be released before a reservation of n fits, or 0 or less if it fits. used and own
 // are what all callers and its own one would hold with it.
 func (a Account) lacks(use Use, n, used, own int64) int64 {
-	keptFree := own / 8
+	if n > a.budget.largest() {
+		return math.MaxInt64
+	}
+	ceiling, keptFree := a.ceiling(use, n), own/8
 	switch {
 	case use.isOptional():
 		keptFree = own
 	case used <= n: // the only request may have all
 		keptFree = 0
 	}
-	return used + keptFree - a.ceiling(use, n)
+	lack := used + keptFree - ceiling
+	if use == Response && a.class == Tenant && n > smallBytes {
+		return min(lack, used+own-ceiling/8*9) // the overdraft, of which a tenant gets half of what is left
+	}
+	return lack
 }
 
-// Exceeds reports whether the caller holds more than is still free for a use. Whoever can shrink then should, and
-// work that would need more should not begin.
+// largest returns the size above which no reservation is granted. A body is copied when it grows or is changed.
+func (b *Budget) largest() int64 {
+	return percentOf(cmp.Or(b.limit.Load(), math.MaxInt64), bodyPercent)
+}
+
+// Exceeds reports whether the caller holds more than is still free for an optional use. Whoever can shrink then should.
 func (a Account) Exceeds(use Use) bool {
 	if a.budget == nil {
 		return false
 	}
 	used, own := a.budget.bytes.load(a.owner)
-	return own > 0 && own > a.ceiling(use, own)-used
+	return own > a.ceiling(use, own)-used
+}
+
+// ExpectResponse reports whether a request may go to its service although its response must be held. It may not if its
+// caller already holds more than is left for that. Anonymous callers count as one, which may hold everything.
+func (a Account) ExpectResponse() bool {
+	used, own := a.budget.bytes.load(a.owner)
+	free := a.ceiling(Response, math.MaxInt64) - used
+	hasRoom := own <= smallBytes || own <= free
+	if a.class == Anonymous {
+		hasRoom = used/8 <= free
+	}
+	if !hasRoom {
+		a.budget.denied[Response].Add(1)
+	}
+	return hasRoom
 }

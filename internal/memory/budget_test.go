@@ -1,7 +1,6 @@
 package memory
 
 import (
-	"math"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -53,7 +52,7 @@ func TestAnOwnerLeavesRoomForOthers(t *testing.T) {
 	}
 }
 
-func TestOptionalUsesAreDeniedFirstAndResponsesLast(t *testing.T) {
+func TestOptionalUsesAreDeniedFirstAndSmallRequestsOfTenantsLast(t *testing.T) {
 	b := newBudget(64 * mebibyte)
 	others := tenant(b, 1).Reservation()
 	for _, c := range []struct {
@@ -64,8 +63,9 @@ func TestOptionalUsesAreDeniedFirstAndResponsesLast(t *testing.T) {
 	}{
 		{64 << 10, Transfer, Tenant, 16}, {256 << 10, Retry, Tenant, 32}, {256 << 10, Mirror, Tenant, 32},
 		{256 << 10, Detect, Tenant, 32}, {4 << 10, Detect, Tenant, 56},
-		{256 << 10, Required, Anonymous, 56}, {256 << 10, Required, Tenant, 64}, {4 << 10, Required, Anonymous, 64},
-		{256 << 10, Response, Anonymous, 80},
+		{256 << 10, Required, Anonymous, 56}, {256 << 10, Response, Anonymous, 56},
+		{256 << 10, Required, Tenant, 64}, {4 << 10, Required, Anonymous, 64},
+		{256 << 10, Response, Tenant, 72}, {4 << 10, Required, Tenant, 80}, {4 << 10, Response, Tenant, 80},
 	} {
 		r := b.Account(2<<32|2, c.class).Reservation()
 		others.Set((c.deniedFrom - 1) * mebibyte)
@@ -94,10 +94,34 @@ func TestTheBudgetIsWhatTheRestOfTheProcessLeaves(t *testing.T) {
 }
 
 func TestAnIdleNodeHoldsTheLargestBody(t *testing.T) {
-	b := newBudget(16 * mebibyte)
-	largest := Largest(16*mebibyte, math.MaxInt64)
-	if r := address(b, 1).Reservation(); largest != 14*mebibyte || r.Resize(largest+1, Required) || !r.Resize(largest, Required) {
-		t.Errorf("the largest body has %d bytes, and %d were granted", largest, r.Bytes())
+	for _, c := range []struct{ most, limit, want int64 }{{16, 1000, 16}, {1024, 100, 40}} {
+		b := newBudget(c.most * mebibyte)
+		b.Observe(Load{LimitBytes: c.limit * mebibyte, RestBytes: 20 * mebibyte})
+		largest, r := Largest(c.most*mebibyte, c.limit*mebibyte), tenant(b, 1).Reservation()
+		if largest != c.want*mebibyte || r.Resize(largest+1, Required) || !r.Resize(largest, Required) {
+			t.Errorf("%+v: the largest body has %d bytes, and %d were granted", c, largest, r.Bytes())
+		}
+	}
+}
+
+// Whatever the others hold that cannot be taken back, a quiet tenant's small request passes. Its large one passes, too,
+// if the others are anonymous or one tenant.
+func TestNoCrowdShutsOutAQuietTenant(t *testing.T) {
+	for seed := range uint64(300) {
+		random := rand.New(rand.NewPCG(seed, 4))
+		b := newBudget([]int64{32 * mebibyte, 1 << 30}[seed%2])
+		b.Observe(Load{LimitBytes: 400 * mebibyte, RestBytes: (20 + random.Int64N(280)) * mebibyte})
+		class, owners := Class(random.IntN(2)), []uint64{1, 1000}[random.IntN(2)]
+		for range 5000 {
+			owner := 1 + random.Uint64N(owners)
+			r := b.Account(owner<<32|owner, class).Reservation()
+			r.Resize(smallBytes+1+random.Int64N(mebibyte), Use(random.IntN(int(numUses))))
+		}
+		r := tenant(b, 2000).Reservation()
+		needsLarge := class == Anonymous || owners == 1
+		if !r.Resize(smallBytes, Required) || (needsLarge && !r.Resize(mebibyte, Required)) {
+			t.Fatalf("seed %d: beside %d owners of class %d, the tenant gets %d bytes", seed, owners, class, r.Bytes())
+		}
 	}
 }
 
@@ -161,7 +185,8 @@ func TestConcurrentReservationsNeverExceedTheBudget(t *testing.T) {
 			for range 500 {
 				n := random.Int64N(1 << random.IntN(23))
 				use := Use(random.IntN(int(numUses)))
-				if use == Response || !r.Resize(n, use) { // a response may overdraw
+				mayOverdraw := r.account.class == Tenant && (use == Response || use == Required && n <= smallBytes)
+				if mayOverdraw || !r.Resize(n, use) {
 					continue
 				}
 				mu.Lock()

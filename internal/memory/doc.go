@@ -19,5 +19,5 @@
 //  3. No anonymous caller ends the upload of a tenant.
 //  4. A request that reserves nothing costs one atomic load, unless the node sheds load. Only a request that waits, for
 //     its client or for room, takes a lock, and there are many such locks.
-//  5. A request waits for room for a second at a time.
+//  5. A request waits for room for a second, and for some more if it has a response or much of its body already.
 package memory

@@ -77,6 +77,7 @@ func (b *Budget) list(uploads bool) (list []seen) {
 
 // end interrupts an upload, and reports whether it was still waiting for its client.
 func (u *seen) end() bool {
+	u.ended = true // so it is not chosen again
 	u.shard.mu.Lock()
 	defer u.shard.mu.Unlock()
 	if _, waits := u.shard.waiters[u.original]; !waits {
@@ -101,7 +102,7 @@ func (b *Budget) Relieve(now time.Time) (isShort bool) {
 	}
 	victims := newVictims(b.list(true), now)
 	if mustShrink {
-		used -= victims.end(excess, func(*seen) bool { return true })
+		used -= victims.shrink(excess)
 	}
 	slices.SortFunc(needs, func(x, y seen) int {
 		return cmp.Or(cmp.Compare(x.account.class, y.account.class), cmp.Compare(x.held+x.wants, y.held+y.wants))
@@ -161,8 +162,21 @@ func (v *victims) yields(u, need *seen) bool {
 		return false
 	}
 	theirs, remaining := v.heldAgainst(need.account.class, u), need.held-need.bytes
-	hasStalled := v.now.Sub(u.since) >= maxWait/2
-	return theirs > remaining+need.wants || (hasStalled && theirs >= remaining)
+	return theirs > remaining+need.wants || (v.hasStalled(u) && theirs >= remaining)
+}
+
+func (v *victims) hasStalled(u *seen) bool { return v.now.Sub(u.since) >= maxWait/2 }
+
+// shrink ends uploads of up to so many bytes, and returns what they hold. Anonymous connections may have caused the
+// danger, so an upload of a tenant is ended only if it has stalled.
+func (v *victims) shrink(bytes int64) (freed int64) {
+	for i := 0; i < len(v.uploads) && freed < bytes; i++ {
+		u := &v.uploads[i]
+		if (u.account.class == Anonymous || v.hasStalled(u)) && u.end() {
+			freed += u.bytes
+		}
+	}
+	return freed
 }
 
 // end ends allowed uploads until they hold so many bytes, and returns what they hold. If all of them hold less, it ends
@@ -179,7 +193,6 @@ func (v *victims) end(bytes int64, allowed func(*seen) bool) (freed int64) {
 		return 0
 	}
 	for _, u := range chosen {
-		u.ended = true
 		if !u.end() {
 			freed -= u.bytes
 		}

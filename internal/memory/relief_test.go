@@ -111,11 +111,11 @@ func TestUploadsYieldWhenTheNodeIsInDanger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, u := newBudget(1<<30), uploads{t, make(chan string, 2)}
 		u.start("large", address(b, 1), 200*mebibyte)
-		u.start("small", tenant(b, 2), mebibyte)
+		u.start("steady", tenant(b, 2), 30*mebibyte)
 		for _, c := range []struct {
 			restPercent int64
 			want        int
-		}{{33, 0}, {40, 1}} {
+		}{{25, 0}, {80, 1}} {
 			b.Observe(crowded(c.restPercent))
 			b.Relieve(time.Now())
 			synctest.Wait()

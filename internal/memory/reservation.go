@@ -54,8 +54,12 @@ func (r *Reservation) resize(n, whole int64, use Use) bool {
 	return true
 }
 
-// maxWait is how long a request waits for room.
-const maxWait = time.Second
+const (
+	// maxWait is how long a request waits for room.
+	maxWait = time.Second
+	// maxLateWait is how long at most it waits when much would be lost: a response, or a large part of an upload.
+	maxLateWait = 8 * time.Second
+)
 
 // waitPoll has the pauses of that wait. Requests poll, so that a release has nobody to wake and needs no lock.
 var waitPoll = backoff.Exponential{Min: 5 * time.Millisecond, Max: watchInterval}
@@ -70,7 +74,7 @@ func (r *Reservation) AwaitPart(n, whole int64, use Use) error {
 	if r.resize(n, whole, use) {
 		return nil
 	}
-	if !use.isOptional() && r.wait(n, whole, use) {
+	if !use.isOptional() && whole <= r.account.budget.largest() && r.wait(n, whole, use) {
 		return nil
 	}
 	r.account.budget.denied[use].Add(1)
@@ -82,7 +86,11 @@ func (r *Reservation) wait(n, whole int64, use Use) bool {
 	waiting := &r.account.budget.waiting
 	waiting.add(w)
 	defer waiting.remove(w)
-	for polls, deadline := 1, time.Now().Add(maxWait); time.Now().Before(deadline); polls++ {
+	patience := maxWait
+	if use == Response || r.bytes >= smallBytes {
+		patience = backoff.Jitter(maxLateWait) // the first ones to give up make room for the others
+	}
+	for polls, deadline := 1, time.Now().Add(patience); time.Now().Before(deadline); polls++ {
 		time.Sleep(min(waitPoll.After(polls), time.Until(deadline)))
 		if r.resize(n, whole, use) {
 			return true

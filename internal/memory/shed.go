@@ -55,7 +55,7 @@ func (a Account) allowance(all int64) int64 {
 	shared := (percentOf(limit, leastPercent)/lastingBytes - all) / 8
 	// However many callers there are, each has a few more at first. The last memory is for one request of each tenant.
 	switch {
-	case live < percentOf(limit, shedPercent+leastPercent):
+	case live < percentOf(limit, crowdPercent):
 		return max(shared, 4)
 	case live < percentOf(limit, fullPercent) && a.class == Tenant:
 		return max(shared, 1)

@@ -17,6 +17,7 @@ type buffer struct {
 const (
 	minBuffer       = 4 << 10
 	maxPooledBuffer = 64 << 10 // a larger one is left to the garbage collector
+	usualLimit      = 1 << 20  // is assumed for a large body of unknown length
 )
 
 // buffers has a pool for each power of two from minBuffer to maxPooledBuffer.
@@ -84,8 +85,11 @@ func (b *buffer) sizes(length int64, limit int) (next, whole int) {
 	default:
 		next = max(2*size, minBuffer)
 	}
-	if isKnown {
+	switch {
+	case isKnown:
 		return next, enough
+	case next > maxPooledBuffer:
+		return next, min(enough, usualLimit+1)
 	}
 	return next, next
 }

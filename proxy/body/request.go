@@ -204,16 +204,18 @@ func (b *Request) Decode(limit int) ([]byte, error) {
 		return b.decoded, nil
 	}
 	// The size of the result is not known, and a small body must not need the memory of the largest.
-	for size := maxPooledBuffer; ; size *= 4 {
-		if size < len(b.ahead.data) && size < limit {
-			continue
-		}
+	compressed := len(b.ahead.data)
+	likely := max(maxPooledBuffer, min(usualRatio*compressed, compressed+usualLimit))
+	for size := likely; ; size *= 2 {
 		err := b.decodeWithin(min(size, limit))
 		if size >= limit || !errors.Is(err, coding.ErrTooLarge) {
 			return b.decoded, err
 		}
 	}
 }
+
+// usualRatio is how much larger than a compressed body its content is at most, as a rule.
+const usualRatio = 16
 
 func (b *Request) decodeWithin(limit int) (err error) {
 	if err := b.decodedMemory.Await(int64(limit), memory.Required); err != nil {

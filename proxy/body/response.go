@@ -80,13 +80,22 @@ func (b *Response) Complete() bool { return b.complete }
 // Waited returns how long reading ahead has taken.
 func (b *Response) Waited() time.Duration { return b.waited }
 
-// Replace makes the client get content in place of a complete body. It takes over content.
-func (b *Response) Replace(content []byte) { b.ahead.replace(content) }
+// Replace makes the client get content in place of a complete body. It takes over content. The error is
+// [memory.ErrShort], if content is much larger than the body and there is no room for it.
+func (b *Response) Replace(content []byte) error {
+	size := int64(cap(content))
+	if size > b.ahead.memory.Bytes()+maxPooledBuffer && !b.ahead.memory.Resize(size, memory.Response) {
+		return memory.ErrShort
+	}
+	b.ahead.replace(content)
+	return nil
+}
 
 // Limits bound the reading of a response body.
 type Limits struct {
 	Size     int
 	Deadline time.Time // after which no further read begins; zero: none
+	NoWait   bool      // a large body gets memory at once or not at all
 	Detects  bool      // the body is read only for detect mode, so it gets memory only if there is plenty
 
 	// Held, unless it is nil, counts the bodies that are too large for the pool, up to MaxHeld bytes together.
@@ -134,7 +143,10 @@ func (b *Response) Decode(c coding.Coding, l Limits, decoded *Response) error {
 
 // makeRoom makes room for the next read. The error is memory.ErrShort.
 func (b *Response) makeRoom(l *Limits) error {
-	_, size := b.ahead.sizes(b.length, l.Size) // a service sends the length that it announces
+	size, whole := b.ahead.sizes(b.length, l.Size)
+	if b.length >= 0 { // a service sends the length that it announces
+		size = whole
+	}
 	if more := int64(size) - b.reserved; l.Held != nil && size > maxPooledBuffer && more > 0 {
 		if !l.Held.Take(more, l.MaxHeld) {
 			return memory.ErrShort
@@ -146,5 +158,9 @@ func (b *Response) makeRoom(l *Limits) error {
 	if l.Detects {
 		use = memory.Detect
 	}
-	return b.ahead.grow(size, size, use)
+	needsRoom := size > max(cap(b.ahead.data), maxPooledBuffer)
+	if l.NoWait && needsRoom && !b.ahead.memory.Resize(int64(size), use) {
+		return memory.ErrShort
+	}
+	return b.ahead.grow(size, whole, use)
 }

@@ -69,9 +69,8 @@ func (x *Exchange) filterResponse(h http.Header, b *body.Response) error {
 	if err != nil {
 		return &UnreadableList{err}
 	}
-	b.Replace(filtered)
 	h["Content-Length"] = []string{strconv.Itoa(len(filtered))}
-	return nil
+	return b.Replace(filtered)
 }
 
 func readList(b *body.Response) error {
@@ -100,9 +99,8 @@ func (x *Exchange) decompress(h http.Header, b *body.Response) error {
 	if err != nil {
 		return &UnreadableList{err}
 	}
-	b.Replace(bytes.Clone(plain.Bytes()))
 	delete(h, "Content-Encoding")
-	return nil
+	return b.Replace(bytes.Clone(plain.Bytes()))
 }
 
 // filterMessage returns a copy of a message of the server, with only the caller's part of its lists.

@@ -1,6 +1,7 @@
 package transform
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
@@ -108,20 +109,11 @@ func (c *Response) ChangeBody(v *Values, status int, h http.Header, b *body.Resp
 		return false, err
 	}
 
-	text, in := b.Bytes(), coding.Of(h)
-	if in != coding.Identity {
-		var plain body.Response
-		defer plain.Free()
-		err = b.Decode(in, body.Limits{Size: c.body.max}, &plain)
-		if err == memory.ErrShort {
-			return false, err
-		}
-		if err != nil {
-			return false, c.withheld("the response cannot be decompressed")
-		}
-		text = plain.Bytes()
+	in := coding.Of(h)
+	err = c.body.changeResponse(v, b, in)
+	if err == memory.ErrShort || errors.Is(err, context.Canceled) {
+		return false, err
 	}
-	changed, err := c.body.change(v, text)
 	if err != nil {
 		return false, c.withheld(err.Error())
 	}
@@ -130,10 +122,8 @@ func (c *Response) ChangeBody(v *Values, status int, h http.Header, b *body.Resp
 	}
 	delete(h, "Content-Length")
 	if in == coding.Gzip {
-		changed = coding.CompressGzip(changed)
 		h["Content-Encoding"] = []string{"gzip"}
 	}
-	b.Replace(changed)
 	return true, nil
 }
 

@@ -72,6 +72,9 @@ var behaviours = map[string]func(ctx context.Context, route string, from caller)
 	"slow reader": func(ctx context.Context, route string, from caller) *http.Request {
 		return newRequest(ctx, "GET", route+"/file", from, nil)
 	},
+	"slow reader of JSON": func(ctx context.Context, route string, from caller) *http.Request {
+		return newRequest(ctx, "GET", route+"/export", from, nil)
+	},
 	"stream after a prompt": func(ctx context.Context, route string, from caller) *http.Request {
 		return newRequest(ctx, "POST", route+"/stream", from, strings.NewReader(prompt))
 	},

@@ -55,8 +55,9 @@ func judge(t *testing.T, m mix) (rejected int) {
 	}
 	quiet := stopQuiet()
 	for status := range statuses {
-		// A client that is rejected while it sends may get an error. One whose upload is ended on its way gets 408.
-		if !slices.Contains([]int{0, 101, 200, 408, 503}, status) && m.files == 0 {
+		// A client that is rejected while it sends may get an error. One whose upload is ended on its way gets 408,
+		// and one whose response cannot be held 502.
+		if !slices.Contains([]int{0, 101, 200, 408, 502, 503}, status) && m.files == 0 {
 			t.Errorf("clients got %d: %v", status, statuses)
 		}
 	}
@@ -76,7 +77,7 @@ func judge(t *testing.T, m mix) (rejected int) {
 }
 
 func rejectedOf(statuses map[int]int) int {
-	return statuses[http.StatusRequestTimeout] + statuses[http.StatusServiceUnavailable]
+	return statuses[http.StatusRequestTimeout] + statuses[http.StatusBadGateway] + statuses[http.StatusServiceUnavailable]
 }
 
 // judgeByRelease fails if the release serves a mix within 80 % of the memory limit.

@@ -43,6 +43,7 @@ var features = map[string]string{
 	"responses": `waf: {mode: "off", responses: {mode: detect}}`,
 	"validate":  `waf: {mode: "off"}, accept: {depth: 8}`,
 	"transform": `waf: {mode: "off"}, request: {body: {remove: [secret]}}`,
+	"edit":      `waf: {mode: "off"}, response: {body: {remove: [secret]}}`,
 	"meter":     `waf: {mode: "off"}, limit: {budget: 2000000000, per: month, cost: {from: usage}}`,
 	"mirror":    `waf: {mode: "off"}, mirror: [{service: shadow}]`,
 	"compress":  `waf: {mode: "off"}, compress: "on"`,
@@ -187,6 +188,10 @@ func serve(w http.ResponseWriter, r *http.Request) {
 				return
 			}
 		}
+	case "/export":
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Content-Length", strconv.Itoa(len(upload)))
+		io.WriteString(w, upload)
 	case "/socket":
 		c, _, _ := http.NewResponseController(w).Hijack()
 		defer c.Close()
