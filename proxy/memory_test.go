@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -215,6 +216,22 @@ func TestNoClientIsToldToRetryWhatTheServiceHasDone(t *testing.T) {
 			g.awaitMemory((c.others + c.own) << 20)
 		}
 		release()
+	}
+}
+
+func TestOneAddressDoesNotShutOutTheVisitorsOfARouteThatHoldsResponses(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"secret":1}`)
+	}), bodyReaders+"  - {path: /page, service: app, auth: none, response: {body: {remove: [secret]}}}\n",
+		"trusted_proxies: [127.0.0.1/32]")
+	busy := &caller.Caller{Address: netip.MustParseAddr("192.0.2.1")}
+	held := g.memory.Account(busy.Hash(), memory.Anonymous).Reservation()
+	held.Set(7 << 20)
+	for address, want := range map[string]int{"192.0.2.1": http.StatusServiceUnavailable, "192.0.2.2": http.StatusOK} {
+		if a := g.get("/page", "X-Forwarded-For: "+address); a.StatusCode != want {
+			t.Errorf("%s gets %d, want %d", address, a.StatusCode, want)
+		}
 	}
 }
 

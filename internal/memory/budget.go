@@ -46,8 +46,11 @@ const leastPercent = 5
 // bodyPercent of the memory limit is the largest body, and is there for the bodies of tenants until the limit is reached.
 const bodyPercent = 40
 
-// smallBytes is the size up to which a reservation has the higher ceiling of its use.
-const smallBytes = 64 << 10
+// A reservation has the higher ceiling of its use if it is small. A tenant's must also be quiet, and hold little in all.
+const (
+	smallBytes = 64 << 10
+	quietBytes = 2 * smallBytes
+)
 
 // Budget bounds the bytes that a node holds for requests. It is safe for concurrent use. The zero value has the size 0.
 type Budget struct {
@@ -137,9 +140,10 @@ func (b *Budget) Account(owner uint64, class Class) Account { return Account{b, 
 // Reservation returns an empty reservation.
 func (a Account) Reservation() Reservation { return Reservation{account: a} }
 
-// ceiling returns up to how many bytes the budget may be filled for a reservation of n. It is lower for large
-// reservations than for small ones, and for anonymous callers than for tenants, so the former never shut out the latter.
-func (a Account) ceiling(use Use, n int64) int64 {
+// ceiling returns up to how many bytes the budget may be filled for a reservation of n, with which its caller holds own.
+// It is lower for large reservations than for small ones, for busy callers than for quiet ones, and for anonymous
+// callers than for tenants. So the former never shut out the latter.
+func (a Account) ceiling(use Use, n, own int64) int64 {
 	b := a.budget
 	most, isSmall := b.most.Load(), n <= smallBytes
 	switch {
@@ -151,11 +155,16 @@ func (a Account) ceiling(use Use, n int64) int64 {
 		return b.size() / 8 * 7
 	case a.class == Anonymous:
 		return b.room(most, crowdPercent)
-	case isSmall:
+	case isSmall && own <= quietBytes:
 		return b.room(most+most/4, fullPercent)
 	}
-	// A crowd of connections shrinks the budget. It must not take from tenants the room for their bodies.
-	return max(b.size(), b.room(min(most, percentOf(b.limit.Load(), bodyPercent)), 100))
+	// A crowd of connections shrinks the budget. It must not take from tenants the room for their bodies. Responses stop
+	// earlier than uploads, because nothing takes their memory back from a client that does not read.
+	until := int64(100)
+	if use == Response {
+		until = shedPercent
+	}
+	return max(b.size(), b.room(min(most, percentOf(b.limit.Load(), bodyPercent)), until))
 }
 
 // lacks returns how many bytes must be released before a reservation of n fits, or 0 or less if it fits. used and own
@@ -164,7 +173,7 @@ func (a Account) lacks(use Use, n, used, own int64) int64 {
 	if n > a.budget.largest() {
 		return math.MaxInt64
 	}
-	ceiling, keptFree := a.ceiling(use, n), own/8
+	ceiling, keptFree := a.ceiling(use, n, own), own/8
 	switch {
 	case use.isOptional():
 		keptFree = own
@@ -172,7 +181,7 @@ func (a Account) lacks(use Use, n, used, own int64) int64 {
 		keptFree = 0
 	}
 	lack := used + keptFree - ceiling
-	if use == Response && a.class == Tenant && n > smallBytes {
+	if use == Response && a.class == Tenant && own > quietBytes {
 		return min(lack, used+own-ceiling/8*9) // the overdraft, of which a tenant gets half of what is left
 	}
 	return lack
@@ -189,18 +198,14 @@ func (a Account) Exceeds(use Use) bool {
 		return false
 	}
 	used, own := a.budget.bytes.load(a.owner)
-	return own > a.ceiling(use, own)-used
+	return own > a.ceiling(use, own, own)-used
 }
 
 // ExpectResponse reports whether a request may go to its service although its response must be held. It may not if its
-// caller already holds more than is left for that. Anonymous callers count as one, which may hold everything.
+// caller is not quiet, and already holds more than is still free.
 func (a Account) ExpectResponse() bool {
 	used, own := a.budget.bytes.load(a.owner)
-	free := a.ceiling(Response, math.MaxInt64) - used
-	hasRoom := own <= smallBytes || own <= free
-	if a.class == Anonymous {
-		hasRoom = used/8 <= free
-	}
+	hasRoom := own <= quietBytes || own <= a.ceiling(Response, own, own)-used
 	if !hasRoom {
 		a.budget.denied[Response].Add(1)
 	}

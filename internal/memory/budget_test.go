@@ -112,10 +112,14 @@ func TestNoCrowdShutsOutAQuietTenant(t *testing.T) {
 		b := newBudget([]int64{32 * mebibyte, 1 << 30}[seed%2])
 		b.Observe(Load{LimitBytes: 400 * mebibyte, RestBytes: (20 + random.Int64N(280)) * mebibyte})
 		class, owners := Class(random.IntN(2)), []uint64{1, 1000}[random.IntN(2)]
-		for range 5000 {
+		least, spread := int64(smallBytes+1), int64(mebibyte)
+		if seed%3 == 0 && owners == 1 { // many small bodies are like a large one
+			least, spread, class = smallBytes, 1, Tenant
+		}
+		for range 10_000 {
 			owner := 1 + random.Uint64N(owners)
 			r := b.Account(owner<<32|owner, class).Reservation()
-			r.Resize(smallBytes+1+random.Int64N(mebibyte), Use(random.IntN(int(numUses))))
+			r.Resize(least+random.Int64N(spread), Use(random.IntN(int(numUses))))
 		}
 		r := tenant(b, 2000).Reservation()
 		needsLarge := class == Anonymous || owners == 1

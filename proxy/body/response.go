@@ -95,7 +95,6 @@ func (b *Response) Replace(content []byte) error {
 type Limits struct {
 	Size     int
 	Deadline time.Time // after which no further read begins; zero: none
-	NoWait   bool      // a large body gets memory at once or not at all
 	Detects  bool      // the body is read only for detect mode, so it gets memory only if there is plenty
 
 	// Held, unless it is nil, counts the bodies that are too large for the pool, up to MaxHeld bytes together.
@@ -157,10 +156,6 @@ func (b *Response) makeRoom(l *Limits) error {
 	use := memory.Response
 	if l.Detects {
 		use = memory.Detect
-	}
-	needsRoom := size > max(cap(b.ahead.data), maxPooledBuffer)
-	if l.NoWait && needsRoom && !b.ahead.memory.Resize(int64(size), use) {
-		return memory.ErrShort
 	}
 	return b.ahead.grow(size, whole, use)
 }

@@ -10,55 +10,43 @@ import (
 	"sluice/proxy/wire/coding"
 )
 
-// While a response is changed, it is in memory two or three times. That work only computes, so large responses lose
-// nothing by taking turns.
+// While a response is changed, it is in memory two or three times. That work only computes, so when memory is short,
+// large responses lose little by taking turns.
 const (
 	smallResponseBytes = 64 << 10 // needs no turn
-	changingBytes      = 16 << 20 // of responses are changed at once
+	turnBytes          = 16 << 20 // of responses have their turn at once
 )
 
-var changing = semaphore.NewWeighted(changingBytes)
+var turns = semaphore.NewWeighted(turnBytes)
 
 var errNotDecompressed = errors.New("the response cannot be decompressed")
 
 // changeResponse replaces a complete body in a coding by the changed one, which is compressed only if it was in gzip.
 func (c *bodyChanges) changeResponse(v *Values, b *body.Response, in coding.Coding) error {
-	size := len(b.Bytes())
-	if size <= smallResponseBytes {
-		err := c.changeWithin(v, b, in, body.Limits{Size: min(c.max, smallResponseBytes)})
-		if !errors.Is(err, body.ErrTooLarge) {
-			return err
-		}
-	}
-	if in != coding.Identity {
-		size = c.max
-	}
-	turn := int64(min(size, changingBytes))
-	if err := changing.Acquire(v.HTTP.Context(), turn); err != nil {
-		return err
-	}
-	defer changing.Release(turn)
-	err := c.changeWithin(v, b, in, body.Limits{Size: c.max, NoWait: true}) // others wait for this turn
-	if errors.Is(err, body.ErrTooLarge) {
+	text, size, err := c.smallContent(b.Bytes(), in)
+	if err != nil {
 		return errNotDecompressed
 	}
-	return err
-}
-
-// changeWithin is changeResponse for a body whose content is within limits when it is decompressed.
-func (c *bodyChanges) changeWithin(v *Values, b *body.Response, in coding.Coding, limits body.Limits) error {
-	text := b.Bytes()
-	if in != coding.Identity {
-		var plain body.Response
-		defer plain.Free()
-		err := b.Decode(in, limits, &plain)
-		if err == memory.ErrShort || err == body.ErrTooLarge {
+	copies, copyBytes := b.Account().Reservation(), int64(size)
+	defer copies.Release()
+	isCompressed := len(text) < size
+	if isCompressed {
+		copyBytes *= 2
+	}
+	if size > smallResponseBytes && !copies.Resize(copyBytes, memory.Transfer) {
+		// Nothing waits for room during its turn, because others wait for that.
+		if err := copies.AwaitPart(1, int64(size-len(text)), memory.Response); err != nil {
 			return err
 		}
-		if err != nil {
-			return errNotDecompressed
+		turn := int64(min(size, turnBytes))
+		if err := turns.Acquire(v.HTTP.Context(), turn); err != nil {
+			return err
 		}
-		text = plain.Bytes()
+		defer turns.Release(turn)
+		copies.Set(copyBytes)
+	}
+	if isCompressed {
+		text, _ = in.Decompress(b.Bytes(), size) // smallContent has read it to its end
 	}
 	changed, err := c.change(v, text)
 	if err != nil {
@@ -67,5 +55,20 @@ func (c *bodyChanges) changeWithin(v *Values, b *body.Response, in coding.Coding
 	if in == coding.Gzip {
 		changed = coding.CompressGzip(changed)
 	}
+	copies.Release() // only changed remains, and Replace counts that
 	return b.Replace(changed)
+}
+
+// smallContent returns the size of a body without its coding. It also returns that content, unless it is large and
+// would have to be decompressed.
+func (c *bodyChanges) smallContent(whole []byte, in coding.Coding) (text []byte, size int, err error) {
+	if in == coding.Identity {
+		return whole, len(whole), nil
+	}
+	text, err = in.Decompress(whole, min(c.max, smallResponseBytes))
+	if !errors.Is(err, coding.ErrTooLarge) {
+		return text, len(text), err
+	}
+	size, err = in.DecodedSize(whole, c.max)
+	return nil, size, err
 }

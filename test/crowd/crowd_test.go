@@ -67,9 +67,9 @@ func judge(t *testing.T, m mix) (rejected int) {
 
 	c.leave()
 	left := time.Now()
-	testkit.Eventually(t, *recovery, func() error { return servesEverything(n) })
+	after := n.awaitReturn(before) // first, because further requests leave garbage
+	testkit.Eventually(t, max(0, *recovery-time.Since(left)), func() error { return servesEverything(n) })
 	recovered := time.Since(left).Round(100 * time.Millisecond)
-	after := n.awaitReturn(before)
 	n.checkPeak()
 	t.Logf("statuses %v, %d quiet requests, all served again after %v; MiB: %d before, %d at most, %d after",
 		statuses, quiet, recovered, before/mebibyte, n.peakBytes.Load()/mebibyte, after/mebibyte)

@@ -113,6 +113,19 @@ func (c Coding) Decompress(compressed []byte, limit int) ([]byte, error) {
 	return plain, nil
 }
 
+// DecodedSize returns the size of what Decompress would return, or an error, and needs no memory for the content.
+func (c Coding) DecodedSize(compressed []byte, limit int) (int, error) {
+	var size int64
+	err := c.Decode(compressed, func(r io.Reader) (err error) {
+		size, err = io.Copy(io.Discard, io.LimitReader(r, int64(limit)+1))
+		return err
+	})
+	if size > int64(limit) {
+		return 0, ErrTooLarge
+	}
+	return int(size), err
+}
+
 // DecompressPrefix returns up to limit bytes of the content of a body that may be cut off, or nil if there are none.
 func (c Coding) DecompressPrefix(compressed []byte, limit int) []byte {
 	plain, _ := c.decodeUpTo(compressed, limit) // the body may end before its content
