@@ -36,7 +36,8 @@ func checkBodySizes(doc *conf.Document) (warnings conf.Problems) {
 		}
 		text := fmt.Sprintf("a body of %s never fits into the memory for requests, which holds only bodies below %s",
 			size, humanize.Bytes(float64(largest)))
-		warnings = append(warnings, warning(doc, path, text, "lower it, or raise node.request_memory or the memory limit"))
+		const hint = "lower it, or raise node.request_memory or the memory limit"
+		warnings = append(warnings, warning(doc, path, text, hint))
 	}
 	check("waf.limits.body", doc.WAF.Limits.Body)
 	check("waf.responses.body", doc.WAF.Responses.Body)

@@ -34,8 +34,8 @@ type memoryLimit struct {
 	soft int64 // of Go's runtime while this process is the only one
 }
 
-// readMemoryLimit returns the limits. The soft one is GOMEMLIMIT if the operator has set that. They are valid despite an
-// error.
+// readMemoryLimit returns the limits. The soft one is GOMEMLIMIT if the operator has set that. They are valid despite
+// an error.
 func readMemoryLimit() (memoryLimit, error) {
 	hard, err := resources.MemoryLimit()
 	l := memoryLimit{hard: int64(hard), soft: memory.Limit()}

@@ -181,7 +181,10 @@ func (a *app) drainReplaced(signals <-chan os.Signal, s *upgrade.Successor) erro
 	ctx, cancel := context.WithCancel(context.Background())
 	reports := task.Start(func(context.Context) error { s.ReportStreams(ctx); return nil })
 	crash := task.Start(func(context.Context) error { return a.endIfCrashed(ctx, s) })
-	sharing := task.Start(func(context.Context) error { a.memoryLimit.shareWith(ctx, s.PID, func(error) {}); return nil })
+	sharing := task.Start(func(context.Context) error {
+		a.memoryLimit.shareWith(ctx, s.PID, func(error) {}) // it is too late to give the upgrade up
+		return nil
+	})
 	// The admin address belongs to the successor now.
 	go a.adminServer.Shutdown(ctx) // stopAdmin does it again and says so
 	err := a.shutDown(signals, 2, 0)

@@ -43,10 +43,12 @@ const (
 // danger: rejecting requests would free too little.
 const leastPercent = 5
 
-// bodyPercent of the memory limit is the largest body, and is there for the bodies of tenants until the limit is reached.
+// bodyPercent of the memory limit is the size of the largest body. Tenants may hold that much in all while it is free,
+// even if the budget is smaller.
 const bodyPercent = 40
 
-// A reservation has the higher ceiling of its use if it is small. A tenant's must also be quiet, and hold little in all.
+// A reservation of up to smallBytes has the higher ceiling of its use. For a tenant's required body, that holds only
+// while the tenant is quiet: it holds at most quietBytes in all.
 const (
 	smallBytes = 64 << 10
 	quietBytes = 2 * smallBytes
@@ -140,7 +142,7 @@ func (b *Budget) Account(owner uint64, class Class) Account { return Account{b, 
 // Reservation returns an empty reservation.
 func (a Account) Reservation() Reservation { return Reservation{account: a} }
 
-// ceiling returns up to how many bytes the budget may be filled for a reservation of n, with which its caller holds own.
+// ceiling returns how many bytes all callers may hold after a reservation of n, if its caller then holds own.
 // It is lower for large reservations than for small ones, for busy callers than for quiet ones, and for anonymous
 // callers than for tenants. So the former never shut out the latter.
 func (a Account) ceiling(use Use, n, own int64) int64 {

@@ -4,13 +4,13 @@
 // A [Budget] bounds the bytes that the node holds for requests. Whoever holds some has a [Reservation], and names its
 // [Use]. The budget is as large as the memory that the rest of the process leaves, which [Budget.Watch] measures. Each
 // use may fill it up to a ceiling, so optional uses are denied first. Below a ceiling, a caller must leave free a part
-// of what it holds. An idle caller thus takes nothing from the others, and a flooded one leaves them room (Choudhury and
-// Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
+// of what it holds. An idle caller thus takes nothing from the others, and a flooded one leaves them room (Choudhury
+// and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
 //
 // When a request has to wait for room, Watch ends slow uploads of the callers that hold the most: see relief.go.
 //
-// Connections and goroutines need memory, too, and nobody reserves that. When they fill the limit, [Account.Admit] sheds
-// load.
+// Connections and goroutines need memory, too, and nobody reserves that. When they fill the limit, [Account.Admit]
+// sheds load.
 //
 // # Invariants
 //

@@ -25,7 +25,8 @@ func (b *Budget) Watch(ctx context.Context) error {
 	var (
 		meter = newLiveMeter()
 		gc    collector
-		peak  int64 // of traffic, since memory was last returned
+		peak  int64     // of traffic, since memory was last returned
+		again time.Time // when it is returned once more; zero: not at all
 	)
 	defer gc.wait()
 	for range wait.Poll(ctx, watchInterval) {
@@ -47,7 +48,10 @@ func (b *Budget) Watch(ctx context.Context) error {
 		case !gc.isReady(now):
 		case crowdHasLeft:
 			gc.start(returnMemory)
-			peak = traffic
+			peak, again = traffic, now.Add(staleAfter)
+		case !again.IsZero() && now.After(again): // the last of the crowd were still leaving
+			gc.start(returnMemory)
+			again = time.Time{}
 		case needsProof || isStale:
 			gc.start(runtime.GC)
 		}

@@ -108,8 +108,8 @@ func (e *Endpoint) open(ctx context.Context, t Timeouts) (net.Conn, error) {
 // queuePoll has the pauses between attempts to enter the full listen queue of a Unix socket.
 var queuePoll = backoff.Exponential{Min: 2 * time.Millisecond, Max: 100 * time.Millisecond}
 
-// openUnix waits for a place in the listen queue, as TCP does by repeating its SYN. Linux reports a full queue of a Unix
-// socket with EAGAIN, and has no way to wait for it without blocking a thread (connect(2)).
+// openUnix waits for a place in the listen queue, as TCP does by repeating its SYN. Linux reports a full queue of a
+// Unix socket with EAGAIN, and has no way to wait for it without blocking a thread (connect(2)).
 func (e *Endpoint) openUnix(ctx context.Context) (net.Conn, error) {
 	for attempt := 1; ; attempt++ {
 		sock, err := e.reg.opts.Dial(ctx, "unix", e.addr)

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -66,10 +67,11 @@ func judge(t *testing.T, m mix) (rejected int) {
 	}
 
 	c.leave()
+	n.lowBytes.Store(math.MaxInt64)
 	left := time.Now()
-	after := n.awaitReturn(before) // first, because further requests leave garbage
-	testkit.Eventually(t, max(0, *recovery-time.Since(left)), func() error { return servesEverything(n) })
+	testkit.Eventually(t, *recovery, func() error { return servesEverything(n) })
 	recovered := time.Since(left).Round(100 * time.Millisecond)
+	after := n.awaitReturn(before)
 	n.checkPeak()
 	t.Logf("statuses %v, %d quiet requests, all served again after %v; MiB: %d before, %d at most, %d after",
 		statuses, quiet, recovered, before/mebibyte, n.peakBytes.Load()/mebibyte, after/mebibyte)
@@ -172,13 +174,19 @@ func (n *node) checkPeak() {
 const smallCrowdBytes = 48 * mebibyte
 
 // awaitReturn waits until the gateway holds nothing for requests, and has returned two thirds of what a crowd took.
+// The lowest memory since the crowd has left counts, because each request for the metrics leaves new garbage.
 func (n *node) awaitReturn(before int64) (after int64) {
 	testkit.Eventually(n.t, testkit.Timeout, func() error {
-		after = n.ownBytes()
 		held, shedding := n.metric("sluice_request_memory_bytes"), n.metric("sluice_memory_shedding")
-		if peak := n.peakBytes.Load(); held != 0 || shedding != 0 || after-before > max((peak-before)/3, smallCrowdBytes) {
-			return fmt.Errorf("%.0f bytes are held, shedding is %.0f; MiB: %d before, %d at most, %d now",
-				held, shedding, before/mebibyte, peak/mebibyte, after/mebibyte)
+		if held != 0 || shedding != 0 {
+			return fmt.Errorf("%.0f bytes are held, and shedding is %.0f", held, shedding)
+		}
+		return nil
+	})
+	testkit.Eventually(n.t, testkit.Timeout, func() error {
+		after = n.lowBytes.Load()
+		if peak := n.peakBytes.Load(); after-before > max((peak-before)/3, smallCrowdBytes) {
+			return fmt.Errorf("MiB: %d before, %d at most, %d after", before/mebibyte, peak/mebibyte, after/mebibyte)
 		}
 		return nil
 	})

@@ -61,7 +61,7 @@ limits: {default_tier: standard, anonymous: {requests: 100000000, per: 1h}}
 services:
   h1: {upstreams: ["{{.Service}}"], timeout: {request: 10m, idle: 10m}}
   h2: {upstreams: ["{{.Service}}"], timeout: {request: 10m, idle: 10m}, protocol: h2c}
-  shadow: {upstreams: ["{{.Service}}"]}
+  shadow: {upstreams: ["{{.Service}}"], timeout: {request: 5s}}
 routes:
 {{- range $name, $settings := .Features}}
   - {path: /h1/{{$name}}/*, service: h1, auth: optional, {{$settings}} }
@@ -79,6 +79,7 @@ type node struct {
 	t         *testing.T
 	issuer    *issuer.Issuer
 	peakBytes atomic.Int64
+	lowBytes  atomic.Int64 // since a test has last set it
 }
 
 func startNode(t *testing.T, binary string, m mix) *node {
@@ -104,7 +105,9 @@ func startNode(t *testing.T, binary string, m mix) *node {
 	go func() {
 		defer close(watched)
 		for range wait.Poll(t.Context(), samplePeriod) {
-			n.peakBytes.Store(max(n.peakBytes.Load(), n.ownBytes()))
+			low, bytes := n.lowBytes.Load(), n.ownBytes()
+			n.peakBytes.Store(max(n.peakBytes.Load(), bytes))
+			n.lowBytes.CompareAndSwap(low, min(low, bytes))
 		}
 	}()
 	t.Cleanup(func() { <-watched })
