@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"encoding/json"
 	"slices"
 	"time"
@@ -51,7 +52,7 @@ func (b BillingIDs) separate(cells []usage.Cell) {
 // deletions. One of a tenant without an id gives up the empty id, so that no later customer pays for its usage.
 func (t *txn) formerIDs(deletions map[string][]Deletion, where string, args ...any) BillingIDs {
 	text := `SELECT id, time_ms / 1000, before, after FROM audit
-		WHERE kind = 'tenant' AND ` + where + ` AND before LIKE '%billing_id%' ORDER BY n`
+		WHERE ` + where + ` AND before LIKE '%billing_id%' ORDER BY n + 0` // the sum keeps the planner from the key
 	ids := BillingIDs{}
 	var tenant string
 	var at int64
@@ -85,11 +86,14 @@ func nameInClaims(body []byte) string {
 }
 
 // formerIDsOfQueue returns the billing ids that were given up since the oldest usage in the queue of an export.
-func (s *Store) formerIDsOfQueue(ctx context.Context, export string) (ids BillingIDs, err error) {
-	const sinceOldest = " >= (SELECT MIN(oldest) * 1000 FROM usage_queue WHERE export = $1)"
+func (s *Store) formerIDsOfQueue(ctx context.Context, export string, r *recentDeletions) (ids BillingIDs, err error) {
 	err = s.call(ctx, false, func(tx *txn) {
-		deletions := tx.deletions("updated_ms"+sinceOldest, "time_ms"+sinceOldest, export)
-		ids = tx.formerIDs(deletions, "time_ms"+sinceOldest, export)
+		var oldest sql.NullInt64
+		tx.row("SELECT MIN(oldest) FROM usage_queue WHERE export = $1", []any{export}, &oldest)
+		if oldest.Valid {
+			deletions := r.since(tx, (oldest.Int64-usage.Hour)*1000) // a fold needs those of the whole hour
+			ids = tx.formerIDs(deletions, tenantEntriesSince, oldest.Int64*1000)
+		}
 	})
 	return ids, err
 }
@@ -147,8 +151,9 @@ func (t *txn) readCustomers(tenants []string, customers map[string]Customers) {
 			settings[tenant] = settingsIn(body)
 		}
 	}
-	deletions := t.deletions(among, among, args...)
-	former := t.formerIDs(deletions, among, args...)
+	entries := "kind = 'tenant' AND " + among
+	deletions := t.deletions(among, entries, args...)
+	former := t.formerIDs(deletions, entries, args...)
 	for _, tenant := range tenants {
 		own := settings[tenant]
 		customers[tenant] = Customers{

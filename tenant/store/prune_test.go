@@ -180,3 +180,51 @@ func TestTheKeysOfATenantAreFoundByTheirIndex(t *testing.T) {
 		}
 	})
 }
+
+// Prune reads each revision once. So it must remember the objects that are not due yet, and spare those that have
+// changed since, also when a restore has given their revisions to others.
+func TestRowsArePrunedWhenTheyBecomeDue(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, another func() *Store) {
+		s, other, ctx, now := another(), another(), t.Context(), time.Now()
+		set := func(kind, id string, body json.RawMessage) {
+			t.Helper()
+			_, err := other.Put(ctx, atTime(now), AnyRevision, kind, id, body)
+			noError(t, err)
+		}
+		ban := func(id string, lasts time.Duration) {
+			t.Helper()
+			o := Object{Kind: "ban", ID: id, Body: json.RawMessage(`{}`), ExpiresMS: now.Add(lasts).UnixMilli()}
+			noError(t, other.Mirror(ctx, []Object{o}))
+		}
+		wantAfter := func(d time.Duration, want string) {
+			t.Helper()
+			_, err := s.Prune(ctx, now.Add(d), time.Unix(0, 0))
+			noError(t, err)
+			ids, err := query(ctx, s, func(id *string) []any { return []any{id} },
+				"SELECT id FROM objects UNION ALL SELECT 'use:' || id FROM key_use ORDER BY 1")
+			if got := strings.Join(ids, " "); got != want || err != nil {
+				t.Errorf("after %v: %s, %v; want %s", d, got, err, want)
+			}
+		}
+		set(KindKey, "key", json.RawMessage(`{}`))
+		noError(t, other.Touch(ctx, map[string]time.Time{"key": now}))
+		ban("extended", time.Hour)
+		ban("short", time.Hour)
+		wantAfter(0, "extended key short use:key")
+		ban("extended", 3*time.Hour)
+		set(KindKey, "key", nil)
+		wantAfter(2*time.Hour, "extended key")
+		wantAfter(4*time.Hour, "key")
+
+		ban("restored", 5*time.Hour)
+		wantAfter(4*time.Hour, "key restored")
+		_, err := other.exec(ctx, "UPDATE objects SET expires_ms = 0 WHERE id = 'restored'")
+		noError(t, err)
+		wantAfter(2*deletedTTL+time.Hour, "restored")
+
+		_, err = other.exec(ctx, "UPDATE sequence SET n = 1")
+		noError(t, err)
+		ban("later", time.Hour)
+		wantAfter(2*time.Hour, "restored")
+	})
+}

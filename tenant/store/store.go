@@ -33,6 +33,7 @@ type Store struct {
 	schemaSeen atomic.Bool      // a schema was accepted before
 	postponed  atomic.Pointer[postponement]
 	clock      atomic.Pointer[serverTime]
+	pruning    pruning
 
 	compareInterval time.Duration
 	slowAfter       time.Duration

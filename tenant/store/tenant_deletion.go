@@ -66,6 +66,13 @@ func (t *txn) recordDeletion(tenant string, by Entry, d Deletion) {
 	t.replace(o)
 }
 
+// Conditions for the entries of the audit log about tenants. An expression hides the kind from the planner. SQLite would
+// take the index of objects for it, and read the entries of all tenants and of all times.
+const (
+	tenantEntriesSince = "kind || '' = 'tenant' AND time_ms >= $1"
+	tenantEntriesAfter = "kind || '' = 'tenant' AND n > $1"
+)
+
 // deletions returns the deletions of tenants, oldest first. The conditions select records, and entries of the audit
 // log, which alone has the deletions by earlier versions.
 func (t *txn) deletions(ofRecords, ofAudit string, args ...any) map[string][]Deletion {
@@ -77,8 +84,7 @@ func (t *txn) deletions(ofRecords, ofAudit string, args ...any) map[string][]Del
 		all[tenant] = DeletionsIn(body)
 	}
 	var at time.Time
-	text = `SELECT id, time_ms, before FROM audit
-		WHERE kind = 'tenant' AND after IS NULL AND before IS NOT NULL AND ` + ofAudit
+	text = "SELECT id, time_ms, before FROM audit WHERE after IS NULL AND before IS NOT NULL AND " + ofAudit
 	for range t.rows(text, args, &tenant, (*millis)(&at), &body) {
 		if !slices.ContainsFunc(all[tenant], func(d Deletion) bool { return d.At.Equal(at) }) {
 			all[tenant] = append(all[tenant], deletionOf(at, []Object{{Kind: KindTenant, Body: body}}))
@@ -90,11 +96,36 @@ func (t *txn) deletions(ofRecords, ofAudit string, args ...any) map[string][]Del
 	return all
 }
 
+// recentDeletions lets the transactions of one job share what they have read about deletions.
+type recentDeletions struct {
+	byTenant   map[string][]Deletion // nil: not read yet
+	sinceMS, n int64                 // it has those from this time on, up to this number of the sequence
+}
+
+// since returns at least the deletions from a time on. It reads them again only if they may have changed.
+func (r *recentDeletions) since(tx *txn, ms int64) map[string][]Deletion {
+	var n int64
+	tx.row("SELECT n FROM sequence", nil, &n)
+	outdated := r.byTenant == nil || ms < r.sinceMS || n < r.n
+	if !outdated && n > r.n {
+		outdated = len(tx.deletions("revision > $1", tenantEntriesAfter, r.n)) > 0
+	}
+	if outdated {
+		r.byTenant = tx.deletions("updated_ms >= $1", tenantEntriesSince, ms)
+		r.sinceMS = ms
+	}
+	r.n = n
+	if tx.err != nil { // the transaction may be repeated
+		r.byTenant = nil
+	}
+	return r.byTenant
+}
+
 // DeletionsSince returns when tenants were deleted from a time on, oldest first.
 func (s *Store) DeletionsSince(ctx context.Context, since time.Time) (times map[string][]time.Time, err error) {
 	err = s.inReadTransaction(ctx, func(tx *txn) {
 		times = map[string][]time.Time{}
-		for tenant, list := range tx.deletions("updated_ms >= $1", "time_ms >= $1", since.UnixMilli()) {
+		for tenant, list := range tx.deletions("updated_ms >= $1", tenantEntriesSince, since.UnixMilli()) {
 			for _, d := range list {
 				if !d.At.Before(since) {
 					times[tenant] = append(times[tenant], d.At)
@@ -109,7 +140,9 @@ func (s *Store) DeletionsSince(ctx context.Context, since time.Time) (times map[
 // last known objects.
 func (s *Store) LastDeletion(ctx context.Context, tenant string) (time.Time, error) {
 	var list []Deletion
-	err := s.call(ctx, false, func(tx *txn) { list = tx.deletions("id = $1", "id = $1", clean(tenant))[tenant] })
+	err := s.call(ctx, false, func(tx *txn) {
+		list = tx.deletions("id = $1", "kind = 'tenant' AND id = $1", clean(tenant))[tenant]
+	})
 	if errors.Is(err, ErrDown) && s.hasLastKnown() {
 		s.mu.RLock()
 		list, err = DeletionsIn(s.lastKnown[[2]string{KindDeletedTenant, tenant}].Body), nil

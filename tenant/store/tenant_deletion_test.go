@@ -98,3 +98,31 @@ func TestAReportPartsTheUsageOfAnIDAtItsDeletion(t *testing.T) {
 		wantUsage(t, s, fmt.Sprint("month=2026-11&tenant=acme&only_after=", deleted-usage.Hour), "=4000")
 	})
 }
+
+// A fold reads the deletions once, and must still know of those that are made between its transactions.
+func TestAJobLearnsOfDeletionsWhileItRuns(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, another func() *Store) {
+		s, ctx, at := another(), t.Context(), by.Time.UnixMilli()
+		var recent recentDeletions
+		want := func(sinceMS int64, tenants int) {
+			t.Helper()
+			noError(t, s.inTransaction(ctx, func(tx *txn) {
+				if got := recent.since(tx, sinceMS); len(got) != tenants {
+					t.Errorf("deletions %v; want those of %d tenants", got, tenants)
+				}
+			}))
+		}
+		record := func(tenant string, by Entry) {
+			noError(t, s.inTransaction(ctx, func(tx *txn) { tx.recordDeletion(tenant, by, Deletion{At: by.Time}) }))
+		}
+		record("earlier", atTime(by.Time.Add(-time.Hour)))
+		put(t, s, "of-0.4.0", `{}`)
+		want(at, 0)
+		record("recorded", by)
+		want(at, 1)
+		_, err := s.Put(ctx, by, AnyRevision, KindTenant, "of-0.4.0", nil) // it leaves no record
+		noError(t, err)
+		want(at, 2)
+		want(at-time.Hour.Milliseconds(), 3)
+	})
+}

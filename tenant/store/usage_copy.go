@@ -50,6 +50,8 @@ type usageCopy struct {
 	writer string
 	now    int64
 	until  int64 // hours that begin from then on are left out
+
+	deletions recentDeletions // in the other database
 }
 
 // once calls f in a transaction of the other database, unless an earlier run has done the step with this
@@ -112,7 +114,7 @@ func (c *usageCopy) copyHour(hour int64, rows period, cells []usage.Cell) {
 				c.to.lockPart(tx, int64(part))
 			}
 		}
-		tx.addToRows(cells, c.zone)
+		tx.addToRows(cells, c.zone, &c.deletions)
 	})
 }
 

@@ -160,7 +160,8 @@ func (s *Store) RetryEventsOfChangedTenants(
 			since = 0
 		}
 		if revision != since {
-			tx.exec(`UPDATE usage_events SET due = $1 WHERE export = $2 AND due > $1 AND due < $3
+			// The expression makes SQLite go by the changed tenants, and not by all events of the export.
+			tx.exec(`UPDATE usage_events SET due = $1 WHERE export || '' = $2 AND due > $1 AND due < $3
 				AND tenant IN (SELECT id FROM objects WHERE kind = 'tenant' AND revision > $4)`,
 				now.Unix(), key, int64(Never), since)
 		}

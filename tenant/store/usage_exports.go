@@ -121,7 +121,7 @@ type Sealer func(cells, billed []usage.Cell, ids BillingIDs) (events []UsageEven
 // SealEvents turns the queue of an export into events. Cells that start at before or later stay in the queue. The id
 // and the body of an event never change afterwards. It fails with ErrRestored if the database is older than e.
 func (s *Store) SealEvents(ctx context.Context, e *Export, round, before int64, seal Sealer) error {
-	ids, err := s.formerIDsOfQueue(ctx, e.Key)
+	ids, err := s.formerIDsOfQueue(ctx, e.Key, new(recentDeletions))
 	if err != nil {
 		return err
 	}

@@ -19,14 +19,15 @@ const (
 // FoldUsage moves the queue to the rows of hours and days, which begin as they do in zone, and to the queues of the
 // exports. Several nodes may run it at once.
 func (s *Store) FoldUsage(ctx context.Context, zone *time.Location) error {
-	ids, err := s.formerIDsOfQueue(ctx, toRows)
+	var deletions recentDeletions
+	ids, err := s.formerIDsOfQueue(ctx, toRows, &deletions)
 	if err != nil {
 		return err
 	}
 	return s.drain(ctx, toRows, func(tx *txn, part int64, cells []usage.Cell) {
 		ids.separate(cells)
 		cells = usage.Merge(cells)
-		tx.addToRows(cells, zone)
+		tx.addToRows(cells, zone, &deletions)
 		blobs := s.byDialect("$4, $5", "CAST($4 AS BYTEA), CAST($5 AS BYTEA)")
 		tx.exec(insertQueued+" SELECT name, CAST($1 AS BIGINT), CAST($2 AS BIGINT), CAST($3 AS BIGINT), "+blobs+
 			" FROM usage_exports", queueRow("", part, 0, cells)[1:]...)
@@ -60,7 +61,7 @@ type period struct {
 }
 
 // addToRows adds cells to the rows of their hours and days. The caller has locked their part.
-func (t *txn) addToRows(cells []usage.Cell, zone *time.Location) {
+func (t *txn) addToRows(cells []usage.Cell, zone *time.Location, recent *recentDeletions) {
 	periodsOf := map[int64][2]period{} // by the start of a cell
 	for i := range cells {
 		periodsOf[cells[i].Start] = [2]period{}
@@ -72,7 +73,7 @@ func (t *txn) addToRows(cells []usage.Cell, zone *time.Location) {
 	var deletions map[string][]Deletion
 	if len(periodsOf) > 0 {
 		firstHour := usage.HourStart(slices.Min(slices.Collect(maps.Keys(periodsOf))), zone)
-		deletions = t.deletions("updated_ms >= $1", "time_ms >= $1", firstHour*1000)
+		deletions = recent.since(t, firstHour*1000)
 	}
 	more := map[period]map[string][]usage.Cell{} // by tenant
 	for _, c := range cells {

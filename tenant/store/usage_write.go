@@ -154,18 +154,23 @@ func (s *Store) PruneUsage(ctx context.Context, hoursFrom, daysFrom, exportsFrom
 	hours := []any{hoursFrom}
 	days := []any{daysFrom}
 	exports := []any{exportsFrom}
-	_, err := s.prune(ctx, []expired{
+	var ofDays []expired
+	if daysFrom > 0 { // a day has expired; no index has the times of the last three tables
+		ofDays = []expired{
+			{"usage_rows", "span = 'd' AND start < $1", days},
+			{"usage_hours", "day < $1", days},
+			{"usage_writers", "through < $1", days},
+			{"usage_restores", "until < $1", days},
+		}
+	}
+	_, err := s.prune(ctx, slices.Concat(ofDays, []expired{
 		{"usage_rows", "span = 'h' AND start < $1", hours},
-		{"usage_rows", "span = 'd' AND start < $1", days},
-		{"usage_hours", "day < $1", days},
-		{"usage_writers", "through < $1", days},
-		{"usage_restores", "until < $1", days},
 		{"usage_sent", "sent < $1", []any{exportsFrom - keepSentSec}},
 		{"usage_events", "due = $1 AND stamp < $2", []any{int64(Never), exportsFrom - keepGivenUpSec}},
 		{"usage_queue", "export LIKE '" + billedPrefix + "%' AND oldest < $1", []any{exportsFrom - keepGivenUpSec}},
 		{"usage_queue", abandoned, exports},
 		{"usage_events", abandoned, exports},
 		{"usage_exports", "until < $1", exports},
-	})
+	}))
 	return err
 }
