@@ -25,7 +25,7 @@ PARTITION ?= available
 DECISIONS ?= 10000000
 
 # The long generated runs. Each is also a target.
-SUITES := sim lives ledger failovers access differ released crowd mcp
+SUITES := sim lives ledger failovers access differ released crowd mcp growth
 TIMED_SUITES := access differ released
 
 # group TITLE,TARGETS: a command that prints these targets with the texts after their ##.
@@ -191,8 +191,8 @@ unit unit-race unit-plain integration nightly differ: export PATH := $(PATH):/us
 # The recorded profile is for the released binary. Checks and tests compile each package without it: once for the race
 # detector, and once without cgo if the integration tests need it.
 # .ci/run sets GCFLAGS and RACE_GCFLAGS, with which an empty build cache is filled in half the time.
-check lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain unit-computing nightly integration differ access released k6-test upgrade-test systemd-test mcp drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
-check lint lint-go lint-helpers lint-macos lint-ui unit-plain unit-computing nightly integration differ access released k6-test upgrade-test systemd-test mcp drills drills-long limits storm bench: export CGO_ENABLED := 0
+check lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain unit-computing nightly integration differ access released growth k6-test upgrade-test systemd-test mcp drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
+check lint lint-go lint-helpers lint-macos lint-ui unit-plain unit-computing nightly integration differ access released growth k6-test upgrade-test systemd-test mcp drills drills-long limits storm bench: export CGO_ENABLED := 0
 
 TESTED := $(CURDIR)/$(BIN)/tested/sluice
 .PHONY: tested
@@ -274,7 +274,7 @@ integration: tested $(MODULES) $(GOTESTSUM) ## Test the built binary with FastAP
 # Long tests, and those that build other programs, have the build tag drills, search or k6.
 .PHONY: nightly
 nightly: ## All tests at their full length, and the generators from new seeds (several hours).
-	$(MAKE) -k SEED=$(SEED) nightly-unit nightly-integration sim ledger failovers differ access released crowd upgrade-test mcp fuzz
+	$(MAKE) -k SEED=$(SEED) nightly-unit nightly-integration sim ledger failovers differ access released crowd growth upgrade-test mcp fuzz
 
 .PHONY: nightly-unit
 nightly-unit: tested
@@ -295,6 +295,10 @@ access: tested ## Play generated configurations, objects and callers for SECONDS
 .PHONY: crowd
 crowd: tested ## Flood a node of 512 MiB with ROUNDS (30) generated crowds and with STREAMS (10000) metered streams, which need ulimit -n 20000.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./crowd -limit 512 -clients 8000 -rounds $(or $(ROUNDS),30) -compare -recovery 10s -streams $(or $(STREAMS),10000) -seed $(SEED)
+
+.PHONY: growth
+growth: ## Run operations and periodic jobs at one size and at ten times it, print their costs, and fail for those that grow too much.
+	SLUICE_GROWTH=full $(GO) test -vet=off -count=1 -v -timeout 0 -p 1 $(call tests-in,growth\.Check,.)
 
 .PHONY: released
 released: tested ## Play generated scripts for SECONDS (600) with each release and with this tree, and show where they differ.

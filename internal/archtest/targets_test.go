@@ -70,6 +70,9 @@ func TestEachSuiteOfTheLongRunsGetsTheSeed(t *testing.T) {
 		t.Fatalf("the usage has no suites: %s", usage)
 	}
 	for _, m := range suites {
+		if m[1] == "growth" { // it generates nothing by chance
+			continue
+		}
 		out, err := runMake("--dry-run", "long", "SUITE="+m[1], "SEED=4711")
 		if tests := strings.Count(out, "go test "); err != nil || tests == 0 || strings.Count(out, " -seed 4711") != tests {
 			t.Errorf("SUITE=%s: %v: %s; want -seed 4711 in each go test", m[1], err, out)
