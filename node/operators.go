@@ -69,7 +69,7 @@ func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservic
 	}
 	keys := &keyapi.Group{
 		InForce: a.inForce, Store: db, CheckLimit: checkLimit, RouteNames: a.gateway.Routes, Facts: a.tenancy.Facts,
-		KeysUsed: a.gateway.KeysUsed, Bans: a.bans, FileBans: a.gateway.FileBans, Raise: tenants.Raise,
+		KeyUsed: a.gateway.KeyUsed, Bans: a.bans, FileBans: a.gateway.FileBans, Raise: tenants.Raise,
 	}
 	domains := &domainapi.Group{Tracker: a.certs.ACME}
 	usage := &usageapi.Group{

@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"cmp"
+	"log/slog"
 	"maps"
 
 	"sluice/internal/shardmap"
@@ -13,9 +15,9 @@ import (
 // again, because it may have other tiers, routes and prefixes. Maps are immutable.
 type policies struct {
 	tiers     shardmap.Map[store.Object]
-	tenants   shardmap.Map[store.Object]
-	keys      shardmap.Map[store.Object]
-	clients   map[string]string // the tenant of each client
+	tenants   shardmap.Map[*store.Object] // also deleted ones, which need limits that are newer than their own
+	keys      shardmap.Map[*store.Object]
+	clients   caller.Clients
 	accounts  shardmap.Map[store.Object]
 	deletions shardmap.Map[store.Object] // the records of deleted tenants
 	bypasses  []quota.Bypass
@@ -32,32 +34,19 @@ func (g *Gateway) AwaitPolicies() {
 }
 
 // UsePolicies applies objects of the store to new requests. If all is true, there are no other objects; else an
-// object without a body was deleted. An object that cannot be used is logged, and the previous one stays.
+// object without a body was deleted. An object that cannot be used is logged, and the previous one stays. The
+// gateway keeps the objects: see [store.Keepable].
 func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 	g.policyMu.Lock()
 	defer g.policyMu.Unlock()
 	g.forgetUnusable(objects, all)
 	g.quotas.UseMonthZones(objects, all)
-	changed := map[string]map[string]store.Object{store.KindTenant: {}, store.KindTier: {}, store.KindKey: {}}
-	for _, o := range objects {
-		if of := changed[o.Kind]; of != nil {
-			of[o.ID] = o
-		}
-	}
 	d := policies{bypasses: g.policies.bypasses}
 	if !all {
 		d = g.policies
 	}
 	protects := g.updateSecurityPolicies(&d.security, objects)
-	newClients := caller.ChangesClients(d.tenants, changed[store.KindTenant])
-	d.accounts = d.accounts.With(d.ofTenants(store.KindAccount, objects, changed[store.KindTenant]))
-	d.deletions = d.deletions.With(d.ofTenants(store.KindDeletedTenant, objects, changed[store.KindTenant]))
-	d.tenants = d.tenants.With(changed[store.KindTenant]) // a deleted tenant needs limits that are newer than its own
-	if newClients {
-		d.clients = caller.TenantsByClient(d.tenants, g.deps.Log)
-	}
-	d.keys = d.keys.With(changed[store.KindKey])
-	d.tiers = d.tiers.With(changed[store.KindTier])
+	changed := d.update(objects, all, g.deps.Log)
 	d.pending = false
 	g.policies = d
 
@@ -70,15 +59,15 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 	switch {
 	case all:
 		g.compilePolicies(&next, live)
-	case len(changed[store.KindTier]) > 0: // any tenant may have a changed tier
+	case changed.tiers: // any tenant may have a changed tier
 		c := g.newPolicyCompiler(&next, live)
 		c.tiers()
-		c.tenants(maps.Collect(d.tenants.All()))
-		c.keys(changed[store.KindKey])
+		c.tenants(d.tenants.All())
+		c.keys(maps.All(changed.keys))
 	default:
 		c := g.newPolicyCompiler(&next, live)
-		c.tenants(changed[store.KindTenant])
-		c.keys(changed[store.KindKey])
+		c.tenants(maps.All(changed.tenants))
+		c.keys(maps.All(changed.keys))
 	}
 	if protects && !all {
 		g.compileSecurityPolicies(&next)
@@ -86,23 +75,54 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 	g.current.Store(&next)
 }
 
-// ofTenants returns the objects of a kind whose ids are those of tenants, and lists these tenants as changed.
-func (d *policies) ofTenants(
-	kind string, objects []store.Object, changedTenants map[string]store.Object,
-) map[string]store.Object {
-	found := map[string]store.Object{}
-	for _, o := range objects {
-		if o.Kind != kind {
-			continue
-		}
-		found[o.ID] = o
-		if _, listed := changedTenants[o.ID]; !listed {
-			tenant, _ := d.tenants.Get(o.ID) // it may have no settings
-			tenant.Kind, tenant.ID = store.KindTenant, o.ID
-			changedTenants[o.ID] = tenant
+// changedPolicies are the objects that must be compiled again, by id.
+type changedPolicies struct {
+	tenants, keys map[string]*store.Object
+	tiers         bool
+}
+
+// update takes the objects that limits and callers depend on. If they are all objects, its result lists none.
+func (d *policies) update(objects []store.Object, all bool, log *slog.Logger) changedPolicies {
+	changed := changedPolicies{tenants: map[string]*store.Object{}, keys: map[string]*store.Object{}}
+	tiers, tenants, keys := d.tiers.Edit(), d.tenants.Edit(), d.keys.Edit()
+	clients, accounts, deletions := d.clients.Edit(), d.accounts.Edit(), d.deletions.Edit()
+	setTenant := func(o *store.Object) {
+		tenants.Set(o.ID, o)
+		if !all {
+			changed.tenants[o.ID] = o
 		}
 	}
-	return found
+	for o := range store.Keepable(objects, all) {
+		switch o.Kind {
+		case store.KindTier:
+			tiers.Set(o.ID, *o)
+			changed.tiers = true
+		case store.KindTenant:
+			was, _ := tenants.Get(o.ID)
+			caller.MoveClients(clients, was, o, log)
+			setTenant(o)
+		case store.KindAccount, store.KindDeletedTenant:
+			if o.Kind == store.KindAccount {
+				accounts.Set(o.ID, *o)
+			} else {
+				deletions.Set(o.ID, *o)
+			}
+			settings, _ := tenants.Get(o.ID) // it may have none
+			setTenant(cmp.Or(settings, &store.Object{Kind: store.KindTenant, ID: o.ID}))
+		case store.KindKey:
+			if o.Body == nil {
+				keys.Delete(o.ID)
+			} else {
+				keys.Set(o.ID, o)
+			}
+			if !all {
+				changed.keys[o.ID] = o
+			}
+		}
+	}
+	d.tiers, d.tenants, d.keys = tiers.Map, tenants.Map, keys.Map
+	d.clients, d.accounts, d.deletions = clients.Map, accounts.Map, deletions.Map
+	return changed
 }
 
 // UseBypasses replaces all bypasses by these.
@@ -125,7 +145,7 @@ func (g *Gateway) CountPolicies() (tenants, tiers, keys int) {
 
 // TenantPolicies returns the operators' objects for tenants, as the store has them. One without a body was
 // deleted.
-func (g *Gateway) TenantPolicies() shardmap.Map[store.Object] {
+func (g *Gateway) TenantPolicies() shardmap.Map[*store.Object] {
 	g.policyMu.Lock()
 	defer g.policyMu.Unlock()
 	return g.policies.tenants

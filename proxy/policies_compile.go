@@ -3,8 +3,9 @@ package proxy
 import (
 	"cmp"
 	"fmt"
-	"maps"
+	"iter"
 
+	"sluice/internal/must"
 	"sluice/internal/shardmap"
 	"sluice/proxy/caller"
 	"sluice/proxy/quota"
@@ -20,15 +21,18 @@ func (g *Gateway) compilePolicies(snap, before *snapshot) {
 	snap.limits.Policies = quota.Policies{Bypasses: all.bypasses}
 	snap.callers.Directory = caller.Directory{Clients: all.clients, Claims: &g.claims}
 	if before != nil { // keys keep the time of their last use
-		snap.callers.Keys = before.callers.Keys.Without(func(id string) bool {
-			_, exists := all.keys.Get(id)
-			return !exists
+		snap.callers.Keys = before.callers.Keys.With(func(remove func(string, *auth.Key) bool) {
+			for id := range before.callers.Keys.Entries().All() {
+				if _, exists := all.keys.Get(id); !exists && !remove(id, nil) {
+					return
+				}
+			}
 		})
 	}
 	c := g.newPolicyCompiler(snap, cmp.Or(before, noSnapshot))
 	c.tiers()
-	c.tenants(maps.Collect(all.tenants.All()))
-	c.keys(maps.Collect(all.keys.All()))
+	c.tenants(all.tenants.All())
+	c.keys(all.keys.All())
 	if all.pending {
 		snap.callers.Keys = auth.PendingKeyring()
 	}
@@ -53,20 +57,19 @@ func (c *policyCompiler) tiers() {
 	c.out.callers.Tiers, c.out.callers.DefaultTier = c.out.limits.TierNames(), c.out.doc.Limits.DefaultTier
 }
 
-func (c *policyCompiler) tenants(objects map[string]store.Object) {
-	standings := make(map[string]*caller.Standing, len(objects))
-	limits := make(map[string]*quota.Tenant, len(objects))
+func (c *policyCompiler) tenants(objects iter.Seq2[string, *store.Object]) {
+	standings, limits := c.out.callers.Standings.Edit(), c.out.limits.Tenants.Edit()
 	for id, o := range objects {
-		var err error
-		standings[id], limits[id], err = c.tenant(o)
+		standing, own, err := c.tenant(*o)
 		if err != nil {
-			c.g.logUnusable(o, err)
-			standings[id], _ = c.before.callers.Standings.Get(id)
-			limits[id], _ = c.before.limits.Tenants.Get(id)
+			c.g.logUnusable(*o, err)
+			standing, _ = c.before.callers.Standings.Get(id)
+			own, _ = c.before.limits.Tenants.Get(id)
 		}
+		shardmap.SetOrDelete(standings, id, standing)
+		shardmap.SetOrDelete(limits, id, own)
 	}
-	c.out.callers.Standings = shardmap.Update(c.out.callers.Standings, standings)
-	c.out.limits.Tenants = shardmap.Update(c.out.limits.Tenants, limits)
+	c.out.callers.Standings, c.out.limits.Tenants = standings.Map, limits.Map
 }
 
 func (c *policyCompiler) tenant(o store.Object) (*caller.Standing, *quota.Tenant, error) {
@@ -84,38 +87,40 @@ func (c *policyCompiler) tenant(o store.Object) (*caller.Standing, *quota.Tenant
 	return caller.StandingOf(&t), limits, err
 }
 
-func (c *policyCompiler) keys(objects map[string]store.Object) {
-	keys := make(map[string]*auth.Key, len(objects))
-	limits := make(map[string]*quota.KeyLimit, len(objects))
-	var gone []string
-	for id, o := range objects {
-		key, limit, err := c.key(o)
-		if err != nil {
-			c.g.logUnusable(o, err) // an invalid key gives no access
+func (c *policyCompiler) keys(objects iter.Seq2[string, *store.Object]) {
+	limits := c.out.limits.Keys.Edit()
+	c.out.callers.Keys = c.out.callers.Keys.With(func(set func(string, *auth.Key) bool) {
+		for id, o := range objects {
+			key, limit, err := c.key(o)
+			if err != nil {
+				c.g.logUnusable(*o, err) // an invalid key gives no access
+			}
+			shardmap.SetOrDelete(limits, id, limit)
+			if !set(id, key) {
+				return
+			}
 		}
-		limits[id] = limit
-		if key == nil {
-			gone = append(gone, id)
-		} else {
-			keys[id] = key
-		}
-	}
-	c.out.callers.Keys = c.out.callers.Keys.With(keys, gone...)
-	c.out.limits.Keys = shardmap.Update(c.out.limits.Keys, limits)
+	})
+	c.out.limits.Keys = limits.Map
 }
 
 // key compiles an API key. The results are nil if it was deleted, or with an error.
-func (c *policyCompiler) key(o store.Object) (*auth.Key, *quota.KeyLimit, error) {
+func (c *policyCompiler) key(o *store.Object) (*auth.Key, *quota.KeyLimit, error) {
 	if o.Body == nil {
 		return nil, nil, nil
 	}
-	k, err := store.Parse[store.Key](o)
+	k, err := store.Parse[store.Key](*o)
 	if err != nil {
 		return nil, nil, err
 	}
-	key, err := caller.CompileKey(&k, c.out.doc.Auth.SuperAdminPermission)
+	superAdmin := c.out.doc.Auth.SuperAdminPermission
+	key, err := caller.CompileKey(&k, superAdmin)
 	if err != nil {
 		return nil, nil, err
+	}
+	key.Remake = func() *auth.Key { // with the same input, neither step can fail
+		again := must.Get(store.Parse[store.Key](*o))
+		return must.Get(caller.CompileKey(&again, superAdmin))
 	}
 	limit, err := c.limits.Key(&k, o.UpdatedMS)
 	if err != nil {

@@ -204,7 +204,7 @@ func TestAPIKeys(t *testing.T) {
 	if got := limits(g.get("/api/x", "X-API-Key: "+text)); got != "429 0/3" {
 		t.Errorf("its own limit: %s", got)
 	}
-	if used := g.KeysUsed(); time.Since(used[id]) > time.Hour {
+	if used := g.KeyUsed(id); time.Since(used) > time.Hour {
 		t.Errorf("last used %v", used)
 	}
 	key.Limit = nil

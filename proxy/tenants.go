@@ -88,14 +88,8 @@ func (g *Gateway) Credits() (list []quota.TenantBucket) {
 // HasBudgets reports whether any limit counts a cost that comes from responses, or any tier has a list of limits.
 func (g *Gateway) HasBudgets() bool { return g.live().limits.HasBudgets() }
 
-// TenantsOfKeys returns the tenants that have an API key. The set belongs to the caller.
-func (g *Gateway) TenantsOfKeys() map[string]struct{} {
-	tenants := map[string]struct{}{}
-	for tenant := range g.live().callers.Keys.Tenants() {
-		tenants[tenant] = struct{}{}
-	}
-	return tenants
-}
+// Keys returns the API keys of this moment.
+func (g *Gateway) Keys() *auth.Keyring { return &g.live().callers.Keys }
 
-// KeysUsed returns when each API key was last used on this node since its start.
-func (g *Gateway) KeysUsed() map[string]time.Time { return g.live().callers.Keys.Used() }
+// KeyUsed returns when an API key was last used on this node since its start, or the zero time.
+func (g *Gateway) KeyUsed(id string) time.Time { return g.Keys().Used(id) }

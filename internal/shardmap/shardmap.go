@@ -7,17 +7,23 @@ import (
 	"hash/maphash"
 	"iter"
 	"maps"
+	"sync/atomic"
 )
 
-// shards is the number of shards: with 100,000 entries, each has about 400.
-const shards = 256
+// Shards is the number of shards: with 100,000 entries, each has about 400.
+const Shards = 256
 
 var seed = maphash.MakeSeed()
 
 // Map is an immutable map, safe for concurrent use. The zero Map is empty.
 type Map[V any] struct {
-	parts *[shards]map[string]V // nil: the map is empty
+	parts *[Shards]part[V] // nil: the map is empty
 	size  int
+}
+
+type part[V any] struct {
+	entries map[string]V
+	version uint64 // of the editor that has made entries
 }
 
 func shard(key string) uint8 { return uint8(maphash.String(seed, key)) }
@@ -27,7 +33,7 @@ func (m *Map[V]) Get(key string) (v V, ok bool) {
 	if m.parts == nil {
 		return v, false
 	}
-	v, ok = m.parts[shard(key)][key]
+	v, ok = m.parts[shard(key)].entries[key]
 	return v, ok
 }
 
@@ -41,7 +47,7 @@ func (m *Map[V]) All() iter.Seq2[string, V] {
 			return
 		}
 		for _, part := range m.parts {
-			for k, v := range part {
+			for k, v := range part.entries {
 				if !yield(k, v) {
 					return
 				}
@@ -50,38 +56,80 @@ func (m *Map[V]) All() iter.Seq2[string, V] {
 	}
 }
 
+// Shard returns the entries of shard i, which must not be changed. Shards with the same version have the same entries,
+// also in different maps.
+func (m *Map[V]) Shard(i int) (entries map[string]V, version uint64) {
+	if m.parts == nil {
+		return nil, 0
+	}
+	return m.parts[i].entries, m.parts[i].version
+}
+
 // With returns a map in which the values of set are set and the keys in gone are removed.
 func (m *Map[V]) With(set map[string]V, gone ...string) Map[V] {
-	var next [shards]map[string]V
-	if m.parts != nil {
-		next = *m.parts
-	}
-	size := m.size
-	var own [shards]bool
-	touch := func(key string) map[string]V {
-		i := shard(key)
-		if !own[i] {
-			own[i] = true
-			if next[i] == nil {
-				next[i] = make(map[string]V)
-			} else {
-				next[i] = maps.Clone(next[i])
-			}
-		}
-		return next[i]
-	}
+	e := m.Edit()
 	for key, v := range set {
-		part := touch(key)
-		if _, had := part[key]; !had {
-			size++
-		}
-		part[key] = v
+		e.Set(key, v)
 	}
 	for _, key := range gone {
-		if _, had := next[shard(key)][key]; had {
-			delete(touch(key), key)
-			size--
-		}
+		e.Delete(key)
 	}
-	return Map[V]{&next, size}
+	return e.Map
+}
+
+// Editor makes a changed copy of a map, which is its field Map. It must not be used once others read that. Without a
+// change, the copy is equal to the original.
+type Editor[V any] struct {
+	Map[V]
+	version uint64 // of the shards that it has copied; 0: there are none
+}
+
+var lastVersion atomic.Uint64
+
+// Edit returns an editor for a copy of m.
+func (m *Map[V]) Edit() *Editor[V] { return &Editor[V]{Map: *m} }
+
+// Set sets the value of key.
+func (e *Editor[V]) Set(key string, v V) {
+	entries := e.ownShard(key)
+	before := len(entries)
+	entries[key] = v
+	e.size += len(entries) - before
+}
+
+// Delete removes key, if the map has it.
+func (e *Editor[V]) Delete(key string) {
+	if _, had := e.Get(key); had {
+		delete(e.ownShard(key), key)
+		e.size--
+	}
+}
+
+// ownShard returns the shard of key, which it copies at the first change.
+func (e *Editor[V]) ownShard(key string) map[string]V {
+	if e.version == 0 {
+		e.version = lastVersion.Add(1)
+		var parts [Shards]part[V]
+		if e.parts != nil {
+			parts = *e.parts
+		}
+		e.parts = &parts
+	}
+	p := &e.parts[shard(key)]
+	if p.version != e.version {
+		*p = part[V]{maps.Clone(p.entries), e.version}
+	}
+	if p.entries == nil {
+		p.entries = map[string]V{}
+	}
+	return p.entries
+}
+
+// SetOrDelete sets the value of key, or removes key if the value is nil.
+func SetOrDelete[V any](e *Editor[*V], key string, v *V) {
+	if v == nil {
+		e.Delete(key)
+	} else {
+		e.Set(key, v)
+	}
 }

@@ -74,3 +74,18 @@ func BenchmarkWith(b *testing.B) {
 		m = m.With(map[string]int{"tenant-000007": i})
 	}
 }
+
+func TestOnlyAChangedShardGetsAnotherVersion(t *testing.T) {
+	before := new(Map[int]).With(map[string]int{"a": 1, "b": 2, "c": 3})
+	if same := before.With(nil, "absent"); same != before {
+		t.Error("a map without a change differs from the original")
+	}
+	after := before.With(map[string]int{"a": 4}, "b")
+	for i := range Shards {
+		was, wasVersion := before.Shard(i)
+		is, isVersion := after.Shard(i)
+		if maps.Equal(was, is) != (wasVersion == isVersion) {
+			t.Errorf("shard %d has %v as version %d, and then %v as version %d", i, was, wasVersion, is, isVersion)
+		}
+	}
+}

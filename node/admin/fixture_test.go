@@ -90,7 +90,7 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 	}
 	keys := &keyapi.Group{
 		InForce: inForce, Store: db, CheckLimit: checkLimit, RouteNames: gateway.Routes, Facts: tenancy.Facts,
-		KeysUsed: gateway.KeysUsed, Bans: book.Registry, FileBans: gateway.FileBans, Raise: s.tenants.Raise,
+		KeyUsed: gateway.KeyUsed, Bans: book.Registry, FileBans: gateway.FileBans, Raise: s.tenants.Raise,
 	}
 	s.usage = &usageapi.Group{
 		Limits: cluster.Usage, Credits: cluster.Credits, Period: cluster.Period, Uses: tenancy.Uses,

@@ -30,7 +30,7 @@ func openStore(t testing.TB, url string) *store.Store {
 	return s
 }
 
-func (fakeGateway) KeysUsed() map[string]time.Time { return nil }
+func (fakeGateway) KeyUsed(string) time.Time { return time.Time{} }
 
 func (fakeGateway) FileBans() []*bans.Entry { return fileBans() }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"path/filepath"
 	"sync"
 	"time"
@@ -165,17 +164,8 @@ func (p *Policies) pruneOnce(ctx context.Context) error {
 const keyUseInterval = 30 * time.Second
 
 func (p *Policies) saveKeyUses(ctx context.Context) {
-	saved := map[string]time.Time{}
 	save := func(ctx context.Context) {
-		fresh := map[string]time.Time{}
-		for id, at := range p.o.Gateway.KeysUsed() {
-			if at.After(saved[id]) {
-				fresh[id] = at
-			}
-		}
-		if p.Store.Touch(ctx, fresh) == nil {
-			maps.Copy(saved, fresh)
-		}
+		p.o.Gateway.Keys().SaveUses(func(used map[string]time.Time) error { return p.Store.Touch(ctx, used) })
 	}
 	for range wait.Ticks(ctx, keyUseInterval) {
 		save(ctx)

@@ -29,7 +29,10 @@ func (t *Tenancy) KnownInCluster(ctx context.Context, id string) bool {
 func (t *Tenancy) Known() []tenantref.KnownTenant {
 	settings := t.readOverrides(t.d.Gateway.TenantPolicies())
 	claims := t.d.Gateway.TenantClaims()
-	ids := t.d.Gateway.TenantsOfKeys()
+	ids := map[string]struct{}{}
+	for _, key := range t.d.Gateway.Keys().Entries().All() {
+		ids[key.Tenant] = struct{}{}
+	}
 	for id := range settings {
 		ids[id] = struct{}{}
 	}

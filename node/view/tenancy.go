@@ -35,14 +35,14 @@ type Tenancy struct {
 	wanted wait.Signal // the list is requested
 
 	mu              sync.Mutex
-	latest          *usageapi.TenantUsages     // guarded by mu; nil: not requested for a while
-	latestOverrides shardmap.Map[store.Object] // guarded by mu; the settings in latest
-	built           chan struct{}              // guarded by mu; closed when the next list is ready
-	lastAsked       time.Time                  // guarded by mu
+	latest          *usageapi.TenantUsages      // guarded by mu; nil: not requested for a while
+	latestOverrides shardmap.Map[*store.Object] // guarded by mu; the settings in latest
+	built           chan struct{}               // guarded by mu; closed when the next list is ready
+	lastAsked       time.Time                   // guarded by mu
 
 	overridesMu   sync.Mutex
-	overrides     map[string]tenantOverride  // guarded by overridesMu; it is replaced, and never changed
-	overridesRead shardmap.Map[store.Object] // guarded by overridesMu; the settings from which overrides was read
+	overrides     map[string]tenantOverride   // guarded by overridesMu; it is replaced, and never changed
+	overridesRead shardmap.Map[*store.Object] // guarded by overridesMu; the settings from which overrides was read
 }
 
 // tenancyRequest is a request to another node.
@@ -193,7 +193,7 @@ func (t *Tenancy) Run(ctx context.Context) error {
 }
 
 // build makes the list from the reports of all nodes and the settings.
-func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[store.Object]) *usageapi.TenantUsages {
+func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[*store.Object]) *usageapi.TenantUsages {
 	began := time.Now()
 	all := map[string]*localTenantUse{}
 	var nodes, missing []string
@@ -246,7 +246,7 @@ type tenantOverride struct {
 }
 
 // readOverrides returns the settings in objects. It reads only those that have changed since the last call.
-func (t *Tenancy) readOverrides(objects shardmap.Map[store.Object]) map[string]tenantOverride {
+func (t *Tenancy) readOverrides(objects shardmap.Map[*store.Object]) map[string]tenantOverride {
 	t.overridesMu.Lock()
 	defer t.overridesMu.Unlock()
 	if t.overrides != nil && t.overridesRead == objects {
@@ -260,7 +260,7 @@ func (t *Tenancy) readOverrides(objects shardmap.Map[store.Object]) map[string]t
 		}
 		d, known := t.overrides[id]
 		if !known || d.revision != o.Revision {
-			one, err := store.Parse[store.Tenant](o)
+			one, err := store.Parse[store.Tenant](*o)
 			if err != nil { // the gateway reports it
 				continue
 			}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"log/slog"
+	"slices"
 
 	"sluice/internal/shardmap"
 	"sluice/proxy/reject"
@@ -16,8 +17,8 @@ import (
 type Directory struct {
 	Keys      auth.Keyring
 	Standings shardmap.Map[*Standing] // by tenant
-	Clients   map[string]string       // the tenant of each client of an identity provider
-	Claims    *auth.TenantClaims      // the tiers in the tenants' newest tokens
+	Clients   Clients
+	Claims    *auth.TenantClaims // the tiers in the tenants' newest tokens
 
 	Tiers       map[string]bool // that exist
 	DefaultTier string
@@ -100,46 +101,45 @@ func (d *Directory) withClientsTenant(id *auth.Identity) *auth.Identity {
 	if id == nil || id.Tenant != "" || id.Client == "" {
 		return id
 	}
-	if tenant := d.Clients[id.Client]; tenant != "" {
-		return id.OfClientsTenant(tenant)
+	if tenants, _ := d.Clients.Get(id.Client); len(tenants) == 1 {
+		return id.OfClientsTenant(tenants[0])
 	}
 	return id
 }
 
-// mayHaveClients is a quick test, which saves the parsing of most tenants.
-func mayHaveClients(tenant store.Object) bool {
-	return bytes.Contains(tenant.Body, []byte(`"clients"`))
-}
+// Clients has the tenants of each client of an identity provider. A client that two operators have given to different
+// tenants at the same moment has several, and its tokens then have none.
+type Clients = shardmap.Map[[]string]
 
-// ChangesClients reports whether one of the changed tenants has clients, or had some before.
-func ChangesClients(before shardmap.Map[store.Object], changed map[string]store.Object) bool {
-	for id, tenant := range changed {
-		if was, _ := before.Get(id); mayHaveClients(was) || mayHaveClients(tenant) {
-			return true
+// MoveClients changes clients for a new version of a tenant. was is the version before, or nil.
+func MoveClients(clients *shardmap.Editor[[]string], was, now *store.Object, log *slog.Logger) {
+	for _, client := range clientsOf(was) {
+		tenants, _ := clients.Get(client)
+		others := slices.DeleteFunc(slices.Clone(tenants), func(id string) bool { return id == now.ID })
+		if len(others) == 0 {
+			clients.Delete(client)
+		} else {
+			clients.Set(client, others)
 		}
 	}
-	return false
-}
-
-// TenantsByClient returns the tenant of each client. A client that two operators have given to different tenants at
-// the same moment has none.
-func TenantsByClient(tenants shardmap.Map[store.Object], log *slog.Logger) map[string]string {
-	byClient := map[string]string{}
-	for id, o := range tenants.All() {
-		if !mayHaveClients(o) {
+	for _, client := range clientsOf(now) {
+		tenants, _ := clients.Get(client)
+		if slices.Contains(tenants, now.ID) {
 			continue
 		}
-		t, _ := store.Parse[store.Tenant](o) // the compiler of tenants reports it
-		for _, client := range t.Clients {
-			if other, taken := byClient[client]; taken && other != id {
-				log.Error("a client has several tenants, so its tokens have none", "object", id, "client", client)
-				byClient[client] = ""
-			} else {
-				byClient[client] = id
-			}
+		if len(tenants) > 0 {
+			log.Error("a client has several tenants, so its tokens have none", "object", now.ID, "client", client)
 		}
+		clients.Set(client, append(slices.Clip(tenants), now.ID))
 	}
-	return byClient
+}
+
+func clientsOf(tenant *store.Object) []string {
+	if tenant == nil || !bytes.Contains(tenant.Body, []byte(`"clients"`)) { // this saves the parsing of most tenants
+		return nil
+	}
+	t, _ := store.Parse[store.Tenant](*tenant) // the compiler of tenants reports a fault
+	return t.Clients
 }
 
 // CompileKey compiles an API key. superAdmin is the permission that exempts from limits, or "".

@@ -2,6 +2,7 @@ package caller
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -49,7 +50,7 @@ routes:
 	hash := auth.HashKey(h.key)
 	key.Hash = hash[:]
 	h.rules.Directory = Directory{
-		Keys:   new(auth.Keyring).With(map[string]*auth.Key{key.ID: must.Get(CompileKey(&key, ""))}),
+		Keys:   new(auth.Keyring).With(maps.All(map[string]*auth.Key{key.ID: must.Get(CompileKey(&key, ""))})),
 		Claims: new(auth.TenantClaims), Tiers: map[string]bool{"standard": true, "pro": true}, DefaultTier: "standard",
 	}
 	return h
@@ -146,6 +147,6 @@ func TestAProofLapsesWithItsKeyOrTenant(t *testing.T) {
 	expect(Valid)
 	h.decide(store.Tenant{Suspended: "unpaid"})
 	expect(TenantSuspended)
-	h.rules.Keys = h.rules.Keys.With(nil, x.KeyID())
+	h.rules.Keys = h.rules.Keys.With(maps.All(map[string]*auth.Key{x.KeyID(): nil}))
 	expect(KeyInvalid)
 }

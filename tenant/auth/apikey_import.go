@@ -116,8 +116,7 @@ func (r *Keyring) findImported(text string) (*Key, KeyHash) {
 
 func (r *Keyring) withHash(hash KeyHash) *Key {
 	id := importedID(hash)
-	k, _ := r.keys.Get(string(id[:]))
-	return k
+	return r.key(string(id[:]))
 }
 
 // isImported reports whether clients may have a text for the key that is not of the gateway's own form.

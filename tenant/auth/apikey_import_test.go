@@ -24,7 +24,7 @@ func TestAKeyIsFoundByTheHashThatAnotherGatewayKept(t *testing.T) {
 			t.Errorf("%s: %v", given, err)
 			continue
 		}
-		ring := new(Keyring).With(map[string]*Key{id: {ID: id, Hash: hash}})
+		ring := new(Keyring).With(oneKey(id, &Key{ID: id, Hash: hash}))
 		if k, err := ring.Verify("slc", fox, netip.Addr{}, time.Now()); err != nil || k.ID != id {
 			t.Errorf("%s: %v", given, err)
 		}
@@ -34,7 +34,7 @@ func TestAKeyIsFoundByTheHashThatAnotherGatewayKept(t *testing.T) {
 				t.Errorf("%s: %q gives %v", given, wrong, err)
 			}
 		}
-		if ring = ring.With(nil, id); ring.HasImported() || ring.IsImported(fox) {
+		if ring = ring.With(oneKey(id, nil)); ring.HasImported() || ring.IsImported(fox) {
 			t.Errorf("%s: it is there after its revocation", given)
 		}
 	}
@@ -60,8 +60,8 @@ func TestWhatCannotBeImported(t *testing.T) {
 func TestAnImportedKeyIsRotatedLikeAnyOther(t *testing.T) {
 	id, old, _ := ImportKey("slc", fox)
 	now, text := time.Now(), NewKey("slc", id)
-	ring := new(Keyring).With(map[string]*Key{id: {ID: id, Hash: old}})
-	ring = ring.With(map[string]*Key{id: {ID: id, Hash: HashKey(text), Previous: old, PreviousUntil: now.Add(time.Hour)}})
+	ring := new(Keyring).With(oneKey(id, &Key{ID: id, Hash: old}))
+	ring = ring.With(oneKey(id, &Key{ID: id, Hash: HashKey(text), Previous: old, PreviousUntil: now.Add(time.Hour)}))
 	valid := func(text string, after time.Duration) bool {
 		_, err := ring.Check("slc", text, netip.Addr{}, now.Add(after))
 		return err == nil

@@ -61,7 +61,7 @@ var errBeyondMaker = invalidToken(ReasonUnknownAPIKey,
 
 // checkMaker returns an error if the key that made k could not send what k can.
 func (r *Keyring) checkMaker(k *Key, from netip.Addr, now time.Time) error {
-	maker, _ := r.keys.Get(k.Maker.Key)
+	maker := r.key(k.Maker.Key)
 	switch {
 	case k.End(maker, now) != 0:
 		return errBeyondMaker
@@ -102,6 +102,5 @@ func (r *Keyring) MakersOf(k *Key) Makers {
 	if k.Maker.Key == "" {
 		return k.Makers(nil)
 	}
-	maker, _ := r.keys.Get(k.Maker.Key)
-	return k.Makers(maker)
+	return k.Makers(r.key(k.Maker.Key))
 }

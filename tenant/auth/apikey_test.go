@@ -1,7 +1,10 @@
 package auth
 
 import (
+	"errors"
 	"hash/crc32"
+	"iter"
+	"maps"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -13,6 +16,8 @@ import (
 
 var keyNow = time.Unix(1_800_000_000, 0)
 
+func oneKey(id string, k *Key) iter.Seq2[string, *Key] { return maps.All(map[string]*Key{id: k}) }
+
 // ring returns a keyring with one key, and the text of the key.
 func ring(change func(*Key)) (Keyring, string) {
 	id := NewKeyID()
@@ -22,7 +27,7 @@ func ring(change func(*Key)) (Keyring, string) {
 		change(k)
 	}
 	var empty Keyring
-	return empty.With(map[string]*Key{id: k}), text
+	return empty.With(oneKey(id, k)), text
 }
 
 func TestAKeyIsAcceptedByItsWholeText(t *testing.T) {
@@ -32,8 +37,8 @@ func TestAKeyIsAcceptedByItsWholeText(t *testing.T) {
 	if err != nil || k.Identity.Tenant != "acme" || !strings.HasPrefix(text, "slc_live_"+k.ID) {
 		t.Fatalf("%+v %v", k, err)
 	}
-	if !k.Used().Equal(keyNow.UTC()) {
-		t.Errorf("last used %v", k.Used())
+	if !r.Used(k.ID).Equal(keyNow.UTC()) {
+		t.Errorf("last used %v", r.Used(k.ID))
 	}
 	for i := range text {
 		wrong := []byte(text)
@@ -58,7 +63,7 @@ func TestAKeyIsAcceptedByItsWholeText(t *testing.T) {
 	if _, err := empty.Verify("slc", text, home, keyNow); Reason(err) != ReasonUnknownAPIKey {
 		t.Errorf("an empty ring: %v", err)
 	}
-	gone := r.With(nil, k.ID)
+	gone := r.With(oneKey(k.ID, nil))
 	if _, err := gone.Verify("slc", text, home, keyNow); err == nil || gone.Len() != 0 {
 		t.Error("a key that was taken away is accepted")
 	}
@@ -109,8 +114,8 @@ func TestAKeyIsForItsAddressesAndRoutes(t *testing.T) {
 func TestTheUseOfAKeyOutlivesItsChange(t *testing.T) {
 	r, text := ring(nil)
 	k, _ := r.Verify("slc", text, netip.Addr{}, keyNow)
-	changed := r.With(map[string]*Key{k.ID: {ID: k.ID, Hash: k.Hash}})
-	if used := changed.Used(); !used[k.ID].Equal(keyNow.UTC()) {
+	changed := r.With(oneKey(k.ID, &Key{ID: k.ID, Hash: k.Hash}))
+	if used := changed.Used(k.ID); !used.Equal(keyNow.UTC()) {
 		t.Errorf("%v", used)
 	}
 }
@@ -197,7 +202,7 @@ func BenchmarkVerifyKey(b *testing.B) {
 		texts = append(texts, text)
 	}
 	var empty Keyring
-	r := empty.With(set)
+	r := empty.With(maps.All(set))
 	from := netip.MustParseAddr("192.0.2.1")
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
@@ -205,4 +210,51 @@ func BenchmarkVerifyKey(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+func TestAKeyIsHeldOnlyFromItsFirstUse(t *testing.T) {
+	remade := 0
+	r, text := ring(func(k *Key) {
+		k.Networks = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
+		same := *k
+		k.Remake = func() *Key {
+			remade++
+			return new(same)
+		}
+	})
+	if remade != 0 {
+		t.Fatal("the key was made again before its first use")
+	}
+	first, err := r.Verify("slc", text, netip.MustParseAddr("192.0.2.1"), keyNow)
+	second, _ := r.Verify("slc", text, netip.MustParseAddr("192.0.2.2"), keyNow)
+	if err != nil || first != second || remade != 1 {
+		t.Errorf("two uses gave %p and %p, %v, and made the key %d times; want one key", first, second, err, remade)
+	}
+	if _, err := r.Verify("slc", text, netip.MustParseAddr("198.51.100.1"), keyNow); err != errKeyAddress {
+		t.Errorf("from another network: %v, want %v", err, errKeyAddress)
+	}
+}
+
+func TestAUseIsPassedOnUntilItIsSaved(t *testing.T) {
+	r, text := ring(nil)
+	id := ParseKey("slc", text)
+	use := func(at time.Time) { _, _ = r.Verify("slc", text, netip.Addr{}, at) }
+	save := func(during func() error, want ...time.Time) {
+		t.Helper()
+		r.SaveUses(func(used map[string]time.Time) error {
+			if len(used) != len(want) || (len(want) > 0 && !used[id].Equal(want[0])) {
+				t.Errorf("got %v, want %v", used, want)
+			}
+			return during()
+		})
+	}
+	succeed := func() error { return nil }
+	later := keyNow.Add(time.Minute)
+	save(succeed)
+	use(keyNow)
+	r = r.With(oneKey("another", &Key{}))
+	save(func() error { return errors.New("the database is down") }, keyNow)
+	save(func() error { use(later); return nil }, keyNow)
+	save(succeed, later)
+	save(succeed)
 }

@@ -2,9 +2,12 @@ package store
 
 import (
 	"context"
+	"iter"
 	"math"
+	"slices"
 	"sync"
 	"time"
+	"unique"
 
 	"sluice/internal/backoff"
 	"sluice/internal/wait"
@@ -66,6 +69,22 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 		case <-ctx.Done():
 		case <-time.After(pause):
 		case <-s.wakeup:
+		}
+	}
+}
+
+// Keepable yields the objects of one report of [Store.Follow] for those who keep them. They must not be changed.
+// Everybody shares the objects of a report with all. Others are copied, or one object would keep its whole report.
+func Keepable(objects []Object, all bool) iter.Seq[*Object] {
+	return func(yield func(*Object) bool) {
+		for i := range objects {
+			o := &objects[i]
+			if !all {
+				o = new(*o)
+			}
+			if !yield(o) {
+				return
+			}
 		}
 	}
 }
@@ -197,12 +216,13 @@ const pageSize = 5000
 
 // objectsAfter returns the changes after number n, in order; with 0, all objects. With an error it returns nothing.
 // Between two pages, it calls progress with the number of objects so far.
-func (s *Store) objectsAfter(ctx context.Context, n int64, progress func(objects int)) (list []Object, err error) {
+func (s *Store) objectsAfter(ctx context.Context, n int64, progress func(objects int)) ([]Object, error) {
 	until := time.Now().UnixMilli()
 	deletedAfter := int64(math.MinInt64) // a node that follows learns of every deletion, whatever the clocks show
 	if n == 0 {
 		deletedAfter = until - deletedTTL.Milliseconds()
 	}
+	var pages [][]Object
 	for {
 		part, err := query(ctx, s, (*Object).fields, "SELECT "+columns+` FROM objects
 			WHERE revision > $1 AND (body IS NOT NULL OR updated_ms > $2) AND (expires_ms = 0 OR expires_ms > $3)
@@ -211,12 +231,17 @@ func (s *Store) objectsAfter(ctx context.Context, n int64, progress func(objects
 			return nil, err
 		}
 		// An object that changes meanwhile is returned twice, the newer version last.
-		list = append(list, part...)
+		pages = append(pages, part)
+		for i := range part {
+			o := &part[i]
+			o.Kind = unique.Make(o.Kind).Value() // the few different texts are kept once
+			o.UpdatedBy = unique.Make(o.UpdatedBy).Value()
+		}
 		if len(part) < pageSize {
-			return list, nil
+			return slices.Concat(pages...), nil
 		}
 		n = part[len(part)-1].Revision
-		progress(len(list))
+		progress(len(pages) * pageSize)
 	}
 }
 

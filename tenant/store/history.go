@@ -75,9 +75,9 @@ func (s *Store) storedDigest(ctx context.Context, n int64) (d digest, ok bool) {
 func (s *Store) knownDigest() (d digest) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	for key, o := range s.lastKnown {
-		if _, held := s.held[key]; !held {
-			d.add(&o)
+	for o := range s.lastKnown.all {
+		if _, held := s.held[o.key()]; !held {
+			d.add(o)
 		}
 	}
 	for _, o := range s.held {

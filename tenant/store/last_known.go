@@ -18,6 +18,22 @@ import (
 	"sluice/internal/wait"
 )
 
+// knownObjects has objects by kind and id. The objects are never changed.
+type knownObjects map[string]map[string]*Object
+
+// get returns an object, or the zero value.
+func (k knownObjects) get(kind, id string) Object { return *cmp.Or(k[kind][id], new(Object)) }
+
+func (k knownObjects) all(yield func(*Object) bool) {
+	for _, ofKind := range k {
+		for _, o := range ofKind {
+			if !yield(o) {
+				return
+			}
+		}
+	}
+}
+
 // saveInterval is the shortest time between two writes of the last known objects. Many are written less often, so
 // that writing takes at most a twentieth of the time.
 const saveInterval = time.Second
@@ -56,16 +72,18 @@ type fileHeader struct {
 }
 
 // fileContent returns what the file should have.
-func (s *Store) fileContent() (fileHeader, []Object) {
+func (s *Store) fileContent() (fileHeader, []*Object) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	header := fileHeader{Objects: len(s.lastKnown), Revoked: len(s.revoked)}
+	objects := slices.Collect(s.lastKnown.all)
+	header := fileHeader{Objects: len(objects), Revoked: len(s.revoked)}
 	if len(s.held) == 0 {
 		header.Newest = s.newest
 	}
-	objects := make([]Object, 0, header.Objects+header.Revoked)
-	objects = slices.AppendSeq(objects, maps.Values(s.lastKnown))
-	return header, slices.AppendSeq(objects, maps.Values(s.revoked))
+	for _, key := range s.revoked {
+		objects = append(objects, &key)
+	}
+	return header, objects
 }
 
 // save writes the file completely or not at all. It writes line by line, because a large one as a single
@@ -84,7 +102,7 @@ func (s *Store) save() (err error) {
 	enc.SetEscapeHTML(false)
 	err = enc.Encode(header)
 	for i := 0; i < len(objects) && err == nil; i++ {
-		err = enc.Encode(&objects[i])
+		err = enc.Encode(objects[i])
 	}
 	if err = errors.Join(err, w.Flush()); err != nil {
 		file.Abort()
@@ -214,20 +232,23 @@ func (s *Store) updateLastKnown(fresh []Object, all bool) (changed bool) {
 	defer s.mu.Unlock()
 	changed = all
 	if all || s.lastKnown == nil {
-		s.lastKnown = make(map[[2]string]Object, len(fresh))
+		s.lastKnown = knownObjects{}
 		s.newest = changeID{}
 	}
-	for _, o := range fresh {
+	for o := range Keepable(fresh, all) {
 		if o.ExpiresMS > 0 {
 			continue // its owner keeps mirrored objects
 		}
+		if s.lastKnown[o.Kind] == nil {
+			s.lastKnown[o.Kind] = map[string]*Object{}
+		}
 		if o.Body == nil {
-			delete(s.lastKnown, o.key())
+			delete(s.lastKnown[o.Kind], o.ID)
 		} else {
-			s.lastKnown[o.key()] = o
+			s.lastKnown[o.Kind][o.ID] = o
 		}
 		if o.Kind == KindKey {
-			s.updateRevoked(o)
+			s.updateRevoked(*o)
 		}
 		if _, held := s.held[o.key()]; !held && o.Revision > s.newest.Revision {
 			s.newest = o.changeID()
@@ -274,8 +295,11 @@ func (s *Store) setNewest(c changeID) {
 	s.newest = c
 }
 
-func (s *Store) allLastKnown() []Object {
+func (s *Store) allLastKnown() (list []Object) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return slices.Collect(maps.Values(s.lastKnown))
+	for o := range s.lastKnown.all {
+		list = append(list, *o)
+	}
+	return list
 }

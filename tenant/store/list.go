@@ -69,7 +69,7 @@ func (s *Store) Get(ctx context.Context, kind, id string) (o Object, err error) 
 	err = s.queryRow(ctx, objectQuery, []any{kind, id}, o.fields()...)
 	if errors.Is(err, ErrDown) && s.hasLastKnown() {
 		s.mu.RLock()
-		o, err = s.lastKnown[[2]string{kind, id}], nil
+		o, err = s.lastKnown.get(kind, id), nil
 		s.mu.RUnlock()
 	}
 	if err == nil && o.Body == nil {

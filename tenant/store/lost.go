@@ -62,11 +62,11 @@ func (s *Store) Discard(ctx context.Context, by Entry, kind, id string) error {
 
 // known returns the last known version of an object, which for a key may be its deletion. The caller holds s.mu.
 func (s *Store) known(key [2]string) (Object, bool) {
-	o, ok := s.lastKnown[key]
-	if !ok && key[0] == KindKey {
-		o, ok = s.revoked[key[1]]
+	if o := s.lastKnown[key[0]][key[1]]; o != nil {
+		return *o, true
 	}
-	return o, ok
+	o, revoked := s.revoked[key[1]]
+	return o, revoked && key[0] == KindKey
 }
 
 // setHeld reports whether the objects with lost restrictions are other ones than before.
@@ -167,8 +167,8 @@ func (s *Store) loosenings(fresh []Object, all bool) (list []loosening) {
 		}
 		return list
 	}
-	for key, known := range s.lastKnown {
-		if !seen[key] {
+	for known := range s.lastKnown.all {
+		if !seen[known.key()] {
 			check(&Object{Kind: known.Kind, ID: known.ID, UpdatedMS: known.UpdatedMS}, true)
 		}
 	}

@@ -102,8 +102,8 @@ func (s *Store) GetAll(ctx context.Context, kind string, ids []string) (map[stri
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for _, id := range ids {
-		if o, known := s.lastKnown[[2]string{kind, id}]; known {
-			found[id] = o
+		if o := s.lastKnown[kind][id]; o != nil {
+			found[id] = *o
 		}
 	}
 	return found, nil

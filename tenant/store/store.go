@@ -42,7 +42,7 @@ type Store struct {
 	timeout         time.Duration // of one call
 
 	mu        sync.RWMutex         // guards the fields below
-	lastKnown map[[2]string]Object // by kind and id, as reported by Follow; nil: nothing is known
+	lastKnown knownObjects         // as reported by Follow; nil: nothing is known
 	revoked   map[string]Object    // the deletions of keys, by id
 	newest    changeID             // the last change among these
 	held      map[[2]string]Object // the database's versions of the objects of which it has lost a restriction

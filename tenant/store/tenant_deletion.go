@@ -145,7 +145,7 @@ func (s *Store) LastDeletion(ctx context.Context, tenant string) (time.Time, err
 	})
 	if errors.Is(err, ErrDown) && s.hasLastKnown() {
 		s.mu.RLock()
-		list, err = DeletionsIn(s.lastKnown[[2]string{KindDeletedTenant, tenant}].Body), nil
+		list, err = DeletionsIn(s.lastKnown.get(KindDeletedTenant, tenant).Body), nil
 		s.mu.RUnlock()
 	}
 	if len(list) == 0 {

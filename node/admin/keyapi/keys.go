@@ -27,7 +27,7 @@ type Group struct {
 	RouteNames api.RouteNames
 	CheckLimit func(conf.Limit) error // joins all faults of a limit
 	Facts      func(id, tier string) tenantref.Facts
-	KeysUsed   func() map[string]time.Time // when each key was last used on this node
+	KeyUsed    func(id string) time.Time // when a key was last used on this node
 	Bans       *bans.Registry
 	FileBans   func() []*bans.Entry // the bans of the current configuration
 	// Raise returns the temporary increase of a rate limit that a body asks for, by the same rules as for tenants.
@@ -103,9 +103,8 @@ func (g *Group) addLastUse(c *api.Call, keys []Key) {
 		ids[i] = keys[i].ID
 	}
 	used, _ := g.Store.Used(c.R.Context(), ids) // without the database, show what this node knows
-	here := g.KeysUsed()
 	for i, id := range ids {
-		keys[i].LastUsed = slices.MaxFunc([]time.Time{used[id], here[id]}, time.Time.Compare)
+		keys[i].LastUsed = slices.MaxFunc([]time.Time{used[id], g.KeyUsed(id)}, time.Time.Compare)
 	}
 }
 

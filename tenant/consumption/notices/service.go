@@ -1,6 +1,7 @@
 package notices
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -83,7 +84,10 @@ func (s *Service) Follow(objects []store.Object, all bool) {
 			s.learnLocked(o)
 		case store.KindKey:
 			delete(s.keys, o.ID)
-			k, err := store.Parse[store.Key](o) // it fails for a deleted key; the gateway reports other faults
+			if !bytes.Contains(o.Body, []byte(`"expires"`)) { // this saves the parsing of most keys
+				continue
+			}
+			k, err := store.Parse[store.Key](o) // the gateway reports a fault
 			if err == nil && !k.Expires.IsZero() {
 				s.keys[k.ID] = key{Tenant: k.Tenant, ID: k.ID, Name: k.Name, Expires: k.Expires.UTC(), created: k.CreatedAt}
 			}
