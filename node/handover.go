@@ -31,7 +31,7 @@ func (a *app) parts() []upgrade.Part {
 		a.gossip.Part(),
 		replicatedPart(a.replicated), // after gossip, which adds entries
 		{ // the traffic of the last day, and then what the predecessor counts until its end
-			Name: "series", Optional: true, Export: whole(live.Store().HandOver), Restore: live.Store().Restore,
+			Name: "series", Optional: true, Export: whole(live.Store().HandOver), Restore: a.metrics.RestoreLive,
 			Resume: func() error { live.Store().Resume(); return nil }, Follow: live.Follow,
 		},
 	}

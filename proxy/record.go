@@ -172,6 +172,7 @@ func (g *Gateway) countMetrics(req *request) {
 	}
 	if req.caller.Tenant != "" {
 		o.Tenant, o.Tier = g.deps.Metrics.Tenant(req.caller.Tenant), req.receipt.TierName()
+		o.TenantID = req.caller.Tenant
 	}
 	g.deps.Metrics.Observe(&o)
 	if req.operation != nil {

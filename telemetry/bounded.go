@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// bounded is a map that only grows, up to a limit. All keys beyond the limit share one value. Reading takes no lock:
+// bounded is a map that grows up to a limit. All keys beyond the limit share one value. Reading takes no lock:
 // the map is never changed, but replaced by a copy. New keys wait beside it until they have been looked up often
 // enough to pay for that copy.
 type bounded[K comparable, V any] struct {
@@ -84,6 +84,19 @@ func (b *bounded[K, V]) publishLocked() {
 	maps.Copy(next, b.recent)
 	b.m.Store(&next)
 	clear(b.recent)
+}
+
+// has reports whether a key is among the published ones.
+func (b *bounded[K, V]) has(k K) bool { return (*b.m.Load())[k] != nil }
+
+// replace gives the place of a published key to a new one.
+func (b *bounded[K, V]) replace(old, k K, v *V) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	next := maps.Clone(*b.m.Load())
+	delete(next, old)
+	next[k] = v
+	b.m.Store(&next)
 }
 
 // all yields every value, the shared one included. It waits for insertions, so the caller must hold no lock that

@@ -110,10 +110,12 @@ func (m *Metrics) gather(s scrape) {
 	}
 	s.histogram("sluice_waf_response_seconds", wafSeconds, &m.waf.responseSeconds, 0)
 	s.histogram("sluice_waf_seconds", wafSeconds, &m.waf.seconds, 0)
+	m.places.mu.Lock()
 	for t := range m.tenants.all {
 		s.byClass("sluice_tenant_requests_total", t.cells.sum, t.name)
 	}
 	m.live.gatherTenants(s)
+	m.places.mu.Unlock()
 	for o := range m.operations.all {
 		count := func(class int) uint64 { return o.requests[class].Load() }
 		if s.byClass("sluice_operation_requests_total", count, o.key.service, o.key.operation) > 0 {

@@ -16,8 +16,7 @@ import (
 // tenant and route (a pair) where there is one, else in the route's block and in the tenant's. Once a second,
 // new counts become a point in the store, and the counts of a pair are added to its tenant and its route.
 //
-// A route keeps its block. A tenant keeps its block until another one needs it more: there are many tenants,
-// and most are idle at any time.
+// A route keeps its block. A tenant or a pair keeps its block until another one needs it more: see places.go.
 type Live struct {
 	stripes int
 	store   *series.Store
@@ -26,6 +25,7 @@ type Live struct {
 	routes  []*liveBlock // guarded by mu
 	tenants []*liveBlock // guarded by mu
 	pairs   []*liveBlock // guarded by mu; one tenant on one route each
+	dropped []*liveBlock // guarded by mu; pairs whose last counts are still to be collected
 	max     series.Options
 	lastSec int64 // guarded by mu; the second that was collected last
 
@@ -50,15 +50,17 @@ const (
 
 // liveBlock counts the requests of one series.
 type liveBlock struct {
-	cells cells
+	cells   cells
+	invited atomic.Bool // in a tenant's block: the place of a pair is kept free for the tenant
 
 	// The rest belongs to the collecting goroutine, under Live's lock.
-	key            series.Key
-	owner          *TenantMetrics    // in a tenant's block
-	counted        [liveSlots]uint64 // value of each counter when last collected
-	lastRequestSec int64             // the last second with a request
-	route          *routeCells       // in a pair's block
-	pairs          *series.Point     // counts from pairs since the last collection; nil: there never were any
+	rank    // in a tenant's block, the weight is that of its requests outside pairs
+	key     series.Key
+	owner   *TenantMetrics    // in a tenant's block
+	counted [liveSlots]uint64 // value of each counter when last collected
+	route   *routeCells       // in a pair's block
+	dropped bool              // likewise; it has no series any more
+	pairs   *series.Point     // counts from pairs since the last collection; nil: there never were any
 
 	// In a tenant's block:
 	times     tenantTimes
@@ -99,53 +101,34 @@ func (l *Live) route(name string) *liveBlock {
 // tenantIdleSec is how long a tenant must have been idle before another one may take its block.
 const tenantIdleSec = int64(time.Hour / time.Second)
 
-// tenant binds t to a block.
-func (l *Live) tenant(t *TenantMetrics) {
+// admit gives t a block of its own, if one is free.
+func (l *Live) admit(t *TenantMetrics) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t.live.Store(l.otherTenants)
-	t.pairs.Store(&map[*routeCells]*liveBlock{})
-	if t.name != other {
-		l.bindLocked(t)
+	if t.name != other && len(l.tenants) < l.max.MaxTenants {
+		b := l.block(series.Key{Kind: series.Tenant})
+		l.tenants = append(l.tenants, b)
+		l.bindLocked(b, t)
 	}
 }
 
-// bindLocked gives t a block of its own, if one is free or idle.
-func (l *Live) bindLocked(t *TenantMetrics) bool {
-	key := series.Key{Kind: series.Tenant, Name: t.name}
-	if len(l.tenants) < l.max.MaxTenants {
-		b := l.block(key)
-		b.owner = t
-		b.lastRequestSec = l.lastSec
-		l.tenants = append(l.tenants, b)
-		t.live.Store(b)
-		return true
-	}
-	for _, b := range l.tenants {
-		if l.lastSec-b.lastRequestSec < tenantIdleSec {
-			continue
-		}
-		// A request of the former owner that has already loaded the block counts for the new one. Preventing
-		// that would need a lock.
-		b.owner.live.Store(l.otherTenants)
-		l.store.Forget(b.key)
-		b.key = key
-		b.owner = t
-		b.lastRequestSec = l.lastSec
-		b.times = tenantTimes{}
-		b.quota = -1
-		b.responses.counts = [len(tenantStatuses)]uint64{}
-		t.live.Store(b)
-		return true
-	}
-	return false
+func (l *Live) bindLocked(b *liveBlock, t *TenantMetrics) {
+	b.key.Name = t.name
+	b.owner = t
+	b.rank = rank{lastSec: l.lastSec}
+	b.quota = -1
+	t.live.Store(b)
 }
 
 // pair returns the block for a tenant's requests to a route; nil when there are too many pairs. It takes no
 // lock for a known pair, nor when there are too many.
 func (l *Live) pair(t *TenantMetrics, r *routeCells) *liveBlock {
-	if b := (*t.pairs.Load())[r]; b != nil || t.name == other || r.name == other || l.pairsFull.Load() {
+	b := (*t.pairs.Load())[r]
+	if b != nil || t.name == other || r.name == other {
 		return b
+	}
+	if l.pairsFull.Load() && !t.live.Load().invited.Load() {
+		return nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -153,33 +136,49 @@ func (l *Live) pair(t *TenantMetrics, r *routeCells) *liveBlock {
 	if b := next[r]; b != nil {
 		return b
 	}
-	if len(l.pairs) >= l.max.MaxJoined {
+	tenant := t.live.Load()
+	invited := tenant.invited.Swap(false)
+	if !l.hasRoomForPairLocked() {
 		l.pairsFull.Store(true)
 		return nil
 	}
-	b := l.block(series.Key{Kind: series.TenantRoute, Name: series.Joined(t.name, r.name)})
+	b = l.block(series.Key{Kind: series.TenantRoute, Name: series.Joined(t.name, r.name)})
 	b.owner = t
 	b.route = r
-	b.lastRequestSec = l.lastSec
+	b.lastSec = l.lastSec
+	if invited {
+		b.weight, tenant.weight = tenant.weight, 0
+	}
 	next[r] = b
 	l.pairs = append(l.pairs, b)
 	t.pairs.Store(&next)
 	return b
 }
 
-// dropIdlePairsLocked drops the pairs that have been idle for an hour.
-func (l *Live) dropIdlePairsLocked() {
+func (l *Live) hasRoomForPairLocked() bool {
+	taken := len(l.pairs)
+	for _, b := range l.tenants {
+		if b.invited.Load() {
+			taken++
+		}
+	}
+	return taken < l.max.MaxJoined
+}
+
+func (l *Live) dropPairsLocked(selects func(*liveBlock) bool) {
 	l.pairs = slices.DeleteFunc(l.pairs, func(b *liveBlock) bool {
-		if l.lastSec-b.lastRequestSec < tenantIdleSec {
+		if !selects(b) {
 			return false
 		}
 		next := maps.Clone(*b.owner.pairs.Load())
 		delete(next, b.route)
 		b.owner.pairs.Store(&next)
 		l.store.Forget(b.key)
+		b.dropped = true
+		l.dropped = append(l.dropped, b)
 		return true
 	})
-	l.pairsFull.Store(len(l.pairs) >= l.max.MaxJoined)
+	l.pairsFull.Store(!l.hasRoomForPairLocked())
 }
 
 // observe counts a request in one block.
@@ -228,6 +227,7 @@ func (b *liveBlock) collect(p *series.Point) {
 		p.Limited = b.take(liveLimited)
 		p.BytesIn = b.take(liveBytesIn)
 		p.BytesOut = b.take(liveBytesOut)
+		b.weight += weightOf(p.Requests(), p.Limited)
 	}
 	if b.pairs != nil && b.pairs.Requests() > 0 {
 		p.Merge(b.pairs)
@@ -285,14 +285,14 @@ func (m *Metrics) collectLive(t int64) {
 	l.mu.Lock()
 	l.lastSec = t
 	// Pairs come first, because their counts are added to routes and tenants.
-	blocks := slices.Concat(l.pairs, l.routes, []*liveBlock{l.otherRoutes}, l.tenants)
+	blocks := slices.Concat(l.dropped, l.pairs, l.routes, l.tenants, []*liveBlock{l.otherRoutes, l.otherTenants})
+	l.dropped = nil
 	l.mu.Unlock()
 
 	var total series.Point
 	for _, b := range wait.InSlices(blocks) {
 		l.collect(t, b, &total)
 	}
-	crowded := l.collect(t, l.otherTenants, &total)
 	if total.Requests() > 0 {
 		l.store.Add(t, series.Key{Kind: series.Total}, &total)
 	}
@@ -300,27 +300,22 @@ func (m *Metrics) collectLive(t int64) {
 		o.collect(t, l.store)
 	}
 
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.pairsFull.Load() {
-		l.dropIdlePairsLocked()
-	}
-	if crowded {
-		l.rebindLocked(m)
-	}
+	m.reviewPlaces(t)
 }
 
-// collect adds the new counts of b to its series, and those of a route to total. It reports whether there are any.
-func (l *Live) collect(t int64, b *liveBlock, total *series.Point) bool {
+// collect adds the new counts of b to its series, and those of a route to total.
+func (l *Live) collect(t int64, b *liveBlock, total *series.Point) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var p series.Point
 	b.collect(&p)
 	if p.Requests() == 0 {
-		return false
+		return
 	}
-	b.lastRequestSec = t
-	l.store.Add(t, b.key, &p)
+	b.lastSec = t
+	if !b.dropped {
+		l.store.Add(t, b.key, &p)
+	}
 	switch b.key.Kind {
 	case series.Route:
 		total.Merge(&p)
@@ -331,34 +326,4 @@ func (l *Live) collect(t int64, b *liveBlock, total *series.Point) bool {
 		b.route.live.add(&p)
 		b.owner.live.Load().add(&p)
 	}
-	return true
-}
-
-// rebindLocked gives the blocks of idle tenants to tenants that count as other, the busiest first.
-func (l *Live) rebindLocked(m *Metrics) {
-	if !slices.ContainsFunc(l.tenants, func(b *liveBlock) bool { return l.lastSec-b.lastRequestSec >= tenantIdleSec }) {
-		return
-	}
-	var waiting []*TenantMetrics
-	for t := range m.tenants.published {
-		if n := t.requests(); n > t.seen && t.name != other && t.live.Load() == l.otherTenants {
-			t.recent = n - t.seen
-			t.seen = n
-			waiting = append(waiting, t)
-		}
-	}
-	slices.SortFunc(waiting, func(a, b *TenantMetrics) int { return int(b.recent) - int(a.recent) })
-	for _, t := range waiting {
-		if !l.bindLocked(t) {
-			return
-		}
-	}
-}
-
-// requests returns the number of all requests of t.
-func (t *TenantMetrics) requests() (n uint64) {
-	for i := range classes {
-		n += t.cells.sum(i)
-	}
-	return n
 }

@@ -2,6 +2,7 @@ package telemetry
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -14,7 +15,7 @@ import (
 
 // MetricsOptions bounds the number of series. Zero fields take the defaults.
 type MetricsOptions struct {
-	// MaxTenants is how many tenants have series of their own: the first ones seen. The others count as
+	// MaxTenants is how many tenants have series of their own: the busiest ones. The others count as
 	// other. Default: 1,000
 	MaxTenants int
 	// MaxNames bounds the number of routes, of services, of listeners and of limits, each over the life of
@@ -43,6 +44,7 @@ const (
 type Metrics struct {
 	stripes *striper
 	live    *Live
+	places  places
 
 	routes    *bounded[routeKey, RouteMetrics]
 	perRoute  *bounded[string, routeCells]
@@ -93,10 +95,11 @@ func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
 		})
 	capped := m.capped("sluice_tenant_requests_total")
 	m.tenants = newBounded(o.MaxTenants, other, capped, func(name string) *TenantMetrics {
-		t := &TenantMetrics{name: name, cells: newCells(n, len(classes))}
-		m.live.tenant(t)
+		t := m.newTenant(name)
+		m.live.admit(t)
 		return t
 	})
+	m.places.ballot.Store(newBallot())
 	m.limits = newBounded(o.MaxNames, other, m.capped("sluice_limit_decisions_total"), func(name string) *LimitMetrics {
 		return &LimitMetrics{m.stripes, name, newCells(n, len(limitResults)*len(zones))}
 	})
@@ -161,12 +164,26 @@ type ListenerMetrics struct {
 // TenantMetrics counts the requests of one tenant.
 type TenantMetrics struct {
 	name  string
-	cells cells // by class
+	cells cells // by class, and slotRejections
 
-	live         atomic.Pointer[liveBlock]
-	pairs        atomic.Pointer[map[*routeCells]*liveBlock] // by route; replaced under Live's lock
-	tier         atomic.Pointer[string]
-	seen, recent uint64 // used only by the collecting goroutine: all requests, and those since the last check
+	live  atomic.Pointer[liveBlock]
+	pairs atomic.Pointer[map[*routeCells]*liveBlock] // by route; replaced under Live's lock
+	tier  atomic.Pointer[string]
+
+	// Only reviews use the rest.
+	rank
+	rejections uint64
+}
+
+// slotRejections is where a tenant's cells count the status 429.
+var slotRejections = len(classes)
+
+// newTenant returns a handle without a live block.
+func (m *Metrics) newTenant(name string) *TenantMetrics {
+	t := &TenantMetrics{name: name, cells: newCells(m.stripes.stripes, slotRejections+1)}
+	t.live.Store(m.live.otherTenants)
+	t.pairs.Store(&map[*routeCells]*liveBlock{})
+	return t
 }
 
 // LimitMetrics counts the decisions of one limit.
@@ -207,8 +224,8 @@ func labelText(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 func isLabel(tenant string) bool { return len(tenant) <= maxTenantName && utf8.ValidString(tenant) }
 
 // Tenant returns the handle of a tenant. Tenants over the cap share one, as do names that are too long or not
-// UTF-8. It takes no lock for a known tenant and may be called for each request. Pass it only tenants of
-// verified credentials.
+// UTF-8. It takes no lock for a known tenant. Call it for each request, because a tenant may lose its place, and
+// pass it only tenants of verified credentials.
 func (m *Metrics) Tenant(name string) *TenantMetrics {
 	if !observing {
 		return m.tenants.overflow
@@ -245,6 +262,7 @@ type Observation struct {
 	Service  *ServiceMetrics  // nil: not forwarded
 	Listener *ListenerMetrics // nil: none, as in tests
 	Tenant   *TenantMetrics   // nil: no tenant
+	TenantID string           // by which a tenant over the cap can earn a place
 	Tier     *string          // of the tenant; nil: none. The text must not change
 
 	Method   string
@@ -285,6 +303,14 @@ func (m *Metrics) Observe(o *Observation) {
 		return
 	}
 	o.Tenant.cells.add(s, class, 1)
+	weight := uint64(1)
+	if o.Status == http.StatusTooManyRequests {
+		o.Tenant.cells.add(s, slotRejections, 1)
+		weight = rejectionWeight
+	}
+	if o.Tenant == m.tenants.overflow && o.TenantID != "" {
+		m.places.ballot.Load().vote(o.TenantID, weight)
+	}
 	tenant := o.Tenant.live.Load()
 	tenant.cells.add(s, liveSlots+statusIndex(o.Status), 1)
 	if pair := m.live.pair(o.Tenant, r.route); pair != nil {

@@ -370,10 +370,11 @@ func TestObserveAllocatesNothing(t *testing.T) {
 	if race.Enabled {
 		return // sync.Pool drops items at random under the race detector
 	}
-	m := NewMetrics(MetricsOptions{})
+	m := NewMetrics(MetricsOptions{MaxTenants: 1})
 	route, service, listener, limit := m.Route("r", "s"), m.Service("s"), m.Listener("l"), m.Limit("p")
 	if n := testing.AllocsPerRun(100, func() {
 		m.Observe(&Observation{Route: route, Service: service, Listener: listener, Tenant: m.Tenant("acme"), Method: "GET", Status: 200})
+		m.Observe(&Observation{Tenant: m.Tenant("over the cap"), TenantID: "over the cap", Status: 429})
 		limit.Decided(LimitAdmit, ZoneGreen)
 		m.Authenticated(AuthJWT)
 	}); n != 0 {

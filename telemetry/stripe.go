@@ -81,6 +81,16 @@ func (c *cells) allocate() *[]atomic.Uint64 {
 	return c.v.Load()
 }
 
+// passOn moves all counts to sink, and gives the memory to heir, which has none. What is added to c afterwards counts
+// for heir. All three have the same layout.
+func (c *cells) passOn(sink, heir *cells) {
+	v := c.allocate()
+	for i := range *v {
+		sink.add(0, i, (*v)[i].Swap(0))
+	}
+	heir.v.Store(v)
+}
+
 // sum returns the sum of counter i over all stripes. It may miss concurrent additions, but never decreases
 // from one call to the next.
 func (c *cells) sum(i int) uint64 {

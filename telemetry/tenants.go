@@ -17,7 +17,7 @@ func (l *Live) ActiveTenants() (list []ActiveTenant) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, b := range l.tenants {
-		if l.lastSec-b.lastRequestSec >= tenantIdleSec {
+		if l.lastSec-b.lastSec >= tenantIdleSec {
 			continue
 		}
 		c := ActiveTenant{Tenant: b.owner.name}
@@ -97,6 +97,14 @@ func (r *tenantResponses) collect(c *cells) {
 	}
 }
 
+// moveTo adds the counts to those of another block, and begins again.
+func (r *tenantResponses) moveTo(to *tenantResponses) {
+	for i, n := range r.counts {
+		to.counts[i] += n
+	}
+	clear(r.counts[:])
+}
+
 // tenantTimes counts a tenant's requests by duration. It costs no time in a request: its data are the
 // sketches of the live series, which are finer than its buckets and have each duration to within a sixteenth.
 type tenantTimes struct {
@@ -105,16 +113,29 @@ type tenantTimes struct {
 }
 
 func (t *tenantTimes) add(s *series.Sketch) {
-	if t.counts == nil {
-		t.counts = make([]uint64, len(tenantSeconds.bounds)+1)
-	}
 	for i, n := range s {
 		if n > 0 {
 			d := series.Midpoint(i)
-			t.counts[tenantSeconds.index(uint64(d))] += n
+			t.count(tenantSeconds.index(uint64(d)), n)
 			t.sum += d.Seconds() * float64(n)
 		}
 	}
+}
+
+func (t *tenantTimes) count(bucket int, n uint64) {
+	if t.counts == nil {
+		t.counts = make([]uint64, len(tenantSeconds.bounds)+1)
+	}
+	t.counts[bucket] += n
+}
+
+// moveTo adds the counts to those of another block, and begins again.
+func (t *tenantTimes) moveTo(to *tenantTimes) {
+	for bucket, n := range t.counts {
+		to.count(bucket, n)
+	}
+	to.sum += t.sum
+	*t = tenantTimes{}
 }
 
 // refusalSlots are the refusals that are counted for each route.
@@ -148,7 +169,7 @@ func (l *Live) gatherTenants(s scrape) {
 				s.emit("sluice_tenant_responses_total", float64(n), name, status)
 			}
 		}
-		if b.quota >= 0 && l.lastSec-b.lastRequestSec < tenantIdleSec {
+		if b.quota >= 0 && l.lastSec-b.lastSec < tenantIdleSec {
 			s.emit("sluice_tenant_quota_used_ratio", b.quota, name)
 		}
 	}

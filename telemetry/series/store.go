@@ -115,14 +115,27 @@ func (s *Store) ringsLocked(k Key) *rings {
 	return s.series[k]
 }
 
-// Forget removes a series.
+// Forget removes a series. The traffic of a tenant moves to "other", so that the sum over all tenants stays.
 func (s *Store) Forget(k Key) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.series[k] != nil && k.Name != other {
-		s.count[k.Kind]--
+	from := s.series[k]
+	if from == nil || k.Name == other {
+		return
 	}
+	s.count[k.Kind]--
 	delete(s.series, k)
+	if k.Kind != Tenant {
+		return
+	}
+	to := s.ringsLocked(Key{Tenant, other})
+	for level, steps := range from {
+		for _, step := range steps {
+			var p Point
+			must.Do(p.Add(step.Point))
+			to[level].add(level, step.Start, p)
+		}
+	}
 }
 
 // Keys returns the sorted names of the series of a kind.
