@@ -70,6 +70,7 @@ func noise(unit string) int64 {
 // Run is one play of a scene.
 type Run struct {
 	Size int
+	Full bool // it is part of the long suite, and may take its time
 
 	counters []counter
 	costs    []cost
@@ -127,11 +128,11 @@ func Heap() int64 {
 func Check(t *testing.T, sizes Sizes, scene func(*testing.T, *Run)) {
 	t.Helper()
 	long.Test(t)
-	size := sizes.Quick
-	if os.Getenv("SLUICE_GROWTH") == "full" {
+	size, full := sizes.Quick, os.Getenv("SLUICE_GROWTH") == "full"
+	if full {
 		size = sizes.Full
 	}
-	small, large := &Run{Size: size}, &Run{Size: 10 * size}
+	small, large := &Run{Size: size, Full: full}, &Run{Size: 10 * size, Full: full}
 	for _, r := range []*Run{small, large} {
 		if !t.Run(fmt.Sprint(r.Size), func(t *testing.T) { scene(t, r) }) {
 			return
