@@ -298,7 +298,7 @@ crowd: tested ## Flood a node of 512 MiB with ROUNDS (30) generated crowds and w
 
 .PHONY: growth
 growth: ## Run operations and periodic jobs at one size and at ten times it, print their costs, and fail for those that grow too much.
-	SLUICE_GROWTH=full $(GO) test -vet=off -count=1 -v -timeout 0 -p 1 $(call tests-in,growth\.Check,.)
+	SLUICE_GROWTH=full $(GO) test -vet=off -count=1 -v -timeout 0 -p 1 $(call tests-in,^func TestGrowthWith,.)
 
 .PHONY: released
 released: tested ## Play generated scripts for SECONDS (600) with each release and with this tree, and show where they differ.

@@ -10,7 +10,7 @@
 //		})
 //	}
 //
-// make long SUITE=growth runs the tests of all files that call [Check]. These files need the constraint
+// make long SUITE=growth runs the tests whose names begin with TestGrowthWith. Their files need the constraint
 // "go:build !race", because the race detector allocates. Allocations are those of the whole process, so these tests
 // are not parallel.
 package growth
