@@ -208,7 +208,11 @@ func (c *Client) run(ctx context.Context, commands []command) error {
 }
 
 // join merges the replies of two registers of a cluster. Where they differ, the worse one counts.
+//
+// The identity is that of the last register. A node without the setting cluster shares the first one, but has other
+// keys for its quotas, and so must not take the data for the same.
 func join(a *lease.Result, b lease.Result) {
+	a.Identity = b.Identity
 	a.TermID = min(a.TermID, b.TermID)
 	a.OpensMS = max(a.OpensMS, b.OpensMS)
 	a.Before = min(a.Before, b.Before)

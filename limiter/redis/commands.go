@@ -112,9 +112,10 @@ func (c *Client) appendRegisterCommands(to []command, i int, call *lease.Call) [
 			call.VotersOf, fields.Flag(call.Votes))
 	case lease.CallProbe:
 		address := xxhash.Sum64String(fmt.Sprint(slices.Sorted(slices.Values(c.settings.Addresses)), c.settings.Master))
-		args := []any{address, rand.Uint64() | 1<<63} // small identities have other meanings
+		identity := rand.Uint64() | 1<<63 // small identities have other meanings
 		for tag := range c.tags {
 			keys := []string{c.register(tag), c.tagged(tag, "probe")}
+			args := []any{address, identity ^ uint64(tag), fields.Flag(c.settings.Cluster)} // see join
 			to = append(to, command{program: probe, keys: keys, args: args, calls: []int{i}})
 		}
 	case lease.CallClaim:

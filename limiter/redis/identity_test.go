@@ -41,6 +41,49 @@ func TestOtherDataHaveAnotherIdentity(t *testing.T) {
 	}
 }
 
+// With and without the setting cluster, a quota has other keys on the same server.
+func TestAnotherLayoutHasAnotherIdentity(t *testing.T) {
+	address := redistest.StartSharded(t, 1).Addresses()[0]
+	client := func(address string, cluster bool) *Client {
+		c := New(conf.Redis{Addresses: []string{address}, Cluster: cluster, Timeout: conf.Duration(time.Minute)}, Options{})
+		t.Cleanup(func() { c.Close() })
+		return c
+	}
+	identity := func(c *Client) uint64 {
+		results, err := c.Execute(t.Context(), []lease.Call{{Kind: lease.CallProbe}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return results[0].Identity
+	}
+	single, sharded := client(address, false), client(address, true)
+	renamed := client(strings.Replace(address, ":", ":0", 1), true)
+	for name, order := range map[string][2]*Client{
+		"to a cluster": {single, sharded}, "from a cluster": {sharded, single}, "with a new address": {single, renamed},
+	} {
+		// Up to 0.5.0, a node gave all of its registers one identity, and noted no layout.
+		for _, released := range []bool{false, true} {
+			single.client().FlushAll(t.Context())
+			from, to := order[0], order[1]
+			identity(from)
+			if released {
+				for tag := range from.tags {
+					single.client().HSet(t.Context(), from.register(tag), "id", 77)
+					single.client().HDel(t.Context(), from.register(tag), "cluster:0", "cluster:1")
+				}
+				if got := identity(from); got != 77 {
+					t.Errorf("%s: an upgrade has changed the identity to %d", name, got)
+				}
+			}
+			after, before := identity(to), identity(from)
+			if after == before || identity(to) != after || identity(from) != before {
+				t.Errorf("%s, released %v: the layouts see %d and %d, then %d and %d",
+					name, released, before, after, identity(from), identity(to))
+			}
+		}
+	}
+}
+
 func TestNodesShareTheHighestNumber(t *testing.T) {
 	c := clientOf(t, redistest.Start(t).Address)
 	for _, step := range []struct {
