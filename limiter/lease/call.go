@@ -29,13 +29,14 @@ type Call struct {
 
 	// Of CallBeat: the incarnation, the number of the beat, the term to which it has presented its rows, and
 	// the voters of a term.
-	Self      core.Incarnation
-	Beat      uint64
-	Presented uint64
-	Voters    []uint32 // nodes, see nodeOf
-	VotersOf  uint64
-	Votes     bool // the incarnation counts towards a majority
-	Alone     bool // no majority is needed
+	Self       core.Incarnation
+	Beat       uint64
+	Presented  uint64
+	Presenting bool     // it gets on with presenting them, so a term that does not grant yet must wait for it
+	Voters     []uint32 // nodes, see nodeOf
+	VotersOf   uint64
+	Votes      bool // the incarnation counts towards a majority
+	Alone      bool // no majority is needed
 
 	// Of CallClaim.
 	New      uint64

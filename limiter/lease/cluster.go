@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"slices"
 	"time"
 
 	"sluice/limiter/core"
@@ -26,6 +27,7 @@ type cluster interface {
 	heardLately(now Instant, r core.Incarnation) bool
 	RoundTrip() time.Duration
 	leasesStand() bool
+	awaitsRows(now Instant) bool
 
 	sendToSpenders(are func(core.Incarnation) bool, m Message) (sent bool)
 	sendTallies(updates []TallyUpdate)
@@ -40,6 +42,11 @@ func (v *view) size() int { return len(v.members) }
 
 // leasesStand reports whether nodes may hold tokens of idle keys: see survey.
 func (v *view) leasesStand() bool { return v.standing }
+
+// awaitsRows reports whether a member in touch has yet to send all that it knows in this term.
+func (v *view) awaitsRows(now Instant) bool {
+	return slices.ContainsFunc(v.peers, func(p *peer) bool { return p.inTouch(now) && p.transferred != v.termID })
+}
 
 // sumInTouch returns a number that changes when an incarnation comes or goes.
 func (v *view) sumInTouch(now Instant) core.Incarnation {

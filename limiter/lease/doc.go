@@ -44,7 +44,7 @@
 //
 //	redisClient  while Redis keeps the tables: pipelines and their results (redis.go, redis_identity.go)
 //	copier       copies of what Redis was told; restore.go reads what they lack from Redis
-//	ownerClient  while owners keep the tables: takes and their replies
+//	ownerClient  while owners keep the tables: takes and their replies, with flow control (window.go)
 //	owner        serves takes, and stores copies as a replica or witness
 //	takeover     says when the owners of a new term begin to grant
 //	tables       the allocation tables at this node (owner.go)
@@ -62,7 +62,8 @@
 //     spend. What it held is reclaimed or written off no earlier than [ReclaimAfter] after that contact. By then the
 //     node is another incarnation.
 //  3. An authority that is new, or has lost its memory, grants nothing before every incarnation that
-//     may hold tokens has presented them or has fenced itself.
+//     may hold tokens has presented them or has fenced itself. An owner and its copies that keep a key from one term
+//     to the next have lost nothing, so its leases are not presented to them again.
 //  4. At most one take for a key is in flight.
 //  5. Allocation tables that move to another owner are sent again until they are acknowledged. An
 //     owner grants nothing before every node in touch has sent all that it knows: its own rows, and

@@ -79,8 +79,9 @@ func (h *holder) newIncarnation(now Instant) {
 	}
 }
 
-// present tells the authority of a new term of every lease. With dropTakes, no replies to takes in flight will come.
-func (h *holder) present(dropTakes bool) {
+// present tells the authority of a new term of every lease that it may not know. With dropTakes, no replies to takes in
+// flight will come. sameKeepers reports whether the nodes that had the table of a key in the last term still have it.
+func (h *holder) present(dropTakes bool, sameKeepers func(Key) bool) {
 	termID := h.cluster.TermID()
 	h.closedNS = 0
 	h.presenting = 0
@@ -92,6 +93,11 @@ func (h *holder) present(dropTakes bool) {
 		l.recall = nil
 		l.recallPending = false
 		l.unanswered = false
+		unanswered := l.queued || l.inFlight || l.presenting || l.sendComplete || l.askedMS != 0
+		if !unanswered && l.former == nil && l.share == nil && sameKeepers(l.key) {
+			l.account.TermID = termID // what they have confirmed stays confirmed
+			continue
+		}
 		l.account.EnterTerm(termID)
 		if dropTakes {
 			l.inFlight, l.take = false, nil

@@ -41,7 +41,7 @@ type lease struct {
 
 	// There may be millions of leases, and few need any of these.
 	former   *formerAccounts
-	take     *openTake   // in flight to an owner
+	take     *openTake   // the last one to an owner, until it is answered
 	recall   *recall     // nil: none, or long ago
 	uncopied *copyUpdate // what the copies of the allocation table may lack; nil: nothing
 	share    *share      // nil: an authority has answered for a window or longer

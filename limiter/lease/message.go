@@ -56,9 +56,10 @@ type Message struct {
 
 // Status is what pings and pongs say beyond their flags.
 type Status struct {
-	Leaving  bool   // see departure.go
-	Complete bool   // the sender has seen all nodes send all that they know in this term
-	Redis    uint64 // see view.redisIdentity
+	Leaving    bool   // see departure.go
+	Complete   bool   // the sender has seen all nodes send all that they know in this term
+	Presenting bool   // the sender is presenting its own rows, and gets on with it
+	Redis      uint64 // see view.redisIdentity
 }
 
 // Relay is a message between two members that do not reach each other.

@@ -190,6 +190,9 @@ func (n *Node) receiveTerm(now Instant, t Term) {
 	same := t.ID == n.termID
 	switch {
 	case newer, same && !n.knowsTerm():
+		if n.term.Witnessed && n.takeover.witnessedTermID != n.termID {
+			n.transfer.presentedTo = Term{} // its witnesses may lack something
+		}
 		n.adopt(t)
 		n.takeover.quorateNS = 0 // a majority must say again that it follows
 		if newer {
@@ -247,6 +250,14 @@ func (n *Node) Dispatch(now Instant) {
 	if n.ownersRule() {
 		n.ownerClient.dispatch(now)
 	}
+}
+
+// AgainNS is when Dispatch has more to do without another input, on the clock of Instant.MonoNS; 0: never.
+func (n *Node) AgainNS() int64 {
+	if n.ownersRule() && n.ownerClient.maySendLater() {
+		return n.ownerClient.dispatchedNS + 1
+	}
+	return n.holder.nextRetakeNS()
 }
 
 // Backlog is the number of takes that are queued or in flight to owners, and of tables that others have yet to get.

@@ -297,11 +297,17 @@ func place(owners []Member, k Key) (owner, replica Member) {
 	return top[0], top[1]
 }
 
-// keepers returns the owner, the replica and the witness of a key in this term; 0 where there is none.
-func (v *view) keepers(k Key) []Member {
-	top := rank(v.term.Owners, k)
-	if !v.term.Witnessed {
+// keepers returns the owner, the replica and the witness of a key; 0 where there is none.
+func (t *Term) keepers(k Key) [3]Member {
+	top := rank(t.Owners, k)
+	if !t.Witnessed {
 		top[2] = 0
 	}
+	return top
+}
+
+// keepers returns those of a key in this term.
+func (v *view) keepers(k Key) []Member {
+	top := v.term.keepers(k)
 	return top[:]
 }

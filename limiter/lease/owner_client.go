@@ -2,7 +2,6 @@ package lease
 
 import (
 	"slices"
-	"time"
 
 	"sluice/limiter/core"
 )
@@ -16,11 +15,10 @@ type ownerClient struct {
 	takeover  *takeover
 	departure *departure
 
-	sent queue // with a take in flight, oldest first
+	window       window
+	sent         []*openTake // oldest first, until they are answered or count as lost
+	dispatchedNS int64
 }
-
-// lostAfter is how long, beyond the time that messages take, a take without a reply counts as in flight.
-const lostAfter = 100 * time.Millisecond
 
 func (c *ownerClient) rejection(now Instant) (_ Response, rejects bool) {
 	wait := c.takeover.grantsIn(now)
@@ -43,17 +41,28 @@ func (c *ownerClient) flushed(now Instant) bool {
 	if c.view.departing && !c.view.hasHeirs(now) {
 		return true // nobody will remember it
 	}
-	return c.holder.quiet() && !slices.ContainsFunc(c.sent, func(l *lease) bool { return l.inFlight })
+	return c.holder.quiet() && !slices.ContainsFunc(c.sent, func(t *openTake) bool { return t.lease.inFlight })
 }
 
 func (c *ownerClient) awaitsHeirs(now Instant) bool { return c.departure.awaitsOwners(now) }
 
-// dispatch sends queued takes to the owners of their keys.
+// takesEach is the greatest number of takes in one dispatch.
+const takesEach = 3 * itemsEach
+
+// maySendLater reports whether takes are queued that no request waits for, and the window has room for them.
+func (c *ownerClient) maySendLater() bool {
+	return len(c.holder.later) > 0 && c.window.room() > 0
+}
+
+// dispatch sends queued takes to the owners of their keys. Those that requests wait for need no room in the window.
 func (c *ownerClient) dispatch(now Instant) {
 	var takes batches
-	for range 3 * itemsEach {
+	c.dispatchedNS = now.MonoNS
+	room := c.window.room()
+	for range takesEach {
 		l := c.holder.urgent.next()
-		if l == nil {
+		inWindow := l == nil && room > 0
+		if inWindow {
 			l = c.holder.later.next()
 		}
 		if l == nil {
@@ -61,8 +70,13 @@ func (c *ownerClient) dispatch(now Instant) {
 		}
 		var t core.Take
 		t, now = c.holder.nextTake(now, l) // a take to this node itself is served as of that moment
-		l.take = &openTake{from: t.From, seq: t.Seq, want: t.Want, sentNS: now.MonoNS}
-		c.sent = append(c.sent, l)
+		l.take = &openTake{lease: l, from: t.From, seq: t.Seq, row: t.Row, want: t.Want, sentNS: now.MonoNS}
+		c.sent = append(c.sent, l.take)
+		if inWindow {
+			l.take.inWindow = true
+			c.window.inFlight++
+			room--
+		}
 		owner, _ := place(c.view.term.Owners, l.key)
 		takes.add(owner, Item{Key: l.key, Limit: l.limit(), Take: t})
 	}
@@ -77,26 +91,64 @@ func (c *ownerClient) dispatch(now Instant) {
 	}
 }
 
-// openTake is a take that is in flight to an owner.
+// openTake is a take to an owner that has no reply yet.
 type openTake struct {
-	from   core.Incarnation
-	seq    uint64
-	want   int64
-	sentNS int64
+	lease    *lease
+	from     core.Incarnation
+	seq      uint64
+	row      core.Row
+	want     int64
+	sentNS   int64
+	inWindow bool
 }
 
-// receiveReplies processes replies that a keeper of their keys has sent. It ignores those that are late or
-// repeated: the next reply contains what they grant.
+// end removes a take from the window.
+func (c *ownerClient) end(t *openTake) {
+	if t.inWindow {
+		t.inWindow = false
+		c.window.inFlight--
+	}
+}
+
+// receiveReplies processes replies that a keeper of their keys has sent.
 func (c *ownerClient) receiveReplies(now Instant, from Member, replies []Item) {
+	late := false
 	for i := range replies {
 		l, r := c.holder.leases.get(replies[i].Key), replies[i].Reply
-		if l == nil || !l.inFlight || l.take == nil || r.Seq != l.take.seq || r.To != l.take.from {
+		if l == nil || l.take == nil || r.Seq > l.take.seq || r.To != l.take.from {
 			continue
 		}
 		if top := rank(c.view.term.Owners, l.key); slices.Contains(top[:], from) {
-			c.holder.answered(now, l, r, l.take.want)
+			late = late || r.Seq < l.take.seq || !l.inFlight
+			c.receiveReply(now, l, r)
 		}
 	}
+	if late {
+		c.window.backOff()
+	}
+}
+
+// receiveReply processes a reply to the last take of a lease, or to an earlier one.
+func (c *ownerClient) receiveReply(now Instant, l *lease, r core.Reply) {
+	t := l.take
+	if r.Seq < t.seq { // the next reply contains what this one grants
+		if r.To == l.account.Self && r.TermID == c.view.termID && r.Verdict <= core.Closed {
+			c.holder.presented(l)
+		}
+		return
+	}
+	switch {
+	case !l.inFlight: // it counted as lost, and the take that replaces it is still queued
+		if !l.urgent && l.account.Row() == t.row {
+			l.queued = false // that one would say nothing new
+		}
+	case c.window.isSlow(now.since(t.sentNS)):
+		c.window.resize(-1)
+	case len(c.holder.later) > 0:
+		c.window.resize(1)
+	}
+	c.end(t)
+	c.holder.answered(now, l, r, t.want)
 }
 
 // touchOwners notes when the owners, and a majority, were last in touch. What an owner has granted may be spent
@@ -117,16 +169,18 @@ func (c *ownerClient) touchOwners(now Instant) {
 
 // replaceLostTakes queues new takes for those that got no reply.
 func (c *ownerClient) replaceLostTakes(now Instant) {
-	for len(c.sent) > 0 {
-		l := c.sent[0]
-		if l.take != nil && now.since(l.take.sentNS) < lostAfter+2*c.view.roundTrip {
-			return
-		}
-		c.sent.pop()
-		if l.take != nil {
-			l.refill = l.refill || l.take.want != core.ReportOnly
-			l.inFlight, l.take = false, nil
+	c.window.tick(c.view.roundTrip)
+	for ; len(c.sent) > 0; c.sent[0], c.sent = nil, c.sent[1:] {
+		t := c.sent[0]
+		if l := t.lease; l.take == t { // otherwise it was answered, or a new term has dropped it
+			if now.since(t.sentNS) < c.window.timeout(c.view.roundTrip) {
+				return
+			}
+			c.window.resize(-1)
+			l.refill = l.refill || t.want != core.ReportOnly
+			l.inFlight = false
 			c.holder.push(l, l.askedMS != 0)
 		}
+		c.end(t)
 	}
 }

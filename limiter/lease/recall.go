@@ -111,8 +111,8 @@ func (h *holder) askHolders(now Instant, l *lease, holders []core.Incarnation, a
 	return asked
 }
 
-// AgainNS is when Dispatch has a take to repeat after a recall, on the clock of Instant.MonoNS; 0: never.
-func (h *holder) AgainNS() int64 {
+// nextRetakeNS is when the next take after a recall is due; 0: never.
+func (h *holder) nextRetakeNS() int64 {
 	for ; len(h.recalling) > 0; h.recalling.pop() {
 		if at := h.recalling[0].retakeNS(); at != 0 {
 			return at
@@ -123,7 +123,7 @@ func (h *holder) AgainNS() int64 {
 
 // askAgain repeats the takes that are due.
 func (h *holder) askAgain(now Instant) {
-	for at := h.AgainNS(); at != 0 && at <= now.MonoNS; at = h.AgainNS() {
+	for at := h.nextRetakeNS(); at != 0 && at <= now.MonoNS; at = h.nextRetakeNS() {
 		h.retake(now, h.recalling.pop())
 	}
 }

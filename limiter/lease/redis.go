@@ -139,6 +139,7 @@ func (r *redisClient) beat(now Instant) Call {
 	beat := Call{
 		Kind: CallBeat, Self: r.view.incarnation, Beat: r.lastBeat, Presented: r.presentedIn, VotersOf: r.view.termID,
 		Votes: r.o.Alone || r.view.mayVote, Alone: r.o.Alone,
+		Presenting: r.transfer.advancing && r.presentedIn != r.view.termID,
 	}
 	if r.view.restoring(now) && !r.transfer.done() {
 		beat.Votes = false // so Redis has the saved counts of a majority before it grants

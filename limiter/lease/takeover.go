@@ -81,7 +81,11 @@ func (t *takeover) opensNS(now Instant) int64 {
 // progress says how far this node is with the present term.
 func (t *takeover) progress() progress {
 	complete := t.view.termID != 0 && t.completeTermID == t.view.termID
-	return progress{presented: t.transfer.holder.presenting == 0, transferred: t.transfer.done(), complete: complete}
+	presented := t.transfer.holder.presenting == 0
+	return progress{
+		presenting: !presented && t.transfer.advancing, presented: presented,
+		transferred: t.transfer.done(), complete: complete,
+	}
 }
 
 // absent reports whether a node is away that may hold tokens, and whether a node in touch, or this one, has not yet

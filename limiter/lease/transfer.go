@@ -32,6 +32,12 @@ type transfer struct {
 	orphans         []Item // takes to be presented to Redis for incarnations that cannot present them
 	orphansInFlight int
 
+	presentedTo Term // the last term, if its owners are those to which the leases were presented
+
+	left      int   // rows and tables at the last tick
+	shrankNS  int64 // when they last became fewer
+	advancing bool  // some are left, and that was within QuorumFor
+
 	tooLarge []TooLarge // see Node.TooLarge
 	encoded  []byte     // reused to measure messages
 }
@@ -44,12 +50,12 @@ type unconfirmedKeys struct {
 }
 
 // progress is how far a node is with the transfer of a term.
-type progress struct{ presented, transferred, complete bool }
+type progress struct{ presenting, presented, transferred, complete bool }
 
 const (
 	transferEvery = 250 * time.Millisecond // how often unconfirmed rows are sent again
-	// presentMax is how long nodes in touch have to present their rows before others do it for them. A node that
-	// does not reach the authority cannot present them.
+	// presentMax is how long nodes in touch have to present their rows before others do it for them, unless they say
+	// that they get on with it. A node that does not reach the authority cannot present them.
 	presentMax = 4 * time.Second
 	// manyRows is the number of rows above which they have far more runs than the log in Redis can keep. Its script
 	// takes long to merge them, and a Redis that is late counts as down, so the node merges them before.
@@ -86,7 +92,14 @@ func (t *transfer) owesLosses() bool {
 func (t *transfer) begin(now Instant, termID uint64) {
 	t.view.enter(now, termID)
 	t.restart()
-	t.holder.present(t.view.term.By == ByOwners) // a reply of an owner would be of an older term
+	t.shrankNS, t.advancing = now.MonoNS, true
+	before := t.presentedTo
+	t.presentedTo = Term{}
+	if t.view.ownersRule() {
+		t.presentedTo = t.view.term
+	}
+	sameKeepers := func(k Key) bool { return t.view.ownersRule() && before.keepers(k) == t.view.term.keepers(k) }
+	t.holder.present(t.view.term.By == ByOwners, sameKeepers) // a reply of an owner would be of an older term
 }
 
 // restart begins again with the first allocation table, because of a new term.
@@ -102,21 +115,31 @@ func (v *view) unpresented(r core.Incarnation) bool {
 	return r != v.incarnation && (i < 0 || v.peers[i].presented != v.termID)
 }
 
+// noteProgress notes whether the transfer gets on.
+func (t *transfer) noteProgress(now Instant) {
+	left := t.holder.presenting + len(t.orphans) + t.orphansInFlight + t.backlog()
+	raise(&t.shrankNS, now.MonoNS, left < t.left)
+	t.left = left
+	t.advancing = left > 0 && now.since(t.shrankNS) < QuorumFor
+}
+
 // advance continues the transfer: it looks at some more tables, and sends rows that are due.
 func (t *transfer) advance(now Instant) {
+	t.noteProgress(now)
 	if t.view.awaitsRedisIdentity() {
 		return
 	}
 	mayPresent := func(p *peer) bool {
-		return p.presented != t.view.termID && !p.released && now.since(p.heardNS) < QuorumFor
+		inTime := t.view.termAge(now) < presentMax || (p.presenting && p.termID == t.view.termID)
+		return inTime && p.presented != t.view.termID && !p.released && now.since(p.heardNS) < QuorumFor
 	}
-	if t.view.termAge(now) >= presentMax || !slices.ContainsFunc(t.view.peers, mayPresent) {
+	if !slices.ContainsFunc(t.view.peers, mayPresent) {
 		if t.owesLosses() {
 			t.lossesSent = t.view.termID
 			t.queue(lossesKey, t.view.term.Owners)
 		}
 		rest := t.tables.list[t.tables.transferredTo:]
-		for _, k := range rest[:min(len(rest), 256+len(t.tables.list)/64)] {
+		for _, k := range rest[:min(len(rest), 256+len(t.tables.list)/16)] {
 			t.queueTable(now, k)
 			t.tables.transferredTo++
 		}
@@ -215,7 +238,9 @@ func (t *transfer) confirmed(from Member, items []Item) {
 	}
 	// A confirmation for a key that has not been sent is about another message.
 	waiting := slices.DeleteFunc(u.keys[:u.sent], func(k Key) bool { return had[k] })
-	u.keys = slices.Delete(u.keys, len(waiting), u.sent)
-	u.sent = len(waiting)
-	u.sentNS = 0 // send the rest at once
+	u.keys = u.keys[u.sent-len(waiting):] // the many that are not sent yet stay in their place
+	u.sent = copy(u.keys, waiting)
+	if u.sent == 0 {
+		u.sentNS = 0 // send the next round at once
+	}
 }

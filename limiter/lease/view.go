@@ -145,7 +145,7 @@ func (v *view) pingMessage(kind MessageKind, sentNS int64, own progress) Message
 func (v *view) pingTo(p *peer, kind MessageKind, sentNS int64, own progress) Message {
 	m := v.pingMessage(kind, sentNS, own)
 	if p.knowsStatus {
-		m.Status = Status{Leaving: v.departing, Complete: own.complete, Redis: v.redisIdentity()}
+		m.Status = Status{Leaving: v.departing, Complete: own.complete, Presenting: own.presenting, Redis: v.redisIdentity()}
 	}
 	return m
 }
@@ -163,6 +163,7 @@ func (v *view) receivePing(now Instant, p *peer, via Member, m *Message, own pro
 	raise(&p.transferred, m.TermID, m.Transferred)
 	raise(&p.completed, m.TermID, m.Status.Complete)
 	p.knowsStatus = m.KnowsStatus
+	p.presenting = m.Status.Presenting
 	p.leaving = p.leaving || m.Status.Leaving
 	v.noteRedisOf(p, m.Status.Redis)
 	if m.Kind == MsgPing {

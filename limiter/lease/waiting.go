@@ -1,6 +1,9 @@
 package lease
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // How long a local bucket waits for an authority. One that works answers within a millisecond, but processors may
 // be busy, the owner may be in an upgrade, or a term may have just begun. The strict mode waits longer, because
@@ -11,7 +14,7 @@ const (
 )
 
 // overdueMost is how often requests run out of patience before they get a response although nothing seems to have
-// failed.
+// failed. They wait on while nodes send their rows to a new authority.
 const overdueMost = 8
 
 // PostponeFor is how long a request may wait after a response with the outcome Postponed. By then, other nodes have
@@ -37,7 +40,7 @@ func (h *holder) respondOverdue(now Instant) {
 			}
 			w.unanswered = w.inFlight || w.queued // only the reply to that take ends this state
 			w.askedMS = 0
-			w.overdue = min(w.overdue+1, overdueMost)
+			w.overdue = min(w.overdue, math.MaxUint8-2) + 1
 			if h.unanswered(now, w.lease, Response{Outcome: Unavailable}) {
 				h.push(w.lease, true)
 			}
@@ -91,5 +94,8 @@ func (h *holder) expectsAuthority(now Instant, l *lease) bool {
 // mode would reject them without need, and the own share may exceed the limit.
 func (h *holder) onlyDelayed(now Instant, l *lease) bool {
 	failed := h.authority().seemsFailed(now, l.key)
-	return h.cluster.restoring(now) || (!failed && l.overdue < overdueMost)
+	patient := l.overdue < overdueMost || h.presenting > 0 || h.cluster.awaitsRows(now)
+	// Requests give up after PostponeFor, and the own share must answer before.
+	lastChance := h.o.Available && time.Duration(l.overdue+1)*(h.patience()+TickEvery) > PostponeFor-time.Second
+	return h.cluster.restoring(now) || (!failed && patient && !lastChance)
 }

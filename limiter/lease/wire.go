@@ -58,6 +58,7 @@ const (
 const (
 	statusLeaving = 1 << iota
 	statusComplete
+	statusPresenting
 )
 
 // Bounds of what is read, since a peer may run other software.
@@ -143,7 +144,8 @@ func appendStatus(b []byte, s Status) []byte {
 	if s == (Status{}) {
 		return b
 	}
-	b = append(b, fields.Flag(s.Leaving)*statusLeaving|fields.Flag(s.Complete)*statusComplete)
+	b = append(b, fields.Flag(s.Leaving)*statusLeaving|fields.Flag(s.Complete)*statusComplete|
+		fields.Flag(s.Presenting)*statusPresenting)
 	return binary.LittleEndian.AppendUint64(b, s.Redis)
 }
 
@@ -386,7 +388,10 @@ func (r *wireReader) item(kind MessageKind, termID uint64) (it Item) {
 
 func (r *wireReader) status() Status {
 	flags := r.Byte()
-	return Status{Leaving: flags&statusLeaving != 0, Complete: flags&statusComplete != 0, Redis: r.Uint64()}
+	return Status{
+		Leaving: flags&statusLeaving != 0, Complete: flags&statusComplete != 0, Presenting: flags&statusPresenting != 0,
+		Redis: r.Uint64(),
+	}
 }
 
 func (r *wireReader) rows() (rows []core.PortableRow) {

@@ -26,7 +26,7 @@ func messages() []Message {
 	ofCredit.Spent, boundedOfCredit.Spent = 600, 600
 	return []Message{
 		{Kind: MsgPing, KnowsStatus: true},
-		{Kind: MsgPong, KnowsStatus: true, Status: Status{Leaving: true, Complete: true, Redis: 1 << 63}},
+		{Kind: MsgPong, KnowsStatus: true, Status: Status{Leaving: true, Complete: true, Presenting: true, Redis: 1 << 63}},
 		{Kind: MsgGrant, Items: []Item{{Key: k, Reply: writtenOff}}},
 		{Kind: MsgTake, Items: []Item{{Key: k, Limit: limit, Take: ofCredit}, {Key: k, Limit: limit, Take: boundedOfCredit}}},
 		{Kind: MsgRecall, All: true, Items: []Item{{Key: k}}},

@@ -304,6 +304,19 @@ func TestTheRegister(t *testing.T) {
 	if r := beats(4010, a, 1<<16, 0xaaaaaaaa, 0xbbbbbbbb, 0xcccccccc); r.Quorate {
 		t.Fatalf("two beats of three, one of them 2.01 s old: %+v", r)
 	}
+
+	// An incarnation that is still presenting has not fenced itself. It cannot close a term that grants already.
+	presents := func(ms int64) lease.Result {
+		return at(ms, lease.Call{Kind: lease.CallBeat, Self: b, Beat: uint64(ms), VotersOf: 2 << 16, Presenting: true})
+	}
+	claims(5000, 2<<16)
+	presents(16_000)
+	if r := beats(27_000, a, 2<<16); r.OpensMS != 1000 {
+		t.Errorf("11 s after the last beat of b: opens in %d ms, want 1000", r.OpensMS)
+	}
+	if r := presents(28_000); r.OpensMS != 0 {
+		t.Errorf("an open term opens again in %d ms", r.OpensMS)
+	}
 }
 
 // A proxy between sluice and the server may answer with something else than the script.

@@ -8,7 +8,7 @@
 --       4 voters (the first halves of incarnation names, comma separated; empty: no majority is needed;
 --         "-": not known)
 --       5 how long a beat counts towards a majority, ms  6 the term that the incarnation follows
---       7 whether it votes
+--       7 whether it votes  8 ms for which a new term must still wait for its rows, or 0
 -- Returns: term, ms until it grants, previous beat number, quorate, then incarnation and age in ms of each
 local t = redis.call('TIME')
 local ms = math.floor(tonumber(t[1]) * 1000 + tonumber(t[2]) / 1000)
@@ -35,6 +35,10 @@ if ms < open and reg.expect then
     open = math.max(early, ms)
     set[#set + 1] = 'open'; set[#set + 1] = int(open)
     redis.call('HDEL', KEYS[1], 'expect')
+  elseif ARGV[6] == reg.epoch and ms + tonumber(ARGV[8]) > open then
+    -- An incarnation that is still presenting is not missing, and has not fenced itself.
+    open = ms + tonumber(ARGV[8])
+    set[#set + 1] = 'open'; set[#set + 1] = int(open)
   end
 end
 

@@ -26,6 +26,7 @@ type Options struct {
 	Loss      float64       // share of messages that are lost
 	Calm      bool          // no message is seconds late
 	Busy      time.Duration // average delay of a message by busy processors
+	Work      time.Duration // that a node needs for each item of a message, while later messages wait
 	Distance  time.Duration // round trip between two nodes, and to Redis
 	Drift     float64       // difference between the fastest and the slowest clock, as a share
 	Spread    Spread        // how requests are distributed over the nodes
@@ -113,6 +114,7 @@ type Result struct {
 	Inexact              int64
 	TakesSent            int64 // takes sent to Redis or to owners
 	QuotaMessages, Bytes int64 // between nodes, without pings and terms: see frameBytes
+	Items, Queued        int64 // with Options.Work: items of all messages, and the most that waited at a node
 	Terms                int   // since requests began
 	Exact                int64 // what an exact log would have admitted
 	Peak                 int64 // most admissions in a window

@@ -95,6 +95,8 @@ func (r *redis) beat(c *lease.Call) (out lease.Result) {
 		}
 		if all {
 			r.open, r.expect = max(r.early, ms), nil
+		} else if c.Presenting && c.VotersOf == r.termID {
+			r.open = max(r.open, ms+lease.FenceDown.Milliseconds())
 		}
 	}
 	if c.Votes && c.VotersOf == r.termID {

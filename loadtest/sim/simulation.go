@@ -61,6 +61,7 @@ type node struct {
 	oneWay  map[int]bool
 	bornNS  int64
 	againNS int64 // when the next take must be repeated
+	busyNS  int64 // until when it works on the messages that it has got
 
 	disk       []byte
 	server     *redis // of this process; nil: none
@@ -322,10 +323,12 @@ func (n *node) flush() {
 					}
 				}
 				w.after(delay, func() {
-					if o.alive && !o.paused && o.name == name {
-						o.node.Receive(o.clock(), n.name, m)
-						o.flush()
-					}
+					o.work(len(m.Items), func() {
+						if o.alive && !o.paused && o.name == name {
+							o.node.Receive(o.clock(), n.name, m)
+							o.flush()
+						}
+					})
 				})
 			}
 		}
@@ -342,6 +345,19 @@ func (n *node) flush() {
 			}
 		})
 	}
+}
+
+// work calls done when the node has processed a message with so many items, and all that came before it.
+func (n *node) work(items int, done func()) {
+	w := n.w
+	if w.Work == 0 {
+		done()
+		return
+	}
+	n.busyNS = max(n.busyNS, w.now) + int64(items)*int64(w.Work)
+	w.Items += int64(items)
+	w.Queued = max(w.Queued, (n.busyNS-w.now)/int64(w.Work))
+	w.after(time.Duration(n.busyNS-w.now), done)
 }
 
 // call sends a pipeline to Redis. Redis may execute it and its response may get lost.
