@@ -136,8 +136,8 @@ type Node struct {
 
 	// How long a new process may take to become ready before the upgrade is abandoned. The old process serves
 	// meanwhile.
-	// Reason for the default: a healthy start, with certificates, key sets and caches, takes a fraction of this.
-	UpgradeTimeout Duration `yaml:"upgrade_timeout" default:"30s"`
+	// Reason for the default: a healthy start takes a fraction of this, also with a million tenants.
+	UpgradeTimeout Duration `yaml:"upgrade_timeout" default:"2m"`
 
 	// Total memory for requests: bodies that are inspected, validated, metered or transformed, copies for retries and
 	// mirrors, compressors, and HTTP/2 windows. sluice uses less if the memory limit leaves less. When it runs low, sluice

@@ -104,6 +104,8 @@ const (
 	// in time counts the held tokens as used.
 	giveBackWithin = 40 * time.Millisecond
 	giveBackPoll   = time.Millisecond
+	// busyMost is how long the lease client may be busy before it counts as ended. The successor gets no tables then.
+	busyMost = 5 * time.Second
 )
 
 // returnAll gives back all tokens that this node holds. It returns when the authority has confirmed it, or
@@ -114,7 +116,7 @@ func (c *leaseClient) returnAll() (state [][]byte) {
 	done := false
 	step := func(n *lease.Node) { n.Leave(c.now()) } // this only queues the takes
 	for {
-		ctx, cancel := context.WithTimeout(context.Background(), 4*giveBackWithin)
+		ctx, cancel := context.WithTimeout(context.Background(), busyMost)
 		err := c.withNode(ctx, step)
 		cancel()
 		if done || err != nil { // Run may have ended
@@ -134,7 +136,7 @@ func (c *leaseClient) returnAll() (state [][]byte) {
 
 // stay undoes returnAll.
 func (c *leaseClient) stay() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), busyMost)
 	defer cancel()
 	_ = c.withNode(ctx, (*lease.Node).Stay) // fails only when Run has ended
 	c.paused.Store(false)

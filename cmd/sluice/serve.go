@@ -44,7 +44,7 @@ sluice reload --upgrade does the same and shows the result.`,
 
 // defaultUpgradeTimeout is used when the configuration cannot be read. Such a process never makes an
 // upgrade.
-const defaultUpgradeTimeout = 30 * time.Second
+const defaultUpgradeTimeout = 2 * time.Minute
 
 func serve(ctx context.Context, path string, withStdin bool) error {
 	path = cli.FindConfigQuietly(path)

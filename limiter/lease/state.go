@@ -124,7 +124,7 @@ func (n *Node) exportLease(now Instant, l *lease) (known bool) {
 	now = l.sync(now)
 	l.takeOverdraft(now)
 	tick := l.limit().Stamp(now)
-	known = !l.presenting && !l.inFlight && l.account.Unreported() == 0 && l.account.Tokens() == 0 &&
+	known = !l.presenting && !l.queued && !l.inFlight && l.account.Unreported() == 0 && l.account.Tokens() == 0 &&
 		l.former.next() == nil
 	uncopied := n.copier.uncopiedNS != 0 && now.since(n.copier.uncopiedNS) < l.limit().Window
 	if known && !uncopied && !l.copiesLack() {

@@ -198,6 +198,37 @@ func TestSuccessorThatTakesOverTooLateIsRefused(t *testing.T) {
 	})
 }
 
+// The time for a large state is not the successor's fault, but each piece must be read in time.
+func TestThePauseMayGrowWithTheState(t *testing.T) {
+	for _, reads := range []time.Duration{pauseTimeout - time.Second, pauseTimeout + time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			ours, theirs := net.Pipe()
+			defer theirs.Close()
+			export := func(send func([]byte) error) error {
+				time.Sleep(2 * pauseTimeout)
+				return errors.Join(send([]byte("a")), send([]byte("b")), send([]byte("c")))
+			}
+			h := &fakeSuccessor{t: t, other: &wire{conn: theirs}}
+			h.Successor = newSuccessor(newTestUpgrader(t, 3), &wire{conn: ours}, []Part{{Name: "large", Export: export}})
+			go h.handOver()
+			if _, _, err := h.other.receive(); err != nil || h.other.parts(nil) != nil {
+				t.Fatal(err)
+			}
+			_, _ = theirs.Read(nil) // on a pipe, even the empty content of ready waits for a reader
+			if err := h.other.sendJSON(msgReady, introduction{PID: 1 << 30}); err != nil {
+				t.Fatal(err)
+			}
+			if err := h.other.parts(func(string, []byte) error { time.Sleep(reads); return nil }); err != nil {
+				t.Fatal(err)
+			}
+			go func() { _, _ = io.Copy(io.Discard, theirs) }()
+			if err := h.commit(); (err == nil) != (reads < pauseTimeout) {
+				t.Errorf("with %v for each piece: %v", reads, err)
+			}
+		})
+	}
+}
+
 func TestSuccessorThatIsReadyTooEarlyIsRefused(t *testing.T) {
 	h := newFakeSuccessor(t)
 	h.begin()

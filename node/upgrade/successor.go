@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -16,8 +17,8 @@ import (
 	"sluice/telemetry"
 )
 
-// pauseTimeout bounds how long decisions wait for a successor to take over. A million keys take about a
-// second.
+// pauseTimeout bounds how long decisions wait for a successor to read a piece of the state, or to take over after the
+// last one. The whole pause grows with the state: a million keys take about a second, and more in a cluster.
 const pauseTimeout = 5 * time.Second
 
 // Successor is the predecessor's side of one attempt to hand over.
@@ -34,12 +35,13 @@ type Successor struct {
 	responses chan []byte // closed when the successor can send no more responses
 
 	serving chan struct{} // closed when the successor serves, or the connection to it has ended
+	late    atomic.Bool   // see killLate
 
 	// handOver writes these, and others use them only after done.
 	waitingFor string      // what the successor last waited for
 	reason     error       // why the successor or handOver failed
-	pauseTimer *time.Timer // kills a successor that is late; nil: decisions were never paused
-	pausedAt   time.Time   // when the pause began
+	pauseTimer *time.Timer // kills a successor that does not take over; nil: it has not got the whole state
+	pausedAt   time.Time   // when the pause began; zero: decisions were never paused
 }
 
 func newSuccessor(u *Upgrader, w *wire, parts []Part) *Successor {
@@ -156,16 +158,21 @@ func (s *Successor) sendState() error {
 		s.kill()
 		return err
 	}
-	s.pausedAt, s.pauseTimer = time.Now(), time.AfterFunc(pauseTimeout, s.kill)
+	s.pausedAt = time.Now()
 	for _, p := range s.parts {
 		if p.Early {
 			continue
 		}
-		if err := p.Export(func(b []byte) error { return s.wire.sendPart(p.Name, b) }); err != nil {
+		err := p.Export(func(b []byte) error {
+			defer time.AfterFunc(pauseTimeout, s.killLate).Stop()
+			return s.wire.sendPart(p.Name, b)
+		})
+		if err != nil {
 			s.kill()
 			return fmt.Errorf("hand over %s: %w", p.Name, err)
 		}
 	}
+	s.pauseTimer = time.AfterFunc(pauseTimeout, s.killLate)
 	if err := s.wire.send(msgReady, nil); err != nil {
 		return fmt.Errorf("hand over: %w", err)
 	}
@@ -177,12 +184,19 @@ func (s *Successor) kill() {
 	_ = syscall.Kill(s.PID, syscall.SIGKILL) // a child that nobody has waited for, so its pid is still valid
 }
 
+// killLate kills a successor that has kept decisions waiting for pauseTimeout.
+func (s *Successor) killLate() {
+	s.late.Store(true)
+	s.kill()
+}
+
 // endPause stops the timer of the pause, and reports whether decisions were paused. It is called once, after done.
 func (s *Successor) endPause() (paused bool) {
-	if s.pauseTimer != nil && !s.pauseTimer.Stop() {
+	fired := s.pauseTimer != nil && !s.pauseTimer.Stop()
+	if fired || s.late.Load() {
 		s.reason = fmt.Errorf("the new process did not take over within %v", pauseTimeout)
 	}
-	return s.pauseTimer != nil
+	return !s.pausedAt.IsZero()
 }
 
 // commit makes the successor take over, which has reported that it is ready.

@@ -14,7 +14,7 @@ import (
 //	is down         the file, at the first failure       Options.Unavailable, after downAfter
 
 const (
-	// slowAfter is how long the first read may take before the file is used. It is half of the default for
+	// slowAfter is how long the first read may take before the file is used. It is well below the default for
 	// node.upgrade_timeout.
 	slowAfter = 15 * time.Second
 	// healthyPerSec is the number of objects that earn the first read another second. A database that is merely large
