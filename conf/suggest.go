@@ -83,6 +83,9 @@ func editDistance(a, b string, limit int) int {
 	if len(a)-len(b) >= limit || len(b)-len(a) >= limit {
 		return limit
 	}
+	for a != "" && b != "" && a[0] == b[0] { // the ids of tenants often differ only at their ends
+		a, b = a[1:], b[1:]
+	}
 	var before []int
 	last := make([]int, len(b)+1)
 	for j := range last {

@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"sluice/conf"
@@ -87,6 +89,42 @@ func (g *Gateway) Credits() (list []quota.TenantBucket) {
 
 // HasBudgets reports whether any limit counts a cost that comes from responses, or any tier has a list of limits.
 func (g *Gateway) HasBudgets() bool { return g.live().limits.HasBudgets() }
+
+// TenantsThatLeft returns the tenants with claims of which neither a token nor a request is known since a time, and
+// that have no API key and no client. While a listener accepts certificates, any tenant may have one, so there are none.
+func (g *Gateway) TenantsThatLeft(since time.Time) []string {
+	snap := g.current.Load()
+	if snap == nil {
+		return nil
+	}
+	for _, l := range snap.listeners {
+		if l.certificate != (auth.CertificateFields{}) {
+			return nil
+		}
+	}
+	left := map[string]bool{}
+	for tenant, claims := range g.claims.All() {
+		seen := g.deps.LastSeen != nil && g.deps.LastSeen.Last(tenant).After(since)
+		if !seen && claims.Verified().Before(since) {
+			left[tenant] = true
+		}
+	}
+	for _, key := range snap.callers.Keys.Entries().All() {
+		delete(left, key.Tenant)
+	}
+	for _, tenants := range snap.callers.Clients.All() {
+		for _, tenant := range tenants {
+			delete(left, tenant)
+		}
+	}
+	return slices.Collect(maps.Keys(left))
+}
+
+// TenantsOfClient returns the tenants to which operators have given a client of an identity provider.
+func (g *Gateway) TenantsOfClient(client string) []string {
+	tenants, _ := g.live().callers.Clients.Get(client)
+	return tenants
+}
 
 // Keys returns the API keys of this moment.
 func (g *Gateway) Keys() *auth.Keyring { return &g.live().callers.Keys }

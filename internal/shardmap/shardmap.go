@@ -56,13 +56,19 @@ func (m *Map[V]) All() iter.Seq2[string, V] {
 	}
 }
 
-// Shard returns the entries of shard i, which must not be changed. Shards with the same version have the same entries,
-// also in different maps.
-func (m *Map[V]) Shard(i int) (entries map[string]V, version uint64) {
-	if m.parts == nil {
-		return nil, 0
+// Keys are the keys of a map, for a reader that keeps something of each and wants to read only what has changed.
+type Keys interface {
+	// Shard returns the keys of shard i. Shards with the same version have the same entries, also in different maps.
+	Shard(i int) (keys iter.Seq[string], version uint64)
+}
+
+// Shard implements [Keys].
+func (m *Map[V]) Shard(i int) (keys iter.Seq[string], version uint64) {
+	var p part[V]
+	if m.parts != nil {
+		p = m.parts[i]
 	}
-	return m.parts[i].entries, m.parts[i].version
+	return maps.Keys(p.entries), p.version
 }
 
 // With returns a map in which the values of set are set and the keys in gone are removed.

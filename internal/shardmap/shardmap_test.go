@@ -82,10 +82,10 @@ func TestOnlyAChangedShardGetsAnotherVersion(t *testing.T) {
 	}
 	after := before.With(map[string]int{"a": 4}, "b")
 	for i := range Shards {
-		was, wasVersion := before.Shard(i)
-		is, isVersion := after.Shard(i)
-		if maps.Equal(was, is) != (wasVersion == isVersion) {
-			t.Errorf("shard %d has %v as version %d, and then %v as version %d", i, was, wasVersion, is, isVersion)
+		_, was := before.Shard(i)
+		_, is := after.Shard(i)
+		if changed := i == int(shard("a")) || i == int(shard("b")); changed == (was == is) {
+			t.Errorf("shard %d had version %d and has %d; changed: %v", i, was, is, changed)
 		}
 	}
 }

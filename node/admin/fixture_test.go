@@ -86,7 +86,7 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 	s.tenants = &tenantapi.Group{
 		InForce: inForce, Store: db, CheckLimit: checkLimit, RouteNames: gateway.Routes, Routes: routing.Routes,
 		KnownTenants: tenancy.Known, Facts: tenancy.Facts, TierOf: names.TierOf, Bans: book.Registry,
-		Bypasses: tenantapi.NewBypasses(entries, log),
+		Bypasses: tenantapi.NewBypasses(entries, log), OfClient: func(string) []string { return nil },
 	}
 	keys := &keyapi.Group{
 		InForce: inForce, Store: db, CheckLimit: checkLimit, RouteNames: gateway.Routes, Facts: tenancy.Facts,

@@ -41,7 +41,14 @@ func (fewTenants) Uses(context.Context) (*usageapi.TenantUsages, error) {
 	}}, nil
 }
 
-func (f fewTenants) Known() []tenantref.KnownTenant {
+func (f fewTenants) Known(s tenantref.Search) []tenantref.KnownTenant {
+	matches := s.Matcher()
+	return slices.DeleteFunc(f.all(), func(t tenantref.KnownTenant) bool {
+		return !matches(tenantref.WordOf(t.ID), tenantref.WordOf(t.Name+t.TokenName))
+	})
+}
+
+func (fewTenants) all() []tenantref.KnownTenant {
 	return []tenantref.KnownTenant{
 		{ID: "acme", Name: "<b>Acme</b>"}, {ID: "beta"}, {ID: "gamma"}, {ID: "zeta"},
 		{ID: "org_Gx3n", TokenName: "initrode"}, {ID: "org_7Yq1", TokenName: "twin"}, {ID: "org_8Zr2", TokenName: "twin"},
@@ -50,7 +57,7 @@ func (f fewTenants) Known() []tenantref.KnownTenant {
 }
 
 func (f fewTenants) KnownHere(id string) bool {
-	return slices.ContainsFunc(f.Known(), func(t tenantref.KnownTenant) bool { return t.ID == id })
+	return slices.ContainsFunc(f.all(), func(t tenantref.KnownTenant) bool { return t.ID == id })
 }
 
 func (fewTenants) KnownInCluster(_ context.Context, id string) bool { return id == "gamna" }

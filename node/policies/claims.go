@@ -3,6 +3,7 @@ package policies
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"sluice/internal/must"
@@ -58,16 +59,37 @@ func (p *Policies) saveClaims(ctx context.Context) {
 			p.o.Log.Debug("the tiers and names of tokens are not in the database yet", telemetry.KeyError, err)
 		}
 	}
-	warned := false
 	for range wait.Ticks(ctx, claimsInterval) {
 		save(ctx)
-		if claims.Full() && !warned {
-			warned = true
-			p.o.Log.Warn("the tiers in the tokens of further tenants are not remembered for their API keys; "+
-				"set them with sluice tenant set", "count", auth.MaxClaimedTenants)
-		}
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	save(last)
+}
+
+// claimsIdleTime is how long a tenant has sent no token before its claims may expire. The database learns of a token up
+// to a period late.
+const claimsIdleTime = 90*24*time.Hour + auth.ClaimsPeriod
+
+// expireClaims deletes the claims of tenants that have left, when nine tenths of their room are used. Their next token
+// would bring the claims back, but other credentials would not, so tenants with such keep theirs.
+func (p *Policies) expireClaims(ctx context.Context, now time.Time) error {
+	crowded := p.o.Gateway.TenantClaims().Len() >= auth.MaxClaimedTenants*9/10
+	if !crowded || p.Store.Applied() == 0 { // the gateway gets the claims before the keys
+		return nil
+	}
+	left := p.o.Gateway.TenantsThatLeft(now.Add(-claimsIdleTime))
+	for some := range slices.Chunk(left, claimsBatch) {
+		var deletions []store.Object
+		for _, tenant := range some {
+			deletions = append(deletions, store.Object{Kind: store.KindClaims, ID: tenant, UpdatedMS: now.UnixMilli()})
+		}
+		if err := p.Store.Mirror(ctx, deletions); err != nil {
+			return err
+		}
+	}
+	if len(left) > 0 {
+		p.o.Log.Info("the tiers and names from the tokens of tenants that have left are deleted", "count", len(left))
+	}
+	return nil
 }

@@ -149,6 +149,9 @@ func (p *Policies) prune(ctx context.Context) {
 
 func (p *Policies) pruneOnce(ctx context.Context) error {
 	now := p.o.Clock.At(time.Now()).Earliest
+	if err := p.expireClaims(ctx, now); err != nil {
+		return err
+	}
 	auditFrom, err := p.Store.MayDelete(ctx, store.AuditLog, now.Add(-p.o.Config().Admin.Audit.Keep.Std()), now)
 	if err != nil {
 		return err

@@ -2,16 +2,17 @@ package view
 
 import (
 	"context"
-	"time"
+	"sync"
 
+	"sluice/internal/shardmap"
 	"sluice/node/admin/tenantref"
-	"sluice/telemetry/lastseen"
 	"sluice/tenant/auth"
+	"sluice/tenant/store"
 )
 
 // KnownHere implements [tenantref.Directory].
 func (t *Tenancy) KnownHere(id string) bool {
-	return t.d.LastSeen.Has(id) || t.d.Gateway.TenantClaims().Of(id) != auth.Claimed{}
+	return !t.d.LastSeen.Last(id).IsZero() || t.d.Gateway.TenantClaims().Of(id) != auth.Claimed{}
 }
 
 // KnownInCluster implements [tenantref.Directory].
@@ -26,30 +27,73 @@ func (t *Tenancy) KnownInCluster(ctx context.Context, id string) bool {
 }
 
 // Known implements [tenantref.Directory].
-func (t *Tenancy) Known() []tenantref.KnownTenant {
-	settings := t.readOverrides(t.d.Gateway.TenantPolicies())
-	claims := t.d.Gateway.TenantClaims()
-	ids := map[string]struct{}{}
-	for _, key := range t.d.Gateway.Keys().Entries().All() {
-		ids[key.Tenant] = struct{}{}
-	}
-	for id := range settings {
-		ids[id] = struct{}{}
-	}
-	for id := range claims.All() {
-		ids[id] = struct{}{}
-	}
-	for part := range lastseen.Parts {
-		for _, seen := range t.d.LastSeen.Part(part, time.Now()) {
-			ids[seen.Name] = struct{}{}
+func (t *Tenancy) Known(s tenantref.Search) (known []tenantref.KnownTenant) {
+	settings, keys, claims := t.d.Gateway.TenantPolicies(), t.d.Gateway.Keys().Entries(), t.d.Gateway.TenantClaims()
+	matches, found := s.Matcher(), map[string]bool{}
+	t.bySettings.find(found, matches, &settings, func(id string) (_, name string) {
+		if one, configured := settingsOf(&settings, id); configured {
+			return id, one.Name
 		}
-	}
-	known := make([]tenantref.KnownTenant, 0, len(ids))
-	for id := range ids {
-		known = append(known,
-			tenantref.KnownTenant{ID: id, Name: settings[id].name, TokenName: claims.Of(id).Name.Value})
+		return "", ""
+	})
+	t.byKeys.find(found, matches, keys, func(id string) (_, _ string) {
+		key, _ := keys.Get(id)
+		return key.Tenant, ""
+	})
+	t.byClaims.find(found, matches, claims.Tenants(), func(id string) (_, name string) {
+		return id, claims.Of(id).Name.Value
+	})
+	t.byRequests.find(found, matches, t.d.LastSeen.Names(), func(id string) (_, _ string) { return id, "" })
+	for id := range found {
+		one, _ := settingsOf(&settings, id)
+		known = append(known, tenantref.KnownTenant{ID: id, Name: one.Name, TokenName: claims.Of(id).Name.Value})
 	}
 	return known
+}
+
+// settingsOf returns the settings of a tenant, and whether it has any that can be read. The gateway reports a fault.
+func settingsOf(objects *shardmap.Map[*store.Object], id string) (store.Tenant, bool) {
+	o, _ := objects.Get(id)
+	if o == nil || o.Body == nil {
+		return store.Tenant{}, false
+	}
+	settings, err := store.Parse[store.Tenant](*o)
+	return settings, err == nil
+}
+
+// wordIndex has the ids and names of the tenants in a map, prepared for searches. The zero value is empty.
+type wordIndex struct {
+	mu       sync.Mutex // guards the fields below
+	versions [shardmap.Shards]uint64
+	shards   [shardmap.Shards][]tenantWords
+}
+
+type tenantWords struct{ id, name tenantref.Word }
+
+// find adds the tenants of a map that match to found. It first reads the shards that have changed since the last call.
+// tenantOf returns the tenant for a key of the map, or "".
+func (x *wordIndex) find(
+	found map[string]bool, matches func(id, name tenantref.Word) bool,
+	m shardmap.Keys, tenantOf func(key string) (id, name string),
+) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for i := range x.shards {
+		if keys, version := m.Shard(i); version != x.versions[i] {
+			x.versions[i] = version
+			x.shards[i] = x.shards[i][:0]
+			for key := range keys {
+				if id, name := tenantOf(key); id != "" {
+					x.shards[i] = append(x.shards[i], tenantWords{tenantref.WordOf(id), tenantref.WordOf(name)})
+				}
+			}
+		}
+		for _, t := range x.shards[i] {
+			if matches(t.id, t.name) {
+				found[t.id.String()] = true
+			}
+		}
+	}
 }
 
 // Facts implements [tenantref.Directory].

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,17 +32,27 @@ type Tenancy struct {
 	budgetPart     int                         // of seen, which updateBudgetUse has read last
 	longLimitsPart int                         // the same for LongLimits
 
+	bySettings, byKeys, byClaims, byRequests wordIndex // see Known
+
 	wanted wait.Signal // the list is requested
 
-	mu              sync.Mutex
-	latest          *usageapi.TenantUsages      // guarded by mu; nil: not requested for a while
-	latestOverrides shardmap.Map[*store.Object] // guarded by mu; the settings in latest
-	built           chan struct{}               // guarded by mu; closed when the next list is ready
-	lastAsked       time.Time                   // guarded by mu
+	mu        sync.Mutex
+	latest    *usageapi.TenantUsages // guarded by mu; nil: not requested for a while
+	latestOf  listedPolicies         // guarded by mu; the policies in latest
+	built     chan struct{}          // guarded by mu; closed when the next list is ready
+	lastAsked time.Time              // guarded by mu
 
-	overridesMu   sync.Mutex
-	overrides     map[string]tenantOverride   // guarded by overridesMu; it is replaced, and never changed
-	overridesRead shardmap.Map[*store.Object] // guarded by overridesMu; the settings from which overrides was read
+	overrides map[string]tenantOverride // only for Run; the settings in latest
+}
+
+// listedPolicies identifies the policies of a moment.
+type listedPolicies struct {
+	revision int64
+	tenants  shardmap.Map[*store.Object]
+}
+
+func (t *Tenancy) policies() listedPolicies {
+	return listedPolicies{t.d.Store.Applied(), t.d.Gateway.TenantPolicies()}
 }
 
 // tenancyRequest is a request to another node.
@@ -130,6 +140,8 @@ const (
 	tenantListInterval = 5 * time.Second  // how often it is updated while it is requested
 	tenantListIdle     = 30 * time.Second // how long after the last request the updates stop
 	tenantListTimeout  = time.Second      // how long a request waits for a list with the latest settings
+	// tenantListPace bounds the share of a core that a long list takes: each tenant keeps its numbers for so long.
+	tenantListPace = 300 * time.Microsecond
 )
 
 // Uses implements [usageapi.Group]. It waits only for the first list and, for a short time, when settings
@@ -138,15 +150,18 @@ func (t *Tenancy) Uses(ctx context.Context) (*usageapi.TenantUsages, error) {
 	timeout := time.NewTimer(tenantListTimeout)
 	defer timeout.Stop()
 	for began, waiting := time.Now(), true; ; {
-		overrides := t.d.Gateway.TenantPolicies()
+		policies := t.policies()
 		t.mu.Lock()
 		t.lastAsked = time.Now()
 		latest := t.latest
 		made := t.built
-		same := t.latestOverrides == overrides
+		of := t.latestOf
 		t.mu.Unlock()
-		if latest != nil && (same || !waiting || latest.At.After(began)) {
-			return latest, nil
+		if latest != nil {
+			same := of.tenants == policies.tenants && (of.revision == policies.revision || isLong(latest))
+			if same || !waiting || latest.At.After(began) {
+				return latest, nil
+			}
 		}
 		t.wanted.Send()
 		select {
@@ -172,28 +187,37 @@ func (t *Tenancy) Run(ctx context.Context) error {
 			t.mu.Lock()
 			idle := time.Since(t.lastAsked) > tenantListIdle
 			if idle {
-				t.latest = nil
+				t.latest, t.latestOf = nil, listedPolicies{}
 			}
+			early := t.latest != nil && isLong(t.latest) && time.Since(t.latest.At) < lifeOf(t.latest)
 			t.mu.Unlock()
 			if idle {
-				t.overridesMu.Lock()
 				t.overrides = nil
-				t.overridesMu.Unlock()
+			}
+			if idle || early {
 				continue
 			}
 		}
-		overrides := t.d.Gateway.TenantPolicies()
-		fresh := t.build(ctx, overrides)
+		policies := t.policies()
+		t.readOverrides(policies.tenants)
+		fresh := t.build(ctx)
 		t.mu.Lock()
-		t.latest, t.latestOverrides = fresh, overrides
+		t.latest, t.latestOf = fresh, policies
 		close(t.built)
 		t.built = make(chan struct{})
 		t.mu.Unlock()
 	}
 }
 
+// isLong reports whether a list is too long to be made at each tick, or for each change of any policy.
+func isLong(list *usageapi.TenantUsages) bool { return lifeOf(list) > tenantListInterval }
+
+func lifeOf(list *usageapi.TenantUsages) time.Duration {
+	return time.Duration(len(list.Tenants)) * tenantListPace
+}
+
 // build makes the list from the reports of all nodes and the settings.
-func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[*store.Object]) *usageapi.TenantUsages {
+func (t *Tenancy) build(ctx context.Context) *usageapi.TenantUsages {
 	began := time.Now()
 	all := map[string]*localTenantUse{}
 	var nodes, missing []string
@@ -219,7 +243,7 @@ func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[*store.Objec
 	}
 	nodes = slices.DeleteFunc(nodes, func(name string) bool { return slices.Contains(missing, name) })
 	u := &usageapi.TenantUsages{At: began, Nodes: distinct(nodes), Missing: missing}
-	t.fill(ctx, u, all, t.readOverrides(overrides))
+	t.fill(ctx, u, all)
 	return u
 }
 
@@ -245,46 +269,39 @@ type tenantOverride struct {
 	raised          time.Time
 }
 
-// readOverrides returns the settings in objects. It reads only those that have changed since the last call.
-func (t *Tenancy) readOverrides(objects shardmap.Map[*store.Object]) map[string]tenantOverride {
-	t.overridesMu.Lock()
-	defer t.overridesMu.Unlock()
-	if t.overrides != nil && t.overridesRead == objects {
-		return t.overrides
-	}
-	t.overridesRead = objects
+// readOverrides makes t.overrides have the settings in objects. It parses only those that have changed.
+func (t *Tenancy) readOverrides(objects shardmap.Map[*store.Object]) {
 	next := make(map[string]tenantOverride, objects.Len())
 	for id, o := range objects.All() {
-		if o.Body == nil {
-			continue
-		}
-		d, known := t.overrides[id]
-		if !known || d.revision != o.Revision {
-			one, err := store.Parse[store.Tenant](*o)
-			if err != nil { // the gateway reports it
-				continue
-			}
+		if d, known := t.overrides[id]; known && d.revision == o.Revision {
+			next[id] = d
+		} else if one, configured := settingsOf(&objects, id); configured {
 			d = tenantOverride{revision: o.Revision, name: one.Name, suspended: one.Suspended}
 			if one.Raise != nil {
 				d.raised = one.Raise.Until
 			}
+			next[id] = d
 		}
-		next[id] = d
 	}
 	t.overrides = next
-	return next
 }
 
-func (t *Tenancy) fill(
-	ctx context.Context, u *usageapi.TenantUsages, all map[string]*localTenantUse, overrides map[string]tenantOverride,
-) {
+// fill lists the tenants that have settings, claims or a report in all.
+func (t *Tenancy) fill(ctx context.Context, u *usageapi.TenantUsages, all map[string]*localTenantUse) {
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(all)), maps.Keys(t.overrides))
+	for id := range t.d.Gateway.TenantClaims().All() {
+		ids = append(ids, id)
+	}
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
 	quotaOf, now := t.d.Gateway.TenantQuotas(), time.Now()
-	u.Tenants = make([]usageapi.TenantUsage, 0, len(all)+len(overrides))
-	var counted []int // indices of the tenants in buckets
-	var buckets []limiter.RuleKey
+	u.Tenants = make([]usageapi.TenantUsage, 0, len(ids))
+	counted := make([]int, 0, len(ids)) // indices of the tenants in buckets
+	buckets := make([]limiter.RuleKey, 0, len(ids))
 	corrected := map[string]int64{}
-	add := func(id string, here *localTenantUse) {
-		d, configured := overrides[id]
+	for _, id := range ids {
+		here := all[id]
+		d, configured := t.overrides[id]
 		one := usageapi.TenantUsage{Tenant: id, Name: d.name, Configured: configured, Suspended: d.suspended}
 		if d.raised.After(now) {
 			one.RaisedUntil = d.raised
@@ -313,19 +330,6 @@ func (t *Tenancy) fill(
 		}
 		u.Tenants = append(u.Tenants, one)
 	}
-	for id, here := range all {
-		add(id, here)
-	}
-	for id := range overrides {
-		if all[id] == nil {
-			add(id, nil)
-		}
-	}
-	for id := range t.d.Gateway.TenantClaims().All() {
-		if _, configured := overrides[id]; all[id] == nil && !configured {
-			add(id, nil)
-		}
-	}
 	// The nodes have counted only their own requests since they started.
 	used, missing, _, err := t.used(ctx, buckets)
 	if err != nil {
@@ -342,7 +346,6 @@ func (t *Tenancy) fill(
 			one.UsedRatio = float64(one.Used) / float64(one.Limit)
 		}
 	}
-	slices.SortFunc(u.Tenants, func(a, b usageapi.TenantUsage) int { return strings.Compare(a.Tenant, b.Tenant) })
 }
 
 // localHistory returns a tenant's traffic on this node.

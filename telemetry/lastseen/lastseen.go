@@ -10,7 +10,7 @@
 //  1. Note takes no lock and allocates nothing for a known tenant. It writes only what has changed, and times
 //     to the second.
 //  2. Memory is bounded by [MaxTenants]. When there are more, tenants that have been idle for a day are
-//     removed. While there are none, new tenants are not recorded.
+//     removed. While there are none, new tenants are not recorded, and [Tenants.Trouble] says so.
 //
 // # Concurrency
 //
@@ -19,18 +19,19 @@
 package lastseen
 
 import (
+	"cmp"
 	"encoding/json"
-	"hash/maphash"
-	"maps"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"sluice/internal/must"
+	"sluice/internal/shardmap"
 )
 
 // Parts is the number of parts into which the tenants are divided.
-const Parts = 256
+const Parts = shardmap.Shards
 
 // MaxTenants is the maximum number of recorded tenants.
 const MaxTenants = 250_000
@@ -40,11 +41,12 @@ const idleTime = 24 * time.Hour
 
 // Tenants holds the tenants that have sent requests. The zero value is empty.
 type Tenants struct {
-	parts [Parts]atomic.Pointer[map[string]*tenant]
+	byName atomic.Pointer[shardmap.Map[*tenant]] // nil: there are none
+	most   int                                   // for tests; 0: MaxTenants
 
-	mu    sync.Mutex // locked while a part is replaced
-	count int        // guarded by mu
+	mu    sync.Mutex // locked while byName is replaced
 	swept int64      // guarded by mu; when idle tenants were last removed, in Unix seconds
+	full  int64      // guarded by mu; when a tenant last found no room, likewise
 }
 
 // Tenant is one tenant that has sent requests.
@@ -92,15 +94,12 @@ func (c *counts) lastHour(now int64) (n int64) {
 	return n
 }
 
-var seed = maphash.MakeSeed()
+var none shardmap.Map[*tenant]
 
-// load returns the tenants of part i.
-func (t *Tenants) load(i int) map[string]*tenant {
-	if m := t.parts[i].Load(); m != nil {
-		return *m
-	}
-	return nil
-}
+func (t *Tenants) load() *shardmap.Map[*tenant] { return cmp.Or(t.byName.Load(), &none) }
+
+// Names returns the names of the tenants.
+func (t *Tenants) Names() shardmap.Keys { return t.load() }
 
 // Note records a request of the tenant at this time. tier is the tier in its token. An empty tier leaves the
 // last one unchanged, since API keys have none.
@@ -124,10 +123,13 @@ func (t *Tenants) Note(name, tier string, at time.Time, limited bool) {
 	}
 }
 
-// Has reports whether the tenant is recorded.
-func (t *Tenants) Has(name string) bool { return t.load(partOf(name))[name] != nil }
-
-func partOf(name string) int { return int(maphash.String(seed, name) % Parts) }
+// Last returns the time of a tenant's last request, or the zero time if it is not recorded.
+func (t *Tenants) Last(name string) time.Time {
+	if known, ok := t.load().Get(name); ok {
+		return time.Unix(known.last.Load(), 0)
+	}
+	return time.Time{}
+}
 
 func (t *tenant) refused() *counts {
 	if c := t.limited.Load(); c != nil {
@@ -139,49 +141,59 @@ func (t *tenant) refused() *counts {
 
 // find returns the tenant and creates it if necessary. It returns nil when there is no room.
 func (t *Tenants) find(name string, now int64) *tenant {
-	i := partOf(name)
-	if known := t.load(i)[name]; known != nil {
+	if known, ok := t.load().Get(name); ok {
 		return known
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if known := t.load(i)[name]; known != nil {
+	if known, ok := t.load().Get(name); ok {
 		return known
 	}
-	if t.count >= MaxTenants && !t.makeRoomLocked(now) {
+	if !t.makeRoomLocked(now) {
+		t.full = now
 		return nil
 	}
-	next := maps.Clone(t.load(i))
-	if next == nil {
-		next = map[string]*tenant{}
-	}
 	added := new(tenant)
-	next[name] = added
-	t.parts[i].Store(&next)
-	t.count++
+	t.byName.Store(new(t.load().With(map[string]*tenant{name: added})))
 	return added
 }
 
-// makeRoomLocked removes idle tenants, at most once a minute, and reports whether there is room.
+// makeRoomLocked reports whether there is room for a tenant. To make some, it removes idle ones at most once a minute.
 func (t *Tenants) makeRoomLocked(now int64) bool {
-	if now-t.swept < 60 {
-		return false
+	most := cmp.Or(t.most, MaxTenants)
+	if t.load().Len() >= most && now-t.swept >= 60 {
+		t.swept = now
+		active := t.load().Edit()
+		for name, one := range t.load().All() {
+			if now-one.last.Load() > int64(idleTime/time.Second) {
+				active.Delete(name)
+			}
+		}
+		t.byName.Store(&active.Map)
 	}
-	t.swept = now
-	for i := range t.parts {
-		next := maps.Clone(t.load(i))
-		maps.DeleteFunc(next, func(_ string, one *tenant) bool {
-			return now-one.last.Load() > int64(idleTime/time.Second)
-		})
-		t.count -= len(t.load(i)) - len(next)
-		t.parts[i].Store(&next)
+	return t.load().Len() < most
+}
+
+// troubleTime is how long a tenant that has found no room is reported.
+const troubleTime = 10 * time.Minute
+
+// Trouble returns an error if a tenant has lately found no room.
+func (t *Tenants) Trouble(now time.Time) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if now.Sub(time.Unix(t.full, 0)) > troubleTime {
+		return nil
 	}
-	return t.count < MaxTenants
+	return fmt.Errorf("over %d tenants have sent requests within a day; further ones are served and limited, but "+
+		"get no notices about their limits, and lists do not show their last request", MaxTenants)
 }
 
 // Part returns the tenants of part i, from 0 to Parts-1, in no order.
 func (t *Tenants) Part(i int, now time.Time) (list []Tenant) {
-	for name, one := range t.load(i) {
+	all := t.load()
+	names, _ := all.Shard(i)
+	for name := range names {
+		one, _ := all.Get(name)
 		s := Tenant{Name: name, LastSec: one.last.Load()}
 		if tier := one.tier.Load(); tier != nil {
 			s.Tier = *tier

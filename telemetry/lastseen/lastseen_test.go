@@ -76,14 +76,20 @@ func TestIdleTenantsMakeRoom(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	s.Note("old", "", now, false)
 	s.Note("new", "", now.Add(20*time.Hour), false)
-	s.count = MaxTenants // pretend that the maximum is reached
+	s.most = 2
 	s.Note("one more", "", now.Add(21*time.Hour), false)
 	if got := all(&s, now); len(got) != 2 {
 		t.Errorf("%+v: one more than there is room for", got)
 	}
+	if s.Trouble(now.Add(21*time.Hour)) == nil {
+		t.Error("a tenant has found no room, and nothing is reported")
+	}
 	s.Note("one more", "", now.Add(25*time.Hour), false)
 	if got := all(&s, now); len(got) != 2 || got[0].Name != "new" || got[1].Name != "one more" {
 		t.Errorf("%+v, want the new ones", got)
+	}
+	if err := s.Trouble(now.Add(25 * time.Hour)); err != nil {
+		t.Errorf("with room again: %v", err)
 	}
 }
 

@@ -2,9 +2,11 @@ package auth
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"sluice/internal/shardmap"
 )
@@ -51,9 +53,16 @@ func (c Claimed) with(other Claimed) Claimed {
 	return c
 }
 
-// saysTheSame compares the values. A newer token that repeats them is no reason to write to the database.
+// Verified returns when a node verified the newest of the tokens.
+func (c Claimed) Verified() time.Time { return time.Unix(0, max(c.Tier.VerifiedNS, c.Name.VerifiedNS)) }
+
+// ClaimsPeriod is how often tokens that repeat the known values are saved, so that the database tells who has left.
+const ClaimsPeriod = 30 * 24 * time.Hour
+
+// saysTheSame compares the values, and the periods in which they were verified.
 func (c Claimed) saysTheSame(other Claimed) bool {
-	return c.Tier.Value == other.Tier.Value && c.Name.Value == other.Name.Value
+	samePeriod := c.Verified().Truncate(ClaimsPeriod).Equal(other.Verified().Truncate(ClaimsPeriod))
+	return samePeriod && c.Tier.Value == other.Tier.Value && c.Name.Value == other.Name.Value
 }
 
 // MaxClaimedTenants is for how many tenants a node remembers what their tokens say.
@@ -65,10 +74,10 @@ const MaxClaimedTenants = 250_000
 // Nodes share it through the database: see [TenantClaims.Unsaved] and [TenantClaims.Load]. They write without reading
 // first. When a node overwrites newer claims that way, a node that has those writes them again.
 //
-// A request takes the lock only for a new tenant, or when its token changes a value.
+// A request takes the lock only for a new tenant, when its token changes a value, or once in [ClaimsPeriod].
 type TenantClaims struct {
 	tenants atomic.Pointer[shardmap.Map[*claimedTenant]] // nil: there are none
-	full    atomic.Bool                                  // a tenant found no room
+	full    atomic.Bool                                  // a tenant found no room, and there is none yet
 
 	mu      sync.Mutex          // held to replace tenants
 	unsaved map[string]struct{} // guarded by mu; the tenants of which the database says something else
@@ -79,7 +88,7 @@ type claimedTenant struct {
 	saved Claimed                 // guarded by TenantClaims.mu; what the database has
 }
 
-// merge adds claims, and reports whether a value has changed.
+// merge adds claims, and reports whether the tenant now says something else.
 func (t *claimedTenant) merge(claims Claimed) bool {
 	for {
 		was := t.now.Load()
@@ -124,6 +133,12 @@ func (c *TenantClaims) All() iter.Seq2[string, Claimed] {
 	}
 }
 
+// Len returns the number of tenants.
+func (c *TenantClaims) Len() int { return c.all().Len() }
+
+// Tenants returns the ids of the tenants. A shard also gets a new version when a value of one of its tenants changes.
+func (c *TenantClaims) Tenants() shardmap.Keys { return c.all() }
+
 // TierOf returns the tier in the newest token of the identity's tenant, or "" when none has named one. That may be the
 // identity's own token, whose claims are then remembered. Those of an identity without an issuer are not. c may be nil.
 func (c *TenantClaims) TierOf(id *Identity) string {
@@ -152,9 +167,9 @@ func (c *TenantClaims) learn(tenant string, claims Claimed) {
 	t, known = c.all().Get(tenant)
 	if !known {
 		t = newClaimedTenant(claims)
-		c.tenants.Store(new(c.all().With(map[string]*claimedTenant{tenant: t})))
 	}
 	t.merge(claims)
+	c.tenants.Store(new(c.all().With(map[string]*claimedTenant{tenant: t}))) // also a known one: see Tenants
 	c.compareLocked(tenant, t)
 }
 
@@ -193,7 +208,9 @@ func (c *TenantClaims) Load(saved map[string]Claimed, all bool) {
 				delete(c.unsaved, tenant)
 			}
 		case known:
-			t.merge(claims)
+			if t.merge(claims) {
+				added[tenant] = t // see Tenants
+			}
 			t.saved = claims
 			c.compareLocked(tenant, t)
 		default:
@@ -212,6 +229,9 @@ func (c *TenantClaims) Load(saved map[string]Claimed, all bool) {
 	if len(added)+len(deleted) > 0 {
 		c.tenants.Store(new(tenants.With(added, deleted...)))
 	}
+	if c.Len() < MaxClaimedTenants {
+		c.full.Store(false)
+	}
 }
 
 // Unsaved returns up to most tenants of which the database says something else. They stay unsaved until
@@ -229,5 +249,11 @@ func (c *TenantClaims) Unsaved(most int) map[string]Claimed {
 	return batch
 }
 
-// Full reports whether the claims of some tenant were not remembered, because there are [MaxClaimedTenants].
-func (c *TenantClaims) Full() bool { return c.full.Load() }
+// Trouble returns an error while the claims of further tenants are not remembered.
+func (c *TenantClaims) Trouble() error {
+	if !c.full.Load() {
+		return nil
+	}
+	return fmt.Errorf("the tiers in the tokens of %d tenants are remembered, and those of further tenants do not "+
+		"apply to their API keys and certificates; set them with sluice tenant set", MaxClaimedTenants)
+}

@@ -156,3 +156,43 @@ func BenchmarkTierOf(b *testing.B) {
 		claims.TierOf(id)
 	}
 }
+
+func TestTheDatabaseLearnsThatATenantStillSendsTokens(t *testing.T) {
+	var claims TenantClaims
+	saves, began := 0, time.Unix(1_800_000_000, 0)
+	for day := range 300 {
+		at := began.AddDate(0, 0, day)
+		token := tokenOf("premium", at.Unix())
+		token.Age.VerifiedNS = at.UnixNano()
+		claims.TierOf(token)
+		saves += len(claims.Unsaved(10))
+		claims.Load(claims.Unsaved(10), false)
+	}
+	if saves < 10 || saves > 11 {
+		t.Errorf("a token on each of 300 days was saved %d times, want once in 30 days", saves)
+	}
+}
+
+func TestClaimsWithoutRoomAreReportedUntilThereIsSome(t *testing.T) {
+	var claims TenantClaims
+	saved := make(map[string]Claimed, MaxClaimedTenants)
+	for i := range MaxClaimedTenants {
+		saved[fmt.Sprint(i)] = Claimed{Tier: Claim{Value: "premium"}}
+	}
+	claims.Load(saved, true)
+	if err := claims.Trouble(); err != nil {
+		t.Errorf("before any tenant was left out: %v", err)
+	}
+	claims.TierOf(tokenOf("premium", 100))
+	if claims.Trouble() == nil {
+		t.Error("a tenant was left out, and nothing is reported")
+	}
+	claims.Load(map[string]Claimed{"0": {}}, false)
+	if err := claims.Trouble(); err != nil {
+		t.Errorf("with room again: %v", err)
+	}
+	claims.TierOf(tokenOf("premium", 100))
+	if got := claims.Of("acme").Tier.Value; got != "premium" {
+		t.Errorf("with room again, the tier is %q, want premium", got)
+	}
+}

@@ -60,6 +60,28 @@ func (s *Store) List(ctx context.Context, q Query) (list []Object, err error) {
 	return list, err
 }
 
+// Applied returns the revision up to which Follow has reported the objects.
+func (s *Store) Applied() int64 { return s.newestKnown().Revision }
+
+// Search returns the current objects that may match q, by id, and reads few others. inMemory returns the ids of those
+// that match among the objects that Follow has reported, so the database searches only the changes since then.
+func (s *Store) Search(ctx context.Context, q Query, inMemory func() []string) (map[string]Object, error) {
+	q.ByRevision = true
+	q.AfterRevision = s.Applied()
+	q.Limit = pageSize
+	found, err := s.GetAll(ctx, q.Kind, inMemory())
+	for more := true; more && err == nil; {
+		var page []Object
+		page, err = s.List(ctx, q)
+		for _, o := range page {
+			found[o.ID] = o
+			q.AfterRevision = o.Revision
+		}
+		more = len(page) == q.Limit
+	}
+	return found, err
+}
+
 // Get returns the current object, or the last known one while the database is down. The error is ErrAbsent when
 // there is no such object, and ErrDown when no objects are known.
 func (s *Store) Get(ctx context.Context, kind, id string) (o Object, err error) {

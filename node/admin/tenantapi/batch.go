@@ -55,7 +55,7 @@ func (g *Group) changeTenants(c *api.Call) error {
 			if err != nil {
 				return err
 			}
-			taken, err := clientFaults(c, t.Clients, ids...)
+			taken, err := g.clientFaults(c, t.Clients, ids...)
 			if err != nil {
 				return err
 			}

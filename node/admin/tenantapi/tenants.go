@@ -23,7 +23,8 @@ type Group struct {
 	CheckLimit   func(conf.Limit) error // joins all faults of a limit
 	RouteNames   api.RouteNames
 	Routes       func() []configapi.Route
-	KnownTenants func() []tenantref.KnownTenant
+	KnownTenants func(tenantref.Search) []tenantref.KnownTenant
+	OfClient     func(client string) (tenants []string) // by the memory of this node
 	Facts        func(id, tier string) tenantref.Facts
 	TierOf       func(c *api.Call, tenant string) string // the tier in a tenant's credentials
 	Bypasses     api.Temporary[Bypass]
@@ -77,7 +78,7 @@ func (g *Group) withTokenName(part string) map[string]bool {
 		return nil
 	}
 	ids := map[string]bool{}
-	for _, t := range g.KnownTenants() {
+	for _, t := range g.KnownTenants(tenantref.Search{Text: part, Within: true}) {
 		if api.ContainsFold(t.TokenName, part) {
 			ids[t.ID] = true
 		}
@@ -162,7 +163,7 @@ func (g *Group) writeTenant(c *api.Call, id string, match int64, status int, t *
 		return err
 	}
 	faults = slices.DeleteFunc(faults, func(f api.Fault) bool { return slices.Contains(old, f) })
-	taken, err := clientFaults(c, t.Clients, id)
+	taken, err := g.clientFaults(c, t.Clients, id)
 	if err != nil {
 		return err
 	}
@@ -265,13 +266,14 @@ func (g *Group) resumeTenant(c *api.Call, id string) error {
 
 // clientFaults returns a fault for each OAuth client that already belongs to another tenant. It ignores the tenants in
 // changing, which the same call overwrites.
-func clientFaults(c *api.Call, clients []string, changing ...string) (faults api.Faults, _ error) {
+func (g *Group) clientFaults(c *api.Call, clients []string, changing ...string) (faults api.Faults, _ error) {
 	for i, client := range clients {
 		q := store.Query{Kind: store.KindTenant, Words: append(api.PlainWords(strings.ToLower(client)), `"clients":`)}
-		for o, err := range c.Objects(q) {
-			if err != nil {
-				return nil, err
-			}
+		found, err := g.Store.Search(c.R.Context(), q, func() []string { return g.OfClient(client) })
+		if err != nil {
+			return nil, api.StoreError(q.Kind, store.Object{}, "", err)
+		}
+		for _, o := range found {
 			other, _ := store.Parse[store.Tenant](o) // one that cannot be read has no clients
 			if slices.Contains(other.Clients, client) && !slices.Contains(changing, o.ID) {
 				faults.Member(fmt.Sprintf("#/clients/%d", i),

@@ -30,8 +30,9 @@ type Directory interface {
 	KnownHere(id string) bool
 	// KnownInCluster is KnownHere on any node that responds.
 	KnownInCluster(ctx context.Context, id string) bool
-	// Known returns the tenants that this node knows, in no order: also those with settings or API keys.
-	Known() []KnownTenant
+	// Known returns the tenants that this node knows and the search selects, in no order: also those with settings or
+	// API keys. It may return others, too.
+	Known(Search) []KnownTenant
 	// Facts returns the tier that applies to a tenant, and the claims of its tokens. tier is the tier in the tenant's
 	// credentials. It is used if no claims are on record.
 	Facts(id, tier string) Facts
@@ -57,7 +58,7 @@ func (r *Resolver) UnknownText(c *api.Call, id string) string {
 	if c.NewTenant != id || r.knownElsewhere(c, id) || r.inAccessLogs(c, id) {
 		return ""
 	}
-	return noSuchTenant(id, nearestTenants(r.Directory.Known(), id))
+	return noSuchTenant(id, r.nearest(id))
 }
 
 // tierWait limits the search for a tenant's tier in the logs, and tierSince the age of what it finds.

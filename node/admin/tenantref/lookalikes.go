@@ -11,6 +11,9 @@ import (
 	"sluice/node/admin/api"
 )
 
+// lookalikesOf selects the tenants that matter to [Lookalike].
+func lookalikesOf(id string) Search { return Search{Text: id, IDEdits: 1, NameEdits: 2} }
+
 // Lookalike returns a warning for a new id that is the name of a known tenant or resembles one, and otherwise "".
 func Lookalike(known []KnownTenant, id string) string {
 	if named := tenantsNamed(known, id); len(named) > 0 {
@@ -46,12 +49,21 @@ type nearTenant struct {
 // maxNearest is how many tenants an error names.
 const maxNearest = 5
 
+// tooFarFrom returns the number of typing errors from which a word is not similar to text.
+func tooFarFrom(text string) int { return 2 + min(len(text)/5, 2) }
+
+// nearest is [nearestTenants] among all known tenants.
+func (r *Resolver) nearest(text string) []nearTenant {
+	edits := tooFarFrom(text) - 1
+	return nearestTenants(r.Directory.Known(Search{Text: text, IDEdits: edits, NameEdits: edits, Within: true}), text)
+}
+
 // nearestTenants returns the tenants that text may stand for, the most probable first.
 func nearestTenants(known []KnownTenant, text string) (nearest []nearTenant) {
 	if len(text) > api.MaxDetailBytes {
 		return nil
 	}
-	tooFar := 2 + min(len(text)/5, 2)
+	tooFar := tooFarFrom(text)
 	lower, series := strings.ToLower(text), seriesOf(text)
 	for _, t := range known {
 		near := nearTenant{KnownTenant: t, distance: tooFar + 1}

@@ -61,7 +61,7 @@ func (r *Resolver) tenantID(c *api.Call, text string, by selection) (string, *un
 	if stored {
 		return text, nil
 	}
-	known := r.Directory.Known()
+	known := r.Directory.Known(lookalikesOf(text))
 	if slices.ContainsFunc(known, func(t KnownTenant) bool { return t.ID == text }) {
 		return text, nil
 	}
@@ -105,7 +105,7 @@ func (r *Resolver) tenantWithoutID(c *api.Call, text string, by selection) (stri
 	case len(named) > 0:
 		return chooseNamed(c, text, named)
 	}
-	nearest := nearestTenants(r.Directory.Known(), text)
+	nearest := r.nearest(text)
 	if len(nearest) == 0 {
 		return text, nil // the handler rejects it, or finds nothing
 	}
@@ -148,7 +148,7 @@ func (r *Resolver) withName(c *api.Call, name string) []string {
 	if named, _ := r.namedInDatabase(c, name); len(named) > 0 { // without the database, the memory of this node decides
 		return named
 	}
-	return tenantsNamed(r.Directory.Known(), name)
+	return tenantsNamed(r.Directory.Known(Search{Text: name}), name)
 }
 
 // findInDatabase reports whether text is the tenant of some object. Otherwise it returns the tenants to which operators
@@ -185,19 +185,15 @@ func (r *Resolver) namedInDatabase(c *api.Call, text string) (named []string, _ 
 	ctx, cancel := context.WithTimeout(c.R.Context(), api.LookupTimeout)
 	defer cancel()
 	words := append(api.PlainWords(strings.ToLower(text)), `"name":`)
-	q := store.Query{Kind: store.KindTenant, Words: words, Limit: api.MaxPage}
-	for {
-		page, err := db.List(ctx, q)
-		for _, o := range page {
-			if t, err := store.Parse[store.Tenant](o); err == nil && strings.EqualFold(t.Name, text) {
-				named = append(named, o.ID)
-			}
-			q.AfterID = o.ID
-		}
-		if len(page) < q.Limit {
-			return named, err
+	found, err := db.Search(ctx, store.Query{Kind: store.KindTenant, Words: words}, func() []string {
+		return tenantsNamed(r.Directory.Known(Search{Text: text}), text)
+	})
+	for id, o := range found {
+		if t, err := store.Parse[store.Tenant](o); err == nil && strings.EqualFold(t.Name, text) {
+			named = append(named, id)
 		}
 	}
+	return named, err
 }
 
 // ownerOf returns the tenant of a key or a domain.
