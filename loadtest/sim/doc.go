@@ -9,7 +9,8 @@
 //	                                 └─ fault
 //
 // After every admission, the simulation checks that no trailing window has more admissions of a key than its
-// limit; for a quota by the calendar, that no period has.
+// limit; for a quota by the calendar, that no period has. Each message with tables must fit into what the cluster
+// carries.
 //
 // It does not cover a bucket's atomic token counter and the locks (tests of package limiter), the wire format
 // (limiter/lease), and the scripts (limiter/redis, with a real server).

@@ -19,9 +19,18 @@ type lifeCluster struct {
 	running []*node
 	steps   []step // of the change in progress
 
+	oldJournal oldJournal
+
 	tiers, formerTiers     map[string]life.Tier
 	version, formerVersion uint64
 	edited                 map[*node]bool // those with the edit; nil: all
+}
+
+// oldJournal is a copy of a disk, with the clock of its machine.
+type oldJournal struct {
+	disk   []byte
+	offset int64
+	drift  float64
 }
 
 // step is one part of a change. It is called until it returns true.
@@ -66,7 +75,7 @@ func (c *lifeCluster) Wait(d time.Duration) {
 	c.now = end
 }
 
-func (c *lifeCluster) Settled() (bool, error) { return len(c.steps) == 0, nil }
+func (c *lifeCluster) Settled() (bool, error) { return len(c.steps) == 0, c.Err }
 
 func (c *lifeCluster) Billed(tenant int) (int64, error) { return c.tenants[tenant].billed, nil }
 
@@ -132,6 +141,16 @@ func (c *lifeCluster) Begin(change life.Change) {
 		}
 	case life.Upgrade:
 		c.upgradeInTurn(chosen)
+	case life.SaveJournal:
+		n := chosen[0]
+		c.stop(n)
+		c.then(once(func() { c.oldJournal = oldJournal{slices.Clone(n.disk), n.offset, n.drift} }))
+		c.bootAll(false, chosen)
+	case life.OldJournal:
+		n := chosen[0]
+		c.stop(n)
+		c.then(once(func() { n.disk, n.offset, n.drift = c.oldJournal.disk, c.oldJournal.offset, c.oldJournal.drift }))
+		c.bootAll(false, chosen)
 	case life.RestartAll:
 		c.restart(false, c.running...)
 	case life.ReplaceAll:

@@ -2,13 +2,17 @@ package sim
 
 import (
 	"flag"
+	"fmt"
 	"testing"
 
 	"sluice/internal/testkit/long"
 	"sluice/loadtest/limits/life"
 )
 
-var lives = flag.Int("lives", 24, "how many generated lives to play, from -seed on")
+var (
+	lives     = flag.Int("lives", 24, "how many generated lives to play, from -seed on")
+	processes = flag.Int("processes", 60, "how many processes are replaced in a month")
+)
 
 func TestLives(t *testing.T) {
 	long.Test(t)
@@ -21,6 +25,19 @@ func TestFoundLives(t *testing.T) {
 	long.Test(t)
 	playLife(t, 275)  // a grant that was on its way when all nodes stopped stayed written off
 	playLife(t, 1028) // a journal lacked a return that Redis had, and Redis was lost
+}
+
+// Seeds 0 to 3 are both modes, with and without Redis.
+func TestMonths(t *testing.T) {
+	long.Test(t)
+	for s := *seed; s < *seed+4; s++ {
+		t.Run(fmt.Sprint(s), func(t *testing.T) {
+			l := life.Month(s, *processes)
+			if err := life.Play(l, startLife(l)); err != nil {
+				t.Errorf("strict %v, Redis %v: %v", l.Strict, l.Redis, err)
+			}
+		})
+	}
 }
 
 func playLife(t *testing.T, seed uint64) {

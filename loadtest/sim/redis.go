@@ -117,6 +117,12 @@ func (r *redis) beat(c *lease.Call) (out lease.Result) {
 	out.OpensMS = max(0, r.open-ms)
 	out.Quorate = r.quorate > ms
 	for id, at := range r.beats {
+		if ms-at > time.Hour.Milliseconds() {
+			delete(r.beats, id)
+			delete(r.numbers, id)
+			delete(r.presented, id)
+			continue
+		}
 		out.Alive = append(out.Alive, lease.Heartbeat{Incarnation: id, AgeMS: ms - at})
 	}
 	slices.SortFunc(out.Alive, func(a, b lease.Heartbeat) int { return int(int64(a.Incarnation>>32) - int64(b.Incarnation>>32)) })

@@ -3,6 +3,7 @@ package sim
 import (
 	"container/heap"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -286,6 +287,9 @@ func (n *node) flush() {
 	w := n.w
 	n.node.Dispatch(n.clock())
 	for _, e := range n.node.Outbox() {
+		if e.Reliable {
+			w.checkSize(&e.Message)
+		}
 		if w.counts() {
 			w.Messages++
 			w.Datagrams += datagrams(&e.Message)
@@ -405,6 +409,25 @@ func (n *node) call(calls []lease.Call) {
 		finish(errors.New("timeout"))
 	}
 	w.after(50*time.Millisecond+w.Distance, timeout)
+}
+
+// What the cluster carries, and what version 0.5.0 reads. The limiter adds four bytes to a message.
+const (
+	carriedBytes = 1<<20 - 4
+	releasedRows = 4096 // of an item
+)
+
+// checkSize ends the run at a message that would not arrive.
+func (s *Simulation) checkSize(m *lease.Message) {
+	b := m.Append(nil)
+	read, err := lease.Parse(b)
+	if read.Relay != nil {
+		read = read.Relay.Message
+	}
+	tooManyRows := slices.ContainsFunc(read.Items, func(it lease.Item) bool { return len(it.Rows) > releasedRows })
+	if len(b) > carriedBytes || err != nil || tooManyRows {
+		s.Err = fmt.Errorf("a message of %d bytes with %d items does not arrive", len(b), len(m.Items))
+	}
 }
 
 // frameBytes is what package cluster and the gossip library add to a message: header, nonce and tag of the

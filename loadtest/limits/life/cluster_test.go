@@ -206,6 +206,18 @@ func (c *processes) restart(how func(*testkit.Process), emptyFolders bool, nodes
 	})
 }
 
+// copyWhileStopped restarts a node, and replaces one of its folders by a copy of another meanwhile.
+func (c *processes) copyWhileStopped(g *gateway, from, to string) error {
+	c.end((*testkit.Process).Stop, g)
+	if err := os.RemoveAll(g.path(to)); err != nil {
+		return err
+	}
+	if err := os.CopyFS(g.path(to), os.DirFS(g.path(from))); err != nil {
+		return err
+	}
+	return g.start()
+}
+
 func (c *processes) stopAll() {
 	if c.changed != nil {
 		<-c.changed
@@ -288,6 +300,10 @@ func (c *processes) apply(change Change) error {
 		return inTurn(chosen, c.upgrade)
 	case RestartAll, ReplaceAll:
 		return c.restart(stop, change.Kind == ReplaceAll, c.running...)
+	case SaveJournal:
+		return c.copyWhileStopped(chosen[0], "data/leases", "old-leases")
+	case OldJournal:
+		return c.copyWhileStopped(chosen[0], "old-leases", "data/leases")
 	case KillNode:
 		return c.restart(kill, false, chosen...)
 	case KillAll:

@@ -16,6 +16,8 @@ type Life struct {
 	Changes []Change
 	// OnlyCheap says that all requests cost 1.
 	OnlyCheap bool
+	// Thrifty says that each tenant sends only a few requests for each change, so that its allowance lasts for many.
+	Thrifty bool
 }
 
 // MinNodes is cluster.nodes. No life has fewer.
@@ -41,6 +43,8 @@ func Tiers() map[string]Tier {
 		"pro":        {Requests: 3000, Monthly: true},
 		"metered":    {Requests: 2000, Monthly: true, Overage: 500},
 		"prepaid":    {Requests: 100, Monthly: true},
+		"large":      {Requests: 60_000, Monthly: true},
+		"wholesale":  {Requests: 20_000, Monthly: true, Overage: 40_000},
 	}
 }
 
@@ -67,6 +71,8 @@ const (
 	ReplaceNodes   Kind = "replace nodes in turn, with empty folders"
 	Upgrade        Kind = "upgrade nodes in turn"
 	RestartAll     Kind = "restart all nodes at once"
+	SaveJournal    Kind = "restart a node, and keep a copy of its journal"
+	OldJournal     Kind = "restart a node with the copy of its journal"
 	AddRedis       Kind = "add Redis"
 	RemoveRedis    Kind = "remove Redis"
 	MoveRedis      Kind = "move to another Redis"

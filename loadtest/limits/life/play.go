@@ -52,7 +52,9 @@ type Response struct {
 const (
 	// betweenRequests is the pause between two requests during a change.
 	betweenRequests = 50 * time.Millisecond
-	settleWithin    = 3 * time.Minute
+	// thriftyPauses is the number of these pauses for each request in a thrifty life.
+	thriftyPauses = 8
+	settleWithin  = 3 * time.Minute
 )
 
 type player struct {
@@ -88,12 +90,30 @@ func Play(l Life, c Cluster) error {
 // spendSome has each tenant use a part of its allowance, at times all of it.
 func (p *player) spendSome() error {
 	for tenant, a := range p.ledger.accounts {
+		if p.life.Thrifty {
+			if err := p.askEachNode(tenant); err != nil {
+				return err
+			}
+			continue
+		}
 		all := a.allowance(p.ledger.tier(a))
 		target := a.served + p.rnd.Int64N(all/3+1)
 		if p.rnd.IntN(6) == 0 {
 			target = all + a.forgotten
 		}
 		if err := p.spendUpTo(tenant, target); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// askEachNode sends a request of a tenant to each node.
+func (p *player) askEachNode(tenant int) error {
+	for node := range p.ledger.nodes {
+		q := p.request(tenant)
+		q.Node = node
+		if _, _, err := p.send(q); err != nil {
 			return err
 		}
 	}
@@ -158,6 +178,9 @@ func (p *player) change(c Change) error {
 		}
 	}
 	err := p.awaitSettled(func() error {
+		if p.life.Thrifty && p.rnd.IntN(thriftyPauses) > 0 {
+			return nil
+		}
 		_, _, err := p.send(p.request(p.rnd.IntN(len(p.life.Tenants))))
 		return err
 	})

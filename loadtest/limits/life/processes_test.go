@@ -44,6 +44,18 @@ func TestALifeOfTwoVersions(t *testing.T) {
 	}
 }
 
+// Each upgrade takes a node to the other version, so each version gets tables of many rows from the other one: in
+// messages, handovers, journals and Redis.
+func TestAMonthOfTwoVersions(t *testing.T) {
+	released := testkit.Released(t, "35aad04")
+	for s := *seed; s < *seed+4; s++ {
+		t.Run(fmt.Sprint(s), func(t *testing.T) {
+			t.Parallel()
+			play(t, Month(s, 24), released)
+		})
+	}
+}
+
 func playWithRelease(t *testing.T, commit string) {
 	released := testkit.Released(t, commit)
 	for _, l := range []Life{{Redis: true}, {}, {Redis: true, Strict: true}, {Strict: true}} {
