@@ -123,7 +123,7 @@ func (l *Limiter) CountsInRedis(ctx context.Context, keys []Key) ([]Count, error
 		for i, k := range part {
 			names[i] = lease.Key(k)
 		}
-		tables, err := l.leases.redis.Inspect(ctx, names...)
+		tables, err := l.leases.redis.Sums(ctx, names)
 		if err != nil {
 			return nil, err
 		}

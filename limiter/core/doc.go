@@ -14,6 +14,8 @@
 // A [Holder] is the incarnation's side of a row. It sends a [Take], which reports uses and asks for tokens, and the
 // Table returns a [Reply]. [Burst] is the generic cell rate algorithm, for limits of speed.
 //
+// A table keeps the row of an ended incarnation for a window, and folds it if there are many: see fold.go.
+//
 // # Invariants
 //
 //  1. U + ΣH + P = L after every step. P is below 0 only after L was lowered, or when a node

@@ -154,6 +154,20 @@ func (l *Log) mergeUp(i int) {
 	l.set(slices.Delete(runs, i, i+1))
 }
 
+// coarsen merges the runs whose stamps have the same quotient by step, and frees the room of the others. So uses move
+// by less than step, however often it is called.
+func (l *Log) coarsen(step Stamp) {
+	var kept []Run
+	for _, r := range l.Runs() {
+		if last := len(kept) - 1; last >= 0 && step > 0 && kept[last].At/step == r.At/step {
+			r.N += kept[last].N
+			kept = kept[:last]
+		}
+		kept = append(kept, r)
+	}
+	l.set(kept)
+}
+
 // Expire drops the runs that are out of the window at now, those with At + span ≤ now, and returns the number
 // of their uses.
 func (l *Log) Expire(now, span Stamp) int64 {

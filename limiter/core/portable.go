@@ -12,19 +12,45 @@ type PortableRow struct {
 	Row         Row
 	Seq         uint64
 	Reclaimed   bool
-	Uses        []Uses // inside the window, in fewer runs than the table's log
+	// Uses are those inside the window, in fewer runs than the table's log. A row that has none and holds nothing may
+	// have one entry without uses, whose age says when its incarnation was last heard of. Otherwise each new copy
+	// would keep the row for another window.
+	Uses []Uses
 }
+
+// Counts reports whether the row holds tokens or has uses inside the window.
+func (r *PortableRow) Counts() bool { return r.Row.Held() > 0 || total(r.Uses) > 0 }
 
 // Rows returns what the table knows of the incarnations for which of returns true, or of all when of is nil.
 func (g *Table) Rows(now Stamp, l Limit, of func(Incarnation) bool) (rows []PortableRow) {
 	g.Prune(now, l)
+	wanted := make([]*tableRow, 0, FoldAbove)
 	for _, row := range g.rows {
-		if of == nil || of(row.incarnation) {
-			rows = append(rows, row.portable(now, l))
+		if !row.stale(now, l) && (of == nil || of(row.incarnation)) {
+			wanted = append(wanted, row)
 		}
 	}
-	slices.SortFunc(rows, func(a, b PortableRow) int { return cmp.Compare(a.Incarnation, b.Incarnation) })
+	slices.SortFunc(wanted, func(a, b *tableRow) int { return cmp.Compare(a.incarnation, b.incarnation) })
+	rows = slices.Grow(rows, len(wanted))
+	for _, row := range wanted {
+		rows = append(rows, row.aged(now, l))
+	}
 	return rows
+}
+
+// HasRow reports whether Rows would return any.
+func (g *Table) HasRow(now Stamp, l Limit, of func(Incarnation) bool) bool {
+	g.Prune(now, l)
+	return slices.ContainsFunc(g.rows, func(row *tableRow) bool { return of(row.incarnation) })
+}
+
+// aged is portable, with the age of a row that no longer counts.
+func (r *tableRow) aged(now Stamp, l Limit) PortableRow {
+	p := r.portable(now, l)
+	if !p.Counts() {
+		p.Uses = []Uses{{Age: age(now, r.seen)}}
+	}
+	return p
 }
 
 // portable returns the row for a node with another clock.
@@ -43,21 +69,34 @@ func (g *Table) MergeRows(now Stamp, l Limit, rows []PortableRow, maxRuns int) {
 	g.Expire(now, l)
 	for i := range rows {
 		r := &rows[i]
-		row := g.find(r.Incarnation)
-		if row == nil {
-			row = g.row(r.Incarnation)
-			row.Row = r.Row
-			row.seq = r.Seq
-			row.reclaimed = r.Reclaimed
-			row.seen = now
-			g.Held += r.Row.Held()
-			for _, u := range r.Uses {
-				g.put(row, now+1-u.Age, u.N, maxRuns)
-			}
+		row := g.currentRow(now, l, r.Incarnation)
+		if g.hasFolded(r) {
 			continue
 		}
-		g.mergeRow(now, l, row, r, maxRuns)
+		if row == nil {
+			row = g.addRow(now, r, maxRuns)
+		} else {
+			g.mergeRow(now, l, row, r, maxRuns)
+		}
+		g.fold(now, l, row)
 	}
+}
+
+// addRow adds the row of an incarnation that the table does not know.
+func (g *Table) addRow(now Stamp, r *PortableRow, maxRuns int) *tableRow {
+	row := g.row(r.Incarnation)
+	row.Row = r.Row
+	row.seq = r.Seq
+	row.reclaimed = r.Reclaimed
+	row.seen = now
+	if !r.Counts() && len(r.Uses) == 1 {
+		row.seen -= r.Uses[0].Age
+	}
+	g.Held += r.Row.Held()
+	for _, u := range r.Uses {
+		g.put(row, now+1-u.Age, u.N, maxRuns)
+	}
+	return row
 }
 
 // mergeRow merges the row of an incarnation that both know. In a row that was reclaimed, the held tokens were
@@ -82,9 +121,11 @@ func (g *Table) mergeRow(now Stamp, l Limit, row *tableRow, r *PortableRow, maxR
 // Take is the report that the incarnation itself would send, asking for nothing. It is for an authority that
 // does not know the incarnation, when the incarnation can no longer send it.
 func (r *PortableRow) Take(termID uint64) Take {
-	return Take{
-		From: r.Incarnation, TermID: termID, Seq: r.Seq, Row: r.Row, Uses: r.Uses, Complete: true, Want: ReportOnly,
+	t := Take{From: r.Incarnation, TermID: termID, Seq: r.Seq, Row: r.Row, Complete: true, Want: ReportOnly}
+	if r.Counts() {
+		t.Uses = r.Uses
 	}
+	return t
 }
 
 // Coarsen merges uses that are less than step apart under the youngest of their ages. So they stay in the window less

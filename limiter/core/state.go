@@ -60,10 +60,14 @@ func (g *Table) Restore(s State) error {
 			row.reply = &reply
 		}
 		held += r.Row.Held()
+		if i >= FoldAbove && row.Held() == 0 && row.reply == nil {
+			next.foldAt(i)
+		}
 	}
 	g.Log = LoadLog(s.Log)
 	g.Held = held
 	g.rows = next.rows
+	g.folded = next.folded
 	return nil
 }
 

@@ -117,11 +117,14 @@ const MaxHolders = 8
 type Table struct {
 	Account
 	TermID uint64
-	rows   []*tableRow // one for each incarnation, in any order; there are few
+	rows   []*tableRow // one for each incarnation: the folded ones by name (see fold.go), then the others in any order
+	folded int32       // the number of folded rows
+	swept  Stamp       // when stale ones were last dropped from them
 	// Closed is for how many ticks from now nothing is granted; 0: grants are allowed.
 	Closed Stamp
 	// Lenient returns the tokens of a dead incarnation to the pool instead of writing them off.
-	Lenient bool
+	Lenient   bool
+	foldSaved bool // UnsavedRows has returned all folded rows
 	// Dead, if set, reports whether an incarnation certainly no longer spends. What it holds is reclaimed
 	// or written off when others want it.
 	Dead func(Incarnation) bool
@@ -137,6 +140,7 @@ type tableRow struct {
 	seen       Stamp  // or when its tokens were written off
 	reclaimed  bool
 	writtenOff bool // see write_off.go
+	saved      bool // UnsavedRows has returned it since it was folded
 	// log has the incarnation's own part of the account's log, in fewer runs. Another authority gets it when
 	// the incarnation itself can no longer report.
 	log Log
@@ -170,6 +174,7 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 	case t.Seq <= row.seq && t.Complete && row.Merge(t.Row) != row.Row:
 		// Several nodes report for an incarnation that has ended, and each may know something else.
 		g.merge(now, l, row, t, maxRuns)
+		g.fold(now, l, row)
 		return Reply{}, false
 	case t.Seq == row.seq && row.reply != nil && row.reply.Seq == t.Seq:
 		return *row.reply, true
@@ -179,6 +184,10 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 	g.merge(now, l, row, t, maxRuns)
 	row.seq, row.seen = t.Seq, now
 	row.writtenOff = false
+	var reported *tableRow
+	if t.Want == ReportOnly {
+		reported = row
+	}
 	if g.Closed > 0 || t.Row.Granted < row.Granted {
 		t.Want, r.Verdict = ReportOnly, Closed
 	}
@@ -213,6 +222,7 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 		r.Reset = l.Wait(now, at)
 	}
 	row.reply = &r
+	g.fold(now, l, reported)
 	return r, true
 }
 
@@ -221,6 +231,7 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 func (g *Table) currentRow(now Stamp, l Limit, from Incarnation) *tableRow {
 	row := g.find(from)
 	if row != nil && row.stale(now, l) {
+		g.unfold(row)
 		g.rows = slices.DeleteFunc(g.rows, func(r *tableRow) bool { return r == row })
 		return nil
 	}
@@ -229,10 +240,13 @@ func (g *Table) currentRow(now Stamp, l Limit, from Incarnation) *tableRow {
 
 // find returns the row of an incarnation, nil when there is none.
 func (g *Table) find(from Incarnation) *tableRow {
-	for _, row := range g.rows {
+	for _, row := range g.open() {
 		if row.incarnation == from {
 			return row
 		}
+	}
+	if at, found := g.searchFolded(from); found {
+		return g.rows[at]
 	}
 	return nil
 }
@@ -241,18 +255,24 @@ func (r *tableRow) stale(now Stamp, l Limit) bool {
 	return r.Held() == 0 && now-r.seen > l.Span+l.Ends+l.recent() && !now.Before(r.seen)
 }
 
-// Prune drops stale rows, and reports whether the table is empty.
+// active reports whether the incarnation has asked recently, and may do so again.
+func (r *tableRow) active(now Stamp, l Limit) bool {
+	return !r.reclaimed && !r.writtenOff && now-r.seen < l.recent()
+}
+
+// Prune drops stale rows, folds idle ones, and reports whether the table is empty.
 func (g *Table) Prune(now Stamp, l Limit) (empty bool) {
 	g.Expire(now, l)
 	g.endWriteOffs(now, l)
-	g.rows = slices.DeleteFunc(g.rows, func(row *tableRow) bool { return row.stale(now, l) })
+	g.dropStale(now, l)
+	g.fold(now, l, nil)
 	return len(g.rows) == 0 && g.Log.Used() == 0
 }
 
 // ForgetReplies drops replies that no incarnation will ask for again: after that time it sends a new Take
 // instead of a repetition.
 func (g *Table) ForgetReplies(now Stamp, l Limit) {
-	for _, row := range g.rows {
+	for _, row := range g.open() {
 		if now-row.seen > l.recent() && !now.Before(row.seen) {
 			row.reply = nil
 		}
@@ -286,14 +306,17 @@ func total(uses []Uses) (n int64) {
 // learns so what is used and held. It ignores term and sequence, because rows merge in any order.
 func (g *Table) Learn(now Stamp, l Limit, t Take, maxRuns int) {
 	g.Expire(now, l)
+	g.currentRow(now, l, t.From) // an incarnation that was silent for a window counts from 0 again
 	if row := g.row(t.From); !row.reclaimed {
 		g.merge(now, l, row, t, maxRuns)
 		row.seq, row.seen = max(row.seq, t.Seq), now
+		g.fold(now, l, row)
 	}
 }
 
 // merge adds what t knows and row does not.
 func (g *Table) merge(now Stamp, l Limit, row *tableRow, t Take, maxRuns int) {
+	g.unfold(row)
 	row.log.Expire(now, l.Span)
 	next := row.Merge(t.Row)
 	// Tokens that were returned in the name of a dead incarnation may turn out to have been used.
@@ -341,20 +364,22 @@ func (g *Table) Row(from Incarnation) Row {
 	return Row{}
 }
 
+// row returns the open row of an incarnation, and makes it if there is none.
 func (g *Table) row(from Incarnation) *tableRow {
 	row := g.find(from)
 	if row == nil {
 		row = &tableRow{incarnation: from}
 		g.rows = append(g.rows, row)
 	}
+	g.unfold(row)
 	return row
 }
 
 // activeHolders is the number of incarnations that have asked recently.
 func (g *Table) activeHolders(now Stamp, l Limit) int {
 	n := 0
-	for _, row := range g.rows {
-		if !row.reclaimed && !row.writtenOff && now-row.seen < l.recent() {
+	for _, row := range g.open() {
+		if row.active(now, l) {
 			n++
 		}
 	}
@@ -364,7 +389,7 @@ func (g *Table) activeHolders(now Stamp, l Limit) int {
 // otherHolders lists the incarnations other than from that hold the most tokens, in the order of their names.
 func (g *Table) otherHolders(from Incarnation) (list []Incarnation) {
 	var rows []*tableRow
-	for _, row := range g.rows {
+	for _, row := range g.open() {
 		if row.incarnation != from && !row.reclaimed && !row.writtenOff && row.Held() != 0 {
 			rows = append(rows, row)
 		}

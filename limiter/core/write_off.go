@@ -10,7 +10,7 @@ func (g *Table) reclaimDead(now Stamp, except Incarnation) {
 	if g.Dead == nil {
 		return
 	}
-	for _, row := range g.rows {
+	for _, row := range g.open() {
 		holds := !row.reclaimed && !row.writtenOff && row.Held() > 0
 		if row.incarnation == except || !holds || !g.Dead(row.incarnation) {
 			continue
@@ -42,10 +42,21 @@ func (g *Table) Release(from Incarnation, keep int64) {
 	row.Returned += back
 }
 
+// Holders returns the incarnations that hold tokens.
+func (g *Table) Holders() (list []Incarnation) {
+	for _, row := range g.open() {
+		if row.Held() > 0 {
+			list = append(list, row.incarnation)
+		}
+	}
+	return list
+}
+
 // Disclaim returns in advance, in the name of an incarnation that has ended, up to n tokens that another copy of its row
 // may have granted without the incarnation's having heard of it.
 func (g *Table) Disclaim(from Incarnation, n int64) {
 	if row := g.find(from); row != nil {
+		g.unfold(row)
 		row.Granted += n
 		row.Returned += n
 	}
@@ -69,7 +80,7 @@ func (g *Table) HoldAll(now Stamp, l Limit) {
 
 // endWriteOffs frees tokens that were written off a window ago. If they were used, these uses have left the window.
 func (g *Table) endWriteOffs(now Stamp, l Limit) {
-	for _, row := range g.rows {
+	for _, row := range g.open() {
 		if row.writtenOff && !now.Before(row.seen+1+l.Span) {
 			g.reclaim(row)
 		}
@@ -90,7 +101,7 @@ func (g *Table) writeOffsEnd(now Stamp, l Limit, n int64) (wait Stamp) {
 	if n > l.Tokens-held {
 		return 0
 	}
-	for _, row := range g.rows {
+	for _, row := range g.open() {
 		if row.writtenOff {
 			wait = max(wait, l.Wait(now, row.seen+1))
 		}
@@ -100,7 +111,7 @@ func (g *Table) writeOffsEnd(now Stamp, l Limit, n int64) (wait Stamp) {
 
 // Totals returns how many tokens incarnations hold that may be alive, and how many are written off.
 func (g *Table) Totals() (held, writtenOff int64) {
-	for _, row := range g.rows {
+	for _, row := range g.open() {
 		if row.writtenOff {
 			writtenOff += row.Held()
 		}

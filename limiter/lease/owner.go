@@ -207,6 +207,9 @@ func (t *tables) of(now Instant, key Key, limit Limit) *keyTable {
 		if limit.Tick() != was.Tick() {
 			was.rescale(now, limit, k)
 		}
+		if limit.Window != was.Window {
+			k.Unsave() // the journal's records end with the window that they have
+		}
 		k.setLimit(limit)
 	}
 	k.TermID, k.Lenient = t.view.termID, t.o.Available

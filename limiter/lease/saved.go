@@ -12,7 +12,8 @@ import (
 
 // A node writes its own rows and its allocation tables to a journal. The next process loads both into its tables, and
 // the transfer of its first term brings them to the authority, like the rows of any incarnation that has ended. Rows
-// merge in any order, so neither the order of records matters, nor how old a journal is.
+// merge in any order, so neither the order of records matters, nor how old a journal is. A record may have only some
+// rows of its table: a folded row is written once, and again in each checkpoint.
 //
 // No request waits for the disk. A lease is written within a tick once this node's part of 1 % of the quota is used and
 // not written, and everything else within saveEvery.
@@ -31,8 +32,9 @@ const (
 
 const (
 	saveEvery = time.Second
-	// recordsEach bounds the time for one chunk to a millisecond or two.
+	// recordsEach bounds the time for one chunk to a millisecond or two. recordBytes does so for large tables.
 	recordsEach = 1024
+	recordBytes = 1 << 20
 	// restoreWithin is how long after its start a node with saved counts does without its own share, which knows
 	// nothing of them.
 	restoreWithin = 15 * time.Second
@@ -125,7 +127,7 @@ func (n *Node) AppendUnsaved(b []byte, now Instant, all bool) []byte {
 		records = j.term.append(records)
 	}
 	due := all || now.since(j.drainedNS) >= saveEvery
-	for left := recordsEach; left > 0; left-- {
+	for left := recordsEach; left > 0 && len(records) < recordBytes; left-- {
 		var l *lease
 		switch {
 		case len(j.urgent) > 0:
@@ -133,8 +135,9 @@ func (n *Node) AppendUnsaved(b []byte, now Instant, all bool) []byte {
 		case due && len(j.leases) > 0:
 			l = j.leases.pop()
 		case due && len(j.tables) > 0:
-			records = j.tables[0].appendSaved(records, now)
-			j.tables[0].unsaved = false
+			k := j.tables[0]
+			records = k.appendSaved(records, k.UnsavedRows(k.at(now)))
+			k.unsaved = false
 			j.tables[0] = nil
 			j.tables = j.tables[1:]
 			continue
@@ -184,10 +187,11 @@ func (n *Node) AppendCheckpoint(b []byte, now Instant, at *Checkpoint) (_ []byte
 	}
 	at.leases = min(at.leases, len(n.leases.list))
 	at.tables = min(at.tables, len(n.tables.list))
-	for range min(recordsEach, at.leases+at.tables) {
+	for left := min(recordsEach, at.leases+at.tables); left > 0 && len(records) < recordBytes; left-- {
 		if at.leases == 0 {
 			at.tables--
-			records = n.tables.list[at.tables].appendSaved(records, now)
+			k := n.tables.list[at.tables]
+			records = k.appendSaved(records, k.rows(now, nil))
 			continue
 		}
 		at.leases--
@@ -220,12 +224,12 @@ func (l *lease) appendSaved(b []byte, now Instant) []byte {
 	return appendRows(appendLimit(appendKey(append(b, savedLease), l.key), l.limit()), rows)
 }
 
-func (k *keyTable) appendSaved(b []byte, now Instant) []byte {
-	rows := k.rows(now, nil)
-	if len(rows) == 0 {
-		return b
+// appendSaved appends rows of the table, in records that earlier versions can read.
+func (k *keyTable) appendSaved(b []byte, rows []core.PortableRow) []byte {
+	for part := range slices.Chunk(rows, maxNames) {
+		b = appendRows(appendLimit(appendKey(append(b, savedTable), k.key), k.limit()), part)
 	}
-	return appendRows(appendLimit(appendKey(append(b, savedTable), k.key), k.limit()), rows)
+	return b
 }
 
 func (a *savedAuthority) append(b []byte) []byte {

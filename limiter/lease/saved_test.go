@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/fields"
 	"sluice/limiter/core"
 )
 
@@ -57,5 +58,54 @@ func TestDamagedChunksLeaveConsistentTables(t *testing.T) {
 				t.Fatalf("%x: the rows hold %d, and the table %d", damaged, held, k.Held)
 			}
 		}
+	}
+}
+
+// monthOfRows returns the table of a key in which so many processes have each used one token.
+func monthOfRows(processes int, limit Limit) Item {
+	it := Item{Key: Key{1, 2}, Limit: limit}
+	for i := range processes {
+		it.Rows = append(it.Rows, core.PortableRow{
+			Incarnation: Member(100 + i), Row: core.Row{Granted: 1, Used: 1}, Uses: []core.Uses{{N: 1}},
+		})
+	}
+	return it
+}
+
+func TestEarlierVersionsCanReadTheJournalOfALargeTable(t *testing.T) {
+	now := Instant{MonoNS: int64(time.Hour)}
+	n := NewNode(Options{Self: 1<<32 | 7, Saves: true})
+	n.tables.merge(now, monthOfRows(10_000, monthly))
+	k := n.tables.list[0]
+	r := wireReader{fields.Of(k.appendSaved(nil, k.rows(now, nil)))}
+	total := 0
+	for len(r.Rest()) > 0 && !r.Bad() {
+		_, _, _ = r.Byte(), r.key(), r.limit()
+		rows := len(r.rows())
+		if rows > releasedRows {
+			t.Errorf("a record has %d rows", rows)
+		}
+		total += rows
+	}
+	if total != 10_000 {
+		t.Errorf("the records have %d rows", total)
+	}
+}
+
+// The records of an hourly quota are skipped after an hour. Folded rows have no later ones.
+func TestFoldedRowsAreSavedAgainWithALongerWindow(t *testing.T) {
+	now := Instant{MonoNS: int64(time.Hour)}
+	n := NewNode(Options{Self: 1<<32 | 7, Saves: true})
+	n.tables.merge(now, monthOfRows(100, Limit{Tokens: 1000, Window: time.Hour}))
+	chunks := n.AppendUnsaved(nil, now, true)
+	n.tables.merge(now, monthOfRows(0, monthly))
+	chunks = n.AppendUnsaved(chunks, now, true)
+
+	next := NewNode(Options{Self: 1<<32 | 8})
+	if err := next.Load(now, chunks, func(Instant) time.Duration { return 2 * time.Hour }); err != nil {
+		t.Fatal(err)
+	}
+	if got := next.tables.list[0].Log.Used(); got != 100 {
+		t.Errorf("%d uses are left, want 100", got)
 	}
 }

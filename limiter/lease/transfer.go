@@ -157,16 +157,19 @@ func (t *transfer) queueTable(now Instant, k *keyTable) {
 	if t.o.Available {
 		t.releaseEnded(now, k)
 	}
-	rows := k.rows(now, t.view.unpresented)
-	if len(rows) > 0 && t.view.ownersRule() {
-		t.queue(k.key, t.view.keepers(k.key))
+	tick, limit := k.at(now)
+	if t.view.ownersRule() {
+		if k.HasRow(tick, limit, t.view.unpresented) {
+			t.queue(k.key, t.view.keepers(k.key))
+		}
 		return
 	}
 	// Other nodes may have the same rows, but this one cannot rely on them.
+	rows := k.Rows(tick, limit, t.view.unpresented)
 	for _, r := range rows {
 		if t.redisLacks(r) {
 			if len(rows) > manyRows {
-				r.Coarsen(k.limit().core(now).Span / core.MaxRuns)
+				r.Coarsen(limit.Span / core.MaxRuns)
 			}
 			t.orphans = append(t.orphans, Item{Key: k.key, Limit: k.limit(), Take: r.Take(t.view.termID)})
 		}
@@ -176,15 +179,11 @@ func (t *transfer) queueTable(now Instant, k *keyTable) {
 // releaseEnded returns the tokens of incarnations that ended long ago. A new authority has not seen them die, and would
 // wait for ReclaimAfter once more.
 func (t *transfer) releaseEnded(now Instant, k *keyTable) {
-	if k.Held == 0 {
-		return
-	}
-	ended := func(r core.Incarnation) bool {
+	for _, r := range k.Holders() {
 		heardNS, met := t.view.heard[r]
-		return met && !t.view.spends(r) && now.since(heardNS) > ReclaimAfter
-	}
-	for _, r := range k.rows(now, ended) {
-		k.Release(r.Incarnation, 0)
+		if met && !t.view.spends(r) && now.since(heardNS) > ReclaimAfter {
+			k.Release(r, 0)
+		}
 	}
 }
 
@@ -193,7 +192,7 @@ func (t *transfer) redisLacks(r core.PortableRow) bool {
 	if slices.Contains(t.view.former.incarnations, r.Incarnation) {
 		return true // it may have ended with uses and returns that it had not reported
 	}
-	return !t.view.sameRedisAsBefore() && (r.Row.Held() > 0 || len(r.Uses) > 0)
+	return !t.view.sameRedisAsBefore() && r.Counts()
 }
 
 // queue notes that the others of these members are to get the rows of a key.

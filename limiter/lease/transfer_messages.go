@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"slices"
 	"time"
 
 	"sluice/limiter/core"
@@ -16,9 +17,10 @@ const maxMessageBytes = 1<<20 - 64
 const (
 	// messageBytes bounds a message with several keys.
 	messageBytes = 256 << 10
-	// keyBytes and keyRows bound what is sent of one key. Earlier versions read at most maxItems items and maxNames rows.
+	// keyBytes and keyItems bound what is sent of one key. Earlier versions read at most maxItems items, each with at most
+	// maxNames rows.
 	keyBytes = maxMessageBytes - 64
-	keyRows  = min(maxItems-itemsEach, maxNames)
+	keyItems = maxItems - itemsEach
 
 	// roundKeys and roundBytes bound what is sent to a member before it confirms some of it. The cluster's queue for a
 	// member has room for twice these bytes.
@@ -77,7 +79,7 @@ func (t *transfer) itemsOf(now Instant, kind MessageKind, key Key) (items []Item
 	}
 	rows := k.rows(now, wanted)
 	items, bytes = t.encode(kind, key, k.limit(), rows)
-	if len(rows) <= keyRows && bytes <= keyBytes {
+	if len(items) <= keyItems && bytes <= keyBytes {
 		return items, bytes
 	}
 
@@ -88,9 +90,9 @@ func (t *transfer) itemsOf(now Instant, kind MessageKind, key Key) (items []Item
 		t.tables.journal.tableChanged(k)
 		rows = k.rows(now, wanted) // the row of core.Unsent is among the first, because they are sorted
 	}
-	for count := min(len(rows), keyRows); ; count -= count / 8 {
+	for count := len(rows); ; count -= count / 8 {
 		items, bytes = t.encode(kind, key, k.limit(), rows[:count])
-		if bytes <= keyBytes {
+		if len(items) <= keyItems && bytes <= keyBytes {
 			return items, bytes
 		}
 	}
@@ -99,7 +101,9 @@ func (t *transfer) itemsOf(now Instant, kind MessageKind, key Key) (items []Item
 // encode returns rows as the items of a message of this kind, and the size of that message.
 func (t *transfer) encode(kind MessageKind, key Key, limit Limit, rows []core.PortableRow) (items []Item, bytes int) {
 	if kind == MsgRows {
-		items = []Item{{Key: key, Limit: limit, Rows: rows}}
+		for part := range slices.Chunk(rows, maxNames) {
+			items = append(items, Item{Key: key, Limit: limit, Rows: part})
+		}
 	} else {
 		for _, r := range rows {
 			items = append(items, copyItem(key, limit, r.Take(t.view.termID)))

@@ -52,7 +52,11 @@ func newDeploysNet(t *testing.T, available bool, rowsOfTables []int, runs int) *
 	for _, name := range members {
 		w.nodes = append(w.nodes, NewNode(Options{Self: name, Nodes: 3, Available: available, Nonce: rnd.Uint32}))
 	}
-	journal, _ := former.AppendCheckpoint(nil, w.now, &Checkpoint{})
+	var journal []byte
+	var at Checkpoint
+	for last := false; !last; {
+		journal, last = former.AppendCheckpoint(journal, w.now, &at)
+	}
 	if err := w.nodes[0].Load(w.now, journal, func(Instant) time.Duration { return 0 }); err != nil {
 		t.Fatal(err)
 	}
@@ -125,9 +129,14 @@ func TestTablesOfManyProcessesReachTheirOwnersWhole(t *testing.T) {
 	for i := range mixed {
 		mixed[i] = 1 << rnd.IntN(11)
 	}
-	for name, rows := range map[string][]int{"equal": slices.Repeat([]int{140}, 200), "mixed": append(mixed, 3500)} {
+	for name, c := range map[string]struct {
+		rows []int
+		runs int
+	}{
+		"equal": {slices.Repeat([]int{140}, 200), 32}, "mixed": {append(mixed, 3500), 32}, "short-lived": {[]int{30_000, 3}, 1},
+	} {
 		t.Run(name, func(t *testing.T) {
-			w := newDeploysNet(t, false, rows, 32)
+			w := newDeploysNet(t, false, c.rows, c.runs)
 			w.awaitGrants()
 			for key, want := range w.used {
 				for _, a := range w.keepers(key) {
@@ -148,7 +157,7 @@ func TestATableThatIsTooLargeStaysClosedAndBlocksNoOther(t *testing.T) {
 	for _, c := range []struct {
 		rows, runs int
 		available  bool
-	}{{rows: 5000, runs: 1}, {rows: 7500, runs: 32}, {rows: 5000, runs: 1, available: true}} {
+	}{{rows: 60_000, runs: 1}, {rows: 7500, runs: 32}, {rows: 60_000, runs: 1, available: true}} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			w := newDeploysNet(t, c.available, []int{c.rows, 3, 3, 3, 3}, c.runs)
 			w.awaitGrants()

@@ -4,22 +4,35 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"sluice/internal/fields"
-	"sluice/limiter/core"
 	"sluice/limiter/lease"
 )
 
 // This file reads allocation tables without changing them. Any goroutine may do so.
 
+// detail is how much of a table inspect.lua returns.
+type detail int
+
+const (
+	sumsOnly detail = iota
+	withRows
+	withRowsAndLog
+)
+
+// Sums returns the allocation table of each key without its rows and its log.
+func (c *Client) Sums(ctx context.Context, keys []lease.Key) ([]lease.StoredTable, error) {
+	return c.read(ctx, keys, sumsOnly)
+}
+
 // Inspect returns the allocation table of each key, for operators.
 func (c *Client) Inspect(ctx context.Context, keys ...lease.Key) ([]lease.Allocations, error) {
-	tables, err := c.read(ctx, keys, false)
+	tables, err := c.read(ctx, keys, withRows)
 	if err != nil {
 		return nil, err
 	}
@@ -32,36 +45,54 @@ func (c *Client) Inspect(ctx context.Context, keys ...lease.Key) ([]lease.Alloca
 
 // Tables returns the allocation table of each key with its log. That of an unknown key has no limit.
 func (c *Client) Tables(ctx context.Context, keys []lease.Key) ([]lease.StoredTable, error) {
-	return c.read(ctx, keys, true)
+	return c.read(ctx, keys, withRowsAndLog)
 }
 
-func (c *Client) read(ctx context.Context, keys []lease.Key, withLogs bool) ([]lease.StoredTable, error) {
+// read reads tables in as many pipelines as their rows need. Each pipeline returns at least one.
+func (c *Client) read(ctx context.Context, keys []lease.Key, d detail) ([]lease.StoredTable, error) {
+	tables := make([]lease.StoredTable, len(keys))
+	done := make([]bool, len(keys))
+	for slices.Contains(done, false) {
+		if err := c.readSome(ctx, keys, d, tables, done); err != nil {
+			return nil, err
+		}
+	}
+	return tables, nil
+}
+
+// readSome reads tables that are not done yet, in one pipeline.
+func (c *Client) readSome(
+	ctx context.Context, keys []lease.Key, d detail, tables []lease.StoredTable, done []bool,
+) error {
 	var commands []command
-	for _, group := range c.groups(len(keys), func(i int) (lease.Key, bool) { return keys[i], true }) {
-		cmd := command{program: inspect, args: []any{fields.Flag(withLogs)}, calls: group}
+	for _, group := range c.groups(len(keys), func(i int) (lease.Key, bool) { return keys[i], !done[i] }) {
+		cmd := command{program: inspect, args: []any{int(d)}, calls: group}
 		for _, i := range group {
 			cmd.keys = append(cmd.keys, c.bucket(keys[i]))
 		}
 		commands = append(commands, cmd)
 	}
 	if err := retryTimeouts(ctx, func() error { return c.run(ctx, commands) }); err != nil {
-		return nil, fmt.Errorf("redis: %s", c.explain(err))
+		return fmt.Errorf("redis: %s", c.explain(err))
 	}
-	tables := make([]lease.StoredTable, len(keys))
 	for _, cmd := range commands {
 		answers, err := cmd.answers()
 		if err != nil {
-			return nil, fmt.Errorf("redis: inspect: %w", err)
+			return fmt.Errorf("redis: inspect: %w", err)
 		}
 		for j, i := range cmd.calls {
+			if j > 0 && answers[j] == "later" {
+				continue
+			}
 			tables[i], err = parseTable(answers[j])
 			if err != nil {
-				return nil, fmt.Errorf("redis: inspect: %w", err)
+				return fmt.Errorf("redis: inspect: %w", err)
 			}
 			tables[i].Key = keys[i]
+			done[i] = true
 		}
 	}
-	return tables, nil
+	return nil
 }
 
 // retryTimeouts calls read up to three times while it times out. The timeout is meant for requests that wait, and one
@@ -77,7 +108,7 @@ func retryTimeouts(ctx context.Context, read func() error) error {
 
 // parseTable reads the reply of inspect.lua for one key.
 func parseTable(answer any) (t lease.StoredTable, err error) {
-	const headFields, runFields, rowFields = 7, 2, 7
+	const headFields, runFields, rowFields = 9, 2, 2
 	list, ok := answer.([]any)
 	if ok && len(list) == 0 {
 		return t, nil // the key has no table, as before its first use
@@ -98,13 +129,14 @@ func parseTable(answer any) (t lease.StoredTable, err error) {
 		t.Log = append(t.Log, lease.StoredRun{Age: microseconds(i), N: at(i + 1)})
 	}
 	for i := rows; i+rowFields <= len(list); i += rowFields {
-		t.Rows = append(t.Rows, lease.StoredRow{
-			Incarnation: parseIncarnation(text(i)),
-			Row:         core.Row{Granted: at(i + 1), Used: at(i + 2), Returned: at(i + 3)},
-			Seq:         uint64(at(i + 4)),
-			Silent:      microseconds(i + 5),
-			Reclaimed:   at(i+6) == 1,
-		})
+		if text(i) == "0" {
+			continue // the field with the sums
+		}
+		row, ok := parseRow(text(i), text(i+1), at(8), microseconds(7))
+		if !ok {
+			return lease.StoredTable{}, fmt.Errorf("answer with the row %q", list[i+1])
+		}
+		t.Rows = append(t.Rows, row)
 	}
 	return t, nil
 }

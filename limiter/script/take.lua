@@ -10,8 +10,12 @@
 --       17 spent  18 number of uses, then age and count of each
 -- Returns: for each take, "verdict granted pool wait reset version tokens holders held written-off"
 --
--- Fields of a bucket: "0" is {tick, version, tokens, window, fixed, held, log};
+-- Fields of a bucket: "0" is {tick, version, tokens, window, fixed, held, log, open rows, oldest folded row};
 -- an incarnation's is {granted, used, returned, seq, seen, reclaimed, reply without totals, written off}.
+--
+-- A row without tokens and without a reply is folded (core/fold.go). A bucket that has such rows lists the names of the
+-- others, and when the oldest folded one was seen, in ms. A take then reads only the listed rows and its own. Earlier
+-- versions read all rows, and drop the list whenever they write, so it is never out of date.
 local unpack = table.unpack or unpack
 local function int(x) return string.format('%.0f', x) end
 
@@ -22,6 +26,41 @@ local t = redis.call('TIME')
 local us = tonumber(t[1]) * 1000000 + tonumber(t[2])
 local ms = math.floor(us / 1000)
 
+local recorded = '0000000000000001' -- core.Recorded
+local foldAbove, mostListed = 16, 4096
+local maySweep = true -- only one bucket of a call is searched for stale rows among its folded ones
+
+local function holds(r) return r[1] - r[2] - r[3] end
+
+-- Returns the head of a bucket, its open rows and that of an incarnation, and when the oldest folded row was seen.
+local function read(bucket, me, window)
+  local rows, head = {}, redis.call('HGET', KEYS[bucket], '0')
+  if not head then return nil, rows end
+  head = cmsgpack.unpack(head)
+  local names, oldest, staleMS = head[8], head[9], math.max(head[4], window) / 1000 + 61000
+  if names and maySweep and ms - oldest > staleMS * 9 / 8 then names, maySweep = nil, false end
+  if names then
+    names[#names + 1] = me
+    for i, r in ipairs(redis.call('HMGET', KEYS[bucket], unpack(names))) do
+      if r then rows[names[i]] = cmsgpack.unpack(r) end
+    end
+    return head, rows, oldest
+  end
+  head[8], oldest = nil, nil
+  local all = redis.call('HGETALL', KEYS[bucket])
+  for i = 1, #all, 2 do
+    local id = all[i]
+    if id ~= '0' then
+      local r = cmsgpack.unpack(all[i + 1])
+      local seen = math.floor(r[5] * head[1] / 1000)
+      if id == me or id == recorded or r[7] ~= '' or holds(r) ~= 0 or r[8] then rows[id] = r
+      elseif ms - seen > staleMS then redis.call('HDEL', KEYS[bucket], id)
+      else oldest = math.min(oldest or seen, seen) end
+    end
+  end
+  return head, rows, oldest
+end
+
 local function serve(bucket, term, me, arg)
   if reg[1] ~= term then return 'epoch ' .. (reg[1] or '0') end
   local unit, most = arg[12], arg[15]
@@ -29,11 +68,7 @@ local function serve(bucket, term, me, arg)
 
   -- Read the bucket.
   local version, tokens, window, fixed, held, log = arg[9], arg[10], arg[11], arg[13], 0, {}
-  local rows, all = {}, redis.call('HGETALL', KEYS[bucket])
-  local old
-  for i = 1, #all, 2 do
-    if all[i] == '0' then old = cmsgpack.unpack(all[i + 1]) else rows[all[i]] = cmsgpack.unpack(all[i + 1]) end
-  end
+  local old, rows, oldest = read(bucket, me, window)
   if old then
     held, log = old[6], old[7]
     -- See lease.Limit.yieldsTo.
@@ -86,17 +121,40 @@ local function serve(bucket, term, me, arg)
     return at + span - now
   end
 
+  local function active(r) return r[6] == 0 and not r[8] and now - r[5] < recent end
+
   local changed = {}
-  local function save(mine)
-    local args = {'0', cmsgpack.pack({unit, version, tokens, window, fixed, held, log})}
+  local function fold(reported) -- core.Table.fold; returns the names of the open rows
+    local count, actives, names = 0, 0, {}
+    for _, r in pairs(rows) do
+      count = count + 1
+      if active(r) then actives = actives + 1 end
+    end
+    if count <= foldAbove and not oldest then return nil end
+    for id, r in pairs(rows) do
+      local idle = r[7] == '' or not active(r) or r == reported and actives > foldAbove
+      if idle and holds(r) == 0 and not r[8] and id ~= recorded then
+        local seen = math.floor(r[5] * unit / 1000)
+        oldest = math.min(oldest or seen, seen)
+        if r[7] ~= '' then
+          r[7], changed[id] = '', nil
+          redis.call('HSET', KEYS[bucket], id, cmsgpack.pack(r))
+        end
+      else names[#names + 1] = id end
+    end
+    return names
+  end
+
+  local function save(mine, reported)
     changed[me] = mine or changed[me]
+    local head, names = {unit, version, tokens, window, fixed, held, log}, fold(reported)
+    if oldest and #names <= mostListed then head[8], head[9] = names, oldest end
+    local args = {'0', cmsgpack.pack(head)}
     for id, r in pairs(changed) do args[#args + 1] = id; args[#args + 1] = cmsgpack.pack(r) end
     redis.call('HSET', KEYS[bucket], unpack(args))
     -- An incarnation that holds tokens reports at least once in a window and half an hour.
     redis.call('PEXPIRE', KEYS[bucket], int(math.ceil(2 * window / 1000) + 3700000))
   end
-
-  local function holds(r) return r[1] - r[2] - r[3] end
 
   local function reclaim(id, r) -- core.Table.reclaim
     held = held - holds(r)
@@ -117,7 +175,7 @@ local function serve(bucket, term, me, arg)
   for id, r in pairs(rows) do -- core.Table.endWriteOffs
     if r[8] and r[5] + 1 + span <= now then reclaim(id, r) end
   end
-  if next(changed) then save() end
+  if next(changed) or oldest and not old[8] then save() end
 
   -- Find the row of the incarnation.
   local row = rows[me]
@@ -154,7 +212,7 @@ local function serve(bucket, term, me, arg)
   held = held - (r - row[3])
   row[1], row[2], row[3] = g, s, r
   if late then
-    save(row)
+    save(row, row)
     return 'old'
   end
   row[4], row[5], row[8] = arg[3], now, nil
@@ -167,10 +225,9 @@ local function serve(bucket, term, me, arg)
 
   local forgotten = arg[17] - used - held -- core.Table.countSpent
   if want >= 0 and forgotten > 0 then
-    local id = '0000000000000001'
-    local r = rows[id] or {0, 0, 0, 0, 0, 0, ''}
+    local r = rows[recorded] or {0, 0, 0, 0, 0, 0, ''}
     r[1], r[2], r[5] = r[1] + forgotten, r[2] + forgotten, now
-    rows[id], changed[id] = r, r
+    rows[recorded], changed[recorded] = r, r
     put(now + 1, forgotten)
   end
 
@@ -196,7 +253,7 @@ local function serve(bucket, term, me, arg)
   if want >= 0 then
     local sharers = 0
     for _, r in pairs(rows) do
-      if r[6] == 0 and not r[8] and now - r[5] < recent then sharers = sharers + 1 end
+      if active(r) then sharers = sharers + 1 end
     end
     granted = want
     if pool > 2 * sharers then granted = math.max(granted, math.floor(pool / (2 * sharers))) end
@@ -242,11 +299,12 @@ local function serve(bucket, term, me, arg)
   for id, r in pairs(rows) do -- drop rows without tokens that have been silent for long
     if id ~= me and r[1] - r[2] - r[3] == 0 and now - r[5] > span + ends + recent then
       redis.call('HDEL', KEYS[bucket], id)
-      changed[id] = nil
+      rows[id], changed[id] = nil, nil
     end
   end
-  save(row)
-  return row[7] .. totals()
+  local reply = row[7]
+  save(row, arg[7] == -1 and row)
+  return reply .. totals()
 end
 
 local results, before = {}, 0

@@ -1,0 +1,259 @@
+-- Serves takes: core.Table.Serve for each key, with the server's clock. It uses only what Redis, Valkey and
+-- Dragonfly have in common: HGETALL, HSET, HDEL, HMGET, PEXPIRE, TIME and cmsgpack, and nothing that depends
+-- on the version of Lua.
+--
+-- KEYS  1 register of the cluster (term, when it grants, who is alive), then the bucket of each take
+-- ARGV  for each take:
+--       1 term  2 incarnation  3 seq  4 granted  5 used  6 returned  7 want (-1: report only)
+--       8 complete  9 version  10 tokens  11 window in microseconds  12 tick in microseconds
+--       13 fixed  14 lenient  15 most runs  16 largest share (0: any)
+--       17 spent  18 number of uses, then age and count of each
+-- Returns: for each take, "verdict granted pool wait reset version tokens holders held written-off"
+--
+-- Fields of a bucket: "0" is {tick, version, tokens, window, fixed, held, log};
+-- an incarnation's is {granted, used, returned, seq, seen, reclaimed, reply without totals, written off}.
+local unpack = table.unpack or unpack
+local function int(x) return string.format('%.0f', x) end
+
+local reg = redis.call('HMGET', KEYS[1], 'epoch', 'open', 'since', 'quorate', 'format')
+if tonumber(reg[5] or '1') > 1 then return {err = 'FORMAT ' .. reg[5]} end
+
+local t = redis.call('TIME')
+local us = tonumber(t[1]) * 1000000 + tonumber(t[2])
+local ms = math.floor(us / 1000)
+
+local function serve(bucket, term, me, arg)
+  if reg[1] ~= term then return 'epoch ' .. (reg[1] or '0') end
+  local unit, most = arg[12], arg[15]
+  local now = math.floor(us / unit)
+
+  -- Read the bucket.
+  local version, tokens, window, fixed, held, log = arg[9], arg[10], arg[11], arg[13], 0, {}
+  local rows, all = {}, redis.call('HGETALL', KEYS[bucket])
+  local old
+  for i = 1, #all, 2 do
+    if all[i] == '0' then old = cmsgpack.unpack(all[i + 1]) else rows[all[i]] = cmsgpack.unpack(all[i + 1]) end
+  end
+  if old then
+    held, log = old[6], old[7]
+    -- See lease.Limit.yieldsTo.
+    if version < old[2] and ms - old[2] < 31 * 86400000 then version, tokens, window, fixed = old[2], old[3], old[4], old[5] end
+    if old[1] ~= unit then -- a window of another length may have another tick
+      local kept = {}
+      for i = 1, #log, 2 do
+        local at = math.ceil(log[i] * old[1] / unit) + 1
+        if #kept > 0 and kept[#kept - 1] >= at then kept[#kept] = kept[#kept] + log[i + 1]
+        else kept[#kept + 1] = at; kept[#kept + 1] = log[i + 1] end
+      end
+      log = kept
+      for _, r in pairs(rows) do r[5] = math.floor(r[5] * old[1] / unit) end
+    end
+  end
+  local span, ends = math.ceil(window / unit), 0
+  if fixed == 1 then
+    local start = math.floor((us - us % window) / unit)
+    span, ends = now - start, math.ceil((us - us % window + window) / unit) - now
+  end
+  local recent = math.floor(60000000 / unit)
+
+  -- Expire.
+  local used, first = 0, 1
+  while first <= #log and log[first] + span <= now do first = first + 2 end
+  if first > 1 then log = {unpack(log, first)} end
+  for i = 2, #log, 2 do used = used + log[i] end
+
+  local function put(at, n) -- core.Log.Put
+    if n <= 0 then return end
+    used = used + n
+    local i = #log - 1
+    while i >= 1 and log[i] >= at do i = i - 2 end
+    if log[i + 2] == at then log[i + 3] = log[i + 3] + n; return end
+    table.insert(log, i + 2, n)
+    table.insert(log, i + 2, at)
+    if #log <= 2 * most then return end
+    local best, least
+    for k = 1, #log - 3, 2 do
+      local w = log[k + 1] * (log[k + 2] - log[k])
+      if not least or w < least then best, least = k, w end
+    end
+    log[best + 3] = log[best + 3] + log[best + 1]
+    table.remove(log, best)
+    table.remove(log, best)
+  end
+
+  local function wait(at) -- core.Limit.Wait
+    if ends > 0 then return ends end
+    return at + span - now
+  end
+
+  local changed = {}
+  local function save(mine)
+    local args = {'0', cmsgpack.pack({unit, version, tokens, window, fixed, held, log})}
+    changed[me] = mine or changed[me]
+    for id, r in pairs(changed) do args[#args + 1] = id; args[#args + 1] = cmsgpack.pack(r) end
+    redis.call('HSET', KEYS[bucket], unpack(args))
+    -- An incarnation that holds tokens reports at least once in a window and half an hour.
+    redis.call('PEXPIRE', KEYS[bucket], int(math.ceil(2 * window / 1000) + 3700000))
+  end
+
+  local function holds(r) return r[1] - r[2] - r[3] end
+
+  local function reclaim(id, r) -- core.Table.reclaim
+    held = held - holds(r)
+    r[3], r[6], r[8] = r[3] + holds(r), 1, nil
+    changed[id] = r
+  end
+
+  local function writtenOff()
+    local n = 0
+    for _, r in pairs(rows) do
+      if r[8] then n = n + holds(r) end
+    end
+    return n
+  end
+
+  local function totals() return ' ' .. int(held - writtenOff()) .. ' ' .. int(writtenOff()) end
+
+  for id, r in pairs(rows) do -- core.Table.endWriteOffs
+    if r[8] and r[5] + 1 + span <= now then reclaim(id, r) end
+  end
+  if next(changed) then save() end
+
+  -- Find the row of the incarnation.
+  local row = rows[me]
+  if row and row[1] - row[2] - row[3] == 0 and now - row[5] > span + ends + recent then
+    row, rows[me], changed[me] = nil, nil, nil
+  end
+  local uses = 0
+  for i = 1, arg[18] do uses = uses + arg[18 + 2 * i] end
+  local late = row and arg[3] <= row[4]
+  if not row then
+    if arg[8] == 0 and arg[5] > uses then return 'unknown' end
+    row = {0, 0, 0, 0, 0, 0, ''}
+    rows[me] = row
+  elseif row[6] == 1 then return 'reclaimed'
+  elseif late and arg[8] == 1 and (arg[4] > row[1] or arg[5] > row[2] or arg[6] > row[3]) then
+    -- Several nodes report for an incarnation that has ended, and each may know something else.
+  elseif arg[3] == row[4] and row[7] ~= '' then return row[7] .. totals()
+  elseif late then return 'old' end
+
+  -- Merge.
+  local g, s, r = math.max(row[1], arg[4]), math.max(row[2], arg[5]), math.max(row[3], arg[6])
+  g = math.max(g, s + r)
+  held = held + g - row[1]
+  local fresh = s - row[2]
+  held = held - fresh
+  local past = uses - fresh
+  for i = 1, arg[18] do
+    local n = arg[18 + 2 * i]
+    put(now + 1 - arg[17 + 2 * i], n - math.min(n, math.max(0, past)))
+    past = past - n
+    fresh = fresh - n
+  end
+  if arg[8] == 0 then put(now + 1, fresh) end
+  held = held - (r - row[3])
+  row[1], row[2], row[3] = g, s, r
+  if late then
+    save(row)
+    return 'old'
+  end
+  row[4], row[5], row[8] = arg[3], now, nil
+
+  local want, verdict = arg[7], 'served'
+  local open = tonumber(reg[2] or '0')
+  -- Tokens are granted only while a majority reaches this server: see beat.lua. An incarnation that does not
+  -- know of all its grants gets none, either: see core.Closed.
+  if ms < open or ms >= tonumber(reg[4] or '0') or arg[4] < row[1] then want, verdict = -1, 'closed' end
+
+  local forgotten = arg[17] - used - held -- core.Table.countSpent
+  if want >= 0 and forgotten > 0 then
+    local id = '0000000000000001'
+    local r = rows[id] or {0, 0, 0, 0, 0, 0, ''}
+    r[1], r[2], r[5] = r[1] + forgotten, r[2] + forgotten, now
+    rows[id], changed[id] = r, r
+    put(now + 1, forgotten)
+  end
+
+  local function dead(id, r) -- lease.owner.dead
+    local signs = redis.call('HMGET', KEYS[1], 'n:' .. id, 'v:' .. string.sub(id, 1, 8))
+    local beat, vote = tonumber(signs[1] or '0'), tonumber(signs[2] or '0')
+    if ms - math.max(beat, tonumber(reg[3] or ms)) > 25000 then return true end
+    return arg[14] == 1 and vote - math.max(beat, r[5] * unit / 1000) >= 2000 -- its node has a newer incarnation
+  end
+
+  -- Reclaim or write off the tokens of dead incarnations.
+  if want > tokens - used - held then
+    for id, r in pairs(rows) do
+      if id ~= me and r[6] == 0 and not r[8] and holds(r) > 0 and dead(id, r) then
+        if arg[14] == 1 then reclaim(id, r) else r[5], r[8], changed[id] = now, 1, r end
+      end
+    end
+  end
+
+  -- Grant.
+  local granted = 0
+  local pool = tokens - used - held
+  if want >= 0 then
+    local sharers = 0
+    for _, r in pairs(rows) do
+      if r[6] == 0 and not r[8] and now - r[5] < recent then sharers = sharers + 1 end
+    end
+    granted = want
+    if pool > 2 * sharers then granted = math.max(granted, math.floor(pool / (2 * sharers))) end
+    if arg[16] > 0 then granted = math.min(granted, math.max(want, arg[16])) end
+    granted = math.max(0, math.min(granted, pool))
+  end
+  held = held + granted
+  row[1] = row[1] + granted
+  pool = pool - granted
+
+  local holders, left = '', 0
+  if granted < want or want == 0 and granted == 0 then
+    local list = {}
+    for id, r in pairs(rows) do
+      if id ~= me and r[6] == 0 and not r[8] and holds(r) ~= 0 then list[#list + 1] = id end
+    end
+    table.sort(list, function(a, b)
+      if holds(rows[a]) ~= holds(rows[b]) then return holds(rows[a]) > holds(rows[b]) end
+      return a < b
+    end)
+    while #list > 8 do table.remove(list) end
+    table.sort(list)
+    holders = table.concat(list, ',')
+  end
+  if granted < want then
+    local lack = want - granted - pool
+    for i = 1, #log, 2 do
+      lack = lack - log[i + 1]
+      if lack <= 0 then left = wait(log[i]); break end
+    end
+    if lack > 0 and lack <= writtenOff() then -- core.Table.writeOffsEnd
+      for _, r in pairs(rows) do
+        if r[8] then left = math.max(left, wait(r[5] + 1)) end
+      end
+    end
+  end
+  if verdict == 'closed' and arg[4] == row[1] then
+    left = math.ceil(math.max(open - ms, 100) * 1000 / unit)
+  end
+  local reset = 0
+  if #log > 0 then reset = wait(log[1]) end
+  row[7] = table.concat({verdict, int(row[1]), int(math.max(0, pool)), int(left), int(reset), int(version), int(tokens), holders}, ' ')
+  for id, r in pairs(rows) do -- drop rows without tokens that have been silent for long
+    if id ~= me and r[1] - r[2] - r[3] == 0 and now - r[5] > span + ends + recent then
+      redis.call('HDEL', KEYS[bucket], id)
+      changed[id] = nil
+    end
+  end
+  save(row)
+  return row[7] .. totals()
+end
+
+local results, before = {}, 0
+for k = 2, #KEYS do
+  local arg, count = {}, 18 + 2 * tonumber(ARGV[before + 18])
+  for i = 3, count do arg[i] = tonumber(ARGV[before + i]) end
+  results[k - 1] = serve(k, ARGV[before + 1], ARGV[before + 2], arg)
+  before = before + count
+end
+return results
