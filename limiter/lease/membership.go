@@ -52,6 +52,7 @@ type peer struct {
 	startedToo     bool // it had no vote at a time when this node had none
 
 	knowsStatus bool
+	knowsFolds  bool
 	presenting  bool   // see Status.Presenting
 	redis       uint64 // see view.redisIdentity
 	completed   uint64 // the term in which it has seen all nodes send all that they know

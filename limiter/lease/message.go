@@ -59,6 +59,7 @@ type Status struct {
 	Leaving    bool   // see departure.go
 	Complete   bool   // the sender has seen all nodes send all that they know in this term
 	Presenting bool   // the sender is presenting its own rows, and gets on with it
+	KnowsFolds bool   // the sender also merges MsgRows while Redis is the authority
 	Redis      uint64 // see view.redisIdentity
 }
 

@@ -126,6 +126,9 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 
 	case kind == MsgRows && current && byOwners:
 		n.transfer.merge(now, from, m.Items)
+	case kind == MsgRows && current:
+		n.transfer.merge(now, from, m.Items)
+		n.departure.passOnCopies(m.Items)
 	case kind == MsgMerged && current:
 		n.transfer.confirmed(from, m.Items)
 

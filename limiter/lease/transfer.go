@@ -216,9 +216,10 @@ func (t *transfer) merge(now Instant, from Member, items []Item) {
 	merged := make([]Item, len(items))
 	for i, it := range items {
 		merged[i].Key = it.Key
+		top := rank(t.view.term.Owners, it.Key)
 		if it.Key == lossesKey {
 			t.losses.learn(now, it.Rows)
-		} else if top := rank(t.view.term.Owners, it.Key); slices.Contains(top[:], t.o.Self) {
+		} else if !t.view.ownersRule() || slices.Contains(top[:], t.o.Self) {
 			t.tables.merge(now, it)
 		}
 	}

@@ -29,10 +29,10 @@ const (
 )
 
 // sendRound sends a member the rows of the first keys that it has not confirmed. While Redis is the authority, they are
-// copies of whole tables: see departure.go.
+// whole tables (see departure.go), which earlier versions get as copies, with an item for each row.
 func (t *transfer) sendRound(now Instant, to Member, u *unconfirmedKeys) {
 	m := Message{Kind: MsgCopy, TermID: t.view.termID}
-	if t.view.ownersRule() {
+	if p := t.view.peer(to); t.view.ownersRule() || (p != nil && p.knowsFolds) {
 		m.Kind = MsgRows
 	}
 	var gone []Item // keys of which there is nothing to send any more
@@ -74,7 +74,7 @@ func (t *transfer) itemsOf(now Instant, kind MessageKind, key Key) (items []Item
 		return nil, 0
 	}
 	wanted := t.view.unpresented
-	if kind == MsgCopy {
+	if !t.view.ownersRule() {
 		wanted = nil // all
 	}
 	rows := k.rows(now, wanted)

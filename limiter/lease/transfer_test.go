@@ -192,7 +192,30 @@ func TestATableThatIsTooLargeStaysClosedAndBlocksNoOther(t *testing.T) {
 	}
 }
 
-// While Redis is the authority, a node that leaves sends whole tables as copies, with an item for each row.
+// While Redis is the authority, a node that leaves sends whole tables.
+func TestAnHeirGetsATableOfManyProcessesWhole(t *testing.T) {
+	w := newDeploysNet(t, false, []int{10_000}, 1)
+	leaving, heir := w.nodes[0], w.nodes[1]
+	deliver := func(from, to *Node, e Envelope) {
+		m := w.carry(e)
+		to.Receive(w.now, from.o.Self, &m)
+	}
+	deliver(leaving, heir, Envelope{Message: leaving.pingTo(leaving.peers[0], MsgPing, 1, progress{})})
+	deliver(heir, leaving, heir.Outbox()[0])
+	for key, want := range w.used {
+		leaving.transfer.queue(key, []Member{heir.o.Self})
+		unconfirmed := leaving.transfer.unconfirmed[heir.o.Self]
+		leaving.transfer.sendRound(w.now, heir.o.Self, unconfirmed)
+		deliver(leaving, heir, leaving.Outbox()[0])
+		deliver(heir, leaving, heir.Outbox()[0])
+		if k := heir.tables.get(key); k.Log.Used() != want || k.Held != 0 || len(unconfirmed.keys) > 0 {
+			t.Errorf("the heir has %d of %d uses, %d are held, and %d keys unconfirmed",
+				k.Log.Used(), want, k.Held, len(unconfirmed.keys))
+		}
+	}
+}
+
+// An heir of an earlier version gets them as copies, with an item for each row.
 func TestCopiesOfLargeTablesAreSplitOnlyBetweenKeys(t *testing.T) {
 	long.Test(t)
 	w := newDeploysNet(t, false, append(slices.Repeat([]int{60, 900}, 30), 3500, 5000), 32)

@@ -145,7 +145,10 @@ func (v *view) pingMessage(kind MessageKind, sentNS int64, own progress) Message
 func (v *view) pingTo(p *peer, kind MessageKind, sentNS int64, own progress) Message {
 	m := v.pingMessage(kind, sentNS, own)
 	if p.knowsStatus {
-		m.Status = Status{Leaving: v.departing, Complete: own.complete, Presenting: own.presenting, Redis: v.redisIdentity()}
+		m.Status = Status{
+			Leaving: v.departing, Complete: own.complete, Presenting: own.presenting, KnowsFolds: true,
+			Redis: v.redisIdentity(),
+		}
 	}
 	return m
 }
@@ -164,6 +167,7 @@ func (v *view) receivePing(now Instant, p *peer, via Member, m *Message, own pro
 	raise(&p.completed, m.TermID, m.Status.Complete)
 	p.knowsStatus = m.KnowsStatus
 	p.presenting = m.Status.Presenting
+	p.knowsFolds = m.Status.KnowsFolds
 	p.leaving = p.leaving || m.Status.Leaving
 	v.noteRedisOf(p, m.Status.Redis)
 	if m.Kind == MsgPing {

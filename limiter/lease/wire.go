@@ -59,6 +59,7 @@ const (
 	statusLeaving = 1 << iota
 	statusComplete
 	statusPresenting
+	statusFolds
 )
 
 // Bounds of what is read, since a peer may run other software.
@@ -145,7 +146,7 @@ func appendStatus(b []byte, s Status) []byte {
 		return b
 	}
 	b = append(b, fields.Flag(s.Leaving)*statusLeaving|fields.Flag(s.Complete)*statusComplete|
-		fields.Flag(s.Presenting)*statusPresenting)
+		fields.Flag(s.Presenting)*statusPresenting|fields.Flag(s.KnowsFolds)*statusFolds)
 	return binary.LittleEndian.AppendUint64(b, s.Redis)
 }
 
@@ -390,7 +391,7 @@ func (r *wireReader) status() Status {
 	flags := r.Byte()
 	return Status{
 		Leaving: flags&statusLeaving != 0, Complete: flags&statusComplete != 0, Presenting: flags&statusPresenting != 0,
-		Redis: r.Uint64(),
+		KnowsFolds: flags&statusFolds != 0, Redis: r.Uint64(),
 	}
 }
 
