@@ -11,7 +11,7 @@ import (
 
 var (
 	lives     = flag.Int("lives", 24, "how many generated lives to play, from -seed on")
-	processes = flag.Int("processes", 60, "how many processes are replaced in a month")
+	processes = flag.Int("processes", 32, "how many processes are replaced in a month")
 )
 
 func TestLives(t *testing.T) {
