@@ -133,7 +133,9 @@ func TestTablesOfManyProcessesReachTheirOwnersWhole(t *testing.T) {
 		rows []int
 		runs int
 	}{
-		"equal": {slices.Repeat([]int{140}, 200), 32}, "mixed": {append(mixed, 3500), 32}, "short-lived": {[]int{30_000, 3}, 1},
+		"equal":       {slices.Repeat([]int{140}, 200), 32},
+		"mixed":       {append(mixed, 3500), 32},
+		"short-lived": {[]int{30_000, 3}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newDeploysNet(t, false, c.rows, c.runs)

@@ -123,8 +123,9 @@ func TestAFoldedBucketCountsLikeOneOfTheRelease(t *testing.T) {
 				program = released
 			}
 			want, got := f.serve(released, plain, limit, next), f.serve(program, shared, limit, next)
-			repeated := slices.ContainsFunc(sent[:step], func(t core.Take) bool { return t.From == next.From && t.Seq == next.Seq })
-			if diff := cmp.Diff(want, got); diff != "" && !(repeated && got.Old) {
+			same := func(t core.Take) bool { return t.From == next.From && t.Seq == next.Seq }
+			replyDropped := got.Old && slices.ContainsFunc(sent[:step], same) // a folded row has none to repeat
+			if diff := cmp.Diff(want, got); diff != "" && !replyDropped {
 				t.Fatalf("seed %d, step %d: %+v: released, folded: %s", seed, step, next, diff)
 			}
 			h.Apply(got.Reply)
@@ -174,7 +175,8 @@ func TestATakeReadsNoFoldedRows(t *testing.T) {
 	table.TermID = 7
 	ask := func(seq uint64, granted int64) (reply core.Reply, unpacked int) {
 		f.c.client().Del(t.Context(), "unpacked")
-		reply = f.serve(counting, key, limit, core.Take{From: 5, TermID: 7, Seq: seq, Row: core.Row{Granted: granted}}).Reply
+		next := core.Take{From: 5, TermID: 7, Seq: seq, Row: core.Row{Granted: granted}}
+		reply = f.serve(counting, key, limit, next).Reply
 		unpacked, _ = f.c.client().Get(t.Context(), "unpacked").Int()
 		return reply, unpacked
 	}
@@ -215,13 +217,17 @@ func TestLargeTablesAreReadInSeveralCalls(t *testing.T) {
 	if err != nil || sumsErr != nil {
 		t.Fatal(err, sumsErr)
 	}
-	want := lease.StoredRow{Incarnation: 100, Row: core.Row{Granted: 30, Used: 20, Returned: 10}, Seq: 300, Silent: time.Second}
+	want := lease.StoredRow{
+		Incarnation: 100, Row: core.Row{Granted: 30, Used: 20, Returned: 10}, Seq: 300, Silent: time.Second,
+	}
 	for i, table := range tables {
 		if table.Key != keys[i] || len(table.Rows) != sizes[i] || !slices.Contains(table.Rows, want) {
-			t.Errorf("table %d has the key %v and %d rows, want %d and among them %+v", i, table.Key, len(table.Rows), sizes[i], want)
+			t.Errorf("table %d has the key %v and %d rows, want %d and among them %+v",
+				i, table.Key, len(table.Rows), sizes[i], want)
 		}
 		if sums[i].Used != int64(20*sizes[i]) || len(sums[i].Rows) > 0 {
-			t.Errorf("table %d has the sum %d and %d rows, want %d and none", i, sums[i].Used, len(sums[i].Rows), 20*sizes[i])
+			t.Errorf("table %d has the sum %d and %d rows, want %d and none",
+				i, sums[i].Used, len(sums[i].Rows), 20*sizes[i])
 		}
 	}
 }

@@ -10,7 +10,8 @@ func Month(seed uint64, processes int) Life {
 	rnd := rand.New(rand.NewPCG(seed, 85))
 	l := Life{Seed: seed, Strict: seed%2 == 1, Nodes: MinNodes, Redis: seed%4 >= 2, OnlyCheap: true, Thrifty: true}
 	l.Tenants = []Tenant{
-		{Name: "monthly", Tier: "pro"}, {Name: "metered", Tier: "metered"}, {Name: "prepaid", Tier: "prepaid", Credit: 1000},
+		{Name: "monthly", Tier: "pro"}, {Name: "metered", Tier: "metered"},
+		{Name: "prepaid", Tier: "prepaid", Credit: 1000},
 	}
 	if processes > 100 {
 		l.Tenants = []Tenant{
