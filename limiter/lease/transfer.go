@@ -44,9 +44,29 @@ type transfer struct {
 
 // unconfirmedKeys are the keys whose rows a member is to get and has not confirmed.
 type unconfirmedKeys struct {
-	keys   []Key
-	sent   int // so many of them, from the start, have been sent
-	sentNS int64
+	keys    []Key
+	sent    int // so many of them, from the start, have been sent
+	sentNS  int64
+	backoff int // doublings of transferEvery
+	grown   int // doublings of roundKeys
+}
+
+// roundDue reports whether a round is to be sent now: the next one, or the last one again. Rounds grow while they are
+// confirmed in time.
+func (u *unconfirmedKeys) roundDue(now Instant, roundTrip time.Duration) bool {
+	took := now.since(u.sentNS) - roundTrip
+	switch {
+	case len(u.keys) == 0, u.sent > 0 && took < transferEvery<<u.backoff:
+		return false
+	case u.sent > 0:
+		u.backoff = min(u.backoff+1, maxDoublings)
+	case took < transferEvery:
+		u.backoff, u.grown = 0, min(u.grown+1, maxDoublings)
+	default:
+		u.grown = max(0, u.grown-1)
+	}
+	u.sentNS = now.MonoNS
+	return true
 }
 
 // progress is how far a node is with the transfer of a term.
@@ -54,6 +74,7 @@ type progress struct{ presenting, presented, transferred, complete bool }
 
 const (
 	transferEvery = 250 * time.Millisecond // how often unconfirmed rows are sent again
+	maxDoublings  = 3                      // of that time, and of a round
 	// presentMax is how long nodes in touch have to present their rows before others do it for them, unless they say
 	// that they get on with it. A node that does not reach the authority cannot present them.
 	presentMax = 4 * time.Second
@@ -145,8 +166,7 @@ func (t *transfer) advance(now Instant) {
 		}
 	}
 	for _, p := range t.view.peers {
-		if u := t.unconfirmed[p.name]; u != nil && len(u.keys) > 0 && now.since(u.sentNS) >= transferEvery {
-			u.sentNS = now.MonoNS
+		if u := t.unconfirmed[p.name]; u != nil && u.roundDue(now, t.view.roundTrip) {
 			t.sendRound(now, p.name, u)
 		}
 	}
@@ -240,7 +260,4 @@ func (t *transfer) confirmed(from Member, items []Item) {
 	waiting := slices.DeleteFunc(u.keys[:u.sent], func(k Key) bool { return had[k] })
 	u.keys = u.keys[u.sent-len(waiting):] // the many that are not sent yet stay in their place
 	u.sent = copy(u.keys, waiting)
-	if u.sent == 0 {
-		u.sentNS = 0 // send the next round at once
-	}
 }

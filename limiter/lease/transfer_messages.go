@@ -22,9 +22,9 @@ const (
 	keyBytes = maxMessageBytes - 64
 	keyItems = maxItems - itemsEach
 
-	// roundKeys and roundBytes bound what is sent to a member before it confirms some of it. The cluster's queue for a
-	// member has room for twice these bytes.
-	roundKeys  = 24 * itemsEach
+	// roundKeys and roundBytes bound what is sent to a member before it confirms it: see roundDue. The cluster's queue
+	// for a member has room for twice these bytes.
+	roundKeys  = 3 * itemsEach
 	roundBytes = 4 << 20
 )
 
@@ -43,7 +43,7 @@ func (t *transfer) sendRound(now Instant, to Member, u *unconfirmedKeys) {
 		}
 		m.Items, size = nil, 0
 	}
-	for u.sent = 0; u.sent < min(len(u.keys), roundKeys) && total < roundBytes; u.sent++ {
+	for u.sent = 0; u.sent < min(len(u.keys), roundKeys<<u.grown) && total < roundBytes; u.sent++ {
 		key := u.keys[u.sent]
 		items, bytes := t.itemsOf(now, m.Kind, key)
 		if len(items) == 0 {

@@ -99,6 +99,30 @@ func TestANodeJoinsThreeThatHoldManyQuotas(t *testing.T) {
 	}
 }
 
+// Each table has the row of a process that has ended, which its keepers send to those of the new term. The quotas are
+// used up, so a row that came too late would show.
+func TestRowsOfEndedProcessesDoNotFloodTheOwners(t *testing.T) {
+	long.Test(t)
+	const held, signUps = 5000, 100
+	c := newCrowded(t, Options{Limit: 3, Work: 300 * time.Microsecond}, held, 3, 300)
+	c.nodes[2].upgrade()
+	c.wait(20 * time.Second)
+	c.Items, c.Queued = 0, 0
+	c.join()
+	for i := range signUps {
+		c.signUp()
+		c.sendTo(c.nodes[i%2], held-1-i)
+		c.wait(100 * time.Millisecond)
+	}
+	c.wait(time.Second)
+	t.Logf("%.2f items for each quota, %d items queued, longest wait %v", float64(c.Items)/held, c.Queued, c.longest)
+	// A quota has two takes with copy and reply at most, and two nodes send its rows to two that confirm them.
+	if c.Admitted != 3*held+signUps || c.Items > 14*held || c.Queued > 4096 {
+		t.Errorf("%d admitted, want %d; %d items, of which %d were queued at a node",
+			c.Admitted-3*held, signUps, c.Items, c.Queued)
+	}
+}
+
 // However long the nodes present their leases, the default mode rejects nobody below the quota.
 func TestTheOwnShareAnswersWhenATermTakesTooLong(t *testing.T) {
 	long.Test(t)
