@@ -60,7 +60,7 @@ func (u *unconfirmedKeys) roundDue(now Instant, roundTrip time.Duration) bool {
 		return false
 	case u.sent > 0:
 		u.backoff = min(u.backoff+1, maxDoublings)
-	case took < transferEvery:
+	case took < lostAfter:
 		u.backoff, u.grown = 0, min(u.grown+1, maxDoublings)
 	default:
 		u.grown = max(0, u.grown-1)
