@@ -32,6 +32,7 @@ import (
 	"sluice/telemetry"
 	"sluice/telemetry/lastseen"
 	"sluice/telemetry/trace"
+	"sluice/tenant/account"
 	"sluice/tenant/auth"
 	"sluice/tenant/consumption"
 	"sluice/tenant/consumption/notices"
@@ -182,7 +183,8 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	}
 	a.reloader = reload.New(reload.Options{
 		File: doc.File(), InForce: doc, Log: log, Apply: a.apply, NeedsUpgrade: a.needsUpgrade,
-		Audit: func(ctx context.Context, e store.Entry) { a.policies.RecordFile(ctx, e) },
+		Warnings: a.gateway.TierWarnings,
+		Audit:    func(ctx context.Context, e store.Entry) { a.policies.RecordFile(ctx, e) },
 	})
 	a.policies, err = policies.New(doc, policies.Options{
 		Pools: &a.databases, Clock: a.clock,
@@ -245,8 +247,8 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("detector", a.detector.Run, time.Second),
 		background("limiter", a.runLimits, limiterStopGrace), // stops before gossip, which it needs to return tokens
 		{"limits on disk", a.recoverLimits, nil, 0},
-		background("usage", a.runMeter, 5*time.Second),                                // stops after the last request
-		background("use of credits", a.tenancy.SaveCreditUse, 2*view.LastSaveTimeout), // stops after the last request, too
+		background("usage", a.runMeter, 5*time.Second),                           // stops after the last request
+		background("use of credits", a.saveCreditUse, 2*account.LastSaveTimeout), // stops after the last request, too
 		{"admin", a.startAdmin, a.stopAdmin, 2 * time.Second},
 		background("predecessor", func(ctx context.Context) error {
 			return chain.ServePredecessor(ctx, a.logins.Store.HandlePredecessor(a.limits.ServeForwarded), a.parts(), log)
@@ -268,7 +270,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("use of quotas", func(ctx context.Context) error {
 			return a.tenancy.FollowQuotaUse(ctx, a.cluster, a.metrics.Live())
 		}, time.Second),
-		background("ledgers", a.cluster.KeepLedgers, time.Second),
+		background("ledgers", a.keepLedgers, time.Second),
 		background("tenants", a.tenancy.Run, time.Second),
 		background("readiness", a.logReady, time.Second),
 	}

@@ -44,6 +44,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("firewall", a.gateway.FirewallTrouble())
 		a.health.Degrade("policies", a.gateway.PolicyTrouble())
 		a.health.Degrade("tenants", telemetry.Troubles(a.gateway.TenantClaims().Trouble(), a.lastSeen.Trouble(time.Now())))
+		a.health.Degrade("tiers", a.gateway.TierTrouble())
 		a.health.Degrade("issuers", a.gateway.IssuerTrouble())
 		a.health.Degrade("logins", a.logins.Trouble())
 		a.health.Degrade("bans", telemetry.Troubles(a.bans.Trouble(), a.detector.Trouble()))

@@ -64,17 +64,18 @@ func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservic
 	db, logNodes := a.policies.Store, a.explainer.LogNodes
 	checkLimit := func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err }
 	tenants := &tenantapi.Group{
-		InForce: a.inForce, Store: db, CheckLimit: checkLimit, RouteNames: a.gateway.Routes, Routes: a.routing.Routes,
+		InForce: a.inForce, Store: db, CheckLimit: checkLimit, RouteNames: a.gateway.Routes,
 		OfClient:     a.gateway.TenantsOfClient,
 		KnownTenants: a.tenancy.Known, Facts: a.tenancy.Facts, TierOf: names.TierOf, Bypasses: a.bypasses, Bans: a.bans,
 	}
 	keys := &keyapi.Group{
 		InForce: a.inForce, Store: db, CheckLimit: checkLimit, RouteNames: a.gateway.Routes, Facts: a.tenancy.Facts,
-		KeyUsed: a.gateway.KeyUsed, Bans: a.bans, FileBans: a.gateway.FileBans, Raise: tenants.Raise,
+		KeyUsed: a.gateway.KeyUsed, Bans: a.bans, FileBans: a.gateway.FileBans, Raise: tenants.KeyRaise,
 	}
 	domains := &domainapi.Group{Tracker: a.certs.ACME}
 	usage := &usageapi.Group{
-		Limits: a.cluster.Usage, Credits: a.cluster.Credits, Period: a.cluster.Period, Uses: a.tenancy.Uses,
+		Plan: a.gateway.Plan, Limits: a.cluster.Usage, Credits: a.cluster.Credits, Period: a.gateway.Period,
+		Uses:  a.tenancy.Uses,
 		Facts: a.tenancy.Facts, TierOf: names.TierOf, UnknownText: names.UnknownText, LogNodes: logNodes, Store: db,
 	}
 	if a.meter != nil {

@@ -9,8 +9,8 @@ import (
 
 	"sluice/conf"
 	"sluice/proxy/caller"
-	"sluice/proxy/quota"
 	"sluice/proxy/upstream"
+	"sluice/tenant/plan"
 )
 
 // A cluster may have tens of thousands of rules, of which some change every second. So a change of objects compiles
@@ -173,7 +173,7 @@ func (x *ruleIndex) concernsOthers(live *snapshot, removed []int, changes *conf.
 	for i := range changes.Routes {
 		r := &changes.Routes[i]
 		isNew := func(e effect) bool { return x.effects[e] == 0 }
-		if slices.ContainsFunc(c.effectsOf(r), isNew) || x.changesLimit(live, r) {
+		if slices.ContainsFunc(c.effectsOf(r), isNew) || x.changesLimit(r) {
 			return true
 		}
 		x.add(len(live.routes)+i, r)
@@ -193,17 +193,10 @@ func (x *ruleIndex) concernsOthers(live *snapshot, removed []int, changes *conf.
 	return false
 }
 
-// changesLimit reports whether a route has a limit that needs a new revision of the limits: one that replaces another,
-// or on which the raise of a tenant may build.
-func (x *ruleIndex) changesLimit(live *snapshot, r *conf.Route) bool {
+// changesLimit reports whether a route has a limit that replaces another, and so needs a new revision of the limits.
+func (x *ruleIndex) changesLimit(r *conf.Route) bool {
 	before := x.limits[r.Name]
-	switch {
-	case r.Limit == nil:
-		return false
-	case before == nil:
-		return live.limits.HasRaisesOnRoutes()
-	}
-	return !reflect.DeepEqual(before, r.Limit)
+	return r.Limit != nil && before != nil && !reflect.DeepEqual(before, r.Limit)
 }
 
 // extend returns the snapshot after live, without the operators' policies for its new routes. It returns nil if these
@@ -216,7 +209,7 @@ func (c *compiler) extend(live *snapshot, removed []int, changes *conf.ObjectCha
 	c.doc = &doc
 	c.out = &next
 	c.problems = nil
-	c.limited = quota.CountLimited(changes.Routes)
+	c.limited = plan.NamesakesIn(changes.Routes)
 	hadAllClaims, claims := c.deciders.ReadsClaims, len(c.transform.Claims)
 	if len(changes.Services)+len(changes.RemovedServices) > 0 {
 		c.services(changes.Services, changes.RemovedServices)

@@ -27,6 +27,7 @@ import (
 	"sluice/proxy/validate"
 	"sluice/proxy/weblogin"
 	"sluice/tenant/auth"
+	"sluice/tenant/plan"
 )
 
 // compiler turns a document into a snapshot and collects the problems.
@@ -39,7 +40,7 @@ type compiler struct {
 	transform transform.Compiler
 	rewrite   *rewrite.Compiler
 	deciders  decide.Compiler
-	limited   map[string]int // number of routes with a limit, by name
+	limited   plan.Namesakes
 
 	logins     map[string]*weblogin.App // by name
 	faulty     map[string]bool          // namespaces with a rule that does not compile
@@ -88,7 +89,7 @@ func (g *Gateway) newCompiler(doc *conf.Document) *compiler {
 		files: map[string]*sentfile.File[[]byte]{},
 	}
 	c := &compiler{
-		g: g, doc: doc, out: out, limited: quota.CountLimited(doc.Routes),
+		g: g, doc: doc, out: out, limited: plan.NamesakesIn(doc.Routes),
 		logins: map[string]*weblogin.App{}, faulty: map[string]bool{},
 	}
 	c.transform.Problem = c.fault

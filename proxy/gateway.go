@@ -82,10 +82,13 @@ type Gateway struct {
 	backlog  backlog
 
 	// The state of features that outlives configurations.
-	bans       ban.Node
-	claims     auth.TenantClaims
-	firewall   *firewall.Firewall
-	quotas     quota.Node
+	bans     ban.Node
+	claims   auth.TenantClaims
+	firewall *firewall.Firewall
+	quotas   quota.Node
+
+	removedTiers sync.Map // the names of tiers that were removed, while the tokens of some tenant name them
+
 	forwarding *forward.Node
 	shares     shares
 	memory     memory.Budget

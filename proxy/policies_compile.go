@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"maps"
 
 	"sluice/internal/must"
 	"sluice/internal/shardmap"
@@ -55,10 +56,17 @@ func (g *Gateway) newPolicyCompiler(out, before *snapshot) *policyCompiler {
 func (c *policyCompiler) tiers() {
 	c.limits.UseTiers(c.g.policies.tiers, &c.before.limits, c.g.logUnusable)
 	c.out.callers.Tiers, c.out.callers.DefaultTier = c.out.limits.TierNames(), c.out.doc.Limits.DefaultTier
+	for name := range c.before.callers.Tiers {
+		if !c.out.callers.Tiers[name] {
+			c.g.removedTiers.Store(name, nil)
+		}
+	}
 }
 
 func (c *policyCompiler) tenants(objects iter.Seq2[string, *store.Object]) {
 	standings, limits := c.out.callers.Standings.Edit(), c.out.limits.Tenants.Edit()
+	setTiers := map[string]int{}
+	maps.Copy(setTiers, c.out.callers.SetTiers)
 	for id, o := range objects {
 		standing, own, err := c.tenant(*o)
 		if err != nil {
@@ -66,9 +74,14 @@ func (c *policyCompiler) tenants(objects iter.Seq2[string, *store.Object]) {
 			standing, _ = c.before.callers.Standings.Get(id)
 			own, _ = c.before.limits.Tenants.Get(id)
 		}
+		was, _ := c.out.callers.Standings.Get(id)
+		setTiers[was.Tier()]--
+		setTiers[standing.Tier()]++
 		shardmap.SetOrDelete(standings, id, standing)
 		shardmap.SetOrDelete(limits, id, own)
 	}
+	maps.DeleteFunc(setTiers, func(tier string, tenants int) bool { return tier == "" || tenants == 0 })
+	c.out.callers.SetTiers = setTiers
 	c.out.callers.Standings, c.out.limits.Tenants = standings.Map, limits.Map
 }
 

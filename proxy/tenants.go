@@ -8,8 +8,11 @@ import (
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/shardmap"
+	"sluice/limiter"
 	"sluice/proxy/quota"
+	"sluice/tenant/account"
 	"sluice/tenant/auth"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -25,10 +28,22 @@ func (g *Gateway) TenantTier(tenant, named string) (tier, source string) {
 	return who.Tier, who.TierSource
 }
 
+// SetTier returns the tier that an operator has set for a tenant, also if it does not exist, or "".
+func (g *Gateway) SetTier(tenant string) string {
+	standing, _ := g.live().callers.Standings.Get(tenant)
+	return standing.Tier()
+}
+
 // planOf returns the plan of a tenant at this moment. named is the tier in its credentials.
 func (s *snapshot) planOf(tenant, named string) *quota.Plan {
 	who := s.callers.Resolve(&auth.Identity{Tenant: tenant, Tier: named})
 	return new(s.limits.PlanOf(who.Tenant, who.Tier, time.Now()))
+}
+
+// Plan returns everything from which a tenant's limits are resolved at this moment. tier is that of its credentials.
+func (g *Gateway) Plan(tenant, tier string) plan.Input {
+	snap := g.live()
+	return snap.planOf(tenant, tier).Input(snap.quotaRoutes)
 }
 
 // Buckets returns the buckets that count a tenant as a whole: see [quota.Plan.Buckets]. tier is that of its
@@ -44,11 +59,11 @@ func (g *Gateway) Bucket(tenant, tier, route string) (quota.Bucket, error) {
 	return snap.planOf(tenant, tier).Bucket(route, snap.quotaRoutes)
 }
 
-// Period returns the billing period of a tenant that contains t: see [quota.Plan.Period].
+// Period returns the billing period of a tenant that contains t: see [plan.Input.Period].
 func (g *Gateway) Period(tenant, tier string, t time.Time) (begins, ends time.Time) {
 	snap := g.live()
 	invoices := must.Get(conf.TimeZone(snap.doc.Usage.TimeZone)) // conf has checked it
-	return snap.planOf(tenant, tier).Period(t, snap.quotaRoutes, invoices)
+	return snap.planOf(tenant, tier).Input(snap.quotaRoutes).Period(t, invoices)
 }
 
 // TenantQuotas returns a function that finds the quota of a tenant by the configuration of this moment. tier is that of
@@ -71,8 +86,11 @@ func (g *Gateway) CreditBuckets(tenant string, credits []store.Credit) []quota.B
 	return snap.planOf(tenant, "").CreditBuckets(credits, snap.quotaRoutes)
 }
 
-// Credits returns the buckets of the credits that tenants can use now.
-func (g *Gateway) Credits() (list []quota.TenantBucket) {
+// OpenCredit is a credit with its count.
+type OpenCredit = account.OpenCredit[limiter.RuleKey]
+
+// Credits returns the credits that tenants can use now.
+func (g *Gateway) Credits() (list []OpenCredit) {
 	accounts := g.Accounts()
 	for tenant, o := range accounts.All() {
 		if o.Body == nil {
@@ -80,11 +98,17 @@ func (g *Gateway) Credits() (list []quota.TenantBucket) {
 		}
 		for _, b := range g.Buckets(tenant, "") {
 			if b.Credit != nil {
-				list = append(list, quota.TenantBucket{Tenant: tenant, Bucket: b})
+				list = append(list, OpenCredit{Tenant: tenant, Limit: b.Limit, Key: b.RuleKey})
 			}
 		}
 	}
 	return list
+}
+
+// LimitsInForce returns the configuration in force and the revision of its limits; nil and 0 if there is none.
+func (g *Gateway) LimitsInForce() (*conf.Document, uint64) {
+	snap := g.live()
+	return snap.doc, snap.limits.Revision()
 }
 
 // HasBudgets reports whether any limit counts a cost that comes from responses, or any tier has a list of limits.

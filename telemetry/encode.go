@@ -127,6 +127,7 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	b = appendOptional(b, `,"key_id":"`, r.KeyID, maxWord)
 	if r.Limit != "" {
 		b = appendString(b, `,"limit":"`, r.Limit, maxName)
+		b = appendOptional(b, `,"limit_key":"`, r.LimitKey, maxWord)
 		b = decimal.Append(append(b, `,"remaining":`...), r.Remaining, r.Decimals)
 		if r.Cost != 0 {
 			b = strconv.AppendInt(append(b, `,"cost":`...), r.Cost, 10)

@@ -48,7 +48,8 @@ type Record struct {
 	Auth         string // optional: an Auth constant
 	KeyID        string // optional: the public part of an API key
 
-	Limit       string // optional: id of the limit that decided; when empty, the next four are left out, too
+	Limit       string // optional: id of the limit that decided; when empty, the next five are left out, too
+	LimitKey    string // optional: the API key that made that of the request, if the limit is its limit
 	LimitResult string // see LimitAdmit
 	Zone        string // see ZoneGreen
 	Remaining   int64  // what is left of that limit

@@ -127,15 +127,15 @@ func readPolicyFile(cmd *cobra.Command, path string) (*policyFile, error) {
 	return want, nil
 }
 
-// plan is what apply does, and what it leaves although the file does not have it.
-type plan struct {
+// applyPlan is what apply does, and what it leaves although the file does not have it.
+type applyPlan struct {
 	changes       []change
 	kept          keptSettings
 	staySuspended []string // tenants that the file does not name
 }
 
 // planChanges returns the changes after which the gateway has the wanted policies.
-func planChanges(cmd *cobra.Command, t *Target, want *policyFile) (*plan, error) {
+func planChanges(cmd *cobra.Command, t *Target, want *policyFile) (*applyPlan, error) {
 	ctx, prune := cmd.Context(), isSet(cmd, "prune")
 	now, err := readPolicies(ctx, t)
 	if err != nil {
@@ -156,13 +156,13 @@ func planChanges(cmd *cobra.Command, t *Target, want *policyFile) (*plan, error)
 			return nil, err
 		}
 	}
-	p := &plan{kept: keepRunTimeSettings(now, want)}
+	p := &applyPlan{kept: keepRunTimeSettings(now, want)}
 	p.changes = difference(now, want, prune)
 	return p, completePrunes(ctx, t, p, isSet(cmd, "dry-run"))
 }
 
 // apply shows the changes and makes them, unless the run is dry.
-func apply(cmd *cobra.Command, a api, p *plan, want *policyFile) error {
+func apply(cmd *cobra.Command, a api, p *applyPlan, want *policyFile) error {
 	w, changes := a.out.Text(cmd), p.changes
 	shown := []members{}
 	for _, c := range changes {

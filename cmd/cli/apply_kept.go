@@ -113,7 +113,7 @@ func (h *holdings) lines() (lines []string) {
 
 // completePrunes adds to the deletions of tenants what they destroy, if withHoldings is set. It drops those of tenants
 // that have only a suspension, which a deletion leaves.
-func completePrunes(ctx context.Context, t *Target, p *plan, withHoldings bool) error {
+func completePrunes(ctx context.Context, t *Target, p *applyPlan, withHoldings bool) error {
 	var changes []change
 	for _, c := range p.changes {
 		isPrune := c.isTenant() && c.after == nil

@@ -90,7 +90,7 @@ func printExplained(w io.Writer, x *firewallapi.Explained, verbose bool) {
 		}
 		fmt.Fprintln(w)
 	}
-	fieldsRow("decided by", "limit", "limit_result", "zone", "remaining", "cost")
+	fieldsRow("decided by", "limit", "limit_key", "limit_result", "zone", "remaining", "cost")
 	fieldsRow("cost", "amount", "unit", "held", "estimated")
 	found := func(name, key string, f *trace.Firewall) {
 		if f == nil {

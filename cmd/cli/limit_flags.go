@@ -11,6 +11,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/must"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -46,16 +47,13 @@ func addLimitChoice(cmd *cobra.Command, otherwise string) {
 	cmd.Flags().String("route", "", "in place of --limit: the limit of the route with this name")
 }
 
-// routeLimitPrefix begins the name of a route's limit.
-const routeLimitPrefix = "route:"
-
 // chosenLimit returns the name of the tier's limit, or that of the route, that the flags of addLimitChoice select.
 func chosenLimit(cmd *cobra.Command) (name, route string, err error) {
 	name, route = textOf(cmd, "limit"), textOf(cmd, "route")
 	if name != "" && route != "" {
 		return "", "", Usagef("use either --route or --limit")
 	}
-	if rest, ofRoute := strings.CutPrefix(name, routeLimitPrefix); ofRoute && rest != "" {
+	if rest, ofRoute := strings.CutPrefix(name, plan.RoutePrefix); ofRoute && rest != "" {
 		return "", rest, nil
 	}
 	return name, route, nil

@@ -16,6 +16,7 @@ import (
 	"sluice/internal/must"
 	"sluice/node/admin/usageapi"
 	"sluice/tenant/account"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -251,7 +252,7 @@ func booking(v view[store.Account], cmd *cobra.Command, collection string, more 
 			return err
 		}
 		if route != "" {
-			body["limit"] = routeLimitPrefix + route
+			body["limit"] = plan.RoutePrefix + route
 		}
 		return v.show(cmd, http.MethodPost, resource("tenants", args[0], collection), body)
 	}

@@ -15,6 +15,7 @@ import (
 	"sluice/node/admin/tenantref"
 	"sluice/node/admin/usageapi"
 	"sluice/tenant/auth"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -23,7 +24,7 @@ func tenantUsage(a api) *cobra.Command {
 	cmd := &cobra.Command{Args: exactlyOne("TENANT")}
 	addUsageFlags(cmd)
 	v := oneOf(a, func(w io.Writer, l *usageapi.TenantLimits) {
-		printUsage(w, l.Items)
+		printUsage(w, l)
 		printUsageParts(w, l.UsageParts, rejectedIn(cmd))
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -65,9 +66,11 @@ func tierText(tier, source, tokenTier string) string {
 // tenantWhole has a tenant's settings and its usage.
 type tenantWhole struct {
 	store.Tenant
-	Applied tenantref.Facts    `json:"applied,omitzero"`
-	Usage   []usageapi.Usage   `json:"usage"`
-	UsageBy *logapi.UsageParts `json:"usage_by,omitempty"`
+	Applied       tenantref.Facts    `json:"applied,omitzero"`
+	Usage         []usageapi.Usage   `json:"usage"`
+	AppliedLimits []usageapi.Limit   `json:"applied_limits,omitempty"`
+	AppliedNotes  []string           `json:"applied_notes,omitempty"`
+	UsageBy       *logapi.UsageParts `json:"usage_by,omitempty"`
 }
 
 func tenantGet(a api) *cobra.Command {
@@ -88,10 +91,10 @@ sluice usage --tenant.`
 		}
 		t := tenantWhole{
 			Tenant: store.Tenant{ID: used.Tenant}, Applied: used.Facts,
-			Usage: used.Items, UsageBy: used.UsageParts,
+			Usage: used.Items, AppliedLimits: used.Limits, AppliedNotes: used.Notes, UsageBy: used.UsageParts,
 		}
 		printUsed := func(w io.Writer) {
-			printUsage(w, t.Usage)
+			printUsage(w, &used)
 			printUsageParts(w, t.UsageBy, rejectedIn(cmd))
 		}
 		// A tenant has limits without any settings, too.
@@ -106,6 +109,10 @@ sluice usage --tenant.`
 		return a.out.print(cmd.OutOrStdout(), t, func(w io.Writer) {
 			shown := t.Tenant
 			shown.Tier = cmp.Or(tierText(used.Tier, used.TierSource, used.TokenTier), shown.Tier)
+			if used.MissingTier != "" {
+				shown.Tier = used.Tier + ", the default tier: an operator has set " + used.MissingTier +
+					", which does not exist"
+			}
 			if shown.Name == "" && used.TokenName != "" {
 				shown.Name = used.TokenName + ", from its tokens"
 			}
@@ -147,8 +154,8 @@ func printUsageParts(w io.Writer, u *logapi.UsageParts, rejected string) {
 	}
 }
 
-func printUsage(w io.Writer, items []usageapi.Usage) {
-	items = usageapi.WithBalances(items)
+func printUsage(w io.Writer, limits *usageapi.TenantLimits) {
+	items := usageapi.WithBalances(limits.Items)
 	bounded := slices.ContainsFunc(items, func(u usageapi.Usage) bool { return u.Concurrent > 0 })
 	head := "POLICY\tTIER\tLIMIT\tUSED\tREMAINING\tRESET"
 	if bounded {
@@ -177,7 +184,7 @@ func printUsage(w io.Writer, items []usageapi.Usage) {
 		cells = append(cells, u.Scope, orDash(strings.Join(parts, ", ")))
 		row(w, cells...)
 	}
-	printUsageNotes(w, items)
+	printUsageNotes(w, items, limits)
 	if len(items) > 0 && len(items[0].Silent) > 0 && items[0].Limit > 0 {
 		u := items[0]
 		fmt.Fprintf(w, "\nwithout %s, at least %d %% of the quota is used\n", strings.Join(u.Silent, ", "),
@@ -186,8 +193,13 @@ func printUsage(w io.Writer, items []usageapi.Usage) {
 }
 
 // printUsageNotes prints what the table has no columns for.
-func printUsageNotes(w io.Writer, items []usageapi.Usage) {
+func printUsageNotes(w io.Writer, items []usageapi.Usage, limits *usageapi.TenantLimits) {
 	var lines []string
+	for _, l := range limits.Limits {
+		if text := originText(&l); text != "" {
+			lines = append(lines, l.Name+": "+text)
+		}
+	}
 	for _, u := range items {
 		var notes []string
 		if len(u.Routes) > 0 {
@@ -203,9 +215,26 @@ func printUsageNotes(w io.Writer, items []usageapi.Usage) {
 			lines = append(lines, u.Policy+": "+strings.Join(notes, "; "))
 		}
 	}
+	lines = append(lines, limits.Notes...)
 	if len(lines) > 0 {
 		fmt.Fprintf(w, "\n%s\n", strings.Join(lines, "\n"))
 	}
+}
+
+// originText says why a limit differs from that of the tier or of the route, or returns "".
+func originText(l *usageapi.Limit) string {
+	usual := limitText(&l.Usual)
+	if l.Source == plan.FromTenant {
+		usual = "the tenant's own " + usual
+	}
+	switch {
+	case l.Raise != nil:
+		return fmt.Sprintf("raised from %s to %s for %s", usual, limitText(&l.Present),
+			roundedDuration(time.Until(l.Raise.Until)))
+	case l.Source == plan.FromTenant:
+		return usual + " applies"
+	}
+	return ""
 }
 
 // termNotes says how a limit differs for a tenant.

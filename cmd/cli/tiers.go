@@ -159,7 +159,11 @@ func printTiers(w io.Writer, tiers []tenantapi.Tier) {
 		if len(texts) == 0 {
 			texts = append(texts, limitText(&t.Limit))
 		}
-		row(w, t.Name, texts[0], t.Source, relativeTime(t.UpdatedAt), orDash(t.UpdatedBy))
+		source := t.Source
+		if t.ReplacesFile {
+			source += ", in place of the file's"
+		}
+		row(w, t.Name, texts[0], source, relativeTime(t.UpdatedAt), orDash(t.UpdatedBy))
 		for _, text := range texts[1:] {
 			row(w, "", text, "", "", "")
 		}

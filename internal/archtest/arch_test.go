@@ -35,8 +35,9 @@ var layers = map[string]int{
 	"proxy/firewall": 4, "proxy/transform": 4, "proxy/weblogin": 4, "proxy/authz": 4, "proxy/meter": 4,
 	"proxy/reject": 3, "proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/rule": 3, "proxy/body": 3,
 	"proxy/sentfile": 2, "proxy/wire": 2, "cmd/importer": 2, "tls/acme": 2,
-	"tenant/login": 2, "tenant/consumption": 2, "tenant/account": 2,
-	"tenant/auth": 1, "tenant/store": 1, "telemetry/alert": 1, "limiter": 1, "cluster": 1, "waf": 1,
+	"tenant/login": 2, "tenant/consumption": 2, "tenant/plan": 2,
+	"tenant/account": 3,
+	"tenant/auth":    1, "tenant/store": 1, "telemetry/alert": 1, "limiter": 1, "cluster": 1, "waf": 1,
 	"tls/acmedns": 1, "tls/certs": 1, "tls/tlsconfig": 1,
 	"conf": 0, "telemetry": 0, "internal": 0, "proxy/allowance": 0,
 }
@@ -47,12 +48,12 @@ var adminImports = map[string][]string{
 	"api": nil, "ui": nil,
 	"alertapi": nil, "auditapi": nil, "clusterapi": nil, "configapi": nil, "domainapi": nil, "logapi": nil,
 	"sessionapi":  nil,
-	"banapi":      {"logapi"},                 // a preview counts requests in the logs
-	"firewallapi": {"logapi"},                 // a false alarm is compared with the logs
-	"tenantref":   {"logapi"},                 // the logs know tenants and their tiers
-	"liveapi":     {"configapi"},              // traffic is listed by route
-	"usageapi":    {"logapi", "tenantref"},    // usage is split by the logs
-	"tenantapi":   {"configapi", "tenantref"}, // tenants have limits on routes
+	"banapi":      {"logapi"},              // a preview counts requests in the logs
+	"firewallapi": {"logapi"},              // a false alarm is compared with the logs
+	"tenantref":   {"logapi"},              // the logs know tenants and their tiers
+	"liveapi":     {"configapi"},           // traffic is listed by route
+	"usageapi":    {"logapi", "tenantref"}, // usage is split by the logs
+	"tenantapi":   {"tenantref"},
 	"keyapi":      {"tenantapi", "tenantref"}, // a key's limit is raised like a tenant's
 	"selfservice": {"domainapi", "keyapi", "logapi", "tenantref", "ui", "usageapi"},
 }

@@ -27,6 +27,7 @@ import (
 	"sluice/node/admin/tenantref"
 	"sluice/node/admin/usageapi"
 	"sluice/telemetry"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -63,6 +64,11 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 	s := &fixture{doc: new(conf.Document), logNodes: logNodes}
 	s.doc.Admin.Hosts = []string{"example.com", "*.ops.example.org"}
 	s.doc.Auth.APIKeys = &conf.APIKeys{Prefix: "slc"}
+	s.doc.Limits.DefaultTier = "standard"
+	s.doc.Routes = []conf.Route{
+		{Name: "/items/*", Limit: &conf.RouteLimit{Limit: conf.Limit{Requests: 10}, By: "tenant"}},
+		{Name: "export"},
+	}
 	s.doc.Tiers = map[string]conf.Tier{
 		"standard": {Limit: conf.Limit{Requests: 1000, Per: conf.Period(time.Hour)}},
 		"premium":  {Limit: conf.Limit{Requests: 5000, Per: conf.Period(time.Hour)}},
@@ -84,15 +90,19 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 	)
 	names := &tenantref.Resolver{Directory: tenancy, Store: db, Sessions: sessions, Bans: book.Registry, LogNodes: nodes}
 	s.tenants = &tenantapi.Group{
-		InForce: inForce, Store: db, CheckLimit: checkLimit, RouteNames: gateway.Routes, Routes: routing.Routes,
+		InForce: inForce, Store: db, CheckLimit: checkLimit, RouteNames: gateway.Routes,
 		KnownTenants: tenancy.Known, Facts: tenancy.Facts, TierOf: names.TierOf, Bans: book.Registry,
 		Bypasses: tenantapi.NewBypasses(entries, log), OfClient: func(string) []string { return nil },
 	}
 	keys := &keyapi.Group{
 		InForce: inForce, Store: db, CheckLimit: checkLimit, RouteNames: gateway.Routes, Facts: tenancy.Facts,
-		KeyUsed: gateway.KeyUsed, Bans: book.Registry, FileBans: gateway.FileBans, Raise: s.tenants.Raise,
+		KeyUsed: gateway.KeyUsed, Bans: book.Registry, FileBans: gateway.FileBans, Raise: s.tenants.KeyRaise,
 	}
 	s.usage = &usageapi.Group{
+		Plan: func(tenant, tier string) plan.Input {
+			catalog := plan.NewCatalog(s.doc, 0)
+			return plan.Input{Catalog: catalog, ID: tenant, Tier: catalog.Tier(tier), Routes: plan.Routes(s.doc)}
+		},
 		Limits: cluster.Usage, Credits: cluster.Credits, Period: cluster.Period, Uses: tenancy.Uses,
 		Facts: tenancy.Facts, TierOf: names.TierOf, UnknownText: names.UnknownText, LogNodes: nodes, Store: db,
 	}

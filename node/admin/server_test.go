@@ -23,6 +23,7 @@ import (
 	"sluice/node/admin/usageapi"
 	"sluice/telemetry"
 	"sluice/tenant/account"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -120,6 +121,7 @@ func (oneNode) Usage(_ context.Context, _, tier string) []usageapi.Usage {
 	return []usageapi.Usage{{
 		Policy: "tenant", Tier: tier, Scope: usageapi.ScopeCluster, Limit: 10, Used: 3, Remaining: 7, Window: conf.Duration(time.Hour), Reset: time.Now().UTC(),
 		Nodes: []usageapi.NodeUsage{{Node: "gw-1", Used: 3, Held: 2}},
+		Plan:  &plan.Limit{Name: "tenant", OfTier: new(conf.TierLimit)},
 	}}
 }
 

@@ -18,7 +18,7 @@ import (
 func allFaultsOfATenantAreReturned(t *testing.T, s *fixture) {
 	for _, c := range []struct{ method, path, body, want string }{
 		{"PATCH", "/api/v1/tenants/some", `{"tier":"nosuch","limit":{"requests":-1}}`, "#/limit/requests #/tier"},
-		{"PATCH", "/api/v1/tenants/some", `{"routes":{"a/b":{"requests":5}},"limit":{"per":"1h"}}`, "#/limit/requests #/routes/a~1b"},
+		{"PATCH", "/api/v1/tenants/some", `{"routes":{"a/b":{"requests":5}},"limit":{"requests":null}}`, "#/limit/requests #/routes/a~1b"},
 		{"PUT", "/api/v1/tenants/some", `{"tier":"nosuch","name":5}`, "#/name #/tier"},
 		{"PATCH", "/api/v1/tenants/some", `{"tier":"nosuch"}`, "#/tier"},
 		{"POST", "/api/v1/keys", `{"name":"x","tenant":"some","routes":["nosuch"],"notes":5}`, "#/notes #/routes/0"},

@@ -46,6 +46,8 @@ type Options struct {
 
 	// NeedsUpgrade returns the settings of a document that this process cannot apply. nil: there are none.
 	NeedsUpgrade func(*conf.Document) []string
+	// Warnings returns where policies keep the configuration in force from having its effect. nil: nowhere.
+	Warnings func() conf.Problems
 }
 
 // New returns a reloader. It reads the file for the first time when it runs.
@@ -128,6 +130,9 @@ func (r *Reloader) Reload(ctx context.Context) (configapi.Reloaded, bool) {
 	now := r.InForce()
 	if ok && r.o.NeedsUpgrade != nil { // also without a change: the file was probably applied when it was saved
 		result.NeedsUpgrade = r.o.NeedsUpgrade(now)
+	}
+	if ok && r.o.Warnings != nil {
+		result.Problems = append(result.Problems, r.o.Warnings()...)
 	}
 	if r.o.Audit != nil && !result.Replaced && (result.Changed || !ok) {
 		r.o.Audit(ctx, fileEntry(r.o.File, now.Node.Name, was, now, &result))

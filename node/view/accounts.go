@@ -2,15 +2,12 @@ package view
 
 import (
 	"context"
-	"errors"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"sluice/internal/decimal"
-	"sluice/internal/wait"
+	"sluice/limiter"
 	"sluice/node/admin/usageapi"
-	"sluice/telemetry"
 	"sluice/tenant/account"
 	"sluice/tenant/store"
 )
@@ -43,40 +40,14 @@ func (v *Cluster) Credits(ctx context.Context, tenant string, credits []store.Cr
 	return uses
 }
 
-// ledgerInterval is how often ledgers get what no call has written: expiries, and the changes of earlier versions.
-const ledgerInterval = time.Minute
-
-// settled is the state in which a node has last found a ledger complete.
-type settled struct {
-	revision int64     // of the account
-	due      time.Time // see [account.Books.Due]
-}
-
-// KeepLedgers keeps the ledgers up to date until ctx ends, so that they need not wait for their next use. By then the
-// limiter may have forgotten what was left of a credit, and the audit log a change.
-func (v *Cluster) KeepLedgers(ctx context.Context) error {
-	keeper := account.Keeper{Store: v.d.Store, Measure: v.Credits}
-	done := map[string]settled{}
-	for range wait.Ticks(ctx, ledgerInterval) {
-		was := done
-		done = make(map[string]settled, len(was))
-		down := false // the store reports that, and the next round tries again
-		accounts := v.d.Gateway.Accounts()
-		for tenant, o := range accounts.All() {
-			last, now := was[tenant], time.Now()
-			done[tenant] = last
-			complete := last.revision == o.Revision && (last.due.IsZero() || now.Before(last.due))
-			if complete || down {
-				continue
-			}
-			books, err := keeper.Settle(ctx, tenant, now)
-			down = errors.Is(err, store.ErrDown) || ctx.Err() != nil
-			if err == nil {
-				done[tenant] = settled{o.Revision, books.Due()}
-			} else if !down {
-				v.d.Log.Warn("a ledger cannot be updated", telemetry.KeyTenant, tenant, telemetry.KeyError, err)
-			}
-		}
+// SpentAtLeast implements [account.Saver.Spent].
+func (t *Tenancy) SpentAtLeast(ctx context.Context, keys []limiter.RuleKey) (spent []int64) {
+	sums, _, _, err := t.counts(ctx, keys)
+	if err != nil {
+		return nil
 	}
-	return nil
+	for _, sum := range sums {
+		spent = append(spent, usedOf(sum)-sum.Lent)
+	}
+	return spent
 }

@@ -102,5 +102,8 @@ func (t *Tenancy) Facts(id, tier string) (facts tenantref.Facts) {
 	facts.TokenTier = claimed.Tier.Value
 	facts.TokenName = claimed.Name.Value
 	facts.Tier, facts.TierSource = t.d.Gateway.TenantTier(id, tier)
+	if set := t.d.Gateway.SetTier(id); set != facts.Tier {
+		facts.MissingTier = set
+	}
 	return facts
 }

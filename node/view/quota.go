@@ -91,11 +91,6 @@ func (v *Cluster) readAllocations(ctx context.Context, k limiter.Key) (limiter.A
 	return there, nil
 }
 
-// Period implements [usageapi.Group.Period].
-func (v *Cluster) Period(tenant, tier string, t time.Time) (begins, ends time.Time) {
-	return v.d.Gateway.Period(tenant, tier, t)
-}
-
 // maxUsageQueries is how many allocation tables are requested at the same time.
 const maxUsageQueries = 8
 
@@ -117,6 +112,7 @@ func (v *Cluster) Usage(ctx context.Context, tenant, tier string) []usageapi.Usa
 // usage returns the state of a bucket as its plan has it.
 func (v *Cluster) usage(ctx context.Context, q quota.Bucket) usageapi.Usage {
 	u := v.counted(ctx, q)
+	u.Plan = q.Limit
 	u.Limit = q.Size
 	u.Counted = u.Used
 	u.Used = q.Used(u.Counted)
@@ -139,7 +135,7 @@ func (v *Cluster) counted(ctx context.Context, q quota.Bucket) usageapi.Usage {
 		Policy: q.Name, Tier: q.Tier, Scope: usageapi.ScopeNode,
 		Limit: here.Limit, Used: here.Used, Remaining: here.Remaining,
 		Window: conf.Duration(q.Rule.Window()), Nodes: []usageapi.NodeUsage{},
-		Concurrent: q.Concurrent, InFlight: q.InFlight, Unit: q.Unit.Name, Decimals: q.Unit.Decimals,
+		Concurrent: q.Present.Concurrent, InFlight: q.InFlight, Unit: q.Unit.Name, Decimals: q.Unit.Decimals,
 	}
 	if q.Per.Calendar() {
 		u.Per = q.Per.String()

@@ -15,11 +15,11 @@ import (
 	"sluice/conf"
 	"sluice/node/admin/api"
 	"sluice/node/admin/configapi"
-	"sluice/node/admin/tenantapi"
 	"sluice/proxy"
 	"sluice/proxy/inflight"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // Routing shows routes and services to operators, and applies the drains of endpoints that they start. It
@@ -125,7 +125,7 @@ func routeOf(doc *conf.Document, i int) configapi.Route {
 	}
 	out.CostFrom = cmp.Or(c.Cost.From, c.LimitCost().From)
 	if l := c.Limit; l != nil {
-		out.Limit = &configapi.RouteLimit{Limit: tenantapi.LimitOf(l.Limit), By: cmp.Or(l.By, "tenant")}
+		out.Limit = &configapi.RouteLimit{Limit: store.LimitOf(l.Limit), By: cmp.Or(l.By, "tenant")}
 		out.Limit.Requests = cmp.Or(l.Requests, int64(math.Ceil(float64(l.Budget))))
 		out.Limit.Budget = float64(l.Budget)
 		out.Limit.Unit = c.LimitCost().Counts().Name

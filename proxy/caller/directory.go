@@ -22,6 +22,7 @@ type Directory struct {
 
 	Tiers       map[string]bool // that exist
 	DefaultTier string
+	SetTiers    map[string]int // how many Standings have each tier
 }
 
 // Standing has the decisions of operators about a tenant that apply whatever its credential claims.
@@ -40,6 +41,14 @@ func StandingOf(t *store.Tenant) *Standing {
 		s.suspended = &reject.Rejection{Code: reject.Suspended, Detail: "The tenant is suspended: " + t.Suspended}
 	}
 	return s
+}
+
+// Tier returns the tier that an operator has set, or "". s may be nil.
+func (s *Standing) Tier() string {
+	if s == nil {
+		return ""
+	}
+	return s.tier
 }
 
 // Suspension returns the rejection for the requests of a suspended tenant, or nil.
@@ -67,7 +76,7 @@ func (d *Directory) setTenant(c *Caller) *Standing {
 	c.Tenant = c.Identity.Tenant
 	c.Tier, c.TierSource = d.Claims.TierOf(c.Identity), auth.TierFromToken
 	standing, _ := d.Standings.Get(c.Tenant)
-	byOperator := standing != nil && standing.tier != ""
+	byOperator := standing.Tier() != ""
 	if byOperator {
 		c.Tier, c.TierSource = standing.tier, auth.TierFromOperator
 	}
@@ -80,11 +89,14 @@ func (d *Directory) setTenant(c *Caller) *Standing {
 	return standing
 }
 
-// UnusedTiers returns tiers that do not apply to a caller, for the explanation of a request: that of the tenant's
-// newest token if it is not configured, or else that of the request's own token.
+// UnusedTiers returns tiers that do not apply to a caller, for the explanation of a request: that of an operator
+// or of the tenant's newest token if it is not configured, or else that of the request's own token.
 func (d *Directory) UnusedTiers(c *Caller) (unknown, overruled string) {
 	if c.Tenant == "" {
 		return "", ""
+	}
+	if s, _ := d.Standings.Get(c.Tenant); s.Tier() != "" && s.tier != c.Tier {
+		return s.tier, ""
 	}
 	own := c.Identity.Tier
 	if c.TierSource == auth.TierFromDefault {

@@ -6,31 +6,23 @@ import (
 	"iter"
 
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/limiter"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
 // Bucket identifies a bucket in which requests are counted.
 type Bucket struct {
-	Name     string // as in RateLimit-Policy: tenant, route:NAME, or that of another limit of the tier
-	Tier     string // of a tenant's quota
-	Per      conf.Period
-	TimeZone string // of a calendar period, if the limit names one
-	Unit     conf.Unit
+	*plan.Limit
 	// For a calendar period, it has the rule for the current day, week or month.
 	limiter.RuleKey
 
-	Size       int64         // as it was sold
-	Corrected  int64         // steps that operators have added to the use; the rule has so much less than Size
-	BillingDay int           // on which its month begins; 0: the tenant has none, or the window is no month
-	Routes     []string      // of a tier's limit or a credit; nil: all
-	Further    bool          // it is a tier's limit, and not the first
-	Reserve    string        // usage.Credits or usage.Overage; "": it is a limit
-	Of         string        // the limit that a reserve continues
-	Credit     *store.Credit // nil: it is none
-
-	Concurrent int64 // most requests in flight at this node; 0: any number
-	InFlight   int64 // those of now
+	Tier     string // of a tier's limit
+	Per      conf.Period
+	Size     int64 // in steps, as it was sold; the rule has Corrected less
+	Further  bool  // it is a tier's limit, and not the first
+	InFlight int64 // requests at this node, if the limit bounds them
 }
 
 // TenantBucket is a bucket with the tenant that it counts.
@@ -45,37 +37,39 @@ func (b *Bucket) Used(counted int64) int64 { return max(0, max(counted, b.Rule.S
 // newBucket returns the bucket of the limit l for a name.
 func (p *Plan) newBucket(l *rateLimit, name string) Bucket {
 	node, rule := p.limits.node, l.rule.In(limiter.Now())
-	b := Bucket{
-		Name: l.name, Per: l.period, TimeZone: l.source.limit.TimeZone, Unit: l.unit,
-		Size: l.source.limit.Requests, Corrected: l.corrected, BillingDay: int(l.billingDay),
-	}
-	if l.ofTier != nil {
-		b.Routes = l.ofTier.Routes
-	}
-	if r := l.reserve; r != nil {
-		b.Reserve, b.Of = r.kind, r.of
-		b.Credit = r.credit
-		b.Routes = r.routes
-	}
+	b := Bucket{Limit: l.plan, Per: l.period, Size: l.size}
 	b.Rule, b.Key = rule, node.Limiter.KeyString(rule, name)
-	if c := p.concurrencyOf(l); c != nil {
-		b.Concurrent, b.InFlight = c.most, node.inFlight.InFlight(b.Key[0])
+	if l.ofTier != nil {
+		b.Tier = p.tier.Name
+	}
+	if l.concurrent != nil {
+		b.InFlight = node.inFlight.InFlight(b.Key[0])
 	}
 	return b
 }
 
+// Input returns everything from which the tenant's limits are resolved. It is zero without a tenant or a
+// configuration.
+func (p *Plan) Input(routes iter.Seq[*Route]) plan.Input {
+	if p.tier == nil {
+		return plan.Input{}
+	}
+	in := p.input()
+	for rt := range routes {
+		in.Routes = append(in.Routes, rt.limit.Route)
+	}
+	return in
+}
+
 // Quota returns the bucket of the tenant's quota. ok is false without a tenant or a configuration.
 func (p *Plan) Quota() (b Bucket, ok bool) {
-	if p.tier == nil {
+	switch {
+	case p.tier == nil:
 		return Bucket{}, false
+	case p.own == nil || p.own.settings.IsPlain(): // so that a list of all tenants compiles nothing
+		return p.newBucket(p.tier.limits[0], p.tenant), true
 	}
-	l := p.quota()
-	if p.hasSeveralLimits() {
-		l = p.onOwnTerms(p.tier.rateLimit, true)
-	}
-	b = p.newBucket(l, p.tenant)
-	b.Tier = p.tier.name
-	return b, true
+	return p.newBucket(p.tierLimits()[0], p.tenant), true
 }
 
 // Buckets returns the buckets that count the tenant as a whole: first those of its tier's limits, beginning with the
@@ -86,22 +80,17 @@ func (p *Plan) Buckets(routes iter.Seq[*Route]) (list []Bucket) {
 	}
 	add := func(l *rateLimit) {
 		for ; l != nil; l = l.next {
-			list = append(list, p.newBucket(l, p.tenant))
+			b := p.newBucket(l, p.tenant)
+			b.Further = l.ofTier != nil && len(list) > 0
+			list = append(list, b)
 		}
 	}
-	if p.hasSeveralLimits() {
-		for _, l := range p.tier.limits {
-			at := len(list)
-			add(p.onOwnTerms(l, true))
-			list[at].Tier, list[at].Further = p.tier.name, at > 0
-		}
-	} else {
-		quota, _ := p.Quota()
-		list = append(list, quota)
+	for _, l := range p.tierLimits() {
+		add(l)
 	}
 	for rt := range routes {
-		if l := p.limitOf(rt); l != nil && l.countBy == "tenant" {
-			add(p.routeLimitOnOwnTerms(l))
+		if l := p.limitOn(rt.limit); l != nil && l.plan.By == plan.ByTenant {
+			add(l)
 		}
 	}
 	return list
@@ -118,17 +107,28 @@ func (p *Plan) Bucket(route string, routes iter.Seq[*Route]) (Bucket, error) {
 		return quota, nil
 	}
 	for rt := range routes {
-		switch l := p.limitOf(rt); {
-		case rt.name != route:
+		if rt.name != route {
+			continue
+		}
+		switch l := p.limitOn(rt.limit); {
 		case l == nil:
 			return Bucket{}, fmt.Errorf("the route %s has no limit, and the tenant has none of its own there", route)
-		case l.countBy == "route":
-			return p.newBucket(l.rateLimit, ""), nil
-		case l.countBy == "tenant":
-			return p.newBucket(p.routeLimitOnOwnTerms(l), p.tenant), nil
+		case l.plan.By == "route":
+			return p.newBucket(l, ""), nil
+		case l.plan.By == plan.ByTenant:
+			return p.newBucket(l, p.tenant), nil
 		default:
-			return Bucket{}, fmt.Errorf("the limit of the route %s counts by %s, not by tenant", route, l.countBy)
+			return Bucket{}, fmt.Errorf("the limit of the route %s counts by %s, not by tenant", route, l.plan.By)
 		}
 	}
 	return Bucket{}, fmt.Errorf("there is no route %s", route)
+}
+
+// CreditBuckets returns a bucket for each of the credits: see [plan.Input.Credits].
+func (p *Plan) CreditBuckets(credits []store.Credit, routes iter.Seq[*Route]) []Bucket {
+	list := make([]Bucket, len(credits))
+	for i, l := range p.Input(routes).Credits(credits) {
+		list[i] = p.newBucket(must.Get(p.limits.node.compile(l)), p.tenant)
+	}
+	return list
 }

@@ -6,6 +6,7 @@ import (
 	"sluice/proxy/inbound"
 	"sluice/proxy/reject"
 	"sluice/telemetry"
+	"sluice/tenant/plan"
 )
 
 // Request has the parts of a request from which its cost is estimated.
@@ -102,6 +103,7 @@ func (r *Receipt) Waited() {
 func (r *Receipt) forgetCharges() {
 	r.numCharges = 0
 	r.allowances = 0
+	r.ofMaker = 0
 	r.collected = false
 }
 
@@ -111,14 +113,9 @@ func (r *Receipt) collect() {
 	r.collected = true
 	cost := r.route.cost.tokens
 	switch {
-	case r.tier != nil && r.hasSeveralLimits():
+	case r.tier != nil && r.chargedTenant() != "":
 		r.collectTier()
 	case cost == 0: // the route is free: no quota applies, and none is shown
-	case r.tier != nil && r.chargedTenant() != "":
-		p := r.quota()
-		rule := p.rule.In(r.now)
-		r.add(p, rule, r.limiter.KeyString(rule, r.tenant), cost)
-		r.noteAllowance(p)
 	case r.limits.anonymous != nil:
 		rule := r.limits.anonymous.rule.In(r.now)
 		r.add(r.limits.anonymous, rule, r.anonymousKey(rule), cost)
@@ -126,12 +123,11 @@ func (r *Receipt) collect() {
 	if r.route.messageLimit != nil {
 		r.collectMessage()
 	}
-	if l := r.limitOf(r.route); l != nil && !r.route.unlimited {
-		p := r.routeLimitOnOwnTerms(l)
+	if p := r.limitOn(r.route.limit); p != nil && !r.route.unlimited {
 		rule := p.rule.In(r.now)
-		r.add(p, rule, r.routeKey(rule, l.countBy), r.route.limitCost.tokens)
+		r.add(p, rule, r.routeKey(rule, p.plan.By), r.route.limitCost.tokens)
 		r.inTurns = r.inTurns || p.needsTurns()
-		if l.countBy == "tenant" && r.tenant != "" && !r.route.selfService {
+		if p.plan.By == plan.ByTenant && r.tenant != "" && !r.route.selfService {
 			r.noteAllowance(p)
 		}
 	}
@@ -139,8 +135,8 @@ func (r *Receipt) collect() {
 	if key == nil || cost == 0 {
 		return
 	}
-	if key.Maker.Key != "" { // so that a key cannot multiply its limit by making more
-		r.collectKey(key.Maker.Key)
+	if key.Maker.Key != "" && r.collectKey(key.Maker.Key) { // so that a key cannot multiply its limit by making more
+		r.ofMaker.add(r.numCharges - 1)
 	}
 	if r.numCharges < limiter.MaxCharges { // only the longest plan leaves no room for the limits of two keys
 		r.collectKey(key.ID)
@@ -149,33 +145,38 @@ func (r *Receipt) collect() {
 
 // collectTier lists a charge for each limit of the tenant's tier that applies to the request.
 func (r *Receipt) collectTier() {
-	for _, p := range r.tier.limits {
+	for _, p := range r.tierLimits() {
 		// A service may read the request as one of the other route.
 		onRoute := p.ofTier.Covers(r.route.name) || (r.otherRoute != nil && p.ofTier.Covers(r.otherRoute.name))
 		cost := r.route.priceUnder(p).tokens
 		if !onRoute || cost == 0 {
 			continue
 		}
-		own := r.onOwnTerms(p, true)
-		rule := own.rule.In(r.now)
-		r.add(own, rule, r.limiter.KeyString(rule, r.tenant), cost)
-		r.inTurns = r.inTurns || own.needsTurns()
-		r.noteAllowance(own)
+		rule := p.rule.In(r.now)
+		r.add(p, rule, r.limiter.KeyString(rule, r.tenant), cost)
+		r.inTurns = r.inTurns || p.needsTurns()
+		r.noteAllowance(p)
 	}
 }
 
-// collectKey lists a charge for the limit of an API key, if it has one.
-func (r *Receipt) collectKey(id string) {
+// collectKey lists a charge for the limit of an API key, and reports whether it has one.
+func (r *Receipt) collectKey(id string) bool {
 	l, limited := r.limits.Keys.Get(id)
 	if !limited {
-		return
+		return false
 	}
-	p := l.at(r.at)
-	if r.own.hasOwnTerms() {
-		p = r.onOwnTerms(p, false)
-	}
+	p := r.limitOfKey(l)
 	rule := p.rule.In(r.now)
 	r.add(p, rule, r.limiter.KeyString(rule, id), r.route.cost.tokens)
+	return true
+}
+
+// makerOf returns the id of the key that has made the caller's key if charge i is to its limit, or else "".
+func (r *Receipt) makerOf(i int) string {
+	if !r.ofMaker.has(i) {
+		return ""
+	}
+	return r.caller.Key.Maker.Key
 }
 
 func (r *Receipt) add(p *rateLimit, rule *limiter.Rule, key limiter.Key, cost int64) {
@@ -284,6 +285,7 @@ func (r *Receipt) recordDecision() *reject.Rejection {
 	p := r.charged[d.Tightest]
 	rec := r.record
 	rec.Limit, rec.Remaining = p.name, d.Remaining
+	rec.LimitKey = r.makerOf(d.Tightest)
 	rec.Zone = d.Zone.String()
 	rec.Decimals = p.shownUnit(d).Decimals
 	switch {

@@ -22,6 +22,7 @@ import (
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
 	"sluice/tenant/auth"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -70,7 +71,7 @@ func newCustomer(t *testing.T, limits, more string) *customer {
 		t.Fatal(err)
 	}
 	for i := range c.doc.Routes {
-		rt, err := c.limits.CompileRoute(&c.doc.Routes[i], CountLimited(c.doc.Routes), slices.Values(c.routes))
+		rt, err := c.limits.CompileRoute(&c.doc.Routes[i], plan.NamesakesIn(c.doc.Routes), slices.Values(c.routes))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -165,8 +166,8 @@ func (c *customer) callWith(target string, end ending) answer {
 }
 
 func (c *customer) buckets() []Bucket {
-	plan := c.limits.PlanOf("acme", "standard", time.Now())
-	return plan.Buckets(slices.Values(c.routes))
+	p := c.limits.PlanOf("acme", "standard", time.Now())
+	return p.Buckets(slices.Values(c.routes))
 }
 
 // expect sends a request for each status.

@@ -8,7 +8,5 @@ func (r *Receipt) Detach() {
 	if r.record.Method == http.MethodGet && r.record.Status == http.StatusOK {
 		r.endFixedHolds() // a subscription has been served, and may stay open for days
 	}
-	own := &Limits{node: r.limits.node, units: r.limits.units}
-	own.tiers = r.limits.tiers
-	r.limits = own
+	r.limits = &Limits{node: r.limits.node, catalog: r.limits.catalog, tiers: r.limits.tiers}
 }

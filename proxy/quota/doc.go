@@ -10,17 +10,15 @@
 //	Settle         the cost that the response has reported, and the usage
 //
 // [Limits] are compiled from the configuration and from the operators' policies. A [Plan] has those of one tenant.
-// Package limiter does the counting, and package meter reads costs in responses.
+// Package plan says which limits apply, package limiter does the counting, and package meter reads costs in responses.
 //
 // # Invariants
 //
 //  1. A request is charged to all of its limits, or to none. The exception is the limit by address, which exists to
 //     count rejected requests.
-//  2. When nodes know different versions of a limit, the one with the highest revision is enforced. So a limit that
-//     replaces another, as when a temporary raise ends, always has the higher revision.
-//  3. A request is charged to credits (prepaid units) or overage (billed use above a limit) only if the limit is known
+//  2. A request is charged to credits (prepaid units) or overage (billed use above a limit) only if the limit is known
 //     to be used up.
-//  4. A failed or rejected request takes nothing from an allowance (a quota that the tenant has bought), a credit or
+//  3. A failed or rejected request takes nothing from an allowance (a quota that the tenant has bought), a credit or
 //     overage, up to the daily cap on refunds in refunds.go. Only the measured cost of a response that has reached the
 //     client stays charged.
 //

@@ -19,22 +19,21 @@ type concurrencyLimit struct {
 // concurrentSuffix is added to the name of a limit to name its bound of requests in flight.
 const concurrentSuffix = "-concurrent"
 
-func (c *compiler) compileConcurrency(id string, most int64) *concurrencyLimit {
-	c.out.concurrent = true
+func (n *Node) compileConcurrency(id string, most int64) *concurrencyLimit {
 	detail := fmt.Sprintf("The limit %s allows %d requests at once, and as many are in flight; "+
 		"try again when one has ended.", id, most)
 	if most == 1 {
 		detail = "The limit " + id + " allows one request at a time, and one is in flight; try again when it has ended."
 	}
 	return &concurrencyLimit{
-		most: most, name: id + concurrentSuffix, metrics: c.out.node.Metrics.Limit(id + concurrentSuffix),
+		most: most, name: id + concurrentSuffix, metrics: n.Metrics.Limit(id + concurrentSuffix),
 		rejection: &reject.Rejection{Code: reject.Concurrency, Retry: time.Second, Detail: detail},
 	}
 }
 
 // Enter counts the request among those in flight, until Leave.
 func (r *Receipt) Enter() *reject.Rejection {
-	if !r.limits.concurrent || !r.isLimited() {
+	if !r.limits.boundsConcurrency() || !r.isLimited() {
 		return nil
 	}
 	r.collect()
@@ -45,7 +44,7 @@ func (r *Receipt) Enter() *reject.Rejection {
 // for one of them, the request is rejected, or in shadow mode set to be unlimited.
 func (r *Receipt) countInFlight() *reject.Rejection {
 	for i := range r.numCharges {
-		l := r.concurrencyOf(r.charged[i])
+		l := r.charged[i].concurrent
 		if l == nil {
 			continue
 		}
@@ -56,6 +55,7 @@ func (r *Receipt) countInFlight() *reject.Rejection {
 		}
 		rec := r.record
 		rec.Limit, rec.Remaining = l.name, 0
+		rec.LimitKey = r.makerOf(i)
 		rec.LimitResult, rec.Zone = telemetry.LimitRefuse, telemetry.ZoneRed
 		if r.charges[i].Shadow {
 			rec.LimitResult = telemetry.LimitShadow

@@ -3,7 +3,6 @@ package quota
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -14,19 +13,14 @@ import (
 	"sluice/limiter"
 	"sluice/proxy/wire/header"
 	"sluice/telemetry"
+	"sluice/tenant/plan"
 )
 
-// Names of limits, in headers and metrics.
-const (
-	tenantLimitName    = conf.QuotaName
-	keyLimitName       = "key"
-	anonymousLimitName = "anonymous"
-	routeLimitPrefix   = "route:"
-)
-
-// rateLimit is a compiled limit, with its name and its texts for clients.
+// rateLimit is a compiled limit, with its texts for clients.
 type rateLimit struct {
+	plan            *plan.Limit // from which it is compiled
 	name            string
+	size            int64 // in steps, as it was sold
 	rule            *limiter.Rule
 	metrics         *telemetry.LimitMetrics
 	limitHeader     []string // X-RateLimit-Limit
@@ -34,32 +28,18 @@ type rateLimit struct {
 	policyFieldRest string   // for a calendar period: the part after w
 	fieldName       string   // its name as a String of a structured field: "tenant"
 	burstFieldName  string   // the burst's: "tenant-burst"
-	windowText      string   // hour, minute, 90s, month
 	period          conf.Period
 	unit            conf.Unit // of its count
 	unitHeader      []string  // X-RateLimit-Unit; nil: it counts requests
 	ofRoute         bool
+	ofTier          *conf.TierLimit   // nil: it is not one of a tier's limits
 	concurrent      *concurrencyLimit // nil: any number of requests may be in flight
 
-	source     limitSource
-	ofTier     *conf.TierLimit // nil: it is not one of a tier's limits
-	next       *rateLimit      // the reserve that is charged when this limit is used up; nil: none
-	reserve    *reserve        // nil: it is none
-	corrected  int64           // steps that operators have added to the use; the rule has so many fewer
-	billingDay uint8           // on which its months begin; 0: the tenant has none, or the window is no month
+	next      *rateLimit // the reserve that is charged when this limit is used up; nil: none
+	reserve   *reserve   // nil: it is none
+	corrected int64      // steps that operators have added to the use; the rule has so many fewer
 
 	refunds atomic.Pointer[limiter.Rule] // see refundRule; nil: no request has failed yet
-}
-
-// limitSource has the inputs from which a limit is compiled.
-type limitSource struct {
-	name     string
-	count    string     // limits with the same one count together
-	limit    conf.Limit // in steps of the unit
-	unit     conf.Unit
-	revision uint64
-
-	mayBeEmpty bool // its size may be 0, for a plan that is prepaid or billed from the first request
 }
 
 // shownUnit returns the unit of a decision's numbers if l has made it. A burst counts requests.
@@ -70,79 +50,77 @@ func (l *rateLimit) shownUnit(d *limiter.Decision) conf.Unit {
 	return l.unit
 }
 
-// compiler compiles limits of one revision. It notes in out which features they use.
-type compiler struct {
-	out      *Limits
-	revision uint64
+// compile compiles a limit with its reserves.
+func (n *Node) compile(l plan.Limit) (*rateLimit, error) {
+	out, err := n.compileAlone(&l)
+	for i, last := 0, out; i < len(l.Reserves) && err == nil; i++ {
+		last.next, err = n.compileAlone(&l.Reserves[i])
+		last = last.next
+	}
+	return out, err
 }
 
-// compileLimit compiles a limit of whole units. It is capped at the most that the limiter can count.
-func (c *compiler) compileLimit(id string, l conf.Limit) (*rateLimit, error) {
-	u := c.out.units[id]
-	if u.Decimals > 0 {
-		l.Requests = int64(min(decimal.Steps(float64(l.Requests), u.Decimals), limiter.MaxRequests))
-	}
-	return c.compileLimitCountedAs(id, id, l, u)
-}
-
-// compileLimitCountedAs is compileLimit for a limit whose count has another name than the limit.
-func (c *compiler) compileLimitCountedAs(id, count string, l conf.Limit, u conf.Unit) (*rateLimit, error) {
-	if strings.HasPrefix(id, routeLimitPrefix) && u.Name != "" { // tokens that were used must not become dollars
-		count += "\x00" + stepName(u)
-	}
-	return c.compileSource(limitSource{name: id, count: count, limit: l, unit: u, revision: c.revision})
-}
-
-func (c *compiler) compileSource(s limitSource) (*rateLimit, error) {
-	id, l := s.name, s.limit
-	u := s.unit
-	counted := l
-	if s.mayBeEmpty {
-		counted.Requests = max(1, l.Requests) // see isClosed
-	}
-	rule, err := c.out.node.compileRule(s.count, counted, s.revision)
+func (n *Node) compileAlone(l *plan.Limit) (*rateLimit, error) {
+	rule, err := n.compileRule(l)
 	if err != nil {
 		return nil, err
 	}
-	name, burst := fieldString(id), fieldString(id+burstSuffix)
+	size := l.InSteps()
 	p := &rateLimit{
-		name:           id,
-		rule:           rule,
-		metrics:        c.out.node.Metrics.Limit(id),
-		limitHeader:    []string{decimal.String(l.Requests, u.Decimals)},
-		unit:           u,
-		source:         s,
-		ofRoute:        strings.HasPrefix(id, routeLimitPrefix),
-		fieldName:      name,
-		burstFieldName: burst,
-		windowText:     cmp.Or(periodWords[l.Per.Std()], l.Per.String()),
-		period:         l.Per,
-		policyField:    name + ";q=" + strconv.FormatInt(l.Requests, 10),
+		plan: l, name: l.Name, size: size.Requests, period: size.Per, unit: l.Unit, corrected: l.Corrected,
+		rule: rule, metrics: n.Metrics.Limit(l.Name), reserve: reserveOf(l),
+		ofTier: l.OfTier, ofRoute: strings.HasPrefix(l.Name, plan.RoutePrefix),
 	}
-	if u.Name != "" {
-		p.unitHeader = []string{u.Name}
-		p.policyField += ";qu=" + fieldString(stepName(u))
-	}
-	if size, interval := rule.Burst(); size > 0 {
-		refill := time.Duration(size) * interval
-		p.policyFieldRest = ", " + burst + ";q=" + itoa(size) + ";w=" + itoa(header.Seconds(refill))
-	}
-	if l.Concurrent > 0 {
-		p.concurrent = c.compileConcurrency(id, l.Concurrent)
-	}
-	if !l.Per.Calendar() {
-		p.policyField += ";w=" + itoa(header.Seconds(l.Per.Std())) + p.policyFieldRest
-		p.policyFieldRest = ""
+	p.compileHeaders()
+	if size.Concurrent > 0 {
+		p.concurrent = n.compileConcurrency(l.Name, size.Concurrent)
 	}
 	return p, nil
 }
 
-// stepName names the step in which the limiter counts a unit: tokens, or 0.0001 USD.
-func stepName(u conf.Unit) string {
-	if u.Decimals == 0 {
-		return u.Name
+// compileRule compiles a limit for the limiter. A count cannot be changed, so a correction moves the limit instead.
+func (n *Node) compileRule(l *plan.Limit) (*limiter.Rule, error) {
+	counted := l.InSteps()
+	mayBeEmpty := l.OfTier != nil || l.Corrected != 0 // see isClosed
+	if mayBeEmpty {
+		counted.Requests = min(max(1, counted.Requests-l.Corrected), limiter.MaxRequests)
 	}
-	return decimal.String(1, u.Decimals) + " " + u.Name
+	rule, err := limiter.CompileRevision(l.Count, counted, l.Revision)
+	if err != nil {
+		return nil, err
+	}
+	if counted.TimeZone == "" { // a month without a time zone is that of invoices
+		rule = rule.InZones(&n.monthZones)
+	}
+	if l.BillingDay != 0 {
+		rule = rule.FromDay(l.BillingDay)
+	}
+	if l.Credit != nil && l.Credit.Saved.Since > 0 {
+		rule = rule.WithSpent(plan.Steps(l.Credit.Saved.Since, l.Unit))
+	}
+	return rule, nil
+}
+
+func (l *rateLimit) compileHeaders() {
+	l.limitHeader = []string{decimal.String(l.size, l.unit.Decimals)}
+	l.fieldName, l.burstFieldName = fieldString(l.name), fieldString(l.name+burstSuffix)
+	l.policyField = l.fieldName + ";q=" + itoa(l.size)
+	if l.unit.Name != "" {
+		l.unitHeader = []string{l.unit.Name}
+		l.policyField += ";qu=" + fieldString(plan.StepName(l.unit))
+	}
+	if size, interval := l.rule.Burst(); size > 0 {
+		refill := time.Duration(size) * interval
+		l.policyFieldRest = ", " + l.burstFieldName + ";q=" + itoa(size) + ";w=" + itoa(header.Seconds(refill))
+	}
+	if l.period.Calendar() {
+		return
+	}
+	if l.plan.Credit == nil { // a credit does not renew
+		l.policyField += ";w=" + itoa(header.Seconds(l.period.Std()))
+	}
+	l.policyField += l.policyFieldRest
+	l.policyFieldRest = ""
 }
 
 // burstSuffix is added to the name of a limit to name its burst.
@@ -168,9 +146,9 @@ var periodWords = map[time.Duration]string{
 	time.Second: "second", time.Minute: "minute", time.Hour: "hour", 24 * time.Hour: "day",
 }
 
-func itoa(n int64) string { return strconv.FormatInt(n, 10) }
-
-// countable returns an amount above 0 in the steps of a unit, as near as the limiter can count it.
-func countable(amount float64, u conf.Unit) int64 {
-	return int64(min(max(1, math.Round(decimal.Steps(amount, u.Decimals))), limiter.MaxRequests))
+// windowText names the window of l: hour, minute, 90s, month.
+func (l *rateLimit) windowText() string {
+	return cmp.Or(periodWords[l.period.Std()], l.period.String())
 }
+
+func itoa(n int64) string { return strconv.FormatInt(n, 10) }

@@ -1,8 +1,19 @@
 package quota
 
-import "testing"
+import (
+	"testing"
+
+	"sluice/limiter"
+	"sluice/tenant/plan"
+)
 
 // RFC 9651 §4.2.5: a String has only printable ASCII.
+func TestPlansHaveTheBoundsOfTheLimiter(t *testing.T) {
+	if plan.MaxSteps != limiter.MaxRequests || plan.MaxWindow != limiter.MaxWindow {
+		t.Error("package plan has other bounds than package limiter")
+	}
+}
+
 func TestNamesAreStringsOfStructuredFields(t *testing.T) {
 	for name, want := range map[string]string{
 		"tenant": `"tenant"`, "route:GET /a/{b}/*": `"route:GET /a/{b}/*"`, `a"b\c`: `"a\"b\\c"`,

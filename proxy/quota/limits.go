@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
@@ -10,6 +11,8 @@ import (
 	"sluice/proxy/inflight"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
+	"sluice/tenant/plan"
+	"sluice/tenant/store"
 )
 
 // Node has the components that outlive configurations.
@@ -30,87 +33,101 @@ type Node struct {
 // Limits are the compiled limits of a configuration and of the operators' policies. They do not change once a request
 // sees them. Their maps are immutable, so a copy can be changed.
 type Limits struct {
-	node     *Node
-	revision uint64
-	units    map[string]conf.Unit // by the name of a limit; absent: it counts requests
-	shadow   bool
+	node    *Node
+	catalog *plan.Catalog    // with the operators' tiers
+	tiers   map[string]*tier // those of catalog
+	shadow  bool
+
+	// OverriddenTiers are those of the configuration that an operator has replaced by other limits.
+	OverriddenTiers []string
 
 	selfService *conf.SelfService // nil: it is off
 
-	fileTiers  map[string]*tier
 	anonymous  *rateLimit // nil: no limit
 	perAddress *rateLimit // nil: no limit
 	exempt     *telemetry.LimitMetrics
 
-	limitedRoutes bool // some route has a limit of its own
-	listedTiers   bool // some tier has a list of limits
-	concurrent    bool // some limit also bounds the requests in flight
+	concurrent bool // some limit of a tier or of the configuration bounds the requests in flight
 
 	Policies
+}
+
+// tier has the compiled limits of a tier, which its tenants share unless they have settings of their own.
+type tier struct {
+	*plan.Tier
+	limits []*rateLimit
 }
 
 // Compile compiles the limits of a document, without those of its routes. While nodes have different limits, the higher
 // revision is the later one.
 func Compile(doc *conf.Document, node *Node, revision uint64) (Limits, conf.Problems) {
 	l := Limits{
-		node: node, revision: revision, units: unitsOf(doc), shadow: doc.Limits.Mode == "shadow",
-		fileTiers: make(map[string]*tier, len(doc.Tiers)), exempt: node.Metrics.Limit(exemptName),
-		selfService: doc.SelfService,
+		node: node, catalog: plan.NewCatalog(doc, revision), tiers: make(map[string]*tier, len(doc.Tiers)),
+		shadow: doc.Limits.Mode == "shadow", exempt: node.Metrics.Limit(exemptName), selfService: doc.SelfService,
 	}
-	c := l.asOf(0)
 	var problems conf.Problems
 	check := func(path string, err error) {
 		if err != nil {
 			problems = append(problems, doc.Fault(path, err))
 		}
 	}
-	for name, t := range doc.Tiers {
-		compiled, err := c.compileTier(doc, name, t)
+	var err error
+	for name, t := range l.catalog.Tiers() {
+		l.tiers[name], err = l.compileTier(t)
 		check("tiers."+name, err)
-		l.fileTiers[name] = compiled
-		l.listedTiers = l.listedTiers || compiled.listed
 	}
-	l.tiers = l.fileTiers
 	if l.tiers[doc.Limits.DefaultTier] == nil {
 		check("limits.default_tier", fmt.Errorf("there is no tier %q", doc.Limits.DefaultTier))
 	}
-	var err error
 	if limit := doc.Limits.Anonymous; limit != nil {
-		l.anonymous, err = c.compileLimit(anonymousLimitName, *limit)
+		l.anonymous, err = l.compileShared(l.catalog.Limit(plan.AnonymousName, store.LimitOf(*limit)))
 		check("limits.anonymous", err)
 	}
 	if limit := doc.Limits.Address; limit != nil {
-		l.perAddress, err = c.compileLimit("address", *limit)
+		l.perAddress, err = l.compileShared(l.catalog.Limit("address", store.LimitOf(*limit)))
 		check("limits.address", err)
 	}
 	return l, problems
 }
 
-// asOf returns a compiler for limits that were set at a time, in Unix milliseconds.
-func (l *Limits) asOf(atMS int64) *compiler {
-	return &compiler{out: l, revision: max(l.revision, uint64(max(0, atMS)))}
+// compileShared compiles a limit of the configuration or of a tier, for limits that no request sees yet.
+func (l *Limits) compileShared(limit plan.Limit) (*rateLimit, error) {
+	l.concurrent = l.concurrent || limit.Present.Concurrent > 0
+	return l.node.compile(limit)
 }
 
-// unitsOf returns the unit of each limit that does not count requests. Tenants' own limits have the units of the
-// configuration's.
-func unitsOf(doc *conf.Document) map[string]conf.Unit {
-	units := map[string]conf.Unit{}
-	for i := range doc.Routes {
-		r := &doc.Routes[i]
-		if u := r.QuotaCost().Counts(); u.Name != "" {
-			units[tenantLimitName] = u
-			units[keyLimitName] = u
-			units[anonymousLimitName] = u
+func (l *Limits) compileTier(t *plan.Tier) (*tier, error) {
+	out := &tier{Tier: t}
+	for i, limit := range (plan.Input{Catalog: l.catalog, Tier: t}).TierLimits() {
+		if i == 0 && plan.Size(limit.Present) == 0 {
+			return out, errors.New("requests: its quota has none")
 		}
-		if u := r.LimitCost().Counts(); u.Name != "" {
-			units[routeLimitPrefix+r.Name] = u
+		compiled, err := l.compileShared(limit)
+		if err != nil {
+			return out, err
 		}
+		out.limits = append(out.limits, compiled)
 	}
-	return units
+	return out, nil
 }
 
-// Revision returns the revision with which the configuration's limits were compiled.
-func (l *Limits) Revision() uint64 { return l.revision }
+// boundsConcurrency reports whether any limit bounds the requests in flight.
+func (l *Limits) boundsConcurrency() bool { return l.concurrent || l.ownConcurrent }
+
+// Revision returns the revision with which the configuration's limits were compiled, or 0 without a configuration.
+func (l *Limits) Revision() uint64 {
+	if l.catalog == nil {
+		return 0
+	}
+	return l.catalog.Revision
+}
 
 // HasBudgets reports whether any limit counts a cost that comes from responses, or any tier has a list of limits.
-func (l *Limits) HasBudgets() bool { return len(l.units) > 0 || l.listedTiers }
+func (l *Limits) HasBudgets() bool {
+	for _, t := range l.tiers {
+		if t.Listed || l.catalog.HasUnits() {
+			return true
+		}
+	}
+	return false
+}

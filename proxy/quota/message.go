@@ -1,6 +1,9 @@
 package quota
 
-import "sluice/conf"
+import (
+	"sluice/conf"
+	"sluice/tenant/plan"
+)
 
 // Message is a kind of request that its route tells apart by the body, such as the calls of one MCP tool.
 type Message struct {
@@ -31,31 +34,28 @@ func (l *Limits) CompileMessage(rt *Route, r *conf.Route, m Message) (*Route, er
 	if m.Limit == nil {
 		return &out, nil
 	}
-	const several = 2 // so that routes with one name never share the count
-	count := countOfRoute(r, several) + "\x00" + m.LimitName
-	limit, err := l.asOf(0).compileTieredLimit(m.LimitName, count, m.Limit, conf.Unit{})
+	limit, err := l.compileRouteLimit(plan.Message(r, m.LimitName, m.Limit))
 	out.messageLimit = &messageLimit{limit, m.Words}
 	return &out, err
 }
 
 // collectMessage lists a charge for the limit of the request's kind of message.
 func (r *Receipt) collectMessage() {
-	l := r.route.messageLimit.of(r.tier)
-	p := r.routeLimitOnOwnTerms(l)
+	p := r.limitOn(r.route.messageLimit.routeLimit)
 	rule := p.rule.In(r.now)
-	r.add(p, rule, r.routeKey(rule, l.countBy), 1)
+	r.add(p, rule, r.routeKey(rule, p.plan.By), 1)
 }
 
 // messageDetail explains a rejection by the limit of the request's kind of message. It returns "" if used is another.
 func (r *Receipt) messageDetail(used *rateLimit, burst bool) string {
-	if r.route == nil || r.route.messageLimit == nil || used.name != r.route.messageLimit.name {
+	if r.route == nil || r.route.messageLimit == nil || used.name != r.route.messageLimit.Name {
 		return ""
 	}
 	l := r.route.messageLimit
 	if burst {
 		return "Requests come faster than the limit of " + l.words + " allows"
 	}
-	return "The limit of " + l.words + ", " + used.amountText() + r.countedBy(l.routeLimit) + ", is used up"
+	return "The limit of " + l.words + ", " + used.amountText() + r.countedBy(used) + ", is used up"
 }
 
 // CountAs names the request's endpoint in usage, in place of the record's operation.

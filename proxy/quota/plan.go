@@ -2,100 +2,137 @@ package quota
 
 import (
 	"cmp"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
+
+	"sluice/internal/must"
+	"sluice/tenant/plan"
 )
+
+// Package plan says which limits apply. This file compiles them when a request first needs them, and caches them until
+// one of their inputs changes. It cannot fail, because [PolicyCompiler] has checked the overrides.
 
 // Plan has the limits of one tenant at one moment. Its strings must stay valid as long as it is used.
 type Plan struct {
 	limits *Limits
 	tenant string
 	tier   *tier   // nil: no tenant
-	own    *Tenant // nil: no policy applies to the tenant
+	own    *Tenant // nil: it shares the limits of its tier and of the routes
 	at     time.Time
+}
+
+// Tenant has the settings of a tenant, and its compiled limits.
+type Tenant struct {
+	settings plan.Tenant
+	cached   atomic.Pointer[tenantLimits] // nil: it has sent no request
+}
+
+// tenantLimits are the limits of a tenant with one catalog and tier.
+type tenantLimits struct {
+	catalog  *plan.Catalog
+	tier     *tier
+	ofTier   []*rateLimit
+	onRoutes sync.Map // *routeLimit → *rateLimit
+}
+
+// KeyLimit has the limit of an API key.
+type KeyLimit struct {
+	settings plan.Key
+	cached   atomic.Pointer[keyLimit] // nil: it has sent no request
+}
+
+// keyLimit is the limit of an API key with one catalog and one version of its tenant.
+type keyLimit struct {
+	catalog *plan.Catalog
+	tenant  *Tenant
+	limit   *rateLimit
 }
 
 // PlanOf returns the plan of a tenant with the tier that applies to it. Without a tenant, it has only routes' limits.
 func (l *Limits) PlanOf(tenant, tier string, at time.Time) Plan {
 	p := Plan{limits: l, tenant: tenant, at: at}
-	if tenant != "" {
-		p.tier = l.tiers[tier]
-		p.own, _ = l.Tenants.Get(tenant)
+	if tenant == "" {
+		return p
+	}
+	p.tier = l.tiers[tier]
+	own, found := l.Tenants.Get(tenant)
+	if found && (!own.settings.IsPlain() || own.settings.ChangedMS > int64(l.Revision())) {
+		p.own = own
 	}
 	return p
 }
 
-// quota returns the tenant's quota, unless the plan has several limits.
-func (p *Plan) quota() *rateLimit {
-	switch own := p.own; {
-	case own == nil:
-	case own.raised != nil && p.at.Before(own.raisedUntil):
-		return cmp.Or(own.raised[p.tier.name], p.tier.rateLimit)
-	case own.quota != nil:
-		return own.quota
-	case own.byTier != nil:
-		return cmp.Or(own.byTier[p.tier.name], p.tier.rateLimit)
+// input returns what the plan is resolved from, apart from the routes.
+func (p *Plan) input() plan.Input {
+	in := plan.Input{Catalog: p.limits.catalog, ID: p.tenant, Now: p.at}
+	if p.tier != nil {
+		in.Tier = p.tier.Tier
 	}
-	return p.tier.rateLimit
-}
-
-// hasSeveralLimits reports whether the tenant's tier or its terms make its limits more than one quota.
-func (p *Plan) hasSeveralLimits() bool { return p.tier.listed || p.own.hasOwnTerms() }
-
-// limitOf returns the limit on a route: the tenant's own, or else the route's, or nil.
-func (p *Plan) limitOf(rt *Route) *routeLimit {
 	if p.own != nil {
-		raise := p.own.routeRaises[rt.name]
-		switch own := p.own.routes[rt.name]; {
-		case own == nil && rt.limit == nil:
-		case raise != nil && p.at.Before(raise.until):
-			return raise.limit.of(p.tier)
-		case own != nil:
-			return own
-		case raise != nil && raise.after != nil:
-			return raise.after.of(p.tier)
-		}
+		in.Tenant = &p.own.settings
 	}
-	return rt.limit.of(p.tier)
+	if zones := p.limits.node.monthZones.Load(); zones != nil {
+		in.Zones = *zones
+	}
+	return in
 }
 
-// onOwnTerms returns a limit of the tier, a route or an API key as it applies to the tenant. Credits and corrections
-// apply only if the limit counts by tenant.
-func (p *Plan) onOwnTerms(l *rateLimit, byTenant bool) *rateLimit {
-	if p.own == nil || p.own.terms == nil {
-		return l
+// tierLimits returns the limits of the tenant's tier, beginning with the quota.
+func (p *Plan) tierLimits() []*rateLimit {
+	if p.own == nil {
+		return p.tier.limits
 	}
-	t := p.own.terms
-	if cached, ok := t.derived.Load(l); ok {
-		d := cached.(*derivedLimit)
-		if d.until.IsZero() || p.at.Before(d.until) {
-			return d.limit
-		}
-	}
-	x := p.newDerivation(l.source)
-	x.terms = t
-	if byTenant {
-		x.account = t.account
-	}
-	d := &derivedLimit{limit: x.derive(l, p.tier)}
-	d.until = x.until
-	t.derived.Store(l, d)
-	return d.limit
+	return p.ownLimits().ofTier
 }
 
-// routeLimitOnOwnTerms is onOwnTerms for a route's limit. One that tenants share stays as it is.
-func (p *Plan) routeLimitOnOwnTerms(l *routeLimit) *rateLimit {
-	withinTenant := l.countBy == "tenant" || l.countBy == "subject"
-	if !withinTenant {
-		return l.rateLimit
+func (p *Plan) ownLimits() *tenantLimits {
+	hasEnded := func(l *rateLimit) bool { return !l.plan.HoldsAt(p.at) }
+	c := p.own.cached.Load()
+	if c != nil && c.catalog == p.limits.catalog && c.tier == p.tier && !slices.ContainsFunc(c.ofTier, hasEnded) {
+		return c
 	}
-	return p.onOwnTerms(l.rateLimit, l.countBy == "tenant")
+	c = &tenantLimits{catalog: p.limits.catalog, tier: p.tier}
+	for _, l := range p.input().TierLimits() {
+		c.ofTier = append(c.ofTier, must.Get(p.limits.node.compile(l)))
+	}
+	p.own.cached.Store(c)
+	return c
 }
 
-// concurrencyOf returns the bound of requests in flight that belongs to the limit l. When a tenant has a limit of its
-// own without one, that of its tier applies, because it protects the others.
-func (p *Plan) concurrencyOf(l *rateLimit) *concurrencyLimit {
-	if l.concurrent == nil && l.name == tenantLimitName {
-		return p.tier.rateLimit.concurrent
+// limitOn returns the limit on a route or on a kind of its messages, or nil.
+func (p *Plan) limitOn(r *routeLimit) *rateLimit {
+	shared := r.usual
+	if r.byTier != nil && p.tier != nil {
+		shared = cmp.Or(r.byTier[p.tier.Name], shared)
 	}
-	return l.concurrent
+	if p.own == nil || p.tier == nil {
+		return shared
+	}
+	if !p.own.settings.Overrides(r.Name) && (shared == nil || !shared.plan.IsWithinTenant()) {
+		return shared
+	}
+	own := &p.ownLimits().onRoutes
+	if cached, found := own.Load(r); found && cached.(*rateLimit).plan.HoldsAt(p.at) {
+		return cached.(*rateLimit)
+	}
+	resolved, limited := p.input().RouteLimit(r.Route)
+	if !limited {
+		return nil
+	}
+	l := must.Get(p.limits.node.compile(resolved))
+	own.Store(r, l)
+	return l
+}
+
+// limitOfKey returns the limit of an API key of the tenant.
+func (p *Plan) limitOfKey(k *KeyLimit) *rateLimit {
+	c := k.cached.Load()
+	if c == nil || c.catalog != p.limits.catalog || c.tenant != p.own || !c.limit.plan.HoldsAt(p.at) {
+		l := must.Get(p.limits.node.compile(p.input().KeyLimit(&k.settings)))
+		c = &keyLimit{catalog: p.limits.catalog, tenant: p.own, limit: l}
+		k.cached.Store(c)
+	}
+	return c.limit
 }

@@ -178,12 +178,12 @@ func TestACorrectionEndsWithoutAChangeOfPolicies(t *testing.T) {
 	ends := booking("a", "tenant", 4, "", time.Hour)
 	c.use(store.KindAccount, store.Account{Corrections: []store.Correction{{Booking: ends, Per: conf.Period(time.Hour)}}})
 	plan := c.limits.PlanOf("acme", "standard", time.Now())
-	during := plan.onOwnTerms(plan.tier.rateLimit, true)
+	during := plan.tierLimits()[0]
 	plan.at = ends.Until
-	after := plan.onOwnTerms(plan.tier.rateLimit, true)
-	if during.rule.Limit() != 6 || after.rule.Limit() != 10 || after.source.revision <= during.source.revision {
+	after := plan.tierLimits()[0]
+	if during.rule.Limit() != 6 || after.rule.Limit() != 10 || after.plan.Revision <= during.plan.Revision {
 		t.Errorf("limit %d of revision %d, then %d of revision %d; want 6, then 10 as the newer one",
-			during.rule.Limit(), during.source.revision, after.rule.Limit(), after.source.revision)
+			during.rule.Limit(), during.plan.Revision, after.rule.Limit(), after.plan.Revision)
 	}
 }
 
@@ -242,7 +242,7 @@ func TestMonthsWithoutAZoneFollowThatOfInvoices(t *testing.T) {
 	zones := func(list conf.MonthZones) (ends []string) {
 		c.limits.node.UseMonthZones([]store.Object{{Kind: store.KindMonthZones, Body: must.JSON(list)}}, false)
 		plan := c.limits.PlanOf("acme", "standard", time.Now())
-		_, period := plan.Period(time.Now(), slices.Values(c.routes), time.UTC)
+		_, period := plan.Input(slices.Values(c.routes)).Period(time.Now(), time.UTC)
 		ends = []string{period.UTC().Format("2 15:04")}
 		for _, b := range c.buckets()[:3] {
 			ends = append(ends, b.Rule.CountsUntil(time.Now()).UTC().Format("2 15:04"))

@@ -61,13 +61,10 @@ func TestARaiseOfAKeyEnds(t *testing.T) {
 
 func TestARaiseNeverLowersALimit(t *testing.T) {
 	low := raiseFor(time.Hour, 1)
-	for _, listed := range []bool{false, true} {
-		c := newCustomer(t, "{requests: 10}", "")
-		c.limits.tiers["standard"].listed = listed
-		c.use(store.KindTenant, store.Tenant{Raise: &low})
-		if got := limits(c.call("/")); got != "200 9/10" {
-			t.Errorf("with a list %v: %s, want the tier's 10", listed, got)
-		}
+	plain := newCustomer(t, "{requests: 10}", "")
+	plain.use(store.KindTenant, store.Tenant{Raise: &low})
+	if got := limits(plain.call("/")); got != "200 9/10" {
+		t.Errorf("%s, want the tier's 10", got)
 	}
 	c := newCustomer(t, "{requests: 100}", "  - {name: dump, path: /dump, service: app, limit: {requests: 2, tiers: {standard: 8}}}")
 	c.use(store.KindTenant, store.Tenant{RouteRaises: map[string]store.Raise{"dump": raiseFor(time.Hour, 4)}})

@@ -55,6 +55,7 @@ type progress struct {
 	allowances chargeSet // charges to what the tenant has bought
 	fixedHolds chargeSet // those of them that hold their fixed cost now
 	refunded   chargeSet // those whose fixed cost has gone back
+	ofMaker    chargeSet // the charge to the limit of the API key that has made the caller's key
 
 	endpoint string // see CountAs
 	kept     bool   // see Keep
@@ -98,7 +99,7 @@ func (r *Receipt) TierName() *string {
 	if r.tier == nil {
 		return nil
 	}
-	return &r.tier.name
+	return &r.tier.Name
 }
 
 // Result is how a request has ended, for the invoice.
@@ -153,7 +154,7 @@ func (r *Receipt) Trace() []trace.Charge {
 			BurstLimit: q.BurstLimit, BurstRemaining: q.BurstRemaining, BurstRefused: q.BurstRefused,
 			Shadow: r.charges[i].Shadow, InHeaders: i == d.Tightest && r.record.LimitResult != "",
 			Zone: q.Zone.String(), Unit: l.unit.Name, Decimals: l.unit.Decimals,
-			Corrected: l.corrected, BillingDay: l.billingDay,
+			Corrected: l.corrected, BillingDay: uint8(l.plan.BillingDay),
 		}
 		if l.reserve != nil {
 			c.Reserve, c.Corrected = l.reserve.kind, 0

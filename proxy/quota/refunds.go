@@ -130,13 +130,13 @@ func (l *rateLimit) refundRule() *limiter.Rule {
 	}
 	var size int64
 	for p := l; p != nil; p = p.next {
-		size += p.source.limit.Requests
+		size += p.size
 	}
 	bound := conf.Limit{
 		Requests: min(max(refundFactor*size, leastRefunds), limiter.MaxRequests), Per: conf.Period(conf.Day),
 	}
-	count := l.source.count + "\x00refunds per " + l.period.String()
-	l.refunds.CompareAndSwap(nil, must.Get(limiter.CompileRevision(count, bound, l.source.revision)))
+	count := l.plan.Count + "\x00refunds per " + l.period.String()
+	l.refunds.CompareAndSwap(nil, must.Get(limiter.CompileRevision(count, bound, l.plan.Revision)))
 	return l.refunds.Load()
 }
 

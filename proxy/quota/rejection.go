@@ -7,12 +7,14 @@ import (
 	"strings"
 	"time"
 
+	"sluice/conf"
 	"sluice/internal/decimal"
 	"sluice/internal/problem"
 	"sluice/limiter"
 	"sluice/proxy/reject"
 	"sluice/proxy/wire/header"
 	"sluice/telemetry"
+	"sluice/tenant/plan"
 )
 
 var errBurst = errors.New(telemetry.BurstRefused)
@@ -38,7 +40,7 @@ func (r *Receipt) reject() *reject.Rejection {
 		r.exceeded.Name += burstSuffix
 		r.rejection.Cause = errBurst
 	}
-	if used.name == anonymousLimitName && r.caller.Identity.Authenticated() {
+	if used.name == plan.AnonymousName && r.caller.Identity.Authenticated() {
 		r.rejection.Detail += " The credential names no tenant, so it has the limit of anonymous callers."
 	}
 	return &r.rejection
@@ -49,7 +51,7 @@ func (r *Receipt) detail(used *rateLimit, d *limiter.Decision) string {
 	wait := "; try again in " + itoa(header.Seconds(d.RetryAfter)) + " s."
 	if used.period.Calendar() && !d.Quotas[d.Tightest].BurstRefused {
 		begins := time.Unix(d.ResetUnixSec, 0).UTC().Format(time.RFC3339)
-		wait = "; the next " + used.windowText + " begins at " + begins + "."
+		wait = "; the next " + used.windowText() + " begins at " + begins + "."
 	}
 	if used.isPrepaid() {
 		return "The tenant " + r.tenant + " has too few credits for the limit " + used.name + "."
@@ -71,18 +73,16 @@ func (r *Receipt) detail(used *rateLimit, d *limiter.Decision) string {
 		return text + wait
 	}
 	who := "This caller"
-	var l *routeLimit
-	if r.route != nil {
-		l = r.limitOf(r.route)
-	}
 	switch {
-	case l != nil && used.ofRoute && burst:
+	case used.ofRoute && burst:
 		return "Requests come faster than the limit of the route " + r.route.name + " allows" + wait
-	case l != nil && used.ofRoute:
-		return "The limit of the route " + r.route.name + ", " + amount + r.countedBy(l) + ", is used up" + wait
-	case used.name == keyLimitName:
+	case used.ofRoute:
+		return "The limit of the route " + r.route.name + ", " + amount + r.countedBy(used) + ", is used up" + wait
+	case r.ofMaker.has(d.Tightest):
+		who = "The API key " + r.caller.Key.Maker.Key + ", which has made this key and shares its limit with it,"
+	case used.name == plan.KeyName:
 		who = "The API key " + r.caller.Key.ID
-	case used.name == tenantLimitName:
+	case used.name == conf.QuotaName:
 		who = "The tenant " + r.tenant
 	case used.ofTier != nil || used.reserve != nil:
 		who = "The tenant " + r.tenant
@@ -98,7 +98,7 @@ func (r *Receipt) detail(used *rateLimit, d *limiter.Decision) string {
 func (l *rateLimit) isPrepaid() bool {
 	for p := l; p != nil; p = p.next {
 		isCredit := p.reserve != nil && p.reserve.credit != nil
-		if p.source.limit.Requests > 0 && !isCredit {
+		if p.size > 0 && !isCredit {
 			return false
 		}
 	}
@@ -118,7 +118,7 @@ func (l *rateLimit) amountText() string {
 	for p := l.next; p != nil; p = p.next {
 		kinds = append(kinds, p.reserve.kind)
 	}
-	text += " per " + l.windowText
+	text += " per " + l.windowText()
 	if len(kinds) > 0 {
 		text += " plus " + strings.Join(slices.Compact(kinds), " and ")
 	}
@@ -126,13 +126,13 @@ func (l *rateLimit) amountText() string {
 }
 
 // countedBy returns in words whom the route's limit counts together: see routeKey.
-func (r *Receipt) countedBy(l *routeLimit) string {
+func (r *Receipt) countedBy(l *rateLimit) string {
 	switch {
-	case l.countBy == "route":
+	case l.plan.By == "route":
 		return " for all callers together"
-	case l.countBy == "subject" && r.caller.Identity != nil && r.caller.Identity.Subject != "":
+	case l.plan.By == "subject" && r.caller.Identity != nil && r.caller.Identity.Subject != "":
 		return " for each user"
-	case l.countBy == "tenant" && r.tenant != "":
+	case l.plan.By == "tenant" && r.tenant != "":
 		return " for each tenant"
 	}
 	return " for each address"

@@ -9,6 +9,7 @@ import (
 	"sluice/limiter"
 	"sluice/proxy/wire/header"
 	"sluice/telemetry/usage"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -33,6 +34,21 @@ type reserve struct {
 
 type tierUnit struct{ tier, unit string }
 
+// reserveOf returns the description of a reserve, or nil if l is none.
+func reserveOf(l *plan.Limit) *reserve {
+	if l.Reserve == "" {
+		return nil
+	}
+	out := &reserve{
+		kind: l.Reserve, of: l.Of, usageUnit: usage.ReserveUnit(l.Reserve, l.Of, l.Unit.Name),
+		credit: l.Credit, routes: l.Routes,
+	}
+	if l.Credit != nil {
+		out.spent = plan.Steps(l.Credit.Saved.Before+l.Credit.Saved.Since, l.Unit) >= l.InSteps().Requests
+	}
+	return out
+}
+
 // turn is the progress of one charge along a limit and its reserves.
 type turn struct {
 	first  *rateLimit
@@ -51,7 +67,7 @@ func (l *rateLimit) needsTurns() bool { return l.next != nil || l.corrected != 0
 
 // isClosed reports whether l is used up whatever the limiter counts. Its rule has at least one token all the same.
 func (l *rateLimit) isClosed() bool {
-	return l.corrected >= l.source.limit.Requests || (l.reserve != nil && l.reserve.spent)
+	return l.corrected >= l.size || (l.reserve != nil && l.reserve.spent)
 }
 
 // after returns the next reserve after p that pays for the request, or nil.
@@ -164,7 +180,7 @@ func (r *Receipt) showCorrections() {
 			continue
 		}
 		q := &d.Quotas[i]
-		q.Limit = p.source.limit.Requests
+		q.Limit = p.size
 		q.Remaining = min(q.Remaining, q.Limit)
 		if p.isClosed() {
 			q.Remaining = 0
@@ -248,7 +264,7 @@ func (r *Receipt) countReserve(now limiter.Instant, first, p *rateLimit, steps i
 	amount := decimal.Float(steps, p.unit.Decimals)
 	r.countAmount(p.reserve.usageUnit, amount)
 	if r.tier != nil {
-		r.countAmount(p.reserve.usageUnitIn(r.tier.name), amount)
+		r.countAmount(p.reserve.usageUnitIn(r.tier.Name), amount)
 	}
 }
 

@@ -1,21 +1,18 @@
 package quota
 
 import (
-	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
 	"iter"
 	"reflect"
 
 	"sluice/conf"
 	"sluice/proxy/meter"
+	"sluice/tenant/plan"
 )
 
 // Route has the limit of one route, and the cost of its requests.
 type Route struct {
 	name, path  string
-	limit       *routeLimit // nil: none
+	limit       *routeLimit
 	cost        price       // under the quotas
 	limitCost   price       // under the route's limit
 	meter       *routeMeter // nil: neither comes from the response
@@ -34,19 +31,11 @@ type ruleOwner struct {
 	chargesDomains bool
 }
 
-// routeLimit is a limit of one route.
+// routeLimit is the limit that the configuration gives a route.
 type routeLimit struct {
-	*rateLimit
-	countBy string                 // tenant, subject, address, route
-	byTier  map[string]*routeLimit // in its place for tenants of these tiers
-}
-
-// of returns the limit for tenants of the tier t. Both may be nil.
-func (l *routeLimit) of(t *tier) *routeLimit {
-	if l != nil && l.byTier != nil && t != nil {
-		return cmp.Or(l.byTier[t.name], l)
-	}
-	return l
+	*plan.Route
+	usual  *rateLimit            // nil: none
+	byTier map[string]*rateLimit // in its place for tenants of these tiers
 }
 
 // price is the cost that a request takes from a limit when it is admitted.
@@ -62,9 +51,9 @@ func priceOf(c *conf.Cost) price {
 	return price{tokens: c.Each}
 }
 
-// CompileRoute compiles a route. limited is the result of [CountLimited]. A meter that has not changed is taken from
-// the previous routes, with the estimates that it has learned.
-func (l *Limits) CompileRoute(r *conf.Route, limited map[string]int, previous iter.Seq[*Route]) (*Route, error) {
+// CompileRoute compiles a route. A meter that has not changed is taken from the previous routes, with the estimates
+// that it has learned.
+func (l *Limits) CompileRoute(r *conf.Route, namesakes plan.Namesakes, previous iter.Seq[*Route]) (*Route, error) {
 	out := &Route{name: r.Name, path: r.Path, unbilled: r.SelfService, selfService: r.SelfService}
 	if r.Rule != nil {
 		out.rule = &ruleOwner{namespace: r.Rule.Namespace, chargesDomains: r.Rule.ChargesDomains}
@@ -73,12 +62,8 @@ func (l *Limits) CompileRoute(r *conf.Route, limited map[string]int, previous it
 		out.cost, out.limitCost = priceOf(r.QuotaCost()), priceOf(r.LimitCost())
 		out.meter = meterOf(r, previous)
 	}
-	if r.Limit == nil {
-		return out, nil
-	}
-	l.limitedRoutes = true
 	var err error
-	out.limit, err = l.asOf(0).compileRouteLimit(r, countOfRoute(r, limited[r.Name]))
+	out.limit, err = l.compileRouteLimit(namesakes.Route(r))
 	return out, err
 }
 
@@ -96,46 +81,24 @@ func meterOf(r *conf.Route, previous iter.Seq[*Route]) *routeMeter {
 	return &routeMeter{Meter: meter.New(cost), cost: cost, unit: cost.Counts()}
 }
 
-// CountLimited returns how many of the routes with a name have a limit.
-func CountLimited(routes []conf.Route) map[string]int {
-	counts := make(map[string]int)
-	for i := range routes {
-		if r := &routes[i]; r.Limit != nil {
-			counts[r.Name]++
-		}
+// compileRouteLimit compiles a route's limit, and those of its tiers.
+func (l *Limits) compileRouteLimit(r *plan.Route) (*routeLimit, error) {
+	out := &routeLimit{Route: r}
+	if r.Limit == nil {
+		return out, nil
 	}
-	return counts
-}
-
-// countOfRoute names the count of a route's limit. Routes that differ only in headers, tenants or tiers have the same
-// name by default, but each has its own count.
-func countOfRoute(r *conf.Route, namesakes int) string {
-	id := routeLimitPrefix + r.Name
-	if namesakes == 1 || len(r.Headers)+len(r.Tenants)+len(r.Tiers) == 0 {
-		return id
+	compile := func(tier *plan.Tier) (*rateLimit, error) {
+		limit, _ := plan.Input{Catalog: l.catalog, Tier: tier}.RouteLimit(r)
+		return l.compileShared(limit)
 	}
-	// Header values may be secret, so the name of the count has only their hash.
-	conditions := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", r.Headers, r.Tenants, r.Tiers))
-	return id + "\x00" + hex.EncodeToString(conditions[:8])
-}
-
-// compileRouteLimit compiles a route's limit, and those of its tiers, with one count.
-func (c *compiler) compileRouteLimit(r *conf.Route, count string) (*routeLimit, error) {
-	return c.compileTieredLimit(routeLimitPrefix+r.Name, count, r.Limit, r.LimitCost().Counts())
-}
-
-func (c *compiler) compileTieredLimit(name, count string, l *conf.RouteLimit, u conf.Unit) (*routeLimit, error) {
-	compile := func(tier string) (*routeLimit, error) {
-		p, err := c.compileLimitCountedAs(name, count, l.InSteps(tier, u), u)
-		return &routeLimit{rateLimit: p, countBy: l.By}, err
-	}
-	out, err := compile("")
-	for tier := range l.Tiers {
+	var err error
+	out.usual, err = compile(nil)
+	for name := range r.Limit.Tiers {
 		if out.byTier == nil {
-			out.byTier = make(map[string]*routeLimit)
+			out.byTier = make(map[string]*rateLimit)
 		}
 		if err == nil {
-			out.byTier[tier], err = compile(tier)
+			out.byTier[name], err = compile(&plan.Tier{Name: name})
 		}
 	}
 	return out, err

@@ -3,6 +3,7 @@ package quota
 import (
 	"cmp"
 
+	"sluice/conf"
 	"sluice/proxy/meter"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
@@ -15,7 +16,7 @@ import (
 // They are billed if the request was served. The reported one is also billed if it reached the client before a failure.
 func (r *Receipt) countUsage() {
 	rec := r.record
-	quotaUnit := r.limits.units[tenantLimitName].Name
+	quotaUnit := r.limits.catalog.Unit(conf.QuotaName).Name
 	fixed := r.fixedCost()
 	c := r.usageCell(cmp.Or(rec.Unit, quotaUnit))
 	c.Counts = usage.Counts{Requests: 1, BytesIn: rec.BytesIn, BytesOut: rec.BytesOut}

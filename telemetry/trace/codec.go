@@ -28,7 +28,7 @@ func (c *codec) request(r *telemetry.Record, j *Request) {
 	c.texts(uncut, &r.ProxyMismatch.Header, &r.Protocol, &r.TLS, &r.Route, &r.Operation)
 	c.texts(uncut, &r.Service, &r.Upstream, &r.Address, &r.Origin)
 	c.texts(uncut, &r.TenantSource, &r.Tier, &r.Auth, &r.KeyID)
-	c.texts(uncut, &r.Limit, &r.LimitResult, &r.Zone, &r.EndedBy, &r.Unit)
+	c.texts(uncut, &r.Limit, &r.LimitKey, &r.LimitResult, &r.Zone, &r.EndedBy, &r.Unit)
 	c.texts(uncut, &j.ServiceReason, &j.UnknownTier, &d.Authorizer, (*string)(&d.Verdict))
 	c.texts(uncut, &j.TierSource, &j.OverruledTier, &j.Client)
 	numbers(c, &r.Attempts, &r.Status, &d.Status)

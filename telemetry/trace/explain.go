@@ -84,7 +84,11 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 		note("it waited %.1f ms for a place at the service %s, which was busy", millis(j.Queued), r.Service)
 	}
 	if j.UnknownTier != "" {
-		note("the credential names the tier %q, which is not configured, so the default tier applies", j.UnknownTier)
+		names := "the credential names"
+		if j.TierSource == "operator" {
+			names = "an operator has set"
+		}
+		note("%s the tier %q, which is not configured, so the default tier applies", names, j.UnknownTier)
 	}
 	if j.OverruledTier != "" && j.TierSource == "operator" {
 		note("the token names the tier %q, but an operator has set the tenant's tier, which wins", j.OverruledTier)
@@ -94,6 +98,9 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 	if j.Client != "" {
 		note("the token is a machine token without a tenant; to give its client one: "+
 			"sluice tenant set TENANT --add-client %q", j.Client)
+	}
+	if r.LimitKey != "" {
+		note("the limit key is that of the API key %s, which made the request's key", r.LimitKey)
 	}
 	anonymous := func(c Charge) bool { return c.Name == "anonymous" }
 	if r.Auth == telemetry.AuthJWT && r.Tenant == "" && slices.ContainsFunc(j.Charges, anonymous) {

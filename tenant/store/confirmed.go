@@ -1,6 +1,12 @@
 package store
 
-import "slices"
+import (
+	"context"
+	"slices"
+	"time"
+
+	"sluice/internal/wait"
+)
 
 // An operator who is told that a key is revoked relies on that, also if the server fails before any node has read the
 // change back. So the process that has made a change keeps it until Follow has read it.
@@ -18,6 +24,26 @@ func (s *Store) noteConfirmed(objects []Object) {
 	defer s.mu.Unlock()
 	if s.following {
 		s.confirmed = append(s.confirmed, objects...)
+		s.written.Add(1)
+	}
+}
+
+// ownChangesTimeout is how long [Store.AwaitOwnChanges] waits at most.
+const ownChangesTimeout = time.Second
+
+// AwaitOwnChanges waits a short time until [Store.Follow] has reported the changes that this process has written, so
+// that an operator reads in the node's memory what it has just changed.
+func (s *Store) AwaitOwnChanges(ctx context.Context) {
+	written := s.written.Load()
+	if s.followed.Load() >= written {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, ownChangesTimeout)
+	defer cancel()
+	for range wait.Ticks(ctx, 2*time.Millisecond) {
+		if s.followed.Load() >= written {
+			return
+		}
 	}
 }
 

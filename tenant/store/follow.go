@@ -48,7 +48,9 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 	s.setFollowing(true)
 	defer s.setFollowing(false)
 	for failed := 0; ; {
+		written := s.written.Load()
 		err := r.read(ctx)
+		s.followed.Store(written)
 		if ctx.Err() != nil {
 			return nil
 		}

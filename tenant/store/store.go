@@ -41,6 +41,8 @@ type Store struct {
 	migrationRetry  time.Duration
 	timeout         time.Duration // of one call
 
+	written, followed atomic.Int64 // transactions of this process: all, and those that Follow has tried to read since
+
 	mu        sync.RWMutex         // guards the fields below
 	lastKnown knownObjects         // as reported by Follow; nil: nothing is known
 	revoked   map[string]Object    // the deletions of keys, by id

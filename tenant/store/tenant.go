@@ -71,4 +71,10 @@ func (l *Limit) Conf() conf.Limit {
 		Burst: (*conf.Burst)(l.Burst), Concurrent: l.Concurrent}
 }
 
+// LimitOf is the reverse of [Limit.Conf].
+func LimitOf(l conf.Limit) Limit {
+	return Limit{Requests: l.Requests, Per: l.Per, TimeZone: l.TimeZone, Window: l.Window,
+		Burst: (*Burst)(l.Burst), Concurrent: l.Concurrent}
+}
+
 func (t *Tenant) setID(id string, revision int64) { t.ID, t.Revision = id, revision }

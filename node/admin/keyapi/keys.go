@@ -30,8 +30,8 @@ type Group struct {
 	KeyUsed    func(id string) time.Time // when a key was last used on this node
 	Bans       *bans.Registry
 	FileBans   func() []*bans.Entry // the bans of the current configuration
-	// Raise returns the temporary increase of a rate limit that a body asks for, by the same rules as for tenants.
-	Raise func(b *tenantapi.RaiseBody, usual *store.Limit) (*store.Raise, error)
+	// Raise returns a key with the raise of its limit that a body asks for, by the same rules as for tenants.
+	Raise func(*api.Call, *tenantapi.RaiseBody, store.Key) (store.Key, error)
 }
 
 // AddRoutes implements [api.Group].
@@ -359,12 +359,8 @@ func (g *Group) raiseKey(c *api.Call, body tenantapi.RaiseBody) error {
 		if k.Limit == nil {
 			return api.Conflict("This key has no limit of its own; raise the quota of its tenant instead.")
 		}
-		k.Raise, err = g.Raise(&body, k.Limit)
-		if err != nil {
-			return err
-		}
-		tenantapi.NeverBelow(c, k.Raise, *k.Limit)
-		return nil
+		*k, err = g.Raise(c, &body, *k)
+		return err
 	})
 }
 

@@ -16,7 +16,7 @@ import (
 const (
 	Active    = "active"
 	Expired   = "expired"   // 401; also when the key that created it has expired
-	Revoked   = "revoked"   // 401: an earlier version revoked the key that created it, but did not delete this one
+	Revoked   = "revoked"   // 401: the database still has it, after a restore or a revocation by an earlier version
 	Disabled  = "disabled"  // 401 while the key that made it lacks one of its permissions or routes
 	Suspended = "suspended" // 403
 	Banned    = "banned"    // 403 or 429
@@ -65,16 +65,25 @@ func (g *Group) addStates(c *api.Call, keys []Key) error {
 	}
 	now := time.Now()
 	view := bans.NewView(g.Bans, bans.NewSet(g.FileBans()))
+	lost := map[store.LostChange]bool{}
+	for _, l := range g.Store.LostChanges() {
+		lost[store.LostChange{Kind: l.Kind, ID: l.ID, Change: l.Change}] = true
+	}
+	isLost := func(kind, id, change string) bool { return lost[store.LostChange{Kind: kind, ID: id, Change: change}] }
 	for i := range keys {
 		k := &keys[i]
 		key, maker := AsVerified(&k.Key), makers[k.MakerKey()]
 		tenant, _ := store.Parse[store.Tenant](tenants[k.Tenant]) // without settings it is not suspended
 		end, ban := key.End(maker, now), banOfKey(&view, key, maker, now)
 		switch {
+		case isLost(store.KindKey, k.ID, "revocation") || isLost(store.KindKey, k.MakerKey(), "revocation"):
+			k.State, k.StateReason = Revoked, reasonOfLost(c, "It was revoked")
 		case end != 0:
 			k.State, k.StateReason = stateOfEnded(&k.Key, end)
 		case tenant.Suspended != "":
 			k.State, k.StateReason = Suspended, "Its tenant is suspended: "+tenant.Suspended
+		case isLost(store.KindTenant, k.Tenant, "suspension"):
+			k.State, k.StateReason = Suspended, reasonOfLost(c, "Its tenant is suspended")
 		case ban != nil:
 			k.State, k.StateReason = Banned, reasonOfBan(c, ban)
 		default:
@@ -82,6 +91,14 @@ func (g *Group) addStates(c *api.Call, keys []Key) error {
 		}
 	}
 	return nil
+}
+
+// reasonOfLost completes the sentence about a change that the nodes enforce, although the database has lost it.
+func reasonOfLost(c *api.Call, change string) string {
+	if c.Customer != nil {
+		return change + "."
+	}
+	return change + ". The database has lost that, but the nodes still enforce it: see sluice cluster lost-change list."
 }
 
 func stateOfEnded(k *store.Key, end auth.KeyEnd) (state, reason string) {

@@ -17,6 +17,7 @@ type logFields struct {
 	status                                                 int
 	client, path, agent, tenant, route, subject, key, node []byte
 	origin, rule, waf, limit, cause, tier, result, cost    []byte
+	limitKey                                               []byte
 }
 
 func readFields(line []byte) (f logFields) {
@@ -48,6 +49,8 @@ func readFields(line []byte) (f logFields) {
 			f.waf = value
 		case "limit":
 			f.limit = value
+		case "limit_key":
+			f.limitKey = value
 		case "error":
 			f.cause = value
 		case "tier":
@@ -168,6 +171,9 @@ func (f *logFields) rejectedBy() []byte {
 		part, limit = "concurrent ", bytes.TrimSuffix(limit, []byte("-concurrent"))
 	} else if string(f.cause) == telemetry.BurstRefused {
 		part = "burst "
+	}
+	if len(f.limitKey) > 0 {
+		return slices.Concat([]byte(part), []byte("key:"), f.limitKey)
 	}
 	if string(limit) == "key" {
 		return slices.Concat([]byte(part), []byte("key:"), f.key)

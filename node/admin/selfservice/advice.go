@@ -10,6 +10,7 @@ import (
 	"sluice/node/admin/usageapi"
 	"sluice/telemetry/trace"
 	"sluice/telemetry/usage"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -169,11 +170,12 @@ func todayOf(line *loggedRequest, limits []usageapi.Usage) (today limitToday) {
 }
 
 // adviceForLimit returns the advice for a request that a rate limit has rejected. decided is the limiter's decision
-// from the request's trace, or nil if no node has that trace any more.
-func adviceForLimit(line *loggedRequest, decided *trace.Limit, today limitToday) advice {
+// from the request's trace, or nil if no node has that trace any more. mayExceedKey is false for a customer who
+// calls with an API key, because the keys that it makes share its limit.
+func adviceForLimit(line *loggedRequest, decided *trace.Limit, today limitToday, mayExceedKey bool) advice {
 	name := line.limitName()
 	limit, more := "Your tier's limit “"+name+"”", askSupport
-	route, ofRoute := strings.CutPrefix(name, usageapi.RouteLimitPrefix)
+	route, ofRoute := strings.CutPrefix(name, plan.RoutePrefix)
 	kind, named, _ := strings.Cut(name, ":")
 	switch {
 	case named != "" && (kind == "tool" || kind == "prompt" || kind == "resource"):
@@ -182,8 +184,13 @@ func adviceForLimit(line *loggedRequest, decided *trace.Limit, today limitToday)
 		limit = "The limit of the route " + route
 	case name == "tenant":
 		limit = "Your tier's quota"
+	case line.Maker != "":
+		limit = "The limit that this API key shares with the key that made it (" + line.Maker + ")"
 	case name == "key":
-		limit, more = "The API key's own limit", "If you need more, create a key with a higher limit."
+		limit = "The API key's own limit"
+		if mayExceedKey {
+			more = "If you need more, create a key with a higher limit."
+		}
 	}
 	if line.byBurst() {
 		return advice{"Too fast", limit + " does not allow requests at this speed.", "Spread your requests over time."}

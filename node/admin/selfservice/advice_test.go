@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/internal/must"
+	"sluice/node/admin/api"
 	"sluice/node/admin/usageapi"
 	"sluice/telemetry"
 	"sluice/tenant/store"
@@ -50,9 +51,13 @@ func TestAdviceFollowsTheKindAndThePresentState(t *testing.T) {
 		{with(func(l *loggedRequest) { l.Cost = 5 }), []usageapi.Usage{spent, credits}, "Wait as long", renews},
 		{with(func(l *loggedRequest) { l.Limit = "monthly-overage" }), []usageapi.Usage{spent}, "“monthly” was used up", renews},
 		{with(func(l *loggedRequest) { l.Cause = telemetry.BurstRefused }), []usageapi.Usage{spent}, "at this speed", time.Time{}},
+		{with(func(l *loggedRequest) { l.Limit = "key" }), nil, "own limit was used up", time.Time{}},
+		{with(func(l *loggedRequest) { l.Limit = "key" }), nil, askSupport, time.Time{}}, // its keys would share its limit
+		{with(func(l *loggedRequest) { l.Limit, l.Maker = "key", "maker" }), nil, "the key that made it (maker)", time.Time{}},
 		{with(func(l *loggedRequest) { l.Origin = "upstream" }), nil, "No limit of your tier", time.Time{}},
 	} {
-		r := ownLines{limits: func() []usageapi.Usage { return c.limits }}.ownRequestOf(&c.line, nil)
+		call := &api.Call{Customer: &api.Customer{KeyID: "maker"}}
+		r := ownLines{Call: call, limits: func() []usageapi.Usage { return c.limits }}.ownRequestOf(&c.line, nil)
 		if said := r.Happened + " " + r.Action; !strings.Contains(said, c.want) || !r.RetryAt.Equal(c.retryAt) {
 			t.Errorf("%+v with %+v: %q, retry at %v; want %q, %v", c.line, c.limits, said, r.RetryAt, c.want, c.retryAt)
 		}

@@ -37,6 +37,7 @@ type loggedRequest struct {
 	Route  string `json:"route"`
 	Origin string `json:"origin"`
 	Limit  string `json:"limit"`
+	Maker  string `json:"limit_key"`
 	Cost   int64  `json:"cost"`
 	Cause  string `json:"error"` // never shown
 }
@@ -122,7 +123,7 @@ func (c ownLines) ownRequestOf(line *loggedRequest, limits []trace.Limit) ownReq
 	case !today.renews.IsZero() && r.RetryAt.Before(time.Now()): // it has been used up again since
 		r.RetryAt = today.renews.Round(time.Second)
 	}
-	r.advice = adviceForLimit(line, decided, today)
+	r.advice = adviceForLimit(line, decided, today, c.Customer.KeyID == "")
 	return r
 }
 

@@ -17,6 +17,7 @@ import (
 	"sluice/telemetry/usage"
 	"sluice/tenant/account"
 	"sluice/tenant/auth"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -130,7 +131,7 @@ func (s *Handler) ownUsage(c *api.Call) []usageapi.Usage {
 // shownRoutes returns the routes of a rate limit that are visible to the customer, and whether the limit itself is.
 func shownRoutes(c *api.Call, limit string, all []string) (routes []string, shown bool) {
 	isHidden := func(route string) bool { return route == conf.SelfServiceRoute || !c.Customer.HasRoute(route) }
-	if route, ofRoute := strings.CutPrefix(limit, usageapi.RouteLimitPrefix); ofRoute && isHidden(route) {
+	if route, ofRoute := strings.CutPrefix(limit, plan.RoutePrefix); ofRoute && isHidden(route) {
 		return nil, false
 	}
 	routes = slices.DeleteFunc(slices.Clone(all), isHidden)

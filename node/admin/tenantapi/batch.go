@@ -68,10 +68,7 @@ func (g *Group) changeTenants(c *api.Call) error {
 			for _, f := range append(wrong, taken...) {
 				faults.Member(at+"/tenant"+f.Pointer[1:], f.Detail)
 			}
-			if err := g.warnOfHourlyLimits(c, item.ID, t); err != nil {
-				return err
-			}
-			if err := g.warnOfLowRaise(c, item.ID, t); err != nil {
+			if err := g.warnOfLimits(c, item.ID, t); err != nil {
 				return err
 			}
 			changes[i].Body = must.JSON(store.Body(*t))

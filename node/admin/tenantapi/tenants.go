@@ -10,7 +10,6 @@ import (
 
 	"sluice/conf"
 	"sluice/node/admin/api"
-	"sluice/node/admin/configapi"
 	"sluice/node/admin/tenantref"
 	"sluice/tenant/store"
 	"sluice/waf/bans"
@@ -22,7 +21,6 @@ type Group struct {
 	Store        *store.Store
 	CheckLimit   func(conf.Limit) error // joins all faults of a limit
 	RouteNames   api.RouteNames
-	Routes       func() []configapi.Route
 	KnownTenants func(tenantref.Search) []tenantref.KnownTenant
 	OfClient     func(client string) (tenants []string) // by the memory of this node
 	Facts        func(id, tier string) tenantref.Facts
@@ -109,10 +107,7 @@ func (g *Group) putTenant(c *api.Call, id string) error {
 	if err != nil {
 		return err
 	}
-	if err := g.warnOfHourlyLimits(c, id, &body); err != nil {
-		return err
-	}
-	if err := g.warnOfLowRaise(c, id, &body); err != nil {
+	if err := g.warnOfLimits(c, id, &body); err != nil {
 		return err
 	}
 	return g.writeTenant(c, id, match, status, &body, nil)

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"maps"
+	"net/http"
 	"slices"
 	"time"
 
 	"sluice/conf"
 	"sluice/node/admin/api"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -16,43 +18,68 @@ import (
 type Tier struct {
 	store.Tier
 	Source string `json:"source"` // file or api
+
+	ReplacesFile bool `json:"replaces_file,omitempty"` // the configuration has a tier with this name, which does not apply
 }
 
 var tiers = api.Stored[Tier]{Kind: store.KindTier, Read: func(_ *api.Call, o store.Object) (Tier, error) {
 	t, err := store.Parse[store.Tier](o)
-	return Tier{t, "api"}, err
+	return Tier{Tier: t, Source: "api"}, err
 }}
 
-// tiersNow returns the tiers in the database, and those of the configuration that they do not replace.
-func (g *Group) tiersNow(c *api.Call) (map[string]Tier, error) {
-	if all, cached := c.Cache.(map[string]Tier); cached {
+// catalog has the tiers in the database and those of the configuration that they do not replace, and the routes.
+type catalog struct {
+	tiers   map[string]Tier
+	catalog *plan.Catalog
+	routes  []*plan.Route
+}
+
+// catalogNow returns the catalog, which it reads once for each call.
+func (g *Group) catalogNow(c *api.Call) (*catalog, error) {
+	if all, cached := c.Cache.(*catalog); cached {
 		return all, nil
 	}
-	out := map[string]Tier{}
-	for name, t := range g.InForce().Tiers {
-		out[name] = Tier{tierOfFile(name, t), "file"}
+	doc := g.InForce()
+	out := &catalog{tiers: map[string]Tier{}, catalog: plan.NewCatalog(doc, 0), routes: plan.Routes(doc)}
+	for name, t := range doc.Tiers {
+		out.tiers[name] = Tier{Tier: tierOfFile(name, t), Source: "file"}
 	}
 	if !g.Store.Configured() {
 		return out, nil
 	}
+	resolved := out.catalog.Tiers()
 	for o, err := range c.Objects(store.Query{Kind: store.KindTier}) {
 		if err != nil {
 			return nil, err
 		}
-		if out[o.ID], err = tiers.Read(c, o); err != nil {
+		t, err := tiers.Read(c, o)
+		if err != nil {
 			return nil, err
 		}
+		_, t.ReplacesFile = doc.Tiers[o.ID]
+		out.tiers[o.ID] = t
+		resolved[o.ID] = out.catalog.NewTier(doc, o.ID, t.Conf(), 0)
 	}
+	out.catalog = out.catalog.WithTiers(resolved)
 	c.Cache = out
 	return out, nil
+}
+
+// tiersNow returns the tiers of the catalog.
+func (g *Group) tiersNow(c *api.Call) (map[string]Tier, error) {
+	all, err := g.catalogNow(c)
+	if err != nil {
+		return nil, err
+	}
+	return all.tiers, nil
 }
 
 // tierOfFile returns a tier of the configuration in the form of the API.
 func tierOfFile(name string, t conf.Tier) store.Tier {
 	out := store.Tier{Name: name}
-	out.Limit = LimitOf(t.Limit)
+	out.Limit = store.LimitOf(t.Limit)
 	for _, l := range t.Limits {
-		limit := copyOf(LimitOf(l.Limit))
+		limit := plan.Tidy(store.LimitOf(l.Limit))
 		limit.Budget = float64(l.Budget)
 		out.Limits = append(out.Limits, store.TierLimit{
 			Name: l.Name, Limit: limit, Unit: l.Unit, Routes: l.Routes, Overage: float64(l.Overage),
@@ -62,12 +89,6 @@ func tierOfFile(name string, t conf.Tier) store.Tier {
 		out.Limit = out.Limits[0].Limit
 	}
 	return out
-}
-
-// LimitOf returns a limit of the configuration in the form of the API.
-func LimitOf(l conf.Limit) store.Limit {
-	return store.Limit{Requests: l.Requests, Per: l.Per, TimeZone: l.TimeZone, Window: l.Window,
-		Burst: (*store.Burst)(l.Burst), Concurrent: l.Concurrent}
 }
 
 func (g *Group) listTiers(c *api.Call) error {
@@ -120,7 +141,11 @@ func (g *Group) putTier(c *api.Call) error {
 	if len(body.Limits) > 0 {
 		body.Limit = body.Limits[0].Limit
 	}
+	if _, inFile := g.InForce().Tiers[name]; inFile && status == http.StatusCreated {
+		c.Warn("This replaces the tier of the configuration file. Changes there have no effect until you delete this one.")
+	}
 	if c.DryRun {
+		body.ReplacesFile = false
 		body.Name, body.Source = name, "api"
 		return c.OK(body)
 	}

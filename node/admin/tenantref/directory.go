@@ -51,6 +51,8 @@ type Facts struct {
 	TierSource string `json:"tier_source,omitempty"` // one of the constants auth.TierFrom
 	TokenTier  string `json:"token_tier,omitempty"`  // in its newest token that names one
 	TokenName  string `json:"token_name,omitempty"`
+
+	MissingTier string `json:"missing_tier,omitempty"` // that an operator has set, and that does not exist
 }
 
 // UnknownText returns why the tenant in the path of the call is unknown, or "" if it is known.

@@ -47,6 +47,26 @@ type unresolved struct {
 
 // tenantID returns the id of the tenant that text selects.
 func (r *Resolver) tenantID(c *api.Call, text string, by selection) (string, *unresolved) {
+	id, unknown := r.selectTenant(c, text, by)
+	isKnownID := unknown == nil && id != "" && id == text && c.NewTenant != id
+	if isKnownID && api.Mutates(c.R.Method) && !api.IsTrue(c.Query("create")) {
+		r.warnOfNamesakes(c, id)
+	}
+	return id, unknown
+}
+
+// warnOfNamesakes warns that a change misses the tenants whose name is this id. An id wins over a name, so the change
+// may reach a tenant that was once created by mistake.
+func (r *Resolver) warnOfNamesakes(c *api.Call, id string) {
+	named := tenantsNamed(r.Directory.Known(Search{Text: id}), id)
+	named = slices.DeleteFunc(named, func(other string) bool { return other == id })
+	if len(named) > 0 {
+		c.Warn(fmt.Sprintf("This is for the tenant with the id %s. That is also the name of %s, for which nothing changes: "+
+			"write its id, or add --by-name (in the API: ?by_name=true).", id, someOf(named)))
+	}
+}
+
+func (r *Resolver) selectTenant(c *api.Call, text string, by selection) (string, *unresolved) {
 	switch {
 	case text == "" || api.IsTrue(c.Query("create")):
 		return text, nil

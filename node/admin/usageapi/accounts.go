@@ -7,14 +7,13 @@ import (
 	"math"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"sluice/conf"
 	steps "sluice/internal/decimal"
 	"sluice/node/admin/api"
-	"sluice/telemetry/usage"
 	"sluice/tenant/account"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -86,7 +85,9 @@ func (g *Group) limitsOf(c *api.Call, tenant string) ([]Usage, error) {
 func booking(c *api.Call, limits []Usage, body bookingBody) (store.Booking, Usage, error) {
 	limits = slices.DeleteFunc(slices.Clone(limits), func(u Usage) bool { return u.Reserve != "" })
 	at := slices.IndexFunc(limits, func(u Usage) bool { return u.Policy == body.Limit })
-	if body.Limit == "" && len(limits) == 1 {
+	// The rate limit of self-service is no part of what the tenant has bought.
+	hasAnother := func(u Usage) bool { return u.Policy != plan.RoutePrefix+conf.SelfServiceRoute }
+	if body.Limit == "" && len(limits) > 0 && !slices.ContainsFunc(limits[1:], hasAnother) {
 		at = 0
 	}
 	if at < 0 {
@@ -142,25 +143,16 @@ func credit(c *api.Call, limits []Usage, body creditBody) (store.Credit, error) 
 	b.Until = until
 	credit := store.Credit{Booking: b, Routes: u.Routes}
 	if b.Limit == conf.QuotaName {
-		ofTier := tierLimitsIn(limits)
-		home, _ := account.Home(&credit, ofTier)
-		credit.Pinned = ofTier[home].Name != b.Limit
+		var ofTier []plan.Limit
+		for _, u := range limits {
+			if u.Plan.OfTier != nil {
+				ofTier = append(ofTier, *u.Plan)
+			}
+		}
+		home, _ := plan.Home(&credit, ofTier)
+		credit.Pinned = home != b.Limit
 	}
 	return credit, nil
-}
-
-// tierLimitsIn returns the limits of the tier among those of a tenant.
-func tierLimitsIn(limits []Usage) (list []account.Limit) {
-	for _, u := range limits {
-		switch {
-		case strings.HasPrefix(u.Policy, RouteLimitPrefix):
-		case u.Reserve == usage.Overage: // an overage item comes after the item of its limit
-			list[len(list)-1].HasOverage = true
-		case u.Reserve == "":
-			list = append(list, account.Limit{Name: u.Policy, Unit: u.Unit, Routes: u.Routes, Window: u.Period.Std()})
-		}
-	}
-	return list
 }
 
 func (g *Group) addCredit(c *api.Call, tenant string) error {

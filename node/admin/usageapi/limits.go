@@ -10,6 +10,7 @@ import (
 	"sluice/node/admin/logapi"
 	"sluice/node/admin/tenantref"
 	"sluice/tenant/account"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -18,6 +19,8 @@ type Group struct {
 	// Limits returns the state of all limits that count the tenant as a whole, its quota first. It never fails: where
 	// the cluster cannot be read, it returns this node's view.
 	Limits func(ctx context.Context, tenant, tier string) []Usage
+	// Plan returns everything from which the limits of a tenant are resolved on this node.
+	Plan func(tenant, tier string) plan.Input
 	// Credits returns the state of these credits of a tenant. Like Limits, it never fails.
 	Credits func(ctx context.Context, tenant string, credits []store.Credit) account.Uses
 	// Period returns the billing period of a tenant that contains t.
@@ -75,6 +78,7 @@ type Usage struct {
 	Credit  string    `json:"credit,omitempty"`  // its id
 	Expires time.Time `json:"expires,omitzero"`  // of the credit
 
+	Plan        *plan.Limit `json:"-"`
 	Counted     int64       `json:"-"` // Used without the corrections
 	Period      conf.Period `json:"-"`
 	CountsUntil time.Time   `json:"-"` // when a use of this moment leaves the window
@@ -100,6 +104,9 @@ type NodeUsage struct {
 type TenantLimits struct {
 	Tenant string  `json:"tenant"`
 	Items  []Usage `json:"items"`
+
+	Limits []Limit  `json:"limits"`
+	Notes  []string `json:"notes,omitempty"` // about settings of the tenant that have no effect
 	tenantref.Facts
 	Unknown string `json:"unknown,omitempty"` // says that nobody knows the tenant, and names the nearest ones
 	*logapi.UsageParts
@@ -111,8 +118,10 @@ func (g *Group) tenantUsage(c *api.Call, id string) (err error) {
 	if len(faults) > 0 {
 		return api.Invalid(faults...)
 	}
+	g.Store.AwaitOwnChanges(c.R.Context())
 	tier := g.TierOf(c, id)
 	response := TenantLimits{Tenant: id, Items: g.Limits(c.R.Context(), id, tier)}
+	g.addLimits(c, &response, g.Plan(id, tier))
 	response.Facts = g.Facts(id, c.Query("tier"))
 	response.Unknown = g.UnknownText(c, id)
 	if len(by) > 0 && len(response.Items) > 0 {
@@ -136,6 +145,3 @@ func (g *Group) CustomersTier(customer *api.Customer) string {
 	id := customer.Identity
 	return cmp.Or(g.Facts(id.Tenant, id.Tier).TokenTier, id.Tier)
 }
-
-// RouteLimitPrefix begins the name of a route's limit.
-const RouteLimitPrefix = "route:"

@@ -169,6 +169,7 @@ paths:
         - *id
         - {name: tier, in: query, description: "The tier in the tenant's credentials, if no operator has set its tier and none of its tokens is remembered.", schema: {type: string}}
         - {name: by, in: query, description: "Break the window down by these, separated by commas: key, route, subject, address, agent, node. This counts the access logs of all nodes.", schema: {type: string}}
+        - {name: keys, in: query, description: "Whether limits also has those of the tenant's API keys.", schema: {type: boolean}}
       responses:
         "200":
           description: The limits that count the tenant as a whole.
@@ -180,6 +181,53 @@ components:
     TierSource:
       enum: [operator, token, default]
       description: "Where the tier comes from. The first that names one wins: the tenant's settings, its newest token that names a tier, limits.default_tier."
+    AppliedLimit:
+      type: object
+      description: A limit as it applies to a tenant now.
+      required: [name, present, usual, source, offers]
+      additionalProperties: false
+      properties:
+        name: {type: string, description: "As in RateLimit-Policy. That of an API key is key: and the key's id."}
+        key_name: {type: string}
+        unit: {type: string, description: "What it counts; absent: requests."}
+        budget: {type: boolean, description: "Its size is written as budget, and not as requests."}
+        present: {$ref: "#/components/schemas/LimitSize"}
+        usual: {$ref: "#/components/schemas/LimitSize"}
+        source: {enum: [tier, route, key, tenant], description: "Where the usual size comes from. tenant: an operator has set it for this tenant."}
+        raise:
+          type: object
+          description: The raise that has set the present size.
+          required: [kind, until, reason]
+          additionalProperties: false
+          properties:
+            kind: {$ref: "#/components/schemas/RaiseKind"}
+            until: {type: string, format: date-time}
+            reason: {type: string}
+        offers:
+          type: object
+          description: "For each part of the limit that a raise can help with, a limit for that raise: twice the present size, or twice what is used."
+          required: [kind]
+          additionalProperties: false
+          properties:
+            kind: {$ref: "#/components/schemas/RaiseKind"}
+            quota: {$ref: "#/components/schemas/LimitSize"}
+            burst: {$ref: "#/components/schemas/LimitSize"}
+            concurrent: {$ref: "#/components/schemas/LimitSize"}
+    RaiseKind:
+      enum: [quota, name, route, key]
+      description: "How a raise names its limit. quota: by its window (the tenant's raise). name and route: by these members (limit_raises and route_raises). key: it is the raise of an API key."
+    LimitSize:
+      type: object
+      description: A limit whose size may be 0, and is then absent.
+      additionalProperties: false
+      properties:
+        requests: {type: integer}
+        budget: {type: number}
+        per: {type: string}
+        time_zone: {type: string}
+        window: {enum: [sliding, fixed]}
+        burst: {$ref: "#/components/schemas/Burst"}
+        concurrent: {type: integer}
     TenantUsage:
       type: object
       required: [tenant, items]
@@ -190,6 +238,9 @@ components:
         tier_source: {$ref: "#/components/schemas/TierSource"}
         token_tier: {type: string, description: The tier in its newest token that names one.}
         token_name: {type: string, description: The org_name of its tokens.}
+        missing_tier: {type: string, description: "The tier that an operator has set, if it does not exist. The default tier applies then."}
+        limits: {type: array, description: "The limits of its tier, beginning with the quota, and then those on routes.", items: {$ref: "#/components/schemas/AppliedLimit"}}
+        notes: {type: array, description: Sentences about settings of the tenant that have no effect., items: {type: string}}
         unknown: {type: string, description: "Present when the tenant has no settings, keys, domains or requests: a sentence with the nearest names."}
         since: {type: string, format: date-time, description: "With by: the beginning of the window of the parts."}
         by: {type: array, items: {type: string}, description: The properties in which the parts differ.}

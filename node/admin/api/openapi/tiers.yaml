@@ -66,6 +66,7 @@ components:
         name: {type: string, description: Only in responses.}
         revision: {type: integer, description: "Only in responses, for tiers in the database."}
         source: {enum: [file, api], description: Only in responses.}
+        replaces_file: {type: boolean, description: "Only in lists and GET: the configuration has a tier with this name, which does not apply."}
         requests: {type: integer, minimum: 1, maximum: 2147483647}
         per: &per {type: string, format: sluice-period, description: "The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h"}
         time_zone: &time_zone {type: string, maxLength: 64, description: "Time zone of a day, week or month, such as Europe/Berlin. Default: for a month that of invoices, otherwise UTC"}

@@ -5656,6 +5656,8 @@ export interface paths {
                     tier?: string;
                     /** @description Break the window down by these, separated by commas: key, route, subject, address, agent, node. This counts the access logs of all nodes. */
                     by?: string;
+                    /** @description Whether limits also has those of the tenant's API keys. */
+                    keys?: boolean;
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
                     by_name?: components["parameters"]["byName"];
                 };
@@ -6466,6 +6468,37 @@ export interface components {
             overage?: number;
             requests?: number;
         };
+        /** @description A limit as it applies to a tenant now. */
+        AppliedLimit: {
+            /** @description Its size is written as budget, and not as requests. */
+            budget?: boolean;
+            key_name?: string;
+            /** @description As in RateLimit-Policy. That of an API key is key: and the key's id. */
+            name: string;
+            /** @description For each part of the limit that a raise can help with, a limit for that raise: twice the present size, or twice what is used. */
+            offers: {
+                burst?: components["schemas"]["LimitSize"];
+                concurrent?: components["schemas"]["LimitSize"];
+                kind: components["schemas"]["RaiseKind"];
+                quota?: components["schemas"]["LimitSize"];
+            };
+            present: components["schemas"]["LimitSize"];
+            /** @description The raise that has set the present size. */
+            raise?: {
+                kind: components["schemas"]["RaiseKind"];
+                reason: string;
+                /** Format: date-time */
+                until: string;
+            };
+            /**
+             * @description Where the usual size comes from. tenant: an operator has set it for this tenant.
+             * @enum {unknown}
+             */
+            source: "tier" | "route" | "key" | "tenant";
+            /** @description What it counts; absent: requests. */
+            unit?: string;
+            usual: components["schemas"]["LimitSize"];
+        };
         AuditEntry: {
             /** @description The operation of the API. */
             action: string;
@@ -7236,6 +7269,17 @@ export interface components {
              */
             window?: "sliding" | "fixed";
         };
+        /** @description A limit whose size may be 0, and is then absent. */
+        LimitSize: {
+            budget?: number;
+            burst?: components["schemas"]["Burst"];
+            concurrent?: number;
+            per?: string;
+            requests?: number;
+            time_zone?: string;
+            /** @enum {unknown} */
+            window?: "sliding" | "fixed";
+        };
         Live: {
             /** @description Members that did not respond. */
             missing: string[];
@@ -7352,6 +7396,11 @@ export interface components {
             /** Format: date-time */
             until: string;
         };
+        /**
+         * @description How a raise names its limit. quota: by its window (the tenant's raise). name and route: by these members (limit_raises and route_raises). key: it is the raise of an API key.
+         * @enum {unknown}
+         */
+        RaiseKind: "quota" | "name" | "route" | "key";
         RaiseOnRoute: {
             limit: components["schemas"]["LimitOnRoute"];
             /** @description why this is needed. */
@@ -7921,8 +7970,14 @@ export interface components {
                 used: number;
                 window: string;
             }[];
+            /** @description The limits of its tier, beginning with the quota, and then those on routes. */
+            limits?: components["schemas"]["AppliedLimit"][];
             /** @description Nodes whose access log could not be read. */
             missing?: string[];
+            /** @description The tier that an operator has set, if it does not exist. The default tier applies then. */
+            missing_tier?: string;
+            /** @description Sentences about settings of the tenant that have no effect. */
+            notes?: string[];
             /** @description The 200 largest parts. */
             parts?: {
                 /** @description The values in the order of by; empty where the request has none. */
@@ -7992,6 +8047,8 @@ export interface components {
              * @description The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h
              */
             per?: string;
+            /** @description Only in lists and GET: the configuration has a tier with this name, which does not apply. */
+            replaces_file?: boolean;
             requests: number;
             /** @description Only in responses, for tiers in the database. */
             revision?: number;
@@ -8054,6 +8111,8 @@ export interface components {
              * @description The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h
              */
             per?: string;
+            /** @description Only in lists and GET: the configuration has a tier with this name, which does not apply. */
+            replaces_file?: boolean;
             requests?: number;
             /** @description Only in responses, for tiers in the database. */
             revision?: number;

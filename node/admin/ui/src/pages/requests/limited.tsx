@@ -1,12 +1,10 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
-import { api, ok, type Schema } from "../../api/client";
+import type { Schema } from "../../api/client";
 import { Action, Loaded, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { useTenantName } from "../tenants/name";
-import { endRaise, RaiseLimit, useApplied, type Cause } from "../tenants/raise";
-import { fetchTenant } from "../tenants/tenant";
-import { limitWords } from "../tiers/limit";
+import { endRaise, fetchUsage, limitBehind, offerFor, presentWords, RaiseLimit, titleOf, type Cause, type Raised } from "../tenants/raise";
 import type { Line } from "./line";
 import { Offer } from "./offer";
 
@@ -22,7 +20,7 @@ function causeOf(x: Schema<"Explanation">, line: Line): Cause {
   // An explanation from the access log has no limits, but its error names the burst.
   const byBurst = x.limits?.some((l) => l.refused && l.by_burst) ?? line.error?.includes("burst");
   const part = line.origin === "too-many-at-once" ? "concurrent" : byBurst ? "burst" : "quota";
-  return { part, id: name === "key" ? `key:${line.key_id ?? ""}` : name, requests: 1 };
+  return { part, id: name === "key" ? `key:${line.limit_key ?? line.key_id ?? ""}` : name, requests: 1 };
 }
 
 /** A limit that cannot be raised for one tenant. */
@@ -44,44 +42,33 @@ function Raise({ tenant, cause, line }: { tenant: string; cause: Cause; line: Li
   const href = useHref();
   const name = useTenantName(tenant);
   const [raising, setRaising] = useState(false);
-  const state = useLoad(async (signal) => {
-    const [settings, usage] = await Promise.all([
-      fetchTenant(tenant, signal),
-      ok(api.GET("/api/v1/tenants/{id}/usage", { params: { path: { id: tenant } }, signal })),
-    ]);
-    return { settings: settings.data, usage: usage.items };
-  }, [tenant]);
-  const applied = useApplied(tenant, state.data?.settings, state.data?.usage[0]?.tier ?? line.tier);
-  const end = (id: string) => endRaise(tenant, id).then(state.reload);
+  const state = useLoad((signal) => fetchUsage(tenant, signal), [tenant]);
+  const end = (raised: Raised) => endRaise(tenant, raised).then(state.reload);
   return (
     <Loaded of={state} lines={2}>
-      {({ usage }) => (
-        <Loaded of={applied} lines={2}>
-          {(all) => {
-            const limit = all.find((a) => a.id === cause.id);
-            if (!limit) return <InConfiguration cause={cause} line={line} />;
-            const now = limit.raise ? <>It is now raised to {limitWords(limit.limit)} until <Time at={limit.raise.until} as="minute" />.</>
-              : `It is set to ${limitWords(limit.limit)}.`;
-            return (
-              <>
-                <Offer text={<><bdi>{name}</bdi> exceeded {parts[cause.part]}{limit.title}. {now}</>}>
-                  {may("operator") && <button type="button" class={limit.raise ? undefined : "main"} onClick={() => setRaising(true)}>Raise limit…</button>}
-                  {may("operator") && limit.raise && <Action run={() => end(limit.id)}>End raise</Action>}
-                  <a href={href("/tenants", tenant)}>View tenant</a>
-                </Offer>
-                {raising && (
-                  <RaiseLimit tenant={tenant} applied={applied} rejections={[]} first={cause} usage={usage} onClose={() => setRaising(false)}
-                    onDone={({ id }) => {
-                      setRaising(false);
-                      toast(`Limit raised for ${name}`, () => end(id));
-                      state.reload();
-                    }} />
-                )}
-              </>
-            );
-          }}
-        </Loaded>
-      )}
+      {(usage) => {
+        const limit = limitBehind(cause, usage.limits ?? []);
+        if (!limit) return <InConfiguration cause={cause} line={line} />;
+        const { raise } = limit;
+        const now = raise ? <>It is now raised to {presentWords(limit)} until <Time at={raise.until} as="minute" />.</> : `It is set to ${presentWords(limit)}.`;
+        return (
+          <>
+            <Offer text={<><bdi>{name}</bdi> exceeded {parts[cause.part]}{titleOf(limit)}. {now}</>}>
+              {may("operator") && offerFor(cause, limit) && <button type="button" class={raise ? undefined : "main"} onClick={() => setRaising(true)}>Raise limit…</button>}
+              {may("operator") && raise && <Action run={() => end({ kind: raise.kind, name: limit.name })}>End raise</Action>}
+              <a href={href("/tenants", tenant)}>View tenant</a>
+            </Offer>
+            {raising && (
+              <RaiseLimit tenant={tenant} usage={usage} causes={[cause]} onClose={() => setRaising(false)}
+                onDone={(raised) => {
+                  setRaising(false);
+                  toast(`Limit raised for ${name}`, () => end(raised));
+                  state.reload();
+                }} />
+            )}
+          </>
+        );
+      }}
     </Loaded>
   );
 }

@@ -31,6 +31,7 @@ export interface Line {
   auth?: string;
   key_id?: string;
   limit?: string;
+  limit_key?: string;
   limit_result?: string;
   user_agent?: string;
   error?: string;

@@ -7,6 +7,7 @@ import { Person } from "../operators/person";
 import { amountIn, windowWords } from "../tiers/limit";
 import { RouteLimit } from "./change";
 import { useTenantName } from "./name";
+import type { Applied } from "./raise";
 
 type Tenant = Schema<"Tenant">;
 type Usage = Schema<"TenantUsage">["items"][number];
@@ -82,7 +83,7 @@ export function Plan({ id, tenant, usage, onDone }: PlanProps) {
           </>
         )}
       </header>
-      <Loaded of={usage} lines={2}>{(u) => <Limits items={withBalances(u.items)} tenant={tenant} change={change} />}</Loaded>
+      <Loaded of={usage} lines={2}>{(u) => <Limits items={withBalances(u.items)} applied={u.limits ?? []} tenant={tenant} change={change} />}</Loaded>
       {account.data && <Ledger id={id} balances={account.data.balances} items={account.data.items} onDone={done} />}
       {tenant?.notes && <p class="tenant-quiet">{tenant.notes}</p>}
       {doing === "credit" && <AddCredit {...dialog} items={items} onDone={() => done(`Credit added for ${name}`)} />}
@@ -91,13 +92,14 @@ export function Plan({ id, tenant, usage, onDone }: PlanProps) {
         <RouteLimit {...dialog} route={doing.route} own={tenant?.routes} usage={items} onDone={() => done("Route limit updated")} />
       )}
       {typeof doing === "object" && "limit" in doing && (
-        <OwnAmounts {...dialog} limit={doing.limit} own={tenant?.limits?.[doing.limit.policy]} onDone={() => done(`Limit updated for ${name}`)} />
+        <OwnAmounts {...dialog} limit={doing.limit} own={tenant?.limits?.[doing.limit.policy]}
+          isBudget={usage.data?.limits?.find((a) => a.name === doing.limit.policy)?.budget} onDone={() => done(`Limit updated for ${name}`)} />
       )}
     </section>
   );
 }
 
-function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Tenant | undefined; change: (limit: Usage) => void }) {
+function Limits({ items, applied, tenant, change }: { items: readonly Usage[]; applied: readonly Applied[]; tenant: Tenant | undefined; change: (limit: Usage) => void }) {
   const changeable = (u: Usage) => {
     const hasOverage = items.some((other) => other.of === u.policy && other.reserve === "overage");
     const onlyQuota = u.policy === "tenant" && !tenant?.limits?.[u.policy] && !hasOverage; // the form for tier and quota changes it
@@ -110,7 +112,7 @@ function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Te
         <tbody>
           {items.map((u) => (
             <tr key={`${u.policy} ${u.credit ?? ""}`}>
-              {u.reserve ? <td class="tenant-reserve">then {u.reserve}{u.routes && <small class="below">on {u.routes.join(", ")}</small>}</td> : <td><LimitName limit={u} tenant={tenant} /></td>}
+              {u.reserve ? <td class="tenant-reserve">then {u.reserve}{u.routes && <small class="below">on {u.routes.join(", ")}</small>}</td> : <td><LimitName limit={u} applied={applied.find((a) => a.name === u.policy)} /></td>}
               <td class="number">{amount(u.used, u)}
                 {u.corrected !== undefined && <small class="below">corrected by {amount(u.corrected, u)}</small>}
               </td>
@@ -134,15 +136,14 @@ function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Te
   );
 }
 
-function LimitName({ limit: u, tenant }: { limit: Usage; tenant: Tenant | undefined }) {
+function LimitName({ limit: u, applied }: { limit: Usage; applied: Applied | undefined }) {
   const href = useHref();
   const route = routeOf(u.policy);
-  const own = route ? tenant?.routes?.[route] : tenant?.limits?.[u.policy];
   return (
     <>
       {route ? <a href={href("/routes", route)}>{route}</a> : titleOf(u.policy)}
       {u.routes && <small class="below">on {u.routes.join(", ")}</small>}
-      {own && <small class="below">custom limit</small>}
+      {applied?.source === "tenant" && <small class="below">custom limit</small>}
     </>
   );
 }
@@ -256,10 +257,12 @@ function Correct({ id, name, items, onClose, onDone }: DialogProps & { items: re
 }
 
 /** Sets a tenant's own numbers for a limit of its tier. */
-function OwnAmounts({ id, name, limit, own, onClose, onDone }: DialogProps & { limit: Usage; own: Schema<"Amounts"> | undefined }) {
-  // A quota may show a unit, but it is set in requests.
-  const tiers = useLoad((signal) => ok(api.GET("/api/v1/tiers", { params: { query: { limit: 1000 } }, signal })), []);
-  const isBudget = tiers.data?.items.some((t) => t.limits?.some((l) => l.name === limit.policy && l.unit));
+function OwnAmounts({ id, name, limit, own, isBudget, onClose, onDone }: DialogProps & {
+  limit: Usage;
+  own: Schema<"Amounts"> | undefined;
+  /** A quota may show a unit, but it is set in requests. */
+  isBudget: boolean | undefined;
+}) {
   const member = isBudget ? "budget" : "requests";
   const save = async ({ size, overage }: Record<string, string>) => {
     const amounts = { [member]: size ? amountIn(size) : null, overage: overage ? amountIn(overage) : null };
@@ -270,15 +273,11 @@ function OwnAmounts({ id, name, limit, own, onClose, onDone }: DialogProps & { l
   const unit = limit.unit ?? "requests";
   return (
     <Dialog title={`Limit for ${name} on ${titleOf(limit.policy)}`} onClose={onClose}>
-      <Loaded of={tiers} lines={4}>
-        {() => (
-          <Form submit="Save" onSubmit={save} onCancel={onClose}>
-            <Field label={`Limit (${unit} per ${windowWords(limit.per ?? limit.window)})`} name="size" pointer={`${at}/${member}`} value={own?.[member]} autoFocus
-              help={`Currently ${amount(limit.limit, limit)}. Leave blank to use the tier's limit. Usage is not reset.`} />
-            <Field label={`Overage (${unit})`} name="overage" pointer={`${at}/overage`} value={own?.overage} help="Enter 0 for no overage. Leave blank to use the tier's." />
-          </Form>
-        )}
-      </Loaded>
+      <Form submit="Save" onSubmit={save} onCancel={onClose}>
+        <Field label={`Limit (${unit} per ${windowWords(limit.per ?? limit.window)})`} name="size" pointer={`${at}/${member}`} value={own?.[member]} autoFocus
+          help={`Currently ${amount(limit.limit, limit)}. Leave blank to use the tier's limit. Usage is not reset.`} />
+        <Field label={`Overage (${unit})`} name="overage" pointer={`${at}/overage`} value={own?.overage} help="Enter 0 for no overage. Leave blank to use the tier's." />
+      </Form>
     </Dialog>
   );
 }

@@ -8,7 +8,6 @@ import type { Rejections } from "./raise";
 import { tierSourceWords } from "./tier";
 
 interface SummaryProps {
-  tenant: Schema<"Tenant"> | undefined;
   usage: Schema<"TenantUsage"> | undefined;
   /** Its row in the list of tenants. null: it has none. undefined: that is not known yet. */
   listed: Schema<"TenantUse"> | null | undefined;
@@ -16,12 +15,13 @@ interface SummaryProps {
 }
 
 /** A tenant's tier and how it fares, above the tabs of its page. */
-export function Summary({ tenant, usage, listed, rejections }: SummaryProps) {
+export function Summary({ usage, listed, rejections }: SummaryProps) {
   const quota = usage?.items[0];
   return (
     <dl class="tenant-summary">
       <Fact title="Tier" value={quota?.tier}>
-        {usage && tierSourceWords(usage.tier_source, usage.token_tier)}{tenant?.limit && ", custom quota"}
+        {usage && (usage.missing_tier ? `the default, because the tier ${usage.missing_tier} does not exist` : tierSourceWords(usage.tier_source, usage.token_tier))}
+        {usage?.limits?.[0]?.source === "tenant" && ", custom quota"}
       </Fact>
       <Fact title="Quota used" value={quota && <>{exact(quota.used)} <small>of {amount(quota.limit, quota)} / {windowWords(quota.per ?? quota.window)}</small></>}>
         {quota && <Meter value={quota.used} of={quota.limit} label="Quota used" />}

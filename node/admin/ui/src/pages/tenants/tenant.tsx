@@ -13,7 +13,7 @@ import { Traffic } from "./history";
 import { Changes, Events, Requests } from "./lately";
 import { rememberName } from "./name";
 import { Plan } from "./plan";
-import { endRaise, RaiseLimit, Raises, RejectionCauses, useApplied, useRejections, type Cause } from "./raise";
+import { endRaise, fetchUsage, RaiseLimit, Raises, RejectionCauses, useRejections, type Cause } from "./raise";
 import { TenantSessions } from "./sessions";
 import { TenantState } from "./state";
 import { Summary } from "./summary";
@@ -51,7 +51,7 @@ export function OneTenant({ id }: { id: string }) {
   const [doing, setDoing] = useState<Doing>();
   const tenant = useLoad((signal) => fetchTenant(id, signal), [id]);
   const usage = useLoad(async (signal) => {
-    const result = await ok(api.GET("/api/v1/tenants/{id}/usage", { params: { path: { id } }, signal }));
+    const result = await fetchUsage(id, signal);
     return { ...result, asked: id };
   }, [id], { every: 5000 });
   useIdInAddress(usage.data?.asked === id && usage.data.tenant !== id ? usage.data.tenant : undefined);
@@ -66,7 +66,6 @@ export function OneTenant({ id }: { id: string }) {
     document.title = `${title} · sluice`;
     if (known) rememberName(id, name);
   }, [id, name, title, known]);
-  const applied = useApplied(id, t, quota?.tier);
   const rejections = useRejections(id);
   const [cause, setCause] = useState<Cause>();
   const raise = (of?: Cause) => {
@@ -106,12 +105,12 @@ export function OneTenant({ id }: { id: string }) {
       </header>
       {tenant.error && <Failure error={tenant.error} retry={tenant.reload} stale={t !== undefined} />}
       {t?.suspended && <p class="tenant-preview bad">This tenant is suspended, and all its requests are rejected with 403. Reason: <bdi>{t.suspended}</bdi></p>}
-      <Raises tenant={id} applied={applied.data ?? []} onEnded={() => done("Raise ended")} />
-      <Summary tenant={t} usage={usage.data} listed={listed} rejections={rejections.data} />
+      <Raises tenant={id} usage={usage.data} onEnded={() => done("Raise ended")} />
+      <Summary usage={usage.data} listed={listed} rejections={rejections.data} />
       <Tabs label="Views of the tenant" tabs={tabs} at={tab} href={(to) => href("/tenants", id, { tab: to })} />
       {tab === "" && (
         <>
-          {rejections.data && applied.data && <RejectionCauses tenant={id} rejections={rejections.data} applied={applied.data} onRaise={raise} />}
+          {rejections.data && usage.data?.limits && <RejectionCauses tenant={id} rejections={rejections.data} applied={usage.data.limits} onRaise={raise} />}
           <Plan id={id} tenant={t} usage={usage} onDone={done} />
           <Changes key={t?.revision} tenant={id} />
         </>
@@ -128,9 +127,9 @@ export function OneTenant({ id }: { id: string }) {
         <ChangeLimits id={id} tenant={tenant.data.data} etag={tenant.data.etag} quota={quota} tokenTier={listed?.token_tier}
           onClose={close} onDone={() => done(`Limits updated for ${title}`)} />
       )}
-      {doing === "raise" && (rejections.data ?? rejections.error) && (
-        <RaiseLimit tenant={id} applied={applied} rejections={rejections.data?.items ?? []} first={cause} usage={usage.data?.items ?? []}
-          onClose={close} onDone={(of) => done(`Limit raised for ${title}`, () => endRaise(id, of.id))} />
+      {doing === "raise" && usage.data && (rejections.data ?? rejections.error) && (
+        <RaiseLimit tenant={id} usage={usage.data} causes={[...(cause ? [cause] : []), ...rejections.data?.items ?? []]}
+          onClose={close} onDone={(of) => done(`Limit raised for ${title}`, () => endRaise(id, of))} />
       )}
       {doing === "suspend" && <Suspend id={id} onClose={close} onDone={() => done(`${title} suspended`, resume)} />}
     </div>

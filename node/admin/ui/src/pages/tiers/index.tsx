@@ -23,7 +23,7 @@ export function Tiers() {
     { title: "Tier", sort: "name", cell: (t) => <strong>{t.name}</strong>, text: (t) => t.name },
     { title: "Limits", cell: (t) => <TierLimits tier={t} change={(index) => setDoing({ limit: [t, index] })} />, text: tierWords },
     { title: "Tenants", number: true, cell: (t) => <TenantsOf key={turn} tier={t.name ?? ""} href={href("/tenants", undefined, { tier: t.name })} /> },
-    { title: "Source", minor: true, cell: (t) => (t.source === "file" ? "configuration file" : <>set by <Person name={t.updated_by ?? "an operator"} /></>), text: (t) => t.source },
+    { title: "Source", minor: true, cell: (t) => (t.source === "file" ? "configuration file" : <>set by <Person name={t.updated_by ?? "an operator"} />{t.replaces_file && <small class="below">in place of the file's</small>}</>), text: (t) => t.source },
     { title: "Notes", minor: true, cell: (t) => t.notes, text: (t) => t.notes },
   ];
   if (may("admin")) columns.push({

@@ -1,21 +1,22 @@
-package account
+package plan
 
 import (
 	"testing"
 	"time"
 
+	"sluice/conf"
 	"sluice/tenant/store"
 )
 
 func TestWhichLimitACreditContinues(t *testing.T) {
-	const day = 24 * time.Hour
-	pro := []Limit{
-		{Name: "tenant", Window: time.Hour},
-		{Name: "yearly", Window: 365 * day},
-		{Name: "monthly", Window: 31 * day, HasOverage: true},
-		{Name: "exports", Window: day, Routes: []string{"export"}},
-		{Name: "ai", Unit: "USD", Window: 31 * day, Routes: []string{"chat"}},
-	}
+	days := func(n time.Duration) conf.Limit { return conf.Limit{Per: conf.Period(n * 24 * time.Hour)} }
+	pro := new(Catalog).NewTier(new(conf.Document), "pro", conf.Tier{Limits: []conf.TierLimit{
+		{Name: "tenant", Limit: conf.Limit{Per: conf.Period(time.Hour)}},
+		{Name: "yearly", Limit: days(365)},
+		{Name: "monthly", Limit: days(31), Overage: 1},
+		{Name: "exports", Limit: days(1), Routes: []string{"export"}},
+		{Name: "ai", Unit: "USD", Limit: days(31), Routes: []string{"chat"}},
+	}}, 0).limits
 	for _, c := range []struct {
 		limit, unit string
 		routes      []string
@@ -34,9 +35,9 @@ func TestWhichLimitACreditContinues(t *testing.T) {
 		{limit: "ai", unit: "EUR", want: ""},
 	} {
 		credit := store.Credit{Booking: store.Booking{Limit: c.limit, Unit: c.unit}, Routes: c.routes, Pinned: c.pinned}
-		got := ""
-		if at, only := Home(&credit, pro); at >= 0 {
-			got = pro[at].Name + map[bool]string{true: ", only its routes"}[only]
+		got, only := Home(&credit, pro)
+		if got != "" && only {
+			got += ", only its routes"
 		}
 		if got != c.want {
 			t.Errorf("%+v continues %q", c, got)
