@@ -22,6 +22,7 @@ import (
 	"sluice/node/member"
 	"sluice/node/policies"
 	"sluice/node/reload"
+	"sluice/node/revision"
 	"sluice/node/signin"
 	"sluice/node/tlsfiles"
 	"sluice/node/upgrade"
@@ -71,6 +72,7 @@ type app struct {
 	limits       *limiter.Limiter
 	upstreams    *upstream.Registry
 	gateway      *proxy.Gateway
+	rivals       *revision.Rivals
 	listeners    *proxy.Listeners
 	certs        *tlsfiles.Store
 	served       *served
@@ -175,6 +177,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Log: log, AccessLog: a.logs.access, Payloads: a.captures.recorder, Tracer: a.logs.tracer,
 		Metrics: a.metrics, Health: a.health, LastSeen: a.lastSeen, Traces: traces, SelfService: a.serveCustomer,
 	})
+	a.rivals = a.newRivals(revisions)
 	a.replay = view.NewReplay(a.gateway, a.gossip)
 	sockets := proxy.Sockets{Listen: chain.Listen, PassOn: chain.PassOn, TLS: a.certs.Listener}
 	a.listeners = proxy.NewListeners(a.gateway, sockets, log)
@@ -261,6 +264,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("alerts", a.alerts.Run, time.Second),
 		background("notices", a.notices.Run, notices.StopGrace),
 		background("configuration", a.reloader.Run, time.Second),
+		background("limits of other nodes", a.rivals.Run, 2*time.Second),
 		background("revisions of limits", func(ctx context.Context) error {
 			return revisions.Run(ctx, a.recompile)
 		}, time.Second),

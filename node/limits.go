@@ -56,6 +56,14 @@ func (a *app) newRevisions(doc *conf.Document) *revision.Numbers {
 	return numbers
 }
 
+// newRivals returns the watch over other nodes whose files have other limits.
+func (a *app) newRivals(numbers *revision.Numbers) *revision.Rivals {
+	return revision.NewRivals(numbers, a.gossip, revision.RivalOptions{
+		InForce: a.gateway.LimitsInForce, Recompile: a.recompile,
+		HasAuthority: func() bool { return a.limits.Shared() && limitsTrouble(a.limits.Stats().Cluster) == nil },
+	})
+}
+
 // limitsKeyFile has the key that was derived from the cluster's first secret. It stays the same when the
 // secret changes, because rotating the gossip key must not reset the counts. Its content may be written
 // into limits.key.
@@ -115,6 +123,7 @@ func (a *app) watchLimits(ctx context.Context) error {
 		a.health.Degrade("limits shares", shares.update(time.Now(), s, a.log))
 		strangers := a.gossip.OtherLimitKeys(a.limits.Fingerprint())
 		a.health.Degrade("limits", limitsTrouble(s))
+		a.health.Degrade("limits differ", a.rivals.Trouble())
 		a.health.Degrade("limits key", strangers)
 		a.health.Degrade("limits lost", lossTrouble(s))
 		a.health.Degrade("limits redis", otherRedisTrouble(s))

@@ -44,6 +44,7 @@ type Numbers struct {
 	last     limitsRevision // the limits compiled last, by this process or the one before it
 	unsaved  bool           // last differs from the file
 	inForce  uint64         // what Of has returned last
+	retired  uint64         // the highest number of limits that no node has any more
 }
 
 // limitsRevision has the hash of limits and their number.
@@ -84,6 +85,7 @@ func (n *Numbers) Of(doc *conf.Document) uint64 {
 		number = max(n.nowMS(), highest+1, n.last.Number+1, n.last.Floor+1)
 		n.publish(hash, number)
 	}
+	number = max(number, n.retired+1)
 	if hash != n.last.Hash || number != n.last.Number {
 		n.last.Hash, n.last.Number = hash, number
 		n.write()
