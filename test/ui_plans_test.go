@@ -3,8 +3,12 @@
 package test
 
 import (
+	"net/http"
 	"strings"
 	"testing"
+
+	"sluice/internal/issuer"
+	"sluice/internal/testkit"
 )
 
 func TestUIShowsAndChangesAPlan(t *testing.T) {
@@ -40,4 +44,31 @@ func TestUIShowsAndChangesAPlan(t *testing.T) {
 	p.Click("Save")
 	p.Sees("extra", "7,000 per calendar month", "5,000 per hour")
 	picture(t, p, "tiers-plan")
+}
+
+// A tenant's own quota replaces the limit with its window, which need not be the first.
+func TestUIRaisesTheLimitThatRejects(t *testing.T) {
+	t.Parallel()
+	u := startUIWith(t, strings.Replace(uiConfig, "standard: {requests: 1000, per: 1h}", `standard:
+    limits:
+      - {requests: 10, per: 1h}
+      - {name: monthly, requests: 200000, per: month}`, 1))
+	if out, code := sluice(t, "tenant", "set", "acme", "--requests", "500000", "--per", "month", "-c", u.Config); code != 0 {
+		t.Fatal(out)
+	}
+	acme := testkit.Bearer(token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
+	u.Client(t).Get("/api/items", acme).Want(http.StatusTooManyRequests)
+
+	p := u.open(t, "/ui/tenants/acme")
+	p.Sees("rejected by the quota: 10 per hour", "500,000", "custom limit")
+	p.Click("Raise the quota")
+	p.Sees("Currently 10 per hour.")
+	p.Fill("Reason", "launch day")
+	picture(t, p, "tenant-raise")
+	p.Click("Raise")
+	p.Sees("(now raised)", "20 per hour", "launch day")
+	if r := u.Client(t).Get("/api/items", acme); r.Status == http.StatusTooManyRequests {
+		t.Errorf("after the raise: %s", r.Body)
+	}
+	picture(t, p, "tenant-raised")
 }
