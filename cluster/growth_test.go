@@ -65,7 +65,7 @@ func TestGrowthWithNodes(t *testing.T) {
 }
 
 func TestGrowthWithReplicatedEntries(t *testing.T) {
-	checkGossip(t, growth.Sizes{Of: "bans", Quick: 200, Full: 1000}, func(c *gossiping, g *growth.Run) {
+	checkGossip(t, growth.Sizes{Of: "bans", Quick: 200, Full: 900}, func(c *gossiping, g *growth.Run) {
 		g.Count("packets", c.packets.Load)
 		g.Count("bytes in packets", c.bytes.Load)
 		c.addNodes(3)

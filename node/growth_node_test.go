@@ -41,6 +41,7 @@ type grownNode struct {
 	keys   []string // by their number; only the first ones, unless keepKeys says otherwise
 
 	keepKeys int
+	periodic growth.Growth // of the jobs of an idle node
 }
 
 const grownToken = "operator-0123456789abcdef"
@@ -49,7 +50,9 @@ const grownToken = "operator-0123456789abcdef"
 func checkGrowth(t *testing.T, sizes growth.Sizes, scene func(*grownNode, *growth.Run)) {
 	growth.Check(t, sizes, func(t *testing.T, g *growth.Run) {
 		g.CountSQLite()
-		synctest.Test(t, func(t *testing.T) { scene(&grownNode{t: t, dir: t.TempDir(), keepKeys: 10}, g) })
+		synctest.Test(t, func(t *testing.T) {
+			scene(&grownNode{t: t, dir: t.TempDir(), keepKeys: 10, periodic: growth.None}, g)
+		})
 	})
 }
 
@@ -106,7 +109,7 @@ limits: {default_tier: standard}
 routes:
 `, n.dir, grownToken)
 	for i := range routes {
-		fmt.Fprintf(&text, "  - {path: /r%d/*, respond: {text: ok}}\n", i)
+		fmt.Fprintf(&text, "  - {path: /r%d/*, respond: ok, tiers: [standard], cost: 1}\n", i)
 	}
 	return conftest.Document(n.t, text.String())
 }
@@ -168,8 +171,8 @@ func (n *grownNode) request(key int) {
 	response := must.Get(n.client.Do(r))
 	body := must.Get(io.ReadAll(response.Body))
 	must.Do(response.Body.Close())
-	if response.StatusCode != http.StatusOK {
-		n.t.Fatalf("a request: %s %s", response.Status, body)
+	if response.StatusCode != http.StatusOK || response.Header.Get("X-RateLimit-Limit") != "1000" {
+		n.t.Fatalf("a request: %s %v %s; want 200 with the tier's quota", response.Status, response.Header, body)
 	}
 }
 

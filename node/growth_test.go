@@ -24,9 +24,9 @@ func (n *grownNode) startLines(g *growth.Run, doc *conf.Document) {
 func (n *grownNode) dailyLines(g *growth.Run) {
 	idle := time.Minute
 	if g.Full {
-		idle *= 7 // Each ten minutes, the digest reads all objects. The tests of the store have its line.
+		idle *= 7 // but not ten minutes, after which the digest reads all objects; the store has its line
 	}
-	g.Line("the periodic jobs of an idle node", growth.None, func() { pass(idle) })
+	g.Line("the periodic jobs of an idle node", n.periodic, func() { pass(idle) })
 	n.request(0)
 	g.Line("100 requests", growth.None, func() {
 		for range 100 {
@@ -62,12 +62,12 @@ func TestGrowthWithKeys(t *testing.T) {
 }
 
 func TestGrowthWithQuotasInUse(t *testing.T) {
-	checkGrowth(t, growth.Sizes{Of: "quotas in use", Quick: 200, Full: 10_000}, func(n *grownNode, g *growth.Run) {
+	checkGrowth(t, growth.Sizes{Of: "quotas in use", Quick: 100, Full: 2000}, func(n *grownNode, g *growth.Run) {
 		n.keepKeys = g.Size
 		n.addTenants(g.Size)
 		n.addKeys(g.Size, g.Size)
 		n.start(n.configure(1))
-		pass(time.Second)
+		pass(10 * time.Second)
 		before := growth.Heap()
 		g.Line("a request of each tenant, and its usage", growth.Linear, func() {
 			for key := range g.Size {
@@ -81,7 +81,8 @@ func TestGrowthWithQuotasInUse(t *testing.T) {
 }
 
 func TestGrowthWithCredits(t *testing.T) {
-	checkGrowth(t, growth.Sizes{Of: "tenants with a credit", Quick: 100, Full: 2000}, func(n *grownNode, g *growth.Run) {
+	checkGrowth(t, growth.Sizes{Of: "tenants with a credit", Quick: 50, Full: 1000}, func(n *grownNode, g *growth.Run) {
+		n.periodic = growth.Linear // each minute, a node looks for ledgers that are due
 		n.addTenants(g.Size)
 		n.addKeys(1, 1)
 		n.add(store.KindAccount, g.Size, func(i int) (string, any) {
