@@ -62,7 +62,7 @@ func TestGrowthWithKeys(t *testing.T) {
 }
 
 func TestGrowthWithQuotasInUse(t *testing.T) {
-	checkGrowth(t, growth.Sizes{Of: "quotas in use", Quick: 100, Full: 2000}, func(n *grownNode, g *growth.Run) {
+	checkGrowth(t, growth.Sizes{Of: "quotas in use", Quick: 200, Full: 2000}, func(n *grownNode, g *growth.Run) {
 		n.keepKeys = g.Size
 		n.addTenants(g.Size)
 		n.addKeys(g.Size, g.Size)
