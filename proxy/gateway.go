@@ -131,13 +131,7 @@ func (g *Gateway) Apply(r *Revision) {
 	g.memory.SetMaxSize(RequestMemory(r.snapshot.doc))
 	g.deps.Keys.Use(r.snapshot.callers.KeySets()...)
 	g.policyMu.Lock()
-	if live := g.current.Load(); r.snapshot.differsOnlyInObjects(live) {
-		r.snapshot.callers.Directory = live.callers.Directory
-		r.snapshot.limits.KeepPolicies(&live.limits)
-		g.compileSecurityPolicies(r.snapshot)
-	} else {
-		g.compilePolicies(r.snapshot, live)
-	}
+	g.carryPolicies(r.snapshot, g.current.Load())
 	old := cmp.Or(g.current.Swap(r.snapshot), noSnapshot)
 	g.policyMu.Unlock()
 	old.firewall.CloseUnused(&r.snapshot.firewall)

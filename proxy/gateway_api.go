@@ -73,7 +73,7 @@ func (s *snapshot) scopeFor(host, path, method string, h http.Header, query stri
 }
 
 // differsOnlyInObjects reports whether s has the same file and limits as the snapshot before it, which may be nil. Then
-// tenants and keys, of which there may be 100,000, need not be compiled again.
+// the operators' tiers need not be compiled again.
 func (s *snapshot) differsOnlyInObjects(before *snapshot) bool {
 	return before != nil && s.doc.Kubernetes != nil && s.doc.Kubernetes == before.doc.Kubernetes &&
 		s.limits.Revision() == before.limits.Revision()

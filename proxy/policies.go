@@ -11,8 +11,7 @@ import (
 	"sluice/tenant/store"
 )
 
-// policies are the objects that operators keep in the database, uncompiled. Each new configuration compiles them
-// again, because it may have other tiers, routes and prefixes. Maps are immutable.
+// policies are the objects that operators keep in the database, uncompiled. Maps are immutable.
 type policies struct {
 	tiers     shardmap.Map[store.Object]
 	tenants   shardmap.Map[*store.Object] // also deleted ones, which need limits that are newer than their own
@@ -56,16 +55,13 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 	}
 	next := *live
 	next.callers.Clients = d.clients
-	switch {
-	case all:
+	if all {
 		g.compilePolicies(&next, live)
-	case changed.tiers: // any tenant may have a changed tier
+	} else {
 		c := g.newPolicyCompiler(&next, live)
-		c.tiers()
-		c.tenants(d.tenants.All())
-		c.keys(maps.All(changed.keys))
-	default:
-		c := g.newPolicyCompiler(&next, live)
+		if changed.tiers {
+			c.tiers()
+		}
 		c.tenants(maps.All(changed.tenants))
 		c.keys(maps.All(changed.keys))
 	}

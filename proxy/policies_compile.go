@@ -15,9 +15,26 @@ import (
 	"sluice/tenant/store"
 )
 
+// carryPolicies gives a new configuration the policies of the live one, which may be nil. Tenants and keys are kept,
+// because only one setting is compiled into them.
+func (g *Gateway) carryPolicies(snap, live *snapshot) {
+	if live == nil || live.doc.Auth.SuperAdminPermission != snap.doc.Auth.SuperAdminPermission {
+		g.compilePolicies(snap, live)
+		return
+	}
+	snap.callers.Directory = live.callers.Directory
+	if snap.differsOnlyInObjects(live) {
+		snap.limits.KeepPolicies(&live.limits)
+	} else {
+		snap.limits.Policies = live.limits.Policies
+		g.newPolicyCompiler(snap, live).tiers()
+	}
+	g.compileSecurityPolicies(snap)
+}
+
 // compilePolicies compiles all policies for snap. One that cannot be compiled stays as in before, if that is not nil.
 func (g *Gateway) compilePolicies(snap, before *snapshot) {
-	g.forgetUnusableOverrides()
+	g.forgetUnusableKinds(store.KindTenant, store.KindKey)
 	all := &g.policies
 	snap.limits.Policies = quota.Policies{Bypasses: all.bypasses}
 	snap.callers.Directory = caller.Directory{Clients: all.clients, Claims: &g.claims}
@@ -54,6 +71,7 @@ func (g *Gateway) newPolicyCompiler(out, before *snapshot) *policyCompiler {
 }
 
 func (c *policyCompiler) tiers() {
+	c.g.forgetUnusableKinds(store.KindTier)
 	c.limits.UseTiers(c.g.policies.tiers, &c.before.limits, c.g.logUnusable)
 	c.out.callers.Tiers, c.out.callers.DefaultTier = c.out.limits.TierNames(), c.out.doc.Limits.DefaultTier
 	for name := range c.before.callers.Tiers {

@@ -101,10 +101,10 @@ func (g *Gateway) forgetUnusable(objects []store.Object, all bool) {
 	}
 }
 
-// forgetUnusableOverrides forgets the faults of the objects that a new configuration compiles again.
-func (g *Gateway) forgetUnusableOverrides() {
+// forgetUnusableKinds forgets the faults of objects that are about to be compiled again.
+func (g *Gateway) forgetUnusableKinds(kinds ...string) {
 	for id := range g.unusable.Range {
-		if kind := id.(policyID).kind; kind != store.KindAddressList && kind != store.KindSecurityRule {
+		if slices.Contains(kinds, id.(policyID).kind) {
 			g.unusable.Delete(id)
 		}
 	}
