@@ -37,6 +37,10 @@ func (n *grownNode) dailyLines(g *growth.Run) {
 	tenant := "api/v1/tenants/" + tenantID(0)
 	n.call("PATCH", tenant, `{"notes":"first"}`)
 	g.Line("a change of a tenant", growth.None, func() { n.call("PATCH", tenant, `{"notes":"second"}`) })
+	n.call("PUT", "api/v1/tenants/org_first", `{"name":"First"}`) // this one builds the index of names
+	g.Line("a new tenant with a client", growth.None, func() {
+		n.call("PUT", "api/v1/tenants/org_5f0c1d2e3a4b6978", `{"name":"New","clients":["robot"]}`)
+	})
 	g.Line("a new key", growth.None, func() { n.call("POST", "api/v1/keys", `{"name":"new","tenant":"`+tenantID(0)+`"}`) })
 	g.Line("a page of tenants", growth.None, func() { n.call("GET", "api/v1/tenants?limit=10", "") })
 }
@@ -48,6 +52,8 @@ func TestGrowthWithTenants(t *testing.T) {
 		n.startLines(g, n.configure(1))
 		n.dailyLines(g)
 		g.Line("a scrape", growth.None, func() { n.call("GET", "metrics", "") })
+		g.Line("a change of a tier", growth.None, func() { n.call("PUT", "api/v1/tiers/standard", `{"requests":2000}`) })
+		g.Line("a reload", growth.None, n.reload)
 		g.Line("the list of the admin UI", growth.Linear, func() { n.call("GET", "api/v1/usage?limit=50", "") })
 	})
 }
@@ -58,6 +64,7 @@ func TestGrowthWithKeys(t *testing.T) {
 		n.addKeys(g.Size, 10)
 		n.startLines(g, n.configure(1))
 		n.dailyLines(g)
+		g.Line("a reload", growth.None, n.reload)
 	})
 }
 

@@ -152,9 +152,9 @@ func (s *Store) loosenings(fresh []Object, all bool) (list []loosening) {
 			list = append(list, loosening{known: known, stored: *stored, fresh: isFresh})
 		}
 	}
-	seen := make(map[[2]string]bool, len(fresh))
+	seen := map[[2]string]bool{}
 	for _, o := range slices.Backward(fresh) { // the last version of an object counts
-		if !seen[o.key()] {
+		if _, known := s.known(o.key()); known && !seen[o.key()] {
 			seen[o.key()] = true
 			check(&o, true)
 		}
