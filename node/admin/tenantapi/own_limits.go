@@ -20,7 +20,8 @@ func (g *Group) planOf(c *api.Call, id, tier string) (plan.Input, error) {
 	if err != nil {
 		return plan.Input{}, err
 	}
-	return plan.Input{Catalog: all.catalog, ID: id, Tier: all.catalog.Tier(tier), Routes: all.routes, Now: time.Now()}, nil
+	in := plan.Input{Catalog: all.catalog, ID: id, Tier: all.catalog.Tier(tier), Routes: all.routes(), Now: time.Now()}
+	return in, nil
 }
 
 // planWith is planOf for the tier that an operator has set, or for that of the tenant's credentials if that is "".

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"sluice/conf"
@@ -31,7 +32,7 @@ var tiers = api.Stored[Tier]{Kind: store.KindTier, Read: func(_ *api.Call, o sto
 type catalog struct {
 	tiers   map[string]Tier
 	catalog *plan.Catalog
-	routes  []*plan.Route
+	routes  func() []*plan.Route // most calls do not need them, and there may be thousands
 }
 
 // catalogNow returns the catalog, which it reads once for each call.
@@ -40,7 +41,8 @@ func (g *Group) catalogNow(c *api.Call) (*catalog, error) {
 		return all, nil
 	}
 	doc := g.InForce()
-	out := &catalog{tiers: map[string]Tier{}, catalog: plan.NewCatalog(doc, 0), routes: plan.Routes(doc)}
+	out := &catalog{tiers: map[string]Tier{}, catalog: plan.NewCatalog(doc, 0)}
+	out.routes = sync.OnceValue(func() []*plan.Route { return plan.Routes(doc) })
 	for name, t := range doc.Tiers {
 		out.tiers[name] = Tier{Tier: tierOfFile(name, t), Source: "file"}
 	}
