@@ -30,20 +30,28 @@ func (t *Tenancy) KnownInCluster(ctx context.Context, id string) bool {
 func (t *Tenancy) Known(s tenantref.Search) (known []tenantref.KnownTenant) {
 	settings, keys, claims := t.d.Gateway.TenantPolicies(), t.d.Gateway.Keys().Entries(), t.d.Gateway.TenantClaims()
 	matches, found := s.Matcher(), map[string]bool{}
-	t.bySettings.find(found, matches, &settings, func(id string) (_, name string) {
-		if one, configured := settingsOf(&settings, id); configured {
-			return id, one.Name
+	t.bySettings.find(found, matches, &settings, func(id string, was tenantWords) tenantWords {
+		o, _ := settings.Get(id)
+		change := [2]int64{o.Revision, o.UpdatedMS} // a restored database uses revisions again
+		if was.change == change {
+			return was
 		}
-		return "", ""
+		one, configured := settingsOf(&settings, id)
+		if !configured {
+			return tenantWords{}
+		}
+		return tenantWords{tenantref.WordOf(id), tenantref.WordOf(one.Name), change}
 	})
-	t.byKeys.find(found, matches, keys, func(id string) (_, _ string) {
+	t.byKeys.find(found, matches, keys, func(id string, _ tenantWords) tenantWords {
 		key, _ := keys.Get(id)
-		return key.Tenant, ""
+		return tenantWords{id: tenantref.WordOf(key.Tenant)}
 	})
-	t.byClaims.find(found, matches, claims.Tenants(), func(id string) (_, name string) {
-		return id, claims.Of(id).Name.Value
+	t.byClaims.find(found, matches, claims.Tenants(), func(id string, _ tenantWords) tenantWords {
+		return tenantWords{id: tenantref.WordOf(id), name: tenantref.WordOf(claims.Of(id).Name.Value)}
 	})
-	t.byRequests.find(found, matches, t.d.LastSeen.Names(), func(id string) (_, _ string) { return id, "" })
+	t.byRequests.find(found, matches, t.d.LastSeen.Names(), func(id string, _ tenantWords) tenantWords {
+		return tenantWords{id: tenantref.WordOf(id)}
+	})
 	for id := range found {
 		one, _ := settingsOf(&settings, id)
 		known = append(known, tenantref.KnownTenant{ID: id, Name: one.Name, TokenName: claims.Of(id).Name.Value})
@@ -68,23 +76,30 @@ type wordIndex struct {
 	shards   [shardmap.Shards][]tenantWords
 }
 
-type tenantWords struct{ id, name tenantref.Word }
+type tenantWords struct {
+	id, name tenantref.Word
+	change   [2]int64 // identifies the settings from which name was read
+}
 
 // find adds the tenants of a map that match to found. It first reads the shards that have changed since the last call.
-// tenantOf returns the tenant for a key of the map, or "".
+// read returns the tenant for a key of the map, or the zero value. It gets its last result with the key as id, if any.
 func (x *wordIndex) find(
 	found map[string]bool, matches func(id, name tenantref.Word) bool,
-	m shardmap.Keys, tenantOf func(key string) (id, name string),
+	m shardmap.Keys, read func(key string, was tenantWords) tenantWords,
 ) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for i := range x.shards {
 		if keys, version := m.Shard(i); version != x.versions[i] {
 			x.versions[i] = version
+			was := make(map[string]tenantWords, len(x.shards[i]))
+			for _, t := range x.shards[i] {
+				was[t.id.String()] = t
+			}
 			x.shards[i] = x.shards[i][:0]
 			for key := range keys {
-				if id, name := tenantOf(key); id != "" {
-					x.shards[i] = append(x.shards[i], tenantWords{tenantref.WordOf(id), tenantref.WordOf(name)})
+				if t := read(key, was[key]); t != (tenantWords{}) {
+					x.shards[i] = append(x.shards[i], t)
 				}
 			}
 		}

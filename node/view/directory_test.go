@@ -23,8 +23,10 @@ func TestASearchFindsTheNamesOfThisMoment(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", text, got, tenants)
 		}
 	}
+	var revision int64
 	set := func(body []byte) {
-		gateway.UsePolicies([]store.Object{{Kind: store.KindTenant, ID: "org_1", Body: body}}, false)
+		revision++
+		gateway.UsePolicies([]store.Object{{Kind: store.KindTenant, ID: "org_1", Revision: revision, Body: body}}, false)
 	}
 	want("acme")
 	set([]byte(`{"name":"Acme"}`))
