@@ -41,7 +41,9 @@ func (n *grownNode) dailyLines(g *growth.Run) {
 	g.Line("a new tenant with a client", growth.None, func() {
 		n.call("PUT", "api/v1/tenants/org_5f0c1d2e3a4b6978", `{"name":"New","clients":["robot"]}`)
 	})
-	g.Line("a new key", growth.None, func() { n.call("POST", "api/v1/keys", `{"name":"new","tenant":"`+tenantID(0)+`"}`) })
+	g.Line("a new key", growth.None, func() {
+		n.call("POST", "api/v1/keys", `{"name":"new","tenant":"`+tenantID(0)+`"}`)
+	})
 	g.Line("a page of tenants", growth.None, func() { n.call("GET", "api/v1/tenants?limit=10", "") })
 }
 
@@ -94,7 +96,8 @@ func TestGrowthWithCredits(t *testing.T) {
 		n.addKeys(1, 1)
 		n.add(store.KindAccount, g.Size, func(i int) (string, any) {
 			return tenantID(i), store.Account{Credits: []store.Credit{{Booking: store.Booking{
-				ID: fmt.Sprint("order-", i), Limit: "tenant", Amount: 1000, At: time.Now(), Until: time.Now().AddDate(1, 0, 0),
+				ID: fmt.Sprint("order-", i), Limit: "tenant", Amount: 1000, At: time.Now(),
+				Until: time.Now().AddDate(1, 0, 0),
 			}}}}
 		})
 		n.startLines(g, n.configure(1))

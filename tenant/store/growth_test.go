@@ -140,9 +140,10 @@ func (d *grown) jobs() {
 		return errorOf(d.DueEvents(ctx, &export, now, 1))
 	})
 	d.line("making events for billing", func() error {
-		return d.SealEvents(ctx, &export, november, Never, func(_, _ []usage.Cell, _ BillingIDs) ([]UsageEvent, []usage.Cell) {
+		seal := func(_, _ []usage.Cell, _ BillingIDs) ([]UsageEvent, []usage.Cell) {
 			return []UsageEvent{{ID: "new", Due: Never}}, nil
-		})
+		}
+		return d.SealEvents(ctx, &export, november, Never, seal)
 	})
 	d.line("the deletions for a report", func() error { return errorOf(d.DeletionsSince(ctx, now)) })
 }
@@ -199,8 +200,8 @@ func TestGrowthWithDeletedTenants(t *testing.T) {
 func TestGrowthWithWaitingEvents(t *testing.T) {
 	checkGrowth(t, growth.Sizes{Of: "waiting events", Quick: 500, Full: 10_000}, func(d *grown) {
 		for _, due := range []int64{november + usage.Hour, Never} {
-			d.fill(d.g.Size, "usage_events", fmt.Sprintf("'e%d' || i, 'billing', %[1]d, '', 'unbilled' || i, %d, '%s', '', '', 0, 0",
-				due, november-day, usage.WaitBillingID))
+			const values = "'e%d' || i, 'billing', %[1]d, '', 'unbilled' || i, %d, '%s', '', '', 0, 0"
+			d.fill(d.g.Size, "usage_events", fmt.Sprintf(values, due, november-day, usage.WaitBillingID))
 		}
 		d.linear = []string{"pruning usage", "counting the events"}
 		d.jobs()
