@@ -37,14 +37,14 @@ func (g *Gateway) missingTiers(snap *snapshot) (list []error) {
 	tenants := map[string]int{}
 	maps.Copy(tenants, d.SetTiers)
 	for name := range g.removedTiers.Range {
-		tier, byTokens := name.(string), 0
-		if !d.Tiers[tier] {
-			byTokens = g.tenantsByTokens(snap, tier)
+		tier := name.(string)
+		if d.Tiers[tier] {
+			continue
 		}
-		if byTokens == 0 {
-			g.removedTiers.Delete(name)
+		if n := g.tenantsByTokens(snap, tier); n > 0 {
+			tenants[tier] += n
 		} else {
-			tenants[tier] += byTokens
+			g.removedTiers.Delete(name)
 		}
 	}
 	for _, tier := range slices.Sorted(maps.Keys(tenants)) {

@@ -31,6 +31,7 @@ func TestSuspensionsThatAFailoverHasLostHoldUntilTheOperatorDecides(t *testing.T
 			})
 		}
 	}
+	p.command("key", "create", "--tenant", "brief", "--create", "--name", "k")
 	standby.Follow(primary) // so that it has the schema
 	standby.Kill()
 	p.command("tenant", "suspend", "acme", "--create", "--reason", "unpaid")
@@ -44,6 +45,13 @@ func TestSuspensionsThatAFailoverHasLostHoldUntilTheOperatorDecides(t *testing.T
 	p.awaitOnAll("/items/1", "Authorization", p.acme, http.StatusForbidden, "")
 	if out := p.command("lost-change", "list"); !strings.Contains(out, "acme") || !strings.Contains(out, "brief") {
 		t.Errorf("the list lacks a suspension: %s", out)
+	}
+
+	if out := p.command("tenant", "get", "acme"); !strings.Contains(out, "The tenant is suspended.") {
+		t.Errorf("the tenant looks active: %s", out)
+	}
+	if out := p.command("key", "list", "--tenant", "brief"); !strings.Contains(out, "suspended") {
+		t.Errorf("the key looks active: %s", out)
 	}
 
 	p.command("tenant", "suspend", "acme", "--create", "--reason", "still unpaid")

@@ -4,7 +4,11 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/must"
+	"sluice/internal/shardmap"
+	"sluice/internal/testkit/race"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
 	"sluice/tenant/store"
 )
 
@@ -21,5 +25,33 @@ func TestKeptPoliciesKeepTheirLimitsOfRequestsInFlight(t *testing.T) {
 		if admitted := r.Enter() == nil; admitted != want {
 			t.Errorf("request %d in flight is admitted: %v, want %v", i+1, admitted, want)
 		}
+	}
+}
+
+// Any namespace can write a rule for a tenant's domain, and send requests to it.
+func TestADomainAloneTakesNothingFromATierWithAList(t *testing.T) {
+	c := newCustomer(t, "{requests: 10}, {name: monthly, requests: 20, per: month}", "")
+	c.caller.Identity = &auth.Identity{Method: auth.MethodAnonymous}
+	c.routes[len(c.routes)-1].rule = &ruleOwner{namespace: "stranger"}
+	hasText(t, c.expect("/", 200).Header.Get("RateLimit"), `"anonymous"`)
+	c.has("")
+}
+
+func TestTheLimitsOfATenantAreCompiledOnce(t *testing.T) {
+	race.Skip(t)
+	c := newCustomer(t, "{requests: 10}, {name: monthly, requests: 20, per: month, overage: 5}", "")
+	c.use(store.KindTenant, store.Tenant{Raise: new(raiseFor(time.Hour, 50)), Routes: store.RouteLimits{"export": {Requests: 9}}})
+	key := must.Get(c.compiler().Key(&store.Key{Limit: &store.Limit{Requests: 2}}, 1))
+	c.limits.Keys = shardmap.Update(c.limits.Keys, map[string]*KeyLimit{"k": key})
+	c.caller.Key = &auth.Key{ID: "k"}
+	r, record := new(Receipt), new(telemetry.Record)
+	allocations := testing.AllocsPerRun(10, func() {
+		r.Reset()
+		r.Open(&c.limits, &c.caller, record, time.Now())
+		r.UseRoute(c.routes[2], nil, false)
+		r.collect()
+	})
+	if allocations != 0 || r.numCharges != 4 {
+		t.Errorf("%v allocations for %d limits, want 0 for 4", allocations, r.numCharges)
 	}
 }
