@@ -62,7 +62,12 @@ func (n *Node) Topic(name string) *Topic {
 
 // Subscribe makes f the subscriber, which is called with every message, one at a time. It must be called before
 // [Node.Run]. f must copy what it keeps of payload, and return soon: other messages of the topic wait for it.
-func (t *Topic) Subscribe(f func(from NodeID, payload []byte)) { t.subscriber = f }
+func (t *Topic) Subscribe(f func(from NodeID, payload []byte)) {
+	if t.subscriber != nil {
+		panic("BUG: cluster: topic " + t.name + " has two subscribers: rename one")
+	}
+	t.subscriber = f
+}
 
 // Send sends payload to one incarnation by datagrams, or by a stream when it is
 // large. It does not block and keeps nothing of payload. The errors are

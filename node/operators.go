@@ -75,7 +75,7 @@ func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservic
 	domains := &domainapi.Group{Tracker: a.certs.ACME}
 	usage := &usageapi.Group{
 		Plan: a.gateway.Plan, Limits: a.cluster.Usage, Credits: a.cluster.Credits, Period: a.gateway.Period,
-		Uses:  a.tenancy.Uses,
+		Rivals: a.rivals.Trouble, Uses: a.tenancy.Uses,
 		Facts: a.tenancy.Facts, TierOf: names.TierOf, UnknownText: names.UnknownText, LogNodes: logNodes, Store: db,
 	}
 	if a.meter != nil {

@@ -17,7 +17,7 @@ func (g *Gateway) TierWarnings() (warnings conf.Problems) {
 			Position: snap.doc.Pos(path), Path: path, Severity: conf.SeverityWarning, Message: message, Hint: hint,
 		})
 	}
-	for _, err := range g.missingTiers(snap) {
+	for _, err := range missingTiers(snap, g.tenantsByTokens(snap)) {
 		warn("tiers", err.Error(), "")
 	}
 	for _, name := range slices.Sorted(slices.Values(snap.limits.OverriddenTiers)) {
@@ -27,49 +27,65 @@ func (g *Gateway) TierWarnings() (warnings conf.Problems) {
 	return warnings
 }
 
-// TierTrouble returns the tiers that tenants have and that do not exist, or nil.
-func (g *Gateway) TierTrouble() error { return telemetry.Troubles(g.missingTiers(g.live())...) }
-
-// missingTiers returns an error for each tier whose tenants have the default tier, because it does not exist. A token
-// may name an unknown tier on purpose, so tokens count only for a tier that this process has had.
-func (g *Gateway) missingTiers(snap *snapshot) (list []error) {
-	d := &snap.callers.Directory
-	tenants := map[string]int{}
-	maps.Copy(tenants, d.SetTiers)
+// TierTrouble returns the tiers that tenants have and that do not exist, or nil. A token may name an unknown tier on
+// purpose, so tokens count only for a tier that this process has had.
+func (g *Gateway) TierTrouble() error {
+	snap := g.live()
+	var byTokens map[string]int
 	for name := range g.removedTiers.Range {
 		tier := name.(string)
-		if d.Tiers[tier] {
+		if snap.callers.Tiers[tier] {
 			continue
 		}
-		if n := g.tenantsByTokens(snap, tier); n > 0 {
-			tenants[tier] += n
-		} else {
+		if byTokens == nil {
+			byTokens = g.tenantsByTokens(snap)
+		}
+		if byTokens[tier] == 0 {
 			g.removedTiers.Delete(name)
 		}
 	}
-	for _, tier := range slices.Sorted(maps.Keys(tenants)) {
-		if d.Tiers[tier] {
-			continue
+	maps.DeleteFunc(byTokens, func(tier string, _ int) bool {
+		_, removed := g.removedTiers.Load(tier)
+		return !removed
+	})
+	return telemetry.Troubles(missingTiers(snap, byTokens)...)
+}
+
+// namedMissingTiers is how many missing tiers are named. Tokens can name any number.
+const namedMissingTiers = 10
+
+// missingTiers returns an error for each tier whose tenants have the default tier, because it does not exist.
+func missingTiers(snap *snapshot, byTokens map[string]int) (list []error) {
+	d := &snap.callers.Directory
+	tenants := map[string]int{}
+	maps.Copy(tenants, byTokens)
+	for tier, n := range d.SetTiers {
+		if !d.Tiers[tier] {
+			tenants[tier] += n
 		}
+	}
+	for _, tier := range slices.Sorted(maps.Keys(tenants)) {
 		who := fmt.Sprintf("%d tenants have", tenants[tier])
 		if tenants[tier] == 1 {
 			who = "1 tenant has"
 		}
 		list = append(list, fmt.Errorf("%s the tier %s, which does not exist, so the default tier %s applies: add the "+
-			"tier again, or change it in the tenants' settings or tokens", who, tier, d.DefaultTier))
+			"tier, or change it in the tenants' settings or tokens", who, tier, d.DefaultTier))
 	}
-	return list
+	return list[:min(len(list), namedMissingTiers)]
 }
 
-// tenantsByTokens returns how many tenants have a tier because their newest token names it.
-func (g *Gateway) tenantsByTokens(snap *snapshot, tier string) (n int) {
+// tenantsByTokens returns for each tier that does not exist how many tenants have it from their newest token.
+func (g *Gateway) tenantsByTokens(snap *snapshot) map[string]int {
+	tenants := map[string]int{}
 	for id, claimed := range g.claims.All() {
-		if claimed.Tier.Value != tier {
+		tier := claimed.Tier.Value
+		if tier == "" || snap.callers.Tiers[tier] {
 			continue
 		}
 		if standing, _ := snap.callers.Standings.Get(id); standing.Tier() == "" {
-			n++
+			tenants[tier]++
 		}
 	}
-	return n
+	return tenants
 }

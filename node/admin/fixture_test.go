@@ -103,6 +103,7 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 			catalog := plan.NewCatalog(s.doc, 0)
 			return plan.Input{Catalog: catalog, ID: tenant, Tier: catalog.Tier(tier), Routes: plan.Routes(s.doc)}
 		},
+		Rivals: func() error { return nil },
 		Limits: cluster.Usage, Credits: cluster.Credits, Period: cluster.Period, Uses: tenancy.Uses,
 		Facts: tenancy.Facts, TierOf: names.TierOf, UnknownText: names.UnknownText, LogNodes: nodes, Store: db,
 	}

@@ -1,6 +1,7 @@
 package revision
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,9 @@ import (
 // file would outlive the last node that has it. A node that knows a higher number than its own therefore looks for a
 // node that has it. If there is none for some time, it gives its own limits the next number. Counts are not touched, and
 // neither are the revisions of operators' changes, which are times.
+//
+// The nodes with the newer file may only have been away. So a renewal remembers its origin, the number that the limits
+// had at first, and a node that returns with limits of a later origin renews those.
 
 const (
 	rivalInterval = 2 * time.Second
@@ -45,6 +49,8 @@ type Rivals struct {
 	rival    rival     // that was found last
 	lastSeen time.Time // when a rival last may have run
 	lastBeat uint64    // of the rival, in Redis
+	print    fingerprint
+	printOf  uint64 // the number of the limits with that fingerprint
 
 	mu         sync.Mutex // guards the fields below
 	difference string     // between the limits of two nodes
@@ -71,7 +77,7 @@ type rivalResponse struct {
 // NewRivals returns the watch of this node.
 func NewRivals(numbers *Numbers, host query.Host, o RivalOptions) *Rivals {
 	r := &Rivals{numbers: numbers, o: o, node: host.NodeName()}
-	r.topic = query.Add(host, query.Options[rivalRequest, rivalResponse]{Name: "limits", Local: r.respond})
+	r.topic = query.Add(host, query.Options[rivalRequest, rivalResponse]{Name: "rival limits", Local: r.respond})
 	return r
 }
 
@@ -117,7 +123,7 @@ func (r *Rivals) Run(ctx context.Context) error {
 		if r.numbers.highest != nil {
 			find = r.findInRedis
 		}
-		r.decide(own, find(ctx, doc, own))
+		r.decide(ctx, own, find(ctx, doc, own))
 	}
 	return nil
 }
@@ -129,20 +135,34 @@ type sighting struct {
 	pending bool   // the last rival does not respond, and is not known to be dead yet
 }
 
-// decide retires the newest limits once no node has had them for long enough.
-func (r *Rivals) decide(own uint64, s sighting) {
-	switch {
-	case s.newest <= own:
+// decide renews this node's limits if no node has had the newest ones for long enough, or if those are only a renewal
+// of older ones.
+func (r *Rivals) decide(ctx context.Context, own uint64, s sighting) {
+	if s.newest <= own {
 		r.rival = rival{}
 		r.lastSeen = time.Now()
-	case s.mayRun, !r.o.HasAuthority() && !s.pending: // a node that is cut off cannot tell
-		r.lastSeen = time.Now()
-	case !s.pending && time.Since(r.lastSeen) >= retireAfter && r.o.HasAuthority():
-		r.numbers.log.Warn("no node has the newest limits any more, so those of this node apply again")
-		r.numbers.retire(s.newest)
-		r.o.Recompile()
-		r.lastSeen = time.Now()
+		return
 	}
+	origin, err := r.numbers.origin(ctx, own, 0)
+	rivalOrigin, rivalErr := r.numbers.origin(ctx, s.newest, 0)
+	canTell := err == nil && rivalErr == nil && r.o.HasAuthority() // a node that is cut off cannot
+	switch {
+	case canTell && origin > rivalOrigin:
+		r.numbers.log.Warn("older limits have applied while this node was away; its own apply again")
+	case s.mayRun, !canTell && !s.pending:
+		r.lastSeen = time.Now()
+		return
+	case s.pending, time.Since(r.lastSeen) < retireAfter:
+		return
+	default:
+		r.numbers.log.Warn("no node has the newest limits any more, so those of this node apply again")
+	}
+	if _, err := r.numbers.origin(ctx, s.newest+1, origin); err != nil {
+		return // the limiter reports the faults of Redis, and the next round tries again
+	}
+	r.numbers.retire(s.newest)
+	r.o.Recompile()
+	r.lastSeen = time.Now()
 }
 
 // findInCluster asks the other members for their numbers. A member of an earlier version does not respond, so nothing
@@ -183,8 +203,8 @@ func (r *Rivals) findInCluster(ctx context.Context, doc *conf.Document, own uint
 	return s
 }
 
-// findInRedis is findInCluster for nodes that share only Redis. Each keeps the time under its number there, and a hash
-// of its tiers. They do not know each other's names.
+// findInRedis is findInCluster for nodes that share only Redis. Each keeps the time under its number there, and a
+// fingerprint of its limits. They do not know each other's names.
 func (r *Rivals) findInRedis(ctx context.Context, doc *conf.Document, own uint64) (s sighting) {
 	ctx, cancel := context.WithTimeout(ctx, rivalInterval)
 	defer cancel()
@@ -194,9 +214,11 @@ func (r *Rivals) findInRedis(ctx context.Context, doc *conf.Document, own uint64
 		failure = errors.Join(failure, err)
 		return shared
 	}
-	tiers := tiersHash(doc)
+	if r.printOf != own {
+		r.print, r.printOf = fingerprintOf(doc), own
+	}
 	highest("beat", own, r.numbers.nowMS())
-	highest("tiers", own, tiers)
+	highest("print", own, uint64(r.print))
 	s.newest = highest("newest", 0, own)
 	if s.newest <= own {
 		return s
@@ -204,11 +226,24 @@ func (r *Rivals) findInRedis(ctx context.Context, doc *conf.Document, own uint64
 	beat := highest("beat", s.newest, 0)
 	s.mayRun = beat != r.lastBeat || failure != nil // the limiter reports the faults of Redis
 	r.lastBeat = beat
-	if s.mayRun && highest("tiers", s.newest, 0) != tiers && failure == nil {
-		r.report(fmt.Sprintf("the file of another node with this Redis has other tiers, which win because they are "+
+	if s.mayRun && r.print.conflicts(fingerprint(highest("print", s.newest, 0))) && failure == nil {
+		r.report(fmt.Sprintf("the file of another node with this Redis has other limits, which win because they are "+
 			"newer (since %s)", time.UnixMilli(int64(s.newest)).UTC().Format(time.RFC3339)))
 	}
 	return s
+}
+
+// origin returns the number that limits had before they were renewed to this one, or else the number itself. If renewed
+// is not 0, it first tells the other nodes that this is the origin.
+func (n *Numbers) origin(ctx context.Context, number, renewed uint64) (origin uint64, err error) {
+	key := "origin" + strconv.FormatUint(number, 10)
+	if n.highest == nil {
+		return cmp.Or(n.highestOfAll(key, renewed), number), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, rivalInterval)
+	defer cancel()
+	origin, err = n.highest(ctx, key, renewed, limitsRevisionTTL)
+	return cmp.Or(origin, number), err
 }
 
 // retire makes the next limits that are compiled newer than those with a number.

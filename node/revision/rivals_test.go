@@ -94,7 +94,7 @@ func (w *rivalry) start(i, requests int) *rivalNode {
 
 func TestTheLimitsOfAFileEndWithItsLastNode(t *testing.T) {
 	for through, differenceWords := range map[string]string{
-		"gossip": "of the node gw-2 has newer limits than that of gw-", "redis": "has other tiers",
+		"gossip": "of the node gw-2 has newer limits than that of gw-", "redis": "has other limits",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := &rivalry{t: t, redis: map[string]uint64{}, dirs: [3]string{t.TempDir(), t.TempDir(), t.TempDir()}}
@@ -102,6 +102,7 @@ func TestTheLimitsOfAFileEndWithItsLastNode(t *testing.T) {
 				w.net = simnet.New(1)
 				differenceWords += "|the limit tenant of the tier standard is 10 per 1h, not 1000 per 1h"
 			}
+			t.Cleanup(func() { time.Sleep(time.Minute) }) // so that the last probes of the stopped members end
 			good, cutOff, canary := w.start(0, 1000), w.start(1, 1000), w.start(2, 10)
 			wins := func(when string) {
 				t.Helper()
@@ -139,6 +140,17 @@ func TestTheLimitsOfAFileEndWithItsLastNode(t *testing.T) {
 					t.Errorf("%s: %s has the number %d after %d, and the problem %v",
 						through, n.name, got, canary.inForce.Load(), n.Trouble())
 				}
+			}
+
+			// The node may only have been away, and its file the right one.
+			canary = w.start(2, 10)
+			time.Sleep(20 * time.Second)
+			wins("after their node has returned")
+			number := canary.inForce.Load()
+			time.Sleep(3 * time.Minute)
+			wins("later")
+			if canary.inForce.Load() != number {
+				t.Errorf("%s: the nodes keep overtaking each other", through)
 			}
 		})
 	}

@@ -1,6 +1,7 @@
 package revision
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -21,7 +22,7 @@ func sizesIn(doc *conf.Document) map[string]string {
 	sizes := map[string]string{"the default tier": doc.Limits.DefaultTier}
 	add := func(what string, l *plan.Limit) {
 		if len(sizes) < maxSizes && sizes[what] == "" {
-			sizes[what] = plan.SizeText(l.Present)
+			sizes[what] = sizeText(l)
 		}
 	}
 	in := plan.Input{Catalog: plan.NewCatalog(doc, 0)}
@@ -47,6 +48,21 @@ func sizesIn(doc *conf.Document) map[string]string {
 	return sizes
 }
 
+// sizeText returns everything about a limit that can make it reject a request.
+func sizeText(l *plan.Limit) string {
+	text := plan.SizeText(l.Present)
+	if plan.Tidy(l.Present).Window == "fixed" {
+		text += " in a fixed window"
+	}
+	if b := l.Present.Burst; b != nil {
+		text += fmt.Sprintf(" with a burst of %d at %v", cmp.Or(b.Size, max(1, int64(b.Rate))), b.Rate)
+	}
+	for _, overage := range l.Reserves {
+		text += fmt.Sprintf(" plus an overage of %v", conf.Amount(plan.Size(overage.Present)))
+	}
+	return text
+}
+
 // namedDifferences is how many limits a difference names.
 const namedDifferences = 3
 
@@ -64,12 +80,25 @@ func difference(loser string, lost map[string]string, winner string, won map[str
 	if more := len(parts) - namedDifferences; more > 0 {
 		parts = append(parts[:namedDifferences], fmt.Sprintf("and %d more differ", more))
 	}
-	return fmt.Sprintf("the file of the node %s has newer limits than that of %s, and they win on all nodes: %s",
+	return fmt.Sprintf("the file of the node %s has newer limits than that of %s, and they win: %s",
 		winner, loser, strings.Join(parts, "; "))
 }
 
-// tiersHash returns a hash of the tiers that a script in Redis can hold as a number.
-func tiersHash(doc *conf.Document) uint64 {
-	sum := sha256.Sum256(must.JSON(doc.Tiers))
-	return binary.BigEndian.Uint64(sum[:]) >> 16
+// fingerprint has three hashes of 16 bits, which a script in Redis can hold as one number: of the tiers, of the
+// descriptions of all limits, and of their sizes.
+type fingerprint uint64
+
+func fingerprintOf(doc *conf.Document) (f fingerprint) {
+	sizes := sizesIn(doc)
+	for _, part := range []any{doc.Tiers, slices.Sorted(maps.Keys(sizes)), sizes} {
+		sum := sha256.Sum256(must.JSON(part))
+		f = f<<16 | fingerprint(binary.BigEndian.Uint16(sum[:]))
+	}
+	return f
+}
+
+// conflicts reports whether two files give a limit different sizes. With different routes, only their tiers tell.
+func (f fingerprint) conflicts(other fingerprint) bool {
+	sameTiers, sameLimits := f>>32 == other>>32, f>>16 == other>>16
+	return !sameTiers || (sameLimits && f != other)
 }

@@ -22,6 +22,9 @@ func (in Input) Offers(l *Limit, used int64) Offers {
 	steps := min(2*max(used, l.InSteps().Requests), MaxSteps)
 	larger := Tidy(l.resized(decimal.Float(steps, l.Unit.Decimals)))
 	larger.Per = Window(larger)
+	if steps == 0 { // the limit is prepaid, so its tenant needs a credit
+		return out
+	}
 	out.Quota = &larger
 	if out.Kind == OfName {
 		out.Quota = &store.Limit{Requests: larger.Requests, Budget: larger.Budget}

@@ -95,6 +95,10 @@ func TestOnlyRaisesThatHelpAreOffered(t *testing.T) {
 	if o := in.Offers(&limits[1], 0); o.Kind != OfName || o.Quota.Requests != 1000 || o.Concurrent != nil {
 		t.Errorf("a raise by name changes only the size, but the offers are %+v", o)
 	}
+	limits[1].Present.Requests = 0
+	if o := in.Offers(&limits[1], 0); o.Quota != nil {
+		t.Errorf("for a prepaid limit: %+v", o.Quota)
+	}
 }
 
 func TestOverridesWithoutEffectAreNamed(t *testing.T) {

@@ -42,6 +42,14 @@ func (s *Store) LostChanges() []LostChange {
 	return list
 }
 
+// KnowsRevoked reports whether this node rejects an API key as revoked, whatever the database has.
+func (s *Store) KnowsRevoked(id string) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	_, revoked := s.revoked[id]
+	return revoked
+}
+
 // Discard makes all nodes enforce an object as the database has it. Errors: ErrAbsent if this node enforces no lost
 // change of it, ErrDown.
 func (s *Store) Discard(ctx context.Context, by Entry, kind, id string) error {

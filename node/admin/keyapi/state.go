@@ -65,24 +65,25 @@ func (g *Group) addStates(c *api.Call, keys []Key) error {
 	}
 	now := time.Now()
 	view := bans.NewView(g.Bans, bans.NewSet(g.FileBans()))
-	lost := map[store.LostChange]bool{}
-	for _, l := range g.Store.LostChanges() {
-		lost[store.LostChange{Kind: l.Kind, ID: l.ID, Change: l.Change}] = true
+	stillSuspended := map[string]bool{}
+	for _, lost := range g.Store.LostChanges() {
+		if lost.Kind == store.KindTenant {
+			stillSuspended[lost.ID] = true
+		}
 	}
-	isLost := func(kind, id, change string) bool { return lost[store.LostChange{Kind: kind, ID: id, Change: change}] }
 	for i := range keys {
 		k := &keys[i]
 		key, maker := AsVerified(&k.Key), makers[k.MakerKey()]
 		tenant, _ := store.Parse[store.Tenant](tenants[k.Tenant]) // without settings it is not suspended
 		end, ban := key.End(maker, now), banOfKey(&view, key, maker, now)
 		switch {
-		case isLost(store.KindKey, k.ID, "revocation") || isLost(store.KindKey, k.MakerKey(), "revocation"):
+		case g.Store.KnowsRevoked(k.ID) || (maker != nil && g.Store.KnowsRevoked(k.MakerKey())):
 			k.State, k.StateReason = Revoked, reasonOfLost(c, "It was revoked")
 		case end != 0:
 			k.State, k.StateReason = stateOfEnded(&k.Key, end)
 		case tenant.Suspended != "":
 			k.State, k.StateReason = Suspended, "Its tenant is suspended: "+tenant.Suspended
-		case isLost(store.KindTenant, k.Tenant, "suspension"):
+		case stillSuspended[k.Tenant]:
 			k.State, k.StateReason = Suspended, reasonOfLost(c, "Its tenant is suspended")
 		case ban != nil:
 			k.State, k.StateReason = Banned, reasonOfBan(c, ban)

@@ -21,6 +21,8 @@ type Group struct {
 	Limits func(ctx context.Context, tenant, tier string) []Usage
 	// Plan returns everything from which the limits of a tenant are resolved on this node.
 	Plan func(tenant, tier string) plan.Input
+	// Rivals returns which limit of another node wins over one of this node, or nil.
+	Rivals func() error
 	// Credits returns the state of these credits of a tenant. Like Limits, it never fails.
 	Credits func(ctx context.Context, tenant string, credits []store.Credit) account.Uses
 	// Period returns the billing period of a tenant that contains t.

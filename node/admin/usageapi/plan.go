@@ -34,6 +34,9 @@ type Raise struct {
 func (g *Group) addLimits(c *api.Call, response *TenantLimits, in plan.Input) {
 	resolved := plan.Resolve(in)
 	response.Notes = in.Notes(resolved)
+	if err := g.Rivals(); err != nil {
+		response.Notes = append(response.Notes, api.AsSentence(err))
+	}
 	for _, lost := range g.Store.LostChanges() {
 		if lost.Kind == store.KindTenant && lost.ID == response.Tenant {
 			response.Notes = append(response.Notes, "The tenant is suspended. The database has lost that, but the "+

@@ -190,7 +190,7 @@ function RaiseForm({ tenant, usage, causes, onClose, onDone }: RaiseProps) {
   };
   return (
     <Form submit="Raise" onSubmit={raise} onCancel={onClose}>
-      <Field label="Limit" name="which" pointer="#/route" value={of.name} onInput={choose} help={`Currently ${presentWords(of)}.`}
+      <Field label="Limit" name="which" pointer="#/route" value={of.name} onInput={choose} help={`Currently ${presentWords(of)}.${of.raise ? " This replaces its raise." : ""}`}
         options={all.map((a) => [a.name, `${titleOf(a).replace(/^the (limit (on )?)?/, "")}${causeOf(a) ? " (exceeded)" : ""}`] as const)} />
       <div key={of.name}>
         <LimitFields pointer="#/limit" limit={offer} unit={of.unit} budget={of.budget} required onInput={(l) => setTyped({ ...l })} />
