@@ -115,7 +115,7 @@ func (g *Gateway) LimitsInForce() (*conf.Document, uint64) {
 func (g *Gateway) HasBudgets() bool { return g.live().limits.HasBudgets() }
 
 // TenantsThatLeft returns the tenants with claims of which neither a token nor a request is known since a time, and
-// that have no API key and no client. While a listener accepts certificates, any tenant may have one, so there are none.
+// that have no API key and no client. There are none while a listener accepts certificates, which any tenant may have.
 func (g *Gateway) TenantsThatLeft(since time.Time) []string {
 	snap := g.current.Load()
 	if snap == nil {
