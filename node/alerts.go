@@ -48,7 +48,24 @@ func newAlerts(a *app, doc *conf.Document) *alerts {
 	})
 	a.traffic.Signals, a.traffic.State = al.signals, a.localNode
 	al.apply(doc)
+	a.metrics.Watch(al.watchedTenants)
 	return al
+}
+
+// watchedTenants returns the tenants that have an alert, or that a rule names.
+func (a *alerts) watchedTenants() telemetry.Watched {
+	watched := telemetry.Watched{}
+	for _, v := range a.List() {
+		if tenant := v.Labels["tenant"]; tenant != "" && v.State != alert.Resolved {
+			watched[tenant] = false
+		}
+	}
+	for _, r := range a.Rules() {
+		if r.By == "tenant" && r.Only != "" {
+			watched[r.Only] = true
+		}
+	}
+	return watched
 }
 
 // apply uses the rules and receivers of doc.

@@ -20,7 +20,7 @@
 //     by Dropped.
 //  4. Label values come from the configuration or from closed sets. The exception is the tenant, whose values
 //     are capped; tenants over the cap count as "other". Places go to the busiest (places.go), and no exchange of
-//     places lowers a counter or the sum over all tenants.
+//     places lowers a counter, or raises one without a request.
 //  5. A histogram's _count is the sum of its buckets at every scrape.
 //  6. Every metric of sluice has a row in [Families]. Its help, type, labels and entry in docs/reference/metrics.md
 //     come from there.

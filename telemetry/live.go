@@ -147,7 +147,8 @@ func (l *Live) pair(t *TenantMetrics, r *routeCells) *liveBlock {
 	b.route = r
 	b.lastSec = l.lastSec
 	if invited {
-		b.weight, tenant.weight = tenant.weight, 0
+		b.weight = l.unpairedWeightLocked(tenant)
+		tenant.weight = 0
 	}
 	next[r] = b
 	l.pairs = append(l.pairs, b)

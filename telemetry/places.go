@@ -2,9 +2,11 @@ package telemetry
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"sluice/telemetry/series"
 )
@@ -22,19 +24,28 @@ const (
 
 // places is the state of the reviews.
 type places struct {
-	ballot atomic.Pointer[ballot]
+	ballot  atomic.Pointer[ballot]
+	watched atomic.Pointer[func() Watched] // nil: nobody is
 
-	mu        sync.Mutex // held by a review and by a scrape, so that counts that move to other appear once
+	mu        sync.Mutex // held by a review and by a scrape, so that a scrape sees each place once
 	reviewSec int64      // guarded by mu, like the fields below
 	// The exchanges of each kind that later reviews have to earn back.
 	counters, blocks, pairs int
 }
 
+// Watched has the tenants that keep their places, because an alert would otherwise end without reason. Those that are
+// true also get places, because a rule names them.
+type Watched map[string]bool
+
+// Watch sets the function that each review calls while there are more tenants than places.
+func (m *Metrics) Watch(tenants func() Watched) { m.places.watched.Store(&tenants) }
+
 // rank decides who gets a place.
 type rank struct {
-	weight   uint64
-	requests uint64 // of a tenant; they would move to other
-	lastSec  int64  // the last second with a request
+	weight      uint64
+	requests    uint64 // of a tenant
+	lastSec     int64  // the last second with a request
+	kept, named bool   // see [Watched]
 }
 
 func (r *rank) standing() *rank { return r }
@@ -43,10 +54,21 @@ func weightOf(requests, rejections uint64) uint64 { return requests + (rejection
 
 // bar returns the weight that a challenger must exceed.
 func (r *rank) bar(now int64) uint64 {
-	if now-r.lastSec >= tenantIdleSec {
+	switch {
+	case r.kept:
+		return math.MaxUint64
+	case now-r.lastSec >= tenantIdleSec:
 		return 0
 	}
 	return 2*r.weight + minWeight
+}
+
+// claim returns the weight of r as a challenger.
+func (r *rank) claim() uint64 {
+	if r.named {
+		return math.MaxUint64
+	}
+	return r.weight
 }
 
 type ranked interface{ standing() *rank }
@@ -57,13 +79,13 @@ func exchange[C, H ranked](now int64, spent *int, challengers []C, holders []H, 
 	if len(challengers) == 0 {
 		return
 	}
-	slices.SortFunc(challengers, func(a, b C) int { return cmp.Compare(b.standing().weight, a.standing().weight) })
+	slices.SortFunc(challengers, func(a, b C) int { return cmp.Compare(b.standing().claim(), a.standing().claim()) })
 	slices.SortFunc(holders, func(x, y H) int {
 		a, b := x.standing(), y.standing()
 		return cmp.Or(cmp.Compare(a.bar(now), b.bar(now)), cmp.Compare(a.requests, b.requests))
 	})
 	for i := range min(len(challengers), len(holders), maxExchanges-*spent) {
-		if challengers[i].standing().weight <= holders[i].standing().bar(now) {
+		if challengers[i].standing().claim() <= holders[i].standing().bar(now) {
 			return
 		}
 		replace(challengers[i], holders[i])
@@ -81,15 +103,16 @@ func (m *Metrics) reviewPlaces(now int64) {
 	}
 	halves := now/halfLifeSec != p.reviewSec/halfLifeSec
 	p.reviewSec = now
-	var all []*TenantMetrics
-	for t := range m.tenants.all {
-		if t.name != other {
-			t.weigh(now)
-			all = append(all, t)
-		}
-	}
+	all := m.weighTenants(now)
+	watched := m.markWatched(all)
 	votes := p.ballot.Load()
 	leaders := slices.DeleteFunc(votes.leaders(), func(c *candidate) bool { return m.tenants.has(c.name) })
+	for name, named := range watched {
+		if named && len(all) >= m.tenants.limit && !m.tenants.has(name) && isLabel(name) && name != other {
+			leaders = slices.DeleteFunc(leaders, func(c *candidate) bool { return c.name == name })
+			leaders = append(leaders, &candidate{rank{named: true}, name})
+		}
+	}
 	exchange(now, &p.counters, leaders, all, func(c *candidate, t *TenantMetrics) {
 		votes.withdraw(c.name)
 		m.replaceTenant(t, c, now)
@@ -120,6 +143,36 @@ func (m *Metrics) reviewPlaces(now int64) {
 	}
 }
 
+// weighTenants returns the tenants that have a counter, with their present weights.
+func (m *Metrics) weighTenants(now int64) (all []*TenantMetrics) {
+	for t := range m.tenants.all {
+		if t.name == other {
+			continue
+		}
+		isNew := t.lastSec == 0
+		t.weigh(now)
+		if isNew { // after an upgrade, its history has the requests that the predecessor has weighed
+			var p series.Point
+			m.live.store.Window(&p, series.Key{Kind: series.Tenant, Name: t.name}, time.Unix(now, 0), 2*halfLifeSec*time.Second)
+			t.weight = max(t.weight, weightOf(p.Requests(), p.Limited))
+		}
+		all = append(all, t)
+	}
+	return all
+}
+
+// markWatched marks the watched ones among the tenants, and returns all that are watched.
+func (m *Metrics) markWatched(all []*TenantMetrics) (watched Watched) {
+	isCrowded := len(all) >= m.live.max.MaxTenants || m.live.pairsFull.Load()
+	if get := m.places.watched.Load(); get != nil && isCrowded {
+		watched = (*get)()
+	}
+	for _, t := range all {
+		t.named, t.kept = watched[t.name]
+	}
+	return watched
+}
+
 // weigh adds the requests since the last review to the weight of t.
 func (t *TenantMetrics) weigh(now int64) {
 	var requests uint64
@@ -134,12 +187,13 @@ func (t *TenantMetrics) weigh(now int64) {
 	t.requests, t.rejections = requests, rejections
 }
 
-// replaceTenant gives the places of a tenant to a candidate. Its counts move to other, so that the sum stays.
+// replaceTenant gives the places of a tenant to a candidate. Its series end. Their counts do not move to other,
+// where Prometheus would take them for new requests.
 func (m *Metrics) replaceTenant(t *TenantMetrics, c *candidate, now int64) {
 	l, next := m.live, m.newTenant(c.name)
-	next.rank = rank{weight: c.weight, lastSec: now}
+	next.rank = rank{weight: c.weight, lastSec: now, kept: c.named, named: c.named}
 	// A request that still has the old handle counts for the new tenant. Preventing that would need a lock.
-	t.cells.passOn(&m.tenants.overflow.cells, &next.cells)
+	t.cells.passOn(&next.cells)
 	l.mu.Lock()
 	l.dropPairsLocked(func(b *liveBlock) bool { return b.owner == t })
 	if t.live.Load() != l.otherTenants {
@@ -149,13 +203,13 @@ func (m *Metrics) replaceTenant(t *TenantMetrics, c *candidate, now int64) {
 	m.tenants.replace(t.name, c.name, next)
 }
 
-// passBlockLocked passes the live block of one tenant to another. Its counts and its history move to other. Requests
-// since the last collection count for the new owner.
+// passBlockLocked passes the live block of one tenant to another. Its history moves to other. Requests since the last
+// collection count for the new owner.
 func (l *Live) passBlockLocked(to, from *TenantMetrics) {
 	b := from.live.Swap(l.otherTenants)
 	l.store.Forget(b.key)
-	b.times.moveTo(&l.otherTenants.times)
-	b.responses.moveTo(&l.otherTenants.responses)
+	b.times = tenantTimes{}
+	clear(b.responses.counts[:])
 	b.invited.Store(false)
 	l.bindLocked(b, to)
 }
@@ -165,16 +219,32 @@ func (l *Live) reviewPairsLocked(now int64, spent *int) {
 	if l.pairsFull.Load() {
 		l.dropPairsLocked(func(b *liveBlock) bool { return now-b.lastSec >= tenantIdleSec })
 	}
-	var waiting []*liveBlock
+	var waiting []*invitation
 	for _, b := range l.tenants {
 		if b.weight > minWeight && !b.invited.Load() && l.pairsFull.Load() {
-			waiting = append(waiting, b)
+			waiting = append(waiting, &invitation{rank{weight: l.unpairedWeightLocked(b)}, b})
 		}
 	}
-	exchange(now, spent, waiting, slices.Clone(l.pairs), func(tenant, pair *liveBlock) {
-		tenant.invited.Store(true)
+	for _, pair := range l.pairs {
+		pair.kept = pair.owner.kept
+	}
+	exchange(now, spent, waiting, slices.Clone(l.pairs), func(i *invitation, pair *liveBlock) {
+		i.tenant.invited.Store(true)
 		l.dropPairsLocked(func(b *liveBlock) bool { return b == pair })
 	})
+}
+
+// invitation is the challenge of a tenant for one more pair.
+type invitation struct {
+	rank
+	tenant *liveBlock
+}
+
+// unpairedWeightLocked returns the least weight that the heaviest of a tenant's routes without a pair has. Only their
+// sum is known, and with that, a tenant of many routes would keep replacing pairs that are as busy as its own.
+func (l *Live) unpairedWeightLocked(tenant *liveBlock) uint64 {
+	unpaired := len(l.routes) - len(*tenant.owner.pairs.Load())
+	return tenant.weight / uint64(max(1, unpaired))
 }
 
 // forgetInheritedLocked makes room in the store for all blocks of a kind. A predecessor's series may have taken it.

@@ -3,6 +3,7 @@ package telemetry
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -145,10 +146,22 @@ func TestPlacesChangeHandsAtABoundedRateAndTheBusiestComesFirst(t *testing.T) {
 	}
 }
 
-// Invariant 4, while requests, scrapes and reviews run at the same time.
+// Invariant 4. The judge adds up the increases between scrapes, as Prometheus does.
 func TestExchangesLowerNoCounterAndKeepTheSums(t *testing.T) {
-	c := newCrowded(3, 30)
+	c := newCrowded(3, 0)
 	var before map[string]float64
+	sums := map[string]int64{}
+	scrape := func() {
+		now := scrapeText(t, c.Metrics)
+		for name, n := range now {
+			if strings.HasPrefix(name, "sluice_tenant_") && n < before[name] {
+				t.Errorf("%s has gone from %v to %v", name, before[name], n)
+			}
+			family, _, _ := strings.Cut(name, "{")
+			sums[family] += int64(n - before[name])
+		}
+		before = now
+	}
 	for round := range 12 {
 		var busy sync.WaitGroup
 		for worker := range 3 { // each round has busier tenants than the one before
@@ -160,22 +173,13 @@ func TestExchangesLowerNoCounterAndKeepTheSums(t *testing.T) {
 			})
 			c.sent += 2 * 30 << (round / 2)
 		}
-		busy.Go(func() { c.pass(reviewSec) })
-		now := scrapeText(t, c.Metrics)
+		busy.Go(func() { c.pass(1) })
+		scrape()
 		busy.Wait()
-		for name, n := range now {
-			if strings.HasPrefix(name, "sluice_tenant_") && n < before[name] && !strings.Contains(name, `"small`) {
-				t.Errorf("%s has gone from %v to %v", name, before[name], n) // a small one may have left and come back
-			}
+		for range reviewSec - 1 { // the last of these seconds has the review
+			c.pass(1)
+			scrape()
 		}
-		before = now
-	}
-	c.send("other", 200, 1)
-	c.pass(2)
-	sums := map[string]int64{}
-	for name, n := range scrapeText(t, c.Metrics) {
-		family, _, _ := strings.Cut(name, "{")
-		sums[family] += int64(n)
 	}
 	for k, p := range c.live.store.Past(time.Unix(c.now, 0), time.Hour, 0).Series {
 		sums[string(rune(k.Kind))] += int64(p.Requests())
@@ -188,8 +192,61 @@ func TestExchangesLowerNoCounterAndKeepTheSums(t *testing.T) {
 			t.Errorf("the sum of %s is %d, want %d", of, sums[of], c.sent)
 		}
 	}
-	if c.places.counters == 0 && c.tenants.has("small0") {
+	if !c.tenants.has("busy11-0") && !c.tenants.has("busy10-0") {
 		t.Error("no place has changed hands")
+	}
+}
+
+func TestPairsOfEqualTrafficDoNotTakeTurns(t *testing.T) {
+	c := newCrowded(4, 0)
+	var first []string
+	for round := range 2 * halfLifeSec / reviewSec {
+		for route := range 8 {
+			for tenant := range 4 {
+				name := fmt.Sprint("t", tenant)
+				c.Observe(&Observation{Route: c.Route(fmt.Sprint("/", route), "s"), Tenant: c.Tenant(name), Status: 200})
+			}
+		}
+		c.pass(reviewSec)
+		pairs := slices.Sorted(slices.Values(c.live.store.Keys(series.TenantRoute)))
+		if round == 0 {
+			first = pairs
+		} else if !slices.Equal(pairs, first) {
+			t.Fatalf("round %d has the pairs %q, and the first had %q", round, pairs, first)
+		}
+	}
+}
+
+func TestAlertsKeepThePlacesOfTheirTenants(t *testing.T) {
+	c := newCrowded(3, 100)
+	c.Watch(func() Watched { return Watched{"small0": false, "named": true} })
+	for range 6 {
+		for i := range 30 {
+			c.send(fmt.Sprint("busy", i), 200, 100)
+		}
+		c.send("named", 200, 1)
+		c.pass(reviewSec)
+	}
+	for _, name := range []string{"small0", "named"} {
+		if p := window(c.Metrics, series.Key{Kind: series.Tenant, Name: name}, c.now); p.Requests() == 0 {
+			t.Errorf("%s has no live figures", name)
+		}
+	}
+}
+
+func TestBusyTenantsKeepTheirWeightInAnUpgrade(t *testing.T) {
+	old, young := newCrowded(3, 3), newCrowded(3, 0)
+	for i := range 3 {
+		old.send(fmt.Sprint("small", i), 200, 50)
+	}
+	old.pass(1)
+	if err := young.RestoreLive(old.live.store.HandOver()); err != nil {
+		t.Fatal(err)
+	}
+	young.send("new", 200, 60)
+	young.pass(2 * reviewSec)
+	if young.Tenant("new").live.Load() != young.live.otherTenants {
+		t.Error("60 requests have taken the place of a tenant with 50")
 	}
 }
 

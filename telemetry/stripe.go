@@ -81,12 +81,12 @@ func (c *cells) allocate() *[]atomic.Uint64 {
 	return c.v.Load()
 }
 
-// passOn moves all counts to sink, and gives the memory to heir, which has none. What is added to c afterwards counts
-// for heir. All three have the same layout.
-func (c *cells) passOn(sink, heir *cells) {
+// passOn gives the memory to heir, which has none and the same layout, and sets all counts to 0. What is added to c
+// afterwards counts for heir.
+func (c *cells) passOn(heir *cells) {
 	v := c.allocate()
 	for i := range *v {
-		sink.add(0, i, (*v)[i].Swap(0))
+		(*v)[i].Store(0)
 	}
 	heir.v.Store(v)
 }

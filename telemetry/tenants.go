@@ -97,14 +97,6 @@ func (r *tenantResponses) collect(c *cells) {
 	}
 }
 
-// moveTo adds the counts to those of another block, and begins again.
-func (r *tenantResponses) moveTo(to *tenantResponses) {
-	for i, n := range r.counts {
-		to.counts[i] += n
-	}
-	clear(r.counts[:])
-}
-
 // tenantTimes counts a tenant's requests by duration. It costs no time in a request: its data are the
 // sketches of the live series, which are finer than its buckets and have each duration to within a sixteenth.
 type tenantTimes struct {
@@ -127,15 +119,6 @@ func (t *tenantTimes) count(bucket int, n uint64) {
 		t.counts = make([]uint64, len(tenantSeconds.bounds)+1)
 	}
 	t.counts[bucket] += n
-}
-
-// moveTo adds the counts to those of another block, and begins again.
-func (t *tenantTimes) moveTo(to *tenantTimes) {
-	for bucket, n := range t.counts {
-		to.count(bucket, n)
-	}
-	to.sum += t.sum
-	*t = tenantTimes{}
 }
 
 // refusalSlots are the refusals that are counted for each route.
