@@ -18,7 +18,7 @@ import (
 // carryPolicies gives a new configuration the policies of the live one, which may be nil. Tenants and keys are kept,
 // because only one setting is compiled into them.
 func (g *Gateway) carryPolicies(snap, live *snapshot) {
-	if live == nil || live.doc.Auth.SuperAdminPermission != snap.doc.Auth.SuperAdminPermission {
+	if live == nil || g.policies.pending || live.doc.Auth.SuperAdminPermission != snap.doc.Auth.SuperAdminPermission {
 		g.compilePolicies(snap, live)
 		return
 	}

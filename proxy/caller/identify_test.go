@@ -57,7 +57,9 @@ routes:
 }
 
 func (h *keyHolder) decide(settings store.Tenant) {
-	h.rules.Standings = shardmap.Update(h.rules.Standings, map[string]*Standing{"acme": StandingOf(&settings)})
+	standings := h.rules.Standings.Edit()
+	shardmap.SetOrDelete(standings, "acme", StandingOf(&settings))
+	h.rules.Standings = standings.Map
 }
 
 // identify takes a request with this key through the three steps.

@@ -107,7 +107,14 @@ func (c *customer) use(kind string, body any) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.limits.Tenants = shardmap.Update(c.limits.Tenants, map[string]*Tenant{"acme": own})
+	c.limits.Tenants = with(c.limits.Tenants, "acme", own)
+}
+
+// with returns m with a value, or without the key if that is nil.
+func with[V any](m shardmap.Map[*V], key string, value *V) shardmap.Map[*V] {
+	e := m.Edit()
+	shardmap.SetOrDelete(e, key, value)
+	return e.Map
 }
 
 // answer is a response.

@@ -173,11 +173,11 @@ func generatedCustomer(t *testing.T, node *Node, docs []*conf.Document, seed uin
 		deletions.Body = must.JSON(map[string]any{"deletions": []store.Deletion{{At: g.past(), BillingDay: pick(g, 20, 31)}}})
 	}
 	own := must.Get(compiler.Tenant(&c.settings, g.past().UnixMilli(), g.account(), deletions))
-	c.limits.Tenants = shardmap.Update(c.limits.Tenants, map[string]*Tenant{"acme": own})
+	c.limits.Tenants = with(c.limits.Tenants, "acme", own)
 
 	key := store.Key{Limit: pick(g, nil, new(g.limit()))}
 	g.sometimes(func() { key.Raise = new(g.raise(g.limit())) })
-	c.limits.Keys = shardmap.Update(c.limits.Keys, map[string]*KeyLimit{"k": must.Get(compiler.Key(&key, g.past().UnixMilli()))})
+	c.limits.Keys = with(c.limits.Keys, "k", must.Get(compiler.Key(&key, g.past().UnixMilli())))
 	c.caller = caller.Caller{
 		Tenant: "acme", Tier: pick(g, tiers...), Key: &auth.Key{ID: "k"}, Address: netip.MustParseAddr("192.0.2.1"),
 		Identity: &auth.Identity{Tenant: "acme", Subject: "ann"},

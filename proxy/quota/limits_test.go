@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"sluice/internal/must"
-	"sluice/internal/shardmap"
 	"sluice/internal/testkit/race"
 	"sluice/telemetry"
 	"sluice/tenant/auth"
@@ -42,7 +41,7 @@ func TestTheLimitsOfATenantAreCompiledOnce(t *testing.T) {
 	c := newCustomer(t, "{requests: 10}, {name: monthly, requests: 20, per: month, overage: 5}", "")
 	c.use(store.KindTenant, store.Tenant{Raise: new(raiseFor(time.Hour, 50)), Routes: store.RouteLimits{"export": {Requests: 9}}})
 	key := must.Get(c.compiler().Key(&store.Key{Limit: &store.Limit{Requests: 2}}, 1))
-	c.limits.Keys = shardmap.Update(c.limits.Keys, map[string]*KeyLimit{"k": key})
+	c.limits.Keys = with(c.limits.Keys, "k", key)
 	c.caller.Key = &auth.Key{ID: "k"}
 	r, record := new(Receipt), new(telemetry.Record)
 	allocations := testing.AllocsPerRun(10, func() {

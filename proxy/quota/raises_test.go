@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/internal/shardmap"
 	"sluice/tenant/auth"
 	"sluice/tenant/store"
 )
@@ -52,7 +51,7 @@ func TestARaiseOfAKeyEnds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.limits.Keys = shardmap.Update(c.limits.Keys, map[string]*KeyLimit{"k": limit})
+		c.limits.Keys = with(c.limits.Keys, "k", limit)
 		if got := limits(c.call("/")); got != step.want {
 			t.Errorf("a raise for %s: %s, want %s", step.lasts, got, step.want)
 		}
