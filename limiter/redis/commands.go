@@ -115,7 +115,7 @@ func (c *Client) appendRegisterCommands(to []command, i int, call *lease.Call) [
 		identity := rand.Uint64() | 1<<63 // small identities have other meanings
 		for tag := range c.tags {
 			keys := []string{c.register(tag), c.tagged(tag, "probe")}
-			args := []any{address, identity ^ uint64(tag), fields.Flag(c.settings.Cluster)} // see join
+			args := []any{address, identity, fields.Flag(c.settings.Cluster), identity ^ 1}
 			to = append(to, command{program: probe, keys: keys, args: args, calls: []int{i}})
 		}
 	case lease.CallClaim:

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -65,7 +66,10 @@ func TestAnotherLayoutHasAnotherIdentity(t *testing.T) {
 		for _, released := range []bool{false, true} {
 			single.client().FlushAll(t.Context())
 			from, to := order[0], order[1]
-			identity(from)
+			own := identity(from)
+			if first := single.client().HGet(t.Context(), from.register(0), "id").Val(); first != fmt.Sprint(own) {
+				t.Errorf("%s: this version tells the identity %d, and 0.5.0 would tell %s", name, own, first)
+			}
 			if released {
 				for tag := range from.tags {
 					single.client().HSet(t.Context(), from.register(tag), "id", 77)

@@ -8,7 +8,9 @@
 --
 -- KEYS  1 register  2 a key only for this script
 -- ARGV  1 a hash of the server's address, as the node has it  2 a random identity
---       3 whether the node has the setting cluster
+--       3 whether the node has the setting cluster  4 another random identity, for a register that was written with
+--         the other layout. So it differs from the new registers of this one, which all get the same: 0.5.0 reads the
+--         first, and later versions the last.
 -- Returns: the present term or 0, and the identity
 local address = 'at:' .. ARGV[1]
 local layout, other = 'cluster:' .. ARGV[3], 'cluster:' .. (ARGV[3] == '1' and '0' or '1')
@@ -21,7 +23,7 @@ redis.call('PEXPIRE', KEYS[2], 60000)
 redis.call('HGETALL', KEYS[2])
 if not reg[5] then redis.call('HSET', KEYS[1], layout, '1') end
 if not reg[3] or not reg[4] or (reg[6] and not reg[5]) then
-  reg[3] = ARGV[2]
+  reg[3] = (reg[3] and not reg[5]) and ARGV[4] or ARGV[2]
   redis.call('HSET', KEYS[1], 'id', reg[3], address, '1')
 end
 return {reg[1] or '0', reg[3]}
