@@ -96,7 +96,7 @@ func (k policyKind) called(id string) string {
 
 // strip removes the members that the API adds.
 func (k policyKind) strip(body map[string]any) {
-	for _, name := range []string{k.id, "revision", "source", "updated_at", "updated_by"} {
+	for _, name := range []string{k.id, "revision", "source", "replaces_file", "updated_at", "updated_by"} {
 		delete(body, name)
 	}
 	if list, ok := body["limits"].([]any); ok && len(list) > 0 { // a tier repeats its first limit beside the list
