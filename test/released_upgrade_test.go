@@ -129,6 +129,7 @@ func TestUpgradeFromTheReleasedVersion(t *testing.T) {
 				}
 				upgrade(t, g)
 				calm.older.Store(version == old)
+				awaitOne(t, g) // the first release closes a connection that its admin listener accepts while it ends
 				wantAll(t, before, readCollections(t, g, token, policyCollections...))
 				if t.Failed() {
 					t.Fatalf("upgrade %d", i+1)
