@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -221,6 +222,9 @@ func removeVolatile(value any) {
 		if v["window"] == "sliding" { // the default, which later versions write out
 			delete(v, "window")
 		}
+		if reason, ok := v["state_reason"].(string); ok { // the two gateways may have begun a ban in different seconds
+			v["state_reason"] = timeInText.ReplaceAllString(reason, "TIME")
+		}
 		if _, isUsage := v["policy"]; isUsage {
 			clear(v)
 		}
@@ -240,6 +244,8 @@ func removeVolatile(value any) {
 		}
 	}
 }
+
+var timeInText = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
 
 // scriptState has what sluice config export prints, and the lists that it lacks.
 type scriptState map[string]any
