@@ -80,6 +80,9 @@ func (req *request) relay() {
 		defer s.Close(&req.record, in.Status)
 		req.leaveSnapshot()
 	}
+	if kind == body.Events && req.mcp != nil && req.mcp.Listens() {
+		in.AllowSilence()
+	}
 	x.SendBody(b, s, req.inspection)
 }
 

@@ -139,6 +139,12 @@ func (x *Exchange) openSession() *reject.Rejection {
 // Endpoint returns the id of the endpoint that has the request's session. ok is false without a session.
 func (x *Exchange) Endpoint() (id uint64, ok bool) { return x.session.endpoint, x.session.id != "" }
 
+// Listens reports whether the client waits for whatever the server may have to report. Such a stream can be quiet for
+// hours, because keep-alives are optional. The Go client gives up its session if the stream keeps ending.
+func (x *Exchange) Listens() bool {
+	return x.message.method == openStream || x.message.method == listen
+}
+
 // checkRights rejects a caller who may not use the target, which has the rule r.
 func (x *Exchange) checkRights(t target, r *rule) *reject.Rejection {
 	v := r.judge(x.Caller)

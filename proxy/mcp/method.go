@@ -50,6 +50,7 @@ type target struct {
 var (
 	callTool  = &method{name: "tools/call", call: true, targets: one(tool)}
 	subscribe = &method{name: "resources/subscribe", targets: one(resource)}
+	listen    = &method{name: "subscriptions/listen", targets: subscribed}
 	cancelled = &method{name: "notifications/cancelled", notification: true}
 
 	// A client's response to a request of the server has no method, and a GET or a DELETE has no message.
@@ -71,7 +72,7 @@ var methods = byName(
 
 	subscribe,
 	&method{name: "resources/unsubscribe"},
-	&method{name: "subscriptions/listen", targets: subscribed},
+	listen,
 	&method{name: "completion/complete", targets: completed},
 
 	&method{name: "initialize"},

@@ -84,6 +84,15 @@ func (in *Response) Bind(ctx context.Context) {
 	}
 }
 
+// AllowSilence lifts Timeouts.Idle for the rest of the exchange. It is called after Do. TCP keep-alive still finds an
+// upstream that is gone.
+func (in *Response) AllowSilence() {
+	w := in.activeWatchdog()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.idle = 0
+}
+
 // Commit says that out is not sent again, and releases the buffer of its small body.
 func (in *Response) Commit(out *Request) {
 	if out.buffered != nil && in.h2 == nil { // HTTP/2 may still be sending it
