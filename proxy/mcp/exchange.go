@@ -110,7 +110,7 @@ func (x *Exchange) readMessage() *reject.Rejection {
 		return nil
 	}
 	rej := &reject.Rejection{Code: reject.BadRequest, Detail: "The MCP message is rejected: " + f.text + ".", Cause: f}
-	if f.code == codeNoMethod {
+	if f.code == codeNoMethod && m.id != "" {
 		rej.Code = reject.NoOperation
 	}
 	return rej
@@ -119,7 +119,7 @@ func (x *Exchange) readMessage() *reject.Rejection {
 var (
 	foreignSession = reject.Because(reject.NoSession, errors.New("mcp: the session id was not sealed for this caller"))
 	// EndpointGone rejects a request whose session is at an endpoint that the service no longer has.
-	EndpointGone = reject.Because(reject.NoSession, errors.New("mcp: the endpoint of the session is gone or drained"))
+	EndpointGone = reject.Because(reject.NoSession, errors.New("mcp: the endpoint of the session is gone"))
 )
 
 func (x *Exchange) openSession() *reject.Rejection {

@@ -28,12 +28,16 @@ func (x *Exchange) Translate(rej *reject.Rejection, explanationURL string) *reje
 		if isOfMethod && m.id != "" && !isStateless(request.Header) {
 			out.Reply.Status = http.StatusOK
 		}
+		// Servers ignore a notification that they do not know, and some clients disconnect after an HTTP error.
+		if f.code == codeNoMethod && m.id == "" && !x.guard.byStatus {
+			out.Reply = &reject.Reply{Status: http.StatusAccepted}
+		}
 		return &out
 	}
 	if !x.checked && request.Method == http.MethodPost {
 		x.readRejected()
 	}
-	if m.id == "" || x.guard.byStatus || rej.Code == reject.NoSession { // for 404, the client initializes again
+	if m.id == "" || x.guard.byStatus || rej.Code == reject.NoSession { // only 404 says that a session is gone
 		return rej
 	}
 	text := explain(rej, x.Record.RequestID, explanationURL)

@@ -5,8 +5,9 @@ import "slices"
 // EndpointName identifies an endpoint as in the configuration.
 type EndpointName struct{ Service, URL string }
 
-// Drain replaces the list of drained endpoints, which get no new requests. Their current exchanges finish. An
-// endpoint that is not in use yet is drained when it comes into use.
+// Drain replaces the list of drained endpoints, which get no new requests. Their current exchanges finish, and
+// their sessions continue: see [Service.FindReachable]. An endpoint that is not in use yet is drained when it comes
+// into use.
 func (r *Registry) Drain(list []EndpointName) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

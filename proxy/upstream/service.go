@@ -227,13 +227,13 @@ func (s *Service) Find(id uint64, tried *Tried) *Endpoint {
 	return nil
 }
 
-// FindReachable is Find for a request that no other endpoint can serve. It also returns one that is ejected or fails
-// its health checks, but none that is drained or down.
+// FindReachable is Find for a request that no other endpoint can serve. It also returns one that is drained, ejected
+// or fails its health checks, but none that is down.
 func (s *Service) FindReachable(id uint64) *Endpoint {
 	if e := s.Find(id, nil); e != nil {
 		return e
 	}
-	for _, m := range s.withoutDrained(s.endpoints()) {
+	for _, m := range s.endpoints() {
 		if m.ID() == id && m.state.rank() != down {
 			return m.Endpoint
 		}
