@@ -27,7 +27,8 @@ type UsageExport struct {
 	// The billing system. cloudevents is any receiver of CloudEvents batches.
 	Type string `yaml:"type" need:"true" enum:"openmeter|lago|stripe|cloudevents"`
 
-	// Address of the receiver, without the path of its API; for cloudevents, the whole URL. Absent: the vendor's cloud.
+	// Address of the receiver, without the path of its API; for cloudevents and for version 3 of OpenMeter's API, the
+	// whole URL. Absent: the vendor's cloud.
 	URL string `yaml:"url"`
 
 	// API key, which is sent as a bearer token.

@@ -22,6 +22,8 @@ import (
 type receiver struct {
 	conf.UsageExport
 	client *http.Client
+	// v3URL takes the events of OpenMeter in place of URL, which still identifies the export; "": URL takes them.
+	v3URL string
 
 	batch   int           // events in one request, at most
 	fits    callout.Batch // how many of these it takes in time; during a delivery, guarded by its mutex
@@ -52,6 +54,7 @@ func newReceiver(c conf.UsageExport, transport http.RoundTripper) *receiver {
 		r.encode = r.cloudEvents
 	case "openmeter":
 		r.URL = base(c.URL, "https://openmeter.cloud", "/api/v1/events") + "/api/v1/events"
+		r.v3URL = openMeterV3(c.URL)
 		r.encode = r.cloudEvents
 	case "lago":
 		r.URL = base(c.URL, "https://api.getlago.com", "/api/v1/events/batch") + "/api/v1/events"
@@ -90,6 +93,17 @@ func base(given, cloud, path string) string {
 	return address
 }
 
+// openMeterV3 returns the URL for events in version 3 of OpenMeter's API, if the address is that URL or a part of it at
+// Kong's managed service. Otherwise it returns "", because /v3 could be the prefix of a proxy.
+func openMeterV3(given string) string {
+	const path = "/v3/openmeter/events"
+	address := base(given, "", path) + path
+	if address == strings.TrimSuffix(given, "/") || strings.HasSuffix(address, ".api.konghq.com"+path) {
+		return address
+	}
+	return ""
+}
+
 func (r *receiver) cloudEvents(events []*event) []request {
 	list := make([]map[string]any, len(events))
 	for i, e := range events {
@@ -98,7 +112,7 @@ func (r *receiver) cloudEvents(events []*event) []request {
 			"time": time.Unix(e.Stamp, 0).UTC(), "datacontenttype": "application/json", "data": &e.Data,
 		}
 	}
-	return []request{{r.URL, "application/cloudevents-batch+json", must.JSON(list)}}
+	return []request{{cmp.Or(r.v3URL, r.URL), "application/cloudevents-batch+json", must.JSON(list)}}
 }
 
 func (r *receiver) lagoEvents(events []*event) []request {
