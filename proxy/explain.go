@@ -62,6 +62,7 @@ func (req *request) trace() trace.Request {
 	if req.decision != nil {
 		j.Decision = req.decision.Trace
 	}
+	j.HostInDoubt = req.mayHaveWrongHost()
 	return j
 }
 

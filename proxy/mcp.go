@@ -81,6 +81,16 @@ func (req *request) endMCP(o *quota.Outcome) {
 	}
 }
 
+// mayHaveWrongHost reports whether an MCP server has responded as the official ones do to a public Host: that of Python
+// with 421, and those of TypeScript and Go with 403, which may have other causes.
+func (req *request) mayHaveWrongHost() bool {
+	if req.route == nil || req.route.mcp == nil {
+		return false
+	}
+	status := req.exchange.In.Status
+	return status == http.StatusMisdirectedRequest || (status == http.StatusForbidden && req.service().Host == "")
+}
+
 // serveMCPMetadata serves the metadata of an MCP server, and reports whether the request was for that. It is public,
 // also for pages of any origin.
 func (req *request) serveMCPMetadata() bool {

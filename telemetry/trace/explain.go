@@ -99,6 +99,10 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 		note("the token is a machine token without a tenant; to give its client one: "+
 			"sluice tenant set TENANT --add-client %q", j.Client)
 	}
+	if j.HostInDoubt {
+		note("the official MCP servers send this status unless the Host header is localhost with a port; "+
+			"if that is the cause, add host: localhost:8000 to the service %s", r.Service)
+	}
 	if r.LimitKey != "" {
 		note("the limit key is that of the API key %s, which made the request's key", r.LimitKey)
 	}
