@@ -13,8 +13,14 @@ type MCP struct {
 	Resources map[string]MCPRule `yaml:"resources"`
 
 	// Audience of this route's tokens, or a list of them. It replaces the audiences in auth.issuers. Tokens for other
-	// routes then get 401 here, and this route's tokens get 401 elsewhere. Absent: the audiences in auth.issuers.
+	// routes then get 401 here, and this route's tokens get 401 elsewhere, unless auth.issuers has their audience, too.
+	// Absent: the audiences in auth.issuers.
 	Audience OneOrMore `yaml:"audience"`
+
+	// A permission of a bearer token counts only if it is also in the token's scope or scp claim. Set it for Auth0,
+	// which lists all permissions of the user, whichever of them the user has granted to the client.
+	// Reason for the default: the roles of Keycloak and Entra ID are no scopes.
+	RequireScope bool `yaml:"require_scope" json:",omitempty"`
 
 	// Extension methods that are also forwarded, at the route's cost. Other unknown methods are rejected. Absent: none.
 	Methods []string `yaml:"methods"`
@@ -54,6 +60,9 @@ type MCPRule struct {
 	// Reject all calls.
 	Deny bool `yaml:"deny"`
 }
+
+// Restricts reports whether the rule keeps some callers out.
+func (r *MCPRule) Restricts() bool { return r.Deny || len(r.Tenants)+len(r.Tiers)+len(r.Require) > 0 }
 
 // ruleTables returns the tables of rules by their keys.
 func (m *MCP) ruleTables() map[string]map[string]MCPRule {

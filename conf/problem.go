@@ -71,6 +71,7 @@ type Problem struct {
 	Message  string   `json:"message"`        // what is wrong
 	Hint     string   `json:"hint,omitempty"` // what would be right; may be empty
 	Unsafe   bool     `json:"-"`              // a warning that [Problems.Strict] makes an error
+	Advisory bool     `json:"-"`              // a warning that does not fail the check for production
 	Absent   bool     `json:"-"`              // a variable, or a file with a secret, is not there or not readable
 }
 

@@ -59,6 +59,15 @@ func (v *validator) warnf(path, hint, format string, args ...any) {
 	}
 }
 
+// advisef warns of a setting that a released version has found ready for production, which it therefore remains.
+func (v *validator) advisef(path, hint, format string, args ...any) {
+	before := len(v.dec.problems)
+	v.warnf(path, hint, format, args...)
+	if len(v.dec.problems) > before {
+		v.dec.problems[before].Advisory = true
+	}
+}
+
 // keyErrorf is errorf for the name of a value in a table, not for the value.
 func (v *validator) keyErrorf(path, hint, format string, args ...any) {
 	v.dec.at(cmp.Or(v.dec.names[path], v.doc.Pos(path)), path, fmt.Sprintf(format, args...), hint)

@@ -20,6 +20,8 @@ func (v *validator) mcp() {
 		v.mcpRoute(route, rt)
 		v.mcpOtherSpelling(route, rt, index)
 		v.mcpAudience(path, rt)
+		v.mcpConsent(path, rt)
+		v.mcpUnlistedTools(path+".tools", rt.MCP.Tools)
 		v.mcpLimit(path+".limit", rt.MCP.Limit)
 		v.mcpMethods(path+".methods", rt.MCP.Methods)
 		for key, rules := range rt.MCP.ruleTables() {
@@ -76,6 +78,38 @@ func (v *validator) mcpAudience(path string, rt *Route) {
 	case len(audiences) == 0 && hasIssuers && rt.Auth != "none" && slices.ContainsFunc(v.doc.Routes, takesTokens):
 		v.warnf(path, "add audience: the URL of this MCP server, or the issuer's audience to share its tokens",
 			"tokens for the other routes open this MCP server, and the reverse")
+	}
+}
+
+// mcpConsent warns when permissions come from a claim such as Auth0's, which does not show what the user has granted.
+func (v *validator) mcpConsent(path string, rt *Route) {
+	requires := len(rt.Require) > 0
+	for _, rules := range rt.MCP.ruleTables() {
+		for _, rule := range rules {
+			requires = requires || len(rule.Require) > 0
+		}
+	}
+	isOfUser := func(claim string) bool { return strings.HasSuffix(claim, "permissions") } // also after a namespace
+	ignoresConsent := func(is Issuer) bool { return slices.ContainsFunc(is.PermissionsClaim, isOfUser) }
+	setting := path + ".require_scope"
+	if requires && rt.Auth != "none" && !v.given(setting) && slices.ContainsFunc(v.doc.Auth.Issuers, ignoresConsent) {
+		v.advisef(setting, "add require_scope: true, or false if your permissions are no scopes",
+			"a client has all permissions of its user, also those that the user has not granted to it")
+	}
+}
+
+// mcpUnlistedTools warns when some tools are restricted, and nothing says who may call those without a rule.
+func (v *validator) mcpUnlistedTools(path string, tools map[string]MCPRule) {
+	unlisted := tools["*"]
+	if unlisted.Restricts() || v.given(keyPath(path, "*")+".deny") {
+		return
+	}
+	for _, rule := range tools {
+		if rule.Restricts() {
+			v.advisef(path, `add "*": {deny: true}, or deny: false if no tool runs other tools`,
+				"unless you deny the tools without a rule, one like FastMCP's call_tool can run the restricted ones")
+			return
+		}
 	}
 }
 

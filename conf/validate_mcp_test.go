@@ -1,6 +1,9 @@
 package conf
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func loadMCP(routes string) (*Document, Problems) {
 	text := `
@@ -14,7 +17,7 @@ routes: [{path: /mcp, service: tools, ` + routes + `}]`
 func TestMistakesInMCPAreNamedWhereTheyStand(t *testing.T) {
 	for route, path := range map[string]string{
 		`mcp: {tools: {"a*b": {}}}`:                               `.mcp.tools["a*b"]`,
-		`mcp: {tools: {a: {tiers: [gold]}}}`:                      ".mcp.tools.a.tiers[0]",
+		`mcp: {tools: {"*": {deny: true}, a: {tiers: [gold]}}}`:   ".mcp.tools.a.tiers[0]",
 		`mcp: {tools: {a: {cost: 20}}}`:                           ".mcp.tools.a.cost",
 		`mcp: {tools: {a: {step_up: true}}}`:                      ".mcp.tools.a.step_up",
 		`mcp: {prompts: {a: {limit: {budget: 5}}}}`:               ".mcp.prompts.a.limit.budget",
@@ -34,13 +37,14 @@ func TestMistakesInMCPAreNamedWhereTheyStand(t *testing.T) {
 
 func TestMCPWarnsOfProtectionThatDoesNotApply(t *testing.T) {
 	const api = `}, {path: /api/*, service: tools`
+	const closed = `mcp: {require_scope: true, tools: {"*": {deny: true}, `
 	for route, path := range map[string]string{
-		`mcp: {tools: {"delete_*": {require: [w]}, delete_all: {cost: 2}}}`:     "routes[0].mcp.tools.delete_all",
-		`mcp: {tools: {"delete_*": {require: [w]}, delete_all: {require: []}}}`: "",
-		`mcp: {tools: {a: {cost: 20, tiers: [pro]}}}`:                           "",
-		`mcp: {}`:                    "",
-		`mcp: {}` + api:              "routes[0].mcp",
-		`mcp: {audience: api}` + api: "",
+		closed + `"delete_*": {require: [w]}, delete_all: {cost: 2}}}`:     "routes[0].mcp.tools.delete_all",
+		closed + `"delete_*": {require: [w]}, delete_all: {require: []}}}`: "",
+		closed + `a: {cost: 20, tiers: [pro]}}}`:                           "",
+		`mcp: {}`:                                                          "",
+		`mcp: {}` + api:                                                    "routes[0].mcp",
+		`mcp: {audience: api}` + api:                                       "",
 	} {
 		d, problems := loadMCP(route)
 		var got string
@@ -49,6 +53,43 @@ func TestMCPWarnsOfProtectionThatDoesNotApply(t *testing.T) {
 		}
 		if d == nil || got != path {
 			t.Errorf("%s: %v, want a warning at %q", route, problems, path)
+		}
+	}
+}
+
+func TestMCPAdvisesAgainstWaysAroundARule(t *testing.T) {
+	const scope, tools = "routes[0].mcp.require_scope", "routes[0].mcp.tools"
+	for _, c := range []struct{ claim, route, want string }{
+		{"permissions", `mcp: {}, require: [r]`, scope},
+		{"permissions", `mcp: {resources: {a: {require: [r]}}}`, scope},
+		{`[roles, "https://acme.example/permissions"]`, `mcp: {prompts: {a: {require: [r]}}}`, scope},
+		{"permissions", `mcp: {require_scope: true}, require: [r]`, ""},
+		{"permissions", `mcp: {require_scope: false}, require: [r]`, ""},
+		{"scope", `mcp: {}, require: [r]`, ""},
+		{"realm_access.roles", `mcp: {}, require: [r]`, ""},
+		{"[scp, roles]", `mcp: {}, require: [r]`, ""},
+
+		{"scope", `mcp: {tools: {a: {require: [r]}, b: {deny: true}}}`, tools},
+		{"scope", `mcp: {tools: {a: {tenants: [acme]}, "*": {cost: 2}}}`, tools},
+		{"scope", `mcp: {tools: {a: {deny: true}, "*": {deny: true}}}`, ""},
+		{"scope", `mcp: {tools: {a: {deny: true}, "*": {deny: false}}}`, ""},
+		{"scope", `mcp: {tools: {"*": {require: [r]}}}`, ""},
+		{"scope", `mcp: {tools: {a: {cost: 2}}, prompts: {a: {deny: true}}}`, ""},
+	} {
+		text := `
+auth: {issuers: [{issuer: "https://id.example/", audience: api, permissions_claim: ` + c.claim + `}]}
+services: {tools: {upstreams: ["http://127.0.0.1:1"]}}
+routes: [{path: /mcp, service: tools, ` + c.route + `}]`
+		d, problems := LoadText("sluice.yaml", []byte(text), func(string) (string, bool) { return "", false })
+		var got []string
+		for _, p := range problems {
+			got = append(got, p.Path)
+			if !p.Advisory || p.Line != 4 {
+				t.Errorf("%s: %+v, want an advisory warning in line 4", c.route, p)
+			}
+		}
+		if d == nil || strings.Join(got, " ") != c.want {
+			t.Errorf("%s, %s: %v, want a warning at %q", c.claim, c.route, problems, c.want)
 		}
 	}
 }

@@ -26,7 +26,8 @@ With --without-secrets, a missing variable, secret file, certificate or private 
 check then lists what it could not check.
 
 With --production, check also lists the settings that a production cluster needs and the file
-lacks, each with the lines to add. It then exits with 1 if one is missing, or if there is a warning.`,
+lacks, each with the lines to add. It then exits with 1 if one is missing, or if there is a warning.
+The warnings about require_scope and unlisted tools of an MCP route do not count.`,
 		Example: `  sluice check /etc/sluice/sluice.yaml
   sluice check --production
   sluice check --without-secrets -o json sluice.yaml

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 
 	"sluice/conf"
@@ -34,7 +35,8 @@ func (c *checked) checkProduction() {
 	c.Missing = append(c.Missing, clusterGaps(c.doc)...)
 	c.Missing = append(c.Missing, operationGaps(c.doc)...)
 	c.Missing = append(c.Missing, protectionGaps(c.doc)...)
-	c.OK = c.countRequired() == 0 && len(c.Problems) == 0
+	fails := func(p conf.Problem) bool { return !p.Advisory }
+	c.OK = c.countRequired() == 0 && !slices.ContainsFunc(c.Problems, fails)
 }
 
 func (c *checked) countRequired() (n int) {

@@ -70,10 +70,12 @@ routes:
     service: echo
     mcp:
       audience: [https://api.sluice.example, "{{.Gateway}}/mcp"]    # the first lets the API's tokens in, too
+      require_scope: false                  # the demo's tokens have no scope; with Auth0, write true
       tools:
         search:     {cost: 1}
         export:     {cost: 20, tiers: [premium, enterprise], limit: {requests: 10, per: day}}
         "delete_*": {require: [items:delete]}
+        "*":        {deny: true}
 self_service:                               # what tenants see of themselves; rejections link to it
   path: /account
   page: {name: Echo Cloud, logo: "{{.Dir}}/logo.svg", color: "#0b7285"}

@@ -163,3 +163,18 @@ routes: [{path: /, respond: "${NO_TEXT}"}]`))
 		t.Errorf("exit code %d, %+v", code, result)
 	}
 }
+
+// 0.5.0 found such a file ready.
+func TestAdviceOnMCPDoesNotFailTheCheckForProduction(t *testing.T) {
+	file := mapping(t, `
+auth: {issuers: [{issuer: "https://id.example/", audience: api}]}
+services: {tools: {upstreams: ["http://127.0.0.1:8000"]}}
+routes: [{path: /mcp, service: tools, mcp: {tools: {"delete_*": {require: [items:delete]}}}}]`)
+	before, _ := checkProduction(t, file)
+	for _, g := range before.Missing {
+		maps.Copy(sectionOf(file, g.Section), mapping(t, strings.Join(g.Add, "\n")))
+	}
+	if after, code := checkProduction(t, file); code != 0 || len(after.Problems) != 2 {
+		t.Errorf("exit code %d and %+v, want 0 and two warnings", code, after)
+	}
+}

@@ -135,6 +135,8 @@ func (x *Identification) Accept(rt, other *Route) *reject.Rejection {
 		return rejectCredential(x.failure)
 	case rt.Mode == Required && !x.Identity.Authenticated(): // a tenant header is not a credential
 		return Missing
+	case rt.requiresScope:
+		x.Identity = x.rules.Verifier.WithinScope(x.Identity)
 	}
 	return nil
 }

@@ -104,6 +104,7 @@ type Route struct {
 	audience        string              // see audienceOf
 	locations       auth.TokenLocations // where credentials may be, besides the header
 	require         []string
+	requiresScope   bool        // a token's permissions count only within its scope
 	insufficient    *auth.Error // rejects a caller without require
 	tenants, tiers  []string    // that a rule of the Gateway API admits; none: all
 	selfServicePath string      // "": the route is not that of self-service
@@ -114,6 +115,7 @@ func (r *Rules) CompileRoute(doc *conf.Document, settings *conf.Route, policy *c
 	rt := &Route{
 		CORS: policy, name: settings.Name, path: settings.Path, audience: audienceOf(settings),
 		locations: tokenLocations(settings), require: settings.Require,
+		requiresScope: settings.MCP != nil && settings.MCP.RequireScope,
 	}
 	switch {
 	case settings.RefusesEverybody():

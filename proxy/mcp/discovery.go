@@ -1,12 +1,15 @@
 package mcp
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/proxy/inbound"
+	"sluice/proxy/reject"
+	"sluice/tenant/auth"
 )
 
 // MetadataPath precedes the path of a resource in the URL of its metadata (RFC 9728 §3.1).
@@ -22,7 +25,10 @@ func (g *Guard) compileDiscovery(r *conf.Route, issuers []conf.Issuer) {
 	if r.Auth == "none" {
 		return
 	}
-	for _, is := range issuers {
+	// Clients log in at the first issuer, so those with the route's audience come first.
+	hasOtherAudience := func(is conf.Issuer) bool { return !slices.Contains(r.MCP.Audience, is.Audience) }
+	preferred := slices.DeleteFunc(slices.Clone(issuers), hasOtherAudience)
+	for _, is := range slices.Concat(preferred, issuers) {
 		url := strings.Replace(is.Issuer, "{tenantid}", "organizations", 1) // where users of Entra ID choose theirs
 		if !slices.Contains(g.issuers, url) {
 			g.issuers = append(g.issuers, url)
@@ -73,6 +79,16 @@ func (g *Guard) Metadata(origin *inbound.Origin, path string) []byte {
 
 // quoted escapes what a normalised path may have, and a quoted string may not.
 var quoted = strings.NewReplacer(`"`, "%22", `\`, "%5C")
+
+// withGrantedScopes returns the challenge of a rejection. One for missing permissions also names the scopes that the
+// token has, because clients ask for exactly those of the challenge (MCP 2025-11-25, "Scope Challenge Handling").
+func (x *Exchange) withGrantedScopes(rej *reject.Rejection) string {
+	missing, ok := errors.AsType[*auth.Error](rej.Cause)
+	if !ok || missing.Reason != auth.ReasonMissingScope {
+		return rej.Challenge
+	}
+	return auth.Challenge(auth.Insufficient(scopesOf(missing.Scope, x.Caller.Identity.Scopes)))
+}
 
 // completeChallenge adds where to log in, and for which scopes unless the challenge has some.
 func (g *Guard) completeChallenge(challenge string, head *inbound.Head) string {

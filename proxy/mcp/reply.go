@@ -17,7 +17,7 @@ import (
 func (x *Exchange) Translate(rej *reject.Rejection, explanationURL string) *reject.Rejection {
 	out := *rej
 	if rej.Challenge != "" {
-		out.Challenge = x.guard.completeChallenge(rej.Challenge, x.Head)
+		out.Challenge = x.guard.completeChallenge(x.withGrantedScopes(rej), x.Head)
 		return &out // the client logs in, which it does only for the status
 	}
 	m, request := &x.message, x.Head.HTTP

@@ -21,8 +21,6 @@ type rule struct {
 
 func (r *rule) isExact() bool { return r.pattern != "" && !strings.HasSuffix(r.pattern, "*") }
 
-func (r *rule) restricts() bool { return r.Deny || len(r.Tenants)+len(r.Tiers)+len(r.Require) > 0 }
-
 // verdict is the result of a rule for a caller.
 type verdict uint8
 
@@ -38,7 +36,7 @@ func (r *rule) judge(who *caller.Caller) verdict {
 	tenant, tier := who.Proven()
 	isAmong := func(names []string, name string) bool { return len(names) == 0 || slices.Contains(names, name) }
 	switch {
-	case !r.restricts():
+	case !r.Restricts():
 		return allowed
 	case r.Deny:
 		return denied
@@ -112,7 +110,7 @@ func (t *table) add(r *rule) {
 		loose = strings.TrimSuffix(loose, "/")
 	}
 	t.loose.add(loose, r)
-	t.restricts = t.restricts || r.restricts()
+	t.restricts = t.restricts || r.Restricts()
 }
 
 // find returns the rule for a name. Servers differ in which names they take for the same. So a name that is not listed

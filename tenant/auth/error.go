@@ -110,6 +110,9 @@ func (e *Error) For(id *Identity) *Error {
 	if len(id.Permissions) > 0 {
 		withCause.Cause = fmt.Errorf("it has %s", shown(id.Permissions))
 	}
+	if len(id.outsideScope) > 0 {
+		withCause.Cause = fmt.Errorf("%w; outside its scope, and so without effect: %s", withCause.Cause, shown(id.outsideScope))
+	}
 	return &withCause
 }
 

@@ -57,11 +57,14 @@ type Identity struct {
 	Issuer       string    // iss; empty unless Method is MethodJWT or MethodSession
 	Method       string    // a Method constant
 	Permissions  []string  // in the credential's order
+	Scopes       []string  // scope or scp of a token: what was granted to its client
 	Expires      time.Time // of the credential, without leeway; zero: does not expire
 
 	// SuperAdmin says that Permissions have the super_admin_permission of the configuration that verified the
 	// credential.
 	SuperAdmin bool
+
+	outsideScope []string // the permissions that [Verifier.WithinScope] has removed
 
 	signer *publicKey        // the key that signed a JWT
 	claims map[string]string // further claims, see Options.Claims

@@ -124,6 +124,7 @@ func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer, now time.
 	id.TenantName = tenantNameClaim(claims, id.Tenant)
 	id.Client = machineClient(claims, id.Subject)
 	id.Permissions = permissionsOf(claims, is.permissionClaims)
+	id.Scopes = permissionsOf(claims, scopeClaims)
 	expires, err := claims.GetExpirationTime()
 	if err != nil || expires == nil {
 		panic("BUG: a token without exp passed the validator")
