@@ -71,7 +71,8 @@ routes:
 		a.as(withScope("scope", c.scope))
 		a.do(http.MethodGet, "/mcp", nil, a.credential) // the identity is cached, and must stay as it is
 		got := a.do(http.MethodGet, c.path, nil, a.credential, "X-Sluice-Explain: 1")
-		if superAdmin := got.Header.Get("X-Sluice-Explain") != ""; got.StatusCode != c.status || superAdmin != c.superAdmin {
+		superAdmin := got.Header.Get("X-Sluice-Explain") != ""
+		if got.StatusCode != c.status || superAdmin != c.superAdmin {
 			t.Errorf("%+v: status %d, super admin %t", c, got.StatusCode, superAdmin)
 		}
 	}

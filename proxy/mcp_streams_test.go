@@ -56,7 +56,8 @@ func TestMCPADrainedReplicaKeepsItsSessionsAndGetsNoNewOnes(t *testing.T) {
 	a, second := newAgent(t), httptest.NewServer(newToolServer("b"))
 	defer second.Close()
 	session := "Mcp-Session-Id: " + a.post("/mcp", rpc("initialize", "{}"), 200).Header.Get("Mcp-Session-Id")
-	a.apply(strings.Replace(a.text, `upstreams: [`, fmt.Sprintf(`balance: round_robin, upstreams: [%q, `, second.URL), 1))
+	both := fmt.Sprintf(`balance: round_robin, upstreams: [%q, `, second.URL)
+	a.apply(strings.Replace(a.text, `upstreams: [`, both, 1))
 	a.deps.Upstreams.Drain([]upstream.EndpointName{{Service: "app", URL: a.upstream.URL}})
 	for _, message := range []string{`{"jsonrpc":"2.0","id":1,"result":{"action":"accept"}}`, toolCall("search")} {
 		if got := a.post("/mcp", message, 200, session).Header.Get("Seen"); got != "a of-a" {

@@ -111,7 +111,7 @@ func (e *Error) For(id *Identity) *Error {
 		withCause.Cause = fmt.Errorf("it has %s", shown(id.Permissions))
 	}
 	if len(id.outsideScope) > 0 {
-		withCause.Cause = fmt.Errorf("%w; outside its scope, and so without effect: %s", withCause.Cause, shown(id.outsideScope))
+		withCause.Cause = fmt.Errorf("%w, and %s outside its scope", withCause.Cause, shown(id.outsideScope))
 	}
 	return &withCause
 }
