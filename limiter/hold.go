@@ -34,7 +34,7 @@ func NewHold(tokens int64, whole bool) Hold {
 type holds struct {
 	mu    sync.Mutex // guards the maps, and makes a settlement one step for a handover; taken before any other lock
 	open  map[uint64]openHold
-	byKey map[Key]int // how many are open
+	byKey map[Key]int64 // the tokens of the open ones
 }
 
 // openHold is a hold that has not been settled.
@@ -50,10 +50,10 @@ type openHold struct {
 
 func (h *holds) add(id uint64, o openHold) {
 	if h.open == nil {
-		h.open, h.byKey = make(map[uint64]openHold), make(map[Key]int)
+		h.open, h.byKey = make(map[uint64]openHold), make(map[Key]int64)
 	}
 	h.open[id] = o
-	h.byKey[o.key]++
+	h.byKey[o.key] += o.tokens
 }
 
 func (h *holds) remove(id uint64) (o openHold, found bool) {
@@ -62,7 +62,7 @@ func (h *holds) remove(id uint64) (o openHold, found bool) {
 		return o, false
 	}
 	delete(h.open, id)
-	h.byKey[o.key]--
+	h.byKey[o.key] -= o.tokens
 	if h.byKey[o.key] == 0 {
 		delete(h.byKey, o.key)
 	}
@@ -141,12 +141,28 @@ func (l *Limiter) Settle(now Instant, ch *Charge, cost int64) {
 	}
 }
 
-// HasHolds reports whether requests in flight at this node hold tokens of k.
-func (l *Limiter) HasHolds(k Key) bool {
+// Held returns how many tokens of k the requests in flight at this node hold.
+func (l *Limiter) Held(k Key) int64 {
 	h := &l.keys.shard(k).holds
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.byKey[k] > 0
+	return h.byKey[k]
+}
+
+// Unspent returns how many tokens of k are free, or held by requests on any node, as far as this one has heard. A
+// process that has handed its buckets over cannot tell, and returns the limit.
+func (l *Limiter) Unspent(r *Rule, k Key) int64 {
+	if l.keys.closed.Load() {
+		return r.Limit()
+	}
+	unspent := l.Held(k) // first, so that a hold that ends meanwhile is not missed
+	unspent += l.Usage(r, k).Remaining
+	if b := l.keys.find(k); b != nil && l.leases != nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		unspent += int64(b.remote().othersHold)
+	}
+	return unspent
 }
 
 // settle is Settle in this process. It returns false, and has done nothing, when the buckets have moved.

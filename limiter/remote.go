@@ -37,6 +37,7 @@ type remoteSource struct {
 	incarnation uint32 // to which the tokens in the word belong
 	retryCost   int32  // retryNS does not hold for costs below this one
 	writtenOff  int32  // see lease.Response.WrittenOff
+	othersHold  int32  // see lease.Response.OthersHold
 
 	// Requests use these two without the mutex: see noteUse.
 	noted       atomic.Bool  // the lease client knows that there are new uses
@@ -233,6 +234,7 @@ func (s *remoteSource) Deliver(then lease.Instant, a lease.Response) {
 	if a.Outcome <= lease.Recalling {
 		s.setFree(now, a.Free, a.Reset)
 		s.writtenOff = int32(min(a.WrittenOff, MaxRequests))
+		s.othersHold = int32(min(a.OthersHold, MaxRequests))
 	}
 	tokens := a.Granted + s.extra
 	s.extra = 0

@@ -74,15 +74,17 @@ type RuleKey struct {
 // microseconds.
 const usesPerTurn = 128
 
-// Uses returns how much of each bucket is used inside the window. In a cluster that is only what this node
-// has used. ctx bounds the wait.
+// Uses returns how much of each bucket is used inside the window, without what requests in flight hold. In a cluster
+// that is only what this node has used. ctx bounds the wait.
 func (l *Limiter) Uses(ctx context.Context, buckets []RuleKey) ([]int64, error) {
 	uses := make([]int64, len(buckets))
 	keys := make([]Key, len(buckets))
 	for i, b := range buckets {
 		keys[i] = b.Key
 		if l.leases == nil {
-			uses[i] = l.Usage(b.Rule, b.Key).Used
+			held := l.Held(b.Key) // a hold that begins or ends meanwhile is in one of the two readings
+			used := l.Usage(b.Rule, b.Key).Used
+			uses[i] = max(0, used-max(held, l.Held(b.Key)))
 		}
 	}
 	counts, err := l.Counts(ctx, keys)

@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"time"
+
+	"sluice/proxy"
 )
 
 // Limits of a drain.
@@ -27,7 +29,10 @@ func (a *app) drain(context.Context) error {
 	defer cancel()
 	err := a.listeners.Drain(ctx, min(a.idleGrace, limit/2))
 	a.gateway.Streams().Await(ctx)
-	if err == nil { // otherwise requests are still running, and end with the process
+	if ctx.Err() != nil {
+		a.cutStreams()
+	}
+	if err == nil { // otherwise requests may still be running; RunBacklog reports those that have ended
 		a.gateway.AwaitReports()
 		a.gateway.EndMirrors()
 	}
@@ -36,4 +41,12 @@ func (a *app) drain(context.Context) error {
 	}
 	a.chain.AwaitPredecessor(a.draining)
 	return err
+}
+
+// cutStreams ends the tunnels that outlast a drain, and lets them settle their costs.
+func (a *app) cutStreams() {
+	ctx, cancel := context.WithTimeout(context.Background(), proxy.SettleGrace)
+	defer cancel()
+	a.gateway.Streams().EndAll()
+	a.gateway.Streams().Await(ctx)
 }

@@ -30,14 +30,27 @@ func (a *app) newMCP(doc *conf.Document) *mcp.Node {
 	if doc.Cluster == nil {
 		return n
 	}
-	topic := query.Add(a.gossip, query.Options[mcp.Cancellation, struct{}]{
+	topic := query.Add(a.gossip, query.Options[mcp.CallID, struct{}]{
 		Name: "mcp-cancel", Timeout: 500 * time.Millisecond,
-		Local: func(_ context.Context, c *mcp.Cancellation) *struct{} {
+		Local: func(_ context.Context, c *mcp.CallID) *struct{} {
 			n.Cancelled(*c)
 			return new(struct{})
 		},
 	})
-	n.TellOthers = func(ctx context.Context, c mcp.Cancellation) { topic.AskOthers(ctx, &c) }
+	n.TellOthers = func(ctx context.Context, c mcp.CallID) { topic.AskOthers(ctx, &c) }
+	ids := query.Add(a.gossip, query.Options[mcp.IDQuery, bool]{
+		Name: "mcp-ids", Timeout: 200 * time.Millisecond,
+		Local: func(_ context.Context, q *mcp.IDQuery) *bool { return new(n.HasUsed(*q)) },
+	})
+	n.OthersHaveUsed = func(q mcp.IDQuery) bool {
+		responses, _ := ids.AskOthers(context.Background(), &q) // in doubt, nobody pays
+		for _, used := range responses {
+			if *used {
+				return true
+			}
+		}
+		return false
+	}
 	return n
 }
 

@@ -80,27 +80,32 @@ routes: [{path: /*, service: feed, cost: {from: "`+c.from+`", unit: KB, quota: f
 					t.Fatalf("the client has got %q and %v, want the body and an error", got, err)
 				}
 				testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
-				checkDelivered(acme, c.want)
+				hasEvent := c.body != "" && name != "a ping"
+				checkDelivered(acme, c.want, failure == "falls quiet" && c.status < 500 && hasEvent)
 			})
 		}
 	}
 }
 
-// checkDelivered checks that limits, invoice and report agree on what a failed request has cost. Its fixed cost is
-// always refunded.
-func checkDelivered(c *customer, cost int64) {
+// checkDelivered checks that limits, invoice and report agree on the measured cost of a request, and on whether its
+// fixed cost is charged.
+func checkDelivered(c *customer, cost int64, charged bool) {
 	c.t.Helper()
-	used, overage := "", int64(0)
+	var used []string
+	overage, errors := int64(0), int64(1)
+	if charged {
+		used, errors = []string{"tenant 1/100"}, 0
+	}
 	if cost > 0 {
 		overage = cost - 2 - 3
-		used = fmt.Sprintf("data 2/2, data-credits 3/3, data-overage %d/1000", overage)
+		used = append(used, fmt.Sprintf("data 2/2, data-credits 3/3, data-overage %d/1000", overage))
 	}
-	c.has(used)
+	c.has(strings.Join(used, ", "))
 	if got := c.invoice(usage.Overage, "data", "KB"); got != fmt.Sprint(overage) {
 		c.t.Errorf("the invoice has an overage of %s, want %d", got, overage)
 	}
 	i := slices.IndexFunc(c.counted, func(cell usage.Cell) bool { return cell.Requests > 0 })
-	if got := c.counted[i]; got.Errors != 1 || got.Cost != (usage.Amount{Whole: cost}) {
-		c.t.Errorf("the report has %d errors and a cost of %v, want 1 and %d", got.Errors, got.Cost, cost)
+	if got := c.counted[i]; got.Errors != errors || got.Cost != (usage.Amount{Whole: cost}) {
+		c.t.Errorf("the report has %d errors and a cost of %v, want %d and %d", got.Errors, got.Cost, errors, cost)
 	}
 }

@@ -15,7 +15,7 @@ import (
 //	at once   the socket is closed; every response has Connection: close, or GOAWAY in HTTP/2
 //	idle      idle connections may have sent their next request already, so they stay open for this time
 //	limit     WebSockets are closed with 1001; event streams end as after their last event, those of a POST are aborted
-//	the end   the remaining requests are cut off
+//	the end   the remaining requests are cut off, and settled
 //
 // The listeners do the first two steps. Package node ends the streams at the limit.
 
@@ -48,11 +48,19 @@ func (l *Listeners) drain(ctx context.Context, o *listener, idle time.Duration) 
 	if err != nil && ctx.Err() != nil {
 		err = ErrCut
 	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("listener %s: %w", o.conf.Address, err), o.server.Close())
+	if err == nil {
+		return nil
 	}
-	return nil
+	o.handler.cut.Store(true)
+	err = errors.Join(fmt.Errorf("listener %s: %w", o.conf.Address, err), o.server.Close())
+	settling, cancel := context.WithTimeout(context.Background(), SettleGrace)
+	defer cancel()
+	await(settling, func() bool { return o.server.Connections() == 0 })
+	return err
 }
+
+// SettleGrace is how long requests that were cut off may take to settle their costs. They need milliseconds.
+const SettleGrace = 2 * time.Second
 
 // await waits until done returns true, or ctx ends.
 func await(ctx context.Context, done func() bool) {

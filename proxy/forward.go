@@ -27,18 +27,11 @@ func (req *request) forward() {
 	if req.gateway.deps.Tracer != nil {
 		spans = &req.tracing.Trace
 	}
-	rej := x.Send(req.delay, spans)
-	if req.mcp != nil {
-		req.mcp.Forwarded(rej != nil || x.In.Status >= http.StatusInternalServerError)
-	}
-	if rej != nil {
+	if rej := x.Send(req.delay, spans); rej != nil {
 		req.reject(rej)
 		return
 	}
-	x.In.Tap = req.receipt.MeterResponse(x.In.Status, x.In.Header)
-	if req.mcp != nil {
-		x.In.Tap = req.mcp.Watch(x.In.Status, x.In.Header)
-	}
+	x.In.Tap = req.watchResponse()
 	if x.In.Status == http.StatusSwitchingProtocols {
 		req.openTunnel()
 		return
@@ -83,7 +76,7 @@ func (req *request) relay() {
 	if kind == body.Events && req.mcp != nil && req.mcp.Listens() {
 		in.AllowSilence()
 	}
-	x.SendBody(b, s, req.inspection)
+	req.endResponse(x.SendBody(b, s, req.inspection))
 }
 
 // withhold returns the rejection in place of a response that could not be inspected or transformed.
@@ -108,8 +101,12 @@ func (req *request) withhold(err error) *reject.Rejection {
 
 // admission returns the record by which an open stream is reviewed.
 func (req *request) admission() *stream.Admission {
+	proof := req.caller.Proof()
+	if req.mcp != nil && req.mcp.IsCall() {
+		proof.OutliveToken()
+	}
 	return &stream.Admission{
-		Proof: req.caller.Proof(), Visit: req.bans.Visit(req.route.name, req.route.index),
+		Proof: proof, Visit: req.bans.Visit(req.route.name, req.route.index),
 		Rules: stream.Rules{Callers: &req.snapshot.callers, Bans: req.bans.View()},
 	}
 }

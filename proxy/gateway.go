@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"log/slog"
 	"net/http"
@@ -121,6 +122,9 @@ func New(deps Deps) *Gateway {
 	return g
 }
 
+// SettlePostponed is [quota.Node.SettlePostponed].
+func (g *Gateway) SettlePostponed(ctx context.Context) error { return g.quotas.SettlePostponed(ctx) }
+
 // Apply makes a revision the current one for new requests. Requests in flight, including tunnels, finish with the
 // revision that they began with.
 func (g *Gateway) Apply(r *Revision) {
@@ -146,6 +150,7 @@ type listenerHandler struct {
 	gateway *Gateway
 	address string
 	closing atomic.Bool // responses have Connection: close
+	cut     atomic.Bool // a drain has closed the connections of the requests in flight
 }
 
 // listenerHandler returns the handler of the listener with this address in the configuration.

@@ -6,7 +6,6 @@ import (
 
 	"sluice/conf"
 	"sluice/proxy/mcp"
-	"sluice/proxy/quota"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
 	"sluice/proxy/router"
@@ -72,13 +71,6 @@ func (req *request) forMCPClient(rej *reject.Rejection, about reject.Request) *r
 		req.beginMCP(guard)
 	}
 	return req.mcp.Translate(rej, about.ExplanationURL)
-}
-
-// endMCP corrects the outcome of a call, and names it for the metrics.
-func (req *request) endMCP(o *quota.Outcome) {
-	if operation := req.mcp.End(o); operation != "" && req.service() != nil {
-		req.operation = req.gateway.deps.Metrics.Operation(req.service().Name(), operation)
-	}
 }
 
 // mayHaveWrongHost reports whether an MCP server has responded as the official ones do to a public Host: that of Python

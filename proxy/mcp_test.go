@@ -73,8 +73,13 @@ func (s *toolServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case q.Has("500"):
 		w.WriteHeader(http.StatusInternalServerError)
+	case q.Has("307"):
+		w.WriteHeader(http.StatusTemporaryRedirect)
 	case q.Has("reset"):
 		panic(http.ErrAbortHandler)
+	}
+	if q.Has("chunked") {
+		w.(http.Flusher).Flush()
 	}
 	io.WriteString(w, reply)
 }

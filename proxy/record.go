@@ -9,8 +9,7 @@ import (
 	"time"
 
 	"sluice/proxy/ban"
-	"sluice/proxy/meter"
-	"sluice/proxy/quota"
+	"sluice/proxy/outcome"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
 	"sluice/proxy/rewrite"
@@ -78,7 +77,7 @@ func (g *Gateway) finish(req *request) {
 	rec.Wait = req.exchange.Waited
 	rec.Overhead = max(0, rec.Duration-rec.Wait-req.waitedForOthers())
 	rec.BytesIn, rec.BytesOut = req.body.Received()+req.exchange.Tunneled, req.response.BodyBytes
-	req.receipt.Settle(req.outcome())
+	req.settle()
 	if rec.KeyID == "" { // only for the log, by which its tenant can look the request up
 		rec.KeyID = who.ExpiredKeyID()
 	}
@@ -128,29 +127,6 @@ func (req *request) Report() {
 	g.requests.Put(req)
 }
 
-// outcome returns how a finished request has ended.
-func (req *request) outcome() quota.Outcome {
-	rec, w := &req.record, &req.response
-	left := rec.Status == reject.ClientGone.Status
-	o := quota.Outcome{Outcome: meter.Outcome{
-		Sent: rec.Attempts > 0, Complete: rec.Origin == response.FromUpstream && rec.Error == "" && !w.Aborted,
-		Left: left, Relayed: w.Relayed, Bytes: w.BodyBytes, Trailer: req.exchange.In.Trailer,
-	}}
-	isRoutes := rec.Origin == response.FromUpstream || rec.Origin == response.FromRoute
-	switch {
-	case left && !w.WroteHead && o.Sent && !req.exchange.Unsent:
-		o.Result = quota.Abandoned
-	case rec.Status >= http.StatusInternalServerError, left && !w.WroteHead:
-		o.Result = quota.Failed
-	case rec.Status >= http.StatusBadRequest && !left && !isRoutes:
-		o.Result = quota.Rejected
-	}
-	if req.mcp != nil {
-		req.endMCP(&o)
-	}
-	return o
-}
-
 // countMetrics counts a finished request.
 func (g *Gateway) countMetrics(req *request) {
 	rec, served := &req.record, req.record.Duration
@@ -159,7 +135,7 @@ func (g *Gateway) countMetrics(req *request) {
 	}
 	o := telemetry.Observation{
 		Listener: req.listener.metrics,
-		Method:   rec.Method, Status: rec.Status,
+		Method:   rec.Method, Status: rec.Status, Outcome: rec.Outcome,
 		Duration: served, Upstream: rec.Wait, Overhead: rec.Overhead,
 		BytesIn: rec.BytesIn, BytesOut: rec.BytesOut,
 	}
@@ -176,7 +152,7 @@ func (g *Gateway) countMetrics(req *request) {
 	}
 	g.deps.Metrics.Observe(&o)
 	if req.operation != nil {
-		req.operation.Observe(rec.Status, served)
+		req.operation.Observe(&o)
 	}
 }
 
@@ -187,6 +163,7 @@ func (g *Gateway) recoverFrom(req *request, cause any) {
 	}
 	req.rejoinSnapshot()
 	req.exchange.In.Close()
+	req.endBy(outcome.Failure)
 	req.response.Aborted = req.response.WroteHead || cause == http.ErrAbortHandler
 	if !req.response.Aborted {
 		clear(req.response.Header())

@@ -13,6 +13,7 @@ import (
 	"sluice/proxy/forward"
 	"sluice/proxy/inbound"
 	"sluice/proxy/mcp"
+	"sluice/proxy/outcome"
 	"sluice/proxy/quota"
 	"sluice/proxy/response"
 	"sluice/proxy/rewrite"
@@ -39,7 +40,8 @@ type request struct {
 	response response.Writer
 	record   telemetry.Record
 
-	responseBody body.Response // of the service
+	responseBody body.Response  // of the service
+	stream       outcome.Stream // follows that response, if it is a stream
 
 	cors         *cors.Policy // of all routes, then of the first candidate, then of the route; nil: none
 	ownPreflight bool         // the gateway responds to the preflight, not the service
@@ -87,6 +89,7 @@ func (req *request) release() {
 	req.body.Free()
 	req.body.Detach()
 	req.responseBody = body.Response{}
+	req.stream = outcome.Stream{}
 	req.head.Detach()
 }
 

@@ -20,6 +20,9 @@ func (req *request) reject(rej *reject.Rejection) {
 	if rej.Unread {
 		rej = req.explainUnreadBody(rej.Cause)
 	}
+	if rej.Code.Status >= http.StatusBadRequest {
+		req.endBy(req.causeOf(rej.Code))
+	}
 	w := &req.response
 	if rej.Code == reject.ClientGone {
 		w.RecordClientGone(rej.Cause)
@@ -27,9 +30,6 @@ func (req *request) reject(rej *reject.Rejection) {
 	}
 	if rej.Cause != nil {
 		req.record.Error = rej.Cause.Error()
-	}
-	if rej.Code.Status >= http.StatusBadRequest {
-		req.receipt.Fail() // before the client has the response, and tries again
 	}
 	about := reject.Request{
 		HTTP: req.head.HTTP, ID: req.record.RequestID, Start: req.head.Start, ExplanationURL: req.explanationURL(rej),

@@ -41,7 +41,7 @@ func (g *Gateway) serveTunnel(req *request) {
 	if req.capture() == nil { // a capture logs both heads at the end
 		req.dropHeads()
 	}
-	req.exchange.Join(req.tunnel)
+	req.endBy(req.exchange.Join(req.tunnel))
 }
 
 // dropHeads releases the parsed heads of a tunnel. Its record has all that is needed of them.

@@ -99,7 +99,7 @@ func TestAFixedCostIsNotAddedToAMeasuredOneOfTheSameUnit(t *testing.T) {
 	}
 }
 
-func TestRequestsThatWereNotServedAreNotBilled(t *testing.T) {
+func TestAFailureIsNotBilledButAHangUpIs(t *testing.T) {
 	ctx, leave := context.WithCancel(t.Context())
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/left" {
@@ -123,7 +123,7 @@ func TestRequestsThatWereNotServedAreNotBilled(t *testing.T) {
 	}
 	g.usageReport(2, "route",
 		`failed: 0 served, {"cost":{},"unbilled":{"USD":2,"units":5}}`,
-		`left: 0 served, {"cost":{},"unbilled":{"units":3}}`)
+		`left: 1 served, {"cost":{"units":3}}`)
 }
 
 func TestUsageHasTokensAndEstimatesByModel(t *testing.T) {

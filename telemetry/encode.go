@@ -94,6 +94,9 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	if r.Cost != 0 || r.EndedBy != "" {
 		longest -= 2 * maxWord
 	}
+	if r.Outcome != "" {
+		longest -= 2 * maxWord
+	}
 	if r.Unit != "" {
 		longest -= maxAmount
 	}
@@ -109,6 +112,7 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 
 	b = strconv.AppendInt(append(b, `,"status":`...), int64(r.Status), 10)
 	b = appendString(b, `,"origin":"`, r.Origin, maxWord)
+	b = appendOptional(b, `,"outcome":"`, r.Outcome, maxWord)
 	b = appendMillis(append(b, `,"duration_ms":`...), r.Duration)
 	if r.Wait != 0 {
 		b = appendMillis(append(b, `,"upstream_ms":`...), r.Wait)

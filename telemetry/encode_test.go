@@ -38,6 +38,7 @@ func fullRecord() *Record {
 		Operation:     "GET /items/{id}",
 		Status:        200,
 		Origin:        "upstream",
+		Outcome:       OutcomeFailed,
 		Duration:      18617 * time.Microsecond,
 		Wait:          18400 * time.Microsecond,
 		Overhead:      217 * time.Microsecond,
@@ -78,7 +79,7 @@ func TestLineHasEveryFieldInOrder(t *testing.T) {
 		`"trace_id":"0af7000000000000000000000000009c","span_id":"b700000000000031",` +
 		`"client_ip":"203.0.113.7","peer_ip":"10.0.0.2","protocol":"HTTP/1.1","tls":"TLS 1.3","method":"GET",` +
 		`"host":"api.acme.example","path":"/api/items/17","route":"/api/items/*","operation":"GET /items/{id}","service":"items",` +
-		`"upstream":"items:8000","upstream_address":"127.0.0.1:8000","attempts":1,"status":200,"origin":"upstream","duration_ms":18.617,` +
+		`"upstream":"items:8000","upstream_address":"127.0.0.1:8000","attempts":1,"status":200,"origin":"upstream","outcome":"failed","duration_ms":18.617,` +
 		`"upstream_ms":18.400,"overhead_ms":0.217,"bytes_in":0,"bytes_out":1024,"tenant":"acme",` +
 		`"tenant_source":"claim","tier":"standard","subject":"auth0|5f7c8ec7c33c6c004bbafe82","auth":"jwt",` +
 		`"key_id":"slc_live_ab12","limit":"tenant-hour","limit_key":"cd34","remaining":41.7,"cost":2,"limit_result":"admit","zone":"green",` +

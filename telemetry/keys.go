@@ -50,6 +50,15 @@ const (
 	EndedByGateway  = "gateway" // the error says why
 )
 
+// What the HTTP status does not tell about the end of a request, in [Record].Outcome.
+const (
+	OutcomeFailed        = "failed"         // the service has failed after 2xx, by a status of gRPC or an error of MCP
+	OutcomeCallError     = "call_error"     // an MCP tool has reported an error, or the server has rejected the call
+	OutcomeInputRequired = "input_required" // an MCP server asks for a confirmation or other input
+	OutcomeCancelled     = "cancelled"      // the client has made the service fail
+	OutcomeStopped       = "stopped"        // a stop or an upgrade has cut it off
+)
+
 // Ways to authenticate, in [Record].Auth and in the label method of
 // sluice_auth_total.
 const (

@@ -45,7 +45,8 @@ const (
 	liveForbidden       = liveUnauthenticated + 1
 	liveBytesIn         = liveForbidden + 1
 	liveBytesOut        = liveBytesIn + 1
-	liveSlots           = liveBytesOut + 1
+	liveFailed          = liveBytesOut + 1 // in place of the class: see failedWith2xx
+	liveSlots           = liveFailed + 1
 )
 
 // liveBlock counts the requests of one series.
@@ -186,7 +187,11 @@ func (l *Live) dropPairsLocked(selects func(*liveBlock) bool) {
 func (b *liveBlock) observe(stripe, bucket, class int, o *Observation) {
 	c := &b.cells
 	c.add(stripe, bucket, 1)
-	c.add(stripe, liveClass+class, 1)
+	if o.failedWith2xx() {
+		c.add(stripe, liveFailed, 1)
+	} else {
+		c.add(stripe, liveClass+class, 1)
+	}
 	if o.BytesIn > 0 {
 		c.add(stripe, liveBytesIn, uint64(o.BytesIn))
 	}
@@ -219,6 +224,7 @@ func (b *liveBlock) collect(p *series.Point) {
 	for i := range p.Classes {
 		p.Classes[i] = b.take(liveClass + i)
 	}
+	p.Classes[series.Class5xx] += b.take(liveFailed)
 	if p.Requests() > 0 {
 		for i := range p.Latency {
 			p.Latency[i] = b.take(i)

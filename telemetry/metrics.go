@@ -57,6 +57,7 @@ type Metrics struct {
 	waf        wafMetrics
 	operations *bounded[operationKey, OperationMetrics]
 	invalid    *counters
+	outcomes   *counters
 	unrouted   *RouteMetrics
 	auth       []*atomic.Uint64 // one for each of authMethods
 
@@ -106,6 +107,7 @@ func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
 	m.failures = m.counters("sluice_auth_failures_total", maxAuthFailures)
 	m.newWAF(n)
 	m.newOperations(o.MaxNames)
+	m.outcomes = m.counters("sluice_outcomes_total", o.MaxNames)
 	m.unrouted = m.Route(none, none)
 	for _, method := range authMethods {
 		m.auth = append(m.auth, m.counter("sluice_auth_total", method))
@@ -267,11 +269,18 @@ type Observation struct {
 
 	Method   string
 	Status   int           // as sent; 499 when the client left first
+	Outcome  string        // see [OutcomeFailed]; "": the status tells all
 	Duration time.Duration // from the head read to the last byte written; for a stream to the head of its response
 	Upstream time.Duration // waiting for the service; not counted when Service is nil
 	Overhead time.Duration // Duration less waiting for client and upstream
 	BytesIn  int64         // request body
 	BytesOut int64         // response body
+}
+
+// failedWith2xx reports whether the live series count the request as 5xx although its status is 2xx. Alerts and charts
+// then see the failures of gRPC and MCP. The classes of Prometheus follow the status alone.
+func (o *Observation) failedWith2xx() bool {
+	return o.Outcome == OutcomeFailed && classIndex(o.Status) == series.Class2xx
 }
 
 // Observe counts one finished request in all its families. It uses one stripe for all of them, takes no lock
@@ -287,6 +296,9 @@ func (m *Metrics) Observe(o *Observation) {
 		r = m.unrouted
 	}
 	r.requests.add(s, methodIndex(o.Method)*len(classes)+class, 1)
+	if o.Outcome != "" {
+		m.outcomes.get(labels{r.route.name, o.Outcome}).Add(1)
+	}
 	bucket := series.Index(o.Duration)
 	c := &r.route.cells
 	requestSeconds.observe(c, s, slotRequestSeconds, int64(o.Duration))

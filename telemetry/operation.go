@@ -2,7 +2,6 @@ package telemetry
 
 import (
 	"sync/atomic"
-	"time"
 
 	"sluice/telemetry/series"
 )
@@ -18,15 +17,19 @@ type OperationMetrics struct {
 	key      operationKey
 	requests [6]atomic.Uint64 // by class
 	nanos    atomic.Uint64
+	failed   atomic.Uint64                 // of the requests with 2xx, since the last collection
 	latency  [series.Buckets]atomic.Uint64 // since the last collection
 	read     [6]uint64                     // what is already in the live series; used only by the collecting goroutine
 }
 
 // Observe counts a request.
-func (o *OperationMetrics) Observe(status int, d time.Duration) {
-	o.latency[series.Index(d)].Add(1) // first, so that no collection has a request without its duration
-	o.requests[classIndex(status)].Add(1)
-	o.nanos.Add(uint64(max(0, d)))
+func (o *OperationMetrics) Observe(r *Observation) {
+	o.latency[series.Index(r.Duration)].Add(1) // first, so that no collection has a request without its duration
+	o.requests[classIndex(r.Status)].Add(1)
+	if r.failedWith2xx() {
+		o.failed.Add(1)
+	}
+	o.nanos.Add(uint64(max(0, r.Duration)))
 }
 
 func (m *Metrics) newOperations(limit int) {
@@ -54,6 +57,10 @@ func (o *OperationMetrics) collect(t int64, to *series.Store) {
 		p.Classes[i] = now - o.read[i]
 		o.read[i] = now
 	}
+	failed := min(o.failed.Load(), p.Classes[series.Class2xx])
+	o.failed.Add(-failed)
+	p.Classes[series.Class2xx] -= failed
+	p.Classes[series.Class5xx] += failed
 	if p.Requests() > 0 {
 		for i := range p.Latency {
 			p.Latency[i] = o.latency[i].Swap(0)

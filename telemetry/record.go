@@ -35,6 +35,7 @@ type Record struct {
 
 	Status   int           // what the client was sent; 499 when it left first
 	Origin   string        // "upstream", or the stage that responded
+	Outcome  string        // optional: what the status does not tell, see [OutcomeFailed]
 	Duration time.Duration // duration_ms: from Time to the end of the response
 	Wait     time.Duration // upstream_ms: waiting for the upstream's header, all tries; optional
 	Overhead time.Duration // overhead_ms: Duration less waiting for client and upstream

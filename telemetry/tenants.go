@@ -137,7 +137,12 @@ func (l *Live) gatherTenants(s scrape) {
 		}
 	}
 	for _, b := range l.pairs {
-		count := func(class int) uint64 { return b.cells.sum(liveClass + class) }
+		count := func(class int) uint64 {
+			if class == series.Class2xx {
+				return b.cells.sum(liveClass+class) + b.cells.sum(liveFailed)
+			}
+			return b.cells.sum(liveClass + class)
+		}
 		s.byClass("sluice_tenant_route_requests_total", count, b.owner.name, b.route.name)
 	}
 	for _, b := range append(slices.Clip(l.tenants), l.otherTenants) {

@@ -121,7 +121,8 @@ func printExplained(w io.Writer, x *firewallapi.Explained, verbose bool) {
 		fieldsRow("upstream", "upstream", "attempts")
 	}
 	found("in the response", "waf_response", x.Response)
-	fieldsRow("answer", "status", "origin", "ended", "error", "duration_ms", "upstream_ms", "overhead_ms", "bytes_out")
+	fieldsRow("answer", "status", "origin", "outcome", "ended", "error",
+		"duration_ms", "upstream_ms", "overhead_ms", "bytes_out")
 	fmt.Fprintf(w, "known by\t%s, from its %s\n", x.Node, x.Source)
 	if len(x.Missing) > 0 {
 		fmt.Fprintf(w, "\tno answer from %s\n", strings.Join(x.Missing, " "))

@@ -347,6 +347,28 @@ groups:
           runbook_url: 'docs/alerts.md#degraded'
 
       # For Prometheus alone.
+      - alert: SluiceFailedCalls
+        expr: |
+          sum by (route) (rate(sluice_outcomes_total{outcome="failed"}[5m])) / sum by (route) (rate(sluice_requests_total[5m])) > 0.05
+            and sum by (route) (increase(sluice_requests_total[5m])) >= 20
+        for: 2m
+        keep_firing_for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests of {{ $labels.route }} are calls that fail with the status 200"
+          command: 'sluice logs --since 15m --grep outcome.:.failed'
+          runbook_url: 'docs/alerts.md#error_rate'
+      - alert: SluiceToolErrors
+        expr: |
+          sum by (route) (rate(sluice_outcomes_total{outcome="call_error"}[5m])) / sum by (route) (rate(sluice_requests_total[5m])) > 0.15
+            and sum by (route) (increase(sluice_requests_total[5m])) >= 20
+        for: 10m
+        keep_firing_for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests of {{ $labels.route }} are MCP calls that end with an error"
+          command: 'sluice logs --since 15m --grep outcome.:.call_error'
+          runbook_url: 'docs/alerts.md#error_rate'
       - alert: SluiceNodeDown
         expr: up{job="sluice"} == 0
         for: 1m

@@ -7,6 +7,8 @@ tests:
       - {series: 'up{job="sluice",instance="a"}', values: '1x10 0x20 1x30'}
       - {series: 'sluice_requests_total{route="r",class="5xx"}', values: '0x10 0+10x20 200x40'}
       - {series: 'sluice_requests_total{route="r",class="2xx"}', values: '0+90x70'}
+      - {series: 'sluice_outcomes_total{route="r",outcome="failed"}', values: '0+20x30 600x40'}
+      - {series: 'sluice_outcomes_total{route="r",outcome="call_error"}', values: '0+50x30 1500x40'}
       - {series: 'sluice_alert_signal{kind="node_lost",about="gw-3"}', values: '_x10 1x10 stale'}
       - {series: 'sluice_upstream_state{service="s",upstream="u",state="unhealthy"}', values: '0x10 1x10 0x40'}
       - {series: 'sluice_config_last_reload_success', values: '1x10 0x10 1x40'}
@@ -20,6 +22,13 @@ tests:
         alertname: SluiceHighErrorRate
         exp_alerts: [{exp_labels: {severity: page, rule: error_rate, route: r}, exp_annotations: {summary: "10% of the responses of r are 5xx", command: "sluice logs --since 15m --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
       - {eval_time: 25m, alertname: SluiceHighErrorRate, exp_alerts: []}
+      - eval_time: 15m
+        alertname: SluiceFailedCalls
+        exp_alerts: [{exp_labels: {severity: page, route: r}, exp_annotations: {summary: "20% of the requests of r are calls that fail with the status 200", command: "sluice logs --since 15m --grep outcome.:.failed", runbook_url: "docs/alerts.md#error_rate"}}]
+      - eval_time: 15m
+        alertname: SluiceToolErrors
+        exp_alerts: [{exp_labels: {severity: ticket, route: r}, exp_annotations: {summary: "50% of the requests of r are MCP calls that end with an error", command: "sluice logs --since 15m --grep outcome.:.call_error", runbook_url: "docs/alerts.md#error_rate"}}]
+      - {eval_time: 25m, alertname: SluiceFailedCalls, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceNodeLost
         exp_alerts: [{exp_labels: {severity: page, rule: node_lost, about: gw-3}, exp_annotations: {summary: "node gw-3 is lost", command: "sluice status", runbook_url: "docs/alerts.md#node_lost"}}]

@@ -30,7 +30,7 @@ var layers = map[string]int{
 	"proxy/forward": 8,
 	"proxy/stream":  7, "proxy/decide": 7, "proxy/validate": 7, "proxy/mcp": 7,
 	"proxy/ban": 6, "proxy/quota": 6, "proxy/rewrite": 6, "proxy/split": 6,
-	"proxy/caller": 5, "proxy/response": 5,
+	"proxy/caller": 5, "proxy/outcome": 5, "proxy/response": 5,
 	"proxy/inbound": 4, "proxy/cors": 4,
 	"proxy/firewall": 4, "proxy/transform": 4, "proxy/weblogin": 4, "proxy/authz": 4, "proxy/meter": 4,
 	"proxy/reject": 3, "proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/rule": 3, "proxy/body": 3,

@@ -282,8 +282,9 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 	}
 	a := Response{
 		Granted: granted, Pool: r.Pool, Free: r.Pool, Reset: l.limit().duration(r.Reset),
-		HeldElsewhere: len(r.Holders) > 0, WrittenOff: h.writtenOff(now, l, r),
+		HeldElsewhere: len(r.Holders) > 0,
 	}
+	a.WrittenOff, a.OthersHold = h.elsewhere(now, l, r)
 	// At the end of a quota, what other nodes hold is about to be spent.
 	if l.tally != nil && !short && l.free() > l.limit().end() {
 		a.Free = l.free() - l.account.Tokens()
@@ -319,14 +320,18 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 	h.endShare(now, l)
 }
 
-// writtenOff is the number of tokens of a key that are neither free nor known to be used, because they are written off
-// or their holder does not respond.
-func (h *holder) writtenOff(now Instant, l *lease, r core.Reply) int64 {
-	silent := func(holder core.Incarnation) bool { return !h.cluster.heardLately(now, holder) }
-	if !slices.ContainsFunc(r.Holders, silent) {
-		return r.WrittenOff
+// elsewhere divides the tokens of a key that are neither free, nor known to be used, nor at this node. They count as
+// written off also if one of their holders does not respond.
+func (h *holder) elsewhere(now Instant, l *lease, r core.Reply) (writtenOff, othersHold int64) {
+	if len(r.Holders) == 0 {
+		return r.WrittenOff, 0
 	}
-	return r.WrittenOff + max(0, r.Held-l.account.Tokens()-l.account.Unreported())
+	othersHold = max(0, r.Held-l.account.Tokens()-l.account.Unreported())
+	silent := func(holder core.Incarnation) bool { return !h.cluster.heardLately(now, holder) }
+	if slices.ContainsFunc(r.Holders, silent) {
+		return r.WrittenOff + othersHold, 0
+	}
+	return r.WrittenOff, othersHold
 }
 
 // respond delivers a response to the local bucket.

@@ -53,6 +53,8 @@ type Response struct {
 	Recall        time.Duration
 	// WrittenOff is the number of tokens that are not free although they may never have been used.
 	WrittenOff int64
+	// OthersHold is the number of tokens that other nodes hold and may give back.
+	OthersHold int64
 }
 
 // Outcome is the kind of a Response.

@@ -22,12 +22,12 @@ func (v *Cluster) Credits(ctx context.Context, tenant string, credits []store.Cr
 	asking.SetLimit(maxUsageQueries)
 	for i, b := range buckets {
 		asking.Go(func() error {
-			held := v.d.Limits.HasHolds(b.Key) // only a single node counts holds as used
+			held := v.d.Limits.Held(b.Key) // only a single node counts holds as used
 			u := v.usage(ctx, b)
 			list[i] = account.Use{
 				Left: decimal.Float(u.Remaining, u.Decimals), Limit: b.Of, Routes: b.Routes,
 				Exact: u.Scope == usageapi.ScopeCluster || !v.d.Limits.Shared(),
-				Held:  held || v.d.Limits.HasHolds(b.Key),
+				Held:  held > 0 || v.d.Limits.Held(b.Key) > 0,
 			}
 			return nil
 		})

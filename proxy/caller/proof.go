@@ -40,6 +40,13 @@ func (x *Identification) Proof() Proof {
 	return p
 }
 
+// OutliveToken makes the proof count after its token has expired. Keys and sessions still end it.
+func (p *Proof) OutliveToken() {
+	if p.key == "" {
+		p.expires = never
+	}
+}
+
 // FirstReview returns when a proof must be reviewed if no rule changes. A session may have ended already.
 func (p *Proof) FirstReview() time.Time {
 	if p.session != nil {

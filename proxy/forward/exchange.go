@@ -47,7 +47,6 @@ type progress struct {
 	Transfer time.Duration // for the transfer of the response, at the pace of client and service
 	Tunneled int64         // bytes from the client after 101
 	IsStream bool          // the response is or was a stream
-	Unsent   bool          // the client has left before its request was sent to the service
 
 	node    *Node
 	route   *Route
@@ -63,6 +62,8 @@ type progress struct {
 	last         *upstream.Endpoint // of the last try
 	bodyNotKept  bool               // there was no memory for the copy that a retry sends
 	wroteInterim bool
+	unsent       bool // the last try has failed before anything was sent
+	stalled      bool // the service has closed the connection after it had to wait for the client
 }
 
 // Open begins the exchange of a request with a service.

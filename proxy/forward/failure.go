@@ -30,6 +30,7 @@ func (x *Exchange) Failure(err error) *reject.Rejection {
 	if !ok {
 		return reject.Because(reject.Internal, err)
 	}
+	x.noteFailure(failed)
 	if x.pinned != nil && (failed.Kind == upstream.Connect || failed.Kind == upstream.ConnectTimeout) {
 		return reject.Because(reject.NoSession, failed) // the client can begin a new one at another endpoint
 	}
@@ -43,7 +44,6 @@ func (x *Exchange) Failure(err error) *reject.Rejection {
 		if x.Body.TimedOut() { // the server then ends the context, too
 			return reject.Because(reject.ClientTimeout, err)
 		}
-		x.Unsent = !failed.Sent
 		return reject.Because(reject.ClientGone, err)
 	case upstream.ClientBody:
 		return reject.UnreadBody(err)
@@ -52,6 +52,31 @@ func (x *Exchange) Failure(err error) *reject.Rejection {
 	}
 	return reject.Because(failureCode(failed.Kind), err)
 }
+
+func (x *Exchange) noteFailure(failed *upstream.Error) {
+	x.unsent = !failed.Sent
+	x.stalled = failed.Kind == upstream.Reset && x.In.HeldUp()
+}
+
+// Sent reports whether the service may have got the request.
+func (x *Exchange) Sent() bool { return x.last != nil && !x.unsent }
+
+// Provoked reports whether the client is the reason for a failure of the service: it has stalled, or its deadline is up.
+func (x *Exchange) Provoked() bool {
+	return x.Sent() && (x.stalled || x.deadlineIsNear())
+}
+
+// deadlineIsNear allows for services that give up a little before the deadline, so that their error is in time.
+func (x *Exchange) deadlineIsNear() bool {
+	if x.Head.HTTP == nil { // a tunnel has dropped its head
+		return false
+	}
+	margin := time.Since(x.Head.Start) / 10
+	return reject.CallExpired(x.Head.HTTP.Header, x.Head.Start.Add(-margin))
+}
+
+// EndpointDown reports whether the health check has the endpoint of the last try marked as down.
+func (x *Exchange) EndpointDown() bool { return x.last != nil && x.last.FailsChecks() }
 
 // failureCode returns the rejection code for a failure of the upstream.
 func failureCode(k upstream.Kind) *reject.Code {

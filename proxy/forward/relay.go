@@ -8,6 +8,7 @@ import (
 
 	"sluice/proxy/body"
 	"sluice/proxy/firewall"
+	"sluice/proxy/outcome"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
 	"sluice/proxy/stream"
@@ -41,28 +42,29 @@ func (x *Exchange) OpenStream(streams *stream.Registry, kind body.Stream, a *str
 	return s
 }
 
-// SendBody sends the body and the trailer of the service's response. s is nil unless the response is a stream, and
-// inspection is nil unless the firewall reads the request's body while it passes.
-func (x *Exchange) SendBody(b *body.Response, s *stream.Response, inspection firewall.Inspection) {
+// SendBody sends the body and the trailer of the service's response, and returns what has ended it. s is nil unless the
+// response is a stream, and inspection is nil unless the firewall reads the request's body while it passes.
+func (x *Exchange) SendBody(b *body.Response, s *stream.Response, inspection firewall.Inspection) outcome.Cause {
 	err := x.copyBody(b)
 	if err == nil {
 		x.awaitUpload()
 		x.setTrailer(x.In.Trailer)
-		return
+		return outcome.Response
 	}
 	if trailer, ended := s.Ended(); ended {
 		x.setTrailer(trailer)
-		return
+		return s.Cause()
 	}
 	if s.IsCall() && inspection != nil && inspection.Rejection() != nil {
 		x.failCall(inspection.Rejection().Response())
-		return
+		return outcome.Rejection
 	}
 	failed, ok := errors.AsType[*upstream.Error](err)
 	if !ok || x.clientFailed(failed) {
 		x.Response.RecordClientGone(err)
-		return
+		return s.Cause()
 	}
+	x.noteFailure(failed)
 	// The status has been sent. The record gets the one that the failure would have had before.
 	code := failureCode(failed.Kind)
 	x.Record.Status, x.Record.Origin = code.Status, code.Word
@@ -72,6 +74,10 @@ func (x *Exchange) SendBody(b *body.Response, s *stream.Response, inspection fir
 	} else {
 		x.Response.Abort()
 	}
+	if code == reject.UpstreamTimeout {
+		return outcome.Timeout
+	}
+	return outcome.Failure
 }
 
 // copyBody writes first the part of the body that was read ahead, and then the rest.

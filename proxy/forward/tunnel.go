@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/proxy/outcome"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
 	"sluice/proxy/stream"
@@ -44,10 +45,11 @@ func (x *Exchange) OpenTunnel(
 	return streams.OpenTunnel(sides, a), nil
 }
 
-// Join passes the bytes of a tunnel until it ends, and counts them.
-func (x *Exchange) Join(t *stream.Tunnel) {
+// Join passes the bytes of a tunnel until it ends, counts them, and returns what has ended it.
+func (x *Exchange) Join(t *stream.Tunnel) outcome.Cause {
 	defer x.countTransfer(time.Now())
 	up, down := t.Join(x.Record)
 	x.Tunneled = up
 	x.Response.BodyBytes += down
+	return t.Cause()
 }

@@ -3,79 +3,161 @@ package mcp
 import (
 	"io"
 	"net/http"
+	"slices"
 
 	"sluice/proxy/meter"
-	"sluice/proxy/quota"
+	"sluice/proxy/outcome"
+	"sluice/proxy/reject"
+	"sluice/proxy/wire/header"
+	"sluice/telemetry"
 )
 
-// outcome is what the response to a call has shown so far.
-type outcome struct {
-	watch     meter.Watch
-	hasResult bool
-	failed    bool // the server has reported an error, or has asked for input
+// answer is what the response to a request has shown so far.
+type answer struct {
+	watch      meter.Watch
+	isEvents   bool
+	extendable bool // the gateway can add an event
+
+	hasID, hasMethod bool   // of the message that passes; the server's own requests and notifications have a method
+	fault            string // as [telemetry.Record.Outcome] has it; "": none
+
+	responded bool // the whole JSON-RPC response has passed
+	resumable bool // an event had an id
+	endedBy   outcome.Cause
 }
 
-func (x *Exchange) isCall() bool { return x.message.method != nil && x.message.method.call }
+// IsCall reports whether the request has a cost.
+func (x *Exchange) IsCall() bool { return x.message.method != nil && x.message.method.call }
 
-// Forwarded is called when the service has responded, or when the gateway is about to report that it has failed.
-func (x *Exchange) Forwarded(failed bool) {
-	if failed && x.isCall() && x.Record.Attempts > 0 && x.wasCancelled() {
-		x.Receipt.Keep()
-	}
-}
-
-// Watch returns the writer for a copy of the response's body, or nil.
+// Watch looks at the head of the server's response. It returns the writer for a copy of the body, or nil.
 func (x *Exchange) Watch(status int, h http.Header) io.Writer {
-	if !x.isCall() {
+	a := &x.answer
+	redirects := status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
+	if redirects && x.IsCall() && (x.countSetUp() || x.Receipt.TakeMessage(x.guard.free)) {
+		x.Receipt.Void() // nothing has run, and the client sends the call again
+		x.releaseID(0)
 		return nil
 	}
 	if status >= http.StatusMultipleChoices {
-		x.fail()
+		x.End(outcome.Outcome{By: outcome.Failure})
 		return nil
 	}
-	x.outcome.watch.Begin(h, x.see)
-	return &x.outcome.watch
+	if x.message.id == "" && !x.IsCall() {
+		return nil
+	}
+	a.isEvents = header.MediaType(h) == "text/event-stream"
+	a.extendable = a.isEvents && h["Content-Length"] == nil && h["Content-Encoding"] == nil
+	a.watch.Begin(h, a.see, x.endEvent)
+	return &a.watch
 }
 
-// see reads a value of the response. The server's own requests and notifications have neither result nor error.
-func (x *Exchange) see(v meter.Value) {
+// callersErrors are the codes of errors for which the request is the reason: those of JSON-RPC 2.0 §5.1, and MCP's for
+// an unknown resource and for input that the user must give at a URL.
+var callersErrors = []string{"-32700", "-32600", "-32601", "-32602", "-32002", "-32042"}
+
+// see reads a value of a message.
+func (a *answer) see(v meter.Value) {
 	switch {
+	case v.Below("id"):
+		a.hasID = true
+	case v.Below("method"):
+		a.hasMethod = true
 	case v.Below("result"):
-		x.outcome.hasResult = true
-		if v.Is("true", "result", "isError") || v.Is("input_required", "result", "resultType") {
-			x.fail()
+		if v.Is("true", "result", "isError") {
+			a.fault = telemetry.OutcomeCallError
+		} else if v.Is("input_required", "result", "resultType") {
+			a.fault = telemetry.OutcomeInputRequired
 		}
-	case v.Below("error") && !v.Is("null", "error"):
-		x.fail()
+	case !v.Below("error"), v.Is("null", "error"):
+	case slices.ContainsFunc(callersErrors, func(code string) bool { return v.Is(code, "error", "code") }):
+		a.fault = telemetry.OutcomeCallError
+	case a.fault == "":
+		a.fault = telemetry.OutcomeFailed
 	}
 }
 
-// fail refunds the call, before its client can try again.
-func (x *Exchange) fail() {
-	if x.outcome.failed {
+// endEvent ends the exchange with the event that has the response, before the client has that and can try again.
+func (x *Exchange) endEvent(e meter.Event) {
+	a := &x.answer
+	a.resumable = a.resumable || e.HasID
+	if a.hasResponse() {
+		x.End(outcome.Outcome{By: outcome.Response})
+	}
+	a.hasID, a.hasMethod = false, false
+}
+
+func (a *answer) hasResponse() bool { return a.fault != "" || (a.hasID && !a.hasMethod) }
+
+// End is [quota.Receipt.End] with what only the messages tell. It sets Operation.
+func (x *Exchange) End(o outcome.Outcome) {
+	a := &x.answer
+	if x.Receipt.Ended() {
 		return
 	}
-	x.outcome.failed = true
-	if x.wasCancelled() {
-		x.Receipt.Keep()
+	mayBeMisrouted := o.By == outcome.Response || o.By == outcome.Timeout
+	if o.By == outcome.Response {
+		o.By = x.readResponse()
 	}
-	x.Receipt.Fail()
+	a.endedBy = o.By
+	if a.resumable {
+		o.Delivered = outcome.Content
+	}
+	if x.IsCall() {
+		if o.By.IsServices() && x.madeItFail(mayBeMisrouted) {
+			o.By = outcome.Client
+			x.Record.Outcome = telemetry.OutcomeCancelled
+		}
+		x.Operation = x.countedOperation(a.responded && a.fault == "")
+		x.Receipt.CountAs(x.Operation)
+		if o.Charged() {
+			x.earnSetUp()
+		}
+	}
+	if a.responded || a.endedBy == outcome.Failure || x.Record.Attempts == 0 {
+		x.releaseID(0)
+	}
+	x.releaseID(stillRunning)
+	x.Receipt.End(o)
 }
 
-// End ends the exchange, before the receipt is settled with o. For a call, it returns the name of the operation, of
-// which there is a bounded number, and else "".
-func (x *Exchange) End(o *quota.Outcome) (operation string) {
-	if !x.isCall() {
-		return ""
+// readResponse returns whether the server has responded or failed, when its message or its body has ended.
+func (x *Exchange) readResponse() outcome.Cause {
+	a := &x.answer
+	a.responded = a.hasResponse()
+	if a.isEvents && x.message.id != "" && !a.responded && !a.resumable && !x.Listens() {
+		a.fault = telemetry.OutcomeFailed
 	}
-	x.outcome.watch.End()
-	switch {
-	case o.Left && o.Sent:
-		o.Result = quota.Served // unless the server had reported an error before
-	case o.Result == quota.Failed:
-		x.fail()
+	if a.fault == "" {
+		return outcome.Response
 	}
-	operation = x.countedOperation(x.outcome.hasResult && !x.outcome.failed)
-	x.Receipt.CountAs(operation)
-	return operation
+	if x.IsCall() || a.fault == telemetry.OutcomeFailed {
+		x.Record.Outcome = a.fault
+	}
+	if a.fault == telemetry.OutcomeInputRequired {
+		x.Receipt.ReturnMessage()
+	}
+	return outcome.Failure
+}
+
+// EndBody is called when no more of the body comes, before End.
+func (x *Exchange) EndBody() { x.answer.watch.End() }
+
+// LastEvent returns an error for a request whose stream has ended without the response and cannot be resumed, or nil.
+// Clients would else wait for their own timeout, and some for ever. Call it after End.
+func (x *Exchange) LastEvent() []byte {
+	a, m := &x.answer, &x.message
+	if !a.extendable || a.responded || a.resumable || m.id == "" || x.Listens() || x.wasCancelled() {
+		return nil
+	}
+	rej := reject.New(reject.UpstreamReset)
+	switch a.endedBy {
+	case outcome.Timeout:
+		rej.Code = reject.UpstreamTimeout
+	case outcome.Stop:
+		rej.Code, rej.Detail = reject.NoUpstream, "The gateway was stopped before the response."
+	case outcome.Client, outcome.ClientOfDownEndpoint:
+		rej.Code, rej.Detail = reject.Forbidden, "The caller has lost its access before the response."
+	}
+	reply := m.errorReply(rej.Code.Status, explain(rej, x.Record.RequestID, ""), nil)
+	return slices.Concat([]byte("\n\nevent: message\ndata: "), reply, []byte("\n\n")) // after a part of an event, too
 }

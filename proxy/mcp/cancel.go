@@ -3,31 +3,45 @@ package mcp
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"hash/maphash"
-	"sync"
 	"time"
 )
 
-// Most servers end a cancelled call with an error, for which the client must get no refund. The notification is a
-// request of its own, and may pass any node. So that node tells all others before it forwards it, and a call that has
-// failed looks here whether it was cancelled.
+// A client can make its own call fail, for which it must get no refund. It has two ways, and each uses another request,
+// which may pass any node.
+//
+// It cancels the call, which most servers end with an error. The node of the notification tells all others before it
+// forwards that.
+//
+// It repeats the id of a request in flight. The official servers then send each response to the newest request with its
+// id, so an expensive call gets a cheap one's error, or nothing. A call that has failed asks all nodes for its id.
 
-// Cancellation identifies a cancelled call, or a session that its client has ended. It is the same on every node.
-type Cancellation uint64
+// CallID identifies the requests with one id in one session, or a whole session. It is the same on every node.
+type CallID uint64
 
-// cancellationOf returns the cancellation of the call with an id, or of all calls of the session for "".
-func (x *Exchange) cancellationOf(id string) Cancellation {
+// callID returns the CallID of an id, or that of the session for "".
+func (x *Exchange) callID(id string) CallID {
 	sum := sha256.Sum256(appendTexts(ownerOf(x.Caller), x.session.id, plainID(id)))
-	return Cancellation(binary.BigEndian.Uint64(sum[:]))
+	return CallID(binary.BigEndian.Uint64(sum[:]))
+}
+
+// madeItFail reports whether the client is the reason why its call has failed. mayBeMisrouted says that the call has got
+// an error message or nothing, and not a status or a broken connection, which no repeated id explains.
+func (x *Exchange) madeItFail(mayBeMisrouted bool) bool {
+	return x.Record.Attempts > 0 && (x.wasCancelled() || (mayBeMisrouted && x.wasRepeated()))
 }
 
 // announce tells all nodes what the request cancels.
 func (x *Exchange) announce(id string) {
-	node, c := x.guard.node, x.cancellationOf(id)
+	node, c := x.guard.node, x.callID(id)
 	node.Cancelled(c)
 	if node.TellOthers != nil {
 		node.TellOthers(x.Head.HTTP.Context(), c)
 	}
+}
+
+// Cancelled notes that a client has cancelled a call, or ended a session.
+func (n *Node) Cancelled(c CallID) {
+	n.cancellations.change(uint64(c), func(time.Time) time.Time { return time.Now() })
 }
 
 // overtaking is how long before a call its cancellation may have come, and still reach the server after it.
@@ -35,48 +49,78 @@ const overtaking = 5 * time.Second
 
 // wasCancelled reports whether the client has cancelled the call, or ended its session.
 func (x *Exchange) wasCancelled() bool {
-	known, since := &x.guard.node.cancellations, x.Head.Start.Add(-overtaking)
-	if known.has(x.cancellationOf(x.message.id), since) {
-		return true
+	cancelled := func(id string) bool {
+		return x.guard.node.cancellations.get(uint64(x.callID(id))).After(x.Head.Start.Add(-overtaking))
 	}
-	return x.session.id != "" && known.has(x.cancellationOf(""), since)
+	return cancelled(x.message.id) || (x.session.id != "" && cancelled(""))
 }
 
-// Cancelled notes a cancellation.
-func (n *Node) Cancelled(c Cancellation) { n.cancellations.add(c) }
-
-// cancellations has the recent ones. A new one replaces the one in its slot, which no client can foresee.
-type cancellations struct {
-	mu    sync.Mutex // guards slots; calls that succeed do not take it
-	slots []cancellationSlot
+// idUse is what a node knows of the requests with one CallID.
+type idUse struct {
+	inFlight int
+	until    time.Time // when the server last had one of the others
 }
 
-type cancellationSlot struct {
-	of Cancellation
-	at time.Time
-}
+// stillRunning is how long a server is taken to work on a request that has ended without its response.
+const stillRunning = 10 * time.Minute
 
-const cancellationSlots = 1 << 14
-
-var slotSeed = maphash.MakeSeed()
-
-func (c Cancellation) slot() uint64 { return maphash.Comparable(slotSeed, c) % cancellationSlots }
-
-func (cs *cancellations) add(c Cancellation) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if cs.slots == nil {
-		cs.slots = make([]cancellationSlot, cancellationSlots)
+// useID notes a request that is about to be forwarded. Without a session, servers do not confuse ids.
+func (x *Exchange) useID() {
+	if x.session.id == "" || x.message.id == "" {
+		return
 	}
-	cs.slots[c.slot()] = cancellationSlot{c, time.Now()}
+	x.usedID = x.callID(x.message.id)
+	x.guard.node.ids.change(uint64(x.usedID), func(u idUse) idUse { return idUse{u.inFlight + 1, u.until} })
 }
 
-func (cs *cancellations) has(c Cancellation, since time.Time) bool {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if cs.slots == nil {
+// releaseID notes that the server is done with the request after some time. It may be called again.
+func (x *Exchange) releaseID(after time.Duration) {
+	if x.usedID == 0 || x.releasedID {
+		return
+	}
+	x.releasedID = true
+	until := time.Now().Add(after)
+	x.guard.node.ids.change(uint64(x.usedID), func(u idUse) idUse {
+		if u.until.After(until) {
+			until = u.until
+		}
+		return idUse{max(u.inFlight-1, 0), until}
+	})
+}
+
+// IDQuery asks whether a request with an id was at the server within the last time.
+type IDQuery struct {
+	ID     CallID        `json:"id"`
+	Within time.Duration `json:"within"`
+}
+
+// HasUsed responds to the query of another node.
+func (n *Node) HasUsed(q IDQuery) bool { return n.usesOf(q) > 0 }
+
+// usesOf counts the requests that a query asks for. Those that have ended count as one.
+func (n *Node) usesOf(q IDQuery) int {
+	u := n.ids.get(uint64(q.ID))
+	if time.Since(u.until) < q.Within {
+		return u.inFlight + 1
+	}
+	return u.inFlight
+}
+
+// maxQueries bounds the calls that wait for other nodes, which in an outage all would. The others are refunded.
+const maxQueries = 16
+
+// wasRepeated reports whether another request of the session had the call's id meanwhile. Call it before releaseID.
+func (x *Exchange) wasRepeated() bool {
+	if x.usedID == 0 {
 		return false
 	}
-	found := cs.slots[c.slot()]
-	return found.of == c && found.at.After(since)
+	node, q := x.guard.node, IDQuery{x.usedID, time.Since(x.Head.Start)}
+	if node.usesOf(q) > 1 {
+		return true
+	}
+	if node.OthersHaveUsed == nil || !node.queries.Take(1, maxQueries) {
+		return false
+	}
+	defer node.queries.Release(1)
+	return node.OthersHaveUsed(q)
 }

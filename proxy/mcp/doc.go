@@ -6,7 +6,8 @@
 //	SetFields   gives the service its own id of the session
 //	Watch       reads in the passing response whether a call has failed
 //	Response    seals the id of a new session (binds it to the caller), and filters lists such as tools/list
-//	End         decides whether the call is billed, and under which name
+//	End         tells the receipt how the call has ended, and under which name it is billed
+//	LastEvent   gives the client an error if the stream of its request has broken
 //
 // [Exchange.Translate] turns any rejection of the pipeline into one that an MCP client understands.
 // [Guard.Metadata] tells clients where to log in. Package quota does the counting.
@@ -18,7 +19,7 @@
 //  2. Each call is authorized, whether or not an earlier response to tools/list or a similar method showed its name.
 //  3. No node stores a session. The client holds a sealed session id, which is valid only for the tenant and the
 //     subject that got it.
-//  4. A client cannot get a refund by cancelling a call, or by leaving.
+//  4. A client cannot get a refund by cancelling a call, by repeating its id, or by leaving.
 //  5. Arguments and URIs reach no log, metric or report from here. Names, such as those of tools, appear in metrics and
 //     usage, but the number of different names is bounded.
 //

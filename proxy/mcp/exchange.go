@@ -31,6 +31,8 @@ type Request struct {
 // Exchange is one request to an MCP server. It belongs to the request's goroutine.
 type Exchange struct {
 	Request
+	Operation string // of a call that has ended, for metrics; there is a bounded number of these names
+
 	guard *Guard
 
 	checked  bool // Admit was called
@@ -38,7 +40,10 @@ type Exchange struct {
 	session  session
 	sealedID string // of the session, as the client has it
 	rule     *rule  // of a call's target; nil: there is none
-	outcome  outcome
+	answer   answer
+
+	usedID     CallID // 0: the id of the message is not noted
+	releasedID bool
 }
 
 // Begin begins the exchange of a request.
@@ -61,6 +66,11 @@ func (x *Exchange) Admit() (*quota.Route, *reject.Rejection) {
 	case m.method.call:
 		x.rule = x.guard.find(m.targets[0])
 		counted = cmp.Or(x.rule.quota, x.guard.plain)
+	}
+	if m.method.call {
+		x.Receipt.HoldAll()
+	} else if x.countSetUp() {
+		x.Receipt.WaiveMessage()
 	}
 	x.Record.Operation = x.operation()
 	if rej := x.openSession(); rej != nil {
@@ -193,9 +203,10 @@ func (x *Exchange) SetFields(out *rewrite.Request) {
 	if x.session.id != "" {
 		out.Set(sessionField, x.session.id)
 	}
-	if m.method.call || x.filtersLists() {
+	if m.method.call || m.id != "" || x.filtersLists() {
 		out.Set("Accept-Encoding", "identity")
 	}
+	x.useID()
 	if m.cancels != "" || (m.method == endSession && x.session.id != "") {
 		x.announce(m.cancels)
 	}

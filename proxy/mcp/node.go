@@ -5,17 +5,24 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"sync"
+	"time"
 
 	"sluice/internal/must"
+	"sluice/proxy/allowance"
 )
 
 // Node has the state that all guards share, and that outlives configurations. It is safe for concurrent use.
 type Node struct {
 	// TellOthers makes the other nodes call Cancelled, and waits briefly for that. nil: there are none.
-	TellOthers func(context.Context, Cancellation)
+	TellOthers func(context.Context, CallID)
+	// OthersHaveUsed reports whether HasUsed holds on another node, and waits briefly for that. nil: there are none.
+	OthersHaveUsed func(IDQuery) bool
 
 	sealer        func() cipher.AEAD
-	cancellations cancellations
+	cancellations recent[time.Time]
+	ids           recent[idUse]
+	setUps        recent[setUp]
+	queries       allowance.Counter // of OthersHaveUsed, in flight
 }
 
 // NewNode returns a node that seals the ids of sessions with a key. All nodes must have the same one, also after a

@@ -104,6 +104,7 @@ func (r *Receipt) forgetCharges() {
 	r.numCharges = 0
 	r.allowances = 0
 	r.ofMaker = 0
+	r.ofMessage = 0
 	r.collected = false
 }
 
@@ -265,7 +266,7 @@ func (r *Receipt) selfServiceCount() string {
 
 // decide charges the limits, and returns the rejection if one is used up.
 func (r *Receipt) decide() *reject.Rejection {
-	if r.allowances != 0 {
+	if r.allowances != 0 || r.holdsAll {
 		r.beginFixedHolds()
 	}
 	if r.inTurns {

@@ -127,9 +127,6 @@ func (r *Receipt) addHolds() {
 // MeterResponse shows the head of the service's response to the meter, before anything changes it. It returns the
 // writer for a copy of the body, or nil.
 func (r *Receipt) MeterResponse(status int, h http.Header) io.Writer {
-	if status >= http.StatusInternalServerError {
-		r.Fail()
-	}
 	if r.metering == nil {
 		return nil
 	}
@@ -174,6 +171,9 @@ func (r *Receipt) chargeCost(o meter.Outcome) {
 	}
 }
 
+// owesMeasured reports whether the tenant pays the cost that was measured for a request with metering.
+func (r *Receipt) owesMeasured() bool { return !r.incomplete || r.metering.cost.Delivered }
+
 // warnOf logs why a cost is not exact, so that the operator can change that.
 func (r *Receipt) warnOf(cost *meter.Cost) {
 	m, log := r.route.meter, r.limits.node.Log
@@ -202,14 +202,17 @@ func (r *Receipt) settleCost(steps int64) {
 			ch.Cost, ch.Hold = 0, limiter.Hold{}
 		}
 		cost := m.stepsUnder(p, steps)
-		if cost > 0 && !r.metering.cost.Delivered && r.mayRefund(now, i, cost) {
+		if cost > 0 && !r.owesMeasured() && r.mayRefund(now, i, cost) {
 			r.showRefund(i, cost)
 			cost = 0
 		}
 		switch {
 		case ch.Cost == 0 && cost == 0:
 		case r.inTurns && r.turns[i].first.next != nil:
-			r.settleInTurns(now, i, &ch, cost)
+			pay := r.payment(i, ch, r.turns[i].held, cost)
+			pay.owed = r.owesMeasured()
+			r.turns[i].held = 0
+			pay.settle(now)
 		default:
 			r.limiter.Settle(now, &ch, cost)
 		}

@@ -18,6 +18,7 @@ import (
 	"sluice/proxy/caller"
 	"sluice/proxy/inbound"
 	"sluice/proxy/meter"
+	"sluice/proxy/outcome"
 	"sluice/proxy/reject"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
@@ -135,41 +136,49 @@ func (c *customer) call(target string) answer { return c.callWith(target, served
 // ending is what becomes of an admitted request.
 type ending struct {
 	status int // of the service; 0: it does not respond
-	result Result
-	fails  bool // a stage calls Fail after the head has been sent
+	by     outcome.Cause
 }
 
 var served = ending{status: http.StatusOK}
 
 func (c *customer) callWith(target string, end ending) answer {
+	defer c.receipt.Reset()
+	return c.begin(&c.receipt, target)(end)
+}
+
+// begin charges a request. The function that it returns ends the request, unless that was rejected.
+func (c *customer) begin(receipt *Receipt, target string) func(ending) answer {
 	r, w := httptest.NewRequest(http.MethodGet, target, nil), httptest.NewRecorder()
 	head := &inbound.Head{HTTP: r, Path: r.URL.Path, Start: time.Now()}
 	i := slices.IndexFunc(c.routes, func(rt *Route) bool { return rt.path == head.Path })
 	if i < 0 {
 		i = slices.IndexFunc(c.routes, func(rt *Route) bool { return rt.path == "/*" })
 	}
-	receipt := &c.receipt
-	defer receipt.Reset()
-	receipt.Open(&c.limits, &c.caller, &telemetry.Record{Time: head.Start}, head.Start)
+	receipt.Open(&c.limits, &c.caller, &telemetry.Record{Time: head.Start, Method: r.Method}, head.Start)
 	receipt.UseRoute(c.routes[i], nil, false)
-	if rej := receipt.Charge(Request{Head: head, Method: r.Method}); rej != nil {
-		response := rej.Prepare(w.Header(), reject.Request{HTTP: r}, nil)
-		receipt.SetHeaders(w.Header())
-		response.Write(w)
-		receipt.Settle(Outcome{Result: Rejected})
-	} else {
+	rej := receipt.Charge(Request{Head: head, Method: r.Method})
+	return func(end ending) answer {
+		if rej != nil {
+			response := rej.Prepare(w.Header(), reject.Request{HTTP: r}, nil)
+			receipt.SetHeaders(w.Header())
+			response.Write(w)
+			receipt.End(outcome.Outcome{By: outcome.Rejection})
+			receipt.Settle(meter.Outcome{})
+			return answer{w.Code, w.Header().Clone(), w.Body.String()}
+		}
 		w.Header().Set("X-Cost", r.URL.Query().Get("n"))
+		if end.status >= http.StatusInternalServerError {
+			receipt.End(outcome.Outcome{By: end.by})
+		}
 		if end.status != 0 {
 			receipt.MeterResponse(end.status, w.Header())
 			receipt.SetHeaders(w.Header())
 			w.WriteHeader(end.status)
 		}
-		if end.fails {
-			receipt.Fail()
-		}
-		receipt.Settle(Outcome{Result: end.result, Outcome: meter.Outcome{Sent: true, Complete: end.status != 0}})
+		receipt.End(outcome.Outcome{By: end.by})
+		receipt.Settle(meter.Outcome{Sent: true, Complete: end.status != 0})
+		return answer{w.Code, w.Header().Clone(), w.Body.String()}
 	}
-	return answer{w.Code, w.Header().Clone(), w.Body.String()}
 }
 
 func (c *customer) buckets() []Bucket {

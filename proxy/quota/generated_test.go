@@ -204,7 +204,7 @@ func (c *customer) chargesAt(at time.Time) (lines []string) {
 			if first.concurrent != nil {
 				concurrent = first.concurrent.most
 			}
-			for l := first; l != nil; l = r.after(l) {
+			for l := first; l != nil; l = l.after(r.route.name) {
 				rule := l.rule.In(r.now)
 				inside := reflect.ValueOf(*rule)
 				line := fmt.Sprintf("%s%s key=%x/%d tokens=%d spent=%d closed=%v concurrent=%d %d", l.policyField,

@@ -22,7 +22,8 @@ type Node struct {
 	Usage   *usage.Counter // nil: usage is not counted
 	Log     *slog.Logger
 
-	inFlight inflight.Counts // requests that count for limits with concurrent
+	inFlight  inflight.Counts // requests that count for limits with concurrent
+	postponed postponed
 
 	monthZones atomic.Pointer[conf.MonthZones] // of limits without a time zone; nil: UTC
 

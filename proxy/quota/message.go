@@ -2,6 +2,8 @@ package quota
 
 import (
 	"sluice/conf"
+	"sluice/limiter"
+	"sluice/proxy/outcome"
 	"sluice/tenant/plan"
 )
 
@@ -11,7 +13,7 @@ type Message struct {
 	// Free says that neither the plan nor the route's limit applies, and that the request is not usage.
 	Free bool
 
-	Limit     *conf.RouteLimit // counts each request as one, and refunds none; nil: none
+	Limit     *conf.RouteLimit // counts each request as one, even if it fails; nil: none
 	LimitName string           // in headers, logs and metrics
 	Words     string           // what the limit is for, such as "the tool export"
 }
@@ -43,7 +45,40 @@ func (l *Limits) CompileMessage(rt *Route, r *conf.Route, m Message) (*Route, er
 func (r *Receipt) collectMessage() {
 	p := r.limitOn(r.route.messageLimit.routeLimit)
 	rule := p.rule.In(r.now)
-	r.add(p, rule, r.routeKey(rule, p.plan.By), 1)
+	cost := int64(1)
+	if r.waived {
+		cost = 0
+	}
+	r.ofMessage.add(r.numCharges)
+	r.add(p, rule, r.routeKey(rule, p.plan.By), cost)
+}
+
+// WaiveMessage says that the request takes nothing from the limit of its kind of message. Call it before Charge.
+func (r *Receipt) WaiveMessage() { r.waived = true }
+
+// TakeMessage counts the request under the limit of another kind of message too, and reports whether it fits.
+func (r *Receipt) TakeMessage(kind *Route) bool {
+	if kind.messageLimit == nil {
+		return true
+	}
+	p := r.limitOn(kind.messageLimit.routeLimit)
+	rule := p.rule.In(r.now)
+	var d limiter.Decision
+	r.limiter.Decide(limiter.Now(), []limiter.Charge{{Rule: rule, Key: r.routeKey(rule, p.plan.By), Cost: 1}}, &d)
+	return d.Admitted
+}
+
+// HoldAll makes ReturnMessage and Void possible, for limits with a window of a minute or more. Call it before Charge.
+func (r *Receipt) HoldAll() { r.holdsAll = true }
+
+// ReturnMessage makes End give the request back to the limit of its kind of message.
+func (r *Receipt) ReturnMessage() { r.returned |= r.ofMessage }
+
+// Void ends a request that has had no effect, in place of End. It goes back to all limits, and is not usage.
+func (r *Receipt) Void() {
+	r.void = true
+	r.returned = r.fixedHolds
+	r.End(outcome.Outcome{By: outcome.Unsent})
 }
 
 // messageDetail explains a rejection by the limit of the request's kind of message. It returns "" if used is another.
@@ -60,7 +95,3 @@ func (r *Receipt) messageDetail(used *rateLimit, burst bool) string {
 
 // CountAs names the request's endpoint in usage, in place of the record's operation.
 func (r *Receipt) CountAs(endpoint string) { r.endpoint = endpoint }
-
-// Keep says that the tenant pays for the request however it ends, because its client has made it fail. Call it before
-// [Receipt.Fail], which then refunds nothing.
-func (r *Receipt) Keep() { r.kept = !r.failed }

@@ -8,6 +8,7 @@ import (
 	"sluice/proxy/caller"
 	"sluice/proxy/inflight"
 	"sluice/proxy/meter"
+	"sluice/proxy/outcome"
 	"sluice/proxy/reject"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
@@ -22,7 +23,7 @@ type Receipt struct {
 	charges  []limiter.Charge
 	charged  [limiter.MaxCharges]*rateLimit // the limit of each charge
 	turns    []turn                         // with inTurns
-	holds    []limiter.Hold                 // of fixedHolds
+	holds    []fixedHold                    // of fixedHolds
 	traces   []trace.Charge
 	decision limiter.Decision
 
@@ -49,16 +50,23 @@ type progress struct {
 	inTurns    bool      // some limit has a reserve or a correction
 	unlimited  bool      // over a limit of requests in flight in shadow mode, so it takes nothing from the quotas
 	metering   *metering // nil: the cost does not come from the response
-	result     Result    // Served until Settle
 
-	failed     bool      // the tenant does not pay for the request
+	ended      bool
+	endedBy    outcome.Cause
+	refunds    bool // the tenant does not pay the fixed cost
+	incomplete bool // it pays a measured cost only as far as that has reached the client
+	void       bool // see Void
+
 	allowances chargeSet // charges to what the tenant has bought
-	fixedHolds chargeSet // those of them that hold their fixed cost now
-	refunded   chargeSet // those whose fixed cost has gone back
+	fixedHolds chargeSet // the charges that hold their fixed cost now
+	returned   chargeSet // those that get it back, whatever the outcome
 	ofMaker    chargeSet // the charge to the limit of the API key that has made the caller's key
+	ofMessage  chargeSet // the charge to the limit of the kind of message
 
-	endpoint string // see CountAs
-	kept     bool   // see Keep
+	endpoint     string // see CountAs
+	holdsAll     bool   // see HoldAll
+	waived       bool   // see WaiveMessage
+	subscription bool   // it is a stream whose client waits for whatever may come
 
 	counted    [limiter.MaxCharges + 1]*inflight.Count // where the request counts as in flight
 	numCounted int
@@ -102,42 +110,18 @@ func (r *Receipt) TierName() *string {
 	return &r.tier.Name
 }
 
-// Result is how a request has ended, for the invoice.
-type Result uint8
-
-// Results of requests.
-const (
-	Served    Result = iota // its tenant pays for it
-	Failed                  // with 5xx, or its client left before it was sent to the service
-	Rejected                // by the gateway
-	Abandoned               // its client left while the service had it, before any response; it stays counted
-)
-
-// Outcome is the end of a request.
-type Outcome struct {
-	Result Result
-	meter.Outcome
-}
-
-// Settle ends the receipt of a finished request. It charges a cost that the response has reported, completes the
-// record, and counts the usage.
-func (r *Receipt) Settle(o Outcome) {
-	if r.kept {
-		o.Result = Served
+// Settle ends the receipt of a finished request, after End or Void. It charges a cost that the response has reported,
+// completes the record, and counts the usage.
+func (r *Receipt) Settle(o meter.Outcome) {
+	if r.void {
+		r.record.Cost = 0
+		return
 	}
-	r.result = o.Result
-	switch {
-	case o.Result == Failed || o.Result == Rejected:
-		r.failed = true
-	case r.failed:
-		r.result = Failed
-	}
-	r.endFixedHolds()
 	if r.collected && r.record.LimitResult != "" {
 		r.record.Cost = r.route.cost.tokens
 	}
 	if r.metering != nil {
-		r.chargeCost(o.Outcome)
+		r.chargeCost(o)
 	}
 	if r.limits.node.Usage != nil && r.route != nil && !r.route.unbilled {
 		r.countUsage()

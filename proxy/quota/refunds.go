@@ -8,35 +8,59 @@ import (
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/limiter"
+	"sluice/proxy/outcome"
 	"sluice/telemetry"
 )
 
 // A request that fails takes nothing from an allowance, nor from its credits or overage. A use cannot be taken back
 // from the limiter, so the cost is only held until the result is known:
 //
-//	Charge ──▶ held ──Fail, or Settle of a failure──▶ free again, on every node
-//	             └────Settle, or past the bound─────▶ used
+//	Charge ──▶ held ──End with a refund──▶ free again, on every node
+//	             └────End with a charge, past the bound of refunds, or held too long──▶ used
 //
-// A measured cost that has reached the client is used however the request ends: see [meter.Cost].
+// Package outcome says which it is. A measured cost that has reached the client is used however the request ends: see [meter.Cost].
 
 // isAllowance reports whether a limit that counts a tenant is something that the tenant has bought. All other limits
 // only protect, and count failures like any request.
 func (l *rateLimit) isAllowance() bool { return l.next != nil || l.period.Std() >= conf.Day.Std() }
 
-// Fail says that the request has failed, whatever its status: it takes nothing from allowances, credits and overage,
-// and is not billed. Limits that only protect keep counting it. Call it on the request's goroutine, before Settle; best
-// before the client has the response, whose retry then finds the tokens. A WebSocket and the event stream of a GET have
-// paid their fixed cost once they are open.
-func (r *Receipt) Fail() {
-	r.failed = !r.kept
+// maxHold is how long a subscription holds its fixed cost. It may stay open for days, and is charged after this time.
+const maxHold = 10 * time.Minute
+
+// End says how the exchange has ended, and uses or refunds the fixed cost. Only the first call counts. Call it on the
+// request's goroutine, before Settle; best before the client has the response, whose retry then finds the tokens.
+func (r *Receipt) End(o outcome.Outcome) {
+	if r.ended {
+		return
+	}
+	if r.subscription && time.Since(r.at) >= maxHold {
+		o.By = outcome.Response
+	}
+	r.ended, r.endedBy = true, o.By
+	r.refunds = !o.Charged()
+	r.incomplete = r.refunds || o.By.CutsOff()
 	r.endFixedHolds()
 }
 
-// beginFixedHolds makes the charges to allowances hold their fixed cost. Measured ones have a hold already.
+// Ended reports whether End was called.
+func (r *Receipt) Ended() bool { return r.ended }
+
+// fixedHold is the hold of a fixed cost.
+type fixedHold struct {
+	limiter.Hold
+	expiry *time.Timer // uses the cost unless it is stopped; nil: the hold lasts until End
+}
+
+// minHeldWindow is the shortest window of a limit that holds a cost although it is no allowance. Held tokens come back
+// later than used ones, so such a limit holds them only for a part of its window.
+const minHeldWindow, heldParts = time.Minute, 60
+
+// beginFixedHolds makes the charges that may get their fixed cost back hold it. Measured ones have a hold already.
 func (r *Receipt) beginFixedHolds() {
 	for i := range r.numCharges {
 		ch := &r.charges[i]
-		if r.allowances.has(i) && ch.Hold.ID == 0 && ch.Cost > 0 {
+		mayReturn := r.allowances.has(i) || (r.holdsAll && ch.Rule.Window() >= minHeldWindow)
+		if mayReturn && ch.Hold.ID == 0 && ch.Cost > 0 {
 			ch.Hold = limiter.NewHold(0, false)
 			r.fixedHolds.add(i)
 		}
@@ -49,7 +73,7 @@ func (r *Receipt) detachFixedHolds() {
 	d := &r.decision
 	r.holds = r.holds[:0]
 	for i := range r.numCharges {
-		r.holds = append(r.holds, r.charges[i].Hold)
+		r.holds = append(r.holds, fixedHold{Hold: r.charges[i].Hold})
 		if !r.fixedHolds.has(i) {
 			continue
 		}
@@ -60,6 +84,28 @@ func (r *Receipt) detachFixedHolds() {
 	if !d.Admitted {
 		r.fixedHolds = 0
 	}
+	for i := range r.numCharges {
+		if r.fixedHolds.has(i) && !r.allowances.has(i) {
+			r.expireHold(i, min(r.charges[i].Rule.Window()/heldParts, maxHold))
+		}
+	}
+}
+
+// expireHold uses the fixed cost of charge i after some time, unless the request ends before.
+func (r *Receipt) expireHold(i int, after time.Duration) {
+	p := r.fixedPayment(i)
+	r.holds[i].expiry = time.AfterFunc(after, func() {
+		p.cell.Start = time.Now().Unix()
+		p.settle(limiter.Now())
+	})
+}
+
+func (r *Receipt) fixedPayment(i int) payment {
+	ch := r.charges[i]
+	ch.Hold = r.holds[i].Hold
+	p := r.payment(i, ch, ch.Cost, ch.Cost)
+	p.whole = true
+	return p
 }
 
 // endFixedHolds uses or refunds the fixed costs that the request holds.
@@ -69,18 +115,21 @@ func (r *Receipt) endFixedHolds() {
 	}
 	now := limiter.Now()
 	for i := range r.numCharges {
-		if !r.fixedHolds.has(i) {
+		if !r.fixedHolds.has(i) || (r.holds[i].expiry != nil && !r.holds[i].expiry.Stop()) {
 			continue
 		}
 		ch := r.charges[i]
-		ch.Hold = r.holds[i]
-		if !r.mayRefund(now, i, ch.Cost) {
+		ch.Hold = r.holds[i].Hold
+		switch {
+		case r.returned.has(i) || (r.refunds && r.mayRefund(now, i, ch.Cost)):
+			r.limiter.Settle(now, &ch, 0)
+			r.showRefund(i, ch.Cost)
+		case r.charged[i].reserve == nil:
 			r.limiter.Settle(now, &ch, ch.Cost)
-			continue
+		default:
+			p := r.fixedPayment(i)
+			p.settle(now)
 		}
-		r.limiter.Settle(now, &ch, 0)
-		r.refunded.add(i)
-		r.showRefund(i, ch.Cost)
 	}
 	r.fixedHolds = 0
 }
@@ -96,10 +145,10 @@ func (r *Receipt) showRefund(i int, steps int64) {
 	}
 }
 
-// mayRefund reports whether so many steps of charge i go back to the tenant, and counts them for the bound. In a
-// cluster it may wait for the authority.
+// mayRefund reports whether so many steps of charge i, which are not owed, go back to the tenant, and counts them for
+// the bound. In a cluster it may wait for the authority.
 func (r *Receipt) mayRefund(now limiter.Instant, i int, steps int64) bool {
-	if !r.failed || !r.allowances.has(i) {
+	if !r.allowances.has(i) {
 		return false
 	}
 	allowance := r.charged[i]

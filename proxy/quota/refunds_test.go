@@ -7,13 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"sluice/proxy/outcome"
 	"sluice/telemetry/usage"
 	"sluice/tenant/store"
 )
 
 var (
-	serviceError = ending{status: 500, result: Failed}
-	failures     = []ending{serviceError, {result: Failed}, {status: 200, result: Rejected}, {status: 200, fails: true}}
+	serviceError = ending{status: 500, by: outcome.Failure}
+	failures     = []ending{serviceError, {by: outcome.Failure}, {status: 200, by: outcome.Rejection}, {status: 200, by: outcome.Failure}}
 )
 
 // The judge counts the requests that the tenant pays for.
@@ -24,7 +25,7 @@ func TestOnlyServedAndAbandonedRequestsTakeFromWhatWasBought(t *testing.T) {
 		c.use(store.KindAccount, store.Account{Credits: []store.Credit{{Booking: booking("a", "plan", 4, "", time.Hour)}}})
 		sent := 0
 		for paid := 0; paid < 15; sent++ {
-			end := []ending{served, {result: Abandoned}, {status: 404}}[random.IntN(3)]
+			end := []ending{served, {by: outcome.Client}, {status: 404}}[random.IntN(3)]
 			if random.IntN(3) > 0 {
 				end = failures[random.IntN(len(failures))]
 			} else {
@@ -47,7 +48,7 @@ func TestAMeasuredCostOfAFailureCountsOnlyInLimitsThatProtect(t *testing.T) {
 	c := newCustomer(t, `{requests: 100}, {name: pace, budget: 9, unit: USD, per: 1h},
     {name: ai, budget: 1, unit: USD, per: month, overage: 3}`, "")
 	c.callWith("/chat?n=2", serviceError)
-	c.callWith("/chat?n=2", ending{status: 200, fails: true})
+	c.callWith("/chat?n=2", ending{status: 200, by: outcome.Failure})
 	c.has("tenant 2/100, pace 40000/90000")
 	c.expect("/chat?n=2", 200)
 	if got := c.invoice(usage.Overage, "ai", "USD"); got != "1" {

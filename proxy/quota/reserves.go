@@ -5,8 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/decimal"
-	"sluice/limiter"
 	"sluice/proxy/wire/header"
 	"sluice/telemetry/usage"
 	"sluice/tenant/plan"
@@ -70,14 +68,14 @@ func (l *rateLimit) isClosed() bool {
 	return l.corrected >= l.size || (l.reserve != nil && l.reserve.spent)
 }
 
-// after returns the next reserve after p that pays for the request, or nil.
-func (r *Receipt) after(p *rateLimit) *rateLimit {
-	for p = p.next; p != nil; p = p.next {
-		if only := p.reserve.routes; only == nil || slices.Contains(only, r.route.name) {
+// after returns the next reserve after l that pays for the requests of a route, or nil.
+func (l *rateLimit) after(route string) *rateLimit {
+	for l = l.next; l != nil; l = l.next {
+		if only := l.reserve.routes; only == nil || slices.Contains(only, route) {
 			break
 		}
 	}
-	return p
+	return l
 }
 
 // maxRaces is how often a decision is repeated because the tokens that it lacked have come back meanwhile.
@@ -126,7 +124,7 @@ func (r *Receipt) turnTo(i int, p *rateLimit) {
 	r.charged[i] = p
 	ch.Rule = p.rule.In(r.now)
 	ch.Key = r.limiter.KeyString(ch.Rule, r.tenant)
-	ch.Shadow = t.shadow && r.after(p) == nil
+	ch.Shadow = t.shadow && p.after(r.route.name) == nil
 	ch.Cost = t.cost
 	if p.isClosed() && t.cost > 0 {
 		ch.Cost = max(t.cost, ch.Rule.Limit()+1)
@@ -150,7 +148,7 @@ func (r *Receipt) nextTurn(i int) bool {
 	if t.soonest == nil || q.Wait < t.wait {
 		t.soonest, t.wait = p, q.Wait
 	}
-	if next := r.after(p); next != nil {
+	if next := p.after(r.route.name); next != nil {
 		r.turnTo(i, next)
 		return true
 	}
@@ -188,83 +186,6 @@ func (r *Receipt) showCorrections() {
 		if i == d.Tightest && !q.BurstRefused {
 			d.Limit, d.Remaining = q.Limit, q.Remaining
 		}
-	}
-}
-
-// settleInTurns settles charge i. Its cost fills the limit and then each reserve, wherever its estimate was held.
-// The rest is an overdraft of the limit, so that nobody pays for more than the overage.
-func (r *Receipt) settleInTurns(now limiter.Instant, i int, ch *limiter.Charge, cost int64) {
-	lim, t := r.limiter, &r.turns[i]
-	known := true // so far, each limit has given all that it has
-	for p := t.first; p != nil; p = r.after(p) {
-		var taken int64
-		if p == r.charged[i] {
-			taken = min(cost, t.held)
-			lim.Settle(now, ch, taken)
-			t.held = 0
-		}
-		if known && taken < cost && !p.isClosed() {
-			var more int64
-			more, known = r.takeUpTo(now, p, cost-taken)
-			taken += more
-		}
-		cost -= taken
-		r.countReserve(now, t.first, p, taken, !r.failed || r.metering.cost.Delivered)
-	}
-	if cost > 0 {
-		rule := t.first.rule.In(r.now)
-		lim.Settle(now, &limiter.Charge{Rule: rule, Key: lim.KeyString(rule, r.tenant)}, cost)
-	}
-}
-
-// takeUpTo takes as many of so many tokens as p has. known is false when it could not tell how many those are.
-func (r *Receipt) takeUpTo(now limiter.Instant, p *rateLimit, tokens int64) (taken int64, known bool) {
-	lim, rule := r.limiter, p.rule.In(r.now)
-	charges := []limiter.Charge{
-		{Rule: rule, Key: lim.KeyString(rule, r.tenant), Cost: 1, Hold: limiter.NewHold(tokens, false)},
-	}
-	var d limiter.Decision
-	lim.Decide(now, charges, &d)
-	q := &d.Quotas[0]
-	if !d.Admitted {
-		return 0, !q.Unanswered && !q.BurstRefused
-	}
-	lim.Settle(now, &charges[0], q.Held)
-	return q.Held, true
-}
-
-// countFixedReserves counts for the invoice the tokens that a request has taken from reserves at its admission.
-func (r *Receipt) countFixedReserves() {
-	d := &r.decision
-	for i, p := range r.charged[:r.numCharges] {
-		ch := &r.charges[i]
-		taken := d.Admitted && d.WouldRefuse&(1<<i) == 0 && !r.refunded.has(i)
-		if taken && ch.Hold.ID == 0 {
-			r.countReserve(limiter.Now(), r.turns[i].first, p, ch.Cost, !r.failed)
-		}
-	}
-}
-
-// countReserve counts so many steps for the invoice, if p is a reserve of the limit first. owed is false for a cost
-// that the tenant does not pay, because the request has failed.
-func (r *Receipt) countReserve(now limiter.Instant, first, p *rateLimit, steps int64, owed bool) {
-	if p.reserve == nil || steps == 0 || r.limits.node.Usage == nil {
-		return
-	}
-	if p.reserve.kind == usage.Overage {
-		if !owed {
-			return // nobody is billed for a failure, not even beyond the bound of refunds
-		}
-		// Nor is anybody billed for tokens that a crash has taken from the limit or from a credit.
-		for before := first; before != p && steps > 0; before = r.after(before) {
-			rule := before.rule.In(r.now)
-			steps -= r.limiter.Waive(now, rule, r.limiter.KeyString(rule, r.tenant), steps)
-		}
-	}
-	amount := decimal.Float(steps, p.unit.Decimals)
-	r.countAmount(p.reserve.usageUnit, amount)
-	if r.tier != nil {
-		r.countAmount(p.reserve.usageUnitIn(r.tier.Name), amount)
 	}
 }
 

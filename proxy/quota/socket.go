@@ -1,8 +1,6 @@
 package quota
 
 import (
-	"time"
-
 	"sluice/limiter"
 	"sluice/proxy/meter"
 )
@@ -15,7 +13,6 @@ type SocketMeter struct {
 
 // MeterSocket returns the meter for a request that has become a WebSocket, or nil if its messages have no cost.
 func (r *Receipt) MeterSocket() *SocketMeter {
-	r.endFixedHolds() // it has been served, and may stay open for days
 	if r.metering == nil {
 		return nil
 	}
@@ -39,7 +36,6 @@ func (m *SocketMeter) EndMessage() (spent bool) {
 	if !ended || !r.metering.admitted {
 		return false
 	}
-	r.record.Duration = time.Since(r.at) // reserves are counted at this time
 	r.settleCost(steps)
 	return steps > 0 && r.isBudgetSpent()
 }
@@ -55,7 +51,7 @@ func (r *Receipt) isBudgetSpent() bool {
 		hasRoom := r.hasRoom(now, ch.Rule, ch.Key)
 		if r.inTurns {
 			hasRoom = hasRoom || r.turns[i].shadow
-			for p := r.turns[i].first; p != nil && !hasRoom; p = r.after(p) {
+			for p := r.turns[i].first; p != nil && !hasRoom; p = p.after(r.route.name) {
 				rule := p.rule.In(r.now)
 				key := r.limiter.KeyString(rule, r.tenant)
 				hasRoom = p != r.charged[i] && !p.isClosed() && r.hasRoom(now, rule, key)

@@ -2,9 +2,11 @@ package quota
 
 import (
 	"cmp"
+	"time"
 
 	"sluice/conf"
 	"sluice/proxy/meter"
+	"sluice/proxy/outcome"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
 )
@@ -13,25 +15,24 @@ import (
 // an hour that is closed.
 //
 // A request has up to two costs: the one that its response has reported, and a fixed one that the quota has taken.
-// They are billed if the request was served. The reported one is also billed if it reached the client before a failure.
+// They are billed if its outcome is charged. The reported one is also billed if it reached the client before a failure.
 func (r *Receipt) countUsage() {
 	rec := r.record
 	quotaUnit := r.limits.catalog.Unit(conf.QuotaName).Name
 	fixed := r.fixedCost()
 	c := r.usageCell(cmp.Or(rec.Unit, quotaUnit))
 	c.Counts = usage.Counts{Requests: 1, BytesIn: rec.BytesIn, BytesOut: rec.BytesOut}
-	switch r.result {
-	case Failed, Abandoned:
-		c.Errors = 1
-	case Rejected:
+	served := !r.refunds
+	if r.endedBy == outcome.Rejection {
 		c.Refused = 1
+	} else if !served {
+		c.Errors = 1
 	}
-	served := r.result == Served
-	billsMeasured := r.metering != nil && (served || r.metering.cost.Delivered)
+	billsMeasured := r.metering != nil && r.owesMeasured()
 	switch {
 	case billsMeasured:
 		c.Cost = usage.AmountOf(rec.Amount)
-	case served:
+	case served && r.metering == nil:
 		c.Cost.Whole = fixed
 	}
 	r.limits.node.Usage.Add(&c)
@@ -42,14 +43,10 @@ func (r *Receipt) countUsage() {
 	case r.metering != nil:
 		r.countAmount(fixedCellUnit(quotaUnit, rec.Unit), float64(fixed))
 	}
-	switch {
-	case billsMeasured:
+	if billsMeasured {
 		r.countCostDetails(&r.metering.cost)
-	case !served:
+	} else {
 		r.countDetail(usage.Detail{Kind: usage.DetailUnbilled, Unit: rec.Unit}, rec.Amount)
-	}
-	if r.inTurns {
-		r.countFixedReserves()
 	}
 }
 
@@ -68,7 +65,7 @@ func (r *Receipt) fixedCost() int64 {
 	if r.route.cost.metered || rec.LimitResult == telemetry.LimitRefuse {
 		return 0
 	}
-	if rec.LimitResult == "" && r.result != Served { // no limit has been charged
+	if rec.LimitResult == "" && r.refunds { // no limit has been charged
 		return 0
 	}
 	return rec.Cost
@@ -106,14 +103,18 @@ func (r *Receipt) countAmount(cellUnit string, amount float64) {
 	r.limits.node.Usage.Add(&c)
 }
 
-// usageCell returns the cell of a finished request, without numbers.
+// usageCell returns the cell of a request that has ended or ends now, without numbers.
 func (r *Receipt) usageCell(unit string) usage.Cell {
 	rec := r.record
+	duration := rec.Duration
+	if duration == 0 {
+		duration = time.Since(r.at)
+	}
 	return usage.Cell{
 		Names: usage.Names{
 			Tenant: r.chargedTenant(), Key: rec.KeyID, Route: r.route.name,
 			Endpoint: cmp.Or(r.endpoint, rec.Operation, r.route.path), Unit: unit,
 		},
-		Start: (rec.Time.UnixNano() + int64(rec.Duration)) / 1e9,
+		Start: (rec.Time.UnixNano() + int64(duration)) / 1e9,
 	}
 }

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"sluice/proxy/caller"
+	"sluice/proxy/outcome"
 	"sluice/telemetry"
 )
 
@@ -32,6 +33,17 @@ var lapses = [...]*Reason{
 	caller.SigningKeyWithdrawn: endWithdrawn,
 	caller.TokenExpired:        endToken,
 	caller.TenantSuspended:     endSuspended,
+}
+
+// cause returns what ends an exchange for this reason. r may be nil.
+func (r *Reason) cause() outcome.Cause {
+	switch r {
+	case endDrain:
+		return outcome.Stop
+	case endToken:
+		return outcome.Expiry
+	}
+	return outcome.Client // it has left, or lost its access
 }
 
 // record writes the end of a stream into its access record.

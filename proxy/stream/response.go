@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"sluice/proxy/body"
+	"sluice/proxy/outcome"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
 	"sluice/telemetry"
@@ -58,6 +59,15 @@ func (s *Response) Ended() (trailer http.Header, ok bool) {
 		trailer = reject.GRPCTrailer(why.grpc, why.text)
 	}
 	return trailer, why != nil
+}
+
+// Cause returns what has ended a response that the service has not ended: the gateway's reason, or else the client. s
+// may be nil.
+func (s *Response) Cause() outcome.Cause {
+	if s == nil {
+		return outcome.Client
+	}
+	return s.reason.Load().cause()
 }
 
 func (s *Response) kind() string {

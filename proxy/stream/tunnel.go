@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/proxy/outcome"
 	"sluice/telemetry"
 )
 
@@ -43,6 +44,20 @@ func (t *Tunnel) Join(rec *telemetry.Record) (up, down int64) {
 	}
 	return up, down
 }
+
+// Cause returns what has ended the tunnel. Call it after Join.
+func (t *Tunnel) Cause() outcome.Cause {
+	if why := t.reason.Load(); why != nil || t.endedBySide.Load() == &byClient {
+		return why.cause()
+	}
+	if t.toClient != nil && !t.toClient.closed {
+		return outcome.Failure // the service has gone without a close frame
+	}
+	return outcome.Response
+}
+
+// Delivered reports whether the service has sent something other than control frames. Call it after Join.
+func (t *Tunnel) Delivered() bool { return t.toClient == nil || t.toClient.hasMessage }
 
 // Close removes the tunnel from the open streams.
 func (t *Tunnel) Close() { t.registry.remove(t) }

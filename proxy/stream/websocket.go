@@ -78,7 +78,7 @@ func (f *frameParser) payload() uint64 {
 	}
 }
 
-const opcodeClose = 8
+const opcodeClose = 8 // the first of those of control frames
 
 // closeFrame makes a close frame (RFC 6455 §5.5.1). Frames to a server must be masked. A constant text needs no
 // secret key, and a key of zeros changes nothing. The reason must be short enough for a control frame.
@@ -100,6 +100,8 @@ type frameWriter struct {
 	frames frameParser
 	closed bool // a close frame has been forwarded. Browsers take a second one for a broken connection.
 	ended  bool // the gateway has ended the direction, and later data is dropped
+
+	hasMessage bool // a whole frame of a message has been forwarded
 }
 
 // write forwards p, up to the end of the direction. closes reports whether a close frame ends in p.
@@ -113,6 +115,9 @@ func (w *frameWriter) write(p []byte) (closes bool, err error) {
 		to += w.frames.take(p[to:])
 		if w.frames.boundary() && w.frames.opcode == opcodeClose {
 			closes, w.closed = true, true
+		}
+		if w.frames.boundary() && w.frames.opcode < opcodeClose && !w.ended {
+			w.hasMessage = true
 		}
 		if to < len(p) && w.closeFrame.Load() == nil {
 			continue

@@ -168,6 +168,13 @@ func (e *Endpoint) noteCheck(c conf.Health, responded bool, err error) {
 	}
 }
 
+// FailsChecks reports whether the health checks have marked e as down.
+func (e *Endpoint) FailsChecks() bool {
+	e.state.mu.Lock()
+	defer e.state.mu.Unlock()
+	return !e.state.healthy
+}
+
 // resetChecks clears the results of health checks, because the service has none any more.
 func (s *healthState) resetChecks() {
 	s.mu.Lock()

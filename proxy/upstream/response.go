@@ -209,6 +209,9 @@ func (in *Response) acceptsRest(out *Request) bool {
 	return out.Completes && in.Status/100 == 2 && in.BodyLength >= 0
 }
 
+// HeldUp reports whether an exchange that has ended had to wait long for its client.
+func (in *Response) HeldUp() bool { return in.heldUp }
+
 // Arrived reports whether the whole response has arrived.
 func (in *Response) Arrived() bool { return in.c == nil && in.h2 == nil }
 

@@ -26,7 +26,7 @@ func (c *codec) request(r *telemetry.Record, j *Request) {
 	c.texts(maxText, &r.RequestID, &r.ServiceID, &r.Method, &r.Host, &r.Path, &r.UserAgent, &r.Tenant, &r.Subject,
 		&r.Error)
 	c.texts(uncut, &r.ProxyMismatch.Header, &r.Protocol, &r.TLS, &r.Route, &r.Operation)
-	c.texts(uncut, &r.Service, &r.Upstream, &r.Address, &r.Origin)
+	c.texts(uncut, &r.Service, &r.Upstream, &r.Address, &r.Origin, &r.Outcome)
 	c.texts(uncut, &r.TenantSource, &r.Tier, &r.Auth, &r.KeyID)
 	c.texts(uncut, &r.Limit, &r.LimitKey, &r.LimitResult, &r.Zone, &r.EndedBy, &r.Unit)
 	c.texts(uncut, &j.ServiceReason, &j.UnknownTier, &d.Authorizer, (*string)(&d.Verdict))

@@ -17,7 +17,7 @@ type logFields struct {
 	status                                                 int
 	client, path, agent, tenant, route, subject, key, node []byte
 	origin, rule, waf, limit, cause, tier, result, cost    []byte
-	limitKey                                               []byte
+	limitKey, ending                                       []byte
 }
 
 func readFields(line []byte) (f logFields) {
@@ -43,6 +43,8 @@ func readFields(line []byte) (f logFields) {
 			f.node = value
 		case "origin":
 			f.origin = value
+		case "outcome":
+			f.ending = value
 		case "rule":
 			f.rule = value
 		case "waf":
@@ -138,7 +140,7 @@ func (f *logFields) outcome() int {
 		return outcomeAuth
 	case f.status == 429:
 		return outcomeLimit
-	case f.status >= 500 || f.status == 499 || f.status == 0:
+	case f.status >= 500 || f.status == 499 || f.status == 0 || string(f.ending) == telemetry.OutcomeFailed:
 		return outcomeFailed
 	case f.status >= 400:
 		return outcomeInvalid

@@ -11,6 +11,7 @@ import (
 	"sluice/telemetry/trace"
 	"sluice/telemetry/usage"
 	"sluice/tenant/plan"
+	"sluice/telemetry"
 	"sluice/tenant/store"
 )
 
@@ -102,7 +103,8 @@ func adviceFor(line *loggedRequest) advice {
 		return known
 	}
 	switch {
-	case line.Status >= http.StatusInternalServerError:
+	case line.Status >= http.StatusInternalServerError, line.Outcome == telemetry.OutcomeFailed,
+		line.Outcome == telemetry.OutcomeStopped:
 		return advice{"Fault of the platform", "The platform could not complete the request.", tryAgain}
 	case line.Status == statusClientClosed:
 		return advice{

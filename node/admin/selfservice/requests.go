@@ -33,13 +33,14 @@ type loggedRequest struct {
 	Subject    string    `json:"subject"`
 	Key        string    `json:"key_id"`
 
-	Tenant string `json:"tenant"`
-	Route  string `json:"route"`
-	Origin string `json:"origin"`
-	Limit  string `json:"limit"`
-	Maker  string `json:"limit_key"`
-	Cost   int64  `json:"cost"`
-	Cause  string `json:"error"` // never shown
+	Tenant  string `json:"tenant"`
+	Route   string `json:"route"`
+	Origin  string `json:"origin"`
+	Outcome string `json:"outcome"`
+	Limit   string `json:"limit"`
+	Maker   string `json:"limit_key"`
+	Cost    int64  `json:"cost"`
+	Cause   string `json:"error"` // never shown
 }
 
 func (l *loggedRequest) byBurst() bool { return l.Cause == telemetry.BurstRefused }

@@ -24,6 +24,9 @@ const (
 	trailersFollow = 0x80 // gRPC-Web
 )
 
+// IsLast reports whether the envelope with these flags has the status of the call in place of a message.
+func IsLast(flags byte) bool { return flags&(endOfStream|trailersFollow) != 0 }
+
 // MessageSize returns the size of the message that b begins with, with its envelope.
 func MessageSize(b []byte) int64 { return Size + int64(binary.BigEndian.Uint32(b[1:])) }
 

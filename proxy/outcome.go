@@ -1,0 +1,145 @@
+package proxy
+
+import (
+	"io"
+	"net/http"
+
+	"sluice/proxy/body"
+	"sluice/proxy/meter"
+	"sluice/proxy/outcome"
+	"sluice/proxy/reject"
+	"sluice/proxy/response"
+	"sluice/telemetry"
+)
+
+// This file collects the two facts by which package outcome decides who pays. The first cause that ends an exchange
+// counts. It is reported as early as it is known, so that a client's retry finds the refunded tokens.
+
+// endBy says what has ended the exchange, unless something has done so before.
+func (req *request) endBy(cause outcome.Cause) {
+	if req.receipt.Ended() {
+		return
+	}
+	o := outcome.Outcome{By: req.blame(cause), Delivered: req.delivered()}
+	switch {
+	case o.By == outcome.Stop:
+		req.record.Outcome = telemetry.OutcomeStopped
+	case o.By == outcome.Client && cause.IsServices():
+		req.record.Outcome = telemetry.OutcomeCancelled
+	}
+	if req.mcp != nil {
+		req.mcp.End(o)
+	} else {
+		req.receipt.End(o)
+	}
+}
+
+// blame looks behind the apparent cause. A service fails when its client's time is up, and the gateway's own stop looks
+// like a client that has left.
+func (req *request) blame(cause outcome.Cause) outcome.Cause {
+	x := &req.exchange
+	if cause.IsServices() && x.Provoked() {
+		cause = outcome.Client
+	}
+	switch {
+	case cause != outcome.Client:
+	case req.handler.cut.Load():
+		return outcome.Stop
+	case x.EndpointDown():
+		return outcome.ClientOfDownEndpoint
+	}
+	return cause
+}
+
+func (req *request) delivered() outcome.Delivery {
+	switch {
+	case req.stream.Delivered(), req.tunnel != nil && req.tunnel.Delivered():
+		return outcome.Content
+	case req.response.Relayed:
+		return outcome.Begun
+	}
+	return outcome.Nothing
+}
+
+// causeOf returns the cause of a rejection with a status of 400 or more.
+func (req *request) causeOf(code *reject.Code) outcome.Cause {
+	ofClient := code == reject.ClientGone || code == reject.ClientTimeout
+	switch {
+	case ofClient && req.exchange.Sent():
+		return outcome.Client
+	case code == reject.ClientGone:
+		return outcome.Unsent
+	case code.Status < http.StatusInternalServerError:
+		return outcome.Rejection
+	case code == reject.UpstreamTimeout:
+		return outcome.Timeout
+	}
+	return outcome.Failure
+}
+
+// watchResponse looks at the head of the service's response. It returns the writer for a copy of the body, or nil.
+func (req *request) watchResponse() (tap io.Writer) {
+	in := &req.exchange.In
+	if in.Status >= http.StatusInternalServerError {
+		req.endBy(outcome.Failure)
+	}
+	tap = req.receipt.MeterResponse(in.Status, in.Header)
+	if req.mcp != nil {
+		return req.mcp.Watch(in.Status, in.Header)
+	}
+	if body.StreamOf(in.Header) == body.NoStream {
+		return tap
+	}
+	req.stream.Begin(in.Header, tap)
+	req.checkCallStatus()
+	return &req.stream
+}
+
+// checkCallStatus ends a call of gRPC or Connect whose status stands for 5xx.
+func (req *request) checkCallStatus() {
+	if req.exchange.In.Status == http.StatusOK && req.stream.Failed(req.exchange.In.Trailer) {
+		req.record.Outcome = telemetry.OutcomeFailed
+		req.endBy(outcome.Failure)
+	}
+}
+
+// endResponse is endBy for a response whose body has passed, or was broken off.
+func (req *request) endResponse(cause outcome.Cause) {
+	req.endBody()
+	if req.exchange.IsStream && !req.receipt.Ended() {
+		req.checkCallStatus()
+	}
+	req.endBy(cause)
+	if req.mcp == nil || req.exchange.GaveUp() {
+		return
+	}
+	if event := req.mcp.LastEvent(); event != nil {
+		req.response.WriteBody(event)
+		req.response.Aborted = false
+	}
+}
+
+func (req *request) endBody() {
+	req.stream.End()
+	if req.mcp != nil {
+		req.mcp.EndBody()
+	}
+}
+
+// settle settles the costs of a finished request.
+func (req *request) settle() {
+	rec, w := &req.record, &req.response
+	req.endBody()
+	if rec.Status >= http.StatusInternalServerError { // of a route without a service, or after a panic
+		req.endBy(outcome.Failure)
+	}
+	req.endBy(outcome.Response)
+	req.receipt.Settle(meter.Outcome{
+		Sent: rec.Attempts > 0, Complete: rec.Origin == response.FromUpstream && rec.Error == "" && !w.Aborted,
+		Left: rec.Status == reject.ClientGone.Status, Relayed: w.Relayed, Bytes: w.BodyBytes,
+		Trailer: req.exchange.In.Trailer,
+	})
+	if req.mcp != nil && req.mcp.Operation != "" && req.service() != nil {
+		req.operation = req.gateway.deps.Metrics.Operation(req.service().Name(), req.mcp.Operation)
+	}
+}

@@ -1,0 +1,138 @@
+package quota
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sluice/internal/task"
+	"sluice/proxy/outcome"
+	"sluice/telemetry/usage"
+	"sluice/tenant/store"
+)
+
+// settlePostponed runs the node's work on postponed payments until the returned function is called.
+func (c *customer) settlePostponed() (stop func()) {
+	running := task.Start(c.limits.node.SettlePostponed)
+	synctest.Wait()
+	return func() {
+		if err := running.Stop(c.t.Context()); err != nil {
+			c.t.Error(err)
+		}
+	}
+}
+
+// Requests begin and end in any order. The judge knows only how many were served.
+func TestRequestsInFlightTurnNoOthersIntoCreditsOrOverage(t *testing.T) {
+	for seed := range uint64(200) {
+		synctest.Test(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			c := newCustomer(t, "{requests: 1000}, {name: plan, requests: 10, per: 300d, overage: 100}", "")
+			c.use(store.KindAccount, store.Account{Credits: []store.Credit{{Booking: booking("a", "plan", 4, "", time.Hour)}}})
+			defer c.settlePostponed()()
+			var inFlight []func(ending) answer
+			paid, failures := 0, random.Float64()
+			for toSend := random.IntN(40); toSend > 0 || len(inFlight) > 0; {
+				time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
+				synctest.Wait()
+				if toSend > 0 && (len(inFlight) == 0 || random.IntN(4) > 0) {
+					inFlight = append(inFlight, c.begin(new(Receipt), "/"))
+					toSend--
+					continue
+				}
+				i, end := random.IntN(len(inFlight)), serviceError
+				if random.Float64() > failures {
+					end = served
+					paid++
+				}
+				inFlight[i](end)
+				inFlight = slices.Delete(inFlight, i, i+1)
+			}
+			time.Sleep(time.Second)
+			got := c.invoice(usage.Credits, "plan", "") + " " + c.invoice(usage.Overage, "plan", "")
+			if want := fmt.Sprint(min(max(0, paid-10), 4), max(0, paid-14)); got != want {
+				t.Errorf("seed %d: %d were served, and credits and overage are %s, want %s", seed, paid, got, want)
+			}
+		})
+	}
+}
+
+func TestAMeasuredCostWaitsForRequestsInFlightToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCustomer(t, "{requests: 100}, {name: ai, budget: 0.03, unit: USD, per: 300d, overage: 3}", "")
+		defer c.settlePostponed()()
+		hanging := []func(ending) answer{c.begin(new(Receipt), "/chat"), c.begin(new(Receipt), "/chat")}
+		c.expect("/chat?n=0.05", 200)
+		for _, end := range hanging {
+			end(serviceError)
+		}
+		time.Sleep(time.Second)
+		if got := c.invoice(usage.Overage, "ai", "USD"); got != "0.02" {
+			t.Errorf("the overage is %s, want 0.02", got)
+		}
+	})
+}
+
+func TestNoMoreIsPostponedThanIsHeldAndNotForEver(t *testing.T) {
+	for _, stops := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCustomer(t, "{requests: 1000}, {name: plan, requests: 5, per: 300d, overage: 100}", "")
+			stop := c.settlePostponed()
+			c.begin(new(Receipt), "/") // never ends
+			c.expect("/", 200, 200, 200, 200, 200, 200, 200)
+			if got := c.invoice(usage.Overage, "plan", ""); got != "2" {
+				t.Errorf("the overage is %s at first, want 2", got)
+			}
+			if stops {
+				stop()
+			} else {
+				defer stop()
+				time.Sleep(maxHold + time.Second)
+			}
+			if got := c.invoice(usage.Overage, "plan", ""); got != "3" {
+				t.Errorf("stops %v: the overage is %s in the end, want 3", stops, got)
+			}
+		})
+	}
+}
+
+func TestASubscriptionIsChargedAfterTenMinutesHoweverItEnds(t *testing.T) {
+	for open, want := range map[time.Duration]string{maxHold - time.Second: "0", maxHold + time.Second: "1"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCustomer(t, "{requests: 1000, per: 10h}, {name: plan, requests: 0, per: 300d, overage: 5}", "")
+			receipt := new(Receipt)
+			end := c.begin(receipt, "/")
+			receipt.Detach()
+			time.Sleep(open)
+			synctest.Wait()
+			end(ending{by: outcome.Failure})
+			time.Sleep(maxHold)
+			overage := c.invoice(usage.Overage, "plan", "")
+			var served int64
+			for _, cell := range c.counted {
+				served += cell.Served()
+			}
+			if overage != want || fmt.Sprint(served) != want {
+				t.Errorf("after %v: an overage of %s and %d served, want %s", open, overage, served, want)
+			}
+		})
+	}
+}
+
+func TestAShortLimitHoldsACallOnlyForAPartOfItsWindow(t *testing.T) {
+	for took, want := range map[time.Duration]string{900 * time.Millisecond: "", 2 * time.Second: "tenant 1/5"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCustomer(t, "{requests: 5, per: 1m}", "")
+			receipt := new(Receipt)
+			receipt.HoldAll()
+			c.begin(receipt, "/")
+			time.Sleep(took)
+			synctest.Wait()
+			receipt.Void()
+			c.has(want)
+		})
+	}
+}
