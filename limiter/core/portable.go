@@ -113,6 +113,9 @@ func (g *Table) mergeRow(now Stamp, l Limit, row *tableRow, r *PortableRow, maxR
 		// A dead incarnation holds nothing, so the rest counts as used.
 		next.Used = next.Granted - next.Returned
 	}
+	if next.Used != row.Used && !row.writtenOff {
+		row.seen = now // if the row went stale before these uses leave the window, another copy would bring them again
+	}
 	g.merge(now, l, row, Take{Row: next, Uses: r.Uses, Complete: !row.reclaimed}, maxRuns)
 	row.writtenOff = row.writtenOff && !row.reclaimed
 	row.seq = max(row.seq, r.Seq)

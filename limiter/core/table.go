@@ -338,9 +338,6 @@ func (g *Table) merge(now Stamp, l Limit, row *tableRow, t Take, maxRuns int) {
 		g.use(row, now+1, fresh, maxRuns) // of unknown age, so they count as the youngest possible
 	}
 	g.Return(next.Returned - row.Returned)
-	if next.Used != row.Used && !row.writtenOff {
-		row.seen = now // if the row went stale before these uses leave the window, another copy would bring them again
-	}
 	row.Row = next
 }
 
