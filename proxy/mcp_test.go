@@ -510,4 +510,6 @@ func TestMCPClientsCanReadARejectionOfTheFirewall(t *testing.T) {
 	attack := rpc("tools/call", `{"name":"search","arguments":{"q":"<script>alert(1)</script>"}}`)
 	hasText(t, a.post("/mcp", attack, 200).body, `"isError":true`, "security rule", `"id":7`)
 	hasText(t, a.post("/mcp", toolCall("search"), 200).body, "structuredContent")
+	a.post("/mcp", strings.Replace(attack, "search", "invented", 1), 200)
+	hasText(t, a.billed(), "tools/call * 1/1/0 0")
 }

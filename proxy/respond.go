@@ -20,11 +20,9 @@ func (req *request) reject(rej *reject.Rejection) {
 	if rej.Unread {
 		rej = req.explainUnreadBody(rej.Cause)
 	}
-	if rej.Code.Status >= http.StatusBadRequest {
-		req.endBy(req.causeOf(rej.Code))
-	}
 	w := &req.response
 	if rej.Code == reject.ClientGone {
+		req.endBy(req.causeOf(rej.Code))
 		w.RecordClientGone(rej.Cause)
 		return
 	}
@@ -35,7 +33,10 @@ func (req *request) reject(rej *reject.Rejection) {
 		HTTP: req.head.HTTP, ID: req.record.RequestID, Start: req.head.Start, ExplanationURL: req.explanationURL(rej),
 	}
 	about.Next = req.caller.NextStep(rej, about.ExplanationURL)
-	rej = req.forMCPClient(rej, about)
+	rej = req.forMCPClient(rej, about) // first, because it finds the name under which a call is counted
+	if rej.Code.Status >= http.StatusBadRequest {
+		req.endBy(req.causeOf(rej.Code))
+	}
 	prepared := rej.Prepare(w.Header(), about, req.snapshot.errorPages)
 	req.findCORSOfRejection()
 	req.setResponseHeaders()
