@@ -69,6 +69,9 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, path string, f field) boo
 		}
 		return true
 	}
+	if t.Kind() == reflect.Interface {
+		return d.anyValue(n, v, path, f)
+	}
 	list := t.Kind() == reflect.Slice && t != hostsType
 	composite := list || t.Kind() == reflect.Map || isSection(t)
 	if composite && isNull(n) {

@@ -160,7 +160,7 @@ func isExpression(text string) bool {
 func freeText(f field) bool {
 	return f.typ == secretType || slices.Contains([]string{
 		"tenants", "tiers", "require", "scopes", "roles_claim", "permissions_claim", "rules", "remove", "fields",
-		"safe", "to", "trusted_ca",
+		"safe", "to", "trusted_ca", "permissions",
 	}, f.key)
 }
 

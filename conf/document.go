@@ -110,6 +110,9 @@ type Document struct {
 	// Serve the Gateways and routes of a Kubernetes cluster, in addition to those of this file. Absent: none.
 	Kubernetes *Kubernetes `yaml:"kubernetes"`
 
+	// Requests, and what must happen to them. A file that fails one is rejected by check, a reload and an upgrade.
+	Tests []Test `yaml:"tests"`
+
 	file string
 	hash string
 	provenance

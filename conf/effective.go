@@ -52,7 +52,9 @@ func marshal(n *yaml.Node) ([]byte, error) {
 const hashRounds = 4096
 
 func hash(d *Document) string {
-	sum := d.withoutNode().digest()
+	shared := d.withoutNode()
+	shared.Tests = nil // they change no response
+	sum := shared.digest()
 	const salt = "sluice configuration hash 1"
 	return hex.EncodeToString(must.Get(pbkdf2.Key(sha256.New, string(sum[:]), []byte(salt), hashRounds, 6)))
 }
@@ -157,7 +159,7 @@ func composite(t reflect.Type) bool { return isSection(innermost(t)) }
 func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 	t := v.Type()
 	switch {
-	case t.Kind() == reflect.Pointer:
+	case t.Kind() == reflect.Pointer, t.Kind() == reflect.Interface:
 		return e.value(v.Elem(), path, f)
 	case e.redactsValue(path, f):
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: redacted, Style: yaml.SingleQuotedStyle}
@@ -291,6 +293,8 @@ func (e encoder) scalar(v reflect.Value) *yaml.Node {
 		n.Value = string(must.Get(x.MarshalText()))
 	case bool:
 		n.Value = strconv.FormatBool(x)
+	case float64:
+		n.Value = strconv.FormatFloat(x, 'f', -1, 64)
 	case JSONValue:
 		if text, ok := x.Text(); ok {
 			n.SetString(escapeVariables(text))

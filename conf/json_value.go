@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	"sluice/internal/must"
 )
 
@@ -35,4 +37,23 @@ func (d *decoder) jsonValue(s scalarText, v reflect.Value, path string) {
 	default:
 		v.SetString(string(must.JSON(s.text)))
 	}
+}
+
+// anyValue decodes a value of any form, as encoding/json would give it.
+func (d *decoder) anyValue(n *yaml.Node, v reflect.Value, path string, f field) bool {
+	switch n.Kind {
+	case yaml.SequenceNode:
+		f.typ = reflect.TypeFor[[]any]()
+	case yaml.MappingNode:
+		f.typ = reflect.TypeFor[map[string]any]()
+	default:
+		f.typ = jsonValueType
+	}
+	value := reflect.New(f.typ).Elem()
+	given := d.value(n, value, path, f)
+	v.Set(value)
+	if text, ok := value.Interface().(JSONValue); ok {
+		_ = json.Unmarshal([]byte(text), v.Addr().Interface()) // a wrong text was reported, and a huge number stays a text
+	}
+	return given
 }

@@ -155,7 +155,7 @@ func (d *Document) Pos(path string) Position {
 
 // Hash returns twelve hexadecimal digits that change whenever the effective configuration does. Nodes with the
 // same file have the same hash, because the names, addresses and files in which they differ are not part of it.
-// A secret is part of it only through a keyed and stretched hash.
+// The tests are not part of it either, and a secret only through a keyed and stretched hash.
 func (d *Document) Hash() string { return d.hash }
 
 // Same reports whether o means the same as d on this node.

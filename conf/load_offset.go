@@ -20,6 +20,17 @@ func (d *Document) Written(path, value string) string {
 	return cmp.Or(d.written[path], value)
 }
 
+// WrittenValues returns what [Document.Written] returns for the members of the mapping at path, by their values.
+func (d *Document) WrittenValues(path string, members map[string]string) map[string]string {
+	texts := map[string]string{}
+	for name, value := range members {
+		if text := d.written[keyPath(path, name)]; text != "" {
+			texts[value] = text
+		}
+	}
+	return texts
+}
+
 // offsetPos returns the position of the byte offset in the value at pos, which may be written in quotes or on several
 // lines. For a value with escapes or variables before the offset it returns the beginning.
 func (s *Sources) offsetPos(pos Position, value string, offset int) Position {

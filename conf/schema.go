@@ -84,6 +84,8 @@ func (s *schemaWriter) value(t reflect.Type, f field) object {
 	case t.Kind() == reflect.Map:
 		return object{"type": "object", "propertyNames": object{"minLength": 1},
 			"additionalProperties": s.value(t.Elem(), f)}
+	case t.Kind() == reflect.Interface:
+		return object{}
 	case isUnit(t):
 		return s.define(t, unitSchema(t))
 	}

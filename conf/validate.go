@@ -38,6 +38,7 @@ func validate(d *Document, dec *decoder) {
 	v.addressLists()
 	v.fallThrough()
 	v.unreachable()
+	v.tests()
 }
 
 type validator struct {

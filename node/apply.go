@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sluice/conf"
+	"sluice/node/configtest"
 	"sluice/proxy"
 	"sluice/telemetry"
 )
@@ -17,6 +18,11 @@ func (a *app) use(doc *conf.Document) (_ *proxy.Prepared, problems conf.Problems
 	compiled, problems := a.gateway.Compile(all)
 	if problems.Err() != nil {
 		return nil, problems
+	}
+	tested := configtest.New(compiled).Run()
+	coldStart := doc == a.startConfig && !a.chain.HasPredecessor() // no other configuration could serve
+	if tested.Err() != nil && !coldStart {
+		return nil, tested
 	}
 	prepared, problems := a.listeners.Prepare(all)
 	if problems.Err() != nil {
@@ -31,7 +37,17 @@ func (a *app) use(doc *conf.Document) (_ *proxy.Prepared, problems conf.Problems
 	}
 	a.served.file = doc
 	a.served.refresh()
+	a.reportTests(tested)
 	return prepared, nil
+}
+
+// reportTests reports the results of the tests of the configuration in force. The caller holds a.served.mu.
+func (a *app) reportTests(results conf.Problems) {
+	a.served.tested = results
+	a.health.Degrade("tests", results.Err())
+	if err := results.Err(); err != nil {
+		a.log.Warn("tests of the configuration fail; it is in force all the same", telemetry.KeyError, err)
+	}
 }
 
 // apply applies doc, or returns the problems and changes nothing.
@@ -49,7 +65,7 @@ func (a *app) apply(doc *conf.Document) conf.Problems {
 	a.certs.ACME.UseProofResolvers(doc.SelfService.ProofResolvers())
 	warnings := a.restartWarnings(doc)
 	a.health.Degrade("restart", awaitingRestart(warnings))
-	return warnings
+	return append(warnings, a.served.tested...)
 }
 
 // recompile compiles the configuration in force again, so that its limits get their new revision.

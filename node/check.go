@@ -11,6 +11,7 @@ import (
 	"sluice/internal/humanize"
 	"sluice/internal/must"
 	"sluice/limiter"
+	"sluice/node/configtest"
 	"sluice/node/policies"
 	"sluice/node/tlsfiles"
 	"sluice/proxy"
@@ -27,8 +28,8 @@ import (
 // expirySoon is how long before its expiry check warns about a certificate: as long as the alert.
 const expirySoon = 7 * 24 * time.Hour
 
-// Check compiles doc as serve would, without starting anything, so that both find the same problems.
-func Check(doc *conf.Document) conf.Problems {
+// compileAlone compiles doc as serve would, without starting anything. With errors there is no revision.
+func compileAlone(doc *conf.Document) (*proxy.Revision, *tlsfiles.Store, conf.Problems) {
 	findTempDir(doc.Node.DataDir)
 	quiet := slog.New(slog.DiscardHandler)
 	certs := tlsfiles.New(doc, must.Get(replicated.Open(replicated.Options{})), quiet) // only a file can fail
@@ -38,7 +39,29 @@ func Check(doc *conf.Document) conf.Problems {
 		Logins: new(login.Service), OpenAPI: openapi.NewLibrary("", quiet), GeoIP: geo.NewFiles(quiet),
 		Metrics: telemetry.NewMetrics(telemetry.MetricsOptions{}), Log: quiet,
 	})
-	_, problems := g.Compile(doc)
+	compiled, problems := g.Compile(doc)
+	return compiled, certs, problems
+}
+
+// OpenOffline compiles doc for questions about it. It does not run its tests.
+func OpenOffline(doc *conf.Document) (*configtest.Suite, error) {
+	compiled, _, problems := compileAlone(doc)
+	if compiled == nil {
+		return nil, problems.Err()
+	}
+	return configtest.New(compiled), nil
+}
+
+// Check finds the problems that serve would find in doc, and runs its tests.
+func Check(doc *conf.Document) conf.Problems {
+	compiled, certs, problems := compileAlone(doc)
+	if compiled != nil {
+		problems = append(problems, configtest.New(compiled).Run()...)
+	} else if len(doc.Tests) > 0 {
+		notRun := warning(doc, "tests", "they run only when the rest of the file compiles", "")
+		notRun.Advisory = true
+		problems = append(problems, notRun)
+	}
 	refuse := func(path string, err error) {
 		if err != nil {
 			problems = append(problems, doc.Fault(path, err))

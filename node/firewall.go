@@ -24,12 +24,12 @@ func (a *app) dryRunFirewall(t firewallapi.Request) (firewallapi.Verdict, error)
 	if t.Body != "" {
 		r.Header.Set("Content-Length", strconv.Itoa(len(t.Body)))
 	}
-	found, err := a.gateway.DryRunFirewall(&r, t.Tenant)
+	route, found, err := a.gateway.DryRun().Inspect(&r, t.Tenant)
 	if err != nil {
 		return firewallapi.Verdict{}, err
 	}
 	v := firewallapi.Verdict{
-		Route: found.Route, Mode: found.Mode, Paranoia: found.Paranoia, Threshold: found.Threshold,
+		Route: route, Mode: found.Mode, Paranoia: found.Paranoia, Threshold: found.Threshold,
 		Score:  found.Verdict.Score,
 		Attack: found.Verdict.Refused, Refused: found.Refused, Limit: found.Verdict.Exceeded,
 		Findings: []firewallapi.Finding{},

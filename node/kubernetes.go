@@ -19,8 +19,9 @@ type served struct {
 	app        *app
 	controller *kube.Controller // nil: the file has no section kubernetes
 
-	mu   sync.Mutex // held while a configuration is applied; guards the fields below
-	file *conf.Document
+	mu     sync.Mutex // held while a configuration is applied; guards the fields below
+	file   *conf.Document
+	tested conf.Problems // the results of its tests
 	// objects has the listeners of the objects. It has their routes and services only until the gateway has them.
 	// nil: none.
 	objects    *conf.Objects

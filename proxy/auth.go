@@ -45,7 +45,7 @@ func (req *request) identify() *reject.Rejection {
 	}
 	rej := who.Accept(access, other)
 	if rej == nil {
-		req.useService(req.route.services.Choose(&who.Caller, req.head.HTTP.Header, false))
+		req.useService(req.route.services.Choose(&who.Caller, req.head.HTTP.Header, req.dry))
 		rej = who.Authorize(other)
 	}
 	switch {

@@ -4,6 +4,7 @@
 // pipeline.go lists the stages. Each feature is a package below this one that never sees a request or the Gateway: its
 // stage passes it the values that it needs, and keeps its result in the request. Stages do not call one another. After
 // the last one, forward.go sends the request and relays the response, and record.go writes the access line and metrics.
+// A [DryRun] takes requests that are not sent through the same stages.
 //
 // # Invariants
 //

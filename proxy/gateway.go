@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
+	"maps"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -170,6 +171,28 @@ func (g *Gateway) Document() *conf.Document {
 		return snap.doc
 	}
 	return snap.document()
+}
+
+// RoutesInOrder returns the current configuration, and the indexes of its routes in order of precedence. Routes with
+// other indexes have been removed.
+func (g *Gateway) RoutesInOrder() (*conf.Document, []int) {
+	snap := g.current.Load()
+	if snap == nil {
+		return new(conf.Document), nil
+	}
+	doc := *snap.doc
+	doc.Services = snap.discoveredServices()
+	maps.Copy(doc.Services, snap.doc.Services)
+	return &doc, snap.router.Order("", "")
+}
+
+// Routes returns the paths of the current routes, by name.
+func (g *Gateway) Routes() map[string]string {
+	names := map[string]string{}
+	for rt := range g.live().allRoutes() {
+		names[rt.name] = rt.path
+	}
+	return names
 }
 
 // AuthStats returns the state of the current verifier.

@@ -54,22 +54,25 @@ func (p *gatewayPort) enterScope(head *inbound.Head, m *router.Match) *reject.Re
 	return nil
 }
 
-// scopeFor returns the scope in which a request that was not sent has a route: the file's, or else the first one of a
-// Gateway's port.
-func (s *snapshot) scopeFor(host, path, method string, h http.Header, query string) string {
-	m := router.Match{Query: query}
-	if s.router.Match(host, path, method, h, &m) != router.NotFound {
-		return ""
-	}
+// listenerFor returns the address of the first listener that has a route for a request that is not sent, or else of
+// the first one. Those that only redirect do not count, unless there is no other.
+func (s *snapshot) listenerFor(r *http.Request) string {
+	path, _ := router.Normalize(r.URL.EscapedPath()) // the pipeline rejects a malformed one
+	first := ""
 	for _, l := range s.doc.Listeners {
-		if p := s.listeners[l.Address].gateway; p != nil {
-			m.Scope = cmp.Or(p.scopes.Find(host), noScope)
-			if s.router.Match(host, path, method, h, &m) != router.NotFound {
-				return m.Scope
-			}
+		if l.Redirect != "" {
+			continue
 		}
+		m := router.Match{Query: r.URL.RawQuery}
+		if p := s.listeners[l.Address].gateway; p != nil {
+			m.Scope = cmp.Or(p.scopes.Find(r.Host), noScope)
+		}
+		if s.router.Match(r.Host, path, s.router.Method(r.Method), r.Header, &m) != router.NotFound {
+			return l.Address
+		}
+		first = cmp.Or(first, l.Address)
 	}
-	return ""
+	return cmp.Or(first, s.doc.Listeners[0].Address)
 }
 
 // differsOnlyInObjects reports whether s has the same file and limits as the snapshot before it, which may be nil. Then

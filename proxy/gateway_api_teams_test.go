@@ -59,8 +59,9 @@ func TestTenantsAndTiersOfARuleKeepOthersOut(t *testing.T) {
 	g.wantAt(401, ":10000", "http://acme.test/admin", "")
 	g.wantAt(200, ":10000", "http://h/gold", g.token(issuer.Claims{Tenant: "acme", Tier: "gold"}))
 	g.wantAt(403, ":10000", "http://h/gold", g.token(issuer.Claims{Tenant: "globex"}))
-	for tenant, want := range map[string]int{"acme": 0, "globex": 403, "": 401} {
-		if got := g.FindRoute(&RouteQuery{Method: "GET", Host: "h", Path: "/admin", Tenant: tenant}); got.Status != want {
+	for tenant, want := range map[string]int{"acme": 200, "globex": 403, "": 401} {
+		q := &DryRequest{Method: "GET", Host: "h", Path: "/admin", Caller: conf.TestCaller{Tenant: tenant}}
+		if got := g.DryRun().Predict(q); got.Status != want {
 			t.Errorf("the route for %q is explained with %d, want %d", tenant, got.Status, want)
 		}
 	}

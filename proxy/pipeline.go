@@ -18,7 +18,8 @@ type stage struct {
 var responded = new(reject.Rejection)
 
 // pipeline lists the stages before a request goes to the upstream. Their order matters for security: moving a line
-// changes which features an attacker can reach.
+// changes which features an attacker can reach. A stage that charges a limit or calls somebody needs an entry in
+// dryPipeline.
 var pipeline = [...]stage{
 	{"client", (*request).findClient},         // finds the client behind trusted proxies
 	{"challenge", (*request).serveChallenge},  // before bans, because a CA asks from any address and country

@@ -65,6 +65,7 @@ type request struct {
 
 	observation detector.Observation // of a finished request
 	inBacklog   bool
+	dry         bool // it is of a [DryRun]
 
 	*storage
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/conf"
 	"sluice/internal/issuer"
 )
 
@@ -37,8 +38,9 @@ func tenants(n int) (list []string) {
 // chosen returns the service that the gateway names for each tenant.
 func (f *fixture) chosen(list []string) map[string]string {
 	out := map[string]string{}
+	dry := f.DryRun()
 	for _, tenant := range list {
-		out[tenant] = f.FindRoute(&RouteQuery{Method: "GET", Host: "a", Path: "/x", Tenant: tenant}).Service
+		out[tenant] = dry.Predict(&DryRequest{Method: "GET", Path: "/x", Caller: conf.TestCaller{Tenant: tenant}}).Service
 	}
 	return out
 }
@@ -89,7 +91,7 @@ func TestWhoIsSplit(t *testing.T) {
 		{"acme", "X-Canary: 0", "new", "split[0]"},
 		{"pinned", "X-Canary: 1", "old", "service_for names the tenant"},
 	} {
-		q := &RouteQuery{Method: "GET", Host: "a", Path: "/x", Tenant: c.tenant, Header: http.Header{}}
+		q := &DryRequest{Method: "GET", Path: "/x", Caller: conf.TestCaller{Tenant: c.tenant}, Header: http.Header{}}
 		header := []string{as(c.tenant)}
 		if name, value, ok := strings.Cut(c.header, ": "); ok {
 			q.Header.Set(name, value)
@@ -98,7 +100,7 @@ func TestWhoIsSplit(t *testing.T) {
 		if a := g.get("/x", header...); a.body != c.want || a.Header["Set-Cookie"] != nil {
 			t.Errorf("%+v: answered by %s, cookies %v", c, a.body, a.Header["Set-Cookie"])
 		}
-		if found := g.FindRoute(q); found.Service != c.want || !strings.HasPrefix(found.Because, c.why) {
+		if found := g.DryRun().Predict(q); found.Service != c.want || !strings.HasPrefix(found.ServiceReason, c.why) {
 			t.Errorf("%+v: explained by %+v", c, found)
 		}
 	}

@@ -78,8 +78,8 @@ func (req *request) validate() *reject.Rejection {
 		return nil
 	}
 	document := svc.openAPI
-	if req.mcp != nil {
-		document = nil // it describes the service's other routes
+	if req.mcp != nil || req.dry {
+		document = nil // it describes the service's other routes, and changes without the configuration
 	}
 	check := validate.Check{
 		Accept: req.route.accept, Document: document, MaxBody: int(req.snapshot.doc.WAF.Limits.Body),

@@ -50,7 +50,8 @@ type productionNode struct {
 func TestTheProductionExample(t *testing.T) {
 	t.Parallel()
 	p := startProduction(t)
-	if out := p.command(p.nodes[0], "check", "--production"); !strings.Contains(out, ": ready for production") {
+	if out := p.command(p.nodes[0], "check", "--production"); !strings.Contains(out, ": ready for production") ||
+		strings.Contains(out, "No test would notice") {
 		t.Errorf("check --production prints\n%s", out)
 	}
 	p.checkAdministration()

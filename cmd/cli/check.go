@@ -11,7 +11,7 @@ import (
 	"sluice/conf"
 )
 
-func newCheck(compile func(*conf.Document) conf.Problems) *cobra.Command {
+func newCheck(c Commands) *cobra.Command {
 	var path string
 	cmd := &cobra.Command{
 		Use:        "check [FILE]",
@@ -22,6 +22,8 @@ and prints every problem with its line and column and a hint how to solve it. It
 the file can be applied, even with warnings, and otherwise with 1. A token or key that lets others
 take over the gateway is an error here, although serve only warns of it.
 
+check also runs the file's tests. --print-tests prints tests for what its routes do now.
+
 With --without-secrets, a missing variable, secret file, certificate or private key is no error.
 check then lists what it could not check.
 
@@ -31,6 +33,7 @@ The warnings about require_scope and unlisted tools of an MCP route do not count
 		Example: `  sluice check /etc/sluice/sluice.yaml
   sluice check --production
   sluice check --without-secrets -o json sluice.yaml
+  sluice check --print-tests >> sluice.yaml
   sluice check --schema > sluice.schema.json`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 || (len(args) == 1 && path != "") {
@@ -48,6 +51,7 @@ The warnings about require_scope and unlisted tools of an MCP route do not count
 	production := f.Bool("production", false, "also list what is missing for production, with the lines to add")
 	domains := f.Int("domains", 0, "say how long the certificates for so many domains of tenants take")
 	schema := f.Bool("schema", false, "print the JSON Schema of the configuration, for editors")
+	printTests := f.Bool("print-tests", false, "print tests for what each route does now, to add to the file")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *schema {
 			_, err := cmd.OutOrStdout().Write(conf.Schema())
@@ -56,12 +60,19 @@ The warnings about require_scope and unlisted tools of an MCP route do not count
 		if len(args) == 1 {
 			path = args[0]
 		}
-		result := check(FindConfig(path), *withoutSecrets, compile)
+		if *printTests {
+			file, err := c.openOffline(path)
+			if err == nil {
+				_, err = io.WriteString(cmd.OutOrStdout(), file.Write())
+			}
+			return err
+		}
+		result := check(FindConfig(path), *withoutSecrets, c.Compile)
 		if err := result.print(out.Text(cmd), *domains); err != nil {
 			return err
 		}
 		if *production && result.OK {
-			result.checkProduction()
+			result.checkProduction(c)
 			result.printProduction(out.Text(cmd))
 		}
 		if err := out.Result(cmd, result); err != nil || result.OK {
@@ -78,10 +89,12 @@ type checked struct {
 	OK         bool          `json:"ok"`
 	Problems   conf.Problems `json:"problems"`
 	NotChecked conf.Problems `json:"not_checked,omitempty"`
-	Missing    []gap         `json:"missing,omitzero"` // only with --production
+	Missing    []gap         `json:"missing,omitzero"`   // only with --production
+	Untested   []string      `json:"untested,omitempty"` // likewise: protected routes without a test
 
-	doc     *conf.Document
-	sources *conf.Sources
+	doc      *conf.Document
+	sources  *conf.Sources
+	complete bool // doc lacks no value that is needed to compile it
 }
 
 func check(path string, withoutSecrets bool, compile func(*conf.Document) conf.Problems) *checked {
@@ -100,10 +113,11 @@ func check(path string, withoutSecrets bool, compile func(*conf.Document) conf.P
 	if withoutSecrets {
 		c.Problems, c.NotChecked = c.Problems.SplitAbsent()
 	}
+	c.complete = complete
 	if c.doc != nil && !complete {
 		c.NotChecked = append(c.NotChecked, conf.Problem{
 			Position: conf.Position{File: path}, Severity: conf.SeverityWarning,
-			Message: "rules in CEL, firewall rules, OpenAPI documents and certificates",
+			Message: "rules in CEL, firewall rules, OpenAPI documents, certificates and tests",
 			Hint:    "they are compiled only when all values but secrets are known; set the other variables",
 		})
 	}
@@ -129,8 +143,11 @@ func (c *checked) print(w io.Writer, domains int) error {
 		return nil
 	}
 	more := ""
+	if n := len(c.doc.Tests); n > 0 {
+		more = ", " + plural(n, "test")
+	}
 	if n := len(c.sources.Files()); n > 1 {
-		more = " in " + plural(n, "file")
+		more += " in " + plural(n, "file")
 	}
 	if n := len(c.NotChecked); n > 0 {
 		more += fmt.Sprintf("; %d not checked", n)

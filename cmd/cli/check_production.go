@@ -27,7 +27,7 @@ func optional(section, reason string, add ...string) gap {
 }
 
 // checkProduction adds the gaps to a check without errors. Warnings fail it, too: the unsafe settings are among them.
-func (c *checked) checkProduction() {
+func (c *checked) checkProduction(commands Commands) {
 	c.Missing = []gap{} // a list in JSON
 	for i := range c.doc.Listeners {
 		c.Missing = append(c.Missing, listenerGaps(c.doc, i)...)
@@ -35,6 +35,11 @@ func (c *checked) checkProduction() {
 	c.Missing = append(c.Missing, clusterGaps(c.doc)...)
 	c.Missing = append(c.Missing, operationGaps(c.doc)...)
 	c.Missing = append(c.Missing, protectionGaps(c.doc)...)
+	if c.complete {
+		if file, err := commands.Offline(c.doc); err == nil { // otherwise a certificate is absent, as the check has said
+			c.Untested = file.Untested()
+		}
+	}
 	fails := func(p conf.Problem) bool { return !p.Advisory }
 	c.OK = c.countRequired() == 0 && !slices.ContainsFunc(c.Problems, fails)
 }
@@ -66,6 +71,10 @@ func (c *checked) printProduction(w io.Writer) {
 	}
 	if len(c.Missing) > 0 {
 		fmt.Fprintln(w)
+	}
+	if n := len(c.Untested); n > 0 {
+		fmt.Fprintf(w, "No test would notice a mistake in %s: %.300s\nsluice check --print-tests prints tests.\n\n",
+			plural(n, "protected route"), strings.Join(c.Untested, ", "))
 	}
 	if c.OK {
 		fmt.Fprintf(w, "%s: ready for production\n", c.File)

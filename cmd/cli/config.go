@@ -10,7 +10,7 @@ import (
 	"sluice/conf"
 )
 
-func newConfig(compile func(*conf.Document) conf.Problems) *cobra.Command {
+func newConfig(c Commands) *cobra.Command {
 	var onDisk bool
 	cmd := &cobra.Command{
 		Use:        "config",
@@ -29,7 +29,7 @@ needs no gateway.`,
 	out := AddOutput(cmd)
 	cmd.Flags().BoolVar(&onDisk, "on-disk", false, "read the files, and do not ask the gateway")
 	keepFlagsLocal(cmd)
-	cmd.AddCommand(newRoute(), newImport(compile), newExport(), newApply(), newAudit())
+	cmd.AddCommand(newRoute(c), newImport(c.Compile), newExport(), newApply(), newAudit())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		read := configInForce
 		if onDisk {

@@ -16,7 +16,7 @@ func formerCommands(c Commands) []*cobra.Command {
 		formerly("export", "config export", newExport()),
 		formerly("apply -f FILE", "config apply", newApply()),
 		formerly("audit", "config audit", newAudit()),
-		formerly("route", "config route", newRoute()),
+		formerly("route", "config route", newRoute(c)),
 		formerly("database", "cluster database", c.Database()),
 		formerly("lost-change", "cluster lost-change", newLostChange()),
 		formerly("session", "tenant session", newSession(), "sessions"),

@@ -36,6 +36,7 @@ func Usagef(format string, args ...any) error { return usageError{fmt.Errorf(for
 type Commands struct {
 	Build   telemetry.Build
 	Compile func(*conf.Document) conf.Problems // finds what is wrong with a valid document
+	Offline func(*conf.Document) (Offline, error)
 
 	Demo, Serve, Drain *cobra.Command
 	Database           func() *cobra.Command // called once for each spelling
@@ -81,8 +82,8 @@ func New(c Commands) *cobra.Command {
 			root.AddCommand(cmd)
 		}
 	}
-	group("Run a gateway", c.Demo, newInit(c.Compile), newCheck(c.Compile), c.Serve, newReload(), c.Drain,
-		newConfig(c.Compile), newService(), newCluster(c.Database()))
+	group("Run a gateway", c.Demo, newInit(c.Compile), newCheck(c), c.Serve, newReload(), c.Drain,
+		newConfig(c), newService(), newCluster(c.Database()))
 	group("Tenants and their limits", newTenant(), newTier(), newKey(), newUsage())
 	group("Security", newBan(), newFirewall(), newAuth())
 	group("See what happens", newStatus(), newUI(), newTop(), newLogs(), newExplain(), newAlertCommands())

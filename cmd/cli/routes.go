@@ -3,8 +3,10 @@ package cli
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,7 +15,7 @@ import (
 	"sluice/node/admin/configapi"
 )
 
-func newRoute() *cobra.Command {
+func newRoute(c Commands) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "route",
 		Short: "Show routes, and which one handles a request",
@@ -22,24 +24,41 @@ func newRoute() *cobra.Command {
 	}
 	a := view[configapi.Route]{newAPI(Group(cmd)), printRoutes}
 	list := newCommand("list", "List the routes in order of precedence, and what they do", "ls")
-	cmd.AddCommand(a.listingWhole(list, "routes"), routeMatch(a.api))
+	cmd.AddCommand(a.listingWhole(list, "routes"), routeMatch(a.api, c))
 	return cmd
 }
 
-func routeMatch(target api) *cobra.Command {
+func routeMatch(target api, c Commands) *cobra.Command {
 	cmd := newCommand("match URL", "Show which route and service would handle a request, without sending it")
 	cmd.Long = `match describes a request with curl's options. URL is a URL or a path. With -o json it also says which
-conditions of the other routes the request does not meet.`
+conditions of the other routes the request does not meet. With --on-disk it needs no gateway, and
+knows nothing of the database.`
 	a := oneOf(target, func(w io.Writer, m *configapi.RouteMatch) { printRouteMatch(w, m, rejectedIn(cmd)) })
 	f := cmd.Flags()
 	method := f.StringP("request", "X", "", "method (default GET)")
 	headers := f.StringArrayP("header", "H", nil, "header, such as 'Name: value'; can be repeated")
-	f.String("tenant", "", "ask for a request of this tenant")
-	f.String("tier", "", "tier in the tenant's token")
+	tenant := f.String("tenant", "", "ask for a request of this tenant")
+	tier := f.String("tier", "", "tier in the tenant's token")
+	permissions := f.StringArray("permission", nil, "permission of the caller; can be repeated")
+	onDisk := f.Bool("on-disk", false, "read the files, and do not ask the gateway")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		path := "/api/v1/routes/match?" + url.Values{"header": *headers}.Encode()
-		path = withQuery(path, "url", args[0], "method", *method)
-		return a.show(cmd, http.MethodGet, withFlags(path, cmd, "tenant", "tier"), nil)
+		query := url.Values{
+			"url": args, "method": {*method}, "header": *headers,
+			"tenant": {*tenant}, "tier": {*tier}, "permission": *permissions,
+		}
+		maps.DeleteFunc(query, func(_ string, values []string) bool { return slices.Equal(values, []string{""}) })
+		if !*onDisk {
+			return a.show(cmd, http.MethodGet, "/api/v1/routes/match?"+query.Encode(), nil)
+		}
+		q, err := configapi.ParseRouteQuery(query)
+		if err != nil {
+			return err
+		}
+		file, err := c.openOffline(target.Config)
+		if err != nil {
+			return err
+		}
+		return a.print(cmd, file.Match(q))
 	}
 	return cmd
 }
@@ -95,5 +114,7 @@ func printRouteMatch(w io.Writer, a *configapi.RouteMatch, rejected string) {
 	printField(w, "tier", a.Tier)
 	if a.Status != 0 {
 		fmt.Fprintf(w, "%s\t%d: %s\n", rejected, a.Status, a.Reason)
+	} else {
+		printField(w, "note", a.Reason)
 	}
 }

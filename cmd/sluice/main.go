@@ -11,6 +11,7 @@ import (
 
 	"sluice/cmd/cli"
 	"sluice/cmd/demo"
+	"sluice/conf"
 	"sluice/node"
 	"sluice/telemetry"
 )
@@ -27,6 +28,7 @@ func newRoot() *cobra.Command {
 	return cli.New(cli.Commands{
 		Build:    telemetry.ReadBuild(version),
 		Compile:  node.Check,
+		Offline:  func(doc *conf.Document) (cli.Offline, error) { return node.OpenOffline(doc) },
 		Demo:     demo.Command(),
 		Serve:    newServe(),
 		Drain:    newDrain(),

@@ -17,6 +17,15 @@ routes:
   - {path: /items/*, service: items}
   - {path: /items/export, name: export, service: items, limit: {requests: 10, per: 1h}}
   - {path: /health, service: items, auth: none, cost: 0}
+tests:                                # sluice check --print-tests writes such lines for your own routes
+  - {request: GET /items/7, expect: 401}
+  - {request: GET /items/7, as: {tenant: acme}, expect: {service: items, path: /items/7, quota: 1000/h}}
+  - {request: GET /items/7, as: {tenant: acme, tier: enterprise}, expect: {quota: 10000/h}}
+  - request: GET /items/7
+    as: {claims: {iss: "${ISSUER}", aud: "${AUDIENCE}", org_id: acme, https://acme.example/tier: premium}}
+    expect: {service: items, quota: 5000/h}
+  - {request: GET /items/export, as: {tenant: acme}, expect: {route: export, quota: 10/h}}
+  - {request: GET /health, expect: {service: items, quota: none}}
 
 # The rest is the same for most gateways.
 listeners:

@@ -176,19 +176,34 @@ func used(names map[string]bool) []string {
 
 // Which implements configapi.Routing.
 func (r *Routing) Which(q *configapi.RouteQuery) configapi.RouteMatch {
-	w := r.d.Gateway.FindRoute((*proxy.RouteQuery)(q))
-	doc := w.Document
+	return MatchRoute(r.d.Gateway.DryRun(), q)
+}
+
+// MatchRoute returns what a dry run says about a request.
+func MatchRoute(dry *proxy.DryRun, q *configapi.RouteQuery) configapi.RouteMatch {
+	p, checks := dry.Explain(&proxy.DryRequest{
+		Method: q.Method, Host: q.Host, Path: q.Path, Query: q.Query, Header: q.Header,
+		Caller: conf.TestCaller{Tenant: q.Tenant, Tier: q.Tier, Permissions: q.Permissions},
+	})
+	doc := dry.Document()
 	a := configapi.RouteMatch{
-		Path: w.Path, Tier: w.Tier, Service: w.Service, ServiceReason: w.Because, Status: w.Status, Reason: w.Reason,
-		Items: []configapi.RouteVerdict{},
+		Path: p.Path, Tier: p.Tier, Service: p.Service, ServiceReason: p.ServiceReason, Items: []configapi.RouteVerdict{},
 	}
-	if w.Index >= 0 {
-		a.Route = doc.Routes[w.Index].Name
-		if w.Status == 0 {
-			a.Answer = directResponse(&doc.Routes[w.Index])
+	switch {
+	case p.Rejected:
+		a.Status, a.Reason = p.Status, p.Reason
+	case p.Unknown != "":
+		a.Reason = "The result depends on " + p.Unknown + "."
+	case p.Route < 0:
+		a.Reason = fmt.Sprintf("The gateway responds itself, with %d.", p.Status)
+	}
+	if p.Route >= 0 {
+		a.Route = doc.Routes[p.Route].Name
+		if !p.Rejected {
+			a.Answer = directResponse(&doc.Routes[p.Route])
 		}
 	}
-	for _, v := range w.Verdicts {
+	for _, v := range checks {
 		a.Items = append(a.Items, configapi.RouteVerdict{
 			Route: doc.Routes[v.Index].Name, Misses: api.NotNil(v.Misses), Location: routeLocation(doc, v.Index),
 		})

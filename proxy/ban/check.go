@@ -124,7 +124,7 @@ func (c *Check) apply(ban *bans.Entry) *reject.Rejection {
 	if ban == nil {
 		return nil
 	}
-	if ban.Hit(c.head.Start) { // at most once a second, so that a flood of requests does not flood the log
+	if !c.rules.dry && ban.Hit(c.head.Start) { // at most once a second, so that a flood of requests does not flood the log
 		c.logHit(ban)
 	}
 	switch ban.Action {

@@ -32,6 +32,7 @@ type Rules struct {
 	lists  addressLists // for all routes
 	routes []routeLists // by the router's indexes
 	router *router.Router
+	dry    bool // hits are neither counted nor logged
 }
 
 // Compile compiles the bans, the GeoIP rules and the detector's settings. [Rules.SetLists] adds the address lists.
@@ -93,6 +94,11 @@ func (r *Rules) Use() {
 		}
 		r.node.GeoIP.Use(inUse...)
 	}
+}
+
+// ForDryRun returns rules with only the address lists. Bans and countries change with time, so no dry run has them.
+func (r *Rules) ForDryRun() Rules {
+	return Rules{lists: r.lists, routes: r.routes, router: r.router, dry: true}
 }
 
 // FileBans returns the bans of the configuration.

@@ -73,7 +73,7 @@ func (r *Rules) verifierOf(rt *Route) *auth.Verifier {
 // verifyToken verifies a token for the first candidate route whose audience it has.
 func (x *Identification) verifyToken(token string) (id *auth.Identity, err error) {
 	if x.rules.audiences == nil {
-		return x.rules.Verifier.Verify(token, x.head.Start)
+		return x.verifyWith(x.rules.Verifier, token)
 	}
 	for _, i := range x.match.Candidates() {
 		rt := x.rules.Routes[i]
@@ -81,7 +81,7 @@ func (x *Identification) verifyToken(token string) (id *auth.Identity, err error
 			continue
 		}
 		x.verifier = x.rules.verifierOf(rt)
-		id, err = x.verifier.Verify(token, x.head.Start)
+		id, err = x.verifyWith(x.verifier, token)
 		if auth.Reason(err) != auth.ReasonWrongAudience {
 			break
 		}
@@ -94,6 +94,6 @@ func (x *Identification) checkAudience(rt *Route) error {
 	if x.verifier == nil || x.verifier == x.rules.verifierOf(rt) {
 		return nil
 	}
-	_, err := x.rules.verifierOf(rt).Verify(x.Credential.Text, x.head.Start)
+	_, err := x.verifyWith(x.rules.verifierOf(rt), x.Credential.Text)
 	return err
 }

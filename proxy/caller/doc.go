@@ -13,6 +13,7 @@
 //  2. A tenant that is known only from the request's host name is not authenticated. It gives access to no route, and
 //     is not passed to a service as a credential.
 //  3. API keys and the gateway's cookies reach no service, log or firewall rule.
+//  4. Claims count without a signature only after [Identification.Assume], which nothing in a request can cause.
 //
 // Package auth verifies credentials, and package login keeps sessions. Sources: RFC 6750, RFC 6455 §10.2.
 package caller

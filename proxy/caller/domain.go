@@ -7,9 +7,9 @@ import (
 	"sluice/tenant/auth"
 )
 
-// AdmitAtDomain gives the caller of a tenant's domain that tenant. It returns the new identity, and an error if id is
+// admitAtDomain gives the caller of a tenant's domain that tenant. It returns the new identity, and an error if id is
 // that of another tenant. The domain's visitor is the identity on routes that ignore credentials; nil for other hosts.
-func (r *Rules) AdmitAtDomain(host string, id *auth.Identity) (admitted, visitor *auth.Identity, err error) {
+func (r *Rules) admitAtDomain(host string, id *auth.Identity) (admitted, visitor *auth.Identity, err error) {
 	if r.domains.Empty() {
 		return id, nil, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/conf"
 	"sluice/proxy/inbound"
 	"sluice/proxy/reject"
 	"sluice/proxy/router"
@@ -37,6 +38,7 @@ type Identification struct {
 	route       *Route             // that has accepted the request; nil: none yet
 
 	loginStorage *weblogin.State
+	assumed      *conf.TestCaller // of a dry run; nil: the request is real
 }
 
 // Open begins the identification of a request whose candidate routes will be in match. The state of a log-in is kept in
@@ -50,11 +52,11 @@ func (x *Identification) Open(rules *Rules, head *inbound.Head, match *router.Ma
 // the credential is wrong; Accept then rejects the request, unless its route ignores credentials.
 func (x *Identification) Authenticate() bool {
 	x.failure = nil
-	if x.rules.WantsIdentity(x.match.Candidates()) {
+	if x.rules.wantsIdentity(x.match.Candidates()) {
 		x.Identity, x.failure = x.verify()
 	}
 	var foreign error
-	x.Identity, x.visitor, foreign = x.rules.AdmitAtDomain(x.head.Origin.Host, x.Identity)
+	x.Identity, x.visitor, foreign = x.rules.admitAtDomain(x.head.Origin.Host, x.Identity)
 	x.failure = cmp.Or(x.failure, foreign)
 	x.standing = x.rules.setTenant(&x.Caller)
 	return x.failure == nil
@@ -68,7 +70,9 @@ func (x *Identification) verify() (*auth.Identity, error) {
 	x.Credential = c
 	x.kind = telemetry.AuthJWT
 	switch {
-	case err != nil:
+	case x.assumed != nil && x.assumed.HasCredential():
+		id, err = x.verifyToken("")
+	case err != nil, x.assumed != nil:
 	case c.Key:
 		x.kind = telemetry.AuthKey
 		var key *auth.Key
@@ -153,8 +157,8 @@ func (x *Identification) forget(visitor *auth.Identity) {
 	x.standing = x.rules.setTenant(&x.Caller)
 }
 
-// OtherAudience rejects a caller who is not among the tenants or tiers of a rule.
-var OtherAudience = &reject.Rejection{Code: reject.Forbidden, Detail: "This route is for other tenants or tiers."}
+// otherAudience rejects a caller who is not among the tenants or tiers of a rule.
+var otherAudience = &reject.Rejection{Code: reject.Forbidden, Detail: "This route is for other tenants or tiers."}
 
 // errKeyRoute rejects a key that is only for other routes.
 var errKeyRoute = &auth.Error{
@@ -165,14 +169,14 @@ var errKeyRoute = &auth.Error{
 // Authorize checks that the caller may use the route that has accepted its credential. other is as for Accept.
 func (x *Identification) Authorize(other *Route) *reject.Rejection {
 	rt := x.route
-	permitted, admitted := x.Identity.HasAll(rt.require), rt.Admits(x.Proven())
+	permitted, admitted := x.Identity.HasAll(rt.require), rt.admits(x.Proven())
 	switch {
 	case x.Identity.Anonymous() && (!permitted || !admitted):
 		return Missing
 	case !permitted:
 		return rejectCredential(rt.insufficient.For(x.Identity))
 	case !admitted:
-		return OtherAudience
+		return otherAudience
 	case x.Key != nil && !x.Key.AllowsRoute(rt.name, rt.path):
 		x.rules.metrics.AuthFailed(telemetry.AuthKey, auth.ReasonRoute)
 		return rejectCredential(errKeyRoute)

@@ -69,7 +69,11 @@ func (x *Identification) OfferLogin(selected int) *login.Reply {
 	if app == nil {
 		return nil
 	}
-	return app.Demand(x.browserRequest(app), x.PublicTarget(x.head.Path))
+	r := x.browserRequest(app)
+	if x.assumed != nil && r.Page { // a real log-in would call the provider
+		return &login.Reply{Kind: login.Redirect}
+	}
+	return app.Demand(r, x.PublicTarget(x.head.Path))
 }
 
 // rejectUnrenewed rejects a request whose session has no valid tokens, because the provider fails.

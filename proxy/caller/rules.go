@@ -74,8 +74,8 @@ func (r *Rules) PublicQuery(query string) string {
 	})
 }
 
-// WantsIdentity reports whether any of the routes with these indexes looks at credentials.
-func (r *Rules) WantsIdentity(indexes []int) bool {
+// wantsIdentity reports whether any of the routes with these indexes looks at credentials.
+func (r *Rules) wantsIdentity(indexes []int) bool {
 	for _, i := range indexes {
 		if r.Routes[i].Mode != Ignored {
 			return true
@@ -143,8 +143,8 @@ func (r *Rules) CompileRoute(doc *conf.Document, settings *conf.Route, policy *c
 	return rt
 }
 
-// Admits reports whether the route is for a tenant and its tier.
-func (r *Route) Admits(tenant, tier string) bool {
+// admits reports whether the route is for a tenant and its tier.
+func (r *Route) admits(tenant, tier string) bool {
 	isAmong := func(names []string, name string) bool { return len(names) == 0 || slices.Contains(names, name) }
 	return isAmong(r.tenants, tenant) && isAmong(r.tiers, tier)
 }

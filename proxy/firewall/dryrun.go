@@ -15,6 +15,9 @@ type DryRun struct {
 	Refused   bool     // the request would not be forwarded
 }
 
+// Blocks reports whether the firewall may reject requests. p may be nil.
+func (p *RequestPolicy) Blocks() bool { return p != nil && p.blocks }
+
 // DryRun inspects a request with its whole body. It counts nothing and writes nothing. p may be nil.
 func (p *RequestPolicy) DryRun(r *crs.Request) DryRun {
 	if p == nil {

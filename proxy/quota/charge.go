@@ -76,6 +76,18 @@ const exemptName = "exempt"
 // isLimited reports whether the quotas apply to the request.
 func (r *Receipt) isLimited() bool { return !r.free && !r.caller.IsSuperAdmin() && !r.unlimited }
 
+// Limits returns the limits that [Receipt.Charge] would charge. It charges nothing.
+func (r *Receipt) Limits() (limits []*plan.Limit) {
+	if r.route == nil || !r.isLimited() {
+		return nil
+	}
+	r.collect()
+	for _, p := range r.charged[:r.numCharges] {
+		limits = append(limits, p.plan)
+	}
+	return limits
+}
+
 // RejectSpent rejects a request whose quota is known to be used up, so that it does not wait in a queue to learn that.
 // It charges nothing.
 func (r *Receipt) RejectSpent(req Request) *reject.Rejection {

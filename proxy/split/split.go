@@ -42,7 +42,7 @@ const (
 	chosenByTenant = "service_for names the tenant"
 	chosenByTier   = "service_for names the tier"
 	chosenByRest   = "no split applies to the caller"
-	chosenAtRandom = "a caller without a tenant gets a random service, and a cookie keeps it"
+	ChosenAtRandom = "a caller without a tenant gets a random service, and a cookie keeps it"
 )
 
 // Cookie is the name of the cookie that keeps an anonymous browser at its service.
@@ -117,7 +117,7 @@ func (r *Rules[S]) Choose(c *caller.Caller, h http.Header, dryRun bool) Choice[S
 	}
 	key := keyOf(c, h)
 	if key == "" && dryRun {
-		choice.Reason = chosenAtRandom
+		choice.Reason = ChosenAtRandom
 		return choice
 	}
 	if key == "" {

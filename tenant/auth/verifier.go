@@ -151,19 +151,28 @@ func (v *Verifier) choose(t *signedToken) (*trustedIssuer, *Error) {
 		return nil, invalidToken(ReasonTokenType, "The token is not an access token",
 			fmt.Errorf("typ is %s", shown(typ)))
 	}
-	candidates := v.issuersOf(t.claims)
-	if len(candidates) == 0 {
-		return nil, invalidToken(ReasonUnknownIssuer, "The token's issuer is not accepted", v.unknownIssuer(t.claims))
-	}
-	chosen := candidates[0]
-	for _, is := range candidates[1:] {
-		if !isFor(t.claims, chosen.audience) && isFor(t.claims, is.audience) {
-			chosen = is
-		}
+	chosen, err := v.issuerFor(t.claims)
+	if err != nil {
+		return nil, err
 	}
 	if algorithm := t.method.Alg(); !slices.Contains(chosen.algorithms, algorithm) {
 		return chosen, invalidToken(ReasonAlgorithm, "The token's signature algorithm is not accepted",
 			fmt.Errorf("alg is %s, algorithms has %s", shown(algorithm), strings.Join(chosen.algorithms, ", ")))
+	}
+	return chosen, nil
+}
+
+// issuerFor returns the issuer that the claims name. Of several entries for it, that is the one with their audience.
+func (v *Verifier) issuerFor(claims jwt.MapClaims) (*trustedIssuer, *Error) {
+	candidates := v.issuersOf(claims)
+	if len(candidates) == 0 {
+		return nil, invalidToken(ReasonUnknownIssuer, "The token's issuer is not accepted", v.unknownIssuer(claims))
+	}
+	chosen := candidates[0]
+	for _, is := range candidates[1:] {
+		if !isFor(claims, chosen.audience) && isFor(claims, is.audience) {
+			chosen = is
+		}
 	}
 	return chosen, nil
 }

@@ -33,7 +33,8 @@ func TestRoutesOfTheFileAdmitWhomTheManualSays(t *testing.T) {
 	search(t, false, generateFile, 200, "passed", "requests during changes", "rejected: ip", "rejected: authorizer",
 		"rejected: write from another origin", "rejected: domain of another tenant", "idle: tenants or tiers",
 		"passed to self-service", "rejected: self-service: permission", "rejected: self-service: suspended tenant",
-		"rejected: self-service: read from another origin", "rejected: self-service: domain of another tenant")
+		"rejected: self-service: read from another origin", "rejected: self-service: domain of another tenant",
+		"predictions: passed", "predictions: rejected", "predictions: cannot tell")
 }
 
 func TestObjectsOfKubernetesAdmitWhomTheManualSays(t *testing.T) {

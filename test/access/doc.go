@@ -14,6 +14,8 @@
 //  2. Objects of one namespace change nothing for another's hosts, quotas or connections.
 //  3. A setting that protects has an effect, or a warning or the status of its object says that it has none.
 //
+// Each response is also written into the file as a test, which must pass, unless the gateway cannot tell.
+//
 // The test prints the smallest case for each kind of fault, as JSON. The flag -case plays such a file again.
 //
 // # Time

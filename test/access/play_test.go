@@ -52,6 +52,7 @@ func (g *rig) play(s scenario, counts tally) map[string]string {
 	}
 	before := p.checkAtRest(s.World, warnings)
 	if s.Changes == nil {
+		p.checkPredictions(s.File, before)
 		return p.faults
 	}
 	during := p.probeDuring(func() { warnings, applied = p.makeChanges() })
@@ -61,6 +62,7 @@ func (g *rig) play(s scenario, counts tally) map[string]string {
 	after := p.checkAtRest(model.After(s.World, s.Changes...), warnings)
 	p.checkOtherHosts(before, after)
 	p.checkMoments(during)
+	p.checkPredictions(model.After(s.World, s.Changes...).File, after)
 	return p.faults
 }
 

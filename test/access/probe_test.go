@@ -62,12 +62,10 @@ func (r result) String() string {
 	return string(encode(r.Outcome))
 }
 
-// send sends a probe as a load balancer would that the gateway trusts.
-func (g *rig) send(p probe) result {
-	transport := g.plain
+// requestOf returns a probe as a load balancer would send it that the gateway trusts.
+func (g *rig) requestOf(p probe, credential http.Header) *http.Request {
 	target := &url.URL{Scheme: "http", Host: g.address(p.Gateway, p.TLS), Opaque: model.Literal(p.Request).Path}
 	if p.TLS {
-		transport = g.secure
 		target.Scheme = "https"
 		target.Host = p.Host + target.Host[strings.LastIndex(target.Host, ":"):]
 	}
@@ -75,10 +73,18 @@ func (g *rig) send(p probe) result {
 	if p.Preflight {
 		r.Method = http.MethodOptions
 	} else {
-		maps.Copy(r.Header, g.credentials[p.caller])
+		maps.Copy(r.Header, credential)
 	}
 	if spell := spellings[p.Spelling]; spell != nil {
 		spell(r)
+	}
+	return r
+}
+
+func (g *rig) send(p probe) result {
+	r, transport := g.requestOf(p, g.credentials[p.caller]), g.plain
+	if p.TLS {
+		transport = g.secure
 	}
 	response, body, err := exchange(transport, r)
 	if err != nil { // a change may have closed the connection

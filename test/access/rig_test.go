@@ -135,7 +135,7 @@ func (g *rig) baseFile() object {
 }
 
 // render returns the text of a file. Its routes come first, so that warnings have their numbers.
-func (g *rig) render(f model.File) string {
+func (g *rig) render(f model.File, tests ...object) string {
 	var routes []object
 	named := map[string][]string{}
 	for _, route := range f.Routes {
@@ -169,7 +169,11 @@ func (g *rig) render(f model.File) string {
 	file := maps.Clone(g.base)
 	file["routes"] = routes
 	file["auth"] = object{
-		"api_keys": object{}, "logins": logins, "issuers": []object{{"issuer": g.provider.URL(), "audience": audience}},
+		"api_keys": object{}, "logins": logins,
+		"issuers": []object{{"issuer": g.provider.URL(), "audience": audience, "tier_claim": "tier"}},
+	}
+	if tests != nil {
+		file["tests"] = tests
 	}
 	if f.CORS != nil {
 		file["cors"] = f.CORS
@@ -184,8 +188,8 @@ func (g *rig) render(f model.File) string {
 type problem struct{ Path, Severity, Message string }
 
 // load applies a file, and returns what the gateway says about it.
-func (g *rig) load(f model.File) (problems []problem, applied bool) {
-	g.gateway.WriteConfig(g.t, g.render(f), nil)
+func (g *rig) load(f model.File, tests ...object) (problems []problem, applied bool) {
+	g.gateway.WriteConfig(g.t, g.render(f, tests...), nil)
 	var reloaded struct{ Problems []problem }
 	status, _ := g.call(http.MethodPost, "/config:reload", nil, &reloaded)
 	return reloaded.Problems, status == http.StatusOK

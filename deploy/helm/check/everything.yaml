@@ -9,6 +9,9 @@ config:
   store: {url: "${DATABASE_URL}"}
   redis: {addresses: ["${REDIS_ADDRESS}"], password: "${REDIS_PASSWORD}"}
   waf: {mode: off}
+  routes: [{path: /old, redirect: /new}]
+  tests: [{request: GET /old, expect: 307}]
+check: {enabled: true}
 extraEnv: [{name: DATABASE_URL, valueFrom: {secretKeyRef: {name: postgres, key: url}}}]
 envFrom: [{secretRef: {name: redis}}]
 tlsSecrets: [api.example.com]

@@ -19,6 +19,7 @@ import (
 	monitoringv1 "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -44,7 +45,7 @@ func run(input io.Reader, over string) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(now.links(), now.restricted()); err != nil {
+	if err := errors.Join(now.links(), restricted(now.pods.Spec.Template)); err != nil {
 		return err
 	}
 	if over != "" {
@@ -105,6 +106,12 @@ func (o *objects) decode(kind string, text []byte) error {
 	switch kind {
 	case "apps/v1 StatefulSet":
 		return yaml.UnmarshalStrict(text, &o.pods)
+	case "batch/v1 Job":
+		var job batchv1.Job
+		if err := yaml.UnmarshalStrict(text, &job); err != nil {
+			return err
+		}
+		return restricted(job.Spec.Template)
 	case "v1 Service":
 		return add(text, &o.services)
 	case "networking.k8s.io/v1 NetworkPolicy":
@@ -232,12 +239,11 @@ func (o *objects) links() error {
 }
 
 // restricted checks the pods with the rules of the Pod Security Standard.
-func (o *objects) restricted() error {
+func restricted(pod corev1.PodTemplateSpec) error {
 	evaluator, err := policy.NewEvaluator(policy.DefaultChecks(), nil)
 	if err != nil {
 		return err
 	}
-	pod := o.pods.Spec.Template
 	level := api.LevelVersion{Level: api.LevelRestricted, Version: api.LatestVersion()}
 	result := policy.AggregateCheckResults(evaluator.EvaluatePod(level, &pod.ObjectMeta, &pod.Spec))
 	if !result.Allowed {

@@ -35,6 +35,10 @@ gatewayAPI:
 # writes.
 existingConfigMap: ""
 
+# Before an upgrade changes anything, a Job runs sluice check with the new image and configuration, and so its tests.
+check:
+  enabled: false
+
 # A Secret with the keys gossip (32 bytes in base64) and token (the operator's). Without it, the chart makes one and
 # keeps its content. Tools that only render the chart, such as Argo CD, need one of your own.
 existingSecret: ""

@@ -93,6 +93,7 @@ type RouteQuery struct {
 	Query              string
 	Header             http.Header
 	Tenant, Tier       string // the tier in the credential
+	Permissions        []string
 }
 
 // RouteMatch is the result of such a test.
@@ -104,7 +105,7 @@ type RouteMatch struct {
 	ServiceReason string          `json:"service_reason,omitempty"` // if the route has several services
 	Answer        *DirectResponse `json:"answer,omitempty"`         // of a route without a service
 	Status        int             `json:"status,omitempty"`         // of the refusal; absent: the route serves it
-	Reason        string          `json:"reason,omitempty"`         // for the refusal
+	Reason        string          `json:"reason,omitempty"`         // for the refusal, or why the result is open
 	Items         []RouteVerdict  `json:"items"`                    // all routes, in order of precedence
 }
 
@@ -116,11 +117,19 @@ type RouteVerdict struct {
 }
 
 func (g *Group) matchRoute(c *api.Call) error {
+	q, err := ParseRouteQuery(c.R.URL.Query())
+	if err != nil {
+		return err
+	}
+	return c.OK(g.Routing.Which(q))
+}
+
+// ParseRouteQuery reads the parameters of a test of routing.
+func ParseRouteQuery(given url.Values) (*RouteQuery, error) {
 	var faults api.Faults
-	given := c.R.URL.Query()
 	q := &RouteQuery{
 		Method: cmp.Or(strings.TrimSpace(given.Get("method")), http.MethodGet),
-		Header: http.Header{}, Tenant: given.Get("tenant"), Tier: given.Get("tier"),
+		Header: http.Header{}, Tenant: given.Get("tenant"), Tier: given.Get("tier"), Permissions: given["permission"],
 	}
 	// People may paste a URL, a path, or a host with a path.
 	text := strings.TrimSpace(given.Get("url"))
@@ -149,7 +158,7 @@ func (g *Group) matchRoute(c *api.Call) error {
 		q.Header.Add(strings.TrimSpace(name), strings.TrimSpace(value))
 	}
 	if len(faults) > 0 {
-		return api.Invalid(faults...)
+		return nil, api.Invalid(faults...)
 	}
-	return c.OK(g.Routing.Which(q))
+	return q, nil
 }

@@ -30,6 +30,7 @@ paths:
         - {name: header, in: query, description: "Name: value. The parameter can be repeated.", schema: {type: string}}
         - {name: tenant, in: query, description: The tenant of the caller., schema: {type: string}}
         - {name: tier, in: query, description: The tier in the tenant's token., schema: {type: string}}
+        - {name: permission, in: query, description: "A permission of the caller. The parameter can be repeated.", schema: {type: array, items: {type: string}}}
       responses:
         "200":
           description: The route or the rejection, and which conditions the request does not meet for each route.
@@ -122,7 +123,7 @@ components:
         service_reason: {type: string, description: "Why it is this service, when the route has several."}
         answer: {$ref: "#/components/schemas/OwnAnswer"}
         status: {type: integer, description: "Status of the rejection; absent: the route responds, if nothing else rejects the request."}
-        reason: {type: string, description: Reason of the rejection.}
+        reason: {type: string, description: "Reason of the rejection. Without a status: on what else the result depends."}
         items:
           type: array
           description: All routes, in order of precedence.

@@ -3848,6 +3848,8 @@ export interface paths {
                     tenant?: string;
                     /** @description The tier in the tenant's token. */
                     tier?: string;
+                    /** @description A permission of the caller. The parameter can be repeated. */
+                    permission?: string[];
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
                     by_name?: components["parameters"]["byName"];
                 };
@@ -7580,7 +7582,7 @@ export interface components {
             }[];
             /** @description The path after normalisation. */
             path: string;
-            /** @description Reason of the rejection. */
+            /** @description Reason of the rejection. Without a status: on what else the result depends. */
             reason?: string;
             /** @description The route that responds; absent: none. */
             route?: string;

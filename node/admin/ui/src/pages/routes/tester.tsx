@@ -9,18 +9,19 @@ const methods = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS"];
 
 /** Shows which route would match a request, and why. The request is in the page's address. */
 export function Tester() {
-  const [{ url, method = "GET", tenant, tier }, setQuery] = useQuery();
+  const [{ url, method = "GET", tenant, tier, permissions }, setQuery] = useQuery();
   const match = useLoad(async (signal) => url ? ok(api.GET("/api/v1/routes/match", {
-    params: { query: { url, method, ...(tenant && { tenant }), ...(tier && { tier }) } }, signal,
-  })) : undefined, [url, method, tenant, tier]);
+    params: { query: { url, method, ...(tenant && { tenant }), ...(tier && { tier }), ...(permissions && { permission: permissions.trim().split(/\s*,\s*/) }) } }, signal,
+  })) : undefined, [url, method, tenant, tier, permissions]);
   return (
     <section class="routes-ask">
       <h2>Which route matches?</h2>
-      <Form submit="Test" onSubmit={(v) => setQuery({ url: v.url, method: v.method === "GET" ? undefined : v.method, tenant: v.tenant, tier: v.tier })}>
+      <Form submit="Test" onSubmit={(v) => setQuery({ url: v.url, method: v.method === "GET" ? undefined : v.method, tenant: v.tenant, tier: v.tier, permissions: v.permissions })}>
         <Field label="Method" name="method" options={methods.map((m): [string, string] => [m, m])} value={method} />
         <Field label="URL or path" name="url" value={url} required placeholder="https://api.example.com/items/7" />
         <Field label="Tenant" name="tenant" value={tenant} placeholder="anonymous" />
         <Field label="Tier in token" name="tier" value={tier} placeholder="none" />
+        <Field label="Permissions" name="permissions" value={permissions} placeholder="read, write" />
       </Form>
       {url && <Loaded of={match} lines={2}>{(a) => a && <Verdict of={a} />}</Loaded>}
     </section>
@@ -42,7 +43,7 @@ function Verdict({ of: a }: { of: Match }) {
   return (
     <div class="routes-answer" role="status">
       <div class="routes-verdict">
-        {a.status ? <Badge state="bad">{a.status}</Badge> : <Badge state="good">served</Badge>}
+        {a.status ? <Badge state="bad">{a.status}</Badge> : a.reason && a.route ? <Badge state="warn">cannot tell</Badge> : <Badge state="good">served</Badge>}
         <span>
           {a.route && <>by the route {link(a.route)}{a.service && <>, service <strong>{a.service}</strong>{a.service_reason && ` (${a.service_reason})`}</>}{a.answer && `, ${responseWords(a.answer)}`}{a.tier && <>, tier {a.tier}</>}. </>}
           {a.reason}

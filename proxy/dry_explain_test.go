@@ -46,8 +46,8 @@ routes:
 			Client: netip.IPv4Unspecified(), Method: "POST", Target: c.target, Proto: "HTTP/1.1", Host: "api.example.com",
 			Header: http.Header{"Accept": {"*/*"}, "User-Agent": {"test"}, "Content-Type": {"application/json"}}, Body: []byte(c.body),
 		}
-		got, err := g.DryRunFirewall(r, c.tenant)
-		if err != nil || got.Route != c.route || got.Mode != c.mode || got.Verdict.Exceeded != c.limit || got.Verdict.Refused != c.attack || got.Refused != c.refused {
+		route, got, err := g.DryRun().Inspect(r, c.tenant)
+		if err != nil || route != c.route || got.Mode != c.mode || got.Verdict.Exceeded != c.limit || got.Verdict.Refused != c.attack || got.Refused != c.refused {
 			t.Errorf("%s: %+v, %v", c.what, got, err)
 		}
 		if c.attack && c.limit == "" && (len(got.Families) != len(got.Verdict.Findings) || !slices.Contains(got.Families, "sqli")) {
@@ -55,7 +55,7 @@ routes:
 		}
 	}
 	for target, want := range map[string]error{"/elsewhere": ErrNoRoute, "/block/%zz": ErrBadTarget, "": ErrBadTarget} {
-		if _, err := g.DryRunFirewall(&crs.Request{Method: "GET", Target: target, Proto: "HTTP/1.1"}, ""); err != want {
+		if _, _, err := g.DryRun().Inspect(&crs.Request{Method: "GET", Target: target, Proto: "HTTP/1.1"}, ""); err != want {
 			t.Errorf("%q: %v, want %v", target, err, want)
 		}
 	}
@@ -74,7 +74,7 @@ routes: [{path: /*, service: app, auth: none}]
 	for media, refused := range map[string]bool{"application/json": true, "image/png": true, "application/grpc": true} {
 		a := g.do("POST", "/x", strings.NewReader(attack),
 			"Host: api.example.com", "User-Agent: curl/8.5.0", "Accept: */*", "Content-Type: "+media)
-		got, err := g.DryRunFirewall(&crs.Request{
+		_, got, err := g.DryRun().Inspect(&crs.Request{
 			Client: netip.IPv4Unspecified(), Method: "POST", Target: "/x", Proto: "HTTP/1.1", Host: "api.example.com",
 			Header: http.Header{"Accept": {"*/*"}, "User-Agent": {"curl/8.5.0"}, "Content-Type": {media}}, Body: []byte(attack),
 		}, "")

@@ -1,0 +1,152 @@
+package node
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"sluice/conf"
+)
+
+// shop has a route of each kind. Nothing listens at its addresses.
+const shop = `
+listeners: [{address: ":8080", redirect: https}, {address: ":8081", trusted_proxies: [10.0.0.2]}]
+waf: {mode: "off", bans: [{target: "tenant=acme", reason: unpaid, until: "2999-01-01T00:00:00Z"}]}
+auth:
+  api_keys: {}
+  issuers: [{issuer: "https://acme.eu.auth0.com/", audience: "https://api.acme.example", tier_claim: tier}]
+  logins: {web: {issuer: "https://acme.eu.auth0.com/", client_id: web, client_secret: secret, routes: [app]}}
+tiers: {standard: {requests: 1000}, premium: {requests: 5000}, gold: {requests: 9, per: month}}
+services: {items: {upstreams: ["http://127.0.0.1:1"]}, next: {upstreams: ["http://127.0.0.1:2"]}}
+authorizers: {guard: {service: next, protocol: forward_auth, path: /check}}
+routes:
+  - {path: /api/*, service: items, strip: /api}
+  - {path: /api/admin/*, service: items, require: [admin]}
+  - {path: /api/export, service: items, strip: /api, limit: {requests: 10, per: 10s}}
+  - {path: /orders/*, service: items, https_only: true}
+  - {path: /office, service: items, auth: none, ip: {allow: [10.1.0.0/16]}}
+  - {path: /gold, service: items, tiers: [gold]}
+  - {path: "/orgs/{org}", host: "*.acme.example", methods: [PUT], service: items, allow: "claims.mfa == true"}
+  - {path: /hook, service: items, auth: none, headers: {X-Key: "${HOOK_KEY}"}}
+  - {path: /guarded, service: items, authorizer: guard}
+  - {path: /canary, service: items, auth: optional, split: [{service: next, weight: 50%}]}
+  - {path: /mcp, service: items, require: [tools], mcp: {require_scope: true, audience: ["https://api.acme.example/mcp"]}}
+  - {path: /app/*, name: app, service: items}
+  - {path: /old, redirect: /api}
+`
+
+const hookKey = "nobody-may-see-this"
+
+func loadText(t testing.TB, text string) *conf.Document {
+	t.Helper()
+	doc, problems := conf.LoadText("sluice.yaml", []byte(text), func(string) (string, bool) { return hookKey, true })
+	if doc == nil {
+		t.Fatal(problems.Err())
+	}
+	return doc
+}
+
+// testProblems returns what check says about the tests of a file.
+func testProblems(t *testing.T, text string) conf.Problems {
+	t.Helper()
+	return slices.DeleteFunc(Check(loadText(t, text)), func(p conf.Problem) bool {
+		return !strings.HasPrefix(p.Path, "tests")
+	})
+}
+
+func printedTests(t testing.TB, text string) string {
+	t.Helper()
+	suite, err := OpenOffline(loadText(t, text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return suite.Write()
+}
+
+func TestATestPassesFailsOrCannotTell(t *testing.T) {
+	const token = `iss: "https://acme.eu.auth0.com/", aud: "https://api.acme.example", org_id: acme`
+	const acme = `as: {tenant: acme}`
+	for _, c := range []struct{ more, test, want string }{
+		{"", `GET /api/admin/users, ` + acme + `, expect: 403`, ""},
+		{"", `GET /api/items, expect: 401`, ""},
+		{"", `GET /api/items, as: {claims: {` + token + `, tier: premium}}, expect: {service: items, path: /items, quota: 5000/h}`, ""},
+		{"", `GET /api/items, as: {claims: {` + token + `, exp: 1, nbf: 9999999999}}, expect: 200`, ""},
+		{"", `GET /api/export, as: {tenant: acme, tier: gold}, expect: {quota: [9/month, 10/10s]}`, ""},
+		{"", `GET /api/admin/users, as: {permissions: [admin]}, expect: 200`, ""},
+		{"", `GET /orders/1, ` + acme + `, expect: 200`, ""},
+		{"", `"GET http://a:8081/orders/1", expect: 308`, ""},
+		{"", `"GET http://a/api/items", expect: 308`, ""},
+		{"", `GET /office, expect: 403`, ""},
+		{"", `GET /office, as: {address: 10.1.2.3}, expect: 200`, ""},
+		{"", `"PUT https://a.acme.example/orgs/a", as: {claims: {` + token + `, mfa: true}}, expect: 200`, ""},
+		{"", `GET /mcp, as: {claims: {` + token + `}}, expect: 401`, ""},
+		{"", `GET /guarded, expect: 401`, ""},
+		{"", `GET /app/, expect: 401`, ""},
+		{"", `GET /healthz, expect: 200`, ""},
+
+		{"", `GET /api/items, ` + acme + `, expect: 403`,
+			"sluice.yaml:25:9: tests[0]: GET /api/items: expected 403, but the service items would get it as /items; " +
+				"the route /api/* in sluice.yaml:12 decides"},
+		{"", `GET /api/admin/x, ` + acme + `, expect: {path: /x}`, "require: [admin]"},
+		{"", `GET /api/items, as: {tenant: acme, tier: silver}, expect: {quota: 5000/h}`, "the file has no tier silver"},
+		{"", `"PUT https://a.acme.example/orgs/a", ` + acme + `, expect: 200`, "the route's rule"},
+		{"", `GET /gold, ` + acme + `, expect: 200`, "404 (The routes for this request are for other tenants or tiers)"},
+		{"kubernetes: {pods: {app: sluice}}", `GET /lost, expect: {service: items}`, "rejected with 404"},
+
+		{"", `GET /guarded, ` + acme + `, expect: 200`, "cannot tell, because the result depends on the authorizer guard"},
+		{"", `GET /app/, headers: {Accept: text/html}, expect: 302`, "cannot tell"},
+		{"", `GET /oauth2/login, expect: 302`, "cannot tell"},
+		{"", `GET /canary, expect: {service: items}`, "cannot tell"},
+		{"", `GET /api/items, headers: {Authorization: Bearer a.b.c}, expect: 401`, "cannot tell"},
+		{"kubernetes: {pods: {app: sluice}}", `GET /elsewhere, expect: 404`, "cannot tell"},
+	} {
+		problems := testProblems(t, shop+"tests: [{request: "+c.test+"}]\n"+c.more)
+		if c.want == "" && len(problems) == 0 {
+			continue
+		}
+		blocks := !strings.HasPrefix(c.want, "cannot tell")
+		if c.want == "" || len(problems) != 1 || !strings.Contains(problems[0].Error(), c.want) || (problems.Err() != nil) != blocks {
+			t.Errorf("%s: %v, want %q", c.test, problems, c.want)
+		}
+	}
+}
+
+func TestPrintedTestsCatchValidMistakes(t *testing.T) {
+	tests := printedTests(t, shop)
+	if problems := testProblems(t, shop+tests); len(problems) > 0 {
+		t.Fatalf("the printed tests do not all pass: %v\n%s", problems, tests)
+	}
+	if again := printedTests(t, shop+tests); again != tests || strings.Contains(tests, hookKey) {
+		t.Errorf("the tests have a secret, or differ the second time:\n%s\n%s", tests, again)
+	}
+	mistakes := [][2]string{
+		{"/api/admin/*", "/api/admins/*"},
+		{`audience: "https://api.acme.example",`, `audience: "https://api.acme.exmaple",`},
+		{"premium: {", "pro: {"},
+		{"tier_claim: tier", "tier_claim: plan"},
+		{"tier_claim: tier", "tier_claim: tier, tenant_claim: org"},
+		{"tier_claim: tier", "tier_claim: tier, permissions_claim: scope"},
+		{"example/mcp", "example/mpc"},
+		{", ip: {allow: [10.1.0.0/16]}", ""},
+	}
+	for line := range strings.Lines(shop) {
+		if strings.HasPrefix(line, "  - {path") && !strings.Contains(line, "name: app") { // the login names that one
+			mistakes = append(mistakes, [2]string{line, ""})
+		}
+	}
+	for _, m := range mistakes {
+		if testProblems(t, strings.Replace(shop, m[0], m[1], 1)+tests).Err() == nil {
+			t.Errorf("no test notices %q in place of %q", m[1], m[0])
+		}
+	}
+	if problems := testProblems(t, strings.Replace(shop, "50%", "100%", 1)+tests); len(problems) > 0 {
+		t.Errorf("the share of a canary cannot grow: %v", problems)
+	}
+}
+
+func TestThousandsOfFailuresAreReportedBriefly(t *testing.T) {
+	problems := testProblems(t, shop+"tests:\n"+strings.Repeat("  - {request: GET /lost, expect: 200}\n", 2000))
+	if len(problems) != 21 || !strings.Contains(problems[20].Message, "were not run") {
+		t.Errorf("%d problems, the last is %v", len(problems), problems[len(problems)-1])
+	}
+}
