@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/step"
 	"sluice/internal/textfile"
 )
 
@@ -26,10 +27,19 @@ func Load(path string) (*Document, Problems) {
 
 // LoadSources is [Load] with variables from env. It also returns the files that it has read or tried to read, even when
 // there are errors.
-func LoadSources(path string, env func(string) (string, bool)) (*Document, *Sources, Problems) {
-	sources := newSources(path)
-	d, problems := whole(parseFile(sources, env))
-	return d, sources, problems
+func LoadSources(path string, env func(string) (string, bool)) (d *Document, sources *Sources, problems Problems) {
+	sources = newSources(path)
+	unread := &Document{file: path}
+	failure := unread.Step("load", func() { d, problems = whole(parseFile(sources, env)) })
+	return d, sources, append(problems, failure...)
+}
+
+// Step runs a step of loading or applying d. If a bug stops it, the result has an error about the whole file.
+func (d *Document) Step(name string, f func()) Problems {
+	if err := step.Do(name, f); err != nil {
+		return Problems{{Position: Position{File: d.file}, Message: err.Error()}}
+	}
+	return nil
 }
 
 // LoadText is [Load], with variables from env, for the content that the file at path has or is about to get.

@@ -12,30 +12,41 @@ import (
 
 // use makes doc the configuration of requests, and returns the sockets that it needs. They accept nothing yet. With
 // errors in problems, nothing has changed. The caller holds a.served.mu.
-func (a *app) use(doc *conf.Document) (_ *proxy.Prepared, problems conf.Problems) {
+func (a *app) use(doc *conf.Document) (kept *proxy.Prepared, problems conf.Problems) {
 	objects := a.served.currentObjects()
 	all := doc.With(objects)
 	compiled, problems := a.gateway.Compile(all)
 	if problems.Err() != nil {
 		return nil, problems
 	}
-	tested := configtest.New(compiled).Run()
+	var prepared *proxy.Prepared
+	defer func() {
+		if kept == nil {
+			prepared.Close()
+			a.gateway.Discard(compiled)
+		}
+	}()
+	var tested conf.Problems
+	failure := doc.Step("tests", func() { tested = configtest.New(compiled).Run() })
+	tested = append(tested, failure...)
 	coldStart := doc == a.startConfig && !a.chain.HasPredecessor() // no other configuration could serve
 	if tested.Err() != nil && !coldStart {
 		return nil, tested
 	}
-	prepared, problems := a.listeners.Prepare(all)
+	prepared, problems = a.listeners.Prepare(all)
 	if problems.Err() != nil {
 		return nil, problems
 	}
-	a.level.Set(logLevel(doc.Logs.Level))
-	a.gateway.Apply(compiled)
+	if problems := a.gateway.Apply(compiled); problems != nil {
+		return nil, problems
+	}
+	a.served.file = doc
 	a.served.handOver(objects)
+	a.level.Set(logLevel(doc.Logs.Level))
 	a.captures.apply(doc)
 	if doc.Traces != nil {
 		a.logs.tracer.Sample(float64(doc.Traces.Sample))
 	}
-	a.served.file = doc
 	a.served.refresh()
 	a.reportTests(tested)
 	return prepared, nil
@@ -54,18 +65,38 @@ func (a *app) reportTests(results conf.Problems) {
 func (a *app) apply(doc *conf.Document) conf.Problems {
 	a.served.mu.Lock()
 	defer a.served.mu.Unlock()
-	prepared, problems := a.use(doc)
-	if problems.Err() != nil {
+	before := a.served.file
+	problems := a.switchTo(doc)
+	if problems != nil && a.served.file != before { // a bug has stopped a late step
+		problems = append(problems, a.switchTo(before)...)
+	}
+	a.certs.Retain(a.served.file) // the files of a rejected document were opened, too
+	if problems != nil {
 		return problems
 	}
-	a.alerts.apply(doc)
-	a.listeners.Commit(prepared)
-	a.certs.Retain(doc)
-	a.certs.ACME.Use(doc.Listeners)
-	a.certs.ACME.UseProofResolvers(doc.SelfService.ProofResolvers())
 	warnings := a.restartWarnings(doc)
 	a.health.Degrade("restart", awaitingRestart(warnings))
 	return append(warnings, a.served.tested...)
+}
+
+// switchTo runs the steps of a reload up to the first that fails. Tests make each step of this list fail.
+func (a *app) switchTo(doc *conf.Document) (problems conf.Problems) {
+	var prepared *proxy.Prepared
+	defer func() { prepared.Close() }()
+	for _, run := range []func(){
+		func() { prepared, problems = a.use(doc) },
+		func() { a.alerts.apply(doc) },
+		func() { a.listeners.Commit(prepared) },
+		func() { a.certs.ACME.Use(doc.Listeners) },
+		func() { a.certs.ACME.UseProofResolvers(doc.SelfService.ProofResolvers()) },
+	} {
+		failure := doc.Step("reload", run)
+		problems = append(problems, failure...)
+		if problems.Err() != nil {
+			return problems
+		}
+	}
+	return nil
 }
 
 // recompile compiles the configuration in force again, so that its limits get their new revision.
@@ -73,11 +104,12 @@ func (a *app) recompile() {
 	a.served.mu.Lock()
 	defer a.served.mu.Unlock()
 	compiled, problems := a.gateway.Compile(a.served.file.With(a.served.currentObjects()))
+	if problems.Err() == nil {
+		problems = a.gateway.Apply(compiled)
+	}
 	if err := problems.Err(); err != nil {
 		a.log.Error("other nodes may keep earlier limits until the next reload", telemetry.KeyError, err)
-		return
 	}
-	a.gateway.Apply(compiled)
 }
 
 // restartWarnings warns about changes that need a restart.

@@ -141,6 +141,7 @@ func (n *grownNode) start(doc *conf.Document) {
 // startProxy is that of the app, without a predecessor and a cluster.
 func (n *grownNode) startProxy(context.Context) error {
 	err := n.apply(n.startConfig).Err()
+	n.policies.Begin()
 	<-n.policies.Loaded()
 	close(n.joined)
 	return err

@@ -11,6 +11,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/wait"
 	"sluice/node/kube"
+	"sluice/proxy"
 	"sluice/telemetry"
 )
 
@@ -118,18 +119,23 @@ func (s *served) Apply(objects *conf.Objects) (unopened map[string]string, _ err
 	if err := problems.Err(); err != nil {
 		return nil, err
 	}
-	if s.proxy == draining {
-		a.gateway.Apply(compiled)
-		s.handOver(objects)
-		return nil, nil
+	var prepared *proxy.Prepared
+	if s.proxy != draining {
+		prepared, problems = a.listeners.Prepare(doc)
+		defer prepared.Close()
 	}
-	prepared, problems := a.listeners.Prepare(doc)
 	if err := problems.Err(); err != nil {
+		a.gateway.Discard(compiled)
 		return nil, err
 	}
-	a.gateway.Apply(compiled)
-	a.listeners.Commit(prepared)
+	if err := a.gateway.Apply(compiled).Err(); err != nil {
+		return nil, err
+	}
 	s.handOver(objects)
+	if s.proxy == draining {
+		return nil, nil
+	}
+	a.listeners.Commit(prepared)
 	a.health.Set("kubernetes", nil)
 	return prepared.Unopened, nil
 }

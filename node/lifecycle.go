@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/internal/step"
 	"sluice/proxy"
 	"sluice/telemetry"
 )
@@ -26,7 +27,7 @@ type component struct {
 // names the component.
 func startAll(ctx context.Context, components []component) error {
 	for i, p := range components {
-		if err := p.start(ctx); err != nil {
+		if err := step.Run(p.name, func() error { return p.start(ctx) }); err != nil {
 			return errors.Join(fmt.Errorf("%s: %w", p.name, err), stopAll(components[:i], nil))
 		}
 	}

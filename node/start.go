@@ -75,7 +75,7 @@ func (a *app) finishKeys(ctx context.Context) error {
 
 // startProxy makes this process serve requests. When everything else works, it takes over from the
 // predecessor, if there is one, and starts to accept connections.
-func (a *app) startProxy(ctx context.Context) (err error) {
+func (a *app) startProxy(ctx context.Context) error {
 	reports := task.Start(a.reportLongStart)
 	endReports := sync.OnceFunc(func() { _ = reports.Stop(context.Background()) }) // it never fails
 	defer endReports()
@@ -86,11 +86,8 @@ func (a *app) startProxy(ctx context.Context) (err error) {
 	if problems.Err() != nil {
 		return problems.Err()
 	}
-	defer func() {
-		if err != nil {
-			prepared.Close()
-		}
-	}()
+	defer prepared.Close()
+	a.policies.Begin()
 	needsKeys := len(doc.Auth.Issuers)+len(doc.Auth.Logins) > 0
 	a.keysLater = needsKeys && !a.chain.HasPredecessor()
 	if !a.keysLater { // there are none, or the predecessor serves meanwhile

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"sluice/conf"
+	"sluice/internal/step"
 	"sluice/proxy/caller"
 	"sluice/proxy/upstream"
 	"sluice/tenant/plan"
@@ -132,8 +133,13 @@ func (g *Gateway) Change(changes *conf.ObjectChanges) bool {
 	if tooManyRemoved || x.concernsOthers(live, removed, changes) {
 		return false
 	}
-	next := x.compiler.extend(live, removed, changes)
-	if next == nil || !g.extendSecurityPolicies(next) {
+	var next *snapshot
+	compiled := false
+	_ = step.Do("change", func() { // the compilation of all objects reports a bug
+		next = x.compiler.extend(live, removed, changes)
+		compiled = next != nil && g.extendSecurityPolicies(next)
+	})
+	if !compiled {
 		return false
 	}
 	x.spent = false

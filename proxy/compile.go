@@ -53,10 +53,18 @@ type Revision struct{ snapshot *snapshot }
 // Document returns the document that the revision was compiled from.
 func (r *Revision) Document() *conf.Document { return r.snapshot.doc }
 
-// Compile compiles doc. It starts nothing, connects to nothing and leaves no trace if the revision is never
-// applied. Without a revision, the problems list every fault with its place in the document; with one, they are
+// Compile compiles doc. It starts nothing, connects to nothing and leaves no trace if the revision is
+// discarded. Without a revision, the problems list every fault with its place in the document; with one, they are
 // warnings.
-func (g *Gateway) Compile(doc *conf.Document) (*Revision, conf.Problems) {
+func (g *Gateway) Compile(doc *conf.Document) (r *Revision, problems conf.Problems) {
+	failure := doc.Step("compile", func() { r, problems = g.compile(doc) })
+	return r, append(problems, failure...)
+}
+
+// Discard releases the rule sets of a revision that will not be applied.
+func (g *Gateway) Discard(r *Revision) { r.snapshot.firewall.CloseUnused(&g.live().firewall) }
+
+func (g *Gateway) compile(doc *conf.Document) (*Revision, conf.Problems) {
 	c := g.newCompiler(doc)
 	c.listeners()
 	c.services(doc.Services, nil)
@@ -75,6 +83,7 @@ func (g *Gateway) Compile(doc *conf.Document) (*Revision, conf.Problems) {
 	}
 	c.problems.Sort()
 	if c.problems.Err() != nil {
+		g.Discard(&Revision{c.out})
 		return nil, c.problems
 	}
 	c.indexRules()

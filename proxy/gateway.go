@@ -127,23 +127,30 @@ func New(deps Deps) *Gateway {
 func (g *Gateway) SettlePostponed(ctx context.Context) error { return g.quotas.SettlePostponed(ctx) }
 
 // Apply makes a revision the current one for new requests. Requests in flight, including tunnels, finish with the
-// revision that they began with.
-func (g *Gateway) Apply(r *Revision) {
+// revision that they began with. If a bug keeps the policies from being compiled for it, nothing changes.
+func (g *Gateway) Apply(r *Revision) conf.Problems {
+	g.policyMu.Lock()
+	old := g.live()
+	failure := r.snapshot.doc.Step("apply", func() {
+		g.carryPolicies(r.snapshot, g.current.Load())
+		g.memory.SetMaxSize(RequestMemory(r.snapshot.doc))
+		g.deps.Keys.Use(r.snapshot.callers.KeySets()...)
+		g.current.Store(r.snapshot)
+	})
+	g.policyMu.Unlock()
+	if failure != nil {
+		return failure
+	}
 	groups := make([]*upstream.Service, 0, r.snapshot.services.Len())
 	for _, s := range r.snapshot.services.All() {
 		groups = append(groups, s.Service.Service)
 	}
-	g.memory.SetMaxSize(RequestMemory(r.snapshot.doc))
-	g.deps.Keys.Use(r.snapshot.callers.KeySets()...)
-	g.policyMu.Lock()
-	g.carryPolicies(r.snapshot, g.current.Load())
-	old := cmp.Or(g.current.Swap(r.snapshot), noSnapshot)
-	g.policyMu.Unlock()
 	old.firewall.CloseUnused(&r.snapshot.firewall)
 	g.useCapacities(old)
 	r.snapshot.bans.Use()
 	g.useOpenAPI(r.snapshot)
 	g.deps.Upstreams.Use(groups)
+	return nil
 }
 
 // listenerHandler is the handler of one listener.

@@ -118,8 +118,11 @@ func (l *Listeners) Prepare(doc *conf.Document) (*Prepared, conf.Problems) {
 	return p, nil
 }
 
-// Close closes the sockets that were opened, if the revision is not applied after all.
+// Close closes the sockets that were opened, unless Commit has taken them. p may be nil.
 func (p *Prepared) Close() {
+	if p == nil {
+		return
+	}
 	for _, o := range p.opened {
 		o.socket.Close()
 	}
@@ -155,6 +158,7 @@ func (l *Listeners) Commit(p *Prepared) {
 		o.limiter.Use(l.connRules(&c, p.doc, descriptors))
 		if o.server == nil {
 			l.open[c.Address] = o
+			delete(p.opened, c.Address)
 			l.serve(o)
 		}
 	}

@@ -34,10 +34,12 @@ func (g *Gateway) AwaitPolicies() {
 
 // UsePolicies applies objects of the store to new requests. If all is true, there are no other objects; else an
 // object without a body was deleted. An object that cannot be used is logged, and the previous one stays. The
-// gateway keeps the objects: see [store.Keepable].
+// gateway keeps the objects: see [store.Keepable]. After a panic, it has the policies that it had before.
 func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 	g.policyMu.Lock()
 	defer g.policyMu.Unlock()
+	kept := g.policies
+	defer func() { g.policies = kept }()
 	g.forgetUnusable(objects, all)
 	g.quotas.UseMonthZones(objects, all)
 	d := policies{bypasses: g.policies.bypasses}
@@ -51,6 +53,7 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 
 	live := g.current.Load()
 	if live == nil {
+		kept = d
 		return // the first configuration will use them
 	}
 	next := *live
@@ -69,6 +72,7 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 		g.compileSecurityPolicies(&next)
 	}
 	g.current.Store(&next)
+	kept = d
 }
 
 // changedPolicies are the objects that must be compiled again, by id.

@@ -2,12 +2,14 @@ package proxy
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"iter"
 	"maps"
 
 	"sluice/internal/must"
 	"sluice/internal/shardmap"
+	"sluice/internal/step"
 	"sluice/proxy/caller"
 	"sluice/proxy/quota"
 	"sluice/telemetry"
@@ -86,10 +88,13 @@ func (c *policyCompiler) tenants(objects iter.Seq2[string, *store.Object]) {
 	setTiers := map[string]int{}
 	maps.Copy(setTiers, c.out.callers.SetTiers)
 	for id, o := range objects {
-		standing, own, err := c.tenant(*o)
+		var standing *caller.Standing
+		var own *quota.Tenant
+		err := step.Run(id, func() (err error) { standing, own, err = c.tenant(*o); return err })
 		if err != nil {
 			c.g.logUnusable(*o, err)
 			standing, _ = c.before.callers.Standings.Get(id)
+			standing = cmp.Or(suspensionIn(o), standing)
 			own, _ = c.before.limits.Tenants.Get(id)
 		}
 		was, _ := c.out.callers.Standings.Get(id)
@@ -101,6 +106,13 @@ func (c *policyCompiler) tenants(objects iter.Seq2[string, *store.Object]) {
 	maps.DeleteFunc(setTiers, func(tier string, tenants int) bool { return tier == "" || tenants == 0 })
 	c.out.callers.SetTiers = setTiers
 	c.out.callers.Standings, c.out.limits.Tenants = standings.Map, limits.Map
+}
+
+// suspensionIn returns the suspension of a tenant, which applies even if its other settings cannot be used, or nil.
+func suspensionIn(tenant *store.Object) *caller.Standing {
+	var t struct{ Suspended string }
+	_ = json.Unmarshal(tenant.Body, &t) // the fault of the object has been reported
+	return caller.StandingOf(&store.Tenant{Suspended: t.Suspended})
 }
 
 func (c *policyCompiler) tenant(o store.Object) (*caller.Standing, *quota.Tenant, error) {
@@ -122,7 +134,9 @@ func (c *policyCompiler) keys(objects iter.Seq2[string, *store.Object]) {
 	limits := c.out.limits.Keys.Edit()
 	c.out.callers.Keys = c.out.callers.Keys.With(func(set func(string, *auth.Key) bool) {
 		for id, o := range objects {
-			key, limit, err := c.key(o)
+			var key *auth.Key
+			var limit *quota.KeyLimit
+			err := step.Run(id, func() (err error) { key, limit, err = c.key(o); return err })
 			if err != nil {
 				c.g.logUnusable(*o, err) // an invalid key gives no access
 			}

@@ -10,6 +10,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/issuer"
+	"sluice/internal/step"
 	"sluice/proxy/quota"
 	"sluice/tenant/auth"
 	"sluice/tenant/store"
@@ -127,6 +128,25 @@ func TestAPolicyThatCannotBeUsedLeavesTheOneBefore(t *testing.T) {
 	g.apply(g.text)
 	if got := limits(g.get("/api/x", acme)); got != "200 98/100" {
 		t.Errorf("after a reload: %s", got)
+	}
+}
+
+func TestASuspensionAppliesWhenTheRestOfItsTenantCannotBeUsed(t *testing.T) {
+	for _, rest := range []string{`"limit":{"requests":-5}`, `"limit":{"per":"fortnight"}`, `"name":"a bug"`} {
+		g := newFixture(t, http.HandlerFunc(seen), keyRoutes)
+		tenant := object(t, store.KindTenant, "acme", 1, json.RawMessage(`{`+rest+`,"suspended":"unpaid"}`))
+		step.Fault = func(name string) error {
+			if name == "acme" && strings.Contains(rest, "a bug") {
+				panic("a fault of the test")
+			}
+			return nil
+		}
+		g.UsePolicies([]store.Object{tenant}, true)
+		step.Fault = nil
+		a := g.get("/api/x", "Authorization: "+g.token(issuer.Claims{Tenant: "acme"}))
+		if a.StatusCode != 403 || g.PolicyTrouble() == nil {
+			t.Errorf("with %s: %d and the problem %v; want 403 and a problem", rest, a.StatusCode, g.PolicyTrouble())
+		}
 	}
 }
 

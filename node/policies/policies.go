@@ -4,14 +4,18 @@ package policies
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/clock"
+	"sluice/internal/step"
 	"sluice/internal/wait"
 	"sluice/node/admin/api"
 	"sluice/node/admin/tenantapi"
@@ -29,6 +33,9 @@ type Policies struct {
 
 	mirror mirror
 
+	rejected map[string]error // the objects that a bug keeps from being applied, by kind and id; only Run uses it
+
+	begun      chan struct{} // see Begin
 	loaded     chan struct{} // see Loaded
 	markLoaded func()        // closes loaded, once
 }
@@ -68,7 +75,7 @@ type Options struct {
 
 // New opens the database of doc, if there is one.
 func New(doc *conf.Document, o Options) (*Policies, error) {
-	p := &Policies{o: o, loaded: make(chan struct{})}
+	p := &Policies{o: o, rejected: map[string]error{}, begun: make(chan struct{}), loaded: make(chan struct{})}
 	p.markLoaded = sync.OnceFunc(func() { close(p.loaded) })
 	o.Bypasses.Watch(p.useBypasses)
 	var err error
@@ -114,15 +121,45 @@ func (p *Policies) Run(ctx context.Context) error {
 	background.Go(func() { p.prune(ctx) })
 	background.Go(func() { p.mirror.Run(ctx) })
 	return p.Store.Follow(ctx, func(objects []store.Object, all bool) {
-		p.loadClaims(objects, all)
-		p.o.Gateway.UsePolicies(objects, all)
-		p.o.Follow(objects, all)
+		if wait.For(ctx, p.begun) != nil {
+			return
+		}
+		p.apply(objects, all)
+		p.o.Health.Degrade("rejected policies", telemetry.Troubles(slices.Collect(maps.Values(p.rejected))...))
 		p.mirror.merge(objects, all)
 		if p.o.Successor {
 			p.o.Health.Set("policies", nil)
 		}
 		p.markLoaded()
 	})
+}
+
+// Begin says that the gateway has its first configuration. Objects wait for that, because one that is compiled together
+// with the configuration would take the start with it if it met a bug.
+func (p *Policies) Begin() { close(p.begun) }
+
+// apply applies objects. If a bug stops that, it applies each half by itself, and so all but the objects that meet the
+// bug. Their previous versions stay.
+func (p *Policies) apply(objects []store.Object, all bool) {
+	err := step.Do("policies", func() {
+		p.loadClaims(objects, all)
+		p.o.Gateway.UsePolicies(objects, all)
+		p.o.Follow(objects, all)
+	})
+	switch {
+	case err == nil && all:
+		clear(p.rejected)
+	case err == nil:
+		for _, o := range objects {
+			delete(p.rejected, o.Kind+" "+o.ID)
+		}
+	case all, len(objects) > 1:
+		p.apply(objects[:len(objects)/2], false)
+		p.apply(objects[len(objects)/2:], false)
+	case len(objects) == 1:
+		name := objects[0].Kind + " " + objects[0].ID
+		p.rejected[name] = fmt.Errorf("the last change of the %s is not in force: %w", name, err)
+	}
 }
 
 // pruneInterval is how often expired data is deleted from the database.

@@ -112,7 +112,7 @@ func (c *Chain) Abandon(reason error) {
 func (c *Chain) ImportEarly(parts []Part, log *slog.Logger) {
 	for _, p := range parts {
 		if content, ok := c.early[p.Name]; ok && p.Early {
-			if err := p.Restore(content); err != nil {
+			if err := p.restore(content); err != nil {
 				log.Warn("state of the predecessor not used", "part", p.Name, telemetry.KeyError, err)
 			}
 		}
@@ -174,7 +174,7 @@ func (c *Chain) TakeOver(parts []Part, log *slog.Logger) (past *History, err err
 			log.Debug("part of the predecessor not known", "part", name)
 			return nil
 		}
-		if err := p.Restore(content); err != nil && p.Optional {
+		if err := p.restore(content); err != nil && p.Optional {
 			log.Warn("state of the predecessor not used", "part", name, telemetry.KeyError, err)
 		} else if err != nil {
 			return fmt.Errorf("take over %s from version %s: %w", name, c.predecessor.Version, err)
@@ -228,7 +228,7 @@ func (c *Chain) ServePredecessor(
 	defer c.wire.conn.Close()
 	restoreMore := func(name string, piece []byte) error { // what the predecessor sends after it has handed over
 		if i := slices.IndexFunc(parts, func(p Part) bool { return p.Name == name && p.Follow != nil }); i >= 0 {
-			return parts[i].Restore(piece)
+			return parts[i].restore(piece)
 		}
 		return nil // of a newer version, to which this is a way back
 	}

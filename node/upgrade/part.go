@@ -1,5 +1,7 @@
 package upgrade
 
+import "sluice/internal/step"
+
 // Part is a component's state in a handover.
 type Part struct {
 	Name string
@@ -22,4 +24,12 @@ type Part struct {
 	// Follow is called when the successor has the state, with a function that sends it more pieces for Restore until
 	// this process ends. Older successors ignore them. nil: nothing follows.
 	Follow func(send func([]byte) error)
+}
+
+func (p *Part) export(send func([]byte) error) error {
+	return step.Run("export "+p.Name, func() error { return p.Export(send) })
+}
+
+func (p *Part) restore(piece []byte) error {
+	return step.Run("restore "+p.Name, func() error { return p.Restore(piece) })
 }

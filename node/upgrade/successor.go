@@ -135,8 +135,8 @@ func (s *Successor) sendState() error {
 		return nil // tableflip reports why it ended
 	}
 	for _, p := range s.parts {
-		if p.Early && p.Export(func(b []byte) error { return s.wire.sendPart(p.Name, b) }) != nil {
-			return nil
+		if p.Early { // it only saves work, and a broken connection fails the next message, too
+			_ = p.export(func(b []byte) error { return s.wire.sendPart(p.Name, b) })
 		}
 	}
 	if s.wire.send(msgReady, nil) != nil {
@@ -163,7 +163,7 @@ func (s *Successor) sendState() error {
 		if p.Early {
 			continue
 		}
-		err := p.Export(func(b []byte) error {
+		err := p.export(func(b []byte) error {
 			defer time.AfterFunc(pauseTimeout, s.killLate).Stop()
 			return s.wire.sendPart(p.Name, b)
 		})
