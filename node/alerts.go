@@ -72,8 +72,7 @@ func (a *alerts) watchedTenants() telemetry.Watched {
 func (a *alerts) apply(doc *conf.Document) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.doc = doc
-	a.compileLocked()
+	a.compileLocked(doc, a.databaseRules)
 }
 
 // useObjects applies the rules of the database, which replace those of the file with the same names.
@@ -85,13 +84,13 @@ func (a *alerts) useObjects(objects []store.Object, all bool) {
 		a.app.log.Error("a policy cannot be used; the previous one stays", telemetry.KeyError, err)
 	}
 	if !maps.Equal(rules, a.databaseRules) {
-		a.databaseRules = rules
-		a.compileLocked()
+		a.compileLocked(a.doc, rules)
 	}
 }
 
-func (a *alerts) compileLocked() {
-	c, invalid := alert.Compile(a.doc, a.databaseRules)
+func (a *alerts) compileLocked(doc *conf.Document, databaseRules map[string]string) {
+	c, invalid := alert.Compile(doc, databaseRules)
+	a.doc, a.databaseRules = doc, databaseRules
 	a.invalid = nil
 	for name, err := range invalid {
 		a.invalid = append(a.invalid, fmt.Errorf("the rule %s is not in force: %w", name, err))
@@ -126,8 +125,8 @@ func (a *alerts) isLeader() bool {
 // fits a message.
 func (a *alerts) measure(ctx context.Context, periods alert.Periods) *alert.Measurements {
 	l := &alert.Measurements{Reports: map[time.Duration]*series.Report{}}
-	responses, _, missing := a.app.traffic.Ask(ctx, &view.TrafficRequest{Signals: true, Totals: comparedWindows[:]},
-		true)
+	request := &view.TrafficRequest{Signals: true, Totals: comparedWindows[:], Node: true}
+	responses, _, missing := a.app.traffic.Ask(ctx, request, true)
 	l.Partial = len(missing) > 0
 	lists := make([][]alert.Signal, len(responses))
 	var totals [len(comparedWindows)]series.Point
@@ -140,6 +139,7 @@ func (a *alerts) measure(ctx context.Context, periods alert.Periods) *alert.Meas
 		}
 	}
 	l.Signals = dropAlive(alert.MergeSignals(lists...), a.members(cluster.Alive))
+	l.Signals = append(l.Signals, driftSignals(responses)...)
 	if errors, refused, known := compareWithDay(&totals[0], &totals[1]); known {
 		l.Signals = append(l.Signals, alert.Signal{Kind: alert.ClientErrors, Value: errors},
 			alert.Signal{Kind: alert.AuthRise, Value: refused})
@@ -148,6 +148,29 @@ func (a *alerts) measure(ctx context.Context, periods alert.Periods) *alert.Meas
 		l.Reports[d] = a.app.traffic.Report(ctx, d, periods[d])
 	}
 	return l
+}
+
+// driftSignals counts the configurations of each version beyond the first. Versions are not compared, because each has
+// its own defaults, and so its own hashes. A rejected file and different limits raise other alerts.
+func driftSignals(responses []*view.TrafficResponse) (signals []alert.Signal) {
+	hashes := map[string][]string{} // by version
+	for _, r := range responses {
+		n := r.Node
+		if n == nil || n.Config == nil || n.Config.Refused {
+			continue
+		}
+		if slices.ContainsFunc(n.Degraded, func(d telemetry.Reason) bool { return d.Name == "limits differ" }) {
+			return nil
+		}
+		if !slices.Contains(hashes[n.Version], n.Config.Hash) {
+			hashes[n.Version] = append(hashes[n.Version], n.Config.Hash)
+		}
+	}
+	for version, all := range hashes {
+		labels := map[string]string{"version": version}
+		signals = append(signals, alert.Signal{Kind: alert.ConfigDrift, Labels: labels, Value: float64(len(all) - 1)})
+	}
+	return signals
 }
 
 // comparedWindows are the time spans of compareWithDay: the last minute and the last day. Compared with a

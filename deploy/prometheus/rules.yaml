@@ -309,6 +309,16 @@ groups:
           summary: "{{ $labels.instance }} rejected its configuration and goes on with the one before"
           command: 'sluice status'
           runbook_url: 'docs/alerts.md#config_refused'
+      - alert: SluiceConfigDrift
+        expr: |
+          count by (version) (count by (version, hash) (sluice_config_info unless on (instance) sluice_config_last_reload_success == 0)) - 1 > 0
+            unless on () sluice_degraded{what="limits differ"}
+        for: 10m
+        labels: {severity: ticket, rule: config_drift}
+        annotations:
+          summary: "the nodes of version {{ $labels.version }} have different configurations"
+          command: 'sluice status'
+          runbook_url: 'docs/alerts.md#config_drift'
       - alert: SluiceLogsDropped
         expr: |
           rate(sluice_log_dropped_total[5m]) > 0
@@ -389,8 +399,3 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations: {summary: "no upstream of {{ $labels.service }} is available"}
-      - alert: SluiceConfigDrift
-        expr: count(count by (hash) (sluice_config_info)) > 1
-        for: 10m
-        labels: {severity: ticket}
-        annotations: {summary: "nodes run {{ $value }} different configurations"}

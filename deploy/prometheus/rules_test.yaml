@@ -125,7 +125,7 @@ tests:
       - {eval_time: 40m, alertname: SluiceRedisSlow, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceConfigDrift
-        exp_alerts: [{exp_labels: {severity: ticket}, exp_annotations: {summary: "nodes run 2 different configurations"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: config_drift}, exp_annotations: {summary: "the nodes of version  have different configurations", command: "sluice status", runbook_url: "docs/alerts.md#config_drift"}}]
       - {eval_time: 40m, alertname: SluiceConfigDrift, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceLogsDropped

@@ -45,6 +45,7 @@ var guides = map[string]guide{
 	LimitsAlone:      {page: "cluster", command: "sluice status --verbose"},
 	StoreDown:        {page: "cluster", command: "sluice status"},
 	ConfigRefused:    {page: "cluster", command: "sluice status"},
+	ConfigDrift:      {page: "cluster", command: "sluice status"},
 	LogsDropped:      {page: "cluster", command: "sluice status"},
 	Degraded:         {page: "cluster", command: "sluice status"},
 	Memory:           {page: "cluster", command: "sluice status"},

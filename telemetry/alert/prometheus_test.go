@@ -112,6 +112,10 @@ var prometheusRules = []prometheusRule{
 		"{{ $labels.instance }} has {{ $value | humanizePercentage }} of the files open that it may", "", true},
 	{"config_refused", "SluiceConfigRejected", "1 - sluice_config_last_reload_success BOUND",
 		"{{ $labels.instance }} rejected its configuration and goes on with the one before", "", false},
+	{"config_drift", "SluiceConfigDrift",
+		"count by (version) (count by (version, hash) (sluice_config_info unless on (instance) sluice_config_last_reload_success == 0)) - 1 BOUND\n" +
+			`unless on () sluice_degraded{what="limits differ"}`,
+		"the nodes of version {{ $labels.version }} have different configurations", "", false},
 	{"logs_dropped", "SluiceLogsDropped", "rate(sluice_log_dropped_total[5m]) BOUND", "{{ $labels.sink }} drops lines", "", false},
 	{"limits_alone", "SluiceLimitsAlone", signalOf("sum", "limits_alone"), "{{ $value }} nodes cannot reach the authority of limits: each admits its own share or, in the strict mode, nothing", "", false},
 	{"budget", "SluiceBudgetNearlySpent", "max by (tenant, limit) (sluice_budget_used_ratio) BOUND",

@@ -42,6 +42,7 @@ const (
 	Memory           = "memory"            // share of a node's memory that is used
 	OpenFiles        = "open_files"        // share of the files that a node may open
 	ConfigRefused    = "config_refused"    // number of nodes that refused their configuration
+	ConfigDrift      = "config_drift"      // configurations beyond the first among the nodes of a version
 	LogsDropped      = "logs_dropped"      // lines of a log that a node dropped within a minute
 	LimitsAlone      = "limits_alone"      // number of nodes that cannot reach the authority of limits
 	Budget           = "budget"            // share of a tenant's budget that is spent

@@ -275,6 +275,8 @@ func (a *Alert) finding() string {
 		return fmt.Sprintf("%s has %s of the files open that it may", a.Labels["node"], percent(a.Value))
 	case ConfigRefused:
 		return "the configuration was rejected by " + nodes + ", which go on with the one before"
+	case ConfigDrift:
+		return fmt.Sprintf("the nodes of version %s have %.0f different configurations", a.Labels["version"], a.Value+1)
 	case LogsDropped:
 		return fmt.Sprintf("%s drops lines of the log %s: %.0f within a minute", a.Labels["node"], a.Labels["log"], a.Value)
 	case LimitsAlone:

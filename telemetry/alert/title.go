@@ -28,6 +28,7 @@ var titles = map[string]string{
 	LimitsAlone:      "Quota authority unreachable",
 	StoreDown:        "Database down",
 	ConfigRefused:    "Configuration rejected",
+	ConfigDrift:      "Configurations differ",
 	LogsDropped:      "Log lines dropped",
 	Degraded:         "Component degraded",
 	Memory:           "Low on memory",
