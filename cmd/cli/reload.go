@@ -23,9 +23,10 @@ func newReload() *cobra.Command {
 		SuggestFor: []string{"restart"},
 		Short:      "Apply the configuration on disk; with --upgrade also a new binary",
 		Long: `reload tells the gateway that runs with this configuration file to apply it now, and prints the
-result. A file with errors is rejected as a whole: the gateway keeps the current configuration, and
-reload exits with 1. Some settings, such as admin.token and redis, need an upgrade. reload names
-them, and never upgrades by itself, because an upgrade ends WebSockets and event streams.
+changed settings with their old and new values. A file with errors is rejected as a whole: the
+gateway keeps the current configuration, and reload exits with 1. Some settings, such as admin.token
+and redis, need an upgrade. reload names them, and never upgrades by itself, because an upgrade ends
+WebSockets and event streams.
 
 With --upgrade, a new process starts from the binary and the configuration on disk, and takes over
 all sockets and counts. No request is lost, and no quota starts again from zero. The old process
@@ -105,11 +106,26 @@ func reload(cmd *cobra.Command, target *Target, out *Output) error {
 		fmt.Fprintf(w, "restart needed: configuration %s is in force, but with the former variables\n", outcome.Hash)
 	case outcome.Changed:
 		fmt.Fprintf(w, "applied: configuration %s is in force\n", outcome.Hash)
+	case outcome.Applied != nil:
+		when := relativeTime(outcome.Applied.Time)
+		fmt.Fprintf(w, "applied: configuration %s is in force since the file was saved, %s\n", outcome.Hash, when)
 	case len(outcome.NeedsUpgrade) == 0:
 		fmt.Fprintf(w, "nothing to do: configuration %s is in force already\n", outcome.Hash)
 	}
+	if outcome.Applied != nil {
+		printChanges(w, outcome.Applied)
+	}
 	printNeededUpgrade(w, outcome.NeedsUpgrade)
 	return out.Result(cmd, outcome)
+}
+
+func printChanges(w io.Writer, applied *configapi.Applied) {
+	for _, c := range applied.Changes {
+		fmt.Fprintln(w, noControls("  "+c.Path+": "+cmp.Or(c.Old, "(absent)")+" -> "+cmp.Or(c.New, "(absent)")))
+	}
+	if applied.More > 0 {
+		fmt.Fprintf(w, "  and %d more\n", applied.More)
+	}
 }
 
 // printNeededUpgrade says how the settings that a reload cannot change get into force.

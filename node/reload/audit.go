@@ -15,20 +15,43 @@ import (
 	"sluice/tenant/store"
 )
 
-// fileEntry returns the audit entry for a changed configuration file: which sections changed, or why it was
-// refused.
-func fileEntry(path, node string, was, now *conf.Document, result *configapi.Reloaded) store.Entry {
-	e := store.Entry{
-		Time: time.Now(), Operator: "configuration file", Method: "file", Address: node,
-		Action: "reload", Kind: "configuration", ID: path, Status: http.StatusOK,
-		Before: must.JSON(map[string]any{"hash": was.Hash()}),
+// maxChanges is how many changed settings a result and an audit entry list.
+const maxChanges = 50
+
+// describe returns what a new configuration changes, for the operator and for the audit log.
+func describe(was, now *conf.Document) (*configapi.Applied, *store.Entry) {
+	all := conf.Changes(was, now)
+	listed := append([]conf.Change{}, all[:min(len(all), maxChanges)]...)
+	applied := &configapi.Applied{Time: time.Now().UTC(), Changes: listed, More: len(all) - len(listed)}
+	before, after := map[string]string{}, map[string]string{}
+	for _, c := range listed {
+		before[c.Path] = c.Old
+		after[c.Path] = c.New
 	}
-	if err := result.Problems.Err(); err != nil {
-		e.Status, e.Reason = http.StatusUnprocessableEntity, "rejected: "+err.Error()
-		return e
+	members := map[string]any{"hash": now.Hash(), "changed": changedSections(was, now), "settings": after}
+	if applied.More > 0 {
+		members["more_settings"] = applied.More
 	}
-	e.After = must.JSON(map[string]any{"hash": now.Hash(), "changed": changedSections(was, now)})
+	e := fileEntry(now)
+	e.Before = must.JSON(map[string]any{"hash": was.Hash(), "settings": before})
+	e.After = must.JSON(members)
+	return applied, e
+}
+
+// rejectionEntry returns the audit entry for a file that has not replaced the configuration in force.
+func rejectionEntry(inForce *conf.Document, reason error) *store.Entry {
+	e := fileEntry(inForce)
+	e.Status = http.StatusUnprocessableEntity
+	e.Reason = "rejected: " + reason.Error()
+	e.Before = must.JSON(map[string]any{"hash": inForce.Hash()})
 	return e
+}
+
+func fileEntry(doc *conf.Document) *store.Entry {
+	return &store.Entry{
+		Time: time.Now(), Operator: "configuration file", Method: "file", Address: doc.Node.Name,
+		Action: "reload", Kind: "configuration", ID: doc.File(), Status: http.StatusOK,
+	}
 }
 
 // changedSections returns the names of the sections that differ. When only secrets differ, it returns

@@ -3,6 +3,7 @@ package reload
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -34,6 +35,8 @@ type Reloader struct {
 	refusedAt time.Time     // the time of the last refusal
 	appliedAt time.Time     // when inForce was applied; zero: at the start
 	replaced  bool          // a successor has taken over and follows the file
+
+	unreported *configapi.Applied // the last change, until Reload has returned it
 }
 
 // Options connect a [Reloader] with the process.
@@ -123,30 +126,42 @@ func (r *Reloader) emptied() string {
 	return ""
 }
 
-// Reload applies the file on disk. It returns false when the file was refused.
+// Reload applies the file on disk for an operator. It returns false when the file was refused.
 func (r *Reloader) Reload(ctx context.Context) (configapi.Reloaded, bool) {
-	was := r.InForce()
-	result, ok := r.reload()
-	now := r.InForce()
-	if ok && r.o.NeedsUpgrade != nil { // also without a change: the file was probably applied when it was saved
-		result.NeedsUpgrade = r.o.NeedsUpgrade(now)
+	result, ok := r.reloadAndRecord(ctx)
+	if !ok {
+		return result, false
 	}
-	if ok && r.o.Warnings != nil {
+	// The following is also reported without a change: the file was probably applied when it was saved.
+	if r.o.NeedsUpgrade != nil {
+		result.NeedsUpgrade = r.o.NeedsUpgrade(r.InForce())
+	}
+	if r.o.Warnings != nil {
 		result.Problems = append(result.Problems, r.o.Warnings()...)
 	}
-	if r.o.Audit != nil && !result.Replaced && (result.Changed || !ok) {
-		r.o.Audit(ctx, fileEntry(r.o.File, now.Node.Name, was, now, &result))
-	}
-	return result, ok
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	result.Applied = cmp.Or(result.Applied, r.unreported)
+	r.unreported = nil
+	return result, true
 }
 
-func (r *Reloader) reload() (configapi.Reloaded, bool) {
+func (r *Reloader) reloadAndRecord(ctx context.Context) (configapi.Reloaded, bool) {
+	result, entry := r.reload()
+	if entry != nil && r.o.Audit != nil {
+		r.o.Audit(ctx, *entry)
+	}
+	return result, !result.Replaced && result.Problems.Err() == nil
+}
+
+// reload also returns the entry for the audit log, or nil if nothing has happened.
+func (r *Reloader) reload() (configapi.Reloaded, *store.Entry) {
 	r.paused.Lock()
 	defer r.paused.Unlock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.replaced {
-		return configapi.Reloaded{Replaced: true}, false
+		return configapi.Reloaded{Replaced: true}, nil
 	}
 	doc, problems, unusable := r.load()
 	if unusable != nil {
@@ -154,7 +169,12 @@ func (r *Reloader) reload() (configapi.Reloaded, bool) {
 	}
 	if problems.Err() == nil && doc.Same(r.inForce) {
 		r.inForce, r.refusal = doc, nil // the settings may be in other files now
-		return configapi.Reloaded{Hash: doc.Hash(), Problems: problems}, true
+		return configapi.Reloaded{Hash: doc.Hash(), Problems: problems}, nil
+	}
+	var applied *configapi.Applied
+	var entry *store.Entry
+	if problems.Err() == nil {
+		problems = append(problems, doc.Step("compare", func() { applied, entry = describe(r.inForce, doc) })...)
 	}
 	if problems.Err() == nil {
 		problems = append(problems, r.o.Apply(doc)...)
@@ -163,16 +183,17 @@ func (r *Reloader) reload() (configapi.Reloaded, bool) {
 	if err := problems.Err(); err != nil {
 		r.refusal, r.refusedAt = err, time.Now()
 		r.o.Log.Error("configuration refused; the one in force stays", telemetry.KeyFile, r.o.File, telemetry.KeyError, err)
-		return configapi.Reloaded{Hash: r.inForce.Hash(), Problems: problems}, false
+		return configapi.Reloaded{Hash: r.inForce.Hash(), Problems: problems}, rejectionEntry(r.inForce, err)
 	}
 	r.inForce = doc
+	r.unreported = applied
 	r.refusal = nil
 	r.appliedAt = time.Now()
 	r.o.Log.Info("configuration applied", telemetry.KeyFile, r.o.File, telemetry.KeyHash, doc.Hash())
 	for _, p := range problems {
 		r.o.Log.Warn("configuration warning", telemetry.KeyPath, p.Path, "warning", p.Error())
 	}
-	return configapi.Reloaded{Hash: doc.Hash(), Changed: true, Problems: problems}, true
+	return configapi.Reloaded{Hash: doc.Hash(), Changed: true, Problems: problems, Applied: applied}, entry
 }
 
 // InForce returns the configuration in force.
@@ -232,7 +253,7 @@ func (r *Reloader) Run(ctx context.Context) error {
 // follow reloads when a file was saved with new content, or saved again after it was refused.
 func (r *Reloader) follow(ctx context.Context, watch *filewatch.Watcher) error {
 	warnedUnreadable, warnedWriting := false, false
-	r.Reload(ctx) // the files may have changed since the start
+	r.reloadAndRecord(ctx) // the files may have changed since the start
 	polled := r.lastRead().Digest()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
@@ -273,7 +294,7 @@ func (r *Reloader) follow(ctx context.Context, watch *filewatch.Watcher) error {
 		savedAfterRefusal := saved && r.Refused()
 		changed := now != read.Digest() && (saved || stable)
 		if savedAfterRefusal || changed {
-			r.Reload(ctx)
+			r.reloadAndRecord(ctx)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package reload
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -165,8 +166,9 @@ func TestReloadsAreInTheAudit(t *testing.T) {
 	}{
 		{oneRoute, 0, "", false},
 		{oneRoute + "limits: {anonymous: {requests: 7}}\n", 200, `"changed":["limits"]`, false},
+		{oneRoute + "limits: {anonymous: {requests: 8}}\n", 200, `"settings":{"limits.anonymous.requests":"8"}`, false},
 		{oneRoute + "limits: {anonymous: {requests: many}}\n", 422, "limits.anonymous.requests", true},
-		{oneRoute + "limits: {anonymous: {requests: 7}}\n", 0, "", false},
+		{oneRoute + "limits: {anonymous: {requests: 8}}\n", 0, "", false},
 	} {
 		entries = nil
 		save(t, path, step.text)
@@ -184,6 +186,23 @@ func TestReloadsAreInTheAudit(t *testing.T) {
 			!strings.Contains(entries[0].Reason+string(entries[0].After), step.want) {
 			t.Errorf("after %q: %+v, want %d and %q", step.text, entries, step.status, step.want)
 		}
+	}
+}
+
+func TestASavedChangeIsReportedOnceAndWithinBounds(t *testing.T) {
+	f := follow(t)
+	var tiers strings.Builder
+	for i := range 60 {
+		fmt.Fprintf(&tiers, "t%d: {requests: 1}, ", i)
+	}
+	save(t, f.o.File, oneRoute+"tiers: {"+tiers.String()+"standard: {requests: 1000}, premium: {requests: 5000}, enterprise: {requests: 10000}}\n")
+	f.next(t)
+	first, _ := f.Reload(t.Context())
+	if first.Changed || first.Applied == nil || len(first.Applied.Changes) != 50 || first.Applied.More != 10 {
+		t.Errorf("after the node has added 60 tiers by itself: changed is %v, with %+v", first.Changed, first.Applied)
+	}
+	if second, _ := f.Reload(t.Context()); second.Applied != nil {
+		t.Errorf("the change is reported again: %+v", second.Applied)
 	}
 }
 

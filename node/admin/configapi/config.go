@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -45,8 +46,18 @@ type Reloaded struct {
 	// NeedsUpgrade lists the settings that have changed since the process started, and that a reload cannot apply. They
 	// take effect when a new process starts.
 	NeedsUpgrade []string `json:"needs_upgrade,omitempty"`
+	// Applied is the change that this reload has made. Without one, it is the last change that the node has applied by
+	// itself when the file was saved, unless an earlier reload has reported that. nil: there is neither.
+	Applied *Applied `json:"applied,omitempty"`
 	// Replaced means that an upgrade has replaced this process, and nothing was checked.
 	Replaced bool `json:"-"`
+}
+
+// Applied is a change of the configuration.
+type Applied struct {
+	Time    time.Time     `json:"time"`
+	Changes []conf.Change `json:"changes"`
+	More    int           `json:"more,omitempty"` // the number of changes that are not listed
 }
 
 // config responds with the configuration in the form of a file, or as JSON.
@@ -76,7 +87,9 @@ func (g *Group) reload(c *api.Call) error {
 	if outcome.Replaced {
 		return api.Unavailable("An upgrade has replaced this process. Try again: the new process responds.")
 	}
-	c.RecordChange("config", outcome.Hash, nil, outcome)
+	recorded := outcome
+	recorded.Applied = nil // the entry of the file has it
+	c.RecordChange("config", outcome.Hash, nil, recorded)
 	if !ok {
 		return c.Respond(http.StatusUnprocessableEntity, outcome)
 	}

@@ -114,7 +114,24 @@ components:
       required: [hash, changed, problems]
       properties:
         hash: {type: string, description: Hash of the current configuration.}
-        changed: {type: boolean}
+        changed: {type: boolean, description: "Whether this call has changed the configuration. A node applies a saved file by itself, and may have been faster."}
+        applied:
+          type: object
+          description: The change that this call has made, or else the last one that the node has applied by itself and that no such call has reported yet.
+          required: [time, changes]
+          properties:
+            time: {type: string, format: date-time}
+            more: {type: integer, description: How many changes are not listed.}
+            changes:
+              type: array
+              description: At most 50 settings. Values are YAML, redacted as in GET /api/v1/config, and cut after 400 bytes.
+              items:
+                type: object
+                required: [path]
+                properties:
+                  path: {type: string, description: "An item of a list is named by its first setting, as in routes[admin].path."}
+                  old: {type: string, description: Absent for a setting that was added.}
+                  new: {type: string, description: Absent for a setting that was removed.}
         needs_upgrade: {type: array, items: {type: string}, description: "Changed settings that take effect only with an upgrade or a restart, such as admin.token; also those of earlier reloads."}
         problems:
           type: [array, "null"]
