@@ -118,10 +118,16 @@ func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
 		if body["ban"] == nil && (body["for"] == nil) == (body["until"] == nil) {
 			return Usagef("either --for or --until is required, such as --for 1h or --until 2026-12-31T18:00:00Z")
 		}
+		var err error
 		if len(args) == 1 {
-			return a.show(cmd, http.MethodPost, "/api/v1/"+c.collection, body.with("target", args[0]))
+			err = a.show(cmd, http.MethodPost, "/api/v1/"+c.collection, body.with("target", args[0]))
+		} else {
+			err = c.createAll(cmd, a, args, body)
 		}
-		return c.createAll(cmd, a, args, body)
+		if err == nil && c.bans {
+			a.preview(cmd, previewBan, args...)
+		}
+		return err
 	}
 	return cmd
 }

@@ -67,7 +67,11 @@ func tierSet(a view[tenantapi.Tier]) *cobra.Command {
 			body["notes"] = now.Notes
 		}
 		merge(body, changed(cmd, "notes"))
-		return a.show(cmd, http.MethodPut, path, body, unlessChanged(now.Revision)...)
+		if err := a.show(cmd, http.MethodPut, path, body, unlessChanged(now.Revision)...); err != nil {
+			return err
+		}
+		a.preview(cmd, previewTier(limits[0]), args[0])
+		return nil
 	}
 	return cmd
 }

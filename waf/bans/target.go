@@ -159,6 +159,15 @@ func (t Target) Contains(a netip.Addr) bool {
 	return err == nil && p.Contains(a.Unmap())
 }
 
+// IsEverybody reports whether the target has all addresses of an IP version, or all paths.
+func (t Target) IsEverybody() bool {
+	return !slices.ContainsFunc(t.Parts(), func(p Target) bool {
+		allPaths := p.Kind == Path && slices.Contains([]string{"*", "/*", "/**"}, p.Value)
+		allAddresses := p.Kind == Address && strings.HasSuffix(p.Value, "/0")
+		return !allPaths && !allAddresses
+	})
+}
+
 func parseNetwork(text string) (netip.Prefix, error) {
 	p, err := conf.ParsePrefix(text)
 	if _, malformed := netip.ParsePrefix(text); err != nil && malformed != nil { // most bans are of single addresses

@@ -151,6 +151,9 @@ func (g *Group) add(kind string, l bans.List) api.Handler {
 		if l == bans.Banned {
 			g.addReachedKeys(c, &written, &e)
 		}
+		if l == bans.Banned && e.Target.IsEverybody() {
+			c.Warn("A ban of " + e.Target.String() + " rejects all addresses, except those with a ban exception.")
+		}
 		if c.DryRun {
 			return c.OK(written)
 		}

@@ -1,0 +1,70 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"sluice/node/admin/banapi"
+	"sluice/node/admin/usageapi"
+)
+
+// previewer prints the effect that a change of a ban or a tier would have, as the admin UI shows it.
+type previewer func(ctx context.Context, t *Target, w io.Writer, name string) error
+
+// preview follows the result of a dry run. It goes to standard error, and leaves the exit code to the dry run.
+func (a api) preview(cmd *cobra.Command, print previewer, names ...string) {
+	if !isSet(cmd, "dry-run") {
+		return
+	}
+	for _, name := range names {
+		if err := print(cmd.Context(), a.Target, printable{cmd.ErrOrStderr()}, name); err != nil {
+			a.operator.warn("there is no preview of " + name + ": " + err.Error())
+		}
+	}
+}
+
+func previewBan(ctx context.Context, t *Target, w io.Writer, target string) error {
+	var p banapi.Preview
+	if err := t.get(ctx, withQuery("/api/v1/bans:preview", "target", target), &p); err != nil {
+		return err
+	}
+	fmt.Fprintf(w, "In the last 15 minutes, a ban of %s would have rejected %d successful and %s.\n",
+		p.Target, p.Total.Good, plural(int(p.Total.Refused+p.Total.Failed), "unsuccessful request"))
+	for _, kind := range []string{"tenant", "key", "subject", "address"} { // only the widest identity that they have
+		for _, caller := range p.Hit[kind] {
+			fmt.Fprintf(w, "  %s %s: %d successful\n", kind, caller.Value, caller.Good)
+		}
+		if len(p.Hit[kind]) > 0 {
+			break
+		}
+	}
+	if p.Sample || !p.Complete || len(p.Missing) > 0 {
+		fmt.Fprintln(w, "Not all requests could be counted, so the real numbers may be higher.")
+	}
+	if p.Self {
+		fmt.Fprintln(w, "This ban includes your own address.")
+	}
+	return nil
+}
+
+// previewTier returns the previewer of a tier whose first limit becomes quota.
+func previewTier(quota members) previewer {
+	requests, _ := membersOf(quota)["requests"].(float64)
+	return func(ctx context.Context, t *Target, w io.Writer, tier string) error {
+		tenants, err := listAll[usageapi.TenantUsage](ctx, t, withQuery("/api/v1/usage", "tier", tier))
+		if err != nil {
+			return err
+		}
+		affected := plural(len(tenants), "tenant")
+		over := slices.DeleteFunc(tenants, func(u usageapi.TenantUsage) bool { return float64(u.Used) < requests })
+		fmt.Fprintf(w, "This change affects %s.\n", affected)
+		if requests > 0 && len(over) > 0 {
+			fmt.Fprintf(w, "%d would be rate limited immediately.\n", len(over))
+		}
+		return nil
+	}
+}
