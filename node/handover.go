@@ -1,12 +1,17 @@
 package node
 
 import (
+	"context"
 	"errors"
+	"net/http"
+	"time"
 
 	"sluice/cluster"
+	"sluice/internal/must"
 	"sluice/limiter/lease"
 	"sluice/node/upgrade"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // parts returns the state that this process takes over and hands over.
@@ -85,4 +90,16 @@ func (a *app) limitsPart() upgrade.Part {
 	}
 	p.HandedOver = func(ask func([]byte) ([]byte, error)) { a.limitsHandover.Forward(ask) }
 	return p
+}
+
+// recordUpgrade writes the upgrade that has started this process to the audit log, which the charts take it from.
+func (a *app) recordUpgrade(ctx context.Context) error {
+	if doc := a.startConfig; a.chain.HasPredecessor() {
+		a.policies.RecordFile(ctx, store.Entry{
+			Time: time.Now(), Operator: "sluice", Method: "signal", Address: doc.Node.Name,
+			Action: "upgrade", Kind: "node", ID: doc.Node.Name, Status: http.StatusOK,
+			After: must.JSON(map[string]any{"release": a.version, "hash": doc.Hash(), "generation": a.chain.Generation}),
+		})
+	}
+	return nil
 }

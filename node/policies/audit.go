@@ -29,12 +29,12 @@ func logCall(log *slog.Logger, e *store.Entry) {
 // auditTimeout is how long the database may take to write an entry.
 const auditTimeout = 5 * time.Second
 
-// RecordFile writes an entry about the configuration file to the audit log.
+// RecordFile writes an entry about the configuration file or an upgrade to the audit log.
 func (p *Policies) RecordFile(ctx context.Context, e store.Entry) {
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
 	if err := p.Store.Record(ctx, e); isUnexpected(err) {
-		p.o.Log.Error("a change of the configuration file is only in this log, not in the audit", telemetry.KeyError, err)
+		p.o.Log.Error("a reload or an upgrade is only in this log, not in the audit", telemetry.KeyError, err)
 	}
 }
 

@@ -7426,6 +7426,23 @@ export interface components {
             since?: string;
         };
         Reloaded: {
+            /** @description The change that this call has made, or else the last one that the node has applied by itself and that no such call has reported yet. */
+            applied?: {
+                /** @description At most 50 settings. Values are YAML, redacted as in GET /api/v1/config, and cut after 400 bytes. */
+                changes: {
+                    /** @description Absent for a setting that was removed. */
+                    new?: string;
+                    /** @description Absent for a setting that was added. */
+                    old?: string;
+                    /** @description An item of a list is named by its first setting, as in routes[admin].path. */
+                    path: string;
+                }[];
+                /** @description How many changes are not listed. */
+                more?: number;
+                /** Format: date-time */
+                time: string;
+            };
+            /** @description Whether this call has changed the configuration. A node applies a saved file by itself, and may have been faster. */
             changed: boolean;
             /** @description Hash of the current configuration. */
             hash: string;

@@ -2,12 +2,12 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
-import { useQuery } from "../address";
+import { useHref, useQuery } from "../address";
 import { short } from "./numbers";
 import { Panel, Swatch } from "./panel";
-import { colorOf, momentWords, plotOptions, type Pointed, type Series } from "./plot";
+import { colorOf, markLooks, momentWords, plotOptions, type Mark, type Pointed, type Series } from "./plot";
 
-export type { Series };
+export type { Mark, Series };
 
 interface ChartProps {
   /** The title: Requests by status. */
@@ -19,6 +19,8 @@ interface ChartProps {
   /** Unix seconds, ascending. */
   times: readonly number[];
   series: readonly Series[];
+  /** Changes, oldest first. Those outside of the axis are left out. */
+  marks: readonly Mark[];
   /** Formats a value for the axis, the legend and the tooltip. It must not be made anew in each render. */
   format?: (value: number) => string;
   height?: number;
@@ -31,17 +33,19 @@ interface ChartProps {
  * A panel with lines over time. The charts of a page share the cursor. Dragging over a part of one makes that part the
  * view's time range, and a click in its legend shows one series alone.
  */
-export function Chart({ label, unit, controls, times, series, format = short, height = 170, from, to }: ChartProps) {
+export function Chart({ label, unit, controls, times, series, marks, format = short, height = 170, from, to }: ChartProps) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined);
   const [, setQuery] = useQuery();
+  const href = useHref();
   const [pointed, setPointed] = useState<Pointed>();
   const [chosen, setChosen] = useState<string>();
   const alone = series.find((s) => s.label === chosen);
   const colored = series.map((s, at) => ({ ...s, css: colorOf(s, at), hidden: alone !== undefined && s !== alone }));
   const data = [times, ...series.map((s) => s.values)] as uPlot.AlignedData;
-  const latest = useRef({ data, from, to, setQuery });
-  latest.current = { data, from, to, setQuery };
+  const shown = onAxis(marks, times, from);
+  const latest = useRef({ data, from, to, shown, setQuery });
+  latest.current = { data, from, to, shown, setQuery };
 
   const dark = useDark(); // a canvas keeps the colours that it was drawn with
   const kinds = JSON.stringify(colored.map((s) => [s.label, s.css, s.area, s.hidden]));
@@ -53,6 +57,7 @@ export function Chart({ label, unit, controls, times, series, format = short, he
       series: colored,
       format,
       span: () => latest.current,
+      marks: () => latest.current.shown,
       onPoint: setPointed,
       onSelect: (since, until) => latest.current.setQuery({ range: undefined, since, until }, "push"),
     });
@@ -69,11 +74,12 @@ export function Chart({ label, unit, controls, times, series, format = short, he
   useLayoutEffect(() => {
     // A plot with other series is about to be replaced, and would fail on this data.
     if (plot.current?.series.length === latest.current.data.length) plot.current.setData(latest.current.data);
-  }, [times, series]);
+  }, [times, series, marks]);
 
   const words = (value: number | null | undefined) => (value == null ? "–" : format(value));
   const last = (s: Series) => words(s.values.findLast((v) => v !== null));
   const time = pointed && times[pointed.index];
+  const changes = [...new Map(pointed?.marks.map((m) => [m.text, m])).values()];
   return (
     <Panel title={label} unit={unit} controls={controls}>
       <div class="chart" style={{ height: `${height}px` }}>
@@ -84,6 +90,8 @@ export function Chart({ label, unit, controls, times, series, format = short, he
             {colored.filter((s) => !s.hidden).map((s) => (
               <div key={s.label}><Swatch color={s.css} /><span>{s.label}</span><strong>{words(s.values[pointed.index])}</strong></div>
             ))}
+            {changes.slice(0, mostChanges).map((m) => <div key={m.text}>{markLooks[m.kind].sign}<span>{m.text}</span></div>)}
+            {changes.length > mostChanges && <small>and {changes.length - mostChanges} more</small>}
           </div>
         )}
       </div>
@@ -96,9 +104,22 @@ export function Chart({ label, unit, controls, times, series, format = short, he
             <Swatch color={s.css} /><span>{s.label}</span> <strong>{last(s)}</strong>
           </button>
         ))}
+        {Object.entries(markLooks).filter(([kind]) => shown.some((m) => m.kind === kind)).map(([kind, look]) => (
+          <a key={kind} href={href("/audit")}><span aria-hidden="true">{look.sign}</span>{look.label}</a>
+        ))}
       </div>
     </Panel>
   );
+}
+
+/** How many changes a tooltip names. */
+const mostChanges = 4;
+
+/** The marks from the start of the axis to the end of the last step. That step is drawn at its start, and so are its marks. */
+function onAxis(marks: readonly Mark[], times: readonly number[], from = times[0] ?? 0): Mark[] {
+  const last = times.at(-1) ?? 0;
+  const end = 2 * last - (times.at(-2) ?? last);
+  return marks.filter((m) => m.time >= from && m.time <= end).map((m) => ({ ...m, time: Math.min(m.time, last) }));
 }
 
 const scheme = matchMedia("(prefers-color-scheme: dark)");

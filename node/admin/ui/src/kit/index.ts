@@ -1,6 +1,6 @@
 export { Badge, Meter, type State } from "./badge";
 export { Action, Copy } from "./button";
-export { Chart, type Series } from "./chart";
+export { Chart, type Mark, type Series } from "./chart";
 export { csv, download } from "./csv";
 export { Dialog } from "./dialog";
 export { Command, Empty } from "./empty";

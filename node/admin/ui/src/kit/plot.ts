@@ -10,10 +10,28 @@ export interface Series {
   area?: boolean;
 }
 
+/** A change, which is drawn as a vertical line. */
+export interface Mark {
+  /** Unix seconds. */
+  time: number;
+  kind: keyof typeof markLooks;
+  /** For the tooltip: Set tier premium. */
+  text: string;
+}
+
+/** The kinds of marks differ in their signs, because colours belong to the series. */
+export const markLooks = {
+  reload: { sign: "▼", label: "Reload" },
+  upgrade: { sign: "◆", label: "Upgrade" },
+  policy: { sign: "●", label: "Policy change" },
+} as const;
+
 /** The time that the pointer is on, and where its tooltip goes. */
 export interface Pointed {
   index: number;
   place: { left: string } | { right: string };
+  /** The marks near the pointer. */
+  marks: readonly Mark[];
 }
 
 interface Plot {
@@ -21,6 +39,7 @@ interface Plot {
   format: (value: number) => string;
   /** The Unix seconds that the axis spans. undefined: those of the data. */
   span: () => { from: number | undefined; to: number | undefined };
+  marks: () => readonly Mark[];
   onPoint: (at: Pointed | undefined) => void;
   onSelect: (since: string, until: string) => void;
 }
@@ -33,10 +52,10 @@ export function colorOf(s: Series, at: number): string {
 const variable = (name: string) => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
 
 /** How uPlot draws a Chart. */
-export function plotOptions({ series, format, span, onPoint, onSelect }: Plot): Omit<uPlot.Options, "width" | "height"> {
+export function plotOptions({ series, format, span, marks, onPoint, onSelect }: Plot): Omit<uPlot.Options, "width" | "height"> {
   const axis = { stroke: variable("--quiet"), grid: { stroke: variable("--rule"), width: 1 }, ticks: { show: false }, font: "11px system-ui, sans-serif" };
   return {
-    padding: [8, 28, 0, 0], // half of the last time on the axis
+    padding: [12, 28, 0, 0], // the signs of marks, and half of the last time on the axis
     legend: { show: false },
     cursor: {
       y: false,
@@ -63,7 +82,8 @@ export function plotOptions({ series, format, span, onPoint, onSelect }: Plot): 
       };
     })],
     hooks: {
-      setCursor: [(u) => onPoint(pointedOf(u))],
+      draw: [(u) => drawMarks(u, marks(), axis.stroke)],
+      setCursor: [(u) => onPoint(pointedOf(u, marks()))],
       setSelect: [(u) => {
         const { left, width } = u.select;
         if (width < 4) return;
@@ -76,12 +96,33 @@ export function plotOptions({ series, format, span, onPoint, onSelect }: Plot): 
 }
 
 /** undefined: the pointer is not on this chart, which may follow the cursor of another. */
-function pointedOf(u: uPlot): Pointed | undefined {
+function pointedOf(u: uPlot, marks: readonly Mark[]): Pointed | undefined {
   const { idx: index, left = -1 } = u.cursor;
   if (index == null || !u.over.matches(":hover")) return undefined;
   const x = u.over.offsetLeft + left;
   const gap = 12;
-  return { index, place: x < u.width / 2 ? { left: `${x + gap}px` } : { right: `${u.width - x + gap}px` } };
+  const near = marks.filter((m) => Math.abs(u.valToPos(m.time, "x") - left) <= 8);
+  return { index, marks: near, place: x < u.width / 2 ? { left: `${x + gap}px` } : { right: `${u.width - x + gap}px` } };
+}
+
+function drawMarks(u: uPlot, marks: readonly Mark[], color: string): void {
+  const { ctx, bbox } = u;
+  const pixel = devicePixelRatio;
+  ctx.save();
+  Object.assign(ctx, { strokeStyle: color, fillStyle: color, lineWidth: pixel, font: `${10 * pixel}px system-ui, sans-serif`, textAlign: "center", textBaseline: "bottom" });
+  ctx.setLineDash([2 * pixel, 3 * pixel]);
+  const last = new Map<Mark["kind"], number>();
+  for (const { time, kind } of marks) {
+    const x = Math.round(u.valToPos(time, "x", true));
+    if (x - (last.get(kind) ?? -Infinity) < 8 * pixel) continue; // each node records the same reload
+    last.set(kind, x);
+    ctx.beginPath();
+    ctx.moveTo(x, bbox.top);
+    ctx.lineTo(x, bbox.top + bbox.height);
+    ctx.stroke();
+    ctx.fillText(markLooks[kind].sign, x, bbox.top);
+  }
+  ctx.restore();
 }
 
 function fading(u: uPlot, color: string): CanvasGradient {

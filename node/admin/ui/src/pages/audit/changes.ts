@@ -30,7 +30,7 @@ const labels: Record<string, string> = {
 };
 
 /** Members whose own members have names that operators have chosen, such as those of routes. */
-const named = new Set(["routes", "route_raises", "limit_raises", "limits", "labels"]);
+const named = new Set(["routes", "route_raises", "limit_raises", "limits", "labels", "settings"]);
 
 function labelOf(name: string): string {
   return labels[name] ?? capital(name.replaceAll("_", " "));
@@ -42,7 +42,7 @@ export function changes(before: unknown, after: unknown, reason?: string): Chang
   const is = flat(after as Json, reason);
   return [...new Set([...was.keys(), ...is.keys()])]
     .map((label) => ({ label, before: was.get(label) ?? "", after: is.get(label) ?? "" }))
-    .filter((c) => c.before !== c.after);
+    .filter((c) => c.before !== c.after || c.label.startsWith("Settings › ")); // a secret that has changed looks the same
 }
 
 type Json = string | number | boolean | null | undefined | Json[] | { [name: string]: Json };

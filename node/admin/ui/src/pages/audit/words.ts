@@ -11,6 +11,7 @@ const nouns: Record<string, string> = {
   configuration: "configuration file",
   generation: "previous process",
   key: "API key",
+  node: "upgrade",
   request: "false positive",
   "security-rule": "firewall rule",
   session: "sign-in",
@@ -28,6 +29,7 @@ export function kindOptions(kinds: readonly string[]): [string, string][] {
 /** Operations that their method and kind do not describe, without /api/v1/. */
 const deeds: Record<string, string> = {
   "reload": "Reload the configuration",
+  "upgrade": "Upgrade node",
   "POST config:reload": "Reload the configuration",
   "POST alerts:test": "Send a test notification",
   "POST usage:send": "Export the usage of",

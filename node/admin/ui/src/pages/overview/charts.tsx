@@ -1,5 +1,6 @@
 import type { Step } from "../../api/history";
 import { Chart, duration, percent, perSecond, type Series } from "../../kit";
+import { useMarks } from "../audit/marks";
 
 interface ChartsProps {
   steps: readonly Step[];
@@ -11,7 +12,8 @@ interface ChartsProps {
 export function TrafficCharts({ steps, step }: ChartsProps) {
   const times = steps.map((s) => Date.parse(s.time) / 1000);
   const to = times.at(-1) ?? 0;
-  const axis = { times, from: Math.min(times[0] ?? 0, to - 10 * step), to, height: 140 };
+  const marks = useMarks();
+  const axis = { times, marks, from: Math.min(times[0] ?? 0, to - 10 * step), to, height: 140 };
   const rate = (count: (s: Step) => number) => steps.map((s) => count(s) / step);
   const ofRequests = (value: (s: Step) => number) => steps.map((s) => (s.requests > 0 ? value(s) : null));
   const statuses = classes.map(([name, color]): Series => ({ label: name, color, area: name === "2xx", values: rate((s) => s.status[name] ?? 0) }));

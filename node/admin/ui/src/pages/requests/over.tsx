@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import type { Schema } from "../../api/client";
 import { Chart, type Series } from "../../kit";
+import { useMarks } from "../audit/marks";
 
 type Counts = Schema<"RequestCounts">;
 
@@ -14,9 +15,10 @@ export function CountsChart({ counts, label, note, series }: {
 }) {
   const steps = counts.steps.slice(Math.max(counts.steps.findIndex((s) => s.requests > 0), 0));
   const times = steps.map((s) => Date.parse(s.time) / 1000);
+  const marks = useMarks();
   const to = times.at(-1) ?? 0;
   return (
-    <Chart label={label} unit={<>per {stepWords(counts.step_seconds)}{note}</>} times={times} from={Math.min(times[0] ?? 0, to - 10 * counts.step_seconds)} to={to} height={150}
+    <Chart label={label} unit={<>per {stepWords(counts.step_seconds)}{note}</>} times={times} marks={marks} from={Math.min(times[0] ?? 0, to - 10 * counts.step_seconds)} to={to} height={150}
       series={series.map(({ of, ...rest }) => ({ ...rest, values: steps.map(of) }))} />
   );
 }

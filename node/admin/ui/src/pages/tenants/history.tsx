@@ -2,6 +2,7 @@ import { liveQuery, useQuery, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { measuredWords, spanOf, stepTimes } from "../../api/history";
 import { Chart, Loaded, Panel, short, Switch, useLoad, type Series } from "../../kit";
+import { useMarks } from "../audit/marks";
 import { stepWords } from "../requests/over";
 
 type History = Schema<"TenantHistory">;
@@ -16,6 +17,7 @@ export function Traffic({ tenant }: { tenant: string }) {
     const times = stepTimes(range, seconds, h.step_seconds);
     return { times, series: lines(h, times), per: `per ${stepWords(h.step_seconds)}`, within: measuredWords(range, seconds) };
   }, [tenant, range, by], { every: 10_000 });
+  const marks = useMarks();
   const controls = (
     <Switch label="Requests by" options={[["route", "by route"], ["node", "by node"]]} value={by}
       onChange={(name) => setQuery({ by: name === "route" ? undefined : name })} />
@@ -23,7 +25,7 @@ export function Traffic({ tenant }: { tenant: string }) {
   return (
     <Loaded of={history} lines={6}>
       {({ times, series, per, within }) => series.length > 0 && times.length > 0 ? (
-        <Chart label="Requests" unit={`${per}, ${within}`} controls={controls} times={times} series={series} />
+        <Chart label="Requests" unit={`${per}, ${within}`} controls={controls} times={times} marks={marks} series={series} />
       ) : (
         <Panel title="Requests">
           <p class="tenant-quiet">No traffic recorded {range.within}. Each node charts up to 200 tenants. Individual requests are listed below.</p>
