@@ -95,8 +95,8 @@ func (d *DryRun) run(q *DryRequest, last string, inspect func(*request)) (p Pred
 		return Prediction{Status: http.StatusServiceUnavailable, Rejected: true, Reason: reason, Route: -1}
 	}
 	defer func() {
-		if cause := recover(); cause != nil { // as in the pipeline, it ends only this request
-			p = Prediction{Status: reject.Internal.Status, Rejected: true, Reason: fmt.Sprint("panic: ", cause), Route: -1}
+		if cause := recover(); cause != nil { // it must neither block a reload nor be written as a test
+			p = Prediction{Unknown: fmt.Sprint("a bug in sluice (panic: ", cause, ")"), Route: -1}
 		}
 	}()
 	r := q.httpRequest()

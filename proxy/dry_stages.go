@@ -81,9 +81,14 @@ func (req *request) dryRunFirewall(r *crs.Request) firewall.DryRun {
 }
 
 func (req *request) guardMCPDry() *reject.Rejection {
-	if req.route.mcp != nil && req.head.Field("Mcp-Session-Id") != nil {
+	if req.route.mcp == nil {
+		return nil
+	}
+	if req.head.Field("Mcp-Session-Id") != nil {
 		return dependsOn("the MCP session")
 	}
+	req.route = new(*req.route)
+	req.route.mcp = req.route.mcp.ForDryRun()
 	return req.guardMCP()
 }
 

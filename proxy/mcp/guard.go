@@ -28,6 +28,13 @@ type Guard struct {
 	issuers []string // none: the route takes no tokens
 }
 
+// ForDryRun returns a copy of the guard that shares no state with real requests. It cannot open a session.
+func (g *Guard) ForDryRun() *Guard {
+	dry := *g
+	dry.node = new(Node)
+	return &dry
+}
+
 // Options are the parts of the gateway on which a guard builds.
 type Options struct {
 	Node     *Node
