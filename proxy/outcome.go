@@ -90,16 +90,17 @@ func (req *request) watchResponse() (tap io.Writer) {
 	if body.StreamOf(in.Header) == body.NoStream {
 		return tap
 	}
-	req.stream.Begin(in.Header, tap)
+	req.stream.Begin(in.Header, &req.body, tap)
 	req.checkCallStatus()
 	return &req.stream
 }
 
 // checkCallStatus ends a call of gRPC or Connect whose status stands for 5xx.
 func (req *request) checkCallStatus() {
-	if req.exchange.In.Status == http.StatusOK && req.stream.Failed(req.exchange.In.Trailer) {
+	in := &req.exchange.In
+	if cause := req.stream.Cause(in.Trailer); cause != outcome.Response && in.Status == http.StatusOK {
 		req.record.Outcome = telemetry.OutcomeFailed
-		req.endBy(outcome.Failure)
+		req.endBy(cause)
 	}
 }
 

@@ -31,6 +31,8 @@ func (p exchangePlan) pays(got clientView) bool {
 		return got.result
 	case "falls silent", "stop", "upgrade":
 		return got.content
+	case "breaks":
+		return got.content && p.protocol == "websocket"
 	case "expiry":
 		return got.content || (p.isMCP() && got.result)
 	case "leaves", "deadline", "suspension":
@@ -56,7 +58,7 @@ func (p exchangePlan) isPossible() bool {
 	case p.ending == "is unreachable", p.ending == "is rejected":
 		return !begun
 	case p.ending == "refuses", p.ending == "fails":
-		return !begun || p.isGRPC() || p.protocol == "mcp-events"
+		return !begun || p.isGRPC() || p.protocol == "mcp-events" || (p.protocol == "websocket" && p.prelude != "content")
 	case p.ending == "deadline":
 		return p.isGRPC()
 	case p.ending == "expiry", p.ending == "suspension": // only a stream is checked again

@@ -147,6 +147,10 @@ func (x *plannedExchange) serveSocket(w http.ResponseWriter, r *http.Request) {
 	switch x.ending {
 	case "succeeds":
 		c.Close(websocket.StatusNormalClosure, "")
+	case "refuses":
+		c.Close(websocket.StatusPolicyViolation, "")
+	case "fails":
+		c.Close(websocket.StatusInternalError, "")
 	case "breaks":
 	default:
 		<-ctx.Done()
@@ -229,5 +233,5 @@ func (x *plannedExchange) callSocket(ctx context.Context, url string, o *websock
 		x.setReady()
 	}
 	_, _, err = c.Read(ctx)
-	x.got.result = websocket.CloseStatus(err) == websocket.StatusNormalClosure
+	x.got.result = websocket.CloseStatus(err) > 0 && websocket.CloseStatus(err) != websocket.StatusInternalError
 }

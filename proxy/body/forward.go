@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync/atomic"
 )
 
 // forwarding is the state of a request body on its way to the service.
@@ -14,7 +15,7 @@ type forwarding struct {
 	begun    bool // Forward was called, so no stage needs what was read ahead
 	reserved ReservedFields
 
-	received int64 // bytes of the client's body that have passed
+	received atomic.Int64 // bytes of the client's body that have passed
 	tooLarge bool
 	timedOut bool
 }
@@ -41,7 +42,8 @@ func (b *Request) FilterSource(f Filter) {
 
 // Replace makes the service get content, without any coding, in place of a complete body. It takes over content.
 func (b *Request) Replace(content []byte) {
-	b.received, _ = io.Copy(io.Discard, b.filtered) // for the filters; from memory, so it never fails
+	n, _ := io.Copy(io.Discard, b.filtered) // for the filters; from memory, so it never fails
+	b.received.Store(n)
 	b.filtered = (*unfiltered)(b)
 	b.ahead.replace(content)
 	b.offset = 0
@@ -69,8 +71,8 @@ func (b *Request) Forward(reserved ReservedFields) io.Reader {
 	return (*counted)(b)
 }
 
-// Received returns how many bytes of the client's body have been forwarded or replaced.
-func (b *Request) Received() int64 { return b.received }
+// Received returns how many bytes of the client's body have been forwarded or replaced. Any goroutine may call it.
+func (b *Request) Received() int64 { return b.received.Load() }
 
 // ExceededMax reports whether forwarding has ended with ErrMaxBody.
 func (b *Request) ExceededMax() bool { return b.tooLarge }
@@ -104,10 +106,10 @@ type counted Request
 
 func (b *counted) Read(p []byte) (int, error) {
 	n, err := b.filtered.Read(p)
-	b.received += int64(n)
-	if b.maxSize >= 0 && b.received > b.maxSize {
+	received := b.received.Add(int64(n))
+	if b.maxSize >= 0 && received > b.maxSize {
 		b.tooLarge = true
-		excess := int(b.received - b.maxSize)
+		excess := int(received - b.maxSize)
 		return max(0, n-excess), ErrMaxBody
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {

@@ -2,8 +2,10 @@ package outcome
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"sluice/proxy/meter"
@@ -18,14 +20,20 @@ type Stream struct {
 	envelopes *envelopes   // nil: the body has no status at its end
 	saysPing  bool         // the data of the present event does
 	delivered bool
-	failed    bool // by the status of gRPC in the head
+	status    string // of gRPC, in the head
+
+	upload   Upload
+	uploaded int64 // bytes of it, when the first message was delivered
 }
+
+// Upload is the body of the request. Received returns how many bytes of it have come so far, and does not block.
+type Upload interface{ Received() int64 }
 
 // Begin begins to follow the response with the header h. The caller writes the body to s, and s passes it on to next,
 // which may be nil. Then it calls End.
-func (s *Stream) Begin(h http.Header, next io.Writer) {
-	s.next = next
-	s.failed = isFailure(header.Single(h["Grpc-Status"]))
+func (s *Stream) Begin(h http.Header, upload Upload, next io.Writer) {
+	s.upload, s.next = upload, next
+	s.status = header.Single(h["Grpc-Status"])
 	switch media := header.MediaType(h); {
 	case media == "text/event-stream":
 		s.events = new(meter.Watch)
@@ -45,6 +53,9 @@ func (s *Stream) seeEvent(e meter.Event) {
 
 // Write implements io.Writer. It never fails.
 func (s *Stream) Write(p []byte) (int, error) {
+	if !s.delivered {
+		s.uploaded = s.upload.Received()
+	}
 	switch {
 	case s.envelopes != nil:
 		s.envelopes.write(p)
@@ -75,13 +86,24 @@ func (s *Stream) End() {
 // Delivered reports whether an event or a message has passed.
 func (s *Stream) Delivered() bool { return s.delivered }
 
-// Failed reports whether a call has ended with a status that stands for 5xx. trailer may be nil.
-func (s *Stream) Failed(trailer http.Header) bool {
-	if s.envelopes != nil && isFailure(s.envelopes.status()) {
-		return true
+// Cause returns what has ended a call by its status: Failure for one that stands for 5xx, and else Response. trailer may
+// be nil. A server also ends a call with INTERNAL or UNKNOWN when it cannot read a message. So the cause is Client if
+// that has got messages, and has then sent more.
+func (s *Stream) Cause(trailer http.Header) Cause {
+	status := cmp.Or(s.status, header.Single(trailer["Grpc-Status"]))
+	if s.envelopes != nil {
+		status = cmp.Or(status, s.envelopes.status())
 	}
-	return s.failed || isFailure(header.Single(trailer["Grpc-Status"]))
+	switch {
+	case !isFailure(status):
+		return Response
+	case s.delivered && s.upload.Received() > s.uploaded && slices.Contains(unreadable, status):
+		return Client
+	}
+	return Failure
 }
+
+var unreadable = []string{"2", "unknown", "13", "internal"}
 
 // isFailure reports whether a status of gRPC, or its name in Connect, stands for 5xx (google.rpc.Code).
 func isFailure(status string) bool {

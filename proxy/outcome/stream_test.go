@@ -17,7 +17,7 @@ func follow(t *testing.T, random *rand.Rand, h http.Header, body string) *Stream
 	t.Helper()
 	var s Stream
 	var passed bytes.Buffer
-	s.Begin(h, &passed)
+	s.Begin(h, new(upload), &passed)
 	for rest := body; rest != ""; {
 		n := 1 + random.IntN(min(len(rest), 1+random.IntN(40)))
 		s.Write([]byte(rest[:n]))
@@ -109,8 +109,26 @@ func TestACallFailsByAStatusThatStandsFor5xxWhereverThatIs(t *testing.T) {
 			body += wrap(0x80, "grpc-message: grpc-status: 14\r\nGrpc-Status: "+code.number+"\r\n")
 		}
 		s := follow(t, random, h, body)
-		if s.Failed(trailer) != (code.status >= 500) || s.Delivered() != (messages > 0) {
-			t.Fatalf("%v %q %v: failed is %v, and delivered %v", h, body, trailer, s.Failed(trailer), s.Delivered())
+		if (s.Cause(trailer) == Failure) != (code.status >= 500) || s.Delivered() != (messages > 0) {
+			t.Fatalf("%v %q %v: the cause is %v, and delivered %v", h, body, trailer, s.Cause(trailer), s.Delivered())
+		}
+	}
+}
+
+type upload struct{ bytes int64 }
+
+func (u *upload) Received() int64 { return u.bytes }
+
+func TestAClientThatAnswersMessagesCanMakeItsCallFail(t *testing.T) {
+	for status, want := range map[string]Cause{"0": Response, "2": Client, "13": Client, "14": Failure} {
+		var s Stream
+		sent := &upload{10}
+		s.Begin(http.Header{"Content-Type": {"application/grpc"}}, sent, nil)
+		s.Write([]byte("a message"))
+		sent.bytes += 10
+		s.Write([]byte("another one"))
+		if got := s.Cause(http.Header{"Grpc-Status": {status}}); got != want {
+			t.Errorf("status %s: the cause is %v, want %v", status, got, want)
 		}
 	}
 }

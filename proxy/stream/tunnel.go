@@ -50,8 +50,10 @@ func (t *Tunnel) Cause() outcome.Cause {
 	if why := t.reason.Load(); why != nil || t.endedBySide.Load() == &byClient {
 		return why.cause()
 	}
-	if t.toClient != nil && !t.toClient.closed {
-		return outcome.Failure // the service has gone without a close frame
+	// Many services end a WebSocket without a close frame, and a client can make them. So only one that has delivered
+	// nothing can have failed.
+	if ws := t.toClient; !t.Delivered() && (!ws.closed || ws.frames.closeCode() == closeInternalError) {
+		return outcome.Failure
 	}
 	return outcome.Response
 }

@@ -15,6 +15,7 @@ type frameParser struct {
 	have   int    // bytes of an incomplete head
 	left   uint64 // bytes of payload to come
 	opcode byte   // of the last complete head
+	code   []byte // the first two bytes of the payload of a close frame
 }
 
 // boundary reports whether the next byte begins a frame.
@@ -25,6 +26,9 @@ func (f *frameParser) take(p []byte) (n int) {
 	for n < len(p) {
 		if f.left > 0 {
 			k := min(f.left, uint64(len(p)-n))
+			if f.opcode == opcodeClose {
+				f.code = append(f.code, p[n:n+min(int(k), 2-len(f.code))]...)
+			}
 			f.left -= k
 			n += int(k)
 			if f.left == 0 {
@@ -46,6 +50,14 @@ func (f *frameParser) take(p []byte) (n int) {
 		}
 	}
 	return n
+}
+
+// closeCode returns the code in the close frame of a server, or 0.
+func (f *frameParser) closeCode() uint16 {
+	if len(f.code) < 2 {
+		return 0
+	}
+	return binary.BigEndian.Uint16(f.code)
 }
 
 // headLength returns the length of the current head, as far as it is known.
@@ -79,6 +91,8 @@ func (f *frameParser) payload() uint64 {
 }
 
 const opcodeClose = 8 // the first of those of control frames
+
+const closeInternalError = 1011 // RFC 6455 §7.4.1
 
 // closeFrame makes a close frame (RFC 6455 §5.5.1). Frames to a server must be masked. A constant text needs no
 // secret key, and a key of zeros changes nothing. The reason must be short enough for a control frame.
