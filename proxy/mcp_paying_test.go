@@ -83,6 +83,7 @@ func TestMCPRecordsTheOutcomeBesideTheStatus(t *testing.T) {
 		`events&outcome="result":{}`:                       nil,
 		`outcome="result":{"isError":true}`:                "call_error",
 		`outcome="error":{"message":"no","code":-32602}`:   "call_error",
+		`outcome="error":{"code":0}`:                       "call_error",
 		`events&outcome="error":{"code":-32603}`:           "failed",
 		`events&chunked&outcome="method":"ping"`:           "failed",
 		`outcome="result":{"resultType":"input_required"}`: "input_required",

@@ -51,9 +51,9 @@ func (x *Exchange) Watch(status int, h http.Header) io.Writer {
 	return &a.watch
 }
 
-// callersErrors are the codes of errors for which the request is the reason: those of JSON-RPC 2.0 §5.1, and MCP's for
-// an unknown resource and for input that the user must give at a URL.
-var callersErrors = []string{"-32700", "-32600", "-32601", "-32602", "-32002", "-32042"}
+// serversErrors are the codes by which a server reports a fault of its own: that of JSON-RPC 2.0 §5.1, and those of the
+// official TypeScript server for a lost connection and a timeout. Python servers use others, such as 0, for a typo, too.
+var serversErrors = []string{"-32603", "-32000", "-32001"}
 
 // see reads a value of a message.
 func (a *answer) see(v meter.Value) {
@@ -69,10 +69,10 @@ func (a *answer) see(v meter.Value) {
 			a.fault = telemetry.OutcomeInputRequired
 		}
 	case !v.Below("error"), v.Is("null", "error"):
-	case slices.ContainsFunc(callersErrors, func(code string) bool { return v.Is(code, "error", "code") }):
-		a.fault = telemetry.OutcomeCallError
-	case a.fault == "":
+	case slices.ContainsFunc(serversErrors, func(code string) bool { return v.Is(code, "error", "code") }):
 		a.fault = telemetry.OutcomeFailed
+	case a.fault == "":
+		a.fault = telemetry.OutcomeCallError
 	}
 }
 
@@ -105,7 +105,9 @@ func (x *Exchange) End(o outcome.Outcome) {
 	if x.IsCall() {
 		if o.By.IsServices() && x.madeItFail(mayBeMisrouted) {
 			o.By = outcome.Client
-			x.Record.Outcome = telemetry.OutcomeCancelled
+			if x.wasCancelled() { // beside a repeated id, the server may have failed all the same
+				x.Record.Outcome = telemetry.OutcomeCancelled
+			}
 		}
 		x.Operation = x.countedOperation(a.responded && a.fault == "")
 		x.Receipt.CountAs(x.Operation)
@@ -113,10 +115,10 @@ func (x *Exchange) End(o outcome.Outcome) {
 			x.earnSetUp()
 		}
 	}
-	if a.responded || a.endedBy == outcome.Failure || x.Record.Attempts == 0 {
-		x.releaseID(0)
+	if leftRunning := a.endedBy == outcome.Client || a.resumable; leftRunning && !a.responded {
+		x.releaseID(stillRunning)
 	}
-	x.releaseID(stillRunning)
+	x.releaseID(0)
 	x.Receipt.End(o)
 }
 

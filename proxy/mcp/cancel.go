@@ -61,8 +61,8 @@ type idUse struct {
 	until    time.Time // when the server last had one of the others
 }
 
-// stillRunning is how long a server is taken to work on a request that has ended without its response.
-const stillRunning = 10 * time.Minute
+// stillRunning is how long a server is taken to work on a request whose client has left, or may resume it.
+const stillRunning = time.Minute
 
 // useID notes a request that is about to be forwarded. Without a session, servers do not confuse ids.
 func (x *Exchange) useID() {
