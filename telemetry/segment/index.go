@@ -136,6 +136,9 @@ func keysOf(keys []uint64, line []byte) []uint64 {
 	if len(id) > 0 {
 		keys = append(keys, hash2(keyRequest, id))
 	}
+	if hasFailed(line) {
+		keys = append(keys, hashClass(0, 5), hashClass(hash2(keyTenant, tenant), 5), hashClass(hash2(keyRoute, route), 5))
+	}
 	if len(tenant) > 0 {
 		h := hash2(keyTenant, tenant)
 		keys = append(keys, h, hashClass(h, status/100))

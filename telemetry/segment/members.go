@@ -125,6 +125,10 @@ func Status(line []byte) int {
 	return statusOf(line[at:])
 }
 
+// hasFailed reports whether a line is that of a call which has failed with the status 200. Alerts and charts count it as
+// 5xx, so the search for that class finds it too.
+func hasFailed(line []byte) bool { return bytes.Contains(line, []byte(`,"outcome":"failed"`)) }
+
 // statusOf returns the number of three digits at the beginning of text, or 0.
 func statusOf(text []byte) int {
 	if n, err := strconv.ParseUint(string(text[:min(len(text), 3)]), 10, 16); err == nil && len(text) >= 3 {

@@ -192,7 +192,9 @@ func (m *matcher) matches(line []byte) bool {
 		}
 	}
 	if m.status.min > 0 {
-		if s := Status(line); s < m.status.min || s > m.status.max {
+		s := Status(line)
+		inRange := m.status.min <= s && s <= m.status.max
+		if !inRange && (m.status != statusRange{500, 599} || !hasFailed(line)) {
 			return false
 		}
 	}

@@ -28,6 +28,7 @@ type line struct {
 	Path      string    `json:"path"`
 	Route     string    `json:"route,omitempty"`
 	Status    int       `json:"status"`
+	Outcome   string    `json:"outcome,omitempty"`
 	Duration  float64   `json:"duration_ms"`
 	Tenant    string    `json:"tenant,omitempty"`
 	Agent     string    `json:"user_agent"`
@@ -43,6 +44,9 @@ func (l *line) text() string {
 		b = fmt.Appendf(b, `,"route":"%s"`, quote(l.Route))
 	}
 	b = fmt.Appendf(b, `,"status":%d,"origin":"upstream","duration_ms":%.3f`, l.Status, l.Duration)
+	if l.Outcome != "" {
+		b = fmt.Appendf(b, `,"outcome":"%s"`, l.Outcome)
+	}
 	if l.Tenant != "" {
 		b = fmt.Appendf(b, `,"tenant":"%s"`, quote(l.Tenant))
 	}
@@ -212,6 +216,19 @@ func TestAnyStatusIsFound(t *testing.T) {
 	}
 	if got, _ := searchAll(t, makeLog(t, odd), Query{Status: ">=400", Limit: len(odd)}); len(got) != len(odd) {
 		t.Errorf("%d lines, want %d", len(got), len(odd))
+	}
+}
+
+func TestACallThatFailsWith200IsFoundAs5xx(t *testing.T) {
+	lines := someLines(rand.New(rand.NewPCG(1, 1)), 100)
+	for i := range lines {
+		lines[i].Status, lines[i].Route, lines[i].Outcome = 200, "tools", []string{"failed", "call_error"}[i%2]
+	}
+	path := makeLog(t, lines)
+	for status, want := range map[string]int{"5xx": 50, "200": 100, "500": 0, "4xx": 0} {
+		if got, _ := searchAll(t, path, Query{Status: status, Route: "tools", Limit: 100}); len(got) != want {
+			t.Errorf("%s: %d lines, want %d", status, len(got), want)
+		}
 	}
 }
 
