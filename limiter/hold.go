@@ -149,20 +149,20 @@ func (l *Limiter) Held(k Key) int64 {
 	return h.byKey[k]
 }
 
-// Unspent returns how many tokens of k are free, or held by requests on any node, as far as this one has heard. A
-// process that has handed its buckets over cannot tell, and returns the limit.
-func (l *Limiter) Unspent(r *Rule, k Key) int64 {
+// Unspent returns how many tokens of k are free, and how many the requests on all nodes hold, as far as this node has
+// heard. A process that has handed its buckets over cannot tell, and takes all for held.
+func (l *Limiter) Unspent(r *Rule, k Key) (free, held int64) {
 	if l.keys.closed.Load() {
-		return r.Limit()
+		return 0, r.Limit()
 	}
-	unspent := l.Held(k) // first, so that a hold that ends meanwhile is not missed
-	unspent += l.Usage(r, k).Remaining
+	held = l.Held(k) // first, so that a hold that ends meanwhile is not missed
+	free = l.Usage(r, k).Remaining
 	if b := l.keys.find(k); b != nil && l.leases != nil {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		unspent += int64(b.remote().othersHold)
+		held += int64(b.remote().othersHold)
 	}
-	return unspent
+	return free, held
 }
 
 // settle is Settle in this process. It returns false, and has done nothing, when the buckets have moved.

@@ -257,7 +257,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 			return chain.ServePredecessor(ctx, a.logins.Store.HandlePredecessor(a.limits.ServeForwarded), a.parts(), log)
 		}, time.Second),
 		background("reports", a.gateway.RunBacklog, time.Second),
-		background("postponed costs", a.gateway.SettlePostponed, 2*time.Second),
+		background("postponed costs", a.gateway.SettlePostponed, 5*time.Second),
 		{"proxy", a.startProxy, a.drain, 0},                 // it has its own limit, node.drain_timeout
 		background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy responds to challenges
 		background("keys of issuers", a.finishKeys, time.Second),

@@ -33,6 +33,13 @@ type payment struct {
 	owed  bool  // false: the request has failed, and counts only because of the bound of refunds
 
 	postponedAt time.Time // zero: it was not postponed
+	retry       *retry    // nil: its request settles it
+}
+
+// retry is one pass over the postponed payments.
+type retry struct {
+	ctx     context.Context // once it has ended, no authority is asked
+	refused map[limiter.Key]bool
 }
 
 // payment returns the payment of charge i, which ch holds.
@@ -66,13 +73,12 @@ func (p *payment) settle(now limiter.Instant) {
 			continue
 		}
 		rule, key := p.bucket(l)
-		if p.whole && lim.Unspent(rule, key) < p.cost {
-			continue
+		if p.mayAsk(rule, key) {
+			var taken int64
+			taken, known = p.take(now, rule, key)
+			p.count(now, l, taken)
 		}
-		var taken int64
-		taken, known = p.take(now, rule, key)
-		p.count(now, l, taken)
-		if p.cost > 0 && l.after(p.route) != nil && p.node.postpone(p, key, lim.Unspent(rule, key)) {
+		if p.cost > 0 && l.after(p.route) != nil && p.postpone(rule, key) {
 			return
 		}
 	}
@@ -80,6 +86,27 @@ func (p *payment) settle(now limiter.Instant) {
 		rule, key := p.bucket(p.first)
 		lim.Settle(now, &limiter.Charge{Rule: rule, Key: key}, p.cost)
 	}
+}
+
+// least returns the fewest tokens that are of use to p.
+func (p *payment) least() int64 {
+	if p.whole {
+		return p.cost
+	}
+	return 1
+}
+
+// mayAsk reports whether to ask a limit for tokens. To ask for those that another node holds takes a recall, for which
+// no request waits, and a retry only once for each limit.
+func (p *payment) mayAsk(rule *limiter.Rule, key limiter.Key) bool {
+	free, held := p.node.Limiter.Unspent(rule, key)
+	switch {
+	case free >= p.least():
+		return true
+	case p.retry != nil:
+		return !p.retry.refused[key] && p.retry.ctx.Err() == nil
+	}
+	return held == 0 && !p.whole // the admission of a whole cost has just asked
 }
 
 func (p *payment) bucket(l *rateLimit) (*limiter.Rule, limiter.Key) {
@@ -94,6 +121,9 @@ func (p *payment) take(now limiter.Instant, rule *limiter.Rule, key limiter.Key)
 	p.node.Limiter.Decide(now, charges, &d)
 	q := &d.Quotas[0]
 	if !d.Admitted {
+		if p.retry != nil {
+			p.retry.refused[key] = true
+		}
 		return 0, !q.Unanswered && !q.BurstRefused
 	}
 	p.node.Limiter.Settle(now, &charges[0], q.Held)
@@ -142,18 +172,16 @@ type postponed struct {
 }
 
 // postpone keeps a copy of p if the unspent tokens of a limit would pay for it, after those that wait already.
-func (n *Node) postpone(p *payment, limit limiter.Key, unspent int64) bool {
-	least := int64(1)
-	if p.whole {
-		least = p.cost
-	}
+func (p *payment) postpone(rule *limiter.Rule, limit limiter.Key) bool {
+	free, held := p.node.Limiter.Unspent(rule, limit)
+	unspent, least := free+held, p.least()
 	if p.postponedAt.IsZero() {
 		p.postponedAt = time.Now()
 	}
 	if unspent < least || time.Since(p.postponedAt) > maxHold {
 		return false
 	}
-	q := &n.postponed
+	q := &p.node.postponed
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.added == nil || len(q.payments) >= maxPostponed || unspent-q.steps[limit] < least {
@@ -170,23 +198,28 @@ func (n *Node) postpone(p *payment, limit limiter.Key, unspent int64) bool {
 func (n *Node) SettlePostponed(ctx context.Context) error {
 	added := wait.NewSignal()
 	for {
-		n.retryPostponed(added)
+		n.retryPostponed(ctx, added)
 		if wait.For(ctx, added) != nil || wait.Sleep(ctx, postponeEvery) != nil {
-			n.retryPostponed(nil)
-			return nil
+			break
 		}
 	}
+	last, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	n.retryPostponed(last, nil)
+	return nil
 }
 
 // retryPostponed settles each postponed payment, or postpones it again if there is a signal for that.
-func (n *Node) retryPostponed(added wait.Signal) {
+func (n *Node) retryPostponed(ctx context.Context, added wait.Signal) {
 	q := &n.postponed
 	q.mu.Lock()
 	payments := q.payments
 	q.payments, q.steps = nil, map[limiter.Key]int64{}
 	q.added = added
 	q.mu.Unlock()
+	pass := &retry{ctx, map[limiter.Key]bool{}}
 	for i := range payments {
+		payments[i].retry = pass
 		payments[i].settle(limiter.Now())
 	}
 }
