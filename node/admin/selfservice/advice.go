@@ -8,10 +8,10 @@ import (
 
 	steps "sluice/internal/decimal"
 	"sluice/node/admin/usageapi"
+	"sluice/telemetry"
 	"sluice/telemetry/trace"
 	"sluice/telemetry/usage"
 	"sluice/tenant/plan"
-	"sluice/telemetry"
 	"sluice/tenant/store"
 )
 
