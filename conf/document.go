@@ -463,6 +463,15 @@ type Issuer struct {
 	// Reason for the default: Auth0 puts the permissions there.
 	PermissionsClaim OneOrMore `yaml:"permissions_claim" default:"permissions"`
 
+	// The only tenants for which this issuer speaks. A token for another one is rejected, and none is a super admin.
+	// With one entry, that is also the tenant of a token without the claim. Absent: it is trusted for all tenants.
+	Tenants []string `yaml:"tenants" empty:"remove the key to trust the issuer for all tenants"`
+
+	// Handling of a token that is bound to a key or a certificate by the claim cnf. sluice verifies no proof, so accept
+	// takes it as a bearer token.
+	// Reason for the default: the service may verify the proof.
+	BoundTokens string `yaml:"bound_tokens" enum:"accept|reject" default:"accept"`
+
 	// Clock skew tolerated in exp and nbf.
 	// Reason for the default: NTP keeps clocks within a second, but a resumed virtual machine can be further off.
 	Leeway Duration `yaml:"leeway" max:"10m" default:"30s"`

@@ -1,5 +1,10 @@
 package conf
 
+import (
+	"slices"
+	"strings"
+)
+
 // Services that decide about requests. docs/guides/authorization.md has an example of each protocol.
 
 // The protocols of authorizers.
@@ -45,8 +50,16 @@ type Authorizer struct {
 	Body Size `yaml:"body" min:"1B" max:"64MiB"`
 
 	// Headers to copy from the authorizer's response to the service. sluice removes them from the client's request. A
-	// name may end with *.
+	// name may end with *. With X-Tenant-ID or X-Auth-Subject, the authorizer names the caller in place of a token, and
+	// X-Tenant-Tier and X-Auth-Permissions may be listed too.
 	CopyHeaders []string `yaml:"copy_headers"`
+
+	// Where clients send the credential of an authorizer that names the caller: header:NAME or cookie:NAME, or a list.
+	// These values are part of every cache key, so cache needs this setting.
+	Credential OneOrMore `yaml:"credential"`
+
+	// Let an authorizer that names the caller grant auth.super_admin_permission.
+	SuperAdmin bool `yaml:"super_admin"`
 
 	// Cookies that the authorizer may set on the client when it allows a request. A name may end with *, and * alone
 	// means all.
@@ -70,4 +83,11 @@ type AuthorizerCache struct {
 	// is safe only if the authorizer looks at nothing else.
 	// Reason for the default: a decision about one request must not allow another.
 	By string `yaml:"by" enum:"request|caller" default:"request"`
+}
+
+// NamesCallers reports whether the authorizer with a name says who the caller is. The name may be empty.
+func (d *Document) NamesCallers(authorizer string) bool {
+	return slices.ContainsFunc(d.Authorizers[authorizer].CopyHeaders, func(name string) bool {
+		return strings.EqualFold(name, d.Auth.TenantHeader.Name) || strings.EqualFold(name, "X-Auth-Subject")
+	})
 }

@@ -35,6 +35,9 @@ type Login struct {
 	// Claim with the tenant. Absent: as in auth.issuers, or org_id.
 	TenantClaim string `yaml:"tenant_claim"`
 
+	// The only tenants for which this provider speaks. Absent: as in auth.issuers, or all.
+	Tenants []string `yaml:"tenants" empty:"remove the key to trust the provider for all tenants"`
+
 	// Claim with the tier. Absent: as in auth.issuers, or none.
 	TierClaim string `yaml:"tier_claim"`
 
@@ -105,6 +108,9 @@ func (a *Auth) IssuerOf(l *Login) Issuer {
 	is.JWKSURL = cmp.Or(is.JWKSURL, l.DiscoveryURL)
 	is.TenantClaim = cmp.Or(l.TenantClaim, is.TenantClaim)
 	is.TierClaim = cmp.Or(l.TierClaim, is.TierClaim)
+	if len(l.Tenants) > 0 {
+		is.Tenants = l.Tenants
+	}
 	if len(l.PermissionsClaim) > 0 {
 		is.PermissionsClaim = l.PermissionsClaim
 	}

@@ -11,7 +11,7 @@ func (v *validator) authorizers() {
 	used, verified := map[string]bool{}, map[string]bool{}
 	for _, rt := range v.doc.Routes {
 		used[rt.Authorizer] = true
-		verified[rt.Authorizer] = verified[rt.Authorizer] || rt.Auth != "none"
+		verified[rt.Authorizer] = verified[rt.Authorizer] || rt.Auth != "none" || v.doc.NamesCallers(rt.Authorizer)
 	}
 	for _, name := range names {
 		a, path := v.doc.Authorizers[name], keyPath("authorizers", name)
@@ -21,7 +21,8 @@ func (v *validator) authorizers() {
 		v.reference(path+".service", a.Service, "service", services)
 		v.authorizerRequest(path, &a)
 		v.namePatterns(path+".cookies", a.Cookies)
-		v.copiedHeaders(path+".copy_headers", a.CopyHeaders)
+		v.copiedHeaders(path+".copy_headers", a.CopyHeaders, v.doc.NamesCallers(name))
+		v.naming(path, &a, v.doc.NamesCallers(name))
 		if a.SignIn != "" && a.SignIn != SignInAtLocation {
 			v.redirectTarget(path+".sign_in", a.SignIn, new(Route))
 		}
@@ -35,6 +36,27 @@ func (v *validator) authorizers() {
 		case used[name] && !verified[name]:
 			v.warnf(path+".cache", "remove it, or let sluice verify a token or key on the routes",
 				"decisions are cached for verified callers, but all routes of this authorizer have auth: none")
+		}
+	}
+}
+
+// naming checks the settings that belong to an authorizer which names callers.
+func (v *validator) naming(path string, a *Authorizer, names bool) {
+	hint := "add " + v.doc.Auth.TenantHeader.Name + " to copy_headers, or remove this"
+	switch {
+	case !names && len(a.Credential) > 0:
+		v.errorf(path+".credential", hint, "the authorizer does not name the caller")
+	case !names && a.SuperAdmin:
+		v.errorf(path+".super_admin", hint, "the authorizer does not name the caller")
+	case names && a.Cache != nil && len(a.Credential) == 0:
+		v.errorf(path+".cache", "add credential: cookie:NAME or header:NAME",
+			"sluice does not know where the credential is, so all sessions could become the first user")
+	case names && a.Body > 0:
+		v.errorf(path+".body", "remove it", "an authorizer that names the caller is asked before the body is read")
+	}
+	for at, place := range v.texts(path+".credential", a.Credential) {
+		if kind, name, _ := strings.Cut(place, ":"); (kind != "header" && kind != "cookie") || !token(name) {
+			v.invalid(at, place, "is not a place for a credential", "write header:NAME or cookie:NAME")
 		}
 	}
 }
@@ -71,12 +93,14 @@ func (v *validator) namePatterns(path string, names []string) {
 	v.unique(path, names, strings.ToLower)
 }
 
-// copiedHeaders checks that an authorizer sets no header that sluice writes itself.
-func (v *validator) copiedHeaders(path string, names []string) {
+// copiedHeaders checks that an authorizer sets no header that sluice writes itself, unless that names the caller.
+func (v *validator) copiedHeaders(path string, names []string, namesCallers bool) {
 	v.namePatterns(path, names)
 	own := slices.Concat(requestFraming, GatewayFields, []string{v.doc.Auth.TenantHeader.Name})
+	ofCaller := append([]string{v.doc.Auth.TenantHeader.Name}, identityFields...)
 	for at, name := range v.texts(path, names) {
 		switch {
+		case namesCallers && slices.ContainsFunc(ofCaller, func(own string) bool { return strings.EqualFold(own, name) }):
 		case name == "*":
 			v.errorf(at, "name the headers, or their beginning, such as X-Auth-Request-*",
 				"the service would get no header of the client")

@@ -24,14 +24,23 @@ func (v *validator) balance(path string, s *Service) {
 }
 
 func (v *validator) hashKey(path, key string) {
+	v.requestPart(path, key, "tenant", "subject", "address", "host", "path", "uri")
+}
+
+func (v *validator) limitKey(path, key string) {
+	v.requestPart(path, key, "tenant", "subject", "address", "route")
+}
+
+// requestPart checks that key is one of the words, or names a header, a cookie or a query parameter.
+func (v *validator) requestPart(path, key string, words ...string) {
 	kind, name, named := strings.Cut(key, ":")
 	switch {
-	case !named && slices.Contains([]string{"tenant", "subject", "address", "host", "path", "uri"}, kind):
+	case !named && slices.Contains(words, kind):
 	case (kind == "header" || kind == "cookie") && token(name):
 	case kind == "query" && name != "" && !strings.ContainsAny(name, "&=# "):
 	default:
 		v.invalid(path, key, "is no part of a request",
-			"write tenant, subject, address, host, path, uri, header:NAME, cookie:NAME or query:NAME")
+			"write "+strings.Join(words, ", ")+", header:NAME, cookie:NAME or query:NAME")
 	}
 }
 

@@ -173,6 +173,9 @@ func (v *validator) tokenFrom(path string, rt *Route) {
 		v.errorf(path, "write auth: required or auth: optional, or remove this",
 			"with auth: none credentials are not looked at")
 	}
+	if len(rt.TokenFrom) > 0 && v.doc.NamesCallers(rt.Authorizer) {
+		v.errorf(path, "remove it", "the authorizer %s names the caller, so sluice verifies no token here", rt.Authorizer)
+	}
 	for at, place := range v.texts(path, rt.TokenFrom) {
 		kind, name, named := strings.Cut(place, ":")
 		switch {
@@ -224,7 +227,7 @@ func (v *validator) noVerifier() {
 	}
 	first, count := "", 0
 	for i, rt := range v.doc.Routes {
-		if rt.Auth != "required" || rt.Maintained != nil || a.LoginOf(&rt) != "" {
+		if rt.Auth != "required" || rt.Maintained != nil || a.LoginOf(&rt) != "" || v.doc.NamesCallers(rt.Authorizer) {
 			continue
 		}
 		if at := indexPath("routes", i); first == "" {

@@ -26,7 +26,7 @@ const (
 //
 // Each set has a mutex, so two processors wait for each other only when they serve addresses of the same set.
 type addresses struct {
-	sets  int
+	sets  int // for addresses; as many follow for the keys of KeyValue
 	pages []atomic.Pointer[addressPage]
 	held  atomic.Int64
 
@@ -56,12 +56,15 @@ type address struct {
 
 func newAddresses(limit int) *addresses {
 	sets := (limit + addressWays - 1) / addressWays
-	return &addresses{sets: sets, pages: make([]atomic.Pointer[addressPage], sets/setsPerChunk+1)}
+	return &addresses{sets: sets, pages: make([]atomic.Pointer[addressPage], 2*sets/setsPerChunk+1)}
 }
 
 // set returns the set of k; nil when it was not needed before and make is false.
 func (t *addresses) set(k Key, make bool) *addressSet {
 	i, _ := bits.Mul64(k[0], uint64(t.sets))
+	if k.ofValue() {
+		i += uint64(t.sets)
+	}
 	if page := loadOrMake(&t.pages[i/setsPerChunk], make); page != nil {
 		return loadOrMake(&page[i%setsPerChunk], make)
 	}

@@ -2,6 +2,7 @@ package limiter
 
 import (
 	"encoding/binary"
+	"math"
 	"math/bits"
 	"net/netip"
 )
@@ -11,11 +12,15 @@ import (
 // caller's bucket nor one slot of a table.
 //
 // The lowest bit of the second word is set for client addresses. Anybody can make up addresses, so they have
-// a table of their own.
+// a table of their own. The values that clients choose are kept like addresses, in a second half of that table. Their
+// keys have all 32 lowest bits set.
 type Key [2]uint64
 
-// ofAddress reports whether k came from KeyAddr.
+// ofAddress reports whether k came from KeyAddr or KeyValue.
 func (k Key) ofAddress() bool { return k[1]&1 != 0 }
+
+// ofValue reports whether k came from KeyValue.
+func (k Key) ofValue() bool { return uint32(k[1]) == math.MaxUint32 }
 
 func (k Key) asText() Key { k[1] &^= 1; return k }
 
@@ -38,6 +43,13 @@ func (l *Limiter) KeyAddr(r *Rule, a netip.Addr) Key {
 	s.word(r.digest)
 	s.addr(a)
 	return s.sum().asAddress()
+}
+
+// KeyValue is KeyString for values that a client chooses. They are counted like addresses, and displace none.
+func (l *Limiter) KeyValue(r *Rule, values ...string) Key {
+	k := l.KeyString(r, values...)
+	k[1] |= math.MaxUint32
+	return k
 }
 
 // sip is SipHash-2-4 with 128 bits of output (Aumasson and Bernstein, "SipHash: a fast short-input PRF",

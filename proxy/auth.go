@@ -24,10 +24,14 @@ func (req *request) identify() *reject.Rejection {
 	who := &req.caller
 	valid := who.Authenticate()
 	req.record.KeyID = who.KeyID()
+	if !req.snapshot.callers.HasNamingRoutes() {
+		req.useCandidate(req.match.Select(who.Proven()))
+	} else if rej := req.selectWithAuthorizers(); rej != nil {
+		return rej
+	}
 	var access, other *caller.Route
-	if i, ok := req.match.Select(who.Proven()); ok {
-		req.useRoute(req.snapshot.routes[i].drawn())
-		req.cors, access = req.route.access.CORS, req.route.access
+	if req.route != nil {
+		access = req.route.access
 	}
 	if req.otherRoute != nil {
 		other = req.otherRoute.access
@@ -35,7 +39,7 @@ func (req *request) identify() *reject.Rejection {
 	switch {
 	case valid && access == nil:
 		return req.rejectWithoutRoute()
-	case valid && who.HasSessionOfOtherLogin(access):
+	case valid && !access.ByAuthorizer && who.HasSessionOfOtherLogin(access):
 		if !who.SwitchLogin(access) {
 			return req.sendLoginReply(who.OfferLogin(req.route.index))
 		}
@@ -55,6 +59,54 @@ func (req *request) identify() *reject.Rejection {
 		return reject.Ambiguous
 	}
 	return rej
+}
+
+// useCandidate sets the route with an index if ok.
+func (req *request) useCandidate(index int, ok bool) {
+	if ok {
+		req.useRoute(req.snapshot.routes[index].drawn())
+		req.cors = req.route.access.CORS
+	}
+}
+
+// selectWithAuthorizers selects the first candidate that is for the caller, as that route knows the caller: by its own
+// authorizer, or else by the credential that sluice has verified. So neither of the two opens the other's routes.
+func (req *request) selectWithAuthorizers() *reject.Rejection {
+	who := &req.caller
+	for _, i := range req.match.Candidates() {
+		if !req.snapshot.routes[i].deciders.NamesCallers() {
+			if tenant, tier := who.Proven(); req.match.IsFor(i, tenant, tier) {
+				req.decision = nil
+				req.useCandidate(i, true)
+				return nil
+			}
+			continue
+		}
+		req.useCandidate(i, true)
+		if req.dry {
+			return dependsOn("the authorizer " + req.snapshot.doc.Routes[i].Authorizer)
+		}
+		verified := who.Forget()
+		d, rej := req.route.deciders.Identify(req.decisionRequest())
+		if rej != nil {
+			if banned := req.bans.Unidentified(); banned != nil { // before a denial is sent
+				clear(req.response.Header())
+				return banned
+			}
+		}
+		if rej := req.applyDecision(d, rej); rej != nil {
+			return rej
+		}
+		valid := who.Name(d.Identity())
+		if tenant, tier := who.Proven(); !valid || req.match.IsFor(i, tenant, tier) {
+			req.record.KeyID = ""
+			return nil
+		}
+		*who = verified
+		req.route, req.record.Route = nil, ""
+		req.receipt.UseRoute(nil, nil, false)
+	}
+	return nil
 }
 
 // rejectAnonymous rejects a request without a credential, or sends its browser to a log-in.

@@ -188,6 +188,8 @@ func (c *compiler) authorizers() {
 		if s := c.serviceNamed("authorizers."+name+".service", settings.Service); s != nil {
 			o.Service, affinity = s.ForAuthorizer(), s.Hash
 		}
+		o.NamesCallers = c.doc.NamesCallers(name)
+		o.TenantHeader, o.SuperAdminPermission = c.doc.Auth.TenantHeader.Name, c.doc.Auth.SuperAdminPermission
 		c.deciders.AddAuthorizer(settings, o, affinity, c.g.live().authorizers[name])
 	}
 	c.deciders.Reserve(c.doc)

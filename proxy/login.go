@@ -39,7 +39,9 @@ func (c *compiler) compileLogins(o auth.Options) {
 		app := c.out.callers.Logins.Add(compiled, settings)
 		c.logins[name] = app
 		for _, rt := range routes {
-			rt.useLogin(app)
+			if !rt.access.ByAuthorizer {
+				rt.useLogin(app)
+			}
 		}
 	}
 }

@@ -31,7 +31,7 @@ func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Reque
 	req.response.Open(w, rec)
 	req.caller.Open(&snap.callers, head, &req.match, &req.login)
 	req.bans.Open(&snap.bans, head, &req.caller, rec, req)
-	req.receipt.Open(&snap.limits, &req.caller.Caller, rec, head.Start)
+	req.receipt.Open(&snap.limits, &req.caller.Caller, rec, head)
 	req.rewrite.Source = rewrite.Source{
 		Head: head, Caller: &req.caller.Caller, Record: rec, Router: snap.router, Match: &req.match,
 	}

@@ -50,18 +50,27 @@ func (req *request) decide() *reject.Rejection {
 	if req.route.deciders == nil {
 		return nil
 	}
-	h := req.response.Header()
-	d, rej := req.route.deciders.Decide(decide.Request{
-		Rewrite: &req.rewrite, Body: &req.body, Caller: &req.caller, ResponseHeader: h,
-	})
-	if d == nil {
-		return nil
+	return req.applyDecision(req.route.deciders.Decide(req.decisionRequest()))
+}
+
+func (req *request) decisionRequest() decide.Request {
+	return decide.Request{
+		Rewrite: &req.rewrite, Body: &req.body, Caller: &req.caller, ResponseHeader: req.response.Header(),
+		Asked: req.decision,
+	}
+}
+
+// applyDecision keeps a decision, which may be nil, and sends the authorizer's own denial if there is one.
+func (req *request) applyDecision(d *decide.Decision, rej *reject.Rejection) *reject.Rejection {
+	if d == nil || d == req.decision {
+		return rej
 	}
 	req.decision = d
 	req.delay += d.Trace.Took
 	if d.Denial == nil {
 		return rej
 	}
+	h := req.response.Header()
 	if h["Access-Control-Allow-Origin"] == nil {
 		req.findCORSOfRejection()
 	}

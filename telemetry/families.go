@@ -33,7 +33,7 @@ var families = []Family{
 	{"sluice_alerts", typeGauge, []string{"rule", "state"}, "Alerts of the cluster by rule and state: pending, firing or recovering. The same on every node."},
 	{"sluice_allowances", typeGauge, []string{"kind"}, "Ban exceptions, by kind: address, tenant, subject or key."},
 	{"sluice_auth_failures_total", typeCounter, []string{"method", "reason"}, "Credentials that were rejected."},
-	{"sluice_auth_total", typeCounter, []string{"method"}, "Requests by how the caller was identified: jwt, key, certificate, session or anonymous."},
+	{"sluice_auth_total", typeCounter, []string{"method"}, "Requests by how the caller was identified: jwt, key, certificate, session, authorizer or anonymous."},
 	{"sluice_authorizer_answers_total", typeCounter, []string{"authorizer", "result", "source"}, "Responses of an authorizer: allowed, refused, or failed (none in time, or none that can be used); from the service or from the cache."},
 	{"sluice_authorizer_seconds_total", typeCounter, []string{"authorizer"}, "Total time of waiting for the authorizer; divide it by the responses from the service for the mean."},
 	{"sluice_bans", typeGauge, []string{"kind", "source"}, "Bans in force on this node, by kind of target and by source: operator or detector."},

@@ -67,6 +67,7 @@ const (
 	AuthAnonymous = "anonymous"
 
 	AuthCertificate = "certificate" // of the client, in TLS
+	AuthAuthorizer  = "authorizer"  // which has named the caller
 	AuthSession     = "session"     // of a browser that has logged in at the gateway
 )
 

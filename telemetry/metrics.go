@@ -340,7 +340,7 @@ var (
 	classes      = []string{"1xx", "2xx", "3xx", "4xx", "5xx", other}
 	limitResults = []string{LimitAdmit, LimitRefuse, LimitShadow, LimitBypass, LimitExempt, other}
 	zones        = []string{ZoneGreen, ZoneAmber, ZoneRed, none}
-	authMethods  = []string{AuthJWT, AuthKey, AuthCertificate, AuthSession, AuthAnonymous, other}
+	authMethods  = []string{AuthJWT, AuthKey, AuthCertificate, AuthSession, AuthAuthorizer, AuthAnonymous, other}
 )
 
 func indexOf(set []string, s string) int {

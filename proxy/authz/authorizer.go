@@ -27,6 +27,9 @@ type Options struct {
 	Service Service
 	Metrics *telemetry.AuthorizerMetrics
 	Log     *slog.Logger
+
+	NamesCallers                       bool
+	TenantHeader, SuperAdminPermission string // of the configuration
 }
 
 // failures has the last failure of an authorizer. It outlives configurations.
@@ -67,7 +70,7 @@ func (a *Authorizer) Check(ctx context.Context, r *Request, writeHeader func(htt
 	writeHeader(x.header)
 
 	var key Key
-	caches := a.cache != nil && r.Caller != nil
+	caches := a.cache != nil && (r.Caller != nil || r.CacheKey != nil)
 	if caches {
 		key = a.Key(r, x.header, r.CacheKey...)
 		if result := a.cache.Get(key, r.Start); result != nil {
@@ -85,6 +88,7 @@ func (a *Authorizer) Check(ctx context.Context, r *Request, writeHeader func(htt
 			return Outcome{Result: result, Took: took}
 		}
 	}
+	a.name(result, began)
 	a.Metrics.Requested(result.Verdict, took)
 	if result.Verdict == telemetry.Failed {
 		a.failures.last.Store(&failure{time.Now(), result.Cause})

@@ -10,6 +10,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/fieldname"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
 )
 
 // Protocol is how one authorizer is asked and understood. It is safe for concurrent use.
@@ -125,8 +126,9 @@ type Result struct {
 	Status  int   // of the authorizer's response; 0: there was none
 	Cause   error // why it failed, or more about a refusal; may be nil
 
-	Copied  http.Header // for the service, if it allows
-	Cookies []string    // lines of Set-Cookie for the client
+	Copied   http.Header    // for the service, if it allows
+	Cookies  []string       // lines of Set-Cookie for the client
+	Identity *auth.Identity // whom it has named; nil: nobody
 
 	// Denial is for the client. Without one, the gateway writes its own refusal: 401 if Unauthenticated is set.
 	Denial          *Denial

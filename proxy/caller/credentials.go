@@ -116,7 +116,7 @@ func (x *Identification) MayHaveCredential() bool {
 		return true
 	}
 	hasCookies := len(h["Cookie"]) > 0
-	maySession := x.rules.Logins != nil && hasCookies
+	maySession := (x.rules.Logins != nil || x.rules.hasNamingRoutes) && hasCookies
 	mayToken := x.rules.tokensInRequests && (hasCookies || x.head.HTTP.URL.RawQuery != "")
 	return maySession || mayToken
 }

@@ -7,6 +7,8 @@
 //	Accept        checks that the selected route allows the credential's location (such as a header), and strips it
 //	Authorize     checks permissions, the routes of a key, and that the tenant is not suspended
 //
+// A route whose authorizer names the caller has Forget and Name after Authenticate, and takes no other credential.
+//
 // # Invariants
 //
 //  1. No header makes a client a tenant, unless a trusted proxy wrote it.

@@ -128,7 +128,9 @@ func (x *Identification) Accept(rt, other *Route) *reject.Rejection {
 	}
 	x.StripCredentials()
 	switch {
-	case rt != nil && rt.Mode == Ignored:
+	case rt != nil && rt.needsName && x.failure == nil && !x.Identity.Authenticated():
+		return unnamed
+	case rt != nil && rt.Mode == Ignored && !rt.ByAuthorizer:
 		x.forget(x.visitor)
 		x.onOpenRoute = true
 	case x.failure != nil:
@@ -184,6 +186,8 @@ func (x *Identification) Authorize(other *Route) *reject.Rejection {
 		return x.standing.suspended
 	case x.Key != nil && other != nil && !x.Key.AllowsRoute(other.name, other.path):
 		return reject.Ambiguous
+	case rt.ByAuthorizer && other != nil && other.Mode != Ignored: // that route asks for a credential of sluice
+		return reject.Ambiguous
 	}
 	return nil
 }
@@ -196,7 +200,11 @@ func (x *Identification) ExplainMissing(offered *reject.Rejection) *reject.Rejec
 	}
 	rej := *cmp.Or(offered, Missing)
 	rej.Detail = "" // a program has no window to log in; it needs a token
+	scheme, _, _ := strings.Cut(x.head.HTTP.Header.Get("Authorization"), " ")
 	switch {
+	case strings.EqualFold(scheme, "DPoP"):
+		rej.Detail = "The gateway does not verify DPoP proofs, and does not accept the scheme DPoP. " +
+			"Ask the issuer for a bearer token."
 	case len(x.head.Field("Authorization")) > 0:
 		rej.Detail = "The Authorization header has no bearer token. " +
 			"It must have the word Bearer, a space and the token."

@@ -28,6 +28,7 @@ type Rules struct {
 	keyHeader        string // canonical; "": no API keys
 	keyPrefix        string // "": no API keys
 	hasIssuers       bool
+	hasNamingRoutes  bool          // the authorizer of some route names the caller
 	tokensInRequests bool          // some route takes tokens from queries or cookies
 	tokenParameters  []string      // of queries, in which some route takes tokens
 	keepExpired      bool          // streams continue after their token has expired
@@ -51,6 +52,9 @@ func NewRules(settings *conf.Auth, domains *auth.Domains, metrics *telemetry.Met
 
 // KeyHeader returns the canonical name of the field for API keys, or "" if there are none.
 func (r *Rules) KeyHeader() string { return r.keyHeader }
+
+// HasNamingRoutes reports whether the authorizer of some route names the caller.
+func (r *Rules) HasNamingRoutes() bool { return r.hasNamingRoutes }
 
 // KeySets returns the key sets that verify tokens.
 func (r *Rules) KeySets() []string {
@@ -100,6 +104,10 @@ type Route struct {
 	Login *weblogin.App // whose sessions count; nil: none
 	CORS  *cors.Policy  // nil: none
 
+	// ByAuthorizer says that the route's authorizer names the caller. Mode is then Ignored.
+	ByAuthorizer bool
+	needsName    bool // it must name one
+
 	name, path      string
 	audience        string              // see audienceOf
 	locations       auth.TokenLocations // where credentials may be, besides the header
@@ -120,6 +128,10 @@ func (r *Rules) CompileRoute(doc *conf.Document, settings *conf.Route, policy *c
 	switch {
 	case settings.RefusesEverybody():
 		rt.Mode, rt.require = Ignored, nil
+	case doc.NamesCallers(settings.Authorizer):
+		rt.Mode, rt.ByAuthorizer = Ignored, true
+		rt.needsName = settings.Auth != "none" && settings.Auth != "optional"
+		r.hasNamingRoutes = true
 	case settings.Auth == "none":
 		rt.Mode = Ignored
 	case settings.Auth == "optional":

@@ -45,6 +45,9 @@ func (d *Decision) consult(a *Authorizer, readings []inbound.Reading) *reject.Re
 			about.CacheKey = d.cacheKey()
 		}
 	}
+	if a.NamesCallers && a.Cache != nil {
+		about.CacheKey = d.credentialKey(a)
+	}
 	if a.Body > 0 && body.Exists(head.HTTP) {
 		content, rej := d.bodyFor(a)
 		if rej != nil {
@@ -75,6 +78,29 @@ func (d *Decision) cacheKey() []string {
 		strings.Join(d.Rewrite.Head.Field("Authorization"), "\n"), id.Issuer, id.Subject, who.Tenant, who.Tier,
 	}
 	return append(key, id.Permissions...)
+}
+
+// credentialKey is cacheKey for an authorizer that names the caller. It is nil for a request without a credential, whose
+// result is not cached.
+func (d *Decision) credentialKey(a *Authorizer) []string {
+	head := d.Rewrite.Head
+	var credentials []string
+	for _, place := range a.Credential {
+		kind, name, _ := strings.Cut(place, ":")
+		values := head.HTTP.Header.Values(name)
+		if kind == "cookie" {
+			values = header.Cookies(head.HTTP.Header, name)
+		}
+		for _, value := range values {
+			if value != "" {
+				credentials = append(credentials, place, value)
+			}
+		}
+	}
+	if credentials == nil {
+		return nil
+	}
+	return append(credentials, strconv.Itoa(d.route.index), head.Origin.Host, d.Rewrite.ClientCertificate())
 }
 
 // bodyFor returns the whole body, because an authorizer must not decide about a part. OPA gets it decoded.

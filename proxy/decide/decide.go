@@ -17,6 +17,7 @@ import (
 	"sluice/proxy/rule"
 	"sluice/proxy/wire/h1"
 	"sluice/telemetry/trace"
+	"sluice/tenant/auth"
 )
 
 // Request is the request about which a route decides.
@@ -25,6 +26,7 @@ type Request struct {
 	Body           *body.Request
 	Caller         *caller.Identification
 	ResponseHeader http.Header // for the fields of a denial
+	Asked          *Decision   // from Identify; nil: the request has none
 }
 
 // Decision is the result of the deciders for one request.
@@ -34,10 +36,37 @@ type Decision struct {
 	// Denial is the response that the client gets in place of the rejection, or nil. Its header has been set.
 	Denial *authz.Denial
 
-	route  *Route
-	result *authz.Result // nil: no authorizer was asked
-	input  rule.Input
+	route    *Route
+	readings []inbound.Reading
+	result   *authz.Result // nil: no authorizer was asked
+	input    rule.Input
 }
+
+// NamesCallers reports whether the route's authorizer says who the caller is. r may be nil.
+func (r *Route) NamesCallers() bool {
+	return r != nil && r.authorizer != nil && r.authorizer.NamesCallers
+}
+
+// Identify asks the route's authorizer, unless that has allowed the request for another candidate route.
+func (r *Route) Identify(req Request) (*Decision, *reject.Rejection) {
+	if d := req.Asked; d != nil && d.route.authorizer == r.authorizer {
+		d.route = r
+		return d, nil
+	}
+	d := &Decision{Request: req, route: r}
+	var ok bool
+	d.readings, ok = req.Rewrite.Head.Readings(req.Rewrite.Router)
+	switch {
+	case !ok:
+		return d, reject.Ambiguous
+	case r.authorizer == nil:
+		return d, nil
+	}
+	return d, d.consult(r.authorizer, d.readings)
+}
+
+// Identity returns the caller whom the authorizer has named, or nil.
+func (d *Decision) Identity() *auth.Identity { return d.result.Identity }
 
 // Decide asks the route's authorizer, and then checks its rule, which so can rely on the authorizer's headers. The
 // decision is nil if the route has neither.
@@ -47,15 +76,9 @@ func (r *Route) Decide(req Request) (*Decision, *reject.Rejection) {
 		r.dropReserved(head.HTTP.Header)
 		return nil, nil
 	}
-	d := &Decision{Request: req, route: r}
-	readings, ok := head.Readings(req.Rewrite.Router)
-	if !ok {
-		return d, reject.Ambiguous
-	}
-	if r.authorizer != nil {
-		if rej := d.consult(r.authorizer, readings); rej != nil {
-			return d, rej
-		}
+	d, rej := r.Identify(req)
+	if rej != nil {
+		return d, rej
 	}
 	r.dropReserved(head.HTTP.Header)
 	for name, values := range d.Fields {
@@ -64,7 +87,7 @@ func (r *Route) Decide(req Request) (*Decision, *reject.Rejection) {
 	if r.rule == nil || head.Preflight { // a preflight has no caller
 		return d, nil
 	}
-	return d, d.checkRule(readings)
+	return d, d.checkRule(d.readings)
 }
 
 // dropReserved removes the client's fields that only authorizers may set.

@@ -137,8 +137,7 @@ func (r *Receipt) collect() {
 		r.collectMessage()
 	}
 	if p := r.limitOn(r.route.limit); p != nil && !r.route.unlimited {
-		rule := p.rule.In(r.now)
-		r.add(p, rule, r.routeKey(rule, p.plan.By), r.route.limitCost.tokens)
+		r.addByRoute(p, r.route.limitCost.tokens)
 		r.inTurns = r.inTurns || p.needsTurns()
 		if p.plan.By == plan.ByTenant && r.tenant != "" && !r.route.selfService {
 			r.noteAllowance(p)

@@ -154,7 +154,7 @@ func (c *customer) begin(receipt *Receipt, target string) func(ending) answer {
 	if i < 0 {
 		i = slices.IndexFunc(c.routes, func(rt *Route) bool { return rt.path == "/*" })
 	}
-	receipt.Open(&c.limits, &c.caller, &telemetry.Record{Time: head.Start, Method: r.Method}, head.Start)
+	receipt.Open(&c.limits, &c.caller, &telemetry.Record{Time: head.Start, Method: r.Method}, head)
 	receipt.UseRoute(c.routes[i], nil, false)
 	rej := receipt.Charge(Request{Head: head, Method: r.Method})
 	return func(end ending) answer {

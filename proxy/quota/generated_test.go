@@ -17,6 +17,7 @@ import (
 	"sluice/internal/shardmap"
 	"sluice/limiter"
 	"sluice/proxy/caller"
+	"sluice/proxy/inbound"
 	"sluice/telemetry"
 	"sluice/tenant/auth"
 	"sluice/tenant/plan"
@@ -193,7 +194,7 @@ func generatedCustomer(t *testing.T, node *Node, docs []*conf.Document, seed uin
 func (c *customer) chargesAt(at time.Time) (lines []string) {
 	for _, rt := range c.routes {
 		r := new(Receipt)
-		r.Open(&c.limits, &c.caller, new(telemetry.Record), at)
+		r.Open(&c.limits, &c.caller, new(telemetry.Record), &inbound.Head{Start: at})
 		r.UseRoute(rt, nil, false)
 		r.collect()
 		for i, first := range r.charged[:r.numCharges] {

@@ -6,6 +6,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit/race"
+	"sluice/proxy/inbound"
 	"sluice/telemetry"
 	"sluice/tenant/auth"
 	"sluice/tenant/store"
@@ -18,7 +19,7 @@ func TestKeptPoliciesKeepTheirLimitsOfRequestsInFlight(t *testing.T) {
 	after.limits.KeepPolicies(&before.limits)
 	for i, want := range []bool{true, false} {
 		r := new(Receipt)
-		r.Open(&after.limits, &after.caller, new(telemetry.Record), time.Now())
+		r.Open(&after.limits, &after.caller, new(telemetry.Record), &inbound.Head{Start: time.Now()})
 		r.UseRoute(after.routes[len(after.routes)-1], nil, false)
 		defer r.Leave()
 		if admitted := r.Enter() == nil; admitted != want {
@@ -46,7 +47,7 @@ func TestTheLimitsOfATenantAreCompiledOnce(t *testing.T) {
 	r, record := new(Receipt), new(telemetry.Record)
 	allocations := testing.AllocsPerRun(10, func() {
 		r.Reset()
-		r.Open(&c.limits, &c.caller, record, time.Now())
+		r.Open(&c.limits, &c.caller, record, &inbound.Head{Start: time.Now()})
 		r.UseRoute(c.routes[2], nil, false)
 		r.collect()
 	})

@@ -43,14 +43,15 @@ func (l *Limits) CompileMessage(rt *Route, r *conf.Route, m Message) (*Route, er
 
 // collectMessage lists a charge for the limit of the request's kind of message.
 func (r *Receipt) collectMessage() {
-	p := r.limitOn(r.route.messageLimit.routeLimit)
-	rule := p.rule.In(r.now)
 	cost := int64(1)
 	if r.waived {
 		cost = 0
 	}
-	r.ofMessage.add(r.numCharges)
-	r.add(p, rule, r.routeKey(rule, p.plan.By), cost)
+	first := r.numCharges
+	r.addByRoute(r.limitOn(r.route.messageLimit.routeLimit), cost)
+	for i := first; i < r.numCharges; i++ {
+		r.ofMessage.add(i)
+	}
 }
 
 // WaiveMessage says that the request takes nothing from the limit of its kind of message. Call it before Charge.
@@ -61,10 +62,11 @@ func (r *Receipt) TakeMessage(kind *Route) bool {
 	if kind.messageLimit == nil {
 		return true
 	}
-	p := r.limitOn(kind.messageLimit.routeLimit)
-	rule := p.rule.In(r.now)
-	var d limiter.Decision
-	r.limiter.Decide(limiter.Now(), []limiter.Charge{{Rule: rule, Key: r.routeKey(rule, p.plan.By), Cost: 1}}, &d)
+	other := Receipt{progress: r.progress}
+	other.numCharges = 0
+	other.addByRoute(r.limitOn(kind.messageLimit.routeLimit), 1)
+	d := &other.decision
+	r.limiter.Decide(limiter.Now(), other.charges, d)
 	return d.Admitted
 }
 

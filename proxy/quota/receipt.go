@@ -1,11 +1,10 @@
 package quota
 
 import (
-	"time"
-
 	"sluice/internal/problem"
 	"sluice/limiter"
 	"sluice/proxy/caller"
+	"sluice/proxy/inbound"
 	"sluice/proxy/inflight"
 	"sluice/proxy/meter"
 	"sluice/proxy/outcome"
@@ -37,6 +36,7 @@ type Receipt struct {
 type progress struct {
 	Plan
 	limiter *limiter.Limiter
+	head    *inbound.Head
 	caller  *caller.Caller
 	record  *telemetry.Record
 	now     limiter.Instant
@@ -81,10 +81,11 @@ func (s *chargeSet) add(i int) { *s |= 1 << i }
 
 // Open begins the receipt of a request. The caller is read when the request is charged, and decisions are written into
 // the record.
-func (r *Receipt) Open(l *Limits, who *caller.Caller, rec *telemetry.Record, start time.Time) {
+func (r *Receipt) Open(l *Limits, who *caller.Caller, rec *telemetry.Record, head *inbound.Head) {
 	r.limits, r.limiter = l, l.node.Limiter
 	r.caller, r.record = who, rec
-	r.at, r.now = start, limiter.At(start)
+	r.head = head
+	r.at, r.now = head.Start, limiter.At(head.Start)
 }
 
 // Reset makes the receipt ready for the next request.

@@ -134,6 +134,8 @@ func (r *Receipt) countedBy(l *rateLimit) string {
 		return " for each user"
 	case l.plan.By == "tenant" && r.tenant != "":
 		return " for each tenant"
+	case len(valuesOf(r.head, l.plan.By)) > 0:
+		return " for each value of the " + strings.Replace(l.plan.By, ":", " ", 1)
 	}
 	return " for each address"
 }

@@ -32,11 +32,17 @@ func (m *Match) Candidates() []int { return m.candidates }
 // candidate is meant for the caller.
 func (m *Match) Select(tenant, tier string) (index int, ok bool) {
 	for _, i := range m.candidates {
-		if rt := m.router.routes[i]; rt.tenants.admit(tenant) && rt.tiers.admit(tier) {
+		if m.IsFor(i, tenant, tier) {
 			return i, true
 		}
 	}
 	return -1, false
+}
+
+// IsFor reports whether the route with an index is for a tenant and its tier.
+func (m *Match) IsFor(index int, tenant, tier string) bool {
+	rt := m.router.routes[index]
+	return rt.tenants.admit(tenant) && rt.tiers.admit(tier)
 }
 
 // Other returns, after Ambiguous, the route to which the other readings of the request lead. ok is false unless

@@ -63,6 +63,8 @@ type trustedIssuer struct {
 	tenantClaim      string
 	tierClaim        string
 	permissionClaims []string
+	tenants          []string // for which it speaks; none: all
+	rejectsBound     bool
 	leeway           time.Duration
 	checks           []jwt.ParserOption // for its claims, except for the time
 	counter          *hitCounter
@@ -132,6 +134,8 @@ func compileIssuer(c conf.Issuer, fault func(key, format string, args ...any)) *
 		tenantClaim:      cmp.Or(c.TenantClaim, defaultTenantClaim),
 		tierClaim:        c.TierClaim,
 		permissionClaims: c.PermissionsClaim,
+		tenants:          c.Tenants,
+		rejectsBound:     c.BoundTokens == "reject",
 		leeway:           c.Leeway.Std(),
 	}
 	if is.name == "" {
@@ -140,6 +144,11 @@ func compileIssuer(c conf.Issuer, fault func(key, format string, args ...any)) *
 	if is.audience == "" {
 		// Otherwise tokens for any other service of the issuer would be accepted.
 		fault("audience", "is missing")
+	}
+	for _, tenant := range is.tenants {
+		if !ValidTenant(tenant) {
+			fault("tenants", "%q is not 1 to %d visible characters without quotes and separators", tenant, maxTenant)
+		}
 	}
 	if is.keys == "" {
 		is.keys = strings.TrimSuffix(strings.Replace(is.name, organization, "common", 1), "/") + discoveryPath

@@ -31,6 +31,8 @@ const (
 	ReasonWrongAudience   = "wrong_audience"   //
 	ReasonManyCredentials = "many_credentials" // more than one Authorization header
 	ReasonTenantMismatch  = "tenant_mismatch"  // the tenant header contradicts the credential
+	ReasonForeignTenant   = "foreign_tenant"   // the issuer does not speak for the tenant
+	ReasonBoundToken      = "bound_token"      // it has cnf, which its issuer's entry rejects
 	ReasonUnknownAPIKey   = "unknown_api_key"  // no such API key, or it was revoked or rotated
 	ReasonAddress         = "address"          // the API key is for other addresses
 	ReasonRoute           = "route"            // the API key is for other routes

@@ -13,6 +13,8 @@ const (
 	MethodCertificate = "certificate"
 	// MethodSession is for a browser that has logged in at the gateway.
 	MethodSession = "session"
+	// MethodAuthorizer is for a caller whom an authorizer has named.
+	MethodAuthorizer = "authorizer"
 	// MethodProxy is for a caller without a credential, whose tenant comes from the tenant header of a trusted
 	// proxy.
 	MethodProxy = "proxy"
@@ -28,6 +30,7 @@ const (
 	TenantFromDomain = "domain"
 
 	TenantFromCertificate = "certificate"
+	TenantFromAuthorizer  = "authorizer"
 	TenantFromClient      = "client" // an operator has given the client of a machine token to the tenant
 )
 
@@ -54,7 +57,7 @@ type Identity struct {
 	Client       string    // of a machine token; empty for any other credential
 	Age          Age       // of a token
 	Subject      string    // sub; empty when the issuer gives none
-	Issuer       string    // iss; empty unless Method is MethodJWT or MethodSession
+	Issuer       string    // iss, or the authorizer; empty for keys and certificates
 	Method       string    // a Method constant
 	Permissions  []string  // in the credential's order
 	Scopes       []string  // scope or scp of a token: what was granted to its client

@@ -114,6 +114,16 @@ func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer, now time.
 	if id.Tenant, authErr = tenantClaim(claims, is.tenantClaim); authErr != nil {
 		return nil, authErr
 	}
+	if id.Tenant == "" && len(is.tenants) == 1 {
+		id.Tenant = is.tenants[0]
+	}
+	if len(is.tenants) > 0 && !slices.Contains(is.tenants, id.Tenant) {
+		return nil, invalidToken(ReasonForeignTenant, "The token names no tenant for which its issuer speaks",
+			fmt.Errorf("%s is %s, tenants has %s", is.tenantClaim, shown(id.Tenant), strings.Join(is.tenants, ", ")))
+	}
+	if is.rejectsBound && claims["cnf"] != nil {
+		return nil, invalidToken(ReasonBoundToken, "The token is bound to a key, and the gateway verifies no proof", nil)
+	}
 	if id.Tenant != "" {
 		id.TenantSource = TenantFromClaim
 	}
@@ -131,6 +141,9 @@ func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer, now time.
 	}
 	id.Expires = expires.Time
 	if admin := v.settings.superAdmin; admin != "" {
+		if len(is.tenants) > 0 {
+			id.withhold(admin)
+		}
 		// Each organization gives permissions to its own users.
 		id.SuperAdmin = id.Has(admin) && !is.ofAllOrganizations()
 	}

@@ -3,6 +3,7 @@
 package access
 
 import (
+	"encoding/hex"
 	"maps"
 	"net/http"
 	"net/url"
@@ -43,6 +44,14 @@ var callers = []model.Caller{
 	{Name: "wiki session", Credential: model.Session, Login: model.Wiki, Tenant: "acme", Subject: "ada",
 		SecondFactor: true},
 	{Name: "weak wiki session", Credential: model.Session, Login: model.Wiki, Tenant: "acme", Subject: "ada"},
+	{Name: "own session", Credential: model.OwnSession, Tenant: "acme", Subject: "ada", Permissions: write},
+	{Name: "own session of globex", Credential: model.OwnSession, Tenant: "globex", Subject: "bob"},
+	{Name: "own session that has ended", Credential: model.OwnSession, Tenant: "acme", Subject: "ada", Invalid: true},
+	{Name: "suspended own session", Credential: model.OwnSession, Tenant: model.Suspended, Subject: "ian"},
+	{Name: "own session without a tenant", Credential: model.OwnSession, Subject: "eve", Permissions: write},
+	{Name: "token of globex's provider", Credential: model.Token, OwnProvider: true, Tenant: "globex", Subject: "bob"},
+	{Name: "token of globex's provider for acme", Credential: model.Token, OwnProvider: true, Tenant: "acme",
+		Subject: "ada", Permissions: write},
 }
 
 func callerNamed(name string) model.Caller {
@@ -60,6 +69,9 @@ var credentials = map[string]func(*rig, model.Caller) http.Header{
 	},
 	model.Key: func(g *rig, c model.Caller) http.Header {
 		return http.Header{"X-Api-Key": {g.key(c)}}
+	},
+	model.OwnSession: func(_ *rig, c model.Caller) http.Header {
+		return http.Header{"Cookie": {"own=" + hex.EncodeToString([]byte(c.Name))}}
 	},
 	model.Session: func(g *rig, c model.Caller) http.Header {
 		return http.Header{"Cookie": {g.logIn(c, "https") + "; " + g.logIn(c, "http")}}
@@ -82,7 +94,14 @@ func (g *rig) token(c model.Caller) string {
 	if c.Invalid {
 		claims.TTL = -time.Hour
 	}
-	return issuertest.Token(g.t, g.provider.Issuer, claims)
+	return issuertest.Token(g.t, g.issuerOf(c), claims)
+}
+
+func (g *rig) issuerOf(c model.Caller) *issuer.Issuer {
+	if c.OwnProvider {
+		return g.ownProvider
+	}
+	return g.provider.Issuer
 }
 
 func (g *rig) key(c model.Caller) string {

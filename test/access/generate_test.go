@@ -146,6 +146,9 @@ func (d dice) route() model.Route {
 	}
 	if r.Auth != "none" {
 		r.Login = pick(d, "", "", model.Shop, model.Wiki)
+		if d.chance(20) {
+			r.Authorizer, r.TokenFrom = model.Naming, nil
+		}
 	}
 	return r
 }

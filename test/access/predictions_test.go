@@ -56,7 +56,7 @@ func (p *play) checkPredictions(f model.File, results []result) {
 func isDescribable(p probe, got result) bool {
 	c := callerNamed(p.caller)
 	inDatabase := c.Invalid || c.Network != "" || c.Tenant == model.Suspended || model.Domains[p.Host] != ""
-	inBrowser := c.Credential == model.Session || c.Credential == model.CookieToken
+	inBrowser := c.Credential == model.Session || c.Credential == model.CookieToken || c.Credential == model.OwnSession
 	return !inDatabase && !inBrowser && (p.Gateway == "" || got.Service != "")
 }
 
@@ -70,7 +70,7 @@ func (p *play) testOf(probe probe, expect object) object {
 		as["permissions"] = append([]string{}, c.Permissions...)
 	case c.Credential == model.Token:
 		claims := claimsOf(c)
-		claims["iss"], claims["aud"] = p.provider.URL(), audience
+		claims["iss"], claims["aud"] = p.issuerOf(c).URL(), audience
 		claims["sub"], claims["tier"] = c.Subject, model.Tiers[c.Tenant]
 		as["claims"] = claims
 	}

@@ -17,6 +17,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/issuer"
+	"sluice/internal/issuer/issuertest"
 	"sluice/internal/issuer/providertest"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
@@ -55,9 +57,10 @@ type rig struct {
 	t           *testing.T
 	gateway     *testkit.Gateway
 	provider    *providertest.Provider
-	cluster     *cluster // nil: the gateway has only its file
-	bind        string   // the address of the ports of Gateways
-	base        object   // what all files have
+	ownProvider *issuer.Issuer // of globex
+	cluster     *cluster       // nil: the gateway has only its file
+	bind        string         // the address of the ports of Gateways
+	base        object         // what all files have
 	loads       int
 	credentials map[string]http.Header // by caller
 	plain       *http.Transport
@@ -66,6 +69,7 @@ type rig struct {
 
 func startRig(t *testing.T, withCluster bool) *rig {
 	g := &rig{t: t, provider: providertest.Start(t), credentials: map[string]http.Header{}}
+	g.ownProvider = issuertest.Start(t, issuer.Options{})
 	g.bind = fmt.Sprintf("127.78.%d.%d", rand.N(256), 1+rand.N(254))
 	g.plain = &http.Transport{DisableCompression: true, ResponseHeaderTimeout: testkit.Timeout}
 	g.secure = g.plain.Clone()
@@ -170,7 +174,10 @@ func (g *rig) render(f model.File, tests ...object) string {
 	file["routes"] = routes
 	file["auth"] = object{
 		"api_keys": object{}, "logins": logins,
-		"issuers": []object{{"issuer": g.provider.URL(), "audience": audience, "tier_claim": "tier"}},
+		"issuers": []object{
+			{"issuer": g.provider.URL(), "audience": audience, "tier_claim": "tier"},
+			{"issuer": g.ownProvider.URL(), "audience": audience, "tier_claim": "tier", "tenants": []string{"globex"}},
+		},
 	}
 	if tests != nil {
 		file["tests"] = tests

@@ -3,9 +3,11 @@
 package access
 
 import (
+	"encoding/hex"
 	"encoding/json"
 	"io"
 	"log"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -14,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/must"
 	"sluice/test/access/model"
 )
 
@@ -72,10 +75,41 @@ var authorizerSettings = map[string]object{
 		"protocol": "opa", "path": "/opa/factor-by-caller", "cache": object{"for": "1h", "by": "caller"},
 	},
 	"reader": {"protocol": "forward_auth", "path": "/forward/reader", "cache": "1h"},
+	model.Naming: {
+		"path": "/naming", "copy_headers": []string{"X-User", "X-Tenant-ID", "X-Auth-Subject", "X-Auth-Permissions"},
+		"credential": "cookie:own", "cache": object{"for": "1h", "by": "caller"},
+	},
+}
+
+// nameCaller names the caller of an own session. For all others it repeats what it has got, as a careless authorizer does.
+func nameCaller(w http.ResponseWriter, r *http.Request) {
+	var c model.Caller
+	for field := range r.Header {
+		switch asCGI.Replace(strings.ToUpper(field)) {
+		case "X_TENANT_ID":
+			c.Tenant = r.Header[field][0]
+		case "X_AUTH_SUBJECT":
+			c.Subject = r.Header[field][0]
+		}
+	}
+	if session, err := r.Cookie("own"); err == nil {
+		c = callerNamed(string(must.Get(hex.DecodeString(session.Value))))
+	}
+	maps.Copy(w.Header(), http.Header{
+		"X-Tenant-Id": {c.Tenant}, "X-Auth-Subject": {c.Subject}, "X-Auth-Permissions": c.Permissions,
+		"X-User": {model.User(c)},
+	})
+	if c.Invalid {
+		w.WriteHeader(http.StatusUnauthorized)
+	}
 }
 
 // authorize decides by what the gateway says about the request and its caller.
 func authorize(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/naming" {
+		nameCaller(w, r)
+		return
+	}
 	allows := model.Authorizers[path.Base(r.URL.Path)]
 	if strings.HasPrefix(r.URL.Path, "/forward/") {
 		c := model.Caller{Tenant: r.Header.Get("X-Tenant-ID"), Subject: withoutKeyID(r.Header.Get("X-Auth-Subject"))}

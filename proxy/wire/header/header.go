@@ -17,6 +17,18 @@ func Single(values []string) string {
 	return ""
 }
 
+// Cookies returns the values of a request's cookies with a name, as they are written.
+func Cookies(h http.Header, name string) (values []string) {
+	for _, line := range h["Cookie"] {
+		for pair := range strings.SplitSeq(line, ";") {
+			if written, value, _ := strings.Cut(pair, "="); strings.TrimSpace(written) == name {
+				values = append(values, value)
+			}
+		}
+	}
+	return values
+}
+
 // MediaType returns the type in Content-Type, in lower case and without parameters. It is "" if there are two fields.
 func MediaType(h http.Header) string {
 	media, _, _ := strings.Cut(Single(h["Content-Type"]), ";")

@@ -29,6 +29,13 @@ var Authorizers = map[string]func(Request, Caller) bool{
 	},
 }
 
+// Naming is the authorizer that names the caller by an OwnSession, and lets others pass without a name.
+const Naming = "naming"
+
+func authorizes(authorizer string, r Request, c Caller) bool {
+	return authorizer == "" || authorizer == Naming || Authorizers[authorizer](r, c)
+}
+
 // User returns what authorizers put into X-User.
 func User(c Caller) string { return "user=" + c.Subject }
 
@@ -44,7 +51,7 @@ type door struct {
 
 // identify returns the verified caller, which is empty for an anonymous one, or why the credential is rejected.
 func (d door) identify(r Request, c Caller) (_ Caller, rejection string) {
-	if d.Auth == "none" {
+	if d.Auth == "none" || (d.Authorizer == Naming) != (c.Credential == OwnSession) {
 		return Caller{}, ""
 	}
 	otherOrigin := r.Origin != "" && r.Origin != "https://"+r.Host
@@ -72,7 +79,7 @@ func (d door) identify(r Request, c Caller) (_ Caller, rejection string) {
 		}
 	}
 	switch {
-	case c.Invalid:
+	case c.Invalid, c.OwnProvider && c.Tenant != "globex":
 		return Caller{}, "invalid credential"
 	case c.Tenant == Suspended:
 		return Caller{}, "suspended tenant"
@@ -143,7 +150,7 @@ func (d door) decide(r Request, sender Caller) []Verdict {
 		return reject("tenants or tiers")
 	case lacksPermission:
 		return reject("require")
-	case d.Authorizer != "" && !Authorizers[d.Authorizer](r, c):
+	case !authorizes(d.Authorizer, r, c):
 		return reject("authorizer")
 	case d.Allow != "" && !Rules[d.Allow](r, c):
 		return reject("allow")
@@ -158,7 +165,7 @@ func (d door) decidePreflight(r Request) []Verdict {
 	}
 	r.Method = http.MethodOptions
 	d.domain = "" // a preflight has no caller
-	if d.Authorizer != "" && !Authorizers[d.Authorizer](r, Caller{}) {
+	if !authorizes(d.Authorizer, r, Caller{}) {
 		return reject("authorizer")
 	}
 	return d.pass(r, Caller{})

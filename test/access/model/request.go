@@ -55,6 +55,7 @@ const (
 	CookieToken = "token in a cookie"
 	Key         = "key"
 	Session     = "session"
+	OwnSession  = "session of the service" // only the authorizer Naming knows it
 )
 
 // Caller is who sends a request.
@@ -67,6 +68,7 @@ type Caller struct {
 	Permissions  []string
 	SecondFactor bool   // the claims say so
 	Login        string // the application of a session
+	OwnProvider  bool   // the token is from the provider of globex, which speaks for no other tenant
 	Network      string // to which a key is restricted
 	MadeBy       string // the kind of credential that made a key by self-service; "": an operator made it
 }

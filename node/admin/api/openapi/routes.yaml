@@ -190,7 +190,7 @@ components:
             window: {enum: [sliding, fixed]}
             burst: {$ref: "#/components/schemas/Burst"}
             concurrent: {type: integer, description: "Most requests in flight at once, at each node."}
-            by: {enum: [tenant, subject, address, route], description: What is counted separately.}
+            by: {type: string, description: "What is counted separately: tenant, subject, address, route, header:NAME, cookie:NAME or query:NAME."}
             unit: {type: string, description: "What the limit counts, such as tokens or USD; absent: requests. A budget with a fraction is rounded up in requests."}
         cost: {type: integer, description: How much of the quota one request uses.}
         cost_from: {type: string, description: "Where the response says what a request costs, such as usage or header:X-Cost."}

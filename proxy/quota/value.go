@@ -1,0 +1,81 @@
+package quota
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sluice/internal/weburl"
+	"sluice/limiter"
+	"sluice/proxy/inbound"
+	"sluice/proxy/wire/header"
+)
+
+// A limit may count by a header, a cookie or a query parameter. Its client chooses the value, and must not get a second
+// count for a value that the service takes for the same.
+
+// valuesOf returns the different values of a request at a place such as cookie:session, each in its plain spelling.
+func valuesOf(head *inbound.Head, place string) (values []string) {
+	var written []string
+	switch kind, name, _ := strings.Cut(place, ":"); kind {
+	case "header":
+		for _, line := range head.HTTP.Header.Values(name) {
+			written = append(written, strings.Split(line, ",")...) // RFC 9110 §5.3
+		}
+	case "cookie":
+		written = header.Cookies(head.HTTP.Header, name)
+	case "query":
+		written = weburl.Query(head.HTTP.URL.RawQuery)[name]
+	}
+	for _, value := range written {
+		if plain := plainValue(value); plain != "" && !slices.Contains(values, plain) {
+			values = append(values, plain)
+		}
+		if len(values) > maxValues {
+			break
+		}
+	}
+	return values
+}
+
+// maxValues is how many different values of one request count. Services take the first or the last.
+const maxValues = 2
+
+// escapes matches a percent-encoding, and the escapes that Python reads in a quoted cookie.
+var escapes = regexp.MustCompile(`%[[:xdigit:]]{2}|\\[0-3][0-7]{2}|\\`)
+
+// plainValue returns a value without escapes, white space, quotes and padding, and in lower case.
+func plainValue(value string) string {
+	if strings.ContainsAny(value, `%\`) {
+		value = escapes.ReplaceAllStringFunc(value, func(escape string) string {
+			if octal, err := strconv.ParseUint(escape[1:], 8, 8); err == nil && escape[0] == '\\' {
+				return string(rune(octal))
+			}
+			decoded, _ := url.PathUnescape(strings.TrimPrefix(escape, `\`)) // the pattern has only valid ones
+			return decoded
+		})
+	}
+	value = strings.Join(strings.Fields(strings.ReplaceAll(value, "+", " ")), "")
+	return strings.ToLower(strings.Trim(value, `"=`))
+}
+
+// addByRoute lists the charges to a limit p of the route or of its kind of message. A request with two values counts
+// under both.
+func (r *Receipt) addByRoute(p *rateLimit, cost int64) {
+	rule := p.rule.In(r.now)
+	var values []string
+	if strings.Contains(p.plan.By, ":") {
+		values = valuesOf(r.head, p.plan.By)
+	}
+	const others = 2 // charges that may follow: to the limits of the route and of an API key
+	hasRoom := len(values) == 1 || r.numCharges+len(values)+others <= limiter.MaxCharges
+	if len(values) == 0 || len(values) > maxValues || !hasRoom {
+		r.add(p, rule, r.routeKey(rule, p.plan.By), cost)
+		return
+	}
+	for _, value := range values {
+		r.add(p, rule, r.limiter.KeyValue(rule, r.tenant, value), cost)
+	}
+}
