@@ -39,6 +39,10 @@ func (req *request) matchPreflight() bool {
 	if !cors.IsPlainPreflight(req.head.HTTP) {
 		return false
 	}
+	m := req.match.Fresh()
+	if announced, _ := snap.findRoutes(host, path, snap.router.Method(asked.Method), h, &m); announced == router.Ambiguous {
+		return false // no service would get that request, so none gets its preflight
+	}
 	options := snap.router.Match(host, path, http.MethodOptions, h, &req.match) == router.Found
 	if !options || !slices.Contains(snap.doc.Routes[req.match.Candidates()[0]].Methods, http.MethodOptions) {
 		if found {
