@@ -91,3 +91,23 @@ func (d *Document) NamesCallers(authorizer string) bool {
 		return strings.EqualFold(name, d.Auth.TenantHeader.Name) || strings.EqualFold(name, "X-Auth-Subject")
 	})
 }
+
+// SecretFields returns the names of the headers, cookies and parameters that carry an authorizer's credential, or by
+// which a route's limit counts.
+func (d *Document) SecretFields() (names []string) {
+	var places []string
+	for _, a := range d.Authorizers {
+		places = append(places, a.Credential...)
+	}
+	for i := range d.Routes {
+		if l := d.Routes[i].Limit; l != nil {
+			places = append(places, l.By)
+		}
+	}
+	for _, place := range places {
+		if _, name, named := strings.Cut(place, ":"); named {
+			names = append(names, name)
+		}
+	}
+	return names
+}

@@ -24,6 +24,10 @@ func (v *validator) logins() {
 			v.keyErrorf(path, "write up to 32 letters, digits, - and _", "%q cannot be part of a cookie's name", name)
 		}
 		v.login(path, &l)
+		isOpen := func(is Issuer) bool { return is.Names(l.Issuer) && len(is.Tenants) == 0 }
+		if len(l.Tenants) > 0 && slices.ContainsFunc(a.Issuers, isOpen) {
+			v.warnf(path+".tenants", "move it to that entry", "auth.issuers trusts the same provider for all tenants")
+		}
 		v.loginOrigins(name)
 		hosts := v.loginHosts(name)
 		if len(hosts) == 0 {

@@ -70,6 +70,10 @@ func (v *validator) mcpAudience(path string, rt *Route) {
 	v.unique(path+".audience", audiences, same)
 	takesTokens := func(r Route) bool { return r.MCP == nil && !r.SelfService && r.Auth != "none" }
 	switch {
+	case v.doc.NamesCallers(rt.Authorizer):
+		if len(audiences) > 0 || rt.MCP.RequireScope {
+			v.errorf(path, "remove audience and require_scope", "the authorizer names the caller, so no token is verified")
+		}
 	case len(audiences) > 0 && rt.Auth == "none":
 		v.errorf(path+".audience", "write auth: required or auth: optional, or remove this",
 			"with auth: none credentials are not looked at")
@@ -92,7 +96,8 @@ func (v *validator) mcpConsent(path string, rt *Route) {
 	isOfUser := func(claim string) bool { return strings.HasSuffix(claim, "permissions") } // also after a namespace
 	ignoresConsent := func(is Issuer) bool { return slices.ContainsFunc(is.PermissionsClaim, isOfUser) }
 	setting := path + ".require_scope"
-	if requires && rt.Auth != "none" && !v.given(setting) && slices.ContainsFunc(v.doc.Auth.Issuers, ignoresConsent) {
+	takesTokens := rt.Auth != "none" && !v.doc.NamesCallers(rt.Authorizer)
+	if requires && takesTokens && !v.given(setting) && slices.ContainsFunc(v.doc.Auth.Issuers, ignoresConsent) {
 		v.advisef(setting, "add require_scope: true, or false if your permissions are no scopes",
 			"a client has all permissions of its user, also those that the user has not granted to it")
 	}

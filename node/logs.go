@@ -30,7 +30,7 @@ type logs struct {
 // openLogs opens the files, so that the start fails when one of them cannot be written.
 func openLogs(doc *conf.Document, version string, generation int, log *slog.Logger) (l *logs, err error) {
 	l = &logs{log: log, files: map[string]string{}}
-	if l.redactor, err = newRedactor(&doc.Logs.Redact); err != nil {
+	if l.redactor, err = newRedactor(doc); err != nil {
 		return nil, fmt.Errorf("%s: logs.redact: %w", doc.Pos("logs.redact"), err)
 	}
 	access := &doc.Logs.Access
@@ -69,10 +69,11 @@ func openLogs(doc *conf.Document, version string, generation int, log *slog.Logg
 
 var redactModes = map[string]redact.Mode{"mask": redact.Mask, "hash": redact.Hash, "drop": redact.Drop}
 
-func newRedactor(c *conf.Redact) (*redact.Redactor, error) {
+func newRedactor(doc *conf.Document) (*redact.Redactor, error) {
+	c := &doc.Logs.Redact
 	return redact.New(redact.Options{
 		Mode: redactModes[c.Mode], HashKey: []byte(c.Key.Reveal()),
-		Fields: c.Fields, Safe: c.Safe, Patterns: c.Patterns, Off: c.Off,
+		Fields: append(doc.SecretFields(), c.Fields...), Safe: c.Safe, Patterns: c.Patterns, Off: c.Off,
 	})
 }
 

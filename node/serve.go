@@ -41,7 +41,7 @@ func Run(ctx context.Context, doc *conf.Document, o Options) error {
 	}
 	level := new(slog.LevelVar)
 	level.Set(logLevel(doc.Logs.Level))
-	redactor, err := newRedactor(&doc.Logs.Redact)
+	redactor, err := newRedactor(doc)
 	if err != nil {
 		return chain.Fail(err)
 	}

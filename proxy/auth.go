@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"cmp"
+	"slices"
 
 	"sluice/proxy/caller"
 	"sluice/proxy/reject"
@@ -72,41 +73,58 @@ func (req *request) useCandidate(index int, ok bool) {
 // selectWithAuthorizers selects the first candidate that is for the caller, as that route knows the caller: by its own
 // authorizer, or else by the credential that sluice has verified. So neither of the two opens the other's routes.
 func (req *request) selectWithAuthorizers() *reject.Rejection {
-	who := &req.caller
-	for _, i := range req.match.Candidates() {
+	who, candidates := &req.caller, req.match.Candidates()
+	tenant, tier := who.Proven()
+	verified := who.Identity.Authenticated()
+	ordinary := slices.IndexFunc(candidates, func(i int) bool {
+		return !req.snapshot.routes[i].deciders.NamesCallers() && req.match.IsFor(i, tenant, tier)
+	})
+	for at, i := range candidates {
+		if at == ordinary {
+			req.decision = nil
+			req.useCandidate(i, true)
+			return nil
+		}
 		if !req.snapshot.routes[i].deciders.NamesCallers() {
-			if tenant, tier := who.Proven(); req.match.IsFor(i, tenant, tier) {
-				req.decision = nil
-				req.useCandidate(i, true)
-				return nil
-			}
 			continue
 		}
 		req.useCandidate(i, true)
 		if req.dry {
 			return dependsOn("the authorizer " + req.snapshot.doc.Routes[i].Authorizer)
 		}
-		verified := who.Forget()
-		d, rej := req.route.deciders.Identify(req.decisionRequest())
-		if rej != nil {
-			if banned := req.bans.Unidentified(); banned != nil { // before a denial is sent
-				clear(req.response.Header())
-				return banned
-			}
-		}
-		if rej := req.applyDecision(d, rej); rej != nil {
+		before := who.Forget()
+		if selected, rej := req.askForName(i, verified && ordinary >= 0); selected || rej != nil {
+			req.record.KeyID = ""
 			return rej
 		}
-		valid := who.Name(d.Identity())
-		if tenant, tier := who.Proven(); !valid || req.match.IsFor(i, tenant, tier) {
-			req.record.KeyID = ""
-			return nil
-		}
-		*who = verified
+		*who = before
 		req.route, req.record.Route = nil, ""
 		req.receipt.UseRoute(nil, nil, false)
 	}
 	return nil
+}
+
+// askForName lets the authorizer of the candidate with an index name the caller, and reports whether that route takes
+// the request. hasOtherRoute says that a later one accepts the caller's verified credential, so 401 is no reason to end.
+func (req *request) askForName(index int, hasOtherRoute bool) (selected bool, _ *reject.Rejection) {
+	d, rej := req.route.deciders.Identify(req.decisionRequest())
+	if rej != nil && hasOtherRoute && d.WantsCredential() {
+		clear(req.response.Header())
+		req.delay += d.Trace.Took
+		return false, nil
+	}
+	if rej != nil {
+		if banned := req.bans.Unidentified(); banned != nil { // before a denial is sent
+			clear(req.response.Header())
+			return false, banned
+		}
+	}
+	if rej := req.applyDecision(d, rej); rej != nil {
+		return false, rej
+	}
+	valid := req.caller.Name(d.Identity())
+	tenant, tier := req.caller.Proven()
+	return !valid || req.match.IsFor(index, tenant, tier), nil
 }
 
 // rejectAnonymous rejects a request without a credential, or sends its browser to a log-in.

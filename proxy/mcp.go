@@ -16,6 +16,9 @@ func (c *compiler) addGuard(path string, r *conf.Route, out *route) {
 	o := mcp.Options{
 		Node: c.g.deps.MCP, Issuers: c.doc.Auth.Issuers, Limits: &c.out.limits, Quota: out.quota, CORS: out.access.CORS,
 	}
+	if out.access.ByAuthorizer {
+		o.Issuers = nil // their tokens do not count here
+	}
 	if was := c.g.live().findRoute(func(rt *route) bool { return rt.mcp != nil && rt.name == r.Name }); was != nil {
 		o.Previous = was.mcp
 	}

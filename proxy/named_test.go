@@ -94,8 +94,8 @@ func TestACachedNameIsOnlyForItsCredential(t *testing.T) {
 func TestALimitCountsEachSpellingOfAValueAsThatValue(t *testing.T) {
 	for by, spellings := range map[string][]string{
 		"cookie:s": {"Cookie: s=ab1", `Cookie: a=b;s="ab1"`, "Cookie: s = AB1 ", "Cookie: s=%61b1", `Cookie: s="\141\b1"`,
-			"Cookie: s=ab1; s=ab1", "Cookie: s=; s=ab1==", "Cookie: s=new; s=ab1", "Cookie: s=ab1; s=newer"},
-		"header:x-user": {"X-User: ab1", "x-user: AB1", "X-User: ab1, ab1", "X-User: a b1", "X-User: new, ab1"},
+			"Cookie: s=ab1; s=ab1", "Cookie: s=x; \xa0s\x85=ab1\xa0", "Cookie: s=; s=ab1==", "Cookie: s=new; s=ab1", "Cookie: s=ab1; s=newer"},
+		"header:x-user": {"X-User: ab1", "x-user: AB1", "X-User: ab1, ab1", "X-User: a b1", "X_User: ab1"},
 		"query:u":       {"?u=ab1", "?%75=%61b1", "?u=+ab1", "?u=ab1&u=ab1", "?u=&u=ab1", "?u=new&u=ab1"},
 	} {
 		g := newFixture(t, http.HandlerFunc(seen), `routes: [{path: /*, service: app, auth: optional, limit: {requests: 1, by: "`+by+`"}}]`+"\n")
@@ -114,7 +114,7 @@ func TestALimitCountsEachSpellingOfAValueAsThatValue(t *testing.T) {
 		acme := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
 		got := []int{
 			send(other).StatusCode, send(spellings[0], acme).StatusCode, send(spellings[0], acme).StatusCode,
-			g.get("/").StatusCode, g.get("/?u=1&u=2&u=3", "Cookie: s=1;s=2;s=3", "X-User: 1,2,3").StatusCode,
+			g.get("/").StatusCode, g.get("/?u=1&u=2&u=3", "Cookie: s=1;s=2;s=3", "X-User: 1", "X_User: 2", "X.User: 3").StatusCode,
 		}
 		if fmt.Sprint(got) != "[200 200 429 200 429]" {
 			t.Errorf("%s: another value, the first one of a tenant twice, none, and three: %v", by, got)
@@ -150,4 +150,27 @@ func TestAnIssuerSpeaksOnlyForItsTenants(t *testing.T) {
 		}
 	}
 	hasText(t, g.get("/", "Authorization: DPoP a.b.c").body, "does not verify DPoP proofs")
+}
+
+func TestTenantsWithTheSameSubjectShareNoLimit(t *testing.T) {
+	g := newAsking(t, namesAll, "  - {path: /own, service: app, authorizer: sso, limit: {requests: 1, by: subject}}\n")
+	var got []int
+	for _, tenant := range []string{"acme", "acme", "globex"} {
+		got = append(got, g.get("/own", "X-Answer: X-Auth-Subject=admin", "X-Answer: X-Tenant-ID="+tenant).StatusCode)
+	}
+	if fmt.Sprint(got) != "[200 429 200]" {
+		t.Errorf("acme twice, and globex: %v", got)
+	}
+}
+
+func TestATokenPassesATenantsRouteWhoseAuthorizerDoesNotKnowIt(t *testing.T) {
+	g := newAsking(t, namesAll, `  - {path: /mixed, service: app, tenants: [acme], authorizer: sso}
+  - {path: /mixed, service: app}
+`)
+	token := "Authorization: " + g.token(issuer.Claims{Tenant: "globex"})
+	for status, want := range map[string]string{"401": "200 globex auth0|demo", "403": "403", "500": "500"} {
+		if got := whom(t, g.get("/mixed", token, "X-Status: "+status)); got != want {
+			t.Errorf("the authorizer responds with %s: %s, want %s", status, got, want)
+		}
+	}
 }

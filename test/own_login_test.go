@@ -60,7 +60,7 @@ tiers:
 	s.Nodes[0].Client(t).Get("/api/items", testkit.Header("Cookie", "session=forged")).Want(http.StatusUnauthorized)
 
 	s.command("tenant", "suspend", "acme", "--reason", "unpaid")
-	s.command("ban", "create", "subject=bob", "--reason", "abuse")
+	s.command("ban", "create", "subject=bob", "--for", "1h", "--reason", "abuse")
 	for _, cookie := range sessions {
 		testkit.Await(t, "the caller is shut out", func() bool {
 			return s.Nodes[1].Client(t).Get("/api/items", cookie).Status == http.StatusForbidden

@@ -50,9 +50,12 @@ func (c *Check) Visit(route string, index int) Visit {
 		Address: c.head.Origin.Client, Path: c.head.Path, Agent: c.record.UserAgent, Route: route, RouteIndex: index,
 	}
 	if who := c.caller; who.Identity.Authenticated() {
-		v.Tenant, v.Subject = who.Tenant, who.Identity.Subject
+		v.Tenant, v.Subject = who.Tenant, who.Identity.GlobalSubject()
 		v.Key = who.KeyID()
 		v.Makers = bans.Makers(who.Makers())
+		if v.Subject != who.Identity.Subject { // an operator's ban of the plain subject reaches it in every tenant
+			v.Makers.Subjects = []string{who.Identity.Subject}
+		}
 	}
 	return v
 }

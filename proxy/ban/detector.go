@@ -36,7 +36,7 @@ func (c *Check) Observation(trust *inbound.Trust) detector.Observation {
 			o.Address = head.Origin.Client
 		}
 		if who.Identity.Authenticated() {
-			o.Subject, o.Key = who.Identity.Subject, who.KeyID()
+			o.Subject, o.Key = who.Identity.GlobalSubject(), who.KeyID()
 		}
 	}
 	if o.Signals&detector.AuthFailure != 0 {

@@ -116,9 +116,9 @@ func (x *Identification) MayHaveCredential() bool {
 		return true
 	}
 	hasCookies := len(h["Cookie"]) > 0
-	maySession := (x.rules.Logins != nil || x.rules.hasNamingRoutes) && hasCookies
+	maySession := (x.rules.Logins != nil || x.rules.HasNamingRoutes()) && hasCookies
 	mayToken := x.rules.tokensInRequests && (hasCookies || x.head.HTTP.URL.RawQuery != "")
-	return maySession || mayToken
+	return maySession || mayToken || x.namingCredential() != ""
 }
 
 // HadCredential reports whether a finished request had a credential, or something in its place.

@@ -28,7 +28,7 @@ type Rules struct {
 	keyHeader        string // canonical; "": no API keys
 	keyPrefix        string // "": no API keys
 	hasIssuers       bool
-	hasNamingRoutes  bool          // the authorizer of some route names the caller
+	namedBy          []string      // where the authorizers that name callers take credentials from; nil: no route has one
 	tokensInRequests bool          // some route takes tokens from queries or cookies
 	tokenParameters  []string      // of queries, in which some route takes tokens
 	keepExpired      bool          // streams continue after their token has expired
@@ -54,7 +54,7 @@ func NewRules(settings *conf.Auth, domains *auth.Domains, metrics *telemetry.Met
 func (r *Rules) KeyHeader() string { return r.keyHeader }
 
 // HasNamingRoutes reports whether the authorizer of some route names the caller.
-func (r *Rules) HasNamingRoutes() bool { return r.hasNamingRoutes }
+func (r *Rules) HasNamingRoutes() bool { return r.namedBy != nil }
 
 // KeySets returns the key sets that verify tokens.
 func (r *Rules) KeySets() []string {
@@ -131,7 +131,7 @@ func (r *Rules) CompileRoute(doc *conf.Document, settings *conf.Route, policy *c
 	case doc.NamesCallers(settings.Authorizer):
 		rt.Mode, rt.ByAuthorizer = Ignored, true
 		rt.needsName = settings.Auth != "none" && settings.Auth != "optional"
-		r.hasNamingRoutes = true
+		r.addNamedBy(doc.Authorizers[settings.Authorizer].Credential)
 	case settings.Auth == "none":
 		rt.Mode = Ignored
 	case settings.Auth == "optional":

@@ -86,12 +86,7 @@ func (d *Decision) credentialKey(a *Authorizer) []string {
 	head := d.Rewrite.Head
 	var credentials []string
 	for _, place := range a.Credential {
-		kind, name, _ := strings.Cut(place, ":")
-		values := head.HTTP.Header.Values(name)
-		if kind == "cookie" {
-			values = header.Cookies(head.HTTP.Header, name)
-		}
-		for _, value := range values {
+		for _, value := range header.At(head.HTTP.Header, place) {
 			if value != "" {
 				credentials = append(credentials, place, value)
 			}

@@ -65,6 +65,9 @@ func (r *Route) Identify(req Request) (*Decision, *reject.Rejection) {
 	return d, d.consult(r.authorizer, d.readings)
 }
 
+// WantsCredential reports whether the authorizer has responded with 401.
+func (d *Decision) WantsCredential() bool { return d.result != nil && d.result.Unauthenticated }
+
 // Identity returns the caller whom the authorizer has named, or nil.
 func (d *Decision) Identity() *auth.Identity { return d.result.Identity }
 

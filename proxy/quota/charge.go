@@ -251,7 +251,7 @@ func (r *Receipt) routeKey(rule *limiter.Rule, by string) limiter.Key {
 	case by == "subject" && r.caller.Key != nil && r.caller.Key.Maker.Subject != "":
 		return r.limiter.KeyString(rule, r.caller.Key.Maker.Issuer, r.caller.Key.Maker.Subject)
 	case by == "subject" && r.caller.Identity != nil && r.caller.Identity.Subject != "":
-		return r.limiter.KeyString(rule, r.caller.Identity.Issuer, r.caller.Identity.Subject)
+		return r.limiter.KeyString(rule, r.caller.Identity.Issuer, r.caller.Identity.GlobalSubject())
 	case by == "tenant" && r.tenant != "":
 		if count := r.selfServiceCount(); count != "" {
 			return r.limiter.KeyString(rule, r.tenant, count)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/internal/fieldname"
 	"sluice/internal/weburl"
 	"sluice/limiter"
 	"sluice/proxy/inbound"
@@ -21,11 +22,16 @@ func valuesOf(head *inbound.Head, place string) (values []string) {
 	var written []string
 	switch kind, name, _ := strings.Cut(place, ":"); kind {
 	case "header":
-		for _, line := range head.HTTP.Header.Values(name) {
-			written = append(written, strings.Split(line, ",")...) // RFC 9110 §5.3
+		for field, lines := range head.HTTP.Header {
+			if fieldname.Same(field, name) {
+				written = append(written, lines...)
+			}
+		}
+		if strings.EqualFold(name, "Host") {
+			written = []string{head.Origin.Host}
 		}
 	case "cookie":
-		written = header.Cookies(head.HTTP.Header, name)
+		written = header.At(head.HTTP.Header, place)
 	case "query":
 		written = weburl.Query(head.HTTP.URL.RawQuery)[name]
 	}
@@ -57,8 +63,9 @@ func plainValue(value string) string {
 			return decoded
 		})
 	}
-	value = strings.Join(strings.Fields(strings.ReplaceAll(value, "+", " ")), "")
-	return strings.ToLower(strings.Trim(value, `"=`))
+	value = header.WithoutSpace(strings.ReplaceAll(value, "+", ""))
+	parts := strings.Split(strings.ToLower(strings.Trim(value, `"=`)), ",")
+	return strings.Join(slices.Compact(parts), ",") // a proxy joins a repeated field with commas
 }
 
 // addByRoute lists the charges to a limit p of the route or of its kind of message. A request with two values counts

@@ -67,11 +67,21 @@ type Identity struct {
 	// credential.
 	SuperAdmin bool
 
+	localSubject bool     // it is unique only within the tenant
 	outsideScope []string // the permissions that [Verifier.WithinScope] has removed
 
 	signer *publicKey        // the key that signed a JWT
 	claims map[string]string // further claims, see Options.Claims
 	all    map[string]any    // see Options.AllClaims
+}
+
+// GlobalSubject returns the subject, after its tenant and a slash if another tenant may have the same one: that of an
+// authorizer, or of an issuer that speaks only for some tenants.
+func (id *Identity) GlobalSubject() string {
+	if id.localSubject && id.Subject != "" {
+		return id.Tenant + "/" + id.Subject
+	}
+	return id.Subject
 }
 
 // Claim returns the text of a claim that [Options].Claims names, or "" if the credential does not have it. The text may

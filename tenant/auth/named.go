@@ -33,7 +33,7 @@ func (n *Naming) Identity(now time.Time) (*Identity, error) {
 		Tenant: strings.Clone(n.Tenant), Subject: strings.Clone(n.Subject),
 	}
 	if id.Tenant != "" {
-		id.TenantSource = TenantFromAuthorizer
+		id.TenantSource, id.localSubject = TenantFromAuthorizer, true
 	}
 	if validWord(n.Tier, maxTier) { // an invalid one counts like a tier that is not configured
 		id.Tier = strings.Clone(n.Tier)

@@ -127,6 +127,7 @@ func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer, now time.
 	if id.Tenant != "" {
 		id.TenantSource = TenantFromClaim
 	}
+	id.localSubject = len(is.tenants) > 0
 	id.Tier = tierClaim(claims, is.tierClaim)
 	if id.Subject, authErr = subjectClaim(claims); authErr != nil {
 		return nil, authErr

@@ -17,17 +17,26 @@ func Single(values []string) string {
 	return ""
 }
 
-// Cookies returns the values of a request's cookies with a name, as they are written.
-func Cookies(h http.Header, name string) (values []string) {
+// At returns the values of a request at a place, header:NAME or cookie:NAME, as they are written.
+func At(h http.Header, place string) (values []string) {
+	kind, name, _ := strings.Cut(place, ":")
+	if kind == "header" {
+		return h.Values(name)
+	}
 	for _, line := range h["Cookie"] {
 		for pair := range strings.SplitSeq(line, ";") {
-			if written, value, _ := strings.Cut(pair, "="); strings.TrimSpace(written) == name {
+			if written, value, _ := strings.Cut(pair, "="); WithoutSpace(written) == name {
 				values = append(values, value)
 			}
 		}
 	}
 	return values
 }
+
+// WithoutSpace removes the white space of Latin-1, as which Python reads a field.
+func WithoutSpace(text string) string { return spaces.Replace(text) }
+
+var spaces = strings.NewReplacer(" ", "", "\t", "", "\r", "", "\n", "", "\x85", "", "\xa0", "")
 
 // MediaType returns the type in Content-Type, in lower case and without parameters. It is "" if there are two fields.
 func MediaType(h http.Header) string {
