@@ -66,9 +66,12 @@ func TestChangesShowNoSecretAndAreBounded(t *testing.T) {
 	if err := os.WriteFile(file, []byte("hidden-name"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	with := conftest.Document(t, strings.ReplaceAll(beforeChanges, "first-", "hidden-")+
+	secrets := strings.NewReplacer("first-", "hidden-", "services: {", "services: {next: {upstreams: [http://b]}, ")
+	with := conftest.Document(t, secrets.Replace(beforeChanges)+
 		"  - {name: '${file:"+file+"}', path: /f, service: app, headers: {X-Api-Key: hidden-key}}\n"+
-		"  - {path: /long, auth: none, respond: "+strings.Repeat("long", 1000)+"}\n")
+		"  - {path: '/hook/${file:"+file+"}', service: app, split: [{service: next, headers: {X-C: hidden-word}}]}\n"+
+		"  - {path: /long, auth: none, respond: "+strings.Repeat("long", 1000)+"}\n"+
+		"authorizers: {a: {service: app, path: '/a?key=hidden-key'}}\n")
 	for _, without := range []string{"routes: []", beforeChanges} {
 		other := conftest.Document(t, without)
 		for _, line := range append(changeLines(other, with), changeLines(with, other)...) {

@@ -17,6 +17,9 @@ type provenance struct {
 	written   map[string]string // what the file has where a variable was expanded
 	fromFile  map[string]bool   // paths whose value came from ${file:…}
 	absent    map[string]bool   // paths whose variable or file is not there; true: the value is a secret or a header's
+
+	// variables returns the name of each value of a variable or a file. It is a function, so that fmt prints no secret.
+	variables func() map[string]string
 }
 
 // decoder walks a YAML tree and the types of document.go together, and notes where each value came from.
@@ -37,11 +40,13 @@ func newDecoder(r *report, sources *Sources, env func(string) (string, bool)) *d
 	if env == nil {
 		env = func(string) (string, bool) { return "", false }
 	}
+	variables := map[string]string{}
 	return &decoder{
 		report: r, env: env, origin: map[*yaml.Node]string{}, parts: map[*yaml.Node]listPart{},
 		names: map[string]Position{}, suspect: map[string]bool{},
 		provenance: provenance{sources: sources, positions: map[string]Position{}, given: map[string]bool{},
-			written: map[string]string{}, fromFile: map[string]bool{}, absent: map[string]bool{}},
+			written: map[string]string{}, fromFile: map[string]bool{}, absent: map[string]bool{},
+			variables: func() map[string]string { return variables }},
 	}
 }
 

@@ -31,7 +31,7 @@ type TestCaller struct {
 	// apart from the signature and the dates.
 	Claims map[string]any `yaml:"claims"`
 
-	// The client's address. Absent: 192.0.2.1, which stands for the internet.
+	// The client's address. Absent: one that no list names.
 	Address Prefix `yaml:"address"`
 }
 
@@ -51,6 +51,9 @@ type Expectation struct {
 
 	// The service that gets the request.
 	Service string `yaml:"service"`
+
+	// The authorizer that the route asks.
+	Authorizer string `yaml:"authorizer"`
 
 	// The path that the service gets, without the query and the prefix in its URL.
 	Path string `yaml:"path"`

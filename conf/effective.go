@@ -163,6 +163,8 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 		return e.value(v.Elem(), path, f)
 	case e.redactsValue(path, f):
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: redacted, Style: yaml.SingleQuotedStyle}
+	case e.public && f.key == "path" && t.Kind() == reflect.String && strings.Contains(v.String(), "?"):
+		return e.scalar(reflect.ValueOf(weburl.Public(v.String())))
 	case t == reflect.TypeFor[Cost]() && v.Interface().(Cost).From == "":
 		return e.scalar(v.FieldByName("Each"))
 	case isSection(t):
@@ -212,6 +214,9 @@ func (e encoder) redactsValue(path string, f field) bool {
 	if !e.redact {
 		return false
 	}
+	if f.owner == "Route" && f.key == "name" && !e.doc.given[path] { // it is derived from these
+		return e.doc.fromFile[parentPath(path)+".path"] || e.doc.fromFile[parentPath(path)+".host[0]"]
+	}
 	ruleWithVariable := f.owner == "Route" && f.key == "allow" && e.doc.written[path] != ""
 	return e.doc.fromFile[path] || ruleWithVariable
 }
@@ -223,7 +228,7 @@ func (e encoder) redactsMember(path string, f field, name string, value *yaml.No
 	if (sentHeader || expectedHeader) && e.doc.secretHeader(name, keyPath(path, name)) {
 		return true
 	}
-	return e.public && f.goesToService(path) && hasPlainText(value)
+	return e.public && (f.goesToService(path) || f.owner == "Split") && hasPlainText(value)
 }
 
 // origin returns a comment with the file of a route, a service or another item of a section, when there are several

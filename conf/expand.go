@@ -23,11 +23,12 @@ import (
 type expansion struct {
 	env      func(name string) (string, bool)
 	file     func(name string) (string, error)
-	bytes    *int // of all texts of the configuration so far
-	secret   bool // the value is a [Secret]
-	lines    bool // the value may end with a line break
-	unquoted bool // the value cannot begin and end with a quote
-	verbatim bool // the value of a header, in which even a URL may have quotes
+	names    map[string]string // gets the expression of each value; may be nil
+	bytes    *int              // of all texts of the configuration so far
+	secret   bool              // the value is a [Secret]
+	lines    bool              // the value may end with a line break
+	unquoted bool              // the value cannot begin and end with a quote
+	verbatim bool              // the value of a header, in which even a URL may have quotes
 
 	used     bool // a variable or a file was read
 	fromFile bool
@@ -80,6 +81,10 @@ func (e *expansion) expand(text string, depth int) (expanded string, offset int,
 			return "", i, errExpandedSize
 		}
 		e.used = true
+		if e.names != nil {
+			source, _, _ := splitExpression(text[i+2 : i+length]) // a default may be a secret, too
+			e.names[strings.TrimSpace(value)] = "${" + source + "}"
+		}
 		b, i = appendValue(b, value, text, i+length+1)
 	}
 	return string(b), 0, nil

@@ -2,6 +2,10 @@ package conf
 
 import (
 	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -15,20 +19,40 @@ func (d *Document) PosIn(path, value string, offset int) Position {
 }
 
 // Written returns the value of the setting at path as the file has it: with the names of variables, which may stand
-// for secrets.
+// for secrets. An item that shares its variable with others has no name, and so is returned as it is.
 func (d *Document) Written(path, value string) string {
-	return cmp.Or(d.written[path], value)
+	text := d.written[path]
+	at := max(0, strings.LastIndexByte(path, '['))
+	i, err := strconv.Atoi(strings.Trim(path[at:], "[]"))
+	if err == nil && (text == d.written[indexPath(path[:at], i-1)] || text == d.written[indexPath(path[:at], i+1)]) {
+		return value
+	}
+	return cmp.Or(text, value)
 }
 
-// WrittenValues returns what [Document.Written] returns for the members of the mapping at path, by their values.
-func (d *Document) WrittenValues(path string, members map[string]string) map[string]string {
-	texts := map[string]string{}
-	for name, value := range members {
-		if text := d.written[keyPath(path, name)]; text != "" {
-			texts[value] = text
+// WrittenName is [Document.Written] for the name of a route, which may be derived from its host and path.
+func (d *Document) WrittenName(index int) string {
+	r, path := d.Routes[index], indexPath("routes", index)
+	if r.Name != routeName(&r) {
+		return d.Written(path+".name", r.Name)
+	}
+	r.Hosts = Hosts{d.Written(path+".host[0]", r.Hosts.First())}
+	r.Path = d.Written(path+".path", r.Path)
+	return routeName(&r)
+}
+
+// Concealer replaces the values of variables and files in a message by their names. It leaves values of up to three
+// bytes, which would match all over the message.
+func (d *Document) Concealer() *strings.Replacer {
+	var pairs []string
+	names := d.variables()
+	longestFirst := func(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(a, b)) }
+	for _, value := range slices.SortedFunc(maps.Keys(names), longestFirst) {
+		if name := names[value]; len(value) > 3 {
+			pairs = append(pairs, value, name, (&url.URL{Path: value}).EscapedPath(), name)
 		}
 	}
-	return texts
+	return strings.NewReplacer(pairs...)
 }
 
 // offsetPos returns the position of the byte offset in the value at pos, which may be written in quotes or on several

@@ -98,7 +98,7 @@ func (s scalarText) shown() string {
 // expansion returns the expansion for a value of f.
 func (d *decoder) expansion(f field) *expansion {
 	return &expansion{
-		env: d.env, file: d.sources.value, bytes: &d.textBytes,
+		env: d.env, file: d.sources.value, bytes: &d.textBytes, names: d.variables(),
 		secret: f.typ == secretType, lines: f.lines, verbatim: f.setsHeaders(),
 		unquoted: f.enum != nil || slices.Contains(hostKeys, f.key) || f.key == "path",
 	}

@@ -21,7 +21,7 @@ func (v *validator) tests() {
 			v.errorf(path+".as", "add a tenant", "only a tenant has a tier")
 		}
 		e := &t.Expect
-		isEmpty := e.Status == 0 && e.Route+e.Service+e.Path == "" && len(e.Quota) == 0
+		isEmpty := e.Status == 0 && e.Route+e.Service+e.Authorizer+e.Path == "" && len(e.Quota) == 0
 		if isEmpty && v.dec.count[SeverityError] == 0 { // otherwise a wrong value may be the cause
 			v.errorf(path+".expect", "write a status, or a mapping such as {service: items}", "expects nothing")
 		}

@@ -1,8 +1,10 @@
 package node
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"sluice/conf"
 	"sluice/node/configtest"
@@ -27,7 +29,8 @@ func (a *app) use(doc *conf.Document) (kept *proxy.Prepared, problems conf.Probl
 		}
 	}()
 	var tested conf.Problems
-	failure := doc.Step("tests", func() { tested = configtest.New(compiled).Run() })
+	var failures configtest.Failures
+	failure := doc.Step("tests", func() { tested, failures = configtest.New(compiled).Run(a.served.failures) })
 	tested = append(tested, failure...)
 	coldStart := doc == a.startConfig && !a.chain.HasPredecessor() // no other configuration could serve
 	if tested.Err() != nil && !coldStart {
@@ -48,17 +51,35 @@ func (a *app) use(doc *conf.Document) (kept *proxy.Prepared, problems conf.Probl
 		a.logs.tracer.Sample(float64(doc.Traces.Sample))
 	}
 	a.served.refresh()
-	a.reportTests(tested)
+	a.reportTests(tested, failures)
 	return prepared, nil
 }
 
 // reportTests reports the results of the tests of the configuration in force. The caller holds a.served.mu.
-func (a *app) reportTests(results conf.Problems) {
-	a.served.tested = results
-	a.health.Degrade("tests", results.Err())
-	if err := results.Err(); err != nil {
-		a.log.Warn("tests of the configuration fail; it is in force all the same", telemetry.KeyError, err)
+func (a *app) reportTests(results conf.Problems, failures configtest.Failures) {
+	a.served.tested, a.served.failures = results, failures
+	var positions []string
+	for i, p := range results {
+		results[i].Severity = conf.SeverityWarning
+		if !p.Advisory {
+			positions = append(positions, p.Position.String())
+			a.log.Warn("a test of the configuration fails; it is in force all the same", telemetry.KeyError, p)
+		}
 	}
+	var trouble error // it has no details, because /readyz needs no credential
+	if positions != nil {
+		trouble = fmt.Errorf("failing tests: %d, at %s; sluice check says why",
+			max(len(failures), len(positions)), strings.Join(positions, ", "))
+	}
+	a.health.Degrade("tests", trouble)
+}
+
+// warnings returns what an operator who reloads must know about the configuration in force.
+func (a *app) warnings() conf.Problems {
+	tiers := a.gateway.TierWarnings()
+	a.served.mu.Lock()
+	defer a.served.mu.Unlock()
+	return slices.Concat(tiers, a.served.tested)
 }
 
 // apply applies doc, or returns the problems and changes nothing.
@@ -76,7 +97,7 @@ func (a *app) apply(doc *conf.Document) conf.Problems {
 	}
 	warnings := a.restartWarnings(doc)
 	a.health.Degrade("restart", awaitingRestart(warnings))
-	return append(warnings, a.served.tested...)
+	return warnings
 }
 
 // switchTo runs the steps of a reload up to the first that fails. Tests make each step of this list fail.

@@ -56,7 +56,8 @@ func OpenOffline(doc *conf.Document) (*configtest.Suite, error) {
 func Check(doc *conf.Document) conf.Problems {
 	compiled, certs, problems := compileAlone(doc)
 	if compiled != nil {
-		problems = append(problems, configtest.New(compiled).Run()...)
+		tested, _ := configtest.New(compiled).Run(nil)
+		problems = append(problems, tested...)
 	} else if len(doc.Tests) > 0 {
 		notRun := warning(doc, "tests", "they run only when the rest of the file compiles", "")
 		notRun.Advisory = true

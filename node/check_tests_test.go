@@ -1,11 +1,14 @@
 package node
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"sluice/conf"
+	"sluice/node/admin/configapi"
 )
 
 // shop has a route of each kind. Nothing listens at its addresses.
@@ -89,7 +92,14 @@ func TestATestPassesFailsOrCannotTell(t *testing.T) {
 				"the route /api/* in sluice.yaml:12 decides"},
 		{"", `GET /api/admin/x, ` + acme + `, expect: {path: /x}`, "require: [admin]"},
 		{"", `GET /api/items, as: {tenant: acme, tier: silver}, expect: {quota: 5000/h}`, "the file has no tier silver"},
-		{"", `"PUT https://a.acme.example/orgs/a", ` + acme + `, expect: 200`, "the route's rule"},
+		{"", `"PUT https://a.acme.example/orgs/a", ` + acme + `, expect: 200`, "cannot tell, because the result depends on the claims"},
+		{"", `"PUT https://a.acme.example/orgs/a", as: {claims: {` + token + `}}, expect: 200`, "the route's rule"},
+		{"", `GET /guarded, ` + acme + `, expect: {route: /guarded, service: items, authorizer: guard}`, ""},
+		{"", `GET /guarded, ` + acme + `, expect: {route: admin, path: /x}`, "expected the route admin"},
+		{"", `GET /guarded, ` + acme + `, expect: {route: /guarded, path: /x}`, "cannot tell"},
+		{"", `GET /api/items, ` + acme + `, expect: {authorizer: guard}`, "expected the authorizer guard"},
+		{"", `POST /api/items, headers: {Content-Length: "9"}, ` + acme + `, expect: 200`, "cannot tell"},
+		{"", `POST /mcp, as: {tenant: acme, permissions: [tools]}, expect: 415`, "cannot tell"},
 		{"", `GET /gold, ` + acme + `, expect: 200`, "404 (The routes for this request are for other tenants or tiers)"},
 		{"kubernetes: {pods: {app: sluice}}", `GET /lost, expect: {service: items}`, "rejected with 404"},
 
@@ -128,6 +138,8 @@ func TestPrintedTestsCatchValidMistakes(t *testing.T) {
 		{"tier_claim: tier", "tier_claim: tier, permissions_claim: scope"},
 		{"example/mcp", "example/mpc"},
 		{", ip: {allow: [10.1.0.0/16]}", ""},
+		{", authorizer: guard", ""},
+		{`, allow: "claims.mfa == true"`, ""},
 	}
 	for line := range strings.Lines(shop) {
 		if strings.HasPrefix(line, "  - {path") && !strings.Contains(line, "name: app") { // the login names that one
@@ -146,7 +158,135 @@ func TestPrintedTestsCatchValidMistakes(t *testing.T) {
 
 func TestThousandsOfFailuresAreReportedBriefly(t *testing.T) {
 	problems := testProblems(t, shop+"tests:\n"+strings.Repeat("  - {request: GET /lost, expect: 200}\n", 2000))
-	if len(problems) != 21 || !strings.Contains(problems[20].Message, "were not run") {
+	if len(problems) != 20 || !strings.Contains(problems[19].Hint, "are not listed") {
 		t.Errorf("%d problems, the last is %v", len(problems), problems[len(problems)-1])
+	}
+}
+
+// small lacks only routes.
+const small = `
+waf: {mode: "off"}
+auth: {issuers: [{issuer: "https://id.example/", audience: api}]}
+tiers: {standard: {requests: 1000, per: 1d}, gold: {requests: 5}}
+services: {s: {upstreams: ["http://127.0.0.1:1"]}}
+authorizers: {a: {service: s}, names: {service: s, copy_headers: [X-Tenant-ID]}}
+`
+
+func TestPrintedTestsPinEachCondition(t *testing.T) {
+	const (
+		all  = "{path: /a, service: s, require: [staff, admin], ip: {allow: [10.0.0.0/8]}, tenants: [acme], tiers: [gold]}"
+		wide = "{path: /*, service: s}, {name: w, path: /a, methods: [PUT, POST, DELETE], host: [a.example, b.example], service: s}"
+	)
+	for _, c := range [][3]string{
+		{all, "staff, ", ""}, {all, ", admin", ""}, {all, ", require: [staff, admin]", ""},
+		{all, ", ip: {allow: [10.0.0.0/8]}", ""}, {all, ", tenants: [acme]", ""}, {all, ", tiers: [gold]", ""},
+		{wide, "POST, ", ""}, {wide, ", DELETE", ""}, {wide, "b.example", "bb.example"},
+		{"{path: /*, service: s, authorizer: a}, {path: /admin, service: s, require: [admin]}", "/admin", "/admins"},
+		{"{path: /*, service: s}, {path: /admin, service: s, authorizer: a}", "/admin", "/admins"},
+		{"{path: /*, service: s}, {path: /own, service: s, authorizer: names}", "/own", "/won"},
+		{"{path: /*, service: s, authorizer: a}", "audience: api", "audience: apo"},
+		{"{path: /*, service: s, allow: claims.verified == true}", "audience: api", "audience: apo"},
+	} {
+		file := small + "routes: [" + c[0] + "]"
+		tests := printedTests(t, file)
+		if problems := testProblems(t, file+tests); len(problems) > 0 {
+			t.Errorf("the printed tests do not all pass: %v%s", problems, tests)
+		}
+		if testProblems(t, strings.Replace(file, c[1], c[2], 1)+tests).Err() == nil {
+			t.Errorf("no test notices %q in place of %q:%s", c[2], c[1], tests)
+		}
+	}
+}
+
+func TestTestsHoldNoSecretAndFitTheNextStage(t *testing.T) {
+	secret := filepath.Join(t.TempDir(), "secret")
+	file := strings.ReplaceAll(strings.Replace(small, "audience: api", `audience: "${AUD}"`, 1)+`routes:
+  - {path: "/hook/SECRET/{id}", service: s, auth: none, headers: {X.Key: "SECRET"}}
+  - {path: /bot, service: s, auth: none, request: {path: "/botSECRET/send"}}
+  - {path: /id, name: hidden-a, service: s, request: {path: "/x/{request_id}"}}
+  - {path: /host, host: "${HOST}", service: s, tenants: ["${TENANT}"], require: ["${RIGHT}"], ip: {allow: "${NET}"}}
+  - {path: /hosts, host: "${HOSTS}", service: s}
+`, "SECRET", "${file:"+secret+"}")
+	load := func(stage, network, tests string) *conf.Document {
+		if err := os.WriteFile(secret, []byte("hidden-"+stage+"-file"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		env := map[string]string{
+			"AUD": "hidden-" + stage, "HOST": "hidden-" + stage + ".example", "TENANT": "hidden-tenant-" + stage,
+			"RIGHT": "hidden-right-" + stage, "NET": network, "HOSTS": "a.example,b.example",
+		}
+		doc, problems := conf.LoadText("sluice.yaml", []byte(file+tests), func(name string) (string, bool) {
+			return env[name], env[name] != ""
+		})
+		if doc == nil {
+			t.Fatal(problems.Err(), tests)
+		}
+		return doc
+	}
+	suite, err := OpenOffline(load("a", "10.1.0.0/16", ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests := suite.Write()
+	if strings.Contains(strings.ReplaceAll(tests, "route: hidden-a,", ""), "hidden") || strings.Contains(tests, "No test") {
+		t.Errorf("the tests have a secret, or lack a route:%s", tests)
+	}
+	if err := Check(load("b", "10.2.0.0/16", tests)).Err(); err != nil {
+		t.Errorf("in the next stage: %v%s", err, tests)
+	}
+	failing := strings.NewReplacer("expect: 40", "expect: 41", "service: s", "service: other").Replace(tests)
+	if err := Check(load("b", "10.2.0.0/16", failing)).Err(); err == nil || strings.Contains(err.Error(), "hidden-b") {
+		t.Errorf("the failures must have no secret: %v", err)
+	}
+}
+
+func TestATestPredictsWhatARealCallerGets(t *testing.T) {
+	const (
+		open   = "routes: [{path: /a, service: s, auth: none}]\n"
+		closed = "routes: [{path: /a, service: s}]\n"
+		acme   = "as: {tenant: acme}, "
+		mTLS   = "listeners: [{address: ':8443', tls: {certificates: [{cert: c, key: k}], client: {ca: c}}}]\n"
+	)
+	deny := func(list string) string { return strings.Replace(small, `"off"`, `"off", ip: {deny: [`+list+`]}`, 1) }
+	noAuth := strings.Replace(small, "auth:", "# auth:", 1)
+	for _, c := range []struct{ file, test, want string }{
+		{deny("192.0.2.0/24, 191.0.0.0/8") + open, "expect: 200", ""},
+		{deny("0.0.0.0/0") + open, "expect: 403", ""},
+		{small + "routes: [{path: /a, service: s, auth: none, ip: {allow: [192.0.2.0/24]}}]\n", "expect: 403", ""},
+		{noAuth + closed, acme + "expect: 401", ""},
+		{noAuth + open, acme + "expect: 200", ""},
+		{noAuth + strings.Replace(mTLS, "ca: c", "ca: c, tenant: dns", 1) + closed, acme + "expect: 200", ""},
+		{small + mTLS + open, "expect: {service: s}", "cannot tell"},
+		{small + "routes: [{path: /a, service: s, maintenance: 30m}]\n", "expect: 401", "cannot tell"},
+		{small + "routes: [{path: /a, service: s, maintenance: 30m}]\n", "expect: 503", ""},
+		{small + `routes: [{path: /a, service: s, allow: 'subject != ""'}]` + "\n", acme + "expect: 200", ""},
+		{small + closed, acme + "expect: {quota: [1000/d, 1000/1d, 1000/24h, 1000/day, 1_000/d]}", ""},
+		{small + closed, acme + "expect: {quota: 1000/h}", "expected the quota"},
+	} {
+		problems := testProblems(t, c.file+"tests: [{request: GET /a, "+c.test+"}]")
+		if (c.want == "") != (len(problems) == 0) || (c.want != "" && !strings.Contains(problems[0].Message, c.want)) {
+			t.Errorf("%s%s: %v, want %q", c.file, c.test, problems, c.want)
+		}
+	}
+}
+
+func TestARouteThatOnlyRejectsTestsIsUntested(t *testing.T) {
+	suite, err := OpenOffline(loadText(t, small+`routes:
+  - {path: /a, service: s}
+  - {path: /b, service: s, authorizer: a}
+  - {path: /c, service: s, auth: none, authorizer: a}
+tests:
+  - {request: GET /a, expect: 401}
+  - {request: GET /b, as: {tenant: acme}, expect: {authorizer: a}}
+  - {request: GET /c, expect: 200}
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := suite.Untested(); !slices.Equal(got, []string{"/a", "/c"}) {
+		t.Errorf("untested: %q, want /a and /c", got)
+	}
+	if got := suite.Match(&configapi.RouteQuery{Method: "GET", Path: "/a"}); got.Status != 401 || got.Service != "s" {
+		t.Errorf("a stranger matches %+v, want 401 and the service s", got)
 	}
 }

@@ -92,7 +92,7 @@ func TestValidFilesAndPoliciesMeetNoBug(t *testing.T) {
 		if compiled == nil {
 			continue
 		}
-		configtest.New(compiled).Run()
+		configtest.New(compiled).Run(nil)
 		a.gateway.Apply(compiled)
 		a.alerts.apply(doc)
 		file, inForce = last, doc

@@ -10,6 +10,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/wait"
+	"sluice/node/configtest"
 	"sluice/node/kube"
 	"sluice/proxy"
 	"sluice/telemetry"
@@ -20,9 +21,10 @@ type served struct {
 	app        *app
 	controller *kube.Controller // nil: the file has no section kubernetes
 
-	mu     sync.Mutex // held while a configuration is applied; guards the fields below
-	file   *conf.Document
-	tested conf.Problems // the results of its tests
+	mu       sync.Mutex // held while a configuration is applied; guards the fields below
+	file     *conf.Document
+	tested   conf.Problems       // the results of its tests
+	failures configtest.Failures // of its tests; they block no reload
 	// objects has the listeners of the objects. It has their routes and services only until the gateway has them.
 	// nil: none.
 	objects    *conf.Objects

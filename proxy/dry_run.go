@@ -73,6 +73,7 @@ type Prediction struct {
 	Rejected bool
 	Reason   string // of a rejection
 	Unknown  string // on what the result depends, if the dry run cannot tell it
+	Admitted bool   // the route has accepted the caller, so Route and Service hold even with Unknown
 
 	Route             int    // its index; -1: none
 	Path              string // normalised, as it is matched
@@ -108,13 +109,16 @@ func (d *DryRun) run(q *DryRequest, last string, inspect func(*request)) (p Pred
 	req.dry = true
 	req.caller.Assume(&q.Caller)
 	var rej *reject.Rejection
+	admitted := false
 	for _, s := range dryPipeline() {
 		rej = s.run(req)
+		admitted = admitted || (s.name == "auth" && rej == nil)
 		if rej != nil || s.name == last {
 			break
 		}
 	}
 	p = req.prediction(rej)
+	p.Admitted = admitted
 	inspect(req)
 	req.release()
 	req.reset()
@@ -155,7 +159,11 @@ func (req *request) prediction(rej *reject.Rejection) Prediction {
 	if rt := req.route; rt != nil {
 		p.Route = rt.index
 		if rt.direct == nil && req.snapshot.routes[rt.index].backends == nil {
-			p.Service, p.ServiceReason = req.service().Name(), req.choice.Reason
+			choice := req.choice
+			if choice.Service == nil { // the credential was rejected before
+				choice = rt.services.Choose(&req.caller.Caller, req.head.HTTP.Header, true)
+			}
+			p.Service, p.ServiceReason = choice.Service.Name(), choice.Reason
 		}
 	}
 	switch {

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"net/http"
 	"sync"
 
 	"sluice/proxy/firewall"
@@ -84,8 +85,8 @@ func (req *request) guardMCPDry() *reject.Rejection {
 	if req.route.mcp == nil {
 		return nil
 	}
-	if req.head.Field("Mcp-Session-Id") != nil {
-		return dependsOn("the MCP session")
+	if req.head.Field("Mcp-Session-Id") != nil || req.head.HTTP.Method == http.MethodPost {
+		return dependsOn("the MCP message or session")
 	}
 	req.route = new(*req.route)
 	req.route.mcp = req.route.mcp.ForDryRun()
@@ -96,5 +97,9 @@ func (req *request) decideDry() *reject.Rejection {
 	if name := req.snapshot.doc.Routes[req.route.index].Authorizer; name != "" && req.route.deciders != nil {
 		return dependsOn("the authorizer " + name)
 	}
-	return req.decide()
+	rej := req.decide()
+	if rej != nil && rej.Code == reject.Denied && req.route.deciders.UsesClaims() && req.caller.HasUnknownClaims() {
+		return dependsOn("the claims that the route's rule reads")
+	}
+	return rej
 }

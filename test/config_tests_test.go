@@ -35,11 +35,17 @@ func TestFailingTestsStopEverythingButAColdStart(t *testing.T) {
 		return out
 	}
 	g.Client(t).Get("/admin/users").Want(200)
-	if state := health(); !strings.Contains(state, failure) {
-		t.Errorf("after a cold start, /readyz says %s", state)
+	for range 2 { // the second is the file in force
+		if out := apply(typo+"  - {path: /new, respond: ok}\n"+tests, 0, "reload"); strings.Count(out, failure) != 1 {
+			t.Errorf("a reload that leaves the test failing prints %s", out)
+		}
+		if state := health(); !strings.Contains(state, "failing tests: 1, at ") || strings.Contains(state, "/admin") {
+			t.Errorf("after a cold start, /readyz says %s", state)
+		}
 	}
+	apply(typo+strings.Replace(tests, "}]", "}, {request: GET /admin/keys, expect: 403}]", 1), 1, "reload")
 	apply(closed+tests, 0, "reload")
-	if state := health(); strings.Contains(state, failure) {
+	if state := health(); strings.Contains(state, "failing tests") {
 		t.Errorf("after the correction, /readyz says %s", state)
 	}
 	for _, command := range [][]string{{"check"}, {"reload"}, {"reload", "--upgrade"}} {
@@ -83,6 +89,23 @@ func TestTestsAreWrittenAndMissedWithoutAGateway(t *testing.T) {
 	match := []string{"config", "route", "match", "/api/r0/x", "--on-disk", "--tenant", "acme"}
 	want("403", true, match...)
 	want("403", false, append(match, "--permission", "p0")...)
+}
+
+func TestPrintedTestsAreAppendedOnce(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "sluice.yaml")
+	if err := os.WriteFile(file, []byte(strings.TrimSpace(manyRoutes(1, "off"))), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, refused := range []bool{false, true} {
+		out, err := exec.Command("sh", "-c", `"$0" check --print-tests "$1" >> "$1"`, testkit.Sluice(t), file).CombinedOutput()
+		if (err != nil) != refused || strings.Contains(string(out), "has tests already") != refused {
+			t.Errorf("%v: %s; want it refused: %v", err, out, refused)
+		}
+		if out, code := sluice(t, "check", file); code != 0 || !strings.Contains(out, " tests") {
+			t.Errorf("check prints %s", out)
+		}
+	}
 }
 
 // manyRoutes returns a file whose routes each require a permission.

@@ -51,7 +51,7 @@ func TestTheProductionExample(t *testing.T) {
 	t.Parallel()
 	p := startProduction(t)
 	if out := p.command(p.nodes[0], "check", "--production"); !strings.Contains(out, ": ready for production") ||
-		strings.Contains(out, "No test would notice") {
+		strings.Contains(out, "No test has a caller") {
 		t.Errorf("check --production prints\n%s", out)
 	}
 	p.checkAdministration()

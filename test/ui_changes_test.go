@@ -18,12 +18,15 @@ func TestAChangeSaysWhatItChanges(t *testing.T) {
 		t.Helper()
 		says(t, 0, texts, append(args, "-c", u.Config)...)
 	}
-	tells([]string{"a ban of 0.0.0.0/0 would have rejected", "address 127.0.0.1: 20 successful", "your own address", "warning: A ban of 0.0.0.0/0 rejects all addresses"},
+	tells([]string{"a ban of 0.0.0.0/0 would have matched", "ban exception exempts are counted", "address 127.0.0.1: 20 successful", "your own address", "warning: A ban of 0.0.0.0/0 rejects all addresses"},
 		"ban", "create", "0.0.0.0/0", "--for", "1h", "--reason", "test", "--dry-run")
 	if out, _ := sluice(t, "ban", "create", "192.0.2.0/24", "--for", "1h", "--reason", "test", "-c", u.Config); strings.Contains(out, "all addresses") || strings.Contains(out, "would have") {
 		t.Errorf("an ordinary ban: %s", out)
 	}
 	tells([]string{"This change affects 1 tenant.", "1 would be rate limited immediately."}, "tier", "set", "standard", "--requests", "2", "--dry-run")
+	if out, code := sluice(t, "tier", "set", "standard", "--requests", "2", "--per", "1s", "--dry-run", "-c", u.Config); code != 0 || strings.Contains(out, "immediately") {
+		t.Errorf("the use of an hour is compared with the limit of a second: %s", out)
+	}
 
 	text, err := os.ReadFile(u.Config)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -61,11 +62,7 @@ The warnings about require_scope and unlisted tools of an MCP route do not count
 			path = args[0]
 		}
 		if *printTests {
-			file, err := c.openOffline(path)
-			if err == nil {
-				_, err = io.WriteString(cmd.OutOrStdout(), file.Write())
-			}
-			return err
+			return c.printTests(cmd.OutOrStdout(), path)
 		}
 		result := check(FindConfig(path), *withoutSecrets, c.Compile)
 		if err := result.print(out.Text(cmd), *domains); err != nil {
@@ -81,6 +78,27 @@ The warnings about require_scope and unlisted tools of an MCP route do not count
 		return ErrReported
 	}
 	return cmd
+}
+
+// printTests prints tests for the configuration at path, unless w is one of its files that would then have the key
+// twice.
+func (c Commands) printTests(w io.Writer, path string) error {
+	file, err := c.openOffline(path)
+	if err != nil {
+		return err
+	}
+	if out, ok := w.(*os.File); ok {
+		_, sources, _, _ := conf.LoadWithoutSecrets(FindConfig(path))
+		target, _ := out.Stat() // without a result, no file is the same
+		for _, name := range sources.Files() {
+			source, _ := os.Stat(name)
+			if os.SameFile(source, target) && strings.Contains("\n"+string(sources.Text(name)), "\ntests:") {
+				return fmt.Errorf("%s has tests already; print the new ones elsewhere, and copy those that it lacks", name)
+			}
+		}
+	}
+	_, err = io.WriteString(w, file.Write())
+	return err
 }
 
 // checked is the result of a check.

@@ -73,7 +73,7 @@ func (c *checked) printProduction(w io.Writer) {
 		fmt.Fprintln(w)
 	}
 	if n := len(c.Untested); n > 0 {
-		fmt.Fprintf(w, "No test would notice a mistake in %s: %.300s\nsluice check --print-tests prints tests.\n\n",
+		fmt.Fprintf(w, "No test has a caller who passes %s: %.300s\nsluice check --print-tests prints tests to copy.\n\n",
 			plural(n, "protected route"), strings.Join(c.Untested, ", "))
 	}
 	if c.OK {

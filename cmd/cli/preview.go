@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/conf"
 	"sluice/node/admin/banapi"
 	"sluice/node/admin/usageapi"
 )
@@ -32,7 +34,7 @@ func previewBan(ctx context.Context, t *Target, w io.Writer, target string) erro
 	if err := t.get(ctx, withQuery("/api/v1/bans:preview", "target", target), &p); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "In the last 15 minutes, a ban of %s would have rejected %d successful and %s.\n",
+	fmt.Fprintf(w, "In the last 15 minutes, a ban of %s would have matched %d successful and %s.\n",
 		p.Target, p.Total.Good, plural(int(p.Total.Refused+p.Total.Failed), "unsuccessful request"))
 	for _, kind := range []string{"tenant", "key", "subject", "address"} { // only the widest identity that they have
 		for _, caller := range p.Hit[kind] {
@@ -45,6 +47,7 @@ func previewBan(ctx context.Context, t *Target, w io.Writer, target string) erro
 	if p.Sample || !p.Complete || len(p.Missing) > 0 {
 		fmt.Fprintln(w, "Not all requests could be counted, so the real numbers may be higher.")
 	}
+	fmt.Fprintln(w, "Requests that a ban exception exempts are counted, too.")
 	if p.Self {
 		fmt.Fprintln(w, "This ban includes your own address.")
 	}
@@ -54,13 +57,18 @@ func previewBan(ctx context.Context, t *Target, w io.Writer, target string) erro
 // previewTier returns the previewer of a tier whose first limit becomes quota.
 func previewTier(quota members) previewer {
 	requests, _ := membersOf(quota)["requests"].(float64)
+	per, _ := membersOf(quota)["per"].(string)
+	window, _ := conf.ParsePeriod(cmp.Or(per, "1h")) // the dry run has checked it
 	return func(ctx context.Context, t *Target, w io.Writer, tier string) error {
 		tenants, err := listAll[usageapi.TenantUsage](ctx, t, withQuery("/api/v1/usage", "tier", tier))
 		if err != nil {
 			return err
 		}
 		affected := plural(len(tenants), "tenant")
-		over := slices.DeleteFunc(tenants, func(u usageapi.TenantUsage) bool { return float64(u.Used) < requests })
+		over := slices.DeleteFunc(tenants, func(u usageapi.TenantUsage) bool {
+			counted, _ := conf.ParsePeriod(u.Per)
+			return counted != window || float64(u.Used) < requests // the use of another window says nothing
+		})
 		fmt.Fprintf(w, "This change affects %s.\n", affected)
 		if requests > 0 && len(over) > 0 {
 			fmt.Fprintf(w, "%d would be rate limited immediately.\n", len(over))

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -20,42 +20,77 @@ import (
 // example stands for any tenant, subdomain or segment of a path.
 const example = "example"
 
+// mostOfList is how many of a route's permissions, methods and hosts get a test of their own.
+const mostOfList = 16
+
 // writer writes the tests of one configuration.
 type writer struct {
 	*Suite
 	text      strings.Builder
-	written   map[string]bool   // lines, and the keys of once
-	variables map[string]string // what the file has in place of a value, so that tests hold no secret and fit any stage
+	written   map[string]bool    // lines and topics
+	variables map[setting]string // what the file has for a value, so that tests hold no secret and fit any stage
 }
 
-// Write returns the key tests with what each route does now with a stranger, an ordinary user and a permitted one. The
-// first routes that admit a user also get tests of each tier and of each issuer.
+// setting is a key of a test with its value.
+type setting struct{ key, value string }
+
+// Write returns the key tests with what each route does now with a stranger, an ordinary user, a permitted one, and
+// those who lack one condition. The first routes that admit a user also get tests of each tier and of each issuer.
 func (s *Suite) Write() string {
-	w := &writer{Suite: s, written: map[string]bool{}, variables: map[string]string{}}
+	w := &writer{Suite: s, written: map[string]bool{}}
 	for i := range s.doc.Routes {
+		w.variables = map[setting]string{}
 		w.route(i)
 	}
-	return "tests:\n" + w.text.String()
+	return "\ntests:\n" + w.text.String() // the file to which it is appended may lack its final line break
+}
+
+// use notes that a key of the tests has the value of the setting at path, and returns the value.
+func (w *writer) use(key, path, value string) string {
+	if text := w.doc.Written(path, value); text != value {
+		w.variables[setting{key, value}] = text
+	}
+	return value
 }
 
 func (w *writer) route(index int) {
-	r := &w.doc.Routes[index]
-	t := w.requestFor(index)
+	r, path := &w.doc.Routes[index], fmt.Sprintf("routes[%d]", index)
+	t := conf.Test{Request: w.request(index, 0), Headers: r.Headers}
+	for name, value := range r.Headers {
+		w.use(name, path+".headers."+name, value)
+		w.use(name, fmt.Sprintf("%s.headers[%q]", path, name), value) // the path of a name with a dot
+	}
 	if got := w.predict(&t); got.Route < 0 && got.Status == http.StatusForbidden && len(w.doc.WAF.IP.Allow) > 0 {
 		t.As.Address = w.doc.WAF.IP.Allow[0]
+		w.use("address", "waf.ip.allow[0]", t.As.Address.String())
 	}
-	w.pin(t, "")
-	if r.Auth != "none" {
+	outside := t.As.Address
+	stranger := w.pin(t, "")
+	if r.Auth != "none" || stranger.Unknown != "" { // a listener may require a certificate
 		t.As.Tenant = example
 		w.pin(t, "")
-		t.As.Tenant, t.As.Tier = first(r.Tenants, example), first(r.Tiers, "")
+		t.As.Tenant = w.use("tenant", path+".tenants[0]", first(r.Tenants, example))
+		t.As.Tier = w.use("tier", path+".tiers[0]", first(r.Tiers, ""))
 		t.As.Permissions = r.Require
 	}
-	t.As.Address = first(r.IP.Allow, t.As.Address)
+	for i, p := range r.Require {
+		w.use("permissions", fmt.Sprintf("%s.require[%d]", path, i), p)
+	}
+	t.As.Address = first(r.IP.Allow, outside)
+	w.use("address", path+".ip.allow[0]", t.As.Address.String())
 	got := w.pin(t, "")
-	if got.Route != index || got.Unknown != "" || got.Rejected {
-		fmt.Fprintf(&w.text, "  # No test here passes the route %s.\n", r.Name)
+	passes := func(p proxy.Prediction) bool { return p.Route == index && p.Admitted && !p.Rejected }
+	if !passes(got) && !passes(stranger) {
+		fmt.Fprintf(&w.text, "  # No test here passes the route %s.\n", w.doc.WrittenName(index))
+	}
+	if got.Route != index {
 		return
+	}
+	for _, c := range w.lackingOneCondition(t.As, r, outside) {
+		w.pin(conf.Test{Request: t.Request, Headers: t.Headers, As: c}, "")
+	}
+	for i := 1; i < min(max(len(r.Methods), len(r.Hosts)), mostOfList); i++ {
+		w.pin(conf.Test{Request: w.request(index, i), Headers: t.Headers, As: t.As}, "")
 	}
 	if r.Auth == "none" {
 		return
@@ -70,9 +105,30 @@ func (w *writer) route(index int) {
 	}
 	for i := range w.doc.Auth.Issuers {
 		token := t
-		token.As = conf.TestCaller{Claims: w.claimsFor(&t.As, r, i), Address: t.As.Address}
+		token.As = conf.TestCaller{Claims: w.claimsFor(&t.As, index, i), Address: t.As.Address}
 		w.pin(token, fmt.Sprint("issuer ", i, token.As.Claims["aud"], r.Require != nil, got.Limits != nil))
+		if r.Allow != "" { // only a token shows what the rule does, and its 403 shows that the token is valid
+			w.pin(token, "")
+		}
 	}
+}
+
+// lackingOneCondition returns a caller for each condition of a route, who differs from a permitted one only in that.
+func (w *writer) lackingOneCondition(permitted conf.TestCaller, r *conf.Route, outside conf.Prefix) []conf.TestCaller {
+	callers := slices.Repeat([]conf.TestCaller{permitted}, 3+min(len(r.Require), mostOfList))
+	callers[0].Address = outside
+	if r.Tenants != nil {
+		callers[1].Tenant = example
+	}
+	for _, tier := range slices.Sorted(maps.Keys(w.doc.Tiers)) {
+		if r.Tiers != nil && !slices.Contains(r.Tiers, tier) {
+			callers[2].Tier = tier
+		}
+	}
+	for i := range callers[3:] {
+		callers[3+i].Permissions = slices.Concat(r.Require[:i], r.Require[i+1:])
+	}
+	return callers
 }
 
 func first[T any](list []T, otherwise T) T {
@@ -82,39 +138,46 @@ func first[T any](list []T, otherwise T) T {
 	return list[0]
 }
 
-// requestFor returns the request of a stranger that meets the conditions of a route.
-func (w *writer) requestFor(index int) conf.Test {
+// wildcards matches the segments of a route's path that stand for any text.
+var wildcards = regexp.MustCompile(`/\{[^}]*\}|/\*$`)
+
+// request returns a request for a route, with the nth of its methods and hosts, or with the last if it has fewer.
+func (w *writer) request(index, n int) string {
 	r, path := &w.doc.Routes[index], fmt.Sprintf("routes[%d]", index)
-	pattern, target := conf.SplitPath(r.Path), ""
-	for _, s := range pattern.Segments {
-		if s.Param {
-			s.Text = example
+	method := first(r.Methods[min(n, max(len(r.Methods)-1, 0)):], http.MethodGet)
+	line := func(host, pattern string) string {
+		target := wildcards.ReplaceAllString(pattern, "/"+example)
+		if host == "*" {
+			return method + " " + target
 		}
-		target += "/" + url.PathEscape(s.Text)
+		return method + " https://" + strings.Replace(host, "*", example, 1) + target
 	}
-	if pattern.Rest {
-		target += "/" + example
+	n = min(n, max(len(r.Hosts)-1, 0))
+	host := first(r.Hosts[n:], "*")
+	request := line(host, r.Path)
+	if !strings.Contains(host, "*") {
+		host = w.doc.Written(fmt.Sprintf("%s.host[%d]", path, n), host)
 	}
-	t := conf.Test{Request: first(r.Methods, http.MethodGet) + " ", Headers: maps.Clone(r.Headers)}
-	if host := first(r.Hosts, "*"); host == "*" {
-		t.Request += target
-	} else {
-		t.Request += "https://" + strings.Replace(host, "*", example, 1) + target
-		if len(r.Hosts) == 1 {
-			w.variables[t.Request] = strings.Replace(t.Request, host, w.doc.Written(path+".host[0]", host), 1)
-		}
+	written := line(host, w.doc.Written(path+".path", r.Path))
+	if written != request {
+		w.variables[setting{"request", request}] = written
 	}
-	maps.Copy(w.variables, w.doc.WrittenValues(path+".headers", r.Headers))
-	return t
+	return request
 }
 
-// claimsFor returns the claims with which the issuer with an index would name a caller on a route.
-func (w *writer) claimsFor(c *conf.TestCaller, r *conf.Route, index int) map[string]any {
-	is, path := &w.doc.Auth.Issuers[index], fmt.Sprintf("auth.issuers[%d]", index)
-	maps.Copy(w.variables, w.doc.WrittenValues(path, map[string]string{"issuer": is.Issuer, "audience": is.Audience}))
-	claims := map[string]any{"iss": is.Issuer, "aud": is.Audience, is.TenantClaim: c.Tenant}
+// claimsFor returns the claims with which an issuer would name a caller on a route.
+func (w *writer) claimsFor(c *conf.TestCaller, route, issuer int) map[string]any {
+	r, is, path := &w.doc.Routes[route], &w.doc.Auth.Issuers[issuer], fmt.Sprintf("auth.issuers[%d]", issuer)
+	claims := map[string]any{
+		"iss": w.use("iss", path+".issuer", is.Issuer), "aud": w.use("aud", path+".audience", is.Audience),
+		"sub": example,
+	}
+	claims[is.TenantClaim] = w.use(is.TenantClaim, fmt.Sprintf("routes[%d].tenants[0]", route), c.Tenant)
+	if is.Tenants != nil && !slices.Contains(is.Tenants, c.Tenant) {
+		claims[is.TenantClaim] = w.use(is.TenantClaim, path+".tenants[0]", is.Tenants[0])
+	}
 	if r.MCP != nil {
-		claims["aud"] = first(r.MCP.Audience, is.Audience)
+		claims["aud"] = w.use("aud", fmt.Sprintf("routes[%d].mcp.audience[0]", route), first(r.MCP.Audience, is.Audience))
 	}
 	if iss := strings.Replace(is.Issuer, "{tenantid}", example, 1); iss != is.Issuer {
 		claims["iss"], claims["tid"] = iss, example
@@ -122,9 +185,10 @@ func (w *writer) claimsFor(c *conf.TestCaller, r *conf.Route, index int) map[str
 	if is.TierClaim != "" && c.Tier != "" {
 		claims[is.TierClaim] = c.Tier
 	}
-	for _, p := range c.Permissions {
-		list, _ := claims[is.PermissionsClaim[0]].([]any)
-		claims[is.PermissionsClaim[0]] = append(list, p)
+	for i, p := range c.Permissions {
+		name := is.PermissionsClaim[0]
+		list, _ := claims[name].([]any)
+		claims[name] = append(list, w.use(name, fmt.Sprintf("routes[%d].require[%d]", route, i), p))
 	}
 	if r.MCP != nil && r.MCP.RequireScope && c.Permissions != nil {
 		claims["scope"] = strings.Join(c.Permissions, " ")
@@ -132,7 +196,7 @@ func (w *writer) claimsFor(c *conf.TestCaller, r *conf.Route, index int) map[str
 	return claims
 }
 
-// pin writes a test that expects what happens now, if that is known. A test with a topic is written once for it, and
+// pin writes a test that expects what happens now, as far as that is known. A test with a topic is written once for it, and
 // only if its request passes. Only such tests name quotas, so that a new quota changes few of them.
 func (w *writer) pin(t conf.Test, topic string) proxy.Prediction {
 	if w.written[topic] {
@@ -140,19 +204,17 @@ func (w *writer) pin(t conf.Test, topic string) proxy.Prediction {
 	}
 	got := w.predict(&t)
 	showsNoTier := strings.HasPrefix(topic, "tier") && !slices.ContainsFunc(got.Limits, isOfTier)
-	if got.Unknown != "" || (topic != "" && got.Rejected) || showsNoTier {
+	if (got.Unknown != "" && !got.Admitted) || (topic != "" && got.Rejected) || showsNoTier || w.inMaintenance(&got) {
 		return got
 	}
-	t.Expect = w.expectation(&got)
-	if topic != "" {
-		w.written[topic] = true
+	t.Expect = w.expectation(t.Request, &got)
+	w.written[topic] = topic != ""
+	if topic != "" && got.Unknown == "" {
 		t.Expect.Quota = quotasOf(&got)
 	}
 	node := conf.Part(t)
 	node.Style = yaml.FlowStyle
-	conf.Walk(node, func(n *yaml.Node) {
-		n.Value = cmp.Or(w.variables[n.Value], n.Value)
-	})
+	w.restoreVariables(node, "")
 	line := "  - " + string(must.Get(yaml.Marshal(node)))
 	if !w.written[line] {
 		w.written[line] = true
@@ -163,17 +225,42 @@ func (w *writer) pin(t conf.Test, topic string) proxy.Prediction {
 
 func isOfTier(l *plan.Limit) bool { return l.OfTier != nil }
 
-func (w *writer) expectation(got *proxy.Prediction) (e conf.Expectation) {
-	if got.ServicePath == "" {
+// restoreVariables gives n, which is the value of a key, and its parts the texts of the file.
+func (w *writer) restoreVariables(n *yaml.Node, key string) {
+	n.Value = cmp.Or(w.variables[setting{key, n.Value}], n.Value)
+	for i, part := range n.Content {
+		if n.Kind == yaml.MappingNode && i%2 == 0 {
+			key = part.Value
+			continue
+		}
+		w.restoreVariables(part, key)
+	}
+}
+
+// steadyPlaceholders removes the placeholders whose values follow from the request of a test.
+var steadyPlaceholders = strings.NewReplacer("${", "{", "{path", "", "{match", "", "{tenant", "")
+
+func (w *writer) expectation(request string, got *proxy.Prediction) (e conf.Expectation) {
+	if got.ServicePath == "" && got.Unknown == "" {
 		e.Status = got.Status
 	}
 	if got.Rejected || got.Route < 0 {
 		return e
 	}
-	r := &w.doc.Routes[got.Route]
-	e.Route, e.Path = r.Name, got.ServicePath
+	r, path := &w.doc.Routes[got.Route], fmt.Sprintf("routes[%d]", got.Route)
+	e.Route, e.Authorizer = r.Name, w.use("authorizer", path+".authorizer", r.Authorizer)
+	w.variables[setting{"route", r.Name}] = w.doc.WrittenName(got.Route)
 	if r.Split == nil { // a canary's share must be free to grow
 		e.Service = got.Service
+		w.use("service", path+".service", r.Service)
+	}
+	sources := w.variables[setting{"request", request}] + w.doc.Written(path+".strip", "")
+	if r.Request != nil && r.Request.Path != nil {
+		sources += w.doc.Written(path+".request.path", w.doc.Written(path+".request.path.to", r.Request.Path.To))
+	}
+	varies := strings.Contains(steadyPlaceholders.Replace(sources), "{") // by stage, by secret or by request
+	if got.Unknown == "" && !varies {
+		e.Path = got.ServicePath
 	}
 	return e
 }

@@ -49,7 +49,7 @@ type Options struct {
 
 	// NeedsUpgrade returns the settings of a document that this process cannot apply. nil: there are none.
 	NeedsUpgrade func(*conf.Document) []string
-	// Warnings returns where policies keep the configuration in force from having its effect. nil: nowhere.
+	// Warnings returns those about the configuration in force, such as its failing tests. nil: there are none.
 	Warnings func() conf.Problems
 }
 

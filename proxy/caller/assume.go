@@ -24,6 +24,11 @@ func (x *Identification) HasUnverifiedCredential() bool {
 	return !x.assumed.HasCredential() && x.HadCredential() && x.rules.wantsIdentity(x.match.Candidates())
 }
 
+// HasUnknownClaims reports whether an assumed caller has a credential whose claims the operator has not described.
+func (x *Identification) HasUnknownClaims() bool {
+	return x.assumed.HasCredential() && x.assumed.Claims == nil
+}
+
 // verifyWith verifies a token, or the claims of an assumed caller.
 func (x *Identification) verifyWith(v *auth.Verifier, token string) (*auth.Identity, error) {
 	if x.assumed != nil {

@@ -31,6 +31,9 @@ func (r *Route) Reserved() fieldname.Patterns {
 	return r.reserved
 }
 
+// UsesClaims reports whether the route's rule reads claims.
+func (r *Route) UsesClaims() bool { return r.rule != nil && r.rule.UsesClaims() }
+
 // Compiler compiles the authorizers and rules of one configuration.
 type Compiler struct {
 	Transform *transform.Compiler

@@ -13,6 +13,7 @@ func (v *Verifier) Assume(c *conf.TestCaller, now time.Time) (*Identity, error) 
 	if c.Claims == nil {
 		id := &Identity{Method: MethodJWT, Tenant: c.Tenant, Tier: c.Tier, Permissions: c.Permissions, Age: ageOf(nil, now)}
 		id.Scopes = c.Permissions
+		id.Subject = "example"
 		id.SuperAdmin = v.settings.superAdmin != "" && id.Has(v.settings.superAdmin)
 		return id, nil
 	}
