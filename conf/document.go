@@ -13,7 +13,7 @@ package conf
 //	yaml      the key
 //	default   written as in a file; the description gets it, unless it has its own "Default:" or "Absent:"
 //	need      "true": the key is required, unless the key in the tag or is given
-//	enum      the allowed words, with | between them
+//	enum      the allowed words, with | between them; one that ends in :NAME stands for any name
 //	min, max  the bounds of a number, a duration or a size
 //	empty     a list without items is an error, with this hint
 //	short     "true": a plain text in place of the mapping stands for this key

@@ -42,10 +42,10 @@ type Burst struct {
 type RouteLimit struct {
 	Limit `yaml:",inline"`
 
-	// The key by which requests are counted: tenant (anonymous callers count by address), subject, address, route (all
-	// callers together), or header:NAME, cookie:NAME or query:NAME (a request without it counts by address).
+	// The key by which requests are counted: tenant (anonymous callers count by address), subject, client address, the
+	// route as a whole, or the value of a header, a cookie or a query parameter (a request without it counts by address).
 	// Reason for the default: one tenant must not use up another's share.
-	By string `yaml:"by" default:"tenant"`
+	By string `yaml:"by" enum:"tenant|subject|address|route|header:NAME|cookie:NAME|query:NAME" default:"tenant"`
 
 	// Amount that may be spent per window, in the unit of the cost; use it instead of requests.
 	Budget Amount `yaml:"budget" json:",omitempty"`

@@ -182,3 +182,13 @@ var unitForms = map[reflect.Type]unitForm{
 	reflect.TypeFor[Prefix](): {"a network", "10.0.0.0/8, 2001:db8::/32 or a single address",
 		`^[0-9a-fA-F:.]+(/[0-9]{1,3})?$`},
 }
+
+const anyName = ":NAME"
+
+// enumWord returns the word of an enum that stands for a text, such as cookie:NAME for cookie:session.
+func enumWord(text string) string {
+	if kind, _, named := strings.Cut(text, ":"); named {
+		return kind + anyName
+	}
+	return text
+}

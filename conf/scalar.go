@@ -167,7 +167,7 @@ func (d *decoder) text(s scalarText, v reflect.Value, path string, f field) bool
 	case strings.ContainsFunc(s.text, func(c rune) bool { return control(c) && !(f.lines && c == '\n') }):
 		d.at(d.pos(s.n), path, "the value holds a line break or a control character", "write it on one line")
 		return true
-	case f.enum != nil && !slices.Contains(f.enum, s.text):
+	case f.enum != nil && !slices.Contains(f.enum, enumWord(s.text)):
 		hint := "write one of " + strings.Join(f.enum, ", ")
 		if len(f.enum) == 1 {
 			hint = "write " + f.enum[0]

@@ -125,7 +125,7 @@ func scalarSchema(t reflect.Type, f field) object {
 		return object{"type": "boolean"}
 	case reflect.String:
 		if f.enum != nil {
-			return object{"enum": enumValues(f.enum)}
+			return enumSchema(f.enum)
 		}
 		// YAML reads 1042 as a number, but it is also a valid name.
 		return object{"type": []string{"string", "number", "boolean"}}
@@ -138,6 +138,16 @@ func scalarSchema(t reflect.Type, f field) object {
 		o["maximum"] = n
 	}
 	return o
+}
+
+func enumSchema(words []string) object {
+	plain := slices.DeleteFunc(slices.Clone(words), func(word string) bool { return strings.HasSuffix(word, anyName) })
+	if len(plain) == len(words) {
+		return object{"enum": enumValues(words)}
+	}
+	// Editors suggest the words. The pattern has them too, because Kubernetes gets only that.
+	pattern := "^(" + strings.ReplaceAll(strings.Join(words, "|"), anyName, ":.+") + ")$"
+	return object{"anyOf": []any{object{"enum": enumValues(plain)}, object{"type": "string", "pattern": pattern}}}
 }
 
 // enumValues returns words. Those that a version of YAML reads as numbers, true or false are also returned as such.

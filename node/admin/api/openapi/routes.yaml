@@ -190,7 +190,9 @@ components:
             window: {enum: [sliding, fixed]}
             burst: {$ref: "#/components/schemas/Burst"}
             concurrent: {type: integer, description: "Most requests in flight at once, at each node."}
-            by: {type: string, description: "What is counted separately: tenant, subject, address, route, header:NAME, cookie:NAME or query:NAME."}
+            by:
+              description: What is counted separately.
+              oneOf: [{enum: [tenant, subject, address, route]}, {type: string, pattern: "^(header|cookie|query):."}]
             unit: {type: string, description: "What the limit counts, such as tokens or USD; absent: requests. A budget with a fraction is rounded up in requests."}
         cost: {type: integer, description: How much of the quota one request uses.}
         cost_from: {type: string, description: "Where the response says what a request costs, such as usage or header:X-Cost."}

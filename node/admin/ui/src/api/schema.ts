@@ -7524,8 +7524,8 @@ export interface components {
                 /** @description In the unit. */
                 budget?: number;
                 burst?: components["schemas"]["Burst"];
-                /** @description What is counted separately: tenant, subject, address, route, header:NAME, cookie:NAME or query:NAME. */
-                by: string;
+                /** @description What is counted separately. */
+                by: ("tenant" | "subject" | "address" | "route") | string;
                 /** @description Most requests in flight at once, at each node. */
                 concurrent?: number;
                 per?: string;
