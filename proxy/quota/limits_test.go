@@ -44,10 +44,10 @@ func TestTheLimitsOfATenantAreCompiledOnce(t *testing.T) {
 	key := must.Get(c.compiler().Key(&store.Key{Limit: &store.Limit{Requests: 2}}, 1))
 	c.limits.Keys = with(c.limits.Keys, "k", key)
 	c.caller.Key = &auth.Key{ID: "k"}
-	r, record := new(Receipt), new(telemetry.Record)
+	r, record, head := new(Receipt), new(telemetry.Record), &inbound.Head{Start: time.Now()}
 	allocations := testing.AllocsPerRun(10, func() {
 		r.Reset()
-		r.Open(&c.limits, &c.caller, record, &inbound.Head{Start: time.Now()})
+		r.Open(&c.limits, &c.caller, record, head)
 		r.UseRoute(c.routes[2], nil, false)
 		r.collect()
 	})
