@@ -23,6 +23,7 @@ func TestAFloodOfValuesDisplacesNoAddressAndTakesNoMoreMemory(t *testing.T) {
 	flood := func(l *Limiter, key func(i int) Key) (heapBytes uint64) {
 		var before, after runtime.MemStats
 		runtime.GC()
+		runtime.GC() // what earlier tests have left in pools outlasts one collection
 		runtime.ReadMemStats(&before)
 		for i := range 1_000_000 {
 			admits(l, key(i))
