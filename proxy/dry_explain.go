@@ -21,7 +21,9 @@ func (d *DryRun) Explain(q *DryRequest) (p Prediction, checks []RouteCheck) {
 		if req.head.Path == "" { // it is malformed
 			return
 		}
-		routes, host, method := d.snapshot.router, req.head.Origin.Host, req.head.HTTP.Method
+		routes := d.snapshot.router
+		host := req.head.Origin.Host
+		method := req.head.HTTP.Method
 		tenant, tier := req.caller.Proven()
 		header := q.httpRequest().Header // stages have changed the request's own
 		for _, i := range routes.Order(host, method) {
@@ -53,7 +55,9 @@ func (d *DryRun) Inspect(r *crs.Request, tenant string) (route string, found fir
 	d.run(q, "auth", func(req *request) {
 		switch {
 		case req.route != nil:
-			route, found, err = req.route.name, req.dryRunFirewall(r), nil
+			route = req.route.name
+			found = req.dryRunFirewall(r)
+			err = nil
 		case req.head.Path == "":
 			err = ErrBadTarget
 		}

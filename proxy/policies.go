@@ -84,8 +84,12 @@ type changedPolicies struct {
 // update takes the objects that limits and callers depend on. If they are all objects, its result lists none.
 func (d *policies) update(objects []store.Object, all bool, log *slog.Logger) changedPolicies {
 	changed := changedPolicies{tenants: map[string]*store.Object{}, keys: map[string]*store.Object{}}
-	tiers, tenants, keys := d.tiers.Edit(), d.tenants.Edit(), d.keys.Edit()
-	clients, accounts, deletions := d.clients.Edit(), d.accounts.Edit(), d.deletions.Edit()
+	tiers := d.tiers.Edit()
+	tenants := d.tenants.Edit()
+	keys := d.keys.Edit()
+	clients := d.clients.Edit()
+	accounts := d.accounts.Edit()
+	deletions := d.deletions.Edit()
 	setTenant := func(o *store.Object) {
 		tenants.Set(o.ID, o)
 		if !all {
@@ -120,8 +124,12 @@ func (d *policies) update(objects []store.Object, all bool, log *slog.Logger) ch
 			}
 		}
 	}
-	d.tiers, d.tenants, d.keys = tiers.Map, tenants.Map, keys.Map
-	d.clients, d.accounts, d.deletions = clients.Map, accounts.Map, deletions.Map
+	d.tiers = tiers.Map
+	d.tenants = tenants.Map
+	d.keys = keys.Map
+	d.clients = clients.Map
+	d.accounts = accounts.Map
+	d.deletions = deletions.Map
 	return changed
 }
 

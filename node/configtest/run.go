@@ -141,7 +141,7 @@ func (s *Suite) predict(t *conf.Test) proxy.Prediction {
 	case mTLS.Mode == "required" && !t.As.HasCredential():
 		got.Unknown, got.Admitted = "the client certificate that the listener requires", false
 	case got.ServiceReason == split.ChosenAtRandom && t.Expect.Service != "":
-		got.Unknown, got.Admitted = "the route's split, which assigns callers without a tenant by chance", false
+		got.Unknown, got.Admitted = "the route's split, which assigns callers without a tenant at random", false
 	case q.Header.Get("Content-Type")+q.Header.Get("Content-Length")+q.Header.Get("Transfer-Encoding") != "":
 		got.Unknown = cmp.Or(got.Unknown, "the body, which a test does not have")
 	}

@@ -167,7 +167,9 @@ func (w *writer) request(index, n int) string {
 
 // claimsFor returns the claims with which an issuer would name a caller on a route.
 func (w *writer) claimsFor(c *conf.TestCaller, route, issuer int) map[string]any {
-	r, is, path := &w.doc.Routes[route], &w.doc.Auth.Issuers[issuer], fmt.Sprintf("auth.issuers[%d]", issuer)
+	r := &w.doc.Routes[route]
+	is := &w.doc.Auth.Issuers[issuer]
+	path := fmt.Sprintf("auth.issuers[%d]", issuer)
 	claims := map[string]any{
 		"iss": w.use("iss", path+".issuer", is.Issuer), "aud": w.use("aud", path+".audience", is.Audience),
 		"sub": example,

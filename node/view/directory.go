@@ -28,7 +28,9 @@ func (t *Tenancy) KnownInCluster(ctx context.Context, id string) bool {
 
 // Known implements [tenantref.Directory].
 func (t *Tenancy) Known(s tenantref.Search) (known []tenantref.KnownTenant) {
-	settings, keys, claims := t.d.Gateway.TenantPolicies(), t.d.Gateway.Keys().Entries(), t.d.Gateway.TenantClaims()
+	settings := t.d.Gateway.TenantPolicies()
+	keys := t.d.Gateway.Keys().Entries()
+	claims := t.d.Gateway.TenantClaims()
 	matches, found := s.Matcher(), map[string]bool{}
 	t.bySettings.find(found, matches, &settings, func(id string, was tenantWords) tenantWords {
 		o, _ := settings.Get(id)
