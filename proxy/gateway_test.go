@@ -237,6 +237,11 @@ func (a answer) problem(t *testing.T) (p struct {
 	return p
 }
 
+// withoutID is the body without the id of the request, which is random and so may contain any short number.
+func (a answer) withoutID() string {
+	return strings.ReplaceAll(a.body, a.Header.Get("X-Request-ID"), "")
+}
+
 // do sends a request; headers are "Name: value".
 func (f *fixture) do(method, path string, body io.Reader, headers ...string) answer {
 	f.t.Helper()

@@ -110,7 +110,7 @@ func TestALimitCountsEachSpellingOfAValueAsThatValue(t *testing.T) {
 				t.Errorf("%s: %d %s", spelling, got.StatusCode, got.body)
 			}
 		}
-		other := strings.Replace(spellings[0], "ab1", "cd2", 1)
+		other := strings.Replace(spellings[0], "ab1", "another", 1)
 		acme := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
 		got := []int{
 			send(other).StatusCode, send(spellings[0], acme).StatusCode, send(spellings[0], acme).StatusCode,
@@ -119,7 +119,7 @@ func TestALimitCountsEachSpellingOfAValueAsThatValue(t *testing.T) {
 		if fmt.Sprint(got) != "[200 200 429 200 429]" {
 			t.Errorf("%s: another value, the first one of a tenant twice, none, and three: %v", by, got)
 		}
-		if strings.Contains(fmt.Sprint(g.lines()), "cd2") {
+		if strings.Contains(fmt.Sprint(g.lines()), "another") {
 			t.Errorf("%s: the log has a value", by)
 		}
 	}

@@ -174,7 +174,7 @@ routes:
 			if !strings.HasSuffix(a.problem(t).Type, "/response-withheld") {
 				t.Errorf("%s: %s", c.what, a.body)
 			}
-			if strings.Contains(a.body, "770") || strings.Contains(a.body, "Traceback") || a.Header.Get("Set-Cookie") != "" || a.Header.Get("Content-Encoding") != "" || len(a.Trailer) > 0 {
+			if strings.Contains(a.withoutID(), "770") || strings.Contains(a.body, "Traceback") || a.Header.Get("Set-Cookie") != "" || a.Header.Get("Content-Encoding") != "" || len(a.Trailer) > 0 {
 				t.Errorf("%s: something of the answer is left: %v %s", c.what, a.Header, a.body)
 			}
 		} else {

@@ -82,7 +82,7 @@ routes:
 		if c.status == 200 && a.body != query+" "+c.body {
 			t.Errorf("%s: the service got %.100q", c.what, a.body)
 		}
-		if c.status == 403 && strings.Contains(a.body, "942") {
+		if c.status == 403 && strings.Contains(a.withoutID(), "942") {
 			t.Errorf("%s: the answer names a rule: %s", c.what, a.body)
 		}
 	}
