@@ -433,8 +433,8 @@ storm: ## Repeated faults on clusters that decide 150,000 times a second; checks
 	$(GO) run ./loadtest/limits -storm $(DECISIONS) -partition $(PARTITION)
 
 .PHONY: pgo
-pgo: build ## Record the profile that optimises builds, half on the ordinary day and half under saturation (about 5 minutes).
-	$(GO) run ./loadtest/compare --sluice $(BIN)/sluice --only day-cluster,day-redis,sluice-full,sluice-plain,sluice-tls,sluice-h2,sluice-default,sluice-default-h2,sluice-newtokens --pgo cmd/sluice/default.pgo
+pgo: build ## Record the profile that optimises builds, half on the ordinary day and half under saturation (about 6 minutes).
+	$(GO) run ./loadtest/compare --sluice $(BIN)/sluice --only day-cluster,day-redis,day-cluster-h2,sluice-full,sluice-plain,sluice-tls,sluice-h2,sluice-default,sluice-default-h2,sluice-newtokens --pgo cmd/sluice/default.pgo
 
 .PHONY: fuzz
 fuzz: ## Run every fuzz target for FUZZTIME (20s).

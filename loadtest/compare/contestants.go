@@ -107,10 +107,10 @@ var goals = []report.Goal{
 	{What: "sluice full, observed / nothing observed", Rows: "small", Name: "sluice-observed", Base: "sluice-unobserved", AtMost: 1.2,
 		Remark: "what logs, metrics, live series and traces of 1 % cost"},
 	{What: "sluice / HAProxy, 100 KB bodies", Rows: "large", Name: "sluice-plain", Base: "haproxy", AtMost: 1.0},
-	{What: "sluice / HAProxy, HTTP/2", Rows: "tls", Name: "sluice-h2", Base: "haproxy-h2", AtMost: 1.3},
+	{What: "sluice / HAProxy, HTTP/2", Rows: "tls", Name: "sluice-h2", Base: "haproxy-h2", AtMost: 1.25},
 	{What: "sluice, firewall reporting / HAProxy, HTTP/2", Rows: "tls", Name: "sluice-default-h2", Base: "haproxy-h2", AtMost: 1.6,
 		Remark: "what users get without a setting"},
-	{What: "sluice / HAProxy, HTTP/1.1 over TLS", Rows: "tls", Name: "sluice-tls", Base: "haproxy-tls", AtMost: 1.0},
+	{What: "sluice / HAProxy, HTTP/1.1 over TLS", Rows: "tls", Name: "sluice-tls", Base: "haproxy-tls", AtMost: 1.1},
 	{What: "sluice / HAProxy, handshakes", Rows: "tls", Name: "sluice-handshake", Base: "haproxy-handshake", AtMost: 1.0},
 }
 

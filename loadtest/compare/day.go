@@ -11,6 +11,7 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/wait"
 	"sluice/loadtest/compare/day"
+	"sluice/loadtest/compare/load"
 	"sluice/loadtest/compare/report"
 )
 
@@ -116,10 +117,10 @@ func (r *dayRun) enter(ctx context.Context, rows []dayRow) (all, fresh []*dayEnt
 			return nil, nil, err
 		}
 		e := &dayEntry{deployment: d, greedyAdmitted: map[string]int64{}, result: report.DayRow{
-			Name: row.name, Label: row.label, HAProxy: row.sibling(dayHAProxy), Cluster: row.cluster, Redis: row.redis,
+			Name: row.name, Label: row.label, HAProxy: row.haproxy(), Cluster: row.cluster, Redis: row.redis,
 			Direct: row.program == "",
 		}}
-		if row.program != "haproxy" {
+		if row.isSluice() && row.over == load.Plain {
 			e.result.Alone = row.sibling(dayAlone)
 		}
 		r.entries[row.name] = e
@@ -161,6 +162,13 @@ func (r *dayRun) warmUp(ctx context.Context, fresh []*dayEntry, rows int) error 
 				return err
 			}
 		}
+		if e.row.over == load.HTTP2 {
+			clients, err := load.NewPlayer(load.Pools{Addresses: e.addresses, Conns: r.dayConnections, HTTP2: true})
+			if err != nil {
+				return fmt.Errorf("%s: %w", e.row.name, err)
+			}
+			e.http2Clients = clients
+		}
 		if err := r.renew(rows, max(r.dayWarm, leadIn+r.daySlice)); err != nil {
 			return err
 		}
@@ -192,12 +200,8 @@ func discardLogs(ctx context.Context, entries []*dayEntry) error {
 
 // measure runs the rounds. In each, all entries get the same requests.
 func (r *dayRun) measure(ctx context.Context, entries []*dayEntry) error {
-	rounds := r.dayRounds
-	if entries[0].row.before { // it has more groups, and no goals
-		rounds = (rounds + 2) / 3
-	}
-	for round := range rounds {
-		say("round %d of %d", round+1, rounds)
+	for round := range r.dayRounds {
+		say("round %d of %d", round+1, r.dayRounds)
 		if err := r.renew(len(entries), leadIn+r.daySlice); err != nil {
 			return err
 		}
@@ -206,11 +210,6 @@ func (r *dayRun) measure(ctx context.Context, entries []*dayEntry) error {
 			sample, err := e.turn(ctx, plan, r.daySlice)
 			if err != nil {
 				return fmt.Errorf("%s: %w", e.row.name, err)
-			}
-			// One cluster of the other binary that overloads the machine must not take the ratios of all others with it.
-			if e.row.before && !e.row.cluster && sample.Failed > 0 {
-				e.note("a round is left out, because %d requests failed", sample.Failed)
-				continue
 			}
 			sample.Round = r.round
 			e.result.Samples = append(e.result.Samples, sample)

@@ -24,32 +24,41 @@ type dayEntry struct {
 	greedyAdmitted map[string]int64 // by tenant
 }
 
-// openLoop are the connections of a measurement. A page load finds them open, and there can be enough for requests
-// that wait for the farthest node.
-var openLoop = load.Pools{Conns: 32, MaxConns: 512, Patience: 5 * time.Second}
+// traffic is how the load sends a plan.
+type traffic struct {
+	load.Pace
+	conns int // to each node at the start, over HTTP/1.1
+}
 
-// gentle returns the connections of a warm-up. First requests cost more than others, and nodes that they overload
-// would begin the rounds in a fault. So requests queue in the load program, unless they wait for the network.
-func gentle(rtt time.Duration) load.Pools {
+// openLoop is the traffic of a measurement. A page load finds its connections open, and there can be enough for
+// requests that wait for the farthest node.
+var openLoop = traffic{conns: 32, Pace: load.Pace{InFlight: 512, Patience: 5 * time.Second}}
+
+// gentle returns the traffic of a warm-up. First requests cost more than others, and nodes that they overload would
+// begin the rounds in a fault. So requests queue in the load program, unless they wait for the network.
+func gentle(rtt time.Duration) traffic {
 	const conns, perSecPerNode = 8, 1000
-	return load.Pools{Conns: conns, MaxConns: conns + int(perSecPerNode*rtt.Seconds()), Patience: 45 * time.Second}
+	inFlight := conns + int(perSecPerNode*rtt.Seconds())
+	return traffic{conns: conns, Pace: load.Pace{InFlight: inFlight, Patience: 45 * time.Second}}
 }
 
 // play sends a plan to the nodes. Meanwhile it calls during with the time at which the plan starts.
 func (d *deployment) play(
-	ctx context.Context, pools load.Pools, plan day.Plan, during func(time.Time) error,
-) ([]load.Outcome, error) {
-	pools.Addresses = d.addresses
-	player, err := load.NewPlayer(pools)
-	if err != nil {
-		return nil, err
+	ctx context.Context, how traffic, plan day.Plan, during func(time.Time) error,
+) (_ []load.Outcome, err error) {
+	player := d.http2Clients
+	if player == nil {
+		player, err = load.NewPlayer(load.Pools{Addresses: d.addresses, Conns: how.conns})
+		if err != nil {
+			return nil, err
+		}
+		defer player.Close()
 	}
-	defer player.Close()
 	runtime.GC() // now, and not during the load
 	start := time.Now()
 	var observer errgroup.Group
 	observer.Go(func() error { return during(start) })
-	outcomes, err := player.Play(ctx, start, plan.Requests)
+	outcomes, err := player.Play(ctx, start, plan.Requests, how.Pace)
 	return outcomes, errors.Join(err, observer.Wait())
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"sluice/internal/wait"
 	"sluice/loadtest/compare/day"
+	"sluice/loadtest/compare/load"
 	"sluice/loadtest/compare/proc"
 	"sluice/loadtest/compare/wan"
 )
@@ -37,6 +38,9 @@ type deployment struct {
 	nodes     []*running // none in the row without a proxy
 	addresses []string   // that the load calls
 	logs      [day.Nodes]logTail
+
+	// http2Clients keeps the connections of a row over HTTP/2 open, so that no turn has handshakes.
+	http2Clients *load.Player
 
 	gossip   *wan.Network // between the nodes; also without delay, because it counts the messages
 	redis    *redisServer // nil: none
@@ -129,7 +133,7 @@ func relayTo(network *wan.Network, server string) (string, error) {
 func (r *rig) startDayNode(ctx context.Context, d *deployment, i int, settings daySite) (*running, error) {
 	c := contestant{
 		name: fmt.Sprintf("%s-%d", d.row.name, i+1), program: d.row.program,
-		config: "day-sluice.yaml", arguments: sluiceArguments, logs: true,
+		config: "day-sluice.yaml", arguments: sluiceArguments, logs: true, over: d.row.over,
 	}
 	if c.program == "haproxy" {
 		c.config = "day-haproxy.cfg"
@@ -151,6 +155,10 @@ func (r *rig) startDayNode(ctx context.Context, d *deployment, i int, settings d
 
 // stop kills the processes, because nothing needs their state, and removes their files.
 func (d *deployment) stop() {
+	if d.http2Clients != nil {
+		d.http2Clients.Close()
+		d.http2Clients = nil
+	}
 	for _, p := range d.processes() {
 		p.Stop(0)
 	}

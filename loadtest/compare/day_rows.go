@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/loadtest/compare/load"
 	"sluice/loadtest/compare/report"
 )
 
@@ -15,8 +16,9 @@ type dayRow struct {
 	before      bool   // a row of --before
 
 	// group names the rows that run at the same time and take turns. Rows without one take part in every group of
-	// their binary.
+	// their protocol.
 	group string
+	over  load.Protocol // Plain or HTTP2
 
 	cluster, redis, strict bool
 	bare                   bool          // without the firewall
@@ -28,6 +30,8 @@ const (
 	dayDirect  = "day-direct"
 	dayHAProxy = "day-haproxy"
 	dayAlone   = "day-alone"
+
+	dayHAProxyH2 = "day-haproxy-h2"
 )
 
 const (
@@ -53,6 +57,11 @@ var dayRows = []dayRow{
 	inCluster(dayRow{name: "day-cluster-300", label: "cluster, 300 ms apart", group: "owners", rtt: continent}),
 	inCluster(dayRow{name: "day-redis-300", label: "with Redis, 300 ms apart", group: "redis", redis: true,
 		rtt: continent}),
+
+	{name: dayHAProxyH2, label: "HAProxy, TLS and HTTP/2", program: "haproxy", over: load.HTTP2},
+	{name: "day-control-h2", label: "HAProxy again (control), TLS and HTTP/2", program: "haproxy", over: load.HTTP2},
+	inCluster(dayRow{name: "day-cluster-h2", label: "**sluice, cluster, TLS and HTTP/2**", group: "h2",
+		over: load.HTTP2}),
 }
 
 func inCluster(row dayRow) dayRow {
@@ -78,9 +87,11 @@ func dayGoals() []report.DayGoal {
 		add("requests below quota that were rejected", report.Rejected, "", 0)
 		add("messages and Redis round trips per 1,000 requests", report.MessagesPerThousand, "", 50)
 		if row.rtt == 0 {
-			add("CPU time / no cluster", report.CPURatio, dayAlone, 1.1)
-			add("CPU time / HAProxy", report.CPURatio, dayHAProxy, row.cpuGoal())
-			add("p99 / HAProxy", report.P99Ratio, dayHAProxy, 1.2)
+			if row.over == load.Plain {
+				add("CPU time / no cluster", report.CPURatio, dayAlone, 1.1)
+			}
+			add("CPU time / HAProxy", report.CPURatio, row.haproxy(), row.cpuGoal())
+			add("p99 / HAProxy", report.P99Ratio, row.haproxy(), 1.2)
 			continue
 		}
 		near := slices.IndexFunc(dayRows, func(r dayRow) bool { return r.group == row.group && r.rtt == 0 })
@@ -94,14 +105,24 @@ func dayGoals() []report.DayGoal {
 func (r dayRow) cpuGoal() float64 {
 	switch {
 	case r.bare:
-		return 1
-	case r.redis:
-		return 1.25
+		return 0.95
+	case r.over == load.HTTP2:
+		return 1.2
 	}
-	return 1.2
+	return 1.1
 }
 
-// sibling returns the name of a row in the same half of the table.
+// haproxy returns the name of HAProxy's row over the same protocol.
+func (r dayRow) haproxy() string {
+	if r.over == load.HTTP2 {
+		return dayHAProxyH2
+	}
+	return dayHAProxy
+}
+
+func (r dayRow) isSluice() bool { return r.program == "sluice" || r.program == beforeProgram }
+
+// sibling returns the name of a row of the same binary.
 func (r dayRow) sibling(name string) string {
 	if r.before {
 		return name + "-before"
@@ -109,43 +130,47 @@ func (r dayRow) sibling(name string) string {
 	return name
 }
 
-// withDayBefore appends a copy of each row, in which sluice is the other binary. That binary may overload the machine,
-// so each of its clusters has a group of its own, and it disturbs no row of the first half.
-func withDayBefore(rows []dayRow) []dayRow {
-	all := slices.Clone(rows)
-	for _, twin := range rows {
+// withDayBefore adds a copy of each sluice row that runs the other binary in the same rounds, and the ratios of the
+// two, which should be at most 1.
+func withDayBefore(rows []dayRow) (all []dayRow, ratios []report.DayGoal) {
+	for _, row := range rows {
+		all = append(all, row)
+		if row.program != "sluice" {
+			continue
+		}
+		twin := row
 		twin.before = true
-		twin.name = twin.sibling(twin.name)
-		twin.label = "before: " + strings.ReplaceAll(twin.label, "**", "")
-		if twin.program == "sluice" {
-			twin.program = beforeProgram
-		}
-		if twin.group != "" {
-			twin.group = twin.name
-		}
+		twin.name = twin.sibling(row.name)
+		twin.label = "before: " + strings.ReplaceAll(row.label, "**", "")
+		twin.program = beforeProgram
 		all = append(all, twin)
+		ratios = append(ratios, report.DayGoal{
+			What: "CPU time / before", Name: row.name, Base: twin.name, Figure: report.CPURatio, AtMost: 1,
+		})
 	}
-	return all
+	return all, ratios
 }
 
-// dayGroups returns the rows that take turns with each other: each group, with HAProxy and the nodes without a cluster.
+// dayGroups returns the rows that take turns with each other: each group, with the rows of its protocol that have no
+// group. If a protocol has only such rows, they are a group.
 func dayGroups(rows []dayRow) [][]dayRow {
-	var leaders []dayRow // the first row of each group
-	for _, row := range rows {
-		known := slices.ContainsFunc(leaders, func(leader dayRow) bool { return leader.group == row.group })
-		if row.group != "" && !known {
-			leaders = append(leaders, row)
-		}
-	}
-	if len(leaders) == 0 {
-		return [][]dayRow{rows}
-	}
 	var groups [][]dayRow
-	for _, leader := range leaders {
+	for i, leader := range rows {
+		hasOtherLeader := slices.ContainsFunc(rows[:i], leader.belongsTo)
+		joinsGroups := leader.group == "" && slices.ContainsFunc(rows, func(row dayRow) bool {
+			return row.group != "" && row.over == leader.over
+		})
+		if hasOtherLeader || joinsGroups {
+			continue
+		}
 		groups = append(groups, slices.DeleteFunc(slices.Clone(rows), func(row dayRow) bool {
-			isBase := row.group == "" && row.before == leader.before
-			return row.group != leader.group && !isBase
+			return !row.belongsTo(leader)
 		}))
 	}
 	return groups
+}
+
+// belongsTo reports whether the row takes part in the group of other.
+func (r dayRow) belongsTo(other dayRow) bool {
+	return r.over == other.over && (r.group == "" || r.group == other.group)
 }

@@ -43,23 +43,25 @@ func TestSelectRows(t *testing.T) {
 	}
 }
 
-func TestEachGroupHasHAProxyAndTheLoneNodesOfItsBinary(t *testing.T) {
+func TestEachGroupHasBothBinariesAndTheBasesOfItsProtocol(t *testing.T) {
 	for only, want := range map[string][][]string{
-		"day-haproxy,day-alone": {{"day-haproxy", "day-alone", "day-haproxy-before", "day-alone-before"}},
-		"day-haproxy,day-alone,day-cluster,day-redis,day-cluster-80": {
-			{"day-haproxy", "day-alone", "day-cluster", "day-cluster-80"},
-			{"day-haproxy", "day-alone", "day-redis"},
-			{"day-haproxy-before", "day-alone-before", "day-cluster-before"},
-			{"day-haproxy-before", "day-alone-before", "day-redis-before"},
-			{"day-haproxy-before", "day-alone-before", "day-cluster-80-before"},
+		"day-haproxy,day-alone": {{"day-haproxy", "day-alone", "day-alone-before"}},
+		"day-haproxy,day-cluster,day-redis,day-cluster-80": {
+			{"day-haproxy", "day-cluster", "day-cluster-before", "day-cluster-80", "day-cluster-80-before"},
+			{"day-haproxy", "day-redis", "day-redis-before"},
+		},
+		"day-haproxy,day-control,day-haproxy-h2,day-cluster-h2": {
+			{"day-haproxy", "day-control"},
+			{"day-haproxy-h2", "day-cluster-h2", "day-cluster-h2-before"},
 		},
 	} {
 		rows, _, err := selectRows(only)
 		if err != nil {
 			t.Fatal(err)
 		}
+		rows, _ = withDayBefore(rows)
 		var got [][]string
-		for _, group := range dayGroups(withDayBefore(rows)) {
+		for _, group := range dayGroups(rows) {
 			got = append(got, dayNames(group))
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
@@ -70,8 +72,9 @@ func TestEachGroupHasHAProxyAndTheLoneNodesOfItsBinary(t *testing.T) {
 
 // A goal whose rows have no common rounds would be left out of the table.
 func TestTheRowsOfEachGoalOfTheDayTakeTurns(t *testing.T) {
-	for _, g := range dayGoals() {
-		together := slices.ContainsFunc(dayGroups(dayRows), func(group []dayRow) bool {
+	rows, ratios := withDayBefore(dayRows)
+	for _, g := range append(ratios, dayGoals()...) {
+		together := slices.ContainsFunc(dayGroups(rows), func(group []dayRow) bool {
 			names := append(dayNames(group), "")
 			return slices.Contains(names, g.Name) && slices.Contains(names, g.Base)
 		})

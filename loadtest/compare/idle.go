@@ -19,6 +19,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
+// The memory that sluice should not exceed for an idle connection, and for an event stream or a WebSocket.
+const idleGoalKiB, streamGoalKiB = 8, 16
+
 // idle measures the memory of idle connections: keep-alive connections between requests, and WebSockets and event
 // streams between messages.
 func idle(ctx context.Context, args []string) error {
@@ -29,12 +32,16 @@ func idle(ctx context.Context, args []string) error {
 	doc := f.String("doc", "", "put the table between the idle marks of this Markdown `file`")
 	var machine machineOptions
 	machine.flags(f)
+	f.StringVar(&machine.before, "before", "", "another gateway `binary`, which gets a copy of each row of sluice")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
 	chosen, unknown := choose(contestants, *only)
 	if len(unknown) > 0 {
 		return fmt.Errorf("idle: no such rows: %s", strings.Join(unknown, ", "))
+	}
+	if machine.before != "" {
+		chosen, _ = withBefore(chosen)
 	}
 	r, err := newRig(ctx, chosen, machine)
 	if err != nil {
@@ -75,6 +82,7 @@ func idle(ctx context.Context, args []string) error {
 		}
 		fmt.Fprintf(out, " %.1f | %.1f | %v | %v |\n", events, tunnels.each, tunnels.p50, tunnels.p99)
 	}
+	fmt.Printf("| goal of sluice | %d | %d | %[2]d | | |\n", idleGoalKiB, streamGoalKiB) // not for the manual
 	return replaceInDocument(*doc, "idle", table.String())
 }
 
@@ -156,7 +164,7 @@ func (run *running) settled(ctx context.Context) (int64, error) {
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
-	if run.program == "sluice" {
+	if run.program == "sluice" || run.program == beforeProgram {
 		for range 2 { // pools release their content at the second collection
 			if _, err := run.adminGet(ctx, "/debug/pprof/heap?gc=1"); err != nil {
 				return 0, err

@@ -17,6 +17,7 @@ type options struct {
 	connections       int
 	dayRounds         int
 	dayCrowd          int
+	dayConnections    int
 	daySlice, dayWarm time.Duration
 	only              string
 	machine           machineOptions
@@ -34,10 +35,12 @@ func (o options) command() string {
 
 func parseOptions(args []string) (o options, err error) {
 	f := flag.NewFlagSet("compare", flag.ContinueOnError)
-	f.IntVar(&o.dayRounds, "day-rounds", 5, "interleaved `rounds` of the ordinary day; a third as many for --before")
+	f.IntVar(&o.dayRounds, "day-rounds", 5, "interleaved `rounds` of the ordinary day")
 	f.DurationVar(&o.daySlice, "day-slice", 2*time.Second, "`length` of a measured slice of the ordinary day")
 	f.DurationVar(&o.dayWarm, "day-warm", 0, "`length` of the ordinary day that each row gets after its short warm-up")
 	f.IntVar(&o.dayCrowd, "day-crowd", 1, "so many `times` the 3,000 tenants share the requests of the ordinary day")
+	f.IntVar(&o.dayConnections, "day-connections", openLoop.conns,
+		"`connections` to each node on the day over HTTP/2; with 3004, each tenant has its own")
 	f.IntVar(&o.rounds, "rounds", 5, "interleaved `rounds` of the saturated tables")
 	f.DurationVar(&o.slice, "slice", 2*time.Second,
 		"`length` of a saturated slice, in whole seconds; the other slices are half as long")
@@ -61,8 +64,8 @@ func parseOptions(args []string) (o options, err error) {
 	if f.NArg() > 0 || o.rounds < 1 || o.slice < time.Second || o.connections < 1 || o.rate < 0 {
 		return o, errors.New("compare: want no arguments, at least one round and one connection, slices of at least a second")
 	}
-	if o.dayRounds < 1 || o.daySlice < time.Second || o.dayWarm < 0 || o.dayCrowd < 1 {
-		return o, errors.New("compare: want at least one round and one crowd of the day, and slices of at least a second")
+	if o.dayRounds < 1 || o.daySlice < time.Second || o.dayWarm < 0 || o.dayCrowd < 1 || o.dayConnections < 1 {
+		return o, errors.New("compare: want at least one round, crowd and connection of the day, and slices of a second")
 	}
 	f.Visit(func(given *flag.Flag) {
 		if !slices.Contains([]string{"json", "doc", "profile", "pgo", "sluice", "before"}, given.Name) {

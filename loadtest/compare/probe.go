@@ -18,10 +18,7 @@ import (
 
 // probe checks that a contestant has the features that the table claims (invariant 2).
 func probe(ctx context.Context, run *running, refused map[string]string) error {
-	p := prober{ctx: ctx, run: run, client: &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
-		DisableCompression: true, ForceAttemptHTTP2: run.over == load.HTTP2,
-		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // the certificate was made for this run
-	}}}
+	p := newProber(ctx, run)
 	defer p.client.CloseIdleConnections()
 	for path, body := range bodies() {
 		if got, err := p.get(path, run.tokens[0]); err != nil {
@@ -58,7 +55,7 @@ func probe(ctx context.Context, run *running, refused map[string]string) error {
 
 // probeDay checks that a node of the ordinary day verifies tokens. The day itself shows that it limits and logs.
 func probeDay(ctx context.Context, node *running, refused map[string]string) error {
-	p := prober{ctx: ctx, run: node, client: &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{}}}
+	p := newProber(ctx, node)
 	defer p.client.CloseIdleConnections()
 	const path = "/api/items"
 	return errors.Join(
@@ -71,6 +68,13 @@ type prober struct {
 	ctx    context.Context
 	run    *running
 	client *http.Client
+}
+
+func newProber(ctx context.Context, run *running) *prober {
+	return &prober{ctx: ctx, run: run, client: &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
+		DisableCompression: true, ForceAttemptHTTP2: run.over == load.HTTP2,
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // the certificate was made for this run
+	}}}
 }
 
 type answer struct {

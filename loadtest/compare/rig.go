@@ -81,7 +81,7 @@ type running struct {
 // machineOptions are the flags of all commands for the use of the machine.
 type machineOptions struct {
 	sluice string
-	before string // another gateway binary; only the comparison has a flag for it
+	before string // another gateway binary; soak has no flag for it
 	pin    bool
 	awake  bool
 	nice   int

@@ -28,12 +28,14 @@ func compare(ctx context.Context, args []string) error {
 	if !needsSluice && (o.pgo != "" || o.profileDir != "") {
 		return errors.New("profile: no sluice row was chosen")
 	}
-	judged := goals
+	judged := allGoals{day: dayGoals(), saturated: goals}
 	if o.machine.before != "" {
 		var twins []report.Goal
 		chosen, twins = withBefore(chosen)
-		judged = append(twins, goals...)
-		days = withDayBefore(days)
+		judged.saturated = append(twins, judged.saturated...)
+		var dayTwins []report.DayGoal
+		days, dayTwins = withDayBefore(days)
+		judged.day = append(dayTwins, judged.day...)
 	}
 	dir, err := os.MkdirTemp(scratch(), "compare-")
 	if err != nil {
@@ -52,7 +54,13 @@ func compare(ctx context.Context, args []string) error {
 	return measureTables(ctx, o, days, chosen, judged)
 }
 
-func measureTables(ctx context.Context, o options, days []dayRow, chosen []contestant, judged []report.Goal) (err error) {
+// allGoals are the goals of a run.
+type allGoals struct {
+	day       []report.DayGoal
+	saturated []report.Goal
+}
+
+func measureTables(ctx context.Context, o options, days []dayRow, chosen []contestant, judged allGoals) (err error) {
 	rep := report.Report{Command: o.command(), Started: time.Now(), Machine: report.ThisMachine()}
 	rep.Machine.Versions = versions()
 	var dayProfiles, saturatedProfiles []cpuProfile
@@ -61,7 +69,7 @@ func measureTables(ctx context.Context, o options, days []dayRow, chosen []conte
 		if err != nil {
 			return err
 		}
-		if err := publishDay(o, rep); err != nil {
+		if err := publishDay(o, rep, judged.day); err != nil {
 			return err
 		}
 	}
@@ -70,7 +78,7 @@ func measureTables(ctx context.Context, o options, days []dayRow, chosen []conte
 		if err != nil {
 			return err
 		}
-		if err := publishSaturated(o, rep, judged); err != nil {
+		if err := publishSaturated(o, rep, judged.saturated); err != nil {
 			return err
 		}
 	}
@@ -88,12 +96,12 @@ func measureTables(ctx context.Context, o options, days []dayRow, chosen []conte
 }
 
 // publishDay prints the table, and puts it into the document. The goals are for developers, not for the manual.
-func publishDay(o options, rep report.Report) error {
+func publishDay(o options, rep report.Report, judged []report.DayGoal) error {
 	if o.pgo != "" {
 		return nil
 	}
 	var text strings.Builder
-	if err := errors.Join(rep.DayMarkdown(os.Stdout, dayGoals()), rep.DayMarkdown(&text, nil)); err != nil {
+	if err := errors.Join(rep.DayMarkdown(os.Stdout, judged), rep.DayMarkdown(&text, nil)); err != nil {
 		return err
 	}
 	fmt.Println()

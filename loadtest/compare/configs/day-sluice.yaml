@@ -2,6 +2,10 @@
 node: {name: {{.Name}}, data_dir: {{.Dir}}/data}
 listeners:
   - address: {{.Address}}
+{{- if .Certificate}}
+    tls: {certificates: [{cert: {{.Certificate}}, key: {{.Certificate}}}]}
+    timeout: {idle: 1h} # The connections stay open while other rows have their turns.
+{{- end}}
 admin: {address: {{.Admin}}, token: {{.AdminToken}}}
 auth:
   issuers:

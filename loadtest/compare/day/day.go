@@ -66,6 +66,7 @@ type Tenant struct {
 	Name string
 	Tier Tier
 
+	client  int // the tenants are numbered from 0
 	token   string
 	expires time.Time
 }
@@ -90,14 +91,15 @@ func New(crowd int) *Day {
 	d := &Day{random: rand.New(rand.NewPCG(1, 2))}
 	for _, tier := range Tiers {
 		for range crowd * tier.Tenants {
-			tenant := &Tenant{Name: fmt.Sprintf("org_%04d", len(d.ordinary)), Tier: tier}
+			tenant := &Tenant{Name: fmt.Sprintf("org_%04d", len(d.ordinary)), Tier: tier, client: len(d.ordinary)}
 			d.ordinary = append(d.ordinary, tenant)
 			d.lottery = append(d.lottery, slices.Repeat([]*Tenant{tenant}, tier.PerHour/1000)...)
 		}
 		d.perSec += usedShare * float64(tier.Tenants*tier.PerHour) / time.Hour.Seconds()
 	}
 	for i := range greedyTenants {
-		d.greedy = append(d.greedy, &Tenant{Name: fmt.Sprintf("%s%d", greedyPrefix, i), Tier: Tiers[0]})
+		tenant := &Tenant{Name: fmt.Sprintf("%s%d", greedyPrefix, i), Tier: Tiers[0], client: len(d.ordinary) + i}
+		d.greedy = append(d.greedy, tenant)
 	}
 	return d
 }
@@ -152,7 +154,8 @@ func (d *Day) WarmUp() Plan {
 func (d *Day) plan(arrivals []arrival) Plan {
 	var p Plan
 	for _, a := range arrivals {
-		p.Requests = append(p.Requests, load.Request{Due: a.due, Node: a.node, Bytes: d.request(a.tenant.token)})
+		request := load.Request{Due: a.due, Node: a.node, Client: a.tenant.client, Bytes: d.request(a.tenant.token)}
+		p.Requests = append(p.Requests, request)
 		p.Tenants = append(p.Tenants, a.tenant)
 	}
 	return p

@@ -4,7 +4,8 @@
 //	           measures throughput and CPU time per request
 //	Rate       constant rate, open loop: each request starts at its time,
 //	           whether or not earlier ones are answered; measures latency
-//	Player     the open loop on which Rate is built, for any plan of requests to several nodes
+//	Player     the open loop on which Rate is built, for any plan of requests to several nodes,
+//	           over HTTP/1.1 or over HTTP/2 with TLS
 //
 // In an open loop, latency is measured from the time at which a request should have started. So a stall of the
 // proxy counts for every request that had to wait. A closed loop would not send these requests ("coordinated

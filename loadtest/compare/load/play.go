@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"runtime"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,9 +15,10 @@ import (
 
 // Request is one request of a plan. A plan is sorted by Due.
 type Request struct {
-	Due   time.Duration // since the start of the plan
-	Node  int           // index in Pools.Addresses
-	Bytes []byte        // HTTP/1.1, far smaller than a socket buffer
+	Due    time.Duration // since the start of the plan
+	Node   int           // index in Pools.Addresses
+	Client int           // over HTTP/2, the requests of one client to one node use the same connection
+	Bytes  []byte        // HTTP/1.1, far smaller than a socket buffer
 }
 
 // Outcome is how a request ended.
@@ -27,53 +27,49 @@ type Outcome struct {
 	Done   time.Duration // since the start of the plan
 }
 
-// Pools describes the keep-alive connections of a Player, one pool for each node.
+// Pools describes the connections of a Player, one pool for each node.
 type Pools struct {
-	Addresses []string      // IPv4 host:port
-	Conns     int           // of each pool at the start
-	MaxConns  int           // a pool without a free connection grows to this size; then requests queue
-	Patience  time.Duration // how long responses may take after the last request was due
+	Addresses []string // IPv4 host:port
+	Conns     int      // of each pool; over HTTP/1.1, a pool without a free connection grows
+	HTTP2     bool     // over TLS; otherwise plain HTTP/1.1
 }
 
-// Player sends one plan in an open loop. It belongs to one goroutine.
+// Pace limits the requests of a plan that wait for their responses.
+type Pace struct {
+	InFlight int           // at each node; further requests queue
+	Patience time.Duration // how long responses may take after the last request was due
+}
+
+// transport is the connections of a Player in one protocol. It calls Player.end once for each request that ends, and
+// returns an error only if it cannot connect.
+type transport interface {
+	send(request int) error // the index in the plan
+	receive(fd int) error
+	abandon() error // forgets the requests in flight
+	close()
+}
+
+// Player sends plans in an open loop, one after the other. It belongs to one goroutine.
 type Player struct {
 	// Dropped counts the connections that a node closed between requests.
 	Dropped int64
 
-	options Pools
-	pools   []pool
-	poller  *poll.Poller
-	alarm   poll.Alarm
-	conns   map[int]*client
-	buf     [64 << 10]byte
+	addresses []string
+	transport transport
+	poller    *poll.Poller
+	alarm     poll.Alarm
+	buf       [64 << 10]byte
 
 	start    time.Time
 	plan     []Request
 	outcomes []Outcome
-	ended    int // requests with an outcome
+	ended    int     // requests with an outcome
+	queues   [][]int // by node, the requests that are due and not sent yet
+	inFlight []int   // by node
 }
-
-// pool has the connections to one node.
-type pool struct {
-	size  int
-	free  []*client // the one that is free longest is first, so that all are used
-	queue []int     // requests that are due and have no connection yet
-}
-
-// client is one keep-alive connection with at most one request in flight.
-type client struct {
-	fd, node int
-	request  int    // index in the plan, or idle
-	part     []byte // response head so far
-	status   int
-	rest     int64 // remaining bytes of the body, after the head
-	inBody   bool
-}
-
-const idle = -1
 
 // NewPlayer opens the connections; Close closes them.
-func NewPlayer(options Pools) (*Player, error) {
+func NewPlayer(pools Pools) (*Player, error) {
 	poller, err := poll.New()
 	if err != nil {
 		return nil, err
@@ -82,53 +78,51 @@ func NewPlayer(options Pools) (*Player, error) {
 	if err != nil {
 		return nil, errors.Join(err, poller.Close())
 	}
-	p := &Player{
-		options: options, pools: make([]pool, len(options.Addresses)),
-		poller: poller, alarm: alarm, conns: map[int]*client{},
+	p := &Player{addresses: pools.Addresses, poller: poller, alarm: alarm}
+	if pools.HTTP2 {
+		p.transport, err = openHTTP2(p, pools.Conns)
+	} else {
+		p.transport, err = openHTTP1(p, pools.Conns)
 	}
-	if err := poller.Add(alarm.FD, poll.Read); err != nil {
+	if err := errors.Join(err, poller.Add(alarm.FD, poll.Read)); err != nil {
 		p.Close()
 		return nil, err
-	}
-	for node := range p.pools {
-		for range options.Conns {
-			if err := p.dial(node); err != nil {
-				p.Close()
-				return nil, err
-			}
-		}
 	}
 	return p, nil
 }
 
 // Close closes the connections.
 func (p *Player) Close() {
-	for fd := range p.conns {
-		unix.Close(fd)
-	}
+	p.transport.close()
 	_ = p.alarm.Close()
 	_ = p.poller.Close()
 }
 
 // Play sends each request at start plus its Due, whether or not earlier ones have a response. It returns the outcomes
 // in the order of the plan.
-func (p *Player) Play(ctx context.Context, start time.Time, plan []Request) ([]Outcome, error) {
+func (p *Player) Play(ctx context.Context, start time.Time, plan []Request, pace Pace) ([]Outcome, error) {
 	if len(plan) == 0 {
 		return nil, errors.New("play: nothing to send")
+	}
+	if err := p.transport.abandon(); err != nil { // late responses belong to the plan before
+		return nil, err
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	p.start = start
 	p.plan = plan
 	p.outcomes = make([]Outcome, len(plan))
-	deadline := plan[len(plan)-1].Due + p.options.Patience
+	p.ended = 0
+	p.queues = make([][]int, len(p.addresses))
+	p.inFlight = make([]int, len(p.addresses))
+	deadline := plan[len(plan)-1].Due + pace.Patience
 	next := 0 // the first request that is not due yet
 	for now := time.Since(start); now <= deadline; now = time.Since(start) {
 		for ; next < len(plan) && plan[next].Due <= now; next++ {
-			pool := &p.pools[plan[next].Node]
-			pool.queue = append(pool.queue, next)
+			node := plan[next].Node
+			p.queues[node] = append(p.queues[node], next)
 		}
-		if err := p.sendQueued(); err != nil {
+		if err := p.sendQueued(pace.InFlight); err != nil {
 			return nil, err
 		}
 		if p.ended == len(plan) {
@@ -150,28 +144,15 @@ func (p *Player) Play(ctx context.Context, start time.Time, plan []Request) ([]O
 	return p.outcomes, nil
 }
 
-// sendQueued writes the requests that are due, as far as there are connections for them.
-func (p *Player) sendQueued() error {
-	for node := range p.pools {
-		pool := &p.pools[node]
-		for len(pool.queue) > 0 {
-			if len(pool.free) == 0 && pool.size >= p.options.MaxConns {
-				break
-			}
-			if len(pool.free) == 0 {
-				if err := p.dial(node); err != nil {
-					return err
-				}
-			}
-			c := pool.free[0]
-			pool.free = pool.free[1:]
-			c.request = pool.queue[0]
-			pool.queue = pool.queue[1:]
-			request := p.plan[c.request].Bytes
-			if n, err := unix.Write(c.fd, request); err != nil || n != len(request) {
-				if err := p.fail(c); err != nil {
-					return err
-				}
+// sendQueued writes the requests that are due, until each node has so many in flight.
+func (p *Player) sendQueued(most int) error {
+	for node := range p.queues {
+		for len(p.queues[node]) > 0 && p.inFlight[node] < most {
+			request := p.queues[node][0]
+			p.queues[node] = p.queues[node][1:]
+			p.inFlight[node]++
+			if err := p.transport.send(request); err != nil {
+				return err
 			}
 		}
 	}
@@ -188,100 +169,23 @@ func (p *Player) receiveUntil(wake time.Duration) error {
 		return err
 	}
 	for _, e := range events {
-		if c := p.conns[int(e.Fd)]; c != nil {
-			if err := p.receive(c); err != nil {
-				return err
-			}
+		if err := p.transport.receive(int(e.Fd)); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// receive reads from c and completes its request after the last byte.
-func (p *Player) receive(c *client) error {
-	n, err := unix.Read(c.fd, p.buf[:])
-	if err == unix.EAGAIN || err == unix.EINTR {
-		return nil
-	}
-	if err != nil || n <= 0 || c.request == idle { // closed, or data without a request
-		return p.fail(c)
-	}
-	data := p.buf[:n]
-	if !c.inBody {
-		if len(c.part) > 0 {
-			c.part = append(c.part, data...)
-			data = c.part
-		}
-		h, size, err := parseHead(data)
-		if err != nil {
-			return p.fail(c)
-		}
-		if size == 0 {
-			if len(c.part) == 0 {
-				c.part = append(c.part, data...)
-			}
-			return nil
-		}
-		c.inBody = true
-		c.status = h.status
-		c.rest = h.length
-		data = data[size:]
-	}
-	c.rest -= int64(len(data))
-	if c.rest < 0 {
-		return p.fail(c)
-	}
-	if c.rest > 0 {
-		return nil
-	}
-	p.end(c, c.status)
-	c.inBody = false
-	c.part = c.part[:0]
-	p.pools[c.node].free = append(p.pools[c.node].free, c)
-	return nil
-}
-
-// end records the outcome of c's request.
-func (p *Player) end(c *client, status int) {
-	p.outcomes[c.request] = Outcome{Status: status, Done: time.Since(p.start)}
+// end records the outcome of a request.
+func (p *Player) end(request, status int) {
+	p.outcomes[request] = Outcome{Status: status, Done: time.Since(p.start)}
 	p.ended++
-	c.request = idle
+	p.inFlight[p.plan[request].Node]--
 }
 
-// fail ends c's request without a response, and replaces the connection.
-func (p *Player) fail(c *client) error {
-	pool := &p.pools[c.node]
-	if c.request == idle {
-		p.Dropped++
-		pool.free = slices.DeleteFunc(pool.free, func(f *client) bool { return f == c })
-	} else {
-		p.end(c, 0)
-	}
-	pool.size--
-	delete(p.conns, c.fd)
-	unix.Close(c.fd)
-	return p.dial(c.node)
-}
-
-// dial opens a connection and adds it to the free ones.
-func (p *Player) dial(node int) error {
-	fd, err := dialRaw(p.options.Addresses[node])
-	if err != nil {
-		return err
-	}
-	if err := p.poller.Add(fd, poll.Read); err != nil {
-		return errors.Join(err, unix.Close(fd))
-	}
-	c := &client{fd: fd, node: node, request: idle}
-	p.conns[fd] = c
-	p.pools[node].size++
-	p.pools[node].free = append(p.pools[node].free, c)
-	return nil
-}
-
-// dialRaw connects to an IPv4 host:port and returns the non-blocking socket.
-func dialRaw(address string) (int, error) {
-	at, err := netip.ParseAddrPort(address)
+// dial connects to a node, and returns the non-blocking socket, which the Player watches.
+func (p *Player) dial(node int) (int, error) {
+	at, err := netip.ParseAddrPort(p.addresses[node])
 	if err != nil {
 		return 0, err
 	}
@@ -292,10 +196,11 @@ func dialRaw(address string) (int, error) {
 	err = errors.Join(
 		unix.Connect(fd, &unix.SockaddrInet4{Addr: at.Addr().As4(), Port: int(at.Port())}),
 		unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1),
-		unix.SetNonblock(fd, true))
+		unix.SetNonblock(fd, true),
+		p.poller.Add(fd, poll.Read))
 	if err != nil {
 		unix.Close(fd)
-		return 0, fmt.Errorf("connect to %s: %w", address, err)
+		return 0, fmt.Errorf("connect to %s: %w", at, err)
 	}
 	return fd, nil
 }

@@ -27,15 +27,13 @@ func Rate(ctx context.Context, target Target, perSecond float64, d time.Duration
 	for i := range plan {
 		plan[i] = Request{Due: time.Duration(i) * interval, Bytes: requests[i%len(requests)]}
 	}
-	player, err := NewPlayer(Pools{
-		Addresses: []string{target.Address}, Conns: target.Conns, MaxConns: target.Conns, Patience: patience,
-	})
+	player, err := NewPlayer(Pools{Addresses: []string{target.Address}, Conns: target.Conns})
 	if err != nil {
 		return Result{}, err
 	}
 	defer player.Close()
 	start := time.Now()
-	outcomes, err := player.Play(ctx, start, plan)
+	outcomes, err := player.Play(ctx, start, plan, Pace{InFlight: target.Conns, Patience: patience})
 	if err != nil {
 		return Result{}, err
 	}
