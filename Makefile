@@ -421,7 +421,7 @@ logs-size: ## Size of 10 million log lines on disk, and the time of searches (ab
 	$(GO) run ./loadtest/logs
 
 .PHONY: compare
-compare: build ## An ordinary day beside HAProxy, then saturation beside nginx, HAProxy, Caddy and ReverseProxy, as Markdown tables (about 12 minutes).
+compare: build ## An ordinary day beside HAProxy, Traefik and nginx, then saturation beside nginx, HAProxy, Caddy and ReverseProxy, as Markdown tables (about 16 minutes).
 	$(GO) run ./loadtest/compare --sluice $(BIN)/sluice
 
 .PHONY: limits

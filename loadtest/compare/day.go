@@ -41,23 +41,42 @@ type dayRun struct {
 	missing  []string
 }
 
-// runDay measures the rows, one group after the other. With --pgo it only records their profiles.
-func runDay(ctx context.Context, o options, rows []dayRow) (*report.Day, []cpuProfile, error) {
+// newDayRun prepares a day for the rows, and starts none of them; close undoes it.
+func newDayRun(ctx context.Context, o options, rows []dayRow) (*dayRun, error) {
 	o.machine.pin = false // three nodes and Redis need more than one CPU
 	r, err := newRig(ctx, nil, o.machine)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	defer r.close()
+	needsSluice := slices.ContainsFunc(rows, func(row dayRow) bool { return row.program == "sluice" })
+	if needsSluice && o.machine.sluice == "" {
+		path, err := buildSluice(ctx, r.dir, "sluice")
+		if err != nil {
+			r.close()
+			return nil, err
+		}
+		r.programs["sluice"] = program{path: path}
+	}
 	// The load's thread must find a free processor of Go after each system call, however busy the relays are.
 	runtime.GOMAXPROCS(runtime.NumCPU() + relayProcs)
-	defer runtime.SetDefaultGOMAXPROCS()
-	run := &dayRun{options: o, rig: r, day: day.New(o.dayCrowd), entries: map[string]*dayEntry{}}
-	defer func() {
-		for _, e := range run.entries {
-			e.stop()
-		}
-	}()
+	return &dayRun{options: o, rig: r, day: day.New(o.dayCrowd), entries: map[string]*dayEntry{}}, nil
+}
+
+func (r *dayRun) close() {
+	for _, e := range r.entries {
+		e.stop()
+	}
+	runtime.SetDefaultGOMAXPROCS()
+	r.rig.close()
+}
+
+// runDay measures the rows, one group after the other. With --pgo it only records their profiles.
+func runDay(ctx context.Context, o options, rows []dayRow) (*report.Day, []cpuProfile, error) {
+	run, err := newDayRun(ctx, o, rows)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer run.close()
 	groups := dayGroups(rows)
 	for i, group := range groups {
 		if err := run.runGroup(ctx, group); err != nil {
@@ -157,10 +176,8 @@ func (r *dayRun) warmUp(ctx context.Context, fresh []*dayEntry, rows int) error 
 	}
 	for _, e := range fresh {
 		say("warming up %s", e.row.name)
-		for _, node := range e.nodes {
-			if err := probeDay(ctx, node, r.rig.credentials.refused); err != nil {
-				return err
-			}
+		if err := r.probe(ctx, e); err != nil {
+			return err
 		}
 		if e.row.over == load.HTTP2 {
 			clients, err := load.NewPlayer(load.Pools{Addresses: e.addresses, Conns: r.dayConnections, HTTP2: true})
@@ -183,6 +200,24 @@ func (r *dayRun) warmUp(ctx context.Context, fresh []*dayEntry, rows int) error 
 		}
 	}
 	return discardLogs(ctx, fresh)
+}
+
+// probe checks what the day itself does not show of an entry.
+func (r *dayRun) probe(ctx context.Context, e *dayEntry) error {
+	if e.row.redisRTT > 0 {
+		if err := e.timeRelay(ctx); err != nil {
+			return err
+		}
+	}
+	if e.row.isRival() {
+		return e.proveSharing(ctx, r.day.Overrun())
+	}
+	for _, node := range e.nodes {
+		if err := probeDay(ctx, node, r.rig.credentials.refused); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // discardLogs skips the access logs of a load that is not measured.

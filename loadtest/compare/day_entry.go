@@ -46,6 +46,9 @@ func gentle(rtt time.Duration) traffic {
 func (d *deployment) play(
 	ctx context.Context, how traffic, plan day.Plan, during func(time.Time) error,
 ) (_ []load.Outcome, err error) {
+	if d.row.isRival() {
+		plan = plan.Named()
+	}
 	player := d.http2Clients
 	if player == nil {
 		player, err = load.NewPlayer(load.Pools{Addresses: d.addresses, Conns: how.conns})
@@ -64,7 +67,7 @@ func (d *deployment) play(
 
 // warmUp plays a plan without measuring it.
 func (e *dayEntry) warmUp(ctx context.Context, plan day.Plan) error {
-	outcomes, err := e.play(ctx, gentle(e.row.rtt), plan, func(time.Time) error { return nil })
+	outcomes, err := e.play(ctx, gentle(max(e.row.rtt, e.row.redisRTT)), plan, func(time.Time) error { return nil })
 	if err != nil {
 		return fmt.Errorf("warm up %s: %w", e.row.name, err)
 	}
@@ -113,6 +116,20 @@ func (d *deployment) countersAt(ctx context.Context, at time.Time) (counters, er
 	return d.counters(ctx)
 }
 
+// timeRelay notes how long a round trip to Redis really takes through the first node's relay.
+func (e *dayEntry) timeRelay(ctx context.Context) error {
+	near, err := pingTime(ctx, e.redis.address)
+	if err != nil {
+		return err
+	}
+	far, err := pingTime(ctx, e.nodes[0].site.Day.Redis)
+	if err != nil {
+		return err
+	}
+	e.note("Redis answers a PING in %.0f µs through the relay, and in %.0f µs without it", micros(far), micros(near))
+	return nil
+}
+
 func (e *dayEntry) countAdmitted(tally day.Tally) {
 	for tenant, admitted := range tally.GreedyAdmitted {
 		e.greedyAdmitted[tenant] += admitted
@@ -135,7 +152,7 @@ func (e *dayEntry) judge() report.DayRow {
 	if sent := e.result.Total().Ordinary; e.logged.Requests != sent {
 		e.note("the access logs have %d lines for %d requests", e.logged.Requests, sent)
 	}
-	if e.greedyRejected == 0 {
+	if e.greedyRejected == 0 && !e.row.isRival() { // a rival has passed proveSharing
 		e.note("no request over a quota was rejected")
 	}
 	most := int64(0)

@@ -52,7 +52,10 @@ func (r *rig) deploy(ctx context.Context, row dayRow) (_ *deployment, err error)
 	if p := r.programs[row.program]; row.program != "" && p.path == "" {
 		return nil, fmt.Errorf("%w: %s", errMissing, p.hint)
 	}
-	d := &deployment{row: row, dir: filepath.Join(r.dir, row.name), gossip: wan.New(row.rtt), farRedis: wan.New(row.rtt)}
+	d := &deployment{
+		row: row, dir: filepath.Join(r.dir, row.name),
+		gossip: wan.New(row.rtt), farRedis: wan.New(max(row.rtt, row.redisRTT)),
+	}
 	if row.program == "" {
 		d.addresses = slices.Repeat([]string{r.upstream}, day.Nodes)
 		return d, nil
@@ -76,7 +79,7 @@ func (r *rig) deploy(ctx context.Context, row dayRow) (_ *deployment, err error)
 		settings := daySite{
 			Tiers: day.Tiers, Strict: row.strict, Bare: row.bare, Secret: secret, Store: filepath.Join(d.dir, "store.db"),
 		}
-		if err := d.connect(i, &settings); err != nil {
+		if err := errors.Join(d.connectPeers(i, &settings), d.connectRedis(i, &settings)); err != nil {
 			return nil, err
 		}
 		node, err := r.startDayNode(ctx, d, i, settings)
@@ -89,8 +92,8 @@ func (r *rig) deploy(ctx context.Context, row dayRow) (_ *deployment, err error)
 	return d, nil
 }
 
-// connect starts the relays of node i, and puts their addresses into its settings.
-func (d *deployment) connect(i int, s *daySite) (err error) {
+// connectPeers starts the relay to node i, and puts the cluster's addresses into its settings.
+func (d *deployment) connectPeers(i int, s *daySite) (err error) {
 	if !d.row.cluster {
 		return nil
 	}
@@ -106,12 +109,17 @@ func (d *deployment) connect(i int, s *daySite) (err error) {
 	if i > 0 {
 		s.Join = d.nodes[0].site.Day.Advertise
 	}
+	return nil
+}
+
+// connectRedis puts the address of Redis into the settings of node i, or that of a new relay to it.
+func (d *deployment) connectRedis(i int, s *daySite) (err error) {
 	if d.redis == nil {
 		return nil
 	}
 	s.Redis = d.redis.address
 	s.RedisTimeout = 3 * d.row.rtt // the default is shorter than the round trip, and the nodes would not use Redis
-	if i > 0 && d.row.rtt > 0 {
+	if d.row.redisRTT > 0 || (i > 0 && d.row.rtt > 0) {
 		s.Redis, err = relayTo(d.farRedis, d.redis.address)
 	}
 	return err
@@ -135,9 +143,16 @@ func (r *rig) startDayNode(ctx context.Context, d *deployment, i int, settings d
 		name: fmt.Sprintf("%s-%d", d.row.name, i+1), program: d.row.program,
 		config: "day-sluice.yaml", arguments: sluiceArguments, logs: true, over: d.row.over,
 	}
-	if c.program == "haproxy" {
+	switch c.program {
+	case "haproxy":
 		c.config = "day-haproxy.cfg"
 		c.arguments = haproxyArguments
+	case traefikProgram:
+		c.config = "day-traefik.yaml"
+		c.arguments = traefikArguments
+	case luaProgram:
+		c.config = "day-nginx-lua.conf"
+		c.arguments = nginxArguments
 	}
 	s, err := r.site(c)
 	if err != nil {
@@ -202,6 +217,9 @@ func (d *deployment) awaitReady(ctx context.Context) error {
 func (d *deployment) check(ctx context.Context) error {
 	if d.row.program == "haproxy" {
 		return nil
+	}
+	if d.row.isRival() {
+		return d.checkRival(ctx)
 	}
 	var want []string
 	if d.row.cluster {

@@ -23,6 +23,7 @@ type dayRow struct {
 	cluster, redis, strict bool
 	bare                   bool          // without the firewall
 	rtt                    time.Duration // between the nodes, and from all but the first to Redis
+	redisRTT               time.Duration // from all nodes to Redis, if they have no distance
 }
 
 // The rows with which the others compare.
@@ -35,6 +36,7 @@ const (
 )
 
 const (
+	zone      = time.Millisecond
 	region    = 80 * time.Millisecond
 	continent = 300 * time.Millisecond
 )
@@ -57,6 +59,17 @@ var dayRows = []dayRow{
 	inCluster(dayRow{name: "day-cluster-300", label: "cluster, 300 ms apart", group: "owners", rtt: continent}),
 	inCluster(dayRow{name: "day-redis-300", label: "with Redis, 300 ms apart", group: "redis", redis: true,
 		rtt: continent}),
+
+	inCluster(dayRow{name: "day-redis-1", label: "**sluice, cluster with Redis 1 ms away**", group: "redis",
+		redis: true, redisRTT: zone}),
+	{name: "day-traefik", label: "Traefik with Redis, no token check", program: traefikProgram, group: "redis",
+		redis: true},
+	{name: "day-traefik-1", label: "Traefik with Redis 1 ms away, no token check", program: traefikProgram,
+		group: "redis", redis: true, redisRTT: zone},
+	{name: "day-lua", label: "nginx with Lua and Redis, no token check", program: luaProgram, group: "redis",
+		redis: true},
+	{name: "day-lua-1", label: "nginx with Lua and Redis 1 ms away, no token check", program: luaProgram,
+		group: "redis", redis: true, redisRTT: zone},
 
 	{name: dayHAProxyH2, label: "HAProxy, TLS and HTTP/2", program: "haproxy", over: load.HTTP2},
 	{name: "day-control-h2", label: "HAProxy again (control), TLS and HTTP/2", program: "haproxy", over: load.HTTP2},

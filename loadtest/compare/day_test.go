@@ -3,15 +3,19 @@ package main
 import (
 	"bytes"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"sluice/conf"
+	"sluice/internal/testkit/long"
 	"sluice/loadtest/compare/day"
 )
 
@@ -165,6 +169,47 @@ func TestTheDayHasHalfOfTheBuildProfile(t *testing.T) {
 	} {
 		if got := weighted(c.days, c.saturated); !slices.Equal(got, c.want) {
 			t.Errorf("got %v, want %v", got, c.want)
+		}
+	}
+}
+
+// The rivals are not installed for tests, so this only shows that their templates name what the day gives them.
+func TestTheConfigurationsOfTheRivalsRender(t *testing.T) {
+	for name, redis := range map[string]string{
+		"day-traefik.yaml":   `endpoints: ["127.0.0.1:6379"]`,
+		"day-nginx-lua.conf": `connect("127.0.0.1", 6379)`,
+	} {
+		s := site{Dir: t.TempDir(), Day: daySite{Tiers: day.Tiers, Redis: "127.0.0.1:6379"}}
+		if err := s.render(name); err != nil {
+			t.Fatal(err)
+		}
+		text, err := os.ReadFile(s.config)
+		if err != nil || !bytes.Contains(text, []byte(redis)) {
+			t.Errorf("%s: no %s (%v) in\n%s", name, redis, err, text)
+		}
+	}
+}
+
+func TestNodesThatCountAloneDoNotProveASharedQuota(t *testing.T) {
+	long.Test(t)
+	for _, shared := range []bool{true, false} {
+		d := &deployment{row: dayRow{name: "rival", program: luaProgram}}
+		used := new(atomic.Int64)
+		for range day.Nodes {
+			if !shared {
+				used = new(atomic.Int64)
+			}
+			counter := used
+			node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Header.Get(day.TenantHeader) != "" && counter.Add(1) > int64(day.Tiers[0].PerHour) {
+					w.WriteHeader(http.StatusTooManyRequests)
+				}
+			}))
+			defer node.Close()
+			d.addresses = append(d.addresses, node.Listener.Addr().String())
+		}
+		if err := d.proveSharing(t.Context(), day.New(1).Overrun()); (err == nil) != shared {
+			t.Errorf("with a shared counter: %v; got %v", shared, err)
 		}
 	}
 }

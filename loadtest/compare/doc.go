@@ -4,6 +4,7 @@
 //	go run ./loadtest/compare --only day   the ordinary day
 //	go run ./loadtest/compare soak         memory and goroutines under load over time
 //	go run ./loadtest/compare idle         memory of idle connections and of WebSockets
+//	go run ./loadtest/compare outage       what clients get while Redis is down
 //
 // The first table is an ordinary day (day*.go). No process is pinned to a CPU. The responder is the upstream service:
 //
@@ -24,7 +25,8 @@
 //  1. The proxies of a table get the same requests, have the same upstream and the same CPUs, and keep connections
 //     alive on both sides.
 //  2. Each proxy must prove the features that the table claims: it rejects a missing, an expired and a forged token,
-//     counts the tenant's requests, and writes its log.
+//     counts the tenant's requests, and writes its log. The day's rivals (day_rivals.go) claim no check of tokens, and
+//     get the tenant in two more headers. They must admit one quota over all three nodes.
 //  3. Rounds are interleaved and their order changes. Ratios compare the same rounds. A row with a failed request
 //     shows no figures.
 //  4. HAProxy runs twice. A difference within the range of that control is noise. No table goes into a document unless

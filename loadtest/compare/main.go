@@ -36,6 +36,8 @@ func run(ctx context.Context, args []string) error {
 		return soak(ctx, args)
 	case "idle":
 		return idle(ctx, args)
+	case "outage":
+		return outage(ctx, args)
 	case responderCommand:
 		return runResponder(ctx, args)
 	case awakeCommand:
@@ -45,6 +47,6 @@ func run(ctx context.Context, args []string) error {
 	case reverseProxyCommand:
 		return runReverseProxy(ctx, args)
 	default:
-		return fmt.Errorf("unknown command %q: soak, idle, or none to compare", command)
+		return fmt.Errorf("unknown command %q: soak, idle, outage, or none to compare", command)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"strconv"
@@ -68,6 +69,7 @@ type prober struct {
 	ctx    context.Context
 	run    *running
 	client *http.Client
+	header http.Header // of each request
 }
 
 func newProber(ctx context.Context, run *running) *prober {
@@ -89,6 +91,7 @@ func (p *prober) get(path, token string) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	maps.Copy(req.Header, p.header)
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}

@@ -23,11 +23,16 @@ var hints = map[string]string{
 	"redis-server": "apt-get install redis-server",
 	"wrk":          "apt-get install wrk",
 	"h2load":       "apt-get install nghttp2-client",
+	luaProgram:     "apt-get install nginx-light libnginx-mod-http-lua lua-nginx-redis",
+	traefikProgram: "put traefik 3.4 or newer into bin/ or PATH; conda-forge has it",
 	"caddy":        "GOBIN=$PWD/bin go install github.com/caddyserver/caddy/v2/cmd/caddy@v2.11.9",
 }
 
 // findProgram searches the module's bin/, PATH, and the usual directories for servers, which may not be in PATH.
 func findProgram(name string) program {
+	if name == luaProgram {
+		return findNginxWithLua()
+	}
 	for _, candidate := range []string{filepath.Join("bin", name), name, "/usr/sbin/" + name, "/usr/local/sbin/" + name} {
 		if path, err := exec.LookPath(candidate); err == nil {
 			if path, err = filepath.Abs(path); err == nil {
@@ -38,11 +43,22 @@ func findProgram(name string) program {
 	return program{hint: hints[name]}
 }
 
+func findNginxWithLua() program {
+	nginx := program{path: findProgram("nginx").path, hint: hints[luaProgram]}
+	for _, file := range append([]string{luaRedis}, luaModules...) {
+		if _, err := os.Stat(file); err != nil {
+			nginx.path = ""
+		}
+	}
+	return nginx
+}
+
 // versions returns the versions of the installed programs.
 func versions() map[string]string {
 	found := map[string]string{}
 	arguments := map[string]string{
 		"nginx": "-v", "haproxy": "-v", "wrk": "-v", "h2load": "--version", "redis-server": "--version", "caddy": "version",
+		traefikProgram: "version",
 	}
 	for name, argument := range arguments {
 		path := findProgram(name).path

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"sluice/loadtest/compare/load"
 	"sluice/loadtest/compare/proc"
 )
 
@@ -35,6 +37,22 @@ func (r *rig) startRedis(ctx context.Context, name, dir string) (*redisServer, e
 		return nil, err
 	}
 	return &redisServer{address: address, process: process, client: redis.NewClient(&redis.Options{Addr: address})}, nil
+}
+
+// pingTime returns the median time of a PING to Redis at address.
+func pingTime(ctx context.Context, address string) (time.Duration, error) {
+	client := redis.NewClient(&redis.Options{Addr: address})
+	defer client.Close()
+	times := make([]time.Duration, 200)
+	for i := range times {
+		start := time.Now()
+		if err := client.Ping(ctx).Err(); err != nil {
+			return 0, fmt.Errorf("ping Redis: %w", err)
+		}
+		times[i] = time.Since(start)
+	}
+	median, _ := load.Percentiles(times)
+	return median, nil
 }
 
 // redisCounters is what Redis has done since its start.

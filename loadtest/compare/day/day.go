@@ -3,6 +3,7 @@
 //
 //	Day ──WarmUp──▶ Plan: every tenant at every node, and most of the greedy tenants' quotas
 //	    ──Next────▶ Plan: the next seconds of the day
+//	    ──Overrun─▶ Plan: one more tenant goes over its quota, but stays below it at each node
 //	    ──Renew───▶ replaces the tokens that are about to expire
 //
 // # Invariants
@@ -147,6 +148,17 @@ func (d *Day) WarmUp() Plan {
 	d.random.Shuffle(len(arrivals), func(i, j int) { arrivals[i], arrivals[j] = arrivals[j], arrivals[i] })
 	for i := range arrivals {
 		arrivals[i].due = seconds(float64(i) / d.perSec)
+	}
+	return d.plan(arrivals)
+}
+
+// Overrun returns a plan in which a new tenant without a token sends half of its quota to each node. Nodes that count
+// alone admit all of it.
+func (d *Day) Overrun() Plan {
+	tenant := &Tenant{Name: greedyPrefix + "overrun", Tier: Tiers[0]}
+	arrivals := make([]arrival, Nodes*tenant.Tier.PerHour/2)
+	for i := range arrivals {
+		arrivals[i] = arrival{seconds(float64(i) / d.perSec), tenant, i % Nodes}
 	}
 	return d.plan(arrivals)
 }

@@ -198,10 +198,12 @@ func TestLoggedCountsOnlyOrdinaryTenants(t *testing.T) {
 	err := got.Add(strings.NewReader(`{"tenant":"org_0001","zone":"green"}
 {"tenant":"org_0002","zone":"amber"}
 {"tenant":"org_0002"}
+{"request_X-Tenant":"org_0003"}
+{"request_X-Tenant":"greedy_1"}
 {"tenant":"greedy_1","zone":"amber"}
 {"status":401,"zone":"amber"}
 `))
-	if want := (Logged{Requests: 3, Amber: 1}); err != nil || got != want {
+	if want := (Logged{Requests: 4, Amber: 1}); err != nil || got != want {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 	if err := got.Add(strings.NewReader("starting\n")); err == nil {
@@ -214,5 +216,28 @@ func TestACrowdSharesTheSameRequests(t *testing.T) {
 	if len(crowd.ordinary) != 10*len(usual.ordinary) || crowd.perSec != usual.perSec {
 		t.Errorf("%d tenants send %.0f requests a second, want %d and %.0f",
 			len(crowd.ordinary), crowd.perSec, 10*len(usual.ordinary), usual.perSec)
+	}
+}
+
+func TestOutageCountsFromTheFaultAndOnlyTenantsKnownToBeAbove(t *testing.T) {
+	ordinary, above, near := &Tenant{Name: "org"}, &Tenant{Name: "greedy_0"}, &Tenant{Name: "greedy_1"}
+	var plan Plan
+	var outcomes []load.Outcome
+	add := func(tenant *Tenant, due, done time.Duration, status int) {
+		plan.Requests = append(plan.Requests, load.Request{Due: due})
+		plan.Tenants = append(plan.Tenants, tenant)
+		outcomes = append(outcomes, load.Outcome{Status: status, Done: done})
+	}
+	add(ordinary, 1, 2, 200)
+	add(above, 2, 3, 429)
+	add(above, 3, 4, 200)
+	add(near, 4, 5, 200)
+	add(ordinary, 10, 12, 503)
+	add(ordinary, 11, 99, 200)
+	add(above, 12, 13, 200)
+	add(near, 13, 14, 429)
+	want := Outage{Below: Statuses{503: 1, 0: 1}, Above: Statuses{200: 1}, P50: 2, P99: 5}
+	if diff := gocmp.Diff(want, plan.Outage(outcomes, 10, 5)); diff != "" {
+		t.Error(diff)
 	}
 }

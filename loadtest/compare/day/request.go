@@ -1,12 +1,37 @@
 package day
 
 import (
+	"bytes"
 	"fmt"
+	"net/http"
+	"slices"
 	"strings"
 )
 
 // Route matches the paths of all requests.
 const Route = "/api/*"
+
+// The headers that name a request's tenant and tier to a proxy that verifies no token.
+const (
+	TenantHeader = "X-Tenant"
+	TierHeader   = "X-Tier"
+)
+
+// Named returns a copy of the plan whose requests have TenantHeader and TierHeader.
+func (p Plan) Named() Plan {
+	p.Requests = slices.Clone(p.Requests)
+	for i, tenant := range p.Tenants {
+		head, body, _ := bytes.Cut(p.Requests[i].Bytes, []byte("\r\n\r\n"))
+		p.Requests[i].Bytes = fmt.Appendf(nil, "%s\r\n%s: %s\r\n%s: %s\r\n\r\n%s",
+			head, TenantHeader, tenant.Name, TierHeader, tenant.Tier.Name, body)
+	}
+	return p
+}
+
+// ProbeHeader names a tenant that is in no plan, and whose requests Logged does not count.
+func ProbeHeader() http.Header {
+	return http.Header{TenantHeader: {greedyPrefix + "probe"}, TierHeader: {Tiers[0].Name}}
+}
 
 // postShare is the share of the requests that have a body.
 const postShare = 0.2

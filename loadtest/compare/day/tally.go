@@ -2,6 +2,7 @@ package day
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -58,6 +59,43 @@ func (p Plan) Tally(outcomes []load.Outcome, begin, end time.Duration) Tally {
 	return t
 }
 
+// Statuses counts requests by the status of their responses; 0 stands for none in time.
+type Statuses map[int]int64
+
+// Outage is what the clients of a plan saw during a fault.
+type Outage struct {
+	Below    Statuses      // of the ordinary tenants
+	Above    Statuses      // of the greedy tenants that had been rejected before the fault
+	P50, P99 time.Duration // of the ordinary tenants
+}
+
+// Outage counts the outcomes of the requests that were due from begin on. A client gives up after timeout.
+func (p Plan) Outage(outcomes []load.Outcome, begin, timeout time.Duration) Outage {
+	o := Outage{Below: Statuses{}, Above: Statuses{}}
+	above := map[*Tenant]bool{}
+	var latencies []time.Duration
+	for i, outcome := range outcomes {
+		tenant := p.Tenants[i]
+		due := p.Requests[i].Due
+		if due < begin {
+			above[tenant] = above[tenant] || outcome.Status == http.StatusTooManyRequests
+			continue
+		}
+		latency := min(outcome.Done-due, timeout)
+		if latency == timeout {
+			outcome.Status = 0
+		}
+		if !IsGreedy(tenant.Name) {
+			o.Below[outcome.Status]++
+			latencies = append(latencies, latency)
+		} else if above[tenant] {
+			o.Above[outcome.Status]++
+		}
+	}
+	o.P50, o.P99 = load.Percentiles(latencies)
+	return o
+}
+
 // Logged is what access logs say about the ordinary tenants.
 type Logged struct {
 	Requests int64
@@ -68,11 +106,14 @@ type Logged struct {
 func (l *Logged) Add(log io.Reader) error {
 	lines := bufio.NewScanner(log)
 	for lines.Scan() {
-		var line struct{ Tenant, Zone string }
+		var line struct {
+			Tenant, Zone string
+			Header       string `json:"request_X-Tenant"` // Traefik's field for TenantHeader
+		}
 		if err := json.Unmarshal(lines.Bytes(), &line); err != nil {
 			return fmt.Errorf("parse access log: %w: %s", err, lines.Bytes())
 		}
-		if line.Tenant == "" || IsGreedy(line.Tenant) {
+		if tenant := cmp.Or(line.Tenant, line.Header); tenant == "" || IsGreedy(tenant) {
 			continue
 		}
 		l.Requests++

@@ -75,6 +75,9 @@ func (p *Process) CPUTime() (time.Duration, error) {
 	return used, nil
 }
 
+// Freeze suspends the process with SIGSTOP. Stop still ends it.
+func (p *Process) Freeze() error { return p.cmd.Process.Signal(syscall.SIGSTOP) }
+
 // Stop sends SIGTERM, and SIGKILL after the grace period, and waits for the end. It does nothing if the process has
 // ended.
 func (p *Process) Stop(grace time.Duration) {

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
 var dayColumns = []string{
-	"three nodes", "CPU µs per request", "× HAProxy", "p50 µs", "p99 µs", "p99 × HAProxy", "waited",
-	"rejected below quota", "messages per 1,000",
+	"three nodes", "CPU µs per request", "× HAProxy", "p50 µs", "added to p50", "p99 µs", "p99 × HAProxy",
+	"waited", "rejected below quota", "messages per 1,000",
 }
 
 // DayMarkdown writes the ordinary day as a document section: facts, table, goals, notes.
@@ -50,16 +51,35 @@ func (d Day) cells(row DayRow) []string {
 	waited, messages := "–", "–"
 	if row.Cluster {
 		waited = fmt.Sprintf("%.2f %%", WaitedPercent(row, DayRow{}))
+	}
+	if row.Cluster || row.Redis {
 		messages = fmt.Sprintf("%.0f", MessagesPerThousand(row, DayRow{}))
 	}
 	if row.Redis {
 		messages += fmt.Sprintf(" (%.0f to Redis)", total.perThousand(total.RedisRoundTrips))
 	}
 	return []string{
-		row.Label, cpu, cpuRatio,
-		fmt.Sprintf("%.0f", SpreadOf(row.of(p50)).Median), spread(row.of(p99), "%.0f"), d.ratioCell(row, P99Ratio, p99),
+		row.Label, cpu, cpuRatio, fmt.Sprintf("%.0f", SpreadOf(row.of(p50)).Median), d.addedCell(row),
+		spread(row.of(p99), "%.0f"), d.ratioCell(row, P99Ratio, p99),
 		waited, fmt.Sprintf("%d of %d", total.Rejected, total.Ordinary), messages,
 	}
+}
+
+// addedCell shows by how many microseconds a row's p50 exceeds that of the row without a proxy in the same rounds.
+func (d Day) addedCell(row DayRow) string {
+	i := slices.IndexFunc(d.Rows, func(r DayRow) bool { return r.Direct })
+	if i < 0 || row.Direct {
+		return "–"
+	}
+	row, direct, ok := d.pair(row.Name, d.Rows[i].Name)
+	if !ok {
+		return "–"
+	}
+	added := row.of(p50)
+	for round, s := range direct.Samples {
+		added[round] -= s.P50
+	}
+	return spread(added, "%.0f")
 }
 
 // ratioCell shows a row's ratio to HAProxy, with the range of a value's ratio in the rounds.

@@ -22,7 +22,10 @@ func exampleDay() Report {
 		Name: "haproxy", Label: "HAProxy", HAProxy: "haproxy", Logged: 9000,
 		Samples: []DaySample{sample(0, 100, 1000), sample(1, 200, 2000), sample(2, 1000, 9000)},
 	}
-	return Report{Day: &Day{Rows: []DayRow{haproxy, broken, cluster}}}
+	direct := DayRow{Name: "direct", Label: "no proxy", Direct: true, Samples: []DaySample{
+		{Round: 0, Responses: 1, P50: 80}, {Round: 1, Responses: 1, P50: 100}, {Round: 2, Responses: 1, P50: 120},
+	}}
+	return Report{Day: &Day{Rows: []DayRow{direct, haproxy, broken, cluster}}}
 }
 
 func TestDayFiguresAndGoals(t *testing.T) {
@@ -40,9 +43,9 @@ func TestDayFiguresAndGoals(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"| HAProxy | 433 | 1 | 300 | 2000 (1000–9000) | 1 | – | 0 of 9000 | – |\n",
+		"| HAProxy | 433 | 1 | 300 | 200 (180–220) | 2000 (1000–9000) | 1 | – | 0 of 9000 | – |\n",
 		"| alone | invalid: 3 requests failed |",
-		"| **cluster** | 210 | 1.40 (1.20–1.50) | 300 | 3250 (1500–5000) | 2.00 (1.50–2.50) " +
+		"| **cluster** | 210 | 1.40 (1.20–1.50) | 300 | 210 (200–220) | 3250 (1500–5000) | 2.00 (1.50–2.50) " +
 			"| 1.50 % | 2 of 6000 | 40 (15 to Redis) |\n",
 		"| cluster | CPU | 1.40 | 1.5 | reached |\n",
 		"| cluster | p99 | 2.00 | 1.9 | **missed** |\n",

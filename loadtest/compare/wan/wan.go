@@ -103,10 +103,10 @@ func (n *Network) carry(read func([]byte) (int, netip.AddrPort, error), write fu
 			line <- message{data: bytes.Clone(buf[:size]), sender: sender, due: time.Now().Add(n.delay)}
 		}
 	})
+	var timer preciseTimer
+	defer timer.close()
 	for m := range line {
-		if early := time.Until(m.due); early > 0 {
-			_ = wait.Sleep(n.ctx, early) // after Close, the write fails at once
-		}
+		timer.sleepUntil(n.ctx, m.due) // after Close, the write fails at once
 		write(m)
 	}
 }

@@ -121,3 +121,15 @@ func TestCloseEndsOpenStreams(t *testing.T) {
 		t.Error("the stream is still open")
 	}
 }
+
+func TestAShortDelayIsNeverCutShort(t *testing.T) {
+	var timer preciseTimer
+	defer timer.close()
+	for range 3 {
+		const delay = 500 * time.Microsecond
+		start := time.Now()
+		if err := timer.sleep(delay); err != nil || time.Since(start) < delay {
+			t.Errorf("slept for %v (%v), want at least %v", time.Since(start), err, delay)
+		}
+	}
+}
