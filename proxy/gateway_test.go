@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,7 +13,9 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -51,6 +54,9 @@ type fixture struct {
 	stopLog  func()
 	serving  atomic.Int64 // requests
 	panics   bool         // the test causes a panic in the gateway; any other one fails it
+
+	sent   atomic.Int64 // requests of do
+	places sync.Map     // their numbers, by request id
 }
 
 // lineWriter makes an [io.Writer] from a function that takes lines.
@@ -262,6 +268,7 @@ func (f *fixture) do(method, path string, body io.Reader, headers ...string) ans
 		f.t.Fatal(err)
 	}
 	defer resp.Body.Close()
+	f.places.LoadOrStore(resp.Header.Get("X-Request-ID"), f.sent.Add(1))
 	text, err := io.ReadAll(resp.Body)
 	if err != nil {
 		f.t.Fatal(err)
@@ -306,7 +313,20 @@ func (f *fixture) lines() []map[string]any {
 		}
 		out = append(out, m)
 	}
+	f.sortAsSent(out)
 	return out
+}
+
+// sortAsSent orders lines like their requests, if do has sent them all. The log keeps only the order of each processor.
+func (f *fixture) sortAsSent(lines []map[string]any) {
+	place := func(line map[string]any) int64 {
+		stored, _ := f.places.Load(line["request_id"])
+		n, _ := stored.(int64)
+		return n
+	}
+	if !slices.ContainsFunc(lines, func(line map[string]any) bool { return place(line) == 0 }) {
+		slices.SortStableFunc(lines, func(a, b map[string]any) int { return cmp.Compare(place(a), place(b)) })
+	}
 }
 
 // seen answers with the request's header and path as JSON.
