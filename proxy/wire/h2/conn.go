@@ -9,9 +9,6 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-
-	"golang.org/x/net/http2/hpack"
-
 	"sluice/proxy/wire/serving"
 )
 
@@ -39,7 +36,7 @@ type Conn struct {
 	// The reader owns the following.
 	in       *[inBytes]byte // nil while the connection is idle
 	from, to int            // what in holds
-	decoder  *hpack.Decoder
+	decoder  *decoder
 	head     headBuilder
 	block    []byte      // the current header block; a copy, because decoder would keep a pooled buffer alive
 	blockOf  frameHeader // the first frame of a block that continues in further ones
@@ -126,7 +123,7 @@ func newConn(base *serving.Conn, seen []byte) *Conn {
 	c.work.L = &c.mu
 	c.flush.L = &c.mu
 	c.written.L = &c.mu
-	c.decoder = hpack.NewDecoder(tableBytes, c.addField)
+	c.decoder = newDecoder(c.addField)
 	c.LogPrefix = "http2: "
 	return c
 }

@@ -12,27 +12,81 @@ const tableBytes = 4096
 
 var errCompression = &connError{codeCompression, "a header block cannot be decoded"}
 
-// decode decodes a header block (RFC 7541) into c.head. limit bounds the size of its fields.
+// decoder decodes the header blocks of one connection (RFC 7541).
+type decoder struct {
+	hpack *hpack.Decoder
+	take  func(name, value string) (wantsMore bool)
+
+	last    literal
+	repeats bool   // the field that is being decoded has the value of last
+	value   string // of the field that was taken last
+}
+
+// newDecoder returns a decoder that passes each field to take. When that wants no more of a block, the decoder only
+// keeps its dynamic table up to date.
 //
-// The decoder has no limit of its own for strings, because that would end the connection where 431 is the right
-// response. onContinuation bounds the block, and so its strings.
-func (c *Conn) decode(block []byte, limit int, trailer http.Header) error {
-	c.head.begin(limit, trailer)
-	c.decoder.SetEmitEnabled(true)
-	if _, err := c.decoder.Write(block); err != nil {
-		return errCompression
+// It has no limit of its own for strings, because that would end the connection where 431 is the right response.
+// onContinuation bounds the block, and so its strings.
+func newDecoder(take func(name, value string) (wantsMore bool)) *decoder {
+	d := &decoder{take: take}
+	d.hpack = hpack.NewDecoder(tableBytes, d.emit)
+	return d
+}
+
+// decode decodes a block, which it may overwrite.
+func (d *decoder) decode(block []byte) error {
+	d.hpack.SetEmitEnabled(true)
+	var ok bool
+	if f, found := longestLiteral(block); found {
+		ok = d.write(block[:f.start]) && d.writeLiteral(block[f.start:f.end], f.value-f.start) && d.write(block[f.end:])
+	} else {
+		ok = d.write(block)
 	}
-	if err := c.decoder.Close(); err != nil {
+	if !ok || d.hpack.Close() != nil {
 		return errCompression
 	}
 	return nil
 }
 
-// addField takes a field from the decoder. Of a block that is too large, the decoder then only keeps its dynamic table
-// up to date.
-func (c *Conn) addField(f hpack.HeaderField) {
-	c.head.add(f.Name, f.Value)
-	if c.head.tooLarge() {
-		c.decoder.SetEmitEnabled(false)
+func (d *decoder) write(fields []byte) (ok bool) {
+	_, err := d.hpack.Write(fields)
+	return err == nil
+}
+
+// writeLiteral decodes one field, whose long value begins at the index value.
+func (d *decoder) writeLiteral(field []byte, value int) (ok bool) {
+	code := field[value:]
+	if d.last.is(code) {
+		code[0] = 0 // the library decodes the name, and an empty value
+		d.repeats = true
+		ok = d.write(field[:value+1])
+		d.repeats = false
+		return ok
 	}
+	decodes := d.hpack.EmitEnabled()
+	if ok = d.write(field); ok && decodes {
+		d.last.set(code, d.value)
+	}
+	return ok
+}
+
+func (d *decoder) emit(f hpack.HeaderField) {
+	if d.repeats {
+		f.Value = d.last.value
+	}
+	d.value = f.Value
+	if !d.take(f.Name, f.Value) {
+		d.hpack.SetEmitEnabled(false)
+	}
+}
+
+// decode decodes a header block into c.head. limit bounds the size of its fields.
+func (c *Conn) decode(block []byte, limit int, trailer http.Header) error {
+	c.head.begin(limit, trailer)
+	return c.decoder.decode(block)
+}
+
+func (c *Conn) addField(name, value string) (wantsMore bool) {
+	c.head.add(name, value)
+	return !c.head.tooLarge()
 }

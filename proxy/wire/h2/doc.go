@@ -31,7 +31,8 @@
 // Streams that arrive together begin one after the other, while their heads are in the processor's cache.
 //
 // golang.org/x/net/http2/hpack decodes HPACK, and allocates each field that is not in its table. Decoded heads are not
-// cached, because equal bytes mean other fields once the dynamic table has changed.
+// cached, because equal bytes mean other fields once the dynamic table has changed. Only the last long literal of a
+// connection is not decoded again.
 //
 // # What it does not do
 //
