@@ -16,6 +16,7 @@ import (
 	"sluice/conf"
 	"sluice/conf/conftest"
 	"sluice/internal/must"
+	"sluice/internal/testkit/race"
 	"sluice/tenant/auth"
 	"sluice/tenant/plan"
 	"sluice/tenant/store"
@@ -24,6 +25,7 @@ import (
 // After each change of the policies or the configuration, a gateway that has kept what it could must be like one that
 // starts with the same.
 func TestKeptPoliciesEqualThoseCompiledFromScratch(t *testing.T) {
+	race.Skip(t) // it computes in one goroutine
 	for seed := range uint64(4) {
 		g := newFixture(t, http.HandlerFunc(seen), keyRoutes)
 		w := &policyWorld{

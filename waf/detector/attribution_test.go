@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/race"
 	"sluice/waf/bans"
 )
 
@@ -68,6 +69,7 @@ func (r *rig) customers(i int, signals Signal, keys bool) {
 }
 
 func TestNobodyIsBannedForAServiceThatFailsForMost(t *testing.T) {
+	race.Skip(t) // it computes in one goroutine
 	long.Test(t)
 	for name, signals := range map[string]Signal{"404": Refused, "401": AuthFailure | Refused, "429": Limited, "a false alarm of the firewall": Attack} {
 		for _, keys := range []bool{true, false} {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/race"
 )
 
 // parse compiles a document that must be usable.
@@ -174,6 +175,7 @@ func TestAValueThatTakesTooLongIsNotDecided(t *testing.T) {
 
 // A short document can expand to a very large one: aliases of aliases, or repetitions of repetitions in a pattern.
 func TestShortDocumentsThatMeanMuch(t *testing.T) {
+	race.Skip(t) // it computes in one goroutine
 	long.Test(t)
 	var b strings.Builder
 	b.WriteString("openapi: 3.1.0\nx-0: &a0 {type: string, maxLength: 2}\n")
