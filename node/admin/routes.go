@@ -19,6 +19,8 @@ func (s *Server) addRoutes(r api.Router) {
 	r.Public("GET /metrics", s.metrics)
 	// Profiles can contain data from memory, and they take processor time.
 	r.Admin("GET /debug/pprof/", plain(pprof.Index))
+	r.Admin("GET /debug/pprof/block", blockSampling.serve)
+	r.Admin("GET /debug/pprof/mutex", mutexSampling.serve)
 	r.Admin("GET /debug/pprof/profile", plain(pprof.Profile))
 	r.Admin("GET /debug/pprof/symbol", plain(pprof.Symbol))
 	r.Admin("GET /debug/pprof/trace", plain(pprof.Trace))
