@@ -2,7 +2,9 @@ package stream
 
 import (
 	"context"
+	"hash/maphash"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sluice/internal/wait"
@@ -40,74 +42,103 @@ type Rules struct {
 }
 
 // Registry has the open streams of a node. It is safe for concurrent use.
+//
+// Every gRPC call is a stream. So the streams are in shards: calls seldom meet at a lock, and a review of many streams
+// holds up only those of one shard at a time.
 type Registry struct {
 	// Current returns the rules of this moment, and how many sessions have ended so far. It must not block.
 	Current func() (_ Rules, sessionEnds uint64)
 
+	reviewDue atomic.Bool // a timer will call review
+	shards    [64]shard
+}
+
+// shard is a part of the open streams.
+type shard struct {
+	_ [64]byte // keeps the lock off the cache line of the fields before it
+
 	mu          sync.Mutex // guards the fields below
 	open        map[stream]*Admission
 	closed      bool
-	timer       *time.Timer // of the next review; nil: no stream is open
-	reviewed    Rules       // of the last review
-	sessionEnds uint64      // at the last review
-	nextReview  time.Time   // when to review next even if nothing was decided
+	reviewed    Rules     // of the last review
+	sessionEnds uint64    // at the last review
+	nextReview  time.Time // when to review next even if nothing was decided
+}
+
+var shardSeed = maphash.MakeSeed()
+
+func (r *Registry) shardOf(s stream) *shard {
+	return &r.shards[maphash.Comparable(shardSeed, s)%uint64(len(r.shards))]
+}
+
+// lockedShards yields one shard after the other, with its lock held.
+func (r *Registry) lockedShards(yield func(*shard) bool) {
+	for i := range r.shards {
+		sh := &r.shards[i]
+		sh.mu.Lock()
+		more := yield(sh)
+		sh.mu.Unlock()
+		if !more {
+			return
+		}
+	}
 }
 
 // add registers a stream. If all streams have been ended, it ends this one, too.
 func (r *Registry) add(s stream, a *Admission) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.closed {
+	sh := r.shardOf(s)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if sh.closed {
 		s.end(endDrain)
 		return
 	}
-	if r.open == nil {
-		r.open = make(map[stream]*Admission)
+	if sh.open == nil {
+		sh.open = make(map[stream]*Admission)
 	}
-	r.open[s] = a
-	if a.Rules != r.reviewed {
-		r.nextReview = time.Time{} // something may have been decided since it was admitted
-	} else if at := a.Proof.FirstReview(); at.Before(r.nextReview) {
-		r.nextReview = at
+	sh.open[s] = a
+	if a.Rules != sh.reviewed {
+		sh.nextReview = time.Time{} // something may have been decided since it was admitted
+	} else if at := a.Proof.FirstReview(); at.Before(sh.nextReview) {
+		sh.nextReview = at
 	}
 	a.Rules = Rules{}
-	if r.timer == nil {
-		r.timer = time.AfterFunc(reviewEvery, r.review)
-	}
+	r.scheduleReview()
 }
 
 // remove forgets a stream. Its admission is not read afterwards.
 func (r *Registry) remove(s stream) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.open, s)
+	sh := r.shardOf(s)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	delete(sh.open, s)
 }
 
 // Count returns the number of open streams of each kind, zeros included.
 func (r *Registry) Count() map[string]int {
 	n := map[string]int{kindWebSocket: 0, kindEvents: 0, kindGRPC: 0, kindTunnel: 0}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for s := range r.open {
-		n[s.kind()]++
+	for sh := range r.lockedShards {
+		for s := range sh.open {
+			n[s.kind()]++
+		}
 	}
 	return n
 }
 
 // EndAll ends all open streams, and those that begin from now on.
 func (r *Registry) EndAll() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.closed = true
-	for s := range r.open {
-		s.end(endDrain)
+	for sh := range r.lockedShards {
+		sh.closed = true
+		for s := range sh.open {
+			s.end(endDrain)
+		}
 	}
 }
 
 // awaitPoll is how often Await checks whether streams are left.
 const awaitPoll = 20 * time.Millisecond
 
-// Await waits until no stream is open, or until ctx ends.
+// Await waits until no stream is open, or until ctx ends. It may miss streams that begin meanwhile.
 func (r *Registry) Await(ctx context.Context) {
 	for range wait.Poll(ctx, awaitPoll) {
 		if r.isEmpty() {
@@ -117,9 +148,12 @@ func (r *Registry) Await(ctx context.Context) {
 }
 
 func (r *Registry) isEmpty() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return len(r.open) == 0
+	for sh := range r.lockedShards {
+		if len(sh.open) > 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // While streams are open, the gateway checks every reviewEvery whether anything was decided. All streams are
@@ -129,32 +163,45 @@ const (
 	reviewAll   = 10 * time.Second
 )
 
-// review ends the streams whose caller would be rejected now. A timer calls it as long as streams are open. It checks
-// them only if something was decided, a credential has expired or reviewAll has passed.
+// scheduleReview starts the timer of the next review, unless it runs. All shards share it.
+func (r *Registry) scheduleReview() {
+	if !r.reviewDue.Load() && r.reviewDue.CompareAndSwap(false, true) {
+		time.AfterFunc(reviewEvery, r.review)
+	}
+}
+
+// review reviews all shards, and is called again as long as streams are open.
 func (r *Registry) review() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.open) == 0 {
-		r.timer, r.reviewed = nil, Rules{}
-		return
+	r.reviewDue.Store(false) // first, so that a stream that is added behind this review schedules the next one
+	for sh := range r.lockedShards {
+		if len(sh.open) == 0 {
+			sh.reviewed = Rules{}
+			continue
+		}
+		r.scheduleReview()
+		// The rules are read under each lock. Older ones could end a stream that newer ones have just admitted.
+		sh.review(r.Current())
 	}
-	r.timer.Reset(reviewEvery)
+}
+
+// review ends the streams whose caller would be rejected now. It checks them only if something was decided, a
+// credential has expired or reviewAll has passed. mu is held.
+func (sh *shard) review(rules Rules, sessionEnds uint64) {
 	now := time.Now()
-	rules, sessionEnds := r.Current()
-	if rules == r.reviewed && sessionEnds == r.sessionEnds && now.Before(r.nextReview) {
+	if rules == sh.reviewed && sessionEnds == sh.sessionEnds && now.Before(sh.nextReview) {
 		return
 	}
-	r.reviewed, r.sessionEnds = rules, sessionEnds
-	r.nextReview = now.Add(reviewAll)
-	for s, a := range r.open {
+	sh.reviewed, sh.sessionEnds = rules, sessionEnds
+	sh.nextReview = now.Add(reviewAll)
+	for s, a := range sh.open {
 		lapse, until := rules.Callers.Review(&a.Proof, now)
 		switch {
 		case lapse != caller.Valid:
 			s.end(lapses[lapse])
 		case rules.Bans.Rejects(&a.Visit, now):
 			s.end(endBanned)
-		case until.Before(r.nextReview) && until.After(now):
-			r.nextReview = until
+		case until.Before(sh.nextReview) && until.After(now):
+			sh.nextReview = until
 		}
 	}
 }
