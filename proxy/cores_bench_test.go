@@ -93,7 +93,9 @@ func (load coresLoad) gateway(b *testing.B) *fixture {
 	response := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Type: %s\r\nContent-Length: 1024\r\n\r\n%s",
 		load.media, strings.Repeat(`{"id":4}`, 128))
 	g.deps.Upstreams = upstream.NewRegistry(upstream.Options{
-		Dial: func(context.Context, string, string) (net.Conn, error) { return &memoryService{response: response}, nil },
+		Dial: func(context.Context, string, string) (net.Conn, error) {
+			return &memoryService{response: response}, nil
+		},
 	})
 	g.deps.AccessLog = telemetry.NewAccessLog(g.deps.AccessLog.Stream, "gw-1", 0, redact.Default())
 	g.deps.LastSeen = new(lastseen.Tenants)
