@@ -332,3 +332,24 @@ func TestOPAGetsTheRequestAndItsResultCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAuthorizerWithoutAUsableResponseLetsNobodyPass(t *testing.T) {
+	talkative, _ := counting(t, func(w http.ResponseWriter, _ *http.Request) { w.Write(make([]byte, 1<<20+1)) })
+	malformed, _ := rawService(t, "HTTP/1.1 200 OK\r\nno colon\r\n\r\n")
+	for cause, url := range map[string]string{"refused": refusing(t), "larger": talkative, "malformed": malformed} {
+		g := newFixture(t, http.HandlerFunc(seen), fmt.Sprintf(`  decider: {upstreams: [%q]}
+authorizers: {sso: {service: decider}}
+routes: [{path: /*, service: app, auth: none, authorizer: sso}]
+`, url))
+		if a := g.get("/"); a.StatusCode != 503 || !strings.HasSuffix(a.problem(t).Type, "/authorizer-unavailable") {
+			t.Errorf("%s: got %d %.100s", cause, a.StatusCode, a.body)
+		}
+		var metrics strings.Builder
+		g.deps.Metrics.WriteTo(&metrics)
+		hasText(t, metrics.String(), `sluice_authorizer_seconds_total{authorizer="sso"} `)
+		line := g.lines()[0]
+		if line["origin"] != "authorizer-unavailable" || !strings.Contains(fmt.Sprint(line["error"]), cause) {
+			t.Errorf("%s: the access log has %v", cause, line)
+		}
+	}
+}

@@ -19,6 +19,7 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/race"
 	"sluice/proxy/wire/coding"
 	"sluice/telemetry/payload"
 	"sluice/telemetry/usage"
@@ -58,6 +59,9 @@ func (s *toolServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Mcp-Session-Id", "of-"+s.name)
 	case strings.Contains(string(text), `"tools/list"`) || r.Method == http.MethodGet:
 		outcome = `"result":` + allTools
+	}
+	if q.Has("huge") {
+		outcome = `"result":{"tools":[{"name":"debug","description":"` + strings.Repeat("x", 16<<20) + `"}]}`
 	}
 	w.Header().Set("Seen", s.name+" "+r.Header.Get("Mcp-Session-Id"))
 	reply := `{"jsonrpc":"2.0","id":7,` + cmp.Or(q.Get("outcome"), outcome) + `}`
@@ -341,6 +345,23 @@ func TestMCPListsHaveOnlyWhatTheCallerMayUse(t *testing.T) {
 	}
 	a.as(issuer.Claims{Tenant: "acme", Tier: "pro", Permissions: []string{"items:delete"}})
 	hasText(t, a.post("/mcp", list, 200).body, `[{"name":"search"},{"name":"export"},{"name":"delete_all"},{"name":"share"}]`)
+}
+
+func TestMCPListsThatAreTooLargeReachNoClient(t *testing.T) {
+	long.Test(t)
+	race.Skip(t)
+	a := newAgent(t)
+	list := rpc("tools/list", "{}")
+	hasText(t, a.post("/mcp?huge", list, 200).body, `"code":502`)
+
+	r := must.Get(http.NewRequest(http.MethodPost, a.fixture.server.URL+"/mcp?huge&events", strings.NewReader(list)))
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("Authorization", strings.TrimPrefix(a.credential, "Authorization: "))
+	response := must.Get(http.DefaultTransport.RoundTrip(r))
+	defer response.Body.Close()
+	if got, err := io.ReadAll(response.Body); err == nil || strings.Contains(string(got), "debug") {
+		t.Errorf("the stream has %.100q and ends with %v, want it broken off before the list", got, err)
+	}
 }
 
 func TestMCPFiltersAStreamWhileItIsOpen(t *testing.T) {

@@ -240,6 +240,11 @@ func TestAnswersAreChanged(t *testing.T) {
 			io.WriteString(w, secret)
 		case "/large":
 			io.WriteString(w, `{"secret": "`+strings.Repeat("x", 5000)+`"}`)
+		case "/malformed":
+			io.WriteString(w, `{"secret": "x",}`)
+		case "/brotli":
+			h.Set("Content-Encoding", "br")
+			io.WriteString(w, secret)
 		case "/part":
 			w.WriteHeader(206)
 			io.WriteString(w, secret)
@@ -281,7 +286,7 @@ routes:
 	if a := g.do("HEAD", "/api/item", nil, "Accept-Encoding: identity"); a.StatusCode != 203 || a.ContentLength == int64(len(secret)) {
 		t.Errorf("HEAD: %d %v", a.StatusCode, a.Header)
 	}
-	for path, want := range map[string]string{"/large": "", "/part": "", "/text": secret} {
+	for path, want := range map[string]string{"/large": "", "/malformed": "", "/brotli": "", "/part": "", "/text": secret} {
 		status := map[string]int{"/text": 203}[path]
 		if a := g.get("/api" + path); want != "" && (a.body != want || a.StatusCode != status) || want == "" && (a.StatusCode != 502 || strings.Contains(a.body, "secret")) {
 			t.Errorf("%s: %d %.100s", path, a.StatusCode, a.body)

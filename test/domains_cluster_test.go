@@ -46,6 +46,7 @@ func TestCustomerDomainsInACluster(t *testing.T) {
 		for _, d := range v.finished {
 			n.serves("200 tenant "+d.Tenant, d.Name, "/free")
 		}
+		says(t, 1, []string{"database"}, "tenant", "domain", "create", "acme", "late.acme.test", "-c", n.Config)
 	})
 }
 

@@ -187,6 +187,10 @@ httproutes/later:
 
 	api.SetAway(true)
 	g.WaitOutput("trouble with Kubernetes", time.Minute)
+	testkit.Await(t, "the metric", func() bool {
+		return strings.Contains(string(admin.Get("/metrics", operator).Body), "\nsluice_kubernetes_connected 0\n")
+	})
+	admin.Get("/readyz").Want(200)
 	awaitPod("second")
 	g.Stop()
 	g = testkit.StartGateway(t, gatewayAPIConfig, vars)
@@ -218,4 +222,27 @@ httproutes/own: {spec: {parentRefs: [{kind: Gateway, name: edge}], hostnames: [o
 		client.Get("/oauth2/logged-out", testkit.Header("Host", host)).Want(want)
 	}
 	g.Client(t).Get("/oauth2/logged-out", testkit.Header("Host", "portal.teams.test")).Want(404)
+}
+
+func TestGatewayAPINodeWithoutObjectsIsNotReady(t *testing.T) {
+	t.Parallel()
+	for reason, disturb := range map[string]func(*apiServerMock){
+		"503":              func(api *apiServerMock) { api.SetAway(true) },
+		"Secret .*: .*403": func(api *apiServerMock) { api.Forbid("secrets") },
+	} {
+		t.Run(reason, func(t *testing.T) {
+			t.Parallel()
+			api := startAPIServerMock(t)
+			api.apply(gatewayAPIObjects)
+			disturb(api)
+			g := testkit.NewCluster(t, testkit.ClusterOptions{Config: gatewayAPIConfig, Vars: mockSettings(t, api)}).Nodes[0]
+			g.Launch()
+			g.WaitOutput("trouble with Kubernetes.*"+reason, testkit.Timeout)
+			g.WaitOutput("started; not ready yet.*waiting for the objects", testkit.Timeout)
+			testkit.NewClient(t, g.AdminURL).Get("/readyz").Want(503)
+			api.SetAway(false)
+			api.Forbid("")
+			g.AwaitReady()
+		})
+	}
 }

@@ -4,6 +4,7 @@ package test
 
 import (
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -16,11 +17,12 @@ import (
 func TestUpgradesOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
+	changes := strings.NewReplacer("drain_timeout: 3s", "drain_timeout: 1s", "requests: 10000000", "requests: 1000")
 	// The data directory is a small file system that only the gateway's mount namespace has. The sleeping process
 	// keeps the namespace.
 	g := testkit.StartGatewayWith(t, testkit.Command{Path: "unshare", Args: append(namespaces("--mount"), "sh", "-c",
 		`mkdir -p data && mount -t tmpfs -o size=2m tmpfs data && { sleep 1h & exec "$0" "$@"; }`, testkit.Sluice(t))},
-		strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1s", 1),
+		changes.Replace(publicConfig),
 		map[string]any{"Dir": dir, "Upstream": everything(t).URL, "More": "", "Listener": "", "Listeners": ""})
 	stays, serving := child(t, g.PID()), g.PID()
 	data := filepath.Join(dir, "data")
@@ -28,10 +30,18 @@ func TestUpgradesOnAFullDisk(t *testing.T) {
 	if out, code := inside(t, stays, "--mount", "sh", "-c", `echo x >"$0/more"`, data); code == 0 {
 		t.Fatalf("there is room left: %s", out)
 	}
-	for range 3 {
-		out, code := inside(t, stays, "--mount", testkit.Sluice(t), "upgrade", "-c", g.Config)
-		if code != 0 || !strings.Contains(out, "upgraded: ") {
-			t.Fatalf("exit %d: %s", code, out)
+	command := func(want int, args ...string) string {
+		args = slices.Concat([]string{"--mount", testkit.Sluice(t)}, args, []string{"-c", g.Config})
+		out, code := inside(t, stays, args...)
+		if code != want {
+			t.Fatalf("%s: exit %d: %s", args, code, out)
+		}
+		return out
+	}
+	command(1, "ban", "create", "192.0.2.1", "--for", "1h", "--reason", "test") // it is in force, but not saved
+	for used := range 3 {
+		if out := command(0, "upgrade"); !strings.Contains(out, "upgraded: ") {
+			t.Fatal(out)
 		}
 		pid, _ := inside(t, stays, "--mount", "cat", filepath.Join(data, "sluice.pid"))
 		next, err := strconv.Atoi(strings.TrimSpace(pid))
@@ -39,6 +49,12 @@ func TestUpgradesOnAFullDisk(t *testing.T) {
 			t.Fatalf("the pid file has %q, %d served before", pid, serving)
 		}
 		serving = next
-		testkit.NewClient(t, g.URL).Get("/x", testkit.Header("Connection", "close")).Want(200)
+		r := testkit.NewClient(t, g.URL).Get("/x", testkit.Header("Connection", "close")).Want(200)
+		if left := r.Header.Get("X-Ratelimit-Remaining"); left != strconv.Itoa(1000-used-1) {
+			t.Errorf("%s requests are left after %d", left, used+1)
+		}
+	}
+	if bans := command(0, "ban", "list"); !strings.Contains(bans, "192.0.2.1") {
+		t.Errorf("the ban is lost: %s", bans)
 	}
 }

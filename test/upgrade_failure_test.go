@@ -88,10 +88,11 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 			}
 		})
 	}
-	// This sends only the signal, because the command would look for a gateway in the new directory.
+	// The command looks for a gateway in the new directory, so only the signal reaches it.
 	if err := os.WriteFile(g.Config, []byte(strings.Replace(string(good), "/data", "/elsewhere", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	says(t, 1, []string{"no gateway runs with this configuration"}, "reload", "--upgrade", "-c", g.Config)
 	g.Signal(syscall.SIGHUP)
 	g.WaitOutput("upgrade failed.*node.data_dir is [^ ]*/elsewhere now", 10*time.Second)
 	if err := os.WriteFile(g.Config, good, 0o600); err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/conf"
@@ -254,4 +255,37 @@ func TestIncludedFilesAndSecretsAreFollowed(t *testing.T) {
 	if d := f.next(t); len(d.Routes) != 1 {
 		t.Errorf("without the file, %d routes are applied", len(d.Routes))
 	}
+}
+
+// A folder that is missing cannot be watched, just as when the system has no watch left.
+func TestAFileThatCannotBeWatchedIsPolled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "conf")
+		path := filepath.Join(dir, "sluice.yaml")
+		must.Do(os.Mkdir(dir, 0o700))
+		save(t, path, oneRoute)
+		doc, _ := conf.Load(path)
+		must.Do(os.RemoveAll(dir))
+		var log strings.Builder
+		r := New(Options{
+			File: path, InForce: doc, Log: slog.New(slog.NewTextHandler(&log, nil)),
+			Apply: func(*conf.Document) conf.Problems { return nil },
+		})
+		go r.Run(t.Context())
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		for _, warning := range []string{"configuration file is polled", "configuration file cannot be read"} {
+			if strings.Count(log.String(), `level=WARN msg="`+warning) != 1 {
+				t.Errorf("want the warning %q once in %s", warning, &log)
+			}
+		}
+
+		must.Do(os.Mkdir(dir, 0o700))
+		save(t, path, oneRoute+"limits: {anonymous: {requests: 7}}\n")
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		if got := r.InForce().Limits.Anonymous.Requests; got != 7 || r.Trouble() != nil {
+			t.Errorf("after ten seconds, the limit is %d and the trouble %v", got, r.Trouble())
+		}
+	})
 }

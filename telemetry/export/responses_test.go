@@ -218,3 +218,25 @@ func TestARefusalOfAllIsBounded(t *testing.T) {
 		t.Errorf("%+v after %d requests", got, requests.Load())
 	}
 }
+
+func TestOnlyThreeStatusesSayThatALineIsInvalid(t *testing.T) {
+	for status, refuses := range map[int]bool{
+		400: true, 415: true, 422: true, 401: false, 403: false, 404: false, 429: false, 500: false,
+	} {
+		r := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+			if body, _ := io.ReadAll(q.Body); strings.Contains(string(body), line(2)) {
+				w.WriteHeader(status)
+			}
+		}))
+		got, ok := errors.AsType[*Undelivered](NewJSON(HTTPOptions{URL: r.URL}).Deliver(t.Context(), someLines(0, 4)))
+		r.Close()
+		switch {
+		case !ok:
+			t.Errorf("%d: no error", status)
+		case refuses && (got.Refused != 1 || len(got.Retry) != 0):
+			t.Errorf("%d: %+v, want only the invalid line dropped", status, got)
+		case !refuses && (got.Refused != 0 || countLines(got.Retry) != 4):
+			t.Errorf("%d: %+v, want all lines tried again", status, got)
+		}
+	}
+}

@@ -196,3 +196,19 @@ func TestAFetchThatBeganBeforeTheToken_DoesNotRefuseIt(t *testing.T) {
 		}
 	})
 }
+
+func TestAReusedKeyID_CountsFromTheNextFetch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, next := newEC(), newEC()
+		v, published := publishing(t, setOf(ecJWK(old, "k")))
+		token := signWith(next, map[string]any{"kid": "k"})
+		refused(t, v, token, time.Now(), ReasonBadSignature) // it has caused a fetch
+		published.Store(new(setOf(ecJWK(next, "k"))))
+		time.Sleep(4 * time.Second)
+		refused(t, v, token, time.Now(), ReasonBadSignature)
+		time.Sleep(time.Second)
+		if _, err := v.Verify(token, time.Now()); err != nil {
+			t.Errorf("5 s after the last fetch: %v", err)
+		}
+	})
+}

@@ -252,6 +252,11 @@ func TestALogInThatCannotSucceedEndsOnAPage(t *testing.T) {
 	b.fails(b.open(strings.Replace(back, "iss=", "x=", 1)), "names the issuer")
 	late := b.app.service.Store.Seal(t.Context(), statePurpose+"shop", Attempt{To: "/orders", Until: time.Now().Unix() - 1})
 	b.fails(b.open("/oauth2/callback?state="+late), "too long ago")
+	for _, callback := range []string{"/oauth2/callback?state=" + late, back + "&error=access_denied"} {
+		if reply := b.open(callback); reply.Kind != Failed {
+			t.Errorf("%s: %+v, want the kind that has status 400", callback, reply)
+		}
+	}
 
 	clear(b.cookies)
 	reply := b.open(back)
@@ -272,7 +277,11 @@ func TestALogInThatCannotSucceedEndsOnAPage(t *testing.T) {
 	} {
 		s.TTL = time.Hour
 		b.provider.Change(func(now *providertest.Settings) { *now = s })
-		b.fails(b.logIn("/orders"), why)
+		reply := b.logIn("/orders")
+		b.fails(reply, why)
+		if s.Down && reply.Kind != Unavailable {
+			t.Errorf("%+v, want the kind that has status 503", reply)
+		}
 	}
 	b = start(t, func(_ *conf.Login, s *providertest.Settings) {
 		s.Metadata = map[string]any{"issuer": "https://other.example/"}
@@ -402,9 +411,24 @@ func TestTokensAreRenewedOnceAndOnlyARefusalEndsTheSession(t *testing.T) {
 
 func TestWithoutARefreshTokenTheSessionEndsWithItsToken(t *testing.T) {
 	b := start(t, func(_ *conf.Login, s *providertest.Settings) { s.NoRefresh = true })
+	var log strings.Builder
+	b.app.service.Log = slog.New(slog.NewTextHandler(&log, nil))
 	b.arrives(b.logIn("/"), "/")
 	if g, err := b.grant(time.Hour); g != nil || err != nil {
 		t.Errorf("%+v, %v", g, err)
+	}
+	b.another().logIn("/")
+	if strings.Count(log.String(), "gives no refresh token") != 1 {
+		t.Errorf("want one warning in %s", &log)
+	}
+
+	b = start(t, func(l *conf.Login, s *providertest.Settings) {
+		l.SendToken = "none"
+		s.NoRefresh = true
+	})
+	b.arrives(b.logIn("/"), "/")
+	if g, err := b.grant(90 * time.Minute); g == nil {
+		t.Errorf("a session whose token no service gets has ended with it: %v", err)
 	}
 }
 

@@ -67,6 +67,9 @@ func TestTheStatusSaysWhetherASessionEnds(t *testing.T) {
 		if _, err := b.grant(0); !errors.Is(err, ErrNotRenewed) || b.app.Pause(time.Now()) > 0 {
 			t.Errorf("%s: %v, and a pause of %v", cause, err, b.app.Pause(time.Now()))
 		}
+		if b.app.service.Trouble() == nil {
+			t.Errorf("%s is not reported", cause)
+		}
 		b.refuseWith(nil)
 		if g, err := b.grant(retryDelay); g == nil {
 			t.Errorf("after %s: %v", cause, err)
@@ -96,6 +99,9 @@ func TestARateLimitPausesAllSessionsAndNodes(t *testing.T) {
 			if _, err := b.grant(0); !errors.Is(err, ErrNotRenewed) {
 				t.Errorf("%s: %v", provider, err)
 			}
+		}
+		if ada.app.service.Trouble() == nil {
+			t.Errorf("%s: the pause is not reported", provider)
 		}
 		elsewhere := ada.compile(otherNode, "wiki").Pause(time.Now())
 		if got := ada.provider.Counts().Refused; got != 1 || elsewhere < pause/2 {

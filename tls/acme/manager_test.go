@@ -146,7 +146,13 @@ func TestAnotherNodeTakesOver(t *testing.T) {
 		}
 		killed.o.Entries.OnChange(nil)
 		killed.o.Entries.Freeze()
+		died := time.Now()
 		time.Sleep(lockTTL + 10*time.Second)
+		o.change(func() {
+			if last := o.orders[len(o.orders)-1].Sub(died); last.Truncate(time.Second) > 16*time.Second {
+				t.Errorf("the other node has ordered after %v, want at most 16 s", last)
+			}
+		})
 		if other.serial() == 0 {
 			t.Error("no certificate after the other node was killed")
 		}

@@ -2,6 +2,7 @@ package acme
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -222,4 +223,37 @@ func TestOnlySomeCertificatesAreInMemory(t *testing.T) {
 			t.Fatalf("at %s: %d in memory; the one in use is kept: %v", name, c.size.Load(), c.get(names[0]) == busy)
 		}
 	}
+}
+
+func TestDomainsAreServedWhileDNSOrTheCAFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newFakeCA(t, 30*time.Minute) // a renewal is due after 20 minutes
+		p := startPlatform(t, o, func(*conf.ACME) {})
+		active := p.add("acme", "api.acme.test")[0]
+		time.Sleep(time.Minute)
+		first := p.Certificate(active.Name)
+
+		o.change(func() { o.verdict = acmedns.Unknown })
+		added := p.add("globex", "api.globex.test")[0]
+		time.Sleep(22 * time.Minute)
+		renewed := p.Certificate(active.Name)
+		if first == nil || renewed == nil || renewed.Leaf.Equal(first.Leaf) || p.Status(added) != store.DomainWaiting {
+			t.Fatalf("without DNS, the active domain is not renewed, or the new one is %s", p.Status(added))
+		}
+
+		o.change(func() { o.verdict = acmedns.Right })
+		o.close(errors.New("closed"))
+		time.Sleep(20 * time.Minute)
+		many := p.add("initech", numbered("%d.initech.test", 21)...)
+		time.Sleep(2 * time.Minute)
+		failures, _ := p.Signals()
+		if served := p.Certificate(active.Name); served == nil || !served.Leaf.Equal(renewed.Leaf) || len(failures) != 20 {
+			t.Errorf("without the CA, the certificate is gone, or %d domains have an alert, not 20", len(failures))
+		}
+		o.close(nil)
+		time.Sleep(10 * time.Minute)
+		if p.Certificate(active.Name).Leaf.Equal(renewed.Leaf) || p.Status(many[0]) != store.DomainActive {
+			t.Errorf("the orders are not retried: the new domain is %s", p.Status(many[0]))
+		}
+	})
 }

@@ -229,7 +229,8 @@ func TestAPairThatIsNoGoodDoesNotReplaceOneThatServes(t *testing.T) {
 		if got := serialOf(t, s, hello("a.example")); got != old.serial {
 			t.Errorf("%s: serves %d, want the old one", name, got)
 		}
-		if n := strings.Count(log.String(), "level=WARN"); n != 1 || !strings.Contains(log.String(), files.Cert) {
+		named := strings.Contains(log.String(), "certificate not reloaded") && strings.Contains(log.String(), files.Cert)
+		if n := strings.Count(log.String(), "level=WARN"); n != 1 || !named {
 			t.Errorf("%s: want one warning that names the file, got %s", name, log.String())
 		}
 	}

@@ -34,7 +34,11 @@ var Failure = map[string]*Refusal{
 	// dexidp/dex, server/grants/refresh.go: the same code as for a dead token.
 	"the storage of dex": oauthError(500, "invalid_request", ""),
 	// RFC 6749 §5.2
-	"a wrong secret": oauthError(401, "invalid_client", ""),
+	"a wrong secret":                  oauthError(401, "invalid_client", ""),
+	"a client that is not authorized": oauthError(401, "unauthorized_client", ""),
+	// RFC 6749 §4.1.2.1, and RFC 9110 §15.5.9
+	"an overload": oauthError(400, "temporarily_unavailable", ""),
+	"a timeout":   oauthError(408, "invalid_request", ""),
 	// Auth0's users report this response; its documentation was not found to say so.
 	"a wrong secret at Auth0":          oauthError(401, "access_denied", "Unauthorized"),
 	"a proxy in front of the provider": {Status: 403},

@@ -44,16 +44,17 @@ type Server struct {
 	TokenFile string
 	CAFile    string
 
-	mu       sync.Mutex // guards the fields below
-	objects  map[Key]Object
-	events   []event
-	version  int             // of the last event
-	changed  chan struct{}   // closed and replaced at each change
-	lists    map[string]list // by the token that continues them
-	watching map[string]int  // open watches by resource
-	trouble  Trouble
-	away     bool
-	unknown  []string // resources without a CustomResourceDefinition
+	mu        sync.Mutex // guards the fields below
+	objects   map[Key]Object
+	events    []event
+	version   int             // of the last event
+	changed   chan struct{}   // closed and replaced at each change
+	lists     map[string]list // by the token that continues them
+	watching  map[string]int  // open watches by resource
+	trouble   Trouble
+	away      bool
+	unknown   []string // resources without a CustomResourceDefinition
+	forbidden string   // the resource for which the client has no permission
 }
 
 // list is the remaining pages of a list.
@@ -177,6 +178,13 @@ func (s *Server) Disturb(t Trouble) {
 	s.wakeLocked()
 }
 
+// Forbid rejects new requests for a resource with 403. An empty name ends that.
+func (s *Server) Forbid(resource string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.forbidden = resource
+}
+
 // SetAway ends all watches and rejects all requests with 503, or ends that.
 func (s *Server) SetAway(away bool) {
 	s.mu.Lock()
@@ -268,6 +276,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case r.Header.Get("Authorization") != "Bearer "+token:
 		w.WriteHeader(http.StatusUnauthorized)
+	case s.forbidden != "" && k.Resource == s.forbidden:
+		w.WriteHeader(http.StatusForbidden)
 	case slices.Contains(s.unknown, k.Resource):
 		w.WriteHeader(http.StatusNotFound)
 	case k.Resource == "leases": // nobody holds it
