@@ -43,8 +43,7 @@ func TestAnIssuerThatIsDownAtTheStartAndLater(t *testing.T) {
 	}
 
 	g.Start()
-	g.WaitOutput(`started; not ready yet.*waiting for the keys of issuers`, testkit.Timeout)
-	g.WaitOutput(`WARN.*not every issuer's keys are there yet`, testkit.Timeout)
+	g.WaitOutput(`(?s)not every issuer's keys are there yet.*"msg":"ready"`, testkit.Timeout) // ready only after the wait
 	wantUnavailable(bearer)
 	if hasKeys() || metric(t, g, `sluice_auth_failures_total{method="jwt",reason="keys_unavailable"}`) != 1 {
 		t.Error("the metrics do not show that the keys are missing")

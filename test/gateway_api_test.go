@@ -227,8 +227,8 @@ httproutes/own: {spec: {parentRefs: [{kind: Gateway, name: edge}], hostnames: [o
 func TestGatewayAPINodeWithoutObjectsIsNotReady(t *testing.T) {
 	t.Parallel()
 	for reason, disturb := range map[string]func(*apiServerMock){
-		"503":              func(api *apiServerMock) { api.SetAway(true) },
-		"Secret .*: .*403": func(api *apiServerMock) { api.Forbid("secrets") },
+		"returns 503": func(api *apiServerMock) { api.SetAway(true) },
+		"kind Secret": func(api *apiServerMock) { api.Forbid("secrets") },
 	} {
 		t.Run(reason, func(t *testing.T) {
 			t.Parallel()
@@ -237,8 +237,9 @@ func TestGatewayAPINodeWithoutObjectsIsNotReady(t *testing.T) {
 			disturb(api)
 			g := testkit.NewCluster(t, testkit.ClusterOptions{Config: gatewayAPIConfig, Vars: mockSettings(t, api)}).Nodes[0]
 			g.Launch()
-			g.WaitOutput("trouble with Kubernetes.*"+reason, testkit.Timeout)
 			g.WaitOutput("started; not ready yet.*waiting for the objects", testkit.Timeout)
+			g.WaitOutput("trouble with Kubernetes", testkit.Timeout)
+			testkit.Await(t, "the reason", hasTrouble(t, g, reason))
 			testkit.NewClient(t, g.AdminURL).Get("/readyz").Want(503)
 			api.SetAway(false)
 			api.Forbid("")
