@@ -25,6 +25,8 @@ func TestValuesThatLookLikeAttacks(t *testing.T) {
 		"JavaScript: The Good Parts":                      "JavaScript: void a, b, open (name)",
 		"Meeting\nLocation: Room 4":                       "go to the\nLocation: //evil.example",
 		`"select specialty hospital"`:                     `" or true or "`,
+		`no-cache="set-cookie", max-age=1`:                `a="b", max-age=1' or 1=1--`,
+		`private="a", min-fresh=1`:                        `a="b", max(id)=1`,
 		"john.history@example.com":                        "~/.bash_history",
 		`<p style="color:red">Hi</p>`:                     `<p style="width:expression(a)">Hi</p>`,
 		`<img src="https://a.example/a.png">`:             `<a href="jav&#9;ascript:a()">x</a>`,
@@ -40,6 +42,32 @@ func TestValuesThatLookLikeAttacks(t *testing.T) {
 		}
 		for _, r := range withArgument("/api/notes", "text", attack) {
 			judge(t, r, true)
+		}
+	}
+}
+
+// Some of PHP's settings are ordinary words. They are an attack only in a form in which PHP would read them.
+func TestWordsThatAreSettingsOfPHP(t *testing.T) {
+	for refused, values := range map[bool][]string{
+		false: {
+			`extension="max-age=3600", max-age=1`, `extension="max-age=3600"`,
+			"extension=pdf&limit=10", "extension=pdf; type=application/pdf",
+			"https://example.com/search?engine=google", "https://example.com/files?extension=pdf&next=/a",
+			"engine=postgres;host=db;port=5432", "ENGINE=InnoDB CHARSET=utf8", "unit=ms,precision=2",
+			"smtp=pass, dkim=pass", "os=linux&user_agent=curl",
+		},
+		true: {
+			"extension=ffi", `extension = "ffi"`, "a=1\r\nextension=ffi ; for b=2\r\nb=2", "engine=off", "SMTP=evil.example",
+			"-d extension=ffi -d a=1", "-dengine=0 -n", "--define=extension=ffi -n",
+			"extension=/tmp/a.jpg;a=1", `a;extension="evil.so"`, `PHP_VALUE=extension=c:\a`, "a,extension=${HOME}",
+			"a&auto_prepend_file=a&b", "a&allow_url_include=1&b", "a&extension_dir=a&b", "a&zend_extension=a&b",
+			"a&enable_dl=1&b", "a&user_ini.filename=a&b", "a&post_max_size=1&b",
+		},
+	} {
+		for _, value := range values {
+			for _, r := range withArgument("/api/notes", "text", value) {
+				judge(t, r, refused)
+			}
 		}
 	}
 }

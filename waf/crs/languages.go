@@ -95,9 +95,13 @@ func hasSQLInjection(s string) bool {
 	if !hasSQL(s) {
 		return false
 	}
-	found, _ := libinjection.IsSQLi(s)
+	found, _ := libinjection.IsSQLi(plainNames.Replace(s))
 	return found
 }
+
+// plainNames renames the words of max-age and min-fresh, which libinjection takes for functions. Without a parenthesis,
+// a database reads them as any other name.
+var plainNames = strings.NewReplacer("max-", "mxx-", "Max-", "Mxx-", "min-", "mnn-")
 
 // hasSQL reports whether a value can end a string or a statement, compares, calls a function, has a word of a
 // condition, or is one number and a comment.

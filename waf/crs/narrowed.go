@@ -8,6 +8,13 @@ var narrowings = []struct{ file, old, with string }{
 	{"921-PROTOCOL-ATTACK", `"@rx ^[^!&\(\):<>\|~]*\)`, `"@rx \A[^!&\(\):<>\|~]*\)`},
 	// 933100: [PHP] is the text of a link, or a label, unless code or the closing tag follows.
 	{"933-APPLICATION-ATTACK-PHP", `\[[/\x5c]?php\]`, `\[[/\x5c]php\]|\[php\][a-z$@]`},
+	// 933120: five of PHP's settings are ordinary words. They count only in the forms of phpWordSetting.
+	{"933-APPLICATION-ATTACK-PHP", `|gine)`, `)`},
+	{"933-APPLICATION-ATTACK-PHP", `tension(?:_dir)?`, `tension_dir`},
+	{"933-APPLICATION-ATTACK-PHP", `|recision|`, `|`},
+	{"933-APPLICATION-ATTACK-PHP", `mtp(?:_port)?`, `mtp_port`},
+	{"933-APPLICATION-ATTACK-PHP", `ser_(?:agent|`, `ser_(?:`},
+	{"933-APPLICATION-ATTACK-PHP", `[\s\x0b]*=[^=]"`, `[\s\x0b]*=[^=]|` + phpWordSetting + `"`},
 	// 942160: sleep() without an argument is the name of a function.
 	{"942-APPLICATION-ATTACK-SQLI", `(?i:sleep\s*?\(.*?\)|`, `(?i:sleep\s*?\(\s*[^\s)].*?\)|`},
 	// 942240: ALTER is a whole word; "alternate character set" is no statement.
@@ -18,6 +25,15 @@ var narrowings = []struct{ file, old, with string }{
 		"(?i)[\\\"'`][\\[\\{][^#\\]\\}]*[\\]\\}]+[\\\"'`]|", `(?i)[\"'][\[\{][^#\]\}]*[\]\}]+[\"']|`,
 	},
 }
+
+// phpWords are settings of PHP whose names also occur in URLs, headers, connection strings and SQL.
+const phpWords = `(?:engine|extension|precision|smtp|user_agent)\s*=`
+
+// phpWordSetting matches one of them where PHP reads it: as a whole line of php.ini, or after the option -d. It also
+// matches an extension that names a file anywhere, because that runs code.
+const phpWordSetting = `^\s*` + phpWords + `\s*(?:\"[^\"=]*\"|'[^'=]*'|[^\s&;,=]+)(?:\s+;|\s*$)` +
+	`|(?:^|\s)-(?:d|-define)[\s\"'=]*` + phpWords +
+	`|\bextension\s*=[\s\"']*[^\s&;,]*(?:[/\x5c$]|\.(?:so|dll)\b)`
 
 // narrowPatterns applies the narrowings.
 func (f rootFS) narrowPatterns() {
