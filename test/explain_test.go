@@ -84,7 +84,7 @@ func TestARequestIsExplainedAndTraced(t *testing.T) {
 	client.Get("/works", testkit.Header("X-Request-ID", "over")).Want(429)
 
 	for id, want := range map[string][]string{
-		"served": {"works", "app", "anonymous", "admits", "2 of 3 left\n", "try 1", app.URL, "200", "gw-1, from its memory"},
+		"served": {"works", "app", "anonymous", "admits", "2 of 3 left\n", "try 1", app.URL, "200", "the memory of node gw-1"},
 		"over":   {"rejects", "0 of 3 left", "429", "quota-exceeded"},
 		"attack": {"firewall", "block", "rule 9", "403"},
 	} {
@@ -150,7 +150,7 @@ func TestARequestIsExplainedAndTraced(t *testing.T) {
 	later := testkit.StartGateway(t, strings.Replace(explainConfig, "{{.Dir}}/access.log", "{{.Log}}", 1), map[string]any{
 		"Upstream": app.URL, "Collector": spans.URL, "Log": filepath.Join(g.Dir, "access.log"),
 	})
-	if out, stderr, code := run(t, "explain", "-c", later.Config, "served"); code != 0 || !strings.Contains(out, "gw-1, from its log") || !strings.Contains(out, app.URL) {
+	if out, stderr, code := run(t, "explain", "-c", later.Config, "served"); code != 0 || !strings.Contains(out, "the log of node gw-1") || !strings.Contains(out, app.URL) {
 		t.Errorf("exit %d: %s %s", code, out, stderr)
 	}
 }
@@ -176,7 +176,7 @@ func TestAnyNodeExplains(t *testing.T) {
 			return nil
 		})
 	}
-	explained(0, "route works", "try 1", app.URL, "gw-2, from its memory")
+	explained(0, "route works", "try 1", app.URL, "the memory of node gw-2")
 	nodes[1].Kill()
 	explained(1, "elsewhere")
 }

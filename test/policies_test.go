@@ -282,7 +282,7 @@ func (p *policyCluster) inEveryForm(key string) {
 		{"tier set gold --requests 5", "TIER", "gold"},
 		{"key list --tenant acme", "KEY", "nightly"},
 		{"key set " + key + " --notes seen", "notes", "nightly"},
-		{"key rotate " + key, "the old text", "slc_live_"},
+		{"key rotate " + key, "the old secret", "slc_live_"},
 		{"bypass list", "REASON", "incident 7"},
 	} {
 		args := strings.Fields(c.command)

@@ -65,7 +65,7 @@ func readAlertRules(cmd *cobra.Command, t *Target) ([]alertRule, error) {
 	}
 	stored, err := listAll[store.AlertRule](cmd.Context(), t, "/api/v1/alert-rules")
 	if err != nil && !lacksDatabase(err) { // rules are in force while the database is down
-		t.operator.warn("reasons and rules that are off are missing: " + inPlainWords(err))
+		t.operator.warn("this list lacks the rules that are turned off, and all reasons: " + inPlainWords(err))
 	}
 	for _, s := range stored {
 		i := slices.IndexFunc(rules, func(r alertRule) bool { return r.Name == s.Name })

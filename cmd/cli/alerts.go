@@ -63,7 +63,7 @@ func alertsList(a view[alert.View]) *cobra.Command {
 func newNotice() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "notice",
-		Short:   "Test the receiver of notices to customers",
+		Short:   "Test the webhook that gets the notices for your customers",
 		Example: "  sluice tenant notice test",
 	}
 	cmd.AddCommand(receiverTest(newAPI(Group(cmd)), "notices", "Send a signed sample to the receiver"))

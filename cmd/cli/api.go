@@ -128,7 +128,7 @@ func (v view[T]) list(cmd *cobra.Command, path string) error {
 		return err
 	}
 	if len(items) == 0 && v.out.format == "table" {
-		fmt.Fprintln(cmd.ErrOrStderr(), "There is none.")
+		fmt.Fprintln(cmd.ErrOrStderr(), "The list is empty.")
 		return nil
 	}
 	return v.printAll(cmd, items)

@@ -88,7 +88,7 @@ With --dry-run it lists all that, and exits with 1 when there is a difference.`,
 	must.Do(cmd.MarkFlagFilename("file", "yaml", "yml", "json"))
 	cmd.Flags().Bool("dry-run", false, "show and check the difference, and write nothing")
 	cmd.Flags().Bool("prune", false, "delete what the file does not name")
-	cmd.Flags().Bool("create", false, "the ids of tenants may be new: do not ask or warn")
+	cmd.Flags().Bool("create", false, "accept unknown tenant ids without a question or a warning")
 	addOptionalReason(cmd)
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		*files = append(*files, args...) // the former spelling has no -f

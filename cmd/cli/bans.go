@@ -55,7 +55,8 @@ func newEntryList(l banCommand, table func(io.Writer, []banapi.Ban)) *cobra.Comm
 	cmd := Group(&cobra.Command{Use: l.word})
 	a := view[banapi.Ban]{newAPI(cmd), table}
 	remove := addByName(newCommand("delete TARGET", "End one "+l.word+" before it expires", "remove", "rm"))
-	cmd.AddCommand(l.create(a), l.list(a), a.deleting(remove, itemIn(l.collection), saying("%s: it has ended")))
+	ended := saying("The " + l.word + " for %s has ended.")
+	cmd.AddCommand(l.create(a), l.list(a), a.deleting(remove, itemIn(l.collection), ended))
 	if l.bans {
 		cmd.AddCommand(banLift(oneOf(a.api, func(w io.Writer, all *liftedBans) { table(w, all.Lifted) })))
 	}

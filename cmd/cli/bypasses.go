@@ -23,7 +23,7 @@ Requests are still counted, so the limits apply afterwards as if there had been 
 	end := newCommand("delete BYPASS", "End a bypass", "off")
 	cmd.AddCommand(
 		bypassCreate(a),
-		a.deleting(end, itemIn("bypasses"), saying("limits hold again")),
+		a.deleting(end, itemIn("bypasses"), saying("The bypass %s has ended, and no longer lifts any limit.")),
 		a.listing(newCommand("list", "List the bypasses in force", "ls", "status"), "bypasses"),
 	)
 	return cmd

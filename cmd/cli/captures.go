@@ -24,7 +24,7 @@ The captured requests are in the payload log: sluice logs payload.`,
 	stop := newCommand("delete CAPTURE", "End a capture", "stop")
 	cmd.AddCommand(
 		captureCreate(a),
-		a.deleting(stop, itemIn("captures"), saying("payloads are logged no longer")),
+		a.deleting(stop, itemIn("captures"), saying("The capture %s has stopped logging payloads.")),
 		a.listing(newCommand("list", "List the captures in force, including those of the file", "ls"), "captures"),
 	)
 	return cmd

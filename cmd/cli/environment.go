@@ -65,7 +65,7 @@ func mistakesInEnvironment(text []byte) (mistakes []string) {
 		case colonForEquality.MatchString(line):
 			mistake = "systemd ignores this line; write NAME=value"
 		case commentedQuote.MatchString(line):
-			mistake = "for systemd the comment is a part of the value; put it on a line of its own"
+			mistake = "systemd reads this comment as part of the value; put it on a line of its own"
 		case variableInValue.MatchString(line):
 			mistake = "systemd does not replace variables here; write the value itself"
 		default:

@@ -85,6 +85,6 @@ func withRestartWarning(problems conf.Problems, outdated []string) conf.Problems
 	}
 	return append(problems, conf.Problem{
 		Position: conf.Position{File: serviceEnvironment}, Severity: conf.SeverityWarning, Hint: restartHint,
-		Message: "the running gateway does not have the present values of " + strings.Join(outdated, ", "),
+		Message: "the running gateway was started with other values of " + strings.Join(outdated, ", "),
 	})
 }

@@ -30,7 +30,7 @@ older requests it shows the line in the access log.`,
 		},
 	}
 	verbose := cmd.Flags().BoolP("verbose", "v", false,
-		"also show each limit's zone: green was decided on the node, amber by the authority, red is used up")
+		"also show each limit's zone: green (decided locally), amber (Redis or a node was asked), red (used up)")
 	v := oneOf(newAPI(cmd), func(w io.Writer, x *firewallapi.Explained) { printExplained(w, x, *verbose) })
 	return v.getting(cmd, itemIn("requests"))
 }
@@ -45,9 +45,15 @@ func printExplained(w io.Writer, x *firewallapi.Explained, verbose bool) {
 	fieldsRow := func(title string, fields ...string) {
 		var parts []string
 		for _, f := range fields {
-			if text := (logColumn{field: f}).text(line); text != "-" {
-				parts = append(parts, strings.ReplaceAll(f, "_", " ")+" "+text)
+			text := logColumn{field: f}.text(line)
+			if text == "-" {
+				continue
 			}
+			name, isDuration := strings.CutSuffix(f, "_ms")
+			if isDuration {
+				text += " ms"
+			}
+			parts = append(parts, strings.ReplaceAll(name, "_", " ")+" "+text)
 		}
 		if len(parts) > 0 {
 			fmt.Fprintf(w, "%s\t%s\n", title, strings.Join(parts, ", "))
@@ -123,7 +129,7 @@ func printExplained(w io.Writer, x *firewallapi.Explained, verbose bool) {
 	found("in the response", "waf_response", x.Response)
 	fieldsRow("answer", "status", "origin", "outcome", "ended", "error",
 		"duration_ms", "upstream_ms", "overhead_ms", "bytes_out")
-	fmt.Fprintf(w, "known by\t%s, from its %s\n", x.Node, x.Source)
+	fmt.Fprintf(w, "source\tthe %s of node %s\n", x.Source, x.Node)
 	if len(x.Missing) > 0 {
 		fmt.Fprintf(w, "\tno answer from %s\n", strings.Join(x.Missing, " "))
 	}

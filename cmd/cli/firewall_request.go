@@ -47,14 +47,14 @@ func printFalseAlarm(w io.Writer, x *firewallapi.FalseAlarm, dry bool) {
 	}
 	switch {
 	case x.Passes && len(x.Exclusions) == 0:
-		fmt.Fprintln(w, "tried again: the request passes already")
+		fmt.Fprintln(w, "the request passes already, so it needs no exclusion")
 		return
 	case x.Passes:
-		fmt.Fprintln(w, "tried again: the request passes")
+		fmt.Fprintln(w, "with these exclusions, the request passes")
 	case x.Limit != "":
-		fmt.Fprintf(w, "the request is beyond the limit %s, which no exclusion changes\n", x.Limit)
+		fmt.Fprintf(w, "no exclusion helps, because the request is beyond the limit %s\n", x.Limit)
 	case x.Tried:
-		fmt.Fprintln(w, "tried again: the request is still rejected")
+		fmt.Fprintln(w, "even with these exclusions, the request is still rejected")
 	default:
 		fmt.Fprintln(w,
 			"not tried: no node has the request any more, so the exclusions follow its line in the access log")

@@ -95,7 +95,7 @@ func addDryRun(cmd *cobra.Command) {
 
 // addCreate adds the flags --create and --by-name, which [api.send] passes on, and returns cmd.
 func addCreate(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().Bool("create", false, "the tenant is an id that may be new: do not ask or warn")
+	cmd.Flags().Bool("create", false, "accept an unknown tenant id without a question or a warning")
 	return addByName(cmd)
 }
 

@@ -80,7 +80,7 @@ func importCommand(
 		}
 		d.Title = []string{
 			"Made from " + source + " by sluice config import.",
-			"A comment with a file and a line says what is different, or could not be carried over.",
+			"Comments name the file and line of each setting that works differently here, or was not imported.",
 			"sluice answers /healthz and /readyz itself, unless a route has exactly that path.",
 		}
 		return f.draft(cmd, d, compile)

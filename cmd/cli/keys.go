@@ -18,7 +18,7 @@ func newKey() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "key",
 		Short: "Create, import, list, change, rotate and delete API keys",
-		Long: `An API key is for an integration that cannot log in. It belongs to a tenant. Its text is printed
+		Long: `An API key is for an integration that cannot log in. It belongs to a tenant. Its secret is printed
 only once, because sluice stores only a hash.`,
 		Example: `  sluice key create --tenant acme --name "nightly export" --route export --for 90d
   sluice key rotate 7Hk2mPq9XbLs --overlap 24h
@@ -104,7 +104,7 @@ func keySettings(cmd *cobra.Command) (members, error) {
 }
 
 func keyCreate(a view[keyapi.Key]) *cobra.Command {
-	cmd := newCommand("create", "Create a key, and print its text once", "add")
+	cmd := newCommand("create", "Create a key, and print its secret once", "add")
 	tenant := cmd.Flags().String("tenant", "", "the id of the key's tenant (required)")
 	once := cmd.Flags().String("idempotency-key", "", "with the same text, a repeated command creates no new key")
 	addKeyFlags(addCreate(cmd))
@@ -124,7 +124,7 @@ func keyCreate(a view[keyapi.Key]) *cobra.Command {
 }
 
 func keySet(a view[keyapi.Key]) *cobra.Command {
-	cmd := newCommand("set KEY", "Change a key's settings; its text stays")
+	cmd := newCommand("set KEY", "Change a key's settings; its secret stays")
 	cmd.Example = `  sluice key set 7Hk2mPq9XbLs --route export --address 192.0.2.0/24
   sluice key set 7Hk2mPq9XbLs --expires '' --reset-limit`
 	addKeyFlags(cmd)
@@ -161,11 +161,11 @@ func keyList(a view[keyapi.Key]) *cobra.Command {
 }
 
 func keyRotate(a view[keyapi.Key]) *cobra.Command {
-	cmd := newCommand("rotate KEY", "Give a key a new text, and print it once")
-	cmd.Long = `rotate names the keys that the key has made by self-service. They stay valid, and if the key
-has leaked, its finder may have made some. --revoke-made revokes them; a person at a terminal is
-asked.`
-	cmd.Flags().String("overlap", "24h", "how long the old text is still accepted; 0s: not at all")
+	cmd := newCommand("rotate KEY", "Give a key a new secret, and print it once")
+	cmd.Long = `rotate also lists the keys that were made with this key through self-service. They stay valid,
+and if this key has leaked, an attacker may own them. --revoke-made revokes them. In a terminal,
+rotate asks whether to do so.`
+	cmd.Flags().String("overlap", "24h", "how long the old secret is still accepted; 0s: not at all")
 	cmd.Flags().Bool("revoke-made", false, "also revoke the keys that it has made; the default overlap is then 0s")
 	addOptionalReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -197,7 +197,7 @@ func wantsMadeKeysRevoked(cmd *cobra.Command, a api, path string) (bool, error) 
 	if err := a.get(cmd.Context(), path, &k); err != nil || len(k.MadeKeys) == 0 {
 		return false, err
 	}
-	question := fmt.Sprintf("This key has made %s: %s.\nIf it has leaked, its finder may have made some. Revoke them?",
+	question := fmt.Sprintf("This key has made %s: %s.\nIf it has leaked, an attacker may own them. Revoke them?",
 		plural(len(k.MadeKeys), "key"), strings.Join(k.MadeKeys, ", "))
 	return a.operator.agrees(question), nil
 }
@@ -237,7 +237,7 @@ func printKey(w io.Writer, k *keyapi.Key) {
 	}
 	printField(w, "expires", expiryText(k.Expires))
 	if r := k.Rotated; r != nil {
-		printField(w, "rotated", "the old text is still accepted for "+roundedDuration(time.Until(r.Until)))
+		printField(w, "rotated", "the old secret is still accepted for "+roundedDuration(time.Until(r.Until)))
 	}
 	printField(w, "last used", relativeTime(k.LastUsed))
 	printField(w, "notes", k.Notes)

@@ -39,7 +39,7 @@ otherwise. Keys that exist already stay as they are, so the command can be repea
 	algorithm := cmd.Flags().String("hash", "",
 		"how the file's hashes were made: sha256, murmur128, murmur64 or murmur32; none for Tyk without hash_keys")
 	dry := cmd.Flags().Bool("dry-run", false, "say what would become of each key, and import none")
-	ignored := cmd.Flags().StringArray("ignore-column", nil, "title or number of a column that restricts nothing")
+	ignored := cmd.Flags().StringArray("ignore-column", nil, "title or number of a column that is safe to ignore")
 	addKeyFlags(addCreate(cmd))
 	addOptionalReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -228,7 +228,7 @@ func (k *oldKey) check(owners map[string]string) error {
 	}
 	for _, reference := range []string{"{vault://", "$env://", "$secret://", "${"} {
 		if strings.HasPrefix(strings.ToLower(k.text), reference) {
-			return errors.New("the key refers to a variable or a vault: write the text that it stands for")
+			return errors.New("the key refers to a variable or a vault: replace the reference with the secret itself")
 		}
 	}
 	secret := k.text + "\x00" + k.hash

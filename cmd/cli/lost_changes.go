@@ -11,7 +11,7 @@ import (
 func newLostChange() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lost-change",
-		Short: "Revocations and suspensions that the database has lost",
+		Short: "Revocations and suspensions that nodes still enforce after the database has lost them",
 		Long: `After a failover or a restore, the database may lack the revocation or rotation of a key, the
 suspension of a tenant, or denied networks. Nodes that had applied such a change keep enforcing
 it, and are degraded. Make the change again, or discard it. Ask a node that is degraded.`,

@@ -29,7 +29,7 @@ configuration.`,
 }
 
 func ruleSet(a view[store.SecurityRule]) *cobra.Command {
-	cmd := newCommand("set NAME", "Create a rule, or change what is named; '' removes a condition")
+	cmd := newCommand("set NAME", "Create a rule, or change the settings that you give; '' removes one")
 	f := cmd.Flags()
 	f.String("route", "", "only on the route with this name")
 	f.String("tenant", "", "only for this tenant")

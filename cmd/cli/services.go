@@ -26,7 +26,7 @@ func newService() *cobra.Command {
 	cmd.AddCommand(
 		a.listingWhole(list, "services"),
 		serviceDrain(view[configapi.Drain]{a.api, printDrains}),
-		a.deleting(undrain, itemIn("drains"), saying("it gets requests again")),
+		a.deleting(undrain, itemIn("drains"), saying("The drain %s has ended.")),
 	)
 	return cmd
 }

@@ -37,10 +37,10 @@ identity provider again.`,
 // addSessionFlags adds the flags that select sessions. It returns a function that returns their collection.
 func addSessionFlags(cmd *cobra.Command) (collection func() string) {
 	f := cmd.Flags()
-	f.String("tenant", "", "those of this tenant")
-	f.String("subject", "", "those of the person with this subject or name")
-	f.String("application", "", "those of this application of auth.logins")
-	operators := f.Bool("operators", false, "those of operators, with their unused links, and not of users")
+	f.String("tenant", "", "sessions of this tenant")
+	f.String("subject", "", "sessions of the person with this subject or name")
+	f.String("application", "", "sessions of this application of auth.logins")
+	operators := f.Bool("operators", false, "sessions and unused login links of operators, in place of users' sessions")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if *operators && (f.Changed("tenant") || f.Changed("application")) {
 			return Usagef("--operators does not go with --tenant or --application")
@@ -112,7 +112,7 @@ func printSessions(w io.Writer, list []sessionapi.BrowserSession) {
 func printEndedSessions(w io.Writer, e *sessionapi.EndedSessions) {
 	fmt.Fprintf(w, "sessions ended: %d\n", e.Ended)
 	if missing := e.Missing; len(missing) > 0 {
-		fmt.Fprintf(w, "not confirmed by %s, which will follow when they are back\n", strings.Join(missing, ", "))
+		fmt.Fprintf(w, "not confirmed by %s, which will end them once reachable\n", strings.Join(missing, ", "))
 	}
 }
 

@@ -82,7 +82,7 @@ func silenceList(a api) *cobra.Command {
 
 func silenceDelete(a api) *cobra.Command {
 	cmd := newCommand("delete SILENCE", "End a silence")
-	return a.deleting(cmd, itemIn("silences"), saying("no longer silenced"))
+	return a.deleting(cmd, itemIn("silences"), saying("The silence %s has ended."))
 }
 
 var printSilences = tableOf("SILENCE\tRULE\tLABELS\tLEFT\tBY\tREASON", func(s alert.Silence) []any {

@@ -163,8 +163,8 @@ func (t *Target) findAddress(latest string) error {
 func (t *Target) settings(needed ...string) (*conf.Document, error) {
 	t.Config = FindConfig(t.Config)
 	if !exists(t.Config) {
-		return nil, fmt.Errorf("%s does not exist; use --config for the gateway's configuration file, or from another "+
-			"machine sluice auth login, --admin and --token, or $SLUICE_ADMIN and $SLUICE_ADMIN_TOKEN", t.Config)
+		return nil, fmt.Errorf("%s does not exist; use --config to name the gateway's configuration file. From another "+
+			"machine, use sluice auth login, --admin and --token, or $SLUICE_ADMIN and $SLUICE_ADMIN_TOKEN", t.Config)
 	}
 	doc, err := LoadSettings(t.Config, needed...)
 	if errors.Is(err, ErrReported) {

@@ -26,7 +26,7 @@ func addOwnLimitFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	addLimitChoice(cmd, "its quota")
 	f.Var(new(amountFlag), "overage", "with --limit: how much more it may use and be billed for; 0: nothing")
-	addResetLimit(cmd, "back to the tier's quota, or to its limit that --limit or --route names")
+	addResetLimit(cmd, "remove the tenant's own quota, or its own limit that --limit or --route names")
 	f.Int64("billing-day", 0, "first day of its billing period, 1 to 31; 0: calendar months")
 }
 

@@ -118,7 +118,7 @@ sluice usage --tenant.`
 			}
 			printTenant(w, &shown)
 			if t.Revision == 0 {
-				printField(w, "set", "nothing: its credentials and the configuration determine its limits")
+				printField(w, "set", "no settings are stored; its limits come from its credentials and the file")
 			}
 			fmt.Fprintln(w)
 			printUsed(w)

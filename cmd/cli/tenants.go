@@ -63,7 +63,7 @@ func tenantList(a view[store.Tenant]) *cobra.Command {
 	cmd.Flags().StringP("query", "q", "", "part of the id or name")
 	cmd.Flags().String("tier", "", "only tenants with this tier")
 	cmd.Flags().Bool("suspended", false, "only suspended tenants")
-	all := cmd.Flags().Bool("all", false, "also those that have only sent requests, with their names and tiers")
+	all := cmd.Flags().Bool("all", false, "also list tenants that have sent requests but have no stored settings")
 	withSettings := a.listing(cmd, "tenants", "query", "tier", "suspended").RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !*all {

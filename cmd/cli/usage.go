@@ -53,7 +53,7 @@ standard error; in JSON and YAML it is under notes.`,
 	}
 	by := f.StringSlice("by", nil,
 		"one row for each "+strings.Join(usage.Dimensions, ", ")+"; or several, such as day,route")
-	asClosed := f.Bool("as-closed", false, "leave out what nodes added after an hour was closed")
+	asClosed := f.Bool("as-closed", false, "leave out usage that nodes reported late, after its hour was closed")
 	decimalComma := f.Bool("decimal-comma", false, "with -o invoice: write 1,5 for one and a half, and ; between fields")
 	cmd.AddCommand(newUsageWaiting(), newUsageSend())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

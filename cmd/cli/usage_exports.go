@@ -55,9 +55,9 @@ sent, and then fails.`,
 	addOptionalReason(cmd)
 	var request usage.SendRequest
 	f := cmd.Flags()
-	f.StringVar(&request.Tenant, "tenant", "", "try again, and list, only what waits of this tenant")
+	f.StringVar(&request.Tenant, "tenant", "", "send and list only the unsent usage of this tenant")
 	f.BoolVar(&request.Unconfirmed, "unconfirmed", false,
-		"also send events that the receiver may have, and would then bill twice")
+		"also send events that the receiver has not confirmed; it may then bill them twice")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := checkTenantFlag(cmd); err != nil {
 			return err

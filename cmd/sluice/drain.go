@@ -35,7 +35,7 @@ node.drain_timeout. GET /api/v1/status shows how many it has.`,
 	target := cli.AddTarget(cmd)
 	out := cli.AddOutput(cmd)
 	cmd.Flags().String("reason", "", "with --generation: reason, for the audit log")
-	cmd.Flags().IntVar(&generation, "generation", 0, "end the streams of this generation, which has been replaced")
+	cmd.Flags().IntVar(&generation, "generation", 0, "end the streams of an old process after an upgrade, by its number")
 	cmd.Flags().DurationVar(&patience, "wait", 3*time.Minute, "how long to wait for the end of the process")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Changed("generation") {

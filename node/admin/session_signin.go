@@ -216,7 +216,7 @@ func (s *Server) redeem(c *api.Call, state, code string) (g grant, err error) {
 // cannot make one, because it could extend itself with it.
 func (s *Server) makeLink(c *api.Call) error {
 	if c.Session != nil {
-		return api.Conflict("Only a token can make a link, not a session.")
+		return api.Conflict("A login link can be created only with a token, not from a browser session.")
 	}
 	var body struct{ For string }
 	if err := c.Decode(&body); err != nil {

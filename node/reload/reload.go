@@ -110,7 +110,7 @@ func (r *Reloader) load() (doc *conf.Document, problems, unfit conf.Problems) {
 		unfit = because(r.o.File, "the file is empty, and the configuration in force has routes",
 			"write routes: [] for a gateway without any")
 	case emptied != "":
-		unfit = because(emptied, "the file is empty, and was not so before", "delete it, or leave a comment in it")
+		unfit = because(emptied, "the file is now empty, and may be half written", "delete it, or leave a comment in it")
 	}
 	return doc, problems, unfit
 }

@@ -80,7 +80,7 @@ func (o *Operators) Operator(_ context.Context, token string) (api.Operator, err
 	}
 	claims := auth.UnverifiedClaims(token)
 	if login.FromLogin(claims) {
-		return api.Operator{}, errors.New("the ID token of a browser's log-in is no bearer token")
+		return api.Operator{}, errors.New("this is the ID token of a browser's login; send an access token")
 	}
 	by := o.operator(id, claims)
 	by.Expires = id.Expires

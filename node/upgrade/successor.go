@@ -206,7 +206,7 @@ func (s *Successor) commit() error {
 		// It reported to tableflip but not to us, or too late. Its state is out of date.
 		_ = s.wire.send(msgAbort, nil)
 		s.wire.conn.Close()
-		return errors.Join(errors.New("the new process broke the protocol; upgrades need a restart from now on"),
+		return errors.Join(errors.New("the new process broke the handover protocol; restart to upgrade"),
 			s.reason, s.abort())
 	}
 	if err := s.wire.sendJSON(msgGo, s.upgrader.handOverHistory(s.introduction)); err != nil {

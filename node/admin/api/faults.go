@@ -166,7 +166,7 @@ func ParseEnd(lasts string, until *time.Time, most time.Duration) (at time.Time,
 	}
 	if faults == nil && (!at.After(now) || at.After(now.Add(most))) {
 		at = time.Time{}
-		faults.Member(pointer, "It has to end later than now, and within "+conf.Duration(most).String()+".")
+		faults.Member(pointer, "The end must be in the future, and within "+conf.Duration(most).String()+".")
 	}
 	return at.UTC().Truncate(time.Second), faults
 }

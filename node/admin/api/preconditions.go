@@ -71,7 +71,7 @@ func (c *Call) IdempotencyHash() (sum [sha256.Size]byte, ok bool) {
 // object is the one that this call asks for.
 func (c *Call) RespondToRepeat(made any, same bool) error {
 	if !same {
-		return Conflict("This Idempotency-Key was used for something else, which still exists. " +
+		return Conflict("This Idempotency-Key was used for a different call, whose result still exists. " +
 			"Nothing was created; use another key.")
 	}
 	return c.OK(made)

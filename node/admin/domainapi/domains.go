@@ -94,7 +94,7 @@ func (g *Group) addDomain(c *api.Call, body domainBody) error {
 	d := store.Domain{Name: name, Tenant: body.Tenant, Proxied: body.Proxied != nil && *body.Proxied}
 	switch {
 	case !auth.ValidTenant(d.Tenant):
-		return api.BadMember("#/tenant", "is not a name that a credential can give a tenant")
+		return api.BadMember("#/tenant", "This is not a valid tenant id.")
 	case err != nil:
 		return api.BadMember("#/name", err.Error())
 	}

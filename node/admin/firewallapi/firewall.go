@@ -106,7 +106,7 @@ func (g *Group) dryRunFirewall(c *api.Call, t Request) error {
 		t.Body = string(body)
 	}
 	if t.Tenant != "" && !auth.ValidTenant(t.Tenant) {
-		return api.BadMember("#/tenant", "No credential can name such a tenant.")
+		return api.BadMember("#/tenant", "This is not a valid tenant id.")
 	}
 	if t.Method == "" {
 		t.Method = http.MethodGet
@@ -134,7 +134,7 @@ func (g *Group) checkRule(_ *api.Call, _ string, r *store.SecurityRule) []api.Fa
 	var faults api.Faults
 	faults.CheckOptionalRoute(g.RouteNames, r.Route)
 	if r.Tenant != "" && !auth.ValidTenant(r.Tenant) {
-		faults.Member("#/tenant", "No credential can name such a tenant.")
+		faults.Member("#/tenant", "This is not a valid tenant id.")
 	}
 	sets := r.Mode != "" || r.Threshold != 0
 	switch {

@@ -68,7 +68,7 @@ func (g *Group) rotateKey(c *api.Call, body RotationBody) error {
 // EndedError is the error for rotating a key that is expired, revoked or disabled, so that a new secret would not work.
 func EndedError(k *store.Key, end auth.KeyEnd) error {
 	_, reason := stateOfEnded(k, end)
-	return api.Conflict(reason + " A new text would not be accepted either; create a new key.")
+	return api.Conflict(reason + " A new secret would not be accepted either; create a new key.")
 }
 
 // Rotate gives the key in the path a new secret. It first calls admit with the key and the reason why the key is no
@@ -76,7 +76,7 @@ func EndedError(k *store.Key, end auth.KeyEnd) error {
 func (g *Group) Rotate(c *api.Call, body RotationBody, admit func(*store.Key, auth.KeyEnd) error) error {
 	overlap, err := conf.ParseDuration(cmp.Or(body.Overlap, "0s"))
 	if err != nil || overlap < 0 || overlap.Std() > maxOverlap {
-		return api.BadMember("#/overlap", "Write a duration of at most 30d, such as 24h; 0s ends the old text at once.")
+		return api.BadMember("#/overlap", "Write a duration of up to 30d, such as 24h; 0s ends the old secret at once.")
 	}
 	prefix, err := g.Prefix()
 	if err != nil {
@@ -130,9 +130,9 @@ func warnOfRotation(c *api.Call, k *Key) {
 			"rotate it with --revoke-made (in the API: revoke_made), or revoke those that you do not know.")
 	}
 	if len(k.RevokedKeys) > 0 && k.Rotated != nil {
-		c.Warn("The old text can make new keys until the overlap ends.")
+		c.Warn("The old secret can make new keys until the overlap ends.")
 	}
 	if k.StateReason != "" {
-		c.Warn(api.ASCIIOnly("The new text is not accepted now. " + k.StateReason))
+		c.Warn(api.ASCIIOnly("The new secret is not accepted now. " + k.StateReason))
 	}
 }

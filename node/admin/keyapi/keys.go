@@ -262,7 +262,7 @@ func rejectRepetition(c *api.Call, part string) error {
 			return nil
 		}
 		return api.Conflict("A call with this Idempotency-Key has already created the key " + id + ". " +
-			"Its text was shown only then; rotate the key to get a new one.")
+			"Its secret was shown only then; rotate the key to get a new one.")
 	}
 	if !c.DryRun {
 		c.Steps = slices.Insert(c.Steps, 0, func(tx *store.Tx) error { return repeated(tx.KeyWithPrefix(part)) })

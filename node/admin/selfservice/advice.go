@@ -117,7 +117,7 @@ func adviceFor(line *loggedRequest) advice {
 			"Wait as long as the Retry-After header says, or else a few seconds, and send it again.",
 		}
 	case line.Status == http.StatusRequestTimeout || line.Status == http.StatusTooEarly:
-		return advice{http.StatusText(line.Status), "The API could not take the request at that moment.", tryAgain}
+		return advice{http.StatusText(line.Status), "The request reached the API too slowly or too early.", tryAgain}
 	case line.Status == http.StatusUnauthorized || line.Status == http.StatusForbidden:
 		return advice{
 			http.StatusText(line.Status), "The API does not allow this request with its credential.",

@@ -153,7 +153,7 @@ func (s *Handler) restrictOwnKey(c *api.Call, was *store.Key) error {
 // rotateOwnKey rotates a key. The caller gets the new secret, so it must already have all permissions of the key.
 func (s *Handler) rotateOwnKey(c *api.Call, k *store.Key) error {
 	if k.Maker == nil { // an operator created it, and rules and services may trust its id
-		return api.NotPermitted("The platform has made this key. Create a new key, and then revoke this one.")
+		return api.NotPermitted("Only the platform can rotate this key. Create a new key, and revoke this one.")
 	}
 	if !c.Customer.Identity.HasAll(k.Permissions) {
 		return api.NotPermitted("The key has permissions that you do not have.")

@@ -49,7 +49,7 @@ func (g *Group) changeTenants(c *api.Call) error {
 		case item.Delete == (t != nil), item.Delete && item.Revision == 0:
 			faults.Member(at, "Give either tenant, or delete and revision.")
 		case !auth.ValidTenant(item.ID):
-			faults.Member(at+"/id", "No credential can name such a tenant.")
+			faults.Member(at+"/id", "This is not a valid tenant id.")
 		case t != nil:
 			wrong, err := g.tenantFaults(c, t)
 			if err != nil {

@@ -48,7 +48,7 @@ func (g *Group) startBypass(c *api.Call, body bypassBody) error {
 	case body.All == (body.Tenant+body.Route != ""):
 		faults.Member("#/all", "Name a tenant, a route or both, or set all: true for everybody.")
 	case body.Tenant != "" && !auth.ValidTenant(body.Tenant):
-		faults.Member("#/tenant", "No credential can name such a tenant.")
+		faults.Member("#/tenant", "This is not a valid tenant id.")
 	case body.Route != "":
 		faults.CheckRoute(g.RouteNames, "#/route", body.Route, false)
 	}

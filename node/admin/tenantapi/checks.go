@@ -47,7 +47,7 @@ func (g *Group) checkRouteLimit(faults *api.Faults, at, route string, l store.Li
 		faults.Member(at+"/budget", api.AsSentence(err))
 		return
 	case l.Requests != 0 && l.Requests != int64(math.Ceil(l.Budget)):
-		faults.Member(at+"/requests", "Differs from the budget; give only one of them.")
+		faults.Member(at+"/requests", "Give either requests or budget. Here they differ.")
 	case l.Per == 0:
 		faults.Member(at+"/per", "A budget needs its window, such as month.")
 	}

@@ -100,7 +100,7 @@ func amountsWithoutEffect(in plan.Input, patch map[string]any, ownQuota *store.L
 			faults.Member(api.Pointer("limits", name), noSuchLimit(in.Tier, name))
 		case l.Source == plan.FromTenant && change["requests"] != nil:
 			faults.Member(api.Pointer("limits", name),
-				"The tenant's own quota replaces this limit. Change or remove that.")
+				"The tenant's own quota replaces this limit. Change or remove that quota.")
 		}
 	}
 	return faults

@@ -45,7 +45,7 @@ func (g *Group) raiseIn(b *RaiseBody) (plan.Override, func(*plan.Limit, store.Li
 		case b.Route != "":
 			g.checkRouteLimit(&faults, "#/limit", b.Route, l)
 		case l.Budget != 0:
-			faults.Member("#/limit/budget", "A quota counts requests. Name the limit or the route whose budget is raised.")
+			faults.Member("#/limit/budget", "The quota counts requests. To raise a budget, name its limit or route.")
 		default:
 			faults.CheckLimit(g.CheckLimit, "#/limit", &l)
 		}
@@ -57,7 +57,7 @@ func (g *Group) raiseIn(b *RaiseBody) (plan.Override, func(*plan.Limit, store.Li
 func checkNamedRaise(faults *api.Faults, of *plan.Limit, size store.Limit) {
 	switch {
 	case size != store.Limit{Requests: size.Requests, Budget: size.Budget}:
-		faults.Member("#/limit", "With a name, give only requests or a budget; the rest is as in the tier.")
+		faults.Member("#/limit", "For a named limit, give only requests or a budget. The tier sets the rest.")
 	case of.HasBudget() && size.Budget == 0:
 		faults.Member("#/limit/requests", "This limit counts "+of.Unit.Name+", so give a budget.")
 	case !of.HasBudget() && size.Budget != 0:

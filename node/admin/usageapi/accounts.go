@@ -116,7 +116,7 @@ func noSuchLimit(name string, limits []Usage) error {
 		return api.BadMember("#/limit", "The tenant has several limits, so name one; "+instead+".")
 	}
 	return api.BadMember("#/limit",
-		fmt.Sprintf("The tenant has no limit %q that counts it as a whole; %s.", name, instead))
+		fmt.Sprintf("The tenant has no limit %q that all its callers share; %s.", name, instead))
 }
 
 // creditBody is the body of a call that grants a credit.
@@ -241,7 +241,7 @@ func (g *Group) addCorrection(c *api.Call, tenant string) error {
 			return false, nil
 		case used+u.steps(correction.Amount) < 0:
 			return false, api.BadMember("#/amount", fmt.Sprintf("The tenant has used only %s of %s. "+
-				"To give it more than that, add a credit.", u.unit().Text(max(0, used)), u.Policy))
+				"To give back more than it has used, add a credit.", u.unit().Text(max(0, used)), u.Policy))
 		}
 		if err := b.Correct(correction); err != nil {
 			return false, api.Conflict(fmt.Sprintf("The tenant has %d corrections in force, "+
