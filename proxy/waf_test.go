@@ -139,8 +139,16 @@ routes:
 				t.Errorf("overload: %s: the access log says %v", c.overload, l["waf"])
 			}
 		}
-		if n := strings.Count(g.events.text(), `"rule":"overload"`); n != 1 { // in detect mode only the access log has it
+		if n := strings.Count(g.events.text(), `"rule":"overload"`); n != 1 { // detect mode writes no event
 			t.Errorf("overload: %s: %d events, want 1: %s", c.overload, n, g.events.text())
+		}
+		var metrics strings.Builder
+		g.deps.Metrics.WriteTo(&metrics)
+		if !strings.Contains(metrics.String(), "\nsluice_waf_overload_total 2\n") {
+			t.Errorf("overload: %s: the metric does not count one request of each mode", c.overload)
+		}
+		if degraded := g.FirewallTrouble() != nil; degraded != (c.overload == "pass") {
+			t.Errorf("overload: %s: the node reports %v", c.overload, g.FirewallTrouble())
 		}
 	}
 }

@@ -188,4 +188,8 @@ func TestConnectionsPerAddressAreLimited(t *testing.T) {
 		return nil
 	})
 	wantLogged(t, g, `"rule":"per_address"`)
+	g.WaitOutput("connections refused", testkit.Timeout)
+	if metric(t, g, `sluice_connections_refused_total{listener="`+plain+`",reason="per_address"}`) == 0 {
+		t.Error("the reset connections are not counted")
+	}
 }
