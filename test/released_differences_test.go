@@ -54,7 +54,7 @@ func (d *difference) isValidID() bool { return !strings.Contains(d.step.tenant, 
 
 var corrections = []correction{
 	{
-		releases: []int{v04}, changelog: "A valid id is that id",
+		releases: []int{v04}, changelog: "Commands no longer take an id for a name",
 		wrong: "A new id selected the tenant that had it as its name.",
 		explains: func(d *difference) bool {
 			takesNames := d.step.urgent || d.step.reads
@@ -74,7 +74,7 @@ var corrections = []correction{
 		},
 	},
 	{
-		releases: []int{v04}, changelog: "Placeholders are not imported as keys",
+		releases: []int{v04}, changelog: "placeholders are not imported as keys",
 		wrong:    "NULL became a key.",
 		explains: func(d *difference) bool { return d.step.has(`"NULL"`) && !d.now.ok() },
 	},
@@ -93,7 +93,7 @@ var corrections = []correction{
 		},
 	},
 	{
-		releases: []int{v01, v02, v03, v04}, changelog: "A suspension outlives a deletion",
+		releases: []int{v01, v02, v03, v04}, changelog: "a suspension outlives a deletion",
 		wrong: "Deleting a suspended tenant let its tokens back in.",
 		explains: func(d *difference) bool {
 			deletes := d.step.has("tenant delete") || d.step.has("DELETE tenants/")
