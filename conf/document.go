@@ -229,7 +229,7 @@ type ListenerTimeouts struct {
 	// Reason for the default: as long as nginx waits; small devices need many seconds for a TLS handshake.
 	Header Duration `yaml:"header" min:"1ms" default:"60s"`
 
-	// How long sluice waits for a body before min_rate applies. Absent: 10s if min_rate is set.
+	// Grace period before min_rate applies to a body; setting it turns min_rate on. Absent: 10s if min_rate is set.
 	Body Duration `yaml:"body" min:"1ms"`
 
 	// How long one write of a response may wait for a client that does not read.

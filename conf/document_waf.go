@@ -8,8 +8,8 @@ type WAF struct {
 	// Reason for the default: you can check the log for false positives before anything is blocked.
 	Mode string `yaml:"mode" enum:"off|detect|block" default:"detect"`
 
-	// Tuning of the Core Rule Set. api treats strings in JSON as data. web uses the rule set's own defaults, which are
-	// made for web sites.
+	// Tuning of the Core Rule Set. api applies fewer rules to prose, code and other strings in JSON. web uses the rule
+	// set's own defaults, which are made for web sites.
 	// Reason for the default: API data often contains file names, prose and code.
 	Profile string `yaml:"profile" enum:"api|web" default:"api"`
 
@@ -29,7 +29,7 @@ type WAF struct {
 	// Files with rules of your own in SecLang, in order.
 	Rules []string `yaml:"rules" file:"true"`
 
-	// Size limits for inspected requests. A request above a limit is rejected; for limits.body, limits.over decides.
+	// Size limits for inspected requests. In block, a larger one gets 403; for limits.body, limits.over decides.
 	Limits WAFLimits `yaml:"limits"`
 
 	// Limits on the CPU use of inspections.
@@ -73,7 +73,7 @@ type WAFLimits struct {
 	// Reason for the default: lists with thousands of records fit, and limits.cpu bounds the work.
 	Arguments int `yaml:"arguments" min:"1" max:"100000" default:"100000"`
 
-	// Longest name of an argument, with its path.
+	// Longest name of an argument; in JSON, with the names of its parents.
 	// Reason for the default: names that people choose are shorter.
 	NameLength Size `yaml:"name_length" min:"16B" default:"512B"`
 
@@ -137,12 +137,12 @@ type WAFResponses struct {
 	// Reason for the default: information that leaks by mistake is in small responses.
 	Body Size `yaml:"body" min:"1KiB" max:"16MiB" default:"512KiB"`
 
-	// Handling of a response that cannot be inspected completely, because it is too large, partial (206), or in an
-	// unknown encoding. pass forwards it, and logs that. block withholds it.
+	// Handling of a response that cannot be inspected completely, because it is too large, partial (206) or in an
+	// unknown encoding, or memory or time runs out. pass forwards it, and logs that. block returns 502.
 	// Reason for the default: a large response is usually what the client asked for.
 	Over string `yaml:"over" enum:"pass|block" default:"pass"`
 
-	// Memory for all responses that are held at once. When it is full, further responses cannot be inspected.
+	// Memory for all responses that are held at once. When it is full, over decides about further ones.
 	// Reason for the default: five hundred bodies of the largest size at once.
 	Memory Size `yaml:"memory" min:"1MiB" default:"256MiB"`
 }
@@ -158,7 +158,7 @@ type RouteResponses struct {
 	// Largest body that is inspected. Absent: waf.responses.body.
 	Body Size `yaml:"body" min:"1KiB" max:"16MiB"`
 
-	// Handling of a response that cannot be inspected completely. Absent: waf.responses.over.
+	// For a response that cannot be inspected whole, pass forwards it and block returns 502. Absent: waf.responses.over.
 	Over string `yaml:"over" enum:"pass|block"`
 }
 
@@ -176,7 +176,7 @@ type RouteWAF struct {
 	// How much of a body is inspected. Absent: waf.limits.body.
 	Body Size `yaml:"body" min:"1KiB" max:"16MiB"`
 
-	// Handling of larger bodies. Absent: waf.limits.over.
+	// For a larger body, pass inspects its beginning and deny returns 413. Absent: waf.limits.over.
 	Over string `yaml:"over" enum:"deny|pass"`
 
 	// The query language that the service accepts. Queries in it do not count as injection. Absent: inferred from the
@@ -189,7 +189,7 @@ type RouteWAF struct {
 
 // WAFExclusion disables rules for a route, a tenant or one argument.
 type WAFExclusion struct {
-	// Route path or name. Absent: all.
+	// The route's name, or its path exactly as the route has it. Absent: all.
 	Route string `yaml:"route"`
 
 	// Tenant. Absent: all.
@@ -201,7 +201,7 @@ type WAFExclusion struct {
 	// All rules with this tag, such as attack-sqli.
 	Tag string `yaml:"tag"`
 
-	// Argument, such as json.note. Absent: all.
+	// A query or form field (q), a JSON field (json.note) or a header (REQUEST_HEADERS:referer). Absent: all.
 	Argument string `yaml:"argument"`
 
 	// Why, for later readers.

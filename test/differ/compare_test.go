@@ -108,12 +108,16 @@ func (a aspects) describe(prefix string, got *received, sent *message, from, to 
 // changedAnyway has the aspects that the manual's table names.
 var changedAnyway map[string]bool
 
-// readTable reads the table of docs/guides/connections.md. Its first column says request or response, and its
+// readTable reads the manual's tables of what sluice changes. Their first column says request or response, and their
 // second one is a list of aspects.
 func readTable(t *testing.T) map[string]bool {
-	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs/guides/connections.md"))
-	if err != nil {
-		t.Fatal(err)
+	var page []byte
+	for _, file := range []string{"docs/guides/connections.md", "docs/internals/connections.md"} {
+		text, err := os.ReadFile(filepath.Join(testkit.Root(t), file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		page = append(page, text...)
 	}
 	names := map[string]bool{}
 	sides := map[string]string{"| request": "request: ", "| response": "answer: "}
