@@ -50,6 +50,19 @@ func (s *Store) KnowsRevoked(id string) bool {
 	return revoked
 }
 
+// AcceptedHash returns the hash of the text that this node accepts for an API key. That is the stored one, unless the
+// database has lost a rotation of the key.
+func (s *Store) AcceptedHash(id string, stored []byte) []byte {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	key := [2]string{KindKey, id}
+	known, _ := s.known(key)
+	if known.Body == nil || !slices.Equal(decoded[Key](s.held[key].Body).Hash, stored) {
+		return stored
+	}
+	return decoded[Key](known.Body).Hash
+}
+
 // Discard makes all nodes enforce an object as the database has it. Errors: ErrAbsent if this node enforces no lost
 // change of it, ErrDown.
 func (s *Store) Discard(ctx context.Context, by Entry, kind, id string) error {

@@ -99,6 +99,7 @@ func (g *Group) Rotate(c *api.Call, body RotationBody, admit func(*store.Key, au
 		if err := admit(k, AsVerified(k).End(makers[k.MakerKey()], time.Now())); err != nil {
 			return err
 		}
+		k.Hash = g.Store.AcceptedHash(c.Path("id"), k.Hash) // the overlap must not bring back a text that was replaced
 		replaceText(k, text, overlap.Std())
 		if !body.RevokeMade {
 			made, err = keysMadeBy(c, k)
