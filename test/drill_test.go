@@ -26,7 +26,7 @@ type drill struct {
 	// calmRefused is the part of requests that may be refused to a tenant at 30 % of its quota. 0: not checked.
 	calmRefused float64
 	// lost is how much may be admitted above a limit, because Redis may lose as much of what it has answered; see
-	// docs/guides/limits.md. In the mode available it is one more limit.
+	// docs/internals/limits.md. In the mode available it is one more limit.
 	lost int
 	// then checks all answers in the end, in addition to verdict. nil: no further check.
 	then func(t *testing.T, answers []answer)

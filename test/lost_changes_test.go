@@ -3,12 +3,19 @@
 package test
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
+	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
 )
 
@@ -59,4 +66,53 @@ func TestSuspensionsThatAFailoverHasLostHoldUntilTheOperatorDecides(t *testing.T
 	awaitLoss(false)
 	p.awaitOnAll("/items/1", "Authorization", p.briefToken, http.StatusOK, "1000")
 	p.awaitOnAll("/items/1", "Authorization", p.acme, http.StatusForbidden, "")
+}
+
+// The backup has an API key that has leaked since. The commands are those of docs/guides/database.md.
+func TestARestoreAsInTheGuideBringsNoReplacedKeyBack(t *testing.T) {
+	t.Parallel()
+	long.Needs(t, "pg_restore")
+	url, dir := pgtest.Start(t).URL, t.TempDir()
+	p := newPolicyCluster(t, url)
+	page := must.Get(os.ReadFile(filepath.Join(testkit.Root(t), "docs/guides/database.md")))
+	runFromGuide := func(program string) {
+		t.Helper()
+		line := regexp.MustCompile(`(?m)^ *` + program + ` --.*`).Find(page)
+		cmd := exec.Command("sh", "-c", string(line))
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), "DATABASE_URL="+url)
+		if out, err := cmd.CombinedOutput(); line == nil || err != nil || len(out) > 0 {
+			t.Fatalf("%s, as %q: %v: %s", program, line, err, out)
+		}
+	}
+	keyOf := func(args ...string) (key struct{ ID, Key string }) {
+		t.Helper()
+		must.Do(json.Unmarshal([]byte(p.command(append(args, "-o", "json")...)), &key))
+		return key
+	}
+	accepted := func(text string) {
+		t.Helper()
+		p.awaitOnAll("/items/1", "X-API-Key", text, http.StatusOK, "1000")
+	}
+	rejected := func(text string) {
+		t.Helper()
+		p.awaitOnAll("/items/1", "X-API-Key", text, http.StatusUnauthorized, "")
+	}
+
+	leaked := keyOf("key", "create", "--tenant", "acme", "--create", "--name", "shop")
+	runFromGuide("pg_dump")
+	second := keyOf("key", "rotate", leaked.ID, "--overlap", "0s")
+	later := keyOf("key", "create", "--tenant", "acme", "--name", "later")
+	accepted(later.Key)
+
+	runFromGuide("pg_restore")
+	rejected(later.Key)
+	says(t, 0, []string{"rotation"}, "cluster", "lost-change", "list", "-c", p.nodes[0].Config)
+	accepted(second.Key)
+	rejected(leaked.Key)
+
+	third := keyOf("key", "rotate", leaked.ID) // with the default overlap
+	accepted(third.Key)
+	accepted(second.Key)
+	rejected(leaked.Key)
 }

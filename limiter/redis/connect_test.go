@@ -150,7 +150,7 @@ func TestAFailoverBehindOneAddressIsFollowed(t *testing.T) {
 	testkit.Eventually(t, testkit.Timeout, func() error { return probeOnce(t, client) })
 }
 
-// The permissions in docs/guides/cluster.md are enough for one server, and for a cluster.
+// The permissions in docs/guides/cluster.md are enough for one server, for a database other than 0, and for a cluster.
 func TestTheUserOfTheManual(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
@@ -168,13 +168,25 @@ func TestTheUserOfTheManual(t *testing.T) {
 			lines = append(lines, words)
 		}
 	}
-	if len(lines) != 2 {
+	if len(lines) != 3 {
 		t.Fatalf("%d lines in the manual", len(lines))
 	}
 	one, cluster := redistest.Start(t), redistest.StartSharded(t, 1).Servers[0]
 	one.Do(lines[0]...)
 	cluster.Do(lines[0]...)
-	cluster.Do(lines[1]...)
+	cluster.Do(lines[2]...)
+
+	numbered := conf.Redis{Addresses: []string{one.Address}, Database: 3, Username: "sluice", Password: password}
+	_, err = connectTo(t, numbered).Execute(t.Context(), probeCall)
+	if err == nil || !strings.Contains(err.Error(), "the user needs SELECT") {
+		t.Errorf("another database without the second line: %v", err)
+	}
+	one.Do(lines[1]...)
+	if _, err := connectTo(t, numbered).Execute(t.Context(), probeCall); err != nil {
+		t.Errorf("another database with the second line: %v", err)
+	}
+	one.Do("acl", "setuser", "sluice", "-select")
+
 	for _, s := range []*redistest.Server{one, cluster} {
 		b := newTableTest(t, conf.Redis{Addresses: []string{s.Address}, Cluster: s == cluster, Username: "sluice",
 			Password: password})
