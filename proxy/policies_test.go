@@ -150,6 +150,22 @@ func TestASuspensionAppliesWhenTheRestOfItsTenantCannotBeUsed(t *testing.T) {
 	}
 }
 
+func TestAKeyThatCannotBeUsedGivesNoAccess(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(seen), keyRoutes)
+	g.apply(strings.Replace(g.text, "auth:\n", "auth:\n  api_keys: {}\n", 1))
+	id := auth.NewKeyID()
+	text := auth.NewKey("slc", id)
+	hash := auth.HashKey(text)
+	for revision, c := range []struct{ requests, want int }{{3, 200}, {-5, 401}, {3, 200}} {
+		key := store.Key{Name: "ci", Tenant: "acme", Hash: hash[:], Limit: &store.Limit{Requests: int64(c.requests)}}
+		g.UsePolicies([]store.Object{object(t, store.KindKey, id, int64(revision+1), key)}, false)
+		got, problem := g.get("/api/x", "X-API-Key: "+text).StatusCode, g.PolicyTrouble()
+		if got != c.want || (problem != nil) != (c.want != 200) {
+			t.Errorf("with a limit of %d: %d and the problem %v, want %d", c.requests, got, problem, c.want)
+		}
+	}
+}
+
 func TestABypassCountsAndRefusesNothing(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), strings.Replace(keyRoutes, "requests: 10", "requests: 2", 1))
 	acme, other := "Authorization: "+g.token(issuer.Claims{Tenant: "acme"}), "Authorization: "+g.token(issuer.Claims{Tenant: "other"})

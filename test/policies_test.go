@@ -27,11 +27,14 @@ import (
 	"sluice/tenant/auth"
 )
 
+// policyToken is the admin token of policyConfig.
+const policyToken = "operator-0123456789abcdef"
+
 // policyConfig is for a node with its policies in a database.
 const policyConfig = `
 node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}"}]
-admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
+admin: {address: "{{.Admin}}", token: ` + policyToken + `}
 store: {url: "{{.Store}}"}
 auth:
   api_keys: {}
@@ -345,6 +348,8 @@ func TestABypassHoldsWithoutTheDatabase(t *testing.T) {
 	if out, code := sluice(t, "tenant", "set", "acme", "--tier", "premium", "-c", p.nodes[0].Config); code != 1 || !strings.Contains(out, "database does not answer") {
 		t.Errorf("exit %d: %s", code, out)
 	}
+	// The node has never read the database, so an empty list would be wrong.
+	testkit.NewClient(t, p.nodes[0].AdminURL).Get("/api/v1/tenants", testkit.Bearer(policyToken)).Want(503)
 }
 
 func port(t *testing.T) string {
@@ -401,6 +406,10 @@ func TestADatabaseOutageFailsNoRequest(t *testing.T) {
 	if out := p.command("tenant", "list"); !strings.Contains(out, "1000000") {
 		t.Errorf("the list lacks the known tenants: %s", out)
 	}
+	p.command("ban", "create", "tenant=brief", "--for", "1h", "--reason", "during the outage")
+	if status, _ := p.get(p.nodes[0], "/items/1", "Authorization", p.briefToken); status != http.StatusForbidden {
+		t.Errorf("a tenant that was banned without the database gets %d", status)
+	}
 	second.Stop()
 	second.Start()
 	if status, limit := p.get(second, "/items/1", "Authorization", p.acme); status != 200 || limit != "1000000" {
@@ -414,6 +423,7 @@ func TestADatabaseOutageFailsNoRequest(t *testing.T) {
 		return nil
 	})
 	p.awaitOnAll("/items/1", "Authorization", p.acme, 200, "2000000")
+	p.awaitOnAll("/items/1", "Authorization", p.briefToken, 403, "") // without gossip, only the database brings it
 	close(stop)
 	clients.Wait()
 	if failed.Load() > 0 || sent.Load() == 0 {

@@ -39,6 +39,7 @@ type FaultProxy struct {
 	fault   Fault
 	delay   time.Duration
 	cut     func(netip.Addr) bool
+	noUDP   bool
 	change  chan struct{} // closed when one of the fields above changes
 	tcp     net.Listener  // nil: connections are refused
 	udp     *net.UDPConn
@@ -115,6 +116,9 @@ func (p *FaultProxy) Delay(d time.Duration) { p.update(func() { p.delay = d }) }
 
 // Cut drops the traffic of all source addresses for which from returns true. nil drops none.
 func (p *FaultProxy) Cut(from func(netip.Addr) bool) { p.update(func() { p.cut = from }) }
+
+// BlockUDP drops all datagrams, or ends that. TCP is not affected.
+func (p *FaultProxy) BlockUDP(blocked bool) { p.update(func() { p.noUDP = blocked }) }
 
 // Partition separates the targets of the proxies into groups that cannot reach each other. A single group ends the
 // partition. Each target must have its own address, listen on it and send from it.
@@ -325,7 +329,7 @@ func (p *FaultProxy) datagram(from netip.AddrPort, data []byte) {
 	source := from.Addr().Unmap()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.ended || p.fault != Pass || p.isCut(source) {
+	if p.ended || p.fault != Pass || p.noUDP || p.isCut(source) {
 		return
 	}
 	out := p.sources[from]

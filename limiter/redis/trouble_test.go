@@ -156,6 +156,17 @@ func TestARedisThatCannotWriteSaysWhy(t *testing.T) {
 	}
 }
 
+func TestARedisThatHangsIsATimeout(t *testing.T) {
+	t.Parallel()
+	network := testkit.StartFaultProxy(t, redistest.Start(t).Address)
+	network.Set(testkit.Blackhole)
+	client := New(conf.Redis{Addresses: []string{network.Addr}, Timeout: conf.Duration(50 * time.Millisecond)}, Options{})
+	defer client.Close()
+	if err := probeOnce(t, client); err == nil || client.Trouble().Problem != Timeout {
+		t.Errorf("the error is %v and the trouble %+v, want a timeout", err, client.Trouble())
+	}
+}
+
 // Redis 6 and older, which managed services still use, put a text of their own before the error of a command
 // in a script.
 func TestOlderServersAreUnderstood(t *testing.T) {
@@ -179,6 +190,7 @@ func TestOlderServersAreUnderstood(t *testing.T) {
 			"The user executing the script can't run this command or subcommand"},
 		{wrap + "Unknown Redis command called from Lua script", Permission,
 			"Unknown Redis command called from Lua script"},
+		{"LOADING Redis is loading the dataset in memory", Loading, "LOADING Redis is loading the dataset in memory"},
 		{"ERR invalid password", Credentials, "ERR invalid password"},
 		{"ERR unknown command `AUTH`, with args beginning with: `" + password + "`, ", Permission,
 			"ERR unknown command `AUTH`"},

@@ -190,3 +190,14 @@ type alone struct{}
 func (alone) NodeName() string                { return "" }
 func (alone) OnNewMember(func(*cluster.Node)) {}
 func (alone) Configured() bool                { return false }
+
+func TestARangeThatBeginsInsideAnHourHasANote(t *testing.T) {
+	m := newProcess(t, sqliteURL(t), "gw-1", t.TempDir())
+	hour := time.Now().Add(-3 * time.Hour).Truncate(time.Hour)
+	from := hour.Add(20 * time.Minute).Format(time.RFC3339)
+	r, err := m.Report(t.Context(), url.Values{"from": {from}})
+	check(t, err)
+	if len(r.Notes) != 1 || r.Notes[0].Kind != usage.NoteRounded || !r.From.Equal(hour) {
+		t.Errorf("a report from %s begins at %v and has the notes %+v, want %v and rounded", from, r.From, r.Notes, hour)
+	}
+}

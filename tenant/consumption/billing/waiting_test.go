@@ -4,7 +4,9 @@ import (
 	"database/sql"
 	"fmt"
 	"net/http"
+	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +31,18 @@ func (p *platform) wantWaiting(want string) {
 	}
 }
 
+// wantUnsentNotes counts the notes about unsent events in a report of the last two months.
+func (p *platform) wantUnsentNotes(want int) {
+	p.Helper()
+	from := p.now.AddDate(0, -2, 0).Format(time.DateOnly)
+	q := must.Get(usage.ParseQuery(url.Values{"from": {from}}, time.UTC, p.now))
+	notes := must.Get(p.store.Usage(p.Context(), q, p.now)).Report().Notes
+	notes = slices.DeleteFunc(notes, func(n usage.Note) bool { return n.Kind != usage.NoteUnsent })
+	if len(notes) != want {
+		p.Errorf("the notes about unsent events are %+v, want %d", notes, want)
+	}
+}
+
 func TestOperatorsSeeWhatWaitsAndWhy(t *testing.T) {
 	f := startFake(t)
 	p := newPlatform(t, pgtest.Database(t), "stripe", f.URL+"/stripe")
@@ -50,6 +64,7 @@ func TestOperatorsSeeWhatWaitsAndWhy(t *testing.T) {
 	p.pass(giveUpAfter + time.Hour)
 	check(t, e.Step(t.Context()))
 	p.wantWaiting("acme:no_billing_id=3! globex:refused=3! alert:no_billing_id alert:refused")
+	p.wantUnsentNotes(2) // one for each reason
 
 	p.setBillingID("acme", "cus_acme")
 	check(t, p.store.RetryEvents(t.Context(), key, "acme", false, p.now))
@@ -119,4 +134,30 @@ func TestAValueIsSplitIntoPartsThatStripeTakes(t *testing.T) {
 			t.Errorf("%v is sent as %s, want %s", value, got, want)
 		}
 	}
+}
+
+// The restored database knows neither the export nor any usage. As after every restore, the nodes write back first the
+// journal of sent events, and then their usage.
+func TestABackupFromBeforeAnExportAlsoSendsTheUsageSinceTheBackup(t *testing.T) {
+	f := startFake(t)
+	p := newPlatform(t, "", "openmeter", f.URL+"/openmeter")
+	before, after := p.now, p.now.Add(3*time.Hour)
+	p.use(before, "/a", "early")
+	p.now = after
+	check(t, p.store.FoldUsage(t.Context(), time.UTC))
+	e := p.process("a")
+	check(t, e.Step(t.Context()))
+	p.use(after, "/a", "late")
+	p.pass(time.Hour + sealDelay)
+	check(t, e.Step(t.Context()))
+	wantServed(t, f, map[string]int{"late": 3})
+
+	p.store = newPlatform(t, "", "openmeter", "").store
+	p.replayed, p.batches = 0, 0
+	check(t, memoryJournal{p}.Recover(t.Context()))
+	p.use(before, "/a", "early")
+	p.use(after, "/a", "late")
+	p.pass(time.Hour)
+	check(t, p.process("b").Step(t.Context()))
+	wantServed(t, f, map[string]int{"early": 3, "late": 3})
 }

@@ -165,3 +165,26 @@ func TestKeysHaveANoticeBeforeTheyExpire(t *testing.T) {
 	p.expect(nodes, `"key":"monthly"`)
 	p.expect(nodes)
 }
+
+func TestANoticeIsGivenUpADayAfterItsPeriod(t *testing.T) {
+	p := newPlatform(t)
+	var log strings.Builder
+	s := p.node()
+	s.o.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
+	ends := p.now.Add(time.Hour)
+	p.limits = []Limit{{Tenant: "acme", Name: "tenant", Size: 10, Used: 8, Ends: ends}}
+	p.status = http.StatusServiceUnavailable
+	p.expect([]*Service{s}, "acme")
+
+	p.limits = nil // the next period has begun
+	p.now = ends.Add(23 * time.Hour)
+	p.expect([]*Service{s}, "acme")
+	if log.Len() > 0 {
+		t.Errorf("before the day is over, the log has %s", &log)
+	}
+	p.now = ends.Add(25 * time.Hour)
+	p.expect([]*Service{s})
+	if !strings.Contains(log.String(), "without being delivered") || !strings.Contains(log.String(), "acme") {
+		t.Errorf("the log has %q, want an error with the notice", &log)
+	}
+}
