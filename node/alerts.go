@@ -12,6 +12,7 @@ import (
 	"sluice/cluster"
 	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/node/admin/liveapi"
 	"sluice/node/admin/logapi"
 	"sluice/node/view"
 	"sluice/telemetry"
@@ -125,7 +126,7 @@ func (a *alerts) isLeader() bool {
 // fits a message.
 func (a *alerts) measure(ctx context.Context, periods alert.Periods) *alert.Measurements {
 	l := &alert.Measurements{Reports: map[time.Duration]*series.Report{}}
-	request := &view.TrafficRequest{Signals: true, Totals: comparedWindows[:], Node: true}
+	request := &view.TrafficRequest{Signals: true, Totals: comparedWindows[:], Node: true, NoHealthChecks: true}
 	responses, _, missing := a.app.traffic.Ask(ctx, request, true)
 	l.Partial = len(missing) > 0
 	lists := make([][]alert.Signal, len(responses))
@@ -198,15 +199,17 @@ func compareWithDay(minute, day *series.Point) (errors, refused float64, known b
 }
 
 // hourRate returns the cluster's requests per second in the hour that starts at began. It returns false
-// when this node has not seen the whole hour.
+// when this node has not seen the whole hour, or a node has counted health checks as requests in it.
 func (a *alerts) hourRate(ctx context.Context, began time.Time) (float64, bool) {
 	now := time.Now()
 	back := now.Sub(began)
-	if back > 24*time.Hour ||
-		a.app.traffic.Store.Window(new(series.Point), series.Key{Kind: series.Total}, now, back) < back {
+	responses, _, _ := a.app.traffic.Ask(ctx, new(view.TrafficRequest), true)
+	hasChecks := slices.ContainsFunc(responses, func(r *view.TrafficResponse) bool { return r.ChecksKnown < back })
+	if hasChecks || a.app.traffic.Store.Covered(now, back) < back {
 		return 0, false
 	}
-	h := a.app.traffic.History(ctx, series.Key{Kind: series.Total}, 24*time.Hour, true)
+	scope := liveapi.Scope{Cluster: true, NoHealthChecks: true}
+	h := a.app.traffic.History(ctx, series.Key{Kind: series.Total}, 24*time.Hour, scope)
 	var n uint64
 	for i, start := range h.Starts {
 		if start >= began.Unix() && start < began.Add(time.Hour).Unix() {

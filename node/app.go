@@ -152,7 +152,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.keys = auth.NewKeyStore(auth.KeyStoreOptions{Logger: log})
 	a.gossip = member.New(doc, a.replicated, chain, version, log)
 	a.gossip.ShareCounts(a.detector)
-	a.traffic = view.NewTraffic(doc.Node.Name, a.metrics.Live().Store(), a.gossip)
+	a.traffic = view.NewTraffic(doc.Node.Name, a.metrics.Live(), a.gossip)
 	a.certs = tlsfiles.New(doc, a.replicated, log)
 	if a.limits, err = a.newLimits(doc); err != nil {
 		return nil, err

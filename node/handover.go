@@ -20,6 +20,7 @@ func (a *app) parts() []upgrade.Part {
 		return func(send func([]byte) error) error { return send(export()) }
 	}
 	sessions, live := a.logins.Store, a.metrics.Live()
+	checks := live.HealthChecks()
 	return []upgrade.Part{
 		{Name: "keys", Early: true, Export: whole(a.keys.Export), Restore: a.keys.Import},
 		{Name: "upstreams", Early: true, Export: whole(a.upstreams.Export), Restore: a.upstreams.Import},
@@ -38,6 +39,10 @@ func (a *app) parts() []upgrade.Part {
 		{ // the traffic of the last day, and then what the predecessor counts until its end
 			Name: "series", Optional: true, Export: whole(live.Store().HandOver), Restore: a.metrics.RestoreLive,
 			Resume: func() error { live.Store().Resume(); return nil }, Follow: live.Follow,
+		},
+		{
+			Name: "health checks", Optional: true, Export: whole(checks.HandOver), Restore: checks.Restore,
+			Resume: func() error { checks.Resume(); return nil },
 		},
 	}
 }

@@ -145,6 +145,8 @@ func (g *Gateway) countMetrics(req *request) {
 		if rec.Attempts > 0 {
 			o.Service = req.service().Metrics
 		}
+	} else {
+		o.HealthCheck = telemetry.IsHealthCheck(rec.Origin, rec.Path)
 	}
 	if req.caller.Tenant != "" {
 		o.Tenant, o.Tier = g.deps.Metrics.Tenant(req.caller.Tenant), req.receipt.TierName()

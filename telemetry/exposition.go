@@ -2,6 +2,7 @@ package telemetry
 
 import (
 	"bytes"
+	_ "embed"
 	"fmt"
 	"io"
 	"slices"
@@ -41,9 +42,28 @@ func (m *Metrics) WriteTo(w io.Writer) (int64, error) {
 	}
 	var b bytes.Buffer
 	s.writeTo(&b)
-	metrics.WriteProcessMetrics(&b)
-	metrics.WriteFDMetrics(&b)
+	writeRuntime(&b)
 	return b.WriteTo(w)
+}
+
+//go:embed runtime_help.txt
+var runtimeHelp string
+
+// writeRuntime adds help texts to the library's metrics. They get no type: some are called _count and are no histogram.
+func writeRuntime(b *bytes.Buffer) {
+	var samples strings.Builder
+	metrics.WriteProcessMetrics(&samples)
+	metrics.WriteFDMetrics(&samples)
+	previous := ""
+	for line := range strings.Lines(samples.String()) {
+		name := line[:strings.IndexAny(line, "{ ")]
+		if _, rest, ok := strings.Cut(runtimeHelp, "\n"+name+" "); ok && name != previous {
+			help, _, _ := strings.Cut(rest, "\n")
+			fmt.Fprintf(b, "# HELP %s %s\n", name, help)
+		}
+		b.WriteString(line)
+		previous = name
+	}
 }
 
 // scrape collects the samples of one scrape by family.
@@ -91,12 +111,16 @@ func (s scrape) histogram(name string, b *buckets, c *cells, base int, labels ..
 
 // gather adds what m counts itself.
 func (m *Metrics) gather(s scrape) {
-	for r := range m.routes.all {
+	requests := func(name string, key routeKey, c *cells) {
 		for i, method := range methods {
-			s.byClass("sluice_requests_total", func(class int) uint64 { return r.requests.sum(i*len(classes) + class) },
-				r.key.route, r.key.service, method)
+			count := func(class int) uint64 { return c.sum(i*len(classes) + class) }
+			s.byClass(name, count, key.route, key.service, method)
 		}
 	}
+	for r := range m.routes.all {
+		requests("sluice_requests_total", r.key, &r.requests)
+	}
+	requests("sluice_unrouted_requests_total", m.unrouted.key, &m.notChecks)
 	for r := range m.perRoute.all {
 		s.histogram("sluice_request_seconds", requestSeconds, &r.cells, slotRequestSeconds, r.name)
 		s.histogram("sluice_request_bytes", bodyBytes, &r.cells, slotRequestBytes, r.name)

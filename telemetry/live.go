@@ -21,6 +21,10 @@ type Live struct {
 	stripes int
 	store   *series.Store
 
+	// Health checks have their own block and store, so that they cannot hide the failures of a few customers.
+	checks     *liveBlock
+	checkStore *series.Store
+
 	mu      sync.Mutex
 	routes  []*liveBlock // guarded by mu
 	tenants []*liveBlock // guarded by mu
@@ -74,6 +78,8 @@ type liveBlock struct {
 
 func newLive(stripes int) *Live {
 	l := &Live{stripes: stripes, store: series.New(series.Defaults), max: series.Defaults}
+	l.checks = l.block(series.Key{Kind: series.Route, Name: none})
+	l.checkStore = series.New(series.Defaults)
 	l.otherRoutes = l.block(series.Key{Kind: series.Route, Name: other})
 	l.otherTenants = l.block(series.Key{Kind: series.Tenant, Name: other})
 	return l
@@ -249,14 +255,19 @@ func (b *liveBlock) take(i int) uint64 {
 	return b.counted[i] - before
 }
 
-// Store returns the store of the series, for queries.
+// Store returns the store of the series, for queries. It has no health checks.
 func (l *Live) Store() *series.Store { return l.store }
+
+// HealthChecks returns the store of the health checks. It has the total and the route none.
+func (l *Live) HealthChecks() *series.Store { return l.checkStore }
 
 // Run collects once a second until ctx is done.
 func (m *Metrics) Run(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	m.live.store.Begin(time.Now().Unix())
+	began := time.Now().Unix()
+	m.live.store.Begin(began)
+	m.live.checkStore.Begin(began)
 	for {
 		select {
 		case <-ctx.Done():
@@ -296,7 +307,12 @@ func (m *Metrics) collectLive(t int64) {
 	l.dropped = nil
 	l.mu.Unlock()
 
-	var total series.Point
+	var total, checks series.Point
+	l.checks.collect(&checks)
+	if checks.Requests() > 0 {
+		l.checkStore.Add(t, l.checks.key, &checks)
+		l.checkStore.Add(t, series.Key{Kind: series.Total}, &checks)
+	}
 	for _, b := range wait.InSlices(blocks) {
 		l.collect(t, b, &total)
 	}

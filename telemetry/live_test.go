@@ -160,3 +160,33 @@ func TestTenantsHaveTimesAndQuota(t *testing.T) {
 		t.Error("the quota of a tenant that has been idle for an hour is shown")
 	}
 }
+
+func TestHealthChecksHaveTheirOwnSeriesAndStayInTheMetrics(t *testing.T) {
+	m := NewMetrics(MetricsOptions{})
+	const now = 1_800_000_000
+	for _, status := range []int{200, 200, 503} {
+		m.Observe(&Observation{Method: "GET", Status: status, HealthCheck: true})
+	}
+	m.Observe(&Observation{Method: "GET", Status: 503})
+	m.collectLive(now)
+	for _, k := range []series.Key{{Kind: series.Total}, {Kind: series.Route, Name: none}} {
+		var checks series.Point
+		m.Live().HealthChecks().Window(&checks, k, time.Unix(now+1, 0), time.Minute)
+		if others := window(m, k, now+1); others.Requests() != 1 || checks.Requests() != 3 {
+			t.Errorf("%v: %d requests and %d health checks, want 1 and 3", k, others.Requests(), checks.Requests())
+		}
+	}
+	const labels = `{route="none",service="none",method="GET",class=`
+	scraped := scrapeText(t, m)
+	for name, want := range map[string]float64{
+		"sluice_requests_total" + labels + `"2xx"}`:          2,
+		"sluice_requests_total" + labels + `"5xx"}`:          2,
+		"sluice_unrouted_requests_total" + labels + `"2xx"}`: 0,
+		"sluice_unrouted_requests_total" + labels + `"5xx"}`: 1,
+		`sluice_request_seconds_count{route="none"}`:         4,
+	} {
+		if scraped[name] != want {
+			t.Errorf("%s is %v, want %v", name, scraped[name], want)
+		}
+	}
+}

@@ -59,6 +59,7 @@ type Metrics struct {
 	invalid    *counters
 	outcomes   *counters
 	unrouted   *RouteMetrics
+	notChecks  cells            // the requests of unrouted that are no health checks
 	auth       []*atomic.Uint64 // one for each of authMethods
 
 	mu         sync.Mutex
@@ -109,6 +110,7 @@ func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
 	m.newOperations(o.MaxNames)
 	m.outcomes = m.counters("sluice_outcomes_total", o.MaxNames)
 	m.unrouted = m.Route(none, none)
+	m.notChecks = newCells(n, len(methods)*len(classes))
 	for _, method := range authMethods {
 		m.auth = append(m.auth, m.counter("sluice_auth_total", method))
 	}
@@ -267,6 +269,8 @@ type Observation struct {
 	TenantID string           // by which a tenant over the cap can earn a place
 	Tier     *string          // of the tenant; nil: none. The text must not change
 
+	HealthCheck bool // see [IsHealthCheck]
+
 	Method   string
 	Status   int           // as sent; 499 when the client left first
 	Outcome  string        // see [OutcomeFailed]; "": the status tells all
@@ -291,11 +295,15 @@ func (m *Metrics) Observe(o *Observation) {
 	}
 	s := m.stripes.stripe()
 	class := classIndex(o.Status)
+	slot := methodIndex(o.Method)*len(classes) + class
 	r := o.Route
 	if r == nil {
 		r = m.unrouted
+		if !o.HealthCheck {
+			m.notChecks.add(s, slot, 1)
+		}
 	}
-	r.requests.add(s, methodIndex(o.Method)*len(classes)+class, 1)
+	r.requests.add(s, slot, 1)
 	if o.Outcome != "" {
 		m.outcomes.get(labels{r.route.name, o.Outcome}).Add(1)
 	}
@@ -311,7 +319,11 @@ func (m *Metrics) Observe(o *Observation) {
 		overheadSeconds.observe(&o.Listener.cells, s, 0, int64(o.Overhead))
 	}
 	if o.Tenant == nil {
-		r.route.live.observe(s, bucket, class, o)
+		block := r.route.live
+		if o.HealthCheck {
+			block = m.live.checks
+		}
+		block.observe(s, bucket, class, o)
 		return
 	}
 	o.Tenant.cells.add(s, class, 1)

@@ -38,6 +38,9 @@ func scrapeText(t *testing.T, m *Metrics) map[string]float64 {
 				t.Errorf("family %s is described twice", name)
 			}
 			described[name] = true
+			if !strings.HasPrefix(name, "sluice_") {
+				continue // the library's families have no type
+			}
 			sc.Scan()
 			if f := familyOf(name); sc.Text() != "# TYPE "+name+" "+f.Type {
 				t.Errorf("the help of %s is followed by %q", name, sc.Text())
@@ -64,8 +67,8 @@ func scrapeText(t *testing.T, m *Metrics) map[string]float64 {
 			}
 			ended[last], last = true, name
 		}
-		if strings.HasPrefix(name, "sluice_") != described[name] {
-			t.Errorf("%s: described %v, want that of our own families alone", name, described[name])
+		if !described[name] {
+			t.Errorf("%s has no help", name)
 		}
 	}
 	return values

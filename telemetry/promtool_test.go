@@ -2,9 +2,7 @@ package telemetry
 
 import (
 	"bytes"
-	"errors"
 	"os/exec"
-	"strings"
 	"testing"
 	"time"
 
@@ -12,8 +10,7 @@ import (
 )
 
 // TestPromtoolAcceptsAScrape passes a scrape with every kind of sample to promtool, Prometheus's own parser
-// and linter (Debian package prometheus). The library's families have no help, and some of their names end in
-// _count. The linter may report that, but nothing about the metrics of sluice.
+// and linter (Debian package prometheus). It must have no remark.
 func TestPromtoolAcceptsAScrape(t *testing.T) {
 	long.Needs(t, "promtool")
 	m := NewMetrics(MetricsOptions{Version: "1.2.3"})
@@ -38,17 +35,7 @@ func TestPromtoolAcceptsAScrape(t *testing.T) {
 
 	check := exec.Command("promtool", "check", "metrics")
 	check.Stdin = bytes.NewReader(scrape.Bytes())
-	out, err := check.CombinedOutput()
-	var exit *exec.ExitError
-	if err != nil && (!errors.As(err, &exit) || exit.ExitCode() != promtoolLint) {
-		t.Fatalf("promtool: %v\n%s", err, out)
-	}
-	for line := range strings.Lines(string(out)) {
-		if !strings.HasPrefix(line, "go_") && !strings.HasPrefix(line, "process_") {
-			t.Errorf("promtool: %s", line)
-		}
+	if out, err := check.CombinedOutput(); err != nil || len(out) > 0 {
+		t.Errorf("promtool: %v\n%s", err, out)
 	}
 }
-
-// promtoolLint is promtool's exit code when the metrics are readable but the linter reports something.
-const promtoolLint = 3

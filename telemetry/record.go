@@ -69,3 +69,9 @@ type Record struct {
 	UserAgent string // optional
 	Error     string // optional: the private cause of a refusal or of a failed try
 }
+
+// IsHealthCheck reports whether the request with this Origin and Path was a health check that the gateway answered
+// itself. A client cannot choose the origin, so no request that was forwarded or rejected passes for a health check.
+func IsHealthCheck(origin, path string) bool {
+	return origin == "endpoint" && (path == "/healthz" || path == "/readyz" || path == "*")
+}

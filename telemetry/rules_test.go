@@ -13,7 +13,7 @@ import (
 func TestPrometheusRules(t *testing.T) {
 	long.Needs(t, "promtool")
 	const dir = "../deploy/prometheus"
-	for _, args := range [][]string{{"check", "rules", "rules.yaml"}, {"test", "rules", "rules_test.yaml", "traffic_test.yaml"}} {
+	for _, args := range [][]string{{"check", "rules", "rules.yaml"}, {"test", "rules", "rules_test.yaml", "traffic_test.yaml", "health_checks_test.yaml"}} {
 		promtool := exec.Command("promtool", args...)
 		promtool.Dir = dir
 		if out, err := promtool.CombinedOutput(); err != nil {

@@ -257,7 +257,7 @@ func usualTraffic(t *testing.T, dir string) {
 	}
 	value := fmt.Appendf(nil, `{"rate":1,"days":1,"last":%q}`, time.Now().Add(-24*time.Hour).UTC().Format(time.DateOnly))
 	for hour := range 24 {
-		if err := s.Set("alert-usual", fmt.Sprintf("%02d", hour), value, time.Now().Add(time.Hour)); err != nil {
+		if err := s.Set("alert-baseline", fmt.Sprintf("%02d", hour), value, time.Now().Add(time.Hour)); err != nil {
 			t.Fatal(err)
 		}
 	}

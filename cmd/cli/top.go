@@ -48,6 +48,7 @@ type topAlert struct {
 type topOptions struct {
 	window, every time.Duration
 	once, node    bool
+	healthChecks  bool // they count, as scripts expect
 }
 
 func newTop() *cobra.Command {
@@ -72,6 +73,7 @@ s the order, and the space bar pauses the display. Otherwise, and with --once, i
 		if o.window < time.Second || o.window > 24*time.Hour || o.every < 100*time.Millisecond {
 			return Usagef("--window must be from 1s to 24h, and --every at least 100ms")
 		}
+		o.healthChecks = out.format != "table"
 		v, err := fetchTop(cmd.Context(), target, &o)
 		if err != nil {
 			return err
@@ -212,11 +214,20 @@ func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, err
 	}
 	v := &topView{Bans: []topBan{}, Alerts: []topAlert{}, curveTime: curveTime(o.window)}
 	q := url.Values{"window": {o.window.String()}, "scope": {scope}, "top": {"100"}}
-	if err := target.get(ctx, "/api/v1/live?"+q.Encode(), v); err != nil {
+	if !o.healthChecks {
+		q.Set("health_checks", "false")
+	}
+	err := target.get(ctx, "/api/v1/live?"+q.Encode(), v)
+	if statusOf(err) == http.StatusUnprocessableEntity { // 0.5.0 does not know the parameter
+		q.Del("health_checks")
+		err = target.get(ctx, "/api/v1/live?"+q.Encode(), v)
+	}
+	if err != nil {
 		return nil, err
 	}
 	var past liveapi.TrafficHistory
-	q = url.Values{"window": {v.curveTime.String()}, "scope": {scope}}
+	q.Set("window", v.curveTime.String())
+	q.Del("top")
 	if err := target.get(ctx, "/api/v1/live/history?"+q.Encode(), &past); err != nil {
 		return nil, err
 	}
@@ -234,7 +245,7 @@ func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, err
 		return nil, err
 	}
 	alerts := struct{ Items *[]topAlert }{&v.Alerts}
-	err := target.get(ctx, "/api/v1/alerts?limit=1000&state=active", &alerts)
+	err = target.get(ctx, "/api/v1/alerts?limit=1000&state=active", &alerts)
 	if err != nil && statusOf(err) != http.StatusNotFound {
 		return nil, err
 	}

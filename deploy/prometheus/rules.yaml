@@ -2,30 +2,63 @@
 #
 # Rules with a label rule are generated from sluice's own default rules (docs/alerts.md). The others exist
 # only for Prometheus. They need Prometheus 2.42 or later.
+#
+# sluice:api_requests:* are the requests without the health checks that sluice answers itself. Those have the route
+# none and the class 2xx or 5xx. The term for 3xx and 4xx serves nodes of 0.5.0, which lack the third metric.
 groups:
   - name: sluice-usual
     interval: 1m
     rules:
       - record: sluice:requests:rate1h
         expr: sum(rate(sluice_requests_total[1h]))
+      - record: sluice:api_requests:rate1h
+        expr: |
+          sum (
+              rate(sluice_requests_total{route!="none"}[1h])
+            or rate(sluice_requests_total{class=~"3xx|4xx"}[1h])
+            or rate(sluice_unrouted_requests_total[1h])
+          )
       # The average of this time of day on the days of the last week for which there is data.
       - record: sluice:requests:usual
         expr: |
           avg without (day) (
-              label_replace(sluice:requests:rate1h offset 1d, "day", "1", "", "")
-            or label_replace(sluice:requests:rate1h offset 2d, "day", "2", "", "")
-            or label_replace(sluice:requests:rate1h offset 3d, "day", "3", "", "")
-            or label_replace(sluice:requests:rate1h offset 4d, "day", "4", "", "")
-            or label_replace(sluice:requests:rate1h offset 5d, "day", "5", "", "")
-            or label_replace(sluice:requests:rate1h offset 6d, "day", "6", "", "")
-            or label_replace(sluice:requests:rate1h offset 7d, "day", "7", "", "")
+              label_replace(sluice:api_requests:rate1h offset 1d, "day", "1", "", "")
+            or label_replace(sluice:api_requests:rate1h offset 2d, "day", "2", "", "")
+            or label_replace(sluice:api_requests:rate1h offset 3d, "day", "3", "", "")
+            or label_replace(sluice:api_requests:rate1h offset 4d, "day", "4", "", "")
+            or label_replace(sluice:api_requests:rate1h offset 5d, "day", "5", "", "")
+            or label_replace(sluice:api_requests:rate1h offset 6d, "day", "6", "", "")
+            or label_replace(sluice:api_requests:rate1h offset 7d, "day", "7", "", "")
           )
   - name: sluice
     rules:
+      - record: sluice:api_requests:rate5m
+        expr: |
+          sum by (service, route, class) (
+              rate(sluice_requests_total{route!="none"}[5m])
+            or rate(sluice_requests_total{class=~"3xx|4xx"}[5m])
+            or rate(sluice_unrouted_requests_total[5m])
+          )
+      - record: sluice:api_requests:increase5m
+        expr: |
+          sum by (service, route) (
+              increase(sluice_requests_total{route!="none"}[5m])
+            or increase(sluice_requests_total{class=~"3xx|4xx"}[5m])
+            or increase(sluice_unrouted_requests_total[5m])
+          )
+      - record: sluice:api_requests:rate1d
+        expr: |
+          sum (
+              rate(sluice_requests_total{route!="none"}[1d] offset 5m)
+            or rate(sluice_requests_total{class=~"3xx|4xx"}[1d] offset 5m)
+            or rate(sluice_unrouted_requests_total[1d] offset 5m)
+          )
+
+      # Generated from the default rules.
       - alert: SluiceHighErrorRate
         expr: |
-          sum by (service, route) (rate(sluice_requests_total{class="5xx"}[5m])) / sum by (service, route) (rate(sluice_requests_total[5m])) > 0.05
-            and sum by (service, route) (increase(sluice_requests_total[5m])) >= 20
+          sum by (service, route) (sluice:api_requests:rate5m{class="5xx"}) / sum by (service, route) (sluice:api_requests:rate5m) > 0.05
+            and sum by (service, route) (sluice:api_requests:increase5m) >= 20
         for: 2m
         keep_firing_for: 2m
         labels: {severity: page, rule: error_rate}
@@ -57,7 +90,7 @@ groups:
           runbook_url: 'docs/alerts.md#error_rate'
       - alert: SluiceSlowResponses
         expr: |
-          histogram_quantile(0.99, sum by (le, route) (rate(sluice_request_seconds_bucket[5m]))) > 5
+          histogram_quantile(0.99, sum by (le, route) (rate(sluice_request_seconds_bucket{route!="none"}[5m]))) > 5
             and sum by (route) (increase(sluice_request_seconds_count[5m])) >= 20
         for: 5m
         keep_firing_for: 5m
@@ -80,8 +113,8 @@ groups:
           runbook_url: 'docs/alerts.md#error_rise'
       - alert: SluiceLatencyRise
         expr: |
-          histogram_quantile(0.95, sum by (le, route) (rate(sluice_request_seconds_bucket[5m])))
-            / clamp_min(histogram_quantile(0.95, sum by (le, route) (rate(sluice_request_seconds_bucket[1d] offset 5m))), 0.05) > 2
+          histogram_quantile(0.95, sum by (le, route) (rate(sluice_request_seconds_bucket{route!="none"}[5m])))
+            / clamp_min(histogram_quantile(0.95, sum by (le, route) (rate(sluice_request_seconds_bucket{route!="none"}[1d] offset 5m))), 0.05) > 2
             and sum by (route) (increase(sluice_request_seconds_count[5m])) >= 20
         for: 3m
         labels: {severity: ticket, rule: latency_rise}
@@ -91,7 +124,8 @@ groups:
           runbook_url: 'docs/alerts.md#latency_rise'
       - alert: SluiceTrafficHigh
         expr: |
-          sum(rate(sluice_requests_total[5m])) / sum(sluice:requests:usual) > 3 and sum(sluice:requests:usual) * 300 >= 20
+          (sum(sluice:api_requests:rate5m) or 0 * sum(rate(sluice_requests_total[5m]))) / sum(sluice:requests:usual) > 3
+            and sum(sluice:requests:usual) * 300 >= 20
         for: 10m
         keep_firing_for: 10m
         labels: {severity: ticket, rule: traffic_high}
@@ -101,7 +135,8 @@ groups:
           runbook_url: 'docs/alerts.md#traffic'
       - alert: SluiceTrafficLow
         expr: |
-          sum(rate(sluice_requests_total[5m])) / sum(sluice:requests:usual) < 0.25 and sum(sluice:requests:usual) * 300 >= 20
+          (sum(sluice:api_requests:rate5m) or 0 * sum(rate(sluice_requests_total[5m]))) / sum(sluice:requests:usual) < 0.25
+            and sum(sluice:requests:usual) * 300 >= 20
         for: 10m
         keep_firing_for: 10m
         labels: {severity: ticket, rule: traffic_low}
@@ -111,9 +146,9 @@ groups:
           runbook_url: 'docs/alerts.md#traffic'
       - alert: SluiceClientErrors
         expr: |
-          ((sum(rate(sluice_requests_total{class="4xx"}[5m])) or vector(0)) - (sum(rate(sluice_route_refusals_total{status=~"401|429"}[5m])) or vector(0))) / sum(rate(sluice_requests_total[5m]))
-            - ((sum(rate(sluice_requests_total{class="4xx"}[1d] offset 5m)) or vector(0)) - (sum(rate(sluice_route_refusals_total{status=~"401|429"}[1d] offset 5m)) or vector(0))) / sum(rate(sluice_requests_total[1d] offset 5m)) > 0.2
-            and sum(increase(sluice_requests_total[5m])) >= 20
+          ((sum(rate(sluice_requests_total{class="4xx"}[5m])) or vector(0)) - (sum(rate(sluice_route_refusals_total{status=~"401|429"}[5m])) or vector(0))) / sum(sluice:api_requests:rate5m)
+            - ((sum(rate(sluice_requests_total{class="4xx"}[1d] offset 5m)) or vector(0)) - (sum(rate(sluice_route_refusals_total{status=~"401|429"}[1d] offset 5m)) or vector(0))) / sum(sluice:api_requests:rate1d) > 0.2
+            and sum(sluice:api_requests:increase5m) >= 20
         for: 1m
         keep_firing_for: 5m
         labels: {severity: ticket, rule: client_errors}
@@ -124,7 +159,7 @@ groups:
       - alert: SluiceAuthRise
         expr: |
           sum(rate(sluice_route_refusals_total{status="401"}[5m])) * 60
-            / clamp_min((sum(rate(sluice_route_refusals_total{status="401"}[1d] offset 5m)) or vector(0)) / sum(rate(sluice_requests_total[1d] offset 5m)) * sum(rate(sluice_requests_total[5m])) * 60, 5) > 5
+            / clamp_min((sum(rate(sluice_route_refusals_total{status="401"}[1d] offset 5m)) or vector(0)) / sum(sluice:api_requests:rate1d) * sum(sluice:api_requests:rate5m) * 60, 5) > 5
         for: 1m
         keep_firing_for: 5m
         labels: {severity: ticket, rule: auth_rise}
@@ -134,8 +169,8 @@ groups:
           runbook_url: 'docs/alerts.md#auth_rise'
       - alert: SluiceAuthFailures
         expr: |
-          sum (rate(sluice_route_refusals_total{status="401"}[5m])) / sum (rate(sluice_requests_total[5m])) > 0.2
-            and sum (increase(sluice_requests_total[5m])) >= 20
+          sum(rate(sluice_route_refusals_total{status="401"}[5m])) / sum(sluice:api_requests:rate5m) > 0.2
+            and sum(sluice:api_requests:increase5m) >= 10
         for: 5m
         keep_firing_for: 5m
         labels: {severity: ticket, rule: auth_failures}

@@ -121,7 +121,7 @@ func (twoServices) Routes() []configapi.Route {
 
 func (twoServices) Which(*configapi.RouteQuery) configapi.RouteMatch { return configapi.RouteMatch{} }
 
-func (twoServices) Window(_ context.Context, d, skip time.Duration, _ bool) liveapi.Window {
+func (twoServices) Window(_ context.Context, d, skip time.Duration, _ liveapi.Scope) liveapi.Window {
 	r := &series.Report{Covered: d - skip.Round(time.Minute), Series: map[series.Key]*series.Point{}}
 	for i, k := range []series.Key{
 		{Kind: series.Route, Name: "none"}, {Kind: series.Route, Name: "login"}, {Kind: series.Route, Name: "shop"},

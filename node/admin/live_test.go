@@ -16,7 +16,7 @@ import (
 // noTraffic is a gateway with two routes, one of which has an error.
 type noTraffic struct{}
 
-func (noTraffic) Window(_ context.Context, d, skip time.Duration, cluster bool) liveapi.Window {
+func (noTraffic) Window(_ context.Context, d, skip time.Duration, scope liveapi.Scope) liveapi.Window {
 	a, b := new(series.Point), new(series.Point)
 	a.Classes[series.Class2xx], a.Latency[series.Index(time.Second)] = 3, 3
 	b.Classes[series.Class5xx], b.Latency[series.Index(time.Millisecond)], b.Limited = 1, 1, 1
@@ -26,13 +26,13 @@ func (noTraffic) Window(_ context.Context, d, skip time.Duration, cluster bool) 
 	w := liveapi.Window{Report: &series.Report{Covered: d - skip, Series: map[series.Key]*series.Point{
 		{Kind: series.Total}: total, {Kind: series.Route, Name: "/a"}: a, {Kind: series.Route, Name: "/b"}: b, {Kind: series.Tenant, Name: "acme"}: a,
 	}}, Nodes: []string{"gw-1"}}
-	if cluster {
+	if scope.Cluster {
 		w.Missing = []string{"gw-2"}
 	}
 	return w
 }
 
-func (noTraffic) History(_ context.Context, k series.Key, _ time.Duration, _ bool) liveapi.History {
+func (noTraffic) History(_ context.Context, k series.Key, _ time.Duration, _ liveapi.Scope) liveapi.History {
 	if k.Name == "nobody" {
 		return liveapi.History{Nodes: []string{"gw-1"}}
 	}

@@ -9,6 +9,7 @@ import (
 	"sluice/node/admin/clusterapi"
 	"sluice/node/admin/liveapi"
 	"sluice/node/member"
+	"sluice/telemetry"
 	"sluice/telemetry/alert"
 	"sluice/telemetry/series"
 )
@@ -21,6 +22,7 @@ type Traffic struct {
 	node   string
 	member *member.Membership
 	Store  *series.Store
+	checks *series.Store // the health checks, which Store lacks
 	topic  *query.Topic[TrafficRequest, TrafficResponse]
 
 	// Signals returns this node's state for alerts, except its requests.
@@ -29,9 +31,9 @@ type Traffic struct {
 	State   func() *clusterapi.Node  // returns the state of this node
 }
 
-// NewTraffic returns the traffic of this node, whose series are in store.
-func NewTraffic(node string, store *series.Store, g *member.Membership) *Traffic {
-	t := &Traffic{node: node, member: g, Store: store}
+// NewTraffic returns the traffic of this node, whose series are in live.
+func NewTraffic(node string, live *telemetry.Live, g *member.Membership) *Traffic {
+	t := &Traffic{node: node, member: g, Store: live.Store(), checks: live.HealthChecks()}
 	t.topic = query.Add(g, query.Options[TrafficRequest, TrafficResponse]{Name: trafficTopic, Local: t.local})
 	return t
 }
@@ -46,6 +48,8 @@ type TrafficRequest struct {
 	Hits    bool            `json:"hits,omitempty"`
 	Totals  []time.Duration `json:"totals,omitempty"` // windows for which only the total of all requests is needed
 	Node    bool            `json:"node,omitempty"`   // asks for the node's state
+
+	NoHealthChecks bool `json:"no_checks,omitempty"` // 0.5.0 ignores it
 }
 
 type historyRequest struct {
@@ -65,21 +69,34 @@ type TrafficResponse struct {
 	Totals [][]byte          `json:"totals,omitempty"`
 	Node   *clusterapi.Node  `json:"node,omitempty"` // nil from versions without it
 	Lost   []clusterapi.Node `json:"lost,omitempty"`
+
+	ChecksKnown time.Duration `json:"checks_known,omitempty"` // see [Traffic.checksKnown]; 0 from 0.5.0
 }
 
 func (t *Traffic) local(_ context.Context, q *TrafficRequest) *TrafficResponse {
 	now := time.Now().Truncate(time.Second) // the data up to this second is complete
-	a := &TrafficResponse{Skip: q.Skip}
+	a := &TrafficResponse{Skip: q.Skip, ChecksKnown: t.checksKnown(now)}
+	checks := t.checks
+	if q.NoHealthChecks {
+		checks = new(series.Store)
+	}
 	for _, d := range q.Windows {
-		a.Windows = append(a.Windows, t.Store.Past(now, d, q.Skip, q.Kinds...))
+		report := t.Store.Past(now, d, q.Skip, q.Kinds...)
+		report.Merge(checks.Past(now, d, q.Skip, q.Kinds...))
+		a.Windows = append(a.Windows, report)
 	}
 	for _, d := range q.Totals {
+		if q.NoHealthChecks { // totals are compared with each other, and a past with health checks would look better
+			d = min(d, a.ChecksKnown)
+		}
 		var p series.Point
 		t.Store.Window(&p, series.Key{Kind: series.Total}, now, d)
+		checks.Window(&p, series.Key{Kind: series.Total}, now, d)
 		a.Totals = append(a.Totals, p.Append(nil))
 	}
 	if h := q.History; h != nil && len(h.Kind) == 1 {
-		a.History = t.Store.History(series.Key{Kind: series.Kind(h.Kind[0]), Name: h.Name}, now, h.Window)
+		key := series.Key{Kind: series.Kind(h.Kind[0]), Name: h.Name}
+		a.History = append(t.Store.History(key, now, h.Window), checks.History(key, now, h.Window)...)
 	}
 	if q.Signals {
 		a.Signals = t.Signals()
@@ -91,6 +108,15 @@ func (t *Traffic) local(_ context.Context, q *TrafficRequest) *TrafficResponse {
 		a.Node, a.Lost = t.State(), deadNodes(t.member)
 	}
 	return a
+}
+
+// checksKnown returns how far back Store is free of health checks: a day, or since it was taken over from 0.5.0.
+func (t *Traffic) checksKnown(now time.Time) time.Duration {
+	const day = 24 * time.Hour
+	if known := t.checks.Covered(now, day); known < t.Store.Covered(now, day) {
+		return known
+	}
+	return day
 }
 
 // Ask asks this node and, with others set, all other nodes. It returns the responses that arrive in time.
@@ -115,13 +141,14 @@ func (t *Traffic) Ask(
 }
 
 // Window implements [liveapi.Source].
-func (t *Traffic) Window(ctx context.Context, d, skip time.Duration, others bool) liveapi.Window {
-	return t.window(ctx, &TrafficRequest{Windows: []time.Duration{d}, Skip: skip}, others)
+func (t *Traffic) Window(ctx context.Context, d, skip time.Duration, s liveapi.Scope) liveapi.Window {
+	q := &TrafficRequest{Windows: []time.Duration{d}, Skip: skip, NoHealthChecks: s.NoHealthChecks}
+	return t.window(ctx, q, s.Cluster)
 }
 
-// Report returns the cluster's traffic of the last d. It has at least the series of these kinds.
+// Report returns the cluster's traffic of the last d, without health checks. It has at least the series of these kinds.
 func (t *Traffic) Report(ctx context.Context, d time.Duration, kinds []series.Kind) *series.Report {
-	return t.window(ctx, &TrafficRequest{Windows: []time.Duration{d}, Kinds: kinds}, true).Report
+	return t.window(ctx, &TrafficRequest{Windows: []time.Duration{d}, Kinds: kinds, NoHealthChecks: true}, true).Report
 }
 
 // window merges the reports of the one window in q.
@@ -135,9 +162,9 @@ func (t *Traffic) window(ctx context.Context, q *TrafficRequest, others bool) li
 }
 
 // History implements [liveapi.Source].
-func (t *Traffic) History(ctx context.Context, k series.Key, d time.Duration, others bool) liveapi.History {
-	q := &TrafficRequest{History: &historyRequest{string(rune(k.Kind)), k.Name, d}}
-	responses, nodes, missing := t.Ask(ctx, q, others)
+func (t *Traffic) History(ctx context.Context, k series.Key, d time.Duration, s liveapi.Scope) liveapi.History {
+	q := &TrafficRequest{History: &historyRequest{string(rune(k.Kind)), k.Name, d}, NoHealthChecks: s.NoHealthChecks}
+	responses, nodes, missing := t.Ask(ctx, q, s.Cluster)
 	return mergeHistories(t.node, responses, nodes, missing)
 }
 

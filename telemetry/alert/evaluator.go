@@ -30,7 +30,7 @@ const (
 	alertKind    = "alert"
 	notifiedKind = "alert-told" // key: that of the receiver, "/", that of the alert
 	silenceKind  = "alert-silence"
-	baselineKind = "alert-usual" // key: the hour
+	baselineKind = "alert-baseline" // key: the hour; "alert-usual" of 0.5.0 includes health checks
 )
 
 // Options are what an evaluator needs.

@@ -21,25 +21,31 @@ type prometheusRule struct {
 
 // shareExpr returns an expression for the share of requests that match of, by labels.
 func shareExpr(by, of, among, counted string) string {
-	sum := "sum"
-	if by != "" {
-		sum = "sum by (" + by + ")"
-	}
+	sum := "sum by (" + by + ")"
 	return fmt.Sprintf("%s (rate(%s[5m])) / %s (rate(%s[5m])) BOUND\nand %s (increase(%s[5m])) >= 20", sum, of, sum, among, sum, counted)
 }
 
-const trafficExpr = "sum(rate(sluice_requests_total[5m])) / sum(sluice:requests:usual) BOUND and sum(sluice:requests:usual) * 300 >= 20"
+// The requests without health checks, as the file records them.
+const (
+	apiRate    = "sluice:api_requests:rate5m"
+	apiCount   = "sluice:api_requests:increase5m"
+	apiRateDay = "sluice:api_requests:rate1d"
+)
+
+// trafficExpr is 0 for nodes that have got only health checks since their start.
+const trafficExpr = "(sum(" + apiRate + ") or 0 * sum(rate(sluice_requests_total[5m]))) / sum(sluice:requests:usual) BOUND\n" +
+	"and sum(sluice:requests:usual) * 300 >= 20"
 
 // Parts of the expressions that compare with the last day.
 const (
 	refused = `sluice_route_refusals_total{status="401"}`
-	enough  = "and sum(increase(sluice_requests_total[5m])) >= 20"
+	enough  = "and sum(" + apiCount + ") >= 20"
 )
 
 // otherErrors returns the share of 4xx in a time range, without refused credentials and exceeded limits.
-func otherErrors(over string) string {
+func otherErrors(over, all string) string {
 	return "((sum(rate(sluice_requests_total{class=\"4xx\"}" + over + ")) or vector(0)) - (sum(rate(sluice_route_refusals_total{status=~\"401|429\"}" + over +
-		")) or vector(0))) / sum(rate(sluice_requests_total" + over + "))"
+		")) or vector(0))) / sum(" + all + ")"
 }
 
 func failedShare(over string) string {
@@ -48,11 +54,12 @@ func failedShare(over string) string {
 }
 
 func p95Of(over string) string {
-	return "histogram_quantile(0.95, sum by (le, route) (rate(sluice_request_seconds_bucket" + over + ")))"
+	return "histogram_quantile(0.95, sum by (le, route) (rate(sluice_request_seconds_bucket{route!=\"none\"}" + over + ")))"
 }
 
 var prometheusRules = []prometheusRule{
-	{"error_rate", "SluiceHighErrorRate", shareExpr("service, route", `sluice_requests_total{class="5xx"}`, "sluice_requests_total", "sluice_requests_total"),
+	{"error_rate", "SluiceHighErrorRate", "sum by (service, route) (" + apiRate + `{class="5xx"}) / sum by (service, route) (` + apiRate + ") BOUND\n" +
+		"and sum by (service, route) (" + apiCount + ") >= 20",
 		"{{ $value | humanizePercentage }} of the responses of {{ $labels.route }} are 5xx", "route", true},
 	{"tenant_errors", "SluiceTenantErrors", shareExpr("tenant, route", `sluice_tenant_route_requests_total{class="5xx"}`,
 		"sluice_tenant_route_requests_total", "sluice_tenant_route_requests_total"),
@@ -60,7 +67,7 @@ var prometheusRules = []prometheusRule{
 	{"operation_errors", "SluiceOperationErrors", shareExpr("service, operation", `sluice_operation_requests_total{class="5xx"}`,
 		"sluice_operation_requests_total", "sluice_operation_requests_total"),
 		"{{ $value | humanizePercentage }} of the responses of {{ $labels.operation }} of {{ $labels.service }} are 5xx", "", true},
-	{"p99", "SluiceSlowResponses", "histogram_quantile(0.99, sum by (le, route) (rate(sluice_request_seconds_bucket[5m]))) BOUND\n" +
+	{"p99", "SluiceSlowResponses", "histogram_quantile(0.99, sum by (le, route) (rate(sluice_request_seconds_bucket{route!=\"none\"}[5m]))) BOUND\n" +
 		"and sum by (route) (increase(sluice_request_seconds_count[5m])) >= 20",
 		"p99 of {{ $labels.route }} is {{ $value | humanizeDuration }}", "route", true},
 	{"error_rise", "SluiceErrorsRise", failedShare("[5m]") + "\n/ clamp_min(" + failedShare("[1d] offset 5m") + "\nor 0 * " +
@@ -72,13 +79,13 @@ var prometheusRules = []prometheusRule{
 		"p95 of {{ $labels.route }} is {{ $value | humanize }} times the usual", "route", false},
 	{"traffic_high", "SluiceTrafficHigh", trafficExpr, "traffic is {{ $value | humanizePercentage }} of what is usual at this hour", "", true},
 	{"traffic_low", "SluiceTrafficLow", trafficExpr, "traffic is {{ $value | humanizePercentage }} of what is usual at this hour", "", true},
-	{"client_errors", "SluiceClientErrors", otherErrors("[5m]") + "\n- " + otherErrors("[1d] offset 5m") + " BOUND\n" + enough,
+	{"client_errors", "SluiceClientErrors", otherErrors("[5m]", apiRate) + "\n- " + otherErrors("[1d] offset 5m", apiRateDay) + " BOUND\n" + enough,
 		"the share of answers with 4xx rose by {{ $value | humanizePercentage }} against the day before", "", true},
 	{"auth_rise", "SluiceAuthRise", "sum(rate(" + refused + "[5m])) * 60\n" +
-		"/ clamp_min((sum(rate(" + refused + "[1d] offset 5m)) or vector(0)) / sum(rate(sluice_requests_total[1d] offset 5m))" +
-		" * sum(rate(sluice_requests_total[5m])) * 60, 5) BOUND",
+		"/ clamp_min((sum(rate(" + refused + "[1d] offset 5m)) or vector(0)) / sum(" + apiRateDay + ")" +
+		" * sum(" + apiRate + ") * 60, 5) BOUND",
 		"credentials are rejected {{ $value | humanize }} times as often as in the day before", "", true},
-	{"auth_failures", "SluiceAuthFailures", shareExpr("", `sluice_route_refusals_total{status="401"}`, "sluice_requests_total", "sluice_requests_total"),
+	{"auth_failures", "SluiceAuthFailures", "sum(rate(" + refused + "[5m])) / sum(" + apiRate + ") BOUND\nand sum(" + apiCount + ") >= 10",
 		"{{ $value | humanizePercentage }} of the requests have credentials that are rejected", "", true},
 	{"limit_violations", "SluiceLimitViolations", shareExpr("tenant", `sluice_tenant_responses_total{status="429"}`,
 		"sluice_tenant_responses_total", "sluice_tenant_responses_total"),
@@ -168,7 +175,7 @@ func single(text string) string { return "'" + strings.ReplaceAll(text, "'", "''
 // TestPrometheusHasTheSameAlerts compares the rules for Prometheus with the default rules. Run it with
 // -update to rewrite them.
 func TestPrometheusHasTheSameAlerts(t *testing.T) {
-	const file, begin, end = "../../deploy/prometheus/rules.yaml", "  - name: sluice\n    rules:\n", "\n      # For Prometheus alone.\n"
+	const file, begin, end = "../../deploy/prometheus/rules.yaml", "      # Generated from the default rules.\n", "\n      # For Prometheus alone.\n"
 	have, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

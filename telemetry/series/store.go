@@ -175,6 +175,13 @@ func (s *Store) window(p *Point, k Key, now time.Time, d, skip time.Duration) ti
 	return s.coveredLocked(now, d)
 }
 
+// Covered returns the part of the period d before now for which there is data.
+func (s *Store) Covered(now time.Time, d time.Duration) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.coveredLocked(now, d)
+}
+
 func (s *Store) coveredLocked(now time.Time, d time.Duration) time.Duration {
 	if s.since == 0 {
 		return 0

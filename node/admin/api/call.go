@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"strconv"
 
 	"sluice/telemetry"
@@ -72,6 +73,9 @@ func IsTrue(text string) bool {
 	yes, _ := strconv.ParseBool(text) // false for any other text
 	return yes
 }
+
+// NoHealthChecks reports whether the parameter health_checks is false. Its default is true.
+func NoHealthChecks(v url.Values) bool { return !IsTrue(cmp.Or(v.Get("health_checks"), "true")) }
 
 // Mutates reports whether a request with this method may change something.
 func Mutates(method string) bool { return method != http.MethodGet && method != http.MethodHead }

@@ -22,7 +22,7 @@ type Group struct {
 	// TenantHistory returns the traffic of a tenant, by the names of routes or, with byNode, of nodes.
 	TenantHistory func(ctx context.Context, tenant string, d time.Duration, byNode bool) TenantHistory
 
-	feed feed
+	feed, feedWithoutChecks feed
 }
 
 // AddRoutes implements [api.Group].
@@ -34,12 +34,17 @@ func (g *Group) AddRoutes(r api.Router) {
 	r.Viewer("GET /api/v1/live/stream", g.liveStream)
 }
 
-// Source gives access to the traffic of the last day. With cluster, it covers every node that responds within a
-// second; the others are returned as missing.
+// Source gives access to the traffic of the last day.
 type Source interface {
 	// Window returns the traffic from d ago until skip ago.
-	Window(ctx context.Context, d, skip time.Duration, cluster bool) Window
-	History(ctx context.Context, k series.Key, d time.Duration, cluster bool) History
+	Window(ctx context.Context, d, skip time.Duration, s Scope) Window
+	History(ctx context.Context, k series.Key, d time.Duration, s Scope) History
+}
+
+// Scope selects requests.
+type Scope struct {
+	Cluster        bool // of every node that responds within a second; the others are returned as missing
+	NoHealthChecks bool
 }
 
 // Window is the traffic of the time d up to now.
@@ -109,8 +114,8 @@ const (
 	maxTop  = 1000
 )
 
-// window returns the parameters window and scope.
-func window(c *api.Call, byDefault time.Duration) (d time.Duration, cluster bool, err error) {
+// window returns the parameters window, scope and health_checks.
+func window(c *api.Call, byDefault time.Duration) (d time.Duration, s Scope, err error) {
 	var faults api.Faults
 	d = byDefault
 	if text := c.Query("window"); text != "" {
@@ -119,8 +124,9 @@ func window(c *api.Call, byDefault time.Duration) (d time.Duration, cluster bool
 			faults.Parameter("window", "is not a duration from 1s to 24h, such as 30s or 5m")
 		}
 	}
-	cluster = faults.Scope(c.R.URL.Query()) != "node"
-	return d, cluster, faults.Err()
+	v := c.R.URL.Query()
+	s = Scope{Cluster: faults.Scope(v) != "node", NoHealthChecks: api.NoHealthChecks(v)}
+	return d, s, faults.Err()
 }
 
 // LiveTraffic is the response to GET /api/v1/live.
@@ -134,9 +140,9 @@ type LiveTraffic struct {
 	Tenants []Traffic `json:"tenants"`
 }
 
-// liveReport returns the traffic that the parameters window, scope and until select.
+// liveReport returns the traffic that the parameters select.
 func (g *Group) liveReport(c *api.Call) (Window, error) {
-	d, cluster, err := window(c, time.Minute)
+	d, scope, err := window(c, time.Minute)
 	if err != nil {
 		return Window{}, err
 	}
@@ -148,7 +154,7 @@ func (g *Group) liveReport(c *api.Call) (Window, error) {
 		}
 		skip = max(0, time.Since(until))
 	}
-	return g.Source.Window(c.R.Context(), d, skip, cluster), nil
+	return g.Source.Window(c.R.Context(), d, skip, scope), nil
 }
 
 func (g *Group) liveWindow(c *api.Call) error {
@@ -209,7 +215,7 @@ type historyStep struct {
 }
 
 func (g *Group) liveHistory(c *api.Call) error {
-	d, cluster, err := window(c, time.Hour)
+	d, scope, err := window(c, time.Hour)
 	if err != nil {
 		return err
 	}
@@ -231,7 +237,7 @@ func (g *Group) liveHistory(c *api.Call) error {
 	case service != "":
 		name = series.Joined(service, name)
 	}
-	h := g.Source.History(c.R.Context(), series.Key{Kind: kind, Name: name}, d, cluster)
+	h := g.Source.History(c.R.Context(), series.Key{Kind: kind, Name: name}, d, scope)
 	step := series.StepFor(d)
 	return c.OK(TrafficHistory{Seconds: step.Seconds(), Nodes: h.Nodes, Missing: api.NotNil(h.Missing),
 		Steps: stepsOf(h, step)})

@@ -40,7 +40,7 @@ type feed struct {
 }
 
 // at returns the event for a Unix second. It queries the cluster unless the cached event is at least that recent.
-func (f *feed) at(ctx context.Context, second int64, g *Group) Event {
+func (f *feed) at(ctx context.Context, second int64, g *Group, s Scope) Event {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.second >= second {
@@ -48,8 +48,8 @@ func (f *feed) at(ctx context.Context, second int64, g *Group) Event {
 	}
 	var asked sync.WaitGroup
 	var h History
-	asked.Go(func() { h = g.Source.History(ctx, series.Key{Kind: series.Total}, liveSpan, true) })
-	f.now = Event{LiveTraffic: liveOf(g.Source.Window(ctx, liveSpan, 0, true), liveTop)}
+	asked.Go(func() { h = g.Source.History(ctx, series.Key{Kind: series.Total}, liveSpan, s) })
+	f.now = Event{LiveTraffic: liveOf(g.Source.Window(ctx, liveSpan, 0, s), liveTop)}
 	asked.Wait()
 	f.now.Steps = stepsOf(h, series.StepFor(liveSpan))
 	for _, a := range g.Alerts() {
@@ -73,6 +73,11 @@ func (e *Event) since(last int64, now time.Time) int64 {
 func (g *Group) liveStream(c *api.Call) error {
 	// last is 0 when the id is not from this stream.
 	last, _ := strconv.ParseInt(cmp.Or(c.R.Header.Get("Last-Event-ID"), c.Query("after")), 10, 64)
+	scope := Scope{Cluster: true, NoHealthChecks: api.NoHealthChecks(c.R.URL.Query())}
+	f := &g.feed
+	if scope.NoHealthChecks {
+		f = &g.feedWithoutChecks
+	}
 
 	c.W.Header().Set("X-Accel-Buffering", "no") // otherwise nginx would buffer the stream
 	ctx, cancel := c.Stream("text/event-stream")
@@ -85,7 +90,7 @@ func (g *Group) liveStream(c *api.Call) error {
 	defer tick.Stop()
 	for {
 		now := time.Now()
-		e := g.feed.at(c.StreamsContext(), now.Unix(), g)
+		e := f.at(c.StreamsContext(), now.Unix(), g, scope)
 		last = e.since(last, now)
 		text := must.JSON(e)
 		_ = out.SetWriteDeadline(now.Add(liveStall)) // a test's recorder has no deadline

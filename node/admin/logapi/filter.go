@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/node/admin/api"
+	"sluice/telemetry"
 	"sluice/telemetry/segment"
 	"sluice/waf/bans"
 )
@@ -25,12 +27,13 @@ type lineFilter struct {
 	needsGeoIP bool        // a target needs the location of the address
 	kind       string      // one of Outcomes, or refused, suspect or hostile
 	rule       int
+	noChecks   bool // health checks do not match
 	geoIP      GeoIP
 }
 
 // filterLines adds the conditions to q that [segment.Query] does not have.
 func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(parameter, detail string)) {
-	f := &lineFilter{geoIP: geoIP}
+	f := &lineFilter{geoIP: geoIP, noChecks: api.NoHealthChecks(v)}
 	for _, kind := range lineTargets {
 		if text := v.Get(kind.String()); text != "" {
 			target, err := bans.NewTarget(kind, text)
@@ -62,7 +65,7 @@ func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(paramet
 		}
 		q.Texts = append(q.Texts, text)
 	}
-	if len(f.targets) > 0 || f.kind != "" || f.rule > 0 {
+	if len(f.targets) > 0 || f.kind != "" || f.rule > 0 || f.noChecks {
 		q.Where = f.matches
 	}
 }
@@ -79,6 +82,8 @@ func (f *lineFilter) add(t bans.Target) {
 func (f *lineFilter) matches(line []byte) bool {
 	l := readFields(line)
 	switch {
+	case f.noChecks && telemetry.IsHealthCheck(string(l.origin), string(l.path)):
+		return false
 	case f.kind != "" && !isOf(&l, f.kind):
 		return false
 	case f.rule > 0 && !slices.Contains(l.rules(), f.rule):

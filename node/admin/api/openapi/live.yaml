@@ -12,6 +12,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/window"}
         - {$ref: "#/components/parameters/scope"}
+        - {$ref: "#/components/parameters/healthChecks"}
         - {$ref: "#/components/parameters/windowEnd"}
         - {name: top, in: query, description: The largest number of routes and tenants., schema: {type: integer, minimum: 1, maximum: 1000, default: 20}}
       responses:
@@ -32,6 +33,7 @@ paths:
         - {$ref: "#/components/parameters/window"}
         - {$ref: "#/components/parameters/windowEnd"}
         - {$ref: "#/components/parameters/scope"}
+        - {$ref: "#/components/parameters/healthChecks"}
         - {name: tenant, in: query, description: Only this tenant., schema: {type: string}}
         - {name: route, in: query, description: Only this route., schema: {type: string}}
         - {name: service, in: query, description: Only this service., schema: {type: string}}
@@ -59,6 +61,7 @@ paths:
       parameters:
         - {name: Last-Event-ID, in: header, description: The id of the last event that the caller received., schema: {type: string}}
         - {name: after, in: query, description: "The same, for a caller that cannot set the header.", schema: {type: string}}
+        - {$ref: "#/components/parameters/healthChecks"}
       responses:
         "200":
           description: The events, until the caller disconnects or may no longer log in.
@@ -76,6 +79,7 @@ paths:
         - {name: tenant, in: query, description: "For a route: only the requests of this tenant.", schema: {type: string}}
         - {$ref: "#/components/parameters/window"}
         - {$ref: "#/components/parameters/scope"}
+        - {$ref: "#/components/parameters/healthChecks"}
       responses:
         "200":
           description: The steps with traffic, the oldest first.
@@ -93,6 +97,7 @@ components:
   parameters:
     window: {name: window, in: query, description: "How far back, from 1s to 24h, such as 30s or 5m.", schema: {type: string}}
     windowEnd: {name: until, in: query, description: "Leaves out the part of the window after this time, in whole steps.", schema: {type: string, format: date-time}}
+    healthChecks: {name: health_checks, in: query, description: "false leaves out the health checks that sluice answers itself: /healthz, /readyz and OPTIONS *.", schema: {type: boolean, default: true}}
     scope: {name: scope, in: query, description: "The whole cluster, or only this node.", schema: {enum: [cluster, node], default: cluster}}
   schemas:
     Live:

@@ -29,6 +29,7 @@ paths:
         - {name: key, in: query, description: "Only requests with this API key, by its public part.", schema: {type: string}}
         - {name: rule, in: query, description: "Only requests that this rule of the firewall matched, by its number.", schema: {type: string}}
         - {name: kind, in: query, description: "The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, suspect for these without limit, or hostile for suspect without a service's own 4xx to a tenant.", schema: {type: string}}
+        - {$ref: "#/components/parameters/healthChecks"}
       responses:
         "200":
           description: The counts.

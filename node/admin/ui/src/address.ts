@@ -105,9 +105,9 @@ export function startOf(range: Range): number {
 }
 
 /** The parameters of /live for a range. A range with a fixed start grows while the page is open. */
-export function liveQuery(range: Range): { window: string; until?: string } {
+export function liveQuery(range: Range): { window: string; until?: string; health_checks: false } {
   const seconds = Math.round((Date.now() - startOf(range)) / 1000);
-  return { window: `${Math.min(Math.max(seconds, 60), day)}s`, ...(range.until && { until: new Date(range.until).toISOString() }) };
+  return { window: `${Math.min(Math.max(seconds, 60), day)}s`, health_checks: false, ...(range.until && { until: new Date(range.until).toISOString() }) };
 }
 
 /** The properties that a page gets from its address. */

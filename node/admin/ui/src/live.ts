@@ -29,7 +29,7 @@ let users = 0;
 
 function open(): void {
   const last = live.get().seconds.at(-1)?.time;
-  source = new EventSource(`/api/v1/live/stream${last ? `?after=${last}` : ""}`);
+  source = new EventSource(`/api/v1/live/stream?health_checks=false${last ? `&after=${last}` : ""}`);
   source.addEventListener("traffic", (event: MessageEvent<string>) => {
     const now = JSON.parse(event.data) as Schema<"LiveEvent">;
     live.set({ now, seconds: extend(live.get().seconds, now.steps, Number(event.lastEventId)), connected: true });

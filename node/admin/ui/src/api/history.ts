@@ -25,7 +25,7 @@ export function spanOf(range: Range, measured: number): string {
 
 /** Loads a series in steps. measured is for how many seconds of the range the nodes have figures. */
 export async function loadSteps(of: Subject, range: Range, measured: number, signal: AbortSignal): Promise<{ step: number; steps: Step[] }> {
-  const history = await ok(api.GET("/api/v1/live/history", { params: { query: { ...of, window: spanOf(range, measured) } }, signal }));
+  const history = await ok(api.GET("/api/v1/live/history", { params: { query: { ...of, window: spanOf(range, measured), health_checks: false } }, signal }));
   const known = new Map(history.steps.map((s) => [Date.parse(s.time) / 1000, s]));
   const step = history.step_seconds;
   return { step, steps: stepTimes(range, measured, step).map((at) => known.get(at) ?? { ...none, time: new Date(at * 1000).toISOString() }) };

@@ -2758,6 +2758,8 @@ export interface paths {
                     window?: components["parameters"]["window"];
                     /** @description The whole cluster, or only this node. */
                     scope?: components["parameters"]["scope"];
+                    /** @description false leaves out the health checks that sluice answers itself: /healthz, /readyz and OPTIONS *. */
+                    health_checks?: components["parameters"]["healthChecks"];
                     /** @description Leaves out the part of the window after this time, in whole steps. */
                     until?: components["parameters"]["windowEnd"];
                     /** @description The largest number of routes and tenants. */
@@ -2810,6 +2812,8 @@ export interface paths {
                     until?: components["parameters"]["windowEnd"];
                     /** @description The whole cluster, or only this node. */
                     scope?: components["parameters"]["scope"];
+                    /** @description false leaves out the health checks that sluice answers itself: /healthz, /readyz and OPTIONS *. */
+                    health_checks?: components["parameters"]["healthChecks"];
                     /** @description Only this tenant. */
                     tenant?: string;
                     /** @description Only this route. */
@@ -2874,6 +2878,8 @@ export interface paths {
                     window?: components["parameters"]["window"];
                     /** @description The whole cluster, or only this node. */
                     scope?: components["parameters"]["scope"];
+                    /** @description false leaves out the health checks that sluice answers itself: /healthz, /readyz and OPTIONS *. */
+                    health_checks?: components["parameters"]["healthChecks"];
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
                     by_name?: components["parameters"]["byName"];
                 };
@@ -2929,6 +2935,8 @@ export interface paths {
                 query?: {
                     /** @description The same, for a caller that cannot set the header. */
                     after?: string;
+                    /** @description false leaves out the health checks that sluice answers itself: /healthz, /readyz and OPTIONS *. */
+                    health_checks?: components["parameters"]["healthChecks"];
                 };
                 header?: {
                     /** @description The id of the last event that the caller received. */
@@ -3011,6 +3019,8 @@ export interface paths {
                     rule?: string;
                     /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, suspect for these without limit, or hostile for suspect without a service's own 4xx to a tenant. In the security log, the kind of the event. */
                     kind?: string;
+                    /** @description false leaves out the health checks that sluice answers itself: /healthz, /readyz and OPTIONS *. */
+                    health_checks?: components["parameters"]["healthChecks"];
                     /** @description Lines on a page, 100 by default. When following, the number of past lines that come first, 0 by default. */
                     limit?: number;
                     /** @description next of the previous page. */
@@ -3122,6 +3132,8 @@ export interface paths {
                     rule?: string;
                     /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, suspect for these without limit, or hostile for suspect without a service's own 4xx to a tenant. In the security log, the kind of the event. */
                     kind?: string;
+                    /** @description false leaves out the health checks that sluice answers itself: /healthz, /readyz and OPTIONS *. */
+                    health_checks?: components["parameters"]["healthChecks"];
                     /** @description Lines on a page, 100 by default. When following, the number of past lines that come first, 0 by default. */
                     limit?: number;
                     /** @description next of the previous page. */
@@ -3753,6 +3765,8 @@ export interface paths {
                     rule?: string;
                     /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, suspect for these without limit, or hostile for suspect without a service's own 4xx to a tenant. */
                     kind?: string;
+                    /** @description false leaves out the health checks that sluice answers itself: /healthz, /readyz and OPTIONS *. */
+                    health_checks?: components["parameters"]["healthChecks"];
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
                     by_name?: components["parameters"]["byName"];
                 };
@@ -8349,6 +8363,8 @@ export interface components {
         byName: boolean;
         /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
         create: boolean;
+        /** @description false leaves out the health checks that sluice answers itself: /healthz, /readyz and OPTIONS *. */
+        healthChecks: boolean;
         /** @description The ETag of the revision to change; 412 when the resource has another one now. */
         ifMatch: string;
         /** @description *: only create the resource; 412 when it exists. */

@@ -14,7 +14,7 @@ type Traffic = Schema<"Traffic">;
 export function Overview() {
   const chosen = useRange();
   const href = useHref();
-  const now = useLoad((signal) => ok(api.GET("/api/v1/live", { params: { query: { window: "1m", top: 1 } }, signal })), [], { every: 3000 });
+  const now = useLoad((signal) => ok(api.GET("/api/v1/live", { params: { query: { window: "1m", top: 1, health_checks: false } }, signal })), [], { every: 3000 });
   const range = useLoad(async (signal) => {
     const live = await ok(api.GET("/api/v1/live", { params: { query: { ...liveQuery(chosen), top: 1000 } }, signal }));
     return { ...live, ...await loadSteps({}, chosen, live.seconds, signal) };

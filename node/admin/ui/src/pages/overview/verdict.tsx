@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Failure, Icon, percent, Time, useLoad } from "../../kit";
+import { exact, Failure, Icon, percent, Time, useLoad } from "../../kit";
 import { AlertDetail, AlertTitle } from "../alerts/title";
 
 interface VerdictProps {
@@ -60,6 +60,15 @@ export function Verdict({ traffic, missing }: VerdictProps) {
       key: "errors", level: "ticket",
       title: "Some requests are failing", href: href("/requests", undefined, { status: "5xx" }),
       detail: `${percent(traffic.error_ratio)} of responses in the last minute were 5xx. No alerts are firing.`,
+    });
+  }
+  // This needs no minimum of requests, unlike an alert. A tenant that is over its quota is no fault.
+  const rejected = (traffic.status["4xx"] ?? 0) - traffic.limited;
+  if (rejected > traffic.requests / 2 && lines.every((line) => line.level === "info")) {
+    lines.push({
+      key: "rejected", level: "ticket",
+      title: "Most requests are rejected", href: href("/requests", undefined, { status: "4xx" }),
+      detail: `${exact(rejected)} of ${exact(traffic.requests)} responses in the last minute were 4xx${traffic.unauthenticated > rejected / 2 ? ", mostly 401" : ""}.`,
     });
   }
   if (lines.length === 0 && missing.length > 0) {

@@ -19,7 +19,8 @@ export function Search() {
   const range = useRange();
   const [live, setLive] = useState(false);
   const { kind, status, slower_than, q } = query;
-  const asked = { ...filtersOf(query), ...(kind && { kind }), ...(status && { status }), ...(slower_than && { slower_than: /^\d+([.,]\d+)?$/.test(slower_than) ? `${slower_than.replace(",", ".")}ms` : slower_than.replace(" ", "") }), ...(q && { grep: q }) };
+  const health_checks = query.checks === "shown" || /^\/(healthz|readyz)$/.test(query.path ?? query.route ?? "");
+  const asked = { ...filtersOf(query), health_checks, ...(kind && { kind }), ...(status && { status }), ...(slower_than && { slower_than: /^\d+([.,]\d+)?$/.test(slower_than) ? `${slower_than.replace(",", ".")}ms` : slower_than.replace(" ", "") }), ...(q && { grep: q }) };
   const key = JSON.stringify(asked);
   const [sample, setSample] = useState(false);
   const [missing, setMissing] = useState<readonly string[]>([]);
@@ -38,6 +39,7 @@ export function Search() {
         <Find name="path" label="Path" />
         <Find name="slower_than" label="Slower than (ms)" />
         <Find name="q" label="Contains" />
+        <Choice name="checks" label="Health checks" options={[["", "Hidden"], ["shown", "Shown"]]} />
         <button type="button" class="live" aria-pressed={live} onClick={() => setLive(!live)}><Icon name={live ? "ok" : "clock"} /> {live ? "Live" : "Follow live"}</button>
       </Filters>
       {hidden.length > 0 && (

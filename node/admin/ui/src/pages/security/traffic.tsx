@@ -24,7 +24,7 @@ export function Traffic() {
   const by = dimensions.map((d) => d.name).join(",");
   const counts = useLoad(
     (signal) => ok(api.GET("/api/v1/requests:count", {
-      params: { query: { ...(JSON.parse(key) as typeof asked), since: range.since, ...(range.until && { until: range.until }), by, order: kind, top: shown } }, signal,
+      params: { query: { ...(JSON.parse(key) as typeof asked), since: range.since, ...(range.until && { until: range.until }), by, order: kind, top: shown, health_checks: false } }, signal,
     })),
     [key, range.since, range.until, kind, by],
     { every: range.seconds > 900 ? 60_000 : 15_000 },

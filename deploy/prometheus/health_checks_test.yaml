@@ -1,0 +1,30 @@
+# promtool test rules *_test.yaml
+rule_files: [rules.yaml]
+evaluation_interval: 1m
+tests:
+  - name: A few customers get 401 beside many health checks. Node b is of 0.5.0, and node c is not ready.
+    interval: 1m
+    input_series:
+      - {series: 'sluice_requests_total{instance="a",route="r",service="s",class="4xx"}', values: '0+3x20'}
+      - {series: 'sluice_route_refusals_total{instance="a",route="r",status="401"}', values: '0+3x20'}
+      - {series: 'sluice_requests_total{instance="a",route="none",service="none",class="2xx"}', values: '0+180x20'}
+      - {series: 'sluice_requests_total{instance="b",route="none",service="none",class="2xx"}', values: '0+180x20'}
+      - {series: 'sluice_requests_total{instance="b",route="none",service="none",class="4xx"}', values: '0+1x20'}
+      - {series: 'sluice_requests_total{instance="c",route="none",service="none",class="5xx"}', values: '0+180x20'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: SluiceAuthFailures
+        exp_alerts: [{exp_labels: {severity: ticket, rule: auth_failures}, exp_annotations: {summary: "75% of the requests have credentials that are rejected", command: "sluice logs --since 15m --status 401", runbook_url: "docs/alerts.md#auth_failures"}}]
+      - {eval_time: 15m, alertname: SluiceHighErrorRate, exp_alerts: []}
+  - name: Other requests without a route still count, and once.
+    interval: 1m
+    input_series:
+      - {series: 'sluice_requests_total{route="none",service="none",class="2xx"}', values: '0+900x20'}
+      - {series: 'sluice_requests_total{route="none",service="none",class="4xx"}', values: '0+10x20'}
+      - {series: 'sluice_requests_total{route="none",service="none",class="5xx"}', values: '0+10x20'}
+      - {series: 'sluice_unrouted_requests_total{route="none",service="none",class="4xx"}', values: '0+10x20'}
+      - {series: 'sluice_unrouted_requests_total{route="none",service="none",class="5xx"}', values: '0+10x20'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: SluiceHighErrorRate
+        exp_alerts: [{exp_labels: {severity: page, rule: error_rate, route: none, service: none}, exp_annotations: {summary: "50% of the responses of none are 5xx", command: "sluice logs --since 15m --route 'none' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
