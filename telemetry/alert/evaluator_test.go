@@ -34,6 +34,8 @@ type rig struct {
 	t          *testing.T
 	replicated sharedEntries
 	conf       *Config
+	log        *slog.Logger
+	now        func() time.Time // nil: time.Now
 
 	mu    sync.Mutex
 	value map[string]float64 // disk use by node
@@ -51,7 +53,7 @@ func newRig(t *testing.T) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &rig{t: t, replicated: sharedEntries{store}, value: map[string]float64{}}
+	r := &rig{t: t, replicated: sharedEntries{store}, value: map[string]float64{}, log: slog.New(slog.DiscardHandler)}
 	r.conf = &Config{
 		Interval: time.Second, GroupWait: 3 * time.Second, Repeat: time.Hour,
 		Rules: []Rule{{AlertRule: rule}},
@@ -81,7 +83,7 @@ func (r *rig) set(node string, v float64) {
 // start runs an evaluator, which is the leader while leads is true. The returned function stops it.
 func (r *rig) start(leads *atomic.Bool) (*Evaluator, func()) {
 	e := New(Options{
-		Replicated: r.replicated, IsLeader: leads.Load, Node: "gw-1", Log: slog.New(slog.DiscardHandler),
+		Replicated: r.replicated, IsLeader: leads.Load, Node: "gw-1", Log: r.log, Now: r.now,
 		Measure: func(context.Context, Periods) *Measurements {
 			r.mu.Lock()
 			defer r.mu.Unlock()
