@@ -358,8 +358,8 @@ type OpenAPI struct {
 	// Reason for the default: a document can lag behind its service, so check the reports before you enforce it.
 	Validate string `yaml:"validate" enum:"off|report|enforce|requests" default:"report"`
 
-	// With enforce, the handling of a path or method that is not in the document. refuse returns 404 or 405. pass
-	// forwards the request.
+	// Handling of a path or method that is not in the document. refuse reports it, and with enforce returns 404 or 405.
+	// pass forwards the request without a report.
 	// Reason for the default: an undocumented path may be exposed by mistake.
 	Undocumented string `yaml:"undocumented" enum:"refuse|pass" default:"refuse"`
 

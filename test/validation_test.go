@@ -116,3 +116,24 @@ func TestRequestsAreValidatedByFastAPIsDocument(t *testing.T) {
 		t.Errorf("a valid request while the service is down: %d %s", a.Status, a.Body)
 	}
 }
+
+func TestAnUnusableDocumentFileFailsTheCheckAndTheStart(t *testing.T) {
+	t.Parallel()
+	c := testkit.NewCluster(t, testkit.ClusterOptions{Config: `
+node: {data_dir: "{{.Dir}}/data"}
+listeners: [{address: "{{.Listen}}"}]
+admin: {address: "{{.Admin}}"}
+services: {items: {upstreams: ["http://127.0.0.1:1"], openapi: {file: items.json}}}
+routes: [{path: /*, service: items, auth: none}]
+`})
+	g := c.Nodes[0]
+	replace(t, filepath.Join(g.Dir, "items.json"), []byte("<html>"))
+	const want = "the OpenAPI document cannot be used"
+	g.Launch()
+	if code := g.Wait(testkit.Timeout); code != 1 || !strings.Contains(g.Output(), want) {
+		t.Errorf("the start ends with %d: %s", code, g.Output())
+	}
+	if out, code := sluice(t, "check", g.Config); code != 1 || !strings.Contains(out, want) {
+		t.Errorf("the check ends with %d: %s", code, out)
+	}
+}

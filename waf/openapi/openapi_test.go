@@ -334,8 +334,18 @@ func TestALibraryKeepsDocumentsCurrent(t *testing.T) {
 	if states := metricsOf(l); states != "operations 2, failing 0, " {
 		t.Errorf("%+v after the valid document is back", states)
 	}
-	status.Store(http.StatusFound)
+	text.Store(`{"openapi":"3.1.0","paths":{}}` + strings.Repeat(" ", MaxSize))
 	refresh(6 * time.Hour)
+	if states := metricsOf(l); states != "operations 2, failing 1, " {
+		t.Errorf("%+v after a document that is too large", states)
+	}
+	text.Store(right)
+	refresh(7 * time.Hour)
+	status.Store(http.StatusFound)
+	refresh(8 * time.Hour)
+	if states := metricsOf(l); states != "operations 2, failing 1, " {
+		t.Errorf("%+v after a fetch that has failed", states)
+	}
 
 	// A new process starts while the service is down.
 	service.Close()
