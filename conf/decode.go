@@ -139,10 +139,6 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 		given[key] = d.value(e.value, v.FieldByIndex(f.index), at, f)
 		if given[key] && !d.defaults {
 			d.given[at] = true
-			if f.soon != "" && !v.FieldByIndex(f.index).IsZero() {
-				d.warnAt(d.pos(e.key), at, "accepted, but in this version "+f.soon,
-					"remove it, or leave it for a later version")
-			}
 		}
 	}
 	for _, f := range fieldsOf(t) {

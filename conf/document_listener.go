@@ -26,15 +26,15 @@ type Listener struct {
 	// Their connections are closed if they lack the header. Other connections must not send it.
 	ProxyProtocol bool `yaml:"proxy_protocol"`
 
-	// Serve HTTP/3 on the same UDP port.
-	HTTP3 bool `yaml:"http3" soon:"HTTP/1.1 and HTTP/2 are served"`
+	// Has no effect. sluice serves HTTP/1.1 and HTTP/2.
+	HTTP3 bool `yaml:"http3" retired:"true"`
 
 	// Serve TLS. Absent: plain HTTP.
 	TLS *TLS `yaml:"tls"`
 
 	// Has no effect. Both values select sluice's own HTTP server.
 	// Reason for the default: there is one server.
-	Engine string `yaml:"engine" enum:"auto|nethttp" default:"auto"`
+	Engine string `yaml:"engine" enum:"auto|nethttp" default:"auto" retired:"true"`
 
 	// Handling of %2F and %5C in a path, which some services decode to a slash. same_route accepts the path if both
 	// readings match the same route, or if one route has all rules of the other, and otherwise returns 400. refuse

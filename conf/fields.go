@@ -22,9 +22,8 @@ type field struct {
 	need  bool
 	or    []string // keys that may stand in place of a needed one
 	short bool
-	lines bool // a text that may have several lines
-	file  bool // the name of a file
-	soon  string
+	lines bool   // a text that may have several lines
+	file  bool   // the name of a file
 	empty string // the hint for a list without items; "": it may have none
 	min   string
 	max   string
@@ -33,6 +32,7 @@ type field struct {
 
 	preset     *yaml.Node // the default; nil: none
 	presetText string     // as the tag has it
+	retired    bool       // it is accepted, but not offered
 }
 
 // element returns the field for an item of a list or a table.
@@ -85,7 +85,7 @@ func newField(owner reflect.Type, sf reflect.StructField, key string) field {
 		short:      tag("short") != "",
 		lines:      tag("lines") != "",
 		file:       tag("file") != "",
-		soon:       tag("soon"),
+		retired:    tag("retired") != "",
 		empty:      tag("empty"),
 		min:        tag("min"),
 		max:        tag("max"),
@@ -110,10 +110,12 @@ func fieldOf(t reflect.Type, key string) (field, bool) {
 	return field{}, false
 }
 
-// keysOf returns the keys of the settings of struct t in their order.
+// keysOf returns the keys that struct t offers, in their order.
 func keysOf(t reflect.Type) (keys []string) {
 	for _, f := range fieldsOf(t) {
-		keys = append(keys, f.key)
+		if !f.retired {
+			keys = append(keys, f.key)
+		}
 	}
 	return keys
 }

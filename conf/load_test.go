@@ -56,12 +56,12 @@ func parseText(t testing.TB, text string) *Document {
 	return d
 }
 
-// Only settings for later versions may cause a warning in the design's example.
+// Only retired settings may cause a warning in the design's example.
 func TestGoodDocumentsLoadWithoutComplaint(t *testing.T) {
 	for _, file := range goodFiles(t) {
 		_, ps := parseGood(t, file)
 		for _, p := range ps {
-			if !strings.HasPrefix(p.Message, "accepted, but in this version") && !strings.HasSuffix(file, "empty.yaml") {
+			if !strings.HasPrefix(p.Message, "has no effect") && !strings.HasSuffix(file, "empty.yaml") {
 				t.Errorf("unexpected: %v", p)
 			}
 		}

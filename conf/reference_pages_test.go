@@ -181,11 +181,8 @@ func (r *reference) index() string {
 	var out strings.Builder
 	out.WriteString("\n| section | keys | page |\n| --- | --- | --- |\n")
 	for _, s := range r.sections {
-		var keys []string
-		for _, f := range fieldsOf(s.typ) {
-			keys = append(keys, "`"+f.key+"`")
-		}
-		fmt.Fprintf(&out, "| %s | %s | %s |\n", s.linkFrom(indexPage), strings.Join(keys, ", "), s.page.title)
+		keys := strings.Join(keysOf(s.typ), "`, `")
+		fmt.Fprintf(&out, "| %s | `%s` | %s |\n", s.linkFrom(indexPage), keys, s.page.title)
 	}
 	return out.String()
 }

@@ -81,6 +81,9 @@ func (r *reference) writeTable(out *strings.Builder, s *settingsSection) {
 	}
 	out.WriteString("| key | type | default | meaning |\n| --- | --- | --- | --- |\n")
 	for _, f := range fieldsOf(s.typ) {
+		if f.retired {
+			continue
+		}
 		value, meaning := defaultAndMeaning(f)
 		fmt.Fprintf(out, "| `%s` | %s | %s | %s |\n", f.key, r.typeName(f.typ, f, s.page.path), cell(value), cell(meaning))
 	}
@@ -147,9 +150,6 @@ func defaultAndMeaning(f field) (value, meaning string) {
 
 	if f.min != "" || f.max != "" {
 		meaning += " " + bounds(f)
-	}
-	if f.soon != "" {
-		meaning += " **Accepted, but in this version " + f.soon + ".**"
 	}
 	if reason != "" {
 		meaning += "<br>*Why this default:* " + literal(reason) + "."

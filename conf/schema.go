@@ -36,14 +36,15 @@ type schemaWriter struct{ defs object }
 
 // section returns the schema of a struct that is written as a mapping.
 func (s *schemaWriter) section(t reflect.Type) object {
-	properties, required := object{}, []string{}
+	properties, retired := object{}, object{}
+	var required []string
 	for _, f := range fieldsOf(t) {
 		p := s.value(f.typ, f)
-		description, _ := f.comment()
-		if f.soon != "" {
-			description += " Accepted, but in this version " + f.soon + "."
+		p["description"], _ = f.comment()
+		if f.retired { // editors suggest only the keys in properties
+			retired["^"+f.key+"$"] = p
+			continue
 		}
-		p["description"] = description
 		if f.preset != nil {
 			var value any
 			must.Do(f.preset.Decode(&value))
@@ -58,6 +59,9 @@ func (s *schemaWriter) section(t reflect.Type) object {
 	o := object{"type": "object", "properties": properties, "additionalProperties": false}
 	if len(required) > 0 {
 		o["required"] = required
+	}
+	if len(retired) > 0 {
+		o["patternProperties"] = retired
 	}
 	return o
 }

@@ -2,8 +2,10 @@ package conf
 
 import (
 	"bytes"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -85,5 +87,21 @@ func TestSchemaRejects(t *testing.T) {
 		if err := validateYAML(t, s, []byte(text)); err == nil {
 			t.Errorf("%s: %s is accepted", name, text)
 		}
+	}
+}
+
+func TestRetiredSettingsLoadButAreNotOffered(t *testing.T) {
+	text := []byte(`listeners: [{address: ":80", http3: false, engine: nethttp}]
+routes: [{path: /, respond: hello}]`)
+	if _, problems := Parse("sluice.yaml", text, goodEnv); len(problems) > 0 {
+		t.Errorf("a file with them has problems: %v", problems)
+	}
+	s := compileSchema(t)
+	if err := validateYAML(t, s, text); err != nil {
+		t.Errorf("the schema rejects a file with them: %v", err)
+	}
+	offered := s.Properties["listeners"].Items2020.Ref.Properties
+	if offered["address"] == nil || offered["http3"] != nil || offered["engine"] != nil {
+		t.Errorf("the schema offers %v", slices.Sorted(maps.Keys(offered)))
 	}
 }

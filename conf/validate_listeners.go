@@ -22,7 +22,9 @@ func (v *validator) listeners() {
 				"a listener with tls cannot redirect to itself")
 		}
 		if l.HTTP3 && l.TLS == nil && !v.broken(path+".tls") {
-			v.errorf(path+".http3", "add tls, or remove http3", "HTTP/3 needs TLS")
+			v.errorf(path+".http3", "remove http3", "HTTP/3 needs TLS, and sluice does not serve it")
+		} else if l.HTTP3 {
+			v.warnf(path+".http3", "remove it", "has no effect: sluice serves HTTP/1.1 and HTTP/2")
 		}
 		if l.ProxyProtocol && len(l.TrustedProxies) == 0 && !v.broken(path+".trusted_proxies") {
 			v.errorf(path+".proxy_protocol", "name the load balancer's networks in trusted_proxies",

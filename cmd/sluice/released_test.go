@@ -227,7 +227,14 @@ func (s schemaOffers) walk(name string, schema map[string]any, within []string) 
 			s.walk(name, object(part), within)
 		}
 	}
-	for member, part := range object(schema["properties"]) {
+	members := map[string]any{}
+	maps.Copy(members, object(schema["properties"]))
+	for pattern, part := range object(schema["patternProperties"]) {
+		if member, isOneName := strings.CutSuffix(strings.TrimPrefix(pattern, "^"), "$"); isOneName {
+			members[member] = part // a retired setting
+		}
+	}
+	for member, part := range members {
 		s.walk(name+"."+member, object(part), within)
 		required := slices.Contains(elements(schema["required"]), any(member))
 		switch {
