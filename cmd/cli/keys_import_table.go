@@ -146,7 +146,7 @@ var (
 // mayRestrict reports whether a cell of an unknown column may say that the key opens less than it would without it: by
 // the column's title, or because it is a switch, a network or a date in the future.
 func mayRestrict(title, value string) bool {
-	at, notTime := timetext.Parse(value)
+	at, notTime := timetext.Parse(timetext.YearFirst(value))
 	_, notNetwork := netset.Parse(append(listInCell(value), "")[0])
 	inFuture := notTime == nil && at.After(time.Now())
 	return restrictingTitle.MatchString(title) || switchValue.MatchString(value) || notNetwork == nil || inFuture
@@ -205,11 +205,8 @@ func keyOfRow(line int, columns, row []string) oldKey {
 			*own[columns[i]] = value
 		case columns[i] == "notes":
 			k.settings["notes"] = value
-		case columns[i] == "expires" && neverCell.MatchString(value):
 		case columns[i] == "expires":
-			var at time.Time
-			at, err = timetext.Parse(value)
-			k.settings["expires"] = at.Format(time.RFC3339)
+			err = k.setExpiry(timetext.YearFirst(value))
 		default:
 			err = k.setList(columns[i], value)
 		}
@@ -221,6 +218,16 @@ func keyOfRow(line int, columns, row []string) oldKey {
 		k.text = ""
 	}
 	return k
+}
+
+// setExpiry sets when a key expires, unless the cell says that it never does.
+func (k *oldKey) setExpiry(value string) error {
+	if neverCell.MatchString(value) {
+		return nil
+	}
+	at, err := timetext.Parse(value)
+	k.settings["expires"] = at.Format(time.RFC3339)
+	return err
 }
 
 // setList sets the permissions, routes or addresses of a key. An empty array is like an empty cell.
