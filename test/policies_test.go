@@ -239,6 +239,17 @@ func changePolicies(t *testing.T, p *policyCluster) {
 	if diff, code := sluice(t, "apply", "--dry-run", file, "-c", p.nodes[0].Config); code != 1 || !strings.Contains(diff, "-   requests: 6000\n+   requests: 6500") {
 		t.Errorf("dry run: exit %d: %s", code, diff)
 	}
+	// A script tells a difference from an error by the standard output.
+	changes, _, code := run(t, "config", "apply", "-f", file, "--dry-run", "-o", "json", "-c", p.nodes[0].Config)
+	if code != 1 || !strings.Contains(changes, `"changes"`) {
+		t.Errorf("dry run with JSON: exit %d: %s", code, changes)
+	}
+	invalid := filepath.Join(t.TempDir(), "invalid.yaml")
+	replace(t, invalid, []byte("tenants: {acme: {tier: absent}}"))
+	changes, _, code = run(t, "config", "apply", "-f", invalid, "--dry-run", "-o", "json", "-c", p.nodes[0].Config)
+	if code != 1 || changes != "" {
+		t.Errorf("dry run with JSON and an error: exit %d: %s", code, changes)
+	}
 	p.command("apply", file)
 	if out := p.command("apply", "--dry-run", file); !strings.Contains(out, "no difference") {
 		t.Errorf("applied twice: %s", out)

@@ -79,7 +79,8 @@ A tenant that the file names is replaced as a whole, with its limits and clients
 its suspension, raises, billing id and billing day when the file omits them; null removes one.
 --prune also destroys the API keys, domains and credits of a tenant.
 
-With --dry-run it lists all that, and exits with 1 when there is a difference.`,
+With --dry-run it lists all that, and exits with 1 when there is a difference. An error exits with 1,
+too. With -o json, a difference prints the changes, and an error nothing on standard output.`,
 		Example: `  sluice config apply -f policies.yaml --dry-run
   sluice config apply -f policies.yaml --reason "pull request 12"`,
 	}
