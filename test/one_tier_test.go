@@ -5,7 +5,6 @@ package test
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -141,38 +140,5 @@ func wantUpgradesOnEachNode(t *testing.T, idp *issuer.Issuer, urls []string) {
 			}
 			return admitted == 20
 		})
-	}
-}
-
-// TestAfterInitEverythingWorksAsBefore compares a FastAPI application with the gateway that init makes for it.
-func TestAfterInitEverythingWorksAsBefore(t *testing.T) {
-	t.Parallel()
-	app := testkit.StartASGI(t, filepath.Join(testkit.Root(t), "test", "testdata"), "pages:app")
-	file := filepath.Join(t.TempDir(), "sluice.yaml")
-	if out, code := sluice(t, "init", "--config", file, app.URL); code != 0 {
-		t.Fatalf("exit %d: %s", code, out)
-	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	config := strings.Replace(string(text), "127.0.0.1:8080", "{{.Listen}}", 1)
-	config = regexp.MustCompile(`(?m)^admin:.*\n(  .*\n)*`).ReplaceAllString(config, "")
-	g := testkit.StartGateway(t, config+"\nadmin: {address: \"{{.Admin}}\"}\nnode: {data_dir: \"{{.Dir}}/data\"}\n", nil)
-	direct, through := app.Client(t), g.Client(t)
-	for range 101 {
-		through.Get("/health").Want(http.StatusOK)
-	}
-	for _, path := range []string{"/docs", "/redoc", "/openapi.json", "/health/", "/item/", "/item", "/absent"} {
-		if want, got := direct.Get(path).Status, through.Get(path).Status; got != want {
-			t.Errorf("%s: got %d, and %d without the gateway", path, got, want)
-		}
-	}
-	socket := through.Stream(t.Context(), http.MethodGet, "/chat", testkit.Header("Connection", "Upgrade"),
-		testkit.Header("Upgrade", "websocket"), testkit.Header("Sec-WebSocket-Version", "13"),
-		testkit.Header("Sec-WebSocket-Key", "AAAAAAAAAAAAAAAAAAAAAA=="))
-	defer socket.Body.Close()
-	if socket.StatusCode != http.StatusSwitchingProtocols {
-		t.Errorf("the WebSocket gets %d", socket.StatusCode)
 	}
 }

@@ -184,7 +184,8 @@ func newInit(compile func(*conf.Document) conf.Problems) *cobra.Command {
 		Short: "Write a configuration to start from",
 		Long: `init writes sluice.yaml with comments: a service, a route, a quota and security headers. OPENAPI
 is the file or the URL of an OpenAPI document, or of a service that has one. Then the file has a
-route for each path in it, and one for all other paths. Health checks use no quota.`,
+route for each path in it, and one for all other paths. Health checks use no quota. The document
+names the endpoints in usage and logs, and invalid requests are reported but not rejected.`,
 		Example: "  sluice init\n  sluice init http://127.0.0.1:8000/openapi.json",
 		Args:    argsFrom(0, 1, "at most one OPENAPI"),
 		RunE: func(cmd *cobra.Command, args []string) error {

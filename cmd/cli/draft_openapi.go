@@ -10,13 +10,16 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"sluice/cmd/importer/draft"
 	"sluice/cmd/importer/openapi"
 	"sluice/conf"
+	"sluice/internal/callout"
 	waf "sluice/waf/openapi"
 )
 
@@ -50,6 +53,7 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 	if err != nil {
 		return err
 	}
+	f.locateDocument(cmd.Context(), d.Services[0], from)
 	d.Title = []string{"The routes of " + from + "."}
 	if !f.forService() {
 		d.Title[0] += " Change this file, and start the gateway with: sluice serve"
@@ -61,6 +65,60 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 		fmt.Fprintln(cmd.ErrOrStderr(), noControls(note))
 	}
 	return nil
+}
+
+// locateDocument keeps the service's setting openapi only if the gateway will be able to read the document. A file that
+// it cannot read would stop its start, and a URL would raise an alert.
+func (f *newFile) locateDocument(ctx context.Context, service *draft.Element[conf.Service], from string) {
+	o := service.Value.OpenAPI
+	var readable bool
+	if o.File == "" {
+		readable = gatewayCanFetch(ctx, from)
+	} else {
+		o.File = f.nameOf(from)
+		readable = o.File != ""
+	}
+	if readable {
+		service.Heading = "openapi names the endpoints in usage and logs. Invalid requests are reported, and pass."
+		return
+	}
+	service.Value.OpenAPI = nil
+	service.Heading = "For usage by endpoint, copy the OpenAPI document beside this file, and add " +
+		"openapi: {file: openapi.json, undocumented: pass}"
+}
+
+// gatewayCanFetch reports whether a URL responds without a password, a proxy or a redirect.
+func gatewayCanFetch(ctx context.Context, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, documentTimeout)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil || r.URL.User != nil {
+		return false
+	}
+	resp, err := callout.NewClient(callout.Options{Direct: true}).Do(r)
+	if err != nil {
+		return false
+	}
+	resp.Body.Close()
+	return resp.StatusCode == http.StatusOK
+}
+
+// nameOf returns the name of a file in the configuration, or "" if the gateway may be unable to read it. The system's
+// service cannot read the files of users, and a configuration on standard output is for another place.
+func (f *newFile) nameOf(file string) string {
+	path, _ := filepath.Abs(file) // after an error, no file has that path
+	config, _ := filepath.Abs(f.path)
+	info, err := os.Lstat(path) // /dev/stdin is a link
+	if err != nil || !info.Mode().IsRegular() || f.path == "-" {
+		return ""
+	}
+	if name, err := filepath.Rel(filepath.Dir(config), path); err == nil && filepath.IsLocal(name) {
+		return name
+	}
+	if f.forService() {
+		return ""
+	}
+	return path
 }
 
 // readDocument returns the content of a file or, if it is served, of a URL.

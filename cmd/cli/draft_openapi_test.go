@@ -6,8 +6,10 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"sluice/conf"
 )
@@ -49,8 +51,12 @@ func TestInitFromService(t *testing.T) {
 	if problems.Err() != nil {
 		t.Fatal(problems)
 	}
-	if got := doc.Services["Items-v1"]; got.OpenAPI != nil || got.Upstreams[0].URL != service.URL {
-		t.Errorf("service %+v", got)
+	got := doc.Services["Items-v1"]
+	want := conf.OpenAPI{
+		URL: "auto", Validate: "report", Undocumented: "pass", Refresh: conf.Duration(30 * time.Second),
+	}
+	if got.OpenAPI == nil || *got.OpenAPI != want || got.Upstreams[0].URL != service.URL {
+		t.Errorf("service %+v with %+v", got, got.OpenAPI)
 	}
 	if doc.Headers.Preset != "api" {
 		t.Errorf("no security headers: %+v", doc.Headers)
@@ -97,21 +103,48 @@ func TestInitNamesTheLineOfAWrongEncoding(t *testing.T) {
 	}
 }
 
-// The system's service cannot read the files of users, so a configuration must load without its document.
-func TestInitFromFile(t *testing.T) {
-	document := filepath.Join(t.TempDir(), "openapi.json")
-	if err := os.WriteFile(document, []byte(openAPIDocument), 0o644); err != nil {
+var documentSetting = regexp.MustCompile(`(?m)^ [^#\n]*openapi:\s+\{?(?:url|file): '?([^',\n]+)`)
+
+func TestInitNamesOnlyADocumentThatTheGatewayCanRead(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/schema/", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, openAPIDocument) })
+	service := httptest.NewServer(mux)
+	defer service.Close()
+	dir := t.TempDir()
+	for _, folder := range []string{"api", "conf", "etc/sluice"} {
+		if err := os.MkdirAll(filepath.Join(dir, folder), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Chdir(dir)
+	if err := os.WriteFile("api/items.json", []byte(openAPIDocument), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(t.TempDir(), "sluice.yaml")
-	if said, err := initialize(t, "--config", file, document); err != nil {
-		t.Fatalf("%v\n%s", err, said)
-	}
-	doc, problems := conf.Load(file)
-	if problems.Err() != nil {
-		t.Fatal(problems)
-	}
-	if got := doc.Services["Items-v1"]; got.OpenAPI != nil || len(doc.Routes) != 2 {
-		t.Errorf("service %+v, routes %+v", got, doc.Routes)
+	withPassword := strings.Replace(service.URL, "//", "//ann:secret@", 1)
+	for _, c := range []struct{ config, from, want string }{
+		{"sluice.yaml", "api/items.json", "api/items.json"},
+		{"api/sluice.yaml", "api/items.json", "items.json"},
+		{"conf/sluice.yaml", "api/items.json", filepath.Join(dir, "api/items.json")},
+		{"etc/sluice/sluice.yaml", "api/items.json", ""}, // the system's service cannot read the files of users
+		{"-", "api/items.json", ""},
+		{"sluice.yaml", service.URL + "/schema/", service.URL + "/schema/"},
+		{"sluice.yaml", service.URL + "/schema", ""}, // it redirects
+		{"sluice.yaml", withPassword + "/schema/", ""},
+	} {
+		text, err := initialize(t, "--force", "--config", c.config, c.from)
+		if err != nil {
+			t.Fatalf("%+v: %v\n%s", c, err, text)
+		}
+		if written, err := os.ReadFile(c.config); err == nil {
+			text = string(written)
+		}
+		got := ""
+		if named := documentSetting.FindStringSubmatch(text); named != nil {
+			got = named[1]
+		}
+		hasAdvice := strings.Contains(text, "copy the OpenAPI document beside this file")
+		if got != c.want || hasAdvice != (c.want == "") || !strings.Contains(text, "\n  Items-v1:") {
+			t.Errorf("%+v: the document is %q in\n%s", c, got, text)
+		}
 	}
 }

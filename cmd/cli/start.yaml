@@ -8,6 +8,7 @@ services:
   app:
     upstreams: ["http://127.0.0.1:8000"]
     # health: {path: /health}      # skip upstreams that fail this check
+    # openapi: {url: auto, undocumented: pass}      # usage by endpoint, from FastAPI's /openapi.json
 
 routes:
   - {path: /*, service: app, auth: none}

@@ -543,7 +543,7 @@ func TestOpenAPI(t *testing.T) {
 	           "/health": {"get": {"responses": {}}}, "/files/{file_path}": {"get": {"responses": {}}}}}`
 	d, _, err := openapi.Read("http://127.0.0.1:8000/openapi.json", []byte(document), []string{"/readyz"})
 	wants(t, made(t, d, err),
-		"Items: {upstreams: ['http://127.0.0.1:8000']}",
+		"Items: {upstreams: ['http://127.0.0.1:8000'], openapi: {url: auto, undocumented: pass}}",
 		"- {path: '/api/items/{item_id}', service: Items, auth: none}",
 		"- {path: /api/health, service: Items, auth: none, cost: 0}",
 		"- {path: /api/health/, service: Items, auth: none, cost: 0}",

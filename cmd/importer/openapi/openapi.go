@@ -40,6 +40,7 @@ func Read(from string, text []byte, healthChecks []string) (d *draft.Draft, note
 	d.Settings.Limits.Anonymous = &conf.Limit{Requests: 100, Per: conf.Period(time.Hour)}
 	origin := originOf(from)
 	service, base := upstream(origin, root)
+	service.OpenAPI = documentSettings(from, root)
 	name := d.Service(cmp.Or(root.Get("info").Get("title").Text(), "service"), service)
 
 	routes := documentedRoutes(root, base)
@@ -215,6 +216,24 @@ func originOf(from string) string {
 		return ""
 	}
 	return at.Scheme + "://" + at.Host
+}
+
+// documentSettings returns how the gateway uses the document: it names operations and reports invalid requests, but
+// rejects none. Paths that the document lacks, such as /docs, are not reported.
+func documentSettings(from string, root draft.Value) *conf.OpenAPI {
+	o := &conf.OpenAPI{Undocumented: "pass"}
+	switch origin := originOf(from); {
+	case origin == "":
+		o.File = from
+	case from == origin+"/openapi.json":
+		o.URL = "auto"
+	default:
+		o.URL = from
+	}
+	if root.Get("components").Get("schemas").Get("HTTPValidationError").Exists() {
+		o.Errors = "fastapi" // the clients of such a service read that form
+	}
+	return o
 }
 
 // upstream returns the service of a document, and the path below which its paths are.
