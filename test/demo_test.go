@@ -59,6 +59,8 @@ func TestDemoDoesWhatItPrints(t *testing.T) {
 		`(?s)"id":\s*"acme".*"requests":\s*30000`,
 		`(?i)^(X-RateLimit-Limit: 30000\r\n){3}$`,
 		`(?s)"access_token":.*"token_type":\s*"Bearer".*"expires_in"`,
+		`(?s)HTTP/1.1 422 .*"page"`,
+		`GET /api/items/\{id\} `,
 		`(?s)HTTP/1.1 200 .*"tools":\[\{"description":"Finds[^\]]*"name":"search"\}\]`,
 		`(?s)HTTP/1.1 200 .*It needs the tier premium or enterprise.*"isError":true`,
 		`(?s)HTTP/1.1 200 .*"tool:export";r=9;.*anvil`,

@@ -21,6 +21,7 @@ var demoConfig = template.Must(template.New("sluice.yaml").Parse(`# The configur
 node: {name: "demo-${NODE:-1}", data_dir: "{{.Dir}}/node-${NODE:-1}"}
 listeners:
   - address: "127.0.0.1:${GATEWAY_PORT:-{{.First.Ports.Gateway}}}"
+    min_rate: 240B                          # a second; slower uploads get 408
 admin:
   address: "127.0.0.1:${ADMIN_PORT:-{{.First.Ports.Admin}}}"        # the admin UI, the API, /metrics, /healthz, /readyz
   oidc: {issuer: "{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
@@ -37,6 +38,7 @@ redis: {addresses: ["{{.Redis}}"]}          # has the counts of quotas; the node
 node: {name: demo, data_dir: "{{.Dir}}/data"}
 listeners:
   - address: "127.0.0.1:{{.First.Ports.Gateway}}"
+    min_rate: 240B                          # a second; slower uploads get 408
 admin:
   address: "127.0.0.1:{{.First.Ports.Admin}}"        # the admin UI, the API, /metrics, /healthz, /readyz
   oidc: {issuer: "{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
@@ -62,10 +64,19 @@ limits:
 services:
   echo:
     upstreams: ["{{.Upstream}}"]
+    openapi: {url: auto, validate: enforce, undocumented: pass}    # also names the endpoints in usage
+cors: {origins: ["http://localhost:3000"]}  # the pages that may call the API
+waf:
+  detector:                                 # bans addresses that guess credentials, unless tenants use them
+    mode: enforce                           # so try it with curl --interface 127.0.0.9
+    brute_force: {for: 1m}
+    credential_stuffing: {for: 1m}
+    scanning: {action: observe}
+    throttled: {action: observe}            # load tests exceed their quotas on purpose
 routes:
-  - {path: /api/*, service: echo}
-  - {path: /api/admin/*, service: echo, require: [platform:admin]}
-  - {path: /public/*, service: echo, auth: none}
+  - {path: /api/*, service: echo, max_body: 1MiB}
+  - {path: /api/admin/*, service: echo, max_body: 1MiB, require: [platform:admin]}
+  - {path: /public/*, service: echo, max_body: 1MiB, auth: none}
   - path: /mcp                              # an MCP server: tools have rights, a cost and limits
     service: echo
     mcp:

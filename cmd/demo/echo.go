@@ -1,6 +1,7 @@
 package demo
 
 import (
+	_ "embed" // openapi.json
 	"encoding/json"
 	"io"
 	"net/http"
@@ -13,13 +14,22 @@ import (
 	"sluice/internal/wait"
 )
 
+// document describes the paths of the demo's steps and traffic. The service responds to all other paths, too.
+//
+//go:embed openapi.json
+var document []byte
+
 // service is the demo's service.
 func service(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/mcp" {
+	switch r.URL.Path {
+	case "/mcp":
 		serveMCP(w, r)
-		return
+	case "/openapi.json":
+		w.Header().Set("Content-Type", "application/json")
+		w.Write(document) // it fails only when the client has gone
+	default:
+		echo(w, r)
 	}
-	echo(w, r)
 }
 
 // echo returns what it received, after a delay if the query has one, as in

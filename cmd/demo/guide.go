@@ -126,6 +126,16 @@ func (d *demo) steps() []demoStep {
 			Expect:  "access_token, token_type, expires_in",
 		},
 		{
+			Title:   "A request that the service's OpenAPI document does not allow",
+			Command: as("GLOBEX", "/api/items") + " -G -d page=last",
+			Expect:  "422: page must be an integer",
+		},
+		{
+			Title:   "What acme has used, by endpoint",
+			Command: fmt.Sprintf("%s usage --tenant acme --by endpoint -c %s", d.command(), d.file("sluice.yaml")),
+			Expect:  "a line for GET /api/items/{id}",
+		},
+		{
 			Title:   "The tools of an MCP server, for acme",
 			Command: mcp("ACME", "tools/list", "{}"),
 			Expect:  "200 with only search, of three tools; lists cost nothing",
