@@ -6,10 +6,12 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"sluice/internal/atomicfile"
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
@@ -209,5 +211,28 @@ func TestAStreamEndsWithItsToken(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+func TestAStreamEndsWhenItsIssuerWithdrawsTheKey(t *testing.T) {
+	long.Test(t)
+	t.Parallel() // it waits for the periodic review
+	g := newFixture(t, http.HandlerFunc(lasting), `
+routes: [{path: /api/*, service: app}, {path: /ping, respond: pong, auth: required}]
+`)
+	credential := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
+	socket := g.open("websocket", "", credential)
+	keyFile := regexp.MustCompile(`file://([^"]+jwks\.json)`).FindStringSubmatch(g.text)[1]
+	if err := atomicfile.Write(keyFile, []byte(`{"keys": []}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	unknownKey := g.token(issuer.Claims{Tenant: "acme", Header: map[string]any{"kid": "next"}})
+	testkit.Await(t, "a token with an unknown key has refreshed the key set", func() bool {
+		g.do("GET", "/ping", nil, "Authorization: "+unknownKey)
+		return g.do("GET", "/ping", nil, credential).StatusCode != http.StatusOK
+	})
+	const why = "the issuer withdrew the token's key"
+	if got, err := socket(); err != nil || !strings.HasSuffix(got, "\x03\xf0"+why) { // 1008
+		t.Errorf("the WebSocket ends with %q, %v", got, err)
 	}
 }
