@@ -75,6 +75,9 @@ func keyPath(base, key string) string {
 	return base + "." + key
 }
 
+// ServicePath returns the path of a service, as messages and [Document.Given] spell it.
+func ServicePath(name string) string { return keyPath("services", name) }
+
 // indexPath returns the path of element i of the list at base.
 func indexPath(base string, i int) string { return base + "[" + strconv.Itoa(i) + "]" }
 

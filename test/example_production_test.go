@@ -3,12 +3,16 @@
 package test
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,13 +25,17 @@ import (
 	"time"
 
 	"sluice/internal/issuer"
+	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
 	"sluice/limiter/redis/redistest"
 )
 
-// productionClient is the address from which clients of the production example connect.
+// productionClient is the address from which ordinary clients of the production example connect.
 const productionClient = "127.0.0.9"
+
+// productionHost is the name in the API's certificate. No client looks it up.
+const productionHost = "api.acme.example"
 
 // production runs examples/production on the loopback interface. Only the values in its file environment differ.
 type production struct {
@@ -36,7 +44,8 @@ type production struct {
 	values   map[string]string // of that file
 	nodes    []*productionNode
 	balancer *testkit.Process
-	token    string       // of the tenant acme
+	issuer   *issuer.Issuer
+	pages    chan string  // the bodies that the receiver of alerts has got
 	sent     atomic.Int64 // requests of the load
 }
 
@@ -46,18 +55,43 @@ type productionNode struct {
 	process          *testkit.Process
 }
 
-// TestTheProductionExample follows docs/guides/production.md.
+// TestTheProductionExample is the acceptance test. It follows docs/guides/production.md with the shipped files and a
+// FastAPI service, and goes through all that users expect of them.
 func TestTheProductionExample(t *testing.T) {
 	t.Parallel()
 	p := startProduction(t)
-	if out := p.command(p.nodes[0], "check", "--production"); !strings.Contains(out, ": ready for production") ||
+	if out := p.command(p.nodes[0], "check", "--production"); !strings.HasSuffix(out, ": ready for production") ||
 		strings.Contains(out, "No test has a caller") {
 		t.Errorf("check --production prints\n%s", out)
 	}
 	p.checkAdministration()
-	p.checkForgedAddress()
-	p.checkProtection()
 
+	// These two take as long as the shipped timeouts, so the other checks run meanwhile.
+	checkSlowClients := p.startSlowClients()
+	checkAlert := p.provokeAlert()
+
+	p.checkTLS()
+	p.checkForgedAddress()
+	p.checkRoutingByTenant()
+	p.checkTransformation()
+	p.checkValidation()
+	p.checkSizes()
+	p.checkCORS()
+	p.checkSecurityHeadersAndFirewall()
+	p.checkAPIKeys()
+	p.checkTiers()
+	p.checkFallbackLimitAndExemption()
+	p.checkBypass()
+	p.checkUsageByEndpoint()
+	p.checkLogs()
+	p.checkMetrics()
+	p.checkBans()
+	checkSlowClients()
+	checkAlert()
+	p.checkUpgradesAndDrain()
+}
+
+func (p *production) checkUpgradesAndDrain() {
 	stop := p.sendLoad()
 	for _, n := range p.nodes {
 		p.command(n, "reload", "--upgrade")
@@ -67,7 +101,7 @@ func TestTheProductionExample(t *testing.T) {
 	logged := len(p.balancer.Output())
 	p.command(last, "drain")
 	if log := p.balancer.Output()[logged:]; !regexp.MustCompile(`gw-3 failed.* code: 503`).MatchString(log) {
-		t.Errorf("HAProxy did not notice the drain before the node stopped:\n%s", log)
+		p.t.Errorf("HAProxy did not notice the drain before the node stopped:\n%s", log)
 	}
 	p.awaitLoad()
 	stop()
@@ -79,10 +113,13 @@ func TestTheProductionExample(t *testing.T) {
 func startProduction(t *testing.T) *production {
 	p := &production{t: t, dir: testkit.Example(t, "production",
 		"prepare", "environment", "sluice.yaml", "haproxy.cfg", "redis.conf", "postgresql.sql", "pg_hba.conf")}
-	identities := newIssuer(t)
-	p.token = token(t, identities, issuer.Claims{Tenant: "acme"})
-	service := namesClients(t)
-	pager := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	p.issuer = newIssuer(t)
+	service := testkit.StartFastAPI(t).URL
+	p.pages = make(chan string, 1000)
+	pager := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		p.pages <- string(body)
+	}))
 	t.Cleanup(pager.Close)
 	database := pgtest.Start(t)
 	portOf := func(address string) string {
@@ -93,10 +130,12 @@ func startProduction(t *testing.T) *production {
 		"PUBLIC_ADDRESS": testkit.FreeAddr(t), "BALANCER_IP": "127.0.0.2",
 		"POSTGRES_IP": "127.0.0.1", "REDIS_IP": "127.0.0.4",
 		"GW1_IP": "127.0.0.5", "GW2_IP": "127.0.0.6", "GW3_IP": "127.0.0.7",
-		"SERVICE_URL": service, "ISSUER": identities.URL(), "AUDIENCE": audience, "ALERT_WEBHOOK": pager.URL,
+		"SERVICE_URL": service, "DEDICATED_URL": dedicatedDeployment(t, service), "APP_ORIGIN": appOrigin,
+		"ISSUER": p.issuer.URL(), "AUDIENCE": audience, "ALERT_WEBHOOK": pager.URL,
 		"POSTGRES_PORT": portOf(database.Addr()),
 		"POSTGRES_DIR":  p.psql(database, "-Atc", "SHOW data_directory") + "/sluice",
 		"REDIS_DIR":     p.folder("redis"), "DATA_DIR": "data", "LOG_DIR": "data",
+		"REDIS_TIMEOUT": "5s", // a busy machine is not a Redis that fails
 	}
 	for _, name := range []string{"GATEWAY_PORT", "ADMIN_PORT", "GOSSIP_PORT", "REDIS_PORT"} {
 		p.values[name] = portOf(testkit.FreeAddr(t))
@@ -114,6 +153,17 @@ func startProduction(t *testing.T) *production {
 	}
 	p.startBalancer()
 	return p
+}
+
+// dedicatedDeployment is a second address of a service. Its responses repeat the X-Forwarded-For that it has got.
+func dedicatedDeployment(t *testing.T, service string) string {
+	proxy := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(service)))
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Dedicated-For", r.Header.Get("X-Forwarded-For"))
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(s.Close)
+	return s.URL
 }
 
 func (p *production) folder(machine string) string { return filepath.Join(p.dir, "machines", machine) }
@@ -147,7 +197,7 @@ func (p *production) prepare() {
 		return name + "=" + p.values[name]
 	})
 	replace(p.t, filepath.Join(p.dir, "environment"), []byte(text))
-	writeCertFor(p.t, p.dir, "api", 1, 90*24*time.Hour, "api.acme.example")
+	writeCertFor(p.t, p.dir, "api", 1, 90*24*time.Hour, productionHost)
 
 	kept := func() string { return p.read(p.dir, "machines/secrets") + p.read(p.dir, "machines/ca.pem") }
 	p.output(exec.Command(filepath.Join(p.dir, "prepare")))
@@ -231,7 +281,8 @@ func (p *production) checkAdministration() {
 	}
 	for _, n := range p.nodes {
 		p.awaitMetrics(n, `sluice_cluster_members\{state="alive"\} 3$`,
-			`sluice_store_up\{engine="postgres"\} 1$`, `sluice_redis_up 1$`)
+			`sluice_store_up\{engine="postgres"\} 1$`, `sluice_redis_up 1$`,
+			`sluice_openapi_operations\{service="items"\} [1-9]`)
 	}
 	p.output(call(p.nodes[0], "tenant", "set", "acme", "--tier", "enterprise"))
 	for _, n := range p.nodes[1:] {
@@ -243,14 +294,18 @@ func (p *production) checkAdministration() {
 	p.output(call(p.nodes[0], "alert", "test"))
 }
 
-// client returns a client that verifies the API's certificate. change may be nil.
-func (p *production) client(address string, change func(*http.Transport)) *testkit.Client {
+// client returns a client with the address from, which connects to the address to and verifies the API's certificate.
+// change may be nil.
+func (p *production) client(from, to string, change func(*http.Transport)) *testkit.Client {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(p.read(p.dir, "api.pem")))
-	client := testkit.NewClient(p.t, "https://"+address)
+	client := testkit.NewClient(p.t, "https://"+productionHost)
 	transport := client.HTTP.Transport.(*http.Transport)
-	transport.TLSClientConfig = &tls.Config{RootCAs: roots, ServerName: "api.acme.example"}
-	transport.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(productionClient)}}).DialContext
+	transport.TLSClientConfig = &tls.Config{RootCAs: roots, ServerName: productionHost}
+	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
+	transport.DialContext = func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return dialer.DialContext(ctx, network, to)
+	}
 	if change != nil {
 		change(transport)
 	}
@@ -259,36 +314,24 @@ func (p *production) client(address string, change func(*http.Transport)) *testk
 
 func withoutKeepAlive(t *http.Transport) { t.DisableKeepAlives = true }
 
-func (p *production) checkForgedAddress() {
-	const forged = "203.0.113.9"
-	options := []testkit.Option{
-		testkit.Bearer(p.token), testkit.Header("Host", "api.acme.example"),
-		testkit.Header("X-Forwarded-For", forged), testkit.Header("Forwarded", "for="+forged),
-	}
-	balanced := p.client(p.values["PUBLIC_ADDRESS"], withoutKeepAlive)
-	direct := p.client(net.JoinHostPort(p.values["GW1_IP"], p.values["GATEWAY_PORT"]), nil)
-	for _, client := range []*testkit.Client{balanced, balanced, balanced, direct} {
-		if seen := client.Get("/items/1", options...).Want(http.StatusOK).Body; string(seen) != productionClient {
-			p.t.Errorf("the service sees the client %q, want %s", seen, productionClient)
-		}
-	}
-	testkit.Await(p.t, "the access log has the client's address", func() bool {
-		return strings.Contains(p.read(p.nodes[0].dir, "data/access.log"), `"`+productionClient+`"`)
-	})
+func withHTTP2(t *http.Transport) { t.ForceAttemptHTTP2 = true }
+
+// balanced returns a client whose requests HAProxy sends to the nodes in turn.
+func (p *production) balanced(from string) *testkit.Client {
+	return p.client(from, p.values["PUBLIC_ADDRESS"], withoutKeepAlive)
 }
 
-func (p *production) checkProtection() {
-	client := p.client(p.values["PUBLIC_ADDRESS"], withoutKeepAlive)
-	host := testkit.Header("Host", "api.acme.example")
-	for _, r := range []*testkit.Response{
-		client.Get("/items/1", host, testkit.Bearer(p.token)).Want(http.StatusOK),
-		client.Get("/items/1", host).Want(http.StatusUnauthorized),
-		client.Get("/items/1?q=%27+OR+1%3D1--", host, testkit.Bearer(p.token)).Want(http.StatusForbidden),
-	} {
-		if r.Header.Get("Strict-Transport-Security") == "" || r.Header.Get("X-Content-Type-Options") != "nosniff" {
-			p.t.Errorf("the response %d has no security headers: %v", r.Status, r.Header)
-		}
+// direct returns a client for each node, which does not go through HAProxy.
+func (p *production) direct(from string) (clients []*testkit.Client) {
+	for _, name := range []string{"GW1_IP", "GW2_IP", "GW3_IP"} {
+		clients = append(clients, p.client(from, net.JoinHostPort(p.values[name], p.values["GATEWAY_PORT"]), nil))
 	}
+	return clients
+}
+
+// as returns the credential of a tenant's user.
+func (p *production) as(tenant string) testkit.Option {
+	return testkit.Bearer(token(p.t, p.issuer, issuer.Claims{Tenant: tenant, Subject: "auth0|" + tenant}))
 }
 
 // sendLoad sends POSTs through the load balancer until stop is called, which fails the test if one was not served. They
@@ -296,9 +339,9 @@ func (p *production) checkProtection() {
 func (p *production) sendLoad() (stop func()) {
 	done := make(chan struct{})
 	var senders sync.WaitGroup
-	withHTTP2 := func(t *http.Transport) { t.ForceAttemptHTTP2 = true }
+	acme := p.as("acme")
 	for _, kind := range []func(*http.Transport){withoutKeepAlive, nil, withHTTP2} {
-		client := p.client(p.values["PUBLIC_ADDRESS"], kind)
+		client := p.client(productionClient, p.values["PUBLIC_ADDRESS"], kind)
 		senders.Go(func() {
 			pace := time.NewTicker(40 * time.Millisecond)
 			defer pace.Stop()
@@ -307,7 +350,7 @@ func (p *production) sendLoad() (stop func()) {
 				case <-done:
 					return
 				case <-pace.C:
-					p.post(client)
+					p.post(client, acme)
 				}
 			}
 		})
@@ -322,13 +365,12 @@ func (p *production) sendLoad() (stop func()) {
 	return stop
 }
 
-func (p *production) post(client *testkit.Client) {
+func (p *production) post(client *testkit.Client, who testkit.Option) {
 	defer p.sent.Add(1)
-	r, err := client.Try(http.MethodPost, "/items/1", testkit.Header("Host", "api.acme.example"),
-		testkit.Bearer(p.token), testkit.JSON(map[string]string{"name": "bolt"}))
+	r, err := client.Try(http.MethodPost, "/items", who, newItem("bolt"))
 	if err != nil {
 		p.t.Errorf("a request failed: %v", err)
-	} else if r.Status != http.StatusOK {
+	} else if r.Status != http.StatusCreated {
 		p.t.Errorf("a request got %d: %s", r.Status, r.Body)
 	}
 }

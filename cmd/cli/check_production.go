@@ -35,6 +35,9 @@ func (c *checked) checkProduction(commands Commands) {
 	c.Missing = append(c.Missing, clusterGaps(c.doc)...)
 	c.Missing = append(c.Missing, operationGaps(c.doc)...)
 	c.Missing = append(c.Missing, protectionGaps(c.doc)...)
+	c.Missing = append(c.Missing, callerGaps(c.doc)...)
+	c.Missing = append(c.Missing, documentGaps(c.doc)...)
+	c.Missing = append(c.Missing, bodyGaps(c.doc)...)
 	if c.complete {
 		if file, err := commands.Offline(c.doc); err == nil { // otherwise a certificate is absent, as the check has said
 			c.Untested = file.Untested()
@@ -76,12 +79,16 @@ func (c *checked) printProduction(w io.Writer) {
 		fmt.Fprintf(w, "No test has a caller who passes %s: %.300s\nsluice check --print-tests prints tests to copy.\n\n",
 			plural(n, "protected route"), strings.Join(c.Untested, ", "))
 	}
+	undecided := ""
+	if n := len(c.Missing) - c.countRequired(); n > 0 {
+		undecided = fmt.Sprintf("; %s not decided", plural(n, "optional setting"))
+	}
 	if c.OK {
-		fmt.Fprintf(w, "%s: ready for production\n", c.File)
+		fmt.Fprintf(w, "%s: ready for production%s\n", c.File, undecided)
 		return
 	}
-	fmt.Fprintf(w, "%s: not ready for production: %d missing, %s\n", c.File, c.countRequired(),
-		plural(len(c.Problems), "warning"))
+	fmt.Fprintf(w, "%s: not ready for production: %d missing, %s%s\n", c.File, c.countRequired(),
+		plural(len(c.Problems), "warning"), undecided)
 }
 
 func listenerGaps(d *conf.Document, i int) (gaps []gap) {
@@ -116,6 +123,9 @@ func listenerGaps(d *conf.Document, i int) (gaps []gap) {
 		gaps = append(gaps, required(section,
 			"Clients can forge headers that the load balancer does not write. A TCP one needs proxy_protocol instead.",
 			"trusted_headers: [X-Forwarded-For, X-Forwarded-Proto]"))
+	}
+	if !d.Given(section+".min_rate") && !d.Given(section+".timeout.body") {
+		gaps = append(gaps, optional(section, "A slow upload can hold its connection for hours.", "min_rate: 240B"))
 	}
 	return gaps
 }
@@ -188,8 +198,69 @@ func protectionGaps(d *conf.Document) (gaps []gap) {
 			"The firewall blocks nothing. First look for false positives in detect mode: sluice logs security.",
 			"mode: block"))
 	}
+	if !d.Given("waf.detector.mode") {
+		gaps = append(gaps, optional("waf",
+			"Guessed keys and passwords are only logged. First look at whom it would ban: sluice logs security.",
+			"detector: {mode: enforce}"))
+	}
 	if d.Limits.Mode == "shadow" {
 		gaps = append(gaps, required("limits", "Rate limits only count, and reject nothing.", "mode: enforce"))
 	}
 	return gaps
+}
+
+// callerGaps are about operators and browsers.
+func callerGaps(d *conf.Document) (gaps []gap) {
+	authenticates := slices.ContainsFunc(d.Routes, func(r conf.Route) bool { return r.Auth != "none" })
+	if authenticates && !d.Given("auth.super_admin_permission") {
+		gaps = append(gaps, optional("auth", "Your own administrators have rate limits, like every caller.",
+			"super_admin_permission: platform:admin"))
+	}
+	if d.CORS == nil && !slices.ContainsFunc(d.Routes, func(r conf.Route) bool { return r.CORS != nil }) {
+		gaps = append(gaps, optional("cors",
+			"Pages of other origins can call only services that handle CORS themselves.", "origins: [https://app.acme.example]"))
+	}
+	return gaps
+}
+
+// documentGaps are about the OpenAPI documents of the routes' services. An MCP server has none.
+func documentGaps(d *conf.Document) (gaps []gap) {
+	var names []string
+	for _, r := range d.Routes {
+		if r.MCP == nil {
+			names = append(names, r.Services()...)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		section := conf.ServicePath(name)
+		switch {
+		case !d.Given(section + ".openapi"):
+			gaps = append(gaps, optional(section, "Requests are not validated, and usage has routes but no endpoints.",
+				"openapi: {url: auto, validate: report, undocumented: pass}"))
+		case !d.Given(section + ".openapi.validate"):
+			gaps = append(gaps, optional(section+".openapi",
+				"Invalid requests pass. First read their reports: sluice logs security.",
+				"validate: enforce", "undocumented: pass"))
+		}
+	}
+	return gaps
+}
+
+// bodyGaps returns one gap for all routes that forward bodies of any size. A route of an MCP server has a default.
+func bodyGaps(d *conf.Document) []gap {
+	var sections, names []string
+	for i, r := range d.Routes {
+		section := fmt.Sprintf("routes[%d]", i)
+		if r.Service != "" && r.MCP == nil && !d.Given(section+".max_body") {
+			sections = append(sections, section)
+			names = append(names, r.Name)
+		}
+	}
+	if len(sections) == 0 {
+		return nil
+	}
+	reason := fmt.Sprintf("Uploads may have any size on %s: %.300s", plural(len(names), "route"),
+		strings.Join(names, ", "))
+	return []gap{optional(sections[0], reason, "max_body: 1MiB")}
 }

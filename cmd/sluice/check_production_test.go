@@ -5,12 +5,14 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
 
 	"sluice/conf"
+	"sluice/internal/must"
 )
 
 type productionResult struct {
@@ -18,6 +20,7 @@ type productionResult struct {
 	Problems conf.Problems
 	Missing  []struct {
 		Section  string
+		Reason   string
 		Add      []string
 		Optional bool
 	}
@@ -52,18 +55,37 @@ func mapping(t *testing.T, text string) (m map[string]any) {
 	return m
 }
 
-// sectionOf returns a section of a file, and adds it if it is absent.
-func sectionOf(file map[string]any, name string) map[string]any {
-	if name == "listeners[0]" {
-		if file["listeners"] == nil {
-			file["listeners"] = []any{map[string]any{}}
+// sectionOf returns a section of a file, such as routes[2] or services.items, and adds it if it is absent.
+func sectionOf(file map[string]any, path string) map[string]any {
+	for step := range strings.SplitSeq(path, ".") {
+		name, index, inList := strings.Cut(strings.TrimSuffix(step, "]"), "[")
+		switch {
+		case inList:
+			if file[name] == nil {
+				file[name] = []any{map[string]any{}}
+			}
+			file = file[name].([]any)[must.Get(strconv.Atoi(index))].(map[string]any)
+		default:
+			if file[name] == nil {
+				file[name] = map[string]any{}
+			}
+			file = file[name].(map[string]any)
 		}
-		return file["listeners"].([]any)[0].(map[string]any)
 	}
-	if file[name] == nil {
-		file[name] = map[string]any{}
+	return file
+}
+
+// addLines adds what the check has printed. The lines of a route are for all routes.
+func addLines(t *testing.T, file map[string]any, result productionResult) {
+	for _, g := range result.Missing {
+		lines := mapping(t, strings.Join(g.Add, "\n"))
+		maps.Copy(sectionOf(file, g.Section), lines)
+		if strings.HasPrefix(g.Section, "routes[") {
+			for _, route := range file["routes"].([]any) {
+				maps.Copy(route.(map[string]any), lines)
+			}
+		}
 	}
-	return file[name].(map[string]any)
 }
 
 func TestTheLinesOfCheckProductionMakeAFilePass(t *testing.T) {
@@ -84,9 +106,7 @@ limits: {mode: shadow}`,
 		if code != 1 || len(before.Missing) == 0 {
 			t.Errorf("exit code %d and %+v for\n%s", code, before, text)
 		}
-		for _, g := range before.Missing {
-			maps.Copy(sectionOf(file, g.Section), mapping(t, strings.Join(g.Add, "\n")))
-		}
+		addLines(t, file, before)
 		if after, code := checkProduction(t, file); code != 0 || len(after.Missing) > 0 {
 			t.Errorf("with the lines, exit code %d and %+v for\n%v", code, after, file)
 		}
@@ -123,7 +143,15 @@ func TestCheckProductionNoticesEachPartOfTheExample(t *testing.T) {
 		{"logs", "", "logs", 1},
 		{"alerts", "", "alerts", 0},
 		{"headers", "", "headers", 1},
-		{"waf", "", "waf", 1},
+		{"waf", "mode", "waf", 1},
+		// 0.5.0 found a file without these ready.
+		{"waf", "detector", "waf", 0},
+		{"listeners[0]", "min_rate", "listeners[0]", 0},
+		{"auth", "super_admin_permission", "auth", 0},
+		{"cors", "", "cors", 0},
+		{"services.items", "openapi", "services.items", 0},
+		{"services.items.openapi", "validate", "services.items.openapi", 0},
+		{"routes[1]", "max_body", "routes[1]", 0},
 	} {
 		file := mapping(t, string(example))
 		if c.without == "" {
@@ -164,6 +192,27 @@ routes: [{path: /, respond: "${NO_TEXT}"}]`))
 	}
 }
 
+func TestCheckProductionNamesOnlyWhatIsNotDecided(t *testing.T) {
+	result, _ := checkProduction(t, mapping(t, `
+listeners: [{address: ":8080", timeout: {body: 1m}}]
+waf: {detector: {mode: observe}}
+services: {items.v2: {upstreams: ["http://127.0.0.1:8000"], openapi: {url: auto, validate: report}}}
+routes:
+  - {path: /old, redirect: /a, cors: {origins: []}}
+  - {path: /files, service: items.v2, auth: none, max_body: 1TiB}
+  - {path: /a, service: items.v2, auth: none}
+  - {path: /b, service: items.v2, auth: none}`))
+	var got []string
+	for _, g := range result.Missing {
+		if g.Optional && g.Section != "redis" && g.Section != "alerts" {
+			got = append(got, g.Section+": "+g.Reason)
+		}
+	}
+	if want := []string{"routes[2]: Uploads may have any size on 2 routes: /a, /b"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // 0.5.0 found such a file ready.
 func TestAdviceOnMCPDoesNotFailTheCheckForProduction(t *testing.T) {
 	file := mapping(t, `
@@ -171,9 +220,7 @@ auth: {issuers: [{issuer: "https://id.example/", audience: api}]}
 services: {tools: {upstreams: ["http://127.0.0.1:8000"]}}
 routes: [{path: /mcp, service: tools, mcp: {tools: {"delete_*": {require: [items:delete]}}}}]`)
 	before, _ := checkProduction(t, file)
-	for _, g := range before.Missing {
-		maps.Copy(sectionOf(file, g.Section), mapping(t, strings.Join(g.Add, "\n")))
-	}
+	addLines(t, file, before)
 	if after, code := checkProduction(t, file); code != 0 || len(after.Problems) != 2 {
 		t.Errorf("exit code %d and %+v, want 0 and two warnings", code, after)
 	}

@@ -5,26 +5,45 @@ auth:
   api_keys: {}
   issuers:
     - {issuer: "${ISSUER}", audience: "${AUDIENCE}", tier_claim: https://acme.example/tier}
+  super_admin_permission: platform:admin    # its holders have no rate limits
 tiers:
   standard:   {requests: 1000,  per: 1h, burst: {rate: 50/s, size: 100}}
   premium:    {requests: 5000,  per: 1h}
   enterprise: {requests: 10000, per: 1h}
+cors: {origins: ["${APP_ORIGIN}"]}          # the pages that may call the API
 services:
-  items:
+  items: &service
     upstreams: ["${SERVICE_URL}"]
     health: {path: /health}
+    # The service's /openapi.json names the endpoints in usage. For an API with real traffic, begin with report.
+    openapi: {url: auto, validate: enforce, undocumented: pass, errors: fastapi}
+  dedicated:                                # a deployment for one large customer
+    <<: *service
+    upstreams: ["${DEDICATED_URL}"]
+x-route: &route                             # the settings that all routes share
+  service: items
+  service_for: {tenants: {initech: dedicated}}
+  max_body: 1MiB                            # as much as the firewall and the validation read
 routes:
-  - {path: /items/*, service: items}
-  - {path: /items/export, name: export, service: items, limit: {requests: 10, per: 1h}}
-  - {path: /health, service: items, auth: none, cost: 0}
-tests:                                # sluice check --print-tests writes such lines for your own routes
+  - {<<: *route, path: /items/*}
+  - {<<: *route, path: /items/export, name: export, limit: {requests: 10, per: 1h}}
+  - {<<: *route, path: /v1/items, request: {path: /items, query: {rename: {count: limit}}}}    # for old clients
+  - {<<: *route, path: /upload, max_body: 100MiB}
+  - {<<: *route, path: /ws}                 # a WebSocket needs no setting
+  - {path: /public/*, service: items, max_body: 1MiB, auth: none}
+  - {path: /health, service: items, max_body: 1MiB, auth: none, cost: 0}
+tests:                                      # sluice check --print-tests writes such lines for your own routes
   - {request: GET /items/7, expect: 401}
   - {request: GET /items/7, as: {tenant: acme}, expect: {service: items, path: /items/7, quota: 1000/h}}
-  - {request: GET /items/7, as: {tenant: acme, tier: enterprise}, expect: {quota: 10000/h}}
+  - {request: GET /items/7, as: {tenant: initech, tier: enterprise}, expect: {service: dedicated, quota: 10000/h}}
   - request: GET /items/7
     as: {claims: {iss: "${ISSUER}", aud: "${AUDIENCE}", org_id: acme, https://acme.example/tier: premium}}
     expect: {service: items, quota: 5000/h}
   - {request: GET /items/export, as: {tenant: acme}, expect: {route: export, quota: 10/h}}
+  - {request: GET /v1/items, as: {tenant: acme}, expect: {path: /items}}
+  - {request: PUT /upload, as: {tenant: acme}, expect: {service: items}}
+  - {request: GET /ws, as: {tenant: acme}, expect: {service: items}}
+  - {request: GET /public/info, expect: {quota: 100/h}}
   - {request: GET /health, expect: {service: items, quota: none}}
 
 # The rest is the same for most gateways.
@@ -35,9 +54,15 @@ listeners:
     # Keep these two together. With trusted_proxies alone, any client could forge its address in X-Forwarded-For.
     trusted_proxies: ["${BALANCER_IP}"]
     proxy_protocol: true
+    min_rate: 240B                    # a second, on average: ends stalled uploads, and is far below a slow phone
 
 headers: {preset: api}
-waf: {mode: block}                    # for an API with real traffic, begin with detect
+waf:
+  mode: block                         # for an API with real traffic, begin with detect
+  detector:                           # bans callers that guess credentials or keep attacking
+    mode: enforce                     # for an API with real traffic, begin with observe
+    max_for: 1h                       # many phones may share a banned address
+    scanning: {action: observe}       # a customer's job that looks up deleted items gets many 404s
 
 node:
   name: "${NODE}"
@@ -55,7 +80,9 @@ cluster:
   join: ["${GW1_IP}:${GOSSIP_PORT}", "${GW2_IP}:${GOSSIP_PORT}", "${GW3_IP}:${GOSSIP_PORT}"]
   secret: "${SLUICE_GOSSIP_KEY}"
   nodes: 3
-limits: {key: "${LIMITS_KEY}"}        # lets a rebuilt node join after the gossip key has changed
+limits:
+  anonymous: {requests: 100, per: 1h} # for each address, where a caller has no tenant
+  key: "${LIMITS_KEY}"                # lets a rebuilt node join after the gossip key has changed
 
 store:
   url: "postgres://gateway:${DB_PASSWORD}@${POSTGRES_IP}:${POSTGRES_PORT}/sluice?sslmode=verify-full&sslrootcert=ca.pem"
@@ -64,6 +91,7 @@ redis:
   username: sluice
   password: "${REDIS_PASSWORD}"
   tls: {ca: ca.pem}
+  timeout: "${REDIS_TIMEOUT}"
 
 logs:
   access: {file: "${LOG_DIR}/access.log", keep: 14d}

@@ -1,0 +1,232 @@
+//go:build integration
+
+package test
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"sluice/internal/testkit"
+)
+
+// This file has the checks of TestTheProductionExample that are about its protections, and about whom they must spare.
+// A client that may be banned has an address of its own.
+
+const sqlInjection = "/items?q=%27+OR+1%3D1--"
+
+func (p *production) checkForgedAddress() {
+	const forged = "203.0.113.9"
+	options := []testkit.Option{
+		p.as("initech"), testkit.Header("X-Forwarded-For", forged), testkit.Header("Forwarded", "for="+forged),
+	}
+	balanced := p.balanced(productionClient)
+	for _, client := range []*testkit.Client{balanced, balanced, balanced, p.direct(productionClient)[0]} {
+		p.wantHeaders(client.Get("/items", options...).Want(http.StatusOK), "Dedicated-For", productionClient)
+	}
+	testkit.Await(p.t, "the access log has the client's address", func() bool {
+		return strings.Contains(p.read(p.nodes[0].dir, "data/access.log"), `"`+productionClient+`"`)
+	})
+}
+
+func (p *production) checkSecurityHeadersAndFirewall() {
+	client, who := p.balanced(productionClient), p.as("tester")
+	for _, r := range []*testkit.Response{
+		client.Get("/items", who).Want(http.StatusOK),
+		client.Get("/items").Want(http.StatusUnauthorized),
+		client.Get(sqlInjection, who).Want(http.StatusForbidden),
+		client.Post("/items", who, newItem("<script>alert(1)</script>")).Want(http.StatusForbidden),
+	} {
+		if r.Header.Get("Strict-Transport-Security") == "" || r.Header.Get("X-Content-Type-Options") != "nosniff" {
+			p.t.Errorf("the response %d has no security headers: %v", r.Status, r.Header)
+		}
+	}
+}
+
+// streamed sets a body that is read while it is sent. A length of -1 is not declared.
+func streamed(body io.Reader, length int64) testkit.Option {
+	return func(r *http.Request) {
+		r.Header.Set("Content-Type", "application/octet-stream")
+		r.Body = io.NopCloser(body)
+		r.ContentLength = length
+	}
+}
+
+func (p *production) checkSizes() {
+	client, who := p.client(productionClient, p.values["PUBLIC_ADDRESS"], withHTTP2), p.as("uploader")
+	large := make([]byte, 2<<20)
+	var upload struct{ Bytes int }
+	client.Post("/upload", who, streamed(bytes.NewReader(large), -1)).Want(http.StatusOK).JSON(&upload)
+	if upload.Bytes != len(large) {
+		p.t.Errorf("the service has got %d bytes of %d", upload.Bytes, len(large))
+	}
+	client.Post("/upload", who, streamed(rand.Reader, 300e6)).Want(http.StatusRequestEntityTooLarge)
+	withoutLength := func(r *http.Request) { r.ContentLength = -1 }
+	item := newItem(strings.Repeat("bolt ", 1<<18))
+	client.Post("/items", who, item).Want(http.StatusRequestEntityTooLarge)
+	client.Post("/items", who, item, withoutLength).Want(http.StatusRequestEntityTooLarge)
+}
+
+// slowBody gives some bytes at each tick, until its context is done.
+type slowBody struct {
+	ctx   context.Context
+	ticks <-chan time.Time
+	bytes int
+}
+
+func (b slowBody) Read(p []byte) (int, error) {
+	select {
+	case <-b.ctx.Done():
+		return 0, io.EOF
+	case <-b.ticks:
+		return rand.Read(p[:min(len(p), b.bytes)])
+	}
+}
+
+// startSlowClients begins an upload that trickles, one of a slow phone, and a silent WebSocket. When min_rate has ended
+// the first, the others must still work.
+func (p *production) startSlowClients() (check func()) {
+	client, who := p.client(productionClient, p.values["PUBLIC_ADDRESS"], nil), p.as("slow")
+	credential := &http.Request{Header: http.Header{"Origin": {appOrigin}}}
+	who(credential)
+	socket, _, err := websocket.Dial(p.t.Context(), "wss://"+productionHost+"/ws", &websocket.DialOptions{
+		HTTPClient: &http.Client{Transport: client.HTTP.Transport}, HTTPHeader: credential.Header,
+	})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.t.Cleanup(func() { socket.CloseNow() })
+	socket.SetReadLimit(-1)
+	echo := make(chan string, 1)
+	go func() { // only a client that reads responds to uvicorn's pings
+		_, message, err := socket.Read(p.t.Context())
+		echo <- fmt.Sprint(len(message), err)
+	}()
+
+	uploading, finish := context.WithCancel(p.t.Context())
+	upload := func(bytesPerSec int) <-chan string {
+		client := p.client(productionClient, p.values["PUBLIC_ADDRESS"], withHTTP2)
+		client.HTTP.Timeout = testkit.Timeout
+		result := make(chan string, 1)
+		body := slowBody{uploading, time.Tick(250 * time.Millisecond), bytesPerSec / 4}
+		go func() {
+			r, err := client.Try(http.MethodPost, "/upload", who, streamed(body, -1))
+			if err != nil {
+				result <- err.Error()
+				return
+			}
+			result <- fmt.Sprint(r.Status)
+		}()
+		return result
+	}
+	phone := upload(2400) // about one timeslot of GPRS
+	trickle := upload(8)
+	return func() {
+		if got := <-trickle; got != "408" {
+			p.t.Errorf("an upload of 8 bytes a second gets %s", got)
+		}
+		finish()
+		if got := <-phone; got != "200" {
+			p.t.Errorf("the upload of a slow phone gets %s", got)
+		}
+		sent := make([]byte, 1<<20+1) // max_body does not apply to messages
+		if err := socket.Write(p.t.Context(), websocket.MessageBinary, sent); err != nil {
+			p.t.Fatal(err)
+		}
+		if got, want := <-echo, fmt.Sprint(len(sent), nil); got != want {
+			p.t.Errorf("the WebSocket returns the length and the error %s, want %s", got, want)
+		}
+		socket.CloseNow() // an upgrade would wait for it
+	}
+}
+
+// provokeAlert attacks with a customer's API key until that is banned, for which a default rule pages.
+func (p *production) provokeAlert() (check func()) {
+	const thief = "127.0.0.12"
+	_, key := p.createKey("robbed", thief)
+	attacker, customer := p.direct(thief)[0], p.direct(productionClient)[0]
+	others := []testkit.Option{p.as("bystander-1"), p.as("bystander-2")}
+	testkit.Await(p.t, "the key is banned", func() bool {
+		for _, who := range others {
+			customer.Get("/items", who).Want(http.StatusOK)
+		}
+		for range 20 {
+			attacker.Get(sqlInjection, key).Want(http.StatusForbidden)
+		}
+		return strings.Contains(p.command(p.nodes[0], "ban", "list"), "key=")
+	})
+	return func() {
+		p.awaitStatus("127.0.0.13", http.StatusForbidden, "/items", key)
+		var pages string
+		testkit.Eventually(p.t, testkit.Timeout, func() error {
+			for len(p.pages) > 0 {
+				pages += <-p.pages
+			}
+			if !strings.Contains(pages, `"credential_banned"`) {
+				return fmt.Errorf("the receiver of alerts has only %s", pages)
+			}
+			return nil
+		})
+	}
+}
+
+func (p *production) checkBans() {
+	guess := func(client *testkit.Client) int {
+		return client.Get("/items", testkit.Header("X-API-Key", rand.Text())).Status
+	}
+	const guesser, office = "127.0.0.14", "127.0.0.15"
+	client := p.balanced(guesser)
+	for guesses := 1; guess(client) != http.StatusForbidden; guesses++ {
+		if guesses == 100 {
+			p.t.Fatal("an address is not banned after 100 guessed keys")
+		}
+	}
+	p.awaitStatus(guesser, http.StatusForbidden, "/health")
+
+	// Colleagues share their address with a broken script.
+	colleagues := []testkit.Option{p.as("office-1"), p.as("office-2")}
+	for _, who := range colleagues {
+		p.awaitStatus(office, http.StatusOK, "/items", who)
+	}
+	client = p.balanced(office)
+	for range 90 {
+		guess(client)
+	}
+	p.awaitOutput(`others get good responses from that address`, "logs", "security", "--grep", office, "-o", "json")
+	p.awaitStatus(office, http.StatusOK, "/items", colleagues[0])
+
+	// A customer's job asks for items that are gone, while others are served.
+	client = p.direct("127.0.0.16")[0]
+	colleague := p.direct(office)[0]
+	p.command(p.nodes[0], "tenant", "set", "syncing", "--tier", "enterprise", "--create")
+	job, item := p.as("syncing"), 1000000
+	testkit.Await(p.t, "the detector takes the job for a scan", func() bool {
+		for range 50 {
+			item++
+			client.Get(fmt.Sprint("/items/", item), job).Want(http.StatusNotFound)
+		}
+		for _, who := range colleagues {
+			colleague.Get("/items", who).Want(http.StatusOK)
+		}
+		log := p.read(p.nodes[0].dir, "data/security.log")
+		return regexp.MustCompile(`scanning.*syncing|syncing.*scanning`).MatchString(log)
+	})
+
+	bans := p.command(p.nodes[0], "ban", "list")
+	for _, spared := range []string{office, "127.0.0.16", "syncing", productionClient, p.values["BALANCER_IP"]} {
+		if strings.Contains(bans, spared) {
+			p.t.Errorf("%s is banned:\n%s", spared, bans)
+		}
+	}
+	if log := p.balancer.Output(); strings.Contains(log, "code: 403") {
+		p.t.Errorf("a health check of HAProxy was rejected:\n%s", log)
+	}
+}
