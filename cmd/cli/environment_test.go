@@ -39,8 +39,8 @@ func TestLinesThatSystemdReadsOtherwiseAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		"A=a\r\nB=\"a # b\"\n# export C=c\nD='${A}'\nexport=1\n": "",
 		"A=a\nexport B=b\n":     "2: warning: systemd ignores this line; write NAME=value, without export",
-		"A=\"a\" # the first\n": "1: warning: for systemd the comment is",
-		"A='a'#b":               "1: warning: for systemd the comment is",
+		"A=\"a\" # the first\n": "1: warning: systemd reads this comment as",
+		"A='a'#b":               "1: warning: systemd reads this comment as",
 		"A=x${B}":               "1: warning: systemd does not replace",
 		"A: a":                  "1: warning: systemd ignores",
 		"\ufeffA=a":             "1: warning: systemd reads neither",
