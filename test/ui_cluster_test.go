@@ -101,6 +101,14 @@ func TestUIAlertsAndAudit(t *testing.T) {
 	p.Accessible()
 
 	p.Click("Rules")
+	p.Sees("The order of a certificate keeps failing for 5 minutes.",
+		"The share of 5xx responses of a route is above 5% for 2 minutes.",
+		"The alert ends when the value is below 2.5% for 2 minutes.",
+		"The time until a certificate expires is below 7 days for 10 minutes.")
+	if table := browser.Eval[string](p, `document.querySelector("tbody").innerText`); strings.ContainsAny(table, "<>") {
+		t.Errorf("a default rule has no sentence:\n%s", table)
+	}
+	picture(t, p, "alerts-rules")
 	p.Click("New rule")
 	p.Fill("Name", "error_rate_app")
 	p.Fill("Fires when", "error_rate by route > lots")
@@ -109,7 +117,15 @@ func TestUIAlertsAndAudit(t *testing.T) {
 	p.Sees("“Fires when” has no number after")
 	p.Fill("Fires when", "error_rate by route > 3% for 1m")
 	p.Click("Save")
-	p.Sees("error_rate_app saved", "UI or API")
+	p.Sees("error_rate_app saved", "UI or API", "The share of 5xx responses of a route is above 3% for 1 minute.")
+	p.Click("New rule")
+	p.Fill("Name", "busy")
+	p.Fill("Fires when", "limit_violations of tenant 'a <b>for min' >=10/s until <5/s for 1h30m min 50 over 5m")
+	p.Fill("Reason", "every part of the syntax")
+	p.Click("Save")
+	p.Sees("The rate of 429 responses of the tenant a <b>for min is at least 10 a second.",
+		"The alert ends when the value is below 5 a second for 1 hour 30 minutes. It is measured over 5 minutes. "+
+			"It needs at least 50 requests.")
 
 	p.Click("Audit")
 	p.Choose("Type", "Silence")

@@ -26,6 +26,7 @@ var moreViews = []struct{ name, path string }{
 	{"tenant-sessions", "/ui/tenants/acme?tab=sessions"},
 	{"sessions", "/ui/sessions"},
 	{"route", "/ui/routes/%2Fapi%2F*"},
+	{"security-rules", "/ui/security?tab=rules"},
 	{"security-bans", "/ui/security?tab=bans"},
 	{"security-other", "/ui/security?kind=invalid"},
 	{"security-events", "/ui/security?tab=events"},

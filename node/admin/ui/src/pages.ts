@@ -3,6 +3,8 @@ import type { PageProps } from "./address";
 import type { IconName } from "./kit";
 import { Alerts } from "./pages/alerts";
 import { Audit } from "./pages/audit";
+import { Bypasses } from "./pages/bypasses";
+import { Captures } from "./pages/captures";
 import { Cluster } from "./pages/cluster";
 import { Domains } from "./pages/domains";
 import { Keys } from "./pages/keys";
@@ -32,6 +34,7 @@ export const groups: readonly { title?: string; pages: readonly Page[] }[] = [
     pages: [
       { path: "/tenants", title: "Tenants", icon: "building", view: Tenants },
       { path: "/tiers", title: "Tiers", icon: "layers", view: Tiers, words: "plans" },
+      { path: "/bypasses", title: "Bypasses", icon: "bolt", view: Bypasses, words: "emergency rate limits" },
       { path: "/keys", title: "API keys", icon: "key", view: Keys },
       { path: "/domains", title: "Domains", icon: "globe", view: Domains, words: "certificates acme dns cname hosts" },
     ],
@@ -41,6 +44,7 @@ export const groups: readonly { title?: string; pages: readonly Page[] }[] = [
     pages: [
       { path: "/routes", title: "Routes", icon: "fork", view: Routes, words: "services upstreams endpoints configuration yaml" },
       { path: "/requests", title: "Requests", icon: "list", view: Requests },
+      { path: "/captures", title: "Captures", icon: "braces", view: Captures, words: "payloads bodies headers debug" },
       { path: "/security", title: "Security", icon: "shield", view: Security, words: "bans block exceptions attacks firewall waf" },
     ],
   },

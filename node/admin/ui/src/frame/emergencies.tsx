@@ -1,34 +1,37 @@
 import type { ComponentChildren } from "preact";
+import { useMemo } from "preact/hooks";
 import { useHref } from "../address";
-import { api, ok, type Schema } from "../api/client";
-import { Action, Icon, Time, toast, useLoad } from "../kit";
+import { api, ok } from "../api/client";
+import { Action, Icon, Time, useLoad } from "../kit";
+import { endBypass } from "../pages/bypasses/start";
 import { Person } from "../pages/operators/person";
-import { TenantName } from "../pages/tenants/name";
+import { useFresh } from "../pages/security/changes";
+import { lowering, type Firewall, type StoredRule } from "../pages/security/modes";
+import { Scope } from "../pages/security/scope";
+import { restoreMode, useFirewall } from "../pages/security/stored";
 import { may } from "../session";
 
-/** Shows on every page which emergency measures are in force: bypassed rate limits and banned networks. */
+/** Shows the emergency measures on every page: bypassed rate limits, banned networks and a lowered firewall mode. */
 export function Emergencies() {
   const href = useHref();
   const bypasses = useLoad((signal) => ok(api.GET("/api/v1/bypasses", { params: { query: { limit: 100 } }, signal })), [], { every: 20_000 });
   const bans = useLoad((signal) => ok(api.GET("/api/v1/bans", { params: { query: { kind: "address", source: "operator", limit: 1000 } }, signal })), [], { every: 20_000 });
-  const bypassed = bypasses.data?.items ?? [];
-  const networks = (bans.data?.items ?? []).filter((b) => /\/(?!32$|128$)/.test(b.target));
-  if (bypassed.length + networks.length === 0) return null;
-  const end = async (id: string) => {
-    await ok(api.DELETE("/api/v1/bypasses/{id}", { params: { path: { id } } }));
-    toast("Bypass ended");
-    bypasses.reload();
-  };
+  const firewall = useFirewall().data;
+  const lowered = useMemo(() => (firewall ? lowering(firewall) : []), [firewall]);
+  const bypassed = useFresh(bypasses).data?.items ?? [];
+  const networks = (useFresh(bans).data?.items ?? []).filter((b) => /\/(?!32$|128$)/.test(b.target));
+  if (bypassed.length + networks.length + lowered.length === 0) return null;
   const [first] = networks;
   const showBans = <a href={href("/security", undefined, { tab: "bans" })}>View<span class="minor"> bans</span></a>;
   return (
     <aside class="emergencies" aria-label="Emergency measures in force">
       {bypassed.map((b) => (
         <Measure key={b.id} title={<>Rate limits are bypassed for <Scope of={b} /></>}
-          action={may("operator") && <Action run={() => end(b.id)}><span>End<span class="minor"> bypass</span></span></Action>}>
+          action={may("operator") && <Action run={() => endBypass(b)}><span>End<span class="minor"> bypass</span></span></Action>}>
           <Details {...b} />
         </Measure>
       ))}
+      {firewall && <Lowered firewall={firewall} rules={lowered} />}
       {first && networks.length === 1 && <Measure title={`The network ${first.target} is banned`} action={showBans}><Details {...first} /></Measure>}
       {first && networks.length > 1 && (
         <Measure title={`${networks.length} networks are banned`} action={showBans}>
@@ -39,15 +42,33 @@ export function Emergencies() {
   );
 }
 
+/** The rules that lower the firewall's mode. Of more than three, it shows only the number. */
+function Lowered({ firewall, rules }: { firewall: Firewall; rules: readonly StoredRule[] }) {
+  const href = useHref();
+  const view = <a href={href("/security", undefined, { tab: "rules" })}>View<span class="minor"> rules</span></a>;
+  if (rules.length > 3) {
+    return <Measure title={`${rules.length} rules lower the firewall's mode`} action={view}>They do not expire.</Measure>;
+  }
+  const restore = (r: StoredRule) => (
+    <Action run={() => restoreMode(firewall, r)}><span>Restore<span class="minor"> mode</span></span></Action>
+  );
+  return (
+    <>
+      {rules.map((r) => (
+        <Measure key={r.name} action={may("admin") ? restore(r) : view}
+          title={<>The firewall {r.mode === "off" ? "is off" : "only reports attacks"} for <Scope of={r} /></>}>
+          Set by <Person name={r.updated_by ?? ""} />{r.updated_at && <> at <Time at={r.updated_at} as="minute" /></>}. It
+          does not expire. Reason: “<bdi>{r.reason}</bdi>”
+        </Measure>
+      ))}
+    </>
+  );
+}
+
 function Measure({ title, action, children }: { title: ComponentChildren; action: ComponentChildren; children: ComponentChildren }) {
   return <div><Icon name="shield" /><p><strong>{title}.</strong> <span>{children}</span></p>{action}</div>;
 }
 
 function Details({ by, until, reason }: { by?: string; until: string; reason?: string }) {
   return <>{by ? <>Set by <Person name={by} /></> : "Set"} until <Time at={until} as="minute" />.{reason && <> Reason: “<bdi>{reason}</bdi>”</>}</>;
-}
-
-function Scope({ of: { tenant, route } }: { of: Schema<"Bypass"> }) {
-  if (!tenant) return <>{route ? `the route ${route}` : "all requests"}</>;
-  return <>the tenant <TenantName id={tenant} />{route && ` on the route ${route}`}</>;
 }

@@ -3,6 +3,7 @@ import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Badge, Command, Empty, Icon, Loaded, Time, useLoad, type State } from "../../kit";
 import { may } from "../../session";
+import { sentencesOf } from "./sentences";
 import { SilenceForm } from "./silence_form";
 import { AlertDetail, AlertTitle } from "./title";
 
@@ -54,10 +55,10 @@ function One({ alert: a, onSilence }: { alert: Alert; onSilence: () => void }) {
       <p><AlertDetail of={a} /></p>
       <p class="alerts-facts">
         <code>{a.rule}</code> {states[a.state]} <Time at={a.state === "resolved" || !a.fired ? a.since : a.fired} />
-        {a.condition && <> · {a.condition}</>}
         {a.silenced && <> · <Badge state="idle">silenced</Badge></>}
         {a.cause && <> · caused by {a.cause === a.rule && "another alert of "}<code>{a.cause}</code>, so no notification is sent</>}
       </p>
+      {a.condition && <p class="alerts-facts">Rule: {sentencesOf(a.kind, a.condition).fires}</p>}
       {active && (
         <div class="alerts-next">
           {may("operator") && !a.silenced && <button type="button" onClick={onSilence}><Icon name="idle" /> Silence</button>}

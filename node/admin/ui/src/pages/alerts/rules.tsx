@@ -3,6 +3,7 @@ import { api, ApiError, ok, tagged } from "../../api/client";
 import { Action, Badge, Dialog, Empty, Field, Form, Loaded, Table, toast, useLoad, type Column, type State } from "../../kit";
 import { may } from "../../session";
 import { Person } from "../operators/person";
+import { sentencesOf } from "./sentences";
 
 interface Rule {
   name: string;
@@ -22,8 +23,8 @@ export function Rules() {
   const again = () => setTurn((n) => n + 1);
   const columns: Column<Rule>[] = [
     { title: "Rule", cell: (r) => <code>{r.name}</code>, text: (r) => r.name },
-    { title: "Fires when", cell: (r) => r.condition, text: (r) => r.condition },
-    { title: "Severity", cell: (r) => <Badge state={severity[r.severity]}>{r.severity}</Badge>, text: (r) => r.severity, minor: true }, // the condition names it, too
+    { title: "Fires when", cell: (r) => <Fires of={r} />, text: (r) => r.condition },
+    { title: "Severity", cell: (r) => <Badge state={severity[r.severity]}>{r.severity}</Badge>, text: (r) => r.severity },
     { title: "Source", cell: (r) => sources[r.source], text: (r) => r.source, minor: true },
     { title: "", cell: (r) => may("admin") && <button type="button" onClick={() => setEdited(r.name)}>Edit</button> },
   ];
@@ -37,6 +38,11 @@ export function Rules() {
       {edited !== undefined && <RuleForm name={edited} onClose={() => setEdited(undefined)} onDone={again} />}
     </>
   );
+}
+
+function Fires({ of: { kind, condition } }: { of: Rule }) {
+  const { fires, more } = sentencesOf(kind, condition);
+  return <span title={condition}>{fires}{more && <small class="below">{more}</small>}</span>;
 }
 
 /** Rules that were switched off here. The list of rules in force does not have them. */

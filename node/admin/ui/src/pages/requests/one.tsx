@@ -4,6 +4,7 @@ import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Badge, bytes, capital, Copy, duration, exact, Loaded, Meter, Time, useLoad } from "../../kit";
 import { may } from "../../session";
+import { Exchange, fetchPayloads } from "../captures/payload";
 import { Exclude } from "../security/exclude";
 import { useRuleWords } from "../security/rulewords";
 import { type Line, originWords, stateOf } from "./line";
@@ -79,14 +80,22 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
           {line.status}, {bytes(line.bytes_out)}. sluice added {duration(line.overhead_ms)} of the total {duration(line.duration_ms)}.
         </Step>
       </ol>
+      {may("operator") && <Captured line={line} />}
       {served && may("operator") && <p><button type="button" onClick={() => setBanning(true)}>Ban caller…</button></p>}
       <p class="known"><small>Request ID: {line.request_id}</small><Copy text={line.request_id} label="Copy request ID" />
-        <small>Source: {x.node}, {x.source === "memory" ? "from memory" : "from the access log, which omits limit and retry details"}.</small></p>
+        <small>The node {x.node} handled this request.{x.source !== "memory" && " Only its access log entry is left, which omits limit and retry details."}</small></p>
       <details><summary>Access log entry</summary><pre>{JSON.stringify(line, null, 2)}</pre></details>
       {banning && <BanCaller line={line} onClose={() => setBanning(false)} />}
       {rule && <Exclude rule={rule.id} argument={rule.argument} tenant={line.tenant} route={line.route} onClose={() => setRule(undefined)} />}
     </>
   );
+}
+
+/** The request's payload, if a capture has logged it. Few are, so a search that fails is left to the page Captures. */
+function Captured({ line: { request_id, time } }: { line: Line }) {
+  const found = useLoad((signal) => fetchPayloads({ request_id, limit: 10 }, signal), [request_id]);
+  const payload = found.data?.items.find((p) => p.time === time); // clients can repeat an id
+  return payload ? <Exchange of={payload} /> : null;
 }
 
 function Step({ title, children }: { title: string; children: ComponentChildren }) {

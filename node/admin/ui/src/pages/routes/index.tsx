@@ -8,7 +8,7 @@ import { Errors, Slower, useSlower } from "./latency";
 import { OneRoute, splitWords } from "./route";
 import { OneService, Services } from "./services";
 import { Tester } from "./tester";
-import { Callers, quotas, Request, responseWords } from "./words";
+import { Callers, quotas, Request, responseWords, useModeWords } from "./words";
 import "../tenants/tenants.css";
 import "./routes.css";
 
@@ -42,6 +42,7 @@ function All() {
 
 function RouteTable({ items, traffic }: { items: readonly Route[]; traffic: readonly Schema<"Traffic">[] }) {
   const slower = useSlower();
+  const modeOf = useModeWords();
   const href = useHref();
   return (
     <div class="tenant-scroll">
@@ -63,7 +64,7 @@ function RouteTable({ items, traffic }: { items: readonly Route[]; traffic: read
               <Figures of={traffic.find((t) => t.name === r.name)} />
               <td class="routes-callers minor"><Callers of={r} /></td>
               <td class="minor">{r.limit ? `${limitWords(r.limit)} by ${r.limit.by}` : r.cost === 0 ? "none" : quotas[r.auth]}{r.cost > 1 && <small class="below">each request counts as {exact(r.cost)}</small>}</td>
-              <td class="minor">{r.firewall}</td>
+              <td class="minor">{modeOf(r)}</td>
               <td class="minor"><Does of={r} /></td>
             </tr>
           ))}

@@ -7,7 +7,7 @@ import { TrafficCharts } from "../overview/charts";
 import { limitWords } from "../tiers/limit";
 import { Configure } from "./configure";
 import { Latency } from "./latency";
-import { Callers, quotas, Request, responseWords } from "./words";
+import { Callers, quotas, Request, responseWords, useModeWords } from "./words";
 
 /** One route: its settings, and figures about its requests. */
 export function OneRoute({ name }: { name: string }) {
@@ -65,6 +65,7 @@ export function splitWords(s: NonNullable<Schema<"Route">["split"]>[number]) {
 
 function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: number }) {
   const href = useHref();
+  const modeOf = useModeWords();
   const services = [...Object.entries(r.service_for?.tenants ?? {}), ...Object.entries(r.service_for?.tiers ?? {}).map(([tier, s]) => [`tier ${tier}`, s])];
   const facts: [string, ComponentChildren][] = [
     ["Requests", <Request key="request" of={r} />],
@@ -85,7 +86,7 @@ function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: n
     ["Timeout", !r.answer && duration(r.timeout_ms)],
     ["Maximum body size", r.max_body_bytes ? bytes(r.max_body_bytes) : "unlimited"],
     ["Stripped prefix", r.strip],
-    ["Firewall", r.firewall],
+    ["Firewall", modeOf(r)],
     ["Denied networks", r.deny?.join(", ")],
     ["Allowed networks", r.allow?.join(", ")],
     ["CORS origins", r.cors_origins?.join(", ")],

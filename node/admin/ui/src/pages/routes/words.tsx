@@ -1,5 +1,7 @@
 import type { Schema } from "../../api/client";
 import { Badge, exact } from "../../kit";
+import { modesIn } from "../security/modes";
+import { useFirewall } from "../security/stored";
 
 type Route = Schema<"Route">;
 
@@ -19,6 +21,16 @@ export function responseWords(a: Schema<"OwnAnswer">): string {
   if (a.kind === "redirect") return `redirect ${a.status} to ${a.to ?? ""}`;
   if (a.kind === "self_service") return "self-service";
   return a.kind === "respond" ? `fixed response ${a.status}` : `maintenance, ${a.status}`;
+}
+
+/** Returns a function that names the firewall's mode on a route. The API's routes have only the configured one. */
+export function useModeWords(): (route: Route) => string {
+  const firewall = useFirewall().data;
+  const modeOf = firewall && modesIn(firewall);
+  return (route) => {
+    const inForce = route.answer?.kind === "self_service" ? undefined : modeOf?.(route);
+    return inForce?.rule ? `${inForce.mode}, by the rule ${inForce.rule.name ?? ""}` : route.firewall;
+  };
 }
 
 const callers: Record<Route["auth"], string> = { required: "authenticated", optional: "anyone", none: "anyone" };

@@ -1,11 +1,11 @@
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { useHref, useQuery } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Action, Badge, Choice, Dialog, Empty, exact, Field, Filters, Form, Icon, Loaded, short, Table, Time, toast, useLoad, type Column } from "../../kit";
 import { may } from "../../session";
 import { useStore } from "../../store";
 import { BanDialog, ExceptionDialog, lift, removeException } from "./ban";
-import { changed, changes } from "./changes";
+import { changed, changes, useFresh } from "./changes";
 import { Person } from "../operators/person";
 
 type Ban = Schema<"Ban">;
@@ -31,12 +31,8 @@ export function InForce() {
   const href = useHref();
   const bans = useLoad((signal) => ok(api.GET("/api/v1/bans", { params: { query: latest }, signal })), [], { every: 15_000 });
   const exceptions = useLoad((signal) => ok(api.GET("/api/v1/allowances", { params: { query: latest }, signal })), [], { every: 15_000 });
-  const { reload: reloadBans } = bans;
-  const { reload: reloadExceptions } = exceptions;
-  useEffect(() => changes.subscribe(() => {
-    reloadBans();
-    reloadExceptions();
-  }), [reloadBans, reloadExceptions]);
+  useFresh(bans);
+  useFresh(exceptions);
   const all = [
     ...(bans.data?.items ?? []).map((ban) => ({ ban, kind: "ban" as const })),
     ...(exceptions.data?.items ?? []).map((ban) => ({ ban, kind: "exception" as const })),

@@ -1,48 +1,58 @@
 import { useState } from "preact/hooks";
 import { api, ok } from "../../api/client";
-import { Dialog, exact, Field, Form, Loaded, toast, useLoad } from "../../kit";
-
-import { changed } from "./changes";
+import { Dialog, exact, Field, Form, Loaded, useLoad } from "../../kit";
+import type { StoredRule } from "./modes";
+import { useRuleWords } from "./rulewords";
+import { NoExpiry } from "./setting";
+import { changeRule, fetchRules, freeName } from "./stored";
 
 interface Props {
-  rule: number;
+  /** The rule to exclude. Without one, the dialog asks for a rule or a tag. */
+  rule?: number;
   tenant?: string | undefined;
   route?: string | undefined;
   /** The argument in which the rule matched: json.note. */
   argument?: string | undefined;
+  /** The exclusion to edit. */
+  edited?: StoredRule | undefined;
   onClose: () => void;
 }
 
 /**
- * Excludes a firewall rule for a route, tenant or argument. It first shows how often the rule matched there in
- * the last 24 hours.
+ * Excludes a firewall rule, or all with a tag, for a route, tenant or argument. It first shows how often the rule
+ * matched there in the last 24 hours.
  */
-export function Exclude({ rule, onClose, ...given }: Props) {
+export function Exclude({ rule: fixed, edited, onClose, ...suggested }: Props) {
+  const given = edited ?? suggested;
+  const [what, setWhat] = useState(String(fixed ?? edited?.rule ?? edited?.tag ?? ""));
   const [tenant, setTenant] = useState(given.tenant ?? "");
   const [route, setRoute] = useState(given.route ?? "");
-  const about = useLoad((signal) => ok(api.GET("/api/v1/firewall-rules", { params: { query: { q: String(rule), limit: 1 } }, signal })), [rule]);
-  const save = async (v: Record<string, string>) => {
-    const name = [rule, tenant, route, v.argument].filter(Boolean).join("-").toLowerCase().replace(/[^a-z0-9]+/g, "-").replace(/^-|-$/g, "").slice(0, 60);
-    await api.PUT("/api/v1/security-rules/{name}", {
-      params: { path: { name }, header: { "If-None-Match": "*" } },
-      body: { rule, reason: v.reason ?? "", ...(tenant && { tenant }), ...(route && { route }), ...(v.argument && { argument: v.argument }) },
-    });
-    changed();
-    toast(`Rule ${rule} excluded`, async () => {
-      await api.DELETE("/api/v1/security-rules/{name}", { params: { path: { name } } });
-      changed();
-    });
+  const rule = /^\s*\d+\s*$/.test(what) ? Number(what) : undefined;
+  const message = useRuleWords(true)?.get(String(rule))?.message;
+  const save = async ({ what = "", tenant, route, argument, reason = "" }: Record<string, string>) => {
+    const name = edited?.name ?? freeName(await fetchRules(), [what, tenant, route, argument]);
+    const scope = { ...(tenant && { tenant }), ...(route && { route }), ...(argument && { argument }) };
+    const excluded = rule === undefined ? { tag: what } : { rule };
+    await changeRule(name, edited, { ...excluded, ...scope, reason }, `${rule ? "Rule" : "Tag"} ${what} excluded`);
     onClose();
   };
+  const title = fixed ? `Exclude rule ${fixed}` : "New exclusion";
   return (
-    <Dialog title={`Exclude rule ${rule}`} onClose={onClose}>
-      <p>{about.data?.items[0]?.message}</p>
-      <Form submit="Exclude" onSubmit={save} onCancel={onClose}>
-        <Field label="Route" name="route" value={route} onInput={setRoute} help="Leave blank for all routes." />
-        <Field label="Tenant" name="tenant" value={tenant} onInput={setTenant} help="Leave blank for all callers." />
+    <Dialog title={edited ? `Edit ${edited.name ?? ""}` : title} onClose={onClose}>
+      {fixed && <p>{message}</p>}
+      <Form submit="Exclude" onSubmit={(v) => save({ ...v, what: what.trim() })} onCancel={onClose}>
+        {!fixed && (
+          <Field label="Rule ID or tag" name="what" pointer={rule === undefined ? "#/tag" : "#/rule"} value={what}
+            onInput={setWhat} required autoFocus help={message ?? "For example, 942100 or attack-sqli."} />
+        )}
+        <div class="pair">
+          <Field label="Route" name="route" value={route} onInput={setRoute} help="Leave blank for all." />
+          <Field label="Tenant" name="tenant" value={tenant} onInput={setTenant} help="Leave blank for all." />
+        </div>
         <Field label="Argument" name="argument" value={given.argument} help="For example, json.note. Leave blank for the whole request." />
-        <Trial rule={rule} tenant={tenant.trim()} route={route.trim()} />
-        <Field label="Reason" name="reason" required placeholder="Forum posts contain SQL" />
+        {rule && (fixed ?? message) ? <Trial rule={rule} tenant={tenant.trim()} route={route.trim()} /> : null}
+        <Field label="Reason" name="reason" value={edited?.reason} required placeholder="Forum posts contain SQL" />
+        <NoExpiry />
       </Form>
     </Dialog>
   );

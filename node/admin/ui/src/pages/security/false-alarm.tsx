@@ -4,6 +4,7 @@ import { api, ok, type Schema } from "../../api/client";
 import { Badge, Dialog, exact, Field, Form, Loaded, Time, toast, useLoad } from "../../kit";
 import { changed } from "./changes";
 import { useRuleWords } from "./rulewords";
+import { NoExpiry } from "./setting";
 
 type Trial = Schema<"FalseAlarm">;
 
@@ -40,6 +41,7 @@ export function FalseAlarm({ id, tenant, onClose }: { id: string; tenant: string
                 value={tenantOnly ? "yes" : ""} onInput={(value) => setTenantOnly(value !== "")} />
             )}
             <Field label="Reason" name="reason" required placeholder="Forum posts contain SQL" />
+            <NoExpiry />
           </Form>
         )}
       </Loaded>

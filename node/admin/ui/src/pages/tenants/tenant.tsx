@@ -4,6 +4,7 @@ import { useHref, useQuery } from "../../address";
 import { api, ApiError, ok, tagged, type Schema } from "../../api/client";
 import { Action, Copy, Failure, Name, Tabs, toast, useLoad } from "../../kit";
 import { may } from "../../session";
+import { StartBypass } from "../bypasses/start";
 import { TenantDomains } from "../domains/of-tenant";
 import { TenantKeys } from "../keys/of-tenant";
 import { Latency } from "../routes/latency";
@@ -44,7 +45,7 @@ function useTab(): (typeof tabs)[number][0] {
   return tabs.find(([name]) => name === (missing ?? query.tab))?.[0] ?? "";
 }
 
-type Doing = "details" | "limits" | "raise" | "suspend" | undefined;
+type Doing = "details" | "limits" | "raise" | "bypass" | "suspend" | undefined;
 
 export function OneTenant({ id }: { id: string }) {
   const href = useHref();
@@ -98,6 +99,7 @@ export function OneTenant({ id }: { id: string }) {
             <button type="button" disabled={!t} onClick={() => setDoing("details")}>Edit details</button>
             <button type="button" disabled={!t} onClick={() => setDoing("limits")}>Change limits</button>
             <button type="button" onClick={() => raise()}>Raise temporarily</button>
+            <button type="button" onClick={() => setDoing("bypass")}>Bypass limits</button>
             {t?.suspended ? <Action look="main" run={() => resume().then(() => done(`${title} resumed`))}>Resume</Action>
               : <button type="button" onClick={() => setDoing("suspend")}>Suspend</button>}
           </div>
@@ -131,6 +133,7 @@ export function OneTenant({ id }: { id: string }) {
         <RaiseLimit tenant={id} usage={usage.data} causes={[...(cause ? [cause] : []), ...rejections.data?.items ?? []]}
           onClose={close} onDone={(of) => done(`Limit raised for ${title}`, () => endRaise(id, of))} />
       )}
+      {doing === "bypass" && <StartBypass tenant={id} onClose={close} />}
       {doing === "suspend" && <Suspend id={id} onClose={close} onDone={() => done(`${title} suspended`, resume)} />}
     </div>
   );
