@@ -28,7 +28,7 @@ const selfServiceConfig = `
 node: {name: hidden-{{.Name}}, data_dir: "{{.Dir}}/data", drain_timeout: 1s}
 listeners: [{address: "{{.Listen}}", trusted_proxies: [127.0.0.1/32]}]
 admin: {address: "{{.Admin}}", token: the-operator-of-this-test}
-store: {url: "sqlite://{{.Shared}}/sluice.db"}
+store: {url: "{{if .Database}}{{.Database}}{{else}}sqlite://{{.Shared}}/sluice.db{{end}}"}
 {{if .Peers}}cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}{{end}}
 waf: {mode: off}
 cors: {origins: ["https://app.platform.test", "https://*.customers.test"], credentials: true}
@@ -82,7 +82,10 @@ type portal struct {
 }
 
 // startPortal starts nodes on one database. Each tenant may call self-service so many times.
-func startPortal(t *testing.T, nodes, calls int) *portal {
+func startPortal(t *testing.T, nodes, calls int) *portal { return startPortalOn(t, "", nodes, calls) }
+
+// startPortalOn is startPortal with the URL of the database. An empty one stands for SQLite.
+func startPortalOn(t *testing.T, database string, nodes, calls int) *portal {
 	p := &portal{t: t, provider: providertest.Start(t)}
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "ok") }))
 	t.Cleanup(app.Close)
@@ -93,7 +96,7 @@ func startPortal(t *testing.T, nodes, calls int) *portal {
 	must.Do(os.WriteFile(filepath.Join(shared, "logo.svg"), []byte(selfServiceLogo), 0o600))
 	vars := map[string]any{
 		"Shared": shared, "Calls": calls, "Resolver": resolver, "Issuer": p.provider.URL(), "Upstream": app.URL,
-		"Closed": testkit.FreeAddr(t),
+		"Closed": testkit.FreeAddr(t), "Database": database,
 	}
 	p.nodes = testkit.StartCluster(t, testkit.ClusterOptions{Nodes: nodes, Config: selfServiceConfig, Vars: vars}).Nodes
 	p.client = p.nodes[0].Client(t)

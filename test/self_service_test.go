@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/pgtest"
 )
 
 // TestSelfServiceClosesEveryOperationToOthers tries each operation of the document with callers who must not reach the
@@ -374,4 +375,46 @@ func TestACustomerLooksUpARequestWhoseKeyHadExpired(t *testing.T) {
 		return strings.Contains(string(p.call("GET", "/requests/"+id, nil, ann).Body), "“trial” had expired")
 	})
 	p.call("GET", "/requests/"+id, nil, p.user("globex", "bob", mayAll...)).Want(404)
+}
+
+// TestSelfServiceWhenPartsFail loses one of two nodes, and then the database.
+func TestSelfServiceWhenPartsFail(t *testing.T) {
+	t.Parallel()
+	database := pgtest.Start(t)
+	p := startPortalOn(t, database.URL, 2, 100_000)
+	ann := p.user("acme", "ann", mayAll...)
+	awaitComplete := func(want bool) {
+		t.Helper()
+		for _, path := range []string{"/requests", "/usage"} {
+			testkit.Await(t, fmt.Sprint(path, " has complete: ", want), func() bool {
+				return bytes.Contains(p.call("GET", path, nil, ann).Body, fmt.Append(nil, `"complete": `, want))
+			})
+		}
+	}
+	p.nodes[1].Client(t).Get("/items/1", ann).Want(200)
+	testkit.Await(t, "the report has the other node's request", func() bool {
+		return bytes.Contains(p.call("GET", "/usage", nil, ann).Body, []byte(`"requests": 1`))
+	})
+	awaitComplete(true)
+	p.nodes[1].Kill()
+	awaitComplete(false)
+
+	database.Kill()
+	var calls sync.WaitGroup
+	for call, want := range map[string]int{
+		"GET /account": 200, "GET /limits": 200, "GET /requests": 200, "GET /keys": 200,
+		"GET /usage": 503, "GET /balance": 503, "POST /keys": 503,
+	} {
+		calls.Go(func() { // each waits seconds for the database
+			method, path, _ := strings.Cut(call, " ")
+			options := []testkit.Option{ann}
+			if method == "POST" {
+				options = append(options, testkit.JSON(object{"name": "new"}))
+			}
+			if r := p.client.Do(method, "/account/api/v1"+path, options...); r.Status != want {
+				t.Errorf("%s without the database: %d, want %d: %s", call, r.Status, want, r.Body)
+			}
+		})
+	}
+	calls.Wait()
 }

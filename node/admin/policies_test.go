@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"database/sql"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -233,6 +234,25 @@ func TestChangesAreRefusedWhileTheDatabaseIsDown(t *testing.T) {
 	}
 	if err := api.StoreError("tenant", store.Object{}, "x", store.ErrNoDatabase); !strings.Contains(err.Error(), "store.url") || errors.Is(err, store.ErrNoDatabase) {
 		t.Error(err)
+	}
+}
+
+// A 503 does not always mean that nothing was changed, because a commit can outlast the wait for its result.
+func TestAnUnconfirmedChangeSaysSo(t *testing.T) {
+	address := pgtest.Database(t)
+	s := newFixture(t, openStore(t, address))
+	expect(t, send(t, s, "PUT", "/api/v1/tenants/acme", asOperator, `{}`), 201)
+	db := must.Get(sql.Open("pgx", address))
+	defer db.Close()
+	must.Get(db.Exec(`
+		SELECT pg_advisory_lock(4711);
+		CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS
+			'BEGIN PERFORM pg_advisory_xact_lock(4711); RETURN NULL; END';
+		CREATE CONSTRAINT TRIGGER stall AFTER INSERT ON objects DEFERRABLE INITIALLY DEFERRED
+			FOR EACH ROW EXECUTE FUNCTION stall()`))
+	got := expect(t, send(t, s, "PUT", "/api/v1/tenants/globex", asOperator, `{}`), 503)
+	if !strings.Contains(got, "Check whether it was made") {
+		t.Error(got)
 	}
 }
 
