@@ -35,6 +35,9 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 		v.errorf(path+".tiers", "write by: tenant or by: subject", "tenants of several tiers share a limit by %s", l.By)
 	}
 	c := rt.LimitCost()
+	if rt.respondsItself() && c.Each == 0 && l.Requests > 0 {
+		v.warnf(path, "write cost: 1 in the limit", "counts nothing, because redirects and fixed responses cost 0")
+	}
 	switch {
 	case v.given(path + ".budget"):
 		v.budget(path+".budget", l.Budget, c)
