@@ -33,7 +33,7 @@ type Conn struct {
 	// wait. So a rapid reset attack (CVE-2023-44487) causes no more work than regular requests could.
 	maxStreams int
 
-	// The reader owns the following.
+	// The reader owns the following. It holds mu for decoder, head, block and blockOf, which the sweeper frees.
 	in       *[inBytes]byte // nil while the connection is idle
 	from, to int            // what in holds
 	decoder  *decoder

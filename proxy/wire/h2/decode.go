@@ -42,11 +42,23 @@ func (d *decoder) decode(block []byte) error {
 	} else {
 		ok = d.write(block)
 	}
+	d.value = ""
 	if !ok || d.hpack.Close() != nil {
 		return errCompression
 	}
 	return nil
 }
+
+// forget frees the remembered literal, and the last block. The library refers to a block until it gets the next one.
+func (d *decoder) forget() {
+	d.last = literal{}
+	d.hpack.SetEmitEnabled(false)
+	d.write(harmlessBlock)
+	_ = d.hpack.Close() // it has no error after a whole field
+}
+
+// harmlessBlock is one field of the static table.
+var harmlessBlock = []byte{0x82}
 
 func (d *decoder) write(fields []byte) (ok bool) {
 	_, err := d.hpack.Write(fields)
@@ -84,6 +96,14 @@ func (d *decoder) emit(f hpack.HeaderField) {
 func (c *Conn) decode(block []byte, limit int, trailer http.Header) error {
 	c.head.begin(limit, trailer)
 	return c.decoder.decode(block)
+}
+
+// dropHead frees what the last header block has left, unless the next one has begun. The caller holds c.mu.
+func (c *Conn) dropHead() {
+	if c.blockOf.stream == 0 {
+		c.head, c.block = headBuilder{}, nil
+		c.decoder.forget()
+	}
 }
 
 func (c *Conn) addField(name, value string) (wantsMore bool) {

@@ -3,13 +3,17 @@ package h2
 import (
 	"bytes"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"time"
+	"weak"
 
 	"golang.org/x/net/http2/hpack"
 
 	"sluice/internal/testkit/race"
+	"sluice/proxy/wire/serving"
 )
 
 // decodeLikeTheLibrary decodes the blocks of one connection, and compares each result with that of hpack alone. Of each
@@ -43,6 +47,9 @@ func decodeLikeTheLibrary(t *testing.T, blocks [][]byte, most int) (repeated int
 		}
 		if err != nil {
 			break // the connection ends
+		}
+		if i%7 == 6 {
+			ours.forget()
 		}
 	}
 	return repeated
@@ -125,5 +132,28 @@ func TestARepeatedTokenIsNotAllocatedAgain(t *testing.T) {
 	})
 	if allocations != 0 {
 		t.Errorf("%v allocations, want none", allocations)
+	}
+}
+
+func TestAnIdleConnectionKeepsNothingOfItsLastHead(t *testing.T) {
+	c := newConn(&serving.Conn{Settings: &serving.Settings{IdleTimeout: time.Hour, HeaderTimeout: time.Hour}}, nil)
+	token := hpack.HeaderField{Name: "authorization", Value: strings.Repeat("eyJhbGciOi", 80), Sensitive: true}
+	c.block = new(blockEncoder).get(t, token, hpack.HeaderField{Name: "x-large", Value: strings.Repeat("a", 50_000)})
+	if err := c.decode(c.block, 1<<20, nil); err != nil {
+		t.Fatal(err)
+	}
+	parts := map[string]weak.Pointer[byte]{
+		"block": weak.Make(&c.block[0]), "head": weak.Make(&c.head.head[0]), "token": weak.Make(&c.decoder.last.code[0]),
+	}
+	c.Check(serving.Sweep{})
+	c.Check(serving.Sweep{})
+	runtime.GC()
+	for name, part := range parts {
+		if part.Value() != nil {
+			t.Errorf("the %s is kept", name)
+		}
+	}
+	if n := len(c.decoder.value); n > 0 {
+		t.Errorf("a value of %d bytes is kept", n)
 	}
 }

@@ -69,6 +69,7 @@ func (c *Conn) Check(sweep serving.Sweep) {
 		return
 	}
 	c.retire()
+	c.dropHead()
 	most := c.IdleTimeout
 	if c.opened == 0 {
 		most = min(most, c.HeaderTimeout)
