@@ -19,6 +19,9 @@ import (
 // beforeOutage is the load before Redis fails. In it, the greedy tenants reach their limits.
 const beforeOutage = 8 * time.Second
 
+// slowBefore is the median latency before the fault above which a run shows the host, and not the outage.
+const slowBefore = 500 * time.Millisecond
+
 // outageTraffic has room for the requests that the busiest node gets while a client waits for its response.
 var outageTraffic = traffic{conns: openLoop.conns, Pace: load.Pace{InFlight: 4000, Patience: 5 * time.Second}}
 
@@ -108,6 +111,10 @@ func (r *dayRun) measureOutage(
 	seen := plan.Outage(outcomes, beforeOutage, outageTraffic.Patience)
 	if len(seen.Above) == 0 {
 		return fmt.Errorf("%s: no tenant was above its quota when Redis failed", row.name)
+	}
+	if seen.Before > slowBefore {
+		return fmt.Errorf("%s: requests took %v before Redis failed, so the host is too busy; try --nice=-15",
+			row.name, seen.Before.Round(time.Millisecond))
 	}
 	fmt.Fprintf(table, "| %s | %s | %s | %s | %s | %s |\n",
 		row.label, fault, statusCell(seen.Below), latencyCell(seen.P50), latencyCell(seen.P99), statusCell(seen.Above))

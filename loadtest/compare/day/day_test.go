@@ -236,7 +236,7 @@ func TestOutageCountsFromTheFaultAndOnlyTenantsKnownToBeAbove(t *testing.T) {
 	add(ordinary, 11, 99, 200)
 	add(above, 12, 13, 200)
 	add(near, 13, 14, 429)
-	want := Outage{Below: Statuses{503: 1, 0: 1}, Above: Statuses{200: 1}, P50: 2, P99: 5}
+	want := Outage{Below: Statuses{503: 1, 0: 1}, Above: Statuses{200: 1}, P50: 2, P99: 5, Before: 1}
 	if diff := gocmp.Diff(want, plan.Outage(outcomes, 10, 5)); diff != "" {
 		t.Error(diff)
 	}

@@ -67,18 +67,20 @@ type Outage struct {
 	Below    Statuses      // of the ordinary tenants
 	Above    Statuses      // of the greedy tenants that had been rejected before the fault
 	P50, P99 time.Duration // of the ordinary tenants
+	Before   time.Duration // the p50 of all requests before the fault, as a control
 }
 
 // Outage counts the outcomes of the requests that were due from begin on. A client gives up after timeout.
 func (p Plan) Outage(outcomes []load.Outcome, begin, timeout time.Duration) Outage {
 	o := Outage{Below: Statuses{}, Above: Statuses{}}
 	above := map[*Tenant]bool{}
-	var latencies []time.Duration
+	var latencies, before []time.Duration
 	for i, outcome := range outcomes {
 		tenant := p.Tenants[i]
 		due := p.Requests[i].Due
 		if due < begin {
 			above[tenant] = above[tenant] || outcome.Status == http.StatusTooManyRequests
+			before = append(before, outcome.Done-due)
 			continue
 		}
 		latency := min(outcome.Done-due, timeout)
@@ -93,6 +95,7 @@ func (p Plan) Outage(outcomes []load.Outcome, begin, timeout time.Duration) Outa
 		}
 	}
 	o.P50, o.P99 = load.Percentiles(latencies)
+	o.Before, _ = load.Percentiles(before)
 	return o
 }
 
