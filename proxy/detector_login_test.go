@@ -7,6 +7,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"sluice/internal/issuer"
+	"sluice/internal/testkit"
 )
 
 func TestGuessingIsStoppedWhateverTheLogInReturns(t *testing.T) {
@@ -44,6 +48,35 @@ waf:
 		}
 		if blocked != c.banned {
 			t.Errorf("%+v: blocked is %v", c, blocked)
+		}
+	}
+}
+
+func TestATokenOfATrustedIssuerIsNoGuess(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusUnauthorized)
+	}), `
+routes: [{path: /*, service: app}, {path: /own, service: app, auth: none, cost: 0}]
+waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
+`, "trusted_proxies: [127.0.0.1]")
+	expired := g.token(issuer.Claims{Tenant: "acme", TTL: -time.Hour})
+	other := g.token(issuer.Claims{Tenant: "other", TTL: -time.Hour})
+	for i, c := range []struct {
+		what, path, token string
+		want              int
+	}{
+		{"expired", "/items", expired, 401},
+		{"another audience", "/items", g.token(issuer.Claims{Tenant: "acme", Audience: []string{"other"}}), 401},
+		{"expired and forged", "/items", expired[:strings.LastIndex(expired, ".")] + other[strings.LastIndex(other, "."):], 403},
+		{"expired, beside guesses at the service", "/own", expired, 403},
+	} {
+		var last answer
+		for range 30 {
+			last = g.get(c.path, "Authorization: "+c.token, fmt.Sprint("X-Forwarded-For: 198.51.100.", i+1))
+			testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
+		}
+		if last.StatusCode != c.want {
+			t.Errorf("%s: %d at the end, want %d", c.what, last.StatusCode, c.want)
 		}
 	}
 }

@@ -86,6 +86,9 @@ func (c *Check) signals() detector.Signal {
 	}
 	switch rec.Status {
 	case http.StatusUnauthorized:
+		if rec.Origin != response.FromUpstream && c.caller.HadGenuineToken() {
+			return 0 // a customer with an old token, or a mistake in the configuration
+		}
 		// A login at the service fails without a credential for the gateway. A request without any credential
 		// guesses nothing, but may be part of a scan.
 		if rec.Origin == response.FromUpstream || c.caller.HadCredential() {

@@ -7,6 +7,7 @@ import (
 	"sluice/proxy/inbound"
 	"sluice/proxy/wire/h1"
 	"sluice/proxy/wire/header"
+	"sluice/telemetry"
 	"sluice/tenant/auth"
 )
 
@@ -125,6 +126,16 @@ func (x *Identification) MayHaveCredential() bool {
 func (x *Identification) HadCredential() bool {
 	return x.Credential.Text != "" || len(x.head.Field("Authorization")) > 0 ||
 		len(x.head.Field(x.rules.keyHeader)) > 0
+}
+
+// HadGenuineToken reports whether a finished request was rejected for the time or the audience of its token. These are
+// checked after the signature, so a trusted issuer has made the token.
+func (x *Identification) HadGenuineToken() bool {
+	switch auth.Reason(x.failure) {
+	case auth.ReasonExpired, auth.ReasonNotYetValid, auth.ReasonWrongAudience:
+		return x.kind == telemetry.AuthJWT && !x.onOpenRoute // there, the token has rejected nothing
+	}
+	return false
 }
 
 // PublicTarget returns a path with the request's query, without credentials.
