@@ -154,6 +154,17 @@ func (e *emergency) switchTheFirewall(t *testing.T) {
 	e.Gone("The firewall is off")
 	testkit.Await(t, "the rule is as before", isAsBefore)
 
+	// It does not bring back a threshold that was changed meanwhile.
+	for _, rule := range []object{{"mode": "block", "threshold": 100, "reason": "strict"}, {"mode": "off", "threshold": 4}} {
+		e.call(t, "PUT", "/security-rules/zz", rule, testkit.Header("If-Match", "*")).Want(200)
+	}
+	e.Go("/ui/routes")
+	e.Sees("The firewall is off for all routes")
+	e.closeToasts()
+	e.Click("Restore mode")
+	e.Gone("The firewall is off")
+	testkit.Await(t, "the mode is as before, with the new threshold", isAsBefore)
+
 	// An undo does not overwrite what somebody else has set since.
 	e.call(t, "PUT", "/security-rules/zz", before, testkit.Header("If-Match", "*")).Want(200)
 	e.Click("Undo")

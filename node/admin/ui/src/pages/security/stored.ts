@@ -66,7 +66,10 @@ export async function changeRule(name: string, was: StoredRule | undefined, next
   toast(done, () => write(name, now, was));
 }
 
-/** Puts back the latest version of a rule that does not lower the mode. If it had none, the rule loses its mode. */
+/**
+ * Puts back the latest version of a rule that does not lower the mode. If it had none, the rule loses its mode. The
+ * threshold stays, because an old one may let attacks pass.
+ */
 export async function restoreMode(f: Firewall, rule: StoredRule): Promise<void> {
   const name = rule.name ?? "";
   const query = { kind: "security-rule", id: name, limit: 1000 };
@@ -79,6 +82,6 @@ export async function restoreMode(f: Firewall, rule: StoredRule): Promise<void> 
     earlier = version;
     break;
   }
-  const withoutMode = rule.threshold ? { ...rule, mode: undefined } : undefined;
-  await changeRule(name, rule, earlier ?? withoutMode, "Firewall mode restored");
+  const restored = earlier ? { ...earlier, threshold: rule.threshold } : { ...rule, mode: undefined };
+  await changeRule(name, rule, restored.mode || restored.threshold ? restored : undefined, "Firewall mode restored");
 }
