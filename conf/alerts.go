@@ -93,7 +93,7 @@ var DefaultAlertRules = map[string]string{
 	"p99":              "by route > 5s for 5m until < 4s for 5m severity ticket",
 	"traffic_high":     "traffic > 300% for 10m until < 200% for 10m severity ticket",
 	"traffic_low":      "traffic < 25% for 10m until > 50% for 10m severity ticket",
-	"auth_failures":    "> 20% for 5m until < 10% for 5m over 2m min 5 severity ticket",
+	"auth_failures":    "> 20% for 5m until < 10% for 5m severity ticket",
 	"limit_violations": "by tenant > 20% for 5m until < 10% for 5m severity info",
 	"upstream_down":    "> 0 for 1m severity page",
 	"node_lost":        "> 0 for 1m severity page",

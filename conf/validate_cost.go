@@ -36,7 +36,7 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 	}
 	c := rt.LimitCost()
 	if rt.respondsItself() && c.Each == 0 && l.Requests > 0 {
-		v.warnf(path, "write cost: 1 in the limit", "counts nothing, because redirects and fixed responses cost 0")
+		v.advisef(path, "write cost: 1 in the limit", "counts nothing, because redirects and fixed responses cost 0")
 	}
 	switch {
 	case v.given(path + ".budget"):

@@ -225,3 +225,16 @@ routes: [{path: /mcp, service: tools, mcp: {tools: {"delete_*": {require: [items
 		t.Errorf("exit code %d and %+v, want 0 and two warnings", code, after)
 	}
 }
+
+// 0.5.0 found such a file ready.
+func TestALimitThatCountsNothingDoesNotFailTheCheckForProduction(t *testing.T) {
+	file := mapping(t, `
+auth: {issuers: [{issuer: "https://id.example/", audience: api}]}
+services: {app: {upstreams: ["http://127.0.0.1:8000"]}}
+routes: [{path: /*, service: app}, {path: /robots.txt, respond: {status: 204}, limit: {requests: 100}}]`)
+	before, _ := checkProduction(t, file)
+	addLines(t, file, before)
+	if after, code := checkProduction(t, file); code != 0 || len(after.Problems) != 1 {
+		t.Errorf("exit code %d and %+v, want 0 and one warning", code, after)
+	}
+}
