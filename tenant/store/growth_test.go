@@ -38,11 +38,20 @@ func checkGrowth(t *testing.T, sizes growth.Sizes, scene func(*grown)) {
 					g.CountPostgres(t, d.db)
 				}
 				noError(t, d.Record(t.Context(), atTime(d.now))) // creates the tables
+				if d.postgres {
+					noError(t, errorOf(d.exec(t.Context(), noAutovacuum)))
+				}
 				scene(d)
 			})
 		})
 	}
 }
+
+// noAutovacuum keeps PostgreSQL's own reads, which may come at any time, out of the counts.
+const noAutovacuum = `DO 'DECLARE name text; BEGIN
+	FOR name IN SELECT tablename FROM pg_tables WHERE schemaname = ''public'' LOOP
+		EXECUTE format(''ALTER TABLE %I SET (autovacuum_enabled = false)'', name);
+	END LOOP; END'`
 
 // fill adds rows to a table. The values may use their number i, from 1.
 func (d *grown) fill(rows int, table, values string) {
