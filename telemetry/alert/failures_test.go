@@ -15,9 +15,18 @@ import (
 	"sluice/telemetry/series"
 )
 
-// TestTheDefaultRuleFindsAFewRejectedCustomers has three requests a minute, all with 401.
-func TestTheDefaultRuleFindsAFewRejectedCustomers(t *testing.T) {
-	parsed, err := conf.ParseAlertRule(AuthFailures, conf.DefaultAlertRules[AuthFailures])
+func TestAFewRejectedCustomersAreFound(t *testing.T) {
+	t.Run("30 a minute, by default", func(t *testing.T) {
+		rejectAll(t, conf.DefaultAlertRules[AuthFailures], 10)
+	})
+	t.Run("3 a minute, with the manual's lower minimum", func(t *testing.T) {
+		rejectAll(t, "> 20% for 5m until < 10% for 5m over 2m min 5", 1)
+	})
+}
+
+// rejectAll checks a rule with so many requests every 20 s, all with 401.
+func rejectAll(t *testing.T, text string, requests int) {
+	parsed, err := conf.ParseAlertRule(AuthFailures, text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +38,9 @@ func TestTheDefaultRuleFindsAFewRejectedCustomers(t *testing.T) {
 			if age <= lasts && age%(20*time.Second) == 0 {
 				p := series.Point{Unauthenticated: 1}
 				p.Classes[series.Class4xx] = 1
-				store.Add(now.Unix(), series.Key{Kind: series.Total}, &p)
+				for range requests {
+					store.Add(now.Unix(), series.Key{Kind: series.Total}, &p)
+				}
 			}
 			measured := &Measurements{Reports: map[time.Duration]*series.Report{rule.Over: store.Past(now, rule.Over, 0)}}
 			next := map[string]*Alert{}

@@ -109,18 +109,21 @@ func TestOnlyCredentialsAreNeverIndexed(t *testing.T) {
 
 // The server responds only when all requests of a plan are in flight, so they are streams at the same time.
 func TestAClientKeepsItsHTTP2ConnectionFromPlanToPlan(t *testing.T) {
-	var arrived sync.WaitGroup
-	var mu sync.Mutex // guards paths
-	paths := map[string]string{}
+	var mu sync.Mutex // guards paths and arrived
+	paths, arrived := map[string]string{}, 0
+	complete := []chan struct{}{make(chan struct{}), make(chan struct{})} // closed when a plan's requests are all there
 	player := http2Player(t, func(_ http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		paths[r.RemoteAddr] += r.URL.Path
+		plan := complete[arrived/3]
+		arrived++
+		if arrived%3 == 0 {
+			close(plan)
+		}
 		mu.Unlock()
-		arrived.Done()
-		arrived.Wait()
+		<-plan
 	})
-	for range 2 {
-		arrived.Add(3)
+	for range complete {
 		got := statuses(t, player, time.Minute, get(0, "/a"), get(1, "/b"), get(0, "/a"))
 		if diff := cmp.Diff([]int{200, 200, 200}, got); diff != "" {
 			t.Fatal(diff)

@@ -85,7 +85,8 @@ func readInt(block []byte, at int, bits uint) (n, next int) {
 		return 0, len(block) + 1
 	}
 	most := 1<<bits - 1
-	if n = int(block[at]) & most; n < most {
+	n = int(block[at]) & most
+	if n < most {
 		return n, at + 1
 	}
 	for i, b := range block[at+1 : min(at+4, len(block))] {
