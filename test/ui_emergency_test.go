@@ -155,7 +155,10 @@ func (e *emergency) switchTheFirewall(t *testing.T) {
 	testkit.Await(t, "the rule is as before", isAsBefore)
 
 	// It does not bring back a threshold that was changed meanwhile.
-	for _, rule := range []object{{"mode": "block", "threshold": 100, "reason": "strict"}, {"mode": "off", "threshold": 4}} {
+	for _, rule := range []object{
+		{"mode": "block", "threshold": 100, "reason": "strict"},
+		{"mode": "off", "threshold": 4, "reason": "slow"},
+	} {
 		e.call(t, "PUT", "/security-rules/zz", rule, testkit.Header("If-Match", "*")).Want(200)
 	}
 	e.Go("/ui/routes")
