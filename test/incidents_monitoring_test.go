@@ -101,6 +101,9 @@ func (n *incidentCluster) startMonitoring() {
 // page is an alert in the Alertmanager.
 type page struct{ Labels, Annotations map[string]string }
 
+// isOfSlowRoute reports whether p is about the route that an incident makes slower.
+func (p page) isOfSlowRoute() bool { return p.Labels["route"] == "reports" }
+
 // pages returns the alerts that would call a person, separately for sluice and Prometheus. Their keys are the names
 // of sluice's rules, or the name of the alert if only Prometheus has it.
 func (n *incidentCluster) pages() (own, prometheus map[string]page, err error) {
@@ -112,7 +115,10 @@ func (n *incidentCluster) pages() (own, prometheus map[string]page, err error) {
 	var all []page
 	own, prometheus = map[string]page{}, map[string]page{}
 	err = json.NewDecoder(resp.Body).Decode(&all)
-	for _, p := range all {
+	// The last alert of a rule is kept. On a busy machine, other routes get slower along with that of the incident.
+	others := slices.DeleteFunc(slices.Clone(all), page.isOfSlowRoute)
+	ofSlowRoute := slices.DeleteFunc(all, func(p page) bool { return !p.isOfSlowRoute() })
+	for _, p := range slices.Concat(others, ofSlowRoute) {
 		switch name := p.Labels["alertname"]; {
 		case p.Labels["rule"] != "":
 			prometheus[p.Labels["rule"]] = p
@@ -144,6 +150,9 @@ func (n *incidentCluster) awaitPages(t *testing.T, rules ...string) (own, promet
 		a, b := slices.Sorted(maps.Keys(own)), slices.Sorted(maps.Keys(prometheus))
 		if !slices.Equal(a, rules) || !slices.Equal(b, rules) {
 			return fmt.Errorf("sluice has alerts of %v, Prometheus of %v, want %v", a, b, rules)
+		}
+		if p, ok := prometheus["latency_rise"]; ok && !p.isOfSlowRoute() {
+			return fmt.Errorf("the slower route has no alert yet, only %v", p.Labels)
 		}
 		return nil
 	})
