@@ -155,14 +155,18 @@ func endOf(f *os.File) <-chan struct{} {
 	return end
 }
 
+// errStopping is why a node that stops is not ready.
+var errStopping = errors.New("this node is stopping")
+
 // stop stops the gateway. If a successor has just taken over, it is stopped, too.
 func (a *app) stop(signals <-chan os.Signal) error {
 	if s := a.upgrader.Stop(); s != nil { // an upgrade succeeded at the same moment
+		a.health.Set("draining", errStopping)
 		s.ForwardTERM()
 		return a.drainReplaced(signals, s)
 	}
 	upgrade.NotifyStopping(a.log)
-	a.health.Set("draining", errors.New("this node is stopping"))
+	a.health.Set("draining", errStopping)
 	a.chain.Stop() // ends a successor that is starting
 	delay := a.reloader.InForce().Node.DrainDelay.Std()
 	if delay > 0 {
@@ -171,12 +175,12 @@ func (a *app) stop(signals <-chan os.Signal) error {
 	return a.shutDown(signals, 1, delay)
 }
 
-// drainReplaced drains this process after a successor has taken over.
+// drainReplaced drains this process after a successor has taken over. It stays ready, because the node does: a load
+// balancer whose health check comes on an old connection must not take the node out.
 func (a *app) drainReplaced(signals <-chan os.Signal, s *upgrade.Successor) error {
 	a.log.Info("replaced: requests under way may finish", "successor", s.PID,
 		telemetry.KeyGeneration, a.chain.Generation+1, telemetry.KeyVersion, s.Version,
 		"decisions_paused", s.PausedFor.String())
-	a.health.Set("draining", fmt.Errorf("process %d has taken over", s.PID))
 	a.idleGrace = upgradeIdleGrace
 	ctx, cancel := context.WithCancel(context.Background())
 	reports := task.Start(func(context.Context) error { s.ReportStreams(ctx); return nil })
@@ -205,6 +209,7 @@ func (a *app) endIfCrashed(ctx context.Context, s *upgrade.Successor) error {
 	}
 	a.log.Error("the new process has crashed; this one ends early, so that the gateway can be restarted",
 		"successor", s.PID, "within", crashGrace.String())
+	a.health.Set("draining", errStopping)
 	upgrade.NotifySuccessorCrashed(a.log)
 	a.gateway.Streams().EndAll()
 	if wait.Sleep(ctx, crashGrace) == nil {
@@ -241,6 +246,7 @@ func (a *app) handleLateSignal(s os.Signal) {
 		a.upgrader.Request()
 	case syscall.SIGTERM:
 		if s := a.upgrader.Successor(); s != nil {
+			a.health.Set("draining", errStopping)
 			s.ForwardTERM()
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -400,4 +402,41 @@ func TestStopEndsStreamsProperly(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(g.Dir, "data/sluice.pid")); !os.IsNotExist(err) {
 		t.Errorf("the pid file is left: %v", err)
 	}
+}
+
+// TestAReplacedProcessStaysReady: a load balancer that checks on an old connection must not take the node out.
+func TestAReplacedProcessStaysReady(t *testing.T) {
+	t.Parallel()
+	g := testkit.StartGateway(t, strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1m", 1),
+		map[string]any{"Upstream": everything(t).URL, "More": "", "Listener": "", "Listeners": ""})
+	balancer, err := net.Dial("tcp", strings.TrimPrefix(g.URL, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer balancer.Close()
+	responses := bufio.NewReader(balancer)
+	send := func(text string) {
+		t.Helper()
+		if _, err := io.WriteString(balancer, text); err != nil {
+			t.Fatal(err)
+		}
+	}
+	wantReady := func() {
+		t.Helper()
+		resp, err := http.ReadResponse(responses, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			t.Fatalf("/readyz returns %s", resp.Status)
+		}
+	}
+	const check = "GET /readyz HTTP/1.1\r\nHost: gateway\r\n"
+	send(check + "\r\n" + check) // the second check has begun, so the old process waits for its end
+	wantReady()
+	upgrade(t, g)
+	g.WaitOutput("replaced: requests under way may finish", testkit.Timeout)
+	send("\r\n")
+	wantReady()
 }
