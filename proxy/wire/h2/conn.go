@@ -34,7 +34,7 @@ type Conn struct {
 	maxStreams int
 
 	// The reader owns the following. It holds mu for decoder, head, block and blockOf, which the sweeper frees.
-	in       *[inBytes]byte // nil while the connection is idle
+	in       *[inBytes]byte // nil while it would be empty
 	from, to int            // what in holds
 	decoder  *decoder
 	head     headBuilder
@@ -201,7 +201,7 @@ func (c *Conn) need(n int) error {
 		c.from, c.to = 0, 0
 	}
 	for c.to-c.from < n {
-		if c.in == nil || (c.to == 0 && c.isIdle()) {
+		if c.to == 0 {
 			if err := c.awaitByte(); err != nil {
 				return err
 			}
@@ -221,7 +221,9 @@ func (c *Conn) need(n int) error {
 	return nil
 }
 
-// awaitByte waits for the next byte without a buffer.
+// awaitByte waits for the next byte without a buffer. Open streams make no difference, because a read that begins
+// during the last request lasts as long as the connection is idle. TLS keeps the rest of the record, so only a plain
+// connection needs another system call for it.
 func (c *Conn) awaitByte() error {
 	if c.in != nil {
 		inBuffers.Put(c.in)
@@ -235,12 +237,6 @@ func (c *Conn) awaitByte() error {
 	c.in[0] = c.first[0]
 	c.from, c.to = 0, 1
 	return nil
-}
-
-func (c *Conn) isIdle() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return len(c.streams) == 0
 }
 
 // end closes the connection. cause is why reading has ended. Streams in flight are cancelled.

@@ -2,6 +2,7 @@ package httpserver
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 	"net"
@@ -13,18 +14,38 @@ import (
 	"syscall"
 	"testing"
 
+	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
 )
 
-// idleBudget is how much memory an idle kept-alive connection may use: for its goroutine, its structs and those
-// of package net, without buffers.
-const idleBudget = 6 << 10
+// idleKind is a protocol, and how much memory an idle connection of it may use: for its goroutine, its structs and
+// those of package net, without buffers.
+type idleKind struct {
+	request string
+	budget  int
+}
+
+var idleKinds = map[string]idleKind{
+	"HTTP/1.1": {get, 6 << 10},
+	"HTTP/2": {
+		prefaceHead + "SM\r\n\r\n" +
+			"\x00\x00\x00\x04\x00\x00\x00\x00\x00" + // SETTINGS
+			"\x00\x00\x06\x01\x05\x00\x00\x00\x01" + "\x82\x86\x84\x01\x01a", // HEADERS: GET http://a/
+		12 << 10,
+	},
+}
 
 // TestIdleConnectionsCostLittle opens the connections from a second process, so that this one holds only the
 // server's side.
 func TestIdleConnectionsCostLittle(t *testing.T) {
 	long.Test(t)
+	for protocol := range idleKinds {
+		t.Run(protocol, func(t *testing.T) { testIdleConnections(t, protocol) })
+	}
+}
+
+func testIdleConnections(t *testing.T, protocol string) {
 	conns := 10_000
 	if race.Enabled {
 		conns = 500
@@ -32,24 +53,25 @@ func TestIdleConnectionsCostLittle(t *testing.T) {
 	if err := allowFiles(uint64(conns) + 200); err != nil {
 		t.Fatalf("%d connections need as many open files: %v", conns, err)
 	}
-	r := start(t, &Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	r := start(t, &Server{H2C: true, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		deep(100) // a handler needs a larger stack than an idle connection
 		_, _ = io.WriteString(w, "hello")
 	})})
-	before := memoryInUse()
-	release := openElsewhere(t, r.addr, conns)
+	before, goroutines := memoryInUse(), runtime.NumGoroutine()
+	release := openElsewhere(t, r.addr, conns, protocol)
 	defer release()
-	for s := r.server.Stats(); s.Idle != conns; s = r.server.Stats() {
-		if t.Context().Err() != nil {
-			t.Fatalf("Stats = %+v", s)
+	// The last response has only just been read, and the goroutines of HTTP/2 end at a later sweep.
+	testkit.Await(t, "all connections are idle", func() bool {
+		if protocol == "HTTP/2" {
+			return runtime.NumGoroutine()-goroutines < conns+conns/10
 		}
-		runtime.Gosched() // the last response has only just been read
-	}
+		return r.server.Stats().Idle == conns
+	})
 	after := memoryInUse()
 	cost := int(int64(after.total())-int64(before.total())) / conns
 	t.Logf("%d idle connections: %d bytes each, %d of them stack", conns, cost, int(int64(after.stack)-int64(before.stack))/conns)
-	if cost > idleBudget && !race.Enabled { // the race detector needs memory of its own
-		t.Errorf("an idle connection costs %d bytes, want at most %d", cost, idleBudget)
+	if budget := idleKinds[protocol].budget; cost > budget && !race.Enabled { // the race detector needs memory of its own
+		t.Errorf("an idle connection costs %d bytes, want at most %d", cost, budget)
 	}
 }
 
@@ -79,19 +101,19 @@ func memoryInUse() footprint {
 	return footprint{m.HeapInuse, m.StackInuse}
 }
 
-// clientsEnv makes the test binary run the clients instead: "address count".
+// clientsEnv makes the test binary run the clients instead: "address count protocol".
 const clientsEnv = "HTTPSERVER_TEST_CLIENTS"
 
 // openElsewhere makes another process open n connections and send a request on each. It keeps them open until
 // release is called.
-func openElsewhere(t *testing.T, addr string, n int) (release func()) {
+func openElsewhere(t *testing.T, addr string, n int, protocol string) (release func()) {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), self)
-	cmd.Env = append(os.Environ(), clientsEnv+"="+addr+" "+strconv.Itoa(n))
+	cmd.Env = append(os.Environ(), clientsEnv+"="+addr+" "+strconv.Itoa(n)+" "+protocol)
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -117,9 +139,9 @@ func openElsewhere(t *testing.T, addr string, n int) (release func()) {
 
 // runClients opens the connections for openElsewhere, and keeps them until its input ends.
 func runClients(order string) error {
-	var addr string
+	var addr, protocol string
 	var n int
-	if _, err := fmt.Sscan(order, &addr, &n); err != nil {
+	if _, err := fmt.Sscan(order, &addr, &n, &protocol); err != nil {
 		return err
 	}
 	if err := allowFiles(uint64(n) + 200); err != nil {
@@ -133,11 +155,15 @@ func runClients(order string) error {
 			return fmt.Errorf("connection %d: %w", i, err)
 		}
 		conns[i] = c
-		if _, err := io.WriteString(c, get); err != nil {
+		if _, err := io.WriteString(c, idleKinds[protocol].request); err != nil {
 			return err
 		}
-		if _, err := c.Read(buf); err != nil {
-			return err
+		for got := 0; !bytes.Contains(buf[:got], []byte("hello")); {
+			k, err := c.Read(buf[got:])
+			if err != nil {
+				return err
+			}
+			got += k
 		}
 	}
 	fmt.Println("ready")
