@@ -46,7 +46,7 @@ func (x *Exchange) OpenStream(streams *stream.Registry, kind body.Stream, a *str
 // response is a stream, and inspection is nil unless the firewall reads the request's body while it passes.
 func (x *Exchange) SendBody(b *body.Response, s *stream.Response, inspection firewall.Inspection) outcome.Cause {
 	err := x.copyBody(b)
-	if err == nil {
+	if err == nil && !s.Echoes(x.In.Trailer) {
 		x.awaitUpload()
 		x.setTrailer(x.In.Trailer)
 		return outcome.Response

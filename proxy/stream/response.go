@@ -61,6 +61,13 @@ func (s *Response) Ended() (trailer http.Header, ok bool) {
 	return trailer, why != nil
 }
 
+// Echoes reports whether a trailer only says that the service has noticed the gateway's end of a call. It may arrive
+// before the exchange has ended, and its CANCELLED would keep the client from calling again. s may be nil.
+func (s *Response) Echoes(trailer http.Header) bool {
+	const cancelled = "1"
+	return s.IsCall() && s.reason.Load() != nil && trailer.Get("Grpc-Status") == cancelled
+}
+
 // Cause returns what has ended a response that the service has not ended: the gateway's reason, or else the client. s
 // may be nil.
 func (s *Response) Cause() outcome.Cause {
