@@ -228,7 +228,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.upgrader = upgrade.New(upgrade.Options{
 		Chain: chain, DataDir: doc.Node.DataDir, Started: a.started, Log: log,
 		Parts: a.parts, Pause: a.prepareUpgrade, CheckRoom: a.checkRoom,
-		Streams: a.gateway.Streams().Count, EndStreams: a.gateway.Streams().EndAll,
+		Streams: a.gateway.Streams().Count, EndStreams: a.gateway.Streams().EndAll, Stopping: a.markStopping,
 	})
 	chain.ImportEarly(a.parts(), log)
 	a.collect()

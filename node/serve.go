@@ -155,18 +155,18 @@ func endOf(f *os.File) <-chan struct{} {
 	return end
 }
 
-// errStopping is why a node that stops is not ready.
-var errStopping = errors.New("this node is stopping")
+// markStopping makes /readyz tell load balancers to take the node out.
+func (a *app) markStopping() { a.health.Set("draining", errors.New("this node is stopping")) }
 
 // stop stops the gateway. If a successor has just taken over, it is stopped, too.
 func (a *app) stop(signals <-chan os.Signal) error {
 	if s := a.upgrader.Stop(); s != nil { // an upgrade succeeded at the same moment
-		a.health.Set("draining", errStopping)
 		s.ForwardTERM()
 		return a.drainReplaced(signals, s)
 	}
 	upgrade.NotifyStopping(a.log)
-	a.health.Set("draining", errStopping)
+	a.markStopping()
+	a.chain.ReportStopping()
 	a.chain.Stop() // ends a successor that is starting
 	delay := a.reloader.InForce().Node.DrainDelay.Std()
 	if delay > 0 {
@@ -175,7 +175,7 @@ func (a *app) stop(signals <-chan os.Signal) error {
 	return a.shutDown(signals, 1, delay)
 }
 
-// drainReplaced drains this process after a successor has taken over. It stays ready, because the node does: a load
+// drainReplaced drains this process after a successor has taken over. It stays ready as long as the node does: a load
 // balancer whose health check comes on an old connection must not take the node out.
 func (a *app) drainReplaced(signals <-chan os.Signal, s *upgrade.Successor) error {
 	a.log.Info("replaced: requests under way may finish", "successor", s.PID,
@@ -209,7 +209,7 @@ func (a *app) endIfCrashed(ctx context.Context, s *upgrade.Successor) error {
 	}
 	a.log.Error("the new process has crashed; this one ends early, so that the gateway can be restarted",
 		"successor", s.PID, "within", crashGrace.String())
-	a.health.Set("draining", errStopping)
+	a.markStopping()
 	upgrade.NotifySuccessorCrashed(a.log)
 	a.gateway.Streams().EndAll()
 	if wait.Sleep(ctx, crashGrace) == nil {
@@ -246,7 +246,6 @@ func (a *app) handleLateSignal(s os.Signal) {
 		a.upgrader.Request()
 	case syscall.SIGTERM:
 		if s := a.upgrader.Successor(); s != nil {
-			a.health.Set("draining", errStopping)
 			s.ForwardTERM()
 		}
 	}

@@ -404,39 +404,52 @@ func TestStopEndsStreamsProperly(t *testing.T) {
 	}
 }
 
-// TestAReplacedProcessStaysReady: a load balancer that checks on an old connection must not take the node out.
-func TestAReplacedProcessStaysReady(t *testing.T) {
-	t.Parallel()
-	g := testkit.StartGateway(t, strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1m", 1),
-		map[string]any{"Upstream": everything(t).URL, "More": "", "Listener": "", "Listeners": ""})
-	balancer, err := net.Dial("tcp", strings.TrimPrefix(g.URL, "http://"))
+// beginCheck sends a health check, and begins a second one on the same connection, so that the process waits for its
+// end. The result completes that check and returns its status.
+func beginCheck(t *testing.T, g *testkit.Gateway) (complete func() int) {
+	t.Helper()
+	conn, err := net.Dial("tcp", strings.TrimPrefix(g.URL, "http://"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer balancer.Close()
-	responses := bufio.NewReader(balancer)
-	send := func(text string) {
+	t.Cleanup(func() { conn.Close() })
+	responses := bufio.NewReader(conn)
+	exchange := func(text string) int {
 		t.Helper()
-		if _, err := io.WriteString(balancer, text); err != nil {
+		if _, err := io.WriteString(conn, text); err != nil {
 			t.Fatal(err)
 		}
-	}
-	wantReady := func() {
-		t.Helper()
 		resp, err := http.ReadResponse(responses, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
-			t.Fatalf("/readyz returns %s", resp.Status)
-		}
+		return resp.StatusCode
 	}
 	const check = "GET /readyz HTTP/1.1\r\nHost: gateway\r\n"
-	send(check + "\r\n" + check) // the second check has begun, so the old process waits for its end
-	wantReady()
+	if status := exchange(check + "\r\n" + check); status != http.StatusOK {
+		t.Fatalf("/readyz returns %d", status)
+	}
+	return func() int { return exchange("\r\n") }
+}
+
+// TestAReplacedProcessIsReadyAsLongAsTheNode checks health on old connections, as a load balancer may.
+func TestAReplacedProcessIsReadyAsLongAsTheNode(t *testing.T) {
+	t.Parallel()
+	g := testkit.StartGateway(t, strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1m", 1),
+		map[string]any{"Upstream": everything(t).URL, "More": "", "Listener": "", "Listeners": ""})
+	afterUpgrade, afterStop := beginCheck(t, g), beginCheck(t, g)
 	upgrade(t, g)
 	g.WaitOutput("replaced: requests under way may finish", testkit.Timeout)
-	send("\r\n")
-	wantReady()
+	if status := afterUpgrade(); status != http.StatusOK {
+		t.Errorf("after the upgrade, /readyz returns %d", status)
+	}
+
+	if err := syscall.Kill(gatewayPID(t, g), syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	g.WaitOutput("the new process stops", testkit.Timeout)
+	if status := afterStop(); status != http.StatusServiceUnavailable {
+		t.Errorf("while the node stops, /readyz returns %d", status)
+	}
 }

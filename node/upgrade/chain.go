@@ -216,6 +216,13 @@ func (c *Chain) ReportServing() {
 	}
 }
 
+// ReportStopping tells a predecessor that still drains that the whole node stops.
+func (c *Chain) ReportStopping() {
+	if c.PredecessorDrains() {
+		_ = c.wire.send(msgStops, nil) // it fails only when the predecessor has ended
+	}
+}
+
 // ServePredecessor responds to the predecessor while it drains, and restores what follows of its state, starting when
 // this process has taken over. It returns when the predecessor has ended.
 func (c *Chain) ServePredecessor(

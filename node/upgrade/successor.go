@@ -253,6 +253,9 @@ func (s *Successor) listen() {
 		case msgEnd:
 			s.upgrader.o.Log.Info("an operator ended the streams before node.drain_timeout")
 			s.upgrader.o.EndStreams()
+		case msgStops:
+			s.upgrader.o.Stopping()
+			s.upgrader.o.Log.Info("the new process stops, so this one is not ready any more")
 		}
 	}
 }

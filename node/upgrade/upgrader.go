@@ -49,6 +49,7 @@ type Options struct {
 
 	Streams    func() map[string]int // the open streams, by kind
 	EndStreams func()
+	Stopping   func() // is called when the successor stops while this process drains
 }
 
 // New returns the upgrader of this process. There is one for each [Chain].

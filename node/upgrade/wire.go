@@ -32,6 +32,7 @@ const (
 	msgAgain    = 'u' // another upgrade was requested
 	msgEnd      = 'e' // the predecessor ends its streams now
 	msgServes   = 'v' // the successor accepts connections, and the pid file and the service manager know it
+	msgStops    = 'z' // the successor stops, so the node is not ready; 0.5.0 and earlier ignore it
 )
 
 // maxMessage bounds a message. Larger parts must be sent in several messages.
