@@ -1,9 +1,44 @@
 package admin
 
 import (
+	"context"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"sluice/tenant/store"
 )
+
+func TestAReadAwaitsTheChangesThatTheNodeHasConfirmed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := newServer(t, new(bool))
+		var (
+			follower sync.WaitGroup
+			inForce  atomic.Int64
+		)
+		defer follower.Wait()
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		follower.Go(func() {
+			_ = s.deps.Store.Follow(ctx, func(objects []store.Object, all bool) {
+				if !all {
+					time.Sleep(300 * time.Millisecond) // a busy node
+					inForce.Add(int64(len(objects)))
+				}
+			})
+		})
+		synctest.Wait()
+
+		expect(t, send(t, s, "PUT", "/api/v1/alert-rules/disk", asAdmin, `{"condition":"off","reason":"r"}`), 201)
+		expect(t, ask(t, s, "GET", "/api/v1/alerts/rules", asViewer), 200)
+		if inForce.Load() != 1 {
+			t.Error("the rules in force were listed before the change was among them")
+		}
+	})
+}
 
 func TestAlertRulesAreChanged(t *testing.T) {
 	s, _ := newServer(t, new(bool))

@@ -161,6 +161,9 @@ func (s *Server) admit(c *api.Call, needed api.Role) error {
 	if err := c.CheckQuery(); err != nil {
 		return err
 	}
+	if !api.Mutates(c.R.Method) { // many responses come from the node's memory, which follows the database
+		s.deps.Store.AwaitOwnChanges(c.R.Context())
+	}
 	return s.deps.Tenants.ResolveAddress(c)
 }
 

@@ -120,7 +120,6 @@ func (g *Group) tenantUsage(c *api.Call, id string) (err error) {
 	if len(faults) > 0 {
 		return api.Invalid(faults...)
 	}
-	g.Store.AwaitOwnChanges(c.R.Context())
 	tier := g.TierOf(c, id)
 	response := TenantLimits{Tenant: id, Items: g.Limits(c.R.Context(), id, tier)}
 	g.addLimits(c, &response, g.Plan(id, tier))
