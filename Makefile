@@ -157,10 +157,10 @@ check: formatted ## Format, vet, the layer rules and the quick unit tests. It ne
 	$(GO) test -vet=off -short -p $(PACKAGES) ./...
 
 .PHONY: test
-test: needs unit-race unit-plain $(MODULES) ## Install what tests need (Debian, Ubuntu), and run lint and all unit and integration tests.
-	@# Integration tests wait a lot. What only computes uses what they leave of the processors, and prints at the end.
+test: needs unit-race $(MODULES) ## Install what tests need (Debian, Ubuntu), and run lint and all unit and integration tests.
+	@# The remaining tests wait a lot. What only computes uses what they leave of the processors, and prints at the end.
 	@log=$$(mktemp); nice -n 19 $(MAKE) -j 3 -O --no-print-directory lint unit-computing >"$$log" 2>&1 & others=$$!; failed=0; \
-	  $(MAKE) --no-print-directory integration || failed=1; \
+	  $(MAKE) --no-print-directory -k unit-plain integration || failed=1; \
 	  wait $$others || failed=1; cat "$$log"; rm "$$log"; \
 	  $(MAKE) --no-print-directory slowest || true; exit $$failed
 

@@ -8,6 +8,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/race"
 )
 
 // exactLog is an exact sliding log. It follows the definition of the limit, not the code.
@@ -128,6 +129,7 @@ func (w workload) play(t *testing.T) (share float64) {
 
 func TestNeverAboveTheLimitInAnyTrailingWindow(t *testing.T) {
 	long.Test(t)
+	race.Skip(t)
 	for _, w := range workloads() {
 		w.windows = max(3, w.windows/10)
 		t.Run(w.name, func(t *testing.T) { w.play(t) })
@@ -137,6 +139,7 @@ func TestNeverAboveTheLimitInAnyTrailingWindow(t *testing.T) {
 // Random traffic goes to a quota by the calendar. The date alone says to which day, week or month a request
 // belongs.
 func TestNeverAboveTheLimitInAnyPeriod(t *testing.T) {
+	race.Skip(t)
 	dates := map[conf.Period]func(time.Time) string{
 		conf.CalendarDay:   func(t time.Time) string { return t.Format("2006-01-02") },
 		conf.CalendarWeek:  func(t time.Time) string { y, w := t.ISOWeek(); return fmt.Sprint(y, w) },

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/testkit/race"
 )
 
 func TestAQuotaAdmitsExactlyItsRequestsAndThenTurnsRed(t *testing.T) {
@@ -269,6 +270,7 @@ func TestBurstLimitsTheSpeedAndThenLetsTheRateThrough(t *testing.T) {
 }
 
 func TestAClientThatObeysRetryAfterIsNotRefusedNext(t *testing.T) {
+	race.Skip(t)
 	for seed := range uint64(300) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		w := newTestLimiter(t, Options{})

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/race"
 	"sluice/telemetry/series"
 )
 
@@ -92,6 +93,7 @@ func TestRejectionsWeighMoreThanOtherRequests(t *testing.T) {
 }
 
 func TestManyQuietTenantsTakeNoPlace(t *testing.T) {
+	race.Skip(t)
 	c := newCrowded(10, 50)
 	for i := range 50_000 {
 		c.send(fmt.Sprint("stranger", i), 429, 2)
@@ -107,6 +109,7 @@ func TestManyQuietTenantsTakeNoPlace(t *testing.T) {
 }
 
 func TestTenantsOfSimilarTrafficDoNotTakeTurns(t *testing.T) {
+	race.Skip(t)
 	c, random := newCrowded(4, 40), rand.New(rand.NewPCG(1, 2))
 	for range 3 * halfLifeSec / reviewSec {
 		for i := range 40 {

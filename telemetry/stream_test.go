@@ -17,6 +17,7 @@ import (
 type recorder struct {
 	mu    sync.Mutex
 	lines bytes.Buffer
+	ends  int // of lines
 	ended bool
 }
 
@@ -27,6 +28,7 @@ func (r *recorder) Offer(lines []byte) {
 		panic("BUG: offered after the end")
 	}
 	r.lines.Write(lines)
+	r.ends += bytes.Count(lines, []byte{'\n'})
 }
 
 func (r *recorder) Run(ctx context.Context) error {
@@ -44,7 +46,7 @@ func (r *recorder) Collect(stream string, emit Emit) {
 func (r *recorder) count() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return bytes.Count(r.lines.Bytes(), []byte{'\n'})
+	return r.ends
 }
 
 func runStream(t *testing.T, s *Stream) (stop func()) {

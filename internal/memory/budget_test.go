@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sluice/internal/testkit/race"
 )
 
 const mebibyte = 1 << 20
@@ -107,6 +109,7 @@ func TestAnIdleNodeHoldsTheLargestBody(t *testing.T) {
 // Whatever the others hold that cannot be taken back, a quiet tenant's small request passes. Its large one passes, too,
 // if the others are anonymous or one tenant.
 func TestNoCrowdShutsOutAQuietTenant(t *testing.T) {
+	race.Skip(t)
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 4))
 		b := newBudget([]int64{32 * mebibyte, 1 << 30}[seed%2])

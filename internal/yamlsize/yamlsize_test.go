@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"sluice/internal/testkit/race"
 )
 
 func count(n *yaml.Node) int {
@@ -17,6 +19,7 @@ func count(n *yaml.Node) int {
 }
 
 func TestNoTreeIsLargerThanTheEstimate(t *testing.T) {
+	race.Skip(t)
 	pieces := []string{"a", "a", `"a"`, ":", ": ", ",", "- ", "-", "? ", "?", "[", "]", "{", "}", "\n", " ", "&x ", "*x", "\u0085"}
 	random := rand.New(rand.NewPCG(1, 2))
 	parsed := 0

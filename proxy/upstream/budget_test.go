@@ -6,11 +6,14 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/race"
 )
 
 // At no moment has a service got more than 1.2 requests for one of a client, whatever the load, the setting and the
 // number of failures.
 func TestRetriesNeverExceedTheirShare(t *testing.T) {
+	race.Skip(t)
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		var b Budget

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/race"
 )
 
 // Invariant 1.
@@ -140,6 +142,7 @@ func one(d time.Duration) *Point {
 }
 
 func TestWindowsAndHistoriesAtEveryLevel(t *testing.T) {
+	race.Skip(t)
 	s := New(Options{})
 	k := Key{Route, "/a"}
 	start := time.Unix(1_800_000_000, 0) // a multiple of 600

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/race"
 	"sluice/telemetry"
 	"sluice/telemetry/redact"
 )
@@ -35,6 +36,7 @@ func record(id string) *telemetry.Record {
 
 // Invariants 2 and 4: the memory copies the client's texts, and later requests replace earlier ones.
 func TestMemoryHasTheLastRequestsAndNothingOfTheirBuffers(t *testing.T) {
+	race.Skip(t)
 	m := NewMemory()
 	buffer := []byte("request-1")
 	r := record(string(buffer))
@@ -114,6 +116,7 @@ func TestMemoryKeepsEveryField(t *testing.T) {
 }
 
 func TestMemoryIsNotFloodedByUnremarkableRequests(t *testing.T) {
+	race.Skip(t)
 	m := NewMemory()
 	for i := range 40 * shards * slots {
 		m.Add(record(fmt.Sprint("first-", i)), &Request{})
@@ -139,6 +142,9 @@ func TestMemoryIsSafeForConcurrentUse(t *testing.T) {
 			for i := range 2000 {
 				id := fmt.Sprint(g, "-", i)
 				m.Add(record(id), &Request{Tries: []Try{{Upstream: id}}})
+				if i%10 != g { // a search reads every slot
+					continue
+				}
 				if r, j, ok := m.Find(id); ok && (r.RequestID != id || j.Tries[0].Upstream != id) {
 					t.Errorf("%s: found %s, %v", id, r.RequestID, j.Tries)
 				}

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 	_ "time/tzdata"
+
+	"sluice/internal/testkit/race"
 )
 
 var now = time.Date(2026, 12, 25, 21, 10, 0, 0, time.UTC)
@@ -59,6 +61,7 @@ func TestRangesFollowTheCalendar(t *testing.T) {
 }
 
 func TestEachHourLiesInOneDay(t *testing.T) {
+	race.Skip(t)
 	for _, name := range []string{"America/Santiago", "America/Havana", "Australia/Lord_Howe", "Pacific/Chatham", "Asia/Beirut"} {
 		zone, err := time.LoadLocation(name)
 		if err != nil {

@@ -3,6 +3,8 @@ package auth
 import (
 	"math/rand/v2"
 	"testing"
+
+	"sluice/internal/testkit/race"
 )
 
 func TestPlaceholdersAreRecognised(t *testing.T) {
@@ -22,6 +24,7 @@ func TestPlaceholdersAreRecognised(t *testing.T) {
 }
 
 func TestKeysAreNoPlaceholders(t *testing.T) {
+	race.Skip(t)
 	keys := []string{
 		"one", "0012345", "my-api-key", "nullable-7", "1e31", "{8a4b9c5d-1f2e-4d3c-9b8a-7f6e5d4c3b2a}", "a.b.c", fox,
 	}

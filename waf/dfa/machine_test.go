@@ -19,6 +19,7 @@ var expressions = []string{
 }
 
 func TestMatchesAsPackageRegexpDoes(t *testing.T) {
+	race.Skip(t)
 	parts := []string{"a", "b", "c", "d", "e", "x", "y", "foo", "\n", " ", "\\", "K", "\u212a", "ſ", "s", "é", "\xff", "\xe2\x84", "\ufffd", "union ", "select", "Kelvin", "_", "9", "-"}
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for _, pattern := range expressions {

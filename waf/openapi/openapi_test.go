@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/race"
 )
 
 func shop(t testing.TB) *Document {
@@ -221,6 +223,7 @@ func TestVersion30HasItsOwnWords(t *testing.T) {
 }
 
 func TestWhatIsNoDocumentIsRefused(t *testing.T) {
+	race.Skip(t)
 	operation := func(schema string) string {
 		return `{"openapi":"3.1.0","info":{},"paths":{"/x":{"get":{"parameters":[{"name":"a","in":"query","schema":` + schema + `}]}}}}`
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"sluice/internal/testkit/race"
 )
 
 const window = 10 * time.Second
@@ -23,6 +25,7 @@ func flows() []Flow {
 }
 
 func TestASeedMakesOnePlan(t *testing.T) {
+	race.Skip(t)
 	a, b := New("x", 7, 3, window, 40*time.Second, flows()...), New("x", 7, 3, window, 40*time.Second, flows()...)
 	if diff := cmp.Diff(a, b); diff != "" {
 		t.Error(diff)

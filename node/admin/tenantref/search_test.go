@@ -7,11 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/internal/testkit/race"
 	"sluice/tenant/auth"
 )
 
 // The results among the tenants that a search selects must be those among all tenants.
 func TestASearchLeavesOutNoTenantThatMatters(t *testing.T) {
+	race.Skip(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	letters := []rune("aaabcsSkK012_- éſ\u212a")
 	mistype := func(word string, errors int) string {

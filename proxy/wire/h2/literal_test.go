@@ -94,6 +94,7 @@ func generatedBlocks(t testing.TB, r *rand.Rand) (blocks [][]byte) {
 }
 
 func TestRememberedLiteralsChangeNoResult(t *testing.T) {
+	race.Skip(t)
 	repeated := 0
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 0))
