@@ -160,6 +160,7 @@ func (t *Target) callOnce(ctx context.Context, method, resource string, body, re
 	t.operator.warn(resp.Header[adminapi.WarningHeader]...)
 	if notice := resp.Header.Get(adminapi.NoticeHeader); method != http.MethodGet {
 		t.notice = notice
+		t.changed = t.changed || !t.onlyReads && !mayEndAccess(resource)
 	}
 	if result == nil || len(text) == 0 {
 		return nil
@@ -173,6 +174,23 @@ func (t *Target) callOnce(ctx context.Context, method, resource string, body, re
 			t.base, method, resource, err)
 	}
 	return nil
+}
+
+// awaitChanges returns when the command's changes are in force on the node that it has called, so that the next line of
+// a script can use a new key. Any read waits for that. Its failure is ignored, because the changes are stored.
+func (t *Target) awaitChanges(ctx context.Context) {
+	if t.changed {
+		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		_ = t.get(ctx, "/api/v1/status", nil)
+	}
+}
+
+// mayEndAccess reports whether a change of the resource can end the command's own access, so that another call would
+// count as a failed sign-in. These changes are in force at once.
+func mayEndAccess(resource string) bool {
+	return strings.HasPrefix(resource, "/api/v1/operator-sessions") ||
+		strings.HasPrefix(resource, "/api/v1/config:reload")
 }
 
 // unreachable returns the error for a request that got no response.

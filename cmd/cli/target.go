@@ -35,7 +35,8 @@ type Target struct {
 
 	signedIn bool // the token is that of sluice auth login
 
-	notice string // in the response to the last change; "": it had none
+	notice  string // in the response to the last change; "": it had none
+	changed bool   // the gateway has confirmed a change that may not be in force yet
 
 	onlyReads bool // the command changes nothing, so a name may stand for a tenant
 	operator  *operator
@@ -60,6 +61,7 @@ func AddTarget(cmd *cobra.Command) *Target {
 			f.reason = textOf(called, "reason")
 		}
 	}
+	cmd.PersistentPostRun = func(called *cobra.Command, _ []string) { f.awaitChanges(called.Context()) }
 	return f
 }
 
