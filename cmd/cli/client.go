@@ -189,8 +189,8 @@ func (t *Target) awaitChanges(ctx context.Context) {
 // mayEndAccess reports whether a change of the resource can end the command's own access, so that another call would
 // count as a failed sign-in. These changes are in force at once.
 func mayEndAccess(resource string) bool {
-	return strings.HasPrefix(resource, "/api/v1/operator-sessions") ||
-		strings.HasPrefix(resource, "/api/v1/config:reload")
+	return slices.ContainsFunc([]string{"operator-sessions", "sessions:renew-secret", "config:reload"},
+		func(path string) bool { return strings.HasPrefix(resource, "/api/v1/"+path) })
 }
 
 // unreachable returns the error for a request that got no response.

@@ -15,6 +15,7 @@ func TestAChangeEndsWithOneRead(t *testing.T) {
 		"tenant list":                        0,
 		"alert test":                         0,
 		"session delete --operators --all":   0, // the command's own session may have ended
+		"session renew-secret":               0,
 	} {
 		r := api.run(t, line+" -o json")
 		calls := strings.Join(r.calls, "\n")
