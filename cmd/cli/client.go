@@ -160,7 +160,7 @@ func (t *Target) callOnce(ctx context.Context, method, resource string, body, re
 	t.operator.warn(resp.Header[adminapi.WarningHeader]...)
 	if notice := resp.Header.Get(adminapi.NoticeHeader); method != http.MethodGet {
 		t.notice = notice
-		t.changed = t.changed || !t.onlyReads && !mayEndAccess(resource)
+		t.changed = t.changed || (!t.onlyReads && !mayEndAccess(resource))
 	}
 	if result == nil || len(text) == 0 {
 		return nil
