@@ -142,9 +142,6 @@ func TestMemoryIsSafeForConcurrentUse(t *testing.T) {
 			for i := range 2000 {
 				id := fmt.Sprint(g, "-", i)
 				m.Add(record(id), &Request{Tries: []Try{{Upstream: id}}})
-				if i%10 != g { // a search reads every slot
-					continue
-				}
 				if r, j, ok := m.Find(id); ok && (r.RequestID != id || j.Tries[0].Upstream != id) {
 					t.Errorf("%s: found %s, %v", id, r.RequestID, j.Tries)
 				}
