@@ -69,8 +69,8 @@ func (g *Table) MergeRows(now Stamp, l Limit, rows []PortableRow, maxRuns int) {
 	g.Expire(now, l)
 	for i := range rows {
 		r := &rows[i]
-		row := g.currentRow(now, l, r.Incarnation)
-		if g.hasFolded(r) {
+		row, outdated := g.currentRow(now, l, r.Incarnation, r.Seq)
+		if outdated || g.hasFolded(r) {
 			continue
 		}
 		if row == nil {

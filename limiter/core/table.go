@@ -9,9 +9,9 @@ import (
 // nothing that the earlier one returned or lost can come back.
 type Incarnation uint64
 
-// Row is what happened between an authority and one incarnation since the incarnation began. Each number only
-// grows, so of two copies the greater number is the newer one, field by field, and messages may be lost,
-// repeated or overtaken.
+// Row is what happened between an authority and one incarnation since the incarnation began to use the key (see
+// restart.go). Each number only grows, so of two copies the greater number is the newer one, field by field, and
+// messages may be lost, repeated or overtaken.
 type Row struct {
 	Granted  int64 // tokens granted
 	Used     int64 // of those, used and reported
@@ -161,8 +161,10 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 		r.Verdict = OtherTerm
 		return r, true
 	}
-	row := g.currentRow(now, l, t.From)
+	row, outdated := g.currentRow(now, l, t.From, t.Seq)
 	switch {
+	case outdated:
+		return Reply{}, false
 	case row == nil && !t.Complete && t.Row.Used > total(t.Uses):
 		r.Verdict = Unknown
 		return r, true
@@ -226,18 +228,6 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 	return r, true
 }
 
-// currentRow returns the row of an incarnation, or nil. It drops a row that is stale: one that holds nothing,
-// of an incarnation that was not heard of for longer than a window.
-func (g *Table) currentRow(now Stamp, l Limit, from Incarnation) *tableRow {
-	row := g.find(from)
-	if row != nil && row.stale(now, l) {
-		g.unfold(row)
-		g.rows = slices.DeleteFunc(g.rows, func(r *tableRow) bool { return r == row })
-		return nil
-	}
-	return row
-}
-
 // find returns the row of an incarnation, nil when there is none.
 func (g *Table) find(from Incarnation) *tableRow {
 	for _, row := range g.open() {
@@ -251,6 +241,7 @@ func (g *Table) find(from Incarnation) *tableRow {
 	return nil
 }
 
+// stale reports whether the row holds nothing, and its incarnation was not heard of for longer than a window.
 func (r *tableRow) stale(now Stamp, l Limit) bool {
 	return r.Held() == 0 && now-r.seen > l.Span+l.Ends+l.recent() && !now.Before(r.seen)
 }
@@ -306,7 +297,9 @@ func total(uses []Uses) (n int64) {
 // learns so what is used and held. It ignores term and sequence, because rows merge in any order.
 func (g *Table) Learn(now Stamp, l Limit, t Take, maxRuns int) {
 	g.Expire(now, l)
-	g.currentRow(now, l, t.From) // an incarnation that was silent for a window counts from 0 again
+	if _, outdated := g.currentRow(now, l, t.From, t.Seq); outdated {
+		return
+	}
 	if row := g.row(t.From); !row.reclaimed {
 		g.merge(now, l, row, t, maxRuns)
 		row.seq, row.seen = max(row.seq, t.Seq), now

@@ -27,11 +27,12 @@ type holder struct {
 
 	fence
 	leases     keyMap[*lease]
-	sweptTo    int   // position in leases
-	closedNS   int64 // until when Redis is known to grant nothing
-	batchNS    int64 // when the last batch was sent
-	leaving    bool  // see Leave
-	presenting int   // leases that have yet to be presented in this term
+	firstSeq   uint64 // of a new lease, whose key may have had one before
+	sweptTo    int    // position in leases
+	closedNS   int64  // until when Redis is known to grant nothing
+	batchNS    int64  // when the last batch was sent
+	leaving    bool   // see Leave
+	presenting int    // leases that have yet to be presented in this term
 	counts     Counts
 
 	urgent    queue          // with a take to send that requests wait for
@@ -88,7 +89,7 @@ func (h *holder) Ask(now Instant, k Key, b LocalBucket) {
 
 // newAccount returns an empty account of the present incarnation.
 func (h *holder) newAccount() core.Holder {
-	return core.Holder{Self: h.cluster.spender(), TermID: h.cluster.TermID()}
+	return core.NewHolder(h.cluster.spender(), h.cluster.TermID(), h.firstSeq)
 }
 
 // sync moves uses from the local bucket into the account. It returns the moment at which it did: now, or

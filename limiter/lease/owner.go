@@ -259,6 +259,8 @@ func (t *tables) collectGarbage(now Instant) {
 		}
 		k := t.list[t.collectedTo]
 		tick, limit := k.at(now)
+		// Whoever holds tokens renews them, but not with a node that kept the table in an earlier term.
+		k.DropSilent(tick, core.Stamp((k.limit().Window+2*renewAfter)/k.limit().Tick()))
 		empty := k.Prune(tick, limit)
 		k.ForgetReplies(tick, limit)
 		unsent := k.Row(core.Unsent).Held()

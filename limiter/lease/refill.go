@@ -119,6 +119,7 @@ func (h *holder) sweep(now Instant) {
 		}
 		switch {
 		case l.finished(now) && l.bucket.Release():
+			h.firstSeq = max(h.firstSeq, l.account.SeqAfter())
 			h.tallies.detach(l)
 			h.leases.drop(h.sweptTo)
 		case l.mayIdle(now) && l.bucket.Release():

@@ -105,7 +105,7 @@ func (h *history) step() {
 	tick := h.limit.Tick()
 	stamp, l := h.coreLimit()
 	n := h.nodes[h.rnd.IntN(len(h.nodes))]
-	switch h.rnd.IntN(12) {
+	switch h.rnd.IntN(13) {
 	case 0, 1:
 		h.now += h.rnd.Int64N(int64(h.limit.Window/time.Microsecond)/3 + 2)
 	case 2:
@@ -137,6 +137,8 @@ func (h *history) step() {
 		if len(h.sent) > 0 { // repeated, and late
 			h.serve(h.sent[h.rnd.IntN(len(h.sent))], nil)
 		}
+	case 10: // the node has ended its lease with another authority, and counts from 0 again
+		*n = core.NewHolder(n.Self, n.TermID, n.SeqAfter())
 	default:
 		if h.dead[n.Self] {
 			n.Expire(stamp, l)

@@ -28,6 +28,7 @@ local ms = math.floor(us / 1000)
 
 local recorded = '0000000000000001' -- core.Recorded
 local foldAbove, mostListed = 16, 4096
+local restartGap = 268435456 -- core.RestartGap
 local maySweep = true -- only one bucket of a call is searched for stale rows among its folded ones
 
 local function holds(r) return r[1] - r[2] - r[3] end
@@ -181,7 +182,12 @@ local function serve(bucket, term, me, arg)
   local row = rows[me]
   if row and row[1] - row[2] - row[3] == 0 and now - row[5] > span + ends + recent then
     row, rows[me], changed[me] = nil, nil, nil
-  end
+  elseif row and arg[3] >= row[4] + restartGap then -- core.Table.currentRow
+    held = held - holds(row)
+    row, rows[me], changed[me] = nil, nil, nil
+    redis.call('HDEL', KEYS[bucket], me)
+    save()
+  elseif row and row[4] >= arg[3] + restartGap then return 'old' end
   local uses = 0
   for i = 1, arg[18] do uses = uses + arg[18 + 2 * i] end
   local late = row and arg[3] <= row[4]
