@@ -334,7 +334,11 @@ func (s *remoteSource) refuses(now Instant, c int64) bool {
 func (l *lessee) await(q *waitQueue, x *waiter, waited waitTime) (served bool, _ waitTime) {
 	b, c := l.b, l.client
 	began := time.Now()
-	served, late := x.wait(b, c.budget+4*c.clocks.Load().roundTrip-waited.total)
+	left := func() time.Duration { return c.budget + 4*c.clocks.Load().roundTrip - waited.total - time.Since(began) }
+	served, late := x.wait(b, left())
+	for late && x.queued && left() > 0 { // the round trip has grown, so the lease client responds later, too
+		served, late = x.wait(b, left())
+	}
 	if late && x.queued && l.postponed && !waited.brief {
 		served, late = x.wait(b, lease.PostponeFor-waited.total-time.Since(began))
 	}

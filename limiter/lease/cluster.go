@@ -43,9 +43,10 @@ func (v *view) size() int { return len(v.members) }
 // leasesStand reports whether nodes may hold tokens of idle keys: see survey.
 func (v *view) leasesStand() bool { return v.standing }
 
-// awaitsRows reports whether a member in touch has yet to send all that it knows in this term.
+// awaitsRows reports whether this node or a member in touch has yet to send all that it knows in this term.
 func (v *view) awaitsRows(now Instant) bool {
-	return slices.ContainsFunc(v.peers, func(p *peer) bool { return p.inTouch(now) && p.transferred != v.termID })
+	sends := func(p *peer) bool { return p.inTouch(now) && p.transferred != v.termID }
+	return !v.told.transferred || slices.ContainsFunc(v.peers, sends)
 }
 
 // sumInTouch returns a number that changes when an incarnation comes or goes.

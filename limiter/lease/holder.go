@@ -26,14 +26,15 @@ type holder struct {
 	Patience time.Duration
 
 	fence
-	leases     keyMap[*lease]
-	firstSeq   uint64 // of a new lease, whose key may have had one before
-	sweptTo    int    // position in leases
-	closedNS   int64  // until when Redis is known to grant nothing
-	batchNS    int64  // when the last batch was sent
-	leaving    bool   // see Leave
-	presenting int    // leases that have yet to be presented in this term
-	counts     Counts
+	leases      keyMap[*lease]
+	firstSeq    uint64 // of a new lease, whose key may have had one before
+	sweptTo     int    // position in leases
+	closedNS    int64  // until when Redis is known to grant nothing
+	batchNS     int64  // when the last batch was sent
+	collectedNS int64  // when the authority last lacked rows of this term
+	leaving     bool   // see Leave
+	presenting  int    // leases that have yet to be presented in this term
+	counts      Counts
 
 	urgent    queue          // with a take to send that requests wait for
 	later     queue          // with another take to send
@@ -276,7 +277,7 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 	if r.Verdict == core.Served {
 		l.pool, l.heardNS = r.Pool, now.MonoNS
 		l.served = true
-		l.overdue = 0
+		l.overdueMS = 0
 		l.exhausted = short || (l.exhausted && wanted == core.ReportOnly)
 		l.share.reported()
 		h.count(now, l, r)

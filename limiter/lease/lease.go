@@ -15,21 +15,21 @@ type lease struct {
 	account core.Holder
 
 	queued        bool
-	urgent        bool  // in the queue of leases that requests wait for
-	batched       bool  // in the next batch
-	inFlight      bool  // a take is in flight
-	refill        bool  // the next take asks for what the stock lacks
-	unanswered    bool  // a request has waited in vain for the take that is queued or in flight
-	sendComplete  bool  // the next take carries the whole log
-	presenting    bool  // counted in holder.presenting
-	lowered       bool  // the limit is lower now: tokens of the former limit go back with the next take
-	recallPending bool  // other nodes have asked for tokens while a take was in flight
-	recallAll     bool  // for all of them
-	newLimit      bool  // the limit has changed since the last take
-	overdue       uint8 // how often requests have run out of patience since an authority last answered
+	urgent        bool // in the queue of leases that requests wait for
+	batched       bool // in the next batch
+	inFlight      bool // a take is in flight
+	refill        bool // the next take asks for what the stock lacks
+	unanswered    bool // a request has waited in vain for the take that is queued or in flight
+	sendComplete  bool // the next take carries the whole log
+	presenting    bool // counted in holder.presenting
+	lowered       bool // the limit is lower now: tokens of the former limit go back with the next take
+	recallPending bool // other nodes have asked for tokens while a take was in flight
+	recallAll     bool // for all of them
+	newLimit      bool // the limit has changed since the last take
 	unsaved       saving
 	served        bool   // an authority that grants has answered once
 	exhausted     bool   // it had less than was wanted, when it was last asked for tokens
+	overdueMS     uint16 // how long requests have waited in vain since an authority last answered
 	askedMS       uint32 // since when the local bucket waits for a reply, MonoNS in ms; 0: it does not wait
 	savedUses     uint32 // the low bits of Row.Used in the journal
 	pace          pace

@@ -33,14 +33,18 @@ type waitingLease struct {
 
 // respondOverdue answers local buckets that have waited for too long.
 func (h *holder) respondOverdue(now Instant) {
+	if h.presenting > 0 || h.cluster.awaitsRows(now) {
+		h.collectedNS = now.MonoNS
+	}
 	for ; len(h.waiting) > 0; h.waiting = h.waiting[1:] {
 		if w := h.waiting[0]; w.askedMS == w.atMS {
-			if time.Duration(uint32(now.MonoNS/1e6)-w.atMS)*time.Millisecond < h.patience() {
+			waitedMS := uint32(now.MonoNS/1e6) - w.atMS
+			if time.Duration(waitedMS)*time.Millisecond < h.patience() {
 				return
 			}
 			w.unanswered = w.inFlight || w.queued // only the reply to that take ends this state
 			w.askedMS = 0
-			w.overdue = min(w.overdue, math.MaxUint8-2) + 1
+			w.overdueMS = uint16(min(uint32(w.overdueMS)+waitedMS, math.MaxUint16))
 			if h.unanswered(now, w.lease, Response{Outcome: Unavailable}) {
 				h.push(w.lease, true)
 			}
@@ -94,8 +98,10 @@ func (h *holder) expectsAuthority(now Instant, l *lease) bool {
 // mode would reject them without need, and the own share may exceed the limit.
 func (h *holder) onlyDelayed(now Instant, l *lease) bool {
 	failed := h.authority().seemsFailed(now, l.key)
-	patient := l.overdue < overdueMost || h.presenting > 0 || h.cluster.awaitsRows(now)
+	waited := time.Duration(l.overdueMS) * time.Millisecond
+	// After the last rows, the owner has to hear of them, and the take has to be repeated.
+	patient := waited < overdueMost*h.patience() || now.since(h.collectedNS) < 2*h.patience()
 	// Requests give up after PostponeFor, and the own share must answer before.
-	lastChance := h.o.Available && time.Duration(l.overdue+1)*(h.patience()+TickEvery) > PostponeFor-time.Second
+	lastChance := h.o.Available && waited+h.patience()+TickEvery > PostponeFor-time.Second
 	return h.cluster.restoring(now) || (!failed && patient && !lastChance)
 }

@@ -28,7 +28,7 @@ type bucket struct {
 	asked       bool
 }
 
-// request waits for tokens until its deadline.
+// request waits for tokens until its deadline, or longer if the round trip has grown since it came.
 type request struct {
 	cost            int64
 	since, deadline int64
@@ -178,7 +178,8 @@ func (b *bucket) SetFree(free int64, _ time.Duration) { b.free = free }
 
 // expire refuses requests that have waited too long.
 func (b *bucket) expire() {
-	for len(b.waiting) > 0 && b.waiting[0].deadline <= b.n.w.now {
+	budget := int64(time.Second + 4*b.n.node.RoundTrip())
+	for len(b.waiting) > 0 && max(b.waiting[0].since+budget, b.waiting[0].deadline) <= b.n.w.now {
 		b.unanswered = true
 		b.end(b.waiting[0], false)
 		b.waiting = b.waiting[1:]
@@ -235,9 +236,8 @@ func (b *bucket) request(q request) {
 		return
 	}
 	b.lastUsedNS = now.MonoNS
-	budget := time.Second + 4*b.n.node.RoundTrip()
 	q.since = b.n.w.now
-	q.deadline = q.since + int64(budget)
+	q.deadline = q.since + int64(time.Second+4*b.n.node.RoundTrip())
 	b.waiting = append(b.waiting, q)
 	if b.n.w.counts() {
 		b.n.w.Waited++

@@ -42,9 +42,9 @@ func (c *crowded) wait(d time.Duration) {
 	c.now = end
 }
 
-// signUp sends the first request of a new tenant to the first node, and notes how long it waits.
+// signUp sends the first request of a new tenant to one of the first nodes, and notes how long it waits.
 func (c *crowded) signUp() {
-	n, began := c.nodes[0], c.now
+	n, began := c.nodes[c.fresh%3], c.now
 	c.sendTo(n, c.fresh)
 	if b := n.buckets[c.fresh]; len(b.waiting) > 0 {
 		b.waiting[0].done = func(bool) { c.longest = max(c.longest, time.Duration(c.now-began)) }
