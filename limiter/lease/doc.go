@@ -47,6 +47,7 @@
 //	ownerClient  while owners keep the tables: takes and their replies, with flow control (window.go)
 //	owner        serves takes, and stores copies as a replica or witness
 //	takeover     says when the owners of a new term begin to grant
+//	inquiries    let them grant single keys before that, in the available mode (inquiry.go)
 //	tables       the allocation tables at this node (owner.go)
 //	transfer     sends a new authority the rows that it lacks, in messages of bounded size (transfer_messages.go)
 //	losses       remembers when rows may have been lost for good
@@ -68,7 +69,7 @@
 //  5. Allocation tables that move to another owner are sent again until they are acknowledged. An
 //     owner grants nothing before every node in touch has sent all that it knows: its own rows, and
 //     those of incarnations that have not presented them in this term. No node leaves that to
-//     another, which may have died and know nothing.
+//     another, which may have died and know nothing. In the available mode, that is enough for one key.
 //  6. A copy of a row that may get lost has all that is known of the window, so its receiver needs no
 //     earlier copy.
 //  7. A node that shuts down gracefully leaves all that it knows with others: see [Node.Depart].

@@ -26,7 +26,7 @@ func TestGrowthWithReplacedProcesses(t *testing.T) {
 		second := func() {
 			now.MonoNS += int64(time.Second)
 			take := core.Take{From: 5, Seq: uint64(now.MonoNS / 1e9), Want: 1, Most: 1}
-			n.owner.grant(now, n.tables.of(now, it.Key, monthly), take)
+			n.owner.grant(now, n.tables.of(now, it.Key, monthly), take, 0)
 			n.tables.collectGarbage(now)
 			saved += int64(len(n.AppendUnsaved(nil, now, true)))
 		}

@@ -51,13 +51,14 @@ type peer struct {
 	mayVote        bool
 	startedToo     bool // it had no vote at a time when this node had none
 
-	knowsStatus bool
-	knowsFolds  bool
-	presenting  bool   // see Status.Presenting
-	redis       uint64 // see view.redisIdentity
-	completed   uint64 // the term in which it has seen all nodes send all that they know
-	leaving     bool   // see departure.go
-	released    bool   // it is leaving, and a complete term has all that it knew
+	knowsStatus    bool
+	knowsFolds     bool
+	knowsInquiries bool
+	presenting     bool   // see Status.Presenting
+	redis          uint64 // see view.redisIdentity
+	completed      uint64 // the term in which it has seen all nodes send all that they know
+	leaving        bool   // see departure.go
+	released       bool   // it is leaving, and a complete term has all that it knew
 }
 
 // inTouch reports whether the member has answered a recent ping.

@@ -25,6 +25,8 @@ const (
 	MsgTallies                          // what the sender knows of the uses of keys
 	MsgRollCall                         // from the hub of a large cluster, in place of pings between the others
 	MsgRollReply                        // the reply to it
+	MsgInquiry                          // an owner asks for the rows of these keys: see inquiry.go
+	MsgKnown                            // the reply to it
 )
 
 // Message is what nodes send each other. Each one may be lost, repeated, late or overtaken.
@@ -56,11 +58,12 @@ type Message struct {
 
 // Status is what pings and pongs say beyond their flags.
 type Status struct {
-	Leaving    bool   // see departure.go
-	Complete   bool   // the sender has seen all nodes send all that they know in this term
-	Presenting bool   // the sender is presenting its own rows, and gets on with it
-	KnowsFolds bool   // the sender also merges MsgRows while Redis is the authority
-	Redis      uint64 // see view.redisIdentity
+	Leaving        bool   // see departure.go
+	Complete       bool   // the sender has seen all nodes send all that they know in this term
+	Presenting     bool   // the sender is presenting its own rows, and gets on with it
+	KnowsFolds     bool   // the sender also merges MsgRows while Redis is the authority
+	KnowsInquiries bool   // the sender knows MsgInquiry
+	Redis          uint64 // see view.redisIdentity
 }
 
 // Relay is a message between two members that do not reach each other.
@@ -75,7 +78,7 @@ type Item struct {
 	Limit Limit              // of takes, copies and rows
 	Take  core.Take          // of takes and copies
 	Reply core.Reply         // of grants and copies; of copied, To and Seq only
-	Rows  []core.PortableRow // of MsgRows
+	Rows  []core.PortableRow // of MsgRows and MsgKnown
 }
 
 // TallyUpdate is what a node knows of the uses of one key: see tally.go.

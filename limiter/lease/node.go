@@ -82,6 +82,7 @@ func NewNode(options Options) *Node {
 	n.departure = &departure{o: o, view: v, tables: n.tables, transfer: n.transfer}
 
 	n.owner = &owner{o: o, view: v, tables: n.tables, takeover: n.takeover, losses: n.losses, transfer: n.transfer}
+	n.owner.inquiries = inquiries{o: o, view: v, tables: n.tables, takeover: n.takeover, leases: &n.holder.leases}
 	n.ownerClient = &ownerClient{
 		o: o, view: v, holder: n.holder, owner: n.owner, takeover: n.takeover, departure: n.departure,
 	}
@@ -112,6 +113,10 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 		n.owner.storeCopies(now, from, m.Items)
 	case kind == MsgGrant && current && byOwners:
 		n.ownerClient.receiveReplies(now, from, m.Items)
+	case kind == MsgInquiry && current && byOwners:
+		n.owner.inquiries.answer(now, from, m.Items)
+	case kind == MsgKnown && current && byOwners:
+		n.owner.inquiries.receive(now, from, m.Items)
 	case kind == MsgRecall:
 		n.holder.recalled(now, m.Items, m.All)
 	case kind == MsgTallies:
@@ -228,6 +233,7 @@ func (n *Node) Tick(now Instant) {
 		}
 		n.authority().tick(now)
 		n.ownerClient.replaceLostTakes(now)
+		n.owner.inquiries.tick()
 		n.copier.resend(now)
 		n.holder.tallies.tick(now)
 	}

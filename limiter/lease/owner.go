@@ -25,6 +25,7 @@ type owner struct {
 	losses   *losses
 	transfer *transfer
 
+	inquiries inquiries
 	replyHere func(now Instant, from Member, replies []Item) // gets the replies to takes of this node
 }
 
@@ -32,14 +33,19 @@ type owner struct {
 func (o *owner) serve(now Instant, from Member, takes []Item) {
 	var copies batches
 	var replies []Item // that need not wait for copies
+	wait := o.takeover.grantsIn(now)
 	for i := range takes {
 		it := &takes[i]
 		owner, replica := place(o.view.term.Owners, it.Key)
 		if owner != o.o.Self {
 			continue
 		}
+		closedFor := wait
+		if wait > 0 && o.inquiries.settled(now, it) {
+			closedFor = 0
+		}
 		t := o.tables.of(now, it.Key, it.Limit)
-		r, ok := o.grant(now, t, it.Take)
+		r, ok := o.grant(now, t, it.Take, closedFor)
 		if !ok {
 			continue
 		}
@@ -52,22 +58,24 @@ func (o *owner) serve(now Instant, from Member, takes []Item) {
 			tick, limit := t.at(now)
 			c.Take = t.TakeOf(tick, limit, it.Take.From) // an earlier copy may have got lost
 		}
-		if o.o.Available && t.Closed == 0 { // not while nodes present their rows: no other copy may follow
+		if o.o.Available && wait <= 0 { // not while nodes present their rows: no other copy may follow
 			replies = append(replies, Item{Key: it.Key, Reply: r})
 			c.Reply.To = 0
 		}
 		copies.add(replica, c)
 	}
+	o.inquiries.flush()
 	o.sendCopies(copies)
 	o.reply(now, from, replies)
 }
 
-// grant has an allocation table serve a take. ok is false when the take is older than what the table knows.
-func (o *owner) grant(now Instant, t *keyTable, take core.Take) (_ core.Reply, ok bool) {
+// grant has an allocation table serve a take, without tokens if wait is above 0. ok is false when the take is older
+// than what the table knows.
+func (o *owner) grant(now Instant, t *keyTable, take core.Take, wait time.Duration) (_ core.Reply, ok bool) {
 	o.view.noteAlive(take.From, now.MonoNS) // a new incarnation may ask before its first ping arrives
 	tick, limit := t.at(now)
 	t.Closed = 0
-	if wait := o.takeover.grantsIn(now); wait > 0 {
+	if wait > 0 {
 		t.Closed = core.Stamp(wait/t.limit().Tick() + 1)
 	} else if t.countedFreeIn != o.view.termID && !o.o.Available {
 		t.countedFreeIn = o.view.termID

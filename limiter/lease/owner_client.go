@@ -25,8 +25,11 @@ func (c *ownerClient) rejection(now Instant) (_ Response, rejects bool) {
 	return Response{Outcome: Closed, Wait: wait}, wait > 0
 }
 
-// answersSoon is true at the start of a term. When no node is missing, owners begin a moment later.
-func (c *ownerClient) answersSoon(now Instant) bool { return c.view.termAge(now) < c.holder.patience() }
+// answersSoon is true at the start of a term: when no node is missing, owners begin a moment later. It is also true
+// while they grant single keys.
+func (c *ownerClient) answersSoon(now Instant) bool {
+	return c.view.termAge(now) < c.holder.patience() || c.owner.inquiries.possible()
+}
 
 func (c *ownerClient) seemsFailed(now Instant, k Key) bool {
 	return c.view.missesPeer(now, c.view.keepers(k))

@@ -26,7 +26,12 @@ type takeover struct {
 	// The last result of opensNS, and of when it is.
 	opens, asOfNS int64
 	asOfTermID    uint64
+	collecting    bool
 }
+
+// collects reports whether only rows were missing at the last call of grantsIn: a majority follows the term, and no
+// node is away.
+func (t *takeover) collects() bool { return t.collecting && t.asOfTermID == t.view.termID }
 
 // grantsIn is the time until this node grants; not above 0: it does. It is computed once in 50 ms: what changes in
 // between is far less than HoldDown − QuorumFor.
@@ -41,6 +46,7 @@ func (t *takeover) grantsIn(now Instant) time.Duration {
 
 func (t *takeover) opensNS(now Instant) int64 {
 	notYet := now.MonoNS + int64(100*time.Millisecond)
+	t.collecting = false
 	if !t.view.quorate(now) {
 		t.quorateNS = 0
 		return notYet
@@ -65,6 +71,7 @@ func (t *takeover) opensNS(now Instant) int64 {
 		// Once this node grants, it goes on: a node that comes back later has been fenced in the meantime, and
 		// what it held is in the allocation tables.
 	case waits:
+		t.collecting = !away
 		return max(opens, notYet)
 	case opens <= now.MonoNS:
 		t.completeTermID = t.view.termID

@@ -147,7 +147,7 @@ func (v *view) pingTo(p *peer, kind MessageKind, sentNS int64, own progress) Mes
 	if p.knowsStatus {
 		m.Status = Status{
 			Leaving: v.departing, Complete: own.complete, Presenting: own.presenting, KnowsFolds: true,
-			Redis: v.redisIdentity(),
+			KnowsInquiries: true, Redis: v.redisIdentity(),
 		}
 	}
 	return m
@@ -167,7 +167,7 @@ func (v *view) receivePing(now Instant, p *peer, via Member, m *Message, own pro
 	raise(&p.completed, m.TermID, m.Status.Complete)
 	p.knowsStatus = m.KnowsStatus
 	p.presenting = m.Status.Presenting
-	p.knowsFolds = m.Status.KnowsFolds
+	p.knowsFolds, p.knowsInquiries = m.Status.KnowsFolds, m.Status.KnowsInquiries
 	p.leaving = p.leaving || m.Status.Leaving
 	v.noteRedisOf(p, m.Status.Redis)
 	if m.Kind == MsgPing {

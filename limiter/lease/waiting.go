@@ -54,7 +54,10 @@ func (h *holder) respondOverdue(now Instant) {
 
 // askWaiting asks again for local buckets that wait for an authority, when it has begun or is about to.
 func (h *holder) askWaiting(now Instant) {
-	if len(h.waiting) == 0 || (h.cluster.termAge(now) > 2*h.patience() && !h.Ready(now)) {
+	if len(h.waiting) == 0 {
+		return
+	}
+	if h.cluster.termAge(now) > 2*h.patience() && !h.Ready(now) && !h.authority().answersSoon(now) {
 		return
 	}
 	for _, w := range h.waiting {

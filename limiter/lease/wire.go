@@ -23,7 +23,8 @@ import (
 //	  grants:        reply
 //	  copied:        to (8)  seq
 //	  recall, merged: nothing
-//	  rows:          limit  rows with their uses
+//	  rows, known:   limit  rows with their uses
+//	  inquiry:       the same, without rows
 //	limit:           tokens  version  window and whether it is fixed
 //	take:            from (8)  term ID  seq  row  want and whether complete  uses
 //	reply:           verdict and whether it goes to the sender of the take (1)  [to (8)]  term ID
@@ -37,7 +38,7 @@ import (
 // nodes whose pings have flagExtended. core.Take.Most is written as the age of a last entry with no uses, which
 // changes nothing for a reader that does not know it, and core.Take.Spent as another one before it. Tallies, roll
 // calls, and replies with held go only to nodes whose pings have flagTallies; a status and what is written off, only to
-// those whose pings have flagStatus.
+// those whose pings have flagStatus; inquiries, only to those whose status has statusInquiries.
 const wireVersion = 1
 
 const (
@@ -60,6 +61,7 @@ const (
 	statusComplete
 	statusPresenting
 	statusFolds
+	statusInquiries
 )
 
 // Bounds of what is read, since a peer may run other software.
@@ -134,7 +136,7 @@ func (m *Message) Append(b []byte) []byte {
 		case MsgCopied:
 			b = binary.LittleEndian.AppendUint64(b, uint64(it.Reply.To))
 			b = binary.AppendUvarint(b, it.Reply.Seq)
-		case MsgRows:
+		case MsgRows, MsgInquiry, MsgKnown:
 			b = appendRows(appendLimit(b, it.Limit), it.Rows)
 		}
 	}
@@ -146,7 +148,8 @@ func appendStatus(b []byte, s Status) []byte {
 		return b
 	}
 	b = append(b, fields.Flag(s.Leaving)*statusLeaving|fields.Flag(s.Complete)*statusComplete|
-		fields.Flag(s.Presenting)*statusPresenting|fields.Flag(s.KnowsFolds)*statusFolds)
+		fields.Flag(s.Presenting)*statusPresenting|fields.Flag(s.KnowsFolds)*statusFolds|
+		fields.Flag(s.KnowsInquiries)*statusInquiries)
 	return binary.LittleEndian.AppendUint64(b, s.Redis)
 }
 
@@ -283,7 +286,7 @@ func Parse(b []byte) (m Message, err error) {
 		m.Tallies = r.tallies()
 	case m.Kind == MsgRollCall || m.Kind == MsgRollReply:
 		m.RollCall = r.rollCall()
-	case m.Kind < MsgTake || m.Kind > MsgMerged:
+	case m.Kind < MsgTake || m.Kind > MsgKnown:
 		return m, ErrMessage
 	default:
 		for range r.count(maxItems, 16) {
@@ -380,7 +383,7 @@ func (r *wireReader) item(kind MessageKind, termID uint64) (it Item) {
 	case MsgCopied:
 		it.Reply.To = core.Incarnation(r.Uint64())
 		it.Reply.Seq = r.uvarint(1 << 62)
-	case MsgRows:
+	case MsgRows, MsgInquiry, MsgKnown:
 		it.Limit = r.limit()
 		it.Rows = r.rows()
 	}
@@ -391,7 +394,7 @@ func (r *wireReader) status() Status {
 	flags := r.Byte()
 	return Status{
 		Leaving: flags&statusLeaving != 0, Complete: flags&statusComplete != 0, Presenting: flags&statusPresenting != 0,
-		KnowsFolds: flags&statusFolds != 0, Redis: r.Uint64(),
+		KnowsFolds: flags&statusFolds != 0, KnowsInquiries: flags&statusInquiries != 0, Redis: r.Uint64(),
 	}
 }
 

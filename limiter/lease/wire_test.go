@@ -27,6 +27,9 @@ func messages() []Message {
 	return []Message{
 		{Kind: MsgPing, KnowsStatus: true},
 		{Kind: MsgPong, KnowsStatus: true, Status: Status{Leaving: true, Complete: true, Presenting: true, Redis: 1 << 63}},
+		{Kind: MsgPong, KnowsStatus: true, Status: Status{KnowsFolds: true, KnowsInquiries: true}},
+		{Kind: MsgInquiry, Items: []Item{{Key: k, Limit: limit}}},
+		{Kind: MsgKnown, Items: []Item{{Key: k, Limit: limit, Rows: []core.PortableRow{{Incarnation: 5, Seq: core.RestartGap}}}}},
 		{Kind: MsgGrant, Items: []Item{{Key: k, Reply: writtenOff}}},
 		{Kind: MsgTake, Items: []Item{{Key: k, Limit: limit, Take: ofCredit}, {Key: k, Limit: limit, Take: boundedOfCredit}}},
 		{Kind: MsgRecall, All: true, Items: []Item{{Key: k}}},

@@ -123,10 +123,31 @@ func TestRowsOfEndedProcessesDoNotFloodTheOwners(t *testing.T) {
 	}
 }
 
-// However long the nodes present their leases, the default mode rejects nobody below the quota.
+// The quotas are used up, a third of each by a process that has ended. The new owners hear of the last keys last.
+// The whole term takes more than 4 s.
+func TestOwnersGrantSingleKeysWhileNodesPresent(t *testing.T) {
+	long.Test(t)
+	const held = 6000
+	c := newCrowded(t, Options{Limit: 3, Available: true, Work: 300 * time.Microsecond}, held, 3, 300)
+	c.nodes[2].upgrade()
+	c.wait(20 * time.Second)
+	c.join()
+	for i := range 300 {
+		c.signUp()
+		c.sendTo(c.nodes[i%2], held-1-i)
+		c.wait(40 * time.Millisecond)
+	}
+	if _, lent := c.counted(); c.Admitted != 3*held+300 || lent > 0 || c.longest > 3*time.Second {
+		t.Errorf("%d admitted, want 300; %d from own shares, longest wait %v", c.Admitted-3*held, lent, c.longest)
+	}
+	t.Logf("longest wait %v", c.longest)
+}
+
+// However long the nodes present their leases, the default mode rejects nobody below the quota. The node that joins
+// answers no inquiries.
 func TestTheOwnShareAnswersWhenATermTakesTooLong(t *testing.T) {
 	long.Test(t)
-	c := newCrowded(t, Options{Limit: 100, Available: true, Work: time.Millisecond}, 7000, 3, 200)
+	c := newCrowded(t, Options{Limit: 100, Available: true, Work: time.Millisecond, Plain: []int{3}}, 7000, 3, 200)
 	c.join()
 	for range 250 {
 		c.signUp()
