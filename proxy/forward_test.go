@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"net"
@@ -209,29 +210,34 @@ func TestOverheadIsWithoutTheTimeOfBodies(t *testing.T) {
 				return
 			}
 			defer c.Close()
-			io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
+			io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\nbegun")
 			<-release
 			return
 		}
-		http.NewResponseController(w).Flush()
 		if r.Method == "GET" {
+			io.WriteString(w, "begun")
+			http.NewResponseController(w).Flush()
 			<-release
 		}
 	}), `
 accept: {depth: 3}
 `+apiRoutes)
-	send := func(request, rest string) {
+	// The pause begins when the client has received signal, which the gateway sends only during the transfer.
+	send := func(request, signal, rest string) {
 		t.Helper()
 		c, err := net.Dial("tcp", strings.TrimPrefix(g.server.URL, "http://"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
+		c.SetDeadline(time.Now().Add(testkit.Timeout))
 		io.WriteString(c, request)
-		if rest == "" { // the response has begun
-			if _, err := c.Read(make([]byte, 1)); err != nil {
-				t.Fatal(err)
+		for received, r := "", bufio.NewReader(c); !strings.HasSuffix(received, signal); {
+			b, err := r.ReadByte()
+			if err != nil {
+				t.Fatalf("got %q and %v, want %q", received, err, signal)
 			}
+			received += string(b)
 		}
 		time.Sleep(pause)
 		if rest == "" {
@@ -240,12 +246,17 @@ accept: {depth: 3}
 		io.WriteString(c, rest)
 		io.Copy(io.Discard, c)
 	}
-	send("GET /public/events HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n", "")
-	send("GET /public/ws HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", "")
-	send("POST /public/upload HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n[", "]")
-	for _, line := range g.lines() {
+	send("GET /public/events HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n", "begun", "")
+	send("GET /public/ws HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", "begun", "")
+	send("POST /public/upload HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Type: application/json\r\n"+
+		"Content-Length: 2\r\nExpect: 100-continue\r\n\r\n", "100 Continue", "[]")
+	lines := g.lines()
+	if len(lines) != 3 {
+		t.Errorf("%d lines, want 3", len(lines))
+	}
+	for _, line := range lines {
 		waited := line["duration_ms"].(float64) - line["overhead_ms"].(float64)
-		if waited < float64(pause/time.Millisecond) && line["path"] != "/public/upload" || waited < 50 {
+		if waited < float64(pause/time.Millisecond) {
 			t.Errorf("%v: overhead %v ms of %v", line["path"], line["overhead_ms"], line["duration_ms"])
 		}
 	}
