@@ -94,7 +94,7 @@ func TestPayloadsAreCapturedOnTheirWay(t *testing.T) {
 	}
 	g.Gateway.deps.Payloads.Use(nil)
 	send("/echo", "{}")
-	time.Sleep(20 * time.Millisecond)
+	g.awaitVerdicts()
 	if len(log.lines) != 0 {
 		t.Error("captured without a rule")
 	}

@@ -118,6 +118,7 @@ routes:
 	}
 	s.finish <- struct{}{}
 	<-anonymous
+	g.Streams().EndAll()
 	for _, line := range g.lines() {
 		if line["origin"] == "too-many-at-once" && line["limit"] != "tenant-concurrent" && line["limit"] != "anonymous-concurrent" {
 			t.Errorf("the access log names the limit %v", line["limit"])

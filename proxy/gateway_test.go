@@ -22,6 +22,7 @@ import (
 
 	"sluice/conf/conftest"
 	"sluice/internal/issuer"
+	"sluice/internal/testkit"
 	"sluice/limiter"
 	"sluice/proxy/ban"
 	"sluice/proxy/mcp"
@@ -283,20 +284,22 @@ func (f *fixture) get(path string, headers ...string) answer {
 
 // awaitVerdicts waits for the requests in flight, and for the inspections that their lines wait for.
 func (f *fixture) awaitVerdicts() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	f.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
-	f.Streams().Await(ctx) // a tunnel outlives its handler
 	for f.serving.Load() > 0 && ctx.Err() == nil {
 		time.Sleep(time.Millisecond)
 	}
-	if f.serving.Load() == 0 {
-		f.AwaitReports()
-		f.serving.Add(0) // shows the race detector that the next request comes after the wait
+	f.Streams().Await(ctx) // a tunnel outlives its handler
+	if ctx.Err() != nil {
+		f.t.Fatal("a request or a stream has not ended")
 	}
+	f.AwaitReports()
+	f.serving.Add(0) // shows the race detector that the next request comes after the wait
 }
 
-// lines stops the access log and returns what was written. A client may get its response before the line is written;
-// an open tunnel has no line yet.
+// lines stops the access log and returns what was written. A client may get its response before the line is written,
+// so it waits until all requests and streams have ended.
 func (f *fixture) lines() []map[string]any {
 	f.t.Helper()
 	f.awaitVerdicts()
