@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/conf"
@@ -317,45 +319,55 @@ func TestPartsOfABodyAreFlushed(t *testing.T) {
 }
 
 func TestStreamIsFlushedAndOutlivesTheDeadline(t *testing.T) {
-	next := make(chan string)
-	e := endpointOf(t, serve(t, func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "text/event-stream")
-		for event := range next {
-			io.WriteString(w, event)
-			w.(http.Flusher).Flush()
-		}
-	}))
-	out := get("/")
-	out.Deadline = time.Now().Add(200 * time.Millisecond)
-	in := new(Response)
-	go func() { next <- "data: 0\n\n" }()
-	if err := e.Do(context.Background(), out, in); err != nil {
-		t.Fatal(err)
-	}
-	defer in.Close()
-	w := &flushes{at: make(chan string)}
-	done := make(chan error)
-	go func() { _, err := in.WriteTo(w); done <- err }()
-	want := "data: 0\n\n"
-	if got := <-w.at; got != want {
-		t.Errorf("flushed %q, want %q", got, want)
-	}
-	time.Sleep(time.Until(out.Deadline) + 4*tick) // the deadline must not apply to the body
-	next <- "data: 1\n\n"
-	if got := <-w.at; got != want+"data: 1\n\n" {
-		t.Errorf("flushed %q", got)
-	}
-	close(next)
-	for {
-		select {
-		case <-w.at:
-		case err := <-done:
-			if err != nil {
-				t.Errorf("WriteTo: %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		next := make(chan string)
+		e := piped(t, func(c net.Conn, _ *bufio.Reader) {
+			io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
+			for event := range next {
+				fmt.Fprintf(c, "%x\r\n%s\r\n", len(event), event)
 			}
-			return
+			io.WriteString(c, "0\r\n\r\n")
+		})
+		out := get("/")
+		out.Deadline = time.Now().Add(200 * time.Millisecond)
+		in := new(Response)
+		if err := e.Do(context.Background(), out, in); err != nil {
+			t.Fatal(err)
 		}
-	}
+		defer in.Close()
+		w := &flushes{at: make(chan string)}
+		done := make(chan error)
+		go func() { _, err := in.WriteTo(w); done <- err }()
+		want := "data: 0\n\n"
+		if got := <-w.at; got != "" {
+			t.Errorf("flushed %q, want only the head", got)
+		}
+		next <- want
+		if got := <-w.at; got != want {
+			t.Errorf("flushed %q, want %q", got, want)
+		}
+		time.Sleep(time.Until(out.Deadline) + 4*tick) // the deadline must not apply to the body
+		next <- "data: 1\n\n"
+		close(next)
+		select {
+		case got := <-w.at:
+			if got != want+"data: 1\n\n" {
+				t.Errorf("flushed %q", got)
+			}
+		case err := <-done:
+			t.Fatalf("WriteTo has ended before the second event: %v", err)
+		}
+		for {
+			select {
+			case <-w.at:
+			case err := <-done:
+				if err != nil {
+					t.Errorf("WriteTo: %v", err)
+				}
+				return
+			}
+		}
+	})
 }
 
 func TestHTTPSWithHTTP1(t *testing.T) {

@@ -109,6 +109,26 @@ func script(t testing.TB, f func(n int, c *net.TCPConn, r *bufio.Reader)) string
 	return "http://" + l.Addr().String()
 }
 
+// piped returns an endpoint whose connections are pipes, so that it works in a bubble of synctest. f is the upstream:
+// it gets each connection after a request has been read from it.
+func piped(t testing.TB, f func(c net.Conn, r *bufio.Reader)) *Endpoint {
+	t.Helper()
+	dial := func(context.Context, string, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		go func() {
+			defer far.Close()
+			for r := bufio.NewReader(far); readRequest(r) != nil; {
+				f(far, r)
+			}
+		}()
+		return near, nil
+	}
+	return use(t, running(t, Options{Dial: dial}), conf.Service{}, "http://127.0.0.1:1").Pick(0, nil)
+}
+
+// noContent is an upstream for piped that responds at once.
+func noContent(c net.Conn, _ *bufio.Reader) { io.WriteString(c, "HTTP/1.1 204 No Content\r\n\r\n") }
+
 // readRequest reads a request with its body, or returns nil at the end of the connection.
 func readRequest(r *bufio.Reader) *http.Request {
 	req, err := http.ReadRequest(r)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -57,32 +58,42 @@ func TestUpgrade(t *testing.T) {
 }
 
 func TestTunnelEndsWithSilenceAndWithItsContext(t *testing.T) {
-	e := endpointOf(t, script(t, upperCaseBody))
-	for _, idle := range []bool{true, false} {
-		out := upgrade()
-		ctx, cancel := context.WithCancel(context.Background())
-		if idle {
-			out.Timeouts.Idle = 60 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		const lasts = 4 * tick
+		e := piped(t, func(c net.Conn, r *bufio.Reader) {
+			io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n")
+			r.WriteTo(io.Discard)
+		})
+		for _, idle := range []bool{true, false} {
+			began := time.Now()
+			out := upgrade()
+			ctx, cancel := context.WithCancel(context.Background())
+			if idle {
+				out.Timeouts.Idle = lasts
+			}
+			out.Deadline = began.Add(tick) // does not apply to a tunnel
+			in := new(Response)
+			if err := e.Do(ctx, out, in); err != nil {
+				t.Fatal(err)
+			}
+			c, err := in.Hijack()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !idle {
+				time.AfterFunc(lasts, cancel)
+			}
+			if _, err := io.Copy(io.Discard, c); err == nil {
+				t.Error("the tunnel ended as if the upstream had ended it")
+			}
+			if took := time.Since(began); took < lasts || took > lasts+2*tick {
+				t.Errorf("the tunnel ended after %v, want %v", took, lasts)
+			}
+			c.Close()
+			cancel()
 		}
-		out.Deadline = time.Now().Add(time.Millisecond * 500) // does not apply to a tunnel
-		in := new(Response)
-		if err := e.Do(ctx, out, in); err != nil {
-			t.Fatal(err)
-		}
-		c, err := in.Hijack()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !idle {
-			time.AfterFunc(30*time.Millisecond, cancel)
-		}
-		if _, err := io.Copy(io.Discard, c); err == nil {
-			t.Error("the tunnel ended as if the upstream had ended it")
-		}
-		c.Close()
-		cancel()
-	}
-	awaitIdle(t, e)
+		awaitIdle(t, e)
+	})
 }
 
 func TestHijackNeedsASwitch(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -251,25 +252,21 @@ func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 // The time that a client needs to send a small body, which is buffered until it is complete, does not count as
 // the service's time.
 func TestABufferedBodyExtendsTheDeadline(t *testing.T) {
-	e := endpointOf(t, serve(t, echo))
-	body := newSlowBody()
-	out := post(body, 2)
-	out.Interrupt = body.interrupt
-	first := time.Now().Add(time.Hour)
-	out.Deadline = first
-	began := e.reg.clock.Load()
-	go func() {
-		for e.reg.clock.Load()-began < int64(8*tick) {
-			time.Sleep(tick)
+	synctest.Test(t, func(t *testing.T) {
+		e := piped(t, noContent)
+		body := newSlowBody()
+		out := post(body, 2)
+		out.Interrupt = body.interrupt
+		first := time.Now().Add(time.Hour)
+		out.Deadline = first
+		time.AfterFunc(8*tick, func() { body.pieces <- "ok" })
+		in := new(Response)
+		if err := e.Do(context.Background(), out, in); err != nil {
+			t.Fatal(err)
 		}
-		body.pieces <- "ok"
-	}()
-	in := new(Response)
-	if err := e.Do(context.Background(), out, in); err != nil {
-		t.Fatal(err)
-	}
-	in.Close()
-	if by := out.Deadline.Sub(first); by < 7*tick {
-		t.Errorf("extended by %v, want the client's time", by)
-	}
+		in.Close()
+		if by := out.Deadline.Sub(first); by < 7*tick {
+			t.Errorf("extended by %v, want the client's time", by)
+		}
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/internal/testkit"
@@ -53,6 +54,7 @@ func TestTimeouts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			begun := time.Now() // before any of the timeouts begins
 			e := endpointOf(t, script(t, c.server))
 			out := get("/")
 			c.change(out)
@@ -62,7 +64,6 @@ func TestTimeouts(t *testing.T) {
 			if c.kind == Canceled {
 				time.AfterFunc(short, func() { cancel(gone) })
 			}
-			begun := time.Now()
 			in := new(Response)
 			err := e.Do(ctx, out, in)
 			if err == nil {
@@ -88,17 +89,19 @@ func TestTimeouts(t *testing.T) {
 }
 
 func TestTimeoutsDoNotOutliveTheirExchange(t *testing.T) {
-	e := endpointOf(t, serve(t, echo))
-	out := get("/")
-	out.Timeouts = Timeouts{Header: 2 * tick, Idle: 2 * tick}
-	out.Deadline = time.Now().Add(2 * tick)
-	fetch(t, e, out)
-	time.Sleep(6 * tick) // idle for longer than any of the timeouts
-	before := e.pool.open.Load()
-	fetch(t, e, get("/"))
-	if before != 1 || e.pool.open.Load() != 1 {
-		t.Error("the idle connection was closed")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		e := piped(t, noContent)
+		out := get("/")
+		out.Timeouts = Timeouts{Header: 2 * tick, Idle: 2 * tick}
+		out.Deadline = time.Now().Add(2 * tick)
+		fetch(t, e, out)
+		time.Sleep(6 * tick) // idle for longer than any of the timeouts
+		before := e.pool.open.Load()
+		fetch(t, e, get("/"))
+		if before != 1 || e.pool.open.Load() != 1 {
+			t.Error("the idle connection was closed")
+		}
+	})
 }
 
 func TestCanceledContextClosesTheUpstreamConnection(t *testing.T) {
