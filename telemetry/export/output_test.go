@@ -48,6 +48,7 @@ type receiver struct {
 	status   int           // when not 0
 	response string        // body of the response
 	hang     chan struct{} // requests wait until it is closed
+	turns    chan struct{} // when not nil, each request receives from it before it is served
 }
 
 func newReceiver(t *testing.T) *receiver {
@@ -55,8 +56,15 @@ func newReceiver(t *testing.T) *receiver {
 	r.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		body, err := io.ReadAll(q.Body)
 		r.mu.Lock()
-		hang := r.hang
+		hang, turns := r.hang, r.turns
 		r.mu.Unlock()
+		if turns != nil {
+			select {
+			case <-turns:
+			case <-q.Context().Done():
+				return
+			}
+		}
 		if hang != nil {
 			select {
 			case <-hang:

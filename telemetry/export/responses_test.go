@@ -55,14 +55,17 @@ func TestElasticsearchKeepsWhatOnlyTheIndexOrTheUserLacks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newReceiver(t)
 			r.response = fmt.Sprintf(`{"errors":true,"items":[%s,%s,%s]}`, item{status: 201}, problem, item{status: 201})
+			r.turns = make(chan struct{}) // a retry waits, so the state after the first response lasts
 			o := HTTPOptions{URL: r.URL, Stream: "access", Index: "sluice"}
 			out, stop := start(t, Options{Protocol: NewElasticsearch(o)})
 			out.Offer(someLines(0, 3))
+			r.turns <- struct{}{}
 			testkit.Await(t, "what was taken is settled", func() bool {
 				s := out.Stats()
 				return s.Sent == 2 && s.Down == kept && s.Dropped == 0 == kept
 			})
 			r.set(func() { r.bodies, r.response = nil, `{"errors":false,"items":[]}` })
+			close(r.turns)
 			out.Offer(someLines(3, 4))
 			stop()
 			want := 1
