@@ -31,6 +31,8 @@ func TestARedisThatCannotWriteSaysWhy(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
 	unsaved := t.TempDir()
+	// By default, the cluster bus has the server's port plus 10000, which an outgoing connection may be using.
+	_, bus, _ := net.SplitHostPort(testkit.FreeAddr(t))
 	for _, c := range []struct {
 		name     string
 		args     []string
@@ -93,7 +95,10 @@ func TestARedisThatCannotWriteSaysWhy(t *testing.T) {
 			breaks: [][]any{{"config", "set", "maxclients", "1"}}, hold: true,
 			want: Unreachable, says: "max number of clients",
 		},
-		{name: "a node of a cluster", args: []string{"--cluster-enabled", "yes"}, want: Topology, says: "CLUSTERDOWN"},
+		{
+			name: "a node of a cluster", args: []string{"--cluster-enabled", "yes", "--cluster-port", bus},
+			want: Topology, says: "CLUSTERDOWN",
+		},
 		{name: "no cluster", settings: conf.Redis{Cluster: true}, want: Topology, says: "cluster support disabled"},
 		{name: "no sentinel", settings: conf.Redis{Master: "m"}, want: Topology, says: "sentinel"},
 		{name: "TLS with a server that has none",
