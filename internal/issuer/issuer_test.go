@@ -23,6 +23,7 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/issuer/issuertest"
+	"sluice/internal/testkit"
 )
 
 // tokenOf requests a token from the token endpoint.
@@ -198,16 +199,23 @@ func TestSwitches_MakeTheIssuerFailOrWait(t *testing.T) {
 	}
 	i.SetDown(false)
 	i.SetDelay(time.Hour)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, i.JWKSURL(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if response, err := http.DefaultClient.Do(request); err == nil {
-		response.Body.Close()
-		t.Errorf("slow: %d at once", response.StatusCode)
-	}
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		if response, err := http.DefaultClient.Do(request); err == nil {
+			response.Body.Close()
+			t.Errorf("slow: %d at once", response.StatusCode)
+		}
+	}()
+	testkit.Await(t, "the request has arrived", func() bool { return i.Fetches() == 2 })
+	time.AfterFunc(20*time.Millisecond, cancel) // long enough for a response that is not delayed
+	<-ended
 	i.SetDelay(0)
 	if status, _ := ask(t, http.MethodGet, i.JWKSURL(), nil); status != 200 {
 		t.Errorf("up again: %d, want 200", status)

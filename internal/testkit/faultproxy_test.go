@@ -50,10 +50,11 @@ func echoServer(t *testing.T, host string) string {
 
 // line sends a line on c and checks that the same line comes back.
 func line(c net.Conn, text string, within time.Duration) error {
-	c.SetDeadline(time.Now().Add(within))
+	c.SetWriteDeadline(time.Now().Add(patience)) // the line is sent even if within is short
 	if _, err := fmt.Fprintln(c, text); err != nil {
 		return err
 	}
+	c.SetReadDeadline(time.Now().Add(within))
 	got, err := bufio.NewReader(c).ReadString('\n')
 	if err == nil && got != text+"\n" {
 		err = fmt.Errorf("got %q", got)

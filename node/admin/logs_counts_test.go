@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/node/admin/banapi"
@@ -243,9 +244,11 @@ func (n *slowNode) Search(ctx context.Context, _ logapi.Query) (*logapi.Slice, e
 }
 
 func TestACountSaysHowFarItCame(t *testing.T) {
-	now := time.Now()
-	got := logapi.CountNodes(t.Context(), []logapi.Node{{Name: "slow", Search: new(slowNode).Search}}, url.Values{}, logapi.CountQuery{StepMS: 15000}, now.Add(-15*time.Minute), now, 1, 50*time.Millisecond)
-	if got.Complete || got.Total.Good != 2 || now.Sub(got.Since) > 3*time.Minute {
-		t.Errorf("%+v", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		now := time.Now()
+		got := logapi.CountNodes(t.Context(), []logapi.Node{{Name: "slow", Search: new(slowNode).Search}}, url.Values{}, logapi.CountQuery{StepMS: 15000}, now.Add(-15*time.Minute), now, 1, 50*time.Millisecond)
+		if got.Complete || got.Total.Good != 2 || now.Sub(got.Since) > 3*time.Minute {
+			t.Errorf("%+v", got)
+		}
+	})
 }

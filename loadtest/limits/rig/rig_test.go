@@ -96,8 +96,8 @@ func TestNodesCanBeCutOff(t *testing.T) {
 	}
 	// This process is on the bridge and connects to node 0, where nothing listens. The kernel refuses the
 	// connection at once, unless its response is dropped.
-	reach := func() bool {
-		c, err := net.DialTimeout("tcp", net.JoinHostPort(n.nodes[0], "9"), 300*time.Millisecond)
+	reach := func(within time.Duration) bool {
+		c, err := net.DialTimeout("tcp", net.JoinHostPort(n.nodes[0], "9"), within)
 		if err == nil {
 			c.Close()
 			return true
@@ -105,19 +105,19 @@ func TestNodesCanBeCutOff(t *testing.T) {
 		var late net.Error
 		return !errors.As(err, &late) || !late.Timeout()
 	}
-	if !reach() {
+	if !reach(testkit.Timeout) {
 		t.Fatal("node 0 cannot be reached")
 	}
 	if err := n.Drop(0, n.Host, 1); err != nil {
 		t.Fatal(err)
 	}
-	if reach() {
+	if reach(300 * time.Millisecond) {
 		t.Error("node 0 can be reached although it drops the packets")
 	}
 	if err := n.Heal(); err != nil {
 		t.Fatal(err)
 	}
-	if !reach() {
+	if !reach(testkit.Timeout) {
 		t.Error("node 0 cannot be reached after Heal")
 	}
 }

@@ -177,7 +177,7 @@ func TestAClientThatOpensNoWindowIsGivenUp(t *testing.T) {
 func TestConversationsMayBeSilent(t *testing.T) {
 	onHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
 		got := make(chan error, 1)
-		c := dial(Timeouts{BodyRate: 1 << 20, BodyGrace: 50 * time.Millisecond, IdleTimeout: 50 * time.Millisecond}, func(w http.ResponseWriter, r *http.Request) {
+		c := dial(Timeouts{BodyRate: 1 << 20, BodyGrace: 50 * time.Millisecond}, func(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(200)
 			_ = http.NewResponseController(w).Flush()
 			_, err := io.Copy(io.Discard, r.Body)
