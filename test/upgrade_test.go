@@ -4,6 +4,7 @@ package test
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -207,7 +208,8 @@ func TestUpgradesKeepQuotas(t *testing.T) {
 	var stop atomic.Bool
 	var wg sync.WaitGroup
 	var mu sync.Mutex
-	var admitted []time.Time
+	var admitted []answer
+	start := time.Now()
 	addr := strings.TrimPrefix(g.URL, "http://")
 	const clients = 10
 	for range clients {
@@ -222,8 +224,9 @@ func TestUpgradesKeepQuotas(t *testing.T) {
 					return
 				}
 				if resp.StatusCode == 200 {
+					a := answer{from: began.Sub(start), to: time.Since(start), status: resp.StatusCode}
 					mu.Lock()
-					admitted = append(admitted, began)
+					admitted = append(admitted, a)
 					mu.Unlock()
 				}
 				time.Sleep(time.Until(began.Add(clients * window / (10 * limit))))
@@ -236,28 +239,19 @@ func TestUpgradesKeepQuotas(t *testing.T) {
 	}
 	stop.Store(true)
 	wg.Wait()
-	slices.SortFunc(admitted, time.Time.Compare)
-	// The client records the start of a request, up to a few milliseconds before the decision. So the limit is
-	// checked for a slightly shorter window.
-	const blur = 100 * time.Millisecond
-	worst, first := 0, 0
-	for i, at := range admitted {
-		for at.Sub(admitted[first]) >= window-blur {
-			first++
-		}
-		worst = max(worst, i-first+1)
-	}
-	span := admitted[len(admitted)-1].Sub(admitted[0])
+	slices.SortFunc(admitted, func(a, b answer) int { return cmp.Compare(a.from, b.from) })
+	worst := judge(admitted, 0, window).peak
+	first := admitted[0].from
+	span := admitted[len(admitted)-1].from - first
 	whole := int(span / window)
+	end := first + time.Duration(whole)*window
 	want, got := whole*limit, 0
-	for _, at := range admitted {
-		if at.Sub(admitted[0]) < time.Duration(whole)*window {
+	offsets := make([]time.Duration, len(admitted))
+	for i, a := range admitted {
+		offsets[i] = a.from - first
+		if a.to < end { // so the decision was certainly before the end
 			got++
 		}
-	}
-	offsets := make([]time.Duration, len(admitted))
-	for i, at := range admitted {
-		offsets[i] = at.Sub(admitted[0])
 	}
 	t.Logf("%d admitted in %v over 5 upgrades; %d in %d windows, that is %.2f %% of the limit; most in one window %d; %v later than possible on average",
 		len(admitted), span.Round(time.Millisecond), got, whole, 100*float64(got)/float64(want), worst, behind(offsets, limit, window))
