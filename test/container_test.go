@@ -114,10 +114,10 @@ func TestContainer(t *testing.T) {
 		answer <- string(r.Body)
 	}()
 	<-arrived
+	began := time.Now()                                            // before the signal, with which the drain delay begins
 	if err := syscall.Kill(outside, syscall.SIGTERM); err != nil { // docker stop
 		t.Fatal(err)
 	}
-	began := time.Now()
 	testkit.Eventually(t, testkit.Timeout, func() error {
 		r, err := testkit.NewClient(t, "http://"+admin).Try("GET", "/readyz")
 		if err == nil && r.Status != 503 {
