@@ -42,16 +42,16 @@ func (q *inquiries) possible() bool {
 	return q.o.Available && q.takeover.collects() && !slices.ContainsFunc(q.view.peers, earlierVersion)
 }
 
-// settled reports whether all members have said what they know of the key of a take. If they have not and the take
-// wants tokens, it asks them: flush must follow.
+// settled reports whether all members have said what they know of the key of a take. If they have not and requests
+// wait for the take, it asks them: flush must follow.
 func (q *inquiries) settled(now Instant, take *Item) bool {
 	if q.termID != q.view.termID {
 		q.termID, q.byKey = q.view.termID, map[Key]*inquiry{}
 	}
 	// Most terms are complete before an inquiry would be.
-	wants := take.Take.Want != core.ReportOnly && q.view.termAge(now) > lostAfter
+	awaited := take.Take.Want > 0 && q.view.termAge(now) > lostAfter
 	one := q.byKey[take.Key]
-	if (one == nil && !wants) || !q.possible() {
+	if (one == nil && !awaited) || !q.possible() {
 		return false
 	}
 	if one == nil {
@@ -60,7 +60,7 @@ func (q *inquiries) settled(now Instant, take *Item) bool {
 		q.receive(now, q.o.Self, q.ownRows(now, take.Key))
 	}
 	settled := true
-	due := wants && now.since(one.askedNS) >= lostAfter+q.view.roundTrip
+	due := awaited && now.since(one.askedNS) >= lostAfter+q.view.roundTrip
 	for _, p := range q.view.peers {
 		if p.released || p.transferred == q.termID || slices.Contains(one.answered, p.name) {
 			continue

@@ -52,16 +52,19 @@ func (h *holder) respondOverdue(now Instant) {
 	}
 }
 
-// askWaiting asks again for local buckets that wait for an authority, when it has begun or is about to.
+// askWaiting asks again for local buckets that wait for an authority, when it has begun or is about to. While it
+// grants only single keys (inquiry.go), a refill has to wait.
 func (h *holder) askWaiting(now Instant) {
 	if len(h.waiting) == 0 {
 		return
 	}
-	if h.cluster.termAge(now) > 2*h.patience() && !h.Ready(now) && !h.authority().answersSoon(now) {
+	grantsAll := h.cluster.termAge(now) <= 2*h.patience() || h.Ready(now)
+	if !grantsAll && !h.authority().answersSoon(now) {
 		return
 	}
 	for _, w := range h.waiting {
-		if w.askedMS == w.atMS && !w.inFlight && w.retakeNS() == 0 {
+		due := w.askedMS == w.atMS && !w.inFlight && w.retakeNS() == 0
+		if due && (grantsAll || w.bucket.Wanted() > 0) {
 			h.push(w.lease, true)
 		}
 	}

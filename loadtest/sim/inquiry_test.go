@@ -57,6 +57,9 @@ func TestSingleKeysAreGrantedExactly(t *testing.T) {
 				c.wait(5 * time.Second)
 			}
 		}
+		if c.Inquiries == 0 {
+			t.Errorf("seed %d: all terms were complete before an owner asked about a key", s)
+		}
 		_, lent := c.counted()
 		for k := held - rounds*busy; k < held; k++ {
 			if got := int64(len(c.admits[k])); got != o.Limit || lent > 0 {

@@ -99,6 +99,24 @@ func TestANodeJoinsThreeThatHoldManyQuotas(t *testing.T) {
 	}
 }
 
+// Leases that were used since their last take ask for a refill when they are presented. Nobody waits for that, so their
+// owners must not ask all other nodes about them.
+func TestRefillsCauseNoInquiries(t *testing.T) {
+	const held = 1500
+	c := newCrowded(t, Options{Limit: 1000, Available: true, Work: 500 * time.Microsecond}, held, 3, 200)
+	for k := range held {
+		for _, n := range c.nodes {
+			c.sendTo(n, k)
+		}
+	}
+	c.wait(5 * time.Second)
+	joined := c.join()
+	c.wait(10 * time.Second)
+	if !joined.ready || c.Inquiries > 0 {
+		t.Errorf("ready %v after %d inquiries", joined.ready, c.Inquiries)
+	}
+}
+
 // Each table has the row of a process that has ended, which its keepers send to those of the new term. The quotas are
 // used up, so a row that came too late would show.
 func TestRowsOfEndedProcessesDoNotFloodTheOwners(t *testing.T) {

@@ -115,6 +115,7 @@ type Result struct {
 	TakesSent            int64 // takes sent to Redis or to owners
 	QuotaMessages, Bytes int64 // between nodes, without pings and terms: see frameBytes
 	Items, Queued        int64 // with Options.Work: items of all messages, and the most that waited at a node
+	Inquiries            int64 // keys in messages of the kind lease.MsgInquiry
 	Terms                int   // since requests began
 	Exact                int64 // what an exact log would have admitted
 	Peak                 int64 // most admissions in a window

@@ -294,6 +294,9 @@ func (n *node) flush() {
 			w.Messages++
 			w.Datagrams += datagrams(&e.Message)
 		}
+		if e.Kind == lease.MsgInquiry {
+			w.Inquiries += int64(len(e.Items))
+		}
 		if w.Calm && e.Kind >= lease.MsgTake && e.RollCall == nil {
 			w.QuotaMessages++
 			w.Bytes += int64(len(e.Append(nil))) + frameBytes
