@@ -91,8 +91,8 @@
 //
 // Redis may serve an incarnation that no other node hears, and nobody copies what that one uses. But the others read in
 // the register, Redis's list of heartbeats, that it is alive. From then on, owners know that their allocation tables
-// are incomplete, as above, until the incarnation is back and has presented its rows, or a window has passed
-// (losses.go). If it ends while Redis works, they read its rows from there (restore.go).
+// are incomplete, as above, until the incarnation or its successor is back and has sent its rows, or a window has
+// passed (losses.go). If it ends while Redis works, they read its rows from there (restore.go).
 //
 // In the available mode, a node also spends its own share of each limit, which has an account of its own. No
 // window has more uses of it than the share, and all shares together are the limit. So at most the limit is

@@ -85,6 +85,7 @@ func (h *holder) present(dropTakes bool, sameKeepers func(Key) bool) {
 	termID := h.cluster.TermID()
 	h.closedNS = 0
 	h.presenting = 0
+	h.recheckDue = true
 	h.counts.Terms++
 	for _, l := range h.leases.list {
 		if l.retakeNS() != 0 {

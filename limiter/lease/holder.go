@@ -33,6 +33,7 @@ type holder struct {
 	batchNS     int64  // when the last batch was sent
 	collectedNS int64  // when the authority last lacked rows of this term
 	leaving     bool   // see Leave
+	recheckDue  bool   // the authority of this term may have tokens that the last one had written off
 	presenting  int    // leases that have yet to be presented in this term
 	counts      Counts
 
@@ -370,9 +371,6 @@ func (h *holder) Leave(now Instant) {
 	}
 	h.tallies.gossip(now)
 }
-
-// Stay says that the node goes on after Leave.
-func (h *holder) Stay() { h.leaving = false }
 
 // returnAll gives back the tokens of a lease, and reports its uses.
 func (h *holder) returnAll(now Instant, l *lease) {

@@ -18,7 +18,7 @@ import (
 // There are two causes. Too many owners may have ended before other nodes had what they knew. Or an incarnation has
 // reached Redis but no other node, and has gone on spending without a copy. When Redis fails, too, the owners know of
 // that, because Redis had told them that the incarnation was alive while they did not hear it. They grant nothing
-// before it has fenced itself. The loss lasts until the incarnation is back and has presented its rows.
+// before it has fenced itself. The loss lasts until the incarnation, or its successor, is back and has sent its rows.
 type losses struct {
 	o             *Options
 	view          *view
@@ -134,20 +134,47 @@ func (l *losses) notePartitioned(now Instant) {
 			continue
 		}
 		at := now.MonoNS - s.AgeMS*1e6
-		if heard, met := l.view.heard[s.Incarnation]; !met {
-			l.view.noteAlive(s.Incarnation, at) // a new incarnation reports to Redis first
-		} else if at-heard > int64(partitionedAfter) {
+		switch heard, met := l.view.heard[s.Incarnation]; {
+		case !met: // a new incarnation reports to Redis first
+			l.view.noteAlive(s.Incarnation, at)
+		case at-heard <= int64(partitionedAfter):
+		case l.successor(s.Incarnation) != nil: // earlier versions go on reporting while they drain after an upgrade
+			l.view.noteAlive(s.Incarnation, at)
+		default:
 			l.partitionedNS[s.Incarnation] = max(l.partitionedNS[s.Incarnation], at)
 		}
 	}
 	maps.DeleteFunc(l.partitionedNS, func(_ core.Incarnation, at int64) bool { return now.since(at) > longestWindow })
 }
 
-// wasPartitioned reports whether an incarnation was alive only to Redis within the last window, and has not
-// presented its rows in this term.
+// successor returns the member at which an incarnation has spent until an upgrade or its fence, or nil. That member has
+// all its rows that copies may lack. A node that has started anew is another member.
+func (l *losses) successor(r core.Incarnation) *peer {
+	heardNS, met := l.view.heard[r]
+	for _, p := range l.view.peers {
+		if met && nodeOf(p.name) == nodeOf(r) && p.joinedNS <= heardNS && l.view.heard[p.incarnation] > heardNS {
+			return p
+		}
+	}
+	return nil
+}
+
+// followSuccessors expects the rows of incarnations that were alive only to Redis from their successors.
+func (l *losses) followSuccessors() {
+	for r, at := range l.partitionedNS {
+		if p := l.successor(r); p != nil {
+			delete(l.partitionedNS, r)
+			l.partitionedNS[p.incarnation] = max(l.partitionedNS[p.incarnation], at)
+		}
+	}
+}
+
+// wasPartitioned reports whether an incarnation was alive only to Redis within the last window, and has not sent all
+// that it knows in this term.
 func (l *losses) wasPartitioned(now Instant, window time.Duration) bool {
 	for r, at := range l.partitionedNS {
-		if now.since(at) < window && l.view.unpresented(r) {
+		sent := func(p *peer) bool { return p.incarnation == r && p.transferred == l.view.termID }
+		if now.since(at) < window && r != l.view.incarnation && !slices.ContainsFunc(l.view.peers, sent) {
 			return true
 		}
 	}

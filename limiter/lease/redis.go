@@ -52,6 +52,9 @@ type redisClient struct {
 	claimed      bool   // this process has asked Redis for a term
 	presentedIn  uint64 // the term in which Redis was told that this node has presented everything
 	probation    probation
+	// succeeded says that the node has left its state to a successor, and only returns its last tokens. It sends no
+	// pings, so with beats it would look cut off: see losses.
+	succeeded bool
 }
 
 var redisBackoff = backoff.Exponential{Min: 100 * time.Millisecond, Max: 2 * time.Second}
@@ -82,6 +85,11 @@ func (r *redisClient) calls(now Instant, most int) (calls []Call) {
 		r.inFlight = true
 		return []Call{probe}
 	}
+	if r.succeeded {
+		calls = r.appendTakes(now, nil, most)
+		r.inFlight = len(calls) > 0
+		return calls
+	}
 	// Without a term, a beat writes nothing and so would not test writes.
 	if !r.view.RedisUp() || r.redis.identify || (beatDue && r.view.RedisDiffers(now)) {
 		r.redis.identify = false
@@ -94,15 +102,16 @@ func (r *redisClient) calls(now Instant, most int) (calls []Call) {
 	if beatDue || len(calls) > 0 || justPresented {
 		calls = append(calls, r.beat(now))
 	}
-	if !r.redis.down && !r.mustClaim && r.view.termID != 0 && r.redis.termID == r.view.termID {
-		calls = r.appendTakes(now, calls, most)
-	}
+	calls = r.appendTakes(now, calls, most)
 	r.inFlight = len(calls) > 0
 	return calls
 }
 
 // appendTakes appends the takes that requests wait for, then those of other incarnations, then the rest.
 func (r *redisClient) appendTakes(now Instant, calls []Call, most int) []Call {
+	if r.redis.down || r.mustClaim || r.view.termID == 0 || r.redis.termID != r.view.termID {
+		return calls
+	}
 	// Requests wait for the pipeline before theirs, so it is only as long as a distant server makes necessary.
 	most = min(most, nearPipeline+int(time.Duration(r.redis.roundTrip)/roundTripPerTake))
 	calls = r.appendQueued(now, calls, most, &r.holder.urgent)

@@ -107,6 +107,10 @@ func sweepPerTick(entries int) int { return min(entries, 8+entries/512) }
 // due for the others.
 func (h *holder) sweep(now Instant) {
 	ready := h.Ready(now)
+	if h.recheckDue && ready && !h.authority().answersSoon(now) { // until then, a bucket hears of no refusal
+		h.recheckDue = false
+		h.Recheck()
+	}
 	for range sweepPerTick(len(h.leases.list)) {
 		h.sweptTo = (h.sweptTo + 1) % len(h.leases.list)
 		l := h.leases.list[h.sweptTo]

@@ -128,3 +128,18 @@ func FuzzImportState(f *testing.F) {
 		exported(n)
 	})
 }
+
+// A predecessor sends no pings. If it reported to Redis, the other nodes would take it for cut off.
+func TestAPredecessorSendsNoBeats(t *testing.T) {
+	n := owningNode()
+	n.o.Redis, n.term.By = true, ByRedis
+	now := Instant{MonoNS: int64(time.Hour)}
+	exported(n)
+	if calls := n.Calls(now, 128); calls != nil {
+		t.Errorf("it calls %+v", calls)
+	}
+	n.Stay()
+	if calls := n.Calls(now, 128); len(calls) == 0 || calls[len(calls)-1].Kind != CallBeat {
+		t.Errorf("after its successor has failed, it calls %+v", calls)
+	}
+}
