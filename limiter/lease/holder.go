@@ -173,6 +173,7 @@ func (h *holder) nextTake(now Instant, l *lease) (core.Take, Instant) {
 		return former.FullTake(tick, core.ReportOnly), now
 	}
 	l.takeOverdraft(now)
+	l.returned = false
 	take := l.account.Take
 	if l.sendComplete {
 		take = l.account.FullTake
@@ -241,6 +242,9 @@ func (h *holder) answered(now Instant, l *lease, r core.Reply, wanted int64) {
 			h.serveRecall(now, l, l.recallAll)
 		}
 		if r.Verdict != core.Served {
+			if h.leaving {
+				h.returnAll(now, l)
+			}
 			return
 		}
 		if l.bucket.Wanted() <= 0 || !l.urgent { // no further requests wait
@@ -354,6 +358,7 @@ func (h *holder) giveBack(l *lease, most int64) int64 {
 	back := l.former.payDebt(l.bucket.Withdraw(most))
 	l.account.Return(back)
 	if back > 0 {
+		l.returned = true
 		h.journal.leaseChanged(l, false)
 	}
 	granted := back - min(back, l.share.held()) // no authority has granted those of the share
@@ -374,9 +379,9 @@ func (h *holder) Leave(now Instant) {
 
 // returnAll gives back the tokens of a lease, and reports its uses.
 func (h *holder) returnAll(now Instant, l *lease) {
-	back := h.giveBack(l, allTokens)
+	h.giveBack(l, allTokens)
 	l.sync(now) // afterwards, because reusable tokens that are spent become uses when they go back
-	if back > 0 || l.account.Unreported() > 0 || l.overdrawn() {
+	if l.returned || l.account.Unreported() > 0 || l.overdrawn() {
 		h.push(l, false)
 	}
 }

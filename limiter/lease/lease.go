@@ -25,6 +25,7 @@ type lease struct {
 	lowered       bool // the limit is lower now: tokens of the former limit go back with the next take
 	recallPending bool // other nodes have asked for tokens while a take was in flight
 	recallAll     bool // for all of them
+	returned      bool // tokens were given back since the last take
 	newLimit      bool // the limit has changed since the last take
 	unsaved       saving
 	served        bool   // an authority that grants has answered once

@@ -23,6 +23,7 @@ func TestLives(t *testing.T) {
 
 func TestFoundLives(t *testing.T) {
 	long.Test(t)
+	playLife(t, 26)   // a node left while a take was in flight, and never reported that it had returned its tokens
 	playLife(t, 275)  // a grant that was on its way when all nodes stopped stayed written off
 	playLife(t, 1028) // a journal lacked a return that Redis had, and Redis was lost
 }
