@@ -145,7 +145,7 @@ func (c *leaseClient) run(ctx context.Context) {
 			backlog, deadline = c.node.Backlog(), time.After(returnWithin)
 		case <-c.wake:
 			if c.handedOver.Load() {
-				c.node.Leave(c.now())
+				c.node.Succeeded(c.now())
 			}
 			c.readBuckets()
 		case <-tick.C:

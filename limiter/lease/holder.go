@@ -377,6 +377,9 @@ func (h *holder) Leave(now Instant) {
 	h.tallies.gossip(now)
 }
 
+// Stay says that the node goes on after Leave.
+func (h *holder) Stay() { h.leaving = false }
+
 // returnAll gives back the tokens of a lease, and reports its uses.
 func (h *holder) returnAll(now Instant, l *lease) {
 	h.giveBack(l, allTokens)

@@ -69,8 +69,9 @@ func (l *losses) missingSavedOwners() []Member {
 	})
 }
 
-// note remembers which owners are missing when a term begins to grant.
+// note remembers which owners are missing when a term begins to grant, and forgets the incarnations that no longer are.
 func (l *losses) note(now Instant) {
+	maps.DeleteFunc(l.partitionedNS, func(r core.Incarnation, _ int64) bool { return l.hasSent(r) })
 	l.list = slices.DeleteFunc(l.list, func(old loss) bool { return now.since(old.atNS) > longestWindow })
 	if l.tablesLost() {
 		l.add(loss{l.view.term.CompleteOwners, l.missingOwners(), now.MonoNS})
@@ -159,22 +160,23 @@ func (l *losses) successor(r core.Incarnation) *peer {
 	return nil
 }
 
-// followSuccessors expects the rows of incarnations that were alive only to Redis from their successors.
-func (l *losses) followSuccessors() {
-	for r, at := range l.partitionedNS {
-		if p := l.successor(r); p != nil {
-			delete(l.partitionedNS, r)
-			l.partitionedNS[p.incarnation] = max(l.partitionedNS[p.incarnation], at)
-		}
-	}
+// spokenFor reports whether an incarnation is this node's, or its member has got so far in this term.
+func (l *losses) spokenFor(r core.Incarnation, reached func(*peer) uint64) bool {
+	successor := l.successor(r)
+	speaks := func(p *peer) bool { return (p.incarnation == r || p == successor) && reached(p) == l.view.termID }
+	return r == l.view.incarnation || slices.ContainsFunc(l.view.peers, speaks)
 }
 
-// wasPartitioned reports whether an incarnation was alive only to Redis within the last window, and has not sent all
-// that it knows in this term.
+// hasSent reports whether the owners of this term have got all rows of an incarnation.
+func (l *losses) hasSent(r core.Incarnation) bool {
+	return l.spokenFor(r, func(p *peer) uint64 { return p.transferred })
+}
+
+// wasPartitioned reports whether an incarnation was alive only to Redis within the last window, and the owners of this
+// term may lack its rows.
 func (l *losses) wasPartitioned(now Instant, window time.Duration) bool {
 	for r, at := range l.partitionedNS {
-		sent := func(p *peer) bool { return p.incarnation == r && p.transferred == l.view.termID }
-		if now.since(at) < window && r != l.view.incarnation && !slices.ContainsFunc(l.view.peers, sent) {
+		if now.since(at) < window && !l.hasSent(r) {
 			return true
 		}
 	}
@@ -224,7 +226,10 @@ func (l *losses) rows(now Instant) (rows []core.PortableRow) {
 		return cmp.Or(cmp.Compare(l.partitionedNS[b], l.partitionedNS[a]), cmp.Compare(a, b))
 	}
 	for _, r := range slices.SortedFunc(maps.Keys(l.partitionedNS), newest) {
-		row(0, r, false, l.partitionedNS[r])
+		// A node that has joined since cannot tell whose successor a member is.
+		if !l.spokenFor(r, func(p *peer) uint64 { return p.presented }) {
+			row(0, r, false, l.partitionedNS[r])
+		}
 	}
 	return rows[:min(len(rows), maxNames)] // earlier versions read no more
 }

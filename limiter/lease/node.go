@@ -227,7 +227,6 @@ func (n *Node) Tick(now Instant) {
 		n.ping(now, n.takeover.progress())
 		n.gainVote(now)
 		n.noteColdStart(now)
-		n.losses.followSuccessors()
 		if next, ok := n.proposer.propose(now); ok {
 			n.receiveTerm(now, next)
 			n.redisClient.mustClaim = n.redisClient.mustClaim || next.By == ByRedis
@@ -275,8 +274,11 @@ func (n *Node) Backlog() int {
 	return len(n.urgent) + len(n.later) + len(n.ownerClient.sent) + n.transfer.backlog() + n.departure.unsent
 }
 
-// Stay says that the node goes on after Leave, and after ExportState.
-func (n *Node) Stay() { n.leaving, n.redisClient.succeeded = false, false }
+// Succeeded is Leave for a node whose successor has taken over. Until then, its beats were the node's vote in Redis.
+func (n *Node) Succeeded(now Instant) {
+	n.Leave(now)
+	n.redisClient.succeeded = !n.o.Alone
+}
 
 // Flushed reports whether the authority and the copies know all that Leave had to say, or the authority does
 // not answer.

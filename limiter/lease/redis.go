@@ -52,8 +52,8 @@ type redisClient struct {
 	claimed      bool   // this process has asked Redis for a term
 	presentedIn  uint64 // the term in which Redis was told that this node has presented everything
 	probation    probation
-	// succeeded says that the node has left its state to a successor, and only returns its last tokens. It sends no
-	// pings, so with beats it would look cut off: see losses.
+	// succeeded says that a successor has taken over, and the node only returns its last tokens. It sends no pings,
+	// so with beats it would look cut off: see losses.
 	succeeded bool
 }
 

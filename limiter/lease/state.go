@@ -60,7 +60,6 @@ func (n *Node) ExportState(now Instant, leave func(part []byte)) {
 	if !n.mayVote || n.termID == 0 || !n.knowsTerm() {
 		return
 	}
-	n.redisClient.succeeded = !n.o.Alone
 	term := (&Message{Kind: MsgTerm, Term: &n.term}).Append(nil)
 	transferred := n.transfer.done()
 	for _, l := range n.leases.list {

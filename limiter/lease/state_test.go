@@ -2,6 +2,7 @@ package lease
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 	"time"
 
@@ -129,17 +130,21 @@ func FuzzImportState(f *testing.F) {
 	})
 }
 
-// A predecessor sends no pings. If it reported to Redis, the other nodes would take it for cut off.
-func TestAPredecessorSendsNoBeats(t *testing.T) {
+// A predecessor sends no pings. If it went on reporting to Redis, the other nodes would take it for cut off. But until
+// its successor runs, Redis may need its vote.
+func TestAPredecessorSendsBeatsUntilItIsSucceeded(t *testing.T) {
 	n := owningNode()
 	n.o.Redis, n.term.By = true, ByRedis
 	now := Instant{MonoNS: int64(time.Hour)}
 	exported(n)
-	if calls := n.Calls(now, 128); calls != nil {
-		t.Errorf("it calls %+v", calls)
+	calls := n.Calls(now, 128)
+	if len(calls) == 0 || calls[len(calls)-1].Kind != CallBeat {
+		t.Fatalf("during the handover, it calls %+v", calls)
 	}
-	n.Stay()
-	if calls := n.Calls(now, 128); len(calls) == 0 || calls[len(calls)-1].Kind != CallBeat {
-		t.Errorf("after its successor has failed, it calls %+v", calls)
+	n.Done(now, now.MonoNS, calls, slices.Repeat([]Result{{TermID: n.termID}}, len(calls)), nil)
+	n.Succeeded(now)
+	now.MonoNS += int64(time.Second)
+	if calls := n.Calls(now, 128); calls != nil {
+		t.Errorf("afterwards, it calls %+v", calls)
 	}
 }

@@ -37,6 +37,22 @@ func TestRedisFailsAfterAnUpgrade(t *testing.T) {
 			cut(c, 3*time.Second)
 			c.nodes[0].upgrade()
 		}},
+		"it was cut off, and a node has joined since": {serves: true, before: func(c *crowded) {
+			cut(c, 3*time.Second)
+			c.nodes[0].upgrade()
+			c.wait(5 * time.Second)
+			c.join()
+		}},
+		"it was cut off, and has told owners its rows before it died": {serves: true, before: func(c *crowded) {
+			cut(c, 3*time.Second)
+			c.redis.up = false
+			c.wait(20 * time.Second)
+			c.redis.up = true
+			c.wait(20 * time.Second)
+			c.nodes[0].upgrade()
+			c.wait(5 * time.Second)
+			c.nodes[0].end()
+		}},
 		"it was cut off, and its successor has died": {before: func(c *crowded) {
 			cut(c, 3*time.Second)
 			c.nodes[0].upgrade()
@@ -78,5 +94,31 @@ func TestRedisFailsAfterAnUpgrade(t *testing.T) {
 				t.Errorf("%d of %d tenants are served when Redis is back", c.Admitted-want, keys)
 			}
 		})
+	}
+}
+
+// Only Redis and the successor know what a node has used while it was cut off. The others read it from Redis.
+func TestUsesOfAnUpgradedNodeOutlastItsSuccessorAndRedis(t *testing.T) {
+	const limit = 100
+	c := &crowded{Simulation: start(Options{Nodes: 3, Keys: 1, Limit: limit, Window: time.Hour, Calm: true, Redis: true})}
+	send := func(n *node, count int) {
+		for range count {
+			c.sendTo(n, 0)
+			c.wait(50 * time.Millisecond)
+		}
+	}
+	c.wait(warmUp)
+	c.nodes[0].cut = true
+	c.wait(10 * time.Second)
+	send(c.nodes[0], 80)
+	c.nodes[0].cut = false
+	for _, next := range []func(){c.nodes[0].upgrade, c.nodes[0].end, c.redis.forget} {
+		c.wait(time.Minute)
+		next()
+	}
+	c.wait(time.Minute)
+	send(c.nodes[1], limit)
+	if c.Admitted != limit {
+		t.Errorf("%d admitted, want %d", c.Admitted, limit)
 	}
 }
