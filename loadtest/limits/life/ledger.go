@@ -11,8 +11,7 @@ type account struct {
 	tokens   []string // the tier in each of its tokens, oldest first
 	operator string   // the tier that an operator has set; "": none
 
-	served       int64
-	servedBefore int64 // when the change that is in progress began
+	served int64
 	// before is its tier before the change that is in progress.
 	before Tier
 	// largest is the largest quota that it has had, which says how large its leases may be.
@@ -86,7 +85,6 @@ func (g *ledger) begin(c Change) {
 		g.tiers[c.Tier] = t
 	}
 	for _, a := range g.accounts {
-		a.servedBefore = a.served
 		a.largest = max(a.largest, g.tier(a).Requests)
 		g.allowFor(a, c.Kind)
 		if g.forgetsAll(a) {
@@ -139,8 +137,8 @@ func (g *ledger) judge(q Request, r Response) error {
 	most := max(a.allowance(now), a.allowance(before)) + a.forgotten
 	inFault := slices.Contains(faults, g.change.Kind)
 	if inFault && !g.strict {
-		most = max(most, a.servedBefore) + a.allowance(now) // own shares, also of a limit that was lowered below its use
-		least -= g.perCount(a, leaseOf) * int64(g.nodes)    // dead nodes may still hold theirs
+		most += a.allowance(now)
+		least -= g.perCount(a, leaseOf) * int64(g.nodes) // dead nodes may still hold theirs
 	}
 	wanted := a.served + q.Cost
 	var wrong string
