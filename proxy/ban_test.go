@@ -286,3 +286,38 @@ waf:
 		t.Errorf("the problems are %v", problems)
 	}
 }
+
+func TestHealthChecksPassWhatRejectsEverythingElse(t *testing.T) {
+	const routes = `
+routes:
+  - {path: /*, service: app, auth: none}
+  - {host: app.test, path: /readyz, service: app, auth: none}
+`
+	g := newFixture(t, http.HandlerFunc(seen), routes)
+	check := func(path string) string {
+		a := g.get(path)
+		a.Header.Del("Date")
+		a.Header.Del("X-Request-Id")
+		return fmt.Sprint(a.StatusCode, a.Header, a.body)
+	}
+	usual := map[string]string{"/healthz": check("/healthz"), "/readyz": check("/readyz")}
+	const forever = "reason: test, until: 2999-01-01T00:00:00Z"
+	for waf, status := range map[string]int{
+		"ip: {deny: [127.0.0.0/8]}":                                       403,
+		"bans: [{target: 0.0.0.0/0, " + forever + "}]":                    403,
+		"bans: [{target: path=/*, " + forever + "}]":                      403,
+		"bans: [{target: 127.0.0.1, action: challenge, " + forever + "}]": 429,
+	} {
+		g.recompile(t, func(text string) string { return text + "waf: {" + waf + "}\n" })
+		for path, want := range usual {
+			if got := check(path); got != want {
+				t.Errorf("%s: %s returns %s, want %s", waf, path, got, want)
+			}
+		}
+		for _, forService := range [][]string{{"/health"}, {"/readyz/"}, {"/readyz/../x"}, {"/readyz", "Host: app.test"}} {
+			if got := g.get(forService[0], forService[1:]...).StatusCode; got != status {
+				t.Errorf("%s: %q gets %d, want %d", waf, forService, got, status)
+			}
+		}
+	}
+}

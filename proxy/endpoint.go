@@ -9,7 +9,7 @@ import (
 )
 
 // serveHealthCheck answers /healthz and /readyz on the file's listeners, for load balancers that cannot reach the admin
-// listener. Only the admin listener gives reasons.
+// listener. Banned clients reach it too, so only the admin listener gives reasons.
 func (req *request) serveHealthCheck() *reject.Rejection {
 	var ok bool
 	switch req.head.Path {

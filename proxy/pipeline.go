@@ -23,8 +23,8 @@ var responded = new(reject.Rejection)
 var pipeline = [...]stage{
 	{"client", (*request).findClient},         // finds the client behind trusted proxies
 	{"challenge", (*request).serveChallenge},  // before bans, because a CA asks from any address and country
+	{"endpoint", (*request).serveHealthCheck}, // before bans, which would take every node out of its load balancer
 	{"ban", (*request).checkBans},             // early, so that banned clients cost little and learn little
-	{"endpoint", (*request).serveHealthCheck}, // health checks, which need no tenant and no limit
 	{"redirect", (*request).redirectToHTTPS},  // for listeners that only redirect to HTTPS
 	{"route", (*request).matchRoute},          // finds the candidate routes, and so the policies that may apply
 	{"cors", (*request).servePreflight},       // a preflight has no credentials; without a policy the service gets it
