@@ -12,8 +12,11 @@ import (
 )
 
 // Where a cost goes is decided when it is settled, wherever it was held: it fills the limit, and then each reserve.
-// Requests in flight may hold the rest of the limit, and then fail. So a cost that would fit without them is postponed
-// until they have ended. That works across nodes, and no more is postponed than they hold.
+// Requests in flight may hold the rest of the limit, and then fail. So a fixed cost that would fit without them is
+// postponed until they have ended. That works across nodes, and no more is postponed than they hold.
+//
+// A measured cost is never postponed, because its hold is only an estimate: too large a one would keep tokens from
+// other requests, and too small a one would let them spend what is owed.
 
 // payment is a cost on its way to a limit and its reserves. It does not refer to its request, which it may outlast.
 type payment struct {
@@ -29,7 +32,7 @@ type payment struct {
 	held   int64
 
 	cost  int64 // steps that have no place yet
-	whole bool  // the cost is not split
+	fixed bool  // the cost equals its hold, and is not split
 	owed  bool  // false: the request has failed, and counts only because of the bound of refunds
 
 	postponedAt time.Time // zero: it was not postponed
@@ -73,12 +76,12 @@ func (p *payment) settle(now limiter.Instant) {
 			continue
 		}
 		rule, key := p.bucket(l)
-		if p.mayAsk(rule, key) {
+		if !p.fixed || p.mayAsk(rule, key) {
 			var taken int64
 			taken, known = p.take(now, rule, key)
 			p.count(now, l, taken)
 		}
-		if p.cost > 0 && l.after(p.route) != nil && p.postpone(rule, key) {
+		if p.fixed && p.cost > 0 && l.after(p.route) != nil && p.postpone(rule, key) {
 			return
 		}
 	}
@@ -88,25 +91,13 @@ func (p *payment) settle(now limiter.Instant) {
 	}
 }
 
-// least returns the fewest tokens that are of use to p.
-func (p *payment) least() int64 {
-	if p.whole {
-		return p.cost
-	}
-	return 1
-}
-
-// mayAsk reports whether to ask a limit for tokens. To ask for those that another node holds takes a recall, for which
-// no request waits, and a retry only once for each limit.
+// mayAsk reports whether to ask a limit for a fixed cost, as the admission has done already. To ask for tokens that
+// another node holds takes a recall, for which no request waits, and a retry only once for each limit.
 func (p *payment) mayAsk(rule *limiter.Rule, key limiter.Key) bool {
-	free, held := p.node.Limiter.Unspent(rule, key)
-	switch {
-	case free >= p.least():
+	if free, _ := p.node.Limiter.Unspent(rule, key); free >= p.cost {
 		return true
-	case p.retry != nil:
-		return !p.retry.refused[key] && p.retry.ctx.Err() == nil
 	}
-	return held == 0 && !p.whole // the admission of a whole cost has just asked
+	return p.retry != nil && !p.retry.refused[key] && p.retry.ctx.Err() == nil
 }
 
 func (p *payment) bucket(l *rateLimit) (*limiter.Rule, limiter.Key) {
@@ -116,7 +107,7 @@ func (p *payment) bucket(l *rateLimit) (*limiter.Rule, limiter.Key) {
 
 // take takes as much of the cost as a limit has. known is false when it could not tell how much that is.
 func (p *payment) take(now limiter.Instant, rule *limiter.Rule, key limiter.Key) (taken int64, known bool) {
-	charges := []limiter.Charge{{Rule: rule, Key: key, Cost: 1, Hold: limiter.NewHold(p.cost, p.whole)}}
+	charges := []limiter.Charge{{Rule: rule, Key: key, Cost: 1, Hold: limiter.NewHold(p.cost, p.fixed)}}
 	var d limiter.Decision
 	p.node.Limiter.Decide(now, charges, &d)
 	q := &d.Quotas[0]
@@ -174,17 +165,17 @@ type postponed struct {
 // postpone keeps a copy of p if the unspent tokens of a limit would pay for it, after those that wait already.
 func (p *payment) postpone(rule *limiter.Rule, limit limiter.Key) bool {
 	free, held := p.node.Limiter.Unspent(rule, limit)
-	unspent, least := free+held, p.least()
+	unspent := free + held
 	if p.postponedAt.IsZero() {
 		p.postponedAt = time.Now()
 	}
-	if unspent < least || time.Since(p.postponedAt) > maxHold {
+	if unspent < p.cost || time.Since(p.postponedAt) > maxHold {
 		return false
 	}
 	q := &p.node.postponed
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.added == nil || len(q.payments) >= maxPostponed || unspent-q.steps[limit] < least {
+	if q.added == nil || len(q.payments) >= maxPostponed || unspent-q.steps[limit] < p.cost {
 		return false
 	}
 	q.payments = append(q.payments, *p)

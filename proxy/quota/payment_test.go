@@ -8,7 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/must"
 	"sluice/internal/task"
+	"sluice/limiter"
 	"sluice/proxy/outcome"
 	"sluice/telemetry/usage"
 	"sluice/tenant/store"
@@ -60,20 +62,66 @@ func TestRequestsInFlightTurnNoOthersIntoCreditsOrOverage(t *testing.T) {
 	}
 }
 
-func TestAMeasuredCostWaitsForRequestsInFlightToo(t *testing.T) {
+// Two requests hold 0.02 of the budget, so only 0.01 is free for the third.
+func TestAMeasuredCostDoesNotWaitForRequestsInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCustomer(t, "{requests: 100}, {name: ai, budget: 0.03, unit: USD, per: 300d, overage: 3}", "")
 		defer c.settlePostponed()()
 		hanging := []func(ending) answer{c.begin(new(Receipt), "/chat"), c.begin(new(Receipt), "/chat")}
 		c.expect("/chat?n=0.05", 200)
+		if got := c.invoice(usage.Overage, "ai", "USD"); got != "0.04" {
+			t.Errorf("the overage is %s, want 0.04", got)
+		}
 		for _, end := range hanging {
 			end(serviceError)
 		}
-		time.Sleep(time.Second)
-		if got := c.invoice(usage.Overage, "ai", "USD"); got != "0.02" {
-			t.Errorf("the overage is %s, want 0.02", got)
+		c.expect("/chat?n=0.02", 200)
+		if got := c.invoice(usage.Overage, "ai", "USD"); got != "0.04" {
+			t.Errorf("the overage is %s after a request that the freed budget covers, want 0.04", got)
 		}
 	})
+}
+
+// upgrade hands the counts over to another limiter.
+func (c *customer) upgrade() {
+	successor := limiter.New(limiter.Options{})
+	handover := must.Get(c.limits.node.Limiter.BeginHandover())
+	if err := handover.Export(successor.Import); err != nil {
+		c.t.Fatal(err)
+	}
+	handover.Forward(successor.ServeForwarded)
+}
+
+// The costs are whole dollars, far above their holds. The judge knows only their sum.
+func TestMeasuredCostsArePaidInFullThroughAnUpgrade(t *testing.T) {
+	for seed := range uint64(100) {
+		synctest.Test(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			budget, credit := 5*random.IntN(3), 1+random.IntN(20)
+			c := newCustomer(t,
+				fmt.Sprintf("{requests: 100}, {name: ai, budget: %d, unit: USD, per: 300d, overage: 100}", budget), "")
+			bought := booking("a", "ai", float64(credit), "USD", time.Hour)
+			c.use(store.KindAccount, store.Account{Credits: []store.Credit{{Booking: bought}}})
+			stop := c.settlePostponed()
+
+			events, sum := []func(){c.upgrade}, 0
+			for range 1 + random.IntN(8) {
+				cost := 1 + random.IntN(9)
+				sum += cost
+				end := c.begin(new(Receipt), fmt.Sprint("/chat?n=", cost))
+				events = append(events, func() { end(served) })
+			}
+			for _, i := range random.Perm(len(events)) {
+				events[i]()
+			}
+			stop()
+
+			got := c.invoice(usage.Credits, "ai", "USD") + " " + c.invoice(usage.Overage, "ai", "USD")
+			if want := fmt.Sprint(min(max(0, sum-budget), credit), max(0, sum-budget-credit)); got != want {
+				t.Errorf("seed %d: %d USD were served, and credits and overage are %s, want %s", seed, sum, got, want)
+			}
+		})
+	}
 }
 
 func TestNoMoreIsPostponedThanIsHeldAndNotForEver(t *testing.T) {

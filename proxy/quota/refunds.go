@@ -104,7 +104,7 @@ func (r *Receipt) fixedPayment(i int) payment {
 	ch := r.charges[i]
 	ch.Hold = r.holds[i].Hold
 	p := r.payment(i, ch, ch.Cost, ch.Cost)
-	p.whole = true
+	p.fixed = true
 	return p
 }
 
