@@ -13,7 +13,6 @@ import (
 	"sluice/proxy/rewrite"
 	"sluice/proxy/stream"
 	"sluice/proxy/transform"
-	"sluice/proxy/weblogin"
 	"sluice/telemetry"
 )
 
@@ -137,9 +136,6 @@ func (req *request) rejoinSnapshot() {
 // client gets it, and the record has both.
 func (req *request) setRelayedHeaders() {
 	h := req.response.Header()
-	if req.caller.HasSession() {
-		weblogin.MarkPrivate(h)
-	}
 	ids := h["X-Request-Id"]
 	req.setResponseHeaders()
 	if len(ids) == 0 || ids[0] == "" {

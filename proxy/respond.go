@@ -71,7 +71,7 @@ func (req *request) setResponseHeaders() {
 		mcp.ExposeHeaders(h)
 	}
 	req.setCORS(h)
-	req.snapshot.headers.Apply(h, req.head.HTTP.TLS != nil)
+	req.setConfiguredHeaders(h)
 	req.choice.SetCookie(h, req.head.Origin.Scheme)
 	req.exchange.SetStickyCookie(h)
 	if req.decision != nil {
@@ -81,6 +81,24 @@ func (req *request) setResponseHeaders() {
 	if req.handler.closing.Load() && req.exchange.In.Status != http.StatusSwitchingProtocols {
 		h["Connection"] = closing
 	}
+}
+
+// setConfiguredHeaders applies the section headers, and then keeps the response out of shared caches if necessary. In
+// the other order, the mark would displace a configured Cache-Control such as no-store.
+func (req *request) setConfiguredHeaders(h http.Header) {
+	private := req.isPrivate()
+	getsDefault := private && h["Cache-Control"] == nil
+	req.snapshot.headers.Apply(h, req.head.HTTP.TLS != nil)
+	if private {
+		response.MarkPrivate(h, getsDefault)
+	}
+}
+
+// isPrivate reports whether the response may depend on a credential that a shared cache does not recognise. An
+// authorizer or a rule may take any part of the request for one.
+func (req *request) isPrivate() bool {
+	dependsOnCaller := !req.caller.Identity.Anonymous() || req.decision != nil
+	return dependsOnCaller && !req.caller.UsesAuthorization()
 }
 
 // compress decides whether the response is compressed. length is that of its body, or -1.

@@ -128,6 +128,11 @@ func (x *Identification) HadCredential() bool {
 		len(x.head.Field(x.rules.keyHeader)) > 0
 }
 
+// UsesAuthorization reports whether the client has sent Authorization, and no credential elsewhere counts in its place.
+func (x *Identification) UsesAuthorization() bool {
+	return x.inAuthorization && x.location == auth.LocationNone && !x.HasSession()
+}
+
 // HadGenuineToken reports whether a finished request was rejected for the time or the audience of its token. These are
 // checked after the signature, so a trusted issuer has made the token.
 func (x *Identification) HadGenuineToken() bool {

@@ -37,6 +37,8 @@ type Identification struct {
 	cookies     []string           // the Cookie field with the gateway's own cookies; nil: it had none
 	route       *Route             // that has accepted the request; nil: none yet
 
+	inAuthorization bool // the client has sent Authorization, and not the field for API keys
+
 	loginStorage *weblogin.State
 	assumed      *conf.TestCaller // of a dry run; nil: the request is real
 }
@@ -52,6 +54,7 @@ func (x *Identification) Open(rules *Rules, head *inbound.Head, match *router.Ma
 // the credential is wrong; Accept then rejects the request, unless its route ignores credentials.
 func (x *Identification) Authenticate() bool {
 	x.failure = nil
+	x.inAuthorization = x.head.Field("Authorization") != nil && x.head.Field(x.rules.keyHeader) == nil
 	if x.rules.wantsIdentity(x.match.Candidates()) {
 		x.Identity, x.failure = x.verify()
 	}
