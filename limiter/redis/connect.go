@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -40,6 +41,7 @@ func (c *Client) connect() goredis.UniversalClient {
 		Username: s.Username, Password: s.Password.Reveal(),
 		SentinelUsername: s.SentinelUsername, SentinelPassword: s.SentinelPassword.Reveal(),
 		Dialer:     c.dial,
+		Protocol:   2, // with RESP3, the library waits for push messages without a deadline: see tlsConn
 		MaxRetries: -1, DialerRetries: 1,
 		MinRetryBackoff: time.Millisecond, MaxRetryBackoff: reshardingPause, // before a redirect is followed
 		DialTimeout: max(dialTimeout, c.timeout), ReadTimeout: c.timeout, WriteTimeout: c.timeout,
@@ -78,15 +80,45 @@ func (c *Client) dial(ctx context.Context, network, address string) (_ net.Conn,
 		conn.Close()
 		return nil, fmt.Errorf("TLS handshake with %s: %w", address, err)
 	}
-	return tlsConn{secure}, nil
+	return &tlsConn{Conn: secure}, nil
 }
 
 // tlsConn shows its socket, as a connection without TLS does. The client library looks there whether the server has
 // closed an idle connection, before it uses that again.
-type tlsConn struct{ *tls.Conn }
+//
+// A connection that was made too late for its call is idle with the session tickets of TLS 1.3 unread. In RESP3, which
+// it always speaks with sentinels, the library takes them for the start of a push message, and waits for the rest for
+// ever. So such a connection fails the check, and is replaced.
+type tlsConn struct {
+	*tls.Conn
+	used atomic.Bool
+}
+
+var errNeverUsed = errors.New("the connection has not been used yet")
+
+func (c *tlsConn) Read(b []byte) (int, error) {
+	c.used.Store(true)
+	return c.Conn.Read(b)
+}
+
+// Write returns the alert of a server that has reset a new connection. In TLS 1.3, a server rejects a client's
+// certificate only after the client has finished its handshake.
+func (c *tlsConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	reset := errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	if reset && !c.used.Load() {
+		if _, alert := c.Conn.Read(make([]byte, 1)); alert != nil {
+			return n, fmt.Errorf("%w (%w)", alert, err)
+		}
+	}
+	return n, err
+}
 
 // SyscallConn implements [syscall.Conn].
-func (c tlsConn) SyscallConn() (syscall.RawConn, error) {
+func (c *tlsConn) SyscallConn() (syscall.RawConn, error) {
+	if !c.used.Load() {
+		return nil, errNeverUsed
+	}
 	return c.NetConn().(syscall.Conn).SyscallConn()
 }
 

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -10,10 +11,14 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
+	goredis "github.com/redis/go-redis/v9"
+
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 	"sluice/limiter/redis/redistest"
@@ -214,4 +219,61 @@ func TestADistantRedisIsReached(t *testing.T) {
 	}, Options{TLS: plainTLS})
 	defer client.Close()
 	testkit.Eventually(t, testkit.Timeout, func() error { return probeOnce(t, client) })
+}
+
+// A call gives up while its connection is being made. That stays in the pool, where the session tickets of TLS 1.3
+// reach it. The library speaks RESP3 with sentinels, whatever it is told.
+func TestAConnectionThatCameTooLateHangsNoCall(t *testing.T) {
+	t.Parallel()
+	s := redistest.StartTLS(t)
+	client := New(conf.Redis{
+		Addresses: []string{s.Address},
+		TLS:       &conf.RedisTLS{CA: s.CA, ServerName: redistest.TLSName, Cert: s.Cert, Key: s.Key},
+	}, Options{TLS: plainTLS})
+	defer client.Close()
+	for _, protocol := range []int{2, 3} {
+		late := must.Get(client.dial(t.Context(), "tcp", s.Address))
+		defer late.Close()
+		awaitUnreadData(t, late.(interface{ NetConn() net.Conn }).NetConn())
+
+		first, giveUp := context.WithCancel(t.Context())
+		defer giveUp()
+		gaveUp := make(chan struct{})
+		rdb := goredis.NewClient(&goredis.Options{
+			Addr: s.Address, Protocol: protocol,
+			Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
+				if first.Err() != nil {
+					return client.dial(ctx, network, address)
+				}
+				giveUp()
+				<-gaveUp
+				return late, nil
+			},
+		})
+		defer rdb.Close()
+		if err := rdb.Ping(first).Err(); !errors.Is(err, context.Canceled) {
+			t.Errorf("RESP%d: the first call ends with %v", protocol, err)
+		}
+		close(gaveUp)
+		testkit.Await(t, "the connection is in the pool", func() bool { return rdb.PoolStats().IdleConns == 1 })
+
+		rescue := time.AfterFunc(testkit.Timeout, func() { late.Close() })
+		err := rdb.Ping(t.Context()).Err()
+		if hung := !rescue.Stop(); hung || err != nil {
+			t.Errorf("RESP%d: the next call hung: %v; its error: %v", protocol, hung, err)
+		}
+	}
+}
+
+// awaitUnreadData returns when data has arrived on a socket, and leaves it there.
+func awaitUnreadData(t *testing.T, conn net.Conn) {
+	t.Helper()
+	conn.SetReadDeadline(time.Now().Add(testkit.Timeout))
+	err := must.Get(conn.(syscall.Conn).SyscallConn()).Read(func(fd uintptr) bool {
+		n, _, _ := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK)
+		return n > 0
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
