@@ -42,9 +42,15 @@ type encoder struct {
 // rest of a line.
 const numCachedTexts = 256
 
+// textField says how the text of a field is written.
+type textField struct {
+	limit int  // in bytes
+	isID  bool // it is a verified identifier
+}
+
 type cachedText struct {
 	text  []byte
-	limit int
+	field textField
 	line  []byte // the inside of a JSON string
 }
 
@@ -80,7 +86,7 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	b = appendString(b, `","protocol":"`, r.Protocol, maxWord)
 	b = appendOptional(b, `,"tls":"`, r.TLS, maxWord)
 	b = appendString(b, `,"method":"`, r.Method, maxWord)
-	b = append(e.appendCached(append(b, `,"host":"`...), r.Host, maxHost), '"')
+	b = append(e.appendCached(append(b, `,"host":"`...), r.Host, textField{limit: maxHost}), '"')
 	longest := maxPath
 	if r.WAFResponse != nil {
 		longest -= maxWAFRecord
@@ -125,7 +131,7 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	b = appendOptional(b, `,"tenant_source":"`, r.TenantSource, maxWord)
 	b = appendOptional(b, `,"tier":"`, r.Tier, maxWord)
 	if r.Subject != "" {
-		b = append(e.appendCached(append(b, `,"subject":"`...), r.Subject, maxName), '"')
+		b = append(e.appendCached(append(b, `,"subject":"`...), r.Subject, textField{limit: maxName, isID: true}), '"')
 	}
 	b = appendOptional(b, `,"auth":"`, r.Auth, maxWord)
 	b = appendOptional(b, `,"key_id":"`, r.KeyID, maxWord)
@@ -149,40 +155,43 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 		b = r.WAFResponse.append(append(b, `,"waf_response":`...))
 	}
 	if r.UserAgent != "" {
-		b = append(e.appendCached(append(b, `,"user_agent":"`...), r.UserAgent, maxAgent), '"')
+		b = append(e.appendCached(append(b, `,"user_agent":"`...), r.UserAgent, textField{limit: maxAgent}), '"')
 	}
 	b = appendOptional(b, `,"ended":"`, r.EndedBy, maxWord)
 	if r.Error != "" {
-		b = append(e.appendCached(append(b, `,"error":"`...), r.Error, maxError), '"')
+		b = append(e.appendCached(append(b, `,"error":"`...), r.Error, textField{limit: maxError}), '"')
 	}
 	return append(b, e.tail...)
 }
 
 // appendRedacted appends a text without the secrets in it.
-func (e *encoder) appendRedacted(b []byte, text string, limit int) []byte {
+func (e *encoder) appendRedacted(b []byte, text string, f textField) []byte {
 	// Redaction sees twice what is written, so that a secret at the cut is found. The text is cut between
 	// words, because half a secret is not recognised.
-	if len(text) > 2*limit {
-		text = text[:2*limit]
+	if len(text) > 2*f.limit {
+		text = text[:2*f.limit]
 		text = text[:max(strings.LastIndexByte(text, ' '), 0)] + ellipsis
 	}
-	return AppendText(b, e.redact.SafeText(text), limit)
+	if f.isID {
+		return AppendText(b, e.redact.SafeIdentifier(text), f.limit)
+	}
+	return AppendText(b, e.redact.SafeText(text), f.limit)
 }
 
 // appendCached is appendRedacted with a cache, for texts that many requests share.
-func (e *encoder) appendCached(b []byte, text string, limit int) []byte {
+func (e *encoder) appendCached(b []byte, text string, f textField) []byte {
 	if e.redact == nil || text == "" {
-		return AppendText(b, text, limit)
+		return AppendText(b, text, f.limit)
 	}
 	n := len(text)
 	if n > maxCachedText {
-		return e.appendRedacted(b, text, limit)
+		return e.appendRedacted(b, text, f)
 	}
-	h := uint(limit) + uint(n)*31 + uint(text[0])*7 + uint(text[n-1])*131 + uint(text[n/2])*17 + uint(text[n/3])*257
+	h := uint(f.limit) + uint(n)*31 + uint(text[0])*7 + uint(text[n-1])*131 + uint(text[n/2])*17 + uint(text[n/3])*257
 	s := &e.cache[h%numCachedTexts]
-	if string(s.text) != text || s.limit != limit {
-		s.text, s.limit = append(s.text[:0], text...), limit
-		s.line = e.appendRedacted(s.line[:0], text, limit)
+	if string(s.text) != text || s.field != f {
+		s.text, s.field = append(s.text[:0], text...), f
+		s.line = e.appendRedacted(s.line[:0], text, f)
 	}
 	return append(b, s.line...)
 }

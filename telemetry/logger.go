@@ -51,6 +51,9 @@ const Redacted = "[redacted]"
 // secretKeys mark an attribute as secret when its key contains one of them.
 var secretKeys = []string{"authorization", "cookie", "password", "secret", "token", "api_key", "apikey", "private_key"}
 
+// identifierKeys are the attributes that name a verified caller, its tenant or its OAuth client.
+var identifierKeys = []string{KeyTenant, "operator", "client"}
+
 // redactAttr returns the function that slog calls for each attribute. Addresses, ids and numbers stay:
 // operators need them, and they belong to this system.
 func redactAttr(r *redact.Redactor) func([]string, slog.Attr) slog.Attr {
@@ -76,6 +79,9 @@ func redactAttr(r *redact.Redactor) func([]string, slog.Attr) slog.Attr {
 			text = v.String()
 		default:
 			return a
+		}
+		if slices.Contains(identifierKeys, a.Key) {
+			return slog.String(a.Key, r.SafeIdentifier(text))
 		}
 		if clean := WithAdvice(r.SafeText(text)); clean != text {
 			a.Value = slog.StringValue(clean)

@@ -21,6 +21,9 @@ func (p *Policies) Record(ctx context.Context, e store.Entry) {
 }
 
 func logCall(log *slog.Logger, e *store.Entry) {
+	if e.Kind == store.KindTenant || e.Kind == store.KindAccount {
+		log = log.With(telemetry.KeyTenant, e.ID) // as the object, a random id is redacted
+	}
 	log.Info("operator's call", "operator", e.Operator, "role", e.Role, telemetry.KeyClient, e.Address,
 		"action", e.Action, "kind", e.Kind, "object", e.ID, telemetry.KeyStatus, e.Status, telemetry.KeyReason, e.Reason,
 		telemetry.KeyRequestID, e.RequestID)

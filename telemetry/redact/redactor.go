@@ -63,9 +63,9 @@ const allKinds = kinds(1<<numKinds - 1)
 
 // Each of these is set instead of a kind, for a detector that finds less.
 const (
-	ident  = numKinds + iota // instead of Entropy, for values of identifiers
-	intl                     // instead of Phone: only numbers with a plus sign
-	keyIDs                   // beside the others: the public ids of API keys stay
+	ident     = numKinds + iota // instead of Entropy, for values of identifiers
+	intl                        // instead of Phone: only numbers with a plus sign
+	callerIDs                   // beside the others: the ids by which bans name keys, subjects and tenants stay
 )
 
 // Options of a [Redactor]. The zero value masks, with every detector.

@@ -55,13 +55,19 @@ func skip(src []byte, i int, of uint8) int {
 }
 
 // SafeText is [Redactor.Secrets] for a string. A nil Redactor returns the text as it is.
-func (r *Redactor) SafeText(text string) string {
+func (r *Redactor) SafeText(text string) string { return r.safeWithout(text, 0) }
+
+// SafeIdentifier is [Redactor.SafeText] for a verified subject or tenant. Providers make these at random, so their
+// entropy is no sign of a secret.
+func (r *Redactor) SafeIdentifier(id string) string { return r.safeWithout(id, 1<<Entropy) }
+
+func (r *Redactor) safeWithout(text string, off kinds) string {
 	if r == nil {
 		return text
 	}
 	d := decoders.Get().(*decoder)
 	defer decoders.Put(d)
-	d.out = r.Secrets(d.out[:0], bytesOf(text))
+	d.out = r.text(d.out[:0], bytesOf(text), r.secretKinds()&^off)
 	if string(d.out) == text {
 		return text
 	}
@@ -85,12 +91,14 @@ func (r *Redactor) Text(dst, src []byte) []byte { return r.text(dst, src, r.on) 
 // Secrets appends src without credentials, cards, accounts, mailboxes and international phone numbers.
 // Versions, addresses and ids stay, because operators need them to find a fault; so do national phone
 // numbers, which look similar. It is meant for error messages and for user agents.
-func (r *Redactor) Secrets(dst, src []byte) []byte {
-	on := r.on&^(1<<IP|1<<Phone|1<<ID) | 1<<keyIDs
+func (r *Redactor) Secrets(dst, src []byte) []byte { return r.text(dst, src, r.secretKinds()) }
+
+func (r *Redactor) secretKinds() kinds {
+	on := r.on&^(1<<IP|1<<Phone|1<<ID) | 1<<callerIDs
 	if r.on.has(Phone) {
 		on |= 1 << intl
 	}
-	return r.text(dst, src, on)
+	return on
 }
 
 // text appends src redacted by the detectors in on and the operator's patterns.
@@ -140,6 +148,7 @@ type scanCache struct {
 	token       int // end of the run of a token's characters
 	local       int // end of the run of a mailbox's characters
 	harmlessEnd int // end of a value without digits, which is not a credential
+	callerEnd   int // end of subject=ID or tenant=ID
 	randomFrom  int
 	randomEnd   int
 	randomSeen  int // end of the text that was searched for random texts
@@ -196,10 +205,11 @@ func atColon(src []byte, i int, on kinds) match {
 // atWord is [Redactor.at] for the beginning of a word. The first detector that finds something decides.
 func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 	word := skip(src, i+1, cWord)
-	if on.has(keyIDs) {
+	if on.has(callerIDs) {
 		if end := keyID(src, i, word); end > 0 {
 			return match{from: end, end: end}
 		}
+		known.callerEnd = max(known.callerEnd, callerID(src, i))
 	}
 	token := run(src, i, cWord|cToken, &known.token)
 	goesOn := word < len(src) && src[word] != ' ' // most words do not, and so begin no mailbox
@@ -242,7 +252,7 @@ func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 			return match{IP, i, end}
 		}
 	}
-	if on.has(Entropy) || on.has(ident) {
+	if i >= known.callerEnd && (on.has(Entropy) || on.has(ident)) {
 		if i >= known.randomSeen {
 			known.randomFrom, known.randomEnd = random(src, i, token, on.has(ident))
 			known.randomSeen = cmp.Or(known.randomEnd, token)
@@ -268,6 +278,19 @@ func keyID(src []byte, i, word int) int {
 		return 0
 	}
 	return end
+}
+
+// callerID returns the end of subject=ID or tenant=ID at src[i], as bans name a caller, or 0.
+func callerID(src []byte, i int) int {
+	begins := i == 0 || src[i-1] == ' '
+	names := bytes.HasPrefix(src[i:], []byte("subject=")) || bytes.HasPrefix(src[i:], []byte("tenant="))
+	if !begins || !names {
+		return 0
+	}
+	if n := bytes.IndexAny(src[i:], " &"); n >= 0 {
+		return i + n
+	}
+	return len(src)
 }
 
 // named finds the value that belongs to the name src[i:word], if that is a secret's: password=…, "token": …,
