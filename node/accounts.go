@@ -19,7 +19,7 @@ func (a *app) saveCreditUse(ctx context.Context) error {
 		return nil
 	}
 	saver := account.Saver[limiter.RuleKey]{
-		Store: a.policies.Store, Credits: a.gateway.Credits, Spent: a.tenancy.SpentAtLeast, HandedOver: a.limits.HandedOver,
+		Store: a.policies.Store, Credits: a.gateway.Credits, Read: a.tenancy.ReadSpent, HandedOver: a.limits.HandedOver,
 	}
 	return saver.Run(ctx)
 }

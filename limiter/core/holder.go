@@ -61,6 +61,9 @@ func (h *Holder) Return(n int64) {
 // Unreported is how many uses no reply has confirmed.
 func (h *Holder) Unreported() int64 { return int64(h.unconfirmed) }
 
+// Unsent is how many uses were in no Take yet. Unlike the other unreported ones, they cannot be in a table.
+func (h *Holder) Unsent() int64 { return int64(h.unsent) }
+
 // Used is the number of own uses inside the window.
 func (h *Holder) Used() int64 { return h.log.Used() }
 
@@ -206,12 +209,9 @@ func (h *Holder) Apply(r Reply) {
 	}
 }
 
-// EnterTerm goes on with another authority. What the old one has confirmed is reported again.
-func (h *Holder) EnterTerm(termID uint64) {
-	if termID > h.TermID {
-		h.TermID, h.unconfirmed = termID, uint32(h.log.Used())
-	}
-}
+// EnterTerm goes on with another authority, which needs a FullTake first. Confirmed uses stay confirmed, because they
+// are in the table that it may have got from the old one.
+func (h *Holder) EnterTerm(termID uint64) { h.TermID = max(h.TermID, termID) }
 
 // End makes the holder hold nothing: what it held counts as given back, and only its uses are still of
 // interest. A reply that is on its way does not count as the reply to the last Take.

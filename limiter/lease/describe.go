@@ -122,6 +122,7 @@ func (n *Node) currentTable(k Key) *keyTable {
 type Count struct {
 	Own        int64 `json:"o,omitempty"` // by this node
 	Unreported int64 `json:"u,omitempty"` // of these, the ones that the authority may not know
+	Unsent     int64 `json:"s,omitempty"` // of these, the ones that it cannot know; 0 from 0.6.0 and earlier
 	Table      int64 `json:"t,omitempty"` // by all nodes, as far as reported; 0 also when the table is elsewhere
 	Lent       int64 `json:"l,omitempty"` // of this node's own share; the authority may not even know them as held
 }
@@ -132,11 +133,12 @@ func (n *Node) Count(now Instant, k Key) (c Count) {
 		l.sync(now)
 		c.Own = l.account.Used()
 		c.Unreported = min(c.Own, l.account.Unreported())
+		c.Unsent = min(c.Own, l.account.Unsent())
 		if l.share != nil {
 			c.Lent = l.share.lent
 		}
 		if l.presenting {
-			c.Unreported = 0 // most of them are in the tables of the last term
+			c.Unreported = c.Unsent // replies are slow now, so a table probably has the others
 		}
 	}
 	if t := n.currentTable(k); t != nil {

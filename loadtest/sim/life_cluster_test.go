@@ -274,14 +274,14 @@ const (
 func (c *lifeCluster) saveCredits() {
 	for i, t := range c.tenants {
 		k := key(i*countsEach + reserveCount)
-		var table, unreported int64
+		var table, unsent int64
 		for _, n := range c.running {
 			count := n.node.Count(n.clock(), k)
 			table = max(table, count.Table)
-			unreported += count.Unreported - count.Lent
+			unsent += count.Unsent - count.Lent
 		}
 		if t.Credit > 0 && c.configured == nil {
-			t.savedCredit = max(t.savedCredit, table+unreported)
+			t.savedCredit = max(t.savedCredit, table+max(0, unsent))
 		}
 	}
 }

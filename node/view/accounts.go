@@ -40,14 +40,14 @@ func (v *Cluster) Credits(ctx context.Context, tenant string, credits []store.Cr
 	return uses
 }
 
-// SpentAtLeast implements [account.Saver.Spent].
-func (t *Tenancy) SpentAtLeast(ctx context.Context, keys []limiter.RuleKey) (spent []int64) {
+// ReadSpent implements [account.Saver.Read].
+func (t *Tenancy) ReadSpent(ctx context.Context, keys []limiter.RuleKey) (readings []account.Reading) {
 	sums, _, _, err := t.counts(ctx, keys)
 	if err != nil {
 		return nil
 	}
 	for _, sum := range sums {
-		spent = append(spent, usedOf(sum)-sum.Lent)
+		readings = append(readings, account.Reading{Reported: sum.Table, Unsent: max(0, sum.Unsent-sum.Lent)})
 	}
-	return spent
+	return readings
 }

@@ -84,6 +84,7 @@ func sumCounts(keys int, all [][]limiter.Count) []limiter.Count {
 		for i, c := range counts {
 			sums[i].Own += c.Own
 			sums[i].Unreported += c.Unreported
+			sums[i].Unsent += c.Unsent
 			sums[i].Lent += c.Lent
 			sums[i].Table = max(sums[i].Table, c.Table) // of the owner, or of a copy
 		}
@@ -91,7 +92,8 @@ func sumCounts(keys int, all [][]limiter.Count) []limiter.Count {
 	return sums
 }
 
-// usedOf returns how much is used by a sum of counts. The table may be on its way to another owner.
+// usedOf returns how much is used by a sum of counts. The table may be on its way to another owner. A report
+// whose reply is in flight counts twice, so the result may be shown, but never saved.
 func usedOf(sum limiter.Count) int64 { return max(sum.Own, sum.Table+sum.Unreported) }
 
 // quotaUseInterval is how often the metrics of tenants' quotas are updated.

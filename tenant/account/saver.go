@@ -26,6 +26,19 @@ type OpenCredit[Key any] struct {
 	Key    Key
 }
 
+// Reading is what the nodes say is spent of a credit, in steps. They respond at different moments, so a use may be in
+// both numbers.
+type Reading struct {
+	Reported int64 // uses that the authority has counted
+	Unsent   int64 // uses that their nodes have never sent to an authority, which counts them as held
+}
+
+// spentAtLeast returns a lower bound of what is spent, from two readings of which one began after the other had ended.
+// A use that is unsent in the later one cannot have been reported in the earlier one, so none counts twice.
+func spentAtLeast(earlier, later Reading) int64 {
+	return max(earlier.Reported+later.Unsent, later.Reported)
+}
+
 // Saver saves in the database what is spent of credits.
 //
 // A cluster without Redis forgets its counts when all data directories are replaced together. A quota then begins anew,
@@ -35,8 +48,8 @@ type OpenCredit[Key any] struct {
 type Saver[Key any] struct {
 	Store   *store.Store
 	Credits func() []OpenCredit[Key]
-	// Spent returns for each key the steps that its authority counts as used or as held; nil: that is not known.
-	Spent func(context.Context, []Key) []int64
+	// Read asks all nodes, and returns a reading for each key; nil: it has failed.
+	Read func(context.Context, []Key) []Reading
 	// HandedOver reports whether another process has got the counts.
 	HandedOver func() bool
 }
@@ -61,16 +74,19 @@ func (s Saver[Key]) Run(ctx context.Context) error {
 func (s Saver[Key]) save(ctx context.Context, exactly bool) {
 	all := s.Credits()
 	var due []OpenCredit[Key]
-	var first []int64
-	for i, n := range s.spent(ctx, all) {
-		if all[i].isDue(n, exactly) {
+	var first []Reading
+	for i, r := range s.read(ctx, all) {
+		if all[i].isDue(r.Reported+r.Unsent, exactly) {
 			due = append(due, all[i])
-			first = append(first, n)
+			first = append(first, r)
 		}
 	}
-	// A report that is on its way counts twice. It is not on its way during two readings.
-	for i, second := range s.spent(ctx, due) {
-		c, spent := &due[i], min(first[i], second)
+	second := s.read(ctx, due)
+	if s.HandedOver() {
+		return // the successor reports the uses that this process takes for unsent
+	}
+	for i := range second {
+		c, spent := &due[i], spentAtLeast(first[i], second[i])
 		if !c.isDue(spent, exactly) {
 			continue
 		}
@@ -83,12 +99,12 @@ func (s Saver[Key]) save(ctx context.Context, exactly bool) {
 	}
 }
 
-func (s Saver[Key]) spent(ctx context.Context, credits []OpenCredit[Key]) []int64 {
+func (s Saver[Key]) read(ctx context.Context, credits []OpenCredit[Key]) []Reading {
 	keys := make([]Key, len(credits))
 	for i := range credits {
 		keys[i] = credits[i].Key
 	}
-	return s.Spent(ctx, keys)
+	return s.Read(ctx, keys)
 }
 
 // isDue reports whether a credit of which so many steps are spent should be saved.
