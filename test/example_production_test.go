@@ -24,6 +24,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/conf"
 	"sluice/internal/issuer"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
@@ -135,7 +136,6 @@ func startProduction(t *testing.T) *production {
 		"POSTGRES_PORT": portOf(database.Addr()),
 		"POSTGRES_DIR":  p.psql(database, "-Atc", "SHOW data_directory") + "/sluice",
 		"REDIS_DIR":     p.folder("redis"), "DATA_DIR": "data", "LOG_DIR": "data",
-		"REDIS_TIMEOUT": "5s", // a busy machine is not a Redis that fails
 	}
 	for _, name := range []string{"GATEWAY_PORT", "ADMIN_PORT", "GOSSIP_PORT", "REDIS_PORT"} {
 		p.values[name] = portOf(testkit.FreeAddr(t))
@@ -292,6 +292,11 @@ func (p *production) checkAdministration() {
 		})
 	}
 	p.output(call(p.nodes[0], "alert", "test"))
+	rules := p.output(call(p.nodes[0], "alert", "rule", "list"))
+	hasParts(p.t, rules, "auth_failures by route")
+	for _, rule := range conf.DefaultAlertRules { // the example replaces none
+		hasParts(p.t, rules, rule)
+	}
 }
 
 // client returns a client with the address from, which connects to the address to and verifies the API's certificate.

@@ -97,6 +97,6 @@ logs:
   access: {file: "${LOG_DIR}/access.log", keep: 14d}
   security: {file: "${LOG_DIR}/security.log"}
 alerts:
-  # For each route, so that requests to /health cannot hide that customers get 401.
-  rules: {auth_failures: "by route > 20% for 5m until < 10% for 5m"}
+  # Beside the default rule for all routes together, so that requests to /health cannot hide that customers get 401.
+  rules: {route_auth_failures: "auth_failures by route > 20% for 5m until < 10% for 5m"}
   webhooks: [{name: ops, url: "${ALERT_WEBHOOK}"}]
