@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -153,8 +154,9 @@ func open(s settings) (_ *comparison, err error) {
 // startCluster starts one sluice cluster, with or without Redis.
 func startCluster(s settings, kind kind, binary string, net *rig.Network) (c *participant, err error) {
 	c = &participant{}
+	label := fmt.Sprintf("sluice (%s)", cmp.Or(s.partition, "strict"))
 	o := rig.Options{
-		Label: "sluice, no Redis", Binary: binary, Dir: filepath.Join(s.dir, string(kind)), Network: net,
+		Label: label + ", no Redis", Binary: binary, Dir: filepath.Join(s.dir, string(kind)), Network: net,
 		Nodes: s.nodes, Window: s.window, Limits: s.limits, Partition: s.partition, Bug: s.bug, Flood: s.flood,
 	}
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
@@ -168,7 +170,7 @@ func startCluster(s settings, kind kind, binary string, net *rig.Network) (c *pa
 		if c.redis, err = redisd.Start(address, o.Dir); err != nil {
 			return nil, err
 		}
-		o.Label, o.Redis = "sluice", c.redis
+		o.Label, o.Redis = label, c.redis
 	}
 	cluster, err := rig.Start(o)
 	if err != nil {
