@@ -263,7 +263,7 @@ sim: ## Simulate SEEDS (2000) schedules of faults and as many lives of a cluster
 	$(GO) test -count 1 -timeout 0 ./loadtest/sim -seeds $(SEEDS) -lives $(SEEDS) -processes $(or $(PROCESSES),2000) $(GIVEN_SEED)
 
 .PHONY: lives
-lives: tested ## Play LIVES (20) generated lives of a cluster of real processes, and some with nodes of the last two releases.
+lives: tested ## Play LIVES (20) generated lives of a cluster of real processes, and some with nodes of the releases since 0.4.0.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags drills -count 1 -v -timeout 0 -parallel 3 ./loadtest/limits/life -lives $(or $(LIVES),20) $(GIVEN_SEED)
 
 .PHONY: integration

@@ -123,7 +123,9 @@ func TestReleasedDataIsRead(t *testing.T) {
 func TestReleasedPlansAreRead(t *testing.T) {
 	t.Parallel()
 	// At these times, their usage and credits begin to expire.
-	for commit, expiry := range map[string]string{"30eff10": "2027-12-27T00:00:00Z", "35aad04": "2027-12-29T00:00:00Z"} {
+	for commit, expiry := range map[string]string{
+		"30eff10": "2027-12-27T00:00:00Z", "35aad04": "2027-12-29T00:00:00Z", "b64c779": "2027-12-30T00:00:00Z",
+	} {
 		t.Run(commit, func(t *testing.T) { readReleasedPlans(t, commit, expiry) })
 	}
 }

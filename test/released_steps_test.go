@@ -11,7 +11,7 @@ import (
 )
 
 // releases are the commits of all released versions, the oldest first.
-var releases = []string{"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04"}
+var releases = []string{"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", "b64c779"}
 
 // Indexes of releases.
 const (

@@ -25,13 +25,17 @@ var releasedPaths = []string{
 	// From 0.4.0 on.
 	"docs/guides/kubernetes.md", "docs/guides/load-tests.md", "docs/guides/waf.md", "docs/reference/metrics.md",
 	"docs/reference/settings.md",
+	// In 0.6.0.
+	"docs/guides/authorization.md", "docs/guides/connections.md", "docs/guides/cost.md", "docs/guides/mcp.md",
+	"docs/guides/plans.md", "docs/guides/responses.md", "docs/guides/tls.md", "docs/guides/transformation.md",
+	"docs/reference/errors.md", "docs/reference/security.md",
 }
 
 // releasedRunbooks are the anchors in docs/alerts.md to which the alerts of released versions link.
 var releasedRunbooks = strings.Fields(`acme attacks auth_failures auth_rise bans billing billing_id budget bypass
-	certificate client_errors config_refused credential_banned degraded disk domain_given_up error_rate error_rise
-	latency_rise limit_violations limits_alone logs_dropped memory node_lost open_files p50-p90-p95-p99 redis_down
-	store_down traffic upstream_down`)
+	certificate client_errors config_drift config_refused credential_banned degraded disk domain_given_up error_rate
+	error_rise latency_rise limit_violations limits_alone logs_dropped memory node_lost open_files p50-p90-p95-p99
+	redis_down store_down traffic upstream_down`)
 
 // manual finds pages and their headings.
 type manual struct {
