@@ -87,3 +87,16 @@ func TestChartValues(t *testing.T) {
 		}
 	}
 }
+
+// The Prometheus Operator gives each target the label service, and Prometheus would rename ours to exported_service.
+func TestTheServiceMonitorKeepsTheGatewaysLabels(t *testing.T) {
+	text, err := os.ReadFile("../deploy/helm/sluice/templates/monitoring.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	endpoints := strings.Count(string(text), "\n    - port: ")
+	honoring := strings.Count(string(text), "\n      honorLabels: true")
+	if endpoints == 0 || honoring != endpoints {
+		t.Errorf("%d of %d endpoints have honorLabels", honoring, endpoints)
+	}
+}

@@ -1,5 +1,5 @@
 # Three gateways that share quotas and bans by gossip. docs/guides/kubernetes.md explains them, and the Helm chart from which
-# make chart writes this file (chart f169e505e688d45c; its values are in values.yaml).
+# make chart writes this file (chart 5ef08d4221b44dc0; its values are in values.yaml).
 #
 #   kubectl create secret generic sluice --from-literal=gossip="$(openssl rand -base64 32)" --from-literal=token="$(openssl rand -hex 24)"
 #   kubectl apply -f sluice.yaml
@@ -93,6 +93,7 @@ spec:
     - name: http
       port: 80
       targetPort: http
+
 ---
 # Source: sluice/templates/services.yaml
 # The pods find each other through this service, ready or not. Prometheus finds them, too.

@@ -14,6 +14,7 @@ spec:
   endpoints:
     - port: admin
       interval: {{ .Values.serviceMonitor.interval }}
+      honorLabels: true # the operator's label service would replace ours, by which rules and dashboards group
       relabelings:
         - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance} # it stays when the pod's address changes
 {{- end }}
