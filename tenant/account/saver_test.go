@@ -79,3 +79,18 @@ func TestNothingIsSavedThatWasReadDuringAHandover(t *testing.T) {
 		t.Errorf("%d are saved", saved)
 	}
 }
+
+// In each of the two readings, the node reports its newest uses just after it has responded.
+func TestUsesThatAreReportedDuringEachReadingCountOnce(t *testing.T) {
+	s := newShop(t)
+	must.Get(s.grant(s.credit("a", time.Hour)))
+	readings := []Reading{{Reported: 3, Unsent: 3}, {Reported: 5, Unsent: 2}}
+	read := func() Reading {
+		next := readings[0]
+		readings = readings[1:]
+		return next
+	}
+	if saved := s.save(read, func() bool { return false }); saved != 5 {
+		t.Errorf("%d are saved after 5 uses", saved)
+	}
+}
