@@ -34,6 +34,7 @@ func TestVerifiedIdentifiersAreNotJudgedByTheirEntropy(t *testing.T) {
 		}
 		for _, text := range []string{
 			line(Record{UserAgent: id}),
+			line(Record{UserAgent: "app tenant=acme," + id}),
 			line(Record{Error: "GET /a?subject=" + id}),
 			line(Record{Error: "tenant=acme&state=" + id}),
 			line(Record{Error: "banned: tenant=acme: leaked " + id}),

@@ -287,7 +287,7 @@ func callerID(src []byte, i int) int {
 	if !begins || !names {
 		return 0
 	}
-	if n := bytes.IndexAny(src[i:], " &"); n >= 0 {
+	if n := bytes.IndexAny(src[i:], " &,;"); n >= 0 {
 		return i + n
 	}
 	return len(src)
