@@ -187,10 +187,13 @@ func (p *production) output(cmd *exec.Cmd) string {
 	return strings.TrimSpace(string(out))
 }
 
-// prepare replaces every value in the file environment, so that nothing leaves this machine, and runs the script.
+// prepare replaces the values in the file environment, so that nothing leaves this machine, and runs the script.
 func (p *production) prepare() {
 	text := regexp.MustCompile(`(?m)^\w+=.*`).ReplaceAllStringFunc(p.read(p.dir, "environment"), func(line string) string {
 		name, _, _ := strings.Cut(line, "=")
+		if name == "REDIS_TIMEOUT" {
+			return line // a longer one would hide faults that users meet
+		}
 		if p.values[name] == "" {
 			p.t.Fatalf("the test has no value for %s", name)
 		}
