@@ -20,6 +20,9 @@ const clusterTags = 16
 
 // Client talks to one server, to the primary that sentinels name, or to a cluster. Only one goroutine at a
 // time may call Execute; any may call the other methods.
+//
+// No field or method names a type of go-redis. The compiler would otherwise generate the library's thousands of
+// methods again in each package that can reach a Client, which takes seconds.
 type Client struct {
 	settings conf.Redis
 	tls      TLS
@@ -32,7 +35,7 @@ type Client struct {
 	evicts      atomic.Pointer[string]
 	dialFailure atomic.Pointer[dialFailure]
 
-	rdb atomic.Pointer[goredis.UniversalClient] // renew replaces it
+	rdb atomic.Value // a goredis.UniversalClient; renew replaces it
 
 	// Of the goroutine that calls Execute.
 	connected bool // the last pipeline was answered
@@ -48,15 +51,16 @@ func New(settings conf.Redis, o Options) *Client {
 	if settings.Cluster {
 		c.tags = clusterTags
 	}
-	c.rdb.Store(new(c.connect()))
+	c.rdb.Store(connect(c))
 	c.evicts.Store(new(""))
 	return c
 }
 
 // Close ends the connections.
-func (c *Client) Close() error { return c.client().Close() }
+func (c *Client) Close() error { return connections(c).Close() }
 
-func (c *Client) client() goredis.UniversalClient { return *c.rdb.Load() }
+// connections returns the present client of the library.
+func connections(c *Client) goredis.UniversalClient { return c.rdb.Load().(goredis.UniversalClient) }
 
 // renewEvery is the least time between two renewals of the connections.
 const renewEvery = 2 * time.Second
@@ -68,7 +72,8 @@ func (c *Client) renew() {
 		return
 	}
 	c.renewed = time.Now()
-	old := *c.rdb.Swap(new(c.connect()))
+	old := connections(c)
+	c.rdb.Store(connect(c))
 	old.Close()
 }
 
@@ -85,7 +90,7 @@ func (c *Client) Evicts() string { return *c.evicts.Load() }
 func (c *Client) readEviction(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	text, err := c.client().Info(ctx, "memory").Result()
+	text, err := connections(c).Info(ctx, "memory").Result()
 	if err != nil {
 		return
 	}
@@ -128,7 +133,7 @@ func (c *Client) Execute(ctx context.Context, calls []lease.Call) ([]lease.Resul
 	if t.Problem == ReadOnly {
 		c.renew()
 	}
-	if cluster, ok := c.client().(*goredis.ClusterClient); ok {
+	if cluster, ok := connections(c).(*goredis.ClusterClient); ok {
 		// A host that is lost sends no redirect, and the client library looks for its successor only once a minute.
 		cluster.ReloadState(ctx)
 	}
@@ -142,9 +147,9 @@ func (c *Client) execute(ctx context.Context, calls []lease.Call) ([]lease.Resul
 	}
 	ctx, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
-	commands := c.commands(calls)
+	commands := commandsFor(c, calls)
 	start := time.Now()
-	if err := c.run(ctx, commands); err != nil {
+	if err := run(ctx, connections(c), commands); err != nil {
 		return nil, err
 	}
 	c.latency.Store(int64(time.Since(start)))
@@ -167,8 +172,7 @@ const (
 
 // run sends the commands with the hashes of their scripts. It sends those again, with their text, that a server has not
 // run: because it does not know the script, or has only some of the keys during resharding.
-func (c *Client) run(ctx context.Context, commands []command) error {
-	rdb := c.client()
+func run(ctx context.Context, rdb goredis.UniversalClient, commands []command) error {
 	pipe := rdb.Pipeline()
 	for i := range commands {
 		cmd := &commands[i]

@@ -74,10 +74,10 @@ func (c *Client) groups(n int, keyAt func(i int) (_ lease.Key, has bool)) (group
 	return groups
 }
 
-// commands returns the commands of a pipeline. Takes share commands, and come last.
-func (c *Client) commands(calls []lease.Call) (commands []command) {
+// commandsFor returns the commands of a pipeline. Takes share commands, and come last.
+func commandsFor(c *Client, calls []lease.Call) (commands []command) {
 	for i := range calls {
-		commands = c.appendRegisterCommands(commands, i, &calls[i])
+		commands = appendRegisterCommands(commands, c, i, &calls[i])
 	}
 	keyOfTake := func(i int) (lease.Key, bool) { return calls[i].Key, calls[i].Kind == lease.CallTake }
 	for _, group := range c.groups(len(calls), keyOfTake) {
@@ -92,7 +92,7 @@ func (c *Client) commands(calls []lease.Call) (commands []command) {
 }
 
 // appendRegisterCommands appends the commands of a call that is not a take: one for the register of each tag.
-func (c *Client) appendRegisterCommands(to []command, i int, call *lease.Call) []command {
+func appendRegisterCommands(to []command, c *Client, i int, call *lease.Call) []command {
 	toRegisters := func(program *goredis.Script, args ...any) {
 		for tag := range c.tags {
 			to = append(to, command{program: program, keys: []string{c.register(tag)}, args: args, calls: []int{i}})

@@ -34,7 +34,7 @@ type Options struct {
 const dialTimeout = time.Second
 
 // connect returns a client that connects when it is first used.
-func (c *Client) connect() goredis.UniversalClient {
+func connect(c *Client) goredis.UniversalClient {
 	s := &c.settings
 	return goredis.NewUniversalClient(&goredis.UniversalOptions{
 		Addrs: s.Addresses, MasterName: s.Master, IsClusterMode: s.Cluster, DB: s.Database,

@@ -34,15 +34,15 @@ func newFoldTest(t *testing.T) *foldTest {
 	t.Cleanup(func() { take, inspect = oldTake, oldInspect })
 	inspect = atClock(script.Inspect)
 	f := &foldTest{t: t, c: clientOf(t, redistest.Start(t).Address)}
-	f.c.client().HSet(t.Context(), f.c.register(0), map[string]any{"epoch": 7, "open": 0, "since": 0, "quorate": 1 << 50})
+	connections(f.c).HSet(t.Context(), f.c.register(0), map[string]any{"epoch": 7, "open": 0, "since": 0, "quorate": 1 << 50})
 	f.wait(100 * 24 * time.Hour)
 	return f
 }
 
 func (f *foldTest) wait(d time.Duration) {
 	f.now += d
-	f.c.client().Del(f.t.Context(), "clock")
-	f.c.client().RPush(f.t.Context(), "clock", int64(f.now/time.Second), (f.now % time.Second).Microseconds())
+	connections(f.c).Del(f.t.Context(), "clock")
+	connections(f.c).RPush(f.t.Context(), "clock", int64(f.now/time.Second), (f.now % time.Second).Microseconds())
 }
 
 func (f *foldTest) serve(program *goredis.Script, key lease.Key, limit lease.Limit, takes ...core.Take) lease.Result {
@@ -145,7 +145,7 @@ func TestAFoldedBucketCountsLikeOneOfTheRelease(t *testing.T) {
 
 // foldedRows counts the rows that end with an empty reply.
 func (f *foldTest) foldedRows(key lease.Key) (n int) {
-	for _, value := range f.c.client().HGetAll(f.t.Context(), f.c.bucket(key)).Val() {
+	for _, value := range connections(f.c).HGetAll(f.t.Context(), f.c.bucket(key)).Val() {
 		if strings.HasSuffix(value, "\xa0") {
 			n++
 		}
@@ -174,10 +174,10 @@ func TestATakeReadsNoFoldedRows(t *testing.T) {
 	var table core.Table
 	table.TermID = 7
 	ask := func(seq uint64, granted int64) (reply core.Reply, unpacked int) {
-		f.c.client().Del(t.Context(), "unpacked")
+		connections(f.c).Del(t.Context(), "unpacked")
 		next := core.Take{From: 5, TermID: 7, Seq: seq, Row: core.Row{Granted: granted}}
 		reply = f.serve(counting, key, limit, next).Reply
-		unpacked, _ = f.c.client().Get(t.Context(), "unpacked").Int()
+		unpacked, _ = connections(f.c).Get(t.Context(), "unpacked").Int()
 		return reply, unpacked
 	}
 
@@ -199,7 +199,7 @@ func TestATakeReadsNoFoldedRows(t *testing.T) {
 
 	f.wait(limit.Window * 5 / 4)
 	ask(4, third.Granted)
-	if left := f.c.client().HLen(t.Context(), f.c.bucket(key)).Val(); left != 2 {
+	if left := connections(f.c).HLen(t.Context(), f.c.bucket(key)).Val(); left != 2 {
 		t.Errorf("%d fields are left after the window, want the sums and one row", left)
 	}
 }

@@ -36,7 +36,7 @@ func TestOtherDataHaveAnotherIdentity(t *testing.T) {
 	if moved == first || identity(one) != moved {
 		t.Errorf("after %d, a new address sees %d, and the old one %d", first, moved, identity(one))
 	}
-	one.client().FlushAll(t.Context())
+	connections(one).FlushAll(t.Context())
 	if identity(one) == moved {
 		t.Error("a flushed server has kept its identity")
 	}
@@ -64,16 +64,16 @@ func TestAnotherLayoutHasAnotherIdentity(t *testing.T) {
 	} {
 		// Up to 0.5.0, a node gave all of its registers one identity, and noted no layout.
 		for _, released := range []bool{false, true} {
-			single.client().FlushAll(t.Context())
+			connections(single).FlushAll(t.Context())
 			from, to := order[0], order[1]
 			own := identity(from)
-			if first := single.client().HGet(t.Context(), from.register(0), "id").Val(); first != fmt.Sprint(own) {
+			if first := connections(single).HGet(t.Context(), from.register(0), "id").Val(); first != fmt.Sprint(own) {
 				t.Errorf("%s: this version tells the identity %d, and 0.5.0 would tell %s", name, own, first)
 			}
 			if released {
 				for tag := range from.tags {
-					single.client().HSet(t.Context(), from.register(tag), "id", 77)
-					single.client().HDel(t.Context(), from.register(tag), "cluster:0", "cluster:1")
+					connections(single).HSet(t.Context(), from.register(tag), "id", 77)
+					connections(single).HDel(t.Context(), from.register(tag), "cluster:0", "cluster:1")
 				}
 				if got := identity(from); got != 77 {
 					t.Errorf("%s: an upgrade has changed the identity to %d", name, got)

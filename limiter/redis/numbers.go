@@ -16,7 +16,7 @@ var highest = goredis.NewScript(script.Highest)
 func (c *Client) Highest(ctx context.Context, name string, own uint64, ttl time.Duration) (uint64, error) {
 	keys := []string{c.tagged(0, "number-"+name)}
 	commands := []command{{program: highest, keys: keys, args: []any{own, ttl.Milliseconds()}}}
-	if err := c.run(ctx, commands); err != nil {
+	if err := run(ctx, connections(c), commands); err != nil {
 		return own, fmt.Errorf("redis: %s", c.explain(err))
 	}
 	text, err := commands[0].reply.Text()

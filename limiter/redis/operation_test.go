@@ -45,7 +45,7 @@ func TestAConnectionThatTheServerHasClosedIsNotUsedAgain(t *testing.T) {
 			if _, err := c.Execute(t.Context(), probeCall); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
-			if killed, err := operator.client().ClientKillByFilter(t.Context(), "TYPE", "normal").Result(); killed == 0 {
+			if killed, err := connections(operator).ClientKillByFilter(t.Context(), "TYPE", "normal").Result(); killed == 0 {
 				t.Fatalf("%s: no connection was closed: %v", name, err)
 			}
 		}

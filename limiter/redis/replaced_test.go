@@ -29,8 +29,8 @@ func TestOnlyALenientTableReclaimsFromAReplacedIncarnationAtOnce(t *testing.T) {
 		votedAfterMS  int64 // the killed incarnation's last beat
 		wantedGranted int64
 	}{{true, 0, 0}, {true, 1999, 0}, {true, 2000, 10}, {false, 2000, 0}} {
-		c.client().FlushAll(t.Context())
-		c.client().HSet(t.Context(), c.register(0), map[string]any{
+		connections(c).FlushAll(t.Context())
+		connections(c).HSet(t.Context(), c.register(0), map[string]any{
 			"epoch": 7, "open": 0, "since": 0, "quorate": future,
 			"n:" + incarnation(killed): future, "v:" + incarnation(killed)[:8]: future + step.votedAfterMS,
 		})

@@ -84,7 +84,7 @@ type history struct {
 }
 
 func (h *history) run() {
-	h.c.client().FlushAll(h.ctx)
+	connections(h.c).FlushAll(h.ctx)
 	h.now = 100_000_000_000 + h.rnd.Int64N(1_000_000_000)
 	h.table = core.Table{TermID: 7, Dead: func(r core.Incarnation) bool { return h.dead[r] }, Lenient: h.rnd.IntN(2) == 0}
 	h.dead = map[core.Incarnation]bool{}
@@ -95,7 +95,7 @@ func (h *history) run() {
 	for _, n := range h.nodes {
 		reg["n:"+incarnation(n.Self)] = 1 << 50
 	}
-	h.c.client().HSet(h.ctx, h.c.register(0), reg)
+	connections(h.c).HSet(h.ctx, h.c.register(0), reg)
 	for range 60 {
 		h.step()
 	}
@@ -121,7 +121,7 @@ func (h *history) step() {
 	case 7:
 		if len(h.dead) < len(h.nodes)-1 && h.rnd.IntN(4) == 0 {
 			h.dead[n.Self] = true
-			h.c.client().HDel(h.ctx, h.c.register(0), "n:"+incarnation(n.Self))
+			connections(h.c).HDel(h.ctx, h.c.register(0), "n:"+incarnation(n.Self))
 		}
 	case 8:
 		if h.rnd.IntN(4) == 0 {
@@ -132,7 +132,7 @@ func (h *history) step() {
 		if h.table.Closed = 0; h.rnd.IntN(4) == 0 {
 			quorate, h.table.Closed = 0, core.Stamp(100*time.Millisecond/tick)
 		}
-		h.c.client().HSet(h.ctx, h.c.register(0), "quorate", quorate)
+		connections(h.c).HSet(h.ctx, h.c.register(0), "quorate", quorate)
 	case 9:
 		if len(h.sent) > 0 { // repeated, and late
 			h.serve(h.sent[h.rnd.IntN(len(h.sent))], nil)
@@ -182,8 +182,8 @@ func (h *history) coreLimit() (core.Stamp, core.Limit) {
 }
 
 func (h *history) serve(t core.Take, to *core.Holder) {
-	h.c.client().Del(h.ctx, "clock")
-	h.c.client().RPush(h.ctx, "clock", h.now/1_000_000, h.now%1_000_000)
+	connections(h.c).Del(h.ctx, "clock")
+	connections(h.c).RPush(h.ctx, "clock", h.now/1_000_000, h.now%1_000_000)
 	call := lease.Call{Kind: lease.CallTake, Key: lease.Key{1, 2}, Limit: h.limit, Take: t, Lenient: h.table.Lenient}
 	results, err := h.c.Execute(h.ctx, []lease.Call{call})
 	if err != nil {
@@ -211,7 +211,7 @@ func (h *history) serve(t core.Take, to *core.Holder) {
 
 func (h *history) compare(stamp core.Stamp, l core.Limit) {
 	bucket := h.c.bucket(lease.Key{1, 2})
-	text, err := state.Run(h.ctx, h.c.client(), []string{bucket}).Text()
+	text, err := state.Run(h.ctx, connections(h.c), []string{bucket}).Text()
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -268,8 +268,8 @@ func TestTheRegister(t *testing.T) {
 	const a, b = core.Incarnation(0xaaaaaaaa<<32 | 1), core.Incarnation(0xbbbbbbbb<<32 | 1)
 	at := func(ms int64, call lease.Call) lease.Result {
 		t.Helper()
-		c.client().Del(ctx, "clock")
-		c.client().RPush(ctx, "clock", 1000+ms/1000, ms%1000*1000)
+		connections(c).Del(ctx, "clock")
+		connections(c).RPush(ctx, "clock", 1000+ms/1000, ms%1000*1000)
 		r, err := c.Execute(ctx, []lease.Call{call})
 		if err != nil {
 			t.Fatal(err)

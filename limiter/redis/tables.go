@@ -72,7 +72,7 @@ func (c *Client) readSome(
 		}
 		commands = append(commands, cmd)
 	}
-	if err := retryTimeouts(ctx, func() error { return c.run(ctx, commands) }); err != nil {
+	if err := retryTimeouts(ctx, func() error { return run(ctx, connections(c), commands) }); err != nil {
 		return fmt.Errorf("redis: %s", c.explain(err))
 	}
 	for _, cmd := range commands {
@@ -170,12 +170,12 @@ func (c *Client) Keys(ctx context.Context, found func([]lease.Key) error) error 
 			cursor = next
 		}
 	}
-	if cluster, ok := c.client().(*goredis.ClusterClient); ok {
+	if cluster, ok := connections(c).(*goredis.ClusterClient); ok {
 		return cluster.ForEachMaster(ctx, func(ctx context.Context, server *goredis.Client) error {
 			return scan(ctx, server)
 		})
 	}
-	return scan(ctx, c.client())
+	return scan(ctx, connections(c))
 }
 
 var globEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)

@@ -11,11 +11,18 @@ import (
 
 // Set is an immutable set of entries. A nil Set is empty.
 type Set struct {
-	networks *bart.Table[*Entry] // nil: none
+	networks any // nil, or the table that networksOf returns
 	names    [numKinds]map[string]*Entry
 
 	comparisons   []comparison // in the order of their kinds
 	comparesGeoIP bool         // one of them names a country or an autonomous system
+}
+
+// networksOf returns the entries for addresses, or nil. No field or method of Set names this generic type, because the
+// compiler would instantiate it again in each package that can reach a Set, which takes seconds.
+func networksOf(s *Set) *bart.Table[*Entry] {
+	table, _ := s.networks.(*bart.Table[*Entry])
+	return table
 }
 
 // NewSet returns the set of the given entries, such as those of a configuration.
@@ -35,7 +42,7 @@ func (s *Set) changed(t Target, e *Entry) *Set {
 	}
 	if t.Kind == Address {
 		p, _ := parseNetwork(t.Value) // it is in its normal form
-		networks := cmp.Or(next.networks, new(bart.Table[*Entry]))
+		networks := cmp.Or(networksOf(next), new(bart.Table[*Entry]))
 		if e == nil {
 			next.networks = networks.DeletePersist(p)
 		} else {
@@ -73,7 +80,7 @@ func (s *Set) find(t Target) *Entry {
 		return s.names[t.Kind][t.Value]
 	}
 	p, _ := parseNetwork(t.Value) // the table has no entry for the zero Prefix
-	e, _ := s.networks.Get(p)
+	e, _ := networksOf(s).Get(p)
 	return e
 }
 
@@ -84,7 +91,7 @@ func (s *Set) Entries() []*Entry {
 	}
 	var all []*Entry
 	if s.networks != nil {
-		for _, e := range s.networks.AllSorted() {
+		for _, e := range networksOf(s).AllSorted() {
 			all = append(all, e)
 		}
 	}
@@ -105,11 +112,11 @@ func (s *Set) address(a netip.Addr, nowNS int64) *Entry {
 		return nil
 	}
 	a = a.Unmap()
-	if e, ok := s.networks.Lookup(a); !ok || e.live(nowNS) {
+	if e, ok := networksOf(s).Lookup(a); !ok || e.live(nowNS) {
 		return e
 	}
 	// The entry has ended and is not removed yet. A wider network may contain a, too.
-	for _, e := range s.networks.Supernets(netip.PrefixFrom(a, a.BitLen())) {
+	for _, e := range networksOf(s).Supernets(netip.PrefixFrom(a, a.BitLen())) {
 		if e.live(nowNS) {
 			return e
 		}
