@@ -10,7 +10,11 @@ import (
 
 // Set is an immutable set of networks, safe for concurrent use. The zero Set is
 // empty.
-type Set struct{ table *bart.Lite }
+type Set struct{ table lookup }
+
+// lookup is a *bart.Lite. With that generic type in a field, the compiler would instantiate it again in each package
+// that can reach a Set.
+type lookup interface{ Contains(netip.Addr) bool }
 
 // New returns the set of the given networks. IPv4 networks written as mapped
 // IPv6 ones match IPv4 addresses.
