@@ -36,13 +36,13 @@ group = printf '\n%s\n' '$(1)'; for target in $(2); do \
 help: ## List the main targets.
 	@echo 'sluice: make TARGET'
 	@$(call group,Build and try,build demo install)
-	@$(call group,Test,check test lint long nightly)
+	@$(call group,Test,test test-all check lint long nightly)
 	@$(call group,Write generated files,generate ui chart)
 	@$(call group,More,help-all)
 
 .PHONY: help-all
 help-all: help ## List the other targets, too.
-	@$(call group,Parts of make test,unit integration slowest)
+	@$(call group,Parts of make test-all,unit integration slowest)
 	@$(call group,Suites of make long,$(SUITES))
 	@$(call group,Faults and upgrades,drills drills-long storm upgrade-test systemd-test fuzz)
 	@$(call group,Tests with other programs,conformance conformance-drills login-providers k6-test)
@@ -61,6 +61,7 @@ $(BIN)/sluice:
 
 .PHONY: install
 install: $(BIN)/sluice ## Install it with manual pages, completions and a systemd unit in DESTDIR and PREFIX (/usr/local).
+	@grep -qa $$'^build\t-pgo=' $(BIN)/sluice || { echo '$(BIN)/sluice was built without the profile: run make build.' >&2; exit 1; }
 	PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' deploy/install.sh $(BIN)/sluice
 
 .PHONY: dist
@@ -147,17 +148,59 @@ site: $(SITE_MODULES) ## Build the manual as a static site with search in out/si
 site-preview: site ## Build the site, and serve it at http://127.0.0.1:4173.
 	test/tools/site/node_modules/.bin/vite preview --outDir $(CURDIR)/out/site --host 127.0.0.1 --port 4173
 
+# The demo, the checks and the tests share these flags, and so compile each package once. The code is optimised, but
+# without the recorded profile and without what only debuggers read. With -trimpath, a build cache also serves a clone
+# in another folder, and the released versions that tests build. go-redis is the slowest package to compile and not on
+# the path of a request, so its functions are not inlined.
+PLAIN := -pgo=off -trimpath -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-l -dwarf=false'
+PLAIN_TARGETS := tested check test lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain \
+  unit-computing integration nightly $(SUITES) k6-test upgrade-test systemd-test login-providers drills drills-long \
+  limits storm bench fuzz generate ui screenshots
+$(PLAIN_TARGETS): export GOFLAGS := $(PLAIN)
+$(PLAIN_TARGETS): export CGO_ENABLED := 0
+
+# The race detector needs each package a second time. Without inlining, that takes half the compiler's time. It skips
+# SQLite, a fifth of all source, which is C that was translated to Go and has locks of its own.
+RACE_GCFLAGS := '-gcflags=all=-l -dwarf=false' '-gcflags=modernc.org/...=-l -dwarf=false -race=false'
+
+# progress: reads the output of go build -v. It prints errors, and a line for every fortieth package.
+progress = { n=0; while IFS= read -r line; do \
+  if [[ ! $$line =~ ^[[:alnum:]_./-]+$$ ]]; then echo "$$line"; \
+  elif ((++n % 40 == 0)); then echo "  $$n packages, now $$line"; fi; done; }
+
+# The compiler spends a quarter of its time on garbage collection, unless it may use more memory.
+ROOMY := GOGC=400 GOMEMLIMIT=1GiB
+
+TESTED := $(CURDIR)/$(BIN)/dev/sluice
+.PHONY: tested
+tested: # The binary for the demo and the tests.
+	@echo 'Compiling sluice. The first time, its 700 packages take about three minutes on two cores.'
+	@$(ROOMY) $(GO) build -v -ldflags '$(LDFLAGS)' -o $(TESTED) ./cmd/sluice 2>&1 | $(progress)
+
 .PHONY: demo
-demo: build ## Run a gateway, an upstream and a token issuer on this machine; Ctrl-C stops all.
-	$(BIN)/sluice demo $(DEMO_FLAGS)
+demo: tested ## Run three gateways, a service and a token issuer on this machine; Ctrl-C stops all.
+	$(BIN)/dev/sluice demo $(DEMO_FLAGS)
 
 .PHONY: check
-check: formatted ## Format, vet, the layer rules and the quick unit tests. It needs only Go, and takes two minutes at most.
+check: formatted ## Format, vet, the layer rules and the short tests. It needs only Go.
 	$(GO) vet ./...
-	$(GO) test -vet=off -short -p $(PACKAGES) ./...
+	$(SHORT_TESTS)
+
+# Many tests wait, and the race detector lets each package wait a second at its end. So test more packages at once than
+# there are processors.
+PACKAGES := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
+SHORT_TESTS = $(GO) test -vet=off -short -p $(PACKAGES) $(TEST_FLAGS) ./...
 
 .PHONY: test
-test: needs unit-race $(MODULES) ## Install what tests need (Debian, Ubuntu), and run lint and all unit and integration tests.
+test: tested ## The short tests of every package, and one story on three real nodes. It needs only Go, and installs nothing.
+	$(SHORT_TESTS)
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags story -count=1 ./story
+	@printf '\n%s\n' 'The short tests and the story have passed.'
+	@printf '%s\n' 'make test-all adds lint, the race detector, and tests with the real Redis, PostgreSQL, FastAPI and Chromium.' \
+	  'It installs their packages, on Debian or Ubuntu.'
+
+.PHONY: test-all
+test-all: test needs unit-race $(MODULES) ## make test, lint and all other tests but the nightly ones. It installs the packages that they need (Debian, Ubuntu).
 	@# The remaining tests wait a lot. What only computes uses what they leave of the processors, and prints at the end.
 	@log=$$(mktemp); nice -n 19 $(MAKE) -j 3 -O --no-print-directory lint unit-computing >"$$log" 2>&1 & others=$$!; failed=0; \
 	  $(MAKE) --no-print-directory -k unit-plain integration || failed=1; \
@@ -172,12 +215,12 @@ timed = $(GOTESTSUM) --format pkgname --format-icons text --format-hide-empty-pk
   --jsonfile $(TIMES)/$(1).json --raw-command --
 
 $(GOTESTSUM): test/tools/go.mod
-	CGO_ENABLED=0 $(GO) build -C test/tools -o $(CURDIR)/$@ gotest.tools/gotestsum
+	CGO_ENABLED=0 GOFLAGS="$(PLAIN)" $(GO) build -C test/tools -o $(CURDIR)/$@ gotest.tools/gotestsum
 	@touch $@
 
 .PHONY: slowest
-slowest: $(GOTESTSUM) ## Print the twenty slowest tests of the latest unit and integration tests, as make test does at its end.
-	@test -d $(TIMES) || { echo 'There are no times yet: run make test first.' >&2; exit 1; }
+slowest: $(GOTESTSUM) ## Print the twenty slowest tests of the latest unit and integration tests, as make test-all does at its end.
+	@test -d $(TIMES) || { echo 'There are no times yet: run make test-all first.' >&2; exit 1; }
 	@printf '\nThe twenty slowest tests:\n'
 	@cat $(TIMES)/*.json | $(GOTESTSUM) tool slowest --num 20
 
@@ -188,17 +231,6 @@ needs:
 # Debian has servers in /usr/sbin, which is not in every user's PATH.
 unit unit-race unit-plain integration nightly differ: export PATH := $(PATH):/usr/sbin:/sbin
 
-# The recorded profile is for the released binary. Checks and tests compile each package without it: once for the race
-# detector, and once without cgo if the integration tests need it.
-# .ci/run sets GCFLAGS and RACE_GCFLAGS, with which an empty build cache is filled in half the time.
-check lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain unit-computing nightly integration differ access released growth k6-test upgrade-test systemd-test mcp drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
-check lint lint-go lint-helpers lint-macos lint-ui unit-plain unit-computing nightly integration differ access released growth k6-test upgrade-test systemd-test mcp drills drills-long limits storm bench: export CGO_ENABLED := 0
-
-TESTED := $(CURDIR)/$(BIN)/tested/sluice
-.PHONY: tested
-tested: # The binary for the tests.
-	CGO_ENABLED=0 $(GO) build -ldflags '$(LDFLAGS)' -o $(TESTED) ./cmd/sluice
-
 # The order of tests depends on the git tree: the same tree has the same order everywhere, and the next
 # change has another one. SHUFFLE=on uses a new order each time.
 SHUFFLE ?= $(shell echo $$((0x$$(git rev-parse --short=12 'HEAD^{tree}' 2>/dev/null || echo 1))))
@@ -206,10 +238,6 @@ SHUFFLE ?= $(shell echo $$((0x$$(git rev-parse --short=12 'HEAD^{tree}' 2>/dev/n
 # The tests run without vet, because make lint has run it with more checks.
 .PHONY: unit
 unit: unit-race unit-plain unit-computing ## All unit tests: under the race detector, and without it where that would disturb them.
-
-# Many tests wait, and the race detector lets each package wait a second at its end. So test more packages at once than
-# there are processors.
-PACKAGES := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
 # The tests of these packages compute in one goroutine. The race detector would find nothing, and take ten times as long.
 COMPUTING := ./loadtest/sim ./waf/crs ./internal/testkit/benign ./limiter/core ./limiter/lease ./conf ./cmd/importer/... \
@@ -273,8 +301,8 @@ integration: tested $(MODULES) $(GOTESTSUM) ## Test the built binary with FastAP
 
 # Long tests, and those that build other programs, have the build tag drills, search or k6.
 .PHONY: nightly
-nightly: ## All tests at their full length, and the generators from new seeds (several hours).
-	$(MAKE) -k SEED=$(SEED) nightly-unit nightly-integration sim ledger failovers differ access released crowd growth upgrade-test mcp fuzz
+nightly: ## All tests at their full length and beside every release, a macOS build, and the generators from new seeds (several hours).
+	$(MAKE) -k SEED=$(SEED) lint-macos nightly-unit nightly-integration sim ledger failovers differ access released crowd growth upgrade-test mcp fuzz
 
 .PHONY: nightly-unit
 nightly-unit: tested
@@ -314,11 +342,11 @@ failovers: ## Play FAILOVERS (100) failovers of PostgreSQL that lose writes, and
 	$(GO) test -count=1 -timeout 0 -run Failovers ./tenant/store -failovers $(or $(FAILOVERS),100) -seed $(SEED)
 
 .PHONY: k6-test
-k6-test: tested $(K6) ## Test the k6 scripts against good and bad gateways. make test leaves them out, because k6 takes minutes to build.
+k6-test: tested $(K6) ## Test the k6 scripts against good and bad gateways. make test-all leaves them out, because k6 takes minutes to build.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags 'integration k6' -count=1 -run LoadScripts .
 
 .PHONY: upgrade-test
-upgrade-test: tested ## Test UPGRADES (50) upgrades at full load; make test makes four.
+upgrade-test: tested ## Test UPGRADES (50) upgrades at full load; make test-all makes four.
 	SLUICE_UPGRADES=$(UPGRADES) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 20m -run Upgrade .
 
 .PHONY: systemd-test
@@ -326,13 +354,13 @@ systemd-test: tested ## Stops, upgrades and crashes with the shipped unit under 
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -run UnderSystemd .
 
 .PHONY: drills
-drills: tested ## Fault tests with a cluster of real processes in the mode PARTITION (available or strict; about 20 minutes; make test has some of them).
+drills: tested ## Fault tests with a cluster of real processes in the mode PARTITION (available or strict; about 20 minutes; make test-all has some of them).
 	$(GO) test -tags drills -count=1 -v -run Bugs ./loadtest/limits
 	SLUICE_DRILL_PARTITION=$(PARTITION) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -timeout 40m -parallel 3 -run 'Drills|Strict|Available|TenNodes|CustomerDomains' .
 
 .PHONY: login-providers
 login-providers: tested ## The log-in of browsers at real providers: npm's oidc-provider, and the example server of zitadel/oidc.
-	CGO_ENABLED=0 SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -run 'CertifiedProvider|LoginOnThreeNodes' .
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -run 'CertifiedProvider|LoginOnThreeNodes' .
 
 # Node and Python for the judges of MCP. The suite needs a newer Node than Debian has.
 MCP_TOOLS := $(CURDIR)/$(BIN)/mcp
@@ -355,11 +383,11 @@ drills-long: tested ## The fault tests with TENANTS (40) at three times their qu
 	  $(GO) test -C test -tags 'integration drills' -count=1 -v -timeout 0 -parallel 1 -run 'Drills' .
 
 .PHONY: lint
-lint: lint-go lint-helpers lint-macos lint-ui ## vet, staticcheck, dead code, format, layers, modules, a macOS build, the admin UI and k6 scripts.
+lint: lint-go lint-helpers lint-ui ## vet, staticcheck, dead code, format, layers, modules, the admin UI and k6 scripts.
 
 # vet and staticcheck read compiled packages. With the race detector on, these are the packages of the unit tests, so
 # that each is compiled once for both.
-TAGS := integration drills search k6 mcp
+TAGS := story integration drills search k6 mcp
 .PHONY: vet
 vet:
 	CGO_ENABLED=1 $(GO) vet -race $(RACE_GCFLAGS) -tags '$(TAGS)' ./...
@@ -384,9 +412,12 @@ lint-macos:
 # deadcode sees one module, and test/tools/ui calls these functions.
 FOR_TOOLS := ^node/admin/.* func: (Document|HandlerOf)$$
 
+# A source archive has no git.
+GO_FILES = $$(find * -name node_modules -prune -o -path $(BIN) -prune -o -name '*.go' -print)
+
 .PHONY: formatted
 formatted:
-	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "gofmt would change: $$unformatted"; exit 1; }
+	@unformatted=$$(gofmt -l $(GO_FILES)); test -z "$$unformatted" || { echo "gofmt would change: $$unformatted"; exit 1; }
 
 .PHONY: lint-go
 lint-go: vet formatted
@@ -406,7 +437,7 @@ lint-ui: $(MODULES)
 
 .PHONY: fmt
 fmt: ## Format all Go files.
-	gofmt -w $$(git ls-files '*.go')
+	gofmt -w $(GO_FILES)
 
 .PHONY: bench
 bench: ## Benchmarks of the hot path: ns/op, B/op, allocs/op.

@@ -3,13 +3,14 @@ package main
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"sluice/internal/testkit/source"
 )
 
 var (
@@ -26,14 +27,11 @@ var (
 func TestCommandsInDocumentsExist(t *testing.T) {
 	const top = "../.."
 	// The changelog and the reference of commands also name former spellings.
-	files, err := exec.Command("git", "-C", top, "ls-files", "*.md", ":!CHANGELOG.md", ":!docs/reference/cli.md").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	files := source.Files(t, top, "*.md", ":!CHANGELOG.md", ":!docs/reference/cli.md")
 	root, calls := newRoot(), 0
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
-	for file := range strings.FieldsSeq(string(files)) {
+	for _, file := range files {
 		page, err := os.ReadFile(filepath.Join(top, file))
 		if err != nil {
 			t.Fatal(err)

@@ -45,7 +45,7 @@ func copyOf(t *testing.T, names ...string) developer {
 }
 
 func TestREADME(t *testing.T) {
-	long.Needs(t, "Python")
+	long.Needs(t, "python3")
 	api := testkit.StartFastAPI(t)
 	dev := copyOf(t, "dev-token")
 	dev.token("--init")

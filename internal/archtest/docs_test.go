@@ -2,12 +2,13 @@ package archtest
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/source"
 )
 
 const root = "../.."
@@ -76,9 +77,5 @@ func content(t *testing.T, file string) string {
 
 func tracked(t *testing.T, patterns ...string) []string {
 	t.Helper()
-	out, err := exec.Command("git", append([]string{"-C", root, "ls-files"}, patterns...)...).Output()
-	if err != nil {
-		t.Fatalf("git ls-files: %v", err)
-	}
-	return strings.Fields(string(out))
+	return source.Files(t, root, patterns...)
 }

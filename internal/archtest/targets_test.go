@@ -10,11 +10,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/long"
 )
 
 // testTargets are the targets of the Makefile that together must run every test.
 var testTargets = []string{
-	"unit-race", "unit-plain", "unit-computing", "integration", "nightly-unit", "nightly-integration",
+	"test", "unit-race", "unit-plain", "unit-computing", "integration", "nightly-unit", "nightly-integration",
 	"conformance", "conformance-drills", "screenshots", "mcp",
 }
 
@@ -25,6 +27,7 @@ var (
 )
 
 func TestEveryTestRunsInSomeTarget(t *testing.T) {
+	long.Needs(t, "git") // the Makefile selects tests with git grep
 	commands := testCommands(t)
 	seen := 0
 	for _, file := range tracked(t, "*_test.go", ":!*/testdata/*") {
@@ -125,7 +128,7 @@ func testCommands(t *testing.T) (commands []testCommand) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for line := range strings.Lines(strings.ReplaceAll(out, "\\\n", " ")) {
-		if strings.Contains(line, "go test ") {
+		if strings.Contains(line, "go test ") && !strings.Contains(line, " -short ") { // -short skips tests
 			commands = append(commands, parseTestCommand(line))
 		}
 	}

@@ -86,7 +86,7 @@ func Sluice(t testing.TB) string {
 // binary builds each package once. Its TestMain must call [Main].
 func Build(t testing.TB, target string) string {
 	t.Helper()
-	long.Needs(t, target)
+	long.Needs(t, "go")
 	b, dir := buildOf(t, target)
 	b.once.Do(func() {
 		b.path = filepath.Join(dir, filepath.Base(target))

@@ -43,7 +43,7 @@ func (g Growth) String() string {
 	return "linear"
 }
 
-// Sizes are the smaller sizes of a scene: Quick in make test, and Full in make long SUITE=growth.
+// Sizes are the smaller sizes of a scene: Quick in make test-all, and Full in make long SUITE=growth.
 type Sizes struct {
 	Of          string // what is counted, such as "tenants"
 	Quick, Full int

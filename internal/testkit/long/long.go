@@ -1,8 +1,12 @@
-// Package long marks the tests that go test -short leaves out, so that make check is quick and needs only Go. make test
-// runs all of them.
+// Package long marks the tests that go test -short leaves out, so that make test is quick and needs only Go.
+// make test-all runs all of them.
 package long
 
-import "testing"
+import (
+	"errors"
+	"os/exec"
+	"testing"
+)
 
 // Test skips a test that takes more than a moment.
 func Test(t testing.TB) {
@@ -12,10 +16,19 @@ func Test(t testing.TB) {
 	}
 }
 
-// Needs skips a test that runs another program. Without -short, a missing program fails the test.
+// Needs skips a test that runs another program. Without -short, it fails the test if that program is not in PATH.
 func Needs(t testing.TB, program string) {
 	t.Helper()
 	if testing.Short() {
 		t.Skipf("it needs %s, and -short needs only Go", program)
 	}
+	if _, err := exec.LookPath(program); errors.Is(err, exec.ErrNotFound) {
+		Missing(t, program)
+	}
+}
+
+// Missing fails a test because a program is not installed.
+func Missing(t testing.TB, program string) {
+	t.Helper()
+	t.Fatalf("This test needs %s: run make test, which needs only Go, or make test-all, which installs the rest.", program)
 }

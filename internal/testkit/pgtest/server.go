@@ -83,10 +83,10 @@ func (s *Server) end() {
 // prepare returns a server that has a directory and a port, but no data.
 func prepare(t testing.TB) *Server {
 	t.Helper()
-	long.Needs(t, "PostgreSQL")
+	long.Test(t)
 	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 	if err != nil || len(found) == 0 {
-		t.Fatal("pgtest: no PostgreSQL found in /usr/lib/postgresql")
+		long.Missing(t, "PostgreSQL in /usr/lib/postgresql")
 	}
 	s := &Server{t: t, bin: filepath.Dir(found[len(found)-1])}
 	if s.dir, err = os.MkdirTemp("", "pgtest"); err != nil {

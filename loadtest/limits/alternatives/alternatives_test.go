@@ -74,7 +74,7 @@ func TestGossipExceedsTheLimitUntilTheCountsArrive(t *testing.T) {
 }
 
 func TestALogInRedisIsExactAndAskedEveryTime(t *testing.T) {
-	long.Needs(t, "Redis")
+	long.Needs(t, "redis-server")
 	server := startRedis(t)
 	c := EachRequest(server.Address, 3, time.Hour)
 	defer c.Stop()
@@ -90,7 +90,7 @@ func TestALogInRedisIsExactAndAskedEveryTime(t *testing.T) {
 
 // This attack depends on milliseconds, so the test sets the clock.
 func TestTwoBucketsCanBeAttackedOnTheEdge(t *testing.T) {
-	long.Needs(t, "Redis")
+	long.Needs(t, "redis-server")
 	const window = time.Second
 	w := Buckets(startRedis(t).Address, 1, window)
 	defer w.Stop()
