@@ -99,7 +99,7 @@ func (c *compiler) policy(s *routeSettings, tenant string) Policy {
 func (c *compiler) requestPolicy(s *routeSettings, tenant string) *RequestPolicy {
 	route, own := &s.route, s.ofTenant(tenant)
 	mode := cmp.Or(own.Mode, route.Mode, s.Mode)
-	if mode != "detect" && mode != "block" {
+	if mode != "detect" && mode != onlyReport && mode != "block" {
 		return nil
 	}
 	paranoia := cmp.Or(route.Paranoia, s.Paranoia)
@@ -108,7 +108,7 @@ func (c *compiler) requestPolicy(s *routeSettings, tenant string) *RequestPolicy
 		return nil
 	}
 	gate := c.out.gate.Gate
-	if mode == "detect" {
+	if mode != "block" {
 		gate = gate.NonBlocking()
 	}
 	l := &s.Limits
@@ -120,6 +120,7 @@ func (c *compiler) requestPolicy(s *routeSettings, tenant string) *RequestPolicy
 		forwardsLarge:      cmp.Or(route.Over, l.Over) == "pass",
 		forwardsOnOverload: s.Engine.Overload == "pass",
 		modeGiven:          mode == "block" || own.Mode != "" || route.Mode != "" || c.doc.Given("waf.mode"),
+		bansNobody:         mode == onlyReport,
 		exceptions:         exceptions,
 		postponedGate:      c.out.gate.Yielding(),
 		settings: crs.Settings{

@@ -26,7 +26,8 @@ type RequestPolicy struct {
 	blocks             bool // false: it only logs
 	forwardsLarge      bool // a body above the limit is forwarded when nothing is found in the part that is inspected
 	forwardsOnOverload bool // a request that could not be inspected in time is forwarded
-	modeGiven          bool // the mode is configured, so findings count for the detector
+	modeGiven          bool // the mode is configured, so findings count for the detector, unless bansNobody is set
+	bansNobody         bool // a security rule has set the mode detect
 	settings           crs.Settings
 	exceptions         []crs.Exception // of settings
 	postponedGate      *crs.Gate       // postponed requests come in batches, so they must wait for each other

@@ -75,7 +75,14 @@ func settingsOf(global *conf.WAF, route *conf.Route, rules []store.SecurityRule)
 	return s
 }
 
+// onlyReport is the mode detect when a security rule sets it. Operators do that to let false positives pass, so its
+// findings lead to no ban.
+const onlyReport = "report"
+
 func (s *routeSettings) apply(x store.SecurityRule) {
+	if x.Mode == "detect" {
+		x.Mode = onlyReport
+	}
 	override := func(mode *string, threshold *int) {
 		*mode = cmp.Or(x.Mode, *mode)
 		*threshold = cmp.Or(x.Threshold, *threshold)
