@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,6 +13,7 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/tenant/store"
 )
 
 func TestGuessingIsStoppedWhateverTheLogInReturns(t *testing.T) {
@@ -59,24 +62,137 @@ func TestATokenOfATrustedIssuerIsNoGuess(t *testing.T) {
 routes: [{path: /*, service: app}, {path: /own, service: app, auth: none, cost: 0}]
 waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 `, "trusted_proxies: [127.0.0.1]")
-	expired := g.token(issuer.Claims{Tenant: "acme", TTL: -time.Hour})
-	other := g.token(issuer.Claims{Tenant: "other", TTL: -time.Hour})
+	forged := func(token string) string {
+		other := g.token(issuer.Claims{Tenant: "other"})
+		return token[:strings.LastIndex(token, ".")] + other[strings.LastIndex(other, "."):]
+	}
+	expired := issuer.Claims{TTL: -time.Hour}
+	otherType := issuer.Claims{Header: map[string]any{"typ": "logout+jwt"}}
 	for i, c := range []struct {
-		what, path, token string
-		want              int
+		what, path string
+		claims     issuer.Claims
+		forge      bool
+		want       int
 	}{
-		{"expired", "/items", expired, 401},
-		{"another audience", "/items", g.token(issuer.Claims{Tenant: "acme", Audience: []string{"other"}}), 401},
-		{"expired and forged", "/items", expired[:strings.LastIndex(expired, ".")] + other[strings.LastIndex(other, "."):], 403},
-		{"expired, beside guesses at the service", "/own", expired, 403},
+		{"expired", "/items", expired, false, 401},
+		{"another audience", "/items", issuer.Claims{Audience: []string{"other"}}, false, 401},
+		{"no expiry", "/items", issuer.Claims{Extra: map[string]any{"exp": nil}}, false, 401},
+		{"an invalid tenant", "/items", issuer.Claims{Tenant: "a,b"}, false, 401},
+		{"another type", "/items", otherType, false, 401},
+		{"another type and forged", "/items", otherType, true, 403},
+		{"expired and forged", "/items", expired, true, 403},
+		{"expired, beside guesses at the service", "/own", expired, false, 403},
 	} {
 		var last answer
-		for range 30 {
-			last = g.get(c.path, "Authorization: "+c.token, fmt.Sprint("X-Forwarded-For: 198.51.100.", i+1))
+		for n := range 8 {
+			c.claims.Subject = fmt.Sprint("user", n) // each token is another one
+			token := g.token(c.claims)
+			if c.forge {
+				token = forged(token)
+			}
+			last = g.get(c.path, "Authorization: "+token, fmt.Sprint("X-Forwarded-For: 198.51.100.", i+1))
 			testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
 		}
 		if last.StatusCode != c.want {
 			t.Errorf("%s: %d at the end, want %d", c.what, last.StatusCode, c.want)
+		}
+	}
+}
+
+// In each request, # stands for its number.
+func TestARepeatedCredentialIsOneGuessAndHidesNoOther(t *testing.T) {
+	rejectAll := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
+	authorizer := httptest.NewServer(rejectAll)
+	t.Cleanup(authorizer.Close)
+	g := newFixture(t, rejectAll, fmt.Sprintf(`  decider: {upstreams: [%q]}
+authorizers:
+  sessions: {service: decider, copy_headers: [X-Tenant-ID], credential: ["cookie:session", "header:X-Otp"]}
+  names: {service: decider, copy_headers: [X-Tenant-ID]}
+  checks: {service: decider, body: 1KiB}
+routes:
+  - {path: /tokens/*, service: app}
+  - {path: /open/*, service: app, auth: none, cost: 0}
+  - {path: /sessions/*, service: app, authorizer: sessions}
+  - {path: /mixed/*, service: app, tenants: [vip]}
+  - {path: /mixed/*, service: app, authorizer: sessions}
+  - {path: /names/*, service: app, authorizer: names}
+  - {path: /checks/*, service: app, auth: none, cost: 0, authorizer: checks}
+waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
+`, authorizer.URL), "trusted_proxies: [127.0.0.1]")
+	const same, ended = "Authorization: Bearer undefined", "Cookie: session=ended"
+	expired := "Authorization: " + g.token(issuer.Claims{Tenant: "acme", TTL: -time.Hour})
+	for i, c := range []struct {
+		target, body string
+		fields       []string
+		guesses      bool
+	}{
+		{"/tokens/#?page=#", "#", []string{same, "Cookie: seen=#"}, false},
+		{"/tokens/", "", []string{"Authorization: Basic YTpi"}, false},
+		{"/sessions/#?page=#", "#", []string{ended + "; seen=#", "If-None-Match: #"}, false},
+		{"/names/#", "#", []string{same, "X-Request-Id: #"}, false},
+		{"/checks/#", "same", []string{same}, false},
+
+		{"/tokens/", "", []string{same + "#"}, true},
+		{"/open/login", "password=#", []string{same}, true},
+		{"/open/login", "password=#", []string{expired}, true},
+		{"/sessions/", "", []string{ended + "#"}, true},
+		{"/sessions/", "", []string{ended + "; session=#"}, true},
+		{"/sessions/", "", []string{ended, "X-Otp: #"}, true},
+		{"/sessions/", "", []string{ended, "Authorization: Basic YTp#"}, true},
+		{"/mixed/", "", []string{ended + "#", expired}, true},
+		{"/names/", "", []string{same, "Cookie: session=#"}, true},
+		{"/checks/", "", []string{same, "X-Password: #"}, true},
+		{"/checks/?password=#", "", []string{same}, true},
+		{"/checks/", "password=#", []string{same}, true},
+	} {
+		var got []int
+		for n := range 5 {
+			numbered := strings.NewReplacer("#", fmt.Sprint(n)).Replace
+			fields := []string{fmt.Sprint("X-Forwarded-For: 198.51.100.", i+1)}
+			for _, field := range c.fields {
+				fields = append(fields, numbered(field))
+			}
+			got = append(got, g.do("POST", numbered(c.target), strings.NewReader(numbered(c.body)), fields...).StatusCode)
+			testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
+		}
+		want := []int{401, 401, 401, 401, 401}
+		if c.guesses {
+			want = []int{401, 401, 401, 403, 403}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s %q %.40q: got %v, want %v", c.target, c.body, c.fields, got, want)
+		}
+	}
+}
+
+func TestDetectLeadsToBansOnlyIfTheFileSetsIt(t *testing.T) {
+	const attack = "/a/x?q=1%27%20UNION%20SELECT%20password%20FROM%20users--"
+	for _, c := range []struct {
+		file   string
+		rule   store.SecurityRule
+		banned bool
+	}{
+		{"block", store.SecurityRule{Mode: "detect"}, false},
+		{"block", store.SecurityRule{Mode: "detect", Route: "/a/*"}, false},
+		{"block", store.SecurityRule{Mode: "detect", Route: "/b/*"}, true},
+		{"detect", store.SecurityRule{Threshold: 5}, true},
+		{"detect", store.SecurityRule{Mode: "detect"}, false},
+	} {
+		g := newFixture(t, http.HandlerFunc(seen), `
+routes: [{path: /a/*, service: app, auth: none, cost: 0}, {path: /b/*, service: app, auth: none, cost: 0}]
+waf: {mode: `+c.file+`, engine: {time: 1m}, detector: {mode: enforce, attacks: {count: 2}}}
+`)
+		g.UsePolicies([]store.Object{object(t, store.KindSecurityRule, "incident", 1, c.rule)}, false)
+		for range 2 {
+			g.get(attack, "Host: api.example.com")
+			testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
+			g.AwaitReports()
+		}
+		if banned := g.get("/a/x").StatusCode == http.StatusForbidden; banned != c.banned {
+			t.Errorf("%s in the file, and the rule %+v: banned is %v", c.file, c.rule, banned)
+		}
+		if found := strings.Count(g.events.text(), "942100"); found != 2 {
+			t.Errorf("%s in the file, and the rule %+v: %d of 2 attacks are reported", c.file, c.rule, found)
 		}
 	}
 }

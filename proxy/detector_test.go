@@ -66,7 +66,7 @@ limits: {anonymous: {requests: 40, per: 1h}}
 	bad := "Authorization: Bearer a.b.c"
 	ann := "Authorization: " + g.token(issuer.Claims{Tenant: "acme", Subject: "auth0|ann"})
 
-	again(5, func(int) { g.get("/api/x", from("203.0.113.1"), bad) })
+	again(5, func(i int) { g.get("/api/x", from("203.0.113.1"), fmt.Sprint(bad, i)) })
 	// The detector sees a request after its response was sent, so the client may be faster.
 	testkit.Await(t, "five wrong tokens", func() bool { return banned("203.0.113.1") })
 	if a := g.get("/public/x", from("203.0.113.1")); a.StatusCode != 403 {
@@ -88,11 +88,11 @@ limits: {anonymous: {requests: 40, per: 1h}}
 	}
 
 	// These are allowed by the file, by an operator, or because they are only a proxy.
-	again(9, func(int) { g.get("/api/x", from("192.0.2.7"), bad) })
+	again(9, func(i int) { g.get("/api/x", from("192.0.2.7"), fmt.Sprint(bad, i)) })
 	if banned("192.0.2.7") {
 		t.Error("an allowed address is banned")
 	}
-	again(9, func(int) { g.get("/api/x", bad) })
+	again(9, func(i int) { g.get("/api/x", fmt.Sprint(bad, i)) })
 	if banned("127.0.0.1") {
 		t.Error("a trusted proxy is banned")
 	}

@@ -86,7 +86,7 @@ func (g *Gateway) finish(req *request) {
 	}
 	mayBan := false
 	if d := g.deps.Detector; d != nil {
-		req.observation = req.bans.Observation(&req.listener.proxies)
+		req.observation = req.bans.Observation(&req.listener.proxies, req.decision)
 		ban.AddVerdict(&req.observation, rec)
 		mayBan = req.observation.Signals != 0 && d.Enforces()
 	}

@@ -42,7 +42,7 @@ routes:
   - {name: open, path: /open/*, service: items, strip: /open, auth: none}
 waf:
   geo: {database: "{{.Geo}}"}
-  detector: {mode: enforce}
+  detector: {mode: enforce, credential_stuffing: {action: observe}} # it would ban before the twentieth guess
   bans: [{{.Bans}}]
 logs: {access: {file: "off"}}
 `
@@ -130,7 +130,7 @@ func failedLoginsBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 		return nil
 	})
 	for n := range 20 {
-		if got := curl(t, nodes[0], "/api/health", append(nat, "-H", fmt.Sprintf("Authorization: Bearer guess.%d.x", n%3))...); got != 401 {
+		if got := curl(t, nodes[0], "/api/health", append(nat, "-H", fmt.Sprintf("Authorization: Bearer guess.%d.x", n))...); got != 401 {
 			t.Fatalf("log-in %d: %d", n+1, got)
 		}
 	}
@@ -172,7 +172,7 @@ func failedLoginsBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 func spreadLoginsBan(t *testing.T, nodes []*testkit.Gateway) {
 	const address = "203.0.113.77"
 	for n := range 20 {
-		if got := curl(t, nodes[n%len(nodes)], "/api/health", append(from(address), "-H", fmt.Sprintf("Authorization: Bearer guess.%d.x", n%3))...); got != 401 {
+		if got := curl(t, nodes[n%len(nodes)], "/api/health", append(from(address), "-H", fmt.Sprintf("Authorization: Bearer guess.%d.x", n))...); got != 401 {
 			t.Fatalf("log-in %d: %d", n+1, got)
 		}
 	}

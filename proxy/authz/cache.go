@@ -42,6 +42,9 @@ var changing = fieldname.Patterns{
 	"X-Cloud-Trace-Context", "X-Datadog-*", "Cf-Ray",
 }
 
+// MayDecideBy reports whether the authorizer's result may depend on a field of the client.
+func (p *Protocol) MayDecideBy(name string) bool { return p.Sends(name) && !changing.Has(name) }
+
 // Key returns the key for a subrequest about r with the header h. caller has the texts that identify the verified
 // caller and the route.
 func (p *Protocol) Key(r *Request, h http.Header, caller ...string) Key {

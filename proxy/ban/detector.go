@@ -14,17 +14,24 @@ import (
 	"sluice/waf/detector"
 )
 
+// Authorizer is the part that an authorizer had in a request. The request's own goroutine calls it.
+type Authorizer interface {
+	// Presented returns all that the authorizer may have taken for a credential, or nil if none was asked.
+	Presented() []string
+}
+
 // Observation returns the detector's view of a finished request. Clients on an allowlist do not count, nor does the
 // address of a trusted proxy, because many clients share it.
-func (c *Check) Observation(trust *inbound.Trust) detector.Observation {
+func (c *Check) Observation(trust *inbound.Trust, authorizer Authorizer) detector.Observation {
 	rec := c.record
 	head := c.head
 	who := c.caller
 	o := detector.Observation{
-		Time: head.Start, Route: rec.Route, RequestID: rec.RequestID, Path: head.Path, Signals: c.signals(),
+		Time: head.Start, Route: rec.Route, RequestID: rec.RequestID, Path: head.Path,
 		Good:   rec.Status > 0 && rec.Status < http.StatusBadRequest,
 		Failed: rec.Status >= http.StatusInternalServerError,
 	}
+	o.Signals, o.Guess = c.signals(authorizer)
 	o.Tenant, _ = who.Proven() // visitors of a domain must not get its tenant banned
 	allowlisted := c.allowlisted
 	if o.Signals&detector.Malformed != 0 && !allowlisted { // rejected before the allowlists were checked
@@ -66,47 +73,57 @@ func (r *Rules) ObserveMalformed(rec *telemetry.Record, trust *inbound.Trust) {
 	})
 }
 
-// signals returns the signals of a finished request about its sender. A request that a ban rejected has no
-// new ones. The head of a tunnel is detached by now.
-func (c *Check) signals() detector.Signal {
+// signals returns the signals of a finished request about its sender, and its [detector.Observation.Guess]. A request
+// that a ban rejected has no new signals. The head of a tunnel is detached by now.
+func (c *Check) signals(authorizer Authorizer) (detector.Signal, detector.Guess) {
 	rec := c.record
 	switch rec.Origin {
 	case reject.Blocked.Word, reject.AbnormalUsage.Word:
-		return 0
+		return 0, 0
 	case reject.QuotaExceeded.Word:
-		return detector.Limited
+		return detector.Limited, 0
 	case reject.BadRequest.Word:
-		return detector.Malformed
+		return detector.Malformed, 0
 	}
 	if c.head.Preflight && rec.Status != http.StatusNotFound {
-		return 0 // it has no credential, and services reject it in many ways
+		return 0, 0 // it has no credential, and services reject it in many ways
 	}
 	if c.isFailedLogin() {
-		return detector.AuthFailure | detector.Refused
+		return detector.AuthFailure | detector.Refused, 0
 	}
 	switch rec.Status {
 	case http.StatusUnauthorized:
-		if rec.Origin != response.FromUpstream && c.caller.HadGenuineToken() {
-			return 0 // a customer with an old token, or a mistake in the configuration
-		}
-		// A login at the service fails without a credential for the gateway. A request without any credential
-		// guesses nothing, but may be part of a scan.
-		if rec.Origin == response.FromUpstream || c.caller.HadCredential() {
-			return detector.AuthFailure | detector.Refused
-		}
-		return detector.Refused
+		return c.signalsOf401(authorizer)
 	case http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed:
-		return detector.Refused
+		return detector.Refused, 0
 	}
-	return 0
+	return 0, 0
 }
 
-// isFailedLogin reports whether a service's own log-in has rejected the request.
-func (c *Check) isFailedLogin() bool {
-	if c.record.Method != http.MethodPost || c.record.Origin != response.FromUpstream {
-		return false
+// signalsOf401 is signals for a request that the gateway or an authorizer has rejected with 401.
+func (c *Check) signalsOf401(authorizer Authorizer) (detector.Signal, detector.Guess) {
+	toAuthorizer := authorizer.Presented()
+	switch {
+	case !c.caller.HadCredential():
+		return detector.Refused, 0 // it guesses nothing, but may be part of a scan
+	case toAuthorizer == nil && c.caller.HadGenuineToken():
+		return 0, 0 // a customer with an old token, or a mistake in the configuration
 	}
-	if !c.rules.detector.IsFailedLogin(c.head.Path, c.record.Status, !c.caller.Identity.Authenticated()) {
+	return detector.AuthFailure | detector.Refused, detector.GuessOf(append(c.caller.Presented(), toAuthorizer...))
+}
+
+// isFailedLogin reports whether a service's own log-in has rejected the request. The gateway does not know where the
+// password was, so no such request is a repeat.
+func (c *Check) isFailedLogin() bool {
+	rec := c.record
+	switch {
+	case rec.Origin != response.FromUpstream:
+		return false
+	case rec.Status == http.StatusUnauthorized:
+		return true
+	case rec.Method != http.MethodPost:
+		return false
+	case !c.rules.detector.IsFailedLogin(c.head.Path, rec.Status, !c.caller.Identity.Authenticated()):
 		return false
 	}
 	b := c.tokenRequest

@@ -25,7 +25,8 @@ func TestDetectorSignalsOfARequest(t *testing.T) {
 		{telemetry.Record{Status: 400, Origin: "upstream"}, 0},
 	} {
 		check := &Check{record: &c.rec, head: new(inbound.Head)}
-		o := detector.Observation{Signals: check.signals()}
+		var o detector.Observation
+		o.Signals, _ = check.signals(nil)
 		AddVerdict(&o, &c.rec)
 		if o.Signals != c.want {
 			t.Errorf("%+v: got %b, want %b", c.rec, o.Signals, c.want)

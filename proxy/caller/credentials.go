@@ -2,6 +2,7 @@ package caller
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 
 	"sluice/proxy/inbound"
@@ -133,14 +134,16 @@ func (x *Identification) UsesAuthorization() bool {
 	return x.inAuthorization && x.location == auth.LocationNone && !x.HasSession()
 }
 
-// HadGenuineToken reports whether a finished request was rejected for the time or the audience of its token. These are
-// checked after the signature, so a trusted issuer has made the token.
+// HadGenuineToken reports whether the route of a finished request has looked at a token that a trusted issuer has
+// signed, whether or not it has accepted it.
 func (x *Identification) HadGenuineToken() bool {
-	switch auth.Reason(x.failure) {
-	case auth.ReasonExpired, auth.ReasonNotYetValid, auth.ReasonWrongAudience:
-		return x.kind == telemetry.AuthJWT && !x.onOpenRoute // there, the token has rejected nothing
-	}
-	return false
+	return x.signed && x.kind == telemetry.AuthJWT && !x.onOpenRoute
+}
+
+// Presented returns all that a finished request has presented as a credential. The fields are there besides the
+// verified text, because they are searched for imported keys before another place counts.
+func (x *Identification) Presented() []string {
+	return slices.Concat([]string{x.Credential.Text}, x.head.Field("Authorization"), x.head.Field(x.rules.keyHeader))
 }
 
 // PublicTarget returns a path with the request's query, without credentials.

@@ -38,6 +38,7 @@ type Identification struct {
 	route       *Route             // that has accepted the request; nil: none yet
 
 	inAuthorization bool // the client has sent Authorization, and not the field for API keys
+	signed          bool // a trusted issuer has signed the token, which may be wrong in other ways
 
 	loginStorage *weblogin.State
 	assumed      *conf.TestCaller // of a dry run; nil: the request is real
@@ -85,6 +86,7 @@ func (x *Identification) verify() (*auth.Identity, error) {
 		}
 	case c.Text != "":
 		id, err = x.verifyToken(c.Text)
+		x.signed = err == nil || auth.IsSigned(err)
 		id = rules.withClientsTenant(id)
 	case rules.Logins != nil:
 		x.kind = telemetry.AuthSession

@@ -3,6 +3,7 @@ package decide
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -84,18 +85,45 @@ func (d *Decision) cacheKey() []string {
 // result is not cached.
 func (d *Decision) credentialKey(a *Authorizer) []string {
 	head := d.Rewrite.Head
-	var credentials []string
+	credentials := a.credentialsIn(head.HTTP.Header)
+	if credentials == nil {
+		return nil
+	}
+	return append(credentials, strconv.Itoa(d.route.index), head.Origin.Host, d.Rewrite.ClientCertificate())
+}
+
+// credentialsIn returns each credential in h after its place, for the places that the settings name.
+func (a *Authorizer) credentialsIn(h http.Header) (credentials []string) {
 	for _, place := range a.Credential {
-		for _, value := range header.At(head.HTTP.Header, place) {
+		for _, value := range header.At(h, place) {
 			if value != "" {
 				credentials = append(credentials, place, value)
 			}
 		}
 	}
-	if credentials == nil {
+	return credentials
+}
+
+// Presented returns all that the authorizer may have taken for a credential, or nil if none was asked. d may be nil.
+// Unless its settings name the places, a password may be in the query, the body or any field that it has got.
+func (d *Decision) Presented() []string {
+	if d == nil || d.result == nil {
 		return nil
 	}
-	return append(credentials, strconv.Itoa(d.route.index), head.Origin.Host, d.Rewrite.ClientCertificate())
+	a, r := d.route.authorizer, d.Rewrite.Head.HTTP
+	if len(a.Credential) > 0 {
+		return slices.Concat([]string{a.Name}, a.credentialsIn(r.Header), r.Header["Proxy-Authorization"])
+	}
+	parts := []string{a.Name, r.URL.RawQuery}
+	if a.Body > 0 {
+		parts = append(parts, string(d.Body.Bytes()))
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
+		if a.MayDecideBy(name) {
+			parts = append(append(parts, name), r.Header[name]...)
+		}
+	}
+	return parts
 }
 
 // bodyFor returns the whole body, because an authorizer must not decide about a part. OPA gets it decoded.

@@ -50,6 +50,7 @@ type Error struct {
 	Cause       error    // what the token has and what was expected, for operators; may be nil
 
 	ExpiredKey string // the id of the API key, if its text is right and it has expired
+	Signed     bool   // the token has a valid signature of a trusted issuer
 }
 
 func (e *Error) Error() string {
@@ -81,6 +82,12 @@ func Reason(err error) string {
 		return e.Reason
 	}
 	return ReasonUnknown
+}
+
+// IsSigned reports whether err rejects a token that has a valid signature of a trusted issuer.
+func IsSigned(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Signed
 }
 
 func invalidToken(reason, description string, cause error) *Error {

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -84,26 +85,30 @@ func (v *Verifier) verify(token string, now time.Time) (*Identity, *trustedIssue
 	if err != nil {
 		return nil, nil, err
 	}
+	var id *Identity
 	is, key, err := v.authenticate(t, now)
+	if err == nil {
+		id, err = v.identityOf(t.claims, is, now)
+	}
 	if err != nil {
+		err.Signed = key != nil
 		return nil, is, err
 	}
-	id, err := v.identityOf(t.claims, is, now)
-	if err == nil {
-		id.signer = key
-	}
-	return id, is, err
+	id.signer = key
+	return id, is, nil
 }
 
 // authenticate checks the header, the signature and the registered claims of t. With an error, the issuer may be nil.
+// It returns the key whenever the signature is valid, even if the header or a claim is wrong.
 func (v *Verifier) authenticate(t *signedToken, now time.Time) (is *trustedIssuer, key *publicKey, err *Error) {
+	wrongHeader := t.checkHeader()
 	if is, err = v.choose(t); err != nil {
-		return is, nil, err
+		return is, nil, cmp.Or(wrongHeader, err)
 	}
 	if key, err = v.signer(t, is, now); err != nil {
-		return is, nil, err
+		return is, nil, cmp.Or(wrongHeader, err)
 	}
-	return is, key, is.check(t.claims, now)
+	return is, key, cmp.Or(wrongHeader, is.check(t.claims, now))
 }
 
 // identityOf returns the identity in the verified claims of an issuer's token.
@@ -155,16 +160,20 @@ func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer, now time.
 	return id, nil
 }
 
-// choose finds the issuer of a token, and checks that the header fits it. With an error, the issuer may be nil.
-func (v *Verifier) choose(t *signedToken) (*trustedIssuer, *Error) {
+// checkHeader checks the parameters of the header that depend on no issuer.
+func (t *signedToken) checkHeader() *Error {
 	if t.header.critical {
 		// RFC 7515 §4.1.11: a token with an unsupported extension must be refused. The gateway supports none.
-		return nil, invalidToken(ReasonCritical, "The token needs a header extension that is not supported", nil)
+		return invalidToken(ReasonCritical, "The token needs a header extension that is not supported", nil)
 	}
 	if typ := t.header.typ; !tokenType(typ) {
-		return nil, invalidToken(ReasonTokenType, "The token is not an access token",
-			fmt.Errorf("typ is %s", shown(typ)))
+		return invalidToken(ReasonTokenType, "The token is not an access token", fmt.Errorf("typ is %s", shown(typ)))
 	}
+	return nil
+}
+
+// choose finds the issuer of a token, and checks that it uses the algorithm. With an error, the issuer may be nil.
+func (v *Verifier) choose(t *signedToken) (*trustedIssuer, *Error) {
 	chosen, err := v.issuerFor(t.claims)
 	if err != nil {
 		return nil, err

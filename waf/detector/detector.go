@@ -6,6 +6,7 @@ import (
 	"hash/maphash"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,6 +42,7 @@ type Observation struct {
 	Agent     string // the User-Agent
 	// Credential distinguishes failed credentials. Only its hash is used. "": unknown.
 	Credential string
+	Guess      Guess // brute_force counts the failures with the same one once; 0: it counts each
 	Signals    Signal
 	Good       bool // the status was below 400
 	Failed     bool // the service or the gateway failed (5xx)
@@ -141,9 +143,17 @@ func (d *Detector) Observe(o *Observation) {
 			continue
 		}
 		for _, kind := range ruleInputs[r].kinds {
-			d.count(s, r, kind, o, &at)
+			if o.countsAs(kind, ruleInputs[r].kinds) {
+				d.count(s, r, kind, o, &at)
+			}
 		}
 	}
+}
+
+// countsAs reports whether a rule that counts these kinds of clients counts the request for one of them. If it counts
+// the sender's subject or key, it leaves out the address, which others may share.
+func (o *Observation) countsAs(kind bans.Kind, kinds []bans.Kind) bool {
+	return kind != bans.Address || !slices.ContainsFunc(kinds, func(k bans.Kind) bool { return o.value(k) != "" })
 }
 
 // value returns the identity of the given kind, "" for none.
@@ -192,6 +202,9 @@ func (d *Detector) count(s *Settings, r Rule, kind bans.Kind, o *Observation, so
 	var toShare uint32
 	verdict := causeUnknown
 	d.windows.with(hash, now, func(c *client) {
+		if r == BruteForce && c.repeats(o.Guess, d.blame.second(now), l.per) {
+			return
+		}
 		w := c.window(r, now)
 		n = w.add(now, l.per, thing)
 		w.lastFault = *source

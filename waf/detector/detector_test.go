@@ -214,7 +214,7 @@ func TestAttacksAndLimitsCountByWhomTheyAreOf(t *testing.T) {
 	for range 40 {
 		r.see(Attack, "2001:db8:0:1::7", key)
 	}
-	if r.banned("2001:db8:0:1::/64") == nil || r.banned("key=k1") == nil || r.banned("tenant=acme") != nil {
+	if r.banned("2001:db8:0:1::/64") != nil || r.banned("key=k1") == nil || r.banned("tenant=acme") != nil {
 		t.Errorf("attacks: %+v", r.registry.Entries(bans.Detected))
 	}
 	for range 5 {

@@ -34,6 +34,9 @@
 //  9. A verified credential, and the address from which it is used, are banned only after five times as many faults as
 //     an unauthenticated client, and only while others get good responses from the same route.
 //  10. An address is not banned when two other credentials get good responses from it.
+//  11. A rule that counts a verified subject or key does not count its address for the same request.
+//  12. A [Guess] that an address repeats counts once for brute_force on each node, until the address has not sent it
+//     for the rule's window. The other rules see every request.
 //
 // Clients that rules 8 to 10 spare are reported, too, with the reason why they are not banned. A caller that had good
 // responses until a moment ago is judged after five seconds, when it is known whether other callers fail, too.

@@ -34,7 +34,7 @@ func (d *Detector) countRequest(s *Settings, o *Observation) (by [len(surgeKinds
 			continue
 		}
 		by[i] = hash
-		if counts.add(hash) == floor {
+		if o.countsAs(kind, surgeKinds[:]) && counts.add(hash) == floor {
 			d.track(hash, o, kind)
 		}
 	}
