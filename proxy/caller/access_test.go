@@ -80,7 +80,8 @@ func TestWhoPassesARoute(t *testing.T) {
 		{"/events", "Cookie: session=" + expired, "Sec-Fetch-Site: cross-site", "forbidden origin"},
 
 		// A route with its own audience. /feed has one such route for the tier pro, and a plain one for the others.
-		{"/mcp", with(issuer.Claims{Audience: tools, Permissions: read, Extra: map[string]any{"scope": "read"}}), "", "ada"},
+		{"/mcp", with(issuer.Claims{Audience: tools, Permissions: read, Extra: map[string]any{"scope": "read"}}),
+			"", "ada"},
 		{"/mcp", with(issuer.Claims{Audience: tools, Permissions: read}), "", "forbidden missing_scope"},
 		{"/mcp", with(issuer.Claims{Permissions: read}), "", "unauthenticated wrong_audience"},
 		{"/items/1", with(issuer.Claims{Audience: tools}), "", "unauthenticated wrong_audience"},
@@ -119,6 +120,7 @@ func TestTheRestrictionsOfAKey(t *testing.T) {
 		{store.Key{Routes: []string{"/items/*"}}, "items", passes, ""},
 		{store.Key{Routes: []string{"items"}}, "admin", "bad-request", ""},
 		{store.Key{Routes: []string{"admin"}}, "", "forbidden route", `{method="key",reason="route"} 1`},
+		{store.Key{Maker: &store.KeyMaker{Key: "a revoked key"}}, "", "unauthenticated unknown_api_key", ""},
 		{store.Key{Addresses: network("192.0.2.0/24"), Permissions: []string{"root"}}, "", passes, ""},
 		{store.Key{Addresses: network("192.0.3.0/24")}, "", "forbidden address", `{method="key",reason="address"} 1`},
 	} {
@@ -127,7 +129,8 @@ func TestTheRestrictionsOfAKey(t *testing.T) {
 		got := outcomeOf(x, s.decide(x, s.route(c.other)))
 		var metrics strings.Builder
 		must.Get(s.metrics.WriteTo(&metrics))
-		if got != c.want || !strings.Contains(metrics.String(), c.counts) || x.IsSuperAdmin() != (c.key.Permissions != nil) {
+		if got != c.want || !strings.Contains(metrics.String(), c.counts) ||
+			x.IsSuperAdmin() != (c.key.Permissions != nil) {
 			t.Errorf("%+v: %s, super admin: %v", c, got, x.IsSuperAdmin())
 		}
 	}
@@ -144,7 +147,8 @@ func TestKeysGet503UntilTheyAreLoaded(t *testing.T) {
 	for _, field := range []string{"X-API-Key: " + siteKey, bearer("from-kong")} {
 		x := s.open("/items/1", field)
 		x.Authenticate()
-		if rej := s.decide(x, nil); outcomeOf(x, rej) != "auth-unavailable keys_unavailable" || rej.Retry != 5*time.Second {
+		rej := s.decide(x, nil)
+		if outcomeOf(x, rej) != "auth-unavailable keys_unavailable" || rej.Retry != 5*time.Second {
 			t.Errorf("%s: %+v, want 503 with Retry-After: 5", field, rej)
 		}
 	}
@@ -191,7 +195,8 @@ func TestARuleOfTheGatewayAPIAdmitsOnlyItsTenantsAndTiers(t *testing.T) {
 		tenants, tiers []string
 		field, want    string
 	}{
-		{[]string{"acme"}, []string{"standard"}, "X-API-Key: " + s.setKey(store.Key{}, ""), "acme standard key:" + siteKeyID},
+		{[]string{"acme"}, []string{"standard"}, "X-API-Key: " + s.setKey(store.Key{}, ""),
+			"acme standard key:" + siteKeyID},
 		{[]string{"globex"}, nil, "X-API-Key: " + siteKey, "forbidden"},
 		{nil, []string{"pro"}, "X-API-Key: " + siteKey, "forbidden"},
 		{[]string{"acme"}, nil, "", "missing"},
@@ -224,7 +229,8 @@ func TestAnAuthorizerIsTheOnlyCredentialOfItsRoutes(t *testing.T) {
 			t.Errorf("%+v: the authorizer gets %v and the tenant %q", c, x.head.HTTP.Header, x.Tenant)
 		}
 		valid := x.Name(must.Get((&auth.Naming{Tenant: c.named}).Identity(x.head.Start)))
-		if got := outcomeOf(x, s.decide(x, s.route(c.other))); got != c.want || valid == strings.Contains(got, "mismatch") {
+		got := outcomeOf(x, s.decide(x, s.route(c.other)))
+		if got != c.want || valid == strings.Contains(got, "mismatch") {
 			t.Errorf("%+v: %s, valid: %v", c, got, valid)
 		}
 	}
@@ -289,7 +295,8 @@ func TestTheServiceGetsNoCredentialThatIsOnlyForTheGateway(t *testing.T) {
 	x := s.open("OPTIONS /events?a=1&t="+token, "X-API-Key: "+key)
 	logged := x.PublicTarget(s.rules.PublicPath("/" + key))
 	x.AcceptPreflight(s.route("events"))
-	if r := x.head.HTTP; r.RequestURI != "/events?a=1" || len(r.Header) != 0 || logged != "/slc_live_"+siteKeyID+"?a=1" {
+	r := x.head.HTTP
+	if r.RequestURI != "/events?a=1" || len(r.Header) != 0 || logged != "/slc_live_"+siteKeyID+"?a=1" {
 		t.Errorf("a preflight is %s with %v, and is logged as %s", r.RequestURI, r.Header, logged)
 	}
 }

@@ -34,7 +34,9 @@ func TestAStreamEndsWithItsSession(t *testing.T) {
 		{"nothing", func(*site, string) {}, 0, Valid},
 		{"a logout", func(s *site, cookie string) { s.serve("POST /oauth2/logout", cookie) }, 0, SessionEnded},
 		{"max_age", func(*site, string) {}, 24 * time.Hour, SessionEnded},
-		{"a suspension", func(s *site, _ string) { s.setTenant("acme", store.Tenant{Suspended: "unpaid"}) }, 0, TenantSuspended},
+		{"a suspension", func(s *site, _ string) {
+			s.setTenant("acme", store.Tenant{Suspended: "unpaid"})
+		}, 0, TenantSuspended},
 	} {
 		s := newSite(t)
 		cookie := s.logIn("/oauth2")
@@ -44,7 +46,8 @@ func TestAStreamEndsWithItsSession(t *testing.T) {
 		now := time.Now().Add(c.later)
 		got, until := s.rules.Review(p, now)
 		if got != c.want || p.FirstReview().After(now) {
-			t.Errorf("after %s: lapse %d, want %d; first review at %v, want at once", c.name, got, c.want, p.FirstReview())
+			t.Errorf("after %s: lapse %d, want %d; first review at %v, want at once",
+				c.name, got, c.want, p.FirstReview())
 		}
 		if got == Valid && (!until.After(now) || until.Sub(now) >= 2*time.Hour) {
 			t.Errorf("the next review is in %v, want one that keeps the session from its idle_timeout", until.Sub(now))

@@ -112,7 +112,8 @@ func TestARequestWithoutACredentialIsToldWhatToDo(t *testing.T) {
 		}
 		rej := x.ExplainMissing(offered)
 		rightDetail := strings.Contains(rej.Detail, c.detail) && (rej.Detail == "") == (c.detail == "")
-		if rej.Code.Status != 401 || rej.Challenge != `Bearer realm="sluice"` || rej.Link.URL != c.link || !rightDetail {
+		challenges := rej.Code.Status == 401 && rej.Challenge == `Bearer realm="sluice"`
+		if !challenges || rej.Link.URL != c.link || !rightDetail {
 			t.Errorf("%+v: %+v", c, rej)
 		}
 	}
@@ -148,7 +149,8 @@ func TestAFailedLoginHasItsErrorCode(t *testing.T) {
 		{reply: login.Reply{Kind: login.WrongMethod, Detail: "POST"}, code: "method-not-allowed", allow: "POST"},
 	} {
 		h := http.Header{}
-		if rej := RejectionOf(&c.reply, h); rej.Code.Word != c.code || rej.Retry != c.retry || h.Get("Allow") != c.allow {
+		rej := RejectionOf(&c.reply, h)
+		if rej.Code.Word != c.code || rej.Retry != c.retry || h.Get("Allow") != c.allow {
 			t.Errorf("%+v: %s after %v with %v", c, rej.Code.Word, rej.Retry, h)
 		}
 	}

@@ -90,7 +90,8 @@ func newSite(t *testing.T, changes ...func(*conf.Document)) *site {
 	}
 	domains, keys := new(auth.Domains), auth.NewKeyStore(auth.KeyStoreOptions{Wait: time.Minute})
 	domains.Change(map[string]string{
-		"acme.example": "acme", "acme.apps.example": "acme", "globex.example": "globex", "globex.apps.example": "globex",
+		"acme.example": "acme", "acme.apps.example": "acme",
+		"globex.example": "globex", "globex.apps.example": "globex",
 	}, nil)
 	s.doc, s.router = doc, router.Compile(doc.Routes)
 	s.rules = NewRules(&doc.Auth, domains, s.metrics)

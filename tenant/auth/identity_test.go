@@ -44,7 +44,8 @@ func TestOfSeveralEntriesOfAnIssuerTheOneWithTheAudienceApplies(t *testing.T) {
 		"a b": "of-a", "b a": "of-a", "c b": "of-b", "c b a": "of-a",
 	} {
 		id, err := v.Verify(f.token(t, issuer.Claims{
-			Audience: strings.Fields(audiences), Extra: map[string]any{"org_a": "of-a", "org_b": "of-b", "org_c": "of-c"},
+			Audience: strings.Fields(audiences),
+			Extra:    map[string]any{"org_a": "of-a", "org_b": "of-b", "org_c": "of-c"},
 		}), time.Now())
 		if (want == "" && Reason(err) != ReasonWrongAudience) || (want != "" && (err != nil || id.Tenant != want)) {
 			t.Errorf("aud %s: %s, want the tenant %q", audiences, whoIs(id, err), want)
@@ -91,13 +92,16 @@ func TestAnIssuerSpeaksOnlyForItsTenants(t *testing.T) {
 
 func TestATestCallerIsCheckedApartFromSignatureAndDates(t *testing.T) {
 	entry := conf.Issuer{Issuer: "https://login.example/", Audience: "api"}
-	v := compile(t, conf.Auth{Issuers: []conf.Issuer{entry}, SuperAdminPermission: "root"}, NewKeyStore(KeyStoreOptions{}), nil)
+	settings := conf.Auth{Issuers: []conf.Issuer{entry}, SuperAdminPermission: "root"}
+	v := compile(t, settings, NewKeyStore(KeyStoreOptions{}), nil)
 	for want, c := range map[string]conf.TestCaller{
 		`"acme" "example" [read]`:         {Tenant: "acme", Permissions: []string{"read"}},
 		`"" "example" [root] super admin`: {Permissions: []string{"root"}},
-		`"" "" []`:                        {Claims: map[string]any{"iss": entry.Issuer, "aud": "api", "exp": 1.0, "nbf": 9e10}},
-		"rejected: wrong_audience":        {Claims: map[string]any{"iss": entry.Issuer, "aud": "other"}},
-		"rejected: unknown_issuer":        {Claims: map[string]any{"iss": "https://login.example", "aud": "api"}},
+		`"" "" []`: {Claims: map[string]any{
+			"iss": entry.Issuer, "aud": "api", "exp": 1.0, "nbf": 9e10,
+		}},
+		"rejected: wrong_audience": {Claims: map[string]any{"iss": entry.Issuer, "aud": "other"}},
+		"rejected: unknown_issuer": {Claims: map[string]any{"iss": "https://login.example", "aud": "api"}},
 	} {
 		if got := whoIs(v.Assume(&c, time.Now())); got != want {
 			t.Errorf("%+v is %s, want %s", c, got, want)
@@ -115,7 +119,9 @@ func TestAPermissionOutsideTheScopeCountsNowhere(t *testing.T) {
 		{map[string]any{"scope": "openid read write"}, `"" "ada" [read]`},
 		{map[string]any{"scp": []string{"platform:admin"}}, `"" "ada" [platform:admin] super admin`},
 	} {
-		token := f.token(t, issuer.Claims{Subject: "ada", Permissions: []string{"read", "platform:admin"}, Extra: c.scope})
+		token := f.token(t, issuer.Claims{
+			Subject: "ada", Permissions: []string{"read", "platform:admin"}, Extra: c.scope,
+		})
 		id := f.accept(t, token)
 		if got := whoIs(f.WithinScope(id), nil); got != c.want || len(id.Permissions) != 2 {
 			t.Errorf("%v: %s, want %s; the cached token has %q", c.scope, got, c.want, id.Permissions)
@@ -135,7 +141,8 @@ func TestAnAuthorizerNamesTheCaller(t *testing.T) {
 		{Naming{Tier: "pro", Permissions: "read"}, "nobody", ""},
 		{Naming{Tenant: "acme", Tier: "pro"}, `"acme" "" []`, "pro"},
 		{Naming{Subject: "ada"}, `"" "ada" []`, ""},
-		{Naming{Tenant: "acme", Subject: "ada", Tier: "a;b", Permissions: "a,b c, d"}, `"acme" "acme/ada" [a b c d]`, ""},
+		{Naming{Tenant: "acme", Subject: "ada", Tier: "a;b", Permissions: "a,b c, d"},
+			`"acme" "acme/ada" [a b c d]`, ""},
 		{Naming{Subject: "ada", Permissions: "read root"}, `"" "ada" [read]`, ""},
 		{Naming{Subject: "ada", Permissions: "root", GrantsSuperAdmin: true}, `"" "ada" [root] super admin`, ""},
 		{Naming{Subject: "ada", Permissions: "read", GrantsSuperAdmin: true}, `"" "ada" [read]`, ""},
@@ -167,7 +174,8 @@ func TestATenantsNameHasOnlySafeCharacters(t *testing.T) {
 func TestAnIdentityKeepsTheClaimsThatTheConfigurationUses(t *testing.T) {
 	f := newFixture(t, KeyStoreOptions{}, nil)
 	token := f.token(t, issuer.Claims{Extra: map[string]any{
-		"email": "a@b", "seats": 2.5, "staff": true, "groups": []any{"a", 7, map[string]any{}}, "app": map[string]any{"id": 1},
+		"email": "a@b", "seats": 2.5, "staff": true,
+		"groups": []any{"a", 7, map[string]any{}}, "app": map[string]any{"id": 1},
 	}})
 	want := map[string]string{
 		"email": "a@b", "seats": "2.5", "staff": "true", "groups": "a,7", "app": "", "app.id": "1", "absent": "",
@@ -209,7 +217,8 @@ func TestALogoutTokenNamesASubjectOrASession(t *testing.T) {
 		{map[string]any{"exp": nil, "iat": now.Unix() - 301}, ReasonExpired},
 	} {
 		claims := map[string]any{
-			"sid": "s1", "events": map[string]any{"http://schemas.openid.net/event/backchannel-logout": map[string]any{}},
+			"sid":    "s1",
+			"events": map[string]any{"http://schemas.openid.net/event/backchannel-logout": map[string]any{}},
 		}
 		maps.Copy(claims, c.change)
 		token := f.token(t, issuer.Claims{Subject: "ada", Extra: claims, Header: map[string]any{"typ": "logout+jwt"}})

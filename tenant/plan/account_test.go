@@ -18,7 +18,9 @@ func withAccount(in Input, settings store.Tenant, account store.Account) Input {
 }
 
 func booked(limit string, amount float64, unit string, until time.Time) store.Booking {
-	return store.Booking{ID: "order-4711", Limit: limit, Amount: amount, Unit: unit, At: now.Add(-time.Hour), Until: until}
+	return store.Booking{
+		ID: "order-4711", Limit: limit, Amount: amount, Unit: unit, At: now.Add(-time.Hour), Until: until,
+	}
 }
 
 func midnightOf(month time.Month, day int) time.Time {
@@ -58,7 +60,8 @@ func TestACreditContinuesOneLimitBeforeItsOverage(t *testing.T) {
 				if l.Name == c.of || r.Credit != nil {
 					reserves = append(reserves, r.Name)
 				}
-				if r.Credit != nil && (r.Count != listed.Count || Size(r.Present) != c.credit.Amount || l.HoldsAt(soon)) {
+				asListed := r.Count == listed.Count && Size(r.Present) == c.credit.Amount
+				if r.Credit != nil && (!asListed || l.HoldsAt(soon)) {
 					t.Errorf("%+v: the credit is %+v of a limit that holds until %v", c, r, l.Until)
 				}
 			}
@@ -76,7 +79,8 @@ func TestACreditDoesNotRenewAndKeepsItsCountInEveryTier(t *testing.T) {
 	for _, tier := range []string{"pro", "prepaid", "standard"} {
 		l := in(tier).Credits(credits)[0]
 		steps := l.InSteps()
-		if l.Count != first.Count || steps.Requests != 100_000 || l.Corrected != 25_000 || steps.Per.Std() < 365*24*time.Hour {
+		renews := steps.Per.Std() < 365*24*time.Hour
+		if l.Count != first.Count || steps.Requests != 100_000 || l.Corrected != 25_000 || renews {
 			t.Errorf("in %s: %+v, want 100,000 steps with 25,000 spent, for a year, in %q", tier, l, first.Count)
 		}
 	}
@@ -88,7 +92,8 @@ func TestOverageHasItsOwnCountInTheWindowOfItsLimit(t *testing.T) {
 		Limits: map[string]store.Amounts{"tenant": {Overage: new(5.0)}},
 	}), "tenant")
 	r := l.Reserves[0]
-	if sizeInWords(r.Present) != "5 per month" || r.BillingDay != 17 || r.Of != "tenant" || r.Count != "tenant\x00overage" {
+	size := sizeInWords(r.Present)
+	if size != "5 per month" || r.BillingDay != 17 || r.Of != "tenant" || r.Count != "tenant\x00overage" {
 		t.Errorf("got %+v, want 5 per month from the 17th", r)
 	}
 }
@@ -115,7 +120,8 @@ func TestACorrectionLastsUntilItsLimitRenews(t *testing.T) {
 		{"ai", booked("ai", 4.5, "USD", midnightOf(time.March, 17)), conf.CalendarMonth, 17, 90_000},
 	} {
 		twice := slices.Repeat([]store.Correction{{Booking: c.booking, Per: c.per}}, 2)
-		l := limitNamed(withAccount(in, store.Tenant{BillingDay: c.billingDay}, store.Account{Corrections: twice}), c.limit)
+		corrected := withAccount(in, store.Tenant{BillingDay: c.billingDay}, store.Account{Corrections: twice})
+		l := limitNamed(corrected, c.limit)
 		if l.Corrected != c.want || (c.want != 0 && !l.Until.Equal(c.booking.Until)) {
 			t.Errorf("%+v: %d steps until %v", c, l.Corrected, l.Until)
 		}

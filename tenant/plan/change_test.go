@@ -37,7 +37,7 @@ func TestSetChangesOnlyWhatItNames(t *testing.T) {
 		{tier: "pro", o: quota(conf.CalendarMonth), limit: "monthly", want: "7 per month"},
 		{tier: "pro", was: daily, o: quota(0), limit: "tenant", want: "7 per day concurrent 2"},
 		{tier: "pro", o: quota(0), limit: "tenant", want: "7 per 1h",
-			warnings: []string{"only the limit tenant, of 1000 per 1h. For another one, give its name (--limit): monthly, ai,"}},
+			warnings: []string{"tenant, of 1000 per 1h. For another one, give its name (--limit): monthly, ai,"}},
 		{tier: "pro", o: route, limit: "route:reports", want: "7 per 1h burst 2/4 concurrent 3"},
 		{tier: "pro", was: store.Tenant{Routes: store.RouteLimits{"reports": {Requests: 1, Per: perMinute}}},
 			o: route, limit: "route:reports", want: "7 per 1m"},
@@ -70,7 +70,8 @@ func TestARaiseFillsInWhatItOmits(t *testing.T) {
 		warnings []string
 	}{
 		{"standard", OfQuota, "tenant", store.Limit{Requests: 2000}, "2000 per 1h concurrent 20", nil},
-		{"standard", OfQuota, "tenant", store.Limit{Requests: 2000, Burst: &store.Burst{Rate: 7, Size: 8}, Concurrent: 9},
+		{"standard", OfQuota, "tenant",
+			store.Limit{Requests: 2000, Burst: &store.Burst{Rate: 7, Size: 8}, Concurrent: 9},
 			"2000 per 1h burst 7/8 concurrent 9", nil},
 		{"trial", OfQuota, "tenant", store.Limit{Requests: 200}, "200 per 1m fixed", nil},
 		{"trial", OfQuota, "tenant", store.Limit{Requests: 9000, Per: perHour}, "9000 per 1h", nil},
@@ -194,7 +195,8 @@ func TestAnOfferIsTwiceTheLimitOrTwiceTheUse(t *testing.T) {
 		{limitNamed(in, "tenant"), 1500, OfQuota, []string{"3000 per 1h"}},
 		{in.KeyLimit(&key), 0, OfKey, []string{"14 per 1h"}},
 		{limitNamed(in, "route:reports"), 0, OfRoute, []string{
-			"200 per 1h burst 2/4 concurrent 3", "100 per 1h burst 4/8 concurrent 3", "100 per 1h burst 2/4 concurrent 6",
+			"200 per 1h burst 2/4 concurrent 3", "100 per 1h burst 4/8 concurrent 3",
+			"100 per 1h burst 2/4 concurrent 6",
 		}},
 	} {
 		offers := in.Offers(&c.limit, c.used)

@@ -144,7 +144,8 @@ func TestTheLimitsOfATenant(t *testing.T) {
 		{"pro", quota(store.Limit{Requests: 9, Per: conf.CalendarMonth}), "tenant", "1000 per 1h by tenant from tier"},
 		{"pro", quota(store.Limit{Requests: 9, Per: conf.CalendarDay}), "tenant", "9 per day by tenant from tenant"},
 
-		{"pro", own("monthly", store.Amounts{Requests: 500}), "monthly", "500 per month by tenant from tenant" + overage},
+		{"pro", own("monthly", store.Amounts{Requests: 500}), "monthly",
+			"500 per month by tenant from tenant" + overage},
 		{"pro", own("ai", store.Amounts{Budget: 0.5}), "ai", "0.5 per month by tenant from tenant, then 30 ai-overage"},
 		{"pro", own("ai", store.Amounts{Requests: 7}), "ai", "20 per month by tenant from tier, then 30 ai-overage"},
 		{"pro", own("ai", store.Amounts{Overage: new(0.0)}), "ai", "20 per month by tenant from tier"},
@@ -159,7 +160,8 @@ func TestTheLimitsOfATenant(t *testing.T) {
 
 		// A raise never lowers a limit, in the long run.
 		{"trial", store.Tenant{Raise: new(raisedTo(5999, perHour))}, "tenant", "100 per 1m fixed by tenant from tier"},
-		{"trial", store.Tenant{Raise: new(raisedTo(6000, perHour))}, "tenant", "6000 per 1h by tenant from tier, raised"},
+		{"trial", store.Tenant{Raise: new(raisedTo(6000, perHour))}, "tenant",
+			"6000 per 1h by tenant from tier, raised"},
 		{"pro", store.Tenant{Limit: &store.Limit{Requests: 5000}, Raise: new(raisedTo(2000, perHour))}, "tenant",
 			"5000 per 1h by tenant from tenant"},
 		{"pro", store.Tenant{Limit: &store.Limit{Requests: 10}, Raise: new(raisedTo(20, perHour))}, "tenant",
@@ -168,9 +170,11 @@ func TestTheLimitsOfATenant(t *testing.T) {
 		{"pro", namedRaise("exports", raisedTo(49, 0)), "exports", "50 per day by tenant from tier"},
 		{"pro", namedRaise("exports", raisedTo(60, perHour)), "exports", "50 per day by tenant from tier"},
 		{"pro", routeRaise("export", raisedTo(50, perHour)), "route:export", "100 per 1h by tenant from route"},
-		{"pro", routeRaise("reports", raisedTo(200, perHour)), "route:reports", "200 per 1h by subject from route, raised"},
+		{"pro", routeRaise("reports", raisedTo(200, perHour)), "route:reports",
+			"200 per 1h by subject from route, raised"},
 		{"pro", routeRaise("login", raisedTo(9, perMinute)), "route:login", "9 per 1m by tenant from route, raised"},
-		{"pro", routeRaise("legacy", raisedTo(9000, perMinute)), "route:legacy", "9000 per 1m by tenant from route, raised"},
+		{"pro", routeRaise("legacy", raisedTo(9000, perMinute)), "route:legacy",
+			"9000 per 1m by tenant from route, raised"},
 		{"pro", routeRaise("rest", raisedTo(9, perHour)), "route:rest", "none"},
 	} {
 		if got := inWords(limitNamed(in(c.tier).For(&c.settings), c.limit)); got != c.want {
@@ -209,10 +213,13 @@ func TestARaiseEndsByItselfAndTheLimitAfterItIsNewer(t *testing.T) {
 func TestTheLimitOfAKeyIsInAdditionToTheTenants(t *testing.T) {
 	in := tiersOf(t, manualPrices)("standard")
 	for want, r := range map[string]*store.Raise{
-		"100 per 1m by key from key":         {Limit: store.Limit{Requests: 200, Per: perMinute}, Until: now},
-		"200 per 1m by key from key, raised": {Limit: store.Limit{Requests: 200, Budget: 1, Per: perMinute}, Until: soon},
+		"100 per 1m by key from key": {Limit: store.Limit{Requests: 200, Per: perMinute}, Until: now},
+		"200 per 1m by key from key, raised": {
+			Limit: store.Limit{Requests: 200, Budget: 1, Per: perMinute}, Until: soon,
+		},
 	} {
-		key := NewKey(&store.Key{Limit: &store.Limit{Requests: 100, Budget: 1, Per: perMinute}, Raise: r}, soon.UnixMilli())
+		stored := store.Key{Limit: &store.Limit{Requests: 100, Budget: 1, Per: perMinute}, Raise: r}
+		key := NewKey(&stored, soon.UnixMilli())
 		limits := Resolve(in, &key)
 		last := limits[len(limits)-1]
 		if got := inWords(last); got != want || len(limits) != len(Resolve(in))+1 {

@@ -39,7 +39,8 @@ func stageOf(v View, id Identity, now time.Time) string {
 
 func TestABanMatchesItsTargetAtOneStageUntilItsEnd(t *testing.T) {
 	request := Identity{Tenant: "acme", Subject: "auth0|7", Key: "k1", Route: "export", Caller: Caller{
-		Address: netip.MustParseAddr("203.0.113.7"), Country: "KP", ASN: "64496", Path: "/api/export/7", Agent: "curl/8",
+		Address: netip.MustParseAddr("203.0.113.7"), Country: "KP", ASN: "64496",
+		Path: "/api/export/7", Agent: "curl/8",
 	}}
 	for _, c := range []struct{ matches, misses, stage string }{
 		{"203.0.113.7", "203.0.113.8", "before"},
@@ -155,7 +156,8 @@ func TestAViewSaysWhatItsBansNeed(t *testing.T) {
 	} {
 		r, _ := newRegistry(t)
 		add(t, r, Banned, target, time.Hour)
-		for source, v := range map[string]View{"operator": NewView(r, nil), "file": NewView(nil, fileWith(Block, target))} {
+		views := map[string]View{"operator": NewView(r, nil), "file": NewView(nil, fileWith(Block, target))}
+		for source, v := range views {
 			if got := (needs{v.NeedsGeoIP(), v.Names(Country), v.Names(ASN), v.Combines()}); got != want {
 				t.Errorf("%s of the %s: %+v, want %+v", target, source, got, want)
 			}
