@@ -23,6 +23,7 @@ import (
 	"sluice/conf/conftest"
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/midnight"
 	"sluice/limiter"
 	"sluice/proxy/ban"
 	"sluice/proxy/mcp"
@@ -92,6 +93,7 @@ func newFixture(t testing.TB, handler http.Handler, sections string, listener ..
 // newFixtureWithout starts a gateway for an upstream that exists already.
 func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, listener ...string) *fixture {
 	t.Helper()
+	midnight.Avoid(t, time.Minute)
 	g := &fixture{t: t, logFile: filepath.Join(t.TempDir(), "access.log"), upstream: up}
 	t.Cleanup(func() {
 		if up.Config.Handler != nil {

@@ -11,6 +11,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/issuer"
+	"sluice/internal/testkit/midnight"
 )
 
 // Every answer to which a limit applies says what is left of it, and saying so costs nothing.
@@ -134,18 +135,17 @@ routes:
 }
 
 func TestAMonthlyQuota(t *testing.T) {
+	tokyo := time.FixedZone("JST", 9*3600)
+	midnight.Avoid(t, time.Minute, tokyo)
 	g := newFixture(t, http.HandlerFunc(seen), `
 tiers: {standard: {requests: 2, per: month, time_zone: Asia/Tokyo, burst: {rate: 10/s}}}
 routes: [{path: /api, service: app}]
 `)
 	token := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
-	begins, ends := conf.CalendarMonth.Bounds(time.Now(), time.FixedZone("JST", 9*3600))
+	begins, ends := conf.CalendarMonth.Bounds(time.Now(), tokyo)
 	g.get("/api", token)
 	g.get("/api", token)
 	a := g.get("/api", token)
-	if time.Now().After(ends) {
-		return // the requests were in two different months
-	}
 	wait, err := strconv.Atoi(a.Header.Get("Retry-After"))
 	at := time.Now().Add(time.Duration(wait) * time.Second)
 	if err != nil || a.StatusCode != 429 || at.Before(ends) || at.After(ends.Add(time.Minute)) {

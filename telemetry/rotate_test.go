@@ -16,11 +16,13 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"sluice/internal/testkit/midnight"
 	"sluice/telemetry/segment"
 )
 
 func openTestFile(t *testing.T, path string) *logFile {
 	t.Helper()
+	midnight.Avoid(t, time.Minute)
 	l, err := openLogFile(StreamOptions{Name: "access", File: path, Keep: time.Hour, MaxSize: 1 << 30}.withDefaults())
 	if err != nil {
 		t.Fatal(err)
@@ -142,6 +144,7 @@ func TestRotationsOfOneMomentTakeDifferentNames(t *testing.T) {
 }
 
 func TestAFileHoldsOneDay(t *testing.T) {
+	midnight.Avoid(t, time.Minute)
 	path := filepath.Join(t.TempDir(), "access.log")
 	if err := os.WriteFile(path, []byte("yesterday\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -360,6 +363,7 @@ func TestProcessesShareAFile(t *testing.T) {
 }
 
 func TestRunWritesWhatIsLeftWhenItEnds(t *testing.T) {
+	midnight.Avoid(t, time.Minute)
 	path := filepath.Join(t.TempDir(), "access.log")
 	a, err := openAccessLog(StreamOptions{File: path})
 	if err != nil {

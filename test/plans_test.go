@@ -256,8 +256,7 @@ func (s *shop) budgetThenCreditThenOverage(acme testkit.Option) {
 	hasParts(t, s.command("audit", "--kind", "account", "--id", "acme"), "our retries", "bought in the shop")
 	hasParts(t, s.command("tenant", "usage", "acme"), "ai pro 24.5 USD/month 23.3 USD 1.2 USD", "ai-credits - 10 USD once",
 		"ai: counts the routes chat, embed; the month begins on day 17; the use is corrected by 0.3 USD")
-	yesterday := time.Now().AddDate(0, 0, -1).Format(time.DateOnly)
-	hasParts(t, s.command("usage", "--tenant", "acme", "--from", yesterday, "-o", "csv"), "cost_USD,credits_ai,overage_ai", ",63,10,30")
+	hasParts(t, s.command("usage", "--tenant", "acme", "--from", since(), "-o", "csv"), "cost_USD,credits_ai,overage_ai", ",63,10,30")
 	testkit.Await(t, "the billing system has 30 USD of overage", func() bool { return s.billed.Load() == 3000 })
 }
 

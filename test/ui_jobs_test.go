@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/midnight"
 	"sluice/tenant/store"
 	"sluice/test/internal/browser"
 )
@@ -63,6 +64,7 @@ func (d *desk) done(t *testing.T, job string, most int) {
 // TestUIJobs does an operator's daily work on three nodes, each job from the overview.
 func TestUIJobs(t *testing.T) {
 	t.Parallel()
+	midnight.Avoid(t, testkit.LongestTest, time.Local) // the browser's "yesterday" is local
 	j := startJobsPlatform(t)
 	d := &desk{jobsPlatform: j, Page: (&ui{Gateway: j.nodes[0], token: operator}).open(t, "/ui/")}
 	for _, job := range []func(*testing.T){

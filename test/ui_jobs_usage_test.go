@@ -19,7 +19,7 @@ func (d *desk) useLastMonth(t *testing.T) time.Time {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	year, month, _ := time.Now().Date()
+	year, month, _ := time.Now().UTC().Date()
 	first := time.Date(year, month-1, 1, 0, 0, 0, 0, time.UTC)
 	b := store.UsageBatch{Writer: "w", Node: "gw-0", Number: 1, State: store.WriterKilled}
 	for day := range int64(28) {

@@ -22,7 +22,7 @@
 //     SIGTERM and then SIGKILL. If the test binary itself is killed, the kernel kills
 //     the processes that it started.
 //  2. No function waits for a fixed time. It polls for a condition until a deadline,
-//     and stops early when the process has ended.
+//     and stops early when the process has ended. Only [Start] may wait for midnight to pass.
 //  3. The output of a process is logged if the test has failed, and only then.
 //  4. A test that lacks a program fails. It does not skip.
 //

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/midnight"
 
 	"golang.org/x/sys/unix"
 )
@@ -53,10 +54,15 @@ var subreaper = sync.OnceValue(func() error {
 	return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 })
 
-// Start starts a process.
+// LongestTest is how long a test with processes is expected to take at most.
+const LongestTest = 5 * time.Minute
+
+// Start starts a process. Shortly before midnight UTC, the first one of a test waits for the next day, because the
+// gateway's clock cannot be set.
 func Start(t testing.TB, c Command) *Process {
 	t.Helper()
 	long.Needs(t, c.Path)
+	midnight.Avoid(t, LongestTest)
 	if err := subreaper(); err != nil {
 		t.Fatalf("testkit: become a subreaper: %v", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"sluice/conf/conftest"
 	"sluice/internal/must"
 	"sluice/internal/shardmap"
+	"sluice/internal/testkit/midnight"
 	"sluice/limiter"
 	"sluice/proxy/caller"
 	"sluice/proxy/inbound"
@@ -57,6 +58,7 @@ type customer struct {
 // newCustomer compiles a tier with these limits. more are further sections, or routes if it begins with a space.
 func newCustomer(t *testing.T, limits, more string) *customer {
 	t.Helper()
+	midnight.Avoid(t, time.Minute, time.FixedZone("JST", 9*3600)) // some plans have the zone of Tokyo
 	metrics := telemetry.NewMetrics(telemetry.MetricsOptions{})
 	node := &Node{
 		Limiter: limiter.New(limiter.Options{}), Metrics: metrics, Usage: usage.NewCounter(metrics.Stripes()),
