@@ -90,7 +90,7 @@ func Build(t testing.TB, target string) string {
 	b, dir := buildOf(t, target)
 	b.once.Do(func() {
 		b.path = filepath.Join(dir, filepath.Base(target))
-		args := []string{"build", "-ldflags=-s -w", "-o", b.path}
+		args := []string{"build", "-pgo=off", "-ldflags=-s -w", "-o", b.path}
 		if os.Getenv(EnvRace) != "" {
 			args = append(args, "-race")
 		}

@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,44 +11,53 @@ import (
 	"sluice/internal/testkit/long"
 )
 
-// releases has a *sync.Once for each commit.
+// LastRelease is the commit of the newest release. Only tests with the build tag drills run older ones.
+const LastRelease = "b64c779"
+
+// releases has a func() (string, error) for each commit, which builds it once.
 var releases sync.Map
 
-// Released returns the binary of a released commit. The first call builds it from the repository's history, and
-// bin/released keeps it.
+// Released returns the binary of a released commit. It builds one that is missing; see [BuildRelease].
 func Released(t testing.TB, commit string) string {
 	t.Helper()
 	long.Needs(t, "git")
 	root := Root(t)
-	binary := filepath.Join(root, "bin/released", commit)
-	once, _ := releases.LoadOrStore(commit, new(sync.Once))
-	once.(*sync.Once).Do(func() {
-		if _, err := os.Stat(binary); err == nil {
-			return
-		}
-		if err := os.MkdirAll(filepath.Dir(binary), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		tree := t.TempDir()
-		command := func(dir, name string, args ...string) {
-			cmd := exec.Command(name, args...)
-			cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Fatalf("%v: %v\n%s", cmd.Args, err, out)
-			}
-		}
-		if exec.Command("git", "-C", root, "cat-file", "-e", commit+"^{commit}").Run() != nil {
-			t.Fatalf("the released commit %s is missing here; git fetch --unshallow gets the whole history", commit)
-		}
-		command(root, "git", "archive", "--output", filepath.Join(tree, "tree.tar"), commit)
-		command(tree, "tar", "-xf", "tree.tar")
-		command(tree, "go", "build", "-pgo=off", "-ldflags=-s -w -X main.version="+commit, "-o", binary+".new", "./cmd/sluice")
-		if err := os.Rename(binary+".new", binary); err != nil {
-			t.Fatal(err)
-		}
-	})
-	if _, err := os.Stat(binary); err != nil {
-		t.Fatalf("the released version was not built: %v", err)
+	build, _ := releases.LoadOrStore(commit, sync.OnceValues(func() (string, error) { return BuildRelease(root, commit) }))
+	binary, err := build.(func() (string, error))()
+	if err != nil {
+		t.Fatal(err)
 	}
 	return binary
+}
+
+// BuildRelease builds a commit from the history of the checkout at root, unless bin/released has it, and returns its
+// path there. It uses GOFLAGS and no profile, so that the build cache has most dependencies already.
+func BuildRelease(root, commit string) (string, error) {
+	binary := filepath.Join(root, "bin/released", commit)
+	if _, err := os.Stat(binary); err == nil {
+		return binary, nil
+	}
+	if exec.Command("git", "-C", root, "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		return "", fmt.Errorf("the released commit %s is missing here; git fetch --unshallow gets the whole history", commit)
+	}
+	tree, err := os.MkdirTemp("", "sluice-release-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(tree)
+
+	unfinished := fmt.Sprint(binary, ".", os.Getpid()) // the tests of another package may build it, too
+	for _, args := range [][]string{
+		{"git", "-C", root, "archive", "--output", filepath.Join(tree, "tree.tar"), commit},
+		{"tar", "-xf", "tree.tar"},
+		{"go", "build", "-pgo=off", "-ldflags=-s -w -X main.version=" + commit, "-o", unfinished, "./cmd/sluice"},
+	} {
+		cmd := exec.Command(args[0], args[1:]...)
+		cmd.Dir = tree
+		cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return "", fmt.Errorf("%v: %w\n%s", cmd.Args, err, out)
+		}
+	}
+	return binary, os.Rename(unfinished, binary)
 }

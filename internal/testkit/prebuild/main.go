@@ -1,0 +1,42 @@
+// Prebuild compiles the programs that integration tests run beside the gateway, so that no compiler competes with the
+// tests: the last release, the further releases that its arguments name, and the tools of the module test. Run it in
+// the root of the checkout, with the GOFLAGS and CGO_ENABLED of the tests:
+//
+//	go run ./internal/testkit/prebuild [COMMIT…]
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+
+	"sluice/internal/testkit"
+)
+
+func main() {
+	if err := prebuild(append([]string{testkit.LastRelease}, os.Args[1:]...)); err != nil {
+		fmt.Fprintln(os.Stderr, "prebuild:", err)
+		os.Exit(1)
+	}
+}
+
+func prebuild(commits []string) error {
+	root, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	for _, commit := range commits {
+		fmt.Println("Preparing the release", commit)
+		if _, err := testkit.BuildRelease(root, commit); err != nil {
+			return err
+		}
+	}
+	for _, tool := range []string{"pebble", "h2spec"} {
+		fmt.Println("Preparing", tool)
+		// With -n, go tool puts the program into the build cache and does not run it.
+		if out, err := exec.Command("go", "tool", "-C", "test", "-n", tool).CombinedOutput(); err != nil {
+			return fmt.Errorf("build %s: %w\n%s", tool, err, out)
+		}
+	}
+	return nil
+}
