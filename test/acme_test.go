@@ -348,7 +348,7 @@ func TestCertificatesByACME(t *testing.T) {
 			return nil
 		})
 	}
-	nodes[2].WaitOutput(`"msg":"replaced: `, 30*time.Second)
+	nodes[2].WaitOutput(`"msg":"replaced: `, timeLimit(30*time.Second))
 	awaitRenewal(sinceKill)
 	requests, failed := int64(0), int64(0)
 	for i := range clients {
@@ -364,13 +364,17 @@ func TestCertificatesByACME(t *testing.T) {
 }
 
 // TestANewNodeGetsTheCertificates starts a node without data, as Kubernetes does. It must order no certificates, because
-// authorities issue only a few for the same name in a week. The only other node has the released version, which has no
-// ACME and must carry the entries.
+// authorities issue only a few for the same name in a week. The only other node has a released version without ACME,
+// and must carry the entries.
 func TestANewNodeGetsTheCertificates(t *testing.T) {
 	t.Parallel()
+	besideReleases(t, v01, newNodeGetsTheCertificates)
+}
+
+func newNodeGetsTheCertificates(t *testing.T, _ int, released string) {
 	c := newACMECluster(t, 90*86400, true)
 	old, first, second := c.nodes[0], c.nodes[1], c.nodes[2]
-	old.Command.Path = releasedSluice(t)
+	old.Command.Path = released
 	old.Vars["Released"] = true
 	old.Launch()
 	c.leadTo(c.hosts[1])
@@ -404,7 +408,7 @@ func TestAnAuthorityThatDoesNotAnswer(t *testing.T) {
 	if err := getOK(client, "https://"+secure+"/"); err != nil {
 		t.Error(err)
 	}
-	g.WaitOutput("no certificate from the authority.*connection refused", 30*time.Second)
+	g.WaitOutput("no certificate from the authority.*connection refused", timeLimit(30*time.Second))
 	g.Eventually(testkit.Timeout, func() error {
 		if got := string(testkit.NewClient(t, g.AdminURL).Get("/readyz").Want(200).Body); !strings.Contains(got, "no certificate for api.gateway.test") {
 			return fmt.Errorf("/readyz says %s", got)

@@ -133,7 +133,7 @@ func TestTheLogSaysReadyWhenTheNodeIs(t *testing.T) {
 		Nodes: 3, Config: clusterConfig, Vars: map[string]any{"KnowsSize": true},
 	}).Nodes[1]
 	p.Launch()
-	said := p.WaitOutput(`.*not ready yet.*`, 20*time.Second)
+	said := p.WaitOutput(`.*not ready yet.*`, timeLimit(20*time.Second))
 	if !strings.Contains(said[0], "limits: no authority of limits is known") {
 		t.Errorf("%s", said[0])
 	}

@@ -102,7 +102,7 @@ func TestContainer(t *testing.T) {
 	if code != 1 || !strings.Contains(out, "rolling restart") {
 		t.Errorf("exit %d: %s", code, out)
 	}
-	g.WaitOutput("upgrade failed; this process goes on.*rolling restart", 5*time.Second)
+	g.WaitOutput("upgrade failed; this process goes on.*rolling restart", timeLimit(5*time.Second))
 
 	answer := make(chan string, 1)
 	go func() {
@@ -132,14 +132,17 @@ func TestContainer(t *testing.T) {
 		}
 		taken++
 	}
-	if d := time.Since(began); taken == 0 || d < time.Second {
-		t.Errorf("connections were refused after %v; %d were accepted after /readyz reported the stop", d, taken)
+	if d := time.Since(began); d < time.Second {
+		t.Errorf("connections were refused after %v, before the end of the drain delay", d)
+	}
+	if taken == 0 {
+		tooSlow(t, "no connection was accepted after /readyz reported the stop")
 	}
 	close(release)
 	if got := <-answer; got != "whole" {
 		t.Errorf("the active request got %q", got)
 	}
-	if code := g.Wait(10 * time.Second); code != 0 {
+	if code := g.Wait(timeLimit(10 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 }

@@ -290,11 +290,15 @@ alerts: {rules: {budget: "> 90%"}}
 	}
 }
 
-// Nodes of the released version know no budgets, but keep their allocation tables.
+// A released node keeps the allocation tables of budgets that it does not have. One of 0.1.0 knows no budgets at all.
 func TestReleasedNodesCountOverdrafts(t *testing.T) {
 	t.Parallel()
+	besideReleases(t, v01, countOverdraftsBeside)
+}
+
+func countOverdraftsBeside(t *testing.T, _ int, released string) {
 	binary := filepath.Join(t.TempDir(), "sluice")
-	testkit.CopyProgram(t, releasedSluice(t), binary)
+	testkit.CopyProgram(t, released, binary)
 	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict", binary: binary, service: &model{pause: func() {}}})
 	testkit.CopyProgram(t, testkit.Sluice(t), binary)
 	for _, m := range f.nodes[:2] {

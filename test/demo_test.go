@@ -115,7 +115,7 @@ func TestDemoDoesWhatItPrints(t *testing.T) {
 	if err := syscall.Kill(before, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	demo.WaitOutput("demo-2 ended", 10*time.Second)
+	demo.WaitOutput("demo-2 ended", timeLimit(10*time.Second))
 	testkit.NewClient(t, file.Nodes[2].Address).Get("/public/hello").Want(200)
 	testkit.Eventually(t, testkit.Timeout, func() error {
 		if pidOf(t, file.Nodes[1].PIDFile) == before {
@@ -136,7 +136,7 @@ func TestDemoDoesWhatItPrints(t *testing.T) {
 		t.Errorf("the pid file has %q, which is not a process", pid)
 	}
 	demo.Signal(syscall.SIGINT)
-	if code := demo.Wait(20 * time.Second); code != 0 {
+	if code := demo.Wait(timeLimit(20 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 	if _, err := net.DialTimeout("tcp", strings.TrimPrefix(file.Nodes[0].Address, "http://"), time.Second); err == nil {

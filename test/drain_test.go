@@ -63,7 +63,7 @@ func TestDrain(t *testing.T) {
 		t.Errorf("exit %d: %s", code, out)
 	}
 	gone(before)
-	if code := g.Wait(20 * time.Second); code != 0 { // nothing delays its end any more
+	if code := g.Wait(timeLimit(20 * time.Second)); code != 0 { // nothing delays its end any more
 		t.Errorf("exit code %d", code)
 	}
 	if err := after.Write(t.Context(), websocket.MessageText, []byte("hi")); err != nil {

@@ -56,6 +56,7 @@ const mostNearQuota = 0.02
 
 // TestDrillsRefuseNobodyBelowTheQuota tests the mode available with tenants at 30 % and at 80 % of their quota.
 func TestDrillsRefuseNobodyBelowTheQuota(t *testing.T) {
+	waitsOutWindows(t)
 	for _, d := range availabilityDrills {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()

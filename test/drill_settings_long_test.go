@@ -8,6 +8,12 @@ import (
 	"time"
 )
 
+// checksTimes makes tests fail for what a slow machine can cause. Run them on an idle one.
+const checksTimes = true
+
+// runsOlderReleases makes the tests of two versions run releases before the last one, too.
+const runsOlderReleases = true
+
 // make drills repeats so many rounds that the 99th percentile is meaningful.
 const spreadRounds, spreadPercentile = 200, 99
 

@@ -66,8 +66,9 @@ func replaceBy(nodes int, binary func(*testing.T) string) func(*testing.T, *rig.
 
 func thisSluice(t *testing.T) string { return testkit.Sluice(t) }
 
-// lastSluice is the last released version. releasedSluice is the one before, whose nodes have no own share.
-func lastSluice(t *testing.T) string { return testkit.Released(t, "ac9e0d1") }
+// lastSluice is 0.2.0. releasedSluice is the release before, whose nodes have no own share.
+func lastSluice(t *testing.T) string     { return testkit.Released(t, releases[v02]) }
+func releasedSluice(t *testing.T) string { return testkit.Released(t, releases[v01]) }
 
 // restartWithClocksApart kills a node of a cluster whose clocks are apart, and starts it again.
 func restartWithClocksApart(_ *testing.T, c *rig.Cluster, _ *rig.Network) error {

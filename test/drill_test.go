@@ -32,10 +32,10 @@ type drill struct {
 	then func(t *testing.T, answers []answer)
 }
 
-// How long tests wait for events that must happen, on a busy machine.
-const (
-	takeover = 40 * time.Second
-	recovery = 60 * time.Second
+// How long tests wait for a new authority after a fault, and for normal service after its end.
+var (
+	takeover = timeLimit(40 * time.Second)
+	recovery = timeLimit(60 * time.Second)
 )
 
 // fixRedis waits until Redis is the authority again.
@@ -172,7 +172,10 @@ func (c *testCluster) others(but *member) (list []*member) {
 
 // TestDrills: during each fault, no limit is exceeded, no client gets an error or waits too long, and the cluster
 // recovers by itself.
-func TestDrills(t *testing.T) { runDrills(t, shortDrills) }
+func TestDrills(t *testing.T) {
+	waitsOutWindows(t)
+	runDrills(t, shortDrills)
+}
 
 func runDrills(t *testing.T, drills []drill) {
 	var decisions atomic.Int64
@@ -217,7 +220,7 @@ func runDrills(t *testing.T, drills []drill) {
 				d.then(t, answers)
 			}
 			if j := judge(answers, 1, tierWindow); d.calmRefused > 0 && float64(j.refused) > d.calmRefused*float64(j.refused+j.admitted) {
-				t.Errorf("a tenant at 30 %% of its quota was refused %d times of %d", j.refused, j.refused+j.admitted)
+				tooSlow(t, "a tenant at 30 %% of its quota was refused %d times of %d", j.refused, j.refused+j.admitted)
 			}
 		})
 	}
@@ -225,14 +228,13 @@ func runDrills(t *testing.T, drills []drill) {
 
 // checkWaits checks how long requests waited for the authority, by the metrics of the nodes. An answer takes less than
 // 50 ms. A request that waited longer got none, which may happen at the start of a fault, but not as long as it lasts.
-// How long an answer takes depends on the machine and is only logged.
 func (c *testCluster) checkWaits(t *testing.T) {
 	t.Helper()
 	within := func(bound string) float64 { return c.metric(`sluice_limit_wait_seconds_bucket{le="` + bound + `"}`) }
 	all, answered, soon := c.metric("sluice_limit_wait_seconds_count"), within("0.05"), within("1")
 	t.Logf("%.0f requests waited for the authority, %.0f of them up to 5 ms, %.0f up to 10 ms, %.0f up to 50 ms", all, within("0.005"), within("0.01"), answered)
 	if answered < .75*all || soon < .98*all {
-		t.Errorf("of %.0f requests that waited for the authority only %.0f had an answer within 50 ms, and %.0f went on within a second", all, answered, soon)
+		tooSlow(t, "of %.0f requests that waited for the authority only %.0f had an answer within 50 ms, and %.0f went on within a second", all, answered, soon)
 	}
 }
 

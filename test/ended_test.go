@@ -160,11 +160,15 @@ func TestADeletionRefillsNoQuotaAndEndsTheBill(t *testing.T) {
 	})
 }
 
-// A released node knows neither the record of a deletion nor a claim, and revokes only the key that it is told to.
+// A node of 0.4.0 knows neither the record of a deletion nor a claim, and revokes only the key that it is told to.
 func TestAReleasedNodeEndsWhatThisOneHasEnded(t *testing.T) {
 	t.Parallel()
+	besideReleases(t, v04, endBeside)
+}
+
+func endBeside(t *testing.T, release int, binary string) {
 	p := startPortal(t, 1, 10_000)
-	released := testkit.StartGatewayWith(t, testkit.Command{Path: testkit.Released(t, releases[v04])}, `
+	released := testkit.StartGatewayWith(t, testkit.Command{Path: binary}, `
 node: {data_dir: "{{.Dir}}/data", drain_timeout: 1s}
 listeners: [{address: "{{.Listen}}"}]
 admin: {address: "{{.Admin}}", token: the-operator-of-this-test}
@@ -181,8 +185,13 @@ routes: [{path: /*, respond: ok, auth: required}]
 	child := p.makeKey(maker.sent(), object{"name": "child"})
 	admin := testkit.NewClient(t, released.AdminURL)
 	admin.Do("DELETE", "/api/v1/keys/"+maker.ID, testkit.Bearer("the-operator-of-this-test")).Want(204)
-	wantParts(t, string(p.call("GET", "/keys", nil, ann).Body), `"state": "revoked"`)
-	p.call("POST", "/keys/"+child.ID+"/rotate", object{}, ann).Want(409)
+	rotation := p.call("POST", "/keys/"+child.ID+"/rotate", object{}, ann)
+	if release == v04 {
+		rotation.Want(409)
+		wantParts(t, string(p.call("GET", "/keys", nil, ann).Body), `"state": "revoked"`)
+	} else {
+		rotation.Want(404) // the release has revoked it with its maker
+	}
 
 	key := p.makeKey(ann, object{"name": "app"})
 	p.call("POST", "/domains", object{"name": "api.example.com"}, ann).Want(201)

@@ -250,11 +250,15 @@ func TestRequestsThatHangAtOneNodeTurnNoneAtAnotherIntoOverage(t *testing.T) {
 	s.awaitBilled(2)
 }
 
-// A node of 0.5.0 counts its own hang-ups as errors, but exports those of the others, once.
+// A released node exports the hang-ups of the others, once. One of 0.5.0 counts its own as errors.
 func TestHangUpsAreExportedOnceBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
+	besideReleases(t, v05, exportHangUpsBeside)
+}
+
+func exportHangUpsBeside(t *testing.T, release int, released string) {
 	service, arrived, _ := holdingService(t)
-	s := startShop(t, holdingConfig(service, "requests: 1000", ""), testkit.Released(t, "35aad04"))
+	s := startShop(t, holdingConfig(service, "requests: 1000", ""), released)
 	acme := s.key("cus_acme")
 	requests := 0
 	hangUpAt := func(m *testkit.Gateway, times int) {
@@ -277,14 +281,18 @@ func TestHangUpsAreExportedOnceBesideTheLastRelease(t *testing.T) {
 	}
 	hangUpAt(s.Nodes[0], 4)
 	hangUpAt(s.Nodes[2], 2)
-	s.awaitBilled(4)
+	billed := int64(4 + 2)
+	if release == v05 {
+		billed = 4
+	}
+	s.awaitBilled(billed)
 	hangUpAt(s.Nodes[1], 3)
 	s.Nodes[0].Stop()
 	s.Nodes[1].Stop()
-	s.awaitBilled(7) // only the old node is left to send them
+	s.awaitBilled(billed + 3) // only the old node is left to send them
 
 	s.Nodes[0].Start()
 	hangUpAt(s.Nodes[0], 1)
 	s.Nodes[2].Stop()
-	s.awaitBilled(8)
+	s.awaitBilled(billed + 4)
 }

@@ -52,7 +52,7 @@ func TestTheClusterExample(t *testing.T) {
 		}
 	}
 	up.Signal(syscall.SIGINT)
-	if code := up.Wait(20 * time.Second); code != 130 {
+	if code := up.Wait(timeLimit(20 * time.Second)); code != 130 {
 		t.Errorf("exit code %d", code)
 	}
 }

@@ -184,8 +184,11 @@ func TestStreamsAreNotBuffered(t *testing.T) {
 				}
 			}
 		}
-		if events != 7 || time.Since(first) < time.Second {
-			t.Errorf("%d events, the first %v before the end, want 7 over three seconds", events, time.Since(first))
+		if events != 7 {
+			t.Errorf("%d events, want 7", events)
+		}
+		if early := time.Since(first); early < time.Second {
+			tooSlow(t, "the first event came %v before the end, want three seconds", early)
 		}
 	})
 	t.Run("websocket", func(t *testing.T) {

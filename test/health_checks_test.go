@@ -167,13 +167,17 @@ func TestHealthChecksDoNotHideAnOutage(t *testing.T) {
 	})
 }
 
-// TestHealthChecksBesideANodeOfTheLastRelease: that node cannot tell health checks apart, and loses no count.
+// TestHealthChecksBesideANodeOfTheLastRelease: no count is lost. A node of 0.5.0 cannot tell health checks apart.
 func TestHealthChecksBesideANodeOfTheLastRelease(t *testing.T) {
 	t.Parallel()
+	besideReleases(t, v05, countHealthChecksBeside)
+}
+
+func countHealthChecksBeside(t *testing.T, release int, released string) {
 	c := newCheckedCluster(t, 2, "off")
 	current, old := c.nodes[0], c.nodes[1]
 	old.Command.Path = filepath.Join(t.TempDir(), "sluice")
-	testkit.CopyProgram(t, testkit.Released(t, "35aad04"), old.Command.Path)
+	testkit.CopyProgram(t, released, old.Command.Path)
 	current.Start()
 	old.Start()
 	awaitMembers(t, c.nodes)
@@ -182,7 +186,11 @@ func TestHealthChecksBesideANodeOfTheLastRelease(t *testing.T) {
 
 	c.awaitCounts(current, "", 130)
 	c.awaitCounts(old, "", 130)
-	c.awaitCounts(current, "&health_checks=false", 5+65)
+	withoutChecks := 5 + 5
+	if release == v05 {
+		withoutChecks += 60
+	}
+	c.awaitCounts(current, "&health_checks=false", withoutChecks)
 	if n := c.lines(current, "&health_checks=false"); n != 10 {
 		t.Errorf("%d lines without health checks, want 10", n)
 	}

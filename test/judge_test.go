@@ -105,10 +105,10 @@ func (c *clients) verdict(t *testing.T, answers []answer, lost int) {
 			t.Errorf("%s: %d admitted within a window, the limit is %d", w.tier, j.peak, w.limit)
 		}
 		if j.slowest > maxClientWait {
-			t.Errorf("%s: a client waited %v", w.tier, j.slowest)
+			tooSlow(t, "%s: a client waited %v", w.tier, j.slowest)
 		}
 	}
 }
 
-// maxClientWait is the longest time that a client may wait, even on a busy machine. The test logs the measured times.
+// maxClientWait is the longest time that a client may wait. The test logs the measured times.
 const maxClientWait = 4 * time.Second

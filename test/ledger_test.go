@@ -293,6 +293,10 @@ func (b *buyer) invoice(begins, ends time.Time) map[string]string {
 
 func TestACreditIsSpentOnceBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
+	besideReleases(t, v04, spendACreditBeside)
+}
+
+func spendACreditBeside(t *testing.T, _ int, released string) {
 	s := startShop(t, `
 auth: {api_keys: {}}
 services: {api: {upstreams: ["http://127.0.0.1:8000"]}}
@@ -300,7 +304,7 @@ routes: [{name: api, path: /*, service: api}]
 tiers:
   standard: {requests: 2, per: month}
   pro: {limits: [{requests: 1000}, {name: ai, requests: 2, per: month}]}
-`+planNode, testkit.Released(t, "30eff10"))
+`+planNode, released)
 	operate := func(m *testkit.Gateway, method, path string, body any) *testkit.Response {
 		client := testkit.NewClient(t, m.AdminURL)
 		return client.Do(method, "/api/v1/tenants/acme"+path, testkit.Bearer(planToken), testkit.JSON(body))

@@ -56,6 +56,7 @@ func (c *testCluster) checkOwnersStay(t *testing.T) {
 
 // TestRedisDrills tests one state in which Redis refuses writes. make drills tests the others.
 func TestRedisDrills(t *testing.T) {
+	waitsOutWindows(t)
 	runDrills(t, []drill{
 		readOnlyRedis("redis is full", []any{"config", "set", "maxmemory", "1"}, []any{"config", "set", "maxmemory", "0"}),
 	})

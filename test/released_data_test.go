@@ -18,18 +18,13 @@ import (
 	"sluice/internal/testkit"
 )
 
-// releasedData is the data folder of a released version. make.sh beside it wrote it. KEY has an API key, and
-// ANSWERS.json the answers of that version's admin API.
-const releasedData = "testdata/released/056493c"
-
-// TestReleasedDataIsRead starts this version with the data folder and the
-// configuration of a released one.
+// TestReleasedDataIsRead starts this version with the data folder and the configuration of the first release. make.sh
+// beside the folder wrote it. KEY has an API key, and ANSWERS.json the answers of that version's admin API.
 func TestReleasedDataIsRead(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(releasedData)); err != nil {
-		t.Fatal(err)
-	}
+	dir := copyReleasedData(t, releases[v01])
+	recordedEnd := time.Date(2027, 3, 20, 8, 22, 36, 0, time.UTC)
+	prolongBan(t, dir, recordedEnd, recordedEnd.AddDate(70, 0, 0))
 	read := func(name string) string {
 		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
@@ -68,27 +63,18 @@ func TestReleasedDataIsRead(t *testing.T) {
 		t.Errorf("export: exit %d, %s\nwant %s", code, out, read("EXPORT.yaml"))
 	}
 	var recorded map[string]any
-	if err := json.Unmarshal([]byte(read("ANSWERS.json")), &recorded); err != nil || len(recorded) < 5 {
+	answers := strings.ReplaceAll(read("ANSWERS.json"), `"until": "2027-`, `"until": "2097-`)
+	if err := json.Unmarshal([]byte(answers), &recorded); err != nil || len(recorded) < 5 {
 		t.Fatalf("%d recorded answers, %v", len(recorded), err)
 	}
 	expected := readCollections(t, g, "fixture-token-fixture-token-fixture", slices.Collect(maps.Keys(recorded))...)
-	if !before("2027-03-20T08:22:36Z") {
-		delete(recorded, "bans")
-	}
 	wantAll(t, recorded, expected)
 
 	// The ban and the used part of a yearly quota last until their end.
 	client, key := g.Client(t), testkit.Header("X-API-Key", strings.TrimSpace(read("KEY")))
-	banned, left := http.StatusOK, "9"
-	if before("2027-03-20T08:22:36Z") {
-		banned = http.StatusForbidden
-	}
-	if before("2027-12-20T08:22:36Z") {
-		left = "6"
-	}
-	client.Get("/api/items/1", key, testkit.Header("X-Forwarded-For", "203.0.113.7")).Want(banned)
-	if got := client.Get("/api/export", key).Want(200).Header.Get("X-Ratelimit-Remaining"); got != left {
-		t.Errorf("%s left of the year's quota, want %s", got, left)
+	client.Get("/api/items/1", key, testkit.Header("X-Forwarded-For", "203.0.113.7")).Want(http.StatusForbidden)
+	if got := client.Get("/api/export", key).Want(200).Header.Get("X-Ratelimit-Remaining"); got != "6" {
+		t.Errorf("%s left of the year's quota, want 6", got)
 	}
 
 	g.Stop()
@@ -122,19 +108,13 @@ func TestReleasedDataIsRead(t *testing.T) {
 // TestReleasedPlansAreRead starts this version with data folders that have usage, a plan, a credit and a correction.
 func TestReleasedPlansAreRead(t *testing.T) {
 	t.Parallel()
-	// At these times, their usage and credits begin to expire.
-	for commit, expiry := range map[string]string{
-		"30eff10": "2027-12-27T00:00:00Z", "35aad04": "2027-12-29T00:00:00Z", "b64c779": "2027-12-30T00:00:00Z",
-	} {
-		t.Run(commit, func(t *testing.T) { readReleasedPlans(t, commit, expiry) })
+	for _, commit := range releases[v04:] {
+		t.Run(commit, func(t *testing.T) { readReleasedPlans(t, commit) })
 	}
 }
 
-func readReleasedPlans(t *testing.T, commit, expiry string) {
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/released/"+commit)); err != nil {
-		t.Fatal(err)
-	}
+func readReleasedPlans(t *testing.T, commit string) {
+	dir := copyReleasedData(t, commit)
 	read := func(name string) string {
 		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
@@ -144,20 +124,19 @@ func readReleasedPlans(t *testing.T, commit, expiry string) {
 	}
 	g := testkit.StartGateway(t, strings.NewReplacer(
 		"127.0.0.1:8080", "{{.Listen}}", "127.0.0.1:9090", "{{.Admin}}", "http://127.0.0.1:8000", everything(t).URL,
+		"usage: {", "usage: {keep_days: 36500d, ",
 	).Replace(read("sluice.yaml")), map[string]any{"Dir": dir})
 
-	printed := map[string]string{"EXPORT.yaml": "export"}
-	if before(expiry) {
-		printed["USAGE.csv"] = "usage --from 2026-01-01 --to 2027-01-01 --by day,tenant,route -o csv"
-		if out, _, _ := run(t, "tenant", "account", "initech", "-c", g.Config); !strings.Contains(out, "order-4711") {
-			t.Errorf("the credit is lost: %s", out)
-		}
-		out, _, _ := run(t, "tenant", "usage", "initech", "-o", "json", "-c", g.Config)
-		if got, want := yearlyUse(t, out), yearlyUse(t, read("PLAN.json")); len(want) != 3 || !maps.Equal(got, want) {
-			t.Errorf("the yearly limit and its reserves have used %v, want %v", got, want)
-		}
+	if out, _, _ := run(t, "tenant", "account", "initech", "-c", g.Config); !strings.Contains(out, "order-4711") {
+		t.Errorf("the credit is lost: %s", out)
 	}
-	for file, command := range printed {
+	out, _, _ := run(t, "tenant", "usage", "initech", "-o", "json", "-c", g.Config)
+	if got, want := yearlyUse(t, out), yearlyUse(t, read("PLAN.json")); len(want) != 3 || !maps.Equal(got, want) {
+		t.Errorf("the yearly limit and its reserves have used %v, want %v", got, want)
+	}
+	for file, command := range map[string]string{
+		"EXPORT.yaml": "export", "USAGE.csv": "usage --from 2026-01-01 --to 2027-01-01 --by day,tenant,route -o csv",
+	} {
 		if out, _, code := run(t, append(strings.Fields(command), "-c", g.Config)...); code != 0 || out != read(file) {
 			t.Errorf("%s: exit %d, %s\nwant %s", command, code, out, read(file))
 		}
@@ -186,12 +165,6 @@ func yearlyUse(t *testing.T, text string) map[string]int64 {
 		}
 	}
 	return used
-}
-
-// before reports whether a time is in the future.
-func before(moment string) bool {
-	at, err := time.Parse(time.RFC3339, moment)
-	return err == nil && time.Now().Before(at)
 }
 
 // readCollections returns the admin API's answer to GET for each collection.

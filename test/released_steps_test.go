@@ -8,10 +8,13 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"testing"
+
+	"sluice/internal/testkit"
 )
 
 // releases are the commits of all released versions, the oldest first.
-var releases = []string{"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", "b64c779"}
+var releases = []string{"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", testkit.LastRelease}
 
 // Indexes of releases.
 const (
@@ -19,7 +22,23 @@ const (
 	v02
 	v03
 	v04
+	v05
 )
+
+// besideReleases runs a test of two versions with the binary of the last release. With the build tag drills, it also
+// runs it with an older release: the one that differs most in what the test is about.
+func besideReleases(t *testing.T, older int, test func(t *testing.T, release int, binary string)) {
+	list := []int{len(releases) - 1}
+	if runsOlderReleases {
+		list = append(list, older)
+	}
+	for _, release := range list {
+		t.Run(releases[release], func(t *testing.T) {
+			t.Parallel()
+			test(t, release, testkit.Released(t, releases[release]))
+		})
+	}
+}
 
 // scriptLine is a line that a script may have. In its text, WHO stands for a tenant and N for a number. It is a command,
 // a call of the admin API with its body, or apply with its file.

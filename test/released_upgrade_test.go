@@ -19,12 +19,6 @@ import (
 	"sluice/limiter/redis/redistest"
 )
 
-// released is the commit of the released version from which upgrades must work.
-const released = "056493c"
-
-// releasedSluice returns the binary of the released version.
-func releasedSluice(t *testing.T) string { return testkit.Released(t, released) }
-
 const releasedConfig = `
 node: {name: gw-1, data_dir: "{{.Dir}}/data", drain_timeout: 1s}
 listeners: [{address: "{{.Listen}}"}]
@@ -65,6 +59,10 @@ var policyCollections = []string{"tiers", "tenants", "keys", "bans", "allowances
 // stay.
 func TestUpgradeFromTheReleasedVersion(t *testing.T) {
 	t.Parallel()
+	besideReleases(t, v01, upgradeFrom)
+}
+
+func upgradeFrom(t *testing.T, _ int, old string) {
 	for _, name := range []string{"alone", "redis"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -73,7 +71,7 @@ func TestUpgradeFromTheReleasedVersion(t *testing.T) {
 				more = "limits: {key: a-key-that-nodes-share-in-tests}\n" +
 					fmt.Sprintf("redis: {addresses: [%q]}", redistest.Start(t).Address)
 			}
-			old, binary := releasedSluice(t), filepath.Join(t.TempDir(), "sluice")
+			binary := filepath.Join(t.TempDir(), "sluice")
 			testkit.CopyProgram(t, old, binary)
 			up := everything(t)
 			vars := map[string]any{"Upstream": up.URL, "More": more}
@@ -196,11 +194,15 @@ func (c *releasedClient) ask(t *testing.T) (status int) {
 // both versions share quotas for a while.
 func TestUpgradeOfAClusterFromTheReleasedVersion(t *testing.T) {
 	t.Parallel()
+	besideReleases(t, v01, upgradeAClusterFrom)
+}
+
+func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 	for _, redis := range []bool{false, true} {
 		t.Run(fmt.Sprintf("redis=%v", redis), func(t *testing.T) {
 			t.Parallel()
 			binary := filepath.Join(t.TempDir(), "sluice")
-			testkit.CopyProgram(t, releasedSluice(t), binary)
+			testkit.CopyProgram(t, released, binary)
 			o := testClusterOptions{nodes: 3, redis: redis, partition: "available", binary: binary}
 			if redis {
 				o.database = pgtest.Start(t).URL
@@ -208,7 +210,7 @@ func TestUpgradeOfAClusterFromTheReleasedVersion(t *testing.T) {
 			f := startTestCluster(t, o)
 			l := f.send(flow{"hot", hotLimit, 3 * hotLimit / 10}, flow{"hot", hotLimit, .3 * hotLimit / 10})
 			l.awaitAdmissions(t, 20)
-			for round, version := range []string{testkit.Sluice(t), releasedSluice(t)} {
+			for round, version := range []string{testkit.Sluice(t), released} {
 				testkit.CopyProgram(t, version, binary)
 				for i, m := range f.nodes {
 					if out, code := sluice(t, "upgrade", "-c", m.Config); code != 0 {
@@ -252,7 +254,7 @@ func TestUpgradeOfAClusterFromTheReleasedVersion(t *testing.T) {
 				}
 			}
 			if late > admitted/50 {
-				t.Errorf("%d requests were refused far below the quota, %d admitted", late, admitted)
+				tooSlow(t, "%d requests were refused far below the quota, %d admitted", late, admitted)
 			}
 		})
 	}

@@ -153,7 +153,7 @@ func TestReloadsLoseNothing(t *testing.T) {
 		if code != 1 || !strings.Contains(out, "routez") || !strings.Contains(out, "routes") {
 			t.Errorf("exit %d: %s", code, out)
 		}
-		g.WaitOutput("configuration refused", 10*time.Second)
+		g.WaitOutput("configuration refused", timeLimit(10*time.Second))
 		client.Get("/x").Want(200)
 		admin := testkit.NewClient(t, g.AdminURL)
 		m := string(admin.Get("/metrics").Want(200).Body)
@@ -170,7 +170,7 @@ func TestReloadsLoseNothing(t *testing.T) {
 		if code != 0 {
 			t.Errorf("exit %d: %s", code, out)
 		}
-		g.WaitOutput(`node.name.*next start`, 10*time.Second)
+		g.WaitOutput(`node.name.*next start`, timeLimit(10*time.Second))
 		g.WriteConfig(t, guardedConfig, nil)
 		if out, code := sluice(t, "reload", "-c", g.Config); code != 0 {
 			t.Errorf("exit %d: %s", code, out)
@@ -246,7 +246,7 @@ func TestStopUsesTheReloadedDrainTimeout(t *testing.T) {
 	if got := <-answer; got != "whole" {
 		t.Errorf("got %q", got)
 	}
-	if code := g.Wait(10 * time.Second); code != 0 {
+	if code := g.Wait(timeLimit(10 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -272,7 +272,7 @@ func TestStopFinishesActiveRequests(t *testing.T) {
 	}()
 	<-arrived
 	g.Signal(15)
-	g.WaitOutput("stopping", 5*time.Second)
+	g.WaitOutput("stopping", timeLimit(5*time.Second))
 	admin := testkit.NewClient(t, g.AdminURL)
 	g.Eventually(testkit.Timeout, func() error {
 		if r, err := admin.Try("GET", "/readyz"); err == nil && r.Status != 503 {
@@ -284,7 +284,7 @@ func TestStopFinishesActiveRequests(t *testing.T) {
 	if got := <-answer; got != "whole" {
 		t.Errorf("got %q", got)
 	}
-	if code := g.Wait(10 * time.Second); code != 0 {
+	if code := g.Wait(timeLimit(10 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 }

@@ -65,7 +65,7 @@ func TestSecurityToolsGetEvents(t *testing.T) {
 		t.Errorf("status %d", a.StatusCode)
 	}
 
-	syslog.SetReadDeadline(time.Now().Add(30 * time.Second))
+	syslog.SetReadDeadline(time.Now().Add(timeLimit(30 * time.Second)))
 	for _, want := range []string{
 		"|ban_made|Ban made|9|cat=security ", "|ban|Request met a ban|7|cat=security ",
 	} {
@@ -81,7 +81,7 @@ func TestSecurityToolsGetEvents(t *testing.T) {
 		}
 	}
 	var received string
-	for deadline := time.After(30 * time.Second); !strings.Contains(received, `"kind":"ban",`) || !strings.Contains(received, `"kind":"ban_made"`); {
+	for deadline := time.After(timeLimit(30 * time.Second)); !strings.Contains(received, `"kind":"ban",`) || !strings.Contains(received, `"kind":"ban_made"`); {
 		select {
 		case body := <-hooks:
 			if !strings.HasPrefix(body, `{"type":"security","node":"gw-1","events":[{"time":`) {

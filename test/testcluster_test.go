@@ -257,7 +257,7 @@ type clients struct {
 }
 
 // patience is the time-out of a client's request.
-const patience = 10 * time.Second
+var patience = timeLimit(10 * time.Second)
 
 // send starts clients for each flow and node. Each client sends one request after the other.
 func (c *testCluster) send(flows ...flow) *clients {

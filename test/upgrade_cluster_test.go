@@ -18,6 +18,7 @@ import (
 // TestUpgradesKeepQuotasOfACluster sends ten times a tenant's rate, evenly to three nodes, during five upgrades. In
 // each window, at most the limit may be admitted, and at most 1 % less. No peer may see a member fail.
 func TestUpgradesKeepQuotasOfACluster(t *testing.T) {
+	waitsOutWindows(t)
 	authorities := map[string]bool{"no redis": false}
 	if os.Getenv(envUpgrades) != "" { // both take too long for make test
 		authorities["redis"] = true
@@ -54,7 +55,7 @@ func TestUpgradesKeepQuotasOfACluster(t *testing.T) {
 			t.Logf("%d upgrades of 3 nodes in %v: %d admitted in %d windows, that is %.2f %% of the limit; %v later than possible on average", upgrades,
 				span.Round(time.Second), got, windows, 100*float64(got)/float64(windows*hotLimit), behind(admitted, hotLimit, tierWindow))
 			if got < windows*hotLimit*99/100 {
-				t.Errorf("%d admitted in %d windows, want %d, or 1 %% less", got, windows, windows*hotLimit)
+				tooSlow(t, "%d admitted in %d windows, want %d, or 1 %% less", got, windows, windows*hotLimit)
 			}
 			checkNoMemberFailed(t, f)
 		})

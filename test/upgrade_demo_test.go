@@ -23,7 +23,7 @@ func TestDemoSurvivesUpgrades(t *testing.T) {
 		t.Run(how.String(), func(t *testing.T) {
 			dir := t.TempDir()
 			demo := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"demo", "--nodes", "1", "--dir", dir, "--port-base", strconv.Itoa(testkit.FreePorts(t, 4))}})
-			demo.WaitOutput("Ctrl-C stops everything", 30*time.Second)
+			demo.WaitOutput("Ctrl-C stops everything", timeLimit(30*time.Second))
 			var file struct {
 				Gateway string
 				Tokens  map[string]string
@@ -64,7 +64,7 @@ func TestDemoSurvivesUpgrades(t *testing.T) {
 				t.Errorf("%s left of 1000 after two requests", left)
 			}
 			demo.Signal(how)
-			if code := demo.Wait(20 * time.Second); how == syscall.SIGINT && code != 0 {
+			if code := demo.Wait(timeLimit(20 * time.Second)); how == syscall.SIGINT && code != 0 {
 				t.Errorf("exit code %d", code)
 			}
 			testkit.Eventually(t, testkit.Timeout, func() error {

@@ -3,6 +3,8 @@
 package test
 
 import (
+	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -27,8 +29,14 @@ func replaceable(t *testing.T, config string, vars map[string]any) (g *testkit.G
 
 // TestFailedUpgradesChangeNothing tries upgrades to processes that fail in different ways.
 func TestFailedUpgradesChangeNothing(t *testing.T) {
+	waitsOutWindows(t)
 	up := everything(t)
-	config := strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1s, upgrade_timeout: 1s", 1)
+	// Two cases wait out the time-out, and in the others a new process must start within it.
+	timeout := "20s"
+	if checksTimes {
+		timeout = "1s"
+	}
+	config := strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1s, upgrade_timeout: "+timeout, 1)
 	config = strings.Replace(config, "requests: 10000000", "requests: 1000", 1)
 	g, binary := replaceable(t, config, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	client := g.Client(t)
@@ -42,19 +50,24 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	mute, err := net.Listen("tcp", testkit.FreeAddr(t)) // an issuer that never answers
+	mute, err := net.Listen("tcp", testkit.FreeAddr(t)) // a database that never answers
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer mute.Close()
+	// Without a snapshot of its policies, a new process waits for that database for as long as it is allowed to.
+	snapshot := filepath.Join(g.Dir, "data/policies.json")
+	if err := errors.Join(os.RemoveAll(snapshot), os.Mkdir(snapshot, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	withMuteDatabase := fmt.Sprintf("%s\nauth: {api_keys: {}}\nstore: {url: \"postgres://sluice@%s/sluice\"}\n", good, mute.Addr())
 	for _, c := range []struct{ name, program, config, reason string }{
 		{name: "crashes", program: "#!/bin/sh\nexit 3\n", reason: "exit status 3"},
 		{name: "ends", program: "#!/bin/sh\nexit 0\n", reason: "exited"},
 		{name: "hangs", program: "#!/bin/sh\nexec sleep 60\n", reason: "timed out"},
 		{name: "is not a program", program: "\x7fELFnot", reason: "exec format error"},
 		{name: "cannot listen", config: strings.Replace(string(good), "listeners: [", "listeners: [{address: \""+taken.Addr().String()+"\"}, ", 1), reason: "in use by another process"},
-		{name: "waits too long", config: strings.Replace(string(good), "services:", "auth: {issuers: [{issuer: \"http://"+mute.Addr().String()+
-			"/\", audience: x, tenant_claim: org_id}]}\nservices:", 1), reason: "timed out; it waited for the keys of issuers"},
+		{name: "waits too long", config: withMuteDatabase, reason: "timed out; it waited for"},
 		{name: "has errors in its configuration", config: string(good) + "\nroutez: []\n", reason: "routez"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -73,7 +86,7 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 			if c.reason == "routez" { // the command checks the file before it sends the signal
 				g.Signal(syscall.SIGHUP)
 			}
-			g.WaitOutput("upgrade failed.*"+regexp.QuoteMeta(c.reason), 10*time.Second)
+			g.WaitOutput("upgrade failed.*"+regexp.QuoteMeta(c.reason), timeLimit(10*time.Second))
 			if gatewayPID(t, g) != pid {
 				t.Error("another process serves now")
 			}
@@ -94,7 +107,7 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 	}
 	says(t, 1, []string{"no gateway runs with this configuration"}, "reload", "--upgrade", "-c", g.Config)
 	g.Signal(syscall.SIGHUP)
-	g.WaitOutput("upgrade failed.*node.data_dir is [^ ]*/elsewhere now", 10*time.Second)
+	g.WaitOutput("upgrade failed.*node.data_dir is [^ ]*/elsewhere now", timeLimit(10*time.Second))
 	if err := os.WriteFile(g.Config, good, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -206,7 +206,7 @@ func startLoad(t *testing.T, g *testkit.Gateway, secure, other string) *load {
 // saturated stops wrk and returns its counts. Errors of any kind fail the test.
 func (l *load) saturated() string {
 	l.saturation.Signal(syscall.SIGINT) // wrk prints its results
-	if code := l.saturation.Wait(30 * time.Second); code != 0 {
+	if code := l.saturation.Wait(timeLimit(30 * time.Second)); code != 0 {
 		l.t.Errorf("wrk: exit code %d", code)
 	}
 	out := l.saturation.Output()

@@ -49,7 +49,7 @@ func startManager(t *testing.T) *manager {
 func (m *manager) hears() map[string]string {
 	m.t.Helper()
 	buf := make([]byte, 4096)
-	if err := m.conn.SetReadDeadline(time.Now().Add(30 * time.Second)); err != nil {
+	if err := m.conn.SetReadDeadline(time.Now().Add(timeLimit(30 * time.Second))); err != nil {
 		m.t.Fatal(err)
 	}
 	n, err := m.conn.Read(buf)
@@ -124,7 +124,7 @@ func TestServiceManagerFollowsUpgrades(t *testing.T) {
 	testkit.CopyProgram(t, testkit.Sluice(t), binary)
 	g.Signal(syscall.SIGHUP)
 	m.wants(reloading)
-	if code := g.Wait(20 * time.Second); code != 0 {
+	if code := g.Wait(timeLimit(20 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 	main := m.heard() // later, it would take the end of this process for the end of the service

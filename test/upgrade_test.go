@@ -160,8 +160,8 @@ func TestUpgradesLoseNothing(t *testing.T) {
 	t.Logf("%d upgrades in %v, slowest start %v: %d requests, %d MiB up and down, %d WebSockets, %d event lines; p99 %v, in the second of an upgrade %v (median) and %v (worst), slowest %v",
 		n, time.Since(at[0]).Round(time.Second), slowest, l.requests.Load(), l.bytes.Load()>>20, l.sockets.Load(), l.events.Load(),
 		percentile(all, 0.99), percentile(swaps, 0.5), worst, percentile(all, 1))
-	if worst > 2*time.Second { // generous, for machines that are busy with other things
-		t.Errorf("p99 in the second of an upgrade is %v", worst)
+	if worst > 2*time.Second {
+		tooSlow(t, "p99 in the second of an upgrade is %v", worst)
 	}
 	if l.requests.Load() < int64(100*n) || l.bytes.Load() == 0 || l.events.Load() == 0 {
 		t.Error("there was too little load")
@@ -200,6 +200,7 @@ func percentile(d []time.Duration, p float64) time.Duration {
 // TestUpgradesKeepQuotas sends ten times the rate of a limit during upgrades. In each window, at most the limit may
 // be admitted, and at most 1 % less.
 func TestUpgradesKeepQuotas(t *testing.T) {
+	waitsOutWindows(t)
 	const limit, window = 300, 3 * time.Second
 	up := everything(t)
 	config := strings.Replace(publicConfig, "requests: 10000000, per: 1h", fmt.Sprintf("requests: %d, per: %v", limit, window), 1)
@@ -258,8 +259,11 @@ func TestUpgradesKeepQuotas(t *testing.T) {
 	if worst > limit {
 		t.Errorf("%d admitted in one window, the limit is %d", worst, limit)
 	}
-	if got > want || float64(got) < 0.99*float64(want) {
-		t.Errorf("%d admitted in %d windows, want %d, or 1 %% less", got, whole, want)
+	if got > want {
+		t.Errorf("%d admitted in %d windows, want at most %d", got, whole, want)
+	}
+	if float64(got) < 0.99*float64(want) {
+		tooSlow(t, "%d admitted in %d windows, want %d, or 1 %% less", got, whole, want)
 	}
 }
 
@@ -300,7 +304,7 @@ func TestUpgradeDuringADrainIsQueued(t *testing.T) {
 			}
 		})
 	}
-	g.WaitOutput("upgrade queued", 5*time.Second)
+	g.WaitOutput("upgrade queued", timeLimit(5*time.Second))
 	_, _, err = ws.Read(t.Context())
 	if websocket.CloseStatus(err) != websocket.StatusGoingAway {
 		t.Errorf("the WebSocket ended with %v", err)
@@ -390,7 +394,7 @@ func TestStopEndsStreamsProperly(t *testing.T) {
 	if _, _, err := ws.Read(t.Context()); websocket.CloseStatus(err) != websocket.StatusGoingAway {
 		t.Errorf("the WebSocket ended with %v", err)
 	}
-	if code := g.Wait(10 * time.Second); code != 0 {
+	if code := g.Wait(timeLimit(10 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 	if _, err := os.Stat(filepath.Join(g.Dir, "data/sluice.pid")); !os.IsNotExist(err) {

@@ -1,0 +1,37 @@
+//go:build integration
+
+package test
+
+import (
+	"testing"
+	"time"
+
+	"sluice/internal/testkit"
+)
+
+// tooSlow reports a result that a slow machine can cause: a duration, a rate, or rejections for lack of a timely
+// response. It fails the test only with the build tag drills.
+func tooSlow(t *testing.T, format string, args ...any) {
+	t.Helper()
+	if checksTimes {
+		t.Errorf(format, args...)
+	} else {
+		t.Logf("too slow for make drills: "+format, args...)
+	}
+}
+
+// timeLimit returns how long to wait for an event that must happen, and that takes less than d on an idle machine.
+func timeLimit(d time.Duration) time.Duration {
+	if checksTimes {
+		return d
+	}
+	return testkit.Timeout
+}
+
+// waitsOutWindows marks a test that mostly waits for real windows and time-outs. The Makefile runs all tests of a file
+// with this call in a phase of their own. They run in parallel unless their times are checked.
+func waitsOutWindows(t *testing.T) {
+	if !checksTimes {
+		t.Parallel()
+	}
+}
