@@ -154,7 +154,7 @@ site-preview: site ## Build the site, and serve it at http://127.0.0.1:4173.
 # the path of a request, so its functions are not inlined.
 PLAIN := -pgo=off -trimpath -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-l -dwarf=false'
 PLAIN_TARGETS := tested check test lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain \
-  unit-computing integration nightly $(SUITES) k6-test upgrade-test systemd-test login-providers drills drills-long \
+  unit-computing integration integration-windows integration-rest prebuilt nightly $(SUITES) k6-test upgrade-test systemd-test login-providers drills drills-long \
   limits storm bench fuzz generate ui screenshots
 $(PLAIN_TARGETS): export GOFLAGS := $(PLAIN)
 $(PLAIN_TARGETS): export CGO_ENABLED := 0
@@ -174,7 +174,7 @@ ROOMY := GOGC=400 GOMEMLIMIT=1GiB
 TESTED := $(CURDIR)/$(BIN)/dev/sluice
 .PHONY: tested
 tested: # The binary for the demo and the tests.
-	@echo 'Compiling sluice. The first time, its 700 packages take about three minutes on two cores.'
+	@echo 'Compiling sluice. The first time, its 670 packages take about two minutes on two cores.'
 	@$(ROOMY) $(GO) build -v -ldflags '$(LDFLAGS)' -o $(TESTED) ./cmd/sluice 2>&1 | $(progress)
 
 .PHONY: demo
@@ -200,10 +200,10 @@ test: tested ## The short tests of every package, and one story on three real no
 	  'It installs their packages, on Debian or Ubuntu.'
 
 .PHONY: test-all
-test-all: test needs unit-race $(MODULES) ## make test, lint and all other tests but the nightly ones. It installs the packages that they need (Debian, Ubuntu).
+test-all: test needs unit-race integration-windows ## make test, lint and all other tests but the nightly ones. It installs the packages that they need (Debian, Ubuntu).
 	@# The remaining tests wait a lot. What only computes uses what they leave of the processors, and prints at the end.
 	@log=$$(mktemp); nice -n 19 $(MAKE) -j 3 -O --no-print-directory lint unit-computing >"$$log" 2>&1 & others=$$!; failed=0; \
-	  $(MAKE) --no-print-directory -k unit-plain integration || failed=1; \
+	  $(MAKE) --no-print-directory -k unit-plain integration-rest || failed=1; \
 	  wait $$others || failed=1; cat "$$log"; rm "$$log"; \
 	  $(MAKE) --no-print-directory slowest || true; exit $$failed
 
@@ -229,7 +229,7 @@ needs:
 	@.ci/run prepare
 
 # Debian has servers in /usr/sbin, which is not in every user's PATH.
-unit unit-race unit-plain integration nightly differ: export PATH := $(PATH):/usr/sbin:/sbin
+unit unit-race unit-plain integration-windows integration-rest nightly differ bystander: export PATH := $(PATH):/usr/sbin:/sbin
 
 # The order of tests depends on the git tree: the same tree has the same order everywhere, and the next
 # change has another one. SHUFFLE=on uses a new order each time.
@@ -246,8 +246,8 @@ COMPUTING := ./loadtest/sim ./waf/crs ./internal/testkit/benign ./limiter/core .
 # tests-in PATTERN,PACKAGES: the arguments of go test for the tests in the files of these packages that match a pattern.
 # A test thus states in its own file how it must run. internal/archtest checks that every test runs in some target.
 files-with = $(filter %_test.go,$(shell git grep -lE '$(1)' -- $(foreach p,$(subst /...,,$(2)),'$(p)') ':!test'))
-tests-of = -run '^($(shell grep -ohE '^func Test[[:alnum:]_]+' $(1) | cut -c 6- | sort -u | paste -sd '|' -))$$' \
-  $(sort $(addprefix ./,$(dir $(1))))
+names-in = '^($(shell grep -ohE '^func Test[[:alnum:]_]+' $(1) </dev/null | cut -c 6- | sort -u | paste -sd '|' -))$$'
+tests-of = -run $(call names-in,$(1)) $(sort $(addprefix ./,$(dir $(1))))
 tests-in = $(call tests-of,$(call files-with,$(1),$(2)))
 
 .PHONY: unit-race
@@ -295,9 +295,25 @@ lives: tested ## Play LIVES (20) generated lives of a cluster of real processes,
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags drills -count 1 -v -timeout 0 -parallel 3 ./loadtest/limits/life -lives $(or $(LIVES),20) $(GIVEN_SEED)
 
 .PHONY: integration
-integration: tested $(MODULES) $(GOTESTSUM) ## Test the built binary with FastAPI on uvicorn and real clients.
+integration: integration-windows integration-rest ## Test the built binary with FastAPI on uvicorn and real clients.
+
+# The last release and the other programs that tests run, so that no compiler competes with a test.
+.PHONY: prebuilt
+prebuilt: tested $(MODULES) $(GOTESTSUM)
+	$(ROOMY) $(GO) run ./internal/testkit/prebuild
+
+# These tests wait out real windows. They run all at once, with nothing beside them.
+WINDOW_TESTS = $(call names-in,$(shell grep -lE 'waitsOutWindows[(]t[)]' test/*_test.go))
+
+.PHONY: integration-windows
+integration-windows: prebuilt
+	SLUICE_TEST_BINARY=$(TESTED) $(call timed,windows) \
+	  $(GO) test -C test -json -vet=off -tags integration -count=1 -timeout 30m -parallel 12 -run $(WINDOW_TESTS) .
+
+.PHONY: integration-rest
+integration-rest: prebuilt
 	SLUICE_TEST_BINARY=$(TESTED) $(call timed,integration) \
-	  $(GO) test -C test -json -vet=off -tags integration -count=1 -timeout 30m -parallel 4 ./...
+	  $(GO) test -C test -json -vet=off -tags integration -count=1 -timeout 45m -parallel 4 -skip $(WINDOW_TESTS) ./...
 
 # Long tests, and those that build other programs, have the build tag drills, search or k6.
 .PHONY: nightly
@@ -347,7 +363,7 @@ k6-test: tested $(K6) ## Test the k6 scripts against good and bad gateways. make
 
 .PHONY: upgrade-test
 upgrade-test: tested ## Test UPGRADES (50) upgrades at full load; make test-all makes four.
-	SLUICE_UPGRADES=$(UPGRADES) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 20m -run Upgrade .
+	SLUICE_UPGRADES=$(UPGRADES) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -timeout 30m -run Upgrade .
 
 .PHONY: systemd-test
 systemd-test: tested ## Stops, upgrades and crashes with the shipped unit under the real systemd (needs root and cgroup v2).
@@ -356,7 +372,7 @@ systemd-test: tested ## Stops, upgrades and crashes with the shipped unit under 
 .PHONY: drills
 drills: tested ## Fault tests with a cluster of real processes in the mode PARTITION (available or strict; about 20 minutes; make test-all has some of them).
 	$(GO) test -tags drills -count=1 -v -run Bugs ./loadtest/limits
-	SLUICE_DRILL_PARTITION=$(PARTITION) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -timeout 40m -parallel 3 -run 'Drills|Strict|Available|TenNodes|CustomerDomains' .
+	SLUICE_DRILL_PARTITION=$(PARTITION) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -timeout 60m -parallel 3 -run 'Drills|Strict|Available|TenNodes|CustomerDomains|Upgrade|Gossip|Container|NotBuffered' .
 
 .PHONY: login-providers
 login-providers: tested ## The log-in of browsers at real providers: npm's oidc-provider, and the example server of zitadel/oidc.

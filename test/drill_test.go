@@ -80,7 +80,7 @@ func ownerOf(t *testing.T, f *testCluster) *member {
 
 type quotaView struct{ Limit, Used, Held, Free int }
 
-// shortDrills are short enough for make test.
+// shortDrills are short enough for make test-all.
 var shortDrills = []drill{
 	{
 		name: "redis hangs", redis: true,

@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/midnight"
 )
 
 func TestMain(m *testing.M) { testkit.Main(m) }
@@ -41,6 +42,7 @@ logs: {access: {file: "off"}}
 
 // Three nodes verify tokens and share a quota and a ban, and an upgrade of each loses no request, count or ban.
 func TestThreeNodesShareAQuotaAndABanThroughAnUpgrade(t *testing.T) {
+	midnight.Avoid(t, 0) // no limit here ends with the day, so the processes need not wait for the next one
 	p := startPlatform(t)
 	acme, globex, initech := p.token("acme", "standard"), p.token("globex", "standard"), p.token("initech", "large")
 
