@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/node/admin/banapi"
 	"sluice/node/admin/logapi"
 	"sluice/node/admin/tenantref"
 	"sluice/node/admin/usageapi"
@@ -71,6 +72,7 @@ type tenantWhole struct {
 	AppliedLimits []usageapi.Limit   `json:"applied_limits,omitempty"`
 	AppliedNotes  []string           `json:"applied_notes,omitempty"`
 	UsageBy       *logapi.UsageParts `json:"usage_by,omitempty"`
+	Bans          *banapi.TenantBans `json:"bans,omitempty"` // nil: there is nothing to report
 }
 
 func tenantGet(a api) *cobra.Command {
@@ -93,6 +95,7 @@ sluice usage --tenant.`
 			Tenant: store.Tenant{ID: used.Tenant}, Applied: used.Facts,
 			Usage: used.Items, AppliedLimits: used.Limits, AppliedNotes: used.Notes, UsageBy: used.UsageParts,
 		}
+		t.Bans = readBans(cmd, a, used.Tenant)
 		printUsed := func(w io.Writer) {
 			printUsage(w, &used)
 			printUsageParts(w, t.UsageBy, rejectedIn(cmd))
@@ -117,6 +120,7 @@ sluice usage --tenant.`
 				shown.Name = used.TokenName + ", from its tokens"
 			}
 			printTenant(w, &shown)
+			printTenantBans(w, t.Bans)
 			if t.Revision == 0 {
 				printField(w, "set", "no settings are stored; its limits come from its credentials and the file")
 			}
@@ -125,6 +129,29 @@ sluice usage --tenant.`
 		})
 	}
 	return cmd
+}
+
+// readBans returns the bans that requests of a tenant meet, or nil. It warns if they are not all known.
+func readBans(cmd *cobra.Command, a api, tenant string) *banapi.TenantBans {
+	var b banapi.TenantBans
+	err := a.get(cmd.Context(), resource("tenants", tenant, "/bans"), &b)
+	if b.Incomplete || (err != nil && statusOf(err) != http.StatusNotFound) { // earlier gateways do not tell
+		a.operator.warn("Not all access logs were read, so its requests may meet bans that are not shown.")
+	}
+	if len(b.Targets) == 0 && b.Rejected == 0 {
+		return nil
+	}
+	return &b
+}
+
+func printTenantBans(w io.Writer, b *banapi.TenantBans) {
+	switch {
+	case b == nil:
+	case len(b.Targets) > 0:
+		printField(w, "bans", "some of its requests meet a ban: "+strings.Join(b.Targets, ", ")+"; see sluice ban list")
+	default:
+		printField(w, "bans", fmt.Sprintf("bans have rejected %d of its requests in the last hour", b.Rejected))
+	}
 }
 
 func addUsageFlags(cmd *cobra.Command) {

@@ -33,6 +33,7 @@ func (g *Group) AddRoutes(r api.Router) {
 	r.Operator("POST /api/v1/bans", g.add("ban", bans.Banned))
 	r.Viewer("GET /api/v1/bans/{target}", g.showBan("ban", bans.Banned, bans.Detected))
 	r.Viewer("GET /api/v1/bans:preview", g.previewBan)
+	r.Viewer("GET /api/v1/tenants/{id}/bans", api.WithTenant(g.tenantBans))
 	r.Viewer("GET /api/v1/suspects", g.listSuspects)
 	r.Operator("POST /api/v1/bans:lift", api.WithBody(g.liftBans))
 	r.Operator("DELETE /api/v1/bans/{target}", g.remove("ban", bans.Banned, bans.Detected, bans.RecentlyBanned))

@@ -61,6 +61,26 @@ paths:
         "200":
           description: The counts.
           content: {application/json: {schema: {$ref: "#/components/schemas/BanPreview"}}}
+  /api/v1/tenants/{id}/bans:
+    get:
+      summary: The bans that requests of a tenant meet
+      description: Finds the tenant's subjects, keys and addresses of the last hour in the access logs of all nodes, for up to two seconds. While no ban is in force, no log is read and the result is empty.
+      x-role: viewer
+      tags: [bans]
+      parameters: [{name: id, in: path, required: true, description: The tenant., schema: {type: string}}]
+      responses:
+        "200":
+          description: The bans.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [targets, rejected]
+                additionalProperties: false
+                properties:
+                  targets: {type: array, items: {type: string}, description: Of the bans in force for the tenant or one of these callers.}
+                  rejected: {type: integer, description: Its requests of the last hour that a ban rejected after their tenant was known.}
+                  incomplete: {type: boolean, description: Not all access logs were read.}
   /api/v1/suspects:
     get:
       summary: The targets that the detector watches

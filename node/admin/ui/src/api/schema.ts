@@ -5157,6 +5157,59 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/tenants/{id}/bans": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The bans that requests of a tenant meet
+         * @description Finds the tenant's subjects, keys and addresses of the last hour in the access logs of all nodes, for up to two seconds. While no ban is in force, no log is read and the result is empty.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                };
+                header?: never;
+                path: {
+                    /** @description The tenant. */
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The bans. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            /** @description Not all access logs were read. */
+                            incomplete?: boolean;
+                            /** @description Its requests of the last hour that a ban rejected after their tenant was known. */
+                            rejected: number;
+                            /** @description Of the bans in force for the tenant or one of these callers. */
+                            targets: string[];
+                        };
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/tenants/{id}/corrections": {
         parameters: {
             query?: never;

@@ -1,10 +1,11 @@
 import type { Schema } from "../../api/client";
 import { Badge, type State } from "../../kit";
 
-type Facts = Pick<Schema<"TenantUse">, "suspended" | "used" | "limit" | "refused" | "raised_until">;
+type Facts = Pick<Schema<"TenantUse">, "suspended" | "used" | "limit" | "refused" | "raised_until"> & { banned?: boolean };
 
 function stateOf(t: Facts): [State, string] {
   if (t.suspended) return ["bad", "suspended"];
+  if (t.banned) return ["bad", "meets a ban"];
   // Credits, overage or a bypass may serve it beyond its quota.
   if (t.used >= t.limit) return [t.refused > 0 ? "bad" : "warn", "quota used up"];
   if (t.raised_until) return ["info", "limit raised"];

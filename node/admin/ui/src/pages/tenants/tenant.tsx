@@ -8,6 +8,7 @@ import { StartBypass } from "../bypasses/start";
 import { TenantDomains } from "../domains/of-tenant";
 import { TenantKeys } from "../keys/of-tenant";
 import { Latency } from "../routes/latency";
+import { BanNotice, useBans } from "./bans";
 import { ChangeLimits, EditDetails, Suspend } from "./change";
 import { NotExported } from "./export";
 import { Traffic } from "./history";
@@ -68,6 +69,7 @@ export function OneTenant({ id }: { id: string }) {
     if (known) rememberName(id, name);
   }, [id, name, title, known]);
   const rejections = useRejections(id);
+  const bans = useBans(id);
   const [cause, setCause] = useState<Cause>();
   const raise = (of?: Cause) => {
     setCause(of);
@@ -90,7 +92,7 @@ export function OneTenant({ id }: { id: string }) {
         <div class="tenant-title">
           <div>
             <h1><Name>{title}</Name></h1>
-            {listed && t && <TenantState of={{ ...listed, ...(quota && { used: quota.used, limit: quota.limit }), suspended: t.suspended }} />}
+            {listed && t && <TenantState of={{ ...listed, ...(quota && { used: quota.used, limit: quota.limit }), suspended: t.suspended, banned: Boolean(bans.data?.targets.length) }} />}
           </div>
           <p><a href={href("/tenants")}>All tenants</a> / <code><Name>{id}</Name></code><Copy text={id} label="Copy ID" /></p>
         </div>
@@ -107,6 +109,7 @@ export function OneTenant({ id }: { id: string }) {
       </header>
       {tenant.error && <Failure error={tenant.error} retry={tenant.reload} stale={t !== undefined} />}
       {t?.suspended && <p class="tenant-preview bad">This tenant is suspended, and all its requests are rejected with 403. Reason: <bdi>{t.suspended}</bdi></p>}
+      <BanNotice bans={bans} />
       <Raises tenant={id} usage={usage.data} onEnded={() => done("Raise ended")} />
       <Summary usage={usage.data} listed={listed} rejections={rejections.data} />
       <Tabs label="Views of the tenant" tabs={tabs} at={tab} href={(to) => href("/tenants", id, { tab: to })} />
