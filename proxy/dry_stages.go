@@ -94,8 +94,8 @@ func (req *request) guardMCPDry() *reject.Rejection {
 }
 
 func (req *request) decideDry() *reject.Rejection {
-	if name := req.snapshot.doc.Routes[req.route.index].Authorizer; name != "" && req.route.deciders != nil {
-		return dependsOn("the authorizer " + name)
+	if req.route.deciders.Asks(&req.head) {
+		return dependsOn("the authorizer " + req.snapshot.doc.Routes[req.route.index].Authorizer)
 	}
 	rej := req.decide()
 	if rej != nil && rej.Code == reject.Denied && req.route.deciders.UsesClaims() && req.caller.HasUnknownClaims() {

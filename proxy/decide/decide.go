@@ -47,6 +47,15 @@ func (r *Route) NamesCallers() bool {
 	return r != nil && r.authorizer != nil && r.authorizer.NamesCallers
 }
 
+// Asks reports whether the route's authorizer decides about a request. One that names callers stands in for a token,
+// which no preflight needs. r may be nil.
+func (r *Route) Asks(head *inbound.Head) bool {
+	if r == nil || r.authorizer == nil {
+		return false
+	}
+	return !head.Preflight || !r.NamesCallers()
+}
+
 // Identify asks the route's authorizer, unless that has allowed the request for another candidate route.
 func (r *Route) Identify(req Request) (*Decision, *reject.Rejection) {
 	if d := req.Asked; d != nil && d.route.authorizer == r.authorizer {
@@ -59,7 +68,7 @@ func (r *Route) Identify(req Request) (*Decision, *reject.Rejection) {
 	switch {
 	case !ok:
 		return d, reject.Ambiguous
-	case r.authorizer == nil:
+	case !r.Asks(req.Rewrite.Head):
 		return d, nil
 	}
 	return d, d.consult(r.authorizer, d.readings)

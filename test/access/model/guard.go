@@ -159,6 +159,7 @@ func (d door) decide(r Request, sender Caller) []Verdict {
 }
 
 // decidePreflight follows browsers.md: without cors, the service gets a preflight, and only an authorizer checks it.
+// One that names callers is not asked, so it sets no header either.
 func (d door) decidePreflight(r Request) []Verdict {
 	if d.CORS != nil {
 		return reject("preflight")
@@ -190,7 +191,7 @@ func (d door) pass(r Request, c Caller) []Verdict {
 			o.Service = service
 		}
 	}
-	if d.Authorizer != "" {
+	if d.Authorizer != "" && (d.Authorizer != Naming || !r.Preflight) {
 		o.User = User(c)
 	}
 	if d.Authorizer != "" || d.trustsUser {
