@@ -27,8 +27,17 @@ func (v *validator) hashKey(path, key string) {
 	v.requestPart(path, key, "tenant", "subject", "address", "host", "path", "uri")
 }
 
-func (v *validator) limitKey(path, key string) {
+// limitKey checks the key by which a limit counts. open says that its route ignores credentials.
+func (v *validator) limitKey(path, key string, open bool) {
 	v.requestPart(path, key, "tenant", "subject", "address", "route")
+	isOf := func(header string) bool { return folded(key) == folded("header:"+header) }
+	switch a := &v.doc.Auth; {
+	case a.APIKeys != nil && (isOf(a.APIKeys.Header) || (isOf("Authorization") && !open)):
+		v.advisef(path, "write by: subject", "sluice removes API keys from this header, so they count by address")
+	case isOf(a.TenantHeader.Name) || slices.ContainsFunc(identityFields, isOf):
+		v.advisef(path, "write by: tenant or by: subject",
+			"sluice replaces this header, and the limit reads only the client's; without one, it counts by address")
+	}
 }
 
 // requestPart checks that key is one of the words, or names a header, a cookie or a query parameter.

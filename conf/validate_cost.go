@@ -30,7 +30,7 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 	if v.given(path+".budget") && v.given(path+".requests") {
 		v.errorf(path+".budget", "remove one of them", "the limit has both requests and a budget")
 	}
-	v.limitKey(path+".by", l.By)
+	v.limitKey(path+".by", l.By, rt.Auth == "none")
 	if len(l.Tiers) > 0 && l.By != "tenant" && l.By != "subject" {
 		v.errorf(path+".tiers", "write by: tenant or by: subject", "tenants of several tiers share a limit by %s", l.By)
 	}

@@ -139,7 +139,7 @@ func (v *validator) mcpLimit(path string, l *RouteLimit) {
 			v.errorf(path+"."+key, "write requests", "this limit counts each message as one")
 		}
 	}
-	v.limitKey(path+".by", l.By)
+	v.limitKey(path+".by", l.By, false)
 	if len(l.Tiers) > 0 && l.By != "tenant" && l.By != "subject" {
 		v.errorf(path+".tiers", "write by: tenant or by: subject", "tenants of several tiers share a limit by %s", l.By)
 	}

@@ -174,3 +174,68 @@ func TestATokenPassesATenantsRouteWhoseAuthorizerDoesNotKnowIt(t *testing.T) {
 		}
 	}
 }
+
+func TestTenantsAtOneAddressShareNoLimitThatFallsBackToIt(t *testing.T) {
+	for by, want := range map[string]string{
+		"header:X-User": "[200 429 200]", "cookie:s": "[200 429 200]", "query:u": "[200 429 200]",
+		"subject": "[200 429 200]", "address": "[200 429 429]",
+	} {
+		g := newAsking(t, namesAll,
+			`  - {path: /own, service: app, authorizer: sso, limit: {requests: 1, by: "`+by+`"}}`+"\n")
+		var got []int
+		for _, tenant := range []string{"acme", "acme", "globex"} {
+			got = append(got, g.get("/own", "X-Answer: X-Tenant-ID="+tenant).StatusCode)
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("by %s, acme twice and globex: %v, want %s", by, got, want)
+		}
+	}
+}
+
+func TestALimitByAuthorizationCountsEachToken(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(seen),
+		`routes: [{path: /*, service: app, limit: {requests: 1, by: "header:Authorization"}}]`+"\n")
+	ada := g.token(issuer.Claims{Tenant: "acme", Subject: "ada"})
+	bob := g.token(issuer.Claims{Tenant: "acme", Subject: "bob"})
+	var got []int
+	for _, token := range []string{ada, ada, bob} {
+		got = append(got, g.get("/", "Authorization: "+token).StatusCode)
+	}
+	if fmt.Sprint(got) != "[200 429 200]" {
+		t.Errorf("one token twice, and another: %v", got)
+	}
+}
+
+func TestOnlyAnAuthorizerThatNamesNobodyIsAskedAboutAPreflight(t *testing.T) {
+	const routes = "  - {path: /own, service: app, authorizer: sso, require: [write], allow: 'tenant == \"acme\"'}\n"
+	preflight := []string{
+		"Origin: https://app.example", "Access-Control-Request-Method: PUT",
+		"X-Status: 401", "X-Tenant-ID: acme", "X-User: forged",
+	}
+	dry := &DryRequest{Method: http.MethodOptions, Path: "/own", Header: http.Header{
+		"Origin": {"https://app.example"}, "Access-Control-Request-Method": {"PUT"},
+	}}
+
+	g := newAsking(t, "copy_headers: [X-Tenant-ID, X-User]", routes)
+	a := g.do(http.MethodOptions, "/own", nil, preflight...)
+	if got, asked := whom(t, a), len(g.asked()); got != "200" || asked != 0 {
+		t.Fatalf("behind an own login: %s after %d subrequests, want 200 for no tenant after none", got, asked)
+	}
+	if user := a.seen(t).Get("X-User"); user != "" {
+		t.Errorf("the service gets the client's X-User: %s", user)
+	}
+	if p := g.DryRun().Predict(dry); p.Status != http.StatusOK || p.Service != "app" {
+		t.Errorf("behind an own login, the dry run predicts %+v", p)
+	}
+	if got := g.do(http.MethodOptions, "/own", nil, append(preflight, "Cookie: session=1")...).StatusCode; got != 401 {
+		t.Errorf("with a cookie: %d, want the 401 of an ordinary request", got)
+	}
+
+	g = newAsking(t, "copy_headers: [X-User]", routes)
+	if got := g.do(http.MethodOptions, "/own", nil, preflight...).StatusCode; got != 401 {
+		t.Errorf("behind another authorizer: %d, want its 401", got)
+	}
+	if p := g.DryRun().Predict(dry); p.Unknown != "the authorizer sso" {
+		t.Errorf("behind another authorizer, the dry run predicts %+v", p)
+	}
+}

@@ -1,6 +1,8 @@
 package quota
 
 import (
+	"strings"
+
 	"sluice/limiter"
 	"sluice/proxy/body"
 	"sluice/proxy/inbound"
@@ -231,19 +233,24 @@ func (r *Receipt) chargedTenant() string {
 // anonymousKey returns the key under which limits.anonymous counts the client. Each namespace has its own count,
 // because each sets the cost of its rules.
 func (r *Receipt) anonymousKey(rule *limiter.Rule) limiter.Key {
-	client := r.caller.Address
 	if r.route.rule == nil {
-		return r.limiter.KeyAddr(rule, client)
+		return r.limiter.KeyAddr(rule, r.caller.Address)
 	}
-	address := client.As16()
-	if client.Unmap().Is6() {
-		clear(address[8:]) // a /64 is one client
-	}
-	return r.limiter.KeyString(rule, r.route.rule.namespace, string(address[:]))
+	client := r.client()
+	return r.limiter.KeyString(rule, r.route.rule.namespace, string(client[:]))
 }
 
-// routeKey returns the key under which a route's limit counts the caller. A caller without a tenant or subject is
-// counted by address, and never passes uncounted.
+// client returns the part of the caller's address that limits count.
+func (r *Receipt) client() [16]byte {
+	address := r.caller.Address.As16()
+	if r.caller.Address.Unmap().Is6() {
+		clear(address[8:]) // a /64 is one client
+	}
+	return address
+}
+
+// routeKey returns the key under which a route's limit counts the caller. A caller without the tenant, subject or value
+// is counted by address, and never passes uncounted. Two tenants at one address then have a count each.
 func (r *Receipt) routeKey(rule *limiter.Rule, by string) limiter.Key {
 	switch {
 	case by == "route":
@@ -257,6 +264,10 @@ func (r *Receipt) routeKey(rule *limiter.Rule, by string) limiter.Key {
 			return r.limiter.KeyString(rule, r.tenant, count)
 		}
 		return r.limiter.KeyString(rule, r.tenant)
+	case by == "subject" && r.tenant != "" && !r.caller.Identity.Anonymous(), // a visitor chooses the domain
+		strings.Contains(by, ":") && r.tenant != "":
+		client := r.client()
+		return r.limiter.KeyValue(rule, r.tenant, "", string(client[:])) // the key of a value has only two parts
 	}
 	return r.limiter.KeyAddr(rule, r.caller.Address)
 }
