@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"slices"
 
 	"sluice/internal/must"
 	"sluice/internal/shardmap"
@@ -18,9 +19,9 @@ import (
 )
 
 // carryPolicies gives a new configuration the policies of the live one, which may be nil. Tenants and keys are kept,
-// because only one setting is compiled into them.
+// unless a setting has changed that is compiled into keys.
 func (g *Gateway) carryPolicies(snap, live *snapshot) {
-	if live == nil || g.policies.pending || live.doc.Auth.SuperAdminPermission != snap.doc.Auth.SuperAdminPermission {
+	if live == nil || g.policies.pending || !snap.compilesKeysLike(live) {
 		g.compilePolicies(snap, live)
 		return
 	}
@@ -32,6 +33,11 @@ func (g *Gateway) carryPolicies(snap, live *snapshot) {
 		g.newPolicyCompiler(snap, live).tiers()
 	}
 	g.compileSecurityPolicies(snap)
+}
+
+func (s *snapshot) compilesKeysLike(other *snapshot) bool {
+	return s.doc.Auth.SuperAdminPermission == other.doc.Auth.SuperAdminPermission &&
+		maps.EqualFunc(s.callers.Providers, other.callers.Providers, slices.Equal)
 }
 
 // compilePolicies compiles all policies for snap. One that cannot be compiled stays as in before, if that is not nil.
@@ -158,14 +164,14 @@ func (c *policyCompiler) key(o *store.Object) (*auth.Key, *quota.KeyLimit, error
 	if err != nil {
 		return nil, nil, err
 	}
-	superAdmin := c.out.doc.Auth.SuperAdminPermission
-	key, err := caller.CompileKey(&k, superAdmin)
+	superAdmin, providers := c.out.doc.Auth.SuperAdminPermission, c.out.callers.Providers
+	key, err := caller.CompileKey(&k, superAdmin, providers)
 	if err != nil {
 		return nil, nil, err
 	}
 	key.Remake = func() *auth.Key { // with the same input, neither step can fail
 		again := must.Get(store.Parse[store.Key](*o))
-		return must.Get(caller.CompileKey(&again, superAdmin))
+		return must.Get(caller.CompileKey(&again, superAdmin, providers))
 	}
 	limit, err := c.limits.Key(&k, o.UpdatedMS)
 	if err != nil {

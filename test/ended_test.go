@@ -71,6 +71,27 @@ func TestCommandsNameTheKeysThatAKeyHasMade(t *testing.T) {
 	testkit.Await(t, "the child is revoked", func() bool { return p.client.Get("/items/1", child.sent()).Status == 401 })
 }
 
+func TestCommandsKnowAMakerAsTenantAndSubject(t *testing.T) {
+	t.Parallel()
+	p := startPortalOn(t, "", 1, 10_000, "acme", "globex", "readers")
+	maker := p.makeKey(p.user("acme", "ann", mayAll...), object{"name": "app", "permissions": mayAll})
+	child := p.makeKey(maker.sent(), object{"name": "job"})
+	rotated := p.makeKey(p.user("acme", "bob", mayAll...), object{"name": "taken over"})
+	p.call("POST", "/keys/"+rotated.ID+"/rotate", object{}, p.user("acme", "ann", mayAll...)).Want(200)
+	foreign := p.makeKey(p.user("globex", "ann", mayAll...), object{"name": "of a namesake"})
+
+	said := p.command(0, "", "ban", "create", "subject=acme/ann", "--for", "1h", "--reason", "left")
+	if strings.Contains(said, foreign.ID) {
+		t.Errorf("the ban names the key of another tenant:\n%s", said)
+	}
+	for _, key := range []madeKey{maker, child, rotated} {
+		wantParts(t, said, key.ID)
+		wantParts(t, p.command(0, "", "key", "get", key.ID), "banned. A ban of subject=acme/ann applies until")
+	}
+	p.client.Get("/items/1", child.sent()).Want(403)
+	p.client.Get("/items/1", foreign.sent()).Want(200)
+}
+
 func TestEndedKeysNeitherFillTheListNorPileUp(t *testing.T) {
 	t.Parallel()
 	const most = 8

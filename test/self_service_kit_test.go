@@ -34,7 +34,7 @@ waf: {mode: off}
 cors: {origins: ["https://app.platform.test", "https://*.customers.test"], credentials: true}
 auth:
   api_keys: {}
-  issuers: [{issuer: "{{.Issuer}}", audience: api}]
+  issuers: [{issuer: "{{.Issuer}}", audience: api{{with .Tenants}}, tenants: [{{.}}]{{end}}}]
   logins: {web: {issuer: "{{.Issuer}}", client_id: web, client_secret: secret}}
   tenant_header: {trust: trusted_proxies}
   super_admin_permission: platform:admin
@@ -84,8 +84,9 @@ type portal struct {
 // startPortal starts nodes on one database. Each tenant may call self-service so many times.
 func startPortal(t *testing.T, nodes, calls int) *portal { return startPortalOn(t, "", nodes, calls) }
 
-// startPortalOn is startPortal with the URL of the database. An empty one stands for SQLite.
-func startPortalOn(t *testing.T, database string, nodes, calls int) *portal {
+// startPortalOn is startPortal with the URL of the database. An empty one stands for SQLite. With tenants, the issuer
+// speaks only for those.
+func startPortalOn(t *testing.T, database string, nodes, calls int, tenants ...string) *portal {
 	p := &portal{t: t, provider: providertest.Start(t)}
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "ok") }))
 	t.Cleanup(app.Close)
@@ -96,7 +97,7 @@ func startPortalOn(t *testing.T, database string, nodes, calls int) *portal {
 	must.Do(os.WriteFile(filepath.Join(shared, "logo.svg"), []byte(selfServiceLogo), 0o600))
 	vars := map[string]any{
 		"Shared": shared, "Calls": calls, "Resolver": resolver, "Issuer": p.provider.URL(), "Upstream": app.URL,
-		"Closed": testkit.FreeAddr(t), "Database": database,
+		"Closed": testkit.FreeAddr(t), "Database": database, "Tenants": strings.Join(tenants, ", "),
 	}
 	p.nodes = testkit.StartCluster(t, testkit.ClusterOptions{Nodes: nodes, Config: selfServiceConfig, Vars: vars}).Nodes
 	p.client = p.nodes[0].Client(t)

@@ -135,7 +135,7 @@ func TestTheRestrictionsOfAKey(t *testing.T) {
 		}
 	}
 	for _, k := range []store.Key{{Tenant: "acme", Hash: []byte("short")}, {Hash: make([]byte, 32)}} {
-		if _, err := CompileKey(&k, ""); err == nil {
+		if _, err := CompileKey(&k, "", nil); err == nil {
 			t.Errorf("%+v is a key", k)
 		}
 	}

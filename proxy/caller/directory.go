@@ -155,7 +155,7 @@ func clientsOf(tenant *store.Object) []string {
 }
 
 // CompileKey compiles an API key. superAdmin is the permission that exempts from limits, or "".
-func CompileKey(k *store.Key, superAdmin string) (*auth.Key, error) {
+func CompileKey(k *store.Key, superAdmin string, providers auth.Providers) (*auth.Key, error) {
 	if len(k.Hash) != len(auth.KeyHash{}) || !auth.ValidTenant(k.Tenant) {
 		return nil, errors.New("the key has no hash or no tenant")
 	}
@@ -168,7 +168,10 @@ func CompileKey(k *store.Key, superAdmin string) (*auth.Key, error) {
 		},
 	}
 	if holder := k.Holder(); holder != nil {
-		out.Maker = auth.KeyMaker{Issuer: holder.Issuer, Subject: holder.Subject, Subjects: k.Subjects(), Key: k.MakerKey()}
+		out.Maker = auth.KeyMaker{
+			Issuer: holder.Issuer, Subject: providers.GlobalSubject(holder.Issuer, k.Tenant, holder.Subject),
+			Subjects: k.Subjects(providers.GlobalSubject), Key: k.MakerKey(),
+		}
 	}
 	if superAdmin != "" {
 		out.Identity.SuperAdmin = out.Identity.Has(superAdmin)

@@ -50,7 +50,7 @@ routes:
 	hash := auth.HashKey(h.key)
 	key.Hash = hash[:]
 	h.rules.Directory = Directory{
-		Keys:   new(auth.Keyring).With(maps.All(map[string]*auth.Key{key.ID: must.Get(CompileKey(&key, ""))})),
+		Keys:   new(auth.Keyring).With(maps.All(map[string]*auth.Key{key.ID: must.Get(CompileKey(&key, "", nil))})),
 		Claims: new(auth.TenantClaims), Tiers: map[string]bool{"standard": true, "pro": true}, DefaultTier: "standard",
 	}
 	return h

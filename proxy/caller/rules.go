@@ -20,6 +20,8 @@ type Rules struct {
 	Routes   []*Route      // by the router's indexes
 	Directory
 
+	Providers auth.Providers // by which the makers of API keys are named
+
 	audiences map[string]*auth.Verifier // of the routes with audiences of their own; nil: none has
 
 	domains *auth.Domains // nil: none
@@ -38,7 +40,7 @@ type Rules struct {
 // NewRules returns the rules of a configuration, without its verifier, applications and routes.
 func NewRules(settings *conf.Auth, domains *auth.Domains, metrics *telemetry.Metrics) Rules {
 	r := Rules{
-		domains: domains, metrics: metrics,
+		Providers: auth.ProvidersOf(settings), domains: domains, metrics: metrics,
 		hasIssuers: len(settings.Issuers) > 0, keepExpired: settings.ExpiredStreams == "keep",
 	}
 	if k := settings.APIKeys; k != nil {

@@ -144,7 +144,7 @@ func (s *site) setKey(k store.Key, text string) string {
 	}
 	k.ID, k.Hash = id, hash[:]
 	k.Tenant = "acme"
-	s.rules.Keys = s.rules.Keys.With(maps.All(map[string]*auth.Key{id: must.Get(CompileKey(&k, "root"))}))
+	s.rules.Keys = s.rules.Keys.With(maps.All(map[string]*auth.Key{id: must.Get(CompileKey(&k, "root", nil))}))
 	return cmp.Or(text, siteKey)
 }
 

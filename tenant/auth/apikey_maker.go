@@ -9,9 +9,9 @@ import (
 // KeyMaker says which customers stand behind an API key from self-service. It is zero for a key that an operator made.
 type KeyMaker struct {
 	// Under these, rate limits by subject count the key, so that more keys give nobody more requests. They are those of
-	// the customer who got its text last.
+	// the customer who got its text last, with the subject as [Providers.GlobalSubject] spells it.
 	Issuer, Subject string
-	// Subjects are those of all customers who have had its text.
+	// Subjects are those of all customers who have had its text, in each spelling that a ban may have.
 	Subjects []string
 	// Key is the id of the API key that made this one, or "". The key is valid only as far as that one is.
 	Key string

@@ -51,13 +51,17 @@ func (k *Key) Holder() *KeyMaker {
 	return k.Maker
 }
 
-// Subjects returns the subjects of all customers who have had the text of the key.
-func (k *Key) Subjects() (subjects []string) {
-	if k.Maker != nil {
-		subjects = append(subjects, k.Maker.Subject)
+// Subjects returns the subjects of all customers who have had the text of the key. Each is there as it is stored, and
+// as qualify spells it if that differs.
+func (k *Key) Subjects(qualify func(issuer, tenant, subject string) string) (subjects []string) {
+	if k.Maker == nil {
+		return nil
 	}
-	for _, holder := range k.RotatedBy {
+	for _, holder := range append([]KeyMaker{*k.Maker}, k.RotatedBy...) {
 		subjects = append(subjects, holder.Subject)
+		if qualified := qualify(holder.Issuer, k.Tenant, holder.Subject); qualified != holder.Subject {
+			subjects = append(subjects, qualified)
+		}
 	}
 	return subjects
 }

@@ -22,14 +22,23 @@ const (
 	Banned    = "banned"    // 403 or 429
 )
 
-// AsVerified converts a stored key to the form that the pipeline uses, with the fields that expiry and bans depend on.
+// AsVerified converts a stored key to the form that the pipeline uses, with the fields that its end depends on.
 func AsVerified(k *store.Key) *auth.Key {
 	return &auth.Key{
 		ID: k.ID, Created: k.CreatedAt, Expires: k.Expires, Routes: k.Routes,
 		Identity: auth.Identity{Tenant: k.Tenant, Subject: auth.KeySubjectPrefix + k.ID, Permissions: k.Permissions},
-		Maker:    auth.KeyMaker{Key: k.MakerKey(), Subjects: k.Subjects()},
+		Maker:    auth.KeyMaker{Key: k.MakerKey()},
 	}
 }
+
+// withSubjects is AsVerified with the subjects whose bans reach the key.
+func withSubjects(k *store.Key, providers auth.Providers) *auth.Key {
+	key := AsVerified(k)
+	key.Maker.Subjects = k.Subjects(providers.GlobalSubject)
+	return key
+}
+
+func (g *Group) providers() auth.Providers { return auth.ProvidersOf(&g.InForce().Auth) }
 
 // makersOf returns, by id, the parent keys with which the given keys were created.
 func (g *Group) makersOf(c *api.Call, keys []Key) (map[string]*auth.Key, error) {
@@ -41,9 +50,10 @@ func (g *Group) makersOf(c *api.Call, keys []Key) (map[string]*auth.Key, error) 
 	}
 	objects, err := g.Store.GetAll(c.R.Context(), store.KindKey, ids)
 	makers := make(map[string]*auth.Key, len(objects))
+	providers := g.providers()
 	for id, o := range objects {
 		if k, err := store.Parse[store.Key](o); err == nil { // else it gives no access
-			makers[id] = AsVerified(&k)
+			makers[id] = withSubjects(&k, providers)
 		}
 	}
 	return makers, api.StoreError(store.KindKey, store.Object{}, "", err)
@@ -63,7 +73,7 @@ func (g *Group) addStates(c *api.Call, keys []Key) error {
 	if err != nil {
 		return api.StoreError(store.KindTenant, store.Object{}, "", err)
 	}
-	now := time.Now()
+	now, providers := time.Now(), g.providers()
 	view := bans.NewView(g.Bans, bans.NewSet(g.FileBans()))
 	stillSuspended := map[string]bool{}
 	for _, lost := range g.Store.LostChanges() {
@@ -73,7 +83,7 @@ func (g *Group) addStates(c *api.Call, keys []Key) error {
 	}
 	for i := range keys {
 		k := &keys[i]
-		key, maker := AsVerified(&k.Key), makers[k.MakerKey()]
+		key, maker := withSubjects(&k.Key, providers), makers[k.MakerKey()]
 		tenant, _ := store.Parse[store.Tenant](tenants[k.Tenant]) // without settings it is not suspended
 		end, ban := key.End(maker, now), banOfKey(&view, key, maker, now)
 		switch {
@@ -160,7 +170,7 @@ func (g *Group) ReachedBy(c *api.Call, t bans.Target) (ids []string, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	keys, err := keysNear(c, maker)
+	keys, err := keysNear(c, maker, g.providers())
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +187,7 @@ func (g *Group) ReachedBy(c *api.Call, t bans.Target) (ids []string, _ error) {
 
 // keysNear returns, by id, the candidate keys for a ban of maker, which is a subject or a key id. The result includes
 // all keys that mention maker and the keys that were created with those. It may include others.
-func keysNear(c *api.Call, maker string) (map[string]*auth.Key, error) {
+func keysNear(c *api.Call, maker string, providers auth.Providers) (map[string]*auth.Key, error) {
 	words := strings.FieldsFunc(strings.ToLower(maker), func(r rune) bool { return !api.PlainWord(string(r)) })
 	keys, tenants := map[string]*auth.Key{}, map[string]bool{}
 	add := func(q store.Query) error {
@@ -186,7 +196,7 @@ func keysNear(c *api.Call, maker string) (map[string]*auth.Key, error) {
 				return err
 			}
 			if k, err := store.Parse[store.Key](o); err == nil { // else it gives no access
-				keys[k.ID] = AsVerified(&k)
+				keys[k.ID] = withSubjects(&k, providers)
 			}
 		}
 		return nil
