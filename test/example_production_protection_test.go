@@ -16,6 +16,7 @@ import (
 	"github.com/coder/websocket"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/production"
 )
 
 // This file has the checks of TestTheProductionExample that are about its protections, and about whom they must spare.
@@ -23,22 +24,22 @@ import (
 
 const sqlInjection = "/items?q=%27+OR+1%3D1--"
 
-func (p *production) checkForgedAddress() {
+func (p *acceptance) checkForgedAddress() {
 	const forged = "203.0.113.9"
 	options := []testkit.Option{
-		p.as("initech"), testkit.Header("X-Forwarded-For", forged), testkit.Header("Forwarded", "for="+forged),
+		p.As("initech"), testkit.Header("X-Forwarded-For", forged), testkit.Header("Forwarded", "for="+forged),
 	}
-	balanced := p.balanced(productionClient)
-	for _, client := range []*testkit.Client{balanced, balanced, balanced, p.direct(productionClient)[0]} {
+	balanced := p.Balanced(productionClient)
+	for _, client := range []*testkit.Client{balanced, balanced, balanced, p.Direct(productionClient)[0]} {
 		p.wantHeaders(client.Get("/items", options...).Want(http.StatusOK), "Dedicated-For", productionClient)
 	}
 	testkit.Await(p.t, "the access log has the client's address", func() bool {
-		return strings.Contains(p.read(p.nodes[0].dir, "data/access.log"), `"`+productionClient+`"`)
+		return strings.Contains(p.Read(p.Nodes[0].Dir, "data/access.log"), `"`+productionClient+`"`)
 	})
 }
 
-func (p *production) checkSecurityHeadersAndFirewall() {
-	client, who := p.balanced(productionClient), p.as("tester")
+func (p *acceptance) checkSecurityHeadersAndFirewall() {
+	client, who := p.Balanced(productionClient), p.As("tester")
 	for _, r := range []*testkit.Response{
 		client.Get("/items", who).Want(http.StatusOK),
 		client.Get("/items").Want(http.StatusUnauthorized),
@@ -51,24 +52,15 @@ func (p *production) checkSecurityHeadersAndFirewall() {
 	}
 }
 
-// streamed sets a body that is read while it is sent. A length of -1 is not declared.
-func streamed(body io.Reader, length int64) testkit.Option {
-	return func(r *http.Request) {
-		r.Header.Set("Content-Type", "application/octet-stream")
-		r.Body = io.NopCloser(body)
-		r.ContentLength = length
-	}
-}
-
-func (p *production) checkSizes() {
-	client, who := p.client(productionClient, p.values["PUBLIC_ADDRESS"], withHTTP2), p.as("uploader")
+func (p *acceptance) checkSizes() {
+	client, who := p.Public(productionClient, production.WithHTTP2), p.As("uploader")
 	large := make([]byte, 2<<20)
 	var upload struct{ Bytes int }
-	client.Post("/upload", who, streamed(bytes.NewReader(large), -1)).Want(http.StatusOK).JSON(&upload)
+	client.Post("/upload", who, production.Streamed(bytes.NewReader(large), -1)).Want(http.StatusOK).JSON(&upload)
 	if upload.Bytes != len(large) {
 		p.t.Errorf("the service has got %d bytes of %d", upload.Bytes, len(large))
 	}
-	client.Post("/upload", who, streamed(rand.Reader, 300e6)).Want(http.StatusRequestEntityTooLarge)
+	client.Post("/upload", who, production.Streamed(rand.Reader, 300e6)).Want(http.StatusRequestEntityTooLarge)
 	withoutLength := func(r *http.Request) { r.ContentLength = -1 }
 	item := newItem(strings.Repeat("bolt ", 1<<18))
 	client.Post("/items", who, item).Want(http.StatusRequestEntityTooLarge)
@@ -93,13 +85,9 @@ func (b slowBody) Read(p []byte) (int, error) {
 
 // startSlowClients begins an upload that trickles, one of a slow phone, and a silent WebSocket. When min_rate has ended
 // the first, the others must still work.
-func (p *production) startSlowClients() (check func()) {
-	client, who := p.client(productionClient, p.values["PUBLIC_ADDRESS"], nil), p.as("slow")
-	credential := &http.Request{Header: http.Header{"Origin": {appOrigin}}}
-	who(credential)
-	socket, _, err := websocket.Dial(p.t.Context(), "wss://"+productionHost+"/ws", &websocket.DialOptions{
-		HTTPClient: &http.Client{Transport: client.HTTP.Transport}, HTTPHeader: credential.Header,
-	})
+func (p *acceptance) startSlowClients() (check func()) {
+	client, who := p.Public(productionClient, nil), p.As("slow")
+	socket, _, err := production.OpenSocket(p.t.Context(), client, who)
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -113,12 +101,12 @@ func (p *production) startSlowClients() (check func()) {
 
 	uploading, finish := context.WithCancel(p.t.Context())
 	upload := func(bytesPerSec int) <-chan string {
-		client := p.client(productionClient, p.values["PUBLIC_ADDRESS"], withHTTP2)
+		client := p.Public(productionClient, production.WithHTTP2)
 		client.HTTP.Timeout = testkit.Timeout
 		result := make(chan string, 1)
 		body := slowBody{uploading, time.Tick(250 * time.Millisecond), bytesPerSec / 4}
 		go func() {
-			r, err := client.Try(http.MethodPost, "/upload", who, streamed(body, -1))
+			r, err := client.Try(http.MethodPost, "/upload", who, production.Streamed(body, -1))
 			if err != nil {
 				result <- err.Error()
 				return
@@ -149,11 +137,11 @@ func (p *production) startSlowClients() (check func()) {
 }
 
 // provokeAlert attacks with a customer's API key until that is banned, for which a default rule pages.
-func (p *production) provokeAlert() (check func()) {
+func (p *acceptance) provokeAlert() (check func()) {
 	const thief = "127.0.0.12"
 	_, key := p.createKey("robbed", thief)
-	attacker, customer := p.direct(thief)[0], p.direct(productionClient)[0]
-	others := []testkit.Option{p.as("bystander-1"), p.as("bystander-2")}
+	attacker, customer := p.Direct(thief)[0], p.Direct(productionClient)[0]
+	others := []testkit.Option{p.As("bystander-1"), p.As("bystander-2")}
 	testkit.Await(p.t, "the key is banned", func() bool {
 		for _, who := range others {
 			customer.Get("/items", who).Want(http.StatusOK)
@@ -161,14 +149,14 @@ func (p *production) provokeAlert() (check func()) {
 		for range 20 {
 			attacker.Get(sqlInjection, key).Want(http.StatusForbidden)
 		}
-		return strings.Contains(p.command(p.nodes[0], "ban", "list"), "key=")
+		return strings.Contains(p.Command(p.Nodes[0], "ban", "list"), "key=")
 	})
 	return func() {
 		p.awaitStatus("127.0.0.13", http.StatusForbidden, "/items", key)
 		var pages string
 		testkit.Eventually(p.t, testkit.Timeout, func() error {
-			for len(p.pages) > 0 {
-				pages += <-p.pages
+			for len(p.Pages) > 0 {
+				pages += <-p.Pages
 			}
 			if !strings.Contains(pages, `"credential_banned"`) {
 				return fmt.Errorf("the receiver of alerts has only %s", pages)
@@ -178,12 +166,12 @@ func (p *production) provokeAlert() (check func()) {
 	}
 }
 
-func (p *production) checkBans() {
+func (p *acceptance) checkBans() {
 	guess := func(client *testkit.Client) int {
 		return client.Get("/items", testkit.Header("X-API-Key", rand.Text())).Status
 	}
 	const guesser, office = "127.0.0.14", "127.0.0.15"
-	client := p.balanced(guesser)
+	client := p.Balanced(guesser)
 	for guesses := 1; guess(client) != http.StatusForbidden; guesses++ {
 		if guesses == 100 {
 			p.t.Fatal("an address is not banned after 100 guessed keys")
@@ -192,11 +180,11 @@ func (p *production) checkBans() {
 	p.awaitStatus(guesser, http.StatusForbidden, "/health")
 
 	// Colleagues share their address with a broken script.
-	colleagues := []testkit.Option{p.as("office-1"), p.as("office-2")}
+	colleagues := []testkit.Option{p.As("office-1"), p.As("office-2")}
 	for _, who := range colleagues {
 		p.awaitStatus(office, http.StatusOK, "/items", who)
 	}
-	client = p.balanced(office)
+	client = p.Balanced(office)
 	for range 90 {
 		guess(client)
 	}
@@ -204,10 +192,10 @@ func (p *production) checkBans() {
 	p.awaitStatus(office, http.StatusOK, "/items", colleagues[0])
 
 	// A customer's job asks for items that are gone, while others are served.
-	client = p.direct("127.0.0.16")[0]
-	colleague := p.direct(office)[0]
-	p.command(p.nodes[0], "tenant", "set", "syncing", "--tier", "enterprise", "--create")
-	job, item := p.as("syncing"), 1000000
+	client = p.Direct("127.0.0.16")[0]
+	colleague := p.Direct(office)[0]
+	p.Command(p.Nodes[0], "tenant", "set", "syncing", "--tier", "enterprise", "--create")
+	job, item := p.As("syncing"), 1000000
 	testkit.Await(p.t, "the detector takes the job for a scan", func() bool {
 		for range 50 {
 			item++
@@ -216,17 +204,17 @@ func (p *production) checkBans() {
 		for _, who := range colleagues {
 			colleague.Get("/items", who).Want(http.StatusOK)
 		}
-		log := p.read(p.nodes[0].dir, "data/security.log")
+		log := p.Read(p.Nodes[0].Dir, "data/security.log")
 		return regexp.MustCompile(`scanning.*syncing|syncing.*scanning`).MatchString(log)
 	})
 
-	bans := p.command(p.nodes[0], "ban", "list")
-	for _, spared := range []string{office, "127.0.0.16", "syncing", productionClient, p.values["BALANCER_IP"]} {
+	bans := p.Command(p.Nodes[0], "ban", "list")
+	for _, spared := range []string{office, "127.0.0.16", "syncing", productionClient, p.Values["BALANCER_IP"]} {
 		if strings.Contains(bans, spared) {
 			p.t.Errorf("%s is banned:\n%s", spared, bans)
 		}
 	}
-	if log := p.balancer.Output(); strings.Contains(log, "code: 403") {
+	if log := p.Balancer.Output(); strings.Contains(log, "code: 403") {
 		p.t.Errorf("a health check of HAProxy was rejected:\n%s", log)
 	}
 }

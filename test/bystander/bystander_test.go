@@ -1,0 +1,151 @@
+//go:build integration
+
+package bystander
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"sluice/internal/testkit"
+	"sluice/test/internal/production"
+)
+
+var (
+	named = flag.String("play", "rotated-key+redis-stops,country-filter+guesses,detect-mode+postgres-stops,upgrade",
+		"the rounds, separated by commas; + joins the disturbances of one round")
+	pairs = flag.Int("pairs", -1, "in place of -play: each disturbance alone, and then this many pairs")
+	seed  = flag.Uint64("seed", 1, "seed of the pairs")
+)
+
+func TestMain(m *testing.M) { testkit.Main(m) }
+
+// A disturbance has a begin, an act, or both.
+type disturbance struct {
+	name string
+
+	// changes names a thing that no other disturbance of the round may change, too.
+	changes string
+
+	// begin makes a state that lasts for the round, and registers its end with [actor.atEnd]. It runs in the order of
+	// the table.
+	begin func(*actor)
+
+	// act runs when all states have begun, at the same time as the round's other act.
+	act func(*actor)
+}
+
+// disturbances begins with those that need the database, because changes of policies are rejected without it.
+var disturbances = []disturbance{
+	{name: "rotated-key", begin: rotateKey, act: sendRotatedKey},
+	{name: "denylist", begin: addDenylist},
+	{name: "detect-mode", begin: lowerMode, act: saveFalsePositives},
+
+	{name: "redis-stops", changes: "Redis", begin: stopRedis},
+	{name: "redis-freezes", changes: "Redis", begin: freezeRedis},
+	{name: "postgres-stops", changes: "PostgreSQL", begin: stopPostgreSQL},
+	{name: "postgres-freezes", changes: "PostgreSQL", begin: freezePostgreSQL},
+	{name: "issuer-stops", changes: "issuer", begin: failIssuer(testkit.Refuse)},
+	{name: "issuer-freezes", changes: "issuer", begin: failIssuer(testkit.Blackhole)},
+	{name: "receiver-stops", changes: "receiver", begin: failReceiver(testkit.Refuse)},
+	{name: "receiver-freezes", changes: "receiver", begin: failReceiver(testkit.Blackhole)},
+
+	{name: "ban-all", begin: banAll},
+	{name: "country-filter", changes: "sluice.yaml", begin: addCountryFilter},
+	{name: "bad-file", changes: "sluice.yaml", begin: saveBadFile},
+	{name: "upgrade", changes: "processes", act: upgrade},
+	{name: "restart", changes: "processes", act: restart},
+
+	{name: "expired-token", act: sendExpiredToken},
+	{name: "bearer-undefined", act: sendUndefined},
+	{name: "retries", act: retryAboveQuota},
+	{name: "import", act: importInBulk},
+	{name: "false-positive", act: tripFalsePositive},
+	{name: "stalled-uploads", act: stallUploads},
+	{name: "many-streams", begin: openStreams},
+
+	{name: "guesses", act: guessKeys},
+	{name: "scan", act: scan},
+	{name: "injections", act: inject},
+	{name: "flood", act: flood},
+}
+
+// A script has the disturbances of a round, in the order of the table.
+type script []disturbance
+
+func (s script) String() string {
+	var names []string
+	for _, d := range s {
+		names = append(names, d.name)
+	}
+	return strings.Join(names, "+")
+}
+
+func (s script) has(name string) bool {
+	return slices.ContainsFunc(s, func(d disturbance) bool { return d.name == name })
+}
+
+func (s script) changes(thing string) bool {
+	return slices.ContainsFunc(s, func(d disturbance) bool { return d.changes == thing })
+}
+
+func TestBystandersLoseNoRequest(t *testing.T) {
+	scripts := namedScripts(t, *named)
+	if *pairs >= 0 {
+		scripts = singlesAndPairs(*pairs, *seed)
+	}
+	example := production.Start(t)
+	defer func() {
+		for _, n := range example.Nodes {
+			n.Process.Kill() // a stop would wait for drain_delay
+		}
+	}()
+	var calm latency
+	t.Run("calm", func(t *testing.T) { calm = play(t, example, 0, nil) })
+	report := fmt.Sprintf("latency of the bystanders:\n%-40s %v\nadded to that:", "calm", calm)
+	for i, s := range scripts {
+		t.Run(s.String(), func(t *testing.T) {
+			report += fmt.Sprintf("\n%-40s %v", s, play(t, example, i+1, s).minus(calm))
+		})
+	}
+	t.Log(report)
+}
+
+func namedScripts(t *testing.T, text string) (scripts []script) {
+	for round := range strings.SplitSeq(text, ",") {
+		names := strings.Split(round, "+")
+		var s script
+		for _, d := range disturbances {
+			if slices.Contains(names, d.name) && !s.conflictsWith(d) {
+				s = append(s, d)
+			}
+		}
+		if len(s) != len(names) {
+			t.Fatalf("%q has an unknown disturbance, or two that change one thing; there are %v", round,
+				script(disturbances))
+		}
+		scripts = append(scripts, s)
+	}
+	return scripts
+}
+
+func (s script) conflictsWith(d disturbance) bool { return d.changes != "" && s.changes(d.changes) }
+
+// singlesAndPairs returns each disturbance alone, and then up to count different pairs.
+func singlesAndPairs(count int, seed uint64) []script {
+	var singles, all []script
+	for i, first := range disturbances {
+		single := script{first}
+		singles = append(singles, single)
+		for _, second := range disturbances[i+1:] {
+			if !single.conflictsWith(second) {
+				all = append(all, script{first, second})
+			}
+		}
+	}
+	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return append(singles, all[:min(count, len(all))]...)
+}

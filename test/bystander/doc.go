@@ -1,0 +1,25 @@
+// Package bystander asks whether a customer who does nothing wrong loses a request. It runs examples/production, and
+// disturbs it while four bystanders work: one with a token, one with an API key, one that saves 20 KB, and one on a
+// WebSocket. The one with the key shares its address with the clumsy customers.
+//
+// A round plays one disturbance, or two at once. The judge shares no code with the product. It sees only what clients
+// see and what the operator is told:
+//
+//  1. Every request of a bystander gets the service's response. Only a stop or an upgrade may close its WebSocket, with
+//     the code 1001, and its first attempt to reconnect succeeds.
+//  2. The troublemaker is stopped where the manual says so, and the operator is told of a dependency that fails.
+//  3. When the cause has gone, all nodes recover by themselves, and the bystanders' usage equals what they received.
+//
+// The only exceptions are in knownLimits. The bystanders' latency is reported, and never judged. No round waits for the
+// end of a troublemaker's automatic ban, which lasts minutes; each has tenants and addresses of its own instead.
+//
+// The package production lists how the example differs from a real installation. Beyond that:
+//
+//   - Clients have addresses in 127.0.0.0/8. The country database and the public denylist are made for these.
+//   - The disturbances country-filter and bad-file change sluice.yaml, and put the shipped file back.
+//   - After upgrades, the operator ends the streams of the old processes, and does not wait for drain_timeout.
+//   - The issuer and the receiver of alerts stop and freeze at a proxy in front of them.
+//
+// Without flags, the test plays a few rounds in about a minute. make bystander plays each disturbance alone, and then
+// seeded pairs. -play rotated-key,upgrade+flood plays the named rounds. The tests have the build tag integration.
+package bystander
