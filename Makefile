@@ -25,7 +25,7 @@ PARTITION ?= available
 DECISIONS ?= 10000000
 
 # The long generated runs. Each is also a target.
-SUITES := sim lives ledger failovers access differ released crowd mcp growth
+SUITES := sim lives ledger failovers access differ released crowd bystander mcp growth
 TIMED_SUITES := access differ released
 
 # group TITLE,TARGETS: a command that prints these targets with the texts after their ##.
@@ -154,7 +154,7 @@ site-preview: site ## Build the site, and serve it at http://127.0.0.1:4173.
 # the path of a request, so its functions are not inlined.
 PLAIN := -pgo=off -trimpath -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-l -dwarf=false'
 PLAIN_TARGETS := tested check test lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain \
-  unit-computing integration integration-windows integration-rest prebuilt nightly $(SUITES) k6-test upgrade-test systemd-test login-providers drills drills-long \
+  unit-computing integration integration-windows integration-rest prebuilt older-releases nightly $(SUITES) k6-test upgrade-test systemd-test login-providers drills drills-long \
   limits storm bench fuzz generate ui screenshots
 $(PLAIN_TARGETS): export GOFLAGS := $(PLAIN)
 $(PLAIN_TARGETS): export CGO_ENABLED := 0
@@ -200,7 +200,11 @@ test: tested ## The short tests of every package, and one story on three real no
 	  'It installs their packages, on Debian or Ubuntu.'
 
 .PHONY: test-all
-test-all: test needs unit-race integration-windows ## make test, lint and all other tests but the nightly ones. It installs the packages that they need (Debian, Ubuntu).
+test-all: test ## make test, lint and all other tests but the nightly ones. It installs the packages that they need (Debian, Ubuntu).
+	@# One phase after the other, also with -j.
+	@$(MAKE) --no-print-directory needs
+	@$(MAKE) --no-print-directory unit-race
+	@$(MAKE) --no-print-directory integration-windows
 	@# The remaining tests wait a lot. What only computes uses what they leave of the processors, and prints at the end.
 	@log=$$(mktemp); nice -n 19 $(MAKE) -j 3 -O --no-print-directory lint unit-computing >"$$log" 2>&1 & others=$$!; failed=0; \
 	  $(MAKE) --no-print-directory -k unit-plain integration-rest || failed=1; \
@@ -291,16 +295,22 @@ sim: ## Simulate SEEDS (2000) schedules of faults and as many lives of a cluster
 	$(GO) test -count 1 -timeout 0 ./loadtest/sim -seeds $(SEEDS) -lives $(SEEDS) -processes $(or $(PROCESSES),2000) $(GIVEN_SEED)
 
 .PHONY: lives
-lives: tested ## Play LIVES (20) generated lives of a cluster of real processes, and some with nodes of the releases since 0.4.0.
+lives: older-releases ## Play LIVES (20) generated lives of a cluster of real processes, and some with nodes of the releases since 0.4.0.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags drills -count 1 -v -timeout 0 -parallel 3 ./loadtest/limits/life -lives $(or $(LIVES),20) $(GIVEN_SEED)
 
 .PHONY: integration
-integration: integration-windows integration-rest ## Test the built binary with FastAPI on uvicorn and real clients.
+integration: integration-windows ## Test the built binary with FastAPI on uvicorn and real clients.
+	@$(MAKE) --no-print-directory integration-rest
 
 # The last release and the other programs that tests run, so that no compiler competes with a test.
 .PHONY: prebuilt
 prebuilt: tested $(MODULES) $(GOTESTSUM)
 	$(ROOMY) $(GO) run ./internal/testkit/prebuild
+
+# Tests with the build tag drills also run the releases before the last one.
+.PHONY: older-releases
+older-releases: prebuilt
+	$(ROOMY) $(GO) run ./internal/testkit/prebuild $$(grep '^var releases' test/released_steps_test.go | grep -oE '[0-9a-f]{7}')
 
 # These tests wait out real windows. They run all at once, with nothing beside them.
 WINDOW_TESTS = $(call names-in,$(shell grep -lE 'waitsOutWindows[(]t[)]' test/*_test.go))
@@ -318,14 +328,14 @@ integration-rest: prebuilt
 # Long tests, and those that build other programs, have the build tag drills, search or k6.
 .PHONY: nightly
 nightly: ## All tests at their full length and beside every release, a macOS build, and the generators from new seeds (several hours).
-	$(MAKE) -k SEED=$(SEED) lint-macos nightly-unit nightly-integration sim ledger failovers differ access released crowd growth upgrade-test mcp fuzz
+	$(MAKE) -k SEED=$(SEED) lint-macos nightly-unit nightly-integration sim ledger failovers differ access released crowd bystander growth upgrade-test mcp fuzz
 
 .PHONY: nightly-unit
-nightly-unit: tested
+nightly-unit: older-releases
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -tags 'drills search' -count=1 -timeout 0 -p 1 ./...
 
 .PHONY: nightly-integration
-nightly-integration: tested $(MODULES) $(K6)
+nightly-integration: older-releases $(K6)
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags 'integration drills k6' -count=1 -timeout 0 -p 1 -parallel 3 ./...
 
 .PHONY: differ
@@ -340,12 +350,16 @@ access: tested ## Play generated configurations, objects and callers for SECONDS
 crowd: tested ## Flood a node of 512 MiB with ROUNDS (30) generated crowds and with STREAMS (10000) metered streams, which need ulimit -n 20000.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./crowd -limit 512 -clients 8000 -rounds $(or $(ROUNDS),30) -compare -recovery 10s -streams $(or $(STREAMS),10000) -seed $(SEED)
 
+.PHONY: bystander
+bystander: tested ## Disturb the production example in each way alone and in PAIRS (40) pairs, and check that good customers lose no request.
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./bystander -pairs $(or $(PAIRS),40) -seed $(SEED)
+
 .PHONY: growth
 growth: ## Run operations and periodic jobs at one size and at ten times it, print their costs, and fail for those that grow too much.
 	SLUICE_GROWTH=full $(GO) test -vet=off -count=1 -v -timeout 0 -p 1 $(call tests-in,^func TestGrowthWith,.)
 
 .PHONY: released
-released: tested ## Play generated scripts for SECONDS (600) with each release and with this tree, and show where they differ.
+released: older-releases ## Play generated scripts for SECONDS (600) with each release and with this tree, and show where they differ.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 -run ReleasedScripts . -releases all -seconds $(SECONDS) -seed $(SEED)
 
 .PHONY: ledger
@@ -362,7 +376,7 @@ k6-test: tested $(K6) ## Test the k6 scripts against good and bad gateways. make
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags 'integration k6' -count=1 -run LoadScripts .
 
 .PHONY: upgrade-test
-upgrade-test: tested ## Test UPGRADES (50) upgrades at full load; make test-all makes four.
+upgrade-test: older-releases ## Test UPGRADES (50) upgrades at full load; make test-all makes four.
 	SLUICE_UPGRADES=$(UPGRADES) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -timeout 30m -run Upgrade .
 
 .PHONY: systemd-test
@@ -370,7 +384,7 @@ systemd-test: tested ## Stops, upgrades and crashes with the shipped unit under 
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -run UnderSystemd .
 
 .PHONY: drills
-drills: tested ## Fault tests with a cluster of real processes in the mode PARTITION (available or strict; about 20 minutes; make test-all has some of them).
+drills: older-releases ## Fault tests with a cluster of real processes in the mode PARTITION (available or strict; about 20 minutes; make test-all has some of them).
 	$(GO) test -tags drills -count=1 -v -run Bugs ./loadtest/limits
 	SLUICE_DRILL_PARTITION=$(PARTITION) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -timeout 60m -parallel 3 -run 'Drills|Strict|Available|TenNodes|CustomerDomains|Upgrade|Gossip|Container|NotBuffered' .
 

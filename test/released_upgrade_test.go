@@ -254,7 +254,7 @@ func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 				}
 			}
 			if late > admitted/50 {
-				tooSlow(t, "%d requests were refused far below the quota, %d admitted", late, admitted)
+				tooMany(t, late, late+admitted, "%d requests were refused far below the quota, %d admitted", late, admitted)
 			}
 		})
 	}

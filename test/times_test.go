@@ -20,6 +20,16 @@ func tooSlow(t *testing.T, format string, args ...any) {
 	}
 }
 
+// tooMany is [tooSlow] for requests that were rejected without need. On any machine, they must be under half of all.
+func tooMany(t *testing.T, rejected, all int, format string, args ...any) {
+	t.Helper()
+	if 2*rejected >= all {
+		t.Errorf(format, args...)
+	} else {
+		tooSlow(t, format, args...)
+	}
+}
+
 // timeLimit returns how long to wait for an event that must happen, and that takes less than d on an idle machine.
 func timeLimit(d time.Duration) time.Duration {
 	if checksTimes {

@@ -22,7 +22,7 @@ func TestUpgradesRefuseNobody(t *testing.T) {
 	f := startTestCluster(t, testClusterOptions{nodes: 3, redis: true, partition: "strict"})
 	l := f.send(flow{"calm", calmLimit, .3 * calmLimit / 10}, flow{"calm", calmLimit, .1 * calmLimit / 10})
 	l.awaitAdmissions(t, 20)
-	late := 0
+	late, all := 0, 0
 	for _, m := range f.nodes {
 		began := l.now()
 		out, code := sluice(t, "upgrade", "-c", m.Config)
@@ -34,6 +34,9 @@ func TestUpgradesRefuseNobody(t *testing.T) {
 			return slices.ContainsFunc(l.since(upgraded+time.Second), func(a answer) bool { return a.node == m })
 		})
 		for _, a := range l.since(began) {
+			if a.node == m {
+				all++
+			}
 			if a.node != m || a.status == http.StatusOK {
 				continue
 			}
@@ -47,7 +50,7 @@ func TestUpgradesRefuseNobody(t *testing.T) {
 		}
 	}
 	if late > 1 { // the machine may have paused once
-		tooSlow(t, "%d requests were not admitted", late)
+		tooMany(t, late, all, "%d of %d requests were not admitted", late, all)
 	}
 	l.verdict(t, l.end(), 0)
 }

@@ -54,8 +54,8 @@ func TestUpgradesKeepQuotasOfACluster(t *testing.T) {
 			got, _ := slices.BinarySearch(admitted, admitted[0]+time.Duration(windows)*tierWindow)
 			t.Logf("%d upgrades of 3 nodes in %v: %d admitted in %d windows, that is %.2f %% of the limit; %v later than possible on average", upgrades,
 				span.Round(time.Second), got, windows, 100*float64(got)/float64(windows*hotLimit), behind(admitted, hotLimit, tierWindow))
-			if got < windows*hotLimit*99/100 {
-				tooSlow(t, "%d admitted in %d windows, want %d, or 1 %% less", got, windows, windows*hotLimit)
+			if want := windows * hotLimit; got < want*99/100 {
+				tooMany(t, want-got, want, "%d admitted in %d windows, want %d, or 1 %% less", got, windows, want)
 			}
 			checkNoMemberFailed(t, f)
 		})

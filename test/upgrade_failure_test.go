@@ -67,7 +67,7 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 		{name: "hangs", program: "#!/bin/sh\nexec sleep 60\n", reason: "timed out"},
 		{name: "is not a program", program: "\x7fELFnot", reason: "exec format error"},
 		{name: "cannot listen", config: strings.Replace(string(good), "listeners: [", "listeners: [{address: \""+taken.Addr().String()+"\"}, ", 1), reason: "in use by another process"},
-		{name: "waits too long", config: withMuteDatabase, reason: "timed out; it waited for"},
+		{name: "waits too long", config: withMuteDatabase, reason: "timed out; it waited for policies"},
 		{name: "has errors in its configuration", config: string(good) + "\nroutez: []\n", reason: "routez"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -119,4 +119,20 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 	if r := client.Get("/x").Want(200); r.Header.Get("X-Ratelimit-Remaining") != strconv.Itoa(1000-used-1) {
 		t.Errorf("%s left", r.Header.Get("X-Ratelimit-Remaining"))
 	}
+}
+
+// The predecessor serves meanwhile, so a new process takes over only when it has the keys of issuers, or after 5 s.
+func TestAnUpgradeWaitsForTheKeysOfIssuers(t *testing.T) {
+	waitsOutWindows(t)
+	vars := map[string]any{"Upstream": everything(t).URL, "More": "", "Listener": "", "Listeners": ""}
+	g, _ := replaceable(t, publicConfig, vars)
+	mute, err := net.Listen("tcp", testkit.FreeAddr(t)) // an issuer that never answers
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer mute.Close()
+	g.WriteConfig(t, publicConfig+fmt.Sprintf("\nauth: {issuers: [{issuer: 'http://%s/', audience: x}]}\n", mute.Addr()), nil)
+
+	upgrade(t, g)
+	g.WaitOutput(`(?s)not every issuer's keys are there yet.*the predecessor has ended`, testkit.Timeout)
 }

@@ -263,7 +263,7 @@ func TestUpgradesKeepQuotas(t *testing.T) {
 		t.Errorf("%d admitted in %d windows, want at most %d", got, whole, want)
 	}
 	if float64(got) < 0.99*float64(want) {
-		tooSlow(t, "%d admitted in %d windows, want %d, or 1 %% less", got, whole, want)
+		tooMany(t, want-got, want, "%d admitted in %d windows, want %d, or 1 %% less", got, whole, want)
 	}
 }
 

@@ -53,7 +53,7 @@ const (
 var Problems = []Problem{Unreachable, Timeout, Insecure, Credentials, Permission, ReadOnly, Full, Unsaved, Loading,
 	Topology, Resharding, Format, Other}
 
-// commandsFor are those that an ACL must allow, in addition to what the client library needs for a cluster or
+// commands are those that an ACL must allow, in addition to what the client library needs for a cluster or
 // sentinels.
 const commands = "EVAL, EVALSHA, HDEL, HGET, HGETALL, HMGET, HSET, PEXPIRE, SCAN and TIME"
 

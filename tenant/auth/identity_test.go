@@ -161,7 +161,7 @@ func TestATenantsNameHasOnlySafeCharacters(t *testing.T) {
 	for c := range 256 {
 		want := c >= '!' && c <= '~' && !strings.ContainsRune("\"\\,;<>{}`", rune(c))
 		if got := ValidTenant(string([]byte{byte(c)})); got != want {
-			t.Errorf("%q is valid: %v, want %v", c, got, want)
+			t.Errorf("%q is valid: %v, want %v", rune(c), got, want)
 		}
 	}
 	for length, want := range map[int]bool{0: false, 1: true, 128: true, 129: false} {
