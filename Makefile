@@ -309,7 +309,7 @@ prebuilt: tested $(MODULES) $(GOTESTSUM)
 
 # Tests with the build tag drills also run the releases before the last one.
 .PHONY: older-releases
-older-releases: prebuilt
+older-releases: tested
 	$(ROOMY) $(GO) run ./internal/testkit/prebuild $$(grep '^var releases' test/released_steps_test.go | grep -oE '[0-9a-f]{7}')
 
 # These tests wait out real windows. They run all at once, with nothing beside them.
@@ -335,7 +335,7 @@ nightly-unit: older-releases
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -tags 'drills search' -count=1 -timeout 0 -p 1 ./...
 
 .PHONY: nightly-integration
-nightly-integration: older-releases $(K6)
+nightly-integration: older-releases $(MODULES) $(K6)
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags 'integration drills k6' -count=1 -timeout 0 -p 1 -parallel 3 ./...
 
 .PHONY: differ
