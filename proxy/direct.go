@@ -17,13 +17,25 @@ import (
 // directResponse answers a request in place of a service.
 type directResponse func(*request) *reject.Rejection
 
-// respondDirectly answers the requests of routes that need no service. They have passed the same checks as others.
+// respondDirectly answers the requests of routes that need no service. They have passed the same checks as others,
+// except for preflights, which so get nothing of a protected route.
 func (req *request) respondDirectly() *reject.Rejection {
 	preflightForService := req.head.Preflight && req.service() != nil
 	if req.route.direct == nil || preflightForService {
 		return nil
 	}
+	if req.head.Preflight && isProtected(&req.snapshot.doc.Routes[req.route.index]) {
+		req.sendDirect(http.StatusNoContent, nil)
+		return responded
+	}
 	return req.route.direct(req)
+}
+
+// isProtected reports whether a route's response depends on a check of the caller.
+func isProtected(r *conf.Route) bool {
+	needsCredential := r.Auth != "none" && r.Auth != "optional"
+	hasCondition := len(r.Tenants)+len(r.Tiers)+len(r.Require) > 0 || r.Allow != "" || r.Authorizer != ""
+	return r.SelfService || needsCredential || hasCondition
 }
 
 // directResponse compiles the response of a route. It returns nil if a service answers.

@@ -239,3 +239,29 @@ func TestOnlyAnAuthorizerThatNamesNobodyIsAskedAboutAPreflight(t *testing.T) {
 		t.Errorf("behind another authorizer, the dry run predicts %+v", p)
 	}
 }
+
+func TestAPreflightGetsNoResponseOfAProtectedRoute(t *testing.T) {
+	g := newAsking(t, namesAll, `  - {path: /own, authorizer: sso, respond: secret}
+  - {path: /gate, auth: none, authorizer: sso, respond: secret}
+  - {path: /moved, authorizer: sso, redirect: {to: "https://files.example/secret"}}
+  - {path: /required, auth: required, respond: secret}
+  - {path: /permitted, auth: optional, require: [read], respond: secret}
+  - {path: /rule, auth: optional, allow: 'tenant == "acme"', respond: secret}
+  - {path: /optional, auth: optional, respond: public}
+  - {path: /open, respond: public}
+`)
+	header := http.Header{"Origin": {"https://app.example"}, "Access-Control-Request-Method": {"GET"}}
+	for path, want := range map[string]int{
+		"/own": 204, "/gate": 204, "/moved": 204, "/required": 204, "/permitted": 204, "/rule": 204,
+		"/optional": 200, "/open": 200,
+	} {
+		a := g.do(http.MethodOptions, path, nil, "Origin: https://app.example", "Access-Control-Request-Method: GET")
+		if location := a.Header.Get("Location"); a.StatusCode != want || location != "" {
+			t.Errorf("%s: %d with Location %q, want %d without", path, a.StatusCode, location, want)
+		}
+		p := g.DryRun().Predict(&DryRequest{Method: http.MethodOptions, Path: path, Header: header})
+		if p.Status != want {
+			t.Errorf("%s: the dry run predicts %+v, want %d", path, p, want)
+		}
+	}
+}

@@ -57,9 +57,6 @@ func (c *compiler) selfService() directResponse {
 		path := strings.TrimPrefix(req.head.Path, settings.Path)
 		id := req.caller.Identity
 		switch {
-		case req.head.Preflight: // without cors, which the browser then rejects
-			req.sendDirect(http.StatusNoContent, nil)
-			return responded
 		case !id.Authenticated() || id.Tenant == "" || id.TenantSource == auth.TenantFromHeader:
 			return noTenant
 		case logo != nil && path == "/logo":
