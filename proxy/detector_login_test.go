@@ -99,7 +99,33 @@ waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 	}
 }
 
-// In each request, # stands for its number.
+func TestAMalformedCredentialIsNoAttack(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(seen), `
+routes: [{path: /*, service: app}]
+waf: {mode: "off", detector: {mode: enforce, malformed: {count: 3}}}
+`, "trusted_proxies: [127.0.0.1]")
+	for i, c := range []struct {
+		path, credential string
+		want             int
+	}{
+		{"/items", "Bearer", 401},
+		{"/items", "Bearer two words", 401},
+		{"/items%00", "Bearer", 403},
+	} {
+		from := fmt.Sprint("X-Forwarded-For: 198.51.100.", i+1)
+		for range 5 {
+			if got := g.get(c.path, "Authorization: "+c.credential, from).StatusCode; got != http.StatusBadRequest {
+				t.Fatalf("%s with %q: %d, want 400", c.path, c.credential, got)
+			}
+			testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
+		}
+		if got := g.get("/items", from).StatusCode; got != c.want {
+			t.Errorf("after %s with %q: %d, want %d", c.path, c.credential, got, c.want)
+		}
+	}
+}
+
+// In each request, # stands for its number, and EXPIRED for another expired token.
 func TestARepeatedCredentialIsOneGuessAndHidesNoOther(t *testing.T) {
 	rejectAll := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
 	authorizer := httptest.NewServer(rejectAll)
@@ -107,18 +133,29 @@ func TestARepeatedCredentialIsOneGuessAndHidesNoOther(t *testing.T) {
 	g := newFixture(t, rejectAll, fmt.Sprintf(`  decider: {upstreams: [%q]}
 authorizers:
   sessions: {service: decider, copy_headers: [X-Tenant-ID], credential: ["cookie:session", "header:X-Otp"]}
+  bearer: {service: decider, copy_headers: [X-Tenant-ID], credential: "header:Authorization"}
   names: {service: decider, copy_headers: [X-Tenant-ID]}
   checks: {service: decider, body: 1KiB}
 routes:
+  - {path: /good, respond: good}
   - {path: /tokens/*, service: app}
   - {path: /open/*, service: app, auth: none, cost: 0}
   - {path: /sessions/*, service: app, authorizer: sessions}
   - {path: /mixed/*, service: app, tenants: [vip]}
   - {path: /mixed/*, service: app, authorizer: sessions}
+  - {path: /first/*, service: app, tenants: [web], authorizer: sessions}
+  - {path: /first/*, service: app}
+  - {path: /bearer/*, service: app, authorizer: bearer}
+  - {path: /bearer/*, service: app, tenants: [vip]}
+  - {path: /unplaced/*, service: app, tenants: [web], authorizer: names}
+  - {path: /unplaced/*, service: app}
   - {path: /names/*, service: app, authorizer: names}
   - {path: /checks/*, service: app, auth: none, cost: 0, authorizer: checks}
 waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 `, authorizer.URL), "trusted_proxies: [127.0.0.1]")
+	// Before its first good response, a node bans nobody at a route where many callers fail.
+	g.get("/good", "X-Forwarded-For: 203.0.113.1")
+	g.awaitVerdicts()
 	const same, ended = "Authorization: Bearer undefined", "Cookie: session=ended"
 	expired := "Authorization: " + g.token(issuer.Claims{Tenant: "acme", TTL: -time.Hour})
 	for i, c := range []struct {
@@ -129,8 +166,11 @@ waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 		{"/tokens/#?page=#", "#", []string{same, "Cookie: seen=#"}, false},
 		{"/tokens/", "", []string{"Authorization: Basic YTpi"}, false},
 		{"/sessions/#?page=#", "#", []string{ended + "; seen=#", "If-None-Match: #"}, false},
-		{"/names/#", "#", []string{same, "X-Request-Id: #"}, false},
-		{"/checks/#", "same", []string{same}, false},
+		{"/names/", "#", []string{same, "X-Request-Id: #"}, false},
+		{"/checks/", "same", []string{same}, false},
+		{"/first/", "", []string{"Authorization: EXPIRED"}, false},
+		{"/bearer/", "", []string{"Authorization: EXPIRED"}, false},
+		{"/unplaced/#", "", []string{expired}, false},
 
 		{"/tokens/", "", []string{same + "#"}, true},
 		{"/open/login", "password=#", []string{same}, true},
@@ -144,10 +184,17 @@ waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 		{"/checks/", "", []string{same, "X-Password: #"}, true},
 		{"/checks/?password=#", "", []string{same}, true},
 		{"/checks/", "password=#", []string{same}, true},
+		{"/checks/#", "", []string{same}, true},
+		{"/checks/", "", []string{same, "Host: t#.example"}, true},
+		{"/sessions/", "", []string{ended, "Host: t#.example"}, true},
+		{"/first/", "", []string{ended + "#", expired}, true},
+		{"/bearer/", "", []string{expired + "#"}, true},
+		{"/unplaced/", "", []string{"X-Password: #", expired}, true},
 	} {
 		var got []int
 		for n := range 5 {
-			numbered := strings.NewReplacer("#", fmt.Sprint(n)).Replace
+			another := g.token(issuer.Claims{Tenant: "acme", Subject: fmt.Sprint("user", n), TTL: -time.Hour})
+			numbered := strings.NewReplacer("#", fmt.Sprint(n), "EXPIRED", another).Replace
 			fields := []string{fmt.Sprint("X-Forwarded-For: 198.51.100.", i+1)}
 			for _, field := range c.fields {
 				fields = append(fields, numbered(field))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"io"
 	"net/http"
+	"slices"
 
 	"sluice/proxy/body"
 	"sluice/proxy/inbound"
@@ -16,8 +17,9 @@ import (
 
 // Authorizer is the part that an authorizer had in a request. The request's own goroutine calls it.
 type Authorizer interface {
-	// Presented returns all that the authorizer may have taken for a credential, or nil if none was asked.
-	Presented() []string
+	// Presented returns all that the authorizer may have taken for a credential besides Authorization, and for the
+	// name of an account. Both are nil if none was asked.
+	Presented() (credential, account []string)
 }
 
 // Observation returns the detector's view of a finished request. Clients on an allowlist do not count, nor does the
@@ -83,6 +85,9 @@ func (c *Check) signals(authorizer Authorizer) (detector.Signal, detector.Guess)
 	case reject.QuotaExceeded.Word:
 		return detector.Limited, 0
 	case reject.BadRequest.Word:
+		if c.caller.HadMalformedCredential() {
+			return detector.Refused, 0 // a client's mistake, which guesses nothing
+		}
 		return detector.Malformed, 0
 	}
 	if c.head.Preflight && rec.Status != http.StatusNotFound {
@@ -102,14 +107,18 @@ func (c *Check) signals(authorizer Authorizer) (detector.Signal, detector.Guess)
 
 // signalsOf401 is signals for a request that the gateway or an authorizer has rejected with 401.
 func (c *Check) signalsOf401(authorizer Authorizer) (detector.Signal, detector.Guess) {
-	toAuthorizer := authorizer.Presented()
+	credential, account := authorizer.Presented()
+	onlyToken := account == nil || (len(credential) == 0 && c.caller.UsesAuthorization())
 	switch {
 	case !c.caller.HadCredential():
 		return detector.Refused, 0 // it guesses nothing, but may be part of a scan
-	case toAuthorizer == nil && c.caller.HadGenuineToken():
+	case onlyToken && c.caller.HadGenuineToken():
 		return 0, 0 // a customer with an old token, or a mistake in the configuration
+	case c.caller.HadGenuineToken():
+		account = nil // the token names the account, on every host and path
 	}
-	return detector.AuthFailure | detector.Refused, detector.GuessOf(append(c.caller.Presented(), toAuthorizer...))
+	guess := detector.GuessOf(slices.Concat(c.caller.Presented(), credential, account))
+	return detector.AuthFailure | detector.Refused, guess
 }
 
 // isFailedLogin reports whether a service's own log-in has rejected the request. The gateway does not know where the

@@ -3,6 +3,7 @@ package ban
 import (
 	"testing"
 
+	"sluice/proxy/caller"
 	"sluice/proxy/inbound"
 	"sluice/telemetry"
 	"sluice/waf/detector"
@@ -24,7 +25,7 @@ func TestDetectorSignalsOfARequest(t *testing.T) {
 		{telemetry.Record{Status: 400, Origin: "bad-request"}, detector.Malformed},
 		{telemetry.Record{Status: 400, Origin: "upstream"}, 0},
 	} {
-		check := &Check{record: &c.rec, head: new(inbound.Head)}
+		check := &Check{record: &c.rec, head: new(inbound.Head), caller: new(caller.Identification)}
 		var o detector.Observation
 		o.Signals, _ = check.signals(nil)
 		AddVerdict(&o, &c.rec)

@@ -140,6 +140,12 @@ func (x *Identification) HadGenuineToken() bool {
 	return x.signed && x.kind == telemetry.AuthJWT && !x.onOpenRoute
 }
 
+// HadMalformedCredential reports whether the route of a finished request has rejected its credential with 400.
+func (x *Identification) HadMalformedCredential() bool {
+	failed, ok := x.failure.(*auth.Error)
+	return ok && failed.Code == auth.CodeInvalidRequest && !x.onOpenRoute
+}
+
 // Presented returns all that a finished request has presented as a credential. The fields are there besides the
 // verified text, because they are searched for imported keys before another place counts.
 func (x *Identification) Presented() []string {

@@ -104,26 +104,30 @@ func (a *Authorizer) credentialsIn(h http.Header) (credentials []string) {
 	return credentials
 }
 
-// Presented returns all that the authorizer may have taken for a credential, or nil if none was asked. d may be nil.
-// Unless its settings name the places, a password may be in the query, the body or any field that it has got.
-func (d *Decision) Presented() []string {
+// Presented returns all that the authorizer may have taken for a credential besides Authorization, and for the name of
+// an account. Unless its settings name the places, a password may be in the query, the body or any field that it has
+// got, and the account in the path. Both are nil if none was asked. d may be nil.
+func (d *Decision) Presented() (credential, account []string) {
 	if d == nil || d.result == nil {
-		return nil
+		return nil, nil
 	}
-	a, r := d.route.authorizer, d.Rewrite.Head.HTTP
+	a, head := d.route.authorizer, d.Rewrite.Head
+	h := maps.Clone(head.HTTP.Header)
+	delete(h, "Authorization")
+	account = []string{a.Name, head.Origin.Host}
 	if len(a.Credential) > 0 {
-		return slices.Concat([]string{a.Name}, a.credentialsIn(r.Header), r.Header["Proxy-Authorization"])
+		return append(a.credentialsIn(h), h["Proxy-Authorization"]...), account
 	}
-	parts := []string{a.Name, r.URL.RawQuery}
+	credential = []string{head.HTTP.URL.RawQuery}
 	if a.Body > 0 {
-		parts = append(parts, string(d.Body.Bytes()))
+		credential = append(credential, string(d.Body.Bytes()))
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
+	for _, name := range slices.Sorted(maps.Keys(h)) {
 		if a.MayDecideBy(name) {
-			parts = append(append(parts, name), r.Header[name]...)
+			credential = append(append(credential, name), h[name]...)
 		}
 	}
-	return parts
+	return credential, append(account, head.Path)
 }
 
 // bodyFor returns the whole body, because an authorizer must not decide about a part. OPA gets it decoded.
