@@ -22,7 +22,7 @@ auth: {issuers: [{issuer: "{{.Issuer}}", audience: "{{.Audience}}"}]}
 routes: [{path: /, respond: ok, auth: required}]
 `
 
-// The keys of an issuer outlast its outage and an upgrade, but not a restart.
+// The keys of an issuer outlast its outage, an upgrade and a restart.
 func TestAnIssuerThatIsDownAtTheStartAndLater(t *testing.T) {
 	t.Parallel()
 	provider := newIssuer(t)
@@ -67,9 +67,9 @@ func TestAnIssuerThatIsDownAtTheStartAndLater(t *testing.T) {
 	client.Get("/", bearer, testkit.Header("Connection", "close")).Want(200)
 
 	g.Stop()
-	g.Launch()
-	g.WaitReady(g.URL + "/healthz")
-	wantUnavailable(bearer)
+	g.Start()
+	client.Get("/", rotated).Want(200)
+	g.WaitOutput(`WARN.*the saved key set is used`, testkit.Timeout)
 }
 
 const failingProviderConfig = `

@@ -97,6 +97,8 @@ func Compile(a conf.Auth, keys *KeyStore, o Options) (*Verifier, error) {
 		}
 		v.issuers[is.name] = append(v.issuers[is.name], is)
 		v.order = append(v.order, is)
+		keys.issuers.Store([2]string{is.keys, is.name}, true)
+		keys.lastIssuer.Store(is.keys, is.name)
 	}
 	if len(faults) > 0 {
 		return nil, errors.Join(faults...)

@@ -56,8 +56,8 @@
 //
 //   - Issuer unreachable: the last good keys stay in use, and [Verifier.Stats] has their age. The interval
 //     between attempts grows to one minute.
-//   - Issuer never reached: its tokens are refused with [ReasonKeysUnavailable]. The status is 503 and not 401,
-//     because nothing is wrong with them.
+//   - Issuer never reached, and no recent key set in [KeyStoreOptions].File: its tokens are refused with
+//     [ReasonKeysUnavailable]. The status is 503 and not 401, because nothing is wrong with them.
 //   - A key set without any signature keys is valid: the issuer has withdrawn all keys. A key set whose
 //     signature keys are all unusable counts as unreachable.
 //

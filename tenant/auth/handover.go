@@ -18,6 +18,7 @@ const maxHandover = 16 << 20
 // keySetRecord is a fetched key set, with the time of the fetch.
 type keySetRecord struct {
 	URL     string        `json:"url"`
+	Issuer  string        `json:"issuer,omitempty"` // one of those that use the URL
 	Fetched time.Time     `json:"fetched"`
 	MaxAge  time.Duration `json:"max_age"` // nanoseconds
 	Body    []byte        `json:"body"`
@@ -25,6 +26,7 @@ type keySetRecord struct {
 
 type handover struct {
 	Version int            `json:"version"`
+	Format  int            `json:"format"` // the same number, under its name in the data directory
 	KeySets []keySetRecord `json:"key_sets"`
 }
 
@@ -32,10 +34,12 @@ type handover struct {
 // without asking an issuer. The keys are public, but whoever can change them on the way can forge tokens. So
 // the channel must be private.
 func (ks *KeyStore) Export() []byte {
-	h := handover{Version: handoverVersion}
+	h := handover{Version: handoverVersion, Format: handoverVersion}
 	for _, s := range *ks.live.Load() {
 		s.mu.Lock()
 		if s.used && s.record.Body != nil {
+			issuer, _ := ks.lastIssuer.Load(s.url)
+			s.record.Issuer, _ = issuer.(string)
 			h.KeySets = append(h.KeySets, s.record)
 		}
 		s.mu.Unlock()
@@ -47,31 +51,37 @@ func (ks *KeyStore) Export() []byte {
 // that it names. Their refresh schedule continues. After an error nothing is imported, which is harmless: the
 // keys are then fetched.
 func (ks *KeyStore) Import(data []byte) error {
+	records, err := ks.parseExport(data)
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	for _, record := range records {
+		ks.imported[record.URL] = record
+	}
+	return err
+}
+
+// parseExport returns all key sets of an export, or none.
+func (ks *KeyStore) parseExport(data []byte) ([]keySetRecord, error) {
 	if len(data) > maxHandover {
-		return errors.New("auth: import keys: too large")
+		return nil, errors.New("auth: import keys: too large")
 	}
 	var h handover
 	if err := json.Unmarshal(data, &h); err != nil {
-		return fmt.Errorf("auth: import keys: %w", err)
+		return nil, fmt.Errorf("auth: import keys: %w", err)
 	}
 	if h.Version != handoverVersion {
-		return fmt.Errorf("auth: import keys: version %d is not known", h.Version)
+		return nil, fmt.Errorf("auth: import keys: version %d is not known", h.Version)
 	}
 	now := ks.opts.Now()
 	for _, record := range h.KeySets {
 		if _, err := parseKeySet(record.Body); err != nil {
-			return fmt.Errorf("auth: import keys of %q: %w", record.URL, err)
+			return nil, fmt.Errorf("auth: import keys of %q: %w", record.URL, err)
 		}
 		if record.Fetched.After(now) || record.MaxAge < 0 {
-			return fmt.Errorf("auth: import keys of %q: from the future", record.URL)
+			return nil, fmt.Errorf("auth: import keys of %q: from the future", record.URL)
 		}
 	}
-	ks.mu.Lock()
-	defer ks.mu.Unlock()
-	for _, record := range h.KeySets {
-		ks.imported[record.URL] = record
-	}
-	return nil
+	return h.KeySets, nil
 }
 
 // adopt initialises a new source, which no other goroutine uses yet, with imported keys.
@@ -82,6 +92,7 @@ func (s *keySource) adopt(record keySetRecord) {
 	}
 	s.record = record
 	s.install(set)
+	s.store.unsaved.Send()
 	close(s.tried)
 	s.due = record.Fetched.Add(s.interval(record.MaxAge))
 }

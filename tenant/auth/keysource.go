@@ -182,6 +182,11 @@ func (s *keySource) finish(body []byte, maxAge time.Duration, err error) {
 	if err == nil {
 		set, err = parseKeySet(body)
 	}
+	if err != nil {
+		s.recall()
+	} else if !s.isFile() {
+		defer s.store.unsaved.Send()
+	}
 	s.mu.Lock()
 	now := s.store.opts.Now()
 	before := s.failuresInARow

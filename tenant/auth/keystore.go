@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/telemetry"
 )
 
@@ -34,6 +35,9 @@ type KeyStoreOptions struct {
 	// Wait is how long a request waits for a fetch at most: see the package's section on rotation.
 	// Default: 2s.
 	Wait time.Duration
+
+	// File has the key sets that [KeyStore.Save] writes, for a start while an issuer is down. Default: none.
+	File string
 }
 
 const (
@@ -58,6 +62,11 @@ type KeyStore struct {
 	// replaced as a whole, under mu.
 	live atomic.Pointer[map[string]*keySource]
 
+	unsaved    wait.Signal // the file is outdated
+	saved      sync.Map    // of keySetRecord, by URL: the file's content, until AwaitKeys returns
+	issuers    sync.Map    // the pairs of URL and issuer that this process has compiled
+	lastIssuer sync.Map    // the last of these issuers, by URL
+
 	mu       sync.Mutex // guards the following; taken before a source's mutex
 	imported map[string]keySetRecord
 	running  context.Context // nil unless Run is running
@@ -75,7 +84,8 @@ func NewKeyStore(o KeyStoreOptions) *KeyStore {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	ks := &KeyStore{opts: o, imported: map[string]keySetRecord{}}
+	ks := &KeyStore{opts: o, imported: map[string]keySetRecord{}, unsaved: wait.NewSignal()}
+	ks.loadSaved()
 	ks.live.Store(&map[string]*keySource{})
 	return ks
 }
@@ -164,20 +174,20 @@ func (ks *KeyStore) remove(s *keySource) bool {
 	return true
 }
 
-// AwaitKeys waits until every key set in use has keys. If ctx ends first, it returns an error that names one
-// without keys. A process calls it, with a time limit, before it reports that it is ready for traffic.
-func (ks *KeyStore) AwaitKeys(ctx context.Context) error {
+// AwaitKeys waits until every key set in use has keys. If ctx ends first, it uses the saved ones, and the error names
+// a set that still has none. A process calls it, with a time limit, before it reports that it is ready for traffic.
+func (ks *KeyStore) AwaitKeys(ctx context.Context) (err error) {
+	defer ks.saved.Clear()
 	for _, s := range *ks.live.Load() {
-		if !s.inUse() {
+		if !s.inUse() || wait.For(ctx, s.loaded) == nil {
 			continue
 		}
-		select {
-		case <-s.loaded:
-		case <-ctx.Done():
-			return errors.Join(errors.New("auth: no keys yet from "+s.name), s.lastError(), ctx.Err())
+		s.recall()
+		if !isClosed(s.loaded) {
+			err = errors.Join(errors.New("auth: no keys yet from "+s.name), s.lastError(), ctx.Err())
 		}
 	}
-	return nil
+	return err
 }
 
 // Trouble returns which of the key sets at these URLs cannot be fetched or have no key that can be used, or nil.
