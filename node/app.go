@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"path/filepath"
 	"time"
 
 	"sluice/cluster/replicated"
@@ -149,7 +150,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.drains = configapi.NewDrains(a.replicated, log)
 	a.captures = newCaptures(doc, a.logs, logapi.NewCaptures(a.replicated, log))
 	a.newSecurity(doc)
-	a.keys = auth.NewKeyStore(auth.KeyStoreOptions{Logger: log})
+	a.keys = auth.NewKeyStore(auth.KeyStoreOptions{Logger: log, File: filepath.Join(doc.Node.DataDir, "key-sets.json")})
 	a.gossip = member.New(doc, a.replicated, chain, version, log)
 	a.gossip.ShareCounts(a.detector)
 	a.traffic = view.NewTraffic(doc.Node.Name, a.metrics.Live(), a.gossip)
@@ -193,7 +194,6 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Pools: &a.databases, Clock: a.clock,
 		Config: a.inFile, Bypasses: a.bypasses,
 		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
-		Successor: chain.HasPredecessor(),
 		Follow: func(objects []store.Object, all bool) {
 			revisions.Follow(objects, all)
 			a.alerts.useObjects(objects, all)
@@ -261,6 +261,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		{"proxy", a.startProxy, a.drain, 0},                 // it has its own limit, node.drain_timeout
 		background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy responds to challenges
 		background("keys of issuers", a.finishKeys, time.Second),
+		background("start without policies", a.finishPolicies, time.Second),
 		background("capacities", a.followScaling, time.Second),
 		background("alerts", a.alerts.Run, time.Second),
 		background("notices", a.notices.Run, notices.StopGrace),

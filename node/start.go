@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os/signal"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -11,7 +12,9 @@ import (
 	"sluice/internal/task"
 	"sluice/internal/wait"
 	"sluice/node/upgrade"
+	"sluice/node/view"
 	"sluice/telemetry"
+	"sluice/telemetry/alert"
 )
 
 // start starts all components. A signal to stop interrupts only the wait for policies, which can take minutes.
@@ -33,6 +36,43 @@ func (a *app) awaitPolicies() error {
 	case <-a.stopRequested:
 		return errStoppedEarly
 	}
+}
+
+// memberWait is how long a node of a cluster looks for a member that reaches the database. It also bridges a lost
+// response, and a try that fails in another way.
+const memberWait = 10 * time.Second
+
+// finishPolicies keeps a node without policies unready while the fault seems to be its own, so that a deploy does not
+// replace nodes that have them. A database that is down for all must not keep every node unready.
+func (a *app) finishPolicies(ctx context.Context) error {
+	until := time.Now()
+	if a.gossip.Configured() {
+		until = until.Add(memberWait)
+	}
+	explain := sync.OnceFunc(func() {
+		a.log.Error("this node stays unready: the database rejects its login, or other nodes reach it; check store.url")
+	})
+	for range wait.Poll(ctx, 500*time.Millisecond) {
+		switch _, reasons := a.health.Ready(); {
+		case !slices.ContainsFunc(reasons, func(r telemetry.Reason) bool { return r.Name == "policies" }):
+			return nil
+		case a.policies.Store.Denied() || a.anyReachesDatabase(ctx):
+			explain()
+			until = time.Now().Add(memberWait)
+		case time.Now().After(until) && ctx.Err() == nil:
+			a.log.Warn("this node starts without policies: API keys get 503, and suspensions and address lists do not apply")
+			a.health.Set("policies", nil)
+		}
+	}
+	return nil
+}
+
+// anyReachesDatabase reports whether the database works for any member that responds.
+func (a *app) anyReachesDatabase(ctx context.Context) bool {
+	responses, _, _ := a.traffic.Ask(ctx, &view.TrafficRequest{Signals: true}, true)
+	return slices.ContainsFunc(responses, func(r *view.TrafficResponse) bool {
+		return slices.ContainsFunc(r.Signals, func(s alert.Signal) bool { return s.Kind == alert.StoreDown && s.Value == 0 })
+	})
 }
 
 // longStartInterval is how often a start that takes long is reported.
@@ -63,13 +103,14 @@ func (a *app) awaitKeys(ctx context.Context) {
 	}
 }
 
-// finishKeys waits for the keys of issuers after a first start. The node accepts connections already, and a request
-// with a token waits for its key by itself.
+// finishKeys waits for the keys of issuers after a first start, and then keeps them on the disk. The node accepts
+// connections already, and a request with a token waits for its key by itself.
 func (a *app) finishKeys(ctx context.Context) error {
 	if a.keysLater {
 		a.awaitKeys(ctx)
 		a.health.Set("keys", nil)
 	}
+	a.keys.Save(ctx)
 	return nil
 }
 

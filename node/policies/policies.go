@@ -67,8 +67,6 @@ type Options struct {
 	Health     *telemetry.Health
 	Metrics    *telemetry.Metrics
 	Log        *slog.Logger
-	// Successor is true when a predecessor may have policies that this process cannot load.
-	Successor bool
 	// Follow is called with the objects that have changed, or with all, for those that the gateway does not apply.
 	Follow func(objects []store.Object, all bool)
 }
@@ -81,7 +79,7 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	var err error
 	p.Store, err = store.Open(store.Options{
 		URL: storeURL(doc), File: filepath.Join(doc.Node.DataDir, "policies.json"), Log: o.Log, Changed: p.announce,
-		Pools: o.Pools, Lost: p.reportLost, Unavailable: p.startWithout,
+		Pools: o.Pools, Lost: p.reportLost, Unavailable: p.markLoaded,
 		State: func(err error) { o.Health.Degrade("store", err) }, Took: o.Metrics.Timing("sluice_store_seconds"),
 	})
 	if err != nil || !p.Store.Configured() {
@@ -90,22 +88,12 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	}
 	o.Gateway.AwaitPolicies()
 	o.Health.Degrade("store", errors.New("the database has not responded yet"))
-	if o.Successor {
-		o.Health.Set("policies", errors.New("the policies are neither in the database nor on the disk to be read"))
-	}
+	o.Health.Set("policies", errors.New("the policies could not be read yet, from the database or from the disk"))
 	o.Replicated.Watch(storeKind, func([]replicated.Change) { p.Store.Wake() })
 	p.mirror.store = p.Store
 	p.mirror.replicated = o.Replicated
 	p.mirror.log = o.Log
 	return p, nil
-}
-
-// startWithout lets the node start although it has no policies, because the database is down and none are on the disk.
-func (p *Policies) startWithout() {
-	if !p.o.Successor { // a successor waits, because its predecessor has the policies
-		p.o.Log.Warn("this node starts without policies: API keys get 503, and suspensions and address lists do not apply")
-	}
-	p.markLoaded()
 }
 
 // Run applies changes of the policies to the gateway until ctx ends.
@@ -127,9 +115,7 @@ func (p *Policies) Run(ctx context.Context) error {
 		p.apply(objects, all)
 		p.o.Health.Degrade("rejected policies", telemetry.Troubles(slices.Collect(maps.Values(p.rejected))...))
 		p.mirror.merge(objects, all)
-		if p.o.Successor {
-			p.o.Health.Set("policies", nil)
-		}
+		p.o.Health.Set("policies", nil)
 		p.markLoaded()
 	})
 }
@@ -216,7 +202,7 @@ func (p *Policies) saveKeyUses(ctx context.Context) {
 }
 
 // Loaded returns a channel that is closed when the policies are in force, however long that takes. It is also closed
-// when the database is down and no policies are on the disk, because a node must start then, too.
+// when the database is down and no policies are on the disk, because a node must join its cluster then, too.
 func (p *Policies) Loaded() <-chan struct{} { return p.loaded }
 
 // Collect emits metrics of the policies and the database.

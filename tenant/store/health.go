@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -41,8 +42,9 @@ type health struct {
 
 // outcome is the result of the last read or the last change.
 type outcome struct {
-	tried bool
-	wrong string // the public text of the error; "": none
+	tried  bool
+	wrong  string // the public text of the error; "": none
+	denied bool   // see Store.Denied
 }
 
 // isGood reports whether reads work and no change is known to fail.
@@ -59,6 +61,16 @@ func (h *health) isReadable() bool {
 	return h.reads.tried && h.reads.wrong == ""
 }
 
+// deniedCodes are the SQLSTATEs for a wrong role, a wrong password, an unknown database and a missing privilege.
+var deniedCodes = []string{"28000", "28P01", "3D000", "42501"}
+
+// Denied reports whether PostgreSQL has rejected the last read because of the role, password or database in the URL.
+func (s *Store) Denied() bool {
+	s.health.mu.Lock()
+	defer s.health.mu.Unlock()
+	return s.health.reads.denied
+}
+
 // update stores the result of f, which is one of h's findings, and reports it when it differs from the last
 // one.
 func (h *health) update(f *outcome, err error) (changed bool) {
@@ -67,6 +79,8 @@ func (h *health) update(f *outcome, err error) (changed bool) {
 	is := outcome{tried: true}
 	if err != nil {
 		is.wrong = publicText(err)
+		pg, ok := errors.AsType[*pgconn.PgError](err)
+		is.denied = ok && slices.Contains(deniedCodes, pg.Code)
 	}
 	if *f == is {
 		return false
