@@ -70,8 +70,8 @@ type trustedIssuer struct {
 	counter          *hitCounter
 }
 
-// Compile returns the verifier of a configuration, or an error that joins all faults in it. It starts, fetches
-// and changes nothing. The key sets are fetched after [KeyStore.Use].
+// Compile returns the verifier of a configuration, or an error that joins all faults in it. It starts nothing, and
+// only tells keys the issuer of each key set. The key sets are fetched after [KeyStore.Use].
 func Compile(a conf.Auth, keys *KeyStore, o Options) (*Verifier, error) {
 	v := &Verifier{
 		keys:        keys,
