@@ -56,6 +56,7 @@ type Member struct {
 	Address    netip.AddrPort
 	State      State
 	Self       bool
+	Leaving    bool      // see Node.AnnounceLeave
 	Since      time.Time // when this node saw the incarnation enter the cluster, or leave it
 	Heard      time.Time // when it was last heard from, by this node's clock
 	API        uint16    // version of the messages that it understands

@@ -53,7 +53,6 @@ type record struct {
 	peer    *peer
 	member  Member // State is Alive, Dead or Left; Suspect is computed from the peer's silence
 	suspect bool   // as the last event reported it
-	leaving bool   // announced that it leaves; the library reports later that it is gone
 }
 
 // view is an immutable copy of the member list for readers. Each change replaces it.
@@ -192,7 +191,7 @@ func (l *memberList) NotifyJoin(node *memberlist.Node) {
 	}
 	rec.peer.node.Store(&to)
 	rec.peer.noteHeard()
-	rec.leaving = false
+	m.Leaving = before.Leaving // also when it is back after a partition
 	rec.suspect = false
 	kind := "joined"
 	if before.State == Alive {
@@ -214,7 +213,7 @@ func (l *memberList) NotifyLeave(node *memberlist.Node) {
 		return
 	}
 	rec.member.State = Dead
-	if rec.leaving || rec.member.Self {
+	if rec.member.Leaving || rec.member.Self {
 		rec.member.State = Left
 	} else {
 		l.noteFailed(rec.member.Address)
@@ -243,8 +242,9 @@ func (l *memberList) someFailed() []netip.AddrPort {
 func (l *memberList) markLeaving(id NodeID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if rec := l.records[l.ids[id.Stable()]]; rec != nil && rec.member.ID == id {
-		rec.leaving = true
+	if rec := l.records[l.ids[id.Stable()]]; rec != nil && rec.member.ID == id && !rec.member.Leaving {
+		rec.member.Leaving = true
+		l.rebuild()
 	}
 }
 

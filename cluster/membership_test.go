@@ -264,6 +264,37 @@ func TestEventsReportJoinsSilenceLeavesAndFailures(t *testing.T) {
 	})
 }
 
+// The announcement also reaches a node that joins later, and outlasts a partition.
+func TestANodeThatIsKilledAfterItsAnnouncementHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSim(t, 1)
+		defer s.stop()
+		first, leaver := s.add(0), s.add(1)
+		s.converged(20 * time.Second)
+		sees := func(n *simNode, state State) func() bool {
+			is := func(m Member) bool { return m.ID == leaver.ID() && m.State == state && m.Leaving }
+			return func() bool { return slices.ContainsFunc(n.Members(), is) }
+		}
+		leaver.AnnounceLeave()
+		eventually(t, time.Second, "the node itself knows it", sees(leaver, Alive))
+		eventually(t, time.Second, "the first node knows it", sees(first, Alive))
+
+		s.net.Cut(first.addr, leaver.addr)
+		s.net.Cut(leaver.addr, first.addr)
+		eventually(t, time.Minute, "silence counts as having left", sees(first, Left))
+		time.Sleep(time.Minute) // gossip no longer repeats the announcement
+		s.net.Heal()
+		eventually(t, time.Minute, "it is back", sees(first, Alive))
+		time.Sleep(time.Minute)
+
+		late := s.add(2)
+		eventually(t, 5*time.Second, "the late node knows it", sees(late, Alive))
+		leaver.kill()
+		eventually(t, time.Minute, "it has left for the first node", sees(first, Left))
+		eventually(t, time.Minute, "it has left for the late node", sees(late, Left))
+	})
+}
+
 // TestAnotherLabelOrKeyIsRefused checks invariant 1.
 func TestAnotherLabelOrKeyIsRefused(t *testing.T) {
 	for name, change := range map[string]func(*Options){

@@ -248,6 +248,13 @@ func (n *Node) Close() {
 	}
 }
 
+// AnnounceLeave tells the peers that this node is about to leave. It stays a member, but once it is silent it counts as
+// having left: the library does not say which members have left and which have failed. The node has started.
+func (n *Node) AnnounceLeave() {
+	n.members.markLeaving(n.self)
+	n.broadcasts.spread("leaving", frame{kind: kindLeaving})
+}
+
 // Leave tells the peers that this node leaves. It returns when the message has spread, or after a second:
 // when all nodes end together, none is left to receive it. Peers that miss the message notice the silence.
 // Run continues: end its context afterwards.
@@ -258,8 +265,7 @@ func (n *Node) Leave(ctx context.Context) {
 	if n.ended || list == nil {
 		return
 	}
-	// The library does not say which members have left and which have failed.
-	n.broadcasts.spread("leaving", frame{kind: kindLeaving})
+	n.AnnounceLeave()
 	timeout := time.Second
 	if t, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, max(time.Until(t), time.Millisecond))

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"sluice/cluster/replicated"
@@ -81,6 +82,9 @@ func (n *Node) handleProbe(p *peer, b []byte) (reason int) {
 	binary.LittleEndian.PutUint64(a[8:], n.wallNS())
 	binary.LittleEndian.PutUint64(a[16:], n.replicated.Root())
 	n.send(p.id, frame{kind: kindEcho}, a[:], false)
+	if slices.ContainsFunc(n.members.view.Load().members, func(m Member) bool { return m.Self && m.Leaving }) {
+		n.send(p.id, frame{kind: kindLeaving}, nil, false) // the peer may have joined since the announcement
+	}
 	return notDropped
 }
 

@@ -53,7 +53,7 @@ type Peers interface {
 	// restarts, and the low half is new each time.
 	Self() lease.Member
 	// Members returns the incarnations that are in the cluster now, including this one, and the high halves of nodes
-	// that have left.
+	// that have left, or have announced it.
 	Members() (members []lease.Member, left []uint32)
 	// Send sends payload to one member by datagrams or, if reliable, by a stream. It must not block, and must not keep
 	// payload.
@@ -127,6 +127,23 @@ func (l *Limiter) LiftLosses(ctx context.Context, before time.Time) error {
 		now := c.now()
 		n.LiftLosses(now, time.Duration(max(0, now.UnixNS-before.UnixNano())))
 	})
+}
+
+// Depart gives back this node's tokens, and waits until the nodes that stay have all its counts, or ctx ends. Until Run
+// ends, it still decides and settles, and reports each use at once. It is only for a limiter that is Shared.
+func (l *Limiter) Depart(ctx context.Context) error {
+	c := l.leases
+	if err := c.withNode(ctx, func(n *lease.Node) { n.Depart(c.now()) }); err != nil {
+		return err
+	}
+	confirmed := false
+	check := func(n *lease.Node) { confirmed = n.Flushed(c.now()) && !n.AwaitsHeirs(c.now()) }
+	for range wait.Ticks(ctx, tickEvery) {
+		if err := c.withNode(ctx, check); err != nil || confirmed {
+			return err
+		}
+	}
+	return ctx.Err()
 }
 
 // Recheck is lease.Node.Recheck. ctx bounds the wait.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"sluice/internal/task"
+	"sluice/internal/wait"
 	"sluice/proxy"
 )
 
@@ -27,7 +29,10 @@ func (a *app) drain(context.Context) error {
 	defer end.Stop()
 	ctx, cancel := context.WithTimeout(a.draining, limit+drainMargin)
 	defer cancel()
-	err := a.listeners.Drain(ctx, min(a.idleGrace, limit/2))
+	idle := min(a.idleGrace, limit/2)
+	departure := task.Start(func(ctx context.Context) error { return a.departAfter(ctx, idle) })
+	defer departure.Stop(context.Background()) // the stops of the limiter and of the gossip do what is left of it
+	err := a.listeners.Drain(ctx, idle)
 	a.gateway.Streams().Await(ctx)
 	if ctx.Err() != nil {
 		a.cutStreams()
@@ -41,6 +46,20 @@ func (a *app) drain(context.Context) error {
 	}
 	a.chain.AwaitPredecessor(a.draining)
 	return err
+}
+
+// departAfter hands over the counts when idle connections may send no more requests, and then announces that the node
+// leaves. If it is killed during the rest of its drain, it has left all the same. An upgraded node stays.
+func (a *app) departAfter(ctx context.Context, idle time.Duration) error {
+	member := a.gossip.Current()
+	if member == nil || a.upgrader.Successor() != nil || wait.Sleep(ctx, idle) != nil {
+		return nil
+	}
+	if a.limits.Depart(ctx) == nil {
+		member.AnnounceLeave()
+		a.log.Info("the counts are handed over; from now on, the end of this node counts as leaving")
+	}
+	return nil
 }
 
 // cutStreams ends the tunnels that outlast a drain, and lets them settle their costs.

@@ -6,8 +6,8 @@ import "slices"
 // several nodes can leave at once without relying on each other.
 //
 // While owners keep the allocation tables, the next term has only heirs as owners, and the usual transfer brings them
-// up to date. The node is released when they have all seen that term complete. It keeps its vote until it has left.
-// While Redis keeps the tables, the node sends its copies to the heirs until they confirm them.
+// up to date. The node is released when they have all seen that term complete. While Redis keeps the tables, the
+// node sends its copies to the heirs until they confirm them. It keeps its vote until it announces that it leaves.
 //
 // When no node stays, the tables are only in the nodes' journals: see saved.go.
 type departure struct {
@@ -21,7 +21,8 @@ type departure struct {
 	unsent int      // tables that have yet to be queued, from the start of their list
 }
 
-// Depart is Leave for a node without a successor. It should go on until Flushed, and while AwaitsHeirs.
+// Depart is Leave for a node without a successor. It should go on until Flushed, and while AwaitsHeirs. It
+// may be called again, when the requests in flight have ended.
 func (n *Node) Depart(now Instant) {
 	n.Leave(now)
 	n.departing = true

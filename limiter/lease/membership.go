@@ -14,7 +14,7 @@ type membership struct {
 
 	members []Member                   // sorted, with this node
 	peers   []*peer                    // the others, in the same order
-	left    []uint32                   // nodes that have left
+	left    []uint32                   // nodes that have left, or have announced it
 	heard   map[core.Incarnation]int64 // when an incarnation last gave a sign of life
 
 	expected []Member // members that the predecessor of an upgrade knew, and the gossip has not found yet
@@ -93,8 +93,8 @@ func (m *membership) SetMembers(now Instant, members []Member) {
 	m.peers = peers
 }
 
-// SetLeft says which nodes have left, by the halves of their names that stay the same over restarts. Those
-// that are members again do not count as left.
+// SetLeft says which nodes have left or have announced it, by the halves of their names that stay the same over
+// restarts. This node may be among them.
 func (m *membership) SetLeft(nodes []uint32) { m.left = slices.Clone(nodes) }
 
 // pingSoon makes the next pings due, because they have news.
@@ -163,6 +163,7 @@ func (m *membership) isMember(node uint32) bool {
 	return slices.ContainsFunc(m.members, func(name Member) bool { return nodeOf(name) == node })
 }
 
-func (m *membership) hasLeft(node uint32) bool {
-	return slices.Contains(m.left, node) && !m.isMember(node)
-}
+// givesUpVote reports whether a node has left, or has announced it.
+func (m *membership) givesUpVote(node uint32) bool { return slices.Contains(m.left, node) }
+
+func (m *membership) hasLeft(node uint32) bool { return m.givesUpVote(node) && !m.isMember(node) }

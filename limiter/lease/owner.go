@@ -148,16 +148,13 @@ func (o *owner) reply(now Instant, to Member, replies []Item) {
 }
 
 // dead reports whether an incarnation certainly no longer spends. Its fence counts from a reply of ours, so
-// what matters is when we last heard of it, or that it has left.
+// what matters is when we last heard of it. One that counts as having left may still drain behind a partition.
 func (o *owner) dead(now Instant, r core.Incarnation) bool {
 	if r == o.view.incarnation {
 		return false
 	}
 	silent := now.since(max(o.view.heard[r], o.view.termNS)) > ReclaimAfter
-	if silent || o.view.hasLeft(nodeOf(r)) {
-		return true
-	}
-	return o.o.Available && o.replaced(now, r)
+	return silent || (o.o.Available && o.replaced(now, r))
 }
 
 // replaced reports whether the same node has a newer incarnation, and this one had time to send its last

@@ -103,7 +103,9 @@ func (p *proposer) leads(now Instant, voters []uint32) bool {
 	if now.since(p.view.majorityNS(now, voters, func(other *peer) int64 { return other.anyNS })) > QuorumFor {
 		return false
 	}
-	voters, here := p.view.electorate(now, voters), p.view.nodesInTouch(now)
+	// A node that gives up its vote leads as long as the term names it, because earlier versions expect that.
+	voters = slices.Concat(voters, p.view.electorate(now, voters))
+	here := p.view.nodesInTouch(now)
 	i := slices.IndexFunc(here, func(node uint32) bool { return slices.Contains(voters, node) })
 	return i >= 0 && here[i] == nodeOf(p.o.Self)
 }

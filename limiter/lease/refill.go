@@ -30,6 +30,9 @@ func (h *holder) Used(now Instant, k Key) {
 	l.refill = true
 	h.journal.leaseUsed(l)
 	h.tallies.changed(l.tally)
+	if h.leaving {
+		h.returnAll(now, l) // the process may be killed at any moment
+	}
 	h.schedule(now, l)
 }
 
@@ -158,7 +161,7 @@ func (h *holder) maintain(now Instant, l *lease) {
 
 // lacksStock reports whether a lease has less than half of its stock, as after a recall or the end of an incarnation.
 func (h *holder) lacksStock(now Instant, l *lease) bool {
-	if l.idle() || l.bucket.Reusable() {
+	if h.leaving || l.idle() || l.bucket.Reusable() {
 		return false
 	}
 	stock := h.stock(now, l)

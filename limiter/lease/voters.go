@@ -13,6 +13,9 @@ import (
 // loses its vote after goneAfter, and only if as many nodes as were a majority are in touch. In the available
 // mode any half of the cluster goes on at once. There are at most two halves, so authorities grant at most
 // twice the limit.
+//
+// A node that drains announces that it leaves, and has no vote from then on. Earlier versions count on its vote until
+// it is silent. So it still votes, but only in touch with a majority of the others, which cannot go on elsewhere then.
 
 const (
 	countsAfter = 3 * time.Second  // a node that has started, or a member that has joined, counts after so long
@@ -34,6 +37,12 @@ func (v *view) gainVote(now Instant) {
 		halfIsEnough := v.o.Available && up > FenceDown
 		v.mayVote = isQuorum(there, size, halfIsEnough)
 	}
+	if v.mayVote && v.givesUpVote(nodeOf(v.o.Self)) {
+		heirs := v.remainingVoters(v.term.Voters)
+		here := v.nodesWith(func(p *peer) bool { return p.inTouch(now) })
+		here = slices.DeleteFunc(here, func(node uint32) bool { return !slices.Contains(heirs, node) })
+		v.mayVote = isQuorum(len(here), len(heirs), v.o.Available)
+	}
 }
 
 // isQuorum reports whether n nodes are more than half of size or, if that is enough, exactly half.
@@ -44,9 +53,9 @@ func isQuorum(n, size int, halfIsEnough bool) bool {
 	return 2*n > size
 }
 
-// remainingVoters returns the voters that have not left; all members when none remain.
+// remainingVoters returns the voters that have not given up their vote; all members when none remain.
 func (v *view) remainingVoters(voters []uint32) []uint32 {
-	remaining := slices.DeleteFunc(slices.Clone(voters), v.hasLeft)
+	remaining := slices.DeleteFunc(slices.Clone(voters), v.givesUpVote)
 	if len(remaining) == 0 {
 		return v.memberNodes()
 	}

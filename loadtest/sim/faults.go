@@ -52,6 +52,13 @@ func (s *Simulation) fault(f Fault, on bool) {
 		} else {
 			n.boot()
 		}
+	case Drain:
+		if on {
+			n.drain()
+		} else {
+			n.end()
+			n.boot()
+		}
 	case Join:
 		if on {
 			s.join()

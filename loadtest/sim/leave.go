@@ -17,6 +17,25 @@ func (n *node) leave() {
 	n.awaitFlush(n.name, n.w.now)
 }
 
+// drain begins a stop that requests in flight hold up. The node hands over its counts, announces that it leaves when
+// the heirs have confirmed them, and goes on.
+func (n *node) drain() {
+	if !n.alive || n.paused || n.held {
+		return
+	}
+	process := n.node
+	n.ready, n.leaving = false, true
+	process.Depart(n.clock())
+	n.flush()
+	ended := func() bool { return !n.alive || n.node != process }
+	confirmed := func() bool { return !n.paused && process.Flushed(n.clock()) && !process.AwaitsHeirs(n.clock()) }
+	n.w.when(func() bool { return ended() || confirmed() }, func() {
+		if !ended() {
+			n.announced = true
+		}
+	})
+}
+
 // How long limiter lets a leaving node wait for the authority, and for the nodes that stay.
 const (
 	flushWithin = time.Second

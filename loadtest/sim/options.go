@@ -92,13 +92,14 @@ const (
 	Leave                     // the node stops in order, and starts again at Until
 	Join                      // a node with a new name joins, and stays
 	Roll                      // all nodes are replaced, one after the other: see Simulation.roll
+	Drain                     // the node begins to stop, and is killed and started again at Until
 )
 
 // String returns the kind as a word.
 func (k FaultKind) String() string {
 	return [...]string{
 		"die", "pause", "cut", "cut-all", "cut-redis", "one-way", "redis-off", "forget", "upgrade", "step", "leave",
-		"join", "roll",
+		"join", "roll", "drain",
 	}[k]
 }
 

@@ -64,6 +64,9 @@ type node struct {
 	againNS int64 // when the next take must be repeated
 	busyNS  int64 // until when it works on the messages that it has got
 
+	announced bool // it has announced that it leaves, and may still drain
+	unhurried bool // like 0.6.0, it counts on the vote of such a node until that is no member
+
 	disk       []byte
 	server     *redis // of this process; nil: none
 	configured *redis // of the next process
@@ -193,6 +196,7 @@ func (n *node) boot() {
 	n.held = false
 	n.ready = false
 	n.leaving = false
+	n.announced = false
 	if n.disk == nil {
 		n.offset = w.rnd.Int64N(int64(time.Hour))
 		n.drift = (w.rnd.Float64() - 0.5) * w.Drift
@@ -223,15 +227,18 @@ func (n *node) gossip() {
 		}
 		if o.alive && !o.paused && n.probes(o) {
 			n.seen[o.id] = n.w.now
-			delete(n.left, o.id)
+			n.left[o.id] = o.announced
 		}
 		if at, ok := n.seen[o.id]; ok && n.w.now-at < int64(5*time.Second) {
 			members = append(members, o.name)
 		}
 	}
 	var left []uint32
-	for id := range n.left {
-		left = append(left, uint32(id+1))
+	n.left[n.id] = n.announced
+	for id, leaves := range n.left {
+		if leaves && !(n.unhurried && slices.Contains(members, n.w.nodes[id].name)) {
+			left = append(left, uint32(id+1))
+		}
 	}
 	slices.Sort(left)
 	n.node.SetLeft(left)

@@ -11,7 +11,7 @@ import (
 // within a time limit. The successor begins with the predecessor's state and with empty local buckets, after
 // a moment, or seconds later on a busy machine.
 func (n *node) upgrade() {
-	if !n.alive || n.paused || n.held {
+	if !n.alive || n.paused || n.held || n.announced {
 		return
 	}
 	w, before := n.w, n.node

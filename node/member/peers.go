@@ -69,7 +69,7 @@ func (p *peers) Members() (members []lease.Member, left []uint32) {
 	}
 	all := s.node.Members()
 	for _, m := range all {
-		if m.State == cluster.Left {
+		if m.State == cluster.Left || m.Leaving {
 			left = append(left, m.ID.Stable())
 		}
 	}
