@@ -158,6 +158,7 @@ waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 	g.awaitVerdicts()
 	const same, ended = "Authorization: Bearer undefined", "Cookie: session=ended"
 	expired := "Authorization: " + g.token(issuer.Claims{Tenant: "acme", TTL: -time.Hour})
+	valid := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
 	for i, c := range []struct {
 		target, body string
 		fields       []string
@@ -170,7 +171,9 @@ waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 		{"/checks/", "same", []string{same}, false},
 		{"/first/", "", []string{"Authorization: EXPIRED"}, false},
 		{"/bearer/", "", []string{"Authorization: EXPIRED"}, false},
-		{"/unplaced/#", "", []string{expired}, false},
+		{"/unplaced/#?page=#", "", []string{expired, "Referer: https://app.example/#"}, false},
+		{"/unplaced/", "", []string{"Authorization: EXPIRED"}, false},
+		{"/first/", "", []string{ended, "Authorization: EXPIRED"}, false},
 
 		{"/tokens/", "", []string{same + "#"}, true},
 		{"/open/login", "password=#", []string{same}, true},
@@ -179,7 +182,7 @@ waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 		{"/sessions/", "", []string{ended + "; session=#"}, true},
 		{"/sessions/", "", []string{ended, "X-Otp: #"}, true},
 		{"/sessions/", "", []string{ended, "Authorization: Basic YTp#"}, true},
-		{"/mixed/", "", []string{ended + "#", expired}, true},
+		{"/mixed/", "", []string{ended + "#", valid}, true},
 		{"/names/", "", []string{same, "Cookie: session=#"}, true},
 		{"/checks/", "", []string{same, "X-Password: #"}, true},
 		{"/checks/?password=#", "", []string{same}, true},
@@ -187,9 +190,8 @@ waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 		{"/checks/#", "", []string{same}, true},
 		{"/checks/", "", []string{same, "Host: t#.example"}, true},
 		{"/sessions/", "", []string{ended, "Host: t#.example"}, true},
-		{"/first/", "", []string{ended + "#", expired}, true},
+		{"/mixed/", "", []string{ended, valid, "Host: t#.example"}, true},
 		{"/bearer/", "", []string{expired + "#"}, true},
-		{"/unplaced/", "", []string{"X-Password: #", expired}, true},
 	} {
 		var got []int
 		for n := range 5 {

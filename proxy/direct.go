@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"sluice/conf"
 	"sluice/proxy/reject"
@@ -24,11 +25,25 @@ func (req *request) respondDirectly() *reject.Rejection {
 	if req.route.direct == nil || preflightForService {
 		return nil
 	}
-	if req.head.Preflight && isProtected(&req.snapshot.doc.Routes[req.route.index]) {
-		req.sendDirect(http.StatusNoContent, nil)
+	route := &req.snapshot.doc.Routes[req.route.index]
+	if req.head.Preflight && isProtected(route) {
+		req.sendEmptyPreflightResponse(route.Respond)
 		return responded
 	}
 	return req.route.direct(req)
+}
+
+// sendEmptyPreflightResponse sends only the CORS fields of a fixed response, which may be nil.
+func (req *request) sendEmptyPreflightResponse(fixed *conf.Respond) {
+	if fixed != nil {
+		for name, value := range fixed.Headers {
+			name = http.CanonicalHeaderKey(name)
+			if name == "Vary" || strings.HasPrefix(name, "Access-Control-") {
+				req.response.Set(name, value)
+			}
+		}
+	}
+	req.sendDirect(http.StatusNoContent, nil)
 }
 
 // isProtected reports whether a route's response depends on a check of the caller.

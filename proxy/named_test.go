@@ -247,17 +247,23 @@ func TestAPreflightGetsNoResponseOfAProtectedRoute(t *testing.T) {
   - {path: /required, auth: required, respond: secret}
   - {path: /permitted, auth: optional, require: [read], respond: secret}
   - {path: /rule, auth: optional, allow: 'tenant == "acme"', respond: secret}
+  - path: /cors
+    auth: required
+    respond: {text: secret, headers: {access-control-allow-origin: "https://app.example", Location: /secret}}
   - {path: /optional, auth: optional, respond: public}
   - {path: /open, respond: public}
 `)
 	header := http.Header{"Origin": {"https://app.example"}, "Access-Control-Request-Method": {"GET"}}
 	for path, want := range map[string]int{
 		"/own": 204, "/gate": 204, "/moved": 204, "/required": 204, "/permitted": 204, "/rule": 204,
-		"/optional": 200, "/open": 200,
+		"/cors": 204, "/optional": 200, "/open": 200,
 	} {
 		a := g.do(http.MethodOptions, path, nil, "Origin: https://app.example", "Access-Control-Request-Method: GET")
 		if location := a.Header.Get("Location"); a.StatusCode != want || location != "" {
 			t.Errorf("%s: %d with Location %q, want %d without", path, a.StatusCode, location, want)
+		}
+		if origin := a.Header.Get("Access-Control-Allow-Origin"); (origin == "https://app.example") != (path == "/cors") {
+			t.Errorf("%s: Access-Control-Allow-Origin is %q", path, origin)
 		}
 		p := g.DryRun().Predict(&DryRequest{Method: http.MethodOptions, Path: path, Header: header})
 		if p.Status != want {

@@ -108,14 +108,12 @@ func (c *Check) signals(authorizer Authorizer) (detector.Signal, detector.Guess)
 // signalsOf401 is signals for a request that the gateway or an authorizer has rejected with 401.
 func (c *Check) signalsOf401(authorizer Authorizer) (detector.Signal, detector.Guess) {
 	credential, account := authorizer.Presented()
-	onlyToken := account == nil || (len(credential) == 0 && c.caller.UsesAuthorization())
+	askedAuthorizer := account != nil
 	switch {
 	case !c.caller.HadCredential():
 		return detector.Refused, 0 // it guesses nothing, but may be part of a scan
-	case onlyToken && c.caller.HadGenuineToken():
+	case c.caller.HadGenuineToken() && (c.caller.HadFailure() || !askedAuthorizer):
 		return 0, 0 // a customer with an old token, or a mistake in the configuration
-	case c.caller.HadGenuineToken():
-		account = nil // the token names the account, on every host and path
 	}
 	guess := detector.GuessOf(slices.Concat(c.caller.Presented(), credential, account))
 	return detector.AuthFailure | detector.Refused, guess

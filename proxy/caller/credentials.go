@@ -140,6 +140,9 @@ func (x *Identification) HadGenuineToken() bool {
 	return x.signed && x.kind == telemetry.AuthJWT && !x.onOpenRoute
 }
 
+// HadFailure reports whether the gateway has found fault with the credential of a finished request.
+func (x *Identification) HadFailure() bool { return x.failure != nil }
+
 // HadMalformedCredential reports whether the route of a finished request has rejected its credential with 400.
 func (x *Identification) HadMalformedCredential() bool {
 	failed, ok := x.failure.(*auth.Error)
