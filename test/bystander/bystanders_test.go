@@ -49,7 +49,14 @@ func (a *actor) startBystanders() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var working sync.WaitGroup
 	// Go's client repeats a GET that fails on a reused connection, which would hide the failure. It repeats no POST.
-	working.Go(func() { token.work(ctx, func() { token.save(keptAlive, asToken, "hello") }) })
+	working.Go(func() {
+		token.work(ctx, func() {
+			token.save(keptAlive, asToken, "hello")
+			if token.sent.Load()%4 == 0 {
+				keptAlive.HTTP.CloseIdleConnections() // so that a token also reaches a node that has just started
+			}
+		})
+	})
 	working.Go(func() { key.work(ctx, func() { key.list(balanced, apiKey) }) })
 	working.Go(func() { saver.work(ctx, func() { saver.save(http2, asSaver, prose(20_000)) }) })
 	working.Go(func() {

@@ -158,12 +158,15 @@ func (a *actor) endPredecessor(n *production.Node) {
 		if err != nil {
 			return err
 		}
-		var status struct{ Predecessor *struct{ Generation int } }
+		var status struct {
+			Generation  int
+			Predecessor *struct{}
+		}
 		if err := json.Unmarshal(body, &status); err != nil || status.Predecessor == nil {
 			return err
 		}
 		if told == nil { // the command fails if the process has just ended
-			told, _ = a.Cmd(n, "drain", "--generation", fmt.Sprint(status.Predecessor.Generation)).CombinedOutput()
+			told, _ = a.Cmd(n, "drain", "--generation", fmt.Sprint(status.Generation-1)).CombinedOutput()
 		}
 		return fmt.Errorf("the old process of %s still runs after: %s", n.Name, told)
 	})
@@ -184,6 +187,7 @@ func restart(a *actor) {
 	}
 	a.Launch(n)
 	a.await(func() error { return a.inBalancer(n) })
+	a.awaitRequests(disturbedRequests)
 }
 
 var openSockets = regexp.MustCompile(`(?m)^sluice_streams\{kind="websocket".*\} [1-9]`)
