@@ -133,6 +133,10 @@ func (b *bucket) takeRemoteBurst(r *Rule, now Instant, n int64, d *Decision) (le
 	if !p.mayAsk(r, now, n) {
 		return 0, false, false
 	}
+	if !d.waited.brief {
+		// The request may have used up its time while it waited for its quota, which an authority has now granted.
+		d.waited.total = min(d.waited.total, p.client.budget/2)
+	}
 	x := p.push(p.client, n)
 	p.ask()
 	ok, d.waited = p.await(&p.waitQueue, x, d.waited)
@@ -237,6 +241,9 @@ func (l *burstLimiter) Withdraw(n int64) int64 {
 	free := min(n, l.unspent(r))
 	l.debt += n - free
 	l.resize(r, l.client.clock(), l.share-n, n-free)
+	if n > 0 {
+		l.retryNS = 0 // the refusal was about a part larger than the one that the node had
+	}
 	return free
 }
 

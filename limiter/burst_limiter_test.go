@@ -10,6 +10,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/testkit/long"
+	"sluice/limiter/lease"
 )
 
 // burstTest is a cluster of nodes without Redis, in a synctest bubble. Its rule has a large quota and a small
@@ -213,6 +214,79 @@ func TestABurstWithoutAnAnswerIsNotCalledUsed(t *testing.T) {
 		ask(40) // more than the node has of the burst, also after it has waited
 		if d.Admitted || !d.Quotas[0].BurstRefused || !d.Quotas[0].Unanswered {
 			t.Errorf("%+v", d)
+		}
+	})
+}
+
+// The nodes lease all of a burst even for a quiet tenant, so the own share must not depend on what is free.
+func TestWithoutAnAuthorityANodeHasItsOwnShareOfABurst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		cluster, nodes := startMemoryClusterIn(t, ctx, 3, true)
+		time.Sleep(12 * time.Second)
+		limit := perHour(1_000_000)
+		limit.Burst = &conf.Burst{Rate: 0.1, Size: 90}
+		r := compile(t, "tenant", limit)
+		admits := func(n *node, cost int64) bool {
+			var d Decision
+			n.Decide(n.clock(), []Charge{{Rule: r, Key: n.KeyString(r, "acme"), Cost: cost}}, &d)
+			return d.Admitted
+		}
+		for _, n := range []*node{nodes[1], nodes[2], nodes[0]} {
+			if !admits(n, 1) {
+				t.Fatal("a first request is rejected")
+			}
+		}
+		cluster.mu.Lock()
+		cluster.slow = time.Hour
+		cluster.mu.Unlock()
+		if !admits(nodes[0], 55) {
+			t.Error("55 do not fit into the node's part of 30 and its own share of 30")
+		}
+		if admits(nodes[0], 10) {
+			t.Error("65 fit into the node's part of 30 and its own share of 30")
+		}
+	})
+}
+
+// When an authority responds again, the node gives back the part that it had from its own share.
+func TestANodeAsksAtOnceForABurstThatItHasGivenBack(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, _ *memoryCluster, nodes []*node) {
+		limit := perHour(1_000_000)
+		limit.Burst = &conf.Burst{Rate: 50, Size: 100}
+		r, n := compile(t, "tenant", limit), nodes[0]
+		key := n.KeyString(r, "acme")
+		request := func() {
+			t.Helper()
+			var d Decision
+			n.Decide(n.clock(), []Charge{{Rule: r, Key: key, Cost: 1}}, &d)
+			if !d.Admitted {
+				t.Fatalf("%+v", d)
+			}
+		}
+		request()
+		synctest.Wait()
+		part := n.keys.find(key).remote().burst
+		part.Deliver(lease.Instant{}, lease.Response{Outcome: lease.Unavailable, Granted: 6})
+		part.Deliver(lease.Instant{}, lease.Response{Outcome: lease.Served})
+		part.Withdraw(100)
+		request()
+	})
+}
+
+func TestARequestThatHasWaitedForItsQuotaStillWaitsForTheBurst(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, cluster *memoryCluster, nodes []*node) {
+		limit := perHour(1_000_000)
+		limit.Burst = &conf.Burst{Rate: 50, Size: 100}
+		r, n := compile(t, "tenant", limit), nodes[0]
+		cluster.mu.Lock()
+		cluster.slow = 10 * time.Millisecond
+		cluster.mu.Unlock()
+		b, _ := n.keys.getOrAdd(n.KeyString(r, "acme"), r, n.clock())
+		d := Decision{waited: waitTime{total: 2 * waitBudget}}
+		if _, ok, _ := b.takeRemoteBurst(r, n.clock(), 1, &d); !ok {
+			t.Error("the request is rejected although an authority responds")
 		}
 	})
 }

@@ -268,6 +268,29 @@ func TestAPredecessorAsksAgainWhileItsSuccessorWaitsForAnAuthority(t *testing.T)
 	}
 }
 
+// The predecessor hears no authority any more, so it would reject such a request without need.
+func TestTheSuccessorDecidesARequestThatWaitedWhenTheHandoverBegan(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, cluster *memoryCluster, nodes []*node) {
+		cluster.mu.Lock()
+		cluster.slow = time.Hour
+		cluster.mu.Unlock()
+		n, r := nodes[0], compile(t, "tenant", perHour(1000))
+		var d Decision
+		var request sync.WaitGroup
+		request.Go(func() { n.Decide(n.clock(), []Charge{{Rule: r, Key: n.KeyString(r, "acme"), Cost: 1}}, &d) })
+		synctest.Wait()
+		h := must.Get(n.BeginHandover())
+		if err := h.Export(func([]byte) error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+		h.Forward(New(Options{}).ServeForwarded)
+		request.Wait()
+		if !d.Admitted {
+			t.Errorf("%+v", d)
+		}
+	})
+}
+
 // A client of the predecessor is told the same reason for a refusal as one of the successor.
 func TestAResponseSaysWhichQuotasAreUnknown(t *testing.T) {
 	sent := Decision{Zone: Amber, Tightest: 1, RetryAfter: time.Second, N: 3}

@@ -67,7 +67,10 @@ func (h *holder) lend(now Instant, l *lease, want int64) int64 {
 	spent := l.takeOverdraft(now)
 	s.Log.Add(tick+1, uint32(spent), core.MaxRuns)
 	s.lent += spent
-	want = max(0, min(want, s.Pool(limit), h.partOfFree(now, l)-s.lent))
+	if !l.bucket.Reusable() { // all of a burst is leased however little is used, so its free part says nothing
+		want = min(want, h.partOfFree(now, l)-s.lent)
+	}
+	want = max(0, min(want, s.Pool(limit)))
 	s.Held, s.lent = s.Held+want, s.lent+want
 	l.account.AddUngranted(want)
 	return want
