@@ -107,9 +107,12 @@ func TestBystandersLoseNoRequest(t *testing.T) {
 	t.Run("calm", func(t *testing.T) { calm = play(t, example, 0, nil) })
 	report := fmt.Sprintf("latency of the bystanders:\n%-40s %v\nadded to that:", "calm", calm)
 	for i, s := range scripts {
-		t.Run(s.String(), func(t *testing.T) {
+		passed := t.Run(s.String(), func(t *testing.T) {
 			report += fmt.Sprintf("\n%-40s %v", s, play(t, example, i+1, s).minus(calm))
 		})
+		if !passed { // nodes that do not recover end the test, because each further round would wait for them
+			(&actor{Example: example, t: t}).awaitHealth()
+		}
 	}
 	t.Log(report)
 }

@@ -20,6 +20,7 @@
 //   - After upgrades, the operator ends the streams of the old processes, and does not wait for drain_timeout.
 //   - The issuer and the receiver of alerts stop and freeze at a proxy in front of them.
 //
-// Without flags, the test plays a few rounds in about a minute. make bystander plays each disturbance alone, and then
-// seeded pairs. -play rotated-key,upgrade+flood plays the named rounds. The tests have the build tag integration.
+// Without flags, the test plays a few rounds in about a minute. make long SUITE=bystander plays each disturbance
+// alone, and then seeded pairs. -play rotated-key,upgrade+flood plays the named rounds. The tests have the build tag
+// integration.
 package bystander
