@@ -127,14 +127,15 @@ func TestAKillDuringTheDrainIsAStop(t *testing.T) {
 				n.drain()
 			}
 			d.after(gracePeriod, d.kill)
-			d.want("during the drain and after the kill", d.ask(1500, d.stay), deployLimit-100)
+			d.want("during the drain and after the kill", d.ask(800, d.stay), 800)
+			d.want("the rest of the quota", d.ask(200, d.stay), deployLimit-900)
 		})
 	}
 }
 
-// The request costs less than its hold, as much, or more. Its node is killed a moment after it has ended.
+// The request costs nothing, less than its hold, as much, or more. Its node is killed a moment after it has ended.
 func TestACostThatEndsAfterTheHandOverCountsOnce(t *testing.T) {
-	for _, cost := range []int64{1, 4, 300} {
+	for _, cost := range []int64{0, 1, 4, 300} {
 		eachDeploy(t, 3, 3, func(d *deploy) {
 			d.want("before the stop", d.ask(30, d.old), 30)
 			settle := d.hold(d.old[0], 4)
