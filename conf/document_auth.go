@@ -32,7 +32,7 @@ type Auth struct {
 // Issuer is one OpenID Connect or OAuth 2.0 provider, such as an Auth0 tenant.
 type Issuer struct {
 	// Exact value of the iss claim, including Auth0's trailing slash. For Entra ID, {tenantid} matches every
-	// organization.
+	// organization. With jwks_url, it need not be a URL.
 	Issuer string `yaml:"issuer" need:"true"`
 
 	// Value that must be in the aud claim. In tokens without aud, such as Cognito's, it must be in client_id or azp.

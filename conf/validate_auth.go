@@ -51,7 +51,10 @@ func (v *validator) auth() {
 }
 
 func (v *validator) issuer(path string, is *Issuer) {
-	v.issuerURL(path+".issuer", ofOneOrganization(is.Issuer))
+	scheme, _, _ := strings.Cut(is.Issuer, ":") // RFC 7519 §4.1.1 allows any name, but only a URL leads to keys
+	if is.JWKSURL == "" || scheme == "https" || scheme == "http" || strings.Contains(is.Issuer, "{tenantid}") {
+		v.issuerURL(path+".issuer", ofOneOrganization(is.Issuer))
+	}
 	if strings.HasPrefix(is.Issuer, "https://login.microsoftonline.com/common/") ||
 		strings.HasPrefix(is.Issuer, "https://login.microsoftonline.com/organizations/") {
 		v.warnf(path+".issuer", "write https://login.microsoftonline.com/{tenantid}/v2.0 for all organizations",
@@ -118,11 +121,8 @@ func (v *validator) issuerURL(path, issuer string) {
 }
 
 func loopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	addr, err := netip.ParseAddr(host)
-	return err == nil && addr.IsLoopback()
+	addr, _ := netip.ParseAddr(host)
+	return host == "localhost" || addr.IsLoopback()
 }
 
 // headerName checks the name of a header.

@@ -30,7 +30,7 @@ func (g *Guard) compileDiscovery(r *conf.Route, issuers []conf.Issuer) {
 	preferred := slices.DeleteFunc(slices.Clone(issuers), hasOtherAudience)
 	for _, is := range slices.Concat(preferred, issuers) {
 		url := strings.Replace(is.Issuer, "{tenantid}", "organizations", 1) // where users of Entra ID choose theirs
-		if !slices.Contains(g.issuers, url) {
+		if strings.HasPrefix(url, "http") && !slices.Contains(g.issuers, url) {
 			g.issuers = append(g.issuers, url)
 		}
 	}
