@@ -9,6 +9,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/telemetry"
+	"sluice/telemetry/segment"
 )
 
 // NewLoki pushes to Loki's /loki/api/v1/push.
@@ -24,7 +25,9 @@ func NewLoki(o HTTPOptions) Protocol {
 				if i > 0 {
 					dst = append(dst, ',')
 				}
-				dst = fmt.Appendf(dst, `["%d","`, lineTime(line).UnixNano())
+				// Loki rejects an entry that is an hour behind its stream, as the start of a long request would be.
+				tookMS, _ := segment.Number(line, "duration_ms")
+				dst = fmt.Appendf(dst, `["%d","`, lineTime(line).UnixNano()+int64(tookMS*1e6))
 				dst = append(telemetry.AppendText(dst, string(line), math.MaxInt), `"]`...)
 			}
 			return append(dst, "]}]}"...)

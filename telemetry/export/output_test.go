@@ -163,7 +163,7 @@ func TestLoki(t *testing.T) {
 		t.Errorf("labels %v", s.Stream)
 	}
 	for i, v := range s.Values {
-		at := time.Date(2026, 11, 25, 20, 0, 0, i*1e6, time.UTC)
+		at := time.Date(2026, 11, 25, 20, 0, 0, i*1e6, time.UTC).Add(1500 * time.Microsecond) // the request's end
 		if v[0] != strconv.FormatInt(at.UnixNano(), 10) || v[1] != line(i) {
 			t.Fatalf("line %d is %v", i, v)
 		}
