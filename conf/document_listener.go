@@ -90,10 +90,9 @@ type ListenerTimeouts struct {
 	// Reason for the default: a client that has lost its network rarely returns later.
 	Write Duration `yaml:"write" min:"1ms" default:"60s"`
 
-	// How long a kept-alive connection may wait for its next request.
-	// Reason for the default: longer than the 60s of common load balancers, so that they close connections before
-	// sluice does.
-	Idle Duration `yaml:"idle" min:"1ms" default:"75s"`
+	// How long a kept-alive connection may wait for its next request. Keep it above the time of your load balancer.
+	// Absent: 75s, and 920s for trusted_proxies without proxy_protocol.
+	Idle Duration `yaml:"idle" min:"1ms"`
 }
 
 // TLS has the certificates of a listener and its oldest TLS version.

@@ -6,7 +6,9 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"testing"
+	"time"
 
 	"sluice/conf"
 	"sluice/internal/must"
@@ -82,5 +84,32 @@ func TestAConnectionFromBeforeTheEndOfTLSGetsItsHandshake(t *testing.T) {
 	reload(t, listeners, conf.Listener{Address: ":10000"})
 	if err := silent.Handshake(); err != nil {
 		t.Errorf("the handshake has failed: %v", err)
+	}
+}
+
+func TestOnlyLoadBalancersGetTheLongIdleTimeout(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(seen), "")
+	trusted := []conf.Prefix{{Prefix: netip.MustParsePrefix("10.0.0.0/8")}}
+	ownTimeout := conf.ListenerTimeouts{Idle: conf.Duration(75 * time.Second)}
+	for name, c := range map[string]struct {
+		listener conf.Listener
+		peer     string
+		want     bool
+	}{
+		"a trusted proxy":    {conf.Listener{TrustedProxies: trusted}, "10.0.0.1:1", true},
+		"a client":           {conf.Listener{TrustedProxies: trusted}, "192.0.2.1:1", false},
+		"the PROXY protocol": {conf.Listener{TrustedProxies: trusted, ProxyProtocol: true}, "10.0.0.1:1", false},
+		"timeout.idle":       {conf.Listener{TrustedProxies: trusted, Timeout: ownTimeout}, "10.0.0.1:1", false},
+	} {
+		listeners := NewListeners(g.Gateway, Sockets{Listen: func(network, _ string) (net.Listener, error) {
+			return net.Listen(network, "127.0.0.1:0")
+		}}, slog.New(slog.DiscardHandler))
+		c.listener.Address = ":10000"
+		reload(t, listeners, c.listener)
+		isProxy := listeners.open[":10000"].server.IsProxy
+		if got := isProxy != nil && isProxy(c.peer); got != c.want {
+			t.Errorf("%s: %t, want %t", name, got, c.want)
+		}
+		listeners.Drain(t.Context(), 0)
 	}
 }

@@ -33,6 +33,9 @@ func (l *Listeners) newServer(o *listener) *httpserver.Server {
 		ErrorLog:        slog.NewLogLogger(l.log.Handler(), slog.LevelDebug),
 		HandshakeFailed: l.reportOldClients(o.conf.Address),
 	}
+	if o.conf.Timeout.Idle == 0 {
+		s.IsProxy = func(remote string) bool { return o.limiter.IsProxy(inbound.ParsePeer(remote)) }
+	}
 	if o.conf.TLS != nil {
 		s.TLSConfig = o.tlsConfig()
 	}

@@ -100,6 +100,12 @@ func New(t *Table, report func(Report)) *Limiter {
 	return g
 }
 
+// IsProxy reports whether connections from a are those of a trusted proxy that uses them for many clients.
+func (l *Limiter) IsProxy(a netip.Addr) bool {
+	rules := l.rules.Load()
+	return !rules.ProxyProtocol && rules.Trusted.Contains(a)
+}
+
 // Use applies rules to new connections.
 func (l *Limiter) Use(r Rules) { l.rules.Store(&r) }
 

@@ -70,7 +70,7 @@ func (c *Conn) Check(sweep serving.Sweep) {
 	}
 	c.retire()
 	c.dropHead()
-	most := c.IdleTimeout
+	most := max(c.IdleTimeout, c.MinIdle)
 	if c.opened == 0 {
 		most = min(most, c.HeaderTimeout)
 	}

@@ -158,6 +158,9 @@ func (c *conn) open() bool {
 	if addr := c.Sock.RemoteAddr(); addr != nil {
 		c.Remote = addr.String()
 	}
+	if c.server.IsProxy != nil && c.server.IsProxy(c.Remote) {
+		c.MinIdle = 920 * time.Second // Google's load balancer reuses a connection for 600 s, Cloudflare for 900 s
+	}
 	if secured, ok := c.Sock.(*tls.Conn); ok {
 		return c.handshake(secured)
 	}

@@ -95,7 +95,7 @@ func (r *registry) overdue(into []overdueConn, from int, now time.Duration) (fou
 		if word != e.word {
 			e.word, e.since = word, now
 		}
-		if stay := now - e.since; stay > r.server.maxTime(connState(word)&stateMask, closing) {
+		if stay := now - e.since; stay > e.conn.maxTime(connState(word)&stateMask, closing) {
 			into = append(into, overdueConn{e.conn, word, stay})
 		}
 	}

@@ -45,6 +45,9 @@ type Server struct {
 	// IdleTimeout is how long a connection may wait for its next request. Default 75 s.
 	IdleTimeout time.Duration
 
+	// IsProxy, if not nil, selects the connections that may wait at least 920 s for their next request.
+	IsProxy func(remote string) bool
+
 	// BodyRate is the average number of bytes per second that a client must send of a body for which the
 	// handler waits, and accept of a response. The first BodyGrace of waiting does not count. Default 240. With
 	// a negative rate, a client only needs to transfer some byte in each IdleTimeout or WriteTimeout. The rate

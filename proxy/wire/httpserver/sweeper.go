@@ -62,20 +62,20 @@ func (s *Server) sweep() {
 }
 
 // maxTime is how long a connection may stay in a state before the sweeper checks it.
-func (s *Server) maxTime(p connState, closing bool) time.Duration {
+func (c *conn) maxTime(p connState, closing bool) time.Duration {
 	switch p {
 	case stateNew:
 		if closing {
 			return shutdownGrace
 		}
-		return s.settings.HeaderTimeout
+		return c.HeaderTimeout
 	case stateIdle:
 		if closing {
-			return min(shutdownGrace, s.settings.IdleTimeout)
+			return min(shutdownGrace, c.IdleTimeout)
 		}
-		return s.settings.IdleTimeout
+		return max(c.IdleTimeout, c.MinIdle)
 	case stateHead:
-		return s.settings.HeaderTimeout
+		return c.HeaderTimeout
 	case stateServing:
 		return sweepEvery / 2 // skips requests that have begun since the last sweep
 	case stateHTTP2:
@@ -90,7 +90,7 @@ func (s *Server) maxTime(p connState, closing bool) time.Duration {
 func (c *conn) checkTimeouts(seen overdueConn, sweep serving.Sweep) (watch bool) {
 	switch p := connState(seen.word) & stateMask; p {
 	case stateNew, stateIdle:
-		if !c.hasData() || seen.inState > c.server.maxTime(p, false) {
+		if !c.hasData() || seen.inState > c.maxTime(p, false) {
 			c.closeIf(p)
 		}
 	case stateHead:

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -263,5 +264,36 @@ func TestResponseRate(t *testing.T) {
 	c, result := largeResponse(t, &Server{BodyRate: 64 << 20, BodyGrace: sweepEvery})
 	if err := slowly(c, 4<<10, result); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %v, want a client disconnected that reads 20 KB/s instead of 64 MB/s", err)
+	}
+}
+
+// The proxy's connection has been idle for longer than the client's when that is closed.
+func TestAProxyMayStayIdleForLonger(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	for _, version := range []string{"HTTP/1.1", "HTTP/2"} {
+		var opened atomic.Int32
+		r := start(t, &Server{
+			Handler: write("a"), H2C: true, IdleTimeout: 300 * time.Millisecond,
+			IsProxy: func(string) bool { return opened.Add(1) == 1 },
+		})
+		proxy := &http.Transport{Protocols: new(http.Protocols)}
+		proxy.Protocols.SetHTTP1(version == "HTTP/1.1")
+		proxy.Protocols.SetUnencryptedHTTP2(version == "HTTP/2")
+		defer proxy.CloseIdleConnections()
+		for range 3 {
+			response, err := (&http.Client{Transport: proxy}).Get("http://" + r.addr)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, _ = io.Copy(io.Discard, response.Body)
+			response.Body.Close()
+			client := r.dial(t)
+			_, _ = io.WriteString(client, get)
+			readAll(t, client)
+		}
+		if n := opened.Load() - 3; n != 1 {
+			t.Errorf("%s: the proxy needed %d connections, want 1", version, n)
+		}
 	}
 }

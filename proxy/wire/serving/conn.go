@@ -45,7 +45,8 @@ type Conn struct {
 	Socket    syscall.RawConn      // of the TCP connection; nil for other types than sockets
 	TLS       *tls.ConnectionState // nil for plain connections
 	Remote    string
-	Slot      Slot // the handlers'
+	MinIdle   time.Duration // it may wait this long between requests, even if IdleTimeout is shorter
+	Slot      Slot          // the handlers'
 	LogPrefix string
 }
 
