@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -95,6 +96,7 @@ func (a *app) apply(doc *conf.Document) conf.Problems {
 	if problems != nil {
 		return problems
 	}
+	a.usePasswords(doc)
 	warnings := a.restartWarnings(doc)
 	a.health.Degrade("restart", awaitingRestart(warnings))
 	return warnings
@@ -163,8 +165,8 @@ func (a *app) needsUpgrade(doc *conf.Document) (paths []string) {
 		"traces":           sameCollector(was.Traces, doc.Traces),
 		"cluster":          reflect.DeepEqual(was.Cluster, doc.Cluster),
 		"kubernetes":       reflect.DeepEqual(was.Kubernetes, doc.Kubernetes),
-		"redis":            reflect.DeepEqual(was.Redis, doc.Redis),
-		"store":            reflect.DeepEqual(was.Store, doc.Store),
+		"redis":            sameRedis(was.Redis, doc.Redis),
+		"store":            sameStore(was.Store, doc.Store),
 		"usage.mode":       was.Usage.Mode == doc.Usage.Mode,
 		"limits.durable":   was.Limits.Durable == doc.Limits.Durable,
 		"limits.key":       was.Limits.Key == doc.Limits.Key,
@@ -176,4 +178,33 @@ func (a *app) needsUpgrade(doc *conf.Document) (paths []string) {
 	}
 	slices.Sort(paths)
 	return paths
+}
+
+// usePasswords gives new connections the passwords of doc, unless these may belong to other servers or users.
+func (a *app) usePasswords(doc *conf.Document) {
+	if doc.Store != nil && sameStore(a.startConfig.Store, doc.Store) {
+		a.databases.Rotated.Store(new(doc.Store.URL.Reveal()))
+	}
+	if doc.Redis != nil && sameRedis(a.startConfig.Redis, doc.Redis) {
+		a.limits.UseRedisPassword(doc.Redis.Password)
+	}
+}
+
+// urlPassword matches both places of a password in a PostgreSQL URL. Its groups are the text before them.
+var urlPassword = regexp.MustCompile(`^(postgres\w*://[^/@:]*):[^/@]*@|([?&]password=)[^&]*`)
+
+// sameStore reports whether the settings differ at most in the password.
+func sameStore(a, b *conf.Store) bool {
+	rest := func(s *conf.Store) string { return urlPassword.ReplaceAllString(s.URL.Reveal(), "$1@$2") }
+	return a == b || a != nil && b != nil && rest(a) == rest(b)
+}
+
+// sameRedis reports whether the settings differ at most in the password of the servers.
+func sameRedis(a, b *conf.Redis) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	rotated := *a
+	rotated.Password = b.Password
+	return reflect.DeepEqual(&rotated, b)
 }

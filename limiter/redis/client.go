@@ -31,6 +31,7 @@ type Client struct {
 	name     string // prefix of the keys
 	latency  atomic.Int64
 
+	Password    atomic.Pointer[conf.Secret] // for new connections to the servers; it may be replaced at any time
 	trouble     atomic.Pointer[Trouble]
 	evicts      atomic.Pointer[string]
 	dialFailure atomic.Pointer[dialFailure]
@@ -51,6 +52,7 @@ func New(settings conf.Redis, o Options) *Client {
 	if settings.Cluster {
 		c.tags = clusterTags
 	}
+	c.Password.Store(&settings.Password)
 	c.rdb.Store(connect(c))
 	c.evicts.Store(new(""))
 	return c

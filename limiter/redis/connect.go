@@ -38,11 +38,11 @@ func connect(c *Client) goredis.UniversalClient {
 	s := &c.settings
 	return goredis.NewUniversalClient(&goredis.UniversalOptions{
 		Addrs: s.Addresses, MasterName: s.Master, IsClusterMode: s.Cluster, DB: s.Database,
-		Username: s.Username, Password: s.Password.Reveal(),
 		SentinelUsername: s.SentinelUsername, SentinelPassword: s.SentinelPassword.Reveal(),
-		Dialer:     c.dial,
-		Protocol:   2, // with RESP3, the library waits for push messages without a deadline: see tlsConn
-		MaxRetries: -1, DialerRetries: 1,
+		CredentialsProvider: func() (string, string) { return s.Username, c.Password.Load().Reveal() },
+		Dialer:              c.dial,
+		Protocol:            2, // with RESP3, the library waits for push messages without a deadline: see tlsConn
+		MaxRetries:          -1, DialerRetries: 1,
 		MinRetryBackoff: time.Millisecond, MaxRetryBackoff: reshardingPause, // before a redirect is followed
 		DialTimeout: max(dialTimeout, c.timeout), ReadTimeout: c.timeout, WriteTimeout: c.timeout,
 		PoolTimeout:              c.timeout,

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -25,14 +26,14 @@ const (
 )
 
 // connector returns the connections to a database, and whether it is PostgreSQL.
-func connector(address string) (db *sql.DB, postgres bool, err error) {
+func (ps *Pools) connector(address string) (db *sql.DB, postgres bool, err error) {
 	scheme, rest, _ := strings.Cut(address, "://")
 	switch scheme {
 	case "sqlite":
 		db, err = openFile(rest)
 	case "postgres", "postgresql":
 		postgres = true
-		db = sql.OpenDB(postgresConnector{address})
+		db = sql.OpenDB(postgresConnector(func() string { return *cmp.Or(ps.Rotated.Load(), &address) }))
 	default:
 		err = fmt.Errorf("store: %q is neither sqlite://FILE nor postgres://…", scheme)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,6 +16,9 @@ import (
 // Pools lets the stores of a process share their connections to PostgreSQL. The zero value is ready to use, and is
 // safe for concurrent use.
 type Pools struct {
+	// Rotated, once it is set, is the URL for new connections to PostgreSQL. It must differ only in its password.
+	Rotated atomic.Pointer[string]
+
 	mu    sync.Mutex // guards byURL, and pool.stores
 	byURL map[string]*pool
 }
@@ -39,7 +43,7 @@ func (ps *Pools) open(address string) (*pool, error) {
 	defer ps.mu.Unlock()
 	p := ps.byURL[address]
 	if p == nil || p.stores == 0 || !p.postgres {
-		db, postgres, err := connector(address)
+		db, postgres, err := ps.connector(address)
 		if err != nil {
 			return nil, err
 		}

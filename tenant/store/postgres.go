@@ -13,14 +13,14 @@ import (
 
 // postgresConnector opens connections to PostgreSQL. It parses the URL for each, and so reads the files with
 // certificates and passwords again.
-type postgresConnector struct{ address string }
+type postgresConnector func() (url string)
 
 // Driver implements [driver.Connector].
 func (postgresConnector) Driver() driver.Driver { return stdlib.GetDefaultDriver() }
 
 // Connect implements [driver.Connector].
 func (c postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
-	hosts, err := parsePostgresURL(c.address)
+	hosts, err := parsePostgresURL(c())
 	if err != nil {
 		return nil, err
 	}
