@@ -5,6 +5,7 @@ package main
 
 import (
 	"context"
+	"net"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -21,6 +22,7 @@ var version string
 
 func main() {
 	version = telemetry.ReadBuild(version).Version
+	net.DefaultResolver.Dial = dialNameServer
 	os.Exit(cli.Run(context.Background(), newRoot(), os.Args[1:]))
 }
 
