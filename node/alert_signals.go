@@ -29,6 +29,11 @@ func (a *alerts) localSignals(now time.Time, add func(kind string, value float64
 	for _, name := range a.members(cluster.Dead) {
 		add(alert.NodeLost, 1, map[string]string{"node": name})
 	}
+	app.certs.Collect(func(_ string, notAfter float64, labels ...string) {
+		if !app.certs.ACME.Renews(labels[0]) { // some CAs issue certificates for a day
+			add(alert.Certificate, notAfter-float64(now.Unix()), map[string]string{"name": labels[0]})
+		}
+	})
 	failures, givenUp := app.certs.ACME.Signals()
 	for _, domain := range givenUp {
 		add(alert.DomainGivenUp, 1, map[string]string{"domain": domain})
@@ -164,11 +169,6 @@ func (a *alerts) signals() (list []alert.Signal) {
 		add(alert.StoreDown, number(!s.Up()), map[string]string{"engine": s.Dialect()})
 	}
 	now := time.Now()
-	app.certs.Collect(func(_ string, notAfter float64, labels ...string) {
-		if !app.certs.ACME.Renews(labels[0]) { // some CAs issue certificates for a day
-			add(alert.Certificate, notAfter-float64(now.Unix()), map[string]string{"name": labels[0]})
-		}
-	})
 	a.localSignals(now, add)
 	a.outlierSignals(now, add)
 	for _, b := range app.tenancy.BudgetUse() {

@@ -248,7 +248,7 @@ func (a *alerts) collect(emit telemetry.Emit) {
 	}
 	a.localSignals(time.Now(), func(kind string, value float64, labels map[string]string) {
 		if kind != alert.ConfigRefused && kind != alert.LogsDropped { // these have their own metrics
-			about := labels["target"] + labels["bypass"] + labels["domain"] + labels["what"]
+			about := labels["target"] + labels["bypass"] + labels["domain"] + labels["what"] + labels["name"]
 			if kind == alert.NodeLost {
 				about = labels["node"]
 			}

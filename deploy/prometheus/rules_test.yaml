@@ -67,7 +67,8 @@ tests:
       - {series: 'sluice_alert_signal{kind="credential_banned",about="key=k1",instance="1"}', values: '1x40 _x10 stale'}
       - {series: 'sluice_alert_signal{kind="credential_banned",about="key=k1",instance="2"}', values: '1x40 _x10 stale'}
       - {series: 'sluice_alert_signal{kind="memory",instance="1"}', values: '.95x40 .5x120'}
-      - {series: 'sluice_certificate_not_after_seconds{name="n"}', values: '600000x150 9000000x10'}
+      - {series: 'sluice_alert_signal{kind="certificate",about="n"}', values: '595800x150 9000000x10'}
+      - {series: 'sluice_certificate_not_after_seconds{name="renewed in time"}', values: '576000x160'}
       - {series: 'sluice_config_info{hash="a",instance="1"}', values: '1x160'}
       - {series: 'sluice_config_info{hash="b",instance="2"}', values: '1x40 _x10 stale'}
       - {series: 'sluice_log_dropped_total{sink="access"}', values: '0+6x40 240x120'}
