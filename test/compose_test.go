@@ -34,10 +34,24 @@ func TestComposeFile(t *testing.T) {
 		t.Error(err)
 	}
 	var services struct {
-		Services map[string]struct{ Environment map[string]string }
+		Services map[string]struct {
+			Environment    map[string]string
+			Image, Restart string
+			Build          any
+		}
 	}
 	if err := yaml.Unmarshal(text, &services); err != nil {
 		t.Fatal(err)
+	}
+	built := map[string]bool{}
+	for name, s := range services.Services {
+		if s.Build != nil && built[s.Image] {
+			t.Errorf("%s builds the image %s once more", name, s.Image)
+		}
+		built[s.Image] = built[s.Image] || s.Build != nil
+		if s.Restart == "" {
+			t.Errorf("%s does not return after a reboot", name)
+		}
 	}
 	t.Setenv("HOSTNAME", "gw-1")
 	for name := range services.Services["gw-1"].Environment {

@@ -94,6 +94,9 @@ func TestKubernetesManifest(t *testing.T) {
 		if doc.Cluster.Nodes != m.Spec.Replicas {
 			t.Errorf("%d replicas, cluster.nodes %d", m.Spec.Replicas, doc.Cluster.Nodes)
 		}
+		if logs := doc.Logs.Security.MaxSize + doc.Logs.Payload.MaxSize; logs > 512<<20 {
+			t.Errorf("the logs may take %v of a volume of 1 GiB", logs)
+		}
 		grace := time.Duration(m.Spec.Template.Spec.Grace) * time.Second
 		needs := doc.Node.DrainDelay.Std() + doc.Node.DrainTimeout.Std()
 		if doc.Node.DrainDelay == 0 || grace < needs+5*time.Second {

@@ -8,15 +8,19 @@
 # ADMIN_TOKEN of .env, and http://127.0.0.1:3000 is Grafana. The gateways use a changed config/sluice.yaml at once.
 name: sluice
 
+x-service: &service
+  restart: unless-stopped
+  logging: {driver: local} # Docker's default driver never rotates, and the access log has a line for each request
+
 x-gateway: &gateway
+  <<: *service
   image: sluice
-  build: {context: ../.., dockerfile: deploy/container/Dockerfile}
+  pull_policy: never # gw-1 builds it
   environment:
     GOSSIP_KEY: ${GOSSIP_KEY:?is missing; compose.yaml says how to make .env}
     ADMIN_TOKEN: ${ADMIN_TOKEN:?is missing; compose.yaml says how to make .env}
     DB_PASSWORD: ${DB_PASSWORD:?is missing; compose.yaml says how to make .env}
   stop_grace_period: 45s # more than node.drain_timeout
-  restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
   depends_on: [redis, postgres]
@@ -24,6 +28,7 @@ x-gateway: &gateway
 services:
   gw-1:
     <<: *gateway
+    build: {context: ../.., dockerfile: deploy/container/Dockerfile}
     hostname: gw-1
     ports: ["8081:8080", "127.0.0.1:9090:9090"]
     volumes: ["./config:/etc/sluice:ro", "gw-1:/data"]
@@ -39,25 +44,30 @@ services:
     volumes: ["./config:/etc/sluice:ro", "gw-3:/data"]
 
   # Your service. This one answers with the request that it got.
-  app: {image: traefik/whoami}
+  app: {<<: *service, image: traefik/whoami}
 
   redis:
+    <<: *service
     image: redis:7
     command: [redis-server, --maxmemory-policy, noeviction, --save, ""]
   postgres:
+    <<: *service
     image: postgres:17
     environment: {POSTGRES_USER: sluice, POSTGRES_PASSWORD: "${DB_PASSWORD}"}
     volumes: ["postgres:/var/lib/postgresql/data"]
 
   prometheus:
+    <<: *service
     image: prom/prometheus
     command: [--config.file=/etc/prometheus/prometheus.yaml, --storage.tsdb.path=/prometheus]
     volumes: ["../prometheus:/etc/prometheus:ro", "prometheus:/prometheus"]
   alertmanager: # its file has a receiver to fill in
+    <<: *service
     image: prom/alertmanager
     command: [--config.file=/etc/alertmanager/alertmanager.yaml, --storage.path=/alertmanager]
     volumes: ["../prometheus:/etc/alertmanager:ro"]
   grafana:
+    <<: *service
     image: grafana/grafana
     environment: {GF_AUTH_ANONYMOUS_ENABLED: "true", GF_AUTH_DISABLE_LOGIN_FORM: "true"}
     ports: ["127.0.0.1:3000:3000"]

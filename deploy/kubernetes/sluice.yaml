@@ -1,5 +1,5 @@
 # Three gateways that share quotas and bans by gossip. docs/guides/kubernetes.md explains them, and the Helm chart from which
-# make chart writes this file (chart 5ef08d4221b44dc0; its values are in values.yaml).
+# make chart writes this file (chart 46b7d3ffd428932f; its values are in values.yaml).
 #
 #   kubectl create secret generic sluice --from-literal=gossip="$(openssl rand -base64 32)" --from-literal=token="$(openssl rand -hex 24)"
 #   kubectl apply -f sluice.yaml
@@ -63,6 +63,11 @@ data:
       - 192.168.0.0/16
       - 100.64.0.0/10
       - fc00::/7
+    logs:
+      payload:
+        max_size: 256MiB
+      security:
+        max_size: 256MiB
     node:
       data_dir: /data
       drain_delay: 5s
@@ -93,7 +98,6 @@ spec:
     - name: http
       port: 80
       targetPort: http
-
 ---
 # Source: sluice/templates/services.yaml
 # The pods find each other through this service, ready or not. Prometheus finds them, too.
@@ -136,7 +140,7 @@ spec:
         app.kubernetes.io/instance: sluice
         app.kubernetes.io/name: sluice
       annotations:
-        sluice/at-start: "03a4985d6b25bd96" # settings that need a restart
+        sluice/at-start: "7861a65dafd3142b" # settings that need a restart
     spec:
       # More than drain_delay and drain_timeout together.
       terminationGracePeriodSeconds: 45

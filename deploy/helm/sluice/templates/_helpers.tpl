@@ -58,6 +58,17 @@ sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Val
 {{- if include "sluice.adminTLS" . }}
   {{- $_ := set $defaults.admin "tls" (dict "cert" "/etc/admin-tls/admin.crt" "key" "/etc/admin-tls/admin.key") }}
 {{- end }}
+{{- /* By default, each of these logs may grow to 1 GiB. helm upgrade cannot resize a volume that they have filled. */}}
+{{- $size := toString .Values.persistence.size }}
+{{- $unitMiB := get (dict "Mi" 1 "M" 0.95 "Gi" 1024 "G" 953) (regexFind "[A-Za-z]*$" $size) | default 0 }}
+{{- $quarterMiB := divf (mulf (regexFind "^[0-9.]*" $size) $unitMiB) 4 | int }}
+{{- if and .Values.persistence.enabled (gt $quarterMiB 0) (lt $quarterMiB 1024) }}
+  {{- range $log := list "security" "payload" }}
+    {{- if not (get (get ($given.logs | default dict) $log | default dict) "file") }}
+      {{- $_ := merge $defaults (dict "logs" (dict $log (dict "max_size" (printf "%dMiB" $quarterMiB)))) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 {{- $own := dict "admin" (dict "address" "${POD_IP}:9090") "node" (dict
   "data_dir" "/data"
   "drain_delay" (printf "%ds" (int .Values.drain.delaySeconds))
