@@ -22,7 +22,8 @@ var version string
 
 func main() {
 	version = telemetry.ReadBuild(version).Version
-	net.DefaultResolver.Dial = dialNameServer
+	resolvers := &nameServers{resolvConf: "/etc/resolv.conf"}
+	net.DefaultResolver.Dial = resolvers.dial
 	os.Exit(cli.Run(context.Background(), newRoot(), os.Args[1:]))
 }
 
