@@ -230,6 +230,7 @@ func TestDrainsOutlastRandomFaults(t *testing.T) {
 	for s := *seed; s < *seed+uint64(*seeds)/2; s++ {
 		o := schedule(s)
 		o.Available = s%2 == 1
+		o.Plain = nil // they would pass copies on like this version, but could not say that they are leaving
 		for i, f := range o.Faults {
 			if f.Kind == Leave || f.Kind == Die {
 				o.Faults[i].Kind = Drain

@@ -23,10 +23,6 @@ func (n *node) drain() {
 	if !n.alive || n.paused || n.held {
 		return
 	}
-	if n.plain { // it cannot say that it is leaving, so it would stay an heir of those to which it passes copies
-		n.leave()
-		return
-	}
 	process := n.node
 	n.ready, n.leaving = false, true
 	process.Depart(n.clock())
