@@ -29,6 +29,7 @@ type bystander struct {
 
 	// Others read these when its goroutine has ended.
 	served    int64 // responses of the service; a WebSocket is one
+	cut       int64 // WebSockets that a kill has ended
 	lost      int
 	latencies []time.Duration
 }

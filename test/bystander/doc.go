@@ -10,7 +10,7 @@
 //  2. The troublemaker is stopped where the manual says so, and the operator is told of a dependency that fails.
 //  3. When the cause has gone, all nodes recover by themselves, and the bystanders' usage equals what they received.
 //
-// The only exceptions are in knownLimits. The bystanders' latency is reported, and never judged. No round waits for the
+// The only exception is knownLimit. The bystanders' latency is reported, and never judged. No round waits for the
 // end of a troublemaker's automatic ban, which lasts minutes; each has tenants and addresses of its own instead.
 //
 // The package production lists how the example differs from a real installation. Beyond that:
@@ -23,4 +23,22 @@
 // Without flags, the test plays a few rounds in about a minute. make long SUITE=bystander plays each disturbance
 // alone, and then seeded pairs. -play rotated-key,upgrade+flood plays the named rounds. The tests have the build tag
 // integration.
+//
+// # Deploys
+//
+// TestDeploysLoseNoRequest replaces the three nodes as an orchestrator does, all at once and one by one. New tasks have
+// new names and empty disks. An old one gets SIGTERM when a new one is ready, and SIGKILL 10 s later, while a stream
+// holds its drain. A revision with a wrong database password must never become ready, and is rolled back. After each
+// deploy, two tenants must be able to use exactly the rest of their quotas. The last round restarts a node while the
+// issuer is down. These things differ from the example, too:
+//
+//   - sluice.yaml has a further tier, of 500 requests an hour. Two of the four setups have limits.partition: strict,
+//     and two have no section redis.
+//   - HAProxy checks the addresses of all future tasks from the start, in place of an orchestrator that registers them.
+//   - A task's cluster.join lists the three nodes that serve at its start, in place of a name in DNS. The test makes
+//     its folder and its certificate, as the script prepare does for the first three.
+//
+// make long SUITE=bystander plays all rounds in all setups. That needs a machine that is not overloaded, because strict
+// rejects requests when Redis misses its timeout. Without -pairs, the test plays one deploy in the default mode without
+// Redis, and the kill also waits until the node has handed over its counts and saved its usage.
 package bystander

@@ -17,13 +17,8 @@ import (
 	"sluice/test/internal/production"
 )
 
-// knownLimits are the only responses of the gateway that a bystander may get. docs/guides/production.md states each.
-var knownLimits = map[string]func(*bystander, *testkit.Response) bool{
-	"a node that starts while the issuer is down has no keys": func(b *bystander, r *testkit.Response) bool {
-		return b.round.has("restart") && b.round.changes("issuer") && b.round.closing.Load() && b.hasToken &&
-			r.Status == http.StatusServiceUnavailable && bytes.Contains(r.Body, []byte("auth-unavailable"))
-	},
-}
+// knownLimit is the only loss that a bystander may have. docs/guides/production.md states it.
+const knownLimit = "a kill cuts a WebSocket off, and its usage is lost"
 
 // judge checks that a request has got the service's response, which has this status and contains this text.
 func (b *bystander) judge(response *testkit.Response, err error, status int, text string) {
@@ -35,17 +30,16 @@ func (b *bystander) judge(response *testkit.Response, err error, status int, tex
 		b.served++
 		return
 	}
-	for limit, applies := range knownLimits {
-		if applies(b, response) {
-			b.round.t.Logf("%s meets a known limit: %s", b.tenant, limit)
-			return
-		}
-	}
 	b.lose(fmt.Sprintf("%d %.500s", response.Status, response.Body))
 }
 
 // judgeClose checks why a WebSocket has ended.
 func (b *bystander) judgeClose(err error) {
+	if b.round.killing.Load() && websocket.CloseStatus(err) == -1 {
+		b.round.t.Logf("%s meets a known limit: %s", b.tenant, knownLimit)
+		b.cut++
+		return
+	}
 	if !b.round.closing.Load() || websocket.CloseStatus(err) != websocket.StatusGoingAway {
 		b.lose("the WebSocket ends: " + err.Error())
 	}
@@ -76,7 +70,7 @@ func (a *actor) judgeUsage(b *bystander) {
 		if err := json.Unmarshal(body, &report); err != nil {
 			return err
 		}
-		if report.Total != (counts{Requests: b.served}) {
+		if report.Total != (counts{Requests: b.served - b.cut}) {
 			return fmt.Errorf("%s has received %d responses, and its usage is %s", b.tenant, b.served, body)
 		}
 		return nil

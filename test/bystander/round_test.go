@@ -39,6 +39,7 @@ type round struct {
 	shared     string         // the address of the clumsy customers and of one bystander
 	bystanders []*bystander   // those that work all the time
 	closing    atomic.Bool    // a stop or an upgrade has begun
+	killing    atomic.Bool    // an orchestrator has begun to kill nodes
 	oldKey     testkit.Option // of the disturbance rotated-key
 
 	mu         sync.Mutex // guards the fields below

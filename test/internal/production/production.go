@@ -59,7 +59,7 @@ type Example struct {
 }
 
 // Start runs the example until the test ends. It returns when HAProxy has found all nodes ready.
-func Start(t testing.TB) *Example {
+func Start(t testing.TB, edits ...Edit) *Example {
 	e := &Example{t: t, owner: t, Dir: testkit.Example(t, "production",
 		"prepare", "environment", "sluice.yaml", "haproxy.cfg", "redis.conf", "postgresql.sql", "pg_hba.conf")}
 	e.startIssuer()
@@ -78,6 +78,9 @@ func Start(t testing.TB) *Example {
 	}
 	for _, name := range []string{"GATEWAY_PORT", "ADMIN_PORT", "GOSSIP_PORT", "REDIS_PORT"} {
 		e.Values[name] = portOf(testkit.FreeAddr(t))
+	}
+	for _, edit := range edits {
+		edit(e)
 	}
 	e.prepare()
 
