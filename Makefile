@@ -312,13 +312,13 @@ prebuilt: tested $(MODULES) $(GOTESTSUM)
 older-releases: tested
 	$(ROOMY) $(GO) run ./internal/testkit/prebuild $$(grep '^var releases' test/released_steps_test.go | grep -oE '[0-9a-f]{7}')
 
-# These tests wait out real windows. They run all at once, with nothing beside them.
-WINDOW_TESTS = $(call names-in,$(shell grep -lE 'waitsOutWindows[(]t[)]' test/*_test.go))
+# These tests wait out real windows, or keep the example's Redis timeout of 50 ms. Nothing runs beside them.
+WINDOW_TESTS = $(call names-in,$(shell grep -lE 'waitsOutWindows[(]t[)]' test/*_test.go) $(wildcard test/bystander/*_test.go))
 
 .PHONY: integration-windows
 integration-windows: prebuilt
 	SLUICE_TEST_BINARY=$(TESTED) $(call timed,windows) \
-	  $(GO) test -C test -json -vet=off -tags integration -count=1 -timeout 30m -parallel 12 -run $(WINDOW_TESTS) .
+	  $(GO) test -C test -json -vet=off -tags integration -count=1 -timeout 30m -p 1 -parallel 12 -run $(WINDOW_TESTS) . ./bystander
 
 .PHONY: integration-rest
 integration-rest: prebuilt
