@@ -118,7 +118,7 @@ func newLeaseClient(clock func() Instant, o *ClusterOptions, saves bool) *leaseC
 }
 
 // UseRedisPassword sets the password for new connections to Redis, which the limiter must have.
-func (l *Limiter) UseRedisPassword(password conf.Secret) { l.leases.redis.Password.Store(&password) }
+func (l *Limiter) UseRedisPassword(password conf.Secret) { l.leases.redis.UsePassword(password) }
 
 // LiftLosses is lease.Node.LiftLosses for the losses before a time. ctx bounds the wait.
 func (l *Limiter) LiftLosses(ctx context.Context, before time.Time) error {

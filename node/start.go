@@ -39,7 +39,7 @@ func (a *app) awaitPolicies() error {
 }
 
 // memberWait is how long a node of a cluster looks for a member that reaches the database. It also bridges a lost
-// response, and a try that fails in another way.
+// response.
 const memberWait = 10 * time.Second
 
 // finishPolicies keeps a node without policies unready while the fault seems to be its own, so that a deploy does not
@@ -52,11 +52,13 @@ func (a *app) finishPolicies(ctx context.Context) error {
 	explain := sync.OnceFunc(func() {
 		a.log.Error("this node stays unready: the database rejects its login, or other nodes reach it; check store.url")
 	})
+	denied := false // an outage that follows does not repair the login
 	for range wait.Poll(ctx, 500*time.Millisecond) {
+		denied = denied || a.policies.Store.Denied()
 		switch _, reasons := a.health.Ready(); {
 		case !slices.ContainsFunc(reasons, func(r telemetry.Reason) bool { return r.Name == "policies" }):
 			return nil
-		case a.policies.Store.Denied() || a.anyReachesDatabase(ctx):
+		case denied || a.anyReachesDatabase(ctx):
 			explain()
 			until = time.Now().Add(memberWait)
 		case time.Now().After(until) && ctx.Err() == nil:

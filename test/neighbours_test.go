@@ -49,13 +49,31 @@ redis: {addresses: ["{{.Redis}}"], username: gateway, password: "${file:{{.File}
 		"Redis": redis.Address, "File": file,
 	})
 
-	execute("ALTER ROLE gateway PASSWORD 'second-one'")
-	redis.Do("ACL", "SETUSER", "gateway", "resetpass", ">second-one")
-	must.Do(os.WriteFile(file+".new", []byte("second-one"), 0o600))
-	must.Do(os.Rename(file+".new", file))
-	if out, code := sluice(t, "reload", "-c", g.Config); code != 0 || strings.Contains(out, "upgrade") {
-		t.Fatalf("sluice reload: exit %d: %s", code, out)
+	changeServers := func(password string) {
+		execute("ALTER ROLE gateway PASSWORD '" + password + "'")
+		redis.Do("ACL", "SETUSER", "gateway", "resetpass", ">"+password)
 	}
+	changeFile := func(password string) {
+		must.Do(os.WriteFile(file+".new", []byte(password), 0o600))
+		must.Do(os.Rename(file+".new", file))
+		if out, code := sluice(t, "reload", "-c", g.Config); code != 0 || strings.Contains(out, "upgrade") {
+			t.Fatalf("sluice reload: exit %d: %s", code, out)
+		}
+	}
+	changeServers("second-one")
+	changeFile("second-one")
+	awaitNewConnections(t, g, execute, redis)
+
+	changeFile("mistyped")
+	changeFile("third-one")
+	awaitNewConnections(t, g, execute, redis)
+	changeServers("third-one")
+	awaitNewConnections(t, g, execute, redis)
+}
+
+// awaitNewConnections ends the gateway's connections to PostgreSQL and Redis, and waits until it reaches both again.
+func awaitNewConnections(t *testing.T, g *testkit.Gateway, execute func(statement string), redis *redistest.Server) {
+	t.Helper()
 	execute("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'gateway'")
 	redis.Do("CLIENT", "KILL", "USER", "gateway")
 	calls := redis.Calls("evalsha")

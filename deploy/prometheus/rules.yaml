@@ -227,7 +227,7 @@ groups:
           runbook_url: 'docs/alerts.md#store_down'
       - alert: SluiceCertificateExpiring
         expr: |
-          min by (name) (label_replace(sluice_alert_signal{kind="certificate"}, "name", "$1", "about", "(.*)")) < 604800
+          min by (name) (label_replace(sluice_alert_signal{kind="certificate"}, "name", "$1", "about", "(.*)") or (sluice_certificate_not_after_seconds - time() and on (instance) sluice_config_info{version=~"v?0[.][0-6][.].*"})) < 604800
         for: 10m
         labels: {severity: ticket, rule: certificate}
         annotations:

@@ -132,3 +132,14 @@ tests:
         alertname: SluiceLogsDropped
         exp_alerts: [{exp_labels: {severity: ticket, rule: logs_dropped, sink: access}, exp_annotations: {summary: "access drops lines", command: "sluice status", runbook_url: "docs/alerts.md#logs_dropped"}}]
       - {eval_time: 40m, alertname: SluiceLogsDropped, exp_alerts: []}
+  # A node of 0.6.0 has only the time at which its certificate expires.
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_config_info{instance="1",version="v0.6.0"}', values: '1x20'}
+      - {series: 'sluice_config_info{instance="2",version="v0.7.0"}', values: '1x20'}
+      - {series: 'sluice_certificate_not_after_seconds{instance="1",name="old"}', values: '87300x20'}
+      - {series: 'sluice_certificate_not_after_seconds{instance="2",name="renewed in time"}', values: '87300x20'}
+    promql_expr_test:
+      - expr: count by (name) (ALERTS{alertname="SluiceCertificateExpiring",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{name="old"}', value: 1}]

@@ -31,7 +31,7 @@ type Client struct {
 	name     string // prefix of the keys
 	latency  atomic.Int64
 
-	Password    atomic.Pointer[conf.Secret] // for new connections to the servers; it may be replaced at any time
+	passwords   passwords
 	trouble     atomic.Pointer[Trouble]
 	evicts      atomic.Pointer[string]
 	dialFailure atomic.Pointer[dialFailure]
@@ -52,7 +52,7 @@ func New(settings conf.Redis, o Options) *Client {
 	if settings.Cluster {
 		c.tags = clusterTags
 	}
-	c.Password.Store(&settings.Password)
+	c.UsePassword(settings.Password)
 	c.rdb.Store(connect(c))
 	c.evicts.Store(new(""))
 	return c
@@ -134,6 +134,9 @@ func (c *Client) Execute(ctx context.Context, calls []lease.Call) ([]lease.Resul
 	c.trouble.Store(t)
 	if t.Problem == ReadOnly {
 		c.renew()
+	}
+	if t.Problem == Credentials {
+		c.passwords.tryNext()
 	}
 	if cluster, ok := connections(c).(*goredis.ClusterClient); ok {
 		// A host that is lost sends no redirect, and the client library looks for its successor only once a minute.

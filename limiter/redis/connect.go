@@ -39,7 +39,7 @@ func connect(c *Client) goredis.UniversalClient {
 	return goredis.NewUniversalClient(&goredis.UniversalOptions{
 		Addrs: s.Addresses, MasterName: s.Master, IsClusterMode: s.Cluster, DB: s.Database,
 		SentinelUsername: s.SentinelUsername, SentinelPassword: s.SentinelPassword.Reveal(),
-		CredentialsProvider: func() (string, string) { return s.Username, c.Password.Load().Reveal() },
+		CredentialsProvider: func() (string, string) { return s.Username, c.passwords.present() },
 		Dialer:              c.dial,
 		Protocol:            2, // with RESP3, the library waits for push messages without a deadline: see tlsConn
 		MaxRetries:          -1, DialerRetries: 1,

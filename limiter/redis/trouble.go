@@ -174,7 +174,7 @@ func (c *Client) clean(text string) string {
 		}
 	}
 	text = strings.Join(kept, "; ")
-	for _, secret := range []string{c.Password.Load().Reveal(), c.settings.SentinelPassword.Reveal()} {
+	for _, secret := range []string{c.passwords.present(), c.settings.SentinelPassword.Reveal()} {
 		if len(secret) > 3 { // a shorter one may be part of ordinary words
 			text = strings.ReplaceAll(text, secret, "[redacted]")
 		}

@@ -30,7 +30,8 @@ func (g *Guard) compileDiscovery(r *conf.Route, issuers []conf.Issuer) {
 	preferred := slices.DeleteFunc(slices.Clone(issuers), hasOtherAudience)
 	for _, is := range slices.Concat(preferred, issuers) {
 		url := strings.Replace(is.Issuer, "{tenantid}", "organizations", 1) // where users of Entra ID choose theirs
-		if strings.HasPrefix(url, "http") && !slices.Contains(g.issuers, url) {
+		isURL := strings.HasPrefix(url, "https://") || strings.HasPrefix(url, "http://")
+		if isURL && !slices.Contains(g.issuers, url) {
 			g.issuers = append(g.issuers, url)
 		}
 	}

@@ -97,7 +97,9 @@ var prometheusRules = []prometheusRule{
 	{"store_down", "SluiceStoreDown", "count by (engine) (sluice_store_up == 0) BOUND",
 		"the database ({{ $labels.engine }}) does not answer {{ $value }} nodes", "", false},
 	{"certificate", "SluiceCertificateExpiring",
-		`min by (name) (label_replace(sluice_alert_signal{kind="certificate"}, "name", "$1", "about", "(.*)")) BOUND`,
+		`min by (name) (label_replace(sluice_alert_signal{kind="certificate"}, "name", "$1", "about", "(.*)") or ` +
+			// Versions before 0.7 lack that signal.
+			`(sluice_certificate_not_after_seconds - time() and on (instance) sluice_config_info{version=~"v?0[.][0-6][.].*"})) BOUND`,
 		"the certificate of {{ $labels.name }} expires in {{ $value | humanizeDuration }}", "", false},
 	{"acme", "SluiceCertificateNotIssued", signalOf("max by (about)", "acme"),
 		"no certificate for {{ $labels.about }} by ACME; failed orders: {{ $value }}", "", false},

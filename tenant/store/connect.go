@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -33,7 +32,7 @@ func (ps *Pools) connector(address string) (db *sql.DB, postgres bool, err error
 		db, err = openFile(rest)
 	case "postgres", "postgresql":
 		postgres = true
-		db = sql.OpenDB(postgresConnector(func() string { return *cmp.Or(ps.Rotated.Load(), &address) }))
+		db = sql.OpenDB(&postgresConnector{first: address, rotated: &ps.Rotated})
 	default:
 		err = fmt.Errorf("store: %q is neither sqlite://FILE nor postgres://…", scheme)
 	}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -64,6 +65,15 @@ func (h *health) isReadable() bool {
 // deniedCodes are the SQLSTATEs for a wrong role, a wrong password, an unknown database and a missing privilege.
 var deniedCodes = []string{"28000", "28P01", "3D000", "42501"}
 
+// isDenied reports whether the error is about the role, the password or the database in the URL.
+func isDenied(err error) bool {
+	pg, ok := errors.AsType[*pgconn.PgError](err)
+	if ok && pg.Code == "08P01" { // PgBouncer has this code for all its errors, also for outages
+		return strings.Contains(pg.Message, "authentication failed") || strings.HasPrefix(pg.Message, "no such database")
+	}
+	return ok && slices.Contains(deniedCodes, pg.Code)
+}
+
 // Denied reports whether PostgreSQL has rejected the last read because of the role, password or database in the URL.
 func (s *Store) Denied() bool {
 	s.health.mu.Lock()
@@ -79,8 +89,7 @@ func (h *health) update(f *outcome, err error) (changed bool) {
 	is := outcome{tried: true}
 	if err != nil {
 		is.wrong = publicText(err)
-		pg, ok := errors.AsType[*pgconn.PgError](err)
-		is.denied = ok && slices.Contains(deniedCodes, pg.Code)
+		is.denied = isDenied(err)
 	}
 	if *f == is {
 		return false

@@ -1,10 +1,12 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql/driver"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -13,14 +15,30 @@ import (
 
 // postgresConnector opens connections to PostgreSQL. It parses the URL for each, and so reads the files with
 // certificates and passwords again.
-type postgresConnector func() (url string)
+type postgresConnector struct {
+	first    string                  // the URL at the start
+	rotated  *atomic.Pointer[string] // see [Pools]
+	accepted atomic.Pointer[string]  // the URL of the latest connection
+}
 
 // Driver implements [driver.Connector].
-func (postgresConnector) Driver() driver.Driver { return stdlib.GetDefaultDriver() }
+func (*postgresConnector) Driver() driver.Driver { return stdlib.GetDefaultDriver() }
 
-// Connect implements [driver.Connector].
-func (c postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
-	hosts, err := parsePostgresURL(c())
+// Connect implements [driver.Connector]. If a rotated password is rejected, it tries the one that worked last, because
+// the file may have changed before the server.
+func (c *postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	present, accepted := cmp.Or(c.rotated.Load(), &c.first), cmp.Or(c.accepted.Load(), &c.first)
+	conn, err := connectTo(ctx, *present)
+	if err == nil {
+		c.accepted.Store(present)
+	} else if isDenied(err) && *accepted != *present {
+		return connectTo(ctx, *accepted)
+	}
+	return conn, err
+}
+
+func connectTo(ctx context.Context, url string) (driver.Conn, error) {
+	hosts, err := parsePostgresURL(url)
 	if err != nil {
 		return nil, err
 	}

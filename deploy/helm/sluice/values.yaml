@@ -94,7 +94,7 @@ resources:
 
 # A volume for each pod, with bans, certificates of ACME and the addresses of the other pods. Without volumes, they last as
 # long as one of the pods. An empty storageClass means the default one. Kubernetes rejects changes of these values later.
-# The security log and the payload log may each fill a quarter of it, up to 1 GiB, unless config sets their max_size.
+# The security log and the payload log may each fill a quarter of it, up to 1 GiB, unless config sets their file or max_size.
 persistence:
   enabled: true
   storageClass: ""
