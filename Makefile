@@ -351,7 +351,7 @@ crowd: tested ## Flood a node of 512 MiB with ROUNDS (30) generated crowds and w
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./crowd -limit 512 -clients 8000 -rounds $(or $(ROUNDS),30) -compare -recovery 10s -streams $(or $(STREAMS),10000) -seed $(SEED)
 
 .PHONY: bystander
-bystander: tested ## Disturb the production example in each way alone and in PAIRS (40) pairs, and check that good customers lose no request.
+bystander: tested ## Disturb the production example in each way alone, in PAIRS (40) pairs and with deploys, and check that good customers lose no request.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./bystander -pairs $(or $(PAIRS),40) -seed $(SEED)
 
 .PHONY: growth

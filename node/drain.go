@@ -32,6 +32,9 @@ func (a *app) drain(context.Context) error {
 	idle := min(a.idleGrace, limit/2)
 	departure := task.Start(func(ctx context.Context) error { return a.departAfter(ctx, idle) })
 	defer departure.Stop(context.Background()) // the stops of the limiter and of the gossip do what is left of it
+	if a.meter != nil && a.upgrader.Successor() == nil {
+		defer task.Start(a.meter.WriteOften).Stop(context.Background())
+	}
 	err := a.listeners.Drain(ctx, idle)
 	a.gateway.Streams().Await(ctx)
 	if ctx.Err() != nil {

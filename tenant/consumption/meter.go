@@ -77,6 +77,8 @@ type Meter struct {
 	reports *query.Topic[usage.Query, partial]
 	share   func(context.Context, *journalRecord) // with the other nodes
 
+	collected wait.Signal // wakes writeLoop
+
 	knownSender  atomic.Value                      // a writer of another node with the same database
 	archiveFails atomic.Bool                       // the last entry could not be kept
 	problems     atomic.Pointer[[]billing.Problem] // nil: not looked for yet
@@ -100,7 +102,7 @@ func New(o Options) (*Meter, error) {
 	m := &Meter{
 		o: o, store: s, spool: newSpool(filepath.Join(o.Node.DataDir, "usage"), o.Node.Name),
 		archive: newArchive(filepath.Join(o.Node.DataDir, "usage-archive"), o.URL),
-		writing: semaphore.NewWeighted(1), reporting: semaphore.NewWeighted(maxReports),
+		writing: semaphore.NewWeighted(1), reporting: semaphore.NewWeighted(maxReports), collected: wait.NewSignal(),
 	}
 	m.billing = &billing.Options{
 		Store: s, Journal: journal{m}, Owner: m.spool.writer(), Zone: m.zone, Now: m.now, Health: o.Health, Log: o.Log,
@@ -141,19 +143,27 @@ func (m *Meter) Run(ctx context.Context, serving <-chan struct{}) error {
 			}
 		}
 	}
-	collected := wait.NewSignal()
 	var background sync.WaitGroup
-	background.Go(func() { m.writeLoop(ctx, collected) })
+	background.Go(func() { m.writeLoop(ctx) })
 	background.Go(func() { m.upkeepLoop(ctx) })
 	for range wait.Poll(ctx, intervalSec*time.Second) {
 		m.collect(m.o.Now(), store.WriterRunning)
-		collected.Send()
+		m.collected.Send()
 		m.exports.Use(ctx, m.o.Config().Usage.Exports)
 	}
 	m.collect(m.o.Now(), store.WriterEnded)
 	background.Go(m.exports.Wait)
 	m.finish()
 	background.Wait()
+	return nil
+}
+
+// WriteOften has Run write the counts twice a second, until ctx ends. It is for a drain, which a kill often cuts short.
+func (m *Meter) WriteOften(ctx context.Context) error {
+	for range wait.Ticks(ctx, time.Second/2) {
+		m.collect(m.o.Now(), store.WriterRunning)
+		m.collected.Send()
+	}
 	return nil
 }
 
@@ -194,10 +204,10 @@ func (m *Meter) finish() {
 }
 
 // writeLoop writes the spool each time that counts were collected.
-func (m *Meter) writeLoop(ctx context.Context, collected <-chan struct{}) {
+func (m *Meter) writeLoop(ctx context.Context) {
 	const warnAfter = 60 / intervalSec // the store reports a database that is down; this is for longer outages
 	m.sealInherited(ctx)
-	for failures := 0; wait.For(ctx, collected) == nil; {
+	for failures := 0; wait.For(ctx, m.collected) == nil; {
 		if err := errors.Join(m.write(ctx, m.o.Now()), m.writeOrphans(ctx)); err != nil {
 			failures++
 			if failures == warnAfter {

@@ -14,6 +14,7 @@ import (
 
 	"sluice/cluster"
 	"sluice/conf"
+	"sluice/internal/task"
 	"sluice/internal/testkit/pgtest"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
@@ -103,6 +104,29 @@ func TestAKillLosesAtMostFiveSeconds(t *testing.T) {
 			next := newProcess(t, sqliteURL(t), "gw-1", left)
 			wantReport(t, next, sent-sent%5, "The node gw-1 was killed after")
 			next.kill()
+		}
+	})
+}
+
+// The database is all that is left of a container.
+func TestAKillDuringADrainLosesAtMostHalfASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := sqliteURL(t)
+		m := newProcess(t, database, "gw-1", t.TempDir())
+		defer run(t, m)()
+		defer task.Start(m.WriteOften).Stop(t.Context())
+		time.Sleep(time.Second / 4)
+		other := newProcess(t, database, "gw-2", t.TempDir())
+		defer other.kill()
+		from := url.Values{"from": {time.Now().Add(-time.Hour).Truncate(time.Hour).Format(time.RFC3339)}}
+		for sent := int64(1); sent <= 3; sent++ {
+			m.request(time.Now())
+			time.Sleep(time.Second / 2)
+			r, err := other.Report(t.Context(), from)
+			check(t, err)
+			if r.Total.Requests != sent {
+				t.Errorf("the database has %d requests, want %d", r.Total.Requests, sent)
+			}
 		}
 	})
 }
