@@ -117,8 +117,10 @@ func newLeaseClient(clock func() Instant, o *ClusterOptions, saves bool) *leaseC
 	return c
 }
 
-// UseRedisPassword sets the password for new connections to Redis, which the limiter must have.
-func (l *Limiter) UseRedisPassword(password conf.Secret) { l.leases.redis.UsePassword(password) }
+// UseRedisPassword is [redis.Client.UsePassword]. The limiter must have a Redis.
+func (l *Limiter) UseRedisPassword(password conf.Secret, report func(rejected bool)) {
+	l.leases.redis.UsePassword(password, report)
+}
 
 // LiftLosses is lease.Node.LiftLosses for the losses before a time. ctx bounds the wait.
 func (l *Limiter) LiftLosses(ctx context.Context, before time.Time) error {

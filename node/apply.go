@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 	"sluice/node/configtest"
 	"sluice/proxy"
 	"sluice/telemetry"
+	"sluice/tenant/store"
 )
 
 // use makes doc the configuration of requests, and returns the sockets that it needs. They accept nothing yet. With
@@ -183,10 +185,24 @@ func (a *app) needsUpgrade(doc *conf.Document) (paths []string) {
 // usePasswords gives new connections the passwords of doc, unless these may belong to other servers or users.
 func (a *app) usePasswords(doc *conf.Document) {
 	if doc.Store != nil && sameStore(a.startConfig.Store, doc.Store) {
-		a.databases.Rotated.Store(new(doc.Store.URL.Reveal()))
+		a.databases.Rotated.Store(&store.Rotation{URL: doc.Store.URL.Reveal(), Report: a.passwordReport("store")})
 	}
 	if doc.Redis != nil && sameRedis(a.startConfig.Redis, doc.Redis) {
-		a.limits.UseRedisPassword(doc.Redis.Password)
+		a.limits.UseRedisPassword(doc.Redis.Password, a.passwordReport("redis"))
+	}
+}
+
+var errPasswordRejected = errors.New("the server has rejected the changed password, so this node tries an earlier one; " +
+	"after an upgrade or a restart it cannot")
+
+// passwordReport returns a function that tells the operator whether the password of a section is rejected.
+func (a *app) passwordReport(section string) func(rejected bool) {
+	return func(rejected bool) {
+		var err error
+		if rejected {
+			err = errPasswordRejected
+		}
+		a.health.Degrade(section+" password", err)
 	}
 }
 

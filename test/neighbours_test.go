@@ -67,8 +67,15 @@ redis: {addresses: ["{{.Redis}}"], username: gateway, password: "${file:{{.File}
 	changeFile("mistyped")
 	changeFile("third-one")
 	awaitNewConnections(t, g, execute, redis)
+	readiness := func() string { return string(testkit.NewClient(t, g.AdminURL).Get("/readyz").Body) }
+	if got := readiness(); !strings.Contains(got, `"store password"`) || !strings.Contains(got, `"redis password"`) {
+		t.Errorf("with an earlier password in use, /readyz is %s; want a problem for each server", got)
+	}
 	changeServers("third-one")
 	awaitNewConnections(t, g, execute, redis)
+	if got := readiness(); strings.Contains(got, ` password"`) {
+		t.Errorf("with the present password in use, /readyz is %s", got)
+	}
 }
 
 // awaitNewConnections ends the gateway's connections to PostgreSQL and Redis, and waits until it reaches both again.

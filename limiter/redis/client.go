@@ -52,7 +52,7 @@ func New(settings conf.Redis, o Options) *Client {
 	if settings.Cluster {
 		c.tags = clusterTags
 	}
-	c.UsePassword(settings.Password)
+	c.UsePassword(settings.Password, func(bool) {})
 	c.rdb.Store(connect(c))
 	c.evicts.Store(new(""))
 	return c

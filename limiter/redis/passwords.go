@@ -16,10 +16,11 @@ type passwords struct {
 	mu     sync.Mutex    // guards the fields below
 	latest []conf.Secret // the newest first
 	inUse  int
+	report func(rejected bool)
 }
 
-// UsePassword sets the password for new connections to the servers.
-func (c *Client) UsePassword(password conf.Secret) {
+// UsePassword sets the password for new connections to the servers. report is told whether they use an earlier one.
+func (c *Client) UsePassword(password conf.Secret, report func(rejected bool)) {
 	p := &c.passwords
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -28,7 +29,8 @@ func (c *Client) UsePassword(password conf.Secret) {
 	}
 	p.latest = slices.Insert(p.latest, 0, password)
 	p.latest = p.latest[:min(len(p.latest), maxPasswords)]
-	p.inUse = 0
+	p.inUse, p.report = 0, report
+	report(false)
 }
 
 // present returns the password for a new connection.
@@ -43,4 +45,5 @@ func (p *passwords) tryNext() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.inUse = (p.inUse + 1) % len(p.latest)
+	p.report(p.inUse > 0)
 }

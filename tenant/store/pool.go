@@ -13,11 +13,17 @@ import (
 // such as a long report or one that waits for a lock, makes the next call open another connection. That one is closed
 // as soon as two are idle.
 
+// Rotation is a changed password.
+type Rotation struct {
+	URL    string              // it differs from the first one only in its password
+	Report func(rejected bool) // is told for each new connection whether it needed the earlier password
+}
+
 // Pools lets the stores of a process share their connections to PostgreSQL. The zero value is ready to use, and is
 // safe for concurrent use.
 type Pools struct {
-	// Rotated, once it is set, is the URL for new connections to PostgreSQL. It must differ only in its password.
-	Rotated atomic.Pointer[string]
+	// Rotated, once it is set, applies to new connections to PostgreSQL.
+	Rotated atomic.Pointer[Rotation]
 
 	mu    sync.Mutex // guards byURL, and pool.stores
 	byURL map[string]*pool

@@ -16,9 +16,9 @@ import (
 // postgresConnector opens connections to PostgreSQL. It parses the URL for each, and so reads the files with
 // certificates and passwords again.
 type postgresConnector struct {
-	first    string                  // the URL at the start
-	rotated  *atomic.Pointer[string] // see [Pools]
-	accepted atomic.Pointer[string]  // the URL of the latest connection
+	first    string // the URL at the start
+	rotated  *atomic.Pointer[Rotation]
+	accepted atomic.Pointer[string] // the latest rotated URL that has worked
 }
 
 // Driver implements [driver.Connector].
@@ -27,12 +27,18 @@ func (*postgresConnector) Driver() driver.Driver { return stdlib.GetDefaultDrive
 // Connect implements [driver.Connector]. If a rotated password is rejected, it tries the one that worked last, because
 // the file may have changed before the server.
 func (c *postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
-	present, accepted := cmp.Or(c.rotated.Load(), &c.first), cmp.Or(c.accepted.Load(), &c.first)
-	conn, err := connectTo(ctx, *present)
+	rotated := c.rotated.Load()
+	if rotated == nil {
+		return connectTo(ctx, c.first)
+	}
+	conn, err := connectTo(ctx, rotated.URL)
+	earlier := *cmp.Or(c.accepted.Load(), &c.first)
 	if err == nil {
-		c.accepted.Store(present)
-	} else if isDenied(err) && *accepted != *present {
-		return connectTo(ctx, *accepted)
+		c.accepted.Store(&rotated.URL)
+		rotated.Report(false)
+	} else if isDenied(err) && earlier != rotated.URL {
+		rotated.Report(true)
+		return connectTo(ctx, earlier)
 	}
 	return conn, err
 }
