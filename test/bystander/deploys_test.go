@@ -3,8 +3,10 @@
 package bystander
 
 import (
+	"fmt"
 	"testing"
 
+	"sluice/internal/testkit"
 	"sluice/test/internal/production"
 )
 
@@ -43,12 +45,16 @@ func TestDeploysLoseNoRequest(t *testing.T) {
 	}
 	for _, setup := range played {
 		t.Run(setup.name, func(t *testing.T) {
-			example := production.Start(t, append(setup.edits, meteredTier, production.ExpectTasks(3*len(deploys)))...)
+			tasks := 3 * len(deploys)
+			example := production.Start(t, append(setup.edits, meteredTier, production.ExpectTasks(tasks))...)
 			defer func() {
 				for _, n := range example.Nodes {
 					n.Process.Kill() // a stop would wait for drain_delay
 				}
 			}()
+			for i := range tasks { // HAProxy sends clients to a server until its first check
+				example.Balancer.WaitOutput(fmt.Sprintf("gw-%d is DOWN", len(example.Nodes)+1+i), testkit.Timeout)
+			}
 			for i, s := range scripts {
 				if !t.Run(s.String(), func(t *testing.T) { t.Log("latency:", play(t, example, i, s)) }) {
 					return // the next round would start from a broken cluster

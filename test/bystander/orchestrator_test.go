@@ -88,7 +88,6 @@ func deployBadRevision(a *actor) {
 
 func (r *rollout) start(assignments ...string) *production.Node {
 	task := r.NewTask(assignments...)
-	r.Balancer.WaitOutput(task.Name+" is DOWN", testkit.Timeout) // HAProxy trusts a server until its first check
 	r.Launch(task)
 	return task
 }
