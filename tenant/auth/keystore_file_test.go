@@ -42,6 +42,7 @@ func startProcess(t *testing.T, file string, h http.Handler, issuers ...conf.Iss
 	defer end()
 	_ = p.store.AwaitKeys(bounded) // the tests look at tokens
 	running.Go(func() { p.store.Save(ctx) })
+	synctest.Wait() // a fetch asks for the write only after its keys are in use
 	p.stop = func() {
 		cancel()
 		running.Wait()
