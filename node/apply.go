@@ -212,7 +212,7 @@ var urlPassword = regexp.MustCompile(`^(postgres\w*://[^/@:]*):[^/@]*@|([?&]pass
 // sameStore reports whether the settings differ at most in the password.
 func sameStore(a, b *conf.Store) bool {
 	rest := func(s *conf.Store) string { return urlPassword.ReplaceAllString(s.URL.Reveal(), "$1@$2") }
-	return a == b || a != nil && b != nil && rest(a) == rest(b)
+	return a == b || (a != nil && b != nil && rest(a) == rest(b))
 }
 
 // sameRedis reports whether the settings differ at most in the password of the servers.
