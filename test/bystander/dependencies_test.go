@@ -9,7 +9,7 @@ import (
 	"sluice/internal/testkit"
 )
 
-// This file has the disturbances by dependencies. Each lasts at least until the operator is told of it.
+// This file has the disturbances by dependencies. Each lasts at least until a node reports it.
 
 func stopRedis(a *actor) {
 	a.Redis.Kill()

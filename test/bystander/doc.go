@@ -7,7 +7,7 @@
 //
 //  1. Every request of a bystander gets the service's response. Only a stop or an upgrade may close its WebSocket, with
 //     the code 1001, and its first attempt to reconnect succeeds.
-//  2. The troublemaker is stopped where the manual says so, and the operator is told of a dependency that fails.
+//  2. The troublemaker is stopped where the manual says so, and the nodes report a dependency that fails.
 //  3. When the cause has gone, all nodes recover by themselves, and the bystanders' usage equals what they received.
 //
 // The only exception is knownLimit. The bystanders' latency is reported, and never judged. No round waits for the
