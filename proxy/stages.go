@@ -115,8 +115,8 @@ func (req *request) limitInFlight() *reject.Rejection {
 	if req.exchange.Enter() {
 		return nil
 	}
-	if rej := req.receipt.RejectSpent(req.forQuota()); rej != nil {
-		return rej
+	if req.receipt.IsSpent(req.forQuota()) {
+		return req.receipt.RejectSpent()
 	}
 	defer req.receipt.Waited()
 	return req.exchange.Wait()

@@ -16,6 +16,12 @@ func (req *request) inspect() *reject.Rejection {
 	if svc := req.service(); svc != nil && svc.openAPI != nil {
 		r.Formats = svc.openAPI.Formats(req.rewrite.Method(), req.rewrite.Path())
 	}
+	if req.checksQuotaFirst() && req.receipt.IsSpent(req.forQuota()) {
+		if err := req.gateway.firewall.InspectHead(p, &r, req); err != nil {
+			return firewallRejection(err)
+		}
+		return req.receipt.RejectSpent()
+	}
 	needsVerdict := req.capture() != nil || req.head.Field(explainHeader) != nil
 	r.MayPostpone = !needsVerdict && req.gateway.backlog.hasRoom()
 	var err error
@@ -23,6 +29,20 @@ func (req *request) inspect() *reject.Rejection {
 	if err == nil {
 		return nil
 	}
+	return firewallRejection(err)
+}
+
+// cheapBody is the size up to which a body is inspected even if its tenant has no quota left.
+const cheapBody = 4 << 10
+
+// checksQuotaFirst reports whether the body may be expensive to inspect, and no later stage has a say in who pays what.
+func (req *request) checksQuotaFirst() bool {
+	length := req.body.Length()
+	mayBeLarge := length < 0 || length > cheapBody || (length > 0 && req.head.Field("Content-Encoding") != nil)
+	return mayBeLarge && req.route.mcp == nil && !req.route.deciders.Asks(&req.head)
+}
+
+func firewallRejection(err error) *reject.Rejection {
 	if rejection, ok := err.(*firewall.Rejection); ok {
 		return rejection.Response()
 	}

@@ -90,21 +90,30 @@ func (r *Receipt) Limits() (limits []*plan.Limit) {
 	return limits
 }
 
-// RejectSpent rejects a request whose quota is known to be used up, so that it does not wait in a queue to learn that.
-// It charges nothing.
-func (r *Receipt) RejectSpent(req Request) *reject.Rejection {
-	if !r.isLimited() {
-		return nil
+// IsSpent reports whether a limit is known to be used up with all its reserves, so that the request need not be read or
+// queued to learn that. It charges nothing.
+func (r *Receipt) IsSpent(req Request) bool {
+	if !r.isLimited() || (r.route.meter != nil && r.route.meter.MayBeFree(r.meterRequest(req))) {
+		return false
 	}
 	if !r.collected {
 		r.collect()
 	}
-	mayBeFree := r.route.meter != nil && r.route.meter.MayBeFree(r.meterRequest(req))
-	if r.inTurns || mayBeFree || !r.limiter.Refuses(r.now, r.charges[:r.numCharges], &r.decision) {
-		return nil
+	for i, p := range r.charged[:r.numCharges] {
+		if r.route.priceUnder(p).metered {
+			r.charges[i].Hold = limiter.NewHold(1, false)
+		}
 	}
-	return r.recordDecision()
+	if r.decideInTurns(r.limiter.Refuses) {
+		return true
+	}
+	r.forgetCharges()
+	r.decision.Forget()
+	return false
 }
+
+// RejectSpent rejects a request for which IsSpent holds.
+func (r *Receipt) RejectSpent() *reject.Rejection { return r.recordDecision() }
 
 // Waited tells the receipt that the request has waited before it is charged. Quota may have come back meanwhile, or a
 // new month begun.
@@ -292,7 +301,10 @@ func (r *Receipt) decide() *reject.Rejection {
 		r.beginFixedHolds()
 	}
 	if r.inTurns {
-		r.decideInTurns()
+		r.decideInTurns(func(now limiter.Instant, charges []limiter.Charge, d *limiter.Decision) bool {
+			r.limiter.Decide(now, charges, d)
+			return true
+		})
 	} else {
 		r.limiter.Decide(r.now, r.charges[:r.numCharges], &r.decision)
 	}

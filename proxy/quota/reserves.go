@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/limiter"
 	"sluice/proxy/wire/header"
 	"sluice/telemetry/usage"
 	"sluice/tenant/plan"
@@ -81,8 +82,9 @@ func (l *rateLimit) after(route string) *rateLimit {
 // maxRaces is how often a decision is repeated because the tokens that it lacked have come back meanwhile.
 const maxRaces = 2
 
-// decideInTurns decides about the charges, and again with the next reserve of each limit that is used up.
-func (r *Receipt) decideInTurns() {
+// decideInTurns decides about the charges, and again with the next reserve of each limit that is used up. It
+// reports whether decide has come to a decision.
+func (r *Receipt) decideInTurns(decide func(limiter.Instant, []limiter.Charge, *limiter.Decision) bool) bool {
 	charges, d := r.charges[:r.numCharges], &r.decision
 	for i := range charges {
 		r.turns[i] = turn{first: r.charged[i], cost: charges[i].Cost, shadow: charges[i].Shadow}
@@ -91,7 +93,9 @@ func (r *Receipt) decideInTurns() {
 		}
 	}
 	for races := 0; ; {
-		r.limiter.Decide(r.now, charges, d)
+		if !decide(r.now, charges, d) {
+			return false
+		}
 		if d.Admitted {
 			break
 		}
@@ -115,6 +119,7 @@ func (r *Receipt) decideInTurns() {
 		}
 	}
 	r.showCorrections()
+	return true
 }
 
 // turnTo makes charge i one to p. Only the last reserve may be in shadow mode, so that the others pass the charge on as

@@ -1,0 +1,76 @@
+package proxy
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/internal/testkit"
+	"sluice/proxy/wire/coding"
+	"sluice/telemetry/usage"
+	"sluice/tenant/store"
+)
+
+const injection = "1' UNION SELECT password FROM users--"
+
+// paddedNote returns JSON with a note, and with so many bytes of white space.
+func paddedNote(note string, padding int) string {
+	return `{"note":"` + note + `"}` + strings.Repeat(" ", padding)
+}
+
+// upload posts JSON, checks the status of the response, and waits until the request is counted.
+func (c *customer) upload(target string, content io.Reader, status int, headers ...string) answer {
+	c.t.Helper()
+	headers = append(headers, c.credential, "Content-Type: application/json", "Host: api.example.com")
+	a := c.do(http.MethodPost, target, content, headers...)
+	testkit.Await(c.t, "the request has ended", func() bool { return c.serving.Load() == 0 })
+	if a.StatusCode != status {
+		c.t.Fatalf("%s: %d %s, want %d", target, a.StatusCode, a.body, status)
+	}
+	return a
+}
+
+// An attack in the body shows whether that was inspected.
+func TestALargeBodyIsNotInspectedOnceAllThatWasBoughtIsUsed(t *testing.T) {
+	c := newCustomer(t, "{requests: 100, concurrent: 1}, {name: plan, requests: 5, per: month, overage: 4}",
+		"waf: {mode: block}")
+	credits := []store.Credit{{Booking: booking("a", "plan", 3, "", time.Hour)}}
+	c.use(store.KindAccount, store.Account{Credits: credits})
+	harmless, attack := paddedNote("good day", cheapBody), paddedNote(injection, cheapBody)
+	for range 5 + 3 + 4 {
+		c.upload("/", strings.NewReader(attack), 403)
+		c.upload("/", strings.NewReader(harmless), 200)
+	}
+	late := c.upload("/", strings.NewReader(harmless), 429)
+
+	early := c.upload("/", strings.NewReader(attack), 429)
+	if early.problem(t).Detail != late.problem(t).Detail || limits(early) != limits(late) {
+		t.Errorf("before the inspection: %s %s\nafter it: %s %s", limits(early), early.body, limits(late), late.body)
+	}
+	c.upload("/", io.MultiReader(strings.NewReader(attack)), 429) // without a length
+	c.upload("/", strings.NewReader(string(coding.CompressGzip([]byte(attack)))), 429, "Content-Encoding: gzip")
+	c.upload("/", strings.NewReader(paddedNote(injection, 8<<20)), 429)
+	c.upload("/", strings.NewReader(paddedNote(injection, 0)), 403)
+	c.upload("/", strings.NewReader(harmless), 403, "X-Note: ${jndi:ldap://a/b}")
+	c.has("tenant 12/100, plan 5/5, plan-credits 3/3, plan-overage 4/4")
+
+	credits = append(credits, store.Credit{Booking: booking("b", "plan", 1, "", 2*time.Hour)})
+	c.use(store.KindAccount, store.Account{Credits: credits})
+	c.upload("/", strings.NewReader(harmless), 200)
+	if got := c.invoice(usage.Credits, "plan", "") + " " + c.invoice(usage.Overage, "plan", ""); got != "4 4" {
+		t.Errorf("credits and overage are %s, want 4 4", got)
+	}
+}
+
+func TestALargeMCPMessageThatIsFreePassesASpentQuota(t *testing.T) {
+	a := newAgent(t)
+	a.apply(a.text + "waf: {mode: detect}")
+	for range 12 {
+		a.expect("/api/x", 200)
+	}
+	a.expect("/api/x", 429)
+	got := a.post("/mcp", rpc("tools/list", "{}")+strings.Repeat(" ", cheapBody), 200)
+	hasText(t, got.body, `"search"`)
+}
