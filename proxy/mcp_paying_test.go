@@ -3,6 +3,7 @@ package proxy
 import (
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 
 	"sluice/internal/issuer"
@@ -43,6 +44,33 @@ func TestMCPChargesACallThatFailsBesideAnotherWithItsID(t *testing.T) {
 			a.post("/mcp?"+failure, toolCall("search"), 200, fields[2:]...) // a later use of the id is harmless
 			short := map[bool]string{true: "tenant 5/1000, ", false: "tenant 4/1000, "}[strings.Contains(c.other, "tools/call")]
 			a.has(short + c.want)
+		})
+	}
+}
+
+func TestMCPChargesACallThatFailsAfterItsClientSentItAnError(t *testing.T) {
+	const failure, charged, refunded = `outcome="error":{"code":-32603}`, "tenant 2/1000, plan 2/10", "tenant 2/1000"
+	for name, c := range map[string]struct{ query, response, want string }{
+		"an error":            {"ask=0&" + failure, `"id":0,"error":{}`, charged},
+		"another spelling":    {"ask=0&" + failure, `"id":"0","error":{}`, charged},
+		"a text as id":        {`ask="a"&outcome="result":{"isError":true}`, `"id":"a","error":{}`, charged},
+		"a result":            {"ask=0&" + failure, `"id":0,"result":{}`, refunded},
+		"another request":     {"ask=0&" + failure, `"id":7,"error":{}`, refunded},
+		"a broken connection": {"ask=0&reset", `"id":0,"error":{}`, refunded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := newAgent(t)
+			fields := []string{"Content-Type: application/json", a.credential}
+			var call sync.WaitGroup
+			call.Go(func() {
+				a.do(http.MethodPost, "/mcp?wait&events&"+c.query, strings.NewReader(toolCall("search")), fields...)
+			})
+			<-a.server.waiting
+			a.do(http.MethodPost, "/mcp", strings.NewReader(`{"jsonrpc":"2.0",`+c.response+`}`), fields...)
+			a.server.release <- struct{}{}
+			call.Wait()
+			a.awaitVerdicts()
+			a.has(c.want)
 		})
 	}
 }

@@ -43,8 +43,16 @@ const allTools = `{"tools":[{"name":"search"},{"name":"export"},{"name":"delete_
 
 func (s *toolServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.requests.Add(1)
-	text, _ := io.ReadAll(r.Body)
 	q := r.URL.Query()
+	var text []byte
+	if !q.Has("unread") {
+		text, _ = io.ReadAll(r.Body)
+	}
+	if q.Has("ask") {
+		w.Header().Set("Content-Type", "text/event-stream")
+		fmt.Fprintf(w, `data: {"jsonrpc":"2.0","id":%s,"method":"sampling/createMessage"}`+"\n\n", q.Get("ask"))
+		w.(http.Flusher).Flush()
+	}
 	if q.Has("wait") {
 		s.waiting <- struct{}{}
 		select {

@@ -57,6 +57,8 @@ func (req *request) delivered() outcome.Delivery {
 		return outcome.Content
 	case req.response.Relayed:
 		return outcome.Begun
+	case req.exchange.HadRequestFor(outcome.Patience):
+		return outcome.Overdue
 	}
 	return outcome.Nothing
 }

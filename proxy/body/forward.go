@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
+	"time"
 )
 
 // forwarding is the state of a request body on its way to the service.
@@ -16,6 +17,7 @@ type forwarding struct {
 	reserved ReservedFields
 
 	received atomic.Int64 // bytes of the client's body that have passed
+	endNS    atomic.Int64 // when its last byte has passed, since epoch; 0: not yet
 	tooLarge bool
 	timedOut bool
 }
@@ -74,6 +76,18 @@ func (b *Request) Forward(reserved ReservedFields) io.Reader {
 // Received returns how many bytes of the client's body have been forwarded or replaced. Any goroutine may call it.
 func (b *Request) Received() int64 { return b.received.Load() }
 
+// epoch lets a monotonic time fit into an atomic integer.
+var epoch = time.Now()
+
+// SinceEnd returns how long ago the last byte of the client's body was forwarded, or 0. Any goroutine may call it.
+func (b *Request) SinceEnd() time.Duration {
+	end := b.endNS.Load()
+	if end == 0 {
+		return 0
+	}
+	return time.Since(epoch) - time.Duration(end)
+}
+
 // ExceededMax reports whether forwarding has ended with ErrMaxBody.
 func (b *Request) ExceededMax() bool { return b.tooLarge }
 
@@ -114,6 +128,9 @@ func (b *counted) Read(p []byte) (int, error) {
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		b.timedOut = true
+	}
+	if err == io.EOF || received == b.r.ContentLength {
+		b.endNS.Store(int64(time.Since(epoch)))
 	}
 	if err == io.EOF {
 		for name := range b.r.Trailer {

@@ -20,9 +20,12 @@ type answer struct {
 
 	hasID, hasMethod bool   // of the message that passes; the server's own requests and notifications have a method
 	fault            string // as [telemetry.Record.Outcome] has it; "": none
+	id               [64]byte
+	idLength         int
 
-	responded bool // the whole JSON-RPC response has passed
-	resumable bool // an event had an id
+	asked     []CallID // the server's last requests to the client: see errorTo
+	responded bool     // the whole JSON-RPC response has passed
+	resumable bool     // an event had an id
 	endedBy   outcome.Cause
 }
 
@@ -60,6 +63,7 @@ func (a *answer) see(v meter.Value) {
 	switch {
 	case v.Below("id"):
 		a.hasID = true
+		a.idLength = copy(a.id[:], v.Text())
 	case v.Below("method"):
 		a.hasMethod = true
 	case v.Below("result"):
@@ -80,6 +84,10 @@ func (a *answer) see(v meter.Value) {
 func (x *Exchange) endEvent(e meter.Event) {
 	a := &x.answer
 	a.resumable = a.resumable || e.HasID
+	if a.hasID && a.hasMethod {
+		kept := a.asked[max(0, len(a.asked)-maxAsked+1):]
+		a.asked = append(kept, x.callID(errorTo(string(a.id[:a.idLength]))))
+	}
 	if a.hasResponse() {
 		x.End(outcome.Outcome{By: outcome.Response})
 	}
@@ -103,9 +111,10 @@ func (x *Exchange) End(o outcome.Outcome) {
 		o.Delivered = outcome.Content
 	}
 	if x.IsCall() {
-		if o.By.IsServices() && x.madeItFail(mayBeMisrouted) {
-			o.By = outcome.Client
-			if x.wasCancelled() { // beside a repeated id, the server may have failed all the same
+		gaveUp := o.By == outcome.Client && !o.Charged()
+		if (o.By.IsServices() || gaveUp) && x.madeItFail(mayBeMisrouted || gaveUp) {
+			o = outcome.Outcome{By: outcome.Client}
+			if x.wasCancelled() || x.gotError() { // beside a repeated id, the server may have failed all the same
 				x.Record.Outcome = telemetry.OutcomeCancelled
 			}
 		}

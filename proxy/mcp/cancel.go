@@ -3,14 +3,18 @@ package mcp
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 	"time"
 )
 
-// A client can make its own call fail, for which it must get no refund. It has two ways, and each uses another request,
-// which may pass any node.
+// A client can make its own call fail, for which it must get no refund. It has three ways, and each uses another
+// request, which may pass any node.
 //
 // It cancels the call, which most servers end with an error. The node of the notification tells all others before it
 // forwards that.
+//
+// It responds with an error to a request that the server has sent in the call's stream, such as one for sampling. That
+// is announced like a cancellation.
 //
 // It repeats the id of a request in flight. The official servers then send each response to the newest request with its
 // id, so an expensive call gets a cheap one's error, or nothing. A call that has failed asks all nodes for its id.
@@ -27,7 +31,7 @@ func (x *Exchange) callID(id string) CallID {
 // madeItFail reports whether the client is the reason why its call has failed. mayBeMisrouted says that the call has got
 // an error message or nothing, and not a status or a broken connection, which no repeated id explains.
 func (x *Exchange) madeItFail(mayBeMisrouted bool) bool {
-	return x.Record.Attempts > 0 && (x.wasCancelled() || (mayBeMisrouted && x.wasRepeated()))
+	return x.Record.Attempts > 0 && (x.wasCancelled() || x.gotError() || (mayBeMisrouted && x.wasRepeated()))
 }
 
 // announce tells all nodes what the request cancels.
@@ -53,6 +57,19 @@ func (x *Exchange) wasCancelled() bool {
 		return x.guard.node.cancellations.get(uint64(x.callID(id))).After(x.Head.Start.Add(-overtaking))
 	}
 	return cancelled(x.message.id) || (x.session.id != "" && cancelled(""))
+}
+
+// maxAsked is how many requests of the server a call remembers.
+const maxAsked = 32
+
+// errorTo names the client's error response to the server's request with an id. The two sides choose their ids apart.
+func errorTo(id string) string { return "error to " + plainID(id) }
+
+// gotError reports whether the server has ended the call after the client sent an error for one of its requests.
+func (x *Exchange) gotError() bool {
+	return x.answer.responded && slices.ContainsFunc(x.answer.asked, func(c CallID) bool {
+		return x.guard.node.cancellations.get(uint64(c)).After(x.Head.Start)
+	})
 }
 
 // idUse is what a node knows of the requests with one CallID.

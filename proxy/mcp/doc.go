@@ -19,7 +19,8 @@
 //  2. Each call is authorized, whether or not an earlier response to tools/list or a similar method showed its name.
 //  3. No node stores a session. The client holds a sealed session id, which is valid only for the tenant and the
 //     subject that got it.
-//  4. A client cannot get a refund by cancelling a call, by repeating its id, or by leaving.
+//  4. A client cannot get a refund by cancelling a call, by repeating its id, by sending the call an error, or by
+//     leaving once the response has begun.
 //  5. Arguments and URIs reach no log, metric or report from here. Names, such as those of tools, appear in metrics and
 //     usage, but the number of different names is bounded.
 //

@@ -23,7 +23,7 @@ type message struct {
 	id      string // of a request, as JSON; "": the message expects no response
 	method  *method
 	targets []target
-	cancels string // the id in notifications/cancelled, as JSON
+	cancels string // the id in notifications/cancelled, as JSON; for an error response, see errorTo
 }
 
 // Error codes of JSON-RPC 2.0 §5.1, and that of MCP for a header that contradicts the body.
@@ -66,6 +66,9 @@ func (m *message) read(body []byte, extensions map[string]*method) *fault {
 		return &fault{codeInvalidRequest, `jsonrpc is not "2.0"`}
 	case name == nil && params == nil && hasResult != hasError:
 		m.method = clientResponse
+		if hasError {
+			m.cancels = errorTo(string(id))
+		}
 		return nil
 	case hasResult || hasError || !name.begins('"'):
 		return &fault{codeInvalidRequest, "the message is not exactly one of request, notification and response"}

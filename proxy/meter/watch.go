@@ -25,6 +25,9 @@ func (v Value) Is(text string, path ...string) bool {
 	return v.scanner.at(path...) && string(v.scanner.text()) == text
 }
 
+// Text returns the value without quotes and escapes, or nil if it is long.
+func (v Value) Text() []byte { return v.scanner.text() }
+
 // Event is what an event of a stream has. A comment has nothing.
 type Event struct {
 	HasData bool

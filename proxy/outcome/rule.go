@@ -7,6 +7,8 @@
 // Sources: google.rpc.Code; gRPC over HTTP/2; gRPC-Web; the Connect protocol; HTML, "Server-sent events".
 package outcome
 
+import "time"
+
 // Cause is who or what has ended an exchange.
 type Cause uint8
 
@@ -38,9 +40,14 @@ type Delivery uint8
 // The degrees of delivery.
 const (
 	Nothing Delivery = iota // nothing has come from the service
+	Overdue                 // Nothing, although the service has had the whole request for [Patience] or longer
 	Begun                   // only a head, comments, pings, or a part of a body that is of use only as a whole
 	Content                 // an event or a message of a stream, or an event id from which a call of MCP can be resumed
 )
+
+// Patience is how long a client must wait in vain to leave without paying. It may be a load balancer, which then sends
+// the customer a 504. This is just below the 5 s of httpx, the shortest common default.
+const Patience = 4 * time.Second
 
 // Outcome is how an exchange has ended.
 type Outcome struct {
@@ -51,12 +58,18 @@ type Outcome struct {
 // Charged reports whether the tenant pays the fixed cost.
 func (o Outcome) Charged() bool {
 	switch {
-	case o.By == Response, o.By == Client:
+	case o.By == Response:
 		return true
+	case o.By == Client:
+		return o.Delivered != Overdue
 	case o.By.CutsOff():
 		return o.Delivered == Content
 	case o.By == ClientOfDownEndpoint:
-		return o.Delivered != Nothing
+		return o.Delivered >= Begun
 	}
 	return false
 }
+
+// ChargedAsMeasured reports whether the tenant pays a measured cost even if nothing of it has reached the client. A
+// model works on a prompt whether or not the client waits.
+func (o Outcome) ChargedAsMeasured() bool { return o.By == Client || (o.Charged() && !o.By.CutsOff()) }

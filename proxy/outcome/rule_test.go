@@ -1,6 +1,7 @@
 package outcome
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -10,14 +11,15 @@ import (
 
 // rows has the outcomes that each row of the guide's table describes, by the beginning of its text.
 var rows = map[string][]Outcome{
-	"It was not forwarded":          outcomes([]Cause{Unsent, Rejection}, Nothing, Begun, Content),
-	"The service responded":         outcomes([]Cause{Response}, Nothing, Begun, Content),
-	"The service failed":            append(outcomes([]Cause{Failure, Timeout}, Nothing, Begun), Outcome{Failure, Content}),
-	"A stop, an upgrade or a token": outcomes([]Cause{Stop, Expiry}, Nothing, Begun),
+	"It was not forwarded":          outcomes([]Cause{Unsent, Rejection}, Nothing, Overdue, Begun, Content),
+	"The service responded":         outcomes([]Cause{Response}, Nothing, Overdue, Begun, Content),
+	"The service failed":            append(outcomes([]Cause{Failure, Timeout}, Nothing, Overdue, Begun), Outcome{Failure, Content}),
+	"A stop, an upgrade or a token": outcomes([]Cause{Stop, Expiry}, Nothing, Overdue, Begun),
 	"A stream had delivered":        outcomes([]Cause{Timeout, Stop, Expiry}, Content),
 	"The client left, stalled": append(
 		outcomes([]Cause{Client, ClientOfDownEndpoint}, Begun, Content), Outcome{Client, Nothing}),
 	"The client left while": {{ClientOfDownEndpoint, Nothing}},
+	"The client left " + fmt.Sprint(Patience.Seconds()) + " s or more": outcomes([]Cause{Client, ClientOfDownEndpoint}, Overdue),
 }
 
 func outcomes(causes []Cause, deliveries ...Delivery) (all []Outcome) {
@@ -52,7 +54,7 @@ func TestTheRuleIsTheTableOfTheGuide(t *testing.T) {
 		}
 	}
 	for cause := range ClientOfDownEndpoint + 1 {
-		for _, o := range outcomes([]Cause{cause}, Nothing, Begun, Content) {
+		for _, o := range outcomes([]Cause{cause}, Nothing, Overdue, Begun, Content) {
 			if !slices.Contains(covered, o) {
 				t.Errorf("the guide has no row for %+v", o)
 			}

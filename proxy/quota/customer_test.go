@@ -137,8 +137,9 @@ func (c *customer) call(target string) answer { return c.callWith(target, served
 
 // ending is what becomes of an admitted request.
 type ending struct {
-	status int // of the service; 0: it does not respond
-	by     outcome.Cause
+	status    int // of the service; 0: it does not respond
+	by        outcome.Cause
+	delivered outcome.Delivery
 }
 
 var served = ending{status: http.StatusOK}
@@ -170,15 +171,15 @@ func (c *customer) begin(receipt *Receipt, target string) func(ending) answer {
 		}
 		w.Header().Set("X-Cost", r.URL.Query().Get("n"))
 		if end.status >= http.StatusInternalServerError {
-			receipt.End(outcome.Outcome{By: end.by})
+			receipt.End(outcome.Outcome{By: end.by, Delivered: end.delivered})
 		}
 		if end.status != 0 {
 			receipt.MeterResponse(end.status, w.Header())
 			receipt.SetHeaders(w.Header())
 			w.WriteHeader(end.status)
 		}
-		receipt.End(outcome.Outcome{By: end.by})
-		receipt.Settle(meter.Outcome{Sent: true, Complete: end.status != 0})
+		receipt.End(outcome.Outcome{By: end.by, Delivered: end.delivered})
+		receipt.Settle(meter.Outcome{Sent: true, Complete: end.status != 0, Left: end.by == outcome.Client})
 		return answer{w.Code, w.Header().Clone(), w.Body.String()}
 	}
 }

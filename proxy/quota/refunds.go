@@ -38,7 +38,7 @@ func (r *Receipt) End(o outcome.Outcome) {
 	}
 	r.ended, r.endedBy = true, o.By
 	r.refunds = !o.Charged()
-	r.incomplete = r.refunds || o.By.CutsOff()
+	r.incomplete = !o.ChargedAsMeasured()
 	r.endFixedHolds()
 }
 
@@ -157,12 +157,16 @@ func (r *Receipt) mayRefund(now limiter.Instant, i int, steps int64) bool {
 	}
 	rule := allowance.refundRule()
 	charges := []limiter.Charge{{Rule: rule, Key: r.limiter.KeyString(rule, r.tenant), Cost: steps}}
+	abandoned := r.endedBy == outcome.Client
+	if abandoned { // a client can cause any number of these, so they have their own count, and raise no alert
+		charges[0].Key = r.limiter.KeyString(rule, r.tenant, "abandoned")
+	}
 	var d limiter.Decision
 	r.limiter.Decide(now, charges, &d)
 	if d.Admitted || d.Quotas[0].Unanswered { // in doubt, nobody pays
 		return true
 	}
-	r.limits.node.noteRefundBound(r.tenant, allowance, rule.Limit())
+	r.limits.node.noteRefundBound(r.tenant, allowance, rule.Limit(), !abandoned)
 	return false
 }
 
@@ -198,10 +202,12 @@ type refundTrouble struct {
 	at  time.Time
 }
 
-func (n *Node) noteRefundBound(tenant string, l *rateLimit, bound int64) {
+func (n *Node) noteRefundBound(tenant string, l *rateLimit, bound int64, alerts bool) {
 	err := fmt.Errorf("failed requests of the tenant %s count in its limit %s, because %s were refunded within a day",
 		tenant, l.name, l.unit.Text(bound))
-	n.unrefunded.Store(&refundTrouble{err, time.Now()})
+	if alerts {
+		n.unrefunded.Store(&refundTrouble{err, time.Now()})
+	}
 	n.refundWarnings.Warn(n.Log, "a tenant has reached the bound of refunds, so its failed requests count",
 		slog.String(telemetry.KeyTenant, tenant), slog.String("limit", l.name))
 }

@@ -106,3 +106,28 @@ func TestRefundsHaveABoundThatIsReported(t *testing.T) {
 		t.Errorf("an hour later: %v", err)
 	}
 }
+
+var gaveUp = ending{by: outcome.Client, delivered: outcome.Overdue}
+
+func TestAClientThatGivesUpPaysOnlyTheMeasuredCost(t *testing.T) {
+	c := newCustomer(t, `{requests: 100}, {name: plan, requests: 9, per: month},
+    {name: ai, budget: 2, unit: USD, per: month, overage: 9}`, "")
+	c.expect("/chat?n=2", 200) // the usual cost
+	c.callWith("/chat", gaveUp)
+	c.has("tenant 2/100, plan 1/9, ai 20000/20000, ai-overage 20000/90000")
+	if got := c.invoice(usage.Overage, "ai", "USD"); got != "2" {
+		t.Errorf("overage %s, want 2", got)
+	}
+}
+
+func TestAClientThatGivesUpRaisesNoAlertAndKeepsItsOtherRefunds(t *testing.T) {
+	c := newCustomer(t, "{requests: 3000, per: month}", "  - {path: /large, service: app, cost: 1000}")
+	for range 15 + 1 {
+		c.callWith("/large", gaveUp)
+	}
+	c.callWith("/large", serviceError)
+	c.has("tenant 1000/3000")
+	if err := c.limits.node.RefundTrouble(time.Now()); err != nil {
+		t.Error(err)
+	}
+}
