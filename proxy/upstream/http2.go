@@ -114,6 +114,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 		return in.http2Failed(err)
 	}
 	s.response = response
+	s.window.length.Store(response.ContentLength)
 	if s.body != nil {
 		s.body.commit()
 	}

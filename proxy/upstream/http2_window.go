@@ -3,6 +3,7 @@ package upstream
 import (
 	"encoding/binary"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sluice/internal/memory"
@@ -15,8 +16,9 @@ const (
 	minWindow = 64 << 10
 	maxWindow = 4 << 20
 
-	// A window that is used up within growWithin may be what limits the stream, and grows by the factor growth. Each
-	// step costs a round trip, so there are only two. A window that lasts for shrinkAfter is halved.
+	// A window that is used up within growWithin may be what limits the stream, and grows. Each step costs a round
+	// trip, so it grows by the factor growth, up to the declared length. Without one, it only doubles: the stream may
+	// fall quiet at any time, and a window cannot be taken back then. A window that lasts for shrinkAfter is halved.
 	growth      = 16
 	growWithin  = 500 * time.Millisecond
 	shrinkAfter = time.Second
@@ -28,6 +30,7 @@ type window struct {
 	excess int64              // of loan; it is taken back from the next updates
 	read   int64              // bytes since began
 	began  time.Time
+	length atomic.Int64 // that the response declares, or -1; set without the lock
 
 	stream uint32 // 0: it has not been opened
 	closed bool
@@ -59,7 +62,11 @@ func (w *window) update(n int64, now time.Time) int64 {
 
 // grow makes a window of this size as large as the budget allows, and reports whether it has changed.
 func (w *window) grow(size int64) bool {
-	for larger := min(growth*size, maxWindow); larger > size; larger /= 2 {
+	wanted := 2 * size
+	if length := w.length.Load(); length > 0 {
+		wanted = min(growth*size, length)
+	}
+	for larger := min(wanted, maxWindow); larger > size; larger /= 2 {
 		if w.loan.Resize(larger-minWindow, memory.Transfer) {
 			return true
 		}

@@ -52,6 +52,7 @@ func TestAFarUpstreamNeedsFewRoundTrips(t *testing.T) {
 			var budget memory.Budget
 			budget.SetMaxSize(c.budget)
 			w := window{loan: budget.Account(1, memory.Tenant).Reservation()}
+			w.length.Store(c.bytes)
 			var trips int64
 			for left, open, now := c.bytes, int64(minWindow), time.Now(); left > 0; trips++ {
 				now = now.Add(roundTrip)
@@ -60,6 +61,21 @@ func TestAFarUpstreamNeedsFewRoundTrips(t *testing.T) {
 			}
 			if trips > c.want {
 				t.Errorf("%+v at %v: %d round trips", c, roundTrip, trips)
+			}
+		}
+	}
+}
+
+// A window cannot be taken back from a stream that falls quiet.
+func TestAWindowBorrowsNoMoreThanItsStreamHasSentOrDeclared(t *testing.T) {
+	for _, length := range []int64{-1, 100_000, 300_000, 2_000_000} {
+		var w window
+		w.length.Store(length)
+		const part = 4 << 10
+		for read, now := int64(part), time.Now(); read <= 2_000_000; read += part {
+			w.update(part, now)
+			if w.loan.Bytes() > max(read, length) {
+				t.Fatalf("after %d of %d bytes, the window has borrowed %d", read, length, w.loan.Bytes())
 			}
 		}
 	}
