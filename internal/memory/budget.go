@@ -139,6 +139,9 @@ type Account struct {
 // Account returns the account of an owner, which is the hash of a tenant or an address. b may be nil.
 func (b *Budget) Account(owner uint64, class Class) Account { return Account{b, owner, class} }
 
+// Owner returns whose account it is.
+func (a Account) Owner() (uint64, Class) { return a.owner, a.class }
+
 // Reservation returns an empty reservation.
 func (a Account) Reservation() Reservation { return Reservation{account: a} }
 

@@ -162,7 +162,7 @@ func (a *asyncInspection) start() {
 	a.started = true
 	a.verdict = make(chan crs.Verdict, 1)
 	if a.policy.blocks {
-		a.inspect()
+		a.inspect(a.policy)
 		return
 	}
 	if a.inspectInline() {
@@ -171,7 +171,30 @@ func (a *asyncInspection) start() {
 	if a.headInspected {
 		a.detach()
 	}
-	a.firewall.background.Go(a.inspect)
+	a.enqueue()
+}
+
+// inspectLater inspects the copy of a small request in the background. It takes over the reservation for its body b.
+func (f *Firewall) inspectLater(p *RequestPolicy, r crs.Request, b []byte, m memory.Reservation) *asyncInspection {
+	a := &asyncInspection{
+		firewall: f, policy: p, request: cloneRequest(r), copied: crs.NewCopy(r.Header, p.bodyLimit()), memory: m,
+		started: true, ended: true, verdict: make(chan crs.Verdict, 1),
+	}
+	_, _ = a.copied.Write(b)
+	a.enqueue()
+	return a
+}
+
+// waitingBytes is the memory that is assumed for the goroutine, the buffers and the record of a waiting inspection.
+const waitingBytes = 32 << 10
+
+// enqueue inspects the copy in a goroutine of its own. That waits for a slot only if the memory budget has room for it.
+func (a *asyncInspection) enqueue() {
+	p := *a.policy
+	if !a.short && a.reserve(int(a.memory.Bytes())+sizeOf(&a.request)+waitingBytes) {
+		p.settings.Gate = p.backgroundGate
+	}
+	a.firewall.background.Go(func() { a.inspect(&p) })
 }
 
 // inspectInline inspects a small body without the engine, and reports whether that has led to a verdict.
@@ -194,16 +217,16 @@ func (a *asyncInspection) inspectInline() bool {
 // isLarge reports whether the body is above the limit.
 func (a *asyncInspection) isLarge() bool { return a.read > int64(a.policy.bodyLimit()) }
 
-func (a *asyncInspection) inspect() {
+func (a *asyncInspection) inspect(p *RequestPolicy) {
 	began := time.Now()
 	var v crs.Verdict
 	switch {
-	case a.short && a.policy.blocks:
+	case a.short && p.blocks:
 		v = withoutMemory()
 	case a.isRPC:
-		v = a.policy.runMessages(a.request, a.messages.form, a.messages.copied)
+		v = p.runMessages(a.request, a.messages.form, a.messages.copied)
 	default:
-		v = a.policy.runCopy(&a.request, &a.copied, a.isLarge(), a.ended)
+		v = p.runCopy(&a.request, &a.copied, a.isLarge(), a.ended)
 	}
 	a.finish(v, began)
 }

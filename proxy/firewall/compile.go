@@ -3,9 +3,7 @@ package firewall
 import (
 	"cmp"
 	"maps"
-	"runtime"
 	"slices"
-	"time"
 
 	"sluice/conf"
 	"sluice/telemetry"
@@ -25,7 +23,7 @@ type compiler struct {
 // Compile compiles a configuration without the operators' security rules. Rule sets take long to build, so it reuses
 // those of the live rules that are the same.
 func (f *Firewall) Compile(doc *conf.Document, live *Rules) (Rules, conf.Problems) {
-	return f.Recompile(doc, &Rules{gate: gateFor(&doc.WAF.Engine, live.gate)}, nil, live)
+	return f.Recompile(doc, &Rules{gates: gatesFor(&doc.WAF.Engine, live.gates)}, nil, live)
 }
 
 // Recompile compiles a configuration again with the operators' security rules. before is an earlier result for the
@@ -54,7 +52,7 @@ func (f *Firewall) Extend(doc *conf.Document, live *Rules, rules []store.Securit
 // newCompiler returns a compiler that has the rule sets of before.
 func (f *Firewall) newCompiler(doc *conf.Document, before, live *Rules) *compiler {
 	c := &compiler{Firewall: f, doc: doc, live: live, out: Rules{
-		byFingerprint: map[string]*crs.RuleSet{}, byProfile: map[string]*crs.RuleSet{}, gate: before.gate,
+		byFingerprint: map[string]*crs.RuleSet{}, byProfile: map[string]*crs.RuleSet{}, gates: before.gates,
 	}}
 	maps.Copy(c.out.byFingerprint, before.byFingerprint)
 	maps.Copy(c.out.byProfile, before.byProfile)
@@ -107,9 +105,9 @@ func (c *compiler) requestPolicy(s *routeSettings, tenant string) *RequestPolicy
 	if set == nil {
 		return nil
 	}
-	gate := c.out.gate.Gate
+	gate := &c.out.gates.foreground
 	if mode != "block" {
-		gate = gate.NonBlocking()
+		gate = &c.out.gates.immediate
 	}
 	l := &s.Limits
 	exceptions := c.exceptions(set, s, tenant)
@@ -122,7 +120,7 @@ func (c *compiler) requestPolicy(s *routeSettings, tenant string) *RequestPolicy
 		modeGiven:          mode == "block" || own.Mode != "" || route.Mode != "" || c.doc.Given("waf.mode"),
 		bansNobody:         mode == onlyReport,
 		exceptions:         exceptions,
-		postponedGate:      c.out.gate.Yielding(),
+		backgroundGate:     &c.out.gates.background,
 		settings: crs.Settings{
 			Threshold:  cmp.Or(own.Threshold, route.Threshold, s.Threshold),
 			Exceptions: set.Except(exceptions), Gate: gate, Expects: route.Expects,
@@ -158,8 +156,8 @@ func (c *compiler) responsePolicy(s *routeSettings, tenant string) *ResponsePoli
 		ruleSet: set, blocks: r.Mode == "block", blocksUninspected: r.Over == "block",
 		maxBody: int(r.Body), maxMemory: int64(r.Memory),
 		settings: crs.Settings{
-			Threshold: r.Threshold, Limits: crs.Limits{Work: crs.ResponseWork(int(r.Body))}, Gate: c.out.gate.Gate,
-			Exceptions: set.Except(exceptions),
+			Threshold: r.Threshold, Limits: crs.Limits{Work: crs.ResponseWork(int(r.Body))},
+			Exceptions: set.Except(exceptions), Gate: &c.out.gates.foreground,
 		},
 	}
 }
@@ -176,21 +174,6 @@ func (c *compiler) exceptions(set *crs.RuleSet, s *routeSettings, tenant string)
 		}
 	}
 	return except
-}
-
-// gate limits concurrent inspections. It has the settings that it was made from.
-type gate struct {
-	*crs.Gate
-	settings conf.WAFEngine
-}
-
-// gateFor returns the live gate if its settings are the same, or else a new one.
-func gateFor(w *conf.WAFEngine, live *gate) *gate {
-	if live != nil && live.settings == *w {
-		return live
-	}
-	slots := cmp.Or(w.Concurrency, max(1, runtime.GOMAXPROCS(0)/2))
-	return &gate{crs.NewGate(slots, time.Duration(w.Time)), *w}
 }
 
 func requestProfile(w *conf.WAF, paranoia int) crs.Profile {

@@ -18,4 +18,5 @@
 //     large bodies or requests under overload pass. Those are always recorded.
 //  2. Detect mode records what block mode would do, and changes nothing.
 //  3. A rejection names no rule.
+//  4. Inspections that wait for a slot take turns by tenant, and those of detect mode share one turn (gate.go).
 package firewall

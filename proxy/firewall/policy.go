@@ -30,7 +30,7 @@ type RequestPolicy struct {
 	bansNobody         bool // a security rule has set the mode detect
 	settings           crs.Settings
 	exceptions         []crs.Exception // of settings
-	postponedGate      *crs.Gate       // postponed requests come in batches, so they must wait for each other
+	backgroundGate     *crs.Gate       // replaces the gate of settings where detect mode may wait
 }
 
 // exceededBody is the [crs.Verdict.Exceeded] of a body above the limit.
@@ -133,8 +133,19 @@ func cloneRequest(r crs.Request) crs.Request {
 	r.Host = strings.Clone(r.Host)
 	r.Header = header.Clone(r.Header)
 	r.Body = slices.Clone(r.Body)
-	r.Waiter = nil
+	r.Waiter.Request = nil
 	return r
+}
+
+// sizeOf estimates the memory of a request's clone, in bytes.
+func sizeOf(r *crs.Request) int {
+	size := len(r.Target) + len(r.Body)
+	for name, values := range r.Header {
+		for _, value := range values {
+			size += len(name) + len(value) + 64
+		}
+	}
+	return size
 }
 
 // alwaysReads reports whether a body with this header is inspected, whatever its content.

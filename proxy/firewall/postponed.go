@@ -77,7 +77,7 @@ func (c *postponed) copyHead(r crs.Request) {
 		c.header[name] = c.values[from:len(c.values):len(c.values)]
 	}
 	c.request = r
-	c.request.Header, c.request.Waiter = c.header, nil
+	c.request.Header, c.request.Waiter.Request = c.header, nil
 }
 
 // SetSource implements [body.Filter].
@@ -98,15 +98,15 @@ func (*postponed) Rejection() *Rejection { return nil }
 
 // Hasten implements [Inspection]. The copy does not return to the pool, because the body may still be read through it.
 func (c *postponed) Hasten(x Exchange) Inspection {
-	switch {
-	case !c.complete.Load():
+	if !c.complete.Load() {
 		return c
-	case c.length == 0:
-		c.inspect(x, c.policy.settings.Gate)
-		return nil
 	}
 	defer c.forget()
-	if c.inspect(x, crs.ClosedGate) {
+	gate := crs.ClosedGate
+	if c.length == 0 {
+		gate = c.policy.settings.Gate
+	}
+	if c.inspect(x, gate) {
 		return nil
 	}
 	return c.startEngine()
@@ -132,14 +132,14 @@ func (c *postponed) Then(x Finished) {
 	a.Then(x)
 }
 
-// inspect inspects the copy and records the verdict. It returns false if that needs the engine and the gate is closed.
+// inspect inspects the copy and records the verdict. It returns false if that needs a slot and gets none.
 func (c *postponed) inspect(x Exchange, gate *crs.Gate) bool {
 	began := time.Now()
 	p, r := *c.policy, c.request
 	p.settings.Gate = gate
 	r.Body = c.body
 	v := p.run(&r, nil, false)
-	if v.Overload && gate == crs.ClosedGate {
+	if v.Overload {
 		return false
 	}
 	c.firewall.Metrics.Inspected(time.Since(began))
@@ -149,16 +149,7 @@ func (c *postponed) inspect(x Exchange, gate *crs.Gate) bool {
 
 // startEngine hands the request to an inspection in a goroutine of its own, which may wait for the engine.
 func (c *postponed) startEngine() *asyncInspection {
-	p := *c.policy
-	p.settings.Gate = p.postponedGate
-	a := &asyncInspection{
-		firewall: c.firewall, policy: &p, request: cloneRequest(c.request),
-		copied: crs.NewCopy(c.header, c.policy.bodyLimit()), memory: c.memory.Move(),
-		started: true, ended: true, verdict: make(chan crs.Verdict, 1),
-	}
-	_, _ = a.copied.Write(c.body)
-	c.firewall.background.Go(a.inspect)
-	return a
+	return c.firewall.inspectLater(c.policy, c.request, c.body, c.memory.Move())
 }
 
 // forget releases the copy with its storage.

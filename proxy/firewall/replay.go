@@ -43,12 +43,7 @@ func (k *rejectedRequests) add(ev *event.Event, v *crs.Verdict) {
 	}
 	one := &rejectedRequest{
 		id: strings.Clone(ev.RequestID), route: ev.Route, tenant: strings.Clone(ev.Tenant),
-		at: ev.Time, request: r, findings: v.Findings, size: len(r.Target) + len(r.Body) + len(v.Findings)<<10,
-	}
-	for name, values := range r.Header {
-		for _, value := range values {
-			one.size += len(name) + len(value) + 64
-		}
+		at: ev.Time, request: r, findings: v.Findings, size: sizeOf(r) + len(v.Findings)<<10,
 	}
 	if one.size > maxRejectedBytes/4 {
 		return

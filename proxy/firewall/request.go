@@ -35,7 +35,7 @@ func (req *Request) head() crs.Request {
 	}
 	return crs.Request{
 		Client: req.Client, Method: r.Method, Target: target, Proto: r.Proto, Host: r.Host, Header: r.Header,
-		Formats: req.Formats, Waiter: r,
+		Formats: req.Formats, Waiter: crs.Waiter{Account: req.Body.Account(), Request: r},
 	}
 }
 
@@ -71,37 +71,49 @@ func (f *Firewall) InspectRequest(p *RequestPolicy, req *Request, x Exchange) (I
 			return c, nil
 		}
 	}
-	if !body.Exists(req.HTTP) {
-		return nil, f.inspectHead(p, req, x)
-	}
-	isRPC := envelope.Declared(req.HTTP.Header)
-	switch {
-	case p.blocks && isRPC:
-		if err := f.inspectHead(p, req, x); err != nil {
-			return nil, err
+	hasBody := body.Exists(req.HTTP)
+	isRPC := hasBody && envelope.Declared(req.HTTP.Header)
+	if hasBody && !isRPC {
+		if p.blocks {
+			return f.inspectWithBody(p, req, x)
 		}
-		return f.inspectMessages(p, req), nil
-	case p.blocks:
-		return f.inspectWithBody(p, req, x)
-	case !isRPC && p.alwaysReads(req.HTTP.Header):
-		return f.inspectAsync(p, req, false), nil
+		if p.alwaysReads(req.HTTP.Header) {
+			return f.inspectAsync(p, req, false), nil
+		}
 	}
-	if err := f.inspectHead(p, req, x); err != nil {
+	v := f.runHead(p, req)
+	if v.Overload && !p.blocks { // the request must not wait for a slot, so a copy does
+		if hasBody {
+			return f.inspectAsync(p, req, false), nil
+		}
+		return f.inspectLater(p, req.head(), nil, req.Body.Account().Reservation()), nil
+	}
+	err := f.conclude(p, req, x, &v)
+	switch {
+	case err != nil, !hasBody:
 		return nil, err
-	}
-	if x.AccessRecord().WAF != nil { // one request has one record of findings
+	case p.blocks:
+		return f.inspectMessages(p, req), nil
+	case x.AccessRecord().WAF != nil: // one request has one record of findings
 		return nil, nil
 	}
 	return f.inspectAsync(p, req, true), nil
 }
 
-// inspectHead inspects a request without its body.
-func (f *Firewall) inspectHead(p *RequestPolicy, req *Request, x Exchange) error {
+// runHead returns the verdict about a request without its body.
+func (f *Firewall) runHead(p *RequestPolicy, req *Request) crs.Verdict {
 	began := time.Since(req.Start) // reads one clock where time.Now reads two
 	r := req.head()
 	v := p.run(&r, nil, false)
-	f.Metrics.Inspected(time.Since(req.Start) - began)
-	return f.conclude(p, req, x, &v)
+	if p.blocks || !v.Overload { // otherwise it is inspected later
+		f.Metrics.Inspected(time.Since(req.Start) - began)
+	}
+	return v
+}
+
+// inspectHead inspects a request without its body.
+func (f *Firewall) inspectHead(p *RequestPolicy, req *Request, x Exchange) error {
+	return f.conclude(p, req, x, new(f.runHead(p, req)))
 }
 
 // inspectWithBody reads the body if it is inspected, and inspects the request.

@@ -18,7 +18,7 @@ type Rules struct {
 	// A rule set that could not be built is nil.
 	byFingerprint map[string]*crs.RuleSet // of their profiles, which covers the content of files
 	byProfile     map[string]*crs.RuleSet // the same rule sets, by the keys of their profiles
-	gate          *gate
+	gates         *gates
 }
 
 type namedPolicies struct {

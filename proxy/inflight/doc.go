@@ -7,7 +7,8 @@
 //	       ── Leave                           the place goes to the next caller in turn
 //	       ── Scale, EnterReplica             the number of places scales with the replicas of a service
 //
-// Callers are keys that the user of the package has hashed from a tenant or an address.
+// Callers are keys that the user of the package has hashed from a tenant or an address. The firewall uses the same
+// queue for its inspections: see [NewTurns].
 //
 // # The queue
 //

@@ -22,9 +22,10 @@ var (
 
 // Places are the requests that a service may get at once, and the queue for them. Make them with NewPlaces.
 type Places struct {
-	callers  Counts
-	replicas replicas
-	capacity atomic.Uint32
+	onlyTurns bool // see NewTurns
+	callers   Counts
+	replicas  replicas
+	capacity  atomic.Uint32
 	// state has the number of waiting requests in its upper half and that of taken places in its lower half. The
 	// upper half changes only under mu. While it is 0, places are freed without the lock.
 	state atomic.Uint64
@@ -44,7 +45,7 @@ const oneWaiting = 1 << 32
 const share = 8
 
 // fits reports whether a caller that has some places may take one of the free ones.
-func fits(has, free int64) bool { return has < share*free }
+func (p *Places) fits(has, free int64) bool { return free > 0 && (p.onlyTurns || has < share*free) }
 
 // waiter is a request that waits for a place.
 type waiter struct {
@@ -56,6 +57,14 @@ type waiter struct {
 func NewPlaces(n int) *Places {
 	p := new(Places)
 	p.Resize(n)
+	return p
+}
+
+// NewTurns returns places for work that ends soon, so one caller may take all of them. MaxWaiting does not apply: the
+// user bounds the memory of what waits.
+func NewTurns(n int) *Places {
+	p := NewPlaces(n)
+	p.onlyTurns = true
 	return p
 }
 
@@ -75,7 +84,7 @@ func (p *Places) TryEnter(key uint64) *Count {
 	c := p.callers.find(key)
 	for {
 		s := p.state.Load()
-		if !fits(c.has(), p.freeIn(s)) {
+		if !p.fits(c.has(), p.freeIn(s)) {
 			return nil
 		}
 		if p.state.CompareAndSwap(s, s+1) {
@@ -104,7 +113,7 @@ func (p *Places) join(key uint64) (*waiter, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.callers.add(key, oneWaiting, math.MaxInt64)
-	queueFull := p.state.Load() >= MaxWaiting*oneWaiting
+	queueFull := !p.onlyTurns && p.state.Load() >= MaxWaiting*oneWaiting
 	if queueFull && !p.rejectLast(c.all()) {
 		c.n.Add(-oneWaiting)
 		p.full.Add(1)
@@ -234,7 +243,7 @@ func (p *Places) fill(freed uint64) {
 	for {
 		s := p.state.Load()
 		c, has := p.next()
-		if c == nil || !fits(has, p.freeIn(s)+int64(freed)) {
+		if c == nil || !p.fits(has, p.freeIn(s)+int64(freed)) {
 			if freed == 0 || p.state.CompareAndSwap(s, s-freed) {
 				return
 			}

@@ -43,7 +43,7 @@ type inspection struct {
 	budget   int    // for work
 	gate     *Gate
 	deadline time.Time                 // when it must end; zero: never
-	hasSlot  bool                      // has a slot of the gate
+	freeSlot func()                    // nil: it has no slot of the gate
 	timedOut bool                      // given up: there was no slot or no time
 	entries  [prefilter.NumVars]amount // of a body, without arguments that we read ourselves
 }

@@ -1,7 +1,6 @@
 package crs
 
 import (
-	"context"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -20,12 +19,8 @@ type Request struct {
 	Body    []byte      // complete; empty when its type is not inspected
 	Packed  int         // size of the body before decompression; 0 if it was not compressed
 	Formats Formats     // may be nil
-	Waiter  Waiter      // who waits for the verdict; nil: do not check
+	Waiter  Waiter
 }
-
-// Waiter has a context that ends when the client is gone, such as an [http.Request]. Context is only called when
-// the inspection must wait, because creating the context has a cost.
-type Waiter interface{ Context() context.Context }
 
 // Kind tells how a body is read.
 type Kind uint8
