@@ -141,6 +141,7 @@ func (a *asyncInspection) reserve(size int) bool {
 
 // release gives back the memory of the copy. The request may last much longer.
 func (a *asyncInspection) release() {
+	a.copied.Recycle()
 	a.copied = crs.Copy{}
 	a.messages = messages{}
 	a.request.Body = nil

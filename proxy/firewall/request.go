@@ -111,8 +111,8 @@ func (f *Firewall) runHead(p *RequestPolicy, req *Request) crs.Verdict {
 	return v
 }
 
-// inspectHead inspects a request without its body.
-func (f *Firewall) inspectHead(p *RequestPolicy, req *Request, x Exchange) error {
+// InspectHead inspects a request without its body.
+func (f *Firewall) InspectHead(p *RequestPolicy, req *Request, x Exchange) error {
 	return f.conclude(p, req, x, new(f.runHead(p, req)))
 }
 
@@ -120,7 +120,7 @@ func (f *Firewall) inspectHead(p *RequestPolicy, req *Request, x Exchange) error
 func (f *Firewall) inspectWithBody(p *RequestPolicy, req *Request, x Exchange) (Inspection, error) {
 	h := req.HTTP.Header
 	if !p.mayRead(h, nil) {
-		return nil, f.inspectHead(p, req, x)
+		return nil, f.InspectHead(p, req, x)
 	}
 	result, err := p.readBody(h, req.Body)
 	if err == memory.ErrShort {
@@ -158,7 +158,7 @@ func (f *Firewall) inspectWithBody(p *RequestPolicy, req *Request, x Exchange) (
 // still inspected.
 func (f *Firewall) inspectWithoutMemory(p *RequestPolicy, req *Request, x Exchange) error {
 	if p.forwardsOnOverload {
-		if err := f.inspectHead(p, req, x); err != nil {
+		if err := f.InspectHead(p, req, x); err != nil {
 			return err
 		}
 	}

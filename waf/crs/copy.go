@@ -2,9 +2,11 @@ package crs
 
 import (
 	"bytes"
+	"math/bits"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"sluice/internal/sniff"
 )
@@ -13,6 +15,7 @@ import (
 // the content of its files, which no rule checks. It is an [io.Writer] for the body.
 type Copy struct {
 	kept   []byte
+	pool   *sync.Pool // from which kept is, or nil
 	limit  int
 	border string // of a multipart form that services read in the same way, or ""
 	part   int    // where the last part that is known begins in kept: at its border
@@ -46,6 +49,9 @@ func (c *Copy) Write(b []byte) (int, error) {
 	if c.cut {
 		return len(b), nil
 	}
+	if size := len(c.kept) + len(b); c.border != "" && size > cap(c.kept) {
+		c.grow(size)
+	}
 	c.kept = append(c.kept, b...)
 	if len(c.kept) > c.limit {
 		c.dropFiles()
@@ -56,6 +62,35 @@ func (c *Copy) Write(b []byte) (int, error) {
 		c.cut = true
 	}
 	return len(b), nil
+}
+
+// formBuffers has the buffers of forms, by how often minFormBuffer is doubled. A form within the limit keeps its files,
+// because any later part can make it ambiguous, and then they are inspected. New memory for them would cost more than
+// the rest of the upload.
+var formBuffers [bits.UintSize]sync.Pool
+
+// minFormBuffer is a little above a power of two, so that a buffer holds the usual limit and the write that exceeds it.
+const minFormBuffer = 1<<10 + 1<<7
+
+// grow moves the copy to a buffer with room for size bytes.
+func (c *Copy) grow(size int) {
+	doublings := bits.Len(uint(size-1) / minFormBuffer)
+	pool := &formBuffers[doublings]
+	buffer, _ := pool.Get().(*[]byte)
+	if buffer == nil {
+		buffer = new(make([]byte, 0, minFormBuffer<<doublings))
+	}
+	kept := append(*buffer, c.kept...)
+	c.Recycle()
+	c.kept, c.pool = kept, pool
+}
+
+// Recycle lets other copies use the memory of this one, whose text nobody may read any more. It is optional.
+func (c *Copy) Recycle() {
+	if c.pool != nil {
+		c.pool.Put(new(c.kept[:0]))
+	}
+	c.kept, c.pool = nil, nil
 }
 
 // Text returns what was kept. Unless the body has ended there, it is completed to a document or a form, so that its

@@ -8,9 +8,13 @@ import (
 	"math/rand/v2"
 	"mime/multipart"
 	"net/http"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"sluice/internal/testkit/race"
 )
 
 // The beginning of a JSON text becomes a document with the values that are complete, wherever it is cut.
@@ -124,5 +128,38 @@ func TestAttacksInCopies(t *testing.T) {
 		if v := e.Inspect(r, set); v.Refused != c.found || copied.Cut() != c.cut {
 			t.Errorf("%s, %.80q: cut %v, want %v; %+v, want refused %v", c.media, c.body, copied.Cut(), c.cut, v, c.found)
 		}
+	}
+}
+
+// A form within the limit is kept as it is, in the memory of earlier ones.
+func TestCopiesOfFormsReuseMemory(t *testing.T) {
+	race.Skip(t)
+	const rounds, size = 50, 1_000_000
+	header := http.Header{"Content-Type": {"multipart/form-data; boundary=x"}}
+	var forms [2][]byte
+	for i, content := range []string{"a", "b"} {
+		forms[i] = []byte("--x\r\nContent-Disposition: form-data; name=f; filename=a\r\n\r\n" + strings.Repeat(content, size))
+	}
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // each core has a pool of its own
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range rounds {
+		copies := [2]Copy{NewCopy(header, 1<<20), NewCopy(header, 1<<20)}
+		for i, form := range forms {
+			for part := range slices.Chunk(form, 16<<10) {
+				_, _ = copies[i].Write(part)
+			}
+		}
+		for i, form := range forms {
+			if !bytes.Equal(copies[i].Text(true), form) {
+				t.Fatalf("copy %d differs from its form", i)
+			}
+			copies[i].Recycle()
+			copies[i].Recycle() // must not hand the buffer to two copies
+		}
+	}
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / (2 * rounds); each > size/4 {
+		t.Errorf("the copy of %d bytes allocates %d", size, each)
 	}
 }
