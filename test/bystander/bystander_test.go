@@ -15,7 +15,8 @@ import (
 )
 
 var (
-	named = flag.String("play", "rotated-key+redis-stops,country-filter+guesses,detect-mode+postgres-stops,upgrade",
+	named = flag.String("play", "rotated-key+redis-stops,country-filter+guesses,detect-mode+postgres-stops,upgrade,"+
+		"import-at-once+import-above-quota,import-in-detect+quiet-streams",
 		"the rounds, separated by commas; + joins the disturbances of one round")
 	pairs = flag.Int("pairs", -1, "in place of -play: each disturbance alone, and then this many pairs")
 	seed  = flag.Uint64("seed", 1, "seed of the pairs")
@@ -29,6 +30,9 @@ type disturbance struct {
 
 	// changes names a thing that no other disturbance of the round may change, too.
 	changes string
+
+	// needs names a thing that no earlier disturbance of the table may change in the same round.
+	needs string
 
 	// begin makes a state that lasts for the round, and registers its end with [actor.atEnd]. It runs in the order of
 	// the table.
@@ -67,6 +71,11 @@ var disturbances = []disturbance{
 	{name: "stalled-uploads", act: stallUploads},
 	{name: "many-streams", begin: openStreams},
 
+	{name: "import-at-once", needs: "processes", act: overtakeImport},
+	{name: "import-in-detect", needs: "processes", act: attackBesideImport},
+	{name: "import-above-quota", needs: "processes", act: importAboveQuota},
+	{name: "quiet-streams", needs: "processes", act: openQuietStreams},
+
 	{name: "guesses", act: guessKeys},
 	{name: "scan", act: scan},
 	{name: "injections", act: inject},
@@ -97,7 +106,7 @@ func TestBystandersLoseNoRequest(t *testing.T) {
 	if *pairs >= 0 {
 		scripts = singlesAndPairs(*pairs, *seed)
 	}
-	example := production.Start(t)
+	example := production.Start(t, startBulkService(t)...)
 	defer func() {
 		for _, n := range example.Nodes {
 			n.Process.Kill() // a stop would wait for drain_delay
@@ -127,7 +136,7 @@ func namedScripts(t *testing.T, text string) (scripts []script) {
 			}
 		}
 		if len(s) != len(names) {
-			t.Fatalf("%q has an unknown disturbance, or two that change one thing; there are %v", round,
+			t.Fatalf("%q has an unknown disturbance, or two that conflict; there are %v", round,
 				script(disturbances))
 		}
 		scripts = append(scripts, s)
@@ -135,7 +144,9 @@ func namedScripts(t *testing.T, text string) (scripts []script) {
 	return scripts
 }
 
-func (s script) conflictsWith(d disturbance) bool { return d.changes != "" && s.changes(d.changes) }
+func (s script) conflictsWith(d disturbance) bool {
+	return (d.changes != "" && s.changes(d.changes)) || (d.needs != "" && s.changes(d.needs))
+}
 
 // singlesAndPairs returns each disturbance alone, and then up to count different pairs.
 func singlesAndPairs(count int, seed uint64) []script {
