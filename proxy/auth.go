@@ -45,7 +45,7 @@ func (req *request) identify() *reject.Rejection {
 			return req.sendLoginReply(who.OfferLogin(req.route.index))
 		}
 		req.route = nil
-		req.receipt.UseRoute(nil, nil, false)
+		req.quota.UseRoute(nil, nil)
 		return req.identify() // only once, because the caller has switched
 	}
 	rej := who.Accept(access, other)
@@ -99,7 +99,7 @@ func (req *request) selectWithAuthorizers() *reject.Rejection {
 		}
 		*who = before
 		req.route, req.record.Route = nil, ""
-		req.receipt.UseRoute(nil, nil, false)
+		req.quota.UseRoute(nil, nil)
 	}
 	return nil
 }

@@ -171,12 +171,12 @@ func (req *request) prediction(rej *reject.Rejection) Prediction {
 		p.Unknown = "the identity provider"
 	case rej == nil:
 		p.Status, p.ServicePath = http.StatusOK, req.rewrite.Path()
-		p.Limits = req.receipt.Limits()
+		p.Limits = req.quota.Limits()
 	case rej == responded && !req.response.WroteHead:
 		p.Unknown = "the response of self-service"
 	case rej == responded:
 		p.Status = req.record.Status
-		p.Limits = req.receipt.Limits()
+		p.Limits = req.quota.Limits()
 	case rej.Code == undecided:
 		p.Unknown = rej.Detail
 	default:

@@ -117,7 +117,7 @@ func (req *request) leaveSnapshot() {
 	req.snapshot = nil
 	req.caller.UseRules(nil)
 	req.bans.UseRules(nil)
-	req.receipt.Detach()
+	req.payment.BecomeStream()
 	req.rewrite.Router = nil
 	req.match.Reset()
 }

@@ -49,7 +49,7 @@ func (req *request) guardMCP() *reject.Rejection {
 func (req *request) beginMCP(guard *mcp.Guard) {
 	req.mcp = guard.Begin(mcp.Request{
 		Head: &req.head, Body: &req.body, Caller: &req.caller.Caller,
-		Receipt: &req.receipt, Record: &req.record, ResponseHeader: req.response.Header(),
+		Quota: &req.quota, Payment: &req.payment, Record: &req.record, ResponseHeader: req.response.Header(),
 	})
 }
 

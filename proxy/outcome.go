@@ -17,7 +17,7 @@ import (
 
 // endBy says what has ended the exchange, unless something has done so before.
 func (req *request) endBy(cause outcome.Cause) {
-	if req.receipt.Ended() {
+	if req.payment.Ended() {
 		return
 	}
 	o := outcome.Outcome{By: req.blame(cause), Delivered: req.delivered()}
@@ -30,7 +30,7 @@ func (req *request) endBy(cause outcome.Cause) {
 	if req.mcp != nil {
 		req.mcp.End(o)
 	} else {
-		req.receipt.End(o)
+		req.payment.End(o)
 	}
 }
 
@@ -85,7 +85,7 @@ func (req *request) watchResponse() (tap io.Writer) {
 	if in.Status >= http.StatusInternalServerError {
 		req.endBy(outcome.Failure)
 	}
-	tap = req.receipt.MeterResponse(in.Status, in.Header)
+	tap = req.payment.MeterResponse(in.Status, in.Header)
 	if req.mcp != nil {
 		return req.mcp.Watch(in.Status, in.Header)
 	}
@@ -109,7 +109,7 @@ func (req *request) checkCallStatus() {
 // endResponse is endBy for a response whose body has passed, or was broken off.
 func (req *request) endResponse(cause outcome.Cause) {
 	req.endBody()
-	if req.exchange.IsStream && !req.receipt.Ended() {
+	if req.exchange.IsStream && !req.payment.Ended() {
 		req.checkCallStatus()
 	}
 	req.endBy(cause)
@@ -137,11 +137,12 @@ func (req *request) settle() {
 		req.endBy(outcome.Failure)
 	}
 	req.endBy(outcome.Response)
-	req.receipt.Settle(meter.Outcome{
+	bill := req.payment.Close(meter.Outcome{
 		Sent: rec.Attempts > 0, Complete: rec.Origin == response.FromUpstream && rec.Error == "" && !w.Aborted,
 		Left: rec.Status == reject.ClientGone.Status, Relayed: w.Relayed, Bytes: w.BodyBytes,
 		Trailer: req.exchange.In.Trailer,
 	})
+	req.quota.Book(bill)
 	if req.mcp != nil && req.mcp.Operation != "" && req.service() != nil {
 		req.operation = req.gateway.deps.Metrics.Operation(req.service().Name(), req.mcp.Operation)
 	}

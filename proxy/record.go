@@ -31,7 +31,7 @@ func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Reque
 	req.response.Open(w, rec)
 	req.caller.Open(&snap.callers, head, &req.match, &req.login)
 	req.bans.Open(&snap.bans, head, &req.caller, rec, req)
-	req.receipt.Open(&snap.limits, &req.caller.Caller, rec, head)
+	req.quota.Open(&snap.limits, &req.caller.Caller, rec, head)
 	req.rewrite.Source = rewrite.Source{
 		Head: head, Caller: &req.caller.Caller, Record: rec, Router: snap.router, Match: &req.match,
 	}
@@ -149,7 +149,7 @@ func (g *Gateway) countMetrics(req *request) {
 		o.HealthCheck = telemetry.IsHealthCheck(rec.Origin, rec.Path)
 	}
 	if req.caller.Tenant != "" {
-		o.Tenant, o.Tier = g.deps.Metrics.Tenant(req.caller.Tenant), req.receipt.TierName()
+		o.Tenant, o.Tier = g.deps.Metrics.Tenant(req.caller.Tenant), req.quota.TierName()
 		o.TenantID = req.caller.Tenant
 	}
 	g.deps.Metrics.Observe(&o)

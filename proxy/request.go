@@ -53,6 +53,7 @@ type request struct {
 	bans           ban.Check
 	caller         caller.Identification
 	permit         memory.Permit
+	payment        quota.Payment
 	captureDecided bool
 	captureMemory  memory.Reservation
 	inspection     firewall.Inspection         // nil: the firewall has done its work
@@ -73,7 +74,7 @@ type request struct {
 // storage has the parts of a request that keep memory for the next one. reset clears them.
 type storage struct {
 	match    router.Match
-	receipt  quota.Receipt
+	quota    quota.Admission
 	rewrite  rewrite.Request
 	exchange forward.Exchange
 	login    weblogin.State
@@ -103,7 +104,7 @@ func (req *request) reset() {
 	req.rewrite.Reset()
 	req.exchange.Reset()
 	req.match.Reset()
-	req.receipt.Reset()
+	req.quota.Reset()
 	req.stageEnds = req.stageEnds[:0]
 	*req = request{storage: req.storage}
 }
@@ -122,7 +123,7 @@ func (req *request) useQuota(counted *quota.Route) {
 	if req.otherRoute != nil {
 		other = req.otherRoute.quota
 	}
-	req.receipt.UseRoute(counted, other, req.head.Preflight)
+	req.quota.UseRoute(counted, other)
 }
 
 // useService sets the chosen service, and records it with the caller.

@@ -65,7 +65,7 @@ func (req *request) explainUnreadBody(err error) *reject.Rejection {
 // setResponseHeaders sets the fields that the gateway adds to every response, its own and the upstream's.
 func (req *request) setResponseHeaders() {
 	h := req.response.Header()
-	req.receipt.SetHeaders(h)
+	req.quota.Standing().SetHeaders(h)
 	req.response.Set("X-Request-Id", req.record.RequestID)
 	if req.cors != nil && req.mcpGuard() != nil {
 		mcp.ExposeHeaders(h)

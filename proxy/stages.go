@@ -3,7 +3,6 @@ package proxy
 import (
 	"sluice/proxy/body"
 	"sluice/proxy/decide"
-	"sluice/proxy/quota"
 	"sluice/proxy/reject"
 	"sluice/proxy/rewrite"
 	"sluice/proxy/validate"
@@ -29,7 +28,7 @@ func (req *request) findClient() *reject.Rejection {
 
 func (req *request) checkBans() *reject.Rejection { return req.bans.BeforeAuth() }
 
-func (req *request) limitAddress() *reject.Rejection { return req.receipt.ChargeAddress() }
+func (req *request) limitAddress() *reject.Rejection { return req.quota.ChargeAddress() }
 
 // checkSize rejects a request whose head the route does not accept, or that declares too large a body.
 func (req *request) checkSize() *reject.Rejection {
@@ -102,36 +101,35 @@ func (req *request) validate() *reject.Rejection {
 
 // limitInFlight counts the request among those in flight, and takes a place for it at a service that has a capacity.
 func (req *request) limitInFlight() *reject.Rejection {
-	if rej := req.receipt.Enter(); rej != nil {
+	if rej := req.quota.Enter(); rej != nil {
 		return rej
 	}
 	if req.route.direct != nil || !req.service().HasCapacity() { // a route that responds itself may have no service
 		return nil
 	}
 	if rej := req.exchange.ReadSmallBody(); rej != nil {
-		req.receipt.Waited()
+		req.quota.Waited()
 		return rej
 	}
 	if req.exchange.Enter() {
 		return nil
 	}
-	if req.receipt.IsSpent(req.forQuota()) {
-		return req.receipt.RejectSpent()
+	if spent := req.quota.Spent(req.rewrite.Method()); spent != nil {
+		return spent.Conclude()
 	}
-	defer req.receipt.Waited()
+	defer req.quota.Waited()
 	return req.exchange.Wait()
 }
 
 // endInFlight undoes limitInFlight. It may be called more than once.
 func (req *request) endInFlight() {
-	req.receipt.Leave()
+	req.quota.Leave()
 	req.exchange.Leave()
 }
 
-func (req *request) chargeQuotas() *reject.Rejection { return req.receipt.Charge(req.forQuota()) }
-
-func (req *request) forQuota() quota.Request {
-	return quota.Request{Head: &req.head, Body: &req.body, Method: req.rewrite.Method()}
+func (req *request) chargeQuotas() (rej *reject.Rejection) {
+	req.payment, rej = req.quota.Charge(req.rewrite.Method(), &req.body)
+	return rej
 }
 
 func (req *request) buildRequest() *reject.Rejection {

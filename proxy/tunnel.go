@@ -27,7 +27,7 @@ func (req *request) openTunnel() {
 
 // meterSocket returns the meter for a WebSocket, or nil.
 func (req *request) meterSocket() stream.Meter {
-	if m := req.receipt.MeterSocket(); m != nil {
+	if m := req.payment.MeterSocket(); m != nil {
 		return m
 	}
 	return nil

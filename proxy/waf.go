@@ -3,6 +3,7 @@ package proxy
 import (
 	"sluice/proxy/body"
 	"sluice/proxy/firewall"
+	"sluice/proxy/quota"
 	"sluice/proxy/reject"
 )
 
@@ -16,11 +17,11 @@ func (req *request) inspect() *reject.Rejection {
 	if svc := req.service(); svc != nil && svc.openAPI != nil {
 		r.Formats = svc.openAPI.Formats(req.rewrite.Method(), req.rewrite.Path())
 	}
-	if req.checksQuotaFirst() && req.receipt.IsSpent(req.forQuota()) {
+	if spent := req.spentQuota(); spent != nil {
 		if err := req.gateway.firewall.InspectHead(p, &r, req); err != nil {
 			return firewallRejection(err)
 		}
-		return req.receipt.RejectSpent()
+		return spent.Conclude()
 	}
 	needsVerdict := req.capture() != nil || req.head.Field(explainHeader) != nil
 	r.MayPostpone = !needsVerdict && req.gateway.backlog.hasRoom()
@@ -35,11 +36,14 @@ func (req *request) inspect() *reject.Rejection {
 // cheapBody is the size up to which a body is inspected even if its tenant has no quota left.
 const cheapBody = 4 << 10
 
-// checksQuotaFirst reports whether the body may be expensive to inspect, and no later stage has a say in who pays what.
-func (req *request) checksQuotaFirst() bool {
+// spentQuota is [quota.Admission.Spent] if the body may be expensive to inspect, and no later stage can change who pays.
+func (req *request) spentQuota() *quota.Receipt {
 	length := req.body.Length()
 	mayBeLarge := length < 0 || length > cheapBody || (length > 0 && req.head.Field("Content-Encoding") != nil)
-	return mayBeLarge && req.route.mcp == nil && !req.route.deciders.Asks(&req.head)
+	if !mayBeLarge || req.route.mcp != nil || req.route.deciders.Asks(&req.head) {
+		return nil
+	}
+	return req.quota.Spent(req.rewrite.Method())
 }
 
 func firewallRejection(err error) *reject.Rejection {

@@ -36,8 +36,8 @@ func (x *Exchange) IsCall() bool { return x.message.method != nil && x.message.m
 func (x *Exchange) Watch(status int, h http.Header) io.Writer {
 	a := &x.answer
 	redirects := status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
-	if redirects && x.IsCall() && (x.countSetUp() || x.Receipt.TakeMessage(x.guard.free)) {
-		x.Receipt.Void() // nothing has run, and the client sends the call again
+	if redirects && x.IsCall() && (x.countSetUp() || x.Quota.TakeMessage(x.guard.free)) {
+		x.Payment.Void() // nothing has run, and the client sends the call again
 		x.releaseID(0)
 		return nil
 	}
@@ -96,10 +96,10 @@ func (x *Exchange) endEvent(e meter.Event) {
 
 func (a *answer) hasResponse() bool { return a.fault != "" || (a.hasID && !a.hasMethod) }
 
-// End is [quota.Receipt.End] with what only the messages tell. It sets Operation.
+// End is [quota.Payment.End] with what only the messages tell. It sets Operation.
 func (x *Exchange) End(o outcome.Outcome) {
 	a := &x.answer
-	if x.Receipt.Ended() {
+	if x.Payment.Ended() {
 		return
 	}
 	mayBeMisrouted := o.By == outcome.Response || o.By == outcome.Timeout
@@ -119,7 +119,7 @@ func (x *Exchange) End(o outcome.Outcome) {
 			}
 		}
 		x.Operation = x.countedOperation(a.responded && a.fault == "")
-		x.Receipt.CountAs(x.Operation)
+		x.Quota.Endpoint = x.Operation
 		if o.Charged() {
 			x.earnSetUp()
 		}
@@ -128,7 +128,7 @@ func (x *Exchange) End(o outcome.Outcome) {
 		x.releaseID(stillRunning)
 	}
 	x.releaseID(0)
-	x.Receipt.End(o)
+	x.Payment.End(o)
 }
 
 // readResponse returns whether the server has responded or failed, when its message or its body has ended.
@@ -145,7 +145,7 @@ func (x *Exchange) readResponse() outcome.Cause {
 		x.Record.Outcome = a.fault
 	}
 	if a.fault == telemetry.OutcomeInputRequired {
-		x.Receipt.ReturnMessage()
+		x.Payment.ReturnMessage()
 	}
 	return outcome.Failure
 }

@@ -6,7 +6,7 @@
 //	SetFields   gives the service its own id of the session
 //	Watch       reads in the passing response whether a call has failed
 //	Response    seals the id of a new session (binds it to the caller), and filters lists such as tools/list
-//	End         tells the receipt how the call has ended, and under which name it is billed
+//	End         tells the payment how the call has ended, and under which name it is billed
 //	LastEvent   gives the client an error if the stream of its request has broken
 //
 // [Exchange.Translate] turns any rejection of the pipeline into one that an MCP client understands.

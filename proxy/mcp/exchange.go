@@ -23,7 +23,8 @@ type Request struct {
 	Head           *inbound.Head
 	Body           *body.Request
 	Caller         *caller.Caller
-	Receipt        *quota.Receipt
+	Quota          *quota.Admission
+	Payment        *quota.Payment
 	Record         *telemetry.Record
 	ResponseHeader http.Header
 }
@@ -68,9 +69,9 @@ func (x *Exchange) Admit() (*quota.Route, *reject.Rejection) {
 		counted = cmp.Or(x.rule.quota, x.guard.plain)
 	}
 	if m.method.call {
-		x.Receipt.HoldAll()
+		x.Quota.Terms = quota.Returnable
 	} else if x.countSetUp() {
-		x.Receipt.WaiveMessage()
+		x.Quota.Terms = quota.Waived
 	}
 	x.Record.Operation = x.operation()
 	if rej := x.openSession(); rej != nil {

@@ -17,9 +17,9 @@ type Socket struct {
 	isJSON     bool
 }
 
-// Socket returns the reader for the messages after 101 Switching Protocols, or nil when they are of no interest.
+// Socket returns the reader for the messages after 101 Switching Protocols, or nil if r is nil or needs none.
 func (r *Reading) Socket() *Socket {
-	if r.body.onValue == nil {
+	if r == nil || r.body.onValue == nil {
 		return nil
 	}
 	r.body.form = events
@@ -37,12 +37,13 @@ func (s *Socket) BeginMessage(compressed bool) {
 	}
 }
 
-// Write takes a part of the message as it was sent. It never fails.
-func (s *Socket) Write(p []byte) (int, error) {
+// Payload takes a part of the message as it was sent.
+func (s *Socket) Payload(p []byte) {
+	var to io.Writer = (*content)(s)
 	if s.compressed {
-		return s.r.decompressor.Write(p)
+		to = s.r.decompressor
 	}
-	return (*content)(s).Write(p)
+	_, _ = to.Write(p) // neither fails
 }
 
 // content takes the parts of a message without compression.

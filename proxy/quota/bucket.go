@@ -37,9 +37,9 @@ func (b *Bucket) Used(counted int64) int64 { return max(0, max(counted, b.Rule.S
 // newBucket returns the bucket of the limit l for a name.
 func (p *Plan) newBucket(l *rateLimit, name string) Bucket {
 	node, rule := p.limits.node, l.rule.In(limiter.Now())
-	b := Bucket{Limit: l.plan, Per: l.period, Size: l.size}
+	b := Bucket{Limit: l.Limit, Per: l.period, Size: l.size}
 	b.Rule, b.Key = rule, node.Limiter.KeyString(rule, name)
-	if l.ofTier != nil {
+	if l.OfTier != nil {
 		b.Tier = p.tier.Name
 	}
 	if l.concurrent != nil {
@@ -81,7 +81,7 @@ func (p *Plan) Buckets(routes iter.Seq[*Route]) (list []Bucket) {
 	add := func(l *rateLimit) {
 		for ; l != nil; l = l.next {
 			b := p.newBucket(l, p.tenant)
-			b.Further = l.ofTier != nil && len(list) > 0
+			b.Further = l.OfTier != nil && len(list) > 0
 			list = append(list, b)
 		}
 	}
@@ -89,7 +89,7 @@ func (p *Plan) Buckets(routes iter.Seq[*Route]) (list []Bucket) {
 		add(l)
 	}
 	for rt := range routes {
-		if l := p.limitOn(rt.limit); l != nil && l.plan.By == plan.ByTenant {
+		if l := p.limitOn(rt.limit); l != nil && l.By == plan.ByTenant {
 			add(l)
 		}
 	}
@@ -113,12 +113,12 @@ func (p *Plan) Bucket(route string, routes iter.Seq[*Route]) (Bucket, error) {
 		switch l := p.limitOn(rt.limit); {
 		case l == nil:
 			return Bucket{}, fmt.Errorf("the route %s has no limit, and the tenant has none of its own there", route)
-		case l.plan.By == "route":
+		case l.By == "route":
 			return p.newBucket(l, ""), nil
-		case l.plan.By == plan.ByTenant:
+		case l.By == plan.ByTenant:
 			return p.newBucket(l, p.tenant), nil
 		default:
-			return Bucket{}, fmt.Errorf("the limit of the route %s counts by %s, not by tenant", route, l.plan.By)
+			return Bucket{}, fmt.Errorf("the limit of the route %s counts by %s, not by tenant", route, l.By)
 		}
 	}
 	return Bucket{}, fmt.Errorf("there is no route %s", route)

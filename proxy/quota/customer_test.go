@@ -40,14 +40,14 @@ routes:
   - {name: rest, path: /*, service: app}
 `
 
-// customer is the tenant acme, whose tier has a list of limits. Its requests go through a receipt as in the pipeline.
+// customer is the tenant acme, whose tier has a list of limits. Its requests go through their limits as in the pipeline.
 type customer struct {
-	t       *testing.T
-	caller  caller.Caller
-	doc     *conf.Document
-	limits  Limits
-	routes  []*Route
-	receipt Receipt
+	t      *testing.T
+	caller caller.Caller
+	doc    *conf.Document
+	limits Limits
+	routes []*Route
+	reused exchange
 
 	settings store.Tenant
 	account  store.Object
@@ -145,41 +145,48 @@ type ending struct {
 var served = ending{status: http.StatusOK}
 
 func (c *customer) callWith(target string, end ending) answer {
-	defer c.receipt.Reset()
-	return c.begin(&c.receipt, target)(end)
+	defer c.reused.Reset()
+	return c.begin(&c.reused, target)(end)
+}
+
+// exchange has what the pipeline keeps for a request.
+type exchange struct {
+	Admission
+	Payment
 }
 
 // begin charges a request. The function that it returns ends the request, unless that was rejected.
-func (c *customer) begin(receipt *Receipt, target string) func(ending) answer {
+func (c *customer) begin(x *exchange, target string) func(ending) answer {
 	r, w := httptest.NewRequest(http.MethodGet, target, nil), httptest.NewRecorder()
 	head := &inbound.Head{HTTP: r, Path: r.URL.Path, Start: time.Now()}
 	i := slices.IndexFunc(c.routes, func(rt *Route) bool { return rt.path == head.Path })
 	if i < 0 {
 		i = slices.IndexFunc(c.routes, func(rt *Route) bool { return rt.path == "/*" })
 	}
-	receipt.Open(&c.limits, &c.caller, &telemetry.Record{Time: head.Start, Method: r.Method}, head)
-	receipt.UseRoute(c.routes[i], nil, false)
-	rej := receipt.Charge(Request{Head: head, Method: r.Method})
+	x.Open(&c.limits, &c.caller, &telemetry.Record{Time: head.Start, Method: r.Method}, head)
+	x.UseRoute(c.routes[i], nil)
+	payment, rej := x.Charge(r.Method, nil)
+	x.Payment = payment
 	return func(end ending) answer {
 		if rej != nil {
 			response := rej.Prepare(w.Header(), reject.Request{HTTP: r}, nil)
-			receipt.SetHeaders(w.Header())
+			x.Standing().SetHeaders(w.Header())
 			response.Write(w)
-			receipt.End(outcome.Outcome{By: outcome.Rejection})
-			receipt.Settle(meter.Outcome{})
+			x.End(outcome.Outcome{By: outcome.Rejection})
+			x.Book(x.Close(meter.Outcome{}))
 			return answer{w.Code, w.Header().Clone(), w.Body.String()}
 		}
 		w.Header().Set("X-Cost", r.URL.Query().Get("n"))
 		if end.status >= http.StatusInternalServerError {
-			receipt.End(outcome.Outcome{By: end.by, Delivered: end.delivered})
+			x.End(outcome.Outcome{By: end.by, Delivered: end.delivered})
 		}
 		if end.status != 0 {
-			receipt.MeterResponse(end.status, w.Header())
-			receipt.SetHeaders(w.Header())
+			x.MeterResponse(end.status, w.Header())
+			x.Standing().SetHeaders(w.Header())
 			w.WriteHeader(end.status)
 		}
-		receipt.End(outcome.Outcome{By: end.by, Delivered: end.delivered})
-		receipt.Settle(meter.Outcome{Sent: true, Complete: end.status != 0, Left: end.by == outcome.Client})
+		x.End(outcome.Outcome{By: end.by, Delivered: end.delivered})
+		x.Book(x.Close(meter.Outcome{Sent: true, Complete: end.status != 0, Left: end.by == outcome.Client}))
 		return answer{w.Code, w.Header().Clone(), w.Body.String()}
 	}
 }

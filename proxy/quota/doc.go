@@ -1,13 +1,11 @@
 // Package quota applies the rate limits, plans and budgets to a request, and counts its usage for the invoice.
 //
-// A [Receipt] follows one request:
+// A request passes through four values, each of which comes from an earlier one:
 //
-//	ChargeAddress  the limit by address, before credentials are checked
-//	Enter          the limits of requests in flight; Leave ends that
-//	Charge         the quotas of the tier, the route and the API key
-//	SetHeaders     X-RateLimit-* and RateLimit, on every response
-//	Fail           only for a request that its tenant does not pay for
-//	Settle         the cost that the response has reported, and the usage
+//	[Admission]  lists the limits that apply, and charges them as one transaction
+//	[Receipt]    presents the decision: the headers, the text of a 429, and the trace
+//	[Payment]    holds a cost until the outcome is known, and settles it once; split.go says who pays how much
+//	[Bill]       is what the request has cost in the end, for its record and for usage
 //
 // [Limits] are compiled from the configuration and from the operators' policies. A [Plan] has those of one tenant.
 // Package plan says which limits apply, package limiter does the counting, and package meter reads costs in responses.
@@ -20,7 +18,7 @@
 //     to be used up.
 //  3. A failed or rejected request takes nothing from an allowance (a quota that the tenant has bought), a credit or
 //     overage, up to the daily cap on refunds in refunds.go. Only the measured cost of a response that has reached the
-//     client stays charged.
+//     client, or whose client has left, stays charged.
 //
 // Source: draft-ietf-httpapi-ratelimit-headers.
 package quota

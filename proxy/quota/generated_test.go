@@ -193,13 +193,14 @@ func generatedCustomer(t *testing.T, node *Node, docs []*conf.Document, seed uin
 // the revision.
 func (c *customer) chargesAt(at time.Time) (lines []string) {
 	for _, rt := range c.routes {
-		r := new(Receipt)
+		r := new(Admission)
 		r.Open(&c.limits, &c.caller, new(telemetry.Record), &inbound.Head{Start: at})
-		r.UseRoute(rt, nil, false)
-		r.collect()
-		for i, first := range r.charged[:r.numCharges] {
+		r.UseRoute(rt, nil)
+		r.Receipt.list()
+		for i, listed := range r.Receipt.lines {
+			first, ch := listed.limit, r.Receipt.charges[i]
 			by := slices.IndexFunc([][]string{{"acme"}, {"k"}, {""}, {"", "ann"}}, func(names []string) bool {
-				return r.limiter.KeyString(r.charges[i].Rule, names...) == r.charges[i].Key
+				return r.limiter.KeyString(ch.Rule, names...) == ch.Key
 			})
 			var concurrent int64
 			if first.concurrent != nil {
@@ -209,7 +210,7 @@ func (c *customer) chargesAt(at time.Time) (lines []string) {
 				rule := l.rule.In(r.now)
 				inside := reflect.ValueOf(*rule)
 				line := fmt.Sprintf("%s%s key=%x/%d tokens=%d spent=%d closed=%v concurrent=%d %d", l.policyField,
-					l.policyFieldRest, inside.FieldByName("digest").Uint(), by, rule.Limit(), rule.Spent(), l.isClosed(),
+					l.policyFieldRest, inside.FieldByName("digest").Uint(), by, rule.Limit(), rule.Spent(), l.closed,
 					concurrent, inside.FieldByName("revision").Uint())
 				if !slices.Contains(lines, line) {
 					lines = append(lines, line)

@@ -2,6 +2,7 @@ package quota
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"sluice/proxy/reject"
@@ -32,42 +33,33 @@ func (n *Node) compileConcurrency(id string, most int64) *concurrencyLimit {
 }
 
 // Enter counts the request among those in flight, until Leave.
-func (r *Receipt) Enter() *reject.Rejection {
-	if !r.limits.boundsConcurrency() || !r.isLimited() {
+func (a *Admission) Enter() *reject.Rejection {
+	if !a.limits.boundsConcurrency() || !a.hasQuotas() || a.unlimited {
 		return nil
 	}
-	r.collect()
-	return r.countInFlight()
+	a.Receipt.list()
+	return a.countInFlight()
 }
 
 // countInFlight counts the request for each of its limits that bounds the requests in flight. When there are too many
 // for one of them, the request is rejected, or in shadow mode set to be unlimited.
-func (r *Receipt) countInFlight() *reject.Rejection {
-	for i := range r.numCharges {
-		l := r.charged[i].concurrent
+func (a *Admission) countInFlight() *reject.Rejection {
+	r := &a.Receipt
+	for i := range r.lines {
+		l := r.lines[i].limit.concurrent
 		if l == nil {
 			continue
 		}
-		if c := r.limits.node.inFlight.Take(r.charges[i].Key[0], l.most); c != nil {
-			r.counted[r.numCounted] = c
-			r.numCounted++
+		if c := a.limits.node.inFlight.Take(r.charges[i].Key[0], l.most); c != nil {
+			a.inFlight = append(a.inFlight, c)
 			continue
 		}
-		rec := r.record
-		rec.Limit, rec.Remaining = l.name, 0
-		rec.LimitKey = r.makerOf(i)
-		rec.LimitResult, rec.Zone = telemetry.LimitRefuse, telemetry.ZoneRed
-		if r.charges[i].Shadow {
-			rec.LimitResult = telemetry.LimitShadow
-			if r.isBypassed() {
-				rec.LimitResult = telemetry.LimitBypass
-			}
-		}
-		l.metrics.Decided(rec.LimitResult, rec.Zone)
-		r.unlimited = r.charges[i].Shadow
-		r.forgetCharges()
-		r.Leave()
-		if r.unlimited {
+		a.recordResult(l.name, l.metrics, a.resultIfOver(), telemetry.ZoneRed)
+		a.record.Remaining, a.record.LimitKey = 0, r.makerOf(i)
+		a.unlimited = r.lines[i].shadow
+		r.clear()
+		a.Leave()
+		if a.unlimited {
 			return nil
 		}
 		return l.rejection
@@ -76,10 +68,9 @@ func (r *Receipt) countInFlight() *reject.Rejection {
 }
 
 // Leave ends the request for the limits of requests in flight. It may be called more than once.
-func (r *Receipt) Leave() {
-	for i := range r.numCounted {
-		r.counted[i].Release()
-		r.counted[i] = nil
+func (a *Admission) Leave() {
+	for _, c := range a.inFlight {
+		c.Release()
 	}
-	r.numCounted = 0
+	a.inFlight = slices.Delete(a.inFlight, 0, len(a.inFlight))
 }

@@ -18,8 +18,7 @@ import (
 
 // rateLimit is a compiled limit, with its texts for clients.
 type rateLimit struct {
-	plan            *plan.Limit // from which it is compiled
-	name            string
+	*plan.Limit           // from which it is compiled
 	size            int64 // in steps, as it was sold
 	rule            *limiter.Rule
 	metrics         *telemetry.LimitMetrics
@@ -29,25 +28,14 @@ type rateLimit struct {
 	fieldName       string   // its name as a String of a structured field: "tenant"
 	burstFieldName  string   // the burst's: "tenant-burst"
 	period          conf.Period
-	unit            conf.Unit // of its count
-	unitHeader      []string  // X-RateLimit-Unit; nil: it counts requests
-	ofRoute         bool
-	ofTier          *conf.TierLimit   // nil: it is not one of a tier's limits
+	unitHeader      []string          // X-RateLimit-Unit; nil: it counts requests
 	concurrent      *concurrencyLimit // nil: any number of requests may be in flight
 
-	next      *rateLimit // the reserve that is charged when this limit is used up; nil: none
-	reserve   *reserve   // nil: it is none
-	corrected int64      // steps that operators have added to the use; the rule has so many fewer
+	next   *rateLimit // the reserve that is charged when this limit is used up; nil: none
+	closed bool       // it is used up whatever the limiter counts; its rule has at least one token all the same
 
-	refunds atomic.Pointer[limiter.Rule] // see refundRule; nil: no request has failed yet
-}
-
-// shownUnit returns the unit of a decision's numbers if l has made it. A burst counts requests.
-func (l *rateLimit) shownUnit(d *limiter.Decision) conf.Unit {
-	if l.unitHeader == nil || d.Quotas[d.Tightest].BurstRefused {
-		return conf.Unit{}
-	}
-	return l.unit
+	usageUnits atomic.Pointer[reserveUnits] // see unitsIn; nil: it has not paid as a reserve yet
+	refunds    atomic.Pointer[limiter.Rule] // see refundRule; nil: no request has failed yet
 }
 
 // compile compiles a limit with its reserves.
@@ -66,11 +54,9 @@ func (n *Node) compileAlone(l *plan.Limit) (*rateLimit, error) {
 		return nil, err
 	}
 	size := l.InSteps()
-	p := &rateLimit{
-		plan: l, name: l.Name, size: size.Requests, period: size.Per, unit: l.Unit, corrected: l.Corrected,
-		rule: rule, metrics: n.Metrics.Limit(l.Name), reserve: reserveOf(l),
-		ofTier: l.OfTier, ofRoute: strings.HasPrefix(l.Name, plan.RoutePrefix),
-	}
+	p := &rateLimit{Limit: l, size: size.Requests, period: size.Per, rule: rule, metrics: n.Metrics.Limit(l.Name)}
+	savedAsSpent := l.Credit != nil && plan.Steps(l.Credit.Saved.Before+l.Credit.Saved.Since, l.Unit) >= p.size
+	p.closed = savedAsSpent || l.Corrected >= p.size
 	p.compileHeaders()
 	if size.Concurrent > 0 {
 		p.concurrent = n.compileConcurrency(l.Name, size.Concurrent)
@@ -81,7 +67,7 @@ func (n *Node) compileAlone(l *plan.Limit) (*rateLimit, error) {
 // compileRule compiles a limit for the limiter. A count cannot be changed, so a correction moves the limit instead.
 func (n *Node) compileRule(l *plan.Limit) (*limiter.Rule, error) {
 	counted := l.InSteps()
-	mayBeEmpty := l.OfTier != nil || l.Corrected != 0 // see isClosed
+	mayBeEmpty := l.OfTier != nil || l.Corrected != 0 // see rateLimit.closed
 	if mayBeEmpty {
 		counted.Requests = min(max(1, counted.Requests-l.Corrected), limiter.MaxRequests)
 	}
@@ -102,12 +88,12 @@ func (n *Node) compileRule(l *plan.Limit) (*limiter.Rule, error) {
 }
 
 func (l *rateLimit) compileHeaders() {
-	l.limitHeader = []string{decimal.String(l.size, l.unit.Decimals)}
-	l.fieldName, l.burstFieldName = fieldString(l.name), fieldString(l.name+burstSuffix)
+	l.limitHeader = []string{decimal.String(l.size, l.Unit.Decimals)}
+	l.fieldName, l.burstFieldName = fieldString(l.Name), fieldString(l.Name+burstSuffix)
 	l.policyField = l.fieldName + ";q=" + itoa(l.size)
-	if l.unit.Name != "" {
-		l.unitHeader = []string{l.unit.Name}
-		l.policyField += ";qu=" + fieldString(plan.StepName(l.unit))
+	if l.Unit.Name != "" {
+		l.unitHeader = []string{l.Unit.Name}
+		l.policyField += ";qu=" + fieldString(plan.StepName(l.Unit))
 	}
 	if size, interval := l.rule.Burst(); size > 0 {
 		refill := time.Duration(size) * interval
@@ -116,7 +102,7 @@ func (l *rateLimit) compileHeaders() {
 	if l.period.Calendar() {
 		return
 	}
-	if l.plan.Credit == nil { // a credit does not renew
+	if l.Credit == nil { // a credit does not renew
 		l.policyField += ";w=" + itoa(header.Seconds(l.period.Std()))
 	}
 	l.policyField += l.policyFieldRest

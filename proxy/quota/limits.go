@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 
 	"sluice/conf"
@@ -29,6 +30,17 @@ type Node struct {
 
 	unrefunded     atomic.Pointer[refundTrouble] // the last one; nil: none
 	refundWarnings telemetry.Throttle
+}
+
+// UseMonthZones takes the zones of months from objects of the store. If all is true, there are no other objects.
+func (n *Node) UseMonthZones(objects []store.Object, all bool) {
+	at := slices.IndexFunc(objects, func(o store.Object) bool { return o.Kind == store.KindMonthZones })
+	switch {
+	case at >= 0:
+		n.monthZones.Store(new(store.MonthZonesIn(objects[at].Body)))
+	case all:
+		n.monthZones.Store(nil)
+	}
 }
 
 // Limits are the compiled limits of a configuration and of the operators' policies. They do not change once a request

@@ -18,9 +18,9 @@ func TestKeptPoliciesKeepTheirLimitsOfRequestsInFlight(t *testing.T) {
 	before.use(store.KindTenant, store.Tenant{Limit: &store.Limit{Requests: 10, Concurrent: 1}})
 	after.limits.KeepPolicies(&before.limits)
 	for i, want := range []bool{true, false} {
-		r := new(Receipt)
+		r := new(Admission)
 		r.Open(&after.limits, &after.caller, new(telemetry.Record), &inbound.Head{Start: time.Now()})
-		r.UseRoute(after.routes[len(after.routes)-1], nil, false)
+		r.UseRoute(after.routes[len(after.routes)-1], nil)
 		defer r.Leave()
 		if admitted := r.Enter() == nil; admitted != want {
 			t.Errorf("request %d in flight is admitted: %v, want %v", i+1, admitted, want)
@@ -44,14 +44,14 @@ func TestTheLimitsOfATenantAreCompiledOnce(t *testing.T) {
 	key := must.Get(c.compiler().Key(&store.Key{Limit: &store.Limit{Requests: 2}}, 1))
 	c.limits.Keys = with(c.limits.Keys, "k", key)
 	c.caller.Key = &auth.Key{ID: "k"}
-	r, record, head := new(Receipt), new(telemetry.Record), &inbound.Head{Start: time.Now()}
+	r, record, head := new(Admission), new(telemetry.Record), &inbound.Head{Start: time.Now()}
 	allocations := testing.AllocsPerRun(10, func() {
 		r.Reset()
 		r.Open(&c.limits, &c.caller, record, head)
-		r.UseRoute(c.routes[2], nil, false)
-		r.collect()
+		r.UseRoute(c.routes[2], nil)
+		r.Receipt.list()
 	})
-	if allocations != 0 || r.numCharges != 4 {
-		t.Errorf("%v allocations for %d limits, want 0 for 4", allocations, r.numCharges)
+	if allocations != 0 || len(r.Receipt.lines) != 4 {
+		t.Errorf("%v allocations for %d limits, want 0 for 4", allocations, len(r.Receipt.lines))
 	}
 }

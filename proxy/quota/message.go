@@ -3,7 +3,6 @@ package quota
 import (
 	"sluice/conf"
 	"sluice/limiter"
-	"sluice/proxy/outcome"
 	"sluice/tenant/plan"
 )
 
@@ -18,14 +17,8 @@ type Message struct {
 	Words     string           // what the limit is for, such as "the tool export"
 }
 
-// messageLimit is the compiled limit of a [Message].
-type messageLimit struct {
-	*routeLimit
-	words string
-}
-
 // CompileMessage returns the route rt, which was compiled from r, as it applies to one kind of message. The pipeline
-// gives it to [Receipt.UseRoute] once it knows the kind.
+// gives it to the [Admission] once it knows the kind.
 func (l *Limits) CompileMessage(rt *Route, r *conf.Route, m Message) (*Route, error) {
 	out := *rt
 	out.cost = price{tokens: m.Cost}
@@ -37,63 +30,36 @@ func (l *Limits) CompileMessage(rt *Route, r *conf.Route, m Message) (*Route, er
 		return &out, nil
 	}
 	limit, err := l.compileRouteLimit(plan.Message(r, m.LimitName, m.Limit))
-	out.messageLimit = &messageLimit{limit, m.Words}
+	out.messageLimit, out.messageWords = limit, m.Words
 	return &out, err
 }
 
-// collectMessage lists a charge for the limit of the request's kind of message.
-func (r *Receipt) collectMessage() {
-	cost := int64(1)
-	if r.waived {
-		cost = 0
-	}
-	first := r.numCharges
-	r.addByRoute(r.limitOn(r.route.messageLimit.routeLimit), cost)
-	for i := first; i < r.numCharges; i++ {
-		r.ofMessage.add(i)
-	}
-}
+// Terms say how one message is charged, apart from its kind. The zero value is for ordinary requests.
+type Terms uint8
 
-// WaiveMessage says that the request takes nothing from the limit of its kind of message. Call it before Charge.
-func (r *Receipt) WaiveMessage() { r.waived = true }
+// The special terms.
+const (
+	Returnable Terms = iota + 1 // limits with a window of a minute or more can get it back: see [Payment.Void]
+	Waived                      // it takes nothing from the limit of its kind
+)
+
+// addMessage adds the limit of a kind of message, if that has one.
+func (t *transaction) addMessage(kind *Route) {
+	if kind.messageLimit == nil {
+		return
+	}
+	cost := price{tokens: 1}
+	if t.Terms == Waived {
+		cost.tokens = 0
+	}
+	t.addByRoute(t.limitOn(kind.messageLimit), cost, ofMessage)
+}
 
 // TakeMessage counts the request under the limit of another kind of message too, and reports whether it fits.
-func (r *Receipt) TakeMessage(kind *Route) bool {
-	if kind.messageLimit == nil {
-		return true
-	}
-	other := Receipt{progress: r.progress}
-	other.numCharges = 0
-	other.addByRoute(r.limitOn(kind.messageLimit.routeLimit), 1)
-	d := &other.decision
-	r.limiter.Decide(limiter.Now(), other.charges, d)
+func (a *Admission) TakeMessage(kind *Route) bool {
+	t := transaction{request: &a.request}
+	t.addMessage(kind)
+	var d limiter.Decision
+	a.limiter.Decide(limiter.Now(), t.charges, &d)
 	return d.Admitted
 }
-
-// HoldAll makes ReturnMessage and Void possible, for limits with a window of a minute or more. Call it before Charge.
-func (r *Receipt) HoldAll() { r.holdsAll = true }
-
-// ReturnMessage makes End give the request back to the limit of its kind of message.
-func (r *Receipt) ReturnMessage() { r.returned |= r.ofMessage }
-
-// Void ends a request that has had no effect, in place of End. It goes back to all limits, and is not usage.
-func (r *Receipt) Void() {
-	r.void = true
-	r.returned = r.fixedHolds
-	r.End(outcome.Outcome{By: outcome.Unsent})
-}
-
-// messageDetail explains a rejection by the limit of the request's kind of message. It returns "" if used is another.
-func (r *Receipt) messageDetail(used *rateLimit, burst bool) string {
-	if r.route == nil || r.route.messageLimit == nil || used.name != r.route.messageLimit.Name {
-		return ""
-	}
-	l := r.route.messageLimit
-	if burst {
-		return "Requests come faster than the limit of " + l.words + " allows"
-	}
-	return "The limit of " + l.words + ", " + used.amountText() + r.countedBy(used) + ", is used up"
-}
-
-// CountAs names the request's endpoint in usage, in place of the record's operation.
-func (r *Receipt) CountAs(endpoint string) { r.endpoint = endpoint }

@@ -1,216 +1,187 @@
 package quota
 
 import (
-	"context"
-	"sync"
+	"io"
+	"net/http"
 	"time"
 
-	"sluice/internal/decimal"
-	"sluice/internal/wait"
 	"sluice/limiter"
-	"sluice/telemetry/usage"
+	"sluice/proxy/meter"
+	"sluice/proxy/outcome"
 )
 
-// Where a cost goes is decided when it is settled, wherever it was held: it fills the limit, and then each reserve.
-// Requests in flight may hold the rest of the limit, and then fail. So a fixed cost that would fit without them is
-// postponed until they have ended. That works across nodes, and no more is postponed than they hold.
+// Payment has what a request holds until its cost is final. The zero value is that of a request that was never charged.
+// Only the request's goroutine uses it.
 //
-// A measured cost is never postponed, because its hold is only an estimate: too large a one would keep tokens from
-// other requests, and too small a one would let them spend what is owed.
+//	fixed cost     held ──End, or held too long──▶ used, or free again on every node
+//	measured cost  held ──Close, or a response on a WebSocket──▶ the same
+type Payment struct {
+	receipt *Receipt
+	lines   []line         // those of receipt; nil: the limits have not admitted the request
+	reading *meter.Reading // nil: the cost does not come from the response
+	settled int64          // steps of the measured cost that a WebSocket has paid already
 
-// payment is a cost on its way to a limit and its reserves. It does not refer to its request, which it may outlast.
-type payment struct {
-	node          *Node
-	tenant, route string
-	tier          string
-	admitted      limiter.Instant // selects the period of a calendar
-	cell          usage.Cell      // without unit and numbers
-
-	first  *rateLimit
-	holder *rateLimit     // has the hold; nil: that has ended
-	hold   limiter.Charge // at holder
-	held   int64
-
-	cost  int64 // steps that have no place yet
-	fixed bool  // the cost equals its hold, and is not split
-	owed  bool  // false: the request has failed, and counts only because of the bound of refunds
-
-	postponedAt time.Time // zero: it was not postponed
-	retry       *retry    // nil: its request settles it
+	state   state
+	outcome outcome.Outcome // once it has ended
 }
 
-// retry is one pass over the postponed payments.
-type retry struct {
-	ctx     context.Context // once it has ended, no authority is asked
-	refused map[limiter.Key]bool
-}
-
-// payment returns the payment of charge i, which ch holds.
-func (r *Receipt) payment(i int, ch limiter.Charge, held, cost int64) payment {
-	p := payment{
-		node: r.limits.node, tenant: r.tenant, route: r.route.name, admitted: r.now, cell: r.usageCell(""),
-		first: r.charged[i], holder: r.charged[i], hold: ch, held: held, cost: cost, owed: !r.refunds,
-	}
-	if r.inTurns {
-		p.first = r.turns[i].first
-	}
-	if r.tier != nil {
-		p.tier = r.tier.Name
-	}
-	return p
-}
-
-// settle places the cost, or postpones it. What fits nowhere is an overdraft of the limit, so that nobody pays for more
-// than the overage.
-func (p *payment) settle(now limiter.Instant) {
-	lim := p.node.Limiter
-	known := true // so far, each limit has given all that it has
-	for l := p.first; l != nil; l = l.after(p.route) {
-		if l == p.holder {
-			taken := min(p.cost, p.held)
-			lim.Settle(now, &p.hold, taken)
-			p.holder = nil
-			p.count(now, l, taken)
-		}
-		if !known || p.cost == 0 || l.isClosed() {
-			continue
-		}
-		rule, key := p.bucket(l)
-		if !p.fixed || p.mayAsk(rule, key) {
-			var taken int64
-			taken, known = p.take(now, rule, key)
-			p.count(now, l, taken)
-		}
-		if p.fixed && p.cost > 0 && l.after(p.route) != nil && p.postpone(rule, key) {
-			return
-		}
-	}
-	if p.cost > 0 {
-		rule, key := p.bucket(p.first)
-		lim.Settle(now, &limiter.Charge{Rule: rule, Key: key}, p.cost)
-	}
-}
-
-// mayAsk reports whether to ask a limit for a fixed cost, as the admission has done already. To ask for tokens that
-// another node holds takes a recall, for which no request waits, and a retry only once for each limit.
-func (p *payment) mayAsk(rule *limiter.Rule, key limiter.Key) bool {
-	if free, _ := p.node.Limiter.Unspent(rule, key); free >= p.cost {
-		return true
-	}
-	return p.retry != nil && !p.retry.refused[key] && p.retry.ctx.Err() == nil
-}
-
-func (p *payment) bucket(l *rateLimit) (*limiter.Rule, limiter.Key) {
-	rule := l.rule.In(p.admitted)
-	return rule, p.node.Limiter.KeyString(rule, p.tenant)
-}
-
-// take takes as much of the cost as a limit has. known is false when it could not tell how much that is.
-func (p *payment) take(now limiter.Instant, rule *limiter.Rule, key limiter.Key) (taken int64, known bool) {
-	charges := []limiter.Charge{{Rule: rule, Key: key, Cost: 1, Hold: limiter.NewHold(p.cost, p.fixed)}}
-	var d limiter.Decision
-	p.node.Limiter.Decide(now, charges, &d)
-	q := &d.Quotas[0]
-	if !d.Admitted {
-		if p.retry != nil {
-			p.retry.refused[key] = true
-		}
-		return 0, !q.Unanswered && !q.BurstRefused
-	}
-	p.node.Limiter.Settle(now, &charges[0], q.Held)
-	return q.Held, true
-}
-
-// count notes that l has taken so many steps of the cost, and counts them for the invoice if l is a reserve.
-func (p *payment) count(now limiter.Instant, l *rateLimit, steps int64) {
-	p.cost -= steps
-	if l.reserve == nil || p.node.Usage == nil {
-		return
-	}
-	if l.reserve.kind == usage.Overage {
-		if !p.owed {
-			return // nobody is billed for a failure, not even beyond the bound of refunds
-		}
-		// Nor is anybody billed for tokens that a crash has taken from the limit or from a credit.
-		for before := p.first; before != l && steps > 0; before = before.after(p.route) {
-			rule, key := p.bucket(before)
-			steps -= p.node.Limiter.Waive(now, rule, key, steps)
-		}
-	}
-	if steps == 0 {
-		return
-	}
-	c := p.cell
-	c.Unit, c.Cost = l.reserve.usageUnit, usage.AmountOf(decimal.Float(steps, l.unit.Decimals))
-	p.node.Usage.Add(&c)
-	if p.tier != "" {
-		c.Unit = l.reserve.usageUnitIn(p.tier)
-		p.node.Usage.Add(&c)
-	}
-}
+// state is how far a payment has come.
+type state uint8
 
 const (
-	postponeEvery = 250 * time.Millisecond // how often postponed payments are tried again
-	maxPostponed  = 10_000
+	open       state = iota
+	subscribed       // open, for a stream whose client waits for whatever may come
+	ended
+	voided
 )
 
-// postponed has the payments that wait for requests in flight.
-type postponed struct {
-	mu       sync.Mutex  // guards the fields below
-	added    wait.Signal // nil: SettlePostponed does not run
-	payments []payment
-	steps    map[limiter.Key]int64 // that wait for each limit
-}
+// maxHold is how long a subscription holds its fixed cost. It may stay open for days, and is charged after this time.
+const maxHold = 10 * time.Minute
 
-// postpone keeps a copy of p if the unspent tokens of a limit would pay for it, after those that wait already.
-func (p *payment) postpone(rule *limiter.Rule, limit limiter.Key) bool {
-	free, held := p.node.Limiter.Unspent(rule, limit)
-	unspent := free + held
-	if p.postponedAt.IsZero() {
-		p.postponedAt = time.Now()
-	}
-	if unspent < p.cost || time.Since(p.postponedAt) > maxHold {
-		return false
-	}
-	q := &p.node.postponed
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.added == nil || len(q.payments) >= maxPostponed || unspent-q.steps[limit] < p.cost {
-		return false
-	}
-	q.payments = append(q.payments, *p)
-	q.steps[limit] += p.cost
-	q.added.Send()
-	return true
-}
-
-// SettlePostponed settles postponed payments until ctx ends, and then all that are left. While it does not run, none
-// is postponed.
-func (n *Node) SettlePostponed(ctx context.Context) error {
-	added := wait.NewSignal()
-	for {
-		n.retryPostponed(ctx, added)
-		if wait.For(ctx, added) != nil || wait.Sleep(ctx, postponeEvery) != nil {
-			break
+// takeHolds makes p the owner of what the limits hold for its admitted request.
+func (p *Payment) takeHolds() {
+	r := p.receipt
+	p.lines = r.lines
+	for i := range p.lines {
+		l, ch := &p.lines[i], &r.charges[i]
+		switch {
+		case ch.Hold.ID == 0, r.WouldRefuse&(1<<i) != 0: // in shadow mode, a line that did not fit takes nothing
+			l.price = price{}
+		case l.metered:
+			l.held = r.Quotas[i].Held
+		default:
+			l.held = ch.Cost
+			if l.role != allowance {
+				p.expire(i, min(ch.Rule.Window()/heldParts, maxHold))
+			}
 		}
 	}
-	last, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	n.retryPostponed(last, nil)
-	return nil
 }
 
-// retryPostponed settles each postponed payment, or postpones it again if there is a signal for that.
-func (n *Node) retryPostponed(ctx context.Context, added wait.Signal) {
-	q := &n.postponed
-	q.mu.Lock()
-	payments := q.payments
-	q.payments, q.steps = nil, map[limiter.Key]int64{}
-	q.added = added
-	q.mu.Unlock()
-	pass := &retry{ctx, map[limiter.Key]bool{}}
-	for i := range payments {
-		payments[i].retry = pass
-		payments[i].settle(limiter.Now())
+func (l *line) holdsFixed() bool { return !l.metered && l.held > 0 }
+
+// expire uses the fixed cost of line i after some time, unless the request ends before.
+func (p *Payment) expire(i int, after time.Duration) {
+	t := p.transfer(i, p.lines[i].held, true)
+	p.lines[i].expiry = time.AfterFunc(after, func() {
+		t.cell.Start = time.Now().Unix()
+		t.run(limiter.Now())
+	})
+}
+
+// BecomeStream makes the request keep only what it needs to settle the cost. Its limits are a part of the snapshot,
+// which an open stream must not keep alive.
+func (p *Payment) BecomeStream() {
+	r := p.receipt
+	r.limits = &Limits{node: r.limits.node, catalog: r.limits.catalog, tiers: r.limits.tiers}
+	if r.record.Method != http.MethodGet || p.Ended() {
+		return
 	}
+	p.state = subscribed
+	for i := range p.lines {
+		if p.lines[i].holdsFixed() {
+			p.expire(i, maxHold)
+		}
+	}
+}
+
+// MeterResponse shows the head of the service's response to the meter, before anything changes it. It returns the
+// writer for a copy of the body, or nil.
+func (p *Payment) MeterResponse(status int, h http.Header) io.Writer {
+	if p.reading == nil {
+		return nil
+	}
+	tap := p.reading.Head(status, h)
+	if steps, ok := p.reading.Said(); ok {
+		p.receipt.showMeasured(steps)
+	}
+	return tap
+}
+
+// End says how the exchange has ended, and uses or refunds the fixed cost. Only the first call counts. It is best made
+// before the client has the response, whose retry then finds the tokens.
+func (p *Payment) End(o outcome.Outcome) {
+	if p.Ended() {
+		return
+	}
+	if p.state == subscribed && time.Since(p.receipt.at) >= maxHold {
+		o.By = outcome.Response
+	}
+	p.state, p.outcome = ended, o
+	for i := range p.lines {
+		if l := &p.lines[i]; l.holdsFixed() {
+			p.settle(i, l.held, o.Charged())
+		}
+	}
+}
+
+// Ended reports whether End or Void was called.
+func (p *Payment) Ended() bool { return p.state >= ended }
+
+// Void ends a [Returnable] request that has had no effect. It goes back to all limits, and is not usage.
+func (p *Payment) Void() {
+	p.state, p.outcome = voided, outcome.Outcome{By: outcome.Unsent}
+	p.giveBack(func(role) bool { return true })
+}
+
+// ReturnMessage gives a [Returnable] request back to the limit of its kind of message.
+func (p *Payment) ReturnMessage() { p.giveBack(func(r role) bool { return r == ofMessage }) }
+
+func (p *Payment) giveBack(to func(role) bool) {
+	for i := range p.lines {
+		if l := &p.lines[i]; l.holdsFixed() && to(l.role) {
+			p.settle(i, 0, false)
+		}
+	}
+}
+
+// Close settles all that a finished request still holds. Without an earlier End, it counts as served.
+func (p *Payment) Close(o meter.Outcome) Bill {
+	p.End(outcome.Outcome{By: outcome.Response})
+	b := Bill{outcome: p.outcome, void: p.state == voided}
+	if p.reading != nil {
+		b.meter, b.measured = p.receipt.route.meter, p.reading.End(o)
+		p.reading = nil
+		p.receipt.showMeasured(b.measured.Steps)
+		p.settleMeasured(b.measured.Steps-p.settled, b.owesMeasured())
+	}
+	return b
+}
+
+// settleMeasured charges the limits so many steps of the route's cost.
+func (p *Payment) settleMeasured(steps int64, owed bool) {
+	p.settled += steps
+	for i := range p.lines {
+		if l := &p.lines[i]; l.metered {
+			p.settle(i, p.receipt.route.meter.stepsUnder(l.payer, steps), owed)
+		}
+	}
+}
+
+// settle replaces the hold of line i by a cost, or refunds that. Every hold that has not expired ends here, and the
+// line forgets it.
+func (p *Payment) settle(i int, cost int64, owed bool) {
+	r, l, ch := p.receipt, &p.lines[i], &p.receipt.charges[i]
+	expired := l.expiry != nil && !l.expiry.Stop()
+	if expired || (ch.Cost == 0 && cost == 0) {
+		return
+	}
+	now, shown := limiter.Now(), l.held
+	if l.metered {
+		shown = cost // see showMeasured
+	}
+	if cost > 0 && !owed && l.role == allowance && p.mayRefund(now, l.limit, cost) {
+		cost = 0
+	}
+	if cost < shown {
+		r.showMore(i, shown)
+	}
+	if l.limit.next == nil || (l.payer == l.limit && cost <= l.held) { // no reserve is concerned
+		r.limiter.Settle(now, ch, cost)
+	} else {
+		t := p.transfer(i, cost, owed)
+		t.run(now)
+	}
+	l.held = 0
+	*ch = limiter.Charge{Rule: ch.Rule, Key: ch.Key, Shadow: ch.Shadow}
 }

@@ -3,6 +3,7 @@ package quota
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,7 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/task"
 	"sluice/limiter"
+	"sluice/proxy/meter"
 	"sluice/proxy/outcome"
 	"sluice/telemetry/usage"
 	"sluice/tenant/store"
@@ -41,7 +43,7 @@ func TestRequestsInFlightTurnNoOthersIntoCreditsOrOverage(t *testing.T) {
 				time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
 				synctest.Wait()
 				if toSend > 0 && (len(inFlight) == 0 || random.IntN(4) > 0) {
-					inFlight = append(inFlight, c.begin(new(Receipt), "/"))
+					inFlight = append(inFlight, c.begin(new(exchange), "/"))
 					toSend--
 					continue
 				}
@@ -67,7 +69,7 @@ func TestAMeasuredCostDoesNotWaitForRequestsInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCustomer(t, "{requests: 100}, {name: ai, budget: 0.03, unit: USD, per: 300d, overage: 3}", "")
 		defer c.settlePostponed()()
-		hanging := []func(ending) answer{c.begin(new(Receipt), "/chat"), c.begin(new(Receipt), "/chat")}
+		hanging := []func(ending) answer{c.begin(new(exchange), "/chat"), c.begin(new(exchange), "/chat")}
 		c.expect("/chat?n=0.05", 200)
 		if got := c.invoice(usage.Overage, "ai", "USD"); got != "0.04" {
 			t.Errorf("the overage is %s, want 0.04", got)
@@ -108,7 +110,7 @@ func TestMeasuredCostsArePaidInFullThroughAnUpgrade(t *testing.T) {
 			for range 1 + random.IntN(8) {
 				cost := 1 + random.IntN(9)
 				sum += cost
-				end := c.begin(new(Receipt), fmt.Sprint("/chat?n=", cost))
+				end := c.begin(new(exchange), fmt.Sprint("/chat?n=", cost))
 				events = append(events, func() { end(served) })
 			}
 			for _, i := range random.Perm(len(events)) {
@@ -129,7 +131,7 @@ func TestNoMoreIsPostponedThanIsHeldAndNotForEver(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCustomer(t, "{requests: 1000}, {name: plan, requests: 5, per: 300d, overage: 100}", "")
 			stop := c.settlePostponed()
-			c.begin(new(Receipt), "/") // never ends
+			c.begin(new(exchange), "/") // never ends
 			c.expect("/", 200, 200, 200, 200, 200, 200, 200)
 			if got := c.invoice(usage.Overage, "plan", ""); got != "2" {
 				t.Errorf("the overage is %s at first, want 2", got)
@@ -151,9 +153,9 @@ func TestASubscriptionIsChargedAfterTenMinutesHoweverItEnds(t *testing.T) {
 	for open, want := range map[time.Duration]string{maxHold - time.Second: "0", maxHold + time.Second: "1"} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCustomer(t, "{requests: 1000, per: 10h}, {name: plan, requests: 0, per: 300d, overage: 5}", "")
-			receipt := new(Receipt)
-			end := c.begin(receipt, "/")
-			receipt.Detach()
+			x := new(exchange)
+			end := c.begin(x, "/")
+			x.BecomeStream()
 			time.Sleep(open)
 			synctest.Wait()
 			end(ending{by: outcome.Failure})
@@ -174,13 +176,53 @@ func TestAShortLimitHoldsACallOnlyForAPartOfItsWindow(t *testing.T) {
 	for took, want := range map[time.Duration]string{900 * time.Millisecond: "", 2 * time.Second: "tenant 1/5"} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCustomer(t, "{requests: 5, per: 1m}", "")
-			receipt := new(Receipt)
-			receipt.HoldAll()
-			c.begin(receipt, "/")
+			x := new(exchange)
+			x.Terms = Returnable
+			c.begin(x, "/")
 			time.Sleep(took)
 			synctest.Wait()
-			receipt.Void()
+			x.Void()
 			c.has(want)
+		})
+	}
+}
+
+func TestAPaymentIsSettledOnceWhateverIsCalled(t *testing.T) {
+	end := func(x *exchange) { x.End(outcome.Outcome{By: outcome.Response}) }
+	fail := func(x *exchange) { x.End(outcome.Outcome{By: outcome.Failure}) }
+	expire := func(x *exchange) {
+		x.BecomeStream()
+		time.Sleep(maxHold + time.Second)
+	}
+	for name, c := range map[string]struct {
+		calls []func(*exchange)
+		want  string
+	}{
+		"no end":              {nil, "1 2"},
+		"served, then failed": {[]func(*exchange){end, fail, end, expire}, "1 2"},
+		"failed, then served": {[]func(*exchange){fail, end, expire}, "0 0"},
+		"held too long":       {[]func(*exchange){expire, end}, "1 2"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			acme := newCustomer(t, `{requests: 100}, {name: plan, requests: 0, per: 300d, overage: 9},
+    {name: ai, budget: 0, unit: USD, per: 300d, overage: 9}`, "")
+			x := new(exchange)
+			acme.begin(x, "/chat")
+			x.MeterResponse(http.StatusOK, http.Header{"X-Cost": {"2"}})
+			for _, call := range c.calls {
+				call(x)
+			}
+			for range 2 {
+				x.Close(meter.Outcome{Sent: true, Complete: true})
+			}
+			if got := acme.invoice(usage.Overage, "plan", "") + " " + acme.invoice(usage.Overage, "ai", "USD"); got != c.want {
+				t.Errorf("%s: the fixed and the measured overage are %s, want %s", name, got, c.want)
+			}
+			for _, b := range acme.buckets() {
+				if held := acme.limits.node.Limiter.Held(b.Key); held != 0 {
+					t.Errorf("%s: %s still holds %d", name, b.Name, held)
+				}
+			}
 		})
 	}
 }

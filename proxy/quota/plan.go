@@ -88,7 +88,7 @@ func (p *Plan) tierLimits() []*rateLimit {
 }
 
 func (p *Plan) ownLimits() *tenantLimits {
-	hasEnded := func(l *rateLimit) bool { return !l.plan.HoldsAt(p.at) }
+	hasEnded := func(l *rateLimit) bool { return !l.HoldsAt(p.at) }
 	c := p.own.cached.Load()
 	if c != nil && c.catalog == p.limits.catalog && c.tier == p.tier && !slices.ContainsFunc(c.ofTier, hasEnded) {
 		return c
@@ -110,11 +110,11 @@ func (p *Plan) limitOn(r *routeLimit) *rateLimit {
 	if p.own == nil || p.tier == nil {
 		return shared
 	}
-	if !p.own.settings.Overrides(r.Name) && (shared == nil || !shared.plan.IsWithinTenant()) {
+	if !p.own.settings.Overrides(r.Name) && (shared == nil || !shared.IsWithinTenant()) {
 		return shared
 	}
 	own := &p.ownLimits().onRoutes
-	if cached, found := own.Load(r); found && cached.(*rateLimit).plan.HoldsAt(p.at) {
+	if cached, found := own.Load(r); found && cached.(*rateLimit).HoldsAt(p.at) {
 		return cached.(*rateLimit)
 	}
 	resolved, limited := p.input().RouteLimit(r.Route)
@@ -129,7 +129,7 @@ func (p *Plan) limitOn(r *routeLimit) *rateLimit {
 // limitOfKey returns the limit of an API key of the tenant.
 func (p *Plan) limitOfKey(k *KeyLimit) *rateLimit {
 	c := k.cached.Load()
-	if c == nil || c.catalog != p.limits.catalog || c.tenant != p.own || !c.limit.plan.HoldsAt(p.at) {
+	if c == nil || c.catalog != p.limits.catalog || c.tenant != p.own || !c.limit.HoldsAt(p.at) {
 		l := must.Get(p.limits.node.compile(p.input().KeyLimit(&k.settings)))
 		c = &keyLimit{catalog: p.limits.catalog, tenant: p.own, limit: l}
 		k.cached.Store(c)

@@ -181,9 +181,9 @@ func TestACorrectionEndsWithoutAChangeOfPolicies(t *testing.T) {
 	during := plan.tierLimits()[0]
 	plan.at = ends.Until
 	after := plan.tierLimits()[0]
-	if during.rule.Limit() != 6 || after.rule.Limit() != 10 || after.plan.Revision <= during.plan.Revision {
+	if during.rule.Limit() != 6 || after.rule.Limit() != 10 || after.Revision <= during.Revision {
 		t.Errorf("limit %d of revision %d, then %d of revision %d; want 6, then 10 as the newer one",
-			during.rule.Limit(), during.plan.Revision, after.rule.Limit(), after.plan.Revision)
+			during.rule.Limit(), during.Revision, after.rule.Limit(), after.Revision)
 	}
 }
 

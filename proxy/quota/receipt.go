@@ -1,151 +1,129 @@
 package quota
 
 import (
+	"cmp"
+	"time"
+
+	"sluice/conf"
+	"sluice/internal/decimal"
 	"sluice/internal/problem"
 	"sluice/limiter"
-	"sluice/proxy/caller"
-	"sluice/proxy/inbound"
-	"sluice/proxy/inflight"
-	"sluice/proxy/meter"
-	"sluice/proxy/outcome"
 	"sluice/proxy/reject"
+	"sluice/proxy/wire/header"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
 )
 
-// Receipt has the charges of one request. It is used again after Reset, and must not be copied.
+// Receipt is a transaction with the limiter's decision about it. Its methods present that, and move no tokens.
 type Receipt struct {
-	progress
-
-	// Only the elements that numCharges counts are valid, so they are not cleared. The slices grow to the most charges
-	// that a request has had, mostly one or two, because every open stream keeps a receipt.
-	charges  []limiter.Charge
-	charged  [limiter.MaxCharges]*rateLimit // the limit of each charge
-	turns    []turn                         // with inTurns
-	holds    []fixedHold                    // of fixedHolds
-	traces   []trace.Charge
-	decision limiter.Decision
+	transaction
+	limiter.Decision
 
 	// Storage for results, so that they need no allocation. Each is overwritten before it is used.
 	fieldValues [4]string
 	rejection   reject.Rejection
 	exceeded    problem.Limit
+	traces      []trace.Charge
 }
 
-// progress is the part of a receipt that Reset clears.
-type progress struct {
-	Plan
-	limiter *limiter.Limiter
-	head    *inbound.Head
-	caller  *caller.Caller
-	record  *telemetry.Record
-	now     limiter.Instant
-
-	route      *Route // nil: none is selected yet
-	otherRoute *Route // that of another reading of the request; nil: none
-	free       bool   // a preflight costs nothing
-
-	numCharges int
-	collected  bool      // the charges are known, even if there are none
-	inTurns    bool      // some limit has a reserve or a correction
-	unlimited  bool      // over a limit of requests in flight in shadow mode, so it takes nothing from the quotas
-	metering   *metering // nil: the cost does not come from the response
-
-	ended      bool
-	endedBy    outcome.Cause
-	refunds    bool // the tenant does not pay the fixed cost
-	incomplete bool // it pays a measured cost only as far as that has reached the client
-	void       bool // see Void
-
-	allowances chargeSet // charges to what the tenant has bought
-	fixedHolds chargeSet // the charges that hold their fixed cost now
-	returned   chargeSet // those that get it back, whatever the outcome
-	ofMaker    chargeSet // the charge to the limit of the API key that has made the caller's key
-	ofMessage  chargeSet // the charge to the limit of the kind of message
-
-	endpoint     string // see CountAs
-	holdsAll     bool   // see HoldAll
-	waived       bool   // see WaiveMessage
-	subscription bool   // it is a stream whose client waits for whatever may come
-
-	counted    [limiter.MaxCharges + 1]*inflight.Count // where the request counts as in flight
-	numCounted int
-}
-
-// chargeSet has a bit for each charge of a request.
-type chargeSet uint8
-
-func (s chargeSet) has(i int) bool { return s&(1<<i) != 0 }
-
-func (s *chargeSet) add(i int) { *s |= 1 << i }
-
-// Open begins the receipt of a request. The caller is read when the request is charged, and decisions are written into
-// the record.
-func (r *Receipt) Open(l *Limits, who *caller.Caller, rec *telemetry.Record, head *inbound.Head) {
-	r.limits, r.limiter = l, l.node.Limiter
-	r.caller, r.record = who, rec
-	r.head = head
-	r.at, r.now = head.Start, limiter.At(head.Start)
-}
-
-// Reset makes the receipt ready for the next request.
-func (r *Receipt) Reset() {
-	r.decision.Forget()
-	r.progress = progress{}
-}
-
-// UseRoute sets the route of the request, and that of another reading of it. Both may be nil.
-func (r *Receipt) UseRoute(rt, other *Route, preflight bool) {
-	r.route, r.otherRoute = rt, other
-	r.free = preflight
-}
-
-// TierName returns the name of the caller's tier, or nil without a tenant. It outlives the request.
-func (r *Receipt) TierName() *string {
-	if !r.collected {
-		r.Plan = r.limits.PlanOf(r.caller.Tenant, r.caller.Tier, r.at)
+// Conclude writes the decision into the record and the metrics, and returns the rejection if it is one.
+func (r *Receipt) Conclude() *reject.Rejection {
+	l, result := r.lines[r.Tightest].payer, telemetry.LimitAdmit
+	if !r.Admitted {
+		result = telemetry.LimitRefuse
+	} else if r.WouldRefuse != 0 {
+		result = r.resultIfOver()
 	}
-	if r.tier == nil {
+	r.recordResult(l.Name, l.metrics, result, r.Zone.String())
+	r.record.Remaining, r.record.Decimals = r.Remaining, r.shownUnit().Decimals
+	r.record.LimitKey = r.makerOf(r.Tightest)
+	if r.Admitted {
 		return nil
 	}
-	return &r.tier.Name
+	return r.reject()
 }
 
-// Settle ends the receipt of a finished request, after End or Void. It charges a cost that the response has reported,
-// completes the record, and counts the usage.
-func (r *Receipt) Settle(o meter.Outcome) {
-	if r.void {
-		r.record.Cost = 0
-		return
+func (r *request) recordResult(limit string, metrics *telemetry.LimitMetrics, result, zone string) {
+	r.record.Limit = limit
+	r.record.LimitResult, r.record.Zone = result, zone
+	metrics.Decided(result, zone)
+}
+
+// makerOf returns the id of the key that has made the caller's key if line i has its limit, or else "".
+func (r *Receipt) makerOf(i int) string {
+	if r.lines[i].role != ofMaker {
+		return ""
 	}
-	if r.collected && r.record.LimitResult != "" {
-		r.record.Cost = r.route.cost.tokens
+	return r.caller.Key.Maker.Key
+}
+
+// shownUnit returns the unit of the decision's numbers. A burst counts requests.
+func (r *Receipt) shownUnit() conf.Unit {
+	if l := r.lines[r.Tightest].payer; l.Unit.Name != "" && !r.Quotas[r.Tightest].BurstRefused {
+		return l.Unit
 	}
-	if r.metering != nil {
-		r.chargeCost(o)
-	}
-	if r.limits.node.Usage != nil && r.route != nil && !r.route.unbilled {
-		r.countUsage()
+	return conf.Unit{}
+}
+
+// showAsSold makes the decision show limits as they were sold, with corrections as a part of the used amount. Credits
+// never come back, so they show when their limit does.
+func (r *Receipt) showAsSold() {
+	for i := range r.lines {
+		l, q := r.lines[i].payer, &r.Quotas[i]
+		if l.Credit != nil {
+			q.ResetAfter = r.lines[i].renewsAfter
+		}
+		if l.closed {
+			q.Limit, q.Remaining = l.size, 0
+		} else if l.Corrected != 0 {
+			q.Limit, q.Remaining = l.size, min(q.Remaining, l.size)
+		}
+		if i != r.Tightest || q.BurstRefused {
+			continue
+		}
+		r.Limit, r.Remaining = q.Limit, q.Remaining
+		if l.Credit != nil {
+			r.ResetUnixSec = header.Seconds(time.Duration(r.now.UnixNS) + q.ResetAfter)
+		}
 	}
 }
 
-// Trace returns the charges for a request trace. They are valid until the next call.
+// showMeasured makes the decision show the remaining quota after a cost of so many steps, in place of the hold.
+func (r *Receipt) showMeasured(steps int64) {
+	for i := range r.lines {
+		if l, q := &r.lines[i], &r.Quotas[i]; l.metered && q.Held != 0 {
+			r.record.Held = cmp.Or(r.record.Held, decimal.Float(q.Held, l.payer.Unit.Decimals))
+			r.showMore(i, q.Held-r.route.meter.stepsUnder(l.payer, steps))
+			q.Held = 0
+		}
+	}
+}
+
+// showMore adds so many steps, which may be negative, to the remaining quota of line i.
+func (r *Receipt) showMore(i int, steps int64) {
+	q := &r.Quotas[i]
+	q.Remaining = min(max(0, q.Remaining+steps), q.Limit)
+	if i == r.Tightest {
+		r.Remaining, r.record.Remaining = q.Remaining, q.Remaining
+	}
+}
+
+// Trace returns the lines for a request trace. They are valid until the next call.
 func (r *Receipt) Trace() []trace.Charge {
-	d, list := &r.decision, r.traces[:0]
-	for i := range min(r.numCharges, d.N) {
-		q, l := &d.Quotas[i], r.charged[i]
+	r.traces = r.traces[:0]
+	for i := range min(len(r.lines), r.N) {
+		q, l := &r.Quotas[i], r.lines[i].payer
 		c := trace.Charge{
-			Name: l.name, Limit: q.Limit, Remaining: q.Remaining, ResetAfter: q.ResetAfter, Wait: q.Wait,
+			Name: l.Name, Limit: q.Limit, Remaining: q.Remaining, ResetAfter: q.ResetAfter, Wait: q.Wait,
 			BurstLimit: q.BurstLimit, BurstRemaining: q.BurstRemaining, BurstRefused: q.BurstRefused,
-			Shadow: r.charges[i].Shadow, InHeaders: i == d.Tightest && r.record.LimitResult != "",
-			Zone: q.Zone.String(), Unit: l.unit.Name, Decimals: l.unit.Decimals,
-			Corrected: l.corrected, BillingDay: uint8(l.plan.BillingDay),
+			Shadow: r.charges[i].Shadow, InHeaders: i == r.Tightest && r.record.LimitResult != "",
+			Zone: q.Zone.String(), Unit: l.Unit.Name, Decimals: l.Unit.Decimals,
+			Reserve: l.Reserve, BillingDay: uint8(l.BillingDay),
 		}
-		if l.reserve != nil {
-			c.Reserve, c.Corrected = l.reserve.kind, 0
+		if l.Reserve == "" {
+			c.Corrected = l.Corrected
 		}
-		list = append(list, c)
+		r.traces = append(r.traces, c)
 	}
-	r.traces = list
-	return list
+	return r.traces
 }

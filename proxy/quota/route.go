@@ -21,8 +21,9 @@ type Route struct {
 	rule        *ruleOwner // nil: a route of the file
 
 	// See [Message].
-	messageLimit *messageLimit // nil: none
-	unlimited    bool          // no limit of the route applies
+	messageLimit *routeLimit // nil: none
+	messageWords string
+	unlimited    bool // no limit of the route applies
 }
 
 // ruleOwner keeps the rules of one Kubernetes namespace from using up the quotas of others.
@@ -104,14 +105,12 @@ func (l *Limits) compileRouteLimit(r *plan.Route) (*routeLimit, error) {
 	return out, err
 }
 
-// priceUnder returns the cost of a request under a limit that is no reserve.
-func (rt *Route) priceUnder(p *rateLimit) price {
+// priceUnder returns the cost of a request under a limit of a tier.
+func (rt *Route) priceUnder(l *conf.TierLimit) price {
 	switch {
-	case p.ofRoute:
-		return rt.limitCost
-	case p.ofTier == nil || p.ofTier.Unit == "":
+	case l.Unit == "":
 		return rt.cost
-	case rt.meter != nil && rt.meter.unit.Name == p.ofTier.Unit:
+	case rt.meter != nil && rt.meter.unit.Name == l.Unit:
 		return price{tokens: 1, metered: true}
 	}
 	return price{}

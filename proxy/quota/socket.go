@@ -7,70 +7,50 @@ import (
 
 // SocketMeter reads the messages that a service sends on a WebSocket, and charges each response when it ends.
 type SocketMeter struct {
-	socket  *meter.Socket
-	receipt *Receipt
+	*meter.Socket
+	payment *Payment
 }
 
 // MeterSocket returns the meter for a request that has become a WebSocket, or nil if its messages have no cost.
-func (r *Receipt) MeterSocket() *SocketMeter {
-	if r.metering == nil {
-		return nil
+func (p *Payment) MeterSocket() *SocketMeter {
+	if socket := p.reading.Socket(); socket != nil {
+		return &SocketMeter{socket, p}
 	}
-	socket := r.metering.Socket()
-	if socket == nil {
-		return nil
-	}
-	return &SocketMeter{socket, r}
+	return nil
 }
-
-// BeginMessage begins a message.
-func (m *SocketMeter) BeginMessage(compressed bool) { m.socket.BeginMessage(compressed) }
-
-// Payload reads the next part of the message.
-func (m *SocketMeter) Payload(p []byte) { _, _ = m.socket.Write(p) } // it never fails
 
 // EndMessage charges a response that has ended, and reports whether a new request would now be rejected.
 func (m *SocketMeter) EndMessage() (spent bool) {
-	r := m.receipt
-	steps, ended := m.socket.EndMessage()
-	if !ended || !r.metering.admitted {
-		return false
+	p := m.payment
+	steps, complete := m.Socket.EndMessage()
+	if complete {
+		p.settleMeasured(steps, true)
 	}
-	r.settleCost(steps)
-	return steps > 0 && r.isBudgetSpent()
-}
-
-// isBudgetSpent reports whether an enforced limit that counts the request's measured cost has nothing left.
-func (r *Receipt) isBudgetSpent() bool {
-	now := limiter.Now()
-	for i := range r.numCharges {
-		ch := &r.charges[i]
-		if ch.Hold.ID == 0 || ch.Shadow {
-			continue
-		}
-		hasRoom := r.hasRoom(now, ch.Rule, ch.Key)
-		if r.inTurns {
-			hasRoom = hasRoom || r.turns[i].shadow
-			for p := r.turns[i].first; p != nil && !hasRoom; p = p.after(r.route.name) {
-				rule := p.rule.In(r.now)
-				key := r.limiter.KeyString(rule, r.tenant)
-				hasRoom = p != r.charged[i] && !p.isClosed() && r.hasRoom(now, rule, key)
-			}
-		}
-		if !hasRoom {
+	for i := range p.lines {
+		if l := &p.lines[i]; steps > 0 && l.metered && !l.shadow && p.isSpent(i) {
 			return true
 		}
 	}
 	return false
 }
 
-// hasRoom reports whether a limit has a token left, or nobody can tell. It takes none.
-func (r *Receipt) hasRoom(now limiter.Instant, rule *limiter.Rule, key limiter.Key) bool {
-	charges := []limiter.Charge{{Rule: rule, Key: key, Cost: 1, Hold: limiter.NewHold(1, false)}}
-	var d limiter.Decision
-	r.limiter.Decide(now, charges, &d)
-	if d.Admitted {
-		r.limiter.Settle(now, &charges[0], 0)
+// isSpent reports whether the limit of line i and its reserves have nothing left.
+func (p *Payment) isSpent(i int) bool {
+	r, node := p.receipt, p.receipt.limits.node
+	hasRoom := node.hasRoom(r.charges[i].Rule, r.charges[i].Key)
+	for l := p.lines[i].limit; l != nil && !hasRoom; l = l.after(r.route.name) {
+		rule := l.rule.In(r.now)
+		hasRoom = l != p.lines[i].payer && !l.closed && node.hasRoom(rule, r.tenantKey(rule))
 	}
-	return d.Admitted || d.Quotas[0].Unanswered || d.Quotas[0].BurstRefused
+	return !hasRoom
+}
+
+// hasRoom reports whether a limit has a token left, or nobody can tell. It takes none.
+func (n *Node) hasRoom(rule *limiter.Rule, key limiter.Key) bool {
+	now, ch := limiter.Now(), limiter.Charge{Rule: rule, Key: key, Cost: 1, Hold: limiter.NewHold(1, false)}
+	q, fits := n.chargeAlone(now, ch)
+	if fits {
+		n.Limiter.Settle(now, &ch, 0)
+	}
+	return fits || q.Unanswered || q.BurstRefused
 }

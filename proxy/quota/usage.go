@@ -11,28 +11,66 @@ import (
 	"sluice/telemetry/usage"
 )
 
+// Bill is the result of a payment.
+type Bill struct {
+	outcome  outcome.Outcome
+	void     bool
+	meter    *routeMeter // nil: nothing was measured
+	measured meter.Cost
+}
+
+// owesMeasured reports whether the tenant pays a measured cost.
+func (b *Bill) owesMeasured() bool {
+	return b.meter != nil && (b.outcome.ChargedAsMeasured() || b.measured.Delivered)
+}
+
+// Book writes the bill of a finished request into its record, and counts its usage.
+func (a *Admission) Book(b Bill) {
+	rec := a.record
+	if b.void {
+		rec.Cost = 0
+		return
+	}
+	if a.Receipt.listed && rec.LimitResult != "" {
+		rec.Cost = a.route.cost.tokens
+	}
+	if b.meter != nil {
+		rec.Amount, rec.Unit = b.measured.Amount, b.meter.unit.Name
+		rec.Estimated = b.measured.Estimated
+		if a.route.cost.metered {
+			rec.Cost = b.measured.Steps
+		}
+		a.warnOf(&b.measured)
+	}
+	if a.limits.node.Usage != nil && a.route != nil && !a.route.unbilled {
+		a.countUsage(&b)
+	}
+}
+
 // countUsage counts a finished request that had a route. It counts at its end, so that a long stream does not change
 // an hour that is closed.
 //
 // A request has up to two costs: the one that its response has reported, and a fixed one that the quota has taken.
 // They are billed if its outcome is charged. The reported one is also billed if it reached the client before a failure.
-func (r *Receipt) countUsage() {
+func (r *request) countUsage(b *Bill) {
 	rec := r.record
 	quotaUnit := r.limits.catalog.Unit(conf.QuotaName).Name
-	fixed := r.fixedCost()
+	fixed, served := rec.Cost, b.outcome.Charged()
+	tookNothing := rec.LimitResult == telemetry.LimitRefuse || (rec.LimitResult == "" && !served)
+	if r.route.cost.metered || tookNothing {
+		fixed = 0
+	}
 	c := r.usageCell(cmp.Or(rec.Unit, quotaUnit))
 	c.Counts = usage.Counts{Requests: 1, BytesIn: rec.BytesIn, BytesOut: rec.BytesOut}
-	served := !r.refunds
-	if r.endedBy == outcome.Rejection {
+	if b.outcome.By == outcome.Rejection {
 		c.Refused = 1
 	} else if !served {
 		c.Errors = 1
 	}
-	billsMeasured := r.metering != nil && r.owesMeasured()
 	switch {
-	case billsMeasured:
+	case b.owesMeasured():
 		c.Cost = usage.AmountOf(rec.Amount)
-	case served && r.metering == nil:
+	case served && b.meter == nil:
 		c.Cost.Whole = fixed
 	}
 	r.limits.node.Usage.Add(&c)
@@ -40,11 +78,11 @@ func (r *Receipt) countUsage() {
 	switch {
 	case !served:
 		r.countDetail(usage.Detail{Kind: usage.DetailUnbilled, Unit: quotaUnit}, float64(fixed))
-	case r.metering != nil:
+	case b.meter != nil:
 		r.countAmount(fixedCellUnit(quotaUnit, rec.Unit), float64(fixed))
 	}
-	if billsMeasured {
-		r.countCostDetails(&r.metering.cost)
+	if b.owesMeasured() {
+		r.countCostDetails(&b.measured)
 	} else {
 		r.countDetail(usage.Detail{Kind: usage.DetailUnbilled, Unit: rec.Unit}, rec.Amount)
 	}
@@ -59,20 +97,8 @@ func fixedCellUnit(quotaUnit, measuredUnit string) string {
 	return quotaUnit
 }
 
-// fixedCost returns the tokens that the quota has taken for a finished request, unless the response set them.
-func (r *Receipt) fixedCost() int64 {
-	rec := r.record
-	if r.route.cost.metered || rec.LimitResult == telemetry.LimitRefuse {
-		return 0
-	}
-	if rec.LimitResult == "" && r.refunds { // no limit has been charged
-		return 0
-	}
-	return rec.Cost
-}
-
 // countCostDetails counts which part of a billed cost is estimated, and the tokens of its models.
-func (r *Receipt) countCostDetails(cost *meter.Cost) {
+func (r *request) countCostDetails(cost *meter.Cost) {
 	unit := r.record.Unit
 	if cost.Estimated {
 		r.countDetail(usage.Detail{Kind: usage.DetailEstimatedRequests}, 1)
@@ -87,14 +113,14 @@ func (r *Receipt) countCostDetails(cost *meter.Cost) {
 	}
 }
 
-func (r *Receipt) countDetail(d usage.Detail, amount float64) {
+func (r *request) countDetail(d usage.Detail, amount float64) {
 	if amount > 0 {
 		r.countAmount(d.CellUnit(), amount)
 	}
 }
 
 // countAmount counts an amount of a finished request in a cell without requests.
-func (r *Receipt) countAmount(cellUnit string, amount float64) {
+func (r *request) countAmount(cellUnit string, amount float64) {
 	if amount == 0 {
 		return
 	}
@@ -104,7 +130,7 @@ func (r *Receipt) countAmount(cellUnit string, amount float64) {
 }
 
 // usageCell returns the cell of a request that has ended or ends now, without numbers.
-func (r *Receipt) usageCell(unit string) usage.Cell {
+func (r *request) usageCell(unit string) usage.Cell {
 	rec := r.record
 	duration := rec.Duration
 	if duration == 0 {
@@ -113,7 +139,7 @@ func (r *Receipt) usageCell(unit string) usage.Cell {
 	return usage.Cell{
 		Names: usage.Names{
 			Tenant: r.chargedTenant(), Key: rec.KeyID, Route: r.route.name,
-			Endpoint: cmp.Or(r.endpoint, rec.Operation, r.route.path), Unit: unit,
+			Endpoint: cmp.Or(r.Endpoint, rec.Operation, r.route.path), Unit: unit,
 		},
 		Start: (rec.Time.UnixNano() + int64(duration)) / 1e9,
 	}

@@ -68,21 +68,19 @@ func plainValue(value string) string {
 	return strings.Join(slices.Compact(parts), ",") // a proxy joins a repeated field with commas
 }
 
-// addByRoute lists the charges to a limit p of the route or of its kind of message. A request with two values counts
-// under both.
-func (r *Receipt) addByRoute(p *rateLimit, cost int64) {
-	rule := p.rule.In(r.now)
+// addByRoute adds a limit of the route or of its kind of message. A request with two values counts under both.
+func (t *transaction) addByRoute(l *rateLimit, cost price, role role) {
 	var values []string
-	if strings.Contains(p.plan.By, ":") {
-		values = valuesOf(r.head, p.plan.By)
+	if strings.Contains(l.By, ":") {
+		values = valuesOf(t.head, l.By)
 	}
-	const others = 2 // charges that may follow: to the limits of the route and of an API key
-	hasRoom := len(values) == 1 || r.numCharges+len(values)+others <= limiter.MaxCharges
+	const others = 2 // lines that may follow: the limits of the route and of an API key
+	hasRoom := len(values) == 1 || len(t.lines)+len(values)+others <= limiter.MaxCharges
 	if len(values) == 0 || len(values) > maxValues || !hasRoom {
-		r.add(p, rule, r.routeKey(rule, p.plan.By), cost)
+		t.add(l, cost, role, func(r *limiter.Rule) limiter.Key { return t.routeKey(r, l.By) })
 		return
 	}
 	for _, value := range values {
-		r.add(p, rule, r.limiter.KeyValue(rule, r.tenant, value), cost)
+		t.add(l, cost, role, func(r *limiter.Rule) limiter.Key { return t.limiter.KeyValue(r, t.tenant, value) })
 	}
 }

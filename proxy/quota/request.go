@@ -1,0 +1,133 @@
+package quota
+
+import (
+	"strings"
+
+	"sluice/limiter"
+	"sluice/proxy/caller"
+	"sluice/proxy/inbound"
+	"sluice/telemetry"
+)
+
+// request has the facts about a request that all steps read.
+type request struct {
+	Plan
+	limiter *limiter.Limiter
+	head    *inbound.Head
+	caller  *caller.Caller
+	record  *telemetry.Record // gets the results
+	now     limiter.Instant
+
+	route      *Route // nil: none is selected yet
+	otherRoute *Route // that of another reading of the request; nil: none
+
+	Terms    Terms
+	Endpoint string // in usage; "": the record's operation
+}
+
+// UseRoute sets the route of the request, and that of another reading of it. Both may be nil.
+func (r *request) UseRoute(rt, other *Route) { r.route, r.otherRoute = rt, other }
+
+// TierName returns the name of the caller's tier, or nil. It outlives the request.
+func (r *request) TierName() *string {
+	if r.tier == nil { // the request has not come as far as the quotas
+		r.tier = r.limits.tiers[r.caller.Tier]
+	}
+	if r.tier == nil {
+		return nil
+	}
+	return &r.tier.Name
+}
+
+// hasQuotas reports whether quotas apply to the request. A preflight costs nothing.
+func (r *request) hasQuotas() bool {
+	return r.route != nil && !r.head.Preflight && !r.caller.IsSuperAdmin()
+}
+
+// resultIfOver returns what becomes of the request if it is over a limit.
+func (r *request) resultIfOver() string {
+	for _, b := range r.limits.Bypasses {
+		forTenant := b.Tenant == "" || b.Tenant == r.caller.Tenant
+		forRoute := b.Route == "" || (r.route != nil && b.Route == r.route.name)
+		if forTenant && forRoute && r.at.Before(b.Until) {
+			return telemetry.LimitBypass
+		}
+	}
+	if r.limits.shadow {
+		return telemetry.LimitShadow
+	}
+	return telemetry.LimitRefuse
+}
+
+// chargedTenant returns the tenant for whose quota and usage the request counts, or "". Any namespace can write a rule
+// for a tenant's domain and send requests to it, so the domain alone charges nobody there.
+func (r *request) chargedTenant() string {
+	if rule := r.route.rule; rule != nil && !rule.chargesDomains && r.caller.Identity.Anonymous() {
+		return ""
+	}
+	return r.caller.Tenant
+}
+
+func (r *request) tenantKey(rule *limiter.Rule) limiter.Key {
+	return r.limiter.KeyString(rule, r.tenant)
+}
+
+func (r *request) addressKey(rule *limiter.Rule) limiter.Key {
+	return r.limiter.KeyAddr(rule, r.caller.Address)
+}
+
+// anonymousKey returns the key under which limits.anonymous counts the client. Each namespace has its own count,
+// because each sets the cost of its rules.
+func (r *request) anonymousKey(rule *limiter.Rule) limiter.Key {
+	if r.route.rule == nil {
+		return r.addressKey(rule)
+	}
+	client := r.client()
+	return r.limiter.KeyString(rule, r.route.rule.namespace, string(client[:]))
+}
+
+// client returns the part of the caller's address that limits count.
+func (r *request) client() [16]byte {
+	address := r.caller.Address.As16()
+	if r.caller.Address.Unmap().Is6() {
+		clear(address[8:]) // a /64 is one client
+	}
+	return address
+}
+
+// routeKey returns the key under which a route's limit counts the caller. A caller without the tenant, subject or value
+// is counted by address, and never passes uncounted. Two tenants at one address then have a count each.
+func (r *request) routeKey(rule *limiter.Rule, by string) limiter.Key {
+	switch {
+	case by == "route":
+		return r.limiter.KeyString(rule, "")
+	case by == "subject" && r.caller.Key != nil && r.caller.Key.Maker.Subject != "":
+		return r.limiter.KeyString(rule, r.caller.Key.Maker.Issuer, r.caller.Key.Maker.Subject)
+	case by == "subject" && r.caller.Identity != nil && r.caller.Identity.Subject != "":
+		return r.limiter.KeyString(rule, r.caller.Identity.Issuer, r.caller.Identity.GlobalSubject())
+	case by == "tenant" && r.tenant != "":
+		if count := r.selfServiceCount(); count != "" {
+			return r.limiter.KeyString(rule, r.tenant, count)
+		}
+		return r.tenantKey(rule)
+	case by == "subject" && r.tenant != "" && !r.caller.Identity.Anonymous(), // a visitor chooses the domain
+		strings.Contains(by, ":") && r.tenant != "":
+		client := r.client()
+		return r.limiter.KeyValue(rule, r.tenant, "", string(client[:])) // the key of a value has only two parts
+	}
+	return r.addressKey(rule)
+}
+
+// selfServiceCount names a further count of the tenant in the rate limit of self-service, or returns "". Whoever can
+// revoke a key has another count than that key, which could otherwise prevent its own revocation.
+func (r *request) selfServiceCount() string {
+	switch {
+	case !r.route.selfService || !r.caller.Identity.HasAll(r.limits.selfService.Keys.Require):
+		return ""
+	case r.caller.Key == nil:
+		return "people who manage keys"
+	case r.caller.Key.Maker.Key == "":
+		return "keys that manage keys"
+	}
+	return ""
+}

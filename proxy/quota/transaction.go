@@ -1,0 +1,138 @@
+package quota
+
+import (
+	"time"
+
+	"sluice/conf"
+	"sluice/limiter"
+	"sluice/proxy/meter"
+	"sluice/telemetry"
+	"sluice/tenant/plan"
+)
+
+// transaction lists what a request takes from each of its limits. The slices grow to the most lines that a request has
+// had, mostly one or two, because every open stream keeps them.
+type transaction struct {
+	*request
+	lines   []line
+	charges []limiter.Charge // each line as the limiter takes it
+	listed  bool             // the lines are those of the quotas, even if there are none
+}
+
+// line is the part of a transaction that concerns one limit.
+type line struct {
+	price
+	limit  *rateLimit
+	role   role
+	shadow bool
+
+	payer       *rateLimit    // limit, or the reserve that is charged in its place
+	renewsAfter time.Duration // of limit, if that is used up
+
+	held   int64       // tokens that an open payment holds at payer
+	expiry *time.Timer // settles a fixed cost unless it is stopped; nil: the hold lasts until the end
+}
+
+// role is what a limit is to a request.
+type role uint8
+
+const (
+	protection role = iota // it counts failures like any request
+	allowance              // the tenant has bought it, so failures are refunded
+	ofMaker                // it is that of the API key that has made the caller's key
+	ofMessage              // it is that of the kind of message
+)
+
+// roleForTenant returns the role of a limit that counts a tenant.
+func (l *rateLimit) roleForTenant() role {
+	if l.next != nil || l.period.Std() >= conf.Day.Std() {
+		return allowance
+	}
+	return protection
+}
+
+func (t *transaction) clear() {
+	*t = transaction{request: t.request, lines: t.lines[:0], charges: t.charges[:0]}
+}
+
+// list adds a line for every quota that applies to the request, unless they are there.
+func (t *transaction) list() {
+	if t.listed {
+		return
+	}
+	t.listed = true
+	t.Plan = t.limits.PlanOf(t.caller.Tenant, t.caller.Tier, t.at)
+	cost := t.route.cost
+	switch {
+	case t.tier != nil && t.chargedTenant() != "":
+		t.addTier()
+	case cost.tokens == 0: // the route is free: no quota applies, and none is shown
+	case t.limits.anonymous != nil:
+		t.add(t.limits.anonymous, cost, protection, t.anonymousKey)
+	}
+	t.addMessage(t.route)
+	if l := t.limitOn(t.route.limit); l != nil && !t.route.unlimited {
+		role := protection
+		if l.By == plan.ByTenant && t.tenant != "" && !t.route.selfService {
+			role = l.roleForTenant()
+		}
+		t.addByRoute(l, t.route.limitCost, role)
+	}
+	if key := t.caller.Key; key != nil && cost.tokens > 0 {
+		t.addKey(key.Maker.Key, ofMaker) // so that a key cannot multiply its limit by making more
+		t.addKey(key.ID, protection)
+	}
+}
+
+// addTier adds each limit of the tenant's tier that applies to the request.
+func (t *transaction) addTier() {
+	for _, l := range t.tierLimits() {
+		// A service may read the request as one of the other route.
+		onRoute := l.OfTier.Covers(t.route.name) || (t.otherRoute != nil && l.OfTier.Covers(t.otherRoute.name))
+		if cost := t.route.priceUnder(l.OfTier); onRoute && cost.tokens > 0 {
+			t.add(l, cost, l.roleForTenant(), t.tenantKey)
+		}
+	}
+}
+
+// addKey adds the limit of an API key, if it has one. Only the longest plan leaves no room for those of two keys.
+func (t *transaction) addKey(id string, role role) {
+	if id == "" || len(t.lines) == limiter.MaxCharges {
+		return
+	}
+	if l, limited := t.limits.Keys.Get(id); limited {
+		key := func(r *limiter.Rule) limiter.Key { return t.limiter.KeyString(r, id) }
+		t.add(t.limitOfKey(l), t.route.cost, role, key)
+	}
+}
+
+func (t *transaction) add(l *rateLimit, cost price, role role, key func(*limiter.Rule) limiter.Key) {
+	rule, shadow := l.rule.In(t.now), t.resultIfOver() != telemetry.LimitRefuse
+	t.lines = append(t.lines, line{price: cost, limit: l, role: role, shadow: shadow, payer: l})
+	t.charges = append(t.charges, limiter.Charge{Rule: rule, Key: key(rule), Cost: cost.tokens, Shadow: shadow})
+}
+
+// minHeldWindow is the shortest window of a limit that holds a cost although it is no allowance. Held tokens come back
+// later than used ones, so such a limit holds them only for a part of its window.
+const minHeldWindow, heldParts = time.Minute, 60
+
+// addHolds makes the lines whose cost is not final hold it, because a use cannot be taken back from the limiter. A
+// measured cost holds an estimate, or the least while there is no reading.
+func (t *transaction) addHolds(reading *meter.Reading) {
+	for i := range t.lines {
+		l, ch := &t.lines[i], &t.charges[i]
+		mayReturn := l.role == allowance || (t.Terms == Returnable && ch.Rule.Window() >= minHeldWindow)
+		switch {
+		case l.metered && reading == nil:
+			ch.Hold = limiter.NewHold(l.tokens, false)
+		case l.metered && reading.Free(): // it needs no tokens, so a spent budget admits it
+			l.tokens, ch.Cost = 0, 0
+			ch.Hold = limiter.NewHold(0, false)
+		case l.metered:
+			steps, whole := reading.Hold(ch.Rule.Limit() / t.route.meter.stepsUnder(l.limit, 1))
+			ch.Hold = limiter.NewHold(t.route.meter.stepsUnder(l.limit, steps), whole)
+		case mayReturn && l.tokens > 0:
+			ch.Hold = limiter.NewHold(0, false)
+		}
+	}
+}
