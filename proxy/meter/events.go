@@ -10,8 +10,12 @@ import (
 type body struct {
 	scanner
 	form    form
-	column  int  // bytes of the present line that match dataField; otherLine: it is another field
-	afterCR bool // the last byte was a carriage return, which a line feed may follow
+	onEvent func(Event) // may be nil
+
+	event   Event
+	line    [len("event: ping") + 1]byte // the beginning of the present one
+	column  int                          // bytes in line
+	afterCR bool                         // the last line has ended with a carriage return, which a line feed may follow
 
 	hasMembers bool // the reader of its values has seen some
 	all, data  int  // bytes of the body, and of the data of its events
@@ -28,7 +32,6 @@ const (
 
 const (
 	dataField = "data:"
-	otherLine = -1
 	// beforeValue has white space, the byte-order mark, and the separator of application/json-seq.
 	beforeValue = " \t\r\n\xef\xbb\xbf\x1e"
 )
@@ -56,37 +59,53 @@ func (b *body) Write(p []byte) (int, error) {
 }
 
 func (b *body) writeEvents(p []byte) {
-	for len(p) > 0 {
-		c, afterCR := p[0], b.afterCR
-		b.afterCR = c == '\r'
-		switch {
-		case c == '\n' && afterCR:
-		case c == '\n' || c == '\r':
-			if b.column == 0 {
-				b.reset() // an empty line ends the event
-			} else if b.state == inLiteral {
-				b.endToken()
-			}
-			b.column = 0
-		case b.column == otherLine || b.column == len(dataField):
-			end := bytes.IndexAny(p, "\r\n")
-			if end < 0 {
-				end = len(p)
-			}
-			if b.column != otherLine {
-				b.data += end
-				b.write(p[:end])
-			}
-			p = p[end:]
-			continue
-		case c == dataField[b.column]:
-			b.column++
-			if b.column == len(dataField) {
-				b.events++
-			}
-		default:
-			b.column = otherLine
+	for end := bytes.IndexAny(p, "\r\n"); end >= 0; end = bytes.IndexAny(p, "\r\n") {
+		b.addToLine(p[:end])
+		if isSecondHalf := b.afterCR && b.column == 0 && p[end] == '\n'; !isSecondHalf {
+			b.endLine()
 		}
-		p = p[1:]
+		b.afterCR = p[end] == '\r'
+		p = p[end+1:]
 	}
+	b.addToLine(p)
+}
+
+// addToLine reads a part of a line, and passes data to the scanner.
+func (b *body) addToLine(part []byte) {
+	before := b.column
+	b.column += copy(b.line[before:], part)
+	if !bytes.HasPrefix(b.line[:b.column], []byte(dataField)) {
+		return
+	}
+	if before < len(dataField) {
+		b.events++
+		part = part[len(dataField)-before:]
+	}
+	b.data += len(part)
+	b.write(part)
+}
+
+func (b *body) endLine() {
+	if b.column == 0 { // an empty line ends the event
+		b.reset()
+		if b.onEvent != nil {
+			b.onEvent(b.event)
+		}
+		b.event = Event{}
+		return
+	}
+	if b.state == inLiteral {
+		b.endToken()
+	}
+	field, content, _ := bytes.Cut(b.line[:b.column], []byte(":"))
+	content = bytes.TrimPrefix(content, []byte(" "))
+	switch string(field) {
+	case "data":
+		b.event.HasData = b.event.HasData || len(content) > 0
+	case "id":
+		b.event.HasID = len(content) > 0
+	case "event":
+		b.event.IsPing = string(content) == "ping"
+	}
+	b.column = 0
 }
