@@ -243,7 +243,7 @@ func (c *compiler) joinLogin(rt *route) {
 func (s *snapshot) documentWithoutRemoved() *conf.Document {
 	doc := *s.doc
 	doc.Routes = make([]conf.Route, 0, len(s.routes))
-	for rt := range s.allRoutes() {
+	for rt := range s.allRoutes {
 		doc.Routes = append(doc.Routes, s.doc.Routes[rt.index])
 	}
 	return &doc
@@ -266,7 +266,7 @@ func (s *snapshot) discoveredServices() map[string]conf.Service {
 func (g *Gateway) Objects() (routes []conf.Route, services map[string]conf.Service) {
 	snap := g.live()
 	var rules []*conf.Route
-	for rt := range snap.allRoutes() {
+	for rt := range snap.allRoutes {
 		if r := &snap.doc.Routes[rt.index]; r.Rule != nil {
 			rules = append(rules, r)
 		}

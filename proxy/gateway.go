@@ -196,7 +196,7 @@ func (g *Gateway) RoutesInOrder() (*conf.Document, []int) {
 // Routes returns the paths of the current routes, by name.
 func (g *Gateway) Routes() map[string]string {
 	names := map[string]string{}
-	for rt := range g.live().allRoutes() {
+	for rt := range g.live().allRoutes {
 		names[rt.name] = rt.path
 	}
 	return names

@@ -74,7 +74,8 @@ type policyCompiler struct {
 }
 
 func (g *Gateway) newPolicyCompiler(out, before *snapshot) *policyCompiler {
-	limits := quota.PolicyCompiler{Limits: &out.limits, Doc: out.doc, Routes: out.routeSettings}
+	hasRoute := func(name string) bool { return out.findRoute(func(r *route) bool { return r.name == name }) != nil }
+	limits := quota.PolicyCompiler{Limits: &out.limits, Doc: out.doc, HasRoute: hasRoute}
 	return &policyCompiler{g: g, out: out, before: before, limits: limits}
 }
 

@@ -1,8 +1,6 @@
 package proxy
 
 import (
-	"iter"
-
 	"sluice/conf"
 	"sluice/internal/shardmap"
 	"sluice/proxy/ban"
@@ -54,20 +52,9 @@ type snapshot struct {
 }
 
 // allRoutes yields the routes that have not been removed.
-func (s *snapshot) allRoutes() iter.Seq[*route] {
-	return func(yield func(*route) bool) {
-		for i, rt := range s.routes {
-			if s.router.Has(i) && !yield(rt) {
-				return
-			}
-		}
-	}
-}
-
-// routeSettings yields the settings of allRoutes.
-func (s *snapshot) routeSettings(yield func(*conf.Route) bool) {
-	for rt := range s.allRoutes() {
-		if !yield(&s.doc.Routes[rt.index]) {
+func (s *snapshot) allRoutes(yield func(*route) bool) {
+	for i, rt := range s.routes {
+		if s.router.Has(i) && !yield(rt) {
 			return
 		}
 	}
@@ -75,7 +62,7 @@ func (s *snapshot) routeSettings(yield func(*conf.Route) bool) {
 
 // quotaRoutes yields the limits and costs of allRoutes.
 func (s *snapshot) quotaRoutes(yield func(*quota.Route) bool) {
-	for rt := range s.allRoutes() {
+	for rt := range s.allRoutes {
 		if !yield(rt.quota) {
 			return
 		}
@@ -84,7 +71,7 @@ func (s *snapshot) quotaRoutes(yield func(*quota.Route) bool) {
 
 // findRoute returns the first route that is wanted, or nil.
 func (s *snapshot) findRoute(wanted func(*route) bool) *route {
-	for rt := range s.allRoutes() {
+	for rt := range s.allRoutes {
 		if wanted(rt) {
 			return rt
 		}

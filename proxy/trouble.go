@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"sluice/telemetry"
@@ -17,9 +16,7 @@ import (
 func (g *Gateway) ValidationTrouble() error {
 	var list []error
 	for _, s := range g.live().services.All() {
-		if err := s.openAPI.Trouble(g.deps.OpenAPI); err != nil {
-			list = append(list, err)
-		}
+		list = append(list, s.openAPI.Trouble(g.deps.OpenAPI))
 	}
 	return telemetry.Troubles(list...)
 }
@@ -44,17 +41,11 @@ func (g *Gateway) IssuerTrouble() error {
 
 // AuthorizerTrouble returns which authorizers have failed lately, or nil.
 func (g *Gateway) AuthorizerTrouble(now time.Time) error {
-	var texts []string
+	var list []error
 	for _, a := range g.live().authorizers {
-		if err := a.Trouble(now); err != nil {
-			texts = append(texts, err.Error())
-		}
+		list = append(list, a.Trouble(now))
 	}
-	if texts == nil {
-		return nil
-	}
-	slices.Sort(texts)
-	return errors.New(strings.Join(texts, "; "))
+	return telemetry.Troubles(list...)
 }
 
 // ProxyTrouble returns how the proxies in front of the listeners have lately differed from their settings, or nil.
@@ -63,16 +54,13 @@ func (g *Gateway) ProxyTrouble(now time.Time) error {
 	if snap == nil {
 		return nil
 	}
-	var all []string
+	var list []error
 	for _, l := range snap.doc.Listeners {
 		if advice := snap.listeners[l.Address].mismatches.Trouble(now); advice != "" {
-			all = append(all, fmt.Sprintf("at %s, %s", l.Address, advice))
+			list = append(list, fmt.Errorf("at %s, %s", l.Address, advice))
 		}
 	}
-	if all == nil {
-		return nil
-	}
-	return errors.New(strings.Join(all, "; "))
+	return telemetry.Troubles(list...)
 }
 
 // RefundTrouble returns a tenant whose failed requests have lately counted against what it has bought.

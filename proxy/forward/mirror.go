@@ -6,13 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"runtime/debug"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,27 +41,14 @@ const (
 	mirrorGrace = time.Second
 )
 
-// mirrors owns the copies in flight, which outlive their requests and configurations.
-type mirrors struct {
-	ctx     context.Context
-	cancel  context.CancelFunc
-	senders sync.WaitGroup
-}
-
-func newMirrors() *mirrors {
-	m := new(mirrors)
-	m.ctx, m.cancel = context.WithCancel(context.Background())
-	return m
-}
-
 // EndMirrors waits briefly for the copies in flight, and ends the rest. No request may be in flight.
 func (n *Node) EndMirrors() {
-	defer time.AfterFunc(mirrorGrace, n.mirrors.cancel).Stop()
+	defer time.AfterFunc(mirrorGrace, n.cancelCopies).Stop()
 	n.AwaitMirrors()
 }
 
 // AwaitMirrors waits for the copies in flight. No request may be in flight.
-func (n *Node) AwaitMirrors() { n.mirrors.senders.Wait() }
+func (n *Node) AwaitMirrors() { n.copies.Wait() }
 
 // mirrorCopy is the copy of one request for one mirror. While the request is forwarded, it is the reader of its body.
 type mirrorCopy struct {
@@ -155,8 +140,7 @@ func (c *mirrorCopy) release() {
 
 // SendCopies starts sending the copies of a request that has been forwarded.
 func (x *Exchange) SendCopies(copies Copies) {
-	log := x.node.log // x is used again before the copies are sent
-	x.In.Close()      // after a panic, too, nothing reads the body any more
+	x.In.Close() // after a panic, too, nothing reads the body any more
 	for _, c := range copies {
 		switch {
 		case c.dropped != "":
@@ -167,7 +151,7 @@ func (x *Exchange) SendCopies(copies Copies) {
 			c.drop(telemetry.MirrorBusy)
 		default:
 			out, hash := c.requestLike(x.Request), c.service.Hash(x.Request)
-			x.node.mirrors.senders.Go(func() { c.run(out, hash, log) })
+			x.node.copies.Go(func() { c.run(out, hash) })
 			continue
 		}
 		c.metrics.Count(c.dropped)
@@ -192,11 +176,11 @@ func (c *mirrorCopy) requestLike(r *rewrite.Request) *upstream.Request {
 }
 
 // run sends a copy and counts the result. Like a panic in a request, one in a copy ends only that copy.
-func (c *mirrorCopy) run(out *upstream.Request, hash uint64, log *slog.Logger) {
+func (c *mirrorCopy) run(out *upstream.Request, hash uint64) {
 	result := telemetry.MirrorFailed
 	defer func() {
 		if cause := recover(); cause != nil {
-			log.Error("panic while sending a copy",
+			c.node.log.Error("panic while sending a copy",
 				telemetry.KeyError, fmt.Sprint(cause), "stack", string(debug.Stack()))
 		}
 		c.release()
@@ -209,7 +193,7 @@ func (c *mirrorCopy) run(out *upstream.Request, hash uint64, log *slog.Logger) {
 // send sends a copy once, and discards the response. It tries another endpoint only if nothing was sent.
 func (c *mirrorCopy) send(out *upstream.Request, hash uint64) telemetry.MirrorResult {
 	defer out.Release()
-	ctx, cancel := context.WithTimeout(c.node.mirrors.ctx, c.service.request)
+	ctx, cancel := context.WithTimeout(c.node.copyContext, c.service.request)
 	defer cancel()
 	var in upstream.Response
 	var tried upstream.Tried

@@ -1,7 +1,9 @@
 package forward
 
 import (
+	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"sluice/telemetry"
@@ -13,13 +15,14 @@ type Node struct {
 	log       *slog.Logger
 	queueWait func(time.Duration) // records how long a request waited for its service
 
-	mirrors *mirrors
+	copies       sync.WaitGroup // on their way to mirrors; they outlive their requests
+	copyContext  context.Context
+	cancelCopies context.CancelFunc
 }
 
 // NewNode returns the state of a process. Its owner calls EndMirrors at the end.
 func NewNode(metrics *telemetry.Metrics, log *slog.Logger) *Node {
-	return &Node{
-		metrics: metrics, log: log, queueWait: metrics.Timing("sluice_capacity_wait_seconds"),
-		mirrors: newMirrors(),
-	}
+	n := &Node{metrics: metrics, log: log, queueWait: metrics.Timing("sluice_capacity_wait_seconds")}
+	n.copyContext, n.cancelCopies = context.WithCancel(context.Background())
+	return n
 }

@@ -1,6 +1,7 @@
 package mcp
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 )
@@ -43,10 +44,7 @@ func (x *Exchange) operation() string {
 }
 
 func (x *Exchange) operationOfRule() string {
-	if x.rule.pattern == "" {
-		return x.message.method.name + " *"
-	}
-	return x.message.method.name + " " + x.rule.pattern
+	return x.message.method.name + " " + cmp.Or(x.rule.pattern, "*")
 }
 
 // countedOperation names a call for metrics and usage: by its own name if that is known to exist, else by its rule.

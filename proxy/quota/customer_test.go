@@ -84,12 +84,8 @@ func newCustomer(t *testing.T, limits, more string) *customer {
 }
 
 func (c *customer) compiler() *PolicyCompiler {
-	return &PolicyCompiler{Limits: &c.limits, Doc: c.doc, Routes: func(yield func(*conf.Route) bool) {
-		for i := range c.doc.Routes {
-			if !yield(&c.doc.Routes[i]) {
-				return
-			}
-		}
+	return &PolicyCompiler{Limits: &c.limits, Doc: c.doc, HasRoute: func(name string) bool {
+		return slices.ContainsFunc(c.doc.Routes, func(r conf.Route) bool { return r.Name == name })
 	}}
 }
 

@@ -57,9 +57,9 @@ func (l *Limits) useTiers(tiers map[string]*tier) {
 
 // PolicyCompiler compiles the operators' policies for limits that no request sees yet.
 type PolicyCompiler struct {
-	Limits *Limits
-	Doc    *conf.Document
-	Routes iter.Seq[*conf.Route] // of Doc, without removed ones
+	Limits   *Limits
+	Doc      *conf.Document
+	HasRoute func(name string) bool // Doc also has routes that were removed
 }
 
 // UseTiers compiles the tiers: those of the configuration, and the operators' objects, which replace them. A tier that
@@ -116,21 +116,12 @@ func (c *PolicyCompiler) warnOfUnusedLimits(name string, t conf.Tier) {
 			log.Warn("a tier has a budget in a unit that no route's cost has", "tier", name, "limit", l.Name)
 		}
 		for _, wanted := range l.Routes {
-			if !c.hasRoute(wanted) {
+			if !c.HasRoute(wanted) {
 				log.Warn("a tier has a limit on a route that does not exist",
 					"tier", name, "limit", l.Name, "route", wanted)
 			}
 		}
 	}
-}
-
-func (c *PolicyCompiler) hasRoute(name string) bool {
-	for rt := range c.Routes {
-		if rt.Name == name {
-			return true
-		}
-	}
-	return false
 }
 
 // Tenant reads the settings t of a tenant, which were changed at a time in Unix milliseconds. account and the record of

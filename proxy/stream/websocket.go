@@ -30,11 +30,7 @@ func (f *frameParser) take(p []byte) (n int) {
 				f.code = append(f.code, p[n:n+min(int(k), 2-len(f.code))]...)
 			}
 			f.left -= k
-			n += int(k)
-			if f.left == 0 {
-				return n
-			}
-			continue
+			return n + int(k) // the frame or p has ended
 		}
 		f.head[f.have] = p[n]
 		f.have++
