@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/proxy/wire/coding"
 	"sluice/telemetry/usage"
@@ -73,4 +74,12 @@ func TestALargeMCPMessageThatIsFreePassesASpentQuota(t *testing.T) {
 	a.expect("/api/x", 429)
 	got := a.post("/mcp", rpc("tools/list", "{}")+strings.Repeat(" ", cheapBody), 200)
 	hasText(t, got.body, `"search"`)
+}
+
+func TestAnAuthorizerIsAskedBeforeASpentQuotaRejects(t *testing.T) {
+	g := newAsking(t, "path: /check", `  - {path: /one, service: app, authorizer: sso, limit: {requests: 1}}
+waf: {mode: detect}`)
+	c := &customer{fixture: g.fixture, credential: "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})}
+	c.expect("/one", 200, 429)
+	c.upload("/one", strings.NewReader(paddedNote("", cheapBody)), 403, "X-Status: 403")
 }
