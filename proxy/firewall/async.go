@@ -67,14 +67,11 @@ func (f *Firewall) inspectAsync(p *RequestPolicy, req *Request, headInspected bo
 		a.client = req.Body.Client()
 	}
 	if !p.blocks && !headInspected {
-		a.detach()
+		a.request = cloneRequest(a.request) // the inspection may outlive the exchange
 	}
 	req.Body.Filter(a)
 	return a
 }
-
-// detach copies the head of the request, because the inspection may outlive the exchange.
-func (a *asyncInspection) detach() { a.request = cloneRequest(a.request) }
 
 // SetSource implements [body.Filter].
 func (a *asyncInspection) SetSource(r io.Reader) { a.source = r }
@@ -170,7 +167,7 @@ func (a *asyncInspection) start() {
 		return
 	}
 	if a.headInspected {
-		a.detach()
+		a.request = cloneRequest(a.request) // the inspection may outlive the exchange
 	}
 	a.enqueue()
 }

@@ -139,13 +139,7 @@ func cloneRequest(r crs.Request) crs.Request {
 
 // sizeOf estimates the memory of a request's clone, in bytes.
 func sizeOf(r *crs.Request) int {
-	size := len(r.Target) + len(r.Body)
-	for name, values := range r.Header {
-		for _, value := range values {
-			size += len(name) + len(value) + 64
-		}
-	}
-	return size
+	return len(r.Target) + len(r.Body) + header.Size(r.Header) + 64*len(r.Header)
 }
 
 // alwaysReads reports whether a body with this header is inspected, whatever its content.

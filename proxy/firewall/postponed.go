@@ -109,7 +109,7 @@ func (c *postponed) Hasten(x Exchange) Inspection {
 	if c.inspect(x, gate) {
 		return nil
 	}
-	return c.startEngine()
+	return c.firewall.inspectLater(c.policy, c.request, c.body, c.memory.Move())
 }
 
 // End implements [Inspection].
@@ -127,7 +127,7 @@ func (c *postponed) Then(x Finished) {
 		x.Report()
 		return
 	}
-	a := c.startEngine()
+	a := c.firewall.inspectLater(c.policy, c.request, c.body, c.memory.Move())
 	c.free()
 	a.Then(x)
 }
@@ -145,11 +145,6 @@ func (c *postponed) inspect(x Exchange, gate *crs.Gate) bool {
 	c.firewall.Metrics.Inspected(time.Since(began))
 	c.firewall.recordDetected(x, c.policy, &v)
 	return true
-}
-
-// startEngine hands the request to an inspection in a goroutine of its own, which may wait for the engine.
-func (c *postponed) startEngine() *asyncInspection {
-	return c.firewall.inspectLater(c.policy, c.request, c.body, c.memory.Move())
 }
 
 // forget releases the copy with its storage.

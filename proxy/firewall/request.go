@@ -73,13 +73,12 @@ func (f *Firewall) InspectRequest(p *RequestPolicy, req *Request, x Exchange) (I
 	}
 	hasBody := body.Exists(req.HTTP)
 	isRPC := hasBody && envelope.Declared(req.HTTP.Header)
-	if hasBody && !isRPC {
-		if p.blocks {
-			return f.inspectWithBody(p, req, x)
-		}
-		if p.alwaysReads(req.HTTP.Header) {
-			return f.inspectAsync(p, req, false), nil
-		}
+	switch {
+	case !hasBody, isRPC: // the head comes first
+	case p.blocks:
+		return f.inspectWithBody(p, req, x)
+	case p.alwaysReads(req.HTTP.Header):
+		return f.inspectAsync(p, req, false), nil
 	}
 	v := f.runHead(p, req)
 	if v.Overload && !p.blocks { // the request must not wait for a slot, so a copy does
