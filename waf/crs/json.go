@@ -103,12 +103,20 @@ func repairSurrogates(b []byte) []byte {
 
 // endOfString returns the index of the quote that ends the string which begins at i, or one behind b.
 func endOfString(b []byte, i int) int {
-	for i++; i < len(b) && b[i] != '"'; i++ {
-		if b[i] == '\\' {
-			i++
+	for {
+		distance := bytes.IndexByte(b[i+1:], '"')
+		if distance < 0 {
+			return len(b)
+		}
+		i += 1 + distance
+		backslashes := 0
+		for b[i-1-backslashes] == '\\' {
+			backslashes++
+		}
+		if backslashes%2 == 0 {
+			return i
 		}
 	}
-	return i
 }
 
 func repairNumbers(b []byte) []byte {

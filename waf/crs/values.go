@@ -3,11 +3,8 @@ package crs
 import (
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"unsafe"
-
-	"github.com/tidwall/gjson"
 )
 
 // pair is a named value.
@@ -138,109 +135,4 @@ func appendCookies(out []pair, line string) []pair {
 		}
 	}
 	return out
-}
-
-// flattenJSON lists the values of a valid document under their paths, such as json.a.0.b. The length of an array
-// has the array's path. It stops when a path is too long, or when the list gets much larger than the text; the
-// engine has the same limits. Vectors and coordinates have thousands of numbers, in which none of our rules finds
-// anything. So numbers, booleans and nulls in arrays are counted in numbers or, with textsOnly, left out.
-func (t *texts) flattenJSON(
-	out []pair, body string, limits *Limits, textsOnly bool,
-) (all []pair, numbers int, x limitName) {
-	f := flattener{
-		texts: t, out: out, path: append(t.path[:0], "json"...),
-		budget: max(8*len(body), 4096), longest: limits.NameLength, textsOnly: textsOnly,
-	}
-	f.walk(gjson.Parse(body), false)
-	t.path = f.path
-	return f.out, f.numbers, f.excess
-}
-
-type flattener struct {
-	texts     *texts
-	out       []pair
-	path      []byte // of the current value
-	budget    int    // remaining bytes for paths and values
-	longest   int
-	textsOnly bool
-	numbers   int // numbers, booleans and nulls in arrays
-	excess    limitName
-}
-
-// walk lists the values in v. element: v itself is an element of an array.
-func (f *flattener) walk(v gjson.Result, element bool) {
-	elements := 0
-	v.ForEach(func(key, value gjson.Result) bool {
-		inArray := key.Type != gjson.String
-		if inArray {
-			elements++
-			if value.Type != gjson.String && value.Type != gjson.JSON {
-				if f.textsOnly {
-					return true
-				}
-				f.numbers++
-			}
-		}
-		parent := len(f.path)
-		f.path = append(f.path, '.')
-		if inArray {
-			f.path = strconv.AppendInt(f.path, int64(elements-1), 10)
-		} else {
-			f.path = append(f.path, key.Str...)
-		}
-		switch value.Type {
-		case gjson.JSON:
-			f.walk(value, inArray)
-		case gjson.String:
-			f.add(value.Str)
-		case gjson.Null:
-			f.add("")
-		default:
-			f.add(value.Raw)
-		}
-		f.path = f.path[:parent]
-		return f.excess == ""
-	})
-	if elements > 0 && f.excess == "" && !(f.textsOnly && element) {
-		f.add(strconv.Itoa(elements))
-	}
-}
-
-// appendBroken lists the texts of invalid JSON as a lenient parser may find them: everything between quotes,
-// decoded, whichever quotes begin a string.
-func appendBroken(out []pair, body string) []pair {
-	n := 0
-	for start, i := 0, 0; i <= len(body); i++ {
-		if i < len(body) && body[i] == '\\' {
-			i++
-			continue
-		}
-		if i >= len(body) || body[i] == '"' {
-			s := body[start:min(i, len(body))]
-			start = i + 1
-			if strings.Trim(s, " \t\r\n,:{}[]") == "" {
-				continue
-			}
-			if strings.IndexByte(s, '\\') >= 0 {
-				if v := gjson.Parse(`"` + s + `"`); v.Type == gjson.String {
-					s = v.Str
-				}
-			}
-			out = append(out, pair{"json." + strconv.Itoa(n), s})
-			n++
-		}
-	}
-	return out
-}
-
-func (f *flattener) add(value string) {
-	f.budget -= len(f.path) + len(value)
-	switch {
-	case len(f.path) > f.longest:
-		f.excess = "name_length"
-	case f.budget < 0:
-		f.excess = "arguments"
-	default:
-		f.out = append(f.out, pair{f.texts.keep(f.path), value})
-	}
 }

@@ -1,0 +1,141 @@
+package crs
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidwall/gjson"
+)
+
+// flattenJSON lists the values of a valid document under their paths, such as json.a.0.b. The length of an array
+// has the array's path. It stops when a path is too long, or when the list gets much larger than the text; the
+// engine has the same limits. Vectors and coordinates have thousands of numbers, in which none of our rules finds
+// anything. So numbers, booleans and nulls in arrays are counted in numbers or, with textsOnly, left out.
+func (t *texts) flattenJSON(
+	out []pair, body string, limits *Limits, textsOnly bool,
+) (all []pair, numbers int, x limitName) {
+	f := flattener{
+		texts: t, out: out, rest: body, path: append(t.path[:0], "json"...),
+		budget: max(8*len(body), 4096), longest: limits.NameLength, textsOnly: textsOnly,
+	}
+	if f.next() != '{' && f.next() != '[' { // the engine reads it as an array with one element
+		f.rest = "[" + f.rest + "]"
+	}
+	f.walk(false)
+	t.path = f.path
+	return f.out, f.numbers, f.excess
+}
+
+type flattener struct {
+	texts     *texts
+	out       []pair
+	rest      string // of the document
+	path      []byte // of the current value
+	budget    int    // remaining bytes for paths and values
+	longest   int
+	textsOnly bool
+	numbers   int // numbers, booleans and nulls in arrays
+	excess    limitName
+}
+
+// walk lists the values in the object or array that comes next. element: it is an element of an array.
+func (f *flattener) walk(element bool) {
+	inArray := f.rest[0] == '['
+	f.rest = f.rest[1:]
+	parent, elements := len(f.path), 0
+	for f.next() != '}' && f.next() != ']' {
+		f.path = append(f.path[:parent], '.')
+		if inArray {
+			f.path = strconv.AppendInt(f.path, int64(elements), 10)
+			elements++
+		} else {
+			f.path = append(f.path, f.readString()...)
+		}
+		switch first := f.next(); {
+		case first == '{', first == '[':
+			f.walk(inArray)
+		case first == '"':
+			f.add(f.readString())
+		case !inArray:
+			f.add(f.readLiteral())
+		case f.textsOnly:
+			f.readLiteral()
+		default:
+			f.numbers++
+			f.add(f.readLiteral())
+		}
+		if f.excess != "" {
+			return
+		}
+	}
+	f.rest, f.path = f.rest[1:], f.path[:parent]
+	if elements > 0 && !(f.textsOnly && element) {
+		f.add(strconv.Itoa(elements))
+	}
+}
+
+// next skips white space, commas and colons, and returns the byte that follows.
+func (f *flattener) next() byte {
+	for f.rest[0] <= ' ' || f.rest[0] == ',' || f.rest[0] == ':' {
+		f.rest = f.rest[1:]
+	}
+	return f.rest[0]
+}
+
+// readString reads a string. It leaves escapes to the engine's library.
+func (f *flattener) readString() string {
+	quoted := f.rest[:endOfString(bytesOf(f.rest), 0)+1]
+	f.rest = f.rest[len(quoted):]
+	if strings.IndexByte(quoted, '\\') >= 0 {
+		return gjson.Parse(quoted).Str
+	}
+	return quoted[1 : len(quoted)-1]
+}
+
+// readLiteral reads a number, true or false, or null, which is empty.
+func (f *flattener) readLiteral() string {
+	end := slices.IndexFunc(bytesOf(f.rest), func(c byte) bool { return c <= ' ' || c == ',' || c == '}' || c == ']' })
+	literal := f.rest[:end]
+	f.rest = f.rest[end:]
+	return strings.TrimPrefix(literal, "null")
+}
+
+func (f *flattener) add(value string) {
+	f.budget -= len(f.path) + len(value)
+	switch {
+	case len(f.path) > f.longest:
+		f.excess = "name_length"
+	case f.budget < 0:
+		f.excess = "arguments"
+	default:
+		f.out = append(f.out, pair{f.texts.keep(f.path), value})
+	}
+}
+
+// appendBroken lists the texts of invalid JSON as a lenient parser may find them: everything between quotes,
+// decoded, whichever quotes begin a string.
+func appendBroken(out []pair, body string) []pair {
+	n := 0
+	for start, i := 0, 0; i <= len(body); i++ {
+		if i < len(body) && body[i] == '\\' {
+			i++
+			continue
+		}
+		if i >= len(body) || body[i] == '"' {
+			s := body[start:min(i, len(body))]
+			start = i + 1
+			if strings.Trim(s, " \t\r\n,:{}[]") == "" {
+				continue
+			}
+			if strings.IndexByte(s, '\\') >= 0 {
+				if v := gjson.Parse(`"` + s + `"`); v.Type == gjson.String {
+					s = v.Str
+				}
+			}
+			out = append(out, pair{"json." + strconv.Itoa(n), s})
+			n++
+		}
+	}
+	return out
+}
