@@ -13,7 +13,7 @@ import (
 // amends reports whether a directive changes existing rules. The engine applies it when it reads it, and the
 // operator's files come before the rules that they change. So it is removed from the file and repeated after all
 // rules.
-func amends(d seclang.Directive) bool { return amending[d.Name] }
+func amends(d seclang.Directive) bool { return amending.has(d.Name) }
 
 var amending = set("secruleremovebyid secruleremovebytag secruleremovebymsg secruleupdatetargetbyid")
 

@@ -68,7 +68,7 @@ func isOfOperand(c byte) bool {
 // isMathFunction reports whether a word before a parenthesis is a factor, a function such as f or sin, or both.
 func isMathFunction(word string) bool {
 	name := strings.TrimLeft(word, "0123456789.")
-	return len(name) <= 1 || mathFunctions[strings.ToLower(name)]
+	return len(name) <= 1 || mathFunctions.has(strings.ToLower(name))
 }
 
 // cutOperator removes the operator between two terms.

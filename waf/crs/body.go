@@ -208,7 +208,7 @@ func mayBeForm(contentType, body string) bool {
 
 func isTextType(media string) bool {
 	major, minor, _ := strings.Cut(media, "/")
-	return major == "text" || textTypes[minor]
+	return major == "text" || textTypes.has(minor)
 }
 
 // value checks what the engine reads of a body itself.

@@ -39,7 +39,7 @@ const (
 // value must have its form, too.
 func (s *setting) contextOf(a *pair, data bool) int {
 	name := lastName(a.name)
-	if partsOfSecrets[name] && hasSecretParent(a.name) {
+	if partsOfSecrets.has(name) && hasSecretParent(a.name) {
 		name = "password"
 	}
 	switch meaning := s.meaningOf(name, a.value); {
@@ -53,7 +53,7 @@ func (s *setting) contextOf(a *pair, data bool) int {
 		return inCode
 	case meaning == meansSeries:
 		return inQuery
-	case isIdentifierName(name), strings.HasSuffix(a.name, "Id"), strings.HasPrefix(a.name, "path."):
+	case isIdentifier(a, name):
 	case data:
 		return contextOfMember(name, a.value)
 	case isArithmetic(a.value), isFormula(a.value):
@@ -66,11 +66,19 @@ func (s *setting) contextOf(a *pair, data bool) int {
 	return contextOfParameter(name, a, data)
 }
 
+// widestContext returns a context with all rules of the one that contextOf returns, at a fraction of its cost.
+func widestContext(a *pair, data bool) int {
+	if !data || isIdentifier(a, lastName(a.name)) || isToken(a.value) {
+		return inFull
+	}
+	return inValue
+}
+
 // contextOfMember returns the context of a string of JSON.
 func contextOfMember(name, value string) int {
 	isText := reads(value, manyWords)
 	switch {
-	case isYAML(value), isText && hasCodeBlock(value), codeNames[name] && isProgram(value),
+	case isYAML(value), isText && hasCodeBlock(value), codeNames.has(name) && isProgram(value),
 		name == "query" && isGraphQL(value):
 		return inCode
 	case isText, isPassage(value), isMarkdown(value), isSentence(value), isStatement(value) && !isNameName(name):
@@ -80,7 +88,7 @@ func contextOfMember(name, value string) int {
 	case isToken(value):
 		return inToken
 	case isName(value), isFormula(value), isArithmetic(value),
-		(queryNames[name] || codeNames[name]) && isFilterExpression(value):
+		(queryNames.has(name) || codeNames.has(name)) && isFilterExpression(value):
 		return inQuery
 	case isLabel(value):
 		return inLabel
@@ -96,10 +104,10 @@ func contextOfParameter(name string, a *pair, data bool) int {
 	switch {
 	case isToken(a.value):
 		return inToken
-	case (queryNames[name] || strings.HasPrefix(name, "$")), isSelect(a.value):
+	case (queryNames.has(name) || strings.HasPrefix(name, "$")), isSelect(a.value):
 		return inQuery
 	case isJSON(a.value) && !data: // alternativeParsings lists its content
-		if isFilter[name] {
+		if isFilter.has(name) {
 			return inFilterDocument
 		}
 		return inDocument
@@ -142,7 +150,7 @@ func contextOfName(a *pair, data bool) int {
 	if data && isOfPackage(name) {
 		return inCode
 	}
-	if len(name) > 2*manyWords { // curl -d calls any text a form, such as the lines of InfluxDB
+	if len(name) > 2*manyWords && mayHaveWords(name) { // curl -d calls any text a form, such as the lines of InfluxDB
 		linesOfWords := strings.Contains(name, "\n") && strings.Count(name, " ") > 1
 		if linesOfWords || reads(name, manyWords) {
 			return inText
@@ -150,7 +158,7 @@ func contextOfName(a *pair, data bool) int {
 	}
 	if strings.IndexByte(name, '$') >= 0 {
 		switch {
-		case isFilter[rootOf(name)], name == "$where" && isCondition(a.value), narrows(name):
+		case isFilter.has(rootOf(name)), name == "$where" && isCondition(a.value), narrows(name):
 			return inFilters
 		case rootOf(name) == "filter", isBound(name, a.value):
 			return inFilter
@@ -206,7 +214,7 @@ func lastName(name string) string {
 	if strings.HasPrefix(name, "json.") {
 		for {
 			i := strings.LastIndexByte(name, '.')
-			if i < 0 || strings.Trim(name[i+1:], "0123456789") != "" {
+			if i < 0 || strings.ContainsFunc(name[i+1:], func(r rune) bool { return r < '0' || r > '9' }) {
 				name = name[i+1:]
 				break
 			}
@@ -219,14 +227,6 @@ func lastName(name string) string {
 		}
 	}
 	return strings.ToLower(name)
-}
-
-func set(words string) map[string]bool {
-	out := make(map[string]bool)
-	for _, w := range strings.Fields(words) {
-		out[w] = true
-	}
-	return out
 }
 
 var (
@@ -242,14 +242,14 @@ var (
 
 // isRedirect reports whether a parameter or member of this name has an address to which a browser is redirected.
 func isRedirect(name string) bool {
-	return isReturn[name] || strings.Contains(name, "redirect") || strings.Contains(name, "return")
+	return isReturn.has(name) || strings.Contains(name, "redirect") || strings.Contains(name, "return")
 }
 
-// isIdentifierName reports whether a member of this name identifies a record. Services put it into statements and
-// paths, and it is never a text.
-func isIdentifierName(name string) bool {
-	return name == "id" || name == "ids" || name == "uuid" ||
-		strings.HasSuffix(name, "_id") || strings.HasSuffix(name, "_ids")
+// isIdentifier reports whether an argument with this last name identifies a record. Services put it into statements
+// and paths, and it is never a text.
+func isIdentifier(a *pair, name string) bool {
+	return name == "id" || name == "ids" || name == "uuid" || strings.HasPrefix(a.name, "path.") ||
+		strings.HasSuffix(name, "_id") || strings.HasSuffix(name, "_ids") || strings.HasSuffix(a.name, "Id")
 }
 
 // isNameName reports whether a member of this name has the name of a person or an account.

@@ -49,7 +49,7 @@ type inspection struct {
 }
 
 // mostPairs is the longest list that is kept for the next request.
-const mostPairs = 2000
+const mostPairs = 8192
 
 func (in *inspection) reset() {
 	p := &in.parsed
@@ -176,33 +176,32 @@ func (in *inspection) prefilterArgs(v prefilter.Var, args []pair, set *Settings,
 		if i%64 == 63 && in.isLate() {
 			return // the caller sees that it was given up
 		}
-		a := &args[i]
-		data := keep != nil && in.parsed.isData(i)
-		kind := in.setting.key(a.name) << 1
-		if data {
-			kind |= 1
-		}
-		entry, clearly, hashed := in.scan.Known(v, kind, a.name, a.value)
-		if !clearly {
-			key := in.parsed.texts.lower(a.name)
-			value, name := in.contextsOf(a, data)
-			except := set.Exceptions.of(key)
-			text := a.value
-			if in.e.byContext {
-				text = withoutTail(text)
-			}
-			in.scan.View(value)
-			clearly = in.scan.ValueExcept(v, key, text, except)
-			in.scan.View(name)
-			clearly = in.scan.ValueExcept(v+1, key, a.name, except) && clearly
-			if clearly && hashed && except == nil && !in.scan.Exceeded() {
-				in.e.prefilter.Cache.Put(entry)
-			}
-		}
+		clear := in.prefilterArg(v, &args[i], keep != nil && in.parsed.isData(i), set.Exceptions)
 		if keep != nil {
-			keep[i] = !clearly
+			keep[i] = !clear
 		}
 	}
+}
+
+// prefilterArg reports whether no rule can match the value or the name of an argument. data: it is from JSON.
+func (in *inspection) prefilterArg(v prefilter.Var, a *pair, data bool, exceptions *Exceptions) (clear bool) {
+	s := in.scan
+	check := func(v prefilter.Var, text string) bool {
+		key := in.parsed.texts.lower(a.name)
+		return s.ValueExcept(v, key, text, exceptions.of(key))
+	}
+	if !in.e.byContext {
+		clear = check(v, a.value)
+		return check(v+1, a.name) && clear
+	}
+	s.View(widestContext(a, data))
+	clear = s.Clear(v, a.value)
+	if !clear {
+		s.View(in.setting.contextOf(a, data))
+		clear = check(v, withoutTail(a.value))
+	}
+	s.View(contextOfName(a, data))
+	return (s.Clear(v+1, a.name) || check(v+1, a.name)) && clear
 }
 
 // prefilterHead checks the values of the head with the prefilter, in groups that change together.

@@ -11,13 +11,14 @@ import (
 
 // isStatement reports whether a value begins as a statement of SQL or InfluxQL does.
 func isStatement(s string) bool {
-	s = strings.TrimLeft(s, " \t\r\n")
+	isSpace := func(r rune) bool { return r == ' ' || r == '\t' || r == '\r' || r == '\n' }
+	s = strings.TrimLeftFunc(s, isSpace)
 	for strings.HasPrefix(s, "-- ") { // editors send the comments, too
 		_, s, _ = strings.Cut(s, "\n")
-		s = strings.TrimLeft(s, " \t\r\n")
+		s = strings.TrimLeftFunc(s, isSpace)
 	}
-	end := strings.IndexAny(s[:min(len(s), 10)], " \t\r\n")
-	return end > 0 && statements[strings.ToLower(s[:end])]
+	end := strings.IndexFunc(s[:min(len(s), 10)], isSpace)
+	return end > 0 && statements.has(strings.ToLower(s[:end]))
 }
 
 var statements = set("select insert update delete create alter drop with merge explain show describe grant revoke truncate")
@@ -91,11 +92,10 @@ const sqlOperator = "detectSQLiWithWords"
 // hasSQLInjection is libinjection for values that have anything of SQL. By the order of their tokens alone, it takes
 // phone numbers, addresses and "50% off -- today only" for a number and a comment.
 func hasSQLInjection(s string) bool {
-	s = transform.FoldLookAlikes(s)
 	if !hasSQL(s) {
 		return false
 	}
-	found, _ := libinjection.IsSQLi(plainNames.Replace(s))
+	found, _ := libinjection.IsSQLi(plainNames.Replace(transform.FoldLookAlikes(s)))
 	return found
 }
 
@@ -106,27 +106,47 @@ var plainNames = strings.NewReplacer("max-", "mxx-", "Max-", "Mxx-", "min-", "mn
 // hasSQL reports whether a value can end a string or a statement, compares, calls a function, has a word of a
 // condition, or is one number and a comment.
 func hasSQL(s string) bool {
+	s = transform.FoldLookAlikes(s)
+	if isPlainURL(s) {
+		return false
+	}
 	begin := 0 // of the current word
-	for i := 0; i <= len(s); i++ {
-		c := byte(' ')
-		if i < len(s) {
-			c = s[i]
-		}
-		switch {
-		case isLetter(c):
+	for i, c := range []byte(s) {
+		if isLetter(c) {
 			continue
-		case strings.IndexByte("'\"`;=|\\", c) >= 0, c == '(' && i > begin, isAmong(ofConditions, s[begin:i]),
-			i > 0 && (c == '&' || c == '@') && s[i-1] == c, c == '!' && strings.HasSuffix(s[:i], "/*"):
+		}
+		switch c {
+		case '\'', '"', '`', ';', '=', '|', '\\':
+			return true
+		case '(', '&', '@', '!':
+			calls := c == '(' && i > begin
+			if calls || strings.HasPrefix(s[i:], "&&") || strings.HasPrefix(s[i:], "@@") || strings.HasSuffix(s[:i+1], "/*!") {
+				return true
+			}
+		}
+		if ofConditions.hasAnyCase(s[begin:i]) {
 			return true
 		}
 		begin = i + 1
+	}
+	if begin < len(s) {
+		return ofConditions.hasAnyCase(s[begin:])
+	}
+	if s == "" || s[len(s)-1] >= '0' { // it ends with no comment
+		return false
 	}
 	rest := strings.TrimLeft(strings.TrimLeft(s, "-0123456789"), ") ")
 	return len(rest) < len(s) && rest != "" && strings.Trim(rest, "-#/* ") == ""
 }
 
-var ofConditions = set("and or xor union select having where like rlike regexp between order group limit case waitfor exec " +
-	"from into insert update delete drop null declare")
+// isPlainURL reports whether a value is a URL that libinjection passes, as the tests check. None of its fingerprints
+// begins with a word and a colon. It only begins elsewhere for a quote, and only gives up at a comment or a brace.
+func isPlainURL(s string) bool {
+	return (strings.HasPrefix(s, "https://") || strings.HasPrefix(s, "http://")) && !strings.ContainsAny(s, `'"*{`)
+}
+
+var ofConditions = set("and or xor union select having where like rlike regexp between order group limit case " +
+	"waitfor exec from into insert update delete drop null declare")
 
 // askForSQLWords gives rule 942100 the operator for APIs, which reads characters outside ASCII itself.
 func (f rootFS) askForSQLWords() {

@@ -1,9 +1,14 @@
 package crs
 
 import (
+	"math"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
+
+	"sluice/internal/must"
+	"sluice/waf/dfa"
 )
 
 // meaning is what an argument is known to be by its place, whatever its value.
@@ -38,8 +43,8 @@ func settingOf(r *Request, set *Settings, p *parsed) setting {
 		i := strings.LastIndexByte(path, '/')
 		if last := path[i+1:]; len(last) <= longestPathWord {
 			last = strings.ToLower(last)
-			s.logIn = s.logIn || logInPaths[last]
-			s.queries = s.queries || queryPaths[last]
+			s.logIn = s.logIn || logInPaths.has(last)
+			s.queries = s.queries || queryPaths.has(last)
 		}
 		path = path[:max(i, 0)]
 	}
@@ -56,19 +61,6 @@ func storesFile(r *Request, p *parsed) bool {
 
 // runsOnServer matches the names of files that a web server runs, so that their body is input, or a new program.
 var runsOnServer = expression(`(?i)\.(?:ph\w+|jsp\w?|as[phm]x?|cfm|cgi|do|action)\b`)
-
-// key returns a number for what the context of an argument depends on, besides its name and value. It is below 128.
-func (s *setting) key(name string) (key uint8) {
-	for i, is := range [...]bool{s.logIn, s.queries, s.expected, s.sql, s.file} {
-		if is {
-			key |= 1 << i
-		}
-	}
-	if s.formats != nil {
-		key |= uint8(s.declared(lastName(name))) << 5
-	}
-	return key
-}
 
 // declared returns what the service says that an argument is.
 func (s *setting) declared(name string) meaning {
@@ -91,7 +83,7 @@ func (s *setting) meaningOf(name, value string) meaning {
 	switch declared := s.declared(name); {
 	case declared == meansQuery, declared == meansSeries:
 		return declared
-	case declared == meansSecret, isSecretName(name), s.logIn && secretsOfLogIn[name]:
+	case declared == meansSecret, isSecretName(name), s.logIn && secretsOfLogIn.has(name):
 		if len(value) <= longestSecret {
 			return meansSecret
 		}
@@ -108,25 +100,26 @@ func (s *setting) meaningOf(name, value string) meaning {
 
 // mayCarryStatement reports whether an argument has a name under which services take statements of SQL.
 func (s *setting) mayCarryStatement(name string) bool {
-	return sqlNames[name] || (s.queries && carriesQuery(name))
+	return sqlNames.has(name) || (s.queries && carriesQuery(name))
 }
 
 // isSecretName reports whether a name is that of a password: new_password, passwordConfirmation, client_secret. The
 // name of something else about one is not: password_hint, secret_name.
 func isSecretName(name string) bool {
-	has := func(word string) bool { return strings.Contains(name, word) }
-	return (has("pass") || has("pw") || has("secret") || has("psk") || slices.ContainsFunc(passwordWords, has)) &&
-		secretName().MatchString(name)
+	matched, _ := secretName().Match(name, math.MaxInt)
+	return matched
 }
 
-// passwordWords are those of other languages.
-var passwordWords = strings.Fields("kennwort wachtwoord senha contrasena contraseña haslo hasło heslo parola lösenord " +
-	"losenord salasana sifre şifre adgangskode mdp пароль 密码 パスワード")
+var secretName = sync.OnceValue(func() *dfa.Machine { return dfa.New(must.Get(dfa.NewTable(secretPattern))) })
 
-var secretName = expression(`^(?:[\w.$:-]*(?:pass(?:words?|wd|phrase|code|w?ort|ord)|mot_?de_?passe|secret|pwd|psk|` +
-	strings.Join(passwordWords, "|") + `)|(?:[\w.$:-]*[_.$:-]|new|old|user|confirm|login|admin|txt)?(?:pass|pw))[_.-]?` +
+// passwordWords are those of other languages.
+const passwordWords = "kennwort|wachtwoord|senha|contrasena|contraseña|haslo|hasło|heslo|parola|lösenord|" +
+	"losenord|salasana|sifre|şifre|adgangskode|mdp|пароль|密码|パスワード"
+
+const secretPattern = `^(?:[\w.$:-]*(?:pass(?:words?|wd|phrase|code|w?ort|ord)|mot_?de_?passe|secret|pwd|psk|` +
+	passwordWords + `)|(?:[\w.$:-]*[_.$:-]|new|old|user|confirm|login|admin|txt)?(?:pass|pw))[_.-]?` +
 	`(?:\d|confirm(?:ation|ed)?|conf|repeat(?:ed)?|re(?:type|enter)|again|new|old|current|check|` +
-	`verif(?:y|ication)|(?:access_?)?key)?(?:\[\])?$`)
+	`verif(?:y|ication)|(?:access_?)?key)?(?:\[\])?$`
 
 // hasSecretParent reports whether an argument is a part of a password: password[first], credentials.0.value.
 func hasSecretParent(name string) bool {
@@ -137,7 +130,7 @@ func hasSecretParent(name string) bool {
 
 // carriesQuery reports whether services that speak a query language take it in an argument of this name. "body" is a
 // body that is one text.
-func carriesQuery(name string) bool { return sqlNames[name] || queryCarriers[name] }
+func carriesQuery(name string) bool { return sqlNames.has(name) || queryCarriers.has(name) }
 
 // longestPathWord bounds the words of logInPaths and queryPaths.
 const longestPathWord = 16

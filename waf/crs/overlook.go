@@ -9,14 +9,6 @@ import (
 	"github.com/corazawaf/coraza/v3/types/variables"
 )
 
-// contextsOf returns the contexts of an argument's value and name. data: it is from JSON.
-func (in *inspection) contextsOf(a *pair, data bool) (value, name int) {
-	if !in.e.byContext {
-		return inFull, inFull
-	}
-	return in.setting.contextOf(a, data), contextOfName(a, data)
-}
-
 // contextOfText returns the context of a text in XML, by its index.
 func (in *inspection) contextOfText(i int) int {
 	if !in.e.byContext {
@@ -86,7 +78,7 @@ func (in *inspection) contextFilter() contextFilter {
 }
 
 func (f *contextFilter) add(a *pair, data bool) {
-	value, name := f.in.contextsOf(a, data)
+	value, name := f.in.setting.contextOf(a, data), contextOfName(a, data)
 	key := strings.ToLower(a.name)
 	f.values[pair{key, a.value}] |= 1 << value
 	s := f.args[key]

@@ -49,11 +49,11 @@ func KindOf(contentType string) Kind {
 		return KindJSON
 	case minor == "xml" || strings.HasSuffix(minor, "+xml"):
 		return KindXML
-	case media == "", major == "text", textTypes[minor]:
+	case media == "", major == "text", textTypes.has(minor):
 		return KindText
 	case major == "image", major == "audio", major == "video", major == "font",
 		strings.HasPrefix(minor, "grpc"), strings.HasPrefix(minor, "connect+"),
-		major == "application" && binaryTypes[minor], binarySuffixes[minor[strings.LastIndexByte(minor, '+')+1:]]:
+		major == "application" && binaryTypes.has(minor), binarySuffixes.has(minor[strings.LastIndexByte(minor, '+')+1:]):
 		return KindNone
 	}
 	return KindText // an unknown type may be read as anything

@@ -121,7 +121,7 @@ func (p Profile) source(text *loaded, patterns prefilter.Patterns) prefilter.Sou
 		Rules: text.rules, Files: text.root, Paranoia: p.Paranoia, Patterns: patterns,
 		Overridden: []string{thresholdVariable, responseThreshold},
 		Responses:  p.Responses, IsSetupOrScoring: isSetupOrScoring, Removed: text.removed, Views: p.views(),
-		Detectors: map[string]func(string) bool{sqlOperator: hasSQLInjection},
+		Detectors: map[string]prefilter.Detector{sqlOperator: {Guard: hasSQL, Matches: hasSQLInjection}},
 	}
 }
 
@@ -236,7 +236,7 @@ func (s *RuleSet) index(p Profile, text *loaded, ids []int) error {
 // needsWholeBody reports whether a condition checks something that exists only if the engine reads the body itself.
 func needsWholeBody(link *seclang.Rule) bool {
 	return strings.EqualFold(link.Op.Name, "validateSchema") ||
-		slices.ContainsFunc(link.Targets, func(t seclang.Target) bool { return readByEngine[t.Name] })
+		slices.ContainsFunc(link.Targets, func(t seclang.Target) bool { return readByEngine.has(t.Name) })
 }
 
 // readByEngine are variables that only the engine can fill. If a rule uses them, the engine gets whole bodies.

@@ -1,6 +1,7 @@
 package crs
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
@@ -146,7 +147,7 @@ func isXML(s string) bool {
 		s = strings.TrimSpace(rest)
 	}
 	m := element().FindStringSubmatch(s)
-	return m != nil && !ofHTML[strings.ToLower(m[1])] && strings.HasSuffix(s, "</"+m[1]+">")
+	return m != nil && !ofHTML.has(strings.ToLower(m[1])) && strings.HasSuffix(s, "</"+m[1]+">")
 }
 
 var element = expression(`^<([A-Za-z][\w.-]*(?::[\w.-]+)?)[\s>]`)
@@ -270,10 +271,13 @@ const manyWords = 6
 // someWords is the number of words from which a value is a phrase, such as a title.
 const someWords = 3
 
-// reads reports whether a value has at least so many words: letters with white space before them, and white space
+// reads reports whether a value has enough words, two or more: letters with white space before them, and white space
 // or punctuation after them, or a remark in parentheses. Words of SQL do not count. In Chinese and similar scripts,
 // two characters count as a word.
 func reads(s string, enough int) bool {
+	if !mayHaveWords(s) {
+		return false
+	}
 	var words, start, characters int
 	for i := 0; i <= len(s) && words < enough; i++ {
 		c := byte(' ')
@@ -289,14 +293,14 @@ func reads(s string, enough int) bool {
 				}
 			}
 		case c == ' ', c == '\n', c == '\t', c == '\r':
-			if start >= 0 && i > start && !isOfSQL(s[start:i]) {
+			if start >= 0 && i > start && !ofSQL.hasAnyCase(s[start:i]) {
 				words++
 			}
 			start = i + 1
 		case start == i && strings.IndexByte(`*_"[`, c) >= 0: // emphasis, quotations and links of Markdown
 			start++
 		case start >= 0 && endsWord(s[i:]), c == '<':
-			if start >= 0 && i > start && !isOfSQL(s[start:i]) {
+			if start >= 0 && i > start && !ofSQL.hasAnyCase(s[start:i]) {
 				words++
 			}
 			start = -1
@@ -311,6 +315,11 @@ func reads(s string, enough int) bool {
 		}
 	}
 	return words >= enough
+}
+
+// mayHaveWords reports whether a second word can begin in s: behind white space or a tag, or in another script.
+func mayHaveWords(s string) bool {
+	return slices.ContainsFunc(bytesOf(s), func(c byte) bool { return c <= ' ' || c == '>' || c >= 0xe3 })
 }
 
 // endsWord reports whether s begins with punctuation or the end of an emphasis, and white space behind it, or with the
@@ -332,17 +341,3 @@ func isRemark(s string) bool {
 // ofSQL are the words that SQL injections use.
 var ofSQL = set("all and as asc between by case cast char concat convert count create declare delete desc distinct drop else end exec " +
 	"exists from group having if in insert into is join like limit not null offset on or order row select set sleep table then top union update values when where with")
-
-func isOfSQL(word string) bool { return isAmong(ofSQL, word) }
-
-// isAmong reports whether a word is one of some of up to eight letters, in any case.
-func isAmong(words map[string]bool, word string) bool {
-	var small [8]byte
-	if len(word) < 2 || len(word) > len(small) {
-		return false
-	}
-	for i := range len(word) {
-		small[i] = word[i] | 0x20
-	}
-	return words[string(small[:len(word)])]
-}

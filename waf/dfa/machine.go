@@ -12,10 +12,11 @@ import (
 // Machine matches one expression. It is safe for concurrent use.
 type Machine struct {
 	*Table
-	re    func() *regexp.Regexp // few texts need it
-	ascii [utf8.RuneSelf]uint8  // class of each ASCII character
-	wide  int                   // the range with the first rune outside ASCII
-	cache atomic.Pointer[cache]
+	re     func() *regexp.Regexp // few texts need it
+	ascii  [utf8.RuneSelf]uint8  // class of each ASCII character
+	masked [utf8.RuneSelf]uint8  // the same, with one class for any digit
+	wide   int                   // the range with the first rune outside ASCII
+	cache  atomic.Pointer[cache]
 }
 
 // What precedes a position, as far as conditions distinguish it.
@@ -63,6 +64,10 @@ func New(t *Table) *Machine {
 			m.ascii[r] = t.Classes[i]
 		}
 	}
+	m.masked = m.ascii
+	for digit := '0'; digit <= '9'; digit++ {
+		m.masked[digit] = uint8(len(t.Samples) - 1)
+	}
 	m.cache.Store(m.newCache(false))
 	return m
 }
@@ -80,13 +85,23 @@ func (m *Machine) classOf(r rune) int {
 // for new states, or for package regexp. When it would exceed most, Match gives up and returns true and a cost
 // above most.
 func (m *Machine) Match(s string, most int) (matched bool, cost int) {
+	return m.match(s, &m.ascii, most)
+}
+
+// MatchAnyDigits is Match for all texts that differ from s only in which digits they have. It may report a match for a
+// text that needs too many states.
+func (m *Machine) MatchAnyDigits(s string, most int) (matched bool, cost int) {
+	return m.match(s, &m.masked, most)
+}
+
+func (m *Machine) match(s string, classes *[utf8.RuneSelf]uint8, most int) (matched bool, cost int) {
 	c := m.cache.Load()
 	st := c.start
 	built, positions := 0, 0
 	for i := 0; i < len(s) && !st.final; {
 		class := 0
 		if b := s[i]; b < utf8.RuneSelf {
-			class = int(m.ascii[b])
+			class = int(classes[b])
 			i++
 		} else {
 			r, size := utf8.DecodeRuneInString(s[i:])
@@ -97,7 +112,7 @@ func (m *Machine) Match(s string, most int) (matched bool, cost int) {
 		if next == nil {
 			if built > maxBuilt && built*bytesPerState > i {
 				cost += (bytePrice + bytePositionPrice*positions/built) * len(s)
-				return cost > most || m.re().MatchString(s), cost
+				return cost > most || classes == &m.masked || m.re().MatchString(s), cost
 			}
 			again := c.again
 			next, c = m.step(c, st, class)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp/syntax"
 	"slices"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 )
@@ -23,13 +24,13 @@ type Table struct {
 	// Runes are in ranges, and ranges that no instruction distinguishes are in one class.
 	Bounds  []rune // first runes of the ranges, ascending
 	Classes []byte // class of each range
-	Samples []rune // one rune of each class
+	Samples []rune // one rune of each class; the last class is that of [Machine.MatchAnyDigits]
 }
 
 // classSet is a set of classes.
 type classSet [4]uint64
 
-// maxClasses is how many classes of runes a machine may have. The end of the text is one more.
+// maxClasses is how many classes of runes a machine may have. Any digit and the end of the text are two more.
 const maxClasses = 255
 
 // NewTable compiles an expression in the syntax of package regexp. It returns an error for an invalid expression, and
@@ -124,6 +125,13 @@ func (t *Table) classify(readers []*syntax.Inst) error {
 			}
 		}
 		t.Classes = append(t.Classes, class)
+	}
+	anyDigit := len(t.Samples)
+	t.Samples = append(t.Samples, '0')
+	for i, inst := range readers {
+		if strings.ContainsFunc("0123456789", func(digit rune) bool { return reads(inst, digit) }) {
+			t.Sets[i][anyDigit>>6] |= 1 << (anyDigit & 63)
+		}
 	}
 	return nil
 }

@@ -4,15 +4,23 @@ import "slices"
 
 // class is a set of links that check the same values.
 type class struct {
-	id       uint64
-	root     node          // the value itself
-	byBytes  []byteTrigger // of these links
-	triggers trait         // the bytes of all of them
+	id      uint64
+	root    node          // the value itself
+	byBytes []byteTrigger // of these links, those with the most usual bytes first
+	short   trait         // of all links
+	always  []uint16      // links without needs, which are always tested
+	steps   []stepUse     // each transformation in the tree once
+}
+
+// stepUse is a transformation, with kinds of which its result needs one to matter to any link.
+type stepUse struct {
+	*transformation
+	needed trait
 }
 
 // node is one step in the tree of transformations that the links of a class use.
 type node struct {
-	minds          trait  // of step
+	needed         trait  // a text without these traits matches none of linksWithBelow
 	mindedBelow    trait  // by the steps that follow; a text without these traits stays the same to the end
 	linksWithBelow bitSet // links, and those of the steps that follow
 	links          bitSet // links that check this text; nil: none
@@ -36,11 +44,15 @@ func (c *compiler) class(links []uint16) *class {
 	k := &class{id: uint64(len(c.classes))}
 	for _, l := range links {
 		c.addChain(&k.root, l, c.p.links[l].chain)
+		k.short |= c.p.links[l].short
+		if slices.Contains(c.always, l) {
+			k.always = append(k.always, l)
+		}
 	}
+	k.addSteps(&k.root)
 	for _, t := range c.byteTriggers {
 		if k.root.linksWithBelow.has(t.link) {
 			k.byBytes = append(k.byBytes, t)
-			k.triggers |= t.bytes
 		}
 	}
 	c.classes[string(key)] = k
@@ -57,6 +69,7 @@ func (c *compiler) addChain(n *node, link uint16, steps []*transformation) {
 	}
 	each := c.p.links[link].each
 	add(&n.linksWithBelow)
+	n.needed |= neededBefore(steps, c.p.links[link].needed)
 	if each || len(steps) == 0 {
 		add(&n.links)
 	}
@@ -66,9 +79,23 @@ func (c *compiler) addChain(n *node, link uint16, steps []*transformation) {
 	at := slices.IndexFunc(n.next, func(next node) bool { return next.step == steps[0] && next.each == each })
 	if at < 0 {
 		at = len(n.next)
-		n.next = append(n.next, node{minds: steps[0].minds, step: steps[0], each: each})
+		n.next = append(n.next, node{step: steps[0], each: each})
 	}
 	next := &n.next[at]
 	c.addChain(next, link, steps[1:])
-	n.mindedBelow |= next.minds | next.mindedBelow
+	n.mindedBelow |= next.step.minds | next.mindedBelow
+}
+
+// addSteps lists the transformations that follow a node.
+func (c *class) addSteps(n *node) {
+	for i := range n.next {
+		next := &n.next[i]
+		at := slices.IndexFunc(c.steps, func(use stepUse) bool { return use.transformation == next.step })
+		if at < 0 {
+			at = len(c.steps)
+			c.steps = append(c.steps, stepUse{transformation: next.step})
+		}
+		c.steps[at].needed |= next.needed
+		c.addSteps(next)
+	}
 }

@@ -1,6 +1,7 @@
 package prefilter
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -22,9 +23,8 @@ type compiler struct {
 	targets   []linkTarget
 	phase     int // of the current rule
 
-	triggers, further literalList
-	byteTriggers      []byteTrigger
-	shortTriggers     []uint16 // links
+	triggers     literalList
+	byteTriggers []byteTrigger
 }
 
 // setter is a rule that sets a transaction variable.
@@ -58,8 +58,8 @@ func Compile(src Source) (*Program, error) {
 	}
 	c := &compiler{
 		src: src, constants: constants(rules, src), p: &Program{ids: map[int]int{}, Cache: newCache()},
-		triggers: literalList{numbers: map[string]uint16{}}, further: literalList{numbers: map[string]uint16{}},
-		classes: map[string]*class{}, keyTests: map[string]test{},
+		triggers: literalList{numbers: map[string]uint16{}},
+		classes:  map[string]*class{}, keyTests: map[string]test{},
 	}
 	c.rules = slices.DeleteFunc(slices.Clone(rules), func(r *seclang.Rule) bool { return !c.loaded(r) })
 	loaded := slices.DeleteFunc(slices.Clone(c.rules), c.idle)
@@ -190,8 +190,9 @@ func (c *compiler) link(index int, l *seclang.Rule) (n uint16, setters []int, er
 		return 0, nil, errors.New("there are too many rules")
 	}
 	each := l.Has("multimatch")
-	c.p.links = append(c.p.links, link{rule: index, test: op.test, size: op.size, chain: chain, each: each})
+	c.p.links = append(c.p.links, link{operator: op, rule: index, needed: op.needed(), chain: chain, each: each})
 	c.needs(n, op.alternatives)
+	c.p.links[n].alternatives = nil // they are large
 	for _, t := range include {
 		target := linkTarget{link: n, target: t}
 		for _, v := range variables[t.Name] {
@@ -270,25 +271,14 @@ func chainOf(l *seclang.Rule) ([]*transformation, error) {
 	return chain, nil
 }
 
-func (c *compiler) setOf(links []uint16) bitSet {
-	set := make(bitSet, c.p.words)
-	for _, n := range links {
-		set.add(n)
-	}
-	return set
-}
-
 func (c *compiler) finish() error {
 	p := c.p
 	p.words = (len(p.links) + 63) / 64
-	p.always = c.setOf(c.always)
-	p.shortTriggers = c.setOf(c.shortTriggers)
-	p.needs = max(len(c.triggers.numbers), len(c.further.numbers))
-	if p.needs > math.MaxUint16 || len(c.targets) >= math.MaxUint16-countFlag {
+	slices.SortStableFunc(c.byteTriggers, func(a, b byteTrigger) int { return cmp.Compare(b.anyOf, a.anyOf) })
+	if len(c.triggers.numbers) > math.MaxUint16 || len(c.targets) >= math.MaxUint16-countFlag {
 		return errors.New("the rules have too many conditions")
 	}
 	p.triggers = newFinder(c.triggers.literals)
-	p.further = newFinder(c.further.literals)
 	c.assignLinks()
 	s := p.NewScan()
 	for v, value := range initial {

@@ -3,11 +3,12 @@
 // It never decides that a rule matches. When it cannot exclude a rule, the engine checks the request, and only the
 // engine finds and blocks.
 //
-//	value ─ in the cache: no rule matched it before ───────────────────── done
-//	      └ apply the rules' transformations: most change nothing,
-//	        so there are few different texts
-//	        └ byte classes and a small Bloom filter find the bytes and literals that the rules require
-//	          └ run the operators of the rules whose bytes and literals are all there
+//	value ─ no rule can match it with any digits (shape.go) ───────────── done
+//	      ├ it is short, and lacks what each rule needs (plain.go) ────── done
+//	      ├ in the cache: no rule matched it before ───────────────────── done
+//	      └ apply the transformations of the rules that can match its kinds of bytes
+//	        └ a small Bloom filter finds the literals that the rules require
+//	          └ run the operators of the rules whose bytes and rarest literal are there
 //	            └ none matches ────────────────────────────────────────── done
 //	              one matches ─ the rule is a candidate
 //

@@ -138,17 +138,13 @@ func (f *foundNeeds) reset() {
 	f.list = f.list[:0]
 }
 
-// scan adds the needs of the literals in s to found. It returns the cost beyond one step for each byte.
-func (f *finder) scan(s string, found *foundNeeds) (cost int) {
-	return f.scanLong(s, found) + f.scanShort(s, found)
-}
-
-// scanLong is scan for the literals of four bytes or more.
+// scanLong adds the needs of the literals of four bytes or more in s to found. It returns the cost beyond one step for
+// each byte.
 func (f *finder) scanLong(s string, found *foundNeeds) (cost int) {
 	return f.scanIndex(&f.quads, math.MaxUint32, s, found)
 }
 
-// scanShort is scan for the other literals.
+// scanShort is scanLong for the other literals.
 func (f *finder) scanShort(s string, found *foundNeeds) (cost int) {
 	return f.scanIndex(&f.pairs, math.MaxUint16, s, found)
 }

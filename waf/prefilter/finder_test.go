@@ -65,3 +65,8 @@ func TestFinderPricesItsComparisons(t *testing.T) {
 		t.Errorf("1,000 comparisons of %d bytes cost %d", len(long), cost)
 	}
 }
+
+// scan looks for the literals of both lengths.
+func (f *finder) scan(s string, found *foundNeeds) (cost int) {
+	return f.scanLong(s, found) + f.scanShort(s, found)
+}

@@ -126,3 +126,65 @@ func TestLibinjectionFindsNoScriptWithoutItsNeeds(t *testing.T) {
 		}
 	}
 }
+
+// A shortcut covers all links of a class, so with many rules one of them nearly always prevents it. Here each program
+// has one or two, and each value comes again and again with other digits, as in a list.
+func TestValuesWithOtherDigitsAreJudgedByTheirOwn(t *testing.T) {
+	operators := []string{
+		`@rx \.17\.`, `@rx ^[^7]*1$`, `@rx \b[0-6]{2}\b`, `@rx (?i)a\.?7`, `@rx A\W*1`, `@rx a 1|b7`, `@rx \x{d7}|17`, `!@rx 7`,
+		`@rx [\x{17f}7]a`, `@rx (?i)k1`, `@rx ^\w{2}$`, `@rx [{}^]`, `@rx a/1`, "@pm 17 a.1", "@pm ab.71 7", "@pm ab17",
+		"@contains 71", "@gt 17", "@eq 7", "@validateByteRange 0-54,56-255", "@detectSQLi",
+	}
+	pieces := []string{
+		"0", ".", "a", "00", "ab", "A", "-", " ", ",", "/", "./", ":", "'", "--", "/*", "*/", "\x00", "\t", `\`, "%3", "%",
+		"&#", "+", "YT", "MTc", "\u017f", "\u212a", "\xff", " or ",
+	}
+	names := slices.Sorted(maps.Keys(transformations))
+	g := rand.New(rand.NewPCG(1, 2))
+	anyDigits := func(r rune) rune {
+		if r == '0' {
+			return rune("170"[g.IntN(3)])
+		}
+		return r
+	}
+	matches, shortcuts := 0, 0
+	for range 600 {
+		var text string
+		var chosen []string
+		for id := range 1 + g.IntN(2) {
+			actions := []string{"", ",multiMatch"}[g.IntN(2)]
+			for range g.IntN(4) {
+				actions += ",t:" + []string{"base64decode", names[g.IntN(len(names))]}[min(1, g.IntN(8))]
+			}
+			chosen = append(chosen, operators[g.IntN(len(operators))])
+			text += fmt.Sprintf("SecRule ARGS \"%s\" \"id:%d,pass,log%s\"\n", chosen[id], id+1, actions)
+		}
+		p := programOf(t, text)
+		s := p.NewScan()
+		for range 60 {
+			shape := ""
+			for range 1 + g.IntN(6) {
+				shape += pieces[g.IntN(1+g.IntN(len(pieces)))]
+			}
+			for range 6 {
+				value := strings.Map(anyDigits, shape)
+				want := false
+				for n, operator := range chosen {
+					want = want || matchesStepByStep(&p.links[n], holdsOf(&p.links[n], operator), value)
+				}
+				cleared := s.Clear(ArgPost, value)
+				if want && (cleared || s.Value(ArgPost, "a", value)) {
+					t.Fatalf("%q passes (by Clear: %v), but matches one of\n%s", value, cleared, text)
+				}
+				if want {
+					matches++
+				} else if cleared {
+					shortcuts++
+				}
+			}
+		}
+	}
+	if matches < 10_000 || shortcuts < 10_000 {
+		t.Errorf("%d values match and %d take a shortcut, want 10,000 of each", matches, shortcuts)
+	}
+}

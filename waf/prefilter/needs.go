@@ -5,24 +5,22 @@ import (
 	"strings"
 )
 
-// alternative is one way for a link to match: its needs, without the trigger, by which it is found.
+// alternative is one way for a link to match. It is found by its trigger. Of its other needs only the bytes are checked,
+// because a search for their literals would cost as much as the operator.
 type alternative struct {
-	link     uint16
-	bytes    []trait // the text must have one kind of each
-	literals []literalNeed
+	link  uint16
+	bytes []trait // the text must have one kind of each
 }
 
-// literalNeed is a need for one of some literals.
-type literalNeed struct {
-	number uint16 // for those of two bytes or more
-	bytes  trait  // the others
+// fits reports whether a text has the bytes, and is still to be checked by the link.
+func (a *alternative) fits(t *textState) bool {
+	return t.links.has(a.link) && !slices.ContainsFunc(a.bytes, func(anyOf trait) bool { return anyOf&t.traits == 0 })
 }
 
 // byteTrigger is an alternative that is found by a need for bytes.
 type byteTrigger struct {
-	bytes       trait
-	link        uint16
-	alternative uint32 // by index in Program.byBytes
+	anyOf trait
+	*alternative
 }
 
 // literalList collects the literals of a finder.
@@ -31,24 +29,21 @@ type literalList struct {
 	numbers  map[string]uint16 // joined literals → need
 }
 
-// add registers the literals of a need, unless they are known.
-func (l *literalList) add(texts []string) (n literalNeed) {
+// add registers the literals of a need, unless they are known, and returns its number.
+func (l *literalList) add(texts []string) uint16 {
 	key := strings.Join(texts, "\x00")
 	number, known := l.numbers[key]
 	if !known {
 		number = uint16(len(l.numbers))
 		l.numbers[key] = number
-	}
-	n.number = number
-	for _, text := range texts {
-		switch {
-		case len(text) == 1:
-			n.bytes |= traitsOf(text)
-		case !known:
+		for _, text := range texts {
 			l.literals = append(l.literals, literal{text, number})
+			if masked := maskDigits(nil, text); string(masked) != text { // see shape.go
+				l.literals = append(l.literals, literal{string(masked), number})
+			}
 		}
 	}
-	return n
+	return number
 }
 
 // needs registers the literals or bytes by which a link is found.
@@ -61,57 +56,41 @@ func (c *compiler) needs(link uint16, alternatives [][]need) {
 	}
 }
 
-// alternative registers one way for a link to match. Its trigger is the strongest need. But ordinary texts are full of
-// short literals, so a rare byte is preferred to those.
+// alternative registers one way for a link to match. Its trigger is the rarest need.
 func (c *compiler) alternative(link uint16, needs []need) {
-	needs = slices.Clone(needs)
-	slices.SortStableFunc(needs, func(a, b need) int { return b.strength() - a.strength() })
+	needs = rarestFirst(needs)
 	alt := alternative{link: link}
-	for i := range needs {
-		alt.bytes = append(alt.bytes, needs[i].traits())
+	for _, n := range needs {
+		alt.bytes = append(alt.bytes, n.traits())
 	}
-	rare := slices.IndexFunc(alt.bytes, func(t trait) bool { return t&ordinary == 0 })
-	short := slices.ContainsFunc(needs[0].Literals, func(text string) bool { return len(text) < quadBytes })
-	byLiterals := len(needs[0].Literals) > 0 && (!short || rare < 0)
-	further := needs
-	if byLiterals {
-		further = needs[1:]
+	slices.Sort(alt.bytes)
+	trigger := needs[0]
+	if trigger.Kinds != 0 {
+		c.byteTriggers = append(c.byteTriggers, byteTrigger{trigger.Kinds, &alt})
 	}
-	for _, n := range further {
-		if len(n.Literals) > 0 {
-			alt.literals = append(alt.literals, c.further.add(n.Literals))
-		}
-	}
-	if !byLiterals {
-		c.triggerByBytes(alt.bytes[max(rare, 0)], alt)
+	if len(trigger.Literals) == 0 {
 		return
 	}
-	if short {
-		c.shortTriggers = append(c.shortTriggers, link)
-	}
-	trigger := c.triggers.add(needs[0].Literals)
-	if int(trigger.number) == len(c.p.byNeed) {
+	number := c.triggers.add(trigger.Literals)
+	if int(number) == len(c.p.byNeed) {
 		c.p.byNeed = append(c.p.byNeed, nil)
 	}
-	c.p.byNeed[trigger.number] = append(c.p.byNeed[trigger.number], alt)
-	if trigger.bytes != 0 {
-		c.triggerByBytes(trigger.bytes, alt)
+	c.p.byNeed[number] = append(c.p.byNeed[number], alt)
+	for _, text := range trigger.Literals {
+		if len(text) < quadBytes {
+			c.p.links[link].short |= min(traitsOf(text).rarest(), alt.bytes[0])
+		}
 	}
-}
-
-func (c *compiler) triggerByBytes(bytes trait, alt alternative) {
-	c.byteTriggers = append(c.byteTriggers, byteTrigger{bytes, alt.link, uint32(len(c.p.byBytes))})
-	c.p.byBytes = append(c.p.byBytes, alt)
 }
 
 // traits returns kinds of bytes of which a text has at least one if it fulfils the need.
-func (n *need) traits() trait {
-	bytes := n.Bytes
+func (n need) traits() trait {
+	anyOf := n.Kinds
 	for _, text := range n.Literals {
-		bytes.add(slices.MinFunc(bytesOf(text), func(a, b byte) int { return commonness[a] - commonness[b] }))
+		anyOf |= traitsOf(text).rarest()
 	}
-	return bytes.traits()
+	return anyOf
 }
 
-// anyByteOf returns the requirements of an operator that matches no text without one of these bytes.
-func anyByteOf(bytes byteSet) [][]need { return [][]need{{{Bytes: bytes}}} }
+// anyKindOf returns the requirements of an operator that matches no text without one of these kinds.
+func anyKindOf(kinds trait) [][]need { return [][]need{{{Kinds: kinds}}} }

@@ -3,6 +3,7 @@ package prefilter
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"fmt"
 	"io/fs"
 	"path"
@@ -22,10 +23,22 @@ import (
 type operator struct {
 	// test reports whether a value matches. nil: it matches if the needs are fulfilled.
 	test test
+	// testShape reports whether a value may match with any digits in place of its own. nil: it always may.
+	testShape test
 	// alternatives are those of requirements. nil: every value must be tested.
 	alternatives [][]need
 	// size is the number of instructions of the pattern.
 	size int
+	// guard is that of a [Detector].
+	guard func(string) bool
+}
+
+// needed returns kinds of which a text has at least one if the operator matches it.
+func (o *operator) needed() (anyOf trait) {
+	for _, needs := range o.alternatives {
+		anyOf |= needs[len(needs)-1].traits() // see requirements
+	}
+	return cmp.Or(anyOf, isText)
 }
 
 // test reports whether an operator matches a value, and the cost beyond the fixed price of a test. If the cost
@@ -101,25 +114,23 @@ func (c *compiler) operator(l *seclang.Rule) (operator, bool) {
 		o.test = slow(func(s string) bool { found, _ := libinjection.IsSQLi(s); return found }, tokenByToken)
 	case "detectxss":
 		o.test = slow(libinjection.IsXSS, tokenByToken)
-		o.alternatives = [][]need{{{Literals: []string{"<", "="}}}} // it finds tags, and attributes with a value
+		o.alternatives = anyKindOf(traitsOf("<=")) // it finds tags, and attributes with a value
 	case "validatebyterange":
-		var invalid byteSet
-		invalid, ok = outsideRange(arg)
-		o.test = plain(func(s string) bool { return slices.ContainsFunc(bytesOf(s), invalid.has) })
-		o.alternatives = anyByteOf(invalid)
+		o, ok = compileByteRange(arg)
 	case "validateurlencoding":
 		o.test = plain(badURLEncoding)
-		o.alternatives = [][]need{{{Literals: []string{"%"}}}}
+		o.alternatives = anyKindOf(traitsOf("%"))
 	case "validateutf8encoding":
 		o.test = plain(func(s string) bool { return !utf8.ValidString(s) })
-		o.alternatives = anyByteOf(highBytes().Bytes)
+		o.alternatives = anyKindOf(hasHigh)
 	case "unconditionalmatch":
 		o.test = plain(func(string) bool { return true })
 	case "nomatch":
 		o.test = plain(func(string) bool { return false })
 	default:
-		if detect := c.src.Detectors[op.Name]; detect != nil {
-			o.test = slow(detect, tokenByToken)
+		if d, known := c.src.Detectors[op.Name]; known {
+			o.test, o.guard = slow(d.Matches, tokenByToken), d.Guard
+			o.testShape = plain(d.Guard)
 			break
 		}
 		var holds func(string) bool
@@ -177,10 +188,8 @@ func compare(name, arg string) (func(string) bool, bool) {
 
 // compilePhrases returns the operator that looks for one of the phrases, ignoring the case of ASCII letters.
 func compilePhrases(phrases []string) (operator, bool) {
-	if len(phrases) == 0 || slices.Contains(phrases, "") {
-		return operator{}, false
-	}
-	return operator{alternatives: [][]need{{{Literals: unique(phrases)}}}}, true
+	n, ok := oneOf(unique(phrases))
+	return operator{alternatives: [][]need{{n}}}, ok
 }
 
 // Phrases returns the phrases in a file for @pmFromFile, in lower case.
@@ -193,9 +202,9 @@ func Phrases(data []byte) (phrases []string) {
 	return phrases
 }
 
-// outsideRange returns the bytes that the argument of @validateByteRange does not list.
-func outsideRange(arg string) (byteSet, bool) {
-	var valid byteSet
+// compileByteRange returns the operator that looks for a byte which the argument of @validateByteRange does not list.
+func compileByteRange(arg string) (o operator, ok bool) {
+	var valid [256]bool
 	for part := range strings.SplitSeq(arg, ",") {
 		lo, hi, isRange := strings.Cut(strings.TrimSpace(part), "-")
 		if !isRange {
@@ -204,13 +213,22 @@ func outsideRange(arg string) (byteSet, bool) {
 		a, err := strconv.ParseUint(lo, 10, 8)
 		b, err2 := strconv.ParseUint(hi, 10, 8)
 		if err != nil || err2 != nil {
-			return byteSet{}, false
+			return o, false
 		}
 		for c := a; c <= b; c++ {
-			valid.add(byte(c))
+			valid[c] = true
 		}
 	}
-	return byteSet{^valid[0], ^valid[1], ^valid[2], ^valid[3]}, true
+	var invalid trait
+	for c, is := range &valid {
+		if !is {
+			invalid |= kindOf(rune(c))
+		}
+	}
+	isInvalid := func(c byte) bool { return !valid[c] }
+	o.test = plain(func(s string) bool { return slices.ContainsFunc(bytesOf(s), isInvalid) })
+	o.alternatives = anyKindOf(invalid)
+	return o, true
 }
 
 func badURLEncoding(s string) bool {

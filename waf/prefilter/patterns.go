@@ -91,7 +91,8 @@ func (p Patterns) operator(text string) (o operator, ok bool) {
 	}
 	o.alternatives = one.Needs
 	if one.Table != nil {
-		o.test, o.size = dfa.New(one.Table).Match, one.Table.Size()
+		m := dfa.New(one.Table)
+		o.test, o.testShape, o.size = m.Match, m.MatchAnyDigits, m.Size()
 	} else if re, err := regexp.Compile(engineFlags + text); err == nil {
 		o.test, o.size = slow(re.MatchString, byteByByte), len(text)
 	}
@@ -101,7 +102,7 @@ func (p Patterns) operator(text string) (o operator, ok bool) {
 		if o.test != nil {
 			byBytes = byBytes.or(o.test)
 		}
-		o.test = byBytes
+		o.test, o.testShape = byBytes, nil
 	}
 	return o, true
 }

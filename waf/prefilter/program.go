@@ -2,6 +2,8 @@ package prefilter
 
 import (
 	"io/fs"
+	"iter"
+	"math/bits"
 	"slices"
 
 	"sluice/waf/seclang"
@@ -20,10 +22,13 @@ type Source struct {
 	// of the rules that do not apply. See [Scan.View].
 	Views []func(id int) bool
 	// Detectors are further operators that the engine has, by name. They cost at most what libinjection does.
-	Detectors map[string]func(value string) bool
+	Detectors map[string]Detector
 	// Patterns spares the work for the expressions that it has, and gets those that it lacks. It may be nil.
 	Patterns Patterns
 }
+
+// Detector is an operator. A text only matches if it passes Guard, which is quick and treats all digits alike.
+type Detector struct{ Guard, Matches func(value string) bool }
 
 // Program is the compiled prefilter for one set of rules. It is immutable, but for its cache.
 type Program struct {
@@ -35,14 +40,9 @@ type Program struct {
 	words    int // length of a set of links
 
 	triggers *finder         // of the literals by which alternatives are found
-	further  *finder         // of their other literals
-	needs    int             // how many needs a finder has at most
 	byNeed   [][]alternative // by the trigger
-	byBytes  []alternative   // see [byteTrigger]
 
-	always        bitSet // links without needs, which are always tested
-	shortTriggers bitSet // links with a trigger of two or three bytes
-	atStart       bitSet // links that match the initial values of a request, see [initial]
+	atStart bitSet // links that match the initial values of a request, see [initial]
 
 	vars   [][NumVars]variable // one for each view
 	counts []countTarget
@@ -62,14 +62,17 @@ func (s bitSet) add(n uint16)      { s[n>>6] |= 1 << (n & 63) }
 func (s bitSet) remove(n uint16)   { s[n>>6] &^= 1 << (n & 63) }
 func (s bitSet) has(n uint16) bool { return s[n>>6]&(1<<(n&63)) != 0 }
 
-// meets reports whether two sets of the same length have a number in common.
-func (s bitSet) meets(other bitSet) bool {
-	for w, set := range s {
-		if set&other[w] != 0 {
-			return true
+// all returns the numbers in ascending order.
+func (s bitSet) all() iter.Seq[uint16] {
+	return func(yield func(uint16) bool) {
+		for w, set := range s {
+			for ; set != 0; set &= set - 1 {
+				if !yield(uint16(w<<6 + bits.TrailingZeros64(set))) {
+					return
+				}
+			}
 		}
 	}
-	return false
 }
 
 // Unfiltered is a rule that cannot be excluded, and the reason. While it is loaded, the engine checks every
@@ -84,11 +87,12 @@ func (p *Program) Unfiltered() []Unfiltered { return p.opaque }
 
 // link is one condition of a rule. At least one value must fulfil it.
 type link struct {
-	rule  int
-	test  test // nil: a value with the needs matches
-	size  int  // instructions of the pattern
-	chain []*transformation
-	each  bool // multiMatch: tests the value before and after each transformation
+	operator
+	rule   int
+	needed trait // a text without these traits does not match
+	short  trait // a text without these traits is not found by a trigger of two or three bytes
+	chain  []*transformation
+	each   bool // multiMatch: tests the value before and after each transformation
 }
 
 // rule is a chain of links.

@@ -2,27 +2,17 @@ package prefilter
 
 import (
 	"cmp"
-	"math/bits"
 	"regexp/syntax"
 	"slices"
 	"strings"
 	"unicode/utf8"
 )
 
-// byteSet is a set of bytes.
-type byteSet [4]uint64
-
-func (s *byteSet) add(c byte)      { s[c>>6] |= 1 << (c & 63) }
-func (s *byteSet) has(c byte) bool { return s[c>>6]&(1<<(c&63)) != 0 }
-func (s *byteSet) len() int {
-	return bits.OnesCount64(s[0]) + bits.OnesCount64(s[1]) + bits.OnesCount64(s[2]) + bits.OnesCount64(s[3])
-}
-
-// need is one requirement of a pattern: every text that matches contains at least one of these literals, in any
-// case, or at least one of these bytes. Exactly one of the two is set.
+// need is one requirement of a pattern: every text that matches contains one of these literals, in any case, or a byte
+// of one of these kinds.
 type need struct {
-	Literals []string // in lower case
-	Bytes    byteSet
+	Literals []string // in lower case, two bytes or more
+	Kinds    trait
 }
 
 // Limits of expanded patterns. Beyond them a need is split into weaker ones, never guessed.
@@ -36,7 +26,7 @@ const (
 // alternative. ok is false when nothing is known.
 //
 // Texts are compared with ASCII letters in lower case. A pattern that ignores case also matches U+017F for s and
-// U+212A for k. For a text with one of these, do not rely on needs (see foldHazard).
+// U+212A for k. For a text with one of these, rely only on the last need of each alternative (see foldHazard).
 //
 // With bytewise, the needs also hold for a matcher that takes \x{e9} for one byte.
 func requirements(pattern string, bytewise bool) (alternatives [][]need, ok bool) {
@@ -49,7 +39,7 @@ func requirements(pattern string, bytewise bool) (alternatives [][]need, ok bool
 		if len(needs) == 0 {
 			return nil, false
 		}
-		alternatives = append(alternatives, needs)
+		alternatives = append(alternatives, append(needs, need{Kinds: rarestKinds(branch)}))
 	}
 	return alternatives, true
 }
@@ -98,32 +88,19 @@ func oneOf(literals []string) (need, bool) {
 	if len(literals) == 0 || slices.Contains(literals, "") {
 		return need{}, false
 	}
-	if longest(literals) > 1 {
-		return need{Literals: literals}, true
-	}
 	var n need
 	for _, l := range literals {
-		n.Bytes.addFolded(l[0])
+		if len(l) == 1 {
+			n.Kinds |= traitsOf(l)
+		} else {
+			n.Literals = append(n.Literals, l)
+		}
 	}
 	return n, true
 }
 
-// addFolded adds a byte, and for a letter also its capital.
-func (s *byteSet) addFolded(c byte) {
-	s.add(c)
-	if 'a' <= c && c <= 'z' {
-		s.add(c - 'a' + 'A')
-	}
-}
-
 // analysis derives needs from a pattern.
 type analysis struct{ bytewise bool }
-
-// highBytes returns the need for a byte outside ASCII.
-func highBytes() (n need) {
-	n.Bytes[2], n.Bytes[3] = ^uint64(0), ^uint64(0)
-	return n
-}
 
 func (a analysis) of(re *syntax.Regexp) patternFacts {
 	switch re.Op {
@@ -134,7 +111,7 @@ func (a analysis) of(re *syntax.Regexp) patternFacts {
 		var b []byte
 		for _, r := range re.Rune {
 			if a.bytewise && r >= utf8.RuneSelf {
-				return patternFacts{demands: []need{highBytes()}}
+				return patternFacts{demands: []need{{Kinds: hasHigh}}}
 			}
 			foldsBeyondASCII := r >= utf8.RuneSelf && re.Flags&syntax.FoldCase != 0
 			if r == utf8.RuneError || foldsBeyondASCII {
@@ -191,11 +168,11 @@ func analyseClass(ranges []rune) patternFacts {
 				if r == 0x17f || r == 0x212a { // see foldHazard
 					continue
 				}
-				n = n.or(highBytes())
+				n.Kinds |= hasHigh
 				spelt = false
 				break
 			}
-			n.Bytes.addFolded(byte(foldASCII(r)))
+			n.Kinds |= kindOf(r)
 			spelt = spelt && len(exact) <= 2*maxClassExact
 			if spelt {
 				exact = append(exact, string(foldASCII(r)))
@@ -206,7 +183,7 @@ func analyseClass(ranges []rune) patternFacts {
 	if spelt && len(exact) > 0 && len(exact) <= maxClassExact {
 		return exactly(exact...)
 	}
-	if n.Bytes.len() == 256 || n.Bytes.len() == 0 {
+	if n.Kinds == 0 {
 		return patternFacts{}
 	}
 	return patternFacts{demands: []need{n}}
@@ -264,13 +241,12 @@ func (a analysis) alternate(subs []*syntax.Regexp) patternFacts {
 	if isExact && len(exact) <= maxLiterals {
 		return exactly(exact...)
 	}
-	// One of the strongest needs of the branches is always fulfilled. The same is true for the second strongest.
+	// One of the rarest needs of the branches is always fulfilled. The same is true for the second rarest.
 	var demands []need
 	for round := range 2 {
 		var union need
 		for _, f := range all {
-			needs := slices.Clone(f.needs())
-			slices.SortStableFunc(needs, func(a, b need) int { return cmp.Compare(b.strength(), a.strength()) })
+			needs := rarestFirst(f.needs())
 			if len(needs) == 0 {
 				return patternFacts{demands: demands}
 			}
@@ -281,51 +257,30 @@ func (a analysis) alternate(subs []*syntax.Regexp) patternFacts {
 	return patternFacts{demands: demands}
 }
 
-// strength sorts needs by how rarely a text fulfils them.
-func (n *need) strength() int {
-	if len(n.Literals) == 0 {
-		letters := 0
-		for c := range 256 {
-			isLetter := 'a' <= c|0x20 && c|0x20 <= 'z'
-			isDigit := '0' <= c && c <= '9'
-			if n.Bytes.has(byte(c)) && (isLetter || isDigit || c == ' ') {
-				letters++
-			}
+// rarestFirst returns the needs sorted by how often ordinary texts fulfil them.
+func rarestFirst(needs []need) []need {
+	return slices.SortedStableFunc(slices.Values(needs), func(a, b need) int { return cmp.Compare(a.chance(), b.chance()) })
+}
+
+// chance estimates how often the need is fulfilled at one position of an ordinary text.
+func (n need) chance() float64 {
+	sum := n.Kinds.chance()
+	for _, l := range n.Literals {
+		product := 1.0
+		for _, c := range []byte(l) {
+			product *= traitOf[c].chance()
 		}
-		return 40 - letters - n.Bytes.len()/8
+		sum += product
 	}
-	return 40 * len(slices.MinFunc(n.Literals, func(a, b string) int { return len(a) - len(b) }))
+	return sum
 }
 
 // or returns the need that one of two needs is fulfilled.
 func (n need) or(m need) need {
-	empty := func(x *need) bool { return len(x.Literals) == 0 && x.Bytes == byteSet{} }
-	switch {
-	case empty(&n):
-		return m
-	case empty(&m):
-		return n
-	case len(n.Literals) > 0 && len(m.Literals) > 0:
-		return need{Literals: unique(append(slices.Clone(n.Literals), m.Literals...))}
-	}
-	out := n.Bytes
-	for i := range out {
-		out[i] |= m.Bytes[i]
-	}
-	for _, l := range append(slices.Clone(n.Literals), m.Literals...) {
-		out.addFolded(rarest(l))
-	}
-	return need{Bytes: out}
-}
-
-// rarest returns a byte of l that stands for it in a set of bytes, if possible one that is not a letter.
-func rarest(l string) byte {
-	for i := range len(l) {
-		if c := l[i]; c < 'a' || c > 'z' {
-			return c
-		}
-	}
-	return l[0]
+	either := need{Kinds: n.Kinds | m.Kinds}
+	hasKind := func(literal string) bool { return traitsOf(literal)&either.Kinds != 0 }
+	either.Literals = slices.DeleteFunc(unique(slices.Concat(n.Literals, m.Literals)), hasKind)
+	return either
 }
 
 func unique(s []string) []string {

@@ -22,12 +22,9 @@ func fulfils(alternatives [][]need, s string) bool {
 	for _, needs := range alternatives {
 		all := true
 		for _, n := range needs {
-			ok := false
+			ok := (traitsOf(s)|isText)&n.Kinds != 0
 			for _, l := range n.Literals {
 				ok = ok || strings.Contains(lower, l)
-			}
-			for i := range len(s) {
-				ok = ok || n.Bytes.has(s[i])
 			}
 			all = all && ok
 		}

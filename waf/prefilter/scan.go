@@ -3,7 +3,6 @@ package prefilter
 import (
 	"encoding/binary"
 	"math"
-	"math/bits"
 	"slices"
 	"strconv"
 )
@@ -17,17 +16,19 @@ type Scan struct {
 	counts []int
 	cand   []bool // rules, after Candidates
 
-	// Buffers of matchLinks and Known.
+	// Buffers of matchLinks and Candidates.
 	texts     []textState
 	usedTexts int        // the most that texts has had since Reset
 	triggers  foundNeeds // of the current text
-	further   foundNeeds // of the current text, once it is scanned for them
-	scanned   scans
+	recent    [64]clearShape
+	cleared   int    // calls of Clear
 	entry     []byte // what is hashed
 
 	// effects are the links that values have matched, with duplicates, and within a group the counts, too.
 	effects []uint16
 	inGroup bool // see [Scan.Recall]
+	byShape bool // matchLinks looks for the links that match with any digits, and records no hits
+	spare   int  // what is left of spareWork
 
 	// Work is the cost so far, in nanoseconds of one reference core. Each step has a fixed price, so Work is the
 	// same on every machine.
@@ -49,8 +50,7 @@ func (s *Scan) spend(n int) bool {
 func (p *Program) NewScan() *Scan {
 	s := &Scan{
 		p: p, hit: make(bitSet, p.words), counts: make([]int, len(p.counts)+1), cand: make([]bool, len(p.rules)),
-		triggers: foundNeeds{set: make(bitSet, (p.needs+63)/64)},
-		further:  foundNeeds{set: make(bitSet, (p.needs+63)/64)},
+		triggers: foundNeeds{set: make(bitSet, (len(p.byNeed)+63)/64)},
 	}
 	s.Reset()
 	return s
@@ -61,7 +61,12 @@ func (s *Scan) Reset() {
 	clear(s.hit)
 	copy(s.hit, s.p.atStart)
 	clear(s.counts)
+	if s.cleared > fewValues {
+		clear(s.recent[:])
+	}
+	s.cleared = 0
 	s.Work, s.Limit = 0, math.MaxInt
+	s.spare = spareWork
 	s.view, s.inGroup = 0, false
 	used := s.texts[:s.usedTexts]
 	for i := range used {
@@ -81,7 +86,7 @@ func (s *Scan) Value(v Var, key, value string) (clear bool) {
 	}
 	clear = true
 	x := &s.p.vars[s.view][v]
-	c := x.any
+	c, traits := x.any, traitsOf(value)|isText
 	if key != "" {
 		if named, is := x.byKey[key]; is {
 			c = named
@@ -89,17 +94,20 @@ func (s *Scan) Value(v Var, key, value string) (clear bool) {
 		s.count(x.keys[key]...)
 	}
 	if c != nil {
-		clear = s.remembered(c, value)
+		clear = s.remembered(c, value, traits)
 	}
 	s.count(x.count...)
 	for _, r := range x.regex {
+		if r.class != nil && traits&r.class.root.needed == 0 {
+			continue
+		}
 		matched, cost := r.key(key, s.Limit-s.Work)
 		s.Work += cost
 		switch {
 		case matched && r.class == nil:
 			s.count(r.count)
 		case matched:
-			clear = s.remembered(r.class, value) && clear
+			clear = s.remembered(r.class, value, traits) && clear
 		}
 	}
 	return clear
@@ -151,43 +159,31 @@ func (s *Scan) ValueExcept(v Var, key, value string, except []bool) (clear bool)
 		return true
 	}
 	clear = true
-	for w := range s.hit {
-		for rest := s.hit[w] &^ before[w]; rest != 0; rest &= rest - 1 {
-			if n := uint16(w<<6 + bits.TrailingZeros64(rest)); except[s.p.links[n].rule] {
-				s.hit.remove(n)
-			} else {
-				clear = false
-			}
+	for n := range s.hit.all() {
+		switch {
+		case before.has(n):
+		case except[s.p.links[n].rule]:
+			s.hit.remove(n)
+		default:
+			clear = false
 		}
 	}
 	// This value may also fulfil conditions that an earlier value fulfilled.
 	return clear && !slices.ContainsFunc(before, func(links uint64) bool { return links != 0 })
 }
 
-// Known reports whether an argument is cached as one that no rule matches. kind distinguishes arguments whose view
-// depends on more than name and value. If known is false and ok is true, the caller may cache the fingerprint after
-// a check with all rules.
-func (s *Scan) Known(v Var, kind uint8, name, value string) (f Fingerprint, known, ok bool) {
-	if s.p.argumentsMatter || len(name)+len(value) > rememberBytes || s.Exceeded() {
-		return f, false, false
-	}
-	s.entry = append(append(s.entry[:0], name...), value...)
-	f = s.p.Cache.hash(1<<62|uint64(len(name))<<16|uint64(v)<<8|uint64(kind), s.entry)
-	known = s.p.Cache.Has(f)
-	if known {
-		s.Work += knownPrice + len(s.entry)
-	}
-	return f, known, true
-}
-
 // remembered checks a value unless the result is cached.
-func (s *Scan) remembered(c *class, value string) (clear bool) {
+func (s *Scan) remembered(c *class, value string, traits trait) (clear bool) {
+	if (!s.inGroup && s.hasClearShape(c, value, traits)) || s.isPlain(c, value, traits) {
+		s.Work += knownPrice + len(value)
+		return true
+	}
 	if s.inGroup {
-		return s.matchLinks(c, value)
+		return s.matchLinks(c, value, traits)
 	}
 	s.effects = s.effects[:0]
 	if len(value) > rememberBytes {
-		return s.matchLinks(c, value)
+		return s.matchLinks(c, value, traits)
 	}
 	f := s.p.Cache.hash(c.id, bytesOf(value))
 	if effects, known := s.p.Cache.get(f); known {
@@ -195,7 +191,7 @@ func (s *Scan) remembered(c *class, value string) (clear bool) {
 		effects.addTo(s.hit, s.counts)
 		return effects == effectList{}
 	}
-	clear = s.matchLinks(c, value)
+	clear = s.matchLinks(c, value, traits)
 	s.cacheEffects(f)
 	return clear
 }
@@ -235,7 +231,7 @@ func (s *Scan) findCandidates() (any bool) {
 				s.hit.add(l)
 			}
 		} else {
-			s.matchLinks(t.class, strconv.Itoa(n))
+			s.matchLinks(t.class, strconv.Itoa(n), hasDigit)
 		}
 	}
 	clear(s.cand)
@@ -251,12 +247,9 @@ func (s *Scan) findCandidates() (any bool) {
 		for _, i := range p.unlinked {
 			consider(i)
 		}
-		for w, set := range s.hit {
-			for ; set != 0; set &= set - 1 {
-				n := uint16(w<<6 + bits.TrailingZeros64(set))
-				if i := p.links[n].rule; len(p.rules[i].links) > 0 && p.rules[i].links[0] == n {
-					consider(i)
-				}
+		for n := range s.hit.all() {
+			if i := p.links[n].rule; len(p.rules[i].links) > 0 && p.rules[i].links[0] == n {
+				consider(i)
 			}
 		}
 	}

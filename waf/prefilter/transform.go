@@ -1,8 +1,8 @@
 package prefilter
 
 import (
+	"slices"
 	"strings"
-	"unicode"
 
 	"sluice/waf/transform"
 )
@@ -10,63 +10,70 @@ import (
 // transformation is a step of a rule's chain.
 type transformation struct {
 	apply transform.Func
-	minds trait // the traits without which the text stays the same
+	effect
 }
 
-// minds has the traits of the transformations whose cost is known, by their name in lower case. A rule with any other
-// is never excluded.
-var minds = map[string]trait{
-	"lowercase":                           hasUpper | hasHigh,
-	"urldecodeuni urldecode":              traitsOf("%+"),
-	"htmlentitydecode":                    traitsOf("&"),
-	"jsdecode cssdecode":                  traitsOf(`\`),
-	"utf8tounicode":                       hasHigh,
-	"removenulls":                         hasControl,
-	"normalizepath normalisepath":         traitsOf("/."),
-	"normalizepathwin normalisepathwin":   traitsOf(`/\.:`) | hasSpace,
-	"removewhitespace compresswhitespace": hasSpace | hasHigh,
-	"replacecomments":                     traitsOf("*"),
-	"removecommentschar":                  traitsOf("*-#"),
-	"trim trimleft trimright":             hasSpace,
-	"cmdline":                             traitsOf(`'"^\,;`) | hasUpper | hasSpace,
-	"base64decode length":                 isText,
+// effect tells what a transformation does to the traits of a text.
+type effect struct {
+	minds trait // without these, the text stays the same
+	turns trait // without these, the result has no kind that the text lacks
+	into  trait // the kinds that it may gain otherwise
+}
+
+// decodes returns the effect of a transformation that makes any bytes of a text with these traits.
+func decodes(escapes trait) effect { return effect{escapes, escapes, anyKind} }
+
+// effects has the transformations whose cost is known, by their name in lower case. A rule with any other is never
+// excluded.
+var effects = map[string]effect{
+	"urldecodeuni urldecode":            decodes(traitsOf("%+")),
+	"htmlentitydecode":                  decodes(traitsOf("&")),
+	"jsdecode cssdecode":                decodes(traitsOf(`\`)),
+	"base64decode length":               decodes(isText),
+	"removenulls":                       {minds: traitsOf("\x00")},
+	"normalizepath normalisepath":       {minds: traitsOf("/.")},
+	"removewhitespace":                  {minds: hasSpace | hasHigh},
+	"removecommentschar":                {minds: traitsOf("*-#")},
+	"trim trimleft trimright":           {minds: hasSpace},
+	"lowercase":                         {hasUpper | hasHigh, hasHigh, traitsOf("ik")},
+	"utf8tounicode":                     {hasHigh, hasHigh, traitsOf("%u0abcdef")},
+	"normalizepathwin normalisepathwin": {traitsOf(`/\.:`) | hasSpace, traitsOf(`\`), traitsOf("/")},
+	"compresswhitespace":                {hasSpace | hasHigh, hasSpace | hasHigh, traitsOf(" ")},
+	"replacecomments":                   {traitsOf("*"), traitsOf("*"), traitsOf(" ")},
+	"cmdline":                           {traitsOf(`'"^\,;`) | hasUpper | hasSpace, traitsOf(",;\n"), traitsOf(" ")},
 }
 
 // transformations has these by name.
 var transformations = func() map[string]*transformation {
 	m := make(map[string]*transformation)
-	for names, traits := range minds {
+	for names, e := range effects {
 		for name := range strings.FieldsSeq(names) {
-			m[name] = &transformation{transform.Named(name), traits}
+			m[name] = &transformation{transform.Named(name), e}
 		}
 	}
 	return m
 }()
 
 var (
-	lowercase          = transformations["lowercase"]
-	removeWhitespace   = transformations["removewhitespace"]
-	compressWhitespace = transformations["compresswhitespace"]
-	removeCommentsChar = transformations["removecommentschar"]
+	lowercase        = transformations["lowercase"]
+	base64Decode     = transformations["base64decode"]
+	removeWhitespace = transformations["removewhitespace"]
 )
 
-// sparedBytes bounds the texts that spares reads. It does so for each chain, which the price of a value must cover.
-const sparedBytes = 512
+// neededBefore returns kinds of which a text has at least one if it has one of needed after some of the steps.
+func neededBefore(steps []*transformation, needed trait) trait {
+	for _, step := range slices.Backward(steps) {
+		if needed&step.into != 0 {
+			needed |= step.turns
+		}
+	}
+	return needed
+}
 
-// spares reports whether the chain goes on with the same text, although that has traits which t minds. These are the
-// cases that ordinary texts meet, and in which the transformation would copy them. each: the chain only takes a
-// result that is reported as a change.
-func (t *transformation) spares(text *textState, each bool) bool {
-	if len(text.s) > sparedBytes {
-		return false
+// mayYield reports whether the result for a text with these traits may have one of the needed kinds.
+func (e *effect) mayYield(needed, traits trait) bool {
+	if traits&e.turns != 0 {
+		traits |= e.into
 	}
-	switch t { // the case of letters matters to none of these
-	case removeWhitespace: // it replaces invalid UTF-8 too, but does not report that
-		return each && text.traits&hasSpace == 0 && !strings.ContainsFunc(text.s, unicode.IsSpace)
-	case compressWhitespace:
-		return text.traits&(hasOtherSpace|hasHigh) == 0 && !strings.Contains(text.s, "  ")
-	case removeCommentsChar:
-		return text.traits&(traitOf['*']|traitOf['#']) == 0 && !strings.Contains(text.s, "--")
-	}
-	return false
+	return traits&needed != 0
 }

@@ -5,10 +5,12 @@ import (
 	"testing"
 )
 
-// The prefilter does not run a transformation on a text without its traits, so it must not change such a text.
+// The prefilter does not run a transformation on a text without its traits, so it must not change such a text. Nor may
+// it make kinds of bytes that its effect does not list.
 func TestTransformationsChangeOnlyTextsWithTheirTraits(t *testing.T) {
 	pieces := []string{
 		"%u0041", "%41", "&lt;", `\x41`, `\41 `, "/*", "*/", "--", "<!--", "-->", "../", "./", "//", "C:", "ab", "é", "\u00a0",
+		"\u0130", "\u212a", "\u0085",
 	}
 	for c := range 256 {
 		pieces = append(pieces, string([]byte{byte(c)}))
@@ -23,7 +25,13 @@ func TestTransformationsChangeOnlyTextsWithTheirTraits(t *testing.T) {
 			traits |= traitOf[s[i]]
 		}
 		for name, step := range transformations {
-			if got, _ := step.apply(s); got != s && step.minds&traits == 0 {
+			got, _ := step.apply(s)
+			for gained := traitsOf(got) &^ traits &^ hasUpper; gained != 0; gained &^= gained.rarest() {
+				if !step.mayYield(gained.rarest(), traits) {
+					t.Fatalf("%s makes %q of %q, with a kind that its effect does not list", name, got, s)
+				}
+			}
+			if got != s && step.minds&traits == 0 {
 				t.Fatalf("%s makes %q of %q, which has none of its traits", name, got, s)
 			}
 		}

@@ -110,6 +110,9 @@ type variable struct {
 	regex []keyed           // for keys that match, in addition
 	count []uint16          // counts of all entries
 	keys  map[string][]uint16
+
+	all     *class // the links for any key
+	counted bool   // some entries are counted
 }
 
 type keyed struct {
@@ -163,7 +166,9 @@ func (c *compiler) variableOf(targets []*linkTarget) variable {
 			x.byKey[strings.ToLower(t.Key)] = c.classFor(targets, strings.ToLower(t.Key))
 		}
 	}
+	var all []uint16
 	for _, t := range targets {
+		all = append(all, t.link)
 		named(t.target)
 		for _, e := range t.except {
 			named(e)
@@ -172,6 +177,7 @@ func (c *compiler) variableOf(targets []*linkTarget) variable {
 			byPattern[t.target.Key] = append(byPattern[t.target.Key], t.link)
 		}
 	}
+	x.all = c.class(slices.Compact(all))
 	for text, links := range byPattern {
 		x.regex = append(x.regex, keyed{key: c.keyTest(text), class: c.class(slices.Compact(links))})
 	}
@@ -210,7 +216,7 @@ func (c *compiler) assignCount(t linkTarget) {
 	s := c.p.NewScan()
 	for i := range target.small {
 		s.Reset()
-		s.matchLinks(target.class, string(rune('0'+i)))
+		s.matchLinks(target.class, string(rune('0'+i)), hasDigit)
 		if s.hit.has(t.link) {
 			target.small[i] = []uint16{t.link}
 		}
@@ -218,7 +224,9 @@ func (c *compiler) assignCount(t linkTarget) {
 	c.p.counts = append(c.p.counts, target)
 	for view := range c.p.vars {
 		for v := range NumVars {
-			switch x, key := &c.p.vars[view][v], strings.ToLower(t.target.Key); {
+			x := &c.p.vars[view][v]
+			x.counted = x.counted || t.vars.Has(v)
+			switch key := strings.ToLower(t.target.Key); {
 			case !t.vars.Has(v):
 			case t.target.Regex:
 				x.regex = append(x.regex, keyed{key: c.keyTest(t.target.Key), count: n})

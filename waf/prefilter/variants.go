@@ -2,6 +2,8 @@ package prefilter
 
 import (
 	"slices"
+	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -42,16 +44,19 @@ type outcome struct {
 
 // addVariants adds the texts that the transformation chains of c make of value. Most transformations change
 // nothing, and many chains lead to the same text, which is then checked once. It returns false when the limit is
-// exceeded.
-func (s *Scan) addVariants(c *class, value string) bool {
+// exceeded, and for a shape that they do not keep.
+func (s *Scan) addVariants(c *class, value string, traits trait) bool {
 	s.texts = s.texts[:0]
-	s.addText(value, traitsOf(value))
+	s.addText(value, traits)
 	return s.descend(&c.root, 0)
 }
 
 // descend gives the links of a node to its text, and goes on with the steps that follow.
 func (s *Scan) descend(n *node, at int) bool {
 	traits := s.texts[at].traits
+	if n.needed&traits == 0 {
+		return true
+	}
 	if n.mindedBelow&traits == 0 {
 		s.texts[at].addLinks(n.linksWithBelow)
 		return true
@@ -59,7 +64,12 @@ func (s *Scan) descend(n *node, at int) bool {
 	s.texts[at].addLinks(n.links)
 	for i := range n.next {
 		next, to := &n.next[i], at
-		if next.minds&traits != 0 && !next.step.spares(&s.texts[at], next.each) {
+		// removeWhitespace also replaces invalid UTF-8, of which decoded Base64 is full, but does not report that.
+		unreported := next.each && next.step == removeWhitespace && hasNoSpace(s.texts[at].s)
+		if next.step.minds&traits != 0 && !unreported {
+			if !next.step.mayYield(next.needed, traits) {
+				continue
+			}
 			o, within := s.transform(next.step, at)
 			if !within {
 				return false
@@ -75,6 +85,11 @@ func (s *Scan) descend(n *node, at int) bool {
 	return true
 }
 
+// hasNoSpace reports whether a text is short, and has no white space of any script.
+func hasNoSpace(text string) bool {
+	return len(text) <= 512 && !strings.ContainsFunc(text, unicode.IsSpace)
+}
+
 // transform applies a transformation to a text, unless that would exceed the limit. The result may be an existing
 // text. Many chains begin with the same effective steps, so results are reused.
 func (s *Scan) transform(t *transformation, from int) (o outcome, within bool) {
@@ -84,7 +99,7 @@ func (s *Scan) transform(t *transformation, from int) (o outcome, within bool) {
 			return o, true
 		}
 	}
-	if !s.spend(transformationPrice.of(source)) {
+	if !s.spend(transformationPrice.of(source)) || (s.byShape && t.readsDigits(source.s)) {
 		return o, false
 	}
 	o = outcome{by: t, to: from}

@@ -41,7 +41,7 @@ const firstOtherScript = 0x370
 // become the letter x unless they look like a character of ASCII. The engine takes their low byte, which makes an
 // apostrophe of the Arabic alef, and a quotation mark of the Cyrillic Т.
 func FoldLookAlikes(s string) string {
-	if !strings.ContainsFunc(s, func(r rune) bool { return r >= utf8.RuneSelf }) {
+	if isASCII(s) {
 		return s
 	}
 	table := bestFit()

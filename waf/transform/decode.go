@@ -3,6 +3,7 @@ package transform
 import (
 	"encoding/base64"
 	"math/bits"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -113,7 +114,7 @@ func percentUnicodeEscape(rest string) (string, int) {
 
 // utf8ToUnicode writes each character outside ASCII as %u and at least four digits. An invalid byte is U+FFFD.
 func utf8ToUnicode(s string) string {
-	if !strings.ContainsFunc(s, func(r rune) bool { return r >= utf8.RuneSelf }) {
+	if isASCII(s) {
 		return s
 	}
 	var b strings.Builder
@@ -201,23 +202,27 @@ func cssEscape(rest string) (string, int) {
 	return string(code), n // U+FFFD for a surrogate, and beyond Unicode
 }
 
-// base64Decode decodes up to the first byte outside the standard alphabet. It skips line breaks and needs no padding.
-func base64Decode(s string) string {
-	if end := strings.IndexFunc(s, endsBase64); end >= 0 {
-		s = s[:end]
-	}
-	var buf [128]byte
-	decoded, _ := base64.RawStdEncoding.AppendDecode(buf[:0], []byte(s)) // an error is one character left over
-	return string(decoded)
+func base64Decode(s string) string { return string(AppendBase64Decoded(make([]byte, 0, 128), s)) }
+
+// AppendBase64Decoded appends what base64Decode makes of s. It skips line breaks and needs no padding.
+func AppendBase64Decoded(b []byte, s string) []byte {
+	b, _ = base64.RawStdEncoding.AppendDecode(b, []byte(Base64Prefix(s))) // an error is one character left over
+	return b
 }
 
-func endsBase64(r rune) bool {
-	switch r {
-	case '+', '/', '\r', '\n':
-		return false
+// Base64Prefix returns what base64Decode reads of s: all before the first byte outside the standard alphabet.
+func Base64Prefix(s string) string {
+	for i, c := range []byte(s) {
+		isDigit := '0' <= c && c <= '9'
+		if !isDigit && !isASCIILetter(rune(c)) && c != '+' && c != '/' && c != '\r' && c != '\n' {
+			return s[:i]
+		}
 	}
-	isDigit := '0' <= r && r <= '9'
-	return !isDigit && !isASCIILetter(r)
+	return s
+}
+
+func isASCII(s string) bool {
+	return !slices.ContainsFunc([]byte(s), func(c byte) bool { return c >= utf8.RuneSelf })
 }
 
 func isASCIILetter(r rune) bool { return ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') }
