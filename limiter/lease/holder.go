@@ -15,11 +15,12 @@ import (
 //	                ▲                      │
 //	                └──────────────────────┘ the take was lost, or its reply asks for another one
 type holder struct {
-	o         *Options
-	cluster   cluster
-	authority func() authority // of the present term
-	journal   *journal
-	tallies   tallies
+	o          *Options
+	cluster    cluster
+	authority  func() authority                                   // of the present term
+	copiedPool func(Instant, Key, Limit) (pool int64, known bool) // see Node.copiedPool
+	journal    *journal
+	tallies    tallies
 
 	// Patience is how long a local bucket waits for an authority that is near. It may be changed before the node is
 	// used.
@@ -42,15 +43,6 @@ type holder struct {
 	batch     queue          // with a take that can wait: see refill.go
 	recalling queue          // that have recalled tokens, and will send another take
 	waiting   []waitingLease // whose local buckets wait for a reply, oldest first
-}
-
-func newHolder(o *Options, c cluster, authority func() authority, journal *journal) *holder {
-	h := &holder{o: o, cluster: c, authority: authority, journal: journal, Patience: patienceStrict}
-	h.tallies.cluster = c
-	if o.Available {
-		h.Patience, h.onOwnShare = patienceAvailable, true
-	}
-	return h
 }
 
 // Ask says that a local bucket lacks tokens, or soon will. b stays the key's local bucket until its Release

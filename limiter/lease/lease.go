@@ -28,7 +28,7 @@ type lease struct {
 	returned      bool // tokens were given back since the last take
 	newLimit      bool // the limit has changed since the last take
 	unsaved       saving
-	served        bool   // an authority that grants has answered once
+	served        bool   // an authority that grants has answered once, or a copy of its table has
 	exhausted     bool   // it had less than was wanted, when it was last asked for tokens
 	overdueMS     uint16 // how long requests have waited in vain since an authority last answered
 	askedMS       uint32 // since when the local bucket waits for a reply, MonoNS in ms; 0: it does not wait

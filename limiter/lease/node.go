@@ -72,7 +72,13 @@ func NewNode(options Options) *Node {
 	o, redis := &options, &redisState{}
 	v := &view{redis: redis, membership: membership{o: o, incarnation: o.Self, heard: map[core.Incarnation]int64{}}}
 	n := &Node{o: o, view: v, journal: &journal{o: o, cluster: v}}
-	n.holder = newHolder(o, v, n.authority, n.journal)
+	n.holder = &holder{
+		o: o, cluster: v, authority: n.authority, copiedPool: n.copiedPool, journal: n.journal,
+		tallies: tallies{cluster: v}, Patience: patienceStrict,
+	}
+	if o.Available {
+		n.holder.Patience, n.holder.onOwnShare = patienceAvailable, true
+	}
 
 	n.tables = &tables{o: o, view: v, journal: n.journal}
 	n.losses = &losses{o: o, view: v, partitionedNS: map[core.Incarnation]int64{}}

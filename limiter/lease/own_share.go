@@ -13,7 +13,8 @@ import (
 //
 // Of that share, the node spends only its part of what can be free: what the authority last called free, what
 // has come back since if the uses were spread evenly, and a margin, because requests are not spread evenly over
-// the nodes. A key that was used up has no margin.
+// the nodes. A key that was used up has no margin. A process that no authority has told of a key starts from its copy
+// of the allocation table. Without one, it knows nothing, and shows clients only what it may still spend itself.
 //
 // Tokens of the share are like others: the node's row says that they were granted. So the next authority
 // treats them as tokens that it had forgotten, counts those that were used, and gets the others back. It
@@ -32,6 +33,10 @@ const marginPart = 6
 
 // serveFromShare adds tokens of the node's own share to a response, and reports whether they are all that requests lack.
 func (h *holder) serveFromShare(now Instant, l *lease, a *Response, lack int64) bool {
+	if !l.served && !l.bucket.Reusable() {
+		l.pool, l.served = h.copiedPool(now, l.key, l.limit())
+		l.exhausted = l.served && l.pool == 0
+	}
 	if lack > 0 {
 		a.Granted += h.lend(now, l, max(lack, h.pacedStock(l)))
 	}
@@ -40,10 +45,25 @@ func (h *holder) serveFromShare(now Instant, l *lease, a *Response, lack int64) 
 	}
 	a.Outcome, a.Reset = Served, l.resetAfter(now)
 	a.Pool, a.Free = l.pool, l.pool
-	if !l.served {
-		a.Free = max(0, l.limit().Tokens-l.limit().Spent-l.account.Used()-l.account.Tokens())
+	if !l.served && l.share != nil {
+		a.Free = h.lendable(now, l)
 	}
 	return true
+}
+
+// copiedPool returns the free tokens of a key by this node's table. A table that the node no longer keeps up to date
+// can only tell that none are free.
+func (n *Node) copiedPool(now Instant, k Key, limit Limit) (pool int64, known bool) {
+	t := n.tables.get(k)
+	if t == nil {
+		return 0, false
+	}
+	t.Expire(t.at(now))
+	pool = max(0, limit.Tokens-max(limit.Spent, t.Log.Used()+t.Held))
+	if pool > 0 && !n.KeepsCopy(k) && n.currentTable(k) == nil {
+		return 0, false
+	}
+	return pool, true
 }
 
 // pacedStock is the stock of a key while no authority answers: what its requests will use soon, and no more.
@@ -62,18 +82,23 @@ func (h *holder) lend(now Instant, l *lease, want int64) int64 {
 	}
 	s := l.share
 	tick, limit := l.at(now)
-	limit.Tokens = h.ownShare(max(0, limit.Tokens-l.limit().Spent))
 	s.Expire(tick, limit)
 	spent := l.takeOverdraft(now)
 	s.Log.Add(tick+1, uint32(spent), core.MaxRuns)
 	s.lent += spent
-	if !l.bucket.Reusable() { // all of a burst is leased however little is used, so its free part says nothing
-		want = min(want, h.partOfFree(now, l)-s.lent)
-	}
-	want = max(0, min(want, s.Pool(limit)))
+	want = min(want, h.lendable(now, l))
 	s.Held, s.lent = s.Held+want, s.lent+want
 	l.account.AddUngranted(want)
 	return want
+}
+
+// lendable is how many more tokens the node may take of a share that it has begun.
+func (h *holder) lendable(now Instant, l *lease) int64 {
+	left := l.share.Pool(core.Limit{Tokens: h.ownShare(max(0, l.limit().Tokens-l.limit().Spent))})
+	if !l.bucket.Reusable() { // all of a burst is leased however little is used, so its free part says nothing
+		left = min(left, h.partOfFree(now, l)-l.share.lent)
+	}
+	return max(0, left)
 }
 
 // partOfFree is this node's part of the tokens of a key that can have been free since an authority last answered.

@@ -40,18 +40,18 @@ type redisClient struct {
 
 	redis *redisState
 
-	inFlight     bool
-	failures     int    // of pipelines, in a row
-	downNS       int64  // since when Redis is down
-	retryNS      int64  // no pipeline is sent before this moment
-	maxTermID    uint64 // the greatest term that Redis had; if Redis loses it, it is not used again
-	mustClaim    bool   // Redis has no term or an old one
-	lastBeat     uint64
-	beatNS       int64  // when the last beat was sent
-	answeredBeat uint64 // the last beat that Redis has answered
-	claimed      bool   // this process has asked Redis for a term
-	presentedIn  uint64 // the term in which Redis was told that this node has presented everything
-	probation    probation
+	inFlight    bool
+	failures    int    // of pipelines, in a row
+	downNS      int64  // since when Redis is down
+	retryNS     int64  // no pipeline is sent before this moment
+	maxTermID   uint64 // the greatest term that Redis had; if Redis loses it, it is not used again
+	mustClaim   bool   // Redis has no term or an old one
+	lastBeat    uint64
+	beatNS      int64  // when the last beat was sent
+	answered    Call   // the last beat that Redis has answered
+	claimed     bool   // this process has asked Redis for a term
+	presentedIn uint64 // the term in which Redis was told that this node has presented everything
+	probation   probation
 	// succeeded says that a successor has taken over, and the node only returns its last tokens. It sends no pings,
 	// so with beats it would look cut off: see losses.
 	succeeded bool
@@ -260,7 +260,11 @@ func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Resul
 		r.mustClaim = true // Redis has lost its memory
 		return
 	}
-	if !r.claimed && r.view.foundOtherRedis(got.Alive) {
+	// A Redis that is back from a snapshot, or a replica that was behind, needs a new term like an empty one. Only that
+	// makes all nodes present the rows of ended incarnations before it grants.
+	lacksBeat := got.Before < r.answered.Beat && call.Self == r.view.incarnation
+	lostChanges := lacksBeat && call.Self == r.answered.Self && got.TermID == r.answered.VotersOf
+	if lostChanges || (!r.claimed && r.view.foundOtherRedis(got.Alive)) {
 		r.mustClaim = true
 		return
 	}
@@ -272,13 +276,11 @@ func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Resul
 	r.redis.quorate = got.Quorate
 	r.redis.alive, r.redis.aliveNS = got.Alive, now.MonoNS
 	r.losses.notePartitioned(now)
-	// A Redis that has lost its latest changes must hear of everything again, too.
-	lostChanges := got.Before < r.answeredBeat && call.Self == r.view.incarnation
-	if got.TermID > r.view.termID || lostChanges {
+	if got.TermID > r.view.termID || lacksBeat {
 		r.transfer.begin(now, got.TermID)
 		r.redis.identify = true
 	}
-	r.answeredBeat = call.Beat
+	r.answered = *call
 	r.holder.closedNS = now.MonoNS + got.OpensMS*1e6
 }
 
