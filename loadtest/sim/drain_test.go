@@ -49,13 +49,6 @@ func eachDeploy(t *testing.T, old, stay int, play func(*deploy)) {
 	}
 }
 
-func (d *deploy) wait(span time.Duration) {
-	end := d.now + int64(span)
-	for d.step(end) {
-	}
-	d.now = end
-}
-
 // ask sends so many requests to the nodes in turn, and returns how many were admitted.
 func (d *deploy) ask(requests int, nodes []*node) int64 {
 	before := d.Admitted

@@ -68,12 +68,7 @@ func startLife(l life.Life) *lifeCluster {
 	return c
 }
 
-func (c *lifeCluster) Wait(d time.Duration) {
-	end := c.now + int64(d)
-	for c.step(end) {
-	}
-	c.now = end
-}
+func (c *lifeCluster) Wait(d time.Duration) { c.wait(d) }
 
 func (c *lifeCluster) Settled() (bool, error) { return len(c.steps) == 0, c.Err }
 

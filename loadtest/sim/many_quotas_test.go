@@ -35,13 +35,6 @@ func newCrowded(t *testing.T, o Options, held, holders int, perSec int) *crowded
 	return c
 }
 
-func (c *crowded) wait(d time.Duration) {
-	end := c.now + int64(d)
-	for c.step(end) {
-	}
-	c.now = end
-}
-
 // signUp sends the first request of a new tenant to one of the first nodes, and notes how long it waits.
 func (c *crowded) signUp() {
 	n, began := c.nodes[c.fresh%3], c.now

@@ -107,7 +107,7 @@ func (k FaultKind) String() string {
 type Result struct {
 	Admitted, Refused, Requests, Takes, Messages int64
 	Waited                                       int64 // requests that waited for the authority
-	Datagrams, Pipelines                         int64 // between nodes, and to Redis
+	Datagrams, Pipelines                         int64 // between nodes, counted only for a Day, and to Redis
 	// Lag is the greatest difference between the remaining tokens that an admitted request was shown and any true number
 	// of the last lagAllowed, as a share of the limit. Inexact is how often it was not the present one in the last
 	// fiftieth of a quota. Both are counted only for a Day.

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -14,6 +15,11 @@ var (
 	seeds = flag.Int("seeds", 6, "how many random fault schedules to run; make sim runs thousands")
 	seed  = flag.Uint64("seed", 0, "the first one, to replay a run")
 )
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // most runs have a small heap, and much garbage
+	m.Run()
+}
 
 // allVariants reports whether tests run all their variants, as in make sim. By default they run a few.
 func allVariants() bool { return *seeds > 100 }

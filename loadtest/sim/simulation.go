@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"container/heap"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -27,6 +26,8 @@ type Simulation struct {
 	first  []int     // of the trailing window
 	exact  [][]int64
 	firstX []int
+
+	encoded []byte // reused to measure messages
 
 	configured *redis // of new nodes; nil: none
 	servers    uint64 // how many identities Redis servers have had
@@ -79,33 +80,6 @@ func (n *node) clock() lease.Instant {
 
 func key(i int) lease.Key { return lease.Key{uint64(i+1) * 0x9e3779b97f4a7c15, uint64(i)} }
 
-type event struct {
-	at, seq int64
-	run     func()
-}
-type events []event
-
-func (e events) Len() int { return len(e) }
-func (e events) Less(i, j int) bool {
-	if e[i].at != e[j].at {
-		return e[i].at < e[j].at
-	}
-	return e[i].seq < e[j].seq
-}
-func (e events) Swap(i, j int) { e[i], e[j] = e[j], e[i] }
-func (e *events) Push(x any)   { *e = append(*e, x.(event)) }
-func (e *events) Pop() any {
-	old := *e
-	x := old[len(old)-1]
-	*e = old[:len(old)-1]
-	return x
-}
-
-func (s *Simulation) after(d time.Duration, run func()) {
-	s.seq++
-	heap.Push(&s.events, event{s.now + int64(d), s.seq, run})
-}
-
 // Run simulates a cluster until For is over, or until the first violation.
 func Run(o Options) Result { return start(o).run() }
 
@@ -128,17 +102,6 @@ func start(o Options) *Simulation {
 		w.join()
 	}
 	return w
-}
-
-// step runs the next event, unless it is after endNS. It reports whether it did.
-func (s *Simulation) step(endNS int64) bool {
-	if len(s.events) == 0 || s.events[0].at > endNS {
-		return false
-	}
-	e := heap.Pop(&s.events).(event)
-	s.now = e.at
-	e.run()
-	return true
 }
 
 // run plays the traffic and the faults of the options.
@@ -293,12 +256,16 @@ func (n *node) readUses() {
 func (n *node) flush() {
 	w := n.w
 	n.node.Dispatch(n.clock())
-	for _, e := range n.node.Outbox() {
+	outbox := n.node.Outbox()
+	for i := range outbox {
+		e := &outbox[i]
 		if e.Reliable {
 			w.checkSize(&e.Message)
 		}
 		if w.counts() {
 			w.Messages++
+		}
+		if w.counts() && w.Day != nil {
 			w.Datagrams += datagrams(&e.Message)
 		}
 		if e.Kind == lease.MsgInquiry {
@@ -306,7 +273,8 @@ func (n *node) flush() {
 		}
 		if w.Calm && e.Kind >= lease.MsgTake && e.RollCall == nil {
 			w.QuotaMessages++
-			w.Bytes += int64(len(e.Append(nil))) + frameBytes
+			w.encoded = e.Append(w.encoded[:0])
+			w.Bytes += int64(len(w.encoded)) + frameBytes
 		}
 		// The upper half of a name is the node's number, counted from 1.
 		if o := w.nodes[e.To>>32-1]; o.name == e.To {
@@ -374,6 +342,8 @@ func (n *node) work(items int, done func()) {
 	w.after(time.Duration(n.busyNS-w.now), done)
 }
 
+var errTimeout = errors.New("timeout")
+
 // call sends a pipeline to Redis. Redis may execute it and its response may get lost.
 func (n *node) call(calls []lease.Call) {
 	w := n.w
@@ -416,7 +386,7 @@ func (n *node) call(calls []lease.Call) {
 			w.after(50*time.Millisecond, timeout)
 			return
 		}
-		finish(errors.New("timeout"))
+		finish(errTimeout)
 	}
 	w.after(50*time.Millisecond+w.Distance, timeout)
 }
