@@ -103,12 +103,26 @@ func (h *Holder) Portable(now Stamp) PortableRow {
 	return PortableRow{Incarnation: h.Self, Row: h.Row(), Seq: h.seq, Uses: h.uses(now, h.log.Runs(), fullRuns)}
 }
 
+// PortableSent is Portable with the unsent uses as held tokens, for a table that must not count them yet: see Unsent.
+func (h *Holder) PortableSent(now Stamp) PortableRow {
+	row := h.Row()
+	row.Used -= h.Unsent()
+	return PortableRow{Incarnation: h.Self, Row: row, Seq: h.seq, Uses: h.uses(now, h.sentRuns(), fullRuns)}
+}
+
 // CompleteTake returns t, which must be the last Take, with all uses inside the window that it covers: for a
 // receiver that may not know the takes before it.
 func (h *Holder) CompleteTake(now Stamp, t Take) Take {
 	if t.Seq != h.seq || t.From != h.Self {
 		return t
 	}
+	t.Uses = h.uses(now, h.sentRuns(), reportRuns)
+	t.Complete = true
+	return t
+}
+
+// sentRuns returns the log without the unsent uses.
+func (h *Holder) sentRuns() []Run {
 	sent := slices.Clone(h.log.Runs())
 	later := h.unsent
 	for later > 0 && len(sent) > 0 {
@@ -120,9 +134,7 @@ func (h *Holder) CompleteTake(now Stamp, t Take) Take {
 			sent = sent[:len(sent)-1]
 		}
 	}
-	t.Uses = h.uses(now, sent, reportRuns)
-	t.Complete = true
-	return t
+	return sent
 }
 
 // message makes the next Take. It has the row and the newest n uses, oldest first.

@@ -103,8 +103,8 @@ func (h *holder) present(dropTakes bool, sameKeepers func(Key) bool) {
 		if dropTakes {
 			l.inFlight, l.take = false, nil
 		}
-		if l.askedMS != 0 {
-			h.push(l, true)
+		if unanswered { // the table may have a grant that has not arrived
+			h.push(l, l.askedMS != 0)
 		}
 		for _, former := range l.former.all() {
 			former.EnterTerm(termID)

@@ -17,8 +17,8 @@ import (
 type holder struct {
 	o          *Options
 	cluster    cluster
-	authority  func() authority                                   // of the present term
-	copiedPool func(Instant, Key, Limit) (pool int64, known bool) // see Node.copiedPool
+	authority  func() authority // of the present term
+	freeInCopy func(Instant, *lease) (free int64, known bool)
 	journal    *journal
 	tallies    tallies
 
@@ -284,9 +284,8 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 		HeldElsewhere: len(r.Holders) > 0,
 	}
 	a.WrittenOff, a.OthersHold = h.elsewhere(now, l, r)
-	// At the end of a quota, what other nodes hold is about to be spent.
-	if l.tally != nil && !short && l.free() > l.limit().end() {
-		a.Free = l.free() - l.account.Tokens()
+	if !short {
+		a.Free = l.shownFree(r.Pool)
 	}
 	if stock := h.stock(now, l); stock >= 2 {
 		a.RefillAfter = max(1, h.step(l, stock)-l.account.Unreported())

@@ -92,7 +92,7 @@ func (q *inquiries) ownRows(now Instant, k Key) []Item {
 	}
 	own := Item{Key: k, Limit: l.limit()}
 	for _, account := range append(slices.Clip(l.former.all()), &l.account) {
-		row := account.Portable(l.limit().Stamp(now))
+		row := account.PortableSent(l.limit().Stamp(now))
 		if l.take != nil && l.take.from == account.Self {
 			row.Seq = l.take.seq - 1 // a take in flight must not look as if it had been answered
 		}

@@ -149,7 +149,7 @@ func (m *membership) memberNodes() (nodes []uint32) {
 
 // nodesWith returns this node and those of the peers for which so returns true, sorted.
 func (m *membership) nodesWith(so func(*peer) bool) []uint32 {
-	nodes := []uint32{nodeOf(m.o.Self)}
+	nodes := append(make([]uint32, 0, 1+len(m.peers)), nodeOf(m.o.Self))
 	for _, p := range m.peers {
 		if so(p) {
 			nodes = append(nodes, nodeOf(p.name))

@@ -73,7 +73,7 @@ func NewNode(options Options) *Node {
 	v := &view{redis: redis, membership: membership{o: o, incarnation: o.Self, heard: map[core.Incarnation]int64{}}}
 	n := &Node{o: o, view: v, journal: &journal{o: o, cluster: v}}
 	n.holder = &holder{
-		o: o, cluster: v, authority: n.authority, copiedPool: n.copiedPool, journal: n.journal,
+		o: o, cluster: v, authority: n.authority, freeInCopy: n.freeInCopy, journal: n.journal,
 		tallies: tallies{cluster: v}, Patience: patienceStrict,
 	}
 	if o.Available {

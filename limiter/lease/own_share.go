@@ -31,39 +31,45 @@ type share struct {
 // marginPart is the part of a limit that all nodes together may spend beyond what can be free.
 const marginPart = 6
 
-// serveFromShare adds tokens of the node's own share to a response, and reports whether they are all that requests lack.
-func (h *holder) serveFromShare(now Instant, l *lease, a *Response, lack int64) bool {
-	if !l.served && !l.bucket.Reusable() {
-		l.pool, l.served = h.copiedPool(now, l.key, l.limit())
-		l.exhausted = l.served && l.pool == 0
-	}
+// answerFromShare completes a response with tokens of the node's own share, or says that the key is used up. It reports
+// whether that decides the waiting requests.
+func (h *holder) answerFromShare(now Instant, l *lease, a *Response, lack int64) bool {
 	if lack > 0 {
+		free, known := h.freeInCopy(now, l)
+		if known && free == 0 {
+			l.pool, l.exhausted = 0, true
+			a.Outcome = Exhausted
+			return true
+		}
+		if known && !l.served {
+			l.pool, l.served = free, true
+		}
 		a.Granted += h.lend(now, l, max(lack, h.pacedStock(l)))
 	}
 	if a.Granted < lack {
 		return false
 	}
 	a.Outcome, a.Reset = Served, l.resetAfter(now)
-	a.Pool, a.Free = l.pool, l.pool
+	a.Pool, a.Free = l.pool, l.shownFree(l.pool)
 	if !l.served && l.share != nil {
 		a.Free = h.lendable(now, l)
 	}
 	return true
 }
 
-// copiedPool returns the free tokens of a key by this node's table. A table that the node no longer keeps up to date
-// can only tell that none are free.
-func (n *Node) copiedPool(now Instant, k Key, limit Limit) (pool int64, known bool) {
-	t := n.tables.get(k)
-	if t == nil {
+// freeInCopy returns how many tokens of a key are unused by this node's table. A table that the node no longer keeps
+// up to date can only tell that none are.
+func (n *Node) freeInCopy(now Instant, l *lease) (free int64, known bool) {
+	t := n.tables.get(l.key)
+	if t == nil || t.limit().Window != l.limit().Window || l.bucket.Reusable() {
 		return 0, false
 	}
 	t.Expire(t.at(now))
-	pool = max(0, limit.Tokens-max(limit.Spent, t.Log.Used()+t.Held))
-	if pool > 0 && !n.KeepsCopy(k) && n.currentTable(k) == nil {
+	free = max(0, l.limit().Tokens-max(l.limit().Spent, t.Log.Used()))
+	if free > 0 && !n.KeepsCopy(l.key) && n.currentTable(l.key) == nil {
 		return 0, false
 	}
-	return pool, true
+	return free, true
 }
 
 // pacedStock is the stock of a key while no authority answers: what its requests will use soon, and no more.

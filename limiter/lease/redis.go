@@ -178,7 +178,7 @@ func (r *redisClient) claim(now Instant) Call {
 		claim.HoldDown = HoldDown // otherwise no node is left to act for the former authority: see view
 	}
 	for _, p := range r.view.peers {
-		if p.incarnation != r.view.incarnation {
+		if p.incarnation != r.view.incarnation && !p.released {
 			claim.Expect = append(claim.Expect, p.incarnation)
 		}
 	}
@@ -354,7 +354,9 @@ func (r *redisClient) flushed(Instant) bool {
 }
 
 func (r *redisClient) awaitsHeirs(now Instant) bool {
-	return r.departure.awaitsCopies(now) || r.copier.awaitsHeirs(now)
+	// A new term would wait for this node's rows until FenceDown.
+	expected := r.view.RedisUp() && r.answered.Presented != r.view.termID && r.view.hasHeirs(now)
+	return expected || r.departure.awaitsCopies(now) || r.copier.awaitsHeirs(now)
 }
 
 // probation is how long Redis must work before it may keep the allocation tables again. A Redis whose memory

@@ -55,7 +55,8 @@ func (v *view) RedisDiffers(now Instant) bool {
 
 // mayClaim reports whether this node may begin a term in its Redis. The others would have to follow that term.
 func (v *view) mayClaim(now Instant) bool {
-	compared := len(v.peers) == 0 || now.since(v.redis.identifiedNS) > splitFor/2+v.roundTrip
+	untold := func(p *peer) bool { return p.redis == 0 }
+	compared := !slices.ContainsFunc(v.peers, untold) || now.since(v.redis.identifiedNS) > QuorumFor
 	return compared && !v.RedisDiffers(now)
 }
 

@@ -65,6 +65,14 @@ func (l *lease) free() int64 {
 	return l.limit().Tokens
 }
 
+// shownFree is Response.Free with a pool. At the end of a quota, what other nodes hold is about to be spent.
+func (l *lease) shownFree(pool int64) int64 {
+	if l.tally != nil && l.free() > l.limit().end() {
+		return l.free() - l.account.Tokens()
+	}
+	return pool
+}
+
 // unreported is the number of this node's uses inside the window that the authority lacks.
 func (l *lease) unreported() int64 { return min(l.account.Unreported(), l.account.Used()) }
 
@@ -213,7 +221,8 @@ func (all *tallies) gossip(now Instant) {
 
 // update returns what the other nodes are to hear of a key that has a lease.
 func (t *tally) update(now Instant) TallyUpdate {
-	u := TallyUpdate{Tag: t.tag, Unreported: t.lease.unreported()}
+	// More than 1 % is on its way to the authority, and would count twice until the next gossip.
+	u := TallyUpdate{Tag: t.tag, Unreported: min(t.lease.unreported(), t.lease.limit().Tokens/standingPart)}
 	if t.firstHand && t.reportedNS != 0 {
 		u.FromAuthority = true
 		u.Reported = t.reported

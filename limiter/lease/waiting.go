@@ -78,9 +78,9 @@ func (h *holder) unanswered(now Instant, l *lease, a Response) (postponed bool) 
 	switch {
 	case expected && h.onlyDelayed(now, l):
 		a.Outcome = Postponed
-	case !h.o.Available || h.serveFromShare(now, l, &a, lack):
-	case expected && !l.exhausted:
-		// A third of a small quota is soon spent, and a late response is better for its tenant than a wrong 429.
+	case !h.o.Available || h.answerFromShare(now, l, &a, lack):
+	case expected:
+		// A late response is better than a wrong 429: a small share is soon spent, and credits need a definite answer.
 		a.Outcome = Postponed
 	}
 	if a.Outcome == Postponed {

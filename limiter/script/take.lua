@@ -245,7 +245,7 @@ local function serve(bucket, term, me, arg)
   end
 
   -- Reclaim or write off the tokens of dead incarnations.
-  if want > tokens - used - held then
+  if want >= 0 and want > tokens - used - held then
     for id, r in pairs(rows) do
       if id ~= me and r[6] == 0 and not r[8] and holds(r) > 0 and dead(id, r) then
         if arg[14] == 1 then reclaim(id, r) else r[5], r[8], changed[id] = now, 1, r end
