@@ -291,8 +291,8 @@ endif
 GIVEN_SEED = $(if $(filter-out file,$(origin SEED)),-seed $(SEED))
 
 .PHONY: sim
-sim: ## Simulate SEEDS (2000) schedules of faults and as many lives of a cluster, and months of PROCESSES (2000), and check every decision.
-	$(GO) test -count 1 -timeout 0 ./loadtest/sim -seeds $(SEEDS) -lives $(SEEDS) -processes $(or $(PROCESSES),2000) $(GIVEN_SEED)
+sim: ## Simulate SEEDS (2000) schedules of faults and as many lives of a cluster, every sequence of three operations, and months of PROCESSES (2000).
+	$(GO) test -count 1 -timeout 0 ./loadtest/sim -seeds $(SEEDS) -lives $(SEEDS) -one-in 1 -processes $(or $(PROCESSES),2000) $(GIVEN_SEED)
 
 .PHONY: lives
 lives: older-releases ## Play LIVES (20) generated lives of a cluster of real processes, and some with nodes of the releases since 0.4.0.

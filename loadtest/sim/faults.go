@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -9,6 +11,7 @@ const stepAhead = 5 * time.Minute
 
 func (s *Simulation) fault(f Fault, on bool) {
 	n := s.nodes[f.Node%len(s.nodes)]
+	s.troubledNS = s.now
 	switch f.Kind {
 	case Die:
 		if on {
@@ -73,6 +76,26 @@ func (s *Simulation) fault(f Fault, on bool) {
 			n.stepNS = int64(stepAhead)
 		}
 	}
+}
+
+// recoversWithin is how long a cluster may need to come to rest after a fault.
+const recoversWithin = 30 * time.Second
+
+// faultInWindow reports whether the trailing window, or the present period, may have admissions from a fault or an
+// overload. Planned changes count, too: in windows of seconds, requests do not wait for their end. Lives judge those.
+func (s *Simulation) faultInWindow() bool {
+	overloaded := !s.Calm || s.Loss > 0 || s.Busy > 0 || s.Work > 0
+	return overloaded || time.Duration(s.now-s.troubledNS) < recoversWithin+s.Window
+}
+
+// inTrouble reports whether the node has crashed, hangs, or does not reach all others and its Redis.
+func (n *node) inTrouble() bool {
+	if !n.alive {
+		return !n.leaving
+	}
+	lacksRedis := n.server != nil && (n.noRedis || !n.server.up)
+	lacksLink := len(n.oneWay) > 0 && slices.Contains(slices.Collect(maps.Values(n.oneWay)), true)
+	return n.paused || n.cut || lacksRedis || lacksLink
 }
 
 // keysOf returns the keys for which a node has a bucket, and may get requests now.

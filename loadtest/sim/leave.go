@@ -67,6 +67,7 @@ func (n *node) awaitFlush(name lease.Member, sinceNS int64) {
 // end ends the node.
 func (n *node) end() {
 	n.alive = false
+	n.predecessors = nil
 	n.forget()
 }
 

@@ -19,7 +19,10 @@ type lifeCluster struct {
 	running []*node
 	steps   []step // of the change in progress
 
-	oldJournal oldJournal
+	oldJournal  oldJournal
+	snapshot    *redis // of the configured server; nil: it has none
+	requests    int    // since it was configured
+	lateUntilNS int64
 
 	tiers, formerTiers     map[string]life.Tier
 	version, formerVersion uint64
@@ -44,6 +47,7 @@ type lifeTenant struct {
 	operator string
 	version  uint64 // of the operator's change
 
+	usedCredit     int64
 	savedCredit    int64 // in the database
 	waived, billed int64
 }
@@ -108,7 +112,7 @@ func (c *lifeCluster) holdsFor(d time.Duration, so func() bool) step {
 // calmFor waits until the configured authority has granted at every node for a time.
 func (c *lifeCluster) calmFor(d time.Duration) step {
 	return c.holdsFor(d, func() bool {
-		return !slices.ContainsFunc(c.running, func(n *node) bool {
+		return c.late == 0 && !slices.ContainsFunc(c.running, func(n *node) bool {
 			grants := n.ready && n.node.Ready(n.clock()) && n.node.Joined()
 			return !grants || (n.node.Authority() == "redis") != (c.configured != nil)
 		})
@@ -135,7 +139,24 @@ func (c *lifeCluster) Begin(change life.Change) {
 			c.restart(true, n)
 		}
 	case life.Upgrade:
-		c.upgradeInTurn(chosen)
+		c.upgradeInTurn(0, chosen...)
+	case life.UpgradeAndDrain:
+		c.upgradeInTurn(gracePeriod, chosen...)
+	case life.KillDrained:
+		c.killInDrain(chosen[0], c.holdsFor(time.Second, func() bool { return chosen[0].announced }))
+	case life.KillDraining:
+		c.killInDrain(chosen[0], c.pause(time.Duration(c.rnd.IntN(4))*50*time.Millisecond))
+	case life.LoseDisk:
+		c.kill(chosen)
+		chosen[0].disk = nil
+	case life.RestartLoseDisk:
+		c.stop(c.running...)
+		c.then(once(func() { chosen[0].disk = nil }))
+		c.bootAll(false, c.running)
+	case life.OldRedis:
+		c.restoreSnapshot()
+	case life.LateMessages:
+		c.delayMessages()
 	case life.SaveJournal:
 		n := chosen[0]
 		c.stop(n)
@@ -149,7 +170,7 @@ func (c *lifeCluster) Begin(change life.Change) {
 	case life.RestartAll:
 		c.restart(false, c.running...)
 	case life.ReplaceAll:
-		c.saveCredits()
+		c.saveCreditsAtOnce()
 		c.restart(true, c.running...)
 	case life.KillNode:
 		c.kill(chosen)
@@ -173,8 +194,44 @@ func (c *lifeCluster) Begin(change life.Change) {
 	case life.EditLimit:
 		c.edit(change.Tier, change.Requests)
 	}
-	c.then(c.calmFor(2 * time.Second))
+	if change.Hurried {
+		c.then(func() bool { return !slices.ContainsFunc(c.running, func(n *node) bool { return !n.ready }) })
+		c.then(c.pause(200 * time.Millisecond)) // for the gossip
+	} else {
+		c.then(c.calmFor(2 * time.Second))
+	}
 	c.advance()
+}
+
+// killInDrain begins to stop a node, kills it after a step, and starts it again.
+func (c *lifeCluster) killInDrain(n *node, until step) {
+	n.drain()
+	c.then(until, once(n.end), c.pause(time.Duration(c.rnd.Int64N(int64(8*time.Second)))))
+	c.bootAll(false, []*node{n})
+}
+
+// snapshotAt is the number of requests after which a Redis server saves its only snapshot.
+const snapshotAt = 50
+
+// restoreSnapshot restarts Redis with old data: before owners take over, or afterwards.
+func (c *lifeCluster) restoreSnapshot() {
+	server := c.configured
+	server.forget()
+	if c.snapshot != nil {
+		*server = *c.snapshot.snapshot()
+	}
+	server.up = false
+	away := []time.Duration{600 * time.Millisecond, 600 * time.Millisecond, 4 * time.Second}[c.rnd.IntN(3)]
+	c.then(c.pause(away), once(func() { server.up = true }), c.pause(time.Second))
+}
+
+// delayMessages overloads the cluster. That lasts into the next change, if this one is hurried.
+func (c *lifeCluster) delayMessages() {
+	const lasts = 12 * time.Second
+	c.late = time.Duration(20+c.rnd.IntN(180)) * time.Millisecond
+	c.lateUntilNS = c.now + int64(lasts)
+	c.when(func() bool { return c.now >= c.lateUntilNS }, func() { c.late = 0 })
+	c.then(c.pause(lasts / 4))
 }
 
 // stop stops nodes in order. Their signals come a moment apart.
@@ -225,15 +282,16 @@ func (c *lifeCluster) kill(nodes []*node) {
 	c.bootAll(false, nodes)
 }
 
-func (c *lifeCluster) upgradeInTurn(nodes []*node) {
+func (c *lifeCluster) upgradeInTurn(drain time.Duration, nodes ...*node) {
 	for _, n := range nodes {
-		c.then(func() bool { return !n.hasRequests() }, once(n.upgrade), c.pause(time.Second))
+		c.then(func() bool { return !n.hasRequests() }, once(func() { n.upgradeAndDrain(drain) }), c.pause(time.Second))
 		c.then(func() bool { return !n.paused })
 	}
 }
 
 func (c *lifeCluster) changeRedis(change life.Change) {
 	c.configured = nil
+	c.snapshot, c.requests = nil, 0
 	if change.Kind != life.RemoveRedis {
 		c.configured = &redis{w: c.Simulation, up: true}
 		c.configured.forget()
@@ -243,7 +301,7 @@ func (c *lifeCluster) changeRedis(change life.Change) {
 		if change.ByRestart {
 			c.restart(false, n)
 		} else {
-			c.upgradeInTurn([]*node{n})
+			c.upgradeInTurn(0, n)
 		}
 	}
 }
@@ -264,22 +322,6 @@ const (
 	reserveCount
 	countsEach
 )
-
-// saveCredits saves what the nodes know to be used of each credit.
-func (c *lifeCluster) saveCredits() {
-	for i, t := range c.tenants {
-		k := key(i*countsEach + reserveCount)
-		var table, unsent int64
-		for _, n := range c.running {
-			count := n.node.Count(n.clock(), k)
-			table = max(table, count.Table)
-			unsent += count.Unsent - count.Lent
-		}
-		if t.Credit > 0 && c.configured == nil {
-			t.savedCredit = max(t.savedCredit, table+max(0, unsent))
-		}
-	}
-}
 
 // limitAt returns the limit of a tenant as a node knows it, and its tier.
 func (c *lifeCluster) limitAt(n *node, t *lifeTenant, token int) (lease.Limit, life.Tier) {
@@ -307,6 +349,10 @@ func (c *lifeCluster) Ask(q life.Request) (r life.Response, sent bool, err error
 	if len(ready) == 0 {
 		return r, false, nil
 	}
+	c.requests++
+	if c.requests == snapshotAt && c.configured != nil {
+		c.snapshot = c.configured.snapshot()
+	}
 	n, t := ready[q.Node%len(ready)], c.tenants[q.Tenant]
 	limit, tier := c.limitAt(n, t, q.Token)
 	quota, r := c.charge(n, q.Tenant*countsEach+quotaCount, limit, q.Cost)
@@ -316,13 +362,15 @@ func (c *lifeCluster) Ask(q life.Request) (r life.Response, sent bool, err error
 	limit.Tokens, limit.Spent = tier.Overage+t.Credit, t.savedCredit
 	_, r = c.charge(n, q.Tenant*countsEach+reserveCount, limit, q.Cost)
 	switch {
-	case r.Status != life.Admitted || tier.Overage == 0:
+	case r.Status != life.Admitted:
+	case tier.Overage == 0:
+		t.usedCredit += q.Cost
 	case t.waived < quota.writtenOff:
 		t.waived++
 	default:
 		t.billed++
 	}
-	return r, true, nil
+	return r, true, c.Err
 }
 
 // charge has a node decide about one count, and waits for the decision.
@@ -335,6 +383,7 @@ func (c *lifeCluster) charge(n *node, k int, limit lease.Limit, cost int64) (*bu
 	b.setLimit(limit)
 	r := life.Response{Limit: limit.Tokens}
 	b.request(request{cost: cost, done: func(admitted bool) {
+		r.At = time.Duration(c.now)
 		r.Remaining = min(max(0, b.tokens+b.free), limit.Tokens)
 		switch {
 		case admitted:

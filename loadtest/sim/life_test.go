@@ -12,6 +12,7 @@ import (
 var (
 	lives     = flag.Int("lives", 24, "how many generated lives to play, from -seed on")
 	processes = flag.Int("processes", 32, "how many processes are replaced in a month")
+	oneIn     = flag.Int("one-in", 101, "play one in so many sequences of three operations; make sim plays all")
 )
 
 func TestLives(t *testing.T) {
@@ -21,9 +22,26 @@ func TestLives(t *testing.T) {
 	}
 }
 
+func TestRoughLives(t *testing.T) {
+	long.Test(t)
+	for s := *seed; s < *seed+uint64(*lives/4); s++ {
+		t.Run(fmt.Sprint(s), func(t *testing.T) { playWithSaves(t, life.Rough(s)) })
+	}
+}
+
+// To replay one: -one-in 1 -run 'Triples/^NUMBER$'.
+func TestTriples(t *testing.T) {
+	long.Test(t)
+	all := life.Triples(*seed)
+	for i := 0; i < len(all); i += *oneIn {
+		t.Run(fmt.Sprint(i), func(t *testing.T) { playWithSaves(t, all[i]) })
+	}
+}
+
 func TestFoundLives(t *testing.T) {
 	long.Test(t)
 	playLife(t, 26)   // a node left while a take was in flight, and never reported that it had returned its tokens
+	playLife(t, 270)  // a new process spent its own share, although its copy of the table had no tokens left
 	playLife(t, 275)  // a grant that was on its way when all nodes stopped stayed written off
 	playLife(t, 1028) // a journal lacked a return that Redis had, and Redis was lost
 }
@@ -44,8 +62,22 @@ func TestMonths(t *testing.T) {
 func playLife(t *testing.T, seed uint64) {
 	t.Helper()
 	l := life.Generate(seed)
-	if err := life.Play(l, startLife(l)); err != nil {
-		t.Errorf("seed %d, strict %v, %d nodes, Redis %v, %v:\n%v", seed, l.Strict, l.Nodes, l.Redis, l.Changes, err)
+	play(t, l, startLife(l))
+}
+
+// playWithSaves plays a life in which the nodes keep saving the use of credits.
+func playWithSaves(t *testing.T, l life.Life) {
+	t.Helper()
+	c := startLife(l)
+	c.keepSavingCredits()
+	play(t, l, c)
+}
+
+func play(t *testing.T, l life.Life, c *lifeCluster) {
+	t.Helper()
+	if err := life.Play(l, c); err != nil {
+		t.Errorf("seed %d, strict %v, %d nodes, Redis %v, %v:\n%v",
+			l.Seed, l.Strict, l.Nodes, l.Redis, l.Changes, err)
 	}
 }
 

@@ -16,7 +16,7 @@ type Options struct {
 	// chosen by the wall clock of the node that gets the request.
 	Calendar bool
 	Redis    bool
-	// Available is limits.partition: available. The bound is then twice the limit.
+	// Available is limits.partition: available. During faults, the bound is then twice the limit.
 	Available bool
 	Disks     bool          // nodes keep a journal, which outlasts their processes
 	Alone     bool          // the nodes know of each other only through Redis

@@ -40,6 +40,26 @@ func (r *redis) forget() {
 	}
 }
 
+// snapshot returns a copy of all that the server has.
+func (r *redis) snapshot() *redis {
+	c := *r
+	c.presented, c.beats = maps.Clone(r.presented), maps.Clone(r.beats)
+	c.numbers, c.votes = maps.Clone(r.numbers), maps.Clone(r.votes)
+	c.limits, c.buckets = maps.Clone(r.limits), map[lease.Key]*core.Table{}
+	for k, table := range r.buckets {
+		state := table.State()
+		state.Log = slices.Clone(state.Log)
+		for i := range state.Rows {
+			state.Rows[i].Log = slices.Clone(state.Rows[i].Log)
+		}
+		c.buckets[k] = &core.Table{}
+		if err := c.buckets[k].Restore(state); err != nil {
+			panic("BUG: " + err.Error())
+		}
+	}
+	return &c
+}
+
 // clock is the clock of the server.
 func (r *redis) clock() lease.Instant {
 	return lease.Instant{MonoNS: r.w.now + 777_777_777, UnixNS: r.w.now + 1_800_000_000_000_000_000}

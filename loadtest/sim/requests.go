@@ -9,6 +9,9 @@ import (
 
 // arrive sends one request, and schedules the next one.
 func (s *Simulation) arrive() {
+	if s.over {
+		return
+	}
 	s.after(time.Duration(s.rnd.ExpFloat64()/s.Rate*1e9), s.arrive)
 	if s.Hot > 0 && s.rnd.IntN(2) == 0 {
 		s.send(s.rnd.IntN(s.Hot))
@@ -35,6 +38,9 @@ func (s *Simulation) refused(n int) {
 
 // burst sends many requests for every key, and schedules the next burst a little more than a window later.
 func (s *Simulation) burst() {
+	if s.over {
+		return
+	}
 	s.after(s.Window+s.Options.Pause+50*time.Millisecond, s.burst)
 	for k := range s.Keys {
 		for range int(s.Burst * float64(s.Limit)) {
@@ -132,7 +138,7 @@ func (s *Simulation) admitted(k int) {
 		s.first[k]++
 	}
 	most := s.limit(k)
-	if s.Available {
+	if s.Available && s.faultInWindow() {
 		most *= 2
 		for _, at := range s.restartedNS {
 			if at > s.now-int64(s.Window) {

@@ -32,6 +32,10 @@ type Simulation struct {
 	configured *redis // of new nodes; nil: none
 	servers    uint64 // how many identities Redis servers have had
 
+	over       bool          // no more random requests and bursts come
+	troubledNS int64         // when a node was last seen in trouble: see faultInWindow
+	late       time.Duration // the average delay of messages by an overload, while that lasts
+
 	restartedNS []int64 // for processes that have ended: when they last spent of their own shares
 }
 
@@ -67,6 +71,8 @@ type node struct {
 
 	announced bool // it has announced that it leaves, and may still drain
 	unhurried bool // like 0.6.0, it counts on the vote of such a node until that is no member
+
+	predecessors []*lease.Node // that still drain after an upgrade
 
 	disk       []byte
 	server     *redis // of this process; nil: none
@@ -220,6 +226,9 @@ func (n *node) probes(o *node) bool {
 
 // tick is the node's timer. It does not run while the node is paused.
 func (n *node) tick() {
+	if n.inTrouble() {
+		n.w.troubledNS = n.w.now
+	}
 	if n.alive && !n.paused {
 		n.ticks++
 		if n.ticks%3 == 0 {
@@ -291,13 +300,11 @@ func (n *node) flush() {
 			}
 			for range copies {
 				delay := w.Distance/2 + 100*time.Microsecond + time.Duration(w.rnd.ExpFloat64()*float64(300*time.Microsecond))
-				if w.Busy > 0 {
-					delay += time.Duration(w.rnd.ExpFloat64() * float64(w.Busy))
-				}
+				delay += w.around(w.Busy + w.late)
 				if !w.Calm && w.rnd.IntN(200) == 0 {
 					delay += time.Duration(w.rnd.Int64N(int64(3 * time.Second))) // very late
 				}
-				name, m := o.name, &e.Message
+				from, name, m := n.name, o.name, &e.Message
 				if n.plain || o.plain {
 					m = plain(*m)
 					if m == nil {
@@ -307,7 +314,7 @@ func (n *node) flush() {
 				w.after(delay, func() {
 					o.work(len(m.Items), func() {
 						if o.alive && !o.paused && o.name == name {
-							o.node.Receive(o.clock(), n.name, m)
+							o.node.Receive(o.clock(), from, m)
 							o.flush()
 						}
 					})
@@ -316,7 +323,7 @@ func (n *node) flush() {
 		}
 	}
 	if calls := n.node.Calls(n.clock(), 128); calls != nil {
-		n.call(calls)
+		n.call(n.node, n.server, calls)
 	}
 	if at := n.node.AgainNS(); at != 0 && at != n.againNS {
 		n.againNS = at
@@ -327,6 +334,14 @@ func (n *node) flush() {
 			}
 		})
 	}
+}
+
+// around returns a random delay with an average.
+func (s *Simulation) around(average time.Duration) time.Duration {
+	if average == 0 {
+		return 0
+	}
+	return time.Duration(s.rnd.ExpFloat64() * float64(average))
 }
 
 // work calls done when the node has processed a message with so many items, and all that came before it.
@@ -344,10 +359,9 @@ func (n *node) work(items int, done func()) {
 
 var errTimeout = errors.New("timeout")
 
-// call sends a pipeline to Redis. Redis may execute it and its response may get lost.
-func (n *node) call(calls []lease.Call) {
+// call sends a pipeline of one of the node's processes to Redis. Redis may execute it and its response may get lost.
+func (n *node) call(node *lease.Node, server *redis, calls []lease.Call) {
 	w := n.w
-	node, server := n.node, n.server
 	sent := n.clock().MonoNS
 	if w.counts() {
 		w.Pipelines++
@@ -356,6 +370,10 @@ func (n *node) call(calls []lease.Call) {
 	var results []lease.Result
 	done := false
 	finish := func(err error) {
+		if !done && slices.Contains(n.predecessors, node) {
+			done = true
+			node.Done(n.clock(), sent, calls, results, err)
+		}
 		if done || !n.alive || n.node != node {
 			return
 		}
@@ -374,7 +392,7 @@ func (n *node) call(calls []lease.Call) {
 		if w.rnd.Float64() < w.Loss/4 {
 			return
 		}
-		w.after(there, func() {
+		w.after(there+w.around(w.late/8), func() { // some replies miss the timeout
 			if server.up && !n.noRedis {
 				finish(nil)
 			}

@@ -10,7 +10,10 @@ import (
 // upgrade replaces the node's process, like limiter.Handover. Requests wait, and local tokens are given back
 // within a time limit. The successor begins with the predecessor's state and with empty local buckets, after
 // a moment, or seconds later on a busy machine.
-func (n *node) upgrade() {
+func (n *node) upgrade() { n.upgradeAndDrain(0) }
+
+// upgradeAndDrain is upgrade with a predecessor that goes on for a time.
+func (n *node) upgradeAndDrain(drain time.Duration) {
 	if !n.alive || n.paused || n.held || n.announced {
 		return
 	}
@@ -42,6 +45,9 @@ func (n *node) upgrade() {
 		n.plain = false
 		n.name = lease.Member(uint64(n.id+1)<<32 | uint64(n.nonce))
 		n.buckets = map[int]*bucket{}
+		if drain > 0 {
+			n.drainBeside(before, n.server, drain)
+		}
 		n.server = n.configured
 		n.node = n.newNode()
 		before.ExportState(n.clock(), func(part []byte) {
@@ -70,6 +76,28 @@ func (n *node) upgrade() {
 			n.flush()
 		})
 	})
+}
+
+// drainBeside lets a process go on beside its successor. It has no ticks and no gossip, but it still calls Redis: with
+// beats until the successor runs, and with its last takes.
+func (n *node) drainBeside(old *lease.Node, server *redis, d time.Duration) {
+	n.predecessors = append(n.predecessors, old)
+	endNS := n.w.now + int64(d)
+	var turn func()
+	turn = func() {
+		if n.w.now >= endNS || !slices.Contains(n.predecessors, old) {
+			n.predecessors = slices.DeleteFunc(n.predecessors, func(p *lease.Node) bool { return p == old })
+			return
+		}
+		if !n.paused {
+			old.Succeeded(n.clock())
+		}
+		if calls := old.Calls(n.clock(), 128); calls != nil {
+			n.call(old, server, calls)
+		}
+		n.w.after(100*time.Millisecond, turn)
+	}
+	n.w.after(0, turn)
 }
 
 // plain returns what a node of Options.Plain understands of a message, or nil.

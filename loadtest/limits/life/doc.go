@@ -9,6 +9,9 @@
 // change. The ledger counts what was served, and shares no code with the limiter. Through planned changes it demands
 // exact counts, and that nobody below a quota is rejected. After a fault it allows what the manual allows in that
 // mode. Headers must agree with the decision, and no more overage may be billed than was served above the allowance.
+// In the simulation, Remaining must be near the truth outside faults. At the end, each tenant uses what it has left.
+//
+// Generate and Rough make random lives, Triples every sequence of three operations, and Month very long ones.
 //
 // A life is shorter than its shortest window, so no use leaves a window.
 package life

@@ -1,8 +1,10 @@
 package life
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // account is what the ledger knows of one tenant.
@@ -11,7 +13,12 @@ type account struct {
 	tokens   []string // the tier in each of its tokens, oldest first
 	operator string   // the tier that an operator has set; "": none
 
-	served int64
+	served     int64
+	recent     []admission // within remainingLag
+	recentCost int64       // their sum
+	rejected   admission   // its last costly request that was not served
+	// shifted is by how much its quota has been changed. A node that still has an earlier one miscounts by that.
+	shifted int64
 	// before is its tier before the change that is in progress.
 	before Tier
 	// largest is the largest quota that it has had, which says how large its leases may be.
@@ -22,6 +29,11 @@ type account struct {
 	unsure bool
 }
 
+type admission struct {
+	at   time.Duration
+	cost int64
+}
+
 // ledger judges the responses of one life.
 type ledger struct {
 	strict   bool
@@ -30,6 +42,10 @@ type ledger struct {
 	nodes    int
 	redis    bool
 	change   Change // in progress; zero: none
+	hurried  []Kind // those before it, since the cluster was at rest
+	inFault  bool   // a fault has begun, and the cluster has not come to rest since
+
+	lostDisks, lostRedis int // so far, and so within one window
 }
 
 func newLedger(l Life) *ledger {
@@ -67,7 +83,14 @@ func percentOf(size int64) int64 { return max(min(size, 1), size/100) }
 // begin notes that a change has begun.
 func (g *ledger) begin(c Change) {
 	g.change = c
+	// If a process is upgraded just while Redis takes over, Redis waits for it as for one that has crashed.
+	meetsTakeover := slices.Contains(g.hurried, MoveRedis) && (c.Kind == UpgradeAndDrain || c.Kind == MoveRedis)
+	g.inFault = g.inFault || c.Kind.isFault() || meetsTakeover
 	switch c.Kind {
+	case LoseDisk, RestartLoseDisk:
+		g.lostDisks++
+	case FlushRedis, KillRedis, OldRedis:
+		g.lostRedis++
 	case AddNodes:
 		g.nodes += len(c.Nodes)
 	case RemoveNodes:
@@ -86,26 +109,46 @@ func (g *ledger) begin(c Change) {
 	}
 	for _, a := range g.accounts {
 		a.largest = max(a.largest, g.tier(a).Requests)
+		a.shifted += max(g.tier(a).Requests-a.before.Requests, a.before.Requests-g.tier(a).Requests)
 		g.allowFor(a, c.Kind)
 		if g.forgetsAll(a) {
 			a.forgotten = a.served
 		}
+		if g.losesCopies() {
+			a.forgotten = max(a.forgotten, a.served)
+		}
 	}
+}
+
+// losesCopies reports whether the change in progress is one of several failures that may leave no copy of a count. The
+// manual allows that for any two within a window, but the others must not do it.
+func (g *ledger) losesCopies() bool {
+	switch g.change.Kind {
+	case KillAll: // the counts of a node that has just gone are not on the others' disks yet
+		return slices.Contains(g.hurried, RemoveNodes)
+	case LoseDisk, RestartLoseDisk, FlushRedis, KillRedis, OldRedis:
+		return g.lostDisks > 0 && g.lostDisks+g.lostRedis > 1
+	}
+	return false
 }
 
 // allowFor adds what the manual says that a fault may cost.
 func (g *ledger) allowFor(a *account, fault Kind) {
 	lease, percent := g.perCount(a, leaseOf), g.perCount(a, percentOf)
-	a.unsure = a.unsure || slices.Contains(faults, fault)
+	a.unsure = a.unsure || fault.isFault()
+	oneNode := slices.Contains([]Kind{KillNode, KillDraining, LoseDisk, RestartLoseDisk}, fault)
+	endsProcesses := slices.Contains([]Kind{RemoveNodes, ReplaceNodes, UpgradeAndDrain, RestartAll, RestartLoseDisk, MoveRedis}, fault)
 	switch {
-	case fault == KillNode && g.strict:
+	case endsProcesses && g.strict && slices.Contains(g.hurried, LateMessages): // their last takes may be too late
+		a.writtenOff += lease * int64(g.nodes)
+	case oneNode && g.strict:
 		a.writtenOff += lease
 	case fault == KillAll && g.strict && g.redis:
 		a.writtenOff += lease * int64(g.nodes)
 	case fault == KillAll && g.strict:
 		a.writtenOff += percent
 		a.forgotten += percent
-	case fault == KillNode, fault == KillAll:
+	case oneNode, fault == KillAll:
 		a.forgotten += percent
 	case fault == ReplaceAll && !g.redis && a.Credit > 0:
 		a.forgotten += a.largest + percentOf(a.Credit) // the database has the credit
@@ -119,6 +162,10 @@ func (g *ledger) forgetsAll(a *account) bool {
 
 // settle notes that the change is complete.
 func (g *ledger) settle() {
+	g.hurried = append(g.hurried, g.change.Kind)
+	if !g.change.Hurried {
+		g.hurried, g.inFault = nil, false
+	}
 	g.change = Change{}
 	for _, a := range g.accounts {
 		a.before = g.tier(a)
@@ -135,8 +182,7 @@ func (g *ledger) judge(q Request, r Response) error {
 	}
 	least := min(a.allowance(now), a.allowance(before)) - a.writtenOff
 	most := max(a.allowance(now), a.allowance(before)) + a.forgotten
-	inFault := slices.Contains(faults, g.change.Kind)
-	if inFault && !g.strict {
+	if g.inFault && !g.strict {
 		most += a.allowance(now)
 		least -= g.perCount(a, leaseOf) * int64(g.nodes) // dead nodes may still hold theirs
 	}
@@ -147,10 +193,10 @@ func (g *ledger) judge(q Request, r Response) error {
 		wrong = fmt.Sprintf("admitted, although at most %d may be served", most)
 	case r.Status == Exceeded && wanted <= least:
 		wrong = fmt.Sprintf("rejected, although at least %d must be served", least)
-	case r.Status == Unknown && wanted <= least && !(inFault && g.strict):
+	case r.Status == Unknown && wanted <= least && !(g.inFault && g.strict):
 		wrong = "rejected for lack of an authority"
 	default:
-		wrong = headerFault(q, r, a, now, before)
+		wrong = cmp.Or(headerFault(q, r, a, now, before), g.remainingFault(q, r, a))
 	}
 	if wrong != "" {
 		return fmt.Errorf("%s has been served %d; a request of cost %d with token %d of %v is %s: %+v",
@@ -158,8 +204,10 @@ func (g *ledger) judge(q Request, r Response) error {
 	}
 	if r.Status == Admitted {
 		a.served = wanted
+		a.recent = append(a.recent, admission{r.At, q.Cost})
+		a.recentCost += q.Cost
 		// A limit that is exceeded during a fault takes nothing from its reserves.
-		besideReserves := inFault && !g.strict && now.Overage+a.Credit > 0
+		besideReserves := g.inFault && !g.strict && now.Overage+a.Credit > 0
 		if besideReserves || g.forgetsAll(a) {
 			a.forgotten += q.Cost
 		}
@@ -179,6 +227,36 @@ func headerFault(q Request, r Response, a *account, now, before Tier) string {
 		return "rejected, and shown that enough is left"
 	case r.Status != Admitted && r.RetryAfter <= 0:
 		return "rejected without a time to retry"
+	}
+	return ""
+}
+
+// remainingLag is how long the uses at one node may be missing in the headers of another: a batch and a gossip.
+const remainingLag = 3200 * time.Millisecond
+
+// remainingFault says how Remaining is more than 5 % of the limit from the truth, outside faults, or returns "".
+func (g *ledger) remainingFault(q Request, r Response, a *account) string {
+	for len(a.recent) > 0 && a.recent[0].at < r.At-remainingLag {
+		a.recentCost -= a.recent[0].cost
+		a.recent = a.recent[1:]
+	}
+	if r.Status != Admitted && q.Cost > 1 {
+		a.rejected = admission{r.At, q.Cost}
+	}
+	tier := g.tier(a)
+	oneLimit := tier.Overage+a.Credit == 0
+	if r.At == 0 || r.Status != Admitted || g.inFault || !oneLimit {
+		return ""
+	}
+	left := tier.Requests - a.served - q.Cost
+	least := left - a.writtenOff - a.shifted - tier.Requests/20
+	most := left + a.recentCost + a.forgotten + a.shifted + tier.Requests/20
+	least -= min(a.recentCost, int64(g.nodes-1)*percentOf(tier.Requests)) // just reported, and still in the gossip
+	if r.At-a.rejected.at < time.Second {
+		least -= a.rejected.cost // its node has got all that was free, and keeps that for a moment
+	}
+	if r.Remaining < least || r.Remaining > most {
+		return fmt.Sprintf("shown a remainder that is not between %d and %d", least, most)
 	}
 	return ""
 }

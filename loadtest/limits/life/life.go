@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"time"
 )
 
 // Life is a cluster and what happens to it.
@@ -18,6 +19,8 @@ type Life struct {
 	OnlyCheap bool
 	// Thrifty says that each tenant sends only a few requests for each change, so that its allowance lasts for many.
 	Thrifty bool
+	// Rest is the time without requests after each change that is not hurried.
+	Rest time.Duration
 }
 
 // MinNodes is cluster.nodes. No life has fewer.
@@ -90,12 +93,29 @@ const (
 	KillRedis  Kind = "kill Redis and start it empty"
 )
 
+// Changes that only the simulation plays. The first two are planned.
+const (
+	UpgradeAndDrain Kind = "upgrade nodes in turn, while their predecessors drain"
+	KillDrained     Kind = "kill a draining node after its handover, and start it again"
+	KillDraining    Kind = "kill a node at the start of its drain, and start it again"
+	LoseDisk        Kind = "kill a node and start it with an empty folder"
+	RestartLoseDisk Kind = "restart all nodes at once, one with an empty folder"
+	OldRedis        Kind = "restart Redis from an old snapshot"
+	LateMessages    Kind = "delay all messages for a while"
+)
+
+// isFault reports whether a change is a fault or an overload.
+func (k Kind) isFault() bool {
+	return slices.Contains(faults, k) || slices.Contains(simulatedFaults, k)
+}
+
 var (
 	planned = []Kind{
 		AddNodes, RemoveNodes, ReplaceNodes, Upgrade, RestartAll, AddRedis, RemoveRedis, MoveRedis,
 		TierByToken, TierByOperator, EditLimit,
 	}
-	faults = []Kind{KillNode, KillAll, ReplaceAll, FlushRedis, KillRedis}
+	faults          = []Kind{KillNode, KillAll, ReplaceAll, FlushRedis, KillRedis}
+	simulatedFaults = []Kind{KillDraining, LoseDisk, RestartLoseDisk, OldRedis, LateMessages}
 )
 
 // Change is one thing that happens.
@@ -106,12 +126,18 @@ type Change struct {
 	Nodes []int
 	// ByRestart says that a change of Redis reaches the nodes by restarts in turn, and not by upgrades.
 	ByRestart bool
-	Tenant    int
-	Tier      string
-	Requests  int64 // of the edited tier
+	// Hurried says that the next change follows at once, before the cluster has come to rest.
+	Hurried  bool
+	Tenant   int
+	Tier     string
+	Requests int64 // of the edited tier
 }
 
 func (c Change) String() string {
+	if c.Hurried {
+		c.Hurried = false
+		return c.String() + " and at once"
+	}
 	switch c.Kind {
 	case TierByToken, TierByOperator:
 		return fmt.Sprintf("%s (tenant %d to %s)", c.Kind, c.Tenant, c.Tier)
@@ -176,9 +202,9 @@ func (g *generator) change(kind Kind) (c Change, possible bool) {
 		g.nodes -= len(c.Nodes)
 	case ReplaceNodes:
 		c.Nodes = order[:1+g.rnd.IntN(MinNodes)]
-	case Upgrade:
+	case Upgrade, UpgradeAndDrain:
 		c.Nodes = order
-	case KillNode:
+	case KillNode, KillDrained, KillDraining, LoseDisk, RestartLoseDisk:
 		c.Nodes = order[:1]
 	case AddRedis, RemoveRedis, MoveRedis:
 		if g.redis == (kind == AddRedis) {
@@ -186,7 +212,7 @@ func (g *generator) change(kind Kind) (c Change, possible bool) {
 		}
 		g.redis = kind != RemoveRedis
 		c.ByRestart = g.rnd.IntN(3) == 0
-	case FlushRedis, KillRedis:
+	case FlushRedis, KillRedis, OldRedis:
 		return c, g.redis
 	case TierByToken, TierByOperator:
 		c.Tenant = g.rnd.IntN(2)

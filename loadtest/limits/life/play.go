@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -11,7 +12,7 @@ import (
 type Cluster interface {
 	// Begin starts a change, and does not wait for its end.
 	Begin(c Change)
-	// Settled reports whether the last change is complete, and an authority grants at every node.
+	// Settled reports whether the last change is complete and, unless it is hurried, an authority grants at every node.
 	Settled() (bool, error)
 	// Ask sends a request to a node that is ready, and waits for the response. sent is false when there is none.
 	Ask(q Request) (r Response, sent bool, err error)
@@ -47,6 +48,8 @@ type Response struct {
 	Status           Status
 	Limit, Remaining int64
 	RetryAfter       time.Duration
+	// At is the simulated time. It is 0 for real processes, where the lag of Remaining depends on the machine.
+	At time.Duration
 }
 
 const (
@@ -74,8 +77,10 @@ func Play(l Life, c Cluster) error {
 		return fmt.Errorf("at the start: %w", err)
 	}
 	for i, change := range l.Changes {
-		if err := p.spendSome(); err != nil {
-			return fmt.Errorf("before change %d, %v: %w", i, change, err)
+		if i == 0 || !l.Changes[i-1].Hurried {
+			if err := p.spendSome(); err != nil {
+				return fmt.Errorf("before change %d, %v: %w", i, change, err)
+			}
 		}
 		if err := p.change(change); err != nil {
 			return fmt.Errorf("during change %d, %v: %w", i, change, err)
@@ -167,8 +172,11 @@ func (p *player) send(q Request) (r Response, sent bool, err error) {
 
 // change makes a change while requests go on.
 func (p *player) change(c Change) error {
-	if c.Kind == KillNode || c.Kind == KillAll || c.Kind == ReplaceAll {
+	if slices.Contains([]Kind{KillNode, LoseDisk, KillAll, ReplaceAll}, c.Kind) {
 		p.Wait(100 * time.Millisecond) // requests here come far faster than 1 % of a quota in a write to the disk
+	}
+	if c.Kind == OldRedis {
+		p.Wait(600 * time.Millisecond) // nodes notice old data by the heartbeats that it lacks
 	}
 	p.Begin(c)
 	p.ledger.begin(c)
@@ -185,6 +193,9 @@ func (p *player) change(c Change) error {
 		return err
 	})
 	p.ledger.settle()
+	if p.life.Rest > 0 && !c.Hurried {
+		p.Wait(p.life.Rest)
+	}
 	return err
 }
 

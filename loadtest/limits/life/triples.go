@@ -1,0 +1,81 @@
+package life
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// operations are the changes of which Triples has every sequence.
+var operations = []Kind{
+	AddNodes, RemoveNodes, ReplaceNodes, UpgradeAndDrain, RestartAll, MoveRedis,
+	KillNode, KillDraining, LoseDisk, RestartLoseDisk, KillAll, KillRedis, OldRedis, LateMessages,
+}
+
+// farApart is longer than a node needs to give up on a dead one.
+const farApart = 30 * time.Second
+
+// Triples returns lives with every sequence of three operations: close together and far apart, with Redis and, unless an
+// operation needs it, without. The mode alternates, and an odd seed gives each life the other one.
+func Triples(seed uint64) (lives []Life) {
+	n := len(operations)
+	for _, redis := range []bool{true, false} {
+		for i := range n * n * n {
+			a, b, c := i/n/n, i/n%n, i%n
+			for turn, hurried := range []bool{true, false} {
+				l := Life{Seed: seed<<16 + uint64(len(lives)), Redis: redis, Rest: farApart}
+				l.Strict = (seed+uint64(a+b+c+turn))%2 == 1
+				if l.fill(hurried, operations[a], operations[b], operations[c]) {
+					lives = append(lives, l)
+				}
+			}
+		}
+	}
+	return lives
+}
+
+// fill gives a life three tenants, a change of each kind, and as few nodes as these need. It reports whether the life
+// can have the changes.
+func (l *Life) fill(hurried bool, kinds ...Kind) bool {
+	l.Tenants = []Tenant{
+		{Name: "hourly", Tier: "standard"}, {Name: "trial", Tier: "trial"},
+		{Name: "prepaid", Tier: "prepaid", Credit: 1000},
+	}
+	l.Nodes = MinNodes
+	growth := map[Kind]int{AddNodes: 1, RemoveNodes: -1}
+	added := 0
+	for _, kind := range kinds {
+		added += growth[kind]
+		l.Nodes = max(l.Nodes, MinNodes-added)
+	}
+	g := generator{rnd: rand.New(rand.NewPCG(l.Seed, 3)), nodes: l.Nodes, redis: l.Redis}
+	for i, kind := range kinds {
+		before := g.nodes
+		c, possible := g.change(kind)
+		if !possible {
+			return false
+		}
+		if growth[kind] != 0 {
+			c.Nodes = c.Nodes[:1]
+			g.nodes = before + growth[kind]
+		}
+		c.Hurried = hurried && i < len(kinds)-1
+		l.Changes = append(l.Changes, c)
+	}
+	return true
+}
+
+// Rough returns the cluster and the tenants of Generate, with changes of all kinds that the simulation plays.
+func Rough(seed uint64) Life {
+	l := Generate(seed)
+	l.Changes = nil
+	simulated := append([]Kind{UpgradeAndDrain, KillDrained}, simulatedFaults...)
+	kinds := slices.Concat(planned, faults, simulated, simulated)
+	g := generator{rnd: rand.New(rand.NewPCG(seed, 68)), nodes: l.Nodes, redis: l.Redis}
+	for len(l.Changes) < 5 {
+		if c, possible := g.change(pick(g.rnd, kinds)); possible {
+			l.Changes = append(l.Changes, c)
+		}
+	}
+	return l
+}

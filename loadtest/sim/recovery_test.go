@@ -1,0 +1,93 @@
+package sim
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"sluice/internal/testkit/long"
+)
+
+// A window after the faults of a schedule, a tenant gets exactly its quota again, in both modes.
+func TestRandomFaultsLeaveNothingBehind(t *testing.T) {
+	long.Test(t)
+	for n := *seed; n < *seed+uint64(*seeds/3); n++ {
+		o := schedule(n)
+		o.Available = n%4 < 2
+		o.Plain = nil
+		o.For = 120 * time.Second // all faults have ended by then
+		s := start(o)
+		s.run()
+		s.over, s.Calm = true, true
+		s.Loss, s.Distance = 0, 0
+		s.wait(recoversWithin)
+		s.useUp(0) // the write-off of a dead node's tokens begins when they are wanted
+		s.wait(o.Window + o.Window/8)
+		if got := s.useUp(0); got != o.Limit || s.Err != nil {
+			t.Errorf("%d of %d admitted: %v\n%+v", got, o.Limit, s.Err, o)
+		}
+	}
+}
+
+// useUp sends twice the limit of a key to the running nodes within two seconds, and returns how many were admitted.
+func (s *Simulation) useUp(k int) int64 {
+	running := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return !n.alive })
+	before := s.Admitted
+	for i := range 2 * int(s.Limit) {
+		s.sendTo(running[i%len(running)], k)
+		s.wait(time.Second / time.Duration(s.Limit))
+	}
+	return s.Admitted - before
+}
+
+// upgraded returns three nodes with Redis that have served a tenant, and were upgraded twice since. The snapshot is from
+// the tenant's first requests.
+func upgraded(t *testing.T, available bool, served int) (d *deploy, snapshot *redis) {
+	d = &deploy{t: t, Simulation: start(Options{
+		Nodes: 3, Keys: 1, Limit: deployLimit, Window: 24 * time.Hour, Calm: true, Disks: true, Redis: true,
+		Available: available,
+	})}
+	d.wait(warmUp)
+	d.ask(100, d.nodes)
+	snapshot = d.redis.snapshot()
+	d.ask(served-100, d.nodes)
+	for _, n := range slices.Concat(d.nodes, d.nodes) {
+		n.upgrade()
+		d.wait(2 * time.Second)
+	}
+	return d, snapshot
+}
+
+func TestRedisReturnsFromASnapshotAfterUpgrades(t *testing.T) {
+	for _, available := range []bool{false, true} {
+		d, snapshot := upgraded(t, available, 700)
+		d.redis = *snapshot
+		d.wait(2 * time.Second)
+		d.want("after the return", d.ask(deployLimit, d.nodes), deployLimit-700)
+	}
+}
+
+func TestTheOwnShareOfANewProcessStartsFromItsCopy(t *testing.T) {
+	const partOfMargin = deployLimit/6/3 + 1
+	for _, served := range []int{400, deployLimit} {
+		d, _ := upgraded(t, true, served)
+		d.redis.up = false
+		for _, n := range d.nodes {
+			d.sendTo(n, 0)
+		}
+		d.wait(700 * time.Millisecond)
+		for _, n := range d.nodes {
+			b := n.buckets[0]
+			left := int64(partOfMargin)
+			if n.node.KeepsCopy(key(0)) {
+				left = int64(deployLimit - served)
+			}
+			if shown := b.tokens + b.free; shown > left || shown < left-1 || b.unanswered {
+				t.Errorf("%d served: node %d shows %d (unknown: %v), want %d", served, n.id, shown, b.unanswered, left)
+			}
+			if lent := n.node.Counts().Lent; lent != min(1, left) {
+				t.Errorf("%d served: node %d has admitted %d, with %d left", served, n.id, lent, left)
+			}
+		}
+	}
+}
