@@ -193,12 +193,14 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 	if g.Closed > 0 || t.Row.Granted < row.Granted {
 		t.Want, r.Verdict = ReportOnly, Closed
 	}
-	granted := int64(0)
-	if t.Want != ReportOnly { // a closed table reclaims nothing: the last uses of the dead may be on their way
+	if t.Want != ReportOnly {
 		g.countSpent(now, t.Spent, maxRuns)
-		if t.Want > g.Pool(l) {
-			g.reclaimDead(now, t.From)
-		}
+	}
+	if t.Want > g.Pool(l) && g.Closed == 0 { // until then, the last uses of the dead may be on their way
+		g.reclaimDead(now, t.From)
+	}
+	granted := int64(0)
+	if t.Want != ReportOnly {
 		granted = g.Grant(l, t.Want, t.Most, g.activeHolders(now, l))
 	}
 	row.Granted += granted

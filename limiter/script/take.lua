@@ -227,7 +227,8 @@ local function serve(bucket, term, me, arg)
   local open = tonumber(reg[2] or '0')
   -- Tokens are granted only while a majority reaches this server: see beat.lua. An incarnation that does not
   -- know of all its grants gets none, either: see core.Closed.
-  if ms < open or ms >= tonumber(reg[4] or '0') or arg[4] < row[1] then want, verdict = -1, 'closed' end
+  local closed = ms < open or ms >= tonumber(reg[4] or '0')
+  if closed or arg[4] < row[1] then want, verdict = -1, 'closed' end
 
   local forgotten = arg[17] - used - held -- core.Table.countSpent
   if want >= 0 and forgotten > 0 then
@@ -244,8 +245,8 @@ local function serve(bucket, term, me, arg)
     return arg[14] == 1 and vote - math.max(beat, r[5] * unit / 1000) >= 2000 -- its node has a newer incarnation
   end
 
-  -- Reclaim or write off the tokens of dead incarnations.
-  if want >= 0 and want > tokens - used - held then
+  -- Reclaim or write off the tokens of dead incarnations, once their last uses have arrived.
+  if want > tokens - used - held and not closed then
     for id, r in pairs(rows) do
       if id ~= me and r[6] == 0 and not r[8] and holds(r) > 0 and dead(id, r) then
         if arg[14] == 1 then reclaim(id, r) else r[5], r[8], changed[id] = now, 1, r end
