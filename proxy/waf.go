@@ -17,26 +17,31 @@ func (req *request) inspect() *reject.Rejection {
 	if svc := req.service(); svc != nil && svc.openAPI != nil {
 		r.Formats = svc.openAPI.Formats(req.rewrite.Method(), req.rewrite.Path())
 	}
-	if spent := req.spentQuota(); spent != nil {
-		if err := req.gateway.firewall.InspectHead(p, &r, req); err != nil {
-			return firewallRejection(err)
-		}
-		return spent.Conclude()
-	}
 	needsVerdict := req.capture() != nil || req.head.Field(explainHeader) != nil
 	r.MayPostpone = !needsVerdict && req.gateway.backlog.hasRoom()
 	var err error
-	req.inspection, err = req.gateway.firewall.InspectRequest(p, &r, req)
-	if err == nil {
-		return nil
+	spent := req.spentQuota()
+	if spent != nil && p.Blocks() { // detect mode reads only a body that is forwarded
+		err = req.gateway.firewall.InspectHead(p, &r, req)
+	} else {
+		req.inspection, err = req.gateway.firewall.InspectRequest(p, &r, req)
 	}
-	return firewallRejection(err)
+	if rejection, ok := err.(*firewall.Rejection); ok {
+		return rejection.Response()
+	}
+	switch {
+	case err != nil:
+		return reject.UnreadBody(err)
+	case spent != nil:
+		return spent.Conclude()
+	}
+	return nil
 }
 
 // cheapBody is the size up to which a body is inspected even if its tenant has no quota left.
 const cheapBody = 4 << 10
 
-// spentQuota is [quota.Admission.Spent] if the body may be expensive to inspect, and no later stage can change who pays.
+// spentQuota is [quota.Admission.Spent] if the body may be expensive to inspect, and no later stage changes who pays.
 func (req *request) spentQuota() *quota.Receipt {
 	length := req.body.Length()
 	mayBeLarge := length < 0 || length > cheapBody || (length > 0 && req.head.Field("Content-Encoding") != nil)
@@ -44,13 +49,6 @@ func (req *request) spentQuota() *quota.Receipt {
 		return nil
 	}
 	return req.quota.Spent(req.rewrite.Method())
-}
-
-func firewallRejection(err error) *reject.Rejection {
-	if rejection, ok := err.(*firewall.Rejection); ok {
-		return rejection.Response()
-	}
-	return reject.UnreadBody(err)
 }
 
 // inspectResponse passes the service's response to the firewall, if its policy inspects responses. The error is a

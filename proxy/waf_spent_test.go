@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/internal/issuer"
+	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/proxy/wire/coding"
 	"sluice/telemetry/usage"
@@ -82,4 +83,11 @@ waf: {mode: detect}`)
 	c := &customer{fixture: g.fixture, credential: "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})}
 	c.expect("/one", 200, 429)
 	c.upload("/one", strings.NewReader(paddedNote("", cheapBody)), 403, "X-Status: 403")
+}
+
+func TestDetectModeReportsAnAttackInTheHeadOfASpentTenant(t *testing.T) {
+	c := newCustomer(t, "{requests: 5}", "waf: {mode: detect}")
+	c.expect("/five", 200, 429)
+	c.upload("/five", strings.NewReader(paddedNote("", cheapBody)), 429, "X-Note: ${jndi:ldap://a/b}")
+	hasText(t, string(must.JSON(c.lines()[2])), "944150") // the rule for Log4Shell
 }

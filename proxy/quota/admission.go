@@ -17,7 +17,7 @@ type Admission struct {
 	Receipt Receipt // of the last decision
 
 	inFlight  []*inflight.Count // where the request counts as in flight
-	unlimited bool              // over a limit of requests in flight in shadow mode, so it takes nothing from the quotas
+	unlimited bool              // over a limit of requests in flight in shadow mode, so it takes no quota
 }
 
 // Open begins the admission of a request. The caller is read when the request is charged.

@@ -25,7 +25,8 @@ func (p *Payment) mayRefund(now limiter.Instant, l *rateLimit, steps int64) bool
 		return true
 	}
 	if !abandoned {
-		err := fmt.Errorf("failed requests of the tenant %s count in its limit %s, because %s were refunded within a day",
+		err := fmt.Errorf(
+			"failed requests of the tenant %s count in its limit %s, because %s were refunded within a day",
 			r.tenant, l.Name, l.Unit.Text(rule.Limit()))
 		n.unrefunded.Store(&refundTrouble{err, time.Now()})
 	}
