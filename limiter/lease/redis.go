@@ -153,7 +153,7 @@ func (r *redisClient) beat(now Instant) Call {
 	if r.view.restoring(now) && !r.transfer.done() {
 		beat.Votes = false // so Redis has the saved counts of a majority before it grants
 	}
-	if r.view.knowsTerm() {
+	if r.view.knowsTerm() && r.view.mayVote { // a node that has just started may not have met the voters yet
 		beat.Voters = r.view.electorate(now, r.view.term.Voters)
 	}
 	return beat

@@ -381,7 +381,7 @@ func (c *lifeCluster) charge(n *node, k int, limit lease.Limit, cost int64) (*bu
 		n.buckets[k] = b
 	}
 	b.setLimit(limit)
-	r := life.Response{Limit: limit.Tokens}
+	r := life.Response{Limit: limit.Tokens, NoCopy: !n.node.KeepsCopy(key(k))}
 	b.request(request{cost: cost, done: func(admitted bool) {
 		r.At = time.Duration(c.now)
 		r.Remaining = min(max(0, b.tokens+b.free), limit.Tokens)

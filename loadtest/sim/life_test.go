@@ -44,6 +44,18 @@ func TestFoundLives(t *testing.T) {
 	playLife(t, 270)  // a new process spent its own share, although its copy of the table had no tokens left
 	playLife(t, 275)  // a grant that was on its way when all nodes stopped stayed written off
 	playLife(t, 1028) // a journal lacked a return that Redis had, and Redis was lost
+	playLife(t, 1386) // a tenant with a credit was rejected during a fault, because its quota had been used up
+	playLife(t, 1588) // the heartbeat of a joining node took the majority from Redis
+}
+
+func TestFoundTriples(t *testing.T) {
+	long.Test(t)
+	all := life.Triples(0)
+	playWithSaves(t, all[1517]) // an old Redis reclaimed the rows of ended processes before their uses had come
+	playWithSaves(t, all[2028]) // a node left while Redis took over, and Redis waited for it
+	playWithSaves(t, all[5134]) // with late messages, two Redis servers had one term
+	playWithSaves(t, all[6703]) // a grant got lost with its term, and stayed held
+	playWithSaves(t, all[7553]) // a saved credit counted uses twice that an inquiry had carried
 }
 
 // Seeds 0 to 3 are both modes, with and without Redis.

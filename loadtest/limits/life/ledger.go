@@ -17,6 +17,8 @@ type account struct {
 	recent     []admission // within remainingLag
 	recentCost int64       // their sum
 	rejected   admission   // its last costly request that was not served
+	// servedAtRest is served as of the last moment without a fault.
+	servedAtRest int64
 	// shifted is by how much its quota has been changed. A node that still has an earlier one miscounts by that.
 	shifted int64
 	// before is its tier before the change that is in progress.
@@ -183,6 +185,9 @@ func (g *ledger) judge(q Request, r Response) error {
 	least := min(a.allowance(now), a.allowance(before)) - a.writtenOff
 	most := max(a.allowance(now), a.allowance(before)) + a.forgotten
 	if g.inFault && !g.strict {
+		if r.NoCopy { // it cannot know that the tenant is far beyond a lowered limit
+			most = max(most, min(a.servedAtRest, a.largest+a.forgotten))
+		}
 		most += a.allowance(now)
 		least -= g.perCount(a, leaseOf) * int64(g.nodes) // dead nodes may still hold theirs
 	}
@@ -204,6 +209,9 @@ func (g *ledger) judge(q Request, r Response) error {
 	}
 	if r.Status == Admitted {
 		a.served = wanted
+		if !g.inFault {
+			a.servedAtRest = wanted
+		}
 		a.recent = append(a.recent, admission{r.At, q.Cost})
 		a.recentCost += q.Cost
 		// A limit that is exceeded during a fault takes nothing from its reserves.

@@ -50,6 +50,8 @@ type Response struct {
 	RetryAfter       time.Duration
 	// At is the simulated time. It is 0 for real processes, where the lag of Remaining depends on the machine.
 	At time.Duration
+	// NoCopy says that the node is known to keep no copy of the count.
+	NoCopy bool
 }
 
 const (
