@@ -89,13 +89,12 @@ func (s *addressSet) find(k Key) *address {
 }
 
 // place returns a way for k, and evicts another address when the set is full. Its mu is held.
-func (t *addresses) place(s *addressSet, k Key) (a *address, evicted bool) {
+func (t *addresses) place(s *addressSet, k Key) (a *address) {
 	if s.used < addressWays {
 		a = &s.ways[s.used]
 		s.used++
 		t.held.Add(1)
 	} else {
-		evicted = true
 		for {
 			a = &s.ways[s.hand]
 			s.hand = (s.hand + 1) % addressWays
@@ -106,7 +105,7 @@ func (t *addresses) place(s *addressSet, k Key) (a *address, evicted bool) {
 		}
 	}
 	*a = address{key: k}
-	return a, evicted
+	return a
 }
 
 // log returns the address's log under r at tick. The caller stores it with storeLog.
@@ -140,28 +139,26 @@ type receipt struct {
 // charge takes c from the quota of k under r and burst from its burst, or nothing, and fills in q. When take is false,
 // it only checks whether they would fit.
 // When the table is closed, it takes nothing and returns a zero Quota.
-func (t *addresses) charge(
-	r *Rule, k Key, now Instant, c, burst int64, take bool, q *Quota,
-) (rc receipt, ok, evicted bool) {
+func (t *addresses) charge(r *Rule, k Key, now Instant, c, burst int64, take bool, q *Quota) (rc receipt, ok bool) {
 	s := t.set(k, take)
 	tick, offsetNS := r.at(now)
 	if s == nil {
 		r.fillUnused(q)
-		return rc, true, false
+		return rc, true
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if take && t.closed.Load() { // checked under mu: see Handover.Export
 		*q = Quota{}
-		return rc, false, false
+		return rc, false
 	}
 	a := s.find(k)
 	if a == nil {
 		if !take {
 			r.fillUnused(q)
-			return rc, true, false
+			return rc, true
 		}
-		a, evicted = t.place(s, k)
+		a = t.place(s, k)
 	} else if a.hits < maxHits {
 		a.hits++
 	}
@@ -190,7 +187,7 @@ func (t *addresses) charge(
 	if oldest, some := account.Log.Oldest(); some {
 		q.ResetAfter = r.until(oldest, tick, offsetNS)
 	}
-	return rc, ok, evicted
+	return rc, ok
 }
 
 // refund undoes the charge that returned rc.

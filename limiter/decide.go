@@ -1,7 +1,6 @@
 package limiter
 
 import (
-	"math/bits"
 	"time"
 
 	"sluice/internal/fields"
@@ -124,9 +123,6 @@ func (l *Limiter) decide(now Instant, charges []Charge, d *Decision, onlyRefuse 
 	d.summarize(now, charges)
 
 	count.decisions[d.Zone][fields.Flag(d.Admitted)].Add(1)
-	if d.WouldRefuse != 0 {
-		count.wouldRefuse.Add(uint64(bits.OnesCount8(d.WouldRefuse)))
-	}
 	return true
 }
 
@@ -219,14 +215,14 @@ func (l *Limiter) acquire(now Instant, charges []Charge, steps []step, d *Decisi
 		}
 		burst = burst || ch.Rule.intervalNS > 0
 	}
-	if address && !l.chargeAddresses(now, charges, steps, d, count) {
+	if address && !l.chargeAddresses(now, charges, steps, d) {
 		return false
 	}
 	return !burst || takeBursts(now, charges, steps, d)
 }
 
 // chargeAddresses is the part of acquire for the limits of addresses.
-func (l *Limiter) chargeAddresses(now Instant, charges []Charge, steps []step, d *Decision, count *counters) bool {
+func (l *Limiter) chargeAddresses(now Instant, charges []Charge, steps []step, d *Decision) bool {
 	for i := range charges {
 		ch, s := &charges[i], &steps[i]
 		if !ch.Key.ofAddress() {
@@ -237,10 +233,7 @@ func (l *Limiter) chargeAddresses(now Instant, charges []Charge, steps []step, d
 			l.addresses.charge(ch.Rule, ch.Key, now, 0, 0, false, q)
 			s.cost = max(s.cost, min(ch.Hold.Tokens, q.Remaining))
 		}
-		rc, ok, evicted := l.addresses.charge(ch.Rule, ch.Key, now, s.cost, max(0, ch.Cost), s.cost > 0, q)
-		if evicted {
-			count.evicted.Add(1)
-		}
+		rc, ok := l.addresses.charge(ch.Rule, ch.Key, now, s.cost, max(0, ch.Cost), s.cost > 0, q)
 		s.state = answered
 		d.moved = !ok && q.Limit == 0
 		if d.moved {

@@ -127,14 +127,10 @@ type Usage struct {
 type Stats struct {
 	// Decisions counts answers by zone and by whether they admitted.
 	Decisions [3]struct{ Admitted, Refused uint64 }
-	// WouldRefuse counts shadow charges that did not fit.
-	WouldRefuse uint64
 	// Keys and Addresses are the buckets held now.
 	Keys, Addresses int64
 	// Expired counts keys dropped because nothing in them was used any more.
 	Expired uint64
-	// AddressesEvicted counts addresses that were replaced by others while something was used.
-	AddressesEvicted uint64
 	// Overflowed counts charges to keys that got no bucket because the table was full.
 	Overflowed uint64
 	// Durable is the state of the storage on disk.

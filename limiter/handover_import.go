@@ -116,7 +116,7 @@ func (t *addresses) importAddress(k Key, unitNS, full int64, runs []core.Run) {
 	defer s.mu.Unlock()
 	a := s.find(k)
 	if a == nil {
-		a, _ = t.place(s, k)
+		a = t.place(s, k)
 	}
 	a.burstFullNS, a.unitNS = full, unitNS
 	a.n = uint8(copy(a.runs[:], runs))

@@ -164,9 +164,7 @@ func (l *Limiter) Stats() Stats {
 			s.Decisions[z].Refused += c.decisions[z][0].Load()
 			s.Decisions[z].Admitted += c.decisions[z][1].Load()
 		}
-		s.WouldRefuse += c.wouldRefuse.Load()
 		s.Expired += c.expired.Load()
-		s.AddressesEvicted += c.evicted.Load()
 		s.Overflowed += c.overflowed.Load()
 	}
 	return s

@@ -205,9 +205,6 @@ func TestShadowCountsAndNeverRefuses(t *testing.T) {
 				t.Fatalf("request %d: %+v", i, *d)
 			}
 		}
-		if s := w.Stats(); s.WouldRefuse != 3 {
-			t.Errorf("would refuse %d, want 3", s.WouldRefuse)
-		}
 		// Now the limit is enforced. The window is as full as if it had always been.
 		ch.Shadow = false
 		d := w.decide(start, ch)

@@ -16,7 +16,7 @@ func (l *Limiter) addressRefuses(now Instant, charges []Charge) bool {
 	for i := range charges {
 		if ch := &charges[i]; ch.Key.ofAddress() && ch.Cost > 0 && !ch.Shadow {
 			var q Quota
-			if _, fits, _ := l.addresses.charge(ch.Rule, ch.Key, now, ch.least(), ch.Cost, false, &q); !fits {
+			if _, fits := l.addresses.charge(ch.Rule, ch.Key, now, ch.least(), ch.Cost, false, &q); !fits {
 				return true
 			}
 		}

@@ -60,11 +60,9 @@ type shard struct {
 // counters are kept for each shard, by the key of the first charge. So processors that decide about different
 // keys seldom write to the same cache line.
 type counters struct {
-	decisions   [3][2]atomic.Uint64 // by zone, then refused or admitted
-	wouldRefuse atomic.Uint64
-	overflowed  atomic.Uint64
-	evicted     atomic.Uint64
-	expired     atomic.Uint64
+	decisions  [3][2]atomic.Uint64 // by zone, then refused or admitted
+	overflowed atomic.Uint64
+	expired    atomic.Uint64
 }
 
 // index is an open-addressing hash table of buckets with linear probing.

@@ -150,7 +150,7 @@ func TestAFloodOfAddressesGrowsNothingPastItsTable(t *testing.T) {
 		t.Errorf("grew by %d bytes after the table was full", grown)
 	}
 	s := w.Stats()
-	if s.Addresses > table+addressWays || s.Keys != 1 || s.AddressesEvicted == 0 {
+	if s.Addresses > table+addressWays || s.Keys != 1 || s.Addresses < table {
 		t.Errorf("%+v", s)
 	}
 	if d := w.decide(start, acme); d.Admitted || d.Remaining != 4 {

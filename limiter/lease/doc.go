@@ -103,12 +103,9 @@
 // A voter that has left may come back under its name and meet only nodes that have not heard that it left.
 // With them it may form a majority, while the other nodes form one without it.
 //
-// While Redis keeps the allocation tables, replicas learn of a grant after the node that asked. So when a node dies and
-// Redis loses its memory, too, the grants of the node's last unacknowledged copy are forgotten: those of a fraction of
-// a second, at most one for each key. If the node had lost contact to the other nodes, but not to Redis, what it used
-// in the 1.5 seconds (3 with roll calls) until they noticed is forgotten as well. When all keepers of a table die
-// together in the available mode, the uses of dead incarnations are forgotten. When all nodes end and no Redis outlasts
-// them, the uses that their journals lack are forgotten.
+// Uses may be forgotten when more than one node, or a node and Redis, fail within a window. No code should prevent that.
+// A Redis with old data is noticed only by a heartbeat that it lacks, and grants until then. docs/guides/limits.md has
+// the whole promise, and loadtest/sim checks it.
 //
 // # Concurrency
 //

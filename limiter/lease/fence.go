@@ -12,15 +12,14 @@ import (
 //	                                ▲                                      on its own share
 //	                                └───── contact, as a new incarnation ─────┘
 type fence struct {
-	contactNS    int64 // start of the last successful contact
-	reached      bool
-	onOwnShare   bool // the local tokens are from the node's own share, without a fence: see own_share.go
-	incarnations uint32
+	contactNS  int64 // start of the last successful contact
+	reached    bool
+	onOwnShare bool // the local tokens are from the node's own share, without a fence: see own_share.go
 }
 
 // Incarnations rises when the node must no longer spend what it held. Tokens that were put into a local
 // bucket before that are void, and go back by Withdraw.
-func (f *fence) Incarnations() uint32 { return f.incarnations }
+func (h *holder) Incarnations() uint32 { return uint32(h.counts.Lives) }
 
 // OnOwnShare reports whether the node has had no authority for so long that it may spend only its own share.
 func (f *fence) OnOwnShare() bool { return f.onOwnShare }
@@ -63,7 +62,6 @@ func (h *holder) contact(now Instant, sentNS int64) {
 // newIncarnation makes the node another incarnation, because what it held may have been reclaimed. The last
 // takes of the old incarnation give everything back, in case it was not. What requests have reserved counts as used.
 func (h *holder) newIncarnation(now Instant) {
-	h.incarnations++
 	h.counts.Lives++
 	h.cluster.nextIncarnation()
 	for _, l := range h.leases.list {
