@@ -251,8 +251,12 @@ func (all *tallies) merge(now Instant, from core.Incarnation, u TallyUpdate) *le
 		atNS := now.MonoNS - int64(u.Age)
 		lead := time.Duration(atNS - t.reportedNS)
 		margin := sameMoment + all.cluster.RoundTrip()
-		// Of two counts of about the same moment, the higher one is the later one.
-		if lead > margin || (lead > -margin && u.Reported > t.reported) {
+		later := lead > margin
+		// A message may be late. While no use leaves the window, the higher count is the later one.
+		if u.Reported != t.reported && (now.MonoNS < t.resetNS || lead.Abs() <= margin) {
+			later = u.Reported > t.reported
+		}
+		if later {
 			all.setReported(t, u.Reported, atNS, u.Reset)
 			t.firstHand = false
 		}

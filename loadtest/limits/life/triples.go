@@ -69,6 +69,7 @@ func (l *Life) fill(hurried bool, kinds ...Kind) bool {
 func Rough(seed uint64) Life {
 	l := Generate(seed)
 	l.Changes = nil
+	l.Rest = 3 * time.Second // a new authority needs 2 s to see that a dead node is back, and to free its lease
 	simulated := append([]Kind{UpgradeAndDrain, KillDrained}, simulatedFaults...)
 	kinds := slices.Concat(planned, faults, simulated, simulated)
 	g := generator{rnd: rand.New(rand.NewPCG(seed, 68)), nodes: l.Nodes, redis: l.Redis}
