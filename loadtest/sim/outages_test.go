@@ -52,7 +52,7 @@ func outageEnds(t *testing.T, o Options) []time.Duration {
 	return ends
 }
 
-// TestOutagesLastAsLongAsTheManualSays has the times of the table of faults in docs/internals/limits.md.
+// TestOutagesLastAsLongAsTheManualSays has the times of faults that are in docs/internals/limits.md.
 func TestOutagesLastAsLongAsTheManualSays(t *testing.T) {
 	long.Test(t)
 	race.Skip(t)
