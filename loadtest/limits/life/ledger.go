@@ -139,9 +139,10 @@ func (g *ledger) allowFor(a *account, fault Kind) {
 	lease, percent := g.perCount(a, leaseOf), g.perCount(a, percentOf)
 	a.unsure = a.unsure || fault.isFault()
 	oneNode := slices.Contains([]Kind{KillNode, KillDraining, LoseDisk, RestartLoseDisk}, fault)
-	endsProcesses := slices.Contains([]Kind{RemoveNodes, ReplaceNodes, UpgradeAndDrain, RestartAll, RestartLoseDisk, MoveRedis}, fault)
+	stops := []Kind{RemoveNodes, ReplaceNodes, UpgradeAndDrain, RestartAll, RestartLoseDisk, MoveRedis}
+	stopsInOverload := slices.Contains(stops, fault) && slices.Contains(g.hurried, LateMessages)
 	switch {
-	case endsProcesses && g.strict && slices.Contains(g.hurried, LateMessages): // their last takes may be too late
+	case stopsInOverload && g.strict: // the last takes may be too late
 		a.writtenOff += lease * int64(g.nodes)
 	case oneNode && g.strict:
 		a.writtenOff += lease
