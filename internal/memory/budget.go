@@ -17,6 +17,7 @@ const (
 	Retry                  // the copy of a body for another try
 	Mirror                 // the copy of a request for a mirror
 	Detect                 // a body that the firewall inspects in detect mode
+	Queued                 // such a body while it waits for its turn
 	Capture                // the payload for its log
 	Length                 // a chunked body, so that the service gets a Content-Length
 	Compression            // the compressor of a response
@@ -26,7 +27,7 @@ const (
 
 // useNames are the labels of the uses in metrics.
 var useNames = [numUses]string{
-	"required", "required", "retry", "mirror", "detect", "capture", "length", "compression", "transfer",
+	"required", "required", "retry", "mirror", "detect", "detect", "capture", "length", "compression", "transfer",
 }
 
 func (u Use) isOptional() bool { return u > Response }
@@ -154,6 +155,8 @@ func (a Account) ceiling(use Use, n, own int64) int64 {
 	switch {
 	case use == Transfer:
 		return b.size() / 4
+	case use == Queued && own > n+quietBytes: // a queue lasts, so it leaves room for all other uses
+		return b.size() / 8
 	case use.isOptional() && !isSmall:
 		return b.size() / 2
 	case use.isOptional(), a.class == Anonymous && !isSmall:

@@ -44,6 +44,7 @@ func TestAnOwnerLeavesRoomForOthers(t *testing.T) {
 	}{
 		{Required, []int{113, 13, 1, 0}}, // each leaves an eighth of what it holds
 		{Retry, []int{32, 16, 8, 4, 2, 1, 0}},
+		{Queued, []int{8, 4, 2, 1, 1, 1}}, // the first body of each may always wait
 	} {
 		b := newBudget(128 * mebibyte)
 		for i, want := range c.want {

@@ -141,7 +141,6 @@ func (a *asyncInspection) release() {
 	a.copied.Recycle()
 	a.copied = crs.Copy{}
 	a.messages = messages{}
-	a.request.Body = nil
 	a.memory.Release()
 }
 
@@ -160,7 +159,8 @@ func (a *asyncInspection) start() {
 	a.started = true
 	a.verdict = make(chan crs.Verdict, 1)
 	if a.policy.blocks {
-		a.inspect(a.policy)
+		began := time.Now()
+		a.finish(a.run(a.policy.settings.Gate), began)
 		return
 	}
 	if a.inspectInline() {
@@ -186,13 +186,32 @@ func (f *Firewall) inspectLater(p *RequestPolicy, r crs.Request, b []byte, m mem
 // waitingBytes is the memory that is assumed for the goroutine, the buffers and the record of a waiting inspection.
 const waitingBytes = 32 << 10
 
-// enqueue inspects the copy in a goroutine of its own. That waits for a slot only if the memory budget has room for it.
+// enqueue inspects the copy in a goroutine of its own.
 func (a *asyncInspection) enqueue() {
-	p := *a.policy
-	if !a.short && a.reserve(int(a.memory.Bytes())+sizeOf(&a.request)+waitingBytes) {
-		p.settings.Gate = p.backgroundGate
+	a.firewall.background.Go(func() {
+		began := time.Now()
+		v := a.run(a.policy.settings.Gate)
+		if v.Overload {
+			// It waits outside of the inspection, whose unpacked and parsed body the budget does not know.
+			deadline := began.Add(a.policy.backgroundGate.Time)
+			leave := a.awaitSlot(deadline)
+			began = time.Now()
+			if leave != nil {
+				defer leave()
+				v = a.run(&crs.Gate{Time: max(1, time.Until(deadline))})
+			}
+		}
+		a.finish(v, began)
+	})
+}
+
+// awaitSlot takes a slot of the gate, or returns nil. It waits only if the memory budget has room for that.
+func (a *asyncInspection) awaitSlot(deadline time.Time) (leave func()) {
+	size := a.memory.Bytes() + int64(sizeOf(&a.request)) + waitingBytes
+	if a.short || a.memory.Await(size, memory.Queued) != nil {
+		return nil
 	}
-	a.firewall.background.Go(func() { a.inspect(&p) })
+	return a.policy.backgroundGate.Enter(a.request.Waiter, deadline)
 }
 
 // inspectInline inspects a small body without the engine, and reports whether that has led to a verdict.
@@ -202,9 +221,7 @@ func (a *asyncInspection) inspectInline() bool {
 		return false
 	}
 	began := time.Now()
-	p, r := *a.policy, a.request
-	p.settings.Gate = crs.ClosedGate
-	v := p.runCopy(&r, &a.copied, a.isLarge(), a.ended)
+	v := a.run(crs.ClosedGate)
 	if v.Overload {
 		return false
 	}
@@ -212,21 +229,18 @@ func (a *asyncInspection) inspectInline() bool {
 	return true
 }
 
-// isLarge reports whether the body is above the limit.
-func (a *asyncInspection) isLarge() bool { return a.read > int64(a.policy.bodyLimit()) }
-
-func (a *asyncInspection) inspect(p *RequestPolicy) {
-	began := time.Now()
-	var v crs.Verdict
+// run returns the verdict about the copy, which it leaves as it is.
+func (a *asyncInspection) run(gate *crs.Gate) crs.Verdict {
+	p, r := *a.policy, a.request
+	p.settings.Gate = gate
 	switch {
 	case a.short && p.blocks:
-		v = withoutMemory()
+		return withoutMemory()
 	case a.isRPC:
-		v = p.runMessages(a.request, a.messages.form, a.messages.copied)
-	default:
-		v = p.runCopy(&a.request, &a.copied, a.isLarge(), a.ended)
+		return p.runMessages(r, a.messages.form, a.messages.copied)
 	}
-	a.finish(v, began)
+	isLarge := a.read > int64(p.bodyLimit())
+	return p.runCopy(&r, &a.copied, isLarge, a.ended)
 }
 
 // finish hands over the verdict of an inspection, and gives back the memory of the copy.

@@ -1,9 +1,11 @@
 package firewall
 
 import (
+	"compress/gzip"
 	"context"
 	"io"
 	"net/http"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -168,4 +170,47 @@ func TestDetectModeWaitsForASlotAndTheRequestDoesNot(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestABodyWaitsAsItWasSent(t *testing.T) {
+	f, rules := compile(t, `{mode: detect, engine: {concurrency: 1}}`)
+	const bodies, unpackedBytes = 40, 900_000
+	var packed strings.Builder
+	w := gzip.NewWriter(&packed)
+	_, _ = io.WriteString(w, attack+strings.Repeat(" ", unpackedBytes))
+	_ = w.Close()
+	liveBytes := func() int {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.GC() // empties pools
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		f := New(f.Options) // its WaitGroup belongs to this bubble
+		leave := rules.gates.foreground.Enter(waiterOf('z'), time.Time{})
+		before := liveBytes()
+		var exchanges [bodies]exchange
+		for i := range exchanges {
+			x, req := &exchanges[i], post(packed.String())
+			req.HTTP.Header.Set("Content-Encoding", "gzip")
+			inspection, err := f.InspectRequest(rules.Policy(0, "").Requests, req, x)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, _ = io.Copy(io.Discard, req.Body.Forward(x))
+			inspection.End(x).Then(x)
+			synctest.Wait()
+		}
+		if held := liveBytes() - before; held > bodies*unpackedBytes/4 {
+			t.Errorf("%d waiting bodies of %d bytes hold %d bytes", bodies, packed.Len(), held)
+		}
+		leave()
+		f.Wait()
+		for i := range exchanges {
+			if got := exchanges[i].record.WAF; got == nil || len(got.Rules) == 0 {
+				t.Errorf("body %d has the record %+v, want an attack", i, got)
+			}
+		}
+	})
 }

@@ -12,7 +12,8 @@ import (
 type Gate struct {
 	// Time is how long an inspection may take, including the wait for a slot. Zero means no limit.
 	Time time.Duration
-	// Enter takes a slot, or returns nil. It may wait until the deadline. Inspections call it concurrently.
+	// Enter takes a slot, or returns nil. It may wait until the deadline. Inspections call it concurrently. Without it,
+	// they need no slot.
 	Enter func(w Waiter, deadline time.Time) (leave func())
 }
 
@@ -39,7 +40,7 @@ func (g *Gate) deadline() time.Time {
 
 // enter takes a slot if necessary, and reports whether the inspection may go on.
 func (in *inspection) enter(w Waiter) bool {
-	if in.gate != nil && in.freeSlot == nil && !in.timedOut {
+	if in.gate != nil && in.gate.Enter != nil && in.freeSlot == nil && !in.timedOut {
 		in.freeSlot = in.gate.Enter(w, in.deadline)
 		in.timedOut = in.freeSlot == nil
 	}
