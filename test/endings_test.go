@@ -25,7 +25,7 @@ import (
 
 // endingsConfig sells each request as overage, and exports both that and the served requests. An endpoint of gRPC has
 // the name of another one with a 2.
-func endingsConfig(provider *issuer.Issuer, service, dead string) string {
+func endingsConfig(provider *issuertest.Issuer, service, dead string) string {
 	services, routes := "services:\n", "routes:\n"
 	for name, settings := range map[string]string{
 		"": "timeout: {request: 1h, idle: 1h}", "closed": "", "dead": "",
@@ -100,7 +100,7 @@ func TestEachEndingIsPaidAsTheGuideSays(t *testing.T) {
 				claims.TTL = 5 * time.Second
 			}
 			x.expires = time.Now().Add(claims.TTL)
-			x.token = token(t, provider, claims)
+			x.token = issuertest.Token(t, provider, claims)
 			var ctx context.Context
 			ctx, x.leave = context.WithTimeout(t.Context(), testkit.Timeout)
 			go x.call(ctx, nodes[random.IntN(len(nodes))].URL)

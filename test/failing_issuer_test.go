@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/internal/issuer"
+	"sluice/internal/issuer/issuertest"
 	"sluice/internal/issuer/providertest"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
@@ -25,11 +26,11 @@ routes: [{path: /, respond: ok, auth: required}]
 // The keys of an issuer outlast its outage, an upgrade and a restart.
 func TestAnIssuerThatIsDownAtTheStartAndLater(t *testing.T) {
 	t.Parallel()
-	provider := newIssuer(t)
+	provider := issuertest.Start(t, issuer.Options{})
 	provider.SetDown(true)
 	vars := map[string]any{"Issuer": provider.URL(), "Audience": provider.Audience()}
 	g := testkit.NewCluster(t, testkit.ClusterOptions{Config: failingIssuerConfig, Vars: vars}).Nodes[0]
-	bearer := testkit.Bearer(token(t, provider, issuer.Claims{Tenant: "acme"}))
+	bearer := testkit.Bearer(issuertest.Token(t, provider, issuer.Claims{Tenant: "acme"}))
 	client, admin := testkit.NewClient(t, g.URL), testkit.NewClient(t, g.AdminURL)
 	wantUnavailable := func(bearer testkit.Option) {
 		t.Helper()
@@ -57,12 +58,12 @@ func TestAnIssuerThatIsDownAtTheStartAndLater(t *testing.T) {
 		t.Error("the metrics do not show the keys")
 	}
 	must.Do(provider.Rotate())
-	rotated := testkit.Bearer(token(t, provider, issuer.Claims{Tenant: "acme"}))
+	rotated := testkit.Bearer(issuertest.Token(t, provider, issuer.Claims{Tenant: "acme"}))
 	testkit.Await(t, "the new key", func() bool { return client.Get("/", rotated).Status == 200 })
 	g.WaitOutput(`INFO.*the issuer changed its keys`, testkit.Timeout)
 
 	provider.SetDown(true)
-	wantUnavailable(testkit.Bearer(token(t, provider, issuer.Claims{Header: map[string]any{"kid": "new"}})))
+	wantUnavailable(testkit.Bearer(issuertest.Token(t, provider, issuer.Claims{Header: map[string]any{"kid": "new"}})))
 	upgrade(t, g)
 	client.Get("/", bearer, testkit.Header("Connection", "close")).Want(200)
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sluice/internal/issuer"
+	"sluice/internal/issuer/issuertest"
 	"sluice/internal/issuer/providertest"
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
@@ -107,7 +108,7 @@ func TestBrowserLoginOnRoutes(t *testing.T) {
 	c.Get("/api/me", session, with("Host", "staff.example")).Want(401)
 	c.Get("/api/me", with("Cookie", strings.Replace(cookie, "portal", "staff", 1)), with("Host", "staff.example")).Want(401)
 	c.Get("/api/me", session, testkit.Bearer("a.b.c")).Want(401)
-	bearer := testkit.Bearer(token(t, provider.Issuer, issuer.Claims{Tenant: "globex", Audience: []string{issuer.DefaultAudience}}))
+	bearer := testkit.Bearer(issuertest.Token(t, provider.Issuer, issuer.Claims{Tenant: "globex", Audience: []string{issuer.DefaultAudience}}))
 	if r := c.Post("/api/me", session, bearer).Want(200); !strings.Contains(string(r.Body), "globex") {
 		t.Errorf("with a token of its own, the caller is %s", r.Body)
 	}

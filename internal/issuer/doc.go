@@ -3,7 +3,7 @@
 //
 //	POST /token?tenant=acme&tier=premium ─► a signed access token
 //	GET  /authorize?…&login_hint=ada     ─► a code, for operators' log-ins; /token exchanges it
-//	GET  /.well-known/jwks.json          ─► the current and the former public keys
+//	GET  /.well-known/jwks.json          ─► the public keys
 //	GET  /.well-known/openid-configuration
 //
 // Its tokens have the form of Auth0's access tokens: an issuer with a trailing slash, an audience list
@@ -12,11 +12,8 @@
 //
 // # Invariants
 //
-//  1. Every token that [Issuer.Token] returns verifies with a key that the key set has at that moment,
-//     unless [Claims.Header] was used to make it invalid.
-//  2. [Issuer.Rotate] replaces the signing keys and keeps the former ones in the key set.
-//     [Issuer.Retire] removes the former ones.
-//  3. [Issuer.SetDown] and [Issuer.SetDelay] affect the next request.
+// Every token that [Issuer.Token] returns verifies with a key of the key set, unless [Claims.Header] was used to
+// make it invalid. The keys never change; the package issuertest adds rotation and outages.
 //
 // # Concurrency and failure
 //

@@ -6,33 +6,12 @@ import (
 	"net/http"
 	"strings"
 	"time"
-
-	"sluice/internal/wait"
 )
-
-// Fetches returns how often the key set was requested, with or without success.
-func (i *Issuer) Fetches() int64 { return i.fetches.Load() }
-
-// SetDown makes every request fail with 503, or ends that.
-func (i *Issuer) SetDown(down bool) { i.down.Store(down) }
-
-// SetDelay delays every response. Zero ends it.
-func (i *Issuer) SetDelay(d time.Duration) { i.delay.Store(int64(d)) }
 
 // ServeHTTP serves discovery, the key set, the authorization, logout and token endpoints. The token
 // endpoint takes its parameters from the query or a form: tenant, tier, permissions (separated by commas or
 // spaces), subject, audience, alg, ttl (such as 60s).
 func (i *Issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/"+jwksPath {
-		i.fetches.Add(1)
-	}
-	if d := time.Duration(i.delay.Load()); d > 0 && wait.Sleep(r.Context(), d) != nil {
-		return
-	}
-	if i.down.Load() {
-		http.Error(w, "the issuer is down", http.StatusServiceUnavailable)
-		return
-	}
 	i.mux.ServeHTTP(w, r)
 }
 
@@ -57,7 +36,7 @@ func (i *Issuer) serveJWKS(w http.ResponseWriter, _ *http.Request) {
 
 func (i *Issuer) serveDiscovery(w http.ResponseWriter, _ *http.Request) {
 	algorithms := []string{}
-	for _, key := range i.Keys() {
+	for _, key := range i.keys {
 		algorithms = append(algorithms, key.Algorithm)
 	}
 	writeJSON(w, http.StatusOK, map[string]any{

@@ -2,13 +2,11 @@ package issuer
 
 import (
 	"cmp"
-	"crypto"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -39,9 +37,6 @@ type Options struct {
 	// each of RS256, ES256 and EdDSA.
 	Keys []Key
 
-	// Generate makes the private keys for the default of Keys and for Rotate. Default: [Generate].
-	Generate func(algorithm string) (crypto.Signer, error)
-
 	// MaxAge is how long the key set may be cached, sent as Cache-Control. Default: 15s, like Auth0.
 	// Negative: the header is not sent.
 	MaxAge time.Duration
@@ -51,15 +46,10 @@ type Options struct {
 type Issuer struct {
 	opts Options
 	mux  http.ServeMux
+	keys []Key
 
-	fetches atomic.Int64 // of the key set
-	down    atomic.Bool
-	delay   atomic.Int64 // nanoseconds
-
-	mu         sync.RWMutex // guards the fields below
-	keys       []Key        // current signing keys
-	formerKeys []Key        // in the key set, but no longer used to sign
-	codes      map[string]authCode
+	mu    sync.Mutex // guards codes
+	codes map[string]authCode
 }
 
 // New returns an issuer. It does not listen: serve it with an http.Server.
@@ -67,14 +57,15 @@ func New(o Options) (*Issuer, error) {
 	o.URL = strings.TrimSuffix(cmp.Or(o.URL, DefaultURL), "/") + "/"
 	o.Audience = cmp.Or(o.Audience, DefaultAudience)
 	o.MaxAge = cmp.Or(o.MaxAge, 15*time.Second)
-	if o.Generate == nil {
-		o.Generate = Generate
-	}
 	i := &Issuer{opts: o, keys: slices.Clone(o.Keys), codes: map[string]authCode{}}
 	i.route()
 	if len(i.keys) == 0 {
 		for _, algorithm := range []string{RS256, ES256, EdDSA} {
-			key, err := i.generate(algorithm)
+			private, err := Generate(algorithm)
+			if err != nil {
+				return nil, fmt.Errorf("issuer: make %s key: %w", algorithm, err)
+			}
+			key, err := NewKey(private)
 			if err != nil {
 				return nil, err
 			}
@@ -82,14 +73,6 @@ func New(o Options) (*Issuer, error) {
 		}
 	}
 	return i, nil
-}
-
-func (i *Issuer) generate(algorithm string) (Key, error) {
-	private, err := i.opts.Generate(algorithm)
-	if err != nil {
-		return Key{}, fmt.Errorf("issuer: make %s key: %w", algorithm, err)
-	}
-	return NewKey(private)
 }
 
 // URL returns the iss claim of the tokens; it ends in a slash.
@@ -101,44 +84,10 @@ func (i *Issuer) Audience() string { return i.opts.Audience }
 // JWKSURL returns the address of the key set.
 func (i *Issuer) JWKSURL() string { return i.opts.URL + jwksPath }
 
-// Keys returns the current signing keys.
-func (i *Issuer) Keys() []Key {
-	i.mu.RLock()
-	defer i.mu.RUnlock()
-	return slices.Clone(i.keys)
-}
-
-// Rotate replaces every signing key with a new one of the same algorithm. The former keys stay in the key
-// set until Retire, as Auth0 keeps the previous key.
-func (i *Issuer) Rotate() error {
-	var next []Key
-	for _, key := range i.Keys() {
-		made, err := i.generate(key.Algorithm)
-		if err != nil {
-			return err
-		}
-		next = append(next, made)
-	}
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.formerKeys = append(i.keys, i.formerKeys...)
-	i.keys = next
-	return nil
-}
-
-// Retire removes the former keys from the key set.
-func (i *Issuer) Retire() {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.formerKeys = nil
-}
-
-// JWKS returns the current key set.
+// JWKS returns the key set.
 func (i *Issuer) JWKS() []byte {
-	i.mu.RLock()
-	defer i.mu.RUnlock()
 	var keys []jwk
-	for _, key := range slices.Concat(i.keys, i.formerKeys) {
+	for _, key := range i.keys {
 		keys = append(keys, key.jwk)
 	}
 	return must.JSON(map[string][]jwk{"keys": keys})
@@ -198,8 +147,6 @@ func (i *Issuer) Token(c Claims) (string, error) {
 }
 
 func (i *Issuer) signingKey(algorithm string) (Key, error) {
-	i.mu.RLock()
-	defer i.mu.RUnlock()
 	for _, key := range i.keys {
 		if algorithm == "" || key.Algorithm == algorithm {
 			return key, nil

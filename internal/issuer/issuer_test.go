@@ -27,7 +27,7 @@ import (
 )
 
 // tokenOf requests a token from the token endpoint.
-func tokenOf(t *testing.T, i *issuer.Issuer, query string) (token string, expiresIn int) {
+func tokenOf(t *testing.T, i *issuertest.Issuer, query string) (token string, expiresIn int) {
 	t.Helper()
 	status, body := ask(t, http.MethodPost, i.URL()+"token?"+query, nil)
 	var response struct {
@@ -63,7 +63,7 @@ func ask(t *testing.T, method, address string, form url.Values) (status int, bod
 }
 
 // verify checks a token with the issuer's keys and returns its claims.
-func verify(t *testing.T, i *issuer.Issuer, token string) jwt.MapClaims {
+func verify(t *testing.T, i *issuertest.Issuer, token string) jwt.MapClaims {
 	t.Helper()
 	claims := jwt.MapClaims{}
 	_, err := jwt.ParseWithClaims(token, claims, func(token *jwt.Token) (any, error) {
@@ -153,7 +153,7 @@ func TestDiscovery_LeadsToTheKeys(t *testing.T) {
 	}
 }
 
-func listed(t *testing.T, i *issuer.Issuer) (ids []string) {
+func listed(t *testing.T, i *issuertest.Issuer) (ids []string) {
 	t.Helper()
 	var set struct {
 		Keys []struct {

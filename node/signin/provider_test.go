@@ -22,7 +22,7 @@ var nonce = new(login.Attempt).Request("key", "").Nonce
 
 // logIn logs in at a provider as a browser does. tokens, unless nil, returns the response of the token
 // endpoint in place of the issuer's.
-func logIn(t *testing.T, o conf.AdminOIDC, clients []string, tokens func(i *issuer.Issuer, nonce string) map[string]string) (api.Operator, error) {
+func logIn(t *testing.T, o conf.AdminOIDC, clients []string, tokens func(i *issuertest.Issuer, nonce string) map[string]string) (api.Operator, error) {
 	t.Helper()
 	server := httptest.NewUnstartedServer(nil)
 	o.Issuer = "http://" + server.Listener.Addr().String() + "/"
@@ -75,7 +75,7 @@ func logIn(t *testing.T, o conf.AdminOIDC, clients []string, tokens func(i *issu
 
 func TestTheLogInFindsTheOperatorsRole(t *testing.T) {
 	t.Parallel()
-	sign := func(i *issuer.Issuer, extra map[string]any) string { // without claims that only the demo's tokens have
+	sign := func(i *issuertest.Issuer, extra map[string]any) string { // without claims that only the demo's tokens have
 		for _, name := range []string{"permissions", "azp"} {
 			if _, set := extra[name]; !set {
 				extra[name] = nil
@@ -85,7 +85,7 @@ func TestTheLogInFindsTheOperatorsRole(t *testing.T) {
 	}
 	// keycloak returns the tokens of a new realm's public client. Only the access token has the realm
 	// roles, and its audience is account.
-	keycloak := func(i *issuer.Issuer, nonce string) map[string]string {
+	keycloak := func(i *issuertest.Issuer, nonce string) map[string]string {
 		return map[string]string{
 			"token_type": "Bearer",
 			"access_token": sign(i, map[string]any{
@@ -97,8 +97,8 @@ func TestTheLogInFindsTheOperatorsRole(t *testing.T) {
 			"id_token": sign(i, map[string]any{"typ": "ID", "aud": "sluice-ui", "azp": "sluice-ui", "nonce": nonce, "preferred_username": "ada", "email": "ada@acme.example"}),
 		}
 	}
-	auth0 := func(api string) func(*issuer.Issuer, string) map[string]string {
-		return func(i *issuer.Issuer, nonce string) map[string]string {
+	auth0 := func(api string) func(*issuertest.Issuer, string) map[string]string {
+		return func(i *issuertest.Issuer, nonce string) map[string]string {
 			return map[string]string{
 				"token_type":   "Bearer",
 				"access_token": sign(i, map[string]any{"aud": []string{api, i.URL() + "userinfo"}, "azp": "sluice-ui", "permissions": []string{"sluice:admin"}}),
@@ -106,7 +106,7 @@ func TestTheLogInFindsTheOperatorsRole(t *testing.T) {
 			}
 		}
 	}
-	opaque := func(i *issuer.Issuer, nonce string) map[string]string {
+	opaque := func(i *issuertest.Issuer, nonce string) map[string]string {
 		return map[string]string{
 			"token_type": "Bearer", "access_token": "ya29.a0Af",
 			"id_token": sign(i, map[string]any{"aud": "sluice-ui", "nonce": nonce, "groups": []string{"sluice:viewer"}, "email": "ada@acme.example"}),
@@ -116,7 +116,7 @@ func TestTheLogInFindsTheOperatorsRole(t *testing.T) {
 		what    string
 		o       conf.AdminOIDC
 		clients []string
-		tokens  func(*issuer.Issuer, string) map[string]string
+		tokens  func(*issuertest.Issuer, string) map[string]string
 		want    api.Operator
 	}{
 		{"the demo's issuer", conf.AdminOIDC{}, nil, nil, api.Operator{Name: "demo|otto", Display: "otto@sluice.example", Role: api.RoleOperator}},
@@ -153,7 +153,7 @@ func TestALogInWithWrongTokensIsRefused(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			t.Parallel()
-			by, err := logIn(t, conf.AdminOIDC{ClientID: "sluice-ui"}, nil, func(i *issuer.Issuer, _ string) map[string]string {
+			by, err := logIn(t, conf.AdminOIDC{ClientID: "sluice-ui"}, nil, func(i *issuertest.Issuer, _ string) map[string]string {
 				answer := map[string]string{"access_token": "x", "token_type": "Bearer"}
 				if c.claims.Audience != nil {
 					answer["id_token"] = issuertest.Token(t, i, c.claims)

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // fixture has an issuer on loopback, a running key store with its keys, and a verifier.
 type fixture struct {
 	*Verifier
-	issuer *issuer.Issuer
+	issuer *issuertest.Issuer
 	store  *KeyStore
 	conf   conf.Auth
 }

@@ -58,7 +58,7 @@ func (p *process) reason(token string) string {
 	return "accepted"
 }
 
-func issuerAt(i *issuer.Issuer) conf.Issuer {
+func issuerAt(i *issuertest.Issuer) conf.Issuer {
 	return conf.Issuer{Issuer: i.URL(), Audience: i.Audience(), JWKSURL: i.JWKSURL()}
 }
 

@@ -15,7 +15,7 @@ import (
 // Discovery document, key set and tokens as Microsoft documents them for applications of several organizations.
 func TestOneIssuer_StandsForAllOrganizationsOfEntraID(t *testing.T) {
 	const personal = "9188040d-6c67-4c5b-b112-36a304b66dad" // the organization of personal accounts
-	everybodys, personals := issuertest.New(t, issuer.Options{URL: "http://x/"}), issuertest.Start(t, issuer.Options{Generate: issuer.Generate})
+	everybodys, personals := issuertest.New(t, issuer.Options{URL: "http://x/"}), issuertest.Start(t, issuer.Options{Keys: issuertest.FreshKeys(t)})
 	var url string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
@@ -23,7 +23,7 @@ func TestOneIssuer_StandsForAllOrganizationsOfEntraID(t *testing.T) {
 			json.NewEncoder(w).Encode(map[string]any{"issuer": url + "/{tenantid}/v2.0", "jwks_uri": url + "/common/discovery/v2.0/keys"})
 		case "/common/discovery/v2.0/keys":
 			var all []map[string]any
-			for of, i := range map[string]*issuer.Issuer{"{tenantid}": everybodys, personal: personals} {
+			for of, i := range map[string]*issuertest.Issuer{"{tenantid}": everybodys, personal: personals} {
 				var set struct{ Keys []map[string]any }
 				if err := json.Unmarshal(i.JWKS(), &set); err != nil {
 					t.Error(err)
@@ -49,11 +49,11 @@ func TestOneIssuer_StandsForAllOrganizationsOfEntraID(t *testing.T) {
 	ks.Use(v.KeySets()...)
 	await(t, ks)
 
-	token := func(by *issuer.Issuer, iss, tid any) string {
+	token := func(by *issuertest.Issuer, iss, tid any) string {
 		return issuertest.Token(t, by, issuer.Claims{Extra: map[string]any{"iss": iss, "tid": tid, "aud": "app", "roles": []string{"admin"}}})
 	}
 	for _, c := range []struct {
-		by    *issuer.Issuer
+		by    *issuertest.Issuer
 		tid   string
 		admin bool
 	}{

@@ -57,11 +57,11 @@ func TestRetiredKeys_TakeTheirCachedTokensWithThem(t *testing.T) {
 	refused(t, w.Verifier, old, time.Now(), ReasonUnknownKey)
 }
 
-func stray(t *testing.T, i *issuer.Issuer, kid string) string {
+func stray(t *testing.T, i *issuertest.Issuer, kid string) string {
 	return issuertest.Token(t, i, issuer.Claims{Algorithm: "EdDSA", Header: map[string]any{"kid": kid}})
 }
 
-func rotated(t *testing.T, i *issuer.Issuer) (token string) {
+func rotated(t *testing.T, i *issuertest.Issuer) (token string) {
 	if err := i.Rotate(); err != nil {
 		t.Fatal(err)
 	}

@@ -277,7 +277,7 @@ func TestKeysThatATokenBringsAlong_AreNotLookedAt(t *testing.T) {
 	evil := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { asked.Add(1) }))
 	defer evil.Close()
 
-	attacker := issuertest.New(t, issuer.Options{URL: w.issuer.URL(), Generate: issuer.Generate})
+	attacker := issuertest.New(t, issuer.Options{URL: w.issuer.URL(), Keys: issuertest.FreshKeys(t)})
 	public := attacker.Keys()[0].Private.Public().(*rsa.PublicKey)
 	brought := map[string]any{
 		"jwk": rsaJWK(public, nil), "jku": evil.URL + "/jwks.json", "x5u": evil.URL + "/chain.pem", "x5c": []string{"AAAA"},
@@ -321,7 +321,7 @@ func TestTypes_OfAccessTokensAreAccepted(t *testing.T) {
 
 // Invariant 1.
 func TestSeveralIssuers_VouchOnlyForThemselves(t *testing.T) {
-	a, b := issuertest.Start(t, issuer.Options{}), issuertest.Start(t, issuer.Options{Generate: issuer.Generate})
+	a, b := issuertest.Start(t, issuer.Options{}), issuertest.Start(t, issuer.Options{Keys: issuertest.FreshKeys(t)})
 	ks := NewKeyStore(KeyStoreOptions{})
 	v := compile(t, conf.Auth{Issuers: []conf.Issuer{
 		{Issuer: a.URL(), Audience: "api-1", TenantClaim: "org_id"},
@@ -331,7 +331,7 @@ func TestSeveralIssuers_VouchOnlyForThemselves(t *testing.T) {
 	run(t, ks)
 	ks.Use(v.KeySets()...)
 	await(t, ks)
-	tenant := func(i *issuer.Issuer, audience string) string {
+	tenant := func(i *issuertest.Issuer, audience string) string {
 		token := issuertest.Token(t, i, issuer.Claims{Tenant: "one", Audience: []string{audience}, Extra: map[string]any{"tenant": "two"}})
 		id, err := v.Verify(token, time.Now())
 		if err != nil {

@@ -97,7 +97,7 @@ func (g *rig) token(c model.Caller) string {
 	return issuertest.Token(g.t, g.issuerOf(c), claims)
 }
 
-func (g *rig) issuerOf(c model.Caller) *issuer.Issuer {
+func (g *rig) issuerOf(c model.Caller) *issuertest.Issuer {
 	if c.OwnProvider {
 		return g.ownProvider
 	}

@@ -57,10 +57,10 @@ type rig struct {
 	t           *testing.T
 	gateway     *testkit.Gateway
 	provider    *providertest.Provider
-	ownProvider *issuer.Issuer // of globex
-	cluster     *cluster       // nil: the gateway has only its file
-	bind        string         // the address of the ports of Gateways
-	base        object         // what all files have
+	ownProvider *issuertest.Issuer // of globex
+	cluster     *cluster           // nil: the gateway has only its file
+	bind        string             // the address of the ports of Gateways
+	base        object             // what all files have
 	loads       int
 	credentials map[string]http.Header // by caller
 	plain       *http.Transport

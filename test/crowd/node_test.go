@@ -77,7 +77,7 @@ routes:
 type node struct {
 	*testkit.Gateway
 	t         *testing.T
-	issuer    *issuer.Issuer
+	issuer    *issuertest.Issuer
 	peakBytes atomic.Int64
 	lowBytes  atomic.Int64 // since a test has last set it
 }

@@ -11,11 +11,12 @@ import (
 	"testing"
 
 	"sluice/internal/issuer"
+	"sluice/internal/must"
 )
 
 // Start serves an issuer on a free port of 127.0.0.1 until the test ends. It sets o.URL to that address;
-// o.Keys and o.Generate are optional.
-func Start(t testing.TB, o issuer.Options) *issuer.Issuer {
+// o.Keys is optional.
+func Start(t testing.TB, o issuer.Options) *Issuer {
 	t.Helper()
 	server := httptest.NewUnstartedServer(nil)
 	o.URL = "http://" + server.Listener.Addr().String() + "/"
@@ -27,20 +28,33 @@ func Start(t testing.TB, o issuer.Options) *issuer.Issuer {
 }
 
 // New returns an issuer that does not listen, with keys from the pool.
-func New(t testing.TB, o issuer.Options) *issuer.Issuer {
+func New(t testing.TB, o issuer.Options) *Issuer {
 	t.Helper()
-	if o.Generate == nil {
-		o.Generate = drawer()
+	i := &Issuer{opts: o, draw: drawer(), signing: o.Keys}
+	if len(i.signing) == 0 {
+		i.signing = keysFrom(t, i.draw)
 	}
-	i, err := issuer.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	i.publish(i.signing)
 	return i
 }
 
+// FreshKeys returns keys that no other issuer has.
+func FreshKeys(t testing.TB) []issuer.Key { return keysFrom(t, issuer.Generate) }
+
+func keysFrom(t testing.TB, generate func(algorithm string) (crypto.Signer, error)) (keys []issuer.Key) {
+	t.Helper()
+	for _, algorithm := range []string{issuer.RS256, issuer.ES256, issuer.EdDSA} {
+		private, err := generate(algorithm)
+		if err != nil {
+			t.Fatal(err)
+		}
+		keys = append(keys, must.Get(issuer.NewKey(private)))
+	}
+	return keys
+}
+
 // Token returns a signed token, or ends the test.
-func Token(t testing.TB, i *issuer.Issuer, c issuer.Claims) string {
+func Token(t testing.TB, i *Issuer, c issuer.Claims) string {
 	t.Helper()
 	token, err := i.Token(c)
 	if err != nil {

@@ -50,7 +50,7 @@ type Counts struct{ Refreshed, Reused, Revoked, Refused int }
 
 // Provider is a running provider. It is safe for concurrent use.
 type Provider struct {
-	*issuer.Issuer
+	*issuertest.Issuer
 	t testing.TB
 
 	mu       sync.Mutex // guards the fields below
