@@ -141,13 +141,6 @@ func (r *Route) MeteredCost() *Cost {
 	return r.LimitCost()
 }
 
-// InSteps returns the limit for tenants of a tier, with Requests in steps of the unit u.
-func (l *RouteLimit) InSteps(tier string, u Unit) Limit {
-	out := l.Limit
-	out.Requests = int64(decimal.Steps(float64(cmp.Or(l.Tiers[tier], l.Budget, Amount(l.Requests))), u.Decimals))
-	return out
-}
-
 // Amount is a number that is not negative, and may have a fraction.
 type Amount float64
 

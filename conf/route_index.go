@@ -1,9 +1,10 @@
 package conf
 
 import (
-	"net/url"
 	"slices"
 	"strings"
+
+	"sluice/internal/weburl"
 )
 
 // routeIndex finds the routes of a document by their paths, for checks that ask which route would serve a request.
@@ -34,13 +35,7 @@ func (r *routeIndex) add(i int) {
 	}
 }
 
-func decodedShape(path string) string {
-	shape := PathShape(path)
-	if decoded, err := url.PathUnescape(shape); err == nil {
-		return decoded
-	}
-	return shape
-}
+func decodedShape(path string) string { return weburl.DecodePath(PathShape(path)) }
 
 // matching appends the routes whose paths begin with shape and go on to match rest, the most specific first.
 func (r *routeIndex) matching(found []int, shape, rest string) []int {

@@ -26,7 +26,7 @@ func (v *validator) responder(path string, rt *Route) {
 		v.errorf(path+"."+given[0], "keep one of them", "%s and %s are both given", given[0], given[1])
 	}
 	if rt.respondsItself() {
-		v.withoutService(path, rt)
+		v.withoutService(path)
 	}
 	if rt.Redirect != nil && !v.broken(path+".redirect") {
 		v.redirectTarget(path+".redirect.to", rt.Redirect.To, rt)
@@ -37,7 +37,7 @@ func (v *validator) responder(path string, rt *Route) {
 }
 
 // withoutService reports settings that only matter to a service.
-func (v *validator) withoutService(path string, rt *Route) {
+func (v *validator) withoutService(path string) {
 	for _, key := range []string{"service_for", "strip", "rewrite_response", "timeout", "retry", "split", "set_headers",
 		"request", "response"} {
 		if v.given(path + "." + key) {

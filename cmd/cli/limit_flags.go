@@ -11,6 +11,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/must"
+	adminapi "sluice/node/admin/api"
 	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
@@ -81,7 +82,7 @@ func limitPatch(cmd *cobra.Command) (members, error) {
 	if f.Changed("concurrent") && textOf(cmd, "concurrent") == "0" {
 		patch["concurrent"] = nil
 	}
-	burst := members{}
+	burst := map[string]any{} // MergePatch descends only into this type
 	if f.Changed("burst") {
 		burst["rate"] = textOf(cmd, "burst")
 	}
@@ -118,31 +119,12 @@ func patchLimit(limit, patch members) {
 			delete(limit, "time_zone")
 		}
 	}
-	merge(limit, patch)
+	adminapi.MergePatch(limit, patch)
 }
 
 func isCalendar(per any) bool {
 	p, _ := conf.ParsePeriod(fmt.Sprint(per)) // the API reports a wrong one
 	return p.Calendar()
-}
-
-// merge applies a merge patch (RFC 7396).
-func merge(target, patch members) {
-	for name, value := range patch {
-		inner, isObject := value.(members)
-		switch was, _ := target[name].(map[string]any); {
-		case value == nil:
-			delete(target, name)
-		case isObject:
-			if was == nil {
-				was = map[string]any{}
-			}
-			merge(was, inner)
-			target[name] = was
-		default:
-			target[name] = value
-		}
-	}
 }
 
 // membersOf returns the members that v has in JSON.

@@ -14,6 +14,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/must"
+	adminapi "sluice/node/admin/api"
 	"sluice/node/admin/usageapi"
 	"sluice/tenant/account"
 	"sluice/tenant/plan"
@@ -109,7 +110,7 @@ func raisedLimit(cmd *cobra.Command) (members, error) {
 		return nil, Usagef("--requests is required, or --budget with --limit or --route")
 	}
 	limit := members{}
-	merge(limit, patch)
+	adminapi.MergePatch(limit, patch)
 	return limit, nil
 }
 

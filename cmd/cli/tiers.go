@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/conf"
+	adminapi "sluice/node/admin/api"
 	"sluice/node/admin/tenantapi"
 )
 
@@ -66,7 +67,7 @@ func tierSet(a view[tenantapi.Tier]) *cobra.Command {
 		if now.Notes != "" {
 			body["notes"] = now.Notes
 		}
-		merge(body, changed(cmd, "notes"))
+		adminapi.MergePatch(body, changed(cmd, "notes"))
 		if err := a.show(cmd, http.MethodPut, path, body, unlessChanged(now.Revision)...); err != nil {
 			return err
 		}

@@ -1,5 +1,5 @@
 // Package weburl removes the secrets from URLs: user, password and query, which may contain a token. It also
-// reads queries as services do.
+// reads paths and queries as services do.
 package weburl
 
 import (
@@ -106,4 +106,15 @@ func unescaped(text string) string {
 		return plain
 	}
 	return strings.ReplaceAll(text, "+", " ")
+}
+
+// DecodePath decodes %XX. It returns malformed text unchanged.
+func DecodePath(text string) string {
+	if strings.IndexByte(text, '%') < 0 {
+		return text
+	}
+	if plain, err := url.PathUnescape(text); err == nil {
+		return plain
+	}
+	return text
 }

@@ -169,7 +169,7 @@ func (c *Controller) Run(ctx context.Context) error {
 		case <-cooldown:
 			cooldown = nil
 		}
-		_, connected := c.known()
+		connected := c.isConnected()
 		c.admit()
 		if cooldown == nil && c.obstacle() == nil {
 			c.pending.begin(ctx, &workers, c.client)

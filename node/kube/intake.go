@@ -24,18 +24,14 @@ type kindState struct {
 	err     error     // why changes do not arrive
 }
 
-// known reports whether the API server has said what it has of every kind, and whether all changes arrive.
-func (c *Controller) known() (listed, connected bool) {
-	connected = true
+// isConnected reports whether the API server has said what it has of every kind, and all changes arrive.
+func (c *Controller) isConnected() bool {
 	for _, k := range c.kinds {
-		if !k.listed {
-			return false, false
-		}
-		if k.err != nil {
-			connected = false
+		if !k.listed || k.err != nil {
+			return false
 		}
 	}
-	return true, connected
+	return true
 }
 
 // obstacle returns why pending changes cannot be checked, or nil.

@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -41,9 +42,7 @@ func (t *Traffic) Nodes(ctx context.Context) []clusterapi.Node {
 		}
 	}
 	delete(lost, self.Name)
-	for _, n := range lost {
-		list = append(list, n)
-	}
+	list = slices.AppendSeq(list, maps.Values(lost))
 	slices.SortFunc(list, func(x, y clusterapi.Node) int { return cmp.Compare(x.Name, y.Name) })
 	return list
 }

@@ -228,8 +228,7 @@ func (x *Identification) isFromBrowser() bool {
 // rejectCredential returns the rejection for a wrong credential, or for a missing one if err is nil.
 func rejectCredential(err error) *reject.Rejection {
 	rej := &reject.Rejection{Code: reject.Unauthenticated, Challenge: auth.Challenge(err), Cause: err}
-	var failed *auth.Error
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*auth.Error](err); ok {
 		rej.Detail = failed.Description + "."
 		switch failed.Status() {
 		case http.StatusBadRequest:

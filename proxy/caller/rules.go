@@ -82,12 +82,7 @@ func (r *Rules) PublicQuery(query string) string {
 
 // wantsIdentity reports whether any of the routes with these indexes looks at credentials.
 func (r *Rules) wantsIdentity(indexes []int) bool {
-	for _, i := range indexes {
-		if r.Routes[i].Mode != Ignored {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(indexes, func(i int) bool { return r.Routes[i].Mode != Ignored })
 }
 
 // Mode is how a route treats credentials.

@@ -2,6 +2,7 @@ package decide
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -104,11 +105,7 @@ func (r *Route) Decide(req Request) (*Decision, *reject.Rejection) {
 
 // dropReserved removes the client's fields that only authorizers may set.
 func (r *Route) dropReserved(h http.Header) {
-	for name := range h {
-		if r.reserved.Has(name) && !r.own.Has(name) {
-			delete(h, name)
-		}
-	}
+	maps.DeleteFunc(h, func(name string, _ []string) bool { return r.reserved.Has(name) && !r.own.Has(name) })
 }
 
 // Fields yields the fields that the authorizer has set for the service.

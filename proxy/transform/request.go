@@ -1,6 +1,7 @@
 package transform
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"net/url"
@@ -104,9 +105,7 @@ func isReadAlike(c *Rewrite, v *Values, rewritten string) bool {
 		other := *v
 		other.Path = clientPath
 		expected, missing := c.path(&other)
-		if expected == "" {
-			expected = clientPath
-		}
+		expected = cmp.Or(expected, clientPath)
 		if missing != nil || read(expected) != servicePath {
 			return false
 		}

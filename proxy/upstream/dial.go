@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -27,9 +28,7 @@ type tlsConfigs struct {
 // after a handshake without them has failed, because old servers prefer them to better ones that they have.
 func newTLSConfigs(given *tls.Config, host string) *tlsConfigs {
 	all := given.Clone()
-	if all.ServerName == "" {
-		all.ServerName = host
-	}
+	all.ServerName = cmp.Or(all.ServerName, host)
 	if all.ClientSessionCache == nil {
 		all.ClientSessionCache = tls.NewLRUClientSessionCache(0)
 	}

@@ -77,7 +77,7 @@ func (in *Response) try(ctx context.Context, c *conn, out *Request, message *buf
 	in.r.Reset(c)
 	err := in.send(ctx, c, out, message)
 	if err == nil {
-		err = in.readHead(c, out)
+		err = in.readHead(out)
 	}
 	if err == nil {
 		in.accept(c, out)
@@ -142,7 +142,7 @@ func (in *Response) send(ctx context.Context, c *conn, out *Request, message *bu
 }
 
 // readHead reads up to the end of the final response's head, and parses it into in.m.
-func (in *Response) readHead(c *conn, out *Request) error {
+func (in *Response) readHead(out *Request) error {
 	for range maxInterim {
 		head, err := in.r.ReadResponseHead(h1.Limits{})
 		if err != nil {

@@ -68,6 +68,3 @@ func (c *Cell) Deduct(other *Cell) {
 
 // IsEmpty reports whether all numbers of the cell are zero.
 func (c *Cell) IsEmpty() bool { return c.Counts == Counts{} && c.Cost == Amount{} }
-
-// Add adds the numbers of a cell.
-func (s *Sums) Add(c *Cell) { s.addCell(c) }

@@ -83,7 +83,8 @@ func (s *Sums) addCost(cellUnit string, a Amount) {
 	}
 }
 
-func (s *Sums) addCell(c *Cell) {
+// Add adds the numbers of a cell.
+func (s *Sums) Add(c *Cell) {
 	s.add(&c.Counts)
 	if d, isDetail := DetailOf(c.Unit); isDetail {
 		s.addDetail(d, c.Cost)

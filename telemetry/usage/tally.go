@@ -155,7 +155,7 @@ func (t *Tally) addCell(c *Cell) error {
 	if err != nil {
 		return err
 	}
-	row.addCell(c)
+	row.Add(c)
 	detail, isDetail := DetailOf(c.Unit)
 	if kind, limit, unit := Reserve(c.Unit); kind != "" && !isDetail {
 		t.noteUnit(limit, cmp.Or(unit, requestsUnit))

@@ -2,11 +2,11 @@ package auth
 
 import (
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
 	"sluice/internal/hexdigit"
+	"sluice/internal/weburl"
 )
 
 // TokenLocations says where a web page may put its credential when it cannot send Authorization, as with
@@ -40,8 +40,8 @@ func (l *TokenLocations) Find(h http.Header, query string) (text string, at Toke
 	if len(l.Query) > 0 && query != "" {
 		for pair := range strings.SplitSeq(query, "&") {
 			name, value, _ := strings.Cut(pair, "=")
-			if value != "" && slices.Contains(l.Query, unescaped(name)) {
-				return unescaped(value), LocationQuery
+			if value != "" && slices.Contains(l.Query, weburl.DecodePath(name)) {
+				return weburl.DecodePath(value), LocationQuery
 			}
 		}
 	}
@@ -51,7 +51,7 @@ func (l *TokenLocations) Find(h http.Header, query string) (text string, at Toke
 				name, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
 				value = strings.Trim(value, `"`)
 				if value != "" && slices.Contains(l.Cookies, name) {
-					return unescaped(value), LocationCookie
+					return weburl.DecodePath(value), LocationCookie
 				}
 			}
 		}
@@ -106,7 +106,7 @@ func WithoutPairs(text string, separator byte, drop func(name, value string) boo
 	kept := make([]byte, 0, len(text))
 	for pair := range strings.SplitSeq(text, string(separator)) {
 		name, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
-		if drop(unescaped(name), unescaped(value)) {
+		if drop(weburl.DecodePath(name), weburl.DecodePath(value)) {
 			continue
 		}
 		if len(kept) > 0 {
@@ -117,17 +117,6 @@ func WithoutPairs(text string, separator byte, drop func(name, value string) boo
 		kept = append(kept, pair...)
 	}
 	return string(kept)
-}
-
-// unescaped decodes %XX. It returns malformed text unchanged.
-func unescaped(s string) string {
-	if strings.IndexByte(s, '%') < 0 {
-		return s
-	}
-	if text, err := url.PathUnescape(s); err == nil {
-		return text
-	}
-	return s
 }
 
 // MayContainKey reports whether a query contains the fixed part of API keys, escaped or not. It does not

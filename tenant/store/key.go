@@ -108,15 +108,11 @@ func (s *Store) Used(ctx context.Context, ids []string) (map[string]time.Time, e
 	if len(ids) == 0 {
 		return used, nil
 	}
-	args := make([]any, len(ids))
-	for i, id := range ids {
-		args[i] = id
-	}
 	var id string
 	var at time.Time
 	return used, s.call(ctx, false, func(tx *txn) {
 		text := "SELECT id, used_ms FROM key_use WHERE id IN " + placeholders(1, len(ids))
-		for range tx.rows(text, args, &id, (*millis)(&at)) {
+		for range tx.rows(text, anySlice(ids), &id, (*millis)(&at)) {
 			used[id] = at
 		}
 	})

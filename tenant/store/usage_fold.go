@@ -117,10 +117,7 @@ func (t *txn) dayOf(hour int64, zone *time.Location) (day int64) {
 
 // addToPeriod adds the cells of some tenants to their rows of a period.
 func (t *txn) addToPeriod(p period, tenants []string, cells map[string][]usage.Cell) {
-	args := []any{p.span, p.start}
-	for _, tenant := range tenants {
-		args = append(args, tenant)
-	}
+	args := append([]any{p.span, p.start}, anySlice(tenants)...)
 	var tenant string
 	var encoded []byte
 	text := "SELECT tenant, cells FROM usage_rows WHERE span = $1 AND start = $2 AND tenant IN "

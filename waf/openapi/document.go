@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"sluice/internal/regex"
+	"sluice/internal/weburl"
 )
 
 // Limits of a document. A document above them is refused; below them, time and memory grow with its size.
@@ -263,7 +264,7 @@ func (c *compiler) target(ref, at string) (any, string) {
 		c.warnf(at, "a reference leads outside of the document; it is not read, and everything is valid there")
 		return nil, at
 	}
-	inside = decoded(inside)
+	inside = weburl.DecodePath(inside)
 	value := c.lookup(inside)
 	if value == nil || inside == "" {
 		c.warnf(at, "the reference to %.200q leads to nothing, and everything is valid there", ref)

@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
+
+	"sluice/internal/weburl"
 )
 
 // node is one segment in the tree of paths.
@@ -32,7 +33,7 @@ func (n *node) add(op *Operation, method string) {
 	for segment := range strings.SplitSeq(op.Template[1:], "/") {
 		parameters := braces.FindAllStringSubmatchIndex(segment, -1)
 		if len(parameters) == 0 {
-			segment = decoded(segment)
+			segment = weburl.DecodePath(segment)
 			if n.fixed == nil {
 				n.fixed = make(map[string]*node)
 			}
@@ -108,7 +109,7 @@ func (n *node) find(path string, values []string, s *search, spanned int) (*Oper
 		return s.at(n, spanned), values
 	}
 	segment, _, _ := strings.Cut(path[1:], "/")
-	text, rest := decoded(segment), path[1+len(segment):]
+	text, rest := weburl.DecodePath(segment), path[1+len(segment):]
 	if next := n.fixed[text]; next != nil {
 		if found, v := next.find(rest, values, s, spanned); found != nil {
 			return found, v
@@ -139,21 +140,12 @@ func (n *node) find(path string, values []string, s *search, spanned int) (*Oper
 	}
 	next := &n.variable[i].next
 	for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '/') {
-		more := append(slices.Clip(values), decoded(path[1:end]))
+		more := append(slices.Clip(values), weburl.DecodePath(path[1:end]))
 		if found, v := next.find(path[end:], more, s, len(values)); found != nil {
 			return found, v
 		}
 	}
 	return nil, nil
-}
-
-func decoded(text string) string {
-	if strings.IndexByte(text, '%') >= 0 {
-		if decoded, err := url.PathUnescape(text); err == nil {
-			return decoded
-		}
-	}
-	return text
 }
 
 // Found is the result for a method and a path.

@@ -11,13 +11,13 @@ import (
 func Patched[T any](c *Call, pattern string, was any, patch map[string]any, now *T, check func(*T) []Fault) error {
 	var whole map[string]any
 	must.Do(json.Unmarshal(must.JSON(was), &whole))
-	mergePatch(whole, patch)
+	MergePatch(whole, patch)
 	text := must.JSON(whole)
 	return addFaultsOfOthers(c.decodeAs(pattern, text, now), text, check)
 }
 
-// mergePatch applies patch to target (RFC 7396).
-func mergePatch(target, patch map[string]any) {
+// MergePatch applies patch to target (RFC 7396).
+func MergePatch(target, patch map[string]any) {
 	for name, value := range patch {
 		inner, isMap := value.(map[string]any)
 		switch was, _ := target[name].(map[string]any); {
@@ -27,7 +27,7 @@ func mergePatch(target, patch map[string]any) {
 			if was == nil {
 				was = map[string]any{}
 			}
-			mergePatch(was, inner)
+			MergePatch(was, inner)
 			target[name] = was
 		default:
 			target[name] = value

@@ -14,9 +14,9 @@ func FuzzMergePatch(f *testing.F) {
 		if json.Unmarshal([]byte(target), &a) != nil || json.Unmarshal([]byte(patch), &b) != nil || a == nil {
 			return
 		}
-		mergePatch(a, b)
+		MergePatch(a, b)
 		once := fmt.Sprint(a)
-		mergePatch(a, b)
+		MergePatch(a, b)
 		if again := fmt.Sprint(a); again != once {
 			t.Errorf("applied twice it gives %s, once %s", again, once)
 		}

@@ -3,6 +3,7 @@ package h1
 import (
 	"bytes"
 	"io"
+	"maps"
 	"net/http"
 
 	"sluice/internal/hexdigit"
@@ -212,10 +213,6 @@ func (b *Body) readTrailer(buf []byte) (done bool, err error) {
 	fields.fill(buf[:end])
 	b.r.Discard(end)
 	b.trailer = fields.Header
-	for name := range b.trailer {
-		if !TrailerAllowed(name) {
-			delete(b.trailer, name)
-		}
-	}
+	maps.DeleteFunc(b.trailer, func(name string, _ []string) bool { return !TrailerAllowed(name) })
 	return true, nil
 }

@@ -127,13 +127,11 @@ func (c *conn) enter(p connState) bool {
 
 // closeIf makes the connection's goroutine close it, if it is now in state p. A request that begins at the same
 // time is either served completely or not read at all.
-func (c *conn) closeIf(p connState) bool {
+func (c *conn) closeIf(p connState) {
 	old := c.stateWord.Load()
-	if connState(old)&stateMask != p || !c.stateWord.CompareAndSwap(old, nextStateWord(old, stateClosed)) {
-		return false
+	if connState(old)&stateMask == p && c.stateWord.CompareAndSwap(old, nextStateWord(old, stateClosed)) {
+		_ = c.Sock.SetDeadline(time.Unix(1, 0)) // if it cannot be set, the connection is closed already
 	}
-	_ = c.Sock.SetDeadline(time.Unix(1, 0)) // if it cannot be set, the connection is closed already
-	return true
 }
 
 // serve handles the connection from its start to its end. Its frame and those below it, down to wait, are
