@@ -15,17 +15,34 @@ func TestRandomFaultsLeaveNothingBehind(t *testing.T) {
 		o := schedule(n)
 		o.Available = n%4 < 2
 		o.Plain = nil
-		o.For = 120 * time.Second // all faults have ended by then
+		o.For = 120 * time.Second // beyond the end of the last fault
 		s := start(o)
 		s.run()
-		s.over, s.Calm = true, true
-		s.Loss, s.Distance = 0, 0
+		s.repair()
 		s.wait(recoversWithin)
 		s.useUp(0) // the write-off of a dead node's tokens begins when they are wanted
 		s.wait(o.Window + o.Window/8)
 		if got := s.useUp(0); got != o.Limit || s.Err != nil {
 			t.Errorf("%d of %d admitted: %v\n%+v", got, o.Limit, s.Err, o)
 		}
+	}
+}
+
+// repair ends the traffic, and the faults of the network and the pauses that the schedule has left. It waits until the
+// configured authority grants.
+func (s *Simulation) repair() {
+	s.over, s.Calm = true, true
+	s.Loss, s.Distance = 0, 0
+	for _, n := range s.nodes {
+		n.cut, n.noRedis, n.paused = false, false, false
+		clear(n.oneWay)
+	}
+	unsettled := func(n *node) bool {
+		return n.alive && (!n.node.Ready(n.clock()) || (n.node.Authority() == "redis") != s.Redis)
+	}
+	// Redis may be on probation, and a node that left unnoticed keeps its vote for ten minutes.
+	for end := s.now + int64(11*time.Minute); s.now < end && slices.ContainsFunc(s.nodes, unsettled); {
+		s.wait(time.Second)
 	}
 }
 
