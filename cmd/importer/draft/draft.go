@@ -42,7 +42,6 @@ type Draft struct {
 	Services  []*Element[conf.Service]
 	Routes    []*Route
 	Remarks   []Remark // about no element
-	Unneeded  []Source // what sluice does by itself, or has no use for
 
 	byText, byName map[string]*Element[conf.Service]
 
@@ -140,6 +139,10 @@ type Remark struct {
 	Protects bool
 }
 
+// Omitted is the reason for a setting about which there is nothing more to say. Its source has the name alone, because
+// an unknown value may be a secret. [Draft.Finish] joins such remarks about no element into one for each file.
+const Omitted = "this is not carried over"
+
 // Protection marks the remarks about protection in the text.
 const Protection = "PROTECTION"
 
@@ -234,7 +237,11 @@ func (d *Draft) Count() (services, routes int, remarks []Remark) {
 }
 
 // DropService removes a route's service, and the settings that only matter to a route with one.
-func DropService(r *conf.Route) {
+func DropService(e *Route) {
+	r := &e.Value
+	if r.Response != nil {
+		e.Note(e.From, "changes to responses are not carried over to a redirect or a fixed response")
+	}
 	r.Service = ""
 	r.Split = nil
 	r.Mirror = nil
@@ -276,6 +283,11 @@ func Add[S ~[]T, T comparable](list *S, item T) {
 	if !slices.Contains(*list, item) {
 		*list = append(slices.Clip(*list), item)
 	}
+}
+
+// Intersect reports whether two lists have an item in common.
+func Intersect(a, b []string) bool {
+	return slices.ContainsFunc(a, func(item string) bool { return slices.Contains(b, item) })
 }
 
 // Groups returns the items with the same key together. Groups and their items are in the order of the list.

@@ -237,7 +237,7 @@ func TestTraefik(t *testing.T) {
 `)
 	d, err = traefik.Read(toml)
 	wants(t, made(t, d, err),
-		"items: {upstreams: ['http://10.0.0.1:8000', 'http://10.0.0.2:8000'], timeout: {request: 1h}}",
+		"items: {upstreams: ['http://10.0.0.1:8000', 'http://10.0.0.2:8000'], timeout: {request: 1h, idle: 1d}}",
 		"- {path: /*, host: [a.example.com, b.example.com], service: items, auth: none}",
 		"# dynamic.toml:8: tcp: sluice forwards HTTP only",
 	)
@@ -247,7 +247,7 @@ func TestTraefik(t *testing.T) {
   routers: {shop: {rule: "Host(`+"`{{ env \"SHOP\" }}`"+`)", service: shop}}
   services: {shop: {loadBalancer: {preservePath: true, servers: [{url: "http://{{env "SHOP_ADDRESS"}}:8000/v1"}]}}}
 `))
-	wants(t, made(t, d, err), "shop: {upstreams: ['http://shop-address.invalid:8000/v1'], timeout: {request: 1h}}", "- {path: /*, host: shop.example.com, service: shop, auth: none}")
+	wants(t, made(t, d, err), "shop: {upstreams: ['http://shop-address.invalid:8000/v1'], timeout: {request: 1h, idle: 1d}}", "- {path: /*, host: shop.example.com, service: shop, auth: none}")
 
 	compose := write(t, "compose.yaml", `services:
   traefik: {image: traefik, command: ["--entrypoints.web.address=:8888"]}
@@ -264,7 +264,7 @@ func TestTraefik(t *testing.T) {
 	d, err = traefik.Read(compose)
 	wants(t, made(t, d, err),
 		"- {address: ':8888'}",
-		"shop: {upstreams: ['http://shop:3000'], timeout: {request: 1h}}",
+		"shop: {upstreams: ['http://shop:3000'], timeout: {request: 1h, idle: 1d}}",
 		"- {path: /*, host: shop.example.com, service: shop, auth: none}")
 }
 
@@ -287,7 +287,7 @@ spec:
 `, "'", "`"))
 	d, err := traefik.Read(file)
 	wants(t, made(t, d, err),
-		"shop-8080: {upstreams: ['http://shop.web.svc:8080'], timeout: {request: 1h}}",
+		"shop-8080: {upstreams: ['http://shop.web.svc:8080'], timeout: {request: 1h, idle: 1d}}",
 		"limit: {requests: 36001, burst: {rate: 10/s, size: 1}, by: address}",
 		"- {path: /api/*, host: shop.example.com, service: api-80, split: [{service: next-80, weight: 10%}], auth: none}")
 }

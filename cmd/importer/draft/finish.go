@@ -2,6 +2,8 @@ package draft
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	"sluice/conf"
 )
@@ -31,6 +33,24 @@ func (d *Draft) Finish() {
 		d.Remark(Remark{Why: "routes match whole segments: " + d.prefix + "/* does not match " +
 			"longer names such as " + d.prefix + "-docs, which the source did; add a route for each such path that " +
 			"clients use"})
+	}
+	d.joinOmitted()
+}
+
+// joinOmitted lists the [Omitted] settings by file, each name once with its lines: user (1), gzip_vary (4, 12).
+func (d *Draft) joinOmitted() {
+	omitted := slices.DeleteFunc(slices.Clone(d.Remarks), func(r Remark) bool { return r.Why != Omitted })
+	d.Remarks = slices.DeleteFunc(d.Remarks, func(r Remark) bool { return r.Why == Omitted })
+	for _, inFile := range Groups(omitted, func(r Remark) string { return r.File }) {
+		var parts []string
+		for _, same := range Groups(inFile, func(r Remark) string { return shorten(r.Text) }) {
+			var lines []string
+			for _, r := range same {
+				Add(&lines, strconv.Itoa(r.Line))
+			}
+			parts = append(parts, shorten(same[0].Text)+" ("+strings.Join(lines, ", ")+")")
+		}
+		d.Note(Source{File: inFile[0].File}, "sluice's defaults apply in place of: "+strings.Join(parts, ", "))
 	}
 }
 
@@ -75,10 +95,7 @@ func share[T any](routes []*Route, section func(*conf.Route) **T) *T {
 			continue
 		}
 		own := *section(&e.Value)
-		if own == nil {
-			return nil
-		}
-		if common != nil && !Same(own, common) {
+		if own == nil || (common != nil && !Same(own, common)) {
 			return nil
 		}
 		common = own

@@ -147,17 +147,19 @@ func (d *Draft) narrower(e *Route, list *routeList, i int) {
 
 // sameUpstream reports whether the services of two routes have an address in common.
 func (d *Draft) sameUpstream(a, b *Route) bool {
-	hosts := func(e *Route) (all []string) {
-		s, _ := d.ServiceOf(e)
-		for _, up := range s.Upstreams {
-			if u, err := url.Parse(up.URL); err == nil {
-				all = append(all, u.Host)
-			}
+	first, _ := d.ServiceOf(a)
+	second, _ := d.ServiceOf(b)
+	return Intersect(UpstreamHosts(first.Upstreams), UpstreamHosts(second.Upstreams))
+}
+
+// UpstreamHosts returns the hosts of upstreams with their ports, each once.
+func UpstreamHosts(upstreams []conf.Upstream) (hosts []string) {
+	for _, up := range upstreams {
+		if u, err := url.Parse(up.URL); err == nil {
+			Add(&hosts, u.Host)
 		}
-		return all
 	}
-	theirs := hosts(b)
-	return slices.ContainsFunc(hosts(a), func(host string) bool { return slices.Contains(theirs, host) })
+	return hosts
 }
 
 // closeAround closes the routes that would get the requests of one whose conditions cannot be written.

@@ -2,7 +2,6 @@ package draft
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 
@@ -87,28 +86,7 @@ func (d *Draft) render() []byte {
 			}
 		}
 	}
-	if len(d.Unneeded) > 0 {
-		f.gap()
-		f.comment("", "Not needed, because sluice does it by itself or has no use for it: "+d.unneeded())
-	}
 	return []byte(f.String())
-}
-
-// unneeded lists the parts by file, each name once: nginx.conf: user (1), gzip_vary (4, 12).
-func (d *Draft) unneeded() string {
-	var files []string
-	for _, inFile := range Groups(d.Unneeded, func(s Source) string { return s.File }) {
-		var parts []string
-		for _, same := range Groups(inFile, func(s Source) string { return shorten(s.Text) }) {
-			var lines []string
-			for _, s := range same {
-				lines = append(lines, strconv.Itoa(s.Line))
-			}
-			parts = append(parts, shorten(same[0].Text)+" ("+strings.Join(lines, ", ")+")")
-		}
-		files = append(files, inFile[0].File+": "+strings.Join(parts, ", "))
-	}
-	return strings.Join(files, "; ")
 }
 
 // section writes elements. standIn returns what is in force in place of an incomplete one.

@@ -3,6 +3,7 @@ package draft
 import (
 	"fmt"
 	"net"
+	"net/url"
 	"os"
 	"slices"
 	"strconv"
@@ -16,7 +17,9 @@ import (
 // Text returns the draft as a configuration file that check accepts. path is where the file will be, from which the
 // names of other files count.
 func (d *Draft) Text(path string, check func(*conf.Document) conf.Problems) ([]byte, error) {
-	d.chooseAdminPort()
+	if port := d.FreePort(9090); port != "9090" { // the admin listener's default
+		d.Settings.Admin.Address = "127.0.0.1:" + port
+	}
 	d.settings = nil
 	for member := range slices.Chunk(conf.Part(d.Settings).Content, 2) {
 		d.settings = append(d.settings, &Element[[]*yaml.Node]{Name: member[0].Value, Value: member})
@@ -109,16 +112,28 @@ func (d *Draft) standIn(e *Route) string {
 	return strings.TrimSuffix(unavailable.text(), "\n") + " # until the route above is complete\n"
 }
 
-// chooseAdminPort moves the admin listener to another port when a listener needs that of the default.
-func (d *Draft) chooseAdminPort() {
+// FreePort returns the first port from the wanted one that neither a listener nor an upstream on this machine has.
+func (d *Draft) FreePort(wanted int) string {
 	used := map[string]bool{}
 	for _, l := range d.Listeners {
 		if _, port, err := net.SplitHostPort(l.Value.Address); err == nil {
 			used[port] = true
 		}
 	}
-	for port := 9090; used[strconv.Itoa(port)]; {
-		port++
-		d.Settings.Admin.Address = "127.0.0.1:" + strconv.Itoa(port)
+	for _, s := range d.Services {
+		for _, up := range s.Value.Upstreams {
+			if u, err := url.Parse(up.URL); err == nil && isLocal(u.Hostname()) {
+				used[u.Port()] = true
+			}
+		}
 	}
+	for used[strconv.Itoa(wanted)] {
+		wanted++
+	}
+	return strconv.Itoa(wanted)
+}
+
+func isLocal(host string) bool {
+	ip := net.ParseIP(host)
+	return ip.IsLoopback() || ip.IsUnspecified() || strings.HasSuffix("."+strings.ToLower(host), ".localhost")
 }

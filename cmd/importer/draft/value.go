@@ -225,11 +225,8 @@ func Duration(text string) conf.Duration {
 
 // Bool returns whether the value is true, or otherwise when there is none.
 func (v Value) Bool(otherwise bool) bool {
-	switch strings.ToLower(v.Text()) {
-	case "true":
-		return true
-	case "false":
-		return false
+	if value, err := strconv.ParseBool(strings.TrimSpace(v.Text())); err == nil {
+		return value
 	}
 	return otherwise
 }
@@ -244,7 +241,7 @@ func (v Value) Unused(why string) (remarks []Remark) {
 	return remarks
 }
 
-// Done marks the value and all below it as read.
+// Done marks the value and all below it as read, so nothing in it gets a remark. It is for values that have one.
 func (v Value) Done() {
 	if v.node == nil {
 		return
@@ -290,8 +287,10 @@ func (v Value) Unread(reasons map[string]string) (remarks []Remark) {
 		switch {
 		case m.wasRead():
 			remarks = append(remarks, m.Unread(reasons)...)
+		case m.node.ShortTag() == "!!null", m.node.Kind == yaml.SequenceNode && len(m.node.Content) == 0: // unset
 		case !known:
-			remarks = append(remarks, m.Lost("sluice has nothing like it")...)
+			m.Done()
+			remarks = append(remarks, Remark{Source: Source{File: m.file, Line: m.line, Text: m.key}, Why: Omitted})
 		case why != "":
 			remarks = append(remarks, m.Lost(why)...)
 		}

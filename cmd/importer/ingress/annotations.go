@@ -41,20 +41,25 @@ var lost = map[string]string{
 	"canary-by-header-pattern": "split compares whole values of headers",
 }
 
-// known matches the other annotations that are carried over, are settings of those, or change nothing for clients and
-// services.
-var known = regexp.MustCompile(`^(?:` + strings.Join([]string{
-	`rewrite-target|use-regex|(?:force-)?ssl-redirect|backend-protocol|upstream-vhost|x-forwarded-prefix`,
-	`(?:whitelist|allowlist|denylist)-source-range|limit-(?:rps|rpm|connections|burst-multiplier|rate-after)`,
-	`(?:permanent|temporal)-redirect(?:-code)?|app-root|from-to-www-redirect|server-alias`,
-	`(?:configuration|server)-snippet|proxy-redirect-(?:from|to)|enable-cors|cors-.*|canary.*|mirror-.*`,
-	`auth-(?:url|type|secret|secret-type|realm|response-headers|cache-.*|keepalive.*|signin(?:-redirect-param)?)`,
-	`auth-tls-.*|ssl-passthrough|enable-(?:modsecurity|owasp-core-rules|global-auth)|modsecurity-transaction-id`,
-	`affinity.*|session-cookie-.*|upstream-hash-by.*|load-balance|service-upstream|proxy-ssl-.*`,
-	`proxy-(?:send-timeout|next-upstream-timeout|http-version|.*buffer.*|max-temp-file-size)`,
+// carried matches the other annotations that are carried over, or close their routes.
+var carried = regexp.MustCompile(`^(?:` + strings.Join([]string{
+	`rewrite-target|use-regex|(?:force-)?ssl-redirect|backend-protocol|upstream-(?:vhost|hash-by)|x-forwarded-prefix`,
+	`(?:whitelist|allowlist|denylist)-source-range|limit-(?:rps|rpm|connections|burst-multiplier)`,
+	`(?:permanent|temporal)-redirect(?:-code)?|app-root|from-to-www-redirect|server-alias|proxy-ssl-secret`,
+	`(?:configuration|server)-snippet|proxy-redirect-(?:from|to)|ssl-passthrough|enable-(?:cors|modsecurity)`,
+	`cors-(?:allow-(?:origin|methods|headers|credentials)|expose-headers|max-age)|canary.*`,
+	`auth-(?:url|type|response-headers|signin(?:-redirect-param)?|tls-(?:secret|verify-client|match-cn))`,
+	`affinity|session-cookie-(?:name|path|domain|samesite|max-age|expires|secure)`,
+}, "|") + `)$`)
+
+// harmless matches further annotations that reject nobody.
+var harmless = regexp.MustCompile(`^(?:` + strings.Join([]string{
+	`(?:cors-|mirror-|affinity|session-cookie-|upstream-hash-by|proxy-ssl-|opentelemetry-).*|limit-rate-after`,
+	`auth-(?:secret|secret-type|realm|cache-.*|keepalive.*|tls-.*)|modsecurity-transaction-id|websocket-services`,
+	`proxy-(?:send-timeout|next-upstream-timeout|http-version|.*buffer.*|max-temp-file-size)|use-port-in-redirects`,
 	`client-body-buffer-size|ssl-ciphers|ssl-prefer-server-ciphers|connection-proxy-header|http2-push-preload`,
-	`enable-(?:.*-log|opentelemetry|opentracing)|opentelemetry-.*|preserve-trailing-slash|use-port-in-redirects`,
-	`websocket-services`,
+	`enable-(?:.*-log|opentelemetry|opentracing|owasp-core-rules|global-auth)|preserve-trailing-slash`,
+	`load-balance|service-upstream`,
 }, "|") + `)$`)
 
 // tuning matches the names, without their prefix, of other controllers' annotations for sizes, timeouts and buffers.
@@ -131,7 +136,12 @@ func (m *migration) forLocation(h *host, l *location) crossplane.Directives {
 			b.add(name, plain[name], strings.Fields(in.text(name))...)
 		case lost[name] != "":
 			m.remark(in.get(name), lost[name])
-		case !known.MatchString(name):
+		case carried.MatchString(name):
+		case harmless.MatchString(name):
+			from := in.get(name).Source()
+			from.Text = name
+			m.remarks = append(m.remarks, draft.Remark{Source: from, Why: draft.Omitted})
+		default:
 			b.add(name, unknown)
 		}
 	}
@@ -329,7 +339,7 @@ func (m *migration) settings() (all crossplane.Directives) {
 			d := directive(v, unknown)
 			d.Comment = &name
 			all = append(all, d)
-		case plain[name] != "" || known.MatchString(name):
+		case plain[name] != "" || carried.MatchString(name) || harmless.MatchString(name):
 			for _, in := range m.ingresses {
 				if !in.get(name).Exists() {
 					in.annotations[name] = v

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 
@@ -156,12 +155,7 @@ func (i *ingress) get(name string) draft.Value { return i.annotations[name] }
 func (i *ingress) text(name string) string { return strings.TrimSpace(i.get(name).Text()) }
 
 // is returns the value of an annotation that is true or false.
-func (i *ingress) is(name string, otherwise bool) bool {
-	if value, err := strconv.ParseBool(i.text(name)); err == nil {
-		return value
-	}
-	return otherwise
-}
+func (i *ingress) is(name string, otherwise bool) bool { return i.get(name).Bool(otherwise) }
 
 // list returns the values of an annotation with commas.
 func (i *ingress) list(name string) []string {

@@ -61,9 +61,6 @@ func Read(file string) (*draft.Draft, error) {
 	for _, u := range root.Get("upstreams").List() {
 		m.upstreams[u.Get("name").Text()] = u
 	}
-	m.draft.Listeners = []*draft.Element[conf.Listener]{
-		{Heading: "Kong's default port for clients", Value: conf.Listener{Address: ":8000"}},
-	}
 	services := root.Get("services").List()
 	for _, s := range services {
 		m.service(s, m.partsOf(s, "service", "routes"))
@@ -73,6 +70,9 @@ func Read(file string) (*draft.Draft, error) {
 		if !hasService {
 			m.route(r, draft.Value{}, "")
 		}
+	}
+	m.draft.Listeners = []*draft.Element[conf.Listener]{
+		{Heading: "Kong's default port is 8000", Value: conf.Listener{Address: ":" + m.draft.FreePort(8000)}},
 	}
 	m.arrange()
 	m.leftovers()
@@ -90,7 +90,7 @@ func (m *migration) arrange() {
 	ordered = m.draft.Guard(ordered)
 	for _, e := range ordered { // only now, because Guard asks which service a refusal protects
 		if e.Value.Respond != nil || e.Value.Redirect != nil {
-			draft.DropService(&e.Value)
+			draft.DropService(e)
 		}
 	}
 	routes, remarks := draft.Arrange(ordered)
@@ -138,6 +138,9 @@ func (m *migration) consumer(c draft.Value) {
 	if name := c.Get("username", "custom_id", "name"); name.Exists() && why != "" {
 		m.draft.Warn(name.Source(), why)
 	}
+	for _, p := range c.Get("plugins").List() {
+		m.draft.Note(source(p), reasons["plugins"])
+	}
 	c.Done()
 }
 
@@ -167,12 +170,11 @@ func refers(of, object draft.Value) bool {
 		func(text string) bool { return text != "" && (text == name || text == id) })
 }
 
-// reasons says why members are not carried over; "" when nothing is lost.
+// reasons says why members are not carried over; "" for those that have no effect on requests.
 var reasons = map[string]string{
 	"_format_version": "", "_info": "", "_transform": "", "_comment": "", "_konnect": "", "_workspace": "",
 	"_plugin_configs": "", "_ignore": "", "id": "", "name": "", "tags": "", "created_at": "", "updated_at": "",
-	"path_handling": "", "request_buffering": "", "response_buffering": "", "enabled": "", "protocols": "",
-	"algorithm": "", "instance_name": "", "ordering": "", "slots": "", "run_on": "", "write_timeout": "", "ws_id": "",
+	"enabled": "", "instance_name": "", "ws_id": "",
 
 	"keyauth_credentials":   keys,
 	"basicauth_credentials": newKeys,
@@ -180,16 +182,15 @@ var reasons = map[string]string{
 	"jwt_secrets":           "name the issuer of the tokens in auth.issuers",
 	"oauth2_credentials":    "name the issuer of the tokens in auth.issuers",
 
-	"certificates":               "write the certificate and its key into files, and name them in listeners[].tls",
-	"snis":                       "a listener chooses the certificate by its names",
-	"ca_certificates":            "write them into a file, and name it in services.NAME.tls.ca",
-	"client_certificate":         "write the certificate and its key into files, and name them in services.NAME.tls",
-	"vaults":                     "use variables: ${NAME}",
-	"https_redirect_status_code": "",
-	"upstreams":                  "no service uses it",
-	"plugins":                    "sluice has no settings for single callers here; see sluice tenant",
-	"sources":                    "see ip",
-	"destinations":               "sluice forwards HTTP only",
+	"certificates":       "write the certificate and its key into files, and name them in listeners[].tls",
+	"snis":               "a listener chooses the certificate by its names",
+	"ca_certificates":    "write them into a file, and name it in services.NAME.tls.ca",
+	"client_certificate": "write the certificate and its key into files, and name them in services.NAME.tls",
+	"vaults":             "use variables: ${NAME}",
+	"upstreams":          "no service uses it",
+	"plugins":            "sluice has no settings for single callers here; see sluice tenant",
+	"sources":            "see ip",
+	"destinations":       "sluice forwards HTTP only",
 
 	"expression": "write host, path, methods and headers of the route",
 	"priority":   "write the routes so that the most specific one applies",

@@ -45,6 +45,8 @@ func rateLimiting(m *migration, config draft.Value, e *draft.Route) {
 	l.Per = conf.Period(time.Duration(min(long.seconds, 366*86400)) * time.Second)
 	if len(windows) > 1 {
 		l.Burst = &conf.Burst{Rate: conf.Rate(float64(short.requests) / float64(short.seconds)), Size: short.requests}
+		e.Note(m.source, "the shortest window becomes a burst, which refills while it is used: after a pause, that "+
+			"window admits up to twice its limit; lower burst.size to admit less")
 	}
 	if len(windows) > 2 {
 		e.Warn(m.source,
@@ -58,6 +60,11 @@ func rateLimiting(m *migration, config draft.Value, e *draft.Route) {
 	case "path", "header":
 		l.By = "address"
 		e.Warn(m.source, "callers are counted by address, and not by "+by)
+	case "credential", "consumer-group":
+		e.Note(m.source, "callers are counted by tenant, and not by "+by)
+	}
+	if e.Value.Limit != nil {
+		e.Note(m.source, "a route has one limit; this replaces an earlier one")
 	}
 	e.Value.Limit = l // callers without a tenant count by address, as in Kong
 }

@@ -39,12 +39,9 @@ var plugins = map[string]plugin{
 	"basic-auth": closed, "hmac-auth": closed, "ldap-auth": closed, "ldap-auth-advanced": closed, "mtls-auth": closed,
 	"session": closed, "acl": acl, "opa": closed,
 	"oauth2-introspection": closed, "saml": closed, "vault-auth": closed, "header-cert-auth": closed,
-
-	// sluice does these by itself.
-	"prometheus": nil, "file-log": nil, "http-log": nil, "tcp-log": nil, "udp-log": nil, "syslog": nil,
-	"kafka-log": nil, "loggly": nil, "datadog": nil, "statsd": nil, "statsd-advanced": nil, "opentelemetry": nil,
-	"zipkin": nil, "grpc-web": nil,
 }
+
+const metrics = "sluice has metrics of its own, for Prometheus, on the admin address"
 
 // harmless says why plugins that refuse nobody are not carried over.
 var harmless = map[string]string{
@@ -58,6 +55,11 @@ var harmless = map[string]string{
 	"route-by-header":              "see split",
 	"route-transformer-advanced":   "see request",
 	"upstream-timeout":             "see timeout",
+
+	"file-log": "see logs", "http-log": "see logs", "tcp-log": "see logs", "udp-log": "see logs", "syslog": "see logs",
+	"kafka-log": "see logs", "loggly": "see logs", "opentelemetry": "see traces", "zipkin": "see traces",
+	"prometheus": metrics, "datadog": metrics, "statsd": metrics, "statsd-advanced": metrics,
+	"grpc-web": "sluice does not translate gRPC-Web, so the service must speak it",
 
 	"grpc-gateway": "", "degraphql": "", "aws-lambda": "", "azure-functions": "", "openwhisk": "", "kafka-upstream": "",
 	"ai-proxy": "", "ai-proxy-advanced": "", "ai-a2a-proxy": "", "ai-prompt-decorator": "", "ai-prompt-template": "",
@@ -115,13 +117,10 @@ func forCallers(p draft.Value) bool {
 }
 
 func (m *migration) plugin(name string, p draft.Value, e *draft.Route) {
-	defer p.Done()
 	carry, known := plugins[name]
 	if !known {
 		unsupportedPlugin(name, source(p), e)
-		return
-	}
-	if carry == nil {
+		p.Done()
 		return
 	}
 	m.source = source(p)
@@ -133,7 +132,6 @@ func (m *migration) plugin(name string, p draft.Value, e *draft.Route) {
 		config = p
 	}
 	carry(m, config, e)
-	config.Done()
 }
 
 // unsupportedPlugin closes a route with a plugin that is not carried over, unless that is harmless or a limit.
@@ -143,7 +141,7 @@ func unsupportedPlugin(name string, from draft.Source, e *draft.Route) {
 	limits := strings.Contains(name, "limit") || name == "service-protection"
 	switch {
 	case isHarmless:
-		e.Note(from, cmp.Or(why, noCounterpart))
+		e.Note(from, draft.Omitted+"; "+cmp.Or(why, noCounterpart))
 	case limits && !strings.Contains(name, "auth"):
 		e.Warn(from, noCounterpart)
 	case filters[name] != "":
@@ -181,14 +179,9 @@ func (m *migration) lostPlugins() {
 
 // protects reports whether a plugin limits, refuses or authenticates callers.
 func protects(name string) bool {
-	if _, ok := harmless[name]; ok {
-		return false
-	}
-	if strings.Contains(name, "transformer") || slices.Contains([]string{"cors", "correlation-id", "canary"}, name) {
-		return false
-	}
-	carry, known := plugins[name]
-	return !known || carry != nil
+	_, isHarmless := harmless[name]
+	transforms := strings.Contains(name, "transformer")
+	return !isHarmless && !transforms && !slices.Contains([]string{"cors", "correlation-id", "canary"}, name)
 }
 
 // closed requires a credential where Kong did, although sluice checks another one.
@@ -242,10 +235,7 @@ func (m *migration) aclsOf(consumer draft.Value) []draft.Value {
 func keyAuth(m *migration, config draft.Value, e *draft.Route) {
 	e.Value.Auth = "required"
 	names := config.Get("key_names").Texts()
-	name := "apikey"
-	if len(names) > 0 {
-		name = names[0]
-	}
+	name := cmp.Or(append(names, "apikey")...)
 	auth := &m.draft.Settings.Auth
 	auth.APIKeys = cmp.Or(auth.APIKeys, &conf.APIKeys{Header: name})
 	if header := auth.APIKeys.Header; !strings.EqualFold(header, name) || len(names) > 1 {
@@ -296,6 +286,7 @@ func openID(m *migration, config draft.Value, e *draft.Route) {
 			draft.Close(e, setting.Source(), draft.NotChecked+" (see require)")
 		}
 	}
+	e.Note(m.source, "only the issuer, one audience and the scopes are carried over; for browsers, see auth.logins")
 	is := conf.Issuer{Issuer: issuer, Audience: audience[0]}
 	known := slices.ContainsFunc(m.draft.Settings.Auth.Issuers, func(i conf.Issuer) bool {
 		return i.Issuer == is.Issuer && i.Audience == is.Audience

@@ -139,7 +139,10 @@ func headerCombinations(r draft.Value, e *draft.Route) []map[string]string {
 
 // add adds the routes for one host and one path.
 func (m *migration) add(e draft.Route, r draft.Value, host, path string, p priority) {
-	name, _, _ := strings.Cut(host, ":")
+	name, _, hasPort := strings.Cut(host, ":")
+	if hasPort {
+		e.Note(r.Get("hosts").Source(), "the route matches the host on every port")
+	}
 	e.Value.Hosts = conf.OneHost(strings.ToLower(name))
 	if strings.HasSuffix(host, "*") {
 		e.Value.Hosts = nil

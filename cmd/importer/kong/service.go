@@ -44,6 +44,9 @@ func (m *migration) service(v draft.Value, routes []draft.Value) {
 	}
 	remarks := m.targets(scheme, host, port, strings.TrimRight(path, "/"), &s)
 	s.Timeout.Request = cmp.Or(v.Get("read_timeout").Duration(time.Millisecond), conf.Duration(time.Minute))
+	if s.Timeout.Request.Std() > time.Minute { // a shorter one would also cut uploads that pause
+		s.Timeout.Idle = s.Timeout.Request
+	}
 	s.Timeout.Connect = min(v.Get("connect_timeout").Duration(time.Millisecond), s.Timeout.Request)
 	if tries := v.Get("retries"); tries.Exists() {
 		s.Retry.Attempts = int(min(max(tries.Int(), 0)+1, 10))
@@ -70,23 +73,15 @@ func (m *migration) service(v draft.Value, routes []draft.Value) {
 // host returns the Host that Kong sends to a service: the one in the settings of its upstream, or the address of the
 // target that gets the request.
 func (m *migration) host(name string, upstreams []conf.Upstream, service draft.Value, remarks *[]draft.Remark) string {
-	if u, ok := m.upstreams[name]; ok && u.Get("host_header").Text() != "" {
-		return u.Get("host_header").Text()
+	if own := m.upstreams[name].Get("host_header").Text(); own != "" {
+		return own
 	}
-	host := ""
-	for _, up := range upstreams {
-		u, err := url.Parse(up.URL)
-		switch {
-		case err != nil:
-		case host == "":
-			host = u.Host
-		case host != u.Host:
-			why := "every target gets the Host " + host + ", and not its own name"
-			*remarks = append(*remarks, draft.Remark{Source: service.Get("host", "url").Source(), Why: why})
-			return host
-		}
+	hosts := draft.UpstreamHosts(upstreams)
+	if len(hosts) > 1 {
+		why := "every target gets the Host " + hosts[0] + ", and not its own name"
+		*remarks = append(*remarks, draft.Remark{Source: service.Get("host", "url").Source(), Why: why})
 	}
-	return host
+	return cmp.Or(hosts...)
 }
 
 // usualWeight is Kong's default for targets.
@@ -163,7 +158,6 @@ func affinity(u draft.Value, s *conf.Service) {
 			s.HashOn = append(s.HashOn, key)
 		}
 	}
-	u.Get("hash_on_cookie_path").Done() // dumps have it in any case
 }
 
 // health carries over checks over HTTP, and after how many errors of clients an upstream is left out.
@@ -180,11 +174,12 @@ func (m *migration) health(u draft.Value, s *conf.Service) {
 			Healthy:   int(min(healthy.Get("successes").Int(), 255)),
 			Unhealthy: int(min(unhealthy.Get("http_failures").Int(), 255)),
 		}
+	} else if interval > 0 {
+		m.draft.Note(active.Get("type").Source(), "only health checks over HTTP are carried over; see health")
 	}
 	for _, kind := range []string{"http_failures", "tcp_failures", "timeouts"} {
 		if n := passive.Get(kind).Int(); n > 0 && (s.Eject == nil || int(n) < s.Eject.Errors) {
 			s.Eject = &conf.Eject{Errors: int(min(n, 255))}
 		}
 	}
-	checks.Done()
 }

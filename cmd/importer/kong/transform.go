@@ -37,8 +37,11 @@ func template(text string) (_ string, ok bool) {
 
 // changes returns what a transformer says about headers, parameters or members of a body. Kong's order is that of
 // sluice: remove, rename, replace, add, append.
-func changes(config draft.Value, e *draft.Route, kind string) *conf.FieldChanges {
+func changes(m *migration, config draft.Value, e *draft.Route, kind string) *conf.FieldChanges {
 	c := &conf.FieldChanges{Remove: config.Get("remove").Get(kind).Texts()}
+	if len(config.Get("replace").Get(kind).Texts()) > 0 {
+		e.Note(m.source, "the values of replace."+kind+" are also set where there is none to replace")
+	}
 	isHeader := kind == "headers"
 	actions := []struct {
 		name string
@@ -86,7 +89,7 @@ func isForwardingHeader(name string) bool {
 
 // body returns what a transformer says about the members of a JSON body.
 func body(m *migration, config draft.Value, e *draft.Route, kind string) *conf.BodyChanges {
-	c := changes(config, e, kind)
+	c := changes(m, config, e, kind)
 	if c == nil {
 		return nil
 	}
@@ -114,8 +117,8 @@ func isJSONNumber(text string) bool {
 func requestTransformer(m *migration, config draft.Value, e *draft.Route) {
 	r := &conf.RequestChanges{
 		Method:  strings.ToUpper(config.Get("http_method").Text()),
-		Headers: changes(config, e, "headers"),
-		Query:   changes(config, e, "querystring"),
+		Headers: changes(m, config, e, "headers"),
+		Query:   changes(m, config, e, "querystring"),
 		Body:    body(m, config, e, "body"),
 	}
 	if uri := config.Get("replace").Get("uri"); uri.Text() != "" {
@@ -138,9 +141,6 @@ func requestTransformer(m *migration, config draft.Value, e *draft.Route) {
 			}
 		}
 	}
-	if len(config.Get("replace").Get("headers").Texts()) > 0 {
-		e.Note(m.source, "replaced headers are set, also when the client does not send them")
-	}
 	if before := e.Value.Request; before != nil && before.Headers != nil { // of correlation-id
 		for name, value := range before.Headers.Set {
 			draft.Put(&draft.Ensure(&r.Headers).Set, name, value)
@@ -152,7 +152,7 @@ func requestTransformer(m *migration, config draft.Value, e *draft.Route) {
 }
 
 func responseTransformer(m *migration, config draft.Value, e *draft.Route) {
-	r := &conf.ResponseChanges{Headers: changes(config, e, "headers"), Body: body(m, config, e, "json")}
+	r := &conf.ResponseChanges{Headers: changes(m, config, e, "headers"), Body: body(m, config, e, "json")}
 	if r.Headers != nil {
 		for _, set := range []map[string]string{r.Headers.Set, r.Headers.Add, r.Headers.Append} {
 			for _, name := range slices.Sorted(maps.Keys(set)) {
@@ -164,6 +164,9 @@ func responseTransformer(m *migration, config draft.Value, e *draft.Route) {
 		}
 	}
 	if !draft.Same(*r, conf.ResponseChanges{}) {
+		if e.Value.Response != nil {
+			e.Note(m.source, "this replaces the changes that an earlier plugin makes to responses")
+		}
 		e.Value.Response = r
 	}
 }
@@ -185,6 +188,7 @@ func termination(m *migration, config draft.Value, e *draft.Route) {
 	}
 	if response.Text == "" {
 		response.Type = ""
+		e.Note(m.source, "the response lacks Kong's default message for its status; see respond.text")
 	}
 	e.Value.Respond = response
 }

@@ -25,7 +25,7 @@ func (m *migration) access(r *request, e *draft.Route) {
 			switch {
 			case d == r.authRequest:
 				closed = true
-			case m.turnedOff(r, d):
+			case len(d.Args) > 0 && m.resolve(r, d.Args[0]) == "off": // also by a variable
 			case credentialsOptional && credential(d.Directive):
 			default:
 				draft.Close(e, source(d), guardReason(d))
@@ -38,11 +38,6 @@ func (m *migration) access(r *request, e *draft.Route) {
 		}
 		draft.Restrict(&e.Value, rules)
 	}
-}
-
-// turnedOff reports whether the first argument of a directive is off for r, also by a variable.
-func (m *migration) turnedOff(r *request, d *crossplane.Directive) bool {
-	return len(d.Args) > 0 && m.resolve(r, d.Args[0]) == "off"
 }
 
 func admitsEverybody(rules []draft.AccessRule) bool {
@@ -130,7 +125,7 @@ func (m *migration) enforced(r *request, name string) crossplane.Directives {
 			continue
 		}
 		if s.value(m, name+"_dry_run") == "on" {
-			m.use(found...)
+			m.omit(found...)
 			return nil
 		}
 		return found

@@ -105,6 +105,7 @@ func (m *migration) authorizer(r request, target string) (a conf.Authorizer, why
 	if why != "" {
 		return a, why
 	}
+	m.use(append(l.scope.own("proxy_set_header"), to)...)
 	a.Protocol = conf.AuthRequest
 	timeout := cmp.Or(draft.Duration(l.scope.value(m, "proxy_read_timeout")), defaultTimeout)
 	a.Timeout = min(timeout, conf.Duration(10*time.Minute))

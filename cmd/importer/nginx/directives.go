@@ -10,8 +10,7 @@ import (
 	"sluice/cmd/importer/draft"
 )
 
-// unneeded reports whether a directive changes nothing for clients and services, or is about something that sluice
-// does by itself.
+// unneeded reports whether a directive only tunes nginx, so that it is listed without a remark of its own.
 func unneeded(name string) bool {
 	return slices.Contains(unneededNames, name) || begins(name, unneededPrefixes...) || setting(name)
 }
@@ -40,7 +39,7 @@ var unneededNames = []string{
 	"recursive_error_pages", "rewrite_log", "uninitialized_variable_warn", "limit_req_zone", "limit_conn_zone",
 	"limit_req_status", "limit_req_log_level", "limit_conn_status", "limit_conn_log_level", "proxy_ssl_server_name",
 	"proxy_next_upstream_timeout", "satisfy", "ssl", "ssl_reject_handshake", "proxy_ignore_headers",
-	"proxy_ignore_client_abort", "gunzip", "real_ip_recursive",
+	"proxy_ignore_client_abort", "gunzip", "real_ip_recursive", "least_conn", "random", "least_time",
 	// Where their variables matter, the directive with the variable is carried over, or is in a remark.
 	"map", "geo", "split_clients", "set", "geoip_country", "geoip_city", "geoip2", "userid", "perl_set", "js_set",
 	"auth_request_set", "set_by_lua_block", "valid_referers", "secure_link", "secure_link_md5",
@@ -53,11 +52,9 @@ func begins(text string, prefixes ...string) bool {
 // unused reports whether a directive around locations is not needed, also because none of them has it: those are
 // carried over with the locations.
 func unused(name string) bool {
-	if unneeded(name) {
-		return true
-	}
-	return reasons[name] == "" && begins(name,
+	inherited := begins(name,
 		"gzip", "add_header", "expires", "client_max_body_size", "proxy_", "grpc_", "ssl_certificate", "ssl_protocols")
+	return unneeded(name) || (inherited && reasons[name] == "")
 }
 
 // reasons says for common directives why they are not carried over.
@@ -72,7 +69,7 @@ var reasons = map[string]string{
 	"limit_req":              "write a limit by address, tenant, subject or route",
 	"limit_conn":             "write a limit with concurrent, by address, tenant, subject or route",
 	"mirror":                 "name the service that gets the copies in mirror",
-	"mirror_request_body":    "write body: false in mirror",
+	"mirror_request_body":    "see body in mirror",
 	"sub_filter":             "sluice does not change texts in bodies; for JSON see response.body",
 	"proxy_intercept_errors": "services' errors are passed on",
 	"fastcgi_pass":           "sluice speaks HTTP to services, not FastCGI",

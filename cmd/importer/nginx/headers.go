@@ -90,7 +90,11 @@ func (m *migration) requestHeaders(r *request, e *draft.Route) {
 			m.requestHeader(r, d, e)
 		}
 	}
-	if method := r.scope.value(m, "proxy_method"); method != "" && !strings.Contains(method, "$") {
+	switch method := r.scope.value(m, "proxy_method"); {
+	case method == "", method == "$request_method":
+	case strings.Contains(method, "$"):
+		m.lose(e, r.scope.one("proxy_method"), "the service gets the client's method")
+	default:
 		draft.Ensure(&e.Value.Request).Method = strings.ToUpper(method)
 	}
 }

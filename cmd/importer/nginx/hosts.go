@@ -63,17 +63,11 @@ func inherit(s *server, tables ...table) {
 	}
 	for _, t := range tables {
 		other, _ := t.find("")
-		if other != nil && other != s && shareService(s, other) {
+		if other != nil && other != s && draft.Intersect(services(s.block), services(other.block)) {
 			other.addUnsupportedGuard(s.scope.one("server_name"),
 				"sluice has no pattern for these names, and without it the default server gets their requests")
 		}
 	}
-}
-
-// shareService reports whether two servers proxy to the same host.
-func shareService(a, b *server) bool {
-	theirs := services(b.block)
-	return slices.ContainsFunc(services(a.block), func(host string) bool { return slices.Contains(theirs, host) })
 }
 
 // services returns the hosts in the proxy_pass directives within a block.

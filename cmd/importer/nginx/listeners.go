@@ -34,13 +34,8 @@ func (m *migration) listeners(servers []*server, scheme *crossplane.Directive) {
 				m.certificates(p.server, draft.Ensure(&l.TLS))
 			}
 		}
-		trusting := places[0]
-		for _, p := range places {
-			if p.server.scope.one("set_real_ip_from") != nil {
-				trusting = p
-				break
-			}
-		}
+		trusts := func(p place) bool { return p.server.scope.one("set_real_ip_from") != nil }
+		trusting := places[max(slices.IndexFunc(places, trusts), 0)]
 		remarks := m.trusted(trusting.server.scope, scheme, &l)
 		if l.TLS != nil && slices.ContainsFunc(l.TLS.Certificates, fromCertbot) {
 			remarks = append(remarks, draft.Remark{Why: "sluice is neither nginx nor a web root, so " + renewal})
@@ -84,6 +79,7 @@ func (m *migration) certificates(srv *server, t *conf.TLS) {
 	}
 	if p := s.one("ssl_protocols"); p != nil {
 		m.use(p)
+		m.omitOptions(p, p.Args, "TLSv1.2", "TLSv1.3")
 		if slices.Equal(p.Args, []string{"TLSv1.3"}) {
 			t.MinVersion = "1.3"
 		}
@@ -109,7 +105,6 @@ func (m *migration) trusted(s *scope, scheme *crossplane.Directive, l *conf.List
 			"from others, sluice ignores its headers"
 		return []draft.Remark{{Source: source(scheme), Why: why}}
 	}
-	s.value(m, "real_ip_recursive")
 	header := cmp.Or(s.value(m, "real_ip_header"), "X-Real-IP")
 	if header == "proxy_protocol" {
 		return nil

@@ -23,7 +23,7 @@ type migration struct {
 	zones     map[string]*crossplane.Directive // limit_req_zone and limit_conn_zone, by name
 	done      map[origin]bool                  // directives that are carried over, or in a remark
 	servers   []*server
-	hidden    crossplane.Directives // locations whose settings no request needs, unless it has used them
+	hidden    crossplane.Directives // blocks whose settings are only listed, unless a request has used them
 	keys      *crossplane.Directive // the map with API keys
 	shown     map[draft.Source]bool // locations that have a route
 
@@ -82,7 +82,7 @@ func Convert(directives crossplane.Directives, path, port string) (*draft.Draft,
 	m.listeners(kept, mention(directives, "$http_x_forwarded_proto"))
 	m.routes(kept, directives)
 	for _, d := range m.hidden {
-		m.useAll(d)
+		m.omit(flat(d.Block)...)
 	}
 	m.leftovers(directives)
 	return m.draft, nil
@@ -152,6 +152,25 @@ func (m *migration) lose(to remarker, d *crossplane.Directive, why string) {
 	to.Remark(draft.Remark{Source: source(d), Why: why, Protects: limits(d)})
 }
 
+// omit lists the directives that are neither carried over nor in a remark yet.
+func (m *migration) omit(directives ...*crossplane.Directive) {
+	for _, d := range directives {
+		if !m.done[originOf(d)] {
+			m.useAll(d)
+			m.draft.Note(draft.Source{File: d.File, Line: d.Line, Text: d.Directive}, draft.Omitted)
+		}
+	}
+}
+
+// omitOptions lists the options of a directive, other than those that are carried over.
+func (m *migration) omitOptions(d *crossplane.Directive, options []string, carried ...string) {
+	for _, text := range options {
+		if name, _, _ := strings.Cut(text, "="); !slices.Contains(carried, name) {
+			m.omit(&crossplane.Directive{File: d.File, Line: d.Line, Directive: d.Directive + " " + name})
+		}
+	}
+}
+
 // carry marks d as carried over, unless why says what is lost.
 func (m *migration) carry(e *draft.Route, d *crossplane.Directive, why string) {
 	m.use(d)
@@ -193,10 +212,8 @@ func (m *migration) leftovers(block crossplane.Directives) {
 			m.draft.Warn(source(d), missing)
 		case d.Directive == "location":
 			m.lose(m.draft, d, "no request comes here")
-		case guard(d) || d.Directive == "allow" || d.Directive == "deny" || limits(d): // no route with a service has it
-		case unused(d.Directive):
-			m.useAll(d)
-			m.draft.Unneeded = append(m.draft.Unneeded, draft.Source{File: d.File, Line: d.Line, Text: d.Directive})
+		case guard(d), d.Directive == "allow", d.Directive == "deny", limits(d), unused(d.Directive):
+			m.omit(d) // no route with a service needs it
 		default:
 			m.left(m.draft, crossplane.Directives{d}, unused)
 		}

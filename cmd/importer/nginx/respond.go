@@ -52,7 +52,8 @@ func (m *migration) runReturn(r request, d *crossplane.Directive) []*draft.Route
 	if slices.Contains([]int{301, 302, 303, 307, 308}, status) {
 		return m.redirect(r, d, status, text)
 	}
-	if status == 444 { // nginx closes the connection
+	if status == 444 {
+		r = r.note(d, "sluice responds with 403, where nginx closed the connection")
 		status = 403
 	}
 	text = m.resolve(&r, text)
@@ -66,7 +67,7 @@ func (m *migration) runReturn(r request, d *crossplane.Directive) []*draft.Route
 	catchAll := r.route.Path == "/*" && len(r.route.Headers) == 0 && (r.at == nil || r.at.path == "/")
 	e.Absent = status == 404 && catchAll
 	if status < 400 || text != "" {
-		m.fixedHeaders(r.scope, e.Value.Respond)
+		m.fixedHeaders(r.scope, e)
 	}
 	return []*draft.Route{m.finish(r, e)}
 }
@@ -103,17 +104,20 @@ func (m *migration) errorPages(s *server) {
 }
 
 // fixedHeaders carries over the headers of a fixed response.
-func (m *migration) fixedHeaders(s *scope, r *conf.Respond) {
+func (m *migration) fixedHeaders(s *scope, e *draft.Route) {
+	r := e.Value.Respond
 	if kind := s.one("default_type"); kind != nil && len(kind.Args) == 1 && r.Text != "" {
 		m.use(kind)
 		r.Type = kind.Args[0]
 	}
 	for _, d := range s.all("add_header") {
-		if len(d.Args) < 2 || variable.MatchString(d.Args[1]) || isCORSHeader(d.Args[0]) {
+		if len(d.Args) < 2 || isCORSHeader(d.Args[0]) {
 			continue
 		}
 		m.use(d)
 		switch name := strings.ToLower(d.Args[0]); {
+		case variable.MatchString(d.Args[1]):
+			e.Note(source(d), "a fixed response lacks this header, because it has a variable")
 		case name == "content-type" && r.Text != "":
 			r.Type = d.Args[1]
 		case name == "content-type" || name == "content-length":

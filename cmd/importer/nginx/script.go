@@ -108,9 +108,7 @@ func (m *migration) branchCase(r request, d *crossplane.Directive, c condition,
 		if r.at != nil {
 			r.scope = r.at.scope.inner(d)
 		}
-		routes := m.run(r, slices.Concat(d.Block, rest))
-		m.passOver(d.Block)
-		return routes
+		return m.run(r, slices.Concat(d.Block, rest))
 	}
 	if c.not {
 		return divide(v, skip, func() []*draft.Route { return enter(r) })
@@ -122,7 +120,9 @@ func (m *migration) branchCase(r request, d *crossplane.Directive, c condition,
 func (m *migration) passOver(script crossplane.Directives) {
 	for _, d := range script {
 		if scripted(d.Directive) {
-			m.useAll(d)
+			m.use(d)
+			m.passOver(d.Block)
+			m.hidden = append(m.hidden, d)
 		}
 	}
 }

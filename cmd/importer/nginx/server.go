@@ -71,10 +71,11 @@ func newServer(m *migration, d *crossplane.Directive, s *scope) *server {
 	for _, l := range s.own("listen") {
 		if sock, ok := parseListen(l.Args); ok {
 			m.use(l)
+			m.omitOptions(l, l.Args[1:], "ssl", "http2", "proxy_protocol", "default_server", "default")
 			sock.tls = sock.tls || allTLS
 			srv.sockets = append(srv.sockets, sock)
 		} else if slices.Contains(l.Args, "quic") {
-			m.use(l) // clients fall back to the TCP port beside it
+			m.lose(m.draft, l, "clients fall back to TCP; see listeners[].http3")
 		} else {
 			m.lose(m.draft, l, "sluice listens on TCP ports only")
 		}

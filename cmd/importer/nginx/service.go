@@ -274,6 +274,8 @@ func (m *migration) upstreamTLS(s *scope, service *conf.Service) {
 	t := conf.UpstreamTLS{Cert: m.file(value("certificate")), Key: m.file(value("certificate_key"))}
 	if name := value("name"); !strings.Contains(name, "$") {
 		t.ServerName = name
+	} else {
+		m.lose(m.draft, cmp.Or(s.one("proxy_ssl_name"), s.one("grpc_ssl_name")), "tls.server_name has no variables")
 	}
 	ca := m.file(value("trusted_certificate"))
 	if value("verify") == "on" {

@@ -50,7 +50,12 @@ func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *d
 				address += usualPorts[scheme] // nginx's default is 80 for both
 			}
 			add(address, weight, slices.Contains(d.Args, "backup"))
-			m.ejection(d, s)
+			carried := []string{"weight", "backup", "max_conns"}
+			if errors, _ := strconv.Atoi(option(d.Args, "max_fails")); errors != 0 {
+				s.Eject = &conf.Eject{Errors: errors, For: draft.Duration(option(d.Args, "fail_timeout"))}
+				carried = append(carried, "max_fails", "fail_timeout")
+			}
+			m.omitOptions(d, d.Args[1:], carried...)
 			if most, err := strconv.Atoi(option(d.Args, "max_conns")); err == nil && most > 0 {
 				s.MaxConns = most
 			}
@@ -62,8 +67,6 @@ func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *d
 			m.hash(d, s, e)
 		case "sticky":
 			m.sticky(d, s, e)
-		case "least_conn", "random", "least_time":
-			m.use(d) // sluice's default does the same
 		}
 	}
 	if len(list) == 0 {
@@ -160,17 +163,8 @@ func (m *migration) mirrors(r *request, e *draft.Route) {
 		if rewritesPath || to.Value.Strip != e.Value.Strip || to.Value.Request != nil {
 			m.lose(e, d, "the copy has the path that the service gets")
 		}
+		m.use(proxyPass)
 		e.Value.Mirror = append(e.Value.Mirror, conf.Mirror{Service: name})
-	}
-	if d := r.scope.one("mirror_request_body"); d != nil && !isOff(d) {
-		m.use(d)
-	}
-}
-
-// ejection carries over after how many errors an upstream is left out.
-func (m *migration) ejection(d *crossplane.Directive, s *conf.Service) {
-	if errors, _ := strconv.Atoi(option(d.Args, "max_fails")); errors != 0 {
-		s.Eject = &conf.Eject{Errors: errors, For: draft.Duration(option(d.Args, "fail_timeout"))}
 	}
 }
 
@@ -178,6 +172,7 @@ func (m *migration) ejection(d *crossplane.Directive, s *conf.Service) {
 func (m *migration) health(s *scope, service *conf.Service) {
 	for _, d := range s.own("health_check") {
 		m.use(d)
+		m.omitOptions(d, d.Args, "uri", "interval", "fails", "passes")
 		h := &conf.Health{Path: cmp.Or(option(d.Args, "uri"), "/")}
 		h.Interval = draft.Duration(option(d.Args, "interval"))
 		h.Unhealthy, _ = strconv.Atoi(option(d.Args, "fails"))

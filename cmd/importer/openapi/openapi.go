@@ -34,14 +34,19 @@ func Read(from string, text []byte, healthChecks []string) (d *draft.Draft, note
 		return nil, nil, err
 	}
 	d = &draft.Draft{Quotas: "For each address without a token; further requests get 429."}
-	d.Listeners = []*draft.Element[conf.Listener]{
-		{Heading: `":8080" accepts requests from other machines`, Value: conf.Listener{Address: "127.0.0.1:8080"}},
-	}
 	d.Settings.Limits.Anonymous = &conf.Limit{Requests: 100, Per: conf.Period(time.Hour)}
 	origin := originOf(from)
 	service, base := upstream(origin, root)
 	service.OpenAPI = documentSettings(from, root)
 	name := d.Service(cmp.Or(root.Get("info").Get("title").Text(), "service"), service)
+	port := d.FreePort(8080)
+	if port != "8080" {
+		notes = append(notes, "The service has port 8080, so the gateway listens on port "+port+".")
+	}
+	d.Listeners = []*draft.Element[conf.Listener]{{
+		Heading: `":` + port + `" accepts requests from other machines`,
+		Value:   conf.Listener{Address: "127.0.0.1:" + port},
+	}}
 
 	routes := documentedRoutes(root, base)
 	for _, path := range healthChecks {

@@ -12,13 +12,13 @@ import (
 
 // entryPoint is an entry point: an address on which Traefik listens.
 type entryPoint struct {
-	name      string
-	address   string
-	source    draft.Value
-	tls       bool
-	redirects bool // to HTTPS, for all routers
-	isDefault bool // routers that name no entry point have this one
-	used      bool // a router is served on it
+	name       string
+	address    string
+	trustedIPs []string
+	tls        bool
+	redirects  bool // to HTTPS, for all routers
+	isDefault  bool // routers that name no entry point have this one
+	used       bool // a router is served on it
 
 	middlewares, options draft.Value // for all of its routers
 }
@@ -59,13 +59,13 @@ func (m *migration) entryPoint(name string, v draft.Value) *entryPoint {
 	address := strings.TrimSuffix(v.Get("address").Text(), "/tcp")
 	address = cmp.Or(address, usual[name])
 	http := v.Get("http")
-	defer http.Done()
+	http.Get("redirections").Done() // it becomes the redirect to HTTPS
 	tls := http.Get("tls")
 	m.resolver = cmp.Or(m.resolver, tls.Get("certResolver").Text())
 	return &entryPoint{
 		name:        name,
 		address:     address,
-		source:      v,
+		trustedIPs:  v.Get("forwardedHeaders").Get("trustedIPs").Texts(),
 		tls:         enabled(tls) || strings.HasSuffix(address, ":443"),
 		redirects:   http.Get("redirections").Get("entryPoint").Exists(),
 		isDefault:   v.Get("asDefault").Bool(false),
@@ -78,14 +78,7 @@ func (m *migration) entryPoint(name string, v draft.Value) *entryPoint {
 func enabled(section draft.Value) bool { return section.Exists() && section.Text() != "false" }
 
 // trusts reports whether an entry point names the proxies in front of it.
-func (m *migration) trusts() bool {
-	for _, p := range m.points {
-		if len(p.source.Get("forwardedHeaders").Get("trustedIPs").Texts()) > 0 {
-			return true
-		}
-	}
-	return false
-}
+func (p *entryPoint) trusts() bool { return len(p.trustedIPs) > 0 }
 
 // site reports whether the entry point is for browsers and API clients in general.
 func (p *entryPoint) site() bool {
@@ -169,7 +162,7 @@ func (m *migration) listeners() {
 		case p.redirects:
 			e.Value.Redirect = "https"
 		}
-		for _, text := range p.source.Get("forwardedHeaders").Get("trustedIPs").Texts() {
+		for _, text := range p.trustedIPs {
 			if prefix, err := conf.ParsePrefix(text); err == nil {
 				e.Value.TrustedProxies = append(e.Value.TrustedProxies, prefix)
 			}
@@ -193,7 +186,6 @@ func (m *migration) acme() *conf.ACME {
 			draft.Add(&a.Domains, host)
 		}
 	}
-	m.root.Get("certificatesResolvers").Done()
 	if len(a.Domains) == 0 {
 		return nil
 	}
@@ -218,7 +210,6 @@ func (m *migration) certificates() (list []conf.Certificate) {
 		if cert, key := c.Get("certFile").Text(), c.Get("keyFile").Text(); cert != "" && key != "" {
 			list = append(list, conf.Certificate{Cert: cert, Key: key})
 		}
-		c.Get("stores").Done()
 	}
 	return list
 }
@@ -243,10 +234,10 @@ func (m *migration) certificate(r draft.Value, points []*entryPoint, e *draft.Ro
 		return
 	}
 	e.Value.Auth = "required"
-	ca := auth.Get("caFiles").Texts()
-	verifies := kind == "RequireAndVerifyClientCert" && len(ca) > 0
-	if verifies && (m.client == nil || m.client.CA == ca[0]) {
-		m.client = &conf.ClientTLS{CA: ca[0], Mode: "optional", Subject: "common_name"}
+	ca := m.firstCA(auth.Get("caFiles"))
+	verifies := kind == "RequireAndVerifyClientCert" && ca != ""
+	if verifies && (m.client == nil || m.client.CA == ca) {
+		m.client = &conf.ClientTLS{CA: ca, Mode: "optional", Subject: "common_name"}
 		return
 	}
 	draft.Close(e, auth.Source(), "sluice checks certificates of clients by one CA file")

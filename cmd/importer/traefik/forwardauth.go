@@ -56,9 +56,8 @@ func (c *chain) useAuthorizer(v draft.Value) (why string) {
 		}
 		draft.CopyHeader(&a, found[1]+"*")
 	}
-	maxBody := v.Get("maxBodySize") // counts as read in any case
 	if v.Get("forwardBody").Bool(false) {
-		a.Body = conf.Size(maxBody.Int())
+		a.Body = conf.Size(v.Get("maxBodySize").Int())
 		if a.Body <= 0 || a.Body > 64<<20 {
 			a.Body = 1 << 20
 			c.lose(v.Get("forwardBody"), "bodies above 1 MiB get 413; see body of the authorizer")
@@ -88,10 +87,6 @@ func (c *chain) useAuthorizer(v draft.Value) (why string) {
 		name = ""
 	}
 	a.Service = c.draft.Service(cmp.Or(name, "authorizer"), s)
-	// sluice trusts forwarding headers by trusted_proxies, leaves Location as it is, and bounds the response itself.
-	for _, name := range []string{"trustForwardHeader", "preserveLocationHeader", "maxResponseBodySize", "tls"} {
-		v.Get(name).Done()
-	}
 	return c.draft.UseAuthorizer(route, a)
 }
 

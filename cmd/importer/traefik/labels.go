@@ -82,6 +82,8 @@ func hasEnableLabel(container draft.Value) bool {
 // static adds a setting of Traefik itself.
 func (c *compose) static(path []string, value string, from draft.Value) {
 	switch first := strings.ToLower(path[0]); {
+	case len(path) > 1 && slices.Contains([]string{"accesslog", "tracing", "metrics", "serverstransport"}, first):
+		set(c.tree, path, value, from.Source().Line) // for a remark
 	case len(path) < 3:
 	case first == "entrypoints" || first == "certificatesresolvers":
 		set(c.tree, path, c.values.Expand(value), from.Source().Line)

@@ -59,12 +59,7 @@ var middlewares = map[string]func(c *chain, v draft.Value){
 	// sluice does not check these, so the route requires a credential that it can check.
 	"basicauth": credentials, "digestauth": credentials, "jwt": credentials, "oidc": credentials,
 	"apikey": credentials, "ldap": credentials,
-
-	// sluice does these by itself.
-	"contenttype": handled, "grpcweb": handled, "passtlsclientcert": handled,
 }
-
-func handled(_ *chain, v draft.Value) { v.Done() }
 
 // useAll carries over the middlewares of a router's entry points, and then its own.
 func (c *chain) useAll(router draft.Value, points []*entryPoint) {
@@ -97,15 +92,16 @@ func (c *chain) use(name string, from draft.Value, depth int) {
 			for _, name := range kind.Get("middlewares").Texts() {
 				c.use(name, kind.Get("middlewares"), depth+1)
 			}
-			c.element.Remark(kind.Unread(nil)...)
 		case middlewares[lower] != nil:
 			middlewares[lower](c, kind)
-			c.element.Remark(kind.Unread(nil)...)
+		case lower == "contenttype", lower == "grpcweb", lower == "passtlsclientcert": // these reject nobody
+			c.lose(kind, draft.Omitted)
 		case lower == "errors":
 			c.lose(kind, "services' errors are passed on; for errors of sluice, name HTML files in error_pages")
 		default:
 			c.close(kind, draft.NotKnown)
 		}
+		c.element.Remark(kind.Unread(nil)...)
 	}
 }
 
@@ -129,7 +125,6 @@ func credentials(c *chain, v draft.Value) { c.close(v, draft.NotChecked) }
 
 func retry(c *chain, v draft.Value) {
 	c.element.Value.Retry = &conf.Retry{Attempts: int(min(max(v.Get("attempts").Int(), 1), 10))}
-	v.Get("initialInterval").Done()
 }
 
 // failureRatio matches the expressions of a circuitBreaker that compare the share of failures. Its group is the bound.
@@ -151,33 +146,23 @@ func circuitBreaker(c *chain, v draft.Value) {
 		c.lose(expression, "the breaker of sluice judges by failures; see breaker")
 	}
 	c.breaker = b
-	v.Done()
 }
 
 func compress(c *chain, v draft.Value) {
-	rules := &conf.Compress{
+	c.element.Value.Compress = &conf.Compress{
 		Mode:    "on",
 		Types:   v.Get("includedContentTypes").Texts(),
 		MinSize: conf.Size(v.Get("minResponseBodyBytes").Int()),
 	}
-	if excluded := v.Get("excludedContentTypes"); len(excluded.Texts()) > 0 {
-		c.lose(excluded, "name the types that are compressed in compress.types")
-	}
-	c.element.Value.Compress = rules
-	v.Done()
 }
 
 func buffering(c *chain, v draft.Value) {
 	c.element.Value.MaxBody = conf.Size(max(v.Get("maxRequestBodyBytes").Int(), 0))
-	for _, name := range []string{"memRequestBodyBytes", "memResponseBodyBytes"} {
-		v.Get(name).Done()
-	}
 }
 
 // counted returns by what a limit counts callers.
 func (c *chain) counted(v draft.Value, otherwise string) string {
 	s := v.Get("sourceCriterion")
-	defer s.Done()
 	switch name := s.Get("requestHeaderName"); {
 	case s.Get("requestHost").Bool(false):
 		return "route"
@@ -202,7 +187,6 @@ func rateLimit(c *chain, v draft.Value) {
 			c.protection(v, "a route has one limit; this replaces an earlier one")
 		}
 	}
-	v.Done()
 }
 
 func inFlight(c *chain, v draft.Value) {
@@ -211,7 +195,6 @@ func inFlight(c *chain, v draft.Value) {
 	if !ok {
 		c.protection(v, "a route has one limit, which counts other callers; see concurrent")
 	}
-	v.Done()
 }
 
 func ipAllowList(c *chain, v draft.Value) {
@@ -225,13 +208,12 @@ func ipAllowList(c *chain, v draft.Value) {
 		admitsPrivate := slices.ContainsFunc(rules, func(r draft.AccessRule) bool {
 			return r.Network.Addr().IsPrivate() || r.Network.Addr().IsLoopback()
 		})
-		if admitsPrivate && !c.trusts() {
-			draft.Close(c.element, s.Source(), why+"; until then its own address counts, which the list may admit")
+		if admitsPrivate && len(c.pointsWhere((*entryPoint).trusts)) == 0 {
+			c.close(s, why+"; until then its own address counts, which the list may admit")
 		} else {
 			c.lose(s, why)
 		}
 	}
-	v.Done()
 }
 
 // securityHeaders are settings of headers that stand for a response header, with its value for true.
@@ -297,5 +279,4 @@ func headers(c *chain, v draft.Value) {
 		MaxAge:      duration(v.Get("accessControlMaxAge")),
 	})
 	route.CORS = cmp.Or(rules, route.CORS)
-	v.Done()
 }

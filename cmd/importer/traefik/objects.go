@@ -13,15 +13,17 @@ import (
 // fromObjects returns the dynamic configuration that the Kubernetes objects in a file make.
 func fromObjects(file string, content []byte) (draft.Value, error) {
 	tree := draft.Mapping(1)
-	const kinds = "IngressRoute|Middleware|TraefikService|ServersTransport|TLSOption"
+	const kinds = "IngressRoute(?:TCP|UDP)?|Middleware|TraefikService|ServersTransport|TLSOption"
 	return draft.NewValue(file, tree), draft.EachObject(file, content, kinds, func(object *yaml.Node) {
 		name, spec := find(object, "metadata", "name"), find(object, "spec")
 		if name == nil || spec == nil || spec.Kind != yaml.MappingNode {
 			return
 		}
-		switch text(object, "kind") {
+		switch kind := text(object, "kind"); kind {
 		case "IngressRoute":
 			ingress(tree, name.Value, spec)
+		case "IngressRouteTCP", "IngressRouteUDP":
+			put(tree, spec, strings.TrimPrefix(kind, "IngressRoute"), name.Value) // for a remark
 		case "Middleware":
 			if chain := find(spec, "chain", "middlewares"); chain != nil {
 				*chain = *names(chain)
@@ -56,6 +58,7 @@ func ingress(tree *yaml.Node, name string, spec *yaml.Node) {
 		}
 		put(at, find(spec, "entryPoints"), "entryPoints")
 		put(at, find(spec, "tls"), "tls")
+		put(at, find(spec, "parentRefs"), "parentRefs")
 		if services := find(route, "services"); services != nil && len(services.Content) == 1 {
 			set(at, []string{"service"}, serviceName(tree, services.Content[0]), services.Line)
 		} else if services != nil {
@@ -105,7 +108,7 @@ func serviceName(tree, to *yaml.Node) string {
 	balancer := draft.Mapping(to.Line)
 	url := strings.TrimSuffix(scheme+"://"+host+":"+port, ":")
 	put(balancer, draft.Sequence(to.Line, server(url, to.Line)), "servers")
-	for _, setting := range []string{"passHostHeader", "healthCheck", "sticky", "serversTransport"} {
+	for _, setting := range []string{"passHostHeader", "healthCheck", "sticky", "serversTransport", "strategy"} {
 		put(balancer, find(to, setting), setting)
 	}
 	put(tree, balancer, "http", "services", key, "loadBalancer")

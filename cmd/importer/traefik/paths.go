@@ -17,7 +17,6 @@ func stripPrefix(c *chain, v draft.Value) {
 		prefixes = append(prefixes, strings.TrimRight(p, "/"))
 		c.parts = append(c.parts, draft.Below(p))
 	}
-	v.Done()
 	c.changes = append(c.changes, func(path string) (string, bool) {
 		for _, p := range prefixes {
 			if rest, ok := strings.CutPrefix(path, p); ok {
@@ -55,7 +54,6 @@ func stripPrefixRegex(c *chain, v draft.Value) {
 			return path, known
 		})
 	}
-	v.Done()
 }
 
 func addPrefix(c *chain, v draft.Value) {
@@ -129,7 +127,7 @@ func redirectScheme(c *chain, v draft.Value) {
 		return
 	}
 	c.upgrades = true
-	v.Done()
+	v.Get("permanent").Done() // redirects to HTTPS are always 308
 }
 
 // redirect returns the redirect that the middlewares send for requests with a host and a path, or nil. ok is false

@@ -51,13 +51,20 @@ func (m *migration) service(name string, share float64, depth int) (parts []part
 	}
 	for _, w := range list {
 		if n := weight(w); n > 0 {
-			inner, _ := m.service(w.Get("name").Text(), share*n/total, depth+1)
-			parts = append(parts, inner...)
+			parts = append(parts, m.referred(w.Get("name"), share*n/total, depth)...)
 		}
 	}
-	weighted.Done() // a caller stays at its service, with and without a sticky cookie
 	slices.SortStableFunc(parts, func(a, b part) int { return cmp.Compare(b.share, a.share) })
 	return parts, len(parts) > 0
+}
+
+// referred carries over a service that another one names, or says that it is missing.
+func (m *migration) referred(name draft.Value, share float64, depth int) []part {
+	parts, ok := m.service(name.Text(), share, depth+1)
+	if !ok {
+		m.draft.Remark(name.Lost("the service is not here" + elsewhere)...)
+	}
+	return parts
 }
 
 // mirroring carries over a service whose requests others get, too.
@@ -66,18 +73,12 @@ func (m *migration) mirroring(v draft.Value, share float64, depth int) ([]part, 
 	for _, mirror := range v.Get("mirrors").List() {
 		mirror.Done()
 		percent := min(mirror.Get("percent").Int(), 100)
-		copies, _ := m.service(mirror.Get("name").Text(), float64(percent)/100, depth+1)
-		switch {
-		case percent <= 0: // Traefik's default
-		case ok && len(copies) > 0:
-			parts[0].mirrors = append(parts[0].mirrors, copies...)
-		default:
-			m.draft.Remark(mirror.Get("name").Lost("the service is not here" + elsewhere)...)
+		if ok && percent > 0 { // Traefik's default is 0
+			parts[0].mirrors = append(parts[0].mirrors, m.referred(mirror.Get("name"), float64(percent)/100, depth)...)
 		}
 	}
-	if body := v.Get("mirrorBody"); !body.Bool(true) {
-		m.draft.Remark(body.Lost("write body: false in mirror")...)
-	}
+	m.draft.Remark(v.Get("maxBodySize").Lost("see mirror")...)
+	m.draft.Remark(v.Get("mirrorBody").Lost("see body in mirror")...)
 	v.Done()
 	return parts, ok
 }
@@ -85,10 +86,7 @@ func (m *migration) mirroring(v draft.Value, share float64, depth int) ([]part, 
 // failover carries over a service for when another one fails: its servers become the backups of that.
 func (m *migration) failover(v draft.Value, share float64, depth int) ([]part, bool) {
 	parts, ok := m.service(v.Get("service").Text(), share, depth+1)
-	others, found := m.service(v.Get("fallback").Text(), 1, depth+1)
-	if !found {
-		m.draft.Remark(v.Get("fallback").Lost("the service is not here" + elsewhere)...)
-	}
+	others := m.referred(v.Get("fallback"), 1, depth)
 	for i := range parts {
 		for _, other := range others {
 			for _, u := range other.service.Upstreams {
@@ -97,15 +95,13 @@ func (m *migration) failover(v draft.Value, share float64, depth int) ([]part, b
 			}
 		}
 	}
-	v.Get("healthCheck").Done()
 	return parts, ok
 }
 
 // sticky returns the cookie that keeps a client at one server, or nil.
 func sticky(v draft.Value) *conf.Sticky {
-	defer v.Done()
 	c := v.Get("cookie")
-	if !v.Exists() || v.Text() == "false" || c.Text() == "false" {
+	if !enabled(v) || c.Text() == "false" {
 		return nil
 	}
 	return &conf.Sticky{
@@ -149,19 +145,32 @@ func (m *migration) balancer(v draft.Value, s *conf.Service) (list []conf.Upstre
 		}
 	}
 	s.Sticky = sticky(v.Get("sticky"))
-	transport, _, _ := strings.Cut(v.Get("serversTransport").Text(), "@")
-	serversTransport(m.http.Get("serversTransports").Get(transport), s)
+	if s.Host != "" && len(list) > 1 {
+		m.draft.Note(v.Get("passHostHeader").Source(), "every server gets the Host "+s.Host+", and not its own name")
+	}
+	m.serversTransport(v.Get("serversTransport"), s)
 	return list
 }
 
-// serversTransport carries over the settings of connections to a service, which may be absent.
-func serversTransport(t draft.Value, s *conf.Service) {
+// firstCA returns the first of a list of CA files, or "".
+func (m *migration) firstCA(files draft.Value) string {
+	if len(files.Texts()) > 1 {
+		m.draft.Note(files.Source(), "sluice reads the first file only; append the others to it")
+	}
+	return cmp.Or(files.Texts()...)
+}
+
+// serversTransport carries over the named settings of connections to a service. The name may be absent.
+func (m *migration) serversTransport(named draft.Value, s *conf.Service) {
+	name, _, _ := strings.Cut(named.Text(), "@")
+	t := m.http.Get("serversTransports").Get(name)
+	if !t.Exists() {
+		m.draft.Remark(named.Lost("it is not here" + elsewhere)...)
+	}
 	tls := conf.UpstreamTLS{
+		CA:                 m.firstCA(t.Get("rootCAs")),
 		ServerName:         t.Get("serverName").Text(),
 		InsecureSkipVerify: t.Get("insecureSkipVerify").Bool(false),
-	}
-	if ca := t.Get("rootCAs").Texts(); len(ca) > 0 {
-		tls.CA = ca[0]
 	}
 	if own := t.Get("certificates").List(); len(own) > 0 {
 		tls.Cert = own[0].Get("certFile").Text()
@@ -172,6 +181,7 @@ func serversTransport(t draft.Value, s *conf.Service) {
 	}
 	s.MaxIdle = int(max(t.Get("maxIdleConnsPerHost").Int(), 0))
 	s.Timeout.Request = cmp.Or(duration(t.Get("forwardingTimeouts").Get("responseHeaderTimeout")), noLimit)
+	s.Timeout.Idle = conf.Duration(24 * time.Hour) // Traefik never ends a quiet stream
 	s.Timeout.Connect = duration(t.Get("forwardingTimeouts").Get("dialTimeout"))
 }
 

@@ -72,21 +72,15 @@ func priority(r draft.Value) int64 {
 
 // reasons says why members are not carried over; "" when nothing is lost.
 var reasons = map[string]string{
-	"tcp": "sluice forwards HTTP only", "udp": "sluice forwards HTTP only",
-	"providers": "", "log": "", "accesslog": "", "api": "", "metrics": "", "tracing": "", "global": "", "ping": "",
-	"pilot": "", "experimental": "", "certificatesresolvers": "",
-	"rulesyntax": "", "observability": "", "serverstransport": "", "hub": "", "core": "", "entrypoints": "",
-	"certresolver": "", "domains": "", "transport": "", "asdefault": "",
-	"redirections": "", "http3": "", "http2": "", "proxyprotocol": "", "defaultgeneratedcert": "",
-	"responseforwarding": "", "strategy": "", "stores": "", "alpnprotocols": "", "curvepreferences": "",
-	"ciphersuites": "", "maxversion": "", "snistrict": "",
-	"options":    "sluice has safe TLS settings of its own; see listeners[].tls",
-	"minversion": "see listeners[].tls.min_version",
+	"tcp": "sluice forwards HTTP only", "udp": "sluice forwards HTTP only", "priority": "", "providers": "",
+	"accesslog": "see logs", "tracing": "see traces", "metrics": "see the metrics on the admin address",
+	"proxyprotocol": "see listeners[].proxy_protocol",
+	"options":       "sluice has safe TLS settings of its own; see listeners[].tls",
+	"minversion":    "see listeners[].tls.min_version",
 }
 
 // router carries over a router as one or more routes.
 func (m *migration) router(r draft.Value) {
-	defer r.Done()
 	e := draft.Route{
 		Value:   conf.Route{Auth: "none"},
 		Heading: "router " + r.Key() + ", " + r.Source().String(),
@@ -107,6 +101,7 @@ func (m *migration) router(r draft.Value) {
 	missing := !ok && !isNoop && !onlyRedirects
 	if missing && strings.HasSuffix(name, "@internal") {
 		m.draft.Remark(r.Get("service").Lost("see the admin UI and the metrics on the admin address")...)
+		r.Done()
 		return
 	}
 	if missing {
@@ -198,12 +193,12 @@ func (m *migration) setTarget(e *draft.Route, services []part, c *chain) {
 		e.Note(e.From, "sluice has no redirect like that of its redirectRegex; see redirect")
 	}
 	if to != nil {
-		draft.DropService(&e.Value)
+		draft.DropService(e)
 		e.Value.Redirect = to
 		return
 	}
 	if len(services) == 0 && e.Value.Service == "" {
-		draft.DropService(&e.Value)
+		draft.DropService(e)
 		e.Value.Respond = &conf.Respond{Status: 404}
 		e.Absent = true
 		return
