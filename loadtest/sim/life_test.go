@@ -52,7 +52,6 @@ func TestFoundTriples(t *testing.T) {
 	long.Test(t)
 	all := life.Triples(0)
 	playWithSaves(t, all[1517]) // an old Redis reclaimed the rows of ended processes before their uses had come
-	playWithSaves(t, all[2028]) // a node left while Redis took over, and Redis waited for it
 	playWithSaves(t, all[5134]) // with late messages, two Redis servers had one term
 	playWithSaves(t, all[6703]) // a grant got lost with its term, and stayed held
 	playWithSaves(t, all[7553]) // a saved credit counted uses twice that an inquiry had carried

@@ -108,3 +108,27 @@ func TestTheOwnShareOfANewProcessStartsFromItsCopy(t *testing.T) {
 		}
 	}
 }
+
+// Redis expects the rows of every member, and would grant nothing for 12 s without them.
+func TestANodeLeavesWhileRedisTakesOver(t *testing.T) {
+	long.Test(t)
+	redisReturns := func() *deploy {
+		d := &deploy{t: t, Simulation: start(Options{Nodes: 4, Keys: 1, Limit: 100, Window: time.Hour, Calm: true, Redis: true})}
+		d.redis.up = false
+		d.wait(warmUp)
+		d.ask(40, d.nodes)
+		d.redis.up = true
+		return d
+	}
+	var takeover time.Duration
+	for d := redisReturns(); d.redis.termID == 0 && takeover < time.Minute; takeover += time.Millisecond {
+		d.wait(time.Millisecond)
+	}
+	for early := time.Duration(0); early < 200*time.Millisecond; early += 10 * time.Millisecond {
+		d := redisReturns()
+		d.wait(takeover - early)
+		d.nodes[3].leave()
+		d.wait(2 * time.Second)
+		d.want("after a stop "+early.String()+" before the takeover", d.ask(90, d.nodes[:3]), 60)
+	}
+}
