@@ -13,7 +13,7 @@ import (
 )
 
 // Change is a setting that differs between two documents. Its values are YAML on one line, as [Public] shows them, so
-// both are the same for a secret. An absent setting has none.
+// both are the same for a secret. Texts have the names of their variables. An absent setting has none.
 type Change struct {
 	Path string `json:"path"` // an item of a list is named by its first setting: routes[admin].path
 	Old  string `json:"old,omitempty"`
@@ -32,7 +32,7 @@ func Changes(was, now *Document) []Change { return compare("", settingOf(was), s
 type setting struct{ public, plain *yaml.Node }
 
 func settingOf(d *Document) setting {
-	return setting{encoder{doc: d, redact: true, public: true}.tree(), encoder{doc: d}.tree()}
+	return setting{encoder{doc: d, redact: true, public: true, concealer: d.Concealer()}.tree(), encoder{doc: d}.tree()}
 }
 
 func compare(path string, was, now setting) (changes []Change) {

@@ -81,3 +81,27 @@ func TestChangesShowNoSecretAndAreBounded(t *testing.T) {
 		}
 	}
 }
+
+func TestChangesNameTheVariablesOfTexts(t *testing.T) {
+	const more = `
+  - {path: "/in/${HOOK}/*", strip: "/in/${HOOK}", service: app}
+  - {path: /bot, service: app, request: {path: "/bot${HOOK}/send"}}
+  - {path: /a, host: "${HOOK}.example", service: app}
+tests: [{request: "GET /in/${HOOK}/a", expect: {route: "/in/${HOOK}/*"}}]
+`
+	env := func(string) (string, bool) { return "hidden-word", true }
+	with, problems := conf.LoadText("sluice.yaml", []byte(beforeChanges+more), env)
+	if with == nil {
+		t.Fatal(problems.Err())
+	}
+	without := conftest.Document(t, beforeChanges)
+	lines := append(changeLines(without, with), changeLines(with, without)...)
+	if len(lines) != 8 {
+		t.Errorf("got %q, want 8 changes", lines)
+	}
+	for _, line := range lines {
+		if strings.Contains(line, "hidden") || !strings.Contains(line, "${HOOK}") {
+			t.Errorf("got %s, want the variable's name in place of its value", line)
+		}
+	}
+}

@@ -101,6 +101,8 @@ type encoder struct {
 	redact bool
 	public bool // redacts more: see Public
 	sparse bool // leaves out every zero value, and so the defaults
+
+	concealer *strings.Replacer // puts the names of variables into texts; nil: they have the values
 }
 
 func (e encoder) tree() *yaml.Node { return e.section(reflect.ValueOf(e.doc.asWritten()).Elem(), "") }
@@ -164,7 +166,7 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 	case e.redactsValue(path, f):
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: redacted, Style: yaml.SingleQuotedStyle}
 	case e.public && f.key == "path" && t.Kind() == reflect.String && strings.Contains(v.String(), "?"):
-		return e.scalar(reflect.ValueOf(weburl.Public(v.String())))
+		v = reflect.ValueOf(weburl.Public(v.String()))
 	case t == reflect.TypeFor[Cost]() && v.Interface().(Cost).From == "":
 		return e.scalar(v.FieldByName("Each"))
 	case isSection(t):
@@ -205,7 +207,21 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 		}
 		return n
 	}
-	return e.scalar(v)
+	n := e.scalar(v)
+	if e.concealer != nil && t.Kind() == reflect.String && e.hasVariable(path, f) {
+		n.Value = e.concealer.Replace(n.Value)
+	}
+	return n
+}
+
+// hasVariable reports whether the value at path comes from a text with a variable. That may be the short form of its
+// section.
+func (e encoder) hasVariable(path string, f field) bool {
+	written, parent := e.doc.written, parentPath(path)
+	if f.owner == "Route" && f.key == "name" && !e.doc.given[path] {
+		return written[parent+".path"]+written[parent+".host[0]"] != ""
+	}
+	return written[path]+written[parent] != ""
 }
 
 // redactsValue reports whether the whole value at path is hidden. People keep in files what they do not want to be

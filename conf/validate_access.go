@@ -54,7 +54,7 @@ func (v *validator) exceptions(at string, lists *IPLists) {
 func (l *IPLists) deniesAll() bool { return subset(allNetworks, l.Deny) }
 
 // fallThrough warns about a route for some tenants or tiers whose other callers reach the same service by another
-// route.
+// route, and about a route whose requests go to a route for a host.
 func (v *validator) fallThrough() {
 	if v.dec.problems.Err() != nil { // the errors matter more, and may be the cause
 		return
@@ -64,6 +64,11 @@ func (v *validator) fallThrough() {
 	for i := range v.doc.Routes {
 		rt := &v.doc.Routes[i]
 		at := indexPath("routes", i)
+		if open := index.coveringByHost(rt); open >= 0 {
+			v.advisef(at, "repeat this route with that host, or protect the other route alike",
+				"the host decides before the path, so %s serves these requests for its host without this route's protection",
+				v.routeAt(open, at))
+		}
 		if len(rt.Tenants)+len(rt.Tiers) == 0 || rt.Service == "" {
 			continue
 		}

@@ -47,6 +47,30 @@ func TestCallersThatFallToALessProtectedRouteAreReported(t *testing.T) {
 	}
 }
 
+func TestAHostsRouteThatCoversAStricterOneIsReported(t *testing.T) {
+	const (
+		admin = "{path: /api/admin/*, methods: [POST], service: a, require: [admin]}, "
+		open  = "{host: h.test, path: /api/*, service: a}"
+		again = ", {host: h.test, path: /api/admin/*, methods: [POST], service: a, require: [admin]}"
+	)
+	for _, c := range [][2]string{
+		{admin + open, "routes[0]"},
+		{admin + "{host: '*.test', path: /*, service: a}", "routes[0]"},
+		{admin + "{host: [h.test, i.test], path: /*, service: a}" + again, "routes[0]"},
+		{"{host: '*.test', path: /api/a, service: a, ip: {allow: [10.0.0.0/8]}}, " + open, "routes[0]"},
+		{"{path: /api/internal, respond: {status: 403}}, " + open, "routes[0]"},
+		{admin + open + again, ""},
+		{admin + "{host: h.test, path: /*, service: b}", ""},
+		{admin + "{host: h.test, path: /*, methods: [GET], service: a}", ""},
+		{admin + "{host: h.test, path: /*, service: a, require: [admin, staff]}", ""},
+		{"{host: '*.example', path: /api/a, service: a, require: [admin]}, " + open, ""},
+	} {
+		if got := problemPaths(t, "routes: ["+c[0]+"]"); got != c[1] {
+			t.Errorf("%s: problems at %q, want %q", c[0], got, c[1])
+		}
+	}
+}
+
 func TestAddressListsWithoutEffectAreReported(t *testing.T) {
 	for lists, want := range map[string]string{
 		"allow: [10.0.0.0/8]":                      "",
