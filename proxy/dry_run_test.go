@@ -102,7 +102,7 @@ func TestEachStageIsDecidedForDryRuns(t *testing.T) {
 			unchanged = append(unchanged, s.name)
 		}
 	}
-	const want = "client challenge endpoint ban redirect route cors memory capture size transform validate answer"
+	const want = "client challenge endpoint ban redirect route cors memory capture size validate answer"
 	if got := strings.Join(unchanged, " "); got != want {
 		t.Errorf("a dry run has these stages of the pipeline: %s\nwant %s", got, want)
 	}

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"net/http"
+	"strings"
 	"sync"
 
 	"sluice/proxy/firewall"
@@ -15,11 +16,12 @@ var dryPipeline = sync.OnceValue(func() []stage {
 	skip := func(*request) *reject.Rejection { return nil }
 	replaced := map[string]func(*request) *reject.Rejection{
 		"shield": skip, "concurrency": skip, "limit": skip, "rewrite": skip,
-		"login":  (*request).serveLoginDry,
-		"auth":   (*request).authorizeDry,
-		"waf":    (*request).inspectDry,
-		"mcp":    (*request).guardMCPDry,
-		"decide": (*request).decideDry,
+		"login":     (*request).serveLoginDry,
+		"auth":      (*request).authorizeDry,
+		"waf":       (*request).inspectDry,
+		"mcp":       (*request).guardMCPDry,
+		"decide":    (*request).decideDry,
+		"transform": (*request).transformDry,
 	}
 	stages := pipeline
 	for i, s := range stages {
@@ -69,7 +71,7 @@ func (req *request) inspectDry() *reject.Rejection {
 	case found.Verdict.Overload:
 		return dependsOn("the firewall, which is too busy")
 	case found.Refused:
-		return &reject.Rejection{Code: reject.Blocked, Detail: "The firewall blocks it; sluice firewall test says why."}
+		return &reject.Rejection{Code: reject.Blocked, Detail: "The firewall blocks it; sluice waf test says why."}
 	}
 	return nil
 }
@@ -100,6 +102,15 @@ func (req *request) decideDry() *reject.Rejection {
 	rej := req.decide()
 	if rej != nil && rej.Code == reject.Denied && req.route.deciders.UsesClaims() && req.caller.HasUnknownClaims() {
 		return dependsOn("the claims that the route's rule reads")
+	}
+	return rej
+}
+
+func (req *request) transformDry() *reject.Rejection {
+	rej := req.transform()
+	lacksClaim := rej != nil && strings.Contains(rej.Detail, "{claim.") // it names the placeholder without a value
+	if lacksClaim && req.caller.HasUnknownClaims() {
+		return dependsOn("the claims in the path or host for the service")
 	}
 	return rej
 }
