@@ -98,7 +98,12 @@ func TestATestPassesFailsOrCannotTell(t *testing.T) {
 		{"", `GET /guarded, ` + acme + `, expect: {route: admin, path: /x}`, "expected the route admin"},
 		{"", `GET /guarded, ` + acme + `, expect: {route: /guarded, path: /x}`, "cannot tell"},
 		{"", `GET /api/items, ` + acme + `, expect: {authorizer: guard}`, "expected the authorizer guard"},
-		{"", `POST /api/items, headers: {Content-Length: "9"}, ` + acme + `, expect: 200`, "cannot tell"},
+		{"", `POST /api/items, headers: {Content-Length: "9"}, ` + acme + `, expect: 200`, ""},
+		{"", `POST /api/items, headers: {Content-Length: "999999999"}, ` + acme + `, expect: 413`, "cannot tell"},
+		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: 415`, "cannot tell"},
+		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: 403`, "expected 403"},
+		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: 404`, "expected 404"},
+		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: {path: /a}`, "expected the path"},
 		{"", `POST /mcp, as: {tenant: acme, permissions: [tools]}, expect: 415`, "cannot tell"},
 		{"", `GET /gold, ` + acme + `, expect: 200`, "404 (The routes for this request are for other tenants or tiers)"},
 		{"kubernetes: {pods: {app: sluice}}", `GET /lost, expect: {service: items}`, "rejected with 404"},
@@ -133,6 +138,10 @@ func TestPrintedTestsCatchValidMistakes(t *testing.T) {
 		{"/api/admin/*", "/api/admins/*"},
 		{`audience: "https://api.acme.example",`, `audience: "https://api.acme.exmaple",`},
 		{"premium: {", "pro: {"},
+		{"api_keys: {}", ""},
+		{"api_keys: {}", "api_keys: {header: X-Token}"},
+		{"api_keys: {}", "api_keys: {prefix: acme}"},
+		{", limit: {requests: 10, per: 10s}", ""},
 		{"tier_claim: tier", "tier_claim: plan"},
 		{"tier_claim: tier", "tier_claim: tier, tenant_claim: org"},
 		{"tier_claim: tier", "tier_claim: tier, permissions_claim: scope"},
@@ -198,6 +207,26 @@ func TestPrintedTestsPinEachCondition(t *testing.T) {
 	}
 }
 
+func TestPrintedTestsPinWhatOnlySomeTenantsGet(t *testing.T) {
+	file := strings.NewReplacer("audience: api", "audience: api, tenants: [acme, globex]",
+		"services: {", "services: {own: {upstreams: [http://a]}, next: {upstreams: [http://b]}, ").Replace(small) + `routes:
+  - {path: /a, service: s, service_for: {tenants: {initech: own}, tiers: {gold: own}}, split: [{service: next, weight: 5%}]}
+  - {path: /b, service: s, auth: none, limit: {requests: 7}}
+`
+	tests := printedTests(t, file)
+	if problems := testProblems(t, file+tests); len(problems) > 0 {
+		t.Fatalf("the printed tests do not all pass: %v%s", problems, tests)
+	}
+	for _, m := range [][2]string{
+		{", tenants: [acme, globex]", ""}, {"globex", "globe"}, {"initech", "initeh"}, {", tiers: {gold: own}", ""},
+		{"requests: 7", "requests: 70"},
+	} {
+		if testProblems(t, strings.Replace(file, m[0], m[1], 1)+tests).Err() == nil {
+			t.Errorf("no test notices %q in place of %q:%s", m[1], m[0], tests)
+		}
+	}
+}
+
 func TestTestsHoldNoSecretAndFitTheNextStage(t *testing.T) {
 	secret := filepath.Join(t.TempDir(), "secret")
 	file := strings.ReplaceAll(strings.Replace(small, "audience: api", `audience: "${AUD}"`, 1)+`routes:
@@ -231,6 +260,9 @@ func TestTestsHoldNoSecretAndFitTheNextStage(t *testing.T) {
 	if strings.Contains(strings.ReplaceAll(tests, "route: hidden-a,", ""), "hidden") || strings.Contains(tests, "No test") {
 		t.Errorf("the tests have a secret, or lack a route:%s", tests)
 	}
+	if !strings.Contains(tests, "variables are not pinned") {
+		t.Errorf("no comment says that variables are not pinned:%s", tests)
+	}
 	if err := Check(load("b", "10.2.0.0/16", tests)).Err(); err != nil {
 		t.Errorf("in the next stage: %v%s", err, tests)
 	}
@@ -247,6 +279,7 @@ func TestATestPredictsWhatARealCallerGets(t *testing.T) {
 		acme   = "as: {tenant: acme}, "
 		mTLS   = "listeners: [{address: ':8443', tls: {certificates: [{cert: c, key: k}], client: {ca: c}}}]\n"
 	)
+	const byClaim = "routes: [{path: /a, service: s, request: {path: '/{claim.region}/a'}}]\n"
 	deny := func(list string) string { return strings.Replace(small, `"off"`, `"off", ip: {deny: [`+list+`]}`, 1) }
 	noAuth := strings.Replace(small, "auth:", "# auth:", 1)
 	for _, c := range []struct{ file, test, want string }{
@@ -254,6 +287,9 @@ func TestATestPredictsWhatARealCallerGets(t *testing.T) {
 		{deny("0.0.0.0/0") + open, "expect: 403", ""},
 		{small + "routes: [{path: /a, service: s, auth: none, ip: {allow: [192.0.2.0/24]}}]\n", "expect: 403", ""},
 		{noAuth + closed, acme + "expect: 401", ""},
+		{small + byClaim, acme + "expect: {service: s}", ""},
+		{small + byClaim, acme + "expect: 400", "cannot tell"},
+		{small + byClaim, "as: {claims: {iss: 'https://id.example/', aud: api, org_id: acme}}, expect: 400", ""},
 		{noAuth + open, acme + "expect: 200", ""},
 		{noAuth + strings.Replace(mTLS, "ca: c", "ca: c, tenant: dns", 1) + closed, acme + "expect: 200", ""},
 		{small + mTLS + open, "expect: {service: s}", "cannot tell"},

@@ -36,8 +36,8 @@ tests:                                      # sluice check --print-tests writes 
   - {request: GET /items/7, expect: 401}
   - {request: GET /items/7, as: {tenant: acme}, expect: {service: items, path: /items/7, quota: 1000/h}}
   - {request: GET /items/7, as: {tenant: initech, tier: enterprise}, expect: {service: dedicated, quota: 10000/h}}
-  - request: GET /items/7
-    as: {claims: {iss: "${ISSUER}", aud: "${AUDIENCE}", org_id: acme, https://acme.example/tier: premium}}
+  - request: GET /items/7                   # aud repeats AUDIENCE, so that a typo in one of them fails the test
+    as: {claims: {iss: "${ISSUER}", aud: "https://api.acme.example", org_id: acme, https://acme.example/tier: premium}}
     expect: {service: items, quota: 5000/h}
   - {request: GET /items/export, as: {tenant: acme}, expect: {route: export, quota: 10/h}}
   - {request: GET /v1/items, as: {tenant: acme}, expect: {path: /items}}

@@ -127,6 +127,7 @@ func (s *Suite) predict(t *conf.Test) proxy.Prediction {
 	service, exists := s.doc.Services[t.Expect.Service]
 	objectsMayServe := s.doc.Kubernetes != nil && (!exists || service.Discovered) // none leads to a service of the file
 	unrouted := got.Route < 0 && (got.Status == http.StatusNotFound || got.Status == http.StatusMethodNotAllowed)
+	announcesBody := q.Header.Get("Content-Type")+q.Header.Get("Content-Length")+q.Header.Get("Transfer-Encoding") != ""
 	var mTLS conf.ClientTLS
 	if l.TLS != nil && l.TLS.Client != nil {
 		mTLS = *l.TLS.Client
@@ -137,15 +138,46 @@ func (s *Suite) predict(t *conf.Test) proxy.Prediction {
 	case t.As.HasCredential() && mTLS.Tenant+mTLS.Subject == "" && s.acceptsNoCredential(got.Route):
 		const reason = "No credential can be valid"
 		return proxy.Prediction{Route: got.Route, Status: http.StatusUnauthorized, Rejected: true, Reason: reason}
+	case got.Route >= 0 && s.doc.Routes[got.Route].Auth == "required" && s.hasForeignKey(t):
+		const reason = "auth.api_keys accepts no key with this header and prefix"
+		return proxy.Prediction{Route: got.Route, Status: http.StatusUnauthorized, Rejected: true, Reason: reason}
 	case got.Rejected:
 	case mTLS.Mode == "required" && !t.As.HasCredential():
 		got.Unknown, got.Admitted = "the client certificate that the listener requires", false
 	case got.ServiceReason == split.ChosenAtRandom && t.Expect.Service != "":
 		got.Unknown, got.Admitted = "the route's split, which assigns callers without a tenant at random", false
-	case q.Header.Get("Content-Type")+q.Header.Get("Content-Length")+q.Header.Get("Transfer-Encoding") != "":
+	case announcesBody && s.bodyMayCause(t.Expect.Status, &got):
 		got.Unknown = cmp.Or(got.Unknown, "the body, which a test does not have")
 	}
 	return got
+}
+
+// bodyMayCause reports whether a request that passes without a body may really get another status, such as 413 or 422.
+// Released versions load tests that expect one. No body stands in for a lost check of the caller.
+func (s *Suite) bodyMayCause(status int, got *proxy.Prediction) bool {
+	switch status {
+	case 0, got.Status, http.StatusOK, http.StatusUnauthorized, http.StatusForbidden:
+		return false
+	case http.StatusNotFound, http.StatusMethodNotAllowed:
+		return s.doc.Services[got.Service].OpenAPI != nil
+	}
+	return true
+}
+
+// exampleKey follows the prefix in a header that stands for the API key of a test's caller.
+const exampleKey = "_EXAMPLE_KEY"
+
+// hasForeignKey reports whether the caller of a test has an API key of a form that the file does not accept.
+func (s *Suite) hasForeignKey(t *conf.Test) bool {
+	keys := s.doc.Auth.APIKeys
+	for name, value := range t.Headers {
+		prefix, isKey := strings.CutSuffix(value, exampleKey)
+		accepted := keys != nil && strings.EqualFold(name, keys.Header) && prefix == keys.Prefix
+		if isKey && !accepted && t.As.Tenant != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // acceptsNoCredential reports whether the route with an index checks credentials, of which only a certificate could be

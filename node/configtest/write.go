@@ -20,7 +20,7 @@ import (
 // example stands for any tenant, subdomain or segment of a path.
 const example = "example"
 
-// mostOfList is how many of a route's permissions, methods and hosts get a test of their own.
+// mostOfList is how many of the permissions, methods, hosts, tenants or tiers in one setting get a test of their own.
 const mostOfList = 16
 
 // writer writes the tests of one configuration.
@@ -35,12 +35,16 @@ type writer struct {
 type setting struct{ key, value string }
 
 // Write returns the key tests with what each route does now with a stranger, an ordinary user, a permitted one, and
-// those who lack one condition. The first routes that admit a user also get tests of each tier and of each issuer.
+// those who lack one condition. The first routes that admit a user also get tests of each tier, of each issuer,
+// and of API keys.
 func (s *Suite) Write() string {
 	w := &writer{Suite: s, written: map[string]bool{}}
 	for i := range s.doc.Routes {
 		w.variables = map[setting]string{}
 		w.route(i)
+	}
+	if strings.Contains(w.text.String(), "${") {
+		w.text.WriteString("  # The values of variables are not pinned. Write those that are no secret in their place.\n")
 	}
 	return "\ntests:\n" + w.text.String() // the file to which it is appended may lack its final line break
 }
@@ -92,8 +96,19 @@ func (w *writer) route(index int) {
 	for i := 1; i < min(max(len(r.Methods), len(r.Hosts)), mostOfList); i++ {
 		w.pin(conf.Test{Request: w.request(index, i), Headers: t.Headers, As: t.As}, "")
 	}
+	if r.Limit != nil {
+		w.pin(t, "limit "+path)
+	}
 	if r.Auth == "none" {
 		return
+	}
+	w.serviceFor(t, &r.ServiceFor, path+".service_for")
+	if keys := w.doc.Auth.APIKeys; keys != nil && r.Auth == "required" {
+		key := keys.Prefix + exampleKey
+		w.variables[setting{keys.Header, key}] = w.doc.Written("auth.api_keys.prefix", keys.Prefix) + exampleKey
+		headers := map[string]string{keys.Header: key}
+		maps.Copy(headers, t.Headers)
+		w.pin(conf.Test{Request: t.Request, Headers: headers, As: t.As}, "API keys")
 	}
 	for _, tier := range slices.Sorted(maps.Keys(w.doc.Tiers)) {
 		ofTier := t
@@ -106,16 +121,49 @@ func (w *writer) route(index int) {
 	for i := range w.doc.Auth.Issuers {
 		token := t
 		token.As = conf.TestCaller{Claims: w.claimsFor(&t.As, index, i), Address: t.As.Address}
-		w.pin(token, fmt.Sprint("issuer ", i, token.As.Claims["aud"], r.Require != nil, got.Limits != nil))
+		pinned := w.pin(token, fmt.Sprint("issuer ", i, token.As.Claims["aud"], r.Require != nil, got.Limits != nil))
 		if r.Allow != "" { // only a token shows what the rule does, and its 403 shows that the token is valid
 			w.pin(token, "")
+		}
+		topic := fmt.Sprint("tenants of issuer ", i)
+		if pinned.Admitted && w.doc.Auth.Issuers[i].Tenants != nil && !w.written[topic] {
+			w.written[topic] = true
+			w.tenantsOfIssuer(token, i)
 		}
 	}
 }
 
+// serviceFor repeats a test for the tenants and tiers that have a service of their own.
+func (w *writer) serviceFor(t conf.Test, own *conf.ServiceFor, path string) {
+	ofTenant, ofTier := t, t
+	for _, tenant := range bounded(slices.Sorted(maps.Keys(own.Tenants))) {
+		w.use("service", path+".tenants."+tenant, own.Tenants[tenant])
+		ofTenant.As.Tenant = tenant
+		w.pin(ofTenant, "")
+	}
+	for _, tier := range bounded(slices.Sorted(maps.Keys(own.Tiers))) {
+		w.use("service", path+".tiers."+tier, own.Tiers[tier])
+		ofTier.As.Tier = tier
+		w.pin(ofTier, "")
+	}
+}
+
+// tenantsOfIssuer repeats the test of a token for the tenants that its issuer may name, and for another one.
+func (w *writer) tenantsOfIssuer(t conf.Test, issuer int) {
+	is := &w.doc.Auth.Issuers[issuer]
+	for i, tenant := range bounded(is.Tenants) {
+		t.As.Claims[is.TenantClaim] = w.use(is.TenantClaim, fmt.Sprintf("auth.issuers[%d].tenants[%d]", issuer, i), tenant)
+		w.pin(t, "")
+	}
+	t.As.Claims[is.TenantClaim] = "another-" + example
+	w.pin(t, "")
+}
+
+func bounded(list []string) []string { return list[:min(len(list), mostOfList)] }
+
 // lackingOneCondition returns a caller for each condition of a route, who differs from a permitted one only in that.
 func (w *writer) lackingOneCondition(permitted conf.TestCaller, r *conf.Route, outside conf.Prefix) []conf.TestCaller {
-	callers := slices.Repeat([]conf.TestCaller{permitted}, 3+min(len(r.Require), mostOfList))
+	callers := slices.Repeat([]conf.TestCaller{permitted}, 3+len(bounded(r.Require)))
 	callers[0].Address = outside
 	if r.Tenants != nil {
 		callers[1].Tenant = example
@@ -209,8 +257,12 @@ func (w *writer) pin(t conf.Test, topic string) proxy.Prediction {
 	if (got.Unknown != "" && !got.Admitted) || (topic != "" && got.Rejected) || showsNoTier || w.inMaintenance(&got) {
 		return got
 	}
-	t.Expect = w.expectation(t.Request, &got)
+	t.Expect = w.expectation(&t, &got)
 	w.written[topic] = topic != ""
+	own := slices.DeleteFunc(slices.Clone(got.Limits), isOfTier)
+	if strings.HasPrefix(topic, "limit") && len(own) > 0 {
+		got.Limits = own
+	}
 	if topic != "" && got.Unknown == "" {
 		t.Expect.Quota = quotasOf(&got)
 	}
@@ -242,7 +294,7 @@ func (w *writer) restoreVariables(n *yaml.Node, key string) {
 // steadyPlaceholders removes the placeholders whose values follow from the request of a test.
 var steadyPlaceholders = strings.NewReplacer("${", "{", "{path", "", "{match", "", "{tenant", "")
 
-func (w *writer) expectation(request string, got *proxy.Prediction) (e conf.Expectation) {
+func (w *writer) expectation(t *conf.Test, got *proxy.Prediction) (e conf.Expectation) {
 	if got.ServicePath == "" && got.Unknown == "" {
 		e.Status = got.Status
 	}
@@ -252,11 +304,12 @@ func (w *writer) expectation(request string, got *proxy.Prediction) (e conf.Expe
 	r, path := &w.doc.Routes[got.Route], fmt.Sprintf("routes[%d]", got.Route)
 	e.Route, e.Authorizer = r.Name, w.use("authorizer", path+".authorizer", r.Authorizer)
 	w.variables[setting{"route", r.Name}] = w.doc.WrittenName(got.Route)
-	if r.Split == nil { // a canary's share must be free to grow
+	ownService := r.ServiceFor.Tenants[t.As.Tenant]+r.ServiceFor.Tiers[got.Tier] != ""
+	if r.Split == nil || ownService { // a canary's share must be free to grow
 		e.Service = got.Service
 		w.use("service", path+".service", r.Service)
 	}
-	sources := w.variables[setting{"request", request}] + w.doc.Written(path+".strip", "")
+	sources := w.variables[setting{"request", t.Request}] + w.doc.Written(path+".strip", "")
 	if r.Request != nil && r.Request.Path != nil {
 		sources += w.doc.Written(path+".request.path", w.doc.Written(path+".request.path.to", r.Request.Path.To))
 	}
