@@ -208,20 +208,14 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 		return n
 	}
 	n := e.scalar(v)
-	if e.concealer != nil && t.Kind() == reflect.String && e.hasVariable(path, f) {
-		n.Value = e.concealer.Replace(n.Value)
+	if e.concealer != nil && t.Kind() == reflect.String {
+		written, section := e.doc.written, parentPath(path) // a section has a text if it is in its short form
+		derived := f.key == "name" && written[section+".path"]+written[section+".host[0]"] != ""
+		if derived || written[path]+written[section] != "" {
+			n.Value = e.concealer.Replace(n.Value)
+		}
 	}
 	return n
-}
-
-// hasVariable reports whether the value at path comes from a text with a variable. That may be the short form of its
-// section.
-func (e encoder) hasVariable(path string, f field) bool {
-	written, parent := e.doc.written, parentPath(path)
-	if f.owner == "Route" && f.key == "name" && !e.doc.given[path] {
-		return written[parent+".path"]+written[parent+".host[0]"] != ""
-	}
-	return written[path]+written[parent] != ""
 }
 
 // redactsValue reports whether the whole value at path is hidden. People keep in files what they do not want to be

@@ -115,11 +115,9 @@ func (p Problems) Count() (errors, warnings int) {
 	for _, problem := range p {
 		if problem.Severity == SeverityError {
 			errors++
-		} else {
-			warnings++
 		}
 	}
-	return errors, warnings
+	return errors, len(p) - errors
 }
 
 // Strict makes errors of the warnings about unsafe settings.

@@ -1,9 +1,9 @@
 package conf
 
 import (
+	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 )
 
 // suggest returns the candidate that word was probably meant to be, or "".
@@ -34,15 +34,11 @@ func suggest(word string, candidates []string) string {
 
 // wordBounded returns word in lower case, with a bar before and after each of its words.
 func wordBounded(word string) string {
-	var b strings.Builder
-	for i, r := range word {
-		if i > 0 && unicode.IsUpper(r) {
-			b.WriteByte('|')
-		}
-		b.WriteRune(unicode.ToLower(r))
-	}
-	return "|" + strings.NewReplacer("_", "|", "-", "|", " ", "|").Replace(b.String()) + "|"
+	word = strings.TrimPrefix(wordStart.ReplaceAllString(word, "|$1"), "|")
+	return "|" + strings.ToLower(word) + "|"
 }
+
+var wordStart = regexp.MustCompile(`[-_ ]|(\p{Lu})`)
 
 // otherNames maps the folded names of settings of other gateways to the names here, in order of preference.
 var otherNames = map[string][]string{

@@ -6,8 +6,6 @@ import (
 	"os"
 	"time"
 
-	"sluice/telemetry"
-
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/cli"
@@ -16,6 +14,7 @@ import (
 	"sluice/node"
 	"sluice/node/policies"
 	"sluice/node/upgrade"
+	"sluice/telemetry"
 )
 
 func newServe() *cobra.Command {
