@@ -19,16 +19,13 @@ import (
 )
 
 func newAddressList() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "address-list",
-		Short: "Lists of networks that are rejected, or never rejected, on every node",
-		Long: `An address list is in force until it is deleted, in addition to waf.ip in the configuration.
-For entries that expire, see sluice ban and sluice ban exception.`,
-		Example: `  sluice ban address-list set scanners --deny 203.0.113.0/24,2001:db8::/32 --reason "ticket 7"
+	cmd := newCommand("address-list", "Lists of networks that are rejected, or never rejected, on every node")
+	cmd.Long = `An address list is in force until it is deleted, in addition to waf.ip in the configuration.
+For entries that expire, see sluice ban and sluice ban exception.`
+	cmd.Example = `  sluice ban address-list set scanners --deny 203.0.113.0/24,2001:db8::/32 --reason "ticket 7"
   sluice ban address-list set partners --route export --allow 198.51.100.0/28 --reason "contract"
   sluice ban address-list set feed --deny @networks.txt --reason "daily feed"
-  sluice ban address-list set scanners --add 192.0.2.7`,
-	}
+  sluice ban address-list set scanners --add 192.0.2.7`
 	a := view[store.AddressList]{newAPI(Group(cmd)), printAddressLists}
 	a.addListGetDelete(cmd, "address-lists", "address list")
 	cmd.AddCommand(addressListSet(a), formerListEdit(a, "add"), formerListEdit(a, "remove"))

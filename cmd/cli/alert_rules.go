@@ -14,16 +14,13 @@ import (
 )
 
 func newAlertRule() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "rule",
-		Short: "Show the alert rules in force, and set them for every node",
-		Long: `A rule that is set here is kept in the database. It replaces the rule of the same name in
+	cmd := newCommand("rule", "Show the alert rules in force, and set them for every node")
+	cmd.Long = `A rule that is set here is kept in the database. It replaces the rule of the same name in
 alerts.rules of the configuration, and the default rule, until it is deleted. The condition off
-disables a rule.`,
-		Example: `  sluice alert rule list
+disables a rule.`
+	cmd.Example = `  sluice alert rule list
   sluice alert rule set error_rate "by route > 2% for 2m until < 1% for 5m severity page" --reason "ticket 7"
-  sluice alert rule set traffic_low off --reason "nobody comes at night"`,
-	}
+  sluice alert rule set traffic_low off --reason "nobody comes at night"`
 	a := view[alertRule]{newAPI(Group(cmd)), printAlertRulesWithReasons}
 	list := newCommand("list", "List the rules in force and their sources")
 	list.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -13,14 +13,10 @@ import (
 )
 
 func newAlertCommands() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "alert",
-		Aliases: []string{"alerts"},
-		Short:   "List and silence alerts, set their rules, and test the receivers",
-		Long: `Every node shows the alerts of the whole cluster. To stop notifications for a while, see
-sluice alert silence.`,
-		Example: "  sluice alert list\n  sluice alert test",
-	}
+	cmd := newCommand("alert", "List and silence alerts, set their rules, and test the receivers", "alerts")
+	cmd.Long = `Every node shows the alerts of the whole cluster. To stop notifications for a while, see
+sluice alert silence.`
+	cmd.Example = "  sluice alert list\n  sluice alert test"
 	a := newAPI(Group(cmd))
 	rules := view[alertapi.Rule]{a, printAlertRules}
 	cmd.AddCommand(
@@ -61,11 +57,8 @@ func alertsList(a view[alert.View]) *cobra.Command {
 }
 
 func newNotice() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "notice",
-		Short:   "Test the webhook that gets the notices for your customers",
-		Example: "  sluice tenant notice test",
-	}
+	cmd := newCommand("notice", "Test the webhook that gets the notices for your customers")
+	cmd.Example = "  sluice tenant notice test"
 	cmd.AddCommand(receiverTest(newAPI(Group(cmd)), "notices", "Send a signed sample to the receiver"))
 	return cmd
 }

@@ -25,7 +25,7 @@ func newAPI(cmd *cobra.Command) api { return api{AddTarget(cmd), AddOutput(cmd)}
 
 // send calls the API for a command, and passes its --dry-run, --create and --by-name on.
 func (a api) send(cmd *cobra.Command, method, path string, body, result any, header ...string) error {
-	path = selecting(cmd, dryRun(path, isSet(cmd, "dry-run")))
+	path = selecting(cmd, withSwitch(path, "dry_run", isSet(cmd, "dry-run")))
 	if err := a.Call(cmd.Context(), method, path, body, result, header...); err != nil {
 		return err
 	}
@@ -37,29 +37,15 @@ func (a api) send(cmd *cobra.Command, method, path string, body, result any, hea
 
 // selecting returns the path of a call with the flags of cmd that say how it selects its tenant.
 func selecting(cmd *cobra.Command, path string) string {
-	return byName(creating(path, isSet(cmd, "create")), isSet(cmd, "by-name"))
+	path = withSwitch(path, "create", isSet(cmd, "create"))
+	return withSwitch(path, "by_name", isSet(cmd, "by-name"))
 }
 
-// byName returns the path of a call whose tenant is a name, if isName is set.
-func byName(path string, isName bool) string {
-	if isName {
-		return withQuery(path, "by_name", "true")
-	}
-	return path
-}
-
-// creating returns the path of a call whose tenant is an id that may be new, if create is set.
-func creating(path string, create bool) string {
-	if create {
-		return withQuery(path, "create", "true")
-	}
-	return path
-}
-
-// dryRun returns the path of a call that only checks, if dry is set.
-func dryRun(path string, dry bool) string {
-	if dry {
-		return withQuery(path, "dry_run", "true")
+// withSwitch returns a path with a boolean parameter, if that is on: dry_run for a call that only checks, by_name if
+// its tenant is a name, create if its tenant is an id that may be new.
+func withSwitch(path, name string, on bool) string {
+	if on {
+		return withQuery(path, name, "true")
 	}
 	return path
 }

@@ -67,10 +67,8 @@ func readPolicies(ctx context.Context, t *Target) (*currentPolicies, error) {
 }
 
 func newApply() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "apply -f FILE",
-		Short: "Set the tiers, tenants, address lists, security and alert rules from a file",
-		Long: `apply shows how FILE (- for standard input) differs from the current policies, and writes
+	cmd := newCommand("apply -f FILE", "Set the tiers, tenants, address lists, security and alert rules from a file")
+	cmd.Long = `apply shows how FILE (- for standard input) differs from the current policies, and writes
 the difference. Policies that the file does not name stay, unless --prune deletes them. When
 one of the changes is not valid, none is made. When somebody else changes a policy at the same
 time, apply does not overwrite that change, and fails.
@@ -80,10 +78,9 @@ its suspension, raises, billing id and billing day when the file omits them; nul
 --prune also destroys the API keys, domains and credits of a tenant.
 
 With --dry-run it lists all that, and exits with 1 when there is a difference. An error exits with 1,
-too. With -o json, a difference prints the changes, and an error nothing on standard output.`,
-		Example: `  sluice config apply -f policies.yaml --dry-run
-  sluice config apply -f policies.yaml --reason "pull request 12"`,
-	}
+too. With -o json, a difference prints the changes, and an error nothing on standard output.`
+	cmd.Example = `  sluice config apply -f policies.yaml --dry-run
+  sluice config apply -f policies.yaml --reason "pull request 12"`
 	a := newAPI(cmd)
 	files := cmd.Flags().StringArrayP("file", "f", nil, "file as sluice config export prints it; - for standard input")
 	must.Do(cmd.MarkFlagFilename("file", "yaml", "yml", "json"))
@@ -304,7 +301,7 @@ func (c change) write(ctx context.Context, t *Target, dry bool, want *policyFile
 	case c.after == nil:
 		return t.Call(ctx, http.MethodDelete, c.path, nil, nil, header...)
 	}
-	return t.Call(ctx, http.MethodPut, dryRun(c.path, dry), c.body(dry, want), nil, header...)
+	return t.Call(ctx, http.MethodPut, withSwitch(c.path, "dry_run", dry), c.body(dry, want), nil, header...)
 }
 
 // maxPolicyFile bounds a file of policies, in bytes.

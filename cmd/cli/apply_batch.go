@@ -50,7 +50,8 @@ func writeTenants(ctx context.Context, t *Target, batch []change, dry bool, want
 			items[i]["revision"] = json.Number(strings.Trim(c.etag, `"`))
 		}
 	}
-	return t.Call(ctx, http.MethodPost, dryRun("/api/v1/tenants:change", dry), members{"items": items}, nil) == nil
+	path := withSwitch("/api/v1/tenants:change", "dry_run", dry)
+	return t.Call(ctx, http.MethodPost, path, members{"items": items}, nil) == nil
 }
 
 // body returns the new object. For a dry run, it leaves out a tier that an earlier change may create.

@@ -15,13 +15,9 @@ import (
 )
 
 func newAudit() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "audit",
-		Short: "Show who changed what, newest first",
-		Args:  NoArgs,
-		Example: `  sluice config audit --kind tenant --id acme -o yaml
-  sluice config audit --since 24h --operator 'auth0|ann'`,
-	}
+	cmd := newCommand("audit", "Show who changed what, newest first")
+	cmd.Example = `  sluice config audit --kind tenant --id acme -o yaml
+  sluice config audit --since 24h --operator 'auth0|ann'`
 	a := newAPI(cmd)
 	f := cmd.Flags()
 	f.String("kind", "", "only changes of this kind: tenant, account, tier, key, ban, bypass")

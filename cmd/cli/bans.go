@@ -69,14 +69,11 @@ type liftedBans struct {
 }
 
 func banLift(a view[liftedBans]) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "lift --last TIME",
-		Short: "End the detector's recent bans",
-		Args:  NoArgs,
-		Long: `lift ends the bans that the detector made within the given time, on every node, and resets
+	cmd := newCommand("lift --last TIME", "End the detector's recent bans")
+	cmd.Long = `lift ends the bans that the detector made within the given time, on every node, and resets
 the strikes. Use it when a deployment or a configuration made customers look like attackers.
-Bans made by operators stay.`,
-	}
+Bans made by operators stay.`
+	cmd.Args = NoArgs
 	last := cmd.Flags().String("last", "", "how far back, such as 15m or 2h")
 	addOptionalReason(cmd)
 	cmd.Flags().Bool("dry-run", false, "show which bans would end, and end none")
@@ -90,11 +87,7 @@ Bans made by operators stay.`,
 }
 
 func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "create TARGET...",
-		Aliases: []string{"add"},
-		Short:   "Create one " + c.word + " for each target",
-	}
+	cmd := newCommand("create TARGET...", "Create one "+c.word+" for each target", "add")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if slices.Contains(args, "and") { // each condition would be a ban of its own
 			return Usagef("put conditions into quotes: %q", strings.Join(args, " "))
@@ -142,7 +135,7 @@ func (c banCommand) createAll(cmd *cobra.Command, a view[banapi.Ban], targets []
 	entries := make([]banapi.Ban, len(targets))
 	post := func(i int, dry bool) error {
 		body["target"] = targets[i]
-		return a.Call(cmd.Context(), http.MethodPost, dryRun(path, dry), body, &entries[i])
+		return a.Call(cmd.Context(), http.MethodPost, withSwitch(path, "dry_run", dry), body, &entries[i])
 	}
 	for i, target := range targets {
 		if err := post(i, true); err != nil {

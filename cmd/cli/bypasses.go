@@ -10,15 +10,12 @@ import (
 )
 
 func newBypass() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "bypass",
-		Short: "In an emergency, switch limits off for a while",
-		Long: `A bypass is in force on every node within a second, with or without the database, and expires.
-Requests are still counted, so the limits apply afterwards as if there had been no bypass.`,
-		Example: `  sluice tenant bypass create --tenant acme --for 30m --reason "incident 7 is our fault"
+	cmd := newCommand("bypass", "In an emergency, switch limits off for a while")
+	cmd.Long = `A bypass is in force on every node within a second, with or without the database, and expires.
+Requests are still counted, so the limits apply afterwards as if there had been no bypass.`
+	cmd.Example = `  sluice tenant bypass create --tenant acme --for 30m --reason "incident 7 is our fault"
   sluice tenant bypass create --all --for 15m --reason "limits misconfigured"
-  sluice tenant bypass delete k3v9q2xw7d`,
-	}
+  sluice tenant bypass delete k3v9q2xw7d`
 	a := view[tenantapi.Bypass]{newAPI(Group(cmd)), printBypasses}
 	end := newCommand("delete BYPASS", "End a bypass", "off")
 	cmd.AddCommand(

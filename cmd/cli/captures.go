@@ -11,15 +11,12 @@ import (
 )
 
 func newCapture() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "capture",
-		Short: "Log redacted headers and bodies of some requests for a while",
-		Long: `A capture is in force on every node and ends by itself, at most seven days after its start.
-The captured requests are in the payload log: sluice logs payload.`,
-		Example: `  sluice logs capture create acme-500s --tenant acme --status 5xx --for 15m --reason "ticket 4711"
+	cmd := newCommand("capture", "Log redacted headers and bodies of some requests for a while")
+	cmd.Long = `A capture is in force on every node and ends by itself, at most seven days after its start.
+The captured requests are in the payload log: sluice logs payload.`
+	cmd.Example = `  sluice logs capture create acme-500s --tenant acme --status 5xx --for 15m --reason "ticket 4711"
   sluice logs payload -f --tenant acme
-  sluice logs capture delete acme-500s`,
-	}
+  sluice logs capture delete acme-500s`
 	a := view[logapi.Capture]{newAPI(Group(cmd)), printCaptures}
 	stop := newCommand("delete CAPTURE", "End a capture", "stop")
 	cmd.AddCommand(

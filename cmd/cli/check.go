@@ -118,22 +118,20 @@ type checked struct {
 
 func check(path string, withoutSecrets bool, compile func(*conf.Document) conf.Problems) *checked {
 	c := &checked{File: path}
-	var complete bool
 	if withoutSecrets {
-		c.doc, c.sources, c.Problems, complete = conf.LoadWithoutSecrets(path)
+		c.doc, c.sources, c.Problems, c.complete = conf.LoadWithoutSecrets(path)
 	} else {
 		c.doc, c.sources, c.Problems = conf.LoadSources(path, os.LookupEnv)
-		complete = c.doc != nil
+		c.complete = c.doc != nil
 	}
-	if complete {
+	if c.complete {
 		c.Problems = append(c.Problems, compile(c.doc)...)
 		c.Problems.Sort()
 	}
 	if withoutSecrets {
 		c.Problems, c.NotChecked = c.Problems.SplitAbsent()
 	}
-	c.complete = complete
-	if c.doc != nil && !complete {
+	if c.doc != nil && !c.complete {
 		c.NotChecked = append(c.NotChecked, conf.Problem{
 			Position: conf.Position{File: path}, Severity: conf.SeverityWarning,
 			Message: "rules in CEL, firewall rules, OpenAPI documents, certificates and tests",

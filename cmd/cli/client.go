@@ -115,7 +115,7 @@ func (t *Target) Call(ctx context.Context, method, resource string, body, result
 	if err := t.operator.confirmNewTenants(doubt); err != nil {
 		return err
 	}
-	return t.callOnce(ctx, method, creating(resource, true), body, result, header)
+	return t.callOnce(ctx, method, withQuery(resource, "create", "true"), body, result, header)
 }
 
 func (t *Target) callOnce(ctx context.Context, method, resource string, body, result any, header []string) error {

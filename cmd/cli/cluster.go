@@ -54,15 +54,11 @@ func clusterReport(table func(io.Writer, *clusterStatus)) *cobra.Command {
 }
 
 func newKeyring() *cobra.Command {
-	keyring := &cobra.Command{
-		Use:   "keyring",
-		Short: "Show the members' gossip keys by fingerprint, and change the key",
-		Long: `Without a subcommand, keyring asks every member which keys it has.
+	keyring := newCommand("keyring", "Show the members' gossip keys by fingerprint, and change the key")
+	keyring.Long = `Without a subcommand, keyring asks every member which keys it has.
 
 To change the key of a running cluster, install the new key, use it, write
-it into every node's configuration, and delete the old one.`,
-		Args: NoArgs,
-	}
+it into every node's configuration, and delete the old one.`
 	a := oneOf(newAPI(keyring), printKeyring)
 	keyring.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.show(cmd, http.MethodGet, "/api/v1/cluster/keys", nil)

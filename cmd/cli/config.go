@@ -12,19 +12,15 @@ import (
 
 func newConfig(c Commands) *cobra.Command {
 	var onDisk bool
-	cmd := &cobra.Command{
-		Use:        "config",
-		Short:      "Show the configuration in force; import one; export, apply and audit policies",
-		SuggestFor: []string{"dump", "show", "effective", "adapt", "migrate", "convert"},
-		Long: `config prints the configuration that the running gateway uses, as one document: with all included
+	cmd := newCommand("config", "Show the configuration in force; import one; export, apply and audit policies")
+	cmd.SuggestFor = []string{"dump", "show", "effective", "adapt", "migrate", "convert"}
+	cmd.Long = `config prints the configuration that the running gateway uses, as one document: with all included
 files, with the values of variables, and with every default, which a comment marks. Secrets are
 [redacted]. With --on-disk it prints in the same form what the files say now, like nginx -T, and
-needs no gateway.`,
-		Example: `  sluice config
+needs no gateway.`
+	cmd.Example = `  sluice config
   sluice config -o json | jq .routes
-  diff <(sluice config) <(sluice config --on-disk)`,
-		Args: NoArgs,
-	}
+  diff <(sluice config) <(sluice config --on-disk)`
 	target := AddTarget(cmd)
 	out := AddOutput(cmd)
 	cmd.Flags().BoolVar(&onDisk, "on-disk", false, "read the files, and do not ask the gateway")

@@ -86,13 +86,10 @@ func (f *newFile) write(cmd *cobra.Command, text []byte) error {
 		_, err := cmd.OutOrStdout().Write(text)
 		return err
 	}
-	if err := f.create(text); err != nil {
+	if err := f.create(text); err != nil || !f.forService() {
 		return err
 	}
-	if f.forService() {
-		return f.shareWithService(cmd)
-	}
-	return nil
+	return f.shareWithService(cmd)
 }
 
 // serviceGroup is the group of the system's service.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -163,19 +162,10 @@ func fetchDocument(ctx context.Context, address string) (io.ReadCloser, error) {
 	return resp.Body, nil
 }
 
-// isUnreachable reports whether an error of fetchDocument says that the service did not respond at all.
-func isUnreachable(err error) bool {
-	_, failed := errors.AsType[*url.Error](err)
-	return failed
-}
-
-func openDocument(path string) (io.ReadCloser, error) {
+func openDocument(path string) (*os.File, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("there is no file %s; a URL begins with http:// or https://", path)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return f, nil
+	return f, err
 }

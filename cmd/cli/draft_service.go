@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"io"
 	"net/url"
 	"regexp"
@@ -37,10 +39,8 @@ func findDocument(ctx context.Context, from string) (address string, text []byte
 		if err == nil {
 			return address, text, nil
 		}
-		if first == nil {
-			first = err
-		}
-		if isUnreachable(err) {
+		first = cmp.Or(first, err)
+		if _, unreachable := errors.AsType[*url.Error](err); unreachable {
 			return "", nil, first
 		}
 	}

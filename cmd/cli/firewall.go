@@ -19,14 +19,11 @@ import (
 )
 
 func newFirewall() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "waf",
-		Short: "Test requests against the firewall, exclude its rules, and set its mode",
-		Example: `  sluice waf test '/api/items?q=1%27%20OR%201=1--'
+	cmd := newCommand("waf", "Test requests against the firewall, exclude its rules, and set its mode")
+	cmd.Example = `  sluice waf test '/api/items?q=1%27%20OR%201=1--'
   sluice waf test /notes/1 -H 'Content-Type: application/json' -d '{"note":"select a chair"}' --tenant acme
   sluice waf exclude --request 01JDCN3K5T8V7XQ2M4B6A9WZ0E --reason "a forum about SQL"
-  sluice waf exclude 942100 --route '/notes/*' --argument json.note --reason "a forum about SQL"`,
-	}
+  sluice waf exclude 942100 --route '/notes/*' --argument json.note --reason "a forum about SQL"`
 	a := newAPI(Group(cmd))
 	cmd.AddCommand(
 		firewallTest(oneOf(a, printVerdict)),
@@ -76,13 +73,10 @@ exits with 1 when the request would be rejected. Nothing is forwarded or counted
 		if err := a.send(cmd, http.MethodPost, "/api/v1/waf:test", t, &v); err != nil {
 			return err
 		}
-		if err := a.print(cmd, v); err != nil {
+		if err := a.print(cmd, v); err != nil || !v.Refused {
 			return err
 		}
-		if v.Refused {
-			return ErrReported
-		}
-		return nil
+		return ErrReported
 	}
 	return cmd
 }
@@ -132,19 +126,16 @@ func printVerdict(w io.Writer, v *firewallapi.Verdict) {
 }
 
 func firewallExclude(a view[store.SecurityRule]) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "exclude [RULE|TAG]",
-		Short: "Exclude a rule, all with a tag, or those that a valid request has matched",
-		Long: `exclude creates a security rule on every node. sluice waf rule list shows it, and
+	cmd := newCommand("exclude [RULE|TAG]", "Exclude a rule, all with a tag, or those that a valid request has matched")
+	cmd.Long = `exclude creates a security rule on every node. sluice waf rule list shows it, and
 sluice waf rule delete removes it. Without --name, its name is made from its conditions.
 
 With --request it excludes all rules that match that request, on its route and only for the parts
 in which they match. It tries the exclusions against the same request first, and shows which other
-requests of the last 24 hours would have passed.`,
-		Example: `  sluice waf exclude --request 01JDCN3K5T8V7XQ2M4B6A9WZ0E --dry-run
-  sluice waf exclude 942100 --route '/notes/*' --argument json.note --reason "a forum about SQL"`,
-		Args: excludeArgs,
-	}
+requests of the last 24 hours would have passed.`
+	cmd.Example = `  sluice waf exclude --request 01JDCN3K5T8V7XQ2M4B6A9WZ0E --dry-run
+  sluice waf exclude 942100 --route '/notes/*' --argument json.note --reason "a forum about SQL"`
+	cmd.Args = excludeArgs
 	f := cmd.Flags()
 	name := f.String("name", "", "name of the exclusion")
 	route := f.String("route", "", "only on the route with this name")

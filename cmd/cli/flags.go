@@ -59,6 +59,15 @@ func (m members) with(name string, value any) members {
 	return m
 }
 
+// removeIfZero makes a patch remove the members whose flags were given as 0.
+func (m members) removeIfZero(cmd *cobra.Command, names ...string) {
+	for _, name := range names {
+		if cmd.Flags().Changed(name) && textOf(cmd, name) == "0" {
+			m[memberFor(name)] = nil
+		}
+	}
+}
+
 // withFlags returns a path with the named flags as further parameters. --query is the parameter q.
 func withFlags(path string, cmd *cobra.Command, names ...string) string {
 	for _, name := range names {
@@ -161,20 +170,6 @@ func givenLimit(cmd *cobra.Command) (members, error) {
 		limit["burst"] = members{"rate": limit["burst"]}
 	}
 	return limit, nil
-}
-
-// limitChange returns the limit as a member of a merge patch, in which --reset-limit is null. changes is false when
-// the limit stays as it is.
-func limitChange(cmd *cobra.Command) (limit members, changes bool, err error) {
-	limit, err = givenLimit(cmd)
-	if err != nil {
-		return nil, false, err
-	}
-	remove := isSet(cmd, "reset-limit")
-	if remove && limit != nil {
-		return nil, false, Usagef("use either --reset-limit or --requests")
-	}
-	return limit, remove || limit != nil, nil
 }
 
 // addResetLimit adds the flag that removes an object's own limit.

@@ -15,15 +15,12 @@ import (
 )
 
 func newKey() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "key",
-		Short: "Create, import, list, change, rotate and delete API keys",
-		Long: `An API key is for an integration that cannot log in. It belongs to a tenant. Its secret is printed
-only once, because sluice stores only a hash.`,
-		Example: `  sluice key create --tenant acme --name "nightly export" --route export --for 90d
+	cmd := newCommand("key", "Create, import, list, change, rotate and delete API keys")
+	cmd.Long = `An API key is for an integration that cannot log in. It belongs to a tenant. Its secret is printed
+only once, because sluice stores only a hash.`
+	cmd.Example = `  sluice key create --tenant acme --name "nightly export" --route export --for 90d
   sluice key rotate 7Hk2mPq9XbLs --overlap 24h
-  sluice key delete 7Hk2mPq9XbLs --reason "found in a repository"`,
-	}
+  sluice key delete 7Hk2mPq9XbLs --reason "found in a repository"`
 	a := oneOf(newAPI(Group(cmd)), printKey)
 	cmd.AddCommand(
 		keyCreate(a),
@@ -93,12 +90,16 @@ func keySettings(cmd *cobra.Command) (members, error) {
 		}
 		body["addresses"] = networks
 	}
-	limit, changes, err := limitChange(cmd)
+	limit, err := givenLimit(cmd)
 	if err != nil {
 		return nil, err
 	}
-	if changes {
-		body["limit"] = limit
+	remove := isSet(cmd, "reset-limit")
+	if remove && limit != nil {
+		return nil, Usagef("use either --reset-limit or --requests")
+	}
+	if remove || limit != nil {
+		body["limit"] = limit // null in a merge patch removes it
 	}
 	return body, nil
 }

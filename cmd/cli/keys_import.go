@@ -23,18 +23,14 @@ const maxKeyFile = 64 << 20
 const shortKey = 16
 
 func keyImport(a api) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "import FILE",
-		Short: "Take over the keys of another gateway",
-		Args:  exactlyOne("FILE"),
-		Long: `import makes existing keys valid here, so that their owners need no new ones. FILE, or - for standard
+	cmd := newCommand("import FILE", "Take over the keys of another gateway")
+	cmd.Long = `import makes existing keys valid here, so that their owners need no new ones. FILE, or - for standard
 input, is Kong's declarative configuration or its response to GET /key-auths; APISIX's apisix.yaml or its
 response to GET /apisix/admin/consumers; Tyk's response to GET /tyk/keys; or CSV with the columns tenant,
 name, and key or hash. A consumer becomes a tenant. Flags apply to all keys, unless the file says
-otherwise. Keys that exist already stay as they are, so the command can be repeated.`,
-		Example: `  sluice key import kong.yaml
-  sluice key import tyk-keys.json --tenant acme --hash murmur128 --route '/api/*'`,
-	}
+otherwise. Keys that exist already stay as they are, so the command can be repeated.`
+	cmd.Example = `  sluice key import kong.yaml
+  sluice key import tyk-keys.json --tenant acme --hash murmur128 --route '/api/*'`
 	tenant := cmd.Flags().String("tenant", "", "tenant of the keys for which the file names none")
 	algorithm := cmd.Flags().String("hash", "",
 		"how the file's hashes were made: sha256, murmur128, murmur64 or murmur32; none for Tyk without hash_keys")
@@ -134,8 +130,9 @@ func (r *keyRun) cannotCheck(err error, first *oldKey) bool {
 // send imports a key, or with dry only has it checked, and notes the result in k. The error is not the key's fault.
 func (r *keyRun) send(k *oldKey, dry, create bool) error {
 	var made keyapi.Key
-	path := creating(dryRun("/api/v1/keys", dry), create)
-	path = byName(path, !create && isSet(r.cmd, "by-name")) // with create, the name has been replaced by its id
+	path := withSwitch("/api/v1/keys", "dry_run", dry)
+	path = withSwitch(path, "create", create)
+	path = withSwitch(path, "by_name", !create && isSet(r.cmd, "by-name")) // with create, the id has replaced the name
 	err := r.api.Call(r.cmd.Context(), http.MethodPost, path, k.body(r.common), &made)
 	switch {
 	case err == nil:

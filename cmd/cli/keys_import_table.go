@@ -176,17 +176,6 @@ var (
 		`(\d\d?[-/.]\d\d?[-/.])?(2099|2[1-9]\d\d|[3-9]\d{3})([-/. T].*)?)$`)
 )
 
-// listOfCell is listInCell for a column that the key gets. A placeholder says nothing about what the list was.
-func listOfCell(value string) ([]string, error) {
-	entries := listInCell(value)
-	for _, entry := range entries {
-		if kind := auth.Placeholder(entry); kind != "" && strings.Trim(entry, "/*:0") != "" && len(entry) > 1 {
-			return nil, fmt.Errorf("%q is %s; write the list, or leave the cell empty", entry, kind)
-		}
-	}
-	return entries, nil
-}
-
 func keyOfRow(line int, columns, row []string) oldKey {
 	k := oldKey{place: fmt.Sprintf("line %d", line), settings: map[string]any{}}
 	own := map[string]*string{"tenant": &k.tenant, "name": &k.name, "key": &k.text, "hash": &k.hash}
@@ -231,8 +220,13 @@ func (k *oldKey) setExpiry(value string) error {
 }
 
 // setList sets the permissions, routes or addresses of a key. An empty array is like an empty cell.
-func (k *oldKey) setList(column, value string) error {
-	entries, err := listOfCell(value)
+func (k *oldKey) setList(column, value string) (err error) {
+	entries := listInCell(value)
+	for _, entry := range entries { // a placeholder says nothing about what the list was
+		if kind := auth.Placeholder(entry); kind != "" && strings.Trim(entry, "/*:0") != "" && len(entry) > 1 {
+			return fmt.Errorf("%q is %s; write the list, or leave the cell empty", entry, kind)
+		}
+	}
 	switch {
 	case len(entries) == 0:
 	case column == "addresses":

@@ -79,9 +79,7 @@ func limitPatch(cmd *cobra.Command) (members, error) {
 	if f.Changed("budget") && textOf(cmd, "budget") == "0" && !isTiers {
 		return nil, Usagef("--budget must be above 0")
 	}
-	if f.Changed("concurrent") && textOf(cmd, "concurrent") == "0" {
-		patch["concurrent"] = nil
-	}
+	patch.removeIfZero(cmd, "concurrent")
 	burst := map[string]any{} // MergePatch descends only into this type
 	if f.Changed("burst") {
 		burst["rate"] = textOf(cmd, "burst")

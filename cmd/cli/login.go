@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -35,20 +36,17 @@ func newAuth() *cobra.Command {
 }
 
 func newLogin() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:        "login [URL]",
-		SuggestFor: []string{"signin"},
-		Short:      "Sign in to a gateway in the browser, for all further commands",
-		Long: `login shows a code and opens the admin UI at URL. Sign in there with your identity provider, and
+	cmd := newCommand("login [URL]", "Sign in to a gateway in the browser, for all further commands")
+	cmd.SuggestFor = []string{"signin"}
+	cmd.Long = `login shows a code and opens the admin UI at URL. Sign in there with your identity provider, and
 enter the code. The browser may be on another machine. Further commands then have your role, and
 the audit log has your name. The session ends after admin.session.max_age, or with sluice auth logout.
 
 Without URL it signs in to the gateway that other commands would call. The token is kept in
-sluice/logins.json of your configuration folder, such as ~/.config.`,
-		Example: `  sluice auth login https://sluice.example.com
-  sluice auth login https://sluice.example.com --with-token < token.txt`,
-		Args: argsFrom(0, 1, "at most one URL"),
-	}
+sluice/logins.json of your configuration folder, such as ~/.config.`
+	cmd.Example = `  sluice auth login https://sluice.example.com
+  sluice auth login https://sluice.example.com --with-token < token.txt`
+	cmd.Args = argsFrom(0, 1, "at most one URL")
 	a := newAPI(cmd)
 	withToken := cmd.Flags().Bool("with-token", false, "use no browser, and keep the token on standard input")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -134,11 +132,8 @@ func (t *Target) tokenByBrowser(ctx context.Context, notes io.Writer) (string, e
 		fmt.Fprintf(notes, "The browser did not open (%s); open the address yourself.\n", inPlainWords(err))
 	}
 	for end := time.Now().Add(loginTime); got.Token == ""; {
-		if time.Now().After(end) && err != nil {
-			return "", err
-		}
 		if time.Now().After(end) {
-			return "", fmt.Errorf("nobody has entered the code within %s", shortDuration(loginTime))
+			return "", cmp.Or(err, fmt.Errorf("nobody has entered the code within %s", shortDuration(loginTime)))
 		}
 		if err := wait.Sleep(ctx, time.Second); err != nil {
 			return "", err

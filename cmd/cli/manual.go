@@ -21,16 +21,10 @@ func newManual() *cobra.Command {
 			}
 			root := cmd.Root()
 			root.DisableAutoGenTag = true
-			indentExamples(root)
+			for c := range commandsOf(root) { // the pages are made from Markdown, where deeper lines are code
+				c.Long = strings.ReplaceAll(c.Long, "\n  ", "\n      ")
+			}
 			return doc.GenManTree(root, &doc.GenManHeader{Source: "sluice", Manual: "sluice"}, args[0])
 		},
-	}
-}
-
-// indentExamples marks the indented lines of all descriptions as code in Markdown, from which the pages are made.
-func indentExamples(cmd *cobra.Command) {
-	cmd.Long = strings.ReplaceAll(cmd.Long, "\n  ", "\n      ")
-	for _, c := range cmd.Commands() {
-		indentExamples(c)
 	}
 }

@@ -72,8 +72,7 @@ func (k policyKind) normalize(body map[string]any) {
 	if dec.Decode(v) != nil {
 		return
 	}
-	var spelt map[string]any
-	must.Do(json.Unmarshal(must.JSON(v), &spelt))
+	spelt := membersOf(v)
 	for name := range body {
 		if value, found := spelt[name]; found {
 			body[name] = value

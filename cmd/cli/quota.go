@@ -11,16 +11,12 @@ import (
 
 // newQuota returns the command sluice cluster key.
 func newQuota() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "key TENANT",
-		Short: "Show how a tenant's quota is shared among the nodes",
-		Long: `key shows how much of a tenant's quota is used in the window, how much each node holds, and how
+	cmd := newCommand("key TENANT", "Show how a tenant's quota is shared among the nodes")
+	cmd.Long = `key shows how much of a tenant's quota is used in the window, how much each node holds, and how
 much is free. The numbers come from the authority: Redis, or the quota's owner node.
 
-With --route it shows the limit of that route instead.`,
-		Example: "  sluice cluster key acme\n  sluice cluster key acme --route /api/items/export",
-		Args:    exactlyOne("TENANT"),
-	}
+With --route it shows the limit of that route instead.`
+	cmd.Example = "  sluice cluster key acme\n  sluice cluster key acme --route /api/items/export"
 	a := oneOf(newAPI(cmd), printQuota)
 	addTierFlag(cmd)
 	cmd.Flags().String("route", "", "name of a route with its own limit")

@@ -18,11 +18,9 @@ import (
 )
 
 func newReload() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:        "reload",
-		SuggestFor: []string{"restart"},
-		Short:      "Apply the configuration on disk; with --upgrade also a new binary",
-		Long: `reload tells the gateway that runs with this configuration file to apply it now, and prints the
+	cmd := newCommand("reload", "Apply the configuration on disk; with --upgrade also a new binary")
+	cmd.SuggestFor = []string{"restart"}
+	cmd.Long = `reload tells the gateway that runs with this configuration file to apply it now, and prints the
 changed settings with their old and new values. A file with errors is rejected as a whole: the
 gateway keeps the current configuration, and reload exits with 1. Some settings, such as admin.token
 and redis, need an upgrade. reload names them, and never upgrades by itself, because an upgrade ends
@@ -32,10 +30,8 @@ With --upgrade, a new process starts from the binary and the configuration on di
 all sockets and counts. No request is lost, and no quota starts again from zero. The old process
 finishes its requests, and ends its streams after node.drain_timeout. If the new process does not
 become ready, the old one keeps serving, and reload prints the reason and exits with 1. This works
-only on the gateway's machine: it sends HUP to the process in node.data_dir/sluice.pid.`,
-		Example: "  sluice reload\n  sluice reload --upgrade --config /etc/sluice/sluice.yaml",
-		Args:    NoArgs,
-	}
+only on the gateway's machine: it sends HUP to the process in node.data_dir/sluice.pid.`
+	cmd.Example = "  sluice reload\n  sluice reload --upgrade --config /etc/sluice/sluice.yaml"
 	a := newAPI(cmd)
 	addOptionalReason(cmd)
 	upgrades := cmd.Flags().Bool("upgrade", false, "replace the process, for a new binary and for all settings")

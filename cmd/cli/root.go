@@ -46,13 +46,13 @@ type Commands struct {
 func Run(ctx context.Context, root *cobra.Command, args []string) int {
 	root.SetArgs(args)
 	called, err := root.ExecuteContextC(ctx)
-	var usage usageError
+	_, isUsage := errors.AsType[usageError](err)
 	switch {
 	case err == nil:
 		return 0
 	case errors.Is(err, ErrReported):
 		return exitRefused
-	case errors.As(err, &usage):
+	case isUsage:
 		root.PrintErrf("sluice: %s\nSee '%s --help'.\n", inPlainWords(err), called.CommandPath())
 		return exitUsage
 	}

@@ -12,16 +12,13 @@ import (
 )
 
 func newRule() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "rule",
-		Short: "Security rules: exclusions and modes of the firewall, on every node",
-		Long: `A security rule either excludes rules of the firewall (--rule or --tag, for one --argument or
+	cmd := newCommand("rule", "Security rules: exclusions and modes of the firewall, on every node")
+	cmd.Long = `A security rule either excludes rules of the firewall (--rule or --tag, for one --argument or
 for all), or sets how the firewall works (--mode, --threshold). It applies to one route or all,
 and to one tenant or all. It is in force until it is deleted, in addition to waf in the
-configuration.`,
-		Example: `  sluice waf rule set notes --route /notes/* --rule 942100 --argument json.note --reason "SQL forum"
-  sluice waf rule set lab --tenant lab --mode detect --reason "they test their attacks here"`,
-	}
+configuration.`
+	cmd.Example = `  sluice waf rule set notes --route /notes/* --rule 942100 --argument json.note --reason "SQL forum"
+  sluice waf rule set lab --tenant lab --mode detect --reason "they test their attacks here"`
 	a := view[store.SecurityRule]{newAPI(Group(cmd)), printSecurityRules}
 	a.addListGetDelete(cmd, "security-rules", "security rule")
 	cmd.AddCommand(ruleSet(a))
@@ -42,11 +39,7 @@ func ruleSet(a view[store.SecurityRule]) *cobra.Command {
 	addReason(addCreate(cmd))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		named := changed(cmd, "route", "tenant", "rule", "tag", "argument", "mode", "threshold", "reason")
-		for _, number := range []string{"rule", "threshold"} {
-			if cmd.Flags().Changed(number) && textOf(cmd, number) == "0" {
-				named[number] = nil
-			}
-		}
+		named.removeIfZero(cmd, "rule", "threshold")
 		return a.update(cmd, resource("security-rules", args[0]), func(rule members) {
 			for name, others := range excludedMembers {
 				if named[name] != nil {

@@ -13,13 +13,10 @@ import (
 )
 
 func newService() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "service",
-		Short: "Show services and their endpoints, and drain an endpoint",
-		Example: `  sluice service list
+	cmd := newCommand("service", "Show services and their endpoints, and drain an endpoint")
+	cmd.Example = `  sluice service list
   sluice service drain items http://10.0.0.7:8000 --for 1h --reason "a new kernel"
-  sluice service undrain k3v9q2xw7d`,
-	}
+  sluice service undrain k3v9q2xw7d`
 	a := view[configapi.Service]{newAPI(Group(cmd)), printServices}
 	list := newCommand("list", "List the services, and their endpoints as every node sees them", "ls")
 	undrain := newCommand("undrain DRAIN", "End the drain of an endpoint")
@@ -32,13 +29,10 @@ func newService() *cobra.Command {
 }
 
 func serviceDrain(a view[configapi.Drain]) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "drain SERVICE ENDPOINT",
-		Short: "Stop sending new requests to an endpoint, on every node",
-		Long: `Requests in progress finish; list shows when none is left. With --for the drain ends by itself,
-otherwise after undrain. Reloads, restarts and upgrades do not end it.`,
-		Args: argsFrom(2, 2, "a SERVICE and an ENDPOINT, such as items http://10.0.0.7:8000"),
-	}
+	cmd := newCommand("drain SERVICE ENDPOINT", "Stop sending new requests to an endpoint, on every node")
+	cmd.Long = `Requests in progress finish; list shows when none is left. With --for the drain ends by itself,
+otherwise after undrain. Reloads, restarts and upgrades do not end it.`
+	cmd.Args = argsFrom(2, 2, "a SERVICE and an ENDPOINT, such as items http://10.0.0.7:8000")
 	cmd.Flags().String("for", "", "how long, such as 15m, 2h or 7d. Default: until undrain")
 	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

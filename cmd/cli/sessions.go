@@ -13,16 +13,13 @@ import (
 )
 
 func newSession() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "session",
-		Short: "See and end the sessions of browsers",
-		Long: `Users who log in at the gateway have sessions, and so do operators in the admin UI. A session that
+	cmd := newCommand("session", "See and end the sessions of browsers")
+	cmd.Long = `Users who log in at the gateway have sessions, and so do operators in the admin UI. A session that
 is ended is gone on every node at once, with its WebSockets. A user must then authenticate at the
-identity provider again.`,
-		Example: `  sluice tenant session list --tenant acme
+identity provider again.`
+	cmd.Example = `  sluice tenant session list --tenant acme
   sluice tenant session delete --subject ada@acme.example --reason "laptop stolen"
-  sluice tenant session delete --operators --subject otto@example.com --reason "has left"`,
-	}
+  sluice tenant session delete --operators --subject otto@example.com --reason "has left"`
 	a := oneOf(newAPI(Group(cmd)), printEndedSessions)
 	renew := newCommand("renew-secret", "Replace the secret that seals cookies, which ends every session")
 	addOptionalReason(renew)

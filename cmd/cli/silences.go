@@ -14,13 +14,10 @@ import (
 )
 
 func newSilence() (*cobra.Command, api) {
-	cmd := &cobra.Command{
-		Use:   "silence",
-		Short: "Stop notifications of some alerts for a while",
-		Long:  "Receivers get no notifications of silenced alerts. sluice alert list still shows them.",
-		Example: `  sluice alert silence create --rule p99 --label route=/search --for 2h --reason "reindexing"
-  sluice alert silence list`,
-	}
+	cmd := newCommand("silence", "Stop notifications of some alerts for a while")
+	cmd.Long = "Receivers get no notifications of silenced alerts. sluice alert list still shows them."
+	cmd.Example = `  sluice alert silence create --rule p99 --label route=/search --for 2h --reason "reindexing"
+  sluice alert silence list`
 	a := newAPI(Group(cmd))
 	cmd.AddCommand(silenceCreate(a), silenceList(a), silenceDelete(a))
 	return cmd, a

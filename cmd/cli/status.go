@@ -17,17 +17,13 @@ import (
 )
 
 func newStatus() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "status",
-		Short: "Show whether every node serves, and its problems",
-		Long: `status asks one node, which asks all other nodes of its cluster. It shows whether they are ready,
+	cmd := newCommand("status", "Show whether every node serves, and its problems")
+	cmd.Long = `status asks one node, which asks all other nodes of its cluster. It shows whether they are ready,
 since when, their version and configuration, and their problems. It also shows which nodes do not
 respond.
 
 With --verbose it also shows the cluster as that node sees it: members, clocks, gossip, and the
-term and allocation tables of limits. JSON is then an object, with the list under nodes.`,
-		Args: NoArgs,
-	}
+term and allocation tables of limits. JSON is then an object, with the list under nodes.`
 	a := view[clusterapi.Node]{newAPI(cmd), printNodes}
 	verbose := cmd.Flags().BoolP("verbose", "v", false, "also show members, clocks, gossip, terms and allocation tables")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -26,7 +26,7 @@ func changeClients(cmd *cobra.Command, a api, path string, patch members) (heade
 		return nil, nil
 	}
 	var t store.Tenant
-	path = byName(path, isSet(cmd, "by-name"))
+	path = withSwitch(path, "by_name", isSet(cmd, "by-name"))
 	if err := a.get(cmd.Context(), path, &t); err != nil && statusOf(err) != http.StatusNotFound {
 		return nil, err
 	}

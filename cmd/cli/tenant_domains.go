@@ -16,16 +16,12 @@ import (
 )
 
 func tenantDomain(a api) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "domain",
-		Aliases: []string{"domains"},
-		Short:   "Give tenants domains of their own, with certificates",
-		Long: `A request to a tenant's domain belongs to that tenant. sluice says which DNS record the customer must
-set, watches for it, and obtains the certificate. Each domain has a message that can be forwarded.`,
-		Example: `  sluice tenant domain create acme api.acme.com
+	cmd := newCommand("domain", "Give tenants domains of their own, with certificates", "domains")
+	cmd.Long = `A request to a tenant's domain belongs to that tenant. sluice says which DNS record the customer must
+set, watches for it, and obtains the certificate. Each domain has a message that can be forwarded.`
+	cmd.Example = `  sluice tenant domain create acme api.acme.com
   sluice tenant domain check api.acme.com
-  sluice tenant domain list --status waiting_for_dns`,
-	}
+  sluice tenant domain list --status waiting_for_dns`
 	one := oneOf(a, printDomain)
 	of := func(name, short string, aliases ...string) *cobra.Command {
 		return &cobra.Command{Use: name + " [TENANT] DOMAIN", Short: short, Aliases: aliases, Args: domainArgs}
@@ -61,12 +57,8 @@ func domainPath(verb string) pathOf {
 }
 
 func domainCreate(a view[store.DomainReport]) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "create TENANT DOMAIN",
-		Aliases: []string{"add"},
-		Short:   "Give a tenant a domain, and show the DNS record that it needs",
-		Args:    argsFrom(2, 2, "a TENANT and a DOMAIN, such as acme api.acme.com"),
-	}
+	cmd := newCommand("create TENANT DOMAIN", "Give a tenant a domain, and show the DNS record that it needs", "add")
+	cmd.Args = argsFrom(2, 2, "a TENANT and a DOMAIN, such as acme api.acme.com")
 	addOptionalReason(addCreate(cmd))
 	cmd.Flags().Bool("proxied", false, "it leads here through a CDN or another proxy; do not check its addresses")
 	cmd.Flags().Bool("wait", false, "show each new message until the domain is active")
@@ -76,13 +68,10 @@ func domainCreate(a view[store.DomainReport]) *cobra.Command {
 		if err := a.send(cmd, http.MethodPost, "/api/v1/domains", body, &d); err != nil {
 			return err
 		}
-		if err := a.print(cmd, d); err != nil {
+		if err := a.print(cmd, d); err != nil || !isSet(cmd, "wait") {
 			return err
 		}
-		if isSet(cmd, "wait") {
-			return awaitDomain(cmd, a.api, d)
-		}
-		return nil
+		return awaitDomain(cmd, a.api, d)
 	}
 	return cmd
 }
@@ -111,16 +100,12 @@ func awaitDomain(cmd *cobra.Command, a api, d store.DomainReport) error {
 }
 
 func domainList(a view[store.DomainReport]) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "list [TENANT]",
-		Aliases: []string{"ls"},
-		Short:   "List the domains of a tenant, or all",
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return nil
-			}
-			return exactlyOne("TENANT")(cmd, args)
-		},
+	cmd := newCommand("list [TENANT]", "List the domains of a tenant, or all", "ls")
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return nil
+		}
+		return exactlyOne("TENANT")(cmd, args)
 	}
 	cmd.Flags().StringP("query", "q", "", "part of the name")
 	cmd.Flags().String("status", "", "only waiting_for_dns, queued, failed, active or given_up")

@@ -33,12 +33,8 @@ func addOwnLimitFlags(cmd *cobra.Command) {
 
 // patchOwnLimits adds the flags of addOwnLimitFlags to the merge patch of a tenant.
 func patchOwnLimits(cmd *cobra.Command, body members) error {
-	if cmd.Flags().Changed("billing-day") {
-		body["billing_day"] = given(cmd, "billing-day")["billing_day"]
-	}
-	if cmd.Flags().Changed("billing-day") && textOf(cmd, "billing-day") == "0" {
-		body["billing_day"] = nil
-	}
+	maps.Copy(body, changed(cmd, "billing-day"))
+	body.removeIfZero(cmd, "billing-day")
 	limit, err := limitPatch(cmd)
 	if err != nil {
 		return err
@@ -139,13 +135,10 @@ func printOwnTerms(w io.Writer, t *store.Tenant) {
 // accountCommands returns the commands for a tenant's credits and corrections.
 func accountCommands(a api) []*cobra.Command {
 	v := oneOf(a, printAccount)
-	credit := &cobra.Command{
-		Use:   "credit",
-		Short: "Give a tenant credits that do not renew",
-		Long: `A credit is used when its limit is used up, and before overage. It expires after a year, or
-sooner, and outlasts a change of tier. sluice tenant account shows the balance.`,
-		Example: `  sluice tenant credit create acme --limit ai --amount 50 --id order-4711 --reason "bought"`,
-	}
+	credit := newCommand("credit", "Give a tenant credits that do not renew")
+	credit.Long = `A credit is used when its limit is used up, and before overage. It expires after a year, or
+sooner, and outlasts a change of tier. sluice tenant account shows the balance.`
+	credit.Example = `  sluice tenant credit create acme --limit ai --amount 50 --id order-4711 --reason "bought"`
 	Group(credit).AddCommand(creditCreate(v), creditDelete(v))
 	return []*cobra.Command{credit, tenantCorrect(v), tenantAccount(a)}
 }

@@ -16,22 +16,19 @@ import (
 )
 
 func newTenant() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "tenant",
-		Short: "Manage tenants: tiers, limits, suspensions, credits, domains and sessions",
-		Long: `Settings made here are in force on every node within a second. They have priority over a tenant's
+	cmd := newCommand("tenant", "Manage tenants: tiers, limits, suspensions, credits, domains and sessions")
+	cmd.Long = `Settings made here are in force on every node within a second. They have priority over a tenant's
 credentials and the configuration. Counts stay: a new limit does not reset what a tenant has
 used.
 
 TENANT is an id, or with --by-name a name. Commands that only read, suspend and resume also take a
 bare name. A tenant has one tier for all its credentials: the one set here, or else the one in
-its newest token, or else limits.default_tier.`,
-		Example: `  sluice tenant list
+its newest token, or else limits.default_tier.`
+	cmd.Example = `  sluice tenant list
   sluice tenant set acme --tier premium
   sluice tenant set acme --requests 20000 --per 1h
   sluice tenant raise acme --requests 100000 --for 2h --reason "launch day"
-  sluice tenant suspend acme --reason "invoice 4711 unpaid"`,
-	}
+  sluice tenant suspend acme --reason "invoice 4711 unpaid"`
 	a := oneOf(newAPI(Group(cmd)), printTenant)
 	suspend := newCommand("suspend TENANT", "Reject all requests of a tenant, with 403 and the reason")
 	addReason(addCreate(suspend))

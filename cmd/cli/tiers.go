@@ -16,13 +16,10 @@ import (
 )
 
 func newTier() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "tier",
-		Short: "Show and set tiers",
-		Long: `A tier that is set here replaces the tier of the same name in the configuration, on every node
-within a second, until it is deleted here.`,
-		Example: "  sluice tier list\n  sluice tier set premium --requests 8000 --per 1h",
-	}
+	cmd := newCommand("tier", "Show and set tiers")
+	cmd.Long = `A tier that is set here replaces the tier of the same name in the configuration, on every node
+within a second, until it is deleted here.`
+	cmd.Example = "  sluice tier list\n  sluice tier set premium --requests 8000 --per 1h"
 	a := view[tenantapi.Tier]{newAPI(Group(cmd)), printTiers}
 	remove := newCommand("delete TIER", "Delete a tier; the configuration's tier of that name applies again")
 	cmd.AddCommand(
@@ -84,9 +81,7 @@ func tierLimitPatch(cmd *cobra.Command) (members, error) {
 		return nil, err
 	}
 	maps.Copy(patch, changed(cmd, "unit", "routes", "overage"))
-	if cmd.Flags().Changed("overage") && textOf(cmd, "overage") == "0" {
-		patch["overage"] = nil
-	}
+	patch.removeIfZero(cmd, "overage")
 	if routes, named := patch["routes"].([]string); named && len(routes) == 0 {
 		patch["routes"] = nil
 	}

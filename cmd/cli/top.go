@@ -53,15 +53,11 @@ type topOptions struct {
 
 func newTop() *cobra.Command {
 	o := topOptions{window: 10 * time.Second, every: 2 * time.Second}
-	cmd := &cobra.Command{
-		Use:   "top",
-		Short: "Watch rate, errors, latency, limits and bans, of the cluster or a node",
-		Long: `top shows the traffic of the last seconds, with the busiest routes and tenants first, problems of
+	cmd := newCommand("top", "Watch rate, errors, latency, limits and bans, of the cluster or a node")
+	cmd.Long = `top shows the traffic of the last seconds, with the busiest routes and tenants first, problems of
 the nodes, current bans and alerts. On a terminal it updates until q or Ctrl-C: w changes the window,
-s the order, and the space bar pauses the display. Otherwise, and with --once, it prints once.`,
-		Example: "  sluice top --window 1m\n  sluice top --once -o json",
-		Args:    NoArgs,
-	}
+s the order, and the space bar pauses the display. Otherwise, and with --once, it prints once.`
+	cmd.Example = "  sluice top --window 1m\n  sluice top --once -o json"
 	target := AddTarget(cmd)
 	out := AddOutput(cmd)
 	flags := cmd.Flags()

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"time"
 
@@ -34,30 +33,26 @@ func addUpgradeWait(cmd *cobra.Command) {
 func runUpgrade(cmd *cobra.Command, path string, out *Output) error {
 	ctx, cancel := context.WithTimeout(cmd.Context(), must.Get(cmd.Flags().GetDuration("wait")))
 	defer cancel()
-	done, err := requestUpgrade(ctx, out.Text(cmd), FindConfig(path))
+	path = FindConfig(path)
+	doc, err := LoadSettings(path, "node.data_dir")
+	if err != nil {
+		return err
+	}
+	pid, err := upgrade.RunningPID(doc)
+	if err != nil {
+		return err
+	}
+	doc, _, problems := conf.LoadSources(path, upgrade.VariablesOf(pid)) // as the successor will read it
+	if problems.Err() != nil {
+		if err := PrintProblems(os.Stderr, path, problems); err != nil {
+			return err
+		}
+		fmt.Fprintln(os.Stderr, "Nothing was changed: the running gateway goes on.")
+		return ErrReported
+	}
+	done, err := upgrade.Request(ctx, out.Text(cmd), doc, pid)
 	if err != nil {
 		return err
 	}
 	return out.Result(cmd, done)
-}
-
-// requestUpgrade checks the configuration as the successor will read it, and then upgrades the gateway.
-func requestUpgrade(ctx context.Context, w io.Writer, path string) (*upgrade.Attempt, error) {
-	doc, err := LoadSettings(path, "node.data_dir")
-	if err != nil {
-		return nil, err
-	}
-	pid, err := upgrade.RunningPID(doc)
-	if err != nil {
-		return nil, err
-	}
-	doc, _, problems := conf.LoadSources(path, upgrade.VariablesOf(pid))
-	if problems.Err() != nil {
-		if err := PrintProblems(os.Stderr, path, problems); err != nil {
-			return nil, err
-		}
-		fmt.Fprintln(os.Stderr, "Nothing was changed: the running gateway goes on.")
-		return nil, ErrReported
-	}
-	return upgrade.Request(ctx, w, doc, pid)
 }

@@ -16,22 +16,18 @@ import (
 const usageTimeout = 6 * time.Minute
 
 func newUsage() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "usage",
-		Short: "Report requests, bytes and cost of any period, for invoices",
-		Args:  NoArgs,
-		Long: `usage reports what was used on all nodes, from --from until just before --to. Without them it
+	cmd := newCommand("usage", "Report requests, bytes and cost of any period, for invoices")
+	cmd.Long = `usage reports what was used on all nodes, from --from until just before --to. Without them it
 reports this month. Dates and times are those of usage.time_zone, and move back to whole hours.
 
 -o invoice writes CSV with fixed columns, names and billing ids, and without totals.
 
 What may be missing, such as the last seconds of a node that was killed, is said on
-standard error; in JSON and YAML it is under notes.`,
-		Example: `  sluice usage --tenant acme --from 2026-11-01 --to 2026-12-01 --by route -o csv
+standard error; in JSON and YAML it is under notes.`
+	cmd.Example = `  sluice usage --tenant acme --from 2026-11-01 --to 2026-12-01 --by route -o csv
   sluice usage --month 2026-11 -o invoice
   sluice usage --tenant acme --period last -o invoice
-  sluice usage --tenant acme --by day,endpoint`,
-	}
+  sluice usage --tenant acme --by day,endpoint`
 	target := AddTarget(cmd)
 	out := AddOutput(cmd, "csv", "invoice")
 	f := cmd.Flags()

@@ -14,42 +14,32 @@ import (
 )
 
 func newUsageWaiting() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "waiting",
-		Short: "List the usage that has not reached a billing system, and why",
-		Args:  NoArgs,
-		Example: `  sluice usage waiting
-  sluice usage waiting --tenant acme -o json`,
-	}
-	target := AddTarget(cmd)
-	out := AddOutput(cmd)
+	cmd := newCommand("waiting", "List the usage that has not reached a billing system, and why")
+	cmd.Example = `  sluice usage waiting
+  sluice usage waiting --tenant acme -o json`
+	a := view[usage.Waiting]{newAPI(cmd), printWaiting}
 	tenant := cmd.Flags().String("tenant", "", "only this tenant")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := checkTenantFlag(cmd); err != nil {
 			return err
 		}
-		target.timeout = usageTimeout
+		a.timeout = usageTimeout
 		var list struct{ Items []usage.Waiting }
-		err := target.get(cmd.Context(), withQuery("/api/v1/usage/waiting", "tenant", *tenant), &list)
-		if err != nil {
+		if err := a.get(cmd.Context(), withQuery("/api/v1/usage/waiting", "tenant", *tenant), &list); err != nil {
 			return err
 		}
-		return out.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) { printWaiting(w, list.Items) })
+		return a.printAll(cmd, list.Items)
 	}
 	return cmd
 }
 
 func newUsageSend() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "send",
-		Short: "Send usage to the billing systems now",
-		Args:  NoArgs,
-		Long: `send has every export send what the nodes have counted until now, and try again what waits.
+	cmd := newCommand("send", "Send usage to the billing systems now")
+	cmd.Long = `send has every export send what the nodes have counted until now, and try again what waits.
 Run it before you end a subscription or finalize an invoice. It lists what could not be
-sent, and then fails.`,
-		Example: `  sluice usage send
-  sluice usage send --tenant acme`,
-	}
+sent, and then fails.`
+	cmd.Example = `  sluice usage send
+  sluice usage send --tenant acme`
 	target := AddTarget(cmd)
 	out := AddOutput(cmd)
 	addOptionalReason(cmd)

@@ -247,16 +247,15 @@ func serve(port int, handler http.Handler, fail func(error)) (stop func(), err e
 		ReadHeaderTimeout: 5 * time.Second,
 		ErrorLog:          slog.NewLogLogger(slog.DiscardHandler, 0),
 	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var serving sync.WaitGroup
+	serving.Go(func() {
 		if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			fail(err)
 		}
-	}()
+	})
 	return func() {
 		s.Close()
-		<-done
+		serving.Wait()
 	}, nil
 }
 
