@@ -130,10 +130,8 @@ func (n *Node) join(address string) {
 
 // exchangeMembers does a push/pull with the node at an address, unless this node is ending.
 func (n *Node) exchangeMembers(address string) error {
-	select {
-	case <-n.ctx.Done():
+	if n.ctx.Err() != nil {
 		return nil
-	default:
 	}
 	n.counters.joins.Add(1)
 	_, err := n.list.Load().Join([]string{address})

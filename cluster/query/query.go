@@ -27,6 +27,7 @@ import (
 
 	"sluice/cluster"
 	"sluice/internal/must"
+	"sluice/internal/wait"
 )
 
 // Options describe a topic.
@@ -202,10 +203,7 @@ func (t *Topic[Q, A]) ask(ctx context.Context, members []cluster.Member, q *Q) (
 		}
 	}
 	if sent > 0 {
-		select {
-		case <-p.done:
-		case <-ctx.Done():
-		}
+		_ = wait.For(ctx, p.done) // members that are late are reported as missing
 	}
 
 	t.mu.Lock()

@@ -41,9 +41,7 @@ func (s *Store) Diff(encoded []byte) (set RangeSet, n int, err error) {
 		return set, 0, errDigest
 	}
 	var theirs [Ranges]uint64
-	if _, err := binary.Decode(encoded, binary.LittleEndian, theirs[:]); err != nil {
-		return set, 0, err
-	}
+	must.Get(binary.Decode(encoded, binary.LittleEndian, theirs[:])) // its length is right
 	s.mu.RLock()
 	differing := s.digest.Diff(theirs[:])
 	s.mu.RUnlock()

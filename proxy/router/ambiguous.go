@@ -143,11 +143,8 @@ func (o *otherRoutes) add(r *Router, host, path, method string, s *search) {
 	if slices.Equal(m.candidates, s.m.candidates) {
 		return
 	}
-	if !r.isCertain(&m) || !r.isCertain(s.m) {
-		o.unclear = true
-		return
-	}
-	if o.route >= 0 && o.route != m.candidates[0] {
+	certain := r.isCertain(&m) && r.isCertain(s.m)
+	if !certain || (o.route >= 0 && o.route != m.candidates[0]) {
 		o.unclear = true
 		return
 	}

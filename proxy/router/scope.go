@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"sluice/conf"
+	"sluice/internal/fields"
 )
 
 // Hosts finds the value of the most specific pattern for a host. The zero value is empty.
@@ -83,16 +84,9 @@ func compareRules(a, b *route) int {
 		cmp.Compare(len(b.methods), len(a.methods)),
 		cmp.Compare(len(b.headers), len(a.headers)),
 		cmp.Compare(len(b.rule.Query), len(a.rule.Query)),
-		cmp.Compare(callRank(b.rule), callRank(a.rule)),
+		cmp.Compare(fields.Flag(b.rule.CallsFirst), fields.Flag(a.rule.CallsFirst)),
 		a.rule.CompareAge(b.rule),
 	)
-}
-
-func callRank(r *conf.Rule) int {
-	if r.CallsFirst {
-		return 1
-	}
-	return 0
 }
 
 // isCall reports whether a request is a call of gRPC, gRPC-Web or Connect.
@@ -174,14 +168,15 @@ func queryMeets(r *conf.Rule, query string) bool {
 func firstValue(query, parameter string) (_ string, ok bool) {
 	for pair := range strings.SplitSeq(query, "&") {
 		name, value, _ := strings.Cut(pair, "=")
-		if unescaped(name) == parameter {
-			return unescaped(value), true
+		if UnescapeQuery(name) == parameter {
+			return UnescapeQuery(value), true
 		}
 	}
 	return "", false
 }
 
-func unescaped(text string) string {
+// UnescapeQuery decodes a name or a value of a query. A malformed one stays as it is.
+func UnescapeQuery(text string) string {
 	if plain, err := url.QueryUnescape(text); err == nil {
 		return plain
 	}

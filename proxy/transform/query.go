@@ -1,8 +1,9 @@
 package transform
 
 import (
-	"net/url"
 	"strings"
+
+	"sluice/proxy/router"
 )
 
 // query is the query that a service gets, as [Fields]. What is not changed keeps its text and its order.
@@ -48,13 +49,7 @@ func (q *query) Add(name, value string) {
 // parameter decodes name and value of a pair in a query. Malformed escapes stay as they are, as in Python and PHP.
 func parameter(pair string) (name, value string) {
 	name, value, _ = strings.Cut(pair, "=")
-	decode := func(s string) string {
-		if text, err := url.QueryUnescape(s); err == nil {
-			return text
-		}
-		return s
-	}
-	return decode(name), decode(value)
+	return router.UnescapeQuery(name), router.UnescapeQuery(value)
 }
 
 // firstParameter returns the first value of a parameter.

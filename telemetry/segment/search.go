@@ -314,12 +314,10 @@ func (c Cursor) String() string { return cursor(c.key, c.before) }
 func cursor(key uint64, before int64) string { return fmt.Sprintf("%x:%x", key, before) }
 
 func parseCursor(c string) (key uint64, before int64, err error) {
-	k, at, ok := strings.Cut(c, ":")
-	key, err = strconv.ParseUint(k, 16, 64)
-	if err == nil && ok {
-		before, err = strconv.ParseInt(at, 16, 64)
-	}
-	if err != nil || !ok {
+	k, at, _ := strings.Cut(c, ":")
+	key, keyErr := strconv.ParseUint(k, 16, 64)
+	before, atErr := strconv.ParseInt(at, 16, 64)
+	if keyErr != nil || atErr != nil {
 		return 0, 0, fmt.Errorf("%q is not a cursor of a search", c)
 	}
 	return key, before, nil

@@ -6,7 +6,6 @@ import (
 	"math/bits"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // tokenCache has the verified tokens, so that a token is verified once and not with every request. A lookup
@@ -276,9 +275,4 @@ func (c *hitCounter) sums() (hits, misses uint64) {
 		misses += c.stripes[i].misses.Load()
 	}
 	return hits, misses
-}
-
-// cacheUntil returns the Unix second at which a cached token becomes invalid.
-func cacheUntil(expires time.Time, leeway time.Duration) int64 {
-	return expires.Add(leeway).Unix()
 }

@@ -104,12 +104,9 @@ func forbidden(reason, description string) *Error {
 
 // Insufficient returns the error for an identity that lacks one of the permissions.
 func Insufficient(required []string) *Error {
-	return &Error{
-		Code:        CodeInsufficientScope,
-		Description: "The credential lacks a permission that this needs",
-		Reason:      ReasonMissingScope,
-		Scope:       required,
-	}
+	e := forbidden(ReasonMissingScope, "The credential lacks a permission that this needs")
+	e.Scope = required
+	return e
 }
 
 // For returns the error for a caller. Its cause says which permissions the caller has.

@@ -189,8 +189,7 @@ func (k *publicKey) setRSA(j jwk) error {
 	}
 	n, errN := decodeMember("n", j.N)
 	e, errE := decodeMember("e", j.E)
-	err := cmp.Or(errN, errE)
-	if err != nil {
+	if err := cmp.Or(errN, errE); err != nil {
 		return err
 	}
 	modulus, exponent := new(big.Int).SetBytes(n), new(big.Int).SetBytes(e)

@@ -62,7 +62,7 @@ func (v *Verifier) Verify(token string, now time.Time) (*Identity, error) {
 	}
 	v.cache.insert(&cacheEntry{
 		sum:      sum,
-		until:    cacheUntil(id.Expires, is.leeway),
+		until:    id.Expires.Add(is.leeway).Unix(),
 		key:      id.signer,
 		identity: id,
 		counter:  is.counter,

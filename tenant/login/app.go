@@ -217,18 +217,13 @@ func (a *App) LoginURL(r *Request, target string) string {
 	return a.loginURL("", nil)
 }
 
-// session returns the session that the request's cookie stands for, or nil.
-func (a *App) session(r *Request, now time.Time) *session.Session {
-	cookie := r.cookie(a.sessionCookie)
-	if cookie == "" {
-		return nil
-	}
-	return a.service.Store.Find(r.Context(), a.name, cookie, now)
-}
-
 // find returns the session of a request and what it grants, or nil.
 func (a *App) find(r *Request, now time.Time) (*session.Session, *Grant) {
-	x := a.session(r, now)
+	cookie := r.cookie(a.sessionCookie)
+	if cookie == "" {
+		return nil, nil
+	}
+	x := a.service.Store.Find(r.Context(), a.name, cookie, now)
 	if x == nil {
 		return nil, nil
 	}

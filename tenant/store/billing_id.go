@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -58,8 +57,8 @@ func (t *txn) formerIDs(deletions map[string][]Deletion, where string, args ...a
 	var at int64
 	var before, after []byte
 	for range t.rows(text, args, &tenant, &at, &before, &after) {
-		was := settingsIn(before).BillingID
-		if was != "" && was != settingsIn(after).BillingID {
+		was := decoded[Tenant](before).BillingID
+		if was != "" && was != decoded[Tenant](after).BillingID {
 			ids[tenant] = append(ids[tenant], formerID{id: was, until: at})
 		}
 	}
@@ -72,17 +71,10 @@ func (t *txn) formerIDs(deletions map[string][]Deletion, where string, args ...a
 	return ids
 }
 
-// settingsIn reads the body of a tenant. What cannot be read counts as absent.
-func settingsIn(body []byte) (settings Tenant) {
-	_ = json.Unmarshal(body, &settings)
-	return settings
-}
-
 // nameInClaims reads the name of a tenant from the body of its claims. What cannot be read counts as absent.
 func nameInClaims(body []byte) string {
-	var claims struct{ Name struct{ Value string } }
-	_ = json.Unmarshal(body, &claims)
-	return claims.Name.Value
+	type claims struct{ Name struct{ Value string } }
+	return decoded[claims](body).Name.Value
 }
 
 // formerIDsOfQueue returns the billing ids that were given up since the oldest usage in the queue of an export.
@@ -148,7 +140,7 @@ func (t *txn) readCustomers(tenants []string, customers map[string]Customers) {
 		if kind == KindClaims {
 			names[tenant] = nameInClaims(body)
 		} else {
-			settings[tenant] = settingsIn(body)
+			settings[tenant] = decoded[Tenant](body)
 		}
 	}
 	entries := "kind = 'tenant' AND " + among

@@ -5,12 +5,7 @@ import "time"
 // serverTime is what the clock of the database has shown, and when this process read it.
 type serverTime struct{ shown, readAt time.Time }
 
-// clockQuery returns an expression for the time of the database, in Unix milliseconds. SQLite has no clock of its own.
-func (s *Store) clockQuery() string {
-	return s.byDialect("0", "CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT)")
-}
-
-// noteClock keeps the result of clockQuery; 0: there is none.
+// noteClock keeps the time of the database; 0: there is none.
 func (s *Store) noteClock(unixMS int64) {
 	if unixMS == 0 {
 		s.clock.Store(nil)

@@ -35,12 +35,9 @@ const ownChangesTimeout = time.Second
 // that an operator reads in the node's memory what it has just changed.
 func (s *Store) AwaitOwnChanges(ctx context.Context) {
 	written := s.written.Load()
-	if s.followed.Load() >= written {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, ownChangesTimeout)
 	defer cancel()
-	for range wait.Ticks(ctx, 2*time.Millisecond) {
+	for range wait.Poll(ctx, 2*time.Millisecond) {
 		if s.followed.Load() >= written {
 			return
 		}

@@ -37,13 +37,13 @@ func (s *Store) CopyTo(ctx context.Context, to *Store) (int, error) {
 	}
 	there := map[[2]string]Object{}
 	for _, o := range theirs {
-		there[[2]string{o.Kind, o.ID}] = o
+		there[o.key()] = o
 	}
 	ours = slices.DeleteFunc(ours, func(o Object) bool { return o.Body == nil || o.ExpiresMS > 0 })
 	var missing []Object
 	var keys []string
 	for _, o := range ours {
-		switch other, ok := there[[2]string{o.Kind, o.ID}]; {
+		switch other, ok := there[o.key()]; {
 		case !ok:
 			missing = append(missing, o)
 		case o.Kind == KindClaims: // the nodes of the other database have seen tokens, too

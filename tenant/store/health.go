@@ -48,13 +48,6 @@ type outcome struct {
 	denied bool   // see Store.Denied
 }
 
-// isGood reports whether reads work and no change is known to fail.
-func (h *health) isGood() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.reads.tried && h.reads.wrong == "" && h.changes.wrong == ""
-}
-
 // isReadable reports whether the last try to read policies succeeded.
 func (h *health) isReadable() bool {
 	h.mu.Lock()

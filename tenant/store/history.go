@@ -29,7 +29,8 @@ type head struct {
 func (s *Store) readHead(ctx context.Context, known changeID) (h head, err error) {
 	var version, clockMS, revision, updatedMS int64
 	server := s.byDialect("''", "CAST(EXTRACT(EPOCH FROM pg_postmaster_start_time()) AS TEXT)")
-	text := "SELECT n, (" + versionQuery + "), " + s.clockQuery() + ", " + server + `,
+	clock := s.byDialect("0", "CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT)") // SQLite has none
+	text := "SELECT n, (" + versionQuery + "), " + clock + ", " + server + `,
 		COALESCE(revision, 0), COALESCE(updated_ms, 0) FROM sequence LEFT JOIN objects ON kind = $1 AND id = $2`
 	err = s.queryRow(ctx, text, []any{known.Kind, known.ID}, &h.n, &version, &clockMS, &h.server, &revision, &updatedMS)
 	s.noteClock(clockMS)

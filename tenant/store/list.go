@@ -85,7 +85,7 @@ func (s *Store) Search(ctx context.Context, q Query, inMemory func() []string) (
 // Get returns the current object, or the last known one while the database is down. The error is ErrAbsent when
 // there is no such object, and ErrDown when no objects are known.
 func (s *Store) Get(ctx context.Context, kind, id string) (o Object, err error) {
-	if clean(id) != id { // as in readNext
+	if clean(id) != id { // as in txn.get
 		return o, ErrAbsent
 	}
 	err = s.queryRow(ctx, objectQuery, []any{kind, id}, o.fields()...)

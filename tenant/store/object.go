@@ -167,12 +167,15 @@ func (t *txn) next() (n int64) {
 }
 
 // readNext takes the next number, and then reads an object, which no other writer can change from then on.
-func (t *txn) readNext(kind, id string) (int64, Object) {
-	n, o := t.next(), Object{Kind: kind, ID: id}
+func (t *txn) readNext(kind, id string) (int64, Object) { return t.next(), t.get(kind, id) }
+
+// get reads an object. It has no body if there is none.
+func (t *txn) get(kind, id string) Object {
+	o := Object{Kind: kind, ID: id}
 	if clean(id) == id { // PostgreSQL would refuse an id that none can have
 		t.find(objectQuery, []any{kind, id}, o.fields()...)
 	}
-	return n, o
+	return o
 }
 
 const objectQuery = "SELECT " + columns + " FROM objects WHERE kind = $1 AND id = $2"

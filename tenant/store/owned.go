@@ -39,13 +39,7 @@ func (s *Store) Change(ctx context.Context, by Entry, f func(*Tx) error) error {
 }
 
 // Get returns an object. Without one, its body is nil.
-func (t *Tx) Get(kind, id string) Object {
-	o := Object{Kind: kind, ID: id}
-	if clean(id) == id { // as in readNext
-		t.tx.find(objectQuery, []any{kind, id}, o.fields()...)
-	}
-	return o
-}
+func (t *Tx) Get(kind, id string) Object { return t.tx.get(kind, id) }
 
 // Put is [Store.Put] within the change, which fails if Put does.
 func (t *Tx) Put(match int64, kind, id string, body json.RawMessage) (Object, error) {

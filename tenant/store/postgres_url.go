@@ -209,15 +209,8 @@ func oneOf(value string, allowed ...string) error {
 }
 
 func tlsVersion(value string) (uint16, error) {
-	switch strings.ToLower(value) {
-	case "tlsv1":
-		return tls.VersionTLS10, nil
-	case "tlsv1.1":
-		return tls.VersionTLS11, nil
-	case "tlsv1.2":
-		return tls.VersionTLS12, nil
-	case "tlsv1.3":
-		return tls.VersionTLS13, nil
+	if i := slices.Index([]string{"tlsv1", "tlsv1.1", "tlsv1.2", "tlsv1.3"}, strings.ToLower(value)); i >= 0 {
+		return tls.VersionTLS10 + uint16(i), nil // the protocol numbers them in a row
 	}
 	return 0, errors.New("must be TLSv1.2 or TLSv1.3")
 }

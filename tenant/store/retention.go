@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -79,8 +78,7 @@ func (s *Store) MayDelete(ctx context.Context, what Retained, due, now time.Time
 		return due, nil
 	}
 
-	var first firstLook
-	_ = json.Unmarshal([]byte(body.String), &first) // without one, this look is the first
+	first := decoded[firstLook]([]byte(body.String)) // without one, this look is the first
 	age := now.Sub(first.At)
 	// Nodes differ a little in what they take for now.
 	sameDeletion := age > -time.Hour && age <= secondLookUntil && oldest.Before(first.Before)

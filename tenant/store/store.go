@@ -121,7 +121,12 @@ func (s *Store) Close() error { return s.release() }
 func (s *Store) Configured() bool { return s.db != nil }
 
 // Up reports whether policies could be read and changed at the last try.
-func (s *Store) Up() bool { return s.health.isGood() }
+func (s *Store) Up() bool {
+	h := &s.health
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.reads.tried && h.reads.wrong == "" && h.changes.wrong == ""
+}
 
 // Errors returns how many calls the database refused or did not respond.
 func (s *Store) Errors() uint64 { return s.errors.Load() }

@@ -46,7 +46,7 @@ func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object
 	n, tenant := tx.readNext(KindTenant, id)
 	if match > 0 && (tenant.Body == nil || match != tenant.Revision) {
 		tx.fail(ErrChanged)
-	} else if clean(id) != id { // as in readNext
+	} else if clean(id) != id { // as in txn.get
 		tx.fail(ErrAbsent)
 	}
 	all := []Object{tenant}
@@ -54,8 +54,7 @@ func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object
 		all = append(all, allRows(tx, (*Object).fields, s.ownedQuery(kind), id)...)
 	}
 	for _, kind := range []string{KindClaims, KindAccount} {
-		own := Object{Kind: kind, ID: id}
-		if tx.find(objectQuery, []any{kind, id}, own.fields()...) && own.Body != nil {
+		if own := tx.get(kind, id); own.Body != nil {
 			all = append(all, own)
 		}
 	}
@@ -82,7 +81,7 @@ func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object
 
 // suspensionIn returns settings that have only the suspension of the given ones, or nil without one.
 func suspensionIn(settings json.RawMessage) json.RawMessage {
-	reason := settingsIn(settings).Suspended
+	reason := decoded[Tenant](settings).Suspended
 	if reason == "" {
 		return nil
 	}

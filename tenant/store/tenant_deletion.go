@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 	"time"
@@ -37,7 +36,7 @@ func deletionOf(at time.Time, objects []Object) Deletion {
 	for _, o := range objects {
 		switch o.Kind {
 		case KindTenant:
-			settings := settingsIn(o.Body)
+			settings := decoded[Tenant](o.Body)
 			d.Name = cmp.Or(settings.Name, d.Name)
 			d.BillingID = settings.BillingID
 			d.BillingDay = settings.BillingDay
@@ -49,11 +48,7 @@ func deletionOf(at time.Time, objects []Object) Deletion {
 }
 
 // DeletionsIn reads the body of a record. What cannot be read counts as absent.
-func DeletionsIn(body []byte) []Deletion {
-	var record DeletedTenant
-	_ = json.Unmarshal(body, &record)
-	return record.Deletions
-}
+func DeletionsIn(body []byte) []Deletion { return decoded[DeletedTenant](body).Deletions }
 
 // recordDeletion adds a deletion to the tenant's record. The audit log has the objects that were deleted.
 func (t *txn) recordDeletion(tenant string, by Entry, d Deletion) {

@@ -1,6 +1,7 @@
 package acme
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/net/idna"
 	"golang.org/x/sync/errgroup"
 
 	"sluice/internal/must"
@@ -159,18 +159,9 @@ func (m *Manager) ReportClaim(ctx context.Context, c store.DomainClaim) store.Do
 		Status: store.DomainWaiting, ClaimExpires: c.Expires,
 		Records: []store.DNSRecord{store.DNSRecord(acmedns.Proof(c.Name, c.Token))},
 	}
-	shown, err := idna.ToUnicode(c.Name)
-	if err != nil {
-		shown = c.Name
-	} else if shown != c.Name {
-		r.Unicode = shown
-	}
-	if n := (name{domain: c.Name, tenant: c.Tenant, setup: m.tenants()}); n.setup != nil {
-		d, _ := n.expectedRecords(ctx) // the records that are known are better than none
-		for _, record := range d.Records() {
-			r.Records = append(r.Records, store.DNSRecord(record))
-		}
-	}
+	n := name{domain: c.Name, tenant: c.Tenant, setup: m.tenants()}
+	n.describeDNS(ctx, &r)
+	shown := cmp.Or(r.Unicode, c.Name)
 	r.Message = fmt.Sprintf("Please prove that %s is yours, until %s.%s We notice the change by ourselves.", shown,
 		c.Expires.Format(dayLayout), recordInstructions(r.Records))
 	m.mu.Lock()

@@ -130,15 +130,7 @@ func (m *Manager) Reports(ctx context.Context, domains []store.Domain) []store.D
 	for i := range views {
 		v := &views[i]
 		r := store.DomainReport{Domain: domains[i], Status: v.status(now), Records: []store.DNSRecord{}}
-		if text, err := idna.ToUnicode(v.domain); err == nil && text != v.domain {
-			r.Unicode = text
-		}
-		if v.setup != nil {
-			d, _ := v.expectedRecords(ctx) // the records that are known are better than none
-			for _, record := range d.Records() {
-				r.Records = append(r.Records, store.DNSRecord(record))
-			}
-		}
+		v.describeDNS(ctx, &r)
 		if r.Status == store.DomainQueued {
 			r.Expected = latest(expected[v.domain], now.Add(typicalOrderTime)).UTC().Truncate(time.Second)
 			if _, why := m.rateLimits.pausedUntil(v, now); why != "" {
@@ -152,6 +144,19 @@ func (m *Manager) Reports(ctx context.Context, domains []store.Domain) []store.D
 		reports[i] = r
 	}
 	return reports
+}
+
+// describeDNS adds the name's form in Unicode and the records that it needs to a report.
+func (n *name) describeDNS(ctx context.Context, r *store.DomainReport) {
+	if text, err := idna.ToUnicode(n.domain); err == nil && text != n.domain {
+		r.Unicode = text
+	}
+	if n.setup != nil {
+		d, _ := n.expectedRecords(ctx) // the records that are known are better than none
+		for _, record := range d.Records() {
+			r.Records = append(r.Records, store.DNSRecord(record))
+		}
+	}
 }
 
 // dayLayout is that of times in messages for customers.

@@ -212,10 +212,7 @@ func (d Domain) judge(aliases []string, addresses []netip.Addr) Finding {
 	gatewayUnknown := g.Target == "" && len(g.Addresses) == 0
 	// Whoever serves it, the CA must find an address, unless it asks DNS for the challenge.
 	mayBeServed := len(addresses) > 0 || strings.HasPrefix(d.Name, "*.")
-	if gatewayUnknown && mayBeServed {
-		return Finding{Verdict: Right}
-	}
-	if slices.Contains(aliases, g.Target) {
+	if (gatewayUnknown && mayBeServed) || slices.Contains(aliases, g.Target) {
 		return Finding{Verdict: Right}
 	}
 	var foreign []string

@@ -99,8 +99,8 @@ func (p Publisher) await(ctx context.Context, name, value string) {
 }
 
 func (r Resolver) hasText(ctx context.Context, name, value string) bool {
-	_, records, _ := r.lookup(ctx, name, dns.TypeTXT)
-	return slices.ContainsFunc(records, func(rr dns.RR) bool { return strings.Join(rr.(*dns.TXT).Txt, "") == value })
+	has, _ := r.Has(ctx, Record{name, "TXT", value})
+	return has
 }
 
 func (p Publisher) change(ctx context.Context, action string, r record) error {

@@ -50,7 +50,7 @@ func (r *Registry) Trouble() error {
 // NewRegistry returns an empty registry. Connect it with [Registry.Apply] before use.
 func NewRegistry(store ReplicatedStore, log *slog.Logger) *Registry {
 	log = cmp.Or(log, slog.New(slog.DiscardHandler))
-	b := &Registry{store: store, log: log, now: time.Now, hits: make(map[Target]*Hits)}
+	b := &Registry{store: store, log: log, now: time.Now, hits: map[Target]*Hits{}, unread: map[string]error{}}
 	b.current.Store(new(lists))
 	return b
 }
@@ -93,9 +93,6 @@ func (r *Registry) Apply(changes []StoredEntry) {
 			err = fmt.Errorf("too many patterns")
 		}
 		if err != nil {
-			if r.unread == nil {
-				r.unread = map[string]error{}
-			}
 			r.unread[f.Kind+" "+f.Key] = fmt.Errorf("the entry %q of another node does not apply here: %w", f.Key, err)
 			r.warn.Warn(r.log, "a ban from another node cannot be read and does not apply here",
 				slog.String("key", f.Key), slog.Any(telemetry.KeyError, err))

@@ -43,10 +43,7 @@ func (v *View) AllowsAddress(a netip.Addr, now time.Time) bool {
 // NeedsGeoIP reports whether a ban names a country or an autonomous system, so that they must be looked up.
 func (v *View) NeedsGeoIP() bool {
 	for _, s := range v.banning() {
-		if s == nil {
-			continue
-		}
-		if s.has(Country) || s.has(ASN) || s.comparesGeoIP {
+		if s != nil && (s.has(Country) || s.has(ASN) || s.comparesGeoIP) {
 			return true
 		}
 	}
@@ -56,10 +53,8 @@ func (v *View) NeedsGeoIP() bool {
 // Names reports whether a ban names a country, or an autonomous system, alone or among other conditions.
 func (v *View) Names(kind Kind) bool {
 	for _, s := range v.banning() {
-		if s == nil {
-			continue
-		}
-		if s.has(kind) || slices.ContainsFunc(s.comparisons, func(c comparison) bool { return c.names[kind] != "" }) {
+		names := func(c comparison) bool { return c.names[kind] != "" }
+		if s != nil && (s.has(kind) || slices.ContainsFunc(s.comparisons, names)) {
 			return true
 		}
 	}

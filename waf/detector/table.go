@@ -2,6 +2,7 @@ package detector
 
 import (
 	"hash/maphash"
+	"maps"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -78,12 +79,9 @@ func (t *table) sweep(beforeNS int64) {
 	for i := range t.shards {
 		s := &t.shards[i]
 		s.mu.Lock()
-		for hash, c := range s.entries {
-			if c.lastNS < beforeNS {
-				delete(s.entries, hash)
-				t.size.Add(-1)
-			}
-		}
+		had := len(s.entries)
+		maps.DeleteFunc(s.entries, func(_ uint64, c *client) bool { return c.lastNS < beforeNS })
+		t.size.Add(int64(len(s.entries) - had))
 		s.mu.Unlock()
 	}
 }

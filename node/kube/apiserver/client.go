@@ -19,6 +19,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -130,12 +131,8 @@ func isVersionTooNew(err error) bool {
 	if !ok || e.Code != http.StatusGatewayTimeout {
 		return false
 	}
-	for _, cause := range e.Details.Causes {
-		if cause.Reason == "ResourceVersionTooLarge" {
-			return true
-		}
-	}
-	return strings.Contains(e.Message, "Too large resource version")
+	isCause := slices.Contains(e.Details.Causes, struct{ Reason string }{"ResourceVersionTooLarge"})
+	return isCause || strings.Contains(e.Message, "Too large resource version")
 }
 
 // Request is a request to the API server.

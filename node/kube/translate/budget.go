@@ -2,6 +2,7 @@ package translate
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"sluice/conf"
@@ -42,12 +43,6 @@ type budget struct {
 	exhausted bool            // all namespaces together ask for too much
 	refused   string          // the first namespace that has reached its own limit
 	full      map[string]bool // all that have
-}
-
-func newBudget(namespaceBytes, totalBytes int64) budget {
-	return budget{
-		namespaceBytes: namespaceBytes, totalBytes: totalBytes, used: map[string]int64{}, full: map[string]bool{},
-	}
 }
 
 // refund gives back what was spent.
@@ -117,18 +112,12 @@ func (r *routeTranslation) sizeOf(rules []object.Rule, placements []*placement, 
 
 // expressionBytes returns the memory of the regular expressions of a match that will be compiled.
 func (r *routeTranslation) expressionBytes(m *object.Match) (bytes int64) {
-	add := func(v object.ValueMatch) {
+	path := []object.ValueMatch{pathOf(m, r.isGRPC())}
+	for _, v := range slices.Concat(path, m.Headers, m.QueryParams) {
 		if v.Type == regularExpression {
 			size, _ := r.expressionSize(v.Value) // one that is refused has none
 			bytes += int64(size) * stateBytes
 		}
-	}
-	add(pathOf(m, r.isGRPC()))
-	for _, v := range m.Headers {
-		add(v)
-	}
-	for _, v := range m.QueryParams {
-		add(v)
 	}
 	return bytes
 }
@@ -145,10 +134,8 @@ func filterBytes(filters []object.Filter) (bytes int64) {
 				continue
 			}
 			add(m.Remove...)
-			for _, list := range [][]object.ValueMatch{m.Set, m.Add} {
-				for _, h := range list {
-					add(h.Name, h.Value)
-				}
+			for _, h := range slices.Concat(m.Set, m.Add) {
+				add(h.Name, h.Value)
 			}
 		}
 		for _, u := range []*object.URLChange{f.RequestRedirect, f.URLRewrite} {
@@ -157,9 +144,7 @@ func filterBytes(filters []object.Filter) (bytes int64) {
 			}
 		}
 		if c := f.CORS; c != nil {
-			for _, list := range [][]string{c.AllowOrigins, c.AllowMethods, c.AllowHeaders, c.ExposeHeaders} {
-				add(list...)
-			}
+			add(slices.Concat(c.AllowOrigins, c.AllowMethods, c.AllowHeaders, c.ExposeHeaders)...)
 		}
 		if f.RequestMirror != nil {
 			bytes += routeBytes

@@ -99,10 +99,7 @@ func (t *translation) configureBackends(
 // configureService gives a service the settings that it lacks. It reports whether it then has all that are wanted.
 func (t *translation) configureService(name string, wanted *conf.Route) (agrees bool) {
 	s := t.Objects.Services[name]
-	agrees = true
-	if wanted.Capacity != nil {
-		agrees = setOnce(&s.Capacity, wanted.Capacity)
-	}
+	agrees = wanted.Capacity == nil || setOnce(&s.Capacity, wanted.Capacity)
 	if wanted.OpenAPI != nil {
 		agrees = setOnce(&s.OpenAPI, wanted.OpenAPI.OfService()) && agrees
 	}

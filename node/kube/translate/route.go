@@ -3,7 +3,6 @@ package translate
 import (
 	"cmp"
 	"errors"
-	"iter"
 	"slices"
 	"strconv"
 
@@ -35,8 +34,8 @@ type routeTranslation struct {
 
 // newRoutes prepares the translation of the routes that exist, and sorts them by age: the older ones have the first
 // claim to the memory of their namespace, and to their sites.
-func (t *translation) newRoutes(keys iter.Seq[object.Key]) (routes []*routeTranslation) {
-	for key := range keys {
+func (t *translation) newRoutes(keys []object.Key) (routes []*routeTranslation) {
+	for _, key := range keys {
 		if o, exists := t.store.Get(key).(*object.Route); exists {
 			f := &footprint{key: key, created: o.Created, hostnames: o.Spec.Hostnames}
 			routes = append(routes, &routeTranslation{translation: t, Route: o, key: key, footprint: f})

@@ -135,7 +135,10 @@ func (t *Translator) begin(store *object.Store, namespaceBytes int64) *translati
 		controller: t.settings.Controller, store: store, services: map[object.Key]*serviceApply{},
 		used: map[object.Key]bool{}, backendServices: map[object.Key]*service{},
 		statuses: map[object.Key]any{},
-		budget:   newBudget(namespaceBytes, t.totalBytes), endpoints: map[string]int{}, truncated: map[*backend]bool{},
+		budget: budget{
+			namespaceBytes: namespaceBytes, totalBytes: t.totalBytes, used: map[string]int64{}, full: map[string]bool{},
+		},
+		endpoints: map[string]int{}, truncated: map[*backend]bool{},
 	}
 	run := &translation{
 		Translator: t, Result: result,
@@ -182,13 +185,10 @@ func (t *translation) translate() {
 
 // routes translates the routes of both kinds.
 func (t *translation) routes() {
-	keys := func(yield func(object.Key) bool) {
-		for _, kind := range []*object.Kind{object.HTTPRoutes, object.GRPCRoutes} {
-			for key := range t.store.All(kind) {
-				if !yield(key) {
-					return
-				}
-			}
+	var keys []object.Key
+	for _, kind := range []*object.Kind{object.HTTPRoutes, object.GRPCRoutes} {
+		for key := range t.store.All(kind) {
+			keys = append(keys, key)
 		}
 	}
 	all := t.newRoutes(keys)

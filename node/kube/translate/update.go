@@ -122,7 +122,7 @@ func (u *updater) withdrawRoute(keys []object.Key, key object.Key) []object.Key 
 
 // retranslate translates routes that have been withdrawn.
 func (u *updater) retranslate(keys []object.Key) {
-	for _, r := range u.newRoutes(slices.Values(keys)) {
+	for _, r := range u.newRoutes(keys) {
 		if r.attachToParents() {
 			u.noteSites(r.footprint)
 			r.translateRules()

@@ -76,10 +76,7 @@ func (s *Store) pull(ctx context.Context, peers Peers, name string) bool {
 	}
 	for buckets := range slices.Chunk(s.differingBuckets(resp.Digest), bucketsAtOnce) {
 		resp := ask(&Request{Buckets: buckets})
-		if resp == nil {
-			return false
-		}
-		if !s.pullRecords(ask, s.differingIDs(resp.Hashes)) {
+		if resp == nil || !s.pullRecords(ask, s.differingIDs(resp.Hashes)) {
 			return false
 		}
 	}
