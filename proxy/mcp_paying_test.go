@@ -54,6 +54,7 @@ func TestMCPChargesACallThatFailsAfterItsClientSentItAnError(t *testing.T) {
 		"an error":            {"ask=0&" + failure, `"id":0,"error":{}`, charged},
 		"another spelling":    {"ask=0&" + failure, `"id":"0","error":{}`, charged},
 		"a text as id":        {`ask="a"&outcome="result":{"isError":true}`, `"id":"a","error":{}`, charged},
+		"no roots":            {"ask=0&for=roots/list&" + failure, `"id":0,"error":{}`, refunded},
 		"a result":            {"ask=0&" + failure, `"id":0,"result":{}`, refunded},
 		"another request":     {"ask=0&" + failure, `"id":7,"error":{}`, refunded},
 		"a broken connection": {"ask=0&reset", `"id":0,"error":{}`, refunded},

@@ -50,7 +50,8 @@ func (s *toolServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if q.Has("ask") {
 		w.Header().Set("Content-Type", "text/event-stream")
-		fmt.Fprintf(w, `data: {"jsonrpc":"2.0","id":%s,"method":"sampling/createMessage"}`+"\n\n", q.Get("ask"))
+		fmt.Fprintf(w, `data: {"jsonrpc":"2.0","id":%s,"method":%q}`+"\n\n", q.Get("ask"),
+			cmp.Or(q.Get("for"), "sampling/createMessage"))
 		w.(http.Flusher).Flush()
 	}
 	if q.Has("wait") {

@@ -61,12 +61,14 @@ func (x *Exchange) noteFailure(failed *upstream.Error) {
 // Sent reports whether the service may have got the request.
 func (x *Exchange) Sent() bool { return x.last != nil && !x.unsent }
 
-// HadRequestFor reports whether the service has got the whole request at least so long ago, in any try.
+// HadRequestFor reports whether the service has got the whole request at least so long ago, in any try. The time
+// in its queue counts, too: that is where most requests wait while a service hangs.
 func (x *Exchange) HadRequestFor(d time.Duration) bool {
-	if !x.Sent() || x.Waited-x.Queued < d {
+	if !x.Sent() || x.Waited < d {
 		return false
 	}
-	return x.out.BodyLength == 0 || x.Body.Replaced() || x.Body.SinceEnd() >= d
+	sinceEnd := x.Body.SinceEnd()
+	return x.out.BodyLength == 0 || x.Body.Replaced() || (sinceEnd > 0 && sinceEnd+x.Queued >= d)
 }
 
 // Provoked reports whether the client is the reason for a failure of the service: it has stalled, or its deadline is up.

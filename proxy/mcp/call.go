@@ -19,6 +19,7 @@ type answer struct {
 	extendable bool // the gateway can add an event
 
 	hasID, hasMethod bool   // of the message that passes; the server's own requests and notifications have a method
+	isProbe          bool   // SDKs respond to that method with an error by themselves, and servers go on
 	fault            string // as [telemetry.Record.Outcome] has it; "": none
 	id               [64]byte
 	idLength         int
@@ -66,6 +67,7 @@ func (a *answer) see(v meter.Value) {
 		a.idLength = copy(a.id[:], v.Text())
 	case v.Below("method"):
 		a.hasMethod = true
+		a.isProbe = v.Is("roots/list", "method") || v.Is("ping", "method")
 	case v.Below("result"):
 		if v.Is("true", "result", "isError") {
 			a.fault = telemetry.OutcomeCallError
@@ -84,7 +86,7 @@ func (a *answer) see(v meter.Value) {
 func (x *Exchange) endEvent(e meter.Event) {
 	a := &x.answer
 	a.resumable = a.resumable || e.HasID
-	if a.hasID && a.hasMethod {
+	if a.hasID && a.hasMethod && !a.isProbe {
 		kept := a.asked[max(0, len(a.asked)-maxAsked+1):]
 		a.asked = append(kept, x.callID(errorTo(string(a.id[:a.idLength]))))
 	}
@@ -114,7 +116,7 @@ func (x *Exchange) End(o outcome.Outcome) {
 		gaveUp := o.By == outcome.Client && !o.Charged()
 		if (o.By.IsServices() || gaveUp) && x.madeItFail(mayBeMisrouted || gaveUp) {
 			o = outcome.Outcome{By: outcome.Client}
-			if x.wasCancelled() || x.gotError() { // beside a repeated id, the server may have failed all the same
+			if x.wasCancelled() { // otherwise the server may have failed all the same
 				x.Record.Outcome = telemetry.OutcomeCancelled
 			}
 		}
