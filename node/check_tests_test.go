@@ -134,13 +134,13 @@ func TestPrintedTestsCatchValidMistakes(t *testing.T) {
 	if again := printedTests(t, shop+tests); again != tests || strings.Contains(tests, hookKey) {
 		t.Errorf("the tests have a secret, or differ the second time:\n%s\n%s", tests, again)
 	}
-	if !strings.Contains(tests, "api_keys is not pinned") {
-		t.Errorf("no comment says that API keys are not pinned:%s", tests)
-	}
 	mistakes := [][2]string{
 		{"/api/admin/*", "/api/admins/*"},
 		{`audience: "https://api.acme.example",`, `audience: "https://api.acme.exmaple",`},
 		{"premium: {", "pro: {"},
+		{"api_keys: {}", ""},
+		{"api_keys: {}", "api_keys: {header: X-Token}"},
+		{"api_keys: {}", "api_keys: {prefix: acme}"},
 		{", limit: {requests: 10, per: 10s}", ""},
 		{"tier_claim: tier", "tier_claim: plan"},
 		{"tier_claim: tier", "tier_claim: tier, tenant_claim: org"},

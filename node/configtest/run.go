@@ -138,6 +138,9 @@ func (s *Suite) predict(t *conf.Test) proxy.Prediction {
 	case t.As.HasCredential() && mTLS.Tenant+mTLS.Subject == "" && s.acceptsNoCredential(got.Route):
 		const reason = "No credential can be valid"
 		return proxy.Prediction{Route: got.Route, Status: http.StatusUnauthorized, Rejected: true, Reason: reason}
+	case got.Route >= 0 && s.doc.Routes[got.Route].Auth == "required" && s.hasForeignKey(t):
+		const reason = "auth.api_keys accepts no key with this header and prefix"
+		return proxy.Prediction{Route: got.Route, Status: http.StatusUnauthorized, Rejected: true, Reason: reason}
 	case got.Rejected:
 	case mTLS.Mode == "required" && !t.As.HasCredential():
 		got.Unknown, got.Admitted = "the client certificate that the listener requires", false
@@ -159,6 +162,22 @@ func (s *Suite) bodyMayCause(status int, got *proxy.Prediction) bool {
 		return s.doc.Services[got.Service].OpenAPI != nil
 	}
 	return true
+}
+
+// exampleKey follows the prefix in a header that stands for the API key of a test's caller.
+const exampleKey = "_EXAMPLE_KEY"
+
+// hasForeignKey reports whether the caller of a test has an API key of a form that the file does not accept.
+func (s *Suite) hasForeignKey(t *conf.Test) bool {
+	keys := s.doc.Auth.APIKeys
+	for name, value := range t.Headers {
+		prefix, isKey := strings.CutSuffix(value, exampleKey)
+		accepted := keys != nil && strings.EqualFold(name, keys.Header) && prefix == keys.Prefix
+		if isKey && !accepted && t.As.Tenant != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // acceptsNoCredential reports whether the route with an index checks credentials, of which only a certificate could be

@@ -35,15 +35,13 @@ type writer struct {
 type setting struct{ key, value string }
 
 // Write returns the key tests with what each route does now with a stranger, an ordinary user, a permitted one, and
-// those who lack one condition. The first routes that admit a user also get tests of each tier and of each issuer.
+// those who lack one condition. The first routes that admit a user also get tests of each tier, of each issuer,
+// and of API keys.
 func (s *Suite) Write() string {
 	w := &writer{Suite: s, written: map[string]bool{}}
 	for i := range s.doc.Routes {
 		w.variables = map[setting]string{}
 		w.route(i)
-	}
-	if s.doc.Auth.APIKeys != nil {
-		w.text.WriteString("  # auth.api_keys is not pinned, because a tenant in a test has a credential of any kind.\n")
 	}
 	if strings.Contains(w.text.String(), "${") {
 		w.text.WriteString("  # The values of variables are not pinned. Write those that are no secret in their place.\n")
@@ -105,6 +103,13 @@ func (w *writer) route(index int) {
 		return
 	}
 	w.serviceFor(t, &r.ServiceFor, path+".service_for")
+	if keys := w.doc.Auth.APIKeys; keys != nil && r.Auth == "required" {
+		key := keys.Prefix + exampleKey
+		w.variables[setting{keys.Header, key}] = w.doc.Written("auth.api_keys.prefix", keys.Prefix) + exampleKey
+		headers := map[string]string{keys.Header: key}
+		maps.Copy(headers, t.Headers)
+		w.pin(conf.Test{Request: t.Request, Headers: headers, As: t.As}, "API keys")
+	}
 	for _, tier := range slices.Sorted(maps.Keys(w.doc.Tiers)) {
 		ofTier := t
 		ofTier.As.Tier = tier
