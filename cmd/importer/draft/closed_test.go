@@ -25,7 +25,7 @@ func imported(t *testing.T, text string) (*draft.Draft, error) {
 	switch {
 	case strings.HasPrefix(text, "_format_version"):
 		return kong.Read(write(t, "kong.yml", text))
-	case regexp.MustCompile(`^(http|services|entryPoints):`).MatchString(text):
+	case regexp.MustCompile(`^(http|services|entryPoints|kind):`).MatchString(text):
 		return traefik.Read(write(t, "traefik.yml", strings.ReplaceAll(text, "'", "`")))
 	}
 	return nginx.Read(write(t, "nginx.conf", text), "")

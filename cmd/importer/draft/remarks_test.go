@@ -2,6 +2,8 @@ package draft_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -47,6 +49,7 @@ plugins:
 - {name: request-transformer, config: {add: {headers: ["A:b"]}}}
 - {name: response-transformer, config: {remove: {headers: [A]}}}`},
 		{"novel", "novel: do-not-print, ", `entryPoints:
+  web: {address: ":80", http: {redirections: {entryPoint: {to: websecure, scheme: https, permanent: true}}}}
   websecure: {address: ":443", http: {tls: {certResolver: le}}}
 certificatesResolvers:
   le: {acme: {email: a@example.com}}
@@ -55,7 +58,8 @@ http:
     a: {rule: "Host('a.test')", service: w, middlewares: [m], tls: {certResolver: le}}
   services:
     w: {weighted: {services: [{name: f}]}}
-    f: {failover: {service: l, fallback: l}}
+    f: {failover: {service: l, fallback: c}}
+    c: {mirroring: {service: l, mirrors: [{name: l, percent: 5}]}}
     l: {loadBalancer: {servers: [{url: "http://h"}], sticky: {cookie: {name: c}}, healthCheck: {path: /}}}
   middlewares:
     m:
@@ -72,6 +76,16 @@ http:
       retry: {attempts: 2}
       stripPrefix: {prefixes: [/a]}
       stripPrefixRegex: {regex: [/b]}`},
+		{"nativeLB", "nativeLB: do-not-print, ", `kind: IngressRoute
+metadata:
+  name: a
+spec: {routes: [{kind: Rule, match: "Path('/a')", services: [{name: a, port: 80}]},
+  {match: "Path('/b')", services: [{name: a, port: 80, weight: 2}, {name: m, kind: TraefikService}]}]}
+---
+kind: TraefikService
+metadata:
+  name: m
+spec: {mirroring: {name: a, port: 80, mirrors: [{name: b, port: 80, percent: 5}]}}`},
 		{"access_log", "access_log /do-not-print; ", `http { server {
 			location / { proxy_pass http://app; auth_request /auth; if ($http_x = 1) { return 204; } }
 			location = /auth { internal; proxy_pass http://auth; }
@@ -100,6 +114,13 @@ func TestDifferencesHaveARemark(t *testing.T) {
 	const router = "  routers: {a: {rule: \"Host('a.test')\", service: app, middlewares: [m]}}\n  middlewares:\n    m: "
 	services := func(text string) string { return "http:\n" + router + "{compress: {}}\n  services: {" + text + "}" }
 	const servers = `servers: [{url: "http://a"}, {url: "http://b"}]`
+	redirect := func(text string) string {
+		return traefikApp + router + "{compress: {}}\nentryPoints: {web: {http: {redirections: {entryPoint: {" + text + "}}}}}"
+	}
+	page := func(host, statuses string) string {
+		root := filepath.Dir(write(t, "e.html", host))
+		return "server { server_name " + host + "; root " + root + "; error_page " + statuses + " /e.html; return 204; }\n"
+	}
 	cases := map[string]string{
 		"twice its limit":     plugins("{name: rate-limiting, config: {minute: 60, hour: 1000}}"),
 		"not by credential":   plugins("{name: rate-limiting, config: {minute: 60, limit_by: credential}}"),
@@ -120,6 +141,17 @@ func TestDifferencesHaveARemark(t *testing.T) {
 		"gets the Host":          services("app: {loadBalancer: {passHostHeader: false, " + servers + "}}"),
 		"first file only":        services("app: {loadBalancer: {serversTransport: t}}") + "\n  serversTransports: {t: {rootCAs: [a, b]}}",
 
+		"to: :8443":        redirect(`to: ":8443"`),
+		"to: websecure":    redirect("to: websecure, scheme: http"),
+		"priority: 1":      redirect("to: websecure, priority: 1"),
+		"providers select": traefikApp + router + "{compress: {}}\nproviders: {docker: {constraints: x}}",
+		"api.insecure (6)": composeApp + "    image: traefik:v3\n    command: [--api.insecure]",
+		"ping (5)":         composeApp + "    environment: [TRAEFIK_PING=true, TRAEFIK_ENTRYPOINTS_WEB_ADDRESS=:80]",
+		"docker.network":   composeApp + "    - traefik.docker.network=a",
+		"server (5)":       composeApp + "    - traefik.http.services.app.loadbalancer.server.weight=2",
+
+		"share error_pages": page("a", "502") + page("b", "502"),
+		"keeps the status":  page("a", "502 =200"),
 		"return 444":        location("return 444;"),
 		"X-Id":              location("add_header X-Id $request_id; return 200 ok;"),
 		"add_header (1)":    location("add_header Access-Control-Allow-Origin *; return 200 ok;"),
@@ -157,6 +189,61 @@ func TestTraefikObjectsThatAreNotCarriedOver(t *testing.T) {
 	wants(t, text, "# routes.yaml:7: TCP: sluice forwards HTTP only")
 	if got := fate(t, text, "x/a"); got != "401" {
 		t.Errorf("a route behind another router's middlewares: %s, want 401", got)
+	}
+}
+
+func TestTraefikObjectsKeepToTheirNamespaces(t *testing.T) {
+	object := func(kind, namespace, spec string) string {
+		return "kind: " + kind + "\napiVersion: traefik.io/v1alpha1\nmetadata: {name: x, namespace: '" + namespace +
+			"'}\nspec: {" + spec + "}\n"
+	}
+	route := func(namespace, middleware string) string {
+		const service = "services: [{name: app, port: 80}]"
+		return object("IngressRoute", namespace, "routes: ["+
+			"{match: 'Path(`/"+namespace+"`)', middlewares: &m [{"+middleware+"}], "+service+"}, "+
+			"{match: 'Path(`/alias"+namespace+"`)', middlewares: *m, "+service+"}]")
+	}
+	objects := []string{
+		object("Middleware", "a", "ipAllowList: {sourceRange: [10.0.0.0/8]}"),
+		object("Middleware", "b", "compress: {}"),
+		object("Middleware", "c", "chain: {middlewares: [{name: x, namespace: a}]}"),
+		route("a", "name: x"), route("b", "name: x"), route("c", "name: x"), route("d", "name: x"),
+		route("e", "name: x, namespace: b"), route("", "name: x"),
+	}
+	folder := t.TempDir()
+	list := "kind: List\nitems:"
+	for i, text := range objects {
+		list += "\n- " + strings.ReplaceAll(text, "\n", "\n  ")
+		if err := os.WriteFile(filepath.Join(folder, fmt.Sprint(i, ".yaml")), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, path := range []string{folder, write(t, "all.yaml", strings.Join(objects, "---\n")), write(t, "list.yaml", list)} {
+		d, err := traefik.Read(path)
+		text := made(t, d, err)
+		for namespace, want := range map[string]string{
+			"a": "403", "b": "http://app.b.svc:80", "c": "403", "d": "401", "e": "http://app.e.svc:80", "": "401",
+		} {
+			for _, request := range []string{"x/" + namespace, "x/alias" + namespace} {
+				if got := fate(t, text, request); got != want {
+					t.Errorf("%s, %s: %s, want %s", filepath.Base(path), request, got, want)
+				}
+			}
+		}
+	}
+}
+
+func TestAServerURLWithVariablesHasARemark(t *testing.T) {
+	for url, want := range map[string]bool{
+		"https://{region}.a.test/v1": true, "https://a.test/{version}": true, "{scheme}://a.test": true,
+		"http://a.test:{port}": true, "https://a.test/v1": false,
+	} {
+		document := `{"openapi": "3.1.0", "info": {"title": "a", "version": "1"}, "servers": [{"url": "` + url + `"}],
+			"paths": {"/a": {"get": {"responses": {}}}}}`
+		d, _, err := openapi.Read(write(t, "openapi.json", document), []byte(document), nil)
+		if said := remarksOf(t, d, err); strings.Contains(said, "has variables") != want {
+			t.Errorf("%s: the remarks are %q, want one: %v", url, said, want)
+		}
 	}
 }
 

@@ -150,6 +150,14 @@ func (v Value) Members() []Value {
 	return list
 }
 
+// Keys returns the names of a mapping's members, which do not count as read.
+func (v Value) Keys() (keys []string) {
+	for _, m := range v.members() {
+		keys = append(keys, m.key)
+	}
+	return keys
+}
+
 // List returns the elements of a list.
 func (v Value) List() (list []Value) {
 	if v.node == nil || v.node.Kind != yaml.SequenceNode {
@@ -279,6 +287,11 @@ func (v Value) Lost(why string) []Remark {
 	return []Remark{{Source: v.Source(), Why: why}}
 }
 
+// Omit returns the remark that the setting of this name, which stands in v, is [Omitted].
+func (v Value) Omit(name string) Remark {
+	return Remark{Source: Source{File: v.file, Line: v.line, Text: name}, Why: Omitted}
+}
+
 // Unread returns a remark for every member below v that was not read. reasons says why, by the name of the member;
 // an empty reason means that nothing is lost. The names are in lower case.
 func (v Value) Unread(reasons map[string]string) (remarks []Remark) {
@@ -290,7 +303,7 @@ func (v Value) Unread(reasons map[string]string) (remarks []Remark) {
 		case m.node.ShortTag() == "!!null", m.node.Kind == yaml.SequenceNode && len(m.node.Content) == 0: // unset
 		case !known:
 			m.Done()
-			remarks = append(remarks, Remark{Source: Source{File: m.file, Line: m.line, Text: m.key}, Why: Omitted})
+			remarks = append(remarks, m.Omit(m.key))
 		case why != "":
 			remarks = append(remarks, m.Lost(why)...)
 		}

@@ -95,8 +95,12 @@ func (m *migration) errorPages(s *server) {
 			continue
 		}
 		for _, code := range d.Args[:len(d.Args)-1] {
-			if n, err := strconv.Atoi(code); err == nil && n >= 400 && n <= 599 {
-				draft.Put(&m.draft.Settings.ErrorPage, code, cmp.Or(m.draft.Settings.ErrorPage[code], file))
+			if n, err := strconv.Atoi(code); err != nil || n < 400 || n > 599 {
+				m.lose(m.draft, d, "error_pages has pages for the statuses 400 to 599, and keeps the status")
+			} else if first := cmp.Or(m.draft.Settings.ErrorPage[code], file); first != file {
+				m.lose(m.draft, d, "all hosts share error_pages, which has "+first)
+			} else {
+				draft.Put(&m.draft.Settings.ErrorPage, code, file)
 			}
 		}
 		m.use(d)

@@ -36,7 +36,7 @@ func Read(from string, text []byte, healthChecks []string) (d *draft.Draft, note
 	d = &draft.Draft{Quotas: "For each address without a token; further requests get 429."}
 	d.Settings.Limits.Anonymous = &conf.Limit{Requests: 100, Per: conf.Period(time.Hour)}
 	origin := originOf(from)
-	service, base := upstream(origin, root)
+	service, base := upstream(d, origin, root)
 	service.OpenAPI = documentSettings(from, root)
 	name := d.Service(cmp.Or(root.Get("info").Get("title").Text(), "service"), service)
 	port := d.FreePort(8080)
@@ -242,7 +242,7 @@ func documentSettings(from string, root draft.Value) *conf.OpenAPI {
 }
 
 // upstream returns the service of a document, and the path below which its paths are.
-func upstream(origin string, root draft.Value) (s conf.Service, base string) {
+func upstream(d *draft.Draft, origin string, root draft.Value) (s conf.Service, base string) {
 	address := cmp.Or(origin, "http://127.0.0.1:8000")
 	if servers := root.Get("servers").List(); len(servers) > 0 {
 		if u, err := url.Parse(servers[0].Get("url").Text()); err == nil && !strings.Contains(u.Path, "{") {
@@ -250,6 +250,9 @@ func upstream(origin string, root draft.Value) (s conf.Service, base string) {
 			if u.Host != "" && origin == "" {
 				address = u.Scheme + "://" + u.Host
 			}
+		} else {
+			d.Note(servers[0].Source(), "the URL in servers has variables or is invalid, so the upstream is "+address+
+				" and the routes have no base path; correct both")
 		}
 	}
 	s.Upstreams = []conf.Upstream{{URL: address}}

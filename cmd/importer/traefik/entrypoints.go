@@ -59,7 +59,15 @@ func (m *migration) entryPoint(name string, v draft.Value) *entryPoint {
 	address := strings.TrimSuffix(v.Get("address").Text(), "/tcp")
 	address = cmp.Or(address, usual[name])
 	http := v.Get("http")
-	http.Get("redirections").Done() // it becomes the redirect to HTTPS
+	redirect := http.Get("redirections").Get("entryPoint")
+	to := redirect.Get("to").Text()
+	target := cmp.Or(m.root.Get("entryPoints").Get(to).Get("address").Text(), usual[to], to)
+	scheme := cmp.Or(redirect.Get("scheme").Text(), "https")
+	if scheme != "https" || !strings.HasSuffix(strings.TrimSuffix(target, "/tcp"), ":443") {
+		m.draft.Remark(redirect.Get("to", "scheme").Lost("sluice redirects to its own HTTPS port; see listeners[].redirect")...)
+	}
+	m.draft.Remark(redirect.Get("priority").Lost("the listener redirects all requests")...)
+	redirect.Get("permanent").Done() // redirects to HTTPS are always 308
 	tls := http.Get("tls")
 	m.resolver = cmp.Or(m.resolver, tls.Get("certResolver").Text())
 	return &entryPoint{
@@ -67,7 +75,7 @@ func (m *migration) entryPoint(name string, v draft.Value) *entryPoint {
 		address:     address,
 		trustedIPs:  v.Get("forwardedHeaders").Get("trustedIPs").Texts(),
 		tls:         enabled(tls) || strings.HasSuffix(address, ":443"),
-		redirects:   http.Get("redirections").Get("entryPoint").Exists(),
+		redirects:   redirect.Exists(),
 		isDefault:   v.Get("asDefault").Bool(false),
 		middlewares: http.Get("middlewares"),
 		options:     tls.Get("options"),
@@ -145,16 +153,12 @@ func (m *migration) reach(r draft.Value, e *draft.Route) (secure, plain []*entry
 // listeners makes the listeners for the entry points that are used.
 func (m *migration) listeners() {
 	certificates := m.certificates()
-	for _, name := range slices.Sorted(maps.Keys(m.points)) {
-		p := m.points[name]
-		if !p.used && !p.redirects {
-			continue
-		}
+	for _, p := range m.pointsWhere(func(p *entryPoint) bool { return p.used || p.redirects }) {
 		e := &draft.Element[conf.Listener]{Value: conf.Listener{Address: p.address}}
 		if p.address == "" {
 			e.Off = true
 			e.Value.Address = ":8080"
-			e.Remark(draft.Remark{Why: "write the address of the entry point " + name + elsewhere})
+			e.Remark(draft.Remark{Why: "write the address of the entry point " + p.name + elsewhere})
 		}
 		switch {
 		case p.tls:
@@ -223,10 +227,10 @@ func (m *migration) certificate(r draft.Value, points []*entryPoint, e *draft.Ro
 			named = p.options
 		}
 	}
-	name, _, _ := strings.Cut(cmp.Or(named.Text(), "default"), "@")
-	options := m.root.Get("tls").Get("options").Get(name)
-	if !options.Exists() && name != "default" {
-		draft.Close(e, named.Source(), "these options are not here"+elsewhere+", and may ask for certificates")
+	name := cmp.Or(named.Text(), "default")
+	options, ambiguous := lookup(m.root.Get("tls").Get("options"), name)
+	if ambiguous || (!options.Exists() && !strings.HasPrefix(name+"@", "default@")) {
+		draft.Close(e, named.Source(), "the TLS options are ambiguous or not here"+elsewhere+", and may ask for certificates")
 	}
 	auth := options.Get("clientAuth")
 	kind := auth.Get("clientAuthType").Text()

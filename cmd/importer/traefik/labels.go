@@ -18,20 +18,7 @@ func fromLabels(file string, root draft.Value) (draft.Value, []draft.Remark) {
 	c := compose{tree: draft.Mapping(1), values: draft.NewVariables(file, reference), exposed: true}
 	containers := root.Get("services").Members()
 	for _, container := range containers {
-		for _, argument := range append(container.Get("command").List(), container.Get("command")) {
-			for word := range strings.FieldsSeq(argument.Text()) {
-				name, value, given := strings.Cut(strings.TrimPrefix(word, "--"), "=")
-				if !given {
-					value = "true"
-				}
-				c.static(strings.Split(name, "."), value, argument)
-			}
-		}
-		for _, v := range pairs(container.Get("environment")) {
-			if name, ok := strings.CutPrefix(strings.ToLower(v.name), "traefik_"); ok {
-				c.static(strings.Split(name, "_"), v.value, v.from)
-			}
-		}
+		c.static(container)
 	}
 	// A file in which no container is enabled adds to another one.
 	if !c.exposed && !slices.ContainsFunc(containers, hasEnableLabel) {
@@ -79,16 +66,45 @@ func hasEnableLabel(container draft.Value) bool {
 	return slices.ContainsFunc(labelsOf(container), isEnableLabel)
 }
 
-// static adds a setting of Traefik itself.
-func (c *compose) static(path []string, value string, from draft.Value) {
-	switch first := strings.ToLower(path[0]); {
-	case len(path) > 1 && slices.Contains([]string{"accesslog", "tracing", "metrics", "serverstransport"}, first):
-		set(c.tree, path, value, from.Source().Line) // for a remark
-	case len(path) < 3:
-	case first == "entrypoints" || first == "certificatesresolvers":
-		set(c.tree, path, c.values.Expand(value), from.Source().Line)
-	case first == "providers" && strings.EqualFold(path[2], "exposedByDefault"):
-		c.exposed = !strings.EqualFold(c.values.Expand(value), "false")
+// traefikImage matches the images of Traefik itself.
+var traefikImage = regexp.MustCompile(`(?:^|/)traefik(?:$|[:@])`)
+
+// static adds the settings of Traefik itself: the flags and the environment of its container.
+func (c *compose) static(container draft.Value) {
+	var settings []pair
+	for _, argument := range append(container.Get("command").List(), container.Get("command")) {
+		for word := range strings.FieldsSeq(argument.Text()) {
+			if flag, ok := strings.CutPrefix(word, "--"); ok {
+				name, value, given := strings.Cut(flag, "=")
+				if !given {
+					value = "true"
+				}
+				settings = append(settings, pair{name, value, argument})
+			}
+		}
+	}
+	for _, v := range pairs(container.Get("environment")) {
+		if name, ok := strings.CutPrefix(strings.ToLower(v.name), "traefik_"); ok {
+			settings = append(settings, pair{strings.ReplaceAll(name, "_", "."), v.value, v.from})
+		}
+	}
+	var omitted []draft.Remark
+	for _, s := range settings {
+		path := strings.Split(s.name, ".")
+		switch first := strings.ToLower(path[0]); {
+		case len(path) > 1 && slices.Contains([]string{"accesslog", "tracing", "metrics", "serverstransport"}, first):
+			set(c.tree, path, s.value, s.from.Source().Line) // for a remark
+		case len(path) > 2 && (first == "entrypoints" || first == "certificatesresolvers"):
+			set(c.tree, path, c.values.Expand(s.value), s.from.Source().Line)
+		case len(path) > 2 && first == "providers" && strings.EqualFold(path[2], "exposedByDefault"):
+			c.exposed = !strings.EqualFold(c.values.Expand(s.value), "false")
+		default:
+			omitted = append(omitted, s.from.Omit(s.name))
+		}
+	}
+	isTraefik := len(omitted) < len(settings) || traefikImage.MatchString(container.Get("image").Text())
+	if isTraefik {
+		c.remarks = append(c.remarks, omitted...)
 	}
 }
 
@@ -106,11 +122,12 @@ func (c *compose) labels(container draft.Value) {
 	var routers, services []string
 	settings := map[string]string{} // port and scheme, by service
 	for _, l := range all {
-		if !strings.HasPrefix(strings.ToLower(l.name), "traefik.") {
+		if !strings.HasPrefix(strings.ToLower(l.name), "traefik.") || isEnableLabel(l) {
 			continue
 		}
 		path := strings.Split(c.values.Expand(l.name), ".")
 		if len(path) < 5 {
+			c.remarks = append(c.remarks, l.from.Omit(l.name))
 			continue
 		}
 		if !enabled {
@@ -126,7 +143,8 @@ func (c *compose) labels(container draft.Value) {
 		case "http.services":
 			draft.Add(&services, path[3])
 		}
-		if len(path) == 7 && strings.EqualFold(path[1]+path[2]+path[5], "httpservicesserver") {
+		ofServer := len(path) == 7 && strings.EqualFold(path[1]+path[2]+path[5], "httpservicesserver")
+		if ofServer && slices.Contains([]string{"url", "port", "scheme"}, strings.ToLower(path[6])) {
 			settings[path[3]+" "+strings.ToLower(path[6])] = c.values.Expand(l.value)
 			continue
 		}

@@ -80,10 +80,9 @@ func (c *chain) useAll(router draft.Value, points []*entryPoint) {
 
 // use carries over the middleware of a name. depth counts the chains around it.
 func (c *chain) use(name string, from draft.Value, depth int) {
-	name, _, _ = strings.Cut(name, "@")
-	m := c.http.Get("middlewares").Get(name)
+	m, _ := lookup(c.http.Get("middlewares"), name)
 	if !m.Exists() || depth > 10 {
-		draft.Close(c.element, from.Source(), name+" is not here"+elsewhere+", and may reject callers")
+		draft.Close(c.element, from.Source(), name+" is ambiguous or not here"+elsewhere+", and may reject callers")
 		return
 	}
 	for _, kind := range m.Members() {

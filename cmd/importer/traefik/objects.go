@@ -2,7 +2,9 @@ package traefik
 
 import (
 	"cmp"
-	"strconv"
+	"fmt"
+	"path"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -13,113 +15,125 @@ import (
 // fromObjects returns the dynamic configuration that the Kubernetes objects in a file make.
 func fromObjects(file string, content []byte) (draft.Value, error) {
 	tree := draft.Mapping(1)
-	const kinds = "IngressRoute(?:TCP|UDP)?|Middleware|TraefikService|ServersTransport|TLSOption"
-	return draft.NewValue(file, tree), draft.EachObject(file, content, kinds, func(object *yaml.Node) {
-		name, spec := find(object, "metadata", "name"), find(object, "spec")
-		if name == nil || spec == nil || spec.Kind != yaml.MappingNode {
-			return
-		}
-		switch kind := text(object, "kind"); kind {
-		case "IngressRoute":
-			ingress(tree, name.Value, spec)
-		case "IngressRouteTCP", "IngressRouteUDP":
-			put(tree, spec, strings.TrimPrefix(kind, "IngressRoute"), name.Value) // for a remark
-		case "Middleware":
-			if chain := find(spec, "chain", "middlewares"); chain != nil {
-				*chain = *names(chain)
+	const kinds = "Ingress(?:Route(?:TCP|UDP)?)?|HTTPRoute|Middleware|TraefikService|ServersTransport|TLS(?:Option|Store)"
+	return draft.NewValue(file, tree), draft.EachObject(file, content, kinds, func(document *yaml.Node) {
+		for _, n := range append(items(document, "items"), document) { // kubectl writes a list
+			o := object{tree: tree, file: file, namespace: text(n, "metadata", "namespace")}
+			if spec := find(n, "spec"); spec != nil && spec.Kind == yaml.MappingNode {
+				o.add(text(n, "kind"), path.Join(o.namespace, text(n, "metadata", "name")), spec)
 			}
-			put(tree, spec, "http", "middlewares", name.Value)
-		case "TraefikService":
-			put(tree, service(tree, spec), "http", "services", name.Value)
-		case "ServersTransport":
-			put(tree, spec, "http", "serversTransports", name.Value)
-		case "TLSOption":
-			put(tree, spec, "tls", "options", name.Value)
 		}
 	})
 }
 
-// ingress adds a router for each route of an IngressRoute.
-func ingress(tree *yaml.Node, name string, spec *yaml.Node) {
-	routes := items(spec, "routes")
-	for i, route := range routes {
-		router := name
-		if len(routes) > 1 {
-			router += "-" + strconv.Itoa(i+1)
+// object adds an object of Kubernetes to a tree, where its name is namespace/name.
+type object struct {
+	tree            *yaml.Node
+	file, namespace string
+}
+
+func (o object) add(kind, name string, spec *yaml.Node) {
+	switch kind {
+	case "IngressRoute":
+		for i, route := range items(spec, "routes") {
+			o.router(fmt.Sprint(name, "#", i+1), spec, route)
 		}
-		at := draft.Mapping(route.Line)
-		set(at, []string{"rule"}, text(route, "match"), route.Line)
-		put(at, find(route, "priority"), "priority")
-		if members := find(route, "middlewares"); members != nil {
-			put(at, names(members), "middlewares")
+	case "IngressRouteTCP", "IngressRouteUDP", "Ingress", "HTTPRoute", "TLSStore":
+		put(o.tree, spec, strings.TrimPrefix(kind, "IngressRoute"), name) // for a remark
+	case "Middleware":
+		put(spec, each(find(spec, "chain", "middlewares"), o.name), "chain", "middlewares")
+		put(o.tree, spec, "http", "middlewares", name)
+	case "TraefikService":
+		put(spec, each(find(spec, "weighted", "services"), o.share), "weighted", "services")
+		if from := find(spec, "mirroring"); from != nil {
+			mirroring := draft.Mapping(from.Line)
+			put(mirroring, o.service(without(from, "mirrors")), "service")
+			put(mirroring, each(find(from, "mirrors"), o.share), "mirrors")
+			*from = *mirroring
 		}
-		if options := find(spec, "tls", "options"); options != nil && options.Kind == yaml.MappingNode {
-			*options = *draft.Scalar(options.Line, text(options, "name"))
-		}
-		put(at, find(spec, "entryPoints"), "entryPoints")
-		put(at, find(spec, "tls"), "tls")
-		put(at, find(spec, "parentRefs"), "parentRefs")
-		if services := find(route, "services"); services != nil && len(services.Content) == 1 {
-			set(at, []string{"service"}, serviceName(tree, services.Content[0]), services.Line)
-		} else if services != nil {
-			weighted := draft.Mapping(services.Line)
-			put(weighted, services, "weighted", "services")
-			put(tree, service(tree, weighted), "http", "services", router)
-			set(at, []string{"service"}, router, services.Line)
-		}
-		put(tree, at, "http", "routers", router)
+		put(o.tree, spec, "http", "services", name)
+	case "ServersTransport":
+		put(o.tree, spec, "http", "serversTransports", name)
+	case "TLSOption":
+		put(o.tree, spec, "tls", "options", name)
 	}
 }
 
-// service returns a service that consists of others, whose references become names.
-func service(tree, spec *yaml.Node) *yaml.Node {
-	for _, part := range items(spec, "weighted", "services") {
-		name, weight := serviceName(tree, part), find(part, "weight")
-		*part = *draft.Mapping(part.Line)
-		set(part, []string{"name"}, name, part.Line)
-		put(part, weight, "weight")
+// router adds a route of an IngressRoute. It keeps the fields that are not known here, so that they get a remark.
+func (o object) router(name string, spec, route *yaml.Node) {
+	if options := find(spec, "tls", "options"); options != nil && options.Kind == yaml.MappingNode {
+		*options = *o.name(options)
 	}
-	if mirroring := find(spec, "mirroring"); mirroring != nil {
-		set(mirroring, []string{"service"}, serviceName(tree, mirroring), mirroring.Line)
+	router := without(route, "kind", "match", "middlewares", "services")
+	router.Content = append(router.Content, without(spec, "routes").Content...)
+	put(router, find(route, "match"), "rule")
+	put(router, each(find(route, "middlewares"), o.name), "middlewares")
+	if services := items(route, "services"); len(services) == 1 {
+		put(router, o.service(services[0]), "service")
+	} else if len(services) > 1 {
+		put(o.tree, each(find(route, "services"), o.share), "http", "services", name, "weighted", "services")
+		put(router, draft.Scalar(route.Line, name), "service")
 	}
-	for _, m := range items(spec, "mirroring", "mirrors") {
-		put(m, draft.Scalar(m.Line, serviceName(tree, m)), "name")
-	}
-	return spec
+	put(o.tree, router, "http", "routers", name)
 }
 
-// serviceName returns the name of the service that an object refers to. A service of Kubernetes is added, with the name
-// by which the cluster finds it.
-func serviceName(tree, to *yaml.Node) string {
+// share returns a reference to a service that gets a part of the requests, or copies of them.
+func (o object) share(to *yaml.Node) *yaml.Node {
+	part := draft.Mapping(to.Line)
+	put(part, o.service(to), "name")
+	put(part, find(to, "weight"), "weight")
+	put(part, find(to, "percent"), "percent")
+	return part
+}
+
+// service returns the name of the service in a reference. A service of Kubernetes is added for each reference, because
+// each has its own settings.
+func (o object) service(to *yaml.Node) *yaml.Node {
 	name, port := text(to, "name"), text(to, "port")
+	settings := without(to, "kind", "name", "namespace", "port", "scheme", "weight", "percent", "serversTransport")
 	if text(to, "kind") == "TraefikService" {
-		return name
+		o.tree.Content = append(o.tree.Content, settings.Content...) // for remarks
+		return o.name(to)
 	}
 	host := name
-	if namespace := text(to, "namespace"); namespace != "" {
+	if namespace := cmp.Or(text(to, "namespace"), o.namespace); namespace != "" {
 		host += "." + namespace + ".svc"
 	}
 	scheme := "http"
 	if port == "443" {
 		scheme = "https"
 	}
-	scheme = cmp.Or(text(to, "scheme"), scheme)
-	key := strings.TrimSuffix(name+"-"+port, "-")
-	balancer := draft.Mapping(to.Line)
-	url := strings.TrimSuffix(scheme+"://"+host+":"+port, ":")
-	put(balancer, draft.Sequence(to.Line, server(url, to.Line)), "servers")
-	for _, setting := range []string{"passHostHeader", "healthCheck", "sticky", "serversTransport", "strategy"} {
-		put(balancer, find(to, setting), setting)
+	url := strings.TrimSuffix(cmp.Or(text(to, "scheme"), scheme)+"://"+host+":"+port, ":")
+	put(settings, draft.Sequence(to.Line, server(url, to.Line)), "servers")
+	if transport := find(to, "serversTransport"); transport != nil {
+		put(settings, o.name(transport), "serversTransport")
 	}
-	put(tree, balancer, "http", "services", key, "loadBalancer")
-	return key
+	key := fmt.Sprintf("%s:%d:%d/%s-%s", o.file, to.Line, to.Column, name, port)
+	put(o.tree, settings, "http", "services", key, "loadBalancer")
+	return draft.Scalar(to.Line, key)
 }
 
-// names returns a list of references as one of names.
-func names(references *yaml.Node) *yaml.Node {
-	list := draft.Sequence(references.Line)
-	for _, r := range references.Content {
-		list.Content = append(list.Content, draft.Scalar(r.Line, text(r, "name")))
+// name returns the name in the tree for a reference, which is a mapping or a plain name.
+func (o object) name(to *yaml.Node) *yaml.Node {
+	name := cmp.Or(text(to, "name"), to.Value)
+	if !strings.Contains(name, "@") { // other providers have no namespaces
+		name = path.Join(cmp.Or(text(to, "namespace"), o.namespace), name)
 	}
-	return list
+	return draft.Scalar(to.Line, name)
+}
+
+// lookup returns the member of a section that a name refers to. A missing namespace is chosen at deployment and may be
+// any, so several members can match. Then the result is absent.
+func lookup(section draft.Value, name string) (_ draft.Value, ambiguous bool) {
+	name, provider, _ := strings.Cut(name, "@")
+	if v := section.Get(name); v.Exists() || provider != "" {
+		return v, false
+	}
+	keys := slices.DeleteFunc(section.Keys(), func(key string) bool {
+		return key != path.Base(name) && path.Base(key) != name
+	})
+	if len(keys) > 1 {
+		return draft.Value{}, true
+	}
+	return section.Get(keys...), false
 }

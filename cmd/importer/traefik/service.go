@@ -3,6 +3,7 @@ package traefik
 import (
 	"cmp"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -21,8 +22,7 @@ type part struct {
 
 // service carries over a service. Others may consist of it. That with the largest share comes first.
 func (m *migration) service(name string, share float64, depth int) (parts []part, ok bool) {
-	name, _, _ = strings.Cut(name, "@")
-	v := m.http.Get("services").Get(name)
+	v, _ := lookup(m.http.Get("services"), name)
 	if !v.Exists() || depth > 10 {
 		return nil, false
 	}
@@ -34,7 +34,7 @@ func (m *migration) service(name string, share float64, depth int) (parts []part
 	}
 	weighted := v.Get("weighted")
 	if !weighted.Exists() {
-		p := part{name: name, share: share}
+		p := part{name: path.Base(v.Key()), share: share}
 		p.service.Upstreams = m.balancer(v.Get("loadBalancer"), &p.service)
 		return []part{p}, true
 	}
@@ -71,15 +71,12 @@ func (m *migration) referred(name draft.Value, share float64, depth int) []part 
 func (m *migration) mirroring(v draft.Value, share float64, depth int) ([]part, bool) {
 	parts, ok := m.service(v.Get("service").Text(), share, depth+1)
 	for _, mirror := range v.Get("mirrors").List() {
-		mirror.Done()
+		name := mirror.Get("name")
 		percent := min(mirror.Get("percent").Int(), 100)
 		if ok && percent > 0 { // Traefik's default is 0
-			parts[0].mirrors = append(parts[0].mirrors, m.referred(mirror.Get("name"), float64(percent)/100, depth)...)
+			parts[0].mirrors = append(parts[0].mirrors, m.referred(name, float64(percent)/100, depth)...)
 		}
 	}
-	m.draft.Remark(v.Get("maxBodySize").Lost("see mirror")...)
-	m.draft.Remark(v.Get("mirrorBody").Lost("see body in mirror")...)
-	v.Done()
 	return parts, ok
 }
 
@@ -162,8 +159,7 @@ func (m *migration) firstCA(files draft.Value) string {
 
 // serversTransport carries over the named settings of connections to a service. The name may be absent.
 func (m *migration) serversTransport(named draft.Value, s *conf.Service) {
-	name, _, _ := strings.Cut(named.Text(), "@")
-	t := m.http.Get("serversTransports").Get(name)
+	t, _ := lookup(m.http.Get("serversTransports"), named.Text())
 	if !t.Exists() {
 		m.draft.Remark(named.Lost("it is not here" + elsewhere)...)
 	}

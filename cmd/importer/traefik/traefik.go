@@ -72,7 +72,9 @@ func priority(r draft.Value) int64 {
 
 // reasons says why members are not carried over; "" when nothing is lost.
 var reasons = map[string]string{
-	"tcp": "sluice forwards HTTP only", "udp": "sluice forwards HTTP only", "priority": "", "providers": "",
+	"tcp": "sluice forwards HTTP only", "udp": "sluice forwards HTTP only", "priority": "",
+	"providers":   "all routers in the files are imported, whatever the providers select",
+	"maxbodysize": "see mirror", "mirrorbody": "see body in mirror",
 	"accesslog": "see logs", "tracing": "see traces", "metrics": "see the metrics on the admin address",
 	"proxyprotocol": "see listeners[].proxy_protocol",
 	"options":       "sluice has safe TLS settings of its own; see listeners[].tls",

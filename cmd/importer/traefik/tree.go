@@ -2,6 +2,7 @@ package traefik
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -17,7 +18,7 @@ func find(n *yaml.Node, path ...string) *yaml.Node {
 		var next *yaml.Node
 		for i := 0; i+1 < len(n.Content) && n.Kind == yaml.MappingNode; i += 2 {
 			if strings.EqualFold(n.Content[i].Value, name) {
-				next = n.Content[i+1]
+				next = cmp.Or(n.Content[i+1].Alias, n.Content[i+1])
 			}
 		}
 		if next == nil {
@@ -38,9 +39,7 @@ func set(n *yaml.Node, path []string, text string, line int) *yaml.Node {
 				next = &yaml.Node{Kind: yaml.ScalarNode, Tag: draft.ListTag, Value: text, Line: line}
 			}
 			if n.Kind != yaml.MappingNode { // a=x after a.b=y
-				n.Kind = yaml.MappingNode
-				n.Tag = "!!map"
-				n.Content = nil
+				*n = *draft.Mapping(n.Line)
 			}
 			n.Content = append(n.Content, draft.Scalar(line, name), next)
 		}
@@ -60,8 +59,35 @@ func put(n, value *yaml.Node, path ...string) {
 func text(n *yaml.Node, path ...string) string { return cmp.Or(find(n, path...), new(yaml.Node)).Value }
 
 // items returns the elements of the list at a path.
-func items(n *yaml.Node, path ...string) []*yaml.Node {
-	return cmp.Or(find(n, path...), new(yaml.Node)).Content
+func items(n *yaml.Node, path ...string) (list []*yaml.Node) {
+	for _, item := range cmp.Or(find(n, path...), new(yaml.Node)).Content {
+		list = append(list, cmp.Or(item.Alias, item))
+	}
+	return list
+}
+
+// each returns a list with the converted elements of another one, or nil for nil.
+func each(list *yaml.Node, convert func(*yaml.Node) *yaml.Node) *yaml.Node {
+	if list == nil {
+		return nil
+	}
+	converted := draft.Sequence(list.Line)
+	for _, item := range items(list) {
+		converted.Content = append(converted.Content, convert(item))
+	}
+	return converted
+}
+
+// without returns a copy of a mapping that lacks some members.
+func without(n *yaml.Node, names ...string) *yaml.Node {
+	rest := draft.Mapping(n.Line)
+	rest.Column = n.Column
+	for member := range slices.Chunk(n.Content, 2) {
+		if n.Kind == yaml.MappingNode && !slices.Contains(names, member[0].Value) {
+			rest.Content = append(rest.Content, member...)
+		}
+	}
+	return rest
 }
 
 // server returns a server of a load balancer.
