@@ -17,10 +17,7 @@ func Plain(text string) string { return strings.ReplaceAll(text, "{", "{{") }
 // Framing reports whether a header of a request belongs to its connection, so that each side writes its own.
 func Framing(name string) bool {
 	name = canonical(name)
-	if name == "Host" {
-		return false
-	}
-	return conf.IsFraming(name) || strings.HasPrefix(name, "Sec-Websocket-")
+	return (conf.IsFraming(name) && name != "Host") || strings.HasPrefix(name, "Sec-Websocket-")
 }
 
 // Identity reports whether a header tells services who calls. sluice sets these from the credential alone.
@@ -55,18 +52,14 @@ func SetRequest(r *conf.Route, name, value string) (why string) {
 	switch {
 	case strings.EqualFold(name, "Host"):
 		Ensure(&r.Request).Host = value
-		return ""
 	case Identity(name) && value != "":
 		return FromCredential
 	case Identity(name), Framing(name):
-		return ""
-	case value != "" && gatewayValues[textproto.CanonicalMIMEHeaderKey(name)] == value:
-		return "" // sluice sends the same by itself
-	}
-	if strings.Contains(value, "{") {
+	case value != "" && gatewayValues[textproto.CanonicalMIMEHeaderKey(name)] == value: // sluice sends the same
+	case strings.Contains(value, "{"):
 		request := Ensure(&r.Request)
 		set(Ensure(&request.Headers), name, value)
-	} else {
+	default:
 		Put(&r.SetHeaders, name, value)
 	}
 	return ""

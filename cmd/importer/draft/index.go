@@ -77,8 +77,9 @@ func (n *indexNode) collect(found []int, segments []string) []int {
 	return found
 }
 
-// routeIndex is an [Index] of routes, by their hosts and their paths.
-type routeIndex struct {
+// routeList is a list of routes with an [Index] by their hosts and their paths.
+type routeList struct {
+	routes []*Route
 	all    Index
 	byHost map[string]*indexNode // those for a wildcard or for all hosts are at ""
 }
@@ -91,32 +92,27 @@ func exactHost(r *conf.Route) string {
 	return ""
 }
 
-func (x *routeIndex) add(r *conf.Route) {
-	host := exactHost(r)
-	if x.byHost[host] == nil {
-		Put(&x.byHost, host, &indexNode{})
+func (l *routeList) add(e *Route) {
+	l.routes = append(l.routes, e)
+	host := exactHost(&e.Value)
+	if l.byHost[host] == nil {
+		Put(&l.byHost, host, &indexNode{})
 	}
-	x.byHost[host].add(r.Path, x.all.count)
-	x.all.Add(r.Path)
+	l.byHost[host].add(e.Value.Path, l.all.count)
+	l.all.Add(e.Value.Path)
 }
 
-// near returns, in ascending order, the numbers of the routes that may overlap r.
-func (x *routeIndex) near(r *conf.Route) []int {
+// numbers returns, in ascending order, the numbers of the routes that may overlap r.
+func (l *routeList) numbers(r *conf.Route) []int {
 	host := exactHost(r)
 	if host == "" {
-		return x.all.Near(r.Path)
+		return l.all.Near(r.Path)
 	}
 	segments := strings.Split(r.Path, "/")
-	found := x.byHost[host].collect(nil, segments)
-	found = x.byHost[""].collect(found, segments)
+	found := l.byHost[host].collect(nil, segments)
+	found = l.byHost[""].collect(found, segments)
 	slices.Sort(found)
 	return found
-}
-
-// routeList is a list of routes with an index.
-type routeList struct {
-	routes []*Route
-	index  routeIndex
 }
 
 func listOf(routes []*Route) *routeList {
@@ -125,11 +121,6 @@ func listOf(routes []*Route) *routeList {
 		l.add(e)
 	}
 	return l
-}
-
-func (l *routeList) add(e *Route) {
-	l.routes = append(l.routes, e)
-	l.index.add(&e.Value)
 }
 
 // near returns the routes that may overlap r, in their order.
@@ -142,7 +133,7 @@ func (l *routeList) after(r *conf.Route, i int) []*Route { return l.between(r, i
 func (l *routeList) before(r *conf.Route, i int) []*Route { return l.between(r, 0, i) }
 
 func (l *routeList) between(r *conf.Route, start, end int) (found []*Route) {
-	for _, i := range l.index.near(r) {
+	for _, i := range l.numbers(r) {
 		if start <= i && i < end {
 			found = append(found, l.routes[i])
 		}

@@ -33,24 +33,18 @@ func overlap(a, b *conf.Route) bool {
 
 // meet returns first with the conditions of both routes. ok is false when no request meets them.
 func meet(first, second *conf.Route) (both conf.Route, ok bool) {
+	host, hostsMeet := MeetHosts(first.Hosts.First(), second.Hosts.First())
+	path, pathsMeet := MeetPaths(first.Path, second.Path)
+	methods, methodsMeet := meetMethods(first.Methods, second.Methods)
+	headers, headersMeet := meetHeaders(first.Headers, second.Headers)
 	both = *first
-	host, ok := MeetHosts(first.Hosts.First(), second.Hosts.First())
+	if !hostsMeet || !pathsMeet || !methodsMeet || !headersMeet {
+		return both, false
+	}
 	both.Hosts = conf.OneHost(host)
-	if !ok {
-		return both, false
-	}
-	both.Path, ok = MeetPaths(first.Path, second.Path)
-	if !ok {
-		return both, false
-	}
-	both.Methods, ok = meetMethods(first.Methods, second.Methods)
-	if !ok {
-		return both, false
-	}
-	both.Headers, ok = meetHeaders(first.Headers, second.Headers)
-	if !ok {
-		return both, false
-	}
+	both.Path = path
+	both.Methods = methods
+	both.Headers = headers
 	if both.Path != first.Path {
 		renamePlaceholders(&both, first.Path)
 	}

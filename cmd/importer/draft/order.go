@@ -33,7 +33,7 @@ func Arrange(elements []*Route) (arranged []*Route, remarks []Remark) {
 	a := arrangement{added: make([]int, len(elements))}
 	remarks = a.addReachable(elements)
 	for i := 0; i < len(a.routes); i++ { // the list grows
-		for _, j := range a.index.near(&a.routes[i].Value) {
+		for _, j := range a.index.numbers(&a.routes[i].Value) {
 			if j < i {
 				a.keepOrder(a.routes[i], a.routes[j])
 			}
@@ -71,18 +71,18 @@ func shadows(earlier, later *Route) bool {
 // arrangement is the state of [Arrange].
 type arrangement struct {
 	routes []ranked
-	index  routeIndex // of routes
-	added  []int      // by rank, the number of routes that are needed for overlaps
+	index  routeList // of routes
+	added  []int     // by rank, the number of routes that are needed for overlaps
 }
 
 func (a *arrangement) add(r ranked) {
 	a.routes = append(a.routes, r)
-	a.index.add(&r.Value)
+	a.index.add(r.Route)
 }
 
 // first returns the index of the first route that overlaps r and passes the test, or -1.
 func (a *arrangement) first(r *conf.Route, test func(*Route) bool) int {
-	for _, i := range a.index.near(r) {
+	for _, i := range a.index.numbers(r) {
 		if test(a.routes[i].Route) {
 			return i
 		}

@@ -66,9 +66,7 @@ func Paths(expression string) (patterns []string, fit Fit, ok bool) {
 			continue
 		}
 		pattern, bound, own := pathPattern(text)
-		if pattern == "" {
-			ok = false
-		}
+		ok = ok && pattern != ""
 		fit = fit.And(own)
 		patterns = append(patterns, pattern)
 		bounds = append(bounds, bound)
@@ -380,10 +378,7 @@ func Prefix(text string) (pattern string, fit Fit) {
 // Loosened returns an expression that takes any characters where the given one takes some kinds. It matches the paths
 // of the patterns that [Paths] returns, and finds the same groups in them.
 func Loosened(expression *regexp.Regexp) *regexp.Regexp {
-	tree, err := syntax.Parse(expression.String(), syntax.Perl)
-	if err != nil {
-		return expression
-	}
+	tree, _ := syntax.Parse(expression.String(), syntax.Perl) // it has been compiled
 	loosen(tree)
 	loose, err := regex.Compile(tree.String())
 	if err != nil {

@@ -44,8 +44,7 @@ func (d *Draft) Text(path string, check func(*conf.Document) conf.Problems) ([]b
 }
 
 // turnOff makes comments of the elements with errors. It reports whether there was one.
-func (d *Draft) turnOff(problems conf.Problems) bool {
-	found := false
+func (d *Draft) turnOff(problems conf.Problems) (found bool) {
 	for _, p := range problems {
 		if p.Severity != conf.SeverityError {
 			continue

@@ -195,7 +195,6 @@ func (v Value) Texts() (texts []string) {
 		for part := range strings.SplitSeq(text, ",") {
 			texts = append(texts, strings.TrimSpace(part))
 		}
-		return texts
 	}
 	for _, e := range v.List() {
 		texts = append(texts, e.Text())

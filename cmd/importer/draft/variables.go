@@ -24,10 +24,7 @@ type Variables struct {
 // variable in a text. A match without a name stands for its first character.
 func NewVariables(file string, reference *regexp.Regexp) *Variables {
 	v := &Variables{source: file, reference: reference, file: map[string]string{}}
-	text, err := ReadText(filepath.Join(filepath.Dir(file), ".env"))
-	if err != nil {
-		return v // there need not be one
-	}
+	text, _ := ReadText(filepath.Join(filepath.Dir(file), ".env")) // there need not be one
 	for line := range strings.Lines(string(text)) {
 		line = strings.TrimPrefix(strings.TrimSpace(line), "export ")
 		name, value, found := strings.Cut(line, "=")

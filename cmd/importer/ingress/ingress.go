@@ -219,9 +219,8 @@ func (m *migration) secret(in *ingress, name string) string {
 	}
 	namespace, name := path.Split(name)
 	namespace = cmp.Or(strings.TrimSuffix(namespace, "/"), in.namespace, "default")
-	if first := m.namespaces[name]; first == "" {
-		m.namespaces[name] = namespace
-	} else if first != namespace {
+	m.namespaces[name] = cmp.Or(m.namespaces[name], namespace)
+	if m.namespaces[name] != namespace {
 		m.secrets[namespace+"/"+name+" as "+namespace+"-"+name] = true
 		return secretsFolder + namespace + "-" + name + "/"
 	}

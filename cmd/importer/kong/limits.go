@@ -71,12 +71,7 @@ func rateLimiting(m *migration, config draft.Value, e *draft.Route) {
 
 func requestSize(_ *migration, config draft.Value, e *draft.Route) {
 	n := cmp.Or(config.Get("allowed_payload_size").Int(), 128) // Kong's default
-	unit := conf.Size(1 << 20)
-	switch config.Get("size_unit").Text() {
-	case "kilobytes":
-		unit = 1 << 10
-	case "bytes":
-		unit = 1
-	}
+	units := map[string]conf.Size{"bytes": 1, "kilobytes": 1 << 10}
+	unit := cmp.Or(units[config.Get("size_unit").Text()], 1<<20)
 	e.Value.MaxBody = conf.Size(min(n, 1<<30)) * unit
 }

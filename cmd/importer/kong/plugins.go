@@ -126,10 +126,7 @@ func (m *migration) plugin(name string, p draft.Value, e *draft.Route) {
 	m.source = source(p)
 	config := p.Get("config")
 	if !config.Exists() { // the file may name a common one
-		config = m.root.Get("_plugin_configs").Get(p.Get("_config").Text())
-	}
-	if !config.Exists() {
-		config = p
+		config = cmp.Or(m.root.Get("_plugin_configs").Get(p.Get("_config").Text()), p)
 	}
 	carry(m, config, e)
 }

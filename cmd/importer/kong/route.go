@@ -71,17 +71,14 @@ func (m *migration) route(r, service draft.Value, name string) {
 		e.Value.Methods = append(e.Value.Methods, strings.ToUpper(method))
 	}
 	headers := headerCombinations(r, &e)
-	if protocols := r.Get("protocols").Texts(); len(protocols) > 0 && !slices.ContainsFunc(protocols, withoutTLS) {
+	withoutTLS := []string{"http", "ws", "grpc"}
+	if protocols := r.Get("protocols").Texts(); len(protocols) > 0 && !draft.Intersect(protocols, withoutTLS) {
 		e.Value.HTTPSOnly = true
 		e.Note(r.Get("protocols").Source(),
 			"add a listener with tls, or name the proxies that end TLS in trusted_proxies")
 	}
-	unsupported := []string{"sources", "destinations"}
-	if !parsed {
-		unsupported = []string{"expression", "sources", "destinations"}
-	}
-	for _, key := range unsupported {
-		if condition := r.Get(key); condition.Exists() {
+	for _, key := range []string{"expression", "sources", "destinations"} {
+		if condition := r.Get(key); condition.Exists() && (key != "expression" || !parsed) {
 			loseCondition(&e, condition, reasons[key])
 		}
 	}
@@ -107,10 +104,6 @@ func (m *migration) route(r, service draft.Value, name string) {
 			}
 		}
 	}
-}
-
-func withoutTLS(protocol string) bool {
-	return protocol == "http" || protocol == "ws" || protocol == "grpc"
 }
 
 // loseCondition makes a comment of a route with a condition that sluice cannot match.

@@ -92,11 +92,9 @@ func (m *migration) test(r request, c condition) (v division, ok bool) {
 		}
 	}
 	text = m.facts(&r, text)
-	if constant(text) {
+	neverEmpty := strings.Contains(text, "/") // whatever its variables are
+	if constant(text) || (c.testsEmptiness() && neverEmpty) {
 		return c.holds(r, text)
-	}
-	if c.testsEmptiness() && strings.Contains(text, "/") {
-		return c.holds(r, text) // it is not empty, whatever its variables are
 	}
 	m.divisions++
 	if m.divisions > maxDivisions {

@@ -169,7 +169,7 @@ func protects(d *crossplane.Directive) bool {
 	case d.Directive == "deny" || d.Directive == "internal" || guard(d):
 		return true
 	}
-	return refusal(crossplane.Directives{d}) != nil || slices.ContainsFunc(d.Block, protects)
+	return hasRefusal(crossplane.Directives{d}) || slices.ContainsFunc(d.Block, protects)
 }
 
 // limits reports whether a directive limits callers, or checks services.

@@ -66,22 +66,19 @@ func (m *migration) template(r *request, text string) (_ string, ok bool) {
 // requestField returns the placeholder's name for a variable with a header, a cookie or a query parameter, or "". There
 // is none for the headers that sluice writes itself.
 func requestField(name string) string {
-	if cookie, ok := strings.CutPrefix(name, "cookie_"); ok {
-		return "cookie." + cookie
+	kind, rest, found := strings.Cut(name, "_")
+	if kind == "http" {
+		rest = strings.ReplaceAll(rest, "_", "-")
 	}
-	if parameter, ok := strings.CutPrefix(name, "arg_"); ok {
-		return "query." + parameter
-	}
-	header, ok := strings.CutPrefix(name, "http_")
-	if !ok {
+	isOwn := slices.ContainsFunc(conf.GatewayFields, func(own string) bool { return strings.EqualFold(own, rest) })
+	if !found || fieldKinds[kind] == "" || (kind == "http" && isOwn) {
 		return ""
 	}
-	header = strings.ReplaceAll(header, "_", "-")
-	if slices.ContainsFunc(conf.GatewayFields, func(own string) bool { return strings.EqualFold(own, header) }) {
-		return ""
-	}
-	return "header." + header
+	return fieldKinds[kind] + "." + rest
 }
+
+// fieldKinds has sluice's names for the prefixes of variables such as $arg_id.
+var fieldKinds = map[string]string{"http": "header", "cookie": "cookie", "arg": "query"}
 
 // requestHeaders carries over what is set on requests to the service.
 func (m *migration) requestHeaders(r *request, e *draft.Route) {

@@ -50,9 +50,6 @@ func (m *migration) routes(servers []*server, config crossplane.Directives) {
 	for _, s := range sites {
 		m.add(s)
 	}
-	for _, s := range servers {
-		m.draft.Remark(s.remarks...)
-	}
 }
 
 // inherit closes the default server where it gets the requests of s, whose names sluice cannot write, and passes them
@@ -237,7 +234,7 @@ func (m *migration) prepare(s *server) {
 	for _, name := range s.names {
 		if lost := s.addHosts(name); lost != "" {
 			at := draft.Source{File: s.block.File, Line: s.block.Line, Text: "server_name " + name}
-			s.remarks = append(s.remarks, draft.Remark{Source: at, Why: lost})
+			m.draft.Note(at, lost)
 		}
 	}
 }

@@ -239,13 +239,10 @@ func (l *location) hidesFiles() bool {
 
 // rejectsAll reports whether a location rejects every request, by return or by deny.
 func (l *location) rejectsAll() bool {
-	if refusal(l.block.Block) != nil {
-		return true
-	}
 	deniesAll := slices.ContainsFunc(l.scope.own("deny"), func(d *crossplane.Directive) bool {
 		return slices.Equal(d.Args, []string{"all"})
 	})
-	return deniesAll && len(l.scope.own("allow")) == 0
+	return hasRefusal(l.block.Block) || (deniesAll && len(l.scope.own("allow")) == 0)
 }
 
 // protects reports whether the location has something that refuses callers.

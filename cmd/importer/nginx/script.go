@@ -73,7 +73,7 @@ func divide(v division, meeting func(request) []*draft.Route, others func() []*d
 func (m *migration) branch(r request, d *crossplane.Directive, rest crossplane.Directives) []*draft.Route {
 	m.use(d)
 	c := parseCondition(d.Args)
-	if refusal(d.Block) != nil {
+	if hasRefusal(d.Block) {
 		guarded, ok := m.byCaller(r, c)
 		if !ok {
 			guarded, ok = m.byKey(r, c)
@@ -95,13 +95,12 @@ func (m *migration) branchCase(r request, d *crossplane.Directive, c condition,
 		c.not = !c.not
 	}
 	v, ok := m.test(r, c)
-	missesRejections := v.fit.Anywhere && !c.not && refusal(d.Block) != nil
+	missesRejections := v.fit.Anywhere && !c.not && hasRefusal(d.Block)
 	if !ok || missesRejections {
 		return m.run(m.unknown(r, d, c), rest)
 	}
 	if strings.HasPrefix(c.operator, "-") {
 		r = r.note(d, "sluice serves no files, so the route is that for when there is none")
-		v = either(r, false)
 	}
 	skip := func(r request) []*draft.Route { return m.run(r, rest) }
 	enter := func(r request) []*draft.Route {
@@ -131,15 +130,12 @@ func scripted(name string) bool {
 	return slices.Contains([]string{"set", "if", "rewrite", "return", "break"}, name)
 }
 
-// refusal returns the return with which a script refuses requests, or nil. 410 is for what is gone, 418
-// leads to a named location, and 503 is for maintenance.
-func refusal(script crossplane.Directives) *crossplane.Directive {
-	for _, d := range script {
-		if status := statusOf(d); status >= 400 && !slices.Contains([]int{410, 418, 503}, status) {
-			return d
-		}
-	}
-	return nil
+// hasRefusal reports whether a script has a return that rejects requests. 410 is for what is gone, 418 leads to a named
+// location, and 503 is for maintenance.
+func hasRefusal(script crossplane.Directives) bool {
+	return slices.ContainsFunc(script, func(d *crossplane.Directive) bool {
+		return statusOf(d) >= 400 && !slices.Contains([]int{410, 418, 503}, statusOf(d))
+	})
 }
 
 // unknown returns r after an if whose condition sluice has not. It goes on as if the block were not there.
@@ -174,11 +170,8 @@ func rejects(s *server, d *crossplane.Directive) bool {
 		page, _ := errorHandler(s.scope, status)
 		return page != nil && signIn.MatchString(strings.Join(page.Args, " "))
 	}
-	if status >= 400 {
-		return true
-	}
 	target := d.Args[min(1, len(d.Args)-1)]
-	if signIn.MatchString(target) {
+	if status >= 400 || signIn.MatchString(target) {
 		return true
 	}
 	l := s.locationOf(target)

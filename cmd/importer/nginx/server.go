@@ -27,7 +27,6 @@ type server struct {
 	patterns  draft.Index                   // of the entries
 	routes    map[string][]*draft.Route     // by scheme, where they are the same for all hosts
 	order     map[*crossplane.Directive]int // the place of a directive's routes: that in the files
-	remarks   []draft.Remark
 
 	unsupportedGuards []draft.Remark // what may reject any request, and is not understood
 }
@@ -87,7 +86,6 @@ func newServer(m *migration, d *crossplane.Directive, s *scope) *server {
 			srv.sockets = []socket{{host: "127.0.0.1", port: "8000"}} // for this machine alone, too
 		}
 	}
-
 	return srv
 }
 

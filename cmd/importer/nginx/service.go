@@ -127,16 +127,15 @@ func (m *migration) service(r *request, pass *crossplane.Directive, address stri
 	}
 	c.To(&e.Value)
 	m.parameters(r, pass, e)
-	scope := r.scope
 	s.Upstreams = m.upstreamsOf(scheme, host, c.Base, &s, e)
 	m.host(r, scheme, host, &s, e)
-	m.timeouts(scope, &s)
-	m.retries(scope, &s, e)
+	m.timeouts(r.scope, &s)
+	m.retries(r.scope, &s, e)
 	if scheme == "https" {
-		m.upstreamTLS(scope, &s)
+		m.upstreamTLS(r.scope, &s)
 	}
-	m.health(scope, &s)
-	m.addresses(scope, e)
+	m.health(r.scope, &s)
+	m.addresses(r.scope, e)
 	if bare, _, err := net.SplitHostPort(host); err == nil && bare != "localhost" && net.ParseIP(bare) == nil {
 		host = bare // an address is told apart by its port
 	}

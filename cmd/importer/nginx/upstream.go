@@ -107,10 +107,8 @@ func hashKey(name string) string {
 	switch kind {
 	case "http":
 		return "header:" + headerName(rest)
-	case "cookie":
-		return "cookie:" + rest
-	case "arg":
-		return "query:" + rest
+	case "cookie", "arg":
+		return fieldKinds[kind] + ":" + rest
 	}
 	return ""
 }

@@ -223,11 +223,12 @@ func (m *migration) certificates() (list []conf.Certificate) {
 func (m *migration) certificate(r draft.Value, points []*entryPoint, e *draft.Route) {
 	named := r.Get("tls").Get("options")
 	for _, p := range points {
-		if !named.Exists() {
-			named = p.options
-		}
+		named = cmp.Or(named, p.options)
 	}
 	name := cmp.Or(named.Text(), "default")
+	if strings.HasSuffix(name, "/default") { // it holds in all namespaces
+		name = "default"
+	}
 	options, ambiguous := lookup(m.root.Get("tls").Get("options"), name)
 	if ambiguous || (!options.Exists() && !strings.HasPrefix(name+"@", "default@")) {
 		draft.Close(e, named.Source(), "the TLS options are ambiguous or not here"+elsewhere+", and may ask for certificates")

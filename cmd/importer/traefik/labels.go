@@ -21,9 +21,7 @@ func fromLabels(file string, root draft.Value) (draft.Value, []draft.Remark) {
 		c.static(container)
 	}
 	// A file in which no container is enabled adds to another one.
-	if !c.exposed && !slices.ContainsFunc(containers, hasEnableLabel) {
-		c.exposed = true
-	}
+	c.exposed = c.exposed || !slices.ContainsFunc(containers, hasEnableLabel)
 	for _, container := range containers {
 		c.labels(container)
 	}
