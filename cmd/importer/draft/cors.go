@@ -12,20 +12,19 @@ func CORS(e *Route, from Source, c conf.CORS) *conf.CORS {
 	var origins []string
 	for _, origin := range c.Origins {
 		origin = strings.TrimSuffix(strings.TrimSpace(origin), "/")
-		found := []string{origin}
 		switch {
 		case origin == "null" || origin == "":
-			found = nil
 		case strings.ContainsAny(origin, `^$()\[|+?`):
-			var ok bool
-			found, ok = Origins(origin)
+			found, ok := Origins(origin)
 			if !ok {
 				e.Note(from, "write the origins of "+origin+" one by one, or as https://*.example.com")
 			}
+			origins = append(origins, found...)
 		case origin != "*" && !strings.Contains(origin, "://"):
-			found = []string{"https://" + origin}
+			origins = append(origins, "https://"+origin)
+		default:
+			origins = append(origins, origin)
 		}
-		origins = append(origins, found...)
 	}
 	if slices.Contains(origins, "*") {
 		origins = []string{"*"}

@@ -130,6 +130,7 @@ func TestDifferencesHaveARemark(t *testing.T) {
 		"replace.querystring": plugins(`{name: request-transformer, config: {replace: {querystring: ["a:b"]}}}`),
 		"auth.logins":         plugins(`{name: openid-connect, config: {issuer: "https://id.test/", client_id: [a]}}`),
 		"checks over HTTP":    plugins("") + "\nupstreams: [{name: app, healthchecks: {active: {type: tcp, healthy: {interval: 1}}}}]",
+		"TLS handshake":       kongApp + "  routes: [{hosts: [a.test, b.test], snis: [a.test]}]",
 		"on every port":       kongApp + `  routes: [{hosts: ["a.test:81"]}]`,
 		"path_handling (5)":   kongApp + "  routes: [{paths: [/], path_handling: v1}]",
 
@@ -230,6 +231,31 @@ func TestTraefikObjectsKeepToTheirNamespaces(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// Kustomize adds the namespaces later, so objects of one name look like one object.
+func TestAMiddlewareOnWhichFilesDisagreeClosesItsRoutes(t *testing.T) {
+	const middleware = "apiVersion: traefik.io/v1alpha1\nkind: Middleware\nmetadata: {name: m}\nspec:\n  forwardAuth:\n    address: "
+	const route = "\n---\nkind: IngressRoute\nmetadata: {name: b}\n" +
+		"spec: {routes: [{match: 'Path(`/`)', middlewares: [{name: m}], services: [{name: b, port: 80}]}]}"
+	for other, want := range map[string]string{"http://guests": "401", "http://staff": "http://b:80"} {
+		folder := filepath.Dir(write(t, "a.yaml", middleware+other))
+		if err := os.WriteFile(filepath.Join(folder, "b.yaml"), []byte(middleware+"http://staff"+route), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		d, err := traefik.Read(folder)
+		if got := fate(t, made(t, d, err), "x/"); got != want {
+			t.Errorf("beside %s: %s, want %s", other, got, want)
+		}
+	}
+}
+
+func TestKeysDoNotHideAConsumersOtherCredentials(t *testing.T) {
+	d, err := imported(t, kongApp+"  routes: [{paths: [/]}]\n"+
+		"consumers: [{username: a, keyauth_credentials: [{key: k}], jwt_secrets: [{secret: s}]}]")
+	if said := remarksOf(t, d, err); !strings.Contains(said, "jwt_secrets") || !strings.Contains(said, "key import") {
+		t.Errorf("want both kinds of credentials in:\n%s", said)
 	}
 }
 

@@ -69,6 +69,9 @@ func Scalar(line int, text string) *yaml.Node {
 	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Line: line, Value: text}
 }
 
+// Contested is the only member of a middleware about which the parts of a [Merge] disagree.
+const Contested = "defined twice"
+
 // Merge returns one tree with the members of several. Of two values at the same place, the first one counts,
 // but for lists of certificates, which are joined. ignored has the second ones that differ.
 func Merge(parts []Value) (all Value, ignored []Value) {
@@ -84,7 +87,11 @@ func Merge(parts []Value) (all Value, ignored []Value) {
 				to.Content = append(to.Content, Scalar(m.line, m.key), m.node)
 				all.tree.files[m.node] = m.file
 			case others[i].node.Kind == yaml.MappingNode:
+				before := len(ignored)
 				merge(others[i].node, m)
+				if len(ignored) > before && strings.EqualFold(from.key, "middlewares") {
+					others[i].node.Content = []*yaml.Node{Scalar(others[i].line, Contested), Mapping(m.line)}
+				}
 			case others[i].node.Kind == yaml.SequenceNode && m.key == "certificates":
 				others[i].node.Content = append(others[i].node.Content, m.node.Content...)
 			case oneLine(others[i].node) != oneLine(m.node):

@@ -138,9 +138,7 @@ func (m *migration) forLocation(h *host, l *location) crossplane.Directives {
 			m.remark(in.get(name), lost[name])
 		case carried.MatchString(name):
 		case harmless.MatchString(name):
-			from := in.get(name).Source()
-			from.Text = name
-			m.remarks = append(m.remarks, draft.Remark{Source: from, Why: draft.Omitted})
+			m.remarks = append(m.remarks, in.get(name).Omit(name))
 		default:
 			b.add(name, unknown)
 		}
@@ -265,9 +263,8 @@ func (m *migration) forward(b *block, l *location) {
 	}
 	b.add("upstream-vhost", "proxy_set_header", "Host", in.text("upstream-vhost"))
 	b.add("x-forwarded-prefix", "proxy_set_header", "X-Forwarded-Prefix", in.text("x-forwarded-prefix"))
-	if from := in.text("proxy-redirect-from"); from != "" {
-		b.add("proxy-redirect-from", "proxy_redirect", strings.Fields(from+" "+in.text("proxy-redirect-to"))...)
-	}
+	redirect := strings.Fields(in.text("proxy-redirect-from") + " " + in.text("proxy-redirect-to"))
+	b.add("proxy-redirect-from", "proxy_redirect", redirect...)
 	if name := in.text("proxy-ssl-secret"); name != "" {
 		folder := m.secret(in, name)
 		b.add("proxy-ssl-secret", "proxy_ssl_trusted_certificate", folder+"ca.crt")
@@ -341,9 +338,7 @@ func (m *migration) settings() (all crossplane.Directives) {
 			all = append(all, d)
 		case plain[name] != "" || carried.MatchString(name) || harmless.MatchString(name):
 			for _, in := range m.ingresses {
-				if !in.get(name).Exists() {
-					in.annotations[name] = v
-				}
+				in.annotations[name] = cmp.Or(in.get(name), v)
 			}
 		default:
 			m.remark(v, "settings of the controller are not carried over")

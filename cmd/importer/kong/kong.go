@@ -125,18 +125,15 @@ func (m *migration) leftovers() {
 
 // consumer says what is lost with a consumer: its credentials, and plugins that hold for it alone.
 func (m *migration) consumer(c draft.Value) {
-	why := ""
+	from := cmp.Or(c.Get("username", "custom_id", "name"), c).Source()
 	for _, member := range c.Members() {
 		switch name := member.Key(); {
 		case len(member.List()) == 0:
 		case name == "keyauth_credentials":
-			why = keys
+			m.draft.Warn(from, keys)
 		case strings.HasSuffix(name, "credentials"), strings.HasSuffix(name, "secrets"), name == "plugins":
-			why = cmp.Or(why, newKeys)
+			m.draft.Warn(from, "its "+name+" are not carried over; "+newKeys)
 		}
-	}
-	if name := c.Get("username", "custom_id", "name"); name.Exists() && why != "" {
-		m.draft.Warn(name.Source(), why)
 	}
 	for _, p := range c.Get("plugins").List() {
 		m.draft.Note(source(p), reasons["plugins"])

@@ -91,6 +91,8 @@ func (m *migration) route(r, service draft.Value, name string) {
 	p := priorityOf(r, c, len(headers[0]))
 	if len(c.hosts) == 0 {
 		c.hosts = r.Get("snis").Texts() // clients name the same host in both places
+	} else if snis := r.Get("snis"); len(snis.Texts()) > 0 {
+		e.Note(snis.Source(), "the route matches its hosts, whatever the name in the TLS handshake")
 	}
 	if len(c.paths) == 0 {
 		c.paths = []string{"/"}

@@ -413,10 +413,8 @@ func (m *migration) byKey(r request, c condition) (_ request, ok bool) {
 		return !ok || !constant(value) || v.all != c.not
 	}
 	keys, values, otherwise := entriesOf(d)
-	if !refused(otherwise) || slices.ContainsFunc(values, refused) {
-		return r, false
-	}
-	if slices.ContainsFunc(keys, func(key condition) bool { return key.operator == "~" }) {
+	hasExpressions := slices.ContainsFunc(keys, func(key condition) bool { return key.operator == "~" })
+	if hasExpressions || !refused(otherwise) || slices.ContainsFunc(values, refused) {
 		return r, false
 	}
 	m.useAll(d)

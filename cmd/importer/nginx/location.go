@@ -141,10 +141,7 @@ func (ls locations) find(path string) *location {
 	var found *location
 	tryExpressions := true
 	for _, l := range ls.candidates(path) {
-		if !l.matches(path) {
-			continue
-		}
-		if l.kind == regexpMatch && !tryExpressions {
+		if !l.matches(path) || (l.kind == regexpMatch && !tryExpressions) {
 			continue
 		}
 		if l.kind != regexpMatch && found != nil {

@@ -64,7 +64,7 @@ func (m *migration) entryPoint(name string, v draft.Value) *entryPoint {
 	target := cmp.Or(m.root.Get("entryPoints").Get(to).Get("address").Text(), usual[to], to)
 	scheme := cmp.Or(redirect.Get("scheme").Text(), "https")
 	if scheme != "https" || !strings.HasSuffix(strings.TrimSuffix(target, "/tcp"), ":443") {
-		m.draft.Remark(redirect.Get("to", "scheme").Lost("sluice redirects to its own HTTPS port; see listeners[].redirect")...)
+		m.draft.Remark(redirect.Get("to", "scheme").Lost("sluice redirects to its own HTTPS port")...)
 	}
 	m.draft.Remark(redirect.Get("priority").Lost("the listener redirects all requests")...)
 	redirect.Get("permanent").Done() // redirects to HTTPS are always 308
@@ -231,7 +231,8 @@ func (m *migration) certificate(r draft.Value, points []*entryPoint, e *draft.Ro
 	}
 	options, ambiguous := lookup(m.root.Get("tls").Get("options"), name)
 	if ambiguous || (!options.Exists() && !strings.HasPrefix(name+"@", "default@")) {
-		draft.Close(e, named.Source(), "the TLS options are ambiguous or not here"+elsewhere+", and may ask for certificates")
+		draft.Close(e, named.Source(),
+			"the TLS options are ambiguous or not here"+elsewhere+", and may ask for certificates")
 	}
 	auth := options.Get("clientAuth")
 	kind := auth.Get("clientAuthType").Text()

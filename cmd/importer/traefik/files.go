@@ -49,7 +49,7 @@ func read(path string) (root draft.Value, remarks []draft.Remark, err error) {
 	for _, v := range ignored {
 		protects := slices.Contains([]string{"middlewares", "sourcerange", "options", "entrypoints"},
 			strings.ToLower(v.Key()))
-		why := "an earlier file says something else under the same name, and that counts"
+		why := "an earlier file says something else under the same name, so this is left out"
 		remarks = append(remarks, draft.Remark{Source: v.Source(), Why: why, Protects: protects})
 	}
 	return root, remarks, nil

@@ -95,6 +95,8 @@ func (c *chain) use(name string, from draft.Value, depth int) {
 			middlewares[lower](c, kind)
 		case lower == "contenttype", lower == "grpcweb", lower == "passtlsclientcert": // these reject nobody
 			c.lose(kind, draft.Omitted)
+		case lower == draft.Contested:
+			c.close(kind, "the files disagree about "+name)
 		case lower == "errors":
 			c.lose(kind, "services' errors are passed on; for errors of sluice, name HTML files in error_pages")
 		default:
