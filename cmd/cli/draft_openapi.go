@@ -129,7 +129,10 @@ func readDocument(ctx context.Context, from string, served bool) ([]byte, error)
 	if served {
 		source, err = fetchDocument(ctx, from)
 	} else {
-		source, err = openDocument(from)
+		source, err = os.Open(from)
+	}
+	if !served && errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("there is no file %s; a URL begins with http:// or https://", from)
 	}
 	if err != nil {
 		return nil, err
@@ -160,12 +163,4 @@ func fetchDocument(ctx context.Context, address string) (io.ReadCloser, error) {
 			address, resp.Status, usualDocument)
 	}
 	return resp.Body, nil
-}
-
-func openDocument(path string) (*os.File, error) {
-	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("there is no file %s; a URL begins with http:// or https://", path)
-	}
-	return f, err
 }
