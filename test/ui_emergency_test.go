@@ -38,6 +38,21 @@ routes:
 	e.showTheModesInForce(t)
 	e.excludeATag(t)
 	e.captureAPayload(t)
+	e.pickATenantByName(t)
+}
+
+func (e *emergency) pickATenantByName(t *testing.T) {
+	e.call(t, "PUT", "/tenants/org_7?create=true", map[string]string{"name": "hooli"})
+	visit(e.Page, "/ui/bypasses")
+	e.Click("Start bypass")
+	e.Fill("Reason", "their migration")
+	e.Fill("Tenant", "hool")
+	e.Sees("org_7")
+	e.Accessible()
+	e.Click("hooli org_7")
+	e.Sees("This is hooli.")
+	e.Click("Bypass")
+	e.Sees("Rate limits are bypassed for the tenant hooli.")
 }
 
 // call calls the admin API.

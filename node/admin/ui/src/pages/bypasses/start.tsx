@@ -3,6 +3,7 @@ import { api, ok, type Schema } from "../../api/client";
 import { Dialog, Field, Form, toast } from "../../kit";
 import { changed } from "../security/changes";
 import { RouteField, Scope } from "../security/scope";
+import { TenantField } from "../tenants/field";
 
 const lengths = [["15m", "15 minutes"], ["30m", "30 minutes"], ["1h", "1 hour"], ["4h", "4 hours"], ["24h", "1 day"]] as const;
 
@@ -40,7 +41,7 @@ export function StartBypass({ tenant: fixed, onClose }: { tenant?: string; onClo
   return (
     <Dialog title="Bypass rate limits" onClose={onClose}>
       <Form submit={everybody ? "Bypass for everybody" : "Bypass"} look={everybody ? "danger" : "main"} onSubmit={save} onCancel={onClose}>
-        {!fixed && <Field label="Tenant" name="tenant" onInput={setTyped} autoFocus help="Leave blank for all callers." />}
+        {!fixed && <TenantField onInput={setTyped} autoFocus help="Leave blank for all callers." />}
         <RouteField onInput={setChosen} />
         <Field label="Duration" name="for" options={lengths} value="30m" help="The bypass then ends by itself." />
         <Field label="Reason" name="reason" required placeholder="Incident 7: their retries are our fault" />

@@ -1,6 +1,7 @@
 import { api, ok } from "../../api/client";
 import { Dialog, Field, Form, toast } from "../../kit";
 import { RouteField } from "../security/scope";
+import { TenantField } from "../tenants/field";
 
 const lengths = [["15m", "15 minutes"], ["1h", "1 hour"], ["6h", "6 hours"], ["24h", "1 day"], ["7d", "7 days"]] as const;
 const samples = [["1", "All"], ["0.1", "One in 10"], ["0.01", "One in 100"], ["0.001", "One in 1,000"]] as const;
@@ -24,7 +25,7 @@ export function StartCapture({ onChange, onClose }: { onChange: () => void; onCl
       <p>All nodes will log the redacted headers and bodies of matching requests. Operators and admins can read them.</p>
       <Form submit="Capture" onSubmit={save} onCancel={onClose}>
         <div class="pair">
-          <Field label="Tenant" name="tenant" autoFocus help="Leave blank for all." />
+          <TenantField autoFocus help="Leave blank for all." />
           <RouteField />
         </div>
         <Field label="Status" name="status" help="For example 503, 5xx or >=400. Leave blank for all." />

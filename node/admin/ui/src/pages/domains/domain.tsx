@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { api, ok, type Schema } from "../../api/client";
 import { Action, Badge, Copy, Dialog, Field, Form, Loaded, Time, toast, useLoad, type State } from "../../kit";
 import { may } from "../../session";
+import { TenantField } from "../tenants/field";
 import { TenantName } from "../tenants/name";
 import "./domains.css";
 
@@ -44,7 +45,7 @@ export function AddDomain({ tenant, onClose }: { tenant?: string | undefined; on
   return (
     <Dialog title="New domain" onClose={onClose}>
       <Form submit="Add" onSubmit={add} onCancel={onClose}>
-        <Field label="Tenant" name="tenant" value={tenant} required autoFocus={!tenant} />
+        <TenantField value={tenant} required autoFocus={!tenant} />
         <Field label="Domain" name="name" required autoFocus={Boolean(tenant)} placeholder="api.acme.com"
           help="Requests to this domain belong to the tenant. The next step shows the DNS record to add." />
         <Field label="Traffic arrives" name="proxied" options={[["", "directly"], ["yes", "through a CDN or another proxy"]]} />

@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import { api, ok } from "../../api/client";
 import { Copy, Dialog, Field, Form } from "../../kit";
+import { TenantField } from "../tenants/field";
 import { tierSourceWords } from "../tenants/tier";
 import { LimitFields, limitOf } from "../tiers/limit";
 import type { Key } from "./key";
@@ -46,7 +47,7 @@ export function NewKey({ tenant, onClose }: { tenant?: string | undefined; onClo
   return (
     <Dialog title="New API key" onClose={onClose}>
       <Form submit="Create key" onSubmit={create} onCancel={onClose}>
-        <Field label="Tenant" name="tenant" value={tenant} required autoFocus={!tenant} help="The tenant's ID. The key uses the tenant's tier." />
+        <TenantField value={tenant} required autoFocus={!tenant} help="The tenant's ID. The key uses the tenant's tier." />
         <Field label="Name" name="name" required autoFocus={Boolean(tenant)} placeholder="Nightly export" />
         <Field label="Expires after" name="for" options={lives} value="90d" />
         <details>

@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import { api, ok } from "../../api/client";
 import { Dialog, exact, Field, Form, Loaded, useLoad } from "../../kit";
+import { TenantField } from "../tenants/field";
 import type { StoredRule } from "./modes";
 import { useRuleWords } from "./rulewords";
 import { NoExpiry } from "./setting";
@@ -47,7 +48,7 @@ export function Exclude({ rule: fixed, edited, onClose, ...suggested }: Props) {
         )}
         <div class="pair">
           <Field label="Route" name="route" value={route} onInput={setRoute} help="Leave blank for all." />
-          <Field label="Tenant" name="tenant" value={tenant} onInput={setTenant} help="Leave blank for all." />
+          <TenantField value={tenant} onInput={setTenant} help="Leave blank for all." />
         </div>
         <Field label="Argument" name="argument" value={given.argument} help="For example, json.note. Leave blank for the whole request." />
         {rule && (fixed ?? message) ? <Trial rule={rule} tenant={tenant.trim()} route={route.trim()} /> : null}

@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import { api, ApiError, ok } from "../../api/client";
 import { Dialog, exact, Field, Form, whole } from "../../kit";
+import { TenantField } from "../tenants/field";
 import { byName, isSetting, modesIn, withRule, type Firewall, type Mode, type Route, type StoredRule } from "./modes";
 import { changeRule, freeName } from "./stored";
 
@@ -50,7 +51,7 @@ export function Setting({ firewall, edited, onClose }: Props) {
         <div class="pair">
           <Field label="Route" name="route" value={route} onInput={setRoute}
             options={[["", "All routes"], ...[...names].map((name) => [name, name] as const)]} />
-          <Field label="Tenant" name="tenant" value={tenant} onInput={setTenant} help="Leave blank for all." />
+          <TenantField value={tenant} onInput={setTenant} help="Leave blank for all." />
         </div>
         {mode && <Effect before={f} rule={plan({ ...given, reason: "" })[1]} />}
         <Field label="Threshold" name="threshold" type="whole" value={edited?.threshold}

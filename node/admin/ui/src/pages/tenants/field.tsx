@@ -1,0 +1,50 @@
+import { useRef, useState } from "preact/hooks";
+import { api, ok } from "../../api/client";
+import { Field, Name, useLoad } from "../../kit";
+
+interface Props {
+  value?: string | undefined;
+  help?: string;
+  required?: boolean;
+  autoFocus?: boolean;
+  onInput?: (tenant: string) => void;
+}
+
+/**
+ * A field for a tenant's id, which offers the tenants whose name or id contains the text. Only the operator's choice
+ * turns a name into an id, because a tenant may name itself after another one.
+ */
+export function TenantField({ help, onInput, ...rest }: Props) {
+  const [q, setQ] = useState("");
+  const box = useRef<HTMLDivElement>(null);
+  const found = useLoad(async (signal) => (q ? (await ok(api.GET("/api/v1/usage", { params: { query: { q, limit: 5 } }, signal }))).items : []), [q]);
+  const tenants = found.data ?? [];
+  const offered = tenants.filter((t) => t.tenant !== q);
+  const name = tenants.find((t) => t.tenant === q)?.name;
+  const type = (text: string) => {
+    setQ(text.trim());
+    onInput?.(text);
+  };
+  const pick = (id: string) => {
+    const input = box.current?.querySelector("input");
+    if (!input) return;
+    input.value = id;
+    input.focus();
+    type(id);
+  };
+  return (
+    <div ref={box} class="picker">
+      <Field {...rest} label="Tenant" name="tenant" onInput={type}
+        help={found.error ? "The search has failed. Enter the tenant's ID." : name ? <>This is <Name>{name}</Name>.</> : help} />
+      {offered.length > 0 && (
+        <div role="group" aria-label="Matching tenants">
+          {offered.map((t) => (
+            <button key={t.tenant} type="button" onClick={() => pick(t.tenant)}>
+              <bdi>{t.name ?? t.tenant}</bdi> {t.name && <small>{t.tenant}</small>}
+            </button>
+          ))}
+        </div>
+      )}
+    </div>
+  );
+}
