@@ -47,6 +47,9 @@ routes:
 			t.Errorf("%s: exit code %d, %s", args[0], code, said)
 		}
 	}
+	if link, said, _ := run(t, "ui", "--config", g.Config); !strings.HasPrefix(link, "https://"+address+"/ui/") {
+		t.Errorf("the link is %q, want one with HTTPS; %s", link, said)
+	}
 	writeCert(t, dir, "admin", 2, "localhost")
 	g.Eventually(testkit.Timeout, func() error {
 		if _, _, code := run(t, remote...); code != 0 {

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 
 	"sluice/conf"
 	"sluice/internal/textfile"
@@ -23,6 +24,23 @@ func adminURL(a *conf.Admin) string {
 		return "https://" + a.Address
 	}
 	return a.Address
+}
+
+// tlsURL returns the URL of an admin listener with TLS, or "". It prefers a name, since few certificates have addresses.
+func tlsURL(a *conf.Admin) string {
+	if a.TLS == nil {
+		return ""
+	}
+	if base, ok := baseURL(a.URL); ok && strings.HasPrefix(base, "https://") {
+		return base
+	}
+	_, port, _ := net.SplitHostPort(a.Address) // the configuration has checked it
+	for _, name := range a.Hosts {
+		if name != "" && !strings.ContainsAny(name, "*$") { // neither a wildcard nor a variable that is not set here
+			return "https://" + net.JoinHostPort(name, port)
+		}
+	}
+	return "https://" + strings.TrimPrefix(adminURL(a), "https://")
 }
 
 func isThisMachine(host string) bool {

@@ -30,6 +30,7 @@ type Target struct {
 
 	// The first call sets these.
 	base   string // without a trailing slash
+	page   string // the base for browsers, if it is another one
 	secret conf.Secret
 	http   *http.Client
 
@@ -148,6 +149,7 @@ func (t *Target) findAddress(latest string) error {
 			return err
 		}
 		address = adminURL(&doc.Admin)
+		t.page = tlsURL(&doc.Admin)
 	}
 	var ok bool
 	t.base, ok = baseURL(address)

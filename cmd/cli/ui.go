@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -41,5 +42,5 @@ func SignInLink(ctx context.Context, base string, token conf.Secret, lasts time.
 func (t *Target) signInLink(ctx context.Context, lasts time.Duration) (string, error) {
 	var made struct{ Path string }
 	err := t.Call(ctx, http.MethodPost, "/api/v1/session:link", members{"for": lasts.String()}, &made)
-	return t.base + made.Path, err
+	return cmp.Or(t.page, t.base) + made.Path, err
 }
