@@ -64,15 +64,16 @@ type candidate struct {
 	name string
 }
 
-// leaders returns the tenants that lead by more than minWeight, and have sent a request since the last call.
-func (b *ballot) leaders() (list []*candidate) {
+// leaders returns the tenants without a place that lead by more than minWeight, and have voted since the last call.
+func (b *ballot) leaders(hasPlace func(tenant string) bool) (list []*candidate) {
 	for i := range b.slots {
 		slot := &b.slots[i]
 		if slot.state.Load() != nameReady {
 			continue
 		}
 		_, mark := b.slotOf(slot.name)
-		if vote := slot.vote.Load(); vote&^leadMask == mark && isLabel(slot.name) && slot.name != other {
+		vote := slot.vote.Load()
+		if vote&^leadMask == mark && isLabel(slot.name) && slot.name != other && !hasPlace(slot.name) {
 			list = append(list, &candidate{rank{weight: vote & leadMask}, slot.name})
 		}
 		slot.state.Store(nameEmpty)

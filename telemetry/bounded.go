@@ -99,6 +99,15 @@ func (b *bounded[K, V]) replace(old, k K, v *V) {
 	b.m.Store(&next)
 }
 
+// remove frees the places of the published keys for which del returns true.
+func (b *bounded[K, V]) remove(del func(K, *V) bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	next := maps.Clone(*b.m.Load())
+	maps.DeleteFunc(next, del)
+	b.m.Store(&next)
+}
+
 // all yields every value, the shared one included. It waits for insertions, so the caller must hold no lock that
 // make takes.
 func (b *bounded[K, V]) all(yield func(*V) bool) {

@@ -138,6 +138,9 @@ func (m *Metrics) gather(s scrape) {
 	for t := range m.tenants.all {
 		s.byClass("sluice_tenant_requests_total", t.cells.sum, t.name)
 	}
+	for t := range m.rejected.all {
+		s.emit("sluice_tenant_rejections_total", float64(t.count.Load()), t.name)
+	}
 	m.live.gatherTenants(s)
 	m.places.mu.Unlock()
 	for o := range m.operations.all {

@@ -51,6 +51,7 @@ type Metrics struct {
 	services  *bounded[string, ServiceMetrics]
 	listeners *bounded[string, ListenerMetrics]
 	tenants   *bounded[string, TenantMetrics]
+	rejected  *bounded[string, rejectedTenant]
 	limits    *bounded[string, LimitMetrics]
 	failures  *counters
 
@@ -102,6 +103,9 @@ func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
 		return t
 	})
 	m.places.ballot.Store(newBallot())
+	m.rejected = newBounded(o.MaxTenants, other, m.capped("sluice_tenant_rejections_total"),
+		func(name string) *rejectedTenant { return &rejectedTenant{name: name} })
+	m.places.rejectedBallot.Store(newBallot())
 	m.limits = newBounded(o.MaxNames, other, m.capped("sluice_limit_decisions_total"), func(name string) *LimitMetrics {
 		return &LimitMetrics{m.stripes, name, newCells(n, len(limitResults)*len(zones))}
 	})
@@ -330,6 +334,7 @@ func (m *Metrics) Observe(o *Observation) {
 	weight := uint64(1)
 	if o.Status == http.StatusTooManyRequests {
 		o.Tenant.cells.add(s, slotRejections, 1)
+		m.countRejection(o.TenantID)
 		weight = rejectionWeight
 	}
 	if o.Tenant == m.tenants.overflow && o.TenantID != "" {

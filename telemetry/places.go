@@ -11,7 +11,7 @@ import (
 	"sluice/telemetry/series"
 )
 
-// There are three kinds of places: a tenant's counter of requests, its live block, and the block of a pair. A free
+// There are four kinds of places: a tenant's counters of requests and of 429s, its live block, and a pair's. A free
 // place goes to the first that comes. After that, places change hands by weight, and slowly, because each change ends
 // series in Prometheus and begins new ones.
 const (
@@ -24,13 +24,14 @@ const (
 
 // places is the state of the reviews.
 type places struct {
-	ballot  atomic.Pointer[ballot]
-	watched atomic.Pointer[func() Watched] // nil: nobody is
+	ballot         atomic.Pointer[ballot]
+	rejectedBallot atomic.Pointer[ballot]
+	watched        atomic.Pointer[func() Watched] // nil: nobody is
 
 	mu        sync.Mutex // held by a review and by a scrape, so that a scrape sees each place once
 	reviewSec int64      // guarded by mu, like the fields below
 	// The exchanges of each kind that later reviews have to earn back.
-	counters, blocks, pairs int
+	counters, blocks, pairs, rejected int
 }
 
 // Watched has the tenants that keep their places, because an alert would otherwise end without reason. Those that are
@@ -103,10 +104,11 @@ func (m *Metrics) reviewPlaces(now int64) {
 	}
 	halves := now/halfLifeSec != p.reviewSec/halfLifeSec
 	p.reviewSec = now
+	m.reviewRejected(now, halves)
 	all := m.weighTenants(now)
 	watched := m.markWatched(all)
 	votes := p.ballot.Load()
-	leaders := slices.DeleteFunc(votes.leaders(), func(c *candidate) bool { return m.tenants.has(c.name) })
+	leaders := votes.leaders(m.tenants.has)
 	for name, named := range watched {
 		if named && len(all) >= m.tenants.limit && !m.tenants.has(name) && isLabel(name) && name != other {
 			leaders = slices.DeleteFunc(leaders, func(c *candidate) bool { return c.name == name })
