@@ -192,7 +192,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	})
 	a.policies, err = policies.New(doc, policies.Options{
 		Pools: &a.databases, Clock: a.clock,
-		Config: a.inFile, Bypasses: a.bypasses,
+		Config: a.inFile, Bypasses: a.bypasses, SecurityLog: a.events,
 		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
 		Follow: func(objects []store.Object, all bool) {
 			revisions.Follow(objects, all)

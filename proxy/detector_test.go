@@ -33,6 +33,8 @@ func (l *textLog) Write(line []byte) {
 	l.all.Write(append(line, '\n'))
 }
 
+func (l *textLog) WritePriority(line []byte) { l.Write(line) }
+
 func (l *textLog) text() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

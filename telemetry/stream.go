@@ -56,6 +56,8 @@ type Sink interface {
 	// Offer passes whole lines. One goroutine calls it. It must never wait and must not keep a reference to
 	// lines. It drops and counts what it cannot hold.
 	Offer(lines []byte)
+	// OfferPriority is Offer with [PriorityBytes] more room. It may be called during a call of Offer.
+	OfferPriority(lines []byte)
 	// Run delivers the offered lines until ctx is done; the stream then offers no more. When Run returns, no
 	// goroutine of the sink is left.
 	Run(ctx context.Context) error
@@ -96,6 +98,7 @@ type Stream struct {
 	unallocated atomic.Int64 // batches that may still be allocated
 	dropped     atomic.Uint64
 	failing     Throttle
+	priority    shard // the lines of WritePriority that wait for the disk; its buffer is none of the batches
 }
 
 // output writes the batches to a file or pipe. One goroutine calls it, except sweep.
@@ -118,6 +121,16 @@ type shard struct {
 	closed bool   // guarded by mu; Run has ended
 
 	_ [64]byte // keeps the next shard's lock on another cache line
+}
+
+// take removes and returns the batch. When final is set, the shard accepts no more lines.
+func (sh *shard) take(final bool) []byte {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	batch := sh.batch
+	sh.batch = nil
+	sh.closed = sh.closed || final
+	return batch
 }
 
 // OpenStream opens the file now, so that a wrong path or permission fails at startup. Nothing is written
@@ -182,6 +195,29 @@ func (s *Stream) Write(line []byte) {
 		b = append(append(b, line...), '\n')
 	}
 	s.end(i, b)
+}
+
+// PriorityBytes is the room that a stream and each of its sinks reserve for [Stream.WritePriority].
+const PriorityBytes = 4 << 20
+
+// WritePriority is Write for rare lines that a flood of others must not push out. The file has them within a second.
+func (s *Stream) WritePriority(line []byte) {
+	p := &s.priority
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed || len(line) >= s.o.MaxLine {
+		s.dropped.Add(1)
+		return
+	}
+	line = append(bytes.Clone(line), '\n')
+	for _, sink := range s.o.Sinks {
+		sink.OfferPriority(line)
+	}
+	if len(p.batch)+len(line) > PriorityBytes {
+		s.dropped.Add(1)
+	} else if s.out != nil {
+		p.batch = append(p.batch, line...)
+	}
 }
 
 // begin locks a shard and returns its number, and the batch to which one line of at most maxLine bytes may be
@@ -279,6 +315,9 @@ func (s *Stream) Run(ctx context.Context) error {
 			open = false
 		}
 	}
+	s.priority.mu.Lock()
+	s.priority.closed = true
+	s.priority.mu.Unlock()
 	close(s.disk)
 	endSinks()
 	running.Wait()
@@ -290,12 +329,7 @@ func (s *Stream) Run(ctx context.Context) error {
 func (s *Stream) flush(final bool) {
 	var joined []byte
 	for i := range s.shards {
-		sh := &s.shards[i]
-		sh.mu.Lock()
-		batch := sh.batch
-		sh.batch = nil
-		sh.closed = sh.closed || final
-		sh.mu.Unlock()
+		batch := s.shards[i].take(final)
 		switch {
 		case batch == nil:
 		case joined == nil:
@@ -358,11 +392,14 @@ func (s *Stream) runDisk(ctx context.Context) error {
 	for {
 		select {
 		case batch, ok := <-s.disk:
+			s.write(s.priority.take(false))
 			if !ok {
 				return s.out.close()
 			}
 			s.write(batch)
+			s.free <- batch[:0] // never waits, see Stream
 		case <-idle.C:
+			s.write(s.priority.take(false))
 			s.report(s.out.idle(), 0)
 		}
 		idle.Reset(idleEvery)
@@ -370,10 +407,12 @@ func (s *Stream) runDisk(ctx context.Context) error {
 }
 
 func (s *Stream) write(batch []byte) {
+	if len(batch) == 0 {
+		return
+	}
 	if n, err := s.out.write(batch); err != nil {
 		s.drop(batch[n:], err)
 	}
-	s.free <- batch[:0] // never waits, see Stream
 }
 
 // drop counts the lines that could not be written.

@@ -31,6 +31,8 @@ func (r *recorder) Offer(lines []byte) {
 	r.ends += bytes.Count(lines, []byte{'\n'})
 }
 
+func (r *recorder) OfferPriority(lines []byte) { r.Offer(lines) }
+
 func (r *recorder) Run(ctx context.Context) error {
 	<-ctx.Done()
 	r.mu.Lock()
@@ -147,5 +149,21 @@ func TestOnlySinks(t *testing.T) {
 	stop()
 	if sink.count() != 1 {
 		t.Errorf("%d lines, want 1", sink.count())
+	}
+}
+
+func TestAFloodLeavesRoomForPriorityLines(t *testing.T) {
+	out, sink := &memory{}, &recorder{}
+	s := newStream(StreamOptions{Buffer: 2 * batchSize, Sinks: []Sink{sink}}.withDefaults(), out)
+	for len(s.full) < cap(s.full) && s.Dropped() < 100_000 {
+		s.Write([]byte("attack"))
+	}
+	s.WritePriority([]byte("change"))
+	runStream(t, s)()
+	s.WritePriority([]byte("change")) // too late
+	for name, text := range map[string]string{"file": out.lines.String(), "sink": sink.lines.String()} {
+		if n := strings.Count(text, "change\n"); n != 1 {
+			t.Errorf("the %s has the line %d times, want once", name, n)
+		}
 	}
 }

@@ -23,6 +23,7 @@ import (
 	"sluice/proxy/quota"
 	"sluice/telemetry"
 	"sluice/tenant/store"
+	"sluice/waf/event"
 )
 
 // Policies are the settings of tenants, tiers and keys that operators change at run time. The store keeps
@@ -58,15 +59,16 @@ func storeURL(doc *conf.Document) string {
 
 // Options connect policies with the other components.
 type Options struct {
-	Config     func() *conf.Document // the configuration in force
-	Pools      *store.Pools          // the connections of this process
-	Clock      clock.Clock
-	Gateway    *proxy.Gateway
-	Replicated *replicated.Store
-	Bypasses   api.Temporary[tenantapi.Bypass]
-	Health     *telemetry.Health
-	Metrics    *telemetry.Metrics
-	Log        *slog.Logger
+	Config      func() *conf.Document // the configuration in force
+	Pools       *store.Pools          // the connections of this process
+	Clock       clock.Clock
+	Gateway     *proxy.Gateway
+	Replicated  *replicated.Store
+	Bypasses    api.Temporary[tenantapi.Bypass]
+	Health      *telemetry.Health
+	Metrics     *telemetry.Metrics
+	Log         *slog.Logger
+	SecurityLog *event.Log
 	// Follow is called with the objects that have changed, or with all, for those that the gateway does not apply.
 	Follow func(objects []store.Object, all bool)
 }
@@ -236,7 +238,8 @@ func (p *Policies) announce(by store.Entry, objects []store.Object) {
 	}
 	for _, o := range objects {
 		by.Kind, by.ID = o.Kind, o.ID
-		logCall(p.o.Log, &by)
+		by.After = o.Body
+		p.logCall(&by)
 	}
 }
 

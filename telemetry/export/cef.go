@@ -23,6 +23,7 @@ type securityEvent struct {
 	Target    string     `json:"target"`
 	Reason    string     `json:"reason"`
 	By        string     `json:"by"`
+	Details   string     `json:"details"`
 	Until     time.Time  `json:"until"`
 	Count     float64    `json:"count"`
 	Limit     float64    `json:"limit"`
@@ -36,6 +37,7 @@ var cefKinds = map[string]struct {
 	name     string
 	severity int
 }{
+	"audit":      {"Operator action", 3},
 	"ban":        {"Request met a ban", 5},
 	"ban_made":   {"Ban made", 7},
 	"ban_over":   {"Ban over", 2},
@@ -76,6 +78,7 @@ func appendCEF(dst, line []byte, version, node string) []byte {
 	dst = cefField(dst, "requestClientApplication", e.Agent)
 	dst = cefField(dst, "reason", e.Reason)
 	dst = cefField(dst, "suser", e.By)
+	dst = cefField(dst, "msg", e.Details)
 	if !e.Until.IsZero() {
 		dst = cefField(dst, "end", strconv.FormatInt(e.Until.UnixMilli(), 10))
 	}

@@ -283,3 +283,16 @@ func TestAFileThatCannotBeRemovedHoldsUpNothing(t *testing.T) {
 		t.Errorf("head: %q, %v; want the second file's lines, and the error", lines, err)
 	}
 }
+
+func TestAFullBufferTakesPriorityLines(t *testing.T) {
+	out, err := Open(Options{Buffer: len(someLines(0, 10))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	out.Offer(someLines(0, 10))
+	out.Offer(someLines(20, 21))
+	out.OfferPriority(someLines(10, 11))
+	if got, want := out.queue.take(maxDelivery), someLines(0, 11); !bytes.Equal(got, want) {
+		t.Errorf("the queue has %s, want %s", got, want)
+	}
+}

@@ -99,7 +99,7 @@ func Open(o Options) (*Output, error) {
 	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
 	o.Buffer = cmp.Or(o.Buffer, 8<<20)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	out := &Output{o: o, queue: queue{limit: o.Buffer, wake: wait.NewSignal()}, linger: batchDelay}
+	out := &Output{o: o, queue: queue{wake: wait.NewSignal()}, linger: batchDelay}
 	if p, ok := o.Protocol.(requester); ok {
 		p.limitRequests(o.Timeout)
 	}
@@ -117,8 +117,13 @@ func Open(o Options) (*Output, error) {
 }
 
 // Offer accepts whole lines; see [telemetry.Sink].
-func (o *Output) Offer(lines []byte) {
-	if !o.queue.push(lines) {
+func (o *Output) Offer(lines []byte) { o.offer(lines, o.o.Buffer) }
+
+// OfferPriority accepts lines even if those of Offer have filled the buffer.
+func (o *Output) OfferPriority(lines []byte) { o.offer(lines, o.o.Buffer+telemetry.PriorityBytes) }
+
+func (o *Output) offer(lines []byte, limit int) {
+	if !o.queue.push(lines, limit) {
 		o.dropped.Add(countLines(lines))
 	}
 }

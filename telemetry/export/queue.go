@@ -11,19 +11,18 @@ import (
 //
 // The lines that take has returned still count against the limit, until they are released.
 type queue struct {
-	limit int
-	wake  wait.Signal // wakes the sender
+	wake wait.Signal // wakes the sender
 
 	mu     sync.Mutex
 	chunks [][]byte // oldest first
 	bytes  int
 }
 
-// push appends a copy of lines. It returns false when there is no room.
-func (q *queue) push(lines []byte) bool {
+// push appends a copy of lines. It returns false if the queue would then have more than limit bytes.
+func (q *queue) push(lines []byte, limit int) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.bytes+len(lines) > q.limit {
+	if q.bytes+len(lines) > limit {
 		return false
 	}
 	q.bytes += len(lines)

@@ -1,5 +1,5 @@
-// Package event writes the security log: one JSON line for each attack that was found and each measure
-// against attackers, in the order in which they happened.
+// Package event writes the security log: one JSON line for each attack that was found, each measure
+// against attackers and each action of an operator.
 //
 // A line begins with members of the access log, so that one search finds both: time, request_id, tenant,
 // route, status, client_ip. Then come kind and action, and the members of that kind. Text from a client is
@@ -8,6 +8,7 @@
 package event
 
 import (
+	"net/http"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -28,6 +29,7 @@ const (
 	Firewall   = "waf"          // the firewall found something in a request
 	LeakFound  = "waf_response" // the firewall found something in a response
 	Connection = "connection"   // a connection was refused or ended
+	Audit      = "audit"        // an operator has changed something, or tried to
 )
 
 // Event is one event. Zero fields are left out.
@@ -44,7 +46,8 @@ type Event struct {
 	Rule    string // the rule of the detector or of validation, or the ids of the firewall's rules
 	Target  string // the target of a ban, or the part of a request that matched
 	Reason  string // from an operator or the detector
-	By      string // who added a ban
+	By      string // who added a ban or made a change
+	Details string // the settings after a change
 	Until   time.Time
 	Strikes int
 	Count   float64
@@ -54,9 +57,15 @@ type Event struct {
 	Agent   string
 }
 
+// Writer takes the lines, as a [telemetry.Stream] does.
+type Writer interface {
+	telemetry.Writer
+	WritePriority(line []byte)
+}
+
 // Log writes events. It is safe for concurrent use. A nil Log writes nothing.
 type Log struct {
-	to     telemetry.Writer
+	to     Writer
 	redact *redact.Redactor
 
 	mu      sync.Mutex
@@ -65,7 +74,7 @@ type Log struct {
 }
 
 // New returns a log that writes to w.
-func New(w telemetry.Writer, r *redact.Redactor) *Log {
+func New(w Writer, r *redact.Redactor) *Log {
 	return &Log{to: w, redact: r, counts: make(map[[3]string]uint64)}
 }
 
@@ -85,8 +94,20 @@ func (l *Log) Write(e *Event) {
 	}
 	l.count(e)
 	line := buffers.Get().(*[telemetry.MaxLine]byte)
-	l.to.Write(l.append(line[:0], e))
+	l.to.Write(l.append(line[:0], e, l.redact.SafeText(e.Target)))
 	buffers.Put(line)
+}
+
+// WriteAudit writes an operator's action. No metric counts it, because people alert on the sum of all events.
+func (l *Log) WriteAudit(e Event) {
+	e.Kind = Audit
+	e.Reason = l.redact.SafeText(e.Reason)
+	e.Details = l.redact.SafeIdentifier(e.Details)
+	if e.Status >= http.StatusBadRequest { // its target is unchecked text, and any viewer could fill the reserve
+		l.to.Write(l.append(nil, &e, l.redact.SafeText(e.Target)))
+		return
+	}
+	l.to.WritePriority(l.append(nil, &e, l.redact.SafeIdentifier(e.Target)))
 }
 
 func (l *Log) count(e *Event) {
@@ -115,7 +136,7 @@ func (l *Log) Collect(emit telemetry.Emit) {
 	}
 }
 
-func (l *Log) append(b []byte, e *Event) []byte {
+func (l *Log) append(b []byte, e *Event, safeTarget string) []byte {
 	b = append(telemetry.AppendTime(append(b, `{"time":"`...), e.Time), '"')
 	b = telemetry.AppendMember(b, "request_id", e.RequestID, maxWord)
 	b = telemetry.AppendMember(b, "tenant", e.Tenant, maxWord)
@@ -129,9 +150,10 @@ func (l *Log) append(b []byte, e *Event) []byte {
 	b = telemetry.AppendMember(b, "kind", e.Kind, maxWord)
 	b = telemetry.AppendMember(b, "action", e.Action, maxWord)
 	b = telemetry.AppendMember(b, "rule", e.Rule, maxWord)
-	b = telemetry.AppendMember(b, "target", l.redact.SafeText(e.Target), 2*maxWord)
+	b = telemetry.AppendMember(b, "target", safeTarget, 2*maxWord)
 	b = telemetry.AppendMember(b, "reason", e.Reason, maxText)
 	b = telemetry.AppendMember(b, "by", e.By, maxWord)
+	b = telemetry.AppendMember(b, "details", e.Details, 3*maxText)
 	if !e.Until.IsZero() {
 		b = append(telemetry.AppendTime(append(b, `,"until":"`...), e.Until), '"')
 	}

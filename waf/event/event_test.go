@@ -16,6 +16,8 @@ type lines []string
 
 func (l *lines) Write(line []byte) { *l = append(*l, string(line)) }
 
+func (l *lines) WritePriority(line []byte) { *l = append(*l, "priority "+string(line)) }
+
 func full() *Event {
 	at := time.Date(2026, 11, 26, 12, 0, 0, 123e6, time.UTC)
 	return &Event{
@@ -92,3 +94,16 @@ func TestALineAllocatesLittle(t *testing.T) {
 type nothing struct{}
 
 func (nothing) Write([]byte) {}
+
+func (nothing) WritePriority([]byte) {}
+
+func TestChangesHavePriorityAndAreNotCounted(t *testing.T) {
+	var got lines
+	l := New(&got, redact.Default())
+	l.WriteAudit(Event{Status: 200, Target: "tenant org_Ho9dE2vKq1XsB7tT"})
+	l.WriteAudit(Event{Status: 403})
+	if !strings.HasPrefix(got[0], "priority") || !strings.Contains(got[0], "org_Ho9dE2vKq1XsB7tT") || got[1][0] != '{' {
+		t.Errorf("got %q, want the change with priority and its id, and the failure without priority", got)
+	}
+	l.Collect(func(name string, _ float64, labels ...string) { t.Errorf("%s counts %v", name, labels) })
+}

@@ -52,7 +52,7 @@ func (c *Call) EntryAt(now time.Time, status int) store.Entry {
 	e.Operator = c.By.Name
 	e.Role = c.By.Role.String()
 	if c.Customer != nil {
-		e.Role = customerRole
+		e.Role = CustomerRole
 	}
 	e.Method = c.By.Method
 	e.Address = c.From.String()

@@ -64,5 +64,5 @@ type Customer struct {
 // Tenant returns the tenant that the credential names.
 func (c *Customer) Tenant() string { return c.Identity.Tenant }
 
-// customerRole is the role of customers in the audit log.
-const customerRole = "customer"
+// CustomerRole is the role of customers in the audit log.
+const CustomerRole = "customer"

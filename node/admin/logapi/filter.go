@@ -145,4 +145,6 @@ func isOf(l *logFields, name string) bool {
 func isRefused(kind int) bool { return kind >= outcomeAuth }
 
 // eventKinds are the kinds of lines in the security log.
-var eventKinds = []string{"ban", "ban_made", "ban_over", "detector", "validation", "waf", "waf_response", "connection"}
+var eventKinds = []string{
+	"audit", "ban", "ban_made", "ban_over", "detector", "validation", "waf", "waf_response", "connection",
+}
