@@ -35,15 +35,16 @@ func (req *request) capture() *payload.Capture {
 	return req.response.Capture
 }
 
-// endCapture writes the payload's log line. If the request was rejected before beginCapture, the line has only
-// headers.
+// endCapture writes the payload's log line. Of a body that was not forwarded, it has what the stages have read.
 func (req *request) endCapture() {
 	capture, r := req.capture(), req.head.HTTP
 	if capture == nil {
 		return
 	}
 	req.caller.StripCredentials() // the request may have been rejected before this was done
-	if r.ContentLength > 0 && req.body.Received() == r.ContentLength {
+	rest, complete := req.body.Unfiltered()
+	capture.Request(r.Header, rest)
+	if complete || r.ContentLength > 0 && req.body.Received() == r.ContentLength {
 		capture.RequestEnded() // a body of known length is read without waiting for its end
 	}
 	capture.End(&req.record, r.URL.RawQuery, r.Header, req.response.Header())

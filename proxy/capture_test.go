@@ -99,3 +99,35 @@ func TestPayloadsAreCapturedOnTheirWay(t *testing.T) {
 		t.Error("captured without a rule")
 	}
 }
+
+func TestACaptureHasWhatWasReadAndRespondedWithoutTheService(t *testing.T) {
+	g := described(t, ", validate: enforce", `
+  - {path: /private, service: app}
+  - {path: /fixed, auth: none, respond: {status: 200, text: hello}}
+waf: {mode: block}
+`)
+	g.deps.Payloads.Use([]payload.Rule{{Name: "all", Sample: 1, Until: time.Now().Add(time.Hour)}})
+	for _, c := range []struct {
+		path, name, response string
+		read                 bool
+	}{
+		{"/api/items", "far too long", "#/name", true},
+		{"/api/items", "<script>alert(1)</script>", `"status":403`, true},
+		{"/api/items", "valid", "valid", true},
+		{"/fixed", "valid", "hello", true},
+		{"/private", "valid", `"status":401`, false},
+	} {
+		body := `{"password":"hunter2","name":"` + c.name + `"}`
+		g.send("POST", c.path, "application/json", body)
+		var want any
+		if c.read {
+			want = strings.Replace(body, "hunter2", "[redacted:field]", 1)
+		}
+		v := g.payloads.next(t)
+		response, _ := v["response_body"].(string)
+		isCut := v["request_cut"] != nil || v["response_cut"] != nil
+		if v["request_body"] != want || !strings.Contains(response, c.response) || isCut {
+			t.Errorf("%+v is captured as %v", c, v)
+		}
+	}
+}

@@ -42,7 +42,8 @@ func (req *request) reject(rej *reject.Rejection) {
 	req.setResponseHeaders()
 	// For a gRPC call, the log has the status that others get, and not the 200 that carries the gRPC status.
 	w.RecordHead(rej.Code.Status, rej.Code.Word)
-	w.BodyBytes += int64(prepared.Write(w.HTTP))
+	req.capture() // an earlier stage than beginCapture may have rejected the request
+	w.WriteRejection(&prepared)
 }
 
 // explainUnreadBody returns the rejection for a body whose reading has failed with err.
@@ -124,6 +125,9 @@ func (req *request) sendDirect(status int, content []byte) {
 	req.response.WriteHead(status, response.FromRoute)
 	if req.head.HTTP.Method != http.MethodHead && len(content) > 0 {
 		req.response.WriteBody(content)
+	}
+	if c := req.response.Capture; c != nil {
+		c.ResponseEnded()
 	}
 }
 

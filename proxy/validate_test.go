@@ -352,3 +352,12 @@ func TestOddPartsOfADocumentAreWarnings(t *testing.T) {
 		t.Errorf("%v, %v", revision, problems)
 	}
 }
+
+func TestTheAccessLogNamesTheInvalidField(t *testing.T) {
+	g := described(t, ", validate: enforce", "")
+	g.send("POST", "/api/items", "application/json", `{"name":"much too secret"}`)
+	got, _ := g.lines()[0]["error"].(string)
+	if !strings.HasPrefix(got, "body #/name: ") || strings.Contains(got, "secret") {
+		t.Errorf("the error is %q, want the field without its value", got)
+	}
+}

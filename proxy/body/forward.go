@@ -76,6 +76,15 @@ func (b *Request) Forward(reserved ReservedFields) io.Reader {
 // Received returns how many bytes of the client's body have been forwarded or replaced. Any goroutine may call it.
 func (b *Request) Received() int64 { return b.received.Load() }
 
+// Unfiltered returns the client's bytes that were read ahead and that no filter has seen, and whether the body ends
+// with them. Forwarding must not be in progress.
+func (b *Request) Unfiltered() (rest []byte, complete bool) {
+	if b.replaced {
+		return nil, true
+	}
+	return b.ahead.data[b.offset:], b.complete
+}
+
 // epoch lets a monotonic time fit into an atomic integer.
 var epoch = time.Now()
 

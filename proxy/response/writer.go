@@ -82,6 +82,16 @@ func (w *Writer) WriteBody(content []byte) {
 	_ = w.EndBody(int64(n), nil)
 }
 
+// WriteRejection sends a rejection, whose head the caller has recorded.
+func (w *Writer) WriteRejection(r *reject.Response) {
+	to := w.HTTP
+	if w.Capture != nil {
+		to = captured{to, w.Capture}
+		w.Capture.ResponseEnded()
+	}
+	w.BodyBytes += int64(r.Write(to))
+}
+
 // Body returns the writer for the body. The caller ends it with EndBody.
 func (w *Writer) Body() io.Writer {
 	to := w.HTTP

@@ -2,6 +2,7 @@ package validate
 
 import (
 	"cmp"
+	"errors"
 	"mime"
 	"net/http"
 	"strings"
@@ -140,6 +141,7 @@ func (c *Check) judgeFaults(faults []openapi.Fault, unread bool) *reject.Rejecti
 		return nil
 	}
 	rej := &reject.Rejection{Code: reject.Invalid, Faults: make([]problem.Fault, len(faults))}
+	rej.Cause = errors.New(placeOf(faults[0]) + ": " + faults[0].Detail)
 	for i, f := range faults {
 		if f.Type == openapi.Unsupported {
 			rej.Code = reject.MediaType
@@ -184,14 +186,14 @@ func (c *Check) recordInvalid(faults []openapi.Fault, rejected bool) {
 	}
 	operation := cmp.Or(c.Request.Record.Operation, "none")
 	c.Metrics.Invalid(c.Document.service, operation, action)
-	f := faults[0]
-	target := f.In
-	if place := cmp.Or(f.Pointer, f.Name); place != "" {
-		target += " " + place
-	}
 	ev := c.Events.SecurityEvent(event.Validation, action, status)
-	ev.Rule, ev.Target = f.Type, target
+	ev.Rule, ev.Target = faults[0].Type, placeOf(faults[0])
 	ev.Reason = "not as the document says: " + operation
 	ev.Count, ev.Limit = float64(len(faults)), 1
 	c.SecurityLog.Write(&ev)
+}
+
+// placeOf names the invalid part of a request, such as "body #/price".
+func placeOf(f openapi.Fault) string {
+	return strings.TrimSpace(f.In + " " + cmp.Or(f.Pointer, f.Name))
 }
