@@ -18,8 +18,13 @@ import (
 // back in time are not spent twice. Where the authority may not know the predecessor's rows, they are among
 // the allocation tables, and are presented like those of any incarnation that cannot present them itself.
 //
+// When the two processes read different clocks, the state is only the term. A restarted node must wait for
+// three seconds before it has a vote, since it may have followed a term that it does not remember. A
+// successor remembers.
+//
 // The format, integers as varints unless a size is given:
 //
+//	a term alone: a message, see wire.go
 //	head:  version (1)  'h'  self (8)  length, term as a message  transferred (1)
 //	       completeTermID  Redis's greatest term  quorateNS  termNS  startNS  contactNS
 //	       members: count, and of each: name (8)  joinedNS  and of others than self
@@ -214,28 +219,38 @@ func appendRuns(b []byte, runs []core.Run) []byte {
 // the member Member. ErrMessage means that the predecessor's version is unknown; the node can start without
 // the state. After any other error the node has loaded a part, and cannot be used.
 func (n *Node) ImportState(part []byte) error {
-	if len(part) < 2 || (part[0] != stateVersion && part[0] != stateWitnessed) {
+	if len(part) > 1 && (part[0] == stateVersion || part[0] == stateWitnessed) {
+		r := wireReader{fields.Of(part[2:])}
+		switch part[1] {
+		case stateHead:
+			n.readHead(&r)
+		case stateTables:
+			for !r.Bad() && len(r.Rest()) > 0 {
+				n.readTable(&r)
+			}
+			if n.inherited {
+				n.tables.transferredTo = len(n.tables.list)
+			}
+		case stateLosses:
+			n.readLosses(&r)
+		default:
+			return ErrMessage
+		}
+		if r.Bad() || len(r.Rest()) > 0 {
+			return errState
+		}
+		return nil
+	}
+	m, err := Parse(part)
+	if err != nil {
+		return err
+	}
+	if m.Kind != MsgTerm || m.Term == nil {
 		return ErrMessage
 	}
-	r := wireReader{fields.Of(part[2:])}
-	switch part[1] {
-	case stateHead:
-		n.readHead(&r)
-	case stateTables:
-		for !r.Bad() && len(r.Rest()) > 0 {
-			n.readTable(&r)
-		}
-		if n.inherited {
-			n.tables.transferredTo = len(n.tables.list)
-		}
-	case stateLosses:
-		n.readLosses(&r)
-	default:
-		return ErrMessage
-	}
-	if r.Bad() || len(r.Rest()) > 0 {
-		return errState
-	}
+	n.term = *m.Term
+	n.termID = m.Term.ID
+	n.mayVote = true
 	return nil
 }
 
