@@ -191,9 +191,9 @@ func (a *asyncInspection) enqueue() {
 	a.firewall.background.Go(func() {
 		began := time.Now()
 		v := a.run(a.policy.settings.Gate)
-		if v.Overload {
+		deadline := began.Add(a.policy.backgroundGate.Time)
+		if v.Overload && time.Now().Before(deadline) {
 			// It waits outside of the inspection, whose unpacked and parsed body the budget does not know.
-			deadline := began.Add(a.policy.backgroundGate.Time)
 			leave := a.awaitSlot(deadline)
 			began = time.Now()
 			if leave != nil {

@@ -116,7 +116,7 @@ func (x *Exchange) End(o outcome.Outcome) {
 		gaveUp := o.By == outcome.Client && !o.Charged()
 		if (o.By.IsServices() || gaveUp) && x.madeItFail(mayBeMisrouted || gaveUp) {
 			o = outcome.Outcome{By: outcome.Client}
-			if x.wasCancelled() { // otherwise the server may have failed all the same
+			if x.wasCancelled() || x.gotError() { // beside a repeated id, the server may have failed all the same
 				x.Record.Outcome = telemetry.OutcomeCancelled
 			}
 		}
