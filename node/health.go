@@ -51,14 +51,9 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("tls", a.certs.Trouble())
 		a.health.Degrade("alerts", a.alerts.trouble())
 		a.health.Degrade("notices", a.notices.Trouble())
-		a.health.Degrade("disk", a.unsavedState())
+		a.health.Degrade("disk", telemetry.Troubles(a.replicated.Trouble(), a.policies.Store.SnapshotTrouble()))
 	}
 	return liveMemory.Stop(context.WithoutCancel(ctx))
-}
-
-// unsavedState returns what a restart would lose because it cannot be written, or nil.
-func (a *app) unsavedState() error {
-	return telemetry.Troubles(a.replicated.Trouble(), a.policies.Store.SnapshotTrouble())
 }
 
 // awaitingRestart returns which changed settings are not in force, or nil.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/hkdf"
 	"crypto/sha256"
@@ -72,7 +73,7 @@ const limitsKeyFile = "limits.key"
 // limitsSecret returns the secret for hashing the names of buckets. It is zero on a single node, which
 // shares no buckets.
 func limitsSecret(doc *conf.Document) (secret [16]byte, err error) {
-	if doc.Redis == nil && doc.Cluster == nil {
+	if isStandalone(doc) {
 		return secret, nil
 	}
 	text := doc.Limits.Key.Reveal()
@@ -92,8 +93,7 @@ func limitsSecret(doc *conf.Document) (secret [16]byte, err error) {
 		}
 	}
 	sum := sha256.Sum256([]byte("sluice limits\x00" + text))
-	copy(secret[:], sum[:])
-	return secret, nil
+	return [16]byte(sum[:16]), nil
 }
 
 // Intervals of watchLimits.
@@ -142,9 +142,7 @@ func (a *app) watchLimits(ctx context.Context) error {
 			if time.Since(began) > limitsReadyTimeout {
 				err = nil
 			}
-			if strangers != nil {
-				err = strangers
-			}
+			err = cmp.Or(strangers, err)
 			if nameTaken != nil {
 				err = nameTaken
 				began = time.Now() // the timeout counts from when the cluster has this node

@@ -3,6 +3,7 @@ package node
 import (
 	"strconv"
 
+	"sluice/internal/fields"
 	"sluice/limiter/redis"
 	"sluice/node/admin/configapi"
 	"sluice/telemetry"
@@ -27,12 +28,7 @@ func (a *app) collectConfig(emit telemetry.Emit) {
 }
 
 // number returns 1 for true and 0 for false, as metrics need it.
-func number(yes bool) float64 {
-	if yes {
-		return 1
-	}
-	return 0
-}
+func number(yes bool) float64 { return float64(fields.Flag(yes)) }
 
 // collectUpstreams emits a metric for each state of an endpoint: 1 for the current one, and 0 for the others.
 func (a *app) collectUpstreams(emit telemetry.Emit) {

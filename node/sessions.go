@@ -31,19 +31,17 @@ func (a *app) newLogins(doc *conf.Document) (s *login.Service, err error) {
 
 // sessionPeers implements [session.Peers].
 type sessionPeers struct {
-	topic *query.Topic[session.Request, session.Response]
+	*query.Topic[session.Request, session.Response]
 }
 
 func (p sessionPeers) Names() (names []string) {
-	for _, m := range p.topic.Others() {
+	for _, m := range p.Others() {
 		names = append(names, m.Name)
 	}
 	return names
 }
 
 func (p sessionPeers) Ask(ctx context.Context, name string, q *session.Request) *session.Response {
-	a, _ := p.topic.AskByName(ctx, name, q) // its only error is that there is no response
+	a, _ := p.AskByName(ctx, name, q) // its only error is that there is no response
 	return a
 }
-
-func (p sessionPeers) ExchangeTime(name string) time.Duration { return p.topic.ExchangeTime(name) }

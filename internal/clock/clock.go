@@ -106,3 +106,7 @@ func (c Clock) Trouble() error {
 	named := strings.Join(differences[:min(len(differences), mostNamed)], ", ")
 	return fmt.Errorf("other clocks differ from this node's: %s; synchronise them by NTP", named)
 }
+
+// Earliest and Latest are min and max for times. Of equal times, they return the first.
+func Earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
+func Latest(times ...time.Time) time.Time   { return slices.MaxFunc(times, time.Time.Compare) }

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"sluice/internal/clock"
 )
 
 // Limits of failed logins.
@@ -54,10 +56,7 @@ func (t *loginThrottle) failed(a netip.Addr) {
 	if !known && len(t.full) >= maxThrottled {
 		t.forget(now)
 	}
-	if full.Before(now) {
-		full = now
-	}
-	t.full[who] = full.Add(loginRefill)
+	t.full[who] = clock.Latest(full, now).Add(loginRefill)
 }
 
 // forget makes room: it removes addresses with a full burst, or else the one with the shortest wait.

@@ -74,7 +74,9 @@ func New(deps Deps) *Server {
 	for _, group := range deps.Groups {
 		group.AddRoutes(s.route)
 	}
-	s.mux.HandleFunc("/", s.unrouted)
+	s.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		api.RefuseUnrouted(w, r, s.mux, "The admin listener has no such path.")
+	})
 	return s
 }
 
@@ -104,11 +106,6 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Collect emits the server's metrics. Pass it to [telemetry.Metrics.Collect].
 func (s *Server) Collect(emit telemetry.Emit) {
 	emit("sluice_admin_login_failures_total", float64(s.failures.Load()))
-}
-
-// unrouted responds to requests without a route.
-func (s *Server) unrouted(w http.ResponseWriter, r *http.Request) {
-	api.RefuseUnrouted(w, r, s.mux, "The admin listener has no such path.")
 }
 
 // EndStreams ends streams that have no end of their own, such as a log that is followed. Pass it to

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sluice/internal/must"
-	"sluice/internal/wait"
 	"sluice/telemetry"
 	"sluice/tenant/auth"
 	"sluice/tenant/store"
@@ -39,32 +38,23 @@ func (p *Policies) loadClaims(objects []store.Object, all bool) {
 	p.o.Gateway.TenantClaims().Load(saved, all)
 }
 
-// saveClaims writes what tokens have said to the database, until ctx ends.
+// saveClaims writes what tokens have said to the database.
 func (p *Policies) saveClaims(ctx context.Context) {
-	claims := p.o.Gateway.TenantClaims()
-	save := func(ctx context.Context) {
-		if !p.Store.Up() {
-			return
-		}
-		var objects []store.Object
-		for tenant, c := range claims.Unsaved(claimsBatch) {
-			objects = append(objects, store.Object{
-				Kind: store.KindClaims, ID: tenant, Body: must.JSON(c), UpdatedMS: time.Now().UnixMilli(),
-			})
-		}
-		if len(objects) == 0 {
-			return
-		}
-		if err := p.Store.Mirror(ctx, objects); err != nil {
-			p.o.Log.Debug("the tiers and names of tokens are not in the database yet", telemetry.KeyError, err)
-		}
+	if !p.Store.Up() {
+		return
 	}
-	for range wait.Ticks(ctx, claimsInterval) {
-		save(ctx)
+	var objects []store.Object
+	for tenant, c := range p.o.Gateway.TenantClaims().Unsaved(claimsBatch) {
+		objects = append(objects, store.Object{
+			Kind: store.KindClaims, ID: tenant, Body: must.JSON(c), UpdatedMS: time.Now().UnixMilli(),
+		})
 	}
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-	defer cancel()
-	save(last)
+	if len(objects) == 0 {
+		return
+	}
+	if err := p.Store.Mirror(ctx, objects); err != nil {
+		p.o.Log.Debug("the tiers and names of tokens are not in the database yet", telemetry.KeyError, err)
+	}
 }
 
 // claimsIdleTime is how long a tenant has sent no token before its claims may expire. The database learns of a token up

@@ -61,8 +61,7 @@ func (m *mirror) merge(objects []store.Object, all bool) {
 			continue
 		}
 		var f mirroredEntry
-		err := json.Unmarshal(o.Body, &f)
-		if err != nil {
+		if err := json.Unmarshal(o.Body, &f); err != nil {
 			m.log.Warn("a ban or bypass in the database cannot be read", "kind", o.Kind, "object", o.ID, telemetry.KeyError, err)
 			continue
 		}

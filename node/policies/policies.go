@@ -15,6 +15,7 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/clock"
+	"sluice/internal/fields"
 	"sluice/internal/step"
 	"sluice/internal/wait"
 	"sluice/node/admin/api"
@@ -92,9 +93,7 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	o.Health.Degrade("store", errors.New("the database has not responded yet"))
 	o.Health.Set("policies", errors.New("the policies could not be read yet, from the database or from the disk"))
 	o.Replicated.Watch(storeKind, func([]replicated.Change) { p.Store.Wake() })
-	p.mirror.store = p.Store
-	p.mirror.replicated = o.Replicated
-	p.mirror.log = o.Log
+	p.mirror = mirror{store: p.Store, replicated: o.Replicated, log: o.Log}
 	return p, nil
 }
 
@@ -106,8 +105,8 @@ func (p *Policies) Run(ctx context.Context) error {
 	defer p.Store.Close()
 	var background sync.WaitGroup
 	defer background.Wait()
-	background.Go(func() { p.saveKeyUses(ctx) })
-	background.Go(func() { p.saveClaims(ctx) })
+	background.Go(func() { saveEvery(ctx, keyUseInterval, p.saveKeyUses) })
+	background.Go(func() { saveEvery(ctx, claimsInterval, p.saveClaims) })
 	background.Go(func() { p.prune(ctx) })
 	background.Go(func() { p.mirror.Run(ctx) })
 	return p.Store.Follow(ctx, func(objects []store.Object, all bool) {
@@ -192,10 +191,12 @@ func (p *Policies) pruneOnce(ctx context.Context) error {
 const keyUseInterval = 30 * time.Second
 
 func (p *Policies) saveKeyUses(ctx context.Context) {
-	save := func(ctx context.Context) {
-		p.o.Gateway.Keys().SaveUses(func(used map[string]time.Time) error { return p.Store.Touch(ctx, used) })
-	}
-	for range wait.Ticks(ctx, keyUseInterval) {
+	p.o.Gateway.Keys().SaveUses(func(used map[string]time.Time) error { return p.Store.Touch(ctx, used) })
+}
+
+// saveEvery calls save after each period, and once more when ctx has ended.
+func saveEvery(ctx context.Context, period time.Duration, save func(context.Context)) {
+	for range wait.Ticks(ctx, period) {
 		save(ctx)
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
@@ -220,11 +221,7 @@ func (p *Policies) Collect(emit telemetry.Emit) {
 	if !p.Store.Configured() {
 		return
 	}
-	up := 0.0
-	if p.Store.Up() {
-		up = 1
-	}
-	emit("sluice_store_up", up, p.Store.Dialect())
+	emit("sluice_store_up", float64(fields.Flag(p.Store.Up())), p.Store.Dialect())
 	emit("sluice_store_errors_total", float64(p.Store.Errors()), p.Store.Dialect())
 }
 

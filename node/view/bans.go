@@ -68,15 +68,13 @@ func (n *BanNodes) local(_ context.Context, q *banRequest) *banResponse {
 func (n *BanNodes) NodesWith(ctx context.Context, l bans.List, t bans.Target) banapi.Nodes {
 	responses, missing := n.topic.Ask(ctx, &banRequest{List: l, Target: &t})
 	b := banapi.Nodes{Nodes: []string{}, Waiting: []string{}, Missing: api.NotNil(missing)}
-	for name, a := range responses {
-		if a.InForce {
+	for _, name := range slices.Sorted(maps.Keys(responses)) {
+		if responses[name].InForce {
 			b.Nodes = append(b.Nodes, name)
 		} else {
 			b.Waiting = append(b.Waiting, name)
 		}
 	}
-	slices.Sort(b.Nodes)
-	slices.Sort(b.Waiting)
 	return b
 }
 

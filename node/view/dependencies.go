@@ -20,14 +20,10 @@ func (v *Cluster) Dependencies(ctx context.Context) clusterapi.Dependencies {
 		for _, s := range a.Signals {
 			switch s.Kind {
 			case alert.RedisDown:
-				if d.Redis == nil {
-					d.Redis = new(clusterapi.Dependency)
-				}
+				d.Redis = cmp.Or(d.Redis, new(clusterapi.Dependency))
 				d.Redis.Without += int(s.Value)
 			case alert.StoreDown:
-				if d.Database == nil {
-					d.Database = &clusterapi.Dependency{Engine: s.Labels["engine"]}
-				}
+				d.Database = cmp.Or(d.Database, &clusterapi.Dependency{Engine: s.Labels["engine"]})
 				d.Database.Without += int(s.Value)
 			case alert.Certificate:
 				name, end := s.Labels["name"], now.Add(time.Duration(s.Value)*time.Second)

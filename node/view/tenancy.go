@@ -147,8 +147,7 @@ const (
 // Uses implements [usageapi.Group]. It waits only for the first list and, for a short time, when settings
 // have changed since the latest list. So operators see the changes that they have made.
 func (t *Tenancy) Uses(ctx context.Context) (*usageapi.TenantUsages, error) {
-	timeout := time.NewTimer(tenantListTimeout)
-	defer timeout.Stop()
+	timeout := time.After(tenantListTimeout)
 	for began, waiting := time.Now(), true; ; {
 		policies := t.policies()
 		t.mu.Lock()
@@ -166,7 +165,7 @@ func (t *Tenancy) Uses(ctx context.Context) (*usageapi.TenantUsages, error) {
 		t.wanted.Send()
 		select {
 		case <-made:
-		case <-timeout.C:
+		case <-timeout:
 			waiting = false
 		case <-ctx.Done():
 			return nil, errors.New("the tenants could not be counted in time")
@@ -176,14 +175,13 @@ func (t *Tenancy) Uses(ctx context.Context) (*usageapi.TenantUsages, error) {
 
 // Run updates the list until ctx ends.
 func (t *Tenancy) Run(ctx context.Context) error {
-	tick := time.NewTicker(tenantListInterval)
-	defer tick.Stop()
+	tick := time.Tick(tenantListInterval)
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-t.wanted:
-		case <-tick.C:
+		case <-tick:
 			t.mu.Lock()
 			idle := time.Since(t.lastAsked) > tenantListIdle
 			if idle {
@@ -373,7 +371,6 @@ func (t *Tenancy) History(ctx context.Context, tenant string, d time.Duration, b
 	h := liveapi.TenantHistory{Series: map[string]liveapi.History{}, Missing: missing}
 	parts := map[string][][]series.Step{}
 	for node, a := range responses {
-		h.Nodes = append(h.Nodes, node)
 		for name, steps := range a.History {
 			if len(steps) > 0 {
 				name = cmp.Or(name, node)
@@ -381,13 +378,12 @@ func (t *Tenancy) History(ctx context.Context, tenant string, d time.Duration, b
 			}
 		}
 	}
-	slices.Sort(h.Nodes)
+	h.Nodes = slices.Sorted(maps.Keys(responses))
 	for name, histories := range parts {
 		starts, points, err := series.MergeHistories(histories...)
-		if err != nil { // a node has another version: show the data of the others
-			continue
+		if err == nil { // otherwise a node has another version: show the data of the others
+			h.Series[name] = liveapi.History{Starts: starts, Points: points}
 		}
-		h.Series[name] = liveapi.History{Starts: starts, Points: points}
 	}
 	return h
 }

@@ -173,9 +173,7 @@ func CompileKey(k *store.Key, superAdmin string, providers auth.Providers) (*aut
 			Subjects: k.Subjects(providers.GlobalSubject), Key: k.MakerKey(),
 		}
 	}
-	if superAdmin != "" {
-		out.Identity.SuperAdmin = out.Identity.Has(superAdmin)
-	}
+	out.Identity.SuperAdmin = superAdmin != "" && out.Identity.Has(superAdmin)
 	if p := k.Rotated; p != nil && len(p.Hash) == len(auth.KeyHash{}) {
 		out.Previous, out.PreviousUntil = auth.KeyHash(p.Hash), p.Until
 	}

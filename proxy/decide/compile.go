@@ -144,9 +144,7 @@ func (c *Compiler) compileRule(doc *conf.Document, path string, r *conf.Route, d
 	severity := conf.SeverityError
 	if d.rule != nil {
 		severity = conf.SeverityWarning
-		if d.rule.UsesClaims() {
-			c.ReadsClaims = true
-		}
+		c.ReadsClaims = c.ReadsClaims || d.rule.UsesClaims()
 		if r.Auth == "none" && d.rule.UsesCaller() {
 			severity, problems = conf.SeverityError, []rule.Problem{{
 				Message: "with auth: none the caller is not known", Hint: "write auth: required or auth: optional",

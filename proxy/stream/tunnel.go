@@ -170,28 +170,24 @@ func (t *Tunnel) pump(dst, src net.Conn, ws *frameWriter, early []byte) (n int64
 }
 
 // pass writes the bytes of one side to the other.
-func (t *Tunnel) pass(dst net.Conn, ws *frameWriter, p []byte) error {
+func (t *Tunnel) pass(dst net.Conn, ws *frameWriter, p []byte) (err error) {
 	if len(p) == 0 {
 		return nil
 	}
+	closes := false
 	if ws == nil {
-		_, err := dst.Write(p)
-		return t.noteWriteError(dst, err)
+		_, err = dst.Write(p)
+	} else {
+		closes, err = ws.write(p)
 	}
-	closes, err := ws.write(p)
 	if closes {
 		t.endedBy(dst == t.upstream) // the side that sent the first close frame ended it
 		if ws == t.toUpstream && t.reason.Load() != nil {
 			t.closeSides() // the client has answered the gateway's close frame: there is nothing to wait for
 		}
 	}
-	return t.noteWriteError(dst, err)
-}
-
-// noteWriteError records a side that accepts no more data.
-func (t *Tunnel) noteWriteError(dst net.Conn, err error) error {
 	if err != nil {
-		t.endedBy(dst == t.client)
+		t.endedBy(dst == t.client) // it accepts no more data
 	}
 	return err
 }

@@ -105,15 +105,11 @@ func saneQuery(query string) bool {
 	if err != nil || !utf8.ValidString(text) {
 		return false
 	}
-	for i := range len(text) {
-		c := text[i]
+	return !strings.ContainsFunc(text, func(c rune) bool {
 		isControl := c < 0x20 || c == 0x7f
 		isSpace := c == '\n' || c == '\r' || c == '\t' // text areas of forms send these
-		if isControl && !isSpace {
-			return false
-		}
-	}
-	return true
+		return isControl && !isSpace
+	})
 }
 
 // depthOf returns how deep arrays and objects are nested in a JSON text. For other text the result has no meaning.

@@ -129,15 +129,12 @@ func (c *Check) judgeFaults(faults []openapi.Fault, unread bool) *reject.Rejecti
 	} else if unread {
 		faults = []openapi.Fault{{In: "body", Type: "too_large", Detail: "is too large to be looked at"}}
 	}
-	switch {
-	case len(faults) == 0:
-		return nil
-	case undecided: // neither valid nor invalid: the service decides, and the operator is told
-		c.recordInvalid(faults, false)
+	if len(faults) == 0 {
 		return nil
 	}
-	c.recordInvalid(faults, c.Document.rejects)
-	if !c.Document.rejects {
+	rejects := c.Document.rejects && !undecided // if undecided, the service decides, and the operator is told
+	c.recordInvalid(faults, rejects)
+	if !rejects {
 		return nil
 	}
 	rej := &reject.Rejection{Code: reject.Invalid, Faults: make([]problem.Fault, len(faults))}

@@ -216,9 +216,7 @@ func (a *archive) writers() (map[string]*kept, error) {
 		if s.place != a.place && s.database != a.database {
 			continue
 		}
-		if writers[s.writer] == nil {
-			writers[s.writer] = new(kept)
-		}
+		writers[s.writer] = cmp.Or(writers[s.writer], new(kept))
 		writers[s.writer].segments = append(writers[s.writer].segments, s)
 	}
 	scanned := map[string]scan{}

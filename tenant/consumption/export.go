@@ -1,6 +1,7 @@
 package consumption
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -127,10 +128,7 @@ func (m *Meter) sealInherited(ctx context.Context) {
 
 // Problems returns why events wait for an operator, as of the last minute. It does not block.
 func (m *Meter) Problems() []billing.Problem {
-	if problems := m.problems.Load(); problems != nil {
-		return *problems
-	}
-	return nil
+	return *cmp.Or(m.problems.Load(), new([]billing.Problem))
 }
 
 // findProblems updates the result of Problems. That stays while the database is away, which has an alert of its own.

@@ -20,11 +20,12 @@ func NamedRoutes[T any, P store.Policy[T]](
 	r Router, collection, kind string, most int, check func(*Call, string, *T) []Fault,
 ) {
 	read := func(_ *Call, o store.Object) (T, error) { return store.Parse[T, P](o) }
+	remove := func(c *Call, name string, match int64) error { return c.Remove(kind, name, match) }
 	n, path := named[T, P]{Stored[T]{kind, read}, most, check}, "/api/v1/"+collection
 	r.Viewer("GET "+path, n.list)
 	r.Viewer("GET "+path+"/{name}", n.Get("name"))
 	r.Admin("PUT "+path+"/{name}", n.put)
-	r.Admin("DELETE "+path+"/{name}", deleteObject(kind, "name"))
+	r.Admin("DELETE "+path+"/{name}", WithObject(kind, "name", remove))
 }
 
 func (n named[T, P]) list(c *Call) error {
@@ -76,11 +77,6 @@ func WithObject(kind, wildcard string, h func(c *Call, id string, match int64) e
 		}
 		return h(c, c.Path(wildcard), match)
 	}
-}
-
-// deleteObject returns the handler that deletes the object which a wildcard of the path names.
-func deleteObject(kind, wildcard string) Handler {
-	return WithObject(kind, wildcard, func(c *Call, id string, match int64) error { return c.Remove(kind, id, match) })
 }
 
 // ObjectName returns the name in the path, if it is valid.

@@ -60,3 +60,10 @@ func WithTenant(h func(c *Call, id string) error) Handler {
 		return h(c, id)
 	}
 }
+
+// WithTenantAndBody is [WithTenant] and then [WithBody].
+func WithTenantAndBody[T any](h func(c *Call, id string, body T) error) Handler {
+	return WithTenant(func(c *Call, id string) error {
+		return WithBody(func(c *Call, body T) error { return h(c, id, body) })(c)
+	})
+}

@@ -11,17 +11,17 @@ import (
 // maxWarnings limits the warning headers of one response, because a call may concern many tenants.
 const maxWarnings = 10
 
-// Warn adds text, which must be ASCII, to the response as a [WarningHeader]. Self-service responses get no warnings.
-func (c *Call) Warn(text string) {
+// Warn adds each text, which must be ASCII, to the response as a [WarningHeader]. Self-service responses get none.
+func (c *Call) Warn(texts ...string) {
 	h := c.W.Header()
-	if c.Customer != nil || slices.Contains(h[WarningHeader], text) {
-		return
-	}
-	switch n := len(h[WarningHeader]); {
-	case n < maxWarnings:
-		h.Add(WarningHeader, text)
-	case n == maxWarnings:
-		h.Add(WarningHeader, "There are more warnings.")
+	for _, text := range texts {
+		switch n := len(h[WarningHeader]); {
+		case c.Customer != nil, slices.Contains(h[WarningHeader], text):
+		case n < maxWarnings:
+			h.Add(WarningHeader, text)
+		case n == maxWarnings:
+			h.Add(WarningHeader, "There are more warnings.")
+		}
 	}
 }
 

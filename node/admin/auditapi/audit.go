@@ -73,10 +73,7 @@ func (g *Group) listAudit(c *api.Call) error {
 // listAuditKinds lists the values by which the audit log can be filtered with kind.
 func (g *Group) listAuditKinds(c *api.Call) error {
 	kinds, err := g.Store.AuditKinds(c.R.Context())
-	if err != nil {
-		return api.StoreError("audit", store.Object{}, "", err)
-	}
-	return c.OK(api.List[string]{Items: api.NotNil(kinds)})
+	return c.Result(api.List[string]{Items: api.NotNil(kinds)}, api.StoreError("audit", store.Object{}, "", err))
 }
 
 // withoutHash removes the hashes of a key, which nobody needs to see.

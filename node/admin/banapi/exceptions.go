@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"sluice/internal/clock"
 	"sluice/node/admin/api"
 	"sluice/waf/bans"
 )
@@ -46,9 +47,7 @@ func (g *Group) exception(e bans.Entry, ban *bans.Entry) bans.Entry {
 	if was == nil {
 		return e
 	}
-	if was.Until.After(e.Until) {
-		e.Until = was.Until
-	}
+	e.Until = clock.Latest(e.Until, was.Until)
 	e.Reason = was.Reason
 	e.Bans = slices.Compact(slices.Sorted(slices.Values(append(e.Bans, was.Bans...))))
 	size := 0
@@ -68,10 +67,7 @@ const maxBansText = 300
 // allowedUntil returns the expiry of an exception from ban. It is capped at bans.MaxFor from now, because a ban in the
 // configuration file may be permanent.
 func allowedUntil(ban *bans.Entry) time.Time {
-	if last := time.Now().Add(bans.MaxFor); ban.Until.After(last) {
-		return last
-	}
-	return ban.Until
+	return clock.Earliest(ban.Until, time.Now().Add(bans.MaxFor))
 }
 
 // newExceptions returns the allowances for the targets that a new ban leaves out.
@@ -109,9 +105,7 @@ func (g *Group) followBan(t bans.Target, now *bans.Entry) error {
 				continue
 			}
 			e.Bans = append(e.Bans, target)
-			if allowedUntil(ban).After(e.Until) {
-				e.Until = allowedUntil(ban)
-			}
+			e.Until = clock.Latest(e.Until, allowedUntil(ban))
 		}
 		var err error
 		if len(e.Bans) == 0 {

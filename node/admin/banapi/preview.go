@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/clock"
 	"sluice/node/admin/api"
 	"sluice/node/admin/logapi"
 	"sluice/waf/bans"
@@ -130,9 +131,7 @@ func mergeSuspects(items []Suspect) []Suspect {
 		key := who{x.Target, x.Rule}
 		if was, ok := all[key]; ok {
 			x.Count, x.Banned = max(x.Count, was.Count), x.Banned || was.Banned
-			if was.Seen.After(x.Seen) {
-				x.Seen = was.Seen
-			}
+			x.Seen = clock.Latest(x.Seen, was.Seen)
 		}
 		all[key] = x
 	}

@@ -74,10 +74,8 @@ func (g *Group) config(c *api.Call) error {
 		return c.Text("application/yaml", text)
 	case "json":
 		var tree map[string]any
-		if err := yaml.Unmarshal(text, &tree); err != nil {
-			return err
-		}
-		return c.OK(tree)
+		err := yaml.Unmarshal(text, &tree)
+		return c.Result(tree, err)
 	}
 	return api.BadParameter("format", "is not yaml or json")
 }

@@ -157,8 +157,5 @@ func ParseRouteQuery(given url.Values) (*RouteQuery, error) {
 		}
 		q.Header.Add(strings.TrimSpace(name), strings.TrimSpace(value))
 	}
-	if len(faults) > 0 {
-		return nil, api.Invalid(faults...)
-	}
-	return q, nil
+	return q, faults.Err()
 }

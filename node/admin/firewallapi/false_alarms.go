@@ -114,11 +114,9 @@ func (g *Group) allowRequest(c *api.Call) error {
 		return err
 	}
 	if !c.DryRun {
-		if err := g.writeExclusions(c, x, given.Reason); err != nil {
-			return err
-		}
+		err = g.writeExclusions(c, x, given.Reason)
 	}
-	return c.OK(x)
+	return c.Result(x, err)
 }
 
 // falseAlarm finds the exclusions that a request needs. It replays the request if a node still has it, and otherwise

@@ -90,10 +90,8 @@ func (g *Group) List(c *api.Call) error {
 		return err
 	}
 	g.addLastUse(c, page.Items)
-	if err := g.addStates(c, page.Items); err != nil {
-		return err
-	}
-	return c.OK(page)
+	err = g.addStates(c, page.Items)
+	return c.Result(page, err)
 }
 
 // addLastUse sets when keys were last used on any node.

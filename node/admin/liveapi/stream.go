@@ -86,8 +86,7 @@ func (g *Group) liveStream(c *api.Call) error {
 	if _, err := fmt.Fprint(c.W, "retry: 1000\n\n"); err != nil {
 		return nil // the caller has gone
 	}
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+	tick := time.Tick(time.Second)
 	for {
 		now := time.Now()
 		e := f.at(c.StreamsContext(), now.Unix(), g, scope)
@@ -97,7 +96,7 @@ func (g *Group) liveStream(c *api.Call) error {
 		if _, err := fmt.Fprintf(c.W, "id: %d\nevent: traffic\ndata: %s\n\n", last, text); err != nil || out.Flush() != nil {
 			return nil // the caller has gone
 		}
-		if wait.For(ctx, tick.C) != nil || !c.StillAuthorized("the stream of live figures has ended") {
+		if wait.For(ctx, tick) != nil || !c.StillAuthorized("the stream of live figures has ended") {
 			return nil
 		}
 	}

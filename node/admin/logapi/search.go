@@ -144,11 +144,8 @@ func (g *Group) searchLog(c *api.Call) error {
 		}
 		return true
 	})
-	if err != nil {
-		return SearchError(err)
-	}
 	response.Next, response.Scanned.Next = response.Scanned.Next, ""
-	return c.OK(response)
+	return c.Result(response, SearchError(err))
 }
 
 // SearchError turns the error of a search into one of the API.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"sluice/internal/clock"
 )
 
 // Tally is the number of requests by their outcome.
@@ -78,11 +80,9 @@ func countLines(ctx context.Context, n Node, q Query) (c counted) {
 			c.from = c.First
 			return c
 		case err != nil, slice.NotInFile:
-			c.responded = false
-			return c
+			return counted{}
 		case q.Count != nil && (slice.Gone || slice.Counts == nil): // the file is gone, or the node has another version
-			c.responded = false
-			return c
+			return counted{}
 		}
 		c.responded = true
 		c.sampled = c.sampled || slice.Sample
@@ -120,9 +120,7 @@ func CountNodes(
 		s.Nodes, s.Sample = append(s.Nodes, nodes[i].Name), s.Sample || a.sampled
 		if a.from > 0 {
 			s.Complete = false
-			if from := time.UnixMilli(a.from).UTC(); from.After(s.Since) {
-				s.Since = from
-			}
+			s.Since = clock.Latest(s.Since, time.UnixMilli(a.from).UTC())
 		}
 		all.add(&a.Counts)
 	}

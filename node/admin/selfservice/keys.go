@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"time"
 
-	"sluice/conf"
 	"sluice/node/admin/api"
 	"sluice/node/admin/keyapi"
 	"sluice/tenant/auth"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -213,7 +213,7 @@ func (s *Handler) within(c *api.Call, bound *store.Key, whose string, k *store.K
 	if body.Limit != nil {
 		b.Limit = new(*cmp.Or(bound.Limit, new(store.Limit)))
 		b.Limit.Requests = body.Limit.Requests
-		b.Limit.Per = cmp.Or(body.Limit.Per, periodOf(b.Limit))
+		b.Limit.Per = cmp.Or(body.Limit.Per, plan.Window(*b.Limit))
 	}
 	if body.Expires != nil || body.For != "" {
 		b.Expires, b.For = body.Expires, body.For
@@ -262,7 +262,7 @@ func excesses(k, bound *store.Key) (pointers []string) {
 	if bound.Limit != nil && k.Limit.Requests > bound.Limit.Requests {
 		pointers = append(pointers, "#/limit/requests")
 	}
-	if bound.Limit != nil && periodOf(k.Limit) != periodOf(bound.Limit) { // another window begins another count
+	if bound.Limit != nil && plan.Window(*k.Limit) != plan.Window(*bound.Limit) { // another window begins another count
 		pointers = append(pointers, "#/limit/per")
 	}
 	if !bound.Expires.IsZero() && k.Expires.After(bound.Expires) {
@@ -270,6 +270,3 @@ func excesses(k, bound *store.Key) (pointers []string) {
 	}
 	return pointers
 }
-
-// periodOf returns the window of a key's limit.
-func periodOf(l *store.Limit) conf.Period { return cmp.Or(l.Per, conf.Period(time.Hour)) }

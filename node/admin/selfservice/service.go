@@ -132,8 +132,7 @@ const (
 
 // admitCustomer checks the permissions and the parameters of a call against the document.
 func (s *Handler) admitCustomer(c *api.Call) error {
-	needs := c.Operation().Text("x-needs")
-	if err := s.checkCustomer(c, needs); err != nil {
+	if err := s.checkCustomer(c, c.Operation().Text("x-needs")); err != nil {
 		return err
 	}
 	return c.CheckQuery()

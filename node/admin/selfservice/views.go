@@ -285,7 +285,7 @@ func ownKeyOf(k keyapi.Key) ownKey {
 		out.RotatedBy = cmp.Or(k.Holder().Subject, k.Tenant)
 	}
 	if k.Limit != nil {
-		out.Limit = &ownKeyLimit{Requests: k.Limit.Requests, Per: periodOf(k.Limit)}
+		out.Limit = &ownKeyLimit{Requests: k.Limit.Requests, Per: plan.Window(*k.Limit)}
 	}
 	if k.Rotated != nil {
 		out.PreviousUntil = k.Rotated.Until

@@ -147,20 +147,14 @@ func (k sessionKind) endSome(c *api.Call, body endSessionsBody) error {
 	found, missing := k.end(c, body.sessionFilter)
 	result := EndedSessions{len(found), missing}
 	c.RecordChange(k.name, cmp.Or(body.Subject, body.Tenant, body.Application), body.sessionFilter, result)
-	if err := endsSaved(k.store); err != nil {
-		return err
-	}
-	return c.OK(result)
+	return c.Result(result, endsSaved(k.store))
 }
 
 func (g *Group) renewSessionSecret(c *api.Call, _ struct{ Reason string }) error {
 	all := sessionKind{has: func(*session.Record) bool { return true }, store: g.Sessions}.find(c, sessionFilter{})
 	result := EndedSessions{len(all), g.Sessions.RenewSecret(c.R.Context())}
 	c.RecordChange("session-secret", "", nil, result)
-	if err := endsSaved(g.Sessions); err != nil {
-		return err
-	}
-	return c.OK(result)
+	return c.Result(result, endsSaved(g.Sessions))
 }
 
 // endsSaved returns an error if the revocation of sessions could not be saved, so that a restart would undo it.

@@ -55,7 +55,7 @@ func (g *Group) prepareLimits(c *api.Call, id string, t *store.Tenant, patch map
 		var warnings []string
 		// A route without a limit has none to copy.
 		*t, warnings, _ = plan.Set(in, *t, o, func(l *store.Limit) { keepOneSize(l, change) })
-		Warn(c, warnings)
+		c.Warn(warnings...)
 	}
 	if len(quota) > 0 {
 		set(plan.Override{Kind: plan.OfQuota}, quota)
@@ -70,13 +70,6 @@ func (g *Group) prepareLimits(c *api.Call, id string, t *store.Tenant, patch map
 		ownQuota = nil
 	}
 	return amountsWithoutEffect(in, amounts, ownQuota).Err()
-}
-
-// Warn adds the warnings of package plan to the response.
-func Warn(c *api.Call, warnings []string) {
-	for _, text := range warnings {
-		c.Warn(text)
-	}
 }
 
 // keepOneSize makes a limit have only the requests or the budget that a merge patch gives it.
@@ -119,7 +112,7 @@ func (g *Group) warnOfLimits(c *api.Call, id string, t *store.Tenant) error {
 	}
 	in, err := g.planOf(c, id, cmp.Or(t.Tier, g.Facts(id, "").TokenTier))
 	if err == nil {
-		Warn(c, plan.Warnings(in, t))
+		c.Warn(plan.Warnings(in, t)...)
 	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"sluice/internal/clock"
 	"sluice/node/admin/api"
 	"sluice/tenant/plan"
 	"sluice/tenant/store"
@@ -25,7 +26,7 @@ func (g *Group) KeyRaise(c *api.Call, b *RaiseBody, k store.Key) (store.Key, err
 	raise, check := g.raiseIn(b)
 	raise.Kind = plan.OfKey
 	k, warnings, err := plan.RaiseKey(k, raise, check)
-	Warn(c, warnings)
+	c.Warn(warnings...)
 	return k, err
 }
 
@@ -65,11 +66,7 @@ func checkNamedRaise(faults *api.Faults, of *plan.Limit, size store.Limit) {
 	}
 }
 
-func (g *Group) raiseTenant(c *api.Call, id string) error {
-	var body RaiseBody
-	if err := c.Decode(&body); err != nil {
-		return err
-	}
+func (g *Group) raiseTenant(c *api.Call, id string, body RaiseBody) error {
 	return g.updateTenant(c, id, func(t *store.Tenant) error {
 		if body.Name != "" && body.Route != "" {
 			return api.BadMember("#/name", "Give either the name of a limit or a route.")
@@ -84,7 +81,7 @@ func (g *Group) raiseTenant(c *api.Call, id string) error {
 			return g.nothingToRaise(in.Tier, &body)
 		}
 		*t = raised
-		Warn(c, warnings)
+		c.Warn(warnings...)
 		return err
 	})
 }
@@ -109,9 +106,7 @@ func keepEndedRaises(t *store.Tenant, stored store.Object) {
 		if _, stays := t.RouteRaises[name]; stays || now.Sub(r.Until) > plan.RecentChange {
 			continue
 		}
-		if r.Until.After(now) {
-			r.Until = now
-		}
+		r.Until = clock.Earliest(r.Until, now)
 		t.SetRouteRaise(name, r)
 	}
 }

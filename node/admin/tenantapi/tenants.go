@@ -37,9 +37,9 @@ func (g *Group) AddRoutes(r api.Router) {
 	r.Operator("PATCH /api/v1/tenants/{id}", api.WithTenant(g.patchTenant))
 	r.Operator("POST /api/v1/tenants:change", g.changeTenants)
 	r.Admin("DELETE /api/v1/tenants/{id}", api.WithObject(store.KindTenant, "id", g.deleteTenant))
-	r.Operator("POST /api/v1/tenants/{id}/suspend", api.WithTenant(g.suspendTenant))
+	r.Operator("POST /api/v1/tenants/{id}/suspend", api.WithTenantAndBody(g.suspendTenant))
 	r.Operator("POST /api/v1/tenants/{id}/resume", api.WithTenant(g.resumeTenant))
-	r.Operator("POST /api/v1/tenants/{id}/raise", api.WithTenant(g.raiseTenant))
+	r.Operator("POST /api/v1/tenants/{id}/raise", api.WithTenantAndBody(g.raiseTenant))
 	r.Viewer("GET /api/v1/tiers", g.listTiers)
 	r.Viewer("GET /api/v1/tiers/{name}", g.getTier)
 	r.Admin("PUT /api/v1/tiers/{name}", g.putTier)
@@ -242,11 +242,7 @@ func (g *Group) deleteTenant(c *api.Call, id string, match int64) error {
 	return g.writeChanges(c, []store.TenantChange{{ID: id, Match: match}})
 }
 
-func (g *Group) suspendTenant(c *api.Call, id string) error {
-	var body struct{ Reason string }
-	if err := c.Decode(&body); err != nil {
-		return err
-	}
+func (g *Group) suspendTenant(c *api.Call, id string, body struct{ Reason string }) error {
 	return g.updateTenant(c, id, func(t *store.Tenant) error { t.Suspended = body.Reason; return nil })
 }
 

@@ -174,17 +174,16 @@ func (r *Resolver) withName(c *api.Call, name string) []string {
 // findInDatabase reports whether text is the tenant of some object. Otherwise it returns the tenants to which operators
 // have given that name. The database has a change before the memory of the nodes does.
 func (r *Resolver) findInDatabase(c *api.Call, text string) (stored bool, named []string, err error) {
-	db := r.Store
-	if !db.Configured() {
+	if !r.Store.Configured() {
 		return false, nil, nil
 	}
 	ctx, cancel := context.WithTimeout(c.R.Context(), api.LookupTimeout)
 	defer cancel()
-	if _, err := db.Get(ctx, store.KindTenant, text); !errors.Is(err, store.ErrAbsent) {
+	if _, err := r.Store.Get(ctx, store.KindTenant, text); !errors.Is(err, store.ErrAbsent) {
 		return err == nil, nil, err
 	}
 	for _, kind := range []string{store.KindKey, store.KindDomain} {
-		owned, err := db.List(ctx, store.Query{Kind: kind, Tenant: text, Limit: 1})
+		owned, err := r.Store.List(ctx, store.Query{Kind: kind, Tenant: text, Limit: 1})
 		if err != nil {
 			return false, nil, err
 		}
@@ -198,14 +197,13 @@ func (r *Resolver) findInDatabase(c *api.Call, text string) (stored bool, named 
 
 // namedInDatabase returns the tenants to which operators have given a name.
 func (r *Resolver) namedInDatabase(c *api.Call, text string) (named []string, _ error) {
-	db := r.Store
-	if !db.Configured() {
+	if !r.Store.Configured() {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(c.R.Context(), api.LookupTimeout)
 	defer cancel()
 	words := append(api.PlainWords(strings.ToLower(text)), `"name":`)
-	found, err := db.Search(ctx, store.Query{Kind: store.KindTenant, Words: words}, func() []string {
+	found, err := r.Store.Search(ctx, store.Query{Kind: store.KindTenant, Words: words}, func() []string {
 		return tenantsNamed(r.Directory.Known(Search{Text: text}), text)
 	})
 	for id, o := range found {

@@ -24,14 +24,10 @@ const maxCredit = 365 * 24 * time.Hour
 // accountOf returns a tenant's account, with the credits and corrections that have not expired. If the tenant has no
 // account, it returns an empty one with revision 0.
 func accountOf(c *api.Call, tenant string) (store.Account, error) {
-	o, err := c.Get(store.KindAccount, tenant)
+	a, err := api.Load[store.Account](c, store.KindAccount, tenant)
 	if api.HasStatus(err, http.StatusNotFound) {
 		return store.Account{Tenant: tenant}, nil
 	}
-	if err != nil {
-		return store.Account{}, err
-	}
-	a, err := store.Parse[store.Account](o)
 	account.DropEnded(&a, time.Now())
 	return a, err
 }
@@ -155,11 +151,7 @@ func credit(c *api.Call, limits []Usage, body creditBody) (store.Credit, error) 
 	return credit, nil
 }
 
-func (g *Group) addCredit(c *api.Call, tenant string) error {
-	var body creditBody
-	if err := c.Decode(&body); err != nil {
-		return err
-	}
+func (g *Group) addCredit(c *api.Call, tenant string, body creditBody) error {
 	body.ID = cmp.Or(body.ID, c.NewID())
 	limits, err := g.limitsOf(c, tenant)
 	if err != nil {
@@ -209,11 +201,7 @@ func (g *Group) deleteCredit(c *api.Call, tenant string) error {
 	})
 }
 
-func (g *Group) addCorrection(c *api.Call, tenant string) error {
-	var body bookingBody
-	if err := c.Decode(&body); err != nil {
-		return err
-	}
+func (g *Group) addCorrection(c *api.Call, tenant string, body bookingBody) error {
 	if body.Reset && body.Amount != 0 {
 		return api.BadMember("#/amount", "Give either an amount or reset.")
 	}

@@ -43,9 +43,9 @@ type Group struct {
 func (g *Group) AddRoutes(r api.Router) {
 	r.Viewer("GET /api/v1/tenants/{id}/account", api.WithTenant(g.getAccount))
 	r.Viewer("GET /api/v1/tenants/{id}/ledger", api.WithTenant(g.getLedger))
-	r.Operator("POST /api/v1/tenants/{id}/credits", api.WithTenant(g.addCredit))
+	r.Operator("POST /api/v1/tenants/{id}/credits", api.WithTenantAndBody(g.addCredit))
 	r.Operator("DELETE /api/v1/tenants/{id}/credits/{credit}", api.WithTenant(g.deleteCredit))
-	r.Operator("POST /api/v1/tenants/{id}/corrections", api.WithTenant(g.addCorrection))
+	r.Operator("POST /api/v1/tenants/{id}/corrections", api.WithTenantAndBody(g.addCorrection))
 	r.Viewer("GET /api/v1/tenants/{id}/usage", api.WithTenant(g.tenantUsage))
 	r.Viewer("GET /api/v1/usage", g.listTenantUsages)
 	r.Viewer("GET /api/v1/usage/report", g.ServeReport)

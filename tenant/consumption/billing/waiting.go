@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/clock"
 	"sluice/telemetry/usage"
 	"sluice/tenant/store"
 )
@@ -104,12 +105,8 @@ func (r *unsentReader) add(c *usage.Cell, key waitingKey, detail string, events 
 		}
 		r.rows[r.export.Key][key] = row
 	}
-	if at.Before(row.From) {
-		row.From = at
-	}
-	if at.After(row.To) {
-		row.To = at
-	}
+	row.From = clock.Earliest(row.From, at)
+	row.To = clock.Latest(row.To, at)
 	row.Detail = cmp.Or(row.Detail, detail)
 	row.Events += events
 	row.Add(c)
