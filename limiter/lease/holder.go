@@ -276,7 +276,9 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 		l.served = true
 		l.overdueMS = 0
 		l.exhausted = short || (l.exhausted && wanted == core.ReportOnly)
-		l.share.reported()
+		if l.share != nil {
+			l.share.lent = 0 // the pool lacks it now
+		}
 		h.count(now, l, r)
 	}
 	a := Response{

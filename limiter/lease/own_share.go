@@ -51,7 +51,10 @@ func (h *holder) answerFromShare(now Instant, l *lease, a *Response, lack int64)
 	}
 	a.Outcome, a.Reset = Served, l.resetAfter(now)
 	a.Pool, a.Free = l.pool, l.shownFree(l.pool)
-	if !l.served && l.share != nil {
+	if s := l.share; s != nil && l.served {
+		lentInWindow := min(s.lent, s.Held+s.Log.Used())
+		a.Free = l.shownFree(max(0, l.pool-lentInWindow))
+	} else if s != nil {
 		a.Free = h.lendable(now, l)
 	}
 	return true
@@ -66,10 +69,13 @@ func (n *Node) freeInCopy(now Instant, l *lease) (free int64, known bool) {
 	}
 	t.Expire(t.at(now))
 	free = max(0, l.limit().Tokens-max(l.limit().Spent, t.Log.Used()))
-	if free > 0 && !n.KeepsCopy(l.key) && n.currentTable(l.key) == nil {
-		return 0, false
+	var voters []Member // not the members: a node that is cut off is the only one, and would seem to keep all copies
+	for _, node := range n.remainingVoters(n.term.Voters) {
+		voters = append(voters, Member(node)<<32)
 	}
-	return free, true
+	owner, replica := place(voters, l.key)
+	self := nodeOf(n.o.Self)
+	return free, free == 0 || nodeOf(owner) == self || nodeOf(replica) == self || n.currentTable(l.key) != nil
 }
 
 // pacedStock is the stock of a key while no authority answers: what its requests will use soon, and no more.
@@ -143,19 +149,9 @@ func (h *holder) ownShare(tokens int64) int64 {
 
 // endShare gives back the tokens of the share, because an authority has answered.
 func (h *holder) endShare(now Instant, l *lease) {
-	if l.share == nil {
-		return
-	}
-	if l.share.Held > 0 {
+	if l.share.held() > 0 {
 		l.repay(now, h.giveBack(l, l.share.Held))
 		h.push(l, false)
-	}
-}
-
-// reported notes that an authority has answered, so that its pool lacks what was lent until now. s may be nil.
-func (s *share) reported() {
-	if s != nil {
-		s.lent = 0
 	}
 }
 

@@ -332,9 +332,6 @@ func (n *Node) noteColdStart(now Instant) {
 
 // releaseFormer returns the tokens that this node's former incarnations held, except for so many of each key.
 func (n *Node) releaseFormer(keep func(Limit) int64) {
-	if len(n.former.incarnations) == 0 {
-		return
-	}
 	for _, k := range n.tables.list {
 		for _, r := range n.former.incarnations {
 			k.Release(r, keep(k.limit()))

@@ -109,6 +109,47 @@ func TestTheOwnShareOfANewProcessStartsFromItsCopy(t *testing.T) {
 	}
 }
 
+func TestANodeThatIsCutOffShowsWhatItKnows(t *testing.T) {
+	const served, more = 400, 100
+	for i := range 3 {
+		d, _ := upgraded(t, true, served)
+		n := d.nodes[i]
+		left := int64(deployLimit / 3)
+		if n.node.KeepsCopy(key(0)) {
+			left = deployLimit - served
+		}
+		n.cut, n.noRedis = true, true
+		d.wait(recoversWithin)
+		d.want("from the share", d.ask(more, []*node{n}), more)
+		if b := n.buckets[0]; b.tokens+b.free != left-more {
+			t.Errorf("node %d shows %d, want %d", i, b.tokens+b.free, left-more)
+		}
+	}
+}
+
+// Redis ends the write-off and drops the row, while the copies still say that it holds tokens.
+func TestARestartDoesNotRepeatAWriteOff(t *testing.T) {
+	long.Test(t)
+	d := &deploy{t: t, Simulation: start(Options{
+		Nodes: 4, Keys: 1, Limit: deployLimit, Window: time.Minute, Calm: true, Disks: true, Redis: true,
+	})}
+	d.wait(warmUp)
+	d.ask(200, d.nodes)
+	d.nodes[3].end()
+	rest := d.nodes[:3]
+	for range 4 {
+		d.useUp(0)
+		d.wait(d.Window + time.Second)
+	}
+	for _, n := range rest {
+		n.leave()
+		d.wait(5 * time.Second)
+		n.boot()
+		d.wait(15 * time.Second)
+	}
+	d.want("after the restarts", d.ask(deployLimit, rest), deployLimit)
+}
+
 // Redis expects the rows of every member, and would grant nothing for 12 s without them.
 func TestANodeLeavesWhileRedisTakesOver(t *testing.T) {
 	long.Test(t)

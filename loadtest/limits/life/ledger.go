@@ -19,7 +19,8 @@ type account struct {
 	rejected   admission   // its last costly request that was not served
 	// servedAtRest is served as of the last moment without a fault.
 	servedAtRest int64
-	// shifted is by how much its quota has been changed. A node that still has an earlier one miscounts by that.
+	// shifted is by how much its quota has been changed since all processes were new. One that still has an earlier
+	// quota miscounts by that.
 	shifted int64
 	// before is its tier before the change that is in progress.
 	before Tier
@@ -91,7 +92,7 @@ func (g *ledger) begin(c Change) {
 	switch c.Kind {
 	case LoseDisk, RestartLoseDisk:
 		g.lostDisks++
-	case FlushRedis, KillRedis, OldRedis:
+	case FlushRedis, KillRedis, OldRedis, RestartOldRedis:
 		g.lostRedis++
 	case AddNodes:
 		g.nodes += len(c.Nodes)
@@ -128,7 +129,7 @@ func (g *ledger) losesCopies() bool {
 	switch g.change.Kind {
 	case KillAll: // the counts of a node that has just gone are not on the others' disks yet
 		return slices.Contains(g.hurried, RemoveNodes)
-	case LoseDisk, RestartLoseDisk, FlushRedis, KillRedis, OldRedis:
+	case LoseDisk, RestartLoseDisk, FlushRedis, KillRedis, OldRedis, RestartOldRedis:
 		return g.lostDisks > 0 && g.lostDisks+g.lostRedis > 1
 	}
 	return false
@@ -169,8 +170,13 @@ func (g *ledger) settle() {
 	if !g.change.Hurried {
 		g.hurried, g.inFault = nil, false
 	}
+	renewAll := []Kind{Upgrade, UpgradeAndDrain, RestartAll, KillAll, ReplaceAll, AddRedis, RemoveRedis, MoveRedis}
+	allNew := slices.Contains(renewAll, g.change.Kind)
 	g.change = Change{}
 	for _, a := range g.accounts {
+		if allNew {
+			a.shifted = 0
+		}
 		a.before = g.tier(a)
 		a.largest = max(a.largest, a.before.Requests)
 	}
