@@ -104,6 +104,10 @@ func TestATestPassesFailsOrCannotTell(t *testing.T) {
 		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: 403`, "expected 403"},
 		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: 404`, "expected 404"},
 		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: {path: /a}`, "expected the path"},
+		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: 410`, "expected 410"},
+		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: 201`, "cannot tell"},
+		{"", `GET /api/items, headers: {Authorization: Bearer slc_EXAMPLE_KEY}, ` + acme + `, expect: 200`, ""},
+		{"", `GET /api/items, headers: {X-API-Key: slc_live_EXAMPLE_KEY}, ` + acme + `, expect: 200`, ""},
 		{"", `POST /mcp, as: {tenant: acme, permissions: [tools]}, expect: 415`, "cannot tell"},
 		{"", `GET /gold, ` + acme + `, expect: 200`, "404 (The routes for this request are for other tenants or tiers)"},
 		{"kubernetes: {pods: {app: sluice}}", `GET /lost, expect: {service: items}`, "rejected with 404"},
@@ -281,6 +285,11 @@ func TestATestPredictsWhatARealCallerGets(t *testing.T) {
 	)
 	const byClaim = "routes: [{path: /a, service: s, request: {path: '/{claim.region}/a'}}]\n"
 	deny := func(list string) string { return strings.Replace(small, `"off"`, `"off", ip: {deny: [`+list+`]}`, 1) }
+	const form = "headers: {Content-Type: multipart/form-data}, "
+	blocking := strings.Replace(small, `"off"`, "block", 1)
+	described := func(how string) string {
+		return strings.Replace(small, "{upstreams", "{openapi: {url: auto, validate: "+how+"}, upstreams", 1)
+	}
 	noAuth := strings.Replace(small, "auth:", "# auth:", 1)
 	for _, c := range []struct{ file, test, want string }{
 		{deny("192.0.2.0/24, 191.0.0.0/8") + open, "expect: 200", ""},
@@ -290,6 +299,13 @@ func TestATestPredictsWhatARealCallerGets(t *testing.T) {
 		{small + byClaim, acme + "expect: {service: s}", ""},
 		{small + byClaim, acme + "expect: 400", "cannot tell"},
 		{small + byClaim, "as: {claims: {iss: 'https://id.example/', aud: api, org_id: acme}}, expect: 400", ""},
+		{small + byClaim, acme + "expect: 403", "expected 403"},
+		{small + open, form + "expect: 403", "expected 403"},
+		{blocking + open, form + "expect: 403", "cannot tell"},
+		{blocking + open, "headers: {Content-Type: application/json, Content-Encoding: gzip}, expect: 403", "cannot tell"},
+		{blocking + open, "headers: {Content-Type: multipart/form-data; boundary=a}, expect: 403", "expected 403"},
+		{described("enforce") + open, form + "expect: 404", "cannot tell"},
+		{described("enforce, undocumented: pass") + open, form + "expect: 404", "expected 404"},
 		{noAuth + open, acme + "expect: 200", ""},
 		{noAuth + strings.Replace(mTLS, "ca: c", "ca: c, tenant: dns", 1) + closed, acme + "expect: 200", ""},
 		{small + mTLS + open, "expect: {service: s}", "cannot tell"},
@@ -303,6 +319,13 @@ func TestATestPredictsWhatARealCallerGets(t *testing.T) {
 		if (c.want == "") != (len(problems) == 0) || (c.want != "" && !strings.Contains(problems[0].Message, c.want)) {
 			t.Errorf("%s%s: %v, want %q", c.file, c.test, problems, c.want)
 		}
+	}
+}
+
+func TestNoPrintedTestPassesWithoutANeededClaim(t *testing.T) {
+	tests := printedTests(t, small+"routes: [{path: /a, service: s, request: {path: '/{claim.region}/a'}}]")
+	if strings.Contains(tests, "service: s") || !strings.Contains(tests, "No test here passes") {
+		t.Errorf("want a comment in place of a test that passes:%s", tests)
 	}
 }
 

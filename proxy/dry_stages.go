@@ -106,11 +106,14 @@ func (req *request) decideDry() *reject.Rejection {
 	return rej
 }
 
+// MissingClaim is the [Prediction.Unknown] of a request that either gets 400 or is forwarded.
+const MissingClaim = "the claims in the path or host for the service"
+
 func (req *request) transformDry() *reject.Rejection {
 	rej := req.transform()
 	lacksClaim := rej != nil && strings.Contains(rej.Detail, "{claim.") // it names the placeholder without a value
 	if lacksClaim && req.caller.HasUnknownClaims() {
-		return dependsOn("the claims in the path or host for the service")
+		return dependsOn(MissingClaim)
 	}
 	return rej
 }

@@ -10,6 +10,7 @@ package configtest
 import (
 	"cmp"
 	"fmt"
+	"mime"
 	"net"
 	"net/http"
 	"net/netip"
@@ -146,7 +147,7 @@ func (s *Suite) predict(t *conf.Test) proxy.Prediction {
 		got.Unknown, got.Admitted = "the client certificate that the listener requires", false
 	case got.ServiceReason == split.ChosenAtRandom && t.Expect.Service != "":
 		got.Unknown, got.Admitted = "the route's split, which assigns callers without a tenant at random", false
-	case announcesBody && s.bodyMayCause(t.Expect.Status, &got):
+	case announcesBody && s.bodyMayCause(t.Expect.Status, q.Header, &got):
 		got.Unknown = cmp.Or(got.Unknown, "the body, which a test does not have")
 	}
 	return got
@@ -154,14 +155,24 @@ func (s *Suite) predict(t *conf.Test) proxy.Prediction {
 
 // bodyMayCause reports whether a request that passes without a body may really get another status, such as 413 or 422.
 // Released versions load tests that expect one. No body stands in for a lost check of the caller.
-func (s *Suite) bodyMayCause(status int, got *proxy.Prediction) bool {
-	switch status {
-	case 0, got.Status, http.StatusOK, http.StatusUnauthorized, http.StatusForbidden:
+func (s *Suite) bodyMayCause(status int, h http.Header, got *proxy.Prediction) bool {
+	if status == got.Status || got.Route < 0 {
 		return false
-	case http.StatusNotFound, http.StatusMethodNotAllowed:
-		return s.doc.Services[got.Service].OpenAPI != nil
 	}
-	return true
+	switch status {
+	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType,
+		http.StatusUnprocessableEntity:
+		return true
+	case http.StatusForbidden: // the firewall blocks a body that it cannot read
+		media, parameters, _ := mime.ParseMediaType(h.Get("Content-Type"))
+		lacksBoundary := strings.HasPrefix(media, "multipart/") && parameters["boundary"] == ""
+		own := cmp.Or(s.doc.Routes[got.Route].WAF, new(conf.RouteWAF))
+		return cmp.Or(own.Mode, s.doc.WAF.Mode) == "block" && (lacksBoundary || h.Get("Content-Encoding") != "")
+	case http.StatusNotFound, http.StatusMethodNotAllowed:
+		o := s.doc.Services[got.Service].OpenAPI
+		return o != nil && o.Undocumented != "pass" && (o.Validate == "enforce" || o.Validate == "requests")
+	}
+	return status > http.StatusOK && status < http.StatusMultipleChoices // such as the service's 201
 }
 
 // exampleKey follows the prefix in a header that stands for the API key of a test's caller.
@@ -171,9 +182,10 @@ const exampleKey = "_EXAMPLE_KEY"
 func (s *Suite) hasForeignKey(t *conf.Test) bool {
 	keys := s.doc.Auth.APIKeys
 	for name, value := range t.Headers {
-		prefix, isKey := strings.CutSuffix(value, exampleKey)
-		accepted := keys != nil && strings.EqualFold(name, keys.Header) && prefix == keys.Prefix
-		if isKey && !accepted && t.As.Tenant != "" {
+		key := value[strings.LastIndex(value, " ")+1:] // without Bearer
+		accepted := keys != nil && strings.HasPrefix(key, keys.Prefix+"_") &&
+			(strings.EqualFold(name, keys.Header) || strings.EqualFold(name, "Authorization"))
+		if strings.HasSuffix(key, exampleKey) && !accepted && t.As.Tenant != "" {
 			return true
 		}
 	}
@@ -236,8 +248,9 @@ func (s *Suite) inMaintenance(got *proxy.Prediction) bool {
 
 // compare returns the first expectation that is known not to be met, with what happens in its place, or "".
 func (s *Suite) compare(e *conf.Expectation, got *proxy.Prediction) string {
+	noClaimHelps := got.Unknown == proxy.MissingClaim && e.Status != http.StatusOK && e.Status != http.StatusBadRequest
 	switch {
-	case e.Status != 0 && e.Status != got.Status && got.Unknown == "":
+	case e.Status != 0 && e.Status != got.Status && (got.Unknown == "" || noClaimHelps):
 		return fmt.Sprint(e.Status) + outcome(got)
 	case e.Service != "" && (e.Service != got.Service || got.Rejected):
 		return "the service " + e.Service + outcome(got)

@@ -253,6 +253,7 @@ func (w *writer) pin(t conf.Test, topic string) proxy.Prediction {
 		return proxy.Prediction{}
 	}
 	got := w.predict(&t)
+	got.Admitted = got.Admitted && got.Unknown != proxy.MissingClaim // an API key gets 400 there
 	showsNoTier := strings.HasPrefix(topic, "tier") && !slices.ContainsFunc(got.Limits, isOfTier)
 	if (got.Unknown != "" && !got.Admitted) || (topic != "" && got.Rejected) || showsNoTier || w.inMaintenance(&got) {
 		return got
