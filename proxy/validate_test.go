@@ -357,7 +357,7 @@ func TestTheAccessLogNamesTheInvalidField(t *testing.T) {
 	g := described(t, ", validate: enforce", "")
 	g.send("POST", "/api/items", "application/json", `{"name":"much too secret"}`)
 	got, _ := g.lines()[0]["error"].(string)
-	if !strings.HasPrefix(got, "body #/name: ") || strings.Contains(got, "secret") {
+	if !strings.HasPrefix(got, "body #/name must have") || strings.Contains(got, "secret") {
 		t.Errorf("the error is %q, want the field without its value", got)
 	}
 }

@@ -138,7 +138,7 @@ func (c *Check) judgeFaults(faults []openapi.Fault, unread bool) *reject.Rejecti
 		return nil
 	}
 	rej := &reject.Rejection{Code: reject.Invalid, Faults: make([]problem.Fault, len(faults))}
-	rej.Cause = errors.New(placeOf(faults[0]) + ": " + faults[0].Detail)
+	rej.Cause = errors.New(placeOf(faults[0]) + " " + faults[0].Detail) // redaction hides what follows "password:"
 	for i, f := range faults {
 		if f.Type == openapi.Unsupported {
 			rej.Code = reject.MediaType
