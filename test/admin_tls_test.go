@@ -47,8 +47,8 @@ routes:
 			t.Errorf("%s: exit code %d, %s", args[0], code, said)
 		}
 	}
-	if link, said, _ := run(t, "ui", "--config", g.Config); !strings.HasPrefix(link, "https://"+address+"/ui/") {
-		t.Errorf("the link is %q, want one with HTTPS; %s", link, said)
+	if link, said, _ := run(t, "ui", "--config", g.Config); !strings.HasPrefix(link, "http://"+address+"/ui/") {
+		t.Errorf("the link is %q, want plain HTTP, as the certificate need not have the address; %s", link, said)
 	}
 	writeCert(t, dir, "admin", 2, "localhost")
 	g.Eventually(testkit.Timeout, func() error {

@@ -40,7 +40,10 @@ func tlsURL(a *conf.Admin) string {
 			return "https://" + net.JoinHostPort(name, port)
 		}
 	}
-	return "https://" + strings.TrimPrefix(adminURL(a), "https://")
+	if host, _, _ := net.SplitHostPort(adminURL(a)); host == "localhost" || net.ParseIP(host).IsLoopback() {
+		return "" // plain HTTP works there
+	}
+	return "https://" + a.Address
 }
 
 func isThisMachine(host string) bool {
