@@ -23,7 +23,7 @@ const (
 node: {data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}"}]
 admin: {address: "{{.Admin}}", token: ` + auditedToken + `}
-auth: {api_keys: {}}
+auth: {api_keys: {}, super_admin_permission: root}
 services: {app: {upstreams: ["http://127.0.0.1:1", "http://127.0.0.1:2"]}}
 routes: [{path: /*, service: app}]
 `
@@ -37,11 +37,12 @@ var auditedCalls = []auditedCall{
 	{"DELETE /security-rules/{name}", "all", "", ""},
 	{"PUT /address-lists/{name}", "x", `{"action":"deny","networks":["192.0.2.0/24"],"reason":"drill"}`, "deny"},
 	{"DELETE /address-lists/{name}", "x", "", ""},
-	{"PUT /tiers/{name}", "gold", `{"requests":5,"per":"1h"}`, ""},
+	{"PUT /tiers/{name}", "gold", `{"requests":5,"per":"1h"}`, `"requests":5`},
 	{"PUT /tenants/{id}", "acme", `{"name":"Acme"}`, ""},
 	{"PATCH /tenants/{id}", "acme", `{"tier":"gold"}`, "gold"},
 	{"POST /tenants/{id}/suspend", "acme", `{"reason":"drill"}`, "suspended"},
 	{"POST /tenants/{id}/resume", "acme", `{}`, ""},
+	{"POST /tenants/{id}/credits", "globex", `{"amount":500,"reason":"drill"}`, `"amount":500`},
 	{"POST /keys", "", `{"tenant":"acme","name":"root","permissions":["admin:all"]}`, "admin:all"},
 	{"PATCH /keys/{id}", "", `{"name":"other"}`, ""},
 	{"POST /keys/{id}/rotate", "", `{}`, ""},
@@ -68,7 +69,7 @@ func changingRoutes() (calls []auditedCall) {
 	must.Do(json.Unmarshal(admin.Document(), &document))
 	for path, operations := range document.Paths {
 		for method, o := range operations {
-			if method != "get" && o["x-role"] != nil {
+			if method != "get" && o["x-role"] != nil && path != "/api/v1/waf:test" {
 				route := strings.ToUpper(method) + " " + strings.TrimPrefix(path, "/api/v1")
 				calls = append(calls, auditedCall{route: route, id: "x", body: "{}"})
 			}
@@ -118,6 +119,40 @@ func TestEveryChangingRouteIsInTheSecurityLog(t *testing.T) {
 		if strings.Contains(log, secret) {
 			t.Errorf("the security log has %q", secret)
 		}
+	}
+}
+
+func TestAuditLinesSayWhoChangedWhat(t *testing.T) {
+	t.Parallel()
+	g := testkit.StartGateway(t, auditedConfig, nil)
+	call := func(args ...string) string {
+		out, said, code := run(t, append(args, "--admin", g.AdminURL, "--token", auditedToken)...)
+		if code != 0 {
+			t.Fatalf("%s: exit code %d, %s", args[0], code, said)
+		}
+		return out
+	}
+	call("waf", "test", "/x")
+	create := []string{"key", "create", "--tenant", "acme", "--name", "many"}
+	for i := range 60 {
+		create = append(create, "--permission", fmt.Sprint("read:organization_member_", i))
+	}
+	call(append(create, "--permission", "root")...)
+	e := securityLine(t, g, "/api/v1/keys")
+	const want = `{"permissions":"[too long]","super_admin":true,"tenant":"acme"}`
+	if e["details"] != want || e["client_ip"] != nil || e["operator_ip"] == nil {
+		t.Errorf("got %v, want operator_ip, no client_ip, and the details %s", e, want)
+	}
+	must.Do(os.WriteFile(g.Config, append(must.Get(os.ReadFile(g.Config)), "\nwaf: {mode: off}\n"...), 0o600))
+	call("reload")
+	if e := securityLine(t, g, "configuration file"); !strings.Contains(fmt.Sprint(e["details"]), `"waf.mode"`) {
+		t.Errorf("got %v, want the path of the setting", e)
+	}
+	if got := call("logs", "security", "--grep", "acme"); !strings.Contains(got, fmt.Sprint(e["target"], " by bootstrap")) {
+		t.Errorf("the table lacks the target or the operator:\n%s", got)
+	}
+	if got := call("logs", "security"); strings.Contains(got, "waf:test") {
+		t.Errorf("a dry run has a line:\n%s", got)
 	}
 }
 

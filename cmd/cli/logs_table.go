@@ -166,6 +166,10 @@ func (c logColumn) text(fields map[string]any) string {
 			return "-"
 		}
 		return orDash(word("limit"))
+	case "reason":
+		if word("kind") == "audit" {
+			return strings.Trim(word("target")+" by "+word("by")+": "+word("reason"), ": ")
+		}
 	case "request":
 		return word("method") + " " + word("path")
 	case "request_body", "response_body":

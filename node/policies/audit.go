@@ -5,8 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
-	"net/netip"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -39,30 +40,55 @@ func (p *Policies) logCall(e *store.Entry) {
 
 // detailMembers are the members of a changed object that the security log shows. Others may be secret or personal.
 var detailMembers = []string{
-	"action", "addresses", "argument", "changed", "clients", "expires", "limit", "limits", "mode", "permissions",
-	"raise", "route", "routes", "rule", "suspended", "tag", "tenant", "threshold", "tier", "until",
+	"super_admin", "action", "argument", "budget", "changed", "concurrent", "expires", "limit", "mode", "per", "raise",
+	"requests", "route", "rule", "suspended", "tag", "tenant", "threshold", "tier", "until",
+	"permissions", "addresses", "clients", "limits", "routes", "settings", "credits", "corrections", // may be long
 }
 
-// logSecurityEvent writes an entry to the security log, unless a customer, a stranger or a periodic job has caused it.
+// logSecurityEvent writes a change to the security log, unless a customer, a stranger or a periodic job has caused it.
 func (p *Policies) logSecurityEvent(e *store.Entry) {
-	if e.Role == api.CustomerRole || e.Method == "" {
+	if e.Role == api.CustomerRole || e.Method == "" || e.Action == "POST /api/v1/waf:test" {
 		return
 	}
 	ev := event.Event{
 		Time: e.Time, RequestID: e.RequestID, Status: e.Status, Action: e.Action,
 		Target: strings.TrimSpace(e.Kind + " " + e.ID), Reason: e.Reason, By: e.Operator,
 	}
-	ev.Client, _ = netip.ParseAddr(e.Address) // a reload has the node's name there
-	var details map[string]json.RawMessage
-	_ = json.Unmarshal(e.After, &details) // a deletion has none
+	if net.ParseIP(e.Address) != nil { // a reload has the node's name there
+		ev.ByIP = e.Address
+	}
+	var after map[string]json.RawMessage
+	_ = json.Unmarshal(e.After, &after) // a deletion has none
 	if ev.Reason == "" {
-		_ = json.Unmarshal(details["reason"], &ev.Reason) // firewall rules and address lists have their own
+		_ = json.Unmarshal(after["reason"], &ev.Reason) // firewall rules and address lists have their own
 	}
-	maps.DeleteFunc(details, func(name string, _ json.RawMessage) bool { return !slices.Contains(detailMembers, name) })
-	if len(details) > 0 {
-		ev.Details = string(api.AsJSON(details))
+	var permissions []string
+	_ = json.Unmarshal(after["permissions"], &permissions) // only keys have them
+	if doc := p.o.Gateway.Document(); doc != nil && slices.Contains(permissions, doc.Auth.SuperAdminPermission) {
+		after["super_admin"] = api.AsJSON(true)
 	}
+	ev.Details = detailsOf(after)
 	p.o.SecurityLog.WriteAudit(ev)
+}
+
+// detailsOf returns the detailMembers of an object as JSON that is short enough for the log not to cut it.
+func detailsOf(object map[string]json.RawMessage) string {
+	var settings map[string]string
+	if json.Unmarshal(object["settings"], &settings) == nil {
+		object["settings"] = api.AsJSON(slices.Sorted(maps.Keys(settings)))
+	}
+	details, room := map[string]any{}, 1400
+	for _, name := range detailMembers {
+		switch size := len(name) + len(strconv.QuoteToASCII(string(object[name]))); {
+		case object[name] == nil:
+		case size > room:
+			details[name] = "[too long]"
+		default:
+			details[name] = object[name]
+			room -= size
+		}
+	}
+	return strings.TrimPrefix(string(api.AsJSON(details)), "{}")
 }
 
 // auditTimeout is how long the database may take to write an entry.

@@ -23,6 +23,7 @@ type securityEvent struct {
 	Target    string     `json:"target"`
 	Reason    string     `json:"reason"`
 	By        string     `json:"by"`
+	ByIP      string     `json:"operator_ip"`
 	Details   string     `json:"details"`
 	Until     time.Time  `json:"until"`
 	Count     float64    `json:"count"`
@@ -86,6 +87,7 @@ func appendCEF(dst, line []byte, version, node string) []byte {
 	dst = cefLabelled(dst, "cs2", "route", e.Route)
 	dst = cefLabelled(dst, "cs3", "rule", e.Rule)
 	dst = cefLabelled(dst, "cs4", "target", e.Target)
+	dst = cefLabelled(dst, "cs5", "operator_ip", e.ByIP)
 	dst = cefNumber(dst, "cn1", "status", int64(e.Status))
 	dst = cefNumber(dst, "cn2", "count", int64(e.Count))
 	return cefNumber(dst, "cn3", "limit", int64(e.Limit))

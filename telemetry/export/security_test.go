@@ -27,6 +27,8 @@ func TestCEF(t *testing.T) {
 				` cs3Label=rule cs3=brute_force cs4Label=target cs4=203.0.113.7 cn1Label=status cn1=403 cn2Label=count cn2=20 cn3Label=limit cn3=20`},
 		{"IPv6", `{"time":"2026-11-25T20:00:00.250Z","client_ip":"2001:db8::1","kind":"waf","action":"detect"}`,
 			`CEF:0|sluice|sluice|1.2\|3|waf|Firewall finding|6|cat=security rt=1795636800250 dvchost=gw-1 c6a2Label=Source IPv6 Address c6a2=2001:db8::1 act=detect`},
+		{"an operator", `{"time":"2026-11-25T20:00:00.250Z","kind":"audit","operator_ip":"10.0.0.9"}`,
+			`CEF:0|sluice|sluice|1.2\|3|audit|Operator action|3|cat=security rt=1795636800250 dvchost=gw-1 cs5Label=operator_ip cs5=10.0.0.9`},
 		{"a kind that came later", `{"time":"2026-11-25T20:00:00.250Z","kind":"new|kind"}`,
 			`CEF:0|sluice|sluice|1.2\|3|new\|kind|new\|kind|5|cat=security rt=1795636800250 dvchost=gw-1`},
 		{"no event", `{"x":"a=b`, `CEF:0|sluice|sluice|1.2\|3|line|Line of the log|1|cat=security msg={"x":"a\=b`},

@@ -47,6 +47,7 @@ type Event struct {
 	Target  string // the target of a ban, or the part of a request that matched
 	Reason  string // from an operator or the detector
 	By      string // who added a ban or made a change
+	ByIP    string // the operator's address; not in Client, which other programs ban
 	Details string // the settings after a change
 	Until   time.Time
 	Strikes int
@@ -153,6 +154,7 @@ func (l *Log) append(b []byte, e *Event, safeTarget string) []byte {
 	b = telemetry.AppendMember(b, "target", safeTarget, 2*maxWord)
 	b = telemetry.AppendMember(b, "reason", e.Reason, maxText)
 	b = telemetry.AppendMember(b, "by", e.By, maxWord)
+	b = telemetry.AppendMember(b, "operator_ip", e.ByIP, maxWord)
 	b = telemetry.AppendMember(b, "details", e.Details, 3*maxText)
 	if !e.Until.IsZero() {
 		b = append(telemetry.AppendTime(append(b, `,"until":"`...), e.Until), '"')
