@@ -106,6 +106,7 @@ func TestATestPassesFailsOrCannotTell(t *testing.T) {
 		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: {path: /a}`, "expected the path"},
 		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: 410`, "expected 410"},
 		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: 201`, "cannot tell"},
+		{"", `POST /api/items, headers: {Content-Type: text/xml}, ` + acme + `, expect: 409`, "cannot tell"},
 		{"", `GET /api/items, headers: {Authorization: Bearer slc_EXAMPLE_KEY}, ` + acme + `, expect: 200`, ""},
 		{"", `GET /api/items, headers: {X-API-Key: slc_live_EXAMPLE_KEY}, ` + acme + `, expect: 200`, ""},
 		{"", `POST /mcp, as: {tenant: acme, permissions: [tools]}, expect: 415`, "cannot tell"},
