@@ -19,10 +19,7 @@ type PortableRow struct {
 }
 
 // Counts reports whether the row holds tokens or has uses inside the window.
-func (r *PortableRow) Counts() bool { return r.Row.Held() > 0 || r.HasUses() }
-
-// HasUses reports whether the row has uses inside the window.
-func (r *PortableRow) HasUses() bool { return total(r.Uses) > 0 }
+func (r *PortableRow) Counts() bool { return r.Row.Held() > 0 || total(r.Uses) > 0 }
 
 // Rows returns what the table knows of the incarnations for which of returns true, or of all when of is nil.
 func (g *Table) Rows(now Stamp, l Limit, of func(Incarnation) bool) (rows []PortableRow) {

@@ -212,9 +212,8 @@ func (t *transfer) redisLacks(r core.PortableRow) bool {
 	if slices.Contains(t.view.former.incarnations, r.Incarnation) {
 		return true // it may have ended with uses and returns that it had not reported
 	}
-	// Even the same Redis may be back from a snapshot. But it may have dropped a row without uses, and would write off
-	// its tokens once more.
-	return r.HasUses() || (r.Counts() && !t.view.sameRedisAsBefore())
+	// Presenting all rows would also repair a snapshot, but each start would cost Redis tenants × ended processes.
+	return !t.view.sameRedisAsBefore() && r.Counts()
 }
 
 // queue notes that the others of these members are to get the rows of a key.

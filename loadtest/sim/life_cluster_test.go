@@ -155,9 +155,9 @@ func (c *lifeCluster) Begin(change life.Change) {
 		c.bootAll(false, c.running)
 	case life.OldRedis:
 		c.restoreSnapshot()
-	case life.RestartOldRedis:
+	case life.RestartFlushed:
 		c.stop(c.running...)
-		c.then(once(c.loadSnapshot))
+		c.then(once(c.configured.forget))
 		c.bootAll(false, c.running)
 	case life.LateMessages:
 		c.delayMessages()
@@ -217,17 +217,13 @@ func (c *lifeCluster) killInDrain(n *node, until step) {
 // snapshotAt is the number of requests after which a Redis server saves its only snapshot.
 const snapshotAt = 50
 
-func (c *lifeCluster) loadSnapshot() {
-	c.configured.forget()
-	if c.snapshot != nil {
-		*c.configured = *c.snapshot.snapshot()
-	}
-}
-
 // restoreSnapshot restarts Redis with old data: before owners take over, or afterwards.
 func (c *lifeCluster) restoreSnapshot() {
 	server := c.configured
-	c.loadSnapshot()
+	server.forget()
+	if c.snapshot != nil {
+		*server = *c.snapshot.snapshot()
+	}
 	server.up = false
 	away := []time.Duration{600 * time.Millisecond, 600 * time.Millisecond, 4 * time.Second}[c.rnd.IntN(3)]
 	c.then(c.pause(away), once(func() { server.up = true }), c.pause(time.Second))

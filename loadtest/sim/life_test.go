@@ -57,14 +57,14 @@ func TestFoundTriples(t *testing.T) {
 	playWithSaves(t, all[7553]) // a saved credit counted uses twice that an inquiry had carried
 }
 
-// No process is left that could miss a heartbeat in Redis.
-func TestRedisReturnsFromASnapshotWhileAllNodesAreStopped(t *testing.T) {
+// No process is left that could miss a heartbeat in an old snapshot, so the guide says to start Redis empty.
+func TestRedisIsEmptiedWhileAllNodesAreStopped(t *testing.T) {
 	long.Test(t)
 	for s := range uint64(12) {
 		l := life.Rough(s)
 		l.Nodes, l.Redis = life.MinNodes, true
 		upgrade := life.Change{Kind: life.Upgrade, Nodes: []int{0, 1, 2}}
-		l.Changes = []life.Change{upgrade, upgrade, {Kind: life.RestartOldRedis}}
+		l.Changes = []life.Change{upgrade, upgrade, {Kind: life.RestartFlushed}}
 		playWithSaves(t, l)
 	}
 }

@@ -92,7 +92,7 @@ func (g *ledger) begin(c Change) {
 	switch c.Kind {
 	case LoseDisk, RestartLoseDisk:
 		g.lostDisks++
-	case FlushRedis, KillRedis, OldRedis, RestartOldRedis:
+	case FlushRedis, KillRedis, OldRedis, RestartFlushed:
 		g.lostRedis++
 	case AddNodes:
 		g.nodes += len(c.Nodes)
@@ -129,7 +129,7 @@ func (g *ledger) losesCopies() bool {
 	switch g.change.Kind {
 	case KillAll: // the counts of a node that has just gone are not on the others' disks yet
 		return slices.Contains(g.hurried, RemoveNodes)
-	case LoseDisk, RestartLoseDisk, FlushRedis, KillRedis, OldRedis, RestartOldRedis:
+	case LoseDisk, RestartLoseDisk, FlushRedis, KillRedis, OldRedis, RestartFlushed:
 		return g.lostDisks > 0 && g.lostDisks+g.lostRedis > 1
 	}
 	return false

@@ -101,7 +101,7 @@ const (
 	LoseDisk        Kind = "kill a node and start it with an empty folder"
 	RestartLoseDisk Kind = "restart all nodes at once, one with an empty folder"
 	OldRedis        Kind = "restart Redis from an old snapshot"
-	RestartOldRedis Kind = "stop all nodes, restart Redis from an old snapshot, and start them"
+	RestartFlushed  Kind = "stop all nodes, empty Redis, and start them"
 	LateMessages    Kind = "delay all messages for a while"
 )
 
@@ -116,7 +116,7 @@ var (
 		TierByToken, TierByOperator, EditLimit,
 	}
 	faults          = []Kind{KillNode, KillAll, ReplaceAll, FlushRedis, KillRedis}
-	simulatedFaults = []Kind{KillDraining, LoseDisk, RestartLoseDisk, OldRedis, RestartOldRedis, LateMessages}
+	simulatedFaults = []Kind{KillDraining, LoseDisk, RestartLoseDisk, OldRedis, RestartFlushed, LateMessages}
 )
 
 // Change is one thing that happens.
@@ -215,7 +215,7 @@ func (g *generator) change(kind Kind) (c Change, possible bool) {
 		c.ByRestart = g.rnd.IntN(3) == 0
 	case FlushRedis, KillRedis, OldRedis:
 		return c, g.redis
-	case RestartOldRedis: // of more nodes, the first majority may lack both copies of a count
+	case RestartFlushed: // of more nodes, the first majority may lack both copies of a count
 		return c, g.redis && g.nodes == MinNodes
 	case TierByToken, TierByOperator:
 		c.Tenant = g.rnd.IntN(2)
