@@ -407,6 +407,8 @@ type lineWriter struct{ line []byte }
 
 func (w *lineWriter) Write(line []byte) { w.line = bytes.Clone(line) }
 
+func (w *lineWriter) WritePriority(line []byte) { w.Write(line) }
+
 func logOffers(t *testing.T) offers {
 	o := offers{}
 	for _, row := range rows(t, "guides/logs.md", "\n## Fields\n") {
