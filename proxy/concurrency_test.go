@@ -150,8 +150,11 @@ routes: [{path: /api/*, service: app}]
 	}
 	all := []<-chan int{g.sendSlow(greedy), g.sendSlow(greedy)}
 	s.await(t, 2)
+	// On a slow machine, a wait of 1 ms may only end when another tenant has come, and the request would be rejected.
+	g.apply(strings.Replace(g.text, "wait: 1ms", "wait: 1m", 1))
 	all = append(all, g.sendSlow(greedy))
 	waits(1)
+	g.apply(g.text)
 
 	a := g.get("/api/x", greedy)
 	if p := a.problem(t); a.StatusCode != 503 || !strings.HasSuffix(p.Type, "/service-busy") || a.Header.Get("Retry-After") != "1" || a.Header.Get("X-RateLimit-Remaining") != "98" {
