@@ -150,6 +150,9 @@ routes: [{path: /api/*, service: app}]
 	}
 	all := []<-chan int{g.sendSlow(greedy), g.sendSlow(greedy)}
 	s.await(t, 2)
+	if a := g.get("/api/x", spent); a.StatusCode != 429 {
+		t.Errorf("a tenant without quota need not wait to learn that: %d", a.StatusCode)
+	}
 	// On a slow machine, a wait of 1 ms may only end when another tenant has come, and the request would be rejected.
 	g.apply(strings.Replace(g.text, "wait: 1ms", "wait: 1m", 1))
 	all = append(all, g.sendSlow(greedy))
@@ -159,9 +162,6 @@ routes: [{path: /api/*, service: app}]
 	a := g.get("/api/x", greedy)
 	if p := a.problem(t); a.StatusCode != 503 || !strings.HasSuffix(p.Type, "/service-busy") || a.Header.Get("Retry-After") != "1" || a.Header.Get("X-RateLimit-Remaining") != "98" {
 		t.Errorf("one request too many: %d %v %s; want 503 and two requests taken from the quota", a.StatusCode, a.Header, a.body)
-	}
-	if a := g.get("/api/x", spent); a.StatusCode != 429 {
-		t.Errorf("a tenant without quota need not wait to learn that: %d", a.StatusCode)
 	}
 
 	all = append(all, g.sendSlow(usual)) // has the fewest, so it is not refused
