@@ -66,15 +66,24 @@ func TestSecurityToolsGetEvents(t *testing.T) {
 	}
 
 	syslog.SetReadDeadline(time.Now().Add(timeLimit(30 * time.Second)))
-	for _, want := range []string{
-		"|ban_made|Ban made|9|cat=security ", "|ban|Request met a ban|7|cat=security ",
-	} {
+	var messages []string
+	for range 3 {
 		b := make([]byte, 64<<10)
 		n, _, err := syslog.ReadFrom(b)
 		if err != nil {
 			t.Fatal(err)
 		}
-		message := string(b[:n])
+		if message := string(b[:n]); !strings.Contains(message, "|audit|Operator action|") {
+			messages = append(messages, message)
+		}
+	}
+	if len(messages) != 2 {
+		t.Fatalf("got %q, want two events beside one action of the operator", messages)
+	}
+	for i, want := range []string{
+		"|ban_made|Ban made|9|cat=security ", "|ban|Request met a ban|7|cat=security ",
+	} {
+		message := messages[i]
 		if !strings.HasPrefix(message, "<13") || !strings.Contains(message, " gw-1 sluice ") || !strings.Contains(message, want) ||
 			!strings.Contains(message, ` reason=a\=b|c `) || !strings.Contains(message, "cs4Label=target cs4=agent\\=sqlmap") {
 			t.Errorf("want %s in %q", want, message)
