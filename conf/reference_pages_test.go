@@ -89,7 +89,7 @@ func manualPages(t *testing.T) map[string]string {
 
 // topicPage is a page that has tables of settings.
 type topicPage struct {
-	path, title   string
+	path          string
 	before, after string // the text written by hand, with the markers
 	sections      []*settingsSection
 }
@@ -107,8 +107,7 @@ func (r *reference) place(texts map[string]string) (pages []*topicPage, problems
 			problems = append(problems, file+" needs one marker of settings, and after it "+strings.TrimSpace(endMark))
 			continue
 		}
-		firstLine, _, _ := strings.Cut(text, "\n")
-		p := &topicPage{path: file, title: strings.TrimPrefix(firstLine, "# "), before: text[:mark[1]], after: text[end:]}
+		p := &topicPage{path: file, before: text[:mark[1]], after: text[end:]}
 		for _, title := range markedTitle.FindAllString(text[mark[2]:mark[3]], -1) {
 			problems = append(problems, r.add(p, title)...)
 		}
@@ -176,13 +175,13 @@ func (r *reference) fill(p *topicPage) string {
 	return out.String() + "\n" + p.after
 }
 
-// index returns a table with the keys of every section, and its page.
+// index returns a table with the keys of every section, and a link to its table.
 func (r *reference) index() string {
 	var out strings.Builder
-	out.WriteString("\n| section | keys | page |\n| --- | --- | --- |\n")
+	out.WriteString("\n| section | keys |\n| --- | --- |\n")
 	for _, s := range r.sections {
 		keys := strings.Join(keysOf(s.typ), "`, `")
-		fmt.Fprintf(&out, "| %s | `%s` | %s |\n", s.linkFrom(indexPage), keys, s.page.title)
+		fmt.Fprintf(&out, "| %s | `%s` |\n", s.linkFrom(indexPage), keys)
 	}
 	return out.String()
 }

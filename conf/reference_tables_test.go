@@ -3,6 +3,7 @@ package conf
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -79,14 +80,62 @@ func (r *reference) writeTable(out *strings.Builder, s *settingsSection) {
 		policies := relative(s.page.path, "guides/gateway-api.md") + "#policies"
 		fmt.Fprintf(out, "A [`RoutePolicy`](%s) may have `%s`.\n\n", policies, strings.Join(PolicyKeys, "`, `"))
 	}
+	earlier, shared := r.sharedRows(s)
+	if earlier != nil {
+		fmt.Fprintf(out, "This section also has %s, as in %s.\n\n", listKeys(shared), earlier.linkFrom(s.page.path))
+	}
 	out.WriteString("| key | type | default | meaning |\n| --- | --- | --- | --- |\n")
+	for _, row := range r.rows(s) {
+		if !slices.Contains(shared, row) {
+			fmt.Fprintf(out, "| `%s` | %s | %s | %s |\n", row.key, row.typ, cell(row.value), cell(row.meaning))
+		}
+	}
+}
+
+// settingRow is one row of a table of settings.
+type settingRow struct {
+	key, typ, value, meaning string
+	required                 bool
+}
+
+func (r *reference) rows(s *settingsSection) (rows []settingRow) {
 	for _, f := range fieldsOf(s.typ) {
 		if f.retired {
 			continue
 		}
 		value, meaning := defaultAndMeaning(f)
-		fmt.Fprintf(out, "| `%s` | %s | %s | %s |\n", f.key, r.typeName(f.typ, f, s.page.path), cell(value), cell(meaning))
+		rows = append(rows, settingRow{f.key, r.typeName(f.typ, f, s.page.path), value, meaning, f.need})
 	}
+	return rows
+}
+
+// minSharedRows is the number of repeated rows from which a link is easier to read than the rows.
+const minSharedRows = 3
+
+// sharedRows returns the first earlier section of the page that has several rows of s, and these rows. The table of s
+// links to them instead of repeating them. A required key stays in every table, so that nobody overlooks it.
+func (r *reference) sharedRows(s *settingsSection) (*settingsSection, []settingRow) {
+	sections := s.page.sections
+	for _, earlier := range sections[:slices.Index(sections, s)] {
+		known := r.rows(earlier)
+		shared := slices.DeleteFunc(r.rows(s), func(row settingRow) bool {
+			return row.required || !slices.Contains(known, row)
+		})
+		if len(shared) >= minSharedRows {
+			return earlier, shared
+		}
+	}
+	return nil, nil
+}
+
+// listKeys names the keys of two or more rows in a sentence.
+func listKeys(rows []settingRow) string {
+	var keys []string
+	for _, row := range rows {
+		keys = append(keys, "`"+row.key+"`")
+	}
+	last := len(keys) - 1
+	return strings.Join(keys[:last], ", ") + " and " + keys[last]
 }
 
 // typeName returns the type t of the field f, with links for a page.
