@@ -84,8 +84,9 @@ func drillSluice(t *testing.T) string {
 	return binary
 }
 
-// smallQuotaDrills have the goals of docs/internals/measurements.md. Nodes of released versions refuse for seconds at each change of
-// a cluster, in the strict mode and when they have no own share. No other node can prevent that.
+// smallQuotaDrills may reject under 1 % of the good requests in the strict mode, and none in the available mode. Nodes
+// of released versions refuse for seconds at each change of a cluster, in the strict mode and when they have no own
+// share. No other node can prevent that.
 var smallQuotaDrills = []smallQuotaDrill{
 	{"one-way link", "strict", 3, false, thisSluice, 5 * time.Second, oneWayLink},
 	{"two of five killed", "strict", 5, false, thisSluice, 10 * time.Second, killTwo},

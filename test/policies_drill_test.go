@@ -23,7 +23,7 @@ import (
 )
 
 // TestHundredThousandTenants measures a node with 100,000 tenants and as many API keys: its start, its memory, a page
-// of the list, and a change. docs/guides/database.md has the results.
+// of the list, and a change.
 func TestHundredThousandTenants(t *testing.T) {
 	t.Run("sqlite", func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "sluice.db")

@@ -1,6 +1,5 @@
 // Command fairness measures what three usual tenants notice of a greedy one, at a FastAPI service that is saturated:
-// without protection, and with the limits that share a service. It prints the table of
-// docs/internals/measurements.md.
+// without protection, and with the limits that share a service. It prints a table.
 //
 //	go run ./loadtest/fairness [-seconds 20]
 //

@@ -9,7 +9,6 @@ import (
 )
 
 // TestWhatAQuotaCosts measures the messages about one tenant's quota, and how much of it the tenant gets.
-// docs/internals/leases.md has the results.
 func TestWhatAQuotaCosts(t *testing.T) {
 	long.Test(t)
 	for _, redis := range []bool{true, false} {

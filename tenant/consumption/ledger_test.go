@@ -41,6 +41,12 @@ var ledgerTenants = []string{"acme", "globex", "initech", ownIDTenant}
 //	served = in the report = billed, exactly once
 //
 // or that a note of the report, the list of what waits and an alert say what is missing. make ledger plays many.
+// make long SUITE=ledger SEED=17 MONTHS=1 replays a failure, and LEDGER_FLAGS=-postgres uses PostgreSQL.
+//
+// It kills, copies and cuts off nodes, sets clocks wrong, restores backups, and changes tenants, tiers and exports. One
+// node always keeps its disk, and backups are younger than 7 days. It begins at the counter, without proxy, limits or
+// network: TestUsageIsChargedReportedAndBilledAlike and TestCustomersPayForWhatWasServed in test/ cover those.
+//
 // It computes in one goroutine, so the race detector would only make it ten times as slow.
 func TestTheLedgerOfGeneratedMonths(t *testing.T) {
 	long.Test(t)

@@ -116,7 +116,7 @@ func TestEachRuleOfTheSecondOpinionFinds(t *testing.T) {
 	}
 }
 
-// ordinaries is the number of ordinary requests for each seed. docs/internals/measurements.md has results for 5,000.
+// ordinaries is the number of ordinary requests for each seed.
 var ordinaries = flag.Int("ordinary", 1500, "how many ordinary requests are inspected for each seed")
 
 // proseExclusions are the exclusions for routes with texts that people write, and for GraphQL.

@@ -1,5 +1,6 @@
 // Package growth checks how costs grow. It plays a scene at one size and at ten times that size, and compares what each
-// line of the scene has cost. It counts allocations, bytes and whatever else the scene names, and never time.
+// line of the scene has cost. It counts allocations, bytes and whatever else the scene names, and never time. So it
+// does not see a loop that neither allocates, sends nor queries.
 //
 //	func TestGrowthWithTenants(t *testing.T) {
 //		growth.Check(t, growth.Sizes{Of: "tenants", Quick: 300, Full: 10_000}, func(t *testing.T, g *growth.Run) {

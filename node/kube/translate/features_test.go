@@ -1,6 +1,7 @@
 package translate
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -40,11 +41,17 @@ func TestOnlyPassedFeaturesAreClaimed(t *testing.T) {
 			t.Errorf("%s: the core has the result %q, and the extensions %q", p.Name, p.Core.Result, p.Extended.Result)
 		}
 		passed = append(passed, p.Extended.Supported...)
-		for word, names := range map[string][]string{"yes": p.Extended.Supported, "no": p.Extended.Unsupported} {
-			for _, name := range names {
-				if row := "| " + name + " | " + word + " |"; !strings.Contains(string(manual), row) {
-					t.Errorf("the manual lacks the row %s", row)
-				}
+		var claims []string
+		for _, name := range p.Extended.Unsupported {
+			claims = append(claims, "`"+name+"` is not supported")
+		}
+		if p.Name == "GATEWAY-HTTP" {
+			n := len(p.Extended.Supported)
+			claims = append(claims, fmt.Sprintf("%d of the %d extended HTTP features", n, n+len(p.Extended.Unsupported)))
+		}
+		for _, claim := range claims {
+			if !strings.Contains(strings.ReplaceAll(string(manual), "\n", " "), claim) {
+				t.Errorf("the manual lacks %q", claim)
 			}
 		}
 	}
