@@ -231,6 +231,9 @@ func (s *remoteSource) Deliver(then lease.Instant, a lease.Response) {
 		s.returning, a.Granted = s.returning+a.Granted, 0
 	}
 	s.unanswered = a.Outcome > lease.Recalling
+	if a.Outcome == lease.Served && now.MonoNS < s.retryNS {
+		a.WrittenOff = max(a.WrittenOff, int64(s.writtenOff)) // a rejection stands, and this reply names no dead holders
+	}
 	if a.Outcome <= lease.Recalling {
 		s.setFree(now, a.Free, a.Reset)
 		s.writtenOff = int32(min(a.WrittenOff, MaxRequests))

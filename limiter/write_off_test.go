@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit/long"
+	"sluice/limiter/lease"
 )
 
 // waiveAll has the nodes waive single tokens in turn, and returns how many they do.
@@ -56,4 +57,23 @@ func TestWhatASingleNodeWritesOffIsWaivedOnce(t *testing.T) {
 	if lacks == 0 || waived < lacks || waived > lacks+10 {
 		t.Errorf("the tenant lacks %d of its quota, and %d are waived", lacks, waived)
 	}
+}
+
+// A new authority needs 25 s to write the tokens off again, and the tenant's rejection stands meanwhile.
+func TestAReplyToAReportDoesNotEndWaiving(t *testing.T) {
+	long.Test(t)
+	inCluster(t, 3, func(t *testing.T, _ *memoryCluster, nodes []*node) {
+		r := compile(t, "tenant", perHour(10_000))
+		served := spendOn(nodes, r, 30)
+		nodes[2].stop()
+		time.Sleep(time.Minute)
+		served += spendOn(nodes[:2], r, 10_000)
+		for _, n := range nodes[:2] {
+			replyToReport := lease.Response{Outcome: lease.Served}
+			n.keys.find(n.KeyString(r, "acme")).remote().Deliver(n.leases.now(), replyToReport)
+		}
+		if lacks, waived := int64(10_000-served), waiveAll(nodes[:2], r); lacks == 0 || waived < lacks {
+			t.Errorf("the tenant lacks %d of its quota, and %d are waived", lacks, waived)
+		}
+	})
 }

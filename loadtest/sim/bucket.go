@@ -122,6 +122,9 @@ func (b *bucket) Deliver(now lease.Instant, a lease.Response) {
 		return
 	}
 	b.tokens += a.Granted
+	if a.Outcome == lease.Served && now.MonoNS < b.retryNS {
+		a.WrittenOff = max(a.WrittenOff, b.writtenOff)
+	}
 	if a.Outcome <= lease.Recalling {
 		b.free = a.Free
 		b.writtenOff = a.WrittenOff
