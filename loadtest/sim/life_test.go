@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"testing"
+	"time"
 
 	"sluice/internal/testkit/long"
 	"sluice/loadtest/limits/life"
@@ -46,6 +47,17 @@ func TestFoundLives(t *testing.T) {
 	playLife(t, 1028) // a journal lacked a return that Redis had, and Redis was lost
 	playLife(t, 1386) // a tenant with a credit was rejected during a fault, because its quota had been used up
 	playLife(t, 1588) // the heartbeat of a joining node took the majority from Redis
+}
+
+func TestFoundRoughLives(t *testing.T) {
+	long.Test(t)
+	playWithSaves(t, life.Rough(107)) // a reply to a report made nodes forget a write-off, so that it was billed
+	playWithSaves(t, life.Rough(217)) // an owner is killed soon after it has taken a credit's use from the database
+
+	abandoned := life.Rough(198) // a node crashes, comes back without its disk, and is removed
+	playWithSaves(t, abandoned)
+	abandoned.Rest = 26 * time.Second // its lease must be free by then
+	playWithSaves(t, abandoned)
 }
 
 func TestFoundTriples(t *testing.T) {

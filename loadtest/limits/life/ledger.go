@@ -49,6 +49,11 @@ type ledger struct {
 	inFault  bool   // a fault has begun, and the cluster has not come to rest since
 
 	lostDisks, lostRedis int // so far, and so within one window
+
+	// lostLeases says for each running node, by position, how often it has crashed and lost the record of its leases.
+	lostLeases [maxNodes]int64
+	abandoned  int64         // the same for all nodes that have been removed
+	changedAt  time.Duration // of the last response during a change
 }
 
 func newLedger(l Life) *ledger {
@@ -90,14 +95,17 @@ func (g *ledger) begin(c Change) {
 	meetsTakeover := slices.Contains(g.hurried, MoveRedis) && (c.Kind == UpgradeAndDrain || c.Kind == MoveRedis)
 	g.inFault = g.inFault || c.Kind.isFault() || meetsTakeover
 	switch c.Kind {
-	case LoseDisk, RestartLoseDisk:
+	case LoseDisk:
+		g.lostDisks++
+		g.lostLeases[c.Nodes[0]]++
+	case RestartLoseDisk:
 		g.lostDisks++
 	case FlushRedis, KillRedis, OldRedis, RestartFlushed:
 		g.lostRedis++
 	case AddNodes:
 		g.nodes += len(c.Nodes)
 	case RemoveNodes:
-		g.nodes -= len(c.Nodes)
+		g.remove(c.Nodes)
 	case AddRedis, RemoveRedis:
 		g.redis = c.Kind == AddRedis
 	case TierByToken:
@@ -121,6 +129,32 @@ func (g *ledger) begin(c Change) {
 			a.forgotten = max(a.forgotten, a.served)
 		}
 	}
+}
+
+// remove notes that the nodes at these positions leave for good.
+func (g *ledger) remove(positions []int) {
+	g.nodes -= len(positions)
+	var staying []int64
+	for i, lost := range g.lostLeases {
+		if slices.Contains(positions, i) {
+			g.abandoned += lost
+		} else {
+			staying = append(staying, lost)
+		}
+	}
+	clear(g.lostLeases[:])
+	copy(g.lostLeases[:], staying)
+}
+
+// reclaimAfter is how long a new authority leaves its lease to a crashed node that is not running.
+const reclaimAfter = 25 * time.Second
+
+// withheld is how many tokens a tenant may lack at a moment outside faults.
+func (g *ledger) withheld(a *account, at time.Duration) int64 {
+	if g.strict || at > g.changedAt+reclaimAfter {
+		return a.writtenOff
+	}
+	return g.abandoned * g.perCount(a, leaseOf)
 }
 
 // losesCopies reports whether the change in progress is one of several failures that may leave no copy of a count. The
@@ -189,7 +223,10 @@ func (g *ledger) judge(q Request, r Response) error {
 	if g.change.Kind == TierByToken && q.Token == len(a.tokens)-1 {
 		before = now // the new token counts at once
 	}
-	least := min(a.allowance(now), a.allowance(before)) - a.writtenOff
+	if g.change.Kind != "" {
+		g.changedAt = r.At
+	}
+	least := min(a.allowance(now), a.allowance(before)) - g.withheld(a, r.At)
 	most := max(a.allowance(now), a.allowance(before)) + a.forgotten
 	if g.inFault && !g.strict {
 		if r.NoCopy { // it cannot know that the tenant is far beyond a lowered limit

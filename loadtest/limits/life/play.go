@@ -174,7 +174,7 @@ func (p *player) send(q Request) (r Response, sent bool, err error) {
 
 // change makes a change while requests go on.
 func (p *player) change(c Change) error {
-	if slices.Contains([]Kind{KillNode, LoseDisk, KillAll, ReplaceAll}, c.Kind) {
+	if slices.Contains([]Kind{KillNode, KillDraining, LoseDisk, KillAll, ReplaceAll}, c.Kind) {
 		p.Wait(100 * time.Millisecond) // requests here come far faster than 1 % of a quota in a write to the disk
 	}
 	if c.Kind == OldRedis {
