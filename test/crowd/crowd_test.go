@@ -114,15 +114,25 @@ func beQuiet(n *node, m mix) (stop func() int) {
 	lacksFiles := m.files > 0 && 2*m.clients > m.files*3/4
 	go func() {
 		defer transport.CloseIdleConnections()
-		sent := 0
+		sent, excused := 0, 0
 		for range wait.Poll(ctx, 10*samplePeriod) {
 			for feature := range features {
 				url := fmt.Sprintf("%s/h%d/%s/small", n.URL, 1+sent%2, feature)
-				if err := send(url); err != nil && (!lacksFiles || strings.Contains(err.Error(), "memory")) {
-					t.Errorf("the quiet tenant at %s: %v", url, err)
+				began := time.Now()
+				err := send(url)
+				lacksMemory := err != nil && strings.Contains(err.Error(), "too little memory")
+				switch {
+				case err == nil, lacksFiles && !lacksMemory:
+				case lacksMemory && m.canFillReserve() && n.wasFull(began):
+					excused++
+				default:
+					t.Errorf("the quiet tenant at %s, with %d MiB in use: %v", url, n.ownBytes()/mebibyte, err)
 				}
 				sent++
 			}
+		}
+		if excused > 0 {
+			t.Logf("%d quiet requests were rejected while %d tenants filled the reserve", excused, m.tenants)
 		}
 		count <- sent
 	}()

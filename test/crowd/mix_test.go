@@ -7,9 +7,12 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"syscall"
 	"time"
+
+	"sluice/internal/testkit"
 )
 
 // A client arrives when an earlier one has its response, or has waited for so long.
@@ -58,6 +61,15 @@ func generate(seed, round uint64, mostClients int) mix {
 	return m
 }
 
+// reservedBytes is about the most that one tenant takes of the reserve: its small bodies, and one request that lasts.
+const reservedBytes = 256 << 10
+
+// canFillReserve reports whether the mix has enough tenants to fill the memory from 90 % to 110 % of the limit, which a
+// node keeps for one short request of each tenant. In 512 MiB, that takes 328 tenants.
+func (m mix) canFillReserve() bool {
+	return int64(min(m.tenants, m.clients))*reservedBytes >= limitBytes()/5
+}
+
 // pick returns a function that chooses among the keys of m, with weights that differ from crowd to crowd.
 func pick[V any](random *rand.Rand, m map[string]V) func() string {
 	var weighted []string
@@ -90,8 +102,27 @@ func (m mix) play(n *node, goOn func() bool) *crowd {
 		} else {
 			c.join(r, c.http1, patience)
 		}
+		if (m.clients-1-i)%arrivingAtOnce == 0 {
+			m.awaitTurn(n)
+		}
 	}
 	return c
+}
+
+// awaitTurn waits for any response on a new connection, which queues behind the clients so far. Without it, a slow
+// machine would play another mix: patience would run out, and thousands would arrive before the node has read them.
+func (m mix) awaitTurn(n *node) {
+	url := n.URL
+	if m.files > 0 { // the listener may accept no more connections
+		url = n.AdminURL
+	}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testkit.Timeout}
+	resp, err := client.Get(url + "/turn")
+	if err != nil {
+		n.t.Errorf("the gateway does not respond: %v", err)
+		return
+	}
+	resp.Body.Close()
 }
 
 // happen starts the event of the mix.

@@ -80,6 +80,7 @@ type node struct {
 	issuer    *issuertest.Issuer
 	peakBytes atomic.Int64
 	lowBytes  atomic.Int64 // since a test has last set it
+	fullAtNS  atomic.Int64 // the Unix time of the last sample above fullBytes
 }
 
 func startNode(t *testing.T, binary string, m mix) *node {
@@ -108,10 +109,22 @@ func startNode(t *testing.T, binary string, m mix) *node {
 			low, bytes := n.lowBytes.Load(), n.ownBytes()
 			n.peakBytes.Store(max(n.peakBytes.Load(), bytes))
 			n.lowBytes.CompareAndSwap(low, min(low, bytes))
+			if bytes > fullBytes() {
+				n.fullAtNS.Store(time.Now().UnixNano())
+			}
 		}
 	}()
 	t.Cleanup(func() { <-watched })
 	return n
+}
+
+// fullBytes returns the least resident memory of a node whose live memory is at 110 % of its limit. The node only
+// estimates that, and it also counts pages that it has not touched yet.
+func fullBytes() int64 { return limitBytes() * 105 / 100 }
+
+// wasFull reports whether the node was full for a request that has just ended. Its own measurement may be 3 s old.
+func (n *node) wasFull(began time.Time) bool {
+	return n.ownBytes() > fullBytes() || n.fullAtNS.Load() > began.Add(-3*time.Second).UnixNano()
 }
 
 // emptyNodeBytes is about the live memory of a node without ballast.
