@@ -236,6 +236,24 @@ func TestLateTokensAreWaitedFor(t *testing.T) {
 	})
 }
 
+// The own share comes from the lease client, too. On an overloaded machine, that may get no processor for seconds.
+func TestTheDefaultModeServesWhileTheLeaseClientIsStarved(t *testing.T) {
+	for starved, admitted := range map[time.Duration]bool{3 * time.Second: true, time.Minute: false} {
+		synctest.Test(t, func(t *testing.T) {
+			_, nodes := startMemoryClusterIn(t, t.Context(), 3, true)
+			time.Sleep(12 * time.Second)
+			n, r := nodes[0], compile(t, "tenant", perHour(1000))
+			n.leases.inspect <- func(*lease.Node) { time.Sleep(starved) }
+			begin := time.Now()
+			var d Decision
+			n.Decide(n.clock(), []Charge{{Rule: r, Key: n.KeyString(r, "acme"), Cost: 1}}, &d)
+			if waited := time.Since(begin); d.Admitted != admitted || waited > lease.PostponeFor {
+				t.Errorf("starved for %v: admitted is %t after %v", starved, d.Admitted, waited)
+			}
+		})
+	}
+}
+
 // When an owner does not answer, requests for its keys wait for it only once.
 func TestAnOwnerThatDoesNotAnswerIsWaitedForOnce(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, cluster *memoryCluster, nodes []*node) {

@@ -342,7 +342,10 @@ func (l *lessee) await(q *waitQueue, x *waiter, waited waitTime) (served bool, _
 	for late && x.queued && left() > 0 { // the round trip has grown, so the lease client responds later, too
 		served, late = x.wait(b, left())
 	}
-	if late && x.queued && l.postponed && !waited.brief {
+	// In the available mode, the lease client would have answered from the own share by now, if it had a processor.
+	starved := c.options.Available && !c.paused.Load()
+	expected := l.postponed || starved
+	if late && x.queued && expected && !waited.brief {
 		served, late = x.wait(b, lease.PostponeFor-waited.total-time.Since(began))
 	}
 	took := time.Since(began)
