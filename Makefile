@@ -44,7 +44,7 @@ help: ## List the main targets.
 help-all: help ## List the other targets, too.
 	@$(call group,Parts of make test-all,unit integration slowest)
 	@$(call group,Suites of make long,$(SUITES))
-	@$(call group,Faults and upgrades,drills drills-long storm upgrade-test systemd-test fuzz)
+	@$(call group,Faults and upgrades,drills drills-long storm upgrade-test systemd-test soak fuzz)
 	@$(call group,Tests with other programs,conformance conformance-drills login-providers k6-test)
 	@$(call group,Measure,bench bench-waf compare overhead limits loadtest logs-size pgo)
 	@$(call group,Manual and admin UI,site site-preview screenshots)
@@ -155,7 +155,7 @@ site-preview: site ## Build the site, and serve it at http://127.0.0.1:4173.
 PLAIN := -pgo=off -trimpath -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-l -dwarf=false'
 PLAIN_TARGETS := tested check test lint lint-go lint-helpers lint-macos lint-ui vet unit unit-race unit-plain \
   unit-computing integration integration-windows integration-rest prebuilt older-releases nightly $(SUITES) k6-test upgrade-test systemd-test login-providers drills drills-long \
-  limits storm bench fuzz generate ui screenshots
+  limits storm soak bench fuzz generate ui screenshots
 $(PLAIN_TARGETS): export GOFLAGS := $(PLAIN)
 $(PLAIN_TARGETS): export CGO_ENABLED := 0
 
@@ -233,7 +233,7 @@ needs:
 	@.ci/run prepare
 
 # Debian has servers in /usr/sbin, which is not in every user's PATH.
-unit unit-race unit-plain integration-windows integration-rest nightly differ bystander: export PATH := $(PATH):/usr/sbin:/sbin
+unit unit-race unit-plain integration-windows integration-rest nightly differ bystander soak: export PATH := $(PATH):/usr/sbin:/sbin
 
 # The order of tests depends on the git tree: the same tree has the same order everywhere, and the next
 # change has another one. SHUFFLE=on uses a new order each time.
@@ -328,7 +328,7 @@ integration-rest: prebuilt
 # Long tests, and those that build other programs, have the build tag drills, search or k6.
 .PHONY: nightly
 nightly: ## All tests at their full length and beside every release, a macOS build, and the generators from new seeds (several hours).
-	$(MAKE) -k SEED=$(SEED) lint-macos nightly-unit nightly-integration sim ledger failovers differ access released crowd bystander growth upgrade-test mcp fuzz
+	$(MAKE) -k SEED=$(SEED) lint-macos nightly-unit nightly-integration sim ledger failovers differ access released crowd bystander growth upgrade-test mcp fuzz soak
 
 .PHONY: nightly-unit
 nightly-unit: older-releases
@@ -353,6 +353,10 @@ crowd: tested ## Flood a node of 512 MiB with ROUNDS (30) generated crowds and w
 .PHONY: bystander
 bystander: tested ## Disturb the production example in each way alone, in PAIRS (40) pairs and with deploys, and check that good customers lose no request.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -v -timeout 0 ./bystander -pairs $(or $(PAIRS),40) -seed $(SEED)
+
+.PHONY: soak
+soak: tested ## Run the production example for MINUTES (60) under an ordinary day's load, with reloads and changes, and fail if a node keeps growing.
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags soak -count=1 -v -timeout 0 ./soak -minutes $(or $(MINUTES),60)
 
 .PHONY: growth
 growth: ## Run operations and periodic jobs at one size and at ten times it, print their costs, and fail for those that grow too much.
@@ -384,7 +388,7 @@ systemd-test: tested ## Stops, upgrades and crashes with the shipped unit under 
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -run UnderSystemd .
 
 .PHONY: drills
-drills: older-releases ## Fault tests with a cluster of real processes in the mode PARTITION (available or strict; about 20 minutes; make test-all has some of them).
+drills: older-releases ## Fault tests with a cluster of real processes in the mode PARTITION (available or strict; about 40 minutes; make test-all has some of them).
 	$(GO) test -tags drills -count=1 -v -run Bugs ./loadtest/limits
 	SLUICE_DRILL_PARTITION=$(PARTITION) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -timeout 60m -parallel 3 -run 'Drills|Strict|Available|TenNodes|CustomerDomains|Upgrade|Gossip|Container|NotBuffered' .
 
@@ -417,7 +421,7 @@ lint: lint-go lint-helpers lint-ui ## vet, staticcheck, dead code, format, layer
 
 # vet and staticcheck read compiled packages. With the race detector on, these are the packages of the unit tests, so
 # that each is compiled once for both.
-TAGS := story integration drills search k6 mcp
+TAGS := story integration drills search k6 mcp soak
 .PHONY: vet
 vet:
 	CGO_ENABLED=1 $(GO) vet -race $(RACE_GCFLAGS) -tags '$(TAGS)' ./...
