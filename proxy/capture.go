@@ -44,7 +44,7 @@ func (req *request) endCapture() {
 	req.caller.StripCredentials() // the request may have been rejected before this was done
 	rest, complete := req.body.Unfiltered()
 	capture.Request(r.Header, rest)
-	if complete || r.ContentLength > 0 && req.body.Received() == r.ContentLength {
+	if complete || (r.ContentLength > 0 && req.body.Received() == r.ContentLength) {
 		capture.RequestEnded() // a body of known length is read without waiting for its end
 	}
 	capture.End(&req.record, r.URL.RawQuery, r.Header, req.response.Header())

@@ -161,7 +161,8 @@ func (p *Payment) settleMeasured(steps int64, owed bool) {
 // settle replaces the hold of line i by a cost, or refunds that. Every hold that has not expired ends here, and the
 // line forgets it.
 func (p *Payment) settle(i int, cost int64, owed bool) {
-	r, l, ch := p.receipt, &p.lines[i], &p.receipt.charges[i]
+	r := p.receipt
+	l, ch := &p.lines[i], &r.charges[i]
 	expired := l.expiry != nil && !l.expiry.Stop()
 	if expired || (ch.Cost == 0 && cost == 0) {
 		return

@@ -15,7 +15,8 @@ import (
 // mayRefund reports whether so many steps, which are not owed, go back to the allowance l or its reserves, and counts
 // them for the bound.
 func (p *Payment) mayRefund(now limiter.Instant, l *rateLimit, steps int64) bool {
-	r, n, rule := p.receipt, p.receipt.limits.node, l.refundRule()
+	r, n := p.receipt, p.receipt.limits.node
+	rule := l.refundRule()
 	ch := limiter.Charge{Rule: rule, Key: r.tenantKey(rule), Cost: steps}
 	abandoned := p.outcome.By == outcome.Client
 	if abandoned { // a client can cause any number of these, so they have their own count, and raise no alert

@@ -92,7 +92,8 @@ func (p Patterns) operator(text string) (o operator, ok bool) {
 	o.alternatives = one.Needs
 	if one.Table != nil {
 		m := dfa.New(one.Table)
-		o.test, o.testShape, o.size = m.Match, m.MatchAnyDigits, m.Size()
+		o.test, o.size = m.Match, m.Size()
+		o.testShape = m.MatchAnyDigits
 	} else if re, err := regexp.Compile(engineFlags + text); err == nil {
 		o.test, o.size = slow(re.MatchString, byteByByte), len(text)
 	}

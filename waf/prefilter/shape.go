@@ -71,7 +71,8 @@ func (s *Scan) hasClearShape(c *class, value string, traits trait) bool {
 		s.p.Cache.put(f, effectList{1})
 	}
 	s.spare -= s.Work - work
-	s.Work, s.Limit, s.byShape = work, limit, false
+	s.Work, s.Limit = work, limit
+	s.byShape = false
 	s.effects = s.effects[:0]
 	return clear
 }

@@ -73,8 +73,8 @@ func (g *Group) previewBan(c *api.Call) error {
 		conditions.Set(part.Kind.String(), part.Value) // each kind of target is also a log search parameter
 	}
 	p := Preview{Target: t.String(), Self: t.Contains(c.From), Hit: map[string][]logapi.TalliedItem{}}
-	nodes, since, top := g.LogNodes(), now.Add(-window), 2*logapi.SliceValues
-	p.Summary = logapi.CountNodes(c.R.Context(), nodes, conditions, q, since, now, top, logapi.CountTime)
+	since, top := now.Add(-window), 2*logapi.SliceValues
+	p.Summary = logapi.CountNodes(c.R.Context(), g.LogNodes(), conditions, q, since, now, top, logapi.CountTime)
 	for name, items := range p.By {
 		items = slices.DeleteFunc(items, func(i logapi.TalliedItem) bool { return i.Good == 0 })
 		slices.SortFunc(items, func(a, b logapi.TalliedItem) int {
