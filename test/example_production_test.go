@@ -36,7 +36,7 @@ func TestTheProductionExample(t *testing.T) {
 	t.Parallel()
 	p := &acceptance{Example: production.Start(t), t: t}
 	if out := p.Command(p.Nodes[0], "check", "--production"); !strings.HasSuffix(out, ": ready for production") ||
-		strings.Contains(out, "No test has a caller") {
+		strings.Contains(out, "A test with a valid caller is missing") {
 		t.Errorf("check --production prints\n%s", out)
 	}
 	p.checkAdministration()

@@ -76,7 +76,8 @@ func (c *checked) printProduction(w io.Writer) {
 		fmt.Fprintln(w)
 	}
 	if n := len(c.Untested); n > 0 {
-		fmt.Fprintf(w, "No test has a caller who passes %s: %.300s\nsluice check --print-tests prints tests to copy.\n\n",
+		fmt.Fprintf(w, "A test with a valid caller is missing for %s: %.300s\n"+
+			"sluice check --print-tests prints tests to copy.\n\n",
 			plural(n, "protected route"), strings.Join(c.Untested, ", "))
 	}
 	undecided := ""
