@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -51,25 +52,47 @@ var ledgerTenants = []string{"acme", "globex", "initech", ownIDTenant}
 func TestTheLedgerOfGeneratedMonths(t *testing.T) {
 	long.Test(t)
 	race.Skip(t)
+	gcPercent := debug.SetGCPercent(400) // the heap is small, and nearly all of it is garbage
+	t.Cleanup(func() { debug.SetGCPercent(gcPercent) })
 	for i := range uint64(*ledgerMonths) {
 		seed := *ledgerSeed + i
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
-			if *ledgerPostgres {
-				playMonth(t, seed, pgtest.Database(t))
-				return
-			}
-			synctest.Test(t, func(t *testing.T) { playMonth(t, seed, sqliteURL(t)) }) // pauses take no time
+			play(t, seed, (*world).month)
 		})
 	}
 }
 
-func newWorld(t *testing.T, seed uint64, database string) *world {
-	w := &world{
-		T: t, random: rand.New(rand.NewPCG(seed, 0)), database: database,
-		policies: must.Get(store.Open(store.Options{URL: database, Timeout: callTimeout})),
-		tenants:  map[string]tenantState{}, unclear: map[string]bool{}, weather: fairWeather,
+// play lets a story happen in a new world, and judges the result.
+func play(t *testing.T, seed uint64, story func(*world)) {
+	run := func(t *testing.T) {
+		w := newWorld(t, seed)
+		began := w.now
+		story(w)
+		w.settle()
+		if faults := w.judge(began); len(faults) > 0 {
+			t.Errorf("%s\n\nafter:\n%s", strings.Join(faults, "\n"), strings.Join(w.history, "\n"))
+		}
 	}
+	if *ledgerPostgres {
+		run(t)
+		return
+	}
+	synctest.Test(t, run) // pauses take no time
+}
+
+func newWorld(t *testing.T, seed uint64) *world {
+	w := &world{
+		T: t, random: rand.New(rand.NewPCG(seed, 0)), database: "sqlite://memory",
+		tenants: map[string]tenantState{}, unclear: map[string]bool{}, weather: fairWeather,
+	}
+	if *ledgerPostgres {
+		w.database = pgtest.Database(t)
+	} else {
+		w.memory = newMemoryDatabase(t)
+	}
+	pools := &store.Pools{Simulated: w.memory}
+	w.policies = must.Get(store.Open(store.Options{URL: w.database, Pools: pools, Timeout: callTimeout}))
 	w.zone = must.Get(conf.TimeZone(pick(w, []string{"UTC", "Europe/Berlin", "America/New_York"})))
 	w.now = time.Date(2026, time.Month(1+w.random.IntN(12)), 1, 0, 0, 0, 0, w.zone)
 	w.vendors = &vendors{
@@ -90,7 +113,7 @@ func newWorld(t *testing.T, seed uint64, database string) *world {
 		openMeter:      export("openmeter", "usage", "served", ""),
 	}
 	for i := range w.nodes {
-		w.nodes[i] = &simulatedNode{name: fmt.Sprint("gw-", i), dir: t.TempDir()}
+		w.nodes[i] = &simulatedNode{name: fmt.Sprint("gw-", i), dir: w.newDisk()}
 		w.start(w.nodes[i])
 	}
 	t.Cleanup(func() {
@@ -204,7 +227,7 @@ var incidents = []func(w *world){
 		n := w.lesserNode()
 		w.logf("%s is replaced with its disk", n.name)
 		n.meter.kill()
-		n.dir, n.onDisk, n.cutOff = w.TempDir(), nil, false
+		n.dir, n.onDisk, n.cutOff = w.newDisk(), nil, false
 		w.start(n)
 		w.write(n)
 	},
@@ -212,7 +235,7 @@ var incidents = []func(w *world){
 		n, original := w.lesserNode(), w.anyNode()
 		w.logf("%s is replaced by a copy of the disk of %s", n.name, original.name)
 		w.collect(original)
-		dir := w.TempDir()
+		dir := w.newDisk()
 		check(w.T, os.CopyFS(dir, os.DirFS(original.dir)))
 		n.meter.kill()
 		n.dir, n.onDisk, n.cutOff = dir, slices.Clone(original.onDisk), false
@@ -293,10 +316,9 @@ func (w *world) scene(incident func(*world)) {
 	w.upkeep(w.anyNode())
 }
 
-func playMonth(t *testing.T, seed uint64, database string) {
-	w := newWorld(t, seed, database)
-	began := w.now
-	end := began.AddDate(0, 1, 0)
+// month spreads generated scenes over a month.
+func (w *world) month() {
+	end := w.now.AddDate(0, 1, 0)
 	var order []int // each incident happens once before any happens again
 	for left := *ledgerScenes; left > 0; left-- {
 		if len(order) == 0 {
@@ -309,10 +331,6 @@ func playMonth(t *testing.T, seed uint64, database string) {
 			w.pass(min(pause, 4*24*time.Hour, end.Sub(w.now)).Truncate(time.Second))
 			w.work()
 		}
-	}
-	w.settle()
-	if faults := w.judge(began); len(faults) > 0 {
-		t.Errorf("%s\n\nafter:\n%s", strings.Join(faults, "\n"), strings.Join(w.history, "\n"))
 	}
 }
 

@@ -3,12 +3,14 @@ package consumption
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -31,7 +33,8 @@ type world struct {
 	zone     *time.Location
 	now      time.Time
 	database string
-	policies *store.Store // of operators
+	memory   driver.Connector // of the database; nil: it is PostgreSQL
+	policies *store.Store     // of operators
 	vendors  *vendors
 	history  []string
 
@@ -74,6 +77,16 @@ func (w *world) logf(format string, args ...any) {
 
 func (w *world) pass(d time.Duration) { w.now = w.now.Add(d) }
 
+// newDisk returns an empty data directory. It is in memory where the system has that, because nodes sync each batch.
+func (w *world) newDisk() string {
+	dir, err := os.MkdirTemp("/dev/shm", "sluice-ledger-")
+	if err != nil {
+		return w.TempDir()
+	}
+	w.Cleanup(func() { check(w.T, os.RemoveAll(dir)) })
+	return dir
+}
+
 // start gives a node a new process.
 func (w *world) start(n *simulatedNode) {
 	const day = conf.Duration(24 * time.Hour)
@@ -86,6 +99,7 @@ func (w *world) start(n *simulatedNode) {
 		Config: func() *conf.Document { return doc }, Node: conf.Node{Name: n.name, DataDir: n.dir},
 		Health: new(telemetry.Health), Log: slog.New(slog.DiscardHandler),
 		Now: func() time.Time { return w.now.Add(n.skew) }, Clock: clock.New(others),
+		Pools: &store.Pools{Simulated: w.memory},
 	}))
 	n.meter, n.config, n.counted = m, doc, nil
 	n.dead, n.kill = context.WithCancel(w.Context())
@@ -270,12 +284,13 @@ type backup struct {
 }
 
 func (w *world) openSQL() (db *sql.DB, tables []string) {
-	driver, address := "pgx", w.database
 	list := "SELECT tablename FROM pg_tables WHERE schemaname = current_schema()"
-	if file, ok := strings.CutPrefix(w.database, "sqlite://"); ok {
-		driver, address, list = "sqlite", file, "SELECT name FROM sqlite_master WHERE type = 'table'"
+	if w.memory != nil {
+		list = "SELECT name FROM sqlite_master WHERE type = 'table'"
+		db = sql.OpenDB(w.memory)
+	} else {
+		db = must.Get(sql.Open("pgx", w.database))
 	}
-	db = must.Get(sql.Open(driver, address))
 	for _, row := range w.rowsOf(db, list) {
 		tables = append(tables, row[0].(string))
 	}

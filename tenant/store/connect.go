@@ -29,6 +29,9 @@ func (ps *Pools) connector(address string) (db *sql.DB, postgres bool, err error
 	scheme, rest, _ := strings.Cut(address, "://")
 	switch scheme {
 	case "sqlite":
+		if ps.Simulated != nil {
+			return sql.OpenDB(ps.Simulated), false, nil
+		}
 		db, err = openFile(rest)
 	case "postgres", "postgresql":
 		postgres = true

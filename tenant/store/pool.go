@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,8 @@ type Rotation struct {
 type Pools struct {
 	// Rotated, once it is set, applies to new connections to PostgreSQL.
 	Rotated atomic.Pointer[Rotation]
+	// Simulated, if it is set, stands in for the file of SQLite.
+	Simulated driver.Connector
 
 	mu    sync.Mutex // guards byURL, and pool.stores
 	byURL map[string]*pool
