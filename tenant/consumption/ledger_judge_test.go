@@ -38,6 +38,12 @@ type sale struct {
 	wasStored bool // it has had it, so it may have been billed
 }
 
+// deletion is the end of a tenant, with its last billing id.
+type deletion struct {
+	tenant, billingID string
+	time              time.Time
+}
+
 // sums has amounts by tenant, unit and day.
 type sums map[[3]string]int64
 
@@ -84,10 +90,11 @@ type judgedWaiting struct {
 
 // judge checks a month. It adds a line to faults for each thing that is wrong.
 type judge struct {
-	sales  []*sale
-	zone   *time.Location
-	report func(query string) *judgedReport
-	faults []string
+	sales     []*sale
+	deletions []deletion // oldest first
+	zone      *time.Location
+	report    func(query string) *judgedReport
+	faults    []string
 }
 
 func (j *judge) faultf(format string, args ...any) {
@@ -200,6 +207,39 @@ func (j *judge) checkBills(meter string, charges []charge, waiting []judgedWaiti
 				leastOfMonth[key], mostOfMonth[key])
 		}
 	}
+}
+
+// mayWait reports whether usage may still wait after the operator has given each paying tenant a valid billing id.
+func (j *judge) mayWait(w judgedWaiting) bool {
+	switch w.Reason {
+	case "unconfirmed":
+		return true
+	case "no_billing_id":
+		return w.Tenant == ownIDTenant
+	case "refused":
+		return j.isUnbillable(w)
+	}
+	return false
+}
+
+// isUnbillable reports whether no more waits than a tenant had used when it was deleted with a wrong billing id. That
+// id cannot be corrected, because a later one pays for nothing before the deletion.
+func (j *judge) isUnbillable(w judgedWaiting) bool {
+	var requests int64
+	most, waits := sums{}, sums{}
+	for _, s := range j.sales {
+		next := slices.IndexFunc(j.deletions, func(d deletion) bool { return d.tenant == s.tenant && !d.time.Before(s.time) })
+		if s.tenant != w.Tenant || next < 0 || j.deletions[next].billingID != refusedCustomer {
+			continue
+		}
+		requests++
+		for unit, nanos := range s.amounts {
+			most.add(s.tenant, unit, "", nanos)
+		}
+	}
+	w.addTo(waits, w.Tenant, "")
+	exceeds := func(key [3]string) bool { return waits[key] > most[key] }
+	return w.Requests <= requests && !slices.ContainsFunc(keysOf(waits), exceeds)
 }
 
 // checkCustomers checks that no customer pays for the requests of the tenant's other customers.

@@ -173,8 +173,7 @@ var incidents = []func(w *world){
 	func(w *world) { w.newCustomer(w.byOperator()) },
 	func(w *world) {
 		if tenant := w.byOperator(); w.tenants[tenant].billingID != "" && !w.tenants[tenant].deleted {
-			w.logf("%s is deleted", tenant)
-			w.setTenant(tenant, tenantState{deleted: true})
+			w.delete(tenant)
 		}
 	},
 	func(w *world) {
@@ -183,12 +182,7 @@ var incidents = []func(w *world){
 		w.serial++
 		w.setTenant(tenant, tenantState{billingID: w.tenants[tenant].billingID, exists: true})
 	},
-	func(w *world) {
-		tenant := w.byOperator()
-		w.logf("%s gets a billing id with a typing error", tenant)
-		w.makeUnclear(tenant)
-		w.setTenant(tenant, tenantState{billingID: refusedCustomer, exists: true})
-	},
+	func(w *world) { w.mistype(w.byOperator()) },
 	func(w *world) {
 		was := pick(w, slices.Sorted(maps.Keys(w.exports)))
 		meter, _, _ := strings.Cut(was, "/")
@@ -223,25 +217,8 @@ var incidents = []func(w *world){
 		}
 		old.meter.kill()
 	},
-	func(w *world) {
-		n := w.lesserNode()
-		w.logf("%s is replaced with its disk", n.name)
-		n.meter.kill()
-		n.dir, n.onDisk, n.cutOff = w.newDisk(), nil, false
-		w.start(n)
-		w.write(n)
-	},
-	func(w *world) {
-		n, original := w.lesserNode(), w.anyNode()
-		w.logf("%s is replaced by a copy of the disk of %s", n.name, original.name)
-		w.collect(original)
-		dir := w.newDisk()
-		check(w.T, os.CopyFS(dir, os.DirFS(original.dir)))
-		n.meter.kill()
-		n.dir, n.onDisk, n.cutOff = dir, slices.Clone(original.onDisk), false
-		w.start(n)
-		w.write(n)
-	},
+	func(w *world) { w.replace(w.lesserNode()) },
+	func(w *world) { w.replaceByCopy(w.lesserNode(), w.anyNode()) },
 	func(w *world) {
 		n := w.lesserNode()
 		n.cutOff = !n.cutOff
@@ -286,6 +263,39 @@ var incidents = []func(w *world){
 		w.weather = func() int { return faults[random.IntN(len(faults))] }
 	},
 	func(w *world) { w.sendNow(w.nodes[0]) },
+}
+
+func (w *world) delete(tenant string) {
+	w.logf("%s is deleted", tenant)
+	w.deletions = append(w.deletions, deletion{tenant, w.tenants[tenant].billingID, w.now})
+	w.setTenant(tenant, tenantState{deleted: true})
+}
+
+func (w *world) mistype(tenant string) {
+	w.logf("%s gets a billing id with a typing error", tenant)
+	w.makeUnclear(tenant)
+	w.setTenant(tenant, tenantState{billingID: refusedCustomer, exists: true})
+}
+
+func (w *world) replace(n *simulatedNode) {
+	w.logf("%s is replaced with its disk", n.name)
+	w.startOn(n, w.newDisk(), nil)
+}
+
+func (w *world) replaceByCopy(n, original *simulatedNode) {
+	w.logf("%s is replaced by a copy of the disk of %s", n.name, original.name)
+	w.collect(original)
+	dir := w.newDisk()
+	check(w.T, os.CopyFS(dir, os.DirFS(original.dir)))
+	w.startOn(n, dir, slices.Clone(original.onDisk))
+}
+
+// startOn moves a node to a new machine with a data directory.
+func (w *world) startOn(n *simulatedNode, dir string, onDisk []*sale) {
+	n.meter.kill()
+	n.dir, n.onDisk, n.cutOff = dir, onDisk, false
+	w.start(n)
+	w.write(n)
 }
 
 func (w *world) sendNow(n *simulatedNode) {
@@ -356,7 +366,7 @@ func (w *world) settle() {
 // judge returns what is wrong with the time since began.
 func (w *world) judge(began time.Time) []string {
 	m := w.nodes[0].meter
-	j := &judge{sales: w.sales, zone: w.zone, report: func(query string) *judgedReport {
+	j := &judge{sales: w.sales, deletions: w.deletions, zone: w.zone, report: func(query string) *judgedReport {
 		return asJSON[judgedReport](must.Get(m.Report(w.Context(), must.Get(url.ParseQuery(query)))))
 	}}
 	cuts := []time.Time{began, w.now}
@@ -377,11 +387,10 @@ func (w *world) judge(began time.Time) []string {
 	}
 	j.checkCustomers(w.vendors.charges, w.unclear)
 	for _, one := range waiting {
-		expected := one.Reason == "unconfirmed" || (one.Reason == "no_billing_id" && one.Tenant == ownIDTenant)
 		alerts := slices.ContainsFunc(problems, func(p billing.Problem) bool {
 			return p.Export == one.Export && p.Reason == one.Reason
 		})
-		if !expected || !alerts {
+		if !j.mayWait(one) || !alerts {
 			j.faultf("this waits at the end: %+v; alerts: %v", one, problems)
 		}
 	}

@@ -38,14 +38,15 @@ type world struct {
 	vendors  *vendors
 	history  []string
 
-	nodes   [3]*simulatedNode
-	exports map[string]conf.UsageExport // that nodes get with their next reload
-	tenants map[string]tenantState
-	sales   []*sale
-	backup  *backup
-	serial  int             // of the last customer or name
-	unclear map[string]bool // tenants of which it is open which of their customers pays for what
-	weather func() int      // the fault of a vendor's next request
+	nodes     [3]*simulatedNode
+	exports   map[string]conf.UsageExport // that nodes get with their next reload
+	tenants   map[string]tenantState
+	sales     []*sale
+	deletions []deletion // that the database has
+	backup    *backup
+	serial    int             // of the last customer or name
+	unclear   map[string]bool // tenants of which it is open which of their customers pays for what
+	weather   func() int      // the fault of a vendor's next request
 }
 
 // tenantState is what operators have set.
@@ -277,10 +278,11 @@ func (w *world) makeUnclear(tenant string) {
 
 // backup has the rows of all tables, and what the simulation knew at its time.
 type backup struct {
-	time    time.Time
-	rows    map[string][][]any
-	tenants map[string]tenantState
-	stored  map[*sale]bool
+	time      time.Time
+	rows      map[string][][]any
+	tenants   map[string]tenantState
+	deletions []deletion
+	stored    map[*sale]bool
 }
 
 func (w *world) openSQL() (db *sql.DB, tables []string) {
@@ -318,6 +320,7 @@ func (w *world) takeBackup() {
 	db, tables := w.openSQL()
 	defer db.Close()
 	w.backup = &backup{time: w.now, rows: map[string][][]any{}, tenants: maps.Clone(w.tenants), stored: map[*sale]bool{}}
+	w.backup.deletions = slices.Clone(w.deletions)
 	for _, table := range tables {
 		w.backup.rows[table] = w.rowsOf(db, "SELECT * FROM "+table)
 	}
@@ -352,6 +355,7 @@ func (w *world) restore() {
 		}
 	}
 	w.tenants = maps.Clone(w.backup.tenants)
+	w.deletions = slices.Clone(w.backup.deletions)
 	for _, s := range w.sales {
 		s.stored = w.backup.stored[s]
 	}

@@ -284,7 +284,8 @@ func adopt(orphan *diskqueue.Orphan, node string) *spool {
 			s.state.Through = info.ModTime().Unix()
 		}
 	}
-	if s.state.State != store.WriterEnded {
+	// The spool of another node may be a copy, whose process still runs and counts.
+	if s.state.State != store.WriterEnded && s.state.Node == node {
 		s.state.State = store.WriterKilled
 	}
 	return s

@@ -1,0 +1,45 @@
+package consumption
+
+// These stories are generated months that have failed, cut down to the incidents that mattered.
+
+import (
+	"testing"
+	"time"
+)
+
+// serveSome has a node serve requests of acme, and put them on its disk.
+func (w *world) serveSome(n *simulatedNode) {
+	for range 5 {
+		w.serve(n, "acme")
+	}
+	w.collect(n)
+}
+
+// workAfter lets the nodes work now, and again after some time.
+func (w *world) workAfter(d time.Duration) {
+	w.work()
+	w.pass(d)
+	w.work()
+}
+
+func TestTheLedgerOfATenantThatIsDeletedWithAWrongBillingID(t *testing.T) {
+	play(t, 1, func(w *world) {
+		w.mistype("acme")
+		w.serveSome(w.nodes[0])
+		w.delete("acme")
+		w.workAfter(2 * time.Hour)
+		w.newCustomer("acme")
+		w.serveSome(w.nodes[0])
+	})
+}
+
+func TestTheLedgerOfANodeThatIsCopiedWhileItIsCutOff(t *testing.T) {
+	play(t, 1, func(w *world) {
+		original := w.nodes[1]
+		original.cutOff = true
+		w.replaceByCopy(w.nodes[2], original)
+		w.workAfter(2 * time.Hour)
+		w.serveSome(original)
+		w.replace(original)
+	})
+}
