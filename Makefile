@@ -334,8 +334,18 @@ nightly: ## All tests at their full length and beside every release, a macOS bui
 nightly-unit: older-releases
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -tags 'drills search' -count=1 -timeout 0 -p 1 ./...
 
+# conda FOLDER: begins a command that installs programs which Debian lacks into a new folder.
+conda = command -v micromamba >/dev/null || { echo "This needs micromamba: https://mamba.readthedocs.io"; exit 1; }; \
+  rm -rf $(1); micromamba create -q -y -p $(1) --override-channels -c conda-forge
+
+AUTHORIZERS := $(CURDIR)/$(BIN)/authorizers
+$(AUTHORIZERS)/installed:
+	$(call conda,$(AUTHORIZERS)) traefik oauth2-proxy opa
+	@touch $@
+
 .PHONY: nightly-integration
-nightly-integration: older-releases $(MODULES) $(K6)
+nightly-integration: export PATH := $(PATH):/usr/sbin:/sbin:$(AUTHORIZERS)/bin
+nightly-integration: older-releases $(MODULES) $(K6) $(AUTHORIZERS)/installed
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -vet=off -tags 'integration drills k6' -count=1 -timeout 0 -p 1 -parallel 3 ./...
 
 .PHONY: differ
@@ -399,9 +409,7 @@ login-providers: tested ## The log-in of browsers at real providers: npm's oidc-
 # Node and Python for the judges of MCP. The suite needs a newer Node than Debian has.
 MCP_TOOLS := $(CURDIR)/$(BIN)/mcp
 $(MCP_TOOLS)/installed: test/testdata/mcp/environment.yml test/testdata/mcp/package.json
-	@command -v micromamba >/dev/null || { echo "make mcp needs micromamba: https://mamba.readthedocs.io"; exit 1; }
-	rm -rf $(MCP_TOOLS)
-	micromamba create -q -y -p $(MCP_TOOLS) --override-channels -c conda-forge -f $<
+	$(call conda,$(MCP_TOOLS)) -f $<
 	cp test/testdata/mcp/package.json $(MCP_TOOLS)
 	PATH=$(MCP_TOOLS)/bin:$$PATH npm install --prefix $(MCP_TOOLS) --ignore-scripts --no-audit --no-fund
 	@touch $@

@@ -19,7 +19,7 @@ import (
 	"sluice/internal/testkit"
 )
 
-// These tests need traefik, oauth2-proxy and opa, which conda-forge has.
+// These tests need traefik, oauth2-proxy and opa, which make nightly installs from conda-forge.
 
 // TestAuthorizersBesideTraefik is TestAuthorizersBesideNginx for forwardAuth.
 func TestAuthorizersBesideTraefik(t *testing.T) {
