@@ -379,7 +379,7 @@ released: older-releases ## Play generated scripts for SECONDS (600) with each r
 .PHONY: ledger
 ledger: tested ## Play MONTHS (200) generated months of usage and billing from SEED on, and check every invoice; then generated customers on three nodes.
 	$(GO) test -count=1 -timeout 0 -run Ledger ./tenant/consumption -months $(or $(MONTHS),200) -scenes 60 -seed $(SEED) $(LEDGER_FLAGS)
-	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -timeout 0 -run CustomersPay . -ledger-steps 600 -seed $(SEED)
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags integration -count=1 -timeout 0 -parallel 3 -run CustomersPay . -ledger-steps 600 -seed $(SEED)
 
 .PHONY: failovers
 failovers: ## Play FAILOVERS (100) failovers of PostgreSQL that lose writes, and check what every node enforces.

@@ -30,6 +30,7 @@ func nanosOf(text string) int64 {
 // sale is a request as its client has seen it.
 type sale struct {
 	tenant   string
+	node     string // that has served it
 	customer string // who is to pay; "": the tenant's next customer
 	time     time.Time
 	amounts  map[string]int64 // in billionths, by unit; empty: it was refused, or has failed
@@ -77,10 +78,13 @@ type judgedReport struct {
 	Notes []judgedNote
 }
 
-type judgedNote struct{ Kind, Text string }
+type judgedNote struct{ Kind, Node, Text string }
 
-func (r *judgedReport) hasNote(kinds ...string) bool {
-	return slices.ContainsFunc(r.Notes, func(n judgedNote) bool { return slices.Contains(kinds, n.Kind) })
+// warnsOf reports whether a note says that usage of a node may be missing. That of a restore says so of all nodes.
+func (r *judgedReport) warnsOf(node string) bool {
+	return slices.ContainsFunc(r.Notes, func(n judgedNote) bool {
+		return n.Kind == "restored" || (n.Node == node && slices.Contains([]string{"killed", "silent", "lost"}, n.Kind))
+	})
 }
 
 type judgedWaiting struct {
@@ -147,17 +151,18 @@ func period(from, to time.Time) string {
 	return "from=" + from.UTC().Format(time.RFC3339) + "&to=" + to.UTC().Format(time.RFC3339)
 }
 
-// checkNotes checks that the report on the hour of each lost request says that something is missing.
+// checkNotes checks that the report on the hour of each lost request says that usage of its node is missing.
 func (j *judge) checkNotes() {
-	checked := map[int64]bool{}
+	checked := map[string]bool{}
 	for _, s := range j.sales {
 		hour := s.time.Truncate(time.Hour)
-		if s.stored || checked[hour.Unix()] {
+		query := period(hour, hour.Add(time.Hour))
+		if s.stored || checked[s.node+query] {
 			continue
 		}
-		checked[hour.Unix()] = true
-		if r := j.report(period(hour, hour.Add(time.Hour))); !r.hasNote("killed", "silent", "lost", "restored") {
-			j.faultf("a request of %v is lost, and the report on its hour has the notes %v", s.time.UTC(), r.Notes)
+		checked[s.node+query] = true
+		if r := j.report(query); !r.warnsOf(s.node) {
+			j.faultf("%s has lost a request of %v, and the report on its hour has the notes %v", s.node, s.time.UTC(), r.Notes)
 		}
 	}
 }

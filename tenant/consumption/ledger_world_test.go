@@ -150,7 +150,9 @@ func (w *world) serve(n *simulatedNode, tenant string) {
 	if w.tenants[tenant].deleted {
 		return
 	}
-	s := &sale{tenant: tenant, customer: w.tenants[tenant].billingID, time: w.now, amounts: map[string]int64{}}
+	s := &sale{
+		tenant: tenant, node: n.name, customer: w.tenants[tenant].billingID, time: w.now, amounts: map[string]int64{},
+	}
 	if tenant == ownIDTenant {
 		s.customer = tenant
 	}
