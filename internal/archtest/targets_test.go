@@ -17,7 +17,7 @@ import (
 // testTargets are the targets of the Makefile that together must run every test.
 var testTargets = []string{
 	"test", "unit-race", "unit-plain", "unit-computing", "integration", "nightly-unit", "nightly-integration",
-	"conformance", "conformance-drills", "screenshots", "mcp",
+	"conformance", "conformance-drills", "screenshots", "mcp", "soak",
 }
 
 var (
