@@ -9,6 +9,7 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -94,6 +95,9 @@ func judgeByRelease(t *testing.T, m mix, rejected int) {
 	}
 }
 
+// memoryRejection matches the responses to requests that lack memory. The firewall has an error of its own for that.
+var memoryRejection = regexp.MustCompile(`too little memory|/errors/not-inspected`)
+
 // beQuiet sends the small requests of a quiet tenant to every route, until stop is called. That returns their number.
 func beQuiet(n *node, m mix) (stop func() int) {
 	t, quiet := n.t, n.tenant("quiet")
@@ -120,7 +124,7 @@ func beQuiet(n *node, m mix) (stop func() int) {
 				url := fmt.Sprintf("%s/h%d/%s/small", n.URL, 1+sent%2, feature)
 				began := time.Now()
 				err := send(url)
-				lacksMemory := err != nil && strings.Contains(err.Error(), "too little memory")
+				lacksMemory := err != nil && memoryRejection.MatchString(err.Error())
 				switch {
 				case err == nil, lacksFiles && !lacksMemory:
 				case lacksMemory && m.canFillReserve() && n.wasFull(began):
