@@ -63,6 +63,7 @@ type buyer struct {
 	key    testkit.Option
 	random *rand.Rand
 	story  []string
+	admins map[*testkit.Gateway]*testkit.Client // each keeps its connection
 }
 
 // TestCustomersPayForWhatWasServed generates the lives of customers in three time zones on three nodes, with outages,
@@ -82,6 +83,10 @@ func TestCustomersPayForWhatWasServed(t *testing.T) {
 		t.Run(zone, func(t *testing.T) {
 			t.Parallel()
 			b.t = t
+			b.admins = map[*testkit.Gateway]*testkit.Client{}
+			for _, m := range b.Nodes {
+				b.admins[m] = testkit.NewClient(t, m.AdminURL)
+			}
 			defer func() {
 				if t.Failed() {
 					t.Logf("seed %d: %s", *firstSeed, strings.Join(b.story, "; "))
@@ -104,7 +109,7 @@ func (b *buyer) operate(method, path string, body any) *testkit.Response {
 	if body != nil {
 		options = append(options, testkit.JSON(body))
 	}
-	return testkit.NewClient(b.t, b.anyNode().AdminURL).Do(method, "/api/v1/tenants/"+b.tenant+path, options...)
+	return b.admins[b.anyNode()].Do(method, "/api/v1/tenants/"+b.tenant+path, options...)
 }
 
 func (b *buyer) webhook(order *boughtCredit) *testkit.Response {
@@ -164,7 +169,7 @@ func (b *buyer) awaitLimits() {
 	for _, m := range b.Nodes {
 		testkit.Eventually(b.t, testkit.Timeout, func() error {
 			var limits usageapi.TenantLimits
-			testkit.NewClient(b.t, m.AdminURL).Get("/api/v1/tenants/"+b.tenant+"/usage", testkit.Bearer(planToken)).JSON(&limits)
+			b.admins[m].Get("/api/v1/tenants/"+b.tenant+"/usage", testkit.Bearer(planToken)).JSON(&limits)
 			var monthly usageapi.Usage
 			var left, credits, overage int64
 			for _, u := range limits.Items {
