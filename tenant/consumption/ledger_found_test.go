@@ -43,3 +43,16 @@ func TestTheLedgerOfANodeThatIsCopiedWhileItIsCutOff(t *testing.T) {
 		w.replace(original)
 	})
 }
+
+func TestTheLedgerOfANodeThatLearnsOfARestoreAfterAWeek(t *testing.T) {
+	play(t, 1, func(w *world) {
+		n := w.nodes[1]
+		w.takeBackup()
+		w.serveSome(n)
+		w.write(n)
+		n.cutOff = true
+		w.restore()
+		w.workAfter(archivedFor + 2*time.Hour)
+		w.upkeep(n)
+	})
+}

@@ -35,8 +35,9 @@ type sale struct {
 	time     time.Time
 	amounts  map[string]int64 // in billionths, by unit; empty: it was refused, or has failed
 
-	stored    bool // the database has it now
-	wasStored bool // it has had it, so it may have been billed
+	stored      bool      // the database has it now
+	firstStored time.Time // zero: the database has never had it, so it cannot have been billed
+	expired     bool      // a restore took it back, and its node noticed that only when it no longer had to keep it
 }
 
 // deletion is the end of a tenant, with its last billing id.
@@ -75,6 +76,7 @@ type judgedReport struct {
 		Of []string
 		figures
 	}
+	Total figures
 	Notes []judgedNote
 }
 
@@ -139,10 +141,11 @@ func (j *judge) checkReports(cuts []time.Time) {
 			row.addTo(reported, row.Of[0], row.Of[1])
 		}
 	}
-	want := j.sold(isStored)
-	for _, key := range keysOf(want, reported) {
-		if reported[key] != want[key] {
-			j.faultf("%v: %d reports have %d billionths, and clients got %d", key, len(cuts)-1, reported[key], want[key])
+	least, most := j.sold(isStored), j.sold(func(s *sale) bool { return s.stored || s.expired })
+	for _, key := range keysOf(most, reported) {
+		if reported[key] < least[key] || reported[key] > most[key] {
+			j.faultf("%v: %d reports have %d billionths, and clients got %d to %d", key, len(cuts)-1, reported[key],
+				least[key], most[key])
 		}
 	}
 }
@@ -153,6 +156,10 @@ func period(from, to time.Time) string {
 
 // checkNotes checks that the report on the hour of each lost request says that usage of its node is missing.
 func (j *judge) checkNotes() {
+	requests := map[int64]int64{} // by hour
+	for _, s := range j.sales {
+		requests[s.time.Truncate(time.Hour).Unix()]++
+	}
 	checked := map[string]bool{}
 	for _, s := range j.sales {
 		hour := s.time.Truncate(time.Hour)
@@ -161,7 +168,8 @@ func (j *judge) checkNotes() {
 			continue
 		}
 		checked[s.node+query] = true
-		if r := j.report(query); !r.warnsOf(s.node) {
+		r := j.report(query)
+		if r.Total.Requests != requests[hour.Unix()] && !r.warnsOf(s.node) {
 			j.faultf("%s has lost a request of %v, and the report on its hour has the notes %v", s.node, s.time.UTC(), r.Notes)
 		}
 	}
@@ -193,7 +201,7 @@ func (j *judge) checkBills(meter string, charges []charge, waiting []judgedWaiti
 		waits[w.Tenant] = true
 		unsure[w.Tenant] = unsure[w.Tenant] || w.Reason == "unconfirmed"
 	}
-	least, most := j.sold(isStored), j.sold(func(s *sale) bool { return s.wasStored })
+	least, most := j.sold(isStored), j.sold(func(s *sale) bool { return !s.firstStored.IsZero() })
 	leastOfMonth, mostOfMonth := sums{}, sums{}
 	for _, key := range keysOf(most, billed) {
 		if !measures(meter, key[1]) {

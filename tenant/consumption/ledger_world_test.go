@@ -49,6 +49,9 @@ type world struct {
 	weather   func() int      // the fault of a vendor's next request
 }
 
+// archivedFor is how long nodes keep usage to repair a restore, as the manual says.
+const archivedFor = 7 * 24 * time.Hour
+
 // tenantState is what operators have set.
 type tenantState struct {
 	billingID string
@@ -210,7 +213,13 @@ func (w *world) write(n *simulatedNode) {
 	}
 	check(w.T, errors.Join(n.meter.write(w.Context(), w.now.Add(n.skew)), n.meter.writeOrphans(w.Context())))
 	for _, s := range n.onDisk {
-		s.stored, s.wasStored = true, true
+		if s.firstStored.IsZero() {
+			s.firstStored = w.now
+		}
+		if w.now.Sub(s.firstStored) <= archivedFor {
+			s.stored = true
+		}
+		s.expired = !s.stored
 	}
 }
 
@@ -333,7 +342,7 @@ func (w *world) takeBackup() {
 
 // restore restores the last backup while the nodes run, if it is not older than what they keep.
 func (w *world) restore() {
-	if w.backup == nil || w.now.Sub(w.backup.time) >= 7*24*time.Hour {
+	if w.backup == nil || w.now.Sub(w.backup.time) >= archivedFor {
 		return
 	}
 	w.logf("the backup of %s is restored", w.backup.time.UTC().Format(time.DateTime))
