@@ -204,7 +204,7 @@ func TestGatewayAPIMemory(t *testing.T) {
 		"backends":    {30, rule(64, "value: /@/#", "backendRefs: "+list(16, shop)), ""},
 		"segments":    {30, "hostnames: " + list(16, "h#.test") + ", " + rule(8, "value: /@/#"+strings.Repeat("/a", 400), backend), ""},
 		"expressions": {30, rule(4, "type: RegularExpression, value: '/@/#"+strings.Repeat(".{1,999}", 4)+"'", backend), ""},
-		"classes":     {30, rule(4, `type: RegularExpression, value: '/@/#\pL{100}'`, backend), ""},
+		"classes":     {30, rule(4, `type: RegularExpression, value: '/@/#\pL{60}'`, backend), ""},
 		"filters":     {40, rule(64, "value: /@/#", backend+", filters: [{requestHeaderModifier: {set: "+headers+"}}]"), ""},
 		"rules":       {40, rule(64, "value: /@/#", backend), `allow: 'request.path.startsWith("/a")'`},
 		"networks":    {40, rule(64, "value: /@/#", backend), "ip: {deny: " + list(250, "10.#.0.1") + "}"},

@@ -16,6 +16,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"sluice/internal/testkit"
 )
@@ -114,6 +115,9 @@ func TestLoginAtACertifiedProvider(t *testing.T) {
 	if out, _ := sluice(t, "session", "end", "--subject", "ada@acme.example", "-c", g.Config); !strings.Contains(out, "ended: 1") {
 		t.Fatal(out)
 	}
+	// Within the second of that end, max_age is 0, so the consent asks for the password again. No person is so quick.
+	ended := time.Now().Unix()
+	testkit.Await(t, "the next second", func() bool { return time.Now().Unix() > ended })
 	open("/", "Bearer ", 1)
 	open("/oauth2/logout", "Sign-out Success", 0)
 	open("/", "Bearer ", 1)

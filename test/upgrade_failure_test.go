@@ -32,9 +32,9 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 	waitsOutWindows(t)
 	up := everything(t)
 	// Two cases wait out the time-out, and in the others a new process must start within it.
-	timeout := "20s"
-	if checksTimes {
-		timeout = "1s"
+	timeout, awaited := "20s", "policies"
+	if checksTimes { // the first attempt to connect has not failed yet
+		timeout, awaited = "1s", "tenants and rules from the database"
 	}
 	config := strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1s, upgrade_timeout: "+timeout, 1)
 	config = strings.Replace(config, "requests: 10000000", "requests: 1000", 1)
@@ -67,7 +67,7 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 		{name: "hangs", program: "#!/bin/sh\nexec sleep 60\n", reason: "timed out"},
 		{name: "is not a program", program: "\x7fELFnot", reason: "exec format error"},
 		{name: "cannot listen", config: strings.Replace(string(good), "listeners: [", "listeners: [{address: \""+taken.Addr().String()+"\"}, ", 1), reason: "in use by another process"},
-		{name: "waits too long", config: withMuteDatabase, reason: "timed out; it waited for policies"},
+		{name: "waits too long", config: withMuteDatabase, reason: "timed out; it waited for " + awaited},
 		{name: "has errors in its configuration", config: string(good) + "\nroutez: []\n", reason: "routez"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
