@@ -54,6 +54,8 @@ func TestFoundRoughLives(t *testing.T) {
 	playWithSaves(t, life.Rough(107)) // a reply to a report made nodes forget a write-off, so that it was billed
 	playWithSaves(t, life.Rough(217)) // an owner is killed soon after it has taken a credit's use from the database
 
+	playWithSaves(t, life.Rough(1798691642000132)) // Redis starts empty, and then goes back to a snapshot from before
+
 	abandoned := life.Rough(198) // a node crashes, comes back without its disk, and is removed
 	playWithSaves(t, abandoned)
 	abandoned.Rest = 26 * time.Second // its lease must be free by then

@@ -49,6 +49,8 @@ type ledger struct {
 	inFault  bool   // a fault has begun, and the cluster has not come to rest since
 
 	lostDisks, lostRedis int // so far, and so within one window
+	// startedEmpty says that all nodes have started with this Redis emptied, so that its terms began at 1 again.
+	startedEmpty bool
 
 	// lostLeases says for each running node, by position, how often it has crashed and lost the record of its leases.
 	lostLeases [maxNodes]int64
@@ -102,12 +104,14 @@ func (g *ledger) begin(c Change) {
 		g.lostDisks++
 	case FlushRedis, KillRedis, OldRedis, RestartFlushed:
 		g.lostRedis++
+		g.startedEmpty = g.startedEmpty || c.Kind == RestartFlushed
 	case AddNodes:
 		g.nodes += len(c.Nodes)
 	case RemoveNodes:
 		g.remove(c.Nodes)
-	case AddRedis, RemoveRedis:
-		g.redis = c.Kind == AddRedis
+	case AddRedis, RemoveRedis, MoveRedis:
+		g.redis = c.Kind != RemoveRedis
+		g.startedEmpty = false
 	case TierByToken:
 		a := g.accounts[c.Tenant]
 		a.tokens = append(a.tokens, c.Tier)
@@ -164,7 +168,8 @@ func (g *ledger) losesCopies() bool {
 	case KillAll: // the counts of a node that has just gone are not on the others' disks yet
 		return slices.Contains(g.hurried, RemoveNodes)
 	case LoseDisk, RestartLoseDisk, FlushRedis, KillRedis, OldRedis, RestartFlushed:
-		return g.lostDisks > 0 && g.lostDisks+g.lostRedis > 1
+		looksNewer := g.change.Kind == OldRedis && g.startedEmpty // the snapshot may have a higher term
+		return looksNewer || (g.lostDisks > 0 && g.lostDisks+g.lostRedis > 1)
 	}
 	return false
 }
