@@ -34,8 +34,9 @@ const (
 // Decide decides about all charges of one request together: all are taken, or none and d.Admitted is false.
 // It does not allocate, except for the first charge to a key. In a cluster it waits for the authority when a
 // key has no tokens left at this node, for a second at most, or for [lease.PostponeFor] while another authority takes
-// over. A burst limit may add half a second. It never waits for anything else that is slow. It may be called from any
-// goroutine; d and charges belong to the caller. More than MaxCharges charges panic.
+// over. A burst limit may add half a second. In the available mode, each of the two waits up to PostponeFor for a lease
+// client that gets no processor. It never waits for anything else that is slow. It may be called from any goroutine; d
+// and charges belong to the caller. More than MaxCharges charges panic.
 //
 // It first looks at every key, so that a key that is known to be used up refuses without a write. Then it
 // reserves tokens under each rule in order. It spends them when all have been reserved, and otherwise puts
