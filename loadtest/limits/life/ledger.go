@@ -54,8 +54,8 @@ type ledger struct {
 
 	// lostLeases says for each running node, by position, how often it has crashed and lost the record of its leases.
 	lostLeases [maxNodes]int64
-	abandoned  int64         // the same for all nodes that have been removed
-	changedAt  time.Duration // of the last response during a change
+	abandoned  int64         // the same for all nodes that have been removed, until their leases are free
+	changedAt  time.Duration // of the last response during a change of the nodes or the authority
 }
 
 func newLedger(l Life) *ledger {
@@ -153,9 +153,19 @@ func (g *ledger) remove(positions []int) {
 // reclaimAfter is how long a new authority leaves its lease to a crashed node that is not running.
 const reclaimAfter = 25 * time.Second
 
-// withheld is how many tokens a tenant may lack at a moment outside faults.
-func (g *ledger) withheld(a *account, at time.Duration) int64 {
-	if g.strict || at > g.changedAt+reclaimAfter {
+// noteTime ends the wait for abandoned leases, or begins it anew while the nodes or the authority change.
+func (g *ledger) noteTime(at time.Duration) {
+	if at > g.changedAt+reclaimAfter {
+		g.abandoned = 0
+	}
+	if !slices.Contains([]Kind{"", TierByToken, TierByOperator, EditLimit}, g.change.Kind) {
+		g.changedAt = at
+	}
+}
+
+// withheld is how many tokens a tenant may lack outside faults.
+func (g *ledger) withheld(a *account) int64 {
+	if g.strict {
 		return a.writtenOff
 	}
 	return g.abandoned * g.perCount(a, leaseOf)
@@ -228,10 +238,8 @@ func (g *ledger) judge(q Request, r Response) error {
 	if g.change.Kind == TierByToken && q.Token == len(a.tokens)-1 {
 		before = now // the new token counts at once
 	}
-	if g.change.Kind != "" {
-		g.changedAt = r.At
-	}
-	least := min(a.allowance(now), a.allowance(before)) - g.withheld(a, r.At)
+	g.noteTime(r.At)
+	least := min(a.allowance(now), a.allowance(before)) - g.withheld(a)
 	most := max(a.allowance(now), a.allowance(before)) + a.forgotten
 	if g.inFault && !g.strict {
 		if r.NoCopy { // it cannot know that the tenant is far beyond a lowered limit
