@@ -167,9 +167,12 @@ func (j *judge) checkNotes() {
 		if s.stored || checked[s.node+query] {
 			continue
 		}
-		checked[s.node+query] = true
 		r := j.report(query)
-		if r.Total.Requests != requests[hour.Unix()] && !r.warnsOf(s.node) {
+		if s.expired && r.Total.Requests == requests[hour.Unix()] {
+			continue // its node still had it
+		}
+		checked[s.node+query] = true
+		if !r.warnsOf(s.node) {
 			j.faultf("%s has lost a request of %v, and the report on its hour has the notes %v", s.node, s.time.UTC(), r.Notes)
 		}
 	}
