@@ -66,12 +66,16 @@ func (s *sealer) deduct(cells, billed []usage.Cell) {
 	if len(billedOf) == 0 {
 		return
 	}
-	agree := func(a, b string) bool { return a == b || a == "" || b == "" } // the setting by may have changed
-	for i := range cells {
-		c := &cells[i]
-		for _, b := range billedOf[groupOf(c)] {
-			if agree(c.Key, b.Key) && agree(c.Route, b.Route) && agree(c.Endpoint, b.Endpoint) {
-				c.Deduct(b)
+	// If the setting by has changed, a billed amount fits several cells. It must go to those without an exact match.
+	equal := func(a, b string) bool { return a == b }
+	equalOrAbsent := func(a, b string) bool { return a == b || a == "" || b == "" }
+	for _, agree := range []func(a, b string) bool{equal, equalOrAbsent} {
+		for i := range cells {
+			c := &cells[i]
+			for _, b := range billedOf[groupOf(c)] {
+				if agree(c.Key, b.Key) && agree(c.Route, b.Route) && agree(c.Endpoint, b.Endpoint) {
+					c.Deduct(b)
+				}
 			}
 		}
 	}
