@@ -404,5 +404,8 @@ func (c *lifeCluster) charge(n *node, k int, limit lease.Limit, cost int64) (*bu
 		c.step(math.MaxInt64)
 		b.expire()
 	}
+	if r.Status == life.Unknown && c.Available {
+		r.Lent = n.node.Count(n.clock(), key(k)).Lent
+	}
 	return b, r
 }

@@ -69,6 +69,11 @@ func TestFoundTriples(t *testing.T) {
 	playWithSaves(t, all[5134]) // with late messages, two Redis servers had one term
 	playWithSaves(t, all[6703]) // a grant got lost with its term, and stayed held
 	playWithSaves(t, all[7553]) // a saved credit counted uses twice that an inquiry had carried
+
+	all = life.Triples(1798689538000001)
+	playWithSaves(t, all[940])  // a node spends its share while a new Redis waits for a dead one
+	playWithSaves(t, all[4360]) // all nodes are killed before their disks know that a removed one has returned its lease
+	playWithSaves(t, all[4694]) // a node ends with the tokens that it has gathered for a costly request
 }
 
 // No process is left that could miss a heartbeat in an old snapshot, so the guide says to start Redis empty.

@@ -28,6 +28,8 @@ type account struct {
 	largest int64
 	// What faults allow: so many uses may be forgotten, and so many tokens may be written off.
 	forgotten, writtenOff int64
+	// gathered is the cost of a rejected request whose node may have ended before it could return the tokens for it.
+	gathered int64
 	// unsure says that a fault may have moved requests between its limit and its overage.
 	unsure bool
 }
@@ -191,6 +193,16 @@ func (g *ledger) allowFor(a *account, fault Kind) {
 	oneNode := slices.Contains([]Kind{KillNode, KillDraining, LoseDisk, RestartLoseDisk}, fault)
 	stops := []Kind{RemoveNodes, ReplaceNodes, UpgradeAndDrain, RestartAll, RestartLoseDisk, MoveRedis}
 	stopsInOverload := slices.Contains(stops, fault) && slices.Contains(g.hurried, LateMessages)
+	endsInOverload := stopsInOverload || ((oneNode || fault == KillAll) && slices.Contains(g.hurried, LateMessages))
+	if endsInOverload && g.changedAt-a.rejected.at < time.Second {
+		a.gathered = a.rejected.cost
+		if g.strict {
+			a.writtenOff += a.gathered
+		}
+	}
+	if fault == KillAll && g.strict && slices.Contains(g.hurried, RemoveNodes) {
+		a.writtenOff += lease // the disks may still say that the removed node holds it
+	}
 	switch {
 	case stopsInOverload && g.strict: // the last takes may be too late
 		a.writtenOff += lease * int64(g.nodes)
@@ -226,6 +238,9 @@ func (g *ledger) settle() {
 		if allNew {
 			a.shifted = 0
 		}
+		if !g.inFault {
+			a.gathered = 0
+		}
 		a.before = g.tier(a)
 		a.largest = max(a.largest, a.before.Requests)
 	}
@@ -246,7 +261,7 @@ func (g *ledger) judge(q Request, r Response) error {
 			most = max(most, min(a.servedAtRest, a.largest+a.forgotten))
 		}
 		most += a.allowance(now)
-		least -= g.perCount(a, leaseOf) * int64(g.nodes) // dead nodes may still hold theirs
+		least -= g.perCount(a, leaseOf)*int64(g.nodes) + a.gathered // dead nodes may still hold theirs
 	}
 	wanted := a.served + q.Cost
 	var wrong string
@@ -255,7 +270,7 @@ func (g *ledger) judge(q Request, r Response) error {
 		wrong = fmt.Sprintf("admitted, although at most %d may be served", most)
 	case r.Status == Exceeded && wanted <= least:
 		wrong = fmt.Sprintf("rejected, although at least %d must be served", least)
-	case r.Status == Unknown && wanted <= least && !(g.inFault && g.strict):
+	case r.Status == Unknown && wanted <= least && !g.mayLackAuthority(q, r, a):
 		wrong = "rejected for lack of an authority"
 	default:
 		wrong = cmp.Or(headerFault(q, r, a, now, before), g.remainingFault(q, r, a))
@@ -278,6 +293,15 @@ func (g *ledger) judge(q Request, r Response) error {
 		}
 	}
 	return nil
+}
+
+// mayLackAuthority reports whether a request within the quota may be rejected because no authority grants. In the
+// default mode, its node must have spent its share, and a fault must have met another change: Redis then waits for a
+// missing node for longer than a request does.
+func (g *ledger) mayLackAuthority(q Request, r Response, a *account) bool {
+	wasFree := min(r.Limit, a.allowance(g.tier(a))-a.served+r.Lent)
+	shareSpent := r.Lent > 0 && r.Lent+q.Cost > wasFree/int64(g.nodes)
+	return g.inFault && (g.strict || (shareSpent && g.redis && len(g.hurried) > 0))
 }
 
 // headerFault says how the headers contradict the decision, or returns "".

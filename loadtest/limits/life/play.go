@@ -52,6 +52,8 @@ type Response struct {
 	At time.Duration
 	// NoCopy says that the node is known to keep no copy of the count.
 	NoCopy bool
+	// Lent is how much the node is known to have taken of its own share, if the status is Unknown.
+	Lent int64
 }
 
 const (
