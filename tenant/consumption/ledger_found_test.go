@@ -56,3 +56,22 @@ func TestTheLedgerOfANodeThatLearnsOfARestoreAfterAWeek(t *testing.T) {
 		w.upkeep(n)
 	})
 }
+
+// The first restore makes the database forget the process that is about to send. After the second one, only the
+// journals of the other nodes can tell what it has sent.
+func TestTheLedgerOfASenderThatARestoreHasForgotten(t *testing.T) {
+	play(t, 1, func(w *world) {
+		sender := w.nodes[1]
+		w.takeBackup()
+		w.replace(sender)
+		w.serve(sender, ownIDTenant) // the first request to Lago looks up its subscription
+		w.serveSome(sender)
+		w.serveSome(w.nodes[0])
+		w.pass(2 * time.Hour)
+		w.once(w.restore)
+		lago := sender.exports[0]
+		check(w.T, lago.Step(sender.dead))
+		w.replace(sender)
+		w.restore()
+	})
+}

@@ -208,6 +208,10 @@ type journal struct{ m *Meter }
 
 func (j journal) Append(ctx context.Context, record []byte) {
 	j.m.keepRecord(record)
+	// The others keep the record only if their database knows this process, which a restore may just have undone.
+	call, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	_ = j.m.write(call, j.m.o.Now()) // writeLoop reports a database that fails
 	j.m.share(ctx, &journalRecord{Writer: j.m.spool.writer(), Record: record})
 }
 
