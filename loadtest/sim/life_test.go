@@ -74,6 +74,11 @@ func TestFoundTriples(t *testing.T) {
 	playWithSaves(t, all[940])  // a node spends its share while a new Redis waits for a dead one
 	playWithSaves(t, all[4360]) // all nodes are killed before their disks know that a removed one has returned its lease
 	playWithSaves(t, all[4694]) // a node ends with the tokens that it has gathered for a costly request
+
+	all = life.Triples(1798693873000000)
+	playWithSaves(t, all[5128]) // a node stops without its last report, because Redis has just timed out
+	playWithSaves(t, all[5946]) // a second power cut comes before the disks know what the first one has released
+	playWithSaves(t, all[6430]) // the same after upgrades
 }
 
 // No process is left that could miss a heartbeat in an old snapshot, so the guide says to start Redis empty.

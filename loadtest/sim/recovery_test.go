@@ -12,25 +12,32 @@ import (
 func TestRandomFaultsLeaveNothingBehind(t *testing.T) {
 	long.Test(t)
 	for n := *seed; n < *seed+uint64(*seeds/3); n++ {
-		o := schedule(n)
-		o.Available = n%4 < 2
-		o.Plain = nil
-		o.For = 120 * time.Second // beyond the end of the last fault
-		s := start(o)
-		s.run()
-		s.repair()
-		s.wait(recoversWithin)
-		s.useUp(0) // the write-off of a dead node's tokens begins when they are wanted
-		s.wait(o.Window + o.Window/8)
-		if got := s.useUp(0); got != o.Limit || s.Err != nil {
-			t.Errorf("%d of %d admitted: %v\n%+v", got, o.Limit, s.Err, o)
-		}
+		checkRecovery(t, n)
+	}
+	checkRecovery(t, 1798689538000197) // a waiting request is admitted just after the repair
+}
+
+func checkRecovery(t *testing.T, n uint64) {
+	t.Helper()
+	o := schedule(n)
+	o.Available = n%4 < 2
+	o.Plain = nil
+	o.For = 120 * time.Second // beyond the end of the last fault
+	s := start(o)
+	s.run()
+	s.repair()
+	s.wait(recoversWithin)
+	s.useUp(0) // the write-off of a dead node's tokens begins when they are wanted
+	s.wait(o.Window + o.Window/8)
+	if got := s.useUp(0); got != o.Limit || s.Err != nil {
+		t.Errorf("%d of %d admitted: %v\n%+v", got, o.Limit, s.Err, o)
 	}
 }
 
 // repair ends the traffic, and the faults of the network and the pauses that the schedule has left. It waits until the
 // configured authority grants.
 func (s *Simulation) repair() {
+	s.troubledNS = max(s.troubledNS, s.now-int64(recoversWithin)) // the trailing window has had late messages
 	s.over, s.Calm = true, true
 	s.Loss, s.Distance = 0, 0
 	for _, n := range s.nodes {

@@ -206,11 +206,16 @@ func (g *ledger) allowFor(a *account, fault Kind) {
 	switch {
 	case stopsInOverload && g.strict: // the last takes may be too late
 		a.writtenOff += lease * int64(g.nodes)
+	case stopsInOverload && (fault == RemoveNodes || fault == ReplaceNodes): // and no disk brings them later
+		a.forgotten += percent * int64(len(g.change.Nodes))
 	case oneNode && g.strict:
 		a.writtenOff += lease
 	case fault == KillAll && g.strict && g.redis:
 		a.writtenOff += lease * int64(g.nodes)
 	case fault == KillAll && g.strict:
+		if slices.Contains(g.hurried, KillAll) { // the disks may still have the leases from before that
+			a.writtenOff += lease * int64(g.nodes)
+		}
 		a.writtenOff += percent
 		a.forgotten += percent
 	case oneNode, fault == KillAll:
