@@ -145,6 +145,12 @@ func (s *Simulation) admitted(k int) {
 				most += s.limit(k) / int64(s.Nodes)
 			}
 		}
+		if int64(len(list)-s.first[k]) > most && s.hasTwoAuthorities() {
+			s.splitNS = s.now
+		}
+		if s.splitNS > 0 && s.splitNS > s.now-int64(s.Window) {
+			most += s.sharesInWindow(k)
+		}
 	}
 	s.Peak = max(s.Peak, int64(len(list)-s.first[k]))
 	if over := int64(len(list)-s.first[k]) - most; over > 0 {
@@ -152,4 +158,28 @@ func (s *Simulation) admitted(k int) {
 		s.Err = fmt.Errorf("seed %d, %v: key %d has %d admissions in a window of %v, the limit is %d",
 			s.Seed, time.Duration(s.now-int64(time.Hour)), k, int64(len(list)-s.first[k]), s.Window, s.limit(k))
 	}
+}
+
+// hasTwoAuthorities reports whether nodes that cannot reach each other get tokens in different terms, as the halves of
+// an even split do.
+func (s *Simulation) hasTwoAuthorities() bool {
+	served := func(n *node) bool { return n.alive && !n.paused && n.node.Ready(n.clock()) }
+	for _, a := range s.nodes {
+		for _, b := range s.nodes {
+			if a.node.TermID() != b.node.TermID() && !a.probes(b) && served(a) && served(b) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// sharesInWindow is the most that nodes can have spent of their own shares of a key in the trailing window.
+func (s *Simulation) sharesInWindow(k int) (spent int64) {
+	for _, n := range s.nodes {
+		if n.lentNS > s.now-int64(s.Window) {
+			spent += min(n.lent, s.limit(k)/int64(s.Nodes))
+		}
+	}
+	return spent
 }

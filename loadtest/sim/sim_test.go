@@ -230,6 +230,18 @@ func TestRandomFaultsKeepTheBoundOfTheAvailableMode(t *testing.T) {
 	t.Logf("at most %.2f times the limit in a window", most)
 }
 
+// One of three nodes leaves, the other two are split, and lost messages make them spend their shares as well.
+func TestOwnSharesAddToAnEvenSplit(t *testing.T) {
+	o := schedule(1798689538001446)
+	o.Available = true
+	o.Rate *= 2
+	r := Run(o)
+	t.Logf("%d in a window, with a limit of %d", r.Peak, o.Limit)
+	if r.Err != nil {
+		t.Error(r.Err)
+	}
+}
+
 // Nodes whose wall clocks differ, and are stepped, go from one period to the next. No period admits more than
 // the limit, and each new one has the whole limit.
 func TestPeriodsOfTheCalendarKeepTheLimit(t *testing.T) {
