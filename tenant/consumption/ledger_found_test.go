@@ -5,6 +5,8 @@ package consumption
 import (
 	"testing"
 	"time"
+
+	"sluice/telemetry/usage"
 )
 
 // serveSome has a node serve requests of acme, and put them on its disk.
@@ -73,5 +75,18 @@ func TestTheLedgerOfASenderThatARestoreHasForgotten(t *testing.T) {
 		check(w.T, lago.Step(sender.dead))
 		w.replace(sender)
 		w.restore()
+	})
+}
+
+func TestTheLedgerOfARejectedRequestJustAfterADeletion(t *testing.T) {
+	play(t, 1, func(w *world) {
+		n := w.nodes[0]
+		w.pass(time.Hour)
+		w.mistype("initech")
+		w.delete("initech")
+		w.newCustomer("initech")
+		rejected := usage.Counts{Requests: 1, Refused: 1}
+		n.meter.o.Counter.Add(&usage.Cell{Names: usage.Names{Tenant: "initech"}, Start: w.now.Unix(), Counts: rejected})
+		w.sales = []*sale{{tenant: "initech", node: n.name, time: w.now, stored: true}}
 	})
 }

@@ -241,11 +241,18 @@ func (j *judge) mayWait(w judgedWaiting) bool {
 // isUnbillable reports whether no more waits than a tenant had used when it was deleted with a wrong billing id. That
 // id cannot be corrected, because a later one pays for nothing before the deletion.
 func (j *judge) isUnbillable(w judgedWaiting) bool {
+	endsMistyped := func(at time.Time) bool {
+		next := slices.IndexFunc(j.deletions, func(d deletion) bool { return d.tenant == w.Tenant && !d.time.Before(at) })
+		return next >= 0 && j.deletions[next].billingID == refusedCustomer
+	}
 	var requests int64
 	most, waits := sums{}, sums{}
 	for _, s := range j.sales {
-		next := slices.IndexFunc(j.deletions, func(d deletion) bool { return d.tenant == s.tenant && !d.time.Before(s.time) })
-		if s.tenant != w.Tenant || next < 0 || j.deletions[next].billingID != refusedCustomer {
+		at := s.time
+		if len(s.amounts) == 0 { // of a request that costs nothing, only the quarter of an hour is kept
+			at = at.Truncate(15 * time.Minute)
+		}
+		if s.tenant != w.Tenant || (!endsMistyped(at) && !endsMistyped(s.time)) {
 			continue
 		}
 		requests++
