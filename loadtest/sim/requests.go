@@ -145,6 +145,7 @@ func (s *Simulation) admitted(k int) {
 				most += s.limit(k) / int64(s.Nodes)
 			}
 		}
+		s.mostLeft = max(s.mostLeft, s.countNodes(func(n *node) bool { return n.leaving }))
 		if int64(len(list)-s.first[k]) > most && s.hasTwoAuthorities() {
 			s.splitNS = s.now
 		}
@@ -161,9 +162,12 @@ func (s *Simulation) admitted(k int) {
 }
 
 // hasTwoAuthorities reports whether nodes that cannot reach each other get tokens in different terms, as the halves of
-// an even split do.
+// an even split do. Nodes that had left may have come back since the split began.
 func (s *Simulation) hasTwoAuthorities() bool {
-	served := func(n *node) bool { return n.alive && !n.paused && n.node.Ready(n.clock()) }
+	served := func(n *node) bool {
+		entitled := n.node.Authority() == "redis" || 2*n.sideSize() >= len(s.nodes)-s.mostLeft
+		return entitled && n.alive && !n.paused && n.node.Ready(n.clock())
+	}
 	for _, a := range s.nodes {
 		for _, b := range s.nodes {
 			if a.node.TermID() != b.node.TermID() && !a.probes(b) && served(a) && served(b) {
@@ -172,6 +176,20 @@ func (s *Simulation) hasTwoAuthorities() bool {
 		}
 	}
 	return false
+}
+
+// sideSize is the number of running nodes on n's side of a split.
+func (n *node) sideSize() int {
+	return n.w.countNodes(func(o *node) bool { return o == n || (o.alive && n.probes(o)) })
+}
+
+func (s *Simulation) countNodes(counts func(*node) bool) (count int) {
+	for _, n := range s.nodes {
+		if counts(n) {
+			count++
+		}
+	}
+	return count
 }
 
 // sharesInWindow is the most that nodes can have spent of their own shares of a key in the trailing window.
