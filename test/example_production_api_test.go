@@ -207,7 +207,9 @@ func (p *acceptance) checkLogs() {
 	client.Post("/items", testkit.Bearer(text), body).Want(http.StatusCreated)
 	client.Get("/items/"+email, testkit.Bearer(text)).Want(http.StatusUnprocessableEntity)
 
-	logs := p.awaitOutput(`(?s)"operation":"POST /items".*"status":422`, "logs", "--tenant", "private", "-o", "json")
+	// A line is written after its response, so that of the next request may come first.
+	logs := p.awaitOutput(`"operation":"POST /items"`, "logs", "--tenant", "private", "-o", "json")
+	logs += p.awaitOutput(`"status":422`, "logs", "--tenant", "private", "-o", "json")
 	logs += p.awaitOutput(`bolt.*redacted:card`, "logs", "payload", "--tenant", "private", "-o", "json")
 	logs += p.Read(p.Nodes[0].Dir, "data/access.log") + p.Read(p.Nodes[0].Dir, "data/payload.log")
 	for _, secret := range []string{email, card, password, text} {
