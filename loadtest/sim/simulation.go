@@ -306,7 +306,8 @@ func (n *node) flush() {
 				if !w.Calm && w.rnd.IntN(200) == 0 {
 					delay += time.Duration(w.rnd.Int64N(int64(3 * time.Second))) // very late
 				}
-				from, name, m := n.name, o.name, &e.Message
+				from, name := n.name, o.name
+				m := &e.Message
 				if n.plain || o.plain {
 					m = plain(*m)
 					if m == nil {
