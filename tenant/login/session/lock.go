@@ -38,8 +38,9 @@ func NewHolder() string { return rand.Text() }
 
 // TryLock reports whether the holder alone may replace or end this version of the session. After false, another holder
 // has the lock, or the record has changed. There is no unlock: the next version releases the lock, or it expires.
+// The attempt outlasts ctx, because arbiters that had granted the lock would keep it for a holder that has given up.
 func (s *Session) TryLock(ctx context.Context, version uint64, holder string) bool {
-	return s.store.lockEverywhere(ctx, &lock{ID: s.Record().ID, Version: version, Holder: holder})
+	return s.store.lockEverywhere(context.WithoutCancel(ctx), &lock{ID: s.Record().ID, Version: version, Holder: holder})
 }
 
 // lockEverywhere asks the arbiters one after the other. All contenders ask in the same order and stop at a refusal, so

@@ -233,6 +233,39 @@ func TestOneNodeGetsEachLock(t *testing.T) {
 	})
 }
 
+func TestAProcessThatStopsLeavesNoLockBehind(t *testing.T) {
+	for _, upgrade := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNetwork(t, "a", "b", "c")
+			old := n.stores["a"]
+			x, cookie := begin(t, old, "ada", "1")
+			if upgrade {
+				next := n.open("a", true)
+				if err := next.Restore(old.Pause()); err != nil {
+					t.Fatal(err)
+				}
+				next.TakeOver()
+				n.join("a", next)
+				old.HandedOver(next.HandlePredecessor(nil))
+			}
+			old.Go(func(ctx context.Context) {
+				if x.TryLock(ctx, 1, "old") {
+					x.Replace(ctx, *x.Record(), "2")
+				}
+			})
+			synctest.Wait() // the request for the lock is on its way
+			if err := old.Stop(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+			other := n.stores["b"].Find(t.Context(), "shop", cookie, time.Now())
+			if !other.TryLock(t.Context(), other.Record().Version, "b") {
+				t.Errorf("upgrade %v: no other node can renew the session", upgrade)
+			}
+		})
+	}
+}
+
 func TestARenewalInFlightSurvivesAHandover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t, "a", "b")
