@@ -25,7 +25,9 @@ func Bypassed(f File, r Request, c Caller, service string) (_ Route, found bool)
 		other.IP == nil && other.Authorizer == "" && other.Allow == ""
 	// A route for the same path with the same auth only varies the other one.
 	variant := first.Path == other.Path && doorOf(f, first, r).Auth == doorOf(f, other, r).Auth
-	return first, unguarded && !variant && first.Service == service && other.Service == service
+	// The manual promises no warning for paths of which neither contains the other.
+	nested := PathMatches(first.Path, other.Path) || PathMatches(other.Path, first.Path)
+	return first, unguarded && !variant && nested && first.Service == service && other.Service == service
 }
 
 // HasIdleList reports whether a guard has an allow list beside a deny list from which it makes no exception.
