@@ -9,6 +9,7 @@ import (
 	"sluice/limiter"
 	"sluice/proxy/quota"
 	"sluice/telemetry/lastseen"
+	"sluice/tenant/account"
 	"sluice/tenant/consumption/notices"
 )
 
@@ -39,7 +40,7 @@ func (t *Tenancy) LongLimits(ctx context.Context) ([]notices.Limit, error) {
 			}
 		}
 	}
-	used, _, _, err := t.used(ctx, keys)
+	used, err := t.surelyUsed(ctx, keys)
 	if err != nil {
 		return nil, err
 	}
@@ -48,6 +49,26 @@ func (t *Tenancy) LongLimits(ctx context.Context) ([]notices.Limit, error) {
 		limits[i] = longLimit(&buckets[i], used[i], now)
 	}
 	return limits, nil
+}
+
+// surelyUsed is [Tenancy.used] with numbers that are never too high, because a notice cannot be taken back.
+func (t *Tenancy) surelyUsed(ctx context.Context, keys []limiter.RuleKey) (used []int64, err error) {
+	if !t.d.Limits.Shared() {
+		return t.d.Limits.Uses(ctx, keys)
+	}
+	earlier, _, _, err := t.counts(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
+	later, _, _, err := t.counts(ctx, keys)
+	for i := range later {
+		used = append(used, surelyUsedOf(earlier[i], later[i]))
+	}
+	return used, err
+}
+
+func surelyUsedOf(earlier, later limiter.Count) int64 {
+	return max(later.Own, account.SpentAtLeast(readingOf(earlier), readingOf(later)))
 }
 
 func longLimit(b *quota.TenantBucket, counted int64, now time.Time) notices.Limit {
