@@ -67,7 +67,8 @@ func (h *holder) newIncarnation(now Instant) {
 	for _, l := range h.leases.list {
 		if l.account.Row() != (core.Row{}) {
 			now := l.sync(now)
-			l.repay(now, h.giveBack(l, allTokens))
+			h.giveBack(l, allTokens)
+			l.spendReservedShare(now)
 			l.endAccount(now)
 			h.push(l, false)
 			h.journal.leaseChanged(l, false)

@@ -354,7 +354,7 @@ func (h *holder) giveBack(l *lease, most int64) int64 {
 		l.returned = true
 		h.journal.leaseChanged(l, false)
 	}
-	granted := back - min(back, l.share.held()) // no authority has granted those of the share
+	granted := back - l.share.repay(back) // no authority has granted those of the share
 	h.counts.GivenBack += granted
 	l.exhausted = l.exhausted && granted == 0 // they were too few only for a costly request
 	return back

@@ -131,6 +131,33 @@ func TestTheOwnShareCountsAsNeitherGrantedNorReturned(t *testing.T) {
 	}
 }
 
+// fakeBurst is a node's part of a burst limit.
+type fakeBurst struct{ fakeBucket }
+
+func (*fakeBurst) Reusable() bool { return true }
+
+// Other nodes may recall tokens while the authority is too slow for this one.
+func TestWhatGoesBackOfTheOwnShareCanBeTakenAgain(t *testing.T) {
+	now, k := Instant{MonoNS: int64(time.Hour)}, Key{1, 2}
+	for reason, giveBack := range map[string]func(*Node){
+		"a recall":         func(n *Node) { n.recalled(now, []Item{{Key: k}}, true) },
+		"a recall of half": func(n *Node) { n.recalled(now, []Item{{Key: k}}, false) },
+		"a failed upgrade": func(n *Node) { n.Leave(now); n.Stay() },
+	} {
+		n := NewNode(Options{Self: 1<<32 | 1, Nodes: 3, Available: true})
+		b := &fakeBurst{fakeBucket{limit: Limit{Tokens: 100, Window: 2 * time.Second}, lack: 1}}
+		n.Ask(now, k, b)
+		b.tokens -= 3
+		b.used = 3
+		giveBack(n)
+		kept := b.tokens
+		n.Ask(now, k, b)
+		if kept >= 30 || b.tokens != 30 {
+			t.Errorf("after %s, the node has %d and then %d tokens, want the 30 that are unused of 33", reason, kept, b.tokens)
+		}
+	}
+}
+
 // A node that wakes up after its fence may find a grant in its inbox. It must not spend it.
 func TestAGrantReceivedAfterTheFenceIsNotSpent(t *testing.T) {
 	now := Instant{MonoNS: int64(time.Hour)}

@@ -150,7 +150,8 @@ func (h *holder) ownShare(tokens int64) int64 {
 // endShare gives back the tokens of the share, because an authority has answered.
 func (h *holder) endShare(now Instant, l *lease) {
 	if l.share.held() > 0 {
-		l.repay(now, h.giveBack(l, l.share.Held))
+		h.giveBack(l, l.share.Held)
+		l.spendReservedShare(now)
 		h.push(l, false)
 	}
 }
@@ -171,11 +172,16 @@ func (s *share) spend(at core.Stamp, n int64) {
 	}
 }
 
-// repay records that tokens of a key go back to its authority, which answers again: first those of the share.
-// The share's tokens that are not among them are reserved by requests, and count as used.
-func (l *lease) repay(now Instant, back int64) {
-	if s := l.share; s != nil {
-		s.Return(min(back, s.Held))
-		s.spend(l.limit().Stamp(now)+1, s.Held)
+// repay records that tokens of the key go back, first those of the share, and returns their number. s may be nil.
+func (s *share) repay(back int64) int64 {
+	own := min(back, s.held())
+	if own > 0 {
+		s.Return(own)
 	}
+	return own
+}
+
+// spendReservedShare counts the share's tokens as used that could not go back, because requests have reserved them.
+func (l *lease) spendReservedShare(now Instant) {
+	l.share.spend(l.limit().Stamp(now)+1, l.share.held())
 }
