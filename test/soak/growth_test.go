@@ -34,6 +34,7 @@ var allowances = []struct {
 	{"goroutines", 30},
 	{"descriptors", 30},
 	{"series", 30},
+	{"series of tenants", 200}, // a further status for each of the busiest tenants
 	{"files", 10},
 	{"MiB of files", 8},
 	{"retained MiB", math.Inf(1)},
@@ -60,12 +61,14 @@ func measure(t *testing.T, e *production.Example, n *production.Node) sample {
 		}
 		return value
 	}
+	ofTenants := strings.Count(metrics, `tenant="`)
 	s := sample{
-		"live MiB":     metric("sluice_memory_live_bytes") / mebibyte,
-		"resident MiB": metric("process_resident_memory_anon_bytes") / mebibyte,
-		"goroutines":   metric("go_goroutines"),
-		"descriptors":  metric("process_open_fds"),
-		"series":       float64(strings.Count(metrics, "\nsluice_")),
+		"live MiB":          metric("sluice_memory_live_bytes") / mebibyte,
+		"resident MiB":      metric("process_resident_memory_anon_bytes") / mebibyte,
+		"goroutines":        metric("go_goroutines"),
+		"descriptors":       metric("process_open_fds"),
+		"series":            float64(strings.Count(metrics, "\nsluice_") - ofTenants),
+		"series of tenants": float64(ofTenants),
 	}
 	if err := fs.WalkDir(os.DirFS(filepath.Join(n.Dir, "data")), ".", s.addFile); err != nil {
 		t.Fatal(err)
