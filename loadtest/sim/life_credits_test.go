@@ -18,7 +18,7 @@ func (r *reading) add(c lease.Count) {
 	r.Lent += c.Lent
 }
 
-func SpentAtLeast(earlier, later reading) int64 {
+func spentAtLeast(earlier, later reading) int64 {
 	return max(earlier.Table+max(0, later.Unsent-later.Lent), later.Table)
 }
 
@@ -39,7 +39,7 @@ func (c *lifeCluster) saveCreditsAtOnce() {
 			r.add(n.node.Count(n.clock(), creditKey(i)))
 		}
 		if t.Credit > 0 && c.configured == nil {
-			c.saveCredit(t, SpentAtLeast(r, r))
+			c.saveCredit(t, spentAtLeast(r, r))
 		}
 	}
 }
@@ -53,7 +53,7 @@ func (c *lifeCluster) keepSavingCredits() {
 			continue
 		}
 		c.read(n, creditKey(i), func(earlier reading) {
-			c.read(n, creditKey(i), func(later reading) { c.saveCredit(t, SpentAtLeast(earlier, later)) })
+			c.read(n, creditKey(i), func(later reading) { c.saveCredit(t, spentAtLeast(earlier, later)) })
 		})
 	}
 }

@@ -150,7 +150,7 @@ func (s *Simulation) admitted(k int) {
 			s.splitNS = s.now
 		}
 		if s.splitNS > 0 && s.splitNS > s.now-int64(s.Window) {
-			most += s.sharesInWindow(k)
+			most = max(most, min(most+s.sharesInWindow(k), 3*s.limit(k)))
 		}
 	}
 	s.Peak = max(s.Peak, int64(len(list)-s.first[k]))
@@ -165,7 +165,7 @@ func (s *Simulation) admitted(k int) {
 // an even split do. Nodes that had left may have come back since the split began.
 func (s *Simulation) hasTwoAuthorities() bool {
 	served := func(n *node) bool {
-		entitled := n.node.Authority() == "redis" || 2*n.sideSize() >= len(s.nodes)-s.mostLeft
+		entitled := 2*n.sideSize() >= len(s.nodes)-s.mostLeft
 		return entitled && n.alive && !n.paused && n.node.Ready(n.clock())
 	}
 	for _, a := range s.nodes {

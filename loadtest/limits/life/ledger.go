@@ -178,7 +178,7 @@ func (g *ledger) withheld(a *account) int64 {
 func (g *ledger) losesCopies() bool {
 	switch g.change.Kind {
 	case KillAll: // the counts of a node that has just gone are not on the others' disks yet
-		return slices.Contains(g.hurried, RemoveNodes)
+		return g.follows(RemoveNodes) && (!g.redis || g.lostRedis > 0)
 	case LoseDisk, RestartLoseDisk, FlushRedis, KillRedis, OldRedis, RestartFlushed:
 		looksNewer := g.change.Kind == OldRedis && g.startedEmpty // the snapshot may have a higher term
 		return looksNewer || (g.lostDisks > 0 && g.lostDisks+g.lostRedis > 1)
@@ -195,12 +195,12 @@ func (g *ledger) allowFor(a *account, fault Kind) {
 	stopsInOverload := slices.Contains(stops, fault) && slices.Contains(g.hurried, LateMessages)
 	endsInOverload := stopsInOverload || ((oneNode || fault == KillAll) && slices.Contains(g.hurried, LateMessages))
 	if endsInOverload && g.changedAt-a.rejected.at < time.Second {
-		a.gathered = a.rejected.cost
+		a.gathered = min(a.rejected.cost, max(0, a.allowance(g.tier(a))-a.served))
 		if g.strict {
 			a.writtenOff += a.gathered
 		}
 	}
-	if fault == KillAll && g.strict && slices.Contains(g.hurried, RemoveNodes) {
+	if fault == KillAll && g.strict && g.follows(RemoveNodes) {
 		a.writtenOff += lease // the disks may still say that the removed node holds it
 	}
 	switch {
@@ -213,7 +213,7 @@ func (g *ledger) allowFor(a *account, fault Kind) {
 	case fault == KillAll && g.strict && g.redis:
 		a.writtenOff += lease * int64(g.nodes)
 	case fault == KillAll && g.strict:
-		if slices.Contains(g.hurried, KillAll) { // the disks may still have the leases from before that
+		if g.follows(KillAll) { // the disks may still have the leases from before that
 			a.writtenOff += lease * int64(g.nodes)
 		}
 		a.writtenOff += percent
@@ -262,10 +262,11 @@ func (g *ledger) judge(q Request, r Response) error {
 	least := min(a.allowance(now), a.allowance(before)) - g.withheld(a)
 	most := max(a.allowance(now), a.allowance(before)) + a.forgotten
 	if g.inFault && !g.strict {
-		if r.NoCopy { // it cannot know that the tenant is far beyond a lowered limit
-			most = max(most, min(a.servedAtRest, a.largest+a.forgotten))
-		}
 		most += a.allowance(now)
+		if r.NoCopy { // all nodes but two cannot know that the tenant is far beyond a lowered limit
+			shares := a.allowance(now) * int64(g.nodes-2) / int64(g.nodes)
+			most = max(most, min(a.servedAtRest, a.largest+a.forgotten)+shares)
+		}
 		least -= g.perCount(a, leaseOf)*int64(g.nodes) + a.gathered // dead nodes may still hold theirs
 	}
 	wanted := a.served + q.Cost
@@ -301,12 +302,21 @@ func (g *ledger) judge(q Request, r Response) error {
 }
 
 // mayLackAuthority reports whether a request within the quota may be rejected because no authority grants. In the
-// default mode, its node must have spent its share, and a fault must have met another change: Redis then waits for a
-// missing node for longer than a request does.
+// default mode, its node must have spent its share, and a node must have failed while Redis began anew: Redis then
+// waits for that node for longer than a request does.
 func (g *ledger) mayLackAuthority(q Request, r Response, a *account) bool {
 	wasFree := min(r.Limit, a.allowance(g.tier(a))-a.served+r.Lent)
 	shareSpent := r.Lent > 0 && r.Lent+q.Cost > wasFree/int64(g.nodes)
-	return g.inFault && (g.strict || (shareSpent && g.redis && len(g.hurried) > 0))
+	nodeFailed := g.met(KillNode, KillDraining, LoseDisk, RestartLoseDisk, KillAll)
+	return g.inFault && (g.strict || (shareSpent && nodeFailed && g.met(MoveRedis, KillRedis, OldRedis)))
+}
+
+// follows reports whether the change in progress began before the last one, of this kind, had come to rest.
+func (g *ledger) follows(k Kind) bool { return len(g.hurried) > 0 && g.hurried[len(g.hurried)-1] == k }
+
+// met reports whether a change of one of these kinds has begun since the cluster was at rest.
+func (g *ledger) met(kinds ...Kind) bool {
+	return slices.ContainsFunc(kinds, func(k Kind) bool { return k == g.change.Kind || slices.Contains(g.hurried, k) })
 }
 
 // headerFault says how the headers contradict the decision, or returns "".
