@@ -59,6 +59,9 @@ func (s *Store) lockEverywhere(ctx context.Context, l *lock) bool {
 		} else {
 			resp = via.peers.Ask(ctx, name, req)
 		}
+		if s.currentRoute(ctx) != via {
+			return s.lockEverywhere(ctx, l) // after a handover, silence does not mean that the member is gone
+		}
 		if resp == nil || resp.Unknown {
 			continue
 		}
@@ -71,8 +74,7 @@ func (s *Store) lockEverywhere(ctx context.Context, l *lock) bool {
 			break
 		}
 	}
-	// With a handover in the meantime, silence did not mean that the members are gone.
-	return ctx.Err() == nil && s.currentRoute(ctx) == via
+	return ctx.Err() == nil
 }
 
 // arbiterOrder returns the names of all nodes in the order in which they are asked about a session. peers may be nil.

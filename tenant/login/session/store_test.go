@@ -50,6 +50,17 @@ func (n *network) join(name string, s *Store) {
 	n.stores[name] = s
 }
 
+// upgrade hands a store over to a successor.
+func (n *network) upgrade(old *Store) {
+	next := n.open(old.o.Node, true)
+	if err := next.Restore(old.Pause()); err != nil {
+		n.t.Fatal(err)
+	}
+	next.TakeOver()
+	n.join(old.o.Node, next)
+	old.HandedOver(next.HandlePredecessor(nil))
+}
+
 func (n *network) cutOff(name string, yes bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -234,19 +245,13 @@ func TestOneNodeGetsEachLock(t *testing.T) {
 }
 
 func TestAProcessThatStopsLeavesNoLockBehind(t *testing.T) {
-	for _, upgrade := range []bool{false, true} {
+	for _, handover := range []string{"none", "before the attempt", "during the attempt"} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNetwork(t, "a", "b", "c")
 			old := n.stores["a"]
 			x, cookie := begin(t, old, "ada", "1")
-			if upgrade {
-				next := n.open("a", true)
-				if err := next.Restore(old.Pause()); err != nil {
-					t.Fatal(err)
-				}
-				next.TakeOver()
-				n.join("a", next)
-				old.HandedOver(next.HandlePredecessor(nil))
+			if handover == "before the attempt" {
+				n.upgrade(old)
 			}
 			old.Go(func(ctx context.Context) {
 				if x.TryLock(ctx, 1, "old") {
@@ -254,13 +259,16 @@ func TestAProcessThatStopsLeavesNoLockBehind(t *testing.T) {
 				}
 			})
 			synctest.Wait() // the request for the lock is on its way
+			if handover == "during the attempt" {
+				n.upgrade(old)
+			}
 			if err := old.Stop(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
 			other := n.stores["b"].Find(t.Context(), "shop", cookie, time.Now())
 			if !other.TryLock(t.Context(), other.Record().Version, "b") {
-				t.Errorf("upgrade %v: no other node can renew the session", upgrade)
+				t.Errorf("handover: %s: no other node can renew the session", handover)
 			}
 		})
 	}
