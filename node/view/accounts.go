@@ -47,11 +47,7 @@ func (t *Tenancy) ReadSpent(ctx context.Context, keys []limiter.RuleKey) (readin
 		return nil
 	}
 	for _, sum := range sums {
-		readings = append(readings, readingOf(sum))
+		readings = append(readings, account.Reading{Reported: sum.Table, Unsent: max(0, sum.Unsent-sum.Lent)})
 	}
 	return readings
-}
-
-func readingOf(sum limiter.Count) account.Reading {
-	return account.Reading{Reported: sum.Table, Unsent: max(0, sum.Unsent-sum.Lent)}
 }

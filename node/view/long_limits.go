@@ -9,7 +9,6 @@ import (
 	"sluice/limiter"
 	"sluice/proxy/quota"
 	"sluice/telemetry/lastseen"
-	"sluice/tenant/account"
 	"sluice/tenant/consumption/notices"
 )
 
@@ -41,7 +40,7 @@ func (t *Tenancy) LongLimits(ctx context.Context) ([]notices.Limit, error) {
 		}
 	}
 	used, err := t.surelyUsed(ctx, keys)
-	if err != nil {
+	if err != nil || t.d.Limits.HandedOver() { // a successor reports the uses that this process takes for unsent
 		return nil, err
 	}
 	limits := make([]notices.Limit, len(buckets))
@@ -67,8 +66,9 @@ func (t *Tenancy) surelyUsed(ctx context.Context, keys []limiter.RuleKey) (used 
 	return used, err
 }
 
+// surelyUsedOf counts no use twice: one that is unsent in the later reading cannot be in the table of the earlier one.
 func surelyUsedOf(earlier, later limiter.Count) int64 {
-	return max(later.Own, account.SpentAtLeast(readingOf(earlier), readingOf(later)))
+	return max(later.Own, later.Table, earlier.Table+later.Unsent)
 }
 
 func longLimit(b *quota.TenantBucket, counted int64, now time.Time) notices.Limit {

@@ -33,9 +33,9 @@ type Reading struct {
 	Unsent   int64 // uses that their nodes have never sent to an authority, which counts them as held
 }
 
-// SpentAtLeast returns a lower bound of what is spent, from two readings of which one began after the other had ended.
+// spentAtLeast returns a lower bound of what is spent, from two readings of which one began after the other had ended.
 // A use that is unsent in the later one cannot have been reported in the earlier one, so none counts twice.
-func SpentAtLeast(earlier, later Reading) int64 {
+func spentAtLeast(earlier, later Reading) int64 {
 	return max(earlier.Reported+later.Unsent, later.Reported)
 }
 
@@ -86,7 +86,7 @@ func (s Saver[Key]) save(ctx context.Context, exactly bool) {
 		return // the successor reports the uses that this process takes for unsent
 	}
 	for i := range second {
-		c, spent := &due[i], SpentAtLeast(first[i], second[i])
+		c, spent := &due[i], spentAtLeast(first[i], second[i])
 		if !c.isDue(spent, exactly) {
 			continue
 		}
