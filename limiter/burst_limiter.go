@@ -118,7 +118,8 @@ func (l *burstLimiter) idle() bool {
 
 // mayAsk reports whether asking for a larger part makes sense. mu is held.
 func (l *burstLimiter) mayAsk(r *Rule, now Instant, n int64) bool {
-	return n <= r.burst && l.share < r.burst && now.MonoNS >= l.retryNS && l.waiting < maxWaiters && !l.client.fenced(now)
+	maySpend := l.client.options.Available || !l.client.fenced(now) // the own share needs no authority
+	return maySpend && n <= r.burst && l.share < r.burst && now.MonoNS >= l.retryNS && l.waiting < maxWaiters
 }
 
 // takeRemoteBurst charges the burst of a key in a cluster. When this node's part is too small, it waits for a
@@ -126,6 +127,9 @@ func (l *burstLimiter) mayAsk(r *Rule, now Instant, n int64) bool {
 func (b *bucket) takeRemoteBurst(r *Rule, now Instant, n int64, d *Decision) (left int64, ok, asked bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if d.waited.total > 0 {
+		now = b.remote().client.clock() // as of the request's arrival, a part that has come since would look spent
+	}
 	p := b.remote().ensureBurst(now)
 	if p.spend(r, now, n) == 0 {
 		return p.remaining(r, now), true, false
