@@ -119,7 +119,7 @@ func (l *burstLimiter) idle() bool {
 // mayAsk reports whether asking for a larger part makes sense. mu is held.
 func (l *burstLimiter) mayAsk(r *Rule, now Instant, n int64) bool {
 	maySpend := l.client.options.Available || !l.client.fenced(now) // the own share needs no authority
-	return maySpend && n <= r.burst && l.share < r.burst && now.MonoNS >= l.retryNS && l.waiting < maxWaiters
+	return maySpend && n <= r.burst && l.usable(r, now) < r.burst && now.MonoNS >= l.retryNS && l.waiting < maxWaiters
 }
 
 // takeRemoteBurst charges the burst of a key in a cluster. When this node's part is too small, it waits for a

@@ -96,3 +96,22 @@ func TestQuietTenantsAreServedWhenANodeDiesWhileMessagesAreLate(t *testing.T) {
 		})
 	}
 }
+
+func TestANodeWithTheWholeBurstServesAfterItsFence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes := startMemoryClusterIn(t, t.Context(), 3, true)
+		time.Sleep(12 * time.Second)
+		limit := perHour(1000)
+		limit.Burst = &conf.Burst{Rate: 50, Size: 100}
+		r, n := compile(t, "tenant", limit), nodes[0]
+		b, _ := n.keys.getOrAdd(n.KeyString(r, "acme"), r, n.clock())
+		if _, ok, _ := b.takeRemoteBurst(r, n.clock(), 100, new(Decision)); !ok {
+			t.Fatal("the node does not get the whole burst")
+		}
+		n.leases.inspect <- func(*lease.Node) { time.Sleep(lease.FenceAfter + time.Second) }
+		time.Sleep(lease.FenceAfter)
+		if _, ok, _ := b.takeRemoteBurst(r, n.clock(), 1, new(Decision)); !ok {
+			t.Error("the request does not wait for the node's own share")
+		}
+	})
+}
