@@ -177,8 +177,8 @@ func (c *tokenCache) place(e *cacheEntry, now int64) bool {
 	return true
 }
 
-// slotLocked chooses the slot for e: that of its own previous entry, a free one, one with an invalid entry, or
-// one that was not looked up recently.
+// slotLocked chooses the slot for e: that of its own previous entry, one with an invalid entry, a free one, or
+// one that was not looked up recently. If free ones came first, expired tokens would fill the table.
 func (c *tokenCache) slotLocked(set *cacheSet, e *cacheEntry, now int64) int {
 	const none = -1
 	free := none
@@ -196,7 +196,7 @@ func (c *tokenCache) slotLocked(set *cacheSet, e *cacheEntry, now int64) int {
 			idle = i
 		}
 	}
-	for _, i := range [...]int{free, dead, idle} {
+	for _, i := range [...]int{dead, free, idle} {
 		if i != none {
 			return i
 		}

@@ -227,6 +227,20 @@ func TestTheCache_GrowsWithItsTokensAndLosesNone(t *testing.T) {
 	}
 }
 
+func TestExpiredTokens_DoNotPileUp(t *testing.T) {
+	const clients = 3000
+	c, key := newTokenCache(100_000), &publicKey{}
+	for renewal := range int64(24) {
+		for client := range clients {
+			c.insert(c.entry(fmt.Sprint(client, "/", renewal), key, renewal+1), renewal)
+		}
+	}
+	slots := int64(len(*c.sets.Load())) * ways
+	if n := c.count.Load(); n > slots/2 {
+		t.Errorf("%d of %d slots are filled for %d valid tokens", n, slots, clients)
+	}
+}
+
 func TestAFullSetOfUsedTokens_MakesRoomForANewOne(t *testing.T) {
 	c := newTokenCache(3) // one set of seven slots
 	c.capacity = 100      // the set is full before the cache is
