@@ -22,6 +22,7 @@ type cluster interface {
 	size() int
 	knownNodes() []uint32
 	nodesInTouch(now Instant) []uint32
+	allVotersInTouch(now Instant) bool
 	sumInTouch(now Instant) core.Incarnation
 	spends(r core.Incarnation) bool
 	heardLately(now Instant, r core.Incarnation) bool

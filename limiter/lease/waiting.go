@@ -96,7 +96,8 @@ func (h *holder) expectsAuthority(now Instant, l *lease) bool {
 	if h.o.Alone || l.bucket.Reusable() || l.limit().Window < time.Minute {
 		return false
 	}
-	majority := isQuorum(len(h.cluster.nodesInTouch(now)), len(h.cluster.knownNodes()), true)
+	majority := isQuorum(len(h.cluster.nodesInTouch(now)), len(h.cluster.knownNodes()), true) ||
+		h.cluster.allVotersInTouch(now) // however many nodes are joining
 	return h.cluster.restoring(now) || (majority && now.since(max(h.contactNS, h.cluster.startedNS())) < FenceAfter)
 }
 

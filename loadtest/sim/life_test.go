@@ -47,6 +47,8 @@ func TestFoundLives(t *testing.T) {
 	playLife(t, 1028) // a journal lacked a return that Redis had, and Redis was lost
 	playLife(t, 1386) // a tenant with a credit was rejected during a fault, because its quota had been used up
 	playLife(t, 1588) // the heartbeat of a joining node took the majority from Redis
+
+	playLife(t, 1798702422001793) // four nodes joined three, which then took themselves for a minority
 }
 
 func TestFoundRoughLives(t *testing.T) {
