@@ -398,7 +398,7 @@ systemd-test: tested ## Stops, upgrades and crashes with the shipped unit under 
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -run UnderSystemd .
 
 .PHONY: drills
-drills: older-releases ## Fault tests with a cluster of real processes in the mode PARTITION (available or strict; about 40 minutes; make test-all has some of them).
+drills: older-releases $(MODULES) ## Fault tests with a cluster of real processes in the mode PARTITION (available or strict; about 40 minutes; make test-all has some of them).
 	$(GO) test -tags drills -count=1 -v -run Bugs ./loadtest/limits
 	SLUICE_DRILL_PARTITION=$(PARTITION) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -C test -tags 'integration drills' -count=1 -v -timeout 60m -parallel 3 -run 'Drills|Strict|Available|TenNodes|CustomerDomains|Upgrade|Gossip|Container|NotBuffered' .
 
