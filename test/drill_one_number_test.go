@@ -115,8 +115,8 @@ type usageAnswer struct {
 
 const usageOfAcme = "/tenants/acme/usage?tier=hourly"
 
-// compare compares each number with the client's count, to 1 % of its limit. A node that is killed takes the uses of
-// its last lease with it, and that is a 200th of the limit at most.
+// compare compares each number with the client's count, to 1 % of its limit. A node that is killed takes its
+// unreported uses with it. It reports them at 0.9 % of the limit, so they exceed 1 % only if that report is late.
 func (o *oneNumber) compare(after string) {
 	var furthest int64
 	agrees := func(m *member, where string, used, limit int64) {
