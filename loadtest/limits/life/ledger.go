@@ -54,9 +54,9 @@ type ledger struct {
 	// startedEmpty says that all nodes have started with this Redis emptied, so that its terms began at 1 again.
 	startedEmpty bool
 
-	// lostLeases says for each running node, by position, how often it has lost the record of its leases.
+	// lostLeases says for each running node, by position, how often it has crashed and lost the record of its leases.
 	lostLeases [maxNodes]int64
-	abandoned  int64         // the same for all nodes that were removed or replaced, until their leases are free
+	abandoned  int64         // the same for all nodes that have been removed, until their leases are free
 	changedAt  time.Duration // of the last response during a change of the nodes or the authority
 }
 
@@ -99,13 +99,11 @@ func (g *ledger) begin(c Change) {
 	meetsTakeover := slices.Contains(g.hurried, MoveRedis) && (c.Kind == UpgradeAndDrain || c.Kind == MoveRedis)
 	g.inFault = g.inFault || c.Kind.isFault() || meetsTakeover
 	switch c.Kind {
-	case LoseDisk, RestartLoseDisk:
+	case LoseDisk:
 		g.lostDisks++
 		g.lostLeases[c.Nodes[0]]++
-	case ReplaceNodes: // each is away for a moment
-		for _, i := range c.Nodes {
-			g.abandoned += g.lostLeases[i]
-		}
+	case RestartLoseDisk:
+		g.lostDisks++
 	case FlushRedis, KillRedis, OldRedis, RestartFlushed:
 		g.lostRedis++
 		g.startedEmpty = g.startedEmpty || c.Kind == RestartFlushed
@@ -159,11 +157,11 @@ const reclaimAfter = 25 * time.Second
 
 // noteTime ends the wait for abandoned leases, or begins it anew while the nodes or the authority change.
 func (g *ledger) noteTime(at time.Duration) {
-	if !slices.Contains([]Kind{"", TierByToken, TierByOperator, EditLimit}, g.change.Kind) {
-		g.changedAt = at
-	}
 	if at > g.changedAt+reclaimAfter {
 		g.abandoned = 0
+	}
+	if !slices.Contains([]Kind{"", TierByToken, TierByOperator, EditLimit}, g.change.Kind) {
+		g.changedAt = at
 	}
 }
 
@@ -270,9 +268,6 @@ func (g *ledger) judge(q Request, r Response) error {
 			most = max(most, min(a.servedAtRest, a.largest+a.forgotten)+shares)
 		}
 		least -= g.perCount(a, leaseOf)*int64(g.nodes) + a.gathered // dead nodes may still hold theirs
-	}
-	if g.change.Kind == LateMessages && r.At-a.rejected.at < time.Second {
-		least -= a.rejected.cost // its node has got all that was free, and a recall comes too late
 	}
 	wanted := a.served + q.Cost
 	var wrong string
