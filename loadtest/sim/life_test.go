@@ -81,6 +81,10 @@ func TestFoundTriples(t *testing.T) {
 	playWithSaves(t, all[5128]) // a node stops without its last report, because Redis has just timed out
 	playWithSaves(t, all[5946]) // a second power cut comes before the disks know what the first one has released
 	playWithSaves(t, all[6430]) // the same after upgrades
+
+	all = life.Triples(1798702422000000)
+	playWithSaves(t, all[7517]) // a node that has lost the record of its lease is replaced
+	playWithSaves(t, all[7661]) // messages become late just after a costly request was rejected
 }
 
 // No process is left that could miss a heartbeat in an old snapshot, so the guide says to start Redis empty.

@@ -54,7 +54,7 @@ type ledger struct {
 	// startedEmpty says that all nodes have started with this Redis emptied, so that its terms began at 1 again.
 	startedEmpty bool
 
-	// lostLeases says for each running node, by position, how often it has crashed and lost the record of its leases.
+	// lostLeases says for each running node, by position, how often it has lost the record of its leases.
 	lostLeases [maxNodes]int64
 	abandoned  int64         // the same for all nodes that have been removed, until their leases are free
 	changedAt  time.Duration // of the last response during a change of the nodes or the authority
@@ -99,11 +99,9 @@ func (g *ledger) begin(c Change) {
 	meetsTakeover := slices.Contains(g.hurried, MoveRedis) && (c.Kind == UpgradeAndDrain || c.Kind == MoveRedis)
 	g.inFault = g.inFault || c.Kind.isFault() || meetsTakeover
 	switch c.Kind {
-	case LoseDisk:
+	case LoseDisk, RestartLoseDisk:
 		g.lostDisks++
 		g.lostLeases[c.Nodes[0]]++
-	case RestartLoseDisk:
-		g.lostDisks++
 	case FlushRedis, KillRedis, OldRedis, RestartFlushed:
 		g.lostRedis++
 		g.startedEmpty = g.startedEmpty || c.Kind == RestartFlushed
@@ -170,7 +168,13 @@ func (g *ledger) withheld(a *account) int64 {
 	if g.strict {
 		return a.writtenOff
 	}
-	return g.abandoned * g.perCount(a, leaseOf)
+	leases := g.abandoned
+	if g.change.Kind == ReplaceNodes { // only until they are back
+		for _, i := range g.change.Nodes {
+			leases += g.lostLeases[i]
+		}
+	}
+	return leases * g.perCount(a, leaseOf)
 }
 
 // losesCopies reports whether the change in progress is one of several failures that may leave no copy of a count. The
@@ -268,6 +272,9 @@ func (g *ledger) judge(q Request, r Response) error {
 			most = max(most, min(a.servedAtRest, a.largest+a.forgotten)+shares)
 		}
 		least -= g.perCount(a, leaseOf)*int64(g.nodes) + a.gathered // dead nodes may still hold theirs
+	}
+	if g.change.Kind == LateMessages && r.At-a.rejected.at < time.Second {
+		least = min(least, a.allowance(now)-a.rejected.cost) // its node has got the rest, and a recall comes too late
 	}
 	wanted := a.served + q.Cost
 	var wrong string
