@@ -82,8 +82,7 @@ type Limits struct {
 	Durable bool `yaml:"durable" default:"true"`
 
 	// Behaviour when cluster nodes fail or are cut off. available keeps serving callers that are below their quota, and
-	// admits up to twice a limit per window during the fault. strict never admits more than a limit, and rejects
-	// requests instead.
+	// may exceed a limit during the fault. strict rejects requests instead.
 	// Reason for the default: a fault of the limiter must not reject good traffic.
 	Partition string `yaml:"partition" enum:"strict|available" default:"available"`
 
