@@ -86,7 +86,7 @@ func TestEachSuiteOfTheLongRunsGetsTheSeed(t *testing.T) {
 // runMake returns all that make prints.
 func runMake(args ...string) (string, error) {
 	cmd := exec.Command("make", append([]string{"-C", root}, args...)...)
-	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=") // those of a make that runs this test
+	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=", "GO=go") // not those of a make that runs this test
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
