@@ -242,6 +242,11 @@ func (g *ledger) settle() {
 	}
 	renewAll := []Kind{Upgrade, UpgradeAndDrain, RestartAll, KillAll, ReplaceAll, AddRedis, RemoveRedis, MoveRedis}
 	allNew := slices.Contains(renewAll, g.change.Kind)
+	if g.change.Kind == ReplaceNodes {
+		for _, i := range g.change.Nodes {
+			g.lostLeases[i] = 0
+		}
+	}
 	g.change = Change{}
 	for _, a := range g.accounts {
 		if allNew {
@@ -273,8 +278,9 @@ func (g *ledger) judge(q Request, r Response) error {
 		}
 		least -= g.perCount(a, leaseOf)*int64(g.nodes) + a.gathered // dead nodes may still hold theirs
 	}
-	if g.change.Kind == LateMessages && r.At-a.rejected.at < time.Second {
-		least = min(least, a.allowance(now)-a.rejected.cost) // its node has got the rest, and a recall comes too late
+	tooCostly := a.served+a.rejected.cost > a.allowance(now)
+	if g.change.Kind == LateMessages && tooCostly && r.At-a.rejected.at < time.Second {
+		least = min(least, a.served) // its node has got the rest, and a recall comes too late
 	}
 	wanted := a.served + q.Cost
 	var wrong string
