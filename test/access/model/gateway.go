@@ -149,16 +149,21 @@ func decideAtGateway(w World, r Request, c Caller) (verdicts []Verdict) {
 	for _, a := range chosenRules(w, r) {
 		verdicts = append(verdicts, a.decide(w, r, c)...)
 	}
-	if strings.HasPrefix(r.Path, "/oauth2/") && hasLogin(w, rulesFor(w, r)) {
+	if strings.HasPrefix(r.Path, "/oauth2/") && hasLogin(w, rulesFor(w, r), r.Path) {
 		verdicts = append(verdicts, reject("path of the log-in")...)
 	}
 	return verdicts
 }
 
-// hasLogin reports whether the log-in applies to one of the rules that name a host most precisely.
-func hasLogin(w World, rules []attached) bool {
+// hasLogin reports whether the log-in applies to one of a host's rules, and no rule that names the host more precisely
+// takes a browser's request for the path.
+func hasLogin(w World, rules []attached, path string) bool {
+	rivals := slices.DeleteFunc(slices.Clone(rules), func(b attached) bool {
+		takesPath := b.matches(Request{Method: "GET", Path: path}) || b.matches(Request{Method: "POST", Path: path})
+		return !takesPath || b.yields(rules)
+	})
 	return w.File.ShopEverywhere && slices.ContainsFunc(rules, func(a attached) bool {
-		outranked := slices.ContainsFunc(rules, func(b attached) bool { return b.hostRank(true) > a.hostRank(true) })
+		outranked := slices.ContainsFunc(rivals, func(b attached) bool { return b.hostRank(true) > a.hostRank(true) })
 		return !outranked && authOf(guardsOf(policiesOf(w, a))) != "none"
 	})
 }
