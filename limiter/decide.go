@@ -164,7 +164,9 @@ func (l *Limiter) precheck(now Instant, charges []Charge, steps []step, d *Decis
 		s.bucket.fillQuota(ch.Rule, s.word, tick, offsetNS, q)
 		q.BurstRefused = quota == 0
 		q.Wait = max(burst, quota)
-		if quota == 0 && q.Remaining < s.cost {
+		if quota > 0 {
+			q.Remaining = min(q.Remaining, s.cost-1) // as in fillStatus: what other nodes hold is out of reach
+		} else if q.Remaining < s.cost {
 			s.bucket.fillStatus(ch, now, s.cost, s.didNotFit, q) // the quota may have the longer wait
 		}
 		if ch.Shadow {
@@ -176,8 +178,7 @@ func (l *Limiter) precheck(now Instant, charges []Charge, steps []step, d *Decis
 	return pass
 }
 
-// addBucket sets the bucket of s, and adds it to the table if needed. It returns false when the table is
-// closed.
+// addBucket sets the bucket of s, and adds it to the table if needed. It returns false when the table is closed.
 func (l *Limiter) addBucket(s *step, ch *Charge, now Instant, count *counters) bool {
 	b, own := l.keys.getOrAdd(ch.Key, ch.Rule, now)
 	s.bucket = b

@@ -9,6 +9,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/testkit/long"
+	"sluice/limiter/lease"
 )
 
 // request decides about one request of the tenant acme.
@@ -82,6 +83,24 @@ func TestRemainingCountsTheUsesOfOtherNodes(t *testing.T) {
 		}
 		if d := nodes[1].request(compile(t, "tenant", perHour(5000))); d.Remaining != 5000-used-1 {
 			t.Errorf("%d remaining of a raised quota after %d requests", d.Remaining, used+1)
+		}
+	})
+}
+
+// The reply to a report may count tokens as free that a crashed node holds.
+func TestARejectionNeverShowsThatEnoughIsLeft(t *testing.T) {
+	atEachDistance(t, func(t *testing.T, nodes []*node) {
+		r, n := compile(t, "tenant", perHour(10)), nodes[0]
+		for range 11 {
+			n.request(r)
+		}
+		source := n.keys.find(n.KeyString(r, "acme")).remote()
+		n.leases.inspect <- func(*lease.Node) {
+			source.Deliver(n.leases.now(), lease.Response{Outcome: lease.Served, Free: 3})
+		}
+		synctest.Wait()
+		if d := n.request(r); d.Admitted || d.Remaining != 0 {
+			t.Errorf("admitted: %v, with %d remaining; want a rejection with none", d.Admitted, d.Remaining)
 		}
 	})
 }
