@@ -216,7 +216,7 @@ func TestTheLimiterChecksEveryWholeLimitThatWasWritten(t *testing.T) {
 	tenant := must.Get(NewTenant(&store.Tenant{
 		Limit: &store.Limit{Requests: 5}, Raise: new(raisedTo(0, 0)),
 		Limits: map[string]store.Amounts{"monthly": {Requests: 6}},
-		Routes: store.RouteLimits{"chat": {Budget: 7}, "export": {Requests: 8}},
+		Routes: store.RouteLimits{"chat": {Budget: 7}, "export": {Requests: 8}, "negative": {Requests: 3, Budget: -1}},
 	}, 0, store.Object{}, store.Object{}, now))
 	key := NewKey(&store.Key{Limit: &store.Limit{Requests: 9}, Raise: new(raisedTo(10, 0))}, 0)
 	got := map[string]int64{}
@@ -228,7 +228,7 @@ func TestTheLimiterChecksEveryWholeLimitThatWasWritten(t *testing.T) {
 	}
 	want := map[string]int64{
 		"own size of the quota": 5, "raise of the quota": 1, "own size on the route chat": 7,
-		"own size on the route export": 8, "key": 9, "raise of the key's limit": 10,
+		"own size on the route export": 8, "own size on the route negative": 0, "key": 9, "raise of the key's limit": 10,
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

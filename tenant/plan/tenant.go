@@ -61,7 +61,7 @@ func (t *Tenant) Written(yield func(string, conf.Limit) bool) {
 
 func (o *Override) written() conf.Limit {
 	l := o.Limit.Conf()
-	if o.Kind == OfRoute && o.Limit.Budget > 0 {
+	if o.Kind == OfRoute && o.Limit.Budget != 0 {
 		l.Requests = Steps(o.Limit.Budget, conf.Unit{})
 	}
 	if o.IsRaise {
