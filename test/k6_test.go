@@ -54,11 +54,15 @@ func runK6(t *testing.T, script string, env map[string]string) (code int, output
 	return cmd.ProcessState.ExitCode(), string(out)
 }
 
-// lossyGateway loses every third request and every WebSocket after the first, and admits more requests than the quota
-// that it names.
+// lossyGateway loses every third request of each kind and every WebSocket after the first, and admits more requests
+// than the quota that it names.
 func lossyGateway(t *testing.T) string {
-	var requests, sockets, quota atomic.Int64
+	var requests, slowRequests, sockets, quota atomic.Int64
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ofItsKind := &requests
+		if r.URL.Path == "/slow" {
+			ofItsKind = &slowRequests
+		}
 		switch {
 		case r.URL.Path == "/ws":
 			socket, err := websocket.Accept(w, r, nil)
@@ -100,7 +104,7 @@ func lossyGateway(t *testing.T) string {
 			if requests.Add(1) > 10 {
 				w.WriteHeader(http.StatusInternalServerError)
 			}
-		case requests.Add(1)%3 == 0:
+		case ofItsKind.Add(1)%3 == 0:
 			w.Header().Set("Content-Length", "100")
 			io.WriteString(w, "not all")
 		default:
@@ -142,7 +146,7 @@ func TestLoadScripts(t *testing.T) {
 		"REQUEST_PATH", "/api/health", "SLOW_PATH", "/api/slow?seconds=0.2", "WS_PATH", "/api/ws",
 	}
 	bad := func(pairs ...string) map[string]string {
-		env := []string{"BASE_URL", lossyGateway(t), "TOKENS", "a b", "REQUEST_PATH", "/x", "SLOW_PATH", "/x", "WS_PATH", "/ws"}
+		env := []string{"BASE_URL", lossyGateway(t), "TOKENS", "a b", "REQUEST_PATH", "/x", "SLOW_PATH", "/slow", "WS_PATH", "/ws"}
 		return with(append(env, pairs...)...)
 	}
 	runs := []struct {
