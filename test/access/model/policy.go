@@ -30,14 +30,14 @@ func policiesOf(w World, a attached) [][]Object {
 // defaultsOf merges defaults: for each key the most specific, and at one target that of the older policy.
 func defaultsOf(byTarget [][]Object) Guard {
 	var g Guard
-	for _, policies := range byTarget {
+	setsAuth := func(p Object) bool { return p.Defaults != nil && (p.Defaults.Auth != "" || needsCaller(*p.Defaults)) }
+	for target, policies := range byTarget {
+		moreSpecific := slices.Concat(byTarget[target+1:]...)
 		for i, p := range slices.Backward(policies) {
-			olderHasAuth := slices.ContainsFunc(policies[:i], func(older Object) bool {
-				return older.Defaults != nil && older.Defaults.Auth != ""
-			})
+			replaced := slices.ContainsFunc(slices.Concat(moreSpecific, policies[:i]), setsAuth)
 			switch {
 			case p.Defaults == nil:
-			case p.Defaults.Auth == "none" && !olderHasAuth:
+			case p.Defaults.Auth == "none" && !replaced:
 				g = withoutCaller(g)
 			case needsCaller(*p.Defaults) && g.Auth == "none":
 				g.Auth = ""
