@@ -36,8 +36,8 @@ var DefaultLimits = Limits{
 }
 
 // DefaultWork is the default budget of a request with a small body, see [Limits.WorkFor]. Work is the sum of the prices
-// of all steps, in nanoseconds of one reference core, so that the verdict is the same on every machine. Prices are
-// rounded up, so that even the most expensive requests that a search finds (TestWorst) take less time.
+// of all steps, in nanoseconds of one reference core, so that the verdict is the same on every machine. The most
+// expensive requests that a search finds (TestWorst) take up to twice their budget on that core.
 const DefaultWork = int(20 * time.Millisecond)
 
 // limitName is the limit that a request exceeds, or "".
