@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -31,6 +32,18 @@ func (c *canned) SetDeadline(time.Time) error      { return nil }
 func (c *canned) SetReadDeadline(time.Time) error  { return nil }
 func (c *canned) SetWriteDeadline(time.Time) error { return nil }
 
+// controls matches what a proxy turns into spaces (RFC 9110 §5.5), and net/http keeps.
+var controls = regexp.MustCompile(`[\x00-\x08\x0a-\x1f\x7f]`)
+
+func hasSpaceBeforeColon(fields http.Header) bool {
+	for name := range fields {
+		if strings.HasSuffix(name, " ") {
+			return true
+		}
+	}
+	return false
+}
+
 // A response that both this package and net/http accept has the same meaning for both. A connection is kept
 // only when net/http finds nothing after the response.
 func FuzzResponse(f *testing.F) {
@@ -45,6 +58,8 @@ func FuzzResponse(f *testing.F) {
 		"HTTP/1.1 200 OK\r\nConnection: close, X-Hop\r\nX-Hop: 1\r\nx-a: 1\r\nX-A: 2\r\n\r\nrest",
 		"HTTP/1.1 200 OK\r\nX: a\r\n b\r\nContent-Length: 0\r\n\r\n",
 		"HTTP/1.1 200 OK\r\nContent-Length: 5\r\nContent-Length: 5\r\n\r\nhello",
+		"HTTP/1.0 200 OK\r\nX-A : 1\r\n\r\nhello",
+		"HTTP/1.0 200 OK\r\nX-A: \xe1\r\n\r\n",
 		"HTTP/1.1 200 OK\nContent-Length: 5\n\nhello",
 		"HTTP/1.1 200 OK\r\nTrailer: X-Sum\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\nX-Sum: 1\r\n\r\n",
 	} {
@@ -90,6 +105,9 @@ func FuzzResponse(f *testing.F) {
 		if err != nil {
 			return
 		}
+		if hasSpaceBeforeColon(want.Header) || hasSpaceBeforeColon(want.Trailer) {
+			return // a proxy must remove it (RFC 9112 §5.1), while net/http takes it for a part of the name
+		}
 		if in.Status != want.StatusCode || body != string(wantBody) {
 			t.Fatalf("%d %q, net/http has %d %q", in.Status, body, want.StatusCode, wantBody)
 		}
@@ -122,12 +140,7 @@ func FuzzResponse(f *testing.F) {
 				continue
 			}
 			for i := range values {
-				values[i] = strings.Trim(strings.Map(func(r rune) rune {
-					if r < ' ' && r != '\t' || r == 0x7f {
-						return ' ' // RFC 9110 §5.5; net/http keeps the character
-					}
-					return r
-				}, values[i]), " \t")
+				values[i] = strings.Trim(controls.ReplaceAllString(values[i], " "), " \t")
 			}
 			if !slices.Equal(in.Header[name], values) {
 				t.Errorf("%s: %q, net/http has %q", name, in.Header[name], values)
