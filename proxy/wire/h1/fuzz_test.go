@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httputil"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -66,6 +67,9 @@ func FuzzRequestAgainstNetHTTP(f *testing.F) {
 	})
 }
 
+// controls matches what a proxy turns into spaces (RFC 9110 §5.5).
+var controls = regexp.MustCompile(`[\x00-\x08\x0a-\x1f\x7f]`)
+
 func FuzzResponseAgainstNetHTTP(f *testing.F) {
 	for _, seed := range []string{
 		"HTTP/1.1 200 OK\r\n\r\nuntil the end",
@@ -101,6 +105,14 @@ func FuzzResponseAgainstNetHTTP(f *testing.F) {
 		if err != nil {
 			return
 		}
+		if std.ProtoMajor != 1 || std.ProtoMinor > 1 {
+			return // net/http keeps the number of another version, which is read as 1.1 here
+		}
+		for name := range std.Header {
+			if strings.HasSuffix(name, " ") {
+				return // a proxy must remove that (RFC 9112 §5.1), while net/http takes it for a part of the name
+			}
+		}
 		bodyless := m.Framing.Kind == NoBody // net/http reports the declared length of a missing body
 		if m.Status != std.StatusCode || m.Minor != std.ProtoMinor ||
 			!bodyless && (m.Close != std.Close && m.lengths*m.codings == 0 || m.Framing.Length != std.ContentLength) {
@@ -118,12 +130,7 @@ func FuzzResponseAgainstNetHTTP(f *testing.F) {
 		}
 		for _, values := range std.Header { // net/http keeps control characters
 			for i, v := range values {
-				values[i] = strings.Trim(strings.Map(func(r rune) rune {
-					if r < ' ' || r == 0x7f {
-						return ' '
-					}
-					return r
-				}, v), " ")
+				values[i] = strings.Trim(controls.ReplaceAllString(v, " "), " \t")
 			}
 		}
 		if diff := cmp.Diff(std.Header, m.Header); diff != "" {
