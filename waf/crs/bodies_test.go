@@ -45,7 +45,7 @@ var bodyShapes = []struct {
 			`"created_at": %q, "note": %q}`, d.uuid(), d.phrase(1)+" "+d.phrase(1), d.email(), d.IntN(1e5),
 			1000*d.Float64(), d.IntN(2) == 0, d.date(), d.sentences(1))
 	}},
-	{"prose", (*day).chatMessage},
+	{"prose", func(d *day) string { return fmt.Sprintf(`{"role": "user", "content": %q}`, d.sentences(20)) }},
 	{"events", func(d *day) string {
 		return fmt.Sprintf(`{"type": "page_view", "at": %q, "url": "https://shop.example/items/%d?page=%d", "visitor": "%x"}`,
 			d.date(), d.IntN(1e6), d.IntN(50), d.Uint64())
@@ -67,10 +67,6 @@ func (d *day) elements(element func(*day) string, size int) (list []string) {
 
 func importOf(elements []string) *Request {
 	return post("/api/import", typeJSON, `{"items": [`+strings.Join(elements, ", ")+`]}`)
-}
-
-func (d *day) chatMessage() string {
-	return fmt.Sprintf(`{"role": "user", "content": %q}`, d.sentences(20))
 }
 
 // rulesOnDigits tell numbers, dates and the indexes of a list apart.

@@ -223,29 +223,15 @@ func tryFirst(t *testing.T, p Profile, m mixture) time.Duration {
 	return try(t, e, m).took
 }
 
-// slowness returns how many times as long as the reference core this one takes now, and at least 1.
-func slowness(t *testing.T, e *RuleSet, d *day) float64 {
-	const bodies, kilobytes = 50, 100
-	const reference = 15 * time.Microsecond // for a KB of prose in BenchmarkBodies, on an AMD EPYC
-	var took time.Duration
-	for range bodies {
-		r := importOf(d.elements((*day).chatMessage, kilobytes*1000))
-		begin := processTime(t)
-		e.Inspect(r, &Settings{Threshold: 5, Limits: DefaultLimits})
-		took += processTime(t) - begin
-	}
-	return max(1, float64(took)/float64(bodies*kilobytes*reference))
-}
-
-// TestWorst searches for the requests that take the most CPU time, and logs their time and price. No request may take
-// more than twice its budget on the reference core, as the manual says, even as the first of an engine.
+// TestWorst searches for the requests that take the most CPU time, and logs their time and price. No request may
+// exceed the budget, even as the first of an engine. The test may fail on a machine that is slower than the
+// reference.
 func TestWorst(t *testing.T) {
 	profile := Profile{Paranoia: 1, Second: true}
 	e, pool := ruleSetOf(t, profile), fragments()
 	seed := uint64(time.Now().UnixNano())
 	g := rand.New(rand.NewPCG(seed, 0))
 	t.Logf("seed %d", seed)
-	d := newDay(seed)
 	for _, context := range slices.Sorted(maps.Keys(mixers)) {
 		t.Run(context, func(t *testing.T) {
 			var mostExpensive []measuredRequest
@@ -271,19 +257,18 @@ func TestWorst(t *testing.T) {
 				mostExpensive = mostExpensive[:min(len(mostExpensive), 12)]
 			}
 			x := mostExpensive[0]
-			allowed := time.Duration(2 * float64(x.budget) * slowness(t, e, d))
 			var mean time.Duration
 			for range 50 {
 				mean += try(t, e, x.mixture).took / 50
 			}
 			cold := time.Hour
-			for n := 0; n < 3 && cold > allowed; n++ {
+			for n := 0; n < 3 && cold > x.budget; n++ {
 				cold = min(cold, tryFirst(t, profile, x.mixture))
 			}
 			t.Logf("%.1f ms (mean of 50), %.1f ms as the first request, priced at %.1f ms, refused %v %s, engine %v: %d bytes in %d pieces of %.40q",
 				mean.Seconds()*1e3, cold.Seconds()*1e3, x.priced.Seconds()*1e3, x.Refused, x.Exceeded, x.Engine, x.size, x.pieces, x.fragments)
-			if max(mean, cold) > allowed {
-				t.Errorf("takes longer than %v, with a budget of %v", allowed, x.budget)
+			if max(mean, cold) > x.budget {
+				t.Errorf("takes longer than the budget of %v", x.budget)
 			}
 		})
 	}
