@@ -511,10 +511,10 @@ pgo: build ## Record the profile that optimises builds, half on the ordinary day
 
 .PHONY: fuzz
 fuzz: ## Run every fuzz target for FUZZTIME (20s).
-	@for pkg in $$($(GO) list ./...); do \
-	  for target in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
-	    echo "== $$pkg $$target"; $(GO) test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) $$pkg; \
-	  done; done
+	@failed=; for found in $$(grep -HoE '^func Fuzz[[:alnum:]_]+' $(GO_FILES) | sed 's/:func /:/'); do \
+	  pkg=./$$(dirname $${found%:*}) target=$${found#*:}; echo "== $$pkg $$target"; \
+	  $(GO) test -vet=off -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) $$pkg || failed+=" $$target"; \
+	done; test -z "$$failed" || { echo "These have failed:$$failed"; exit 1; }
 
 $(K6):
 	GOBIN=$(CURDIR)/$(BIN) $(GO) install go.k6.io/k6@v1.8.1
