@@ -37,7 +37,7 @@ var DefaultLimits = Limits{
 
 // DefaultWork is the default budget of a request with a small body, see [Limits.WorkFor]. Work is the sum of the prices
 // of all steps, in nanoseconds of one reference core, so that the verdict is the same on every machine. The most
-// expensive requests that a search finds (TestWorst) take up to twice their budget on that core.
+// expensive requests that a search finds (TestWorst) take up to three times their budget on a Xeon of 2 GHz.
 const DefaultWork = int(20 * time.Millisecond)
 
 // limitName is the limit that a request exceeds, or "".

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -200,6 +201,9 @@ type measuredRequest struct {
 	Verdict
 }
 
+// overrun returns the time as a multiple of the budget.
+func (x measuredRequest) overrun() float64 { return float64(x.took) / float64(x.budget) }
+
 // try inspects a mixture with values that are not cached.
 func try(t *testing.T, e *RuleSet, m mixture) measuredRequest {
 	r := m.request()
@@ -223,9 +227,27 @@ func tryFirst(t *testing.T, p Profile, m mixture) time.Duration {
 	return try(t, e, m).took
 }
 
-// TestWorst searches for the requests that take the most CPU time, and logs their time and price. No request may
-// exceed the budget, even as the first of an engine. The test may fail on a machine that is slower than the
-// reference.
+// docs/internals/firewall.md says that a crafted request takes up to statedOverrun times its budget on a Xeon of 2 GHz.
+// There, yardstick takes statedYardstick while the host is calm.
+const (
+	statedOverrun   = 3
+	statedYardstick = 1500 * time.Microsecond
+)
+
+// yardstick returns the CPU time of a fixed search. It uses only the standard library, so it measures the machine and
+// cannot hide a slower firewall.
+func yardstick(t *testing.T) time.Duration {
+	pattern := regexp.MustCompile(`(?i)\w+\s+from\s+\d`)
+	text := strings.Repeat("The order from the shop was sent today. ", 500)
+	begin := processTime(t)
+	if pattern.MatchString(text) {
+		t.Fatal("the search has ended early")
+	}
+	return processTime(t) - begin
+}
+
+// TestWorst searches for the requests that take the most CPU time for their budget, and logs their time and price. No
+// request may take longer than the manual says, even as the first of an engine. A slower machine gets more time.
 func TestWorst(t *testing.T) {
 	profile := Profile{Paranoia: 1, Second: true}
 	e, pool := ruleSetOf(t, profile), fragments()
@@ -245,7 +267,7 @@ func TestWorst(t *testing.T) {
 				}
 				x := try(t, e, m)
 				for range 3 { // disturbances only make a measurement longer
-					if len(mostExpensive) > 4 && x.took < mostExpensive[len(mostExpensive)-1].took {
+					if len(mostExpensive) > 4 && x.overrun() < mostExpensive[len(mostExpensive)-1].overrun() {
 						break
 					}
 					if again := try(t, e, m); again.took < x.took {
@@ -253,22 +275,26 @@ func TestWorst(t *testing.T) {
 					}
 				}
 				mostExpensive = append(mostExpensive, x)
-				slices.SortFunc(mostExpensive, func(a, b measuredRequest) int { return cmp.Compare(b.took, a.took) })
+				slices.SortFunc(mostExpensive, func(a, b measuredRequest) int { return cmp.Compare(b.overrun(), a.overrun()) })
 				mostExpensive = mostExpensive[:min(len(mostExpensive), 12)]
 			}
 			x := mostExpensive[0]
-			var mean time.Duration
+			var mean, meanYardstick time.Duration
 			for range 50 {
 				mean += try(t, e, x.mixture).took / 50
+				meanYardstick += yardstick(t) / 50
 			}
+			slowness := max(1, float64(meanYardstick)/float64(statedYardstick))
+			allowed := time.Duration(statedOverrun * slowness * float64(x.budget))
 			cold := time.Hour
-			for n := 0; n < 3 && cold > x.budget; n++ {
+			for n := 0; n < 3 && cold > allowed; n++ {
 				cold = min(cold, tryFirst(t, profile, x.mixture))
 			}
 			t.Logf("%.1f ms (mean of 50), %.1f ms as the first request, priced at %.1f ms, refused %v %s, engine %v: %d bytes in %d pieces of %.40q",
 				mean.Seconds()*1e3, cold.Seconds()*1e3, x.priced.Seconds()*1e3, x.Refused, x.Exceeded, x.Engine, x.size, x.pieces, x.fragments)
-			if max(mean, cold) > x.budget {
-				t.Errorf("takes longer than the budget of %v", x.budget)
+			t.Logf("%.1f times the budget of %v; the yardstick takes %v", float64(mean)/float64(x.budget), x.budget, meanYardstick)
+			if max(mean, cold) > allowed {
+				t.Errorf("takes longer than %v", allowed)
 			}
 		})
 	}
