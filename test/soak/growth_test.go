@@ -29,7 +29,7 @@ var allowances = []struct {
 	name   string
 	growth float64
 }{
-	{"live MiB", 12},     // the last 24 hours of 200 tenants' traffic, at 60 KB each
+	{"live MiB", 12},     // the quotas' windows, the 24 hours of traffic and the cache of tokens are still filling
 	{"resident MiB", 32}, // the heap doubles between two collections
 	{"goroutines", 30},
 	{"descriptors", 30},
