@@ -7,13 +7,13 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/testkit/nethttp"
 	"sluice/proxy/wire/h1"
 )
 
@@ -31,18 +31,6 @@ func (c *canned) RemoteAddr() net.Addr             { return nil }
 func (c *canned) SetDeadline(time.Time) error      { return nil }
 func (c *canned) SetReadDeadline(time.Time) error  { return nil }
 func (c *canned) SetWriteDeadline(time.Time) error { return nil }
-
-// controls matches what a proxy turns into spaces (RFC 9110 §5.5), and net/http keeps.
-var controls = regexp.MustCompile(`[\x00-\x08\x0a-\x1f\x7f]`)
-
-func hasSpaceBeforeColon(fields http.Header) bool {
-	for name := range fields {
-		if strings.HasSuffix(name, " ") {
-			return true
-		}
-	}
-	return false
-}
 
 // A response that both this package and net/http accept has the same meaning for both. A connection is kept
 // only when net/http finds nothing after the response.
@@ -105,8 +93,8 @@ func FuzzResponse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if hasSpaceBeforeColon(want.Header) || hasSpaceBeforeColon(want.Trailer) {
-			return // a proxy must remove it (RFC 9112 §5.1), while net/http takes it for a part of the name
+		if !nethttp.DropSpaced(in.Header, want.Header) || !nethttp.DropSpaced(in.Trailer, want.Trailer) {
+			return
 		}
 		if in.Status != want.StatusCode || body != string(wantBody) {
 			t.Fatalf("%d %q, net/http has %d %q", in.Status, body, want.StatusCode, wantBody)
@@ -140,7 +128,7 @@ func FuzzResponse(f *testing.F) {
 				continue
 			}
 			for i := range values {
-				values[i] = strings.Trim(controls.ReplaceAllString(values[i], " "), " \t")
+				values[i] = nethttp.WithoutControls(values[i])
 			}
 			if !slices.Equal(in.Header[name], values) {
 				t.Errorf("%s: %q, net/http has %q", name, in.Header[name], values)

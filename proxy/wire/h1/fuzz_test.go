@@ -6,12 +6,12 @@ import (
 	"io"
 	"net/http"
 	"net/http/httputil"
-	"regexp"
-	"strings"
 	"testing"
 	"testing/iotest"
 
 	"github.com/google/go-cmp/cmp"
+
+	"sluice/internal/testkit/nethttp"
 )
 
 // Invariant 2: what both accept, they interpret alike, up to the first byte of the next message.
@@ -67,9 +67,6 @@ func FuzzRequestAgainstNetHTTP(f *testing.F) {
 	})
 }
 
-// controls matches what a proxy turns into spaces (RFC 9110 §5.5).
-var controls = regexp.MustCompile(`[\x00-\x08\x0a-\x1f\x7f]`)
-
 func FuzzResponseAgainstNetHTTP(f *testing.F) {
 	for _, seed := range []string{
 		"HTTP/1.1 200 OK\r\n\r\nuntil the end",
@@ -105,13 +102,11 @@ func FuzzResponseAgainstNetHTTP(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if std.ProtoMajor != 1 || std.ProtoMinor > 1 {
-			return // net/http keeps the number of another version, which is read as 1.1 here
+		if !nethttp.DropSpaced(m.Header, std.Header) {
+			return
 		}
-		for name := range std.Header {
-			if strings.HasSuffix(name, " ") {
-				return // a proxy must remove that (RFC 9112 §5.1), while net/http takes it for a part of the name
-			}
+		if std.ProtoAtLeast(1, 2) {
+			std.ProtoMinor = 1 // a later version is read as 1.1 here
 		}
 		bodyless := m.Framing.Kind == NoBody // net/http reports the declared length of a missing body
 		if m.Status != std.StatusCode || m.Minor != std.ProtoMinor ||
@@ -128,9 +123,9 @@ func FuzzResponseAgainstNetHTTP(f *testing.F) {
 				delete(h, "Trailer")
 			}
 		}
-		for _, values := range std.Header { // net/http keeps control characters
+		for _, values := range std.Header {
 			for i, v := range values {
-				values[i] = strings.Trim(controls.ReplaceAllString(v, " "), " \t")
+				values[i] = nethttp.WithoutControls(v)
 			}
 		}
 		if diff := cmp.Diff(std.Header, m.Header); diff != "" {
