@@ -234,16 +234,20 @@ const (
 	statedYardstick = 1500 * time.Microsecond
 )
 
-// yardstick returns the CPU time of a fixed search. It uses only the standard library, so it measures the machine and
-// cannot hide a slower firewall.
+// yardstick returns the mean CPU time of a fixed search. It uses only the standard library, so that a slower firewall
+// does not count as a slower machine.
 func yardstick(t *testing.T) time.Duration {
+	const searches = 100
 	pattern := regexp.MustCompile(`(?i)\w+\s+from\s+\d`)
 	text := strings.Repeat("The order from the shop was sent today. ", 500)
+	runtime.GC() // collect the firewall's garbage
 	begin := processTime(t)
-	if pattern.MatchString(text) {
-		t.Fatal("the search has ended early")
+	for range searches {
+		if pattern.MatchString(text) {
+			t.Fatal("the search has ended early")
+		}
 	}
-	return processTime(t) - begin
+	return (processTime(t) - begin) / searches
 }
 
 // TestWorst searches for the requests that take the most CPU time for their budget, and logs their time and price. No
@@ -279,12 +283,11 @@ func TestWorst(t *testing.T) {
 				mostExpensive = mostExpensive[:min(len(mostExpensive), 12)]
 			}
 			x := mostExpensive[0]
-			var mean, meanYardstick time.Duration
+			var mean time.Duration
 			for range 50 {
 				mean += try(t, e, x.mixture).took / 50
-				meanYardstick += yardstick(t) / 50
 			}
-			slowness := max(1, float64(meanYardstick)/float64(statedYardstick))
+			slowness := max(1, float64(yardstick(t))/float64(statedYardstick))
 			allowed := time.Duration(statedOverrun * slowness * float64(x.budget))
 			cold := time.Hour
 			for n := 0; n < 3 && cold > allowed; n++ {
@@ -292,9 +295,9 @@ func TestWorst(t *testing.T) {
 			}
 			t.Logf("%.1f ms (mean of 50), %.1f ms as the first request, priced at %.1f ms, refused %v %s, engine %v: %d bytes in %d pieces of %.40q",
 				mean.Seconds()*1e3, cold.Seconds()*1e3, x.priced.Seconds()*1e3, x.Refused, x.Exceeded, x.Engine, x.size, x.pieces, x.fragments)
-			t.Logf("%.1f times the budget of %v; the yardstick takes %v", float64(mean)/float64(x.budget), x.budget, meanYardstick)
+			t.Logf("%.1f times the budget, at a slowness of %.1f", float64(mean)/float64(x.budget), slowness)
 			if max(mean, cold) > allowed {
-				t.Errorf("takes longer than %v", allowed)
+				t.Errorf("takes longer than %v, with a budget of %v", allowed, x.budget)
 			}
 		})
 	}
