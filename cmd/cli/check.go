@@ -30,8 +30,8 @@ check then lists what it could not check.
 
 With --production, check also lists the settings that a production cluster needs and the file
 lacks, each with the lines to add. It then exits with 1 if one is missing, or if there is a warning.
-Optional settings, such as max_body and the detector, are listed but do not count. Nor do the
-warnings about require_scope and unlisted tools of an MCP route.`,
+Optional settings, such as max_body and the detector, are listed but do not count. Nor do some
+warnings, such as that of an unprotected route with a host. The production guide lists them.`,
 		Example: `  sluice check /etc/sluice/sluice.yaml
   sluice check --production
   sluice check --without-secrets -o json sluice.yaml
