@@ -509,11 +509,12 @@ storm: ## Repeated faults on clusters that decide 150,000 times a second; checks
 pgo: build ## Record the profile that optimises builds, half on the ordinary day and half under saturation (about 6 minutes).
 	$(GO) run ./loadtest/compare --sluice $(BIN)/sluice --only day-cluster,day-redis,day-cluster-h2,sluice-full,sluice-plain,sluice-tls,sluice-h2,sluice-default,sluice-default-h2,sluice-newtokens --pgo cmd/sluice/default.pgo
 
+# By default, a worker spends up to a minute on shrinking each new input, which is longer than the whole run.
 .PHONY: fuzz
 fuzz: ## Run every fuzz target for FUZZTIME (20s).
 	@failed=; for found in $$(grep -HoE '^func Fuzz[[:alnum:]_]+' $(GO_FILES) | sed 's/:func /:/'); do \
 	  pkg=./$$(dirname $${found%:*}) target=$${found#*:}; echo "== $$pkg $$target"; \
-	  $(GO) test -vet=off -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) $$pkg || failed+=" $$target"; \
+	  $(GO) test -vet=off -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$pkg || failed+=" $$target"; \
 	done; test -z "$$failed" || { echo "These have failed:$$failed"; exit 1; }
 
 $(K6):
