@@ -139,9 +139,20 @@ func clean(raw string) (segments []string, ok bool) {
 	return segments, true
 }
 
+// slashError returns the error for a path that has no other fault. A segment counts even if a later .. removes it,
+// because an upstream may split it first.
+func slashError(raw string) error {
+	upper := strings.ToUpper(raw)
+	if strings.Contains(upper, `\`) || strings.Contains(upper, "%2F") || strings.Contains(upper, "%5C") {
+		return ErrEncodedSlash
+	}
+	return nil
+}
+
 func FuzzNormalize(f *testing.F) {
 	for _, s := range []string{
 		"/", "/a/b/", "/a/../b", "/%2e%2E/%7euser", "//a//", "/a%2Fb", "/a%5c..", "/..;/x", "/%c3%a9\xff", "/%zz", "/\\", "*", "/%00", "/a/.", "/.%2", "/%2F%2e",
+		"/\\/..",
 	} {
 		f.Add(s)
 	}
@@ -153,7 +164,10 @@ func FuzzNormalize(f *testing.F) {
 			}
 			return
 		}
-		if again, err2 := Normalize(path); again != path || err2 != err {
+		if err != slashError(raw) {
+			t.Fatalf("%q → %q, %v; want the error %v", raw, path, err, slashError(raw))
+		}
+		if again, err2 := Normalize(path); again != path || err2 != slashError(path) {
 			t.Fatalf("%q → %q, %v → %q, %v: not idempotent", raw, path, err, again, err2)
 		}
 		if raw == "" {
