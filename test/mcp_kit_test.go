@@ -84,13 +84,19 @@ const mcpSceneRoute = `, {path: /%[1]s/mcp, strip: /%[1]s, service: %[1]s, mcp: 
 func startMCPScene(t *testing.T, replicas ...string) *mcpScene {
 	s := &mcpScene{replicas: replicas}
 	var turn atomic.Int64
-	balancer := httptest.NewUnstartedServer(&httputil.ReverseProxy{
+	proxy := &httputil.ReverseProxy{
 		Transport: &http.Transport{DisableKeepAlives: true},
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(must.Get(url.Parse(s.nodes[turn.Add(1)%3].URL)))
 			r.Out.Host = r.In.Host
 		},
-	})
+	}
+	balancer := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Otherwise net/http closes the request's body when the response begins. If the transport has not seen the
+		// body's end by then, it cuts the response off.
+		must.Do(http.NewResponseController(w).EnableFullDuplex())
+		proxy.ServeHTTP(w, r)
+	}))
 	s.url = "http://" + balancer.Listener.Addr().String()
 	s.testCluster = startTestCluster(t, testClusterOptions{
 		nodes: 3, partition: "strict", more: "\n  plan: {requests: 1000, per: 30d}",
