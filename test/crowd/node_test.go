@@ -153,7 +153,7 @@ func (n *node) ownBytes() (sum int64) {
 	processes, _ := os.ReadDir("/proc")
 	for _, process := range processes {
 		pid, _ := strconv.Atoi(process.Name())
-		if group, err := syscall.Getpgid(pid); pid == 0 || err != nil || group != n.PID() {
+		if group, err := syscall.Getpgid(pid); pid == 0 || err != nil || group != n.PID() || isBeforeExec(pid) {
 			continue
 		}
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
@@ -163,6 +163,23 @@ func (n *node) ownBytes() (sum int64) {
 		sum += kibibytes << 10
 	}
 	return sum
+}
+
+// isBeforeExec reports whether a new process has not started its program yet. Until then, it shares its parent's
+// memory, and reports all of it as its own.
+func isBeforeExec(pid int) bool {
+	const (
+		flagsField = 6    // after the program's name; see proc_pid_stat(5)
+		forkNoExec = 0x40 // PF_FORKNOEXEC
+	)
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	_, rest, _ := strings.Cut(string(stat), ") ")
+	fields := strings.Fields(rest)
+	if len(fields) <= flagsField {
+		return false // the process has just ended
+	}
+	flags, _ := strconv.ParseUint(fields[flagsField], 10, 64)
+	return flags&forkNoExec != 0
 }
 
 func (n *node) metric(name string) float64 {
