@@ -58,6 +58,7 @@
 //     which do not count, and neither do idle connections that [Logins] reserves for a caller who has authenticated on
 //     them.
 //  9. A connection that has carried a log-in of NTLM or Negotiate never serves another caller.
+//  10. No part of a body is a request for an upstream that stops reading at the head of an upgrade: see upgrade.go.
 //
 // # Concurrency
 //

@@ -32,8 +32,8 @@ func (in *Response) doHTTP1(ctx context.Context, out *Request) *Error {
 	if err := out.bufferBody(ctx, in); err != nil {
 		return err
 	}
-	if out.isStreamed() {
-		out.Upgrade = "" // after a 101, the rest of the body would be read as the new protocol
+	if out.Upgrade != "" && !out.mayUpgrade() {
+		out.Upgrade = ""
 	}
 	for sent := 0; ; {
 		message, err := in.e.message(out)
@@ -194,6 +194,9 @@ func (in *Response) accept(c *conn, out *Request) {
 		in.err = io.EOF
 		c.watchdog.enter(receiving)
 		return
+	}
+	if out.Upgrade != "" {
+		c.declinedUpgrade(out, m.Status)
 	}
 	if m.Has(h1.HopByHop) {
 		c.readKeepaliveHint(m.Header["Keep-Alive"])

@@ -139,7 +139,7 @@ func (p *pool) firstShard() (first, mask uint32) {
 func (p *pool) put(c *conn) {
 	c.reused = true
 	c.idleSince = p.clock.Load()
-	if c.login != nil && c.login.keeper != nil {
+	if c.login != nil && c.login.keeper != nil && !c.noReuse {
 		c.login.keeper.keep(c)
 		return
 	}

@@ -88,8 +88,8 @@ type Request struct {
 	// Expect sends Expect: 100-continue. Body is then not read before the upstream sends 100 or a second has
 	// passed.
 	Expect bool
-	// Upgrade is the protocol of an Upgrade request, such as "websocket"; empty: none. It is not requested
-	// while a body is still to be sent.
+	// Upgrade is the protocol of an Upgrade request, such as "websocket"; empty: none. It is requested only
+	// without a body, or with a small one of a single line.
 	Upgrade string
 
 	// Logins, if not nil, has the connections on which Caller has logged in, and keeps that of a request which

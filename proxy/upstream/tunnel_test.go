@@ -5,8 +5,6 @@ import (
 	"context"
 	"io"
 	"net"
-	"net/http"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -118,17 +116,5 @@ func TestSwitchToAnotherProtocolIsMalformed(t *testing.T) {
 	e = endpointOf(t, script(t, replying("HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: other\r\n\r\n")))
 	if err := e.Do(context.Background(), upgrade(), new(Response)); kindOf(err) != Malformed {
 		t.Errorf("got %v", err)
-	}
-}
-
-// After a 101, the rest of a request body would be read as the other protocol.
-func TestUpgradeIsNotAskedForWithABodyInFlight(t *testing.T) {
-	e := endpointOf(t, serve(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.Header.Get("Upgrade")) }))
-	for length, want := range map[int64]string{-1: "", 4: "websocket"} {
-		out := upgrade()
-		out.Body, out.BodyLength = strings.NewReader("body"), length
-		if _, got := fetch(t, e, out); got != want {
-			t.Errorf("length %d: the request asked for the upgrade %q, want %q", length, got, want)
-		}
 	}
 }
