@@ -131,6 +131,32 @@ func TestATestPassesFailsOrCannotTell(t *testing.T) {
 	}
 }
 
+func TestAFailedTestWithABodySaysHowToExpectTheServicesOwnStatus(t *testing.T) {
+	const body, acme = `headers: {content-type: application/json}, `, `as: {tenant: acme}, `
+	failure := func(test string) string {
+		t.Helper()
+		err := testProblems(t, shop+"tests: [{request: POST /api/items, "+test+"}]\n").Err()
+		if err == nil {
+			return ""
+		}
+		return err.Error()
+	}
+	for _, status := range []string{"303", "401", "403", "404", "405", "410"} {
+		want := "if the service itself responds with " + status + ", write expect: 200"
+		if got := failure(body + acme + "expect: " + status); !strings.Contains(got, want) {
+			t.Errorf("expect: %s fails with %q, want %q", status, got, want)
+		}
+	}
+	if got := failure(body + acme + "expect: 200"); got != "" {
+		t.Errorf("the rewritten test fails: %s", got)
+	}
+	for _, test := range []string{acme + "expect: 403", body + "expect: 403", body + acme + "expect: {path: /a}"} {
+		if got := failure(test); got == "" || strings.Contains(got, "the service itself") {
+			t.Errorf("%s: %q, want a failure without that advice", test, got)
+		}
+	}
+}
+
 func TestPrintedTestsCatchValidMistakes(t *testing.T) {
 	tests := printedTests(t, shop)
 	if problems := testProblems(t, shop+tests); len(problems) > 0 {

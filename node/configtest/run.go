@@ -80,6 +80,10 @@ func (s *Suite) Run(known Failures) (problems conf.Problems, failures Failures) 
 			}
 			p.Message += ": expected " + conceal(unmet)
 			p.Hint = s.decider(&got, conceal) + "correct the configuration, or the test if the change is intended"
+			if mayExpectService(t, &got) {
+				p.Hint += fmt.Sprintf("; if the service itself responds with %d, write expect: 200, "+
+					"which stands for any request that is forwarded", t.Expect.Status)
+			}
 			if reported[p.Severity] == mostFailures {
 				p.Hint += "; further failures are not listed"
 			}
@@ -87,6 +91,26 @@ func (s *Suite) Run(known Failures) (problems conf.Problems, failures Failures) 
 		problems = append(problems, p)
 	}
 	return problems, failures
+}
+
+// mayExpectService reports whether a failed test may have the status of the service's own response in mind. 0.6.0 loads
+// such a test if it announces a body. It must fail, because a route that has opened by mistake gives the same result.
+func mayExpectService(t *conf.Test, got *proxy.Prediction) bool {
+	forwarded := !got.Rejected && got.Unknown == "" && got.ServicePath != ""
+	return forwarded && t.Expect.Status > http.StatusOK && announcesBody(t)
+}
+
+// announcesBody reports whether the headers of a test belong to a request with a body.
+func announcesBody(t *conf.Test) bool {
+	for name, value := range t.Headers {
+		switch http.CanonicalHeaderKey(name) {
+		case "Content-Type", "Content-Length", "Transfer-Encoding":
+			if value != "" {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // unlistedAddress returns an address that only the entries for all addresses match. A fixed one would not do, because
@@ -128,7 +152,6 @@ func (s *Suite) predict(t *conf.Test) proxy.Prediction {
 	service, exists := s.doc.Services[t.Expect.Service]
 	objectsMayServe := s.doc.Kubernetes != nil && (!exists || service.Discovered) // none leads to a service of the file
 	unrouted := got.Route < 0 && (got.Status == http.StatusNotFound || got.Status == http.StatusMethodNotAllowed)
-	announcesBody := q.Header.Get("Content-Type")+q.Header.Get("Content-Length")+q.Header.Get("Transfer-Encoding") != ""
 	var mTLS conf.ClientTLS
 	if l.TLS != nil && l.TLS.Client != nil {
 		mTLS = *l.TLS.Client
@@ -147,7 +170,7 @@ func (s *Suite) predict(t *conf.Test) proxy.Prediction {
 		got.Unknown, got.Admitted = "the client certificate that the listener requires", false
 	case got.ServiceReason == split.ChosenAtRandom && t.Expect.Service != "":
 		got.Unknown, got.Admitted = "the route's split, which assigns callers without a tenant at random", false
-	case announcesBody && s.bodyMayCause(t.Expect.Status, q.Header, &got):
+	case announcesBody(t) && s.bodyMayCause(t.Expect.Status, q.Header, &got):
 		got.Unknown = cmp.Or(got.Unknown, "the body, which a test does not have")
 	}
 	return got
