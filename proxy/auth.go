@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sluice/proxy/caller"
+	"sluice/proxy/inbound"
 	"sluice/proxy/reject"
 )
 
@@ -17,7 +18,21 @@ func (req *request) authorize() *reject.Rejection {
 	if rej := identify(req); rej != nil {
 		return cmp.Or(req.bans.Unidentified(), rej)
 	}
-	return req.bans.AfterAuth(req.route.name, req.route.index)
+	if rej := req.bans.AfterAuth(req.route.name, req.route.index); rej != nil {
+		return rej
+	}
+	if req.match.RepeatsRoot() && req.hasBannedReading() {
+		return reject.Ambiguous
+	}
+	return nil
+}
+
+// hasBannedReading reports whether the service may read the request as one for a path that is banned for the caller.
+func (req *request) hasBannedReading() bool {
+	rt := req.route
+	readings, ok := req.head.Readings(req.snapshot.router, rt.index)
+	isBanned := func(r inbound.Reading) bool { return req.bans.ClosesPath(r.Path, rt.name, rt.index) }
+	return !ok || slices.ContainsFunc(readings[1:], isBanned)
 }
 
 // identify finds the caller, and by its tenant the final route.

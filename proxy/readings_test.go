@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"sluice/internal/issuer"
 )
 
 // sendPath sends a target as it is, and returns the status and the target that the service got.
@@ -92,6 +94,58 @@ routes:
 	} {
 		if status, got := g.sendPath(c.target); status != c.want || status == 200 && got != c.target {
 			t.Errorf("%s: status %d, want %d; the service got %q", c.target, status, c.want, got)
+		}
+	}
+}
+
+func TestARepeatedPrefixSkipsNoRule(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(seen), `
+limits: {anonymous: {requests: 1000}}
+routes:
+  - {path: /api/*, service: app, strip: /api, auth: none}
+  - {path: /api/admin/*, service: app, strip: /api, require: [admin]}
+  - {path: /api/export, service: app, strip: /api, auth: none, limit: {requests: 2}}
+  - {path: /api/metrics, respond: {status: 404}}
+  - {path: /api/users/*, service: app, strip: /api}
+  - {path: /api/api/users/*, service: app, strip: /api, auth: none}
+  - {path: /ruled/*, service: app, strip: /ruled, auth: optional, allow: '!request.path.startsWith("/ruled/admin")'}
+  - {path: /own/own/*, service: app, strip: /own, auth: optional, allow: 'request.path.startsWith("/own/own/")'}
+  - {path: /*, service: app, auth: none}
+waf: {bans: [{target: "path=/api/secret/*", reason: private, until: 2999-01-01T00:00:00Z}]}
+`)
+	user := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
+	admin := "Authorization: " + g.token(issuer.Claims{Tenant: "acme", Permissions: []string{"admin"}})
+	const stranger = "Accept: */*"
+	for _, c := range []struct {
+		target, caller string
+		status         int
+		forwarded      string
+	}{
+		{"/api/api/admin/x", stranger, 401, ""},
+		{"/api/api/admin/x", user, 403, ""},
+		{"/api/%61pi/admin/x", user, 403, ""},
+		{"/api/api%2Fadmin/x", user, 403, ""},
+		{"/api//api/admin/x", user, 403, ""},
+		{"/api/x/../api/admin/x", user, 403, ""},
+		{"/api;a/api/admin/x", user, 400, ""},
+		{"/api/api/admin/x", admin, 200, "/api/admin/x"},
+		{"/api/api/admin/../x", user, 200, "/api/x"},
+		{"/api/api/export", stranger, 200, "/api/export"},
+		{"/api/export", stranger, 200, "/export"},
+		{"/api/api/export", stranger, 429, ""},
+		{"/api/api/metrics", stranger, 400, ""},
+		{"/api/api/secret/x", stranger, 400, ""},
+		{"/ruled/ruled/admin", user, 403, ""},
+
+		// A service may have paths of its own that begin with the prefix.
+		{"/api/api/v1/query", stranger, 200, "/api/v1/query"},
+		{"/api/api/files//a", stranger, 200, "/api/files//a"},
+		{"/api/api/users/7", stranger, 200, "/api/users/7"},
+		{"/ruled/ruled/items", user, 200, "/ruled/items"},
+		{"/own/own/x", user, 200, "/own/x"},
+	} {
+		if status, got := g.sendPath(c.target, c.caller); status != c.status || got != c.forwarded {
+			t.Errorf("%s: status %d and the path %q, want %d and %q", c.target, status, got, c.status, c.forwarded)
 		}
 	}
 }

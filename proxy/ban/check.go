@@ -116,6 +116,17 @@ func (c *Check) Closes(route string, index int) bool {
 	return rejects(c.view.bans.AfterAuth(&id, c.head.Start))
 }
 
+// ClosesPath reports whether a ban would reject the caller, whom AfterAuth has let pass, if its request had this path.
+func (c *Check) ClosesPath(path, route string, index int) bool {
+	if c.allowlisted || c.identityAllowed {
+		return false
+	}
+	visit := c.Visit(route, index)
+	visit.Path = path
+	id := c.view.identity(&visit)
+	return rejects(c.banOfPath(path)) || rejects(c.view.bans.AfterAuth(&id, c.head.Start))
+}
+
 // Limits of tarpits, which delay requests of banned clients.
 const (
 	tarpitDelay = 3 * time.Second

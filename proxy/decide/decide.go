@@ -65,7 +65,7 @@ func (r *Route) Identify(req Request) (*Decision, *reject.Rejection) {
 	}
 	d := &Decision{Request: req, route: r}
 	var ok bool
-	d.readings, ok = req.Rewrite.Head.Readings(req.Rewrite.Router)
+	d.readings, ok = req.Rewrite.Head.Readings(req.Rewrite.Router, r.index)
 	switch {
 	case !ok:
 		return d, reject.Ambiguous

@@ -13,9 +13,9 @@ type Reading struct{ Method, Path string }
 // maxReadings bounds the readings of one request, because an authorizer is asked about each.
 const maxReadings = 8
 
-// Readings returns all readings of the request, its own first. ok is false if they are too many, or one of them is no
-// valid path.
-func (h *Head) Readings(routes *router.Router) (list []Reading, ok bool) {
+// Readings returns all readings of the request on the route with an index, its own first. ok is false if they are too
+// many, or one of them is no valid path.
+func (h *Head) Readings(routes *router.Router, index int) (list []Reading, ok bool) {
 	method := h.HTTP.Method
 	list = []Reading{{method, h.Path}}
 	add := func(r Reading) {
@@ -33,6 +33,11 @@ func (h *Head) Readings(routes *router.Router) (list []Reading, ok bool) {
 				slash, _ = router.Normalize(slash) // for services that do not take a backslash for a slash
 				add(Reading{method, slash})
 			}
+		}
+	}
+	for _, r := range list { // without those that this loop adds, because a service removes its root once
+		if rootless, ok := routes.Rootless(index, r.Path); ok {
+			add(Reading{method, rootless})
 		}
 	}
 	paths := len(list)

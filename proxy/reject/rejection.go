@@ -68,6 +68,7 @@ func LimitText(limit int64) string {
 var Ambiguous = &Rejection{
 	Code: BadRequest,
 	Detail: "Some services would read this request as one for which other rules hold here: " +
-		"leave path parameters (;…) and encoded slashes out, and send the method itself rather than in a header. " +
+		"leave path parameters (;…) and encoded slashes out, do not repeat the prefix of the path, " +
+		"and send the method itself rather than in a header. " +
 		"The setting encoded_slash of the listener decides about slashes.",
 }

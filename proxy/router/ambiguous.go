@@ -49,10 +49,10 @@ func (r *Router) Overrides(method string, h http.Header) iter.Seq[string] {
 
 // ambiguous reports whether a service could read the request as one for other routes: because it reads the path in
 // another way, or lets a field override the method. s is the search that found a route.
-func (r *Router) ambiguous(host string, s *search) bool {
+func (r *Router) ambiguous(s *search) bool {
 	mayOverride := s.method == http.MethodPost && r.anyMethods
 	plainPath := strings.IndexByte(s.path, '%') < 0 && strings.IndexByte(s.path, ';') < 0
-	if plainPath && !mayOverride {
+	if plainPath && !mayOverride && !r.mayRepeatRoot(s) {
 		return false
 	}
 	var buf [maxReadings]string
@@ -61,14 +61,15 @@ func (r *Router) ambiguous(host string, s *search) bool {
 		return true
 	}
 	found := otherRoutes{route: -1}
+	found.addRootless(r, s, s)
 	for _, path := range paths[1:] {
-		found.add(r, host, path, s.method, s)
+		found.add(r, path, s.method, s)
 	}
 	byParameters := onlyParameters && found.route >= 0
 	if mayOverride {
 		for method := range r.Overrides(s.method, s.header) {
 			for _, path := range paths {
-				found.add(r, host, path, method, s)
+				found.add(r, path, method, s)
 			}
 		}
 	}
@@ -80,7 +81,7 @@ func (r *Router) ambiguous(host string, s *search) bool {
 	}
 	s.m.other = found.route
 	s.m.hasOther = true
-	s.m.byParameters = byParameters
+	s.m.byParameters = byParameters && !found.rootless
 	return true
 }
 
@@ -132,23 +133,50 @@ var slashes = strings.NewReplacer("%2F", "/", "%5C", "/")
 
 // otherRoutes collects where the other readings of a request lead.
 type otherRoutes struct {
-	route   int  // one that the request's own search has not found; -1: none
-	unclear bool // they lead to no route, to several, or to one that depends on the caller
+	route    int  // one that the request's own search has not found; -1: none
+	unclear  bool // they lead to no route, to several, or to one that depends on the caller
+	rootless bool // the removal of a root changes the route of a reading
 }
 
-// add searches for the routes of a request with this path and method, and compares them with those that s has found.
-func (o *otherRoutes) add(r *Router, host, path, method string, s *search) {
-	m := s.m.Fresh()
-	r.match(host, &search{path: path, method: method, header: s.header, m: &m})
-	if slices.Equal(m.candidates, s.m.candidates) {
+// add searches for the routes of a request with this path and method, and compares them with those that own has found.
+func (o *otherRoutes) add(r *Router, path, method string, own *search) {
+	m := own.m.Fresh()
+	reading := search{path: path, method: method, header: own.header, m: &m}
+	r.match(own.host, &reading)
+	o.compare(r, &m, own.m)
+	o.addRootless(r, &reading, own)
+}
+
+// addRootless does the same for the paths that the services of a reading's routes see after removing their root.
+func (o *otherRoutes) addRootless(r *Router, reading, own *search) {
+	for _, i := range reading.m.candidates {
+		rt := r.routes[i]
+		path, repeats := rt.root.remove(reading.path)
+		if !repeats {
+			continue
+		}
+		own.m.repeatsRoot = true
+		m := own.m.Fresh()
+		r.match(own.host, &search{path: path, method: reading.method, header: own.header, m: &m})
+		if slices.Equal(m.candidates, reading.m.candidates) || r.keepsRepeatedRoot(rt, &m) {
+			continue
+		}
+		o.rootless = true
+		o.compare(r, &m, own.m)
+	}
+}
+
+// compare notes the routes of another reading, unless they are the request's own.
+func (o *otherRoutes) compare(r *Router, other, own *Match) {
+	if slices.Equal(other.candidates, own.candidates) {
 		return
 	}
-	certain := r.isCertain(&m) && r.isCertain(s.m)
-	if !certain || (o.route >= 0 && o.route != m.candidates[0]) {
+	certain := r.isCertain(other) && r.isCertain(own)
+	if !certain || (o.route >= 0 && o.route != other.candidates[0]) {
 		o.unclear = true
 		return
 	}
-	o.route = m.candidates[0]
+	o.route = other.candidates[0]
 }
 
 // isCertain reports whether a match has the same route for every caller.

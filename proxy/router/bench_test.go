@@ -17,7 +17,7 @@ func testRoutes(n int) []conf.Route {
 		service := fmt.Sprintf("/api/v1/service-%d", i/4)
 		switch i % 4 {
 		case 0:
-			specs = append(specs, conf.Route{Path: service + "/*"})
+			specs = append(specs, conf.Route{Path: service + "/*", Strip: "/api"})
 		case 1:
 			specs = append(specs, conf.Route{Path: service + "/orgs/{org}/items/*", Methods: []string{"GET", "POST"}})
 		case 2:
@@ -48,6 +48,7 @@ func BenchmarkMatch(b *testing.B) {
 	for _, n := range []int{10, 1000} {
 		for _, tt := range []struct{ name, host, path string }{
 			{"prefix", "api.example.com", "/api/v1/service-1/reports/2026"},
+			{"prefix-escaped", "api.example.com", "/api/v1/service-1/reports/a%20b"},
 			{"params", "api.example.com:8080", "/api/v1/service-1/orgs/acme/items/7"},
 			{"fallback", "api.example.com", "/api/v1/service-x/y"},
 			{"host", "tenant-3.example.com", "/api/v1/service-1/y"},

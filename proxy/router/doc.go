@@ -68,6 +68,10 @@
 // choose the stricter ones. If they lead to the same routes, it passes unchanged. A pattern that has a semicolon itself
 // is matched literally. [Router.Compare] says whether a service may get the path as it was written.
 //
+// A service may know the prefix that its route strips as its root, and remove it once more. So /api/api/admin is also
+// read as /api/admin. This rootless reading comes last, because the service decodes the path before it looks for its
+// root. A route whose own pattern repeats the prefix yields only to routes that are narrower at the service.
+//
 // # Invariants
 //
 //  1. Match and Select agree with a scan over all routes by the precedence above (FuzzRouter).

@@ -21,6 +21,7 @@ type Match struct {
 
 	other                  int // see Other
 	hasOther, byParameters bool
+	repeatsRoot            bool
 }
 
 // Candidates returns the indexes of all routes that could still win, best first. Only the last may be open to
@@ -51,6 +52,9 @@ func (m *Match) IsFor(index int, tenant, tier string) bool {
 func (m *Match) Other() (index int, byParameters, ok bool) {
 	return m.other, m.byParameters, m.hasOther
 }
+
+// RepeatsRoot reports whether a reading of the path repeats the prefix that its route strips: see [Router.Rootless].
+func (m *Match) RepeatsRoot() bool { return m.repeatsRoot }
 
 // Swap exchanges the candidate and the route of Other.
 func (m *Match) Swap() { m.candidates[0], m.other = m.other, m.candidates[0] }

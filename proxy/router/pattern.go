@@ -18,6 +18,9 @@ func segmentMatches(s conf.Segment, text string) bool {
 	if s.Param {
 		return text != ""
 	}
+	if strings.IndexByte(text, '%') < 0 {
+		return text == s.Text
+	}
 	var buf [conf.MaxSegment]byte
 	decoded, ok := decodeSegment(text, &buf)
 	return ok && string(decoded) == s.Text
@@ -27,6 +30,7 @@ func compileRoute(index int, c *conf.Route) *route {
 	rt := &route{
 		index:   index,
 		path:    conf.SplitPath(c.Path),
+		root:    rootOf(c),
 		methods: slices.Compact(slices.Sorted(slices.Values(c.Methods))),
 		headers: CompileHeaders(c.Headers),
 		rule:    c.Rule,

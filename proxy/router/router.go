@@ -34,7 +34,7 @@ const (
 func (r *Router) Match(host, path, method string, h http.Header, m *Match) Outcome {
 	s := search{path: path, method: method, header: h, m: m}
 	outcome := r.match(host, &s)
-	if outcome == Found && r.ambiguous(host, &s) {
+	if outcome == Found && r.ambiguous(&s) {
 		return Ambiguous
 	}
 	return outcome
@@ -46,7 +46,7 @@ func (r *Router) match(host string, s *search) Outcome {
 	m.router = r
 	m.candidates = m.candidates[:0]
 	m.allow = m.allow[:0]
-	m.hasOther = false
+	m.hasOther, m.repeatsRoot = false, false
 	t := r.unscoped
 	if m.Scope != "" {
 		t, _ = lookup(&r.scoped, m.Scope)
@@ -69,6 +69,7 @@ type route struct {
 	index   int
 	hosts   []string // canonical; the most specific first, each once
 	path    conf.PathPattern
+	root    root
 	methods []string // sorted, each once; nil for any
 	headers Headers
 	tenants names

@@ -74,6 +74,11 @@ func (r *Router) Compare(host, written string, index int) Spelling {
 	if r.anyRouteDecidesBelow(host, fixed) {
 		return OtherMeaning
 	}
+	if rootless, mayRepeat := r.routes[index].root.removeFromBeginning(fixed); mayRepeat {
+		if r.anyRouteDecidesBelow(host, rootless) {
+			return OtherMeaning
+		}
+	}
 	return OtherSegments
 }
 
