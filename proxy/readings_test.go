@@ -3,6 +3,7 @@ package proxy
 import (
 	"bufio"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -147,5 +148,29 @@ waf: {bans: [{target: "path=/api/secret/*", reason: private, until: 2999-01-01T0
 		if status, got := g.sendPath(c.target, c.caller); status != c.status || got != c.forwarded {
 			t.Errorf("%s: status %d and the path %q, want %d and %q", c.target, status, got, c.status, c.forwarded)
 		}
+	}
+}
+
+func TestOnlyOperatorsSetTheFieldsThatChooseAPath(t *testing.T) {
+	g := newAsking(t, "copy_headers: [Script_Name]", `
+  - {path: /open, service: app, auth: none, cost: 0}
+  - {path: /set, service: app, auth: none, cost: 0, set_headers: {SCRIPT_NAME: /app}}
+  - {path: /added, service: app, auth: none, cost: 0, request: {headers: {add: {PATH_INFO: /app}}}}
+  - {path: /renamed, service: app, auth: none, cost: 0, request: {headers: {rename: {X-Mount: SCRIPT_NAME}}}}
+`)
+	fields := []string{
+		"SCRIPT_NAME: forged", "Script-Name: forged", "script.name: forged", "PATH_INFO: forged", "path-info: forged",
+		"X-Mount: /app", "X-Answer: Script_Name=/app",
+	}
+	for path, set := range map[string]string{
+		"/open": "", "/set": "Script_name", "/added": "Path_info", "/renamed": "Script_name", "/asked": "Script_name",
+	} {
+		h := g.get(path, fields...).seen(t)
+		if strings.Contains(fmt.Sprint(h), "forged") || (set != "" && h.Get(set) != "/app") {
+			t.Errorf("%s: the service got %v", path, h)
+		}
+	}
+	if h := g.asked()[0].Header; strings.Contains(fmt.Sprint(h), "forged") {
+		t.Errorf("the authorizer got %v", h)
 	}
 }

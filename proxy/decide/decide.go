@@ -120,14 +120,17 @@ func (d *Decision) Fields(yield func(name string, values []string) bool) {
 	}
 }
 
-// Hides reports whether the service does not get a field from the client: because the gateway writes it, or because
-// Connection makes it a field for one hop. Authorizers and rules do not see such fields either.
+// Hides reports whether the service does not get a field from the client: because the gateway writes it, because it
+// would choose the path, or because Connection makes it a field for one hop. Authorizers and rules do not see such
+// fields either.
 func (d *Decision) Hides(name string) bool {
 	if d.route.own.Has(name) {
 		return true
 	}
-	fromAuthorizer := d.result != nil && d.result.Copied[name] != nil
-	return !fromAuthorizer && h1.HasToken(d.Rewrite.Head.HTTP.Header["Connection"], name)
+	if d.result != nil && d.result.Copied[name] != nil {
+		return false
+	}
+	return rewrite.PathFields.Has(name) || h1.HasToken(d.Rewrite.Head.HTTP.Header["Connection"], name)
 }
 
 func (d *Decision) checkRule(readings []inbound.Reading) *reject.Rejection {

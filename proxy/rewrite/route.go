@@ -37,6 +37,10 @@ func (r *Route) Writes(name string) bool { return r.written.Has(name) }
 // SetsTrace reports whether the route sets traceparent itself.
 func (r *Route) SetsTrace() bool { return r.setsTrace }
 
+// PathFields are the fields from which gunicorn takes the path of a request. Those of a client are dropped. Unlike
+// [conf.GatewayFields], they may come from any setting of an operator, and from an authorizer.
+var PathFields = fieldname.Patterns{"Script-Name", "Path-Info"}
+
 // Compiler compiles the routes of one configuration.
 type Compiler struct {
 	transform    *transform.Compiler
@@ -53,7 +57,8 @@ func NewCompiler(t *transform.Compiler, tenantHeader, keyHeader string) *Compile
 	if keyHeader != "" {
 		own = append(own, keyHeader) // keys are only for the gateway
 	}
-	return &Compiler{transform: t, tenantHeader: tenantHeader, own: own, ownSet: upstream.NewNameSet(own...)}
+	ownSet := upstream.NewNameSet(slices.Concat(own, PathFields)...)
+	return &Compiler{transform: t, tenantHeader: tenantHeader, own: own, ownSet: ownSet}
 }
 
 // OwnFields returns the fields that only the gateway writes.
@@ -98,5 +103,5 @@ func (c *Compiler) ownAnd(others []string) *upstream.NameSet {
 	if len(others) == 0 {
 		return c.ownSet
 	}
-	return upstream.NewNameSet(slices.Concat(c.own, others)...)
+	return upstream.NewNameSet(slices.Concat(c.own, PathFields, others)...)
 }
