@@ -22,6 +22,7 @@ func TestNewerDataIsRefusedByNameAndKept(t *testing.T) {
 		{"revision", "limits-revision.json", "{", `{"format": 2, `},
 		{"upgrades", "upgrade.json", `"attempts": null`, `"attempts": null, "format": 2`},
 		{"key sets", "key-sets.json", "", `{"version":2,"format":2,"key_sets":[]}`},
+		{"key sets as released", "key-sets.json", "", `{"version":1,"format":1,"key_sets":[]}`},
 		{"peers", "peers.json", "", `{"format":2,"peers":[]}`},
 		{"peers as released", "peers.json", "", `[{"name":"gw-2","address":"192.0.2.2:7946"}]`},
 	} {

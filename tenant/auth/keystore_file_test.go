@@ -112,6 +112,29 @@ func TestAStartWithoutTheIssuer_UsesOnlyItsRecentKeys(t *testing.T) {
 	}
 }
 
+// The binary of 0.7.0 wrote the file, and accepted the token. It had found the key set by OpenID Connect discovery.
+func TestAStartWithoutTheIssuer_UsesTheKeysThatAReleaseSaved(t *testing.T) {
+	fetched := time.Date(2026, 12, 31, 20, 15, 27, 0, time.UTC)
+	saved := must.Get(os.ReadFile("testdata/key-sets-0.7.0.json"))
+	token := strings.TrimSpace(string(must.Get(os.ReadFile("testdata/token-0.7.0.jwt"))))
+	down := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	})
+	for age, want := range map[time.Duration]string{23 * time.Hour: "accepted", 25 * time.Hour: ReasonKeysUnavailable} {
+		synctest.Test(t, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "key-sets.json")
+			must.Do(os.WriteFile(file, saved, 0o600))
+			time.Sleep(time.Until(fetched.Add(age)))
+			p := startProcess(t, file, down, conf.Issuer{Issuer: "http://127.0.0.1:8001/", Audience: "api"})
+			got := p.reason(token)
+			p.stop()
+			if got != want {
+				t.Errorf("%v after the fetch, the token is %s, want %s:\n%s", age, got, want, &p.log)
+			}
+		})
+	}
+}
+
 func TestTheAgeOfSavedKeys_CountsFromTheFetchAndOnlyAtAStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		i, file := issuertest.New(t, issuer.Options{}), filepath.Join(t.TempDir(), "key-sets.json")
