@@ -14,7 +14,7 @@ import (
 )
 
 // releases are the commits of all released versions, the oldest first.
-var releases = []string{"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", testkit.LastRelease}
+var releases = []string{"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", "b64c779", testkit.LastRelease}
 
 // Indexes of releases.
 const (
@@ -23,16 +23,18 @@ const (
 	v03
 	v04
 	v05
+	v06
 )
 
 // besideReleases runs a test of two versions with the binary of the last release. With the build tag drills, it also
-// runs it with an older release: the one that differs most in what the test is about.
+// runs it with the release before that one, and with an older release: the one that differs most in what the test is
+// about.
 func besideReleases(t *testing.T, older int, test func(t *testing.T, release int, binary string)) {
 	list := []int{len(releases) - 1}
 	if runsOlderReleases {
-		list = append(list, older)
+		list = append(list, len(releases)-2, older)
 	}
-	for _, release := range list {
+	for _, release := range slices.Compact(list) {
 		t.Run(releases[release], func(t *testing.T) {
 			t.Parallel()
 			test(t, release, testkit.Released(t, releases[release]))

@@ -156,15 +156,20 @@ func TestAuditLinesSayWhoChangedWhat(t *testing.T) {
 	}
 }
 
+// One of the nodes is a released one. A node of 0.6.0 writes no changes to its security log.
 func TestAChangeIsInOneSecurityLogWhileTheDatabaseIsDown(t *testing.T) {
 	t.Parallel()
+	besideReleases(t, v06, logAChangeBeside)
+}
+
+func logAChangeBeside(t *testing.T, _ int, released string) {
 	config := strings.Replace(auditedConfig, "node: {", `node: {name: "{{.Name}}", `, 1) + `
 cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}
 store: {url: "postgres://sluice@{{.Database}}/sluice"}
 `
 	vars := map[string]any{"Database": fmt.Sprint("127.0.0.1:", testkit.FreePorts(t, 1))}
 	nodes := testkit.NewCluster(t, testkit.ClusterOptions{Nodes: 3, Config: config, Vars: vars}).Nodes
-	nodes[2].Command.Path = testkit.Released(t, testkit.LastRelease)
+	nodes[2].Command.Path = released
 	for _, g := range nodes {
 		g.Launch() // it does not become ready without policies
 	}

@@ -206,9 +206,12 @@ var unitStates = map[string]func(u *unit) []<-chan int{
 	},
 }
 
-// inEachState runs a test with each state, reached from this version and from the last release.
+// inEachState runs a test with each state, reached from this version and from the last two releases.
 func inEachState(t *testing.T, test func(t *testing.T, u *unit, requests []<-chan int)) {
-	first := map[string]string{"this version": testkit.Sluice(t), "the release": testkit.Released(t, releases[len(releases)-1])}
+	first := map[string]string{"this version": testkit.Sluice(t)}
+	for _, commit := range releases[len(releases)-2:] {
+		first[commit] = testkit.Released(t, commit)
+	}
 	for state, reach := range unitStates {
 		for version, program := range first {
 			t.Run(state+", from "+version, func(t *testing.T) {

@@ -29,6 +29,8 @@ var releasedPaths = []string{
 	"docs/guides/authorization.md", "docs/guides/connections.md", "docs/guides/cost.md", "docs/guides/mcp.md",
 	"docs/guides/plans.md", "docs/guides/responses.md", "docs/guides/tls.md", "docs/guides/transformation.md",
 	"docs/reference/errors.md", "docs/reference/security.md",
+	// In 0.7.0.
+	"docs/guides/limits.md", "docs/guides/logs.md",
 }
 
 // releasedRunbooks are the anchors in docs/alerts.md to which the alerts of released versions link.

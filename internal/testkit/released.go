@@ -12,7 +12,7 @@ import (
 )
 
 // LastRelease is the commit of the newest release. Only tests with the build tag drills run older ones.
-const LastRelease = "b64c779"
+const LastRelease = "60e6cc9"
 
 // releases has a func() (string, error) for each commit, which builds it once.
 var releases sync.Map

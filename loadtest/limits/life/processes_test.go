@@ -39,7 +39,7 @@ func TestLivesOfProcesses(t *testing.T) {
 // Each upgrade takes a node to the other version. So the cluster goes from the release to this version and back, and
 // is mixed while a node is replaced and while one leaves.
 func TestALifeOfTwoVersions(t *testing.T) {
-	for _, commit := range []string{"30eff10", "35aad04", "b64c779"} {
+	for _, commit := range []string{"30eff10", "35aad04", "b64c779", "60e6cc9"} {
 		t.Run(commit, func(t *testing.T) { playWithRelease(t, commit) })
 	}
 }
@@ -47,7 +47,7 @@ func TestALifeOfTwoVersions(t *testing.T) {
 // Each upgrade takes a node to the other version, so each version gets tables of many rows from the other one: in
 // messages, handovers, journals and Redis.
 func TestAMonthOfTwoVersions(t *testing.T) {
-	for _, commit := range []string{"35aad04", "b64c779"} {
+	for _, commit := range []string{"35aad04", "b64c779", "60e6cc9"} {
 		for s := *seed; s < *seed+4; s++ {
 			t.Run(fmt.Sprint(commit, "/", s), func(t *testing.T) {
 				t.Parallel()
