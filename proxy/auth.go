@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"sluice/proxy/caller"
-	"sluice/proxy/inbound"
 	"sluice/proxy/reject"
 )
 
@@ -21,18 +20,14 @@ func (req *request) authorize() *reject.Rejection {
 	if rej := req.bans.AfterAuth(req.route.name, req.route.index); rej != nil {
 		return rej
 	}
-	if req.match.RepeatsRoot() && req.hasBannedReading() {
+	if !req.match.RepeatsRoot() {
+		return nil
+	}
+	readings, ok := req.head.Readings(req.snapshot.router, req.route.index)
+	if !ok {
 		return reject.Ambiguous
 	}
-	return nil
-}
-
-// hasBannedReading reports whether the service may read the request as one for a path that is banned for the caller.
-func (req *request) hasBannedReading() bool {
-	rt := req.route
-	readings, ok := req.head.Readings(req.snapshot.router, rt.index)
-	isBanned := func(r inbound.Reading) bool { return req.bans.ClosesPath(r.Path, rt.name, rt.index) }
-	return !ok || slices.ContainsFunc(readings[1:], isBanned)
+	return req.bans.AddReadings(readings[1:], req.route.name, req.route.index)
 }
 
 // identify finds the caller, and by its tenant the final route.

@@ -22,10 +22,10 @@ func TestGuessingIsStoppedWhateverTheLogInReturns(t *testing.T) {
 		status, _ := strconv.Atoi(r.Header.Get("X-Status"))
 		w.WriteHeader(status)
 	}), `
-routes: [{path: /*, service: app, auth: none, cost: 0}]
+routes: [{path: /*, service: app, auth: none, cost: 0}, {path: /app/*, service: app, strip: /app, auth: none, cost: 0}]
 waf:
   mode: "off"
-  detector: {mode: enforce, brute_force: {count: 3}, logins: {/door/: [200], /chat/sessions: []}}
+  detector: {mode: enforce, brute_force: {count: 3}, logins: {/door/: [200], /app/door: [200], /chat/sessions: []}}
 `, "trusted_proxies: [127.0.0.1]")
 	g.get("/", "X-Status: 200", "X-Forwarded-For: 192.0.2.1")
 	const guess = "username=ann&password=guess"
@@ -39,6 +39,7 @@ waf:
 		{"POST", "/users/sign_in.json", guess, 422, true}, {"POST", "/api/auth/local", guess, 400, true},
 		{"POST", "/v1/accounts:signInWithPassword", guess, 400, true}, {"POST", "/Door", guess, 200, true},
 		{"POST", "/oauth/token", poll + "&" + guess, 400, true},
+		{"POST", "/app/app/door", guess, 200, true}, {"POST", "/app/app/items", guess, 200, false},
 		{"POST", "/oauth/token", poll, 400, false}, {"POST", "/items", guess, 400, false},
 		{"POST", "/auth/register", guess, 400, false}, {"POST", "/chat/sessions", guess, 422, false},
 		{"POST", "/designing", guess, 400, false}, {"POST", "/login", guess, 200, false}, {"GET", "/login", "", 400, false},

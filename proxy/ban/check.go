@@ -30,6 +30,8 @@ type Check struct {
 	identityAllowed bool        // an allowlist has the identity
 	pending         *bans.Entry // applies unless the credential turns out to be an allowed one
 	tokenRequest    *copiedBody // nil: the request is not for a token endpoint
+
+	otherReadings []inbound.Reading // see AddReadings
 }
 
 // Open begins the check of a request. c must be zero.
@@ -116,15 +118,22 @@ func (c *Check) Closes(route string, index int) bool {
 	return rejects(c.view.bans.AfterAuth(&id, c.head.Start))
 }
 
-// ClosesPath reports whether a ban would reject the caller, whom AfterAuth has let pass, if its request had this path.
-func (c *Check) ClosesPath(path, route string, index int) bool {
+// AddReadings adds other readings of a request that AfterAuth has let pass. It rejects the request if the path of one
+// is banned for the caller. Otherwise the detector also looks for a login at these paths.
+func (c *Check) AddReadings(others []inbound.Reading, route string, index int) *reject.Rejection {
+	c.otherReadings = others
 	if c.allowlisted || c.identityAllowed {
-		return false
+		return nil
 	}
 	visit := c.Visit(route, index)
-	visit.Path = path
-	id := c.view.identity(&visit)
-	return rejects(c.banOfPath(path)) || rejects(c.view.bans.AfterAuth(&id, c.head.Start))
+	for _, r := range others {
+		visit.Path = r.Path
+		id := c.view.identity(&visit)
+		if rejects(c.banOfPath(r.Path)) || rejects(c.view.bans.AfterAuth(&id, c.head.Start)) {
+			return reject.Ambiguous
+		}
+	}
+	return nil
 }
 
 // Limits of tarpits, which delay requests of banned clients.

@@ -130,12 +130,21 @@ func (c *Check) isFailedLogin() bool {
 		return true
 	case rec.Method != http.MethodPost:
 		return false
-	case !c.rules.detector.IsFailedLogin(c.head.Path, rec.Status, !c.caller.Identity.Authenticated()):
+	case !c.hasStatusOfFailedLogin():
 		return false
 	}
 	b := c.tokenRequest
 	whole := b != nil && int64(len(b.copied)) == c.head.HTTP.ContentLength
 	return !whole || !detector.IsPoll(header.MediaType(c.head.HTTP.Header), b.copied)
+}
+
+// hasStatusOfFailedLogin reports whether the status means a failed login at the path, in one of its known readings.
+func (c *Check) hasStatusOfFailedLogin() bool {
+	anonymous := !c.caller.Identity.Authenticated()
+	failsAt := func(r inbound.Reading) bool {
+		return c.rules.detector.IsFailedLogin(r.Path, c.record.Status, anonymous)
+	}
+	return failsAt(inbound.Reading{Path: c.head.Path}) || slices.ContainsFunc(c.otherReadings, failsAt)
 }
 
 // CopyTokenRequest keeps the small body of a request to a token endpoint, for isFailedLogin.
