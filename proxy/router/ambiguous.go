@@ -51,7 +51,7 @@ func (r *Router) Overrides(method string, h http.Header) iter.Seq[string] {
 // another way, or lets a field override the method. s is the search that found a route.
 func (r *Router) ambiguous(s *search) bool {
 	mayOverride := s.method == http.MethodPost && r.anyMethods
-	plainPath := strings.IndexByte(s.path, '%') < 0 && strings.IndexByte(s.path, ';') < 0
+	plainPath := s.firstEscape == len(s.path) && strings.IndexByte(s.path, ';') < 0
 	if plainPath && !mayOverride && !r.mayRepeatRoot(s) {
 		return false
 	}

@@ -18,9 +18,6 @@ func segmentMatches(s conf.Segment, text string) bool {
 	if s.Param {
 		return text != ""
 	}
-	if strings.IndexByte(text, '%') < 0 {
-		return text == s.Text
-	}
 	var buf [conf.MaxSegment]byte
 	decoded, ok := decodeSegment(text, &buf)
 	return ok && string(decoded) == s.Text

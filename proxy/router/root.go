@@ -24,9 +24,18 @@ func rootOf(c *conf.Route) (r root) {
 	return r
 }
 
+// mayRepeat is a quick test for a path of the route. If it is false, the path does not repeat the root.
+func (r *root) mayRepeat(path string) bool {
+	n := len(r.text)
+	if n == 0 || len(path) < 2*n {
+		return false
+	}
+	return path[n:2*n] == r.text || strings.IndexByte(path[:2*n], '%') >= 0
+}
+
 // remove returns a path of the route with its root once, if it has it twice.
 func (r *root) remove(path string) (_ string, repeats bool) {
-	if r.text == "" {
+	if !r.mayRepeat(path) {
 		return "", false
 	}
 	forwarded := Strip(path, r.written)
@@ -57,11 +66,10 @@ func (r *root) removeFromBeginning(segments []string) (_ []string, mayRepeat boo
 	return slices.Concat(segments[:n], segments[end:]), true
 }
 
-// mayRepeatRoot is the quick test whether remove may change a path without escapes for one of the candidates.
+// mayRepeatRoot reports whether the path may repeat the root of one of the candidates.
 func (r *Router) mayRepeatRoot(s *search) bool {
 	for _, i := range s.m.candidates {
-		text := r.routes[i].root.text
-		if text != "" && len(s.path) > len(text) && strings.HasPrefix(s.path[len(text):], text) {
+		if r.routes[i].root.mayRepeat(s.path) {
 			return true
 		}
 	}

@@ -3,6 +3,7 @@ package router
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"sluice/conf"
 )
@@ -43,6 +44,10 @@ func (r *Router) Match(host, path, method string, h http.Header, m *Match) Outco
 func (r *Router) match(host string, s *search) Outcome {
 	m := s.m
 	s.host = host
+	s.firstEscape = strings.IndexByte(s.path, '%')
+	if s.firstEscape < 0 {
+		s.firstEscape = len(s.path)
+	}
 	m.router = r
 	m.candidates = m.candidates[:0]
 	m.allow = m.allow[:0]

@@ -57,12 +57,13 @@ func (l *leaf) serving(method string) []*route {
 
 // search is one run through the trees.
 type search struct {
-	host      string
-	path      string
-	method    string
-	header    http.Header
-	preflight *PreflightRequest // nil: the search is for the request itself
-	m         *Match
+	host        string
+	path        string
+	firstEscape int // the index of the first % in path, or its length
+	method      string
+	header      http.Header
+	preflight   *PreflightRequest // nil: the search is for the request itself
+	m           *Match
 }
 
 // walk searches below n for the rest of the path, which begins at pos, after a slash. If no segment is left, pos
@@ -79,7 +80,7 @@ func (s *search) walk(n *node, pos int) (done bool) {
 		end += pos
 	}
 	segment := s.path[pos:end]
-	if next := n.literal(segment); next != nil && s.walk(next, end+1) {
+	if next := n.literal(segment, end > s.firstEscape); next != nil && s.walk(next, end+1) {
 		return true
 	}
 	if n.param != nil && segment != "" && s.walk(n.param, end+1) {
@@ -89,8 +90,8 @@ func (s *search) walk(n *node, pos int) (done bool) {
 }
 
 // literal returns the child for an escaped segment, which is compared decoded.
-func (n *node) literal(segment string) (child *node) {
-	if strings.IndexByte(segment, '%') < 0 {
+func (n *node) literal(segment string, mayHaveEscapes bool) (child *node) {
+	if !mayHaveEscapes || strings.IndexByte(segment, '%') < 0 {
 		child, _ = lookup(&n.literals, segment)
 		return child
 	}
