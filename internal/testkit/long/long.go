@@ -1,5 +1,9 @@
-// Package long marks the tests that go test -short leaves out, so that make test is quick and needs only Go.
-// make test-all runs all of them.
+// Package long says how long tests run. There are three lengths:
+//
+//   - go test -short leaves out the tests that call [Test] or [Needs], so that make test is quick and needs only Go.
+//   - go test runs them, and each generator plays a few cases that are always the same. This is a short run.
+//   - With the variable [Env], tests have their full [Size], and generators play new [Seeds] until their time is up.
+//     This is a long run.
 package long
 
 import (
