@@ -19,7 +19,7 @@ func lan() simnet.Link {
 func TestClustersOfSeveralSizesConverge(t *testing.T) {
 	long.Test(t)
 	sizes := []int{3, 10, 30}
-	if !race.Enabled {
+	if !race.On(t) {
 		sizes = append(sizes, 128)
 	}
 	for _, size := range sizes {

@@ -106,7 +106,7 @@ func TestCrashesGiveNothingAway(t *testing.T) {
 		{"fixed windows", conf.Limit{Requests: 1000, Per: conf.Period(time.Hour), Window: "fixed"}, 2 * time.Second, 1, 60},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if race.Enabled {
+			if race.On(t) {
 				c.crashes /= 10
 			}
 			rnd := rand.New(rand.NewPCG(uint64(len(c.name)), 3))

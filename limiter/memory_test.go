@@ -1,5 +1,3 @@
-//go:build !race
-
 package limiter
 
 import (
@@ -10,12 +8,14 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/race"
 )
 
 // The race detector makes every allocation larger, and allocates itself.
 
 func TestAnIdleKeyIsSmall(t *testing.T) {
 	long.Test(t)
+	race.Skip(t)
 	const n = 1 << 18 // the index is as full as with a million keys
 	before := heap()
 	w := newTestLimiter(t, Options{})
@@ -37,6 +37,7 @@ func TestAnIdleKeyIsSmall(t *testing.T) {
 }
 
 func TestAnIdleLimiterIsSmall(t *testing.T) {
+	race.Skip(t)
 	before := heap()
 	l := New(Options{})
 	if got := heap() - before; got > 2<<20 {
@@ -46,6 +47,7 @@ func TestAnIdleLimiterIsSmall(t *testing.T) {
 }
 
 func TestDecisionsDoNotAllocate(t *testing.T) {
+	race.Skip(t)
 	w := newTestLimiter(t, Options{})
 	r := compile(t, "r", conf.Limit{Requests: 1_000_000, Burst: &conf.Burst{Rate: 1e6, Size: 1000}})
 	s := compile(t, "s", perHour(3))

@@ -121,7 +121,7 @@ func TestAFullTableMakesRoomByDroppingWhatIsIdle(t *testing.T) {
 func TestAFloodOfAddressesGrowsNothingPastItsTable(t *testing.T) {
 	long.Test(t)
 	flood := 2_000_000
-	if race.Enabled {
+	if race.On(t) {
 		flood = 200_000
 	}
 	const table = 1 << 16

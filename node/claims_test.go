@@ -1,5 +1,3 @@
-//go:build !race
-
 package node
 
 import (
@@ -10,12 +8,14 @@ import (
 	"time"
 
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/race"
 	"sluice/tenant/auth"
 	"sluice/tenant/store"
 )
 
 func TestTheClaimsOfTenantsThatLeftMakeRoom(t *testing.T) {
 	long.Test(t)
+	race.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		daysAgo := func(days int) auth.Claimed {
 			age := auth.Age{VerifiedNS: time.Now().AddDate(0, 0, -days).UnixNano()}

@@ -1,4 +1,4 @@
-//go:build !race && linux
+//go:build linux
 
 package node
 
@@ -35,6 +35,7 @@ import (
 	"sluice/internal/step"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/race"
 	"sluice/node/upgrade"
 )
 
@@ -371,6 +372,7 @@ func (n *faultyNode) isAsFresh(file, after string) {
 }
 
 func TestAFailedReloadLeavesNothingBehind(t *testing.T) {
+	race.Skip(t)
 	t.Parallel()
 	n := startFaultyNode(t)
 	steps := n.stepsOf(func() { n.reload(secondFile, http.StatusOK) })
@@ -411,6 +413,7 @@ func TestAFailedReloadLeavesNothingBehind(t *testing.T) {
 var upgradeStride = 4
 
 func TestAFailedUpgradeLeavesNothingBehind(t *testing.T) {
+	race.Skip(t)
 	t.Parallel()
 	n := startFaultyNode(t)
 	n.reload(secondFile, http.StatusOK) // the first listener is removed, and comes back after the upgrades

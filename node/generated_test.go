@@ -1,5 +1,3 @@
-//go:build !race
-
 package node
 
 import (
@@ -24,6 +22,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/race"
 	"sluice/node/configtest"
 	"sluice/node/upgrade"
 	"sluice/tenant/store"
@@ -51,6 +50,7 @@ routes:
 // policies. Both are made from their types, so new settings take part. No step may meet a bug.
 func TestValidFilesAndPoliciesMeetNoBug(t *testing.T) {
 	long.Test(t)
+	race.Skip(t)
 	var bugs strings.Builder // package step logs them
 	defer slog.SetDefault(slog.Default())
 	slog.SetDefault(slog.New(slog.NewTextHandler(&bugs, &slog.HandlerOptions{Level: slog.LevelError})))

@@ -236,7 +236,7 @@ func TestOpenNamesTheFileThatCannotBeWritten(t *testing.T) {
 }
 
 func TestWriteAllocatesNothing(t *testing.T) {
-	if race.Enabled {
+	if race.On(t) {
 		return // sync.Pool drops items at random under the race detector
 	}
 	out := &memory{}

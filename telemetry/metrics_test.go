@@ -370,7 +370,7 @@ func TestFamiliesAreSortedAndWellFormed(t *testing.T) {
 }
 
 func TestObserveAllocatesNothing(t *testing.T) {
-	if race.Enabled {
+	if race.On(t) {
 		return // sync.Pool drops items at random under the race detector
 	}
 	m := NewMetrics(MetricsOptions{MaxTenants: 1})

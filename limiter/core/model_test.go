@@ -7,17 +7,10 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/long"
-	"sluice/internal/testkit/race"
 )
 
-// modelEffort is how much the model explores: the states of each exhaustive search, and the number of random
-// walks.
-func modelEffort() (states, walks int) {
-	if race.Enabled {
-		return 15_000, 100
-	}
-	return 150_000, 1500
-}
+// The model explores so many states in each exhaustive search, and makes so many random walks.
+const modelStates, modelWalks = 150_000, 1500
 
 // model goes through every history, up to a depth, of an authority and a few incarnations. The network may
 // lose, repeat and reorder messages, and incarnations crash and are reclaimed. In the long histories another
@@ -352,17 +345,15 @@ func explore(t *testing.T, m *model, depth, maxStates int) {
 
 func TestEveryShortHistoryKeepsTheLimit(t *testing.T) {
 	long.Test(t)
-	states, _ := modelEffort()
-	t.Run("3 incarnations, 4 tokens", func(t *testing.T) { explore(t, newModel(3, 4, small), 8, states) })
-	t.Run("2 incarnations, 2 tokens", func(t *testing.T) { explore(t, newModel(2, 2, small), 14, states) })
+	t.Run("3 incarnations, 4 tokens", func(t *testing.T) { explore(t, newModel(3, 4, small), 8, modelStates) })
+	t.Run("2 incarnations, 2 tokens", func(t *testing.T) { explore(t, newModel(2, 2, small), 14, modelStates) })
 }
 
 // Random long histories reach states that the exhaustive search does not: tokens that are spent, expire and
 // are spent again.
 func TestRandomLongHistoriesKeepTheLimit(t *testing.T) {
 	long.Test(t)
-	_, walks := modelEffort()
-	for seed := range uint64(walks) {
+	for seed := range uint64(modelWalks) {
 		rnd := rand.New(rand.NewPCG(seed, 6))
 		m := newModel(1+rnd.IntN(3), 1+rnd.Int64N(4), large)
 		var trace []string

@@ -99,9 +99,7 @@ func BenchmarkNormalize(b *testing.B) {
 }
 
 func TestInvariant3_MatchDoesNotAllocate(t *testing.T) {
-	if race.Enabled {
-		return // the race detector allocates
-	}
+	race.Skip(t)
 	specs := append(testRoutes(1000),
 		conf.Route{Path: "/x/*", Tenants: []string{"acme"}}, conf.Route{Path: "/x/*", Tiers: []string{"premium"}}, conf.Route{Path: "/x/{a}/{b}"},
 		conf.Route{Path: "/only", Hosts: conf.Hosts{"h"}, Methods: []string{"POST"}}, conf.Route{Path: "/y", Headers: map[string]string{"X": "1"}})

@@ -102,9 +102,7 @@ func TestStripTakesSegmentsOff(t *testing.T) {
 }
 
 func TestNormalizeReturnsNormalPathsWithoutAllocation(t *testing.T) {
-	if race.Enabled {
-		return // the race detector allocates
-	}
+	race.Skip(t)
 	for _, path := range []string{"/", "/api/orgs/7/items/3", "/.well-known/openid-configuration", "/caf%C3%A9/a%20b/", "/a;v=1/b@c"} {
 		if n := testing.AllocsPerRun(100, func() { _, _ = Normalize(path) }); n != 0 {
 			t.Errorf("%s: %v allocations, want 0", path, n)

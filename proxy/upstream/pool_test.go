@@ -190,7 +190,7 @@ func TestUnusedServiceLeavesNoTrace(t *testing.T) {
 }
 
 func TestExchangesAllocateNextToNothing(t *testing.T) {
-	if race.Enabled {
+	if race.On(t) {
 		return // the race detector makes sync.Pool drop items at random
 	}
 	e := endpointOf(t, respond(t, 0, response(1000)))

@@ -56,9 +56,7 @@ func BenchmarkRedact(b *testing.B) {
 }
 
 func TestRedactAllocatesNothing(t *testing.T) {
-	if race.Enabled {
-		return // sync.Pool drops items at random under the race detector
-	}
+	race.Skip(t)
 	r := mustNew(t, Options{})
 	hash := mustNew(t, Options{Mode: Hash})
 	dst := make([]byte, 0, 1<<20)

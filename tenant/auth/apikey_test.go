@@ -159,7 +159,7 @@ func TestOneCredentialIsFound(t *testing.T) {
 func TestVerifyingAKeyAllocatesNothing(t *testing.T) {
 	r, text := ring(nil)
 	from := netip.MustParseAddr("192.0.2.1")
-	if n := testing.AllocsPerRun(100, func() { _, _ = r.Verify("slc", text, from, keyNow) }); n != 0 && !race.Enabled {
+	if n := testing.AllocsPerRun(100, func() { _, _ = r.Verify("slc", text, from, keyNow) }); n != 0 && !race.On(t) {
 		t.Errorf("%v allocations, want 0", n)
 	}
 }

@@ -44,7 +44,7 @@ func TestACachedToken_IsVerifiedOnce(t *testing.T) {
 }
 
 func TestAHit_AllocatesNothing(t *testing.T) {
-	if race.Enabled {
+	if race.On(t) {
 		t.Log("allocations are not counted: the race detector makes some")
 		return
 	}

@@ -11,7 +11,6 @@ import (
 
 	"sluice/internal/testkit/attacks"
 	"sluice/internal/testkit/long"
-	"sluice/internal/testkit/race"
 )
 
 // inspected returns a request of the list in the form of this package.
@@ -28,10 +27,9 @@ func inspected(a *attacks.Request) *Request {
 	return r
 }
 
-// sample returns the step between inspected cases. With the race detector it is larger, because inspections take
-// ten times as long and run in one goroutine, without races to find.
+// sample returns the step between inspected cases: n with -short, and otherwise 1.
 func sample(n int) int {
-	if testing.Short() || race.Enabled {
+	if testing.Short() {
 		return n
 	}
 	return 1

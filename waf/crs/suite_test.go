@@ -8,7 +8,6 @@ import (
 
 	"sluice/internal/testkit/crssuite"
 	"sluice/internal/testkit/long"
-	"sluice/internal/testkit/race"
 )
 
 // requestOf returns a case of the suite in the form of this package.
@@ -83,7 +82,7 @@ func TestSuiteAttacksAreStopped(t *testing.T) {
 	attacks, stopped, others, refused := 0, 0, 0, 0
 	for i := range cases {
 		c := &cases[i]
-		if race.Enabled && i%20 != 0 || !slices.ContainsFunc(c.Want, func(id int) bool { return web.rules[id].finds }) {
+		if !slices.ContainsFunc(c.Want, func(id int) bool { return web.rules[id].finds }) {
 			continue
 		}
 		v := api.Inspect(requestOf(c), set)
@@ -101,7 +100,7 @@ func TestSuiteAttacksAreStopped(t *testing.T) {
 	}
 	share := 100 * float64(stopped) / float64(attacks)
 	t.Logf("%d of %d attacks stopped (%.2f %%); of the requests that the rule set refuses for their form, %d of %d", stopped, attacks, share, refused, others)
-	if share < attacksStopped && !race.Enabled { // otherwise the sample is too small
+	if share < attacksStopped {
 		t.Errorf("%.2f %% of the attacks are stopped, want %d %%", share, attacksStopped)
 	}
 }
@@ -117,8 +116,8 @@ func TestSuiteFindsTheSameWithThePrefilter(t *testing.T) {
 		must, detected, ran, refused := 0, 0, 0, 0
 		for i := range cases {
 			c := &cases[i]
-			if (testing.Short() || race.Enabled) && i%20 != 0 {
-				continue // with one goroutine there is no race to find, and it takes ten times as long
+			if testing.Short() && i%20 != 0 {
+				continue
 			}
 			_, v := same(t, e, c.Name, requestOf(c))
 			if v.Engine {

@@ -14,9 +14,7 @@ import (
 // time, which meant seconds.
 func TestLongValuesAreNoTrap(t *testing.T) {
 	long.Test(t)
-	if race.Enabled {
-		return // it would change the times
-	}
+	race.Skip(t)
 	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true})
 	set := &Settings{Threshold: 5, Limits: DefaultLimits}
 	for _, text := range []string{"'", `''`, `\'`, "a'", "a=", "<a", "<a b='", "&#", "/*", "{{"} {

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/long"
-	"sluice/internal/testkit/race"
 )
 
 // A rule that needs a variable that only the engine can fill gets it, and the other rules find the same as without
@@ -33,14 +32,9 @@ SecRule FILES_SIZES "@gt 10" "id:100002,phase:2,pass,log,msg:'a file'"
 		}
 	}
 	for _, c := range benchRequests() {
-		if !race.Enabled || c.name != "form-100KB" { // takes 10 s, and no rule needs it
-			check(c.name, c.r)
-		}
+		check(c.name, c.r)
 	}
-	most := 30 << 10
-	if race.Enabled {
-		most = 6 << 10
-	}
+	const most = 30 << 10
 	for _, c := range expensiveRequests() {
 		if len(c.r.Body) < most {
 			check(c.name, c.r)

@@ -13,7 +13,6 @@ import (
 
 	"sluice/internal/testkit/benign"
 	"sluice/internal/testkit/long"
-	"sluice/internal/testkit/race"
 	"sluice/waf/crs"
 )
 
@@ -72,9 +71,6 @@ func TestFirewallLetsHarmlessRequestsPass(t *testing.T) {
 		if *group != "" && r.Group != *group || *part == "seen" && r.Unseen || *part == "unseen" && !r.Unseen {
 			continue
 		}
-		if race.Enabled && i%20 != 0 {
-			continue // a single goroutine has no races, and the detector makes it ten times slower
-		}
 		g := of(groups, r.Group)
 		g.requests++
 		v := ruleSet.Inspect(inspected(t, ruleSet, r), set)
@@ -99,7 +95,7 @@ func TestFirewallLetsHarmlessRequestsPass(t *testing.T) {
 	}
 	report(t, groups, rules)
 	for name, g := range groups {
-		whole := *group == "" && *part == "" && !race.Enabled // a part is too small for a percentage
+		whole := *group == "" && *part == "" // a part is too small for a percentage
 		if whole && g.share() > maxRejectedPercent {
 			t.Errorf("%s: %s; want %.1f %% at most", name, g, maxRejectedPercent)
 		}

@@ -11,9 +11,8 @@
 //		})
 //	}
 //
-// make long SUITE=growth runs the tests whose names begin with TestGrowthWith. Their files need the constraint
-// "go:build !race", because the race detector allocates. Allocations are those of the whole process, so these tests
-// are not parallel.
+// make long SUITE=growth runs the tests whose names begin with TestGrowthWith. Allocations are those of the whole
+// process, so these tests are not parallel.
 package growth
 
 import (
@@ -26,6 +25,7 @@ import (
 	"text/tabwriter"
 
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/race"
 )
 
 // Growth is how much a cost may grow with ten times the size.
@@ -129,6 +129,7 @@ func Heap() int64 {
 func Check(t *testing.T, sizes Sizes, scene func(*testing.T, *Run)) {
 	t.Helper()
 	long.Test(t)
+	race.Skip(t) // the detector allocates
 	size, full := sizes.Quick, os.Getenv("SLUICE_GROWTH") == "full"
 	if full {
 		size = sizes.Full

@@ -1,11 +1,11 @@
-//go:build !race
-
 package growth
 
 import (
 	"database/sql"
 	"strings"
 	"testing"
+
+	"sluice/internal/testkit/race"
 )
 
 var kept []*int
@@ -19,6 +19,7 @@ func faultsOf(scene func(*Run)) []string {
 }
 
 func TestALineFailsAboveItsGrowth(t *testing.T) {
+	race.Skip(t)
 	for _, c := range []struct {
 		may      Growth
 		exponent int
@@ -42,6 +43,7 @@ func TestALineFailsAboveItsGrowth(t *testing.T) {
 }
 
 func TestAScanOfSQLiteIsSeenAndALookupIsNot(t *testing.T) {
+	race.Skip(t)
 	faults := faultsOf(func(r *Run) {
 		r.CountSQLite()
 		db, err := sql.Open("sqlite", ":memory:")
@@ -66,6 +68,7 @@ func TestAScanOfSQLiteIsSeenAndALookupIsNot(t *testing.T) {
 }
 
 func TestACounterThatCountsNothingIsAFault(t *testing.T) {
+	race.Skip(t)
 	faults := faultsOf(func(r *Run) {
 		r.Count("messages", func() int64 { return 0 })
 		r.Line("job", None, func() {})

@@ -16,7 +16,7 @@ var benchHead = "GET /api/items/4711?page=2&size=50 HTTP/1.1\r\nHost: api.acme.e
 
 // Invariant 3 needs one string for each head, and there must be no other allocation.
 func TestParsingAllocatesOneString(t *testing.T) {
-	if race.Enabled {
+	if race.On(t) {
 		return
 	}
 	var m Request

@@ -12,7 +12,7 @@ import (
 // A request allocates the string of its head. One with a body also allocates its handle, which is deliberately
 // not reused.
 func TestAllocationBudget(t *testing.T) {
-	if race.Enabled {
+	if race.On(t) {
 		return
 	}
 	kind, length, hello := []string{"text/plain"}, []string{"5"}, []byte("hello")

@@ -52,7 +52,7 @@ func TestManyClientsGetTheirOwnResponses(t *testing.T) {
 		defer transport.CloseIdleConnections()
 		client := &http.Client{Transport: transport}
 		requests := 300
-		if race.Enabled {
+		if race.On(t) {
 			requests = 60
 		}
 		var wg sync.WaitGroup
@@ -134,7 +134,7 @@ func TestReverseProxyBehindTheServer(t *testing.T) {
 func TestThousandWebSockets(t *testing.T) {
 	long.Test(t)
 	sockets := 1000
-	if race.Enabled {
+	if race.On(t) {
 		sockets = 100
 	}
 	r := runOurs(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

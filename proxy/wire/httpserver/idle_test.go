@@ -47,7 +47,7 @@ func TestIdleConnectionsCostLittle(t *testing.T) {
 
 func testIdleConnections(t *testing.T, protocol string) {
 	conns := 10_000
-	if race.Enabled {
+	if race.On(t) {
 		conns = 500
 	}
 	if err := allowFiles(uint64(conns) + 200); err != nil {
@@ -70,7 +70,7 @@ func testIdleConnections(t *testing.T, protocol string) {
 	after := memoryInUse()
 	cost := int(int64(after.total())-int64(before.total())) / conns
 	t.Logf("%d idle connections: %d bytes each, %d of them stack", conns, cost, int(int64(after.stack)-int64(before.stack))/conns)
-	if budget := idleKinds[protocol].budget; cost > budget && !race.Enabled { // the race detector needs memory of its own
+	if budget := idleKinds[protocol].budget; cost > budget && !race.On(t) { // the race detector needs memory of its own
 		t.Errorf("an idle connection costs %d bytes, want at most %d", cost, budget)
 	}
 }

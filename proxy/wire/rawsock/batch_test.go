@@ -110,7 +110,7 @@ func TestFewWritesWaitWithoutLoad(t *testing.T) {
 		})
 	})
 	most := 100
-	if race.Enabled { // a pool then forgets every fourth item, and a new batch does not know the load
+	if race.On(t) { // a pool then forgets every fourth item, and a new batch does not know the load
 		most = 750
 	}
 	if batched == 0 || batched > most {
