@@ -464,7 +464,7 @@ formatted:
 .PHONY: lint-go
 lint-go: vet formatted
 	staticcheck=$$($(GO) tool -C test/tools -n staticcheck); CGO_ENABLED=1 GOFLAGS="$$GOFLAGS -race $(RACE_GCFLAGS)" $$staticcheck -tags '$(TAGS)' ./...
-	@deadcode=$$($(GO) tool -C test/tools -n deadcode); dead=$$($$deadcode -tags drill ./...); \
+	@deadcode=$$($(GO) tool -C test/tools -n deadcode); dead=$$($$deadcode -tags not_for_release ./...); \
 	  dead=$$(grep -vE '^(internal/testkit|cluster/simnet|loadtest/sim|loadtest/limits/life)/|/(issuer|provider|journal|redis|conf)test/|$(FOR_TOOLS)' <<<"$$dead" || true); \
 	  test -z "$$dead" || { echo "only tests call:"; echo "$$dead"; exit 1; }
 	$(GO) test -vet=off -count=1 ./internal/archtest

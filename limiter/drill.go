@@ -1,4 +1,4 @@
-//go:build drill
+//go:build not_for_release
 
 package limiter
 

@@ -75,7 +75,7 @@ func restartWithClocksApart(_ *testing.T, c *rig.Cluster, _ *rig.Network) error 
 	return errors.Join(c.KillNode(1), c.StartNode(1))
 }
 
-// drillSluice is this version with the tag drill, whose wall clock can be set.
+// drillSluice is this version with the tag not_for_release, whose wall clock can be set.
 func drillSluice(t *testing.T) string {
 	binary, err := rig.Build(t.TempDir())
 	if err != nil {

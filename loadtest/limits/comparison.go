@@ -346,7 +346,7 @@ func (r *comparison) run(ctx context.Context, p *traffic.Plan, events ...event) 
 			return nil, err
 		}
 		if len(list) == 0 {
-			return nil, fmt.Errorf("%s has written no decisions: is its binary built with the tag drill?", c.Name())
+			return nil, fmt.Errorf("%s has written no decisions: is its binary built with the tag not_for_release?", c.Name())
 		}
 		res := result{who: c.Name(), flows: make([]oracle.Summary, len(p.Flows))}
 		res.spent = spent{after.calls - before[i].calls - took*c.idleTraffic.calls, after.gossip - before[i].gossip - took*c.idleTraffic.gossip}

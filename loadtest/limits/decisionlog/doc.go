@@ -5,8 +5,8 @@
 //	node 2 ── Add ──▶ file, mapped ─┼── Read ──▶ loadtest/limits/oracle
 //	node 3 ── Add ──▶ file, mapped ─┘
 //
-// Only binaries built with the tag drill write such a file (package limiter); the released binary has no
-// code for it. All processes of a machine read the same CLOCK_MONOTONIC, also across network namespaces.
+// Only binaries built with the tag not_for_release write such a file (package limiter); the released binary
+// has no code for it. All processes of a machine read the same CLOCK_MONOTONIC, also across network namespaces.
 // So the merged files give the order of the decisions.
 //
 // # Invariants

@@ -31,7 +31,7 @@ import (
 // Options describe a cluster.
 type Options struct {
 	Label   string // name in tables
-	Binary  string // built with the tag drill; see Build
+	Binary  string // built with the tag not_for_release; see Build
 	Dir     string // for configurations, logs and decisions
 	Network *Network
 	Nodes   int
@@ -81,8 +81,8 @@ type node struct {
 	gossipSeen            int64 // bytes at the last reading
 }
 
-// Build builds the gateway with the tag drill into dir, and returns its path. SLUICE_DRILL_BINARY names an
-// existing binary to use instead.
+// Build builds the gateway with the tag not_for_release into dir, and returns its path. SLUICE_DRILL_BINARY
+// names an existing binary to use instead.
 func Build(dir string) (string, error) {
 	if path := os.Getenv("SLUICE_DRILL_BINARY"); path != "" {
 		return path, nil
@@ -93,7 +93,7 @@ func Build(dir string) (string, error) {
 		return "", fmt.Errorf("finding the source of sluice: %w", err)
 	}
 	path := filepath.Join(dir, "sluice-drill")
-	cmd := exec.Command("go", "build", "-pgo=off", "-tags", "drill", "-o", path, "./cmd/sluice")
+	cmd := exec.Command("go", "build", "-pgo=off", "-tags", "not_for_release", "-o", path, "./cmd/sluice")
 	cmd.Dir = strings.TrimSpace(string(root))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%v: %w\n%s", cmd.Args, err, out)
