@@ -27,11 +27,12 @@ func TestWhatAQuotaCosts(t *testing.T) {
 			{3, 1_000_000, time.Minute, 0.5, 20 * time.Second, 0.001},
 			{10, 10_000, time.Minute, 0.8, 2 * time.Minute, 0.15},
 		} {
-			if c.nodes > 3 && !allVariants() {
+			if c.nodes > 3 && !long.On() {
 				continue
 			}
 			name := fmt.Sprintf("redis %v, %d nodes, %v of %d in %v", redis, c.nodes, c.load, c.limit, c.window)
 			t.Run(name, func(t *testing.T) {
+				sampleUnless(t, c.nodes == 3)
 				t.Parallel()
 				r := Run(Options{
 					Seed: 1, Nodes: c.nodes, Keys: 1, Limit: c.limit, Window: c.window, Redis: redis, Calm: true,
@@ -44,7 +45,7 @@ func TestWhatAQuotaCosts(t *testing.T) {
 				admitted := float64(r.Admitted) / float64(r.Exact)
 				t.Logf("%s: for 1,000 requests %.1f takes, %.1f messages and %.1f kB between nodes; %.2f %% of exact",
 					name, 1000*each(r.TakesSent), 1000*each(r.QuotaMessages), each(r.Bytes), 100*admitted)
-				if each(r.TakesSent) > c.takes || admitted < 0.995 {
+				if each(r.TakesSent) > c.takes || !excused(mergedUses, 1-admitted, 0.005) {
 					t.Errorf("want at most %v takes for a request, and 99.5 %% of what an exact log admits", c.takes)
 				}
 			})

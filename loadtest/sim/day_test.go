@@ -2,6 +2,8 @@ package sim
 
 import (
 	"fmt"
+	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -24,6 +26,7 @@ func eachCluster(t *testing.T, few []Options, f func(t *testing.T, o Options)) {
 	}
 	for _, o := range variants(all, few...) {
 		t.Run(fmt.Sprintf("%v apart, redis %v, available %v", o.Distance, o.Redis, o.Available), func(t *testing.T) {
+			sampleUnless(t, slices.ContainsFunc(few, func(short Options) bool { return reflect.DeepEqual(short, o) }))
 			t.Parallel()
 			o.Seed, o.Nodes, o.Window = 1, 3, time.Hour
 			o.Calm = true
@@ -46,7 +49,7 @@ func TestAnOrdinaryDay(t *testing.T) {
 		t.Logf("of 1,000 requests %.2f waited; %.1f datagrams and pipelines; remaining off by %.2f %%",
 			waited, messages, 100*r.Lag)
 		// A report of each of the two other nodes may count twice for a moment.
-		if r.Err != nil || r.Refused > 0 || waited > 1 || messages > 50 || r.Lag > 2*.009 {
+		if r.Err != nil || r.Refused+r.RefusedInGrace > 0 || waited > 1 || messages > 50 || !excused(remainingIsOff, r.Lag, 2*.009) {
 			t.Errorf("%+v", r)
 		}
 	})
@@ -61,7 +64,7 @@ func TestLeasesStandForHours(t *testing.T) {
 		r := Run(o)
 		t.Logf("%d of %d waited, remaining off by %.2f %%", r.Waited, r.Requests, 100*r.Lag)
 		// Tokens come back a little late, because the authority's log merges uses.
-		if r.Err != nil || r.Refused > 0 || 100*r.Waited > r.Requests || r.Lag > .05 {
+		if r.Err != nil || r.Refused > 0 || 100*r.Waited > r.Requests || !excused(remainingIsOff, r.Lag, .05) {
 			t.Errorf("%+v", r)
 		}
 	})
@@ -77,7 +80,11 @@ func TestTheEndOfAQuotaIsExact(t *testing.T) {
 			r := Run(o)
 			t.Logf("%d of %d admitted, %d were shown another number", r.Admitted, r.Exact, r.Inexact)
 			// Far apart, another request may come while a reply is on its way.
-			if r.Err != nil || r.Admitted != 2200 || (o.Distance == 0 && r.Inexact > 0) {
+			var mayBeInexact int64
+			if o.Distance > 0 {
+				mayBeInexact = r.Admitted
+			}
+			if r.Err != nil || r.Admitted != 2200 || !excused(distantReplies, r.Inexact, mayBeInexact) {
 				t.Errorf("%+v", r)
 			}
 		}

@@ -10,7 +10,8 @@
 //
 // After every admission, the simulation checks that no trailing window has more admissions of a key than its
 // limit; for a quota by the calendar, that no period has. Each message with tables must fit into what the cluster
-// carries.
+// carries. The exceptions to the limit are rows in judge.go, and those of single tests in excuses_test.go. Each quotes
+// the manual, and go test -v ends with the number of runs that have needed it.
 //
 // It does not cover a bucket's atomic token counter and the locks (tests of package limiter), the wire format
 // (limiter/lease), and the scripts (limiter/redis, with a real server).

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
 	"sluice/limiter/core"
 )
 
@@ -27,7 +28,8 @@ func eachDeploy(t *testing.T, old, stay int, play func(*deploy)) {
 		for _, redis := range []bool{false, true} {
 			name := fmt.Sprintf("%d stop, %d stay, available %v, redis %v", old, stay, available, redis)
 			t.Run(name, func(t *testing.T) {
-				for s := *seed; s < *seed+3; s++ {
+				first := long.Seed(t, 0)
+				for s := first; s < first+3; s++ {
 					d := &deploy{t: t, Simulation: start(Options{
 						Seed: s, Nodes: 3, Keys: 1, Limit: deployLimit, Window: time.Hour, Calm: true, Disks: true,
 						Redis: redis, Available: available,
@@ -220,7 +222,7 @@ func TestStrictGoesOnAfterAMajorityIsGone(t *testing.T) {
 
 // Each stop and each crash of a schedule begins with a drain instead, during which the node still gets requests.
 func TestDrainsOutlastRandomFaults(t *testing.T) {
-	for s := *seed; s < *seed+uint64(*seeds)/2; s++ {
+	for s := range seeds(t, 3, drainsShare) {
 		o := schedule(s)
 		o.Available = s%2 == 1
 		o.Plain = nil // they would pass copies on like this version, but could not say that they are leaving

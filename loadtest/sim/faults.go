@@ -81,11 +81,11 @@ func (s *Simulation) fault(f Fault, on bool) {
 // recoversWithin is how long a cluster may need to come to rest after a fault.
 const recoversWithin = 30 * time.Second
 
-// faultInWindow reports whether the trailing window, or the present period, may have admissions from a fault or an
-// overload. Planned changes count, too: in windows of seconds, requests do not wait for their end. Lives judge those.
-func (s *Simulation) faultInWindow() bool {
+// faultWithin reports whether there has been a fault or an overload within a time. Planned changes count, too: in
+// windows of seconds, requests do not wait for their end. Lives judge those.
+func (s *Simulation) faultWithin(d time.Duration) bool {
 	overloaded := !s.Calm || s.Loss > 0 || s.Busy > 0 || s.Work > 0
-	return overloaded || time.Duration(s.now-s.troubledNS) < recoversWithin+s.Window
+	return overloaded || time.Duration(s.now-s.troubledNS) < d
 }
 
 // inTrouble reports whether the node has crashed, hangs, or does not reach all others and its Redis.

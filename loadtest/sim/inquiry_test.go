@@ -12,7 +12,7 @@ import (
 // keys before it is complete. The available mode allows twice the limit during faults, but these are none.
 func TestSingleKeysAreGrantedExactly(t *testing.T) {
 	long.Test(t)
-	for s := *seed; s < *seed+uint64(max(3, *seeds/10)); s++ {
+	for s := range seeds(t, 3, singleKeysShare) {
 		rnd := rand.New(rand.NewPCG(s, 85))
 		const held, rounds, busy = 2000, 4, 8
 		o := Options{

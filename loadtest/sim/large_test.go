@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"flag"
 	"fmt"
 	"testing"
 	"time"
@@ -9,14 +8,12 @@ import (
 	"sluice/internal/testkit/long"
 )
 
-var largeNodes = flag.Int("nodes", 20, "how many nodes the large cluster has")
-
 // A large cluster serves many tenants. Most of them send few requests, to any node, and a few send many more
 // than their quota.
 func TestALargeCluster(t *testing.T) {
 	long.Test(t)
 	for _, redis := range []bool{true, false} {
-		o := Options{Seed: 3, Nodes: *largeNodes, Keys: 3000, Limit: 20, Window: 20 * time.Second, Redis: redis, Rate: 1000, Hot: 5, For: 35 * time.Second, Loss: 0.01}
+		o := Options{Seed: 3, Nodes: 20, Keys: 3000, Limit: 20, Window: 20 * time.Second, Redis: redis, Rate: 1000, Hot: 5, For: 35 * time.Second, Loss: 0.01}
 		// Some nodes die, sleep or lose contact. Then Redis fails.
 		o.Faults = []Fault{
 			{Kind: Die, Node: 7, At: 20 * time.Second, Until: 24 * time.Second}, {Kind: OneWay, Node: 8, Other: 9, At: 15 * time.Second, Until: 30 * time.Second},

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"flag"
 	"fmt"
 	"testing"
 	"time"
@@ -10,31 +9,31 @@ import (
 	"sluice/loadtest/limits/life"
 )
 
-var (
-	lives     = flag.Int("lives", 24, "how many generated lives to play, from -seed on")
-	processes = flag.Int("processes", 32, "how many processes are replaced in a month")
-	oneIn     = flag.Int("one-in", 101, "play one in so many sequences of three operations; make sim plays all")
-)
-
 func TestLives(t *testing.T) {
 	long.Test(t)
-	for s := *seed; s < *seed+uint64(*lives); s++ {
+	for s := range seeds(t, 24, livesShare) {
 		playLife(t, s)
 	}
 }
 
 func TestRoughLives(t *testing.T) {
 	long.Test(t)
-	for s := *seed; s < *seed+uint64(*lives/4); s++ {
+	for s := range seeds(t, 6, roughLivesShare) {
 		t.Run(fmt.Sprint(s), func(t *testing.T) { playWithSaves(t, life.Rough(s)) })
 	}
 }
 
-// To replay one: -one-in 1 -run 'Triples/^NUMBER$'.
 func TestTriples(t *testing.T) {
 	long.Test(t)
-	all := life.Triples(*seed)
-	for i := 0; i < len(all); i += *oneIn {
+	if long.On() {
+		share := onTwoCores(t, triplesShare)
+		all := life.Triples(long.Seed(t, 0))
+		long.Shuffled(t, len(all), share, func(t *testing.T, i int) { playWithSaves(t, all[i]) })
+		return
+	}
+	const oneIn = 101
+	all := life.Triples(0)
+	for i := 0; i < len(all); i += oneIn {
 		t.Run(fmt.Sprint(i), func(t *testing.T) { playWithSaves(t, all[i]) })
 	}
 }
@@ -99,16 +98,33 @@ func TestRedisIsEmptiedWhileAllNodesAreStopped(t *testing.T) {
 	}
 }
 
-// Seeds 0 to 3 are both modes, with and without Redis.
+// Four seeds in a row are both modes, with and without Redis.
 func TestMonths(t *testing.T) {
 	long.Test(t)
-	for s := *seed; s < *seed+4; s++ {
+	for s := range seeds(t, 4, monthsShare) {
+		processes := long.Size(32, 32<<(s/4%3))
+		t.Run(fmt.Sprint(s), func(t *testing.T) { playMonth(t, s, processes) })
+	}
+}
+
+func TestMonthsOfManyProcesses(t *testing.T) {
+	long.Only(t, "sim")
+	if long.Length() > 0 && long.Length() < time.Hour {
+		t.Skip("each month takes minutes: MINUTES=60 plays them")
+	}
+	first := long.Seed(t, 0)
+	for s := first; s < first+4; s++ {
 		t.Run(fmt.Sprint(s), func(t *testing.T) {
-			l := life.Month(s, *processes)
-			if err := life.Play(l, startLife(l)); err != nil {
-				t.Errorf("strict %v, Redis %v: %v", l.Strict, l.Redis, err)
-			}
+			t.Parallel()
+			playMonth(t, s, 2000)
 		})
+	}
+}
+
+func playMonth(t *testing.T, seed uint64, processes int) {
+	l := life.Month(seed, processes)
+	if err := life.Play(l, startLife(l)); err != nil {
+		t.Errorf("%d processes, strict %v, Redis %v: %v", processes, l.Strict, l.Redis, err)
 	}
 }
 

@@ -106,6 +106,7 @@ func (k FaultKind) String() string {
 // Result is the result of a run.
 type Result struct {
 	Admitted, Refused, Requests, Takes, Messages int64
+	RefusedInGrace                               int64 // not part of Refused
 	Waited                                       int64 // requests that waited for the authority
 	Datagrams, Pipelines                         int64 // between nodes, counted only for a Day, and to Redis
 	// Lag is the greatest difference between the remaining tokens that an admitted request was shown and any true number

@@ -100,6 +100,7 @@ func TestOutagesLastAsLongAsTheManualSays(t *testing.T) {
 			t.Parallel()
 			c.For = faultAt + lasts + 12*time.Second
 			ends := outageEnds(t, c.Options)
+			noteOutage(int64(slices.Max(ends)))
 			for node, want := range map[int]span{0: c.first, c.Nodes - 1: c.last} {
 				if ends[node] < want.least || ends[node] > want.most {
 					t.Errorf("strict: node %d rejects until %v, want %v to %v", node, ends[node], want.least, want.most)
@@ -136,6 +137,7 @@ func TestASilentNodeLosesItsVoteAfterTenMinutes(t *testing.T) {
 			Grace: second + 15*time.Second, For: second + 30*time.Second,
 			Faults: []Fault{{Kind: Die, Node: 2, At: faultAt}, {Kind: Join, At: faultAt}, {Kind: Die, Node: 1, At: second}},
 		})
+		noteOutage(r.RefusedInGrace)
 		if r.Err != nil || r.Requests == 0 || (r.Refused == 0) != wantServed {
 			t.Errorf("after %v of silence, %d of %d were rejected: %v", silence, r.Refused, r.Requests, r.Err)
 		}

@@ -12,7 +12,9 @@ func TestOverdraftsCount(t *testing.T) {
 		o.Rate, o.For, o.Overdraw = 30, time.Minute, 9
 		r := Run(o)
 		// One request at each node may be in flight when the quota ends.
-		if spent := 10 * r.Peak; r.Err != nil || spent < o.Limit || spent > o.Limit+int64(o.Nodes)*(10+o.Limit/200) {
+		inFlight := int64(o.Nodes) * (10 + o.Limit/200)
+		spent := 10 * r.Peak
+		if r.Err != nil || spent < o.Limit || !excused(costsInFlight, spent-o.Limit, inFlight) {
 			t.Errorf("redis %v: %d of %d spent in a window, %v", redis, spent, o.Limit, r.Err)
 		}
 	}
@@ -20,7 +22,7 @@ func TestOverdraftsCount(t *testing.T) {
 
 // Whatever fails, rows with overdrafts stay in balance, and no token is granted twice.
 func TestOverdraftsOutlastRandomFaults(t *testing.T) {
-	for s := *seed; s < *seed+uint64(*seeds)/4; s++ {
+	for s := range seeds(t, 1, overdraftsShare) {
 		o := schedule(s)
 		o.Overdraw, o.Available = 3, s%2 == 1
 		if r := Run(o); r.Err != nil || r.Admitted == 0 {

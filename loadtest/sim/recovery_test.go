@@ -11,7 +11,7 @@ import (
 // A window after the faults of a schedule, a tenant gets exactly its quota again, in both modes.
 func TestRandomFaultsLeaveNothingBehind(t *testing.T) {
 	long.Test(t)
-	for n := *seed; n < *seed+uint64(*seeds/3); n++ {
+	for n := range seeds(t, 2, recoveryShare) {
 		checkRecovery(t, n)
 	}
 	checkRecovery(t, 1798689538000197) // a waiting request is admitted just after the repair

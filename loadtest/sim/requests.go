@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"time"
 
 	"sluice/limiter/lease"
@@ -33,6 +32,8 @@ func (s *Simulation) counts() bool { return s.now-int64(time.Hour) >= int64(s.Gr
 func (s *Simulation) refused(n int) {
 	if s.counts() {
 		s.Refused += int64(n)
+	} else {
+		s.RefusedInGrace += int64(n)
 	}
 }
 
@@ -126,78 +127,4 @@ func (s *Simulation) expect(k int) {
 		s.exact[k] = append(list, s.now)
 		s.Exact++
 	}
-}
-
-// admitted records an admission and checks the limit.
-func (s *Simulation) admitted(k int) {
-	s.Admitted++
-	s.admits[k] = append(s.admits[k], s.now)
-	list := s.admits[k]
-	// The authority's clock measures the window.
-	for !s.Calendar && list[s.first[k]] <= s.now-int64(float64(s.Window)*(1-s.Drift)) {
-		s.first[k]++
-	}
-	most := s.limit(k)
-	if s.Available && s.faultInWindow() {
-		most *= 2
-		for _, at := range s.restartedNS {
-			if at > s.now-int64(s.Window) {
-				most += s.limit(k) / int64(s.Nodes)
-			}
-		}
-		s.mostLeft = max(s.mostLeft, s.countNodes(func(n *node) bool { return n.leaving }))
-		if int64(len(list)-s.first[k]) > most && s.hasTwoAuthorities() {
-			s.splitNS = s.now
-		}
-		if s.splitNS > 0 && s.splitNS > s.now-int64(s.Window) {
-			most = max(most, min(most+s.sharesInWindow(k), 3*s.limit(k)))
-		}
-	}
-	s.Peak = max(s.Peak, int64(len(list)-s.first[k]))
-	if over := int64(len(list)-s.first[k]) - most; over > 0 {
-		s.Worst = max(s.Worst, over)
-		s.Err = fmt.Errorf("seed %d, %v: key %d has %d admissions in a window of %v, the limit is %d",
-			s.Seed, time.Duration(s.now-int64(time.Hour)), k, int64(len(list)-s.first[k]), s.Window, s.limit(k))
-	}
-}
-
-// hasTwoAuthorities reports whether nodes that cannot reach each other get tokens in different terms, as the halves of
-// an even split do. Nodes that had left may have come back since the split began.
-func (s *Simulation) hasTwoAuthorities() bool {
-	served := func(n *node) bool {
-		entitled := 2*n.sideSize() >= len(s.nodes)-s.mostLeft
-		return entitled && n.alive && !n.paused && n.node.Ready(n.clock())
-	}
-	for _, a := range s.nodes {
-		for _, b := range s.nodes {
-			if a.node.TermID() != b.node.TermID() && !a.probes(b) && served(a) && served(b) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// sideSize is the number of running nodes on n's side of a split.
-func (n *node) sideSize() int {
-	return n.w.countNodes(func(o *node) bool { return o == n || (o.alive && n.probes(o)) })
-}
-
-func (s *Simulation) countNodes(counts func(*node) bool) (count int) {
-	for _, n := range s.nodes {
-		if counts(n) {
-			count++
-		}
-	}
-	return count
-}
-
-// sharesInWindow is the most that nodes can have spent of their own shares of a key in the trailing window.
-func (s *Simulation) sharesInWindow(k int) (spent int64) {
-	for _, n := range s.nodes {
-		if n.lentNS > s.now-int64(s.Window) {
-			spent += min(n.lent, s.limit(k)/int64(s.Nodes))
-		}
-	}
-	return spent
 }

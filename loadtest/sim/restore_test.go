@@ -16,6 +16,7 @@ func TestUsesOutlastAllNodesAndThenRedis(t *testing.T) {
 		for _, later := range []FaultKind{Forget, RedisOff} {
 			for _, nodes := range variants([]int{3, 5}, 3) {
 				t.Run(fmt.Sprintf("%d nodes %v, %v", nodes, end, later), func(t *testing.T) {
+					sampleUnless(t, nodes == 3)
 					t.Parallel()
 					o := Options{
 						Seed: 1, Nodes: nodes, Keys: 8, Limit: 600, Window: 2 * time.Minute, Redis: true, Calm: true,
@@ -29,7 +30,9 @@ func TestUsesOutlastAllNodesAndThenRedis(t *testing.T) {
 						t.Error(r.Err)
 					}
 					o.Steady = []float64{.8, .8, .8, .8, .8, .8, .8, .8}
-					if r := Run(o); r.Err != nil || r.Refused > 0 {
+					r := Run(o)
+					noteOutage(r.RefusedInGrace)
+					if r.Err != nil || r.Refused > 0 {
 						t.Errorf("tenants at 80 %% of their quota: %d of %d refused, %v", r.Refused, r.Requests, r.Err)
 					}
 				})

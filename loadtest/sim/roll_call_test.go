@@ -11,7 +11,7 @@ import (
 // In clusters of eight nodes or more, roll calls stand in for most pings between the faults.
 func TestRandomFaultsKeepTheBoundsWithRollCalls(t *testing.T) {
 	long.Test(t)
-	for s := *seed; s < *seed+uint64(*seeds/4); s++ {
+	for s := range seeds(t, 1, rollCallsShare) {
 		o := schedule(s)
 		rnd := rand.New(rand.NewPCG(s, 78))
 		o.Nodes = 8 + rnd.IntN(3)

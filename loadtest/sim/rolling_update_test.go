@@ -15,14 +15,14 @@ func TestARollRefusesNobodyBelowTheQuota(t *testing.T) {
 		for _, nodes := range variants([]int{2, 3, 5}, 2, 3) {
 			for _, redis := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s, %d nodes, redis %v", name, nodes, redis), func(t *testing.T) {
+					sampleUnless(t, nodes < 5)
 					o := Options{
 						Nodes: nodes, Keys: 1, Limit: 2000, Redis: redis, For: 70 * time.Second,
 						Available: true, ReadyOnly: true, Faults: []Fault{{Kind: Roll, At: 20 * time.Second, Other: how}},
 					}
-					for o.Seed = range uint64(max(1, *seeds/200)) {
-						rollAt(t, o, .3)
-						rollAt(t, o, .87)
-					}
+					o.Seed = long.Seed(t, 0)
+					rollAt(t, o, .3)
+					rollAt(t, o, .87)
 				})
 			}
 		}

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
@@ -9,27 +8,17 @@ import (
 	"time"
 
 	"sluice/internal/testkit/long"
-)
-
-var (
-	seeds = flag.Int("seeds", 6, "how many random fault schedules to run; make sim runs thousands")
-	seed  = flag.Uint64("seed", 0, "the first one, to replay a run")
+	"sluice/internal/testkit/race"
+	"sluice/loadtest/limits/life/excuse"
 )
 
 func TestMain(m *testing.M) {
+	race.SkipPackage()
 	debug.SetGCPercent(400) // most runs have a small heap, and much garbage
 	m.Run()
-}
-
-// allVariants reports whether tests run all their variants, as in make sim. By default they run a few.
-func allVariants() bool { return *seeds > 100 }
-
-// variants returns all in a long run, and otherwise few.
-func variants[T any](all []T, few ...T) []T {
-	if allVariants() {
-		return all
+	if testing.Verbose() {
+		fmt.Print(excuse.Report(tallies...))
 	}
-	return few
 }
 
 func calmOptions(o Options) Options {
@@ -45,7 +34,7 @@ func TestACalmCluster(t *testing.T) {
 			}
 			share := float64(r.Admitted) / float64(r.Exact)
 			t.Logf("%+v: %.1f %% of exact, %.3f takes a request", r, 100*share, float64(r.Takes)/float64(r.Requests))
-			if share < 0.95 {
+			if !excused(mergedUses, 1-share, 0.05) {
 				t.Errorf("%.3f of what an exact log admits", share)
 			}
 		})
@@ -112,7 +101,7 @@ func TestUpgradesCostNothing(t *testing.T) {
 			t.Fatal(r.Err)
 		}
 		t.Logf("seed %d: %d of %d refused, %d terms", s, r.Refused, r.Requests, r.Terms)
-		if r.Refused > r.Requests/500 || r.Terms > 0 {
+		if r.Refused > 0 || r.Terms > 0 {
 			t.Errorf("seed %d: %d of %d refused, %d terms", s, r.Refused, r.Requests, r.Terms)
 		}
 	}
@@ -127,7 +116,7 @@ func TestBurstsGetTheirQuota(t *testing.T) {
 		}
 		share := float64(r.Admitted) / float64(r.Exact)
 		t.Logf("%.2f %% of exact, %.3f takes a request", 100*share, float64(r.TakesSent)/float64(r.Requests))
-		if share < 0.998 {
+		if !excused(mergedUses, 1-share, 0.002) {
 			t.Errorf("%.4f of what an exact log admits, want 0.999", share)
 		}
 	})
@@ -206,7 +195,7 @@ func schedule(seed uint64) Options {
 
 func TestRandomFaultsKeepTheLimit(t *testing.T) {
 	long.Test(t)
-	for s := *seed; s < *seed+uint64(*seeds); s++ {
+	for s := range seeds(t, 6, strictShare) {
 		o := schedule(s)
 		if r := Run(o); r.Err != nil {
 			t.Errorf("%v\n%+v", r.Err, o)
@@ -218,7 +207,7 @@ func TestRandomFaultsKeepTheLimit(t *testing.T) {
 func TestRandomFaultsKeepTheBoundOfTheAvailableMode(t *testing.T) {
 	long.Test(t)
 	most := 0.0
-	for s := *seed; s < *seed+uint64(*seeds); s++ {
+	for s := range seeds(t, 6, availableShare) {
 		o := schedule(s)
 		o.Available = true
 		o.Rate *= 2
@@ -246,7 +235,7 @@ func TestOwnSharesAddToAnEvenSplit(t *testing.T) {
 // the limit, and each new one has the whole limit.
 func TestPeriodsOfTheCalendarKeepTheLimit(t *testing.T) {
 	long.Test(t)
-	for s := range uint64(*seeds / 2) {
+	for s := range seeds(t, 3, calendarShare) {
 		o := schedule(s)
 		o.Calendar = true
 		o.Faults = append(o.Faults, Fault{Kind: Step, Node: int(s % 3), At: 30 * time.Second, Until: 50 * time.Second})
@@ -260,7 +249,7 @@ func TestPeriodsOfTheCalendarKeepTheLimit(t *testing.T) {
 		r := Run(o)
 		share := float64(r.Admitted) / float64(r.Exact)
 		t.Logf("%.1f %% of exact, %.3f takes a request", 100*share, float64(r.TakesSent)/float64(r.Requests))
-		if r.Err != nil || share < 0.99 {
+		if r.Err != nil || !excused(periodsDiffer, 1-share, 0.01) {
 			t.Errorf("%.3f of what an exact count admits, %v", share, r.Err)
 		}
 	})
@@ -300,7 +289,7 @@ func found(o Options) (yes bool) {
 
 func TestASeedGivesOneRun(t *testing.T) {
 	long.Test(t)
-	for s := range uint64(min(10, *seeds/2)) {
+	for s := range seeds(t, 3, sameRunShare) {
 		if a, b := Run(schedule(s)), Run(schedule(s)); fmt.Sprint(a) != fmt.Sprint(b) {
 			t.Errorf("seed %d: %+v, then %+v", s, a, b)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"sluice/limiter/lease"
+	"sluice/loadtest/limits/life/excuse"
 )
 
 // Simulation is one run.
@@ -27,13 +28,15 @@ type Simulation struct {
 	exact  [][]int64
 	firstX []int
 
+	excuses *excuse.Run // nil before the first admission
+
 	encoded []byte // reused to measure messages
 
 	configured *redis // of new nodes; nil: none
 	servers    uint64 // how many identities Redis servers have had
 
 	over       bool          // no more random requests and bursts come
-	troubledNS int64         // when a node was last seen in trouble: see faultInWindow
+	troubledNS int64         // when a node was last seen in trouble: see faultWithin
 	splitNS    int64         // when two authorities last granted, while a key was above twice its limit
 	mostLeft   int           // the most nodes that had left the cluster at one time during faults
 	late       time.Duration // the average delay of messages by an overload, while that lasts

@@ -41,36 +41,42 @@ func TestSmallQuotasOutlastFaults(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			var sent, refused int64
+			var sent, refused, inOutage int64
 			var most float64
 			o := c.o
 			o.Keys, o.For, o.Grace, o.ReadyOnly, o.Calm = 16, until, at+c.within, true, true
-			for o.Seed = range uint64(max(1, *seeds/100)) {
-				for _, q := range []struct {
-					limit  int64
-					window time.Duration
-				}{{60, time.Minute}, {200, time.Hour}} {
-					// A tenant uses its part of an hour's quota within the run.
-					o.Limit, o.Window = q.limit, q.window
-					faster := max(1, float64(q.window)/float64(until-warmUp))
-					o.Steady = nil
-					for k := range o.Keys {
-						o.Steady = append(o.Steady, faster*(.6+.35*float64(k)/float64(o.Keys-1)))
-					}
-					good := Run(o)
-					sent, refused = sent+good.Requests, refused+good.Refused
-					o.Steady = slices.Repeat([]float64{faster * 1.5, faster * 1.9, faster * 3, faster * 4}, o.Keys/4)
-					greedy := Run(o)
-					most = max(most, float64(greedy.Peak)/float64(o.Limit))
-					if good.Err != nil || greedy.Err != nil {
-						t.Fatal(good.Err, greedy.Err)
-					}
+			o.Seed = long.Seed(t, 0)
+			for _, q := range []struct {
+				limit  int64
+				window time.Duration
+			}{{60, time.Minute}, {200, time.Hour}} {
+				// A tenant uses its part of an hour's quota within the run.
+				o.Limit, o.Window = q.limit, q.window
+				faster := max(1, float64(q.window)/float64(until-warmUp))
+				o.Steady = nil
+				for k := range o.Keys {
+					o.Steady = append(o.Steady, faster*(.6+.35*float64(k)/float64(o.Keys-1)))
+				}
+				good := Run(o)
+				sent, refused = sent+good.Requests, refused+good.Refused
+				inOutage += good.RefusedInGrace
+				o.Steady = slices.Repeat([]float64{faster * 1.5, faster * 1.9, faster * 3, faster * 4}, o.Keys/4)
+				greedy := Run(o)
+				most = max(most, float64(greedy.Peak)/float64(o.Limit))
+				if good.Err != nil || greedy.Err != nil {
+					t.Fatal(good.Err, greedy.Err)
 				}
 			}
 			result := fmt.Sprintf("%s: %d of %d good requests refused, at most %.2f times the quota admitted",
 				c.name, refused, sent, most)
-			if t.Log(result); sent == 0 || refused > 0 || most > 1.2 {
+			t.Log(result)
+			if sent == 0 || refused > 0 || !excused(briefFault, most-1, 0.2) {
 				t.Error(result)
+			}
+			if c.within > 0 {
+				noteOutage(inOutage)
+			} else if inOutage > 0 {
+				t.Errorf("%d good requests were refused before the fault", inOutage)
 			}
 		})
 	}

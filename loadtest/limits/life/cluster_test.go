@@ -1,5 +1,3 @@
-//go:build drills
-
 package life
 
 import (
@@ -37,6 +35,7 @@ type processes struct {
 	life        Life
 	client      *http.Client
 	issuer      *issuer.Issuer
+	binary      string // of this checkout
 	firstBinary string
 	common      string     // of every configuration
 	tokens      [][]string // by tenant
@@ -53,13 +52,13 @@ type processes struct {
 	running []*gateway
 }
 
-func startProcesses(t *testing.T, l Life, binary string) *processes {
+func startProcesses(t *testing.T, l Life, firstBinary string) *processes {
 	key := must.Get(issuer.NewKey(must.Get(issuer.Generate(issuer.ES256))))
 	c := &processes{
 		t: t, life: l, client: &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{}}, tiers: Tiers(),
-		firstBinary: binary,
-		issuer:      must.Get(issuer.New(issuer.Options{Keys: []issuer.Key{key}})),
-		tokens:      make([][]string, len(l.Tenants)), served: make([]int64, len(l.Tenants)),
+		binary: testkit.Sluice(t), firstBinary: firstBinary,
+		issuer: must.Get(issuer.New(issuer.Options{Keys: []issuer.Key{key}})),
+		tokens: make([][]string, len(l.Tenants)), served: make([]int64, len(l.Tenants)),
 	}
 	jwks := filepath.Join(t.TempDir(), "jwks.json")
 	if err := os.WriteFile(jwks, c.issuer.JWKS(), 0o600); err != nil {
@@ -72,7 +71,7 @@ func startProcesses(t *testing.T, l Life, binary string) *processes {
 limits: {default_tier: standard, partition: %s}
 services: {app: {upstreams: [%q]}}
 store: {url: %q}
-`, c.issuer.URL(), c.issuer.Audience(), jwks, issuer.TierClaim, mode, service.URL, pgtest.Database(t))
+`, c.issuer.URL(), c.issuer.Audience(), jwks, issuer.TierClaim, mode, service.URL, pgtest.Start(t).URL)
 	for i, tenant := range l.Tenants {
 		c.issue(i, tenant.Tier)
 	}
@@ -80,7 +79,7 @@ store: {url: %q}
 		if l.Redis {
 			c.startRedis()
 		}
-		if err := c.add(l.Nodes, binary); err != nil {
+		if err := c.add(l.Nodes, firstBinary); err != nil {
 			return err
 		}
 		return c.sellCredits()
@@ -288,7 +287,7 @@ func (c *processes) apply(change Change) error {
 	}
 	switch change.Kind {
 	case AddNodes:
-		return c.add(len(chosen), binary())
+		return c.add(len(chosen), c.binary)
 	case RemoveNodes:
 		c.end(stop, chosen...)
 		c.mu.Lock()
@@ -335,10 +334,10 @@ func (c *processes) apply(change Change) error {
 
 // upgrade upgrades a node, in a life of two versions to the other one.
 func (c *processes) upgrade(g *gateway) error {
-	if g.binary == binary() {
+	if g.binary == c.binary {
 		g.binary = c.firstBinary
 	} else {
-		g.binary = binary()
+		g.binary = c.binary
 	}
 	return g.upgrade()
 }

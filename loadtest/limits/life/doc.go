@@ -11,6 +11,9 @@
 // mode. Headers must agree with the decision, and no more overage may be billed than was served above the allowance.
 // In the simulation, Remaining must be near the truth outside faults. At the end, each tenant uses what it has left.
 //
+// Each exception to exact counts is a row with its sentence of the manual: in losses.go if it lasts, and in leeways.go
+// if it applies to one response. go test -v ends with the number of lives that have needed each row.
+//
 // Generate and Rough make random lives, Triples every sequence of three operations, and Month very long ones.
 //
 // A life is shorter than its shortest window, so no use leaves a window.

@@ -108,7 +108,7 @@ func (p *player) spendSome() error {
 		all := a.allowance(p.ledger.tier(a))
 		target := a.served + p.rnd.Int64N(all/3+1)
 		if p.rnd.IntN(6) == 0 {
-			target = all + a.forgotten
+			target = all + a.forgotten()
 		}
 		if err := p.spendUpTo(tenant, target); err != nil {
 			return err
@@ -222,7 +222,7 @@ func (p *player) awaitSettled(meanwhile func() error) error {
 func (p *player) finish() error {
 	for tenant, a := range p.ledger.accounts {
 		t := p.ledger.tier(a)
-		targets := []int64{a.allowance(t) + a.forgotten}
+		targets := []int64{a.allowance(t) + a.forgotten()}
 		if t.Overage > 0 {
 			targets = []int64{t.Requests - 1, targets[0]}
 		}

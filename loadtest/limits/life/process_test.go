@@ -1,5 +1,3 @@
-//go:build drills
-
 package life
 
 import (

@@ -1,67 +1,67 @@
-//go:build drills
-
 package life
 
 import (
-	"cmp"
-	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"sluice/internal/testkit"
-	"sluice/internal/testkit/pgtest"
+	"sluice/internal/testkit/long"
+	"sluice/loadtest/limits/life/excuse"
 	"sluice/loadtest/limits/redisd"
-)
-
-var (
-	lives = flag.Int("lives", 20, "how many generated lives to play")
-	seed  = flag.Uint64("seed", 0, "the first one")
 )
 
 func TestMain(m *testing.M) {
 	redisd.SilenceClientLog()
-	os.Exit(pgtest.Main(m))
+	testkit.AtEnd(func() {
+		if testing.Verbose() {
+			fmt.Print(excuse.Report(Excuses))
+		}
+	})
+	testkit.Main(m)
 }
 
-// binary is the gateway under test.
-func binary() string { return cmp.Or(os.Getenv("SLUICE_TEST_BINARY"), "sluice") }
+func TestTheManualHasEachExcuse(t *testing.T) {
+	if err := excuse.CheckQuotes(os.DirFS("../../../docs"), Excuses); err != nil {
+		t.Error(err)
+	}
+}
+
+// The shares of a long run in which each test begins lives. The rest is for the lives that are then in progress.
+const (
+	generatedShare   = 0.4
+	twoVersionsShare = 0.2 // for each of two tests
+)
 
 func TestLivesOfProcesses(t *testing.T) {
-	for s := *seed; s < *seed+uint64(*lives); s++ {
-		t.Run(fmt.Sprint(s), func(t *testing.T) {
-			t.Parallel()
-			play(t, Generate(s), binary())
-		})
-	}
+	long.Only(t, "lives")
+	binary := testkit.Sluice(t)
+	seeds := long.SharedSeeds(long.Plan{Share: generatedShare})
+	threeAtATime(func() {
+		for s := range seeds {
+			t.Run(fmt.Sprint(s), func(t *testing.T) {
+				t.Cleanup(func() {
+					if t.Failed() {
+						t.Log(long.Repeat(t, s))
+					}
+				})
+				play(t, Generate(s), binary)
+			})
+		}
+	})
 }
 
 // Each upgrade takes a node to the other version. So the cluster goes from the release to this version and back, and
 // is mixed while a node is replaced and while one leaves.
 func TestALifeOfTwoVersions(t *testing.T) {
+	long.Only(t, "lives")
+	var all []mixedLife
 	for _, commit := range []string{"30eff10", "35aad04", "b64c779", "60e6cc9"} {
-		t.Run(commit, func(t *testing.T) { playWithRelease(t, commit) })
-	}
-}
-
-// Each upgrade takes a node to the other version, so each version gets tables of many rows from the other one: in
-// messages, handovers, journals and Redis.
-func TestAMonthOfTwoVersions(t *testing.T) {
-	for _, commit := range []string{"35aad04", "b64c779", "60e6cc9"} {
-		for s := *seed; s < *seed+4; s++ {
-			t.Run(fmt.Sprint(commit, "/", s), func(t *testing.T) {
-				t.Parallel()
-				play(t, Month(s, 24), testkit.Released(t, commit))
-			})
-		}
-	}
-}
-
-func playWithRelease(t *testing.T, commit string) {
-	released := testkit.Released(t, commit)
-	for _, l := range []Life{{Redis: true}, {}, {Redis: true, Strict: true}, {Strict: true}} {
-		t.Run(fmt.Sprintf("redis %v, strict %v", l.Redis, l.Strict), func(t *testing.T) {
-			t.Parallel()
+		for _, l := range []Life{{Redis: true}, {}, {Redis: true, Strict: true}, {Strict: true}} {
 			l.Nodes = 4
 			l.Tenants = []Tenant{{Name: "hourly", Tier: "premium"}, {Name: "monthly", Tier: "pro"}}
 			l.OnlyCheap = commit == "30eff10" // that release rejects the last costly request
@@ -69,9 +69,61 @@ func playWithRelease(t *testing.T, commit string) {
 				{Kind: Upgrade, Nodes: []int{0, 1}}, {Kind: ReplaceNodes, Nodes: []int{0, 2}}, {Kind: Upgrade, Nodes: []int{2, 3}},
 				{Kind: Upgrade, Nodes: []int{3, 0}}, {Kind: RemoveNodes, Nodes: []int{1}}, {Kind: Upgrade, Nodes: []int{1}},
 			}
-			play(t, l, released)
-		})
+			all = append(all, mixedLife{commit, fmt.Sprintf("redis %v, strict %v", l.Redis, l.Strict), l})
+		}
 	}
+	playSample(t, long.Seed(t, 0), all)
+}
+
+// Each upgrade takes a node to the other version, so each version gets tables of many rows from the other one: in
+// messages, handovers, journals and Redis.
+func TestAMonthOfTwoVersions(t *testing.T) {
+	long.Only(t, "lives")
+	seed := long.Seed(t, 0)
+	var all []mixedLife
+	for _, commit := range []string{"35aad04", "b64c779", "60e6cc9"} {
+		for s := seed; s < seed+4; s++ {
+			all = append(all, mixedLife{commit, fmt.Sprint(s), Month(s, 24)})
+		}
+	}
+	playSample(t, seed, all)
+}
+
+// mixedLife is a life whose nodes begin with the release of a commit.
+type mixedLife struct {
+	commit, name string
+	life         Life
+}
+
+// playSample plays lives in the order that the seed gives, until all are played or the test has used its share of the
+// time. A run that repeats a failure has no length, and plays those that -run selects.
+func playSample(t *testing.T, seed uint64, all []mixedLife) {
+	order := rand.New(rand.NewPCG(seed, 0)).Perm(len(all))
+	end := time.Now().Add(time.Duration(twoVersionsShare * float64(long.Length())))
+	var taken atomic.Int64
+	threeAtATime(func() {
+		for long.Length() == 0 || time.Now().Before(end) {
+			i := int(taken.Add(1)) - 1
+			if i >= len(all) {
+				return
+			}
+			m := all[order[i]]
+			t.Run(m.commit+"/"+m.name, func(t *testing.T) {
+				long.Seed(t, 0) // logs the command that repeats only this life
+				play(t, m.life, testkit.Released(t, m.commit))
+			})
+		}
+	})
+	t.Logf("%d of %d lives were chosen", min(int(taken.Load()), len(all)), len(all))
+}
+
+// threeAtATime runs three copies of play, whatever -parallel says. A life mostly waits, so three fit on two cores.
+func threeAtATime(play func()) {
+	var all sync.WaitGroup
+	for range 3 {
+		all.Go(play)
+	}
+	all.Wait()
 }
 
 func play(t *testing.T, l Life, firstBinary string) {

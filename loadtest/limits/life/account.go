@@ -1,0 +1,92 @@
+package life
+
+import (
+	"time"
+
+	"sluice/loadtest/limits/life/excuse"
+)
+
+// account is what the ledger knows of one tenant.
+type account struct {
+	Tenant
+	tokens   []string // the tier in each of its tokens, oldest first
+	operator string   // the tier that an operator has set; "": none
+
+	served     int64
+	recent     []admission // within remainingLag
+	recentCost int64       // their sum
+	rejected   admission   // its last costly request that was not served
+	// servedAtRest is served as of the last moment without a fault.
+	servedAtRest int64
+	// shifted is by how much its quota has been changed since all processes were new. One that still has an earlier
+	// quota miscounts by that.
+	shifted int64
+	// before is its tier before the change that is in progress.
+	before Tier
+	// largest is the largest quota that it has had, which says how large its leases may be.
+	largest int64
+	// gathered is the cost of a rejected request whose node may have ended before it could return the tokens for it.
+	gathered int64
+	grants   []grant // oldest first
+}
+
+type admission struct {
+	at   time.Duration
+	cost int64
+}
+
+// grant is a loss that has applied to a tenant.
+type grant struct {
+	loss   int // its position in losses
+	effect effect
+	tokens int64
+}
+
+// allowance is all that a tenant may be served in a tier.
+func (a *account) allowance(t Tier) int64 { return t.Requests + t.Overage + a.Credit }
+
+// justRejected reports whether a node may still have the tokens that it has gathered for a costly request.
+func (a *account) justRejected(at time.Duration) bool { return at-a.rejected.at < time.Second }
+
+func (a *account) dropOldAdmissions(at time.Duration) {
+	for len(a.recent) > 0 && a.recent[0].at < at-remainingLag {
+		a.recentCost -= a.recent[0].cost
+		a.recent = a.recent[1:]
+	}
+}
+
+// forget grants a loss for one admitted request.
+func (a *account) forget(loss int, cost int64) {
+	last := len(a.grants) - 1
+	if last >= 0 && a.grants[last].loss == loss && a.grants[last].effect == forgets {
+		a.grants[last].tokens += cost
+		return
+	}
+	a.grants = append(a.grants, grant{loss, forgets, cost})
+}
+
+// lost returns how many uses may be forgotten, and how many tokens may be written off, with some of the excuses.
+func (a *account) lost(granted excuse.Set) (forgotten, writtenOff int64) {
+	for _, g := range a.grants {
+		if !granted.Has(g.loss) {
+			continue
+		}
+		switch g.effect {
+		case writesOff:
+			writtenOff += g.tokens
+		case forgets:
+			forgotten += g.tokens
+		case forgetsAtLeast:
+			forgotten = max(forgotten, g.tokens)
+		case forgetsAnew:
+			forgotten = g.tokens
+		}
+	}
+	return forgotten, writtenOff
+}
+
+// forgotten returns how many uses all losses together may have forgotten.
+func (a *account) forgotten() int64 {
+	forgotten, _ := a.lost(excuse.All)
+	return forgotten
+}

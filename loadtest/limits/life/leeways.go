@@ -1,0 +1,199 @@
+package life
+
+import (
+	"time"
+
+	"sluice/loadtest/limits/life/excuse"
+)
+
+// leeway is an excuse for one response. widen changes the bounds if it applies.
+type leeway struct {
+	excuse.Excuse
+	widen func(x *exchange, b *bounds)
+}
+
+// The sentences that several leeways quote.
+const (
+	remainingIsApproximate = "They may lag by a second, or three during a change, and count up to 1 % of the quota " +
+		"twice for each other node."
+	remainingIsNear = "Apart from that, they are within 5 % of the quota outside faults."
+	lostLeaseIsHeld = "If a node has lost its disk and is later removed or replaced, the default withholds its lease " +
+		"for about 25 s."
+)
+
+// leeways is the second half of the ledger's excuses. They take effect in this order, after the losses.
+var leeways = []leeway{
+	{
+		excuse.Rules("an upgrade meets a takeover by Redis",
+			"After the drain and 7 seconds without progress, the node warns and exits, which counts as a crash.",
+			"So does an upgrade in the second in which Redis takes over, or in which another node exits: the authority "+
+				"then waits up to 12 s for the missing process."),
+		func(x *exchange, b *bounds) { b.inFault = b.inFault || x.g.metTakeover },
+	},
+
+	// Rejections below the quota.
+	{
+		excuse.Rules("a node still has the former limit", "[The newer limit wins]"+
+			"(../guides/limits.md#change-or-roll-back-a-limit-in-a-cluster) as soon as a node next asks for tokens."),
+		func(x *exchange, b *bounds) {
+			difference := x.a.allowance(x.before) - x.allowance()
+			b.least += min(0, difference)
+			b.most += max(0, difference)
+		},
+	},
+	{
+		excuse.Guide("default: the lost lease of a removed node", lostLeaseIsHeld),
+		func(x *exchange, b *bounds) {
+			if !x.g.strict {
+				b.least -= x.g.abandoned * x.g.oneLease(x.a)
+			}
+		},
+	},
+	{
+		excuse.Guide("default: the lost lease of a node being replaced", lostLeaseIsHeld),
+		func(x *exchange, b *bounds) {
+			if !x.g.strict && x.g.is(ReplaceNodes) {
+				for _, i := range x.g.change.Nodes {
+					b.least -= x.g.lostLeases[i] * x.g.oneLease(x.a)
+				}
+			}
+		},
+	},
+	{
+		excuse.Rules("default: dead nodes hold their leases",
+			"A dead node's lease is free while the node runs again, or else after 25 s."),
+		func(x *exchange, b *bounds) {
+			if !x.g.strict && b.inFault {
+				b.least -= x.g.allLeases(x.a)
+			}
+		},
+	},
+	{
+		excuse.Rules("default: a dead node holds a rejected cost",
+			"In both modes, a lease includes the tokens that its node has just collected for a costly request."),
+		func(x *exchange, b *bounds) {
+			if !x.g.strict && b.inFault {
+				b.least -= x.a.gathered
+			}
+		},
+	},
+	{
+		excuse.Guide("a costly request keeps the rest in an overload", "In an overload, a request that costs more "+
+			"than is left can also keep that rest from other nodes for a second."),
+		func(x *exchange, b *bounds) {
+			tooCostly := x.a.served+x.a.rejected.cost > x.allowance()
+			if x.g.is(LateMessages) && tooCostly && x.a.justRejected(x.r.At) {
+				b.least = min(b.least, x.a.served)
+			}
+		},
+	},
+	{
+		// A node must have failed while Redis began anew. Redis then waits for it for longer than a request does.
+		excuse.Rules("default: a node has spent its share", "A node that has spent its share rejects requests, "+
+			"after a wait of up to 8 s, even if the tenant has quota left."),
+		func(x *exchange, b *bounds) {
+			if !x.g.strict && b.inFault && x.shareIsSpent() {
+				nodeFailed := x.g.met(crashes...) || x.g.met(KillAll)
+				b.mayLackAuthority = nodeFailed && x.g.met(MoveRedis, KillRedis, OldRedis)
+			}
+		},
+	},
+	{
+		excuse.Rules("strict: no authority in a fault", "In `strict`, a node rejects requests once its lease is empty."),
+		func(x *exchange, b *bounds) {
+			if x.g.strict && b.inFault {
+				b.mayLackAuthority = true
+			}
+		},
+	},
+
+	// Admissions above the quota.
+	{
+		excuse.Rules("default: twice the quota in a fault",
+			"All shares together are the limit, which gives the bound of twice the limit."),
+		func(x *exchange, b *bounds) {
+			if !x.g.strict && b.inFault {
+				b.most += x.allowance()
+			}
+		},
+	},
+	{
+		excuse.Guide("default: shares of a lowered quota", "**After a quota was lowered,** a node without a copy of "+
+			"the count may serve its share during a fault, even to a tenant that has already used twice the new quota."),
+		func(x *exchange, b *bounds) {
+			if !x.g.strict && b.inFault && x.r.NoCopy {
+				const copies = 2
+				shares := x.allowance() * int64(x.g.nodes-copies) / int64(x.g.nodes)
+				b.most = max(b.most, min(x.a.servedAtRest, x.a.largest+b.forgotten)+shares)
+			}
+		},
+	},
+
+	// Headers.
+	{
+		excuse.Guide("Limit: the former one", "While the files differ, each node's headers show the limit in its own "+
+			"file, even if it enforces another."),
+		func(x *exchange, b *bounds) { b.otherLimit = x.before.Requests },
+	},
+	{
+		excuse.Rules("Remaining: after a change of the limit",
+			"After a limit has changed, they may be off by the difference until the node next asks the authority."),
+		func(x *exchange, b *bounds) {
+			b.leastShown -= x.a.shifted
+			b.mostShown += x.a.shifted
+		},
+	},
+	{
+		excuse.Rules("Remaining: lacks a rejected cost", "For a moment after a costly request was rejected, they may "+
+			"lack the tokens that its node had collected for it."),
+		func(x *exchange, b *bounds) {
+			if x.a.justRejected(x.r.At) {
+				b.leastShown -= x.a.rejected.cost
+			}
+		},
+	},
+	{
+		excuse.Rules("Remaining: counts uses twice", remainingIsApproximate),
+		func(x *exchange, b *bounds) {
+			b.leastShown -= min(x.a.recentCost, int64(x.g.nodes-1)*percentOf(x.now.Requests))
+		},
+	},
+	{
+		excuse.Rules("Remaining: lags", remainingIsApproximate),
+		func(x *exchange, b *bounds) { b.mostShown += x.a.recentCost },
+	},
+	{
+		excuse.Rules("Remaining: within 5 %", remainingIsNear),
+		func(x *exchange, b *bounds) {
+			b.leastShown -= x.now.Requests / 20
+			b.mostShown += x.now.Requests / 20
+		},
+	},
+	{
+		excuse.Rules("Remaining: anything in a fault", remainingIsNear),
+		func(x *exchange, b *bounds) {
+			if b.inFault {
+				b.leastShown = 0
+				b.mostShown = x.r.Limit
+			}
+		},
+	},
+}
+
+// unbilled is the last excuse of the ledger, and the only one for an invoice. It applies after any fault.
+var unbilled = excuse.Excuse{Name: "overage is not billed after a fault", Page: "guides/plans.md", Sentences: []string{
+	separateCounts, "As many requests are served from the overage without being billed.",
+}}
+
+const (
+	// remainingLag is how long the uses at one node may be missing in the headers of another: a batch and a gossip.
+	remainingLag = 3200 * time.Millisecond
+	// reclaimAfter is how long a new authority leaves its lease to a crashed node that is not running.
+	reclaimAfter = 25 * time.Second
+)
+
+// shareIsSpent reports whether the request does not fit into its node's part of the tokens that were free.
+func (x *exchange) shareIsSpent() bool {
+	wasFree := min(x.r.Limit, x.allowance()-x.a.served+x.r.Lent)
+	return x.r.Lent > 0 && x.r.Lent+x.q.Cost > wasFree/int64(x.g.nodes)
+}

@@ -1,0 +1,54 @@
+package sim
+
+import (
+	"iter"
+	"runtime"
+	"testing"
+	"time"
+
+	"sluice/internal/testkit/long"
+)
+
+// The generators' shares of a long run, which add up to 1.
+const (
+	triplesShare    = 0.30
+	livesShare      = 0.12
+	roughLivesShare = 0.14
+	monthsShare     = 0.05
+	strictShare     = 0.08
+	availableShare  = 0.10
+	recoveryShare   = 0.05
+	drainsShare     = 0.04
+	rollCallsShare  = 0.03
+	calendarShare   = 0.03
+	overdraftsShare = 0.02
+	singleKeysShare = 0.03
+	sameRunShare    = 0.01
+)
+
+// onTwoCores lets a generator run beside another one in a long run, and returns its share of the time on its core.
+func onTwoCores(t *testing.T, share float64) float64 {
+	if long.On() {
+		t.Parallel()
+	}
+	return share * float64(min(2, runtime.GOMAXPROCS(0)))
+}
+
+// seeds returns the seeds of a generator. A short run has count of them, from 0 on.
+func seeds(t *testing.T, count int, share float64) iter.Seq[uint64] {
+	return long.Seeds(t, long.Plan{Count: count, Share: onTwoCores(t, share)})
+}
+
+// variants returns all in a long run, and otherwise few.
+func variants[T any](all []T, few ...T) []T { return long.Size(few, all) }
+
+// allVariantsIn is the length of a run that plays all variants. They then take a small part of its time.
+const allVariantsIn = 30 * time.Minute
+
+// sampleUnless lets a long run skip a variant, unless a short run has it too.
+func sampleUnless(t *testing.T, isShort bool) {
+	t.Helper()
+	if !isShort {
+		long.Sample(t, allVariantsIn)
+	}
+}
