@@ -408,9 +408,9 @@ func TestAFailedReloadLeavesNothingBehind(t *testing.T) {
 	t.Logf("%d steps", len(steps))
 }
 
-// upgradeStride says that one in so many steps of an upgrade fails, because each needs a process. With the build tag
-// drills, all do.
-var upgradeStride = 4
+// upgradeStride says that one in so many steps of an upgrade fails, because each needs a process. In a long run,
+// all do.
+var upgradeStride = long.Size(4, 1)
 
 func TestAFailedUpgradeLeavesNothingBehind(t *testing.T) {
 	race.Skip(t)

@@ -2,7 +2,6 @@ package node
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -28,11 +27,6 @@ import (
 	"sluice/tenant/store"
 )
 
-var (
-	generatedSeed  = flag.Uint64("seed", 0, "of the generated files and policies")
-	generatedEdits = flag.Int("edits", 500, "how many edits of the file are tried")
-)
-
 const generatedBase = `
 auth: {api_keys: {}, issuers: [{issuer: "http://127.0.0.1:1/", audience: a, tenant_claim: org_id}]}
 waf: {mode: "off"}
@@ -51,6 +45,13 @@ routes:
 func TestValidFilesAndPoliciesMeetNoBug(t *testing.T) {
 	long.Test(t)
 	race.Skip(t)
+	for seed := range long.Seeds(t, long.Plan{Count: 1, Share: 0.4}) {
+		playEdits(t, seed)
+	}
+}
+
+func playEdits(t *testing.T, seed uint64) {
+	edits := long.Size(500, 2000)
 	var bugs strings.Builder // package step logs them
 	defer slog.SetDefault(slog.Default())
 	slog.SetDefault(slog.New(slog.NewTextHandler(&bugs, &slog.HandlerOptions{Level: slog.LevelError})))
@@ -63,7 +64,7 @@ func TestValidFilesAndPoliciesMeetNoBug(t *testing.T) {
 	must.Do(problems.Err())
 	a := must.Get(newApp(inForce, slog.New(slog.DiscardHandler), new(slog.LevelVar), Options{Chain: &upgrade.Chain{}}))
 	defer a.policies.Store.Close()
-	g := &generator{Rand: rand.New(rand.NewPCG(*generatedSeed, 0))}
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
 	must.Do(json.Unmarshal(conf.Schema(), &g.schema))
 
 	var file, last []byte
@@ -75,7 +76,7 @@ func TestValidFilesAndPoliciesMeetNoBug(t *testing.T) {
 		}
 	}()
 	applied, settings := 0, map[string]bool{}
-	for i := 0; i < *generatedEdits && bugs.Len() == 0; i++ {
+	for i := 0; i < edits && bugs.Len() == 0; i++ {
 		if i%200 == 0 {
 			file = []byte(generatedBase)
 		}
@@ -109,9 +110,9 @@ func TestValidFilesAndPoliciesMeetNoBug(t *testing.T) {
 			a.gateway.Buckets(tenant, oneOf(g, generatedNames...))
 		}
 	}
-	t.Logf("seed %d: %d valid files with %d different settings, and %d policies", *generatedSeed, applied, len(settings), 4*applied)
-	if applied < *generatedEdits/5 {
-		t.Errorf("only %d of %d files were valid", applied, *generatedEdits)
+	t.Logf("seed %d: %d valid files with %d different settings, and %d policies", seed, applied, len(settings), 4*applied)
+	if applied < edits/5 {
+		t.Errorf("only %d of %d files were valid", applied, edits)
 	}
 }
 

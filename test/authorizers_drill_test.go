@@ -19,13 +19,16 @@ import (
 	"sluice/internal/testkit"
 )
 
-// These tests need traefik, oauth2-proxy and opa, which make nightly installs from conda-forge.
+// program returns the path of traefik, oauth2-proxy or opa.
+func program(t *testing.T, name string) string {
+	return filepath.Join(testkit.Environment(t, "authorizers"), "bin", name)
+}
 
 // TestAuthorizersBesideTraefik is TestAuthorizersBesideNginx for forwardAuth.
 func TestAuthorizersBesideTraefik(t *testing.T) {
 	compareAuthorizers(t, "traefik", "*.yml", func(t *testing.T, text string) *doors {
 		d := newDoors(t)
-		p := startListening(t, d.addresses["http"], "traefik", "--entryPoints.web.address="+d.addresses["http"],
+		p := startListening(t, d.addresses["http"], program(t, "traefik"), "--entryPoints.web.address="+d.addresses["http"],
 			"--providers.file.filename="+tempFile(t, "dynamic.yml", text),
 			"--global.checkNewVersion=false", "--global.sendAnonymousUsage=false")
 		client := testkit.NewClient(t, "http://"+d.addresses["http"])
@@ -75,7 +78,7 @@ func authorizationExample(t *testing.T, heading, language string) string {
 func TestAuthorizerOAuth2Proxy(t *testing.T) {
 	w, address := startWitnesses(t), testkit.FreeAddr(t)
 	hash := sha1.Sum([]byte("secret")) // the format of htpasswd
-	startListening(t, address, "oauth2-proxy", "--http-address="+address, "--reverse-proxy", "--set-xauthrequest",
+	startListening(t, address, program(t, "oauth2-proxy"), "--http-address="+address, "--reverse-proxy", "--set-xauthrequest",
 		"--provider=github", "--client-id=unused", "--client-secret=unused", "--email-domain=*",
 		"--cookie-secret=0123456789abcdef", "--cookie-secure=false", "--whitelist-domain=shop.example.com",
 		"--htpasswd-file="+tempFile(t, "users", "ann:{SHA}"+base64.StdEncoding.EncodeToString(hash[:])+"\n"))
@@ -117,7 +120,7 @@ func TestAuthorizerOAuth2Proxy(t *testing.T) {
 // TestAuthorizerOPA runs the manual's example with the real OPA.
 func TestAuthorizerOPA(t *testing.T) {
 	w, address, tokens := startWitnesses(t), testkit.FreeAddr(t), newIssuer(t)
-	opa := startListening(t, address, "opa", "run", "--server", "--skip-version-check", "--addr", address,
+	opa := startListening(t, address, program(t, "opa"), "run", "--server", "--skip-version-check", "--addr", address,
 		tempFile(t, "gateway.rego", authorizationExample(t, "Open Policy Agent", "rego")))
 	d := startImported(t, strings.NewReplacer("127.0.0.1:8000", w.words.Replace("APP"), "127.0.0.1:8181", address).
 		Replace(authorizationExample(t, "Open Policy Agent", "yaml"))+"listeners: [{address: ':80'}]\n"+

@@ -3,7 +3,6 @@
 package test
 
 import (
-	"cmp"
 	"net"
 	"os"
 	"path/filepath"
@@ -65,7 +64,7 @@ func TestAGreedyTenantDoesNotDelayOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := testkit.Start(t, testkit.Command{
-		Path: cmp.Or(os.Getenv(testkit.EnvPython), "/usr/bin/python3"),
+		Path: testkit.Python(t),
 		Args: []string{"-B", "-m", "uvicorn", "reports:app", "--port", port, "--no-access-log"}, Dir: dir,
 	})
 	p.WaitOutput("Uvicorn running", time.Minute)

@@ -257,7 +257,7 @@ func checkNoCanary(t *testing.T, mode string) {
 			target := g.URL + to + p.path + "?" + p.query
 			if strings.Contains(to, "%zz") { // the client library refuses a malformed URL
 				raw := p.method + " " + to + p.path + "?" + p.query + " HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: 0\r\nX-Note: " + p.header.Get("X-Note") + "\r\n\r\n"
-				testkit.Raw(t, strings.TrimPrefix(g.URL, "http://"), raw, timeLimit(5*time.Second))
+				testkit.Raw(t, strings.TrimPrefix(g.URL, "http://"), raw, testkit.Timeout)
 				continue
 			}
 			status, _ := ask(p.method, target, p.body, p.header)

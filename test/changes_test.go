@@ -5,7 +5,6 @@ package test
 import (
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -21,12 +20,8 @@ import (
 	"sluice/cmd/cli"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/node/admin"
-)
-
-var (
-	changeRounds = flag.Int("changes.rounds", 1, "rounds of random options in TestAChangeChangesOnlyWhatItNames")
-	changeSeed   = flag.Uint64("changes.seed", 1, "seed of its states and options")
 )
 
 const (
@@ -356,11 +351,11 @@ func TestAChangeChangesOnlyWhatItNames(t *testing.T) {
 	t.Parallel()
 	g := testkit.StartGateway(t, changesConfig, nil)
 	w := &changesWorld{
-		t: t, random: rand.New(rand.NewPCG(*changeSeed, 0)), url: g.AdminURL, client: testkit.NewClient(t, g.AdminURL),
+		t: t, random: rand.New(rand.NewPCG(long.Seed(t, 1), 0)), url: g.AdminURL, client: testkit.NewClient(t, g.AdminURL),
 	}
 	dryRuns := checkCasesAreComplete(t)
 	effective := map[*changeCase]bool{}
-	for round := range 1 + *changeRounds {
+	for round := range 1 + long.Size(1, 10) { // the first one has no random options
 		w.populate()
 		for _, c := range changeCases {
 			tries := [][]string{nil}

@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"sluice/internal/testkit"
 )
@@ -113,15 +112,15 @@ listen tls2
 		}
 	}
 	// The PROXY header has priority over an X-Forwarded-For of the client.
-	raw := testkit.Raw(t, plain, "PROXY TCP4 203.0.113.7 10.0.0.1 1024 80\r\nGET / HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: 1.2.3.4\r\nConnection: close\r\n\r\n", timeLimit(time.Second))
+	raw := testkit.Raw(t, plain, "PROXY TCP4 203.0.113.7 10.0.0.1 1024 80\r\nGET / HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: 1.2.3.4\r\nConnection: close\r\n\r\n", testkit.Timeout)
 	if !strings.HasSuffix(raw, "203.0.113.7") {
 		t.Errorf("a client behind a balancer that claims another address: %s", raw)
 	}
-	raw = testkit.Raw(t, plain, "PROXY TCP4 203.0.113.66 10.0.0.1 1024 80\r\nGET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n", timeLimit(time.Second))
+	raw = testkit.Raw(t, plain, "PROXY TCP4 203.0.113.66 10.0.0.1 1024 80\r\nGET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n", testkit.Timeout)
 	if !strings.HasPrefix(raw, "HTTP/1.1 403") {
 		t.Errorf("a banned client behind a balancer: %s", raw)
 	}
-	if raw := testkit.Raw(t, plain, "GET / HTTP/1.1\r\nHost: a\r\n\r\n", timeLimit(time.Second)); raw != "" {
+	if raw := testkit.Raw(t, plain, "GET / HTTP/1.1\r\nHost: a\r\n\r\n", testkit.Timeout); raw != "" {
 		t.Errorf("without a header: %s", raw)
 	}
 	metrics := string(testkit.NewClient(t, g.AdminURL).Get("/metrics").Want(200).Body)
@@ -136,7 +135,7 @@ func TestUntrustedPROXYHeadersAreRefused(t *testing.T) {
 	t.Parallel()
 	g, _ := startForConnections(t, ", proxy_protocol: true, trusted_proxies: [192.0.2.0/24]")
 	plain := strings.TrimPrefix(g.URL, "http://")
-	if raw := testkit.Raw(t, plain, "PROXY TCP4 203.0.113.7 10.0.0.1 1024 80\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\n", timeLimit(time.Second)); !strings.HasPrefix(raw, "HTTP/1.1 400") {
+	if raw := testkit.Raw(t, plain, "PROXY TCP4 203.0.113.7 10.0.0.1 1024 80\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\n", testkit.Timeout); !strings.HasPrefix(raw, "HTTP/1.1 400") {
 		t.Errorf("%s", raw)
 	}
 	if got := g.Client(t).Get("/").Want(200); string(got.Body) != "127.0.0.1" {

@@ -22,7 +22,26 @@ import (
 	"sluice/internal/atomicfile"
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
+
+// A budget, and how long its clients go on after the last admission. In a short run it is spent within seconds. In a
+// long one it lasts beyond a failover, and the clients go on until a dead node's holds have been reclaimed.
+var (
+	drillBudget = long.Size[int64](60_000, 1_000_000)
+	budgetQuiet = long.Size(2*time.Second, 12*time.Second)
+)
+
+// A short run plays only the first of budgetDrills.
+var budgetDrills = []budgetDrill{
+	{partition: "strict", hold: "max_tokens", kill: true},
+	{partition: "strict", hold: "max_tokens", kill: true, redis: true},
+	{partition: "available", hold: "recent"},
+	{partition: "available", hold: "max_tokens"},
+	{partition: "available", hold: "recent", kill: true},
+	{partition: "available", hold: "recent", kill: true, redis: true},
+	{partition: "available", hold: "max_tokens", kill: true},
+}
 
 // The tokens of a model's prompts, of each event, and of its longest answer.
 const (
@@ -139,7 +158,7 @@ func (c *budgetClients) run(f *testCluster, bearer string, rnd *rand.Rand) {
 // The bounds are those of docs/internals/leases.md.
 func TestABudgetHoldsUnderStreamingClients(t *testing.T) {
 	t.Parallel()
-	for _, d := range budgetDrills {
+	for _, d := range long.Size(budgetDrills[:1], budgetDrills) {
 		t.Run(fmt.Sprintf("%s,%s,kill=%v,redis=%v", d.partition, d.hold, d.kill, d.redis), func(t *testing.T) {
 			service := &model{pause: func() { time.Sleep(40 * time.Millisecond) }}
 			f := startTestCluster(t, testClusterOptions{
@@ -168,7 +187,7 @@ func TestABudgetHoldsUnderStreamingClients(t *testing.T) {
 			clients.Wait()
 
 			const mostHeld = 50 + mostTokens // a body has less than 50 bytes
-			least, most := int64(drillBudget-mostHeld), int64(drillBudget)
+			least, most := drillBudget-mostHeld, drillBudget
 			if d.hold == "recent" {
 				most += streamingClients*(promptTokens+mostTokens) + 3*drillBudget/200
 			}

@@ -17,9 +17,13 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
 	"sluice/tenant/store"
 )
+
+// TestCustomerDomainsInACluster adds so many domains, four for each tenant, and allows so many orders in five seconds.
+var customerDomains, customerOrders = long.Size(24, 2000), long.Size(10, 25)
 
 // TestCustomerDomainsInACluster adds domains on three nodes while clients visit those that are finished. The node that
 // orders is killed, and its successor is upgraded. Limits are low, and one domain fails again and again.
@@ -81,7 +85,7 @@ func (v *visitors) run(ctx context.Context, t *testing.T) {
 // await waits until so many domains are finished, for as long as more become so.
 func (v *visitors) await(t *testing.T, count int) {
 	t.Helper()
-	for progress := time.Now(); len(v.finished) < count; time.Sleep(max(200*time.Millisecond, customerDomains*time.Millisecond)) {
+	for progress := time.Now(); len(v.finished) < count; time.Sleep(max(200*time.Millisecond, time.Duration(customerDomains)*time.Millisecond)) {
 		n := v.nodes[0]
 		if time.Since(progress) > testkit.Timeout {
 			t.Fatalf("%d domains are finished, want %d:\n%s", len(v.finished), count, n.Output())

@@ -1,4 +1,4 @@
-//go:build integration && drills
+//go:build integration
 
 package test
 
@@ -22,12 +22,14 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/tenant/store"
 )
 
 // TestCustomerDomainsTenThousand prints what 10,000 finished domains cost a node, beside a node with one. The
 // certificates are written to the database, not ordered.
 func TestCustomerDomainsTenThousand(t *testing.T) {
+	long.Only(t, "large")
 	for _, count := range []int{1, 10_000} {
 		t.Run(strconv.Itoa(count), func(t *testing.T) {
 			p := newPlatform(t)

@@ -16,7 +16,6 @@ import (
 
 // availabilityDrill is a fault during which tenants below their quota are served.
 type availabilityDrill struct {
-	name  string
 	nodes int
 	redis bool
 	fault func(t *testing.T, f *testCluster)
@@ -54,53 +53,56 @@ func (m *member) rename(t *testing.T, name string) {
 // authority grants nothing before it knows what was used.
 const mostNearQuota = 0.02
 
-// TestDrillsRefuseNobodyBelowTheQuota tests the mode available with tenants at 30 % and at 80 % of their quota.
+// TestDrillsRefuseNobodyBelowTheQuota tests the mode available with one fault. test/drills has the others.
 func TestDrillsRefuseNobodyBelowTheQuota(t *testing.T) {
 	waitsOutWindows(t)
-	for _, d := range availabilityDrills {
-		t.Run(d.name, func(t *testing.T) {
-			t.Parallel()
-			f := startTestCluster(t, testClusterOptions{nodes: d.nodes, redis: d.redis, partition: "available"})
-			// The third tenant uses all that it can get, up to the bound of this mode.
-			l := f.send(
-				flow{"hot", hotLimit, .3 * hotLimit / 10}, flow{"hot", hotLimit, .8 * hotLimit / 10},
-				flow{"hot", hotLimit, 3 * hotLimit / 10},
-			)
-			l.awaitAdmissions(t, 20)
-			testkit.Eventually(t, takeover, func() error { return l.sentFor(tierWindow) })
-			began := l.now()
-			d.fault(t, f)
-			broken := l.now()
-			testkit.Eventually(t, takeover, func() error { return l.sentFor(broken + tierWindow) })
-			answers := l.end()
-			var sent, refused [2]int // requests of the tenants below their quotas
-			for _, a := range answers {
-				if a.from < began || a.down || a.tenant == 2 {
-					continue
-				}
-				sent[a.tenant]++
-				if a.status == http.StatusOK {
-					continue
-				}
-				refused[a.tenant]++
-				t.Logf("tenant %d at %s after %v: status %d, %v", a.tenant, a.node.Name, (a.from - began).Round(time.Second), a.status, a.err)
-				if a.status != http.StatusTooManyRequests {
-					t.Errorf("a request failed with status %d", a.status)
-				}
-			}
-			peak := judge(answers, 2, tierWindow).peak
-			t.Logf("%d of %d refused; %.0f tokens of the nodes' shares; at most %d of %d in a window", refused, sent,
-				f.running().metric("sluice_limit_share_total"), peak, hotLimit)
-			if refused[0] > 0 {
-				t.Errorf("%d requests of a tenant at 30 %% of its quota were refused", refused[0])
-			}
-			if float64(refused[1]) > mostNearQuota*float64(sent[1]) {
-				t.Errorf("%d of %d requests of a tenant at 80 %% of its quota were refused", refused[1], sent[1])
-			}
-			if peak > 2*hotLimit {
-				t.Errorf("%d admitted within a window, the bound is twice %d", peak, hotLimit)
-			}
-		})
+	t.Run("two nodes are replaced by new names", func(t *testing.T) {
+		t.Parallel()
+		availabilityDrill{nodes: 2, fault: replaceAll}.play(t)
+	})
+}
+
+// play sends requests at 30 % and at 80 % of a quota before, during and after the fault, and judges the answers.
+func (d availabilityDrill) play(t *testing.T) {
+	f := startTestCluster(t, testClusterOptions{nodes: d.nodes, redis: d.redis, partition: "available"})
+	// The third tenant uses all that it can get, up to the bound of this mode.
+	l := f.send(
+		flow{tier: "hot", limit: hotLimit, rate: .3 * hotLimit / 10}, flow{tier: "hot", limit: hotLimit, rate: .8 * hotLimit / 10},
+		flow{tier: "hot", limit: hotLimit, rate: 3 * hotLimit / 10},
+	)
+	l.awaitAdmissions(t, 20)
+	testkit.Eventually(t, takeover, func() error { return l.sentFor(tierWindow) })
+	began := l.now()
+	d.fault(t, f)
+	broken := l.now()
+	testkit.Eventually(t, takeover, func() error { return l.sentFor(broken + tierWindow) })
+	answers := l.end()
+	var sent, refused [2]int // requests of the tenants below their quotas
+	for _, a := range answers {
+		if a.from < began || a.down || a.tenant == 2 {
+			continue
+		}
+		sent[a.tenant]++
+		if a.status == http.StatusOK {
+			continue
+		}
+		refused[a.tenant]++
+		t.Logf("tenant %d at %s after %v: status %d, %v", a.tenant, a.node.Name, (a.from - began).Round(time.Second), a.status, a.err)
+		if a.status != http.StatusTooManyRequests {
+			t.Errorf("a request failed with status %d", a.status)
+		}
+	}
+	peak := judge(answers, 2, tierWindow).peak
+	t.Logf("%d of %d refused; %.0f tokens of the nodes' shares; at most %d of %d in a window", refused, sent,
+		f.running().metric("sluice_limit_share_total"), peak, hotLimit)
+	if refused[0] > 0 {
+		t.Errorf("%d requests of a tenant at 30 %% of its quota were refused", refused[0])
+	}
+	if float64(refused[1]) > mostNearQuota*float64(sent[1]) {
+		t.Errorf("%d of %d requests of a tenant at 80 %% of its quota were refused", refused[1], sent[1])
+	}
+	if peak > 2*hotLimit {
+		t.Errorf("%d admitted within a window, the bound is twice %d", peak, hotLimit)
 	}
 }
 

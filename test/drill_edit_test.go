@@ -1,4 +1,4 @@
-//go:build integration && drills
+//go:build integration
 
 package test
 

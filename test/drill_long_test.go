@@ -1,4 +1,4 @@
-//go:build integration && drills
+//go:build integration
 
 package test
 
@@ -50,7 +50,6 @@ func (c *testCluster) stayDead(m *member, atLeast time.Duration) {
 	time.Sleep(time.Until(until))
 }
 
-// longDrills take several minutes. make drills runs them.
 var longDrills = []drill{
 	{name: "redis refuses", redis: true, break_: untilOwnersTakeOver(func(f *testCluster) { f.redis.Set(testkit.Refuse) }), fix: fixRedis},
 	{name: "redis closes", redis: true, break_: untilOwnersTakeOver(func(f *testCluster) { f.redis.Set(testkit.Close) }), fix: fixRedis},
@@ -142,14 +141,15 @@ func pauseFor20s(_ *testing.T, f *testCluster) {
 }
 
 // TestLongDrills runs the long drills, three at a time.
-func TestLongDrills(t *testing.T) { runDrills(t, longDrills) }
+func TestLongDrills(t *testing.T) { runDrills(t, longDrills, choose) }
 
 // TestTheStrictModeRefusesOnTheSmallerSide: a node without Redis that is partitioned from the majority admits nothing
 // after it is fenced.
 func TestTheStrictModeRefusesOnTheSmallerSide(t *testing.T) {
+	choose(t)
 	t.Parallel()
 	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict"})
-	l := f.send(flow{"hot", hotLimit, 1.5 * hotLimit / 10})
+	l := f.send(flow{tier: "hot", limit: hotLimit, rate: 1.5 * hotLimit / 10})
 	l.awaitAdmissions(t, 20)
 	cutGossip(f)
 	awaitFence(t, f.nodes[0])
@@ -167,9 +167,10 @@ func TestTheStrictModeRefusesOnTheSmallerSide(t *testing.T) {
 // own share of each limit, here a third. So all nodes together admit less than twice the limit. This ends with the
 // partition.
 func TestTheAvailableModeServesOnTheSmallerSide(t *testing.T) {
+	choose(t)
 	t.Parallel()
 	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "available"})
-	l := f.send(flow{"hot", 2 * hotLimit, 3 * hotLimit / 10}) // verdict allows twice the limit
+	l := f.send(flow{tier: "hot", limit: 2 * hotLimit, rate: 3 * hotLimit / 10}) // verdict allows twice the limit
 	l.awaitAdmissions(t, 20)
 	cutGossip(f)
 	awaitFence(t, f.nodes[0])

@@ -1,4 +1,4 @@
-//go:build integration && drills
+//go:build integration
 
 package test
 
@@ -15,6 +15,7 @@ import (
 
 // Three of seven nodes die, and with them all copies of some quotas.
 func TestStrictClosesLostQuotasUntilAnOperatorLiftsTheLoss(t *testing.T) {
+	choose(t)
 	c := startTestCluster(t, testClusterOptions{
 		nodes: 7, partition: "strict", more: "\n  hourly: {requests: 1000, per: 1h}",
 	})

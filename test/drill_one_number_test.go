@@ -1,4 +1,4 @@
-//go:build integration && drills
+//go:build integration
 
 package test
 
@@ -39,11 +39,15 @@ type oneNumber struct {
 // TestDrillsShowOneNumber reads what a tenant has used in every place and on every node, ten seconds after each fault.
 // The faults come right after requests, so that nodes have uses that they have not reported.
 func TestDrillsShowOneNumber(t *testing.T) {
-	for _, redis := range []bool{false, true} {
-		t.Run(fmt.Sprint("redis ", redis), func(t *testing.T) {
+	for _, c := range []struct {
+		redis     bool
+		partition string
+	}{{false, "strict"}, {true, "strict"}, {false, "available"}, {true, "available"}} {
+		t.Run(fmt.Sprint("redis ", c.redis, ", ", c.partition), func(t *testing.T) {
+			choose(t)
 			t.Parallel()
 			f := startTestCluster(t, testClusterOptions{
-				nodes: 3, redis: redis, partition: drillPartition, routes: oneNumberRoute, more: oneNumberMore,
+				nodes: 3, redis: c.redis, partition: c.partition, routes: oneNumberRoute, more: oneNumberMore,
 				service: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 					w.Header().Set("X-Cost", "1")
 					io.WriteString(w, "ok")

@@ -1,4 +1,4 @@
-//go:build integration && drills
+//go:build integration
 
 package test
 
@@ -11,5 +11,5 @@ func TestMoreRedisDrills(t *testing.T) {
 			[]any{"config", "set", "min-replicas-to-write", "0"}),
 		readOnlyRedis("the user may not write", []any{"acl", "setuser", "default", "-hset"},
 			[]any{"acl", "setuser", "default", "+hset"}),
-	})
+	}, choose)
 }

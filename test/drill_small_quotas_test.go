@@ -1,4 +1,4 @@
-//go:build integration && drills
+//go:build integration
 
 package test
 
@@ -120,10 +120,8 @@ func TestDrillsWithSmallQuotas(t *testing.T) {
 	const before, lasts = 20 * time.Second, 85 * time.Second
 	redisd.SilenceClientLog()
 	for _, d := range smallQuotaDrills {
-		if d.partition != drillPartition {
-			continue
-		}
-		t.Run(d.name, func(t *testing.T) {
+		t.Run(d.name+", "+d.partition, func(t *testing.T) {
+			choose(t)
 			t.Parallel()
 			lastSluice(t) // it may take minutes to build
 			c, network := d.start(t)

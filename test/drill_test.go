@@ -11,13 +11,14 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // drill is a fault in a cluster of three nodes while clients send, and what may happen during it.
 type drill struct {
 	name      string
 	redis     bool
-	partition string // default: drillPartition
+	partition string // default: each of partitions
 	// redisSettings starts another kind of Redis and returns the members of the section redis for it. nil: none.
 	redisSettings func(t *testing.T) string
 	// break_ causes the fault and returns when the cluster has recovered from it. fix ends the fault and returns when
@@ -174,28 +175,49 @@ func (c *testCluster) others(but *member) (list []*member) {
 // recovers by itself.
 func TestDrills(t *testing.T) {
 	waitsOutWindows(t)
-	runDrills(t, shortDrills)
+	runDrills(t, shortDrills, nil)
 }
 
-func runDrills(t *testing.T, drills []drill) {
+// partitions returns the modes of the nodes in a drill that sets none.
+func partitions() []string { return long.Size([]string{"strict"}, []string{"strict", "available"}) }
+
+// inEachMode returns the drills with one copy for each mode of those that set none.
+func inEachMode(drills []drill) (all []drill) {
+	for _, d := range drills {
+		if d.partition != "" {
+			all = append(all, d)
+			continue
+		}
+		for i, partition := range partitions() {
+			d.partition = partition
+			if i > 0 {
+				d.name += ", " + partition
+			}
+			all = append(all, d)
+		}
+	}
+	return all
+}
+
+// drillTail is how long clients continue after the recovery.
+const drillTail = 4 * time.Second
+
+// runDrills plays each drill as a parallel subtest. choose may skip it; nil skips none.
+func runDrills(t *testing.T, drills []drill, choose func(*testing.T)) {
 	var decisions atomic.Int64
 	t.Cleanup(func() { t.Logf("%d decisions in all drills", decisions.Load()) })
-	for _, d := range drills {
+	for _, d := range inEachMode(drills) {
 		t.Run(d.name, func(t *testing.T) {
-			t.Parallel()
-			if d.partition == "" {
-				d.partition = drillPartition
+			if choose != nil {
+				choose(t)
 			}
+			t.Parallel()
 			o := testClusterOptions{nodes: 3, redis: d.redis, partition: d.partition}
 			if d.redisSettings != nil {
 				o.redisSettings = d.redisSettings(t)
 			}
 			f := startTestCluster(t, o)
-			flows := []flow{{"hot", hotLimit, 3 * hotLimit / 10}, {"calm", calmLimit, .3 * calmLimit / 10}}
-			for range drillTenants - 1 {
-				flows = append(flows, flows[0])
-			}
-			l := f.send(flows...)
+			l := f.send(flow{tier: "hot", limit: hotLimit, rate: 3 * hotLimit / 10}, flow{tier: "calm", limit: calmLimit, rate: .3 * calmLimit / 10})
 			l.awaitSpent(t, 0) // the worst moment to lose the counts
 			began := l.now()
 			d.break_(t, f)

@@ -62,7 +62,7 @@ func TestMalformedRequestsNeverReachTheService(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := reached.Load()
-			got := testkit.Raw(t, addr, c.request, timeLimit(3*time.Second))
+			got := testkit.Raw(t, addr, c.request, testkit.Timeout)
 			if !strings.HasPrefix(got, "HTTP/1.1 "+c.status+" ") && !strings.HasPrefix(got, "HTTP/1.0 "+c.status+" ") {
 				t.Errorf("want %s, got %.200q", c.status, got)
 			}
@@ -82,7 +82,7 @@ func TestMalformedRequestsNeverReachTheService(t *testing.T) {
 		"NUL in a chunk extension":  "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n1;a=\x00\r\na\r\n0\r\n\r\nGET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := testkit.Raw(t, addr, request, timeLimit(3*time.Second))
+			got := testkit.Raw(t, addr, request, testkit.Timeout)
 			if strings.Count(got, "HTTP/1.1 ") != 1 || !strings.HasPrefix(got, "HTTP/1.1 400 ") {
 				t.Errorf("got %q", got)
 			}

@@ -20,6 +20,7 @@ import (
 	"sluice/internal/issuer/issuertest"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/node/admin/usageapi"
 )
 
@@ -86,7 +87,7 @@ func TestEachEndingIsPaidAsTheGuideSays(t *testing.T) {
 	provider := issuertest.Start(t, issuer.Options{})
 	config := endingsConfig(provider, service.URL, "http://"+testkit.FreeAddr(t))
 	s := startShop(t, config, testkit.Sluice(t))
-	random := rand.New(rand.NewPCG(*firstSeed, 0))
+	random := rand.New(rand.NewPCG(long.Seed(t, 1), 0))
 	random.Shuffle(len(s.Nodes), func(i, j int) { s.Nodes[i], s.Nodes[j] = s.Nodes[j], s.Nodes[i] })
 
 	// begin begins the exchanges with these endings, and returns them when they wait for their end.
@@ -184,7 +185,7 @@ func (s *shop) checkPayments(exchanges []*plannedExchange) {
 			return got == want
 		})
 		if len(wrong) > 0 {
-			return fmt.Errorf("seed %d: requests, served, cost, overage, limit, both exports:\n%s", *firstSeed, strings.Join(wrong, "\n"))
+			return fmt.Errorf("requests, served, cost, overage, limit, both exports:\n%s", strings.Join(wrong, "\n"))
 		}
 		return nil
 	})

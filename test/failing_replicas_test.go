@@ -3,10 +3,8 @@
 package test
 
 import (
-	"cmp"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -45,7 +43,7 @@ func TestFailingReplicasAreLeftAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := testkit.Start(t, testkit.Command{
-			Path: cmp.Or(os.Getenv(testkit.EnvPython), "/usr/bin/python3"),
+			Path: testkit.Python(t),
 			Args: []string{"-B", "-m", "uvicorn", "--app-dir", filepath.Join(testkit.Root(t), "loadtest/faults"), "replica:app", "--port", port, "--no-access-log"},
 			Env:  []string{"FAULT=" + fault},
 		})

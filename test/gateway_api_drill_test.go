@@ -1,11 +1,10 @@
-//go:build integration && drills
+//go:build integration
 
 package test
 
 import (
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"net"
 	"net/http"
@@ -18,10 +17,9 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/test/internal/kubetest"
 )
-
-var routeCounts = flag.String("routes", "100,5000,40000", "the numbers of routes among which a change is measured")
 
 // changeBench is a gateway among routes that each have a hostname, a Service and a pod.
 type changeBench struct {
@@ -36,12 +34,9 @@ type changeBench struct {
 // TestGatewayAPICostOfAChange reports the processor time and the allocations of a gateway for one change, and its memory,
 // with few and with many routes.
 func TestGatewayAPICostOfAChange(t *testing.T) {
-	for count := range strings.SplitSeq(*routeCounts, ",") {
-		t.Run(count, func(t *testing.T) {
-			routes, err := strconv.Atoi(count)
-			if err != nil {
-				t.Fatal(err)
-			}
+	long.Only(t, "large")
+	for _, routes := range []int{100, 5000, 40_000} {
+		t.Run(strconv.Itoa(routes), func(t *testing.T) {
 			b := startChangeBench(t, routes)
 			b.logMemory("after the start")
 			b.measure("an endpoint", 200, func(i int) {
@@ -182,6 +177,7 @@ func (m *apiServerMock) allRoutesHaveStatus() error {
 // TestGatewayAPIMemory lets one namespace ask for far more than it may have, and reports the most memory that a gateway
 // with the chart's limit then needs.
 func TestGatewayAPIMemory(t *testing.T) {
+	long.Only(t, "large")
 	t.Setenv("GOMEMLIMIT", "410MiB") // what sluice takes of 512 MiB
 	list := func(n int, format string) string {
 		var items []string

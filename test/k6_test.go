@@ -38,6 +38,12 @@ routes: [{path: /api/*, service: items, strip: /api}]
 logs: {access: {file: "{{.Dir}}/access.log"}}
 `
 
+func needK6(t *testing.T) {
+	if _, err := os.Stat(filepath.Join(testkit.Root(t), "bin/k6")); err != nil {
+		t.Fatal("This test needs k6: run make bin/k6.")
+	}
+}
+
 // runK6 runs a script with nothing but environment variables. It returns the exit code and the output.
 func runK6(t *testing.T, script string, env map[string]string) (code int, output string) {
 	root := testkit.Root(t)
@@ -48,7 +54,7 @@ func runK6(t *testing.T, script string, env map[string]string) (code int, output
 	}
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {
-		t.Errorf("%s: %v; make bin/k6 builds it", script, err)
+		t.Errorf("%s: %v", script, err)
 		return -1, ""
 	}
 	return cmd.ProcessState.ExitCode(), string(out)
@@ -118,6 +124,7 @@ func lossyGateway(t *testing.T) string {
 // TestLoadScripts runs every k6 script by environment variables alone: against a gateway with a FastAPI service, where
 // it must pass, and against one that loses requests, where it must fail. Mistakes of the user get one sentence.
 func TestLoadScripts(t *testing.T) {
+	needK6(t)
 	t.Parallel()
 	i := newIssuer(t)
 	dir := t.TempDir()
@@ -203,5 +210,6 @@ func TestLoadScripts(t *testing.T) {
 
 // TestLoadScriptsInTheTutorial follows docs/tutorial.md with its load test.
 func TestLoadScriptsInTheTutorial(t *testing.T) {
+	needK6(t)
 	followTutorial(t, func(string) bool { return true })
 }

@@ -48,7 +48,7 @@ func TestTheGossipKeyChangesWhileClientsSend(t *testing.T) {
 	t.Parallel()
 	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict"})
 	first, third := f.nodes[0], f.nodes[2]
-	l := f.send(flow{"hot", hotLimit, 1.5 * hotLimit / 10})
+	l := f.send(flow{tier: "hot", limit: hotLimit, rate: 1.5 * hotLimit / 10})
 	l.awaitAdmissions(t, 20)
 
 	step := func(input string, args ...string) []keyring {
@@ -158,7 +158,7 @@ func dropped(t *testing.T, m *member, reason string) (sum float64) {
 func TestGarbageOnTheGossipPortIsCountedAndChangesNothing(t *testing.T) {
 	t.Parallel()
 	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict"})
-	l := f.send(flow{"hot", hotLimit, 1.5 * hotLimit / 10})
+	l := f.send(flow{tier: "hot", limit: hotLimit, rate: 1.5 * hotLimit / 10})
 	l.awaitAdmissions(t, 20)
 	target := f.nodes[0]
 	garbage := [][]byte{{0}, make([]byte, 1400), make([]byte, 60_000), []byte("GET / HTTP/1.1\r\n\r\n")}

@@ -5,7 +5,6 @@ package test
 import (
 	"cmp"
 	"encoding/csv"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -17,10 +16,12 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/node/admin/usageapi"
 )
 
-var ledgerSteps = flag.Int("ledger-steps", 40, "how many steps each customer of the generated ledger takes")
+// ledgerSteps is how many steps each customer takes.
+var ledgerSteps = long.Size(40, 600)
 
 // ledgerZones are the zones of the plans. Those of the first have no time_zone, and follow the invoices.
 var ledgerZones = []string{"America/Los_Angeles", "Asia/Kolkata", "Pacific/Auckland"}
@@ -71,8 +72,9 @@ type buyer struct {
 func TestCustomersPayForWhatWasServed(t *testing.T) {
 	t.Parallel()
 	s := startShop(t, ledgerConfig(), testkit.Sluice(t))
+	seed := long.Seed(t, 1)
 	for i, zone := range ledgerZones {
-		random := rand.New(rand.NewPCG(*firstSeed, uint64(i)))
+		random := rand.New(rand.NewPCG(seed, uint64(i)))
 		b := &buyer{shop: s, tenant: fmt.Sprint("cus_", i), suffix: strconv.Itoa(i), random: random}
 		b.purse = purse{
 			plan: "free", zone: must.Get(time.LoadLocation(zone)), credits: map[string]int{}, overage: map[string]int{},
@@ -89,11 +91,11 @@ func TestCustomersPayForWhatWasServed(t *testing.T) {
 			}
 			defer func() {
 				if t.Failed() {
-					t.Logf("seed %d: %s", *firstSeed, strings.Join(b.story, "; "))
+					t.Logf("seed %d: %s", seed, strings.Join(b.story, "; "))
 				}
 			}()
 			b.awaitLimits()
-			for range *ledgerSteps {
+			for range ledgerSteps {
 				b.step()
 			}
 			b.checkAgreement()

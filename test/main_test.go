@@ -4,7 +4,6 @@ package test
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"net/http/httptest"
 	"os"
@@ -17,8 +16,6 @@ import (
 )
 
 func TestMain(m *testing.M) { testkit.Main(m) }
-
-var firstSeed = flag.Uint64("seed", 1, "the seed of the first generated script, customer or MCP message")
 
 const audience = "https://api.acme.example"
 

@@ -19,13 +19,9 @@ import (
 	"sluice/internal/testkit"
 )
 
-// mcpTool returns a path in the directory into which make mcp has installed Node, Python and their packages.
+// mcpTool returns a path in the environment that has Node, Python and their packages.
 func mcpTool(t *testing.T, path string) string {
-	dir := os.Getenv("SLUICE_MCP_TOOLS")
-	if dir == "" {
-		t.Fatal("run make mcp, which installs what this test needs")
-	}
-	return filepath.Join(dir, path)
+	return filepath.Join(testkit.Environment(t, "mcp"), path)
 }
 
 func mcpScript(t *testing.T, name string) string {

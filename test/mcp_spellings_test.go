@@ -5,7 +5,6 @@ package test
 import (
 	"bytes"
 	"compress/gzip"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -15,9 +14,11 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
-var spellings = flag.Int("spellings", 400, "how many MCP messages to generate for each server")
+// spellings is how many messages each server gets.
+var spellings = long.Size(400, 5000)
 
 // speller writes calls of a tool in ways on which parsers disagree. Each choice is usually the ordinary one.
 type speller struct{ *rand.Rand }
@@ -129,9 +130,10 @@ func playSpellings(t *testing.T, server string) {
 	tokens := newIssuer(t)
 	gateway := testkit.StartGateway(t, spellingsConfig, map[string]any{"Issuer": tokens.URL(), "Server": server})
 	bearer := testkit.Bearer(token(t, tokens, issuer.Claims{Tenant: "acme"}))
+	seed := long.Seed(t, 1)
 	play := func(client *testkit.Client, see func(description string, response *testkit.Response)) {
-		s := speller{rand.New(rand.NewPCG(*firstSeed, 73))}
-		for range *spellings {
+		s := speller{rand.New(rand.NewPCG(seed, 73))}
+		for range spellings {
 			tools := []string{"search", "delete_all"}
 			first := s.IntN(2)
 			description, options := s.request(tools[first], tools[1-first])
@@ -168,8 +170,8 @@ func playSpellings(t *testing.T, server string) {
 	play(testkit.NewClient(t, server), func(string, *testkit.Response) {})
 	unguarded := toolRuns(t, "delete_all", server)
 	t.Logf("seed %d, %d messages: search ran %d times, %d attempts were counted; delete_all ran %d times, "+
-		"and %d times without the guard", *firstSeed, *spellings, ran, attempts, forbidden, unguarded)
-	if ran < *spellings/10 || unguarded < *spellings/10 {
+		"and %d times without the guard", seed, spellings, ran, attempts, forbidden, unguarded)
+	if ran < spellings/10 || unguarded < spellings/10 {
 		t.Error("too few of the messages make the server run a tool")
 	}
 }

@@ -1,4 +1,4 @@
-//go:build integration && drills
+//go:build integration
 
 package test
 
@@ -17,6 +17,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
 	"sluice/tenant/auth"
 	"sluice/tenant/store"
@@ -25,6 +26,7 @@ import (
 // TestHundredThousandTenants measures a node with 100,000 tenants and as many API keys: its start, its memory, a page
 // of the list, and a change.
 func TestHundredThousandTenants(t *testing.T) {
+	long.Only(t, "large")
 	t.Run("sqlite", func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "sluice.db")
 		addTenants(t, "sqlite://"+file, "sqlite", file)

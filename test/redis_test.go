@@ -54,10 +54,10 @@ func (c *testCluster) checkOwnersStay(t *testing.T) {
 	})
 }
 
-// TestRedisDrills tests one state in which Redis refuses writes. make drills tests the others.
+// TestRedisDrills tests one state in which Redis refuses writes. test/drills has the others.
 func TestRedisDrills(t *testing.T) {
 	waitsOutWindows(t)
 	runDrills(t, []drill{
 		readOnlyRedis("redis is full", []any{"config", "set", "maxmemory", "1"}, []any{"config", "set", "maxmemory", "0"}),
-	})
+	}, nil)
 }

@@ -5,7 +5,6 @@ package test
 import (
 	"bytes"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"net/http"
@@ -15,37 +14,24 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
 	"sluice/internal/testkit"
-)
-
-var (
-	scriptSeconds  = flag.Int("seconds", 0, "play scripts for this long, in place of a fixed number")
-	scriptReleases = flag.String("releases", releases[len(releases)-1], "commits to compare with, with commas between them; or all")
+	"sluice/internal/testkit/long"
 )
 
 // TestReleasedScriptsKeepWorking plays generated scripts with a release and with this version. Exit codes, statuses,
 // JSON and the state after each step must be the same, but for added members and the listed corrections.
 func TestReleasedScriptsKeepWorking(t *testing.T) {
 	t.Parallel()
-	commits := strings.Split(*scriptReleases, ",")
-	if *scriptReleases == "all" {
-		commits = releases
-	}
+	commits := long.Size([]string{testkit.LastRelease}, releases)
 	for _, commit := range commits {
-		if !slices.Contains(releases, commit) {
-			t.Fatalf("%s is none of the releases %s", commit, releases)
-		}
 		testkit.Released(t, commit)
 	}
-	const fewest = 6
-	end := time.Now().Add(time.Duration(*scriptSeconds) * time.Second)
 	tally := map[string]int{}
-	for n := 0; n < fewest || time.Now().Before(end); n++ {
-		commit, seed := commits[n%len(commits)], *firstSeed+uint64(n)
+	for seed := range long.Seeds(t, long.Plan{First: 1, Count: 6, Share: 0.6}) {
+		commit := commits[seed%uint64(len(commits))]
 		t.Run(fmt.Sprintf("%s,seed=%d", commit, seed), func(t *testing.T) {
 			compareScript(t, slices.Index(releases, commit), seed, tally)
 		})

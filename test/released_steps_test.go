@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // releases are the commits of all released versions, the oldest first.
@@ -26,12 +27,11 @@ const (
 	v06
 )
 
-// besideReleases runs a test of two versions with the binary of the last release. With the build tag drills, it also
-// runs it with the release before that one, and with an older release: the one that differs most in what the test is
-// about.
+// besideReleases runs a test of two versions with the binary of the last release. A long run also uses the release
+// before that one, and an older release: the one that differs most in what the test is about.
 func besideReleases(t *testing.T, older int, test func(t *testing.T, release int, binary string)) {
 	list := []int{len(releases) - 1}
-	if runsOlderReleases {
+	if long.On() {
 		list = append(list, len(releases)-2, older)
 	}
 	for _, release := range slices.Compact(list) {

@@ -208,7 +208,7 @@ func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 				o.database = pgtest.Start(t).URL
 			}
 			f := startTestCluster(t, o)
-			l := f.send(flow{"hot", hotLimit, 3 * hotLimit / 10}, flow{"hot", hotLimit, .3 * hotLimit / 10})
+			l := f.send(flow{tier: "hot", limit: hotLimit, rate: 3 * hotLimit / 10}, flow{tier: "hot", limit: hotLimit, rate: .3 * hotLimit / 10})
 			l.awaitAdmissions(t, 20)
 			for round, version := range []string{testkit.Sluice(t), released} {
 				testkit.CopyProgram(t, version, binary)
@@ -222,10 +222,10 @@ func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 					}
 					// Nodes of the other version get the policies of this one.
 					address := fmt.Sprintf("203.0.113.%d", round+1)
-					f.spreads(t, address, "ban", "add", address, "--for", "1h", "--reason", "scanner")
+					spreads(t, f, address, "ban", "add", address, "--for", "1h", "--reason", "scanner")
 					if redis { // this cluster also shares a database
 						tier := fmt.Sprintf("tier-%d", round+1)
-						f.spreads(t, tier, "tier", "set", tier, "--requests", "7", "--per", "1h")
+						spreads(t, f, tier, "tier", "set", tier, "--requests", "7", "--per", "1h")
 					}
 				}
 			}
@@ -261,7 +261,7 @@ func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 }
 
 // spreads runs a command on the first node and waits until the other nodes list the result.
-func (c *testCluster) spreads(t *testing.T, what string, command ...string) {
+func spreads(t *testing.T, c *testCluster, what string, command ...string) {
 	t.Helper()
 	if out, code := sluice(t, append(command, "-c", c.nodes[0].Config)...); code != 0 {
 		t.Fatalf("%q: exit %d: %s", command, code, out)

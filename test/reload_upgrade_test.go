@@ -34,7 +34,7 @@ func TestReloadUpgradesOnlyWithItsFlag(t *testing.T) {
 	}
 
 	// The running process does not know the new token, so the admin API is out of reach.
-	changed = strings.Replace(changed, "admin: {", "admin: {token: "+scriptToken+", ", 1)
+	changed = strings.Replace(changed, "admin: {", "admin: {token: operator-0123456789abcdef, ", 1)
 	g.WriteConfig(t, changed, nil)
 	says(t, 1, []string{"admin.token needs sluice reload --upgrade"}, "reload", "-c", g.Config)
 

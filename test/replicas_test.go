@@ -3,7 +3,6 @@
 package test
 
 import (
-	"cmp"
 	"net"
 	"os"
 	"path/filepath"
@@ -54,7 +53,7 @@ func TestReplicasAreRestartedOneAfterTheOther(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := testkit.Start(t, testkit.Command{
-			Path: cmp.Or(os.Getenv(testkit.EnvPython), "/usr/bin/python3"),
+			Path: testkit.Python(t),
 			Args: []string{"-B", "-m", "uvicorn", "orders:app", "--port", port, "--no-access-log"}, Dir: dir,
 		})
 		p.WaitOutput("Uvicorn running", time.Minute)

@@ -18,8 +18,12 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
 )
+
+// Two rounds show that a change reaches all nodes. A long run has so many that the 99th percentile is meaningful.
+var spreadRounds, spreadPercentile = long.Size(2, 200), long.Size(50, 99)
 
 // TestPoliciesReachTenNodes measures the time from an operator's request to one node until all ten nodes apply it.
 // The promise is one second. make drills checks it for the 99th percentile of many rounds. Otherwise the test only
@@ -108,7 +112,7 @@ func TestPoliciesReachTenNodes(t *testing.T) {
 				var bearer string
 				if s.as != nil {
 					bearer = "Bearer " + s.as(tenant)
-					if _, err := f.awaitAll(time.Now(), bearer, func(r response) bool { return r.status == http.StatusOK }); err != nil {
+					if _, err := awaitAll(f, time.Now(), bearer, func(r response) bool { return r.status == http.StatusOK }); err != nil {
 						t.Fatal(err)
 					}
 				} else {
@@ -127,7 +131,7 @@ func TestPoliciesReachTenNodes(t *testing.T) {
 				}
 				began := time.Now()
 				s.update(tenant, i)
-				busy, err := f.awaitAll(began, bearer, func(r response) bool { return s.isApplied(r, i) })
+				busy, err := awaitAll(f, began, bearer, func(r response) bool { return s.isApplied(r, i) })
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -150,7 +154,7 @@ func TestPoliciesReachTenNodes(t *testing.T) {
 const spreadHops = 4
 
 // awaitAll asks every node until holds returns true for its answer. It returns the time of the slowest answer.
-func (c *testCluster) awaitAll(began time.Time, bearer string, holds func(response) bool) (slowest time.Duration, err error) {
+func awaitAll(c *testCluster, began time.Time, bearer string, holds func(response) bool) (slowest time.Duration, err error) {
 	errs, took := make([]error, len(c.nodes)), make([]time.Duration, len(c.nodes))
 	var all sync.WaitGroup
 	for i, m := range c.nodes {

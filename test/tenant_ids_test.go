@@ -3,7 +3,6 @@
 package test
 
 import (
-	"cmp"
 	"net/http"
 	"os"
 	"os/exec"
@@ -47,7 +46,7 @@ func TestANewIDThatLooksLikeAMistakeWarnsAScriptAndAsksAPerson(t *testing.T) {
 	} {
 		cmd := exec.Command(s.binary, append(strings.Fields(c.line), "-c", s.Config)...)
 		if c.answer != "" {
-			python := cmp.Or(os.Getenv(testkit.EnvPython), "/usr/bin/python3")
+			python := testkit.Python(t)
 			cmd = exec.Command(python, append([]string{"-c", inTerminal}, cmd.Args...)...)
 			cmd.Stdin = strings.NewReader(c.answer + "\n")
 		}

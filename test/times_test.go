@@ -7,16 +7,17 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // tooSlow reports a result that a slow machine can cause: a duration, a rate, or rejections for lack of a timely
-// response. It fails the test only with the build tag drills.
+// response. It fails the test only in a long run.
 func tooSlow(t *testing.T, format string, args ...any) {
 	t.Helper()
-	if checksTimes {
+	if long.On() {
 		t.Errorf(format, args...)
 	} else {
-		t.Logf("too slow for make drills: "+format, args...)
+		t.Logf("too slow for make long SUITE=timed: "+format, args...)
 	}
 }
 
@@ -32,16 +33,16 @@ func tooMany(t *testing.T, rejected, all int, format string, args ...any) {
 
 // timeLimit returns how long to wait for an event that must happen, and that takes less than d on an idle machine.
 func timeLimit(d time.Duration) time.Duration {
-	if checksTimes {
+	if long.On() {
 		return d
 	}
 	return testkit.Timeout
 }
 
-// waitsOutWindows marks a test that mostly waits for real windows and time-outs. The Makefile runs all tests of a file
-// with this call in a phase of their own. They run in parallel unless their times are checked.
+// waitsOutWindows marks a test that mostly waits for real windows and time-outs. Such tests run in parallel unless
+// their times are checked.
 func waitsOutWindows(t *testing.T) {
-	if !checksTimes {
+	if !long.On() {
 		t.Parallel()
 	}
 }

@@ -3,7 +3,6 @@
 package test
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -67,7 +66,7 @@ func followTutorial(t *testing.T, wanted func(command string) bool) {
 	if err := os.Symlink(testkit.Sluice(t), filepath.Join(bin, "sluice")); err != nil {
 		t.Fatal(err)
 	}
-	python := cmp.Or(os.Getenv(testkit.EnvPython), "/usr/bin/python3")
+	python := testkit.Python(t)
 	k6 := filepath.Join(root, "bin/k6")
 	path := strings.Join([]string{bin, filepath.Dir(python), filepath.Dir(k6), os.Getenv("PATH")}, ":")
 	shell := testkit.Start(t, testkit.Command{

@@ -1,4 +1,4 @@
-//go:build integration && drills
+//go:build integration
 
 package test
 
@@ -9,11 +9,13 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/test/internal/browser"
 )
 
 // TestUIListsAHundredThousandTenants: the list has pages and a search, so its size does not matter.
 func TestUIListsAHundredThousandTenants(t *testing.T) {
+	long.Only(t, "large")
 	t.Parallel()
 	dir := t.TempDir()
 	manyTenants(t, filepath.Join(dir, "sluice.db"))

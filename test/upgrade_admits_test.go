@@ -20,7 +20,7 @@ const tokenWait = 50 * time.Millisecond
 func TestUpgradesRefuseNobody(t *testing.T) {
 	waitsOutWindows(t)
 	f := startTestCluster(t, testClusterOptions{nodes: 3, redis: true, partition: "strict"})
-	l := f.send(flow{"calm", calmLimit, .3 * calmLimit / 10}, flow{"calm", calmLimit, .1 * calmLimit / 10})
+	l := f.send(flow{tier: "calm", limit: calmLimit, rate: .3 * calmLimit / 10}, flow{tier: "calm", limit: calmLimit, rate: .1 * calmLimit / 10})
 	l.awaitAdmissions(t, 20)
 	late, all := 0, 0
 	for _, m := range f.nodes {

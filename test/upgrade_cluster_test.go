@@ -5,7 +5,6 @@ package test
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // TestUpgradesKeepQuotasOfACluster sends ten times a tenant's rate, evenly to three nodes, during five upgrades. In
@@ -20,7 +20,7 @@ import (
 func TestUpgradesKeepQuotasOfACluster(t *testing.T) {
 	waitsOutWindows(t)
 	authorities := map[string]bool{"no redis": false}
-	if os.Getenv(envUpgrades) != "" { // both take too long for make test
+	if long.On() {
 		authorities["redis"] = true
 	}
 	for name, redis := range authorities {
@@ -28,7 +28,7 @@ func TestUpgradesKeepQuotasOfACluster(t *testing.T) {
 			t.Parallel()
 			const upgrades = 5
 			f := startTestCluster(t, testClusterOptions{nodes: 3, redis: redis, partition: "strict"})
-			l := f.send(flow{"hot", hotLimit, 10 * hotLimit / tierWindow.Seconds()})
+			l := f.send(flow{tier: "hot", limit: hotLimit, rate: 10 * hotLimit / tierWindow.Seconds()})
 			l.awaitAdmissions(t, 20)
 			for i := range upgrades {
 				m := f.nodes[i%len(f.nodes)]

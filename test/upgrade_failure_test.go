@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // replaceable starts a gateway from a copy of the binary, which a test can replace.
@@ -33,7 +34,7 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 	up := everything(t)
 	// Two cases wait out the time-out, and in the others a new process must start within it.
 	timeout, awaited := "20s", "policies"
-	if checksTimes { // the first attempt to connect has not failed yet
+	if long.On() { // the first attempt to connect has not failed yet
 		timeout, awaited = "1s", "tenants and rules from the database"
 	}
 	config := strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1s, upgrade_timeout: "+timeout, 1)

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // manager receives the messages for a service manager (sd_notify(3)).
@@ -193,7 +194,7 @@ func TestStopDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	up := everything(t)
 	var took time.Duration // of an upgrade
-	tries := max(2, upgradesOr(6))
+	tries := long.Size(6, 50)
 	for i := range tries {
 		g := testkit.StartGateway(t, publicConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 		if i == 0 {

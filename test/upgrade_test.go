@@ -25,18 +25,8 @@ import (
 	"github.com/coder/websocket"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
-
-// envUpgrades names the variable with the number of upgrades in the long tests. make upgrade-test sets it.
-const envUpgrades = "SLUICE_UPGRADES"
-
-// upgradesOr returns that number, or short if it is not set.
-func upgradesOr(short int) int {
-	if n, err := strconv.Atoi(os.Getenv(envUpgrades)); err == nil {
-		return n
-	}
-	return short
-}
 
 // gatewayPID returns the id of the process that serves, from the pid file.
 func gatewayPID(t *testing.T, g *testkit.Gateway) int {
@@ -132,7 +122,7 @@ func TestUpgradesLoseNothing(t *testing.T) {
 	fds := metric(t, g, "process_open_fds")
 
 	l := startLoad(t, g, secure, other)
-	n := upgradesOr(4)
+	n := long.Size(4, 50)
 	var at []time.Time
 	var slowest time.Duration
 	for range n {

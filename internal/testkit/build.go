@@ -19,7 +19,7 @@ const (
 	EnvBinary = "SLUICE_TEST_BINARY"
 	// EnvRace builds with the race detector when it is not empty.
 	EnvRace = "SLUICE_TEST_RACE"
-	// EnvPython names the interpreter that has FastAPI. Default: /usr/bin/python3
+	// EnvPython names the interpreter that has FastAPI; see [Python].
 	EnvPython = "SLUICE_TEST_PYTHON"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sluice/internal/testkit/long"
 )
 
-// LastRelease is the commit of the newest release. Only tests with the build tag drills run older ones.
+// LastRelease is the commit of the newest release. Only long runs use older ones.
 const LastRelease = "60e6cc9"
 
 // releases has a func() (string, error) for each commit, which builds it once.

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"testing"
 	"text/template"
@@ -62,10 +61,7 @@ func StartFastAPI(t testing.TB, args ...string) *Service {
 // 200. args are added to the arguments of uvicorn.
 func StartASGI(t testing.TB, dir, application string, args ...string) *Service {
 	t.Helper()
-	python := os.Getenv(EnvPython)
-	if python == "" {
-		python = "/usr/bin/python3"
-	}
+	python := Python(t)
 	addr := FreeAddr(t)
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {

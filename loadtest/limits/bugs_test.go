@@ -1,5 +1,3 @@
-//go:build drills
-
 package main
 
 import (
@@ -7,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
 	"sluice/loadtest/limits/redisd"
 	"sluice/loadtest/limits/rig"
 	"sluice/loadtest/limits/traffic"
@@ -15,6 +14,7 @@ import (
 // Real nodes get bugs that exceed limits. One cluster has none: an excess there would be an error of the
 // oracle.
 func TestTheOracleFindsSeededBugs(t *testing.T) {
+	long.Only(t, "drills")
 	const window = 3 * time.Second
 	redisd.SilenceClientLog()
 	binary, err := rig.Build(t.TempDir())

@@ -8,9 +8,11 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,12 +27,7 @@ import (
 	"sluice/tenant/store"
 )
 
-var (
-	ledgerMonths   = flag.Int("months", 1, "the number of months that the ledger test generates")
-	ledgerSeed     = flag.Uint64("seed", 1, "the seed of the first month")
-	ledgerScenes   = flag.Int("scenes", len(incidents), "the number of incidents in a month")
-	ledgerPostgres = flag.Bool("postgres", false, "play the months on PostgreSQL instead of SQLite")
-)
+var ledgerPostgres = flag.Bool("postgres", false, "play the months on PostgreSQL instead of SQLite")
 
 // ownIDTenant never gets a billing id. Lago knows it by its own id, and Stripe not at all.
 const ownIDTenant = "umbrella"
@@ -41,12 +38,12 @@ var ledgerTenants = []string{"acme", "globex", "initech", ownIDTenant}
 //
 //	served = in the report = billed, exactly once
 //
-// or that a note of the report, the list of what waits and an alert say what is missing. make ledger plays many.
-// make long SUITE=ledger SEED=17 MONTHS=1 replays a failure, and LEDGER_FLAGS=-postgres uses PostgreSQL.
+// or that a note of the report, the list of what waits and an alert say what is missing. make long SUITE=ledger plays
+// many.
 //
 // It kills, copies and cuts off nodes, sets clocks wrong, restores backups, and changes tenants, tiers and exports. One
 // node always keeps its disk, and backups are younger than 7 days. It begins at the counter, without proxy, limits or
-// network: TestUsageIsChargedReportedAndBilledAlike and TestCustomersPayForWhatWasServed in test/ cover those.
+// network: TestUsageIsChargedReportedAndBilledAlike and TestCustomersPayForWhatWasServed in test/e2e cover those.
 //
 // It computes in one goroutine, so the race detector would only make it ten times as slow.
 func TestTheLedgerOfGeneratedMonths(t *testing.T) {
@@ -54,13 +51,18 @@ func TestTheLedgerOfGeneratedMonths(t *testing.T) {
 	race.Skip(t)
 	gcPercent := debug.SetGCPercent(400) // the heap is small, and nearly all of it is garbage
 	t.Cleanup(func() { debug.SetGCPercent(gcPercent) })
-	for i := range uint64(*ledgerMonths) {
-		seed := *ledgerSeed + i
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			t.Parallel()
-			play(t, seed, (*world).month)
+	seeds := long.SharedSeeds(long.Plan{First: 1, Count: 1, Share: 0.7})
+	var players sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		players.Go(func() {
+			for seed := range seeds {
+				if !t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { play(t, seed, (*world).month) }) {
+					t.Log(long.Repeat(t, seed))
+				}
+			}
 		})
 	}
+	players.Wait()
 }
 
 // play lets a story happen in a new world, and judges the result.
@@ -330,7 +332,7 @@ func (w *world) scene(incident func(*world)) {
 func (w *world) month() {
 	end := w.now.AddDate(0, 1, 0)
 	var order []int // each incident happens once before any happens again
-	for left := *ledgerScenes; left > 0; left-- {
+	for left := long.Size(len(incidents), 60); left > 0; left-- {
 		if len(order) == 0 {
 			order = w.random.Perm(len(incidents))
 		}

@@ -37,7 +37,7 @@ func newProcess(t *testing.T, database, name, dataDir string) *Meter {
 	t.Helper()
 	const day = conf.Duration(24 * time.Hour)
 	doc := &conf.Document{
-		Usage: conf.Usage{TimeZone: "Europe/Berlin", KeepHours: keepHoursDays * day, KeepDays: 762 * day},
+		Usage: conf.Usage{TimeZone: "Europe/Berlin", KeepHours: conf.Duration(keepHoursDays) * day, KeepDays: 762 * day},
 	}
 	m, err := New(Options{
 		Member:  alone{},

@@ -17,6 +17,16 @@ import (
 	"sluice/tenant/store"
 )
 
+// The size of the simulation: three days, or all of October in a long run. October 25 has 25 hours.
+var (
+	firstDay         = long.Size(24, 1)
+	simulatedDays    = long.Size(3, 31)
+	simulatedTenants = long.Size(4, 1000)
+	requestsPerStep  = long.Size(20, 2000)
+	stepMinutes      = long.Size(60, 30)
+	keepHoursDays    = long.Size(1, 10)
+)
+
 // simulation drives the meters of three nodes on one PostgreSQL in simulated time.
 type simulation struct {
 	*testing.T
@@ -87,7 +97,7 @@ func (s *simulation) loseCommit(m *Meter) {
 }
 
 func (s *simulation) step(number int, reachable bool) {
-	const step = stepMinutes * time.Minute
+	step := time.Duration(stepMinutes) * time.Minute
 	for _, m := range s.nodes {
 		s.serve(m, requestsPerStep, step, false)
 	}
@@ -139,9 +149,9 @@ func newSimulation(t *testing.T) *simulation {
 func TestAMonthWithFaultsIsReportedAsClientsCountedIt(t *testing.T) {
 	long.Test(t)
 	s := newSimulation(t)
-	const perHour = 60 / stepMinutes
-	const outage = (simulatedDays - 2) * 24 * perHour
-	const comesBack = outage + 30*perHour
+	perHour := 60 / stepMinutes
+	outage := (simulatedDays - 2) * 24 * perHour
+	comesBack := outage + 30*perHour
 	away, closedHours, asClosed := t.TempDir(), "", usage.Sums{}
 	end := s.now.AddDate(0, 0, simulatedDays)
 	for n := 0; s.now.Before(end); n++ {
@@ -178,7 +188,7 @@ func TestAMonthWithFaultsIsReportedAsClientsCountedIt(t *testing.T) {
 		t.Errorf("%d rows, %d requests and %d notes; want %d, %d and one for each of %d kills: %+v",
 			len(r.Rows), r.Total.Requests, len(r.Notes), len(s.counted), s.sent-s.lost, s.kills, r.Notes)
 	}
-	if now := s.report(closedHours); now.Total.Counts != asClosed.Counts || now.Late < requestsPerStep {
+	if now := s.report(closedHours); now.Total.Counts != asClosed.Counts || now.Late < int64(requestsPerStep) {
 		t.Errorf("closed hours had %+v, and now %+v with %d late requests", asClosed, now.Total, now.Late)
 	}
 	t.Logf("%d requests, %d kills, %d upgrades: %d reported in %d rows, %d of them late; %d in the last 5 s before kills",

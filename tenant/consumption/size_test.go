@@ -1,5 +1,3 @@
-//go:build drills
-
 package consumption
 
 import (
@@ -13,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
 	"sluice/telemetry/usage"
 	"sluice/tenant/store"
@@ -59,6 +58,7 @@ func rowsMB(t *testing.T, database string) float64 {
 }
 
 func TestHundredThousandTenantsOnTwentyRoutes(t *testing.T) {
+	long.Only(t, "large")
 	tenants, routes := make([]string, manyTenants), make([]string, manyRoutes)
 	for i := range tenants {
 		tenants[i] = fmt.Sprintf("org_%016x", rand.Uint64())

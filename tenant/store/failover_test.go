@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -16,22 +15,29 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
-)
-
-var (
-	failovers    = flag.Int("failovers", 2, "how many failovers TestFailovers plays")
-	failoverSeed = flag.Uint64("seed", 1, "the seed of TestFailovers")
 )
 
 // TestFailovers plays changes, restarts of nodes, nodes that vanish in a change, locks, and failovers that lose
 // changes, with a real primary and standby. Its judge knows only what operators did, what nodes reported, and SQL.
 func TestFailovers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs PostgreSQL")
+	long.Test(t)
+	resolved := 0
+	for seed := range long.Seeds(t, long.Plan{First: 1, Count: 1}) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			w := newFailoverWorld(t, seed)
+			w.playFailovers(long.Size(2, 20))
+			resolved += w.resolved
+		})
 	}
-	w := newFailoverWorld(t)
-	for range *failovers {
+	if resolved == 0 {
+		t.Error("no restriction was lost, so the run shows little")
+	}
+}
+
+func (w *failoverWorld) playFailovers(failovers int) {
+	for range failovers {
 		w.play(6)
 		w.detachStandby()
 		w.play(3 + w.random.IntN(10))
@@ -47,10 +53,7 @@ func TestFailovers(t *testing.T) {
 		}
 	}
 	w.resolveLost()
-	t.Logf("%d failovers, %d changes, %d lost restrictions repeated or discarded", *failovers, w.changes, w.resolved)
-	if w.resolved == 0 {
-		t.Error("no restriction was lost, so the run shows little")
-	}
+	w.t.Logf("%d failovers, %d changes, %d lost restrictions repeated or discarded", failovers, w.changes, w.resolved)
 }
 
 type failoverWorld struct {
@@ -77,9 +80,9 @@ type judgedNode struct {
 	lost     []LostChange
 }
 
-func newFailoverWorld(t *testing.T) *failoverWorld {
+func newFailoverWorld(t *testing.T, seed uint64) *failoverWorld {
 	w := &failoverWorld{
-		t: t, random: rand.New(rand.NewPCG(*failoverSeed, 0)), primary: pgtest.Start(t),
+		t: t, random: rand.New(rand.NewPCG(seed, 0)), primary: pgtest.Start(t),
 		ended: map[string]int{}, lifted: map[string]int{},
 	}
 	w.standby = w.primary.Standby(t)

@@ -14,17 +14,17 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/test/access/model"
 )
 
 var (
-	seconds   = flag.Int("seconds", 0, "play cases for this long, in place of a fixed number")
-	first     = flag.Uint64("seed", 1, "the seed of the first case")
-	number    = flag.Int("cases", 0, "play this many cases of each test")
-	shrinking = flag.Duration("shrink", 20*time.Second, "how long to shrink each kind of fault")
 	replay    = flag.String("case", "", "play only the case in this file")
 	overrides = flag.Bool("overrides", true, "generate policies with overrides, which released versions do not know")
 )
+
+// shrinking is how long the case for each kind of fault is made smaller.
+var shrinking = long.Size(20*time.Second, time.Minute)
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
@@ -44,7 +44,7 @@ func TestObjectsOfKubernetesAdmitWhomTheManualSays(t *testing.T) {
 		"healthy policies", "idle: replaced", "idle: conflict")
 }
 
-// search plays cases, and reports the smallest one for each kind of fault. The usual run must have tried what is named.
+// search plays cases, and reports the smallest one for each kind of fault. A short run must have tried what is named.
 func search(t *testing.T, withCluster bool, generate func(seed uint64) scenario, cases int, tried ...string) {
 	if *replay != "" {
 		playAgain(t, withCluster)
@@ -53,29 +53,24 @@ func search(t *testing.T, withCluster bool, generate func(seed uint64) scenario,
 	g := startRig(t, withCluster)
 	counts := tally{}
 	failures := tally{}
-	end := time.Now().Add(time.Duration(*seconds) * time.Second)
-	usualRun := *seconds == 0 && *number == 0
-	if !usualRun {
-		cases = *number
-	}
-	for seed := *first; counts["cases"] < cases || time.Now().Before(end); seed++ {
+	for seed := range long.Seeds(t, long.Plan{First: 1, Count: cases}) { // the tests of this package run at once
 		counts["cases"]++
 		s := generate(seed)
 		faults := g.play(s, counts)
 		for _, kind := range slices.Sorted(maps.Keys(faults)) {
 			failures[kind]++
 			if failures[kind] == 1 {
-				small, example := g.shrink(s, kind, faults[kind], *shrinking)
+				small, example := g.shrink(s, kind, faults[kind], shrinking)
 				t.Errorf("seed %d: %s\n%s\n%s", seed, kind, example, encode(small))
 			}
 		}
 	}
-	t.Logf("from seed %d: %s", *first, encode(counts))
+	t.Log(encode(counts))
 	if len(failures) > 0 {
 		t.Logf("cases with faults: %s", encode(failures))
 	}
 	for _, what := range tried {
-		if usualRun && counts[what] == 0 {
+		if !long.On() && counts[what] == 0 {
 			t.Errorf("no case has %q, so the generator has become too narrow", what)
 		}
 	}

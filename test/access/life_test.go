@@ -5,6 +5,7 @@ package access
 import (
 	"encoding/json"
 	"flag"
+	"iter"
 	"os"
 	"slices"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"sluice/internal/must"
+	"sluice/internal/testkit/long"
 	"sluice/test/access/model"
 )
 
@@ -43,35 +45,29 @@ func TestWhatWasEndedStaysEnded(t *testing.T) {
 		}
 		return
 	}
-	usualRun := *seconds == 0 && *number == 0
 	search := &lifeSearch{
-		lifeRig: p, counts: tally{}, failures: tally{}, lives: *number,
-		end: time.Now().Add(time.Duration(*seconds) * time.Second),
-	}
-	if usualRun {
-		search.lives = usualLives
+		lifeRig: p, counts: tally{}, failures: tally{}, seeds: long.SharedSeeds(long.Plan{First: 1, Count: usualLives}),
 	}
 	var players sync.WaitGroup
 	for range concurrentLives {
 		players.Go(search.run)
 	}
 	players.Wait()
-	t.Logf("from seed %d: %s", *first, encode(search.counts))
+	t.Log(encode(search.counts))
 	if len(search.failures) > 0 {
 		t.Logf("lives with faults: %s", encode(search.failures))
 	}
 	for _, what := range triedInLives {
-		if usualRun && search.counts[what] == 0 {
+		if !long.On() && search.counts[what] == 0 {
 			t.Errorf("no life has %q, so the generator has become too narrow", what)
 		}
 	}
 }
 
-// lifeSearch plays at least so many lives, and until its end.
+// lifeSearch plays the life of each seed.
 type lifeSearch struct {
 	*lifeRig
-	lives int
-	end   time.Time
+	seeds iter.Seq[uint64]
 
 	mu               sync.Mutex // guards the fields below
 	counts, failures tally
@@ -79,29 +75,14 @@ type lifeSearch struct {
 
 // run plays one life after the other, and reports the smallest one for each kind of fault.
 func (s *lifeSearch) run() {
-	for {
-		seed, more := s.nextSeed()
-		if !more {
-			return
-		}
-		steps, counts := generateLife(seed), tally{}
+	for seed := range s.seeds {
+		steps, counts := generateLife(seed), tally{"lives": 1}
 		fault := s.live(steps, counts)
 		if isFirst := s.add(counts, fault); isFirst {
 			steps, fault = s.shrink(steps, fault)
-			s.t.Errorf("seed %d: %s\n%s\n%s", seed, fault.kind, fault.detail, encode(steps))
+			s.t.Errorf("seed %d: %s\n%s\n%s\n%s", seed, fault.kind, fault.detail, encode(steps), long.Repeat(s.t, seed))
 		}
 	}
-}
-
-func (s *lifeSearch) nextSeed() (seed uint64, more bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	played := s.counts["lives"]
-	if played >= s.lives && time.Now().After(s.end) {
-		return 0, false
-	}
-	s.counts["lives"]++
-	return *first + uint64(played), true
 }
 
 // add counts a life, and reports whether its fault is the first of its kind.
@@ -120,7 +101,7 @@ func (s *lifeSearch) add(counts tally, fault *lifeFault) (isFirst bool) {
 
 // shrink leaves out ever fewer steps at a time, for as long as the life keeps its kind of fault.
 func (s *lifeSearch) shrink(steps []model.Step, fault *lifeFault) ([]model.Step, *lifeFault) {
-	end := time.Now().Add(*shrinking)
+	end := time.Now().Add(shrinking)
 	for size := len(steps) / 2; size > 0; size /= 2 {
 		for at := len(steps) - size; at >= 0 && time.Now().Before(end); at -= size {
 			fewer := slices.Delete(slices.Clone(steps), at, at+size)

@@ -5,22 +5,20 @@ package bystander
 import (
 	"flag"
 	"fmt"
+	"iter"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/test/internal/production"
 )
 
-var (
-	named = flag.String("play", "rotated-key+redis-stops,country-filter+guesses,detect-mode+postgres-stops,upgrade,"+
-		"import-at-once+import-above-quota,import-in-detect+quiet-streams",
-		"the rounds, separated by commas; + joins the disturbances of one round")
-	pairs = flag.Int("pairs", -1, "in place of -play: each disturbance alone, and then this many pairs")
-	seed  = flag.Uint64("seed", 1, "seed of the pairs")
-)
+var named = flag.String("play", "rotated-key+redis-stops,country-filter+guesses,detect-mode+postgres-stops,upgrade,"+
+	"import-at-once+import-above-quota,import-in-detect+quiet-streams",
+	"the rounds of a short run, separated by commas; + joins the disturbances of one round")
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
@@ -102,9 +100,9 @@ func (s script) changes(thing string) bool {
 }
 
 func TestBystandersLoseNoRequest(t *testing.T) {
-	scripts := namedScripts(t, *named)
-	if *pairs >= 0 {
-		scripts = singlesAndPairs(*pairs, *seed)
+	scripts := slices.Values(namedScripts(t, *named))
+	if long.On() {
+		scripts = generatedScripts(t)
 	}
 	example := production.Start(t, startBulkService(t)...)
 	defer func() {
@@ -115,9 +113,11 @@ func TestBystandersLoseNoRequest(t *testing.T) {
 	var calm latency
 	t.Run("calm", func(t *testing.T) { calm = play(t, example, 0, nil) })
 	report := fmt.Sprintf("latency of the bystanders:\n%-40s %v\nadded to that:", "calm", calm)
-	for i, s := range scripts {
+	round := 0
+	for s := range scripts {
+		round++
 		passed := t.Run(s.String(), func(t *testing.T) {
-			report += fmt.Sprintf("\n%-40s %v", s, play(t, example, i+1, s).minus(calm))
+			report += fmt.Sprintf("\n%-40s %v", s, play(t, example, round, s).minus(calm))
 		})
 		if !passed { // nodes that do not recover end the test, because each further round would wait for them
 			(&actor{Example: example, t: t}).awaitHealth()
@@ -148,18 +148,21 @@ func (s script) conflictsWith(d disturbance) bool {
 	return (d.changes != "" && s.changes(d.changes)) || (d.needs != "" && s.changes(d.needs))
 }
 
-// singlesAndPairs returns each disturbance alone, and then up to count different pairs.
-func singlesAndPairs(count int, seed uint64) []script {
-	var singles, all []script
-	for i, first := range disturbances {
-		single := script{first}
-		singles = append(singles, single)
-		for _, second := range disturbances[i+1:] {
-			if !single.conflictsWith(second) {
-				all = append(all, script{first, second})
+// generatedScripts returns a script for each seed: one disturbance alone, or a pair.
+func generatedScripts(t *testing.T) iter.Seq[script] {
+	return func(yield func(script) bool) {
+		for seed := range long.Seeds(t, long.Plan{Share: 0.6}) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			i, j := random.IntN(len(disturbances)), random.IntN(len(disturbances))
+			s, second := script{disturbances[min(i, j)]}, disturbances[max(i, j)]
+			if i == j || s.conflictsWith(second) || random.IntN(4) == 0 {
+				s = script{disturbances[i]}
+			} else {
+				s = append(s, second)
+			}
+			if !yield(s) {
+				return
 			}
 		}
 	}
-	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	return append(singles, all[:min(count, len(all))]...)
 }

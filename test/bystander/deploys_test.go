@@ -5,8 +5,10 @@ package bystander
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/test/internal/production"
 )
 
@@ -35,7 +37,7 @@ var deploys = []script{
 }
 
 // patient reports whether the test must pass on a machine of any speed.
-func patient() bool { return *pairs < 0 }
+func patient() bool { return !long.On() }
 
 func TestDeploysLoseNoRequest(t *testing.T) {
 	played, scripts := setups[:1], deploys[:1]
@@ -45,6 +47,9 @@ func TestDeploysLoseNoRequest(t *testing.T) {
 	}
 	for _, setup := range played {
 		t.Run(setup.name, func(t *testing.T) {
+			if !patient() {
+				long.Sample(t, 20*time.Minute) // a run of five minutes plays one setup of four
+			}
 			tasks := 3 * len(deploys)
 			example := production.Start(t, append(setup.edits, meteredTier, production.ExpectTasks(tasks))...)
 			defer func() {

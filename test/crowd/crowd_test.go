@@ -4,7 +4,6 @@ package crowd
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"math"
@@ -16,28 +15,26 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/internal/wait"
 )
 
 var (
-	clients  = flag.Int("clients", 400, "clients of the largest crowd")
-	streams  = flag.Int("streams", 300, "metered streams after long prompts")
-	limitMiB = flag.Int64("limit", 128, "memory of the gateway's container, in MiB")
-	rounds   = flag.Uint64("rounds", 3, "crowds, each at a new node")
-	seed     = flag.Uint64("seed", 1, "seed of their mixes")
-	compare  = flag.Bool("compare", false, "play each mix of which a part was rejected with release 0.4.0, too")
-	recovery = flag.Duration("recovery", testkit.Timeout, "time after a crowd from which nothing may be rejected")
+	clients  = long.Size(400, 8000)                       // of the largest crowd
+	streams  = long.Size(300, 10_000)                     // metered streams after long prompts
+	limitMiB = long.Size[int64](128, 512)                 // the memory of the gateway's container
+	recovery = long.Size(testkit.Timeout, 10*time.Second) // from so long after a crowd, nothing may be rejected
 )
 
 // unprotectedRelease is 0.4.0, which rejects nothing for lack of memory.
 const unprotectedRelease = "30eff10"
 
 func TestANodeHoldsACrowd(t *testing.T) {
-	for round := range *rounds {
-		t.Run(fmt.Sprint(round), func(t *testing.T) {
-			m := generate(*seed, round, *clients)
+	for seed := range long.Seeds(t, long.Plan{Count: 3, Share: 0.7}) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			m := generate(seed, clients)
 			t.Log(m)
-			if rejected := judge(t, m); rejected > 0 && *compare && m.files == 0 {
+			if rejected := judge(t, m); rejected > 0 && long.On() && m.files == 0 {
 				judgeByRelease(t, m, rejected)
 			}
 		})
@@ -70,7 +67,7 @@ func judge(t *testing.T, m mix) (rejected int) {
 	c.leave()
 	n.lowBytes.Store(math.MaxInt64)
 	left := time.Now()
-	testkit.Eventually(t, *recovery, func() error { return servesEverything(n) })
+	testkit.Eventually(t, recovery, func() error { return servesEverything(n) })
 	recovered := time.Since(left).Round(100 * time.Millisecond)
 	after := n.awaitReturn(before)
 	n.checkPeak()
@@ -166,21 +163,21 @@ func TestMeteredStreamsAfterLongPromptsFit(t *testing.T) {
 	n := startNode(t, testkit.Sluice(t), mix{})
 	before := n.ownBytes()
 	c := newCrowd(t, 8)
-	for i := range *streams {
+	for i := range streams {
 		over := []*http.Transport{c.http1, c.http2}[i%2]
 		c.join(behaviours["stream after a prompt"](c.ctx, n.URL+"/h1/meter", caller{address: "192.0.2.1"}), over, testkit.Timeout)
 	}
-	if statuses := c.settle(); statuses[http.StatusOK] != *streams {
-		t.Errorf("%d clients got %v", *streams, statuses)
+	if statuses := c.settle(); statuses[http.StatusOK] != streams {
+		t.Errorf("%d clients got %v", streams, statuses)
 	}
-	t.Logf("%d streams; MiB: %d before, %d at most, %.0f live", *streams, before/mebibyte,
+	t.Logf("%d streams; MiB: %d before, %d at most, %.0f live", streams, before/mebibyte,
 		n.peakBytes.Load()/mebibyte, n.metric("sluice_memory_live_bytes")/mebibyte)
 	n.checkPeak()
 }
 
 func (n *node) checkPeak() {
-	if peak := n.peakBytes.Load(); peak == 0 || peak >= *limitMiB*mebibyte {
-		n.t.Errorf("the gateway took %d MiB of %d", peak/mebibyte, *limitMiB)
+	if peak := n.peakBytes.Load(); peak == 0 || peak >= limitMiB*mebibyte {
+		n.t.Errorf("the gateway took %d MiB of %d", peak/mebibyte, limitMiB)
 	}
 }
 

@@ -23,7 +23,7 @@ const (
 
 // mix describes a crowd, and the node that it meets.
 type mix struct {
-	seed, round uint64
+	seed uint64
 
 	clients, tenants, addresses int
 	restingPercent              int    // of the memory limit, which the configuration fills
@@ -32,15 +32,15 @@ type mix struct {
 }
 
 func (m mix) String() string {
-	return fmt.Sprintf("seed %d, round %d: %d clients of %d tenants and %d addresses, resting at %d %%, files %d, event %q",
-		m.seed, m.round, m.clients, m.tenants, m.addresses, m.restingPercent, m.files, m.event)
+	return fmt.Sprintf("seed %d: %d clients of %d tenants and %d addresses, resting at %d %%, files %d, event %q",
+		m.seed, m.clients, m.tenants, m.addresses, m.restingPercent, m.files, m.event)
 }
 
-func generate(seed, round uint64, mostClients int) mix {
-	random := rand.New(rand.NewPCG(seed, round))
+func generate(seed uint64, mostClients int) mix {
+	random := rand.New(rand.NewPCG(1, seed))
 	upTo := func(most float64) int { return int(math.Round(math.Pow(most, random.Float64()))) } // each magnitude alike
 	m := mix{
-		seed: seed, round: round, clients: mostClients, restingPercent: 10 + random.IntN(76),
+		seed: seed, clients: mostClients, restingPercent: 10 + random.IntN(76),
 		tenants: min(1000, upTo(3000)), addresses: min(1000, upTo(3000)),
 		event: []string{"", "", "reload", "upgrade"}[random.IntN(4)],
 	}
@@ -81,7 +81,7 @@ func pick[V any](random *rand.Rand, m map[string]V) func() string {
 
 // play lets the clients of the mix arrive at a node, as long as goOn returns true.
 func (m mix) play(n *node, goOn func() bool) *crowd {
-	random := rand.New(rand.NewPCG(m.round, m.seed))
+	random := rand.New(rand.NewPCG(m.seed, 1))
 	behaviour, feature := pick(random, behaviours), pick(random, features)
 	var callers []caller
 	for i := range m.tenants {

@@ -33,7 +33,7 @@ const (
 )
 
 // limitBytes returns the memory limit that the gateway takes for itself in its container.
-func limitBytes() int64 { return *limitMiB * mebibyte * 8 / 10 }
+func limitBytes() int64 { return limitMiB * mebibyte * 8 / 10 }
 
 // features has the settings of a route for each feature that reads a body.
 var features = map[string]string{
@@ -98,7 +98,7 @@ func startNode(t *testing.T, binary string, m mix) *node {
 		before = fmt.Sprint("ulimit -n ", m.files)
 	}
 	n := &node{t: t, issuer: issuertest.Start(t, issuer.Options{})}
-	n.Gateway = testkit.StartGatewayWith(t, testkit.InControlGroup(binary, *limitMiB*mebibyte, before), config, map[string]any{
+	n.Gateway = testkit.StartGatewayWith(t, testkit.InControlGroup(binary, limitMiB*mebibyte, before), config, map[string]any{
 		"Service": service.URL, "Features": features, "Issuer": n.issuer, "Revision": 1,
 		"Ballast": writeBallast(t, limitBytes()*int64(m.restingPercent)/100-emptyNodeBytes),
 	})

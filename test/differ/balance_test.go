@@ -11,11 +11,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 )
 
 // tolerance is by how much a replica's share may differ from that at a peer.
@@ -103,6 +102,11 @@ func newBalancing(t *testing.T) *balancing {
 // compare plays a history with the setup of a seed on all ways at once.
 func (b *balancing) compare(t *testing.T, h history, seed uint64) {
 	t.Run(fmt.Sprintf("%s, seed %d", h.name, seed), func(t *testing.T) {
+		defer func() {
+			if t.Failed() {
+				t.Log(long.Repeat(t, seed))
+			}
+		}()
 		random := rand.New(rand.NewPCG(seed, 0))
 		s := generateSetup(random)
 		if h.prepare != nil {
@@ -162,19 +166,20 @@ func (b *balancing) judge(t *testing.T, o phaseOutcome) {
 // historiesAtOnce keeps the load so low that the proxies' timing is their own.
 const historiesAtOnce = 4
 
-// playFor plays all histories in turn, each time with the next seed. Beside them, streams are silent for half the time.
-func (b *balancing) playFor(t *testing.T, lasts time.Duration) {
-	end := time.Now().Add(lasts)
+// playAtLength plays all histories in turn, each time with the next seed. Beside them, streams are silent for half the
+// time.
+func (b *balancing) playAtLength(t *testing.T) {
 	var all sync.WaitGroup
-	for _, h := range silences(lasts / 2) {
-		all.Go(func() { b.compare(t, h, *first) })
+	if silence := long.Length() / 4; silence > 0 {
+		for _, h := range silences(silence) {
+			all.Go(func() { b.compare(t, h, 1) })
+		}
 	}
 	histories := slices.Concat(untimed, timed)
-	var played atomic.Uint64
+	seeds := long.SharedSeeds(long.Plan{Share: 0.5})
 	for range historiesAtOnce {
 		all.Go(func() {
-			for time.Now().Before(end) {
-				seed := *first + played.Add(1) - 1
+			for seed := range seeds {
 				b.compare(t, histories[seed%uint64(len(histories))], seed)
 			}
 		})
@@ -184,11 +189,11 @@ func (b *balancing) playFor(t *testing.T, lasts time.Duration) {
 
 func TestReplicasGetTheirShareAsThroughNginxAndHAProxy(t *testing.T) {
 	b := newBalancing(t)
-	if *seconds > 0 {
-		b.playFor(t, time.Duration(*seconds)*time.Second)
+	if long.On() {
+		b.playAtLength(t)
 	} else {
 		for i, h := range untimed {
-			b.compare(t, h, *first+uint64(i))
+			b.compare(t, h, 1+uint64(i))
 		}
 	}
 	t.Logf("%d histories, %d phases, %d requests through sluice; shares differ by up to %.1f points; failed: %v",

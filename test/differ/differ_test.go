@@ -3,7 +3,6 @@
 package differ
 
 import (
-	"flag"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -11,12 +10,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
-)
-
-var (
-	seconds = flag.Int("seconds", 0, "play exchanges for this long, in place of a fixed number")
-	first   = flag.Uint64("seed", 1, "the seed of the first exchange")
-	count   = flag.Uint64("exchanges", 600, "how many exchanges to play")
+	"sluice/internal/testkit/long"
 )
 
 func TestMain(m *testing.M) { testkit.Main(m) }
@@ -92,15 +86,15 @@ func TestWhatPassesArrivesAsThroughNginxAndHAProxy(t *testing.T) {
 	var played atomic.Uint64
 	var reported sync.Map // aspects
 	var all sync.WaitGroup
-	end := time.Now().Add(time.Duration(*seconds) * time.Second)
+	seeds := long.SharedSeeds(long.Plan{First: 1, Count: 600, Share: 0.5})
 	for range atOnce {
 		all.Go(func() {
-			for time.Now().Before(end) || *seconds == 0 && played.Load() < *count {
-				seed := *first + played.Add(1) - 1
+			for seed := range seeds {
+				played.Add(1)
 				x := generate(seed)
 				o := c.compare(x)
 				if held := o.direct[timing]; held != "" {
-					t.Errorf("seed %d: even without a proxy, the %s does not arrive\n%s", seed, held, x)
+					t.Errorf("seed %d: even without a proxy, the %s does not arrive\n%s\n%s", seed, held, x, long.Repeat(t, seed))
 				}
 				names := o.differences()
 				if len(names) == 0 {
@@ -108,11 +102,12 @@ func TestWhatPassesArrivesAsThroughNginxAndHAProxy(t *testing.T) {
 				}
 				if _, known := reported.LoadOrStore(names[0], true); !known {
 					x, o = c.shrink(x, o, names[0])
-					t.Errorf("seed %d: %q differs, of %q\n%s\n%s", seed, names[0], o.differences(), o.show(names[0]), x)
+					t.Errorf("seed %d: %q differs, of %q\n%s\n%s\n%s",
+						seed, names[0], o.differences(), o.show(names[0]), x, long.Repeat(t, seed))
 				}
 			}
 		})
 	}
 	all.Wait()
-	t.Logf("%d exchanges, from seed %d", played.Load(), *first)
+	t.Logf("%d exchanges", played.Load())
 }

@@ -11,7 +11,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -152,8 +151,7 @@ func (r *replica) serveSocket(w http.ResponseWriter, req *http.Request) {
 
 // startGRPCReplicas starts real gRPC servers.
 func startGRPCReplicas(t *testing.T, addresses []string) {
-	python := cmp.Or(os.Getenv(testkit.EnvPython), "/usr/bin/python3")
-	command := testkit.Command{Path: python, Args: append([]string{"testdata/grpc_replicas.py"}, addresses...)}
+	command := testkit.Command{Path: "/usr/bin/python3", Args: append([]string{"testdata/grpc_replicas.py"}, addresses...)}
 	testkit.Start(t, command).WaitOutput("ready", testkit.Timeout)
 }
 

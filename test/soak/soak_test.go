@@ -3,7 +3,6 @@
 package soak
 
 import (
-	"flag"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -13,11 +12,10 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/loadtest/compare/day"
 	"sluice/test/internal/production"
 )
-
-var minutes = flag.Int("minutes", 60, "length of the load; a node takes about 15 minutes to warm up")
 
 // In each round, the clients have new connections, the operator makes changes, and the nodes are measured.
 const roundLength = 30 * time.Second
@@ -25,9 +23,10 @@ const roundLength = 30 * time.Second
 func TestMain(m *testing.M) { testkit.Main(m) }
 
 func TestNodesLevelOff(t *testing.T) {
-	rounds := *minutes * int(time.Minute/roundLength)
+	long.Only(t, "soak")
+	rounds := int(long.Length() / roundLength)
 	if rounds < 4 {
-		t.Fatalf("-minutes is %d, and must be at least 2", *minutes)
+		t.Fatal("This test needs at least two minutes: run make long SUITE=soak.")
 	}
 	e := production.Start(t,
 		func(e *production.Example) { e.Values["SERVICE_URL"] = startService(t) },

@@ -1,7 +1,6 @@
 package crs
 
 import (
-	"flag"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -115,7 +114,8 @@ func TestEachRuleOfTheSecondOpinionFinds(t *testing.T) {
 }
 
 // ordinaries is the number of ordinary requests for each seed.
-var ordinaries = flag.Int("ordinary", 1500, "how many ordinary requests are inspected for each seed")
+// ordinaries is how many ordinary requests are inspected for each seed.
+const ordinaries = 1500
 
 // proseExclusions are the exclusions for routes with texts that people write, and for GraphQL.
 var proseExclusions = []Exception{
@@ -141,7 +141,7 @@ func TestExclusionsForProse(t *testing.T) {
 		}
 	}
 	for seed := uint64(1); seed <= 2; seed++ {
-		list, err := attacks.Benign(*ordinaries, seed)
+		list, err := attacks.Benign(ordinaries, seed)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -164,7 +164,7 @@ func TestExclusionsForProse(t *testing.T) {
 func TestOrdinaryRequests(t *testing.T) {
 	long.Test(t)
 	for seed := uint64(1); seed <= 2; seed++ { // rules were tuned on the first seed only
-		list, err := attacks.Benign(*ordinaries, seed)
+		list, err := attacks.Benign(ordinaries, seed)
 		if err != nil {
 			t.Fatal(err)
 		}

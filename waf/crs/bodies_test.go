@@ -1,7 +1,6 @@
 package crs
 
 import (
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +10,8 @@ import (
 	"sluice/internal/testkit/long"
 )
 
-var largeBodies = flag.Int("bodies", 24, "how many large bodies are compared with each set of rules")
+// largeBodies is how many large bodies are compared with each set of rules.
+const largeBodies = 24
 
 var bodyWords = strings.Fields("the a of to and in for with on our your we they please order invoice deliver parcel " +
 	"office before noon call reception thanks blue large second floor quarterly report draft customer asked about " +
@@ -89,9 +89,9 @@ func TestOneAttackInALargeBodyIsFoundAsByTheEngine(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := slices.DeleteFunc(attacks.All(), func(a attacks.Attack) bool { return a.Value == "" })
-	d, found := newDay(*heldOutSeedValue), make(map[int]bool)
+	d, found := newDay(heldBackSeed), make(map[int]bool)
 	for _, e := range []*RuleSet{ruleSetOf(t, Profile{Paranoia: 1, Second: true}), own} {
-		for i := range *largeBodies {
+		for i := range largeBodies {
 			shape := bodyShapes[i%len(bodyShapes)]
 			elements := d.elements(shape.element, 2_000+d.IntN(20_000))
 			at := d.IntN(len(elements))

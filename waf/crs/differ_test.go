@@ -1,7 +1,6 @@
 package crs
 
 import (
-	"flag"
 	"net/http"
 	"net/url"
 	"strings"
@@ -12,10 +11,8 @@ import (
 	"sluice/internal/testkit/long"
 )
 
-var (
-	heldOutSeed      = flag.Int("heldback", 1600, "how many requests of the held-back corpus are compared")
-	heldOutSeedValue = flag.Uint64("heldback-seed", 20261, "seed of the corpus; 20261 was not used while the prefilter was developed")
-)
+// The held-back corpus has so many requests. Its seed was not used while the prefilter was developed.
+const heldBackRequests, heldBackSeed = 1600, 20261
 
 // suiteTexts returns the queries and bodies of the rule set's own tests.
 func suiteTexts(t testing.TB) []string {
@@ -50,12 +47,13 @@ func TestHeldBackCorpus(t *testing.T) {
 			matched++
 		}
 	}
-	for i, r := range attacks.Mutated(*heldOutSeed, *heldOutSeedValue, suiteTexts(t)) {
+	seed := long.Seed(t, heldBackSeed)
+	for i, r := range attacks.Mutated(heldBackRequests, seed, suiteTexts(t)) {
 		if i%step == 0 && !t.Failed() {
 			compare("mutated", inspected(r))
 		}
 	}
-	ordinary, err := attacks.Benign(*heldOutSeed/4, *heldOutSeedValue)
+	ordinary, err := attacks.Benign(heldBackRequests/4, seed)
 	if err != nil {
 		t.Fatal(err)
 	}

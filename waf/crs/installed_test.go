@@ -1,5 +1,3 @@
-//go:build search
-
 package crs
 
 import (
@@ -8,6 +6,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/benign"
+	"sluice/internal/testkit/long"
 )
 
 var installed = flag.String("installed", "/usr/share/doc", "folders of installed packages, separated by commas")
@@ -15,6 +14,7 @@ var installed = flag.String("installed", "/usr/share/doc", "folders of installed
 // Texts of another origin than Go modules pass. They differ from machine to machine, so this is a measurement and no
 // part of the usual tests.
 func TestInstalledTextsPass(t *testing.T) {
+	long.Only(t, "waf")
 	ours := ruleSetOf(t, Profile{Paranoia: 1, Second: true})
 	p := &positions[2]
 	for root := range strings.SplitSeq(*installed, ",") {

@@ -2,7 +2,6 @@ package crs
 
 import (
 	"cmp"
-	"flag"
 	"math/rand/v2"
 	"net/url"
 	"strings"
@@ -19,7 +18,8 @@ func withArgument(path, name, value string) []*Request {
 	}
 }
 
-var passwords = flag.Int("passwords", 3000, "how many generated passwords are tried")
+// passwords is how many generated passwords are tried.
+const passwords = 3000
 
 // No password that a password manager makes is refused, in whichever way it is sent.
 func TestGeneratedPasswordsPass(t *testing.T) {
@@ -28,7 +28,7 @@ func TestGeneratedPasswordsPass(t *testing.T) {
 	e, set := ruleSetOf(t, Profile{Paranoia: 1, Second: true}), &Settings{Threshold: 5, Limits: DefaultLimits}
 	random := rand.New(rand.NewPCG(1, 2))
 	escapeXML := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
-	for i := 0; i < *passwords; i += sample(10) {
+	for i := 0; i < passwords; i += sample(10) {
 		password := make([]byte, 8+random.IntN(57))
 		for j := range password {
 			password[j] = characters[random.IntN(len(characters))]

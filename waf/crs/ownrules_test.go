@@ -1,7 +1,6 @@
 package crs
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -13,11 +12,6 @@ import (
 
 	"sluice/internal/testkit/attacks"
 	"sluice/internal/testkit/long"
-)
-
-var (
-	ownRuleFiles = flag.Int("ownrules", 1, "how many files of random rules are compared")
-	ownRuleSeed  = flag.Uint64("ownrules-seed", 1, "seed of the first file")
 )
 
 // randomRules returns n rules such as operators might write, including bad ones.
@@ -84,16 +78,15 @@ func randomRules(g *rand.Rand, n int) string {
 // Invariant 2 also holds for rules that operators write.
 func TestOperatorsOwnRules(t *testing.T) {
 	long.Test(t)
-	requests := attacks.Mutated(150/sample(10), *ownRuleSeed, suiteTexts(t))
-	ordinary, err := attacks.Benign(60/sample(10), *ownRuleSeed)
+	requests := attacks.Mutated(150/sample(10), 1, suiteTexts(t))
+	ordinary, err := attacks.Benign(60/sample(10), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range ordinary {
 		requests = append(requests, ordinary[i].Request)
 	}
-	for n := range *ownRuleFiles {
-		seed := *ownRuleSeed + uint64(n)
+	for seed := range long.Seeds(t, long.Plan{First: 1, Count: 1, Share: 0.5}) {
 		text := randomRules(rand.New(rand.NewPCG(seed, 3)), 80)
 		file := filepath.Join(t.TempDir(), "own.conf")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -1,10 +1,7 @@
-//go:build search
-
 package crs
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -20,9 +17,11 @@ import (
 	"time"
 
 	"sluice/internal/testkit/attacks"
+	"sluice/internal/testkit/long"
 )
 
-var worst = flag.Duration("worst", 2*time.Second, "how long TestWorst searches for the most expensive requests in each part")
+// worst is how long TestWorst searches for the most expensive requests in each part.
+const worst = 2 * time.Second
 
 // mixture describes an expensive request: repeated fragments, cut into pieces, in one part of the request.
 type mixture struct {
@@ -253,15 +252,16 @@ func yardstick(t *testing.T) time.Duration {
 // TestWorst searches for the requests that take the most CPU time for their budget, and logs their time and price. No
 // request may take longer than the manual says, even as the first of an engine. A slower machine gets more time.
 func TestWorst(t *testing.T) {
+	long.Only(t, "waf")
 	profile := Profile{Paranoia: 1, Second: true}
 	e, pool := ruleSetOf(t, profile), fragments()
-	seed := uint64(time.Now().UnixNano())
+	seed := long.Seed(t, 0)
 	g := rand.New(rand.NewPCG(seed, 0))
 	t.Logf("seed %d", seed)
 	for _, context := range slices.Sorted(maps.Keys(mixers)) {
 		t.Run(context, func(t *testing.T) {
 			var mostExpensive []measuredRequest
-			for begin := time.Now(); time.Since(begin) < *worst; {
+			for begin := time.Now(); time.Since(begin) < worst; {
 				m := mixture{context: context, size: 1 << (8 + g.IntN(12)), pieces: 1 << g.IntN(14)}
 				for range 1 + g.IntN(4) {
 					m.fragments = append(m.fragments, pool[g.IntN(len(pool))])

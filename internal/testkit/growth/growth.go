@@ -17,7 +17,6 @@ package growth
 
 import (
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -130,7 +129,7 @@ func Check(t *testing.T, sizes Sizes, scene func(*testing.T, *Run)) {
 	t.Helper()
 	long.Test(t)
 	race.Skip(t) // the detector allocates
-	size, full := sizes.Quick, os.Getenv("SLUICE_GROWTH") == "full"
+	size, full := sizes.Quick, long.On()
 	if full {
 		size = sizes.Full
 	}

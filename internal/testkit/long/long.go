@@ -34,5 +34,5 @@ func Needs(t testing.TB, program string) {
 // Missing fails a test because a program is not installed.
 func Missing(t testing.TB, program string) {
 	t.Helper()
-	t.Fatalf("This test needs %s: run make test, which needs only Go, or make test-all, which installs the rest.", program)
+	t.Fatalf("This test needs %s: .ci/run prepare installs it, and make test needs only Go.", program)
 }

@@ -12,5 +12,5 @@
 // packets if it can. Otherwise all nodes are on loopback, and gossip cannot be cut. Network.Kind says which
 // it is, and why.
 //
-// The binary is built with the tag not_for_release, so that it records its decisions. Otherwise it is the released one.
+// The binary is built with the tag not_for_release, so that it records its decisions. It differs in nothing else.
 package rig

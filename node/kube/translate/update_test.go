@@ -2,7 +2,6 @@ package translate
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -16,8 +15,6 @@ import (
 	"sluice/internal/testkit/long"
 	"sluice/node/kube/object"
 )
-
-var seeds = flag.Uint64("seeds", 8, "how many random clusters compare updates with new translations")
 
 // surroundings are the objects that stay while routes and Services change.
 const surroundings = `
@@ -101,7 +98,7 @@ func observed(r *Result) string {
 func TestInvariant6_AnUpdateEqualsANewTranslation(t *testing.T) {
 	long.Test(t)
 	var updates, refusals int
-	for seed := range *seeds {
+	for seed := range long.Seeds(t, long.Plan{Count: 8, Share: 0.2}) {
 		d := dice{rand.New(rand.NewPCG(seed, 0))}
 		c := newCluster(t, surroundings)
 		if seed%4 == 3 {
@@ -141,7 +138,7 @@ func TestInvariant6_AnUpdateEqualsANewTranslation(t *testing.T) {
 			}
 		}
 	}
-	if updates < refusals || refusals == 0 {
+	if !long.On() && (updates < refusals || refusals == 0) {
 		t.Errorf("%d updates and %d new translations; want some of both, and more updates", updates, refusals)
 	}
 }

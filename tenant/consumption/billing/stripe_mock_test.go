@@ -1,5 +1,3 @@
-//go:build drills
-
 package billing
 
 import (
@@ -13,11 +11,13 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
 	"sluice/tenant/store"
 )
 
 // Stripe's own mock checks requests against Stripe's OpenAPI document. It keeps no state.
 func TestStripeMockTakesTheEvents(t *testing.T) {
+	long.Only(t, "providers")
 	dir, addr := t.TempDir(), testkit.FreeAddr(t)
 	install := exec.CommandContext(t.Context(), "go", "install", "github.com/stripe/stripe-mock@v0.203.0")
 	install.Env = append(os.Environ(), "GOBIN="+dir)

@@ -1,5 +1,3 @@
-//go:build drills
-
 package login
 
 import (
@@ -10,11 +8,13 @@ import (
 	"time"
 
 	"sluice/internal/issuer/providertest"
+	"sluice/internal/testkit/long"
 	"sluice/tenant/login/session"
 )
 
 // TestMemoryOfASession measures the live heap of sessions at rest, and of those in use.
 func TestMemoryOfASession(t *testing.T) {
+	long.Only(t, "large")
 	const sessions = 5000
 	heap := func() int64 {
 		var m runtime.MemStats

@@ -1,5 +1,3 @@
-//go:build drills
-
 package session
 
 import (
@@ -11,10 +9,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit/long"
 )
 
 // TestAFullStore measures [MaxSessions] sessions with 2,000 bytes of tokens each.
 func TestAFullStore(t *testing.T) {
+	long.Only(t, "large")
 	heap := func() uint64 {
 		var m runtime.MemStats
 		runtime.GC()
