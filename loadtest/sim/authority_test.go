@@ -206,7 +206,7 @@ func TestAColdStartWithoutOneNode(t *testing.T) {
 		t.Errorf("a new tenant was not served after %v", time.Duration(c.now-began))
 	}
 	for k := range 6 {
-		if got := c.spend(k, 50); !excused(powerCut, got, 10) {
+		if got := c.spend(k, 50); got > 0 {
 			t.Errorf("key %d was used up, and got %d more", k, got)
 		}
 	}

@@ -34,8 +34,8 @@ func TestNobodyBelowTheQuotaIsRefused(t *testing.T) {
 					t.Run(fmt.Sprintf("%s, %d nodes, redis %v, %.0f %%", name, nodes, redis, 100*load), func(t *testing.T) {
 						sampleUnless(t, nodes == 3 && load == .8)
 						o := Options{
-							Seed: 1, Nodes: nodes, Keys: 2, Limit: long.Size[int64](1000, 4000), Window: 30 * time.Second, Redis: redis, For: 150 * time.Second,
-							Available: true, ReadyOnly: true, Faults: of(nodes),
+							Seed: 1, Nodes: nodes, Keys: 2, Limit: long.Size[int64](1000, 4000), Window: 30 * time.Second,
+							Redis: redis, For: 150 * time.Second, Available: true, ReadyOnly: true, Faults: of(nodes),
 						}
 						o.Rate = load * float64(o.Keys) * float64(o.Limit) / o.Window.Seconds()
 						r := Run(o)

@@ -45,8 +45,8 @@ func TestWhatAQuotaCosts(t *testing.T) {
 				admitted := float64(r.Admitted) / float64(r.Exact)
 				t.Logf("%s: for 1,000 requests %.1f takes, %.1f messages and %.1f kB between nodes; %.2f %% of exact",
 					name, 1000*each(r.TakesSent), 1000*each(r.QuotaMessages), each(r.Bytes), 100*admitted)
-				if each(r.TakesSent) > c.takes || !excused(mergedUses, 1-admitted, 0.005) {
-					t.Errorf("want at most %v takes for a request, and 99.5 %% of what an exact log admits", c.takes)
+				if each(r.TakesSent) > c.takes || admitted < 1 {
+					t.Errorf("want at most %v takes for a request, and all that an exact log admits", c.takes)
 				}
 			})
 		}

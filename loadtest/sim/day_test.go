@@ -49,7 +49,8 @@ func TestAnOrdinaryDay(t *testing.T) {
 		t.Logf("of 1,000 requests %.2f waited; %.1f datagrams and pipelines; remaining off by %.2f %%",
 			waited, messages, 100*r.Lag)
 		// A report of each of the two other nodes may count twice for a moment.
-		if r.Err != nil || r.Refused+r.RefusedInGrace > 0 || waited > 1 || messages > 50 || !excused(remainingIsOff, r.Lag, 2*.009) {
+		refused := r.Refused + r.RefusedInGrace
+		if r.Err != nil || refused > 0 || waited > 1 || messages > 50 || !excused(remainingIsOff, r.Lag, 2*.009) {
 			t.Errorf("%+v", r)
 		}
 	})

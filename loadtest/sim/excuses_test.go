@@ -11,34 +11,28 @@ import (
 // The excuses of single tests, which demand more than the judges do, but less than exact counts. Each has a tally of
 // its own, in which a run is one call of excused.
 var (
-	mergedUses = excuse.NewTally("tests near the limit", excuse.Rules("quota comes back in groups",
-		"A group's quota comes back with its last request, so a caller near or above its limit gets slightly less: "+
-			"an address may get about a tenth less."))
-	periodsDiffer = excuse.NewTally("tests of periods", excuse.Rules("nodes begin a period at different times",
-		"A request counts in the period that its node's clock shows."))
 	deadLeases = excuse.NewTally("tests with dead nodes", excuse.Rules("strict: their leases are written off",
-		"That happens to the lease of a node that dies, or that is stopped or upgraded while the authority is overloaded."))
-	powerCut = excuse.NewTally("tests of a cold start", excuse.Rules("a power cut forgets the last uses",
-		"When all nodes are killed, they forget up to 1 % of a quota, plus the uses of the last 40 ms and those during "+
-			"the disk's sync."))
+		"That happens to the lease of a node that dies, or that is stopped or upgraded while the "+
+			"authority is overloaded."))
 	costsInFlight = excuse.NewTally("tests of overdrafts", excuse.Excuse{
 		Name: "costs in flight exceed a budget", Page: "internals/leases.md", Sentences: []string{
-			"the budget, plus what the requests in flight cost beyond their holds, plus about 1 % for each node's lease.",
+			"the budget, plus what the requests in flight cost beyond their holds, " +
+				"plus about 1 % for each node's lease.",
 		}})
-	briefFault = excuse.NewTally("tests of greedy tenants", excuse.Rules("default: 1.2 times the quota in a brief fault",
+	briefFault = excuse.NewTally("tests of greedy tenants", excuse.Rules("default: 1.2 times in a brief fault",
 		"So a fault of some seconds admits at most about 1.2 times a quota."))
 	strictOutage = excuse.NewTally("tests of recovery", excuse.Rules("strict: rejections just after a fault",
 		"In `strict`, a node rejects requests once its lease is empty."))
 	remainingIsOff = excuse.NewTally("tests of a day", excuse.Rules("Remaining is approximate",
-		"They may lag by a second, or three during a change, and count up to 1 % of the quota twice for each other node.",
+		"They may lag by a second, or three during a change, and count up to 1 % of the quota "+
+			"twice for each other node.",
 		"Apart from that, they are within 5 % of the quota outside faults."))
 	distantReplies = excuse.NewTally("tests of a quota's end", excuse.Rules("Remaining is as old as a distant reply",
 		"Across regions, they omit the requests that other nodes admit while the authority's reply is on its way."))
 )
 
 var tallies = []*excuse.Tally{
-	life.Excuses, excuses,
-	mergedUses, periodsDiffer, deadLeases, powerCut, costsInFlight, briefFault, strictOutage, remainingIsOff, distantReplies,
+	life.Excuses, excuses, deadLeases, costsInFlight, briefFault, strictOutage, remainingIsOff, distantReplies,
 }
 
 // excused reports whether a deviation from the exact result is at most what an excuse allows, and counts its use.

@@ -7,7 +7,7 @@ import (
 	"sluice/internal/testkit/long"
 )
 
-// TestFoundSchedules repeats runs that once exceeded a limit. The comment of each says what was wrong.
+// TestFoundSchedules repeats runs that once exceeded a limit, or that need a rare excuse. The comment of each says why.
 func TestFoundSchedules(t *testing.T) {
 	long.Test(t)
 	for name, o := range map[string]Options{
@@ -113,6 +113,22 @@ func TestFoundSchedules(t *testing.T) {
 		"a guess hides an exact copy": {
 			Nodes: 4, Keys: 30, Limit: 30, Window: 2 * time.Minute, Redis: true, Rate: 9.75, For: 450 * time.Second, Calm: true,
 			Faults: []Fault{{Kind: Roll, At: 400 * time.Second, Other: SameNames}, {Kind: Forget, At: 425 * time.Second}},
+		},
+		// The owner's clock runs fast, so its window ends some milliseconds early, and requests are waiting for that.
+		"an owner's clock shortens the window": {
+			Seed: 6, Nodes: 5, Keys: 1, Limit: 11, Window: time.Minute, Rate: 70, For: 200 * time.Second, Calm: true,
+			Drift: 0.0004,
+		},
+		// Each new process of a node that is cut off spends a whole share, which makes more than twice the limit.
+		"a partitioned node keeps crashing": {
+			Seed: 1, Nodes: 3, Keys: 1, Limit: 300, Window: 2 * time.Minute, Rate: 40, For: 130 * time.Second,
+			Calm: true, Available: true, Faults: []Fault{
+				{Kind: CutAll, Node: 1, At: 10 * time.Second},
+				{Kind: Die, Node: 1, At: 30 * time.Second, Until: 31 * time.Second},
+				{Kind: Die, Node: 1, At: 50 * time.Second, Until: 51 * time.Second},
+				{Kind: Die, Node: 1, At: 70 * time.Second, Until: 71 * time.Second},
+				{Kind: Die, Node: 1, At: 90 * time.Second, Until: 91 * time.Second},
+			},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -39,6 +39,14 @@ func seeds(t *testing.T, count int, share float64) iter.Seq[uint64] {
 	return long.Seeds(t, long.Plan{Count: count, Share: onTwoCores(t, share)})
 }
 
+// runSeed returns the seed of a long run. Unlike long.Seed, it logs no command that would repeat all subtests.
+func runSeed() (seed uint64) {
+	for seed = range long.SharedSeeds(long.Plan{}) {
+		break
+	}
+	return seed
+}
+
 // variants returns all in a long run, and otherwise few.
 func variants[T any](all []T, few ...T) []T { return long.Size(few, all) }
 

@@ -27,7 +27,7 @@ func TestTriples(t *testing.T) {
 	long.Test(t)
 	if long.On() {
 		share := onTwoCores(t, triplesShare)
-		all := life.Triples(long.Seed(t, 0))
+		all := life.Triples(runSeed())
 		long.Shuffled(t, len(all), share, func(t *testing.T, i int) { playWithSaves(t, all[i]) })
 		return
 	}
@@ -46,6 +46,7 @@ func TestFoundLives(t *testing.T) {
 	playLife(t, 1028) // a journal lacked a return that Redis had, and Redis was lost
 	playLife(t, 1386) // a tenant with a credit was rejected during a fault, because its quota had been used up
 	playLife(t, 1588) // the heartbeat of a joining node took the majority from Redis
+	playLife(t, 1942) // a node without a copy serves its share to a tenant that is far beyond its lowered quota
 
 	playLife(t, 1798702422001793) // four nodes joined three, which then took themselves for a minority
 }
@@ -67,9 +68,13 @@ func TestFoundTriples(t *testing.T) {
 	long.Test(t)
 	all := life.Triples(0)
 	playWithSaves(t, all[1517]) // an old Redis reclaimed the rows of ended processes before their uses had come
+	playWithSaves(t, all[2044]) // nodes are upgraded just while a new Redis takes over
 	playWithSaves(t, all[5134]) // with late messages, two Redis servers had one term
 	playWithSaves(t, all[6703]) // a grant got lost with its term, and stayed held
 	playWithSaves(t, all[7553]) // a saved credit counted uses twice that an inquiry had carried
+
+	playWithSaves(t, life.Triples(3)[5936]) // all nodes are killed before their disks have the counts of a removed one
+	playWithSaves(t, life.Triples(9)[3382]) // two nodes lose their disks, and then Redis its data
 
 	all = life.Triples(1798689538000001)
 	playWithSaves(t, all[940])  // a node spends its share while a new Redis waits for a dead one
@@ -110,7 +115,7 @@ func TestMonths(t *testing.T) {
 func TestMonthsOfManyProcesses(t *testing.T) {
 	long.Only(t, "sim")
 	if long.Length() > 0 && long.Length() < time.Hour {
-		t.Skip("each month takes minutes: MINUTES=60 plays them")
+		t.Skip("these months cannot end early: MINUTES=60 plays them")
 	}
 	first := long.Seed(t, 0)
 	for s := first; s < first+4; s++ {

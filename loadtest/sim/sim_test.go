@@ -34,7 +34,7 @@ func TestACalmCluster(t *testing.T) {
 			}
 			share := float64(r.Admitted) / float64(r.Exact)
 			t.Logf("%+v: %.1f %% of exact, %.3f takes a request", r, 100*share, float64(r.Takes)/float64(r.Requests))
-			if !excused(mergedUses, 1-share, 0.05) {
+			if share < 1 {
 				t.Errorf("%.3f of what an exact log admits", share)
 			}
 		})
@@ -116,8 +116,8 @@ func TestBurstsGetTheirQuota(t *testing.T) {
 		}
 		share := float64(r.Admitted) / float64(r.Exact)
 		t.Logf("%.2f %% of exact, %.3f takes a request", 100*share, float64(r.TakesSent)/float64(r.Requests))
-		if !excused(mergedUses, 1-share, 0.002) {
-			t.Errorf("%.4f of what an exact log admits, want 0.999", share)
+		if share < 1 {
+			t.Errorf("%.4f of what an exact log admits, want all", share)
 		}
 	})
 }
@@ -249,7 +249,7 @@ func TestPeriodsOfTheCalendarKeepTheLimit(t *testing.T) {
 		r := Run(o)
 		share := float64(r.Admitted) / float64(r.Exact)
 		t.Logf("%.1f %% of exact, %.3f takes a request", 100*share, float64(r.TakesSent)/float64(r.Requests))
-		if r.Err != nil || !excused(periodsDiffer, 1-share, 0.01) {
+		if r.Err != nil || share < 1 {
 			t.Errorf("%.3f of what an exact count admits, %v", share, r.Err)
 		}
 	})

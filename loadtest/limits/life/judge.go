@@ -98,7 +98,7 @@ func (g *ledger) judge(q Request, r Response) error {
 	a.dropOldAdmissions(r.At)
 	if !g.run.Check(func(granted excuse.Set) bool { return x.wrong(x.bounds(granted)) == "" }) {
 		b := x.bounds(excuse.All)
-		return fmt.Errorf("%s has been served %d; a request of cost %d with token %d of %v is %s: %+v, with the bounds %+v",
+		return fmt.Errorf("%s has been served %d; a request of cost %d with token %d of %v is %s: %+v, want %+v",
 			a.Name, a.served, q.Cost, q.Token, a.tokens, x.wrong(b), r, *b)
 	}
 	g.enter(a, q, r)

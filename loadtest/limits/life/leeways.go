@@ -26,8 +26,8 @@ var leeways = []leeway{
 	{
 		excuse.Rules("an upgrade meets a takeover by Redis",
 			"After the drain and 7 seconds without progress, the node warns and exits, which counts as a crash.",
-			"So does an upgrade in the second in which Redis takes over, or in which another node exits: the authority "+
-				"then waits up to 12 s for the missing process."),
+			"So does an upgrade in the second in which Redis takes over, or in which another node exits: "+
+				"the authority then waits up to 12 s for the missing process."),
 		func(x *exchange, b *bounds) { b.inFault = b.inFault || x.g.metTakeover },
 	},
 
@@ -99,7 +99,8 @@ var leeways = []leeway{
 		},
 	},
 	{
-		excuse.Rules("strict: no authority in a fault", "In `strict`, a node rejects requests once its lease is empty."),
+		excuse.Rules("strict: no authority in a fault",
+			"In `strict`, a node rejects requests once its lease is empty."),
 		func(x *exchange, b *bounds) {
 			if x.g.strict && b.inFault {
 				b.mayLackAuthority = true
@@ -119,7 +120,8 @@ var leeways = []leeway{
 	},
 	{
 		excuse.Guide("default: shares of a lowered quota", "**After a quota was lowered,** a node without a copy of "+
-			"the count may serve its share during a fault, even to a tenant that has already used twice the new quota."),
+			"the count may serve its share during a fault, even to a tenant that has already used "+
+			"twice the new quota."),
 		func(x *exchange, b *bounds) {
 			if !x.g.strict && b.inFault && x.r.NoCopy {
 				const copies = 2
@@ -181,9 +183,8 @@ var leeways = []leeway{
 }
 
 // unbilled is the last excuse of the ledger, and the only one for an invoice. It applies after any fault.
-var unbilled = excuse.Excuse{Name: "overage is not billed after a fault", Page: "guides/plans.md", Sentences: []string{
-	separateCounts, "As many requests are served from the overage without being billed.",
-}}
+var unbilled = excuse.Plans("overage is not billed after a fault",
+	separateCounts, "As many requests are served from the overage without being billed.")
 
 const (
 	// remainingLag is how long the uses at one node may be missing in the headers of another: a batch and a gossip.
@@ -196,4 +197,10 @@ const (
 func (x *exchange) shareIsSpent() bool {
 	wasFree := min(x.r.Limit, x.allowance()-x.a.served+x.r.Lent)
 	return x.r.Lent > 0 && x.r.Lent+x.q.Cost > wasFree/int64(x.g.nodes)
+}
+
+// endsWithGathered reports whether a node may end before it has returned the tokens for a request that it has rejected.
+func (g *ledger) endsWithGathered(a *account) bool {
+	ends := g.is(stops...) || g.is(crashes...) || g.is(KillAll)
+	return ends && g.overloaded() && a.justRejected(g.changedAt)
 }

@@ -40,12 +40,6 @@ const (
 // losses is the first half of the ledger's excuses. They take effect in this order.
 var losses = []loss{
 	{
-		Excuse: excuse.Guide("strict: a node ends with a rejected cost",
-			"`strict` withholds 1 to 3 % instead, and in an overload also the cost of a request that it had just rejected."),
-		atChange: func(g *ledger, a *account) bool { return g.strict && g.endsWithGathered(a) },
-		effect:   writesOff, tokens: func(_ *ledger, a *account) int64 { return a.gathered },
-	},
-	{
 		Excuse:   excuse.Rules("strict: a power cut just after a removal", leaverIsOnNoDisk),
 		atChange: func(g *ledger, _ *account) bool { return g.strict && g.is(KillAll) && g.follows(RemoveNodes) },
 		effect:   writesOff, tokens: (*ledger).oneLease,
@@ -98,17 +92,14 @@ var losses = []loss{
 		effect:   forgets, tokens: (*ledger).onePercent,
 	},
 	{
-		Excuse: excuse.Excuse{Name: "all disks are replaced, with a credit", Page: "guides/plans.md", Sentences: []string{
+		Excuse: excuse.Plans("all disks are replaced, with a credit",
 			"All data directories of a cluster are lost.",
-			"Credits are not refilled: the database has their count, except for the last 5 seconds or 1 %.",
-		}},
+			"Credits are not refilled: the database has their count, except for the last 5 seconds or 1 %."),
 		atChange: func(g *ledger, a *account) bool { return g.is(ReplaceAll) && !g.redis && a.Credit > 0 },
 		effect:   forgets, tokens: func(_ *ledger, a *account) int64 { return a.largest + percentOf(a.Credit) },
 	},
 	{
-		Excuse: excuse.Excuse{
-			Name: "default: a fault takes nothing from reserves", Page: "guides/plans.md", Sentences: []string{separateCounts},
-		},
+		Excuse:      excuse.Plans("default: a fault takes nothing from reserves", separateCounts),
 		atAdmission: (*ledger).mayBypassReserves,
 	},
 	{
@@ -155,9 +146,3 @@ func (g *ledger) mayBypassReserves(a *account) bool {
 
 // stopsInOverload reports whether nodes stop while their last messages may come too late.
 func (g *ledger) stopsInOverload() bool { return g.is(stops...) && g.overloaded() }
-
-// endsWithGathered reports whether a node may end before it has returned the tokens for a request that it has rejected.
-func (g *ledger) endsWithGathered(a *account) bool {
-	ends := g.is(stops...) || g.is(crashes...) || g.is(KillAll)
-	return ends && g.overloaded() && a.justRejected(g.changedAt)
-}

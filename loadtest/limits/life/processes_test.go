@@ -66,27 +66,28 @@ func TestALifeOfTwoVersions(t *testing.T) {
 			l.Tenants = []Tenant{{Name: "hourly", Tier: "premium"}, {Name: "monthly", Tier: "pro"}}
 			l.OnlyCheap = commit == "30eff10" // that release rejects the last costly request
 			l.Changes = []Change{
-				{Kind: Upgrade, Nodes: []int{0, 1}}, {Kind: ReplaceNodes, Nodes: []int{0, 2}}, {Kind: Upgrade, Nodes: []int{2, 3}},
-				{Kind: Upgrade, Nodes: []int{3, 0}}, {Kind: RemoveNodes, Nodes: []int{1}}, {Kind: Upgrade, Nodes: []int{1}},
+				{Kind: Upgrade, Nodes: []int{0, 1}}, {Kind: ReplaceNodes, Nodes: []int{0, 2}},
+				{Kind: Upgrade, Nodes: []int{2, 3}}, {Kind: Upgrade, Nodes: []int{3, 0}},
+				{Kind: RemoveNodes, Nodes: []int{1}}, {Kind: Upgrade, Nodes: []int{1}},
 			}
 			all = append(all, mixedLife{commit, fmt.Sprintf("redis %v, strict %v", l.Redis, l.Strict), l})
 		}
 	}
-	playSample(t, long.Seed(t, 0), all)
+	playSample(t, all)
 }
 
 // Each upgrade takes a node to the other version, so each version gets tables of many rows from the other one: in
 // messages, handovers, journals and Redis.
 func TestAMonthOfTwoVersions(t *testing.T) {
 	long.Only(t, "lives")
-	seed := long.Seed(t, 0)
+	seed := runSeed()
 	var all []mixedLife
 	for _, commit := range []string{"35aad04", "b64c779", "60e6cc9"} {
 		for s := seed; s < seed+4; s++ {
 			all = append(all, mixedLife{commit, fmt.Sprint(s), Month(s, 24)})
 		}
 	}
-	playSample(t, seed, all)
+	playSample(t, all)
 }
 
 // mixedLife is a life whose nodes begin with the release of a commit.
@@ -97,8 +98,8 @@ type mixedLife struct {
 
 // playSample plays lives in the order that the seed gives, until all are played or the test has used its share of the
 // time. A run that repeats a failure has no length, and plays those that -run selects.
-func playSample(t *testing.T, seed uint64, all []mixedLife) {
-	order := rand.New(rand.NewPCG(seed, 0)).Perm(len(all))
+func playSample(t *testing.T, all []mixedLife) {
+	order := rand.New(rand.NewPCG(runSeed(), 0)).Perm(len(all))
 	end := time.Now().Add(time.Duration(twoVersionsShare * float64(long.Length())))
 	var taken atomic.Int64
 	threeAtATime(func() {
@@ -115,6 +116,14 @@ func playSample(t *testing.T, seed uint64, all []mixedLife) {
 		}
 	})
 	t.Logf("%d of %d lives were chosen", min(int(taken.Load()), len(all)), len(all))
+}
+
+// runSeed returns the seed of a long run. Unlike long.Seed, it logs no command that would repeat all subtests.
+func runSeed() (seed uint64) {
+	for seed = range long.SharedSeeds(long.Plan{}) {
+		break
+	}
+	return seed
 }
 
 // threeAtATime runs three copies of play, whatever -parallel says. A life mostly waits, so three fit on two cores.

@@ -33,6 +33,11 @@ func Rules(name string, sentences ...string) Excuse {
 	return Excuse{name, "internals/limits.md", sentences}
 }
 
+// Plans returns an excuse that quotes the guide to overage and credits.
+func Plans(name string, sentences ...string) Excuse {
+	return Excuse{name, "guides/plans.md", sentences}
+}
+
 // Set is a set of excuses, by their positions in a table.
 type Set uint64
 

@@ -28,7 +28,8 @@ func (e Excuse) checkQuotes(docs fs.FS) error {
 	}
 	for _, sentence := range e.Sentences {
 		if !strings.Contains(oneLine(string(page)), oneLine(sentence)) {
-			return fmt.Errorf("the excuse %q quotes a sentence that docs/%s does not have: %s", e.Name, e.Page, sentence)
+			return fmt.Errorf("the excuse %q quotes a sentence that docs/%s does not have: %s",
+				e.Name, e.Page, sentence)
 		}
 	}
 	return nil
