@@ -10,12 +10,14 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/cli"
 )
 
 func TestAdminListenerWithTLS(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	writeCert(t, dir, "admin", 1, "localhost")
+	catest.WriteCert(t, dir, "admin", 1, "localhost")
 	const token = "kq3Vx8mZ7rT2wLp9Yc4N"
 	g := testkit.StartGateway(t, `
 node: {data_dir: "{{.Dir}}/data"}
@@ -38,21 +40,21 @@ routes:
 	defer silent.Close()
 	_, port, _ := net.SplitHostPort(address)
 	remote := []string{"status", "--admin", "https://localhost:" + port, "--token", token}
-	if _, said, code := run(t, remote...); code == 0 || !strings.Contains(said, "--admin-ca") {
+	if _, said, code := cli.Run(t, remote...); code == 0 || !strings.Contains(said, "--admin-ca") {
 		t.Errorf("without the authority: exit code %d, %s", code, said)
 	}
 	remote = append(remote, "--admin-ca", filepath.Join(dir, "admin.pem"))
 	for _, args := range [][]string{remote, {"reload", "--config", g.Config}, remote} {
-		if _, said, code := run(t, args...); code != 0 {
+		if _, said, code := cli.Run(t, args...); code != 0 {
 			t.Errorf("%s: exit code %d, %s", args[0], code, said)
 		}
 	}
-	if link, said, _ := run(t, "ui", "--config", g.Config); !strings.HasPrefix(link, "http://"+address+"/ui/") {
+	if link, said, _ := cli.Run(t, "ui", "--config", g.Config); !strings.HasPrefix(link, "http://"+address+"/ui/") {
 		t.Errorf("the link is %q, want plain HTTP, as the certificate need not have the address; %s", link, said)
 	}
-	writeCert(t, dir, "admin", 2, "localhost")
+	catest.WriteCert(t, dir, "admin", 2, "localhost")
 	g.Eventually(testkit.Timeout, func() error {
-		if _, _, code := run(t, remote...); code != 0 {
+		if _, _, code := cli.Run(t, remote...); code != 0 {
 			return os.ErrNotExist
 		}
 		return nil
@@ -83,7 +85,7 @@ func TestCheckRefusesWhatOthersCanGuess(t *testing.T) {
 		if err := os.WriteFile(file, []byte(settings+"\nwaf: {mode: off}\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if out, said, code := run(t, "check", file); code != want {
+		if out, said, code := cli.Run(t, "check", file); code != want {
 			t.Errorf("%s: exit code %d, want %d\n%s%s", settings, code, want, out, said)
 		}
 	}
@@ -100,7 +102,7 @@ func TestOnlyItsOwnerReadsANewConfiguration(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "sluice.yaml")
 	for _, want := range []os.FileMode{0o600, 0o640} { // a replaced one keeps its mode
-		run(t, "init", "--force", "--config", file)
+		cli.Run(t, "init", "--force", "--config", file)
 		if info, err := os.Stat(file); err != nil || info.Mode().Perm() != want {
 			t.Fatalf("got %v (%v), want %v", info, err, want)
 		}

@@ -12,6 +12,8 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/telemetry/alert"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 const partitionedAlertsConfig = `
@@ -23,7 +25,7 @@ logs: {access: {file: "off"}}
 cluster: {bind: "{{.Gossip}}", advertise: "{{.Advertise}}", join: [{{.Peers}}], secret: "{{.Secret}}"}
 services: {app: {upstreams: ["{{.Hook}}"]}}
 routes: [{name: private, path: /*, service: app}]
-auth: {issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `}]}
+auth: {issuers: [{issuer: "{{.Issuer}}", audience: ` + issuers.Audience + `}]}
 alerts:
   interval: 200ms
   group_wait: 0s
@@ -39,9 +41,9 @@ func TestEachSideOfAPartitionNotifies(t *testing.T) {
 	t.Cleanup(hook.Close)
 	nodes := testkit.StartCluster(t, testkit.ClusterOptions{
 		Nodes: 2, Config: partitionedAlertsConfig, GossipProxies: true,
-		Vars: map[string]any{"Hook": hook.URL, "Issuer": newIssuer(t).URL()},
+		Vars: map[string]any{"Hook": hook.URL, "Issuer": issuers.Start(t).URL()},
 	}).Nodes
-	awaitMembers(t, nodes)
+	gateways.AwaitMembers(t, nodes)
 	for _, g := range nodes {
 		g.GossipProxy.Cut(func(netip.Addr) bool { return true })
 	}

@@ -23,6 +23,8 @@ import (
 	"sluice/internal/testkit/pgtest"
 	"sluice/limiter/redis/redistest"
 	"sluice/telemetry/alert"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/cli"
 )
 
 const alertsConfig = `
@@ -208,7 +210,7 @@ func newAlertCluster(t *testing.T) *alertCluster {
 	t.Cleanup(hooks.Close)
 	a.redis = testkit.StartFaultProxy(t, redistest.Start(t).Address)
 	a.storeProxy = testkit.StartFaultProxy(t, strings.TrimPrefix(up.URL, "http://"))
-	writeCertFor(t, a.certs, "api", 1, 100*24*time.Hour, "api.example")
+	catest.WriteCertFor(t, a.certs, "api", 1, 100*24*time.Hour, "api.example")
 
 	managed := t.TempDir()
 	manager := testkit.FreeAddr(t)
@@ -319,7 +321,7 @@ func (a *alertCluster) alertmanagerRules() (rules []string) {
 
 func (a *alertCluster) cli(node int, args ...string) string {
 	a.t.Helper()
-	out, code := sluice(a.t, append(args, "-c", a.nodes[node].Config)...)
+	out, code := cli.Combined(a.t, append(args, "-c", a.nodes[node].Config)...)
 	if code != 0 {
 		a.t.Fatalf("sluice %v: exit %d: %s", args, code, out)
 	}
@@ -341,7 +343,7 @@ func TestEachAlertFiresAndEnds(t *testing.T) {
 	a.redis.Set(testkit.Refuse)
 	a.database.Kill()
 	a.storeProxy.Set(testkit.Refuse)
-	writeCertFor(t, a.certs, "api", 2, 24*time.Hour, "api.example")
+	catest.WriteCertFor(t, a.certs, "api", 2, 24*time.Hour, "api.example")
 	for i := range a.nodes {
 		a.cli(i, "reload")
 	}
@@ -373,7 +375,7 @@ func TestEachAlertFiresAndEnds(t *testing.T) {
 	a.redis.Set(testkit.Pass)
 	a.database.Run()
 	a.storeProxy.Set(testkit.Pass)
-	writeCertFor(t, a.certs, "api", 3, 100*24*time.Hour, "api.example")
+	catest.WriteCertFor(t, a.certs, "api", 3, 100*24*time.Hour, "api.example")
 	for i := range a.nodes {
 		a.cli(i, "reload")
 	}

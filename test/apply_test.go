@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 )
 
 const applyConfig = `
@@ -32,16 +33,16 @@ func TestApplyWritesNothingInvalidAndOverwritesNobody(t *testing.T) {
 		t.Helper()
 		file := filepath.Join(t.TempDir(), "policies.yaml")
 		must.Do(os.WriteFile(file, []byte(policies), 0o600))
-		out, code := sluice(t, "config", "apply", "-f", file, "--create", "--admin", admin, "--token", policyToken)
+		out, code := cli.Combined(t, "config", "apply", "-f", file, "--create", "--admin", admin, "--token", policyToken)
 		if code != 1 || !strings.Contains(out, want) {
 			t.Fatalf("exit %d, want 1 and %q: %s", code, want, out)
 		}
 	}
 	exported := func() string {
-		out, _ := sluice(t, "config", "export", "-c", g.Config)
+		out, _ := cli.Combined(t, "config", "export", "-c", g.Config)
 		return out
 	}
-	says(t, 0, []string{"Before"}, "tenant", "set", "acme", "--name", "Before", "--create", "-c", g.Config)
+	cli.Says(t, 0, []string{"Before"}, "tenant", "set", "acme", "--name", "Before", "--create", "-c", g.Config)
 
 	before := exported()
 	apply(g.AdminURL, "tiers: {gold: {requests: 5}}\ntenants: {acme: {name: File}, globex: {tier: unknown}}",

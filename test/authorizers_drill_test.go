@@ -17,6 +17,8 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/issuers"
+	"sluice/test/internal/sidebyside"
 )
 
 // program returns the path of traefik, oauth2-proxy or opa.
@@ -26,12 +28,12 @@ func program(t *testing.T, name string) string {
 
 // TestAuthorizersBesideTraefik is TestAuthorizersBesideNginx for forwardAuth.
 func TestAuthorizersBesideTraefik(t *testing.T) {
-	compareAuthorizers(t, "traefik", "*.yml", func(t *testing.T, text string) *doors {
-		d := newDoors(t)
-		p := startListening(t, d.addresses["http"], program(t, "traefik"), "--entryPoints.web.address="+d.addresses["http"],
+	sidebyside.CompareAuthorizers(t, "traefik", "*.yml", func(t *testing.T, text string) *sidebyside.Doors {
+		d := sidebyside.NewDoors(t)
+		p := startListening(t, d.Addresses["http"], program(t, "traefik"), "--entryPoints.web.address="+d.Addresses["http"],
 			"--providers.file.filename="+tempFile(t, "dynamic.yml", text),
 			"--global.checkNewVersion=false", "--global.sendAnonymousUsage=false")
-		client := testkit.NewClient(t, "http://"+d.addresses["http"])
+		client := testkit.NewClient(t, "http://"+d.Addresses["http"])
 		p.Eventually(testkit.Timeout, func() error { // it listens before it has routes
 			if r := client.Get("/", testkit.Header("Cookie", "status=403")); r.Status != http.StatusForbidden {
 				return os.ErrNotExist
@@ -65,7 +67,7 @@ func startListening(t *testing.T, address, program string, args ...string) *test
 
 // authorizationExample returns the first block of a language below a heading of docs/guides/authorization.md.
 func authorizationExample(t *testing.T, heading, language string) string {
-	page, err := os.ReadFile("../docs/guides/authorization.md")
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs/guides/authorization.md"))
 	found := regexp.MustCompile("(?s)### " + heading + "\n.*?```" + language + "\n(.*?)```").FindSubmatch(page)
 	if found == nil {
 		t.Fatalf("no example below %s: %v", heading, err)
@@ -76,25 +78,26 @@ func authorizationExample(t *testing.T, heading, language string) string {
 // TestAuthorizerOAuth2Proxy signs in at the real oauth2-proxy: through nginx, through what is imported from nginx, and
 // through the manual's example.
 func TestAuthorizerOAuth2Proxy(t *testing.T) {
-	w, address := startWitnesses(t), testkit.FreeAddr(t)
+	w, address := sidebyside.StartWitnesses(t), testkit.FreeAddr(t)
 	hash := sha1.Sum([]byte("secret")) // the format of htpasswd
 	startListening(t, address, program(t, "oauth2-proxy"), "--http-address="+address, "--reverse-proxy", "--set-xauthrequest",
 		"--provider=github", "--client-id=unused", "--client-secret=unused", "--email-domain=*",
 		"--cookie-secret=0123456789abcdef", "--cookie-secure=false", "--whitelist-domain=shop.example.com",
 		"--htpasswd-file="+tempFile(t, "users", "ann:{SHA}"+base64.StdEncoding.EncodeToString(hash[:])+"\n"))
-	text := w.words.Replace(authorizerConfig(t, "testdata/authorizers/oauth2-proxy.conf",
+	file := filepath.Join(testkit.Root(t), "test/testdata/authorizers/oauth2-proxy.conf")
+	text := w.Words.Replace(sidebyside.AuthorizerConfig(t, file,
 		strings.NewReplacer("DECIDER", address)))
-	manual := strings.NewReplacer("127.0.0.1:8000", w.words.Replace("APP"), "127.0.0.1:4180", address,
+	manual := strings.NewReplacer("127.0.0.1:8000", w.Words.Replace("APP"), "127.0.0.1:4180", address,
 		"/oauth2/start", "/oauth2/sign_in", "authorizer: sso}",
 		"authorizer: sso, request: {headers: {rename: {X-Auth-Request-User: X-User}}}}",
 	).Replace(authorizationExample(t, "oauth2-proxy", "yaml"))
-	for name, d := range map[string]*doors{
-		"nginx": startNginxWith(t, text), "imported": startImported(t, importAuthorizer(t, "nginx", text)),
-		"manual": startImported(t, manual+"listeners: [{address: ':80'}]\n"),
+	for name, d := range map[string]*sidebyside.Doors{
+		"nginx": sidebyside.StartNginxWith(t, text), "imported": sidebyside.StartImported(t, sidebyside.ImportAuthorizer(t, "nginx", text)),
+		"manual": sidebyside.StartImported(t, manual+"listeners: [{address: ':80'}]\n"),
 	} {
-		browser := d.client(t, "127.0.0.1")
+		browser := d.Client(t, "127.0.0.1")
 		browser.Jar, _ = cookiejar.New(nil) // it has no errors
-		first := w.send(t, d, "GET", "/items?a=1", "X-User: eve")
+		first := w.Send(t, d, "GET", "/items?a=1", "X-User: eve")
 		page, back, _ := strings.Cut(first["location"], "?rd=")
 		if first["service"] != "" || page != "shop.example.com/oauth2/sign_in" {
 			t.Fatalf("%s: the first visit: %v", name, first)
@@ -107,11 +110,11 @@ func TestAuthorizerOAuth2Proxy(t *testing.T) {
 		if to := resp.Header.Get("Location"); !strings.HasSuffix(to, "/items?a=1") {
 			t.Errorf("%s: signing in leads to %q with %d", name, to, resp.StatusCode)
 		}
-		if got := w.send(t, d, "POST", "/items", "X-User: eve"); got["service X-User"] != "ann" {
+		if got := w.Send(t, d, "POST", "/items", "X-User: eve"); got["service X-User"] != "ann" {
 			t.Errorf("%s: signed in: %v", name, got)
 		}
-		w.send(t, d, "GET", "/oauth2/sign_out")
-		if got := w.send(t, d, "GET", "/items"); got["status"] != "302" {
+		w.Send(t, d, "GET", "/oauth2/sign_out")
+		if got := w.Send(t, d, "GET", "/items"); got["status"] != "302" {
 			t.Errorf("%s: signed out: %v", name, got)
 		}
 	}
@@ -119,16 +122,16 @@ func TestAuthorizerOAuth2Proxy(t *testing.T) {
 
 // TestAuthorizerOPA runs the manual's example with the real OPA.
 func TestAuthorizerOPA(t *testing.T) {
-	w, address, tokens := startWitnesses(t), testkit.FreeAddr(t), newIssuer(t)
+	w, address, tokens := sidebyside.StartWitnesses(t), testkit.FreeAddr(t), issuers.Start(t)
 	opa := startListening(t, address, program(t, "opa"), "run", "--server", "--skip-version-check", "--addr", address,
 		tempFile(t, "gateway.rego", authorizationExample(t, "Open Policy Agent", "rego")))
-	d := startImported(t, strings.NewReplacer("127.0.0.1:8000", w.words.Replace("APP"), "127.0.0.1:8181", address).
+	d := sidebyside.StartImported(t, strings.NewReplacer("127.0.0.1:8000", w.Words.Replace("APP"), "127.0.0.1:8181", address).
 		Replace(authorizationExample(t, "Open Policy Agent", "yaml"))+"listeners: [{address: ':80'}]\n"+
 		"auth: {issuers: [{issuer: '"+tokens.URL()+"', audience: 'https://api.acme.example'}]}\n")
-	acme := "Authorization: Bearer " + token(t, tokens, issuer.Claims{Tenant: "acme"})
+	acme := "Authorization: Bearer " + issuers.Token(t, tokens, issuer.Claims{Tenant: "acme"})
 	check := func(answers map[string]string) {
 		for path, want := range answers {
-			if got := w.send(t, d, "GET", path, acme); got["status"] != want {
+			if got := w.Send(t, d, "GET", path, acme); got["status"] != want {
 				t.Errorf("%s: got %v, want %s", path, got, want)
 			}
 		}

@@ -21,6 +21,9 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/geofile"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 // bansConfig is for a node behind a load balancer, so that tests can send from any address. It may be in a cluster.
@@ -47,12 +50,10 @@ waf:
 logs: {access: {file: "off"}}
 `
 
-const operator = "0123456789abcdef0123456789"
-
 // startBanNodes starts nodes with the FastAPI example. A single node has no cluster.
 func startBanNodes(t *testing.T, n int) ([]*testkit.Gateway, *issuer.Issuer) {
 	t.Helper()
-	i := newIssuer(t)
+	i := issuers.Start(t)
 	api := testkit.StartFastAPI(t)
 	geo := filepath.Join(t.TempDir(), "geo.mmdb")
 	if err := geofile.Write(geo, map[string]mmdbtype.DataType{
@@ -65,7 +66,7 @@ func startBanNodes(t *testing.T, n int) ([]*testkit.Gateway, *issuer.Issuer) {
 		"Issuer": i.URL(), "Upstream": api.URL, "Geo": geo, "Bans": "", "Shared": t.TempDir(),
 	}})
 	if n > 1 {
-		awaitMembers(t, c.Nodes)
+		gateways.AwaitMembers(t, c.Nodes)
 	}
 	return c.Nodes, i
 }
@@ -89,7 +90,7 @@ func curl(t *testing.T, g *testkit.Gateway, path string, options ...string) int 
 func from(address string) []string { return []string{"-H", "X-Forwarded-For: " + address} }
 
 func bearer(t *testing.T, i *issuer.Issuer, c issuer.Claims) []string {
-	return []string{"-H", "Authorization: Bearer " + token(t, i, c)}
+	return []string{"-H", "Authorization: Bearer " + issuers.Token(t, i, c)}
 }
 
 // awaitOnAll waits until all nodes answer a request with this status. It returns how long that took.
@@ -141,7 +142,7 @@ func failedLoginsBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	if got := curl(t, nodes[1], "/api/health", good...); got != 403 {
 		t.Errorf("a good client behind the banned address, not allowed: %d", got)
 	}
-	if out, code := sluice(t, "allow", "add", "subject=auth0|ann", "--for", "1h", "--reason", "a partner behind that NAT", "-c", nodes[1].Config); code != 0 {
+	if out, code := cli.Combined(t, "allow", "add", "subject=auth0|ann", "--for", "1h", "--reason", "a partner behind that NAT", "-c", nodes[1].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	awaitOnAll(t, nodes, 200, "/api/health", good...)
@@ -151,7 +152,7 @@ func failedLoginsBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	nodes[2].Kill()
 	nodes[2].Start()
 	awaitOnAll(t, nodes, 403, "/open/health", nat...)
-	out, _, code := run(t, "ban", "list", "-o", "json", "-c", nodes[2].Config)
+	out, _, code := cli.Run(t, "ban", "list", "-o", "json", "-c", nodes[2].Config)
 	var list []struct {
 		Target, By, Reason, Source string
 		Strikes                    int
@@ -159,11 +160,11 @@ func failedLoginsBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	if json.Unmarshal([]byte(out), &list); code != 0 || len(list) != 1 || list[0].Target != "203.0.113.7" || list[0].Source != "detector" || list[0].Strikes != 1 {
 		t.Errorf("exit %d: %s", code, out)
 	}
-	if out, code := sluice(t, "ban", "remove", "203.0.113.7", "-c", nodes[2].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "remove", "203.0.113.7", "-c", nodes[2].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	awaitOnAll(t, nodes, 200, "/open/health", nat...)
-	if out, code := sluice(t, "allow", "remove", "subject=auth0|ann", "-c", nodes[2].Config); code != 0 {
+	if out, code := cli.Combined(t, "allow", "remove", "subject=auth0|ann", "-c", nodes[2].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 }
@@ -179,41 +180,23 @@ func spreadLoginsBan(t *testing.T, nodes []*testkit.Gateway) {
 	last := time.Now()
 	awaitOnAll(t, nodes, 403, "/open/health", from(address)...)
 	for _, g := range nodes {
-		ev := securityLine(t, g, `"kind":"ban_made","action":"block","target":"`+address+`"`)
+		ev := gateways.SecurityLine(t, g, `"kind":"ban_made","action":"block","target":"`+address+`"`)
 		at, err := time.Parse(time.RFC3339, ev["time"].(string))
 		if err != nil {
 			t.Error(err)
 		}
 		t.Logf("%s bans it %v after the last", g.Name, at.Sub(last))
 	}
-	if out, code := sluice(t, "ban", "remove", address, "-c", nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "remove", address, "-c", nodes[0].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	awaitOnAll(t, nodes, 200, "/open/health", from(address)...)
 }
 
-// securityLine returns the first line of a node's security log that holds text.
-func securityLine(t *testing.T, g *testkit.Gateway, text string) (line map[string]any) {
-	t.Helper()
-	testkit.Eventually(t, testkit.Timeout, func() error {
-		log, err := os.ReadFile(filepath.Join(g.Dir, "data/security.log"))
-		if err != nil {
-			return err
-		}
-		for l := range strings.Lines(string(log)) {
-			if strings.Contains(l, text) {
-				return json.Unmarshal([]byte(l), &line)
-			}
-		}
-		return fmt.Errorf("no line with %s in %d bytes", text, len(log))
-	})
-	return line
-}
-
 // TestABanSurvivesARestartOfALoneNode restarts a single node with its data.
 func TestABanSurvivesARestartOfALoneNode(t *testing.T) {
 	nodes, _ := startBanNodes(t, 1)
-	if out, code := sluice(t, "ban", "add", "203.0.113.0/24", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "add", "203.0.113.0/24", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	awaitOnAll(t, nodes, 403, "/open/health", from("203.0.113.9")...)
@@ -223,7 +206,7 @@ func TestABanSurvivesARestartOfALoneNode(t *testing.T) {
 		t.Errorf("after the restart: %d", got)
 	}
 	// An acknowledged change is on disk, however the process ends.
-	if out, code := sluice(t, "ban", "add", "198.51.100.0/24", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "add", "198.51.100.0/24", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	nodes[0].Kill()
@@ -231,7 +214,7 @@ func TestABanSurvivesARestartOfALoneNode(t *testing.T) {
 	if got := curl(t, nodes[0], "/open/health", from("198.51.100.9")...); got != 403 {
 		t.Errorf("after kill -9: %d", got)
 	}
-	if out, code := sluice(t, "ban", "remove", "198.51.100.0/24", "-c", nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "remove", "198.51.100.0/24", "-c", nodes[0].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	nodes[0].Kill()
@@ -247,7 +230,7 @@ func eachKindOfBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	zoe := bearer(t, i, issuer.Claims{Tenant: "initech", Subject: "auth0|zoe"})
 	by := func(more ...string) []string { return append(slices.Clone(zoe), more...) }
 	var key struct{ ID, Key string }
-	if out, stderr, code := run(t, "key", "create", "--tenant", "globex", "--name", "drill", "-o", "json", "-c", nodes[0].Config); code != 0 || json.Unmarshal([]byte(out), &key) != nil {
+	if out, stderr, code := cli.Run(t, "key", "create", "--tenant", "globex", "--name", "drill", "-o", "json", "-c", nodes[0].Config); code != 0 || json.Unmarshal([]byte(out), &key) != nil {
 		t.Fatalf("exit %d: %s%s", code, out, stderr)
 	}
 	withKey := []string{"-H", "X-API-Key: " + key.Key}
@@ -285,13 +268,13 @@ func eachKindOfBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	check("nothing", 200, nodes[:1])
 
 	for target := range targets {
-		if out, code := sluice(t, "ban", "add", target, "--for", "1h", "--reason", "drill", "-c", nodes[0].Config); code != 0 {
+		if out, code := cli.Combined(t, "ban", "add", target, "--for", "1h", "--reason", "drill", "-c", nodes[0].Config); code != 0 {
 			t.Fatalf("ban add %s: exit %d: %s", target, code, out)
 		}
 	}
 	check("the command", 403, nodes)
 	for target := range targets {
-		if out, code := sluice(t, "ban", "remove", target, "-c", nodes[1].Config); code != 0 {
+		if out, code := cli.Combined(t, "ban", "remove", target, "-c", nodes[1].Config); code != 0 {
 			t.Fatalf("ban remove %s: exit %d: %s", target, code, out)
 		}
 	}
@@ -303,7 +286,7 @@ func eachKindOfBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.Header.Set("Authorization", "Bearer "+operator)
+		r.Header.Set("Authorization", "Bearer "+gateways.OperatorToken)
 		r.Header.Set("Content-Type", "application/json")
 		resp, err := http.DefaultClient.Do(r)
 		if err != nil {
@@ -331,7 +314,7 @@ func eachKindOfBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	reload := func(list string) {
 		t.Helper()
 		file.WriteConfig(t, bansConfig, map[string]any{"Bans": list})
-		if out, code := sluice(t, "reload", "-c", file.Config); code != 0 {
+		if out, code := cli.Combined(t, "reload", "-c", file.Config); code != 0 {
 			t.Fatalf("reload: exit %d: %s", code, out)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 )
 
 const boundsConfig = `
@@ -129,7 +130,7 @@ func TestAFileAboveALimitIsRefused(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		out, code := sluice(t, "check", path)
+		out, code := cli.Combined(t, "check", path)
 		if code != 1 || !strings.Contains(out, path) || len(out) > 64<<10 {
 			t.Errorf("%s: exit code %d, %.600s", name, code, out)
 		}

@@ -17,6 +17,7 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/issuers"
 )
 
 // pagesConfig has no cors for routes whose service has its own CORS policy, and accepts tokens in every place.
@@ -73,7 +74,7 @@ await fetch("/told", {method: "POST", body: JSON.stringify(told)});
 // header, and it can read why the gateway refuses a request.
 func TestAPageReachesItsServiceWithAToken(t *testing.T) {
 	t.Parallel()
-	tokens := newIssuer(t)
+	tokens := issuers.Start(t)
 	results := make(chan string, 1)
 	var gateway string
 	var good string
@@ -81,7 +82,7 @@ func TestAPageReachesItsServiceWithAToken(t *testing.T) {
 		switch r.URL.Path {
 		case "/":
 			w.Header().Set("Content-Type", "text/html")
-			brief := token(t, tokens, issuer.Claims{Tenant: "acme", TTL: 10 * time.Second})
+			brief := issuers.Token(t, tokens, issuer.Claims{Tenant: "acme", TTL: 10 * time.Second})
 			io.WriteString(w, strings.NewReplacer("GATEWAY", gateway, "TOKEN", good, "BRIEF", brief).Replace(pagesPage))
 		case "/told":
 			body, _ := io.ReadAll(r.Body)
@@ -96,7 +97,7 @@ func TestAPageReachesItsServiceWithAToken(t *testing.T) {
 	app := testkit.StartASGI(t, filepath.Join(testkit.Root(t), "test", "testdata"), "pages:app")
 	g := testkit.StartGateway(t, pagesConfig, map[string]any{"Upstream": app.URL, "Issuer": tokens.URL(), "Page": page, "Dir": dir})
 	gateway = strings.Replace(g.URL, "127.0.0.1", "api.app.example", 1)
-	good = token(t, tokens, issuer.Claims{Tenant: "acme"})
+	good = issuers.Token(t, tokens, issuer.Claims{Tenant: "acme"})
 	openPage(t, page+"/")
 
 	var got map[string]string

@@ -14,6 +14,8 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 // reports is a service whose handlers block, and which counts how many run at once.
@@ -68,10 +70,10 @@ func TestAGreedyTenantDoesNotDelayOthers(t *testing.T) {
 		Args: []string{"-B", "-m", "uvicorn", "reports:app", "--port", port, "--no-access-log"}, Dir: dir,
 	})
 	p.WaitOutput("Uvicorn running", time.Minute)
-	ids := newIssuer(t)
+	ids := issuers.Start(t)
 	g := testkit.StartGateway(t, reportsConfig, map[string]any{"Service": service, "Issuer": ids})
 	as := func(tenant, tier string) testkit.Option {
-		return testkit.Bearer(token(t, ids, issuer.Claims{Tenant: tenant, Tier: tier}))
+		return testkit.Bearer(issuers.Token(t, ids, issuer.Claims{Tenant: tenant, Tier: tier}))
 	}
 
 	const clients, places = 40, 4
@@ -96,7 +98,7 @@ func TestAGreedyTenantDoesNotDelayOthers(t *testing.T) {
 	defer running.Wait()
 	defer close(end)
 	testkit.Await(t, "the service is busy, and others wait", func() bool {
-		return metric(t, g, `sluice_capacity_used{service="reports"}`) == places && metric(t, g, `sluice_capacity_waiting{service="reports"}`) > clients/2
+		return gateways.Metric(t, g, `sluice_capacity_used{service="reports"}`) == places && gateways.Metric(t, g, `sluice_capacity_waiting{service="reports"}`) > clients/2
 	})
 
 	const requests = 20

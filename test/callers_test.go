@@ -18,6 +18,9 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/issuers"
 )
 
 const behindBalancersConfig = `
@@ -83,7 +86,7 @@ func TestBehindBalancersThatEndTLS(t *testing.T) {
 		vars[name] = testkit.FreeAddr(t)
 	}
 	g := testkit.StartGateway(t, behindBalancersConfig, vars)
-	writeCert(t, dir, "api", 1, "api.example")
+	catest.WriteCert(t, dir, "api", 1, "api.example")
 	cert, _ := os.ReadFile(filepath.Join(dir, "api.pem")) // the balancers report what is missing
 	key, _ := os.ReadFile(filepath.Join(dir, "api-key.pem"))
 	testkit.WriteTemplate(t, filepath.Join(dir, "both.pem"), string(cert)+string(key), nil)
@@ -121,7 +124,7 @@ func TestBehindBalancersThatEndTLS(t *testing.T) {
 		}
 	}
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		if out, _, _ := run(t, "status", "-c", g.Config); !strings.Contains(out, "only in X-Real-IP") {
+		if out, _, _ := cli.Run(t, "status", "-c", g.Config); !strings.Contains(out, "only in X-Real-IP") {
 			return fmt.Errorf("the status is %s", out)
 		}
 		return nil
@@ -141,8 +144,8 @@ alerts: {webhooks: [{name: inside, url: "{{.Inside}}/hook"}]}
 
 func TestOneSettingTrustsTheAuthorityOfACompany(t *testing.T) {
 	t.Parallel()
-	dir, tokens := t.TempDir(), newIssuer(t)
-	writeCert(t, dir, "inside", 1, "localhost")
+	dir, tokens := t.TempDir(), issuers.Start(t)
+	catest.WriteCert(t, dir, "inside", 1, "localhost")
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "inside.pem"), filepath.Join(dir, "inside-key.pem"))
 	if err != nil {
 		t.Fatal(err)
@@ -153,14 +156,14 @@ func TestOneSettingTrustsTheAuthorityOfACompany(t *testing.T) {
 	defer inside.Close()
 	start := func(trust string) *testkit.Gateway {
 		return testkit.StartGateway(t, ownAuthorityConfig, map[string]any{
-			"Trust": trust, "Issuer": tokens.URL(), "Audience": audience, "Inside": strings.Replace(inside.URL, "127.0.0.1", "localhost", 1),
+			"Trust": trust, "Issuer": tokens.URL(), "Audience": issuers.Audience, "Inside": strings.Replace(inside.URL, "127.0.0.1", "localhost", 1),
 		})
 	}
-	bearer := testkit.Bearer(token(t, tokens, issuer.Claims{Tenant: "acme"}))
+	bearer := testkit.Bearer(issuers.Token(t, tokens, issuer.Claims{Tenant: "acme"}))
 
 	g := start("trusted_ca: " + filepath.Join(dir, "inside.pem"))
 	g.Client(t).Get("/x", bearer).Want(200)
-	if out, errs, code := run(t, "alerts", "test", "-c", g.Config); code != 0 {
+	if out, errs, code := cli.Run(t, "alerts", "test", "-c", g.Config); code != 0 {
 		t.Errorf("the webhook: %s%s", out, errs)
 	}
 
@@ -169,7 +172,7 @@ func TestOneSettingTrustsTheAuthorityOfACompany(t *testing.T) {
 	g.Client(t).Get("/open").Want(502)
 	g.WaitOutput("key set cannot be obtained.*trusted_ca", testkit.Timeout)
 	g.WaitOutput("upstream accepts no connections.*trusted_ca", testkit.Timeout)
-	if out, errs, _ := run(t, "alerts", "test", "-c", g.Config); !strings.Contains(out+errs, "trusted_ca") {
+	if out, errs, _ := cli.Run(t, "alerts", "test", "-c", g.Config); !strings.Contains(out+errs, "trusted_ca") {
 		t.Errorf("the webhook without the setting: %s%s", out, errs)
 	}
 }
@@ -194,7 +197,7 @@ consumers:
   - {username: acme, acls: [{group: partners}], keyauth_credentials: [{key: `+key+`, ttl: 86400}]}
 `, nil)
 	for _, want := range []string{"1 imported, 0 existed already", "0 imported, 1 existed already"} {
-		out, errs, code := run(t, "key", "import", file, "-c", g.Config)
+		out, errs, code := cli.Run(t, "key", "import", file, "-c", g.Config)
 		if code != 1 || !strings.Contains(errs, want) || !strings.Contains(errs, "not a tenant") || strings.Contains(out+errs, key) {
 			t.Errorf("exit %d: %s%s; want %s", code, out, errs, want)
 		}
@@ -207,7 +210,7 @@ consumers:
 		g.Client(t).Get("/x?apikey=" + key).Want(status)
 	}
 	await(200)
-	if out, errs, code := run(t, "key", "revoke", key, "--reason", "leaked", "-c", g.Config); code != 0 {
+	if out, errs, code := cli.Run(t, "key", "revoke", key, "--reason", "leaked", "-c", g.Config); code != 0 {
 		t.Fatalf("exit %d: %s%s", code, out, errs)
 	}
 	await(401)

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
 )
 
 const scalingConfig = `
@@ -46,7 +48,7 @@ func TestCapacityFollowsPodsAndNodes(t *testing.T) {
 		testkit.Eventually(t, testkit.Timeout, func() error {
 			var got []any
 			for _, g := range nodes {
-				got = append(got, metric(t, g, `sluice_capacity{service="app"}`))
+				got = append(got, gateways.Metric(t, g, `sluice_capacity{service="app"}`))
 			}
 			if fmt.Sprint(got) != shares {
 				return fmt.Errorf("the nodes have %v, want %s", got, shares)
@@ -61,7 +63,7 @@ func TestCapacityFollowsPodsAndNodes(t *testing.T) {
 	want("[8 7 7]", one, two, three)
 	fails.Store(true)
 	want("[4 4 3]", one, two, three)
-	if out, code := sluice(t, "upgrade", "-c", three.Config); code != 0 {
+	if out, code := cli.Combined(t, "upgrade", "-c", three.Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	want("[4 4 3]", one, two, three)

@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"sluice/cmd/cli"
+	commands "sluice/cmd/cli"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
@@ -241,7 +241,7 @@ func (w *changesWorld) call(request, body string, dry bool) (response string, ok
 
 func commandTree() *cobra.Command {
 	local := func() *cobra.Command { return &cobra.Command{Use: "serve", Run: func(*cobra.Command, []string) {}} }
-	return cli.New(cli.Commands{Demo: local(), Serve: local(), Drain: local(), Database: local})
+	return commands.New(commands.Commands{Demo: local(), Serve: local(), Drain: local(), Database: local})
 }
 
 // command runs a command in this process. A dry run that only reports a difference has succeeded.
@@ -257,7 +257,7 @@ func (w *changesWorld) command(line, input string, dry bool) (output string, ok 
 	root.SetIn(strings.NewReader(input))
 	root.SetOut(&out)
 	root.SetErr(&notes)
-	if err := root.ExecuteContext(w.t.Context()); err != nil && !errors.Is(err, cli.ErrReported) {
+	if err := root.ExecuteContext(w.t.Context()); err != nil && !errors.Is(err, commands.ErrReported) {
 		return err.Error(), false
 	}
 	if !json.Valid([]byte(out.String())) {

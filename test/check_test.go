@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 )
 
 // fiveMistakes has a mistake on each of the lines that the test expects.
@@ -30,7 +31,7 @@ func TestCheckReportsEveryMistake(t *testing.T) {
 	if err := os.WriteFile(path, []byte(fiveMistakes), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, code := sluice(t, "check", path)
+	out, code := cli.Combined(t, "check", path)
 	if code != 1 {
 		t.Errorf("exit code %d", code)
 	}
@@ -46,7 +47,7 @@ func TestCheckReportsEveryMistake(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, out)
 		}
 	}
-	out, _, code = run(t, "check", "--json", path)
+	out, _, code = cli.Run(t, "check", "--json", path)
 	var got struct {
 		OK       bool
 		Problems []struct {
@@ -75,10 +76,10 @@ func TestCheckAcceptsTheExampleAndPrintsTheSchema(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "sluice.yaml")
 	testkit.WriteTemplate(t, path, exampleConfig(t), nil)
-	if out, code := sluice(t, "check", path); code != 0 || !strings.Contains(out, "ok") {
+	if out, code := cli.Combined(t, "check", path); code != 0 || !strings.Contains(out, "ok") {
 		t.Errorf("exit %d: %s", code, out)
 	}
-	out, _, code := run(t, "check", "--schema")
+	out, _, code := cli.Run(t, "check", "--schema")
 	var schema map[string]any
 	if err := json.Unmarshal([]byte(out), &schema); err != nil || code != 0 || schema["$schema"] == nil || schema["properties"] == nil {
 		t.Errorf("exit %d, %v", code, err)
@@ -87,18 +88,28 @@ func TestCheckAcceptsTheExampleAndPrintsTheSchema(t *testing.T) {
 
 func TestUsageErrorsExitWith2(t *testing.T) {
 	for _, args := range [][]string{{"sreve"}, {"serve", "--confg", "x"}, {"check", "a", "b"}, {"demo", "--port-base", "70000"}, {"tenant", "suspend", "acme"}} {
-		if out, code := sluice(t, args...); code != 2 || !strings.Contains(out, "--help") {
+		if out, code := cli.Combined(t, args...); code != 2 || !strings.Contains(out, "--help") {
 			t.Errorf("%v: exit %d: %s", args, code, out)
 		}
 	}
-	if out, code := sluice(t, "serve", "--config", "/nonexistent/sluice.yaml"); code != 1 || !strings.Contains(out, "/nonexistent/sluice.yaml") {
+	if out, code := cli.Combined(t, "serve", "--config", "/nonexistent/sluice.yaml"); code != 1 || !strings.Contains(out, "/nonexistent/sluice.yaml") {
 		t.Errorf("exit %d: %s", code, out)
 	}
 }
 
 // Libraries must not print anything of their own.
 func TestCommandsPrintOnlyTheirOutput(t *testing.T) {
-	if out, stderr, code := run(t, "version"); code != 0 || out == "" || stderr != "" {
+	if out, stderr, code := cli.Run(t, "version"); code != 0 || out == "" || stderr != "" {
 		t.Errorf("exit %d, %q, and on standard error %q", code, out, stderr)
 	}
+}
+
+// exampleConfig returns examples/fastapi/sluice.yaml unchanged.
+func exampleConfig(t *testing.T) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(testkit.Root(t), "examples/fastapi/sluice.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }

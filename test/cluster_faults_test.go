@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/drill"
+	"sluice/test/internal/gateways"
 )
 
 // faultyClusterConfig is for a node with one quota that all callers share.
@@ -29,7 +31,7 @@ const limitsKey = "0123456789abcdef"
 // awaitReadiness waits until a node's /readyz has this status, and this text in its body.
 func awaitReadiness(t *testing.T, g *testkit.Gateway, status int, text string) {
 	t.Helper()
-	g.Eventually(recovery, func() error {
+	g.Eventually(drill.Recovery, func() error {
 		r, err := testkit.NewClient(t, g.AdminURL).Try(http.MethodGet, "/readyz")
 		if err == nil && (r.Status != status || !strings.Contains(string(r.Body), text)) {
 			err = fmt.Errorf("%s is %d %s, want %d and %q", g.Name, r.Status, r.Body, status, text)
@@ -72,23 +74,23 @@ func TestWithoutUDPQuotasHaveNoAuthority(t *testing.T) {
 				g.GossipProxy.BlockUDP(true)
 			}
 			c.StartTogether()
-			awaitMembers(t, c.Nodes)
+			gateways.AwaitMembers(t, c.Nodes)
 			g := c.Nodes[0]
-			g.WaitOutput("UDP probes failed", recovery)
+			g.WaitOutput("UDP probes failed", drill.Recovery)
 			awaitReadiness(t, g, http.StatusOK, "no authority of limits is known")
 			r := g.Client(t).Get("/").Want(want)
 			if want != http.StatusOK && !strings.Contains(string(r.Body), "quota-unknown") {
 				t.Errorf("the rejection is %s, want quota-unknown", r.Body)
 			}
 			if want == http.StatusOK {
-				g.WaitOutput("this node spends its own share", recovery)
+				g.WaitOutput("this node spends its own share", drill.Recovery)
 			}
 
 			for _, g := range c.Nodes {
 				g.GossipProxy.BlockUDP(false)
 			}
-			g.Eventually(recovery, func() error {
-				if metric(t, g, `sluice_limit_authority{state="home"}`) != 1 || g.Client(t).Get("/").Status != http.StatusOK {
+			g.Eventually(drill.Recovery, func() error {
+				if gateways.Metric(t, g, `sluice_limit_authority{state="home"}`) != 1 || g.Client(t).Get("/").Status != http.StatusOK {
 					return fmt.Errorf("%s has no authority that grants tokens", g.Name)
 				}
 				return nil

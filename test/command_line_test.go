@@ -15,6 +15,9 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 // laptop is an operator's machine: it has a home, and neither a configuration nor a token.
@@ -69,8 +72,8 @@ func (l laptop) signIn(url string, enter func(page, code string)) {
 
 func TestAnOperatorSignsInFromTheCommandLine(t *testing.T) {
 	t.Parallel()
-	issuer := newIssuer(t)
-	g := testkit.StartGateway(t, signInConfig, map[string]any{"Issuer": issuer.URL()})
+	issuer := issuers.Start(t)
+	g := testkit.StartGateway(t, gateways.SignInConfig, map[string]any{"Issuer": issuer.URL()})
 	l := laptop{t, t.TempDir()}
 	l.says("login", 2, "sluice auth login URL")
 	var p *browser.Page
@@ -79,7 +82,7 @@ func TestAnOperatorSignsInFromTheCommandLine(t *testing.T) {
 			p = browser.Open(t, page)
 			p.Allow(issuer.URL())
 			p.Click("Continue with 127.0.0.1")
-			follow(p, "otto")
+			browser.Follow(p, "otto")
 		} else {
 			p.Go("/ui/terminal")
 		}
@@ -107,7 +110,7 @@ func TestAnOperatorSignsInFromTheCommandLine(t *testing.T) {
 	l.says("whoami -c "+g.Config, 0, "bootstrap")
 
 	l.signIn(g.AdminURL, enter)
-	if out, code := sluice(t, "session", "delete", "--operators", "--all", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "session", "delete", "--operators", "--all", "-c", g.Config); code != 0 {
 		t.Fatal(out)
 	}
 	l.says("status", 1, "has ended; run sluice auth login")

@@ -12,6 +12,9 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
 
 func TestFailingTestsStopEverythingButAColdStart(t *testing.T) {
@@ -22,13 +25,13 @@ func TestFailingTestsStopEverythingButAColdStart(t *testing.T) {
 		tests   = "tests: [{request: GET /admin/users, expect: 403}]"
 		failure = "tests[0]: GET /admin/users: expected 403"
 	)
-	vars := map[string]any{"Upstream": everything(t).URL, "More": typo + tests, "Listener": "", "Listeners": ""}
-	g := testkit.StartGateway(t, publicConfig, vars)
+	vars := map[string]any{"Upstream": peers.StartEverything(t).URL, "More": typo + tests, "Listener": "", "Listeners": ""}
+	g := testkit.StartGateway(t, gateways.PublicConfig, vars)
 	health := func() string { return string(testkit.NewClient(t, g.AdminURL).Get("/readyz").Want(200).Body) }
 	apply := func(more string, wantCode int, command ...string) string {
 		t.Helper()
-		g.WriteConfig(t, publicConfig, map[string]any{"More": more})
-		out, code := sluice(t, append(command, "-c", g.Config)...)
+		g.WriteConfig(t, gateways.PublicConfig, map[string]any{"More": more})
+		out, code := cli.Combined(t, append(command, "-c", g.Config)...)
 		if code != wantCode {
 			t.Fatalf("%s with %s: exit %d, want %d: %s", command, more, code, wantCode, out)
 		}
@@ -56,7 +59,7 @@ func TestFailingTestsStopEverythingButAColdStart(t *testing.T) {
 	}
 	apply(closed+strings.Replace(tests, "403", "200", 1), 1, "reload") // only the test has changed
 
-	if out, code := sluice(t, "ban", "create", "192.0.2.1", "--for", "1h", "--reason", "test", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "create", "192.0.2.1", "--for", "1h", "--reason", "test", "-c", g.Config); code != 0 {
 		t.Fatal(out)
 	}
 	apply(closed+"tests: [{request: GET /open, expect: 200}]", 0, "reload", "--upgrade")
@@ -73,7 +76,7 @@ func TestTestsAreWrittenAndMissedWithoutAGateway(t *testing.T) {
 	}
 	want := func(text string, present bool, args ...string) string {
 		t.Helper()
-		out, _ := sluice(t, append(args, "-c", file)...)
+		out, _ := cli.Combined(t, append(args, "-c", file)...)
 		if strings.Contains(out, text) != present {
 			t.Errorf("%s prints\n%s\nwant %q: %v", args, out, text, present)
 		}
@@ -102,7 +105,7 @@ func TestPrintedTestsAreAppendedOnce(t *testing.T) {
 		if (err != nil) != refused || strings.Contains(string(out), "has tests already") != refused {
 			t.Errorf("%v: %s; want it refused: %v", err, out, refused)
 		}
-		if out, code := sluice(t, "check", file); code != 0 || !strings.Contains(out, " tests") {
+		if out, code := cli.Combined(t, "check", file); code != 0 || !strings.Contains(out, " tests") {
 			t.Errorf("check prints %s", out)
 		}
 	}

@@ -16,6 +16,8 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/gateways"
 )
 
 const connectionsConfig = `
@@ -44,7 +46,7 @@ func namesClients(t *testing.T) string {
 func startForConnections(t *testing.T, listener string) (g *testkit.Gateway, secure string) {
 	dir := t.TempDir()
 	secure = testkit.FreeAddr(t)
-	writeCert(t, dir, "api", 1, "api.example")
+	catest.WriteCert(t, dir, "api", 1, "api.example")
 	return testkit.StartGateway(t, connectionsConfig, map[string]any{"Dir": dir, "Secure": secure, "Upstream": namesClients(t), "Listener": listener}), secure
 }
 
@@ -188,7 +190,7 @@ func TestConnectionsPerAddressAreLimited(t *testing.T) {
 	})
 	wantLogged(t, g, `"rule":"per_address"`)
 	g.WaitOutput("connections refused", testkit.Timeout)
-	if metric(t, g, `sluice_connections_refused_total{listener="`+plain+`",reason="per_address"}`) == 0 {
+	if gateways.Metric(t, g, `sluice_connections_refused_total{listener="`+plain+`",reason="per_address"}`) == 0 {
 		t.Error("the reset connections are not counted")
 	}
 }

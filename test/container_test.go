@@ -3,7 +3,9 @@
 package test
 
 import (
+	"archive/tar"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,15 +15,17 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	v1 "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/container"
 )
 
 const containerConfig = `
@@ -46,22 +50,6 @@ func instruction(t *testing.T, name string) (words []string) {
 	return words
 }
 
-// readOnlyRoot is a script that runs a command in a root that is read-only, except for its data:
-// sh -ec readOnlyRoot ROOT USER COMMAND…, where USER is what asUser returns.
-const readOnlyRoot = `
-	root=$0 user=$1; shift
-	cd "$root"; mount --bind . .; mount --bind data data; cd "$root"; mount -o remount,bind,ro .
-	exec chroot ${user:+"$user"} . "$@"`
-
-// asUser returns the option of chroot(1) that changes the user. Without root there is none, because the namespace has
-// only one user.
-func asUser(user string) string {
-	if os.Geteuid() != 0 {
-		return ""
-	}
-	return "--userspec=" + user
-}
-
 // TestContainer runs the command of the image as process 1 and as the image's user, with only the files of the image,
 // which are read-only. An upgrade is refused with advice. After SIGTERM, /readyz reports that the gateway stops before
 // it refuses connections.
@@ -77,7 +65,7 @@ func TestContainer(t *testing.T) {
 	}))
 	defer up.Close()
 	root, listen, admin := t.TempDir(), testkit.FreeAddr(t), testkit.FreeAddr(t)
-	image := unpackImage(t, pack(t, map[string]string{"sluice.oci.tar": "v1.5.0"})+"/sluice.oci.tar", root)
+	image := unpackImage(t, container.Pack(t, map[string]string{"sluice.oci.tar": "v1.5.0"})+"/sluice.oci.tar", root)
 	program, arguments := image.Entrypoint, image.Cmd
 	if diff := cmp.Diff([][]string{instruction(t, "ENTRYPOINT"), instruction(t, "CMD")}, [][]string{program, arguments}); diff != "" {
 		t.Errorf("the Dockerfile makes another image (-Dockerfile +image):\n%s", diff)
@@ -91,18 +79,18 @@ func TestContainer(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := testkit.Start(t, testkit.Command{Path: "unshare", Args: slices.Concat(
-		namespaces("--fork", "--pid", "--mount", "--kill-child", "sh", "-ec", readOnlyRoot, root, asUser(image.User)), program, arguments)})
+		container.Namespaces("--fork", "--pid", "--mount", "--kill-child", "sh", "-ec", container.ReadOnlyRoot, root, container.AsUser(image.User)), program, arguments)})
 	g.WaitReady("http://" + admin + "/readyz")
-	outside := child(t, g.PID())
+	outside := container.Child(t, g.PID())
 	if strings.Contains(g.Output(), "keys of issuers") {
 		t.Errorf("the log speaks of issuers that are not configured:\n%s", g.Output())
 	}
 
-	out, code := inside(t, outside, "--root", "--pid", program[0], "upgrade", "-c", config) // docker exec
+	out, code := container.Inside(t, outside, "--root", "--pid", program[0], "upgrade", "-c", config) // docker exec
 	if code != 1 || !strings.Contains(out, "rolling restart") {
 		t.Errorf("exit %d: %s", code, out)
 	}
-	g.WaitOutput("upgrade failed; this process goes on.*rolling restart", timeLimit(5*time.Second))
+	g.WaitOutput("upgrade failed; this process goes on.*rolling restart", bound.Wait(5*time.Second))
 
 	answer := make(chan string, 1)
 	go func() {
@@ -136,13 +124,13 @@ func TestContainer(t *testing.T) {
 		t.Errorf("connections were refused after %v, before the end of the drain delay", d)
 	}
 	if taken == 0 {
-		tooSlow(t, "no connection was accepted after /readyz reported the stop")
+		bound.TooSlow(t, "no connection was accepted after /readyz reported the stop")
 	}
 	close(release)
 	if got := <-answer; got != "whole" {
 		t.Errorf("the active request got %q", got)
 	}
-	if code := g.Wait(timeLimit(10 * time.Second)); code != 0 {
+	if code := g.Wait(bound.Wait(10 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -152,9 +140,9 @@ func TestContainer(t *testing.T) {
 func TestUpgradeBelowAnInit(t *testing.T) {
 	t.Parallel()
 	g := testkit.StartGatewayWith(t, testkit.Command{Path: "unshare", Args: slices.Concat(
-		namespaces("--fork", "--pid", "--mount-proc", "--kill-child", "tini", "--", testkit.Sluice(t)))},
+		container.Namespaces("--fork", "--pid", "--mount-proc", "--kill-child", "tini", "--", testkit.Sluice(t)))},
 		strings.Replace(containerConfig, "/data", "data", 1), map[string]any{"Upstream": "http://127.0.0.1:1"})
-	init := child(t, g.PID())
+	init := container.Child(t, g.PID())
 	if err := syscall.Kill(init, syscall.SIGHUP); err != nil { // docker kill --signal HUP
 		t.Fatal(err)
 	}
@@ -168,44 +156,45 @@ func TestUpgradeBelowAnInit(t *testing.T) {
 	}
 }
 
-// namespaces returns the arguments of unshare(1) that run a program in its own namespaces.
-func namespaces(which ...string) []string {
-	if os.Geteuid() != 0 {
-		which = append([]string{"--user", "--map-root-user"}, which...)
-	}
-	return which
-}
-
-// inside runs a command in the namespaces of a process.
-func inside(t *testing.T, pid int, args ...string) (output string, code int) {
+// unpackImage unpacks the only layer of an image into a folder, as a container's root. It returns the image's
+// settings.
+func unpackImage(t *testing.T, image, root string) v1.ImageConfig {
 	t.Helper()
-	cmd := exec.Command("nsenter", into(pid, args...)...)
-	out, err := cmd.CombinedOutput()
-	if cmd.ProcessState == nil {
-		t.Fatal(err)
-	}
-	return string(out), cmd.ProcessState.ExitCode()
-}
-
-// into returns the arguments of nsenter(1) for the namespaces of a process.
-func into(pid int, args ...string) []string {
-	args = append([]string{"--target", strconv.Itoa(pid)}, args...)
-	if os.Geteuid() != 0 {
-		args = append([]string{"--user", "--preserve-credentials"}, args...)
-	}
-	return args
-}
-
-// child returns the only child of a process.
-func child(t *testing.T, of int) int {
-	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", of))
+	f, err := os.Open(image)
 	if err != nil {
 		t.Fatal(err)
 	}
-	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	if err != nil {
-		t.Fatalf("children of %d: %q", of, text)
+	defer f.Close()
+	files := make(map[string][]byte)
+	for archive := tar.NewReader(f); ; {
+		h, err := archive.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err == nil {
+			files[h.Name], err = io.ReadAll(archive)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
-	return pid
+	read := func(name string, v any) {
+		t.Helper()
+		if err := json.Unmarshal(files[name], v); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+	}
+	blob := func(d v1.Descriptor) string { return "blobs/sha256/" + d.Digest.Encoded() }
+	var index v1.Index
+	var manifest v1.Manifest
+	var config v1.Image
+	read("index.json", &index)
+	read(blob(index.Manifests[0]), &manifest)
+	read(blob(manifest.Config), &config)
+	unpack := exec.Command("tar", "-xz", "-C", root)
+	unpack.Stdin = strings.NewReader(string(files[blob(manifest.Layers[0])]))
+	if out, err := unpack.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return config.Config
 }

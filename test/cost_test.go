@@ -23,6 +23,10 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/drill"
+	"sluice/test/internal/issuers"
+	"sluice/test/internal/releases"
 )
 
 // A budget, and how long its clients go on after the last admission. In a short run it is spent within seconds. In a
@@ -115,10 +119,10 @@ type budgetClients struct {
 
 const streamingClients = 100
 
-func (c *budgetClients) run(f *testCluster, bearer string, rnd *rand.Rand) {
+func (c *budgetClients) run(f *drill.Cluster, bearer string, rnd *rand.Rand) {
 	for c.underWay.Load() > 0 || time.Since(time.Unix(0, c.lastNS.Load())) < budgetQuiet {
-		m := f.nodes[rnd.IntN(len(f.nodes))]
-		if m.down.Load() {
+		m := f.Nodes[rnd.IntN(len(f.Nodes))]
+		if m.Down.Load() {
 			continue
 		}
 		events := 1 + rnd.IntN(mostTokens/eventTokens)
@@ -132,7 +136,7 @@ func (c *budgetClients) run(f *testCluster, bearer string, rnd *rand.Rand) {
 			if strings.Contains(string(text), "quota-unknown") {
 				c.lastNS.Store(time.Now().UnixNano())
 			} else if resp.StatusCode != http.StatusTooManyRequests {
-				f.t.Errorf("%s: %s", resp.Status, text)
+				f.T.Errorf("%s: %s", resp.Status, text)
 			}
 			time.Sleep(500 * time.Millisecond) // as a client does
 			continue
@@ -145,7 +149,7 @@ func (c *budgetClients) run(f *testCluster, bearer string, rnd *rand.Rand) {
 			c.aborted.Add(1)
 		}
 		n := readTokens(resp, read)
-		if c.tokens.Add(n); m == f.nodes[0] {
+		if c.tokens.Add(n); m == f.Nodes[0] {
 			c.mu.Lock()
 			c.atVictim[time.Now()] += n
 			c.mu.Unlock()
@@ -161,12 +165,12 @@ func TestABudgetHoldsUnderStreamingClients(t *testing.T) {
 	for _, d := range long.Size(budgetDrills[:1], budgetDrills) {
 		t.Run(fmt.Sprintf("%s,%s,kill=%v,redis=%v", d.partition, d.hold, d.kill, d.redis), func(t *testing.T) {
 			service := &model{pause: func() { time.Sleep(40 * time.Millisecond) }}
-			f := startTestCluster(t, testClusterOptions{
-				nodes: 3, redis: d.redis, partition: d.partition, service: service,
-				routes: fmt.Sprintf(", {name: llm, path: /v1/*, service: app, cost: 0, "+
+			f := drill.Start(t, drill.Options{
+				Nodes: 3, Redis: d.redis, Partition: d.partition, Service: service,
+				Routes: fmt.Sprintf(", {name: llm, path: /v1/*, service: app, cost: 0, "+
 					"limit: {budget: %d, cost: {from: usage, hold: %s}}}", drillBudget, d.hold),
 			})
-			bearer := token(t, f.issuer, issuer.Claims{Tenant: "acme"})
+			bearer := issuers.Token(t, f.Issuer, issuer.Claims{Tenant: "acme"})
 			c := &budgetClients{atVictim: map[time.Time]int64{}}
 			c.lastNS.Store(time.Now().Add(testkit.Timeout).UnixNano())
 			var clients sync.WaitGroup
@@ -182,7 +186,7 @@ func TestABudgetHoldsUnderStreamingClients(t *testing.T) {
 					return nil
 				})
 				killed = time.Now()
-				f.kill(f.nodes[0])
+				f.Kill(f.Nodes[0])
 			}
 			clients.Wait()
 
@@ -215,7 +219,7 @@ func TestABudgetHoldsUnderStreamingClients(t *testing.T) {
 func awaitUsage(t *testing.T, config, tenant, pattern string) {
 	t.Helper()
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		if out, _ := sluice(t, "tenant", "usage", tenant, "-c", config); !regexp.MustCompile(pattern).MatchString(out) {
+		if out, _ := cli.Combined(t, "tenant", "usage", tenant, "-c", config); !regexp.MustCompile(pattern).MatchString(out) {
 			return fmt.Errorf("no %s in\n%s", pattern, out)
 		}
 		return nil
@@ -236,7 +240,7 @@ func settleAcrossUpgrade(t *testing.T, url, config, bearer string, goOn chan str
 		}
 		open = append(open, resp)
 	}
-	if out, code := sluice(t, "upgrade", "-c", config); code != 0 {
+	if out, code := cli.Combined(t, "upgrade", "-c", config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	close(goOn)
@@ -259,11 +263,11 @@ func TestCostIsSettledAcrossAnUpgrade(t *testing.T) {
 				}
 			}}
 			if nodes > 1 {
-				f := startTestCluster(t, testClusterOptions{nodes: nodes, partition: "strict", service: service, routes: pricedRoute})
-				bearer := token(t, f.issuer, issuer.Claims{Tenant: "acme"})
-				settleAcrossUpgrade(t, f.nodes[0].URL, f.nodes[0].Config, bearer, goOn)
+				f := drill.Start(t, drill.Options{Nodes: nodes, Partition: "strict", Service: service, Routes: pricedRoute})
+				bearer := issuers.Token(t, f.Issuer, issuer.Claims{Tenant: "acme"})
+				settleAcrossUpgrade(t, f.Nodes[0].URL, f.Nodes[0].Config, bearer, goOn)
 				testkit.Eventually(t, testkit.Timeout, func() error { // nothing stays held, so all of the rest is free
-					out, _ := sluice(t, "cluster", "key", "acme", "--route", "llm", "-c", f.nodes[1].Config)
+					out, _ := cli.Combined(t, "cluster", "key", "acme", "--route", "llm", "-c", f.Nodes[1].Config)
 					if !strings.Contains(out, "95000 used + 0 held + 5000 free") {
 						return fmt.Errorf("%s", out)
 					}
@@ -271,7 +275,7 @@ func TestCostIsSettledAcrossAnUpgrade(t *testing.T) {
 				})
 				return
 			}
-			up, tokens := httptest.NewServer(service), newIssuer(t)
+			up, tokens := httptest.NewServer(service), issuers.Start(t)
 			t.Cleanup(up.Close)
 			g := testkit.StartGateway(t, `
 node: {data_dir: "{{.Dir}}/data"}
@@ -283,7 +287,7 @@ routes: [{path: /*, service: app}`+pricedRoute+`]
 logs: {access: {file: "{{.Dir}}/access.log"}}
 alerts: {rules: {budget: "> 90%"}}
 `, map[string]any{"Issuer": tokens.URL(), "Upstream": up.URL})
-			bearer := token(t, tokens, issuer.Claims{Tenant: "acme"})
+			bearer := issuers.Token(t, tokens, issuer.Claims{Tenant: "acme"})
 			settleAcrossUpgrade(t, g.URL, g.Config, bearer, goOn)
 
 			resp, err := askModel(g.URL, bearer, 1)
@@ -293,7 +297,7 @@ alerts: {rules: {budget: "> 90%"}}
 			shows := func(want string, command ...string) {
 				t.Helper()
 				testkit.Eventually(t, testkit.Timeout, func() error {
-					if out, _ := sluice(t, append(command, "-c", g.Config)...); !strings.Contains(out, want) {
+					if out, _ := cli.Combined(t, append(command, "-c", g.Config)...); !strings.Contains(out, want) {
 						return fmt.Errorf("no %q in\n%s", want, out)
 					}
 					return nil
@@ -312,27 +316,27 @@ alerts: {rules: {budget: "> 90%"}}
 // A released node keeps the allocation tables of budgets that it does not have. One of 0.1.0 knows no budgets at all.
 func TestReleasedNodesCountOverdrafts(t *testing.T) {
 	t.Parallel()
-	besideReleases(t, v01, countOverdraftsBeside)
+	releases.Beside(t, releases.V01, countOverdraftsBeside)
 }
 
 func countOverdraftsBeside(t *testing.T, _ int, released string) {
 	binary := filepath.Join(t.TempDir(), "sluice")
 	testkit.CopyProgram(t, released, binary)
-	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict", binary: binary, service: &model{pause: func() {}}})
+	f := drill.Start(t, drill.Options{Nodes: 3, Partition: "strict", Binary: binary, Service: &model{pause: func() {}}})
 	testkit.CopyProgram(t, testkit.Sluice(t), binary)
-	for _, m := range f.nodes[:2] {
+	for _, m := range f.Nodes[:2] {
 		text, err := os.ReadFile(m.Config)
 		if err == nil {
 			err = atomicfile.Write(m.Config, []byte(strings.Replace(string(text), "service: app}", "service: app}"+pricedRoute, 1)), 0o600)
 		}
-		if out, code := sluice(t, "upgrade", "-c", m.Config); err != nil || code != 0 {
+		if out, code := cli.Combined(t, "upgrade", "-c", m.Config); err != nil || code != 0 {
 			t.Fatalf("%v, exit %d: %s", err, code, out)
 		}
 	}
 	for i, owned := 0, 0; owned < 2; i++ {
 		tenant := fmt.Sprint("tenant-", i)
-		bearer := token(t, f.issuer, issuer.Claims{Tenant: tenant})
-		status := func(m *member, events, want int) {
+		bearer := issuers.Token(t, f.Issuer, issuer.Claims{Tenant: tenant})
+		status := func(m *drill.Member, events, want int) {
 			t.Helper()
 			testkit.Eventually(t, testkit.Timeout, func() error {
 				resp, err := askModel(m.URL, bearer, events)
@@ -345,11 +349,11 @@ func countOverdraftsBeside(t *testing.T, _ int, released string) {
 				return nil
 			})
 		}
-		status(f.nodes[0], 120, http.StatusOK)
-		awaitUsage(t, f.nodes[1].Config, tenant, `10 USD/1h +12.2 USD +0 USD`)
-		status(f.nodes[1], 1, http.StatusTooManyRequests)
-		awaitUsage(t, f.nodes[1].Config, tenant, `10 USD/1h +12.2 USD +0 USD`)
-		out, _ := sluice(t, "cluster", "key", tenant, "--route", "llm", "-c", f.nodes[1].Config)
+		status(f.Nodes[0], 120, http.StatusOK)
+		awaitUsage(t, f.Nodes[1].Config, tenant, `10 USD/1h +12.2 USD +0 USD`)
+		status(f.Nodes[1], 1, http.StatusTooManyRequests)
+		awaitUsage(t, f.Nodes[1].Config, tenant, `10 USD/1h +12.2 USD +0 USD`)
+		out, _ := cli.Combined(t, "cluster", "key", tenant, "--route", "llm", "-c", f.Nodes[1].Config)
 		if regexp.MustCompile(`authority +gw-3`).MatchString(out) {
 			owned++
 		} else if i > 60 {

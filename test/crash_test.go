@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
 
 var errTooFew = errors.New("too few requests were admitted so far")
@@ -32,13 +34,13 @@ func TestCrashesKeepQuotas(t *testing.T) {
 		addr := strings.TrimPrefix(g.URL, "http://")
 		for range 8 {
 			wg.Go(func() {
-				c := strict{addr: addr}
-				defer c.close()
+				c := peers.StrictClient{Addr: addr}
+				defer c.Close()
 				for admitted.Load() < until {
-					resp, _, err := c.do("GET", "/counted", "", nil, 0)
+					resp, _, err := c.Do("GET", "/counted", "", nil, 0)
 					switch {
 					case err != nil:
-						if c.conn != nil { // it was sent, and may have been admitted
+						if c.Conn != nil { // it was sent, and may have been admitted
 							unanswered.Add(1)
 						}
 						return
@@ -56,7 +58,7 @@ func TestCrashesKeepQuotas(t *testing.T) {
 		return &wg
 	}
 	for i := range int64(crashes) {
-		g := testkit.StartGateway(t, publicConfig, vars)
+		g := testkit.StartGateway(t, gateways.PublicConfig, vars)
 		enough := (i + 1) * limit / (crashes + 2)
 		wg := drive(g, limit+1) // ends when the node is killed
 		testkit.Eventually(t, testkit.Timeout, func() error {
@@ -66,19 +68,19 @@ func TestCrashesKeepQuotas(t *testing.T) {
 			return nil
 		})
 		if i%2 == 1 { // then another process writes the file
-			upgrade(t, g)
+			gateways.Upgrade(t, g)
 		}
 		g.Kill() // both generations
 		wg.Wait()
 	}
-	g := testkit.StartGateway(t, publicConfig, vars)
-	if v := metric(t, g, "sluice_limit_durable"); v != 1 {
+	g := testkit.StartGateway(t, gateways.PublicConfig, vars)
+	if v := gateways.Metric(t, g, "sluice_limit_durable"); v != 1 {
 		t.Errorf("sluice_limit_durable is %v", v)
 	}
 	drive(g, admitted.Load()+50).Wait()
 	before := admitted.Load()
 	g.Stop()
-	g = testkit.StartGateway(t, publicConfig, vars)
+	g = testkit.StartGateway(t, gateways.PublicConfig, vars)
 	if r := g.Client(t).Get("/counted"); r.Status == 200 {
 		admitted.Add(1)
 	}

@@ -24,6 +24,9 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
 	"sluice/limiter/redis/redistest"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/issuers"
 )
 
 const dashboardsConfig = `
@@ -35,7 +38,7 @@ admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
 {{if .Peers}}cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}
 redis: {addresses: ["{{.Redis}}"]}{{end}}
 store: {url: "{{.Store}}"}
-auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `}]}
+auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + issuers.Audience + `}]}
 tiers: {standard: {requests: 100000, per: 1h}, tiny: {requests: 20, per: 5s}}
 limits: {default_tier: standard, anonymous: {requests: 100000, per: 1h}}
 services:
@@ -103,8 +106,8 @@ func startMonitored(t *testing.T) *monitored {
 		}
 	}))
 	t.Cleanup(up.Close)
-	certs, tokens := t.TempDir(), newIssuer(t)
-	writeCert(t, certs, "api", 1, "api.example")
+	certs, tokens := t.TempDir(), issuers.Start(t)
+	catest.WriteCert(t, certs, "api", 1, "api.example")
 	vars := map[string]any{
 		"Redis": redistest.Start(t).Address, "Store": pgtest.Start(t).URL, "Issuer": tokens.URL(), "Upstream": up.URL,
 		"Certs": certs,
@@ -122,13 +125,13 @@ func startMonitored(t *testing.T) *monitored {
 		{"allow", "add", "203.0.113.10", "--for", "1h", "--reason", "test"},
 		{"tenant", "set", "small", "--tier", "tiny"},
 	} {
-		if out, code := sluice(t, append(args, "-c", w.nodes[0].Config)...); code != 0 {
+		if out, code := cli.Combined(t, append(args, "-c", w.nodes[0].Config)...); code != 0 {
 			t.Fatalf("sluice %v: exit %d: %s", args, code, out)
 		}
 	}
 	w.prometheus = startPrometheus(t, w.nodes)
 	bearer := func(tenant string) string {
-		return "Bearer " + token(t, tokens, issuer.Claims{Tenant: tenant, TTL: time.Hour})
+		return "Bearer " + issuers.Token(t, tokens, issuer.Claims{Tenant: tenant, TTL: time.Hour})
 	}
 	acme, small := bearer("acme"), bearer("small")
 	w.acme, w.small = acme, small

@@ -20,6 +20,8 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/node/admin/usageapi"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/cli"
 )
 
 // TestDemoDoesWhatItPrints runs the demo, and then each command that it prints in a shell.
@@ -93,7 +95,7 @@ func TestDemoDoesWhatItPrints(t *testing.T) {
 	}
 	// The count of the cluster is the sum of the counts of all nodes.
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		out, code := sluice(t, "tenant", "usage", "acme", "-o", "json", "-c", filepath.Join(dir, "sluice.yaml"))
+		out, code := cli.Combined(t, "tenant", "usage", "acme", "-o", "json", "-c", filepath.Join(dir, "sluice.yaml"))
 		var used struct{ Items []usageapi.Usage }
 		if err := json.Unmarshal([]byte(out), &used); err != nil || code != 0 || len(used.Items) == 0 {
 			return fmt.Errorf("exit %d: %s", code, out)
@@ -115,7 +117,7 @@ func TestDemoDoesWhatItPrints(t *testing.T) {
 	if err := syscall.Kill(before, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	demo.WaitOutput("demo-2 ended", timeLimit(10*time.Second))
+	demo.WaitOutput("demo-2 ended", bound.Wait(10*time.Second))
 	testkit.NewClient(t, file.Nodes[2].Address).Get("/public/hello").Want(200)
 	testkit.Eventually(t, testkit.Timeout, func() error {
 		if pidOf(t, file.Nodes[1].PIDFile) == before {
@@ -136,7 +138,7 @@ func TestDemoDoesWhatItPrints(t *testing.T) {
 		t.Errorf("the pid file has %q, which is not a process", pid)
 	}
 	demo.Signal(syscall.SIGINT)
-	if code := demo.Wait(timeLimit(20 * time.Second)); code != 0 {
+	if code := demo.Wait(bound.Wait(20 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 	if _, err := net.DialTimeout("tcp", strings.TrimPrefix(file.Nodes[0].Address, "http://"), time.Second); err == nil {

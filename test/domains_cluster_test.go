@@ -20,6 +20,7 @@ import (
 	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
 	"sluice/tenant/store"
+	"sluice/test/internal/cli"
 )
 
 // TestCustomerDomainsInACluster adds so many domains, four for each tenant, and allows so many orders in five seconds.
@@ -50,7 +51,7 @@ func TestCustomerDomainsInACluster(t *testing.T) {
 		for _, d := range v.finished {
 			n.serves("200 tenant "+d.Tenant, d.Name, "/free")
 		}
-		says(t, 1, []string{"database"}, "tenant", "domain", "create", "acme", "late.acme.test", "-c", n.Config)
+		cli.Says(t, 1, []string{"database"}, "tenant", "domain", "create", "acme", "late.acme.test", "-c", n.Config)
 	})
 }
 
@@ -127,7 +128,7 @@ func addDomains(t *testing.T, database string) *visitors {
 	p, v := newPlatform(t), new(visitors)
 	limits := fmt.Sprintf("limits: {orders: {count: %d, per: %s}, certificates: {count: %d, per: %[2]s}, "+
 		"failures: {count: %[4]d, per: 1m}}", customerOrders, period, certificates, failures)
-	for i := range p.hosts {
+	for i := range p.Hosts {
 		v.nodes = append(v.nodes, p.node(i, database, limits))
 	}
 	ctx, stop := context.WithCancel(t.Context())
@@ -162,7 +163,7 @@ func addDomains(t *testing.T, database string) *visitors {
 	}
 
 	i := v.leader(t)
-	killed, other := v.nodes[i], p.hosts[(i+1)%len(p.hosts)].String()
+	killed, other := v.nodes[i], p.Hosts[(i+1)%len(p.Hosts)].String()
 	v.mu.Lock()
 	v.nodes = slices.Delete(v.nodes, i, i+1)
 	v.mu.Unlock()

@@ -17,13 +17,13 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 	"sluice/tenant/store"
+	"sluice/test/internal/gateways"
 )
 
 // TestCustomerDomainsTenThousand prints what 10,000 finished domains cost a node, beside a node with one. The
@@ -43,10 +43,10 @@ func TestCustomerDomainsTenThousand(t *testing.T) {
 			})
 			n.Stop()
 			n.Start()
-			start := processorTime(t, n.PID())
+			start := gateways.ProcessorTime(t, n.PID())
 			handshakes := func(names int) time.Duration {
 				const rounds = 10_000
-				before := processorTime(t, n.PID())
+				before := gateways.ProcessorTime(t, n.PID())
 				for i := range rounds {
 					name := fmt.Sprintf("api.tenant-%d.test", i%min(names, count))
 					conn, err := tls.Dial("tcp", n.address, &tls.Config{ServerName: name, InsecureSkipVerify: true})
@@ -58,7 +58,7 @@ func TestCustomerDomainsTenThousand(t *testing.T) {
 					}
 					conn.Close()
 				}
-				return (processorTime(t, n.PID()) - before) / rounds
+				return (gateways.ProcessorTime(t, n.PID()) - before) / rounds
 			}
 			same, each := handshakes(1), handshakes(count)
 			heap := testkit.NewClient(t, n.AdminURL).Get("/debug/pprof/heap?debug=1&gc=1", testkit.Bearer(domainsToken))
@@ -67,19 +67,6 @@ func TestCustomerDomainsTenThousand(t *testing.T) {
 				each, regexp.MustCompile(`HeapAlloc = \d+`).Find(heap.Body), regexp.MustCompile(`VmRSS:.*`).Find(status))
 		})
 	}
-}
-
-// processorTime returns the time that the threads of a process have run.
-func processorTime(t *testing.T, pid int) (sum time.Duration) {
-	t.Helper()
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
-	for _, file := range threads {
-		text, _ := os.ReadFile(file)
-		first, _, _ := strings.Cut(string(text), " ")
-		ns, _ := strconv.ParseInt(first, 10, 64)
-		sum += time.Duration(ns)
-	}
-	return sum
 }
 
 func fillDomains(t *testing.T, p *platform, file string, count int) {

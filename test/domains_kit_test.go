@@ -25,11 +25,13 @@ import (
 	"time"
 
 	"github.com/letsencrypt/challtestsrv"
-	"github.com/miekg/dns"
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/tenant/store"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/issuers"
 )
 
 const domainsNode = `
@@ -64,7 +66,7 @@ const domainsToken = "the-token-of-the-operator-in-tests-of-domains"
 // platform has an authority, the DNS server of its makers, an issuer of tokens, and a service that answers with the
 // tenant. edge.platform.test leads to the first node.
 type platform struct {
-	*acmeCluster
+	*catest.Cluster
 	t       *testing.T
 	records *challtestsrv.ChallSrv
 	audit   *orderAudit
@@ -77,40 +79,13 @@ func newPlatform(t *testing.T) *platform {
 		io.WriteString(w, "tenant "+r.Header.Get("X-Tenant-ID")+r.Header.Get("X-Customer"))
 	}))
 	t.Cleanup(up.Close)
-	p := &platform{acmeCluster: newACMEHosts(t, domainsNode, up.URL), t: t, issuer: newIssuer(t)}
-	p.pebble = &pebble{dns: testkit.FreeAddr(t)}
-	p.records = serveRecords(t, p.dns)
-	p.records.AddDNSARecord("edge.platform.test", []string{p.hosts[0].String()})
-	p.pebble.start(t, 90*86400, false, p.plain, p.secure)
-	p.roots, p.audit = poolOf(t, p.root), auditOrders(t, p.pebble)
+	p := &platform{Cluster: catest.NewHosts(t, domainsNode, up.URL), t: t, issuer: issuers.Start(t)}
+	p.Pebble = &catest.Pebble{DNS: testkit.FreeAddr(t)}
+	p.records = catest.ServeRecords(t, p.DNS)
+	p.records.AddDNSARecord("edge.platform.test", []string{p.Hosts[0].String()})
+	p.Pebble.Start(t, 90*86400, false, p.Plain, p.Secure)
+	p.Roots, p.audit = catest.PoolOf(t, p.Root), auditOrders(t, p.Pebble)
 	return p
-}
-
-var defaultMux sync.Mutex // guards dns.DefaultServeMux
-
-// serveRecords starts pebble's DNS server without records. It puts its handler into a global variable, from which it is
-// taken here, so that tests can run side by side.
-func serveRecords(t *testing.T, address string) *challtestsrv.ChallSrv {
-	t.Helper()
-	defaultMux.Lock()
-	defer defaultMux.Unlock()
-	dns.DefaultServeMux = dns.NewServeMux()
-	records, err := challtestsrv.New(challtestsrv.Config{DNSAddrs: []string{address}, Log: log.New(io.Discard, "", 0)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	records.SetDefaultDNSIPv4("")
-	records.SetDefaultDNSIPv6("")
-	for _, network := range []string{"udp", "tcp"} {
-		started := make(chan error, 2)
-		s := &dns.Server{Addr: address, Net: network, Handler: dns.DefaultServeMux, NotifyStartedFunc: func() { started <- nil }}
-		go func() { started <- s.ListenAndServe() }()
-		if err := <-started; err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { s.Shutdown() })
-	}
-	return records
 }
 
 // domainNode is a gateway of the platform.
@@ -123,10 +98,10 @@ type domainNode struct {
 // node starts a node with more settings of acme. Without a database it is in no cluster.
 func (p *platform) node(i int, database, settings string) *domainNode {
 	p.t.Helper()
-	n := &domainNode{Gateway: p.nodes[i], p: p, address: p.address(i)}
+	n := &domainNode{Gateway: p.Nodes[i], p: p, address: p.Address(i)}
 	maps.Copy(n.Vars, map[string]any{
-		"URL": p.audit.url, "CA": p.ca, "DNS": p.dns, "ACME": settings, "Token": domainsToken, "Store": database,
-		"Issuer": p.issuer.URL(), "Audience": audience,
+		"URL": p.audit.url, "CA": p.CA, "DNS": p.DNS, "ACME": settings, "Token": domainsToken, "Store": database,
+		"Issuer": p.issuer.URL(), "Audience": issuers.Audience,
 	})
 	n.Start()
 	return n
@@ -161,7 +136,7 @@ func (n *domainNode) api(method, path string, body, v any) error {
 // domain runs sluice tenant domain, and fails the test unless the output has want.
 func (n *domainNode) domain(want string, args ...string) {
 	n.p.t.Helper()
-	out, _ := sluice(n.p.t, slices.Concat([]string{"tenant", "domain"}, args, []string{"--config", n.Config})...)
+	out, _ := cli.Combined(n.p.t, slices.Concat([]string{"tenant", "domain"}, args, []string{"--config", n.Config})...)
 	if n.p.t.Logf("$ sluice tenant domain %s\n%s", strings.Join(args, " "), out); !strings.Contains(out, want) {
 		n.p.t.Fatalf("the output lacks %q", want)
 	}
@@ -184,7 +159,7 @@ func (n *domainNode) await(name, status, words string) (d store.DomainReport) {
 // visit sends a request on a new connection, as a client that verifies the certificate for the name.
 func (n *domainNode) visit(name, path string, options ...testkit.Option) (answer string, leaf *x509.Certificate, _ error) {
 	transport := &http.Transport{
-		DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: n.p.roots},
+		DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: n.p.Roots},
 		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, n.address)
 		},
@@ -224,18 +199,18 @@ type orderAudit struct {
 	failed map[string]bool        // guarded by mu; the authorizations among the events
 }
 
-func auditOrders(t *testing.T, p *pebble) *orderAudit {
+func auditOrders(t *testing.T, p *catest.Pebble) *orderAudit {
 	t.Helper()
 	a := &orderAudit{events: map[string][]time.Time{}, failed: map[string]bool{}}
-	target, err := url.Parse(strings.TrimSuffix(p.url, "/dir"))
+	target, err := url.Parse(strings.TrimSuffix(p.URL, "/dir"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	pair, err := tls.LoadX509KeyPair(p.ca, strings.TrimSuffix(p.ca, ".pem")+"-key.pem")
+	pair, err := tls.LoadX509KeyPair(p.CA, strings.TrimSuffix(p.CA, ".pem")+"-key.pem")
 	if err != nil {
 		t.Fatal(err)
 	}
-	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: poolOf(t, p.ca)}, MaxIdleConnsPerHost: 32}
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: catest.PoolOf(t, p.CA)}, MaxIdleConnsPerHost: 32}
 	t.Cleanup(transport.CloseIdleConnections)
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.Transport, proxy.ErrorLog = transport, log.New(io.Discard, "", 0)
@@ -257,7 +232,7 @@ func auditOrders(t *testing.T, p *pebble) *orderAudit {
 	s.TLS, s.Config.ErrorLog = &tls.Config{Certificates: []tls.Certificate{pair}}, proxy.ErrorLog
 	s.StartTLS()
 	t.Cleanup(s.Close)
-	a.url = local(s.URL) + "/dir"
+	a.url = catest.Local(s.URL) + "/dir"
 	return a
 }
 

@@ -20,6 +20,8 @@ import (
 	"sluice/internal/testkit"
 	"sluice/tenant/store"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 // TestCustomerDomainsFromAddToRequest follows one customer with the right record and one with a wrong record, on the
@@ -51,12 +53,12 @@ func TestCustomerDomainsFromAddToRequest(t *testing.T) {
 	n.domain("the gateway's own name", "add", "globex", "edge.platform.test")
 	n.domain("without https://", "add", "globex", "https://www.globex.test/")
 	n.domain("There is no domain", "remove", "globex", "api.acme.test")
-	n.domain("xn--bcher-kva.test A "+p.hosts[0].String(), "add", "acme", "Bücher.test")
+	n.domain("xn--bcher-kva.test A "+p.Hosts[0].String(), "add", "acme", "Bücher.test")
 	n.domain("1 waiting_for_dns", "queue", "--add", "2000")
 
 	// The tenant of a request.
 	as := func(tenant string) testkit.Option {
-		return testkit.Bearer(token(t, p.issuer, issuer.Claims{Tenant: tenant}))
+		return testkit.Bearer(issuers.Token(t, p.issuer, issuer.Claims{Tenant: tenant}))
 	}
 	n.serves("200 tenant acme", "api.acme.test", "/api/items", as("acme"))
 	n.serves("403", "api.acme.test", "/api/items", as("globex"))
@@ -94,7 +96,7 @@ func TestCustomerDomainsFromAddToRequest(t *testing.T) {
 		"Certificate": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: first.Raw})),
 		"ARIResponse": fmt.Sprintf(`{"suggestedWindow": {"start": %q, "end": %q}}`, past(time.Hour), past(time.Minute)),
 	})
-	p.manage("/set-renewal-info/", revocation)
+	p.Manage("/set-renewal-info/", revocation)
 	n.domain(store.DomainActive, "check", "acme", "api.acme.test")
 	testkit.Await(t, "the replacement", func() bool { return !n.serves("200", "api.acme.test", "/").Equal(first) })
 	if got := p.audit.count("replacements"); got != 1 {
@@ -121,14 +123,14 @@ func TestCustomerDomainsThatFail(t *testing.T) {
 		p.records.AddDNSCNAMERecord(name, "edge.platform.test")
 		n.domain(name, "add", "acme", name)
 	}
-	p.records.AddDNSARecord("cdn.acme.test", []string{p.hosts[1].String()}) // where no node is
+	p.records.AddDNSARecord("cdn.acme.test", []string{p.Hosts[1].String()}) // where no node is
 	n.domain("must lead to us", "add", "acme", "cdn.acme.test", "--proxied")
 	d := n.await("cdn.acme.test", store.DomainFailed, "could not verify")
 	if !strings.Contains(d.Message, "/.well-known/acme-challenge/") || p.audit.count("failures cdn") != 2 {
 		t.Errorf("%d failed challenges, and %+v; want two, and the reason of the first", p.audit.count("failures cdn"), d)
 	}
 	p.records.DeleteDNSARecord("cdn.acme.test")
-	p.records.AddDNSARecord("cdn.acme.test", []string{p.hosts[0].String()})
+	p.records.AddDNSARecord("cdn.acme.test", []string{p.Hosts[0].String()})
 	n.await("cdn.acme.test", store.DomainActive, "")
 	if time.Now().After(d.NextTry) {
 		t.Errorf("the corrected domain has waited for its next try at %s", d.NextTry)
@@ -170,7 +172,7 @@ func TestWildcardsAndAddresses(t *testing.T) {
 		}
 	}))
 	defer provider.Close()
-	address := p.hosts[0].String()
+	address := p.Hosts[0].String()
 	n := p.node(0, "", fmt.Sprintf(`profile: short, domains: ["*.apps.platform.test", %s], `+
 		`dns: {webhook: {url: %q}, delegation: acme.platform.test}`, address, provider.URL))
 	for _, name := range []string{"x.apps.platform.test", address} {
@@ -240,7 +242,7 @@ func TestTheAccountIsShownAndOutlastsItsEmailAddress(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	replace(t, n.Config, []byte(strings.Replace(string(text), "ann@", "bob@", 1)))
+	gateways.ReplaceFile(t, n.Config, []byte(strings.Replace(string(text), "ann@", "bob@", 1)))
 	n.Start()
 	if second := account(); second != first {
 		t.Errorf("the account was %s, and is %s", first, second)

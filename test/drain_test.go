@@ -12,14 +12,18 @@ import (
 	"github.com/coder/websocket"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
 
 // TestDrain ends the streams of a replaced process long before its drain time-out, and then drains the current
 // process.
 func TestDrain(t *testing.T) {
 	t.Parallel()
-	up := everything(t)
-	g := testkit.StartGateway(t, strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1h", 1),
+	up := peers.StartEverything(t)
+	g := testkit.StartGateway(t, strings.Replace(gateways.PublicConfig, "drain_timeout: 3s", "drain_timeout: 1h", 1),
 		map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	open := func() *websocket.Conn {
 		ws, _, err := websocket.Dial(t.Context(), strings.Replace(g.URL, "http", "ws", 1)+"/ws", nil)
@@ -36,25 +40,25 @@ func TestDrain(t *testing.T) {
 		}
 	}
 	drain := func(args ...string) (string, int) {
-		return sluice(t, append([]string{"drain", "-c", g.Config}, args...)...)
+		return cli.Combined(t, append([]string{"drain", "-c", g.Config}, args...)...)
 	}
 
 	before := open()
 	if out, code := drain("--generation", "1"); code != 1 || !strings.Contains(out, "the one that serves") {
 		t.Errorf("exit %d: %s", code, out)
 	}
-	upgrade(t, g)
+	gateways.Upgrade(t, g)
 	var after *websocket.Conn
 	testkit.Eventually(t, testkit.Timeout, func() error { // the old process may still accept connections
 		after = open()
-		if n := metric(t, g, `sluice_streams{kind="websocket",generation="2"}`); n != 1 {
+		if n := gateways.Metric(t, g, `sluice_streams{kind="websocket",generation="2"}`); n != 1 {
 			after.Close(websocket.StatusNormalClosure, "")
 			return fmt.Errorf("%v WebSockets of the second generation", n)
 		}
 		return nil
 	})
 	testkit.Eventually(t, testkit.Timeout, func() error { // the new process knows the streams of the old one
-		if n := metric(t, g, `sluice_streams{kind="websocket",generation="1"}`); n != 1 {
+		if n := gateways.Metric(t, g, `sluice_streams{kind="websocket",generation="1"}`); n != 1 {
 			return fmt.Errorf("%v WebSockets of the first generation", n)
 		}
 		return nil
@@ -63,7 +67,7 @@ func TestDrain(t *testing.T) {
 		t.Errorf("exit %d: %s", code, out)
 	}
 	gone(before)
-	if code := g.Wait(timeLimit(20 * time.Second)); code != 0 { // nothing delays its end any more
+	if code := g.Wait(bound.Wait(20 * time.Second)); code != 0 { // nothing delays its end any more
 		t.Errorf("exit code %d", code)
 	}
 	if err := after.Write(t.Context(), websocket.MessageText, []byte("hi")); err != nil {
@@ -74,7 +78,7 @@ func TestDrain(t *testing.T) {
 	}
 	after.Close(websocket.StatusNormalClosure, "")
 
-	pid := gatewayPID(t, g)
+	pid := gateways.PID(t, g)
 	out, code := drain()
 	if code != 0 || !strings.Contains(out, "drained: process "+strconv.Itoa(pid)) {
 		t.Errorf("exit %d: %s", code, out)

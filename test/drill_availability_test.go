@@ -5,6 +5,8 @@ package test
 import (
 	"fmt"
 	"testing"
+
+	"sluice/test/internal/drill"
 )
 
 // TestMoreDrillsRefuseNobodyBelowTheQuota tests the mode available. The strict mode has no such promise.
@@ -15,23 +17,23 @@ func TestMoreDrillsRefuseNobodyBelowTheQuota(t *testing.T) {
 				t.Run(fmt.Sprintf("%d nodes, redis %v, %s", nodes, redis, name), func(t *testing.T) {
 					choose(t)
 					t.Parallel()
-					availabilityDrill{nodes: nodes, redis: redis, fault: fault}.play(t)
+					drill.Availability{Nodes: nodes, Redis: redis, Fault: fault}.Play(t)
 				})
 			}
 		}
 	}
 }
 
-var availabilityFaults = map[string]func(*testing.T, *testCluster){
-	"replaced by new names": replaceAll,
-	"restarted":             restartAll,
-	"upgraded":              upgradeAll,
-	"one is killed": func(_ *testing.T, f *testCluster) {
-		f.kill(f.nodes[1])
-		f.stayDead(f.nodes[1], 3*tierWindow) // longer than its leases last
+var availabilityFaults = map[string]func(*testing.T, *drill.Cluster){
+	"replaced by new names": drill.ReplaceAll,
+	"restarted":             drill.RestartAll,
+	"upgraded":              drill.UpgradeAll,
+	"one is killed": func(_ *testing.T, f *drill.Cluster) {
+		f.Kill(f.Nodes[1])
+		f.StayDead(f.Nodes[1], 3*drill.TierWindow) // longer than its leases last
 	},
-	"one is stopped": func(_ *testing.T, f *testCluster) {
-		f.nodes[1].down.Store(true)
-		f.nodes[1].Stop()
+	"one is stopped": func(_ *testing.T, f *drill.Cluster) {
+		f.Nodes[1].Down.Store(true)
+		f.Nodes[1].Stop()
 	},
 }

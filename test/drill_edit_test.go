@@ -5,40 +5,43 @@ package test
 import (
 	"testing"
 	"time"
+
+	"sluice/test/internal/cli"
+	"sluice/test/internal/drill"
 )
 
 // editDrill lowers a limit node by node while all nodes are upgraded, and then raises it in the same way.
-func editDrill() drill {
-	const lower = hotLimit * 2 / 3
+func editDrill() drill.Fault {
+	const lower = drill.HotLimit * 2 / 3
 	var from, until time.Duration // the time in which the lower limit was in force on all nodes
-	return drill{
-		name: "limits are edited while all nodes are upgraded", redis: true,
-		break_: func(t *testing.T, f *testCluster) {
+	return drill.Fault{
+		Name: "limits are edited while all nodes are upgraded", Redis: true,
+		Cause: func(t *testing.T, f *drill.Cluster) {
 			rollOut(t, f, lower)
-			from = f.clients.now()
-			time.Sleep(3 * tierWindow)
-			until = f.clients.now()
+			from = f.Clients.Now()
+			time.Sleep(3 * drill.TierWindow)
+			until = f.Clients.Now()
 		},
-		fix: func(t *testing.T, f *testCluster) {
-			rollOut(t, f, hotLimit)
-			fixRedis(t, f)
-			raised := f.clients.now()
-			time.Sleep(2 * tierWindow)
-			if j := judge(f.clients.since(raised), 0, tierWindow); j.peak <= lower {
-				t.Errorf("raised to %d again, at most %d are admitted in a window", hotLimit, j.peak)
+		Fix: func(t *testing.T, f *drill.Cluster) {
+			rollOut(t, f, drill.HotLimit)
+			drill.FixRedis(t, f)
+			raised := f.Clients.Now()
+			time.Sleep(2 * drill.TierWindow)
+			if j := drill.Judge(f.Clients.Since(raised), 0, drill.TierWindow); j.Peak <= lower {
+				t.Errorf("raised to %d again, at most %d are admitted in a window", drill.HotLimit, j.Peak)
 			}
 		},
-		then: func(t *testing.T, answers []answer) {
-			var under []answer
+		Then: func(t *testing.T, answers []drill.Answer) {
+			var under []drill.Answer
 			for _, a := range answers {
-				if a.from > from && a.to < until {
+				if a.From > from && a.To < until {
 					under = append(under, a)
 				}
 			}
-			if j := judge(under, 0, tierWindow); j.peak > lower || j.peak < lower*9/10 {
-				t.Errorf("lowered to %d, at most %d were admitted in a window", lower, j.peak)
+			if j := drill.Judge(under, 0, drill.TierWindow); j.Peak > lower || j.Peak < lower*9/10 {
+				t.Errorf("lowered to %d, at most %d were admitted in a window", lower, j.Peak)
 			} else {
-				t.Logf("lowered to %d, at most %d were admitted in a window", lower, j.peak)
+				t.Logf("lowered to %d, at most %d were admitted in a window", lower, j.Peak)
 			}
 		},
 	}
@@ -46,10 +49,10 @@ func editDrill() drill {
 
 // rollOut changes the limit of the tier hot in the configuration of one node after the other, and upgrades each at
 // once.
-func rollOut(t *testing.T, f *testCluster, limit int) {
-	for _, m := range f.nodes {
-		m.edit(t, "hot", limit)
-		if out, code := sluice(t, "upgrade", "-c", m.Config); code != 0 {
+func rollOut(t *testing.T, f *drill.Cluster, limit int) {
+	for _, m := range f.Nodes {
+		m.Edit(t, "hot", limit)
+		if out, code := cli.Combined(t, "upgrade", "-c", m.Config); code != 0 {
 			t.Fatalf("exit %d: %s", code, out)
 		}
 	}

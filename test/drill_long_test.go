@@ -9,156 +9,139 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/drill"
 )
 
 // cutGossip separates the first node from the gossip of the others.
-func cutGossip(f *testCluster) {
-	majority := []*testkit.FaultProxy{f.nodes[1].GossipProxy, f.nodes[2].GossipProxy}
-	testkit.Partition([]*testkit.FaultProxy{f.nodes[0].GossipProxy}, majority)
+func cutGossip(f *drill.Cluster) {
+	majority := []*testkit.FaultProxy{f.Nodes[1].GossipProxy, f.Nodes[2].GossipProxy}
+	testkit.Partition([]*testkit.FaultProxy{f.Nodes[0].GossipProxy}, majority)
 }
 
 // healGossip ends the partition.
-func healGossip(f *testCluster) {
-	testkit.Partition([]*testkit.FaultProxy{f.nodes[0].GossipProxy, f.nodes[1].GossipProxy, f.nodes[2].GossipProxy})
+func healGossip(f *drill.Cluster) {
+	testkit.Partition([]*testkit.FaultProxy{f.Nodes[0].GossipProxy, f.Nodes[1].GossipProxy, f.Nodes[2].GossipProxy})
 }
 
 // awaitFence waits until a node is fenced, and so spends no tokens.
-func awaitFence(t *testing.T, m *member) {
-	testkit.Eventually(t, takeover, func() error {
-		if v, err := m.authority(); err != nil || !v.Fenced {
+func awaitFence(t *testing.T, m *drill.Member) {
+	testkit.Eventually(t, drill.Takeover, func() error {
+		if v, err := m.Authority(); err != nil || !v.Fenced {
 			return fmt.Errorf("%s: %+v, %v; want fenced", m.Name, v, err)
 		}
 		return nil
 	})
 }
 
-// awaitDead waits until all other nodes have declared a node dead.
-func (c *testCluster) awaitDead(dead *member) {
-	c.t.Helper()
-	for _, m := range c.others(dead) {
-		testkit.Await(c.t, m.Name+" declares "+dead.Name+" dead", func() bool {
-			return memberStates(c.t, m)[dead.Name] == "dead"
-		})
-	}
-}
-
-// stayDead lets the fault of a node last until the others have declared it dead, and for at least the given time.
-func (c *testCluster) stayDead(m *member, atLeast time.Duration) {
-	c.t.Helper()
-	until := time.Now().Add(atLeast)
-	c.awaitDead(m)
-	time.Sleep(time.Until(until))
-}
-
-var longDrills = []drill{
-	{name: "redis refuses", redis: true, break_: untilOwnersTakeOver(func(f *testCluster) { f.redis.Set(testkit.Refuse) }), fix: fixRedis},
-	{name: "redis closes", redis: true, break_: untilOwnersTakeOver(func(f *testCluster) { f.redis.Set(testkit.Close) }), fix: fixRedis},
-	{name: "redis is slow by 2 s", redis: true, break_: untilOwnersTakeOver(func(f *testCluster) { f.redis.Delay(2 * time.Second) }), fix: fixRedis},
-	{name: "redis is stopped", redis: true, break_: untilOwnersTakeOver(func(f *testCluster) { f.server.Stop() }), fix: func(t *testing.T, f *testCluster) {
-		f.server.Continue()
-		fixRedis(t, f)
+var longDrills = []drill.Fault{
+	{Name: "redis refuses", Redis: true, Cause: drill.UntilOwnersTakeOver(func(f *drill.Cluster) { f.Redis.Set(testkit.Refuse) }), Fix: drill.FixRedis},
+	{Name: "redis closes", Redis: true, Cause: drill.UntilOwnersTakeOver(func(f *drill.Cluster) { f.Redis.Set(testkit.Close) }), Fix: drill.FixRedis},
+	{Name: "redis is slow by 2 s", Redis: true, Cause: drill.UntilOwnersTakeOver(func(f *drill.Cluster) { f.Redis.Delay(2 * time.Second) }), Fix: drill.FixRedis},
+	{Name: "redis is stopped", Redis: true, Cause: drill.UntilOwnersTakeOver(func(f *drill.Cluster) { f.Server.Stop() }), Fix: func(t *testing.T, f *drill.Cluster) {
+		f.Server.Continue()
+		drill.FixRedis(t, f)
 	}},
-	{name: "redis is restarted empty", redis: true, break_: untilOwnersTakeOver(func(f *testCluster) { f.server.Kill() }), fix: func(t *testing.T, f *testCluster) {
-		f.server.Run()
-		fixRedis(t, f)
+	{Name: "redis is restarted empty", Redis: true, Cause: drill.UntilOwnersTakeOver(func(f *drill.Cluster) { f.Server.Kill() }), Fix: func(t *testing.T, f *drill.Cluster) {
+		f.Server.Run()
+		drill.FixRedis(t, f)
 	}},
 	{
 		// Redis stays the authority, because nodes do not need gossip while it answers.
-		name: "gossip is cut, redis is up", redis: true,
-		break_: func(_ *testing.T, f *testCluster) {
+		Name: "gossip is cut, redis is up", Redis: true,
+		Cause: func(_ *testing.T, f *drill.Cluster) {
 			cutGossip(f)
-			f.stayDead(f.nodes[0], 15*time.Second) // longer than a node needs to be fenced
-			f.awaitAuthority("redis", takeover, f.nodes...)
+			f.StayDead(f.Nodes[0], 15*time.Second) // longer than a node needs to be fenced
+			f.AwaitAuthority("redis", drill.Takeover, f.Nodes...)
 		},
-		fix: func(t *testing.T, f *testCluster) {
+		Fix: func(t *testing.T, f *drill.Cluster) {
 			healGossip(f)
-			fixRedis(t, f)
+			drill.FixRedis(t, f)
 		},
 	},
 	{
-		name: "gossip is cut, no redis",
-		break_: func(t *testing.T, f *testCluster) {
+		Name: "gossip is cut, no redis",
+		Cause: func(t *testing.T, f *drill.Cluster) {
 			cutGossip(f)
-			awaitFence(t, f.nodes[0])
-			f.nodes[0].down.Store(true) // it refuses requests, so clients use the other nodes
-			f.awaitAuthority("home", takeover, f.nodes[1:]...)
+			awaitFence(t, f.Nodes[0])
+			f.Nodes[0].Down.Store(true) // it refuses requests, so clients use the other nodes
+			f.AwaitAuthority("home", drill.Takeover, f.Nodes[1:]...)
 		},
-		fix: func(_ *testing.T, f *testCluster) {
+		Fix: func(_ *testing.T, f *drill.Cluster) {
 			healGossip(f)
-			f.awaitAuthority("home", recovery, f.nodes...)
-			f.nodes[0].down.Store(false)
+			f.AwaitAuthority("home", drill.Recovery, f.Nodes...)
+			f.Nodes[0].Down.Store(false)
 		},
 	},
 	{
-		name: "redis and gossip are cut", redis: true,
-		break_: func(t *testing.T, f *testCluster) {
+		Name: "redis and gossip are cut", Redis: true,
+		Cause: func(t *testing.T, f *drill.Cluster) {
 			cutGossip(f)
-			f.redis.Set(testkit.Blackhole)
-			awaitFence(t, f.nodes[0])
-			f.awaitAuthority("home", takeover, f.nodes[1:]...)
+			f.Redis.Set(testkit.Blackhole)
+			awaitFence(t, f.Nodes[0])
+			f.AwaitAuthority("home", drill.Takeover, f.Nodes[1:]...)
 		},
-		fix: func(t *testing.T, f *testCluster) {
+		Fix: func(t *testing.T, f *drill.Cluster) {
 			healGossip(f)
-			fixRedis(t, f)
+			drill.FixRedis(t, f)
 		},
 	},
 	{
-		name: "a node is killed, redis is up", redis: true,
-		break_: func(_ *testing.T, f *testCluster) {
-			f.kill(f.nodes[2])
-			f.stayDead(f.nodes[2], 10*time.Second)
+		Name: "a node is killed, redis is up", Redis: true,
+		Cause: func(_ *testing.T, f *drill.Cluster) {
+			f.Kill(f.Nodes[2])
+			f.StayDead(f.Nodes[2], 10*time.Second)
 		},
-		fix: func(_ *testing.T, f *testCluster) {
-			f.restart(f.nodes[2])
-			f.awaitAuthority("redis", recovery, f.nodes...)
+		Fix: func(_ *testing.T, f *drill.Cluster) {
+			f.Restart(f.Nodes[2])
+			f.AwaitAuthority("redis", drill.Recovery, f.Nodes...)
 		},
 	},
 	{
-		name: "a node without the allocation table of the busy tenant is killed",
-		break_: func(t *testing.T, f *testCluster) {
-			victim := f.others(ownerOf(t, f))[0]
-			f.kill(victim)
-			f.stayDead(victim, 20*time.Second) // longer than its leases last
-			f.awaitAuthority("home", takeover, f.others(victim)...)
+		Name: "a node without the allocation table of the busy tenant is killed",
+		Cause: func(t *testing.T, f *drill.Cluster) {
+			victim := f.Others(drill.OwnerOf(t, f))[0]
+			f.Kill(victim)
+			f.StayDead(victim, 20*time.Second) // longer than its leases last
+			f.AwaitAuthority("home", drill.Takeover, f.Others(victim)...)
 		},
-		fix: fixKilled,
+		Fix: drill.FixKilled,
 	},
-	{name: "a node is paused, redis is up", redis: true, break_: pauseFor20s, fix: fixRedis},
-	{name: "a node is paused", break_: pauseFor20s, fix: func(_ *testing.T, f *testCluster) { f.awaitAuthority("home", recovery, f.nodes...) }},
-	{name: "all nodes are restarted, one after the other", redis: true, break_: restartAll, fix: fixRedis},
+	{Name: "a node is paused, redis is up", Redis: true, Cause: pauseFor20s, Fix: drill.FixRedis},
+	{Name: "a node is paused", Cause: pauseFor20s, Fix: func(_ *testing.T, f *drill.Cluster) { f.AwaitAuthority("home", drill.Recovery, f.Nodes...) }},
+	{Name: "all nodes are restarted, one after the other", Redis: true, Cause: drill.RestartAll, Fix: drill.FixRedis},
 	{
-		name: "all nodes are restarted, one after the other, no redis", break_: restartAll,
-		fix: func(_ *testing.T, f *testCluster) { f.awaitAuthority("home", recovery, f.nodes...) },
+		Name: "all nodes are restarted, one after the other, no redis", Cause: drill.RestartAll,
+		Fix: func(_ *testing.T, f *drill.Cluster) { f.AwaitAuthority("home", drill.Recovery, f.Nodes...) },
 	},
 	sentinelDrill(), shardDrill(), editDrill(),
 }
 
 // pauseFor20s pauses a node that has leases until the others have declared it dead.
-func pauseFor20s(_ *testing.T, f *testCluster) {
-	f.freeze(f.nodes[1])
-	f.stayDead(f.nodes[1], 20*time.Second)
-	f.thaw(f.nodes[1])
+func pauseFor20s(_ *testing.T, f *drill.Cluster) {
+	f.Freeze(f.Nodes[1])
+	f.StayDead(f.Nodes[1], 20*time.Second)
+	f.Thaw(f.Nodes[1])
 }
 
 // TestLongDrills runs the long drills, three at a time.
-func TestLongDrills(t *testing.T) { runDrills(t, longDrills, choose) }
+func TestLongDrills(t *testing.T) { drill.Play(t, longDrills, choose) }
 
 // TestTheStrictModeRefusesOnTheSmallerSide: a node without Redis that is partitioned from the majority admits nothing
 // after it is fenced.
 func TestTheStrictModeRefusesOnTheSmallerSide(t *testing.T) {
 	choose(t)
 	t.Parallel()
-	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict"})
-	l := f.send(flow{tier: "hot", limit: hotLimit, rate: 1.5 * hotLimit / 10})
-	l.awaitAdmissions(t, 20)
+	f := drill.Start(t, drill.Options{Nodes: 3, Partition: "strict"})
+	l := f.Send(drill.Flow{Tier: "hot", Limit: drill.HotLimit, Rate: 1.5 * drill.HotLimit / 10})
+	l.AwaitAdmissions(t, 20)
 	cutGossip(f)
-	awaitFence(t, f.nodes[0])
-	from := l.now()
-	f.awaitAuthority("home", takeover, f.nodes[1:]...)
-	l.awaitAdmissions(t, 40)
-	for _, a := range l.end() {
-		if a.from > from && a.node == f.nodes[0] && a.status != http.StatusTooManyRequests {
-			t.Fatalf("a partitioned node answered %d, %v", a.status, a.err)
+	awaitFence(t, f.Nodes[0])
+	from := l.Now()
+	f.AwaitAuthority("home", drill.Takeover, f.Nodes[1:]...)
+	l.AwaitAdmissions(t, 40)
+	for _, a := range l.End() {
+		if a.From > from && a.Node == f.Nodes[0] && a.Status != http.StatusTooManyRequests {
+			t.Fatalf("a partitioned node answered %d, %v", a.Status, a.Err)
 		}
 	}
 }
@@ -169,40 +152,40 @@ func TestTheStrictModeRefusesOnTheSmallerSide(t *testing.T) {
 func TestTheAvailableModeServesOnTheSmallerSide(t *testing.T) {
 	choose(t)
 	t.Parallel()
-	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "available"})
-	l := f.send(flow{tier: "hot", limit: 2 * hotLimit, rate: 3 * hotLimit / 10}) // verdict allows twice the limit
-	l.awaitAdmissions(t, 20)
+	f := drill.Start(t, drill.Options{Nodes: 3, Partition: "available"})
+	l := f.Send(drill.Flow{Tier: "hot", Limit: 2 * drill.HotLimit, Rate: 3 * drill.HotLimit / 10}) // verdict allows twice the limit
+	l.AwaitAdmissions(t, 20)
 	cutGossip(f)
-	awaitFence(t, f.nodes[0])
-	from := l.now()
-	f.awaitAuthority("home", takeover, f.nodes[1:]...)
-	time.Sleep(2 * tierWindow)
-	until := l.now()
+	awaitFence(t, f.Nodes[0])
+	from := l.Now()
+	f.AwaitAuthority("home", drill.Takeover, f.Nodes[1:]...)
+	time.Sleep(2 * drill.TierWindow)
+	until := l.Now()
 	healGossip(f)
-	f.awaitAuthority("home", recovery, f.nodes...)
-	time.Sleep(2 * tierWindow) // until the window has no excess admissions
-	after := l.now()
-	l.awaitAdmissions(t, 100)
-	time.Sleep(tierWindow)
-	answers := l.end()
-	l.verdict(t, answers, 0)
-	var cut, healed []answer
+	f.AwaitAuthority("home", drill.Recovery, f.Nodes...)
+	time.Sleep(2 * drill.TierWindow) // until the window has no excess admissions
+	after := l.Now()
+	l.AwaitAdmissions(t, 100)
+	time.Sleep(drill.TierWindow)
+	answers := l.End()
+	l.Verdict(t, answers, 0)
+	var cut, healed []drill.Answer
 	for _, a := range answers {
 		switch {
-		case a.node == f.nodes[0] && a.from > from && a.to < until:
+		case a.Node == f.Nodes[0] && a.From > from && a.To < until:
 			cut = append(cut, a)
-		case a.from > after:
+		case a.From > after:
 			healed = append(healed, a)
 		}
 	}
-	if j := judge(cut, 0, tierWindow); j.admitted == 0 || j.peak > hotLimit/3 {
-		t.Errorf("a partitioned node admitted %d, at most %d in a window; its share is %d", j.admitted, j.peak, hotLimit/3)
+	if j := drill.Judge(cut, 0, drill.TierWindow); j.Admitted == 0 || j.Peak > drill.HotLimit/3 {
+		t.Errorf("a partitioned node admitted %d, at most %d in a window; its share is %d", j.Admitted, j.Peak, drill.HotLimit/3)
 	} else {
-		t.Logf("a partitioned node admitted %d, at most %d in a window", j.admitted, j.peak)
+		t.Logf("a partitioned node admitted %d, at most %d in a window", j.Admitted, j.Peak)
 	}
-	if j := judge(healed, 0, tierWindow); j.peak > hotLimit {
-		t.Errorf("after the partition, %d were admitted in a window, the limit is %d", j.peak, hotLimit)
+	if j := drill.Judge(healed, 0, drill.TierWindow); j.Peak > drill.HotLimit {
+		t.Errorf("after the partition, %d were admitted in a window, the limit is %d", j.Peak, drill.HotLimit)
 	} else {
-		t.Logf("after the partition, at most %d of %d were admitted in a window", j.peak, hotLimit)
+		t.Logf("after the partition, at most %d of %d were admitted in a window", j.Peak, drill.HotLimit)
 	}
 }

@@ -17,6 +17,8 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/drill"
+	"sluice/test/internal/issuers"
 )
 
 // Each request takes one token of the tenant's quota, which the headers show, and one of a budget, which has an alert.
@@ -31,7 +33,7 @@ alerts: {interval: 1s, rules: {budget: "> 1% for 0s until < 0.5%"}}`
 
 // oneNumber is the client of TestDrillsShowOneNumber.
 type oneNumber struct {
-	*testCluster
+	*drill.Cluster
 	bearer   testkit.Option
 	admitted int64
 }
@@ -46,32 +48,32 @@ func TestDrillsShowOneNumber(t *testing.T) {
 		t.Run(fmt.Sprint("redis ", c.redis, ", ", c.partition), func(t *testing.T) {
 			choose(t)
 			t.Parallel()
-			f := startTestCluster(t, testClusterOptions{
-				nodes: 3, redis: c.redis, partition: c.partition, routes: oneNumberRoute, more: oneNumberMore,
-				service: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			f := drill.Start(t, drill.Options{
+				Nodes: 3, Redis: c.redis, Partition: c.partition, Routes: oneNumberRoute, More: oneNumberMore,
+				Service: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 					w.Header().Set("X-Cost", "1")
 					io.WriteString(w, "ok")
 				}),
 			})
 			claims := issuer.Claims{Tenant: "acme", Tier: "hourly", Subject: "s"}
-			o := &oneNumber{testCluster: f, bearer: testkit.Bearer(token(t, f.issuer, claims))}
+			o := &oneNumber{Cluster: f, bearer: testkit.Bearer(issuers.Token(t, f.Issuer, claims))}
 			for _, fault := range []struct {
 				name  string
 				cause func()
 			}{
 				{"no fault", func() {}},
-				{"killed", func() { f.kill(f.nodes[0]) }},
-				{"started again", func() { f.restart(f.nodes[0]) }},
-				{"upgraded", func() { upgradeAll(t, f) }},
-				{"replaced", func() { replaceAll(t, f) }},
+				{"killed", func() { f.Kill(f.Nodes[0]) }},
+				{"started again", func() { f.Restart(f.Nodes[0]) }},
+				{"upgraded", func() { drill.UpgradeAll(t, f) }},
+				{"replaced", func() { drill.ReplaceAll(t, f) }},
 			} {
-				for i, up := 0, f.running().nodes; i < 150; i++ {
+				for i, up := 0, f.Running().Nodes; i < 150; i++ {
 					o.request(up[i%len(up)])
 				}
 				fault.cause()
 				due := time.Now().Add(10 * time.Second)
-				for _, m := range f.running().nodes { // a node has metrics of the tenants that it has seen
-					testkit.Eventually(t, takeover, func() error {
+				for _, m := range f.Running().Nodes { // a node has metrics of the tenants that it has seen
+					testkit.Eventually(t, drill.Takeover, func() error {
 						if status := o.request(m).Status; status != http.StatusOK {
 							return fmt.Errorf("status %d", status)
 						}
@@ -81,17 +83,17 @@ func TestDrillsShowOneNumber(t *testing.T) {
 				time.Sleep(time.Until(due)) // the numbers must agree by then, so polling would loosen the test
 				o.compare(fault.name)
 			}
-			f.freeze(f.nodes[2])
-			o.wantMissing(f.nodes[0], f.nodes[2].Name)
-			f.awaitDead(f.nodes[2])
-			o.wantMissing(f.nodes[0], f.nodes[2].Name)
-			f.thaw(f.nodes[2])
+			f.Freeze(f.Nodes[2])
+			o.wantMissing(f.Nodes[0], f.Nodes[2].Name)
+			f.AwaitDead(f.Nodes[2])
+			o.wantMissing(f.Nodes[0], f.Nodes[2].Name)
+			f.Thaw(f.Nodes[2])
 		})
 	}
 }
 
-func (o *oneNumber) request(m *member) *testkit.Response {
-	r := m.Client(o.t).Get("/paid", o.bearer)
+func (o *oneNumber) request(m *drill.Member) *testkit.Response {
+	r := m.Client(o.T).Get("/paid", o.bearer)
 	if r.Status == http.StatusOK {
 		o.admitted++
 	}
@@ -99,13 +101,13 @@ func (o *oneNumber) request(m *member) *testkit.Response {
 }
 
 // read decodes an answer of a node's admin API.
-func (o *oneNumber) read(m *member, path string, answer any) {
+func (o *oneNumber) read(m *drill.Member, path string, answer any) {
 	secret, err := os.ReadFile(filepath.Join(m.Dir, "data/admin.token"))
 	if err != nil {
-		o.t.Fatal(err)
+		o.T.Fatal(err)
 	}
 	bearer := testkit.Bearer(strings.TrimSpace(string(secret)))
-	testkit.NewClient(o.t, m.AdminURL).Get("/api/v1"+path, bearer).Want(http.StatusOK).JSON(answer)
+	testkit.NewClient(o.T, m.AdminURL).Get("/api/v1"+path, bearer).Want(http.StatusOK).JSON(answer)
 }
 
 // usageAnswer is the list of all tenants, or what the page of a tenant and `sluice tenant get` show.
@@ -123,28 +125,28 @@ const usageOfAcme = "/tenants/acme/usage?tier=hourly"
 // unreported uses with it. It reports them at 0.9 % of the limit, so they exceed 1 % only if that report is late.
 func (o *oneNumber) compare(after string) {
 	var furthest int64
-	agrees := func(m *member, where string, used, limit int64) {
+	agrees := func(m *drill.Member, where string, used, limit int64) {
 		off := max(used-o.admitted, o.admitted-used)
 		if furthest = max(furthest, off); 100*off > limit || limit != oneNumberQuota && where != "the alert" {
-			o.t.Errorf("%s: %s of %s says %d of %d; the client has counted %d", after, where, m.Name, used, limit, o.admitted)
+			o.T.Errorf("%s: %s of %s says %d of %d; the client has counted %d", after, where, m.Name, used, limit, o.admitted)
 		}
 	}
 	number := func(text string) float64 {
 		n, err := strconv.ParseFloat(text, 64)
 		if err != nil {
-			o.t.Errorf("%s: %v", after, err)
+			o.T.Errorf("%s: %v", after, err)
 		}
 		return n
 	}
-	for _, m := range o.running().nodes {
+	for _, m := range o.Running().Nodes {
 		for where, path := range map[string]string{"the list": "/usage", "the usage": usageOfAcme} {
 			var u usageAnswer
 			if o.read(m, path, &u); len(u.Items) == 0 {
-				o.t.Fatalf("%s: %s of %s is empty", after, where, m.Name)
+				o.T.Fatalf("%s: %s of %s is empty", after, where, m.Name)
 			}
 			agrees(m, where, u.Items[0].Used, u.Items[0].Limit)
 		}
-		metrics := string(testkit.NewClient(o.t, m.AdminURL).Get("/metrics").Want(http.StatusOK).Body)
+		metrics := string(testkit.NewClient(o.T, m.AdminURL).Get("/metrics").Want(http.StatusOK).Body)
 		_, sample, _ := strings.Cut(metrics, `sluice_tenant_quota_used_ratio{tenant="acme"} `)
 		sample, _, _ = strings.Cut(sample, "\n")
 		agrees(m, "the metric", int64(math.Round(number(sample)*oneNumberQuota)), oneNumberQuota)
@@ -164,28 +166,28 @@ func (o *oneNumber) compare(after string) {
 		}
 		agrees(m, "the alert", spent, oneNumberBudget)
 	}
-	for _, m := range o.running().nodes { // last, because these requests count
+	for _, m := range o.Running().Nodes { // last, because these requests count
 		h := o.request(m).Want(http.StatusOK).Header
 		limit, left := int64(number(h.Get("X-RateLimit-Limit"))), int64(number(h.Get("X-RateLimit-Remaining")))
 		agrees(m, "the header", limit-left, limit)
 		var explained struct {
 			Limits []struct{ Limit, Remaining int64 }
 		}
-		o.read(o.nodes[1], "/requests/"+h.Get("X-Request-ID"), &explained)
+		o.read(o.Nodes[1], "/requests/"+h.Get("X-Request-ID"), &explained)
 		if !slices.Contains(explained.Limits, struct{ Limit, Remaining int64 }{limit, left}) {
-			o.t.Errorf("%s: explain says %+v, the header of %s %d of %d left", after, explained.Limits, m.Name, left, limit)
+			o.T.Errorf("%s: explain says %+v, the header of %s %d of %d left", after, explained.Limits, m.Name, left, limit)
 		}
 	}
-	o.t.Logf("%s: no number is further than %d from the %d that the client has counted", after, furthest, o.admitted)
+	o.T.Logf("%s: no number is further than %d from the %d that the client has counted", after, furthest, o.admitted)
 }
 
 // wantMissing checks that the numbers name a node that does not answer.
-func (o *oneNumber) wantMissing(at *member, name string) {
+func (o *oneNumber) wantMissing(at *drill.Member, name string) {
 	var list, usage usageAnswer
 	if o.read(at, usageOfAcme, &usage); !slices.Contains(usage.Items[0].Silent, name) {
-		o.t.Errorf("the usage does not say that %s is silent: %+v", name, usage)
+		o.T.Errorf("the usage does not say that %s is silent: %+v", name, usage)
 	}
-	testkit.Eventually(o.t, 10*time.Second, func() error { // the list is made every few seconds
+	testkit.Eventually(o.T, 10*time.Second, func() error { // the list is made every few seconds
 		if o.read(at, "/usage", &list); !slices.Contains(list.Missing, name) {
 			return fmt.Errorf("the list does not say that %s is missing: %+v", name, list)
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"sluice/loadtest/limits/rig"
+	"sluice/test/internal/drill"
 )
 
 // The small quotas.
@@ -53,7 +54,7 @@ type quotaAnswer struct {
 
 // startQuotaLoad sends requests at even intervals. A tenant uses its part of an hour's quota while the load lasts.
 func startQuotaLoad(t *testing.T, c *rig.Cluster, nodes int, lasts time.Duration) *quotaLoad {
-	l := &quotaLoad{t: t, cluster: c, nodes: nodes, client: &http.Client{Transport: &http.Transport{}, Timeout: patience}}
+	l := &quotaLoad{t: t, cluster: c, nodes: nodes, client: &http.Client{Transport: &http.Transport{}, Timeout: drill.Patience}}
 	t.Cleanup(l.client.CloseIdleConnections)
 	t.Cleanup(l.all.Wait)
 	end := time.Now().Add(lasts)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/releases"
 )
 
 // test/access plays generated lives. These tests have what its model leaves out: limits, bills, commands and releases.
@@ -184,7 +185,7 @@ func TestADeletionRefillsNoQuotaAndEndsTheBill(t *testing.T) {
 // A node of 0.4.0 knows neither the record of a deletion nor a claim, and revokes only the key that it is told to.
 func TestAReleasedNodeEndsWhatThisOneHasEnded(t *testing.T) {
 	t.Parallel()
-	besideReleases(t, v04, endBeside)
+	releases.Beside(t, releases.V04, endBeside)
 }
 
 func endBeside(t *testing.T, release int, binary string) {
@@ -207,7 +208,7 @@ routes: [{path: /*, respond: ok, auth: required}]
 	admin := testkit.NewClient(t, released.AdminURL)
 	admin.Do("DELETE", "/api/v1/keys/"+maker.ID, testkit.Bearer("the-operator-of-this-test")).Want(204)
 	rotation := p.call("POST", "/keys/"+child.ID+"/rotate", object{}, ann)
-	if release == v04 {
+	if release == releases.V04 {
 		rotation.Want(409)
 		wantParts(t, string(p.call("GET", "/keys", nil, ann).Body), `"state": "revoked"`)
 	} else {

@@ -22,6 +22,8 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 	"sluice/node/admin/usageapi"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/releases"
 )
 
 // endingsConfig sells each request as overage, and exports both that and the served requests. An endpoint of gRPC has
@@ -135,10 +137,10 @@ func TestEachEndingIsPaidAsTheGuideSays(t *testing.T) {
 	s.checkPayments(append(first, atDownEndpoint...)) // before a stop could take the place of another ending
 
 	last := append(begin(s.Nodes[:1], "upgrade"), begin(s.Nodes[1:2], "stop")...)
-	upgrade(t, s.Nodes[0])
+	gateways.Upgrade(t, s.Nodes[0])
 	s.Nodes[1].Stop()
 	s.Nodes[1].Start()
-	awaitOne(t, s.Nodes[0])
+	gateways.AwaitOneProcess(t, s.Nodes[0])
 	s.checkPayments(append(first, last...))
 	t.Logf("%d exchanges", len(all))
 }
@@ -254,7 +256,7 @@ func TestRequestsThatHangAtOneNodeTurnNoneAtAnotherIntoOverage(t *testing.T) {
 // A released node exports the hang-ups of the others, once. One of 0.5.0 counts its own as errors.
 func TestHangUpsAreExportedOnceBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
-	besideReleases(t, v05, exportHangUpsBeside)
+	releases.Beside(t, releases.V05, exportHangUpsBeside)
 }
 
 func exportHangUpsBeside(t *testing.T, release int, released string) {
@@ -283,7 +285,7 @@ func exportHangUpsBeside(t *testing.T, release int, released string) {
 	hangUpAt(s.Nodes[0], 4)
 	hangUpAt(s.Nodes[2], 2)
 	billed := int64(4 + 2)
-	if release == v05 {
+	if release == releases.V05 {
 		billed = 4
 	}
 	s.awaitBilled(billed)

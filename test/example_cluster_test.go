@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/bound"
 )
 
 // TestTheClusterExample runs examples/cluster as described in its README.
@@ -52,7 +53,7 @@ func TestTheClusterExample(t *testing.T) {
 		}
 	}
 	up.Signal(syscall.SIGINT)
-	if code := up.Wait(timeLimit(20 * time.Second)); code != 130 {
+	if code := up.Wait(bound.Wait(20 * time.Second)); code != 130 {
 		t.Errorf("exit code %d", code)
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/testkit"
+	"sluice/test/internal/expect"
 	"sluice/test/internal/production"
 )
 
@@ -121,9 +122,9 @@ func (p *acceptance) checkAdministration() {
 	}
 	p.Output(call(p.Nodes[0], "alert", "test"))
 	rules := p.Output(call(p.Nodes[0], "alert", "rule", "list"))
-	hasParts(p.t, rules, "auth_failures by route")
+	expect.Parts(p.t, rules, "auth_failures by route")
 	for _, rule := range conf.DefaultAlertRules { // the example replaces none
-		hasParts(p.t, rules, rule)
+		expect.Parts(p.t, rules, rule)
 	}
 }
 

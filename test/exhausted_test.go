@@ -16,6 +16,9 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/expect"
+	"sluice/test/internal/gateways"
 )
 
 // The tests of this file show the rows of "When it fails" in docs/guides/connections.md with the real binary.
@@ -112,7 +115,7 @@ func (h *holder) closeAll() {
 func wantOperable(t *testing.T, g *testkit.Gateway) {
 	t.Helper()
 	testkit.NewClient(t, g.AdminURL).Get("/readyz").Want(http.StatusOK)
-	if out, code := sluice(t, "reload", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "reload", "-c", g.Config); code != 0 {
 		t.Errorf("reload: exit %d: %s", code, out)
 	}
 }
@@ -121,7 +124,7 @@ func awaitOverloadReport(t *testing.T, g *testkit.Gateway) {
 	t.Helper()
 	admin := testkit.NewClient(t, g.AdminURL)
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		return contains(string(admin.Get("/readyz").Want(http.StatusOK).Body), "overload")
+		return expect.Contains(string(admin.Get("/readyz").Want(http.StatusOK).Body), "overload")
 	})
 }
 
@@ -137,9 +140,9 @@ func TestANodeWithoutFileDescriptorsRejectsAndRecovers(t *testing.T) {
 	}
 	testkit.Eventually(t, testkit.Timeout, func() error {
 		log, err := os.ReadFile(filepath.Join(g.Dir, "access.log"))
-		return errors.Join(err, contains(string(log), "too few file descriptors"))
+		return errors.Join(err, expect.Contains(string(log), "too few file descriptors"))
 	})
-	if open, most := metric(t, g, "process_open_fds"), metric(t, g, "process_max_fds"); open < most*3/4 {
+	if open, most := gateways.Metric(t, g, "process_open_fds"), gateways.Metric(t, g, "process_max_fds"); open < most*3/4 {
 		t.Errorf("%v of %v descriptors are open", open, most)
 	}
 	wantOperable(t, g)
@@ -170,14 +173,14 @@ func TestANodeWithoutRoomForBodiesSaysSoAndRecovers(t *testing.T) {
 	if got := <-statuses; got != "HTTP/1.1 503 <nil>" {
 		t.Fatalf("the first response to the stalled uploads: %s, want 503", got)
 	}
-	if metric(t, g, `sluice_request_memory_denied_total{use="required"}`) == 0 {
+	if gateways.Metric(t, g, `sluice_request_memory_denied_total{use="required"}`) == 0 {
 		t.Error("the rejection is not counted")
 	}
 	awaitOverloadReport(t, g)
 	wantOperable(t, g)
 
 	clients.closeAll()
-	testkit.Await(t, "the release of the bodies", func() bool { return metric(t, g, "sluice_request_memory_bytes") == 0 })
+	testkit.Await(t, "the release of the bodies", func() bool { return gateways.Metric(t, g, "sluice_request_memory_bytes") == 0 })
 	g.Client(t).Post("/changed", testkit.Body("application/json", []byte(body))).Want(http.StatusOK)
 }
 
@@ -188,15 +191,15 @@ func TestANodeThatShedsLoadSaysSo(t *testing.T) {
 	testkit.Await(t, "load shedding", func() bool {
 		return clients.getUntilOther("/stream", "200") == "503"
 	})
-	if metric(t, g, "sluice_memory_shed_requests_total") == 0 {
+	if gateways.Metric(t, g, "sluice_memory_shed_requests_total") == 0 {
 		t.Error("the rejection is not counted")
 	}
-	testkit.Await(t, "the gauge", func() bool { return metric(t, g, "sluice_memory_shedding") == 1 })
+	testkit.Await(t, "the gauge", func() bool { return gateways.Metric(t, g, "sluice_memory_shedding") == 1 })
 	awaitOverloadReport(t, g)
 	wantOperable(t, g)
 
 	clients.closeAll()
-	testkit.Await(t, "the end of load shedding", func() bool { return metric(t, g, "sluice_memory_shedding") == 0 })
+	testkit.Await(t, "the end of load shedding", func() bool { return gateways.Metric(t, g, "sluice_memory_shedding") == 0 })
 	if got := clients.get("/stream", "Accept: text/event-stream"); got != "200" {
 		t.Errorf("a stream after the load: %s", got)
 	}

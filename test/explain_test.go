@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 )
 
 const explainConfig = `
@@ -89,7 +90,7 @@ func TestARequestIsExplainedAndTraced(t *testing.T) {
 		"attack": {"firewall", "block", "rule 9", "403"},
 	} {
 		testkit.Eventually(t, testkit.Timeout, func() error {
-			out, stderr, code := run(t, "explain", "-c", g.Config, id)
+			out, stderr, code := cli.Run(t, "explain", "-c", g.Config, id)
 			for _, w := range want {
 				if code != 0 || !strings.Contains(out, w) {
 					return fmt.Errorf("%s: exit %d, lacks %q: %s %s", id, code, w, out, stderr)
@@ -98,14 +99,14 @@ func TestARequestIsExplainedAndTraced(t *testing.T) {
 			return nil
 		})
 	}
-	if out, _, _ := run(t, "explain", "-c", g.Config, "served"); strings.Contains(out, "green") {
+	if out, _, _ := cli.Run(t, "explain", "-c", g.Config, "served"); strings.Contains(out, "green") {
 		t.Errorf("the zone is shown without --verbose:\n%s", out)
 	}
-	says(t, 0, []string{"2 of 3 left (green)", "zone green"}, "explain", "-c", g.Config, "served", "--verbose")
-	if _, stderr, code := run(t, "explain", "-c", g.Config, "nobody"); code != 1 || !strings.Contains(stderr, "nobody") {
+	cli.Says(t, 0, []string{"2 of 3 left (green)", "zone green"}, "explain", "-c", g.Config, "served", "--verbose")
+	if _, stderr, code := cli.Run(t, "explain", "-c", g.Config, "nobody"); code != 1 || !strings.Contains(stderr, "nobody") {
 		t.Errorf("exit %d: %s", code, stderr)
 	}
-	out, _, _ := run(t, "explain", "-c", g.Config, "-o", "json", "over")
+	out, _, _ := cli.Run(t, "explain", "-c", g.Config, "-o", "json", "over")
 	var x struct {
 		Request struct{ Zone string }
 		Limits  []struct {
@@ -150,7 +151,7 @@ func TestARequestIsExplainedAndTraced(t *testing.T) {
 	later := testkit.StartGateway(t, strings.Replace(explainConfig, "{{.Dir}}/access.log", "{{.Log}}", 1), map[string]any{
 		"Upstream": app.URL, "Collector": spans.URL, "Log": filepath.Join(g.Dir, "access.log"),
 	})
-	if out, stderr, code := run(t, "explain", "-c", later.Config, "served"); code != 0 || !strings.Contains(out, "the log of node gw-1") || !strings.Contains(out, app.URL) {
+	if out, stderr, code := cli.Run(t, "explain", "-c", later.Config, "served"); code != 0 || !strings.Contains(out, "the log of node gw-1") || !strings.Contains(out, app.URL) {
 		t.Errorf("exit %d: %s %s", code, out, stderr)
 	}
 }
@@ -167,7 +168,7 @@ func TestAnyNodeExplains(t *testing.T) {
 	explained := func(code int, wants ...string) {
 		t.Helper()
 		testkit.Eventually(t, testkit.Timeout, func() error {
-			out, stderr, got := run(t, "explain", "-c", nodes[0].Config, "elsewhere")
+			out, stderr, got := cli.Run(t, "explain", "-c", nodes[0].Config, "elsewhere")
 			for _, want := range wants {
 				if got != code || !strings.Contains(out+stderr, want) {
 					return fmt.Errorf("exit %d, lacks %q: %s %s", got, want, out, stderr)

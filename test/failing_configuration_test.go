@@ -10,6 +10,8 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
 )
 
 const textConfig = `
@@ -37,10 +39,10 @@ func TestAFaultyFileIsRejectedAndThenStopsARestart(t *testing.T) {
 	} {
 		g := testkit.StartGateway(t, textConfig, map[string]any{"Text": "good", "Listener": ""})
 		g.WriteConfig(t, textConfig, map[string]any{"Text": "bad", "Listener": listener})
-		says(t, 1, []string{reason}, "reload", "-c", g.Config)
+		cli.Says(t, 1, []string{reason}, "reload", "-c", g.Config)
 		g.WaitOutput("ERROR.*"+reason, testkit.Timeout)
 		awaitText(t, g, "good")
-		if metric(t, g, "sluice_config_last_reload_success") != 0 {
+		if gateways.Metric(t, g, "sluice_config_last_reload_success") != 0 {
 			t.Errorf("%s: the reload counts as a success", reason)
 		}
 		g.Stop()
@@ -62,8 +64,8 @@ func TestAFileThatIsGoneChangesNothingUntilItIsBack(t *testing.T) {
 	awaitText(t, g, "second")
 
 	// The manual undoes a change in this way.
-	says(t, 0, []string{"first -> second"}, "reload", "-c", g.Config)
+	cli.Says(t, 0, []string{"first -> second"}, "reload", "-c", g.Config)
 	must.Do(os.Rename(g.Config+".good", g.Config))
-	says(t, 0, []string{"second -> first"}, "reload", "-c", g.Config)
+	cli.Says(t, 0, []string{"second -> first"}, "reload", "-c", g.Config)
 	awaitText(t, g, "first")
 }

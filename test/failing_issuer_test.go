@@ -12,6 +12,7 @@ import (
 	"sluice/internal/issuer/providertest"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/gateways"
 )
 
 const failingIssuerConfig = `
@@ -46,7 +47,7 @@ func TestAnIssuerThatIsDownAtTheStartAndLater(t *testing.T) {
 	g.Start()
 	g.WaitOutput(`(?s)not every issuer's keys are there yet.*"msg":"ready"`, testkit.Timeout) // ready only after the wait
 	wantUnavailable(bearer)
-	if hasKeys() || metric(t, g, `sluice_auth_failures_total{method="jwt",reason="keys_unavailable"}`) != 1 {
+	if hasKeys() || gateways.Metric(t, g, `sluice_auth_failures_total{method="jwt",reason="keys_unavailable"}`) != 1 {
 		t.Error("the metrics do not show that the keys are missing")
 	}
 	testkit.Await(t, "the problem", func() bool { return strings.Contains(string(admin.Get("/readyz").Body), "issuers") })
@@ -64,7 +65,7 @@ func TestAnIssuerThatIsDownAtTheStartAndLater(t *testing.T) {
 
 	provider.SetDown(true)
 	wantUnavailable(testkit.Bearer(issuertest.Token(t, provider, issuer.Claims{Header: map[string]any{"kid": "new"}})))
-	upgrade(t, g)
+	gateways.Upgrade(t, g)
 	client.Get("/", bearer, testkit.Header("Connection", "close")).Want(200)
 
 	g.Stop()
@@ -103,7 +104,7 @@ func TestASessionOutlastsAProviderThatDoesNotRenewIt(t *testing.T) {
 		`sluice_session_events_total{application="shop",event="login"}`,
 		`sluice_session_events_total{application="shop",event="renewal_failed"}`,
 	} {
-		if metric(t, g, name) == 0 {
+		if gateways.Metric(t, g, name) == 0 {
 			t.Errorf("%s is 0", name)
 		}
 	}

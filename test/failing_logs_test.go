@@ -10,6 +10,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/gateways"
 )
 
 const unreadLogsConfig = `
@@ -66,8 +67,8 @@ func TestLinesForAReaderThatIsGoneAreCounted(t *testing.T) {
 			client := g.Client(t)
 			testkit.Await(t, "lines are dropped, and the output counts as down", func() bool {
 				client.Get("/").Want(200)
-				isDown := metric(t, g, `sluice_log_output_up{sink="access:loki"}`) == 0
-				return isDown && metric(t, g, `sluice_log_dropped_total{sink="`+sink+`"}`) > 0
+				isDown := gateways.Metric(t, g, `sluice_log_output_up{sink="access:loki"}`) == 0
+				return isDown && gateways.Metric(t, g, `sluice_log_dropped_total{sink="`+sink+`"}`) > 0
 			})
 			if sink == "process" {
 				return
@@ -75,7 +76,7 @@ func TestLinesForAReaderThatIsGoneAreCounted(t *testing.T) {
 			g.WaitOutput("WARN.*access log cannot be written", testkit.Timeout)
 			testkit.Await(t, "the alert", func() bool {
 				client.Get("/").Want(200)
-				return fires(t, g, "logs_dropped")
+				return gateways.Fires(t, g, "logs_dropped")
 			})
 		})
 	}

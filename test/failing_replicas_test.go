@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/gateways"
 )
 
 const failingConfig = `
@@ -62,7 +63,7 @@ func TestFailingReplicasAreLeftAlone(t *testing.T) {
 	replicas[0].Kill()
 
 	state := func(i int, name string) bool {
-		return metric(t, g, `sluice_upstream_state{service="items",upstream="http://`+addresses[i]+`",state="`+name+`"}`) == 1
+		return gateways.Metric(t, g, `sluice_upstream_state{service="items",upstream="http://`+addresses[i]+`",state="`+name+`"}`) == 1
 	}
 	load := func(until func() bool) {
 		t.Helper()

@@ -13,13 +13,14 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
 
 // This file has the table "When it fails" of docs/guides/upstreams.md: what the client and the operator see.
@@ -149,18 +150,18 @@ func TestEachFailureOfAnUpstreamHasItsStatusAndCause(t *testing.T) {
 	for service, url := range map[string]string{"untrusted": untrusted.URL, "mute": "https://" + mute.Addr().String()} {
 		g.WaitOutput(`WARN.*upstream accepts no connections.*`+service, testkit.Timeout)
 		state := fmt.Sprintf(`sluice_upstream_state{service=%q,upstream=%q,state="unhealthy"}`, service, url)
-		if metric(t, g, state) != 1 {
+		if gateways.Metric(t, g, state) != 1 {
 			t.Errorf("%s is not 1", state)
 		}
 	}
-	if metric(t, g, `sluice_retries_total{service="closed"}`) == 0 {
+	if gateways.Metric(t, g, `sluice_retries_total{service="closed"}`) == 0 {
 		t.Error("no retry is counted")
 	}
 }
 
 func TestAFullServiceRejectsUntilARequestEnds(t *testing.T) {
 	t.Parallel()
-	service := startHeldService(t)
+	service := peers.StartHeldService(t)
 	g := startWithServices(t, map[string]string{
 		"slots":   fmt.Sprintf(`{upstreams: [%q], capacity: {requests: 1, wait: 1ms}, timeout: {request: 1m}}`, service.URL),
 		"sockets": fmt.Sprintf(`{upstreams: [%q], max_connections: 1, timeout: {connect: 1s}}`, service.URL),
@@ -173,33 +174,26 @@ func TestAFullServiceRejectsUntilARequestEnds(t *testing.T) {
 			t.Errorf("%v, and the access log has %+v; want %s", r.Header, line, origin)
 		}
 	}
-	held := service.hold(t, g.URL+"/sockets")
+	held := service.Hold(t, g.URL+"/sockets")
 	wantBusy(client.Get("/sockets/"), "no-upstream", "upstream: exhausted: every connection is busy")
-	service.release <- struct{}{}
+	service.Release <- struct{}{}
 	<-held
 	client.Get("/sockets/").Want(200)
 
 	// Of two waiting requests, the first may wait for the route's timeout.
-	held = service.hold(t, g.URL+"/slots")
+	held = service.Hold(t, g.URL+"/slots")
 	waiting := make(chan *testkit.Response, 2)
 	for range 2 {
 		go func() { waiting <- must.Get(client.Try(http.MethodGet, "/slots/")) }()
 	}
 	wantBusy(<-waiting, "service-busy", "")
-	if n := metric(t, g, `sluice_capacity_refused_total{service="slots",reason="late"}`); n != 1 {
+	if n := gateways.Metric(t, g, `sluice_capacity_refused_total{service="slots",reason="late"}`); n != 1 {
 		t.Errorf("%v requests count as refused, want 1", n)
 	}
-	service.release <- struct{}{}
+	service.Release <- struct{}{}
 	<-held
 	(<-waiting).Want(200)
-	testkit.Await(t, "the alert", func() bool { return fires(t, g, "error_rate") })
-}
-
-// fires reports whether an alert of the rule is firing.
-func fires(t *testing.T, g *testkit.Gateway, rule string) bool {
-	t.Helper()
-	metrics := string(testkit.NewClient(t, g.AdminURL).Get("/metrics").Want(200).Body)
-	return regexp.MustCompile(`\nsluice_alerts{rule="` + rule + `",state="firing"} [1-9]`).MatchString(metrics)
+	testkit.Await(t, "the alert", func() bool { return gateways.Fires(t, g, "error_rate") })
 }
 
 func TestTheLogSaysWhenAnUpstreamIsTakenOutAndComesBack(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/test/internal/gateways"
 	"sluice/test/internal/kubetest"
 )
 
@@ -141,11 +142,11 @@ func (b *changeBench) memStat(query, field string) float64 {
 
 func (b *changeBench) measure(what string, count int, change func(i int)) {
 	bytesBefore := b.memStat("", "TotalAlloc")
-	before := processorTime(b.T, b.gateway.PID())
+	before := gateways.ProcessorTime(b.T, b.gateway.PID())
 	for i := range count {
 		change(i)
 	}
-	each := (processorTime(b.T, b.gateway.PID()) - before) / time.Duration(count)
+	each := (gateways.ProcessorTime(b.T, b.gateway.PID()) - before) / time.Duration(count)
 	allocated := (b.memStat("", "TotalAlloc") - bytesBefore) / float64(count)
 	b.Logf("%s: %v of processor time, %.0f KiB allocated", what, each, allocated/(1<<10))
 }

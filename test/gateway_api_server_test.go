@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"go.yaml.in/yaml/v3"
+
 	"sluice/internal/must"
 	"sluice/test/internal/kubetest"
-
-	"go.yaml.in/yaml/v3"
 )
 
 // apiServerMock is an API server whose objects are in the namespace app, and are named resource/name.

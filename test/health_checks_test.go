@@ -16,6 +16,11 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/expect"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
+	"sluice/test/internal/releases"
 )
 
 const healthChecksConfig = `
@@ -43,11 +48,11 @@ type checkedCluster struct {
 func newCheckedCluster(t *testing.T, nodes int, authFailures string) *checkedCluster {
 	app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(app.Close)
-	tokens := newIssuer(t)
+	tokens := issuers.Start(t)
 	c := testkit.NewCluster(t, testkit.ClusterOptions{Nodes: nodes, Config: healthChecksConfig, Vars: map[string]any{
 		"Issuer": tokens.URL(), "Upstream": app.URL, "Rule": authFailures,
 	}})
-	return &checkedCluster{t, c.Nodes, testkit.Bearer(token(t, tokens, issuer.Claims{Tenant: "acme"}))}
+	return &checkedCluster{t, c.Nodes, testkit.Bearer(issuers.Token(t, tokens, issuer.Claims{Tenant: "acme"}))}
 }
 
 // send sends 60 health checks, and 5 requests of a customer.
@@ -114,7 +119,7 @@ func (c *checkedCluster) streamed(g *testkit.Gateway, query string) int {
 
 func (c *checkedCluster) cli(g *testkit.Gateway, args ...string) string {
 	c.t.Helper()
-	out, code := sluice(c.t, append(args, "-c", g.Config)...)
+	out, code := cli.Combined(c.t, append(args, "-c", g.Config)...)
 	if code != 0 {
 		c.t.Fatalf("sluice %v: exit %d: %s", args, code, out)
 	}
@@ -143,7 +148,7 @@ func TestHealthChecksDoNotHideAnOutage(t *testing.T) {
 		t.Errorf("%d lines, and %d without health checks", all, without)
 	}
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		return contains(c.cli(g, "alert", "list"), "87.5% of the requests have credentials that are rejected")
+		return expect.Contains(c.cli(g, "alert", "list"), "87.5% of the requests have credentials that are rejected")
 	})
 	if out := c.cli(g, "top", "--once", "--window", "10m"); strings.Contains(out, "\nnone ") || !strings.Contains(out, "\napi ") {
 		t.Errorf("top shows health checks:\n%s", out)
@@ -170,7 +175,7 @@ func TestHealthChecksDoNotHideAnOutage(t *testing.T) {
 // TestHealthChecksBesideANodeOfTheLastRelease: no count is lost. A node of 0.5.0 cannot tell health checks apart.
 func TestHealthChecksBesideANodeOfTheLastRelease(t *testing.T) {
 	t.Parallel()
-	besideReleases(t, v05, countHealthChecksBeside)
+	releases.Beside(t, releases.V05, countHealthChecksBeside)
 }
 
 func countHealthChecksBeside(t *testing.T, release int, released string) {
@@ -180,14 +185,14 @@ func countHealthChecksBeside(t *testing.T, release int, released string) {
 	testkit.CopyProgram(t, released, old.Command.Path)
 	current.Start()
 	old.Start()
-	awaitMembers(t, c.nodes)
+	gateways.AwaitMembers(t, c.nodes)
 	c.send(current)
 	c.send(old)
 
 	c.awaitCounts(current, "", 130)
 	c.awaitCounts(old, "", 130)
 	withoutChecks := 5 + 5
-	if release == v05 {
+	if release == releases.V05 {
 		withoutChecks += 60
 	}
 	c.awaitCounts(current, "&health_checks=false", withoutChecks)

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/gateways"
 )
 
 // TestHTTP2Conforms runs h2spec, which checks the rules of RFC 9113 and RFC 7541.
@@ -55,8 +57,8 @@ func startHTTP2(t *testing.T, service http.HandlerFunc) (address string) {
 	up := httptest.NewServer(service)
 	t.Cleanup(up.Close)
 	dir, address := t.TempDir(), testkit.FreeAddr(t)
-	writeCert(t, dir, "api", 1, "api.example")
-	testkit.StartGateway(t, guardedConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": `{address: "` + address +
+	catest.WriteCert(t, dir, "api", 1, "api.example")
+	testkit.StartGateway(t, gateways.GuardedConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": `{address: "` + address +
 		`", tls: {certificates: [{cert: "` + dir + `/api.pem", key: "` + dir + `/api-key.pem"}]}}`})
 	return address
 }

@@ -4,13 +4,9 @@ package test
 
 import (
 	"cmp"
-	"context"
-	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -18,7 +14,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -26,6 +21,9 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/sidebyside"
 )
 
 // TestImportFromNginx_SideBySide runs nginx with each configuration in testdata/import, and sluice with what is
@@ -74,7 +72,7 @@ func TestImportFromNginx_SideBySide(t *testing.T) {
 // for.
 func importNeighbours(t *testing.T) *strings.Replacer {
 	dir := t.TempDir()
-	writeCert(t, dir, "site", 1, "example.com")
+	catest.WriteCert(t, dir, "site", 1, "example.com")
 	for name, text := range map[string]string{"passwords": "ann:{PLAIN}unknown\n",
 		"sign-in.conf": "auth_request /_check;\n"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -107,26 +105,6 @@ func importNeighbours(t *testing.T) *strings.Replacer {
 	return strings.NewReplacer(words...)
 }
 
-// sample is a request for both gateways.
-type sample struct {
-	scheme, method, host, target string
-	fields                       []string
-}
-
-func (s sample) path() string { return strings.Split(s.target, "?")[0] }
-
-// reply is what became of a request.
-type reply struct {
-	status            int // 444 when the connection was closed
-	location, service string
-	got               map[string]string // headers at the service
-	seen              string            // headers and text at the client
-}
-
-func (r reply) refused() bool {
-	return r.service == "" && slices.Contains([]int{400, 401, 403, 405, 413, 429, 444}, r.status)
-}
-
 // compareWithNginx returns how many requests had the same result, and how many each difference.
 func compareWithNginx(t *testing.T, config string) map[string]int {
 	comments := map[string][][]string{}
@@ -153,13 +131,13 @@ func compareWithNginx(t *testing.T, config string) map[string]int {
 			t.Errorf("%q is missing", want)
 		}
 	}
-	nginx, gateway := startNginxWith(t, text.String()), startImported(t, made)
+	nginx, gateway := sidebyside.StartNginxWith(t, text.String()), sidebyside.StartImported(t, made)
 	counts, closed := map[string]int{}, false
 	for _, p := range samplesFor(text.String(), comments["#>"]) {
-		want, got := nginx.send(t, p), gateway.send(t, p)
+		want, got := nginx.Send(t, p), gateway.Send(t, p)
 		name := differenceOf(p, want, got, config, comments["#!"])
-		closed = closed || got.status == http.StatusUnauthorized
-		if counts[name]++; name == "" || want.refused() && got.service != "" {
+		closed = closed || got.Status == http.StatusUnauthorized
+		if counts[name]++; name == "" || want.Refused() && got.Service != "" {
 			t.Errorf("%+v\nnginx:  %+v\nsluice: %+v", p, want, got)
 		}
 	}
@@ -177,7 +155,7 @@ func importNginx(t *testing.T, text string, protection bool) string {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	made, said, code := run(t, "import", "nginx", file, "--config", "-")
+	made, said, code := cli.Run(t, "import", "nginx", file, "--config", "-")
 	if code != map[bool]int{true: 1}[protection] || strings.Contains(made, "PROTECTION") != protection || made == "" {
 		t.Fatalf("exit code %d; want a remark about protection: %v\n%s%s", code, protection, said, made)
 	}
@@ -187,60 +165,13 @@ func importNginx(t *testing.T, text string, protection bool) string {
 	return made
 }
 
-// doors are the addresses of a gateway by scheme, and its clients.
-type doors struct {
-	addresses map[string]string
-	clients   map[string]*http.Client // by their address
-}
-
-func newDoors(t *testing.T) *doors {
-	return &doors{map[string]string{"http": testkit.FreeAddr(t), "https": testkit.FreeAddr(t)},
-		map[string]*http.Client{}}
-}
-
-// nginxTempPaths keeps nginx in its own folder. By default, it creates these folders in /var/lib/nginx.
-const nginxTempPaths = "client_body_temp_path body; proxy_temp_path proxy; " +
-	"fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;\n"
-
-func startNginxWith(t *testing.T, text string) *doors {
-	d, dir := newDoors(t), t.TempDir()
-	text = strings.NewReplacer("listen 80", "listen "+d.addresses["http"], "listen 443",
-		"listen "+d.addresses["https"]).Replace(text)
-	for name, text := range map[string]string{
-		"proxy_params": "proxy_set_header Host $http_host;\n",
-		"nginx.conf": "daemon off; master_process off; pid nginx.pid; error_log stderr; events {}\n" +
-			"http { access_log off; " + nginxTempPaths + text + "}\n",
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	p := testkit.Start(t, testkit.Command{Path: "nginx", Args: []string{"-e", "stderr", "-p", dir, "-c", "nginx.conf"}})
-	p.Eventually(testkit.Timeout, func() error {
-		_, err := os.Stat(filepath.Join(dir, "nginx.pid")) // it is written when nginx listens
-		return err
-	})
-	return d
-}
-
-func startImported(t *testing.T, config string) *doors {
-	d := newDoors(t)
-	config = strings.NewReplacer("':80'", d.addresses["http"], "':443'", d.addresses["https"], "{{",
-		`{{"{{"}}`).Replace(config)
-	// The firewall only logs by default, and would take most of the time of this test to start.
-	g := testkit.StartGateway(t, config+"\nwaf: {mode: off}\nadmin: {address: \"{{.Admin}}\"}\nnode: {data_dir: "+
-		"\"{{.Dir}}/data\"}\n", nil)
-	t.Cleanup(g.Kill) // there is nothing to drain
-	return d
-}
-
 var (
 	pathsInConfig = regexp.MustCompile(`(?:location|rewrite|~|=) +"?[=^~* ]*(/[\w./-]*)|; (/\w+) `)
 	hostsInConfig = regexp.MustCompile(`server_name ([\w .*]+);`)
 )
 
 // samplesFor returns at least thirty requests.
-func samplesFor(config string, named [][]string) (all []sample) {
+func samplesFor(config string, named [][]string) (all []sidebyside.Sample) {
 	var hosts, schemes []string
 	for _, found := range hostsInConfig.FindAllStringSubmatch(config, -1) {
 		for name := range strings.FieldsSeq(found[1]) {
@@ -277,139 +208,73 @@ func samplesFor(config string, named [][]string) (all []sample) {
 	for _, scheme := range schemes {
 		for _, r := range named {
 			host, target, _ := strings.Cut(r[1], "/")
-			all = append(all, sample{scheme, r[0], cmp.Or(host, hosts[0]), "/" + target, r[2:]})
+			all = append(all, sidebyside.Sample{
+				Scheme: scheme, Method: r[0], Host: cmp.Or(host, hosts[0]), Target: "/" + target, Fields: r[2:],
+			})
 		}
 		for _, host := range hosts {
 			for _, r := range requests {
-				all = append(all, sample{scheme, r[0], host, r[1], r[2:]})
+				all = append(all, sidebyside.Sample{Scheme: scheme, Method: r[0], Host: host, Target: r[1], Fields: r[2:]})
 			}
 		}
 	}
 	return all
 }
 
-func (d *doors) client(t *testing.T, from string) *http.Client {
-	if d.clients[from] == nil {
-		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
-		transport := &http.Transport{
-			TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // one certificate stands for all hosts
-			DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-				return dialer.DialContext(ctx, network,
-					d.addresses[map[bool]string{true: "https", false: "http"}[strings.HasSuffix(address, ":443")]])
-			},
-		}
-		t.Cleanup(transport.CloseIdleConnections)
-		d.clients[from] = &http.Client{Transport: transport, Timeout: testkit.Timeout,
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	}
-	return d.clients[from]
-}
-
-func (d *doors) send(t *testing.T, p sample) reply {
-	header, from, size := http.Header{}, "127.0.0.1", 0
-	for _, field := range p.fields {
-		switch name, value, _ := strings.Cut(field, "="); name {
-		case "from":
-			from = value
-		case "size":
-			size, _ = strconv.Atoi(value) // 0 shows in the test's result
-		default:
-			header.Set(name, value)
-		}
-	}
-	r, err := http.NewRequest(p.method, p.scheme+"://"+p.host+p.target, strings.NewReader(strings.Repeat("x", size)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header = header
-	resp, err := d.client(t, from).Do(r)
-	if errors.Is(err, io.EOF) || err != nil && strings.Contains(err.Error(), "reset by peer") {
-		return reply{status: 444}
-	} else if err != nil {
-		t.Fatalf("%+v: %v", p, err)
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatalf("%+v: %v", p, err)
-	}
-	a := reply{status: resp.StatusCode, service: resp.Header.Get("X-Service"), got: map[string]string{}}
-	if to, err := resp.Location(); err == nil {
-		to.Host = to.Hostname() // the gateways have different ports
-		a.location = to.String()
-	}
-	for name, values := range resp.Header {
-		if name, ok := strings.CutPrefix(name, "X-Got-"); ok {
-			a.got[name] = strings.Join(values, ", ")
-		}
-	}
-	if a.service != "" || a.status < 300 {
-		for _, name := range []string{"X-Seen-A", "X-Seen-Own", "Cache-Control", "Access-Control-Allow-Origin"} {
-			if name[0] == 'X' || name[0] == 'C' && a.service != "" || name[0] == 'A' && header.Get("Origin") != "" {
-				a.seen += resp.Header.Get(name) + "|"
-			}
-		}
-	}
-	if a.service == "" && a.status < 300 {
-		a.seen += string(body)
-	}
-	return a
-}
-
 // differenceOf returns "same", the name of a difference that docs/guides/import.md has, or "".
-func differenceOf(p sample, nginx, got reply, config string, declarations [][]string) string {
+func differenceOf(p sidebyside.Sample, nginx, got sidebyside.Reply, config string, declarations [][]string) string {
 	// sluice always sends forwarding headers; those that nginx sends must be the same.
-	got.got = maps.Clone(got.got)
-	maps.DeleteFunc(got.got, func(name, _ string) bool {
-		return !strings.HasPrefix(name, "X-Set-") && nginx.got[name] == ""
+	got.Got = maps.Clone(got.Got)
+	maps.DeleteFunc(got.Got, func(name, _ string) bool {
+		return !strings.HasPrefix(name, "X-Set-") && nginx.Got[name] == ""
 	})
-	for _, field := range p.fields { // nginx passes them on, and sluice only from trusted proxies
+	for _, field := range p.Fields { // nginx passes them on, and sluice only from trusted proxies
 		if name, _, _ := strings.Cut(field, "="); strings.HasPrefix(name, "X-Forwarded-") {
-			delete(nginx.got, name)
-			delete(got.got, name)
+			delete(nginx.Got, name)
+			delete(got.Got, name)
 		}
 	}
-	same := func(a, b reply) bool {
-		return a.status == b.status && a.location == b.location && a.service == b.service && a.seen == b.seen &&
-			maps.Equal(a.got, b.got)
+	same := func(a, b sidebyside.Reply) bool {
+		return a.Status == b.Status && a.Location == b.Location && a.Service == b.Service && a.Seen == b.Seen &&
+			maps.Equal(a.Got, b.Got)
 	}
-	slashed, err := url.Parse(nginx.location)
-	upgraded := got.status == 308 && got.location == "https://"+p.host+p.target
+	slashed, err := url.Parse(nginx.Location)
+	upgraded := got.Status == 308 && got.Location == "https://"+p.Host+p.Target
 	switch {
 	case same(nginx, got):
 		return "same"
-	case nginx.status == 444 && got.status == 403:
+	case nginx.Status == 444 && got.Status == 403:
 		return "403 for 444"
-	case nginx.status == 301 && nginx.service == "" && err == nil && slashed.Path == p.path()+"/" && got.status < 500:
+	case nginx.Status == 301 && nginx.Service == "" && err == nil && slashed.Path == p.Path()+"/" && got.Status < 500:
 		return "no redirect to a trailing slash"
-	case upgraded && nginx.status == 301 && strings.HasPrefix(nginx.location, "https://") &&
-		strings.HasSuffix(nginx.location, p.target):
+	case upgraded && nginx.Status == 301 && strings.HasPrefix(nginx.Location, "https://") &&
+		strings.HasSuffix(nginx.Location, p.Target):
 		return "308 for 301"
-	case upgraded && (nginx.status == 404 || nginx.status == 405):
+	case upgraded && (nginx.Status == 404 || nginx.Status == 405):
 		return "308 for 404"
-	case nginx.status == 405 && got.status == 404: // where nginx looks for files
+	case nginx.Status == 405 && got.Status == 404: // where nginx looks for files
 		return "404 for 405"
-	case strings.Contains(config, p.path()+"/") && p.path() != "/" &&
-		(nginx.status == 404 || got.status == 403 || got.status == 404):
+	case strings.Contains(config, p.Path()+"/") && p.Path() != "/" &&
+		(nginx.Status == 404 || got.Status == 403 || got.Status == 404):
 		return "/a/* has /a"
 	}
-	noQuery := func(r reply) reply {
-		r.service, r.location = strings.Split(r.service, "?")[0], strings.Split(r.location, "?")[0]
+	noQuery := func(r sidebyside.Reply) sidebyside.Reply {
+		r.Service, r.Location = strings.Split(r.Service, "?")[0], strings.Split(r.Location, "?")[0]
 		return r
 	}
 	for _, words := range declarations {
 		at := func(place string) bool {
-			return place == p.host || place == p.path() ||
-				strings.HasPrefix(p.path(), strings.TrimSuffix(place, "/")+"/")
+			return place == p.Host || place == p.Path() ||
+				strings.HasPrefix(p.Path(), strings.TrimSuffix(place, "/")+"/")
 		}
 		declared := map[string]bool{
-			"closed":     got.status == 401,                          // by a protection that is not understood
-			"credential": got.status == 401 && nginx.refused(),       // without a certificate
-			"absent":     got.status == 404 && nginx.refused(),       // nginx checks callers where there is nothing
-			"bare":       slices.Contains(words[1:], p.path()),       // /a/* has /a
+			"closed":     got.Status == 401,                          // by a protection that is not understood
+			"credential": got.Status == 401 && nginx.Refused(),       // without a certificate
+			"absent":     got.Status == 404 && nginx.Refused(),       // nginx checks callers where there is nothing
+			"bare":       slices.Contains(words[1:], p.Path()),       // /a/* has /a
 			"query":      same(noQuery(nginx), noQuery(got)),         // that of the client is always kept
-			"pattern":    nginx.status == 404 && got.service != "",   // {name} has every segment
-			"schemes":    p.scheme == "https" || nginx.status == 301, // plain routes answer on every listener
+			"pattern":    nginx.Status == 404 && got.Service != "",   // {name} has every segment
+			"schemes":    p.Scheme == "https" || nginx.Status == 301, // plain routes answer on every listener
 		}
 		if declared[words[0]] && slices.ContainsFunc(words[1:], at) {
 			return words[0]

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/sidebyside"
 )
 
 // received is what a service got of a request.
@@ -125,7 +127,7 @@ func TestImportFromNginx_MeansTheSame(t *testing.T) {
 	}
 	testkit.WriteTemplate(t, dir+"/sites.conf", nginxSites, vars)
 	testkit.WriteTemplate(t, dir+"/nginx.conf", "daemon off; pid nginx.pid; error_log stderr; events {}\n"+
-		"http { access_log off; "+nginxTempPaths+"include *.conf.d; include sites.conf; }\n", nil)
+		"http { access_log off; "+sidebyside.NginxTempPaths+"include *.conf.d; include sites.conf; }\n", nil)
 	testkit.Start(t, testkit.Command{Path: "nginx", Args: []string{"-e", "stderr", "-p", dir, "-c", "nginx.conf"}})
 	nginx := "http://" + vars["Listen"].(string)
 
@@ -289,11 +291,11 @@ func meansTheSame(t *testing.T, product, name, listen, text string, want map[str
 func importAndStart(t *testing.T, product, file, listen string, lost ...string) (*testkit.Gateway, string) {
 	t.Helper()
 	made := filepath.Join(t.TempDir(), "sluice.yaml")
-	out, code := sluice(t, "import", product, file, "--config", made)
+	out, code := cli.Combined(t, "import", product, file, "--config", made)
 	if code != min(len(lost), 1) || strings.Count(out, "\n  ") != len(lost) || slices.ContainsFunc(lost, func(text string) bool { return !strings.Contains(out, text) }) {
 		t.Fatalf("import: exit code %d, want %d lines about protection that is missing: %q\n%s", code, len(lost), lost, out)
 	}
-	if out, code := sluice(t, "check", made); code != 0 {
+	if out, code := cli.Combined(t, "check", made); code != 0 {
 		t.Fatalf("check: %s", out)
 	}
 	text, err := os.ReadFile(made)
@@ -361,7 +363,7 @@ func TestImportNamesWhatItReads(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, product := range [][]string{{}, {"nginx"}, {"kong"}, {"traefik"}, {strings.TrimSuffix(name, filepath.Ext(name))}} {
-			out, code := sluice(t, slices.Concat([]string{"import"}, product, []string{file})...)
+			out, code := cli.Combined(t, slices.Concat([]string{"import"}, product, []string{file})...)
 			if code == 0 || !strings.Contains(out, c.want) || !strings.Contains(out, "sluice config import kong FILE") {
 				t.Errorf("import %s %s: exit code %d\n%s", product, name, code, out)
 			}
@@ -371,7 +373,7 @@ func TestImportNamesWhatItReads(t *testing.T) {
 	if err := os.WriteFile(file, []byte("_format_version: '3.0'\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, code := sluice(t, "import", "traefik", file); code != 1 || !strings.Contains(out, "write: sluice config import kong "+file) {
+	if out, code := cli.Combined(t, "import", "traefik", file); code != 1 || !strings.Contains(out, "write: sluice config import kong "+file) {
 		t.Errorf("a file of Kong for Traefik: exit code %d\n%s", code, out)
 	}
 }

@@ -26,6 +26,11 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/limiter/redis/redistest"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/container"
+	"sluice/test/internal/expect"
+	"sluice/test/internal/issuers"
 )
 
 // incidentsConfig is the configuration of a whole platform.
@@ -38,7 +43,7 @@ waf: {mode: off}
 admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
 cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}
 redis: {addresses: ["{{.Redis}}"]}
-auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `, tier_claim: "` + issuer.TierClaim + `"}]}
+auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + issuers.Audience + `, tier_claim: "` + issuer.TierClaim + `"}]}
 tiers: {standard: {requests: 1000000, per: 1h}, trial: {requests: 5, per: 1h}}
 limits: {default_tier: standard, anonymous: {requests: 100000, per: 1h}}
 services: {app: {upstreams: ["{{.Upstream}}"]}, books: {upstreams: ["{{.Upstream}}"]}}
@@ -76,7 +81,7 @@ type incidentCluster struct {
 
 func newIncidentCluster(t *testing.T) *incidentCluster {
 	t.Helper()
-	n := &incidentCluster{t: t, tokens: newIssuer(t), redis: redistest.Start(t).Address, certs: t.TempDir()}
+	n := &incidentCluster{t: t, tokens: issuers.Start(t), redis: redistest.Start(t).Address, certs: t.TempDir()}
 	n.failing.Store(new(string))
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -98,7 +103,7 @@ func newIncidentCluster(t *testing.T) *incidentCluster {
 		}
 	}))
 	t.Cleanup(up.Close)
-	writeCertFor(t, n.certs, "api", 1, 100*24*time.Hour, "api.example")
+	catest.WriteCertFor(t, n.certs, "api", 1, 100*24*time.Hour, "api.example")
 	c := testkit.NewCluster(t, testkit.ClusterOptions{Nodes: 3, Config: incidentsConfig, Vars: map[string]any{
 		"Redis": n.redis, "Upstream": up.URL, "Certs": n.certs, "Issuer": n.tokens.URL(), "Orders": "/orders/*",
 		"Rules": defaultRules(),
@@ -108,7 +113,7 @@ func newIncidentCluster(t *testing.T) *incidentCluster {
 	for i, g := range n.nodes {
 		g.Vars["TLS"], g.Vars["Manager"] = testkit.FreeAddr(t), n.alertmanager
 		script := incidentMounts[i] + "\n" + `exec "$0" "$@"`
-		g.Command = testkit.Command{Path: "unshare", Args: namespaces("--mount", "sh", "-ec", script, testkit.Sluice(t))}
+		g.Command = testkit.Command{Path: "unshare", Args: container.Namespaces("--mount", "sh", "-ec", script, testkit.Sluice(t))}
 	}
 	c.Start()
 	n.disk = fmt.Sprintf("/proc/%d/root%s/data/filler", n.nodes[0].PID(), n.nodes[0].Dir)
@@ -138,7 +143,7 @@ func (n *incidentCluster) runCommand(t *testing.T, command string) string {
 	if rest == "check" {
 		args = []string{"check", n.nodes[1].Config}
 	}
-	out, code := sluice(t, args...)
+	out, code := cli.Combined(t, args...)
 	if code != 0 && rest != "check" {
 		t.Fatalf("%s: exit %d: %s", command, code, out)
 	}
@@ -235,7 +240,7 @@ func holdConnections(t *testing.T, g *testkit.Gateway) (stop func()) {
 }
 
 func (n *incidentCluster) token(tenant string) string {
-	return token(n.t, n.tokens, issuer.Claims{Tenant: tenant, Subject: "auth0|" + tenant, TTL: time.Hour})
+	return issuers.Token(n.t, n.tokens, issuer.Claims{Tenant: tenant, Subject: "auth0|" + tenant, TTL: time.Hour})
 }
 
 // configure changes the path of the route orders in the configuration of all nodes. They notice the change by
@@ -251,7 +256,7 @@ func (n *incidentCluster) configure(t *testing.T, orders string) {
 func (n *incidentCluster) reload(t *testing.T) {
 	t.Helper()
 	for _, g := range n.nodes {
-		if out, code := sluice(t, "reload", "-c", g.Config); code != 0 {
+		if out, code := cli.Combined(t, "reload", "-c", g.Config); code != 0 {
 			t.Fatalf("reload: exit %d: %s", code, out)
 		}
 	}
@@ -262,11 +267,11 @@ func (n *incidentCluster) reload(t *testing.T) {
 func (n *incidentCluster) checkQuota(t *testing.T) {
 	testkit.Eventually(t, testkit.Timeout, func() error {
 		out := n.runCommand(t, "sluice tenant get acme --by subject,route")
-		return errors.Join(contains(out, "orders"), contains(out, "auth0|acme"))
+		return errors.Join(expect.Contains(out, "orders"), expect.Contains(out, "auth0|acme"))
 	})
 	r := testkit.NewClient(t, n.nodes[0].URL).Get("/search", testkit.Bearer(n.token("acme"))).Want(200)
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		return contains(n.runCommand(t, "sluice explain "+r.Header.Get("X-Request-ID")), "gw-1")
+		return expect.Contains(n.runCommand(t, "sluice explain "+r.Header.Get("X-Request-ID")), "gw-1")
 	})
 }
 
@@ -278,14 +283,14 @@ func (n *incidentCluster) upgradeWithWebSocket(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ws.CloseNow()
-	if out, code := sluice(t, "upgrade", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "upgrade", "-c", g.Config); code != 0 {
 		t.Fatalf("upgrade: exit %d: %s", code, out)
 	}
 	if _, _, err := ws.Read(t.Context()); websocket.CloseStatus(err) != websocket.StatusGoingAway {
 		t.Errorf("the WebSocket ended with %v", err)
 	}
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		return contains(n.runCommand(t, "sluice logs --since 15m --route live"), "stream ended: the gateway ends its streams")
+		return expect.Contains(n.runCommand(t, "sluice logs --since 15m --route live"), "stream ended: the gateway ends its streams")
 	})
 }
 
@@ -295,7 +300,9 @@ func (n *incidentCluster) searchOldLogs(t *testing.T) {
 	for _, g := range n.nodes[1:] {
 		name := g.Name
 		ids[name] = testkit.NewClient(t, g.URL).Get("/files").Want(200).Header.Get("X-Request-ID")
-		testkit.Eventually(t, testkit.Timeout, func() error { return contains(n.runCommand(t, "sluice logs --request-id "+ids[name]), ids[name]) })
+		testkit.Eventually(t, testkit.Timeout, func() error {
+			return expect.Contains(n.runCommand(t, "sluice logs --request-id "+ids[name]), ids[name])
+		})
 	}
 	for _, g := range n.nodes[1:] {
 		g.Stop()
@@ -320,11 +327,11 @@ func (n *incidentCluster) searchOldLogs(t *testing.T) {
 		})
 	}
 	for name, id := range ids {
-		out, code := sluice(t, "logs", "--request-id", id, "-c", n.nodes[0].Config)
+		out, code := cli.Combined(t, "logs", "--request-id", id, "-c", n.nodes[0].Config)
 		if code != 0 || !strings.Contains(out, id) || !strings.Contains(out, name) {
 			t.Errorf("exit %d, no log line of request %s, which %s answered yesterday:\n%s", code, id, name, out)
 		}
-		out, code = sluice(t, "explain", id, "-c", n.nodes[0].Config)
+		out, code = cli.Combined(t, "explain", id, "-c", n.nodes[0].Config)
 		if code != 0 || !strings.Contains(out, name) {
 			t.Errorf("exit %d, no explanation of request %s:\n%s", code, id, out)
 		}
@@ -368,10 +375,10 @@ func TestIncidents(t *testing.T) {
 			}, "p99", []string{"/search", "UPSTREAM MS"}},
 
 			{"a certificate ends", func(t *testing.T) func() {
-				writeCertFor(t, n.certs, "api", 2, 24*time.Hour, "api.example")
+				catest.WriteCertFor(t, n.certs, "api", 2, 24*time.Hour, "api.example")
 				n.reload(t)
 				return func() {
-					writeCertFor(t, n.certs, "api", 3, 100*24*time.Hour, "api.example")
+					catest.WriteCertFor(t, n.certs, "api", 3, 100*24*time.Hour, "api.example")
 					n.reload(t)
 				}
 			}, "certificate", []string{"api.example"}},
@@ -434,7 +441,7 @@ func TestIncidents(t *testing.T) {
 			}, "auth_rise", []string{"401", "/search"}},
 
 			{"a customer is over its quota", func(t *testing.T) func() {
-				trial := token(t, n.tokens, issuer.Claims{Tenant: "hooli", Tier: "trial", TTL: time.Hour})
+				trial := issuers.Token(t, n.tokens, issuer.Claims{Tenant: "hooli", Tier: "trial", TTL: time.Hour})
 				address := func() string { return "192.0.2.7" }
 				return n.send(250*time.Millisecond, client{path: "/search", token: trial, times: 1, address: address})
 			}, "limit_violations", []string{"trial"}},

@@ -15,12 +15,13 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 )
 
 // initialConfig returns what init writes for a service, as a template with free ports.
 func initialConfig(t *testing.T, service string) string {
 	t.Helper()
-	text, said, code := run(t, "init", "--config", "-", service)
+	text, said, code := cli.Run(t, "init", "--config", "-", service)
 	if code != 0 {
 		t.Fatalf("exit %d: %s", code, said)
 	}
@@ -86,7 +87,7 @@ func TestAfterInitTheGatewayStartsWithoutItsServiceAndEnforcesNothing(t *testing
 	awaitMetricLine(t, g, `sluice_openapi_operations{service="Items"} 0`)
 	for command, want := range map[string]string{"status": "there is no OpenAPI document", "alert list": "degraded"} {
 		testkit.Await(t, "sluice "+command+" has "+want, func() bool {
-			out, _ := sluice(t, append(strings.Fields(command), "-c", g.Config)...)
+			out, _ := cli.Combined(t, append(strings.Fields(command), "-c", g.Config)...)
 			return strings.Contains(out, want)
 		})
 	}

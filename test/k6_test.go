@@ -20,6 +20,9 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/issuers"
+	"sluice/test/internal/tutorial"
 )
 
 const k6Config = `
@@ -126,13 +129,13 @@ func lossyGateway(t *testing.T) string {
 func TestLoadScripts(t *testing.T) {
 	needK6(t)
 	t.Parallel()
-	i := newIssuer(t)
+	i := issuers.Start(t)
 	dir := t.TempDir()
-	writeCert(t, dir, "api", 1, "api.example")
+	catest.WriteCert(t, dir, "api", 1, "api.example")
 	secure, api := testkit.FreeAddr(t), testkit.StartFastAPI(t)
 	g := testkit.StartGateway(t, k6Config, map[string]any{"Dir": dir, "Secure": secure, "Issuer": i.URL(), "Upstream": api.URL})
-	admin := token(t, i, issuer.Claims{Tenant: "operators", Permissions: []string{"platform:admin"}})
-	acme, bolt := token(t, i, issuer.Claims{Tenant: "acme"}), token(t, i, issuer.Claims{Tenant: "bolt"})
+	admin := issuers.Token(t, i, issuer.Claims{Tenant: "operators", Permissions: []string{"platform:admin"}})
+	acme, bolt := issuers.Token(t, i, issuer.Claims{Tenant: "acme"}), issuers.Token(t, i, issuer.Claims{Tenant: "bolt"})
 
 	// The load is small, and no latency is too high, so that a busy machine does not matter.
 	small := map[string]string{
@@ -191,7 +194,7 @@ func TestLoadScripts(t *testing.T) {
 		{"spike", with("BASE_URL", "https://"+secure, "INSECURE", "1", "TOKEN", "wrong", "REQUEST_PATH", "/api/health"), 108, `answers 401\..* Set TOKEN to a valid access token`},
 		{"spike", with("BASE_URL", g.URL, "TOKEN", admin, "REQUEST_PATH", "api/nothing"), 108, `/api/nothing answers 404\..* Set REQUEST_PATH`},
 		{"websocket", with("BASE_URL", g.URL, "TOKEN", admin, "WS_PATH", "/api/health"), 108, `another WS_PATH`},
-		{"spike", with(append(good, "TOKEN", token(t, i, issuer.Claims{Tenant: "cord"}), "RATE", "1000")...), 108, `The limit .*tenant.* admits`},
+		{"spike", with(append(good, "TOKEN", issuers.Token(t, i, issuer.Claims{Tenant: "cord"}), "RATE", "1000")...), 108, `The limit .*tenant.* admits`},
 	}
 	var all sync.WaitGroup
 	for _, run := range runs {
@@ -211,5 +214,5 @@ func TestLoadScripts(t *testing.T) {
 // TestLoadScriptsInTheTutorial follows docs/tutorial.md with its load test.
 func TestLoadScriptsInTheTutorial(t *testing.T) {
 	needK6(t)
-	followTutorial(t, func(string) bool { return true })
+	tutorial.Follow(t, func(string) bool { return true })
 }

@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/drill"
 )
 
 // keyring is what sluice cluster keyring prints for one member.
@@ -27,7 +28,7 @@ type keyring struct {
 }
 
 // changeKeys runs sluice cluster keyring. It returns the keys of every member, or the error.
-func changeKeys(t *testing.T, m *member, input string, args ...string) (list []keyring, refused string) {
+func changeKeys(t *testing.T, m *drill.Member, input string, args ...string) (list []keyring, refused string) {
 	t.Helper()
 	cmd := exec.Command(testkit.Sluice(t), append(append([]string{"cluster", "keyring"}, args...), "-o", "json", "-c", m.Config)...)
 	cmd.Stdin = strings.NewReader(input)
@@ -46,10 +47,10 @@ func changeKeys(t *testing.T, m *member, input string, args ...string) (list []k
 // them.
 func TestTheGossipKeyChangesWhileClientsSend(t *testing.T) {
 	t.Parallel()
-	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict"})
-	first, third := f.nodes[0], f.nodes[2]
-	l := f.send(flow{tier: "hot", limit: hotLimit, rate: 1.5 * hotLimit / 10})
-	l.awaitAdmissions(t, 20)
+	f := drill.Start(t, drill.Options{Nodes: 3, Partition: "strict"})
+	first, third := f.Nodes[0], f.Nodes[2]
+	l := f.Send(drill.Flow{Tier: "hot", Limit: drill.HotLimit, Rate: 1.5 * drill.HotLimit / 10})
+	l.AwaitAdmissions(t, 20)
 
 	step := func(input string, args ...string) []keyring {
 		t.Helper()
@@ -82,24 +83,24 @@ func TestTheGossipKeyChangesWhileClientsSend(t *testing.T) {
 	}
 	all(step("", "use", next), next, 2)
 	all(step("", "remove", old), next, 1)
-	for _, m := range f.nodes {
-		if log := m.Output(); strings.Contains(log, text) || strings.Contains(log, f.secret) {
+	for _, m := range f.Nodes {
+		if log := m.Output(); strings.Contains(log, text) || strings.Contains(log, f.Secret) {
 			t.Errorf("%s: the log contains a key", m.Name)
 		}
 	}
-	l.awaitAdmissions(t, 20)
+	l.AwaitAdmissions(t, 20)
 
 	// A node that restarts with the old key cannot join, and its packets are counted.
-	third.down.Store(true)
+	third.Down.Store(true)
 	third.Stop()
 	third.Launch()
-	testkit.Eventually(t, takeover, func() error {
+	testkit.Eventually(t, drill.Takeover, func() error {
 		if n := dropped(t, first, "wrong_key"); n == 0 {
 			return fmt.Errorf("no packet with a wrong key was counted")
 		}
 		return nil
 	})
-	if s := memberStates(t, first)[third.Name]; s == "alive" {
+	if s := drill.MemberStates(t, first)[third.Name]; s == "alive" {
 		t.Errorf("with the old key, %s is %s", third.Name, s)
 	}
 	third.Stop()
@@ -107,43 +108,26 @@ func TestTheGossipKeyChangesWhileClientsSend(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(third.Config, bytes.ReplaceAll(config, []byte(f.secret), []byte(text)), 0o600); err != nil {
+	if err := os.WriteFile(third.Config, bytes.ReplaceAll(config, []byte(f.Secret), []byte(text)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	third.Launch()
-	testkit.Eventually(t, recovery, func() error {
-		if s := memberStates(t, first)[third.Name]; s != "alive" {
+	testkit.Eventually(t, drill.Recovery, func() error {
+		if s := drill.MemberStates(t, first)[third.Name]; s != "alive" {
 			return fmt.Errorf("with the new key, %s is %s", third.Name, s)
 		}
 		return nil
 	})
-	f.awaitAuthority("home", recovery, f.nodes...)
-	third.down.Store(false)
-	l.awaitAdmissions(t, 20)
-	l.verdict(t, l.end(), 0)
-}
-
-// memberStates returns the states of all members as a node sees them.
-func memberStates(t *testing.T, m *member) map[string]string {
-	t.Helper()
-	out, stderr, code := run(t, "cluster", "members", "-o", "json", "-c", m.Config)
-	var s struct {
-		Members []struct{ Name, State string }
-	}
-	if code != 0 || json.Unmarshal([]byte(out), &s) != nil {
-		t.Fatalf("exit %d: %s%s", code, out, stderr)
-	}
-	states := make(map[string]string)
-	for _, m := range s.Members {
-		states[m.Name] = m.State
-	}
-	return states
+	f.AwaitAuthority("home", drill.Recovery, f.Nodes...)
+	third.Down.Store(false)
+	l.AwaitAdmissions(t, 20)
+	l.Verdict(t, l.End(), 0)
 }
 
 var droppedSample = regexp.MustCompile(`(?m)^sluice_gossip_dropped_total\{reason="(\w+)"\} (\S+)$`)
 
 // dropped returns how many packets and frames a node has dropped for a reason. An empty reason means all.
-func dropped(t *testing.T, m *member, reason string) (sum float64) {
+func dropped(t *testing.T, m *drill.Member, reason string) (sum float64) {
 	t.Helper()
 	for _, s := range droppedSample.FindAllStringSubmatch(string(testkit.NewClient(t, m.AdminURL).Get("/metrics").Want(200).Body), -1) {
 		if n, err := strconv.ParseFloat(s[2], 64); err == nil && (reason == "" || s[1] == reason) {
@@ -157,10 +141,10 @@ func dropped(t *testing.T, m *member, reason string) (sum float64) {
 // over UDP and TCP.
 func TestGarbageOnTheGossipPortIsCountedAndChangesNothing(t *testing.T) {
 	t.Parallel()
-	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict"})
-	l := f.send(flow{tier: "hot", limit: hotLimit, rate: 1.5 * hotLimit / 10})
-	l.awaitAdmissions(t, 20)
-	target := f.nodes[0]
+	f := drill.Start(t, drill.Options{Nodes: 3, Partition: "strict"})
+	l := f.Send(drill.Flow{Tier: "hot", Limit: drill.HotLimit, Rate: 1.5 * drill.HotLimit / 10})
+	l.AwaitAdmissions(t, 20)
+	target := f.Nodes[0]
 	garbage := [][]byte{{0}, make([]byte, 1400), make([]byte, 60_000), []byte("GET / HTTP/1.1\r\n\r\n")}
 	rand.Read(garbage[1])
 	rand.Read(garbage[2])
@@ -185,7 +169,7 @@ func TestGarbageOnTheGossipPortIsCountedAndChangesNothing(t *testing.T) {
 	for _, b := range garbage {
 		send("tcp", b)
 	}
-	testkit.Eventually(t, patience, func() error {
+	testkit.Eventually(t, drill.Patience, func() error {
 		if n := dropped(t, target, "") - before; n < 100 {
 			return fmt.Errorf("%.0f were counted as dropped", n)
 		}
@@ -196,11 +180,11 @@ func TestGarbageOnTheGossipPortIsCountedAndChangesNothing(t *testing.T) {
 			t.Errorf("%.0f dropped with %s", n, reason)
 		}
 	}
-	for name, state := range memberStates(t, target) {
+	for name, state := range drill.MemberStates(t, target) {
 		if state != "alive" {
 			t.Errorf("%s is %s", name, state)
 		}
 	}
-	l.awaitAdmissions(t, 40)
-	l.verdict(t, l.end(), 0)
+	l.AwaitAdmissions(t, 40)
+	l.Verdict(t, l.End(), 0)
 }

@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/container"
+	"sluice/test/internal/expect"
 )
 
 // podNetwork is a network namespace for pods, with nginx as their ingress and as the service items.
@@ -38,8 +40,8 @@ func startPodNetwork(t *testing.T, config string, addresses ...string) *podNetwo
 	for _, a := range addresses {
 		up += "ip address add " + a + "/128 dev lo nodad\n"
 	}
-	n.nginx = testkit.Start(t, testkit.Command{Path: "unshare", Dir: n.dir, Args: namespaces("--net", "sh", "-ec", up+"exec nginx -p . -c nginx.conf")})
-	n.nginx.Eventually(testkit.Timeout, func() error { return contains(n.get("127.0.0.1", "http://127.0.0.1:8000"), "200 OK") })
+	n.nginx = testkit.Start(t, testkit.Command{Path: "unshare", Dir: n.dir, Args: container.Namespaces("--net", "sh", "-ec", up+"exec nginx -p . -c nginx.conf")})
+	n.nginx.Eventually(testkit.Timeout, func() error { return expect.Contains(n.get("127.0.0.1", "http://127.0.0.1:8000"), "200 OK") })
 	return n
 }
 
@@ -53,7 +55,7 @@ func (n *podNetwork) configure(config string) {
 // get requests a URL from an address in the network. It returns header and body.
 func (n *podNetwork) get(from, url string) string {
 	n.t.Helper()
-	out, _ := inside(n.t, n.nginx.PID(), "--net", "curl", "-sgi", "--interface", from, url)
+	out, _ := container.Inside(n.t, n.nginx.PID(), "--net", "curl", "-sgi", "--interface", from, url)
 	return out
 }
 
@@ -124,8 +126,8 @@ func (p *pod) start(address string) {
 	p.address = address
 	p.Process = testkit.Start(t, testkit.Command{
 		Path: "nsenter", Env: append(p.network.env[:len(p.network.env):len(p.network.env)], "HOSTNAME="+p.name, "POD_IP="+address),
-		Args: into(p.network.nginx.PID(), "--net", "unshare", "--mount", "--pid", "--uts", "--fork", "--kill-child", "sh", "-ec", script+readOnlyRoot,
-			p.root, asUser("65532:65532"), "/sluice", "serve", "--config", "/etc/sluice/sluice.yaml"),
+		Args: container.Into(p.network.nginx.PID(), "--net", "unshare", "--mount", "--pid", "--uts", "--fork", "--kill-child", "sh", "-ec", script+container.ReadOnlyRoot,
+			p.root, container.AsUser("65532:65532"), "/sluice", "serve", "--config", "/etc/sluice/sluice.yaml"),
 	})
 }
 
@@ -133,14 +135,14 @@ func (p *pod) start(address string) {
 func (p *pod) awaitReady() {
 	p.network.t.Helper()
 	p.Eventually(testkit.Timeout, func() error {
-		return contains(p.network.get(p.address, "http://["+p.address+"]:9090/readyz"), `"ready":true`)
+		return expect.Contains(p.network.get(p.address, "http://["+p.address+"]:9090/readyz"), `"ready":true`)
 	})
 }
 
 // signal sends a signal to the container's first process.
 func (p *pod) signal(s syscall.Signal) {
 	p.network.t.Helper()
-	if err := syscall.Kill(child(p.network.t, p.PID()), s); err != nil {
+	if err := syscall.Kill(container.Child(p.network.t, p.PID()), s); err != nil {
 		p.network.t.Fatal(err)
 	}
 }

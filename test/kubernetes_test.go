@@ -20,6 +20,8 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/testkit"
+	"sluice/test/internal/expect"
+	"sluice/test/internal/sidebyside"
 )
 
 type probe struct {
@@ -117,7 +119,7 @@ func TestKubernetesManifest(t *testing.T) {
 const ingress = `
 daemon off; pid nginx.pid; error_log stderr; user root; events {}
 http {
-  access_log off; ` + nginxTempPaths + `
+  access_log off; ` + sidebyside.NginxTempPaths + `
   server { listen 127.0.0.1:8000; return 200 "client $http_x_forwarded_for"; }
   server {
     listen 80;
@@ -149,7 +151,7 @@ func TestPod(t *testing.T) {
 		pod.awaitReady()
 		for _, client := range []string{"127.0.0.2", "127.0.0.3"} { // each client has its own quota of 600
 			answer := network.get(client, "http://127.0.0.1/")
-			err := errors.Join(contains(answer, "X-RateLimit-Remaining: 599"), contains(answer, "client "+client))
+			err := errors.Join(expect.Contains(answer, "X-RateLimit-Remaining: 599"), expect.Contains(answer, "client "+client))
 			if err != nil {
 				t.Error(err)
 			}
@@ -170,7 +172,7 @@ func service(pods ...*pod) string {
 	return `
 daemon off; pid nginx.pid; error_log stderr; user root; events {}
 http {
-  access_log off; ` + nginxTempPaths + `
+  access_log off; ` + sidebyside.NginxTempPaths + `
   server { listen 127.0.0.1:8000; return 200 "client $http_x_forwarded_for"; }
   upstream pods { ` + endpoints + `}
   server {
@@ -221,7 +223,7 @@ func TestRollingUpdate(t *testing.T) {
 	}
 	for _, p := range pods {
 		p.Eventually(testkit.Timeout, func() error {
-			return contains(network.get(p.address, "http://["+p.address+"]:8080/"), "X-RateLimit-Limit: 601")
+			return expect.Contains(network.get(p.address, "http://["+p.address+"]:8080/"), "X-RateLimit-Limit: 601")
 		})
 	}
 
@@ -256,11 +258,4 @@ func replaceOnce(t *testing.T, text, old, replacement string) string {
 		t.Fatalf("%q is not there once in:\n%s", old, text)
 	}
 	return strings.Replace(text, old, replacement, 1)
-}
-
-func contains(text, part string) error {
-	if !strings.Contains(text, part) {
-		return fmt.Errorf("no %q in: %s", part, text)
-	}
-	return nil
 }

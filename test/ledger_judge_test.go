@@ -2,7 +2,9 @@
 
 package test
 
-import "time"
+import (
+	"time"
+)
 
 // This file says what a customer has bought and used, as the manual does. It uses no package of sluice.
 

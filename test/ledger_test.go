@@ -18,6 +18,9 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 	"sluice/node/admin/usageapi"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/expect"
+	"sluice/test/internal/releases"
 )
 
 // ledgerSteps is how many steps each customer takes.
@@ -280,7 +283,7 @@ func (b *buyer) checkBalance() {
 
 // invoice returns the quantities of the invoice for the present period, by item, unit and tier.
 func (b *buyer) invoice(begins, ends time.Time) map[string]string {
-	out, errs, _ := run(b.t, "usage", "--tenant", b.tenant, "--period", "current", "-o", "invoice", "-c", b.Nodes[1].Config)
+	out, errs, _ := cli.Run(b.t, "usage", "--tenant", b.tenant, "--period", "current", "-o", "invoice", "-c", b.Nodes[1].Config)
 	lines, err := csv.NewReader(strings.NewReader(out)).ReadAll()
 	if err != nil || len(lines) == 0 {
 		b.t.Fatalf("the invoice cannot be read: %s", cmp.Or(errs, out))
@@ -300,7 +303,7 @@ func (b *buyer) invoice(begins, ends time.Time) map[string]string {
 
 func TestACreditIsSpentOnceBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
-	besideReleases(t, v04, spendACreditBeside)
+	releases.Beside(t, releases.V04, spendACreditBeside)
 }
 
 func spendACreditBeside(t *testing.T, _ int, released string) {
@@ -340,5 +343,5 @@ tiers:
 	for range s.Nodes {
 		s.post(acme, "/items").Want(http.StatusTooManyRequests)
 	}
-	hasParts(t, s.command("tenant", "account", "acme"), "0 requests tenant", "grant old", "grant new", "refund refunded")
+	expect.Parts(t, s.command("tenant", "account", "acme"), "0 requests tenant", "grant old", "grant new", "refund refunded")
 }

@@ -15,6 +15,9 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 const limitOrderConfig = `
@@ -24,7 +27,7 @@ admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
 cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}
 store: {url: "sqlite://{{.Database}}"}
 waf: {mode: off}
-auth: {issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `}]}
+auth: {issuers: [{issuer: "{{.Issuer}}", audience: ` + issuers.Audience + `}]}
 tiers: {standard: {requests: 100000, per: 1h}}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes:
@@ -38,8 +41,8 @@ func TestALimitThatIsGoneIsNotEnforcedInACluster(t *testing.T) {
 	t.Parallel()
 	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer service.Close()
-	tokens, database := newIssuer(t), filepath.Join(t.TempDir(), "db")
-	p := &policyCluster{t: t, acme: "Bearer " + token(t, tokens, issuer.Claims{Tenant: "acme"})}
+	tokens, database := issuers.Start(t), filepath.Join(t.TempDir(), "db")
+	p := &policyCluster{t: t, acme: "Bearer " + issuers.Token(t, tokens, issuer.Claims{Tenant: "acme"})}
 	p.nodes = testkit.StartCluster(t, testkit.ClusterOptions{Nodes: 2, Config: limitOrderConfig, Vars: map[string]any{
 		"Database": database, "Issuer": tokens.URL(), "Upstream": service.URL,
 	}}).Nodes
@@ -71,8 +74,8 @@ func TestALimitThatIsGoneIsNotEnforcedInACluster(t *testing.T) {
 	expectSeries("/items", "100000")
 
 	p.nodes[1].Kill()
-	testkit.Await(t, "gw-2 is dead", func() bool { return members(t, p.nodes[0])["gw-2"] == "dead" })
-	if _, said, _ := run(t, "logs", "-c", p.nodes[0].Config); !strings.Contains(said, "gw-2") {
+	testkit.Await(t, "gw-2 is dead", func() bool { return gateways.Members(t, p.nodes[0])["gw-2"] == "dead" })
+	if _, said, _ := cli.Run(t, "logs", "-c", p.nodes[0].Config); !strings.Contains(said, "gw-2") {
 		t.Errorf("a search of the logs does not name the dead node: %q", said)
 	}
 }

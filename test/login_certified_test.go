@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 )
 
 const certifiedConfig = `
@@ -112,7 +113,7 @@ func TestLoginAtACertifiedProvider(t *testing.T) {
 		t.Error("the new token is not from a renewal")
 	}
 
-	if out, _ := sluice(t, "session", "end", "--subject", "ada@acme.example", "-c", g.Config); !strings.Contains(out, "ended: 1") {
+	if out, _ := cli.Combined(t, "session", "end", "--subject", "ada@acme.example", "-c", g.Config); !strings.Contains(out, "ended: 1") {
 		t.Fatal(out)
 	}
 	// Within the second of that end, max_age is 0, so the consent asks for the password again. No person is so quick.

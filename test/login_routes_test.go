@@ -16,6 +16,7 @@ import (
 	"sluice/internal/issuer/providertest"
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/cli"
 )
 
 const loginRoutesConfig = `
@@ -138,7 +139,7 @@ func TestBrowserLoginOnRoutes(t *testing.T) {
 	c.Post("/oauth2/backchannel-logout", form).Want(200)
 	c.Get("/api/me", session).Want(401)
 	other, _ := logInWithoutBrowser(t, c, "gus", "globex")
-	if out, code := sluice(t, "tenant", "suspend", "globex", "--reason", "unpaid", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "tenant", "suspend", "globex", "--reason", "unpaid", "-c", g.Config); code != 0 {
 		t.Fatal(out)
 	}
 	testkit.Await(t, "the end of the tenant's session", func() bool {
@@ -154,11 +155,11 @@ func TestBrowserLoginOnRoutes(t *testing.T) {
 	p.Allow(provider.URL(), g.AdminURL)
 	p.Sees("Log-in did not succeed", "old bookmark")
 	p.Accessible()
-	follow(p, "Try again")
+	browser.Follow(p, "Try again")
 	p.Has("Login")
 	p.Go("/oauth2/logged-out")
 	p.Sees("You are logged out", "Log in again")
-	link, _ := sluice(t, "ui", "-c", g.Config)
+	link, _ := cli.Combined(t, "ui", "-c", g.Config)
 	p.Go(strings.TrimSpace(link))
 	p.Has("Sign out")
 	p.Fill("Search", "BOB@acme")

@@ -24,6 +24,8 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
 )
 
 const loginLifetime = 6 * time.Second
@@ -94,7 +96,7 @@ func (c *loginCluster) visit(p *browser.Page, path string) {
 	if strings.Contains(p.Text(), "Username:") {
 		p.Fill("Username:", c.username)
 		p.Fill("Password:", "verysecure")
-		follow(p, "Login")
+		browser.Follow(p, "Login")
 	}
 }
 
@@ -221,35 +223,35 @@ func TestBrowserLoginOnThreeNodes(t *testing.T) {
 		t.Errorf("a renewal has ended a stream: %s", text)
 	}
 	for _, g := range c.nodes {
-		upgrade(t, g)
+		gateways.Upgrade(t, g)
 	}
 	l.awaitRenewals(t)
 	l.end()
 	t.Logf("%d requests of %d clients saw %d tokens", l.requests.Load(), loginClients, l.seen())
 	p.Go(c.url + "/app/orders")
-	follow(p, "Save") // a form, which has the origin null under the preset's Referrer-Policy
+	browser.Follow(p, "Save") // a form, which has the origin null under the preset's Referrer-Policy
 	p.Sees(`"tenant":"` + c.subject)
 
 	// The log-out.
 	p.Go(c.url + "/app/orders")
-	follow(p, "Log out")
+	browser.Follow(p, "Log out")
 	p.Sees("signed out successfully")
 	c.awaitEnd(cookie, "log-out")
 
 	// An operator ends the session, at any node.
 	cookie = c.logIn(p, "/app/orders")
 	openStreams(p)
-	if out, _ := sluice(t, "session", "list", "--tenant", c.subject, "-c", c.nodes[1].Config); strings.Count(out, "portal") != 1 {
+	if out, _ := cli.Combined(t, "session", "list", "--tenant", c.subject, "-c", c.nodes[1].Config); strings.Count(out, "portal") != 1 {
 		t.Errorf("the tenant's sessions:\n%s", out)
 	}
-	if out, _ := sluice(t, "session", "end", "--tenant", c.subject, "-c", c.nodes[2].Config); !strings.Contains(out, "ended: 1") {
+	if out, _ := cli.Combined(t, "session", "end", "--tenant", c.subject, "-c", c.nodes[2].Config); !strings.Contains(out, "ended: 1") {
 		t.Errorf("session end: %s", out)
 	}
 	c.awaitEnd(cookie, "operator")
 	p.Sees("events ended", "socket closed 1008")
 
 	// An operator's link, opened at all nodes at once.
-	link, _ := sluice(t, "ui", "-c", c.nodes[0].Config)
+	link, _ := cli.Combined(t, "ui", "-c", c.nodes[0].Config)
 	_, link, _ = strings.Cut(strings.TrimSpace(link), "#link=")
 	var all sync.WaitGroup
 	var signedIn atomic.Int32
@@ -269,7 +271,7 @@ func TestBrowserLoginOnThreeNodes(t *testing.T) {
 	// A ban.
 	cookie = c.logIn(p, "/app/orders")
 	openStreams(p)
-	if out, code := sluice(t, "ban", "add", "subject="+c.subject, "--for", "1h", "--reason", "test", "-c", c.nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "add", "subject="+c.subject, "--for", "1h", "--reason", "test", "-c", c.nodes[0].Config); code != 0 {
 		t.Fatal(out)
 	}
 	c.awaitEnd(cookie, "ban")

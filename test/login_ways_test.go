@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/issuer/providertest"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 )
 
 const loginWaysConfig = `
@@ -114,7 +115,7 @@ func TestALogInHasNoDeadEnds(t *testing.T) {
 	bob.open("/wiki/start", 200, "/wiki/start")
 	bob.open("/docs/a", 200, "/docs/a")
 	links := []string{bob.open("/acme/users", 404, "/acme/users"), bob.open("/rule", 403, "/rule")}
-	if out, code := sluice(t, "tenant", "suspend", "globex", "--reason", "unpaid", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "tenant", "suspend", "globex", "--reason", "unpaid", "-c", g.Config); code != 0 {
 		t.Fatal(out)
 	}
 	testkit.Await(t, "the suspension is in force", func() bool {

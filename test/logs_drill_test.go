@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/container"
 )
 
 const logsDrillConfig = `
@@ -60,7 +61,7 @@ func TestLogsThatCannotBeWrittenCostNoRequest(t *testing.T) {
 	collectorAddr := testkit.FreeAddr(t)
 	// Only the gateway's mount namespace has the small disk.
 	mountPoint := t.TempDir()
-	command := testkit.Command{Path: "unshare", Args: namespaces("--mount", "sh", "-ec",
+	command := testkit.Command{Path: "unshare", Args: container.Namespaces("--mount", "sh", "-ec",
 		`mount -t tmpfs -o size=40m tmpfs "$0"; exec "$@"`, mountPoint, testkit.Sluice(t))}
 	g := testkit.StartGatewayWith(t, command, logsDrillConfig,
 		map[string]any{"Disk": mountPoint, "Collector": collectorAddr, "Loki": receiver.URL, "Upstream": app.URL})

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 )
 
 const logsConfig = `
@@ -49,7 +50,7 @@ func TestLogsAreSearchedAndFollowed(t *testing.T) {
 		})
 	}
 	ids := func(args ...string) (ids string, err error) {
-		out, stderr, code := run(t, append([]string{"logs", "-o", "json"}, args...)...)
+		out, stderr, code := cli.Run(t, append([]string{"logs", "-o", "json"}, args...)...)
 		if code != 0 {
 			return "", fmt.Errorf("exit %d: %s", code, stderr)
 		}
@@ -76,10 +77,10 @@ func TestLogsAreSearchedAndFollowed(t *testing.T) {
 			}
 		}
 	}
-	if out, _, code := run(t, "logs", "-c", g.Config, "--status", "500"); code != 0 || !strings.Contains(out, "GET /fails") || strings.Contains(out, "/works") {
+	if out, _, code := cli.Run(t, "logs", "-c", g.Config, "--status", "500"); code != 0 || !strings.Contains(out, "GET /fails") || strings.Contains(out, "/works") {
 		t.Errorf("exit %d:\n%s", code, out)
 	}
-	if _, stderr, code := run(t, "logs", "-c", g.Config, "--status", "odd"); code != 1 || !strings.Contains(stderr, "503, 5xx or >=400") {
+	if _, stderr, code := cli.Run(t, "logs", "-c", g.Config, "--status", "odd"); code != 1 || !strings.Contains(stderr, "503, 5xx or >=400") {
 		t.Errorf("exit %d: %s", code, stderr)
 	}
 
@@ -125,7 +126,7 @@ func TestPayloadsAreCapturedForAWhile(t *testing.T) {
 	client := testkit.NewClient(t, g.URL)
 	command := func(wantCode int, args ...string) string {
 		t.Helper()
-		out, stderr, code := run(t, append(args, "-c", g.Config)...)
+		out, stderr, code := cli.Run(t, append(args, "-c", g.Config)...)
 		if code != wantCode {
 			t.Fatalf("%q: exit %d: %s%s", args, code, out, stderr)
 		}

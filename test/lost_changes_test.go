@@ -17,6 +17,7 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
+	"sluice/test/internal/cli"
 )
 
 // The standby misses two suspensions. The operator repeats one, and discards the other.
@@ -107,7 +108,7 @@ func TestARestoreAsInTheGuideBringsNoReplacedKeyBack(t *testing.T) {
 
 	runFromGuide("pg_restore")
 	rejected(later.Key)
-	says(t, 0, []string{"rotation"}, "cluster", "lost-change", "list", "-c", p.nodes[0].Config)
+	cli.Says(t, 0, []string{"rotation"}, "cluster", "lost-change", "list", "-c", p.nodes[0].Config)
 	accepted(second.Key)
 	rejected(leaked.Key)
 

@@ -18,6 +18,9 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/issuers"
+	"sluice/test/internal/mcptest"
 )
 
 // aroundMCPGuide is what the guide's example takes for granted.
@@ -53,7 +56,7 @@ func firstMCPExample(t *testing.T) string { return mcpGuidePart(t, "(?s)```yaml\
 func startMCPGuideScene(t *testing.T, kind, example string) *mcpGuideScene {
 	address := testkit.FreeAddr(t)
 	_, port, _ := strings.Cut(address, ":")
-	s := &mcpGuideScene{issuer: newIssuer(t), server: "http://" + address}
+	s := &mcpGuideScene{issuer: issuers.Start(t), server: "http://" + address}
 	testkit.Start(t, testkit.Command{
 		Path: mcpTool(t, "bin/python"), Args: []string{mcpScript(t, "mounted.py"), port, kind},
 		Env: []string{"FASTMCP_CHECK_FOR_UPDATES=off"},
@@ -65,7 +68,7 @@ func startMCPGuideScene(t *testing.T, kind, example string) *mcpGuideScene {
 
 // token returns a token as Auth0 issues it to an agent whose user may delete, but has granted only reading.
 func (s *mcpGuideScene) token(t *testing.T) string {
-	return token(t, s.issuer, issuer.Claims{
+	return issuers.Token(t, s.issuer, issuer.Claims{
 		Tenant: "acme", Tier: "premium", Audience: []string{"https://api.acme.example/mcp"},
 		Permissions: []string{"items:read", "items:delete"}, Extra: map[string]any{"scope": "items:read"},
 	})
@@ -114,7 +117,7 @@ func TestMCPGuideWorksWithServersMountedInFastAPI(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := startMCPGuideScene(t, c.kind, c.example)
-			if out, code := sluice(t, "check", s.Config); code != 0 || strings.Contains(out, "warning") {
+			if out, code := cli.Combined(t, "check", s.Config); code != 0 || strings.Contains(out, "warning") {
 				t.Errorf("check: exit %d: %s", code, out)
 			}
 			if got := s.ping(t, publicMCP).Header.Get("Location"); got != c.location {
@@ -129,12 +132,12 @@ func TestMCPGuideWorksWithServersMountedInFastAPI(t *testing.T) {
 // playRules tries each rule of the example with the Go client, under the public name.
 func (s *mcpGuideScene) playRules(t *testing.T) {
 	transport := &mcp.StreamableClientTransport{Endpoint: publicMCP, HTTPClient: s.publicClient(t)}
-	session := connectMCP(t, transport, "2025-11-25")
-	callTool(t, session, "search", false, "^search$")
+	session := mcptest.Connect(t, transport, "2025-11-25")
+	mcptest.CallTool(t, session, "search", false, "^search$")
 	for range 10 {
-		callTool(t, session, "export", false, "^export$")
+		mcptest.CallTool(t, session, "export", false, "^export$")
 	}
-	callTool(t, session, "export", true, "10 requests per day")
+	mcptest.CallTool(t, session, "export", true, "10 requests per day")
 
 	indirect := &mcp.CallToolParams{Name: "call_tool", Arguments: map[string]any{"name": "delete_all"}}
 	if result, err := session.CallTool(t.Context(), indirect); err != nil || !result.IsError {
@@ -143,7 +146,7 @@ func (s *mcpGuideScene) playRules(t *testing.T) {
 	if _, err := session.CallTool(t.Context(), &mcp.CallToolParams{Name: "delete_all"}); err == nil {
 		t.Error("delete_all gets no challenge")
 	}
-	if n := toolRuns(t, "delete_all", s.server); n > 0 {
+	if n := mcptest.ToolRuns(t, "delete_all", s.server); n > 0 {
 		t.Errorf("delete_all has run %d times", n)
 	}
 }
@@ -166,7 +169,7 @@ func (s *mcpGuideScene) playOtherClients(t *testing.T) {
 func TestMCPExplainNamesTheHostThatTheOfficialServerRejects(t *testing.T) {
 	s := startMCPGuideScene(t, "sdk", strings.Replace(firstMCPExample(t), `, host: "localhost:8000"`, "", 1))
 	response := s.ping(t, publicMCP+"/")
-	out, _ := sluice(t, "explain", response.Header.Get("X-Request-Id"), "-c", s.Config)
+	out, _ := cli.Combined(t, "explain", response.Header.Get("X-Request-Id"), "-c", s.Config)
 	if response.StatusCode != http.StatusMisdirectedRequest || !strings.Contains(out, "add host: localhost:8000") {
 		t.Errorf("status %d, want 421 and the remedy in:\n%s", response.StatusCode, out)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/mcptest"
 )
 
 // mcpTool returns a path in the environment that has Node, Python and their packages.
@@ -28,7 +29,7 @@ func mcpScript(t *testing.T, name string) string {
 	return filepath.Join(testkit.Root(t), "test", "testdata", "mcp", name)
 }
 
-// startFastMCP is startMCPServer in Python.
+// startFastMCP is mcptest.StartServer in Python.
 func startFastMCP(t *testing.T, args ...string) string {
 	address := testkit.FreeAddr(t)
 	_, port, _ := strings.Cut(address, ":")
@@ -40,11 +41,11 @@ func startFastMCP(t *testing.T, args ...string) string {
 }
 
 func TestMCPSpellingsAtTheServerOfPython(t *testing.T) {
-	playSpellings(t, startFastMCP(t, "stateless"))
+	mcptest.PlaySpellings(t, startFastMCP(t, "stateless"))
 }
 
 func TestMCPClientsOfTypeScriptAndPythonThroughThreeNodes(t *testing.T) {
-	s := startMCPScene(t, startFastMCP(t), startFastMCP(t))
+	s := mcptest.StartScene(t, startFastMCP(t), startFastMCP(t))
 	script := mcpTool(t, "clients.mjs") // Node looks for packages beside the script
 	testkit.CopyProgram(t, mcpScript(t, "clients.mjs"), script)
 	node, python := mcpTool(t, "bin/node"), mcpTool(t, "bin/python")
@@ -58,16 +59,16 @@ func TestMCPClientsOfTypeScriptAndPythonThroughThreeNodes(t *testing.T) {
 		{"python", "/sessions/mcp", []string{python, mcpScript(t, "clients.py")}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			disturb := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { s.disturb(t) }))
+			disturb := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { s.Disturb(t) }))
 			defer disturb.Close()
-			args := append(c.command[1:], s.url+c.path, s.token(c.name, c.path), disturb.URL)
+			args := append(c.command[1:], s.URL+c.path, s.Token(c.name, c.path), disturb.URL)
 			out, err := exec.CommandContext(t.Context(), c.command[0], args...).CombinedOutput()
 			if err != nil || !strings.Contains(string(out), "20 finished") {
 				t.Errorf("%v: %s", err, out)
 			}
 		})
 	}
-	t.Run("a call that is cancelled through another node stays billed", s.cancelThroughAnotherNode)
+	t.Run("a call that is cancelled through another node stays billed", s.CancelThroughAnotherNode)
 }
 
 // The rules close nothing that the suite uses, but make the guard filter every list and stream.

@@ -14,6 +14,7 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
 	"sluice/limiter/redis/redistest"
+	"sluice/test/internal/cli"
 )
 
 func TestNewConnectionsUseARotatedPassword(t *testing.T) {
@@ -56,7 +57,7 @@ redis: {addresses: ["{{.Redis}}"], username: gateway, password: "${file:{{.File}
 	changeFile := func(password string) {
 		must.Do(os.WriteFile(file+".new", []byte(password), 0o600))
 		must.Do(os.Rename(file+".new", file))
-		if out, code := sluice(t, "reload", "-c", g.Config); code != 0 || strings.Contains(out, "upgrade") {
+		if out, code := cli.Combined(t, "reload", "-c", g.Config); code != 0 || strings.Contains(out, "upgrade") {
 			t.Fatalf("sluice reload: exit %d: %s", code, out)
 		}
 	}
@@ -85,7 +86,7 @@ func awaitNewConnections(t *testing.T, g *testkit.Gateway, execute func(statemen
 	redis.Do("CLIENT", "KILL", "USER", "gateway")
 	calls := redis.Calls("evalsha")
 	g.Eventually(testkit.Timeout, func() error {
-		if out, code := sluice(t, "tenant", "set", "acme", "--name", "Acme", "-c", g.Config); code != 0 {
+		if out, code := cli.Combined(t, "tenant", "set", "acme", "--name", "Acme", "-c", g.Config); code != 0 {
 			return fmt.Errorf("PostgreSQL is not reached: %s", out)
 		}
 		return nil

@@ -14,23 +14,27 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/limiter/redis/redistest"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/drill"
+	"sluice/test/internal/issuers"
+	"sluice/test/internal/peers"
 )
 
 // TestATenantHasOneTierOnEveryNode shows a token to one node, and uses the tenant's other credentials at the others.
 func TestATenantHasOneTierOnEveryNode(t *testing.T) {
 	t.Parallel()
-	c := startTestCluster(t, testClusterOptions{
-		nodes: 3, partition: "strict", database: "sqlite://" + filepath.Join(t.TempDir(), "shared.db"),
+	c := drill.Start(t, drill.Options{
+		Nodes: 3, Partition: "strict", Database: "sqlite://" + filepath.Join(t.TempDir(), "shared.db"),
 	})
 	command := func(args ...string) string {
 		t.Helper()
-		out, code := sluice(t, append(args, "-c", c.nodes[1].Config)...)
+		out, code := cli.Combined(t, append(args, "-c", c.Nodes[1].Config)...)
 		if code != 0 {
 			t.Fatalf("%q: exit %d: %s", args, code, out)
 		}
 		return out
 	}
-	awaitLimit := func(limit int, credential testkit.Option, nodes ...*member) (last *testkit.Response) {
+	awaitLimit := func(limit int, credential testkit.Option, nodes ...*drill.Member) (last *testkit.Response) {
 		t.Helper()
 		for _, m := range nodes {
 			client := m.Client(t)
@@ -46,33 +50,33 @@ func TestATenantHasOneTierOnEveryNode(t *testing.T) {
 	}
 	user := func(tier string, age time.Duration) testkit.Option {
 		extra := map[string]any{"org_name": "globex", "iat": time.Now().Add(-age).Unix()}
-		return testkit.Bearer(token(t, c.issuer, issuer.Claims{Tenant: "org_Gx3n", Tier: tier, Extra: extra}))
+		return testkit.Bearer(issuers.Token(t, c.Issuer, issuer.Claims{Tenant: "org_Gx3n", Tier: tier, Extra: extra}))
 	}
-	awaitLimit(calmLimit, user("calm", time.Minute), c.nodes[0])
+	awaitLimit(drill.CalmLimit, user("calm", time.Minute), c.Nodes[0])
 	testkit.Await(t, "another node knows the name", func() bool {
-		out, _ := sluice(t, "tenant", "get", "Globex", "-c", c.nodes[1].Config)
+		out, _ := cli.Combined(t, "tenant", "get", "Globex", "-c", c.Nodes[1].Config)
 		return strings.Contains(out, "calm, from the tenant's newest token")
 	})
 	made := command("key", "create", "--tenant", "Globex", "--by-name", "--name", "partner")
 	key := testkit.Header("X-API-Key", regexp.MustCompile(`slc_live_\w{50}`).FindString(made))
 	command("tenant", "set", "Globex", "--by-name", "--add-client", "Qm3v")
 	machine := issuer.Claims{Subject: "Qm3v@clients", Extra: map[string]any{"azp": "Qm3v"}}
-	for _, credential := range []testkit.Option{key, testkit.Bearer(token(t, c.issuer, machine)), user("hot", time.Hour)} {
-		awaitLimit(calmLimit, credential, c.nodes...)
+	for _, credential := range []testkit.Option{key, testkit.Bearer(issuers.Token(t, c.Issuer, machine)), user("hot", time.Hour)} {
+		awaitLimit(drill.CalmLimit, credential, c.Nodes...)
 	}
 
-	c.kill(c.nodes[2])
-	c.restart(c.nodes[2])
-	id := awaitLimit(calmLimit, key, c.nodes[2]).Header.Get("X-Request-Id")
+	c.Kill(c.Nodes[2])
+	c.Restart(c.Nodes[2])
+	id := awaitLimit(drill.CalmLimit, key, c.Nodes[2]).Header.Get("X-Request-Id")
 	testkit.Await(t, "explain names the source of the tier", func() bool {
-		out, _ := sluice(t, "explain", id, "-c", c.nodes[2].Config)
+		out, _ := cli.Combined(t, "explain", id, "-c", c.Nodes[2].Config)
 		return strings.Contains(out, "calm, from the tenant's newest token")
 	})
 
-	awaitLimit(hotLimit, user("hot", 0), c.nodes[0])
-	awaitLimit(hotLimit, key, c.nodes...)
+	awaitLimit(drill.HotLimit, user("hot", 0), c.Nodes[0])
+	awaitLimit(drill.HotLimit, key, c.Nodes...)
 	command("tenant", "set", "Globex", "--by-name", "--tier", "calm")
-	awaitLimit(calmLimit, user("hot", 0), c.nodes...)
+	awaitLimit(drill.CalmLimit, user("hot", 0), c.Nodes...)
 }
 
 // TestATierInANewTokenAppliesOnEveryNode lets tenants use up a quota and pay for a higher one. Each then comes to one
@@ -82,14 +86,14 @@ func TestATierInANewTokenAppliesOnEveryNode(t *testing.T) {
 	for _, redis := range []bool{false, true} {
 		t.Run(fmt.Sprintf("redis=%v", redis), func(t *testing.T) {
 			t.Parallel()
-			c := startTestCluster(t, testClusterOptions{
-				nodes: 3, redis: redis, partition: "available", more: "\n  five: {requests: 5, per: 1h}\n  premium: {requests: 5000, per: 1h}",
+			c := drill.Start(t, drill.Options{
+				Nodes: 3, Redis: redis, Partition: "available", More: "\n  five: {requests: 5, per: 1h}\n  premium: {requests: 5000, per: 1h}",
 			})
 			var urls []string
-			for _, m := range c.nodes {
+			for _, m := range c.Nodes {
 				urls = append(urls, m.URL)
 			}
-			wantUpgradesOnEachNode(t, c.issuer, urls)
+			wantUpgradesOnEachNode(t, c.Issuer, urls)
 		})
 	}
 }
@@ -109,10 +113,10 @@ store: {url: "sqlite://{{.Database}}"}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes: [{path: /*, service: app}]
 `
-	idp := newIssuer(t)
+	idp := issuers.Start(t)
 	vars := map[string]any{
 		"Issuer": idp.URL(), "Redis": redistest.Start(t).Address, "Database": filepath.Join(t.TempDir(), "shared.db"),
-		"Upstream": everything(t).URL,
+		"Upstream": peers.StartEverything(t).URL,
 	}
 	var urls []string
 	for _, g := range testkit.StartCluster(t, testkit.ClusterOptions{Nodes: 2, Config: config, Vars: vars}).Nodes {
@@ -126,7 +130,7 @@ func wantUpgradesOnEachNode(t *testing.T, idp *issuer.Issuer, urls []string) {
 	for i, url := range urls {
 		bearer := func(tier string, age time.Duration) testkit.Option {
 			issued := map[string]any{"iat": time.Now().Add(-age).Unix()}
-			return testkit.Bearer(token(t, idp, issuer.Claims{Tenant: fmt.Sprint("org_", i), Tier: tier, Extra: issued}))
+			return testkit.Bearer(issuers.Token(t, idp, issuer.Claims{Tenant: fmt.Sprint("org_", i), Tier: tier, Extra: issued}))
 		}
 		before, after := bearer("five", time.Minute), bearer("premium", 0)
 		for _, other := range urls {

@@ -12,6 +12,7 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/apicontract"
 	"sluice/node/admin"
+	"sluice/test/internal/issuers"
 )
 
 const operatorsConfig = `
@@ -20,7 +21,7 @@ listeners: [{address: "{{.Listen}}"}]
 waf: {mode: off}
 admin:
   address: "{{.Admin}}"
-  oidc: {issuer: "{{.Issuer}}", client_id: ui, audience: ` + audience + `, roles_claim: permissions}
+  oidc: {issuer: "{{.Issuer}}", client_id: ui, audience: ` + issuers.Audience + `, roles_claim: permissions}
 services: {app: {upstreams: ["http://127.0.0.1:9"]}}
 routes: [{path: /*, service: app, auth: none}]
 logs: {access: {file: "off"}}
@@ -30,16 +31,16 @@ logs: {access: {file: "off"}}
 // its OpenAPI document.
 func TestOperatorsUseTokensOfTheirProvider(t *testing.T) {
 	t.Parallel()
-	tokens := newIssuer(t)
+	tokens := issuers.Start(t)
 	g := testkit.StartGateway(t, operatorsConfig, map[string]any{"Issuer": tokens.URL()})
 	contract, err := apicontract.New(admin.Document())
 	if err != nil {
 		t.Fatal(err)
 	}
 	client := testkit.NewClient(t, g.AdminURL)
-	as := map[string]string{"nobody": token(t, tokens, issuer.Claims{Subject: "auth0|eve", Tenant: "acme"})}
+	as := map[string]string{"nobody": issuers.Token(t, tokens, issuer.Claims{Subject: "auth0|eve", Tenant: "acme"})}
 	for _, role := range []string{"viewer", "operator", "admin"} {
-		as[role] = token(t, tokens, issuer.Claims{Subject: "auth0|" + role, Permissions: []string{"items:read", "sluice:" + role}})
+		as[role] = issuers.Token(t, tokens, issuer.Claims{Subject: "auth0|" + role, Permissions: []string{"items:read", "sluice:" + role}})
 	}
 	testkit.Eventually(t, testkit.Timeout, func() error { // the node fetches the provider's keys in the background
 		r := client.Get("/api/v1/tenants", testkit.Bearer(as["viewer"]))

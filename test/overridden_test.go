@@ -11,6 +11,8 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/issuers"
 )
 
 const overriddenConfig = `
@@ -29,20 +31,20 @@ func TestWhatIsOverriddenSaysSo(t *testing.T) {
 	t.Parallel()
 	app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer app.Close()
-	tokens := newIssuer(t)
+	tokens := issuers.Start(t)
 	vars := map[string]any{"Upstream": app.URL, "Issuer": tokens.URL(), "Tier": "premium"}
 	g := testkit.StartGateway(t, overriddenConfig, vars)
 	says := func(command, want string, wanted bool) {
 		t.Helper()
 		testkit.Eventually(t, testkit.Timeout, func() error {
-			if out, _ := sluice(t, append(strings.Fields(command), "-c", g.Config)...); strings.Contains(out, want) != wanted {
+			if out, _ := cli.Combined(t, append(strings.Fields(command), "-c", g.Config)...); strings.Contains(out, want) != wanted {
 				return fmt.Errorf("sluice %s: %q is wanted: %v\n%s", command, want, wanted, out)
 			}
 			return nil
 		})
 	}
 	says("tenant set org_1 --tier premium --name acme", "premium", true)
-	g.Client(t).Get("/", testkit.Bearer(token(t, tokens, issuer.Claims{Tenant: "org_2", Tier: "premium"}))).Want(http.StatusOK)
+	g.Client(t).Get("/", testkit.Bearer(issuers.Token(t, tokens, issuer.Claims{Tenant: "org_2", Tier: "premium"}))).Want(http.StatusOK)
 
 	vars["Tier"] = "pro"
 	g.WriteConfig(t, overriddenConfig, vars)

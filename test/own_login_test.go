@@ -13,6 +13,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/expect"
 )
 
 // TestOwnLoginOfTheGuideHasOneQuotaOnThreeNodes runs the guide's configuration before its FastAPI service.
@@ -56,7 +57,7 @@ tiers:
 	}
 	s.await("acme", "tenant 10/10")
 	s.await("initech", "tenant 0/4")
-	hasParts(t, s.command("usage", "--by", "tenant", "-o", "csv", "--from", since()), "acme,15,5,0", "globex,15,11,0")
+	expect.Parts(t, s.command("usage", "--by", "tenant", "-o", "csv", "--from", since()), "acme,15,5,0", "globex,15,11,0")
 	s.Nodes[0].Client(t).Get("/api/items", testkit.Header("Cookie", "session=forged")).Want(http.StatusUnauthorized)
 
 	s.command("tenant", "suspend", "acme", "--reason", "unpaid")

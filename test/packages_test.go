@@ -3,10 +3,6 @@
 package test
 
 import (
-	"archive/tar"
-	"encoding/json"
-	"errors"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,29 +11,10 @@ import (
 	"syscall"
 	"testing"
 
-	v1 "github.com/opencontainers/image-spec/specs-go/v1"
-
 	"sluice/internal/testkit"
+	"sluice/test/internal/container"
+	"sluice/test/internal/expect"
 )
-
-// pack installs the binary of the tests into a tree, and packs it as each of files, which has the versions by name. It
-// returns the folder with the files.
-func pack(t *testing.T, files map[string]string) (dir string) {
-	t.Helper()
-	dir = t.TempDir()
-	root, dist := testkit.Root(t), testkit.Build(t, "./test/tools/dist")
-	install := exec.Command(filepath.Join(root, "deploy/install.sh"), testkit.Sluice(t))
-	install.Env = append(os.Environ(), "PREFIX=/usr", "DESTDIR="+dir+"/tree", "SOURCE_DATE_EPOCH=0")
-	if out, err := install.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	for name, version := range files {
-		if out, err := exec.Command(dist, "-source", root, "-version", version, dir+"/tree", filepath.Join(dir, name)).CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-	}
-	return dir
-}
 
 // machine is a root with this machine's programs, in its own namespaces. Nothing in it can change this machine. Its
 // process 1 is a stub of systemd; systemd_test.go tests the unit under the real one.
@@ -55,7 +32,7 @@ func startMachine(t *testing.T, packages string) *machine {
 		Args: allUsers("--mount", "--net", "--pid", "--fork", "--kill-child", script, t.TempDir(), packages),
 	})
 	p.WaitOutput("the stub is running", testkit.Timeout)
-	return &machine{Process: p, t: t, pid: child(t, p.PID())}
+	return &machine{Process: p, t: t, pid: container.Child(t, p.PID())}
 }
 
 const machinePath = "/usr/sbin:/usr/bin"
@@ -63,7 +40,7 @@ const machinePath = "/usr/sbin:/usr/bin"
 // TestTheRootOfPackageTestsIsSeparate checks that the root runs the stub, and shares nothing that it can write to.
 func TestTheRootOfPackageTestsIsSeparate(t *testing.T) {
 	t.Parallel()
-	m := startMachine(t, pack(t, nil))
+	m := startMachine(t, container.Pack(t, nil))
 	if first := m.run("cat", "/proc/1/cmdline"); !strings.Contains(first, "/machine/stubs/systemd") {
 		t.Errorf("process 1 is %q, want the stub", first)
 	}
@@ -88,7 +65,7 @@ func allUsers(args ...string) []string {
 
 func (m *machine) command(args ...string) testkit.Command {
 	enter := []string{"--mount", "--net", "--pid", "--root", "--wd", "/usr/bin/env", "-i", "HOME=/root", "PATH=" + machinePath}
-	return testkit.Command{Path: "nsenter", Args: into(m.pid, append(enter, args...)...)}
+	return testkit.Command{Path: "nsenter", Args: container.Into(m.pid, append(enter, args...)...)}
 }
 
 func (m *machine) try(args ...string) (string, error) {
@@ -110,7 +87,7 @@ func (m *machine) run(args ...string) string {
 // TestDebianPackage installs the package, upgrades it under load, removes and purges it.
 func TestDebianPackage(t *testing.T) {
 	t.Parallel()
-	packages := pack(t, map[string]string{"old.deb": "v1.5.0-rc.1", "new.deb": "v1.5.0", "new.cdx.json": "v1.5.0"})
+	packages := container.Pack(t, map[string]string{"old.deb": "v1.5.0-rc.1", "new.deb": "v1.5.0", "new.cdx.json": "v1.5.0"})
 	m := startMachine(t, packages)
 	testkit.Start(t, m.command("sh", "-ec", `
 		echo 'events {} http { access_log off; server { listen 127.0.0.1:8000; listen 127.0.0.1:8001; return 200 hello; } }' >/run/nginx.conf
@@ -120,12 +97,12 @@ func TestDebianPackage(t *testing.T) {
 		return m.run("curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "http://127.0.0.1:8080/")
 	}
 	m.run("sh", "-ec", "cd / && md5sum --quiet --check /var/lib/dpkg/info/sluice.md5sums")
-	m.Eventually(testkit.Timeout, func() error { return contains(status(), "200") }) // from a service on port 8000
+	m.Eventually(testkit.Timeout, func() error { return expect.Contains(status(), "200") }) // from a service on port 8000
 	m.run("sh", "-ec", `
 		echo PORT=8001 >>/etc/sluice/environment
 		sed -i 's/127.0.0.1:8000/127.0.0.1:${PORT}/; s/requests: 100,/requests: 1000000000,/' /etc/sluice/sluice.yaml
 		systemctl stop sluice; systemctl start sluice`)
-	m.Eventually(testkit.Timeout, func() error { return contains(status(), "200") })
+	m.Eventually(testkit.Timeout, func() error { return expect.Contains(status(), "200") })
 
 	m.run("sluice", "check") // with the variables of the service
 
@@ -135,7 +112,7 @@ func TestDebianPackage(t *testing.T) {
 		t.Errorf("the upgrade says %s", out)
 	}
 	status()
-	if err := syscall.Kill(child(t, load.PID()), syscall.SIGTERM); err != nil {
+	if err := syscall.Kill(container.Child(t, load.PID()), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	load.Wait(testkit.Timeout)
@@ -198,7 +175,7 @@ func checkBillOfMaterials(t *testing.T, path, licenses string) {
 // TestRPMPackage installs and removes the package with rpm, in a root that is Debian otherwise.
 func TestRPMPackage(t *testing.T) {
 	t.Parallel()
-	m := startMachine(t, pack(t, map[string]string{"sluice.rpm": "v1.5.0-3-g0123abc"}))
+	m := startMachine(t, container.Pack(t, map[string]string{"sluice.rpm": "v1.5.0-3-g0123abc"}))
 	m.run("rpm", "--install", "--nodeps", "/run/packages/sluice.rpm")
 	if got, want := m.run("rpm", "--query", "sluice"), "sluice-1.5.0+3.g0123abc-1.x86_64\n"; got != want {
 		t.Errorf("installed %q, want %q", got, want)
@@ -211,47 +188,4 @@ func TestRPMPackage(t *testing.T) {
 	if _, err := m.try("test", "-e", "/usr/bin/sluice"); err == nil {
 		t.Error("the program is left")
 	}
-}
-
-// unpackImage unpacks the only layer of an image into a folder, as a container's root. It returns the image's
-// settings.
-func unpackImage(t *testing.T, image, root string) v1.ImageConfig {
-	t.Helper()
-	f, err := os.Open(image)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	files := make(map[string][]byte)
-	for archive := tar.NewReader(f); ; {
-		h, err := archive.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err == nil {
-			files[h.Name], err = io.ReadAll(archive)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	read := func(name string, v any) {
-		t.Helper()
-		if err := json.Unmarshal(files[name], v); err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-	}
-	blob := func(d v1.Descriptor) string { return "blobs/sha256/" + d.Digest.Encoded() }
-	var index v1.Index
-	var manifest v1.Manifest
-	var config v1.Image
-	read("index.json", &index)
-	read(blob(index.Manifests[0]), &manifest)
-	read(blob(manifest.Config), &config)
-	unpack := exec.Command("tar", "-xz", "-C", root)
-	unpack.Stdin = strings.NewReader(string(files[blob(manifest.Layers[0])]))
-	if out, err := unpack.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return config.Config
 }

@@ -21,6 +21,8 @@ import (
 	"sluice/internal/testkit"
 	"sluice/node/admin/usageapi"
 	"sluice/tenant/store"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/expect"
 )
 
 // planNode is what a node of the cluster needs beside the price list of the manual.
@@ -134,7 +136,7 @@ func (s *shop) ask(m *testkit.Gateway, path string, into any) {
 // command runs a command, and returns its output with single spaces.
 func (s *shop) command(args ...string) string {
 	s.t.Helper()
-	out, errs, code := run(s.t, append(args, "-c", s.Nodes[0].Config)...)
+	out, errs, code := cli.Run(s.t, append(args, "-c", s.Nodes[0].Config)...)
 	if code != 0 {
 		s.t.Fatalf("sluice %s: exit %d: %s%s", strings.Join(args, " "), code, out, errs)
 	}
@@ -187,15 +189,6 @@ func (s *shop) postTo(m *testkit.Gateway, key testkit.Option, path string) *test
 	return m.Client(s.t).Post(path, key, testkit.JSON(map[string]any{"model": "m"}))
 }
 
-func hasParts(t *testing.T, text string, parts ...string) {
-	t.Helper()
-	for _, part := range parts {
-		if !strings.Contains(text, part) {
-			t.Errorf("%q is missing in: %s", part, text)
-		}
-	}
-}
-
 func TestThePriceListOfTheManualOnThreeNodes(t *testing.T) {
 	t.Parallel()
 	prices, commands := priceList(t)
@@ -221,23 +214,23 @@ func (s *shop) budgetThenCreditThenOverage(acme testkit.Option) {
 	t := s.t
 	s.await("acme", "ai 45000/245000", "ai-credits 0/100000", "ai-overage 0/300000")
 	first := s.postTo(s.Nodes[0], acme, "/v1/chat/completions?tokens=1500000").Want(http.StatusOK)
-	hasParts(t, first.Header.Get("RateLimit-Policy"), `"tenant";q=1000;w=3600, "monthly";q=200000;`, `"ai";q=245000;qu="0.0001 USD"`)
+	expect.Parts(t, first.Header.Get("RateLimit-Policy"), `"tenant";q=1000;w=3600, "monthly";q=200000;`, `"ai";q=245000;qu="0.0001 USD"`)
 	s.await("acme", "ai 195000/245000")
 	s.postTo(s.Nodes[0], acme, "/v1/embeddings?tokens=80000000").Want(http.StatusOK)
 	s.await("acme", "ai 245000/245000", "ai-credits 30000/100000", "ai-overage 0/300000")
 
 	onCredit := s.postTo(s.Nodes[0], acme, "/v1/chat/completions?tokens=900000").Want(http.StatusOK)
-	hasParts(t, onCredit.Header.Get("RateLimit"), `"ai-credits";r=`)
+	expect.Parts(t, onCredit.Header.Get("RateLimit"), `"ai-credits";r=`)
 	s.await("acme", "ai-credits 100000/100000", "ai-overage 20000/300000")
 	last := s.postTo(s.Nodes[0], acme, "/v1/chat/completions?tokens=2800000").Want(http.StatusOK)
-	hasParts(t, last.Header.Get("RateLimit"), `"ai-overage";r=`)
+	expect.Parts(t, last.Header.Get("RateLimit"), `"ai-overage";r=`)
 	s.await("acme", "ai 245000/245000", "ai-overage 300000/300000", "tenant 4/1000", "monthly 4/200000")
-	hasParts(t, s.command("explain", last.Header.Get("X-Request-Id")),
+	expect.Parts(t, s.command("explain", last.Header.Get("X-Request-Id")),
 		"the limit ai is used up, so the request counts in its overage", "ai-overage admits", "the month begins on day 17")
 
 	for range s.Nodes {
 		refused := s.post(acme, "/v1/embeddings?tokens=1").Want(http.StatusTooManyRequests)
-		hasParts(t, string(refused.Body), `"tenant":"acme"`)
+		expect.Parts(t, string(refused.Body), `"tenant":"acme"`)
 	}
 	var usage usageapi.TenantLimits
 	s.ask(s.Nodes[0], "/api/v1/tenants/acme/usage", &usage)
@@ -253,10 +246,10 @@ func (s *shop) budgetThenCreditThenOverage(acme testkit.Option) {
 		s.post(acme, "/v1/chat/completions?tokens=100000").Want(http.StatusOK)
 	}
 	s.await("acme", "ai 233000/245000", "ai-overage 300000/300000")
-	hasParts(t, s.command("audit", "--kind", "account", "--id", "acme"), "our retries", "bought in the shop")
-	hasParts(t, s.command("tenant", "usage", "acme"), "ai pro 24.5 USD/month 23.3 USD 1.2 USD", "ai-credits - 10 USD once",
+	expect.Parts(t, s.command("audit", "--kind", "account", "--id", "acme"), "our retries", "bought in the shop")
+	expect.Parts(t, s.command("tenant", "usage", "acme"), "ai pro 24.5 USD/month 23.3 USD 1.2 USD", "ai-credits - 10 USD once",
 		"ai: counts the routes chat, embed; the month begins on day 17; the use is corrected by 0.3 USD")
-	hasParts(t, s.command("usage", "--tenant", "acme", "--from", since(), "-o", "csv"), "cost_USD,credits_ai,overage_ai", ",63,10,30")
+	expect.Parts(t, s.command("usage", "--tenant", "acme", "--from", since(), "-o", "csv"), "cost_USD,credits_ai,overage_ai", ",63,10,30")
 	testkit.Await(t, "the billing system has 30 USD of overage", func() bool { return s.billed.Load() == 3000 })
 }
 
@@ -295,7 +288,7 @@ func (s *shop) aRefusalCostsNothing() {
 	}
 	for range 3 {
 		refused := s.post(initech, "/v1/chat/completions?tokens=1000").Want(http.StatusTooManyRequests)
-		hasParts(s.t, string(refused.Body), `"violated-policies":["tenant"]`)
+		expect.Parts(s.t, string(refused.Body), `"violated-policies":["tenant"]`)
 	}
 	s.await("initech", "tenant 100/100", "monthly 3/1000", "ai 0/5000")
 }
@@ -314,15 +307,15 @@ func (s *shop) anOutageCostsNothing() {
 
 func (s *shop) aLimitIsRaisedResetAndLifted() {
 	s.command("tier", "set", "payg", "--requests", "100")
-	hasParts(s.t, s.command("tier", "set", "payg", "--limit", "paid", "--requests", "0", "--per", "month"), "paid 0/month")
+	expect.Parts(s.t, s.command("tier", "set", "payg", "--limit", "paid", "--requests", "0", "--per", "month"), "paid 0/month")
 	s.command("tenant", "set", "wayne", "--tier", "payg")
 	wayne := s.key("wayne")
 	s.post(wayne, "/items").Want(http.StatusTooManyRequests)
 
 	raise := []string{"tenant", "raise", "wayne", "--for", "1h", "--reason", "trial", "--requests"}
-	_, warning, _ := run(s.t, append(raise, "200", "-c", s.Nodes[0].Config)...)
-	hasParts(s.t, warning, "changes only the limit tenant", "paid")
-	hasParts(s.t, s.command(append(raise, "2", "--limit", "paid")...), "raised paid to 2/month")
+	_, warning, _ := cli.Run(s.t, append(raise, "200", "-c", s.Nodes[0].Config)...)
+	expect.Parts(s.t, warning, "changes only the limit tenant", "paid")
+	expect.Parts(s.t, s.command(append(raise, "2", "--limit", "paid")...), "raised paid to 2/month")
 	s.await("wayne", "tenant 0/200", "paid 0/2")
 	s.post(wayne, "/items").Want(http.StatusOK)
 	s.post(wayne, "/items").Want(http.StatusOK)
@@ -344,7 +337,7 @@ func (s *shop) prepaidUsesOnlyItsCredits() {
 	s.command("tenant", "credit", "create", "stark", "--limit", "ai", "--amount", "50", "--reason", "bought")
 	s.postTo(s.Nodes[0], s.key("stark"), "/v1/chat/completions?tokens=125000").Want(http.StatusOK)
 	s.await("stark", "ai 0/0", "ai-credits 12500/500000")
-	hasParts(s.t, s.command("tenant", "account", "stark"), "48.75 USD ai chat, embed")
+	expect.Parts(s.t, s.command("tenant", "account", "stark"), "48.75 USD ai chat, embed")
 }
 
 // Without Redis, a cluster forgets its counts when all nodes lose their disks together.
@@ -370,15 +363,15 @@ func (s *shop) creditsOutlastTheCluster(acme testkit.Option) {
 func (s *shop) commandsChangeOnlyWhatTheyName() {
 	s.command("tier", "set", "team", "--requests", "900", "--per", "day", "--burst", "5/s", "--notes", "ten seats")
 	s.command("tier", "set", "team", "--limit", "ai", "--budget", "7.50", "--unit", "USD", "--per", "month")
-	hasParts(s.t, s.command("tier", "set", "team", "--limit", "ai", "--overage", "2"),
+	expect.Parts(s.t, s.command("tier", "set", "team", "--limit", "ai", "--overage", "2"),
 		"tenant 900/day, burst 5/s", "ai 7.5 USD/month, overage 2 USD")
-	hasParts(s.t, s.command("tenant", "set", "hooli", "--tier", "team", "--requests", "950"), "950/day, burst 5/s")
-	hasParts(s.t, s.command("tenant", "raise", "hooli", "--requests", "999", "--for", "1h", "--reason", "launch"), "999/day")
-	exported, _, _ := run(s.t, "export", "-c", s.Nodes[0].Config)
-	hasParts(s.t, exported, "ten seats")
+	expect.Parts(s.t, s.command("tenant", "set", "hooli", "--tier", "team", "--requests", "950"), "950/day, burst 5/s")
+	expect.Parts(s.t, s.command("tenant", "raise", "hooli", "--requests", "999", "--for", "1h", "--reason", "launch"), "999/day")
+	exported, _, _ := cli.Run(s.t, "export", "-c", s.Nodes[0].Config)
+	expect.Parts(s.t, exported, "ten seats")
 	file := filepath.Join(s.t.TempDir(), "policies.yaml")
 	if err := os.WriteFile(file, []byte(exported), 0o600); err != nil {
 		s.t.Fatal(err)
 	}
-	hasParts(s.t, s.command("apply", file), "no difference")
+	expect.Parts(s.t, s.command("apply", file), "no difference")
 }

@@ -21,6 +21,7 @@ import (
 	"sluice/internal/testkit/pgtest"
 	"sluice/tenant/auth"
 	"sluice/tenant/store"
+	"sluice/test/internal/issuers"
 )
 
 // TestHundredThousandTenants measures a node with 100,000 tenants and as many API keys: its start, its memory, a page
@@ -102,7 +103,7 @@ func addTenants(t *testing.T, url, driver, source string) {
 	vars := map[string]any{"Name": "gw-1", "Store": url, "Issuer": "http://127.0.0.1:9/", "Upstream": "http://127.0.0.1:9"}
 	testkit.Sluice(t) // builds the binary before the measurement
 	began := time.Now()
-	g := testkit.StartGateway(t, strings.Replace(policyConfig, "  issuers: [{issuer: \"{{.Issuer}}\", audience: "+audience+"}]\n", "", 1), vars)
+	g := testkit.StartGateway(t, strings.Replace(policyConfig, "  issuers: [{issuer: \"{{.Issuer}}\", audience: "+issuers.Audience+"}]\n", "", 1), vars)
 	t.Logf("ready after %v", time.Since(began).Round(10*time.Millisecond))
 	t.Logf("RSS %d MiB", rss(t, g.PID()))
 

@@ -14,6 +14,9 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/expect"
+	"sluice/test/internal/peers"
 )
 
 // TestANodeServesNothingBeforeItsPoliciesAreInForce starts a node whose database works, but takes a second for each page
@@ -40,13 +43,13 @@ func TestANodeServesNothingBeforeItsPoliciesAreInForce(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	m := startManager(t)
-	m.hearsExtensions = true
-	node.Command.Env = []string{"NOTIFY_SOCKET=" + m.path}
+	m := peers.StartServiceManager(t)
+	m.HearsExtensions = true
+	node.Command.Env = []string{"NOTIFY_SOCKET=" + m.Path}
 	loading := map[string]string{"EXTEND_TIMEOUT_USEC": "30000000", "STATUS": "loading policies"}
 	node.Launch()
-	m.wants(loading)
-	says(t, 0, []string{"drained: "}, "drain", "-c", node.Config)
+	m.Wants(loading)
+	cli.Says(t, 0, []string{"drained: "}, "drain", "-c", node.Config)
 	if code := node.Wait(testkit.Timeout); code != 0 || strings.Contains(node.Output(), `"listening"`) {
 		t.Errorf("a node that is stopped while it loads: exit %d: %s", code, node.Output())
 	}
@@ -54,7 +57,7 @@ func TestANodeServesNothingBeforeItsPoliciesAreInForce(t *testing.T) {
 	node.Launch()
 	node.WaitOutput(`(?s)still loading.*still loading`, testkit.Timeout+10*time.Second)
 	admin := testkit.NewClient(t, node.AdminURL)
-	if err := contains(string(admin.Get("/readyz").Want(http.StatusServiceUnavailable).Body), "loading its policies"); err != nil {
+	if err := expect.Contains(string(admin.Get("/readyz").Want(http.StatusServiceUnavailable).Body), "loading its policies"); err != nil {
 		t.Error(err)
 	}
 	admin.Get("/healthz").Want(http.StatusOK)

@@ -25,6 +25,9 @@ import (
 	"sluice/internal/testkit/pgtest"
 	"sluice/node/admin/alertapi"
 	"sluice/tenant/auth"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 // policyToken is the admin token of policyConfig.
@@ -38,7 +41,7 @@ admin: {address: "{{.Admin}}", token: ` + policyToken + `}
 store: {url: "{{.Store}}"}
 auth:
   api_keys: {}
-  issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `}]
+  issuers: [{issuer: "{{.Issuer}}", audience: ` + issuers.Audience + `}]
 tiers: {standard: {requests: 1000, per: 1h}, premium: {requests: 5000, per: 1h}}
 limits: {default_tier: standard}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
@@ -60,10 +63,10 @@ func newPolicyCluster(t *testing.T, url string) *policyCluster {
 	t.Helper()
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "ok") }))
 	t.Cleanup(up.Close)
-	tokens := newIssuer(t)
+	tokens := issuers.Start(t)
 	p := &policyCluster{
 		t:    t,
-		acme: "Bearer " + token(t, tokens, issuer.Claims{Tenant: "acme", TTL: time.Hour}), briefToken: "Bearer " + token(t, tokens, issuer.Claims{Tenant: "brief", TTL: time.Hour}),
+		acme: "Bearer " + issuers.Token(t, tokens, issuer.Claims{Tenant: "acme", TTL: time.Hour}), briefToken: "Bearer " + issuers.Token(t, tokens, issuer.Claims{Tenant: "brief", TTL: time.Hour}),
 	}
 	p.nodes = testkit.StartCluster(t, testkit.ClusterOptions{
 		Nodes: 2, Config: policyConfig, Vars: map[string]any{"Store": url, "Issuer": tokens.URL(), "Upstream": up.URL},
@@ -74,7 +77,7 @@ func newPolicyCluster(t *testing.T, url string) *policyCluster {
 // command runs a command with the configuration of the first node.
 func (p *policyCluster) command(args ...string) string {
 	p.t.Helper()
-	out, errs, code := run(p.t, append(args, "-c", p.nodes[0].Config)...)
+	out, errs, code := cli.Run(p.t, append(args, "-c", p.nodes[0].Config)...)
 	if code != 0 {
 		p.t.Fatalf("sluice %s: exit %d: %s%s", strings.Join(args, " "), code, out, errs)
 	}
@@ -120,7 +123,7 @@ func (p *policyCluster) alertRule(name, condition, source string) {
 	p.t.Helper()
 	for _, n := range p.nodes {
 		testkit.Eventually(p.t, testkit.Timeout, func() error {
-			out, code := sluice(p.t, "alerts", "rules", "-o", "json", "-c", n.Config)
+			out, code := cli.Combined(p.t, "alerts", "rules", "-o", "json", "-c", n.Config)
 			var rules []alertapi.Rule
 			if err := json.Unmarshal([]byte(out), &rules); err != nil || code != 0 {
 				return fmt.Errorf("exit %d: %s", code, out)
@@ -184,7 +187,7 @@ func changePolicies(t *testing.T, p *policyCluster) {
 	var key struct{ ID, Key string }
 	create := func(args ...string) {
 		t.Helper()
-		stdout, stderr, code := run(t, append(args, "-o", "json", "-c", p.nodes[0].Config)...)
+		stdout, stderr, code := cli.Run(t, append(args, "-o", "json", "-c", p.nodes[0].Config)...)
 		if code != 0 || json.Unmarshal([]byte(stdout), &key) != nil || key.Key == "" {
 			t.Fatalf("exit %d: %s%s", code, stdout, stderr)
 		}
@@ -236,17 +239,17 @@ func changePolicies(t *testing.T, p *policyCluster) {
 	if err := os.WriteFile(file, []byte(strings.Replace(out, "requests: 6000", "requests: 6500", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if diff, code := sluice(t, "apply", "--dry-run", file, "-c", p.nodes[0].Config); code != 1 || !strings.Contains(diff, "-   requests: 6000\n+   requests: 6500") {
+	if diff, code := cli.Combined(t, "apply", "--dry-run", file, "-c", p.nodes[0].Config); code != 1 || !strings.Contains(diff, "-   requests: 6000\n+   requests: 6500") {
 		t.Errorf("dry run: exit %d: %s", code, diff)
 	}
 	// A script tells a difference from an error by the standard output.
-	changes, _, code := run(t, "config", "apply", "-f", file, "--dry-run", "-o", "json", "-c", p.nodes[0].Config)
+	changes, _, code := cli.Run(t, "config", "apply", "-f", file, "--dry-run", "-o", "json", "-c", p.nodes[0].Config)
 	if code != 1 || !strings.Contains(changes, `"changes"`) {
 		t.Errorf("dry run with JSON: exit %d: %s", code, changes)
 	}
 	invalid := filepath.Join(t.TempDir(), "invalid.yaml")
-	replace(t, invalid, []byte("tenants: {acme: {tier: absent}}"))
-	changes, _, code = run(t, "config", "apply", "-f", invalid, "--dry-run", "-o", "json", "-c", p.nodes[0].Config)
+	gateways.ReplaceFile(t, invalid, []byte("tenants: {acme: {tier: absent}}"))
+	changes, _, code = cli.Run(t, "config", "apply", "-f", invalid, "--dry-run", "-o", "json", "-c", p.nodes[0].Config)
 	if code != 1 || changes != "" {
 		t.Errorf("dry run with JSON and an error: exit %d: %s", code, changes)
 	}
@@ -305,11 +308,11 @@ func (p *policyCluster) inEveryForm(key string) {
 			p.t.Errorf("%s: no column %s or no %s:\n%s", c.command, c.column, c.want, table)
 		}
 		var asJSON, asYAML any
-		text, _, code := run(p.t, append(args, "-o", "json", "-c", p.nodes[0].Config)...)
+		text, _, code := cli.Run(p.t, append(args, "-o", "json", "-c", p.nodes[0].Config)...)
 		if err := json.Unmarshal([]byte(text), &asJSON); err != nil || code != 0 || !strings.Contains(text, c.want) {
 			p.t.Errorf("%s -o json: exit %d, %v: %s", c.command, code, err, text)
 		}
-		text, _, code = run(p.t, append(args, "-o", "yaml", "-c", p.nodes[0].Config)...)
+		text, _, code = cli.Run(p.t, append(args, "-o", "yaml", "-c", p.nodes[0].Config)...)
 		if err := yaml.Unmarshal([]byte(text), &asYAML); err != nil || code != 0 || !strings.Contains(text, c.want) {
 			p.t.Errorf("%s -o yaml: exit %d, %v: %s", c.command, code, err, text)
 		}
@@ -317,7 +320,7 @@ func (p *policyCluster) inEveryForm(key string) {
 			p.t.Errorf("%s: JSON has %s, YAML %s", c.command, want, got)
 		}
 	}
-	if out, code := sluice(p.t, "tenant", "list", "-o", "xml", "-c", p.nodes[0].Config); code != 2 || !strings.Contains(out, "table, json, yaml") {
+	if out, code := cli.Combined(p.t, "tenant", "list", "-o", "xml", "-c", p.nodes[0].Config); code != 2 || !strings.Contains(out, "table, json, yaml") {
 		p.t.Errorf("-o xml: exit %d: %s", code, out)
 	}
 }
@@ -356,7 +359,7 @@ func TestABypassHoldsWithoutTheDatabase(t *testing.T) {
 	if body := string(m.Body); !strings.Contains(body, `sluice_emergency_active{kind="bypass"} 1`) || !strings.Contains(body, `sluice_store_up{engine="postgres"} 0`) {
 		t.Errorf("metrics: %s", body)
 	}
-	if out, code := sluice(t, "tenant", "set", "acme", "--tier", "premium", "-c", p.nodes[0].Config); code != 1 || !strings.Contains(out, "database does not answer") {
+	if out, code := cli.Combined(t, "tenant", "set", "acme", "--tier", "premium", "-c", p.nodes[0].Config); code != 1 || !strings.Contains(out, "database does not answer") {
 		t.Errorf("exit %d: %s", code, out)
 	}
 	// The node has never read the database, so an empty list would be wrong.
@@ -411,7 +414,7 @@ func TestADatabaseOutageFailsNoRequest(t *testing.T) {
 		}
 		return nil
 	})
-	if out, code := sluice(t, "tenant", "set", "acme", "--requests", "5", "-c", p.nodes[0].Config); code != 1 || !strings.Contains(out, "database does not answer") {
+	if out, code := cli.Combined(t, "tenant", "set", "acme", "--requests", "5", "-c", p.nodes[0].Config); code != 1 || !strings.Contains(out, "database does not answer") {
 		t.Errorf("a change: exit %d: %s", code, out)
 	}
 	if out := p.command("tenant", "list"); !strings.Contains(out, "1000000") {
@@ -428,7 +431,7 @@ func TestADatabaseOutageFailsNoRequest(t *testing.T) {
 	}
 	db.Run()
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		if out, code := sluice(t, "tenant", "set", "acme", "--requests", "2000000", "-c", p.nodes[0].Config); code != 0 {
+		if out, code := cli.Combined(t, "tenant", "set", "acme", "--requests", "2000000", "-c", p.nodes[0].Config); code != 0 {
 			return fmt.Errorf("exit %d: %s", code, out)
 		}
 		return nil

@@ -11,6 +11,7 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/cli"
 )
 
 const idleValidationConfig = `
@@ -36,13 +37,13 @@ func TestIdleProtectionShowsInStatusTheUIAndAnAlert(t *testing.T) {
 	t.Cleanup(shop.Close)
 	g := testkit.StartGateway(t, idleValidationConfig, map[string]any{"Upstream": shop.URL})
 	says := func(text string, args ...string) bool {
-		out, _ := sluice(t, append(args, "-c", g.Config)...)
+		out, _ := cli.Combined(t, append(args, "-c", g.Config)...)
 		return strings.Contains(out, text)
 	}
 	g.Client(t).Get("/a").Want(404)
 	testkit.Await(t, "the reason in status", func() bool { return says("answers with status 404", "status") })
 	testkit.Await(t, "the alert", func() bool { return says("the component validation does not work", "alerts", "list") })
-	link, _ := sluice(t, "ui", "-c", g.Config)
+	link, _ := cli.Combined(t, "ui", "-c", g.Config)
 	browser.Open(t, strings.TrimSpace(link)).Sees("validation on gw-1", "requests are not validated")
 
 	documented.Store(true)

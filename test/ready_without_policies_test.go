@@ -12,6 +12,8 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/issuers"
 )
 
 const newTaskConfig = `
@@ -20,7 +22,7 @@ listeners: [{address: "{{.Listen}}"}]
 admin: {address: "{{.Admin}}", token: ` + policyToken + `}
 store: {url: "{{.Store}}"}
 {{if .Peers}}cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}{{end}}
-auth: {issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `}]}
+auth: {issuers: [{issuer: "{{.Issuer}}", audience: ` + issuers.Audience + `}]}
 waf: {mode: off}
 routes: [{path: /, respond: ok, auth: required}]
 `
@@ -28,10 +30,10 @@ routes: [{path: /, respond: ok, auth: required}]
 // newTasks prepares nodes with empty disks. It also returns a token of the tenant acme.
 func newTasks(t *testing.T, nodes int, url string) (*testkit.Cluster, testkit.Option) {
 	t.Helper()
-	tokens := newIssuer(t)
+	tokens := issuers.Start(t)
 	vars := map[string]any{"Store": url, "Issuer": tokens.URL()}
 	return testkit.NewCluster(t, testkit.ClusterOptions{Nodes: nodes, Config: newTaskConfig, Vars: vars}),
-		testkit.Bearer(token(t, tokens, issuer.Claims{Tenant: "acme"}))
+		testkit.Bearer(issuers.Token(t, tokens, issuer.Claims{Tenant: "acme"}))
 }
 
 func wantUnreadyForPolicies(t *testing.T, g *testkit.Gateway, cause string) {
@@ -74,7 +76,7 @@ func TestANodeThatAloneCannotReachTheDatabaseIsUnready(t *testing.T) {
 	tasks, acme := newTasks(t, 2, db.URL)
 	old, fresh := tasks.Nodes[0], tasks.Nodes[1]
 	old.Start()
-	says(t, 0, nil, "tenant", "suspend", "acme", "--reason", "unpaid", "-c", old.Config)
+	cli.Says(t, 0, nil, "tenant", "suspend", "acme", "--reason", "unpaid", "-c", old.Config)
 	way := testkit.FreeAddr(t)
 	fresh.Vars["Store"] = strings.Replace(db.URL, db.Addr(), way, 1)
 	fresh.Launch()

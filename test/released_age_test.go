@@ -11,15 +11,17 @@ import (
 	"regexp"
 	"testing"
 	"time"
+
+	"sluice/internal/testkit"
 )
 
-// copyReleasedData copies the folder of a release from testdata/released, and changes the times in the copy at which
+// copyReleasedData copies the folder of a release from test/testdata, and changes the times in the copy at which
 // quotas, credits and corrections would end. It overwrites bytes in place, so that the formats remain those of the
 // release, and the result does not depend on the date.
 func copyReleasedData(t *testing.T, commit string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/released/"+commit)); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join(testkit.Root(t), "test/testdata/released", commit))); err != nil {
 		t.Fatal(err)
 	}
 	// A lease file says when and in which boot of the machine it was begun. It now says: just before this boot.

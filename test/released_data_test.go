@@ -4,7 +4,6 @@ package test
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -16,13 +15,16 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/peers"
+	"sluice/test/internal/releases"
 )
 
 // TestReleasedDataIsRead starts this version with the data folder and the configuration of the first release. make.sh
 // beside the folder wrote it. KEY has an API key, and ANSWERS.json the answers of that version's admin API.
 func TestReleasedDataIsRead(t *testing.T) {
 	t.Parallel()
-	dir := copyReleasedData(t, releases[v01])
+	dir := copyReleasedData(t, releases.All[releases.V01])
 	recordedEnd := time.Date(2027, 3, 20, 8, 22, 36, 0, time.UTC)
 	prolongBan(t, dir, recordedEnd, recordedEnd.AddDate(70, 0, 0))
 	read := func(name string) string {
@@ -34,7 +36,7 @@ func TestReleasedDataIsRead(t *testing.T) {
 	}
 	// This comes before the gateway starts, because the gateway removes old lines.
 	for _, log := range []string{"access", "security"} {
-		out, code := sluice(t, "logs", log, "--file", filepath.Join(dir, "data", log+".log"), "--request-id", "fixture-7")
+		out, code := cli.Combined(t, "logs", log, "--file", filepath.Join(dir, "data", log+".log"), "--request-id", "fixture-7")
 		if code != 0 || !strings.Contains(out, "fixture-7") {
 			t.Errorf("logs %s: exit %d: %s", log, code, out)
 		}
@@ -59,7 +61,7 @@ func TestReleasedDataIsRead(t *testing.T) {
 		`http://127.0.0.1:8000`, up.URL,
 	).Replace(read("sluice.yaml")), map[string]any{"Dir": dir})
 
-	if out, _, code := run(t, "export", "-c", g.Config); code != 0 || out != read("EXPORT.yaml") {
+	if out, _, code := cli.Run(t, "export", "-c", g.Config); code != 0 || out != read("EXPORT.yaml") {
 		t.Errorf("export: exit %d, %s\nwant %s", code, out, read("EXPORT.yaml"))
 	}
 	var recorded map[string]any
@@ -67,8 +69,8 @@ func TestReleasedDataIsRead(t *testing.T) {
 	if err := json.Unmarshal([]byte(answers), &recorded); err != nil || len(recorded) < 5 {
 		t.Fatalf("%d recorded answers, %v", len(recorded), err)
 	}
-	expected := readCollections(t, g, "fixture-token-fixture-token-fixture", slices.Collect(maps.Keys(recorded))...)
-	wantAll(t, recorded, expected)
+	expected := releases.ReadCollections(t, g, "fixture-token-fixture-token-fixture", slices.Collect(maps.Keys(recorded))...)
+	releases.WantAll(t, recorded, expected)
 
 	// The ban and the used part of a yearly quota last until their end.
 	client, key := g.Client(t), testkit.Header("X-API-Key", strings.TrimSpace(read("KEY")))
@@ -108,7 +110,7 @@ func TestReleasedDataIsRead(t *testing.T) {
 // TestReleasedPlansAreRead starts this version with data folders that have usage, a plan, a credit and a correction.
 func TestReleasedPlansAreRead(t *testing.T) {
 	t.Parallel()
-	for _, commit := range releases[v04:] {
+	for _, commit := range releases.All[releases.V04:] {
 		t.Run(commit, func(t *testing.T) { readReleasedPlans(t, commit) })
 	}
 }
@@ -123,21 +125,21 @@ func readReleasedPlans(t *testing.T, commit string) {
 		return string(text)
 	}
 	g := testkit.StartGateway(t, strings.NewReplacer(
-		"127.0.0.1:8080", "{{.Listen}}", "127.0.0.1:9090", "{{.Admin}}", "http://127.0.0.1:8000", everything(t).URL,
+		"127.0.0.1:8080", "{{.Listen}}", "127.0.0.1:9090", "{{.Admin}}", "http://127.0.0.1:8000", peers.StartEverything(t).URL,
 		"usage: {", "usage: {keep_days: 36500d, ",
 	).Replace(read("sluice.yaml")), map[string]any{"Dir": dir})
 
-	if out, _, _ := run(t, "tenant", "account", "initech", "-c", g.Config); !strings.Contains(out, "order-4711") {
+	if out, _, _ := cli.Run(t, "tenant", "account", "initech", "-c", g.Config); !strings.Contains(out, "order-4711") {
 		t.Errorf("the credit is lost: %s", out)
 	}
-	out, _, _ := run(t, "tenant", "usage", "initech", "-o", "json", "-c", g.Config)
+	out, _, _ := cli.Run(t, "tenant", "usage", "initech", "-o", "json", "-c", g.Config)
 	if got, want := yearlyUse(t, out), yearlyUse(t, read("PLAN.json")); len(want) != 3 || !maps.Equal(got, want) {
 		t.Errorf("the yearly limit and its reserves have used %v, want %v", got, want)
 	}
 	for file, command := range map[string]string{
 		"EXPORT.yaml": "export", "USAGE.csv": "usage --from 2026-01-01 --to 2027-01-01 --by day,tenant,route -o csv",
 	} {
-		if out, _, code := run(t, append(strings.Fields(command), "-c", g.Config)...); code != 0 || out != read(file) {
+		if out, _, code := cli.Run(t, append(strings.Fields(command), "-c", g.Config)...); code != 0 || out != read(file) {
 			t.Errorf("%s: exit %d, %s\nwant %s", command, code, out, read(file))
 		}
 	}
@@ -165,55 +167,4 @@ func yearlyUse(t *testing.T, text string) map[string]int64 {
 		}
 	}
 	return used
-}
-
-// readCollections returns the admin API's answer to GET for each collection.
-func readCollections(t *testing.T, g *testkit.Gateway, token string, collections ...string) map[string]any {
-	t.Helper()
-	client, itemsOf := testkit.NewClient(t, g.AdminURL), map[string]any{}
-	for _, name := range collections {
-		var answer any
-		client.Get("/api/v1/"+name, testkit.Bearer(token), testkit.Header("Connection", "close")).Want(200).JSON(&answer)
-		itemsOf[name] = answer
-	}
-	return itemsOf
-}
-
-// wantAll fails the test for each value of the earlier version that the later one lacks. Additional values are
-// allowed.
-func wantAll(t *testing.T, earlier, later map[string]any) {
-	t.Helper()
-	for name, want := range earlier {
-		if lost := lost(name, want, later[name]); lost != "" {
-			t.Errorf("lost: %s", lost)
-		}
-	}
-}
-
-// lost describes the first member or element of want that got lacks. It returns "" if there is none.
-func lost(at string, want, got any) string {
-	switch want := want.(type) {
-	case map[string]any:
-		got, _ := got.(map[string]any)
-		for name, v := range want {
-			if name == "hits" || name == "last_used" {
-				continue // they change
-			}
-			if lost := lost(at+"."+name, v, got[name]); lost != "" {
-				return lost
-			}
-		}
-	case []any:
-		got, _ := got.([]any)
-		for i, v := range want {
-			if !slices.ContainsFunc(got, func(g any) bool { return lost(at, v, g) == "" }) {
-				return fmt.Sprintf("%s[%d]: %v", at, i, v)
-			}
-		}
-	default:
-		if want != got {
-			return fmt.Sprintf("%s: %v, now %v", at, want, got)
-		}
-	}
-	return ""
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/releases"
 )
 
 // correction is a wrong result of some releases. Only a correction may make this version differ from a release.
@@ -31,7 +32,7 @@ type difference struct {
 // keptOthers reports whether this version has changed the settings of no tenant but the one in the step.
 func (d *difference) keptOthers() bool {
 	for id, settings := range d.before.tenants() {
-		if id != d.step.tenant && lost(id, settings, d.changed.tenants()[id]) != "" {
+		if id != d.step.tenant && releases.Lost(id, settings, d.changed.tenants()[id]) != "" {
 			return false
 		}
 	}
@@ -54,7 +55,7 @@ func (d *difference) isValidID() bool { return !strings.Contains(d.step.tenant, 
 
 var corrections = []correction{
 	{
-		releases: []int{v04}, changelog: "Commands no longer take an id for a name",
+		releases: []int{releases.V04}, changelog: "Commands no longer take an id for a name",
 		wrong: "A new id selected the tenant that had it as its name.",
 		explains: func(d *difference) bool {
 			takesNames := d.step.urgent || d.step.reads
@@ -62,38 +63,38 @@ var corrections = []correction{
 		},
 	},
 	{
-		releases: []int{v04}, changelog: "Keys, clients and domains are given to an id",
+		releases: []int{releases.V04}, changelog: "Keys, clients and domains are given to an id",
 		wrong:    "A name, which a customer can choose, got another tenant's key or client.",
 		explains: func(d *difference) bool { return d.isName && !d.isValidID() && d.step.grants && !d.now.ok() },
 	},
 	{
-		releases: []int{v04}, changelog: "An unknown id is a new tenant",
+		releases: []int{releases.V04}, changelog: "An unknown id is a new tenant",
 		wrong: "A step for a tenant before its first request failed, unlike in earlier releases.",
 		explains: func(d *difference) bool {
 			return !d.known && !d.isName && !d.then.ok() && d.now.ok() && (d.keptOthers() || d.step.has("--prune"))
 		},
 	},
 	{
-		releases: []int{v04}, changelog: "placeholders are not imported as keys",
+		releases: []int{releases.V04}, changelog: "placeholders are not imported as keys",
 		wrong:    "NULL became a key.",
 		explains: func(d *difference) bool { return d.step.has(`"NULL"`) && !d.now.ok() },
 	},
 	{
-		releases: []int{v04}, changelog: "A fixed cost is not added to a measured one",
+		releases: []int{releases.V04}, changelog: "A fixed cost is not added to a measured one",
 		wrong: "The reported cost was more than the budget had counted.",
 		explains: func(d *difference) bool {
 			return d.step.text == meteredRequests && d.now.json == d.now.sentCost
 		},
 	},
 	{
-		releases: []int{v01, v02, v03, v04}, changelog: "`apply` keeps a suspension",
+		releases: []int{releases.V01, releases.V02, releases.V03, releases.V04}, changelog: "`apply` keeps a suspension",
 		wrong: "An unchanged file resumed a suspended tenant, ended its raise, and removed its billing id.",
 		explains: func(d *difference) bool {
 			return d.step.has("apply") && d.now.ok() && strings.Contains(d.now.messages, "kept")
 		},
 	},
 	{
-		releases: []int{v01, v02, v03, v04}, changelog: "a suspension outlives a deletion",
+		releases: []int{releases.V01, releases.V02, releases.V03, releases.V04}, changelog: "a suspension outlives a deletion",
 		wrong: "Deleting a suspended tenant let its tokens back in.",
 		explains: func(d *difference) bool {
 			deletes := d.step.has("tenant delete") || d.step.has("DELETE tenants/")
@@ -101,19 +102,19 @@ var corrections = []correction{
 		},
 	},
 	{
-		releases: []int{v01, v02, v03, v04}, changelog: "A raise never lowers a limit",
+		releases: []int{releases.V01, releases.V02, releases.V03, releases.V04}, changelog: "A raise never lowers a limit",
 		wrong:    "A raise locked a tenant out.",
 		explains: func(d *difference) bool { return d.now.ok() && strings.Contains(d.now.messages, "never lowers") },
 	},
 	{
-		releases: []int{v01, v02, v03}, changelog: "a command keeps the window",
+		releases: []int{releases.V01, releases.V02, releases.V03}, changelog: "a command keeps the window",
 		wrong: "A new number turned a monthly limit into an hourly one, and removed its burst.",
 		explains: func(d *difference) bool {
 			return d.step.has("tenant ") && d.step.has("--requests") && !d.step.has("--per") && d.then.ok() && d.now.ok()
 		},
 	},
 	{
-		releases: []int{v01, v02, v03}, changelog: "still take names",
+		releases: []int{releases.V01, releases.V02, releases.V03}, changelog: "still take names",
 		wrong: "A name found nothing, or a suspension or a ban by name had no effect.",
 		explains: func(d *difference) bool {
 			takesNames := d.step.urgent || d.step.reads || (!d.isValidID() && (!d.step.grants || !d.now.ok()))
@@ -121,7 +122,7 @@ var corrections = []correction{
 		},
 	},
 	{
-		releases: []int{v01, v02, v03}, changelog: "`apply --prune` changes nothing",
+		releases: []int{releases.V01, releases.V02, releases.V03}, changelog: "`apply --prune` changes nothing",
 		wrong: "A file with a tenant's name in place of its id deleted that tenant.",
 		explains: func(d *difference) bool {
 			return d.isName && !d.known && d.step.has("--prune") && !d.now.ok() && d.keptOthers()

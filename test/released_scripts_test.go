@@ -19,13 +19,14 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/test/internal/releases"
 )
 
 // TestReleasedScriptsKeepWorking plays generated scripts with a release and with this version. Exit codes, statuses,
 // JSON and the state after each step must be the same, but for added members and the listed corrections.
 func TestReleasedScriptsKeepWorking(t *testing.T) {
 	t.Parallel()
-	commits := long.Size([]string{testkit.LastRelease}, releases)
+	commits := long.Size([]string{testkit.LastRelease}, releases.All)
 	for _, commit := range commits {
 		testkit.Released(t, commit)
 	}
@@ -33,7 +34,7 @@ func TestReleasedScriptsKeepWorking(t *testing.T) {
 	for seed := range long.Seeds(t, long.Plan{First: 1, Count: 6, Share: 0.6}) {
 		commit := commits[seed%uint64(len(commits))]
 		t.Run(fmt.Sprintf("%s,seed=%d", commit, seed), func(t *testing.T) {
-			compareScript(t, slices.Index(releases, commit), seed, tally)
+			compareScript(t, slices.Index(releases.All, commit), seed, tally)
 		})
 	}
 	for _, what := range slices.Sorted(maps.Keys(tally)) {
@@ -43,7 +44,7 @@ func TestReleasedScriptsKeepWorking(t *testing.T) {
 
 // compareScript plays one script until the states of the two gateways differ, and counts its steps by their result.
 func compareScript(t *testing.T, release int, seed uint64, tally map[string]int) {
-	then := startScripted(t, testkit.Released(t, releases[release]), release)
+	then := startScripted(t, testkit.Released(t, releases.All[release]), release)
 	now := startScripted(t, testkit.Sluice(t), release)
 	before := now.state()
 	var played []string
@@ -103,7 +104,7 @@ func startScripted(t *testing.T, binary string, release int) *scripted {
 		w.Header().Set("X-Cost", fmt.Sprint(costOfRequest))
 	}))
 	t.Cleanup(up.Close)
-	vars := map[string]any{"Upstream": up.URL, "Calendar": release >= v02, "Costs": release >= v03}
+	vars := map[string]any{"Upstream": up.URL, "Calendar": release >= releases.V02, "Costs": release >= releases.V03}
 	g := testkit.StartGatewayWith(t, testkit.Command{Path: binary}, scriptConfig, vars)
 	s := &scripted{Gateway: g, t: t, binary: binary}
 	for _, id := range slices.Sorted(maps.Keys(scriptTenants)) {
@@ -138,7 +139,7 @@ func (r scriptResult) differs(now scriptResult) string {
 	if r.json == nil {
 		return ""
 	}
-	return lost("result", r.json, now.json)
+	return releases.Lost("result", r.json, now.json)
 }
 
 func (s *scripted) play(step scriptStep) (r scriptResult) {
@@ -275,7 +276,7 @@ func (s scriptState) differs(now scriptState) string {
 	for name, value := range now {
 		list, isList := value.([]any)
 		if !isList {
-			if added := lost("in this version's "+name, value, s[name]); added != "" {
+			if added := releases.Lost("in this version's "+name, value, s[name]); added != "" {
 				return added
 			}
 		} else if was := len(s[name].([]any)); was != len(list) {
@@ -285,5 +286,5 @@ func (s scriptState) differs(now scriptState) string {
 	if !slices.Equal(slices.Sorted(maps.Keys(s.tenants())), slices.Sorted(maps.Keys(now.tenants()))) {
 		return "other tenants have settings"
 	}
-	return lost("state", map[string]any(s), map[string]any(now))
+	return releases.Lost("state", map[string]any(s), map[string]any(now))
 }

@@ -8,39 +8,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"testing"
 
-	"sluice/internal/testkit"
-	"sluice/internal/testkit/long"
+	"sluice/test/internal/releases"
 )
-
-// releases are the commits of all released versions, the oldest first.
-var releases = []string{"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", "b64c779", testkit.LastRelease}
-
-// Indexes of releases.
-const (
-	v01 = iota
-	v02
-	v03
-	v04
-	v05
-	v06
-)
-
-// besideReleases runs a test of two versions with the binary of the last release. A long run also uses the release
-// before that one, and an older release: the one that differs most in what the test is about.
-func besideReleases(t *testing.T, older int, test func(t *testing.T, release int, binary string)) {
-	list := []int{len(releases) - 1}
-	if long.On() {
-		list = append(list, len(releases)-2, older)
-	}
-	for _, release := range slices.Compact(list) {
-		t.Run(releases[release], func(t *testing.T) {
-			t.Parallel()
-			test(t, release, testkit.Released(t, releases[release]))
-		})
-	}
-}
 
 // scriptLine is a line that a script may have. In its text, WHO stands for a tenant and N for a number. It is a command,
 // a call of the admin API with its body, or apply with its file.
@@ -56,12 +26,12 @@ type scriptLine struct {
 var scriptLines = []scriptLine{
 	{text: "tenant set WHO --notes n", optional: []string{"--tier premium", "--requests N", "--dry-run"}},
 	{text: "tenant set WHO --requests N", optional: []string{"--per 1m"}},
-	{text: "tenant set WHO --tier monthly", since: v02},
-	{text: "tenant set WHO --billing-id cus_N", since: v03},
-	{text: "tenant set WHO --add-client cN", since: v04, grants: true, optional: []string{"--create"}},
+	{text: "tenant set WHO --tier monthly", since: releases.V02},
+	{text: "tenant set WHO --billing-id cus_N", since: releases.V03},
+	{text: "tenant set WHO --add-client cN", since: releases.V04, grants: true, optional: []string{"--create"}},
 	{text: "tenant raise WHO --requests N --for 2h --reason r", optional: []string{"--per 1h"}},
 	{text: "tenant suspend WHO --reason r", urgent: true},
-	{text: "tenant suspend WHO --reason r --create", since: v04},
+	{text: "tenant suspend WHO --reason r --create", since: releases.V04},
 	{text: "tenant resume WHO", urgent: true},
 	{text: "tenant delete WHO"},
 	{text: "tenant get WHO", reads: true},
@@ -73,7 +43,7 @@ var scriptLines = []scriptLine{
 	{text: "ban add tenant=WHO --for 1h --reason r", urgent: true},
 	{text: "allow add tenant=WHO --for 1h --reason r"},
 	{text: "bypass on --tenant WHO --for 1h --reason r"},
-	{text: "session end --tenant WHO --reason r", since: v03, urgent: true},
+	{text: "session end --tenant WHO --reason r", since: releases.V03, urgent: true},
 	{text: `apply tenants: {"WHO": {notes: nN}}`},
 	{text: `apply tenants: {"WHO": {limit: {requests: N}}}`, optional: []string{"--prune"}},
 	{text: `PUT tenants/WHO {"notes": "nN"}`},
@@ -84,8 +54,8 @@ var scriptLines = []scriptLine{
 	{text: `GET keys?tenant=WHO`},
 	{text: `POST tenants/WHO/suspend {"reason": "r"}`, urgent: true},
 	{text: `POST keys {"tenant": "WHO", "name": "kN"}`, grants: true},
-	{text: `POST keys {"tenant": "org_1", "name": "kN", "key": "NULL"}`, since: v04},
-	{text: meteredRequests, since: v03},
+	{text: `POST keys {"tenant": "org_1", "name": "kN", "key": "NULL"}`, since: releases.V04},
+	{text: meteredRequests, since: releases.V03},
 }
 
 // meteredRequests is a line that sends requests with a measured cost, and reads the usage report.

@@ -17,6 +17,12 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
 	"sluice/limiter/redis/redistest"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/drill"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
+	"sluice/test/internal/releases"
 )
 
 const releasedConfig = `
@@ -59,7 +65,7 @@ var policyCollections = []string{"tiers", "tenants", "keys", "bans", "allowances
 // stay.
 func TestUpgradeFromTheReleasedVersion(t *testing.T) {
 	t.Parallel()
-	besideReleases(t, v01, upgradeFrom)
+	releases.Beside(t, releases.V01, upgradeFrom)
 }
 
 func upgradeFrom(t *testing.T, _ int, old string) {
@@ -73,7 +79,7 @@ func upgradeFrom(t *testing.T, _ int, old string) {
 			}
 			binary := filepath.Join(t.TempDir(), "sluice")
 			testkit.CopyProgram(t, old, binary)
-			up := everything(t)
+			up := peers.StartEverything(t)
 			vars := map[string]any{"Upstream": up.URL, "More": more}
 			g := testkit.StartGatewayWith(t, testkit.Command{Path: binary}, releasedConfig, vars)
 			token := "released-token-released-token-released"
@@ -99,7 +105,7 @@ func upgradeFrom(t *testing.T, _ int, old string) {
 			calm.older.Store(true)
 			greedy := releasedClient{addr: g.URL, key: key("small")}
 			testkit.Await(t, "the keys are known", func() bool { return calm.ask(t) == 200 && greedy.ask(t) == 200 })
-			before := readCollections(t, g, token, policyCollections...)
+			before := releases.ReadCollections(t, g, token, policyCollections...)
 
 			// One client stays far below its quota, and the other uses it up.
 			var stop atomic.Bool
@@ -125,10 +131,10 @@ func upgradeFrom(t *testing.T, _ int, old string) {
 				if version == old { // refuses requests until Redis has answered
 					calm.older.Store(true)
 				}
-				upgrade(t, g)
+				gateways.Upgrade(t, g)
 				calm.older.Store(version == old)
-				awaitOne(t, g) // the first release closes a connection that its admin listener accepts while it ends
-				wantAll(t, before, readCollections(t, g, token, policyCollections...))
+				gateways.AwaitOneProcess(t, g) // the first release closes a connection that its admin listener accepts while it ends
+				releases.WantAll(t, before, releases.ReadCollections(t, g, token, policyCollections...))
 				if t.Failed() {
 					t.Fatalf("upgrade %d", i+1)
 				}
@@ -147,7 +153,7 @@ func upgradeFrom(t *testing.T, _ int, old string) {
 				g.Stop()
 				testkit.CopyProgram(t, version, binary)
 				g.Start()
-				wantAll(t, before, readCollections(t, g, token, policyCollections...))
+				releases.WantAll(t, before, releases.ReadCollections(t, g, token, policyCollections...))
 				testkit.Await(t, fmt.Sprintf("admitted after restart %d", i+1), func() bool { return calm.ask(t) == http.StatusOK })
 				greedy.ask(t)
 			}
@@ -194,7 +200,7 @@ func (c *releasedClient) ask(t *testing.T) (status int) {
 // both versions share quotas for a while.
 func TestUpgradeOfAClusterFromTheReleasedVersion(t *testing.T) {
 	t.Parallel()
-	besideReleases(t, v01, upgradeAClusterFrom)
+	releases.Beside(t, releases.V01, upgradeAClusterFrom)
 }
 
 func upgradeAClusterFrom(t *testing.T, _ int, released string) {
@@ -203,20 +209,23 @@ func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 			t.Parallel()
 			binary := filepath.Join(t.TempDir(), "sluice")
 			testkit.CopyProgram(t, released, binary)
-			o := testClusterOptions{nodes: 3, redis: redis, partition: "available", binary: binary}
+			o := drill.Options{Nodes: 3, Redis: redis, Partition: "available", Binary: binary}
 			if redis {
-				o.database = pgtest.Start(t).URL
+				o.Database = pgtest.Start(t).URL
 			}
-			f := startTestCluster(t, o)
-			l := f.send(flow{tier: "hot", limit: hotLimit, rate: 3 * hotLimit / 10}, flow{tier: "hot", limit: hotLimit, rate: .3 * hotLimit / 10})
-			l.awaitAdmissions(t, 20)
+			f := drill.Start(t, o)
+			l := f.Send(
+				drill.Flow{Tier: "hot", Limit: drill.HotLimit, Rate: 3 * drill.HotLimit / 10},
+				drill.Flow{Tier: "hot", Limit: drill.HotLimit, Rate: .3 * drill.HotLimit / 10},
+			)
+			l.AwaitAdmissions(t, 20)
 			for round, version := range []string{testkit.Sluice(t), released} {
 				testkit.CopyProgram(t, version, binary)
-				for i, m := range f.nodes {
-					if out, code := sluice(t, "upgrade", "-c", m.Config); code != 0 {
+				for i, m := range f.Nodes {
+					if out, code := cli.Combined(t, "upgrade", "-c", m.Config); code != 0 {
 						t.Fatalf("exit %d: %s", code, out)
 					}
-					l.awaitAdmissions(t, 10) // from nodes of both versions
+					l.AwaitAdmissions(t, 10) // from nodes of both versions
 					if i > 0 {
 						continue
 					}
@@ -229,46 +238,46 @@ func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 					}
 				}
 			}
-			answers := l.end()
+			answers := l.End()
 			for i := range answers {
-				if answers[i].status == http.StatusServiceUnavailable { // refused, because no authority answered
-					answers[i].status = http.StatusTooManyRequests
+				if answers[i].Status == http.StatusServiceUnavailable { // refused, because no authority answered
+					answers[i].Status = http.StatusTooManyRequests
 				}
 			}
-			l.verdict(t, answers, hotLimit) // a second quota, if a busy machine delays the authority
+			l.Verdict(t, answers, drill.HotLimit) // a second quota, if a busy machine delays the authority
 			checkNoMemberFailed(t, f)
-			if slices.ContainsFunc(f.nodes, func(m *member) bool { return redisWasLate(m.Process) }) {
+			if slices.ContainsFunc(f.Nodes, func(m *drill.Member) bool { return redisWasLate(m.Process) }) {
 				t.Log("Redis was late, so refusals are not checked: the machine is too busy")
 				return
 			}
 			admitted, late := 0, 0
 			for _, a := range answers {
 				switch {
-				case a.tenant != 1:
-				case a.status == http.StatusOK:
+				case a.Tenant != 1:
+				case a.Status == http.StatusOK:
 					admitted++
-				case a.to-a.from >= tokenWait: // the machine paused, or the released version took over
+				case a.To-a.From >= tokenWait: // the machine paused, or the released version took over
 					late++
 				default:
-					t.Errorf("%s refused a tenant far below its quota, at %v, after %v", a.node.Name, a.from, a.to-a.from)
+					t.Errorf("%s refused a tenant far below its quota, at %v, after %v", a.Node.Name, a.From, a.To-a.From)
 				}
 			}
 			if late > admitted/50 {
-				tooMany(t, late, late+admitted, "%d requests were refused far below the quota, %d admitted", late, admitted)
+				bound.TooMany(t, late, late+admitted, "%d requests were refused far below the quota, %d admitted", late, admitted)
 			}
 		})
 	}
 }
 
 // spreads runs a command on the first node and waits until the other nodes list the result.
-func spreads(t *testing.T, c *testCluster, what string, command ...string) {
+func spreads(t *testing.T, c *drill.Cluster, what string, command ...string) {
 	t.Helper()
-	if out, code := sluice(t, append(command, "-c", c.nodes[0].Config)...); code != 0 {
+	if out, code := cli.Combined(t, append(command, "-c", c.Nodes[0].Config)...); code != 0 {
 		t.Fatalf("%q: exit %d: %s", command, code, out)
 	}
-	for _, other := range c.nodes[1:] {
+	for _, other := range c.Nodes[1:] {
 		testkit.Await(t, other.Name+" knows "+what, func() bool {
-			out, _ := sluice(t, command[0], "list", "-c", other.Config)
+			out, _ := cli.Combined(t, command[0], "list", "-c", other.Config)
 			return strings.Contains(out, what)
 		})
 	}

@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
 
 // portsGateway is a gateway whose further listeners a test changes.
@@ -17,15 +20,15 @@ type portsGateway struct {
 }
 
 func startPortsGateway(t *testing.T) portsGateway {
-	vars := map[string]any{"Upstream": everything(t).URL, "More": "", "Listener": "", "Listeners": ""}
-	return portsGateway{testkit.StartGateway(t, publicConfig, vars), t}
+	vars := map[string]any{"Upstream": peers.StartEverything(t).URL, "More": "", "Listener": "", "Listeners": ""}
+	return portsGateway{testkit.StartGateway(t, gateways.PublicConfig, vars), t}
 }
 
 // apply saves a file with these further listeners, and runs a command that must have this exit code.
 func (g portsGateway) apply(listeners string, wantCode int, command ...string) {
 	g.t.Helper()
-	g.WriteConfig(g.t, publicConfig, map[string]any{"Listeners": listeners})
-	if out, code := sluice(g.t, append(command, "-c", g.Config)...); code != wantCode {
+	g.WriteConfig(g.t, gateways.PublicConfig, map[string]any{"Listeners": listeners})
+	if out, code := cli.Combined(g.t, append(command, "-c", g.Config)...); code != wantCode {
 		g.t.Fatalf("%s with %s: exit %d, want %d: %s", command, listeners, code, wantCode, out)
 	}
 }
@@ -91,6 +94,6 @@ func TestARemovedListenerComesBackWithAnUpgrade(t *testing.T) {
 	}
 	g.apply(fmt.Sprintf(`%s, {address: %q}`, listener, taken.Addr()), 1, "reload")
 	taken.Close()
-	upgrade(t, g.Gateway)
+	gateways.Upgrade(t, g.Gateway)
 	g.serves(address, taken.Addr().String())
 }

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 	"sync"
@@ -19,48 +18,10 @@ import (
 	"github.com/coder/websocket"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
 )
-
-// publicConfig is for a gateway without authentication and with one upstream.
-const publicConfig = `
-node: {data_dir: "{{.Dir}}/data", drain_timeout: 3s}
-listeners: [{address: "{{.Listen}}"{{with .Listener}}, {{.}}{{end}}}{{with .Listeners}}, {{.}}{{end}}]
-waf: {mode: off}
-admin: {address: "{{.Admin}}"}
-limits: {anonymous: {requests: 10000000, per: 1h}}
-services:
-  app: {upstreams: ["{{.Upstream}}"]}
-routes:
-  - {path: /*, service: app, auth: none}
-{{.More}}
-logs: {access: {file: "{{.Dir}}/access.log"}}
-`
-
-// publicDrain is the drain_timeout of publicConfig.
-const publicDrain = 3 * time.Second
-
-// guardedConfig is publicConfig with the firewall as it is by default. Compiling its rules takes two thirds of the
-// processor time of a start, so tests that are not about requests leave it out.
-var guardedConfig = strings.Replace(publicConfig, "waf: {mode: off}\n", "", 1)
-
-// sluice runs a command of the binary. output is its standard output and error.
-func sluice(t *testing.T, args ...string) (output string, code int) {
-	t.Helper()
-	stdout, stderr, code := run(t, args...)
-	return stdout + stderr, code
-}
-
-// run runs a command of the binary.
-func run(t *testing.T, args ...string) (stdout, stderr string, code int) {
-	t.Helper()
-	var out, errs strings.Builder
-	cmd := exec.Command(testkit.Sluice(t), args...)
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	if err := cmd.Run(); err != nil && cmd.ProcessState == nil {
-		t.Fatal(err)
-	}
-	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
-}
 
 // TestReloadsLoseNothing changes the configuration many times, by the command and by the file alone. Meanwhile
 // clients send without a pause, and a WebSocket is open.
@@ -84,7 +45,7 @@ func TestReloadsLoseNothing(t *testing.T) {
 	}))
 	defer up.Close()
 	vars := map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""}
-	g := testkit.StartGateway(t, guardedConfig, vars)
+	g := testkit.StartGateway(t, gateways.GuardedConfig, vars)
 	client := g.Client(t)
 
 	ws, _, err := websocket.Dial(t.Context(), strings.Replace(g.URL, "http", "ws", 1)+"/ws", nil)
@@ -122,7 +83,7 @@ func TestReloadsLoseNothing(t *testing.T) {
 	}
 	for i := range 20 {
 		// A new time-out needs a new server, which takes over the socket of the listener.
-		g.WriteConfig(t, guardedConfig, map[string]any{
+		g.WriteConfig(t, gateways.GuardedConfig, map[string]any{
 			"More":     "  - {path: /x, service: app, auth: none, set_headers: {X-Marker: \"" + string(rune('a'+i)) + "\"}}",
 			"Listener": []string{"", "timeout: {idle: 60s}"}[i%2],
 		})
@@ -133,7 +94,7 @@ func TestReloadsLoseNothing(t *testing.T) {
 				}
 				return nil
 			})
-		} else if out, code := sluice(t, "reload", "-c", g.Config); code != 0 {
+		} else if out, code := cli.Combined(t, "reload", "-c", g.Config); code != 0 {
 			t.Fatalf("reload %d: exit %d: %s", i, code, out)
 		}
 		if r := client.Get("/x"); string(r.Body) != string(rune('a'+i)) {
@@ -148,12 +109,12 @@ func TestReloadsLoseNothing(t *testing.T) {
 	}
 
 	t.Run("a broken file changes nothing", func(t *testing.T) {
-		g.WriteConfig(t, guardedConfig+"\nroutez: []\n", nil)
-		out, code := sluice(t, "reload", "-c", g.Config)
+		g.WriteConfig(t, gateways.GuardedConfig+"\nroutez: []\n", nil)
+		out, code := cli.Combined(t, "reload", "-c", g.Config)
 		if code != 1 || !strings.Contains(out, "routez") || !strings.Contains(out, "routes") {
 			t.Errorf("exit %d: %s", code, out)
 		}
-		g.WaitOutput("configuration refused", timeLimit(10*time.Second))
+		g.WaitOutput("configuration refused", bound.Wait(10*time.Second))
 		client.Get("/x").Want(200)
 		admin := testkit.NewClient(t, g.AdminURL)
 		m := string(admin.Get("/metrics").Want(200).Body)
@@ -165,22 +126,22 @@ func TestReloadsLoseNothing(t *testing.T) {
 		}
 	})
 	t.Run("a change that needs a restart is logged", func(t *testing.T) {
-		g.WriteConfig(t, strings.Replace(guardedConfig, "node: {", "node: {name: renamed, ", 1), map[string]any{"More": ""})
-		out, code := sluice(t, "reload", "-c", g.Config)
+		g.WriteConfig(t, strings.Replace(gateways.GuardedConfig, "node: {", "node: {name: renamed, ", 1), map[string]any{"More": ""})
+		out, code := cli.Combined(t, "reload", "-c", g.Config)
 		if code != 0 {
 			t.Errorf("exit %d: %s", code, out)
 		}
-		g.WaitOutput(`node.name.*next start`, timeLimit(10*time.Second))
-		g.WriteConfig(t, guardedConfig, nil)
-		if out, code := sluice(t, "reload", "-c", g.Config); code != 0 {
+		g.WaitOutput(`node.name.*next start`, bound.Wait(10*time.Second))
+		g.WriteConfig(t, gateways.GuardedConfig, nil)
+		if out, code := cli.Combined(t, "reload", "-c", g.Config); code != 0 {
 			t.Errorf("exit %d: %s", code, out)
 		}
 	})
 	t.Run("listeners are added and removed", func(t *testing.T) {
 		second := testkit.FreeAddr(t)
-		both := strings.Replace(guardedConfig, "listeners: [", "listeners: [{address: \""+second+"\"}, ", 1)
+		both := strings.Replace(gateways.GuardedConfig, "listeners: [", "listeners: [{address: \""+second+"\"}, ", 1)
 		g.WriteConfig(t, both, map[string]any{"More": ""})
-		if out, code := sluice(t, "reload", "-c", g.Config); code != 0 {
+		if out, code := cli.Combined(t, "reload", "-c", g.Config); code != 0 {
 			t.Fatalf("exit %d: %s", code, out)
 		}
 		leaving := testkit.NewClient(t, "http://"+second)
@@ -201,8 +162,8 @@ func TestReloadsLoseNothing(t *testing.T) {
 				t.Error("a request to a closing listener panicked")
 			}
 		}()
-		g.WriteConfig(t, guardedConfig, map[string]any{"More": ""})
-		if out, code := sluice(t, "reload", "-c", g.Config); code != 0 {
+		g.WriteConfig(t, gateways.GuardedConfig, map[string]any{"More": ""})
+		if out, code := cli.Combined(t, "reload", "-c", g.Config); code != 0 {
 			t.Fatalf("exit %d: %s", code, out)
 		}
 		client.Get("/x").Want(200)
@@ -227,9 +188,9 @@ func TestStopUsesTheReloadedDrainTimeout(t *testing.T) {
 	}))
 	defer up.Close()
 	vars := map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""}
-	g := testkit.StartGateway(t, strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 100ms", 1), vars)
-	g.WriteConfig(t, strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 30s", 1), nil)
-	if out, code := sluice(t, "reload", "-c", g.Config); code != 0 {
+	g := testkit.StartGateway(t, strings.Replace(gateways.PublicConfig, "drain_timeout: 3s", "drain_timeout: 100ms", 1), vars)
+	g.WriteConfig(t, strings.Replace(gateways.PublicConfig, "drain_timeout: 3s", "drain_timeout: 30s", 1), nil)
+	if out, code := cli.Combined(t, "reload", "-c", g.Config); code != 0 {
 		t.Fatal(out)
 	}
 	answer := make(chan string, 1)
@@ -246,7 +207,7 @@ func TestStopUsesTheReloadedDrainTimeout(t *testing.T) {
 	if got := <-answer; got != "whole" {
 		t.Errorf("got %q", got)
 	}
-	if code := g.Wait(timeLimit(10 * time.Second)); code != 0 {
+	if code := g.Wait(bound.Wait(10 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -260,7 +221,7 @@ func TestStopFinishesActiveRequests(t *testing.T) {
 		io.WriteString(w, "whole")
 	}))
 	defer up.Close()
-	g := testkit.StartGateway(t, publicConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
+	g := testkit.StartGateway(t, gateways.PublicConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	answer := make(chan string, 1)
 	go func() {
 		r, err := g.Client(t).Try("GET", "/x")
@@ -272,7 +233,7 @@ func TestStopFinishesActiveRequests(t *testing.T) {
 	}()
 	<-arrived
 	g.Signal(15)
-	g.WaitOutput("stopping", timeLimit(5*time.Second))
+	g.WaitOutput("stopping", bound.Wait(5*time.Second))
 	admin := testkit.NewClient(t, g.AdminURL)
 	g.Eventually(testkit.Timeout, func() error {
 		if r, err := admin.Try("GET", "/readyz"); err == nil && r.Status != 503 {
@@ -284,7 +245,7 @@ func TestStopFinishesActiveRequests(t *testing.T) {
 	if got := <-answer; got != "whole" {
 		t.Errorf("got %q", got)
 	}
-	if code := g.Wait(timeLimit(10 * time.Second)); code != 0 {
+	if code := g.Wait(bound.Wait(10 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 }

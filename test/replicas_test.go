@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/gateways"
 )
 
 // orders is a service that accepts only its own host name, as many do behind a proxy.
@@ -90,7 +91,7 @@ func TestReplicasAreRestartedOneAfterTheOther(t *testing.T) {
 	}
 	healthy := func(address string, want float64) func() bool {
 		return func() bool {
-			return metric(t, g, `sluice_upstream_state{service="orders",upstream="http://`+address+`",state="healthy"}`) == want
+			return gateways.Metric(t, g, `sluice_upstream_state{service="orders",upstream="http://`+address+`",state="healthy"}`) == want
 		}
 	}
 	more()

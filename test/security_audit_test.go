@@ -15,6 +15,9 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/node/admin"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/releases"
 )
 
 const (
@@ -104,7 +107,7 @@ func TestEveryChangingRouteIsInTheSecurityLog(t *testing.T) {
 		_ = json.Unmarshal(r.Body, &made) // some responses have no body
 	}
 	for i, c := range calls {
-		e := securityLine(t, g, fmt.Sprintf(`"audited-%d"`, i))
+		e := gateways.SecurityLine(t, g, fmt.Sprintf(`"audited-%d"`, i))
 		got := fmt.Sprintln(e["kind"], e["by"], e["action"], e["status"], e["reason"])
 		want := fmt.Sprintln("audit bootstrap", strings.Replace(c.route, " ", " /api/v1", 1), statuses[i], "drill")
 		if got != want || !strings.Contains(fmt.Sprint(e["details"]), c.details) {
@@ -126,7 +129,7 @@ func TestAuditLinesSayWhoChangedWhat(t *testing.T) {
 	t.Parallel()
 	g := testkit.StartGateway(t, auditedConfig, nil)
 	call := func(args ...string) string {
-		out, said, code := run(t, append(args, "--admin", g.AdminURL, "--token", auditedToken)...)
+		out, said, code := cli.Run(t, append(args, "--admin", g.AdminURL, "--token", auditedToken)...)
 		if code != 0 {
 			t.Fatalf("%s: exit code %d, %s", args[0], code, said)
 		}
@@ -138,14 +141,14 @@ func TestAuditLinesSayWhoChangedWhat(t *testing.T) {
 		create = append(create, "--permission", fmt.Sprint("read:organization_member_", i))
 	}
 	call(append(create, "--permission", "root")...)
-	e := securityLine(t, g, "/api/v1/keys")
+	e := gateways.SecurityLine(t, g, "/api/v1/keys")
 	const want = `{"permissions":"[too long]","super_admin":true,"tenant":"acme"}`
 	if e["details"] != want || e["client_ip"] != nil || e["operator_ip"] == nil {
 		t.Errorf("got %v, want operator_ip, no client_ip, and the details %s", e, want)
 	}
 	must.Do(os.WriteFile(g.Config, append(must.Get(os.ReadFile(g.Config)), "\nwaf: {mode: off}\n"...), 0o600))
 	call("reload")
-	if e := securityLine(t, g, "configuration file"); !strings.Contains(fmt.Sprint(e["details"]), `"waf.mode"`) {
+	if e := gateways.SecurityLine(t, g, "configuration file"); !strings.Contains(fmt.Sprint(e["details"]), `"waf.mode"`) {
 		t.Errorf("got %v, want the path of the setting", e)
 	}
 	if got := call("logs", "security", "--grep", "acme"); !strings.Contains(got, fmt.Sprint(e["target"], " by bootstrap")) {
@@ -159,7 +162,7 @@ func TestAuditLinesSayWhoChangedWhat(t *testing.T) {
 // One of the nodes is a released one. A node of 0.6.0 writes no changes to its security log.
 func TestAChangeIsInOneSecurityLogWhileTheDatabaseIsDown(t *testing.T) {
 	t.Parallel()
-	besideReleases(t, v06, logAChangeBeside)
+	releases.Beside(t, releases.V06, logAChangeBeside)
 }
 
 func logAChangeBeside(t *testing.T, _ int, released string) {
@@ -174,7 +177,7 @@ store: {url: "postgres://sluice@{{.Database}}/sluice"}
 		g.Launch() // it does not become ready without policies
 	}
 	call := func(g *testkit.Gateway, args ...string) string {
-		out, _, _ := run(t, append(args, "--admin", g.AdminURL, "--token", auditedToken, "-o", "json")...)
+		out, _, _ := cli.Run(t, append(args, "--admin", g.AdminURL, "--token", auditedToken, "-o", "json")...)
 		return out
 	}
 	testkit.Await(t, "the first node responds", func() bool { return call(nodes[0], "tenant", "bypass", "list") != "" })

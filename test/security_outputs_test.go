@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/cli"
 )
 
 const securityOutputsConfig = `
@@ -51,7 +53,7 @@ func TestSecurityToolsGetEvents(t *testing.T) {
 	}))
 	defer hook.Close()
 	g := testkit.StartGateway(t, securityOutputsConfig, map[string]any{"Syslog": syslog.LocalAddr().String(), "Hook": hook.URL})
-	if out, code := sluice(t, "ban", "add", "agent=sqlmap", "--for", "1h", "--reason", "a=b|c", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "add", "agent=sqlmap", "--for", "1h", "--reason", "a=b|c", "-c", g.Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	r, _ := http.NewRequest("GET", g.URL+"/items", nil)
@@ -65,7 +67,7 @@ func TestSecurityToolsGetEvents(t *testing.T) {
 		t.Errorf("status %d", a.StatusCode)
 	}
 
-	syslog.SetReadDeadline(time.Now().Add(timeLimit(30 * time.Second)))
+	syslog.SetReadDeadline(time.Now().Add(bound.Wait(30 * time.Second)))
 	var messages []string
 	for range 3 {
 		b := make([]byte, 64<<10)
@@ -90,7 +92,7 @@ func TestSecurityToolsGetEvents(t *testing.T) {
 		}
 	}
 	var received string
-	for deadline := time.After(timeLimit(30 * time.Second)); !strings.Contains(received, `"kind":"ban",`) || !strings.Contains(received, `"kind":"ban_made"`); {
+	for deadline := time.After(bound.Wait(30 * time.Second)); !strings.Contains(received, `"kind":"ban",`) || !strings.Contains(received, `"kind":"ban_made"`); {
 		select {
 		case body := <-hooks:
 			if !strings.HasPrefix(body, `{"type":"security","node":"gw-1","events":[{"time":`) {

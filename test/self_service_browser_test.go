@@ -42,9 +42,9 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 	page.Allow(p.provider.URL())
 	page.Go(balancer.URL + "/account")
 	page.Fill("Username:", "ann")
-	follow(page, "Login")
+	browser.Follow(page, "Login")
 	page.Sees("Acme Cloud", "Acme Robotics", "requests per month", "No API keys yet", "No failed requests recently")
-	picture(t, page, "self-service-empty")
+	browser.Picture(t, page, "self-service-empty")
 
 	// She makes a key for three requests.
 	page.Click("New key")
@@ -53,11 +53,11 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 	page.Fill("Request limit", "3")
 	page.Choose("Per", "day")
 	page.Accessible()
-	picture(t, page, "self-service-new-key")
+	browser.Picture(t, page, "self-service-new-key")
 	page.Click("Create key")
 	page.Sees("You cannot view it again")
 	key := madeKey{Key: regexp.MustCompile(`slc_live_\w+`).FindString(page.Text())}
-	picture(t, page, "self-service-key")
+	browser.Picture(t, page, "self-service-key")
 	page.Press("\x1b")
 	page.Gone(key.Key)
 
@@ -86,13 +86,13 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 	page.Go(refusal.Explanation)
 	page.Sees("Limit reached", "The API key's own limit of 3 requests was used up", "You can retry in", "/items/42")
 	page.Accessible()
-	picture(t, page, "self-service-explanation")
+	browser.Picture(t, page, "self-service-explanation")
 
 	// She downloads the month, which has what the invoice has.
 	program.Get("/down", p.user("acme", "bob")).Want(502)
 	page.Go(balancer.URL + "/account/?request=unknown")
 	page.Sees("You have no request with this id")
-	follow(page, "Your account")
+	browser.Follow(page, "Your account")
 	page.Sees("/items/*", "<b>nightly</b> export", "3 per day")
 	browser.Eval[any](page, `void (URL.createObjectURL = (file) => { window.saved = file; return "javascript:"; },
 		HTMLAnchorElement.prototype.click = function () { window.savedAs = this.download; })`)
@@ -109,11 +109,11 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 
 	// She reads how a program does the same.
 	page.Go("/account/") // links work again
-	follow(page, "API reference")
+	browser.Follow(page, "API reference")
 	page.Sees("/account/api/v1/limits", "Download OpenAPI document")
 	page.Accessible()
-	picture(t, page, "self-service-reference")
-	follow(page, "Your account")
+	browser.Picture(t, page, "self-service-reference")
+	browser.Follow(page, "Your account")
 	page.Sees("Failed requests")
 
 	// She adds a domain, and uses a phone in the dark.
@@ -123,7 +123,7 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 	page.Sees("Please prove that api.acme-robotics.example.com is yours")
 	page.Sees("_sluice-challenge.api.acme-robotics.example.com TXT")
 	page.Accessible()
-	picture(t, page, "self-service")
+	browser.Picture(t, page, "self-service")
 	page.Resize(browser.Phone)
 	page.Dark(true)
 	page.Accessible()

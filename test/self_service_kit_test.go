@@ -21,6 +21,7 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/apicontract"
+	"sluice/test/internal/catest"
 )
 
 // In this configuration, all that customers must not see has the word hidden in its name.
@@ -91,7 +92,7 @@ func startPortalOn(t *testing.T, database string, nodes, calls int, tenants ...s
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "ok") }))
 	t.Cleanup(app.Close)
 	resolver := testkit.FreeAddr(t)
-	p.records = serveRecords(t, resolver)
+	p.records = catest.ServeRecords(t, resolver)
 	shared := t.TempDir()
 	p.shared = shared
 	must.Do(os.WriteFile(filepath.Join(shared, "logo.svg"), []byte(selfServiceLogo), 0o600))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 )
 
 // TestAConfigurationInSeveralFiles runs a gateway whose routes are in a folder as Kubernetes mounts it and whose token is
@@ -66,14 +67,14 @@ waf: {mode: off}
 	mount("..2", "routes: [{host: [a.example, b.example], path: /*, respond: {text: two}}]")
 	answers("b.example", "two")
 	inForce := remote("config")
-	if onDisk, _, _ := run(t, "config", "--on-disk", "-c", g.Config); inForce != onDisk || strings.Contains(inForce, token) ||
+	if onDisk, _, _ := cli.Run(t, "config", "--on-disk", "-c", g.Config); inForce != onDisk || strings.Contains(inForce, token) ||
 		!strings.Contains(inForce, "conf.d/shop.yaml\n") || !strings.Contains(inForce, "host: [a.example, b.example]") {
 		t.Errorf("in force:\n%s\non disk:\n%s", inForce, onDisk)
 	}
 
 	mount("..3", "\nroutes: [{path: /*, service: none}]")
 	for _, command := range []string{"reload", "check"} {
-		out, code := sluice(t, command, "-c", g.Config)
+		out, code := cli.Combined(t, command, "-c", g.Config)
 		if code != 1 || !strings.Contains(out, "conf.d/shop.yaml:2:30: error") || !strings.Contains(out, "2 | routes: [{path") {
 			t.Errorf("%s exits with %d:\n%s", command, code, out)
 		}

@@ -23,6 +23,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/catest"
 )
 
 const slowConfig = `
@@ -74,7 +75,7 @@ func startSlow(t *testing.T) *slowGateway {
 	}))
 	t.Cleanup(up.Close)
 	dir := t.TempDir()
-	writeCert(t, dir, "api", 1, "api.example")
+	catest.WriteCert(t, dir, "api", 1, "api.example")
 	g.Gateway = testkit.StartGateway(t, slowConfig, map[string]any{"Dir": dir, "Secure": g.secure, "Upstream": up.URL})
 	g.plain = strings.TrimPrefix(g.URL, "http://")
 	return g

@@ -20,6 +20,9 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/pgtest"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/drill"
+	"sluice/test/internal/issuers"
 )
 
 // Two rounds show that a change reaches all nodes. A long run has so many that the 99th percentile is meaningful.
@@ -32,8 +35,8 @@ var spreadRounds, spreadPercentile = long.Size(2, 200), long.Size(50, 99)
 func TestPoliciesReachTenNodes(t *testing.T) {
 	t.Parallel()
 	const promised = time.Second
-	f := startTestCluster(t, testClusterOptions{nodes: 10, partition: "strict", database: pgtest.Start(t).URL})
-	operator, err := os.ReadFile(filepath.Join(f.nodes[0].Dir, "data/admin.token"))
+	f := drill.Start(t, drill.Options{Nodes: 10, Partition: "strict", Database: pgtest.Start(t).URL})
+	operator, err := os.ReadFile(filepath.Join(f.Nodes[0].Dir, "data/admin.token"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +46,7 @@ func TestPoliciesReachTenNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		req, err := http.NewRequest(method, f.nodes[0].AdminURL+path, bytes.NewReader(text))
+		req, err := http.NewRequest(method, f.Nodes[0].AdminURL+path, bytes.NewReader(text))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -98,8 +101,8 @@ func TestPoliciesReachTenNodes(t *testing.T) {
 		}, {
 			"a limit in the file of each node", nil, "calm",
 			func(_ string, round int) {
-				for _, m := range f.nodes {
-					m.edit(t, "calm", 2000+round)
+				for _, m := range f.Nodes {
+					m.Edit(t, "calm", 2000+round)
 				}
 			},
 			func(r response, round int) bool { return r.limit == fmt.Sprint(2000+round) },
@@ -116,15 +119,15 @@ func TestPoliciesReachTenNodes(t *testing.T) {
 						t.Fatal(err)
 					}
 				} else {
-					bearer = "Bearer " + token(t, f.issuer, issuer.Claims{Tenant: tenant, Tier: s.tier, Subject: "s"})
+					bearer = "Bearer " + issuers.Token(t, f.Issuer, issuer.Claims{Tenant: tenant, Tier: s.tier, Subject: "s"})
 				}
-				testkit.Eventually(t, patience, func() error { // also uses up the only request of the tier one
-					if r, err := ask(f.nodes[0], bearer); err != nil || r.status != http.StatusOK {
+				testkit.Eventually(t, drill.Patience, func() error { // also uses up the only request of the tier one
+					if r, err := ask(f.Nodes[0], bearer); err != nil || r.status != http.StatusOK {
 						return fmt.Errorf("%+v, %w", r, err)
 					}
 					return nil
 				})
-				for _, m := range f.nodes {
+				for _, m := range f.Nodes {
 					if r, err := ask(m, bearer); err != nil || s.isApplied(r, i) {
 						t.Fatalf("%s: %+v, %v before the change", m.Name, r, err)
 					}
@@ -143,7 +146,7 @@ func TestPoliciesReachTenNodes(t *testing.T) {
 			p50, high, slowest := took[spreadRounds/2], took[spreadRounds*spreadPercentile/100], took[spreadRounds-1]
 			t.Logf("%s is in force on all ten nodes after %v (p50), %v (p%d), %v (slowest) of %d", s.name, p50, high, spreadPercentile, slowest, spreadRounds)
 			if high := own[spreadRounds*spreadPercentile/100]; high > promised {
-				tooSlow(t, "%s is in force after %v (p%d) without the machine's delay, want %v", s.name, high, spreadPercentile, promised)
+				bound.TooSlow(t, "%s is in force after %v (p%d) without the machine's delay, want %v", s.name, high, spreadPercentile, promised)
 			}
 		})
 	}
@@ -154,10 +157,10 @@ func TestPoliciesReachTenNodes(t *testing.T) {
 const spreadHops = 4
 
 // awaitAll asks every node until holds returns true for its answer. It returns the time of the slowest answer.
-func awaitAll(c *testCluster, began time.Time, bearer string, holds func(response) bool) (slowest time.Duration, err error) {
-	errs, took := make([]error, len(c.nodes)), make([]time.Duration, len(c.nodes))
+func awaitAll(c *drill.Cluster, began time.Time, bearer string, holds func(response) bool) (slowest time.Duration, err error) {
+	errs, took := make([]error, len(c.Nodes)), make([]time.Duration, len(c.Nodes))
 	var all sync.WaitGroup
-	for i, m := range c.nodes {
+	for i, m := range c.Nodes {
 		all.Go(func() {
 			for {
 				asked := time.Now()
@@ -166,8 +169,8 @@ func awaitAll(c *testCluster, began time.Time, bearer string, holds func(respons
 				if err == nil && holds(r) {
 					return
 				}
-				if time.Since(began) > patience {
-					errs[i] = fmt.Errorf("%s still answers %+v, %w after %v", m.Name, r, err, patience)
+				if time.Since(began) > drill.Patience {
+					errs[i] = fmt.Errorf("%s still answers %+v, %w after %v", m.Name, r, err, drill.Patience)
 					return
 				}
 				time.Sleep(20 * time.Millisecond) // exact enough, and leaves the processors to the nodes
@@ -185,7 +188,7 @@ type response struct {
 }
 
 // ask sends one request to a node.
-func ask(m *member, bearer string) (r response, err error) {
+func ask(m *drill.Member, bearer string) (r response, err error) {
 	req, err := http.NewRequest(http.MethodGet, m.URL+"/", nil)
 	if err != nil {
 		return r, err

@@ -9,6 +9,8 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/drill"
+	"sluice/test/internal/issuers"
 )
 
 const (
@@ -18,16 +20,16 @@ const (
 
 // monthlyTenants count what a cluster admits for each of them.
 type monthlyTenants struct {
-	*testCluster
+	*drill.Cluster
 	bearers  []testkit.Option
 	admitted []int
 }
 
-func newMonthlyTenants(t *testing.T, f *testCluster, n int) *monthlyTenants {
-	m := &monthlyTenants{testCluster: f, admitted: make([]int, n)}
+func newMonthlyTenants(t *testing.T, f *drill.Cluster, n int) *monthlyTenants {
+	m := &monthlyTenants{Cluster: f, admitted: make([]int, n)}
 	for i := range n {
 		claims := issuer.Claims{Tenant: fmt.Sprint("tenant-", i), Tier: "monthly", Subject: "s"}
-		m.bearers = append(m.bearers, testkit.Bearer(token(t, f.issuer, claims)))
+		m.bearers = append(m.bearers, testkit.Bearer(issuers.Token(t, f.Issuer, claims)))
 	}
 	return m
 }
@@ -35,8 +37,8 @@ func newMonthlyTenants(t *testing.T, f *testCluster, n int) *monthlyTenants {
 // request sends so many requests of each tenant, to the nodes in turn.
 func (m *monthlyTenants) request(times int) {
 	var clients []*testkit.Client
-	for _, node := range m.nodes {
-		clients = append(clients, node.Client(m.t))
+	for _, node := range m.Nodes {
+		clients = append(clients, node.Client(m.T))
 	}
 	for tenant, bearer := range m.bearers {
 		for i := range times {
@@ -49,9 +51,9 @@ func (m *monthlyTenants) request(times int) {
 
 // wantExactQuotas sends more than the rest of each quota.
 func (m *monthlyTenants) wantExactQuotas() {
-	m.t.Helper()
+	m.T.Helper()
 	m.request(monthlyQuota)
-	testkit.Eventually(m.t, takeover, func() error { // on a busy machine, some requests get no answer in time
+	testkit.Eventually(m.T, drill.Takeover, func() error { // on a busy machine, some requests get no answer in time
 		m.request(30)
 		for _, admitted := range m.admitted {
 			if admitted != monthlyQuota {
@@ -65,10 +67,10 @@ func (m *monthlyTenants) wantExactQuotas() {
 // Standing leases go back when nodes are upgraded. In the strict mode they would count as used otherwise.
 func TestUpgradesCostNoQuota(t *testing.T) {
 	t.Parallel()
-	f := startTestCluster(t, testClusterOptions{nodes: 3, partition: "strict", more: monthlyTier})
+	f := drill.Start(t, drill.Options{Nodes: 3, Partition: "strict", More: monthlyTier})
 	tenants := newMonthlyTenants(t, f, 2)
 	tenants.request(100)
-	upgradeAll(t, f)
+	drill.UpgradeAll(t, f)
 	tenants.wantExactQuotas()
 }
 
@@ -76,32 +78,32 @@ func TestUpgradesCostNoQuota(t *testing.T) {
 // restart and the day on which Redis loses its memory.
 func TestQuotasOutlastARestartOfAllNodesAndThenRedis(t *testing.T) {
 	t.Parallel()
-	f := startTestCluster(t, testClusterOptions{nodes: 3, redis: true, partition: "strict", more: monthlyTier})
+	f := drill.Start(t, drill.Options{Nodes: 3, Redis: true, Partition: "strict", More: monthlyTier})
 	tenants := newMonthlyTenants(t, f, 2)
 	tenants.request(100)
-	upgradeAll(t, f)
+	drill.UpgradeAll(t, f)
 	tenants.request(100)
-	for _, m := range f.nodes {
+	for _, m := range f.Nodes {
 		m.Stop()
 	}
-	for _, m := range f.nodes {
+	for _, m := range f.Nodes {
 		m.Launch()
 	}
-	for _, m := range f.nodes {
-		m.WaitOutput("quotas have been read from redis", recovery)
+	for _, m := range f.Nodes {
+		m.WaitOutput("quotas have been read from redis", drill.Recovery)
 	}
 	tenants.bearers = tenants.bearers[:1]
 	tenants.request(100)
 	tenants.bearers = tenants.bearers[:2]
 
-	term := f.nodes[0].epoch(t)
-	f.server.Flush()
-	testkit.Eventually(t, takeover, func() error {
-		if f.nodes[0].epoch(t) == term {
+	term := f.Nodes[0].Epoch(t)
+	f.Server.Flush()
+	testkit.Eventually(t, drill.Takeover, func() error {
+		if f.Nodes[0].Epoch(t) == term {
 			return fmt.Errorf("the term is still %d", term)
 		}
 		return nil
 	})
-	f.awaitAuthority("redis", recovery, f.nodes...)
+	f.AwaitAuthority("redis", drill.Recovery, f.Nodes...)
 	tenants.wantExactQuotas()
 }

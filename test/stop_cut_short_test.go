@@ -11,6 +11,10 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/drill"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 // Two of three nodes are stopped, and killed while a stream holds up their drain. Before that, two responses end whose
@@ -35,12 +39,12 @@ func cutAStopShort(t *testing.T, partition, authority string) {
 	}})
 	service.Handle("/endless/", &model{pause: func() { <-t.Context().Done() }})
 	service.HandleFunc("/", func(http.ResponseWriter, *http.Request) {})
-	f := startTestCluster(t, testClusterOptions{
-		nodes: 3, redis: authority == "redis", partition: partition, service: service, routes: pricedRoute,
+	f := drill.Start(t, drill.Options{
+		Nodes: 3, Redis: authority == "redis", Partition: partition, Service: service, Routes: pricedRoute,
 	})
-	f.awaitAuthority(authority, testkit.Timeout, f.nodes...)
-	old, heir := f.nodes[:2], f.nodes[2]
-	bearer := token(t, f.issuer, issuer.Claims{Tenant: "acme"})
+	f.AwaitAuthority(authority, testkit.Timeout, f.Nodes...)
+	old, heir := f.Nodes[:2], f.Nodes[2]
+	bearer := issuers.Token(t, f.Issuer, issuer.Claims{Tenant: "acme"})
 	open := func(base string, events int) *http.Response {
 		resp, err := askModel(base, bearer, events)
 		if err != nil || resp.StatusCode != http.StatusOK {
@@ -64,18 +68,18 @@ func cutAStopShort(t *testing.T, partition, authority string) {
 	const charged = `route:llm +- +10 USD/1h +9.5 USD +0.5 USD`
 	awaitUsage(t, heir.Config, "acme", charged)
 	for _, m := range old {
-		f.kill(m)
+		f.Kill(m)
 	}
 
 	testkit.Eventually(t, 2*testkit.Timeout, func() error {
-		if n := metric(t, heir.Gateway, `sluice_cluster_members{state="left"}`); n != 2 {
+		if n := gateways.Metric(t, heir.Gateway, `sluice_cluster_members{state="left"}`); n != 2 {
 			return fmt.Errorf("%v nodes have left, want 2", n)
 		}
 		return nil
 	})
-	f.awaitAuthority(authority, testkit.Timeout, heir)
+	f.AwaitAuthority(authority, testkit.Timeout, heir)
 	awaitUsage(t, heir.Config, "acme", charged)
-	other := token(t, f.issuer, issuer.Claims{Tenant: "globex"})
+	other := issuers.Token(t, f.Issuer, issuer.Claims{Tenant: "globex"})
 	resp, err := askModel(heir.URL, other, 1)
 	if err != nil || resp.StatusCode != http.StatusOK {
 		t.Fatal(resp, err)
@@ -85,16 +89,16 @@ func cutAStopShort(t *testing.T, partition, authority string) {
 
 func TestStatusSaysThatAMajorityIsGoneAlthoughRedisWorks(t *testing.T) {
 	t.Parallel()
-	f := startTestCluster(t, testClusterOptions{nodes: 3, redis: true, partition: "strict"})
-	f.awaitAuthority("redis", testkit.Timeout, f.nodes...)
-	f.kill(f.nodes[0])
-	f.kill(f.nodes[1])
+	f := drill.Start(t, drill.Options{Nodes: 3, Redis: true, Partition: "strict"})
+	f.AwaitAuthority("redis", testkit.Timeout, f.Nodes...)
+	f.Kill(f.Nodes[0])
+	f.Kill(f.Nodes[1])
 	testkit.Eventually(t, 2*testkit.Timeout, func() error {
-		if out, _ := sluice(t, "status", "-c", f.nodes[2].Config); !strings.Contains(out, "quotas need a majority") {
+		if out, _ := cli.Combined(t, "status", "-c", f.Nodes[2].Config); !strings.Contains(out, "quotas need a majority") {
 			return fmt.Errorf("the status does not name the cause:\n%s", out)
 		}
 		return nil
 	})
-	f.restart(f.nodes[1])
-	f.awaitAuthority("redis", testkit.Timeout, f.nodes[1:]...)
+	f.Restart(f.Nodes[1])
+	f.AwaitAuthority("redis", testkit.Timeout, f.Nodes[1:]...)
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +18,9 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
+	"sluice/test/internal/releases"
 )
 
 // unit is the shipped unit under the real systemd. That runs as a user manager, with a control group, a /run and a
@@ -26,7 +28,7 @@ import (
 type unit struct {
 	t       *testing.T
 	gateway *testkit.Gateway // without a process
-	service *heldService
+	service *peers.HeldService
 	binary  string
 	env     []string
 }
@@ -43,7 +45,7 @@ func startUnit(t *testing.T, program string) *unit {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	u := &unit{t: t, service: startHeldService(t), binary: dir + "/sluice", env: []string{
+	u := &unit{t: t, service: peers.StartHeldService(t), binary: dir + "/sluice", env: []string{
 		"HOME=" + dir, "XDG_RUNTIME_DIR=" + dir, "SYSTEMD_UNIT_PATH=" + dir,
 		"SYSTEMD_GENERATOR_PATH=" + dir + "/none", "SYSTEMD_ENVIRONMENT_GENERATOR_PATH=" + dir + "/none",
 	}}
@@ -51,9 +53,9 @@ func startUnit(t *testing.T, program string) *unit {
 	listen, admin := testkit.FreeAddr(t), testkit.FreeAddr(t)
 	u.gateway = &testkit.Gateway{Dir: dir, Config: dir + "/sluice.yaml"}
 	u.gateway.URL = "http://" + listen
-	vars := u.service.vars()
+	vars := u.service.Vars()
 	vars["Dir"], vars["Listen"], vars["Admin"] = dir, listen, admin
-	testkit.WriteTemplate(t, u.gateway.Config, patientConfig, vars)
+	testkit.WriteTemplate(t, u.gateway.Config, gateways.PatientConfig, vars)
 	u.writeUnits(dir)
 
 	manager := testkit.Start(t, testkit.Command{Path: "sh", Env: u.env, Args: []string{"-ec", `
@@ -156,11 +158,11 @@ func (u *unit) await(properties ...string) {
 // reload upgrades to this version, and returns the process that was replaced.
 func (u *unit) reload() (replaced int) {
 	u.t.Helper()
-	replaced = gatewayPID(u.t, u.gateway)
+	replaced = gateways.PID(u.t, u.gateway)
 	testkit.CopyProgram(u.t, testkit.Sluice(u.t), u.binary)
 	u.systemctl("reload")
 	u.await("StatusText=serving, generation 2")
-	u.await("MainPID=" + strconv.Itoa(gatewayPID(u.t, u.gateway)))
+	u.await("MainPID=" + strconv.Itoa(gateways.PID(u.t, u.gateway)))
 	return replaced
 }
 
@@ -181,17 +183,6 @@ func (u *unit) awaitDrain() {
 	})
 }
 
-// finish lets the service respond to these requests, which must succeed.
-func (s *heldService) finish(t *testing.T, requests ...<-chan int) {
-	t.Helper()
-	close(s.release)
-	for i, status := range requests {
-		if got := <-status; got != http.StatusOK {
-			t.Errorf("request %d in flight has ended with %d, want 200", i+1, got)
-		}
-	}
-}
-
 // unitStates bring a unit into each state in which it can be told to stop. They return requests that are in flight.
 var unitStates = map[string]func(u *unit) []<-chan int{
 	"as started": func(*unit) []<-chan int { return nil },
@@ -200,7 +191,7 @@ var unitStates = map[string]func(u *unit) []<-chan int{
 		return nil
 	},
 	"while the old process drains": func(u *unit) []<-chan int {
-		request := u.service.hold(u.t, u.gateway.URL)
+		request := u.service.Hold(u.t, u.gateway.URL)
 		u.reload()
 		return []<-chan int{request}
 	},
@@ -209,7 +200,7 @@ var unitStates = map[string]func(u *unit) []<-chan int{
 // inEachState runs a test with each state, reached from this version and from the last two releases.
 func inEachState(t *testing.T, test func(t *testing.T, u *unit, requests []<-chan int)) {
 	first := map[string]string{"this version": testkit.Sluice(t)}
-	for _, commit := range releases[len(releases)-2:] {
+	for _, commit := range releases.All[len(releases.All)-2:] {
 		first[commit] = testkit.Released(t, commit)
 	}
 	for state, reach := range unitStates {
@@ -224,11 +215,11 @@ func inEachState(t *testing.T, test func(t *testing.T, u *unit, requests []<-cha
 
 func TestAStopUnderSystemdFinishesAllRequests(t *testing.T) {
 	inEachState(t, func(t *testing.T, u *unit, requests []<-chan int) {
-		requests = append(requests, u.service.hold(t, u.gateway.URL))
+		requests = append(requests, u.service.Hold(t, u.gateway.URL))
 		testkit.WriteTemplate(t, u.gateway.Config, "not: [valid", nil) // a stop must not depend on the file
 		u.systemctl("stop", "--no-block")
 		u.awaitDrain()
-		u.service.finish(t, requests...)
+		u.service.Finish(t, requests...)
 		u.await("ActiveState=inactive", "Result=success", "NRestarts=0")
 	})
 }
@@ -237,7 +228,7 @@ func TestADrainUnderSystemdStaysStopped(t *testing.T) {
 	inEachState(t, func(t *testing.T, u *unit, requests []<-chan int) {
 		drain := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"drain", "-c", u.gateway.Config}})
 		u.awaitDrain()
-		u.service.finish(t, requests...)
+		u.service.Finish(t, requests...)
 		if code := drain.Wait(testkit.Timeout); code != 0 {
 			t.Errorf("sluice drain: exit %d: %s", code, drain.Output())
 		}
@@ -250,7 +241,7 @@ func TestACrashUnderSystemdIsFollowedByARestart(t *testing.T) {
 		t.Run(state, func(t *testing.T) {
 			u := startUnit(t, testkit.Sluice(t))
 			reach(u) // its requests never end, and node.drain_timeout is ten minutes
-			if err := syscall.Kill(gatewayPID(t, u.gateway), syscall.SIGKILL); err != nil {
+			if err := syscall.Kill(gateways.PID(t, u.gateway), syscall.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
 			u.await("NRestarts=1", "ActiveState=active")

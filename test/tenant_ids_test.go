@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/releases"
 )
 
 // inTerminal is a Python program that runs its arguments in a terminal, and types its standard input there.
@@ -18,7 +19,7 @@ const inTerminal = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.
 
 func TestANewIDThatLooksLikeAMistakeWarnsAScriptAndAsksAPerson(t *testing.T) {
 	t.Parallel()
-	s := startScripted(t, testkit.Sluice(t), v04)
+	s := startScripted(t, testkit.Sluice(t), releases.V04)
 	exists := func(id string) bool { return s.call("GET", "tenants/"+id, "").Status == http.StatusOK }
 	testkit.Await(t, "the node knows its tenants", func() bool {
 		return strings.Contains(string(s.call("GET", "usage", "").Body), "initech")

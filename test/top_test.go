@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 )
 
 const topConfig = `
@@ -70,7 +71,7 @@ func TestTopShowsTheTrafficOfTheCluster(t *testing.T) {
 	look := func(want func(*topLook) error) {
 		t.Helper()
 		testkit.Eventually(t, testkit.Timeout, func() error {
-			out, stderr, code := run(t, "top", "--once", "--window", "10m", "-o", "json", "-c", nodes[0].Config)
+			out, stderr, code := cli.Run(t, "top", "--once", "--window", "10m", "-o", "json", "-c", nodes[0].Config)
 			var l topLook
 			if code != 0 || json.Unmarshal([]byte(out), &l) != nil {
 				return fmt.Errorf("exit %d: %s%s", code, out, stderr)
@@ -97,15 +98,15 @@ func TestTopShowsTheTrafficOfTheCluster(t *testing.T) {
 	look(whole)
 
 	// After an upgrade, the new process has the counts of the old one.
-	if out, code := sluice(t, "upgrade", "-c", nodes[1].Config); code != 0 {
+	if out, code := cli.Combined(t, "upgrade", "-c", nodes[1].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	look(whole)
 
-	if out, code := sluice(t, "ban", "add", "203.0.113.9", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "add", "203.0.113.9", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
-	out, code := sluice(t, "top", "--once", "--window", "10m", "-c", nodes[0].Config)
+	out, code := cli.Combined(t, "top", "--once", "--window", "10m", "-c", nodes[0].Config)
 	for _, part := range []string{"ROUTE", "works", "fails", "100.0%", "1 ban", "203.0.113.9"} {
 		if code != 0 || !strings.Contains(out, part) {
 			t.Errorf("exit %d, no %q in:\n%s", code, part, out)

@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/issuers"
 )
 
 // TestTransformationsDoWhatTheManualSays runs each example of docs/guides/transformation.md as it is written: its
@@ -33,7 +34,7 @@ func TestTransformationsDoWhatTheManualSays(t *testing.T) {
 	for _, e := range examples {
 		routes.WriteString(e[1])
 	}
-	tokens := newIssuer(t)
+	tokens := issuers.Start(t)
 	shop := testkit.StartASGI(t, filepath.Join(testkit.Root(t), "test/testdata"), "shop:app")
 	g := testkit.StartGateway(t, `
 node: {data_dir: "{{.Dir}}/data"}
@@ -43,7 +44,7 @@ auth: {issuers: [{issuer: "{{.Issuer}}", audience: https://api.acme.example, tie
 services: {shop: {upstreams: ["{{.Shop}}"]}}
 routes:
 `+routes.String(), map[string]any{"Issuer": tokens.URL(), "Shop": shop.URL})
-	bearer := token(t, tokens, issuer.Claims{Tenant: "acme", Tier: "premium"})
+	bearer := issuers.Token(t, tokens, issuer.Claims{Tenant: "acme", Tier: "premium"})
 	for _, e := range examples {
 		var list []struct {
 			Path    string

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/test/internal/browser"
+	"sluice/test/internal/gateways"
 )
 
 // maxClicks is how many clicks an operator may need for a ban after an alert.
@@ -38,7 +39,7 @@ func TestUIUnderAttack(t *testing.T) {
 		clicks++
 		p.Click(name)
 	}
-	p.Fill("Token", operator)
+	p.Fill("Token", gateways.OperatorToken)
 	click("Sign in")
 	p.Sees("Patterns")
 	p.Accessible()
@@ -57,9 +58,9 @@ func TestUIUnderAttack(t *testing.T) {
 
 	// The attack continues from the next address. The operator bans the whole network and exempts the customer.
 	p.Click("Done")
-	follow(p, "Clear filters")
+	browser.Follow(p, "Clear filters")
 	p.Gone("Clear filters")
-	follow(p, "203.0.113.0/24")
+	browser.Follow(p, "203.0.113.0/24")
 	p.Has("Remove filter IP address or network 203.0.113.0/24")
 	p.Click("Ban…")
 	p.Sees("address " + customer)

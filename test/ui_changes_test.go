@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
 )
 
 // One gateway gets each kind of change, and tells of it in the command line, the audit log and the charts.
@@ -16,15 +18,15 @@ func TestAChangeSaysWhatItChanges(t *testing.T) {
 	u := startUI(t)
 	tells := func(texts []string, args ...string) {
 		t.Helper()
-		says(t, 0, texts, append(args, "-c", u.Config)...)
+		cli.Says(t, 0, texts, append(args, "-c", u.Config)...)
 	}
 	tells([]string{"a ban of 0.0.0.0/0 would have matched", "ban exception exempts are counted", "address 127.0.0.1: 20 successful", "your own address", "warning: A ban of 0.0.0.0/0 rejects all addresses"},
 		"ban", "create", "0.0.0.0/0", "--for", "1h", "--reason", "test", "--dry-run")
-	if out, _ := sluice(t, "ban", "create", "192.0.2.0/24", "--for", "1h", "--reason", "test", "-c", u.Config); strings.Contains(out, "all addresses") || strings.Contains(out, "would have") {
+	if out, _ := cli.Combined(t, "ban", "create", "192.0.2.0/24", "--for", "1h", "--reason", "test", "-c", u.Config); strings.Contains(out, "all addresses") || strings.Contains(out, "would have") {
 		t.Errorf("an ordinary ban: %s", out)
 	}
 	tells([]string{"This change affects 1 tenant.", "1 would be rate limited immediately."}, "tier", "set", "standard", "--requests", "2", "--dry-run")
-	if out, code := sluice(t, "tier", "set", "standard", "--requests", "2", "--per", "1s", "--dry-run", "-c", u.Config); code != 0 || strings.Contains(out, "immediately") {
+	if out, code := cli.Combined(t, "tier", "set", "standard", "--requests", "2", "--per", "1s", "--dry-run", "-c", u.Config); code != 0 || strings.Contains(out, "immediately") {
 		t.Errorf("the use of an hour is compared with the limit of a second: %s", out)
 	}
 
@@ -36,7 +38,7 @@ func TestAChangeSaysWhatItChanges(t *testing.T) {
 	u.WaitOutput("configuration applied", testkit.Timeout)
 	tells([]string{"applied: configuration", "routes[/new]: (absent) -> {path: /new, "}, "reload")
 	tells([]string{"nothing to do"}, "reload")
-	upgrade(t, u.Gateway)
+	gateways.Upgrade(t, u.Gateway)
 
 	p := u.open(t, "/ui/audit")
 	p.Sees("Upgrade node", "Settings › routes[/new]")

@@ -12,6 +12,7 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/cli"
 )
 
 const uiClusterConfig = `
@@ -108,7 +109,7 @@ func TestUIAlertsAndAudit(t *testing.T) {
 	if table := browser.Eval[string](p, `document.querySelector("tbody").innerText`); strings.ContainsAny(table, "<>") {
 		t.Errorf("a default rule has no sentence:\n%s", table)
 	}
-	picture(t, p, "alerts-rules")
+	browser.Picture(t, p, "alerts-rules")
 	p.Click("New rule")
 	p.Fill("Name", "error_rate_app")
 	p.Fill("Fires when", "error_rate by route > lots")
@@ -145,7 +146,7 @@ func openCluster(t *testing.T, path string) (*browser.Page, *testkit.Gateway) {
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "ok") }))
 	t.Cleanup(hook.Close)
 	g := testkit.StartGateway(t, uiClusterConfig, map[string]any{"Hook": hook.URL})
-	link, code := sluice(t, "ui", "-c", g.Config)
+	link, code := cli.Combined(t, "ui", "-c", g.Config)
 	if code != 0 {
 		t.Fatalf("exit %d: %s", code, link)
 	}

@@ -11,6 +11,7 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/issuers"
 )
 
 // markup would make the page report an error if it were not shown as text.
@@ -67,7 +68,7 @@ func (e *emergency) call(t *testing.T, method, path string, body any, options ..
 // awaitStatus waits until a request of acme gets the status.
 func (e *emergency) awaitStatus(t *testing.T, target string, status int) {
 	t.Helper()
-	acme := testkit.Bearer(token(t, e.issuer, issuer.Claims{Tenant: "acme"}))
+	acme := testkit.Bearer(issuers.Token(t, e.issuer, issuer.Claims{Tenant: "acme"}))
 	testkit.Await(t, fmt.Sprint(target, " gets ", status), func() bool {
 		return e.Client(t).Get(target, acme).Status == status
 	})
@@ -90,7 +91,7 @@ func (e *emergency) bypassLimits(t *testing.T) {
 	e.Choose("Route", "search")
 	e.Fill("Reason", markup)
 	e.Accessible()
-	picture(t, e.Page, "bypass-start")
+	browser.Picture(t, e.Page, "bypass-start")
 	e.Click("Bypass")
 	e.Sees("Rate limits are bypassed for the tenant acme on the route search.", markup)
 	e.awaitStatus(t, "/search", 404)
@@ -106,7 +107,7 @@ func (e *emergency) bypassLimits(t *testing.T) {
 	e.Sees("Rate limits are bypassed for all requests.", "Started by")
 	e.awaitStatus(t, "/search", 404)
 	e.closeToasts()
-	picture(t, e.Page, "bypasses")
+	browser.Picture(t, e.Page, "bypasses")
 	e.Click("End")
 	e.Sees("No bypasses", "Bypass ended")
 	e.awaitStatus(t, "/search", 429)
@@ -145,11 +146,11 @@ func (e *emergency) switchTheFirewall(t *testing.T) {
 	e.Sees("Changes from block to off", "Stays block, because another setting takes precedence: login",
 		"Tenants with their own mode keep it: lab", "Firewall rules do not expire.")
 	e.Accessible()
-	picture(t, e.Page, "firewall-mode")
+	browser.Picture(t, e.Page, "firewall-mode")
 	e.Click("Apply")
 	e.Sees("The firewall is off for all routes", "does not expire", markup, "Mode off, threshold 4")
 	e.awaitStatus(t, injection, 200)
-	picture(t, e.Page, "firewall-rules")
+	browser.Picture(t, e.Page, "firewall-rules")
 	e.Click("Undo")
 	e.Gone("The firewall is off")
 	testkit.Await(t, "the rule is as before", isAsBefore)
@@ -219,7 +220,7 @@ func (e *emergency) showTheModesInForce(t *testing.T) {
 	if strings.Count(banner, "because of") != 2 {
 		t.Errorf("the banner has rules that lower nothing: %s", banner)
 	}
-	picture(t, e.Page, "firewall-many")
+	browser.Picture(t, e.Page, "firewall-many")
 	visit(e.Page, "/ui/routes")
 	e.Sees("block, by the rule b-by-path")
 	for _, path := range []string{"/login", "/import", "/search", "/api/*"} {
@@ -248,7 +249,7 @@ func (e *emergency) excludeATag(t *testing.T) {
 	e.Fill("Reason", "a forum about SQL")
 	e.Click("Exclude")
 	e.Sees("No rule of the firewall has the tag attack-sql.")
-	picture(t, e.Page, "firewall-exclusion")
+	browser.Picture(t, e.Page, "firewall-exclusion")
 	e.Fill("Rule ID or tag", "attack-sqli")
 	e.Click("Exclude")
 	e.Sees("Excluded attack-sqli in other for all requests")
@@ -271,7 +272,7 @@ func (e *emergency) captureAPayload(t *testing.T) {
 	e.Fill("Reason", "ticket 4711")
 	e.Click("Capture")
 	e.Sees(`“Status” is "four hundred"`)
-	picture(t, e.Page, "capture-start")
+	browser.Picture(t, e.Page, "capture-start")
 	e.Fill("Status", "4xx")
 	e.Click("Capture")
 	e.Sees("Logging the payloads of the route import with status 4xx. Ends in ")
@@ -285,7 +286,7 @@ func (e *emergency) captureAPayload(t *testing.T) {
 	})
 	visit(e.Page, "/ui/tiers")
 	visit(e.Page, "/ui/captures")
-	picture(t, e.Page, "captures")
+	browser.Picture(t, e.Page, "captures")
 	e.Click("POST /import")
 	sent := []string{"POST /import?page=2", "X-Note: " + markup, "<script>console.error(1)</script>", `{"detail":"Not Found"}`}
 	e.Sees(sent...)
@@ -293,7 +294,7 @@ func (e *emergency) captureAPayload(t *testing.T) {
 		t.Error("the page shows a password")
 	}
 	e.Accessible()
-	picture(t, e.Page, "capture-payload")
+	browser.Picture(t, e.Page, "capture-payload")
 	e.Resize(browser.Phone)
 	if browser.Eval[bool](e.Page, `document.documentElement.scrollWidth > innerWidth`) {
 		t.Error("the payload is wider than a phone")
@@ -301,7 +302,7 @@ func (e *emergency) captureAPayload(t *testing.T) {
 	e.Resize(browser.Desktop)
 	e.Click("Explain this request")
 	e.Sees(append(sent, "The node gw-1 handled this request.")...)
-	picture(t, e.Page, "request-payload")
+	browser.Picture(t, e.Page, "request-payload")
 
 	visit(e.Page, "/ui/captures")
 	e.Click("End")

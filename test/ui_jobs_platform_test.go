@@ -15,15 +15,17 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 const jobsConfig = `
 node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}", trusted_proxies: [127.0.0.1]}]
-admin: {address: "{{.Admin}}", token: "` + operator + `"}
+admin: {address: "{{.Admin}}", token: "` + gateways.OperatorToken + `"}
 cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}
 store: {url: "{{.Store}}"}
-auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `}]}
+auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + issuers.Audience + `}]}
 tiers: {standard: {requests: 100000}}
 limits: {default_tier: standard, anonymous: {requests: 100000}}
 waf: {mode: off}
@@ -54,7 +56,7 @@ type jobsPlatform struct {
 
 func startJobsPlatform(t *testing.T) *jobsPlatform {
 	t.Helper()
-	j := &jobsPlatform{tokens: newIssuer(t), database: "sqlite://" + t.TempDir() + "/sluice.db"}
+	j := &jobsPlatform{tokens: issuers.Start(t), database: "sqlite://" + t.TempDir() + "/sluice.db"}
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/openapi.json":
@@ -74,13 +76,13 @@ func startJobsPlatform(t *testing.T) *jobsPlatform {
 	j.nodes = testkit.StartCluster(t, testkit.ClusterOptions{Nodes: 3, Config: jobsConfig, Vars: map[string]any{
 		"Store": j.database, "Issuer": j.tokens.URL(), "Upstream": up.URL, "More": "",
 	}}).Nodes
-	awaitMembers(t, j.nodes)
+	gateways.AwaitMembers(t, j.nodes)
 	j.shop(t)
 	return j
 }
 
 func (j *jobsPlatform) token(t *testing.T, tenant string) string {
-	return token(t, j.tokens, issuer.Claims{Tenant: tenant, TTL: time.Hour})
+	return issuers.Token(t, j.tokens, issuer.Claims{Tenant: tenant, TTL: time.Hour})
 }
 
 // shop makes three customers use the shop on the first two nodes until the test ends.

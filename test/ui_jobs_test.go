@@ -14,6 +14,7 @@ import (
 	"sluice/internal/testkit/midnight"
 	"sluice/tenant/store"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/gateways"
 )
 
 // desk is an operator at the web page, whose clicks are counted.
@@ -23,9 +24,6 @@ type desk struct {
 	clicks int
 	began  time.Time
 }
-
-// picture saves what the page shows. It does so only in the build for screenshots.
-var picture = func(*testing.T, *browser.Page, string) {}
 
 func (d *desk) click(names ...string) {
 	for _, name := range names {
@@ -66,7 +64,7 @@ func TestUIJobs(t *testing.T) {
 	t.Parallel()
 	midnight.Avoid(t, testkit.LongestTest, time.Local) // the browser's "yesterday" is local
 	j := startJobsPlatform(t)
-	d := &desk{jobsPlatform: j, Page: (&ui{Gateway: j.nodes[0], token: operator}).open(t, "/ui/")}
+	d := &desk{jobsPlatform: j, Page: (&ui{Gateway: j.nodes[0], token: gateways.OperatorToken}).open(t, "/ui/")}
 	for _, job := range []func(*testing.T){
 		d.raiseWhatRejects, d.rotateAKey, d.banFiveNetworks, d.readYesterday, d.changeARoute, d.addAnAdministrator,
 		d.downloadAMonth, d.findWhatIsSlow, d.findADeadNode,
@@ -86,13 +84,13 @@ func (d *desk) raiseWhatRejects(t *testing.T) {
 	if counts[0] != counts[1] {
 		t.Errorf("the summary counts %s responses with 429, and their causes %s", counts[0], counts[1])
 	}
-	picture(t, d.Page, "job-429")
+	browser.Picture(t, d.Page, "job-429")
 	d.click("Raise temporarily")
 	d.Sees("Currently 5 per hour.")
 	d.Fill("Requests", "500")
 	d.choose("Duration", "7 days")
 	d.Fill("Reason", "Their migration")
-	picture(t, d.Page, "job-raise")
+	browser.Picture(t, d.Page, "job-raise")
 	d.click("Raise")
 	d.Sees("the limit on route export: 500 per hour until")
 	d.done(t, "why a customer gets 429, and its limit raised for a week", 6)
@@ -105,7 +103,7 @@ func (d *desk) raiseWhatRejects(t *testing.T) {
 func (d *desk) rotateAKey(t *testing.T) {
 	var key struct{ Key string }
 	body := testkit.JSON(map[string]any{"tenant": "globex", "name": "Partner portal"})
-	made := testkit.NewClient(t, d.nodes[0].AdminURL).Post("/api/v1/keys", body, testkit.Bearer(operator)).Want(201)
+	made := testkit.NewClient(t, d.nodes[0].AdminURL).Post("/api/v1/keys", body, testkit.Bearer(gateways.OperatorToken)).Want(201)
 	if err := json.Unmarshal(made.Body, &key); err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +132,7 @@ func (d *desk) banFiveNetworks(t *testing.T) {
 	}
 	d.await(t, 200, "/shop/items", at(2, 200), customer)
 	testkit.Await(t, "the logs have the attack", func() bool {
-		counts := testkit.NewClient(t, d.nodes[0].AdminURL).Get("/api/v1/requests:count?tenant=globex&address=198.18.2.200", testkit.Bearer(operator))
+		counts := testkit.NewClient(t, d.nodes[0].AdminURL).Get("/api/v1/requests:count?tenant=globex&address=198.18.2.200", testkit.Bearer(gateways.OperatorToken))
 		return strings.Contains(string(counts.Body), `"good": 3`)
 	})
 	d.begin()
@@ -143,13 +141,13 @@ func (d *desk) banFiveNetworks(t *testing.T) {
 	if strings.Contains(d.Text(), "198.18.99.") {
 		t.Error("a customer that is over its limit, or gets the service's 404, is listed among the attackers")
 	}
-	picture(t, d.Page, "job-attack")
+	browser.Picture(t, d.Page, "job-attack")
 	d.click("Ban 5 networks 100%")
 	d.Sees("tenant globex, 3 successful")
 	d.click("Exempt")
 	d.Sees("Exempt until the ban ends")
 	d.Accessible()
-	picture(t, d.Page, "job-ban")
+	browser.Picture(t, d.Page, "job-ban")
 	d.click("Ban")
 	testkit.Await(t, "all bans are on all nodes", func() bool { return strings.Count(d.Text(), "In force on 3 of 3 nodes") == 5 })
 	d.click("Done")
@@ -193,7 +191,7 @@ func (d *desk) readYesterday(t *testing.T) {
 	d.Gone("Their migration")
 	d.Sees("ann@example.com", "Name Initech → Initech Ltd")
 	d.done(t, "who changed what yesterday", 3)
-	picture(t, d.Page, "job-audit")
+	browser.Picture(t, d.Page, "job-audit")
 	d.Choose("Time range", "custom range…")
 	d.Sees("In your time zone")
 	d.Accessible()
@@ -219,13 +217,13 @@ func (d *desk) addAnAdministrator(t *testing.T) {
 	d.find("admin", "Operators: admins page")
 	d.Sees("Add an administrator", "roles_claim: permissions", "sluice:admin", "ann@example.com")
 	d.done(t, "a new administrator", 2)
-	picture(t, d.Page, "job-operators")
+	browser.Picture(t, d.Page, "job-operators")
 }
 
 func (d *desk) findWhatIsSlow(t *testing.T) {
 	d.slow.Store(true)
 	testkit.Await(t, "the alert fires", func() bool {
-		firing := testkit.NewClient(t, d.nodes[0].AdminURL).Get("/api/v1/alerts?state=firing", testkit.Bearer(operator))
+		firing := testkit.NewClient(t, d.nodes[0].AdminURL).Get("/api/v1/alerts?state=firing", testkit.Bearer(gateways.OperatorToken))
 		return strings.Contains(string(firing.Body), "GET /shop/search")
 	})
 	d.begin()
@@ -237,14 +235,14 @@ func (d *desk) findWhatIsSlow(t *testing.T) {
 	for name, path := range map[string]string{"route": "/ui/routes/shop", "routes": "/ui/routes", "service": "/ui/routes?service=shop", "tenant": "/ui/tenants/hooli?tab=traffic"} {
 		visit(d.Page, path)
 		d.Sees("slower since")
-		picture(t, d.Page, "job-slow-"+name)
+		browser.Picture(t, d.Page, "job-slow-"+name)
 	}
 }
 
 func (d *desk) findADeadNode(t *testing.T) {
 	d.nodes[2].Signal(syscall.SIGKILL)
 	testkit.Await(t, "the node is dead", func() bool {
-		nodes := testkit.NewClient(t, d.nodes[0].AdminURL).Get("/api/v1/cluster/nodes", testkit.Bearer(operator))
+		nodes := testkit.NewClient(t, d.nodes[0].AdminURL).Get("/api/v1/cluster/nodes", testkit.Bearer(gateways.OperatorToken))
 		return strings.Contains(string(nodes.Body), `"dead"`)
 	})
 	d.begin()
@@ -253,5 +251,5 @@ func (d *desk) findADeadNode(t *testing.T) {
 		t.Errorf("the first line is %q, and not the dead node", first)
 	}
 	d.done(t, "a dead node", 0)
-	picture(t, d.Page, "job-overview")
+	browser.Picture(t, d.Page, "job-overview")
 }

@@ -59,7 +59,7 @@ func (d *desk) downloadAMonth(t *testing.T) {
 		t.Errorf("the file is\n%s\nwant\n%s", got, want)
 	}
 	d.Accessible()
-	picture(t, d.Page, "job-usage")
+	browser.Picture(t, d.Page, "job-usage")
 
 	// Addresses from before the page had tabs show the same part of it.
 	d.Go("/ui/tenants/acme?period=" + month.Format("2006-01"))

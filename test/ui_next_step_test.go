@@ -10,6 +10,7 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/issuers"
 )
 
 // TestUIOffersTheNextStep follows rejected requests to their pages. Each has the buttons that help against its cause,
@@ -17,7 +18,7 @@ import (
 func TestUIOffersTheNextStep(t *testing.T) {
 	t.Parallel()
 	u := startUIWith(t, strings.Replace(uiConfig, "standard: {requests: 1000,", "standard: {requests: 20,", 1))
-	acme := testkit.Bearer(token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
+	acme := testkit.Bearer(issuers.Token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
 	admin, asOperator := testkit.NewClient(t, u.AdminURL), testkit.Bearer(u.token)
 	p := u.open(t, "/ui/tiers")
 	open := func(status int, text string, buttons []string, options ...testkit.Option) {
@@ -38,18 +39,18 @@ func TestUIOffersTheNextStep(t *testing.T) {
 
 	open(429, "acme exceeded the quota. It is set to 20 per hour.", []string{"Raise limit…"}, acme)
 	p.Accessible()
-	picture(t, p, "request-429")
+	browser.Picture(t, p, "request-429")
 	p.Click("Raise limit…")
 	p.Fill("Requests", "10")
 	p.Fill("Reason", "A mistake")
 	p.Click("Raise")
 	p.Sees("A raise never lowers a limit") // a warning of the API
-	picture(t, p, "request-warning")
+	browser.Picture(t, p, "request-warning")
 	p.Click("End raise")
 	p.Sees("It is set to 20 per hour.")
 	p.Click("Raise limit…") // proposes twice the quota
 	p.Fill("Reason", "Import of orders")
-	picture(t, p, "request-raise")
+	browser.Picture(t, p, "request-raise")
 	p.Click("Raise")
 	p.Sees("It is now raised to 40 per hour until")
 	u.answers(t, acme, served)
@@ -57,7 +58,7 @@ func TestUIOffersTheNextStep(t *testing.T) {
 	ban := map[string]string{"target": "tenant=acme", "for": "1h", "reason": "ticket: 7"}
 	admin.Post("/api/v1/bans", testkit.JSON(ban), asOperator).Want(201)
 	open(403, "tenant=acme is banned until", []string{"Lift ban"}, acme)
-	picture(t, p, "request-ban")
+	browser.Picture(t, p, "request-ban")
 	p.Click("Lift ban")
 	p.Sees("This ban has ended")
 	u.answers(t, acme, served)

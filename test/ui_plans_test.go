@@ -9,6 +9,9 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/browser"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/issuers"
 )
 
 func TestUIShowsAndChangesAPlan(t *testing.T) {
@@ -34,7 +37,7 @@ func TestUIShowsAndChangesAPlan(t *testing.T) {
 	p.Click("Add")
 	p.Sees("1,020", "batch job")
 	p.Accessible()
-	picture(t, p, "tenant-plan")
+	browser.Picture(t, p, "tenant-plan")
 
 	visit(p, "/ui/tiers")
 	p.Click("Add limit to premium")
@@ -43,7 +46,7 @@ func TestUIShowsAndChangesAPlan(t *testing.T) {
 	p.Accessible()
 	p.Click("Save")
 	p.Sees("extra", "7,000 per calendar month", "5,000 per hour")
-	picture(t, p, "tiers-plan")
+	browser.Picture(t, p, "tiers-plan")
 }
 
 // A tenant's own quota replaces the limit with its window, which need not be the first.
@@ -53,10 +56,10 @@ func TestUIRaisesTheLimitThatRejects(t *testing.T) {
     limits:
       - {requests: 10, per: 1h}
       - {name: monthly, requests: 200000, per: month}`, 1))
-	if out, code := sluice(t, "tenant", "set", "acme", "--requests", "500000", "--per", "month", "-c", u.Config); code != 0 {
+	if out, code := cli.Combined(t, "tenant", "set", "acme", "--requests", "500000", "--per", "month", "-c", u.Config); code != 0 {
 		t.Fatal(out)
 	}
-	acme := testkit.Bearer(token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
+	acme := testkit.Bearer(issuers.Token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
 	u.Client(t).Get("/api/items", acme).Want(http.StatusTooManyRequests)
 
 	p := u.open(t, "/ui/tenants/acme")
@@ -64,11 +67,11 @@ func TestUIRaisesTheLimitThatRejects(t *testing.T) {
 	p.Click("Raise the quota")
 	p.Sees("Currently 10 per hour.")
 	p.Fill("Reason", "launch day")
-	picture(t, p, "tenant-raise")
+	browser.Picture(t, p, "tenant-raise")
 	p.Click("Raise")
 	p.Sees("(now raised)", "20 per hour", "launch day")
 	if r := u.Client(t).Get("/api/items", acme); r.Status == http.StatusTooManyRequests {
 		t.Errorf("after the raise: %s", r.Body)
 	}
-	picture(t, p, "tenant-raised")
+	browser.Picture(t, p, "tenant-raised")
 }

@@ -45,7 +45,7 @@ func TestUIOffersWhatEachRoleMayDo(t *testing.T) {
 		p := browser.Open(t, u.AdminURL+"/ui/")
 		p.Allow(u.issuer.URL())
 		p.Click("Continue with 127.0.0.1")
-		follow(p, person)
+		browser.Follow(p, person)
 		p.Has("Sign out")
 		p.Sees("The firewall is off for all routes")
 		for n, o := range offers {

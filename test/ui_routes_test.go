@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 // TestUIDrainsAnEndpoint drains an endpoint of a service, and asks which route a request takes.
@@ -22,7 +24,7 @@ func TestUIDrainsAnEndpoint(t *testing.T) {
 		return s.URL
 	}
 	a, b := endpoint("a"), endpoint("b")
-	u := &ui{issuer: newIssuer(t)}
+	u := &ui{issuer: issuers.Start(t)}
 	u.Gateway = testkit.StartGateway(t, uiConfig, map[string]any{"Upstream": a + `", "` + b, "Issuer": u.issuer.URL()})
 	u.readToken(t)
 	answering := func() string {
@@ -80,7 +82,7 @@ func TestUIDrainsAnEndpoint(t *testing.T) {
 const operationsConfig = `
 node: {name: gw-1, data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}"}]
-admin: {address: "{{.Admin}}", token: "` + operator + `"}
+admin: {address: "{{.Admin}}", token: "` + gateways.OperatorToken + `"}
 waf: {mode: off}
 services: {shop: {upstreams: ["{{.Upstream}}"], openapi: auto}}
 routes:
@@ -105,7 +107,7 @@ func TestARouteListsOnlyItsOwnEndpoints(t *testing.T) {
 	client, admin := g.Client(t), testkit.NewClient(t, g.AdminURL)
 	operations := func(query string) []string {
 		var endpoints struct{ Items []struct{ Operation string } }
-		admin.Get("/api/v1/live/endpoints?"+query, testkit.Bearer(operator)).Want(200).JSON(&endpoints)
+		admin.Get("/api/v1/live/endpoints?"+query, testkit.Bearer(gateways.OperatorToken)).Want(200).JSON(&endpoints)
 		var names []string
 		for _, e := range endpoints.Items {
 			if e.Operation != "" {

@@ -17,6 +17,8 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/issuers"
 )
 
 // moreViews are the tabs and pages that only screenshots show. Other tests check them as they use them.
@@ -67,7 +69,7 @@ func TestScreenshots(t *testing.T) {
 	}
 }
 
-func init() { picture = savePictures }
+func init() { browser.Picture = savePictures }
 
 // savePictures saves the page on a desktop and on a phone, in both colour schemes, if PAGES is empty or names it.
 func savePictures(t *testing.T, p *browser.Page, name string) {
@@ -87,7 +89,7 @@ func savePictures(t *testing.T, p *browser.Page, name string) {
 
 // TestScreenshotsOfStates saves pages that are empty, that wait, that fail, and that have many and awkward names.
 func TestScreenshotsOfStates(t *testing.T) {
-	u := &ui{issuer: newIssuer(t)}
+	u := &ui{issuer: issuers.Start(t)}
 	u.Gateway = testkit.StartGateway(t, uiConfig, map[string]any{"Upstream": testkit.StartFastAPI(t).URL, "Issuer": u.issuer.URL()})
 	u.readToken(t)
 	p := u.open(t, "/ui/")
@@ -108,12 +110,12 @@ func TestScreenshotsOfStates(t *testing.T) {
 	if err := os.WriteFile(file, []byte(policies), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, code := sluice(t, "apply", file, "-c", u.Config); code != 0 {
+	if out, code := cli.Combined(t, "apply", file, "-c", u.Config); code != 0 {
 		t.Fatal(out)
 	}
 	for _, tenant := range []string{long, "amal"} {
 		for _, path := range []string{"/api/items", "/api/" + strings.Repeat(long, 2)} {
-			u.Client(t).Get(path, testkit.Bearer(token(t, u.issuer, issuer.Claims{Tenant: tenant})))
+			u.Client(t).Get(path, testkit.Bearer(issuers.Token(t, u.issuer, issuer.Claims{Tenant: tenant})))
 		}
 		rename := testkit.JSON(map[string]string{"name": "שלום בע״מ (3)"})
 		testkit.NewClient(t, u.AdminURL).Do("PATCH", "/api/v1/tenants/"+tenant[:len(tenant)-1], rename, testkit.Bearer(u.token))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/browser"
 )
 
 // TestUISecurity does the work of a security officer: exclude a rule after a false positive, ban a network, and make
@@ -85,7 +86,7 @@ func TestUIFalseAlarm(t *testing.T) {
 	p.Sees("/public/info", "200")
 	visit(p, "/ui/requests/"+id)
 	p.Sees(text)
-	picture(t, p, "request-firewall")
+	browser.Picture(t, p, "request-firewall")
 	p.Click("Exclude rules…")
 	p.Sees("these rules will skip", "rule 941100", "This request passes with these exclusions", "1 other request would have passed")
 	p.Fill("Reason", "a forum about attacks")

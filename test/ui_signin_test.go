@@ -10,34 +10,24 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
-
-const signInConfig = `
-node: {name: gw-1, data_dir: "{{.Dir}}/data"}
-listeners: [{address: "{{.Listen}}"}]
-waf: {mode: off}
-admin:
-  address: "{{.Admin}}"
-  oidc: {issuer: "{{.Issuer}}", client_id: sluice-ui, audience: https://sluice.example/admin}
-store: {url: "sqlite://{{.Dir}}/sluice.db"}
-services: {app: {upstreams: ["http://127.0.0.1:9"]}}
-routes: [{path: /*, service: app, auth: none}]
-logs: {access: {file: "off"}}
-`
 
 // TestUISignsInByEachWay signs in with an identity provider, with the token and with a link, and checks what a role
 // may do.
 func TestUISignsInByEachWay(t *testing.T) {
 	t.Parallel()
-	issuer := newIssuer(t)
-	g := testkit.StartGateway(t, signInConfig, map[string]any{"Issuer": issuer.URL()})
+	issuer := issuers.Start(t)
+	g := testkit.StartGateway(t, gateways.SignInConfig, map[string]any{"Issuer": issuer.URL()})
 
 	// With the identity provider, which returns to the requested page.
 	p := browser.Open(t, g.AdminURL+"/ui/alerts?tab=rules")
 	p.Allow(issuer.URL())
 	p.Accessible()
 	p.Click("Continue with 127.0.0.1")
-	follow(p, "vera")
+	browser.Follow(p, "vera")
 	p.Sees("vera@sluice.example", "redis_down", "built in")
 	if at := p.Address(); !strings.HasPrefix(at, "/ui/alerts?tab=rules") {
 		t.Errorf("it returns to %s", at)
@@ -53,13 +43,13 @@ func TestUISignsInByEachWay(t *testing.T) {
 	p.Click("Sign out")
 	p.Has("Token")
 	p.Sees("You are still signed in at 127.0.0.1")
-	follow(p, "Sign out there")
+	browser.Follow(p, "Sign out there")
 	p.Sees("You have logged out of the demo's issuer")
 
 	// As a person without a role.
 	p.Go("/ui/")
 	p.Click("Continue with 127.0.0.1")
-	follow(p, "nick")
+	browser.Follow(p, "nick")
 	p.Sees("nick@sluice.example is known to the provider, but has none of the roles", "You are still signed in at 127.0.0.1")
 
 	// With the token.
@@ -78,17 +68,10 @@ func TestUISignsInByEachWay(t *testing.T) {
 	p.Has("New rule")
 
 	// With a link, which works once.
-	link, code := sluice(t, "ui", "-c", g.Config)
+	link, code := cli.Combined(t, "ui", "-c", g.Config)
 	if code != 0 {
 		t.Fatalf("exit %d: %s", code, link)
 	}
 	browser.Open(t, strings.TrimSpace(link)).Sees("bootstrap (admin)")
 	browser.Open(t, strings.TrimSpace(link)).Sees("This link has been used")
-}
-
-// follow clicks the link or button with this text. The page does so itself after a short delay, because the browser
-// does not always confirm a click that leaves the page.
-func follow(p *browser.Page, text string) {
-	p.Sees(text)
-	browser.Eval[any](p, `setTimeout(() => [...document.querySelectorAll("a, button")].find(e => e.textContent.includes("`+text+`")).click(), 100); 0`)
 }

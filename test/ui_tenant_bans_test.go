@@ -9,6 +9,8 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/issuers"
 )
 
 // A ban of an address rejects a request before its tenant is known. The operator sees it at the tenant all the same.
@@ -17,13 +19,13 @@ func TestUIShowsThatATenantMeetsABan(t *testing.T) {
 	u := startUIWith(t, strings.Replace(uiConfig, "/api/*, service: items", "/api/*, service: items, strip: /api", 1))
 	must := func(args ...string) string {
 		t.Helper()
-		out, code := sluice(t, append(args, "-c", u.Config)...)
+		out, code := cli.Combined(t, append(args, "-c", u.Config)...)
 		if code != 0 {
 			t.Fatalf("%v: exit %d: %s", args, code, out)
 		}
 		return out
 	}
-	acme := testkit.Bearer(token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
+	acme := testkit.Bearer(issuers.Token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
 	u.Client(t).Get("/api/health", acme).Want(200)
 	must("ban", "create", "198.51.100.7", "--for", "1h", "--reason", "a stranger")
 	if out := must("tenant", "get", "acme"); strings.Contains(out, "ban") {
@@ -39,7 +41,7 @@ func TestUIShowsThatATenantMeetsABan(t *testing.T) {
 	p := u.open(t, "/ui/tenants/acme")
 	p.Sees("meets a ban", want)
 	p.Accessible()
-	picture(t, p, "tenant-banned")
+	browser.Picture(t, p, "tenant-banned")
 	p.Resize(browser.Phone)
 	p.Accessible()
 }

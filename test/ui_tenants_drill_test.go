@@ -11,6 +11,7 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/issuers"
 )
 
 // TestUIListsAHundredThousandTenants: the list has pages and a search, so its size does not matter.
@@ -19,12 +20,12 @@ func TestUIListsAHundredThousandTenants(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	manyTenants(t, filepath.Join(dir, "sluice.db"))
-	u := &ui{issuer: newIssuer(t)}
+	u := &ui{issuer: issuers.Start(t)}
 	u.Gateway = testkit.StartGateway(t, uiConfig, map[string]any{
 		"Dir": dir, "Upstream": "http://127.0.0.1:9", "Issuer": u.issuer.URL(),
 	})
 	u.readToken(t)
-	u.Client(t).Get("/api/items", testkit.Bearer(token(t, u.issuer, issuer.Claims{Tenant: "acme"}))) // makes acme known; the status does not matter
+	u.Client(t).Get("/api/items", testkit.Bearer(issuers.Token(t, u.issuer, issuer.Claims{Tenant: "acme"}))) // makes acme known; the status does not matter
 	p := u.open(t, "/ui/tenants")
 	p.Sees("100,001", "acme")
 	if n := browser.Eval[int](p, `document.querySelectorAll("tbody tr").length`); n != 50 {

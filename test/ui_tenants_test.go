@@ -16,12 +16,13 @@ import (
 	"sluice/internal/testkit"
 	"sluice/tenant/store"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/issuers"
 )
 
 func TestUIChangesATenant(t *testing.T) {
 	t.Parallel()
 	u := startUI(t)
-	acme := testkit.Bearer(token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
+	acme := testkit.Bearer(issuers.Token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
 	p := u.open(t, "/ui/tenants")
 	p.Sees("acme")
 	// User input is shown as text. If the page interpreted it, the browser would report an error or a request to
@@ -83,7 +84,7 @@ func TestUIChangesATenant(t *testing.T) {
 	p.Click("Edit details")
 	p.Fill("Name", "Acme Robotics")
 	p.Fill("Notes", "Pays yearly")
-	picture(t, p, "tenant-details")
+	browser.Picture(t, p, "tenant-details")
 	p.Click("Save")
 	p.Sees("Details updated", "Acme Robotics", "Pays yearly", "custom quota")
 }
@@ -132,7 +133,7 @@ func TestUIGivesKeysAndTiers(t *testing.T) {
 	p.Fill("Name", "trial")
 	p.Fill("Requests", "10")
 	p.Fill("Burst rate", "2/s")
-	picture(t, p, "tier-new")
+	browser.Picture(t, p, "tier-new")
 	p.Click("Create")
 	p.Sees("trial", "10 per hour, burst 2/s", "set by bootstrap")
 	p.Click("Remove trial")

@@ -14,6 +14,7 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
+	"sluice/test/internal/issuers"
 )
 
 // uiConfig is for the tests of the web page.
@@ -51,14 +52,14 @@ func startUI(t *testing.T) *ui {
 func startUIWith(t *testing.T, config string) *ui {
 	t.Helper()
 	api := testkit.StartFastAPI(t)
-	u := &ui{issuer: newIssuer(t)}
+	u := &ui{issuer: issuers.Start(t)}
 	u.Gateway = testkit.StartGateway(t, config, map[string]any{"Upstream": api.URL, "Issuer": u.issuer.URL()})
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(u.Config), "data/admin.token"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	u.token = strings.TrimSpace(string(text))
-	acme := testkit.Bearer(token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
+	acme := testkit.Bearer(issuers.Token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
 	for range 20 {
 		u.Client(t).Get("/public/info").Want(200)
 		u.Client(t).Get("/api/items", acme)

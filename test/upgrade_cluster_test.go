@@ -13,12 +13,15 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/drill"
 )
 
 // TestUpgradesKeepQuotasOfACluster sends ten times a tenant's rate, evenly to three nodes, during five upgrades. In
 // each window, at most the limit may be admitted, and at most 1 % less. No peer may see a member fail.
 func TestUpgradesKeepQuotasOfACluster(t *testing.T) {
-	waitsOutWindows(t)
+	bound.WaitsOutWindows(t)
 	authorities := map[string]bool{"no redis": false}
 	if long.On() {
 		authorities["redis"] = true
@@ -27,35 +30,35 @@ func TestUpgradesKeepQuotasOfACluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			const upgrades = 5
-			f := startTestCluster(t, testClusterOptions{nodes: 3, redis: redis, partition: "strict"})
-			l := f.send(flow{tier: "hot", limit: hotLimit, rate: 10 * hotLimit / tierWindow.Seconds()})
-			l.awaitAdmissions(t, 20)
+			f := drill.Start(t, drill.Options{Nodes: 3, Redis: redis, Partition: "strict"})
+			l := f.Send(drill.Flow{Tier: "hot", Limit: drill.HotLimit, Rate: 10 * drill.HotLimit / drill.TierWindow.Seconds()})
+			l.AwaitAdmissions(t, 20)
 			for i := range upgrades {
-				m := f.nodes[i%len(f.nodes)]
-				out, code := sluice(t, "upgrade", "-c", m.Config)
+				m := f.Nodes[i%len(f.Nodes)]
+				out, code := cli.Combined(t, "upgrade", "-c", m.Config)
 				if code != 0 {
 					t.Fatalf("exit %d: %s", code, out)
 				}
-				time.Sleep(tierWindow / 3) // upgrades at several points of a window
+				time.Sleep(drill.TierWindow / 3) // upgrades at several points of a window
 			}
-			l.awaitAdmissions(t, 20)
-			answers := l.end()
-			l.verdict(t, answers, 0)
+			l.AwaitAdmissions(t, 20)
+			answers := l.End()
+			l.Verdict(t, answers, 0)
 
 			var admitted []time.Duration
 			for _, a := range answers {
-				if a.status == http.StatusOK {
-					admitted = append(admitted, a.to)
+				if a.Status == http.StatusOK {
+					admitted = append(admitted, a.To)
 				}
 			}
 			slices.Sort(admitted)
 			span := admitted[len(admitted)-1] - admitted[0]
-			windows := int(span / tierWindow)
-			got, _ := slices.BinarySearch(admitted, admitted[0]+time.Duration(windows)*tierWindow)
+			windows := int(span / drill.TierWindow)
+			got, _ := slices.BinarySearch(admitted, admitted[0]+time.Duration(windows)*drill.TierWindow)
 			t.Logf("%d upgrades of 3 nodes in %v: %d admitted in %d windows, that is %.2f %% of the limit; %v later than possible on average", upgrades,
-				span.Round(time.Second), got, windows, 100*float64(got)/float64(windows*hotLimit), behind(admitted, hotLimit, tierWindow))
-			if want := windows * hotLimit; got < want*99/100 {
-				tooMany(t, want-got, want, "%d admitted in %d windows, want %d, or 1 %% less", got, windows, want)
+				span.Round(time.Second), got, windows, 100*float64(got)/float64(windows*drill.HotLimit), behind(admitted, drill.HotLimit, drill.TierWindow))
+			if want := windows * drill.HotLimit; got < want*99/100 {
+				bound.TooMany(t, want-got, want, "%d admitted in %d windows, want %d, or 1 %% less", got, windows, want)
 			}
 			checkNoMemberFailed(t, f)
 		})
@@ -63,9 +66,9 @@ func TestUpgradesKeepQuotasOfACluster(t *testing.T) {
 }
 
 // checkNoMemberFailed checks that no node has seen another one fail, and that every node sees all members as alive.
-func checkNoMemberFailed(t *testing.T, f *testCluster) {
+func checkNoMemberFailed(t *testing.T, f *drill.Cluster) {
 	t.Helper()
-	for _, m := range f.nodes {
+	for _, m := range f.Nodes {
 		updates := 0
 		for _, event := range regexp.MustCompile(`"member ([a-z ]+)"`).FindAllStringSubmatch(m.Output(), -1) {
 			switch event[1] {
@@ -80,7 +83,7 @@ func checkNoMemberFailed(t *testing.T, f *testCluster) {
 			t.Errorf("%s saw no upgrade", m.Name)
 		}
 		text := string(testkit.NewClient(t, m.AdminURL).Get("/metrics").Want(200).Body)
-		if want := fmt.Sprintf("\nsluice_cluster_members{state=\"alive\"} %d\n", len(f.nodes)); !strings.Contains(text, want) {
+		if want := fmt.Sprintf("\nsluice_cluster_members{state=\"alive\"} %d\n", len(f.Nodes)); !strings.Contains(text, want) {
 			t.Errorf("%s does not see all members alive", m.Name)
 		}
 	}

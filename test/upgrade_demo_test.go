@@ -15,6 +15,9 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
 )
 
 // TestDemoSurvivesUpgrades upgrades the gateway of the demo and ends the demo in two ways. No process may be left.
@@ -23,7 +26,7 @@ func TestDemoSurvivesUpgrades(t *testing.T) {
 		t.Run(how.String(), func(t *testing.T) {
 			dir := t.TempDir()
 			demo := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"demo", "--nodes", "1", "--dir", dir, "--port-base", strconv.Itoa(testkit.FreePorts(t, 4))}})
-			demo.WaitOutput("Ctrl-C stops everything", timeLimit(30*time.Second))
+			demo.WaitOutput("Ctrl-C stops everything", bound.Wait(30*time.Second))
 			var file struct {
 				Gateway string
 				Tokens  map[string]string
@@ -54,7 +57,7 @@ func TestDemoSurvivesUpgrades(t *testing.T) {
 			client.Get("/api/x", testkit.Bearer(file.Tokens["standard"])).Want(200)
 			pids := []int{pid()}
 			for range 2 {
-				if out, code := sluice(t, "upgrade", "-c", filepath.Join(dir, "sluice.yaml")); code != 0 {
+				if out, code := cli.Combined(t, "upgrade", "-c", filepath.Join(dir, "sluice.yaml")); code != 0 {
 					t.Fatalf("exit %d: %s", code, out)
 				}
 				pids = append(pids, pid())
@@ -64,12 +67,12 @@ func TestDemoSurvivesUpgrades(t *testing.T) {
 				t.Errorf("%s left of 1000 after two requests", left)
 			}
 			demo.Signal(how)
-			if code := demo.Wait(timeLimit(20 * time.Second)); how == syscall.SIGINT && code != 0 {
+			if code := demo.Wait(bound.Wait(20 * time.Second)); how == syscall.SIGINT && code != 0 {
 				t.Errorf("exit code %d", code)
 			}
 			testkit.Eventually(t, testkit.Timeout, func() error {
 				for _, pid := range pids {
-					if running(pid) {
+					if gateways.Running(pid) {
 						return fmt.Errorf("process %d still runs", pid)
 					}
 				}
@@ -77,10 +80,4 @@ func TestDemoSurvivesUpgrades(t *testing.T) {
 			})
 		})
 	}
-}
-
-// running reports whether a process runs. A zombie does not.
-func running(pid int) bool {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	return err == nil && !strings.Contains(string(stat), ") Z ")
 }

@@ -10,6 +10,9 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/container"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
 
 // TestUpgradesOnAFullDisk: an upgrade works when the disk of the data directory is full. The next upgrade still finds
@@ -20,19 +23,19 @@ func TestUpgradesOnAFullDisk(t *testing.T) {
 	changes := strings.NewReplacer("drain_timeout: 3s", "drain_timeout: 1s", "requests: 10000000", "requests: 1000")
 	// The data directory is a small file system that only the gateway's mount namespace has. The sleeping process
 	// keeps the namespace.
-	g := testkit.StartGatewayWith(t, testkit.Command{Path: "unshare", Args: append(namespaces("--mount"), "sh", "-c",
+	g := testkit.StartGatewayWith(t, testkit.Command{Path: "unshare", Args: append(container.Namespaces("--mount"), "sh", "-c",
 		`mkdir -p data && mount -t tmpfs -o size=2m tmpfs data && { sleep 1h & exec "$0" "$@"; }`, testkit.Sluice(t))},
-		changes.Replace(publicConfig),
-		map[string]any{"Dir": dir, "Upstream": everything(t).URL, "More": "", "Listener": "", "Listeners": ""})
-	stays, serving := child(t, g.PID()), g.PID()
+		changes.Replace(gateways.PublicConfig),
+		map[string]any{"Dir": dir, "Upstream": peers.StartEverything(t).URL, "More": "", "Listener": "", "Listeners": ""})
+	stays, serving := container.Child(t, g.PID()), g.PID()
 	data := filepath.Join(dir, "data")
-	inside(t, stays, "--mount", "sh", "-c", `cat /dev/zero >"$0/fill"`, data)
-	if out, code := inside(t, stays, "--mount", "sh", "-c", `echo x >"$0/more"`, data); code == 0 {
+	container.Inside(t, stays, "--mount", "sh", "-c", `cat /dev/zero >"$0/fill"`, data)
+	if out, code := container.Inside(t, stays, "--mount", "sh", "-c", `echo x >"$0/more"`, data); code == 0 {
 		t.Fatalf("there is room left: %s", out)
 	}
 	command := func(want int, args ...string) string {
 		args = slices.Concat([]string{"--mount", testkit.Sluice(t)}, args, []string{"-c", g.Config})
-		out, code := inside(t, stays, args...)
+		out, code := container.Inside(t, stays, args...)
 		if code != want {
 			t.Fatalf("%s: exit %d: %s", args, code, out)
 		}
@@ -43,9 +46,9 @@ func TestUpgradesOnAFullDisk(t *testing.T) {
 		if out := command(0, "upgrade"); !strings.Contains(out, "upgraded: ") {
 			t.Fatal(out)
 		}
-		pid, _ := inside(t, stays, "--mount", "cat", filepath.Join(data, "sluice.pid"))
+		pid, _ := container.Inside(t, stays, "--mount", "cat", filepath.Join(data, "sluice.pid"))
 		next, err := strconv.Atoi(strings.TrimSpace(pid))
-		if err != nil || next == serving || !running(next) {
+		if err != nil || next == serving || !gateways.Running(next) {
 			t.Fatalf("the pid file has %q, %d served before", pid, serving)
 		}
 		serving = next

@@ -17,6 +17,10 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
 
 // replaceable starts a gateway from a copy of the binary, which a test can replace.
@@ -30,18 +34,18 @@ func replaceable(t *testing.T, config string, vars map[string]any) (g *testkit.G
 
 // TestFailedUpgradesChangeNothing tries upgrades to processes that fail in different ways.
 func TestFailedUpgradesChangeNothing(t *testing.T) {
-	waitsOutWindows(t)
-	up := everything(t)
+	bound.WaitsOutWindows(t)
+	up := peers.StartEverything(t)
 	// Two cases wait out the time-out, and in the others a new process must start within it.
 	timeout, awaited := "20s", "policies"
 	if long.On() { // the first attempt to connect has not failed yet
 		timeout, awaited = "1s", "tenants and rules from the database"
 	}
-	config := strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1s, upgrade_timeout: "+timeout, 1)
+	config := strings.Replace(gateways.PublicConfig, "drain_timeout: 3s", "drain_timeout: 1s, upgrade_timeout: "+timeout, 1)
 	config = strings.Replace(config, "requests: 10000000", "requests: 1000", 1)
 	g, binary := replaceable(t, config, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	client := g.Client(t)
-	pid, used := gatewayPID(t, g), 0
+	pid, used := gateways.PID(t, g), 0
 	good, err := os.ReadFile(g.Config)
 	if err != nil {
 		t.Fatal(err)
@@ -80,15 +84,15 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			out, code := sluice(t, "upgrade", "-c", g.Config)
+			out, code := cli.Combined(t, "upgrade", "-c", g.Config)
 			if code != 1 || !strings.Contains(out, c.reason) || !strings.Contains(out, "goes on") {
 				t.Errorf("exit %d: %s", code, out)
 			}
 			if c.reason == "routez" { // the command checks the file before it sends the signal
 				g.Signal(syscall.SIGHUP)
 			}
-			g.WaitOutput("upgrade failed.*"+regexp.QuoteMeta(c.reason), timeLimit(10*time.Second))
-			if gatewayPID(t, g) != pid {
+			g.WaitOutput("upgrade failed.*"+regexp.QuoteMeta(c.reason), bound.Wait(10*time.Second))
+			if gateways.PID(t, g) != pid {
 				t.Error("another process serves now")
 			}
 			used++
@@ -106,15 +110,15 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 	if err := os.WriteFile(g.Config, []byte(strings.Replace(string(good), "/data", "/elsewhere", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	says(t, 1, []string{"no gateway runs with this configuration"}, "reload", "--upgrade", "-c", g.Config)
+	cli.Says(t, 1, []string{"no gateway runs with this configuration"}, "reload", "--upgrade", "-c", g.Config)
 	g.Signal(syscall.SIGHUP)
-	g.WaitOutput("upgrade failed.*node.data_dir is [^ ]*/elsewhere now", timeLimit(10*time.Second))
+	g.WaitOutput("upgrade failed.*node.data_dir is [^ ]*/elsewhere now", bound.Wait(10*time.Second))
 	if err := os.WriteFile(g.Config, good, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	failed := metric(t, g, `sluice_upgrade_total{result="failure"}`)
-	upgrade(t, g) // the next upgrade succeeds
-	if ok := metric(t, g, `sluice_upgrade_total{result="success"}`); ok != 1 || failed < 6 || metric(t, g, `sluice_upgrade_total{result="failure"}`) != failed {
+	failed := gateways.Metric(t, g, `sluice_upgrade_total{result="failure"}`)
+	gateways.Upgrade(t, g) // the next upgrade succeeds
+	if ok := gateways.Metric(t, g, `sluice_upgrade_total{result="success"}`); ok != 1 || failed < 6 || gateways.Metric(t, g, `sluice_upgrade_total{result="failure"}`) != failed {
 		t.Errorf("%v upgrades failed, %v succeeded", failed, ok)
 	}
 	if r := client.Get("/x").Want(200); r.Header.Get("X-Ratelimit-Remaining") != strconv.Itoa(1000-used-1) {
@@ -124,16 +128,16 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 
 // The predecessor serves meanwhile, so a new process takes over only when it has the keys of issuers, or after 5 s.
 func TestAnUpgradeWaitsForTheKeysOfIssuers(t *testing.T) {
-	waitsOutWindows(t)
-	vars := map[string]any{"Upstream": everything(t).URL, "More": "", "Listener": "", "Listeners": ""}
-	g, _ := replaceable(t, publicConfig, vars)
+	bound.WaitsOutWindows(t)
+	vars := map[string]any{"Upstream": peers.StartEverything(t).URL, "More": "", "Listener": "", "Listeners": ""}
+	g, _ := replaceable(t, gateways.PublicConfig, vars)
 	mute, err := net.Listen("tcp", testkit.FreeAddr(t)) // an issuer that never answers
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer mute.Close()
-	g.WriteConfig(t, publicConfig+fmt.Sprintf("\nauth: {issuers: [{issuer: 'http://%s/', audience: x}]}\n", mute.Addr()), nil)
+	g.WriteConfig(t, gateways.PublicConfig+fmt.Sprintf("\nauth: {issuers: [{issuer: 'http://%s/', audience: x}]}\n", mute.Addr()), nil)
 
-	upgrade(t, g)
+	gateways.Upgrade(t, g)
 	g.WaitOutput(`(?s)not every issuer's keys are there yet.*the predecessor has ended`, testkit.Timeout)
 }

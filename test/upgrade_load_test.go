@@ -5,12 +5,9 @@ package test
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"strconv"
 	"strings"
@@ -23,121 +20,10 @@ import (
 	"github.com/coder/websocket"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
-
-// bigBytes is the size of an upload or download, and pieceDelay the pause after each of its hundred pieces.
-const (
-	bigBytes   = 50 << 20
-	pieceDelay = 5 * time.Millisecond
-)
-
-// everything is an upstream with all kinds of traffic: small responses, uploads, downloads, event streams and
-// WebSockets.
-func everything(t *testing.T) *httptest.Server {
-	chunk := make([]byte, 512<<10)
-	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case "/ws":
-			ws, err := websocket.Accept(w, r, nil)
-			if err != nil {
-				return
-			}
-			defer ws.CloseNow()
-			for {
-				kind, text, err := ws.Read(context.Background())
-				if err != nil || ws.Write(context.Background(), kind, text) != nil {
-					return
-				}
-			}
-		case "/events":
-			w.Header().Set("Content-Type", "text/event-stream")
-			tick := time.NewTicker(50 * time.Millisecond)
-			defer tick.Stop()
-			for i := 0; ; i++ {
-				fmt.Fprintf(w, "id: %d\ndata: tick\n\n", i)
-				if http.NewResponseController(w).Flush() != nil {
-					return
-				}
-				select {
-				case <-tick.C:
-				case <-r.Context().Done():
-					return
-				}
-			}
-		case "/upload":
-			n, err := io.Copy(io.Discard, r.Body)
-			if err != nil {
-				return
-			}
-			fmt.Fprint(w, n)
-		case "/download":
-			w.Header().Set("Content-Length", strconv.Itoa(bigBytes))
-			for left := bigBytes; left > 0; left -= min(left, len(chunk)) {
-				if _, err := w.Write(chunk[:min(left, len(chunk))]); err != nil {
-					return
-				}
-				time.Sleep(pieceDelay) // makes the download last longer
-			}
-		default:
-			io.WriteString(w, "ok")
-		}
-	}))
-	t.Cleanup(func() {
-		up.CloseClientConnections()
-		up.Close()
-	})
-	return up
-}
-
-// strict is a client that does only what HTTP requires: it keeps its connection, closes it when the response says so,
-// and never repeats a request. So every error is the gateway's.
-type strict struct {
-	addr string
-	tls  bool
-	conn net.Conn
-	r    *bufio.Reader
-}
-
-func (s *strict) do(method, path string, header string, body io.Reader, length int64) (*http.Response, []byte, error) {
-	if s.conn == nil {
-		conn, err := net.Dial("tcp", s.addr)
-		if err != nil {
-			return nil, nil, err
-		}
-		if s.tls {
-			conn = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}) // a certificate made for this test
-		}
-		s.conn, s.r = conn, bufio.NewReader(conn)
-	}
-	head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: gateway.example\r\n%s", method, path, header)
-	if body != nil {
-		head += fmt.Sprintf("Content-Length: %d\r\n", length)
-	}
-	if _, err := io.WriteString(s.conn, head+"\r\n"); err != nil {
-		return nil, nil, err
-	}
-	if body != nil {
-		if _, err := io.Copy(struct{ io.Writer }{s.conn}, body); err != nil {
-			return nil, nil, err
-		}
-	}
-	resp, err := http.ReadResponse(s.r, &http.Request{Method: method})
-	if err != nil {
-		return nil, nil, err
-	}
-	text, err := io.ReadAll(resp.Body)
-	if err == nil && resp.Close {
-		s.close()
-	}
-	return resp, text, err
-}
-
-func (s *strict) close() {
-	if s.conn != nil {
-		s.conn.Close()
-		s.conn = nil
-	}
-}
 
 // slowReader returns left bytes, at the speed of the download.
 type slowReader struct{ left, sincePause int }
@@ -146,9 +32,9 @@ func (r *slowReader) Read(b []byte) (int, error) {
 	if r.left == 0 {
 		return 0, io.EOF
 	}
-	if r.sincePause >= bigBytes/100 {
+	if r.sincePause >= peers.BigBytes/100 {
 		r.sincePause = 0
-		time.Sleep(pieceDelay)
+		time.Sleep(peers.PieceDelay)
 	}
 	n := min(len(b), r.left)
 	r.left -= n
@@ -180,17 +66,17 @@ type latency struct {
 func startLoad(t *testing.T, g *testkit.Gateway, secure, other string) *load {
 	l := &load{t: t, addr: strings.TrimPrefix(g.URL, "http://")}
 	for range 6 {
-		l.wg.Go(func() { l.small(strict{addr: l.addr}, 0) })
+		l.wg.Go(func() { l.small(peers.StrictClient{Addr: l.addr}, 0) })
 	}
-	l.wg.Go(func() { l.small(strict{addr: secure, tls: true}, 0) })
-	l.wg.Go(func() { l.small(strict{addr: other}, 0) })
+	l.wg.Go(func() { l.small(peers.StrictClient{Addr: secure, TLS: true}, 0) })
+	l.wg.Go(func() { l.small(peers.StrictClient{Addr: other}, 0) })
 	for range 10 { // clients that are idle when the gateway closes their connection
-		l.wg.Go(func() { l.small(strict{addr: l.addr}, 400*time.Millisecond) })
-		l.wg.Go(func() { l.small(strict{addr: secure, tls: true}, 400*time.Millisecond) })
-		l.wg.Go(func() { l.small(strict{addr: other}, 400*time.Millisecond) })
+		l.wg.Go(func() { l.small(peers.StrictClient{Addr: l.addr}, 400*time.Millisecond) })
+		l.wg.Go(func() { l.small(peers.StrictClient{Addr: secure, TLS: true}, 400*time.Millisecond) })
+		l.wg.Go(func() { l.small(peers.StrictClient{Addr: other}, 400*time.Millisecond) })
 	}
 	l.wg.Go(func() {
-		l.big("POST", "/upload", func() io.Reader { return &slowReader{left: bigBytes} })
+		l.big("POST", "/upload", func() io.Reader { return &slowReader{left: peers.BigBytes} })
 	})
 	l.wg.Go(func() { l.big("GET", "/download", func() io.Reader { return nil }) })
 	for range 5 {
@@ -206,7 +92,7 @@ func startLoad(t *testing.T, g *testkit.Gateway, secure, other string) *load {
 // saturated stops wrk and returns its counts. Errors of any kind fail the test.
 func (l *load) saturated() string {
 	l.saturation.Signal(syscall.SIGINT) // wrk prints its results
-	if code := l.saturation.Wait(timeLimit(30 * time.Second)); code != 0 {
+	if code := l.saturation.Wait(bound.Wait(30 * time.Second)); code != 0 {
 		l.t.Errorf("wrk: exit code %d", code)
 	}
 	out := l.saturation.Output()
@@ -220,12 +106,12 @@ func (l *load) saturated() string {
 }
 
 // small sends requests that must not be repeated, one after the other.
-func (l *load) small(c strict, pause time.Duration) {
-	defer c.close()
+func (l *load) small(c peers.StrictClient, pause time.Duration) {
+	defer c.Close()
 	var own []latency
 	for !l.stop.Load() {
 		began := time.Now()
-		resp, text, err := c.do("POST", "/x", "", strings.NewReader("hello"), 5)
+		resp, text, err := c.Do("POST", "/x", "", strings.NewReader("hello"), 5)
 		if err != nil || resp.StatusCode != 200 || string(text) != "ok" {
 			l.t.Errorf("request: %v %v %q", err, resp, text)
 			return
@@ -240,25 +126,25 @@ func (l *load) small(c strict, pause time.Duration) {
 }
 
 func (l *load) big(method, path string, body func() io.Reader) {
-	c := strict{addr: l.addr}
-	defer c.close()
+	c := peers.StrictClient{Addr: l.addr}
+	defer c.Close()
 	for began := time.Now(); !l.stop.Load(); {
 		before := began
 		began = time.Now()
-		resp, text, err := c.do(method, path, "", body(), bigBytes)
-		want := bigBytes
+		resp, text, err := c.Do(method, path, "", body(), peers.BigBytes)
+		want := peers.BigBytes
 		if method == "POST" {
-			want = len(strconv.Itoa(bigBytes))
+			want = len(strconv.Itoa(peers.BigBytes))
 		}
-		if err != nil && time.Since(before) > publicDrain { // a busy machine needs so long that the upgrade may end it, or the next one
-			c.close()
+		if err != nil && time.Since(before) > gateways.PublicDrain { // a busy machine needs so long that the upgrade may end it, or the next one
+			c.Close()
 			continue
 		}
 		if err != nil || resp.StatusCode != 200 || len(text) != want {
 			l.t.Errorf("%s: %v, %d bytes", path, err, len(text))
 			return
 		}
-		l.bytes.Add(bigBytes)
+		l.bytes.Add(peers.BigBytes)
 	}
 }
 

@@ -16,6 +16,9 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
 
 // TestUpgradesLoseNoLogLine: two generations write the same access log while the old one drains, and the file is
@@ -33,15 +36,15 @@ func TestUpgradesLoseNoLogLine(t *testing.T) {
 	}))
 	defer up.Close()
 	// A file is rotated at one megabyte.
-	g := testkit.StartGateway(t, strings.Replace(publicConfig, `/access.log"`, `/access.log", max_size: 10MiB`, 1),
+	g := testkit.StartGateway(t, strings.Replace(gateways.PublicConfig, `/access.log"`, `/access.log", max_size: 10MiB`, 1),
 		map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	log := filepath.Join(g.Dir, "access.log")
 	addr, path := strings.TrimPrefix(g.URL, "http://"), "/"+strings.Repeat("long/", 300)
 
 	var mu sync.Mutex
 	sent := make(map[string]bool)
-	send := func(c *strict, id, header string) bool {
-		resp, _, err := c.do("GET", path, "X-Request-ID: "+id+"\r\n"+header, nil, 0)
+	send := func(c *peers.StrictClient, id, header string) bool {
+		resp, _, err := c.Do("GET", path, "X-Request-ID: "+id+"\r\n"+header, nil, 0)
 		if err != nil || resp.StatusCode != http.StatusOK {
 			t.Errorf("request: %v %v", err, resp)
 			return false
@@ -55,8 +58,8 @@ func TestUpgradesLoseNoLogLine(t *testing.T) {
 	var steady, slows sync.WaitGroup
 	for i := range 4 {
 		steady.Go(func() {
-			c := strict{addr: addr}
-			defer c.close()
+			c := peers.StrictClient{Addr: addr}
+			defer c.Close()
 			for n := range 1000 { // at most 10 MiB, so that no file is removed
 				enough := n >= 400 && stop.Load() // for two rotations, however quick the upgrades are
 				if enough || !send(&c, fmt.Sprintf("steady-%d-%d", i, n), "") {
@@ -69,27 +72,27 @@ func TestUpgradesLoseNoLogLine(t *testing.T) {
 	for u := range upgrades {
 		for i := range slow {
 			slows.Go(func() {
-				c := strict{addr: addr}
-				defer c.close()
+				c := peers.StrictClient{Addr: addr}
+				defer c.Close()
 				send(&c, fmt.Sprintf("slow-%d-%d", u, i), "X-Slow: 1\r\n")
 			})
 		}
 		testkit.Await(t, "the slow requests arrive", func() bool { return arrived.Load() >= int64((u+1)*slow) })
-		upgrade(t, g)
+		gateways.Upgrade(t, g)
 	}
 	slows.Wait()
 	stop.Store(true)
 	steady.Wait()
-	awaitOne(t, g)
-	last := strict{addr: addr} // the last generation may not have had a request yet
+	gateways.AwaitOneProcess(t, g)
+	last := peers.StrictClient{Addr: addr} // the last generation may not have had a request yet
 	send(&last, "last", "")
-	last.close()
+	last.Close()
 	g.Stop()
 
 	if renamed, err := filepath.Glob(strings.TrimSuffix(log, ".log") + "-*"); err != nil || len(renamed) < 2 {
 		t.Errorf("the log was rotated %d times, %v", len(renamed), err)
 	}
-	out, stderr, code := run(t, "logs", "--file", log, "-n", "10000", "-o", "json")
+	out, stderr, code := cli.Run(t, "logs", "--file", log, "-n", "10000", "-o", "json")
 	if code != 0 {
 		t.Fatalf("exit %d: %s", code, stderr)
 	}

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
 )
 
 const ballastConfig = `
@@ -46,11 +48,11 @@ func TestTheProcessesOfAnUpgradeShareOneMemoryLimit(t *testing.T) {
 		command := testkit.InControlGroup(testkit.Sluice(t), c.hardMiB<<20, "")
 		command.Env = []string{"GOMEMLIMIT=" + c.softLimit}
 		g := testkit.StartGatewayWith(t, command, ballastConfig, map[string]any{"Files": files})
-		out, code := sluice(t, "reload", "--upgrade", "-c", g.Config)
+		out, code := cli.Combined(t, "reload", "--upgrade", "-c", g.Config)
 		if code != c.code || !strings.Contains(out, c.says) {
 			t.Errorf("%s: exit %d: %s", c.what, code, out)
 		}
-		if isSame := gatewayPID(t, g) == g.PID(); isSame != (c.code != 0) {
+		if isSame := gateways.PID(t, g) == g.PID(); isSame != (c.code != 0) {
 			t.Errorf("%s: the first process serves: %v", c.what, isSame)
 		}
 		g.WaitReady(g.URL + "/0")

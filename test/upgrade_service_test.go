@@ -5,139 +5,57 @@ package test
 import (
 	"bytes"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/container"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
-
-// manager receives the messages for a service manager (sd_notify(3)).
-type manager struct {
-	t    *testing.T
-	conn *net.UnixConn
-	path string
-
-	hearsExtensions bool // of the start's timeout
-}
-
-func startManager(t *testing.T) *manager {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "notify") // t.TempDir may be too long for a socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	m := &manager{t: t, path: filepath.Join(dir, "socket")}
-	if m.conn, err = net.ListenUnixgram("unixgram", &net.UnixAddr{Name: m.path, Net: "unixgram"}); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { m.conn.Close() })
-	return m
-}
-
-// hears waits for the next message and returns its assignments.
-func (m *manager) hears() map[string]string {
-	m.t.Helper()
-	buf := make([]byte, 4096)
-	if err := m.conn.SetReadDeadline(time.Now().Add(timeLimit(30 * time.Second))); err != nil {
-		m.t.Fatal(err)
-	}
-	n, err := m.conn.Read(buf)
-	if err != nil {
-		m.t.Fatalf("the service manager got no message: %v", err)
-	}
-	message := assignments(buf[:n])
-	if message["EXTEND_TIMEOUT_USEC"] != "" && !m.hearsExtensions { // any start can take long on a slow machine
-		return m.hears()
-	}
-	return message
-}
-
-// heard returns the assignments of the next message, which must have arrived already.
-func (m *manager) heard() map[string]string {
-	m.t.Helper()
-	raw, err := m.conn.SyscallConn()
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	buf, n := make([]byte, 4096), 0
-	var received error
-	if err := raw.Control(func(fd uintptr) { n, _, received = unix.Recvfrom(int(fd), buf, unix.MSG_DONTWAIT) }); err != nil {
-		m.t.Fatal(err)
-	}
-	if received != nil {
-		m.t.Fatalf("the service manager has not got a message yet: %v", received)
-	}
-	return assignments(buf[:n])
-}
-
-func assignments(message []byte) map[string]string {
-	got := make(map[string]string)
-	for line := range strings.Lines(string(message)) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		got[name] = value
-	}
-	return got
-}
-
-// wants checks that the next message has exactly these assignments. The values are regular expressions.
-func (m *manager) wants(want map[string]string) {
-	m.t.Helper()
-	got := m.hears()
-	for name, pattern := range want {
-		if value, said := got[name]; !said || !regexp.MustCompile("^(?:"+pattern+")$").MatchString(value) {
-			m.t.Errorf("the service manager got %v, want %s=%s", got, name, pattern)
-		}
-	}
-	if len(got) != len(want) {
-		m.t.Errorf("the service manager got %v, want %d assignments", got, len(want))
-	}
-}
 
 // TestServiceManagerFollowsUpgrades: the service manager always knows the main process and the result of an upgrade.
 func TestServiceManagerFollowsUpgrades(t *testing.T) {
 	t.Parallel()
-	up := everything(t)
-	m := startManager(t)
+	up := peers.StartEverything(t)
+	m := peers.StartServiceManager(t)
 	binary := filepath.Join(t.TempDir(), "sluice")
 	testkit.CopyProgram(t, testkit.Sluice(t), binary)
-	g := testkit.StartGatewayWith(t, testkit.Command{Path: binary, Env: []string{"NOTIFY_SOCKET=" + m.path}}, publicConfig,
+	g := testkit.StartGatewayWith(t, testkit.Command{Path: binary, Env: []string{"NOTIFY_SOCKET=" + m.Path}}, gateways.PublicConfig,
 		map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	reloading := map[string]string{"RELOADING": "1", "MONOTONIC_USEC": "[0-9]+", "STATUS": "upgrading"}
-	m.wants(map[string]string{"READY": "1", "MAINPID": strconv.Itoa(g.PID()), "STATUS": "serving, generation 1"})
+	m.Wants(map[string]string{"READY": "1", "MAINPID": strconv.Itoa(g.PID()), "STATUS": "serving, generation 1"})
 
 	testkit.WriteProgram(t, binary, []byte("#!/bin/sh\nexit 3\n"))
 	g.Signal(syscall.SIGHUP) // as systemctl reload does
-	m.wants(reloading)
-	m.wants(map[string]string{"READY": "1", "STATUS": "upgrade failed: .*exit status 3.*; generation 1 goes on"})
+	m.Wants(reloading)
+	m.Wants(map[string]string{"READY": "1", "STATUS": "upgrade failed: .*exit status 3.*; generation 1 goes on"})
 
 	testkit.CopyProgram(t, testkit.Sluice(t), binary)
 	g.Signal(syscall.SIGHUP)
-	m.wants(reloading)
-	if code := g.Wait(timeLimit(20 * time.Second)); code != 0 {
+	m.Wants(reloading)
+	if code := g.Wait(bound.Wait(20 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	main := m.heard() // later, it would take the end of this process for the end of the service
-	if main["READY"] != "1" || main["MAINPID"] != strconv.Itoa(gatewayPID(t, g)) || main["MAINPID"] == strconv.Itoa(g.PID()) {
-		t.Errorf("the service manager got %v; process %d serves", main, gatewayPID(t, g))
+	main := m.Heard() // later, it would take the end of this process for the end of the service
+	if main["READY"] != "1" || main["MAINPID"] != strconv.Itoa(gateways.PID(t, g)) || main["MAINPID"] == strconv.Itoa(g.PID()) {
+		t.Errorf("the service manager got %v; process %d serves", main, gateways.PID(t, g))
 	}
-	awaitOne(t, g)
+	gateways.AwaitOneProcess(t, g)
 
-	if err := syscall.Kill(gatewayPID(t, g), syscall.SIGTERM); err != nil {
+	if err := syscall.Kill(gateways.PID(t, g), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	m.wants(map[string]string{"STOPPING": "1", "STATUS": "draining"})
+	m.Wants(map[string]string{"STOPPING": "1", "STATUS": "draining"})
 }
 
 // TestUnitFile has systemd check the unit file: it must know every line, and the unit must have few privileges.
@@ -154,7 +72,7 @@ func TestUnitFile(t *testing.T) {
 	}
 	analyze := func(args ...string) ([]byte, error) {
 		const withOwnRun = `mount -t tmpfs tmpfs /run; exec systemd-analyze "$@"` // as root, it writes to /run/systemd
-		shell := namespaces("--mount", "sh", "-ec", withOwnRun, "sh")
+		shell := container.Namespaces("--mount", "sh", "-ec", withOwnRun, "sh")
 		return exec.Command("unshare", append(shell, args...)...).CombinedOutput()
 	}
 	if out, err := analyze("--man=no", "verify", unit); err != nil || len(bytes.TrimSpace(out)) > 0 {
@@ -170,7 +88,7 @@ func TestUnitFile(t *testing.T) {
 // group, not in the root.
 func TestMemoryMaxOfTheUnit(t *testing.T) {
 	t.Parallel()
-	g := testkit.StartGatewayWith(t, testkit.Command{Path: "unshare", Args: namespaces("--mount", "sh", "-ec", `
+	g := testkit.StartGatewayWith(t, testkit.Command{Path: "unshare", Args: container.Namespaces("--mount", "sh", "-ec", `
 		mount -t tmpfs none /sys/fs/cgroup
 		mkdir -p /sys/fs/cgroup/system.slice/sluice.service
 		echo max >/sys/fs/cgroup/system.slice/memory.max
@@ -192,26 +110,26 @@ admin: {address: "{{.Admin}}"}
 // must always end with all its processes.
 func TestStopDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
-	up := everything(t)
+	up := peers.StartEverything(t)
 	var took time.Duration // of an upgrade
 	tries := long.Size(6, 50)
 	for i := range tries {
-		g := testkit.StartGateway(t, publicConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
+		g := testkit.StartGateway(t, gateways.PublicConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 		if i == 0 {
-			took = upgrade(t, g)
-			awaitOne(t, g)
+			took = gateways.Upgrade(t, g)
+			gateways.AwaitOneProcess(t, g)
 		}
-		serving := gatewayPID(t, g)
+		serving := gateways.PID(t, g)
 		if err := syscall.Kill(serving, syscall.SIGHUP); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(took * time.Duration(5*i) / time.Duration(4*(tries-1))) // from the start of an upgrade to its end
-		out, code := sluice(t, "drain", "-c", g.Config)
+		out, code := cli.Combined(t, "drain", "-c", g.Config)
 		if code != 0 || !strings.Contains(out, "drained: ") {
 			t.Errorf("exit %d: %s", code, out)
 		}
 		testkit.Eventually(t, testkit.Timeout, func() error {
-			if pids := group(t, g); len(pids) > 0 {
+			if pids := gateways.Processes(t, g); len(pids) > 0 {
 				return fmt.Errorf("try %d, an upgrade takes %v: processes %v still run, %d served before", i, took, pids, serving)
 			}
 			return nil
@@ -225,14 +143,14 @@ func TestStopDuringAnUpgrade(t *testing.T) {
 // TestTwoUpgradesAtOnce: two concurrent requests for an upgrade both succeed, separately or together.
 func TestTwoUpgradesAtOnce(t *testing.T) {
 	t.Parallel()
-	up := everything(t)
-	g := testkit.StartGateway(t, strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1s", 1),
+	up := peers.StartEverything(t)
+	g := testkit.StartGateway(t, strings.Replace(gateways.PublicConfig, "drain_timeout: 3s", "drain_timeout: 1s", 1),
 		map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	for range 3 {
 		outs := make(chan string, 2)
 		for range cap(outs) {
 			go func() {
-				out, code := sluice(t, "upgrade", "-c", g.Config)
+				out, code := cli.Combined(t, "upgrade", "-c", g.Config)
 				outs <- fmt.Sprintf("exit %d: %s", code, out)
 			}()
 		}
@@ -242,23 +160,23 @@ func TestTwoUpgradesAtOnce(t *testing.T) {
 			}
 		}
 	}
-	awaitOne(t, g)
+	gateways.AwaitOneProcess(t, g)
 	g.Client(t).Get("/x").Want(200)
 }
 
 func TestTheWatchdogIsResetAlsoAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
-	m := startManager(t)
-	command := testkit.Command{Path: testkit.Sluice(t), Env: []string{"NOTIFY_SOCKET=" + m.path, "WATCHDOG_USEC=900000"}}
-	g := testkit.StartGatewayWith(t, command, publicConfig,
-		map[string]any{"Upstream": everything(t).URL, "More": "", "Listener": "", "Listeners": ""})
+	m := peers.StartServiceManager(t)
+	command := testkit.Command{Path: testkit.Sluice(t), Env: []string{"NOTIFY_SOCKET=" + m.Path, "WATCHDOG_USEC=900000"}}
+	g := testkit.StartGatewayWith(t, command, gateways.PublicConfig,
+		map[string]any{"Upstream": peers.StartEverything(t).URL, "More": "", "Listener": "", "Listeners": ""})
 	awaitReset := func() {
-		for m.hears()["WATCHDOG"] != "1" {
+		for m.Hears()["WATCHDOG"] != "1" {
 		}
 	}
 	awaitReset()
 	g.Signal(syscall.SIGHUP)
-	for m.hears()["STATUS"] != "serving, generation 2" {
+	for m.Hears()["STATUS"] != "serving, generation 2" {
 	}
 	g.Wait(testkit.Timeout)
 	for range 12 { // more than the socket can have queued from the first process

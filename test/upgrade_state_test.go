@@ -16,6 +16,10 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
 
 const stateConfig = `
@@ -52,7 +56,7 @@ func TestTenUpgradesInARow(t *testing.T) {
 		client.Get("/x", from("198.51.100.1"))
 		used++
 	}
-	if out, code := sluice(t, "ban", "add", "203.0.113.7", "--for", "1h", "--reason", "test", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "add", "203.0.113.7", "--for", "1h", "--reason", "test", "-c", g.Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	for generation := 1; ; generation++ {
@@ -63,29 +67,29 @@ func TestTenUpgradesInARow(t *testing.T) {
 		}
 		client.Get("/x", from("203.0.113.7")).Want(403)
 		ejected := fmt.Sprintf(`sluice_upstream_state{service="app",upstream=%q,state="ejected"}`, bad.URL)
-		if metric(t, g, ejected) != 1 || asked.Load() != 1 {
+		if gateways.Metric(t, g, ejected) != 1 || asked.Load() != 1 {
 			t.Errorf("generation %d: the upstream got %d requests, or the metrics do not show it as ejected", generation, asked.Load())
 		}
 		if generation > 10 {
 			break
 		}
-		upgrade(t, g)
+		gateways.Upgrade(t, g)
 	}
-	awaitOne(t, g)
+	gateways.AwaitOneProcess(t, g)
 }
 
 // TestLastConnectionsAskTheSuccessor: the new process counts the requests that arrive on connections of the old one.
 func TestLastConnectionsAskTheSuccessor(t *testing.T) {
 	t.Parallel()
-	up := everything(t)
-	config := strings.Replace(publicConfig, "requests: 10000000", "requests: 5", 1)
+	up := peers.StartEverything(t)
+	config := strings.Replace(gateways.PublicConfig, "requests: 10000000", "requests: 5", 1)
 	config = strings.Replace(config, "drain_timeout: 3s", "drain_timeout: 1h", 1) // idle connections have 5 s
 	g := testkit.StartGateway(t, config, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	addr := strings.TrimPrefix(g.URL, "http://")
-	var old [3]strict
-	get := func(c *strict, status int, left string) {
+	var old [3]peers.StrictClient
+	get := func(c *peers.StrictClient, status int, left string) {
 		t.Helper()
-		resp, _, err := c.do("GET", "/x", "", nil, 0)
+		resp, _, err := c.Do("GET", "/x", "", nil, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -94,13 +98,13 @@ func TestLastConnectionsAskTheSuccessor(t *testing.T) {
 		}
 	}
 	for i := range old {
-		old[i].addr = addr
-		defer old[i].close()
+		old[i].Addr = addr
+		defer old[i].Close()
 		get(&old[i], 200, strconv.Itoa(4-i))
 	}
-	upgrade(t, g)
-	fresh := strict{addr: addr}
-	defer fresh.close()
+	gateways.Upgrade(t, g)
+	fresh := peers.StrictClient{Addr: addr}
+	defer fresh.Close()
 	get(&old[0], 200, "1")
 	get(&fresh, 200, "0")
 	get(&old[1], 429, "0")
@@ -121,9 +125,9 @@ func TestClientsAreAskedToReconnect(t *testing.T) {
 	}))
 	t.Cleanup(up.Close)
 	dir, secure := t.TempDir(), testkit.FreeAddr(t)
-	writeCert(t, dir, "api", 1, "gateway.example")
+	catest.WriteCert(t, dir, "api", 1, "gateway.example")
 	// The time-out is long enough that no connection is closed as idle.
-	g := testkit.StartGateway(t, strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 20s", 1), map[string]any{"Upstream": up.URL, "More": "", "Listener": "",
+	g := testkit.StartGateway(t, strings.Replace(gateways.PublicConfig, "drain_timeout: 3s", "drain_timeout: 20s", 1), map[string]any{"Upstream": up.URL, "More": "", "Listener": "",
 		"Listeners": fmt.Sprintf(`{address: %q, tls: {certificates: [{cert: "%[2]s/api.pem", key: "%[2]s/api-key.pem"}]}}`, secure, dir)})
 	type outcome struct {
 		name string
@@ -152,7 +156,7 @@ func TestClientsAreAskedToReconnect(t *testing.T) {
 			return ok
 		})
 	}
-	upgrade(t, g)
+	gateways.Upgrade(t, g)
 	for range tries {
 		o := <-outcomes
 		answers := regexp.MustCompile(`code=(\d+) new=(\d+)`).FindAllStringSubmatch(string(o.out), -1)
@@ -168,5 +172,5 @@ func TestClientsAreAskedToReconnect(t *testing.T) {
 			t.Errorf("%s: %v, %d answers on %d connections\n%s", o.name, o.err, len(answers), connections, o.out)
 		}
 	}
-	awaitOne(t, g)
+	gateways.AwaitOneProcess(t, g)
 }

@@ -26,100 +26,26 @@ import (
 
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/test/internal/bound"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/drill"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
-
-// gatewayPID returns the id of the process that serves, from the pid file.
-func gatewayPID(t *testing.T, g *testkit.Gateway) int {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(g.Dir, "data/sluice.pid"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pid
-}
-
-// upgrade upgrades the gateway and returns how long the new process took to become ready.
-func upgrade(t *testing.T, g *testkit.Gateway) time.Duration {
-	t.Helper()
-	out, code := sluice(t, "upgrade", "-c", g.Config)
-	m := regexp.MustCompile(`ready after (\d+) ms`).FindStringSubmatch(out)
-	if code != 0 || m == nil {
-		t.Fatalf("upgrade: exit %d: %s", code, out)
-	}
-	ms, err := strconv.Atoi(m[1])
-	if err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(ms) * time.Millisecond
-}
-
-// group returns the running processes of the gateway.
-func group(t *testing.T, g *testkit.Gateway) (pids []int) {
-	t.Helper()
-	entries, err := os.ReadDir("/proc")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil {
-			continue
-		}
-		if id, err := syscall.Getpgid(pid); err != nil || id != g.PID() {
-			continue
-		}
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if err == nil && !strings.Contains(string(stat), ") Z ") {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
-}
-
-// awaitOne waits until the gateway has only one process again.
-func awaitOne(t *testing.T, g *testkit.Gateway) {
-	t.Helper()
-	testkit.Eventually(t, testkit.Timeout, func() error {
-		if pids := group(t, g); len(pids) != 1 || pids[0] != gatewayPID(t, g) {
-			return fmt.Errorf("processes %v, serving is %d", pids, gatewayPID(t, g))
-		}
-		return nil
-	})
-}
-
-// metric returns the value of a metric from the process that serves.
-func metric(t *testing.T, g *testkit.Gateway, name string) float64 {
-	t.Helper()
-	text := string(testkit.NewClient(t, g.AdminURL).Get("/metrics", testkit.Header("Connection", "close")).Want(200).Body)
-	for line := range strings.Lines(text) {
-		if rest, ok := strings.CutPrefix(line, name+" "); ok {
-			v, err := strconv.ParseFloat(strings.TrimSpace(rest), 64)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return v
-		}
-	}
-	t.Fatalf("no metric %s", name)
-	return 0
-}
 
 // TestUpgradesLoseNothing upgrades several times at full load. No request may fail, and no connection may be refused
 // or reset. The last process must not need more resources than the first successor.
 func TestUpgradesLoseNothing(t *testing.T) {
-	up := everything(t)
+	up := peers.StartEverything(t)
 	dir, secure, other := t.TempDir(), testkit.FreeAddr(t), testkit.FreeAddr(t)
-	writeCert(t, dir, "api", 1, "gateway.example")
-	g := testkit.StartGateway(t, guardedConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "",
+	catest.WriteCert(t, dir, "api", 1, "gateway.example")
+	g := testkit.StartGateway(t, gateways.GuardedConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "",
 		"Listeners": fmt.Sprintf(`{address: %q, engine: nethttp}, {address: %q, tls: {certificates: [{cert: "%[3]s/api.pem", key: "%[3]s/api-key.pem"}]}}`, other, secure, dir)})
-	upgrade(t, g) // later successors are compared with the first one
-	awaitOne(t, g)
-	goroutines, memory := metric(t, g, "go_goroutines"), metric(t, g, "process_resident_memory_anon_bytes")
-	fds := metric(t, g, "process_open_fds")
+	gateways.Upgrade(t, g) // later successors are compared with the first one
+	gateways.AwaitOneProcess(t, g)
+	goroutines, memory := gateways.Metric(t, g, "go_goroutines"), gateways.Metric(t, g, "process_resident_memory_anon_bytes")
+	fds := gateways.Metric(t, g, "process_open_fds")
 
 	l := startLoad(t, g, secure, other)
 	n := long.Size(4, 50)
@@ -127,15 +53,15 @@ func TestUpgradesLoseNothing(t *testing.T) {
 	var slowest time.Duration
 	for range n {
 		at = append(at, time.Now())
-		slowest = max(slowest, upgrade(t, g))
+		slowest = max(slowest, gateways.Upgrade(t, g))
 		time.Sleep(time.Until(at[len(at)-1].Add(1100 * time.Millisecond))) // some load between two upgrades
 	}
-	pid := gatewayPID(t, g)
+	pid := gateways.PID(t, g)
 	saturated := l.saturated()
 	l.end()
-	awaitOne(t, g)
-	if pid != gatewayPID(t, g) || pid == g.PID() {
-		t.Errorf("process %d serves, %d did, %d was the first", gatewayPID(t, g), pid, g.PID())
+	gateways.AwaitOneProcess(t, g)
+	if pid != gateways.PID(t, g) || pid == g.PID() {
+		t.Errorf("process %d serves, %d did, %d was the first", gateways.PID(t, g), pid, g.PID())
 	}
 	var swaps []time.Duration
 	all := make([]time.Duration, 0, len(l.latencies))
@@ -151,14 +77,14 @@ func TestUpgradesLoseNothing(t *testing.T) {
 		n, time.Since(at[0]).Round(time.Second), slowest, l.requests.Load(), l.bytes.Load()>>20, l.sockets.Load(), l.events.Load(),
 		percentile(all, 0.99), percentile(swaps, 0.5), worst, percentile(all, 1))
 	if worst > 2*time.Second {
-		tooSlow(t, "p99 in the second of an upgrade is %v", worst)
+		bound.TooSlow(t, "p99 in the second of an upgrade is %v", worst)
 	}
 	if l.requests.Load() < int64(100*n) || l.bytes.Load() == 0 || l.events.Load() == 0 {
 		t.Error("there was too little load")
 	}
 	// One more upgrade without load, so that the processes are comparable.
-	upgrade(t, g)
-	awaitOne(t, g)
+	gateways.Upgrade(t, g)
+	gateways.AwaitOneProcess(t, g)
 	for _, c := range []struct {
 		name        string
 		first, most float64
@@ -169,7 +95,7 @@ func TestUpgradesLoseNothing(t *testing.T) {
 	} {
 		var got float64
 		testkit.Eventually(t, testkit.Timeout, func() error { // a new process may need more for a moment
-			if got = metric(t, g, c.name); got > c.most {
+			if got = gateways.Metric(t, g, c.name); got > c.most {
 				return fmt.Errorf("%s is %v, and was %v after the first upgrade", c.name, got, c.first)
 			}
 			return nil
@@ -190,32 +116,32 @@ func percentile(d []time.Duration, p float64) time.Duration {
 // TestUpgradesKeepQuotas sends ten times the rate of a limit during upgrades. In each window, at most the limit may
 // be admitted, and at most 1 % less.
 func TestUpgradesKeepQuotas(t *testing.T) {
-	waitsOutWindows(t)
+	bound.WaitsOutWindows(t)
 	const limit, window = 300, 3 * time.Second
-	up := everything(t)
-	config := strings.Replace(publicConfig, "requests: 10000000, per: 1h", fmt.Sprintf("requests: %d, per: %v", limit, window), 1)
+	up := peers.StartEverything(t)
+	config := strings.Replace(gateways.PublicConfig, "requests: 10000000, per: 1h", fmt.Sprintf("requests: %d, per: %v", limit, window), 1)
 	config = strings.Replace(config, "drain_timeout: 3s", "drain_timeout: 1s", 1)
 	g := testkit.StartGateway(t, config, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	var stop atomic.Bool
 	var wg sync.WaitGroup
 	var mu sync.Mutex
-	var admitted []answer
+	var admitted []drill.Answer
 	start := time.Now()
 	addr := strings.TrimPrefix(g.URL, "http://")
 	const clients = 10
 	for range clients {
 		wg.Go(func() {
-			c := strict{addr: addr}
-			defer c.close()
+			c := peers.StrictClient{Addr: addr}
+			defer c.Close()
 			for !stop.Load() {
 				began := time.Now()
-				resp, _, err := c.do("GET", "/x", "", nil, 0)
+				resp, _, err := c.Do("GET", "/x", "", nil, 0)
 				if err != nil || resp.StatusCode != 200 && resp.StatusCode != 429 {
 					t.Errorf("%v %v", err, resp)
 					return
 				}
 				if resp.StatusCode == 200 {
-					a := answer{from: began.Sub(start), to: time.Since(start), status: resp.StatusCode}
+					a := drill.Answer{From: began.Sub(start), To: time.Since(start), Status: resp.StatusCode}
 					mu.Lock()
 					admitted = append(admitted, a)
 					mu.Unlock()
@@ -225,22 +151,22 @@ func TestUpgradesKeepQuotas(t *testing.T) {
 		})
 	}
 	for range 5 {
-		upgrade(t, g)
+		gateways.Upgrade(t, g)
 		time.Sleep(2 * window / 3) // upgrades at different points of a window
 	}
 	stop.Store(true)
 	wg.Wait()
-	slices.SortFunc(admitted, func(a, b answer) int { return cmp.Compare(a.from, b.from) })
-	worst := judge(admitted, 0, window).peak
-	first := admitted[0].from
-	span := admitted[len(admitted)-1].from - first
+	slices.SortFunc(admitted, func(a, b drill.Answer) int { return cmp.Compare(a.From, b.From) })
+	worst := drill.Judge(admitted, 0, window).Peak
+	first := admitted[0].From
+	span := admitted[len(admitted)-1].From - first
 	whole := int(span / window)
 	end := first + time.Duration(whole)*window
 	want, got := whole*limit, 0
 	offsets := make([]time.Duration, len(admitted))
 	for i, a := range admitted {
-		offsets[i] = a.from - first
-		if a.to < end { // so the decision was certainly before the end
+		offsets[i] = a.From - first
+		if a.To < end { // so the decision was certainly before the end
 			got++
 		}
 	}
@@ -253,7 +179,7 @@ func TestUpgradesKeepQuotas(t *testing.T) {
 		t.Errorf("%d admitted in %d windows, want at most %d", got, whole, want)
 	}
 	if float64(got) < 0.99*float64(want) {
-		tooMany(t, want-got, want, "%d admitted in %d windows, want %d, or 1 %% less", got, whole, want)
+		bound.TooMany(t, want-got, want, "%d admitted in %d windows, want %d, or 1 %% less", got, whole, want)
 	}
 }
 
@@ -270,17 +196,17 @@ func behind(admitted []time.Duration, limit int, window time.Duration) time.Dura
 
 // TestUpgradeDuringADrainIsQueued uses a WebSocket to delay the drain.
 func TestUpgradeDuringADrainIsQueued(t *testing.T) {
-	up := everything(t)
-	g := testkit.StartGateway(t, strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 2s", 1),
+	up := peers.StartEverything(t)
+	g := testkit.StartGateway(t, strings.Replace(gateways.PublicConfig, "drain_timeout: 3s", "drain_timeout: 2s", 1),
 		map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	ws, _, err := websocket.Dial(t.Context(), strings.Replace(g.URL, "http", "ws", 1)+"/ws", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer ws.CloseNow()
-	upgrade(t, g)
+	gateways.Upgrade(t, g)
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		if n := metric(t, g, `sluice_streams{kind="websocket",generation="1"}`); n != 1 {
+		if n := gateways.Metric(t, g, `sluice_streams{kind="websocket",generation="1"}`); n != 1 {
 			return fmt.Errorf("%v WebSockets of the first generation", n)
 		}
 		return nil
@@ -288,19 +214,19 @@ func TestUpgradeDuringADrainIsQueued(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 2 { // two concurrent ones, both during the drain
 		wg.Go(func() {
-			out, code := sluice(t, "upgrade", "-c", g.Config)
+			out, code := cli.Combined(t, "upgrade", "-c", g.Config)
 			if code != 0 || !strings.Contains(out, "queued: process "+strconv.Itoa(g.PID())) || !strings.Contains(out, "upgraded") {
 				t.Errorf("exit %d: %s", code, out)
 			}
 		})
 	}
-	g.WaitOutput("upgrade queued", timeLimit(5*time.Second))
+	g.WaitOutput("upgrade queued", bound.Wait(5*time.Second))
 	_, _, err = ws.Read(t.Context())
 	if websocket.CloseStatus(err) != websocket.StatusGoingAway {
 		t.Errorf("the WebSocket ended with %v", err)
 	}
 	wg.Wait()
-	awaitOne(t, g)
+	gateways.AwaitOneProcess(t, g)
 	if text := string(testkit.NewClient(t, g.AdminURL).Get("/metrics").Body); strings.Contains(text, `generation="1"`) {
 		t.Error("the first generation has ended and is still shown")
 	}
@@ -310,8 +236,8 @@ func TestUpgradeDuringADrainIsQueued(t *testing.T) {
 // replace servers, services and listeners, in each combination. Meanwhile a WebSocket and an event stream are open.
 func TestReloadsLeaveStreamsAlone(t *testing.T) {
 	t.Parallel()
-	up := everything(t)
-	g := testkit.StartGateway(t, publicConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
+	up := peers.StartEverything(t)
+	g := testkit.StartGateway(t, gateways.PublicConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	ws, _, err := websocket.Dial(t.Context(), strings.Replace(g.URL, "http", "ws", 1)+"/ws", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -328,7 +254,7 @@ func TestReloadsLeaveStreamsAlone(t *testing.T) {
 		if i%10 == 9 {
 			before = inForce()
 		}
-		g.WriteConfig(t, publicConfig, map[string]any{
+		g.WriteConfig(t, gateways.PublicConfig, map[string]any{
 			// These add a route, and change the service of the route that the streams use.
 			"More":      fmt.Sprintf("  - {path: /%d, service: app, auth: none, set_headers: {X-Marker: \"%[1]d\"}}", i),
 			"Listener":  []string{"", "timeout: {idle: 60s}"}[i%2],
@@ -342,7 +268,7 @@ func TestReloadsLeaveStreamsAlone(t *testing.T) {
 				}
 				return nil
 			})
-		} else if out, code := sluice(t, "reload", "-c", g.Config); code != 0 || !strings.Contains(out, "applied") && !strings.Contains(out, "in force already") { // the file watcher was faster
+		} else if out, code := cli.Combined(t, "reload", "-c", g.Config); code != 0 || !strings.Contains(out, "applied") && !strings.Contains(out, "in force already") { // the file watcher was faster
 			t.Fatalf("reload %d: exit %d: %s", i, code, out)
 		}
 		if err := ws.Write(t.Context(), websocket.MessageText, []byte("hi")); err != nil {
@@ -361,8 +287,8 @@ func TestReloadsLeaveStreamsAlone(t *testing.T) {
 
 // TestStopEndsStreamsProperly sends SIGTERM while streams are open.
 func TestStopEndsStreamsProperly(t *testing.T) {
-	up := everything(t)
-	g := testkit.StartGateway(t, strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1s", 1),
+	up := peers.StartEverything(t)
+	g := testkit.StartGateway(t, strings.Replace(gateways.PublicConfig, "drain_timeout: 3s", "drain_timeout: 1s", 1),
 		map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 	ws, _, err := websocket.Dial(t.Context(), strings.Replace(g.URL, "http", "ws", 1)+"/ws", nil)
 	if err != nil {
@@ -384,7 +310,7 @@ func TestStopEndsStreamsProperly(t *testing.T) {
 	if _, _, err := ws.Read(t.Context()); websocket.CloseStatus(err) != websocket.StatusGoingAway {
 		t.Errorf("the WebSocket ended with %v", err)
 	}
-	if code := g.Wait(timeLimit(10 * time.Second)); code != 0 {
+	if code := g.Wait(bound.Wait(10 * time.Second)); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 	if _, err := os.Stat(filepath.Join(g.Dir, "data/sluice.pid")); !os.IsNotExist(err) {
@@ -424,16 +350,16 @@ func beginCheck(t *testing.T, g *testkit.Gateway) (complete func() int) {
 // TestAReplacedProcessIsReadyAsLongAsTheNode checks health on old connections, as a load balancer may.
 func TestAReplacedProcessIsReadyAsLongAsTheNode(t *testing.T) {
 	t.Parallel()
-	g := testkit.StartGateway(t, strings.Replace(publicConfig, "drain_timeout: 3s", "drain_timeout: 1m", 1),
-		map[string]any{"Upstream": everything(t).URL, "More": "", "Listener": "", "Listeners": ""})
+	g := testkit.StartGateway(t, strings.Replace(gateways.PublicConfig, "drain_timeout: 3s", "drain_timeout: 1m", 1),
+		map[string]any{"Upstream": peers.StartEverything(t).URL, "More": "", "Listener": "", "Listeners": ""})
 	afterUpgrade, afterStop := beginCheck(t, g), beginCheck(t, g)
-	upgrade(t, g)
+	gateways.Upgrade(t, g)
 	g.WaitOutput("replaced: requests under way may finish", testkit.Timeout)
 	if status := afterUpgrade(); status != http.StatusOK {
 		t.Errorf("after the upgrade, /readyz returns %d", status)
 	}
 
-	if err := syscall.Kill(gatewayPID(t, g), syscall.SIGTERM); err != nil {
+	if err := syscall.Kill(gateways.PID(t, g), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	g.WaitOutput("the new process stops", testkit.Timeout)

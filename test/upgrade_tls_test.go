@@ -11,17 +11,20 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/catest"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/peers"
 )
 
 // TestUpgradesResumeSessions: a client of the old process resumes its TLS session with the new one, on each
 // listener and with each version of TLS.
 func TestUpgradesResumeSessions(t *testing.T) {
 	t.Parallel()
-	up := everything(t)
+	up := peers.StartEverything(t)
 	dir, front, other := t.TempDir(), testkit.FreeAddr(t), testkit.FreeAddr(t)
-	writeCert(t, dir, "api", 1, "gateway.example")
+	catest.WriteCert(t, dir, "api", 1, "gateway.example")
 	listener := fmt.Sprintf(`tls: {certificates: [{cert: "%[1]s/api.pem", key: "%[1]s/api-key.pem"}]}`, dir)
-	g := testkit.StartGateway(t, publicConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "",
+	g := testkit.StartGateway(t, gateways.PublicConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "",
 		"Listeners": fmt.Sprintf(`{address: %q, %s}, {address: %q, %s}`, front, listener, other, listener)})
 
 	type client struct {
@@ -54,7 +57,7 @@ func TestUpgradesResumeSessions(t *testing.T) {
 			conn.Close()
 		}
 		if i < 3 {
-			upgrade(t, g)
+			gateways.Upgrade(t, g)
 		}
 	}
 }

@@ -26,6 +26,8 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/pgtest"
 	"sluice/telemetry/usage"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 const usageConfig = `
@@ -65,10 +67,10 @@ func newUsagePlatform(t *testing.T) *usagePlatform {
 		fmt.Fprint(w, "12345")
 	}))
 	t.Cleanup(service.Close)
-	i := newIssuer(t)
+	i := issuers.Start(t)
 	return &usagePlatform{
-		T: t, vars: map[string]any{"Token": operator, "Issuer": i.URL(), "Audience": audience, "Service": service.URL},
-		acme: testkit.Bearer(token(t, i, issuer.Claims{Tenant: "acme", TTL: time.Hour})),
+		T: t, vars: map[string]any{"Token": gateways.OperatorToken, "Issuer": i.URL(), "Audience": issuers.Audience, "Service": service.URL},
+		acme: testkit.Bearer(issuers.Token(t, i, issuer.Claims{Tenant: "acme", TTL: time.Hour})),
 	}
 }
 
@@ -95,7 +97,7 @@ func (p *usagePlatform) awaitUsage(requests int64, kinds ...string) {
 	p.Helper()
 	admin := testkit.NewClient(p, p.nodes[0].AdminURL)
 	p.nodes[0].Eventually(2*testkit.Timeout, func() error {
-		answer := admin.Get("/api/v1/usage/report?tenant=acme&from="+since(), testkit.Bearer(operator))
+		answer := admin.Get("/api/v1/usage/report?tenant=acme&from="+since(), testkit.Bearer(gateways.OperatorToken))
 		var r usage.Report
 		var got []string
 		if answer.Status == http.StatusOK {
@@ -143,7 +145,7 @@ func TestUsageIsReportedWithoutASetting(t *testing.T) {
 		"'=export,/export/*,2,1,0,3,%d,10\r\nitems,\"GET /items/{id}\",3,0,1,0,15,2\r\ntotal,,5,1,1,3,%d,12\r\n",
 		refusal+5, refusal+20)
 	out, notes, _ := p.sluice("usage", "--tenant", "acme", "--from", since(), "--to", until, "--by", "route,endpoint", "-o", "csv")
-	file := admin.Get("/api/v1/usage/report?format=csv&tenant=acme&by=route,endpoint&from="+since(), testkit.Bearer(operator))
+	file := admin.Get("/api/v1/usage/report?format=csv&tenant=acme&by=route,endpoint&from="+since(), testkit.Bearer(gateways.OperatorToken))
 	if out != want || string(file.Body) != want || notes != "" {
 		t.Errorf("the command prints %q and %q, the API answers %q; want %q", out, notes, file.Body, want)
 	}

@@ -12,6 +12,9 @@ import (
 
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+	"sluice/test/internal/issuers"
 )
 
 const validationConfig = `
@@ -32,11 +35,11 @@ logs: {access: {file: "{{.Dir}}/access.log"}}
 // as the service, and no others.
 func TestRequestsAreValidatedByFastAPIsDocument(t *testing.T) {
 	t.Parallel()
-	i := newIssuer(t)
+	i := issuers.Start(t)
 	api := testkit.StartFastAPI(t)
 	g := testkit.StartGateway(t, validationConfig, map[string]any{"Issuer": i.URL(), "Upstream": api.URL})
 	client := g.Client(t)
-	who := testkit.Bearer(token(t, i, issuer.Claims{Tenant: "acme"}))
+	who := testkit.Bearer(issuers.Token(t, i, issuer.Claims{Tenant: "acme"}))
 	post := func(path, media, body string) *testkit.Response {
 		return client.Do(http.MethodPost, path, who, testkit.Body(media, []byte(body)))
 	}
@@ -127,13 +130,13 @@ services: {items: {upstreams: ["http://127.0.0.1:1"], openapi: {file: items.json
 routes: [{path: /*, service: items, auth: none}]
 `})
 	g := c.Nodes[0]
-	replace(t, filepath.Join(g.Dir, "items.json"), []byte("<html>"))
+	gateways.ReplaceFile(t, filepath.Join(g.Dir, "items.json"), []byte("<html>"))
 	const want = "the OpenAPI document cannot be used"
 	g.Launch()
 	if code := g.Wait(testkit.Timeout); code != 1 || !strings.Contains(g.Output(), want) {
 		t.Errorf("the start ends with %d: %s", code, g.Output())
 	}
-	if out, code := sluice(t, "check", g.Config); code != 1 || !strings.Contains(out, want) {
+	if out, code := cli.Combined(t, "check", g.Config); code != 1 || !strings.Contains(out, want) {
 		t.Errorf("the check ends with %d: %s", code, out)
 	}
 }

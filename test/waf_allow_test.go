@@ -4,7 +4,6 @@ package test
 
 import (
 	"bytes"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -14,6 +13,9 @@ import (
 	"sluice/internal/atomicfile"
 	"sluice/internal/issuer"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/drill"
+	"sluice/test/internal/issuers"
 )
 
 const allowConfig = `
@@ -28,20 +30,6 @@ routes:
   - {name: notes, path: /notes, service: app, auth: none}
   - {name: orders, path: /orders, service: app, auth: none}
 `
-
-// says waits until a command ends with a code and prints all texts.
-func says(t *testing.T, code int, texts []string, args ...string) {
-	t.Helper()
-	testkit.Eventually(t, testkit.Timeout, func() error {
-		out, stderr, got := run(t, args...)
-		for _, text := range texts {
-			if got != code || !strings.Contains(out+stderr, text) {
-				return fmt.Errorf("%v: exit %d, lacks %q: %s %s", args, got, text, out, stderr)
-			}
-		}
-		return nil
-	})
-}
 
 // One command allows a request that several rules refuse in several members, and nothing else on other members and
 // routes.
@@ -65,32 +53,32 @@ func TestOneDecisionForOneFalseAlarm(t *testing.T) {
 	post("deep", "/notes", [][][][][]int{{{{{1}}}}}, 403)
 	post("good", "/notes", map[string]any{}, 200)
 
-	says(t, 0, []string{sql, "<script>alert(1)</script> by "}, "explain", "-c", g.Config, "customer")
-	if out, _, _ := run(t, "explain", "-c", g.Config, "customer"); strings.Contains(out, "pat@acme.example") {
+	cli.Says(t, 0, []string{sql, "<script>alert(1)</script> by "}, "explain", "-c", g.Config, "customer")
+	if out, _, _ := cli.Run(t, "explain", "-c", g.Config, "customer"); strings.Contains(out, "pat@acme.example") {
 		t.Errorf("the explanation is not redacted: %s", out)
 	}
 	allow := func(id string, flags ...string) []string {
 		return append([]string{"waf", "exclude", "-c", g.Config, "--request", id}, flags...)
 	}
-	says(t, 0, []string{"would be excluded on the route notes", `"json.parts.*"`, `"json.title"`, "the request passes", "passed: 1,", "similar"},
+	cli.Says(t, 0, []string{"would be excluded on the route notes", `"json.parts.*"`, `"json.title"`, "the request passes", "passed: 1,", "similar"},
 		allow("customer", "--dry-run")...)
 	post("again", "/notes", note, 403)
-	says(t, 1, []string{"beyond the limit depth"}, allow("deep", "--reason", "x")...)
-	says(t, 1, []string{"found nothing"}, allow("good", "--reason", "x")...)
-	says(t, 1, []string{"has no tenant"}, allow("customer", "--reason", "x", "--tenant-only")...)
-	says(t, 0, []string{"excluded on the route notes"}, allow("customer", "--reason", "a forum about attacks")...)
-	says(t, 0, []string{"passes already"}, allow("customer", "--dry-run")...)
+	cli.Says(t, 1, []string{"beyond the limit depth"}, allow("deep", "--reason", "x")...)
+	cli.Says(t, 1, []string{"found nothing"}, allow("good", "--reason", "x")...)
+	cli.Says(t, 1, []string{"has no tenant"}, allow("customer", "--reason", "x", "--tenant-only")...)
+	cli.Says(t, 0, []string{"excluded on the route notes"}, allow("customer", "--reason", "a forum about attacks")...)
+	cli.Says(t, 0, []string{"passes already"}, allow("customer", "--dry-run")...)
 	post("after", "/notes", note, 200)
 	post("after", "/notes", moved, 200)
 	post("after", "/notes", map[string]any{"owner": sql}, 403)
 	post("after", "/notes", map[string]any{"title": "; cat /etc/passwd"}, 403)
 	post("after", "/orders", note, 403)
-	says(t, 0, []string{"a forum about attacks", "942100-notes-json-parts"}, "audit", "-c", g.Config, "-o", "json")
+	cli.Says(t, 0, []string{"a forum about attacks", "942100-notes-json-parts"}, "audit", "-c", g.Config, "-o", "json")
 
 	// After a restart, only the access log has the request.
 	g.Stop()
 	g.Start()
-	says(t, 0, []string{"not tried", `"json.owner"`}, allow("other-member", "--reason", "the same forum")...)
+	cli.Says(t, 0, []string{"not tried", `"json.owner"`}, allow("other-member", "--reason", "the same forum")...)
 	testkit.Await(t, "the member is allowed", func() bool {
 		return client.Post("/notes", testkit.JSON(map[string]any{"owner": sql})).Status == 200
 	})
@@ -99,8 +87,8 @@ func TestOneDecisionForOneFalseAlarm(t *testing.T) {
 // Any node answers for a request that another one keeps.
 func TestAFalseAlarmOfAnotherNode(t *testing.T) {
 	t.Parallel()
-	f := startTestCluster(t, testClusterOptions{nodes: 2, partition: "available"})
-	first, second := f.nodes[0], f.nodes[1]
+	f := drill.Start(t, drill.Options{Nodes: 2, Partition: "available"})
+	first, second := f.Nodes[0], f.Nodes[1]
 	text, err := os.ReadFile(first.Config)
 	if err == nil {
 		err = atomicfile.Write(first.Config, bytes.Replace(text, []byte("waf: {mode: off}"), []byte("waf: {mode: block}"), 1), 0o600)
@@ -108,11 +96,11 @@ func TestAFalseAlarmOfAnotherNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bearer := testkit.Bearer(token(t, f.issuer, issuer.Claims{Tenant: "acme", Tier: "calm", Subject: "s"}))
+	bearer := testkit.Bearer(issuers.Token(t, f.Issuer, issuer.Claims{Tenant: "acme", Tier: "calm", Subject: "s"}))
 	// The node finds the change by itself. An upgrade could end the process that remembers the request.
 	testkit.Await(t, "the firewall blocks", func() bool {
 		return first.Client(t).Get("/?q=1%27%20OR%201=1--", bearer, testkit.Header("X-Request-ID", "one")).Status == 403
 	})
-	says(t, 0, []string{"1' OR 1=1--"}, "explain", "-c", second.Config, "one")
-	says(t, 0, []string{"for the tenant acme", "the request passes"}, "waf", "allow", "-c", second.Config, "one", "--dry-run", "--tenant-only")
+	cli.Says(t, 0, []string{"1' OR 1=1--"}, "explain", "-c", second.Config, "one")
+	cli.Says(t, 0, []string{"for the tenant acme", "the request passes"}, "waf", "allow", "-c", second.Config, "one", "--dry-run", "--tenant-only")
 }

@@ -16,6 +16,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 )
 
 const whichLimitConfig = `
@@ -206,7 +207,7 @@ func (s *limitSeeker) compare(r *testkit.Response) (name string) {
 	}
 	says("the text", problem.Detail, `\b`+size+` requests`)
 	says("RateLimit-Policy", r.Header.Get("RateLimit-Policy"), `"`+policy+`";q=`+size+`\b`)
-	explained, _ := sluice(s.t, "explain", r.Header.Get("X-Request-Id"), "-c", s.g.Config)
+	explained, _ := cli.Combined(s.t, "explain", r.Header.Get("X-Request-Id"), "-c", s.g.Config)
 	says("explain", explained, policy+` rejects for .* of `+size+` left`)
 
 	testkit.Eventually(s.t, testkit.Timeout, func() error {
@@ -232,7 +233,7 @@ func (s *limitSeeker) compare(r *testkit.Response) (name string) {
 		}
 	}
 	says("the limit with its reserves", fmt.Sprint(paidFor), fmt.Sprintf(`^%d$`, s.served))
-	shown, _ := sluice(s.t, "tenant", "get", s.tenant, "-c", s.g.Config)
+	shown, _ := cli.Combined(s.t, "tenant", "get", s.tenant, "-c", s.g.Config)
 	says("tenant get", shown, `(?m)^`+policy+` +\S+ +`+size+`/\S+ +`+size+` +0 `)
 	own := s.g.Client(s.t).Get("/account/api/v1/limits", s.reader).Want(http.StatusOK)
 	var compact strings.Builder

@@ -1,6 +1,5 @@
-//go:build integration
-
-package test
+// Package mcptest has servers and clients of the official Go SDK of MCP, and three gateways between them.
+package mcptest
 
 import (
 	"context"
@@ -19,11 +18,14 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/drill"
+	"sluice/test/internal/issuers"
 )
 
-// startMCPServer starts a server of the official Go SDK, and returns its URL. Each tool returns its name, but wait
+// StartServer starts a server of the official Go SDK, and returns its URL. Each tool returns its name, but wait
 // ends only when it is cancelled. /ran has the number of runs of each.
-func startMCPServer(t *testing.T, stateless bool) string {
+func StartServer(t *testing.T, stateless bool) string {
 	var mu sync.Mutex // guards ran
 	ran := map[string]int{}
 	server := mcp.NewServer(&mcp.Implementation{Name: "test", Version: "1"}, nil)
@@ -58,8 +60,8 @@ func startMCPServer(t *testing.T, stateless bool) string {
 	return s.URL
 }
 
-// toolRuns returns how often some servers have run a tool.
-func toolRuns(t *testing.T, tool string, servers ...string) (sum int) {
+// ToolRuns returns how often some servers have run a tool.
+func ToolRuns(t *testing.T, tool string, servers ...string) (sum int) {
 	for _, server := range servers {
 		var ran map[string]int
 		testkit.NewClient(t, server).Get("/ran").Want(http.StatusOK).JSON(&ran)
@@ -71,9 +73,9 @@ func toolRuns(t *testing.T, tool string, servers ...string) (sum int) {
 // mcpScene is three nodes behind a balancer that takes them in turn. /sessions/mcp leads to two replicas that keep
 // sessions, and /stateless/mcp to two that have none. A tenant can afford one call of bulk.
 type mcpScene struct {
-	*testCluster
-	url      string   // of the balancer
-	replicas []string // those with sessions
+	*drill.Cluster
+	URL      string   // of the balancer
+	Replicas []string // those with sessions
 	changes  int
 }
 
@@ -81,13 +83,13 @@ const mcpSceneRoute = `, {path: /%[1]s/mcp, strip: /%[1]s, service: %[1]s, mcp: 
   tools: {bulk: {cost: 600, tiers: [plan]}, wait: {cost: 100, tiers: [plan]},
     "delete_*": {require: ["items:delete"]}}}}`
 
-func startMCPScene(t *testing.T, replicas ...string) *mcpScene {
-	s := &mcpScene{replicas: replicas}
+func StartScene(t *testing.T, replicas ...string) *mcpScene {
+	s := &mcpScene{Replicas: replicas}
 	var turn atomic.Int64
 	proxy := &httputil.ReverseProxy{
 		Transport: &http.Transport{DisableKeepAlives: true},
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(must.Get(url.Parse(s.nodes[turn.Add(1)%3].URL)))
+			r.SetURL(must.Get(url.Parse(s.Nodes[turn.Add(1)%3].URL)))
 			r.Out.Host = r.In.Host
 		},
 	}
@@ -97,12 +99,12 @@ func startMCPScene(t *testing.T, replicas ...string) *mcpScene {
 		must.Do(http.NewResponseController(w).EnableFullDuplex())
 		proxy.ServeHTTP(w, r)
 	}))
-	s.url = "http://" + balancer.Listener.Addr().String()
-	s.testCluster = startTestCluster(t, testClusterOptions{
-		nodes: 3, partition: "strict", more: "\n  plan: {requests: 1000, per: 30d}",
-		routes: fmt.Sprintf(mcpSceneRoute, "sessions", s.url) + fmt.Sprintf(mcpSceneRoute, "stateless", s.url),
-		services: fmt.Sprintf(", sessions: {upstreams: [%q, %q]}, stateless: {upstreams: [%q, %q]}",
-			replicas[0], replicas[1], startMCPServer(t, true), startMCPServer(t, true)),
+	s.URL = "http://" + balancer.Listener.Addr().String()
+	s.Cluster = drill.Start(t, drill.Options{
+		Nodes: 3, Partition: "strict", More: "\n  plan: {requests: 1000, per: 30d}",
+		Routes: fmt.Sprintf(mcpSceneRoute, "sessions", s.URL) + fmt.Sprintf(mcpSceneRoute, "stateless", s.URL),
+		Services: fmt.Sprintf(", sessions: {upstreams: [%q, %q]}, stateless: {upstreams: [%q, %q]}",
+			replicas[0], replicas[1], StartServer(t, true), StartServer(t, true)),
 	})
 	balancer.Start()
 	t.Cleanup(func() {
@@ -112,18 +114,18 @@ func startMCPScene(t *testing.T, replicas ...string) *mcpScene {
 	return s
 }
 
-// token returns the token of a tenant for an endpoint.
-func (s *mcpScene) token(tenant, path string) string {
-	return token(s.t, s.issuer, issuer.Claims{Tenant: tenant, Tier: "plan", Audience: []string{s.url + path}})
+// Token returns the token of a tenant for an endpoint.
+func (s *mcpScene) Token(tenant, path string) string {
+	return issuers.Token(s.T, s.Issuer, issuer.Claims{Tenant: tenant, Tier: "plan", Audience: []string{s.URL + path}})
 }
 
-// disturb reloads a changed configuration on every node, and then replaces its process.
-func (s *mcpScene) disturb(t *testing.T) {
+// Disturb reloads a changed configuration on every node, and then replaces its process.
+func (s *mcpScene) Disturb(t *testing.T) {
 	s.changes++
-	for _, m := range s.nodes {
-		m.edit(t, "hot", hotLimit+s.changes)
+	for _, m := range s.Nodes {
+		m.Edit(t, "hot", drill.HotLimit+s.changes)
 		for _, command := range []string{"reload", "upgrade"} {
-			if out, code := sluice(t, command, "-c", m.Config); code != 0 {
+			if out, code := cli.Combined(t, command, "-c", m.Config); code != 0 {
 				t.Errorf("%s: exit %d: %s", command, code, out)
 			}
 		}
