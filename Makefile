@@ -107,11 +107,11 @@ chart: $(HELM) ## Check the Helm chart, and write deploy/kubernetes/sluice.yaml 
 # KUBE_BIN is a folder with the programs of Kubernetes, if they are not on PATH. The tests say which they need.
 conformance conformance-drills: export PATH := $(if $(KUBE_BIN),$(abspath $(KUBE_BIN)):)$(PATH):/usr/sbin:/sbin
 conformance conformance-drills: export SLUICE_TEST_BINARY = $(TESTED)
-IN_CLUSTER = $(GO) test -C test/conformance -count=1 -v -timeout 40m
+IN_CLUSTER = $(GO) test -C test/external/conformance -count=1 -v -timeout 40m
 
 .PHONY: conformance
 conformance: tested ## Run the Gateway API's official suite in a Kubernetes cluster on this machine, and write its report (needs root).
-	$(IN_CLUSTER) -run TestConformance . -report-output $(CURDIR)/test/conformance/report.yaml -version $(VERSION) \
+	$(IN_CLUSTER) -run TestConformance . -report-output $(CURDIR)/test/external/conformance/report.yaml -version $(VERSION) \
 	  -organization sluice -project sluice -url https://$(REPOSITORY) -contact CONTRIBUTING.md
 
 .PHONY: conformance-drills
@@ -310,10 +310,10 @@ prebuilt: tested $(MODULES) $(GOTESTSUM)
 # Tests with the build tag drills also run the releases before the last one.
 .PHONY: older-releases
 older-releases: tested
-	$(ROOMY) $(GO) run ./internal/testkit/prebuild $$(grep '^var releases' test/released_steps_test.go | grep -oE '[0-9a-f]{7}')
+	$(ROOMY) $(GO) run ./internal/testkit/prebuild $$(grep '^var releases' test/generated/released/steps_test.go | grep -oE '[0-9a-f]{7}')
 
 # These tests wait out real windows, or keep the example's Redis timeout of 50 ms. Nothing runs beside them.
-WINDOW_TESTS = $(call names-in,$(shell grep -lE 'waitsOutWindows[(]t[)]' test/*_test.go) $(wildcard test/bystander/*_test.go))
+WINDOW_TESTS = $(call names-in,$(shell grep -lE 'waitsOutWindows[(]t[)]' test/*_test.go) $(wildcard test/timed/bystander/*_test.go))
 
 .PHONY: integration-windows
 integration-windows: prebuilt

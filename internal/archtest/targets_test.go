@@ -98,12 +98,12 @@ func TestACommandRunsOnlyTheTestsThatItSelects(t *testing.T) {
 		want             bool
 	}{
 		{"test/a_test.go", "//go:build integration && k6", "TestLoad", true},
-		{"test/access/model/a_test.go", "", "TestLoad", true},
+		{"test/generated/access/model/a_test.go", "", "TestLoad", true},
 		{"test/a_test.go", "//go:build drills", "TestLoad", false},
 		{"test/a_test.go", "//go:build !race", "TestLoad", false},
 		{"test/a_test.go", "", "TestOther", false},
 		{"test/a_test.go", "", "TestLoadAll", false},
-		{"test/differ/a_test.go", "", "TestLoad", false},
+		{"test/generated/differ/a_test.go", "", "TestLoad", false},
 		{"proxy/a_test.go", "", "TestLoad", false},
 	} {
 		if got := c.runs(test.file, test.head+"\npackage a", test.name); got != test.want {
@@ -161,7 +161,7 @@ func parseTestCommand(line string) testCommand {
 }
 
 // modules are the directories with a go.mod of their own, inner ones first.
-var modules = []string{"deploy/helm/check", "test/conformance", "test/tools", "test"}
+var modules = []string{"deploy/helm/check", "test/external/conformance", "test/tools", "test"}
 
 // runs reports whether the command runs a test of a file with this text.
 func (c testCommand) runs(file, text, name string) bool {

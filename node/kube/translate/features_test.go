@@ -23,7 +23,7 @@ func TestOnlyPassedFeaturesAreClaimed(t *testing.T) {
 			Core, Extended level
 		}
 	}
-	text, err := os.ReadFile("../../../test/conformance/report.yaml")
+	text, err := os.ReadFile("../../../test/external/conformance/report.yaml")
 	if err == nil {
 		err = yaml.Unmarshal(text, &report)
 	}

@@ -1,5 +1,5 @@
 // Package kubetest is a Kubernetes API server for tests. It lists, watches and patches objects as the real one does,
-// without validation and defaults. The real one takes minutes to build, so only test/conformance uses it.
+// without validation and defaults. The real one takes minutes to build, so only test/external/conformance uses it.
 package kubetest
 
 import (

@@ -1,0 +1,102 @@
+//go:build integration
+
+package commands
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"sluice/internal/must"
+	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+)
+
+// initialConfig returns what init writes for a service, as a template with free ports.
+func initialConfig(t *testing.T, service string) string {
+	t.Helper()
+	text, said, code := cli.Run(t, "init", "--config", "-", service)
+	if code != 0 {
+		t.Fatalf("exit %d: %s", code, said)
+	}
+	config := strings.Replace(text, "127.0.0.1:8080", "{{.Listen}}", 1)
+	return config + "\nadmin: {address: \"{{.Admin}}\"}\nnode: {data_dir: \"{{.Dir}}/data\"}\n"
+}
+
+func awaitMetricLine(t *testing.T, g *testkit.Gateway, begin string) {
+	t.Helper()
+	admin := testkit.NewClient(t, g.AdminURL)
+	testkit.Await(t, "the metric "+begin, func() bool {
+		return strings.Contains(string(admin.Get("/metrics").Body), "\n"+begin)
+	})
+}
+
+// TestAfterInitEverythingWorksAsBefore compares a FastAPI application with the gateway that init makes for it.
+func TestAfterInitEverythingWorksAsBefore(t *testing.T) {
+	t.Parallel()
+	app := testkit.StartASGI(t, filepath.Join(testkit.Root(t), "test", "testdata"), "pages:app")
+	g := testkit.StartGateway(t, initialConfig(t, app.URL), nil)
+	awaitMetricLine(t, g, `sluice_openapi_operations{service="FastAPI"} 3`)
+	direct, through := app.Client(t), g.Client(t)
+	for range 101 {
+		through.Get("/health").Want(http.StatusOK)
+	}
+	for _, path := range []string{"/docs", "/redoc", "/openapi.json", "/health/", "/item/", "/item", "/absent"} {
+		if want, got := direct.Get(path).Status, through.Get(path).Status; got != want {
+			t.Errorf("%s: got %d, and %d without the gateway", path, got, want)
+		}
+	}
+	socket := through.Stream(t.Context(), http.MethodGet, "/chat", testkit.Header("Connection", "Upgrade"),
+		testkit.Header("Upgrade", "websocket"), testkit.Header("Sec-WebSocket-Version", "13"),
+		testkit.Header("Sec-WebSocket-Key", "AAAAAAAAAAAAAAAAAAAAAA=="))
+	defer socket.Body.Close()
+	if socket.StatusCode != http.StatusSwitchingProtocols {
+		t.Errorf("the WebSocket gets %d", socket.StatusCode)
+	}
+	g.Stop() // writes the last lines of the logs
+	if log, _ := os.ReadFile(filepath.Join(g.Dir, "data/security.log")); strings.Contains(string(log), "validation") {
+		t.Errorf("paths that the document lacks are reported: %s", log)
+	}
+}
+
+func TestAfterInitTheGatewayStartsWithoutItsServiceAndEnforcesNothing(t *testing.T) {
+	t.Parallel()
+	app := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(testkit.StartFastAPI(t).URL)))
+	var down atomic.Bool
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if down.Load() {
+			panic(http.ErrAbortHandler)
+		}
+		app.ServeHTTP(w, r)
+	}))
+	t.Cleanup(service.Close)
+	config := initialConfig(t, service.URL)
+	if !strings.Contains(config, "errors: fastapi") {
+		t.Errorf("init has not recognised FastAPI:\n%s", config)
+	}
+
+	down.Store(true)
+	g := testkit.StartGateway(t, config+"alerts: {interval: 100ms, rules: {degraded: \"> 0\"}}\n", nil)
+	awaitMetricLine(t, g, `sluice_openapi_failing{service="Items"} 1`)
+	awaitMetricLine(t, g, `sluice_openapi_operations{service="Items"} 0`)
+	for command, want := range map[string]string{"status": "there is no OpenAPI document", "alert list": "degraded"} {
+		testkit.Await(t, "sluice "+command+" has "+want, func() bool {
+			out, _ := cli.Combined(t, append(strings.Fields(command), "-c", g.Config)...)
+			return strings.Contains(out, want)
+		})
+	}
+
+	down.Store(false)
+	awaitMetricLine(t, g, `sluice_openapi_failing{service="Items"} 0`)
+	r := g.Client(t).Get("/download?size=large").Want(http.StatusUnprocessableEntity)
+	if strings.Contains(string(r.Body), "request_id") {
+		t.Errorf("the gateway has rejected an invalid request, in place of the service: %s", r.Body)
+	}
+	awaitMetricLine(t, g, `sluice_validation_requests_total{`)
+}

@@ -1,0 +1,14 @@
+//go:build integration
+
+package mcp
+
+import (
+	"testing"
+
+	"sluice/test/internal/mcptest"
+)
+
+func TestMCPSpellingsAtTheServerOfGo(t *testing.T) {
+	t.Parallel()
+	mcptest.PlaySpellings(t, mcptest.StartServer(t, true))
+}

@@ -1,0 +1,77 @@
+//go:build integration
+
+package ui
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"sluice/internal/issuer"
+	"sluice/internal/testkit"
+	"sluice/test/internal/browser"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/issuers"
+)
+
+func TestUIShowsAndChangesAPlan(t *testing.T) {
+	t.Parallel()
+	u := startUIWith(t, strings.Replace(uiConfig, "standard: {requests: 1000, per: 1h}", `standard:
+    limits:
+      - {requests: 1000, per: 1h}
+      - {name: monthly, requests: 200000, per: month, overage: 100000}`, 1))
+	p := u.open(t, "/ui/tenants/acme")
+	p.Sees("monthly", "200,000")
+
+	p.Click("Add credit")
+	p.Fill("Amount (requests)", "4321")
+	p.Fill("Reason", "bought in the shop")
+	p.Accessible()
+	p.Click("Add")
+	p.Sees("4,321", "bought in the shop")
+
+	p.Click("Add correction")
+	p.Choose("Correction", "Charge: increase usage")
+	p.Fill("Amount (requests)", "1000")
+	p.Fill("Reason", "batch job")
+	p.Click("Add")
+	p.Sees("1,020", "batch job")
+	p.Accessible()
+	browser.Picture(t, p, "tenant-plan")
+
+	visit(p, "/ui/tiers")
+	p.Click("Add limit to premium")
+	p.Fill("Name", "extra")
+	p.Fill("Requests", "7000")
+	p.Accessible()
+	p.Click("Save")
+	p.Sees("extra", "7,000 per calendar month", "5,000 per hour")
+	browser.Picture(t, p, "tiers-plan")
+}
+
+// A tenant's own quota replaces the limit with its window, which need not be the first.
+func TestUIRaisesTheLimitThatRejects(t *testing.T) {
+	t.Parallel()
+	u := startUIWith(t, strings.Replace(uiConfig, "standard: {requests: 1000, per: 1h}", `standard:
+    limits:
+      - {requests: 10, per: 1h}
+      - {name: monthly, requests: 200000, per: month}`, 1))
+	if out, code := cli.Combined(t, "tenant", "set", "acme", "--requests", "500000", "--per", "month", "-c", u.Config); code != 0 {
+		t.Fatal(out)
+	}
+	acme := testkit.Bearer(issuers.Token(t, u.issuer, issuer.Claims{Tenant: "acme"}))
+	u.Client(t).Get("/api/items", acme).Want(http.StatusTooManyRequests)
+
+	p := u.open(t, "/ui/tenants/acme")
+	p.Sees("rejected by the quota: 10 per hour", "500,000", "custom limit")
+	p.Click("Raise the quota")
+	p.Sees("Currently 10 per hour.")
+	p.Fill("Reason", "launch day")
+	browser.Picture(t, p, "tenant-raise")
+	p.Click("Raise")
+	p.Sees("(now raised)", "20 per hour", "launch day")
+	if r := u.Client(t).Get("/api/items", acme); r.Status == http.StatusTooManyRequests {
+		t.Errorf("after the raise: %s", r.Body)
+	}
+	browser.Picture(t, p, "tenant-raised")
+}

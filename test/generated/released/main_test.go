@@ -1,0 +1,10 @@
+// Package released tests that scripts and data of each release keep working.
+package released
+
+import (
+	"testing"
+
+	"sluice/internal/testkit"
+)
+
+func TestMain(m *testing.M) { testkit.Main(m) }
