@@ -18,7 +18,7 @@ type Build struct {
 	Platform string `json:"platform"`
 }
 
-// nextVersion is the release that this source leads to. The Makefile reads it, too.
+// nextVersion is the release that this source leads to. deploy/version.sh reads it, too.
 const nextVersion = "v0.8.0"
 
 // tagged matches the version of a tag, and no version that Go derives from a commit.
@@ -36,7 +36,7 @@ func ReadBuild(version string) Build {
 }
 
 // buildOf names a build by its tag. Without one, it is a development version of the next release, with the time and
-// the id of its commit, as the Makefile writes it.
+// the id of its commit, as deploy/version.sh writes it.
 func buildOf(info *debug.BuildInfo) Build {
 	b := Build{Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	var committed time.Time

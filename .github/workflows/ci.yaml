@@ -5,8 +5,6 @@ on:
     branches: [main]
     tags: ["v*"]
   pull_request:
-  schedule:
-    - cron: "0 1 * * *"
 
 permissions:
   contents: read
@@ -14,7 +12,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 60 }}
+    timeout-minutes: 60
     container:
       image: golang:1.26-bookworm
       options: --privileged # the tests make namespaces and mount file systems
@@ -26,11 +24,12 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 22
+      - uses: mamba-org/setup-micromamba@v2 # .ci/run installs FastAPI with it
+        with:
+          init-shell: none
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run
       - run: make vuln
-      - if: github.event_name == 'schedule'
-        run: make nightly
 
   site:
     runs-on: ubuntu-24.04

@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -37,6 +36,8 @@ func TestMakeTargetsInDocumentsExist(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^([a-z][a-z0-9%-]*):`).FindAllStringSubmatch(content(t, "Makefile"), -1) {
 		targets = append(targets, strings.ReplaceAll(m[1], "%", ".+"))
 	}
+	suites := regexp.MustCompile(`(?m)^SUITES_WITH_TARGET := (.*)`).FindStringSubmatch(content(t, "Makefile"))[1]
+	targets = append(targets, strings.Fields(suites)...)
 	target := regexp.MustCompile("^(" + strings.Join(targets, "|") + ")$")
 	documents := strings.Join(contents(t, "*.md", ":!CHANGELOG.md"), "")
 	calls := makeCall.FindAllStringSubmatch(documents, -1)
@@ -46,12 +47,6 @@ func TestMakeTargetsInDocumentsExist(t *testing.T) {
 	for _, m := range calls {
 		if !target.MatchString(m[1]) {
 			t.Errorf("a document says make %s, and the Makefile has no such target", m[1])
-		}
-	}
-	suites := strings.Fields(regexp.MustCompile(`(?m)^SUITES := (.*)`).FindStringSubmatch(content(t, "Makefile"))[1])
-	for _, m := range regexp.MustCompile(`SUITE=([a-z-]+)`).FindAllStringSubmatch(documents, -1) {
-		if !slices.Contains(suites, m[1]) {
-			t.Errorf("a document says SUITE=%s, and the suites are %v", m[1], suites)
 		}
 	}
 }

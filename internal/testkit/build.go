@@ -76,6 +76,7 @@ func Main(m *testing.M) {
 // Sluice returns the path of the sluice binary of this checkout, which is built once. See [EnvBinary] and [EnvRace].
 func Sluice(t testing.TB) string {
 	t.Helper()
+	long.Test(t)
 	if path := os.Getenv(EnvBinary); path != "" {
 		return path
 	}

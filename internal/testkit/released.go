@@ -14,6 +14,9 @@ import (
 // LastRelease is the commit of the newest release. Only long runs use older ones.
 const LastRelease = "60e6cc9"
 
+// Releases are the commits of all released versions, the oldest first.
+var Releases = []string{"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", "b64c779", LastRelease}
+
 // releases has a func() (string, error) for each commit, which builds it once.
 var releases sync.Map
 

@@ -1,5 +1,3 @@
-//go:build integration
-
 package drills
 
 import (
@@ -68,8 +66,8 @@ func replaceBy(nodes int, binary func(*testing.T) string) func(*testing.T, *rig.
 func thisSluice(t *testing.T) string { return testkit.Sluice(t) }
 
 // lastSluice is 0.2.0. releasedSluice is the release before, whose nodes have no own share.
-func lastSluice(t *testing.T) string     { return testkit.Released(t, releases.All[releases.V02]) }
-func releasedSluice(t *testing.T) string { return testkit.Released(t, releases.All[releases.V01]) }
+func lastSluice(t *testing.T) string     { return testkit.Released(t, testkit.Releases[releases.V02]) }
+func releasedSluice(t *testing.T) string { return testkit.Released(t, testkit.Releases[releases.V01]) }
 
 // restartWithClocksApart kills a node of a cluster whose clocks are apart, and starts it again.
 func restartWithClocksApart(_ *testing.T, c *rig.Cluster, _ *rig.Network) error {

@@ -1,5 +1,3 @@
-//go:build story
-
 // Package story has the one test of the built binary that make test runs. It needs only Go.
 package story
 

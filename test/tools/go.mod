@@ -69,6 +69,8 @@ tool (
 	golang.org/x/tools/cmd/deadcode
 	gotest.tools/gotestsum
 	honnef.co/go/tools/cmd/staticcheck
+	sluice/test/tools/long
+	sluice/test/tools/norace
 )
 
 replace sluice => ../../

@@ -14,7 +14,7 @@ if [[ ! $new =~ ^[a-z0-9-]+(\.[a-z0-9-]+)+(/[A-Za-z0-9_][A-Za-z0-9._-]*)+$ ]]; t
   exit 2
 fi
 module=$(sed -n 's/^module //p' go.mod)
-address=$(sed -n 's/^REPOSITORY := //p' Makefile)
+address=$(sed -n 's|^  url: https://||p' test/external/conformance/report.yaml)
 folders=$(git ls-files '*.go' | cut -d/ -f1 | sort -u | paste -sd'|')
 
 git grep -lzF "$address" | xargs -0 perl -pi -e "s#\Q$address\E#$new#g"

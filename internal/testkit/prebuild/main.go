@@ -1,11 +1,12 @@
 // Prebuild compiles the programs that integration tests run beside the gateway, so that no compiler competes with the
-// tests: the last release, the further releases that its arguments name, and the tools of the module test. Run it in
-// the root of the checkout, with the GOFLAGS and CGO_ENABLED of the tests:
+// tests: the last release, or all of them, and the tools of the module test. Run it in the root of the checkout, with
+// the GOFLAGS and CGO_ENABLED of the tests:
 //
-//	go run ./internal/testkit/prebuild [COMMIT…]
+//	go run ./internal/testkit/prebuild [-all]
 package main
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,7 +15,13 @@ import (
 )
 
 func main() {
-	if err := prebuild(append([]string{testkit.LastRelease}, os.Args[1:]...)); err != nil {
+	all := flag.Bool("all", false, "build all releases")
+	flag.Parse()
+	commits := []string{testkit.LastRelease}
+	if *all {
+		commits = testkit.Releases
+	}
+	if err := prebuild(commits); err != nil {
 		fmt.Fprintln(os.Stderr, "prebuild:", err)
 		os.Exit(1)
 	}

@@ -57,6 +57,6 @@ func TestOnlyPassedFeaturesAreClaimed(t *testing.T) {
 	}
 	slices.Sort(passed)
 	if passed = slices.Compact(passed); !slices.Equal(features, passed) {
-		t.Errorf("run make conformance: the GatewayClass claims\n%v, and the report has\n%v", features, passed)
+		t.Errorf("run make conformance, and copy its report: the GatewayClass claims\n%v, and the report has\n%v", features, passed)
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 // Stripe's own mock checks requests against Stripe's OpenAPI document. It keeps no state.
 func TestStripeMockTakesTheEvents(t *testing.T) {
-	long.Only(t, "providers")
+	long.Only(t, "neighbours")
 	dir, addr := t.TempDir(), testkit.FreeAddr(t)
 	install := exec.CommandContext(t.Context(), "go", "install", "github.com/stripe/stripe-mock@v0.203.0")
 	install.Env = append(os.Environ(), "GOBIN="+dir)

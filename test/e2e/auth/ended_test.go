@@ -1,5 +1,3 @@
-//go:build integration
-
 package auth
 
 import (
@@ -14,7 +12,8 @@ import (
 	"sluice/test/internal/releases"
 )
 
-// test/generated/access plays generated lives. These tests have what its model leaves out: limits, bills, commands and releases.
+// test/generated/access plays generated lives. These tests have what its model leaves out: limits, bills,
+// commands and releases.
 
 // command runs a command on the first node, and returns all that it prints.
 func (p *portal) command(wantCode int, input string, args ...string) string {

@@ -1,5 +1,3 @@
-//go:build integration
-
 package billing
 
 // This file says who pays for an exchange, as the table in the guide of plans does. It uses no package of sluice.

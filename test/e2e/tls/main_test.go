@@ -1,4 +1,4 @@
-// Package tls tests certificates: of clients and services, by ACME, and for the domains of customers.
+// Package tls tests certificates: of clients and services, and by ACME for the domains of customers.
 package tls
 
 import (

@@ -1,4 +1,4 @@
-//go:build integration && screenshots
+//go:build screenshots
 
 package ui
 

@@ -1,10 +1,12 @@
 // Package conformance tests the chart and the gateway in a Kubernetes cluster: with the official suite of the Gateway
 // API, and with faults under load.
 //
-// It is a module of its own, because nothing else needs the libraries of Kubernetes. make conformance runs it.
+// It is a module of its own, because nothing else needs the libraries of Kubernetes.
+// make long SUITE=conformance runs it.
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -26,19 +28,13 @@ var (
 	logs   = flag.String("logs", "../../../out/conformance", "the folder for the output of all programs and pods")
 )
 
-const needs = `These tests need root, SLUICE_TEST_BINARY, and these programs on PATH:
-  ip, nft                                                  apt-get install iproute2 nftables
-  etcd, helm, kubectl, kube-apiserver,                     micromamba create -p DIR -c conda-forge \
-  kube-controller-manager, kube-proxy                        etcd kubernetes kubernetes-helm
-With the second command, run: make conformance KUBE_BIN=DIR/bin`
-
 func TestMain(m *testing.M) {
 	if clustertest.Isolated() {
 		os.Exit(m.Run())
 	}
 	variables, err := prepare()
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "%v\n\n%s\n", err, needs)
+		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
 	}
 	if err := clustertest.Isolate(variables...); err != nil {
@@ -49,18 +45,33 @@ func TestMain(m *testing.M) {
 
 // prepare finds the programs, and gets what may need the network: the suite's echo server and the API's definitions.
 func prepare() (variables []string, err error) {
-	var errs []error
-	if os.Geteuid() != 0 {
-		errs = append(errs, errors.New("this user is not root"))
-	}
-	for _, program := range []string{os.Getenv("SLUICE_TEST_BINARY"), "ip", "nft", "etcd", "helm", "kubectl",
-		"kube-apiserver", "kube-controller-manager", "kube-proxy"} {
-		_, err := exec.LookPath(program)
-		errs = append(errs, err)
-	}
-	if err := errors.Join(errs...); err != nil {
+	root, err := filepath.Abs("../../..")
+	if err != nil {
 		return nil, err
 	}
+	if os.Geteuid() != 0 {
+		return nil, errors.New("these tests need root")
+	}
+	binary := cmp.Or(os.Getenv("SLUICE_TEST_BINARY"), filepath.Join(root, "bin/dev/sluice"))
+	path := filepath.Join(root, "bin/env/kubernetes/bin") + ":" + os.Getenv("PATH")
+	if err := os.Setenv("PATH", path); err != nil {
+		return nil, err
+	}
+	for _, need := range []struct {
+		command  string
+		programs []string
+	}{
+		{"make tested", []string{binary}},
+		{".ci/run prepare", []string{"ip", "nft"}},
+		{"make env-kubernetes", []string{"etcd", "helm", "kubectl", "kube-apiserver", "kube-controller-manager", "kube-proxy"}},
+	} {
+		for _, program := range need.programs {
+			if _, err := exec.LookPath(program); err != nil {
+				return nil, fmt.Errorf("these tests need %s: run %s", program, need.command)
+			}
+		}
+	}
+	variables = []string{"SLUICE_TEST_BINARY=" + binary}
 	for name, args := range map[string][]string{
 		"ECHO_BASIC":  {"tool", "-n", "echo-basic"},
 		"GATEWAY_API": {"list", "-m", "-f", "{{.Dir}}", "sigs.k8s.io/gateway-api"},

@@ -2,7 +2,10 @@ package conformance
 
 import (
 	"flag"
+	"os/exec"
+	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,12 +18,14 @@ import (
 
 var hurry = flag.Duration("hurry", 0, "shorten the suite's time-outs to this, so that a test fails sooner")
 
-// TestConformance runs the official suite, with the features that the GatewayClass says it has. The suite's own flags
-// apply, such as -report-output.
+// TestConformance runs the official suite, with the features that the GatewayClass says it has. It writes its report
+// beside the logs.
 func TestConformance(t *testing.T) {
 	install(t, "experimental", "replicas=2")
 	options := conformance.DefaultOptions(t)
 	options.GatewayClassName = "sluice"
+	options.ReportOutputPath = filepath.Join(*logs, "report.yaml")
+	options.Implementation = suite.ParseImplementation("sluice", "sluice", "https://git.example/sluice", version(t), "CONTRIBUTING.md")
 	options.ConformanceProfiles = []suite.ConformanceProfileName{
 		suite.GatewayHTTPConformanceProfileName, suite.GatewayGRPCConformanceProfileName,
 	}
@@ -40,4 +45,14 @@ func TestConformance(t *testing.T) {
 
 func address(ip string) []gatewayv1.GatewaySpecAddress {
 	return []gatewayv1.GatewaySpecAddress{{Type: new(gatewayv1.IPAddressType), Value: ip}}
+}
+
+func version(t *testing.T) string {
+	cmd := exec.Command("deploy/version.sh")
+	cmd.Dir = "../../.."
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimSpace(string(out))
 }

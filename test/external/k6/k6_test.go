@@ -1,5 +1,3 @@
-//go:build integration && k6
-
 package k6
 
 import (

@@ -1,5 +1,3 @@
-//go:build integration && mcp
-
 package mcp
 
 import (

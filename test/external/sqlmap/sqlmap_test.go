@@ -1,5 +1,3 @@
-//go:build integration && drills
-
 package sqlmap
 
 import (

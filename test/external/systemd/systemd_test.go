@@ -1,5 +1,3 @@
-//go:build integration && drills
-
 package systemd
 
 import (
@@ -20,7 +18,6 @@ import (
 	"sluice/internal/testkit"
 	"sluice/test/internal/gateways"
 	"sluice/test/internal/peers"
-	"sluice/test/internal/releases"
 )
 
 // unit is the shipped unit under the real systemd. That runs as a user manager, with a control group, a /run and a
@@ -200,7 +197,7 @@ var unitStates = map[string]func(u *unit) []<-chan int{
 // inEachState runs a test with each state, reached from this version and from the last two releases.
 func inEachState(t *testing.T, test func(t *testing.T, u *unit, requests []<-chan int)) {
 	first := map[string]string{"this version": testkit.Sluice(t)}
-	for _, commit := range releases.All[len(releases.All)-2:] {
+	for _, commit := range testkit.Releases[len(testkit.Releases)-2:] {
 		first[commit] = testkit.Released(t, commit)
 	}
 	for state, reach := range unitStates {

@@ -1,5 +1,3 @@
-//go:build integration
-
 package access
 
 import (
@@ -94,9 +92,7 @@ func playAgain(t *testing.T, withCluster bool) {
 }
 
 func TestTheModelSharesNoCodeWithTheGateway(t *testing.T) {
-	context := build.Default
-	context.BuildTags = []string{"integration"}
-	p, err := context.ImportDir("model", 0)
+	p, err := build.ImportDir("model", 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,5 +7,5 @@
 //  3. A mix that release 0.4.0, which had no such protection, serves within 80 % of the memory limit is served, too.
 //  4. Soon after the crowd has left, nothing is rejected, and the memory is returned.
 //
-// make crowd runs it at full size. The tests have the build tag integration, and read /proc.
+// make long SUITE=crowd runs it at full size. The tests read /proc.
 package crowd

@@ -1,5 +1,3 @@
-//go:build integration
-
 package released
 
 import (
@@ -24,7 +22,7 @@ import (
 // beside the folder wrote it. KEY has an API key, and ANSWERS.json the answers of that version's admin API.
 func TestReleasedDataIsRead(t *testing.T) {
 	t.Parallel()
-	dir := copyReleasedData(t, releases.All[releases.V01])
+	dir := copyReleasedData(t, testkit.Releases[releases.V01])
 	recordedEnd := time.Date(2027, 3, 20, 8, 22, 36, 0, time.UTC)
 	prolongBan(t, dir, recordedEnd, recordedEnd.AddDate(70, 0, 0))
 	read := func(name string) string {
@@ -110,7 +108,7 @@ func TestReleasedDataIsRead(t *testing.T) {
 // TestReleasedPlansAreRead starts this version with data folders that have usage, a plan, a credit and a correction.
 func TestReleasedPlansAreRead(t *testing.T) {
 	t.Parallel()
-	for _, commit := range releases.All[releases.V04:] {
+	for _, commit := range testkit.Releases[releases.V04:] {
 		t.Run(commit, func(t *testing.T) { readReleasedPlans(t, commit) })
 	}
 }

@@ -1,5 +1,3 @@
-//go:build integration
-
 package released
 
 import (
@@ -26,7 +24,7 @@ import (
 // JSON and the state after each step must be the same, but for added members and the listed corrections.
 func TestReleasedScriptsKeepWorking(t *testing.T) {
 	t.Parallel()
-	commits := long.Size([]string{testkit.LastRelease}, releases.All)
+	commits := long.Size([]string{testkit.LastRelease}, testkit.Releases)
 	for _, commit := range commits {
 		testkit.Released(t, commit)
 	}
@@ -34,7 +32,7 @@ func TestReleasedScriptsKeepWorking(t *testing.T) {
 	for seed := range long.Seeds(t, long.Plan{First: 1, Count: 6, Share: 0.6}) {
 		commit := commits[seed%uint64(len(commits))]
 		t.Run(fmt.Sprintf("%s,seed=%d", commit, seed), func(t *testing.T) {
-			compareScript(t, slices.Index(releases.All, commit), seed, tally)
+			compareScript(t, slices.Index(testkit.Releases, commit), seed, tally)
 		})
 	}
 	for _, what := range slices.Sorted(maps.Keys(tally)) {
@@ -44,7 +42,7 @@ func TestReleasedScriptsKeepWorking(t *testing.T) {
 
 // compareScript plays one script until the states of the two gateways differ, and counts its steps by their result.
 func compareScript(t *testing.T, release int, seed uint64, tally map[string]int) {
-	then := startScripted(t, testkit.Released(t, releases.All[release]), release)
+	then := startScripted(t, testkit.Released(t, testkit.Releases[release]), release)
 	now := startScripted(t, testkit.Sluice(t), release)
 	before := now.state()
 	var played []string

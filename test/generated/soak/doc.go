@@ -1,4 +1,4 @@
-// Package soak asks whether a node wears out. It runs examples/production for an hour under the load of an ordinary
+// Package soak asks whether a node wears out. It runs examples/production under the load of an ordinary
 // day, over TLS and HTTP/2. Clients renew their tokens and connections, and an operator reloads the file and changes
 // policies twice a minute. The judge demands that:
 //
@@ -8,5 +8,6 @@
 // The package production lists how the example differs from a real installation. Beyond that, sluice.yaml has a route
 // for the day's paths, and a responder with fixed bodies stands in for FastAPI, which would need cores of its own.
 //
-// make soak runs it. The test has the build tag soak.
+// make long SUITE=soak runs it. A node takes about 15 minutes to warm up, so MINUTES=60 finds smaller leaks than the
+// nightly run does.
 package soak

@@ -9,10 +9,7 @@ import (
 	"sluice/internal/testkit/long"
 )
 
-// All are the commits of all released versions, the oldest first.
-var All = []string{"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", "b64c779", testkit.LastRelease}
-
-// The indexes in [All] of the releases 0.1 to 0.6.
+// The indexes in [testkit.Releases] of the releases 0.1 to 0.6.
 const (
 	V01 = iota
 	V02
@@ -25,14 +22,14 @@ const (
 // Beside runs a test of two versions with the binary of the last release. A long run also uses the release
 // before that one, and an older release: the one that differs most in what the test is about.
 func Beside(t *testing.T, older int, test func(t *testing.T, release int, binary string)) {
-	list := []int{len(All) - 1}
+	list := []int{len(testkit.Releases) - 1}
 	if long.On() {
-		list = append(list, len(All)-2, older)
+		list = append(list, len(testkit.Releases)-2, older)
 	}
 	for _, release := range slices.Compact(list) {
-		t.Run(All[release], func(t *testing.T) {
+		t.Run(testkit.Releases[release], func(t *testing.T) {
 			t.Parallel()
-			test(t, release, testkit.Released(t, All[release]))
+			test(t, release, testkit.Released(t, testkit.Releases[release]))
 		})
 	}
 }

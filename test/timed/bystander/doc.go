@@ -22,9 +22,8 @@
 //   - After upgrades, the operator ends the streams of the old processes, and does not wait for drain_timeout.
 //   - The issuer and the receiver of alerts stop and freeze at a proxy in front of them.
 //
-// Without flags, the test plays a few rounds in about a minute. make long SUITE=bystander plays each disturbance
-// alone, and then seeded pairs. -play rotated-key,upgrade+flood plays the named rounds. The tests have the build tag
-// integration.
+// A short run plays a few rounds in about a minute, or those that -play rotated-key,upgrade+flood names.
+// make long SUITE=bystander plays seeded disturbances, alone and in pairs.
 //
 // # Deploys
 //
@@ -40,7 +39,7 @@
 //   - A task's cluster.join lists the three nodes that serve at its start, in place of a name in DNS. The test makes
 //     its folder and its certificate, as the script prepare does for the first three.
 //
-// make long SUITE=bystander plays all rounds in all setups. That needs a machine that is not overloaded, because strict
-// rejects requests when Redis misses its timeout. Without -pairs, the test plays one deploy in the default mode without
-// Redis, and the kill also waits until the node has handed over its counts and saved its usage.
+// make long SUITE=bystander plays all rounds in a sample of the setups, and with MINUTES=20 in all. That needs a machine
+// that is not overloaded, because strict rejects requests when Redis misses its timeout. A short run plays one deploy in
+// the default mode without Redis, and the kill also waits until the node has handed over its counts and saved its usage.
 package bystander

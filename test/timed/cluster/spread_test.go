@@ -1,5 +1,3 @@
-//go:build integration
-
 package cluster
 
 import (
@@ -29,7 +27,7 @@ import (
 var spreadRounds, spreadPercentile = long.Size(2, 200), long.Size(50, 99)
 
 // TestPoliciesReachTenNodes measures the time from an operator's request to one node until all ten nodes apply it.
-// The promise is one second. make drills checks it for the 99th percentile of many rounds. Otherwise the test only
+// The promise is one second. A long run checks it for the 99th percentile of many rounds. Otherwise the test only
 // checks that each change arrives. The delay of a busy machine is subtracted: the change passes through several
 // processes, and none can forward it faster than it answers a simple request.
 func TestPoliciesReachTenNodes(t *testing.T) {

@@ -1,5 +1,3 @@
-//go:build integration
-
 package upgrade
 
 import (
@@ -15,7 +13,6 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
-	"sluice/internal/testkit/long"
 	"sluice/test/internal/bound"
 	"sluice/test/internal/cli"
 	"sluice/test/internal/container"
@@ -112,7 +109,7 @@ func TestStopDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	up := peers.StartEverything(t)
 	var took time.Duration // of an upgrade
-	tries := long.Size(6, 50)
+	tries := max(6, upgradesInARow())
 	for i := range tries {
 		g := testkit.StartGateway(t, gateways.PublicConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "", "Listeners": ""})
 		if i == 0 {

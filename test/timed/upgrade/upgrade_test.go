@@ -1,5 +1,3 @@
-//go:build integration
-
 package upgrade
 
 import (
@@ -25,7 +23,6 @@ import (
 	"github.com/coder/websocket"
 
 	"sluice/internal/testkit"
-	"sluice/internal/testkit/long"
 	"sluice/test/internal/bound"
 	"sluice/test/internal/catest"
 	"sluice/test/internal/cli"
@@ -48,7 +45,7 @@ func TestUpgradesLoseNothing(t *testing.T) {
 	fds := gateways.Metric(t, g, "process_open_fds")
 
 	l := startLoad(t, g, secure, other)
-	n := long.Size(4, 50)
+	n := upgradesInARow()
 	var at []time.Time
 	var slowest time.Duration
 	for range n {

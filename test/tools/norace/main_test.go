@@ -9,7 +9,8 @@ import (
 
 // If a mark were overlooked, its tests would run nowhere. So this reads the output of the real go test.
 func TestWhatLeavesTheDetectorOutIsFound(t *testing.T) {
-	cmd := exec.Command("go", "test", "-json", "-race", "-vet=off", "./testdata/counts", "./testdata/computes")
+	const gcflags = "-gcflags=all=-l -dwarf=false" // as in the Makefile, so that the build cache has the standard library
+	cmd := exec.Command("go", "test", "-json", "-race", gcflags, "-vet=off", "./testdata/counts", "./testdata/computes")
 	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=1")
 	output, err := cmd.CombinedOutput()
 	if err != nil {

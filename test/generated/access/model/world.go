@@ -1,5 +1,3 @@
-//go:build integration
-
 package model
 
 // World is all that operators and teams have written. A field that JSON may omit is one that a case can do without.

@@ -1,0 +1,2 @@
+channels: [conda-forge]
+dependencies: [traefik, oauth2-proxy, opa]

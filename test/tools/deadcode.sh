@@ -1,0 +1,13 @@
+#!/usr/bin/env bash
+# Fails if the product has a function that only tests call. make lint runs it in the root of the checkout.
+set -euo pipefail
+
+readonly for_tests='^(internal/testkit|cluster/simnet|loadtest/sim|loadtest/limits/life)/|/(issuer|provider|journal|redis|conf)test/'
+readonly for_tools='^node/admin/.* func: (Document|HandlerOf)$' # deadcode sees one module, and test/tools/ui calls these
+
+deadcode=$(go tool -C test/tools -n deadcode)
+dead=$("$deadcode" -tags not_for_release ./...)
+if dead=$(grep -vE "^$|$for_tests|$for_tools" <<<"$dead"); then
+  printf 'Only tests call:\n%s\n' "$dead" >&2
+  exit 1
+fi

@@ -1,0 +1,177 @@
+package main
+
+// suite is one long run, and one job of the nightly workflow.
+type suite struct {
+	name  string
+	about string
+	// minutes is how long its generators play, unless the caller says so. Its tests of a fixed size come on top.
+	// 0: it has only those.
+	minutes int
+	byName  bool     // it is no part of the nightly run
+	needs   []string // targets of make
+	steps   []step
+}
+
+// step is one call of go test.
+type step struct {
+	dir string
+	run string   // the pattern of -run; empty: all tests
+	env []string // further variables
+}
+
+// Targets of make that several suites need.
+const (
+	prebuilt      = "prebuilt" // the binary, the last release, and the tools of the tests
+	olderReleases = "older-releases"
+)
+
+// suites are in the order of the nightly run. Those with bounds on time come first, before any has left work behind.
+var suites = []suite{{
+	name: "timed", minutes: 2, needs: []string{prebuilt, olderReleases},
+	about: "The bounds on time of test/timed, with five upgrades under load for each minute.",
+	steps: []step{
+		{dir: "test/timed/limits"}, {dir: "test/timed/upgrade"}, {dir: "test/timed/node"}, {dir: "test/timed/cluster"},
+	},
+}, {
+	name: "drills", minutes: 6, needs: []string{prebuilt, olderReleases},
+	about: "Faults in clusters of real processes. MINUTES=40 plays all. It needs root.",
+	steps: []step{{dir: "test/drills"}, {dir: "loadtest/limits", run: "SeededBugs"}},
+}, {
+	name: "bystander", minutes: 5, needs: []string{prebuilt},
+	about: "Good customers lose no request when others make trouble in the production example.",
+	steps: []step{{dir: "test/timed/bystander"}},
+}, {
+	name: "soak", minutes: 12, needs: []string{prebuilt},
+	about: "The production example's nodes level off under load, reloads and changes.",
+	steps: []step{{dir: "test/generated/soak"}},
+}, {
+	name: "crowd", minutes: 3, needs: []string{prebuilt, olderReleases},
+	about: "A flooded node of 512 MiB serves a quiet tenant, and recovers. It needs ulimit -n 20000.",
+	steps: []step{{dir: "test/generated/crowd"}},
+}, {
+	name: "access", minutes: 3, needs: []string{prebuilt},
+	about: "No caller reaches a route that is closed to it, even during a change.",
+	steps: []step{{dir: "test/generated/access"}},
+}, {
+	name: "differ", minutes: 3, needs: []string{prebuilt},
+	about: "sluice forwards and balances requests as nginx or HAProxy does.",
+	steps: []step{{dir: "test/generated/differ"}},
+}, {
+	name: "released", minutes: 3, needs: []string{prebuilt, olderReleases},
+	about: "Scripts, data and nodes of each release work with this version.",
+	steps: []step{
+		{dir: "test/generated/released"},
+		{dir: "test/e2e/auth", run: "Release"},
+		{dir: "test/e2e/billing", run: "Release"},
+		{dir: "test/e2e/proxy", run: "Release"},
+		{dir: "test/e2e/telemetry", run: "AChangeIsInOneSecurityLog"},
+	},
+}, {
+	name: "sim", minutes: 3,
+	about: "Quotas hold through changes and faults of a simulated cluster.",
+	steps: []step{{dir: "loadtest/sim"}},
+}, {
+	name: "lives", minutes: 4, needs: []string{prebuilt, olderReleases},
+	about: "They also hold with real processes, and through upgrades from releases and back.",
+	steps: []step{{dir: "loadtest/limits/life"}},
+}, {
+	name: "ledger", minutes: 3, needs: []string{prebuilt},
+	about: "Each served request is reported and billed exactly once.",
+	steps: []step{
+		{dir: "tenant/consumption", run: "Ledger"},
+		{dir: "test/e2e/billing", run: "CustomersPay|EachEnding|ABudgetHolds"},
+	},
+}, {
+	name: "failovers", minutes: 1,
+	about: "Every node enforces the right policies after PostgreSQL has lost writes.",
+	steps: []step{{dir: "tenant/store", run: "Failovers"}},
+}, {
+	name: "changes", minutes: 2, needs: []string{prebuilt},
+	about: "Generated files, commands and Kubernetes objects meet no bug, and each step of an upgrade may fail.",
+	steps: []step{
+		{dir: "node", run: "MeetNoBug|AFailedUpgrade"},
+		{dir: "node/kube/translate", run: "AnUpdateEquals"},
+		{dir: "test/e2e/commands", run: "AChangeChangesOnly"},
+	},
+}, {
+	name: "waf", minutes: 2,
+	about: "The firewall finds what its engine finds, passes installed texts, and keeps its budget of CPU time.",
+	steps: []step{{dir: "waf/crs", run: "HeldBackCorpus|OperatorsOwnRules|InstalledTexts|Worst$"}},
+}, {
+	name: "fuzz", minutes: 4,
+	about: "Fuzz targets in the order of the seed, each for 20 s or more. MINUTES=40 reaches all.",
+}, {
+	name:  "growth",
+	about: "The work of operations and periodic jobs grows no faster with size than it should.",
+	steps: []step{
+		{dir: "cluster", run: "GrowthWith"},
+		{dir: "limiter/lease", run: "GrowthWith"},
+		{dir: "loadtest/sim", run: "GrowthWith"},
+		{dir: "node", run: "GrowthWith"},
+		{dir: "tenant/store", run: "GrowthWith"},
+	},
+}, {
+	name: "large", needs: []string{prebuilt},
+	about: "100,000 tenants, 40,000 routes, 10,000 domains, and full stores of sessions.",
+	steps: []step{
+		{dir: "tenant/consumption", run: "HundredThousand|AMonthWithFaults"},
+		{dir: "tenant/login", run: "MemoryOfASession"},
+		{dir: "tenant/login/session", run: "AFullStore"},
+		{dir: "test/e2e/cluster", run: "HundredThousand"},
+		{dir: "test/e2e/kube", run: "CostOfAChange|Memory"},
+		{dir: "test/e2e/tls", run: "TenThousand|DomainsInACluster"},
+		{dir: "test/e2e/ui", run: "HundredThousand"},
+	},
+}, {
+	name: "fastapi", needs: []string{prebuilt, "env-fastapi-newest"},
+	about: "The newest FastAPI and uvicorn work behind sluice.",
+	steps: []step{
+		{dir: "examples/fastapi", env: newestFastAPI},
+		{dir: "test/e2e/proxy", env: newestFastAPI},
+		{dir: "test/e2e/docs", env: newestFastAPI},
+	},
+}, {
+	name: "mcp", needs: []string{prebuilt, "env-mcp"},
+	about: "MCP's conformance suite and SDKs pass the guard, and no spelling runs a forbidden tool.",
+	steps: []step{{dir: "test/e2e/mcp"}, {dir: "test/external/mcp"}},
+}, {
+	name: "neighbours", needs: []string{prebuilt, "env-authorizers"},
+	about: "Traefik, oauth2-proxy, OPA, two providers of logins, Stripe's mock and sqlmap.",
+	steps: []step{
+		{dir: "test/external/authorizers"},
+		{dir: "test/external/login"},
+		{dir: "test/e2e/auth", run: "LoginOnThreeNodes"},
+		{dir: "tenant/consumption/billing", run: "StripeMock"},
+		{dir: "test/external/sqlmap"},
+	},
+}, {
+	name: "k6", needs: []string{prebuilt, "bin/k6"},
+	about: "The k6 scripts tell good gateways from bad ones.",
+	steps: []step{{dir: "test/external/k6"}},
+}, {
+	name: "systemd", needs: []string{prebuilt, olderReleases},
+	about: "Stops, upgrades and crashes under the real systemd. It needs root and cgroup v2.",
+	steps: []step{{dir: "test/external/systemd"}},
+}, {
+	name: "conformance", needs: []string{"tested", "env-kubernetes"},
+	about: "The Gateway API's official suite, in a Kubernetes cluster on this machine. It needs root.",
+	steps: []step{{dir: "test/external/conformance", run: "Conformance"}},
+}, {
+	name: "macos", needs: []string{"lint-macos"},
+	about: "The program compiles for macOS.",
+}, {
+	name: "conformance-drills", byName: true, needs: []string{"tested", "env-kubernetes"},
+	about: "In such a cluster: the chart's rights and policies, a pod that stops, and faults under load.",
+	steps: []step{{dir: "test/external/conformance", run: "Chart|Drain|Drill"}},
+}, {
+	name: "triples", byName: true, minutes: 600,
+	about: "Every sequence of three operations in the simulation. It ends when all are played.",
+	steps: []step{{dir: "loadtest/sim", run: "^TestTriples$"}},
+}, {
+	name: "upgrade-test", byName: true, minutes: 10, needs: []string{prebuilt, olderReleases},
+	about: "All tests of upgrades, with five under load for each minute.",
+	steps: []step{{dir: "test/timed/upgrade"}, {dir: "test/e2e/upgrade"}},
+}}
+
+// newestFastAPI gives tests the newest versions, and their short form.
+var newestFastAPI = []string{"SLUICE_TEST_PYTHON=$PWD/bin/env/fastapi-newest/bin/python", "SLUICE_LONG="}
