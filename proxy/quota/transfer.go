@@ -57,18 +57,25 @@ func (t *transfer) bucket(l *rateLimit) (*limiter.Rule, limiter.Key) {
 // take uses as many of the wanted steps as l has free.
 func (t *transfer) take(now limiter.Instant, l *rateLimit, wanted int64) (steps int64, left supply) {
 	rule, key := t.bucket(l)
-	if !t.fixed || t.mayAsk(rule, key) {
-		ch := limiter.Charge{Rule: rule, Key: key, Cost: 1, Hold: limiter.NewHold(wanted, t.fixed)}
+	// A hold that gets only a part has what was at hand. Only a rejection says that the limit has no more.
+	for steps < wanted && (!t.fixed || t.mayAsk(rule, key)) {
+		ch := limiter.Charge{Rule: rule, Key: key, Cost: 1, Hold: limiter.NewHold(wanted-steps, t.fixed)}
 		q, fits := t.node.chargeAlone(now, ch)
-		if fits {
-			t.node.Limiter.Settle(now, &ch, q.Held)
-			steps = q.Held
-		} else if q.Unanswered || q.BurstRefused {
+		if !fits {
+			if q.Unanswered || q.BurstRefused {
+				left = unknown
+			}
+			if t.retry != nil {
+				t.retry.refused[key] = true
+			}
+			break
+		}
+		t.node.Limiter.Settle(now, &ch, q.Held)
+		if q.Held == 0 { // a handover has released the hold
 			left = unknown
+			break
 		}
-		if !fits && t.retry != nil {
-			t.retry.refused[key] = true
-		}
+		steps += q.Held
 	}
 	if t.fixed && steps == 0 && l.after(t.route) != nil && t.postpone(rule, key) {
 		left = awaited
