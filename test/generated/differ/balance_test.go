@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
@@ -164,14 +165,13 @@ func (b *balancing) judge(t *testing.T, o phaseOutcome) {
 // historiesAtOnce keeps the load so low that the proxies' timing is their own.
 const historiesAtOnce = 4
 
-// playAtLength plays all histories in turn, each time with the next seed. Beside them, streams are silent for half the
-// time.
+// playAtLength plays all histories in turn, each time with the next seed. Beside them, streams are silent for longer
+// than any default timeout.
 func (b *balancing) playAtLength(t *testing.T) {
 	var all sync.WaitGroup
-	if silence := long.Length() / 4; silence > 0 {
-		for _, h := range silences(silence) {
-			all.Go(func() { b.compare(t, h, 1) })
-		}
+	first := long.Seed(t, 0)
+	for _, h := range silences(max(90*time.Second, long.Length()/2)) {
+		all.Go(func() { b.compare(t, h, first) })
 	}
 	histories := slices.Concat(untimed, timed)
 	seeds := long.SharedSeeds(long.Plan{Share: 0.5})

@@ -28,5 +28,5 @@
 //
 // In each phase, sluice must fail no more requests than the better of nginx and HAProxy, unless the table in
 // docs/internals/measurements.md names the reason, and give each replica the share that one of these two gives it.
-// Histories that depend on time are played only with -seconds.
+// Histories that depend on time are played only in a long run.
 package differ

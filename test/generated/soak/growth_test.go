@@ -21,8 +21,9 @@ const mebibyte = 1 << 20
 // sample has a node's figures by their names in allowances.
 type sample map[string]float64
 
-// allowances says by how much each figure may grow from the second quarter of the run to the last. An hour has 60 rounds
-// and a million requests for each node between them, so one goroutine, descriptor, file or series for each round fails.
+// allowances says by how much each figure may grow from the second quarter of the run to the last. A run of 12 minutes
+// has 36 rounds between them, so one goroutine, descriptor, file or series for each round fails. An hour has 60 rounds,
+// and a million requests for each node.
 var allowances = []struct {
 	name   string
 	growth float64

@@ -15,8 +15,9 @@ import (
 	"sluice/test/internal/production"
 )
 
-// In each round, the clients have new connections, the operator makes changes, and the nodes are measured.
-const roundLength = 30 * time.Second
+// In each round, the clients have new connections, the operator makes changes, and the nodes are measured. A run
+// of less than an hour has shorter rounds, so that a leak in each still shows.
+var roundLength = min(max(long.Length()/120, 10*time.Second), 30*time.Second)
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
@@ -24,7 +25,7 @@ func TestNodesLevelOff(t *testing.T) {
 	long.Only(t, "soak")
 	rounds := int(long.Length() / roundLength)
 	if rounds < 4 {
-		t.Fatal("This test needs at least two minutes: run make long SUITE=soak.")
+		t.Fatal("This test needs a length: run make long SUITE=soak.")
 	}
 	e := production.Start(t,
 		func(e *production.Example) { e.Values["SERVICE_URL"] = startService(t) },

@@ -2,6 +2,8 @@ package bystander
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -15,7 +17,7 @@ var (
 	withoutRedis = production.Replace(`\nredis:\n(  .*\n)+`, "\n")
 )
 
-// setups are the variants of the example in which deploys are played. Without -pairs, only the first is: on an
+// setups are the variants of the example in which deploys are played. A short run has only the first: on an
 // overloaded machine, strict may reject requests, and Redis may miss its timeout.
 var setups = []struct {
 	name  string
@@ -40,14 +42,16 @@ func patient() bool { return !long.On() }
 func TestDeploysLoseNoRequest(t *testing.T) {
 	played, scripts := setups[:1], deploys[:1]
 	if !patient() {
-		played = setups
+		// The seed chooses the first setup, and there is one for each five minutes. A repetition has all.
+		first := rand.New(rand.NewPCG(long.Seed(t, 0), 0)).IntN(len(setups))
+		played = slices.Concat(setups[first:], setups[:first])
+		if long.Length() > 0 {
+			played = played[:min(len(played), max(1, int(long.Length()/(5*time.Minute))))]
+		}
 		scripts = append(deploys, namedScripts(t, "issuer-stops+restart")...)
 	}
 	for _, setup := range played {
 		t.Run(setup.name, func(t *testing.T) {
-			if !patient() {
-				long.Sample(t, 20*time.Minute) // a run of five minutes plays one setup of four
-			}
 			tasks := 3 * len(deploys)
 			example := production.Start(t, append(setup.edits, meteredTier, production.ExpectTasks(tasks))...)
 			defer func() {

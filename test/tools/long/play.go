@@ -25,7 +25,8 @@ func (s suite) play(seed uint64) error {
 	timeout := 2*s.length() + 25*time.Minute
 	var errs []error
 	for _, step := range s.steps {
-		args := []string{"test", "-C", step.dir, "-v", "-vet=off", "-parallel=3", "-timeout=" + timeout.String(), "-run=" + step.run}
+		args := []string{"test", "-C", step.dir, "-v", "-vet=off", "-parallel=3", "-timeout=" + timeout.String(),
+			"-run=" + step.run, "-skip=" + step.skip}
 		if err := run(append([]string{option}, step.env...), "go", args...); err != nil {
 			errs = append(errs, fmt.Errorf("the tests in %s: %w", step.dir, err))
 		}

@@ -14,9 +14,10 @@ type suite struct {
 
 // step is one call of go test.
 type step struct {
-	dir string
-	run string   // the pattern of -run; empty: all tests
-	env []string // further variables
+	dir  string
+	run  string   // the pattern of -run; empty: all tests
+	skip string   // that of -skip; empty: none
+	env  []string // further variables
 }
 
 // Targets of make that several suites need.
@@ -69,7 +70,7 @@ var suites = []suite{{
 }, {
 	name: "sim", minutes: 3,
 	about: "Quotas hold through changes and faults of a simulated cluster.",
-	steps: []step{{dir: "loadtest/sim"}},
+	steps: []step{{dir: "loadtest/sim", skip: "ManyProcesses"}},
 }, {
 	name: "lives", minutes: 4, needs: []string{prebuilt, olderReleases},
 	about: "They also hold with real processes, and through upgrades from releases and back.",
@@ -112,8 +113,9 @@ var suites = []suite{{
 	},
 }, {
 	name: "large", needs: []string{prebuilt},
-	about: "100,000 tenants, 40,000 routes, 10,000 domains, and full stores of sessions.",
+	about: "100,000 tenants, 40,000 routes, 10,000 domains, 2,000 replaced processes, and full stores of sessions.",
 	steps: []step{
+		{dir: "loadtest/sim", run: "ManyProcesses"},
 		{dir: "tenant/consumption", run: "HundredThousand|AMonthWithFaults"},
 		{dir: "tenant/login", run: "MemoryOfASession"},
 		{dir: "tenant/login/session", run: "AFullStore"},

@@ -22,7 +22,8 @@ func tests() []function {
 }
 
 func (s step) selects(test function) bool {
-	return s.dir == test.dir && regexp.MustCompile(s.run).MatchString(test.Name.Name)
+	matches := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(test.Name.Name) }
+	return s.dir == test.dir && matches(s.run) && (s.skip == "" || !matches(s.skip))
 }
 
 func (s suite) selects(test function) bool {
