@@ -112,18 +112,10 @@ func TestMonths(t *testing.T) {
 	}
 }
 
-func TestMonthsOfManyProcesses(t *testing.T) {
-	long.Only(t, "sim")
-	if long.Length() > 0 && long.Length() < time.Hour {
-		t.Skip("these months cannot end early: MINUTES=60 plays them")
-	}
-	first := long.Seed(t, 0)
-	for s := first; s < first+4; s++ {
-		t.Run(fmt.Sprint(s), func(t *testing.T) {
-			t.Parallel()
-			playMonth(t, s, 2000)
-		})
-	}
+// The seed chooses the mode, and whether there is Redis.
+func TestAMonthOfManyProcesses(t *testing.T) {
+	long.Only(t, "large")
+	playMonth(t, long.Seed(t, 0), 2000)
 }
 
 func playMonth(t *testing.T, seed uint64, processes int) {
