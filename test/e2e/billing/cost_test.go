@@ -162,6 +162,7 @@ func TestABudgetHoldsUnderStreamingClients(t *testing.T) {
 	t.Parallel()
 	for _, d := range long.Size(budgetDrills[:1], budgetDrills) {
 		t.Run(fmt.Sprintf("%s,%s,kill=%v,redis=%v", d.partition, d.hold, d.kill, d.redis), func(t *testing.T) {
+			long.Sample(t, 10*time.Minute)
 			service := &model{pause: func() { time.Sleep(40 * time.Millisecond) }}
 			f := drill.Start(t, drill.Options{
 				Nodes: 3, Redis: d.redis, Partition: d.partition, Service: service,

@@ -8,6 +8,5 @@
 // The package production lists how the example differs from a real installation. Beyond that, sluice.yaml has a route
 // for the day's paths, and a responder with fixed bodies stands in for FastAPI, which would need cores of its own.
 //
-// make long SUITE=soak runs it. A node takes about 15 minutes to warm up, so MINUTES=60 finds smaller leaks of memory
-// than the nightly run does.
+// make long SUITE=soak runs it. MINUTES=60 finds smaller leaks of memory than the nightly run does.
 package soak

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"sluice/internal/testkit"
 	"sluice/test/internal/production"
@@ -21,9 +22,12 @@ const mebibyte = 1 << 20
 // sample has a node's figures by their names in allowances.
 type sample map[string]float64
 
-// allowances says by how much each figure may grow from the second quarter of the run to the last. A run of 12 minutes
-// has 36 rounds between them, so one goroutine, descriptor, file or series for each round fails. An hour has 60 rounds,
-// and a million requests for each node.
+// warmUp is the time in which a new node's caches grow by more than the allowances.
+const warmUp = 6 * time.Minute
+
+// allowances says by how much each figure may grow from an early quarter of the run to the last. A run of 16 minutes has
+// 36 rounds between them, so one goroutine, descriptor, file or series for each round fails. An hour has 60 rounds, and
+// a million requests for each node.
 var allowances = []struct {
 	name   string
 	growth float64
@@ -93,12 +97,13 @@ func (s sample) addFile(path string, entry fs.DirEntry, err error) error {
 	return nil
 }
 
-// judgeGrowth compares the lowest figures of two quarters. Garbage, journals and bursts come and go, while a leak
-// raises the floor.
+// judgeGrowth compares the lowest figures of two quarters: the last one, and the second, or one that begins after
+// warmUp. Garbage, journals and bursts come and go, while a leak raises the floor.
 func judgeGrowth(t *testing.T, node string, history []sample) {
 	quarter := len(history) / 4
-	early, late := lowest(history[quarter:2*quarter]), lowest(history[len(history)-quarter:])
-	t.Logf("%s, lowest of the second quarter: %v", node, early)
+	from := max(quarter, int(warmUp/roundLength))
+	early, late := lowest(history[from:from+quarter]), lowest(history[len(history)-quarter:])
+	t.Logf("%s, lowest of the early quarter: %v", node, early)
 	t.Logf("%s, lowest of the last quarter: %v", node, late)
 	for _, a := range allowances {
 		if late[a.name] > early[a.name]+a.growth {

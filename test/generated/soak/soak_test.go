@@ -23,10 +23,10 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 
 func TestNodesLevelOff(t *testing.T) {
 	long.Only(t, "soak")
-	rounds := int(long.Length() / roundLength)
-	if rounds < 4 {
-		t.Fatal("This test needs a length: run make long SUITE=soak.")
+	if long.Length() < 2*warmUp {
+		t.Fatalf("This test needs at least %.0f minutes.", 2*warmUp.Minutes())
 	}
+	rounds := int(long.Length() / roundLength)
 	e := production.Start(t,
 		func(e *production.Example) { e.Values["SERVICE_URL"] = startService(t) },
 		production.Replace(`\nroutes:\n`, "\nroutes:\n  - {<<: *route, path: "+day.Route+"}\n"))

@@ -42,7 +42,7 @@ var suites = []suite{{
 	about: "Good customers lose no request when others make trouble in the production example.",
 	steps: []step{{dir: "test/timed/bystander"}},
 }, {
-	name: "soak", minutes: 12, needs: []string{prebuilt},
+	name: "soak", minutes: 16, needs: []string{prebuilt},
 	about: "The production example's nodes level off under load, reloads and changes.",
 	steps: []step{{dir: "test/generated/soak"}},
 }, {
