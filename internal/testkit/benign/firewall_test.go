@@ -67,7 +67,7 @@ func TestFirewallLetsHarmlessRequestsPass(t *testing.T) {
 		}
 		return list[name]
 	}
-	for i, r := range requests {
+	for _, r := range requests {
 		if *group != "" && r.Group != *group || *part == "seen" && r.Unseen || *part == "unseen" && !r.Unseen {
 			continue
 		}
