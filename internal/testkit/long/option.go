@@ -26,8 +26,9 @@ type option struct {
 	length time.Duration // 0: the run repeats one case
 }
 
-// newSeed is far from that of the second before, so that two runs play different cases.
-var newSeed = sync.OnceValue(func() uint64 { return uint64(time.Now().Unix()) * 1e6 })
+// newSeed is far from that of the second before, so that two runs play different cases. Its last digits vary, too,
+// because generators choose their modes by them.
+var newSeed = sync.OnceValue(func() uint64 { return uint64(time.Now().UnixMicro()) })
 
 func parseOption(text string) (option, error) {
 	if text == "" {

@@ -34,7 +34,7 @@ var (
 	budgetQuiet = long.Size(2*time.Second, 12*time.Second)
 )
 
-// A short run plays only the first of budgetDrills.
+// Each run plays the first of budgetDrills, and a long one also a sample of the others.
 var budgetDrills = []budgetDrill{
 	{partition: "strict", hold: "max_tokens", kill: true},
 	{partition: "strict", hold: "max_tokens", kill: true, redis: true},
@@ -160,9 +160,11 @@ func (c *budgetClients) run(f *drill.Cluster, bearer string, rnd *rand.Rand) {
 // The bounds are those of docs/internals/leases.md.
 func TestABudgetHoldsUnderStreamingClients(t *testing.T) {
 	t.Parallel()
-	for _, d := range long.Size(budgetDrills[:1], budgetDrills) {
+	for i, d := range long.Size(budgetDrills[:1], budgetDrills) {
 		t.Run(fmt.Sprintf("%s,%s,kill=%v,redis=%v", d.partition, d.hold, d.kill, d.redis), func(t *testing.T) {
-			long.Sample(t, 10*time.Minute)
+			if i > 0 {
+				long.Sample(t, 15*time.Minute)
+			}
 			service := &model{pause: func() { time.Sleep(40 * time.Millisecond) }}
 			f := drill.Start(t, drill.Options{
 				Nodes: 3, Redis: d.redis, Partition: d.partition, Service: service,

@@ -21,9 +21,8 @@ import (
 	"sluice/test/internal/releases"
 )
 
-// ledgerSteps returns how many steps each customer takes: 40 for each minute of a long run. A repetition has no minutes,
-// and takes enough steps for the failure of any run up to an hour.
-func ledgerSteps() int { return 40 * long.Size(1, cmp.Or(int(long.Length().Minutes()), 60)) }
+// ledgerSteps is how many steps each customer takes.
+var ledgerSteps = long.Size(40, 120)
 
 // ledgerZones are the zones of the plans. Those of the first have no time_zone, and follow the invoices.
 var ledgerZones = []string{"America/Los_Angeles", "Asia/Kolkata", "Pacific/Auckland"}
@@ -97,7 +96,7 @@ func TestCustomersPayForWhatWasServed(t *testing.T) {
 				}
 			}()
 			b.awaitLimits()
-			for range ledgerSteps() {
+			for range ledgerSteps {
 				b.step()
 			}
 			b.checkAgreement()

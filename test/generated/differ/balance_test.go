@@ -165,13 +165,15 @@ func (b *balancing) judge(t *testing.T, o phaseOutcome) {
 // historiesAtOnce keeps the load so low that the proxies' timing is their own.
 const historiesAtOnce = 4
 
-// playAtLength plays all histories in turn, each time with the next seed. Beside them, streams are silent for longer
-// than any default timeout.
+// playAtLength plays all histories in turn, each time with the next seed. Beside them, streams are silent for at least
+// 90 s, so that a stray timer of a minute ends them.
 func (b *balancing) playAtLength(t *testing.T) {
 	var all sync.WaitGroup
-	first := long.Seed(t, 0)
-	for _, h := range silences(max(90*time.Second, long.Length()/2)) {
-		all.Go(func() { b.compare(t, h, first) })
+	for first := range long.SharedSeeds(long.Plan{}) {
+		for _, h := range silences(max(90*time.Second, long.Length()/2)) {
+			all.Go(func() { b.compare(t, h, first) })
+		}
+		break
 	}
 	histories := slices.Concat(untimed, timed)
 	seeds := long.SharedSeeds(long.Plan{Share: 0.5})

@@ -23,8 +23,8 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 
 func TestNodesLevelOff(t *testing.T) {
 	long.Only(t, "soak")
-	if long.Length() < 2*warmUp {
-		t.Fatalf("This test needs at least %.0f minutes.", 2*warmUp.Minutes())
+	if long.Length() < 16*time.Minute {
+		t.Fatal("This test needs at least 16 minutes, or it could miss a leak in each round.")
 	}
 	rounds := int(long.Length() / roundLength)
 	e := production.Start(t,

@@ -19,7 +19,7 @@ import (
 )
 
 func main() {
-	seed := flag.Uint64("seed", uint64(time.Now().Unix())*1e6, "the first case of each generator")
+	seed := flag.Uint64("seed", uint64(time.Now().UnixMicro()), "the first case of each generator")
 	minutes := flag.Int("minutes", 0, "how long the generators play")
 	nightly := flag.Bool("nightly", false, "run all suites of the nightly run")
 	matrix := flag.Bool("matrix", false, "print their names")
