@@ -12,6 +12,7 @@ from contextvars import ContextVar
 from dataclasses import asdict, dataclass
 
 from fastapi import HTTPException, status
+import starlette
 from starlette.datastructures import Headers
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
@@ -60,6 +61,15 @@ def require_tenant() -> str:
     return tenant
 
 
+def below_root(scope: Scope, root: str) -> Scope:
+    """The request as the client has sent it to the gateway, which has removed the root from its path."""
+    scope = {**scope, "root_path": root}
+    # Since 0.33, Starlette expects the root in the path, and would remove it from /api/api/items a second time.
+    if tuple(int(part) for part in starlette.__version__.split(".")[:2]) >= (0, 33):
+        scope["path"] = root + scope["path"]
+    return scope
+
+
 class TenantContextMiddleware:
     """Sets the context for HTTP and WebSocket, and the root path.
 
@@ -75,11 +85,12 @@ class TenantContextMiddleware:
             await self.app(scope, receive, send)
             return
 
+        path = scope["path"]
         headers = Headers(scope=scope)
         # The prefix that the gateway has removed, so that links, redirects and the documentation lead
         # through the gateway.
         if prefix := headers.get("x-forwarded-prefix"):
-            scope = {**scope, "root_path": prefix.rstrip("/")}
+            scope = below_root(scope, prefix.rstrip("/"))
 
         token = _current.set(TenantContext.from_headers(headers))
         started = time.perf_counter()
@@ -97,7 +108,7 @@ class TenantContextMiddleware:
             log.info(
                 "%s %s %s %.1fms",
                 scope.get("method", "WEBSOCKET"),
-                scope["path"],
+                path,
                 outcome,
                 (time.perf_counter() - started) * 1000,
             )
