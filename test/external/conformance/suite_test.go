@@ -11,6 +11,7 @@ import (
 
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 	"sigs.k8s.io/gateway-api/conformance"
+	report "sigs.k8s.io/gateway-api/conformance/apis/v1"
 	"sigs.k8s.io/gateway-api/conformance/utils/suite"
 
 	"sluice/test/external/conformance/clustertest"
@@ -25,7 +26,10 @@ func TestConformance(t *testing.T) {
 	options := conformance.DefaultOptions(t)
 	options.GatewayClassName = "sluice"
 	options.ReportOutputPath = filepath.Join(*logs, "report.yaml")
-	options.Implementation = suite.ParseImplementation("sluice", "sluice", "https://git.example/sluice", version(t), "CONTRIBUTING.md")
+	options.Implementation = report.Implementation{
+		Organization: "sluice", Project: "sluice", URL: "https://git.example/sluice", Version: version(t),
+		Contact: []string{"CONTRIBUTING.md"},
+	}
 	options.ConformanceProfiles = []suite.ConformanceProfileName{
 		suite.GatewayHTTPConformanceProfileName, suite.GatewayGRPCConformanceProfileName,
 	}
