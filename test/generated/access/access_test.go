@@ -63,7 +63,7 @@ func search(t *testing.T, withCluster bool, generate func(seed uint64) scenario,
 			}
 		}
 	}
-	t.Log(encode(counts))
+	t.Logf("%s", encode(counts))
 	if len(failures) > 0 {
 		t.Logf("cases with faults: %s", encode(failures))
 	}

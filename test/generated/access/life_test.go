@@ -51,7 +51,7 @@ func TestWhatWasEndedStaysEnded(t *testing.T) {
 		players.Go(search.run)
 	}
 	players.Wait()
-	t.Log(encode(search.counts))
+	t.Logf("%s", encode(search.counts))
 	if len(search.failures) > 0 {
 		t.Logf("lives with faults: %s", encode(search.failures))
 	}
