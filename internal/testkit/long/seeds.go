@@ -43,9 +43,11 @@ func Seeds(t testing.TB, p Plan) iter.Seq[uint64] {
 // and the time begins with this call. Only the caller knows which case has failed, so it logs [Repeat] itself.
 func SharedSeeds(p Plan) iter.Seq[uint64] {
 	o := current()
-	first, count, end := p.First, uint64(p.Count), time.Time{}
+	first, count := p.First, uint64(p.Count)
+	var end time.Time
 	if o.on {
-		first, count, end = o.seed, 1, o.deadline(p.Share)
+		first, count = o.seed, 1
+		end = o.deadline(p.Share)
 	}
 	var taken atomic.Uint64
 	return func(yield func(uint64) bool) {

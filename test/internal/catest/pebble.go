@@ -76,7 +76,9 @@ func (p *Pebble) Start(t *testing.T, seconds int, eab bool, httpPort, tlsPort st
 		Path: "go", Args: []string{"tool", "pebble", "-config", config, "-dnsserver", p.DNS},
 		Env: []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0"}, // ask at once, and for each certificate
 	})
-	p.URL, p.CA, p.Root = "https://"+Local(address)+"/dir", filepath.Join(dir, "pebble.pem"), filepath.Join(dir, "root.pem")
+	p.URL = "https://" + Local(address) + "/dir"
+	p.CA = filepath.Join(dir, "pebble.pem")
+	p.Root = filepath.Join(dir, "root.pem")
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: PoolOf(t, p.CA)}}}
 	p.Manage = func(path string, body []byte) (text []byte) {
 		t.Helper()

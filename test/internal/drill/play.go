@@ -87,7 +87,8 @@ func Play(t *testing.T, drills []Fault, choose func(*testing.T)) {
 func (c *Cluster) checkWaits(t *testing.T) {
 	t.Helper()
 	within := func(bound string) float64 { return c.metric(`sluice_limit_wait_seconds_bucket{le="` + bound + `"}`) }
-	all, answered, soon := c.metric("sluice_limit_wait_seconds_count"), within("0.05"), within("1")
+	all := c.metric("sluice_limit_wait_seconds_count")
+	answered, soon := within("0.05"), within("1")
 	t.Logf("%.0f requests waited for the authority, %.0f of them up to 5 ms, %.0f up to 10 ms, %.0f up to 50 ms", all, within("0.005"), within("0.01"), answered)
 	if answered < .75*all || soon < .98*all {
 		bound.TooSlow(t, "of %.0f requests that waited for the authority only %.0f had an answer within 50 ms, and %.0f went on within a second", all, answered, soon)

@@ -103,7 +103,8 @@ func (d *Doors) Client(t *testing.T, from string) *http.Client {
 }
 
 func (d *Doors) Send(t *testing.T, p Sample) Reply {
-	header, from, size := http.Header{}, "127.0.0.1", 0
+	header := http.Header{}
+	from, size := "127.0.0.1", 0
 	for _, field := range p.Fields {
 		switch name, value, _ := strings.Cut(field, "="); name {
 		case "from":
@@ -120,7 +121,7 @@ func (d *Doors) Send(t *testing.T, p Sample) Reply {
 	}
 	r.Header = header
 	resp, err := d.Client(t, from).Do(r)
-	if errors.Is(err, io.EOF) || err != nil && strings.Contains(err.Error(), "reset by peer") {
+	if errors.Is(err, io.EOF) || (err != nil && strings.Contains(err.Error(), "reset by peer")) {
 		return Reply{Status: 444}
 	} else if err != nil {
 		t.Fatalf("%+v: %v", p, err)
@@ -142,7 +143,7 @@ func (d *Doors) Send(t *testing.T, p Sample) Reply {
 	}
 	if a.Service != "" || a.Status < 300 {
 		for _, name := range []string{"X-Seen-A", "X-Seen-Own", "Cache-Control", "Access-Control-Allow-Origin"} {
-			if name[0] == 'X' || name[0] == 'C' && a.Service != "" || name[0] == 'A' && header.Get("Origin") != "" {
+			if name[0] == 'X' || (name[0] == 'C' && a.Service != "") || (name[0] == 'A' && header.Get("Origin") != "") {
 				a.Seen += resp.Header.Get(name) + "|"
 			}
 		}
