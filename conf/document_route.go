@@ -144,7 +144,7 @@ type Route struct {
 	// file, set it on the service.
 	OpenAPI *PolicyOpenAPI `yaml:"openapi" role:"none" in:"policy" json:",omitempty"`
 
-	Rule *Rule `json:"-" role:"none"` // nil: a route of the file
+	GatewayRule *GatewayRule `json:"-" role:"none"` // nil: a route of the file
 
 	SelfService bool `json:"-" role:"none"` // it is the route that self_service adds
 }
@@ -183,9 +183,9 @@ func (r *Route) Services() []string {
 	for _, s := range r.Split {
 		names = append(names, s.Service)
 	}
-	if r.Rule != nil {
-		for i := range r.Rule.Backends {
-			names = append(names, r.Rule.Backends[i].Route.Services()...)
+	if r.GatewayRule != nil {
+		for i := range r.GatewayRule.Backends {
+			names = append(names, r.GatewayRule.Backends[i].Route.Services()...)
 		}
 	}
 	return names

@@ -18,7 +18,7 @@ type Objects struct {
 
 // ObjectChanges are changes of [Objects] that leave the listeners alone.
 type ObjectChanges struct {
-	Sources []string // whose routes are removed: see [Rule.Source]
+	Sources []string // whose routes are removed: see [GatewayRule.Source]
 	Routes  []Route  // that these have now
 
 	// Services are new or changed. The sources of all routes to a changed or removed one are among Sources.
@@ -81,8 +81,8 @@ type GatewayPort struct {
 	TLS       *tls.Config       // nil: plain HTTP
 }
 
-// Rule is what a route has if it comes from a rule of an HTTPRoute or a GRPCRoute.
-type Rule struct {
+// GatewayRule is what a route has if it comes from a rule of an HTTPRoute or a GRPCRoute.
+type GatewayRule struct {
 	Source    string // kind, namespace and name of the object
 	Namespace string
 	Created   string   // when the object was, in RFC 3339 and UTC
@@ -106,7 +106,7 @@ type Rule struct {
 
 // CompareAge orders rules by their objects, the older one first. Times have whole seconds. Within one, an HTTPRoute
 // counts as older than a GRPCRoute, so that it keeps its site, and then NAMESPACE/NAME decides.
-func (r *Rule) CompareAge(other *Rule) int {
+func (r *GatewayRule) CompareAge(other *GatewayRule) int {
 	switch {
 	case r.Created != other.Created:
 		return strings.Compare(r.Created, other.Created)

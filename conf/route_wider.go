@@ -36,7 +36,7 @@ type precedence struct {
 func newPrecedence(routes []Route) *precedence {
 	p := &precedence{routes: routes, entries: make([][]*routeEntry, len(routes)), byHost: pathTrees{}}
 	for i := range routes {
-		if routes[i].Rule == nil {
+		if routes[i].GatewayRule == nil {
 			p.entries[i] = entriesOf(&routes[i], i)
 		}
 	}

@@ -25,7 +25,7 @@ const minRemoved = 256
 // it. It is guarded by Gateway.policyMu.
 type ruleIndex struct {
 	compiler *compiler
-	sources  map[string]span             // by [conf.Rule.Source]
+	sources  map[string]span             // by [conf.GatewayRule.Source]
 	effects  map[effect]int              // how many routes have each
 	limits   map[string]*conf.RouteLimit // by the name of a route, also of a removed one
 	removed  int
@@ -61,23 +61,24 @@ func (c *compiler) indexRules() {
 }
 
 func (x *ruleIndex) add(i int, r *conf.Route) {
-	isFaulty := r.Rule != nil && x.compiler.faulty[r.Rule.Namespace] // it may be closed, and have no effects
+	// A faulty rule may be closed, and have no effects.
+	isFaulty := r.GatewayRule != nil && x.compiler.faulty[r.GatewayRule.Namespace]
 	if !isFaulty {
 		for _, e := range x.compiler.effectsOf(r) {
 			x.effects[e]++
 		}
 	}
-	if r.Rule == nil {
+	if r.GatewayRule == nil {
 		return
 	}
 	if r.Limit != nil {
 		x.limits[r.Name] = r.Limit
 	}
-	s, known := x.sources[r.Rule.Source]
+	s, known := x.sources[r.GatewayRule.Source]
 	if !known {
 		s.from = i
 	}
-	x.sources[r.Rule.Source] = span{s.from, i + 1}
+	x.sources[r.GatewayRule.Source] = span{s.from, i + 1}
 }
 
 // effectsOf returns the effects that a route has in a full compilation, besides the route itself.
@@ -93,8 +94,8 @@ func (c *compiler) effectsOf(r *conf.Route) (effects []effect) {
 	if u := r.LimitCost().Counts(); u.Name != "" {
 		effects = append(effects, effect{"unit of a limit", r.Name, fmt.Sprint(u)})
 	}
-	if app := c.doc.Auth.LoginOf(r); app != "" && r.Rule != nil && !r.RefusesEverybody() {
-		for _, scope := range r.Rule.Scopes {
+	if app := c.doc.Auth.LoginOf(r); app != "" && r.GatewayRule != nil && !r.RefusesEverybody() {
+		for _, scope := range r.GatewayRule.Scopes {
 			for _, host := range conf.OrAny(r.Hosts) {
 				effects = append(effects, effect{"host of a log-in", app, scope + " " + host})
 			}
@@ -186,7 +187,7 @@ func (x *ruleIndex) concernsOthers(live *snapshot, removed []int, changes *conf.
 	}
 	for _, i := range removed {
 		r := &live.doc.Routes[i]
-		if c.faulty[r.Rule.Namespace] { // its place may now be free for the faulty rule
+		if c.faulty[r.GatewayRule.Namespace] { // its place may now be free for the faulty rule
 			return true
 		}
 		for _, e := range c.effectsOf(r) {
@@ -267,11 +268,11 @@ func (g *Gateway) Objects() (routes []conf.Route, services map[string]conf.Servi
 	snap := g.live()
 	var rules []*conf.Route
 	for rt := range snap.allRoutes {
-		if r := &snap.doc.Routes[rt.index]; r.Rule != nil {
+		if r := &snap.doc.Routes[rt.index]; r.GatewayRule != nil {
 			rules = append(rules, r)
 		}
 	}
-	slices.SortStableFunc(rules, func(a, b *conf.Route) int { return a.Rule.CompareAge(b.Rule) })
+	slices.SortStableFunc(rules, func(a, b *conf.Route) int { return a.GatewayRule.CompareAge(b.GatewayRule) })
 	routes = make([]conf.Route, len(rules))
 	for i, r := range rules {
 		routes[i] = *r

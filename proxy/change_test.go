@@ -40,7 +40,7 @@ func (w *ruleWorld) change(t *testing.T) *conf.ObjectChanges {
 		r.Name, r.Service = fmt.Sprint(name, i), w.oneOf(name, name, "app")
 		r.Hosts, r.Path = conf.OneHost(w.oneOf("", "a.test", "*.test")), w.oneOf("/*", "/x/*", "/x", "/y")
 		r.SetHeaders = map[string]string{"X-Rule": r.Name}
-		r.Rule = &conf.Rule{Source: source, Namespace: "shop", Created: "2026", Scopes: []string{"edge"}}
+		r.GatewayRule = &conf.GatewayRule{Source: source, Namespace: "shop", Created: "2026", Scopes: []string{"edge"}}
 		changes.Routes = append(changes.Routes, r)
 	}
 	w.routes[source] = changes.Routes
@@ -134,8 +134,8 @@ authorizers: {gate: {service: app, path: /check, copy_headers: [X-User]}}`
 func TestRemovedRoutesDoNotPileUp(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), "kubernetes: {pods: {app: sluice}}")
 	r := teamRule("shop", "edge", "/*", "none")
-	r.Rule.Source = "HTTPRoute shop/r"
-	changes := &conf.ObjectChanges{Sources: []string{r.Rule.Source}, Routes: []conf.Route{r}}
+	r.GatewayRule.Source = "HTTPRoute shop/r"
+	changes := &conf.ObjectChanges{Sources: []string{r.GatewayRule.Source}, Routes: []conf.Route{r}}
 	for range 2 * minRemoved {
 		if !g.Change(changes) {
 			return

@@ -233,7 +233,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	out.rewrite = c.rewrite.Route(path, i, r, out.deciders.Reserved())
 
 	c.addServices(path, r, out)
-	if r.Rule != nil {
+	if r.GatewayRule != nil {
 		c.addBackends(out, r)
 	}
 	return out

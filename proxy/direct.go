@@ -56,9 +56,9 @@ func isProtected(r *conf.Route) bool {
 // directResponse compiles the response of a route. It returns nil if a service answers.
 func (c *compiler) directResponse(path string, r *conf.Route) directResponse {
 	switch {
-	case r.Rule != nil && r.Rule.Unusable != "":
-		return unusableRule(r.Rule)
-	case r.Rule != nil && r.Rule.Location != nil:
+	case r.GatewayRule != nil && r.GatewayRule.Unusable != "":
+		return unusableRule(r.GatewayRule)
+	case r.GatewayRule != nil && r.GatewayRule.Location != nil:
 		return c.ruleRedirect(path, r)
 	case r.SelfService:
 		return c.selfService()

@@ -92,14 +92,14 @@ type backend struct {
 func (c *compiler) routeOrClosed(i int, r *conf.Route) *route {
 	before := len(c.problems)
 	out := c.route(i, r)
-	if r.Rule == nil {
+	if r.GatewayRule == nil {
 		return out
 	}
 	if faults := c.problems[before:]; faults.Err() != nil {
-		c.g.deps.Log.Error("a rule answers 500", "object", r.Rule.Source, telemetry.KeyError, faults[0].Message)
-		c.faulty[r.Rule.Namespace] = true
-		rule := &conf.Rule{Unusable: faults[0].Message, GRPC: r.Rule.GRPC}
-		out = c.route(i, &conf.Route{Name: r.Name, Path: r.Path, Auth: "none", Rule: rule})
+		c.g.deps.Log.Error("a rule answers 500", "object", r.GatewayRule.Source, telemetry.KeyError, faults[0].Message)
+		c.faulty[r.GatewayRule.Namespace] = true
+		rule := &conf.GatewayRule{Unusable: faults[0].Message, GRPC: r.GatewayRule.GRPC}
+		out = c.route(i, &conf.Route{Name: r.Name, Path: r.Path, Auth: "none", GatewayRule: rule})
 	}
 	c.problems = c.problems[:before]
 	return out
@@ -111,8 +111,8 @@ func (c *compiler) addBackends(out *route, r *conf.Route) {
 		c.fault("authorizers", fmt.Errorf("there is no authorizer %q", r.Authorizer))
 	}
 	sum := 0
-	for i := range r.Rule.Backends {
-		b := &r.Rule.Backends[i]
+	for i := range r.GatewayRule.Backends {
+		b := &r.GatewayRule.Backends[i]
 		sum += b.Weight
 		out.backends = append(out.backends, backend{sum, c.route(out.index, &b.Route)})
 	}
@@ -131,7 +131,7 @@ func (r *route) drawn() *route {
 }
 
 // unusableRule compiles the response of a rule or a backend that cannot be used: 500, or UNAVAILABLE for gRPC.
-func unusableRule(r *conf.Rule) directResponse {
+func unusableRule(r *conf.GatewayRule) directResponse {
 	rej := reject.Because(reject.NoBackend, errors.New(r.Unusable))
 	if r.GRPC {
 		rej.Code, rej.Retry = reject.NoUpstream, time.Second
@@ -143,7 +143,7 @@ var schemePorts = map[string]string{"http": httpPort, "https": httpsPort}
 
 // ruleRedirect compiles a RequestRedirect filter.
 func (c *compiler) ruleRedirect(at string, r *conf.Route) directResponse {
-	to := r.Rule.Location
+	to := r.GatewayRule.Location
 	status, err := strconv.Atoi(r.Redirect.Status)
 	c.fault(at, err)
 	newPath := c.transform.Path(at, to.Path, r.Path)

@@ -15,7 +15,7 @@ func teamRule(namespace, scope, place, auth string) conf.Route {
 	host, path, _ := strings.Cut(place, "/")
 	return conf.Route{
 		Name: namespace + "/" + place, Hosts: conf.OneHost(host), Path: "/" + path, Service: "app", Auth: auth,
-		Rule: &conf.Rule{Namespace: namespace, Scopes: []string{scope}},
+		GatewayRule: &conf.GatewayRule{Namespace: namespace, Scopes: []string{scope}},
 	}
 }
 
@@ -77,7 +77,7 @@ func TestARuleSpendsNoQuotaOfOthers(t *testing.T) {
 	rules[0].Cost.Each = 10
 	rules[1].Cost.Each = 1
 	rules[2].Cost.Each = 9
-	rules[2].Rule.ChargesDomains = true
+	rules[2].GatewayRule.ChargesDomains = true
 	g.applyRules(rules...)
 	acme := g.token(issuer.Claims{Tenant: "acme"})
 	g.wantAt(200, ":10001", "http://acme.test/", "")

@@ -15,7 +15,7 @@ func withRules(t *testing.T, routes ...conf.Route) func(serverName, url string) 
 	t.Helper()
 	g := newFixture(t, http.HandlerFunc(seen), "")
 	for i := range routes {
-		routes[i].Auth, routes[i].Rule.Scopes = "none", []string{"any", "a"}
+		routes[i].Auth, routes[i].GatewayRule.Scopes = "none", []string{"any", "a"}
 	}
 	port := &conf.GatewayPort{Port: 8443, Scopes: map[string]string{"": "any", "a.test": "a"}}
 	objects := &conf.Objects{Routes: routes, Listeners: []conf.Listener{{Address: ":10000", Gateway: port}}}
@@ -35,9 +35,9 @@ func withRules(t *testing.T, routes ...conf.Route) func(serverName, url string) 
 func TestARuleThatDoesNotCompileClosesOnlyItself(t *testing.T) {
 	ok := &conf.Respond{Status: http.StatusOK}
 	get := withRules(t,
-		conf.Route{Path: "/*", Respond: ok, Rule: new(conf.Rule)},
-		conf.Route{Path: "/rule", Respond: ok, Allow: "1 +", Rule: new(conf.Rule)},
-		conf.Route{Path: "/authorizer", Respond: ok, Authorizer: "removed", Rule: new(conf.Rule)})
+		conf.Route{Path: "/*", Respond: ok, GatewayRule: new(conf.GatewayRule)},
+		conf.Route{Path: "/rule", Respond: ok, Allow: "1 +", GatewayRule: new(conf.GatewayRule)},
+		conf.Route{Path: "/authorizer", Respond: ok, Authorizer: "removed", GatewayRule: new(conf.GatewayRule)})
 	for path, want := range map[string]int{"/": 200, "/rule": 500, "/authorizer": 500} {
 		if got := get("a.test", "https://a.test"+path).Code; got != want {
 			t.Errorf("%s: %d, want %d", path, got, want)
@@ -46,7 +46,7 @@ func TestARuleThatDoesNotCompileClosesOnlyItself(t *testing.T) {
 }
 
 func TestAConnectionServesOnlyTheListenerOfItsServerName(t *testing.T) {
-	get := withRules(t, conf.Route{Path: "/*", Respond: &conf.Respond{Status: http.StatusOK}, Rule: new(conf.Rule)})
+	get := withRules(t, conf.Route{Path: "/*", Respond: &conf.Respond{Status: http.StatusOK}, GatewayRule: new(conf.GatewayRule)})
 	for names, want := range map[[2]string]int{
 		{"a.test", "A.test:8443"}: 200, {"b.test", "c.test"}: 200, {"", "a.test"}: 200,
 		{"a.test", "b.test"}: 421, {"b.test", "a.test"}: 421,
@@ -65,7 +65,7 @@ func TestARedirectHasThePortOfItsListenerOrOfItsScheme(t *testing.T) {
 		{Scheme: "https"}:            "https://[2001:db8::1]/x?y",
 		{Scheme: "http", Port: 8080}: "http://[2001:db8::1]:8080/x?y",
 	} {
-		get := withRules(t, conf.Route{Path: "/*", Redirect: &conf.Redirect{Status: "302"}, Rule: &conf.Rule{Location: &to}})
+		get := withRules(t, conf.Route{Path: "/*", Redirect: &conf.Redirect{Status: "302"}, GatewayRule: &conf.GatewayRule{Location: &to}})
 		if got := get("", "https://[2001:db8::1]:1/x?y").Result().Header.Get("Location"); got != want {
 			t.Errorf("%+v leads to %s, want %s", to, got, want)
 		}

@@ -39,7 +39,7 @@ var layers = map[string]int{
 	"tenant/account": 3,
 	"tenant/auth":    1, "tenant/store": 1, "telemetry/alert": 1, "limiter": 1, "cluster": 1, "waf": 1,
 	"tls/acmedns": 1, "tls/certs": 1, "tls/tlsconfig": 1,
-	"conf": 0, "telemetry": 0, "internal": 0, "proxy/allowance": 0,
+	"conf": 0, "telemetry": 0, "internal": 0, "proxy/bounded": 0,
 }
 
 // adminImports has the packages below node/admin, each with the others that it may import besides api. None may import

@@ -69,7 +69,7 @@ func configLocation(doc *conf.Document, path string) string {
 
 // routeLocation returns where a route is written: in a file, or in an object of Kubernetes.
 func routeLocation(doc *conf.Document, i int) string {
-	if rule := doc.Routes[i].Rule; rule != nil {
+	if rule := doc.Routes[i].GatewayRule; rule != nil {
 		return rule.Source
 	}
 	return configLocation(doc, fmt.Sprintf("routes[%d]", i))
@@ -104,9 +104,9 @@ func routeOf(doc *conf.Document, i int) configapi.Route {
 		out.Require = nil
 		out.Cost = 0
 	}
-	if c.Rule != nil && len(c.Rule.Headers) > 0 {
+	if c.GatewayRule != nil && len(c.GatewayRule.Headers) > 0 {
 		out.Headers = map[string]string{}
-		for _, m := range c.Rule.Headers {
+		for _, m := range c.GatewayRule.Headers {
 			out.Headers[m.Name] = m.Value
 		}
 	}

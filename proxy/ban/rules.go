@@ -5,7 +5,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/netset"
-	"sluice/proxy/allowance"
+	"sluice/proxy/bounded"
 	"sluice/proxy/router"
 	"sluice/waf/bans"
 	"sluice/waf/detector"
@@ -20,7 +20,7 @@ type Node struct {
 	Detector    *detector.Detector
 	SecurityLog *event.Log
 
-	tarpits allowance.Counter // requests in a tarpit now
+	tarpits bounded.Counter // requests in a tarpit now
 }
 
 // Rules are the compiled bans and address lists of a configuration. They do not change once a request sees them.

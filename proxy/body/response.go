@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sluice/internal/memory"
-	"sluice/proxy/allowance"
+	"sluice/proxy/bounded"
 	"sluice/proxy/wire/coding"
 )
 
@@ -28,8 +28,8 @@ type Response struct {
 	waited   time.Duration
 
 	account  memory.Account
-	held     *allowance.Counter // see Limits.Held
-	reserved int64              // of held
+	held     *bounded.Counter // see Limits.Held
+	reserved int64            // of held
 }
 
 // A ResponseFilter changes a body while it passes. The request's goroutine calls Begin, writes the body, and calls End.
@@ -98,7 +98,7 @@ type Limits struct {
 	Detects  bool      // the body is read only for detect mode, so it gets memory only if there is plenty
 
 	// Held, unless it is nil, counts the bodies that are too large for the pool, up to MaxHeld bytes together.
-	Held    *allowance.Counter
+	Held    *bounded.Counter
 	MaxHeld int64
 }
 

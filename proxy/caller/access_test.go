@@ -202,7 +202,7 @@ func TestARuleOfTheGatewayAPIAdmitsOnlyItsTenantsAndTiers(t *testing.T) {
 		{nil, []string{"pro"}, "X-API-Key: " + siteKey, "forbidden"},
 		{[]string{"acme"}, nil, "", "missing"},
 	} {
-		settings := conf.Route{Auth: "optional", Rule: new(conf.Rule), Tenants: c.tenants, Tiers: c.tiers}
+		settings := conf.Route{Auth: "optional", GatewayRule: new(conf.GatewayRule), Tenants: c.tenants, Tiers: c.tiers}
 		s.rules.Routes[0] = s.rules.CompileRoute(s.doc, &settings, nil)
 		if got := s.outcome(s.open("acme.example/items/1", c.field)); got != c.want {
 			t.Errorf("%+v: %s", c, got)

@@ -137,7 +137,7 @@ func (r *Rules) CompileRoute(doc *conf.Document, settings *conf.Route, policy *c
 	if len(rt.require) > 0 {
 		rt.insufficient = auth.Insufficient(rt.require)
 	}
-	if settings.Rule != nil { // the router chooses no route of the file that is for others
+	if settings.GatewayRule != nil { // the router chooses no route of the file that is for others
 		rt.tenants, rt.tiers = settings.Tenants, settings.Tiers
 	}
 	if settings.SelfService {

@@ -117,8 +117,8 @@ const namespaceShare = 8
 // RulesOf returns the compiler with the limits of a route's owner, so that no namespace can use up those of another.
 func (c *Compiler) RulesOf(r *conf.Route) *rule.Compiler {
 	owner := ""
-	if r.Rule != nil {
-		_, object, _ := strings.Cut(r.Rule.Source, " ") // HTTPRoute NAMESPACE/NAME
+	if r.GatewayRule != nil {
+		_, object, _ := strings.Cut(r.GatewayRule.Source, " ") // HTTPRoute NAMESPACE/NAME
 		namespace, _, _ := strings.Cut(object, "/")
 		owner = "namespace " + namespace
 	}
@@ -126,7 +126,7 @@ func (c *Compiler) RulesOf(r *conf.Route) *rule.Compiler {
 		return known
 	}
 	rules := new(rule.Compiler)
-	if r.Rule != nil {
+	if r.GatewayRule != nil {
 		rules.MaxBytes = rule.MaxTotalBytes / namespaceShare
 		rules.Patterns.Limit = regex.MaxTotal / namespaceShare
 	}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"sluice/proxy/allowance"
+	"sluice/proxy/bounded"
 	"sluice/telemetry"
 	"sluice/telemetry/redact"
 	"sluice/waf/crs"
@@ -28,8 +28,8 @@ type Firewall struct {
 
 	rejected       rejectedRequests
 	overloaded     telemetry.Recent
-	background     sync.WaitGroup    // inspections that run beside their requests
-	responseBodies allowance.Counter // bytes of responses that are held for inspection, for waf.responses.memory
+	background     sync.WaitGroup  // inspections that run beside their requests
+	responseBodies bounded.Counter // bytes of responses that are held for inspection, for waf.responses.memory
 }
 
 // New returns a firewall.

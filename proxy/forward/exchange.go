@@ -195,14 +195,14 @@ func (x *Exchange) findLogin() *upstream.Endpoint {
 	if x.Head.Conn == nil {
 		return nil
 	}
-	logins, logsIn := &x.Head.Conn.Logins, x.out.LogsIn()
-	if !logsIn && !logins.Used() {
+	pinned, logsIn := &x.Head.Conn.PinnedConns, x.out.LogsIn()
+	if !logsIn && !pinned.Used() {
 		return nil
 	}
 	caller := strings.Join([]string{x.Head.Origin.Client.String(), x.Caller.Tenant, x.Record.Subject}, "\n")
-	at := logins.Endpoint(x.service.Service, caller)
+	at := pinned.Endpoint(x.service.Service, caller)
 	if at != nil || logsIn {
-		x.out.Logins, x.out.Caller = logins, caller
+		x.out.PinnedConns, x.out.Caller = pinned, caller
 	}
 	return at
 }

@@ -17,10 +17,10 @@ func TestTheTimeoutsOfARuleExtendHowLongAStreamMayBeSilent(t *testing.T) {
 		route conf.Route
 		want  time.Duration
 	}{
-		"no timeouts":       {conf.Route{Rule: new(conf.Rule)}, time.Minute},
-		"a short one":       {conf.Route{Timeout: second, Rule: new(conf.Rule)}, time.Minute},
-		"request":           {conf.Route{Timeout: hour, Rule: new(conf.Rule)}, time.Hour},
-		"backendRequest":    {conf.Route{Timeout: 3 * hour, Rule: &conf.Rule{TryTimeout: hour}}, time.Hour},
+		"no timeouts":       {conf.Route{GatewayRule: new(conf.GatewayRule)}, time.Minute},
+		"a short one":       {conf.Route{Timeout: second, GatewayRule: new(conf.GatewayRule)}, time.Minute},
+		"request":           {conf.Route{Timeout: hour, GatewayRule: new(conf.GatewayRule)}, time.Hour},
+		"backendRequest":    {conf.Route{Timeout: 3 * hour, GatewayRule: &conf.GatewayRule{TryTimeout: hour}}, time.Hour},
 		"a route of a file": {conf.Route{Timeout: hour}, time.Minute},
 	} {
 		node, x := new(Node), new(Exchange)

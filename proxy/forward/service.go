@@ -77,12 +77,12 @@ func (n *Node) CompileRoute(r *conf.Route, find func(path, name string) *Service
 	if r.Retry != nil {
 		out.retry = new(compileRetry(r.Retry))
 	}
-	if r.Rule != nil {
-		out.tryTimeout = r.Rule.TryTimeout.Std()
+	if r.GatewayRule != nil {
+		out.tryTimeout = r.GatewayRule.TryTimeout.Std()
 		// The Gateway API has no idle timeout. A backend that may take long to respond may be silent for as long
 		// afterwards.
 		out.idleTimeout = cmp.Or(out.tryTimeout, out.timeout)
-		if r.Rule.Retries {
+		if r.GatewayRule.Retries {
 			out.retry.unbudgeted = true
 		}
 	}

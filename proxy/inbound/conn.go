@@ -8,9 +8,9 @@ import (
 	"sluice/telemetry"
 )
 
-// Conn is the state that the gateway keeps for as long as a client's connection lasts. Only Logins changes.
+// Conn is the state that the gateway keeps for as long as a client's connection lasts. Only PinnedConns changes.
 type Conn struct {
-	upstream.Logins
+	upstream.PinnedConns
 
 	origin    Origin    // of the first request, which the others nearly always share
 	forwarded Forwarded // for origin; empty if they depend on more

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sluice/internal/must"
-	"sluice/proxy/allowance"
+	"sluice/proxy/bounded"
 )
 
 // Node has the state that all guards share, and that outlives configurations. It is safe for concurrent use.
@@ -22,7 +22,7 @@ type Node struct {
 	cancellations recent[time.Time]
 	ids           recent[idUse]
 	setUps        recent[setUp]
-	queries       allowance.Counter // of OthersHaveUsed, in flight
+	queries       bounded.Counter // of OthersHaveUsed, in flight
 }
 
 // NewNode returns a node that seals the ids of sessions with a key. All nodes must have the same one, also after a

@@ -56,8 +56,8 @@ func priceOf(c *conf.Cost) price {
 // that it has learned.
 func (l *Limits) CompileRoute(r *conf.Route, namesakes plan.Namesakes, previous iter.Seq[*Route]) (*Route, error) {
 	out := &Route{name: r.Name, path: r.Path, unbilled: r.SelfService, selfService: r.SelfService}
-	if r.Rule != nil {
-		out.rule = &ruleOwner{namespace: r.Rule.Namespace, chargesDomains: r.Rule.ChargesDomains}
+	if r.GatewayRule != nil {
+		out.rule = &ruleOwner{namespace: r.GatewayRule.Namespace, chargesDomains: r.GatewayRule.ChargesDomains}
 	}
 	if !r.RefusesEverybody() {
 		out.cost, out.limitCost = priceOf(r.QuotaCost()), priceOf(r.LimitCost())

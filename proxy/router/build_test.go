@@ -86,7 +86,7 @@ func TestInvariant6_ChangesEqualACompilationAndLeaveEarlierRoutersAlone(t *testi
 
 func TestTheOlderRuleWinsWhicheverWasAddedFirst(t *testing.T) {
 	rule := func(created, source string) []conf.Route {
-		return []conf.Route{{Path: "/*", Rule: &conf.Rule{Scopes: []string{"s"}, Created: created, Source: source}}}
+		return []conf.Route{{Path: "/*", GatewayRule: &conf.GatewayRule{Scopes: []string{"s"}, Created: created, Source: source}}}
 	}
 	r := Compile(rule("2026", "HTTPRoute a/a")).With(rule("2025", "HTTPRoute shop/a"), nil)
 	r = r.With(rule("2025", "HTTPRoute shop-eu/z"), nil)
@@ -108,7 +108,7 @@ func TestNoSpellingOfAHostLeadsPastAMatchOfTheHeader(t *testing.T) {
 		{conf.Matcher{Regexp: regexp.MustCompile(`^[ab]\.test$`)}, []string{"b.test", "B.test:80"}, []string{"c.test"}},
 	} {
 		c.matcher.Name = "Host"
-		r := Compile([]conf.Route{{Path: "/*", Rule: &conf.Rule{Scopes: []string{"s"}, Headers: []conf.Matcher{c.matcher}}}})
+		r := Compile([]conf.Route{{Path: "/*", GatewayRule: &conf.GatewayRule{Scopes: []string{"s"}, Headers: []conf.Matcher{c.matcher}}}})
 		for _, host := range slices.Concat(c.meets, c.misses) {
 			m := Match{Scope: "s"}
 			found := r.Match(host, "/", http.MethodGet, nil, &m) == Found

@@ -30,7 +30,7 @@ func compileRoute(index int, c *conf.Route, services map[string]Service) *route 
 		path:    conf.SplitPath(c.Path),
 		methods: slices.Compact(slices.Sorted(slices.Values(c.Methods))),
 		headers: CompileHeaders(c.Headers),
-		rule:    c.Rule,
+		rule:    c.GatewayRule,
 		hides:   c.HidesPaths(),
 	}
 	if mapping, known := c.PathMapping(); known {
@@ -40,11 +40,11 @@ func compileRoute(index int, c *conf.Route, services map[string]Service) *route 
 		rt.atService = mapping.Apply(rt.path)
 		rt.root = rootOf(mapping, rt.path)
 	}
-	if c.Rule == nil {
+	if c.GatewayRule == nil {
 		rt.tenants = namesOf(c.Tenants)
 		rt.tiers = namesOf(c.Tiers)
 	} else {
-		for _, m := range c.Rule.Headers {
+		for _, m := range c.GatewayRule.Headers {
 			rt.headers = append(rt.headers, headerMatcher{Matcher: m, isHost: m.Name == "Host"})
 		}
 	}

@@ -84,7 +84,7 @@ type route struct {
 	headers Headers
 	tenants names
 	tiers   names
-	rule    *conf.Rule // nil: in no scope
+	rule    *conf.GatewayRule // nil: in no scope
 
 	hides     bool   // it responds with an error, and so keeps its paths from the service of a wider route
 	service   string // the name of its application; "": none, or the paths that it gets are not known

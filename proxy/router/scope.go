@@ -73,7 +73,7 @@ func compareRules(a, b *route) int {
 	if a.rule == nil || b.rule == nil {
 		return 0
 	}
-	length := func(r *conf.Rule) int {
+	length := func(r *conf.GatewayRule) int {
 		if r.PathRegexp == nil {
 			return 0
 		}
@@ -101,7 +101,7 @@ func hasPrefixFold(text, prefix string) bool {
 }
 
 // meetsRule reports whether path and query meet the further conditions of a rule, which may be nil.
-func meetsRule(r *conf.Rule, path, query string) bool {
+func meetsRule(r *conf.GatewayRule, path, query string) bool {
 	if r == nil {
 		return true
 	}
@@ -113,7 +113,7 @@ func meetsRule(r *conf.Rule, path, query string) bool {
 
 // meetsHost reports whether a host meets the condition on the header Host of a rule, which may be nil. Services take
 // all spellings of a host for the same, so no capital, port or trailing dot may lead past the rule.
-func meetsHost(r *conf.Rule, host string) bool {
+func meetsHost(r *conf.GatewayRule, host string) bool {
 	if r == nil {
 		return true
 	}
@@ -153,7 +153,7 @@ func meets(m *conf.Matcher, value string) bool {
 }
 
 // queryMeets compares the first value of each parameter, as the Gateway API recommends.
-func queryMeets(r *conf.Rule, query string) bool {
+func queryMeets(r *conf.GatewayRule, query string) bool {
 	for i := range r.Query {
 		m := &r.Query[i]
 		value, ok := firstValue(query, m.Name)

@@ -55,8 +55,8 @@
 //     window. Without outlier detection, the breaker opens no more than the configured share of the circuits, unless a
 //     backup takes over.
 //  8. An endpoint never has more than max_connections, tunnels included. Health checks use connections of their own,
-//     which do not count, and neither do idle connections that [Logins] reserves for a caller who has authenticated on
-//     them.
+//     which do not count, and neither do idle connections that [PinnedConns] reserves for a caller who has
+//     authenticated on them.
 //  9. A connection that has carried a log-in of NTLM or Negotiate never serves another caller.
 //  10. No part of a body is a request for an upstream that stops reading at the head of an upgrade: see upgrade.go.
 //

@@ -186,7 +186,7 @@ func (e *Endpoint) needsHTTP1(out *Request) bool {
 	if out.Upgrade != "" {
 		return true
 	}
-	usesLogin := out.logsIn || out.Logins != nil
+	usesLogin := out.logsIn || out.PinnedConns != nil
 	return usesLogin && e.id.protocol != "h2c" && !out.isCall()
 }
 
@@ -194,7 +194,7 @@ func (e *Endpoint) needsHTTP1(out *Request) bool {
 // cannot be repeated gets no idle connection that the upstream may be about to close.
 func (e *Endpoint) acquire(ctx context.Context, out *Request, fresh bool) (*conn, error) {
 	if !fresh {
-		if c := out.Logins.take(e, out.Caller); c != nil {
+		if c := out.PinnedConns.take(e, out.Caller); c != nil {
 			return c, nil
 		}
 		use := forUnrepeatable

@@ -48,7 +48,7 @@ func (in *Response) doHTTP1(ctx context.Context, out *Request) *Error {
 			return connectFailure(ctx, err)
 		}
 		if out.logsIn {
-			c.login = &login{out.Logins, out.Caller, in.e}
+			c.login = &login{out.PinnedConns, out.Caller, in.e}
 		}
 		f, again := in.try(ctx, c, out, message)
 		if f == nil {

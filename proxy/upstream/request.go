@@ -92,10 +92,10 @@ type Request struct {
 	// without a body, or with a small one of a single line.
 	Upgrade string
 
-	// Logins, if not nil, has the connections on which Caller has logged in, and keeps that of a request which
+	// PinnedConns, if not nil, has the connections on which Caller has logged in, and keeps that of a request which
 	// [Request.LogsIn]. Without it, such a connection is closed.
-	Logins *Logins
-	Caller string
+	PinnedConns *PinnedConns
+	Caller      string
 
 	// Client, if not nil, tells which failures are not held against the endpoint.
 	Client Client

@@ -107,13 +107,13 @@ func TestAConnectionEndsWithADeclinedUpgrade(t *testing.T) {
 					fmt.Fprintf(conn, "HTTP/1.1 %s\r\nKeep-Alive: timeout=60\r\nNumber: %d\r\n%s", c.status, n, c.rest)
 				}
 			}))
-			var logins Logins
-			defer logins.Close()
+			var pinned PinnedConns
+			defer pinned.Close()
 			first, second := upgrade(), get("/")
 			first.Body, first.BodyLength = strings.NewReader(c.body), int64(len(c.body))
 			if c.credential != "" {
 				first.Header = http.Header{"Authorization": {c.credential}}
-				first.Logins, second.Logins = &logins, &logins
+				first.PinnedConns, second.PinnedConns = &pinned, &pinned
 			}
 			fetch(t, e, first)
 			in, _ := fetch(t, e, second)

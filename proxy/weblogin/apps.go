@@ -27,15 +27,15 @@ func (apps *Apps) Add(compiled *login.App, routes []*conf.Route) *App {
 	var hosts []conf.Route
 	for _, r := range routes {
 		scopes := []string{""}
-		if r.Rule != nil {
-			scopes = r.Rule.Scopes
+		if r.GatewayRule != nil {
+			scopes = r.GatewayRule.Scopes
 		}
 		for _, scope := range scopes {
 			for _, host := range conf.OrAny(r.Hosts) {
 				if !seen[place{scope, host}] {
 					seen[place{scope, host}] = true
-					rule := &conf.Rule{Scopes: []string{scope}}
-					hosts = append(hosts, conf.Route{Hosts: conf.OneHost(host), Path: "/*", Rule: rule})
+					rule := &conf.GatewayRule{Scopes: []string{scope}}
+					hosts = append(hosts, conf.Route{Hosts: conf.OneHost(host), Path: "/*", GatewayRule: rule})
 				}
 			}
 		}

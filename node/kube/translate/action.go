@@ -38,9 +38,9 @@ func (r *routeTranslation) action(out *conf.Route, rule *object.Rule) error {
 	backends := make([]conf.Backend, 0, len(rule.BackendRefs))
 	for i := range rule.BackendRefs {
 		ref := &rule.BackendRefs[i]
-		own := *out.Rule
+		own := *out.GatewayRule
 		b := conf.Backend{Weight: 1, Route: *out}
-		b.Route.Rule = &own
+		b.Route.GatewayRule = &own
 		if ref.Weight != nil {
 			b.Weight = *ref.Weight
 		}
@@ -57,11 +57,11 @@ func (r *routeTranslation) action(out *conf.Route, rule *object.Rule) error {
 	}
 	switch len(backends) {
 	case 0:
-		out.Rule.Unusable = "the rule has no backend"
+		out.GatewayRule.Unusable = "the rule has no backend"
 	case 1:
 		*out = backends[0].Route
 	default:
-		out.Rule.Backends = backends
+		out.GatewayRule.Backends = backends
 	}
 	return nil
 }
@@ -91,11 +91,11 @@ func (r *routeTranslation) timing(out *conf.Route, rule *object.Rule) (err error
 			retry.On = append(retry.On, strconv.Itoa(code))
 		}
 		out.Retry = &retry
-		out.Rule.Retries = true
+		out.GatewayRule.Retries = true
 		tries = conf.Duration(retry.Attempts)
 	}
 	try := min(duration(rule.Timeouts.BackendRequest, noTimeout), noTimeout)
-	out.Rule.TryTimeout = try
+	out.GatewayRule.TryTimeout = try
 	out.Timeout = cmp.Or(duration(rule.Timeouts.Request, noTimeout), out.Timeout)
 	if out.Timeout == 0 && try > 0 { // the default must not cut the tries short
 		out.Timeout = tries*try + r.defaults.service.Timeout.Request
@@ -205,7 +205,7 @@ func newPath(out *conf.Route, f *object.URLChange) (*conf.Rewrite, error) {
 	}
 	text, rest := f.Path.ReplaceFullPath, ""
 	if f.Path.Type == "ReplacePrefixMatch" {
-		if out.Rule.PathRegexp != nil || !strings.HasSuffix(out.Path, "/*") {
+		if out.GatewayRule.PathRegexp != nil || !strings.HasSuffix(out.Path, "/*") {
 			return nil, errors.New("ReplacePrefixMatch needs a match of the type PathPrefix")
 		}
 		text, rest = strings.TrimSuffix(f.Path.ReplacePrefixMatch, "/"), "/{path.*}"
@@ -225,7 +225,7 @@ func redirect(out *conf.Route, f *object.URLChange) error {
 	if err != nil {
 		return err
 	}
-	out.Rule.Location = &conf.Location{Scheme: f.Scheme, Host: f.Hostname, Port: f.Port, Path: path}
+	out.GatewayRule.Location = &conf.Location{Scheme: f.Scheme, Host: f.Hostname, Port: f.Port, Path: path}
 	shown := cmp.Or(f.Scheme, "{scheme}") + "://" + cmp.Or(f.Hostname, "{host}")
 	if f.Port != 0 {
 		shown += ":" + strconv.Itoa(f.Port)

@@ -66,7 +66,7 @@ func TestAProtectedRouteBeyondTheLimitStaysClosed(t *testing.T) {
 	big := "matches: [" + repeated(16, "{path: {value: /admin%d}}") + "], backendRefs: [" + repeated(16, "{name: a, port: 80}") + "]"
 	c := newCluster(t, httpRoute("app/open", ""), httpRoute("app/r", big), policy("app/p", onRoute, "auth: required"))
 	c.limit("1MiB", 1<<30)
-	if closed, open := c.route("GET h/admin3"), c.route("GET h/"); closed.Rule.Unusable == "" || open.Service == "" {
+	if closed, open := c.route("GET h/admin3"), c.route("GET h/"); closed.GatewayRule.Unusable == "" || open.Service == "" {
 		t.Errorf("the routes are %s and %s; want the first closed and the second served", closed.Name, open.Name)
 	}
 }
@@ -77,7 +77,7 @@ func TestAnUnreadPolicyClosesItsNamespace(t *testing.T) {
 		key := keyOf(name)
 		c.decode(key, key.Kind.New()).Metadata().Unread = "too large"
 		c.settle()
-		if r := c.route("GET h/"); r.Rule.Unusable == "" {
+		if r := c.route("GET h/"); r.GatewayRule.Unusable == "" {
 			t.Errorf("although %s is not read, the route is served", name)
 		}
 	}
@@ -93,7 +93,7 @@ func TestLimitsOfPolicies(t *testing.T) {
 	}
 	c.apply(append(policies, policy("app/last", onRoute, "auth: required"))...)
 	c.wantStatus("RoutePolicy app/last", "Accepted=False/Invalid")
-	if r := c.route("GET h/"); r.Rule.Unusable == "" {
+	if r := c.route("GET h/"); r.GatewayRule.Unusable == "" {
 		t.Error("the route is served without its last policy")
 	}
 }

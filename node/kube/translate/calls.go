@@ -166,7 +166,7 @@ func coveringHosts(host string) []string {
 
 // yieldToSite restricts a match of a GRPCRoute to calls, if it could take other requests from an older HTTPRoute. Calls
 // that both match equally go to the GRPCRoute, unless the HTTPRoute is another namespace's.
-func (r *routeTranslation) yieldToSite(out *conf.Rule, m *object.Match) {
+func (r *routeTranslation) yieldToSite(out *conf.GatewayRule, m *object.Match) {
 	at := r.at
 	if at.olderSite.Kind == nil {
 		return

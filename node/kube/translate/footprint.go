@@ -41,10 +41,10 @@ func (f *footprint) useOf(p *routePolicy) *policyUse {
 	return &f.policies[len(f.policies)-1]
 }
 
-// compareAge orders routes as [conf.Rule.CompareAge] does.
+// compareAge orders routes as [conf.GatewayRule.CompareAge] does.
 func (f *footprint) compareAge(other *footprint) int {
-	a := conf.Rule{Created: f.created, GRPC: f.key.Kind == object.GRPCRoutes}
-	b := conf.Rule{Created: other.created, GRPC: other.key.Kind == object.GRPCRoutes}
+	a := conf.GatewayRule{Created: f.created, GRPC: f.key.Kind == object.GRPCRoutes}
+	b := conf.GatewayRule{Created: other.created, GRPC: other.key.Kind == object.GRPCRoutes}
 	if order := a.CompareAge(&b); order != 0 {
 		return order
 	}

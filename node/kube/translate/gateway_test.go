@@ -122,7 +122,7 @@ func TestABackendIsNeverReachedWithoutItsTLS(t *testing.T) {
 			t.Errorf("%s has %+v, want the CA and the name %s", name, got, want)
 		}
 	}
-	if b := c.route("GET h/").Rule.Backends[2].Route; b.Service != "" || b.Rule.Unusable == "" {
+	if b := c.route("GET h/").GatewayRule.Backends[2].Route; b.Service != "" || b.GatewayRule.Unusable == "" {
 		t.Errorf("with an invalid policy, the backend is %q", b.Service)
 	}
 	c.wantStatus("BackendTLSPolicy app/port", "")

@@ -21,7 +21,7 @@ const regularExpression = "RegularExpression"
 
 // match sets the conditions of a route.
 func (t *translation) match(out *conf.Route, m *object.Match) (err error) {
-	path := pathOf(m, out.Rule.GRPC)
+	path := pathOf(m, out.GatewayRule.GRPC)
 	switch path.Type {
 	case "", "PathPrefix":
 		out.Path = literalPath.Replace(strings.TrimSuffix(path.Value, "/")) + "/*"
@@ -32,7 +32,7 @@ func (t *translation) match(out *conf.Route, m *object.Match) (err error) {
 		if err != nil {
 			return err
 		}
-		out.Rule.PathRegexp = e.whole
+		out.GatewayRule.PathRegexp = e.whole
 		out.Path = e.segments + "/*"
 	default:
 		return fmt.Errorf("a path of the type %s is not supported", path.Type)
@@ -40,10 +40,10 @@ func (t *translation) match(out *conf.Route, m *object.Match) (err error) {
 	if m.Method.HTTP != "" {
 		out.Methods = []string{m.Method.HTTP}
 	}
-	if out.Rule.Headers, err = t.matchers(m.Headers, http.CanonicalHeaderKey); err != nil {
+	if out.GatewayRule.Headers, err = t.matchers(m.Headers, http.CanonicalHeaderKey); err != nil {
 		return err
 	}
-	if out.Rule.Query, err = t.matchers(m.QueryParams, func(name string) string { return name }); err != nil {
+	if out.GatewayRule.Query, err = t.matchers(m.QueryParams, func(name string) string { return name }); err != nil {
 		return err
 	}
 	return out.CheckConditions()

@@ -37,8 +37,8 @@ func TestARouteCanNarrowAnOverrideButNotWidenIt(t *testing.T) {
 	} {
 		r := withPolicies(t, c.gateway, c.route).route("GET h/")
 		got := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return !admits(r, a) })
-		if strings.Join(got, " ") != c.want || r.Rule.Unusable != "" {
-			t.Errorf("%s and %s admit %v (%s), want %s", c.gateway, c.route, got, r.Rule.Unusable, c.want)
+		if strings.Join(got, " ") != c.want || r.GatewayRule.Unusable != "" {
+			t.Errorf("%s and %s admit %v (%s), want %s", c.gateway, c.route, got, r.GatewayRule.Unusable, c.want)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func TestCallersMustPassOverridesAndDefaults(t *testing.T) {
 	} {
 		r := withPolicies(t, c.gateway, c.route).route("GET h/")
 		got := fmt.Sprint(r.Auth, " ", r.Require, " ", r.Tenants)
-		if r.Rule.Unusable != "" {
+		if r.GatewayRule.Unusable != "" {
 			got = "closed"
 		}
 		if got != c.want {
@@ -68,7 +68,7 @@ func TestCallersMustPassOverridesAndDefaults(t *testing.T) {
 	}
 	r := withPolicies(t, `overrides: {allow: 'request.method == "GET" // only'}`, `allow: 'true || true'`).route("GET h/")
 	if want := "(true || true\n) && (request.method == \"GET\" // only\n)"; r.Allow != want {
-		t.Errorf("the rule is %q (%s), want %q", r.Allow, r.Rule.Unusable, want)
+		t.Errorf("the rule is %q (%s), want %q", r.Allow, r.GatewayRule.Unusable, want)
 	}
 }
 
@@ -142,7 +142,7 @@ func TestOnlyListedNamespacesChargeDomains(t *testing.T) {
 	c.file = conftest.Document(t, "kubernetes: {pods: {app: sluice}, charge_domains: [app]}")
 	c.tr = New(c.file.Kubernetes, "system", 1<<30)
 	c.settle()
-	if own, other := c.route("GET h/").Rule, c.route("GET h/lab").Rule; !own.ChargesDomains || other.ChargesDomains {
+	if own, other := c.route("GET h/").GatewayRule, c.route("GET h/lab").GatewayRule; !own.ChargesDomains || other.ChargesDomains {
 		t.Errorf("the rules are %+v and %+v; want only the first to charge domains", own, other)
 	}
 }

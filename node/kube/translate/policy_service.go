@@ -25,7 +25,7 @@ func (t *translation) configureServices(policies []*routePolicy) {
 			routes = map[string][]*conf.Route{}
 			for i := range t.Objects.Routes {
 				r := &t.Objects.Routes[i]
-				routes[r.Rule.Source] = append(routes[r.Rule.Source], r)
+				routes[r.GatewayRule.Source] = append(routes[r.GatewayRule.Source], r)
 			}
 		}
 		statuses, _ := t.statuses[p.key].([]object.ParentStatus)

@@ -43,8 +43,8 @@ func TestTheMostSpecificPolicySetsEachKey(t *testing.T) {
 
 func TestPermissionsOfARouteNeedACredentialOnAnOpenGateway(t *testing.T) {
 	r := newCluster(t, httpRoute("app/r", ""), policy("app/g", onGateway, "auth: none"), policy("app/r", onRoute, "require: [admin]")).route("GET h/")
-	if r.Auth != "required" || r.Rule.Unusable != "" {
-		t.Errorf("auth is %s, and the rule %+v", r.Auth, r.Rule)
+	if r.Auth != "required" || r.GatewayRule.Unusable != "" {
+		t.Errorf("auth is %s, and the rule %+v", r.Auth, r.GatewayRule)
 	}
 }
 
@@ -73,7 +73,7 @@ func TestAnInvalidPolicyClosesARouteOnlyIfItMayHaveProtectedIt(t *testing.T) {
 	} {
 		c := newCluster(t, httpRoute("app/r", ""), policy("app/p", onRoute, settings))
 		c.wantStatus("RoutePolicy app/p", "Accepted=False/Invalid")
-		if r := c.route("GET h/"); closed != (r.Rule.Unusable != "") || closed != (r.Service == "") {
+		if r := c.route("GET h/"); closed != (r.GatewayRule.Unusable != "") || closed != (r.Service == "") {
 			t.Errorf("with %s the route has the service %q; want it closed: %t", settings, r.Service, closed)
 		}
 	}

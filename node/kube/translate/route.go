@@ -201,7 +201,7 @@ func (r *routeTranslation) rule(rule *object.Rule, name, suffix string, closed e
 				continue
 			}
 		}
-		plain, plainRule := out, *out.Rule
+		plain, plainRule := out, *out.GatewayRule
 		if err == nil {
 			err = r.action(&out, permitted)
 		}
@@ -209,7 +209,7 @@ func (r *routeTranslation) rule(rule *object.Rule, name, suffix string, closed e
 			r.at.drop(name, faultf("UnsupportedValue", "rule %s answers 500: %v", name, err))
 			out = plain
 			plainRule.Unusable = err.Error()
-			out.Rule = &plainRule
+			out.GatewayRule = &plainRule
 		} else {
 			r.at.valid = true
 		}
@@ -223,11 +223,11 @@ func (r *routeTranslation) rule(rule *object.Rule, name, suffix string, closed e
 // matching returns a copy of base for the requests of a match.
 func (r *routeTranslation) matching(base *conf.Route, m *object.Match) (conf.Route, error) {
 	out := *base
-	out.Rule = &conf.Rule{
+	out.GatewayRule = &conf.GatewayRule{
 		Source: r.key.String(), Namespace: r.Namespace, Created: r.Created, Scopes: r.at.scopes, GRPC: r.isGRPC(),
 		ChargesDomains: slices.Contains(r.settings.ChargeDomains, r.Namespace),
 	}
-	r.yieldToSite(out.Rule, m)
+	r.yieldToSite(out.GatewayRule, m)
 	err := r.match(&out, m)
 	return out, err
 }

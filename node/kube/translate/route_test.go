@@ -90,8 +90,8 @@ func TestAFaultStaysWithItsRule(t *testing.T) {
 		c := newCluster(t, "Service app/outside: {type: ExternalName, ports: [{port: 80}]}\nService other/a: {ports: [{port: 80}]}",
 			httpRoute("app/r", "", "matches: [{path: {value: /bad}}], "+rule))
 		c.wantStatus("HTTPRoute app/r", want)
-		if bad, good := c.route("GET h/bad"), c.route("GET h/"); bad.Rule.Unusable == "" || bad.Service != "" || good.Service != "a.app.svc:80" {
-			t.Errorf("with %s: the rule is %+v, and the other one has the service %q", rule, bad.Rule, good.Service)
+		if bad, good := c.route("GET h/bad"), c.route("GET h/"); bad.GatewayRule.Unusable == "" || bad.Service != "" || good.Service != "a.app.svc:80" {
+			t.Errorf("with %s: the rule is %+v, and the other one has the service %q", rule, bad.GatewayRule, good.Service)
 		}
 	}
 }
@@ -124,8 +124,8 @@ func TestFiltersOfABackendFollowThoseOfItsRule(t *testing.T) {
 	c := newCluster(t, httpRoute("app/r", `filters: [{requestHeaderModifier: {set: [{name: a, value: "{x}"}, {name: b, value: rule}]}}],
 		backendRefs: [{name: a, port: 80, weight: 3, filters: [{requestHeaderModifier: {remove: [B]}}]}, {name: b, port: 80}, {name: gone, port: 80}]`))
 	var got []string
-	for _, b := range c.route("GET h/").Rule.Backends {
-		got = append(got, fmt.Sprint(b.Weight, " ", b.Route.Service, " ", b.Route.Request.Headers.Set, b.Route.Rule.Unusable != ""))
+	for _, b := range c.route("GET h/").GatewayRule.Backends {
+		got = append(got, fmt.Sprint(b.Weight, " ", b.Route.Service, " ", b.Route.Request.Headers.Set, b.Route.GatewayRule.Unusable != ""))
 	}
 	want := []string{"3 a.app.svc:80 map[A:{{x}] false", "1 b.app.svc:80 map[A:{{x} B:rule] false", "1  map[A:{{x} B:rule] true"}
 	if !slices.Equal(got, want) {
@@ -177,8 +177,8 @@ func TestStatusLeavesOtherControllersAlone(t *testing.T) {
 
 func TestTriesFitIntoTheTimeOfARule(t *testing.T) {
 	r := newCluster(t, httpRoute("app/r", "timeouts: {backendRequest: 2m}, retry: {attempts: 2, codes: [429]}")).route("GET h/")
-	if r.Retry.Attempts != 3 || !slices.Contains(r.Retry.On, "429") || r.Rule.TryTimeout.Std() != 2*time.Minute || r.Timeout.Std() < 6*time.Minute {
-		t.Errorf("retry %+v, %v for each try and %v in all; want three tries of 2m", r.Retry, r.Rule.TryTimeout, r.Timeout)
+	if r.Retry.Attempts != 3 || !slices.Contains(r.Retry.On, "429") || r.GatewayRule.TryTimeout.Std() != 2*time.Minute || r.Timeout.Std() < 6*time.Minute {
+		t.Errorf("retry %+v, %v for each try and %v in all; want three tries of 2m", r.Retry, r.GatewayRule.TryTimeout, r.Timeout)
 	}
 }
 

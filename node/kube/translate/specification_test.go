@@ -124,8 +124,8 @@ Gateway app/closed: {gatewayClassName: sluice, listeners: [{name: l, port: 80, p
 GRPCRoute app/calls: {parentRefs: [{name: edge}, {name: free}, {name: closed}], rules: [{backendRefs: [{name: a, port: 80}]}]}`)
 	onlyCalls := map[string]bool{}
 	for _, r := range c.Objects.Routes {
-		if r.Rule.GRPC {
-			onlyCalls[r.Rule.Scopes[0]] = r.Rule.OnlyCalls
+		if r.GatewayRule.GRPC {
+			onlyCalls[r.GatewayRule.Scopes[0]] = r.GatewayRule.OnlyCalls
 		}
 	}
 	want := map[string]bool{"Gateway app/edge/http": true, "Gateway app/free/l": false, "Gateway app/closed/l": false}

@@ -52,7 +52,7 @@ func TestABackendThatAsksForTLSGetsNoClearText(t *testing.T) {
 		misnamed,
 	} {
 		c := newCluster(t, httpRoute("app/r", ""), change)
-		if r := c.route("GET h/"); r.Service != "" || r.Rule.Unusable == "" {
+		if r := c.route("GET h/"); r.Service != "" || r.GatewayRule.Unusable == "" {
 			t.Errorf("with %s, the route has the service %q", change, r.Service)
 		}
 		if change == misnamed {
@@ -87,7 +87,7 @@ func TestAProtectedRuleWithAnInvalidMatchStaysClosed(t *testing.T) {
 		c := newCluster(t, httpRoute("app/r", "", "name: admin, matches: [{"+match+"}]"),
 			policy("app/p", onRoute+", sectionName: admin", "auth: required"))
 		c.wantRoute("r/0", "GET h/shop")
-		if r := c.route("GET h/admin/users", "A", "b"); r.Rule.Unusable == "" {
+		if r := c.route("GET h/admin/users", "A", "b"); r.GatewayRule.Unusable == "" {
 			t.Errorf("with %s, the request goes to %s", match, r.Name)
 		}
 	}

@@ -62,7 +62,7 @@ func (d dice) change() (name, spec string) {
 
 // follow applies changes to objects as a node does.
 func follow(t *testing.T, o *conf.Objects, changes *conf.ObjectChanges) {
-	o.Routes = slices.DeleteFunc(o.Routes, func(r conf.Route) bool { return slices.Contains(changes.Sources, r.Rule.Source) })
+	o.Routes = slices.DeleteFunc(o.Routes, func(r conf.Route) bool { return slices.Contains(changes.Sources, r.GatewayRule.Source) })
 	for _, r := range o.Routes {
 		for _, name := range r.Services() {
 			if _, changed := changes.Services[name]; changed {
@@ -71,7 +71,7 @@ func follow(t *testing.T, o *conf.Objects, changes *conf.ObjectChanges) {
 		}
 	}
 	o.Routes = append(o.Routes, changes.Routes...)
-	slices.SortStableFunc(o.Routes, func(a, b conf.Route) int { return a.Rule.CompareAge(b.Rule) })
+	slices.SortStableFunc(o.Routes, func(a, b conf.Route) int { return a.GatewayRule.CompareAge(b.GatewayRule) })
 	maps.Copy(o.Services, changes.Services)
 	for _, name := range changes.RemovedServices {
 		delete(o.Services, name)

@@ -1,6 +1,6 @@
-// Package allowance bounds something that all requests share, such as memory for copies of bodies. It never waits:
-// a request that finds nothing left does without.
-package allowance
+// Package bounded keeps something that all requests share within a bound, such as memory for copies of bodies. It
+// never waits: a request that finds nothing left does without.
+package bounded
 
 import "sync/atomic"
 
