@@ -50,7 +50,7 @@ func (t *tracing) begin(tracer *trace.Tracer, head *inbound.Head, rec *telemetry
 func (req *request) trace() trace.Request {
 	who := &req.caller.Caller
 	j := trace.Request{
-		Charges: req.quota.Receipt.Trace(), Tries: req.exchange.Tries(), Queued: req.exchange.Queued,
+		Charges: req.quota.Trace(), Tries: req.exchange.Tries(), Queued: req.exchange.Queued,
 		ServiceReason: req.choice.Reason,
 	}
 	j.UnknownTier, j.OverruledTier = req.snapshot.callers.UnusedTiers(who)

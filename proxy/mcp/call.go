@@ -121,7 +121,7 @@ func (x *Exchange) End(o outcome.Outcome) {
 			}
 		}
 		x.Operation = x.countedOperation(a.responded && a.fault == "")
-		x.Quota.Endpoint = x.Operation
+		x.Quota.UseEndpoint(x.Operation)
 		if o.Charged() {
 			x.earnSetUp()
 		}

@@ -69,9 +69,9 @@ func (x *Exchange) Admit() (*quota.Route, *reject.Rejection) {
 		counted = cmp.Or(x.rule.quota, x.guard.plain)
 	}
 	if m.method.call {
-		x.Quota.Terms = quota.Returnable
+		x.Quota.UseTerms(quota.Returnable)
 	} else if x.countSetUp() {
-		x.Quota.Terms = quota.Waived
+		x.Quota.UseTerms(quota.Waived)
 	}
 	x.Record.Operation = x.operation()
 	if rej := x.openSession(); rej != nil {

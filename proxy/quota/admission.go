@@ -8,13 +8,15 @@ import (
 	"sluice/proxy/inflight"
 	"sluice/proxy/reject"
 	"sluice/telemetry"
+	"sluice/telemetry/trace"
 	"sluice/tenant/plan"
 )
 
 // Admission takes one request through its limits. It is used again after Reset, and must not be copied.
 type Admission struct {
-	request
-	Receipt Receipt // of the last decision
+	request     request
+	transaction transaction
+	receipt     Receipt // of the last decision
 
 	inFlight  []*inflight.Count // where the request counts as in flight
 	unlimited bool              // over a limit of requests in flight in shadow mode, so it takes no quota
@@ -22,35 +24,56 @@ type Admission struct {
 
 // Open begins the admission of a request. The caller is read when the request is charged.
 func (a *Admission) Open(l *Limits, who *caller.Caller, rec *telemetry.Record, head *inbound.Head) {
-	a.limits, a.limiter = l, l.node.Limiter
-	a.caller, a.record = who, rec
-	a.head = head
-	a.at, a.now = head.Start, limiter.At(head.Start)
-	a.Receipt.request = &a.request
+	req := &a.request
+	req.limits, req.limiter = l, l.node.Limiter
+	req.caller, req.record = who, rec
+	req.head = head
+	req.start, req.now = head.Start, limiter.At(head.Start)
+	a.transaction.request, a.receipt.request = req, req
 }
 
 // Reset makes a ready for the next request.
 func (a *Admission) Reset() {
 	a.request, a.unlimited = request{}, false
-	a.Receipt.Forget()
-	a.Receipt.clear()
+	a.clear()
+}
+
+// clear forgets the lines, and the decision about them.
+func (a *Admission) clear() {
+	a.transaction.clear()
+	a.receipt.decision = decision{}
+}
+
+// UseRoute sets the route of the request, and that of another reading of it. Both may be nil.
+func (a *Admission) UseRoute(rt, other *Route) { a.request.route, a.request.otherRoute = rt, other }
+
+// TierName returns the name of the caller's tier, or nil. It outlives the request.
+func (a *Admission) TierName() *string {
+	t := a.request.plan.tier
+	if t == nil { // the request has not come as far as the quotas
+		t = a.request.limits.tiers[a.request.caller.Tier]
+	}
+	if t == nil {
+		return nil
+	}
+	return &t.Name
 }
 
 // ChargeAddress charges the limit by address. Unlike the quotas, it is charged before credentials are checked, because
 // it limits guessing.
 func (a *Admission) ChargeAddress() *reject.Rejection {
-	if a.limits.perAddress == nil {
+	req, t := &a.request, &a.transaction
+	if req.limits.perAddress == nil {
 		return nil
 	}
-	r := &a.Receipt
-	r.add(a.limits.perAddress, price{tokens: 1}, protection, a.addressKey)
+	t.add(req.limits.perAddress, price{tokens: 1}, protection, req.addressKey)
 	if rej := a.countInFlight(); rej != nil || a.unlimited {
 		return rej
 	}
-	r.decide(charge, &r.Decision)
-	rej := r.Conclude()
+	a.receipt.show(t.decide(charge))
+	rej := a.receipt.Conclude()
 	if rej == nil {
-		r.clear() // the response shows the numbers of the quota
+		a.clear() // the response shows the numbers of the quota
 	}
 	return rej
 }
@@ -58,58 +81,62 @@ func (a *Admission) ChargeAddress() *reject.Rejection {
 // Spent returns the receipt for a rejection if a limit is known to be used up with all its reserves, and else nil. It
 // charges nothing. So a request need not be read or queued to learn that. method is the one that the service gets.
 func (a *Admission) Spent(method string) *Receipt {
-	if !a.hasQuotas() || a.unlimited || (a.route.meter != nil && a.route.meter.MayBeFree(a.forMeter(method))) {
+	req, t := &a.request, &a.transaction
+	if !req.hasQuotas() || a.unlimited {
 		return nil
 	}
-	r := &a.Receipt
-	r.list()
-	r.addHolds(nil)
-	if !r.decide((*limiter.Limiter).Refuses, &r.Decision) {
-		r.clear()
+	if req.route.meter != nil && req.route.meter.MayBeFree(req.forMeter(method)) {
 		return nil
 	}
-	r.showAsSold()
-	return r
+	t.list()
+	t.addHolds(nil)
+	d := t.decide(refuseIfSpent)
+	if d.lines == nil {
+		a.clear()
+		return nil
+	}
+	a.receipt.show(d)
+	return &a.receipt
 }
 
 // Waited says that the request has waited before it is charged. Quota may have come back meanwhile, or a new month
 // begun.
 func (a *Admission) Waited() {
-	a.now = limiter.Now()
-	a.Receipt.clear()
+	a.request.now = limiter.Now()
+	a.clear()
 }
 
 // Charge takes the request's cost from every limit that applies, or from none. The caller closes the payment, also that
 // of a rejected request. A measured cost is estimated from the body, and from the method that the service gets.
 func (a *Admission) Charge(method string, content *body.Request) (Payment, *reject.Rejection) {
-	r := &a.Receipt
-	if a.head.Preflight {
-		return Payment{receipt: r}, nil
+	req, t := &a.request, &a.transaction
+	p := Payment{request: req, receipt: &a.receipt}
+	if req.head.Preflight {
+		return p, nil
 	}
-	reading, err := a.beginReading(method, content)
-	p := Payment{receipt: r, reading: reading}
+	reading, err := req.beginReading(method, content)
+	p.reading = reading
 	switch {
 	case err != nil:
-		r.clear()
+		a.clear()
 		return p, reject.UnreadBody(err)
-	case a.caller.IsSuperAdmin():
-		a.recordResult(exemptName, a.limits.exempt, telemetry.LimitExempt, telemetry.ZoneGreen)
+	case req.caller.IsSuperAdmin():
+		req.recordResult(exemptName, req.limits.exempt, telemetry.LimitExempt, telemetry.ZoneGreen)
 		return p, nil
 	case a.unlimited:
 		return p, nil
 	}
-	r.list()
-	a.record.Cost = a.route.cost.tokens
-	if len(r.lines) == 0 {
+	t.list()
+	req.record.Cost = req.route.cost.tokens
+	if len(t.lines) == 0 {
 		return p, nil
 	}
-	r.addHolds(reading)
-	r.decide(charge, &r.Decision)
-	r.showAsSold()
-	if r.Admitted {
-		p.takeHolds()
+	t.addHolds(reading)
+	a.receipt.show(t.decide(charge))
+	if a.receipt.decision.admitted {
+		p.takeHolds(t.lines)
 	}
-	return p, r.Conclude()
+	return p, a.receipt.Conclude()
 }
 
 // exemptName is the name under which exempt requests are counted.
@@ -117,23 +144,25 @@ const exemptName = "exempt"
 
 // Standing returns the receipt for the response. If the request has not come as far as the quotas, it reads them first.
 func (a *Admission) Standing() *Receipt {
-	r := &a.Receipt
-	if r.listed || len(r.lines) > 0 || !a.hasQuotas() {
-		return r
+	req, t := &a.request, &a.transaction
+	if t.listed || len(t.lines) > 0 || !req.hasQuotas() {
+		return &a.receipt
 	}
-	r.list()
-	if a.limits.perAddress != nil && a.tenant == "" {
-		r.add(a.limits.perAddress, price{}, protection, a.addressKey) // ChargeAddress has charged it
+	t.list()
+	if req.limits.perAddress != nil && req.plan.tenant == "" {
+		t.add(req.limits.perAddress, price{}, protection, req.addressKey) // ChargeAddress has charged it
 	}
-	a.limiter.Peek(a.now, r.charges, &r.Decision)
-	r.showAsSold()
-	return r
+	a.receipt.show(t.ask(peek))
+	return &a.receipt
 }
+
+// Trace returns the lines of the last decision for a request trace. They are valid until the next call.
+func (a *Admission) Trace() []trace.Charge { return a.receipt.trace() }
 
 // Limits returns the limits that Charge would charge. It charges nothing.
 func (a *Admission) Limits() (limits []*plan.Limit) {
 	t := transaction{request: &a.request}
-	if a.hasQuotas() {
+	if a.request.hasQuotas() {
 		t.list()
 	}
 	for _, l := range t.lines {

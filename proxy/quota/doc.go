@@ -1,8 +1,9 @@
 // Package quota applies the rate limits, plans and budgets to a request, and counts its usage for the invoice.
 //
-// A request passes through four values, each of which comes from an earlier one:
+// An [Admission] takes a request through these values, each of which comes from an earlier one:
 //
-//	[Admission]  lists the limits that apply, and charges them as one transaction
+//	transaction  has a line for each limit that applies, and charges them together
+//	decision     is the limiter's result for these lines
 //	[Receipt]    presents the decision: the headers, the text of a 429, and the trace
 //	[Payment]    holds a cost until the outcome is known, and settles it once; split.go says who pays how much
 //	[Bill]       is what the request has cost in the end, for its record and for usage

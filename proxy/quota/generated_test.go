@@ -196,18 +196,18 @@ func (c *customer) chargesAt(at time.Time) (lines []string) {
 		r := new(Admission)
 		r.Open(&c.limits, &c.caller, new(telemetry.Record), &inbound.Head{Start: at})
 		r.UseRoute(rt, nil)
-		r.Receipt.list()
-		for i, listed := range r.Receipt.lines {
-			first, ch := listed.limit, r.Receipt.charges[i]
+		r.transaction.list()
+		for _, listed := range r.transaction.lines {
+			first, ch := listed.limit, listed.charge
 			by := slices.IndexFunc([][]string{{"acme"}, {"k"}, {""}, {"", "ann"}}, func(names []string) bool {
-				return r.limiter.KeyString(ch.Rule, names...) == ch.Key
+				return r.request.limiter.KeyString(ch.Rule, names...) == ch.Key
 			})
 			var concurrent int64
 			if first.concurrent != nil {
 				concurrent = first.concurrent.most
 			}
-			for l := first; l != nil; l = l.after(r.route.name) {
-				rule := l.rule.In(r.now)
+			for l := first; l != nil; l = l.after(r.request.route.name) {
+				rule := l.rule.In(r.request.now)
 				inside := reflect.ValueOf(*rule)
 				line := fmt.Sprintf("%s%s key=%x/%d tokens=%d spent=%d closed=%v concurrent=%d %d", l.policyField,
 					l.policyFieldRest, inside.FieldByName("digest").Uint(), by, rule.Limit(), rule.Spent(), l.closed,

@@ -12,44 +12,46 @@ import (
 // limits (draft-ietf-httpapi-ratelimit-headers). They replace the upstream's. If no limit of the gateway applies,
 // the upstream's stay.
 func (r *Receipt) SetHeaders(h http.Header) {
-	if len(r.lines) == 0 {
+	d := &r.decision
+	if len(d.lines) == 0 {
 		return
 	}
-	p := r.lines[r.Tightest].payer
+	p := d.tightest.payer
 
 	// One string holds every number; the header values are parts of it.
 	b := make([]byte, 0, 256)
-	unit := r.shownUnit()
-	b = decimal.Append(b, r.Remaining, unit.Decimals)
+	unit := d.shownUnit()
+	b = decimal.Append(b, d.remaining, unit.Decimals)
 	remainingEnd := len(b)
-	b = strconv.AppendInt(b, r.ResetUnixSec, 10)
+	b = strconv.AppendInt(b, d.resetUnixSec, 10)
 	resetEnd := len(b)
-	for i := range r.lines {
+	for i := range d.lines {
+		l := &d.lines[i]
 		if i > 0 {
 			b = append(b, ", "...)
 		}
-		b = append(b, r.lines[i].payer.fieldName...)
+		b = append(b, l.payer.fieldName...)
 		b = append(b, ";r="...)
-		b = strconv.AppendInt(b, r.Quotas[i].Remaining, 10)
+		b = strconv.AppendInt(b, l.quota.Remaining, 10)
 		b = append(b, ";t="...)
-		b = strconv.AppendInt(b, header.Seconds(r.Quotas[i].ResetAfter), 10)
-		if r.Quotas[i].BurstRefused {
+		b = strconv.AppendInt(b, header.Seconds(l.quota.ResetAfter), 10)
+		if l.quota.BurstRefused {
 			b = append(b, ", "...)
-			b = append(b, r.lines[i].payer.burstFieldName...)
+			b = append(b, l.payer.burstFieldName...)
 			b = append(b, ";r=0;t="...)
-			b = strconv.AppendInt(b, header.Seconds(r.Quotas[i].Wait), 10)
+			b = strconv.AppendInt(b, header.Seconds(l.quota.Wait), 10)
 		}
 	}
 	text := string(b)
 	h["X-Ratelimit-Limit"] = p.limitHeader
-	if r.Quotas[r.Tightest].BurstRefused {
-		h["X-Ratelimit-Limit"] = []string{itoa(r.Limit)}
+	if d.tightest.quota.BurstRefused {
+		h["X-Ratelimit-Limit"] = []string{itoa(d.limit)}
 	} else if unit.Name != "" {
 		h["X-Ratelimit-Unit"] = p.unitHeader
 	}
-	item := r.policyField(0)
-	for i := 1; i < len(r.lines); i++ {
-		item += ", " + r.policyField(i)
+	item := d.lines[0].policyField()
+	for i := 1; i < len(d.lines); i++ {
+		item += ", " + d.lines[i].policyField()
 	}
 	r.fieldValues = [...]string{text[:remainingEnd], text[remainingEnd:resetEnd], text[resetEnd:], item}
 	h["X-Ratelimit-Remaining"] = r.fieldValues[0:1:1]
@@ -58,11 +60,11 @@ func (r *Receipt) SetHeaders(h http.Header) {
 	h["Ratelimit-Policy"] = r.fieldValues[3:4:4]
 }
 
-// policyField returns the element of RateLimit-Policy for charge i. For a calendar period, w is the length of the
+// policyField returns the element of RateLimit-Policy for the line. For a calendar period, w is the length of the
 // current one.
-func (r *Receipt) policyField(i int) string {
-	p := r.lines[i].payer
-	if rule := r.charges[i].Rule; rule != p.rule {
+func (l *line) policyField() string {
+	p := l.payer
+	if rule := l.charge.Rule; rule != p.rule {
 		return p.policyField + ";w=" + itoa(header.Seconds(rule.Window())) + p.policyFieldRest
 	}
 	return p.policyField

@@ -34,30 +34,31 @@ func (n *Node) compileConcurrency(id string, most int64) *concurrencyLimit {
 
 // Enter counts the request among those in flight, until Leave.
 func (a *Admission) Enter() *reject.Rejection {
-	if !a.limits.boundsConcurrency() || !a.hasQuotas() || a.unlimited {
+	if !a.request.limits.boundsConcurrency() || !a.request.hasQuotas() || a.unlimited {
 		return nil
 	}
-	a.Receipt.list()
+	a.transaction.list()
 	return a.countInFlight()
 }
 
 // countInFlight counts the request for each of its limits that bounds the requests in flight. When there are too many
 // for one of them, the request is rejected, or in shadow mode set to be unlimited.
 func (a *Admission) countInFlight() *reject.Rejection {
-	r := &a.Receipt
-	for i := range r.lines {
-		l := r.lines[i].limit.concurrent
+	req := &a.request
+	for i := range a.transaction.lines {
+		line := &a.transaction.lines[i]
+		l := line.limit.concurrent
 		if l == nil {
 			continue
 		}
-		if c := a.limits.node.inFlight.Take(r.charges[i].Key[0], l.most); c != nil {
+		if c := req.limits.node.inFlight.Take(line.charge.Key[0], l.most); c != nil {
 			a.inFlight = append(a.inFlight, c)
 			continue
 		}
-		a.recordResult(l.name, l.metrics, a.resultIfOver(), telemetry.ZoneRed)
-		a.record.Remaining, a.record.LimitKey = 0, r.makerOf(i)
-		a.unlimited = r.lines[i].shadow
-		r.clear()
+		req.recordResult(l.name, l.metrics, req.resultIfOver(), telemetry.ZoneRed)
+		req.record.Remaining, req.record.LimitKey = 0, req.makerOf(line)
+		a.unlimited = line.shadow
+		a.clear()
 		a.Leave()
 		if a.unlimited {
 			return nil

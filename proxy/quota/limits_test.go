@@ -49,9 +49,9 @@ func TestTheLimitsOfATenantAreCompiledOnce(t *testing.T) {
 		r.Reset()
 		r.Open(&c.limits, &c.caller, record, head)
 		r.UseRoute(c.routes[2], nil)
-		r.Receipt.list()
+		r.transaction.list()
 	})
-	if allocations != 0 || len(r.Receipt.lines) != 4 {
-		t.Errorf("%v allocations for %d limits, want 0 for 4", allocations, len(r.Receipt.lines))
+	if allocations != 0 || len(r.transaction.lines) != 4 {
+		t.Errorf("%v allocations for %d limits, want 0 for 4", allocations, len(r.transaction.lines))
 	}
 }

@@ -43,23 +43,29 @@ const (
 	Waived                      // it takes nothing from the limit of its kind
 )
 
+// UseTerms sets the terms of the request, before it is charged.
+func (a *Admission) UseTerms(terms Terms) { a.request.terms = terms }
+
+// UseEndpoint sets the name under which usage counts the request, in place of the record's operation.
+func (a *Admission) UseEndpoint(name string) { a.request.endpoint = name }
+
 // addMessage adds the limit of a kind of message, if that has one.
 func (t *transaction) addMessage(kind *Route) {
 	if kind.messageLimit == nil {
 		return
 	}
 	cost := price{tokens: 1}
-	if t.Terms == Waived {
+	if t.request.terms == Waived {
 		cost.tokens = 0
 	}
-	t.addByRoute(t.limitOn(kind.messageLimit), cost, ofMessage)
+	t.addByRoute(t.request.plan.limitOn(kind.messageLimit), cost, ofMessage)
 }
 
 // TakeMessage counts the request under the limit of another kind of message too, and reports whether it fits.
 func (a *Admission) TakeMessage(kind *Route) bool {
-	t := transaction{request: &a.request}
+	later := a.request
+	t := transaction{request: &later}
 	t.addMessage(kind)
-	var d limiter.Decision
-	a.limiter.Decide(limiter.Now(), t.charges, &d)
-	return d.Admitted
+	later.now = limiter.Now()
+	return len(t.lines) == 0 || t.ask(charge).admitted
 }

@@ -16,8 +16,9 @@ import (
 //	fixed cost     held ──End, or held too long──▶ used, or free again on every node
 //	measured cost  held ──Close, or a response on a WebSocket──▶ the same
 type Payment struct {
-	receipt *Receipt
-	lines   []line         // those of receipt; nil: the limits have not admitted the request
+	request *request
+	receipt *Receipt       // shows refunds and measured costs
+	lines   []line         // nil: the limits have not admitted the request
 	reading *meter.Reading // nil: the cost does not come from the response
 	settled int64          // steps of the measured cost that a WebSocket has paid already
 
@@ -39,31 +40,31 @@ const (
 const maxHold = 10 * time.Minute
 
 // takeHolds makes p the owner of what the limits hold for its admitted request.
-func (p *Payment) takeHolds() {
-	r := p.receipt
-	p.lines = r.lines
+func (p *Payment) takeHolds(lines []line) {
+	p.lines = lines
 	for i := range p.lines {
-		l, ch := &p.lines[i], &r.charges[i]
+		l := &p.lines[i]
+		ch := &l.charge
 		switch {
-		case ch.Hold.ID == 0, r.WouldRefuse&(1<<i) != 0: // in shadow mode, a line that did not fit takes nothing
+		case ch.Hold.ID == 0, l.wouldReject: // in shadow mode, a line that did not fit takes nothing
 			l.price = price{}
-		case l.metered:
-			l.held = r.Quotas[i].Held
+		case l.price.metered:
+			l.held = l.quota.Held
 		default:
 			l.held = ch.Cost
 			if l.role != allowance {
-				p.expire(i, min(ch.Rule.Window()/heldParts, maxHold))
+				p.expire(l, min(ch.Rule.Window()/heldParts, maxHold))
 			}
 		}
 	}
 }
 
-func (l *line) holdsFixed() bool { return !l.metered && l.held > 0 }
+func (l *line) holdsFixed() bool { return !l.price.metered && l.held > 0 }
 
-// expire uses the fixed cost of line i after some time, unless the request ends before.
-func (p *Payment) expire(i int, after time.Duration) {
-	t := p.transfer(i, p.lines[i].held, true)
-	p.lines[i].expiry = time.AfterFunc(after, func() {
+// expire uses the fixed cost of a line after some time, unless the request ends before.
+func (p *Payment) expire(l *line, after time.Duration) {
+	t := p.transfer(l, l.held, true)
+	l.expiry = time.AfterFunc(after, func() {
 		t.cell.Start = time.Now().Unix()
 		t.run(limiter.Now())
 	})
@@ -72,15 +73,16 @@ func (p *Payment) expire(i int, after time.Duration) {
 // BecomeStream makes the request keep only what it needs to settle the cost. Its limits are a part of the snapshot,
 // which an open stream must not keep alive.
 func (p *Payment) BecomeStream() {
-	r := p.receipt
+	r := p.request
 	r.limits = &Limits{node: r.limits.node, catalog: r.limits.catalog, tiers: r.limits.tiers}
+	r.plan.limits = r.limits
 	if r.record.Method != http.MethodGet || p.Ended() {
 		return
 	}
 	p.state = subscribed
 	for i := range p.lines {
-		if p.lines[i].holdsFixed() {
-			p.expire(i, maxHold)
+		if l := &p.lines[i]; l.holdsFixed() {
+			p.expire(l, maxHold)
 		}
 	}
 }
@@ -104,13 +106,13 @@ func (p *Payment) End(o outcome.Outcome) {
 	if p.Ended() {
 		return
 	}
-	if p.state == subscribed && time.Since(p.receipt.at) >= maxHold {
+	if p.state == subscribed && time.Since(p.request.start) >= maxHold {
 		o.By = outcome.Response
 	}
 	p.state, p.outcome = ended, o
 	for i := range p.lines {
 		if l := &p.lines[i]; l.holdsFixed() {
-			p.settle(i, l.held, o.Charged())
+			p.settle(l, l.held, o.Charged())
 		}
 	}
 }
@@ -130,7 +132,7 @@ func (p *Payment) ReturnMessage() { p.giveBack(func(r role) bool { return r == o
 func (p *Payment) giveBack(to func(role) bool) {
 	for i := range p.lines {
 		if l := &p.lines[i]; l.holdsFixed() && to(l.role) {
-			p.settle(i, 0, false)
+			p.settle(l, 0, false)
 		}
 	}
 }
@@ -140,7 +142,7 @@ func (p *Payment) Close(o meter.Outcome) Bill {
 	p.End(outcome.Outcome{By: outcome.Response})
 	b := Bill{outcome: p.outcome, void: p.state == voided}
 	if p.reading != nil {
-		b.meter, b.measured = p.receipt.route.meter, p.reading.End(o)
+		b.meter, b.measured = p.request.route.meter, p.reading.End(o)
 		p.reading = nil
 		p.receipt.showMeasured(b.measured.Steps)
 		p.settleMeasured(b.measured.Steps-p.settled, b.owesMeasured())
@@ -152,35 +154,34 @@ func (p *Payment) Close(o meter.Outcome) Bill {
 func (p *Payment) settleMeasured(steps int64, owed bool) {
 	p.settled += steps
 	for i := range p.lines {
-		if l := &p.lines[i]; l.metered {
-			p.settle(i, p.receipt.route.meter.stepsUnder(l.payer, steps), owed)
+		if l := &p.lines[i]; l.price.metered {
+			p.settle(l, p.request.route.meter.stepsUnder(l.payer, steps), owed)
 		}
 	}
 }
 
-// settle replaces the hold of line i by a cost, or refunds that. Every hold that has not expired ends here, and the
+// settle replaces the hold of a line by a cost, or refunds that. Every hold that has not expired ends here, and the
 // line forgets it.
-func (p *Payment) settle(i int, cost int64, owed bool) {
-	r := p.receipt
-	l, ch := &p.lines[i], &r.charges[i]
+func (p *Payment) settle(l *line, cost int64, owed bool) {
+	ch := &l.charge
 	expired := l.expiry != nil && !l.expiry.Stop()
 	if expired || (ch.Cost == 0 && cost == 0) {
 		return
 	}
 	now, shown := limiter.Now(), l.held
-	if l.metered {
+	if l.price.metered {
 		shown = cost // see showMeasured
 	}
 	if cost > 0 && !owed && l.role == allowance && p.mayRefund(now, l.limit, cost) {
 		cost = 0
 	}
 	if cost < shown {
-		r.showMore(i, shown)
+		p.receipt.showMore(l, shown)
 	}
 	if l.limit.next == nil || (l.payer == l.limit && cost <= l.held) { // no reserve is concerned
-		r.limiter.Settle(now, ch, cost)
+		p.request.limiter.Settle(now, ch, cost)
 	} else {
-		t := p.transfer(i, cost, owed)
+		t := p.transfer(l, cost, owed)
 		t.run(now)
 	}
 	l.held = 0

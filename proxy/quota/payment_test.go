@@ -177,7 +177,7 @@ func TestAShortLimitHoldsACallOnlyForAPartOfItsWindow(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCustomer(t, "{requests: 5, per: 1m}", "")
 			x := new(exchange)
-			x.Terms = Returnable
+			x.UseTerms(Returnable)
 			c.begin(x, "/")
 			time.Sleep(took)
 			synctest.Wait()

@@ -37,7 +37,7 @@ type retry struct {
 // mayAsk reports whether to ask a limit for a fixed cost, as the admission has done already. To ask for tokens that
 // another node holds takes a recall, for which no request waits, and a retry only once for each limit.
 func (t *transfer) mayAsk(rule *limiter.Rule, key limiter.Key) bool {
-	if free, _ := t.node.Limiter.Unspent(rule, key); free >= t.cost {
+	if free, _ := t.node.Limiter.Unspent(rule, key); free >= t.debt.cost {
 		return true
 	}
 	return t.retry != nil && !t.retry.refused[key] && t.retry.ctx.Err() == nil
@@ -50,17 +50,17 @@ func (t *transfer) postpone(rule *limiter.Rule, limit limiter.Key) bool {
 	if t.postponedAt.IsZero() {
 		t.postponedAt = time.Now()
 	}
-	if unspent < t.cost || time.Since(t.postponedAt) > maxHold {
+	if unspent < t.debt.cost || time.Since(t.postponedAt) > maxHold {
 		return false
 	}
 	q := &t.node.postponed
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.added == nil || len(q.transfers) >= maxPostponed || unspent-q.steps[limit] < t.cost {
+	if q.added == nil || len(q.transfers) >= maxPostponed || unspent-q.steps[limit] < t.debt.cost {
 		return false
 	}
 	q.transfers = append(q.transfers, *t)
-	q.steps[limit] += t.cost
+	q.steps[limit] += t.debt.cost
 	q.added.Send()
 	return true
 }

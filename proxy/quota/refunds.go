@@ -15,12 +15,12 @@ import (
 // mayRefund reports whether so many steps, which are not owed, go back to the allowance l or its reserves, and counts
 // them for the bound.
 func (p *Payment) mayRefund(now limiter.Instant, l *rateLimit, steps int64) bool {
-	r, n := p.receipt, p.receipt.limits.node
+	r, n := p.request, p.request.limits.node
 	rule := l.refundRule()
 	ch := limiter.Charge{Rule: rule, Key: r.tenantKey(rule), Cost: steps}
 	abandoned := p.outcome.By == outcome.Client
 	if abandoned { // a client can cause any number of these, so they have their own count, and raise no alert
-		ch.Key = r.limiter.KeyString(rule, r.tenant, "abandoned")
+		ch.Key = r.limiter.KeyString(rule, r.plan.tenant, "abandoned")
 	}
 	if q, fits := n.chargeAlone(now, ch); fits || q.Unanswered { // in doubt, nobody pays
 		return true
@@ -28,11 +28,11 @@ func (p *Payment) mayRefund(now limiter.Instant, l *rateLimit, steps int64) bool
 	if !abandoned {
 		err := fmt.Errorf(
 			"failed requests of the tenant %s count in its limit %s, because %s were refunded within a day",
-			r.tenant, l.Name, l.Unit.Text(rule.Limit()))
+			r.plan.tenant, l.Name, l.Unit.Text(rule.Limit()))
 		n.unrefunded.Store(&refundTrouble{err, time.Now()})
 	}
 	n.refundWarnings.Warn(n.Log, "a tenant has reached the bound of refunds, so its failed requests count",
-		slog.String(telemetry.KeyTenant, r.tenant), slog.String("limit", l.Name))
+		slog.String(telemetry.KeyTenant, r.plan.tenant), slog.String("limit", l.Name))
 	return false
 }
 

@@ -20,25 +20,26 @@ var errBurst = errors.New(telemetry.BurstRefused)
 
 // reject returns the rejection for the limiter's decision. It is valid as long as the request.
 func (r *Receipt) reject() *reject.Rejection {
-	q, used := &r.Quotas[r.Tightest], r.lines[r.Tightest].payer
+	req, d := r.request, &r.decision
+	q, used := &d.tightest.quota, d.tightest.payer
 	if q.Unanswered {
-		r.rejection = reject.Rejection{Code: reject.QuotaUnknown, Retry: r.RetryAfter}
+		r.rejection = reject.Rejection{Code: reject.QuotaUnknown, Retry: d.retryAfter}
 		return &r.rejection
 	}
-	unit := r.shownUnit()
+	unit := d.shownUnit()
 	r.exceeded = problem.Limit{
-		Name: used.Name, Tenant: r.caller.Tenant, Tier: r.caller.Tier,
-		Limit: r.Limit, Remaining: r.Remaining, RetryAfter: header.Seconds(r.RetryAfter),
+		Name: used.Name, Tenant: req.caller.Tenant, Tier: req.caller.Tier,
+		Limit: d.limit, Remaining: d.remaining, RetryAfter: header.Seconds(d.retryAfter),
 		Unit: unit.Name, Decimals: unit.Decimals,
 	}
 	r.rejection = reject.Rejection{
-		Code: reject.QuotaExceeded, Retry: r.RetryAfter, Limit: &r.exceeded, Detail: r.detail(),
+		Code: reject.QuotaExceeded, Retry: d.retryAfter, Limit: &r.exceeded, Detail: r.detail(),
 	}
 	if q.BurstRefused {
 		r.exceeded.Name += burstSuffix
 		r.rejection.Cause = errBurst
 	}
-	if used.Name == plan.AnonymousName && r.caller.Identity.Authenticated() {
+	if used.Name == plan.AnonymousName && req.caller.Identity.Authenticated() {
 		r.rejection.Detail += " The credential names no tenant, so it has the limit of anonymous callers."
 	}
 	return &r.rejection
@@ -46,24 +47,25 @@ func (r *Receipt) reject() *reject.Rejection {
 
 // detail explains a rejection in words.
 func (r *Receipt) detail() string {
-	line := &r.lines[r.Tightest]
-	used, burst := line.payer, r.Quotas[r.Tightest].BurstRefused
-	wait := "; try again in " + itoa(header.Seconds(r.RetryAfter)) + " s."
+	req, d := r.request, &r.decision
+	line := d.tightest
+	used, burst := line.payer, line.quota.BurstRefused
+	wait := "; try again in " + itoa(header.Seconds(d.retryAfter)) + " s."
 	if used.period.Calendar() && !burst {
-		begins := time.Unix(r.ResetUnixSec, 0).UTC().Format(time.RFC3339)
+		begins := time.Unix(d.resetUnixSec, 0).UTC().Format(time.RFC3339)
 		wait = "; the next " + used.windowText() + " begins at " + begins + "."
 	}
 	if used.isPrepaid() {
-		return "The tenant " + r.tenant + " has too few credits for the limit " + used.Name + "."
+		return "The tenant " + req.plan.tenant + " has too few credits for the limit " + used.Name + "."
 	}
 	amount := used.amountText()
-	if hold := r.charges[r.Tightest].Hold; line.metered && !burst {
-		if r.RetryAfter <= time.Second {
+	if hold := line.charge.Hold; line.price.metered && !burst {
+		if d.retryAfter <= time.Second {
 			wait = ", or holds the rest for requests in flight; try again in 1 s."
 		}
-		if hold.Whole && (r.Remaining > 0 || hold.Tokens > r.Limit) {
+		if hold.Whole && (d.remaining > 0 || hold.Tokens > d.limit) {
 			cost := decimal.String(hold.Tokens, used.Unit.Decimals)
-			left := decimal.String(r.Remaining, used.Unit.Decimals)
+			left := decimal.String(d.remaining, used.Unit.Decimals)
 			return "The request may cost " + cost + " " + used.Unit.Name +
 				", and the limit " + used.Name + " has " + left + " of its " + amount + " left."
 		}
@@ -71,22 +73,22 @@ func (r *Receipt) detail() string {
 	who := "This caller"
 	switch {
 	case line.role == ofMessage || strings.HasPrefix(used.Name, plan.RoutePrefix):
-		of := "the route " + r.route.name
+		of := "the route " + req.route.name
 		if line.role == ofMessage {
-			of = r.route.messageWords
+			of = req.route.messageWords
 		}
 		if burst {
 			return "Requests come faster than the limit of " + of + " allows" + wait
 		}
-		return "The limit of " + of + ", " + amount + r.countedBy(used) + ", is used up" + wait
+		return "The limit of " + of + ", " + amount + req.countedBy(used) + ", is used up" + wait
 	case line.role == ofMaker:
-		who = "The API key " + r.caller.Key.Maker.Key + ", which has made this key and shares its limit with it,"
+		who = "The API key " + req.caller.Key.Maker.Key + ", which has made this key and shares its limit with it,"
 	case used.Name == plan.KeyName:
-		who = "The API key " + r.caller.Key.ID
+		who = "The API key " + req.caller.Key.ID
 	case used.Name == conf.QuotaName:
-		who = "The tenant " + r.tenant
+		who = "The tenant " + req.plan.tenant
 	case used.OfTier != nil || used.Reserve != "":
-		who = "The tenant " + r.tenant
+		who = "The tenant " + req.plan.tenant
 		amount = "limit " + used.Name + " of " + amount
 	}
 	if burst {
@@ -126,13 +128,13 @@ func (l *rateLimit) amountText() string {
 }
 
 // countedBy returns in words whom the route's limit counts together: see routeKey.
-func (r *Receipt) countedBy(l *rateLimit) string {
+func (r *request) countedBy(l *rateLimit) string {
 	switch {
 	case l.By == "route":
 		return " for all callers together"
 	case l.By == "subject" && r.caller.Identity != nil && r.caller.Identity.Subject != "":
 		return " for each user"
-	case l.By == "tenant" && r.tenant != "":
+	case l.By == "tenant" && r.plan.tenant != "":
 		return " for each tenant"
 	case len(valuesOf(r.head, l.By)) > 0:
 		return " for each value of the " + strings.Replace(l.By, ":", " ", 1)

@@ -2,6 +2,7 @@ package quota
 
 import (
 	"strings"
+	"time"
 
 	"sluice/limiter"
 	"sluice/proxy/caller"
@@ -11,32 +12,20 @@ import (
 
 // request has the facts about a request that all steps read.
 type request struct {
-	Plan
+	limits  *Limits
+	plan    Plan // zero until the quotas are listed
 	limiter *limiter.Limiter
 	head    *inbound.Head
 	caller  *caller.Caller
 	record  *telemetry.Record // gets the results
+	start   time.Time
 	now     limiter.Instant
 
 	route      *Route // nil: none is selected yet
 	otherRoute *Route // that of another reading of the request; nil: none
 
-	Terms    Terms
-	Endpoint string // in usage; "": the record's operation
-}
-
-// UseRoute sets the route of the request, and that of another reading of it. Both may be nil.
-func (r *request) UseRoute(rt, other *Route) { r.route, r.otherRoute = rt, other }
-
-// TierName returns the name of the caller's tier, or nil. It outlives the request.
-func (r *request) TierName() *string {
-	if r.tier == nil { // the request has not come as far as the quotas
-		r.tier = r.limits.tiers[r.caller.Tier]
-	}
-	if r.tier == nil {
-		return nil
-	}
-	return &r.tier.Name
+	terms    Terms
+	endpoint string // in usage; "": the record's operation
 }
 
 // hasQuotas reports whether quotas apply to the request. A preflight costs nothing.
@@ -49,7 +38,7 @@ func (r *request) resultIfOver() string {
 	for _, b := range r.limits.Bypasses {
 		forTenant := b.Tenant == "" || b.Tenant == r.caller.Tenant
 		forRoute := b.Route == "" || (r.route != nil && b.Route == r.route.name)
-		if forTenant && forRoute && r.at.Before(b.Until) {
+		if forTenant && forRoute && r.start.Before(b.Until) {
 			return telemetry.LimitBypass
 		}
 	}
@@ -57,6 +46,20 @@ func (r *request) resultIfOver() string {
 		return telemetry.LimitShadow
 	}
 	return telemetry.LimitRefuse
+}
+
+func (r *request) recordResult(limit string, metrics *telemetry.LimitMetrics, result, zone string) {
+	r.record.Limit = limit
+	r.record.LimitResult, r.record.Zone = result, zone
+	metrics.Decided(result, zone)
+}
+
+// makerOf returns the id of the key that has made the caller's key if l has its limit, or else "".
+func (r *request) makerOf(l *line) string {
+	if l.role != ofMaker {
+		return ""
+	}
+	return r.caller.Key.Maker.Key
 }
 
 // chargedTenant returns the tenant for whose quota and usage the request counts, or "". Any namespace can write a rule
@@ -69,7 +72,7 @@ func (r *request) chargedTenant() string {
 }
 
 func (r *request) tenantKey(rule *limiter.Rule) limiter.Key {
-	return r.limiter.KeyString(rule, r.tenant)
+	return r.limiter.KeyString(rule, r.plan.tenant)
 }
 
 func (r *request) addressKey(rule *limiter.Rule) limiter.Key {
@@ -105,15 +108,15 @@ func (r *request) routeKey(rule *limiter.Rule, by string) limiter.Key {
 		return r.limiter.KeyString(rule, r.caller.Key.Maker.Issuer, r.caller.Key.Maker.Subject)
 	case by == "subject" && r.caller.Identity != nil && r.caller.Identity.Subject != "":
 		return r.limiter.KeyString(rule, r.caller.Identity.Issuer, r.caller.Identity.GlobalSubject())
-	case by == "tenant" && r.tenant != "":
+	case by == "tenant" && r.plan.tenant != "":
 		if count := r.selfServiceCount(); count != "" {
-			return r.limiter.KeyString(rule, r.tenant, count)
+			return r.limiter.KeyString(rule, r.plan.tenant, count)
 		}
 		return r.tenantKey(rule)
-	case by == "subject" && r.tenant != "" && !r.caller.Identity.Anonymous(), // a visitor chooses the domain
-		strings.Contains(by, ":") && r.tenant != "":
+	case by == "subject" && r.plan.tenant != "" && !r.caller.Identity.Anonymous(), // a visitor chooses the domain
+		strings.Contains(by, ":") && r.plan.tenant != "":
 		client := r.client()
-		return r.limiter.KeyValue(rule, r.tenant, "", string(client[:])) // the key of a value has only two parts
+		return r.limiter.KeyValue(rule, r.plan.tenant, "", string(client[:])) // the key of a value has only two parts
 	}
 	return r.addressKey(rule)
 }

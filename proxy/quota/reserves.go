@@ -23,15 +23,6 @@ func (l *rateLimit) after(route string) *rateLimit {
 	return l
 }
 
-// decider is a way to ask the limiter. It reports whether there is a decision.
-type decider func(*limiter.Limiter, limiter.Instant, []limiter.Charge, *limiter.Decision) bool
-
-// charge is the decider that takes tokens.
-func charge(l *limiter.Limiter, now limiter.Instant, charges []limiter.Charge, d *limiter.Decision) bool {
-	l.Decide(now, charges, d)
-	return true
-}
-
 // turn is the progress of one line along a limit and its reserves.
 type turn struct {
 	soonest *rateLimit    // of those that have rejected, the one with the shortest wait
@@ -42,54 +33,56 @@ type turn struct {
 // maxRaces is how often a decision is repeated because the tokens that it lacked have come back meanwhile.
 const maxRaces = 2
 
-// decide asks the limiter about the lines, and again with the next reserve of each limit that is used up. It reports
-// whether d has a decision.
-func (t *transaction) decide(ask decider, d *limiter.Decision) bool {
+// decide asks the limiter about the lines, and again with the next reserve of each limit that is used up.
+func (t *transaction) decide(op operation) decision {
 	inTurns := false
 	for i := range t.lines {
-		if l := t.lines[i].limit; l.next != nil || l.Corrected != 0 || l.closed {
-			t.turnTo(i, l)
+		if l := &t.lines[i]; l.limit.next != nil || l.limit.Corrected != 0 || l.limit.closed {
+			t.turnTo(l, l.limit)
 			inTurns = true
 		}
 	}
+	if !inTurns {
+		return t.ask(op)
+	}
 	var turns [limiter.MaxCharges]turn
-	for races := 0; ask(t.limiter, t.now, t.charges, d); {
-		if d.Admitted || !inTurns {
-			return true
+	for races := 0; ; {
+		d := t.ask(op)
+		if d.admitted || d.lines == nil {
+			return d
 		}
 		turned, waits := false, false
 		for i := range t.lines {
-			if d.Quotas[i].Wait > 0 {
+			if l := &t.lines[i]; l.quota.Wait > 0 {
 				waits = true
-				turned = t.nextTurn(i, &turns[i], &d.Quotas[i]) || turned
+				turned = t.nextTurn(l, &turns[i]) || turned
 			}
 		}
 		if !waits && races < maxRaces {
 			races++
 		} else if !turned {
-			return true
+			return d
 		}
 	}
-	return false
 }
 
-// turnTo gives line i a payer. Only the last reserve may be in shadow mode, so that the others pass the charge on as
+// turnTo gives a line a payer. Only the last reserve may be in shadow mode, so that the others pass the charge on as
 // they do when they are enforced.
-func (t *transaction) turnTo(i int, payer *rateLimit) {
-	l, ch := &t.lines[i], &t.charges[i]
+func (t *transaction) turnTo(l *line, payer *rateLimit) {
+	ch := &l.charge
 	l.payer = payer
-	ch.Rule = payer.rule.In(t.now)
-	ch.Key = t.tenantKey(ch.Rule)
-	ch.Shadow = l.shadow && payer.after(t.route.name) == nil
-	ch.Cost = l.tokens
-	if payer.closed && l.tokens > 0 {
-		ch.Cost = max(l.tokens, ch.Rule.Limit()+1)
+	ch.Rule = payer.rule.In(t.request.now)
+	ch.Key = t.request.tenantKey(ch.Rule)
+	ch.Shadow = l.shadow && payer.after(t.request.route.name) == nil
+	ch.Cost = l.price.tokens
+	if payer.closed && l.price.tokens > 0 {
+		ch.Cost = max(l.price.tokens, ch.Rule.Limit()+1)
 	}
 }
 
-// nextTurn changes line i, which did not fit into q, and reports whether that calls for another decision.
-func (t *transaction) nextTurn(i int, turn *turn, q *limiter.Quota) bool {
-	l, ch := &t.lines[i], &t.charges[i]
+// nextTurn changes a line that did not fit, and reports whether that calls for another decision.
+func (t *transaction) nextTurn(l *line, turn *turn) bool {
+	ch, q := &l.charge, &l.quota
 	if turn.ended || ch.Shadow {
 		return false
 	}
@@ -103,13 +96,13 @@ func (t *transaction) nextTurn(i int, turn *turn, q *limiter.Quota) bool {
 	if turn.soonest == nil || q.Wait < turn.wait {
 		turn.soonest, turn.wait = l.payer, q.Wait
 	}
-	next := l.payer.after(t.route.name)
+	next := l.payer.after(t.request.route.name)
 	if next == nil { // all are used up, so the rejection is that of the one that has room again first
 		next, turn.ended = turn.soonest, true
 	}
 	if next == l.payer {
 		return false
 	}
-	t.turnTo(i, next)
+	t.turnTo(l, next)
 	return true
 }

@@ -27,20 +27,20 @@ func (m *SocketMeter) EndMessage() (spent bool) {
 		p.settleMeasured(steps, true)
 	}
 	for i := range p.lines {
-		if l := &p.lines[i]; steps > 0 && l.metered && !l.shadow && p.isSpent(i) {
+		if l := &p.lines[i]; steps > 0 && l.price.metered && !l.shadow && p.isSpent(l) {
 			return true
 		}
 	}
 	return false
 }
 
-// isSpent reports whether the limit of line i and its reserves have nothing left.
-func (p *Payment) isSpent(i int) bool {
-	r, node := p.receipt, p.receipt.limits.node
-	hasRoom := node.hasRoom(r.charges[i].Rule, r.charges[i].Key)
-	for l := p.lines[i].limit; l != nil && !hasRoom; l = l.after(r.route.name) {
+// isSpent reports whether the limit of a line and its reserves have nothing left.
+func (p *Payment) isSpent(line *line) bool {
+	r, node := p.request, p.request.limits.node
+	hasRoom := node.hasRoom(line.charge.Rule, line.charge.Key)
+	for l := line.limit; l != nil && !hasRoom; l = l.after(r.route.name) {
 		rule := l.rule.In(r.now)
-		hasRoom = l != p.lines[i].payer && !l.closed && node.hasRoom(rule, r.tenantKey(rule))
+		hasRoom = l != line.payer && !l.closed && node.hasRoom(rule, r.tenantKey(rule))
 	}
 	return !hasRoom
 }

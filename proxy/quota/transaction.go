@@ -10,24 +10,27 @@ import (
 	"sluice/tenant/plan"
 )
 
-// transaction lists what a request takes from each of its limits. The slices grow to the most lines that a request has
-// had, mostly one or two, because every open stream keeps them.
+// transaction lists what a request takes from each of its limits. The slice grows to the most lines that a request has
+// had, mostly one or two, because every open stream keeps it.
 type transaction struct {
-	*request
+	request *request
 	lines   []line
-	charges []limiter.Charge // each line as the limiter takes it
-	listed  bool             // the lines are those of the quotas, even if there are none
+	listed  bool // the lines are those of the quotas, even if there are none
 }
 
 // line is the part of a transaction that concerns one limit.
 type line struct {
-	price
+	price  price
 	limit  *rateLimit
 	role   role
 	shadow bool
 
 	payer       *rateLimit    // limit, or the reserve that is charged in its place
 	renewsAfter time.Duration // of limit, if that is used up
+
+	charge      limiter.Charge // at payer
+	quota       limiter.Quota  // of payer, after the last decision
+	wouldReject bool           // the charge is in shadow mode, and did not fit
 
 	held   int64       // tokens that an open payment holds at payer
 	expiry *time.Timer // settles a fixed cost unless it is stopped; nil: the hold lasts until the end
@@ -52,7 +55,7 @@ func (l *rateLimit) roleForTenant() role {
 }
 
 func (t *transaction) clear() {
-	*t = transaction{request: t.request, lines: t.lines[:0], charges: t.charges[:0]}
+	*t = transaction{request: t.request, lines: t.lines[:0]}
 }
 
 // list adds a line for every quota that applies to the request, unless they are there.
@@ -61,24 +64,25 @@ func (t *transaction) list() {
 		return
 	}
 	t.listed = true
-	t.Plan = t.limits.PlanOf(t.caller.Tenant, t.caller.Tier, t.at)
-	cost := t.route.cost
+	req := t.request
+	req.plan = req.limits.PlanOf(req.caller.Tenant, req.caller.Tier, req.start)
+	cost := req.route.cost
 	switch {
-	case t.tier != nil && t.chargedTenant() != "":
+	case req.plan.tier != nil && req.chargedTenant() != "":
 		t.addTier()
 	case cost.tokens == 0: // the route is free: no quota applies, and none is shown
-	case t.limits.anonymous != nil:
-		t.add(t.limits.anonymous, cost, protection, t.anonymousKey)
+	case req.limits.anonymous != nil:
+		t.add(req.limits.anonymous, cost, protection, req.anonymousKey)
 	}
-	t.addMessage(t.route)
-	if l := t.limitOn(t.route.limit); l != nil && !t.route.unlimited {
+	t.addMessage(req.route)
+	if l := req.plan.limitOn(req.route.limit); l != nil && !req.route.unlimited {
 		role := protection
-		if l.By == plan.ByTenant && t.tenant != "" && !t.route.selfService {
+		if l.By == plan.ByTenant && req.plan.tenant != "" && !req.route.selfService {
 			role = l.roleForTenant()
 		}
-		t.addByRoute(l, t.route.limitCost, role)
+		t.addByRoute(l, req.route.limitCost, role)
 	}
-	if key := t.caller.Key; key != nil && cost.tokens > 0 {
+	if key := req.caller.Key; key != nil && cost.tokens > 0 {
 		t.addKey(key.Maker.Key, ofMaker) // so that a key cannot multiply its limit by making more
 		t.addKey(key.ID, protection)
 	}
@@ -86,30 +90,35 @@ func (t *transaction) list() {
 
 // addTier adds each limit of the tenant's tier that applies to the request.
 func (t *transaction) addTier() {
-	for _, l := range t.tierLimits() {
+	req := t.request
+	for _, l := range req.plan.tierLimits() {
 		// A service may read the request as one of the other route.
-		onRoute := l.OfTier.Covers(t.route.name) || (t.otherRoute != nil && l.OfTier.Covers(t.otherRoute.name))
-		if cost := t.route.priceUnder(l.OfTier); onRoute && cost.tokens > 0 {
-			t.add(l, cost, l.roleForTenant(), t.tenantKey)
+		onRoute := l.OfTier.Covers(req.route.name) || (req.otherRoute != nil && l.OfTier.Covers(req.otherRoute.name))
+		if cost := req.route.priceUnder(l.OfTier); onRoute && cost.tokens > 0 {
+			t.add(l, cost, l.roleForTenant(), req.tenantKey)
 		}
 	}
 }
 
 // addKey adds the limit of an API key, if it has one. Only the longest plan leaves no room for those of two keys.
 func (t *transaction) addKey(id string, role role) {
+	req := t.request
 	if id == "" || len(t.lines) == limiter.MaxCharges {
 		return
 	}
-	if l, limited := t.limits.Keys.Get(id); limited {
-		key := func(r *limiter.Rule) limiter.Key { return t.limiter.KeyString(r, id) }
-		t.add(t.limitOfKey(l), t.route.cost, role, key)
+	if l, limited := req.limits.Keys.Get(id); limited {
+		key := func(r *limiter.Rule) limiter.Key { return req.limiter.KeyString(r, id) }
+		t.add(req.plan.limitOfKey(l), req.route.cost, role, key)
 	}
 }
 
 func (t *transaction) add(l *rateLimit, cost price, role role, key func(*limiter.Rule) limiter.Key) {
-	rule, shadow := l.rule.In(t.now), t.resultIfOver() != telemetry.LimitRefuse
-	t.lines = append(t.lines, line{price: cost, limit: l, role: role, shadow: shadow, payer: l})
-	t.charges = append(t.charges, limiter.Charge{Rule: rule, Key: key(rule), Cost: cost.tokens, Shadow: shadow})
+	req := t.request
+	rule, shadow := l.rule.In(req.now), req.resultIfOver() != telemetry.LimitRefuse
+	t.lines = append(t.lines, line{
+		price: cost, limit: l, role: role, shadow: shadow, payer: l,
+		charge: limiter.Charge{Rule: rule, Key: key(rule), Cost: cost.tokens, Shadow: shadow},
+	})
 }
 
 // minHeldWindow is the shortest window of a limit that holds a cost although it is no allowance. Held tokens come back
@@ -119,19 +128,21 @@ const minHeldWindow, heldParts = time.Minute, 60
 // addHolds makes the lines whose cost is not final hold it, because a use cannot be taken back from the limiter. A
 // measured cost holds an estimate, or the least while there is no reading.
 func (t *transaction) addHolds(reading *meter.Reading) {
+	req := t.request
 	for i := range t.lines {
-		l, ch := &t.lines[i], &t.charges[i]
-		mayReturn := l.role == allowance || (t.Terms == Returnable && ch.Rule.Window() >= minHeldWindow)
+		l := &t.lines[i]
+		ch := &l.charge
+		mayReturn := l.role == allowance || (req.terms == Returnable && ch.Rule.Window() >= minHeldWindow)
 		switch {
-		case l.metered && reading == nil:
-			ch.Hold = limiter.NewHold(l.tokens, false)
-		case l.metered && reading.Free(): // it needs no tokens, so a spent budget admits it
-			l.tokens, ch.Cost = 0, 0
+		case l.price.metered && reading == nil:
+			ch.Hold = limiter.NewHold(l.price.tokens, false)
+		case l.price.metered && reading.Free(): // it needs no tokens, so a spent budget admits it
+			l.price.tokens, ch.Cost = 0, 0
 			ch.Hold = limiter.NewHold(0, false)
-		case l.metered:
-			steps, whole := reading.Hold(ch.Rule.Limit() / t.route.meter.stepsUnder(l.limit, 1))
-			ch.Hold = limiter.NewHold(t.route.meter.stepsUnder(l.limit, steps), whole)
-		case mayReturn && l.tokens > 0:
+		case l.price.metered:
+			steps, whole := reading.Hold(ch.Rule.Limit() / req.route.meter.stepsUnder(l.limit, 1))
+			ch.Hold = limiter.NewHold(req.route.meter.stepsUnder(l.limit, steps), whole)
+		case mayReturn && l.price.tokens > 0:
 			ch.Hold = limiter.NewHold(0, false)
 		}
 	}

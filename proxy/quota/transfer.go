@@ -10,7 +10,7 @@ import (
 
 // transfer carries out the split of a debt. It does not refer to its request, which it may outlast.
 type transfer struct {
-	debt
+	debt  debt
 	hold  limiter.Charge // at holder
 	fixed bool           // the cost equals its hold, and one limit or reserve pays all of it
 	owed  bool           // false: the request has failed, and counts only because of the bound of refunds
@@ -24,20 +24,20 @@ type transfer struct {
 	retry       *retry    // nil: its request runs it
 }
 
-// transfer returns the transfer of a cost for line i.
-func (p *Payment) transfer(i int, cost int64, owed bool) transfer {
-	r, l := p.receipt, &p.lines[i]
+// transfer returns the transfer of a cost for a line.
+func (p *Payment) transfer(l *line, cost int64, owed bool) transfer {
+	r := p.request
 	return transfer{
 		debt: debt{cost: cost, limit: l.limit, route: r.route.name, holder: l.payer, held: l.held},
-		hold: r.charges[i], fixed: !l.metered, owed: owed,
-		node: r.limits.node, tenant: r.tenant, tier: r.caller.Tier, admitted: r.now, cell: r.usageCell(""),
+		hold: l.charge, fixed: !l.price.metered, owed: owed,
+		node: r.limits.node, tenant: r.plan.tenant, tier: r.caller.Tier, admitted: r.now, cell: r.usageCell(""),
 	}
 }
 
 // run moves the tokens and counts them for the invoice, or postpones that.
 func (t *transfer) run(now limiter.Instant) {
 	take := func(l *rateLimit, wanted int64) (int64, supply) { return t.take(now, l, wanted) }
-	t.split(take, func(l *rateLimit, steps int64, from source) {
+	t.debt.split(take, func(l *rateLimit, steps int64, from source) {
 		switch from {
 		case fromHold:
 			t.node.Limiter.Settle(now, &t.hold, steps)
@@ -77,7 +77,7 @@ func (t *transfer) take(now limiter.Instant, l *rateLimit, wanted int64) (steps 
 		}
 		steps += q.Held
 	}
-	if t.fixed && steps == 0 && l.after(t.route) != nil && t.postpone(rule, key) {
+	if t.fixed && steps == 0 && l.after(t.debt.route) != nil && t.postpone(rule, key) {
 		left = awaited
 	}
 	return steps, left
@@ -100,7 +100,7 @@ func (t *transfer) count(now limiter.Instant, l *rateLimit, steps int64) {
 			return // nobody is billed for a failure, not even beyond the bound of refunds
 		}
 		// Nor is anybody billed for tokens that a crash has taken from the limit or from a credit.
-		for before := t.limit; before != l && steps > 0; before = before.after(t.route) {
+		for before := t.debt.limit; before != l && steps > 0; before = before.after(t.debt.route) {
 			rule, key := t.bucket(before)
 			steps -= t.node.Limiter.Waive(now, rule, key, steps)
 		}

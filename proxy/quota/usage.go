@@ -26,24 +26,24 @@ func (b *Bill) owesMeasured() bool {
 
 // Book writes the bill of a finished request into its record, and counts its usage.
 func (a *Admission) Book(b Bill) {
-	rec := a.record
+	req, rec := &a.request, a.request.record
 	if b.void {
 		rec.Cost = 0
 		return
 	}
-	if a.Receipt.listed && rec.LimitResult != "" {
-		rec.Cost = a.route.cost.tokens
+	if a.transaction.listed && rec.LimitResult != "" {
+		rec.Cost = req.route.cost.tokens
 	}
 	if b.meter != nil {
 		rec.Amount, rec.Unit = b.measured.Amount, b.meter.unit.Name
 		rec.Estimated = b.measured.Estimated
-		if a.route.cost.metered {
+		if req.route.cost.metered {
 			rec.Cost = b.measured.Steps
 		}
-		a.warnOf(&b.measured)
+		req.warnOf(&b.measured)
 	}
-	if a.limits.node.Usage != nil && a.route != nil && !a.route.unbilled {
-		a.countUsage(&b)
+	if req.limits.node.Usage != nil && req.route != nil && !req.route.unbilled {
+		req.countUsage(&b)
 	}
 }
 
@@ -134,12 +134,12 @@ func (r *request) usageCell(unit string) usage.Cell {
 	rec := r.record
 	duration := rec.Duration
 	if duration == 0 {
-		duration = time.Since(r.at)
+		duration = time.Since(r.start)
 	}
 	return usage.Cell{
 		Names: usage.Names{
 			Tenant: r.chargedTenant(), Key: rec.KeyID, Route: r.route.name,
-			Endpoint: cmp.Or(r.Endpoint, rec.Operation, r.route.path), Unit: unit,
+			Endpoint: cmp.Or(r.endpoint, rec.Operation, r.route.path), Unit: unit,
 		},
 		Start: (rec.Time.UnixNano() + int64(duration)) / 1e9,
 	}

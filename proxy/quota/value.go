@@ -70,17 +70,19 @@ func plainValue(value string) string {
 
 // addByRoute adds a limit of the route or of its kind of message. A request with two values counts under both.
 func (t *transaction) addByRoute(l *rateLimit, cost price, role role) {
+	req := t.request
 	var values []string
 	if strings.Contains(l.By, ":") {
-		values = valuesOf(t.head, l.By)
+		values = valuesOf(req.head, l.By)
 	}
 	const others = 2 // lines that may follow: the limits of the route and of an API key
 	hasRoom := len(values) == 1 || len(t.lines)+len(values)+others <= limiter.MaxCharges
 	if len(values) == 0 || len(values) > maxValues || !hasRoom {
-		t.add(l, cost, role, func(r *limiter.Rule) limiter.Key { return t.routeKey(r, l.By) })
+		t.add(l, cost, role, func(r *limiter.Rule) limiter.Key { return req.routeKey(r, l.By) })
 		return
 	}
 	for _, value := range values {
-		t.add(l, cost, role, func(r *limiter.Rule) limiter.Key { return t.limiter.KeyValue(r, t.tenant, value) })
+		key := func(r *limiter.Rule) limiter.Key { return req.limiter.KeyValue(r, req.plan.tenant, value) }
+		t.add(l, cost, role, key)
 	}
 }
