@@ -38,6 +38,7 @@ func validate(d *Document, dec *decoder) {
 	v.addressLists()
 	v.fallThrough()
 	v.lostProtection()
+	v.uploadsInQueues()
 	v.unreachable()
 	v.tests()
 }

@@ -1,7 +1,36 @@
 package conf
 
+import "slices"
+
 func (v *validator) capacity(path string, c *Capacity) {
 	if c != nil && c.Requests > 0 && c.PerReplica > 0 {
 		v.errorf(path+".per_replica", "keep one of them", "requests and per_replica are both given")
+	}
+}
+
+// maxOrdinaryBody is the largest body that is not taken for an upload. By default, the firewall reads as much before a
+// request takes a slot.
+const maxOrdinaryBody = 1 << 20
+
+// IsForUploads reports whether the route's max_body invites large bodies, which reach the service at the client's pace.
+// A message to an MCP server is read whole first.
+func (r *Route) IsForUploads() bool { return r.MaxBody > maxOrdinaryBody && r.MCP == nil }
+
+// uploadsInQueues warns once for each route whose uploads hold slots of a service's capacity.
+func (v *validator) uploadsInQueues() {
+	isUnlimited := func(service string) bool { return v.doc.Services[service].Capacity == nil }
+	for i := range v.doc.Routes {
+		rt := &v.doc.Routes[i]
+		if !rt.IsForUploads() {
+			continue
+		}
+		limited := slices.DeleteFunc(rt.Services(), isUnlimited)
+		if len(limited) == 0 {
+			continue
+		}
+		v.advisef(indexPath("routes", i)+".max_body",
+			"send uploads to a second service with the same upstreams and no capacity",
+			"slow uploads on the route %s can hold all slots of the service %s, so that other requests wait",
+			rt.Name, slices.Min(limited))
 	}
 }

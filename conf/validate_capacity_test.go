@@ -25,3 +25,34 @@ func TestACapacityIsFixedOrPerReplica(t *testing.T) {
 		}
 	}
 }
+
+func TestUploadsToAServiceWithACapacityGetAdvice(t *testing.T) {
+	const head = `
+auth: {issuers: [{issuer: "https://id.example/", audience: api}]}
+services:
+  queued: {upstreams: ["http://a"], capacity: 40}
+  free: {upstreams: ["http://a"]}
+routes:
+  - {path: /*, service: queued}
+`
+	for route, want := range map[string]int{
+		"service: queued":                 0,
+		"service: queued, max_body: 1MiB": 0,
+		"service: queued, max_body: 2MiB": 1,
+		"service: free, max_body: 2MiB":   0,
+
+		"service: queued, max_body: 2MiB, mcp: {}":                                      0,
+		"service: free, max_body: 2MiB, service_for: {tenants: {a: queued, b: queued}}": 1,
+	} {
+		_, problems := Parse("f", []byte(head+"  - {path: /upload/*, "+route+"}\n"), nil)
+		got := 0
+		for _, p := range problems {
+			if p.Advisory && p.Path == "routes[1].max_body" && strings.Contains(p.Message, "service queued") {
+				got++
+			}
+		}
+		if got != want || problems.Err() != nil {
+			t.Errorf("%s: got %v, want %d warnings about uploads", route, problems, want)
+		}
+	}
+}

@@ -24,14 +24,14 @@ type codec struct {
 func (c *codec) request(r *telemetry.Record, j *Request) {
 	d := &j.Decision
 	c.texts(maxText, &r.RequestID, &r.ServiceID, &r.Method, &r.Host, &r.Path, &r.UserAgent, &r.Tenant, &r.Subject,
-		&r.Error)
+		&r.Error, &j.Neighbour.Name)
 	c.texts(uncut, &r.ProxyMismatch.Header, &r.Protocol, &r.TLS, &r.Route, &r.Operation)
 	c.texts(uncut, &r.Service, &r.Upstream, &r.Address, &r.Origin, &r.Outcome)
 	c.texts(uncut, &r.TenantSource, &r.Tier, &r.Auth, &r.KeyID)
 	c.texts(uncut, &r.Limit, &r.LimitKey, &r.LimitResult, &r.Zone, &r.EndedBy, &r.Unit)
 	c.texts(uncut, &j.ServiceReason, &j.UnknownTier, &d.Authorizer, (*string)(&d.Verdict))
 	c.texts(uncut, &j.TierSource, &j.OverruledTier, &j.Client)
-	numbers(c, &r.Attempts, &r.Status, &d.Status)
+	numbers(c, &r.Attempts, &r.Status, &d.Status, &j.Neighbour.Slots, &j.Neighbour.Capacity)
 	numbers(c, &r.Duration, &r.Wait, &r.Overhead, &j.Queued, &d.Took)
 	numbers(c, &r.BytesIn, &r.BytesOut, &r.Remaining, &r.Cost)
 	numbers(c, &r.Decimals, (*uint8)(&r.ProxyMismatch.Kind))

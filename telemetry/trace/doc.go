@@ -67,6 +67,13 @@ type Try struct {
 	Kind     string // of Error, one of a few words
 }
 
+// Neighbour is the caller that held the most slots of a service when a request joined its queue. It may be another
+// tenant, so only the admin API may show it.
+type Neighbour struct {
+	Name            string // a tenant or an address; "": it is not known
+	Slots, Capacity int    // on this node
+}
+
 // Request is the trace of a request, with what its record does not contain. It and its slices belong to the
 // request.
 type Request struct {
@@ -76,6 +83,7 @@ type Request struct {
 	Scheme        string          // of the client's request; only for spans
 	SentPath      string          // that the service got, without the prefix of its URL; only for spans
 	Queued        time.Duration   // waiting for a place at the service, before the first try
+	Neighbour     Neighbour       // only for Memory
 	Stages        []string        // names of all stages in their order; they do not change
 	ServiceReason string          // why the service was chosen, if the route has several; does not change
 	TierSource    string          // operator, token or default; does not change

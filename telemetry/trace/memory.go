@@ -90,9 +90,13 @@ func (m *Memory) Add(r *telemetry.Record, j *Request) {
 	}
 }
 
-// unremarkable reports whether a request succeeded at the first try and the firewall found nothing.
+// noticeableWait is the time in a service's queue about which a customer may ask.
+const noticeableWait = 100 * time.Millisecond
+
+// unremarkable reports whether a request succeeded promptly at the first try, and the firewall found nothing.
 func unremarkable(r *telemetry.Record, j *Request) bool {
-	return r.Status < 400 && r.Error == "" && r.WAF == nil && r.WAFResponse == nil && len(j.Tries) < 2
+	prompt := len(j.Tries) < 2 && j.Queued < noticeableWait
+	return prompt && r.Status < 400 && r.Error == "" && r.WAF == nil && r.WAFResponse == nil
 }
 
 // cloneWAF copies the firewall's findings, which refer to texts of the request.

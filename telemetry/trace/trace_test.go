@@ -124,6 +124,7 @@ func TestMemoryIsNotFloodedByUnremarkableRequests(t *testing.T) {
 	refused := record("refused")
 	refused.Status = 429
 	m.Add(refused, &Request{})
+	m.Add(record("queued"), &Request{Queued: time.Second})
 	for i := range 40 * shards * slots {
 		r := record(fmt.Sprint("later-", i))
 		r.Time = r.Time.Add(minRetention - 1)
@@ -131,6 +132,9 @@ func TestMemoryIsNotFloodedByUnremarkableRequests(t *testing.T) {
 	}
 	if _, _, ok := m.Find("refused"); !ok {
 		t.Error("the one that was refused is forgotten")
+	}
+	if _, _, ok := m.Find("queued"); !ok {
+		t.Error("the one that waited in a queue is forgotten")
 	}
 }
 
