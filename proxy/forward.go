@@ -52,8 +52,8 @@ func (req *request) relay() {
 	if err == nil {
 		err = req.rewrite.Response(in, b, (*response.Fields)(&req.response))
 	}
-	if err == nil && req.mcp != nil {
-		err = req.mcp.Response(in.Status, in.Header, b, x.Endpoint())
+	if err == nil {
+		err = req.protocol.Response(in.Status, in.Header, b, x.Endpoint())
 	}
 	x.Transfer += b.Waited()
 	if err != nil {
@@ -78,7 +78,7 @@ func (req *request) relay() {
 		defer s.Close(&req.record, in.Status)
 		req.leaveSnapshot()
 	}
-	if kind == body.Events && req.mcp != nil && req.mcp.Listens() {
+	if kind == body.Events && req.protocol.Listens() {
 		in.AllowSilence()
 	}
 	req.endResponse(x.SendBody(b, s, req.inspection))
@@ -124,7 +124,7 @@ func (req *request) withhold(err error) *reject.Rejection {
 // admission returns the record by which an open stream is reviewed.
 func (req *request) admission() *stream.Admission {
 	proof := req.caller.Proof()
-	if req.mcp != nil && req.mcp.IsCall() {
+	if req.protocol.IsCall() {
 		proof.OutliveToken()
 	}
 	return &stream.Admission{

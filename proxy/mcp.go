@@ -32,25 +32,28 @@ func (req *request) guardMCP() *reject.Rejection {
 	if req.route.mcp == nil || req.service() == nil {
 		return nil
 	}
-	req.beginMCP(req.route.mcp)
-	counted, rej := req.mcp.Admit()
+	x := req.beginMCP(req.route.mcp)
+	counted, rej := x.Admit()
 	if counted != nil {
 		req.useQuota(counted)
 	}
 	if rej != nil {
 		return rej
 	}
-	if endpoint, inSession := req.mcp.Endpoint(); inSession && !req.exchange.Pin(endpoint) {
+	if endpoint, inSession := x.Endpoint(); inSession && !req.exchange.Pin(endpoint) {
 		return mcp.EndpointGone
 	}
 	return nil
 }
 
-func (req *request) beginMCP(guard *mcp.Guard) {
-	req.mcp = guard.Begin(mcp.Request{
+// beginMCP makes MCP the protocol of the request.
+func (req *request) beginMCP(guard *mcp.Guard) *mcp.Exchange {
+	x := guard.Begin(mcp.Request{
 		Head: &req.head, Body: &req.body, Caller: &req.caller.Caller,
 		Quota: &req.quota, Payment: &req.payment, Record: &req.record, ResponseHeader: req.response.Header(),
 	})
+	req.protocol = x
+	return x
 }
 
 // mcpGuard returns the guard of the route or, until the caller has selected that, of the best candidate; or nil.
@@ -66,14 +69,15 @@ func (req *request) mcpGuard() *mcp.Guard {
 
 // forMCPClient returns a rejection as the client of an MCP server needs it, and unchanged for all others.
 func (req *request) forMCPClient(rej *reject.Rejection, about reject.Request) *reject.Rejection {
-	if req.mcp == nil {
+	x, begun := req.protocol.(*mcp.Exchange)
+	if !begun {
 		guard := req.mcpGuard()
 		if guard == nil {
 			return rej
 		}
-		req.beginMCP(guard)
+		x = req.beginMCP(guard)
 	}
-	return req.mcp.Translate(rej, about.ExplanationURL)
+	return x.Translate(rej, about.ExplanationURL)
 }
 
 // mayHaveWrongHost reports whether an MCP server has responded as the official ones do to a public Host: that of Python

@@ -4,7 +4,6 @@ import (
 	"io"
 	"net/http"
 
-	"sluice/proxy/body"
 	"sluice/proxy/meter"
 	"sluice/proxy/outcome"
 	"sluice/proxy/reject"
@@ -27,11 +26,7 @@ func (req *request) endBy(cause outcome.Cause) {
 	case o.By == outcome.Client && cause.IsServices():
 		req.record.Outcome = telemetry.OutcomeCancelled
 	}
-	if req.mcp != nil {
-		req.mcp.End(o)
-	} else {
-		req.payment.End(o)
-	}
+	req.protocol.End(o)
 }
 
 // blame looks behind the apparent cause. A service fails when its client's time is up, and the gateway's own stop looks
@@ -80,21 +75,12 @@ func (req *request) causeOf(code *reject.Code) outcome.Cause {
 }
 
 // watchResponse looks at the head of the service's response. It returns the writer for a copy of the body, or nil.
-func (req *request) watchResponse() (tap io.Writer) {
+func (req *request) watchResponse() io.Writer {
 	in := &req.exchange.In
 	if in.Status >= http.StatusInternalServerError {
 		req.endBy(outcome.Failure)
 	}
-	tap = req.payment.MeterResponse(in.Status, in.Header)
-	if req.mcp != nil {
-		return req.mcp.Watch(in.Status, in.Header)
-	}
-	if body.StreamOf(in.Header) == body.NoStream {
-		return tap
-	}
-	req.stream.Begin(in.Header, &req.body, tap)
-	req.checkCallStatus()
-	return &req.stream
+	return req.protocol.Watch(in.Status, in.Header)
 }
 
 // checkCallStatus ends a call of gRPC or Connect whose status stands for 5xx.
@@ -108,31 +94,24 @@ func (req *request) checkCallStatus() {
 
 // endResponse is endBy for a response whose body has passed, or was broken off.
 func (req *request) endResponse(cause outcome.Cause) {
-	req.endBody()
+	req.protocol.EndBody()
 	if req.exchange.IsStream && !req.payment.Ended() {
 		req.checkCallStatus()
 	}
 	req.endBy(cause)
-	if req.mcp == nil || req.exchange.GaveUp() {
+	if req.exchange.GaveUp() {
 		return
 	}
-	if event := req.mcp.LastEvent(); event != nil {
+	if event := req.protocol.LastEvent(); event != nil {
 		req.response.WriteBody(event)
 		req.response.Aborted = false
-	}
-}
-
-func (req *request) endBody() {
-	req.stream.End()
-	if req.mcp != nil {
-		req.mcp.EndBody()
 	}
 }
 
 // settle settles the costs of a finished request.
 func (req *request) settle() {
 	rec, w := &req.record, &req.response
-	req.endBody()
+	req.protocol.EndBody()
 	if rec.Status >= http.StatusInternalServerError { // of a route without a service, or after a panic
 		req.endBy(outcome.Failure)
 	}
@@ -143,7 +122,7 @@ func (req *request) settle() {
 		Trailer: req.exchange.In.Trailer,
 	})
 	req.quota.Book(bill)
-	if req.mcp != nil && req.mcp.Operation != "" && req.service() != nil {
-		req.operation = req.gateway.deps.Metrics.Operation(req.service().Name(), req.mcp.Operation)
+	if name := req.protocol.Operation(); name != "" && req.service() != nil {
+		req.operation = req.gateway.deps.Metrics.Operation(req.service().Name(), name)
 	}
 }

@@ -23,6 +23,7 @@ func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Reque
 	req.gateway, req.handler = g, l
 	req.snapshot, req.cors = snap, snap.cors
 	req.listener = snap.listeners[l.address]
+	req.protocol = plainHTTP{req}
 
 	head, rec := &req.head, &req.record
 	head.Open(w, r, time.Now())

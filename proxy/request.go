@@ -12,7 +12,6 @@ import (
 	"sluice/proxy/firewall"
 	"sluice/proxy/forward"
 	"sluice/proxy/inbound"
-	"sluice/proxy/mcp"
 	"sluice/proxy/outcome"
 	"sluice/proxy/quota"
 	"sluice/proxy/response"
@@ -57,10 +56,10 @@ type request struct {
 	payment        quota.Payment
 	captureDecided bool
 	captureMemory  memory.Reservation
-	inspection     firewall.Inspection         // nil: the firewall has done its work
-	pendingVerdict firewall.PendingVerdict     // nil: the record is complete when the request ends
-	decision       *decide.Decision            // nil: the route has neither an authorizer nor a rule
-	mcp            *mcp.Exchange               // nil: the route has no guard, or that has not seen the request
+	inspection     firewall.Inspection     // nil: the firewall has done its work
+	pendingVerdict firewall.PendingVerdict // nil: the record is complete when the request ends
+	decision       *decide.Decision        // nil: the route has neither an authorizer nor a rule
+	protocol       protocol
 	operation      *telemetry.OperationMetrics // nil: no OpenAPI document mentions the request
 	tunnel         *stream.Tunnel              // nil: the service has not switched protocols
 	delay          time.Duration               // time of waiting for authorizers and for self-service

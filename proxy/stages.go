@@ -87,7 +87,7 @@ func (req *request) validate() *reject.Rejection {
 		return nil
 	}
 	document := svc.openAPI
-	if req.mcp != nil || req.dry {
+	if req.route.mcp != nil || req.dry {
 		document = nil // it describes the service's other routes, and changes without the configuration
 	}
 	check := validate.Check{
@@ -145,9 +145,7 @@ func (req *request) buildRequest() *reject.Rejection {
 	if rej := req.rewrite.Build(o); rej != nil {
 		return rej
 	}
-	if req.mcp != nil {
-		req.mcp.SetFields(&req.rewrite)
-	}
+	req.protocol.SetFields(&req.rewrite)
 	if !body.Exists(req.head.HTTP) {
 		return nil
 	}

@@ -98,7 +98,7 @@ func (x *Exchange) endEvent(e meter.Event) {
 
 func (a *answer) hasResponse() bool { return a.fault != "" || (a.hasID && !a.hasMethod) }
 
-// End is [quota.Payment.End] with what only the messages tell. It sets Operation.
+// End is [quota.Payment.End] with what only the messages tell.
 func (x *Exchange) End(o outcome.Outcome) {
 	a := &x.answer
 	if x.Payment.Ended() {
@@ -120,8 +120,8 @@ func (x *Exchange) End(o outcome.Outcome) {
 				x.Record.Outcome = telemetry.OutcomeCancelled
 			}
 		}
-		x.Operation = x.countedOperation(a.responded && a.fault == "")
-		x.Quota.UseEndpoint(x.Operation)
+		x.countedAs = x.countedOperation(a.responded && a.fault == "")
+		x.Quota.UseEndpoint(x.countedAs)
 		if o.Charged() {
 			x.earnSetUp()
 		}
@@ -132,6 +132,9 @@ func (x *Exchange) End(o outcome.Outcome) {
 	x.releaseID(0)
 	x.Payment.End(o)
 }
+
+// Operation returns the name of a call that has ended, for metrics. There is a bounded number of these names.
+func (x *Exchange) Operation() string { return x.countedAs }
 
 // readResponse returns whether the server has responded or failed, when its message or its body has ended.
 func (x *Exchange) readResponse() outcome.Cause {

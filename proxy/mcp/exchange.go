@@ -32,16 +32,16 @@ type Request struct {
 // Exchange is one request to an MCP server. It belongs to the request's goroutine.
 type Exchange struct {
 	Request
-	Operation string // of a call that has ended, for metrics; there is a bounded number of these names
 
 	guard *Guard
 
-	checked  bool // Admit was called
-	message  message
-	session  session
-	sealedID string // of the session, as the client has it
-	rule     *rule  // of a call's target; nil: there is none
-	answer   answer
+	checked   bool // Admit was called
+	message   message
+	session   session
+	sealedID  string // of the session, as the client has it
+	rule      *rule  // of a call's target; nil: there is none
+	answer    answer
+	countedAs string // see Operation
 
 	usedID     CallID // 0: the id of the message is not noted
 	releasedID bool
