@@ -132,6 +132,14 @@ func (l *Limiter) AwaitRun(ctx context.Context) error {
 // process, and always ready.
 func (l *Limiter) Ready() bool { return l.leases == nil || l.leases.state.Load().Ready }
 
+// spareParts says that optional keys get a bucket only in the first of so many parts of the table.
+const spareParts = 8
+
+// CanSpare reports whether an optional key may be charged: it has a bucket, or most of the table is still free.
+func (l *Limiter) CanSpare(k Key) bool {
+	return l.keys.live.Load() < l.keys.limit/spareParts || l.keys.find(k) != nil
+}
+
 // Shared reports whether other nodes count the same limits.
 func (l *Limiter) Shared() bool { return l.leases != nil }
 

@@ -30,6 +30,7 @@ import (
 	"sluice/node/view"
 	"sluice/proxy"
 	"sluice/proxy/firewall"
+	"sluice/proxy/quota"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
 	"sluice/telemetry/lastseen"
@@ -38,6 +39,7 @@ import (
 	"sluice/tenant/auth"
 	"sluice/tenant/consumption"
 	"sluice/tenant/consumption/notices"
+	"sluice/tenant/hits"
 	"sluice/tenant/login"
 	"sluice/tenant/store"
 	"sluice/waf/bans"
@@ -58,6 +60,7 @@ type app struct {
 
 	metrics      *telemetry.Metrics
 	health       *telemetry.Health
+	ownHits      *hits.Record
 	lastSeen     *lastseen.Tenants
 	logs         *logs
 	replicated   *replicated.Store
@@ -92,6 +95,7 @@ type app struct {
 	notices      *notices.Service
 	explainer    *view.Explainer
 	replay       func(context.Context, string) *firewallapi.Replay
+	hits         *view.Hits
 	banNodes     *view.BanNodes
 	cluster      *view.Cluster
 
@@ -169,8 +173,10 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	traces := trace.NewMemory()
 	a.clock = clock.New(a.otherClocks)
 	revisions := a.newRevisions(doc)
+	a.ownHits = hits.NewRecord()
+	shadows := quota.NewShadowQueue(a.limits, a.ownHits, log)
 	a.gateway = proxy.New(proxy.Deps{
-		Usage: a.newMeter(doc), Limiter: a.limits, LimitsRevision: revisions.Of,
+		Usage: a.newMeter(doc), Limiter: a.limits, LimitsRevision: revisions.Of, Hits: a.ownHits, Shadows: shadows,
 		Keys: a.keys, Logins: a.logins, Domains: &a.certs.ACME.Domains, Challenge: a.certs.ACME.HTTPChallengeResponse,
 		Upstreams: a.upstreams, UpstreamTLS: a.certs.Service, OpenAPI: a.apiDocuments,
 		MCP:     a.newMCP(doc),
@@ -211,12 +217,13 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams,
 		Drains: a.drains, LastSeen: a.lastSeen, Traffic: a.traffic, Bans: a.bans, Detector: a.detector,
 		Traces: traces, AccessLog: a.logs.access, LogFile: a.logs.file, Log: log, Store: a.policies.Store,
-		Replicated: a.replicated,
+		Replicated: a.replicated, Hits: a.ownHits, Shadows: shadows,
 	}
 	a.cluster = view.NewCluster(shown)
 	a.tenancy = view.NewTenancy(shown)
 	a.routing = view.NewRouting(shown)
 	a.explainer = view.NewExplainer(shown)
+	a.hits = view.NewHits(shown)
 	a.banNodes = view.NewBanNodes(shown)
 	if a.oidc, err = signin.New(doc.Admin.OIDC, auth.KeyStoreOptions{Logger: log}, a.clientAudiences); err != nil {
 		return nil, err
@@ -257,6 +264,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 			return chain.ServePredecessor(ctx, a.logins.Store.HandlePredecessor(a.limits.ServeForwarded), a.parts(), log)
 		}, time.Second),
 		background("reports", a.gateway.RunBacklog, time.Second),
+		background("shadow limits", shadows.Run, 5*time.Second),
 		background("postponed costs", a.gateway.SettlePostponed, 5*time.Second),
 		{"proxy", a.startProxy, a.drain, 0},                 // it has its own limit, node.drain_timeout
 		background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy responds to challenges

@@ -25,6 +25,7 @@ func (a *app) parts() []upgrade.Part {
 		{Name: "keys", Early: true, Export: whole(a.keys.Export), Restore: a.keys.Import},
 		{Name: "upstreams", Early: true, Export: whole(a.upstreams.Export), Restore: a.upstreams.Import},
 		{Name: "tenants seen", Early: true, Export: whole(a.lastSeen.Encode), Restore: a.lastSeen.Restore},
+		{Name: "limit hits", Early: true, Export: whole(a.ownHits.Export), Restore: a.ownHits.Restore},
 		{Name: "session tickets", Early: true, Export: whole(a.certs.Tickets.Export), Restore: a.certs.Tickets.Import},
 		a.limitsPart(), // before gossip, which is needed to return tokens
 		a.clusterLimitsPart(),

@@ -26,6 +26,7 @@ import (
 	"sluice/telemetry/trace"
 	"sluice/telemetry/usage"
 	"sluice/tenant/auth"
+	"sluice/tenant/hits"
 	"sluice/tenant/login"
 	"sluice/waf/bans"
 	"sluice/waf/detector"
@@ -67,6 +68,9 @@ type Deps struct {
 	// SelfService responds to a request whose path is relative to self_service.path. It may be nil without that
 	// setting.
 	SelfService func(http.ResponseWriter, *http.Request, Customer)
+
+	Hits    *hits.Record       // nil: hits are not recorded
+	Shadows *quota.ShadowQueue // nil: shadow limits are not charged
 
 	MCP *mcp.Node // may be nil without routes that have mcp
 
@@ -115,8 +119,11 @@ func New(deps Deps) *Gateway {
 		bans: ban.Node{
 			Bans: deps.Bans, GeoIP: deps.GeoIP, Detector: deps.Detector, SecurityLog: deps.SecurityLog,
 		},
-		firewall:   firewall.New(reports),
-		quotas:     quota.Node{Limiter: deps.Limiter, Metrics: deps.Metrics, Usage: deps.Usage, Log: deps.Log},
+		firewall: firewall.New(reports),
+		quotas: quota.Node{
+			Limiter: deps.Limiter, Metrics: deps.Metrics, Usage: deps.Usage, Log: deps.Log,
+			Hits: deps.Hits, Shadows: deps.Shadows,
+		},
 		forwarding: forward.NewNode(deps.Metrics, deps.Log),
 	}
 	g.streams.Current = g.currentRules

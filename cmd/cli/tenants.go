@@ -46,6 +46,7 @@ later usage is not.`
 		tenantRaise(a),
 		formerly("usage TENANT", "tenant get", tenantUsage(a.api)),
 		tenantGet(a.api),
+		tenantHits(a.api),
 		tenantDomain(a.api),
 		a.posting(resume, itemIn("tenants", "/resume")),
 		a.deleting(remove, itemIn("tenants"), saying("%s has no settings any more; its API keys are revoked")),

@@ -27,6 +27,7 @@ import (
 	"sluice/node/admin/tenantref"
 	"sluice/node/admin/usageapi"
 	"sluice/telemetry"
+	"sluice/tenant/hits"
 	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
@@ -93,6 +94,7 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 		InForce: inForce, Store: db, CheckLimit: checkLimit, RouteNames: gateway.Routes,
 		KnownTenants: tenancy.Known, Facts: tenancy.Facts, TierOf: names.TierOf, Bans: book.Registry,
 		Bypasses: tenantapi.NewBypasses(entries, log), OfClient: func(string) []string { return nil },
+		Hits: func(context.Context, hits.Query) *hits.Report { return hits.Sum(nil) },
 	}
 	keys := &keyapi.Group{
 		InForce: inForce, Store: db, CheckLimit: checkLimit, RouteNames: gateway.Routes, Facts: tenancy.Facts,

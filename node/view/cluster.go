@@ -19,10 +19,12 @@ import (
 	"sluice/node/admin/configapi"
 	"sluice/node/member"
 	"sluice/proxy"
+	"sluice/proxy/quota"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
 	"sluice/telemetry/lastseen"
 	"sluice/telemetry/trace"
+	"sluice/tenant/hits"
 	"sluice/tenant/store"
 	"sluice/waf/bans"
 	"sluice/waf/detector"
@@ -45,6 +47,8 @@ type Deps struct {
 	Replicated *replicated.Store
 	Upstreams  *upstream.Registry
 	Drains     api.Temporary[configapi.Drain]
+	Hits       *hits.Record
+	Shadows    *quota.ShadowQueue
 	LastSeen   *lastseen.Tenants
 	Traffic    *Traffic
 	Bans       *bans.Registry

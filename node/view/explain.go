@@ -66,6 +66,7 @@ func (x *Explainer) local(id string) *trace.Explanation {
 	}
 	e := trace.Explain(r, j, x.d.AccessLog.Redactor())
 	e.Node, e.Request = x.d.Config.Node.Name, x.d.AccessLog.Line(r)
+	e.Notes = append(e.Notes, x.d.Shadows.Explain(r)...) // not among the limits, which self-service shows
 	return e
 }
 

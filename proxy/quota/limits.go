@@ -12,6 +12,7 @@ import (
 	"sluice/proxy/inflight"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
+	"sluice/tenant/hits"
 	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
@@ -21,6 +22,8 @@ type Node struct {
 	Limiter *limiter.Limiter
 	Metrics *telemetry.Metrics
 	Usage   *usage.Counter // nil: usage is not counted
+	Hits    *hits.Record   // nil: hits are not recorded
+	Shadows *ShadowQueue   // nil: shadow limits are not charged
 	Log     *slog.Logger
 
 	inFlight  inflight.Counts // requests that count for limits with concurrent

@@ -1,6 +1,7 @@
 package tenantapi
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"sluice/conf"
 	"sluice/node/admin/api"
 	"sluice/node/admin/tenantref"
+	"sluice/tenant/hits"
 	"sluice/tenant/store"
 	"sluice/waf/bans"
 )
@@ -25,6 +27,7 @@ type Group struct {
 	OfClient     func(client string) (tenants []string) // by the memory of this node
 	Facts        func(id, tier string) tenantref.Facts
 	TierOf       func(c *api.Call, tenant string) string // the tier in a tenant's credentials
+	Hits         func(context.Context, hits.Query) *hits.Report
 	Bypasses     api.Temporary[Bypass]
 	Bans         *bans.Registry // only read, to warn of the ban exceptions of a deleted tenant
 }
@@ -44,6 +47,7 @@ func (g *Group) AddRoutes(r api.Router) {
 	r.Viewer("GET /api/v1/tiers/{name}", g.getTier)
 	r.Admin("PUT /api/v1/tiers/{name}", g.putTier)
 	r.Admin("DELETE /api/v1/tiers/{name}", api.WithObject(store.KindTier, "name", g.deleteTier))
+	r.Viewer("GET /api/v1/limit-hits", g.listHits)
 	r.Viewer("GET /api/v1/bypasses", g.listBypasses)
 	r.Operator("POST /api/v1/bypasses", api.WithBody(g.startBypass))
 	r.Operator("DELETE /api/v1/bypasses/{id}", g.endBypass)

@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"sluice/tenant/hits"
+)
+
+func tenantHits(a api) *cobra.Command {
+	cmd := newCommand("hits", "Show whom shadow limits would have rejected, and which users hit their limit")
+	cmd.Long = `hits counts the requests that a limit with mode: shadow would have rejected, and those that a tier's
+limit with by: subject has rejected. It adds up all nodes, and lists the most requests first.`
+	cmd.Example = "  sluice tenant hits --name trial\n  sluice tenant hits acme --mode enforce"
+	cmd.Use, cmd.Args = "hits [TENANT]", cobra.MaximumNArgs(1)
+	name := cmd.Flags().String("name", "", "only the limit with this name, such as trial or route:export")
+	mode := cmd.Flags().String("mode", "", "only limits in this mode: shadow or enforce")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		path := withQuery("/api/v1/limit-hits",
+			"tenant", cmp.Or(args...), "name", *name, "mode", *mode, "limit", strconv.Itoa(hits.MaxReportRows))
+		return oneOf(a, printHits).show(cmd, http.MethodGet, path, nil)
+	}
+	return cmd
+}
+
+func printHits(w io.Writer, r *hits.Report) {
+	if len(r.Items) == 0 {
+		fmt.Fprintln(w, "No hits are recorded.")
+	} else {
+		printHitRows(w, r.Items)
+	}
+	fmt.Fprintf(w, "Hits before the latest start of a node, %s, may be missing.\n", relativeTime(r.Since))
+	if r.More {
+		fmt.Fprintln(w, "More callers may have hit a limit than this list has room for.")
+	}
+	if r.Unchecked > 0 {
+		fmt.Fprintf(w, "Shadow limits have dropped %s, so their numbers may be too low. The nodes' logs say why.\n",
+			plural(int(r.Unchecked), "charge"))
+	}
+	if len(r.Missing) > 0 {
+		fmt.Fprintf(w, "These nodes did not respond, so their hits are missing: %s.\n", strings.Join(r.Missing, ", "))
+	}
+}
+
+var printHitRows = tableOf("TENANT\tCALLER\tLIMIT\tSIZE\tMODE\tHITS\tFIRST\tLAST", func(r hits.Row) []any {
+	caller := cmp.Or(r.Subject, r.Address, "all")
+	if r.Key != "" {
+		caller = "key " + r.Key
+	}
+	return []any{
+		orDash(r.Tenant), caller, r.Limit, r.Size, r.Mode, r.Requests, relativeTime(r.First), relativeTime(r.Last),
+	}
+})
