@@ -29,7 +29,7 @@ func collectBans(b *bans.Registry, emit telemetry.Emit) {
 	for _, l := range []bans.List{bans.Banned, bans.Detected, bans.Allowed} {
 		counts := make(map[bans.Kind]int)
 		for _, e := range b.Entries(l) {
-			counts[e.Kind]++
+			counts[e.KindOn(l)]++
 		}
 		for kind, n := range counts {
 			if l == bans.Allowed {

@@ -55,7 +55,7 @@ func (n *BanNodes) local(_ context.Context, q *banRequest) *banResponse {
 	if q.Suspects {
 		for _, s := range n.d.Detector.Suspects(time.Now(), nodeSuspects) {
 			a.Suspects = append(a.Suspects, banapi.Suspect{
-				Target: s.Target.String(), Kind: s.Target.Kind, Rule: s.Rule.String(), What: s.What,
+				Target: s.Target.String(), Kind: s.Target.KindOn(bans.Detected), Rule: s.Rule.String(), What: s.What,
 				Count: math.Round(s.Count), Limit: s.Limit, Seen: s.Seen.UTC(),
 				Banned: n.d.Bans.Find(bans.Detected, s.Target) != nil || n.d.Bans.Find(bans.Banned, s.Target) != nil,
 			})

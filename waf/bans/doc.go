@@ -7,7 +7,7 @@
 //
 // A ban names a [Target]: an address or network, a country, an autonomous system, a tenant, a subject, an API
 // key, a route, a path pattern, a user agent, or several of these that must all match. An entry of the allowlist
-// names an address or network, a tenant, a subject or a key. Each entry has a reason, an author and an end.
+// names an address or network, a tenant, a subject, a [Member] or a key. Each entry has a reason, an author and an end.
 //
 // # Invariants
 //

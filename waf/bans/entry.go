@@ -170,7 +170,7 @@ func (e *Entry) check(now time.Time) error {
 		return bad("the end, %s, is more than %d days away", e.Until.UTC().Format(time.RFC3339), int(MaxFor.Hours()/24))
 	case e.Action >= numActions:
 		return bad("there is no such action")
-	case e.List == Allowed && !slices.Contains([]Kind{Address, Tenant, Subject, Key}, e.Kind):
+	case e.List == Allowed && !slices.Contains([]Kind{Address, Tenant, Subject, Key}, e.Kind) && !e.isMember():
 		return bad("%s cannot be exempt from bans: only address, tenant, subject and key can", e.Kind)
 	}
 	if len(e.By) > maxBy {

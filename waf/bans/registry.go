@@ -89,7 +89,7 @@ func (r *Registry) Apply(changes []StoredEntry) {
 			continue
 		}
 		e, err := decode(l, f)
-		if err == nil && next[l].find(e.Target) == nil && next[l].compared(e.Kind) >= 2*maxPatterns {
+		if err == nil && next[l].find(e.Target) == nil && next[l].compared(e.Target) >= 2*maxPatterns {
 			err = fmt.Errorf("too many patterns")
 		}
 		if err != nil {
@@ -112,12 +112,12 @@ func (r *Registry) Apply(changes []StoredEntry) {
 	}
 }
 
-// compared returns the number of entries of a kind with which every request is compared.
-func (s *Set) compared(k Kind) int {
-	if s == nil || !k.isCompared() {
+// compared returns the number of entries like t with which every request is compared.
+func (s *Set) compared(t Target) int {
+	if s == nil || !t.Kind.isCompared() || t.isMember() {
 		return 0
 	}
-	return len(s.names[k])
+	return len(s.names[t.Kind])
 }
 
 // ErrFull is returned for a pattern when the list has no room for more.
@@ -129,7 +129,7 @@ func (r *Registry) Check(e Entry) (Entry, error) {
 	if err := e.check(now); err != nil {
 		return e, err
 	}
-	if r.Find(e.List, e.Target) == nil && r.current.Load()[e.List].compared(e.Kind) >= maxPatterns {
+	if r.Find(e.List, e.Target) == nil && r.current.Load()[e.List].compared(e.Target) >= maxPatterns {
 		return e, fmt.Errorf("%w: it holds %d patterns of kind %s, and every request is compared with each",
 			ErrFull, maxPatterns, e.Kind)
 	}

@@ -13,6 +13,7 @@ import (
 type Set struct {
 	networks any // nil, or the table that networksOf returns
 	names    [numKinds]map[string]*Entry
+	members  members // they are not among the names of the kind All
 
 	comparisons   []comparison // in the order of their kinds
 	comparesGeoIP bool         // one of them names a country or an autonomous system
@@ -50,14 +51,11 @@ func (s *Set) changed(t Target, e *Entry) *Set {
 		}
 		return next
 	}
-	names := map[string]*Entry{}
-	maps.Copy(names, next.names[t.Kind])
-	if e == nil {
-		delete(names, t.Value)
-	} else {
-		names[t.Value] = e
+	if tenant, subject, ok := t.member(); ok {
+		next.members = next.members.changed(tenant, subject, e)
+		return next
 	}
-	next.names[t.Kind] = names
+	next.names[t.Kind] = withEntry(next.names[t.Kind], t.Value, e)
 	if t.Kind.isCompared() {
 		replaced := func(c comparison) bool { return c.entry.Target == t }
 		list := slices.DeleteFunc(slices.Clone(next.comparisons), replaced)
@@ -71,11 +69,28 @@ func (s *Set) changed(t Target, e *Entry) *Set {
 	return next
 }
 
+// withEntry returns a copy of m in which e is the entry for a name. If e is nil, there is none.
+func withEntry(m map[string]*Entry, name string, e *Entry) map[string]*Entry {
+	m = maps.Clone(m)
+	switch {
+	case e == nil:
+		delete(m, name)
+	case m == nil:
+		m = map[string]*Entry{name: e}
+	default:
+		m[name] = e
+	}
+	return m
+}
+
 // find returns the entry for exactly that target.
 func (s *Set) find(t Target) *Entry {
+	tenant, subject, isMember := t.member()
 	switch {
 	case s == nil:
 		return nil
+	case isMember:
+		return s.members.of(subject)[tenant]
 	case t.Kind != Address || s.networks == nil:
 		return s.names[t.Kind][t.Value]
 	}
@@ -95,15 +110,20 @@ func (s *Set) Entries() []*Entry {
 			all = append(all, e)
 		}
 	}
-	for k := Country; k < numKinds; k++ {
-		for _, v := range slices.Sorted(maps.Keys(s.names[k])) {
-			all = append(all, s.names[k][v])
-		}
+	networks := len(all)
+	all = s.members.appendTo(all)
+	for _, entries := range s.names {
+		all = slices.AppendSeq(all, maps.Values(entries))
 	}
+	slices.SortFunc(all[networks:], compareEntries)
 	return all
 }
 
-// has reports whether an entry has a target of that kind. It does not work for Address.
+func compareEntries(a, b *Entry) int {
+	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Value, b.Value))
+}
+
+// has reports whether an entry has a target of that kind. It does not work for Address, and leaves out members.
 func (s *Set) has(k Kind) bool { return s != nil && len(s.names[k]) > 0 }
 
 // address returns the entry with the narrowest network that contains a.

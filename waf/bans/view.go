@@ -68,7 +68,7 @@ func (v *View) Combines() bool { return v.lists[Banned].has(All) || v.configured
 // may still be admitted after authentication.
 func (v *View) AllowsIdentities() bool {
 	s := v.lists[Allowed]
-	return s.has(Tenant) || s.has(Subject) || s.has(Key)
+	return s.has(Tenant) || s.has(Subject) || s.has(Key) || s.hasMembers()
 }
 
 // banning returns the sets of bans in the order in which they are searched.
@@ -132,7 +132,12 @@ type Makers struct {
 // AllowsIdentity reports whether the allowlist contains the identity.
 func (v *View) AllowsIdentity(id *Identity, now time.Time) bool {
 	s, ns := v.lists[Allowed], now.UnixNano()
-	return cmp.Or(s.name(Tenant, id.Tenant, ns), s.name(Subject, id.Subject, ns), s.name(Key, id.Key, ns)) != nil
+	if s == nil {
+		return false
+	}
+	e := cmp.Or(s.name(Tenant, id.Tenant, ns), s.name(Subject, id.Subject, ns),
+		s.name(Key, id.Key, ns), s.member(id.Tenant, id.Subject, ns))
+	return e != nil
 }
 
 // AfterAuth returns the ban that applies to an identity or its route, or nil. It does not look at the
@@ -145,7 +150,7 @@ func (v *View) AfterAuth(id *Identity, now time.Time) *Entry {
 			continue
 		}
 		e := refusing(&tarpit, s.name(Tenant, id.Tenant, ns), s.name(Subject, id.Subject, ns),
-			s.name(Key, id.Key, ns), s.name(Route, id.Route, ns))
+			s.name(Key, id.Key, ns), s.name(Route, id.Route, ns), s.member(id.Tenant, id.Subject, ns))
 		if e == nil && s.has(All) {
 			e = s.compare(id, true, ns, &tarpit)
 		}
@@ -173,7 +178,8 @@ func (s *Set) ofMakers(id *Identity, nowNS int64, tarpit **Entry) *Entry {
 	m := &id.Makers
 	for _, subjects := range [...][]string{m.Subjects, {m.KeySubject}, m.KeySubjects} {
 		for _, subject := range subjects {
-			e := refusing(tarpit, s.name(Subject, subject, nowNS), s.name(Key, m.Key, nowNS))
+			e := refusing(tarpit, s.name(Subject, subject, nowNS), s.name(Key, m.Key, nowNS),
+				s.member(id.Tenant, subject, nowNS))
 			if e == nil && s.has(All) {
 				maker := *id
 				maker.Subject = subject

@@ -69,7 +69,7 @@ type Ban struct {
 
 func banOf(e *bans.Entry) Ban {
 	b := Ban{
-		Target: e.Target.String(), Kind: e.Kind, Action: e.Action.String(), Reason: e.Reason, By: e.By,
+		Target: e.Target.String(), Kind: e.KindOn(e.List), Action: e.Action.String(), Reason: e.Reason, By: e.By,
 		Source: e.List.Source(),
 		Since:  e.Since, Until: e.Until, Strikes: e.Strikes, Bans: e.Bans, Hits: e.Count(),
 	}
@@ -244,31 +244,53 @@ func (g *Group) remove(kind string, lists ...bans.List) api.Handler {
 			return api.BadParameter("target", api.AsSentence(err))
 		}
 		c.SetSubject(kind, t.String())
-		var before any
-		for _, l := range lists {
-			if was := g.Bans.Find(l, t); was != nil && l != bans.RecentlyBanned {
-				before = banOf(was)
-			}
-			if _, err := g.Bans.Remove(l, t); err != nil {
-				return api.Unavailable(api.AsSentence(err))
-			}
+		removed, err := g.removeEntries(lists, t)
+		if err != nil {
+			return api.Unavailable(api.AsSentence(err))
 		}
-		if before == nil {
+		if len(removed) == 0 {
 			same := func(e *bans.Entry) bool { return e.Target == t }
 			if kind == "ban" && slices.ContainsFunc(g.FileBans(), same) {
 				return api.Conflict("This ban is in the configuration file. Remove it there and reload.")
 			}
 			return api.NotFound(banWords[kind], t.String())
 		}
-		c.RecordChange(kind, t.String(), before, nil)
-		if kind == "ban" {
-			err = g.followBan(t, nil)
+		c.RecordChange(kind, t.String(), banOf(removed[len(removed)-1]), nil)
+		for _, e := range removed {
+			if e.List != bans.Allowed {
+				err = cmp.Or(err, g.followBan(e.Target, nil))
+			}
 		}
 		if err = cmp.Or(err, g.saveBans()); err != nil {
 			return api.Unavailable(api.AsSentence(err))
 		}
 		return c.NoContent()
 	}
+}
+
+// removeEntries removes what an operator means by t from lists. It returns the entries that were in force.
+func (g *Group) removeEntries(lists []bans.List, t bans.Target) (removed []*bans.Entry, _ error) {
+	for _, l := range lists {
+		for _, meant := range g.Bans.Meant(l, t) {
+			if was := g.Bans.Find(l, meant); was != nil && l != bans.RecentlyBanned {
+				removed = append(removed, was)
+			}
+			if _, err := g.Bans.Remove(l, meant); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return removed, nil
+}
+
+// findMeant returns the first entry in force that an operator means by t on a list, or nil.
+func (g *Group) findMeant(l bans.List, t bans.Target) *bans.Entry {
+	for _, meant := range g.Bans.Meant(l, t) {
+		if e := g.Bans.Find(l, meant); e != nil {
+			return e
+		}
+	}
+	return nil
 }
 
 // liftBans ends the detector's recent bans on every node, for example after a deployment that made customers

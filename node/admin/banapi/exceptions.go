@@ -18,9 +18,9 @@ func (g *Group) findBan(target string) (last *bans.Entry) {
 	if err != nil {
 		return nil
 	}
-	made := []*bans.Entry{g.Bans.Find(bans.Banned, t), g.Bans.Find(bans.Detected, t)}
-	for _, e := range append(made, g.FileBans()...) {
-		if e != nil && e.Target == t && e.Until.After(time.Now()) && (last == nil || e.Until.After(last.Until)) {
+	inFile := slices.DeleteFunc(slices.Clone(g.FileBans()), func(e *bans.Entry) bool { return e.Target != t })
+	for _, e := range append(inFile, g.findMeant(bans.Banned, t), g.findMeant(bans.Detected, t)) {
+		if e != nil && e.Until.After(time.Now()) && (last == nil || e.Until.After(last.Until)) {
 			last = e
 		}
 	}

@@ -94,7 +94,7 @@ func (g *Group) showBan(kind string, lists ...bans.List) api.Handler {
 			return api.BadParameter("target", api.AsSentence(err))
 		}
 		for _, l := range lists {
-			e := g.Bans.Find(l, t)
+			e := g.findMeant(l, t)
 			if e == nil {
 				continue
 			}
@@ -103,7 +103,7 @@ func (g *Group) showBan(kind string, lists ...bans.List) api.Handler {
 			return c.OK(struct {
 				Ban
 				Nodes
-			}{b, g.Cluster.NodesWith(c.R.Context(), l, t)})
+			}{b, g.Cluster.NodesWith(c.R.Context(), l, e.Target)})
 		}
 		return api.NotFound(banWords[kind], t.String())
 	}
