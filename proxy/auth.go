@@ -17,20 +17,25 @@ func (req *request) authorize() *reject.Rejection {
 	if rej := identify(req); rej != nil {
 		return cmp.Or(req.bans.Unidentified(), rej)
 	}
-	if rej := req.bans.AfterAuth(req.route.name, req.route.index); rej != nil {
-		return rej
+	if req.route.deciders.Asks(&req.head) {
+		if rej := req.bans.Unspared(); rej != nil {
+			return rej
+		}
 	}
-	if !req.match.HasOtherPaths() {
-		return nil
+	var otherPaths []string
+	if req.match.HasOtherPaths() {
+		otherPaths = req.head.AppendPaths(nil, req.snapshot.router, req.route.index)[1:]
 	}
-	paths := req.head.AppendPaths(nil, req.snapshot.router, req.route.index)
-	return req.bans.AddPaths(paths[1:], req.route.name, req.route.index)
+	return req.bans.AfterAuth(req.route.name, req.route.index, otherPaths...)
 }
 
 // identify finds the caller, and by its tenant the final route.
 func (req *request) identify() *reject.Rejection {
 	who := &req.caller
 	valid := who.Authenticate()
+	if rej := req.bans.AfterCredential(); rej != nil {
+		return rej
+	}
 	req.record.KeyID = who.KeyID()
 	if !req.snapshot.callers.HasNamingRoutes() {
 		req.useCandidate(req.match.Select(who.Proven()))
@@ -114,6 +119,9 @@ func (req *request) selectWithAuthorizers() *reject.Rejection {
 // askForName lets the authorizer of the candidate with an index name the caller, and reports whether that route takes
 // the request. hasOtherRoute says that a later one accepts the caller's verified credential, so 401 is no reason to end.
 func (req *request) askForName(index int, hasOtherRoute bool) (selected bool, _ *reject.Rejection) {
+	if rej := req.bans.Unspared(); rej != nil {
+		return false, rej
+	}
 	d, rej := req.route.deciders.Identify(req.decisionRequest())
 	if rej != nil && hasOtherRoute && d.WantsCredential() {
 		clear(req.response.Header())

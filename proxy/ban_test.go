@@ -161,6 +161,7 @@ func TestStagesAndReviewDecideAlike(t *testing.T) {
 	}
 	block := func(target string) entry { return entry{bans.Banned, bans.Block, target} }
 	tarpit := func(target string) entry { return entry{bans.Banned, bans.Tarpit, target} }
+	automatic := entry{bans.Detected, bans.Block, client}
 	allow := func(target string) entry { return entry{bans.Allowed, bans.Block, target} }
 	for _, c := range []struct {
 		name       string
@@ -180,6 +181,13 @@ func TestStagesAndReviewDecideAlike(t *testing.T) {
 		{"tenant, allowed address", "", "", []entry{block("tenant=acme"), allow(client)}, nil},
 		{"country", geo, "", nil, reject.Blocked},
 		{"country, allowed address", geo, "", []entry{allow(client)}, nil},
+		{"automatic", "", "", []entry{automatic}, nil},
+		{"automatic, another subject allowed", "", "", []entry{automatic, allow("subject=auth0|bob")}, nil},
+		{"automatic, country", geo, "", []entry{automatic}, reject.Blocked},
+		{"automatic, network", "", "", []entry{automatic, block("203.0.113.0/24")}, reject.Blocked},
+		{"automatic, path", "", "", []entry{automatic, block("path=/api/*")}, reject.Blocked},
+		{"automatic, member", "", "", []entry{automatic, block("tenant=acme and subject=auth0|ann")}, reject.Blocked},
+		{"address, allowed member", "", "", []entry{block(client), allow("tenant=acme and subject=auth0|ann")}, nil},
 		{"tarpit", "", "", []entry{tarpit(client)}, nil},
 		{"tarpit for the tenant", "", "", []entry{tarpit("tenant=acme")}, nil},
 		{"tarpit, country", geo, "", []entry{tarpit(client)}, reject.Blocked},
@@ -226,7 +234,7 @@ func TestAllowlistWins(t *testing.T) {
 			t.Errorf("%s: got %d, want %d: %s", what, a.StatusCode, want, a.body)
 		}
 	}
-	put(t, registry, bans.Detected, bans.Block, "203.0.113.9")
+	put(t, registry, bans.Banned, bans.Block, "203.0.113.9")
 	expect("banned, with a good credential", 403, "/api/x", from("203.0.113.9"), ann)
 	put(t, registry, bans.Allowed, bans.Block, "subject=auth0|ann")
 	expect("allowed subject behind a banned address", 200, "/api/x", from("203.0.113.9"), ann)

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -52,7 +53,7 @@ func (req *request) serveLogin() *reject.Rejection {
 		return nil
 	}
 	defer req.head.SetQuery("") // the code reaches no log
-	if rej := req.bans.Unidentified(); rej != nil {
+	if rej := cmp.Or(req.bans.Unspared(), req.bans.Unidentified()); rej != nil {
 		return rej
 	}
 	var barred *reject.Rejection

@@ -19,6 +19,18 @@ var (
 
 // matchRoute finds the routes that could serve the request. Which of them does may depend on the caller.
 func (req *request) matchRoute() *reject.Rejection {
+	rej := req.findCandidates()
+	if rej == nil || rej == responded {
+		return rej
+	}
+	if banned := req.bans.Unspared(); banned != nil { // no credential is verified without a route
+		clear(req.response.Header())
+		return banned
+	}
+	return rej
+}
+
+func (req *request) findCandidates() *reject.Rejection {
 	snap, head := req.snapshot, &req.head
 	if snap.callers.IsMisdirected(head) {
 		return reject.New(reject.Misdirected)

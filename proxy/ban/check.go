@@ -28,10 +28,12 @@ type Check struct {
 	view            View
 	allowlisted     bool        // an allowlist has the address
 	identityAllowed bool        // an allowlist has the identity
+	mayBeExempt     bool        // the banned request may have a credential that is on an allowlist
+	heldBack        *bans.Entry // an automatic ban of the address, which spares the request so far; see spare.go
 	pending         *bans.Entry // applies unless the credential turns out to be an allowed one
 	tokenRequest    *copiedBody // nil: the request is not for a token endpoint
 
-	otherPaths []string // see AddPaths
+	otherPaths []string // other readings of the path
 }
 
 // Open begins the check of a request. c must be zero.
@@ -46,8 +48,16 @@ func (c *Check) Open(
 // View returns the rules and bans against which the request is checked.
 func (c *Check) View() View { return c.view }
 
-// Visit returns the request as bans see it on a route.
+// Visit returns an accepted request as bans see it, for the review of its stream. Nobody guesses in an open stream, so
+// a verified caller is spared at any path.
 func (c *Check) Visit(route string, index int) Visit {
+	v := c.visit(route, index)
+	v.Spared = c.caller.IsVerified()
+	return v
+}
+
+// visit returns the request as bans see it on a route.
+func (c *Check) visit(route string, index int) Visit {
 	v := Visit{
 		Address: c.head.Origin.Client, Path: c.head.Path, Agent: c.record.UserAgent, Route: route, RouteIndex: index,
 	}
@@ -72,8 +82,22 @@ func (c *Check) BeforeAuth() *reject.Rejection {
 	if c.allowlisted {
 		return nil
 	}
-	ban := c.banOfPath(c.head.Path)
-	if ban != nil && c.view.bans.AllowsIdentities() && c.caller.MayHaveCredential() {
+	visit := Visit{Address: c.head.Origin.Client, Path: c.head.Path, Agent: c.record.UserAgent}
+	ban := c.view.beforeAuth(&visit, c.head.Start)
+	if ban == nil {
+		return nil
+	}
+	c.mayBeExempt = c.view.bans.AllowsIdentities() && c.caller.MayHaveCredential()
+	if isAutomatic(ban) && c.mayBeSpared() {
+		c.heldBack = ban
+		return nil
+	}
+	return c.applyUnlessExempt(ban)
+}
+
+// applyUnlessExempt applies a ban, or postpones it if the request's credential may be on an allowlist.
+func (c *Check) applyUnlessExempt(ban *bans.Entry) *reject.Rejection {
+	if ban != nil && c.mayBeExempt {
 		c.pending = ban
 		return nil
 	}
@@ -83,20 +107,26 @@ func (c *Check) BeforeAuth() *reject.Rejection {
 // BansPath reports whether a ban would apply to the client if its request had this path.
 func (c *Check) BansPath(path string) bool { return c.banOfPath(path) != nil }
 
+// banOfPath leaves out automatic bans, which do not depend on the path.
 func (c *Check) banOfPath(path string) *bans.Entry {
-	visit := Visit{Address: c.head.Origin.Client, Path: path, Agent: c.record.UserAgent}
+	visit := Visit{Address: c.head.Origin.Client, Path: path, Agent: c.record.UserAgent, Spared: true}
 	return c.view.beforeAuth(&visit, c.head.Start)
 }
 
 // Unidentified applies the ban that BeforeAuth has postponed, for a request that gets no identity.
 func (c *Check) Unidentified() *reject.Rejection { return c.apply(c.pending) }
 
-// AfterAuth rejects an identified caller who is banned, or whom the address list of the route denies.
-func (c *Check) AfterAuth(route string, index int) *reject.Rejection {
+// AfterAuth rejects an identified caller who is banned, or whom the address list of the route denies. otherPaths are
+// other readings of the path, at which the detector also looks for a login.
+func (c *Check) AfterAuth(route string, index int, otherPaths ...string) *reject.Rejection {
+	c.otherPaths = otherPaths
+	if rej := c.settleHeldBack(); rej != nil {
+		return rej
+	}
 	if c.rules.routes[index].denies(c.head.Origin.Client) {
 		return c.apply(denylisted)
 	}
-	visit := c.Visit(route, index)
+	visit := c.visit(route, index)
 	id := c.view.identity(&visit)
 	c.identityAllowed = c.view.bans.AllowsIdentity(&id, c.head.Start)
 	if c.allowlisted || c.identityAllowed {
@@ -105,7 +135,10 @@ func (c *Check) AfterAuth(route string, index int) *reject.Rejection {
 	if rej := c.apply(c.pending); rej != nil {
 		return rej
 	}
-	return c.apply(c.view.bans.AfterAuth(&id, c.head.Start))
+	if rej := c.apply(c.view.bans.AfterAuth(&id, c.head.Start)); rej != nil {
+		return rej
+	}
+	return c.checkOtherPaths(&visit)
 }
 
 // Closes reports whether an address list or a ban keeps the caller from a route that is not the request's own.
@@ -113,22 +146,16 @@ func (c *Check) Closes(route string, index int) bool {
 	if c.rules.routes[index].denies(c.head.Origin.Client) {
 		return true
 	}
-	visit := c.Visit(route, index)
+	visit := c.visit(route, index)
 	id := c.view.identity(&visit)
 	return rejects(c.view.bans.AfterAuth(&id, c.head.Start))
 }
 
-// AddPaths adds other readings of the path of a request that AfterAuth has let pass. It rejects the request if one
-// is banned for the caller. Otherwise the detector also looks for a login at these paths.
-func (c *Check) AddPaths(others []string, route string, index int) *reject.Rejection {
-	c.otherPaths = others
-	if c.allowlisted || c.identityAllowed {
-		return nil
-	}
-	visit := c.Visit(route, index)
-	for _, path := range others {
+// checkOtherPaths rejects a request if another reading of its path is banned for the caller. It changes visit.
+func (c *Check) checkOtherPaths(visit *Visit) *reject.Rejection {
+	for _, path := range c.otherPaths {
 		visit.Path = path
-		id := c.view.identity(&visit)
+		id := c.view.identity(visit)
 		if rejects(c.banOfPath(path)) || rejects(c.view.bans.AfterAuth(&id, c.head.Start)) {
 			return reject.Ambiguous
 		}

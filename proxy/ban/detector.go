@@ -30,10 +30,14 @@ func (c *Check) Observation(trust *inbound.Trust, authorizer Authorizer) detecto
 	who := c.caller
 	o := detector.Observation{
 		Time: head.Start, Route: rec.Route, RequestID: rec.RequestID, Path: head.Path,
-		Good:   rec.Status > 0 && rec.Status < http.StatusBadRequest,
-		Failed: rec.Status >= http.StatusInternalServerError,
+		Spared: c.heldBack != nil,
+	}
+	if rec.Origin != response.FromEndpoint { // the gateway's health checks show nothing about a caller or a service
+		o.Good = rec.Status > 0 && rec.Status < http.StatusBadRequest
+		o.Failed = rec.Status >= http.StatusInternalServerError
 	}
 	o.Signals, o.Guess = c.signals(authorizer)
+	o.Attempt = c.attempt(o.Signals)
 	o.Tenant, _ = who.Proven() // visitors of a domain must not get its tenant banned
 	allowlisted := c.allowlisted
 	if o.Signals&detector.Malformed != 0 && !allowlisted { // rejected before the allowlists were checked
@@ -46,6 +50,7 @@ func (c *Check) Observation(trust *inbound.Trust, authorizer Authorizer) detecto
 		}
 		if who.Identity.Authenticated() {
 			o.Subject, o.Key = who.Identity.GlobalSubject(), who.KeyID()
+			o.MemberOf = who.Identity.MemberOf()
 		}
 	}
 	if o.Signals&detector.AuthFailure != 0 {
@@ -53,6 +58,21 @@ func (c *Check) Observation(trust *inbound.Trust, authorizer Authorizer) detecto
 		o.Credential = cmp.Or(who.Credential.Text, header.Single(head.Field("Authorization")))
 	}
 	return o
+}
+
+// attempt returns what a finished request with these signals shows about a log-in. Forms go on with 302 or 303. Other
+// redirects only correct the address, which a broken log-in does too.
+func (c *Check) attempt(signals detector.Signal) detector.Attempt {
+	rec := c.record
+	accepted := rec.Status/100 == 2 || rec.Status == http.StatusFound || rec.Status == http.StatusSeeOther
+	switch {
+	case rec.Method != http.MethodPost || rec.Origin != response.FromUpstream:
+	case signals == 0 && accepted:
+		return detector.AttemptAccepted
+	case signals&detector.AuthFailure != 0 && c.isLogin(c.head.Path):
+		return detector.AttemptFailed
+	}
+	return 0
 }
 
 // AddVerdict adds the firewall's verdict, which may come after the observation. An attack counts even if it is only

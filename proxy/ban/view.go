@@ -32,6 +32,7 @@ type Visit struct {
 	RouteIndex           int
 	Tenant, Subject, Key string // empty without a credential
 	Makers               bans.Makers
+	Spared               bool // an automatic ban of the address does not apply
 }
 
 // denylisted stands in for a ban when a denylist rejects an address.
@@ -50,13 +51,19 @@ func (v *View) beforeAuth(visit *Visit, now time.Time) *bans.Entry {
 	}
 	c := v.caller(visit)
 	ban := v.bans.BeforeAuth(&c, now)
-	if !rejects(ban) {
+	if !rejects(ban) || isAutomatic(ban) {
 		if denied := v.rules.geo.banFor(&c); denied != nil {
 			return denied
 		}
 	}
+	if visit.Spared && isAutomatic(ban) {
+		return nil
+	}
 	return ban
 }
+
+// isAutomatic reports whether the detector has made a ban. Its bans are searched last, so they hide no other.
+func isAutomatic(ban *bans.Entry) bool { return ban != nil && ban.List == bans.Detected }
 
 // caller returns a client as bans name it. Its location is looked up only when something depends on it.
 func (v *View) caller(visit *Visit) bans.Caller {

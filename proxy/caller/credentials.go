@@ -140,6 +140,23 @@ func (x *Identification) HadGenuineToken() bool {
 	return x.signed && x.kind == telemetry.AuthJWT && !x.onOpenRoute
 }
 
+// IsVerified reports whether the gateway itself has verified a credential that names the caller, and that nobody can
+// guess: a token with a subject, a session, or an API key of the gateway's own form.
+func (x *Identification) IsVerified() bool {
+	if x.failure != nil || x.Subject() == "" {
+		return false
+	}
+	if x.Key != nil {
+		return auth.ParseKey(x.rules.keyPrefix, x.Credential.Text) == x.Key.ID
+	}
+	return x.kind == telemetry.AuthJWT || x.kind == telemetry.AuthSession
+}
+
+// HasExpiredToken reports whether the credential is a token that a trusted issuer has signed, and that has expired.
+func (x *Identification) HasExpiredToken() bool {
+	return x.HadGenuineToken() && auth.Reason(x.failure) == auth.ReasonExpired
+}
+
 // HadFailure reports whether the gateway has found fault with the credential of a finished request.
 func (x *Identification) HadFailure() bool { return x.failure != nil }
 

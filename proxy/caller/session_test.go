@@ -37,6 +37,9 @@ func TestOtherSitesMayOnlyReadWithASession(t *testing.T) {
 		if got := s.outcome(x); got != c.want {
 			t.Errorf("%+v: %s", c, got)
 		}
+		if c.want == ada && !x.IsVerified() {
+			t.Errorf("%+v: the session does not count as verified", c)
+		}
 		h := x.head.HTTP.Header
 		hasToken := strings.HasPrefix(h.Get("Authorization"), "Bearer eyJ") && h.Get("Connection") == ""
 		if h["Cookie"] != nil || (c.want == ada && (!hasToken || !x.HasSession())) {

@@ -84,6 +84,16 @@ func (id *Identity) GlobalSubject() string {
 	return id.Subject
 }
 
+// MemberOf returns the tenant if the same [Identity.GlobalSubject] may also work for others, as the machine client of a
+// partner does. It is empty if the request names the tenant, and not the credential.
+func (id *Identity) MemberOf() string {
+	fromRequest := id.TenantSource == TenantFromDomain || id.TenantSource == TenantFromHeader
+	if id.localSubject || id.Method == MethodKey || fromRequest {
+		return ""
+	}
+	return id.Tenant
+}
+
 // Claim returns the text of a claim that [Options].Claims names, or "" if the credential does not have it. The text may
 // have any character.
 func (id *Identity) Claim(name string) string {

@@ -141,6 +141,7 @@ type attribution struct {
 	routes       byName[outcomes]
 	all          outcomes // of every request; used when no route matches, and for routes above maxRoutes
 	knownCallers knownCallers
+	logins       loginSuccesses
 	anySuccess   atomic.Bool // there has been a good response since the start
 }
 
@@ -158,11 +159,13 @@ func minuteBefore(second uint32, ago time.Duration) uint32 {
 type faultSource struct {
 	outcomes            *outcomes
 	credential, address uint64 // hashes; 0: none, or not counted
+	loginSuccessNS      int64  // of a failed log-in: when that log-in had last let somebody in; 0: unknown
+	spared              bool   // see Observation.Spared
 }
 
 // sourceOf returns the source of a request whose sender has the given hashes.
 func (d *Detector) sourceOf(o *Observation, by *[len(surgeKinds)]uint64) faultSource {
-	s := faultSource{outcomes: &d.blame.all, address: by[0], credential: cmp.Or(by[2], by[1])}
+	s := faultSource{outcomes: &d.blame.all, address: by[0], credential: cmp.Or(by[2], by[1]), spared: o.Spared}
 	if o.Route != "" {
 		s.outcomes = cmp.Or(d.blame.routes.get(o.Route, maxRoutes), s.outcomes)
 	}
@@ -170,13 +173,14 @@ func (d *Detector) sourceOf(o *Observation, by *[len(surgeKinds)]uint64) faultSo
 }
 
 // recordOutcome stores how a request ended, to judge other callers by. A failure counts only when its caller has
-// had a good response before. Otherwise an attack from many addresses would look like a broken service.
+// had a good response before, and its address is not banned. Otherwise an attack from many addresses or accounts would
+// look like a broken service.
 func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
 	fault := o.Signals != 0 || o.Failed
 	second := a.second(o.Time.UnixNano())
 	who := cmp.Or(s.credential, s.address)
 	switch {
-	case who == 0, !fault && !o.Good:
+	case who == 0, !fault && !o.Good, fault && o.Spared:
 		return
 	case !fault:
 		if !a.anySuccess.Load() {
@@ -196,13 +200,14 @@ func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
 	}
 }
 
-// attribute decides who caused the faults that a caller has had since sinceNS. source is where the last of them
-// was.
+// attribute decides who caused the faults in a caller's window, by the route of the last one.
 //
-//   - The caller is not the cause while most others fail at that route, too.
-//   - A credential is the cause only while others get good responses there.
+//   - The caller is not the cause while most others fail at that route, too, unless it is a log-in that works.
+//   - A credential is the cause only while others get good responses there. That does not hold at a banned address, or
+//     a credential would lift the ban for a route that nobody else uses.
 //   - An address is shared when several other credentials get good responses from it.
-func (a *attribution) attribute(r Rule, kind bans.Kind, sinceNS, nowNS int64, source *faultSource) cause {
+func (a *attribution) attribute(r Rule, kind bans.Kind, w *window, nowNS int64) cause {
+	source, sinceNS := &w.lastFault, w.firstNS
 	second := a.second(nowNS)
 	who := cmp.Or(source.credential, source.address)
 	after := max(a.second(sinceNS), second-min(second, uint32(outcomesFor/time.Second)))
@@ -212,10 +217,12 @@ func (a *attribution) attribute(r Rule, kind bans.Kind, sinceNS, nowNS int64, so
 	}
 	well, failing := source.outcomes.others(who, after)
 	early := nowNS-sinceNS < int64(judgeDelay)
+	trusted := source.credential != 0 && !source.spared
 	switch {
-	case source.credential == 0 && failing >= enough && failing > well:
+	case w.loginWorks(nowNS):
+	case !trusted && failing >= enough && failing > well:
 		return causeService
-	case source.credential == 0 || well > failing:
+	case !trusted || well > failing:
 	case early:
 		return causeUnknown
 	case failing > 0:
@@ -243,7 +250,7 @@ func (a *attribution) shareable(r Rule, kind bans.Kind, w *window, nowNS int64) 
 	v := causeCaller
 	known, _ := a.knownCallers.lookup(w.lastFault.address, 0, minuteBefore(a.second(nowNS), knownFor))
 	if known || w.lastFault.credential != 0 {
-		v = a.attribute(r, kind, w.firstNS, nowNS, &w.lastFault)
+		v = a.attribute(r, kind, w, nowNS)
 	}
 	switch v {
 	case causeUnknown:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"hash/maphash"
 	"log/slog"
+	"math/bits"
 	"net/netip"
 	"slices"
 	"strings"
@@ -34,6 +35,7 @@ type Observation struct {
 	Time      time.Time
 	Address   netip.Addr // the zero Addr: not counted, for example because it is on the allowlist
 	Subject   string     // verified; "": none, or on the allowlist
+	MemberOf  string     // the tenant within which Subject is counted and banned; "": it is in all tenants
 	Key       string     // like Subject
 	Tenant    string
 	Route     string
@@ -44,6 +46,8 @@ type Observation struct {
 	Credential string
 	Guess      Guess // brute_force counts the failures with the same one once; 0: it counts each
 	Signals    Signal
+	Attempt    Attempt
+	Spared     bool // the detector has banned the address, and the request has passed by its credential
 	Good       bool // the status was below 400
 	Failed     bool // the service or the gateway failed (5xx)
 }
@@ -133,6 +137,9 @@ func (d *Detector) Observe(o *Observation) {
 	by := d.countRequest(s, o)
 	at := d.sourceOf(o, &by)
 	d.blame.recordOutcome(o, &at)
+	if o.Attempt != 0 {
+		at.loginSuccessNS = d.blame.logins.record(o, d.windows.seed)
+	}
 	if o.Signals == 0 {
 		return
 	}
@@ -143,7 +150,7 @@ func (d *Detector) Observe(o *Observation) {
 			continue
 		}
 		for _, kind := range ruleInputs[r].kinds {
-			if o.countsAs(kind, ruleInputs[r].kinds) {
+			if ruleInputs[r].alwaysAddress || o.countsAs(kind, ruleInputs[r].kinds) {
 				d.count(s, r, kind, o, &at)
 			}
 		}
@@ -173,12 +180,19 @@ func (d *Detector) hashOf(kind bans.Kind, o *Observation) (hash uint64, ok bool)
 		return d.windows.hashAddr(o.Address), o.Address.IsValid()
 	}
 	v := o.value(kind)
-	return d.windows.hash(kind, v), v != ""
+	hash = d.windows.hash(kind, v)
+	if kind == bans.Subject && o.MemberOf != "" {
+		hash += bits.RotateLeft64(d.windows.hash(bans.Tenant, o.MemberOf), 1) // so that the two cannot be swapped
+	}
+	return hash, v != ""
 }
 
 func (o *Observation) target(kind bans.Kind) bans.Target {
-	if kind == bans.Address {
+	switch kind {
+	case bans.Address:
 		return targetOf(o.Address)
+	case bans.Subject:
+		return bans.Member(o.MemberOf, o.Subject)
 	}
 	return bans.Target{Kind: kind, Value: o.value(kind)}
 }
@@ -209,6 +223,7 @@ func (d *Detector) count(s *Settings, r Rule, kind bans.Kind, o *Observation, so
 		n = w.add(now, l.per, thing)
 		w.lastFault = *source
 		w.unshared++
+		w.streak.add(now, n >= l.threshold(source)/2)
 		if n >= suspectFrom && c.target.Value == "" {
 			c.target = o.target(kind)
 			c.target.Value = strings.Clone(c.target.Value) // it may be part of the request's buffers
@@ -219,7 +234,7 @@ func (d *Detector) count(s *Settings, r Rule, kind bans.Kind, o *Observation, so
 		verdict = d.verdict(l, r, kind, w, n, now)
 	})
 	if toShare > 0 && !ruleInputs[r].distinct {
-		d.sharing.add(sharedCount{r, kind, o.target(kind).Value}, toShare)
+		d.sharing.add(sharedCountOf(r, kind, o), toShare)
 	}
 	if verdict != causeUnknown {
 		d.reportCount(s, r, kind, n, o, verdict)
@@ -242,7 +257,8 @@ func (d *Detector) judgeLater(r Rule, kind bans.Kind, o *Observation) {
 func (o *Observation) detached() Observation {
 	return Observation{
 		Time: o.Time, Address: o.Address, Subject: strings.Clone(o.Subject), Key: strings.Clone(o.Key),
-		Tenant: strings.Clone(o.Tenant), Route: o.Route, RequestID: strings.Clone(o.RequestID),
+		Tenant: strings.Clone(o.Tenant), MemberOf: strings.Clone(o.MemberOf),
+		Route: o.Route, RequestID: strings.Clone(o.RequestID),
 	}
 }
 
@@ -260,8 +276,9 @@ func (d *Detector) judgeWaiting(now time.Time) {
 	d.mu.Unlock()
 	for w, o := range due {
 		o.Time = now
-		if n, verdict := d.recount(s, w.rule, w.target.Kind, &o, 0); verdict != causeUnknown {
-			d.reportCount(s, w.rule, w.target.Kind, n, &o, verdict)
+		kind := w.target.KindOn(bans.Detected)
+		if n, verdict := d.recount(s, w.rule, kind, &o, 0); verdict != causeUnknown {
+			d.reportCount(s, w.rule, kind, n, &o, verdict)
 		}
 	}
 }
@@ -302,7 +319,7 @@ func (d *Detector) verdict(l *limits, r Rule, kind bans.Kind, w *window, n float
 	if n < l.threshold(&w.lastFault) {
 		return causeUnknown
 	}
-	v := d.blame.attribute(r, kind, w.firstNS, nowNS, &w.lastFault)
+	v := d.blame.attribute(r, kind, w, nowNS)
 	if since := w.firstNS; v != causeUnknown {
 		w.clear()
 		if v != causeCaller {

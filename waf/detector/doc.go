@@ -5,12 +5,12 @@
 //
 // A fault is a request that counts for one of the rules from brute_force to malformed. The rules are:
 //
-//	brute_force          failed authentications, here or at the service (401, see also login.go), by one address
-//	credential_stuffing  different credentials that failed, by one address
+//	brute_force          failed authentications, here or at the service (see login.go), by one address or subject
+//	credential_stuffing  different credentials that failed, by one address or subject
 //	scanning             different paths refused or missing (401, 403, 404, 405), by one address or subject
 //	attacks              requests in which the firewall found something, by one address, subject or key
 //	throttled            requests refused by a limit (429), by one address, subject or key
-//	malformed            requests of one address that are not HTTP, or that the gateway refused as malformed (400)
+//	malformed            requests that are not HTTP, or that the gateway refused with 400, by one address or subject
 //	surge                requests of one address, subject, key or tenant, compared with its usual traffic
 //	anomaly              failures of one tenant, compared with its usual ones
 //
@@ -30,11 +30,12 @@
 //  7. IPv6 addresses count by /64, which is what one subscriber has.
 //  8. Nobody is banned for faults that most callers of a route have: those are the fault of the service or of the
 //     configuration. Callers that never got a good response do not count as such callers. Otherwise an attack from
-//     many addresses would look like a broken service.
+//     many addresses would look like a broken service. Nor is a log-in broken while it lets somebody in.
 //  9. A verified credential, and the address from which it is used, are banned only after five times as many faults as
-//     an unauthenticated client, and only while others get good responses from the same route.
+//     an unauthenticated client, and only while others get good responses from the same route, or the address is banned.
 //  10. An address is not banned when two other credentials get good responses from it.
-//  11. A rule that counts a verified subject or key does not count its address for the same request.
+//  11. Every rule counts the faults of a verified subject, within its tenant, because a ban of its address spares it.
+//     Only brute_force, credential_stuffing and malformed also count the address for such a request.
 //  12. A [Guess] that an address repeats counts once for brute_force on each node, until the address has not sent it
 //     for the rule's window. The other rules see every request.
 //

@@ -44,6 +44,16 @@ func (s *Settings) IsFailedLogin(path string, status int, anonymous bool) bool {
 	return usual && suggestsLogin(separators.Replace(path), anonymous)
 }
 
+// IsLogin reports whether a path is that of a log-in for any caller. The paths that only suggest one without a
+// credential do so for a POST.
+func (s *Settings) IsLogin(path string, post bool) bool {
+	path = loginKey(path)
+	if statuses, listed := s.logins[path]; listed {
+		return len(statuses) > 0
+	}
+	return suggestsLogin(separators.Replace(path), post)
+}
+
 // suggestsLogin judges a path in lower case and without separators.
 func suggestsLogin(path string, anonymous bool) bool {
 	last := path[strings.LastIndexByte(path, '/')+1:]

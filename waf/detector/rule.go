@@ -36,19 +36,26 @@ var countedThings = [numWindows]string{
 	"requests with an attack", "requests over a limit", "malformed requests",
 }
 
-// ruleInputs has for each rule the signals that it counts, the kinds of clients, and whether it counts only
-// distinct paths or credentials.
+// The kinds of clients that rules count. An API key has a subject of its own.
+var (
+	addressAndSubject = []bans.Kind{bans.Address, bans.Subject}
+	allClients        = surgeKinds[:]
+)
+
+// ruleInputs has what each rule counts.
 var ruleInputs = [numWindows]struct {
 	signals  Signal
 	kinds    []bans.Kind
-	distinct bool
+	distinct bool // only different paths or credentials count
+	// alwaysAddress says that a fault counts for the address beside a credential, which a guesser could leave out.
+	alwaysAddress bool
 }{
-	BruteForce:        {AuthFailure, []bans.Kind{bans.Address}, false},
-	Stuffing:          {AuthFailure, []bans.Kind{bans.Address}, true},
-	Scanning:          {Refused, []bans.Kind{bans.Address, bans.Subject}, true},
-	Attacks:           {Attack, []bans.Kind{bans.Address, bans.Subject, bans.Key}, false},
-	Throttled:         {Limited, []bans.Kind{bans.Address, bans.Subject, bans.Key}, false},
-	MalformedRequests: {Malformed, []bans.Kind{bans.Address}, false},
+	BruteForce:        {signals: AuthFailure, kinds: addressAndSubject, alwaysAddress: true},
+	Stuffing:          {signals: AuthFailure, kinds: addressAndSubject, alwaysAddress: true, distinct: true},
+	Scanning:          {signals: Refused, kinds: addressAndSubject, distinct: true},
+	Attacks:           {signals: Attack, kinds: allClients},
+	Throttled:         {signals: Limited, kinds: allClients},
+	MalformedRequests: {signals: Malformed, kinds: addressAndSubject, alwaysAddress: true},
 }
 
 // limits are the settings of one rule.

@@ -29,9 +29,17 @@ const (
 
 // sharedCount identifies a count: a rule and a client.
 type sharedCount struct {
-	rule  Rule
-	kind  bans.Kind
-	value string
+	rule     Rule
+	kind     bans.Kind
+	value    string
+	memberOf string // of a subject; see Observation.MemberOf
+}
+
+func sharedCountOf(r Rule, kind bans.Kind, o *Observation) sharedCount {
+	if kind == bans.Subject {
+		return sharedCount{rule: r, kind: kind, value: o.Subject, memberOf: o.MemberOf}
+	}
+	return sharedCount{rule: r, kind: kind, value: o.target(kind).Value}
 }
 
 // sharer has the counts that this node has not sent yet.
@@ -60,6 +68,7 @@ func (s *sharer) add(t sharedCount, n uint32) {
 			s.waiting = make(map[sharedCount]uint32)
 		}
 		t.value = strings.Clone(t.value) // it may be part of the request's buffers
+		t.memberOf = strings.Clone(t.memberOf)
 	}
 	s.waiting[t] += n
 }
@@ -77,8 +86,9 @@ func (s *sharer) flush() {
 
 // nextMessage returns a message with some of the waiting counts, or nil when there are none.
 //
-// A message begins with a version. For each client follow the rule, the kind, the count, the length of the value,
-// and the value.
+// A message begins with a version. For each client follows a record: the rule, the kind, the count, the length of the
+// value, and the value. A record of the kind Tenant counts nothing, and names the tenant of the subject in the next one.
+// Nodes of 0.7.0 skip it, and count the subject across tenants.
 func (s *sharer) nextMessage() (message []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,7 +96,7 @@ func (s *sharer) nextMessage() (message []byte) {
 		if message == nil {
 			message = append(make([]byte, 0, shareMessage), shareVersion)
 		}
-		size := len(message) + 2 + 2*binary.MaxVarintLen32 + len(t.value)
+		size := len(message) + 2*maxRecordHead + len(t.memberOf) + len(t.value)
 		if size > shareMessage {
 			if len(message) > 1 {
 				break
@@ -95,10 +105,10 @@ func (s *sharer) nextMessage() (message []byte) {
 			s.dropped.Add(uint64(n))
 			continue
 		}
-		message = append(message, byte(t.rule), byte(t.kind))
-		message = binary.AppendUvarint(message, uint64(n))
-		message = binary.AppendUvarint(message, uint64(len(t.value)))
-		message = append(message, t.value...)
+		if t.memberOf != "" {
+			message = appendRecord(message, t.rule, bans.Tenant, 0, t.memberOf)
+		}
+		message = appendRecord(message, t.rule, t.kind, n, t.value)
 		delete(s.waiting, t)
 	}
 	if len(message) == 1 {
@@ -107,12 +117,23 @@ func (s *sharer) nextMessage() (message []byte) {
 	return message
 }
 
+// maxRecordHead bounds the bytes of a record before its value.
+const maxRecordHead = 2 + 2*binary.MaxVarintLen32
+
+func appendRecord(message []byte, r Rule, kind bans.Kind, n uint32, value string) []byte {
+	message = append(message, byte(r), byte(kind))
+	message = binary.AppendUvarint(message, uint64(n))
+	message = binary.AppendUvarint(message, uint64(len(value)))
+	return append(message, value...)
+}
+
 // eachSharedCount calls f with each count of a message. It skips counts that it does not know, such as those of a
 // later version.
 func eachSharedCount(message []byte, f func(t sharedCount, n uint32)) {
 	if len(message) == 0 || message[0] != shareVersion {
 		return
 	}
+	var previous sharedCount
 	for r := fields.Of(message[1:]); len(r.Rest()) > 0; {
 		t := sharedCount{rule: Rule(r.Byte()), kind: bans.Kind(r.Byte())}
 		n := r.Uvarint()
@@ -120,6 +141,10 @@ func eachSharedCount(message []byte, f func(t sharedCount, n uint32)) {
 		if r.Bad() {
 			return
 		}
+		if t.kind == bans.Subject && previous.kind == bans.Tenant {
+			t.memberOf = previous.value
+		}
+		previous = t
 		if n > 0 && n <= 1<<20 && t.isShared() {
 			f(t, uint32(n))
 		}
@@ -142,7 +167,7 @@ func (d *Detector) Receive(message []byte, now time.Time) {
 		case bans.Address:
 			o.Address = addressOf(t.value)
 		case bans.Subject:
-			o.Subject = t.value
+			o.Subject, o.MemberOf = t.value, t.memberOf
 		case bans.Key:
 			o.Key = t.value
 		}

@@ -144,8 +144,8 @@ func TestRunSharesTenTimesASecond(t *testing.T) {
 
 func FuzzHear(f *testing.F) {
 	s := sharer{}
-	s.add(sharedCount{BruteForce, bans.Address, "203.0.113.7"}, 3)
-	s.add(sharedCount{Attacks, bans.Subject, "auth0|ann"}, 300)
+	s.add(sharedCount{BruteForce, bans.Address, "203.0.113.7", ""}, 3)
+	s.add(sharedCount{Attacks, bans.Subject, "auth0|ann", "acme"}, 300)
 	f.Add(s.nextMessage())
 	f.Add([]byte{shareVersion, 0, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01, 1, 'a'})
 	f.Add([]byte{shareVersion, 200, 200, 1, 0xff, 0x01, 'x'})

@@ -14,7 +14,8 @@ type window struct {
 	distinct  *distinct   // nil: everything counts
 	firstNS   int64       // when the first counted fault was seen; 0: none
 	lastFault faultSource // of the last fault on this node; zero: none
-	unshared  uint32      // faults that were not sent to the other nodes yet
+	streak    streak
+	unshared  uint32 // faults that were not sent to the other nodes yet
 }
 
 // distinct has a bitmap for each bucket of what was seen in it.

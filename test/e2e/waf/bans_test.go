@@ -43,7 +43,11 @@ routes:
   - {name: open, path: /open/*, service: items, strip: /open, auth: none}
 waf:
   geo: {database: "{{.Geo}}"}
-  detector: {mode: enforce, credential_stuffing: {action: observe}} # it would ban before the twentieth guess
+  mode: detect
+  detector:
+    mode: enforce
+    credential_stuffing: {action: observe} # it would ban before the twentieth guess
+    attacks: {count: 4}
   bans: [{{.Bans}}]
 logs: {access: {file: "off"}}
 `
@@ -116,7 +120,7 @@ func TestBansHoldOnEveryNode(t *testing.T) {
 }
 
 // failedLoginsBan checks that failed log-ins ban an address on every node. A client with a valid token behind the
-// same address gets access when an operator allows it.
+// same address is spared, but gets to a log-in only when an operator allows it.
 func failedLoginsBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	nat := from("203.0.113.7")
 	good := append(bearer(t, i, issuer.Claims{Tenant: "acme", Subject: "auth0|ann"}), nat...)
@@ -137,14 +141,15 @@ func failedLoginsBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	if got := curl(t, nodes[1], "/open/health", from("203.0.113.8")...); got != 200 {
 		t.Errorf("the next address: %d", got)
 	}
-	if got := curl(t, nodes[1], "/api/health", good...); got != 403 {
-		t.Errorf("a good client behind the banned address, not allowed: %d", got)
+	if got := curl(t, nodes[1], "/api/health", good...); got != 200 {
+		t.Errorf("a good client behind the banned address: %d", got)
 	}
+	awaitOnAll(t, nodes, 403, "/api/login", good...)
 	if out, code := cli.Combined(t, "allow", "add", "subject=auth0|ann", "--for", "1h", "--reason", "a partner behind that NAT", "-c", nodes[1].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
-	awaitOnAll(t, nodes, 200, "/api/health", good...)
-	awaitOnAll(t, nodes, 403, "/api/health", append(bearer(t, i, issuer.Claims{Tenant: "acme", Subject: "auth0|eve"}), nat...)...)
+	awaitOnAll(t, nodes, 404, "/api/login", good...) // the service has none
+	awaitOnAll(t, nodes, 403, "/api/login", append(bearer(t, i, issuer.Claims{Tenant: "acme", Subject: "auth0|eve"}), nat...)...)
 
 	// A node that was killed gets the ban from the others.
 	nodes[2].Kill()

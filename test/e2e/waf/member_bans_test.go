@@ -1,0 +1,65 @@
+package waf
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"sluice/internal/issuer"
+	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+)
+
+// beforeMembers is the last release that counts and bans a subject across tenants.
+const beforeMembers = "60e6cc9"
+
+func TestCountsAndBansOfMembersWorkBesideAnOlderNode(t *testing.T) {
+	t.Parallel()
+	nodes, i := startBanNodes(t, 2)
+	current, older := nodes[0], nodes[1]
+	older.Kill()
+	older.Command.Path = testkit.Released(t, beforeMembers)
+	older.Start()
+	gateways.AwaitMembers(t, nodes)
+
+	as := func(tenant, subject string) []string {
+		return bearer(t, i, issuer.Claims{Tenant: tenant, Subject: subject})
+	}
+	run := func(args ...string) string {
+		out, code := cli.Combined(t, append(args, "-c", current.Config)...)
+		if code != 0 {
+			t.Fatalf("%v: exit %d: %s", args, code, out)
+		}
+		return out
+	}
+	const attack, harmless = "/api/health?file=../../etc/passwd", "/api/health"
+	attackUntilBanned := func(who []string) {
+		testkit.Eventually(t, testkit.Timeout, func() error {
+			awaitOnAll(t, nodes, http.StatusOK, harmless, as("initech", "bystander")...)
+			curl(t, current, attack, who...)
+			if got := curl(t, older, harmless, who...); got != http.StatusForbidden {
+				return fmt.Errorf("the older node responds with %d", got)
+			}
+			return nil
+		})
+	}
+	attackUntilBanned(as("acme", "partner"))
+	awaitOnAll(t, nodes, http.StatusOK, harmless, as("globex", "partner")...)
+	if list := run("ban", "list", "-o", "json"); !strings.Contains(list, `"subject"`) {
+		t.Errorf("the ban is not of the kind subject: %s", list)
+	}
+	run("ban", "exception", "create", "tenant=acme and subject=partner", "--ban", "subject=partner", "--reason", "test")
+	awaitOnAll(t, nodes[:1], http.StatusOK, harmless, as("acme", "partner")...)
+	run("ban", "delete", "subject=partner")
+	awaitOnAll(t, nodes, http.StatusOK, harmless, as("acme", "partner")...)
+	if list := run("ban", "exception", "list"); strings.Contains(list, "partner") {
+		t.Errorf("the exception has outlasted its ban: %s", list)
+	}
+
+	// One attack is too few for a finding of the older node, unless it adds those that the other has seen.
+	curl(t, older, attack, as("acme", "eve")...)
+	attackUntilBanned(as("acme", "eve"))
+	gateways.SecurityLine(t, older, `"rule":"attacks","target":"subject=eve"`)
+}

@@ -1,0 +1,70 @@
+package detector
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+func member(tenant, subject string) func(*Observation) {
+	return func(o *Observation) { o.MemberOf, o.Subject = tenant, subject }
+}
+
+func TestASubjectIsBannedNoLaterThanItsAddress(t *testing.T) {
+	for name, c := range map[string]struct {
+		signals   Signal
+		newTokens bool
+	}{"brute_force": {AuthFailure, false}, "credential_stuffing": {AuthFailure, true}, "malformed": {Malformed, false}} {
+		r := newRig(t, "mode: enforce, malformed: {per: 10m}")
+		for i := 0; r.banned("203.0.113.7") == nil; i++ {
+			token := "one"
+			if c.newTokens {
+				token = fmt.Sprint(i)
+			}
+			if i > 150 {
+				t.Fatalf("%s: the address is not banned", name)
+			}
+			r.othersSucceed()
+			r.see(c.signals, "203.0.113.7", member("acme", "eve"), credential(token))
+		}
+		if r.banned("tenant=acme and subject=eve") == nil {
+			t.Errorf("%s: only the address is banned", name)
+		}
+	}
+}
+
+func TestNodesAddUpASubjectWithinEachTenant(t *testing.T) {
+	nodes := newCluster(t, 3, "mode: enforce")
+	attack := func(tenant string, count int) {
+		for i := range count {
+			for _, r := range nodes {
+				r.othersSucceed()
+			}
+			nodes[i%3].see(Attack, "", member(tenant, "partner"))
+			nodes[i%3].sharing.flush()
+		}
+	}
+	attack("globex", 45)
+	attack("acme", 45)
+	if found := nodes[0].found; len(found) > 0 {
+		t.Fatalf("the counts of two tenants are added up: %+v", found)
+	}
+	attack("acme", 5)
+	for _, r := range nodes {
+		if len(r.found) != 1 || r.banned("tenant=acme and subject=partner") == nil {
+			t.Errorf("after 50 attacks in acme: %+v", r.found)
+		}
+	}
+}
+
+func TestAMemberIsJudgedWithoutAFurtherFault(t *testing.T) {
+	r := newRig(t, "mode: enforce")
+	for range 50 {
+		r.see(Attack, "", member("acme", "eve"))
+	}
+	r.othersSucceed()
+	r.judgeWaiting(r.now.Add(5 * time.Second))
+	if r.banned("tenant=acme and subject=eve") == nil {
+		t.Errorf("not banned: %+v", r.found)
+	}
+}
