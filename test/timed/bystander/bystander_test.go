@@ -15,7 +15,8 @@ import (
 )
 
 var named = flag.String("play", "rotated-key+redis-stops,country-filter+guesses,detect-mode+postgres-stops,upgrade,"+
-	"import-at-once+import-above-quota,import-in-detect+quiet-streams",
+	"import-at-once+import-above-quota,import-in-detect+quiet-streams,"+
+	"removed-user+office+partner+known-guessers",
 	"the rounds of a short run, separated by commas; + joins the disturbances of one round")
 
 func TestMain(m *testing.M) { testkit.Main(m) }
@@ -42,7 +43,7 @@ type disturbance struct {
 var disturbances = []disturbance{
 	{name: "rotated-key", begin: rotateKey, act: sendRotatedKey},
 	{name: "denylist", begin: addDenylist},
-	{name: "detect-mode", begin: lowerMode, act: saveFalsePositives},
+	{name: "detect-mode", changes: "mode", begin: lowerMode, act: saveFalsePositives},
 
 	{name: "redis-stops", changes: "Redis", begin: stopRedis},
 	{name: "redis-freezes", changes: "Redis", begin: freezeRedis},
@@ -71,6 +72,11 @@ var disturbances = []disturbance{
 	{name: "import-in-detect", needs: "processes", act: attackBesideImport},
 	{name: "import-above-quota", needs: "processes", act: importAboveQuota},
 	{name: "quiet-streams", needs: "processes", act: openQuietStreams},
+
+	{name: "removed-user", act: leavePageOpen},
+	{name: "office", needs: "processes", act: guessInOffice},
+	{name: "partner", needs: "mode", act: syncForTwo},
+	{name: "known-guessers", act: guessAfterAPage},
 
 	{name: "guesses", act: guessKeys},
 	{name: "scan", act: scan},
@@ -102,7 +108,7 @@ func TestBystandersLoseNoRequest(t *testing.T) {
 	if long.On() {
 		scripts = generatedScripts(t)
 	}
-	example := production.Start(t, startBulkService(t)...)
+	example := production.Start(t, append(startBulkService(t), startAccountService(t)...)...)
 	defer func() {
 		for _, n := range example.Nodes {
 			n.Process.Kill() // a stop would wait for drain_delay

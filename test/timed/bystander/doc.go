@@ -17,7 +17,7 @@
 // The package production lists how the example differs from a real installation. Beyond that:
 //
 //   - Clients have addresses in 127.0.0.0/8. The country database and the public denylist are made for these.
-//   - sluice.yaml has a further service with HTTP/2, and routes to it below /bulk.
+//   - sluice.yaml has a further service with HTTP/2, and routes to it below /bulk. Another has /account and /login.
 //   - The disturbances country-filter and bad-file change sluice.yaml, and put the shipped file back.
 //   - After upgrades, the operator ends the streams of the old processes, and does not wait for drain_timeout.
 //   - The issuer and the receiver of alerts stop and freeze at a proxy in front of them.
