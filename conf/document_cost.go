@@ -109,8 +109,16 @@ func (c *Cost) Counts() Unit {
 	return u
 }
 
-// LimitCost returns what a request takes from the route's limit.
+// LimitCost returns what a request takes from the limit that is enforced on the route, which may be a tenant's own.
 func (r *Route) LimitCost() *Cost {
+	if r.ShadowLimit() != nil {
+		return r.QuotaCost()
+	}
+	return r.WrittenLimitCost()
+}
+
+// WrittenLimitCost returns what a request takes from the route's limit, whatever its mode.
+func (r *Route) WrittenLimitCost() *Cost {
 	switch {
 	case r.Limit != nil && r.Limit.Cost != nil:
 		return r.Limit.Cost

@@ -16,7 +16,7 @@ type Tier struct {
 	Limits []TierLimit `yaml:"limits" json:",omitempty" empty:"add a limit, such as {requests: 1000, per: 1h}"`
 }
 
-// TierLimit is one of the limits of a tier. It counts each tenant separately.
+// TierLimit is one of the limits of a tier. It counts each tenant separately, or each of its users.
 type TierLimit struct {
 	// Name in headers, logs, usage reports and commands: up to 32 lowercase letters, digits, dashes and underscores.
 	// Only the first limit may have the name tenant. Absent: tenant.
@@ -38,6 +38,13 @@ type TierLimit struct {
 	// Extra amount that may be used per window after the limit and the tenant's credits are used up. Usage reports list
 	// it separately. Absent: none.
 	Overage Amount `yaml:"overage"`
+
+	// tenant counts all callers of a tenant together. subject counts each user and each API key within its tenant, on
+	// all routes. Absent: tenant.
+	By string `yaml:"by" json:",omitempty" enum:"tenant|subject"`
+
+	// shadow rejects nothing, and reports whom the limit would have rejected. Absent: enforce.
+	Mode string `yaml:"mode" json:",omitempty" enum:"enforce|shadow"`
 }
 
 const (
@@ -45,17 +52,38 @@ const (
 	MaxTierLimits = 6
 	// QuotaName is the name of a tier's first limit, unless it has another.
 	QuotaName = "tenant"
+	// ModeShadow is the mode of a limit that rejects nothing.
+	ModeShadow = "shadow"
 )
 
-// All returns the limits of the tier, each with its name. The first is the quota.
+// All returns the limits that are enforced on a tenant as a whole, each with its name. The first is the quota.
 func (t Tier) All() []TierLimit {
 	if len(t.Limits) == 0 {
 		return []TierLimit{{Name: QuotaName, Limit: t.Limit}}
 	}
 	all := slices.Clone(t.Limits)
 	all[0].Name = cmp.Or(all[0].Name, QuotaName)
-	return all
+	return slices.DeleteFunc(all, func(l TierLimit) bool { return l.IsSide() })
 }
+
+// Side returns the side limits of the tier, which [Tier.All] leaves out.
+func (t Tier) Side() []TierLimit {
+	return slices.DeleteFunc(slices.Clone(t.Limits), func(l TierLimit) bool { return !l.IsSide() })
+}
+
+// enforced returns the limits of the tier that can reject a request.
+func (t Tier) enforced() []TierLimit {
+	return slices.DeleteFunc(append(t.All(), t.Side()...), func(l TierLimit) bool { return l.IsShadow() })
+}
+
+// IsSide reports whether l is a side limit: a shadow limit or a limit for each user. The tenant has not bought it.
+func (l *TierLimit) IsSide() bool { return l.IsShadow() || l.IsPerUser() }
+
+// IsShadow reports whether the limit only reports whom it would reject.
+func (l *TierLimit) IsShadow() bool { return l.Mode == ModeShadow }
+
+// IsPerUser reports whether the limit counts each user and each API key of a tenant.
+func (l *TierLimit) IsPerUser() bool { return l.By == "subject" }
 
 // Covers reports whether the limit is for the route with this name.
 func (l *TierLimit) Covers(route string) bool {

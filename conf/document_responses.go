@@ -61,7 +61,7 @@ func (d *Document) deriveOwnResponse(path string, r *Route) {
 		return
 	}
 	hasAudience := len(r.Tenants)+len(r.Tiers)+len(r.Require) > 0
-	limitsSubjects := r.Limit != nil && r.Limit.By == "subject"
+	limitsSubjects := r.EnforcedLimit() != nil && r.Limit.By == "subject"
 	needsCaller := hasAudience || limitsSubjects || r.Allow != "" || r.Authorizer != ""
 	if !d.given[path+".auth"] && !needsCaller {
 		r.Auth = "none"

@@ -56,6 +56,26 @@ type RouteLimit struct {
 	// Cost of a request for this limit only: a number, or a mapping that reads the cost from the response. Absent: the
 	// route's cost.
 	Cost *Cost `yaml:"cost" json:",omitempty"`
+
+	// shadow rejects nothing, and reports whom the limit would have rejected. The limits of MCP messages cannot have it.
+	// Absent: enforce.
+	Mode string `yaml:"mode" json:",omitempty" enum:"enforce|shadow"`
+}
+
+// EnforcedLimit returns the limit of the route, or nil if it has none or only a shadow limit.
+func (r *Route) EnforcedLimit() *RouteLimit {
+	if r.ShadowLimit() != nil {
+		return nil
+	}
+	return r.Limit
+}
+
+// ShadowLimit returns the limit of the route if it is in shadow mode, or else nil.
+func (r *Route) ShadowLimit() *RouteLimit {
+	if r.Limit == nil || r.Limit.Mode != ModeShadow {
+		return nil
+	}
+	return r.Limit
 }
 
 // Limits says which rate limits apply to whom.

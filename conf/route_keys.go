@@ -113,8 +113,12 @@ func (d *Document) keysOfRoute(i int) routeKeys {
 func (k *routeKeys) lacks(wider *routeKeys) keySet {
 	rt, other := k.route, wider.route
 	keys := wider.set &^ k.written
-	if other.Limit.isBudget() && rt.Limit != nil && rt.Limit.Budget == 0 && rt.Limit.Cost == nil {
+	dropsBudget := other.Limit.isBudget() && rt.Limit != nil && rt.Limit.Budget == 0 && rt.Limit.Cost == nil
+	if dropsBudget || rt.ShadowLimit() != nil {
 		keys |= wider.set & limitKey
+	}
+	if other.ShadowLimit() != nil { // it protects nothing
+		keys &^= limitKey
 	}
 	if k.written&audienceKeys != 0 {
 		keys &^= audienceKeys
@@ -189,7 +193,7 @@ func (r *Route) needsCaller(f field) bool {
 	case "allow":
 		return slices.ContainsFunc(ruleToken.FindAllString(r.Allow, -1), isCallerValue)
 	case "limit":
-		return r.Limit.By == "subject"
+		return r.EnforcedLimit() != nil && r.Limit.By == "subject"
 	case "request", "response":
 		return alwaysNamesCaller(Part(r.valueOf(f).Interface()))
 	}

@@ -169,7 +169,7 @@ var orderedSettings = map[string]func(r, other *Route, role Role) Role{
 	"authorizer": lostIf(func(r, _ *Route) bool { return r.Authorizer != "" }),
 	"allow":      lostIf(func(r, _ *Route) bool { return r.Allow != "" }),
 	"https_only": lostIf(func(r, _ *Route) bool { return r.HTTPSOnly }),
-	"limit":      lostIf(func(r, _ *Route) bool { return r.Limit != nil }),
+	"limit":      lostIf(func(r, _ *Route) bool { return r.EnforcedLimit() != nil }),
 	"require":    lostIf(func(r, other *Route) bool { return !subset(r.Require, other.Require) }),
 	"max_body":   lostIf(admitsLargerBody),
 	"cost":       lostIf(chargesLess),

@@ -34,7 +34,8 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 	if len(l.Tiers) > 0 && l.By != "tenant" && l.By != "subject" {
 		v.errorf(path+".tiers", "write by: tenant or by: subject", "tenants of several tiers share a limit by %s", l.By)
 	}
-	c := rt.LimitCost()
+	v.shadowLimit(path, rt.ShadowLimit())
+	c := rt.WrittenLimitCost()
 	if rt.respondsItself() && c.Each == 0 && l.Requests > 0 {
 		v.advisef(path, "write cost: 1 in the limit", "counts nothing, because redirects and fixed responses cost 0")
 	}
@@ -49,6 +50,22 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 		v.budget(at, l.Tiers[tier], c)
 	}
 }
+
+// shadowLimit checks that a route's shadow limit, which may be nil, has no setting that would affect requests.
+func (v *validator) shadowLimit(path string, l *RouteLimit) {
+	if l == nil {
+		return
+	}
+	if l.Concurrent > 0 {
+		v.errorf(path+".concurrent", "remove it", shadowHasNoConcurrent)
+	}
+	if l.Cost != nil && l.Cost.From != "" {
+		v.errorf(path+".cost.from", "write it as the route's cost, with quota: false, and give the limit a budget",
+			"a shadow limit cannot read a cost of its own from responses, because usage would count it")
+	}
+}
+
+const shadowHasNoConcurrent = "a shadow limit is charged after the response, so it cannot count requests in flight"
 
 var unitName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_./-]{0,23}$`)
 

@@ -102,7 +102,7 @@ func (v *validator) fixedCost(path string, rt *Route) {
 				"one request costs %d, but %s admits bursts of %d", rt.Cost.Each, name, l.Burst.Size)
 		}
 	}
-	if rt.Limit != nil && rt.Limit.Cost == nil {
+	if rt.EnforcedLimit() != nil && rt.Limit.Cost == nil {
 		check("the route's limit", rt.Limit.Limit)
 	}
 	tiers := rt.Tiers
@@ -110,7 +110,7 @@ func (v *validator) fixedCost(path string, rt *Route) {
 		tiers = sortedKeys(v.doc.Tiers)
 	}
 	for _, name := range tiers {
-		for _, l := range v.doc.Tiers[name].All() {
+		for _, l := range v.doc.Tiers[name].enforced() {
 			if l.Covers(rt.Name) {
 				check("tier "+name, l.Limit)
 			}

@@ -139,6 +139,9 @@ func (v *validator) mcpLimit(path string, l *RouteLimit) {
 			v.errorf(path+"."+key, "write requests", "this limit counts each message as one")
 		}
 	}
+	if l.Mode == ModeShadow {
+		v.errorf(path+".mode", "remove it", "only the limits of tiers and routes have a shadow mode")
+	}
 	v.limitKey(path+".by", l.By, false)
 	if len(l.Tiers) > 0 && l.By != "tenant" && l.By != "subject" {
 		v.errorf(path+".tiers", "write by: tenant or by: subject", "tenants of several tiers share a limit by %s", l.By)
@@ -176,7 +179,7 @@ func (v *validator) mcpRule(path, name string, rule MCPRule, rt *Route) {
 	}
 	v.mcpLimit(path+".limit", rule.Limit)
 	for _, tier := range sortedKeys(v.doc.Tiers) {
-		if rule.Limit != nil && len(v.doc.Tiers[tier].All()) >= MaxTierLimits {
+		if rule.Limit != nil && len(v.doc.Tiers[tier].enforced()) >= MaxTierLimits {
 			v.errorf(path+".limit", "remove this limit, or one of the tier",
 				"the tier %s has %d limits, which leaves no room for another", tier, MaxTierLimits)
 		}

@@ -40,6 +40,7 @@ func (d *Document) CheckPlan(limits, others []TierLimit) []PlanFault {
 		c.name(l, others)
 		c.place(l)
 		c.amounts(l)
+		c.side(l)
 	}
 	return c.faults
 }
@@ -60,6 +61,7 @@ func isReservedName(name string) bool {
 func (c *planChecker) name(l *TierLimit, others []TierLimit) {
 	sameName := func(other TierLimit) bool { return other.Name == l.Name }
 	otherUnit := func(other TierLimit) bool { return other.Name == l.Name && other.Unit != l.Unit }
+	otherBy := func(other TierLimit) bool { return other.Name == l.Name && other.IsPerUser() != l.IsPerUser() }
 	switch {
 	case c.index == 0 && cmp.Or(l.Name, QuotaName) == QuotaName:
 	case l.Name == "":
@@ -74,19 +76,48 @@ func (c *planChecker) name(l *TierLimit, others []TierLimit) {
 	case slices.ContainsFunc(others, otherUnit):
 		c.fault("name", "choose another name, because usage reports add up limits by name",
 			"another tier has a limit with this name and another unit")
+	case slices.ContainsFunc(others, otherBy):
+		c.fault("name", "choose another name, because a tenant's own size of a limit goes by its name",
+			"another tier has a limit with this name, and only one of the two counts each user")
 	}
 }
 
 // place checks that the first limit is a quota, and that no other one counts the same.
 func (c *planChecker) place(l *TierLimit) {
-	sameCount := func(other TierLimit) bool { return other.IsQuota() && other.Per == l.Per }
+	sameCount := func(other TierLimit) bool {
+		return other.IsQuota() && other.Per == l.Per && other.IsPerUser() == l.IsPerUser() && !other.IsShadow()
+	}
 	switch {
+	case c.index == 0 && l.IsSide():
+		c.fault("", "put a limit such as {requests: 1000, per: 1h} before it",
+			"the first limit is the tenant's quota, which is enforced and counts all its users together")
+	case l.IsShadow(): // it has a count of its own
+	case l.IsPerUser() && slices.ContainsFunc(c.limits[:c.index], sameCount):
+		c.fault("per", "remove one of them", "two limits count the requests of each user in %s", l.Per.article())
 	case c.index == 0 && !l.IsQuota():
 		c.fault("", "put a limit such as {requests: 1000, per: 1h} before it",
 			"the first limit is the tenant's quota, which counts requests on all routes")
 	case l.IsQuota() && slices.ContainsFunc(c.limits[:c.index], sameCount):
 		c.fault("per", "remove one of them, or give it routes",
 			"two limits count the requests of all routes in %s", l.Per.article())
+	}
+}
+
+// side checks that a side limit has only the settings of its kind.
+func (c *planChecker) side(l *TierLimit) {
+	switch {
+	case !l.IsSide():
+	case l.IsPerUser() && l.Unit != "":
+		c.fault("unit", "write requests in place of budget and unit", "a limit for each user counts requests")
+	case l.IsPerUser() && len(l.Routes) > 0:
+		c.fault("routes", "remove them, or give the route a limit with by: subject",
+			"a limit for each user counts all routes")
+	case l.Requests == 0 && l.Budget == 0:
+		c.fault(l.SizeKey(), "write a size above 0", "a shadow limit or a limit for each user has no credits")
+	case l.Overage != 0:
+		c.fault("overage", "remove it", "a shadow limit or a limit for each user has no overage")
+	case l.IsShadow() && l.Concurrent > 0:
+		c.fault("concurrent", "remove it", shadowHasNoConcurrent)
 	}
 }
 

@@ -37,6 +37,9 @@ func (h *lossHints) hint(i int, losses []loss) string {
 			text := h.offer(l.wider, f)
 			switch {
 			case f.key == "request" && wider.Request.onlyPath():
+			case f.key == "limit" && h.doc.Routes[i].ShadowLimit() != nil:
+				steps = append(steps, "copy limit from "+h.lineOf(l.wider, f, i)+
+					", and move the shadow limit to a tier's limits, with routes")
 			case f.key == "limit" && h.doc.Routes[i].Limit != nil:
 				steps = append(steps, "move the budget to a tier's limits[].routes, which can name both routes")
 				notes = append(notes, "to do without the budget, write this limit's own cost, such as `cost: 1`, in it")

@@ -139,7 +139,7 @@ func (req *request) passesAsOptions() bool {
 		return false
 	}
 	r := &snap.doc.Routes[req.route.index]
-	return !isProtected(r) && r.Limit == nil && r.Maintained == nil && r.MCP == nil && !r.HTTPSOnly
+	return !isProtected(r) && r.EnforcedLimit() == nil && r.Maintained == nil && r.MCP == nil && !r.HTTPSOnly
 }
 
 // findCORSOfRejection finds the CORS policy for a rejection, which may come before the route is known.

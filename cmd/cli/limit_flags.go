@@ -142,6 +142,17 @@ func tierLimitText(l *store.TierLimit) string {
 	if l.Overage > 0 {
 		text += ", overage " + withUnit(conf.Amount(l.Overage).String(), l.Unit)
 	}
+	return text + sideText(l.By, l.Mode)
+}
+
+// sideText returns the words that follow the size of a side limit, and "" for any other limit.
+func sideText(by, mode string) (text string) {
+	if by == plan.BySubject {
+		text = ", for each user"
+	}
+	if mode == conf.ModeShadow {
+		text += ", in shadow mode"
+	}
 	return text
 }
 

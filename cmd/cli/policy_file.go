@@ -72,6 +72,10 @@ func (k policyKind) normalize(body map[string]any) {
 	if dec.Decode(v) != nil {
 		return
 	}
+	if tier, isTier := v.(*tenantapi.Tier); isTier {
+		tier.Separate()
+		body["limits"], body["side_limits"] = nil, nil // a limit may have moved to a list that the body lacks
+	}
 	spelt := membersOf(v)
 	for name := range body {
 		if value, found := spelt[name]; found {

@@ -27,6 +27,7 @@ func addOwnLimitFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	addLimitChoice(cmd, "its quota")
 	f.Var(new(amountFlag), "overage", "with --limit: how much more it may use and be billed for; 0: nothing")
+	f.Bool("unlimited", false, "with --limit: turn this limit for each user off for the tenant")
 	addResetLimit(cmd, "remove the tenant's own quota, or its own limit that --limit or --route names")
 	f.Int64("billing-day", 0, "first day of its billing period, 1 to 31; 0: calendar months")
 }
@@ -46,6 +47,9 @@ func patchOwnLimits(cmd *cobra.Command, body members) error {
 	}
 	if err := checkOwnLimitFlags(cmd, name, route, limit); err != nil {
 		return err
+	}
+	if isSet(cmd, "unlimited") {
+		limit["requests"] = plan.Unlimited
 	}
 	if isSet(cmd, "reset-limit") {
 		limit = nil
@@ -67,6 +71,8 @@ func patchOwnLimits(cmd *cobra.Command, body members) error {
 func checkOwnLimitFlags(cmd *cobra.Command, name, route string, limit members) error {
 	numbers := changed(cmd, "requests", "budget", "overage")
 	switch {
+	case isSet(cmd, "unlimited") && (name == "" || len(limit) > 0 || isSet(cmd, "reset-limit")):
+		return Usagef("--unlimited takes --limit with the name of a limit for each user, and no other setting of it")
 	case isSet(cmd, "reset-limit") && len(limit) > 0:
 		return Usagef("use either --reset-limit or --requests")
 	case name != "" && len(limit) > len(numbers):
@@ -115,7 +121,10 @@ func printOwnTerms(w io.Writer, t *store.Tenant) {
 	for _, name := range slices.Sorted(maps.Keys(t.Limits)) {
 		own := t.Limits[name]
 		var parts []string
-		if size := max(own.Budget, float64(own.Requests)); size > 0 {
+		size := max(own.Budget, float64(own.Requests))
+		if own.Requests == plan.Unlimited {
+			parts = append(parts, "unlimited")
+		} else if size > 0 {
 			parts = append(parts, conf.Amount(size).String())
 		}
 		if own.Overage != nil {

@@ -70,6 +70,7 @@ type tenantWhole struct {
 	Applied       tenantref.Facts    `json:"applied,omitzero"`
 	Usage         []usageapi.Usage   `json:"usage"`
 	AppliedLimits []usageapi.Limit   `json:"applied_limits,omitempty"`
+	SideLimits    []usageapi.Limit   `json:"side_limits,omitempty"`
 	AppliedNotes  []string           `json:"applied_notes,omitempty"`
 	UsageBy       *logapi.UsageParts `json:"usage_by,omitempty"`
 	Bans          *banapi.TenantBans `json:"bans,omitempty"` // nil: there is nothing to report
@@ -94,6 +95,7 @@ sluice usage --tenant.`
 		t := tenantWhole{
 			Tenant: store.Tenant{ID: used.Tenant}, Applied: used.Facts,
 			Usage: used.Items, AppliedLimits: used.Limits, AppliedNotes: used.Notes, UsageBy: used.UsageParts,
+			SideLimits: used.SideLimits,
 		}
 		t.Bans = readBans(cmd, a, used.Tenant)
 		printUsed := func(w io.Writer) {
@@ -227,6 +229,9 @@ func printUsageNotes(w io.Writer, items []usageapi.Usage, limits *usageapi.Tenan
 			lines = append(lines, l.Name+": "+text)
 		}
 	}
+	for _, l := range limits.SideLimits {
+		lines = append(lines, l.Name+": "+sideLimitText(&l))
+	}
 	for _, u := range items {
 		var notes []string
 		if len(u.Routes) > 0 {
@@ -246,6 +251,14 @@ func printUsageNotes(w io.Writer, items []usageapi.Usage, limits *usageapi.Tenan
 	if len(lines) > 0 {
 		fmt.Fprintf(w, "\n%s\n", strings.Join(lines, "\n"))
 	}
+}
+
+// sideLimitText describes a side limit as it applies to a tenant.
+func sideLimitText(l *usageapi.Limit) string {
+	if l.Usual.Requests == plan.Unlimited {
+		return "unlimited"
+	}
+	return cmp.Or(originText(l), limitText(&l.Present)) + sideText(l.By, l.Mode)
 }
 
 // originText says why a limit differs from that of the tier or of the route, or returns "".

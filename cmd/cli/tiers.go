@@ -35,6 +35,7 @@ func tierSet(a view[tenantapi.Tier]) *cobra.Command {
 	cmd.Example = `  sluice tier set pro --requests 1000 --per 1h
   sluice tier set pro --limit monthly --requests 200000 --per month --overage 100000
   sluice tier set pro --limit ai --budget 20 --unit USD --per month --routes chat,embed
+  sluice tier set pro --limit user --by subject --requests 500 --mode shadow
   sluice tier set pro --limit ai --remove`
 	addBudgetFlags(cmd)
 	f := cmd.Flags()
@@ -42,6 +43,8 @@ func tierSet(a view[tenantapi.Tier]) *cobra.Command {
 	f.String("unit", "", "unit of the budget, such as USD")
 	f.StringSlice("routes", nil, "names of the routes that count together; '' for all")
 	f.Var(new(amountFlag), "overage", "how much more a tenant may use and be billed for; 0: nothing")
+	f.String("by", "", "subject: count each user and API key of a tenant; tenant: count them together")
+	f.String("mode", "", "shadow: only report whom the limit would reject; enforce: reject")
 	f.Bool("remove", false, "remove the limit that --limit names")
 	f.String("notes", "", "notes")
 	addDryRun(cmd)
@@ -80,7 +83,7 @@ func tierLimitPatch(cmd *cobra.Command) (members, error) {
 	if err != nil {
 		return nil, err
 	}
-	maps.Copy(patch, changed(cmd, "unit", "routes", "overage"))
+	maps.Copy(patch, changed(cmd, "unit", "routes", "overage", "by", "mode"))
 	patch.removeIfZero(cmd, "overage")
 	if routes, named := patch["routes"].([]string); named && len(routes) == 0 {
 		patch["routes"] = nil
@@ -96,10 +99,10 @@ func tierLimitPatch(cmd *cobra.Command) (members, error) {
 
 // limitsOf returns the limits of a tier; none if it does not exist.
 func limitsOf(t *tenantapi.Tier) (limits []members) {
-	if t.Requests > 0 && len(t.Limits) == 0 {
+	if t.Requests > 0 && len(t.Listed()) == 0 {
 		limits = append(limits, membersOf(t.Limit))
 	}
-	for _, l := range t.Limits {
+	for _, l := range t.Listed() {
 		limits = append(limits, membersOf(l))
 	}
 	return limits
@@ -142,7 +145,8 @@ func changeLimits(cmd *cobra.Command, limits []members, patch members) ([]member
 // tierBody returns a tier with these limits. One that needs no list, and had none, gets none.
 func tierBody(limits []members, hadList bool) members {
 	onlyInList := func(member string) bool { return limits[0][member] != nil }
-	needsList := len(limits) > 1 || slices.ContainsFunc([]string{"name", "budget", "unit", "routes", "overage"}, onlyInList)
+	listMembers := []string{"name", "budget", "unit", "routes", "overage", "by", "mode"}
+	needsList := len(limits) > 1 || slices.ContainsFunc(listMembers, onlyInList)
 	if hadList || needsList {
 		return members{"limits": limits}
 	}
@@ -153,8 +157,8 @@ func printTiers(w io.Writer, tiers []tenantapi.Tier) {
 	fmt.Fprintln(w, "TIER\tLIMIT\tSOURCE\tCHANGED\tBY")
 	for _, t := range tiers {
 		var texts []string
-		for i := range t.Limits {
-			texts = append(texts, tierLimitText(&t.Limits[i]))
+		for _, l := range t.Listed() {
+			texts = append(texts, tierLimitText(&l))
 		}
 		if len(texts) == 0 {
 			texts = append(texts, limitText(&t.Limit))

@@ -28,7 +28,7 @@ func sizesIn(doc *conf.Document) map[string]string {
 	in := plan.Input{Catalog: plan.NewCatalog(doc, 0)}
 	for _, name := range slices.Sorted(maps.Keys(doc.Tiers)) {
 		in.Tier = in.Catalog.Tier(name)
-		for _, l := range in.TierLimits() {
+		for _, l := range append(in.TierLimits(), in.UserLimits()...) {
 			add(fmt.Sprintf("the limit %s of the tier %s", l.Name, name), &l)
 		}
 	}

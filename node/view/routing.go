@@ -125,10 +125,10 @@ func routeOf(doc *conf.Document, i int) configapi.Route {
 	}
 	out.CostFrom = cmp.Or(c.Cost.From, c.LimitCost().From)
 	if l := c.Limit; l != nil {
-		out.Limit = &configapi.RouteLimit{Limit: store.LimitOf(l.Limit), By: cmp.Or(l.By, "tenant")}
+		out.Limit = &configapi.RouteLimit{Limit: store.LimitOf(l.Limit), By: cmp.Or(l.By, "tenant"), Mode: l.Mode}
 		out.Limit.Requests = cmp.Or(l.Requests, int64(math.Ceil(float64(l.Budget))))
 		out.Limit.Budget = float64(l.Budget)
-		out.Limit.Unit = c.LimitCost().Counts().Name
+		out.Limit.Unit = c.WrittenLimitCost().Counts().Name
 	}
 	if c.WAF != nil {
 		out.Firewall = cmp.Or(c.WAF.Mode, out.Firewall)

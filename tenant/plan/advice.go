@@ -90,6 +90,7 @@ func (in Input) Notes(limits []Limit) (notes []string) {
 	if in.Tenant == nil {
 		return nil
 	}
+	limits = slices.Concat(limits, in.SideLimits())
 	used := map[*Override]bool{}
 	byName := map[string]*Limit{}
 	for i := range slices.Backward(limits) {

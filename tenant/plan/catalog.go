@@ -26,6 +26,7 @@ type Tier struct {
 	Listed bool // it is written as a list of limits
 
 	limits []Limit
+	side   []Limit // see side.go
 }
 
 // NewCatalog returns the catalog of a configuration. While nodes have different ones, the higher revision is the later.
@@ -82,7 +83,7 @@ func (c *Catalog) Limit(name string, l store.Limit) Limit {
 func (c *Catalog) NewTier(doc *conf.Document, name string, settings conf.Tier, atMS int64) *Tier {
 	settings.Per = cmp.Or(settings.Per, conf.Period(time.Hour))
 	out := &Tier{Name: name, Listed: len(settings.Limits) > 0}
-	for i, defined := range settings.All() {
+	for i, defined := range append(settings.All(), settings.Side()...) {
 		size := store.LimitOf(defined.Limit)
 		size.Budget = float64(defined.Budget)
 		l := c.Limit(conf.QuotaName, size)
@@ -95,8 +96,12 @@ func (c *Catalog) NewTier(doc *conf.Document, name string, settings conf.Tier, a
 		if defined.Unit != "" {
 			l.Unit, _ = doc.BudgetUnit(defined.Unit) // without such a route, the budget applies to no request
 		}
-		l.Count = countInTier(&defined, i, l.Unit)
 		l.markAsOf(atMS)
+		if defined.IsSide() {
+			out.side = append(out.side, asSideLimit(l))
+			continue
+		}
+		l.Count = countInTier(&defined, i, l.Unit)
 		out.limits = append(out.limits, l)
 	}
 	return out
@@ -116,21 +121,22 @@ func countInTier(l *conf.TierLimit, index int, u conf.Unit) string {
 	return conf.QuotaName + "\x00" + l.Per.String()
 }
 
-// Names returns the names of the tier's limits.
-func (t *Tier) Names() []string {
-	names := make([]string, len(t.limits))
-	for i := range t.limits {
-		names[i] = t.limits[i].Name
+// Names returns the names of the tier's limits, and then those of its side limits.
+func (t *Tier) Names() (names []string) {
+	for _, l := range slices.Concat(t.limits, t.side) {
+		names = append(names, l.Name)
 	}
 	return names
 }
 
 // HasLimitsOf reports whether two tiers have the same limits.
 func (t *Tier) HasLimitsOf(other *Tier) bool {
-	return slices.EqualFunc(t.limits, other.limits, func(a, b Limit) bool {
+	same := func(a, b Limit) bool {
 		sameSize := reflect.DeepEqual(Tidy(a.Usual), Tidy(b.Usual)) && a.overage == b.overage
-		return a.Name == b.Name && a.Unit == b.Unit && slices.Equal(a.Routes, b.Routes) && sameSize
-	})
+		sameKind := a.Unit == b.Unit && a.By == b.By && a.Shadow == b.Shadow
+		return a.Name == b.Name && slices.Equal(a.Routes, b.Routes) && sameKind && sameSize
+	}
+	return slices.EqualFunc(t.limits, other.limits, same) && slices.EqualFunc(t.side, other.side, same)
 }
 
 // quotaPer returns the index of the limit that a tenant's own quota with this window replaces: the one that counts all

@@ -45,7 +45,7 @@ func (in Input) Target(o *Override) (Limit, error) {
 	if at < 0 {
 		return Limit{}, ErrNoLimit
 	}
-	return limits[at], nil
+	return append(limits, in.SideLimits()...)[at], nil
 }
 
 // Set returns the settings t with an override of the quota or of a route's limit, and warnings. The override begins as
@@ -183,7 +183,7 @@ func SizeText(l store.Limit) string { return fmt.Sprintf("%v per %v", conf.Amoun
 // unnamedLimitWarnings warns that a change without the name or the window of a limit is only for the first of several.
 func (in Input) unnamedLimitWarnings(per conf.Period) []string {
 	names, first := in.Tier.Names(), &in.Tier.limits[0]
-	if per != 0 || len(names) == 1 {
+	if per != 0 || len(in.Tier.limits) == 1 {
 		return nil
 	}
 	return []string{fmt.Sprintf("This changes only the limit %s, of %s. For another one, give its name (--limit): %s.",

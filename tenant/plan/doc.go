@@ -15,6 +15,7 @@
 //  3. When nodes know different versions of a limit, the one with the highest revision is enforced. So a limit that
 //     replaces another, as when a raise ends, always has the higher revision.
 //  4. A credit continues at most one limit.
+//  5. Shadow limits and limits for each user (side.go) change no other limit, and share no count with one.
 //
 // The package does not count requests.
 package plan

@@ -46,6 +46,7 @@ type Limit struct {
 	Name   string
 	Unit   conf.Unit
 	By     string
+	Shadow bool            // it rejects nothing
 	OfTier *conf.TierLimit // nil: it is not one of the tier's limits
 	Routes []string        // that it counts, or for which a credit pays; nil: all
 

@@ -40,21 +40,25 @@ func (in Input) TierLimits() []Limit {
 		return nil
 	}
 	limits := slices.Clone(in.Tier.limits)
-	ofQuota := in.Tenant.overridesOf("")
 	for i := range limits {
-		l := &limits[i]
-		ofName := in.Tenant.overridesOf(l.Name)
-		// A whole quota replaces a size by name, and a raise by name builds on the raise of the quota.
-		in.applyInTier(l, i, ofName, false)
-		in.applyInTier(l, i, ofQuota, false)
-		in.applyInTier(l, i, ofQuota, true)
-		in.applyInTier(l, i, ofName, true)
+		in.override(&limits[i], i)
 	}
 	homes := in.homesIn(limits)
 	for i := range limits {
 		in.addTerms(&limits[i], homes)
 	}
 	return limits
+}
+
+// override applies to l the tenant's overrides of the limit with an index in the tier.
+func (in Input) override(l *Limit, index int) {
+	ofQuota := in.Tenant.overridesOf("")
+	ofName := in.Tenant.overridesOf(in.Tier.limits[index].Name)
+	// A whole quota replaces a size by name, and a raise by name builds on the raise of the quota.
+	in.applyInTier(l, index, ofName, false)
+	in.applyInTier(l, index, ofQuota, false)
+	in.applyInTier(l, index, ofQuota, true)
+	in.applyInTier(l, index, ofName, true)
 }
 
 // applyInTier applies either the raises or the other overrides to the limit with an index in the tier. The end of a
@@ -76,7 +80,7 @@ func (in Input) RouteLimit(r *Route) (l Limit, limited bool) {
 	l = Limit{Name: r.Name, Unit: r.unit, Source: FromRoute, Count: r.count, Revision: in.Catalog.Revision}
 	if r.Limit != nil {
 		l.By = cmp.Or(r.Limit.By, "address")
-		l.Usual = r.sizeFor(in.Tier)
+		l.Usual = sizeFor(r.Limit, r.unit, in.Tier)
 		l.Present = l.Usual
 	}
 	overrides := in.Tenant.overridesOf(r.Name)
@@ -136,7 +140,7 @@ func (in Input) addTerms(l *Limit, homes []home) {
 			l.BillingDay = day
 		}
 	}
-	if in.Tenant != nil && in.Tenant.account != nil && l.By == ByTenant {
+	if in.Tenant != nil && in.Tenant.account != nil && l.By == ByTenant && !l.Shadow {
 		in.correct(l)
 		in.addCredits(l, homes)
 	}

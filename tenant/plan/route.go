@@ -16,6 +16,10 @@ type Route struct {
 	Name  string           // of the limit
 	Limit *conf.RouteLimit // nil: only a tenant's own limit applies there
 
+	Shadow      *conf.RouteLimit // in place of Limit; nil: none
+	shadowUnit  conf.Unit
+	shadowCount string
+
 	unit      conf.Unit
 	count     string
 	ambiguous bool     // a route with the same name has another limit
@@ -36,7 +40,7 @@ type namesakes struct {
 func NamesakesIn(routes []conf.Route) Namesakes {
 	all := Namesakes{}
 	for i := range routes {
-		if r := &routes[i]; r.Limit != nil {
+		if r := &routes[i]; r.EnforcedLimit() != nil {
 			was := all[r.Name]
 			differ := was.differ || (was.routes > 0 && was.limit != r.Limit)
 			all[r.Name] = namesakes{routes: was.routes + 1, limit: r.Limit, differ: differ}
@@ -52,10 +56,15 @@ func (n Namesakes) Route(r *conf.Route) *Route {
 	if n[r.Name].routes > 1 {
 		count = countWithConditions(r)
 	}
-	return &Route{
-		Name: RoutePrefix + r.Name, Limit: r.Limit, unit: u, count: countIn(count, u), ambiguous: n[r.Name].differ,
-		tenants: r.Tenants, tiers: r.Tiers,
+	out := &Route{
+		Name: RoutePrefix + r.Name, Limit: r.EnforcedLimit(), Shadow: r.ShadowLimit(), unit: u, count: countIn(count, u),
+		ambiguous: n[r.Name].differ, tenants: r.Tenants, tiers: r.Tiers,
 	}
+	if out.Shadow != nil {
+		out.shadowUnit = r.WrittenLimitCost().Counts()
+		out.shadowCount = shadowPrefix + countIn(countWithConditions(r), out.shadowUnit)
+	}
+	return out
 }
 
 // Routes returns the limits of all routes of a configuration.
@@ -99,17 +108,17 @@ func (in Input) isOfOthers(r *Route) bool {
 	return r.ambiguous && (lacks(r.tenants, in.ID) || lacks(r.tiers, in.Tier.Name))
 }
 
-// sizeFor returns the route's limit for the tenants of a tier, which may be nil.
-func (r *Route) sizeFor(tier *Tier) store.Limit {
-	l := store.LimitOf(r.Limit.Limit)
-	l.Budget = float64(r.Limit.Budget)
-	if tier != nil && r.Limit.Tiers[tier.Name] != 0 {
-		l.Budget = float64(r.Limit.Tiers[tier.Name])
+// sizeFor returns a route's limit in a unit for the tenants of a tier, which may be nil.
+func sizeFor(written *conf.RouteLimit, u conf.Unit, tier *Tier) store.Limit {
+	l := store.LimitOf(written.Limit)
+	l.Budget = float64(written.Budget)
+	if tier != nil && written.Tiers[tier.Name] != 0 {
+		l.Budget = float64(written.Tiers[tier.Name])
 	}
 	if l.Budget != 0 {
 		l.Requests = int64(math.Ceil(l.Budget))
 	}
-	if r.unit.Name == "" {
+	if u.Name == "" {
 		l.Budget = 0
 	}
 	return l

@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"sluice/conf"
@@ -33,7 +32,7 @@ func TierWarnings(was, next *store.Tier) (warnings []string) {
 
 // namedLimits returns the limits of a tier, whether it is written as one quota or as a list.
 func namedLimits(t *store.Tier) []store.TierLimit {
-	limits := slices.Clone(t.Limits)
+	limits := t.Listed()
 	if len(limits) == 0 {
 		limits = []store.TierLimit{{Limit: t.Limit}}
 	}
@@ -64,6 +63,12 @@ func omittedSettings(was, next *store.TierLimit) (lost []string) {
 	}
 	if len(was.Routes) > 0 && len(next.Routes) == 0 {
 		add("routes", "so it counts all routes")
+	}
+	if was.By == BySubject && next.By == "" {
+		add("by", "so all users of a tenant share it")
+	}
+	if was.Mode == conf.ModeShadow && next.Mode == "" {
+		add("mode", "so it is enforced")
 	}
 	return lost
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"math"
+	"slices"
 	"time"
 
 	"sluice/conf"
@@ -19,7 +20,10 @@ type Tier struct {
 	// Limit is the quota. With Limits, it repeats the first of them for earlier versions and clients.
 	Limit
 	Limits []TierLimit `json:"limits,omitempty"`
-	Notes  string      `json:"notes,omitempty"`
+	// SideLimits are the shadow limits and those for each user. They are stored and sent apart, because nodes and
+	// commands of 0.7.0 ignore mode and by, and would make them quotas of the tenant.
+	SideLimits []TierLimit `json:"side_limits,omitempty"`
+	Notes      string      `json:"notes,omitempty"`
 	Update
 }
 
@@ -28,14 +32,41 @@ func (t *Tier) setID(id string, revision int64) { t.Name, t.Revision = id, revis
 // Conf returns the tier as a value of the configuration.
 func (t *Tier) Conf() conf.Tier {
 	out := conf.Tier{Limit: t.Limit.Conf()}
-	for _, l := range t.Limits {
+	for _, l := range t.Listed() {
 		l.Per = cmp.Or(l.Per, conf.Period(time.Hour))
 		out.Limits = append(out.Limits, conf.TierLimit{
 			Name: l.Name, Limit: l.Conf(), Budget: conf.Amount(l.Budget), Unit: l.Unit, Routes: l.Routes,
-			Overage: conf.Amount(l.Overage),
+			Overage: conf.Amount(l.Overage), By: l.By, Mode: l.Mode,
 		})
 	}
 	return out
+}
+
+// Listed returns Limits and then SideLimits, as one list that begins with the quota. It is nil without both.
+func (t *Tier) Listed() []TierLimit {
+	if len(t.Limits) == 0 && len(t.SideLimits) > 0 {
+		return append([]TierLimit{{Limit: t.Limit}}, t.SideLimits...)
+	}
+	return slices.Concat(t.Limits, t.SideLimits)
+}
+
+// Separate puts each limit into the list of its kind, wherever it was written. The first one stays the first.
+func (t *Tier) Separate() {
+	listed, settings := t.Listed(), t.Conf().Limits
+	t.Limits, t.SideLimits = nil, nil
+	for i, l := range listed {
+		if l.By == "tenant" {
+			l.By = ""
+		}
+		if l.Mode == "enforce" {
+			l.Mode = ""
+		}
+		if i > 0 && settings[i].IsSide() {
+			t.SideLimits = append(t.SideLimits, l)
+		} else {
+			t.Limits = append(t.Limits, l)
+		}
+	}
 }
 
 // TierLimit is a conf.TierLimit in JSON.
@@ -45,6 +76,8 @@ type TierLimit struct {
 	Unit    string   `json:"unit,omitempty"`
 	Routes  []string `json:"routes,omitempty"`
 	Overage float64  `json:"overage,omitempty"`
+	By      string   `json:"by,omitempty"`
+	Mode    string   `json:"mode,omitempty"`
 }
 
 // MarshalJSON writes the size of the limit also if it is 0.

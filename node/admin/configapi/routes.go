@@ -84,6 +84,7 @@ type Split struct {
 type RouteLimit struct {
 	store.Limit
 	By   string `json:"by"`
+	Mode string `json:"mode,omitempty"`
 	Unit string `json:"unit,omitempty"`
 }
 

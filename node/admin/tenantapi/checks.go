@@ -65,9 +65,12 @@ func (g *Group) checkAmounts(c *api.Call, faults *api.Faults, t *store.Tenant) e
 		return err
 	}
 	units := map[string]string{}
+	hasOverage := map[string]bool{}
 	for _, tier := range all {
-		for _, l := range tier.Conf().All() {
+		settings := tier.Conf()
+		for _, l := range append(settings.All(), settings.Side()...) {
 			units[l.Name] = l.Unit
+			hasOverage[l.Name] = hasOverage[l.Name] || !l.IsSide()
 		}
 	}
 	check := func(at, name string, own store.Amounts) {
@@ -84,6 +87,8 @@ func (g *Group) checkAmounts(c *api.Call, faults *api.Faults, t *store.Tenant) e
 			faults.Member(at+"/requests", "This limit counts "+unit+", so give a budget.")
 		case unit == "" && own.Budget != 0:
 			faults.Member(at+"/budget", "This limit counts requests, so give requests.")
+		case own.Overage != nil && !hasOverage[name]:
+			faults.Member(at+"/overage", "A shadow limit or a limit for each user has no overage.")
 		default:
 			checkAmount(faults, at+"/budget", own.Budget, u)
 			checkAmount(faults, at+"/overage", *cmp.Or(own.Overage, new(0.0)), u)
@@ -111,12 +116,13 @@ func checkAmount(faults *api.Faults, at string, amount float64, u conf.Unit) {
 
 // checkTierLimits adds what is wrong with the list of limits of the tier with a name.
 func (g *Group) checkTierLimits(c *api.Call, faults *api.Faults, name string, t *store.Tier) error {
-	asInResponses := reflect.DeepEqual(t.Limit, t.Limits[0].Limit)
+	listed := t.Listed()
+	asInResponses := reflect.DeepEqual(t.Limit, listed[0].Limit)
 	if t.Limit != (store.Limit{}) && !asInResponses {
 		faults.Member("#/limits", "Give either a list of limits, or requests and the members that go with it.")
 	}
-	for i, l := range t.Limits {
-		at := fmt.Sprintf("#/limits/%d", i)
+	for i, l := range listed {
+		at := pointerToLimit(t, i)
 		l.Requests = max(1, l.Requests) // CheckPlan checks the amounts
 		faults.CheckLimit(g.CheckLimit, at, &l.Limit)
 		for j, route := range l.Routes {
@@ -134,8 +140,19 @@ func (g *Group) checkTierLimits(c *api.Call, faults *api.Faults, name string, t 
 		}
 	}
 	for _, f := range g.InForce().CheckPlan(t.Conf().Limits, others) {
-		at := strings.TrimSuffix(fmt.Sprintf("#/limits/%d/%s", f.Index, f.Key), "/")
+		at := strings.TrimSuffix(pointerToLimit(t, f.Index)+"/"+f.Key, "/")
 		faults.Member(at, api.AsSentence(fmt.Errorf("%s; %s", f.Message, f.Hint)))
 	}
 	return nil
+}
+
+// pointerToLimit returns where the body of a tier has the limit with an index in [store.Tier.Listed].
+func pointerToLimit(t *store.Tier, index int) string {
+	switch {
+	case index < len(t.Limits):
+		return fmt.Sprintf("#/limits/%d", index)
+	case index == 0:
+		return "#"
+	}
+	return fmt.Sprintf("#/side_limits/%d", index-max(1, len(t.Limits)))
 }

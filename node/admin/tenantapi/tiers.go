@@ -85,8 +85,10 @@ func tierOfFile(name string, t conf.Tier) store.Tier {
 		limit.Budget = float64(l.Budget)
 		out.Limits = append(out.Limits, store.TierLimit{
 			Name: l.Name, Limit: limit, Unit: l.Unit, Routes: l.Routes, Overage: float64(l.Overage),
+			By: l.By, Mode: l.Mode,
 		})
 	}
+	out.Separate()
 	if len(out.Limits) > 0 {
 		out.Limit = out.Limits[0].Limit
 	}
@@ -128,7 +130,7 @@ func (g *Group) putTier(c *api.Call) error {
 	}
 	losses := g.tierLosses(c, name, &body.Tier) // before defaults hide what the body omits
 	var faults api.Faults
-	if len(body.Limits) == 0 {
+	if len(body.Listed()) == 0 {
 		faults.CheckLimit(g.CheckLimit, "#", &body.Limit)
 		body.Per = cmp.Or(body.Per, conf.Period(time.Hour))
 	} else if err := g.checkTierLimits(c, &faults, name, &body.Tier); err != nil {
@@ -141,6 +143,7 @@ func (g *Group) putTier(c *api.Call) error {
 	if err != nil {
 		return err
 	}
+	body.Separate()
 	if len(body.Limits) > 0 {
 		body.Limit = body.Limits[0].Limit
 	}
@@ -153,7 +156,7 @@ func (g *Group) putTier(c *api.Call) error {
 		body.Name, body.Source = name, "api"
 		return c.OK(body)
 	}
-	t := store.Tier{Limit: body.Limit, Limits: body.Limits, Notes: body.Notes}
+	t := store.Tier{Limit: body.Limit, Limits: body.Limits, SideLimits: body.SideLimits, Notes: body.Notes}
 	return tiers.Write(c, name, match, status, t)
 }
 

@@ -107,8 +107,9 @@ type TenantLimits struct {
 	Tenant string  `json:"tenant"`
 	Items  []Usage `json:"items"`
 
-	Limits []Limit  `json:"limits"`
-	Notes  []string `json:"notes,omitempty"` // about settings of the tenant that have no effect
+	Limits     []Limit  `json:"limits"`
+	SideLimits []Limit  `json:"side_limits,omitempty"`
+	Notes      []string `json:"notes,omitempty"` // about settings of the tenant that have no effect
 	tenantref.Facts
 	Unknown string `json:"unknown,omitempty"` // says that nobody knows the tenant, and names the nearest ones
 	*logapi.UsageParts

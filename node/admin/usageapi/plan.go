@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/conf"
 	"sluice/node/admin/api"
 	"sluice/tenant/plan"
 	"sluice/tenant/store"
@@ -15,6 +16,8 @@ type Limit struct {
 	KeyName string `json:"key_name,omitempty"`
 	Unit    string `json:"unit,omitempty"`
 	Budget  bool   `json:"budget,omitempty"` // its size is written as a budget, and not as requests
+	By      string `json:"by,omitempty"`     // only of a side limit
+	Mode    string `json:"mode,omitempty"`   // likewise
 
 	Present store.Limit `json:"present"`
 	Usual   store.Limit `json:"usual"`
@@ -57,6 +60,9 @@ func (g *Group) addLimits(c *api.Call, response *TenantLimits, in plan.Input) {
 		}
 		response.Limits = append(response.Limits, limitOf(in, l, used))
 	}
+	for _, l := range in.SideLimits() {
+		response.SideLimits = append(response.SideLimits, limitOf(in, &l, 0))
+	}
 	if !api.IsTrue(c.Query("keys")) || !g.Store.Configured() || in.Tier == nil {
 		return
 	}
@@ -84,6 +90,12 @@ func limitOf(in plan.Input, l *plan.Limit, used int64) Limit {
 	out := Limit{
 		Name: l.Name, Unit: l.Unit.Name, Budget: l.HasBudget(),
 		Present: shown(l.Present), Usual: shown(l.Usual), Source: l.Source, Offers: in.Offers(l, used),
+	}
+	if l.IsPerUser() {
+		out.By = l.By
+	}
+	if l.Shadow {
+		out.Mode = conf.ModeShadow
 	}
 	if r := l.Raise; r != nil {
 		out.Raise = &Raise{Kind: r.Kind, Until: r.Until, Reason: r.Reason}

@@ -190,6 +190,7 @@ components:
             window: {enum: [sliding, fixed]}
             burst: {$ref: "#/components/schemas/Burst"}
             concurrent: {type: integer, description: "Most requests in flight at once, at each node."}
+            mode: {enum: [enforce, shadow], description: "shadow: it rejects nothing. Absent: enforce"}
             by:
               description: What is counted separately.
               oneOf: [{enum: [tenant, subject, address, route]}, {type: string, pattern: "^(header|cookie|query):."}]

@@ -189,6 +189,8 @@ components:
       properties:
         name: {type: string, description: "As in RateLimit-Policy. That of an API key is key: and the key's id."}
         key_name: {type: string}
+        by: {enum: [subject], description: "Only in side_limits: it counts each user and each API key."}
+        mode: {enum: [shadow], description: "Only in side_limits: it rejects nothing."}
         unit: {type: string, description: "What it counts; absent: requests."}
         budget: {type: boolean, description: "Its size is written as budget, and not as requests."}
         present: {$ref: "#/components/schemas/LimitSize"}
@@ -240,6 +242,7 @@ components:
         token_name: {type: string, description: The org_name of its tokens.}
         missing_tier: {type: string, description: "The tier that an operator has set, if it does not exist. The default tier applies then."}
         limits: {type: array, description: "The limits of its tier, beginning with the quota, and then those on routes.", items: {$ref: "#/components/schemas/AppliedLimit"}}
+        side_limits: {type: array, description: "The shadow limits of its tier, and the limits for each user. One of the latter is off if it has 2147483647 requests.", items: {$ref: "#/components/schemas/AppliedLimit"}}
         notes: {type: array, description: Sentences about settings of the tenant that have no effect., items: {type: string}}
         unknown: {type: string, description: "Present when the tenant has no settings, keys, domains or requests: a sentence with the nearest names."}
         since: {type: string, format: date-time, description: "With by: the beginning of the window of the parts."}

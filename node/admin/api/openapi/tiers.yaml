@@ -74,6 +74,7 @@ components:
         burst: &burst {$ref: "#/components/schemas/Burst"}
         concurrent: &concurrent {type: integer, minimum: 1, maximum: 1000000, description: "Most requests in flight at once, at each node. Default: any number"}
         limits: {type: array, minItems: 1, maxItems: 6, description: "In place of requests and the members that go with it, which repeat the first in responses. The first is the tenant's quota, which counts requests on all routes.", items: {$ref: "#/components/schemas/TierLimit"}}
+        side_limits: {type: array, maxItems: 5, description: "The shadow limits and the limits for each user. A request may also have them in limits. Responses have them only here, so that a client that ignores mode and by does not take them for quotas.", items: {$ref: "#/components/schemas/TierLimit"}}
         notes: {type: string, maxLength: 4000}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}
@@ -95,6 +96,8 @@ components:
         unit: {type: string, maxLength: 24, description: "Of the budget, such as USD. It counts the cost of the routes whose cost has this unit."}
         routes: {type: array, minItems: 1, maxItems: 100, items: {type: string}, description: "Names of the routes that count together. Default: all"}
         overage: {type: number, minimum: 0, description: "How much more may be used when the limit and the credits are used up. Default: nothing"}
+        by: {enum: [tenant, subject], description: "subject: it counts each user and each API key within its tenant. Default: tenant"}
+        mode: {enum: [enforce, shadow], description: "shadow: it rejects nothing, and reports whom it would have rejected. Default: enforce"}
         per: *per
         time_zone: *time_zone
         window: *window
