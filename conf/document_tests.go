@@ -59,6 +59,6 @@ type Expectation struct {
 	Path string `yaml:"path"`
 
 	// A rate limit that counts the request, such as 5000/h, 100/10s or 100000/month, or a list of them. none: no
-	// limit does.
+	// limit does. Write 300/h per user for a tier's limit for each user, and add shadow for a shadow limit.
 	Quota OneOrMore `yaml:"quota"`
 }

@@ -28,6 +28,7 @@ type Node struct {
 
 	inFlight  inflight.Counts // requests that count for limits with concurrent
 	postponed postponed
+	users     roster // of the enforced limits for each user
 
 	monthZones atomic.Pointer[conf.MonthZones] // of limits without a time zone; nil: UTC
 
@@ -71,7 +72,8 @@ type Limits struct {
 // tier has the compiled limits of a tier, which its tenants share unless they have settings of their own.
 type tier struct {
 	*plan.Tier
-	limits []*rateLimit
+	limits  []*rateLimit
+	perUser []*rateLimit
 }
 
 // Compile compiles the limits of a document, without those of its routes. While nodes have different limits, the higher
@@ -114,7 +116,8 @@ func (l *Limits) compileShared(limit plan.Limit) (*rateLimit, error) {
 
 func (l *Limits) compileTier(t *plan.Tier) (*tier, error) {
 	out := &tier{Tier: t}
-	for i, limit := range (plan.Input{Catalog: l.catalog, Tier: t}).TierLimits() {
+	in := plan.Input{Catalog: l.catalog, Tier: t}
+	for i, limit := range in.TierLimits() {
 		if i == 0 && plan.Size(limit.Present) == 0 {
 			return out, errors.New("requests: its quota has none")
 		}
@@ -124,6 +127,12 @@ func (l *Limits) compileTier(t *plan.Tier) (*tier, error) {
 		}
 		out.limits = append(out.limits, compiled)
 	}
+	for _, limit := range in.SideLimits() { // all must compile, because a tenant's own size can turn one on
+		if _, err := l.compileShared(limit); err != nil {
+			return out, err
+		}
+	}
+	out.perUser = l.node.compileChecked(in.UserLimits())
 	return out, nil
 }
 

@@ -34,6 +34,7 @@ type tenantLimits struct {
 	catalog  *plan.Catalog
 	tier     *tier
 	ofTier   []*rateLimit
+	perUser  []*rateLimit
 	onRoutes sync.Map // *routeLimit → *rateLimit
 }
 
@@ -87,18 +88,39 @@ func (p *Plan) tierLimits() []*rateLimit {
 	return p.ownLimits().ofTier
 }
 
+// userLimits returns the limits that are enforced on each user of the tenant.
+func (p *Plan) userLimits() []*rateLimit {
+	if p.own == nil {
+		return p.tier.perUser
+	}
+	return p.ownLimits().perUser
+}
+
 func (p *Plan) ownLimits() *tenantLimits {
-	hasEnded := func(l *rateLimit) bool { return !l.HoldsAt(p.at) }
 	c := p.own.cached.Load()
-	if c != nil && c.catalog == p.limits.catalog && c.tier == p.tier && !slices.ContainsFunc(c.ofTier, hasEnded) {
+	if c != nil && c.catalog == p.limits.catalog && c.tier == p.tier && c.holdAt(p.at) {
 		return c
 	}
 	c = &tenantLimits{catalog: p.limits.catalog, tier: p.tier}
-	for _, l := range p.input().TierLimits() {
-		c.ofTier = append(c.ofTier, must.Get(p.limits.node.compile(l)))
-	}
+	in := p.input()
+	c.ofTier = p.limits.node.compileChecked(in.TierLimits())
+	c.perUser = p.limits.node.compileChecked(in.UserLimits())
 	p.own.cached.Store(c)
 	return c
+}
+
+// holdAt reports whether the limits of the tier are still right at a time.
+func (c *tenantLimits) holdAt(t time.Time) bool {
+	hasEnded := func(l *rateLimit) bool { return !l.HoldsAt(t) }
+	return !slices.ContainsFunc(c.ofTier, hasEnded) && !slices.ContainsFunc(c.perUser, hasEnded)
+}
+
+// compileChecked compiles limits whose settings the limiter is known to accept.
+func (n *Node) compileChecked(limits []plan.Limit) (compiled []*rateLimit) {
+	for _, l := range limits {
+		compiled = append(compiled, must.Get(n.compile(l)))
+	}
+	return compiled
 }
 
 // limitOn returns the limit on a route or on a kind of its messages, or nil.

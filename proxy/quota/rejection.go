@@ -81,6 +81,9 @@ func (r *Receipt) detail() string {
 			return "Requests come faster than the limit of " + of + " allows" + wait
 		}
 		return "The limit of " + of + ", " + amount + req.countedBy(used) + ", is used up" + wait
+	case used.IsPerUser():
+		who = req.userText()
+		amount = "own limit of " + amount + ", which is not the quota of the tenant " + req.plan.tenant
 	case line.role == ofMaker:
 		who = "The API key " + req.caller.Key.Maker.Key + ", which has made this key and shares its limit with it,"
 	case used.Name == plan.KeyName:

@@ -69,6 +69,7 @@ func (t *transaction) list() {
 	cost := req.route.cost
 	switch {
 	case req.plan.tier != nil && req.chargedTenant() != "":
+		t.addUserLimits()
 		t.addTier()
 	case cost.tokens == 0: // the route is free: no quota applies, and none is shown
 	case req.limits.anonymous != nil:

@@ -145,6 +145,7 @@ func adviceForExpiredKey(k *store.Key, now time.Time) advice {
 type limitToday struct {
 	hasRoom bool      // the rejected request would be admitted now
 	prepaid bool      // only credits give it room
+	perUser bool      // it counts each user and each API key
 	renews  time.Time // zero: that is not known
 }
 
@@ -184,6 +185,12 @@ func adviceForLimit(line *loggedRequest, decided *trace.Limit, today limitToday,
 		limit = "The limit of the " + kind + " " + named
 	case ofRoute:
 		limit = "The limit of the route " + route
+	case today.perUser:
+		limit = "This user's own limit"
+		if line.Key != "" {
+			limit = "This API key's limit “" + name + "”"
+		}
+		more = "Other users and API keys of your account are not affected. " + more
 	case name == "tenant":
 		limit = "Your tier's quota"
 	case line.Maker != "":

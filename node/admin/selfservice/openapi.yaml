@@ -41,6 +41,7 @@ paths:
                 properties:
                   plan: {type: string}
                   items: {type: array, items: {$ref: "#/components/schemas/Limit"}}
+                  user_limits: {type: array, items: {$ref: "#/components/schemas/UserLimit"}}
   /api/v1/balance:
     get:
       operationId: getBalance
@@ -334,6 +335,16 @@ components:
         reserve: {enum: [credits, overage], description: It is used when the limit in of is used up.}
         of: {type: string}
         expires: {type: string, format: date-time, description: Of the credit that expires first.}
+    UserLimit:
+      type: object
+      description: A limit that each user and each API key has for itself. The RateLimit header says how much is left.
+      required: [name, unit, limit, per]
+      additionalProperties: false
+      properties:
+        name: {type: string, description: As in the RateLimit-Policy header.}
+        unit: {type: string}
+        limit: {type: number}
+        per: {type: string}
     Usage:
       type: object
       required: [from, to, time_zone, by, rows, total, complete]

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
 	"sluice/telemetry/usage"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -55,6 +57,7 @@ type ownLines struct {
 	*api.Call
 	deleted time.Time
 	limits  func() []usageapi.Usage // of the tenant, as they are now
+	side    []plan.Limit            // of its tier
 	nodes   func() []logapi.Node
 	explain logapi.Explain
 }
@@ -67,7 +70,7 @@ func (s *Handler) withOwnLines(h func(ownLines) error) api.Handler {
 			return err
 		}
 		limits := sync.OnceValue(func() []usageapi.Usage { return s.ownUsage(c) })
-		return h(ownLines{c, deleted, limits, s.deps.LogNodes, s.deps.Explain})
+		return h(ownLines{c, deleted, limits, s.ownPlan(c).SideLimits(), s.deps.LogNodes, s.deps.Explain})
 	}
 }
 
@@ -118,6 +121,7 @@ func (c ownLines) ownRequestOf(line *loggedRequest, limits []trace.Limit) ownReq
 	if !line.byBurst() {
 		today = todayOf(line, c.limits())
 	}
+	today.perUser = slices.ContainsFunc(c.side, func(l plan.Limit) bool { return l.Name == line.Limit && l.IsPerUser() })
 	switch {
 	case today.hasRoom || today.prepaid:
 		r.RetryAt = time.Time{}

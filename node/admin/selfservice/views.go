@@ -102,6 +102,21 @@ func (s *Handler) showAccount(c *api.Call) error {
 type ownLimits struct {
 	Plan  string     `json:"plan"`
 	Items []ownLimit `json:"items"`
+
+	UserLimits []ownUserLimit `json:"user_limits,omitempty"`
+}
+
+// ownUserLimit is a limit that each user and each API key of the tenant has.
+type ownUserLimit struct {
+	Name  string  `json:"name"`
+	Unit  string  `json:"unit"`
+	Limit float64 `json:"limit"`
+	Per   string  `json:"per"`
+}
+
+// ownPlan returns everything from which the limits of the customer's tenant are resolved.
+func (s *Handler) ownPlan(c *api.Call) plan.Input {
+	return s.deps.Usage.Plan(c.Customer.Tenant(), s.deps.Usage.CustomersTier(c.Customer))
 }
 
 // ownLimit is a [usageapi.Usage] in whole units.
@@ -157,6 +172,12 @@ func (s *Handler) showOwnLimits(c *api.Call) error {
 			limit.Per = cmp.Or(u.Per, u.Window.String())
 		}
 		limits.Items = append(limits.Items, limit)
+	}
+	for _, l := range s.ownPlan(c).UserLimits() {
+		limits.UserLimits = append(limits.UserLimits, ownUserLimit{
+			Name: l.Name, Unit: cmp.Or(l.Unit.Name, requestsUnit),
+			Limit: plan.Size(l.Present), Per: plan.Window(l.Present).String(),
+		})
 	}
 	return c.OK(limits)
 }
