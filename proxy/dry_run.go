@@ -84,6 +84,7 @@ type Prediction struct {
 
 	ServicePath string        // "": the request is not forwarded
 	Limits      []*plan.Limit // that count the request
+	Shadows     []*plan.Limit // the shadow limits that count it
 }
 
 // Predict returns what would happen to a request.
@@ -172,12 +173,12 @@ func (req *request) prediction(rej *reject.Rejection) Prediction {
 		p.Unknown = "the identity provider"
 	case rej == nil:
 		p.Status, p.ServicePath = http.StatusOK, req.rewrite.Path()
-		p.Limits = req.quota.Limits()
+		p.Limits, p.Shadows = req.quota.Limits()
 	case rej == responded && !req.response.WroteHead:
 		p.Unknown = "the response of self-service"
 	case rej == responded:
 		p.Status = req.record.Status
-		p.Limits = req.quota.Limits()
+		p.Limits, p.Shadows = req.quota.Limits()
 	case rej.Code == undecided:
 		p.Unknown = rej.Detail
 	default:

@@ -290,6 +290,9 @@ func (s *Suite) compare(e *conf.Expectation, got *proxy.Prediction) string {
 	}
 	for _, quota := range e.Quota {
 		quotas := quotasOf(got)
+		for _, l := range got.Shadows {
+			quotas = append(quotas, quotaText(l)+" shadow")
+		}
 		if !slices.ContainsFunc(quotas, func(q string) bool { return canonicalQuota(q) == canonicalQuota(quota) }) {
 			return "the quota " + quota + ", but it would be " + strings.Join(quotas, " and ") + ofTier(got)
 		}
@@ -299,7 +302,8 @@ func (s *Suite) compare(e *conf.Expectation, got *proxy.Prediction) string {
 
 // canonicalQuota returns one text for all spellings of a quota, such as 1000/d, 1000/24h and 1000/day.
 func canonicalQuota(quota string) string {
-	size, window, _ := strings.Cut(quota, "/")
+	size, rest, _ := strings.Cut(quota, "/")
+	window, kind, _ := strings.Cut(rest, " ")
 	if len(window) == 1 || window == "day" {
 		window = "1" + window[:1]
 	}
@@ -308,7 +312,7 @@ func canonicalQuota(quota string) string {
 	if err != nil || amount.UnmarshalText([]byte(size)) != nil {
 		return quota
 	}
-	return fmt.Sprint(amount, "/", period)
+	return fmt.Sprint(amount, "/", period, " ", kind)
 }
 
 func outcome(got *proxy.Prediction) string {
@@ -323,19 +327,27 @@ func outcome(got *proxy.Prediction) string {
 	return fmt.Sprint(", but the gateway would respond with ", got.Status)
 }
 
-// quotasOf returns the limits that count a request, as tests write them.
+// quotasOf returns the enforced limits that count a request, as tests write them.
 func quotasOf(got *proxy.Prediction) (quotas []string) {
 	for _, l := range got.Limits {
-		window := plan.Window(l.Present).String()
-		if len(window) == len("1h") {
-			window = strings.TrimPrefix(window, "1")
-		}
-		quotas = append(quotas, strconv.FormatFloat(plan.Size(l.Present), 'f', -1, 64)+"/"+window)
+		quotas = append(quotas, quotaText(l))
 	}
 	if quotas == nil {
 		return []string{"none"}
 	}
 	return quotas
+}
+
+func quotaText(l *plan.Limit) string {
+	window := plan.Window(l.Present).String()
+	if len(window) == len("1h") {
+		window = strings.TrimPrefix(window, "1")
+	}
+	text := strconv.FormatFloat(plan.Size(l.Present), 'f', -1, 64) + "/" + window
+	if l.IsPerUser() {
+		text += " per user"
+	}
+	return text
 }
 
 func ofTier(got *proxy.Prediction) string {

@@ -18,6 +18,9 @@ type Admission struct {
 	transaction transaction
 	receipt     Receipt // of the last decision
 
+	shadows  transaction // see shadow.go
+	bypassed bool        // a bypass would lift them
+
 	inFlight  []*inflight.Count // where the request counts as in flight
 	unlimited bool              // over a limit of requests in flight in shadow mode, so it takes no quota
 }
@@ -30,12 +33,14 @@ func (a *Admission) Open(l *Limits, who *caller.Caller, rec *telemetry.Record, h
 	req.head = head
 	req.start, req.now = head.Start, limiter.At(head.Start)
 	a.transaction.request, a.receipt.request = req, req
+	a.shadows.request = req
 }
 
 // Reset makes a ready for the next request.
 func (a *Admission) Reset() {
 	a.request, a.unlimited = request{}, false
 	a.clear()
+	a.shadows.clear()
 }
 
 // clear forgets the lines, and the decision about them.
@@ -129,12 +134,14 @@ func (a *Admission) Charge(method string, content *body.Request) (Payment, *reje
 	t.list()
 	req.record.Cost = req.route.cost.tokens
 	if len(t.lines) == 0 {
+		a.prepareShadows(reading)
 		return p, nil
 	}
 	t.addHolds(reading)
 	a.receipt.show(t.decide(charge))
 	if a.receipt.decision.admitted {
 		p.takeHolds(t.lines)
+		a.prepareShadows(reading)
 	}
 	return p, a.receipt.Conclude()
 }
@@ -159,14 +166,19 @@ func (a *Admission) Standing() *Receipt {
 // Trace returns the lines of the last decision for a request trace. They are valid until the next call.
 func (a *Admission) Trace() []trace.Charge { return a.receipt.trace() }
 
-// Limits returns the limits that Charge would charge. It charges nothing.
-func (a *Admission) Limits() (limits []*plan.Limit) {
+// Limits returns the limits that Charge would charge, and the shadow limits. It charges nothing.
+func (a *Admission) Limits() (enforced, shadows []*plan.Limit) {
 	t := transaction{request: &a.request}
 	if a.request.hasQuotas() {
 		t.list()
+		t.listShadows()
 	}
 	for _, l := range t.lines {
-		limits = append(limits, l.limit.Limit)
+		if l.limit.Shadow {
+			shadows = append(shadows, l.limit.Limit)
+		} else {
+			enforced = append(enforced, l.limit.Limit)
+		}
 	}
-	return limits
+	return enforced, shadows
 }

@@ -20,6 +20,7 @@
 //  3. A failed or rejected request takes nothing from an allowance (a quota that the tenant has bought), a credit or
 //     overage, up to the daily cap on refunds in refunds.go. Only the measured cost of a response that has reached the
 //     client, or whose client has left, stays charged.
+//  4. A shadow limit changes no decision, receipt, payment or bill, and no request waits for it: see shadow.go.
 //
 // Source: draft-ietf-httpapi-ratelimit-headers.
 package quota

@@ -74,6 +74,7 @@ type tier struct {
 	*plan.Tier
 	limits  []*rateLimit
 	perUser []*rateLimit
+	shadows []*rateLimit
 }
 
 // Compile compiles the limits of a document, without those of its routes. While nodes have different limits, the higher
@@ -133,6 +134,7 @@ func (l *Limits) compileTier(t *plan.Tier) (*tier, error) {
 		}
 	}
 	out.perUser = l.node.compileChecked(in.UserLimits())
+	out.shadows = l.node.compileChecked(in.ShadowLimits())
 	return out, nil
 }
 

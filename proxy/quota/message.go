@@ -22,14 +22,17 @@ type Message struct {
 func (l *Limits) CompileMessage(rt *Route, r *conf.Route, m Message) (*Route, error) {
 	out := *rt
 	out.cost = price{tokens: m.Cost}
-	if r.Limit == nil || r.Limit.Cost == nil {
+	if written := r.EnforcedLimit(); written == nil || written.Cost == nil {
 		out.limitCost = out.cost
+	}
+	if written := r.ShadowLimit(); written != nil && written.Cost == nil {
+		out.shadowCost = out.cost
 	}
 	out.unlimited, out.unbilled = m.Free, m.Free
 	if m.Limit == nil {
 		return &out, nil
 	}
-	limit, err := l.compileRouteLimit(plan.Message(r, m.LimitName, m.Limit))
+	limit, err := l.compileRouteLimit(plan.Message(r, m.LimitName, m.Limit), m.Limit, plan.Input.RouteLimit)
 	out.messageLimit, out.messageWords = limit, m.Words
 	return &out, err
 }

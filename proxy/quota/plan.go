@@ -35,6 +35,7 @@ type tenantLimits struct {
 	tier     *tier
 	ofTier   []*rateLimit
 	perUser  []*rateLimit
+	shadows  []*rateLimit
 	onRoutes sync.Map // *routeLimit → *rateLimit
 }
 
@@ -96,6 +97,14 @@ func (p *Plan) userLimits() []*rateLimit {
 	return p.ownLimits().perUser
 }
 
+// shadowLimits returns the shadow limits of the tenant's tier.
+func (p *Plan) shadowLimits() []*rateLimit {
+	if p.own == nil {
+		return p.tier.shadows
+	}
+	return p.ownLimits().shadows
+}
+
 func (p *Plan) ownLimits() *tenantLimits {
 	c := p.own.cached.Load()
 	if c != nil && c.catalog == p.limits.catalog && c.tier == p.tier && c.holdAt(p.at) {
@@ -105,6 +114,7 @@ func (p *Plan) ownLimits() *tenantLimits {
 	in := p.input()
 	c.ofTier = p.limits.node.compileChecked(in.TierLimits())
 	c.perUser = p.limits.node.compileChecked(in.UserLimits())
+	c.shadows = p.limits.node.compileChecked(in.ShadowLimits())
 	p.own.cached.Store(c)
 	return c
 }
@@ -112,7 +122,8 @@ func (p *Plan) ownLimits() *tenantLimits {
 // holdAt reports whether the limits of the tier are still right at a time.
 func (c *tenantLimits) holdAt(t time.Time) bool {
 	hasEnded := func(l *rateLimit) bool { return !l.HoldsAt(t) }
-	return !slices.ContainsFunc(c.ofTier, hasEnded) && !slices.ContainsFunc(c.perUser, hasEnded)
+	return !slices.ContainsFunc(c.ofTier, hasEnded) && !slices.ContainsFunc(c.perUser, hasEnded) &&
+		!slices.ContainsFunc(c.shadows, hasEnded)
 }
 
 // compileChecked compiles limits whose settings the limiter is known to accept.
@@ -139,7 +150,7 @@ func (p *Plan) limitOn(r *routeLimit) *rateLimit {
 	if cached, found := own.Load(r); found && cached.(*rateLimit).HoldsAt(p.at) {
 		return cached.(*rateLimit)
 	}
-	resolved, limited := p.input().RouteLimit(r.Route)
+	resolved, limited := r.resolve(p.input(), r.Route)
 	if !limited {
 		return nil
 	}

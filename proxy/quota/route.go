@@ -20,6 +20,9 @@ type Route struct {
 	selfService bool
 	rule        *ruleOwner // nil: a route of the file
 
+	shadow     *routeLimit // nil: the route has no shadow limit
+	shadowCost price
+
 	// See [Message].
 	messageLimit *routeLimit // nil: none
 	messageWords string
@@ -35,9 +38,13 @@ type ruleOwner struct {
 // routeLimit is the limit that the configuration gives a route.
 type routeLimit struct {
 	*plan.Route
-	usual  *rateLimit            // nil: none
-	byTier map[string]*rateLimit // in its place for tenants of these tiers
+	resolve resolver
+	usual   *rateLimit            // nil: none
+	byTier  map[string]*rateLimit // in its place for tenants of these tiers
 }
+
+// resolver returns the enforced limit or the shadow limit of a route, and whether a tenant has it.
+type resolver func(plan.Input, *plan.Route) (plan.Limit, bool)
 
 // price is the cost that a request takes from a limit when it is admitted.
 type price struct {
@@ -61,10 +68,15 @@ func (l *Limits) CompileRoute(r *conf.Route, namesakes plan.Namesakes, previous 
 	}
 	if !r.RefusesEverybody() {
 		out.cost, out.limitCost = priceOf(r.QuotaCost()), priceOf(r.LimitCost())
+		out.shadowCost = priceOf(r.WrittenLimitCost())
 		out.meter = meterOf(r, previous)
 	}
 	var err error
-	out.limit, err = l.compileRouteLimit(namesakes.Route(r))
+	planned := namesakes.Route(r)
+	out.limit, err = l.compileRouteLimit(planned, planned.Limit, plan.Input.RouteLimit)
+	if err == nil && planned.Shadow != nil {
+		out.shadow, err = l.compileRouteLimit(planned, planned.Shadow, plan.Input.ShadowOnRoute)
+	}
 	return out, err
 }
 
@@ -83,18 +95,18 @@ func meterOf(r *conf.Route, previous iter.Seq[*Route]) *routeMeter {
 }
 
 // compileRouteLimit compiles a route's limit, and those of its tiers.
-func (l *Limits) compileRouteLimit(r *plan.Route) (*routeLimit, error) {
-	out := &routeLimit{Route: r}
-	if r.Limit == nil {
+func (l *Limits) compileRouteLimit(r *plan.Route, written *conf.RouteLimit, resolve resolver) (*routeLimit, error) {
+	out := &routeLimit{Route: r, resolve: resolve}
+	if written == nil {
 		return out, nil
 	}
 	compile := func(tier *plan.Tier) (*rateLimit, error) {
-		limit, _ := plan.Input{Catalog: l.catalog, Tier: tier}.RouteLimit(r)
+		limit, _ := resolve(plan.Input{Catalog: l.catalog, Tier: tier}, r)
 		return l.compileShared(limit)
 	}
 	var err error
 	out.usual, err = compile(nil)
-	for name := range r.Limit.Tiers {
+	for name := range written.Tiers {
 		if out.byTier == nil {
 			out.byTier = make(map[string]*rateLimit)
 		}

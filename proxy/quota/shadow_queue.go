@@ -28,6 +28,7 @@ const (
 type ShadowQueue struct {
 	shared    *limiter.Limiter
 	addresses *limiter.Limiter // apart from shared, where a new address would evict that of an enforced limit
+	users     roster           // apart from that of enforced limits, likewise
 	hits      *hits.Record
 	log       *slog.Logger
 	warnings  telemetry.Throttle
@@ -65,9 +66,9 @@ func NewShadowQueue(shared *limiter.Limiter, record *hits.Record, log *slog.Logg
 
 // add takes over a charge. It never waits.
 func (q *ShadowQueue) add(c *shadowCharge) {
-	q.added.Add(1)
 	select {
 	case q.lanes[c.charge.Key[0]%shadowLanes] <- c:
+		q.added.Add(1)
 	default:
 		q.drop(c, "the queue is full")
 	}
@@ -92,6 +93,7 @@ func (q *ShadowQueue) work(lane <-chan *shadowCharge, stop <-chan struct{}) {
 		select {
 		case c := <-lane:
 			q.charge(c)
+			q.done.Add(1)
 		case <-stop:
 			return
 		}
@@ -143,7 +145,6 @@ func (q *ShadowQueue) drop(c *shadowCharge, reason string) {
 func (q *ShadowQueue) finish(c *shadowCharge, verdict string) {
 	c.verdict = verdict
 	q.verdicts[q.nextVerdict.Add(1)%shadowVerdicts].Store(c)
-	q.done.Add(1)
 }
 
 // CatchUp waits briefly for the charges that are queued now, so that a report knows the requests that have just ended.

@@ -70,35 +70,43 @@ func (t *transaction) list() {
 	switch {
 	case req.plan.tier != nil && req.chargedTenant() != "":
 		t.addUserLimits()
-		t.addTier()
+		for _, l := range req.plan.tierLimits() {
+			t.addOfTier(l)
+		}
 	case cost.tokens == 0: // the route is free: no quota applies, and none is shown
 	case req.limits.anonymous != nil:
 		t.add(req.limits.anonymous, cost, protection, req.anonymousKey)
 	}
 	t.addMessage(req.route)
-	if l := req.plan.limitOn(req.route.limit); l != nil && !req.route.unlimited {
-		role := protection
-		if l.By == plan.ByTenant && req.plan.tenant != "" && !req.route.selfService {
-			role = l.roleForTenant()
-		}
-		t.addByRoute(l, req.route.limitCost, role)
-	}
+	t.addOfRoute(req.route.limit, req.route.limitCost)
 	if key := req.caller.Key; key != nil && cost.tokens > 0 {
 		t.addKey(key.Maker.Key, ofMaker) // so that a key cannot multiply its limit by making more
 		t.addKey(key.ID, protection)
 	}
 }
 
-// addTier adds each limit of the tenant's tier that applies to the request.
-func (t *transaction) addTier() {
+// addOfTier adds a limit of the tenant's tier, if it applies to the request.
+func (t *transaction) addOfTier(l *rateLimit) {
 	req := t.request
-	for _, l := range req.plan.tierLimits() {
-		// A service may read the request as one of the other route.
-		onRoute := l.OfTier.Covers(req.route.name) || (req.otherRoute != nil && l.OfTier.Covers(req.otherRoute.name))
-		if cost := req.route.priceUnder(l.OfTier); onRoute && cost.tokens > 0 {
-			t.add(l, cost, l.roleForTenant(), req.tenantKey)
-		}
+	// A service may read the request as one of the other route.
+	onRoute := l.OfTier.Covers(req.route.name) || (req.otherRoute != nil && l.OfTier.Covers(req.otherRoute.name))
+	if cost := req.route.priceUnder(l.OfTier); onRoute && cost.tokens > 0 {
+		t.add(l, cost, l.roleForTenant(), req.tenantKey)
 	}
+}
+
+// addOfRoute adds the limit of the route, if the caller has one there.
+func (t *transaction) addOfRoute(r *routeLimit, cost price) {
+	req := t.request
+	l := req.plan.limitOn(r)
+	if l == nil || req.route.unlimited {
+		return
+	}
+	role := protection
+	if l.By == plan.ByTenant && req.plan.tenant != "" && !req.route.selfService {
+		role = l.roleForTenant()
+	}
+	t.addByRoute(l, cost, role)
 }
 
 // addKey adds the limit of an API key, if it has one. Only the longest plan leaves no room for those of two keys.

@@ -24,9 +24,11 @@ func (b *Bill) owesMeasured() bool {
 	return b.meter != nil && (b.outcome.ChargedAsMeasured() || b.measured.Delivered)
 }
 
-// Book writes the bill of a finished request into its record, and counts its usage.
+// Book writes the bill of a finished request into its record, and counts its usage and its hits of limits.
 func (a *Admission) Book(b Bill) {
 	req, rec := &a.request, a.request.record
+	a.queueShadows(&b)
+	a.recordUserHit()
 	if b.void {
 		rec.Cost = 0
 		return
