@@ -95,10 +95,11 @@ func (r *routeTranslation) effectiveFor(name string, rule *object.Rule, targets 
 
 // merger merges the policies of one rule.
 type merger struct {
-	rule     string // its name; "": the policies' status does not change
-	settings settings
-	setBy    map[string]*routePolicy
-	replaced map[claim]string // by what
+	rule      string // its name; "": the policies' status does not change
+	settings  settings
+	setBy     map[string]*routePolicy
+	replaced  map[claim]string // by what
+	limitedBy *routePolicy     // one that has an enforced limit; nil: none has
 }
 
 // claim is a key of a policy.
@@ -120,6 +121,7 @@ func (r *routeTranslation) merge(c chain, name string, rule *object.Rule) effect
 		return e
 	}
 	m := merger{rule: name, settings: settings{}, setBy: map[string]*routePolicy{}, replaced: map[claim]string{}}
+	m.limitedBy = c.withEnforcedLimit()
 	for _, p := range c.defaults {
 		if p.invalid == nil {
 			m.addDefaults(p)
@@ -158,6 +160,7 @@ func (m *merger) addDefaults(p *routePolicy) {
 	open := string(m.settings["auth"]) == authNone
 	for key, value := range p.defaults {
 		switch winner := m.setBy[key]; {
+		case m.dropShadowLimit(claim{p, key, false}, value):
 		case winner != nil && string(m.settings[key]) != string(value):
 			m.replaced[claim{p, key, false}] = winner.key.String()
 		case winner != nil:
@@ -191,7 +194,7 @@ func (m *merger) addOverrides(t *translation, policies []*routePolicy) (map[stri
 			overrides["auth"] = []byte(authRequired)
 		}
 		for _, key := range conf.PolicyKeys {
-			if overrides[key] == nil {
+			if overrides[key] == nil || m.dropShadowLimit(claim{p, key, true}, overrides[key]) {
 				continue
 			}
 			if err := m.addOverride(t, p, key, overrides[key], enforced[key] != nil); err != nil {

@@ -146,3 +146,18 @@ func TestOnlyListedNamespacesChargeDomains(t *testing.T) {
 		t.Errorf("the rules are %+v and %+v; want only the first to charge domains", own, other)
 	}
 }
+
+func TestAShadowLimitReplacesNoEnforcedOne(t *testing.T) {
+	for _, enforced := range []string{"limit: {requests: 9}", "overrides: {limit: {requests: 9}}"} {
+		for _, shadow := range []string{"limit: {requests: 1, mode: shadow}", "overrides: {limit: {requests: 1, mode: shadow}}"} {
+			for _, pair := range [][2]string{{enforced, shadow}, {shadow, enforced}} {
+				if l := withPolicies(t, pair[0], pair[1]).route("GET h/").EnforcedLimit(); l == nil || l.Requests != 9 {
+					t.Errorf("%q enforce %+v, want 9 requests", pair, l)
+				}
+			}
+			if withPolicies(t, shadow, "timeout: 1s").route("GET h/").ShadowLimit() == nil {
+				t.Errorf("%s alone gives no shadow limit", shadow)
+			}
+		}
+	}
+}
