@@ -150,6 +150,8 @@ func TestWhatANarrowerRouteIsAskedFor(t *testing.T) {
 		{budget + "/a, limit: {requests: 5}", "without its budget; move the budget"},
 		{budget + "/a, limit: {requests: 5, cost: 1}", ""},
 		{budget + "/a, limit: none", ""},
+		{"/*, limit: {requests: 9} | /a, limit: {requests: 5, mode: shadow}", "without its limit; copy limit"},
+		{"/*, limit: {requests: 9, mode: shadow} | /a", ""},
 		{rewrite + "} | /v1/a", "its request; write a request.path that fits"},
 		{rewrite + ", method: PUT} | /v1/a", "add `request: {method: PUT}`, and write a request.path"},
 		{rewrite + "} | /v1/a, strip: /v1", ""},

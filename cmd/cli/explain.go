@@ -85,6 +85,9 @@ func printExplained(w io.Writer, x *firewallapi.Explained, verbose bool) {
 		}
 		fmt.Fprintf(w, "limit\t%s %s: %s of %s left", l.Policy, verdict,
 			amount(l.Remaining, l.Decimals, ""), amount(l.Limit, l.Decimals, l.Unit))
+		if l.PerUser {
+			fmt.Fprint(w, " for this user")
+		}
 		if l.BurstLimit > 0 { // in a cluster, each node has a share of the burst
 			fmt.Fprintf(w, ", burst size %d with %d available on this node", l.BurstLimit, l.BurstRemaining)
 		}

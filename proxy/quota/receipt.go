@@ -110,7 +110,7 @@ func (r *Receipt) trace() []trace.Charge {
 			BurstLimit: q.BurstLimit, BurstRemaining: q.BurstRemaining, BurstRefused: q.BurstRefused,
 			Shadow: line.charge.Shadow, InHeaders: line == d.tightest && r.request.record.LimitResult != "",
 			Zone: q.Zone.String(), Unit: l.Unit.Name, Decimals: l.Unit.Decimals,
-			Reserve: l.Reserve, BillingDay: uint8(l.BillingDay),
+			Reserve: l.Reserve, BillingDay: uint8(l.BillingDay), PerUser: l.IsPerUser(),
 		}
 		if l.Reserve == "" {
 			c.Corrected = l.Corrected

@@ -42,7 +42,7 @@ func (c *codec) request(r *telemetry.Record, j *Request) {
 		numbers(c, &charge.Limit, &charge.Remaining, &charge.BurstLimit, &charge.BurstRemaining, &charge.Corrected)
 		numbers(c, &charge.ResetAfter, &charge.Wait)
 		numbers(c, &charge.Decimals, &charge.BillingDay)
-		c.flags(&charge.BurstRefused, &charge.Shadow, &charge.InHeaders)
+		c.flags(&charge.BurstRefused, &charge.Shadow, &charge.InHeaders, &charge.PerUser)
 	}
 	for i := range length(c, &j.Tries) {
 		t := &j.Tries[i]

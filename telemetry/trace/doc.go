@@ -34,6 +34,7 @@ type Charge struct {
 	BurstRemaining int64
 	BurstRefused   bool
 	Shadow         bool   // counted but not enforced
+	PerUser        bool   // it is a tier's limit for each user
 	InHeaders      bool   // its values are in the headers of the response
 	Zone           string // see telemetry.ZoneGreen
 	Unit           string // what the limit counts; "": requests

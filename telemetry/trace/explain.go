@@ -42,6 +42,7 @@ type Limit struct {
 	Refused        bool    `json:"refused"`
 	ByBurst        bool    `json:"by_burst,omitempty"`
 	Shadow         bool    `json:"shadow,omitempty"`
+	PerUser        bool    `json:"per_user,omitempty"`
 	InHeaders      bool    `json:"decided"`
 }
 
@@ -124,6 +125,7 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 			Reset: c.ResetAfter.Seconds(), BurstLimit: c.BurstLimit, BurstRemaining: c.BurstRemaining,
 			Wait: c.Wait.Seconds(), Refused: c.Wait > 0 && !c.Shadow, ByBurst: c.BurstRefused,
 			Shadow: c.Shadow, InHeaders: c.InHeaders, Corrected: c.Corrected, BillingDay: c.BillingDay,
+			PerUser: c.PerUser,
 		})
 	}
 	for _, t := range j.Tries {

@@ -15,7 +15,7 @@ import (
 )
 
 var named = flag.String("play", "rotated-key+redis-stops,country-filter+guesses,detect-mode+postgres-stops,upgrade,"+
-	"import-at-once+import-above-quota,import-in-detect+quiet-streams,"+
+	"import-at-once+import-above-quota,import-in-detect+quiet-streams,looping-user,"+
 	"removed-user+office+partner+known-guessers",
 	"the rounds of a short run, separated by commas; + joins the disturbances of one round")
 
@@ -42,6 +42,7 @@ type disturbance struct {
 // disturbances begins with those that need the database, because changes of policies are rejected without it.
 var disturbances = []disturbance{
 	{name: "rotated-key", begin: rotateKey, act: sendRotatedKey},
+	{name: "looping-user", begin: limitEachUser, act: loopBesideColleagues},
 	{name: "denylist", begin: addDenylist},
 	{name: "detect-mode", changes: "mode", begin: lowerMode, act: saveFalsePositives},
 

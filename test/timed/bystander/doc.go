@@ -19,6 +19,7 @@
 //   - Clients have addresses in 127.0.0.0/8. The country database and the public denylist are made for these.
 //   - sluice.yaml has a further service with HTTP/2, and routes to it below /bulk. Another has /account and /login.
 //   - The disturbances country-filter and bad-file change sluice.yaml, and put the shipped file back.
+//   - The disturbance looping-user adds a tier with a limit for each user.
 //   - After upgrades, the operator ends the streams of the old processes, and does not wait for drain_timeout.
 //   - The issuer and the receiver of alerts stop and freeze at a proxy in front of them.
 //

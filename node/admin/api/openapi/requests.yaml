@@ -81,6 +81,7 @@ components:
               unit: {type: string, description: "Of limit and remaining, such as tokens or USD; absent: requests."}
               corrected: {type: integer, description: "What operators have added to the use, in those decimal places. A refund is negative."}
               billing_day: {type: integer, description: The day on which the tenant's month begins.}
+              per_user: {type: boolean, description: "The numbers are those of this user or API key, and not of its tenant."}
               reset_seconds: {type: number, description: Time until some of the quota becomes free.}
               burst_limit: {type: integer}
               burst_remaining: {type: integer}
