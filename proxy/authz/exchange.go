@@ -27,13 +27,14 @@ type Service struct {
 	QuickConnect time.Duration
 }
 
-// mayRetry reports whether a subrequest goes to another endpoint after a failed attempt. It changes nothing, so the kind
-// of failure does not matter.
+// mayRetry reports whether a subrequest is sent again after a failed attempt: to another endpoint, or on a new
+// connection in place of an idle one. It changes nothing, so it does not matter whether it has arrived.
 func (s *Service) mayRetry(attempt int, tried *upstream.Tried, err error) bool {
 	if s.CanTryAnother(tried, err) {
 		return true
 	}
-	return attempt < s.Attempts && !s.AllTried(tried) && s.Budget().Take(time.Now(), s.RetryBudget)
+	hasAlternative := !s.AllTried(tried) || upstream.MaybeStale(err)
+	return attempt < s.Attempts && hasAlternative && s.Budget().Take(time.Now(), s.RetryBudget)
 }
 
 // maxResponseBody bounds the body of an authorizer's response.
@@ -68,6 +69,7 @@ func (x *exchange) send(ctx context.Context, a *Authorizer, r *Request) (*Result
 	svc := &a.Options.Service
 	svc.Budget().Count(r.Start)
 	var tried upstream.Tried
+	newConn := false
 	for attempt := 1; ; attempt++ {
 		e := svc.Pick(r.Affinity, &tried)
 		if e == nil {
@@ -75,6 +77,8 @@ func (x *exchange) send(ctx context.Context, a *Authorizer, r *Request) (*Result
 		}
 		tried.Add(e)
 		x.prepare(a, r, &sub, !svc.AllTried(&tried))
+		x.out.NoRetry = attempt >= svc.Attempts
+		x.out.NewConn = newConn
 		result, err := x.roundTrip(ctx, e, a)
 		switch {
 		case err == nil:
@@ -84,6 +88,7 @@ func (x *exchange) send(ctx context.Context, a *Authorizer, r *Request) (*Result
 		case ctx.Err() != nil || !svc.mayRetry(attempt, &tried, err):
 			return nil, fmt.Errorf("%s: %w", e.URL(), err)
 		}
+		newConn = upstream.MaybeStale(err)
 	}
 }
 

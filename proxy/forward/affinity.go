@@ -92,6 +92,10 @@ func (x *Exchange) pickEndpoint() *upstream.Endpoint {
 	if x.pinned != nil {
 		return x.pinned
 	}
+	hasAffinity := svc.affinity.hashed || svc.affinity.sticky != nil
+	if hasAffinity && x.out.NewConn { // a closed idle connection must not move a session
+		return x.last
+	}
 	if svc.affinity.sticky == nil {
 		return svc.Pick(svc.Hash(x.Request), &x.tried)
 	}

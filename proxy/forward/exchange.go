@@ -120,6 +120,7 @@ func (x *Exchange) Send(delay time.Duration, t *Trace) *reject.Rejection {
 		x.Request.SetDestination()
 		span, sent := x.setTrace(t), time.Since(start) // reads one clock, and time.Now two
 		x.setConnectTimeout(sent)
+		x.out.NoRetry = !x.retryRules().retriesReset(attempt)
 		err := ep.Do(x.Head.HTTP.Context(), x.out, &x.In)
 		took := time.Since(start) - sent
 		x.Waited += took
@@ -132,6 +133,7 @@ func (x *Exchange) Send(delay time.Duration, t *Trace) *reject.Rejection {
 			return nil
 		}
 		svc.Metrics.Retried()
+		x.out.NewConn = upstream.MaybeStale(err)
 		clear(x.In.Header)
 	}
 }

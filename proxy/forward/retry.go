@@ -54,6 +54,11 @@ func compileRetry(c *conf.Retry) retryRules {
 
 func (r *retryRules) onStatus(status int) bool { return slices.Contains(r.statuses, status) }
 
+// retriesReset reports whether the rules allow another try if the connection breaks in this one.
+func (r *retryRules) retriesReset(attempt int) bool {
+	return attempt < r.attempts && r.kinds&(1<<upstream.Reset) != 0
+}
+
 // pause returns how long to wait before try attempt+1: exponential backoff with jitter.
 func (r *retryRules) pause(attempt int) time.Duration {
 	return backoff.Jitter(backoff.Exponential{Min: r.backoff, Max: maxBackoff}.After(attempt))
@@ -87,7 +92,7 @@ func (x *Exchange) tryAgain(attempt int, err error) bool {
 		return false
 	}
 	var pause time.Duration
-	if svc.AllTried(&x.tried) {
+	if svc.AllTried(&x.tried) && !upstream.MaybeStale(err) {
 		pause = rules.pause(attempt)
 		if err == nil {
 			pause = max(pause, x.retryAfter())

@@ -7,9 +7,9 @@ import (
 
 const budgetSlots = 10 // of one second each
 
-// MaxRetryShare is the largest share of retries that a budget allows: a service never gets more than 1.2 requests
+// maxRetryShare is the largest share of retries that a budget allows: a service never gets more than 1.2 requests
 // for one of a client.
-const MaxRetryShare = 0.2
+const maxRetryShare = 0.2
 
 // Budget bounds the requests that are sent to a service again, so that retries cannot multiply the load on a
 // service that fails because of its load. Each retry is paid for by requests that clients have sent before it: those
@@ -42,9 +42,9 @@ func (b *Budget) slot(now time.Time) *budgetSlot {
 func (b *Budget) Count(now time.Time) { b.slot(now).requests.Add(1) }
 
 // Take reports whether a request may be sent again, and counts that if so. share is the most that may be sent again;
-// above MaxRetryShare it counts as that.
+// above maxRetryShare it counts as that.
 func (b *Budget) Take(now time.Time, share float64) bool {
-	millionths := int64(min(share, MaxRetryShare)*1e6 + 0.5)
+	millionths := int64(min(share, maxRetryShare)*1e6 + 0.5)
 	if millionths <= 0 {
 		return false
 	}

@@ -42,11 +42,9 @@
 //  2. No header field can add a line to a request: the lines are counted before anything is sent.
 //  3. Reading a body returns io.EOF only where its framing ends it. A truncated body is an [Error], so that the
 //     caller can cut off its own response.
-//  4. A request is sent a second time only when the upstream certainly did not see it; or when it is idempotent, its
-//     connection had been idle, no byte of a response has come (RFC 9112 §9.3.1), and the [Budget] allows it. It is
-//     certain when the idle connection was found closed, when it ended without having acknowledged a byte of the
-//     request, or when the upstream says so by HTTP/2. A request that cannot be retried gets no idle connection that
-//     the upstream may be about to close.
+//  4. Do sends a request a second time only when the upstream certainly did not see it: the idle connection was found
+//     closed, it ended without having acknowledged a byte of the request, or the upstream says so by HTTP/2. A request
+//     that cannot be retried gets no idle connection that the upstream may be about to close.
 //  5. After Do has failed or Close has returned, nothing accesses the Request, its body, its header or its
 //     context. They can be pooled.
 //  6. Only an endpoint's own failures count against it: not a full pool, and nothing that a client causes by

@@ -140,7 +140,7 @@ func (e *Endpoint) hostOf(out *Request) string { return cmp.Or(out.Host, e.host)
 
 // Do makes one try. It sends out, and returns when in has the head of the final response, or with an *[Error].
 // It connects when no connection is idle, and waits when no further one is allowed. An idle connection that
-// turns out to be closed is replaced without an error, as long as that is safe.
+// turns out to be closed is replaced without an error, if the upstream certainly did not see the request.
 //
 // A body of up to 32 KiB with a known length is read first, so that another Do with the same Request can send
 // it again. So can a body that is a [Rewinder].
@@ -150,7 +150,11 @@ func (e *Endpoint) Do(ctx context.Context, out *Request, in *Response) error {
 	in.account = out.Memory
 	if f := in.do(ctx, out); f != nil {
 		f.BodyRead = out.bodyRead && !out.canRewind()
-		in.judgeFailure(f)
+		if f.MaybeStale && out.expectsRetry() && !f.BodyRead {
+			e.noteNothing(in.number) // such requests risk old connections, which a healthy upstream closes
+		} else {
+			in.judgeFailure(f)
+		}
 		in.countDone()
 		clear(in.Header)
 		in.e, in.err = nil, f
@@ -198,7 +202,7 @@ func (e *Endpoint) acquire(ctx context.Context, out *Request, fresh bool) (*conn
 			return c, nil
 		}
 		use := forUnrepeatable
-		if Idempotent(out.Method) && !out.isStreamed() {
+		if out.expectsRetry() && !out.isStreamed() {
 			use = forRepeatable
 		}
 		if c := e.pool.take(use); c != nil {

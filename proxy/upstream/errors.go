@@ -1,5 +1,7 @@
 package upstream
 
+import "errors"
+
 // Kind classifies why an exchange failed.
 type Kind uint8
 
@@ -70,10 +72,19 @@ type Error struct {
 	// Sent says that the upstream may have seen some of the request, so that only an idempotent one may be
 	// tried again (RFC 9110 §9.2.2).
 	Sent bool
+	// MaybeStale says that a connection that had been idle ended without a byte of a response. The upstream has either
+	// closed it just then, or failed at this request. Its other idle connections may be closed, too.
+	MaybeStale bool
 	// BodyRead says that some of the request's body was read from Request.Body and is not buffered. The request
 	// cannot be sent again.
 	BodyRead bool
 	Cause    error // may be nil
+}
+
+// MaybeStale reports whether err is an [Error] with that field set.
+func MaybeStale(err error) bool {
+	f, ok := errors.AsType[*Error](err)
+	return ok && f.MaybeStale
 }
 
 // Error names the kind and the cause.

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"syscall"
-	"time"
 
 	"sluice/proxy/wire/h1"
 )
@@ -40,7 +39,7 @@ func (in *Response) doHTTP1(ctx context.Context, out *Request) *Error {
 		if err != nil {
 			return &Error{Kind: Invalid, Cause: err}
 		}
-		c, err := in.e.acquire(ctx, out, sent > 0)
+		c, err := in.e.acquire(ctx, out, out.NewConn || sent > 0)
 		if err == errIsHTTP2 {
 			return in.doHTTP2(ctx, out)
 		}
@@ -50,29 +49,25 @@ func (in *Response) doHTTP1(ctx context.Context, out *Request) *Error {
 		if out.logsIn {
 			c.login = &login{out.PinnedConns, out.Caller, in.e}
 		}
-		f, again := in.try(ctx, c, out, message)
+		f := in.try(ctx, c, out, message)
 		if f == nil {
 			return nil
 		}
 		if f.Cause != errIdleClosed {
 			sent++
 		}
-		if !again || sent == maxSends {
+		if f.Kind != Stale || sent == maxSends {
 			return f
 		}
 		if out.bodyRead && !out.canRewind() {
-			return f
-		}
-		if f.Sent && !in.e.maySendAgain() {
 			return f
 		}
 		out.rewind()
 	}
 }
 
-// try sends the message on c, releases it, and reads the head of the response. again says that another connection
-// may be tried, provided that the body can be sent again.
-func (in *Response) try(ctx context.Context, c *conn, out *Request, message *buffer) (f *Error, again bool) {
+// try sends the message on c, releases it, and reads the head of the response.
+func (in *Response) try(ctx context.Context, c *conn, out *Request, message *buffer) *Error {
 	in.c = c
 	in.r.Reset(c)
 	err := in.send(ctx, c, out, message)
@@ -81,7 +76,7 @@ func (in *Response) try(ctx context.Context, c *conn, out *Request, message *buf
 	}
 	if err == nil {
 		in.accept(c, out)
-		return nil, false
+		return nil
 	}
 
 	slow := in.up != nil && c.watchdog.client.Load()
@@ -93,7 +88,7 @@ func (in *Response) try(ctx context.Context, c *conn, out *Request, message *buf
 	cause, why := in.releaseConn(false)
 	in.releaseReader()
 
-	f = failure(err, cause, why, slow)
+	f := failure(err, cause, why, slow)
 	f.Sent = sent
 	switch {
 	case cause == ClientBody:
@@ -101,23 +96,13 @@ func (in *Response) try(ctx context.Context, c *conn, out *Request, message *buf
 	case cause != 0 || f.Kind == Malformed || !silentAfterIdle:
 	case err == errIdleClosed:
 		f.Kind = Stale
-		again = true
 	case unseen:
 		f.Kind = Stale
 		f.Sent = false
-		again = true
 	case closed:
-		// The upstream may have seen the request. Every client that keeps connections open has this problem, so
-		// RFC 9112 §9.3.1 allows repeating idempotent requests.
-		again = Idempotent(out.Method)
+		f.MaybeStale = true
 	}
-	return f, again
-}
-
-// maySendAgain takes a retry from the service's budget.
-func (e *Endpoint) maySendAgain() bool {
-	owner := e.state.owner.Load()
-	return owner == nil || owner.group.budget.Take(time.Now(), MaxRetryShare)
+	return f
 }
 
 // connectionLost reports whether the other end has closed or reset the connection.

@@ -115,7 +115,7 @@ func (in *Response) doProbe(ctx context.Context, out *Request) *Error {
 	e.pool.add(c)
 	stop := context.AfterFunc(ctx, func() { c.sock.Close() })
 	defer stop()
-	f, _ := in.try(ctx, c, out, message)
+	f := in.try(ctx, c, out, message)
 	return f
 }
 

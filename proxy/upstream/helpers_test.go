@@ -171,9 +171,6 @@ func fetch(t testing.TB, e *Endpoint, out *Request) (*Response, string) {
 // exchange makes one exchange and reads the whole body.
 func exchange(e *Endpoint, out *Request, in *Response) (body string, err error) {
 	defer out.Release()
-	if s := e.state.owner.Load(); s != nil {
-		s.Budget().Count(time.Now())
-	}
 	if err := e.Do(context.Background(), out, in); err != nil {
 		return "", err
 	}

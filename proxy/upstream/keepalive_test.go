@@ -57,10 +57,13 @@ func TestIdleConnectionsAreLeftBeforeTheUpstreamClosesThem(t *testing.T) {
 				if method == "POST" {
 					out = post(strings.NewReader("x"), 1)
 				}
+				out.NoRetry = method == "GET without a retry"
 				fetch(t, e, out)
 				return made.Load() == before
 			}
-			for method, most := range map[string]time.Duration{"GET": c.both + c.get, "POST": c.both + c.once} {
+			for method, most := range map[string]time.Duration{
+				"GET": c.both + c.get, "POST": c.both + c.once, "GET without a retry": c.both + c.once,
+			} {
 				if !c.neverReused && !reused(method, most-1) {
 					t.Errorf("%s: after %v a new connection was made", method, most-1)
 				}

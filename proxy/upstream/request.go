@@ -97,6 +97,11 @@ type Request struct {
 	PinnedConns *PinnedConns
 	Caller      string
 
+	// NoRetry says that no other try follows if the connection breaks, even for an idempotent method.
+	NoRetry bool
+	// NewConn avoids the idle connections of HTTP/1.1. It is for the try after an [Error] with MaybeStale.
+	NewConn bool
+
 	// Client, if not nil, tells which failures are not held against the endpoint.
 	Client Client
 
@@ -120,6 +125,9 @@ func (r *Request) field(name string) []string { return r.Layout.Values(r.Header,
 
 // CanResend reports whether another try can send the whole body. It may be called during an exchange.
 func (r *Request) CanResend() bool { return !r.isStreamed() || r.canRewind() }
+
+// expectsRetry reports whether another try may follow if the connection breaks, provided that the body allows it.
+func (r *Request) expectsRetry() bool { return !r.NoRetry && Idempotent(r.Method) }
 
 func (r *Request) canRewind() bool {
 	body, ok := r.Body.(Rewinder)
