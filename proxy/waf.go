@@ -22,7 +22,7 @@ func (req *request) inspect() *reject.Rejection {
 	var err error
 	spent := req.spentQuota()
 	if spent != nil && p.Blocks() { // detect mode reads only a body that is forwarded
-		err = req.gateway.firewall.InspectHead(p, &r, req)
+		err = req.gateway.firewall.InspectRejected(p, &r, req)
 	} else {
 		req.inspection, err = req.gateway.firewall.InspectRequest(p, &r, req)
 	}

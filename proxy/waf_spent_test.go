@@ -3,6 +3,8 @@ package proxy
 import (
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -90,4 +92,36 @@ func TestDetectModeReportsAnAttackInTheHeadOfASpentTenant(t *testing.T) {
 	c.expect("/five", 200, 429)
 	c.upload("/five", strings.NewReader(paddedNote("", cheapBody)), 429, "X-Note: ${jndi:ldap://a/b}")
 	hasText(t, string(must.JSON(c.lines()[2])), "944150") // the rule for Log4Shell
+}
+
+// withOwnRule returns a customer whose quota is enough for one request to /five.
+func withOwnRule(t *testing.T, mode, rule string) *customer {
+	file := filepath.Join(t.TempDir(), "own.conf")
+	must.Do(os.WriteFile(file, []byte(rule+"\n"), 0o600))
+	return newCustomer(t, "{requests: 5}", "waf: {mode: "+mode+", rules: ["+file+"]}")
+}
+
+func TestARuleThatDemandsAFieldDoesNotJudgeAnUnreadBody(t *testing.T) {
+	for _, mode := range []string{"block", "detect"} {
+		t.Run(mode, func(t *testing.T) {
+			c := withOwnRule(t, mode, `SecRule &ARGS_POST "@eq 0" "id:10001,phase:2,deny"`)
+			for _, status := range []int{200, 429, 429} {
+				c.upload("/five", strings.NewReader(paddedNote("good day", cheapBody)), status)
+			}
+			c.upload("/five", strings.NewReader(paddedNote("good day", 0)), 429)
+			for _, line := range c.lines() {
+				if line["waf"] != nil {
+					t.Errorf("a correct request has a finding: %v", line)
+				}
+			}
+		})
+	}
+}
+
+func TestARuleAboutTheHeadStillJudgesASpentTenant(t *testing.T) {
+	c := withOwnRule(t, "block", `SecRule REQUEST_HEADERS:X-Note "@streq bad" "id:10001,phase:1,deny"`)
+	note := paddedNote("good day", cheapBody)
+	c.upload("/five", strings.NewReader(note), 200)
+	c.upload("/five", strings.NewReader(note), 429)
+	c.upload("/five", strings.NewReader(note), 403, "X-Note: bad")
 }

@@ -262,7 +262,7 @@ func (a *asyncInspection) End(x Exchange) PendingVerdict {
 		if !a.isRPC {
 			a.drop() // only the head is inspected
 		}
-		if !a.policy.blocks {
+		if !a.policy.blocks && a.policy.detectsInHead(x) {
 			a.start()
 		}
 	}

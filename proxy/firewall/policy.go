@@ -52,6 +52,12 @@ func (p *RequestPolicy) rejects(v *crs.Verdict) bool {
 	return v.Refused && p.blocks
 }
 
+// detectsInHead reports whether detect mode inspects the head of a request that has ended with its body unread. Rules
+// that need the body would misjudge it, which is only worth the risk if a service may have got the request.
+func (p *RequestPolicy) detectsInHead(x Exchange) bool {
+	return !p.ruleSet.NeedsBody() || x.AccessRecord().Attempts > 0
+}
+
 // runBody passes a request to the engine with a whole body of any size.
 func (p *RequestPolicy) runBody(r *crs.Request, content []byte) crs.Verdict {
 	c := crs.NewCopy(r.Header, p.bodyLimit())

@@ -110,8 +110,17 @@ func (f *Firewall) runHead(p *RequestPolicy, req *Request) crs.Verdict {
 	return v
 }
 
-// InspectHead inspects a request without its body.
-func (f *Firewall) InspectHead(p *RequestPolicy, req *Request, x Exchange) error {
+// InspectRejected inspects the head of a request that will be rejected anyway, so that an attack is still recorded. It
+// reads no body, and so does nothing if the rules need one.
+func (f *Firewall) InspectRejected(p *RequestPolicy, req *Request, x Exchange) error {
+	if p.ruleSet.NeedsBody() {
+		return nil
+	}
+	return f.inspectHead(p, req, x)
+}
+
+// inspectHead inspects a request without its body.
+func (f *Firewall) inspectHead(p *RequestPolicy, req *Request, x Exchange) error {
 	return f.conclude(p, req, x, new(f.runHead(p, req)))
 }
 
@@ -119,7 +128,7 @@ func (f *Firewall) InspectHead(p *RequestPolicy, req *Request, x Exchange) error
 func (f *Firewall) inspectWithBody(p *RequestPolicy, req *Request, x Exchange) (Inspection, error) {
 	h := req.HTTP.Header
 	if !p.mayRead(h, nil) {
-		return nil, f.InspectHead(p, req, x)
+		return nil, f.inspectHead(p, req, x)
 	}
 	result, err := p.readBody(h, req.Body)
 	if err == memory.ErrShort {
@@ -157,7 +166,7 @@ func (f *Firewall) inspectWithBody(p *RequestPolicy, req *Request, x Exchange) (
 // still inspected.
 func (f *Firewall) inspectWithoutMemory(p *RequestPolicy, req *Request, x Exchange) error {
 	if p.forwardsOnOverload {
-		if err := f.InspectHead(p, req, x); err != nil {
+		if err := f.inspectHead(p, req, x); err != nil {
 			return err
 		}
 	}

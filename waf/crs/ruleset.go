@@ -41,6 +41,7 @@ type RuleSet struct {
 	byContext   bool // rules are selected by an argument's context
 	// textsOnly: no rule checks numbers in arrays, see flattenJSON.
 	textsOnly bool
+	needsBody bool // see [RuleSet.NeedsBody]
 }
 
 // Rule describes a rule for findings and lists.
@@ -192,6 +193,10 @@ func (s *RuleSet) Knows(id int, tag string) bool {
 	return len(s.Rules(id, tag)) > 0 || s.otherNames()[tag]
 }
 
+// NeedsBody reports whether a correct request may look like an attack without its body. The operator's rules of
+// phase 2 may demand a field, while the built-in rules only look for what must not be there.
+func (s *RuleSet) NeedsBody() bool { return s.needsBody }
+
 // index checks that the prefilter was made from the engine's rules, and records their descriptions.
 func (s *RuleSet) index(p Profile, text *loaded, ids []int) error {
 	var read []int
@@ -216,6 +221,9 @@ func (s *RuleSet) index(p Profile, text *loaded, ids []int) error {
 		}
 		if inProgram && slices.ContainsFunc(r.Links(), needsWholeBody) {
 			s.whole = true
+		}
+		if slices.Contains(p.Rules, r.File) && prefilter.Phase(r) == 2 && !text.removed[r.ID] {
+			s.needsBody = true
 		}
 	}
 	if !slices.Equal(read, ids) {
