@@ -213,7 +213,7 @@ func (l *memberList) NotifyLeave(node *memberlist.Node) {
 		return
 	}
 	rec.member.State = Dead
-	if rec.member.Leaving || rec.member.Self {
+	if rec.member.Leaving || rec.member.Self || l.saidToLeave(rec.member.ID) {
 		rec.member.State = Left
 	} else {
 		l.noteFailed(rec.member.Address)
@@ -236,16 +236,6 @@ func (l *memberList) someFailed() []netip.AddrPort {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return sample(l.failed, failedPeersTried)
-}
-
-// markLeaving records that an incarnation is about to leave.
-func (l *memberList) markLeaving(id NodeID) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if rec := l.records[l.ids[id.Stable()]]; rec != nil && rec.member.ID == id && !rec.member.Leaving {
-		rec.member.Leaving = true
-		l.rebuild()
-	}
 }
 
 func addressOf(node *memberlist.Node) netip.AddrPort {

@@ -58,6 +58,7 @@ func (n *Node) silenceLoop() {
 			}
 		}
 		n.members.checkSilence()
+		n.members.reviewDead()
 	}
 }
 
