@@ -136,19 +136,27 @@ func (l *Limiter) LiftLosses(ctx context.Context, before time.Time) error {
 
 // Depart gives back this node's tokens, and waits until the nodes that stay have all its counts, or ctx ends. Until Run
 // ends, it still decides and settles, and reports each use at once. It is only for a limiter that is Shared.
-func (l *Limiter) Depart(ctx context.Context) error {
+// received is false if nobody was there to take the counts.
+func (l *Limiter) Depart(ctx context.Context) (received bool, err error) {
 	c := l.leases
 	if err := c.withNode(ctx, func(n *lease.Node) { n.Depart(c.now()) }); err != nil {
-		return err
+		return false, err
 	}
-	confirmed := false
-	check := func(n *lease.Node) { confirmed = n.Flushed(c.now()) && !n.AwaitsHeirs(c.now()) }
+	var done, hasReceiver bool
+	check := func(n *lease.Node) {
+		now := c.now()
+		done = n.Flushed(now) && !n.AwaitsHeirs(now)
+		hasReceiver = n.HasReceiver(now)
+	}
 	for range wait.Ticks(ctx, tickEvery) {
-		if err := c.withNode(ctx, check); err != nil || confirmed {
-			return err
+		if err := c.withNode(ctx, check); err != nil {
+			return false, err
+		}
+		if done {
+			return hasReceiver, nil
 		}
 	}
-	return ctx.Err()
+	return false, ctx.Err()
 }
 
 // Recheck is lease.Node.Recheck. ctx bounds the wait.

@@ -58,9 +58,15 @@ func (a *app) departAfter(ctx context.Context, idle time.Duration) error {
 	if member == nil || a.upgrader.Successor() != nil || wait.Sleep(ctx, idle) != nil {
 		return nil
 	}
-	if a.limits.Depart(ctx) == nil {
-		member.AnnounceLeave()
+	received, err := a.limits.Depart(ctx)
+	if err != nil {
+		return err
+	}
+	member.AnnounceLeave()
+	if received {
 		a.log.Info("the counts are handed over; from now on, the end of this node counts as leaving")
+	} else {
+		a.log.Warn("nobody has received the counts; if this node is killed before its drain ends, they may be lost")
 	}
 	return nil
 }

@@ -33,6 +33,14 @@ func (n *Node) Depart(now Instant) {
 // AwaitsHeirs reports whether nodes stay that have not confirmed all that this one knows.
 func (n *Node) AwaitsHeirs(now Instant) bool { return n.authority().awaitsHeirs(now) }
 
+// HasReceiver reports whether anybody takes the counts of a departing node: Redis, or a node that stays.
+func (n *Node) HasReceiver(now Instant) bool {
+	if n.ownersRule() {
+		return n.allKnowStatus && n.hasHeirs(now)
+	}
+	return n.termID != 0 && (n.RedisUp() || n.hasHeirs(now))
+}
+
 // stays reports whether a member is alive, and not leaving.
 func (p *peer) stays(now Instant) bool { return !p.leaving && now.since(p.heardNS) < QuorumFor }
 

@@ -85,6 +85,36 @@ func cutAStopShort(t *testing.T, partition, authority string) {
 	resp.Body.Close()
 }
 
+// Two nodes are stopped one after the other, and a stream holds up each drain.
+func TestTheLastNodeLogsWhetherAnybodyHasItsCounts(t *testing.T) {
+	t.Parallel()
+	const received, unreceived = "the counts are handed over", "nobody has received the counts"
+	for authority, lines := range map[string][]string{"redis": {received, received}, "home": {received, unreceived}} {
+		t.Run(authority, func(t *testing.T) {
+			service := http.NewServeMux()
+			service.Handle("/v1/", &model{pause: func() { <-t.Context().Done() }})
+			service.HandleFunc("/", func(http.ResponseWriter, *http.Request) {})
+			f := drill.Start(t, drill.Options{
+				Nodes: 2, Redis: authority == "redis", Partition: "strict", Service: service,
+			})
+			f.AwaitAuthority(authority, testkit.Timeout, f.Nodes...)
+			bearer := issuers.Token(t, f.Issuer, issuer.Claims{Tenant: "acme"})
+			for i, m := range f.Nodes {
+				resp, err := askModel(m.URL, bearer, 1)
+				if err != nil || resp.StatusCode != http.StatusOK {
+					t.Fatal(resp, err)
+				}
+				t.Cleanup(func() { resp.Body.Close() })
+				m.Signal(syscall.SIGTERM)
+				m.WaitOutput(lines[i], testkit.Timeout)
+			}
+			for _, m := range f.Nodes {
+				f.Kill(m)
+			}
+		})
+	}
+}
+
 func TestStatusSaysThatAMajorityIsGoneAlthoughRedisWorks(t *testing.T) {
 	t.Parallel()
 	f := drill.Start(t, drill.Options{Nodes: 3, Redis: true, Partition: "strict"})
