@@ -172,7 +172,7 @@ func (p *Payment) settle(l *line, cost int64, owed bool) {
 	if l.price.metered {
 		shown = cost // see showMeasured
 	}
-	if cost > 0 && !owed && l.role == allowance && p.mayRefund(now, l.limit, cost) {
+	if cost > 0 && !owed && l.refunds(p.outcome) && p.mayRefund(now, l.limit, cost) {
 		cost = 0
 	}
 	if cost < shown {

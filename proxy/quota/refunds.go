@@ -12,6 +12,16 @@ import (
 	"sluice/telemetry"
 )
 
+// refunds reports whether the line gives back the cost of a request that is not charged. The service still works for
+// an abandoned request, so a short limit counts those that it holds itself, even if reserves continue it.
+func (l *line) refunds(o outcome.Outcome) bool {
+	heldByShortLimit := l.payer == l.limit && !l.limit.isLong()
+	if o.By == outcome.Client && heldByShortLimit {
+		return false
+	}
+	return l.role == allowance
+}
+
 // mayRefund reports whether so many steps, which are not owed, go back to the allowance l or its reserves, and counts
 // them for the bound.
 func (p *Payment) mayRefund(now limiter.Instant, l *rateLimit, steps int64) bool {

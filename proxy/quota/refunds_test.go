@@ -131,3 +131,29 @@ func TestAClientThatGivesUpRaisesNoAlertAndKeepsItsOtherRefunds(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// The judge fills the limit, the credit and the overage in turn, as the guide to plans says.
+func TestAShortLimitCountsTheAbandonedRequestsThatItHolds(t *testing.T) {
+	for per, isShort := range map[string]bool{"1h": true, "23h": true, "1d": false, "month": false} {
+		for seed := range uint64(10) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			c := newCustomer(t, "{requests: 1000, per: 2h}, {name: plan, requests: 5, overage: 6, per: "+per+"}", "")
+			credit := store.Credit{Booking: booking("a", "plan", 4, "", time.Hour)}
+			c.use(store.KindAccount, store.Account{Credits: []store.Credit{credit}})
+			for used := 0; used < 15; {
+				end := []ending{served, gaveUp, serviceError}[random.IntN(3)]
+				if a := c.callWith("/", end); a.StatusCode == 429 {
+					t.Fatalf("per %s, seed %d: rejected with %d of 15 used", per, seed, used)
+				}
+				if end == served || (end == gaveUp && isShort && used < 5) {
+					used++
+				}
+				got := c.invoice(usage.Credits, "plan", "") + " " + c.invoice(usage.Overage, "plan", "")
+				if want := fmt.Sprint(min(max(0, used-5), 4), max(0, used-9)); got != want {
+					t.Fatalf("per %s, seed %d, %d used: credits and overage are %s, want %s", per, seed, used, got, want)
+				}
+			}
+			c.expect("/", 429)
+		}
+	}
+}

@@ -48,11 +48,14 @@ const (
 
 // roleForTenant returns the role of a limit that counts a tenant.
 func (l *rateLimit) roleForTenant() role {
-	if l.next != nil || l.period.Std() >= conf.Day.Std() {
+	if l.next != nil || l.isLong() {
 		return allowance
 	}
 	return protection
 }
+
+// isLong reports whether the window of l is a day or longer.
+func (l *rateLimit) isLong() bool { return l.period.Std() >= conf.Day.Std() }
 
 func (t *transaction) clear() {
 	*t = transaction{request: t.request, lines: t.lines[:0]}
