@@ -50,18 +50,7 @@ func (b *Budget) Take(now time.Time, share float64) bool {
 	}
 	current := b.slot(now)
 	current.retries.Add(1) // before the check, so that two cores cannot both take the last one
-	all := b.past.Load()
-	var requests, retries int64
-	oldest := now.Unix() - budgetSlots
-	for i := range b.slots {
-		s := &b.slots[i]
-		n := s.requests.Load()
-		all += n
-		if s.second.Load() > oldest {
-			requests += n
-			retries += s.retries.Load()
-		}
-	}
+	all, requests, retries := b.sums(now)
 	spent := b.spent.Load()
 	if retries*1e6 <= requests*millionths {
 		for spent < all && !b.spent.CompareAndSwap(spent, all) {
@@ -74,4 +63,30 @@ func (b *Budget) Take(now time.Time, share float64) bool {
 	}
 	current.retries.Add(-1)
 	return false
+}
+
+// hasRoom reports whether Take would allow a retry now, with the largest share.
+func (b *Budget) hasRoom(now time.Time) bool {
+	const requestsPerRetry = 1 / maxRetryShare
+	all, requests, retries := b.sums(now)
+	if retries == 0 {
+		requests = max(requests, all-b.spent.Load())
+	}
+	return requests >= (retries+1)*requestsPerRetry
+}
+
+// sums returns the number of all requests, and the requests and retries of the last ten seconds.
+func (b *Budget) sums(now time.Time) (all, requests, retries int64) {
+	all = b.past.Load()
+	oldest := now.Unix() - budgetSlots
+	for i := range b.slots {
+		s := &b.slots[i]
+		n := s.requests.Load()
+		all += n
+		if s.second.Load() > oldest {
+			requests += n
+			retries += s.retries.Load()
+		}
+	}
+	return all, requests, retries
 }

@@ -194,18 +194,13 @@ func (e *Endpoint) needsHTTP1(out *Request) bool {
 	return usesLogin && e.id.protocol != "h2c" && !out.isCall()
 }
 
-// acquire returns a connection: the caller's own or an idle one unless fresh is set, else a new one. A request that
-// cannot be repeated gets no idle connection that the upstream may be about to close.
+// acquire returns a connection: the caller's own or an idle one unless fresh is set, else a new one.
 func (e *Endpoint) acquire(ctx context.Context, out *Request, fresh bool) (*conn, error) {
 	if !fresh {
 		if c := out.PinnedConns.take(e, out.Caller); c != nil {
 			return c, nil
 		}
-		use := forUnrepeatable
-		if out.expectsRetry() && !out.isStreamed() {
-			use = forRepeatable
-		}
-		if c := e.pool.take(use); c != nil {
+		if c := e.takeIdle(out); c != nil {
 			return c, nil
 		}
 	}
@@ -234,6 +229,22 @@ func (e *Endpoint) acquire(ctx context.Context, out *Request, fresh bool) (*conn
 	e.pool.add(c)
 	e.noteConnected()
 	return c, nil
+}
+
+// takeIdle returns an idle connection, or nil. A request gets one that the upstream may be about to close only if it
+// can be retried, and the budget has room for that.
+func (e *Endpoint) takeIdle(out *Request) *conn {
+	if c := e.pool.take(forUnrepeatable); c != nil {
+		return c
+	}
+	if !out.expectsRetry() || out.isStreamed() {
+		return nil
+	}
+	owner := e.state.owner.Load()
+	if owner == nil || !owner.Budget().hasRoom(time.Now()) {
+		return nil
+	}
+	return e.pool.take(forRepeatable)
 }
 
 // ensureActive makes the registry's ticker check e, as long as e has anything to check.

@@ -51,7 +51,7 @@ func use(t testing.TB, r *Registry, c conf.Service, urls ...string) *Service {
 	}
 	r.Use([]*Service{s})
 	for range 1000 {
-		s.Budget().Count(time.Now()) // allows what tests of something else send again
+		s.Budget().Count(time.Now()) // lets a GET use an old idle connection
 	}
 	return s
 }
@@ -171,6 +171,9 @@ func fetch(t testing.TB, e *Endpoint, out *Request) (*Response, string) {
 // exchange makes one exchange and reads the whole body.
 func exchange(e *Endpoint, out *Request, in *Response) (body string, err error) {
 	defer out.Release()
+	if s := e.state.owner.Load(); s != nil {
+		s.Budget().Count(time.Now())
+	}
 	if err := e.Do(context.Background(), out, in); err != nil {
 		return "", err
 	}

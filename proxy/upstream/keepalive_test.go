@@ -51,6 +51,9 @@ func TestIdleConnectionsAreLeftBeforeTheUpstreamClosesThem(t *testing.T) {
 				e := use(t, r, conf.Service{Timeout: timeout}, url).Pick(0, nil)
 				defer e.retire()
 				fetch(t, e, get("/"))
+				if method == "GET without a budget" {
+					*e.state.owner.Load().Budget() = Budget{}
+				}
 				before := made.Load()
 				r.clock.Add(int64(idle))
 				out := get("/")
@@ -63,6 +66,7 @@ func TestIdleConnectionsAreLeftBeforeTheUpstreamClosesThem(t *testing.T) {
 			}
 			for method, most := range map[string]time.Duration{
 				"GET": c.both + c.get, "POST": c.both + c.once, "GET without a retry": c.both + c.once,
+				"GET without a budget": c.both + c.once,
 			} {
 				if !c.neverReused && !reused(method, most-1) {
 					t.Errorf("%s: after %v a new connection was made", method, most-1)
