@@ -26,7 +26,7 @@ auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: https://api.acm
 tiers: {standard: {limits: [{requests: 100}, {{.Side}}]}}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes: [{path: /a, service: app}, {path: /*, service: app}]
-self_service: {path: /account, keys: {require: [keys]}}
+self_service: {path: /account, require: [self], keys: {require: [self]}}
 `
 
 const sideLimits = "{name: user, by: subject, requests: 3}, {name: trial, requests: 1, mode: shadow}"
@@ -44,7 +44,7 @@ func newPlatform(t *testing.T, nodes int, side string) *platform {
 	tokens := issuers.Start(t)
 	vars := map[string]any{"Upstream": app.URL, "Issuer": tokens.URL(), "Shared": t.TempDir(), "Side": side}
 	user := func(tenant string, subject any) testkit.Option {
-		claims := issuer.Claims{Tenant: tenant, Permissions: []string{"keys"}, Extra: map[string]any{"sub": subject}}
+		claims := issuer.Claims{Tenant: tenant, Permissions: []string{"self"}, Extra: map[string]any{"sub": subject}}
 		return testkit.Bearer(issuers.Token(t, tokens, claims))
 	}
 	return &platform{testkit.NewCluster(t, testkit.ClusterOptions{Nodes: nodes, Config: usersConfig, Vars: vars}), t, user}
@@ -108,7 +108,8 @@ func TestEachUserAndKeyHasALimitWithinItsTenant(t *testing.T) {
 	p.wantTexts(string(p.useUp(p.user("acme", nil), g).Body), "This address")
 	p.useUp(p.user("globex", nil), g)
 
-	made := client.Do(http.MethodPost, "/account/api/v1/keys", ann, testkit.JSON(map[string]any{"name": "job"}))
+	job := testkit.JSON(map[string]any{"name": "job", "permissions": []string{"self"}})
+	made := client.Post("/account/api/v1/keys", ann, job)
 	made.Want(http.StatusCreated)
 	key := testkit.Header("X-API-Key", string(regexp.MustCompile(`slc_live_\w{50}`).Find(made.Body)))
 	testkit.Await(t, "the key works", func() bool { return client.Get("/account/api/v1/limits", key).Status == http.StatusOK })
