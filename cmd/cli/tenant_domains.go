@@ -101,12 +101,7 @@ func awaitDomain(cmd *cobra.Command, a api, d store.DomainReport) error {
 
 func domainList(a view[store.DomainReport]) *cobra.Command {
 	cmd := newCommand("list [TENANT]", "List the domains of a tenant, or all", "ls")
-	cmd.Args = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 {
-			return nil
-		}
-		return exactlyOne("TENANT")(cmd, args)
-	}
+	cmd.Args = optionalTenant
 	cmd.Flags().StringP("query", "q", "", "part of the name")
 	cmd.Flags().String("status", "", "only waiting_for_dns, queued, failed, active or given_up")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

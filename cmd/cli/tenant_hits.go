@@ -14,11 +14,11 @@ import (
 )
 
 func tenantHits(a api) *cobra.Command {
-	cmd := newCommand("hits", "Show whom shadow limits would have rejected, and which users hit their limit")
+	cmd := newCommand("hits [TENANT]", "Show whom shadow limits would have rejected, and which users hit their limit")
 	cmd.Long = `hits counts the requests that a limit with mode: shadow would have rejected, and those that a tier's
 limit with by: subject has rejected. It adds up all nodes, and lists the most requests first.`
 	cmd.Example = "  sluice tenant hits --name trial\n  sluice tenant hits acme --mode enforce"
-	cmd.Use, cmd.Args = "hits [TENANT]", cobra.MaximumNArgs(1)
+	cmd.Args = optionalTenant
 	name := cmd.Flags().String("name", "", "only the limit with this name, such as trial or route:export")
 	mode := cmd.Flags().String("mode", "", "only limits in this mode: shadow or enforce")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

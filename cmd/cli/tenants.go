@@ -56,6 +56,14 @@ later usage is not.`
 	return cmd
 }
 
+// optionalTenant accepts one tenant as the argument, or none.
+func optionalTenant(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	return exactlyOne("TENANT")(cmd, args)
+}
+
 func tenantList(a view[store.Tenant]) *cobra.Command {
 	cmd := newCommand("list", "List the tenants that have settings", "ls")
 	cmd.Flags().StringP("query", "q", "", "part of the id or name")

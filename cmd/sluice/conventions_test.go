@@ -20,7 +20,7 @@ var (
 		exclude install use renew-secret send discard`)
 	// reading are the last words of commands that change nothing, or only files and processes of this machine.
 	reading = strings.Fields(`list get status usage account key match test check explain audit logs top ui config export
-		version init nginx ingress kong traefik copy serve demo login logout whoami waiting keyring`)
+		version init nginx ingress kong traefik copy serve demo login logout whoami waiting keyring hits`)
 	// alsoChanging are commands whose last word does not say so.
 	alsoChanging = []string{"sluice key import", "sluice tenant domain check"}
 	// withOwnResult have subcommands, and also do something without one.
