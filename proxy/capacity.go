@@ -59,6 +59,17 @@ func (g *Gateway) Capacities() (out map[string]inflight.Stats) {
 	return out
 }
 
+// Holders returns the n callers with the most places at each service that has a capacity, by its name.
+func (g *Gateway) Holders(n int) map[string][]inflight.Holder {
+	out := map[string][]inflight.Holder{}
+	for name, s := range g.live().services.All() {
+		if s.HasCapacity() {
+			out[name] = s.Holders(n)
+		}
+	}
+	return out
+}
+
 // CollectCapacities emits the metrics of the services that have a capacity.
 func (g *Gateway) CollectCapacities(emit telemetry.Emit) {
 	for name, s := range g.Capacities() {

@@ -77,6 +77,7 @@ func (g *Gateway) storeTrace(req *request) {
 		j.Scheme, j.SentPath = req.head.Origin.Scheme, inbound.PathAlone(req.rewrite.Out.Target)
 	}
 	if g.deps.Traces != nil {
+		j.Neighbour = req.exchange.Neighbour // req.trace leaves it out, because a response can show that
 		g.deps.Traces.Add(&req.record, &j)
 	}
 	g.deps.Tracer.End(&req.record, &j, req.tracing.spansWanted, req.tracing.parent)

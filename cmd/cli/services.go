@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -69,12 +70,24 @@ func printServices(w io.Writer, list []configapi.Service) {
 	if !slices.ContainsFunc(list, func(s configapi.Service) bool { return s.Capacity != nil }) {
 		return
 	}
-	fmt.Fprintln(w, "\nSERVICE\tNODE\tCAPACITY\tIN FLIGHT\tWAITING\tREJECTED")
+	fmt.Fprintln(w, "\nSERVICE\tNODE\tCAPACITY\tIN FLIGHT\tWAITING\tREJECTED\tHELD BY")
 	for _, s := range list {
 		for _, c := range s.Capacity {
-			row(w, s.Name, c.Node, c.Requests, c.InFlight, c.Waiting, c.Refused)
+			row(w, s.Name, c.Node, c.Requests, c.InFlight, c.Waiting, c.Refused, heldBy(c))
 		}
 	}
+}
+
+// heldBy names the callers with the most slots, as in "globex 31, acme 2".
+func heldBy(c configapi.CapacitySeen) string {
+	if c.Holders == nil && c.InFlight > 0 {
+		return "unknown (older version)"
+	}
+	var words []string
+	for _, h := range c.Holders {
+		words = append(words, fmt.Sprintf("%s %d", cmp.Or(h.Tenant, h.Address.String()), h.Slots))
+	}
+	return orDash(strings.Join(words, ", "))
 }
 
 // stateWords describes an endpoint by how many of the nodes see it in each state.

@@ -33,8 +33,25 @@ type Routing struct {
 type servicesRequest struct{}
 
 type servicesResponse struct {
-	Services   []upstream.ServiceStatus  `json:"services"`
-	Capacities map[string]inflight.Stats `json:"capacities,omitempty"` // of the services that have one
+	Services   []upstream.ServiceStatus     `json:"services"`
+	Capacities map[string]inflight.Stats    `json:"capacities,omitempty"` // of the services that have one
+	Holders    map[string][]inflight.Holder `json:"holders,omitempty"`    // likewise; nodes up to 0.7.0 send none
+}
+
+// maxHolders is how many callers a node names for each service.
+const maxHolders = 5
+
+// holdersOf returns the callers with the most slots of a service, or nil if the node does not tell.
+func (r *servicesResponse) holdersOf(service string) []configapi.Holder {
+	reported, ok := r.Holders[service]
+	if !ok {
+		return nil
+	}
+	holders := make([]configapi.Holder, len(reported))
+	for i, h := range reported {
+		holders[i] = configapi.Holder(h)
+	}
+	return holders
 }
 
 // NewRouting returns the view of routes and services, and applies drains.
@@ -43,7 +60,7 @@ func NewRouting(d *Deps) *Routing {
 	r.topic = query.Add(d.Member, query.Options[servicesRequest, servicesResponse]{
 		Name: "services",
 		Local: func(context.Context, *servicesRequest) *servicesResponse {
-			return &servicesResponse{d.Upstreams.Status(), d.Gateway.Capacities()}
+			return &servicesResponse{d.Upstreams.Status(), d.Gateway.Capacities(), d.Gateway.Holders(maxHolders)}
 		},
 	})
 	d.Drains.Watch(func(drains []configapi.Drain) {
@@ -243,6 +260,7 @@ func (r *Routing) Services(ctx context.Context) (all []configapi.Service, nodes,
 			if c, ok := responses[node].Capacities[name]; ok {
 				one.Capacity = append(one.Capacity, configapi.CapacitySeen{
 					Node: node, Requests: c.Capacity, InFlight: c.InFlight, Waiting: c.Waiting, Refused: c.Full + c.Late,
+					Holders: responses[node].holdersOf(name),
 				})
 			}
 			for _, reported := range responses[node].Services {

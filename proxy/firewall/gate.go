@@ -77,7 +77,8 @@ func (q queue) enter(w crs.Waiter, deadline time.Time) (leave func()) {
 
 // take takes a place. It returns nil if none is free before the deadline passes or the client goes.
 func take(places *inflight.Places, key uint64, w crs.Waiter, deadline time.Time) (leave func()) {
-	if place := places.TryEnter(key); place != nil {
+	who := inflight.Caller{Key: key}
+	if place := places.TryEnter(who); place != nil {
 		return func() { places.Leave(place) }
 	}
 	timeout := time.Until(deadline)
@@ -88,7 +89,7 @@ func take(places *inflight.Places, key uint64, w crs.Waiter, deadline time.Time)
 	if w.Request != nil {
 		ctx = w.Request.Context() // not earlier, because creating it has a cost
 	}
-	place, err := places.Enter(ctx, key, timeout, timeout)
+	place, err := places.Enter(ctx, who, timeout, timeout)
 	if err != nil {
 		return nil
 	}

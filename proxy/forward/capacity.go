@@ -8,6 +8,7 @@ import (
 	"sluice/proxy/inflight"
 	"sluice/proxy/reject"
 	"sluice/proxy/upstream"
+	"sluice/telemetry/trace"
 )
 
 // HasCapacity reports whether the service takes only a certain number of requests at once.
@@ -18,6 +19,9 @@ func (s *Service) Scales() bool { return s.capacity.PerReplica > 0 }
 
 // Capacity returns the state of a service that has a capacity.
 func (s *Service) Capacity() inflight.Stats { return s.places.Stats() }
+
+// Holders returns the n callers with the most places at a service that has a capacity.
+func (s *Service) Holders(n int) []inflight.Holder { return s.places.Holders(n) }
 
 // Resize gives the places of a service the size that its capacity has on a node. A service without an endpoint counts
 // as one replica, so that requests fail at once and those that test a half-open endpoint pass.
@@ -49,16 +53,22 @@ func (x *Exchange) ReadSmallBody() *reject.Rejection {
 	return nil
 }
 
+func (x *Exchange) queueCaller() inflight.Caller {
+	return inflight.Caller{Key: x.Caller.Hash(), Tenant: x.Caller.Tenant, Address: x.Caller.Address}
+}
+
 // Enter takes a place at a service with a capacity, and reports whether one was free.
 func (x *Exchange) Enter() bool {
-	x.place = x.service.places.TryEnter(x.Caller.Hash())
+	x.place = x.service.places.TryEnter(x.queueCaller())
 	return x.place != nil
 }
 
 // Wait waits in the queue of the service for a place.
 func (x *Exchange) Wait() *reject.Rejection {
 	svc, began := x.service, time.Now()
-	place, err := svc.places.Enter(x.Head.HTTP.Context(), x.Caller.Hash(), svc.capacity.Wait.Std(), x.ResponseTimeout())
+	largest := svc.places.LargestHolder()
+	x.Neighbour = trace.Neighbour{Name: largest.Name(), Slots: largest.Slots, Capacity: svc.Capacity().Capacity}
+	place, err := svc.places.Enter(x.Head.HTTP.Context(), x.queueCaller(), svc.capacity.Wait.Std(), x.ResponseTimeout())
 	x.Queued = time.Since(began)
 	x.Waited += x.Queued
 	x.node.queueWait(x.Queued)

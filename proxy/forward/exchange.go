@@ -48,6 +48,8 @@ type progress struct {
 	Tunneled int64         // bytes from the client after 101
 	IsStream bool          // the response is or was a stream
 
+	Neighbour trace.Neighbour // zero: the request has not waited in the queue
+
 	node    *Node
 	route   *Route
 	service *Service

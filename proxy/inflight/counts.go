@@ -20,9 +20,9 @@ type Counts struct {
 
 // entry is a caller in a bucket. It never changes; a new caller replaces the whole chain.
 type entry struct {
-	key   uint64
-	count *Count
-	next  *entry
+	caller Caller
+	count  *Count
+	next   *entry
 }
 
 // Count is the number of requests of one caller.
@@ -41,12 +41,12 @@ type Count struct {
 const forgotten = -1
 
 // Take counts one more request of the caller. It returns nil if the caller has reached the limit.
-func (c *Counts) Take(key uint64, limit int64) *Count { return c.add(key, 1, limit) }
+func (c *Counts) Take(key uint64, limit int64) *Count { return c.add(Caller{Key: key}, 1, limit) }
 
 // add adds to the count of a caller, unless that has reached the limit.
-func (c *Counts) add(key uint64, more, limit int64) *Count {
+func (c *Counts) add(who Caller, more, limit int64) *Count {
 	for {
-		count := c.find(key)
+		count := c.find(who)
 		for n := count.n.Load(); n != forgotten; n = count.n.Load() {
 			if n >= limit {
 				return nil
@@ -70,7 +70,8 @@ func (c *Counts) InFlight(key uint64) int64 {
 }
 
 // find returns the count of a caller, and adds it to the table if necessary.
-func (c *Counts) find(key uint64) *Count {
+func (c *Counts) find(who Caller) *Count {
+	key := who.Key
 	b := &c.buckets[key%numBuckets]
 	if count := b.first.Load().find(key); count != nil && count.n.Load() != forgotten {
 		return count
@@ -81,10 +82,10 @@ func (c *Counts) find(key uint64) *Count {
 	if count := first.find(key); count != nil {
 		return count
 	}
-	added := &entry{key: key, count: new(Count)}
+	added := &entry{caller: who, count: new(Count)}
 	for e := first; e != nil; e = e.next {
 		if !e.count.n.CompareAndSwap(0, forgotten) {
-			added.next = &entry{e.key, e.count, added.next}
+			added.next = &entry{e.caller, e.count, added.next}
 		}
 	}
 	b.first.Store(added)
@@ -93,7 +94,7 @@ func (c *Counts) find(key uint64) *Count {
 
 func (e *entry) find(key uint64) *Count {
 	for ; e != nil; e = e.next {
-		if e.key == key {
+		if e.caller.Key == key {
 			return e.count
 		}
 	}

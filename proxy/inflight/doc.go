@@ -6,6 +6,7 @@
 //	Places ── TryEnter, Enter ──▶ Count       a place at a service, perhaps after a wait
 //	       ── Leave                           the place goes to the next caller in turn
 //	       ── Scale, EnterReplica             the number of places scales with the replicas of a service
+//	       ── Holders, LargestHolder          who has the places, for operators
 //
 // Callers are keys that the user of the package has hashed from a tenant or an address. The firewall uses the same
 // queue for its inspections: see [NewTurns].

@@ -31,6 +31,7 @@ type Places struct {
 	state atomic.Uint64
 
 	full, late atomic.Uint64 // rejected requests
+	largest    atomic.Pointer[sample]
 
 	mu      sync.Mutex // guards what follows, and the queues in callers
 	waiting []*Count   // callers with waiting requests, in no order
@@ -80,15 +81,15 @@ func (p *Places) Resize(n int) {
 }
 
 // TryEnter takes a place for a request of the caller. It returns nil if there is none for it. The request must Leave.
-func (p *Places) TryEnter(key uint64) *Count {
-	c := p.callers.find(key)
+func (p *Places) TryEnter(who Caller) *Count {
+	c := p.callers.find(who)
 	for {
 		s := p.state.Load()
 		if !p.fits(c.has(), p.freeIn(s)) {
 			return nil
 		}
 		if p.state.CompareAndSwap(s, s+1) {
-			return p.callers.Take(key, math.MaxInt64) // c may have been forgotten
+			return p.callers.add(who, 1, math.MaxInt64) // c may have been forgotten
 		}
 	}
 }
@@ -100,8 +101,8 @@ func (p *Places) freeIn(s uint64) int64 { return int64(p.capacity.Load()) - int6
 // rejected, unless it is the first of a caller that has the fewest requests at the service; then it may wait until
 // maxTimeout. The error is that of ctx when it ends, ErrQueueFull or ErrTooLong. Without an error, the request must
 // Leave.
-func (p *Places) Enter(ctx context.Context, key uint64, timeout, maxTimeout time.Duration) (*Count, error) {
-	w, err := p.join(key)
+func (p *Places) Enter(ctx context.Context, who Caller, timeout, maxTimeout time.Duration) (*Count, error) {
+	w, err := p.join(who)
 	if err != nil {
 		return nil, err
 	}
@@ -109,10 +110,10 @@ func (p *Places) Enter(ctx context.Context, key uint64, timeout, maxTimeout time
 }
 
 // join puts a request of the caller into the queue, and perhaps gives it a place at once.
-func (p *Places) join(key uint64) (*waiter, error) {
+func (p *Places) join(who Caller) (*waiter, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c := p.callers.add(key, oneWaiting, math.MaxInt64)
+	c := p.callers.add(who, oneWaiting, math.MaxInt64)
 	queueFull := !p.onlyTurns && p.state.Load() >= MaxWaiting*oneWaiting
 	if queueFull && !p.rejectLast(c.all()) {
 		c.n.Add(-oneWaiting)

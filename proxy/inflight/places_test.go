@@ -34,10 +34,10 @@ func newService(t *testing.T, places int) *service {
 // ask sends a request that stays until end, and returns when it has a place, waits or was rejected.
 func (s *service) ask(ctx context.Context, caller uint64) {
 	go func() {
-		c := s.TryEnter(caller)
+		c := s.TryEnter(Caller{Key: caller})
 		var err error
 		if c == nil {
-			c, err = s.Enter(ctx, caller, wait, longest)
+			c, err = s.Enter(ctx, Caller{Key: caller}, wait, longest)
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -302,14 +302,14 @@ func TestPlacesHoldUnderRaces(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(i), 2))
 			for range 1000 {
 				caller := uint64(i % 5)
-				c := p.TryEnter(caller)
+				c := p.TryEnter(Caller{Key: caller})
 				if c == nil {
 					ctx, cancel := context.WithCancel(t.Context())
 					if r.IntN(4) == 0 {
 						go cancel()
 					}
 					var err error
-					c, err = p.Enter(ctx, caller, time.Minute, time.Minute)
+					c, err = p.Enter(ctx, Caller{Key: caller}, time.Minute, time.Minute)
 					cancel()
 					if err != nil {
 						continue

@@ -32,7 +32,7 @@ func TestRequestsAtAReplicaThatIsGoneTakeNoPlaceOfTheOthers(t *testing.T) {
 		p.Scale(4, []uint64{hanging, healthy})
 		var ends []func()
 		for range 4 {
-			place, at := p.TryEnter(caller), p.EnterReplica(hanging)
+			place, at := p.TryEnter(Caller{Key: caller}), p.EnterReplica(hanging)
 			ends = append(ends, func() {
 				p.LeaveReplica(at)
 				p.Leave(place)
@@ -40,7 +40,7 @@ func TestRequestsAtAReplicaThatIsGoneTakeNoPlaceOfTheOthers(t *testing.T) {
 		}
 		for range 5 {
 			go func() {
-				if _, err := p.Enter(t.Context(), caller, time.Hour, time.Hour); err == nil {
+				if _, err := p.Enter(t.Context(), Caller{Key: caller}, time.Hour, time.Hour); err == nil {
 					p.EnterReplica(healthy)
 				}
 			}()

@@ -5,6 +5,7 @@ import (
 	"encoding/base32"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -33,6 +34,15 @@ type CapacitySeen struct {
 	InFlight int    `json:"under_way"`
 	Waiting  int    `json:"waiting"`
 	Refused  uint64 `json:"refused"` // because the service was busy, since the node started or the capacity was added
+
+	Holders []Holder `json:"holders,omitzero"` // the largest, in order; nil: the node's version does not report them
+}
+
+// Holder is a caller that has slots of a service's capacity.
+type Holder struct {
+	Tenant  string     `json:"tenant,omitempty"`
+	Address netip.Addr `json:"address,omitzero"` // of a caller without a tenant
+	Slots   int        `json:"slots"`
 }
 
 // Endpoint is one endpoint of a service, as seen by each node.

@@ -246,6 +246,17 @@ components:
               under_way: {type: integer, description: Requests that the service works on.}
               waiting: {type: integer, description: Requests that wait for a place.}
               refused: {type: integer, description: "Requests that got 503 because the service was busy, since the node started or the capacity was added."}
+              holders:
+                type: array
+                description: "The five callers with the most slots, the largest first. Absent: the node runs 0.7.0 or older."
+                items:
+                  type: object
+                  required: [slots]
+                  additionalProperties: false
+                  properties:
+                    tenant: {type: string}
+                    address: {type: string, description: The address of a caller without a tenant.}
+                    slots: {type: integer}
         endpoints:
           type: array
           items:

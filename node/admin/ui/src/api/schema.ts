@@ -7719,6 +7719,13 @@ export interface components {
             balance: "least_request" | "round_robin" | "two_choices" | "hash";
             /** @description Requests that the service may get at once, for each node. Absent: any number. */
             capacity?: {
+                /** @description The five callers with the most slots, the largest first. Absent: the node runs 0.7.0 or older. */
+                holders?: {
+                    /** @description The address of a caller without a tenant. */
+                    address?: string;
+                    slots: number;
+                    tenant?: string;
+                }[];
                 node: string;
                 /** @description Requests that got 503 because the service was busy, since the node started or the capacity was added. */
                 refused: number;

@@ -9,6 +9,7 @@ import { Latency } from "./latency";
 
 type Service = Schema<"Service">;
 type Endpoint = Service["endpoints"][number];
+type Capacity = NonNullable<Service["capacity"]>[number];
 
 /** One service: its latency, the state of its endpoints, and how to change it. */
 export function OneService({ name }: { name: string }) {
@@ -59,6 +60,7 @@ export function Services({ only }: { only?: string }) {
                     <Badge state={c.waiting > 0 ? "warn" : "good"}>{exact(c.under_way)} of {exact(c.requests)} slots in use</Badge>
                     {s.capacity && s.capacity.length > 1 && ` on ${c.node}`}
                     {c.waiting > 0 && `, ${exact(c.waiting)} queued`}{c.refused > 0 && `, ${exact(c.refused)} rejected`}
+                    {c.under_way > 0 && <Holders of={c.holders} />}
                   </p>
                 ))}
                 <div class="tenant-scroll">
@@ -92,6 +94,21 @@ export function Services({ only }: { only?: string }) {
         services.reload();
       }} />}
     </section>
+  );
+}
+
+/** The callers with the most slots on one node. */
+function Holders({ of: holders }: { of: Capacity["holders"] }) {
+  const href = useHref();
+  if (!holders) return <small class="below">This node runs an older version, which does not report who holds them.</small>;
+  return (
+    <small class="below">
+      {holders.map((h, i) => (
+        <span key={h.tenant ?? h.address}>
+          {i > 0 && ", "}{h.tenant ? <a href={href("/tenants", h.tenant)}>{h.tenant}</a> : h.address} holds {exact(h.slots)}
+        </span>
+      ))}
+    </small>
   );
 }
 
