@@ -36,7 +36,7 @@ func (c *checked) checkProduction(commands Commands) {
 	c.Missing = append(c.Missing, operationGaps(c.doc)...)
 	c.Missing = append(c.Missing, protectionGaps(c.doc)...)
 	c.Missing = append(c.Missing, callerGaps(c.doc)...)
-	c.Missing = append(c.Missing, documentGaps(c.doc)...)
+	c.Missing = append(c.Missing, serviceGaps(c.doc)...)
 	c.Missing = append(c.Missing, bodyGaps(c.doc)...)
 	if c.complete {
 		if file, err := commands.Offline(c.doc); err == nil { // otherwise a certificate is absent, as the check has said
@@ -220,6 +220,42 @@ func callerGaps(d *conf.Document) (gaps []gap) {
 	if d.CORS == nil && !slices.ContainsFunc(d.Routes, func(r conf.Route) bool { return r.CORS != nil }) {
 		gaps = append(gaps, optional("cors",
 			"Pages of other origins can call only services that handle CORS themselves.", "origins: [https://app.acme.example]"))
+	}
+	return gaps
+}
+
+// serviceGaps keeps the gaps of each service together, so that its section is printed once.
+func serviceGaps(d *conf.Document) []gap {
+	gaps := append(documentGaps(d), capacityGaps(d)...)
+	slices.SortStableFunc(gaps, func(a, b gap) int { return strings.Compare(a.Section, b.Section) })
+	return gaps
+}
+
+// capacityGaps are about the services that tenants share. A service for uploads should have no capacity, and neither
+// should one that leads long requests past the queue of the same upstreams.
+func capacityGaps(d *conf.Document) (gaps []gap) {
+	shared := map[string]bool{}
+	for _, r := range d.Routes {
+		if r.IsForUploads() || len(r.Tenants) == 1 {
+			continue
+		}
+		r.ServiceFor.Tenants = nil // these are deployments for single tenants
+		for _, name := range r.Services() {
+			shared[name] = true
+		}
+	}
+	queued := map[string]bool{} // by upstreams
+	for name, s := range d.Services {
+		if d.Given(conf.ServicePath(name) + ".capacity") {
+			queued[s.UpstreamsKey()] = true
+		}
+	}
+	for name, s := range d.Services {
+		if shared[name] && !queued[s.UpstreamsKey()] {
+			gaps = append(gaps, optional(conf.ServicePath(name),
+				"One tenant's slow calls can stall all others. Write how many requests a replica handles at once.",
+				"capacity: {per_replica: 40, wait: 1m}"))
+		}
 	}
 	return gaps
 }

@@ -53,6 +53,8 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 		return err
 	}
 	f.locateDocument(cmd.Context(), d.Services[0], from)
+	d.Services[0].Heading += " For a queue that is fair to tenants, add " +
+		"capacity: {per_replica: 40, wait: 1m} with the number of requests that a replica handles at once."
 	d.Title = []string{"The routes of " + from + "."}
 	if !f.forService() {
 		d.Title[0] += " Change this file, and start the gateway with: sluice serve"
@@ -83,7 +85,7 @@ func (f *newFile) locateDocument(ctx context.Context, service *draft.Element[con
 	}
 	service.Value.OpenAPI = nil
 	service.Heading = "For usage by endpoint, copy the OpenAPI document beside this file, and add " +
-		"openapi: {file: openapi.json, undocumented: pass}"
+		"openapi: {file: openapi.json, undocumented: pass} here."
 }
 
 // gatewayCanFetch reports whether a URL responds without a password, a proxy or a redirect.

@@ -96,6 +96,24 @@ func TestInitAlwaysSaysHowToTurnAuthenticationOn(t *testing.T) {
 	}
 }
 
+func TestInitSuggestsACapacityWithoutSettingOne(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("openapi.json", []byte(openAPIDocument), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range [][]string{{"--force"}, {"--force", "openapi.json"}} {
+		if _, err := initialize(t, args...); err != nil {
+			t.Fatal(err)
+		}
+		text, err := os.ReadFile("sluice.yaml")
+		before, _, found := strings.Cut(string(text), "capacity: {per_replica: 40, wait: 1m}")
+		line := before[strings.LastIndex(before, "\n")+1:]
+		if !found || !strings.Contains(line, "#") {
+			t.Errorf("%v: no comment with a capacity in %s (%v)", args, text, err)
+		}
+	}
+}
+
 func TestInitFindsTheDocument(t *testing.T) {
 	for _, path := range []string{"/api/v1/openapi.json", "/api/openapi.json", "/schema/v2.json"} {
 		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

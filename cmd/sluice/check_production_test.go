@@ -149,6 +149,7 @@ func TestCheckProductionNoticesEachPartOfTheExample(t *testing.T) {
 		{"listeners[0]", "min_rate", "listeners[0]", 0},
 		{"auth", "super_admin_permission", "auth", 0},
 		{"cors", "", "cors", 0},
+		{"services.items", "capacity", "services.items", 0},
 		{"services.items", "openapi", "services.items", 0},
 		{"services.items.openapi", "validate", "services.items.openapi", 0},
 		{"routes[1]", "max_body", "routes[1] routes[1]", 0}, // the gap, and the advice that the wider route has it
@@ -196,7 +197,9 @@ func TestCheckProductionNamesOnlyWhatIsNotDecided(t *testing.T) {
 	result, _ := checkProduction(t, mapping(t, `
 listeners: [{address: ":8080", timeout: {body: 1m}}]
 waf: {detector: {mode: observe}}
-services: {items.v2: {upstreams: ["http://127.0.0.1:8000"], openapi: {url: auto, validate: report}}}
+services:
+  items.v2: &items {upstreams: ["http://127.0.0.1:8000"], openapi: {url: auto, validate: report}}
+  queued: {<<: *items, capacity: 40}
 routes:
   - {path: /old, redirect: /a, cors: {origins: []}}
   - {path: /files, service: items.v2, auth: none, max_body: 1TiB}

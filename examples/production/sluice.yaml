@@ -11,12 +11,19 @@ tiers:
   premium:    {requests: 5000,  per: 1h}
   enterprise: {requests: 10000, per: 1h}
 cors: {origins: ["${APP_ORIGIN}"]}          # the pages that may call the API
+x-service: &service                         # the settings that all services share
+  upstreams: ["${SERVICE_URL}"]
+  health: {path: /health}
+  # The service's /openapi.json names the endpoints in usage. For an API with real traffic, begin with report.
+  openapi: {url: auto, validate: enforce, undocumented: pass, errors: fastapi}
 services:
-  items: &service
-    upstreams: ["${SERVICE_URL}"]
-    health: {path: /health}
-    # The service's /openapi.json names the endpoints in usage. For an API with real traffic, begin with report.
-    openapi: {url: auto, validate: enforce, undocumented: pass, errors: fastapi}
+  items:
+    <<: *service
+    # More requests wait in a queue that is fair to tenants. FastAPI has 40 threads in each worker; if SERVICE_URL
+    # leads to several workers, multiply by their number.
+    capacity: {per_replica: 40, wait: 1m}
+  # The same upstream without capacity. A slow upload would hold a slot, and each node has at most 14 of the 40.
+  uploads: *service
   dedicated:                                # a deployment for one large customer
     <<: *service
     upstreams: ["${DEDICATED_URL}"]
@@ -28,8 +35,8 @@ routes:
   - {<<: *route, path: /items/*}
   - {<<: *route, path: /items/export, name: export, limit: {requests: 10, per: 1h}}
   - {<<: *route, path: /v1/items, request: {path: /items, query: {rename: {count: limit}}}}    # for old clients
-  - {<<: *route, path: /upload, max_body: 100MiB}
-  - {<<: *route, path: /ws}                 # a WebSocket needs no setting
+  - {<<: *route, path: /upload, service: uploads, max_body: 100MiB}
+  - {<<: *route, path: /ws}                 # a WebSocket needs no setting, and holds no slot once it is open
   - {path: /public/*, service: items, max_body: 1MiB, auth: none}
   - {path: /health, service: items, max_body: 1MiB, auth: none, cost: 0}
 tests:                                      # sluice check --print-tests writes such lines for your own routes
@@ -41,7 +48,7 @@ tests:                                      # sluice check --print-tests writes 
     expect: {service: items, quota: 5000/h}
   - {request: GET /items/export, as: {tenant: acme}, expect: {route: export, quota: 10/h}}
   - {request: GET /v1/items, as: {tenant: acme}, expect: {path: /items}}
-  - {request: PUT /upload, as: {tenant: acme}, expect: {service: items}}
+  - {request: PUT /upload, as: {tenant: acme}, expect: {service: uploads}}
   - {request: GET /ws, as: {tenant: acme}, expect: {service: items}}
   - {request: GET /public/info, expect: {quota: 100/h}}
   - {request: GET /health, expect: {service: items, quota: none}}

@@ -5,7 +5,7 @@
 //
 //   - The file environment has other addresses, ports and folders.
 //   - The API's certificate is self-signed. The issuer and the receiver of alerts run in the test, without TLS.
-//   - One FastAPI process serves both services.
+//   - One FastAPI process serves all services.
 //   - The test starts the programs in place of systemd, and PostgreSQL runs without fsync.
 package production
 

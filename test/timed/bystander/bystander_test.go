@@ -16,7 +16,7 @@ import (
 
 var named = flag.String("play", "rotated-key+redis-stops,country-filter+guesses,detect-mode+postgres-stops,upgrade,"+
 	"import-at-once+import-above-quota,import-in-detect+quiet-streams,looping-user,"+
-	"removed-user+office+partner+known-guessers",
+	"removed-user+office+partner+known-guessers,slow-job,slow-uploads",
 	"the rounds of a short run, separated by commas; + joins the disturbances of one round")
 
 func TestMain(m *testing.M) { testkit.Main(m) }
@@ -73,6 +73,8 @@ var disturbances = []disturbance{
 	{name: "import-in-detect", needs: "processes", act: attackBesideImport},
 	{name: "import-above-quota", needs: "processes", act: importAboveQuota},
 	{name: "quiet-streams", needs: "processes", act: openQuietStreams},
+	{name: "slow-job", changes: "queue", needs: "processes", act: overtakeSlowJob},
+	{name: "slow-uploads", changes: "queue", needs: "processes", act: overtakeSlowUploads},
 
 	{name: "removed-user", act: leavePageOpen},
 	{name: "office", needs: "processes", act: guessInOffice},
@@ -109,7 +111,9 @@ func TestBystandersLoseNoRequest(t *testing.T) {
 	if long.On() {
 		scripts = generatedScripts(t)
 	}
-	example := production.Start(t, append(startBulkService(t), startAccountService(t)...)...)
+	edits := append(startBulkService(t), startAccountService(t)...)
+	edits = append(edits, startReportingService(t))
+	example := production.Start(t, edits...)
 	defer func() {
 		for _, n := range example.Nodes {
 			n.Process.Kill() // a stop would wait for drain_delay

@@ -9,7 +9,7 @@
 //     the code 1001, and its first attempt to reconnect succeeds.
 //  2. The troublemaker is stopped where the manual says so, and the nodes report a dependency that fails.
 //  3. When the cause has gone, all nodes recover by themselves, and the bystanders' usage equals what they received.
-//  4. Tenants share the firewall and the memory of a node fairly, as the order of responses and counts show.
+//  4. Tenants share the service, the firewall and a node's memory fairly, as the order of responses and counts show.
 //
 // The only exception is knownLimit. The bystanders' latency is reported, and never judged. No round waits for the
 // end of a troublemaker's automatic ban, which lasts minutes; each has tenants and addresses of its own instead.
@@ -18,6 +18,7 @@
 //
 //   - Clients have addresses in 127.0.0.0/8. The country database and the public denylist are made for these.
 //   - sluice.yaml has a further service with HTTP/2, and routes to it below /bulk. Another has /account and /login.
+//   - FastAPI has further handlers that block a thread, below /items/reports.
 //   - The disturbances country-filter and bad-file change sluice.yaml, and put the shipped file back.
 //   - The disturbance looping-user adds a tier with a limit for each user.
 //   - After upgrades, the operator ends the streams of the old processes, and does not wait for drain_timeout.
