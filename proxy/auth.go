@@ -18,7 +18,7 @@ func (req *request) authorize() *reject.Rejection {
 		return cmp.Or(req.bans.Unidentified(), rej)
 	}
 	if req.route.deciders.Asks(&req.head) {
-		if rej := req.bans.Unspared(); rej != nil {
+		if rej := req.bans.StopSparing(); rej != nil {
 			return rej
 		}
 	}
@@ -119,7 +119,7 @@ func (req *request) selectWithAuthorizers() *reject.Rejection {
 // askForName lets the authorizer of the candidate with an index name the caller, and reports whether that route takes
 // the request. hasOtherRoute says that a later one accepts the caller's verified credential, so 401 is no reason to end.
 func (req *request) askForName(index int, hasOtherRoute bool) (selected bool, _ *reject.Rejection) {
-	if rej := req.bans.Unspared(); rej != nil {
+	if rej := req.bans.StopSparing(); rej != nil {
 		return false, rej
 	}
 	d, rej := req.route.deciders.Identify(req.decisionRequest())

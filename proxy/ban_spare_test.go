@@ -77,7 +77,7 @@ waf: {detector: {logins: {/api/door: [200], /api/chat/sessions: []}}}
 	}
 	sparing := []string{
 		"GET /api/items", "POST /api/items", "GET /api/auth/me", "POST /api/chat/sessions", "GET /api/api/items",
-		"GET /admin", "GET /optional",
+		"GET /admin", "GET /optional", "GET /api/audit/logins",
 	}
 	closed := []string{
 		"GET /open", "GET /mixed/x", "GET /named", "GET /checked", "GET /nowhere", "PUT /admin", "GET /api/login",
@@ -125,7 +125,7 @@ routes:
 	}
 }
 
-func TestASparedGuesserIsBannedWithinItsTenant(t *testing.T) {
+func TestASparedGuesserIsBannedWithinItsTenantAndThenInAll(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusUnauthorized)
 	}), apiRoutes+"waf: {mode: \"off\", detector: {mode: enforce}}\n", "trusted_proxies: [127.0.0.1]")
@@ -140,6 +140,10 @@ func TestASparedGuesserIsBannedWithinItsTenant(t *testing.T) {
 		if guesses != 100 || g.deps.Bans.Find(bans.Detected, bans.Member(tenant, "eve")) == nil {
 			t.Errorf("%s: %d guesses, want 100 and a ban", tenant, guesses)
 		}
+	}
+	third := "Authorization: " + g.token(issuer.Claims{Tenant: "initech", Subject: "eve"})
+	if a := g.get("/api/pin", fromOffice, third); a.StatusCode != http.StatusForbidden {
+		t.Errorf("a guess in a third tenant: %d", a.StatusCode)
 	}
 }
 

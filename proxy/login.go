@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -53,7 +52,12 @@ func (req *request) serveLogin() *reject.Rejection {
 		return nil
 	}
 	defer req.head.SetQuery("") // the code reaches no log
-	if rej := cmp.Or(req.bans.Unspared(), req.bans.Unidentified()); rej != nil {
+	if !req.caller.Login.IsForOwnSession() {
+		if rej := req.bans.StopSparing(); rej != nil {
+			return rej
+		}
+	}
+	if rej := req.bans.Unidentified(); rej != nil {
 		return rej
 	}
 	var barred *reject.Rejection

@@ -23,7 +23,7 @@ func (req *request) matchRoute() *reject.Rejection {
 	if rej == nil || rej == responded {
 		return rej
 	}
-	if banned := req.bans.Unspared(); banned != nil { // no credential is verified without a route
+	if banned := req.bans.StopSparing(); banned != nil { // no credential is verified without a route
 		clear(req.response.Header())
 		return banned
 	}

@@ -1,6 +1,7 @@
 package ban
 
 import (
+	"bytes"
 	"cmp"
 	"io"
 	"net/http"
@@ -67,12 +68,22 @@ func (c *Check) attempt(signals detector.Signal) detector.Attempt {
 	accepted := rec.Status/100 == 2 || rec.Status == http.StatusFound || rec.Status == http.StatusSeeOther
 	switch {
 	case rec.Method != http.MethodPost || rec.Origin != response.FromUpstream:
-	case signals == 0 && accepted:
+	case signals == 0 && accepted && !c.hadGrantWithoutPassword():
 		return detector.AttemptAccepted
 	case signals&detector.AuthFailure != 0 && c.isLogin(c.head.Path):
 		return detector.AttemptFailed
 	}
 	return 0
+}
+
+// hadGrantWithoutPassword reports whether a token endpoint was asked for something that may go on working while no
+// person can log in there.
+func (c *Check) hadGrantWithoutPassword() bool {
+	if c.tokenRequest == nil {
+		return false
+	}
+	sent := c.tokenRequest.copied
+	return bytes.Contains(sent, []byte("refresh_token")) || bytes.Contains(sent, []byte("client_credentials"))
 }
 
 // AddVerdict adds the firewall's verdict, which may come after the observation. An attack counts even if it is only
@@ -165,7 +176,7 @@ func (c *Check) hasStatusOfFailedLogin() bool {
 	return failsAt(c.head.Path) || slices.ContainsFunc(c.otherPaths, failsAt)
 }
 
-// CopyTokenRequest keeps the small body of a request to a token endpoint, for isFailedLogin.
+// CopyTokenRequest keeps the small body of a request to a token endpoint, which tells what kind it is.
 func (c *Check) CopyTokenRequest(b *body.Request) {
 	small := c.head.HTTP.ContentLength > 0 && c.head.HTTP.ContentLength <= detector.MaxPollBytes
 	if small && c.head.HTTP.URL.RawQuery == "" && c.rules.detector.MayBePolled(c.head.Path) {

@@ -5,6 +5,7 @@ import (
 
 	"sluice/proxy/caller"
 	"sluice/proxy/inbound"
+	"sluice/proxy/response"
 	"sluice/telemetry"
 	"sluice/waf/detector"
 )
@@ -31,6 +32,34 @@ func TestDetectorSignalsOfARequest(t *testing.T) {
 		AddVerdict(&o, &c.rec)
 		if o.Signals != c.want {
 			t.Errorf("%+v: got %b, want %b", c.rec, o.Signals, c.want)
+		}
+	}
+}
+
+func TestOnlyARealLoginShowsThatALoginWorks(t *testing.T) {
+	rules := rulesOf(t, "{}")
+	for _, c := range []struct {
+		method, path, body string
+		status             int
+		signals            detector.Signal
+		want               detector.Attempt
+	}{
+		{"POST", "/token", "grant_type=password", 200, 0, detector.AttemptAccepted},
+		{"POST", "/login", "", 303, 0, detector.AttemptAccepted},
+		{"POST", "/login", "", 200, detector.AuthFailure, detector.AttemptFailed},
+		{"POST", "/items", "", 401, detector.AuthFailure, 0},
+		{"POST", "/token", "grant_type=refresh_token", 200, 0, 0},
+		{"POST", "/token", `{"grant_type": "client_credentials"}`, 200, 0, 0},
+		{"POST", "/login/", "", 307, 0, 0},
+		{"GET", "/login", "", 200, 0, 0},
+	} {
+		check := checkOf(rules, "192.0.2.1")
+		check.head.HTTP.Method, check.head.Path = c.method, c.path
+		check.record.Method, check.record.Status = c.method, c.status
+		check.record.Origin = response.FromUpstream
+		check.tokenRequest = &copiedBody{copied: []byte(c.body)}
+		if got := check.attempt(c.signals); got != c.want {
+			t.Errorf("%+v: %d", c, got)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // An automatic ban of an address spares callers whose credential the gateway has verified. BeforeAuth holds such a ban
-// back if the request may be one of theirs. The pipeline calls Unspared as soon as it turns out not to be.
+// back if the request may be one of theirs. The pipeline calls StopSparing as soon as it turns out not to be.
 
 // mayBeSpared judges a request by its head. A preflight passes if the gateway responds to it.
 func (c *Check) mayBeSpared() bool {
@@ -20,23 +20,23 @@ func (c *Check) mayBeSpared() bool {
 
 // isLogin reports whether somebody could guess a password at a path, whatever credential comes with the guess.
 func (c *Check) isLogin(path string) bool {
-	return c.rules.detector.IsLogin(path, c.head.HTTP.Method == http.MethodPost)
+	return c.rules.detector.IsLogin(c.head.HTTP.Method, path)
 }
 
-// Unspared applies the automatic ban that is held back, if there is one, as BeforeAuth applies any other ban.
-func (c *Check) Unspared() *reject.Rejection {
+// StopSparing applies the automatic ban that is held back, if there is one, as BeforeAuth applies any other ban.
+func (c *Check) StopSparing() *reject.Rejection {
 	ban := c.heldBack
 	c.heldBack = nil
 	return c.applyUnlessExempt(ban)
 }
 
-// AfterCredential is Unspared for a caller whom its credential does not spare. The owner of an expired token may learn
+// AfterCredential is StopSparing for a caller whom its credential does not spare. The owner of an expired token may learn
 // that, so that a browser renews it.
 func (c *Check) AfterCredential() *reject.Rejection {
 	if c.heldBack == nil || c.caller.HasExpiredToken() || c.sparesCaller() {
 		return nil
 	}
-	rej := c.Unspared()
+	rej := c.StopSparing()
 	if rej != nil {
 		c.caller.Forget() // the rejection must not show whether an imported key was right
 	}
@@ -61,7 +61,7 @@ func (c *Check) settleHeldBack() *reject.Rejection {
 	}
 	atLogin := c.isLogin(c.head.Path) || slices.ContainsFunc(c.otherPaths, c.isLogin)
 	if atLogin || !c.sparesCaller() {
-		return c.Unspared()
+		return c.StopSparing()
 	}
 	return nil
 }

@@ -25,6 +25,9 @@ type State struct {
 // ExpectEndpoint notes that the request is for an endpoint that these applications have.
 func (s *State) ExpectEndpoint(endpoint string, apps Apps) { s.Endpoint, s.overlap = endpoint, apps }
 
+// IsForOwnSession reports whether the endpoint only shows or ends the session that the browser has.
+func (s *State) IsForOwnSession() bool { return s.Endpoint == "session" || s.Endpoint == "logout" }
+
 // Serve handles the request for an endpoint: see [login.Overlap] for owner, and [login.App.Serve] for admits.
 func (s *State) Serve(owner func(target string) *login.App, admits func(*auth.Identity) bool) *login.Reply {
 	overlap := make(login.Overlap, len(s.overlap))

@@ -155,6 +155,17 @@ func (d *Detector) Observe(o *Observation) {
 			}
 		}
 	}
+	if o.Spared && o.MemberOf != "" && o.Signals&AuthFailure != 0 {
+		d.countAcrossTenants(s, *o, at)
+	}
+}
+
+// countAcrossTenants counts a guess from a banned address for its subject in all tenants. Otherwise one account could
+// go on for as long as it founds new ones. The faults in one tenant end with its own ban, well below this threshold.
+func (d *Detector) countAcrossTenants(s *Settings, o Observation, source faultSource) {
+	o.MemberOf = ""
+	source.acrossTenants = true
+	d.count(s, BruteForce, bans.Subject, &o, &source)
 }
 
 // countsAs reports whether a rule that counts these kinds of clients counts the request for one of them. If it counts
@@ -307,7 +318,10 @@ func (d *Detector) recount(s *Settings, r Rule, kind bans.Kind, o *Observation, 
 
 // threshold returns how many faults are too many for a caller whose last fault had the given source.
 func (l *limits) threshold(source *faultSource) float64 {
-	if source.credential != 0 {
+	switch {
+	case source.acrossTenants:
+		return l.count * credentialFactor * tenantsFactor
+	case source.credential != 0:
 		return l.count * credentialFactor
 	}
 	return l.count

@@ -44,14 +44,18 @@ func (s *Settings) IsFailedLogin(path string, status int, anonymous bool) bool {
 	return usual && suggestsLogin(separators.Replace(path), anonymous)
 }
 
-// IsLogin reports whether a path is that of a log-in for any caller. The paths that only suggest one without a
-// credential do so for a POST.
-func (s *Settings) IsLogin(path string, post bool) bool {
+// IsLogin reports whether a request is for a log-in, as if it had no credential. Only a POST is suspected at all paths
+// that suggest one.
+func (s *Settings) IsLogin(method, path string) bool {
 	path = loginKey(path)
 	if statuses, listed := s.logins[path]; listed {
 		return len(statuses) > 0
 	}
-	return suggestsLogin(separators.Replace(path), post)
+	path = separators.Replace(path)
+	if method == http.MethodPost {
+		return suggestsLogin(path, true)
+	}
+	return slices.Contains(loginWords, path[strings.LastIndexByte(path, '/')+1:])
 }
 
 // suggestsLogin judges a path in lower case and without separators.

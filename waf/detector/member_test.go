@@ -68,3 +68,29 @@ func TestAMemberIsJudgedWithoutAFurtherFault(t *testing.T) {
 		t.Errorf("not banned: %+v", r.found)
 	}
 }
+
+func TestOneAccountInManyTenantsIsNeitherAnOutageNorAnOffice(t *testing.T) {
+	r := newRig(t, "mode: enforce")
+	eve := func(i int) func(*Observation) { return member(fmt.Sprint("org_", i%5), "eve") }
+	for i := range 5 {
+		r.see(0, "203.0.113.7", eve(i), func(o *Observation) { o.Good = true })
+	}
+	for i := range 100 {
+		r.othersSucceed()
+		r.see(AuthFailure, "203.0.113.7", eve(i))
+	}
+	if r.banned("203.0.113.7") == nil {
+		t.Errorf("not banned: %+v", r.found)
+	}
+}
+
+func TestAnOutageBansNoSparedCaller(t *testing.T) {
+	r := newRig(t, "mode: enforce")
+	r.othersSucceed()
+	r.forAWhile(time.Minute, func(int) {
+		for user := range 6 {
+			r.see(AuthFailure, "203.0.113.7", member("acme", fmt.Sprint(user)), func(o *Observation) { o.Spared = true })
+		}
+	})
+	r.nobodyIsBanned("an outage", "the fault is not theirs")
+}

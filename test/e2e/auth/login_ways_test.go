@@ -133,3 +133,28 @@ func TestALogInHasNoDeadEnds(t *testing.T) {
 		t.Errorf("the provider gets %v", to)
 	}
 }
+
+func TestASessionOutlastsAnAutomaticBanOfItsAddress(t *testing.T) {
+	t.Parallel()
+	provider := providertest.Start(t)
+	app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer app.Close()
+	g := testkit.StartGateway(t, `
+node: {data_dir: "{{.Dir}}/data"}
+listeners: [{address: "{{.Listen}}"}]
+admin: {address: "{{.Admin}}"}
+waf: {mode: off, detector: {mode: enforce, scanning: {count: 1}}}
+auth: {logins: {portal: {issuer: "{{.Issuer}}", client_id: web, client_secret: secret}}}
+services: {app: {upstreams: ["{{.Upstream}}"]}}
+routes: [{path: /app, service: app}]
+`, map[string]any{"Issuer": provider.URL(), "Upstream": app.URL})
+	ada := newVisitor(t, g.URL, "ada")
+	ada.open("/app", 200, "/app")
+	testkit.Await(t, "the ban", func() bool { return g.Client(t).Get("/nowhere").Status == http.StatusForbidden })
+
+	ada.open("/app", 200, "/app")
+	ada.open("/oauth2/session", 200, "/oauth2/session")
+	ada.open("/oauth2/login", 403, "/oauth2/login")
+	ada.open("/oauth2/logout", 200, "/logout")
+	ada.open("/app", 403, "/app")
+}
