@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"sluice/conf"
 	"sluice/node/admin/banapi"
 	"sluice/node/admin/usageapi"
+	"sluice/tenant/preview"
 )
 
 // previewer prints the effect that a change of a ban or a tier would have, as the admin UI shows it.
@@ -72,6 +74,37 @@ func previewTier(quota members) previewer {
 		fmt.Fprintf(w, "This change affects %s.\n", affected)
 		if requests > 0 && len(over) > 0 {
 			fmt.Fprintf(w, "%d would be rate limited immediately.\n", len(over))
+		}
+		return nil
+	}
+}
+
+// previewedTenants is the number of tenants that the preview of a limit prints.
+const previewedTenants = 20
+
+// previewLimit returns the previewer that compares one limit of a changed tier with past usage. "" is its first limit.
+func previewLimit(changedTier members, limit string) previewer {
+	return func(ctx context.Context, t *Target, w io.Writer, tier string) error {
+		var r preview.Result
+		path := withQuery(resource("tiers", tier)+"/preview", "limit_name", limit)
+		if err := t.Call(ctx, http.MethodPost, path, changedTier, &r); err != nil {
+			return err
+		}
+		fmt.Fprintln(w, r.Summary)
+		for _, hit := range r.Items[:min(len(r.Items), previewedTenants)] {
+			who := hit.Tenant
+			if hit.Name != "" {
+				who = hit.Name + " (" + hit.Tenant + ")"
+			}
+			peak := withUnit(conf.Amount(hit.Peak).String(), r.Unit)
+			from := hit.PeakFrom.Local().Format("2006-01-02 15:04 MST")
+			fmt.Fprintf(w, "  %s: %s, with a peak of %s from %s\n", who, plural(hit.Windows, "time"), peak, from)
+		}
+		if r.Total > previewedTenants {
+			fmt.Fprintf(w, "  and %d more\n", r.Total-previewedTenants)
+		}
+		for _, note := range r.Notes {
+			fmt.Fprintln(w, note)
 		}
 		return nil
 	}

@@ -72,6 +72,9 @@ func tierSet(a view[tenantapi.Tier]) *cobra.Command {
 			return err
 		}
 		a.preview(cmd, previewTier(limits[0]), args[0])
+		if len(patch) > 0 {
+			a.preview(cmd, previewLimit(body, textOf(cmd, "limit")), args[0])
+		}
 		return nil
 	}
 	return cmd

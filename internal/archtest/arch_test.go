@@ -36,7 +36,7 @@ var layers = map[string]int{
 	"proxy/reject": 3, "proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/rule": 3, "proxy/body": 3,
 	"proxy/sentfile": 2, "proxy/wire": 2, "cmd/importer": 2, "tls/acme": 2,
 	"tenant/login": 2, "tenant/consumption": 2, "tenant/plan": 2,
-	"tenant/account": 3, "tenant/hits": 1,
+	"tenant/account": 3, "tenant/preview": 3, "tenant/hits": 1,
 	"tenant/auth": 1, "tenant/store": 1, "telemetry/alert": 1, "limiter": 1, "cluster": 1, "waf": 1,
 	"tls/acmedns": 1, "tls/certs": 1, "tls/tlsconfig": 1,
 	"conf": 0, "telemetry": 0, "internal": 0, "proxy/bounded": 0,

@@ -31,6 +31,23 @@ func tiersAreSeededByTheFile(t *testing.T, s *fixture) {
 	expect(t, ask(t, s, "DELETE", "/api/v1/tiers/gold", asAdmin), 204)
 }
 
+func aPreviewChecksItsTier(t *testing.T, s *fixture) {
+	for _, c := range []struct {
+		query, body string
+		status      int
+		want        string
+	}{
+		{"", `{"requests":5}`, 200, "because this node counts no usage"},
+		{"?limit_name=tenat", `{"requests":5}`, 422, "is not in the tier"},
+		{"", `{"requests":5,"per":"day","time_zone":"Mars"}`, 422, "There is no time zone"},
+	} {
+		w := send(t, s, "POST", "/api/v1/tiers/premium/preview"+c.query, asViewer, c.body)
+		if got := expect(t, w, c.status); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %s, want %q", c.body, got, c.want)
+		}
+	}
+}
+
 func limitsAreCountedByTheCalendar(t *testing.T, s *fixture) {
 	const plan = `{"requests":10000,"per":"month","time_zone":"Europe/Berlin"}`
 	expect(t, send(t, s, "PUT", "/api/v1/tiers/plan", asAdmin, plan), 201)

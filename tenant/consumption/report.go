@@ -149,7 +149,7 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 	if err != nil {
 		return nil, err
 	}
-	separate := m.o.Member.Configured() && m.o.Config().Store == nil
+	separate := !m.HasAllNodes()
 	read := []*flushed{own}
 	for _, name := range slices.Sorted(maps.Keys(others)) {
 		its := others[name]

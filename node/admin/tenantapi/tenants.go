@@ -13,6 +13,8 @@ import (
 	"sluice/node/admin/api"
 	"sluice/node/admin/tenantref"
 	"sluice/tenant/hits"
+	"sluice/tenant/plan"
+	"sluice/tenant/preview"
 	"sluice/tenant/store"
 	"sluice/waf/bans"
 )
@@ -30,6 +32,10 @@ type Group struct {
 	Hits         func(context.Context, hits.Query) *hits.Report
 	Bypasses     api.Temporary[Bypass]
 	Bans         *bans.Registry // only read, to warn of the ban exceptions of a deleted tenant
+
+	// These are for the preview of a tier.
+	Plan  func(tenant, tier string) plan.Input
+	Usage preview.Usage // nil when usage is off
 }
 
 // AddRoutes implements [api.Group].
@@ -45,6 +51,7 @@ func (g *Group) AddRoutes(r api.Router) {
 	r.Operator("POST /api/v1/tenants/{id}/raise", api.WithTenantAndBody(g.raiseTenant))
 	r.Viewer("GET /api/v1/tiers", g.listTiers)
 	r.Viewer("GET /api/v1/tiers/{name}", g.getTier)
+	r.Viewer("POST /api/v1/tiers/{name}/preview", g.previewTier)
 	r.Admin("PUT /api/v1/tiers/{name}", g.putTier)
 	r.Admin("DELETE /api/v1/tiers/{name}", api.WithObject(store.KindTier, "name", g.deleteTier))
 	r.Viewer("GET /api/v1/limit-hits", g.listHits)

@@ -129,15 +129,8 @@ func (g *Group) putTier(c *api.Call) error {
 		return err
 	}
 	losses := g.tierLosses(c, name, &body.Tier) // before defaults hide what the body omits
-	var faults api.Faults
-	if len(body.Listed()) == 0 {
-		faults.CheckLimit(g.CheckLimit, "#", &body.Limit)
-		body.Per = cmp.Or(body.Per, conf.Period(time.Hour))
-	} else if err := g.checkTierLimits(c, &faults, name, &body.Tier); err != nil {
+	if err := g.checkTier(c, name, &body.Tier); err != nil {
 		return err
-	}
-	if len(faults) > 0 {
-		return api.Invalid(faults...)
 	}
 	match, status, err := c.PutRevision(store.KindTier, name)
 	if err != nil {
@@ -158,6 +151,21 @@ func (g *Group) putTier(c *api.Call) error {
 	}
 	t := store.Tier{Limit: body.Limit, Limits: body.Limits, SideLimits: body.SideLimits, Notes: body.Notes}
 	return tiers.Write(c, name, match, status, t)
+}
+
+// checkTier validates a tier in the body of a call, and gives it the default window.
+func (g *Group) checkTier(c *api.Call, name string, t *store.Tier) error {
+	var faults api.Faults
+	if len(t.Listed()) == 0 {
+		faults.CheckLimit(g.CheckLimit, "#", &t.Limit)
+		t.Per = cmp.Or(t.Per, conf.Period(time.Hour))
+	} else if err := g.checkTierLimits(c, &faults, name, t); err != nil {
+		return err
+	}
+	if len(faults) > 0 {
+		return api.Invalid(faults...)
+	}
+	return nil
 }
 
 // tierLosses returns warnings about the settings of the tier in force that next omits. A tier that cannot be read

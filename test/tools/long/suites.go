@@ -58,6 +58,10 @@ var suites = []suite{{
 	about: "No spelling of a request runs a handler of FastAPI, Django or Flask past the rules of its route.",
 	steps: []step{{dir: "test/generated/handlers"}},
 }, {
+	name: "shadow", minutes: 2, needs: []string{prebuilt},
+	about: "No customer notices a shadow limit, and it reports what it would reject.",
+	steps: []step{{dir: "test/generated/shadow"}},
+}, {
 	name: "differ", minutes: 3, needs: []string{prebuilt},
 	about: "sluice forwards and balances requests as nginx or HAProxy does.",
 	steps: []step{{dir: "test/generated/differ"}},
@@ -121,6 +125,7 @@ var suites = []suite{{
 	steps: []step{
 		{dir: "loadtest/sim", run: "ManyProcesses"},
 		{dir: "tenant/consumption", run: "HundredThousand|AMonthWithFaults"},
+		{dir: "tenant/preview", run: "ThreeThousand"},
 		{dir: "tenant/login", run: "MemoryOfASession"},
 		{dir: "tenant/login/session", run: "AFullStore"},
 		{dir: "test/e2e/cluster", run: "HundredThousand"},
