@@ -12,6 +12,13 @@ type Ban = Schema<"Ban">;
 
 const actions: Record<string, string> = { block: "Reject with 403", challenge: "Reject with 429", tarpit: "Delay" };
 
+/** Returns the filter for the requests of a suspect. The detector counts most subjects within their tenant. */
+function filterOf({ kind, target }: { kind: string; target: string }): Record<string, string> {
+  const [, tenant, subject] = /^tenant=(\S+) and subject=(.+)$/.exec(target) ?? [];
+  if (tenant && subject) return { tenant, subject };
+  return { [kind]: kind === "address" ? target : target.slice(kind.length + 1) };
+}
+
 function End({ ban, kind }: { ban: Ban; kind: "ban" | "exception" }) {
   if (!may("operator")) return null;
   if (ban.source === "file") return <small>set in the configuration</small>;
@@ -184,7 +191,7 @@ function Suspects({ onBan }: { onBan: (target: string) => void }) {
                 {items.slice(0, 20).map((s) => (
                   <li key={`${s.target} ${s.rule}`}>
                     <div>
-                      <a href={href("/security", undefined, s.kind === "address" ? { address: s.target } : { [s.kind]: s.target.slice(s.kind.length + 1) })}><code>{s.target}</code></a>
+                      <a href={href("/security", undefined, filterOf(s))}><code>{s.target}</code></a>
                       <small> {s.what}, <Time at={s.seen} as="ago" /></small>
                     </div>
                     <span class="number">{exact(Math.round(s.count))} of {exact(s.limit)}</span>
