@@ -2739,6 +2739,57 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/limit-hits": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Whom shadow limits would have rejected, and which users have hit their limit
+         * @description The sum of all nodes, with the most requests first. A node keeps a row in memory for 7 days after its last hit.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Only this tenant. */
+                    tenant?: string;
+                    /** @description Only the limit with this name, such as trial or route:export. */
+                    name?: string;
+                    /** @description Only limits in this mode. */
+                    mode?: "shadow" | "enforce";
+                    /** @description Items on a page, 100 by default. */
+                    limit?: components["parameters"]["limit"];
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The hits. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["LimitHits"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/live": {
         parameters: {
             query?: never;
@@ -5977,6 +6028,57 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/tiers/{name}/preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Whom one limit of a changed tier would have hit
+         * @description Compares the limit with the usage of the last 30 days, or 62 for a window above a week. It changes nothing. All numbers are lower bounds.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description The name of a limit in the body. Default: the first */
+                    limit_name?: string;
+                    /** @description Reason for the audit log. A reason in the body of a POST has priority. */
+                    reason?: components["parameters"]["reason"];
+                };
+                header?: never;
+                path: {
+                    name: string;
+                };
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": components["schemas"]["TierSettings"];
+                };
+            };
+            responses: {
+                /** @description The preview. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["TierPreview"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/usage": {
         parameters: {
             query?: never;
@@ -6541,7 +6643,17 @@ export interface components {
         AppliedLimit: {
             /** @description Its size is written as budget, and not as requests. */
             budget?: boolean;
+            /**
+             * @description Only in side_limits: it counts each user and each API key.
+             * @enum {unknown}
+             */
+            by?: "subject";
             key_name?: string;
+            /**
+             * @description Only in side_limits: it rejects nothing.
+             * @enum {unknown}
+             */
+            mode?: "shadow";
             /** @description As in RateLimit-Policy. That of an API key is key: and the key's id. */
             name: string;
             /** @description For each part of the limit that a raise can help with, a limit for that raise: twice the present size, or twice what is used. */
@@ -7092,6 +7204,8 @@ export interface components {
                 /** @description Limit and remaining are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0. */
                 decimals?: number;
                 limit: number;
+                /** @description The numbers are those of this user or API key, and not of its tenant. */
+                per_user?: boolean;
                 policy: string;
                 refused: boolean;
                 remaining: number;
@@ -7317,6 +7431,42 @@ export interface components {
              * @enum {unknown}
              */
             window?: "sliding" | "fixed";
+        };
+        LimitHit: {
+            /** @description The client's address, if the limit has counted by it. */
+            address?: string;
+            /** Format: date-time */
+            first: string;
+            /** @description The id of the API key, if the limit counts by subject. */
+            key?: string;
+            /** Format: date-time */
+            last: string;
+            /** @description The name of the limit. */
+            limit: string;
+            /** @enum {string} */
+            mode: "shadow" | "enforce";
+            /** @description Requests that the limit has rejected, or in shadow mode would have. */
+            requests: number;
+            /** @description Its size at that time, such as 300 requests per hour. */
+            size: string;
+            /** @description The user, if the limit counts by subject. */
+            subject?: string;
+            tenant?: string;
+            tier?: string;
+        };
+        LimitHits: {
+            items: components["schemas"]["LimitHit"][];
+            /** @description Nodes that did not respond. */
+            missing?: string[];
+            /** @description Rows were left out, or a node may have evicted some for lack of room. */
+            more: boolean;
+            /**
+             * Format: date-time
+             * @description The latest start of a node. Earlier hits may be missing.
+             */
+            since: string;
+            /** @description Charges of any shadow limit that the nodes have dropped. Above 0, the numbers may be too low. */
+            unchecked: number;
         };
         LimitOnRoute: {
             /** @description In place of requests, where the limit counts a cost: an amount in its unit. Responses have it in requests too, rounded up. */
@@ -7610,6 +7760,11 @@ export interface components {
                 by: ("tenant" | "subject" | "address" | "route") | string;
                 /** @description Most requests in flight at once, at each node. */
                 concurrent?: number;
+                /**
+                 * @description shadow: it rejects nothing. Absent: enforce
+                 * @enum {unknown}
+                 */
+                mode?: "enforce" | "shadow";
                 per?: string;
                 requests: number;
                 time_zone?: string;
@@ -8093,6 +8248,8 @@ export interface components {
                 /** @description Tokens of the quota that were used. */
                 used: number;
             }[];
+            /** @description The shadow limits of its tier, and the limits for each user. One of the latter is off if it has 2147483647 requests. */
+            side_limits?: components["schemas"]["AppliedLimit"][];
             /**
              * Format: date-time
              * @description With by: the beginning of the window of the parts.
@@ -8157,6 +8314,8 @@ export interface components {
             requests: number;
             /** @description Only in responses, for tiers in the database. */
             revision?: number;
+            /** @description The shadow limits and the limits for each user. A request may also have them in limits. Responses have them only here, so that a client that ignores mode and by does not take them for quotas. */
+            side_limits?: components["schemas"]["TierLimit"][];
             /**
              * @description Only in responses.
              * @enum {unknown}
@@ -8177,8 +8336,18 @@ export interface components {
             /** @description In place of requests: how much may be spent, in the unit. */
             budget?: number;
             burst?: components["schemas"]["Burst"];
+            /**
+             * @description subject: it counts each user and each API key within its tenant. Default: tenant
+             * @enum {unknown}
+             */
+            by?: "tenant" | "subject";
             /** @description Most requests in flight at once, at each node. Default: any number */
             concurrent?: number;
+            /**
+             * @description shadow: it rejects nothing, and reports whom it would have rejected. Default: enforce
+             * @enum {unknown}
+             */
+            mode?: "enforce" | "shadow";
             /** @description Its name in headers, logs and usage reports. Default, only for the first: tenant */
             name?: string;
             /** @description How much more may be used when the limit and the credits are used up. Default: nothing */
@@ -8202,6 +8371,35 @@ export interface components {
              */
             window?: "sliding" | "fixed";
         };
+        TierPreview: {
+            /** @description How many days of usage were read. 0: usage cannot tell. */
+            days: number;
+            /** @description For a window of an hour: the number of clock hours in which it would have hit any tenant. */
+            hours?: number;
+            /** @description The 100 tenants with the highest peaks. */
+            items: {
+                name?: string;
+                /** @description The most that it used within one window. */
+                peak: number;
+                /**
+                 * Format: date-time
+                 * @description The first hour of that use.
+                 */
+                peak_from: string;
+                tenant: string;
+                /** @description The number of separate windows in which it used more than the limit. */
+                windows: number;
+            }[];
+            limit: string;
+            /** @description What the numbers leave out. */
+            notes?: string[];
+            /** @description The result as a sentence, or why usage cannot tell. */
+            summary: string;
+            /** @description The number of tenants that the limit would have hit. */
+            total: number;
+            /** @description Of the peaks. Absent: requests */
+            unit?: string;
+        };
         TierSettings: {
             burst?: components["schemas"]["Burst"];
             /** @description Most requests in flight at once, at each node. Default: any number */
@@ -8221,6 +8419,8 @@ export interface components {
             requests?: number;
             /** @description Only in responses, for tiers in the database. */
             revision?: number;
+            /** @description The shadow limits and the limits for each user. A request may also have them in limits. Responses have them only here, so that a client that ignores mode and by does not take them for quotas. */
+            side_limits?: components["schemas"]["TierLimit"][];
             /**
              * @description Only in responses.
              * @enum {unknown}

@@ -17,13 +17,15 @@ interface FormProps {
   submit: string;
   /** Sends the form. Faults that the API reports are shown at their fields. */
   onSubmit: (values: Record<string, string>) => unknown;
+  /** Gets all values after each change, for a preview. */
+  onInput?: (values: Record<string, string>) => void;
   onCancel?: (() => void) | undefined;
   look?: "main" | "danger";
   children: ComponentChildren;
 }
 
 /** A form. Its fields are plain inputs with names, or Field. */
-export function Form({ submit, onSubmit, onCancel, look = "main", children }: FormProps) {
+export function Form({ submit, onSubmit, onInput, onCancel, look = "main", children }: FormProps) {
   const [error, setError] = useState<Error>();
   const [busy, setBusy] = useState(false);
   const claimed = useRef(new Map<string, number>());
@@ -43,8 +45,7 @@ export function Form({ submit, onSubmit, onCancel, look = "main", children }: Fo
   const send = async (event: Event) => {
     event.preventDefault();
     if (!form.current || busy) return;
-    const values: Record<string, string> = {};
-    for (const [name, value] of new FormData(form.current)) if (typeof value === "string") values[name] = value.trim();
+    const values = valuesOf(form.current);
     setBusy(true);
     setError(undefined);
     try {
@@ -57,7 +58,7 @@ export function Form({ submit, onSubmit, onCancel, look = "main", children }: Fo
   };
   return (
     <Context.Provider value={{ faults, claim: claim.current }}>
-      <form ref={form} onSubmit={send}>
+      <form ref={form} onSubmit={send} onInput={(e) => onInput?.(valuesOf(e.currentTarget))}>
         {children}
         {error && (faults.length === 0 || !faults.every(shown)) && <Failure error={error} />}
         <div class="buttons">
@@ -67,6 +68,12 @@ export function Form({ submit, onSubmit, onCancel, look = "main", children }: Fo
       </form>
     </Context.Provider>
   );
+}
+
+function valuesOf(form: HTMLFormElement): Record<string, string> {
+  const values: Record<string, string> = {};
+  for (const [name, value] of new FormData(form)) if (typeof value === "string") values[name] = value.trim();
+  return values;
 }
 
 function concerns(fault: Fault, pointer: string): boolean {

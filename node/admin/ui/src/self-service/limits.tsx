@@ -26,6 +26,7 @@ export function Limits() {
   return (
     <Section title="Limits">
       <Loaded of={limits}>{({ items }) => <ul class="limits">{items.map((l, i) => <One key={i} of={l} />)}</ul>}</Loaded>
+      {limits.data?.user_limits?.map((l) => <p key={l.name}>Each user and each API key may use up to {exact(l.limit, 6)} {l.unit} {perWords(l.per)}.</p>)}
     </Section>
   );
 }

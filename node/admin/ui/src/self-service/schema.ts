@@ -516,6 +516,14 @@ export interface components {
                 [key: string]: number;
             };
         };
+        /** @description A limit that each user and each API key has for itself. The RateLimit header says how much is left. */
+        UserLimit: {
+            limit: number;
+            /** @description As in the RateLimit-Policy header. */
+            name: string;
+            per: string;
+            unit: string;
+        };
     };
     responses: {
         /** @description The error. */
@@ -863,6 +871,7 @@ export interface operations {
                     "application/json": {
                         items: components["schemas"]["Limit"][];
                         plan: string;
+                        user_limits?: components["schemas"]["UserLimit"][];
                     };
                 };
             };

@@ -24,13 +24,14 @@ const labels: Record<string, string> = {
   per: "Window",
   route_raises: "Raise on route",
   limit_raises: "Raise on limit",
+  side_limits: "User and shadow limits",
   suspended: "Suspension reason",
   until: "Ends",
   window: "Window type",
 };
 
 /** Members whose own members have names that operators have chosen, such as those of routes. */
-const named = new Set(["routes", "route_raises", "limit_raises", "limits", "labels", "settings"]);
+const named = new Set(["routes", "route_raises", "limit_raises", "limits", "side_limits", "labels", "settings"]);
 
 function labelOf(name: string): string {
   return labels[name] ?? capital(name.replaceAll("_", " "));
@@ -56,7 +57,8 @@ function flat(body: Json, reason: string | undefined): Map<string, string> {
     if (value === undefined || value === null) return;
     if (isObject(value)) {
       for (const [name, inner] of Object.entries(value)) {
-        const repeated = name === "reason" ? inner === reason : bookkeeping.has(name) || (name === "name" && inner === path.at(-1));
+        const isBookkeeping = bookkeeping.has(name) && path[0] !== labels.side_limits; // there, by is not an operator
+        const repeated = name === "reason" ? inner === reason : isBookkeeping || (name === "name" && inner === path.at(-1));
         if (chosenNames) walk(inner, [...path, name], false);
         else if (!repeated) walk(inner, [...path, labelOf(name)], named.has(name));
       }

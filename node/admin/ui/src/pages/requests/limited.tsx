@@ -4,7 +4,7 @@ import type { Schema } from "../../api/client";
 import { Action, Loaded, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { useTenantName } from "../tenants/name";
-import { endRaise, fetchUsage, limitBehind, offerFor, presentWords, RaiseLimit, titleOf, type Cause, type Raised } from "../tenants/raise";
+import { endRaise, enforcedLimits, fetchUsage, limitBehind, offerFor, presentWords, RaiseLimit, titleOf, type Cause, type Raised } from "../tenants/raise";
 import type { Line } from "./line";
 import { Offer } from "./offer";
 
@@ -47,13 +47,16 @@ function Raise({ tenant, cause, line }: { tenant: string; cause: Cause; line: Li
   return (
     <Loaded of={state} lines={2}>
       {(usage) => {
-        const limit = limitBehind(cause, usage.limits ?? []);
+        const limit = limitBehind(cause, enforcedLimits(usage));
+        if (!limit && usage.side_limits?.some((l) => l.name === cause.id)) {
+          return <Offer text={<>This request exceeded the limit <code>{cause.id}</code>, which is no longer enforced for <bdi>{name}</bdi>.</>} />;
+        }
         if (!limit) return <InConfiguration cause={cause} line={line} />;
         const { raise } = limit;
         const now = raise ? <>It is now raised to {presentWords(limit)} until <Time at={raise.until} as="minute" />.</> : `It is set to ${presentWords(limit)}.`;
         return (
           <>
-            <Offer text={<><bdi>{name}</bdi> exceeded {parts[cause.part]}{titleOf(limit)}. {now}</>}>
+            <Offer text={<>{limit.by && (line.key_id ? "One API key of " : "One user of ")}<bdi>{name}</bdi> exceeded {parts[cause.part]}{titleOf(limit)}. {now}{limit.by && " Other users have their own counts."}</>}>
               {may("operator") && offerFor(cause, limit) && <button type="button" class={raise ? undefined : "main"} onClick={() => setRaising(true)}>Raise limit…</button>}
               {may("operator") && raise && <Action run={() => end({ kind: raise.kind, name: limit.name })}>End raise</Action>}
               <a href={href("/tenants", tenant)}>View tenant</a>

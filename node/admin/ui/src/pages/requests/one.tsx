@@ -58,7 +58,7 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
           <Step title="Limits">
             {x.limits?.map((l) => (
               <div key={l.policy} class="limit">
-                <span>{l.policy} <small>{[l.remaining, l.limit].map((n) => exact(n / 10 ** (l.decimals ?? 0), l.decimals)).join(" of ")}{l.unit && ` ${l.unit}`} remaining{l.wait_seconds ? `, retry in ${duration(l.wait_seconds * 1000)}` : ""}
+                <span>{l.policy} <small>{[l.remaining, l.limit].map((n) => exact(n / 10 ** (l.decimals ?? 0), l.decimals)).join(" of ")}{l.unit && ` ${l.unit}`} remaining{l.per_user && " for this user"}{l.wait_seconds ? `, retry in ${duration(l.wait_seconds * 1000)}` : ""}
                   {l.billing_day && `, resets on day ${l.billing_day}`}{l.corrected && `, corrected by ${exact(l.corrected / 10 ** (l.decimals ?? 0), l.decimals)}`}</small></span>
                 <Meter value={l.limit - l.remaining} of={l.limit} label={`Usage of ${l.policy}`} />
                 <Badge state={l.refused ? "bad" : l.shadow ? "info" : "good"}>{l.refused ? "Exceeded" : l.shadow ? "Counted only" : "Within limit"}</Badge>

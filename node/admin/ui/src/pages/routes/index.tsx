@@ -65,7 +65,7 @@ function RouteTable({ items, traffic }: { items: readonly Route[]; traffic: read
               </td>
               <Figures of={traffic.find((t) => t.name === r.name)} />
               <td class="routes-callers minor"><Callers of={r} /></td>
-              <td class="minor">{r.limit ? `${limitWords(r.limit)} by ${r.limit.by}` : r.cost === 0 ? "none" : quotas[r.auth]}{r.cost > 1 && <small class="below">each request counts as {exact(r.cost)}</small>}</td>
+              <td class="minor">{r.limit ? `${limitWords(r.limit)} by ${r.limit.by}${r.limit.mode === "shadow" ? " (shadow)" : ""}` : r.cost === 0 ? "none" : quotas[r.auth]}{r.cost > 1 && <small class="below">each request counts as {exact(r.cost)}</small>}</td>
               <td class="minor">{modeOf(r)}</td>
               <td class="minor"><Does of={r} /></td>
             </tr>

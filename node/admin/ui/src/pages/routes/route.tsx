@@ -4,6 +4,7 @@ import { api, ok, type Schema } from "../../api/client";
 import { loadSteps, measuredWords } from "../../api/history";
 import { bytes, duration, Empty, exact, Loaded, percent, short, Stat, useLoad } from "../../kit";
 import { TrafficCharts } from "../overview/charts";
+import { LimitHits } from "../tiers/hits";
 import { limitWords } from "../tiers/limit";
 import { Configure } from "./configure";
 import { Latency } from "./latency";
@@ -25,8 +26,13 @@ export function OneRoute({ name }: { name: string }) {
         {({ items }) => {
           const at = items.findIndex((r) => r.name === name);
           const r = items[at];
-          return r ? <><Facts of={r} at={at + 1} count={items.length} /><Configure section="routes" name={name} place={r.place} /></> : (
-            <Empty title="Route not found"><p><a href={href("/routes")}>All routes</a></p></Empty>
+          if (!r) return <Empty title="Route not found"><p><a href={href("/routes")}>All routes</a></p></Empty>;
+          return (
+            <>
+              {r.limit?.mode === "shadow" && <LimitHits mode="shadow" name={`route:${name}`} expected />}
+              <Facts of={r} at={at + 1} count={items.length} />
+              <Configure section="routes" name={name} place={r.place} />
+            </>
           );
         }}
       </Loaded>
@@ -74,7 +80,7 @@ function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: n
     ["Credentials", r.auth === "none" && (r.authorizer ? `checked by the authorizer ${r.authorizer}` : "not checked")],
     ["Rule", r.rule && <code key="rule">{r.rule}</code>],
     ["MCP", r.mcp && "every message is checked; tools can have their own permissions, costs and limits"],
-    ["Limit", r.limit ? `${limitWords(r.limit)}, counted by ${r.limit.by}${r.cost > 0 ? `, in addition to ${quotas[r.auth]}` : ""}` : r.cost > 0 ? `only ${quotas[r.auth]}` : "none"],
+    ["Limit", r.limit ? `${limitWords(r.limit)}${r.limit.mode === "shadow" ? " in shadow mode" : ""}, counted by ${r.limit.by}${r.cost > 0 ? `, in addition to ${quotas[r.auth]}` : ""}` : r.cost > 0 ? `only ${quotas[r.auth]}` : "none"],
     ["Cost per request", r.cost_from ? `reported in the response: ${r.cost_from}` : r.cost > 0 && `${exact(r.cost)} quota ${r.cost === 1 ? "unit" : "units"}`],
     ["Response", r.answer && `${responseWords(r.answer)}${r.answer.retry_after_seconds ? `, retry after ${duration(r.answer.retry_after_seconds * 1000)}` : ""}`],
     ["Service", r.service && <a href={href("/routes", undefined, { service: r.service })}>{r.service}</a>],

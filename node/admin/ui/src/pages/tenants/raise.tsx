@@ -3,7 +3,7 @@ import { useHref, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Action, Dialog, exact, Field, Form, Time, useLoad, whole, type Load } from "../../kit";
 import { may } from "../../session";
-import { budgetOf, LimitFields, limitOf, limitWords } from "../tiers/limit";
+import { budgetOf, LimitFields, limitOf, limitWords, unlimited } from "../tiers/limit";
 import { Preview } from "./change";
 import { useTenantName } from "./name";
 
@@ -15,15 +15,22 @@ export function fetchUsage(id: string, signal: AbortSignal): Promise<Schema<"Ten
   return ok(api.GET("/api/v1/tenants/{id}/usage", { params: { path: { id }, query: { keys: true } }, signal }));
 }
 
+/** The limits that can reject requests of a tenant, beginning with its quota. */
+export function enforcedLimits({ limits = [], side_limits: side = [] }: Schema<"TenantUsage">): Applied[] {
+  return [...limits, ...side.filter((l) => !l.mode && l.present.requests !== unlimited)];
+}
+
 /** A limit in a sentence. */
-export function titleOf({ name, key_name }: Applied): string {
+export function titleOf({ name, key_name, by }: Applied): string {
+  if (by) return name === "user" ? "the limit for each user" : `the limit ${name} for each user`;
   if (name === "tenant") return "the quota";
   if (name.startsWith("key:")) return `the limit on key ${key_name ?? ""}`;
   return `the limit ${name.replace(/^route:/, "on route ")}`;
 }
 
 /** The present size of a limit as text. */
-export function presentWords({ present, unit }: Applied): string {
+export function presentWords({ present, unit, by }: Applied): string {
+  if (by && present.requests === unlimited) return "no limit";
   return limitWords({ ...present, unit });
 }
 
@@ -126,7 +133,7 @@ export function endRaise(tenant: string, { kind, name }: Raised): Promise<unknow
 export function Raises({ tenant, usage, onEnded }: { tenant: string; usage: Schema<"TenantUsage"> | undefined; onEnded: () => void }) {
   return (
     <>
-      {usage?.limits?.map(({ raise, ...of }) => raise && (
+      {usage && enforcedLimits(usage).map(({ raise, ...of }) => raise && (
         <div key={of.name} class="tenant-preview tenant-raise">
           <p><strong>Raised</strong> {titleOf(of)}: {presentWords(of)} until <Time at={raise.until} as="minute" />. Reason: “<bdi>{raise.reason}</bdi>”</p>
           {may("operator") && <Action run={() => endRaise(tenant, { kind: raise.kind, name: of.name }).then(onEnded)}>End raise</Action>}
@@ -160,7 +167,7 @@ function burstAt(typed: string, { rate, size }: Schema<"Burst">): Schema<"Burst"
 }
 
 function RaiseForm({ tenant, usage, causes, onClose, onDone }: RaiseProps) {
-  const all = usage.limits ?? [];
+  const all = enforcedLimits(usage);
   const causeOf = (limit: Applied) => causes.find((c) => limitBehind(c, all) === limit);
   const [name, setName] = useState(causes.map((c) => limitBehind(c, all)).find(Boolean)?.name);
   const [typed, setTyped] = useState<{ requests: number; per: string }>();

@@ -15,8 +15,9 @@ import { Traffic } from "./history";
 import { Changes, Events, Requests } from "./lately";
 import { rememberName } from "./name";
 import { Plan } from "./plan";
-import { endRaise, fetchUsage, RaiseLimit, Raises, RejectionCauses, useRejections, type Cause } from "./raise";
+import { endRaise, enforcedLimits, fetchUsage, RaiseLimit, Raises, RejectionCauses, useRejections, type Cause } from "./raise";
 import { TenantSessions } from "./sessions";
+import { SideLimits } from "./side-limits";
 import { TenantState } from "./state";
 import { Summary } from "./summary";
 import { UsageReport } from "./usage";
@@ -115,8 +116,9 @@ export function OneTenant({ id }: { id: string }) {
       <Tabs label="Views of the tenant" tabs={tabs} at={tab} href={(to) => href("/tenants", id, { tab: to })} />
       {tab === "" && (
         <>
-          {rejections.data && usage.data?.limits && <RejectionCauses tenant={id} rejections={rejections.data} applied={usage.data.limits} onRaise={raise} />}
+          {rejections.data && usage.data && <RejectionCauses tenant={id} rejections={rejections.data} applied={enforcedLimits(usage.data)} onRaise={raise} />}
           <Plan id={id} tenant={t} usage={usage} onDone={done} />
+          {t && usage.data && <SideLimits id={id} tenant={t} limits={usage.data.side_limits ?? []} onDone={done} />}
           <Changes key={t?.revision} tenant={id} />
         </>
       )}

@@ -1,10 +1,12 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
 import { api, ok } from "../../api/client";
-import { Command, Dialog, Empty, exact, Field, Form, Icon, Loaded, Table, toast, useLoad, whole, type Column } from "../../kit";
+import { Badge, Command, Dialog, Empty, exact, Field, Form, Icon, Loaded, Table, toast, useLoad, whole, type Column, type PageQuery } from "../../kit";
 import { may } from "../../session";
-import { amountIn, BurstFields, burstOf, LimitFields } from "./limit";
+import { LimitHits } from "./hits";
+import { amountIn, BurstFields, burstOf, LimitFields, windowWords } from "./limit";
 import { ChangeTierLimit, limitsOf, mostLimits, quotaOf, saveTier, tierLimitWords, tierWords, withWindow, type Tier } from "./plan";
+import { draftOf, PastHits } from "./preview";
 import { Person } from "../operators/person";
 import "../tenants/tenants.css";
 import "./tiers.css";
@@ -13,7 +15,13 @@ import "./tiers.css";
 export function Tiers() {
   const [doing, setDoing] = useState<{ change?: Tier; remove?: Tier; limit?: [Tier, number] }>();
   const [turn, setTurn] = useState(0);
+  const [hasShadow, setHasShadow] = useState(false);
   const href = useHref();
+  const load = async (query: PageQuery, signal: AbortSignal) => {
+    const page = await ok(api.GET("/api/v1/tiers", { params: { query }, signal }));
+    setHasShadow(page.items.flatMap(limitsOf).some((l) => l.mode === "shadow"));
+    return page;
+  };
   const done = (text: string) => {
     setDoing(undefined);
     setTurn(turn + 1);
@@ -46,10 +54,10 @@ export function Tiers() {
       </header>
       <p class="tenant-quiet">A tier is a set of limits. Each tenant uses the tier in its token, unless you assign a different one.</p>
       <Table
-        name="tiers" columns={columns} id={(t) => t.name ?? ""} deps={[turn]} order="name"
-        load={(page, signal) => ok(api.GET("/api/v1/tiers", { params: { query: page }, signal }))}
+        name="tiers" columns={columns} id={(t) => t.name ?? ""} deps={[turn]} order="name" load={load}
         empty={<Empty title="No tiers yet"><Command text="sluice tier set premium --requests 5000 --per 1h" /></Empty>}
       />
+      <LimitHits mode="shadow" expected={hasShadow} />
       {doing?.change && <ChangeTier tier={doing.change} onClose={() => setDoing(undefined)} onDone={done} />}
       {doing?.limit && <ChangeTierLimit tier={doing.limit[0]} index={doing.limit[1]} onClose={() => setDoing(undefined)} onDone={done} />}
       {doing?.remove && <RemoveTier tier={doing.remove} onClose={() => setDoing(undefined)} onDone={done} />}
@@ -61,12 +69,12 @@ function TierLimits({ tier, change }: { tier: Tier; change: (index: number) => v
   if (!tier.limits) return <>{tierWords(tier)}</>;
   return (
     <>
-      {tier.limits.map((limit, index) => {
+      {limitsOf(tier).map((limit, index) => {
         const name = limit.name ?? "quota";
         return (
           <div key={name} class="tiers-limit">
             {may("admin") ? <button type="button" aria-label={`Edit ${name} of ${tier.name ?? ""}`} onClick={() => change(index)}>{name}</button> : <small>{name}</small>}
-            <span>{tierLimitWords(limit)}</span>
+            <span>{tierLimitWords(limit)} {limit.mode === "shadow" && <Badge state="info">Shadow</Badge>}</span>
           </div>
         );
       })}
@@ -88,29 +96,32 @@ interface TierProps {
 function ChangeTier({ tier, onClose, onDone }: TierProps) {
   const quota = quotaOf(tier);
   const at = tier.limits ? "#/limits/0" : "#";
-  const [next, setNext] = useState({ requests: quota.requests, per: quota.per ?? "1h" });
+  const [first = {}, ...others] = limitsOf(tier);
+  const [typed, setTyped] = useState<Record<string, string>>();
+  const changed = (values: Record<string, string>) => ({
+    ...withWindow(first, values.per ?? "1h"),
+    requests: whole(values.requests ?? ""),
+    burst: burstOf(values),
+    concurrent: values.concurrent ? whole(values.concurrent) : undefined,
+    overage: values.overage ? amountIn(values.overage) : first.overage,
+  });
+  const draft = typed ? draftOf(() => changed(typed)) : first;
+  const sameWindow = windowWords(draft?.per) === windowWords(first.per); // the use of another window says nothing
   const save = async (values: Record<string, string>) => {
     const name = tier.name ?? values.name ?? "";
-    const [first = {}, ...others] = limitsOf(tier);
-    const changed = {
-      ...withWindow(first, values.per ?? "1h"),
-      requests: whole(values.requests ?? ""),
-      burst: burstOf(values),
-      concurrent: values.concurrent ? whole(values.concurrent) : undefined,
-      overage: values.overage ? amountIn(values.overage) : first.overage,
-    };
-    await saveTier(name, tier, [changed, ...others], values.notes);
+    await saveTier(name, tier, [changed(values), ...others], values.notes);
     onDone(tier.name ? `${name} updated` : `${name} created`);
   };
   return (
     <Dialog title={tier.name ? `Edit ${tier.name}` : "New tier"} onClose={onClose}>
-      <Form submit={tier.name ? "Save" : "Create"} onSubmit={save} onCancel={onClose}>
+      <Form submit={tier.name ? "Save" : "Create"} onSubmit={save} onInput={setTyped} onCancel={onClose}>
         {!tier.name && <Field label="Name" name="name" required autoFocus placeholder="premium" help="Must match the tier name in your tokens." />}
-        <LimitFields pointer={at} limit={quota} required onInput={(l) => setNext({ ...l })} />
+        <LimitFields pointer={at} limit={quota} required />
         <BurstFields pointer={`${at}/burst`} burst={quota.burst} />
         <Field label="Concurrent requests" name="concurrent" type="whole" pointer={`${at}/concurrent`} value={quota.concurrent}
           help="Maximum requests in flight per tenant on each node. Leave blank for no limit." />
-        {tier.name && <Concerned tier={tier.name} requests={next.requests} />}
+        {tier.name && <Concerned tier={tier.name} requests={sameWindow ? draft?.requests : undefined} />}
+        {tier.name && draft && <PastHits tier={tier.name} limits={[draft, ...others]} index={0} />}
         {!tier.limits && <Field label="Overage" name="overage" pointer="#/limits/0/overage" help="Extra usage beyond the limit, reported separately. Leave blank for none." />}
         <Field label="Notes" name="notes" type="area" value={tier.notes} />
       </Form>
@@ -119,7 +130,7 @@ function ChangeTier({ tier, onClose, onDone }: TierProps) {
 }
 
 /** How many tenants a change affects, and how many would be rejected at once. */
-function Concerned({ tier, requests }: { tier: string; requests: number }) {
+function Concerned({ tier, requests = Infinity }: { tier: string; requests: number | undefined }) {
   const load = useLoad(async (signal) => {
     const [all, most] = await Promise.all([
       ok(api.GET("/api/v1/usage", { params: { query: { tier, limit: 1 } }, signal })),

@@ -6,6 +6,9 @@ export type Limit = Schema<"Limit">;
 /** A limit of requests, or a budget. */
 export type AnyLimit = Schema<"LimitOnRoute"> & { unit?: string | undefined };
 
+/** The number of requests that turns a limit for each user off. */
+export const unlimited = 2_147_483_647;
+
 const windows: Record<string, string> = {
   "1s": "second", "1m": "minute", "1h": "hour", "24h": "24 hours", "1d": "24 hours",
   day: "calendar day", week: "calendar week", month: "calendar month",

@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { api, ok, type Schema } from "../../api/client";
 import { Action, Dialog, exact, Field, Form, whole } from "../../kit";
 import { amountIn, isCalendar, LimitFields, limitWords } from "./limit";
+import { draftOf, PastHits } from "./preview";
 
 export type Tier = Schema<"Tier">;
 export type TierLimit = Schema<"TierLimit">;
@@ -9,10 +10,11 @@ export type TierLimit = Schema<"TierLimit">;
 /** The most limits that a tier can have. */
 export const mostLimits = 6;
 
-/** The limits of a tier. The first is its quota. */
+/** The limits of a tier, also those in shadow mode and for each user. The first is its quota. */
 export function limitsOf(tier: Tier): TierLimit[] {
   const { requests, per, time_zone, window, burst, concurrent } = tier;
-  return tier.limits ?? [{ requests, per, time_zone, window, burst, concurrent }];
+  const bought = tier.limits ?? [{ requests, per, time_zone, window, burst, concurrent }];
+  return [...bought, ...tier.side_limits ?? []];
 }
 
 /** The quota of a tier. */
@@ -24,6 +26,7 @@ export function quotaOf(tier: Tier): Schema<"Limit"> {
 /** One of a tier's limits as text: 20 USD per calendar month, on chat and embed, up to 30 USD overage. */
 export function tierLimitWords(limit: TierLimit): string {
   const words = [limitWords(limit)];
+  if (limit.by === "subject") words.push("for each user");
   if (limit.routes) words.push(`on ${new Intl.ListFormat("en").format(limit.routes)}`);
   if (limit.overage) words.push(`up to ${exact(limit.overage, 9)}${limit.unit ? ` ${limit.unit}` : ""} overage`);
   return words.join(", ");
@@ -31,7 +34,7 @@ export function tierLimitWords(limit: TierLimit): string {
 
 /** All limits of a tier as text. */
 export function tierWords(tier: Tier): string {
-  return limitsOf(tier).map(tierLimitWords).join("; ");
+  return limitsOf(tier).map((l) => tierLimitWords(l) + (l.mode === "shadow" ? " (shadow)" : "")).join("; ");
 }
 
 /** A limit with another window, without the settings that only the former one can have. */
@@ -61,38 +64,64 @@ export function ChangeTierLimit({ tier, index, onClose, onDone }: ChangeLimitPro
   const limits = limitsOf(tier);
   const was = limits[index];
   const [unit, setUnit] = useState(was?.unit ?? "");
+  const [typed, setTyped] = useState<Record<string, string>>();
   const name = tier.name ?? "";
   const at = `#/limits/${index}`;
   const replace = async (next: TierLimit[]) => {
     await saveTier(name, tier, limits.toSpliced(index, 1, ...next), tier.notes);
     onDone(`${name} updated`);
   };
-  const save = (values: Record<string, string>) => {
+  const changed = (values: Record<string, string>): TierLimit => {
     const routes = (values.routes ?? "").split("\n").map((route) => route.trim()).filter(Boolean);
-    return replace([{
+    return {
       ...withWindow(was ?? {}, values.per ?? "month"),
       name: values.name || was?.name,
+      by: values.by === "subject" ? "subject" : was?.by && "tenant",
+      mode: values.mode === "shadow" ? "shadow" : was?.mode && "enforce",
+      concurrent: values.concurrent ? whole(values.concurrent) : undefined,
       unit: unit || undefined,
       requests: unit ? undefined : whole(values.requests ?? ""),
       budget: unit ? amountIn(values.budget ?? "") : undefined,
       routes: routes.length > 0 ? routes : undefined,
       overage: values.overage ? amountIn(values.overage) : undefined,
-    }]);
+    };
   };
+  const draft = typed ? draftOf(() => changed(typed)) : was;
+  // A field that this kind of limit lacks stays while it has a value, so that saving drops nothing unseen.
+  const now = typed ?? was ?? {};
+  const perUser = now.by === "subject";
+  const shadow = now.mode === "shadow";
   return (
     <Dialog title={was ? `Edit ${was.name ?? "quota"} of ${name}` : `Add a limit to ${name}`} onClose={onClose}>
-      <Form submit="Save" onSubmit={save} onCancel={onClose}>
+      <Form submit="Save" onSubmit={(values) => replace([changed(values)])} onInput={setTyped} onCancel={onClose}>
         {!was && <Field label="Name" name="name" pointer={`${at}/name`} required autoFocus placeholder="monthly" help="Shown in headers, logs and usage reports." />}
-        {index > 0 && (
+        {index > 0 && <KindFields pointer={at} limit={was} shadow={shadow} />}
+        {index > 0 && (!perUser || now.unit) && (
           <Field label="Unit" name="unit" pointer={`${at}/unit`} value={was?.unit} onInput={(text) => setUnit(text.trim())}
             help="The unit of the routes' cost, such as USD or tokens. Leave blank to count requests." />
         )}
         <LimitFields pointer={at} limit={was ?? { per: "month" }} unit={unit || undefined} budget={unit !== ""} required />
-        {index > 0 && <Field label="Routes" name="routes" type="area" pointer={`${at}/routes`} value={was?.routes?.join("\n")} help="One route name per line. The routes share this limit. Leave blank for all routes." />}
-        <Field label="Overage" name="overage" pointer={`${at}/overage`} value={was?.overage}
-          help="Extra usage beyond the limit, reported separately. Leave blank for none." />
+        {index > 0 && (!perUser || now.routes) && <Field label="Routes" name="routes" type="area" pointer={`${at}/routes`} value={was?.routes?.join("\n")} help="One route name per line. The routes share this limit. Leave blank for all routes." />}
+        {(!(perUser || shadow) || now.overage) && (
+          <Field label="Overage" name="overage" pointer={`${at}/overage`} value={was?.overage}
+            help="Extra usage beyond the limit, reported separately. Leave blank for none." />
+        )}
+        {was?.concurrent && <Field label="Concurrent requests" name="concurrent" type="whole" pointer={`${at}/concurrent`} value={was.concurrent} help="Leave blank for no limit." />}
+        {draft && <PastHits tier={name} limits={limits.toSpliced(index, 1, draft)} index={index} />}
         {was && index > 0 && <p><Action look="quiet" run={() => replace([])}>Remove this limit</Action></p>}
       </Form>
     </Dialog>
+  );
+}
+
+/** The fields by and mode of a limit that is not the tier's first. */
+function KindFields({ pointer, limit, shadow }: { pointer: string; limit: TierLimit | undefined; shadow: boolean }) {
+  return (
+    <>
+      <Field label="Counts" name="by" pointer={`${pointer}/by`} value={limit?.by ?? "tenant"}
+        options={[["tenant", "The whole tenant"], ["subject", "Each user and API key"]]} />
+      <Field label="Mode" name="mode" pointer={`${pointer}/mode`} value={limit?.mode ?? "enforce"} options={[["enforce", "Enforce"], ["shadow", "Shadow"]]}
+        help={shadow ? "Customers notice nothing. This page lists whom the limit would have rejected." : "Requests above the limit get 429. To try it first, choose Shadow."} />
+    </>
   );
 }
