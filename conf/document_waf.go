@@ -239,10 +239,11 @@ type Detector struct {
 	// counts as a failure. On other paths that look like a login, 400, 403 and 422 count.
 	Logins map[string][]int `yaml:"logins"`
 
-	// Failed authentications from one address, at sluice or at a service. Absent: 20 per 10m; action block for 15m.
+	// Failed authentications from one address or subject, at sluice or at a service. Absent: 20 per 10m; action block
+	// for 15m.
 	BruteForce DetectorRule `yaml:"brute_force"`
 
-	// Distinct failed credentials from one address. Absent: 10 per 10m; action block for 30m.
+	// Distinct failed credentials from one address or subject. Absent: 10 per 10m; action block for 30m.
 	CredentialStuffing DetectorRule `yaml:"credential_stuffing"`
 
 	// Distinct paths for which one address or subject got 401, 403, 404 or 405. Absent: 30 per 1m; action block for
@@ -255,7 +256,8 @@ type Detector struct {
 	// Requests from one address, subject or key that a limit rejected. Absent: 1000 per 1m; action challenge for 5m.
 	Throttled DetectorRule `yaml:"throttled"`
 
-	// Requests from one address that are malformed (400) or not HTTP. Absent: 30 per 1m; action block for 15m.
+	// Requests from one address or subject that are malformed (400) or not HTTP. Absent: 30 per 1m; action block for
+	// 15m.
 	Malformed DetectorRule `yaml:"malformed"`
 
 	// A rate far above the usual one of an address, subject, key or tenant.

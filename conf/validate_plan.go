@@ -84,6 +84,7 @@ func (c *planChecker) name(l *TierLimit, others []TierLimit) {
 
 // place checks that the first limit is a quota, and that no other one counts the same.
 func (c *planChecker) place(l *TierLimit) {
+	const endOfTrial = "; to enforce a shadow limit, give its size to the other one, and then remove it"
 	sameCount := func(other TierLimit) bool {
 		return other.IsQuota() && other.Per == l.Per && other.IsPerUser() == l.IsPerUser() && !other.IsShadow()
 	}
@@ -93,12 +94,13 @@ func (c *planChecker) place(l *TierLimit) {
 			"the first limit is the tenant's quota, which is enforced and counts all its users together")
 	case l.IsShadow(): // it has a count of its own
 	case l.IsPerUser() && slices.ContainsFunc(c.limits[:c.index], sameCount):
-		c.fault("per", "remove one of them", "two limits count the requests of each user in %s", l.Per.article())
+		c.fault("per", "remove one of them"+endOfTrial,
+			"two limits count the requests of each user in %s", l.Per.article())
 	case c.index == 0 && !l.IsQuota():
 		c.fault("", "put a limit such as {requests: 1000, per: 1h} before it",
 			"the first limit is the tenant's quota, which counts requests on all routes")
 	case l.IsQuota() && slices.ContainsFunc(c.limits[:c.index], sameCount):
-		c.fault("per", "remove one of them, or give it routes",
+		c.fault("per", "remove one of them, or give it routes"+endOfTrial,
 			"two limits count the requests of all routes in %s", l.Per.article())
 	}
 }
