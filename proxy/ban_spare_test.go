@@ -81,7 +81,7 @@ waf: {detector: {logins: {/api/door: [200], /api/chat/sessions: []}}}
 	}
 	closed := []string{
 		"GET /open", "GET /mixed/x", "GET /named", "GET /checked", "GET /nowhere", "PUT /admin", "GET /api/login",
-		"OPTIONS /api/login", "POST /api/oauth/token", "POST /api/Door/", "POST /api/api/door",
+		"OPTIONS /api/login", "POST /api/oauth/token", "POST /api/Door/", "POST /api/api/door", "GET /api/user_login.php/a",
 	}
 	for _, list := range []bans.List{bans.Detected, bans.Banned} {
 		put(t, g.deps.Bans, list, bans.Challenge, office) // nothing else has its status
@@ -125,7 +125,7 @@ routes:
 	}
 }
 
-func TestASparedGuesserIsBannedWithinItsTenantAndThenInAll(t *testing.T) {
+func TestASparedGuesserIsBannedWithinItsTenant(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusUnauthorized)
 	}), apiRoutes+"waf: {mode: \"off\", detector: {mode: enforce}}\n", "trusted_proxies: [127.0.0.1]")
@@ -140,10 +140,6 @@ func TestASparedGuesserIsBannedWithinItsTenantAndThenInAll(t *testing.T) {
 		if guesses != 100 || g.deps.Bans.Find(bans.Detected, bans.Member(tenant, "eve")) == nil {
 			t.Errorf("%s: %d guesses, want 100 and a ban", tenant, guesses)
 		}
-	}
-	third := "Authorization: " + g.token(issuer.Claims{Tenant: "initech", Subject: "eve"})
-	if a := g.get("/api/pin", fromOffice, third); a.StatusCode != http.StatusForbidden {
-		t.Errorf("a guess in a third tenant: %d", a.StatusCode)
 	}
 }
 

@@ -304,7 +304,7 @@ groups:
           max by (about) (sluice_alert_signal{kind="credential_banned"}) > 0
         labels: {severity: page, rule: credential_banned}
         annotations:
-          summary: "the detector banned the credential {{ $labels.about }}: its customer is rejected everywhere"
+          summary: "the detector banned the credential {{ $labels.about }}: it is rejected on all routes"
           command: 'sluice ban lift --last 15m'
           runbook_url: 'docs/alerts.md#credential_banned'
       - alert: SluiceBypassStaysOn

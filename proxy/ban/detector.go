@@ -39,6 +39,7 @@ func (c *Check) Observation(trust *inbound.Trust, authorizer Authorizer) detecto
 	}
 	o.Signals, o.Guess = c.signals(authorizer)
 	o.Attempt = c.attempt(o.Signals)
+	o.ByMachine = o.Attempt != 0 && c.mentionsGrant("client_credentials")
 	o.Tenant, _ = who.Proven() // visitors of a domain must not get its tenant banned
 	allowlisted := c.allowlisted
 	if o.Signals&detector.Malformed != 0 && !allowlisted { // rejected before the allowlists were checked
@@ -51,7 +52,7 @@ func (c *Check) Observation(trust *inbound.Trust, authorizer Authorizer) detecto
 		}
 		if who.Identity.Authenticated() {
 			o.Subject, o.Key = who.Identity.GlobalSubject(), who.KeyID()
-			o.MemberOf = who.Identity.MemberOf()
+			o.MemberOf, o.Maker = who.Identity.MemberOf(), who.PersonOfKey()
 		}
 	}
 	if o.Signals&detector.AuthFailure != 0 {
@@ -68,7 +69,7 @@ func (c *Check) attempt(signals detector.Signal) detector.Attempt {
 	accepted := rec.Status/100 == 2 || rec.Status == http.StatusFound || rec.Status == http.StatusSeeOther
 	switch {
 	case rec.Method != http.MethodPost || rec.Origin != response.FromUpstream:
-	case signals == 0 && accepted && !c.hadGrantWithoutPassword():
+	case signals == 0 && accepted && !c.mentionsGrant("refresh_token"): // that works without any password
 		return detector.AttemptAccepted
 	case signals&detector.AuthFailure != 0 && c.isLogin(c.head.Path):
 		return detector.AttemptFailed
@@ -76,14 +77,10 @@ func (c *Check) attempt(signals detector.Signal) detector.Attempt {
 	return 0
 }
 
-// hadGrantWithoutPassword reports whether a token endpoint was asked for something that may go on working while no
-// person can log in there.
-func (c *Check) hadGrantWithoutPassword() bool {
-	if c.tokenRequest == nil {
-		return false
-	}
-	sent := c.tokenRequest.copied
-	return bytes.Contains(sent, []byte("refresh_token")) || bytes.Contains(sent, []byte("client_credentials"))
+// mentionsGrant reports whether a request to a token endpoint has the name of a grant anywhere in its body. A guesser
+// gains nothing by adding one.
+func (c *Check) mentionsGrant(name string) bool {
+	return c.tokenRequest != nil && bytes.Contains(c.tokenRequest.copied, []byte(name))
 }
 
 // AddVerdict adds the firewall's verdict, which may come after the observation. An attack counts even if it is only

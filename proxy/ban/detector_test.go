@@ -49,7 +49,6 @@ func TestOnlyARealLoginShowsThatALoginWorks(t *testing.T) {
 		{"POST", "/login", "", 200, detector.AuthFailure, detector.AttemptFailed},
 		{"POST", "/items", "", 401, detector.AuthFailure, 0},
 		{"POST", "/token", "grant_type=refresh_token", 200, 0, 0},
-		{"POST", "/token", `{"grant_type": "client_credentials"}`, 200, 0, 0},
 		{"POST", "/login/", "", 307, 0, 0},
 		{"GET", "/login", "", 200, 0, 0},
 	} {

@@ -266,3 +266,11 @@ func (x *Identification) Makers() auth.Makers {
 	}
 	return x.rules.Keys.MakersOf(x.Key)
 }
+
+// PersonOfKey is [auth.Keyring.PersonOf] for the caller's API key. It is "" for any other credential.
+func (x *Identification) PersonOfKey() string {
+	if x.Key == nil {
+		return ""
+	}
+	return x.rules.Keys.PersonOf(x.Key)
+}

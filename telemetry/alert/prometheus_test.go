@@ -114,7 +114,7 @@ var prometheusRules = []prometheusRule{
 	{"attacks", "SluiceAttacks", signalOf("sum", "attacks"), "attackers are found or rejected {{ $value }} times a minute", "", true},
 	{"bans", "SluiceManyBans", signalOf("max", "bans"), "the detector banned {{ $value }} addresses within ten minutes", "", true},
 	{"credential_banned", "SluiceCredentialBanned", signalOf("max by (about)", "credential_banned"),
-		"the detector banned the credential {{ $labels.about }}: its customer is rejected everywhere", "", false},
+		"the detector banned the credential {{ $labels.about }}: it is rejected on all routes", "", false},
 	{"bypass", "SluiceBypassStaysOn", signalOf("max by (about)", "bypass"),
 		"rate limits have been bypassed for {{ $value | humanizeDuration }} ({{ $labels.about }})", "", false},
 	{"memory", "SluiceMemoryFilling", signalOf("max by (instance)", "memory"), "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory", "", true},

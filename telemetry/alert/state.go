@@ -265,7 +265,7 @@ func (a *Alert) finding() string {
 	case Bans:
 		return fmt.Sprintf("the detector banned %.0f addresses within ten minutes", a.Value)
 	case CredentialBanned:
-		return "the detector banned the credential " + a.Labels["target"] + ": its customer is rejected everywhere"
+		return "the detector banned the credential " + a.Labels["target"] + ": it is rejected on all routes"
 	case Bypass:
 		which := strings.TrimPrefix(a.Labels["bypass"], "of ")
 		return "rate limits have been bypassed for " + duration(a.Value) + " (bypass " + which + ")"

@@ -104,3 +104,15 @@ func (r *Keyring) MakersOf(k *Key) Makers {
 	}
 	return k.Makers(r.key(k.Maker.Key))
 }
+
+// PersonOf returns the subject of the customer who holds a key from self-service, or the key that has made it. It is ""
+// for a key of an operator.
+func (r *Keyring) PersonOf(k *Key) string {
+	if k.Maker.Key == "" {
+		return k.Maker.Subject
+	}
+	if maker := r.key(k.Maker.Key); maker != nil && maker.Maker.Subject != "" {
+		return maker.Maker.Subject
+	}
+	return k.Maker.Subject
+}

@@ -91,17 +91,21 @@ func (s *Set) member(tenant, subject string, nowNS int64) *Entry {
 
 func (s *Set) hasMembers() bool { return s != nil && s.members.bySubject.Len() > 0 }
 
-// Meant returns the targets that an operator means by t on a list. These are t itself, and for a subject those under
-// which the detector has banned it within tenants.
+// Meant returns the targets that an operator means by t on a list. These are t itself, and those under which the
+// detector bans the same caller: a subject within tenants, and an API key by its subject.
 func (r *Registry) Meant(l List, t Target) []Target {
 	meant := []Target{t}
 	s := r.current.Load()[l]
-	ofDetector := l == Detected || l == RecentlyBanned
-	if s == nil || t.Kind != Subject || !ofDetector {
-		return meant
-	}
-	for _, e := range slices.SortedFunc(maps.Values(s.members.of(t.Value)), compareEntries) {
-		meant = append(meant, e.Target)
+	switch {
+	case s == nil, l != Detected && l != RecentlyBanned:
+	case t.Kind == Key:
+		if e := s.find(Target{Subject, "key:" + t.Value}); e != nil {
+			meant = append(meant, e.Target)
+		}
+	case t.Kind == Subject:
+		for _, e := range slices.SortedFunc(maps.Values(s.members.of(t.Value)), compareEntries) {
+			meant = append(meant, e.Target)
+		}
 	}
 	return meant
 }

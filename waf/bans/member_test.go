@@ -66,3 +66,13 @@ func TestEverySubjectCanBeBannedAsAMember(t *testing.T) {
 		}
 	}
 }
+
+func TestAKeyMeansItsSubjectOnlyAmongAutomaticBans(t *testing.T) {
+	b, _ := newRegistry(t)
+	for list, want := range map[List]string{Detected: "[key=k subject=key:k]", Banned: "[key=k]"} {
+		add(t, b, list, "subject=key:k", time.Hour)
+		if got := fmt.Sprint(b.Meant(list, Target{Key, "k"})); got != want {
+			t.Errorf("by the %s: %s, want %s", list.Source(), got, want)
+		}
+	}
+}

@@ -13,8 +13,6 @@ const (
 	// credentialFactor is how many times as many faults as an address a verified credential may have. It belongs to
 	// a customer, whose program may be broken.
 	credentialFactor = 5
-	// tenantsFactor is how many times as many guesses a subject may have in all its tenants as in one.
-	tenantsFactor = 2
 	// judgeDelay is how long a caller with good responses may fail before it is judged. Before that, it is unknown
 	// what other callers get.
 	judgeDelay = 5 * time.Second
@@ -163,14 +161,15 @@ type faultSource struct {
 	credential, address uint64 // hashes; 0: none, or not counted
 	loginSuccessNS      int64  // of a failed log-in: when that log-in had last let somebody in; 0: unknown
 	spared              bool   // see Observation.Spared
-	acrossTenants       bool   // see Detector.countAcrossTenants
+	tenant              uint64 // a hash, only for Detector.countAcrossTenants
 }
 
 // sourceOf returns the source of a request whose sender has the given hashes.
 func (d *Detector) sourceOf(o *Observation, by *[len(surgeKinds)]uint64) faultSource {
 	s := faultSource{outcomes: &d.blame.all, address: by[0], credential: cmp.Or(by[2], by[1]), spared: o.Spared}
-	if o.MemberOf != "" { // one account in several tenants is neither most callers of a route, nor an office
-		s.credential = d.windows.hash(bans.Subject, o.Subject)
+	// One account with several tenants or keys is neither most callers of a route, nor an office.
+	if o.MemberOf != "" || o.Maker != "" {
+		s.credential = d.windows.hash(bans.Subject, cmp.Or(o.Maker, o.Subject))
 	}
 	if o.Route != "" {
 		s.outcomes = cmp.Or(d.blame.routes.get(o.Route, maxRoutes), s.outcomes)
@@ -179,7 +178,8 @@ func (d *Detector) sourceOf(o *Observation, by *[len(surgeKinds)]uint64) faultSo
 }
 
 // recordOutcome stores how a request ended, to judge other callers by. A failure counts only when its caller has
-// had a good response before. Otherwise an attack from many addresses would look like a broken service.
+// a credential, or has had a good response before. Otherwise an attack from many addresses would look like a broken
+// service.
 func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
 	fault := o.Signals != 0 || o.Failed
 	second := a.second(o.Time.UnixNano())

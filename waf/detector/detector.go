@@ -37,6 +37,7 @@ type Observation struct {
 	Subject   string     // verified; "": none, or on the allowlist
 	MemberOf  string     // the tenant within which Subject is counted and banned; "": it is in all tenants
 	Key       string     // like Subject
+	Maker     string     // the subject of the customer who has made Key in self-service; "": nobody
 	Tenant    string
 	Route     string
 	RequestID string
@@ -47,6 +48,7 @@ type Observation struct {
 	Guess      Guess // brute_force counts the failures with the same one once; 0: it counts each
 	Signals    Signal
 	Attempt    Attempt
+	ByMachine  bool // the attempt has the secret of an OAuth client, and no password
 	Spared     bool // the detector has banned the address, and the request has passed by its credential
 	Good       bool // the status was below 400
 	Failed     bool // the service or the gateway failed (5xx)
@@ -160,14 +162,6 @@ func (d *Detector) Observe(o *Observation) {
 	}
 }
 
-// countAcrossTenants counts a guess from a banned address for its subject in all tenants. Otherwise one account could
-// go on for as long as it founds new ones. The faults in one tenant end with its own ban, well below this threshold.
-func (d *Detector) countAcrossTenants(s *Settings, o Observation, source faultSource) {
-	o.MemberOf = ""
-	source.acrossTenants = true
-	d.count(s, BruteForce, bans.Subject, &o, &source)
-}
-
 // countsAs reports whether a rule that counts these kinds of clients counts the request for one of them. If it counts
 // the sender's subject or key, it leaves out the address, which others may share.
 func (o *Observation) countsAs(kind bans.Kind, kinds []bans.Kind) bool {
@@ -234,6 +228,7 @@ func (d *Detector) count(s *Settings, r Rule, kind bans.Kind, o *Observation, so
 		n = w.add(now, l.per, thing)
 		w.lastFault = *source
 		w.unshared++
+		w.tenants.add(source.tenant)
 		w.streak.add(now, n >= l.threshold(source)/2)
 		if n >= suspectFrom && c.target.Value == "" {
 			c.target = o.target(kind)
@@ -319,7 +314,7 @@ func (d *Detector) recount(s *Settings, r Rule, kind bans.Kind, o *Observation, 
 // threshold returns how many faults are too many for a caller whose last fault had the given source.
 func (l *limits) threshold(source *faultSource) float64 {
 	switch {
-	case source.acrossTenants:
+	case source.tenant != 0:
 		return l.count * credentialFactor * tenantsFactor
 	case source.credential != 0:
 		return l.count * credentialFactor
@@ -330,7 +325,7 @@ func (l *limits) threshold(source *faultSource) float64 {
 // verdict judges a caller with n faults. It returns causeUnknown while they are not too many, or when it is too
 // early. After any other verdict the count starts again.
 func (d *Detector) verdict(l *limits, r Rule, kind bans.Kind, w *window, n float64, nowNS int64) cause {
-	if n < l.threshold(&w.lastFault) {
+	if n < l.threshold(&w.lastFault) || (w.lastFault.tenant != 0 && !w.tenants.isFull()) {
 		return causeUnknown
 	}
 	v := d.blame.attribute(r, kind, w, nowNS)

@@ -55,8 +55,15 @@ func (s *Settings) IsLogin(method, path string) bool {
 	if method == http.MethodPost {
 		return suggestsLogin(path, true)
 	}
-	return slices.Contains(loginWords, path[strings.LastIndexByte(path, '/')+1:])
+	for part := range strings.FieldsFuncSeq(path, isNoLetter) {
+		if slices.ContainsFunc(loginWords, func(word string) bool { return strings.HasSuffix(part, word) }) {
+			return true
+		}
+	}
+	return false
 }
+
+func isNoLetter(c rune) bool { return c < 'a' || c > 'z' }
 
 // suggestsLogin judges a path in lower case and without separators.
 func suggestsLogin(path string, anonymous bool) bool {
@@ -76,7 +83,7 @@ func suggestsLogin(path string, anonymous bool) bool {
 
 // hasWord reports whether a path has the word, other than as a part of one such as designing or blogindex.
 func hasWord(path, word string) bool {
-	for part := range strings.FieldsFuncSeq(path, func(c rune) bool { return c < 'a' || c > 'z' }) {
+	for part := range strings.FieldsFuncSeq(path, isNoLetter) {
 		if strings.HasPrefix(part, word) || strings.HasSuffix(part, word) {
 			return true
 		}

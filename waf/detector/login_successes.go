@@ -21,6 +21,7 @@ type loginSuccesses struct {
 	slots [1024]struct {
 		login     atomic.Uint64 // see hashLogin
 		successNS atomic.Int64  // 0: none
+		machineNS atomic.Int64  // of a machine, which may get in while no person does
 	}
 }
 
@@ -30,12 +31,17 @@ func (l *loginSuccesses) record(o *Observation, seed maphash.Seed) (successNS in
 	slot := &l.slots[login%uint64(len(l.slots))]
 	watched := slot.login.Load() == login
 	switch {
+	case watched && o.Attempt == AttemptFailed && o.ByMachine:
+		return max(slot.successNS.Load(), slot.machineNS.Load())
 	case watched && o.Attempt == AttemptFailed:
 		return slot.successNS.Load()
+	case watched && o.ByMachine:
+		slot.machineNS.Store(o.Time.UnixNano())
 	case watched:
 		slot.successNS.Store(o.Time.UnixNano())
 	case o.Attempt == AttemptFailed:
 		slot.successNS.Store(0)
+		slot.machineNS.Store(0)
 		slot.login.Store(login)
 	}
 	return 0

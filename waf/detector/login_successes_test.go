@@ -2,6 +2,7 @@ package detector
 
 import (
 	"fmt"
+	"hash/maphash"
 	"testing"
 	"time"
 
@@ -43,5 +44,17 @@ func TestFailedLoginsAreAnOutageUnlessThatLoginWorks(t *testing.T) {
 		if got := len(r.registry.Entries(bans.Detected)); got != c.want {
 			t.Errorf("%s: %d addresses are banned, want %d", c.name, got, c.want)
 		}
+	}
+}
+
+func TestASuccessOfAMachineShowsNothingAboutPasswords(t *testing.T) {
+	logins, seed := new(loginSuccesses), maphash.MakeSeed()
+	works := func(a Attempt, byMachine bool) bool {
+		return logins.record(&Observation{Time: time.Now(), Path: "/token", Attempt: a, ByMachine: byMachine}, seed) != 0
+	}
+	works(AttemptFailed, false)
+	works(AttemptAccepted, true)
+	if forMachines, forPeople := works(AttemptFailed, true), works(AttemptFailed, false); !forMachines || forPeople {
+		t.Errorf("the log-in works for machines: %v, for people: %v", forMachines, forPeople)
 	}
 }

@@ -89,8 +89,44 @@ func TestAnOutageBansNoSparedCaller(t *testing.T) {
 	r.othersSucceed()
 	r.forAWhile(time.Minute, func(int) {
 		for user := range 6 {
-			r.see(AuthFailure, "203.0.113.7", member("acme", fmt.Sprint(user)), func(o *Observation) { o.Spared = true })
+			r.see(AuthFailure, "203.0.113.7", member("acme", fmt.Sprint(user)), spared)
 		}
 	})
 	r.nobodyIsBanned("an outage", "the fault is not theirs")
+}
+
+func spared(o *Observation) { o.Spared = true }
+
+func TestASubjectIsBannedInAllTenantsOnlyIfItGuessesInMany(t *testing.T) {
+	for _, c := range []struct {
+		tenants          int
+		routeWorks, want bool
+	}{{1, true, false}, {2, true, false}, {3, true, true}, {30, true, true}, {30, false, false}} {
+		r := newRig(t, "mode: enforce")
+		r.othersSucceed()
+		for i := range 200 {
+			r.now = r.now.Add(time.Second)
+			if c.routeWorks {
+				r.othersSucceed()
+			}
+			r.see(AuthFailure, "203.0.113.7", member(fmt.Sprint("org_", i%c.tenants), "eve"), spared)
+		}
+		if got := r.banned("subject=eve") != nil; got != c.want {
+			t.Errorf("%+v: banned is %v", c, got)
+		}
+	}
+}
+
+func TestTheKeysOfOneAccountAreNoOutage(t *testing.T) {
+	r := newRig(t, "mode: enforce")
+	r.othersSucceed()
+	r.forAWhile(time.Minute, func(i int) {
+		r.see(AuthFailure, "203.0.113.7", spared, func(o *Observation) {
+			o.Key, o.Maker = fmt.Sprint(i%6), "eve"
+			o.Subject = "key:" + o.Key
+		})
+	})
+	if r.banned("subject=key:0") == nil || r.banned("subject=eve") != nil {
+		t.Errorf("want bans of the keys alone: %+v", r.found)
+	}
 }

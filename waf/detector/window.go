@@ -15,6 +15,7 @@ type window struct {
 	firstNS   int64       // when the first counted fault was seen; 0: none
 	lastFault faultSource // of the last fault on this node; zero: none
 	streak    streak
+	tenants   failingTenants
 	unshared  uint32 // faults that were not sent to the other nodes yet
 }
 
@@ -72,6 +73,7 @@ func (w *window) clear() {
 	w.prev = 0
 	w.cur = 0
 	w.firstNS = 0
+	w.tenants = failingTenants{}
 }
 
 // add returns the weight of a thing: 0 when it was seen before. Otherwise the weight makes up for new things whose
