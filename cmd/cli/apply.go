@@ -301,7 +301,15 @@ func (c change) write(ctx context.Context, t *Target, dry bool, want *policyFile
 	case c.after == nil:
 		return t.Call(ctx, http.MethodDelete, c.path, nil, nil, header...)
 	}
-	return t.Call(ctx, http.MethodPut, withSwitch(c.path, "dry_run", dry), c.body(dry, want), nil, header...)
+	body := c.body(dry, want)
+	if tier, isTier := strings.CutPrefix(c.name, "tiers."); isTier {
+		var err error
+		body, err = c.tierBody(ctx, t, tier)
+		if err != nil {
+			return err
+		}
+	}
+	return t.Call(ctx, http.MethodPut, withSwitch(c.path, "dry_run", dry), body, nil, header...)
 }
 
 // maxPolicyFile bounds a file of policies, in bytes.

@@ -67,9 +67,9 @@ func (p *Plan) Quota() (b Bucket, ok bool) {
 	case p.tier == nil:
 		return Bucket{}, false
 	case p.own == nil || p.own.settings.IsPlain(): // so that a list of all tenants compiles nothing
-		return p.newBucket(p.tier.limits[0], p.tenant), true
+		return p.newBucket(p.tier.limits.whole[0], p.tenant), true
 	}
-	return p.newBucket(p.tierLimits()[0], p.tenant), true
+	return p.newBucket(p.ofTier().whole[0], p.tenant), true
 }
 
 // Buckets returns the buckets that count the tenant as a whole: first those of its tier's limits, beginning with the
@@ -85,7 +85,7 @@ func (p *Plan) Buckets(routes iter.Seq[*Route]) (list []Bucket) {
 			list = append(list, b)
 		}
 	}
-	for _, l := range p.tierLimits() {
+	for _, l := range p.ofTier().whole {
 		add(l)
 	}
 	for rt := range routes {

@@ -72,9 +72,7 @@ type Limits struct {
 // tier has the compiled limits of a tier, which its tenants share unless they have settings of their own.
 type tier struct {
 	*plan.Tier
-	limits  []*rateLimit
-	perUser []*rateLimit
-	shadows []*rateLimit
+	limits tierLimits
 }
 
 // Compile compiles the limits of a document, without those of its routes. While nodes have different limits, the higher
@@ -118,23 +116,15 @@ func (l *Limits) compileShared(limit plan.Limit) (*rateLimit, error) {
 func (l *Limits) compileTier(t *plan.Tier) (*tier, error) {
 	out := &tier{Tier: t}
 	in := plan.Input{Catalog: l.catalog, Tier: t}
-	for i, limit := range in.TierLimits() {
+	for i, limit := range append(in.TierLimits(), in.SideLimits()...) {
 		if i == 0 && plan.Size(limit.Present) == 0 {
 			return out, errors.New("requests: its quota has none")
 		}
-		compiled, err := l.compileShared(limit)
-		if err != nil {
-			return out, err
-		}
-		out.limits = append(out.limits, compiled)
-	}
-	for _, limit := range in.SideLimits() { // all must compile, because a tenant's own size can turn one on
 		if _, err := l.compileShared(limit); err != nil {
 			return out, err
 		}
 	}
-	out.perUser = l.node.compileChecked(in.UserLimits())
-	out.shadows = l.node.compileChecked(in.ShadowLimits())
+	out.limits = l.node.compileTierLimits(in)
 	return out, nil
 }
 

@@ -33,10 +33,15 @@ type Tenant struct {
 type tenantLimits struct {
 	catalog  *plan.Catalog
 	tier     *tier
-	ofTier   []*rateLimit
-	perUser  []*rateLimit
-	shadows  []*rateLimit
+	ofTier   tierLimits
 	onRoutes sync.Map // *routeLimit → *rateLimit
+}
+
+// tierLimits are the compiled limits of a tier, by their kind.
+type tierLimits struct {
+	whole   []*rateLimit // enforced on the tenant as a whole, beginning with the quota
+	perUser []*rateLimit // enforced on each of its users
+	shadows []*rateLimit
 }
 
 // KeyLimit has the limit of an API key.
@@ -81,49 +86,38 @@ func (p *Plan) input() plan.Input {
 	return in
 }
 
-// tierLimits returns the limits of the tenant's tier, beginning with the quota.
-func (p *Plan) tierLimits() []*rateLimit {
+// ofTier returns the limits of the tenant's tier, with its own sizes.
+func (p *Plan) ofTier() *tierLimits {
 	if p.own == nil {
-		return p.tier.limits
+		return &p.tier.limits
 	}
-	return p.ownLimits().ofTier
-}
-
-// userLimits returns the limits that are enforced on each user of the tenant.
-func (p *Plan) userLimits() []*rateLimit {
-	if p.own == nil {
-		return p.tier.perUser
-	}
-	return p.ownLimits().perUser
-}
-
-// shadowLimits returns the shadow limits of the tenant's tier.
-func (p *Plan) shadowLimits() []*rateLimit {
-	if p.own == nil {
-		return p.tier.shadows
-	}
-	return p.ownLimits().shadows
+	return &p.ownLimits().ofTier
 }
 
 func (p *Plan) ownLimits() *tenantLimits {
 	c := p.own.cached.Load()
-	if c != nil && c.catalog == p.limits.catalog && c.tier == p.tier && c.holdAt(p.at) {
+	if c != nil && c.catalog == p.limits.catalog && c.tier == p.tier && c.ofTier.holdAt(p.at) {
 		return c
 	}
 	c = &tenantLimits{catalog: p.limits.catalog, tier: p.tier}
-	in := p.input()
-	c.ofTier = p.limits.node.compileChecked(in.TierLimits())
-	c.perUser = p.limits.node.compileChecked(in.UserLimits())
-	c.shadows = p.limits.node.compileChecked(in.ShadowLimits())
+	c.ofTier = p.limits.node.compileTierLimits(p.input())
 	p.own.cached.Store(c)
 	return c
 }
 
 // holdAt reports whether the limits of the tier are still right at a time.
-func (c *tenantLimits) holdAt(t time.Time) bool {
+func (c *tierLimits) holdAt(t time.Time) bool {
 	hasEnded := func(l *rateLimit) bool { return !l.HoldsAt(t) }
-	return !slices.ContainsFunc(c.ofTier, hasEnded) && !slices.ContainsFunc(c.perUser, hasEnded) &&
+	return !slices.ContainsFunc(c.whole, hasEnded) && !slices.ContainsFunc(c.perUser, hasEnded) &&
 		!slices.ContainsFunc(c.shadows, hasEnded)
+}
+
+func (n *Node) compileTierLimits(in plan.Input) tierLimits {
+	return tierLimits{
+		whole:   n.compileChecked(in.TierLimits()),
+		perUser: n.compileChecked(in.UserLimits()),
+		shadows: n.compileChecked(in.ShadowLimits()),
+	}
 }
 
 // compileChecked compiles limits whose settings the limiter is known to accept.

@@ -178,9 +178,9 @@ func TestACorrectionEndsWithoutAChangeOfPolicies(t *testing.T) {
 	ends := booking("a", "tenant", 4, "", time.Hour)
 	c.use(store.KindAccount, store.Account{Corrections: []store.Correction{{Booking: ends, Per: conf.Period(time.Hour)}}})
 	plan := c.limits.PlanOf("acme", "standard", time.Now())
-	during := plan.tierLimits()[0]
+	during := plan.ofTier().whole[0]
 	plan.at = ends.Until
-	after := plan.tierLimits()[0]
+	after := plan.ofTier().whole[0]
 	if during.rule.Limit() != 6 || after.rule.Limit() != 10 || after.Revision <= during.Revision {
 		t.Errorf("limit %d of revision %d, then %d of revision %d; want 6, then 10 as the newer one",
 			during.rule.Limit(), during.Revision, after.rule.Limit(), after.Revision)

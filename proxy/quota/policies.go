@@ -2,7 +2,6 @@ package quota
 
 import (
 	"iter"
-	"slices"
 	"time"
 
 	"sluice/conf"
@@ -102,8 +101,8 @@ func (c *PolicyCompiler) UseTiers(
 		if err != nil && before != nil && before.tiers[name] != nil {
 			tiers[name] = before.tiers[name]
 		}
-		if err == nil && before != nil && before.tiers[name] != nil {
-			c.warnOfLostSideLimits(before.tiers[name].Tier, tiers[name].Tier)
+		if err == nil && t.SideLimits == nil && before != nil && before.tiers[name] != nil {
+			c.warnOfLostSideLimits(before.tiers[name].Tier)
 		}
 		if inFile != nil && !inFile.HasLimitsOf(tiers[name].Tier) {
 			l.OverriddenTiers = append(l.OverriddenTiers, name)
@@ -114,11 +113,9 @@ func (c *PolicyCompiler) UseTiers(
 
 // warnOfLostSideLimits logs the side limits that a stored tier no longer has. A node of 0.7.0 drops them when it changes
 // the tier, and cannot warn of that itself.
-func (c *PolicyCompiler) warnOfLostSideLimits(was, is *plan.Tier) {
+func (c *PolicyCompiler) warnOfLostSideLimits(was *plan.Tier) {
 	for _, l := range (plan.Input{Tier: was}).SideLimits() {
-		if !slices.Contains(is.Names(), l.Name) {
-			c.Limits.node.Log.Warn("a tier has lost a shadow limit or a limit for each user", "tier", is.Name, "limit", l.Name)
-		}
+		c.Limits.node.Log.Warn("a tier has lost a shadow limit or a limit for each user", "tier", was.Name, "limit", l.Name)
 	}
 }
 

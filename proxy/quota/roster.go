@@ -26,6 +26,9 @@ type roster struct {
 	size     atomic.Int64
 	sweptSec atomic.Int64
 	warnings telemetry.Throttle
+
+	// recent marks the users who were admitted in the present second, so that a busy one takes a lock once a second.
+	recent [4096]atomic.Uint64
 }
 
 type rosterShard struct {
@@ -41,6 +44,11 @@ type rosterEntry struct {
 
 // admit reports whether a user has a place or gets one, which then lasts for a window. nowNS is a monotonic time.
 func (r *roster) admit(tenant, user limiter.Key, nowNS int64, window time.Duration) bool {
+	slot := &r.recent[user[0]%uint64(len(r.recent))]
+	mark := user[0] + uint64(nowNS/int64(time.Second)) + 1
+	if slot.Load() == mark {
+		return true
+	}
 	r.sweep(nowNS)
 	s := &r.shards[tenant[0]%rosterShards]
 	s.mu.Lock()
@@ -56,7 +64,8 @@ func (r *roster) admit(tenant, user limiter.Key, nowNS int64, window time.Durati
 		s.ofTenant[tenant[0]]++
 		r.size.Add(1)
 	}
-	s.users[user[0]] = rosterEntry{tenant: tenant[0], untilNS: nowNS + int64(window)}
+	s.users[user[0]] = rosterEntry{tenant: tenant[0], untilNS: nowNS + int64(window+time.Second)}
+	slot.Store(mark)
 	return true
 }
 

@@ -18,7 +18,7 @@ import (
 func (t *transaction) listShadows() {
 	req := t.request
 	if req.plan.tier != nil && req.chargedTenant() != "" {
-		for _, l := range req.plan.shadowLimits() {
+		for _, l := range req.plan.ofTier().shadows {
 			if !l.IsPerUser() {
 				t.addOfTier(l)
 			} else if req.route.cost.tokens > 0 {

@@ -73,7 +73,7 @@ func (t *transaction) list() {
 	switch {
 	case req.plan.tier != nil && req.chargedTenant() != "":
 		t.addUserLimits()
-		for _, l := range req.plan.tierLimits() {
+		for _, l := range req.plan.ofTier().whole {
 			t.addOfTier(l)
 		}
 	case cost.tokens == 0: // the route is free: no quota applies, and none is shown

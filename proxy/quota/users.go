@@ -14,7 +14,7 @@ func (t *transaction) addUserLimits() {
 	if req.route.cost.tokens == 0 {
 		return
 	}
-	for _, l := range req.plan.userLimits() {
+	for _, l := range req.plan.ofTier().perUser {
 		if req.enroll(&req.limits.node.users, l) {
 			t.add(l, req.route.cost, protection, req.userKey)
 		}

@@ -111,6 +111,9 @@ func Raise(
 	if o.Kind == OfQuota {
 		warnings = append(warnings, in.replacedRaiseWarnings(&l)...)
 	}
+	if l.OfTier != nil && !l.OfTier.IsSide() {
+		warnings = append(warnings, in.UserLimitWarnings()...)
+	}
 	o.IsRaise = true
 	lowered, err := l.complete(&o, check)
 	t = with(t, o)

@@ -50,6 +50,8 @@ type Limit struct {
 	OfTier *conf.TierLimit // nil: it is not one of the tier's limits
 	Routes []string        // that it counts, or for which a credit pays; nil: all
 
+	TrialOf string // of a shadow limit: the enforced one that counts the same requests; "": none does
+
 	Usual   store.Limit // without raises
 	Present store.Limit
 	Source  Source

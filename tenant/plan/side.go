@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 )
 
@@ -37,6 +38,15 @@ func (in Input) UserLimits() []Limit {
 	return slices.DeleteFunc(in.SideLimits(), func(l Limit) bool { return l.Shadow || l.isOff() })
 }
 
+// UserLimitWarnings reminds an operator who gives the tenant more that its users keep their limits.
+func (in Input) UserLimitWarnings() (warnings []string) {
+	for _, l := range in.UserLimits() {
+		warnings = append(warnings, fmt.Sprintf("Each user and API key of the tenant still has the limit %s, of %s. "+
+			"sluice tenant raise or set changes it with --limit %[1]s.", l.Name, SizeText(l.Present)))
+	}
+	return warnings
+}
+
 // ShadowLimits returns the shadow limits of the tenant's tier.
 func (in Input) ShadowLimits() []Limit {
 	return slices.DeleteFunc(in.SideLimits(), func(l Limit) bool { return !l.Shadow || l.isOff() })
@@ -53,7 +63,10 @@ func (in Input) SideLimits() []Limit {
 		if l.Shadow {
 			in.overrideAsEnforced(l)
 		}
-		in.overrideByName(l, l.Name)
+		if l.TrialOf == "" {
+			in.overrideByName(l, l.Name)
+		}
+		l.overage = 0
 		in.addTerms(l, nil)
 	}
 	return limits
@@ -67,11 +80,13 @@ func (in Input) overrideAsEnforced(l *Limit) {
 		return !other.Shadow && sameRequests && other.OfTier.Per == l.OfTier.Per
 	}
 	if at := slices.IndexFunc(in.Tier.limits, countsSame); at >= 0 {
+		l.TrialOf = in.Tier.limits[at].Name
 		in.override(l, at)
 		l.Usual.Concurrent, l.Present.Concurrent = 0, 0
 	}
 	if at := slices.IndexFunc(in.Tier.side, countsSame); at >= 0 {
-		in.overrideByName(l, in.Tier.side[at].Name)
+		l.TrialOf = in.Tier.side[at].Name
+		in.overrideByName(l, l.TrialOf)
 	}
 }
 
@@ -83,7 +98,6 @@ func (in Input) overrideByName(l *Limit, name string) {
 			l.apply(o)
 		}
 	}
-	l.overage = 0
 }
 
 // ShadowOnRoute returns the shadow limit of a route. A tenant with its own limit there has none, because it would keep

@@ -33,7 +33,7 @@ func TestSideLimitsFollowATenantsSettingsAndChangeNoOtherLimit(t *testing.T) {
 		"user 200, trial 300, lower 100, route:export 7":  {},
 		"user 50, trial 300, lower 50, route:export 7":    own("user", 50),
 		"trial 300, route:export 7":                       own("user", Unlimited),
-		"user 200, trial 40, lower 100, route:export 7":   own("trial", 40),
+		"user 200, trial 40, lower 100, route:export 7":   own("tenant", 40),
 		"user 200, trial 5000, lower 100, route:export 7": {Limit: &store.Limit{Requests: 5000, Concurrent: 3}},
 		"user 900, trial 300, lower 900, route:export 7":  {LimitRaises: map[string]store.Raise{"user": raisedTo(900, 0)}},
 		"user 200, trial 300, lower 100":                  {Routes: store.RouteLimits{"export": {Requests: 50}}},

@@ -21,8 +21,9 @@ type Tier struct {
 	Limit
 	Limits []TierLimit `json:"limits,omitempty"`
 	// SideLimits are the shadow limits and those for each user. They are stored and sent apart, because nodes and
-	// commands of 0.7.0 ignore mode and by, and would make them quotas of the tenant.
-	SideLimits []TierLimit `json:"side_limits,omitempty"`
+	// commands of 0.7.0 ignore mode and by, and would make them quotas of the tenant. An empty list, unlike nil,
+	// says that the writer knows of them.
+	SideLimits []TierLimit `json:"side_limits,omitzero"`
 	Notes      string      `json:"notes,omitempty"`
 	Update
 }

@@ -190,7 +190,7 @@ func adviceForLimit(line *loggedRequest, decided *trace.Limit, today limitToday,
 		if line.Key != "" {
 			limit = "This API key's limit “" + name + "”"
 		}
-		more = "Other users and API keys of your account are not affected. " + more
+		more = "This limit does not affect other users and API keys. " + more
 	case name == "tenant":
 		limit = "Your tier's quota"
 	case line.Maker != "":

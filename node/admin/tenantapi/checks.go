@@ -156,3 +156,19 @@ func pointerToLimit(t *store.Tier, index int) string {
 	}
 	return fmt.Sprintf("#/side_limits/%d", index-max(1, len(t.Limits)))
 }
+
+// checkKindsAreMeant rejects a body that turns a side limit into a quota of the tenant without saying so. A command of
+// 0.7.0 does not see side limits, and sends that when it is told to change one.
+func checkKindsAreMeant(was, next *store.Tier) error {
+	if next.SideLimits != nil {
+		return nil
+	}
+	for i, l := range next.Limits {
+		wasSide := slices.ContainsFunc(was.SideLimits, func(side store.TierLimit) bool { return side.Name == l.Name })
+		if wasSide && l.By == "" && l.Mode == "" {
+			return api.BadMember(pointerToLimit(next, i), "The limit "+l.Name+" is a shadow limit or counts each user, "+
+				"and this would enforce it on the whole tenant. Upgrade the command, or give its mode and by.")
+		}
+	}
+	return nil
+}

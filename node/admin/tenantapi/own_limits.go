@@ -67,6 +67,13 @@ func (g *Group) prepareLimits(c *api.Call, id string, t *store.Tenant, patch map
 			set(plan.Override{Kind: plan.OfRoute, Name: plan.RoutePrefix + name}, change)
 		}
 	}
+	changesSize := len(quota) > 0
+	for _, l := range in.TierLimits() {
+		changesSize = changesSize || amounts[l.Name] != nil
+	}
+	if changesSize {
+		c.Warn(in.For(t).UserLimitWarnings()...)
+	}
 	ownQuota := t.Limit
 	if _, named := patch["limit"]; named {
 		ownQuota = nil
@@ -99,12 +106,19 @@ func amountsWithoutEffect(in plan.Input, patch map[string]any, ownQuota *store.L
 		case change == nil:
 		case err != nil:
 			faults.Member(api.Pointer("limits", name), noSuchLimit(in.Tier, name))
+		case l.TrialOf != "":
+			faults.Member(api.Pointer("limits", name), onlyATrial(&l))
 		case l.Source == plan.FromTenant && change["requests"] != nil:
 			faults.Member(api.Pointer("limits", name),
 				"The tenant's own quota replaces this limit. Change or remove that quota.")
 		}
 	}
 	return faults
+}
+
+func onlyATrial(l *plan.Limit) string {
+	return fmt.Sprintf("This is a trial for the limit %s, and a size of its own would end with it. "+
+		"Change %[1]s for the tenant, and the trial follows.", l.TrialOf)
 }
 
 func noSuchLimit(tier *plan.Tier, name string) string {

@@ -57,6 +57,8 @@ func (g *Group) raiseIn(b *RaiseBody) (plan.Override, func(*plan.Limit, store.Li
 // checkNamedRaise adds what is wrong with the size to which a limit of a tier is raised by its name.
 func checkNamedRaise(faults *api.Faults, of *plan.Limit, size store.Limit) {
 	switch {
+	case of.TrialOf != "":
+		faults.Member("#/name", onlyATrial(of))
 	case size != store.Limit{Requests: size.Requests, Budget: size.Budget}:
 		faults.Member("#/limit", "For a named limit, give only requests or a budget. The tier sets the rest.")
 	case of.HasBudget() && size.Budget == 0:

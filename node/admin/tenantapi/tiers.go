@@ -25,6 +25,7 @@ type Tier struct {
 
 var tiers = api.Stored[Tier]{Kind: store.KindTier, Read: func(_ *api.Call, o store.Object) (Tier, error) {
 	t, err := store.Parse[store.Tier](o)
+	t.Separate() // responses have no empty list
 	return Tier{Tier: t, Source: "api"}, err
 }}
 
@@ -128,7 +129,14 @@ func (g *Group) putTier(c *api.Call) error {
 	if err := c.Decode(&body); err != nil {
 		return err
 	}
-	losses := g.tierLosses(c, name, &body.Tier) // before defaults hide what the body omits
+	was, exists := g.tierBefore(c, name)
+	if err := checkKindsAreMeant(&was, &body.Tier); err != nil {
+		return err
+	}
+	var losses []string
+	if exists {
+		losses = plan.TierWarnings(&was, &body.Tier) // before defaults hide what the body omits
+	}
 	if err := g.checkTier(c, name, &body.Tier); err != nil {
 		return err
 	}
@@ -150,6 +158,9 @@ func (g *Group) putTier(c *api.Call) error {
 		return c.OK(body)
 	}
 	t := store.Tier{Limit: body.Limit, Limits: body.Limits, SideLimits: body.SideLimits, Notes: body.Notes}
+	if was.SideLimits != nil {
+		t.SideLimits = api.NotNil(t.SideLimits)
+	}
 	return tiers.Write(c, name, match, status, t)
 }
 
@@ -168,15 +179,11 @@ func (g *Group) checkTier(c *api.Call, name string, t *store.Tier) error {
 	return nil
 }
 
-// tierLosses returns warnings about the settings of the tier in force that next omits. A tier that cannot be read
-// gives none, because a PUT must be able to repair it.
-func (g *Group) tierLosses(c *api.Call, name string, next *store.Tier) []string {
-	all, err := g.tiersNow(c)
+// tierBefore returns the tier in force. One that cannot be read counts as absent, because a PUT must be able to repair it.
+func (g *Group) tierBefore(c *api.Call, name string) (_ store.Tier, exists bool) {
+	all, _ := g.tiersNow(c)
 	was, exists := all[name]
-	if err != nil || !exists {
-		return nil
-	}
-	return plan.TierWarnings(&was.Tier, next)
+	return was.Tier, exists
 }
 
 // deleteTier deletes a tier in the database, so that the one in the configuration applies again. If there is

@@ -112,7 +112,8 @@ func noSuchLimit(name string, limits []Usage) error {
 		return api.BadMember("#/limit", "The tenant has several limits, so name one; "+instead+".")
 	}
 	return api.BadMember("#/limit",
-		fmt.Sprintf("The tenant has no limit %q that all its callers share; %s.", name, instead))
+		fmt.Sprintf("The tenant has no limit %q that all its callers share; %s. "+
+			"A limit for each user can only be raised.", name, instead))
 }
 
 // creditBody is the body of a call that grants a credit.
@@ -212,6 +213,9 @@ func (g *Group) addCorrection(c *api.Call, tenant string, body bookingBody) erro
 	booking, u, err := booking(c, limits, body)
 	if err != nil {
 		return err
+	}
+	if body.Reset || body.Amount < 0 {
+		c.Warn(g.Plan(tenant, limits[0].Tier).UserLimitWarnings()...)
 	}
 	booking.ID = c.NewID()
 	booking.Until = u.CountsUntil.UTC().Truncate(time.Millisecond)

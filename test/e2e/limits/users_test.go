@@ -61,6 +61,16 @@ func (p *platform) run(binary string, g *testkit.Gateway, command string, texts 
 	return string(out)
 }
 
+// fail is run for a command that must fail.
+func (p *platform) fail(binary string, g *testkit.Gateway, command string, texts ...string) {
+	p.t.Helper()
+	out, err := exec.Command(binary, append(strings.Fields(command), "-c", g.Config)...).CombinedOutput()
+	if err == nil {
+		p.t.Fatalf("sluice %s succeeds: %s", command, out)
+	}
+	p.wantTexts(string(out), texts...)
+}
+
 func (p *platform) wantTexts(got string, texts ...string) {
 	p.t.Helper()
 	for _, text := range texts {
@@ -146,6 +156,16 @@ func TestCommandsKeepSideLimits(t *testing.T) {
 	p.run(sluice, g, "tier set standard --requests 200", "user 3/1h, for each user", "trial 1/1h, in shadow mode")
 	p.awaitPolicy(g, "acme", `"user";q=3, "tenant";q=200`)
 
+	for _, more := range []string{
+		"set big --create --requests 900", "raise big --requests 999 --for 1h --reason launch",
+		"correct acme --reset --reason test",
+	} {
+		p.run(sluice, g, "tenant "+more, "still has the limit user")
+	}
+	p.fail(sluice, g, "tenant set acme --limit trial --requests 25", "trial for the limit tenant")
+	p.fail(sluice, g, "tenant raise acme --limit trial --requests 25 --for 1h --reason test", "trial for the limit tenant")
+	p.fail(sluice, g, "tier set standard --limit trial --mode enforce", "give its size to the other one")
+
 	file := filepath.Join(t.TempDir(), "policies.yaml")
 	apply := func(text, flags string) {
 		t.Helper()
@@ -165,6 +185,12 @@ func TestCommandsKeepSideLimits(t *testing.T) {
 	p.run(sluice, g, "tier set standard --limit user --mode enforce")
 	p.awaitPolicy(g, "acme", `"user";q=3, "tenant";q=400`)
 	p.run(sluice, g, "tier set standard --limit trial --remove", "loses its limit trial")
+	apply("tiers: {standard: {limits: [{requests: 400}, {name: user, requests: 9, per: 1m}]}}", "")
+	p.awaitPolicy(g, "acme", `"tenant";q=400, "user";q=9;w=60`)
+	g.Stop()
+	if strings.Contains(g.Output(), "a tier has lost") {
+		t.Error("the log takes a deliberate change for a loss")
+	}
 }
 
 func TestAnEarlierReleaseTakesNoSideLimitForAQuota(t *testing.T) {
@@ -199,7 +225,12 @@ func TestAnEarlierReleaseTakesNoSideLimitForAQuota(t *testing.T) {
 		}
 	}
 
-	p.run(sluice, old, "tier set standard --requests 300")
+	for _, name := range []string{"user", "trial"} {
+		resize := "tier set standard --requests 12 --per 5m --limit " + name
+		p.fail(sluice, old, resize, "too old")
+		p.fail(released, g, resize, "on the whole tenant")
+	}
+	p.run(released, old, "tier set standard --requests 300")
 	g.WaitOutput(`a tier has lost a shadow limit.*trial`, testkit.Timeout)
 	p.awaitPolicy(g, "acme", `"tenant";q=300`)
 
