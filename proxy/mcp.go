@@ -67,19 +67,6 @@ func (req *request) mcpGuard() *mcp.Guard {
 	return nil
 }
 
-// forMCPClient returns a rejection as the client of an MCP server needs it, and unchanged for all others.
-func (req *request) forMCPClient(rej *reject.Rejection, about reject.Request) *reject.Rejection {
-	x, begun := req.protocol.(*mcp.Exchange)
-	if !begun {
-		guard := req.mcpGuard()
-		if guard == nil {
-			return rej
-		}
-		x = req.beginMCP(guard)
-	}
-	return x.Translate(rej, about.ExplanationURL)
-}
-
 // mayHaveWrongHost reports whether an MCP server has responded as the official ones do to a public Host: that of Python
 // with 421, and those of TypeScript and Go with 403, which may have other causes.
 func (req *request) mayHaveWrongHost() bool {

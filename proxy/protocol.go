@@ -6,6 +6,7 @@ import (
 
 	"sluice/proxy/body"
 	"sluice/proxy/outcome"
+	"sluice/proxy/reject"
 	"sluice/proxy/rewrite"
 )
 
@@ -13,6 +14,8 @@ import (
 // MCP server has seen the request. The request's goroutine calls the methods in this order, and skips those that the
 // exchange does not reach. A failure calls End early, and only its first call counts.
 type protocol interface {
+	// InOpenAPI reports whether the OpenAPI document of the service describes such requests.
+	InOpenAPI() bool
 	// SetFields completes the request to the service.
 	SetFields(*rewrite.Request)
 	// Watch looks at the head of the response. It returns the writer for a copy of the body, or nil.
@@ -31,6 +34,9 @@ type protocol interface {
 	LastEvent() []byte
 	// Operation returns the name of the request in metrics, or "" if the messages give it none.
 	Operation() string
+
+	// Translate returns a rejection in the form that the client needs. It may be called at any step.
+	Translate(rej *reject.Rejection, explanationURL string) *reject.Rejection
 }
 
 // plainHTTP is the protocol of a request whose messages pass unchanged.
@@ -47,9 +53,18 @@ func (p plainHTTP) Watch(status int, h http.Header) io.Writer {
 	return &req.stream
 }
 
+// Translate changes the protocol of a request to an MCP server that is rejected before the guard has seen it.
+func (p plainHTTP) Translate(rej *reject.Rejection, explanationURL string) *reject.Rejection {
+	if guard := p.req.mcpGuard(); guard != nil {
+		return p.req.beginMCP(guard).Translate(rej, explanationURL)
+	}
+	return rej
+}
+
 func (p plainHTTP) EndBody()              { p.req.stream.End() }
 func (p plainHTTP) End(o outcome.Outcome) { p.req.payment.End(o) }
 
+func (plainHTTP) InOpenAPI() bool                                         { return true }
 func (plainHTTP) SetFields(*rewrite.Request)                              {}
 func (plainHTTP) Response(int, http.Header, *body.Response, uint64) error { return nil }
 func (plainHTTP) IsCall() bool                                            { return false }

@@ -33,7 +33,8 @@ func (req *request) reject(rej *reject.Rejection) {
 		HTTP: req.head.HTTP, ID: req.record.RequestID, Start: req.head.Start, ExplanationURL: req.explanationURL(rej),
 	}
 	about.Next = req.caller.NextStep(rej, about.ExplanationURL)
-	rej = req.forMCPClient(rej, about) // first, because it finds the name under which a call is counted
+	// This comes first, because it finds the name under which a call is counted.
+	rej = req.protocol.Translate(rej, about.ExplanationURL)
 	if rej.Code.Status >= http.StatusBadRequest {
 		req.endBy(req.causeOf(rej.Code))
 	}

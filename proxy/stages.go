@@ -87,7 +87,7 @@ func (req *request) validate() *reject.Rejection {
 		return nil
 	}
 	document := svc.openAPI
-	if req.route.mcp != nil || req.dry {
+	if !req.protocol.InOpenAPI() || req.dry {
 		document = nil // it describes the service's other routes, and changes without the configuration
 	}
 	check := validate.Check{

@@ -150,6 +150,9 @@ func (x *Exchange) openSession() *reject.Rejection {
 // Endpoint returns the id of the endpoint that has the request's session. ok is false without a session.
 func (x *Exchange) Endpoint() (id uint64, ok bool) { return x.session.endpoint, x.session.id != "" }
 
+// InOpenAPI returns false, because a service's OpenAPI document describes only its other routes.
+func (*Exchange) InOpenAPI() bool { return false }
+
 // Listens reports whether the client waits for whatever the server may have to report. Such a stream can be quiet for
 // hours, because keep-alives are optional. The Go client gives up its session if the stream keeps ending.
 func (x *Exchange) Listens() bool {
