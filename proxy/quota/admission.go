@@ -22,7 +22,7 @@ type Admission struct {
 	bypassed bool        // a bypass would lift them
 
 	inFlight  []*inflight.Count // where the request counts as in flight
-	unlimited bool              // over a limit of requests in flight in shadow mode, so it takes no quota
+	unlimited bool              // over a lifted limit of requests in flight, so it takes no quota
 }
 
 // Open begins the admission of a request. The caller is read when the request is charged.

@@ -12,7 +12,7 @@ type decision struct {
 	tightest *line  // the one whose numbers the client sees first
 
 	admitted    bool
-	wouldReject bool // a line in shadow mode did not fit
+	wouldReject bool // a lifted line did not fit
 	zone        limiter.Zone
 
 	// These are the numbers of the tightest line, or of its burst if that has rejected the request.

@@ -42,7 +42,7 @@ func (a *Admission) Enter() *reject.Rejection {
 }
 
 // countInFlight counts the request for each of its limits that bounds the requests in flight. When there are too many
-// for one of them, the request is rejected, or in shadow mode set to be unlimited.
+// for one of them, the request is rejected, or set to be unlimited if that limit is lifted.
 func (a *Admission) countInFlight() *reject.Rejection {
 	req := &a.request
 	for i := range a.transaction.lines {
@@ -57,7 +57,7 @@ func (a *Admission) countInFlight() *reject.Rejection {
 		}
 		req.recordResult(l.name, l.metrics, req.resultIfOver(), telemetry.ZoneRed)
 		req.record.Remaining, req.record.LimitKey = 0, req.makerOf(line)
-		a.unlimited = line.shadow
+		a.unlimited = line.lifted
 		a.clear()
 		a.Leave()
 		if a.unlimited {

@@ -53,7 +53,8 @@ type Limits struct {
 	node    *Node
 	catalog *plan.Catalog    // with the operators' tiers
 	tiers   map[string]*tier // those of catalog
-	shadow  bool
+
+	allLifted bool // limits.mode is shadow, so no limit rejects
 
 	// OverriddenTiers are those of the configuration that an operator has replaced by other limits.
 	OverriddenTiers []string
@@ -80,7 +81,7 @@ type tier struct {
 func Compile(doc *conf.Document, node *Node, revision uint64) (Limits, conf.Problems) {
 	l := Limits{
 		node: node, catalog: plan.NewCatalog(doc, revision), tiers: make(map[string]*tier, len(doc.Tiers)),
-		shadow: doc.Limits.Mode == "shadow", exempt: node.Metrics.Limit(exemptName), selfService: doc.SelfService,
+		allLifted: doc.Limits.Mode == "shadow", exempt: node.Metrics.Limit(exemptName), selfService: doc.SelfService,
 	}
 	var problems conf.Problems
 	check := func(path string, err error) {

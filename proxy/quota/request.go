@@ -42,7 +42,7 @@ func (r *request) resultIfOver() string {
 			return telemetry.LimitBypass
 		}
 	}
-	if r.limits.shadow {
+	if r.limits.allLifted {
 		return telemetry.LimitShadow
 	}
 	return telemetry.LimitRefuse
@@ -70,6 +70,9 @@ func (r *request) chargedTenant() string {
 	}
 	return r.caller.Tenant
 }
+
+// countsInTier reports whether the limits of a tier apply to the request.
+func (r *request) countsInTier() bool { return r.plan.tier != nil && r.chargedTenant() != "" }
 
 func (r *request) tenantKey(rule *limiter.Rule) limiter.Key {
 	return r.limiter.KeyString(rule, r.plan.tenant)

@@ -66,14 +66,14 @@ func (t *transaction) decide(op operation) decision {
 	}
 }
 
-// turnTo gives a line a payer. Only the last reserve may be in shadow mode, so that the others pass the charge on as
+// turnTo gives a line a payer. Only the last reserve may be lifted, so that the others pass the charge on as
 // they do when they are enforced.
 func (t *transaction) turnTo(l *line, payer *rateLimit) {
 	ch := &l.charge
 	l.payer = payer
 	ch.Rule = payer.rule.In(t.request.now)
 	ch.Key = t.request.tenantKey(ch.Rule)
-	ch.Shadow = l.shadow && payer.after(t.request.route.name) == nil
+	ch.Shadow = l.lifted && payer.after(t.request.route.name) == nil
 	ch.Cost = l.price.tokens
 	if payer.closed && l.price.tokens > 0 {
 		ch.Cost = max(l.price.tokens, ch.Rule.Limit()+1)
@@ -87,8 +87,8 @@ func (t *transaction) nextTurn(l *line, turn *turn) bool {
 		return false
 	}
 	if q.BurstRefused || q.Unanswered { // nobody pays for a reserve unless the limit is known to be used up
-		ch.Shadow = l.shadow
-		return l.shadow
+		ch.Shadow = l.lifted
+		return l.lifted
 	}
 	if l.payer == l.limit {
 		l.renewsAfter = q.ResetAfter

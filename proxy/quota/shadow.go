@@ -1,14 +1,11 @@
 package quota
 
 import (
-	"net/netip"
 	"strings"
 
 	"sluice/limiter"
 	"sluice/proxy/meter"
 	"sluice/telemetry"
-	"sluice/tenant/hits"
-	"sluice/tenant/plan"
 )
 
 // Shadow limits have a transaction of their own, which is never decided and which no receipt sees. Its lines are listed
@@ -17,13 +14,9 @@ import (
 // listShadows adds a line for every shadow limit that applies to a request whose quotas are listed.
 func (t *transaction) listShadows() {
 	req := t.request
-	if req.plan.tier != nil && req.chargedTenant() != "" {
+	if req.countsInTier() {
 		for _, l := range req.plan.ofTier().shadows {
-			if !l.IsPerUser() {
-				t.addOfTier(l)
-			} else if req.route.cost.tokens > 0 {
-				t.add(l, req.route.cost, protection, req.userKey)
-			}
+			t.addOfTier(l)
 		}
 	}
 	if req.route.shadow != nil {
@@ -67,43 +60,8 @@ func (b *Bill) costUnder(l *line) int64 {
 	if l.price.metered {
 		cost, owed = b.meter.stepsUnder(l.limit, b.measured.Steps), b.owesMeasured()
 	}
-	if b.void || (l.role == allowance && !owed) {
+	if b.void || (!owed && l.refunds(b.outcome)) {
 		return 0
 	}
 	return cost
-}
-
-// recordUserHit records a request that a limit for each user has rejected.
-func (a *Admission) recordUserHit() {
-	req, l := &a.request, a.receipt.decision.tightest
-	if l == nil || req.record.LimitResult != telemetry.LimitRefuse {
-		return
-	}
-	if record := req.limits.node.Hits; record != nil && l.limit.IsPerUser() && !l.quota.Unanswered {
-		record.Add(req.sourceOf(l), req.start)
-	}
-}
-
-// sourceOf names the limit of a line, and whom it counts. It leaves out the value of a header, a cookie or a query
-// parameter, which may be a secret.
-func (r *request) sourceOf(l *line) hits.Source {
-	s := hits.Source{
-		Limit: l.limit.Name, Size: l.limit.amountText(), Mode: hits.Enforce, Tenant: strings.Clone(r.plan.tenant),
-	}
-	if l.limit.Shadow {
-		s.Mode = hits.Shadow
-	}
-	if r.plan.tier != nil {
-		s.Tier = r.plan.tier.Name
-	}
-	switch {
-	case l.charge.Key.IsLocal():
-		s.Address = netip.AddrFrom16(r.client()).Unmap().String()
-	case l.limit.By != plan.BySubject:
-	case r.caller.Key != nil:
-		s.Key = r.caller.Key.ID
-	default:
-		s.Subject = strings.Clone(r.caller.Subject())
-	}
-	return s
 }

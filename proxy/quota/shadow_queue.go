@@ -33,6 +33,9 @@ type ShadowQueue struct {
 	log       *slog.Logger
 	warnings  telemetry.Throttle
 
+	opening sync.Once
+	opened  chan struct{} // closed once addresses and lanes exist
+
 	lanes       [shadowLanes]chan *shadowCharge // all charges of a count take one lane, which keeps their order
 	added, done atomic.Uint64
 
@@ -55,17 +58,21 @@ type shadowCharge struct {
 
 // NewShadowQueue returns a queue that counts in a limiter, and writes the hits into a record.
 func NewShadowQueue(shared *limiter.Limiter, record *hits.Record, log *slog.Logger) *ShadowQueue {
-	q := &ShadowQueue{
-		shared: shared, addresses: limiter.New(limiter.Options{MaxAddresses: shadowAddresses}), hits: record, log: log,
-	}
+	return &ShadowQueue{shared: shared, hits: record, log: log, opened: make(chan struct{})}
+}
+
+// open is called for the first charge, so that a node without shadow limits has neither lanes nor workers.
+func (q *ShadowQueue) open() {
+	q.addresses = limiter.New(limiter.Options{MaxAddresses: shadowAddresses})
 	for i := range q.lanes {
 		q.lanes[i] = make(chan *shadowCharge, shadowLaneSize)
 	}
-	return q
+	close(q.opened)
 }
 
 // add takes over a charge. It never waits.
 func (q *ShadowQueue) add(c *shadowCharge) {
+	q.opening.Do(q.open)
 	select {
 	case q.lanes[c.charge.Key[0]%shadowLanes] <- c:
 		q.added.Add(1)
@@ -76,6 +83,9 @@ func (q *ShadowQueue) add(c *shadowCharge) {
 
 // Run makes the charges until ctx ends.
 func (q *ShadowQueue) Run(ctx context.Context) error {
+	if wait.For(ctx, q.opened) != nil && q.added.Load() == 0 {
+		return nil
+	}
 	stop := make(chan struct{})
 	var workers sync.WaitGroup
 	for _, lane := range q.lanes {

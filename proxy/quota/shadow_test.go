@@ -25,7 +25,7 @@ func (c *customer) withShadows(o limiter.Options) *Node {
 	return n
 }
 
-// workOff makes the queued charges, and returns the numbers of all hits and of dropped charges. It needs a bubble.
+// workOff makes the queued charges, and returns the numbers of all hits and of dropped charges.
 func workOff(n *Node) (requests, unchecked int64) {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -80,7 +80,8 @@ func compareModes(t *testing.T, without, shadow, enforced *customer) {
 	for i := range 200 {
 		time.Sleep(pick(g, 0, time.Second))
 		target := pick(g, "/tried", "/five", "/rows") + "?n=" + pick(g, "0.05", "0.30")
-		end := pick(g, served, served, ending{status: http.StatusBadGateway, by: outcome.Failure})
+		end := pick(g, served, served, ending{status: http.StatusBadGateway, by: outcome.Failure},
+			ending{by: outcome.Client})
 		subject, address := pick(g, "ann", "bob", ""), netip.MustParseAddr(pick(g, "192.0.2.1", "2001:db8::1"))
 		call := func(c *customer) answer {
 			c.caller.Identity.Subject, c.caller.Address = subject, address
@@ -141,4 +142,14 @@ func TestShadowCountsLeaveRoomForEnforcedOnes(t *testing.T) {
 				s.Keys, s.Addresses, unchecked)
 		}
 	})
+}
+
+func TestWithoutShadowLimitsTheQueueStaysClosed(t *testing.T) {
+	c := newCustomer(t, "{requests: 9}", "")
+	node := c.withShadows(limiter.Options{})
+	c.expect("/x", 200)
+	workOff(node)
+	if q := node.Shadows; q.lanes[0] != nil || q.addresses != nil {
+		t.Error("the queue has lanes or a limiter, want neither")
+	}
 }

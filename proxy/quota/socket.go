@@ -27,7 +27,7 @@ func (m *SocketMeter) EndMessage() (spent bool) {
 		p.settleMeasured(steps, true)
 	}
 	for i := range p.lines {
-		if l := &p.lines[i]; steps > 0 && l.price.metered && !l.shadow && p.isSpent(l) {
+		if l := &p.lines[i]; steps > 0 && l.price.metered && !l.lifted && p.isSpent(l) {
 			return true
 		}
 	}

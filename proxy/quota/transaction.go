@@ -23,14 +23,14 @@ type line struct {
 	price  price
 	limit  *rateLimit
 	role   role
-	shadow bool
+	lifted bool // limits.mode or a bypass lets the request pass even if it does not fit
 
 	payer       *rateLimit    // limit, or the reserve that is charged in its place
 	renewsAfter time.Duration // of limit, if that is used up
 
 	charge      limiter.Charge // at payer
 	quota       limiter.Quota  // of payer, after the last decision
-	wouldReject bool           // the charge is in shadow mode, and did not fit
+	wouldReject bool           // the line is lifted, and did not fit
 
 	held   int64       // tokens that an open payment holds at payer
 	expiry *time.Timer // settles a fixed cost unless it is stopped; nil: the hold lasts until the end
@@ -71,7 +71,7 @@ func (t *transaction) list() {
 	req.plan = req.limits.PlanOf(req.caller.Tenant, req.caller.Tier, req.start)
 	cost := req.route.cost
 	switch {
-	case req.plan.tier != nil && req.chargedTenant() != "":
+	case req.countsInTier():
 		t.addUserLimits()
 		for _, l := range req.plan.ofTier().whole {
 			t.addOfTier(l)
@@ -93,8 +93,13 @@ func (t *transaction) addOfTier(l *rateLimit) {
 	req := t.request
 	// A service may read the request as one of the other route.
 	onRoute := l.OfTier.Covers(req.route.name) || (req.otherRoute != nil && l.OfTier.Covers(req.otherRoute.name))
-	if cost := req.route.priceUnder(l.OfTier); onRoute && cost.tokens > 0 {
+	cost := req.route.priceUnder(l.OfTier)
+	switch {
+	case !onRoute || cost.tokens == 0:
+	case !l.IsPerUser():
 		t.add(l, cost, l.roleForTenant(), req.tenantKey)
+	case l.Shadow || req.enroll(&req.limits.node.users, l): // a shadow limit enrolls its users after the response
+		t.add(l, cost, protection, req.userKey)
 	}
 }
 
@@ -126,10 +131,10 @@ func (t *transaction) addKey(id string, role role) {
 
 func (t *transaction) add(l *rateLimit, cost price, role role, key func(*limiter.Rule) limiter.Key) {
 	req := t.request
-	rule, shadow := l.rule.In(req.now), req.resultIfOver() != telemetry.LimitRefuse
+	rule, lifted := l.rule.In(req.now), req.resultIfOver() != telemetry.LimitRefuse
 	t.lines = append(t.lines, line{
-		price: cost, limit: l, role: role, shadow: shadow, payer: l,
-		charge: limiter.Charge{Rule: rule, Key: key(rule), Cost: cost.tokens, Shadow: shadow},
+		price: cost, limit: l, role: role, lifted: lifted, payer: l,
+		charge: limiter.Charge{Rule: rule, Key: key(rule), Cost: cost.tokens, Shadow: lifted},
 	})
 }
 

@@ -8,16 +8,11 @@ import (
 )
 
 // addUserLimits adds the limits for each user of the tenant's tier. They come before the tenant's own: the limiter
-// reserves in order, and the requests of a looping user must not hold the tenant's tokens while they wait for their 429.
+// reserves in order, and the requests of a looping user must not hold the tenant's tokens while they wait for their
+// 429.
 func (t *transaction) addUserLimits() {
-	req := t.request
-	if req.route.cost.tokens == 0 {
-		return
-	}
-	for _, l := range req.plan.ofTier().perUser {
-		if req.enroll(&req.limits.node.users, l) {
-			t.add(l, req.route.cost, protection, req.userKey)
-		}
+	for _, l := range t.request.plan.ofTier().perUser {
+		t.addOfTier(l)
 	}
 }
 
@@ -25,8 +20,8 @@ func (r *request) hasSubject() bool {
 	return r.caller.Identity != nil && r.caller.Identity.Subject != ""
 }
 
-// userKey returns the key under which a tier's limit for each user counts the caller. Unlike on a route, an API key does
-// not count as its maker, whose browsing could otherwise stop production.
+// userKey returns the key under which a tier's limit for each user counts the caller. Unlike on a route, an API key
+// does not count as its maker, whose browsing could otherwise stop production.
 func (r *request) userKey(rule *limiter.Rule) limiter.Key {
 	switch {
 	case r.caller.Key != nil:
