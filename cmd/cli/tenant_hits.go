@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -24,18 +25,25 @@ limit with by: subject has rejected. It adds up all nodes, and lists the most re
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		path := withQuery("/api/v1/limit-hits",
 			"tenant", cmp.Or(args...), "name", *name, "mode", *mode, "limit", strconv.Itoa(hits.MaxReportRows))
-		return oneOf(a, printHits).show(cmd, http.MethodGet, path, nil)
+		v := oneOf(a, func(w io.Writer, r *hits.Report) { printHits(w, r, *name) })
+		return v.show(cmd, http.MethodGet, path, nil)
 	}
 	return cmd
 }
 
-func printHits(w io.Writer, r *hits.Report) {
-	if len(r.Items) == 0 {
-		fmt.Fprintln(w, "No hits are recorded.")
-	} else {
+func printHits(w io.Writer, r *hits.Report, limitName string) {
+	switch {
+	case len(r.Items) > 0:
 		printHitRows(w, r.Items)
+	case limitName != "":
+		fmt.Fprintf(w, "The limit %q has no hits, or does not exist. Leave out --name to see all limits.\n", limitName)
+	default:
+		fmt.Fprintln(w, "No hits are recorded.")
 	}
 	fmt.Fprintf(w, "Hits before the latest start of a node, %s, may be missing.\n", relativeTime(r.Since))
+	if slices.ContainsFunc(r.Items, func(row hits.Row) bool { return row.Mode == hits.Shadow }) {
+		fmt.Fprintln(w, "Shadow hits include requests that credits or overage would pay for.")
+	}
 	if r.More {
 		fmt.Fprintln(w, "More callers may have hit a limit than this list has room for.")
 	}
@@ -44,7 +52,8 @@ func printHits(w io.Writer, r *hits.Report) {
 			plural(int(r.Unchecked), "charge"))
 	}
 	if len(r.Missing) > 0 {
-		fmt.Fprintf(w, "These nodes did not respond, so their hits are missing: %s.\n", strings.Join(r.Missing, ", "))
+		fmt.Fprintf(w, "No hits are known of nodes that have stopped, do not respond, or run 0.7.0 or older: %s.\n",
+			strings.Join(r.Missing, ", "))
 	}
 }
 

@@ -2,6 +2,7 @@ package view
 
 import (
 	"context"
+	"slices"
 
 	"sluice/cluster/query"
 	"sluice/tenant/hits"
@@ -9,6 +10,7 @@ import (
 
 // Hits reports who has hit limits, at all nodes.
 type Hits struct {
+	d     *Deps
 	topic *query.Topic[hits.Query, hits.Report]
 }
 
@@ -23,7 +25,7 @@ func NewHits(d *Deps) *Hits {
 		}
 		return report
 	}
-	return &Hits{query.Add(d.Member, query.Options[hits.Query, hits.Report]{Name: "limit hits", Local: local})}
+	return &Hits{d, query.Add(d.Member, query.Options[hits.Query, hits.Report]{Name: "limit hits", Local: local})}
 }
 
 // Report returns the sum of all nodes that respond.
@@ -31,5 +33,10 @@ func (h *Hits) Report(ctx context.Context, q hits.Query) *hits.Report {
 	byNode, missing := h.topic.Ask(ctx, &q)
 	sum := hits.Sum(byNode)
 	sum.Missing = missing
+	for _, m := range h.d.Member.Members() {
+		if byNode[m.Name] == nil && !slices.Contains(missing, m.Name) { // it has left, and its hits with it
+			sum.Missing = append(sum.Missing, m.Name)
+		}
+	}
 	return sum
 }

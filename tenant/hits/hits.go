@@ -65,7 +65,7 @@ type Report struct {
 	Since time.Time `json:"since"` // earlier hits may be missing
 	// Unchecked is the number of charges of any shadow limit that were dropped.
 	Unchecked int64    `json:"unchecked"`
-	Missing   []string `json:"missing,omitempty"` // nodes that have not responded
+	Missing   []string `json:"missing,omitempty"` // nodes that have left, or have not responded
 }
 
 // KeepTop sorts the rows, and keeps the first n.

@@ -49,10 +49,14 @@ func TestHitsOfAllNodesAreListedAndExplainedAndOutlastAnUpgrade(t *testing.T) {
 	}
 	const trial = `acme +all +trial +2 requests per hour +shadow +4 .*\n`
 	const user = `acme +ann +user +6 requests per hour +enforce +3 .*\n`
-	awaitOutput(`LAST\n`+trial+`Hits before.*\n$`, "tenant", "hits", "--name", "trial")
+	awaitOutput(`LAST\n`+trial+`Hits before.*\n.*overage.*\n$`, "tenant", "hits", "--name", "trial")
 	awaitOutput(`LAST\n`+user+`Hits before`, "tenant", "hits", "acme", "--mode", "enforce")
 	drill.UpgradeAll(t, c)
 	awaitOutput(trial+user, "tenant", "hits")
+	awaitOutput(`"typo" has no hits, or does not exist`, "tenant", "hits", "--name", "typo")
+	c.Nodes[2].Stop()
+	awaitOutput(`gw-3 .*left`, "cluster", "status")
+	awaitOutput(`nodes that have stopped.*: gw-3\.`, "tenant", "hits")
 }
 
 func TestTestsOfAConfigurationTellTheKindsOfLimitsApart(t *testing.T) {
