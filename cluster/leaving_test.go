@@ -16,25 +16,27 @@ func (sn *simNode) knownAs(other *simNode) Member {
 	return Member{}
 }
 
-func TestAReplacementLearnsThatAKilledNodeHasLeft(t *testing.T) {
-	for name, announce := range map[string]func(*Node){
-		"this version": (*Node).AnnounceLeave,
-		"0.7.0":        func(n *Node) { n.broadcasts.spread("leaving", frame{kind: kindLeaving}) },
-	} {
+func TestOnlyTheNodesThatKnewAMemberReportItsEnd(t *testing.T) {
+	for _, end := range []State{Left, Dead} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSim(t, 1)
 			defer s.stop()
-			s.add(0)
-			leaver := s.add(1)
+			witness, old := s.add(0), s.add(1)
 			s.converged(20 * time.Second)
-			announce(leaver.Node)
+			if end == Left {
+				old.AnnounceLeave()
+			}
 			time.Sleep(time.Minute) // gossip no longer repeats the announcement
-			leaver.kill()
+			old.kill()
 
 			late := s.add(2)
-			eventually(t, time.Minute, "it has gone", func() bool { return late.knownAs(leaver).State >= Dead })
-			if m := late.knownAs(leaver); m.State != Left || m.Leaving {
-				t.Errorf("%s: it is %v with Leaving %t, want left without", name, m.State, m.Leaving)
+			eventually(t, time.Minute, "the late node is told of it", func() bool { return late.knownAs(old).ID != 0 })
+			time.Sleep(time.Minute)
+			if m := late.knownAs(old); m.ID != 0 {
+				t.Errorf("the late node lists it as %v, want it unlisted", m.State)
+			}
+			if state := witness.knownAs(old).State; state != end {
+				t.Errorf("the witness lists it as %v, want %v", state, end)
 			}
 
 			next := s.add(1)
@@ -42,27 +44,8 @@ func TestAReplacementLearnsThatAKilledNodeHasLeft(t *testing.T) {
 			next.kill()
 			time.Sleep(time.Minute)
 			if state := late.knownAs(next).State; state != Dead {
-				t.Errorf("%s: the next incarnation has crashed and is %v, want dead", name, state)
+				t.Errorf("the next incarnation has crashed and is %v, want dead", state)
 			}
 		})
 	}
-}
-
-func TestANodeThatWasCutOffLearnsThatAMemberHasLeft(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSim(t, 1)
-		defer s.stop()
-		witness, leaver, away := s.add(0), s.add(1), s.add(2)
-		s.converged(20 * time.Second)
-		for _, n := range []*simNode{witness, leaver} {
-			s.net.Cut(n.addr, away.addr)
-			s.net.Cut(away.addr, n.addr)
-		}
-		eventually(t, time.Minute, "it counts as dead", func() bool { return away.knownAs(leaver).State == Dead })
-		leaver.Leave(t.Context())
-		leaver.kill()
-		time.Sleep(time.Minute)
-		s.net.Heal()
-		eventually(t, time.Minute, "it has left", func() bool { return away.knownAs(leaver).State == Left })
-	})
 }

@@ -43,7 +43,7 @@ const (
 	Alive   State = iota // responds
 	Suspect              // counts as a member, but has been silent for SuspectAfter
 	Dead                 // failed: the other members agreed that it does not respond
-	Left                 // announced that it leaves, to this node or another
+	Left                 // announced that it leaves
 )
 
 // String returns the state as a word, such as alive.
@@ -56,7 +56,7 @@ type Member struct {
 	Address    netip.AddrPort
 	State      State
 	Self       bool
-	Leaving    bool      // this node itself has heard its Node.AnnounceLeave
+	Leaving    bool      // see Node.AnnounceLeave
 	Since      time.Time // when this node saw the incarnation enter the cluster, or leave it
 	Heard      time.Time // when it was last heard from, by this node's clock
 	API        uint16    // version of the messages that it understands

@@ -53,6 +53,13 @@ type record struct {
 	peer    *peer
 	member  Member // State is Alive, Dead or Left; Suspect is computed from the peer's silence
 	suspect bool   // as the last event reported it
+	earlier bool   // this node has known an earlier incarnation, or its predecessor this one
+}
+
+// isHearsay reports whether a dead member is known only from other nodes. It had ended when this node joined, and may
+// have announced that it leaves. If it has crashed, the nodes that knew it report that.
+func (r *record) isHearsay() bool {
+	return r.member.State == Dead && !r.earlier && r.peer.addressed.Load() == 0
 }
 
 // view is an immutable copy of the member list for readers. Each change replaces it.
@@ -183,6 +190,7 @@ func (l *memberList) NotifyJoin(node *memberlist.Node) {
 			before.State = Dead
 			l.n.emit("gone", before)
 		}
+		rec.earlier = rec.peer != nil || l.inheritedPeers[m.ID] != nil
 		rec.peer = l.inheritedPeers[m.ID]
 		if rec.peer == nil {
 			rec.peer = newPeer(l.n, m.ID, inheritedPeer{})
@@ -213,7 +221,7 @@ func (l *memberList) NotifyLeave(node *memberlist.Node) {
 		return
 	}
 	rec.member.State = Dead
-	if rec.member.Leaving || rec.member.Self || l.saidToLeave(rec.member.ID) {
+	if rec.member.Leaving || rec.member.Self {
 		rec.member.State = Left
 	} else {
 		l.noteFailed(rec.member.Address)
@@ -236,6 +244,16 @@ func (l *memberList) someFailed() []netip.AddrPort {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return sample(l.failed, failedPeersTried)
+}
+
+// markLeaving records that an incarnation is about to leave.
+func (l *memberList) markLeaving(id NodeID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if rec := l.records[l.ids[id.Stable()]]; rec != nil && rec.member.ID == id && !rec.member.Leaving {
+		rec.member.Leaving = true
+		l.rebuild()
+	}
 }
 
 func addressOf(node *memberlist.Node) netip.AddrPort {
@@ -279,7 +297,11 @@ func (l *memberList) rebuild() {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.records)) {
-		m, p := l.records[name].member, l.records[name].peer
+		rec := l.records[name]
+		if rec.isHearsay() {
+			continue
+		}
+		m, p := rec.member, rec.peer
 		v.members = append(v.members, m)
 		if m.State != Alive {
 			continue
@@ -318,7 +340,7 @@ func (l *memberList) checkSilence() {
 }
 
 // Members returns every node that is or was a member, sorted by name, this one included. Members that left
-// or failed are kept for a day.
+// or failed are kept for a day, except for those that had ended before this node could hear from them.
 func (n *Node) Members() []Member {
 	v := n.members.view.Load()
 	now, limit := time.Now(), n.members.suspectTimeout()

@@ -251,7 +251,7 @@ func (n *Node) Close() {
 // AnnounceLeave tells the peers that this node is about to leave. It stays a member, but once it is silent it counts as
 // having left: the library does not say which members have left and which have failed. The node has started.
 func (n *Node) AnnounceLeave() {
-	n.members.noteLeaving(n.self)
+	n.members.markLeaving(n.self)
 	n.broadcasts.spread("leaving", frame{kind: kindLeaving})
 }
 

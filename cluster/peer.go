@@ -72,8 +72,14 @@ func (p *peer) noteHeard() { p.heard.Store(int64(time.Since(p.n.startedAt))) }
 
 func (p *peer) heardAt() time.Time { return p.n.startedAt.Add(time.Duration(p.heard.Load())) }
 
-// noteAddressed records that a frame of the peer was addressed to this incarnation.
-func (p *peer) noteAddressed() { p.addressed.Store(max(1, int64(time.Since(p.n.startedAt)))) }
+// noteAddressed records that a frame of the peer was addressed to this incarnation. It answers the first with a probe,
+// because a peer that is leaving says so in its response, and may be killed before the next round of probes.
+func (p *peer) noteAddressed() {
+	before := p.addressed.Swap(max(1, int64(time.Since(p.n.startedAt))))
+	if before == 0 {
+		p.n.probe(p)
+	}
+}
 
 func (p *peer) addressedUsWithin(d time.Duration) bool {
 	at := time.Duration(p.addressed.Load())

@@ -58,7 +58,6 @@ func (n *Node) silenceLoop() {
 			}
 		}
 		n.members.checkSilence()
-		n.members.reviewDead()
 	}
 }
 

@@ -240,7 +240,7 @@ func (n *Node) dispatch(p *peer, f *frame, whole, payload []byte) (reason int) {
 	case kindKeyResponse:
 		return n.handleKeyResponse(p, payload)
 	case kindLeaving:
-		n.members.noteLeaving(f.from)
+		n.members.markLeaving(f.from)
 	default:
 		return dropKind
 	}

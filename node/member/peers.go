@@ -69,7 +69,7 @@ func (p *peers) Members() (members []lease.Member, left []uint32) {
 	}
 	all := s.node.Members()
 	for _, m := range all {
-		if m.Leaving { // only its own word takes a vote away, while the state Left may come from other nodes
+		if m.State == cluster.Left || m.Leaving {
 			left = append(left, m.ID.Stable())
 		}
 	}
